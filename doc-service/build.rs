@@ -1,14 +1,14 @@
-//! Embeds the application in the browser, if `cargo xtask web` has built it. Without it, the service says at
-//! `/` how to build the page.
+//! Embeds the web app, if `cargo xtask web` has built it. Otherwise the service serves build instructions at
+//! `/`.
 
 use std::path::Path;
 use std::{env, fs, io};
 
-/// Endings of the compressed copies that stand beside each file.
+/// Extensions of the compressed copies next to each file.
 const COPIES: [&str; 2] = [".gz", ".br"];
 
 fn main() -> io::Result<()> {
-    // The folder is in the repository, so that this program runs again only if something in it has changed.
+    // The directory is checked in, so this script only reruns when its contents change.
     println!("cargo::rerun-if-changed=web/dist");
     let dist = Path::new(env!("CARGO_MANIFEST_DIR")).join("web/dist");
     let mut names: Vec<String> = fs::read_dir(&dist)?
@@ -18,13 +18,13 @@ fn main() -> io::Result<()> {
     names.sort();
     let bytes = |name: String| format!("include_bytes!({:?})", dist.join(name));
     let mut code = String::from("/// The files of the application, with their compressed copies.\n");
-    code.push_str("pub(super) static FILES: &[File] = &[\n");
+    code.push_str("pub(super) static FILES: &[EmbeddedFile] = &[\n");
     let is_asset = |name: &&String| !name.starts_with('.') && *name != "index.html";
     for name in names.iter().filter(is_asset).filter(|name| !COPIES.iter().any(|end| name.ends_with(end))) {
         let [gzip, brotli] = COPIES.map(|end| bytes(format!("{name}{end}")));
         let plain = bytes(name.clone());
         code.push_str(&format!(
-            "File {{ name: {name:?}, plain: {plain}, gzip: {gzip}, brotli: {brotli} }},\n"
+            "EmbeddedFile {{ name: {name:?}, plain: {plain}, gzip: {gzip}, brotli: {brotli} }},\n"
         ));
     }
     code.push_str("];\n/// The page itself. `None` if the application was not built.\n");

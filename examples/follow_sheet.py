@@ -17,9 +17,9 @@ def events(server, document, token=None):
     headers = {"Authorization": f"Bearer {token}"} if token else {}
     while True:
         try:
-            # The service sends a comment every 15 seconds, so a longer silence is a lost connection.
+            # The service sends a comment every 15 seconds, so a longer silence means a lost connection.
             for line in urlopen(Request(address, headers=headers), timeout=60):
-                # A line without its end was cut off.
+                # A line without a newline was truncated.
                 if line.startswith(b"data: ") and line.endswith(b"\n"):
                     event = json.loads(line[6:])
                     if event["type"] != "error":
@@ -36,10 +36,10 @@ def events(server, document, token=None):
 known = {}
 for event in events(*sys.argv[1:]):
     if "cells" not in event:
-        sys.exit("this document is not a sheet")
+        sys.exit("this document is not a spreadsheet")
     cells = {f"{sheet}!{at}": value for sheet, some in event["cells"].items() for at, value in some.items()}
     if event["type"] == "content":
-        # The content replaces all that was known.
+        # The content replaces all previous state.
         cells = dict.fromkeys(known) | cells
     by = (event["author"] or {}).get("name")
     for at, value in cells.items():

@@ -8,7 +8,7 @@ jobs:
     runs-on: ubuntu-latest
     container:
       image: rust:1.95-bookworm
-      # Tests that cut networks make network namespaces.
+      # Network partition tests create network namespaces.
       options: --privileged
     timeout-minutes: 90
     steps:

@@ -14,7 +14,7 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          # With further arguments, --all runs only nextest.
+          # With extra arguments, --all runs only nextest.
           - test --all --partition hash:1/3
           - test --all --partition hash:2/3
           - test --all --partition hash:3/3

@@ -1,4 +1,4 @@
-# A tag such as v0.1.0 makes a draft of a release. A person reads it, and publishes it.
+# Pushing a tag such as v0.1.0 creates a draft release, which is reviewed and published manually.
 name: Release
 on:
   push:
@@ -9,9 +9,9 @@ jobs:
   packages:
     runs-on: ubuntu-latest
     container:
-      # The programs run on the C library of this Debian, and on newer ones.
+      # The binaries need this Debian release's libc or newer.
       image: rust:1.95-bookworm
-      # The test of the packages boots a Debian.
+      # The package test boots Debian.
       options: --privileged --tmpfs /run
     timeout-minutes: 90
     steps:
@@ -42,7 +42,7 @@ jobs:
           path: target/package
       - name: Build the image
         run: |
-          # Artifacts lose the modes of their files.
+          # Artifacts do not preserve file modes.
           chmod 755 target/package/programs/*
           docker build -t localhost/rustidocs -f doc-service/packaging/Containerfile target/package
           docker save localhost/rustidocs | gzip > "target/package/rustidocs-${GITHUB_REF_NAME#v}-image.tar.gz"

@@ -2,28 +2,28 @@
 //!
 //!     cargo build -p cluster && cargo run -p cluster --example hit_rates
 //!
-//! A client reads keys by Zipf's law, and sets those that it misses. Each server gets the memory that it
-//! needs for the same number of keys. Requests are paced, because the clocks of LRU count whole seconds.
+//! A client reads Zipf-distributed keys and sets them on a miss. Each server gets enough memory for the same
+//! number of keys. Requests are paced because LRU clocks have one-second resolution.
 
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, Wire};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, BlockingConnection};
 use shared::resp::write;
 
-/// Keys that the client reads, and keys that fit.
+/// Number of keys read, and how many fit in the cache.
 const KEYS: usize = 100_000;
 const CACHED: usize = 10_000;
 
-/// Reads by Zipf's law in one run. The first half warms the cache and is not counted.
+/// Zipf-distributed reads per run. The first half warms the cache and is not counted.
 const READS: usize = 400_000;
 
-/// With scans, so many keys are read once after each [`SCAN_EVERY`] other reads. They are not counted.
+/// With scans enabled, this many keys are read once every [`SCAN_EVERY`] regular reads. They are not counted.
 const SCAN_KEYS: usize = 20_000;
 const SCAN_EVERY: usize = 50_000;
 
-/// Reads that are sent together, and the least time that they take.
+/// Reads per batch, and the minimum duration of a batch.
 const BATCH: usize = 100;
 const BATCH_TIME: Duration = Duration::from_millis(20);
 
@@ -31,11 +31,11 @@ fn main() {
     println!("| server | policy | scans | hits | keys at the end |\n|---|---|---|---|---|");
     std::thread::scope(|scope| {
         for (program, policy) in [
-            (Program::Redis, "allkeys-lru"),
-            (Program::Redis, "allkeys-lfu"),
-            (Program::Ours, "allkeys-lru"),
-            (Program::Ours, "allkeys-lfu"),
-            (Program::Ours, "allkeys-sieve"),
+            (ServerBinary::Redis, "allkeys-lru"),
+            (ServerBinary::Redis, "allkeys-lfu"),
+            (ServerBinary::Ours, "allkeys-lru"),
+            (ServerBinary::Ours, "allkeys-lfu"),
+            (ServerBinary::Ours, "allkeys-sieve"),
         ] {
             for scans in [false, true] {
                 scope.spawn(move || measure(program, policy, scans));
@@ -44,11 +44,11 @@ fn main() {
     });
 }
 
-fn measure(program: Program, policy: &str, scans: bool) {
-    let folder = TempFolder::new("hit-rates");
-    let node = Node::start_in(program, folder.path(), &["--appendonly", "no", "--maxmemory-policy", policy]);
+fn measure(program: ServerBinary, policy: &str, scans: bool) {
+    let folder = TestDir::new("hit-rates");
+    let node = TestNode::start_in(program, folder.path(), &["--appendonly", "no", "--maxmemory-policy", policy]);
     let mut wire = node.wire();
-    fit(&mut wire);
+    calibrate_maxmemory(&mut wire);
     let mut sum = 0.0;
     let up_to = (1..=KEYS).map(|rank| {
         sum += 1.0 / rank as f64;
@@ -74,8 +74,8 @@ fn measure(program: Program, policy: &str, scans: bool) {
     println!("| {program:?} | {policy} | {scans} | {percent:.1} % | {keys} |");
 }
 
-/// Sets `maxmemory` so that about [`CACHED`] keys fit. The servers count memory in different ways.
-fn fit(wire: &mut Wire) {
+/// Sets `maxmemory` so that about [`CACHED`] keys fit. The servers account for memory differently.
+fn calibrate_maxmemory(wire: &mut BlockingConnection) {
     let (mut bytes, mut next) = (3_000_000, 10 * KEYS);
     for _ in 0..3 {
         wire.call(&["CONFIG", "SET", "maxmemory", &bytes.to_string()]);
@@ -90,7 +90,7 @@ fn fit(wire: &mut Wire) {
 }
 
 /// Reads keys, and sets the missing ones. Returns the number of hits.
-fn read(wire: &mut Wire, numbers: impl Iterator<Item = usize>) -> usize {
+fn read(wire: &mut BlockingConnection, numbers: impl Iterator<Item = usize>) -> usize {
     let (began, mut requests) = (Instant::now(), Vec::new());
     let mut keys: Vec<_> = numbers.map(key).collect();
     keys.iter().for_each(|key| write::request(&mut requests, &["GET", key]));
@@ -101,7 +101,7 @@ fn read(wire: &mut Wire, numbers: impl Iterator<Item = usize>) -> usize {
     BATCH - keys.len()
 }
 
-fn set(wire: &mut Wire, keys: &[String]) {
+fn set(wire: &mut BlockingConnection, keys: &[String]) {
     let (value, mut requests) = ("x".repeat(100), Vec::new());
     keys.iter().for_each(|key| write::request(&mut requests, &["SET", key, &value]));
     wire.send_raw(&requests);
@@ -112,6 +112,6 @@ fn key(number: usize) -> String {
     format!("key:{number:08}")
 }
 
-fn size(wire: &mut Wire) -> i64 {
+fn size(wire: &mut BlockingConnection) -> i64 {
     wire.call(&["DBSIZE"]).as_int().unwrap_or_default()
 }

@@ -1,7 +1,7 @@
-//! Counts the accepted jobs that BullMQ and Celery lose at a failover. Our nodes take turns with the server
-//! that `RUSTIDOCS_OTHER_SERVER` names. The argument is the number of rounds.
+//! Counts the accepted jobs that BullMQ and Celery lose during a failover. Alternates between our nodes and
+//! the server given by `RUSTIDOCS_OTHER_SERVER`. The argument is the number of rounds.
 //!
-//! Prints JSON with the sums of all rounds. `cargo xtask bench jobs` runs it.
+//! Prints the totals over all rounds as JSON. Run by `cargo xtask bench jobs`.
 
 #![allow(clippy::expect_used, reason = "a measurement that cannot go on ends")]
 
@@ -12,19 +12,19 @@ mod failover;
 
 use std::collections::BTreeMap;
 
-use failover::{LONG_STALL, Queue, SHORT_STALL};
-use rustidocs_runtime::testing::node::Program;
+use failover::{LONG_STALL, JobQueue, SHORT_STALL};
+use rustidocs_runtime::testing::node::ServerBinary;
 
 fn main() {
     let rounds: usize =
         std::env::args().nth(1).and_then(|word| word.parse().ok()).expect("a number of rounds");
     let mut sums = BTreeMap::<String, u64>::new();
     let runs = [
-        ("short_peer", Queue::BullMq, Program::Redis, SHORT_STALL),
-        ("short_ours", Queue::BullMq, Program::Ours, SHORT_STALL),
-        ("long_peer", Queue::BullMq, Program::Redis, LONG_STALL),
-        ("long_ours", Queue::BullMq, Program::Ours, LONG_STALL),
-        ("celery_ours", Queue::Celery, Program::Ours, SHORT_STALL),
+        ("short_peer", JobQueue::BullMq, ServerBinary::Redis, SHORT_STALL),
+        ("short_ours", JobQueue::BullMq, ServerBinary::Ours, SHORT_STALL),
+        ("long_peer", JobQueue::BullMq, ServerBinary::Redis, LONG_STALL),
+        ("long_ours", JobQueue::BullMq, ServerBinary::Ours, LONG_STALL),
+        ("celery_ours", JobQueue::Celery, ServerBinary::Ours, SHORT_STALL),
     ];
     for _ in 0..rounds {
         for (name, queue, server, stall) in runs {

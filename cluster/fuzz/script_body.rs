@@ -1,10 +1,10 @@
-//! The body of the fuzz target `scripts`. A test of the Lua crate runs it too.
+//! Body of the `scripts` fuzz target. Also run by a test in the Lua crate.
 
 use shared::resp::Protocol;
 
-use crate::{Call, Command, Host, Interpreter};
+use crate::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
 
-/// Scripts that give their arguments to each function that parses bytes.
+/// Scripts that pass their arguments to every function that parses bytes.
 const SCRIPTS: [&str; 9] = [
     "return cjson.encode(cjson.decode(ARGV[1]))",
     "return cmsgpack.pack(cmsgpack.unpack(ARGV[1]))",
@@ -17,15 +17,15 @@ const SCRIPTS: [&str; 9] = [
     "redis.setresp(3) return redis.pcall(unpack(ARGV))",
 ];
 
-/// Answers a command with itself, and ends a script after some checks.
-struct Mirror(usize);
+/// Echoes commands, and aborts the script after a set number of checks.
+struct EchoHost(usize);
 
-impl Host for Mirror {
-    fn call(&mut self, command: &Command, _: Protocol, reply: &mut Vec<u8>) {
+impl ScriptHost for EchoHost {
+    fn call(&mut self, command: &ScriptCommand, _: Protocol, reply: &mut Vec<u8>) {
         reply.extend_from_slice(&command.request);
     }
 
-    fn is_allowed(&mut self, _: &Command) -> Option<bool> {
+    fn is_allowed(&mut self, _: &ScriptCommand) -> Option<bool> {
         None
     }
 
@@ -35,18 +35,18 @@ impl Host for Mirror {
     }
 }
 
-/// Runs the script that the first byte chooses, with the lines of the rest as its arguments. It must end with
-/// a reply or an error, and the interpreter must not fail. Returns true if there was a reply.
-pub(crate) fn arguments(bytes: &[u8]) -> bool {
+/// Runs the script selected by the first byte, with the remaining lines as arguments. It must produce a reply
+/// or an error without breaking the interpreter. Returns true if there was a reply.
+pub(crate) fn fuzz_arguments(bytes: &[u8]) -> bool {
     let (Some((first, rest)), Ok(mut interpreter)) = (bytes.split_first(), Interpreter::new(1)) else {
         return false;
     };
-    let (mut host, mut out) = (Mirror(1_000), Vec::new());
+    let (mut host, mut out) = (EchoHost(1_000), Vec::new());
     let source = SCRIPTS[usize::from(*first) % SCRIPTS.len()];
     let result = interpreter.compile(source.as_bytes(), &mut host).and_then(|function| {
         let words: Vec<_> = rest.split(|byte| *byte == b'\n').collect();
         let (keys, arguments) = (words[..0].iter().copied(), words.iter().copied());
-        let call = Call { function, name: "s", keys, arguments, protocol: Protocol::Resp3 };
+        let call = ScriptCall { function, name: "s", keys, arguments, protocol: Protocol::Resp3 };
         interpreter.run(call, &mut host, &mut out).map_err(|failure| failure.text)
     });
     let is_sound =

@@ -1,23 +1,21 @@
-//! Glob patterns for KEYS, SCAN, CONFIG GET and PSUBSCRIBE: `*`, `?`, `[a-z]`, `[^x]`, `\` before a
-//! character.
+//! Glob patterns for KEYS, SCAN, CONFIG GET and PSUBSCRIBE: `*`, `?`, `[a-z]`, `[^x]`, and `\` escapes.
 //!
-//! The search only ever returns to the last `*`. So it takes at most as many steps as the length of the
-//! pattern times the length of the text.
+//! Matching only backtracks to the last `*`, so it takes at most pattern length × text length steps.
 
 /// Returns true if `text` matches `pattern`.
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    walk(pattern, text, |a, b| a == b)
+    matches_by(pattern, text, |a, b| a == b)
 }
 
-/// Returns true if `text` matches `pattern`. Upper and lower case letters are equal.
+/// Returns true if `text` matches `pattern`, ignoring case.
 pub fn matches_ignoring_case(pattern: &[u8], text: &[u8]) -> bool {
-    walk(&pattern.to_ascii_lowercase(), &text.to_ascii_lowercase(), |a, b| a == b)
+    matches_by(&pattern.to_ascii_lowercase(), &text.to_ascii_lowercase(), |a, b| a == b)
 }
 
-fn walk(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> bool {
+fn matches_by(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> bool {
     let (mut p, mut t) = (0, 0);
-    // The place to continue if the text after the last star does not match: after the star in the pattern,
-    // and one character later in the text.
+    // Where to backtrack on a mismatch: just after the last star in the pattern, and one character further in
+    // the text.
     let mut retry: Option<(usize, usize)> = None;
     while t < text.len() {
         if pattern.get(p) == Some(&b'*') {
@@ -25,7 +23,7 @@ fn walk(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> bool {
             p += 1;
             continue;
         }
-        match one(&pattern[p..], text[t], &same) {
+        match match_char(&pattern[p..], text[t], &same) {
             Some(taken) => {
                 p += taken;
                 t += 1;
@@ -42,20 +40,20 @@ fn walk(pattern: &[u8], text: &[u8], same: impl Fn(u8, u8) -> bool) -> bool {
     pattern[p..].iter().all(|&byte| byte == b'*')
 }
 
-/// Matches the front of `pattern`, which is not a star, with one character. Returns the length of that front,
-/// or `None` if it does not match.
-fn one(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
+/// Matches one character against the first (non-star) element of `pattern`. Returns the element's length, or
+/// `None` on a mismatch.
+fn match_char(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
     match *pattern {
         [] => None,
         [b'?', ..] => Some(1),
-        [b'[', ..] => class(pattern, character, same),
+        [b'[', ..] => match_class(pattern, character, same),
         [b'\\', escaped, ..] => same(escaped, character).then_some(2),
         [literal, ..] => same(literal, character).then_some(1),
     }
 }
 
-/// Does the same as [`one`] for a class. A class that is not closed ends with the pattern.
-fn class(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
+/// Like [`match_char`], for a character class. An unclosed class extends to the end of the pattern.
+fn match_class(pattern: &[u8], character: u8, same: &impl Fn(u8, u8) -> bool) -> Option<usize> {
     let negated = pattern.get(1) == Some(&b'^');
     let mut at = if negated { 2 } else { 1 };
     let mut found = false;
@@ -120,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hostile_pattern_ends_soon() {
+    fn pathological_pattern_finishes_quickly() {
         let pattern = b"*a".repeat(500);
         assert!(!matches(&pattern, &b"a".repeat(499)));
         assert!(matches(&pattern, &b"a".repeat(20_000)));

@@ -1,8 +1,8 @@
-//! The node of the cache cluster: `rustidocs-node`.
+//! The cache cluster node, `rustidocs-node`.
 //!
 //! # Examples
 //!
-//! A node takes the settings of Redis, by their names in `redis.conf`.
+//! A node accepts Redis settings under their `redis.conf` names.
 //!
 //! ```
 //! let arguments = ["--port", "7000", "--appendfsync", "always"].map(String::from);
@@ -13,29 +13,28 @@
 //!
 //! # Layout
 //!
-//! The modules are floors of a house. No module imports from a floor above its own (`cargo xtask tidy`). From
-//! the top down:
+//! Modules are layered, and none imports from a higher layer (`cargo xtask tidy`). From the top down:
 //!
-//! - [`process`]: the program, from its arguments to its exit code. [`rebalance`]: spreads the slots of a
-//!   cluster evenly. [`repair`]: tells and mends damaged files. [`machine`]: the nodes of one machine, in a
-//!   cluster that arranges itself.
+//! - [`process`]: the binary, from arguments to exit code. [`rebalance`]: distributes slots evenly.
+//!   [`repair`]: reports and repairs corrupt files. [`machine`]: one machine's nodes in a self-organizing
+//!   cluster.
 //! - [`start`]: starts and stops a node.
-//! - [`server`]: connections, and commands about connections and the node.
-//! - Actions on a node. [`commit`]: the one write point. [`replication`]: sends the log to replicas.
+//! - [`server`]: connections, plus connection and server commands.
+//! - Node operations. [`commit`]: the single write path. [`replication`]: streams the log to replicas.
 //!   [`slot_migration`]: moves slots to another node. [`proxy`]: forwards commands to the owner of their
 //!   slot.
-//! - [`node`]: the state of a node: its role, replicas, clients, migrations and counters.
-//! - [`log`]: the log of effects. [`bus`]: the connections between nodes.
+//! - [`node`]: node state: role, replicas, clients, migrations and counters.
+//! - [`log`]: the effect log. [`bus`]: node-to-node connections.
 //! - [`command`]: commands on keys. [`pubsub`]: channels and their subscribers. [`acl`]: users.
-//! - [`engine`]: gossip, failover and transfers of slots. Pure.
-//! - [`config`]: settings as typed and as validated. [`keyspace`]: partitions, slot tables, entries, values,
-//!   expiry. [`topology`]: the members of the cluster and the owners of slots; `nodes.conf`.
-//! - [`rdb`]: the format of Redis and Valkey for values and snapshots.
-//! - [`peer`]: nodes that keys are sent to. [`tls`]: certificates. [`glob`]: patterns of names. [`system`]:
-//!   facts about machine and process, and the event log.
+//! - [`engine`]: gossip, failover and slot transfers. No I/O.
+//! - [`config`]: raw and validated settings. [`keyspace`]: partitions, slot tables, entries, values, expiry.
+//!   [`topology`]: cluster membership and slot ownership; `nodes.conf`.
+//! - [`rdb`]: the Redis and Valkey value and snapshot format.
+//! - [`peer`]: target nodes for key transfers. [`tls`]: certificates. [`glob`]: name patterns. [`system`]:
+//!   host and process information, and the event log.
 //!
-//! A request walks `server::connection` → `server::command::table` → `commit::route` → `commit` → a handler →
-//! the reply buffer.
+//! A request flows through `server::connection` → `server::command::table` → `commit::route` → `commit` → a
+//! handler → the reply buffer.
 
 pub mod acl;
 pub mod bus;

@@ -1,50 +1,50 @@
-//! Nodes that keys are sent to, and open connections to them.
+//! Key migration targets and their pooled connections.
 
 use parking_lot::Mutex;
-use rustidocs_runtime::client::connection::Connection;
+use rustidocs_runtime::client::connection::RespConnection;
 use rustidocs_runtime::time::{Duration, Instant};
 
-/// Time until an unused connection is closed.
+/// Idle connection timeout.
 const IDLE_MAX: Duration = Duration::from_secs(10);
 
-/// Largest number of unused connections that are kept.
+/// Maximum number of idle connections.
 const IDLE_CONNECTIONS_MAX: usize = 64;
 
-/// A node that keys are sent to.
+/// A destination node for migrated keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Target {
-    /// Its name or IP.
+pub struct MigrationTarget {
+    /// Hostname or IP address.
     pub host: String,
-    /// Its port for clients.
+    /// Client port.
     pub port: String,
-    /// The arguments of AUTH; none if the node has no password.
+    /// AUTH arguments; empty if the node has no password.
     pub auth: Vec<Vec<u8>>,
-    /// The number of the database that gets the keys.
+    /// Destination database index.
     pub database: i64,
 }
 
-/// Connections to recent targets, to be used again.
+/// A pool of connections to recent targets.
 #[derive(Default)]
-pub struct Targets {
-    idle: Mutex<Vec<(Target, Instant, Connection)>>,
+pub struct TargetPool {
+    idle: Mutex<Vec<(MigrationTarget, Instant, RespConnection)>>,
 }
 
-impl Targets {
-    /// A connection to this node that was kept and still stands.
-    pub fn take(&self, target: &Target) -> Option<Connection> {
+impl TargetPool {
+    /// Takes a live pooled connection to `target`.
+    pub fn take(&self, target: &MigrationTarget) -> Option<RespConnection> {
         let mut idle = self.idle.lock();
         idle.retain(|(_, since, _)| since.elapsed() < IDLE_MAX);
         let place = idle.iter().position(|(known, ..)| known == target)?;
-        Some(idle.swap_remove(place).2).filter(Connection::is_quiet)
+        Some(idle.swap_remove(place).2).filter(RespConnection::is_idle)
     }
 
-    /// Number of connections that are kept.
-    pub fn kept(&self) -> usize {
+    /// Number of idle connections.
+    pub fn idle_count(&self) -> usize {
         self.idle.lock().len()
     }
 
-    /// Keeps a connection for the next keys, if there is room.
-    pub fn keep(&self, target: Target, connection: Connection) {
+    /// Returns a connection to the pool if there is room.
+    pub fn release(&self, target: MigrationTarget, connection: RespConnection) {
         let mut idle = self.idle.lock();
         if idle.len() < IDLE_CONNECTIONS_MAX {
             idle.push((target, Instant::now(), connection));

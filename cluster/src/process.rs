@@ -1,4 +1,4 @@
-//! The program: from its arguments to its exit code.
+//! The process entry point, from arguments to exit code.
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -6,14 +6,14 @@ use std::process::ExitCode;
 use rustix::fs::{Mode, chmod};
 use rustix::process::{Resource, getrlimit, setrlimit, umask};
 
-use crate::config::{Config, Settings, directives};
-use crate::rebalance::{self, Arguments};
+use crate::config::{Config, RawSettings, directives};
+use crate::rebalance::{self, RebalanceArgs};
 use crate::start::signals::Signals;
-use crate::start::{RunningNode, background, handover, local};
+use crate::start::{RunningNode, daemon, handover, local};
 use crate::system::logging;
 use crate::{machine, repair};
 
-/// File descriptors that are not for clients: listeners, bus links, range files, the log.
+/// File descriptors reserved for listeners, bus links, range files and the log.
 const OTHER_FILES: u64 = 512;
 
 /// The output of `--help`.
@@ -21,32 +21,32 @@ const USAGE: &str = "\
 rustidocs-node: a node of the cache cluster, which speaks the Redis protocol
 
 usage: rustidocs-node [FILE.conf] [--NAME VALUE…]…     runs a node until SIGTERM
-       rustidocs-node local [OPTIONS]                  runs several that form a cluster
-       rustidocs-node machine [OPTIONS]                runs the two of `rustidocs-server --machine`
+       rustidocs-node local [OPTIONS]                  runs several nodes that form a cluster
+       rustidocs-node machine [OPTIONS]                runs the two nodes of `rustidocs-server --machine`
        rustidocs-node rebalance --cluster HOST:PORT    spreads the slots of a cluster evenly
-       rustidocs-node check DIR, repair DIR            tell and mend damaged files
+       rustidocs-node check DIR, repair DIR            find and repair damaged files
        rustidocs-node [local | machine | rebalance | repair] --help
        rustidocs-node --version
 
-Names and files are those of redis-server. Some that matter, with what holds without them:
-  --port 6379                clients connect there
-  --bind 127.0.0.1 -::1      on these addresses
-  --dir .                    the folder of all files
-  --appendonly yes           keep what the node is told in that folder; no keeps nothing
-  --cluster-enabled no       be part of a cluster; its bus has the port 10,000 higher
+Options and configuration files are the same as for redis-server. Common options and their defaults:
+  --port 6379                port for client connections
+  --bind 127.0.0.1 -::1      addresses to listen on
+  --dir .                    data directory
+  --appendonly yes           persist writes to the data directory
+  --cluster-enabled no       enable cluster mode; the bus uses the client port + 10,000
   --join HOST:PORT           join the cluster of that node, and take an even share of the slots
-  --cluster-proxy no         forward what other nodes own, for clients that know no cluster
-  --requirepass ''           the password that clients must say
-  --http-port 0              keys, /healthz and /metrics over HTTP; 0 is no port
-  --maxmemory 0              bytes of data at which maxmemory-policy begins; 0 is no bound
-Who asks CONFIG GET '*' is told all.";
+  --cluster-proxy no         forward requests to other nodes, for clients without cluster support
+  --requirepass ''           the password that clients must send
+  --http-port 0              keys, /healthz and /metrics over HTTP; 0 disables HTTP
+  --maxmemory 0              bytes of data at which maxmemory-policy applies; 0 means no limit
+Run CONFIG GET '*' to list all settings.";
 
-/// Runs the program: `rustidocs-node [FILE.conf] [--NAME VALUE]…` runs one node until SIGTERM or SIGINT.
-/// `rustidocs-node local …` runs several nodes that form a cluster. `rustidocs-node rebalance …` spreads the
-/// slots of a cluster.
+/// Entry point. `rustidocs-node [FILE.conf] [--NAME VALUE]…` runs one node until SIGTERM or SIGINT.
+/// `rustidocs-node local …` runs several nodes as a cluster. `rustidocs-node rebalance …` rebalances a
+/// cluster's slots.
 pub fn main(args: impl Iterator<Item = String>) -> ExitCode {
     let args: Vec<String> = args.collect();
-    if let Some(text) = asked(&args) {
+    if let Some(text) = help_or_version(&args) {
         // The reader may have closed the pipe.
         let _unread = writeln!(std::io::stdout(), "{text}");
         return ExitCode::SUCCESS;
@@ -68,25 +68,24 @@ pub fn main(args: impl Iterator<Item = String>) -> ExitCode {
     match ran {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // The error is also printed, because there may be no event log yet, or it may be a file.
+            // Print the error too, since the event log may not exist yet or may be a file.
             tracing::error!("{error}");
-            // In the background, standard error may be closed.
+            // Stderr may be closed when running in the background.
             let _unread = writeln!(std::io::stderr(), "rustidocs-node: {error}");
             ExitCode::FAILURE
         }
     }
 }
 
-/// The text to print instead of running anything: help or the version.
-fn asked(args: &[String]) -> Option<String> {
+/// Returns the help or version text, if requested.
+fn help_or_version(args: &[String]) -> Option<String> {
     let first = args.first().map(String::as_str);
     let rest = if matches!(first, Some("local" | "machine" | "rebalance" | "check" | "repair")) {
         &args[1..]
     } else {
         args
     };
-    // No setting has this name, so it counts at any place. The short forms could also be the value of a
-    // setting.
+    // No setting has this name, so it is recognized anywhere. The short forms could also be setting values.
     let has = |long: &str, short: &str| {
         rest.iter().any(|arg| arg == long) || rest.first().is_some_and(|arg| arg == short)
     };
@@ -105,67 +104,67 @@ fn run(mut args: Vec<String>) -> Result<(), String> {
     let seed = take_seed(&mut args)?;
     let settings = directives::load(args.into_iter()).map_err(|error| error.to_string())?;
     let config = config(&settings)?;
-    let in_background = std::env::var_os(background::MARK).is_some();
+    let in_background = std::env::var_os(daemon::MARK).is_some();
     if config.daemonize && !in_background {
-        return background::start();
+        return daemon::start();
     } else if in_background {
-        background::leave_terminal()?;
+        daemon::detach_terminal()?;
     }
     let signals = prepare(std::slice::from_ref(&settings))?;
     let node = RunningNode::start(settings).map_err(|error| error.to_string())?;
     if in_background {
-        background::ready();
+        daemon::notify_ready();
     }
     let manager = std::env::var_os("NOTIFY_SOCKET").filter(|_| config.tells_manager);
     if let Some(socket) = &manager {
-        background::tell_manager(socket, "READY=1");
+        daemon::notify_service_manager(socket, "READY=1");
     }
     let nodes = vec![node];
     let joining = async {
         if let Some((seed, running)) = seed.zip(nodes.first()) {
-            rebalance::joining::join(running.node(), seed).await;
+            rebalance::auto_join::join(running.node(), seed).await;
         }
     };
     signals.wait(&nodes, joining, handover::hand_over(&nodes));
     let served = stop(nodes);
     if let Some(socket) = &manager {
-        background::tell_manager(socket, "STOPPING=1");
+        daemon::notify_service_manager(socket, "STOPPING=1");
     }
     served
 }
 
-/// Replaces `--join HOST:PORT` by what it implies, and returns the address.
+/// Replaces `--join HOST:PORT` with the settings it implies, and returns the address.
 fn take_seed(args: &mut Vec<String>) -> Result<Option<(String, u16)>, String> {
     let Some(at) = args.iter().position(|arg| arg == "--join") else { return Ok(None) };
-    let seed = rebalance::arguments::address(args.get(at + 1).ok_or("--join takes HOST:PORT")?)?;
+    let seed = rebalance::arguments::parse_address(args.get(at + 1).ok_or("--join requires HOST:PORT")?)?;
     args.splice(at..at + 2, ["--cluster-enabled".to_owned(), "yes".to_owned()]);
     Ok(Some(seed))
 }
 
-fn config(settings: &Settings) -> Result<Config, String> {
-    Config::of(settings).map_err(|(name, reason)| format!("'{name}': {reason}"))
+fn config(settings: &RawSettings) -> Result<Config, String> {
+    Config::from_settings(settings).map_err(|(name, reason)| format!("'{name}': {reason}"))
 }
 
 fn run_local(args: impl Iterator<Item = String>) -> Result<(), String> {
-    let arguments = local::Arguments::of(args)?;
+    let arguments = local::LocalArgs::parse(args)?;
     let signals = prepare(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
-    // The replicas end with this process, so there is nobody to hand over to.
+    // The replicas exit with this process, so there is no node to hand over to.
     signals.wait(&nodes, local::form::form(&nodes, arguments.primaries), async {});
     stop(nodes)
 }
 
 fn run_machine(args: impl Iterator<Item = String>) -> Result<(), String> {
-    let arguments = machine::Arguments::of(args)?;
+    let arguments = machine::MachineArgs::parse(args)?;
     let signals = prepare(&arguments.settings)?;
     let nodes = local::start(&arguments.settings).map_err(|error| error.to_string())?;
-    signals.wait(&nodes, machine::arranger::run(&nodes, &arguments), handover::hand_over(&nodes));
+    signals.wait(&nodes, machine::reconciler::run(&nodes, &arguments), handover::hand_over(&nodes));
     stop(nodes)
 }
 
-/// Runs `rebalance`, a client of a cluster that shows its progress on the terminal.
+/// Runs `rebalance`, a cluster client that prints progress to the terminal.
 fn run_rebalance(args: impl Iterator<Item = String>) -> ExitCode {
-    let ran = Arguments::of(args, std::env::var("REDISCLI_AUTH").ok()).and_then(|arguments| {
+    let ran = RebalanceArgs::parse(args, std::env::var("REDISCLI_AUTH").ok()).and_then(|arguments| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         runtime.map_err(|error| error.to_string())?.block_on(rebalance::run(arguments))
     });
@@ -178,44 +177,44 @@ fn run_rebalance(args: impl Iterator<Item = String>) -> ExitCode {
     }
 }
 
-/// Prepares the process. This is done once, for any number of nodes.
-fn prepare(nodes: &[Settings]) -> Result<Signals, String> {
-    let settings = nodes.first().ok_or("a cluster has at least one node")?;
+/// One-time process setup, shared by all nodes.
+fn prepare(nodes: &[RawSettings]) -> Result<Signals, String> {
+    let settings = nodes.first().ok_or("a cluster must have at least one node")?;
     let config = config(settings)?;
     logging::start(&config).map_err(|error| format!("Can't open the log file: {error}"))?;
     settings.notes.iter().for_each(|note| tracing::warn!("{note}"));
     if !config.appendonly {
-        tracing::warn!("appendonly is no: what the node is told is gone when it ends");
+        tracing::warn!("appendonly is no: all data will be lost when the node stops");
     }
-    keep_private(nodes)?;
-    allow_files(nodes.len() as u64 * (config.maxclients as u64 + OTHER_FILES));
-    Signals::hear().map_err(|error| format!("cannot wait for signals: {error}"))
+    restrict_permissions(nodes)?;
+    raise_file_limit(nodes.len() as u64 * (config.maxclients as u64 + OTHER_FILES));
+    Signals::install().map_err(|error| format!("cannot wait for signals: {error}"))
 }
 
-/// Stops all nodes in an orderly way.
+/// Shuts down all nodes gracefully.
 fn stop(nodes: Vec<RunningNode>) -> Result<(), String> {
     nodes.into_iter().try_for_each(|node| node.stop().map_err(|error| error.to_string()))
 }
 
-/// Makes new files and folders accessible to their owner only, and closes what earlier versions left open.
-/// `dir` itself stays as it is, because it may hold other things.
-fn keep_private(nodes: &[Settings]) -> Result<(), String> {
+/// Makes new files and directories owner-only, and tightens permissions left by earlier versions. `dir`
+/// itself is unchanged, since it may hold other data.
+fn restrict_permissions(nodes: &[RawSettings]) -> Result<(), String> {
     umask(Mode::RWXG | Mode::RWXO);
     for settings in nodes {
         let config = config(settings)?;
         let store = config.dir.join(&config.appenddirname);
-        // A folder without this file is no store. It may be that of Redis.
+        // A directory without this file is not a store. It may belong to Redis.
         if store.join("format").exists()
             && let Err(error) = chmod(&store, Mode::RWXU)
         {
-            tracing::warn!(%error, folder = %store.display(), "others may be able to read the data");
+            tracing::warn!(%error, folder = %store.display(), "other users may be able to read the data");
         }
     }
     Ok(())
 }
 
-/// Raises the limit of open files as far as necessary and allowed.
-fn allow_files(needed: u64) {
+/// Raises the open file limit as far as needed and allowed.
+fn raise_file_limit(needed: u64) {
     let mut limit = getrlimit(Resource::Nofile);
     if limit.current.is_none_or(|current| current >= needed) {
         return;
@@ -226,11 +225,11 @@ fn allow_files(needed: u64) {
             tracing::warn!(
                 needed,
                 allowed = limit.current,
-                "fewer open files are allowed than maxclients needs"
+                "the open file limit is too low for maxclients"
             );
         }
         Ok(()) => {}
-        Err(error) => tracing::warn!(%error, needed, "the bound on open files stays as it is"),
+        Err(error) => tracing::warn!(%error, needed, "cannot raise the open file limit"),
     }
 }
 
@@ -239,8 +238,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn help_and_version_are_asked_for_by_words_that_are_no_values() {
-        let asked = |line: &str| asked(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
+    fn help_and_version_flags_are_not_confused_with_values() {
+        let asked = |line: &str| help_or_version(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
         for (line, begin) in [
             ("--help", "rustidocs-node: a node"),
             ("-h", "rustidocs-node: a node"),

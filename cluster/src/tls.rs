@@ -1,5 +1,5 @@
-//! The certificates of the node, and the two ends of encrypted connections that are made of them. They are
-//! read anew without a restart: open connections go on, and new ones use the new certificates.
+//! The node's certificates and the client and server TLS contexts built from them. They reload without a
+//! restart: existing connections continue, and new ones use the new certificates.
 
 use std::io;
 use std::sync::Arc;
@@ -7,23 +7,23 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::tls::pem::{Authorities, BadPem, Identity};
-use rustidocs_runtime::tls::{ClientCertificates, ClientTls, ServerNames, ServerTls};
+use rustidocs_runtime::tls::{ClientCertificates, ClientTls, HostnameVerification, ServerTls};
 
 use crate::config::Config;
 use crate::config::tls::{AuthClients, IdentityFiles, TlsConfig};
 
-/// The files, as they were read.
+/// The raw file contents.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Files {
+struct PemFiles {
     identity: Option<Identity>,
     client_identity: Option<Identity>,
     authorities: Option<Authorities>,
 }
 
-impl Files {
-    fn read(config: &TlsConfig) -> Result<Files, BadPem> {
+impl PemFiles {
+    fn read(config: &TlsConfig) -> Result<PemFiles, BadPem> {
         let read = |files: &IdentityFiles| Identity::read(&files.certificate, &files.key);
-        Ok(Files {
+        Ok(PemFiles {
             identity: config.identity.as_ref().map(read).transpose()?,
             client_identity: config.client_identity.as_ref().map(read).transpose()?,
             authorities: config.authorities.as_deref().map(Authorities::read).transpose()?,
@@ -31,74 +31,75 @@ impl Files {
     }
 }
 
-/// What is made of the files. All ends are missing if TLS is not used.
+/// TLS contexts built from the files. All are unset if TLS is disabled.
 #[derive(Debug, Default)]
-struct Ends {
-    /// The names of the files.
+struct TlsContexts {
+    /// The file names.
     config: Option<TlsConfig>,
-    files: Files,
-    /// For connections of clients.
+    files: PemFiles,
+    /// For client connections.
     server: Option<ServerTls>,
-    /// For the links of the cluster bus that other nodes open. A certificate is always asked for.
+    /// For inbound cluster bus links. Always requests a certificate.
     node_server: Option<ServerTls>,
     /// For connections to other nodes.
     node_client: Option<ClientTls>,
 }
 
-impl Ends {
-    fn of(config: TlsConfig, files: Files) -> Result<Ends, BadPem> {
+impl TlsContexts {
+    fn build(config: TlsConfig, files: PemFiles) -> Result<TlsContexts, BadPem> {
         let clients = match (&files.authorities, config.auth_clients) {
             (Some(authorities), AuthClients::Yes) => ClientCertificates::Required(authorities.clone()),
             (Some(authorities), AuthClients::Optional) => ClientCertificates::Optional(authorities.clone()),
             _ => ClientCertificates::Ignored,
         };
-        let mut ends = Ends::default();
+        let mut ends = TlsContexts::default();
         if let Some(identity) = &files.identity {
             ends.server = Some(ServerTls::new(identity, &clients, &config.versions, &[])?);
             if let Some(authorities) = &files.authorities {
                 let nodes = ClientCertificates::Required(authorities.clone());
                 ends.node_server = Some(ServerTls::new(identity, &nodes, &config.versions, &[])?);
                 let shown = files.client_identity.as_ref().unwrap_or(identity);
-                // As in redis-server, a node is who has a certificate of the authority, whatever its address.
-                ends.node_client = Some(ClientTls::new(authorities, Some(shown), ServerNames::Ignored)?);
+                // As in redis-server, any peer with a certificate from the CA is trusted as a node,
+                // regardless of address.
+                ends.node_client = Some(ClientTls::new(authorities, Some(shown), HostnameVerification::Ignored)?);
             }
         }
-        Ok(Ends { config: Some(config), files, ..ends })
+        Ok(TlsContexts { config: Some(config), files, ..ends })
     }
 }
 
-/// The present certificates.
+/// The current certificates.
 #[derive(Debug, Default)]
-pub struct Tls(RwLock<Arc<Ends>>);
+pub struct Tls(RwLock<Arc<TlsContexts>>);
 
 impl Tls {
-    /// Reads the files of this configuration, and uses them from now on.
+    /// Loads the configured files and starts using them.
     ///
     /// # Errors
-    /// A file cannot be used. The old certificates stay.
+    /// A file is unusable. The old certificates remain in effect.
     pub fn read(&self, config: &Config) -> Result<(), BadPem> {
         let ends = match &config.tls {
-            tls if tls.is_used() => Ends::of(tls.clone(), Files::read(tls)?)?,
-            _ => Ends::default(),
+            tls if tls.is_enabled() => TlsContexts::build(tls.clone(), PemFiles::read(tls)?)?,
+            _ => TlsContexts::default(),
         };
         *self.0.write() = Arc::new(ends);
         Ok(())
     }
 
-    /// Reads the files, and uses them if they have changed. Returns true if they have.
+    /// Reloads the files if they have changed. Returns true if so.
     ///
     /// # Errors
-    /// A file cannot be used. The old certificates stay.
-    pub fn renew(&self) -> Result<bool, BadPem> {
+    /// A file is unusable. The old certificates remain in effect.
+    pub fn reload(&self) -> Result<bool, BadPem> {
         let old = Arc::clone(&self.0.read());
         let Some(config) = &old.config else { return Ok(false) };
-        let files = Files::read(config)?;
+        let files = PemFiles::read(config)?;
         if files == old.files {
             return Ok(false);
         }
-        let new = Arc::new(Ends::of(config.clone(), files)?);
+        let new = Arc::new(TlsContexts::build(config.clone(), files)?);
         let mut present = self.0.write();
-        // CONFIG SET may have named other files meanwhile.
+        // CONFIG SET may have switched to other files in the meantime.
         let renews = Arc::ptr_eq(&present, &old);
         if renews {
             *present = new;
@@ -106,37 +107,37 @@ impl Tls {
         Ok(renews)
     }
 
-    /// The end for connections of clients.
+    /// The TLS context for client connections.
     ///
     /// # Errors
     /// The node has no certificate.
     pub fn server(&self) -> io::Result<ServerTls> {
-        self.0.read().server.clone().ok_or_else(missing)
+        self.0.read().server.clone().ok_or_else(no_certificate_error)
     }
 
-    /// The end for connections to other nodes; `None` if they are not `encrypted`.
+    /// The TLS context for connections to other nodes; `None` unless `encrypted`.
     ///
     /// # Errors
-    /// They are, but the node has no certificate.
+    /// Encryption is required, but the node has no certificate.
     pub fn for_nodes(&self, encrypted: bool) -> io::Result<Option<ClientTls>> {
         if !encrypted {
             return Ok(None);
         }
-        self.0.read().node_client.clone().ok_or_else(missing).map(Some)
+        self.0.read().node_client.clone().ok_or_else(no_certificate_error).map(Some)
     }
 
     /// True if there is a certificate for links between nodes.
-    pub fn is_for_nodes(&self) -> bool {
+    pub fn has_node_certificate(&self) -> bool {
         self.0.read().node_client.is_some()
     }
 
     /// Encrypts a link to the cluster bus of the node at `host`.
     ///
     /// # Errors
-    /// One of the nodes does not believe the other, or the connection broke.
+    /// Either node does not trust the other, or the connection failed.
     pub async fn connect_to_node(&self, link: TcpStream, host: &str) -> io::Result<TcpStream> {
         link.set_nodelay(true)?;
-        let tls = self.0.read().node_client.clone().ok_or_else(missing)?;
+        let tls = self.0.read().node_client.clone().ok_or_else(no_certificate_error)?;
         let mut link = link.with_client_tls(&tls, host)?;
         link.handshake().await?;
         Ok(link)
@@ -145,16 +146,16 @@ impl Tls {
     /// Encrypts a link to this node's cluster bus.
     ///
     /// # Errors
-    /// One of the nodes does not believe the other, or the connection broke.
+    /// Either node does not trust the other, or the connection failed.
     pub async fn accept_node(&self, link: TcpStream) -> io::Result<TcpStream> {
         link.set_nodelay(true)?;
-        let tls = self.0.read().node_server.clone().ok_or_else(missing)?;
+        let tls = self.0.read().node_server.clone().ok_or_else(no_certificate_error)?;
         let mut link = link.with_server_tls(&tls)?;
         link.handshake().await?;
         Ok(link)
     }
 }
 
-fn missing() -> io::Error {
+fn no_certificate_error() -> io::Error {
     io::Error::other("there is no certificate for encrypted connections")
 }

@@ -2,20 +2,21 @@
 <component type="desktop-application">
   <id>org.rustidocs.RustiDocs</id>
   <name>RustiDocs</name>
-  <summary>Write texts and fill sheets together</summary>
+  <summary>Edit documents and spreadsheets together</summary>
   <developer_name>The RustiDocs developers</developer_name>
   <metadata_license>MIT</metadata_license>
   <project_license>MIT OR Apache-2.0</project_license>
   <description>
     <p>
-      RustiDocs is a live editor for texts and spreadsheets. It keeps them on a server that your
-      team hosts. Open the link that a colleague sent you, and write.
+      RustiDocs is a self-hosted, real-time collaborative editor for documents and spreadsheets.
+      Your files stay on your team’s own server. Just open a link from a colleague and start
+      editing.
     </p>
     <ul>
-      <li>See the letters, carets and selected cells of the others as they type</li>
-      <li>Go on writing offline, and your edits merge when the connection is back</li>
-      <li>Restore any version, or fetch a document from the trash</li>
-      <li>Import spreadsheets from xlsx, ods and csv files</li>
+      <li>See everyone’s edits, cursors, and selections in real time</li>
+      <li>Keep working offline and sync your changes when you reconnect</li>
+      <li>Restore earlier versions and recover deleted documents</li>
+      <li>Import spreadsheets from XLSX, ODS, and CSV files</li>
     </ul>
   </description>
   <url type="homepage">https://rustidocs.example</url>

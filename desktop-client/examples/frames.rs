@@ -1,12 +1,12 @@
-//! Measures the window: frames of a large sheet that is scrolled, or the opening of a long text. Prints one
-//! JSON object.
+//! Benchmarks the desktop app: frame times when scrolling a large sheet, or opening a long document. Prints
+//! one JSON object.
 //!
 //! ```text
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example frames -- scroll
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example frames -- open
 //! ```
 
-// A measurement that cannot go on ends with a message.
+// A benchmark that cannot continue aborts with a message.
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::panic)]
 
 use std::cell::{Cell, RefCell};
@@ -17,28 +17,28 @@ use adw::prelude::*;
 use bytes::Bytes;
 use desktop_client::page::PageInput;
 use desktop_client::session::replica::{SheetReplica, TextReplica};
-use desktop_client::session::{DocumentHandle, Person, Session, Settings};
+use desktop_client::session::{DocumentHandle, Collaborator, SessionHandle, SessionSettings};
 use desktop_client::sheet::page::{SheetInit, SheetPage};
 use desktop_client::text::{TextInit, TextPage};
 use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::text::long_text;
 use rustidocs_sheet::{Position, SheetDocument};
 
-/// Size of the sheet that is scrolled.
+/// Size of the scrolled sheet.
 const ROWS: usize = 10_000;
 const COLS: usize = 200;
 /// Number of measured frames.
 const FRAMES: usize = 600;
-/// Distance that each frame scrolls, down and to the right, pixels.
+/// Distance scrolled per frame, down and right, in pixels.
 const SCROLL: (f64, f64) = (137.0, 23.0);
-/// Number of edits in the text, and number of times it is opened.
+/// Number of edits in the document, and number of times it is opened.
 const EDITS: usize = 260_000;
 const OPENINGS: usize = 5;
 
-/// The allocator of the window.
+/// The same allocator as the desktop app.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -48,12 +48,12 @@ fn main() {
     app.connect_activate(move |app| match what.as_str() {
         "scroll" => scroll(app),
         "open" => open(app),
-        _ => panic!("scroll or open?"),
+        _ => panic!("expected scroll or open"),
     });
     app.run_with_args::<&str>(&[]);
 }
 
-/// A window with this page.
+/// Creates a window containing `page`.
 fn window(app: &adw::Application, page: &impl IsA<gtk::Widget>) -> adw::ApplicationWindow {
     let window = adw::ApplicationWindow::builder()
         .application(app)
@@ -66,20 +66,20 @@ fn window(app: &adw::Application, page: &impl IsA<gtk::Widget>) -> adw::Applicat
 }
 
 /// A document in a session without a server.
-fn document(kind: Kind) -> (Session, DocumentHandle) {
-    let settings = Settings {
+fn document(kind: DocumentKind) -> (SessionHandle, DocumentHandle) {
+    let settings = SessionSettings {
         server: "ws://127.0.0.1:9".parse().expect("an address"),
-        person: Person::new("Ana", None),
+        person: Collaborator::new("Ana", None),
         state: std::env::temp_dir().join(format!("rustidocs-frames-{}", std::process::id())),
     };
-    let mut session = Session::start(settings, || {}).expect("a session");
+    let mut session = SessionHandle::start(settings, || {}).expect("a session");
     let handle = session.open("measured".parse().expect("an id"), kind, false).expect("a document");
     (session, handle)
 }
 
 fn scroll(app: &adw::Application) {
     let snapshot = filled_sheet();
-    let (session, handle) = document(Kind::Sheet);
+    let (session, handle) = document(DocumentKind::Sheet);
     let replica = SheetReplica::new(handle.client).expect("a replica");
     let page = SheetPage::builder().launch(SheetInit { handle, replica }).detach();
     page.emit(PageInput::Updates(vec![snapshot]));
@@ -94,7 +94,7 @@ fn scroll(app: &adw::Application) {
         move |_| began.set(Instant::now())
     ));
     let app = app.clone();
-    // These values must live as long as the measurement.
+    // Keep these alive for the whole benchmark.
     let kept = (page, session);
     clock.connect_after_paint(move |_| {
         let _ = &kept;
@@ -133,7 +133,7 @@ fn filled_sheet() -> Bytes {
     for start in (0..ROWS).step_by(CHUNK) {
         let typed: Vec<(Position, String)> = (start..start + CHUNK)
             .flat_map(|row| {
-                // Every second cell is filled, because a sheet has at most a million filled cells.
+                // Fill every other cell, because a sheet is limited to a million filled cells.
                 (row % 2..COLS).step_by(2).map(move |col| {
                     let text = match col % 10 {
                         0 => format!("Item {row}"),
@@ -152,8 +152,8 @@ fn filled_sheet() -> Bytes {
 
 fn open(app: &adw::Application) {
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(7);
-    let snapshot = long_text::typed(EDITS, |bound| rng.below(bound));
-    let (session, handle) = document(Kind::Text);
+    let snapshot = long_text::generate(EDITS, |bound| rng.below(bound));
+    let (session, handle) = document(DocumentKind::Text);
     let window = window(app, &gtk::Box::new(gtk::Orientation::Vertical, 0));
     let clock = window.frame_clock().expect("a frame clock");
     let times: Rc<RefCell<Vec<f64>>> = Rc::default();
@@ -201,7 +201,7 @@ fn open(app: &adw::Application) {
     begin();
 }
 
-/// The first widget of this type at or below another.
+/// Finds the first widget of this type in a subtree, including its root.
 fn find<T: IsA<gtk::Widget>>(widget: &gtk::Widget) -> Option<T> {
     if let Some(found) = widget.downcast_ref::<T>() {
         return Some(found.clone());

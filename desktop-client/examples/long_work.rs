@@ -1,12 +1,12 @@
-//! Measures the window while a person pastes 50,000 rows of 4 columns, undoes and redoes that, and types
-//! into a cell, and while a second person opens the sheet and scrolls. Prints one line for each step: its
-//! time, the longest time in which the window answered nothing, and the memory afterwards.
+//! Benchmarks the desktop app while a user pastes 50,000 rows of 4 columns, undoes, redoes, and types into a
+//! cell, and while a second user opens the spreadsheet and scrolls. Prints one line per step: its duration,
+//! the longest UI stall, and memory use afterward.
 //!
 //! ```text
 //! GSK_RENDERER=cairo cargo run --release -p desktop-client --example long_work
 //! ```
 
-// A measurement that cannot go on ends with a message.
+// A benchmark that cannot continue aborts with a message.
 #![allow(clippy::expect_used)]
 
 use std::cell::{Cell, RefCell};
@@ -17,19 +17,19 @@ use std::time::{Duration, Instant};
 use adw::prelude::*;
 use desktop_client::page::{PageInput, PageOutput};
 use desktop_client::session::replica::SheetReplica;
-use desktop_client::session::{Person, Session, Settings};
+use desktop_client::session::{Collaborator, SessionHandle, SessionSettings};
 use desktop_client::sheet::page::{SheetInit, SheetPage};
 use gtk::glib::translate::IntoGlib;
 use gtk::{gdk, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
-/// Time after each step in which the window may still be busy with it.
+/// Settling time after each step, while the app may still be busy with it.
 const AFTERWARDS: Duration = Duration::from_millis(1500);
 
-/// The allocator of the window.
+/// The same allocator as the desktop app.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -48,14 +48,14 @@ fn main() {
 }
 
 async fn measure(app: &adw::Application, rows: usize) {
-    let settings = Settings {
+    let settings = SessionSettings {
         server: "ws://127.0.0.1:9".parse().expect("an address"),
-        person: Person::new("Ana", None),
+        person: Collaborator::new("Ana", None),
         state: std::env::temp_dir().join(format!("rustidocs-long-work-{}", std::process::id())),
     };
-    let mut session = Session::start(settings, || {}).expect("a session");
-    let handle = session.open("measured".parse().expect("an id"), Kind::Sheet, false).expect("a document");
-    let gaps = Gaps::watch();
+    let mut session = SessionHandle::start(settings, || {}).expect("a session");
+    let handle = session.open("measured".parse().expect("an id"), DocumentKind::Sheet, false).expect("a document");
+    let gaps = StallMonitor::watch();
     let undo: Rc<Cell<(bool, bool)>> = Rc::default();
     let told = undo.clone();
     let replica = SheetReplica::new(handle.client).expect("a replica");
@@ -72,7 +72,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     page.emit(PageInput::Arrived);
     page.emit(PageInput::Focus);
     glib::timeout_future(AFTERWARDS).await;
-    gaps.tell("start", None);
+    gaps.report("start", None);
 
     let text = table(rows);
     window.clipboard().set_text(&text);
@@ -87,25 +87,25 @@ async fn measure(app: &adw::Application, rows: usize) {
     };
     let took = pasted((true, false)).await;
     glib::timeout_future(AFTERWARDS).await;
-    gaps.tell("paste", Some(took));
+    gaps.report("paste", Some(took));
     for (name, key, state) in [("undo", gdk::Key::z, (false, true)), ("redo", gdk::Key::y, (true, false))] {
         press(&grid, key);
         let took = pasted(state).await;
         glib::timeout_future(AFTERWARDS).await;
-        gaps.tell(name, Some(took));
+        gaps.report(name, Some(took));
     }
     press_with(&grid, gdk::Key::F2, gdk::ModifierType::empty());
     GtkWindowExt::focus(&window).and_downcast::<gtk::Text>().expect("the editor").set_text("7");
     press(&grid, gdk::Key::Home);
     glib::timeout_future(AFTERWARDS).await;
-    gaps.tell("type", None);
+    gaps.report("type", None);
 
     window.set_content(None::<&gtk::Widget>);
     drop((grid, page));
     glib::timeout_future(2 * AFTERWARDS).await;
-    gaps.tell("close", None);
+    gaps.report("close", None);
 
-    // A second person opens the document.
+    // A second user opens the document.
     let mut ben = SheetDocument::new(8).expect("a sheet");
     let sheet = ben.workbook().sheets()[0].id().clone();
     let _ = ben.paste_text(&sheet, CellRange::cell(Position::default()), &text).expect("a paste");
@@ -113,7 +113,7 @@ async fn measure(app: &adw::Application, rows: usize) {
     drop((ben, text));
     let replica = SheetReplica::new(handle.client).expect("a replica");
     glib::timeout_future(Duration::from_millis(10)).await;
-    gaps.tell("(prepared)", None);
+    gaps.report("(prepared)", None);
     let began = Instant::now();
     let page = SheetPage::builder().launch(SheetInit { handle, replica }).detach();
     page.emit(PageInput::Updates(vec![snapshot.into()]));
@@ -127,12 +127,12 @@ async fn measure(app: &adw::Application, rows: usize) {
     }
     let took = began.elapsed();
     glib::timeout_future(AFTERWARDS).await;
-    gaps.tell("open", Some(took));
-    println!("{:>10} {:.1} ms a frame (p95)", "scroll", scroll(&grid).await);
+    gaps.report("open", Some(took));
+    println!("{:>10} {:.1} ms per frame (p95)", "scroll", scroll(&grid).await);
     drop(session);
 }
 
-/// Scrolls through the sheet. Returns the time that 95% of the frames need at most, milliseconds.
+/// Scrolls through the sheet. Returns the 95th percentile frame time in milliseconds.
 async fn scroll(grid: &gtk::Widget) -> f64 {
     let view = grid.ancestor(gtk::ScrolledWindow::static_type()).and_downcast::<gtk::ScrolledWindow>();
     let rows = view.expect("a view").vadjustment();
@@ -153,7 +153,7 @@ async fn scroll(grid: &gtk::Widget) -> f64 {
     times.get(times.len() * 95 / 100).copied().expect("frames")
 }
 
-/// Numbers and words. The first cell says "first".
+/// Numbers and words. The first cell contains "first".
 fn table(rows: usize) -> String {
     let mut text = String::from("first\tItem\t0.5\t0\n");
     for row in 1..rows {
@@ -177,7 +177,7 @@ fn press_with(widget: &gtk::Widget, key: gdk::Key, modifiers: gdk::ModifierType)
     }
 }
 
-/// The first widget of this type at or below another.
+/// Finds the first widget of this type in a subtree, including its root.
 fn find(widget: &gtk::Widget, name: &str) -> Option<gtk::Widget> {
     if widget.type_().name() == name {
         return Some(widget.clone());
@@ -192,11 +192,11 @@ fn find(widget: &gtk::Widget, name: &str) -> Option<gtk::Widget> {
     None
 }
 
-/// Times between two turns of the window's thread.
-struct Gaps(Rc<RefCell<(Instant, Duration)>>);
+/// Tracks the gaps between main loop iterations.
+struct StallMonitor(Rc<RefCell<(Instant, Duration)>>);
 
-impl Gaps {
-    fn watch() -> Gaps {
+impl StallMonitor {
+    fn watch() -> StallMonitor {
         let last = Rc::new(RefCell::new((Instant::now(), Duration::ZERO)));
         let watched = last.clone();
         glib::timeout_add_local_full(Duration::from_millis(1), glib::Priority::HIGH, move || {
@@ -206,10 +206,10 @@ impl Gaps {
             *before = now;
             glib::ControlFlow::Continue
         });
-        Gaps(last)
+        StallMonitor(last)
     }
 
-    fn tell(&self, step: &str, took: Option<Duration>) {
+    fn report(&self, step: &str, took: Option<Duration>) {
         let longest = std::mem::take(&mut self.0.borrow_mut().1);
         let took = took.map_or_else(String::new, |took| format!("{:.0} ms", took.as_secs_f64() * 1e3));
         let memory = std::fs::read_to_string("/proc/self/statm").expect("memory");

@@ -1,8 +1,8 @@
-//! Messages in the language of the person, by gettext.
+//! Message localization with gettext.
 //!
-//! The code has every message in English, and `po/` has the translations. [`tr`] translates a text, `tr!` one
-//! with placeholders, and `trn!` one with a plural. A constant marks its text with [`msgid`], and is passed
-//! to [`tr`] where it is shown. Until [`start`], and without the feature `window`, everything is English.
+//! Messages are in English in the code, with translations in `po/`. [`tr`] translates a plain string, `tr!`
+//! one with placeholders, and `trn!` one with plural forms. Constants are marked with [`msgid`] and passed to
+//! [`tr`] when displayed. Before [`start`], or without the `window` feature, everything is in English.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -17,10 +17,10 @@ const DOMAIN: &str = "rustidocs";
 
 static IS_STARTED: AtomicBool = AtomicBool::new(false);
 
-/// Translates from now on. GTK must be initialised, because it sets the locale.
+/// Enables translation. GTK must already be initialized, because it sets the locale.
 ///
-/// The catalogs are in the folder `locale` beside the program. Without it, they are where the system has its
-/// own.
+/// Catalogs are loaded from the `locale` directory next to the binary if it exists, or else from the system
+/// location.
 #[cfg(feature = "window")]
 pub(crate) fn start() -> std::io::Result<()> {
     let beside = std::env::current_exe()?.with_file_name("locale");
@@ -33,24 +33,24 @@ pub(crate) fn start() -> std::io::Result<()> {
     Ok(())
 }
 
-/// Translates a message of the program.
+/// Translates one of the app's messages.
 pub(crate) fn tr(text: &'static str) -> &'static str {
-    // Bounded by the number of texts in the program.
+    // Bounded by the number of messages in the app.
     static KNOWN: Mutex<BTreeMap<&str, &str>> = Mutex::new(BTreeMap::new());
     if !IS_STARTED.load(Ordering::Relaxed) {
         return text;
     }
-    KNOWN.lock().entry(text).or_insert_with(|| translated(text).leak())
+    KNOWN.lock().entry(text).or_insert_with(|| tr_dynamic(text).leak())
 }
 
-/// Translates a text from a library or a server. A text that the catalog lacks stays as it is.
-pub(crate) fn translated(text: &str) -> String {
+/// Translates a string from a library or server. Strings not in the catalog are returned unchanged.
+pub(crate) fn tr_dynamic(text: &str) -> String {
     plural(text, text, 1)
 }
 
-/// Translates a message into the form for this number.
+/// Translates a message, using the plural form for `count`.
 pub(crate) fn plural(one: &str, many: &str, count: usize) -> String {
-    // gettext answers an empty text with the header of the catalog, and its binding panics at a null byte.
+    // gettext returns the catalog header for an empty string, and its binding panics on a null byte.
     #[cfg(feature = "window")]
     if IS_STARTED.load(Ordering::Relaxed) && !one.is_empty() && !one.contains('\0') {
         return gettextrs::ngettext(one, many, u32::try_from(count).unwrap_or(u32::MAX));
@@ -58,8 +58,8 @@ pub(crate) fn plural(one: &str, many: &str, count: usize) -> String {
     if count == 1 { one } else { many }.to_owned()
 }
 
-/// Puts values in the place of `{name}`. Braces in a value stay as they are.
-pub(crate) fn filled(text: &str, values: &[(&str, &dyn Display)]) -> String {
+/// Substitutes values for `{name}` placeholders. Braces inside values are left alone.
+pub(crate) fn interpolate(text: &str, values: &[(&str, &dyn Display)]) -> String {
     let mut parts = text.split('{');
     let mut filled = parts.next().unwrap_or_default().to_owned();
     for part in parts {
@@ -72,20 +72,20 @@ pub(crate) fn filled(text: &str, values: &[(&str, &dyn Display)]) -> String {
     filled
 }
 
-/// Fills a translation. The compiler checks the placeholders of its English text against the values.
+/// Interpolates a translation. The compiler checks the English placeholders against the values.
 macro_rules! fill {
     ($translation:expr, $english:literal, $($name:ident $(= $value:expr)?),+) => {{
         $($(let $name = &$value;)?)+
-        // With `concat!`, the text cannot take a variable that is not named here.
+        // `concat!` stops the format string from implicitly capturing variables.
         let _ = format_args!(concat!($english), $($name = $name),+);
-        $crate::i18n::filled($translation, &[$((stringify!($name), &$name)),+])
+        $crate::i18n::interpolate($translation, &[$((stringify!($name), &$name)),+])
     }};
 }
 
 /// Translates a message with placeholders: `tr!("{name} at {cell}", name, cell = at.name())`.
 macro_rules! translate {
     ($text:literal, $($name:ident $(= $value:expr)?),+ $(,)?) => {
-        $crate::i18n::fill!($crate::i18n::translated($text).as_str(), $text, $($name $(= $value)?),+)
+        $crate::i18n::fill!($crate::i18n::tr_dynamic($text).as_str(), $text, $($name $(= $value)?),+)
     };
 }
 
@@ -104,8 +104,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_translation_chooses_the_order_and_a_value_is_never_read_as_a_placeholder() {
-        assert_eq!(filled("{b} de {a} {c} {", &[("a", &"{b}"), ("b", &2)]), "2 de {b} {c} {");
+    fn placeholders_can_be_reordered_and_values_are_not_expanded() {
+        assert_eq!(interpolate("{b} de {a} {c} {", &[("a", &"{b}"), ("b", &2)]), "2 de {b} {c} {");
         let rows = |count: usize| trn!("{count} row", "{count} rows", count, count);
         assert_eq!([0, 1, 2].map(rows), ["0 rows", "1 row", "2 rows"]);
     }

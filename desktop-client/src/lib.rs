@@ -2,7 +2,7 @@
 //!
 //! # Examples
 //!
-//! A window connects to a service, and knows the page of each of its documents.
+//! The app connects to a service and knows the web address of each of its documents.
 //!
 //! ```
 //! let server: desktop_client::session::Server = "ws://docs.example:8080".parse()?;
@@ -12,16 +12,16 @@
 //!
 //! # Layout
 //!
-//! - [`command_line`]: the arguments of the program. [`convert`]: its command for files.
+//! - [`command_line`]: command-line arguments. [`convert`]: the file conversion subcommand.
 //! - [`session`]: everything between a page and the servers. It does not use GTK.
-//! - `i18n`: messages in the language of the person.
+//! - `i18n`: message localization.
 //!
-//! The feature `window` adds the rest. It is on by default; without it there is only the session:
+//! The `window` feature, on by default, adds the rest; without it only the session is built:
 //!
-//! - `app`: the window.
+//! - `app`: the main window.
 //! - `page`: messages between the window and a page.
 //! - `text`, `sheet`: the pages.
-//! - `ui`: the window's parts around the page.
+//! - `ui`: the widgets around the page.
 
 #[cfg(feature = "window")]
 pub mod app;

@@ -1,60 +1,61 @@
 //! Messages between the window and a page. They are the same for every kind of document.
 //!
-//! A page owns the replica of its document, and edits it on the window's thread. It hands its edits to its
-//! [`DocumentHandle`](crate::session::DocumentHandle). The window knows only these messages. So a new kind of
-//! document is a new component with `Input = PageInput` and `Output = PageOutput`, and an arm in `app::Page`.
+//! A page owns its document's replica, edits it on the UI thread, and submits the edits to its
+//! [`DocumentHandle`](crate::session::DocumentHandle). The window knows only these messages, so a new kind of
+//! document needs just a component with `Input = PageInput` and `Output = PageOutput`, and an arm in
+//! `app::Page`.
 
 use bytes::Bytes;
 
-use crate::session::person::Peer;
+use crate::session::collaborator::Peer;
 
 /// Messages from the window to the page.
 #[derive(Debug)]
 pub enum PageInput {
-    /// Updates of others, to apply in one transaction. They come at most once a frame.
+    /// Remote updates to apply in one transaction. Sent at most once per frame.
     Updates(Vec<Bytes>),
-    /// The other people in the document, with their carets or cells.
+    /// The other users in the document, with their carets or cells.
     Peers(Vec<Peer>),
-    /// The name of the person at this window, as the others see it.
+    /// The local user's display name.
     Person(String),
-    /// The title of the document. Its ending tells if a text is Markdown.
+    /// The document title. Its extension determines whether the text is Markdown.
     Title(String),
-    /// True if the person may edit.
+    /// True if the user can edit.
     Editable(bool),
-    /// Hands over the edits that the session was too busy to take.
+    /// Resubmits edits that the session was too busy to accept.
     Retry,
-    /// Undoes the person's own last edits.
+    /// Undoes the user's own latest edits.
     Undo,
-    /// Redoes the edits that undo took back.
+    /// Redoes the edits that were undone.
     Redo,
     /// Opens the find bar.
     Find,
-    /// The caret or the selected cells of the last window, as its page told them. It comes before `Arrived`.
+    /// The caret or cell selection that the page reported in the previous run. Sent before `Arrived`.
     Place(serde_json::Value),
-    /// The first content of the document has come.
+    /// The document's initial content has loaded.
     Arrived,
     /// Whether the following updates are live, rather than those that were missed while offline.
     Online(bool),
-    /// Takes the keyboard focus. The page answers with [`PageOutput::TakesKeys`], now or when it is ready.
+    /// Grabs keyboard focus. The page replies with [`PageOutput::TakesKeys`] as soon as it is ready.
     Focus,
 }
 
 /// Messages from the page to the window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PageOutput {
-    /// The page shows its document, so keys have their effect.
+    /// The page is showing its document and accepts keyboard input.
     TakesKeys,
-    /// A few words about the document for the status bar, such as the number of words.
+    /// A short summary for the status bar, such as the word count.
     Summary(String),
-    /// The state of undo and redo.
+    /// The undo and redo state.
     UndoState {
         /// True if there is something to undo.
         can_undo: bool,
         /// True if there is something to redo.
         can_redo: bool,
     },
-    /// Something could not be done. The text tells the person the reason.
+    /// An operation failed. The message explains why to the user.
     Notice(String),
-    /// The page cannot go on. The text tells the person the reason.
+    /// The page cannot continue. The message explains why to the user.
     Failed(String),
 }

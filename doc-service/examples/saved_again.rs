@@ -1,8 +1,8 @@
-//! Measures how soon edits are *saved* again after the primary of their document is killed. The time starts
-//! with the first write that its slot accepts, and ends when everything is saved that a typist had typed by
-//! then. Prints JSON. `cargo xtask bench failover` runs it.
+//! Measures how soon edits are *saved* again after their document's primary is killed: from the first write
+//! that its slot accepts until everything typed by then is saved. Prints JSON. Run by `cargo xtask bench
+//! failover`.
 
-// A measurement that cannot continue ends.
+// The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 #[path = "../tests/service/support/blocking.rs"]
@@ -14,19 +14,19 @@ use std::thread;
 
 use rustidocs_document::TextDocument;
 use rustidocs_runtime::testing::service::Service;
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::names::DocumentId;
 use shared::protocol::Message;
 
-use self::blocking::{Gone, Socket};
+use self::blocking::{Disconnected, Socket};
 
-/// Number of kills, each of one primary.
+/// Number of times a primary is killed.
 const KILLS: u64 = 10;
-/// Pause between the letters of a fast typist.
+/// Keystroke interval of a fast typist.
 const BETWEEN_LETTERS: Duration = Duration::from_millis(50);
-/// Time for which a typist listens before the next letter may be due.
+/// How long a typist polls before the next keystroke may be due.
 const LISTEN: Duration = Duration::from_millis(1);
 const CLIENT: u64 = 7;
 
@@ -34,7 +34,7 @@ fn main() {
     let mut saved_ms: Vec<f64> = (0..KILLS).map(kill).collect();
     saved_ms.sort_by(f64::total_cmp);
     println!(
-        "{{\"saved_again_ms\":{:.0},\"saved_again_max_ms\":{:.0}}}",
+        "{{\"failover_save_latency_ms\":{:.0},\"saved_again_max_ms\":{:.0}}}",
         saved_ms[saved_ms.len() / 2],
         saved_ms.last().unwrap()
     );
@@ -54,18 +54,18 @@ fn kill(number: u64) -> f64 {
         .map(|number| format!("notes{number}").parse::<DocumentId>().unwrap())
         .find(|document| cluster.owner_of(&document.log_key()) == 0)
         .unwrap();
-    let service = Service::start_on(&cluster.url(), cluster.folder().path(), &[]);
-    let mut socket = Socket::open(&service.address(), &document.to_string(), LISTEN).unwrap_or_else(gone);
+    let service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
+    let mut socket = Socket::open(&service.address(), &document.to_string(), LISTEN).unwrap_or_else(panic_disconnected);
     let mut text = TextDocument::new(CLIENT).unwrap();
     let (mut unsaved, mut length, began) = (VecDeque::<(u32, Instant)>::new(), 0, Instant::now());
-    // The kill times vary, because failure detectors work in regular intervals.
+    // Vary the kill time, because failure detectors run at fixed intervals.
     let kill_at = began + Duration::from_millis(2_000 + 70 * number);
     let (mut due, mut killed, mut writes_again) = (began, false, None::<Instant>);
     let (tell, told) = mpsc::channel();
     loop {
         while due <= Instant::now() {
             let update = text.splice(length as usize, 0, "x", now_ms()).unwrap().unwrap();
-            socket.send(&Message::Update(&update)).unwrap_or_else(gone);
+            socket.send(&Message::Update(&update)).unwrap_or_else(panic_disconnected);
             length += 1;
             unsaved.push_back((length, due));
             due += BETWEEN_LETTERS;
@@ -76,7 +76,7 @@ fn kill(number: u64) -> f64 {
             let (port, key, tell) = (cluster.node(3).port(), document.log_key(), tell.clone());
             thread::spawn(move || {
                 let key = format!("{{{}}}written", tag(&key));
-                let mut wire = Wire::connect(port);
+                let mut wire = BlockingConnection::connect(port);
                 while !wire.call(&["SET", &key, "again"]).is_ok() {
                     thread::sleep(LISTEN);
                 }
@@ -84,7 +84,7 @@ fn kill(number: u64) -> f64 {
             });
         }
         writes_again = writes_again.or_else(|| told.try_recv().ok());
-        if let Some(frame) = socket.read().unwrap_or_else(gone)
+        if let Some(frame) = socket.read().unwrap_or_else(panic_disconnected)
             && let Message::Saved { vector, .. } = Message::decode(&frame).unwrap()
         {
             while unsaved.front().is_some_and(|(clock, _)| vector.clock(CLIENT) >= *clock) {
@@ -104,6 +104,6 @@ fn tag(key: &str) -> &str {
     key.split_once('{').and_then(|(_, rest)| rest.split_once('}')).map_or(key, |(tag, _)| tag)
 }
 
-fn gone<T>(_: Gone) -> T {
-    panic!("the service is gone")
+fn panic_disconnected<T>(_: Disconnected) -> T {
+    panic!("lost the connection to the service")
 }

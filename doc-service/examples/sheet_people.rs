@@ -1,7 +1,7 @@
-//! Measures how soon a typed value is shown in browsers: at its author's and at the others'. 20 people type
-//! into one sheet with formulas. Starts a cluster and a service. Prints JSON with milliseconds.
+//! Measures how soon a typed value appears in the author's browser and in the others'. 20 users type into one
+//! spreadsheet with formulas. Starts a cluster and a service. Prints JSON, in milliseconds.
 
-// A measurement that cannot continue ends.
+// The benchmark exits on any fatal error.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use std::collections::HashMap;
@@ -17,12 +17,12 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message;
 
 const PEOPLE: usize = 20;
-/// Time between two values of one person.
+/// Interval between one user's values.
 const BETWEEN_VALUES: Duration = Duration::from_secs(1);
 const LASTS: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
-struct Times {
+struct Timings {
     /// Author and time of each value.
     typed: Mutex<HashMap<String, (usize, Instant)>>,
     own: Mutex<Vec<Duration>>,
@@ -32,12 +32,12 @@ struct Times {
 #[tokio::main]
 async fn main() {
     let cluster = Cluster::ours(3, 0);
-    let service = Service::start_on(&cluster.url(), cluster.folder().path(), &[]);
+    let service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
     let made = service.request("POST", "/documents", r#"{"kind":"sheet","id":"budget"}"#).unwrap();
     assert!(made.starts_with("HTTP/1.1 201"), "{made}");
-    let times = Arc::new(Times::default());
+    let times = Arc::new(Timings::default());
     let begin = Instant::now() + Duration::from_secs(2);
-    let people = (0..PEOPLE).map(|person| tokio::spawn(sit(service.address(), person, times.clone(), begin)));
+    let people = (0..PEOPLE).map(|person| tokio::spawn(run_user(service.address(), person, times.clone(), begin)));
     futures_util::future::join_all(people).await.into_iter().for_each(|person| person.unwrap());
     let at = |times: &Mutex<Vec<Duration>>, percent: usize| {
         let mut times = times.lock();
@@ -48,8 +48,8 @@ async fn main() {
     println!("{}", json!({ "author": percentiles(&times.own), "others": percentiles(&times.others) }));
 }
 
-/// One person types values into a column, and reads what all others type.
-async fn sit(address: String, person: usize, times: Arc<Times>, begin: Instant) {
+/// Simulates a user who fills a column and reads everyone else's edits.
+async fn run_user(address: String, person: usize, times: Arc<Timings>, begin: Instant) {
     let socket = TcpStream::connect(&address).await.unwrap();
     let (mut socket, _) = client_async(format!("ws://{address}/sheets/budget"), socket).await.unwrap();
     let mut n = 0;

@@ -7,8 +7,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} gives no metrics."
-          action: Start it. If it runs, read the error on the Targets page of Prometheus.
+          summary: "{{ $labels.instance }} cannot be scraped."
+          action: Start it. If it is already running, check the Prometheus Targets page for errors.
 
       - alert: RustidocsClusterUnreachable
         expr: rustidocs_cluster_answers == 0
@@ -16,9 +16,10 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot reach its cluster."
-          action: Start the nodes, or mend the network. The log of the service has the reason.
+          action: Start the nodes or fix the network. See the service log for details.
 
-      # The service closes a document whose edits wait too long, so the gauge alone would miss an outage.
+      # The service closes a document whose edits stay pending too long, so the gauge alone would miss an
+      # outage.
       - alert: RustidocsEditsNotSaved
         expr: >-
           increase(rustidocs_away_total[5m]) > 0
@@ -26,16 +27,16 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The cluster has not saved edits of {{ $labels.instance }} in time."
-          action: Ask /healthz for the reason, as an administrator. Tell people to keep their tabs open.
+          summary: "Edits from {{ $labels.instance }} are not being saved in time."
+          action: Check /healthz as an administrator for details. Ask users to keep their tabs open.
 
       - alert: RustidocsSavingSlow
         expr: histogram_quantile(0.99, rate(rustidocs_saved_seconds_bucket[5m])) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} needs more than a second to save some edits."
-          action: Look for a busy disk or a slow network, also at the replicas.
+          summary: "{{ $labels.instance }} is taking more than a second to save some edits."
+          action: Look for a busy disk or a slow network, including on the replicas.
 
       - alert: RustidocsSnapshotsFail
         expr: increase(rustidocs_snapshot_failures_total[5m]) > 0
@@ -43,48 +44,48 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots."
-          action: Read the reason in its log. Check the memory and the disks of the nodes.
+          action: Check its log, then the nodes' memory and disk usage.
 
-      # Each service reports all machines. One alert for a machine is enough.
+      # Each service reports all machines. One alert per machine is enough.
       - alert: RustidocsMachineDown
         expr: min by (machine) (rustidocs_machine_up) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "A node on {{ $labels.machine }} does not answer."
-          action: Start it, or replace it as docs/MACHINES.md says. Stop no other machine meanwhile.
+          summary: "A node on {{ $labels.machine }} is not responding."
+          action: Start it, or replace it (see docs/MACHINES.md). Keep all other machines running.
 
-      # Fewer than three machines are always at risk, and their owner knows that.
+      # A cluster of fewer than three machines is always at risk, as its owner knows.
       - alert: RustidocsClusterAtRisk
         expr: max(rustidocs_cluster_at_risk) == 1 and count(count by (machine) (rustidocs_machine_up)) >= 3
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: The death of one machine would stop the work.
-          action: Run rustidocs-server doctor for the reason. Stop no machine meanwhile.
+          summary: Losing a single machine would cause an outage.
+          action: Run rustidocs-server doctor for details. Keep all machines running.
 
       - alert: RustidocsReplicaBehind
         expr: max by (machine) (rustidocs_machine_lag_bytes) > 16 * 1024 * 1024
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "A replica on {{ $labels.machine }} lacks more than 16 MiB of the log."
-          action: Check the disk of that machine, and its network.
+          summary: "A replica on {{ $labels.machine }} is more than 16 MiB behind."
+          action: Check that machine's disk and network.
 
       - alert: RustidocsBackupOld
         expr: time() - max(rustidocs_last_backup_timestamp_seconds) > 2 * 86400
         labels: { severity: warning }
         annotations:
           summary: The last complete backup is more than two days old.
-          action: Run rustidocs-server backup, and read what it prints.
+          action: Run rustidocs-server backup and check its output.
 
       - alert: RustidocsBackupMissing
         expr: max(rustidocs_cluster_answers) == 1 unless max(rustidocs_last_backup_timestamp_seconds)
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: There has never been a complete backup.
-          action: Run rustidocs-server backup every day, as docs/BACKUP.md says.
+          summary: No backup has ever completed.
+          action: Run rustidocs-server backup every day (see docs/BACKUP.md).
 
       - alert: RustidocsDiskLow
         expr: >-
@@ -93,8 +94,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Less than a tenth of the disk of {{ $labels.instance }} is free."
-          action: Make room, or enlarge the disk. Nothing is saved on a full disk.
+          summary: "{{ $labels.instance }} has less than 10% free disk space."
+          action: Free up space or expand the disk. Edits cannot be saved when it is full.
 
       - alert: RustidocsOpenFilesHigh
         expr: >-
@@ -103,7 +104,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is near its limit of open files."
+          summary: "{{ $labels.instance }} is near its open file limit."
           action: Raise the limit (LimitNOFILE under systemd), or spread the clients over more machines.
 
   - name: rustidocs-node
@@ -112,8 +113,8 @@ groups:
         expr: rustidocs_node_log_failed == 1
         labels: { severity: critical }
         annotations:
-          summary: "The log of {{ $labels.instance }} is damaged, or cannot be written."
-          action: Read INFO persistence. Make room and restart the node, or repair it as docs/BACKUP.md says.
+          summary: "The log on {{ $labels.instance }} is corrupt or cannot be written."
+          action: Check INFO persistence. Free up space and restart the node, or repair it (see docs/BACKUP.md).
 
       - alert: RustidocsNodeClusterDown
         expr: rustidocs_node_cluster_up == 0
@@ -121,15 +122,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} sees the cluster as down."
-          action: Find the failed nodes with CLUSTER NODES. Start them, or mend the network.
+          action: Find the failed nodes with CLUSTER NODES. Start them or fix the network.
 
       - alert: RustidocsNodeReplicaDisconnected
         expr: rustidocs_node_primary_link_up == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The replica {{ $labels.instance }} does not follow its primary."
-          action: Read its log. Check masterauth, the certificates and the network.
+          summary: "The replica {{ $labels.instance }} is disconnected from its primary."
+          action: Check its log, masterauth, the certificates and the network.
 
       # A cache that evicts is meant to be full.
       - alert: RustidocsNodeMemoryHigh
@@ -139,5 +140,5 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} uses more than nine tenths of maxmemory."
-          action: Raise maxmemory, or add nodes. Never let a node with documents evict keys.
+          summary: "{{ $labels.instance }} is using more than 90% of maxmemory."
+          action: Raise maxmemory, or add nodes. Never enable eviction on a node that stores documents.

@@ -1,5 +1,5 @@
-# Tests of the alerts: `promtool test rules alerts_test.yml`. A sample is one minute.
-# They ask which alerts fire, so they also fail if one fires that should not, and they repeat no words.
+# Alert tests: `promtool test rules alerts_test.yml`. One sample per minute. They query which alerts fire, so
+# they also catch false alarms, and do not duplicate the alert text.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 

@@ -1,11 +1,11 @@
-# Settings for Prometheus. Put in your own targets. docs/MONITORING.md says how to make the two tokens.
+# Prometheus configuration. Fill in your own targets. See docs/MONITORING.md to create the two tokens.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
 
 rule_files: [alerts.yml]
 
-# The alerts and the dashboard find the jobs by these names.
+# The alerts and the dashboard rely on these job names.
 scrape_configs:
   - job_name: rustidocs
     authorization: { credentials_file: service.token }

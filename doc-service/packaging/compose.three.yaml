@@ -1,18 +1,17 @@
-# Three machines as containers on one host, to try what happens when one of them dies.
-# docs/INSTALL.md has the commands.
+# Three machines as containers on one host, for trying out failover. See docs/INSTALL.md for the commands.
 name: rustidocs-three
 
 x-machine: &machine
   image: localhost/rustidocs
   restart: unless-stopped
-  # A machine hands its work over before it ends.
+  # A machine hands off its work before stopping.
   stop_grace_period: 45s
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
 
 x-settings: &settings
-  # The first host founds the cluster, and the others join it. Keep the key: all secrets derive from it.
+  # The first host creates the cluster, and the others join it. Keep the key: all secrets derive from it.
   RUSTIDOCS_JOIN: ${RUSTIDOCS_KEY:?make one with openssl rand -hex 32}@one,two,three
   RUSTIDOCS_OBJECTS: /srv/rustidocs
 

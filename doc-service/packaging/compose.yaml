@@ -1,4 +1,4 @@
-# One service with its node. docs/INSTALL.md has the commands.
+# One service and its node. See docs/INSTALL.md for the commands.
 name: rustidocs
 
 services:
@@ -7,7 +7,7 @@ services:
     ports: ["8080:8080"]
     volumes: ["data:/var/lib/rustidocs"]
     restart: unless-stopped
-    # The service saves the open documents before it ends.
+    # The service saves open documents before exiting.
     stop_grace_period: 45s
     read_only: true
     cap_drop: [ALL]

@@ -1,6 +1,6 @@
-# Three machines of RustiDocs. docs/INSTALL.md says what the secret `rustidocs` must hold.
+# A three-machine RustiDocs cluster. See docs/INSTALL.md for the contents of the `rustidocs` secret.
 
-# The address for people. Point your ingress at it.
+# The user-facing address. Point your ingress at it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -11,7 +11,7 @@ spec:
   ports:
     - { name: http, port: 80, targetPort: http }
 ---
-# The names by which the machines find each other.
+# Host names for peer discovery.
 apiVersion: v1
 kind: Service
 metadata:
@@ -47,12 +47,12 @@ spec:
   # Before you lower this, run `rustidocs-server leave` in the last pod. Afterwards, delete its volume.
   replicas: 3
   serviceName: rustidocs-machines
-  # At the first start, and after a stop of all machines, none gets ready without the others.
+  # On first start, and after a full shutdown, no machine becomes ready without the others.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
-  # A machine is ready before its replicas have caught up, and the next one must not stop until then.
-  # With a few documents that took 10 s, and 76 s on an overloaded host. Raise this for many documents.
+  # A machine reports ready before its replicas catch up, and the next must not stop until they do. That took
+  # 10 s with a few documents, and 76 s on an overloaded host. Raise this if you have many documents.
   minReadySeconds: 120
   selector:
     matchLabels:
@@ -62,10 +62,10 @@ spec:
       labels:
         app.kubernetes.io/name: rustidocs
     spec:
-      # The pause before the stop, and 30 s to hand over.
+      # The pre-stop delay, plus 30 s for the handoff.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
-      # Their variables would begin with RUSTIDOCS_, like our settings.
+      # Their variables would share the RUSTIDOCS_ prefix with our settings.
       enableServiceLinks: false
       affinity:
         podAntiAffinity:
@@ -92,17 +92,17 @@ spec:
                   fieldPath: metadata.name
             - name: RUSTIDOCS_MACHINE
               value: $(POD).rustidocs-machines
-            # The first host founds the cluster. A fourth pod needs no change here.
+            # The first host creates the cluster. A fourth pod needs no change here.
             - name: RUSTIDOCS_JOIN
               value: $(RUSTIDOCS_KEY)@rustidocs-0.rustidocs-machines,rustidocs-1.rustidocs-machines,rustidocs-2.rustidocs-machines
-            # The top of a volume belongs to root, so only a folder in it can be private.
+            # The volume's top directory is owned by root, so only a subdirectory can be private.
             - name: RUSTIDOCS_DATA
               value: /var/lib/rustidocs/data
             - name: RUSTIDOCS_MEMORY
               value: 1G
           ports:
             - { name: http, containerPort: 8080 }
-          # /healthz says whether the whole cluster can save. A restart would not mend that, so only
+          # /healthz reports whether the whole cluster can save. A restart would not fix that, so only
           # readiness depends on it.
           readinessProbe:
             httpGet: { path: /healthz, port: http }
@@ -117,7 +117,7 @@ spec:
             periodSeconds: 20
           lifecycle:
             preStop:
-              # The ingress needs a moment to stop sending people here.
+              # The ingress needs a moment to stop routing traffic here.
               exec:
                 command: [sleep, "5"]
           resources:

@@ -1,8 +1,8 @@
-//! The document service: WebSocket clients in front, the cluster behind, and one room for each open document.
+//! The document service. It sits between WebSocket clients and the cluster, with one room per open document.
 //!
 //! # Examples
 //!
-//! The service turns the Yjs state of a document into what programs read.
+//! The service converts a document's Yjs state into formats for API clients.
 //!
 //! ```
 //! use doc_service::store::export::readable_state;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use doc_service::auth::command;
 use doc_service::cli::{admin, backup};
-use doc_service::config::{Flags, Settings, Task};
+use doc_service::config::{ServerFlags, ServerSettings, CliTask};
 use doc_service::runtime::log;
 use doc_service::start;
 
@@ -13,15 +13,15 @@ use doc_service::start;
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Exit code for a wrong command line or setting (`EX_USAGE` of sysexits.h).
+/// Exit code for an invalid command line or setting (`EX_USAGE` in sysexits.h).
 const EXIT_USAGE: u8 = 64;
 
 fn main() -> ExitCode {
-    let served = rustidocs_calc::serve_if_asked().or_else(rustidocs_files::serve_if_asked);
+    let served = rustidocs_calc::serve_if_requested().or_else(rustidocs_files::serve_if_requested);
     if let Some(done) = served {
         return done;
     }
-    let mut flags = match Flags::try_parse() {
+    let mut flags = match ServerFlags::try_parse() {
         Ok(flags) => flags,
         Err(bad) => {
             let _ = bad.print();
@@ -29,16 +29,16 @@ fn main() -> ExitCode {
         }
     };
     let task = match flags.task.take() {
-        Some(Task::Token(flags)) => {
-            return command::run(flags).map_or_else(|why| refuse(&why), |it| print(&it));
+        Some(CliTask::Token(flags)) => {
+            return command::run(flags).map_or_else(|why| usage_error(&why), |it| print(&it));
         }
-        Some(Task::Admin(task)) => {
+        Some(CliTask::Admin(task)) => {
             let ran = admin::run(task).inspect_err(|why| eprintln!("rustidocs-server: {why}"));
             return if ran.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE };
         }
-        Some(Task::Backup { file, storage }) => Some((backup::Task::Backup(file), storage)),
-        Some(Task::Restore { file, document, storage }) => {
-            Some((backup::Task::Restore(file, document), storage))
+        Some(CliTask::Backup { file, storage }) => Some((backup::BackupTask::Backup(file), storage)),
+        Some(CliTask::Restore { file, document, storage }) => {
+            Some((backup::BackupTask::Restore(file, document), storage))
         }
         None => None,
     };
@@ -46,19 +46,19 @@ fn main() -> ExitCode {
         (flags.storage, flags.log) = (storage.clone(), "warn".to_owned());
         (flags.machine, flags.join) = (None, None);
     }
-    let settings = match Settings::new(flags) {
+    let settings = match ServerSettings::new(flags) {
         Ok(settings) => settings,
-        Err(bad) => return refuse(&bad),
+        Err(bad) => return usage_error(&bad),
     };
     if let Err(bad) = log::start(&settings.log) {
-        return refuse(&bad);
+        return usage_error(&bad);
     }
-    // The allocator is built to ask for huge pages, which suit the keys of a node. The service allocates
-    // small objects that live briefly, and a third of its memory would be holes in such pages.
+    // The allocator is built to request huge pages, which suit a node's keys. The service allocates small,
+    // short-lived objects, and would lose a third of its memory to fragmentation.
     if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
-        tracing::debug!(%error, "huge pages are used");
+        tracing::debug!(%error, "failed to disable transparent huge pages");
     }
-    // The node beside the service inherits this, so its files are for their owner only too.
+    // The local node inherits this, so its files are owner-only too.
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     let ran = match task {
         Some((task, _)) => start::run_task(settings, task),
@@ -78,7 +78,7 @@ fn print(line: &str) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-fn refuse(why: &dyn std::fmt::Display) -> ExitCode {
+fn usage_error(why: &dyn std::fmt::Display) -> ExitCode {
     eprintln!(
         "rustidocs-server: {why}
 

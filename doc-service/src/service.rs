@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use rustidocs_document::people::member::Action;
-use rustidocs_document::{DocumentOptions, Kind};
+use rustidocs_document::users::member::AuditAction;
+use rustidocs_document::{DocumentOptions, DocumentKind};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::{Instant, now_ms};
 use rustidocs_runtime::{rng, task};
@@ -15,67 +15,67 @@ use tokio::sync::Semaphore;
 use crate::auth::members::Team;
 use crate::auth::quota::Quotas;
 use crate::auth::sign_in::OidcSettings;
-use crate::auth::{Auth, Claims, Keys, Place, Places};
-use crate::config::Settings;
+use crate::auth::{Auth, Claims, Keys, PoolPermit, PermitPool};
+use crate::config::ServerSettings;
 use crate::room::Context;
-use crate::room::registry::Directory;
-use crate::room::save::foreign;
+use crate::room::registry::RoomRegistry;
+use crate::room::save::external_write;
 use crate::room::save::load::{self, EncodedDocument};
 use crate::runtime::announce;
 use crate::runtime::fetch::Failure;
 use crate::runtime::health::Health;
-use crate::runtime::log::StrangerLog;
+use crate::runtime::log::UnauthenticatedLog;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::notifications::Notifications;
-use crate::runtime::ticker::Beat;
-use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
+use crate::runtime::ticker::TickOrigin;
+use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
 use crate::store::comments::Comments;
 use crate::store::export::{ExportError, ExportLimiter, LiveWorkbooks};
-use crate::store::history::History;
-use crate::store::history::erasing::REVOKED;
+use crate::store::history::HistoryStore;
+use crate::store::history::erasure::REVOKED;
 use crate::store::history::store::Store;
-use crate::store::memory::Memory;
-use crate::store::search::Finder;
+use crate::store::memory::MemoryBudget;
+use crate::store::search::DocumentFinder;
 
 /// State that all endpoints share.
 #[derive(Debug)]
 pub struct Service {
-    /// Client of the cluster.
+    /// The cluster client.
     pub client: Client,
-    /// All documents of the cluster.
+    /// The catalog of all documents.
     pub catalog: Catalog,
     /// Versions and the trash. `None` without an object store.
-    pub history: Option<Arc<History>>,
-    /// Decisions about permissions.
+    pub history: Option<Arc<HistoryStore>>,
+    /// Authorization.
     pub auth: Arc<Auth>,
-    /// The identity provider, and places for those who wait for it.
+    /// The identity provider, and permits for pending requests to it.
     pub oidc: Option<(OidcSettings, Semaphore)>,
     /// Changes that apps watch.
     pub notifications: Notifications,
     /// Per-user limits on the sockets that watch them. These do not count as connections to documents.
     pub watcher_quotas: Arc<Quotas>,
-    /// Lists and searches.
-    pub finder: Finder,
+    /// Listing and search.
+    pub finder: DocumentFinder,
     /// The documents that are open here.
-    pub directory: Arc<Directory>,
-    /// The memory of all documents.
-    pub memory: Arc<Memory>,
-    /// Counters of the service.
+    pub directory: Arc<RoomRegistry>,
+    /// The memory budget for all documents.
+    pub memory: Arc<MemoryBudget>,
+    /// Service metrics.
     pub metrics: Arc<Metrics>,
-    /// The folder of the documents, if the service runs a node for them.
+    /// The data directory, if the service runs its own node.
     pub data: Option<PathBuf>,
-    /// The beat for timers of connections.
-    pub beat: Beat,
-    /// True if it speaks HTTPS itself.
+    /// The shared tick for connection timers.
+    pub beat: TickOrigin,
+    /// True if the service terminates TLS itself.
     pub is_encrypted: bool,
-    /// Tells if edits can be saved.
+    /// Reports whether edits can be saved.
     pub health: Health,
-    /// The log of what happens without a token.
-    pub stranger_log: StrangerLog,
-    /// Places for files in memory. Without them, files that wait for their turn could take all memory.
-    pub files: Places,
-    /// Places for taking back the edits of an author, one for each document.
-    pub reverts: Places,
+    /// The log for unauthenticated activity.
+    pub stranger_log: UnauthenticatedLog,
+    /// Permits for in-memory files. Without them, queued files could exhaust memory.
+    pub files: PermitPool,
+    /// Permits for reverting an author's edits, one per document.
+    pub reverts: PermitPool,
     /// Limits slow work on whole documents.
     pub exports: ExportLimiter,
     /// Limits plain text exports, which are quick.
@@ -85,12 +85,12 @@ pub struct Service {
 }
 
 impl Service {
-    /// Makes the state of a service without open documents. `keys` check the tokens of clients.
-    pub fn new(client: Client, settings: &Settings, keys: Option<Keys>, store: Option<Store>) -> Service {
-        let history = store.map(|store| Arc::new(History::new(client.clone(), store)));
+    /// Creates the service state, with no open documents. `keys` verify client tokens.
+    pub fn new(client: Client, settings: &ServerSettings, keys: Option<Keys>, store: Option<Store>) -> Service {
+        let history = store.map(|store| Arc::new(HistoryStore::new(client.clone(), store)));
         let metrics = Arc::new(Metrics::default());
-        let memory = Arc::new(Memory::new(settings.memory));
-        let beat = Beat(Instant::now());
+        let memory = Arc::new(MemoryBudget::new(settings.memory));
+        let beat = TickOrigin(Instant::now());
         let catalog = Catalog::new(client.clone());
         let live_workbooks = Arc::new(LiveWorkbooks::default());
         let context = Context {
@@ -105,14 +105,14 @@ impl Service {
             save_every: settings.save_every,
             idle_after: settings.idle_after,
         };
-        let directory = Arc::new(Directory::new(context));
+        let directory = Arc::new(RoomRegistry::new(context));
         let auth = Arc::new(Auth::new(client.clone(), keys, settings.auth.allowed_origins.clone()));
         Service {
             health: Health::new(client.clone()),
             oidc: settings.auth.oidc.clone().map(|oidc| (oidc, Semaphore::new(SIGN_INS_MAX))),
             notifications: Notifications::default(),
             watcher_quotas: Arc::default(),
-            finder: Finder::new(client.clone()),
+            finder: DocumentFinder::new(client.clone()),
             beat,
             catalog,
             history,
@@ -123,30 +123,30 @@ impl Service {
             metrics,
             data: settings.data.clone(),
             is_encrypted: settings.tls.is_some(),
-            stranger_log: StrangerLog::default(),
-            files: Places::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
-            reverts: Places::new(FILES_HELD_MAX, 1),
+            stranger_log: UnauthenticatedLog::default(),
+            files: PermitPool::new(FILES_HELD_MAX, PERSON_FILES_HELD_MAX),
+            reverts: PermitPool::new(FILES_HELD_MAX, 1),
             exports: ExportLimiter::for_long_work(),
             live_workbooks,
             text_exports: ExportLimiter::for_text(),
         }
     }
 
-    /// Waits for a turn of work that takes a thread for a long time.
+    /// Acquires a permit for long blocking work.
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] if too many wait already, or the turn does not come in time.
-    pub async fn turn(&self, claims: &Claims) -> Result<Place, CatalogError> {
-        self.exports.take(claims.holder()).await
+    /// [`CatalogError::Busy`] if the queue is full or the wait times out.
+    pub async fn acquire_work_permit(&self, claims: &Claims) -> Result<PoolPermit, CatalogError> {
+        self.exports.acquire(claims.holder()).await
     }
 
-    /// Makes something of the current document, on another thread.
+    /// Processes the current document on another thread.
     ///
     /// # Errors
     ///
-    /// [`CatalogError`] if the document does not exist, is damaged or too big, or the cluster fails.
-    /// [`CatalogError::Busy`] if no memory for a copy is free in time. Also the error of `make`.
+    /// [`CatalogError`] if the document does not exist, is corrupt or too big, or the cluster fails.
+    /// [`CatalogError::Busy`] if waiting for memory for a copy times out. Also any error from `make`.
     pub async fn export<T: Send + 'static>(
         &self,
         id: &DocumentId,
@@ -156,7 +156,7 @@ impl Service {
             Some(document) => document,
             None => self.load(id).await?,
         };
-        let permit = self.memory.copy(document.weight).await?;
+        let permit = self.memory.reserve_copy(document.weight).await?;
         let make = move |document| {
             let _permit = permit;
             make(document)
@@ -165,7 +165,7 @@ impl Service {
         task::spawn_blocking(move || make(document)).await.map_err(damaged)?.map_err(CatalogError::from)
     }
 
-    /// Returns kind and options of a document that [`Service::export`] finds. Loads nothing.
+    /// Returns the kind and options of a document that [`Service::export`] would find, without loading it.
     ///
     /// # Errors
     ///
@@ -173,29 +173,28 @@ impl Service {
     /// cluster fails.
     pub async fn options(&self, id: &DocumentId) -> Result<DocumentOptions, CatalogError> {
         match self.catalog.find(id).await? {
-            Found::Document(meta) => Ok(meta.options()),
-            // Somebody has begun to write it, and its first save is still to come.
-            Found::Nothing if self.directory.is_open(id) || self.has_content(id).await? => {
-                Ok(Kind::Text.into())
+            MetaLookup::Document(meta) => Ok(meta.options()),
+            // It has been edited, but not saved yet.
+            MetaLookup::Nothing if self.directory.is_open(id) || self.has_content(id).await? => {
+                Ok(DocumentKind::Text.into())
             }
-            Found::Nothing | Found::Deleted => Err(CatalogError::Unknown(id.clone())),
+            MetaLookup::Nothing | MetaLookup::Deleted => Err(CatalogError::Unknown(id.clone())),
         }
     }
 
-    /// Returns the metadata of a document. One that was written without being created gets it now, and does
-    /// not wait for its first save.
+    /// Returns a document's metadata. An implicitly created document gets it now rather than on first save.
     ///
     /// # Errors
     ///
     /// There is no such document, or the cluster fails.
     pub async fn info(&self, id: &DocumentId) -> Result<Meta, CatalogError> {
-        if self.catalog.find(id).await? == Found::Nothing && self.has_content(id).await? {
+        if self.catalog.find(id).await? == MetaLookup::Nothing && self.has_content(id).await? {
             self.catalog.adopt(id).await?;
         }
         self.catalog.info(id).await
     }
 
-    /// Deletes a document, and closes it in all services. With an object store, it goes into the trash.
+    /// Deletes a document and closes it in all services. With an object store, it moves to the trash.
     ///
     /// # Errors
     ///
@@ -204,19 +203,19 @@ impl Service {
     pub async fn delete(&self, id: &DocumentId, by: &Claims) -> Result<(), CatalogError> {
         let meta = self.info(id).await?;
         if let Some(history) = &self.history {
-            // A text that was just written by `SET` is in no log yet. A full cluster refuses to take it, and
-            // must still delete.
-            let _ = foreign::take(&self.catalog, &self.memory, id).await;
-            Comments::of(&self.client, id).put_in_trash(history, &meta).await?;
+            // Text just written with `SET` is not logged yet. A full cluster rejects it, but the deletion
+            // must still work.
+            let _ = external_write::ingest(&self.catalog, &self.memory, id).await;
+            Comments::for_document(&self.client, id).put_in_trash(history, &meta).await?;
             history.put_in_trash(&meta, by.author(), now_ms()).await?;
         }
         let links = self.auth.links.list(id, now_ms() / 1_000).await.unwrap_or_default();
         self.catalog.delete(&meta).await?;
-        self.directory.deleted(id).await;
+        self.directory.close_deleted(id).await;
         announce::deletion(&self.client, id).await;
-        self.auth.audit.record(by, Action::Deleted, Some(id), meta.title).await;
+        self.auth.audit.record(by, AuditAction::Deleted, Some(id), meta.title).await;
         for link in links {
-            self.revoked(&link.id).await;
+            self.record_revocation(&link.id).await;
         }
         Ok(())
     }
@@ -228,51 +227,51 @@ impl Service {
     /// The id is in use, or the cluster fails.
     pub async fn create(&self, meta: Meta) -> Result<Meta, CatalogError> {
         self.catalog.insert(&meta, Vec::new()).await?;
-        // A client that came too early has opened it as a plain text.
-        if meta.options() != Kind::Text.into() {
+        // A client that connected too early opened it as plain text.
+        if meta.options() != DocumentKind::Text.into() {
             self.directory.reload(&meta.id).await;
         }
         Ok(meta)
     }
 
-    /// Remembers that a link, a session or a member has ended, so that no backup brings it back.
-    pub async fn revoked(&self, id: &str) {
+    /// Records that a link, session or member was revoked, so no backup can restore it.
+    pub async fn record_revocation(&self, id: &str) {
         if let Some(history) = &self.history {
-            history.note_revoked(id).await;
+            history.record_revocation(id).await;
         }
     }
 
-    /// Ends the members and sessions again that a repair of the cluster has brought back.
+    /// Revokes members and sessions again if a cluster repair resurrected them.
     ///
     /// # Errors
     ///
     /// The object store or the cluster fails.
-    pub async fn repeat_removals(&self) -> Result<(), Failure> {
+    pub async fn reapply_revocations(&self) -> Result<(), Failure> {
         let Some(history) = &self.history else { return Ok(()) };
         let revoked = history.store.list(REVOKED).await?.into_iter().collect();
         let end = |team: &mut Team| {
-            team.end(&revoked);
+            team.revoke(&revoked);
             Ok(())
         };
-        Ok(self.auth.members.change(end).await?)
+        Ok(self.auth.members.update(end).await?)
     }
 
-    /// Says which slots the cluster cannot read, and which documents of the default workspace are in them.
+    /// Describes the unreadable slots, and the default workspace's documents in them.
     ///
     /// # Errors
     ///
     /// The cluster fails.
-    pub async fn damage(&self) -> Result<Option<String>, CatalogError> {
+    pub async fn corruption_report(&self) -> Result<Option<String>, CatalogError> {
         let slots = self.health.damaged_slots().await?;
         if slots.is_empty() {
             return Ok(None);
         }
-        let documents = match self.finder.damaged(DEFAULT_WORKSPACE).await {
-            Ok(ids) => format!("the documents {:?}", Vec::from_iter(ids.iter().map(DocumentId::as_str))),
-            Err(_) => "the list of documents".to_owned(),
+        let documents = match self.finder.unreadable_documents(DEFAULT_WORKSPACE).await {
+            Ok(ids) => format!("documents {:?}", Vec::from_iter(ids.iter().map(DocumentId::as_str))),
+            Err(_) => "the document list".to_owned(),
         };
         Ok(Some(format!(
-            "the slots {} are damaged, and with them {documents}: see `rustidocs-node repair --help`",
+            "slots {} are corrupt, affecting {documents}: see `rustidocs-node repair --help`",
             slots.join(", ")
         )))
     }
@@ -283,7 +282,7 @@ impl Service {
     }
 
     async fn load(&self, id: &DocumentId) -> Result<EncodedDocument, CatalogError> {
-        let found = foreign::take(&self.catalog, &self.memory, id).await?;
-        load::encoded(&self.client, &self.memory, id, found).await
+        let found = external_write::ingest(&self.catalog, &self.memory, id).await?;
+        load::load_encoded(&self.client, &self.memory, id, found).await
     }
 }

@@ -1,5 +1,4 @@
-//! The life of the service from start to stop: connects to the cluster, opens the endpoints, and waits for
-//! the signal to stop.
+//! The service lifecycle: connects to the cluster, opens the endpoints, and waits for a shutdown signal.
 
 use std::convert::Infallible;
 use std::io;
@@ -13,14 +12,14 @@ use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::tls::pem::BadPem;
 use rustix::process::{Resource, getrlimit, setrlimit};
 
-use crate::api::sockets::admission::{Budget, OPEN_FILES_NEEDED};
+use crate::api::sockets::admission::{ConnectionLimits, OPEN_FILES_NEEDED};
 use crate::api::sockets::certificate::Certificate;
 use crate::api::sockets::listener;
 use crate::api::{control, http};
 use crate::auth::{BadKey, Keys, first_link};
 use crate::cli::{admin, backup};
-use crate::config::Settings;
-use crate::local_node::machine::Machine;
+use crate::config::ServerSettings;
+use crate::local_node::machine::LocalMachine;
 use crate::local_node::{LocalNode, LocalNodeError};
 use crate::replica::Replicas;
 use crate::runtime::fetch::Failure;
@@ -28,36 +27,36 @@ use crate::runtime::health::{Health, HealthProblem};
 use crate::service::Service;
 use crate::store::history::store::Store;
 
-/// Time that the last edits have to be saved, after the rooms have closed.
+/// Time allowed for saving the last edits after the rooms close.
 const SETTLE_DEADLINE: Duration = Duration::from_secs(4);
 
-/// Reasons why the service does not start, or stops.
+/// Reasons why the service fails to start, or stops.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The cluster cannot be reached.
-    #[error("the cluster: {0}")]
+    #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
-    /// The service has stopped, and edits were not saved.
-    #[error("stopped with edits that are not saved ({0}); nobody was told that they are")]
+    /// The service stopped with unsaved edits.
+    #[error("stopped with unsaved edits ({0}); none of them were acknowledged as saved")]
     Unsaved(String),
-    /// The node beside the service does not start.
+    /// The local node failed to start.
     #[error(transparent)]
     LocalNode(#[from] LocalNodeError),
     /// The object store cannot be used.
     #[error("--objects: {0}")]
     Store(Failure),
-    /// A key of tokens cannot be used.
+    /// A token key is unusable.
     #[error("{0}")]
     Key(#[from] BadKey),
     /// The certificate cannot be used.
     #[error("--tls-cert and --tls-key: {0}")]
     Certificate(#[from] BadPem),
-    /// The address cannot be listened on, or the runtime cannot be made.
+    /// Binding the address or creating the runtime failed.
     #[error("{what}: {error}")]
     System {
         /// The operation that failed.
         what: String,
-        /// The system's error.
+        /// The OS error.
         error: io::Error,
     },
 }
@@ -66,8 +65,8 @@ pub enum StartError {
 ///
 /// # Errors
 /// The same as for [`run_until`].
-pub fn run(settings: Settings) -> Result<(), StartError> {
-    raise_open_files();
+pub fn run(settings: ServerSettings) -> Result<(), StartError> {
+    raise_open_file_limit();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .thread_name("service")
@@ -79,16 +78,16 @@ pub fn run(settings: Settings) -> Result<(), StartError> {
 /// Runs on the current runtime until `stop` returns a reason. Then it saves the open documents and returns.
 ///
 /// # Errors
-/// The address cannot be listened on, the cluster cannot be reached or has an unsafe setting, or edits
-/// were not saved at the end.
+/// The address cannot be bound, the cluster is unreachable or has an unsafe setting, or edits were unsaved at
+/// shutdown.
 pub async fn run_until(
-    settings: Settings,
+    settings: ServerSettings,
     stop: impl Future<Output = &'static str>,
 ) -> Result<(), StartError> {
     let certificate = settings.tls.clone().map(Certificate::read).transpose()?.map(Arc::new);
     let renewing = async {
         match &certificate {
-            Some(certificate) => Arc::clone(certificate).renew().await,
+            Some(certificate) => Arc::clone(certificate).reload_loop().await,
             None => std::future::pending().await,
         }
     };
@@ -99,7 +98,7 @@ pub async fn run_until(
     let address = listener.local_addr().unwrap_or(listen);
     let store = settings.objects.as_ref().map(Store::open).transpose().map_err(StartError::Store)?;
     let mut stop = pin!(stop);
-    // It is dropped last, so that the open documents can be saved before it stops.
+    // Dropped last, so open documents can be saved before it stops.
     let node = match &settings.data {
         Some(folder) => tokio::select! {
             biased;
@@ -119,18 +118,18 @@ pub async fn run_until(
     };
     let service = Arc::new(Service::new(client, &settings, keys, store));
     let requests = control::subscribe(&service.client).await?;
-    // Other problems pass by themselves.
-    if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.look().await {
+    // Other problems are transient.
+    if let Err(HealthProblem::Cluster(error @ ClientError::Unsafe { .. })) = service.health.check_settings().await {
         return Err(error.into());
     }
     service.catalog.webhooks.load().await;
     if let Some(secret) = new_secret {
-        first_link::tell(&service.auth, &secret, address, certificate.is_some()).await;
+        first_link::announce(&service.auth, &secret, address, certificate.is_some()).await;
     }
-    if !matches!(timeout(SETTLE_DEADLINE, service.repeat_removals()).await, Ok(Ok(()))) {
-        tracing::warn!("the members are not compared with the removals in the object store");
+    if !matches!(timeout(SETTLE_DEADLINE, service.reapply_revocations()).await, Ok(Ok(()))) {
+        tracing::warn!("failed to check the object store for removed members");
     }
-    if let Ok(Ok(Some(damage))) = timeout(SETTLE_DEADLINE, service.damage()).await {
+    if let Ok(Ok(Some(damage))) = timeout(SETTLE_DEADLINE, service.corruption_report()).await {
         tracing::error!("{damage}");
     }
     tracing::info!("Ready to accept connections on {address}");
@@ -139,21 +138,23 @@ pub async fn run_until(
     tokio::select! {
         biased;
         signal = &mut stop => tracing::info!(signal, "stopping"),
-        () = until_left(machine, &service.client) => tracing::info!("this machine has left its cluster, and stops"),
+        () = wait_until_left(machine, &service.client) => tracing::info!(
+            "this machine has left its cluster; shutting down"
+        ),
         never = service.health.run() => match never {},
-        never = revive(node.as_ref(), &service.health) => match never {},
-        () = listener::serve(listener, certificate.clone(), router, open_files(), &service.stranger_log) => {}
+        never = restart_failed_node(node.as_ref(), &service.health) => match never {},
+        () = listener::serve(listener, certificate.clone(), router, open_file_limit(), &service.stranger_log) => {}
         never = service.auth.refresh_keys() => match never {},
         never = service.catalog.webhooks.run() => match never {},
         never = service.notifications.run(&service.client) => match never {},
-        never = keep_history(&service) => match never {},
+        never = maintain_history(&service) => match never {},
         () = renewing => {}
         () = service.directory.check_snapshots() => {}
         () = control::serve(replicas, requests) => {}
     }
     service.directory.stop().await;
     check_all_saved(&service).await?;
-    tracing::info!("stopped; every open document is saved");
+    tracing::info!("stopped; all open documents were saved");
     Ok(())
 }
 
@@ -162,25 +163,25 @@ fn stopped_early(signal: &str) -> Result<(), StartError> {
     Ok(())
 }
 
-/// Carries out a backup or a restore. It is one more service of the cluster for a while, without clients.
+/// Runs a backup or restore, as a temporary extra service without clients.
 ///
 /// # Errors
 ///
-/// The cluster cannot be reached, the archive cannot be used, or a document is left out.
-pub fn run_task(mut settings: Settings, task: backup::Task) -> Result<(), Failure> {
+/// The cluster is unreachable, the archive is unusable, or a document was skipped.
+pub fn run_task(mut settings: ServerSettings, task: backup::BackupTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(async {
         let mut node = None;
         if let Some(data) = &settings.data
-            && LocalNode::running(data).await?.is_none()
+            && LocalNode::find_running(data).await?.is_none()
         {
-            task.check_folder(data)?;
+            task.check_data_dir(data)?;
         }
         let store = settings.objects.as_ref().map(Store::open).transpose()?;
         if let Some(data) = settings.data.clone() {
-            if let Some((machine, store)) = Machine::of(&data)?.zip(store.as_ref()) {
+            if let Some((machine, store)) = LocalMachine::load(&data)?.zip(store.as_ref()) {
                 machine.check_store(store).await?;
             }
-            if let Some(running) = LocalNode::running(&data).await? {
+            if let Some(running) = LocalNode::find_running(&data).await? {
                 settings.cluster = running;
             } else {
                 node = Some(LocalNode::start(&data, &settings.machine, store.as_ref()).await?);
@@ -195,10 +196,10 @@ pub fn run_task(mut settings: Settings, task: backup::Task) -> Result<(), Failur
     })
 }
 
-/// Waits until the last edits are saved. Edits that were given up earlier count as long as the cluster cannot
-/// save, because their authors could not send them again.
+/// Waits until the last edits are saved. Edits abandoned earlier count too while the cluster cannot save,
+/// because their authors could not resend them.
 async fn check_all_saved(service: &Service) -> Result<(), StartError> {
-    let settled = timeout(SETTLE_DEADLINE, service.client.settled()).await;
+    let settled = timeout(SETTLE_DEADLINE, service.client.wait_until_settled()).await;
     if settled == Ok(0) {
         return Ok(());
     }
@@ -209,24 +210,24 @@ async fn check_all_saved(service: &Service) -> Result<(), StartError> {
     }
 }
 
-async fn keep_history(service: &Service) -> Infallible {
+async fn maintain_history(service: &Service) -> Infallible {
     let Some(history) = &service.history else {
-        tracing::warn!("there are no versions and no trash: start the service with --objects");
+        tracing::warn!("version history and trash are disabled: start the service with --objects");
         return std::future::pending().await;
     };
     history.run().await
 }
 
-async fn until_left(machine: Option<&Machine>, client: &Client) {
+async fn wait_until_left(machine: Option<&LocalMachine>, client: &Client) {
     match machine {
-        Some(machine) => admin::until_left(machine, client).await,
+        Some(machine) => admin::wait_until_left(machine, client).await,
         None => std::future::pending().await,
     }
 }
 
-/// Restarts the node beside the service when it has failed to write, and its disk takes writes again.
-async fn revive(node: Option<&LocalNode>, health: &Health) -> Infallible {
-    let mut looks = health.looks();
+/// Restarts the local node after a write failure, once its disk is writable again.
+async fn restart_failed_node(node: Option<&LocalNode>, health: &Health) -> Infallible {
+    let mut looks = health.subscribe();
     while let Some(node) = node
         && looks.changed().await.is_ok()
     {
@@ -235,41 +236,40 @@ async fn revive(node: Option<&LocalNode>, health: &Health) -> Infallible {
             Err(HealthProblem::Cluster(ClientError::Disk(address))) if node.is_at(address)
         );
         if has_failed {
-            node.restart_if_there_is_room().await;
-            // What was seen meanwhile is about the old process.
+            node.restart_if_writable().await;
+            // Results from during the restart refer to the old process.
             looks.mark_unchanged();
         }
     }
     std::future::pending().await
 }
 
-/// Raises the limit of open files as far as necessary and allowed. The usual limit is 1,024.
-fn raise_open_files() {
+/// Raises the open file limit (typically 1,024) as far as needed and allowed.
+fn raise_open_file_limit() {
     let (mut limit, needed) = (getrlimit(Resource::Nofile), OPEN_FILES_NEEDED as u64);
     limit.current = limit.current.map(|current| current.max(needed).min(limit.maximum.unwrap_or(u64::MAX)));
-    // If the system refuses, the next lines tell.
+    // If the OS rejects this, the code below reports it.
     let _ = setrlimit(Resource::Nofile, limit);
-    let files = open_files();
+    let files = open_file_limit();
     if files < OPEN_FILES_NEEDED {
-        let connections = Budget::of(files).admitted;
-        tracing::warn!(files, needed, "the limit of open files allows only {connections} connections");
+        let connections = ConnectionLimits::from_file_limit(files).admitted;
+        tracing::warn!(files, needed, "the open file limit allows only {connections} connections");
     }
 }
 
-/// Number of files that the service may have open.
-fn open_files() -> usize {
+/// The service's open file limit.
+fn open_file_limit() -> usize {
     let limit = getrlimit(Resource::Nofile).current.filter(|_| !SIMULATED);
     limit.and_then(|files| usize::try_from(files).ok()).unwrap_or(OPEN_FILES_NEEDED)
 }
 
-/// Connects to the cluster. A node beside the service may take long to read its files, so the service tries
-/// again until the node has ended.
-async fn connect(settings: &Settings, node: Option<&LocalNode>) -> Result<Client, StartError> {
+/// Connects to the cluster. A local node may be slow to load its files, so this retries until the node exits.
+async fn connect(settings: &ServerSettings, node: Option<&LocalNode>) -> Result<Client, StartError> {
     let Some(node) = node else { return Ok(Client::connect(settings.cluster.clone()).await?) };
     loop {
         match Client::connect(node.client()).await {
             Ok(client) => return Ok(client),
-            // Another node has got the port, and the own one will say so.
+            // Another node has taken the port, which ours will report.
             Err(error @ ClientError::Auth { .. }) => {
                 node.check_start()?;
                 return Err(error.into());
@@ -280,12 +280,12 @@ async fn connect(settings: &Settings, node: Option<&LocalNode>) -> Result<Client
     }
 }
 
-/// Waits for the signal that stops the service, and returns its name.
+/// Waits for a shutdown signal and returns its name.
 async fn stop_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut term), Ok(mut int)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
-        tracing::error!("signals are not heard; only SIGKILL stops this process");
+        tracing::error!("failed to install signal handlers; only SIGKILL will stop this process");
         return std::future::pending().await;
     };
     tokio::select! {

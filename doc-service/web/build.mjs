@@ -1,7 +1,7 @@
-// Bundles the application into `dist/`, from where `doc-service/build.rs` embeds it into the service.
+// Bundles the app into `dist/`, which `doc-service/build.rs` embeds in the service.
 //
-// Names of files contain a hash of their content, so browsers may keep them for ever. Every file is there
-// three times: as it is, with gzip, and with brotli.
+// File names include a content hash, so browsers can cache them forever. Each file is written three times:
+// uncompressed, gzip and brotli.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -12,12 +12,12 @@ import { build } from 'esbuild'
 
 process.chdir(dirname(fileURLToPath(import.meta.url)))
 
-/** Where the service serves the files. It replaces `{ROOT}` by the way up from each page. */
+/** Asset URL prefix. The service replaces `{ROOT}` with each page's relative path to the root. */
 const ASSETS = '{ROOT}assets/'
 
 /**
- * Leaves out the parsers of HTML, CSS and JavaScript that CodeMirror's Markdown imports. Only its `markdown()`
- * needs them, which `text/markdown.ts` replaces. They would be a fifth of what a first visit loads.
+ * Drops the HTML, CSS and JavaScript parsers that CodeMirror's Markdown imports. Only its `markdown()` needs
+ * them, and `text/markdown.ts` replaces that. They would be a fifth of the initial download.
  */
 const markdownAlone = {
   name: 'markdown-alone',
@@ -31,7 +31,7 @@ const markdownAlone = {
   },
 }
 
-/** Keeps only the help of the table of functions, and a last column that marks the common ones. */
+/** Reduces the function table to its help text, plus a final column that flags common functions. */
 const helpAlone = {
   name: 'help-alone',
   setup(build) {
@@ -96,7 +96,8 @@ const page = readFileSync('src/index.html', 'utf8')
   )
 files.set('index.html', Buffer.from(page))
 
-// The service worker keeps this version of the page. Its script changes with every file, so browsers notice.
+// The service worker caches this version of the app. Its script changes when any file does, so browsers
+// update.
 const kept = [...files.keys()].filter(name => name !== 'index.html' && !name.startsWith('licences-')).sort()
 const version = createHash('sha256').update(page).update(kept.join()).digest('hex').slice(0, 8)
 const worker = await build({
@@ -109,7 +110,7 @@ const worker = await build({
 })
 addNamed('service-worker', 'js', Buffer.from(worker.outputFiles[0].contents))
 
-// A file that stays as it is keeps its time, and cargo embeds nothing anew.
+// Unchanged files keep their mtime, so cargo does not re-embed them.
 const written = new Set(['.gitignore'])
 mkdirSync('dist', { recursive: true })
 for (const [name, content] of files) {
@@ -147,8 +148,8 @@ function write(name, content) {
 }
 
 /**
- * Returns the scripts that the first one needs, and then those of texts and of sheets. The browser loads them
- * while the page asks the service what kind of document it has.
+ * Returns the entry script's dependencies, then the text and spreadsheet scripts. The browser preloads them
+ * while the app requests the document's kind.
  */
 function neededScripts() {
   const found = new Set()
@@ -169,7 +170,7 @@ function neededScripts() {
   return [...found].map(path => basename(path))
 }
 
-/** Returns the licences of all packages that are in the bundle. */
+/** Returns the licenses of all bundled packages. */
 function licences() {
   const packages = new Set()
   for (const input of Object.keys(metafile.inputs)) {

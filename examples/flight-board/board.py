@@ -50,7 +50,7 @@ def update_sheet(flights):
     edits = [] if any(map(any, rows)) else [*FIRST_EDITS]
     if not edits and rows[0] != HEADER:
         return print("Waiting for this first row:", *HEADER, file=sys.stderr)
-    # People may sort the sheet, so a flight is found by its name.
+    # Users can sort the sheet, so look up flights by name.
     found = {row[0]: (number, row) for number, row in enumerate(rows, 1)}
     for flight in flights:
         remark = f"New gate: {flight['announced']}" if "announced" in flight else ""
@@ -61,13 +61,13 @@ def update_sheet(flights):
             edits.append({"do": "append_rows", "values": [row], "raw": True})
             continue
         number, row = found[flight["id"]]
-        # Gates go only from the sheet to the cluster, so no older gate can replace what a person has typed.
+        # Gates sync only from the sheet to the cluster, so a stale gate never overwrites user input.
         if row[4] and row[4] != flight["gate"]:
             quorum.call("HSET", f"flight:{flight['id']}", "gate", row[4])
         if row[5:] != news:
             edits.append({"do": "set_values", "range": f"F{number}", "values": [news], "raw": True})
     if edits:
-        # The service refuses this if the sheet has changed since the read: the rows may have moved.
+        # The service rejects this if the sheet has changed since the read, as rows may have moved.
         ask("/flights/edits", edits, {"If-Match": revision})
 
 

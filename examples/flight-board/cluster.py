@@ -6,7 +6,7 @@ import time
 from redis.cluster import ClusterNode, RedisCluster
 from redis.exceptions import RedisClusterException, RedisError
 
-# redis-py logs a traceback for each attempt to reach a dead node. One line of ours is enough.
+# redis-py logs a traceback for each attempt to reach a dead node. Our one-line message is enough.
 logging.getLogger("redis").setLevel(logging.CRITICAL)
 
 
@@ -17,7 +17,7 @@ class Cluster:
         self.client = None
 
     def choose_level(self, connection):
-        # The level belongs to a connection, so each new one must be told.
+        # The level is per connection, so set it on each new one.
         connection.send_command("CLIENT", "CONSISTENCY", self.level)
         connection.read_response()
 
@@ -32,6 +32,6 @@ class Cluster:
                 return self.client.execute_command(*command)
             except (RedisError, RedisClusterException) as error:
                 print(f"Waiting for the cluster: {error}", file=sys.stderr)
-                # A new client finds the new primary. One of redis-py 4.3 can fail to do that by itself.
+                # A new client finds the new primary. In redis-py 4.3, an existing one may not.
                 self.client = None
                 time.sleep(0.25)

@@ -42,13 +42,13 @@ def advance(flight, now):
     key, status = f"flight:{flight['id']}", status_at(flight, now)
     stored = quorum.call("HGETALL", key)
     if status == "In the air":
-        # The next tick replaces a position, so a failover may lose it.
+        # The next tick overwrites the position, so losing it in a failover is fine.
         one.call("SET", f"position:{flight['id']}", json.dumps(position_at(flight, now)), "EX", 60)
     if status != stored.get("status"):
-        # People act on a status, so no failover may take it back.
+        # Users act on a status, so a failover must not roll it back.
         quorum.call("HSET", key, "status", status)
         print(flight["id"], status, flush=True)
-    # The gate belongs to people. The simulator answers in a field of its own, so it overwrites no gate.
+    # Users own the gate. The simulator responds in a separate field so that it never overwrites one.
     if stored["gate"] != stored.get("announced", flight["gate"]):
         quorum.call("HSET", key, "announced", stored["gate"])
         print(flight["id"], "moves to gate", stored["gate"], flush=True)
@@ -69,9 +69,9 @@ if now >= evening:
     now = MORNING
 while now < evening:
     next_tick = time.monotonic() + TICK_SECONDS
-    # Time stands still while the cluster is away, so no flight jumps.
+    # The clock pauses during a cluster outage, so flights do not jump.
     now += options.speed * TICK_SECONDS
-    # The clock is saved first, so a simulator that starts again is behind no status.
+    # Save the clock first, so that a restarted simulator never lags a status.
     quorum.call("SET", "flights:clock", now)
     for flight in flights:
         advance(flight, now)

@@ -1,13 +1,12 @@
-//! Measures the cost of an append for its caller:
-//! `cargo run --release -p persistence --example append_cost [SECONDS]`.
+//! Measures the caller-side cost of an append: `cargo run --release -p persistence --example append_cost
+//! [SECONDS]`.
 //!
-//! Threads append effects of the size of `SET key:000000012345 <100 bytes>` (157 bytes) to random slots, with
-//! `appendfsync everysec`. Each thread appends 500,000 a second, 64 at a time, while writer and syncer work.
+//! Threads append effects the size of `SET key:000000012345 <100 bytes>` (157 bytes) to random slots, with
+//! `appendfsync everysec`. Each appends 500,000 per second in batches of 64 while the writer and syncer run.
 //! The lock that a real caller holds is not measured.
 //!
-//! The times are nanoseconds of wall clock time in the appending thread. On a machine with fewer processors
-//! than threads, the mean includes the writer's share. The line "encode alone" is the same loop without a
-//! store.
+//! Times are wall-clock nanoseconds on the appending thread. With fewer CPUs than threads, the mean includes
+//! the writer's share. The "encode alone" line is the same loop without a store.
 
 #![allow(clippy::unwrap_used, reason = "a measurement fails by panicking")]
 
@@ -22,7 +21,7 @@ use shared::slot::Slot;
 fn main() {
     let seconds = std::env::args().nth(1).and_then(|seconds| seconds.parse().ok()).unwrap_or(3);
     let length = Duration::from_secs(seconds);
-    report("encode alone", &[encode_alone(length)]);
+    report("encode alone", &[encode_only(length)]);
     for threads in [1, 2] {
         let dir = std::env::temp_dir().join(format!("append-cost-{}-{threads}", std::process::id()));
         let (store, _) = Store::open(&Config::new(&dir), &()).unwrap();
@@ -48,10 +47,10 @@ fn main() {
     }
 }
 
-/// Appends in one batch: as many as one pipelined read of a connection brings.
+/// Appends per batch, matching one pipelined read from a connection.
 const BATCH: u64 = 64;
 
-/// Time between two batches of a thread: 500,000 appends a second.
+/// Interval between a thread's batches: 500,000 appends per second.
 const PACE: Duration = Duration::from_micros(128);
 
 /// Duration of each batch.
@@ -82,7 +81,7 @@ fn append(store: &Store, seed: u64, length: Duration) -> Cost {
     cost
 }
 
-fn encode_alone(length: Duration) -> Cost {
+fn encode_only(length: Duration) -> Cost {
     let (mut rng, mut key, value, mut bytes) = (Rng::from_seed(0), [b'0'; 12], [b'x'; 100], Vec::new());
     let (began, mut cost) = (Instant::now(), Cost::default());
     while began.elapsed() < length {

@@ -1,4 +1,4 @@
-//! The tests that the fuzz targets run with their bytes. The tests of the crate run them with random bytes.
+//! Bodies of the fuzz targets. The crate's tests also run them on random bytes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use persistence::parsing::{Items, Manifest};
-use persistence::{Config, Error, Fsync, History, Replay, Store};
+use persistence::{Config, Error, Fsync, LogHistory, Replay, Store};
 use shared::slot::Slot;
 
-/// Checks that the items of any payload stay within its bounds and follow each other without a gap.
+/// Checks that the items of any payload are contiguous and in bounds.
 pub fn items(payload: &[u8]) {
     let mut end = 0;
     for item in Items::new(payload) {
@@ -20,29 +20,29 @@ pub fn items(payload: &[u8]) {
     assert_eq!(end, payload.len());
 }
 
-/// Checks that bytes which are accepted as a manifest or a history have its exact form.
+/// Checks that any bytes accepted as a manifest or history are in canonical form.
 pub fn manifest(bytes: &[u8]) {
     let sealed = [bytes, format!("crc {:08x}\n", crc32fast::hash(bytes)).as_bytes()].concat();
     for bytes in [bytes, &sealed] {
         if let Ok(manifest) = Manifest::decode(bytes) {
             assert_eq!(manifest.encode().as_bytes(), bytes);
         }
-        if let Ok(history) = History::decode(bytes) {
+        if let Ok(history) = LogHistory::decode(bytes) {
             assert_eq!(history.encode().as_bytes(), bytes);
         }
     }
 }
 
-/// Uses any bytes as the log of range 0. The first byte selects their use: as the whole file, as records
-/// behind a valid header, or as such records with corrected offsets and CRCs.
+/// Uses arbitrary bytes as the log of range 0. The first byte selects the mode: the whole file, records after
+/// a valid header, or such records with corrected offsets and CRCs.
 pub fn log(bytes: &[u8]) {
     let Some((kind, bytes)) = bytes.split_first() else { return };
     let file = match kind % 3 {
         0 => bytes.to_vec(),
         1 => [&header()[..], bytes].concat(),
-        _ => [&header()[..], &put_right(bytes)].concat(),
+        _ => [&header()[..], &fix_offsets_and_crcs(bytes)].concat(),
     };
-    let folder = StoreFolder::new();
+    let folder = TempStoreDir::new();
     fs::write(folder.log(), &file).unwrap();
     let Ok((state, torn)) = recover(&folder.path) else { return };
     assert_eq!(torn, fs::metadata(folder.log()).unwrap().len() < file.len() as u64);
@@ -57,7 +57,7 @@ fn header() -> Vec<u8> {
     [&before[..], &crc.to_le_bytes(), &after].concat()
 }
 
-fn put_right(bytes: &[u8]) -> Vec<u8> {
+fn fix_offsets_and_crcs(bytes: &[u8]) -> Vec<u8> {
     let (mut bytes, mut at) = (bytes.to_vec(), 0);
     while let Some(length) = bytes.get(at + 4..at + 8) {
         let length = u32::from_le_bytes(length.try_into().unwrap()) as usize % 512;
@@ -90,27 +90,27 @@ impl Replay for Recorder {
     }
 }
 
-/// The recovered state. The second value is true if something was cut off.
+/// Returns the recovered state and whether anything was truncated.
 fn recover(path: &Path) -> Result<(State, bool), Error> {
     let recorder = Recorder::default();
     let config = Config { fsync: Fsync::No, ..Config::new(path) };
     let (store, report) = Store::open(&config, &recorder)?;
     drop(store);
-    Ok((recorder.0.into_inner().unwrap(), report.torn().count() > 0))
+    Ok((recorder.0.into_inner().unwrap(), report.torn_tails().count() > 0))
 }
 
-/// An empty store whose folder is removed when this is dropped.
-struct StoreFolder {
+/// An empty store whose directory is removed on drop.
+struct TempStoreDir {
     path: PathBuf,
 }
 
-impl StoreFolder {
-    fn new() -> StoreFolder {
+impl TempStoreDir {
+    fn new() -> TempStoreDir {
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_path_buf() } else { std::env::temp_dir() };
         let path = parent.join(format!("persistence-fuzz-{}", std::process::id()));
         recover(&path).unwrap();
-        StoreFolder { path }
+        TempStoreDir { path }
     }
 
     fn log(&self) -> PathBuf {
@@ -118,7 +118,7 @@ impl StoreFolder {
     }
 }
 
-impl Drop for StoreFolder {
+impl Drop for TempStoreDir {
     fn drop(&mut self) {
         if !std::thread::panicking() {
             let _ = fs::remove_dir_all(&self.path);

@@ -1,5 +1,5 @@
-//! Writes over several slots, and the mark of a store whose ranges do not fit together yet. FORMAT.md,
-//! "Writes over several slots".
+//! Multi-slot writes, and the marker for a store whose ranges are not yet consistent. See FORMAT.md, "Writes
+//! over several slots".
 
 use std::sync::atomic::Ordering;
 
@@ -7,13 +7,13 @@ use shared::slot::Slot;
 
 use crate::disk;
 use crate::error::Error;
-use crate::generation::Appended;
+use crate::generation::AppendOutcome;
 use crate::manifest::write_durably;
 use crate::store::Store;
 
 impl Store {
-    /// Appends the effects of one write over several slots. Recovery finds all of them or none. Call it under
-    /// the locks that order the writes of all these slots.
+    /// Appends the effects of one multi-slot write. Recovery restores all or none. The caller must hold the
+    /// locks that order writes to all these slots.
     ///
     /// # Errors
     ///
@@ -21,27 +21,27 @@ impl Store {
     pub fn append_atomic<'e>(
         &self,
         effects: impl IntoIterator<Item = (Slot, &'e [u8])>,
-    ) -> Result<Appended, Error> {
+    ) -> Result<AppendOutcome, Error> {
         let core = self.core();
         let all_ranges = core.all_ranges.lock();
         core.poison.check()?;
-        let mut appended = Appended { generation: self.generation(), backpressure: false };
+        let mut appended = AppendOutcome { generation: self.generation(), backpressure: false };
         for (slot, effect) in effects {
             let part = core.ranges[slot.range()].pending.lock().append_part(slot, effect);
-            appended.backpressure |= part.map_err(|_| self.refuse_item(slot))?.backpressure;
+            appended.backpressure |= part.map_err(|_| self.poison_on_bad_item(slot))?.backpressure;
         }
         drop(all_ranges);
-        core.appended(appended);
+        core.notify_append(appended);
         Ok(appended)
     }
 
-    /// Returns true between [`Store::mark_incomplete`] and [`Store::mark_complete`], also after a restart.
+    /// Returns true between [`Store::mark_incomplete`] and [`Store::mark_complete`], even across a restart.
     pub fn is_incomplete(&self) -> bool {
         self.core().incomplete.load(Ordering::Acquire)
     }
 
-    /// Records durably that the ranges may hold parts of writes from now on, because they are copied from
-    /// another node one by one. Blocks for the disk.
+    /// Durably records that ranges may now hold partial writes, because they are being copied from another
+    /// node one by one. Blocks on disk I/O.
     ///
     /// # Errors
     ///
@@ -56,8 +56,8 @@ impl Store {
         Ok(())
     }
 
-    /// Makes everything durable and removes the mark. No recovery cuts off what the logs hold now, whatever
-    /// it depends on. Blocks for the disk.
+    /// Makes everything durable and clears the marker. Recovery will never truncate the current log contents,
+    /// regardless of dependencies. Blocks on disk I/O.
     ///
     /// # Errors
     ///
@@ -66,7 +66,7 @@ impl Store {
         let core = self.core();
         if self.is_incomplete() {
             self.wait_durable_blocking(self.generation())?;
-            self.note_durable_ends()?;
+            self.record_durable_ends()?;
             disk::remove(&core.layout.incomplete())?;
             core.incomplete.store(false, Ordering::Release);
             disk::sync_dir(core.layout.dir()).inspect_err(|error| core.poison(error))?;

@@ -1,16 +1,16 @@
-//! Configuration of a store.
+//! Store configuration.
 
 use std::path::PathBuf;
 
-/// The fsync policy, Redis's `appendfsync`: it decides when written bytes become durable if nobody waits for
-/// them.
+/// The fsync policy (Redis's `appendfsync`): determines when written data becomes durable if no caller is
+/// waiting.
 ///
-/// [`Store::wait_durable`](crate::Store::wait_durable) starts an fsync at once under every policy.
+/// [`Store::wait_durable`](crate::Store::wait_durable) triggers an immediate fsync under every policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fsync {
-    /// An fsync after every group of effects. The caller waits for it before it replies.
+    /// Fsync after every group of effects. The caller waits for it before replying.
     Always,
-    /// An fsync once a second, if there are new bytes.
+    /// Fsync once per second if there is new data.
     EverySecond,
     /// No fsync: the operating system decides.
     No,
@@ -34,45 +34,43 @@ impl Fsync {
     }
 }
 
-/// The conditions under which the log of a range is due for rewriting. They are Redis's, applied to each
-/// range.
+/// Thresholds for rewriting a range's log. Same as Redis's, but applied per range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rewriting {
-    /// `auto-aof-rewrite-percentage`: the log must have at least this many percent of the length of the base.
-    /// 0 means never.
+pub struct RewritePolicy {
+    /// `auto-aof-rewrite-percentage`: minimum log size as a percentage of the base size. 0 means never.
     pub percentage: u32,
-    /// `auto-aof-rewrite-min-size`, bytes: the least size of the whole store. A range needs a sixteenth of
+    /// `auto-aof-rewrite-min-size`: minimum size of the whole store in bytes. A range needs a sixteenth of
     /// it.
     pub min_bytes: u64,
 }
 
-impl Default for Rewriting {
+impl Default for RewritePolicy {
     /// Redis's defaults: 100 percent, 64 MiB.
-    fn default() -> Rewriting {
-        Rewriting { percentage: 100, min_bytes: 64 * 1024 * 1024 }
+    fn default() -> RewritePolicy {
+        RewritePolicy { percentage: 100, min_bytes: 64 * 1024 * 1024 }
     }
 }
 
-/// Settings with which a store is opened.
+/// Options for opening a store.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// The directory; it is made if it is missing. Only one process at a time can have it open.
+    /// The directory, created if missing. Only one process can have it open at a time.
     pub dir: PathBuf,
     /// The fsync policy.
     pub fsync: Fsync,
-    /// The conditions for rewriting a range.
-    pub rewriting: Rewriting,
-    /// True if recovery cuts off the torn end that a crash left in a log. If false, a torn end is damage
+    /// Thresholds for rewriting a range.
+    pub rewriting: RewritePolicy,
+    /// Whether recovery truncates a torn log tail left by a crash. If false, a torn tail counts as corruption
     /// (`aof-load-truncated`).
     pub cut_torn: bool,
-    /// Damaged ranges that are left alone. They seem empty, and nothing may be appended to them.
+    /// Corrupt ranges to leave untouched. They appear empty and must not be appended to.
     pub skipped: Vec<usize>,
 }
 
 impl Config {
     /// Redis's defaults, in this directory.
     pub fn new(dir: impl Into<PathBuf>) -> Config {
-        let (fsync, rewriting) = (Fsync::EverySecond, Rewriting::default());
+        let (fsync, rewriting) = (Fsync::EverySecond, RewritePolicy::default());
         Config { dir: dir.into(), fsync, rewriting, cut_torn: true, skipped: Vec::new() }
     }
 }

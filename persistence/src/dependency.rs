@@ -1,18 +1,18 @@
-//! Dependencies between the logs of ranges. They make a write over several slots atomic: FORMAT.md, "Writes
-//! over several slots".
+//! Dependencies between range logs, which make multi-slot writes atomic. See FORMAT.md, "Writes over several
+//! slots".
 
 use shared::limits::RANGES;
 
 use crate::history::Offsets;
 use crate::record::{DEPENDENCY_SLOT, Items, RECORD_HEADER_BYTES, RecordHeader};
 
-/// Length of an encoded dependency, bytes.
+/// Size of an encoded dependency in bytes.
 pub(crate) const DEPENDENCY_BYTES: usize = 17;
 
-/// The condition under which a record counts: the log of a range reaches an offset.
+/// A condition for a record to be valid: a range's log must reach an offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Dependency {
-    /// Sum of the ends of all logs after the record's generation. It orders generations across ranges.
+    /// Sum of all log end offsets after the record's generation. Orders generations across ranges.
     pub(crate) order: u64,
     pub(crate) range: usize,
     pub(crate) end: u64,
@@ -47,8 +47,8 @@ impl Dependency {
     }
 }
 
-/// Fills in the dependencies of one generation. `places` has their positions in `records`, and `ends` the end
-/// of each log after the generation. They form a ring, so each of them depends on all others.
+/// Fills in one generation's dependencies. `places` holds their positions in `records`, and `ends` each log's
+/// end after the generation. They form a ring, so each depends on all the others.
 pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES], ends: &Offsets) {
     let order = ends.iter().sum();
     let ring = places.iter().enumerate().filter_map(|(range, place)| Some((range, (*place)?)));
@@ -58,7 +58,7 @@ pub(crate) fn fill_in(records: &mut [Vec<u8>], places: &[Option<usize>; RANGES],
     }
 }
 
-/// The offsets that the logs must reach before some records count.
+/// Offsets that the logs must reach for a set of records to be valid.
 #[derive(Debug, Default)]
 pub struct RequiredEnds(Offsets);
 
@@ -79,9 +79,9 @@ impl RequiredEnds {
     }
 }
 
-/// The greatest offsets, at most `ends`, up to which the logs hold only whole writes. Each range has a list
-/// of its dependencies, in order, with the offsets of their records.
-pub(crate) fn whole_ends(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
+/// Returns the highest offsets, at most `ends`, up to which the logs hold only complete writes. Takes each
+/// range's dependencies in order, with their record offsets.
+pub(crate) fn consistent_ends(mut ends: Offsets, dependencies: &[&[(u64, Dependency)]]) -> Offsets {
     loop {
         let broken = dependencies.iter().enumerate().find_map(|(range, list)| {
             let kept = list.iter().take_while(|(record, _)| *record < ends[range]);

@@ -1,10 +1,10 @@
-//! Errors of a store. Their texts name the file and the place in it.
+//! Store errors. Their messages include the file and offset.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// An error of a store.
+/// A store error.
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -13,12 +13,12 @@ pub enum Error {
     Io {
         /// The operation that failed, as in "cannot write".
         doing: &'static str,
-        /// The file or folder.
+        /// The file or directory.
         file: PathBuf,
-        /// The system's error. It is shared, because every waiting caller gets it.
+        /// The OS error, shared because every waiting caller receives it.
         source: Arc<io::Error>,
     },
-    /// Another process (or another store of this one) has the directory open.
+    /// Another process (or another store in this one) has the directory open.
     #[error("{}: in use by another process{}", dir.display(), owner.as_deref().map(|id| format!(" ({id})")).unwrap_or_default())]
     InUse {
         /// The directory.
@@ -26,70 +26,70 @@ pub enum Error {
         /// The process id found in the lock file.
         owner: Option<String>,
     },
-    /// The file differs from what was written, and a crash does not explain the difference.
+    /// The file is corrupt in a way that a crash cannot explain.
     #[error("{}: damaged at byte {offset}: {what}", file.display())]
     Damaged {
         /// The file.
         file: PathBuf,
-        /// Byte of the file, from 0.
+        /// Zero-based byte offset in the file.
         offset: u64,
-        /// The fault that was found.
+        /// Description of the problem.
         what: String,
     },
-    /// The file has a format version that this program does not know.
-    #[error("{}: format version {found} is not known (known: {known})", file.display())]
+    /// The file has an unsupported format version.
+    #[error("{}: unsupported format version {found} (supported: {known})", file.display())]
     Version {
         /// The file.
         file: PathBuf,
         /// The version in the file.
         found: u16,
-        /// The version that this program knows.
+        /// The supported version.
         known: u16,
     },
-    /// The caller refused an entry or effect during recovery.
-    #[error("{}: cannot replay what lies at byte {offset}: {reason}", file.display())]
+    /// The caller rejected an entry or effect during recovery.
+    #[error("{}: cannot replay the record at byte {offset}: {reason}", file.display())]
     Replay {
         /// The file.
         file: PathBuf,
-        /// Byte of the file at which the record begins.
+        /// Byte offset of the record in the file.
         offset: u64,
-        /// The reason that the caller gave.
+        /// The caller's reason.
         reason: String,
     },
-    /// A write or fsync failed before, or the store was closed. The store takes no more writes and
-    /// acknowledges nothing.
-    #[error("the store takes no more writes: {reason}")]
+    /// An earlier write or fsync failed, or the store was closed. It accepts no more writes and acknowledges
+    /// nothing.
+    #[error("the store no longer accepts writes: {reason}")]
     Poisoned {
         /// The first failure.
         reason: Arc<str>,
     },
-    /// The range is being rewritten already.
-    #[error("range {range} is being rewritten already")]
+    /// The range is already being rewritten.
+    #[error("range {range} is already being rewritten")]
     RewriteRunning {
         /// The range, 0 to 15.
         range: usize,
     },
-    /// The caller did not begin the dump of a slot, so the cut of the slot is missing.
+    /// The caller never started dumping a slot, so its cut is missing.
     #[error("slot {slot} was not dumped")]
     SlotNotDumped {
         /// The slot.
         slot: u16,
     },
-    /// The follower was cut off. It fell too far behind, or the log that it followed has restarted.
-    #[error("fell too far behind what was written")]
+    /// The follower was dropped because it fell too far behind or its log restarted.
+    #[error("fell too far behind the log")]
     Behind,
-    /// The records do not continue the log stream of the range, or are incomplete.
+    /// The records are incomplete or do not continue the range's log stream.
     #[error("range {range}: {what}")]
     Unfit {
         /// The range, 0 to 15.
         range: usize,
-        /// The fault that was found.
+        /// Description of the problem.
         what: &'static str,
     },
     /// No range has this number.
     #[error("there is no range {range}")]
     NoSuchRange {
-        /// The number that was given.
+        /// The requested number.
         range: usize,
     },
 }
@@ -100,12 +100,12 @@ impl Error {
     }
 }
 
-/// Adds the operation and the file to an error of the operating system.
-pub(crate) trait Doing<T> {
-    fn doing(self, doing: &'static str, file: &Path) -> Result<T, Error>;
+/// Adds the operation and file to an I/O error.
+pub(crate) trait IoContext<T> {
+    fn io_context(self, doing: &'static str, file: &Path) -> Result<T, Error>;
 }
 
-impl<T> Doing<T> for io::Result<T> {
+impl<T> IoContext<T> for io::Result<T> {
     fn doing(self, doing: &'static str, file: &Path) -> Result<T, Error> {
         self.map_err(|error| Error::Io { doing, file: file.to_path_buf(), source: Arc::new(error) })
     }

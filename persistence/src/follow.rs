@@ -1,7 +1,7 @@
-//! Followers of the log: replicas that get the records while the writer writes them.
+//! Log followers: replicas that receive records as they are written.
 //!
-//! The writer adds every run of records to one list, which exists only while there is a follower. A follower
-//! that falls further behind than [`FOLLOWED_BYTES_MAX`] is cut off, and must begin again from the files.
+//! The writer appends each run of records to a shared list, which exists only while there are followers. A
+//! follower that lags by more than [`FOLLOWED_BYTES_MAX`] is dropped and must restart from the files.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -13,12 +13,12 @@ use shared::slot::Slot;
 use crate::error::Error;
 use crate::generation::Generation;
 use crate::history::Offsets;
-use crate::record::records_of;
+use crate::record::parse_effects;
 use crate::state::Core;
 
-/// Records of one range, complete and written to its file.
+/// Complete records of one range, already written to its file.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Written {
+pub struct RecordRun {
     /// The range, 0 to 15.
     pub range: usize,
     /// Offset of the first record.
@@ -28,42 +28,42 @@ pub struct Written {
     generation: Generation,
 }
 
-impl Written {
-    /// Hands over each effect in order: its slot, its position in the log stream of the range, and its bytes.
+impl RecordRun {
+    /// Visits each effect in order, passing its slot, its position in the range's log stream, and its bytes.
     ///
     /// # Errors
     ///
     /// [`Error::Unfit`]: the bytes are not complete records.
-    pub fn each(&self, mut each: impl FnMut(Slot, u64, &[u8])) -> Result<(), Error> {
-        let items = records_of(self.range, self.start, &self.bytes);
+    pub fn for_each_effect(&self, mut each: impl FnMut(Slot, u64, &[u8])) -> Result<(), Error> {
+        let items = parse_effects(self.range, self.start, &self.bytes);
         let items = items.map_err(|what| Error::Unfit { range: self.range, what })?;
         items.into_iter().for_each(|(slot, position, bytes)| each(slot, position, bytes));
         Ok(())
     }
 }
 
-/// State that the writer shares with all followers.
+/// State shared by the writer and all followers.
 #[derive(Debug)]
 pub(crate) struct Followers {
-    list: Mutex<List>,
+    list: Mutex<RunQueue>,
 }
 
 #[derive(Debug)]
-struct List {
-    /// Runs that some follower has not taken yet. The first has the number `first`.
-    runs: VecDeque<Arc<Written>>,
+struct RunQueue {
+    /// Runs not yet consumed by every follower, numbered from `first`.
+    runs: VecDeque<Arc<RecordRun>>,
     first: u64,
     bytes: usize,
-    /// End of the log stream of each range, as written.
+    /// Written end offset of each range's log stream.
     ends: Offsets,
-    /// The number of the run that each follower takes next.
+    /// Each follower's next run number.
     followers: BTreeMap<u64, u64>,
     next_follower: u64,
 }
 
 impl Followers {
     pub(crate) fn new(ends: Offsets) -> Followers {
-        let list = List {
+        let list = RunQueue {
             runs: VecDeque::new(),
             first: 0,
             bytes: 0,
@@ -74,37 +74,37 @@ impl Followers {
         Followers { list: Mutex::new(list) }
     }
 
-    /// Adds a generation that the writer has written: the records of each range that has some.
-    pub(crate) fn wrote<'r>(&self, generation: Generation, runs: impl Iterator<Item = (usize, &'r [u8])>) {
+    /// Publishes a written generation: the records of each range that has any.
+    pub(crate) fn publish<'r>(&self, generation: Generation, runs: impl Iterator<Item = (usize, &'r [u8])>) {
         let mut list = self.list.lock();
         for (range, bytes) in runs {
             let start = list.ends[range];
             list.ends[range] = start + bytes.len() as u64;
             if !list.followers.is_empty() {
                 list.bytes += bytes.len();
-                list.runs.push_back(Arc::new(Written { range, start, bytes: bytes.into(), generation }));
-                list.cut_off_slow();
+                list.runs.push_back(Arc::new(RecordRun { range, start, bytes: bytes.into(), generation }));
+                list.drop_slow_followers();
             }
         }
     }
 
-    /// Restarts the log stream of a range at this offset. All followers are cut off, as none can continue
-    /// from its data.
-    pub(crate) fn restarted(&self, range: usize, start: u64) {
+    /// Restarts a range's log stream at this offset. Drops all followers, since none can resume from its
+    /// data.
+    pub(crate) fn restart_range(&self, range: usize, start: u64) {
         let mut list = self.list.lock();
         list.ends[range] = start;
         list.followers.clear();
         list.trim();
     }
 
-    /// End of the log stream of each range, as written.
+    /// Written end offset of each range's log stream.
     pub(crate) fn ends(&self) -> Offsets {
         self.list.lock().ends
     }
 }
 
-impl List {
-    fn cut_off_slow(&mut self) {
+impl RunQueue {
+    fn drop_slow_followers(&mut self) {
         while self.bytes > FOLLOWED_BYTES_MAX
             && let Some(slowest) = self.followers.values().min().copied()
         {
@@ -113,7 +113,7 @@ impl List {
         }
     }
 
-    /// Drops the runs that every follower has taken.
+    /// Drops the runs that every follower has consumed.
     fn trim(&mut self) {
         let end = self.first + self.runs.len() as u64;
         let needed = self.followers.values().min().copied().unwrap_or(end);
@@ -126,44 +126,44 @@ impl List {
     }
 }
 
-/// News for a follower.
+/// New records for a follower.
 #[derive(Debug)]
-pub struct Batch {
+pub struct FollowerBatch {
     /// Runs written since the last batch, in order.
-    pub runs: Vec<Arc<Written>>,
-    /// The generation up to which this and the earlier batches hold everything.
+    pub runs: Vec<Arc<RecordRun>>,
+    /// The last generation fully covered by this and earlier batches.
     pub generation: Generation,
 }
 
-/// Follows the log from the moment at which the follower was made.
+/// Follows the log from the time of its creation.
 #[derive(Debug)]
-pub struct Follower {
+pub struct LogFollower {
     core: Arc<Core>,
     id: u64,
     starts: Offsets,
     told: Generation,
 }
 
-impl Follower {
-    pub(crate) fn new(core: &Arc<Core>) -> Follower {
+impl LogFollower {
+    pub(crate) fn new(core: &Arc<Core>) -> LogFollower {
         let mut list = core.followers.list.lock();
         let (id, next) = (list.next_follower, list.first + list.runs.len() as u64);
         list.next_follower += 1;
         list.followers.insert(id, next);
-        Follower { core: Arc::clone(core), id, starts: list.ends, told: Generation::NONE }
+        LogFollower { core: Arc::clone(core), id, starts: list.ends, told: Generation::NONE }
     }
 
-    /// Offset in each range at which the follower begins. Everything before it is in the files.
+    /// The follower's start offset in each range. Earlier data is in the files.
     pub fn starts(&self) -> &Offsets {
         &self.starts
     }
 
-    /// Returns the runs written since the last call; none, if nothing was written.
+    /// Returns the runs written since the last call, if any.
     ///
     /// # Errors
     ///
     /// [`Error::Behind`]: the follower was cut off. [`Error::Poisoned`].
-    pub fn take(&mut self) -> Result<Batch, Error> {
+    pub fn take(&mut self) -> Result<FollowerBatch, Error> {
         self.core.poison.check()?;
         // Read before the list, so that the list holds every run of this generation.
         let generation = self.core.written.reached();
@@ -175,20 +175,20 @@ impl Follower {
             list.runs.iter().skip(skip).take_while(|run| run.generation <= generation).cloned().collect();
         list.followers.insert(self.id, next + runs.len() as u64);
         list.trim();
-        Ok(Batch { runs, generation })
+        Ok(FollowerBatch { runs, generation })
     }
 
-    /// Waits until there are written runs that this follower has not taken.
+    /// Waits until this follower has unconsumed runs.
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`].
-    pub async fn written(&self) -> Result<(), Error> {
+    pub async fn wait_for_runs(&self) -> Result<(), Error> {
         self.core.written.wait(Generation(self.told.0 + 1), &self.core.poison).await
     }
 }
 
-impl Drop for Follower {
+impl Drop for LogFollower {
     fn drop(&mut self) {
         let mut list = self.core.followers.list.lock();
         list.followers.remove(&self.id);

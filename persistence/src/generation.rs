@@ -1,4 +1,4 @@
-//! Generations: how far writing and syncing have come, and the callers that wait for them.
+//! Generations: write and sync progress, and the callers waiting on it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -14,10 +14,10 @@ use crate::poison::Poison;
 pub struct Generation(pub(crate) u64);
 
 impl Generation {
-    /// The generation before every append. Waiting for it returns at once.
+    /// The generation before any append. Waiting for it returns immediately.
     pub const NONE: Generation = Generation(0);
 
-    /// Its number. Another process can use it as a name, for as long as this process lives.
+    /// Its number. Other processes can use it as an id for the lifetime of this process.
     pub fn number(self) -> u64 {
         self.0
     }
@@ -25,27 +25,26 @@ impl Generation {
 
 /// Result of an append.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Appended {
+pub struct AppendOutcome {
     /// Wait for this generation to know that the effect is written or durable.
     pub generation: Generation,
-    /// True if more than [`RANGE_PENDING_BYTES_MAX`](shared::limits::RANGE_PENDING_BYTES_MAX) bytes of the
-    /// range wait for the disk. Then hold back the reply and the client's next commands until the generation
-    /// is written.
+    /// True if the range has more than [`RANGE_PENDING_BYTES_MAX`](shared::limits::RANGE_PENDING_BYTES_MAX)
+    /// bytes pending. If so, delay the reply and the client's next commands until the generation is written.
     pub backpressure: bool,
 }
 
-/// The progress of one stage (written or durable), and the callers that wait for it.
+/// The progress of one stage (written or durable), and its waiters.
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub(crate) struct GenerationWatermark {
     reached: AtomicU64,
     tasks: watch::Sender<u64>,
     threads: Mutex<()>,
     moved: Condvar,
 }
 
-impl Progress {
-    pub(crate) fn new() -> Progress {
-        Progress {
+impl GenerationWatermark {
+    pub(crate) fn new() -> GenerationWatermark {
+        GenerationWatermark {
             reached: AtomicU64::new(0),
             tasks: watch::Sender::new(0),
             threads: Mutex::new(()),
@@ -58,20 +57,20 @@ impl Progress {
         Generation(self.reached.load(Ordering::Acquire))
     }
 
-    /// Sets the generation that is reached, and wakes all waiting callers. Generations come in order.
+    /// Advances to this generation and wakes all waiters. Generations are published in order.
     pub(crate) fn publish(&self, generation: Generation) {
         self.reached.store(generation.0, Ordering::Release);
         self.wake();
     }
 
-    /// Wakes all waiting callers, so that they check the poison.
+    /// Wakes all waiters so that they check for poisoning.
     pub(crate) fn wake(&self) {
         self.tasks.send_replace(self.reached.load(Ordering::Acquire));
         let _held = self.threads.lock();
         self.moved.notify_all();
     }
 
-    /// Waits as a task. Drop the future to stop waiting.
+    /// Waits asynchronously. Drop the future to cancel.
     pub(crate) async fn wait(&self, generation: Generation, poison: &Poison) -> Result<(), Error> {
         if self.reached() >= generation {
             return Ok(());
@@ -84,7 +83,7 @@ impl Progress {
         }
     }
 
-    /// Waits as a thread.
+    /// Waits, blocking the thread.
     pub(crate) fn wait_blocking(&self, generation: Generation, poison: &Poison) -> Result<(), Error> {
         let mut held = self.threads.lock();
         while self.reached() < generation {

@@ -1,28 +1,28 @@
-//! Names of files and folders.
+//! File and directory names.
 
 use std::path::{Path, PathBuf};
 
 use shared::limits::RANGES;
 
-/// The directory of a store.
+/// A store's directory.
 #[derive(Debug, Clone)]
-pub(crate) struct Layout {
+pub(crate) struct StoreLayout {
     dir: PathBuf,
-    /// Damaged ranges. Empty ones stand in for them, so that their files stay as they are.
+    /// Corrupt ranges. Empty placeholders are used instead, leaving their files untouched.
     skipped: Vec<usize>,
 }
 
-impl Layout {
-    pub(crate) fn new(dir: &Path) -> Layout {
-        Layout { dir: dir.to_path_buf(), skipped: Vec::new() }
+impl StoreLayout {
+    pub(crate) fn new(dir: &Path) -> StoreLayout {
+        StoreLayout { dir: dir.to_path_buf(), skipped: Vec::new() }
     }
 
-    pub(crate) fn without(self, ranges: &[usize]) -> Layout {
-        Layout { skipped: ranges.to_vec(), ..self }
+    pub(crate) fn with_skipped(self, ranges: &[usize]) -> StoreLayout {
+        StoreLayout { skipped: ranges.to_vec(), ..self }
     }
 
-    /// Folder of the empty ranges that stand in for damaged ones.
-    pub(crate) fn stand_ins(&self) -> PathBuf {
+    /// Directory of the empty placeholders for corrupt ranges.
+    pub(crate) fn placeholder_dir(&self) -> PathBuf {
         self.dir.join("stand-ins")
     }
 
@@ -35,12 +35,12 @@ impl Layout {
         self.dir.join("lock")
     }
 
-    /// Format file, written last when a store is made.
+    /// Format file, written last when a store is created.
     pub(crate) fn format(&self) -> PathBuf {
         self.dir.join("format")
     }
 
-    /// File with the history of the logs.
+    /// The log history file.
     pub(crate) fn history(&self) -> PathBuf {
         self.dir.join("history")
     }
@@ -59,29 +59,29 @@ impl Layout {
         self.dir.join("journal.new")
     }
 
-    /// File with the name of the store.
+    /// The store id file.
     pub(crate) fn id(&self) -> PathBuf {
         self.dir.join("id")
     }
 
-    pub(crate) fn range(&self, range: usize) -> RangeFolder {
+    pub(crate) fn range(&self, range: usize) -> RangeDir {
         debug_assert!(range < RANGES);
         let (name, stands_in) = (format!("range-{range:02}"), self.skipped.contains(&range));
-        let path = if stands_in { self.stand_ins().join(name) } else { self.dir.join(name) };
-        RangeFolder { path, range, stands_in }
+        let path = if stands_in { self.placeholder_dir().join(name) } else { self.dir.join(name) };
+        RangeDir { path, range, stands_in }
     }
 }
 
-/// The folder of one range.
+/// A range's directory.
 #[derive(Debug, Clone)]
-pub(crate) struct RangeFolder {
+pub(crate) struct RangeDir {
     pub(crate) path: PathBuf,
     pub(crate) range: usize,
-    /// True if the folder only stands in for that of a damaged range.
+    /// True if this is a placeholder for a corrupt range's directory.
     pub(crate) stands_in: bool,
 }
 
-impl RangeFolder {
+impl RangeDir {
     pub(crate) fn manifest(&self) -> PathBuf {
         self.path.join("manifest")
     }
@@ -99,31 +99,31 @@ impl RangeFolder {
     }
 }
 
-/// Meaning of a file name in the folder of a range.
+/// A parsed file name in a range directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Named {
+pub(crate) enum RangeFileName {
     Manifest,
     ManifestNew,
     Base(u64),
     Log(u64),
-    /// Not a file of the store: it is left alone.
+    /// Not a store file; left untouched.
     Foreign,
 }
 
-impl Named {
-    pub(crate) fn of(name: &str) -> Named {
+impl RangeFileName {
+    pub(crate) fn parse(name: &str) -> RangeFileName {
         match name.split_once('.') {
-            None if name == "manifest" => Named::Manifest,
-            Some(("manifest", "new")) => Named::ManifestNew,
-            Some(("base", number)) => canonical(number).map_or(Named::Foreign, Named::Base),
-            Some(("log", number)) => canonical(number).map_or(Named::Foreign, Named::Log),
-            _ => Named::Foreign,
+            None if name == "manifest" => RangeFileName::Manifest,
+            Some(("manifest", "new")) => RangeFileName::ManifestNew,
+            Some(("base", number)) => parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Base),
+            Some(("log", number)) => parse_canonical(number).map_or(RangeFileName::Foreign, RangeFileName::Log),
+            _ => RangeFileName::Foreign,
         }
     }
 }
 
-/// Parses a decimal number in its printed form: only digits, no leading zeros.
-pub(crate) fn canonical(text: &str) -> Option<u64> {
+/// Parses a canonical decimal number: digits only, no leading zeros.
+pub(crate) fn parse_canonical(text: &str) -> Option<u64> {
     let number = text.parse().ok()?;
     (u64::to_string(&number) == text).then_some(number)
 }
@@ -133,21 +133,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_of_a_range_are_told_from_foreign_ones() {
-        let folder = Layout::new(Path::new("/d")).range(3);
+    fn distinguishes_range_files_from_foreign_files() {
+        let folder = StoreLayout::new(Path::new("/d")).range(3);
         assert_eq!(folder.log(7), Path::new("/d/range-03/log.7"));
         for (name, named) in [
-            ("manifest", Named::Manifest),
-            ("manifest.new", Named::ManifestNew),
-            ("base.0", Named::Base(0)),
-            ("log.12", Named::Log(12)),
-            ("log.012", Named::Foreign),
-            ("log.+1", Named::Foreign),
-            ("log.", Named::Foreign),
-            ("log.7.bak", Named::Foreign),
-            ("notes", Named::Foreign),
+            ("manifest", RangeFileName::Manifest),
+            ("manifest.new", RangeFileName::ManifestNew),
+            ("base.0", RangeFileName::Base(0)),
+            ("log.12", RangeFileName::Log(12)),
+            ("log.012", RangeFileName::Foreign),
+            ("log.+1", RangeFileName::Foreign),
+            ("log.", RangeFileName::Foreign),
+            ("log.7.bak", RangeFileName::Foreign),
+            ("notes", RangeFileName::Foreign),
         ] {
-            assert_eq!(Named::of(name), named, "{name}");
+            assert_eq!(RangeFileName::parse(name), named, "{name}");
         }
     }
 }

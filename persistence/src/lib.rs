@@ -1,11 +1,11 @@
-//! Slot ranges on disk: logs, bases, manifests, recovery. This crate knows no command and no peer.
+//! Slot ranges on disk: logs, bases, manifests, recovery. This crate is unaware of commands and peers.
 //!
-//! `FORMAT.md` beside this crate describes the format, the assumptions about the disk, and why rewriting is
+//! The crate's `FORMAT.md` describes the format, the assumptions about the disk, and why rewriting is
 //! correct.
 //!
 //! # Examples
 //!
-//! A record is appended at once, and is on the disk later.
+//! An append returns immediately and reaches disk later.
 //!
 //! ```
 //! use persistence::{Config, Store};
@@ -23,36 +23,36 @@
 //! # Layout
 //!
 //! - [`Store`] (`store`): the API: open, append, wait, close. [`Config`] (`config`), [`Error`] (`error`).
-//!   `state`: the state that its parts share. `range`: the state of one range. `store_id`: the store's name.
-//! - `layout`: names of files and folders. `lock`: only one process uses a directory. `manifest`: the files
-//!   that count in a range.
-//! - `record`: records and their items. `record_buffer`: many items, encoded in place. `record_reader`: reads
-//!   them back. `header`: the first bytes of a file.
-//! - `log`: the pending buffer of a range, the writer that empties it, the reader, and rewriting into a new
-//!   base.
-//! - `atomic`: writes over several slots. `dependency`: the items that bind their parts together.
-//! - `base`: writer and reader of a base.
-//! - `recovery`: opens a directory as a store; [`RecoveryReport`]. [`check`] and [`repair`] deal with damage.
-//! - `follow`: followers of the log. `history`: the primaries that wrote it. `receive`: a range that comes
-//!   from another node. `unapplied`: the log of such a range.
-//! - `generation`: progress of writing and syncing. `sync`: group commit, in the `journal` or in the logs
-//!   themselves. `sync_threads`: syncs several files at once. `signal`: wakes the threads of `threads`. In a
-//!   simulation these are tasks.
-//! - `disk`: the steps on which crash safety depends. `poison`: refuses everything after a failed write or
-//!   fsync.
+//!   `state`: shared state. `range`: per-range state. `store_id`: the store's id.
+//! - `layout`: file and directory names. `lock`: exclusive access to a directory. `manifest`: a range's live
+//!   files.
+//! - `record`: records and their items. `record_buffer`: encodes items in place. `record_reader`: reads them
+//!   back. `header`: file headers.
+//! - `log`: a range's pending buffer, the writer that drains it, the reader, and rewriting into a new base.
+//! - `atomic`: multi-slot writes. `dependency`: the items that tie their parts together.
+//! - `base`: base writer and reader.
+//! - `recovery`: opens a directory as a store; [`RecoveryReport`]. [`check`] and [`repair`] handle
+//!   corruption.
+//! - `follow`: log followers. `history`: the primaries that wrote the log. `receive`: a range received from
+//!   another node. `unapplied`: the log of such a range.
+//! - `generation`: write and sync progress. `sync`: group commit, through the `journal` or the logs
+//!   themselves. `sync_threads`: syncs files in parallel. `signal`: wakes the threads in `threads`, which are
+//!   tasks in a simulation.
+//! - `disk`: the operations that crash safety depends on. `poison`: rejects everything after a failed write
+//!   or fsync.
 //!
 //! # The way of a write to the disk
 //!
 //! [`Store::append`] encodes the effect in place into the pending buffer of its range, under one uncontended
 //! mutex. It returns the [`Generation`] that will hold the effect.
 //!
-//! A thread ([`Store::start`]) takes all buffers, writes them, and publishes the generation as written.
-//! Another thread calls fdatasync, as the policy says or as soon as somebody waits, and publishes the
-//! generation as durable. Now [`Store::wait_durable`] returns.
+//! One thread ([`Store::start`]) takes all buffers, writes them, and publishes the generation as written.
+//! Another calls fdatasync, according to the policy or as soon as a caller waits, and publishes the
+//! generation as durable. [`Store::wait_durable`] then returns.
 //!
-//! `examples/append_cost.rs` measured the cost of an append, on two shared cores (AMD EPYC, Linux 6.18, ext4,
-//! `appendfsync everysec`). Each thread appended 500,000 effects of 157 bytes a second, over all slots. The
-//! median was 32 ns, of which 13 were the encoding itself. The mean was 45 ns, with one thread as with two.
+//! `examples/append_cost.rs` measured the cost of an append on two shared cores (AMD EPYC, Linux 6.18, ext4,
+//! `appendfsync everysec`). Each thread appended 500,000 157-byte effects per second across all slots. The
+//! median was 32 ns, of which 13 ns was encoding. The mean was 45 ns with either one or two threads.
 
 mod atomic;
 mod base;
@@ -89,28 +89,28 @@ mod unapplied;
 
 pub use base::SlotEntries;
 pub use base::new::RewriteReport;
-pub use config::{Config, Fsync, Rewriting};
+pub use config::{Config, Fsync, RewritePolicy};
 pub use dependency::RequiredEnds;
 pub use error::Error;
-pub use follow::{Batch, Follower, Written};
-pub use generation::{Appended, Generation};
-pub use history::{History, Offsets, STRETCH_ID_CHARS, Stretch};
+pub use follow::{FollowerBatch, LogFollower, RecordRun};
+pub use generation::{AppendOutcome, Generation};
+pub use history::{LogHistory, Offsets, STRETCH_ID_CHARS, Stretch};
 pub use log::backlog::Backlog;
 pub use log::piece::LogPiece;
 pub use log::rewrite::{Rewrite, RewriteStep, SlotDump};
-pub use log::writer::Writer;
+pub use log::writer::LogWriter;
 pub use range::RangeStatus;
-pub use receive::Receive;
-pub use recovery::repair::{Damage, Remedy, Repaired, check, repair, slots_of};
+pub use receive::RangeReceiver;
+pub use recovery::repair::{Damage, RepairMode, RepairReport, check, repair, slots_of};
 pub use recovery::{RangeReport, RecoveryReport, Replay, TornTail};
-pub use store::{Status, Store};
+pub use store::{StoreStatus, Store};
 pub use store_id::StoreId;
-pub use sync::{Syncer, When};
-pub use unapplied::Unapplied;
+pub use sync::{Syncer, NextSync};
+pub use unapplied::UnappliedRecords;
 
 /// Parsers for fuzz targets and property tests. They are not part of the stable API.
 #[doc(hidden)]
 pub mod parsing {
     pub use crate::manifest::Manifest;
-    pub use crate::record::{Item, Items};
+    pub use crate::record::{RecordItem, Items};
 }

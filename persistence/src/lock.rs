@@ -1,21 +1,21 @@
-//! The lock of a directory: only one process can use it.
+//! Restricts a directory to one process at a time.
 
 use std::io::{Seek, Write};
 
 use rustidocs_runtime::fs::{self, File, OpenOptions, TryLockError};
 
-use crate::error::{Doing, Error};
-use crate::layout::Layout;
+use crate::error::{IoContext, Error};
+use crate::layout::StoreLayout;
 
-/// The lock of a directory. It is held until this is dropped, or until the process ends in any way.
+/// A directory lock, held until dropped or until the process exits for any reason.
 #[derive(Debug)]
 pub(crate) struct DirectoryLock {
     _file: File,
 }
 
 impl DirectoryLock {
-    /// Takes the lock. Returns an error at once if another process holds it.
-    pub(crate) fn take(layout: &Layout) -> Result<DirectoryLock, Error> {
+    /// Acquires the lock. Fails immediately if another process holds it.
+    pub(crate) fn acquire(layout: &StoreLayout) -> Result<DirectoryLock, Error> {
         let path = layout.lock();
         let mut file = OpenOptions::new()
             .read(true)
@@ -23,7 +23,7 @@ impl DirectoryLock {
             .create(true)
             .truncate(false)
             .open(&path)
-            .doing("cannot open the lock", &path)?;
+            .io_context("cannot open the lock", &path)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
@@ -31,10 +31,9 @@ impl DirectoryLock {
                 let owner = owner.filter(|id| !id.is_empty() && id.len() <= 20);
                 return Err(Error::InUse { dir: layout.dir().to_path_buf(), owner });
             }
-            Err(TryLockError::Error(error)) => return Err(error).doing("cannot lock", &path),
+            Err(TryLockError::Error(error)) => return Err(error).io_context("cannot lock", &path),
         }
-        // The id is only for people to read. If the disk is too full to hold it, the store can still be
-        // opened.
+        // The id is only informational. The store still opens if the disk is too full to write it.
         let _ = file
             .set_len(0)
             .and_then(|()| file.rewind())

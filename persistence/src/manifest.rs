@@ -1,4 +1,4 @@
-//! The manifest of a range: it names the files that count. FORMAT.md, "Manifest".
+//! A range's manifest, which lists its live files. See FORMAT.md, "Manifest".
 
 use std::io::Write;
 use std::path::Path;
@@ -7,45 +7,45 @@ use rustidocs_runtime::fs::{self, File};
 use shared::limits::RANGES;
 
 use crate::disk;
-use crate::error::{Doing, Error};
-use crate::layout::{RangeFolder, canonical};
+use crate::error::{IoContext, Error};
+use crate::layout::{RangeDir, parse_canonical};
 
 const TITLE: &str = "rustidocs range manifest ";
 const VERSION: u16 = 1;
-/// The word for a range without a base.
+/// Keyword for a range without a base.
 const NONE: &str = "none";
-/// The word for a range that has no base yet, because it is still being received.
+/// Keyword for a range that has no base yet because it is still being received.
 const RECEIVING: &str = "receiving";
 
-/// Names the files of a range that count.
+/// Lists a range's live files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Manifest {
     /// The range, 0 to 15.
     pub range: usize,
-    /// Number and length (bytes) of the base, if there is one.
+    /// The base's number and size in bytes, if any.
     pub base: Option<(u64, u64)>,
     /// True while the range is being received from another node. It has no base yet and counts as empty.
     pub receiving: bool,
     /// Offset in the log stream where the first increment starts.
     pub start: u64,
-    /// Numbers of the increments in order; never empty.
+    /// Increment numbers, in order; never empty.
     pub logs: Vec<u64>,
     /// The log stream was durable up to this offset.
     pub reaches: u64,
 }
 
-/// The reason why bytes are not a manifest.
+/// A manifest decoding error.
 #[derive(Debug, PartialEq, Eq)]
-pub enum BadManifest {
-    /// The bytes do not have the exact form of a manifest.
+pub enum ManifestError {
+    /// The manifest is malformed.
     Form(&'static str),
-    /// The manifest is valid, but has this other version.
+    /// The manifest is valid but has an unsupported version.
     Version(u16),
 }
 
 impl Manifest {
-    /// The manifest of a range that has just been made.
-    pub(crate) fn first(range: usize) -> Manifest {
+    /// The manifest for a new range.
+    pub(crate) fn initial(range: usize) -> Manifest {
         Manifest { range, base: None, receiving: false, start: 0, logs: vec![1], reaches: 0 }
     }
 
@@ -62,113 +62,113 @@ impl Manifest {
         format!("{text}crc {crc:08x}\n")
     }
 
-    /// Reads a manifest. It accepts only the exact form that [`Manifest::encode`] writes.
+    /// Parses a manifest. Accepts only the exact output of [`Manifest::encode`].
     ///
     /// # Errors
     ///
-    /// [`BadManifest::Version`] if the version is unknown, [`BadManifest::Form`] for a wrong CRC or any other
-    /// form.
-    pub fn decode(bytes: &[u8]) -> Result<Manifest, BadManifest> {
-        let text = std::str::from_utf8(bytes).map_err(|_| BadManifest::Form("not a text"))?;
+    /// [`ManifestError::Version`] for an unknown version, [`ManifestError::Form`] for a bad CRC or malformed
+    /// input.
+    pub fn decode(bytes: &[u8]) -> Result<Manifest, ManifestError> {
+        let text = std::str::from_utf8(bytes).map_err(|_| ManifestError::Form("not valid UTF-8"))?;
         let body = text.len().checked_sub("crc 00000000\n".len()).and_then(|at| text.split_at_checked(at));
-        let (body, crc) = body.ok_or(BadManifest::Form("too short"))?;
+        let (body, crc) = body.ok_or(ManifestError::Form("too short"))?;
         if crc != format!("crc {:08x}\n", crc32fast::hash(body.as_bytes())) {
-            return Err(BadManifest::Form("wrong CRC"));
+            return Err(ManifestError::Form("wrong CRC"));
         }
         let mut lines = body.lines();
         let mut field = |name: &'static str| lines.next().and_then(|line| line.strip_prefix(name));
         let version = field(TITLE).and_then(|version| version.parse().ok());
         match version {
             Some(VERSION) => {}
-            Some(version) => return Err(BadManifest::Version(version)),
-            None => return Err(BadManifest::Form("wrong title")),
+            Some(version) => return Err(ManifestError::Version(version)),
+            None => return Err(ManifestError::Form("invalid header line")),
         }
-        let range = field("range ").and_then(canonical).ok_or(BadManifest::Form("wrong range"))?;
-        let base = field("base ").ok_or(BadManifest::Form("wrong base"))?;
-        let logs = field("logs ").ok_or(BadManifest::Form("wrong logs"))?;
-        let reaches = field("reaches ").and_then(canonical).ok_or(BadManifest::Form("wrong end"))?;
+        let range = field("range ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid range"))?;
+        let base = field("base ").ok_or(ManifestError::Form("invalid base"))?;
+        let logs = field("logs ").ok_or(ManifestError::Form("invalid logs"))?;
+        let reaches = field("reaches ").and_then(parse_canonical).ok_or(ManifestError::Form("invalid end"))?;
         let manifest = Manifest {
             range: usize::try_from(range).unwrap_or(usize::MAX),
             receiving: base == RECEIVING,
-            base: base_of(base).ok_or(BadManifest::Form("wrong base"))?,
-            start: logs.split(' ').next().and_then(canonical).ok_or(BadManifest::Form("wrong logs"))?,
-            logs: logs.split(' ').skip(1).map(canonical).collect::<Option<_>>().unwrap_or_default(),
+            base: parse_base(base).ok_or(ManifestError::Form("invalid base"))?,
+            start: logs.split(' ').next().and_then(parse_canonical).ok_or(ManifestError::Form("invalid logs"))?,
+            logs: logs.split(' ').skip(1).map(parse_canonical).collect::<Option<_>>().unwrap_or_default(),
             reaches,
         };
         if manifest.range >= RANGES {
-            return Err(BadManifest::Form("no such range"));
+            return Err(ManifestError::Form("no such range"));
         }
         if manifest.logs.is_empty() || !manifest.logs.is_sorted_by(|a, b| a < b) {
-            return Err(BadManifest::Form("wrong logs"));
+            return Err(ManifestError::Form("invalid logs"));
         }
         if manifest.encode().as_bytes() != bytes {
-            return Err(BadManifest::Form("not in its one form"));
+            return Err(ManifestError::Form("not in canonical form"));
         }
         Ok(manifest)
     }
 
-    /// Reads the manifest of a range. Returns `None` if there is no such file.
-    pub(crate) fn read(folder: &RangeFolder) -> Result<Option<Manifest>, Error> {
+    /// Reads a range's manifest. Returns `None` if the file does not exist.
+    pub(crate) fn read(folder: &RangeDir) -> Result<Option<Manifest>, Error> {
         let path = folder.manifest();
         let bytes = match fs::read(&path) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(error).doing("cannot read", &path),
+            Err(error) => return Err(error).io_context("cannot read", &path),
         };
         match Manifest::decode(&bytes) {
             Ok(manifest) if manifest.range == folder.range => Ok(Some(manifest)),
             Ok(manifest) => {
-                Err(Error::damaged(&path, 0, format!("the manifest is that of range {}", manifest.range)))
+                Err(Error::damaged(&path, 0, format!("the manifest belongs to range {}", manifest.range)))
             }
-            Err(BadManifest::Form(what)) => Err(Error::damaged(&path, 0, what)),
-            Err(BadManifest::Version(found)) => Err(Error::Version { file: path, found, known: VERSION }),
+            Err(ManifestError::Form(what)) => Err(Error::damaged(&path, 0, what)),
+            Err(ManifestError::Version(found)) => Err(Error::Version { file: path, found, known: VERSION }),
         }
     }
 
-    /// Reads the manifest of a range of a complete store. There must be one.
-    pub(crate) fn required(folder: &RangeFolder) -> Result<Manifest, Error> {
+    /// Reads a range's manifest, which must exist in a complete store.
+    pub(crate) fn read_required(folder: &RangeDir) -> Result<Manifest, Error> {
         Manifest::read(folder)?.ok_or_else(|| {
-            Error::damaged(&folder.manifest(), 0, "the file is missing, but the store was finished")
+            Error::damaged(&folder.manifest(), 0, "the file is missing, but the store was fully initialized")
         })
     }
 
-    /// Replaces the old manifest with this one, by a `rename` that survives a crash.
+    /// Replaces the old manifest with this one, using a crash-safe `rename`.
     ///
-    /// [`NotInstalled::Before`]: the old manifest still counts. [`NotInstalled::Unknown`]: after a crash,
-    /// either of them may count.
-    pub(crate) fn install(&self, folder: &RangeFolder) -> Result<(), NotInstalled> {
+    /// [`InstallError::Before`]: the old manifest still counts. [`InstallError::Unknown`]: after a crash,
+    /// either may be in effect.
+    pub(crate) fn install(&self, folder: &RangeDir) -> Result<(), InstallError> {
         let (new, path) = (folder.manifest_new(), folder.manifest());
-        write_durably(&new, self.encode().as_bytes()).map_err(NotInstalled::Before)?;
-        disk::rename(&new, &path).and_then(|()| disk::sync_dir(&folder.path)).map_err(NotInstalled::Unknown)
+        write_durably(&new, self.encode().as_bytes()).map_err(InstallError::Before)?;
+        disk::rename(&new, &path).and_then(|()| disk::sync_dir(&folder.path)).map_err(InstallError::Unknown)
     }
 
-    /// A new file number. No file named here has it, nor had any file that was named before.
+    /// Returns a file number never used by this or any earlier manifest.
     pub(crate) fn next_number(&self) -> u64 {
         let base = self.base.map_or(0, |(number, _)| number);
         self.logs.iter().copied().fold(base, u64::max) + 1
     }
 }
 
-/// A manifest was not put in place.
+/// A failure to install a manifest.
 #[derive(Debug)]
-pub(crate) enum NotInstalled {
+pub(crate) enum InstallError {
     Before(Error),
     Unknown(Error),
 }
 
-/// Writes a new file and waits until its bytes are durable. Its name is not durable yet.
+/// Writes a new file and syncs its data. Its directory entry is not durable yet.
 pub(crate) fn write_durably(path: &Path, bytes: &[u8]) -> Result<(), Error> {
-    let mut file = File::create(path).doing("cannot create", path)?;
-    file.write_all(bytes).doing("cannot write", path)?;
+    let mut file = File::create(path).io_context("cannot create", path)?;
+    file.write_all(bytes).io_context("cannot write", path)?;
     disk::sync_all(&file, path)
 }
 
-fn base_of(text: &str) -> Option<Option<(u64, u64)>> {
+fn parse_base(text: &str) -> Option<Option<(u64, u64)>> {
     if text == NONE || text == RECEIVING {
         return Some(None);
     }
     let (number, length) = text.split_once(' ')?;
-    Some(Some((canonical(number)?, canonical(length)?)))
+    Some(Some((parse_canonical(number)?, parse_canonical(length)?)))
 }
 
 #[cfg(test)]
@@ -189,18 +189,18 @@ mod tests {
     }
 
     #[test]
-    fn the_text_is_the_one_of_the_format() {
+    fn encoding_matches_documented_format() {
         let text = manifest().encode();
         let head = "rustidocs range manifest 1\nrange 3\nbase 7 4096\nlogs 12345 9 10\nreaches 99887\ncrc ";
         assert!(text.starts_with(head), "{text}");
         assert_eq!(Manifest::decode(text.as_bytes()), Ok(manifest()));
-        let first = Manifest::first(0);
+        let first = Manifest::initial(0);
         assert_eq!(Manifest::decode(first.encode().as_bytes()), Ok(first));
         assert_eq!(manifest().next_number(), 11);
     }
 
     #[test]
-    fn any_flipped_bit_and_any_cut_is_refused() {
+    fn rejects_any_bit_flip_or_truncation() {
         let text = manifest().encode().into_bytes();
         for bit in 0..text.len() * 8 {
             let mut flipped = text.clone();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_right_crc_does_not_excuse_a_wrong_form() {
+    fn rejects_malformed_manifest_with_valid_crc() {
         let sealed = |body: &str| format!("{body}crc {:08x}\n", crc32fast::hash(body.as_bytes()));
         let good = "rustidocs range manifest 1\nrange 3\nbase none\nlogs 0 1\nreaches 0\n";
         assert!(Manifest::decode(sealed(good).as_bytes()).is_ok());
@@ -232,12 +232,12 @@ mod tests {
             assert!(Manifest::decode(sealed(&good.replace(from, to)).as_bytes()).is_err(), "{to}");
         }
         let other = sealed(&good.replace("manifest 1", "manifest 2"));
-        assert_eq!(Manifest::decode(other.as_bytes()), Err(BadManifest::Version(2)));
+        assert_eq!(Manifest::decode(other.as_bytes()), Err(ManifestError::Version(2)));
     }
 
     proptest! {
         #[test]
-        fn what_is_decoded_is_encoded_to_the_same_bytes(
+        fn decoded_manifest_reencodes_identically(
             range in 0..RANGES, base in proptest::option::of(any::<(u64, u64)>()), receives: bool, start: u64, reaches: u64,
             logs in proptest::collection::btree_set(any::<u64>(), 1..5),
         ) {
@@ -247,7 +247,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_refused_or_are_the_one_form(bytes: Vec<u8>) {
+        fn decode_accepts_only_canonical_form(bytes: Vec<u8>) {
             if let Ok(manifest) = Manifest::decode(&bytes) {
                 prop_assert_eq!(manifest.encode().into_bytes(), bytes);
             }

@@ -1,9 +1,8 @@
-//! Poison: after a failed write or fsync, the store takes and acknowledges nothing more. The model is fjall's
-//! `poison.rs`.
+//! Poisoning: after a failed write or fsync, the store stops accepting and acknowledging writes. Modeled on
+//! fjall's `poison.rs`.
 //!
-//! The kernel reports a write-back error only once. So a second fsync may succeed although the bytes of the
-//! first are lost, and nothing is ever tried again. The program that runs the store ends its process or fails
-//! over.
+//! The kernel reports a writeback error only once, so a second fsync can succeed even though the data was
+//! lost. Nothing is ever retried: the process that runs the store exits or fails over.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -17,15 +16,15 @@ pub(crate) struct Poison {
 }
 
 impl Poison {
-    /// Refuses everything from now on. Only the first reason is kept.
+    /// Rejects all further operations. Only the first reason is kept.
     pub(crate) fn set(&self, reason: &str) {
         self.reason.get_or_init(|| Arc::from(reason));
         if !self.set.swap(true, Ordering::AcqRel) {
-            tracing::error!(reason, "the store takes no more writes");
+            tracing::error!(reason, "the store no longer accepts writes");
         }
     }
 
-    /// Refuses everything from now on because the store was closed. This is not a fault.
+    /// Rejects all further operations because the store was closed. This is not a failure.
     pub(crate) fn close(&self) {
         self.reason.get_or_init(|| Arc::from("the store was closed"));
         self.set.store(true, Ordering::Release);
@@ -56,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_reason_stays() {
+    fn keeps_the_first_reason() {
         let poison = Poison::default();
         assert!(poison.check().is_ok());
         poison.set("the disk is full");
@@ -64,7 +63,7 @@ mod tests {
         poison.close();
         assert_eq!(
             poison.check().unwrap_err().to_string(),
-            "the store takes no more writes: the disk is full"
+            "the store no longer accepts writes: the disk is full"
         );
     }
 }

@@ -7,52 +7,51 @@ use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::log::LogFile;
-use crate::log::pending::Pending;
+use crate::log::pending::PendingRecords;
 use crate::manifest::Manifest;
 
-/// Time until a range can be due again after its rewrite failed, for example on a full disk.
+/// Delay before retrying a failed rewrite, for example after a full disk.
 const REWRITE_RETRY: Duration = Duration::from_secs(60);
 
 /// One range. Aligned so that the mutexes of two ranges never share a cache line.
 #[derive(Debug)]
 #[repr(align(128))]
 pub(crate) struct Range {
-    /// Effects for the writer. The lock is taken while the caller holds its partition lock, and takes no
-    /// other lock itself.
-    pub(crate) pending: Mutex<Pending>,
-    /// Files with bytes that are written but not durable, and the offset up to which they are written.
-    pub(crate) unsynced: Mutex<Vec<Unsynced>>,
-    /// The manifest as it is on the disk.
+    /// Effects queued for the writer. A leaf lock, taken while the caller holds its partition lock.
+    pub(crate) pending: Mutex<PendingRecords>,
+    /// Files with unsynced data, and their written end offsets.
+    pub(crate) unsynced: Mutex<Vec<UnsyncedFile>>,
+    /// The on-disk manifest.
     pub(crate) manifest: Mutex<Manifest>,
-    /// Offset at which the growing increment starts.
+    /// Start offset of the active increment.
     pub(crate) increment_start: AtomicU64,
     /// Offset up to which the log stream is durable.
     pub(crate) durable_end: AtomicU64,
     /// Number of times that the log stream has restarted.
     pub(crate) restarts: AtomicU64,
     pub(crate) base_bytes: AtomicU64,
-    /// Bytes of all increments.
+    /// Total size of all increments in bytes.
     pub(crate) log_bytes: AtomicU64,
     pub(crate) rewriting: AtomicBool,
-    /// After a failed rewrite, the range is not due before this time.
+    /// Earliest time to retry a failed rewrite.
     pub(crate) retry_at: Mutex<Option<Instant>>,
 }
 
-/// A file with bytes that are not durable.
+/// A file with unsynced data.
 #[derive(Debug, Clone)]
-pub(crate) struct Unsynced {
+pub(crate) struct UnsyncedFile {
     pub(crate) log: Arc<LogFile>,
     pub(crate) end: u64,
-    /// The number of restarts of the log stream when the bytes were written.
+    /// The log stream's restart count at the time of the write.
     pub(crate) restarts: u64,
 }
 
 /// Sizes of one range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RangeStatus {
-    /// Length of the base, bytes.
+    /// Size of the base in bytes.
     pub base_bytes: u64,
-    /// Length of all increments, bytes.
+    /// Total size of all increments in bytes.
     pub log_bytes: u64,
     /// True while the range is being rewritten.
     pub rewriting: bool,
@@ -62,7 +61,7 @@ impl Range {
     /// A range whose log stream ends at `end`, with `log_bytes` bytes in all increments.
     pub(crate) fn new(manifest: Manifest, end: u64, log_bytes: u64) -> Range {
         Range {
-            pending: Mutex::new(Pending::new(end)),
+            pending: Mutex::new(PendingRecords::new(end)),
             unsynced: Mutex::new(Vec::new()),
             increment_start: AtomicU64::new(0),
             durable_end: AtomicU64::new(end),
@@ -76,21 +75,21 @@ impl Range {
     }
 
     /// Records that bytes were written to this file, up to this offset.
-    pub(crate) fn written(&self, log: &Arc<LogFile>, end: u64) {
+    pub(crate) fn mark_written(&self, log: &Arc<LogFile>, end: u64) {
         let mut unsynced = self.unsynced.lock();
         match unsynced.last_mut() {
             Some(last) if Arc::ptr_eq(&last.log, log) => last.end = end,
             _ => {
                 let restarts = self.restarts.load(Ordering::Acquire);
-                unsynced.push(Unsynced { log: Arc::clone(log), end, restarts });
+                unsynced.push(UnsyncedFile { log: Arc::clone(log), end, restarts });
             }
         }
     }
 
     /// Restarts the log stream at this offset, in a file that is still empty.
-    pub(crate) fn restarted(&self, start: u64) {
-        // The syncer records an end under the same lock, so it cannot record one of the old stream
-        // afterwards.
+    pub(crate) fn restart_at(&self, start: u64) {
+        // The syncer records end offsets under the same lock, so it cannot record one for the old stream
+        // after this.
         let mut unsynced = self.unsynced.lock();
         unsynced.clear();
         self.restarts.fetch_add(1, Ordering::AcqRel);
@@ -100,14 +99,14 @@ impl Range {
     }
 
     /// Records that these bytes of the log are durable.
-    pub(crate) fn synced(&self, file: &Unsynced) {
+    pub(crate) fn mark_synced(&self, file: &UnsyncedFile) {
         let _noted = self.unsynced.lock();
         if file.restarts == self.restarts.load(Ordering::Acquire) {
             self.durable_end.fetch_max(file.end, Ordering::Release);
         }
     }
 
-    pub(crate) fn rewrite_ended(&self, failed_at: Option<Instant>) {
+    pub(crate) fn finish_rewrite(&self, failed_at: Option<Instant>) {
         *self.retry_at.lock() = failed_at.map(|now| now + REWRITE_RETRY);
         self.rewriting.store(false, Ordering::Release);
     }

@@ -1,5 +1,5 @@
-//! Receives a range anew from another node: first its entries, slot by slot, and then the log stream from the
-//! dump of the first slot on. FORMAT.md, "Receiving a range".
+//! Receives a full copy of a range from another node: first its entries, slot by slot, then the log stream
+//! since the first slot was dumped. See FORMAT.md, "Receiving a range".
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -14,41 +14,38 @@ use crate::log::pending::NextLog;
 use crate::manifest::Manifest;
 use crate::state::Core;
 
-/// A range that is being received. Until [`Receive::finish`] it counts as empty, also after a crash or if
-/// this is dropped.
+/// A range being received. It counts as empty until [`RangeReceiver::finish`], even after a crash or a drop.
 #[derive(Debug)]
-pub struct Receive {
+pub struct RangeReceiver {
     new: NewBase,
 }
 
-impl Receive {
-    /// Deletes everything in the range, in memory and on disk, and begins its log stream at `start`. Blocks
-    /// for the disk.
-    pub(crate) fn begin(core: &Arc<Core>, range: usize, start: u64) -> Result<Receive, Error> {
+impl RangeReceiver {
+    /// Clears the range in memory and on disk, and starts its log stream at `start`. Blocks on disk I/O.
+    pub(crate) fn begin(core: &Arc<Core>, range: usize, start: u64) -> Result<RangeReceiver, Error> {
         let (new, log) = NewBase::create(core, range, |old, number| {
             let logs = vec![number];
             Some(Manifest { range: old.range, base: None, receiving: true, start, logs, reaches: start })
         })?;
         let next = NextLog { log: Arc::new(log), number: new.number(), restart: Some(start) };
         let switched = new.state().pending.lock().switch(next);
-        core.want_written(switched);
+        core.request_write(switched);
         core.wait_written_blocking(switched)?;
         new.remove_older();
-        Ok(Receive { new })
+        Ok(RangeReceiver { new })
     }
 
-    /// Begins a slot and takes its entries. They hold everything that the log stream did to the slot before
-    /// `cut`.
+    /// Starts a slot and returns a sink for its entries, which reflect all its effects before `cut`.
     pub fn begin_slot(&mut self, slot: Slot, cut: u64) -> SlotEntries<'_> {
         self.new.base.begin_slot(slot, cut)
     }
 
-    /// Takes more entries of the slot that was begun last.
-    pub fn same_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
-        self.new.base.same_slot(slot)
+    /// Returns a sink for more entries of the current slot.
+    pub fn continue_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
+        self.new.base.continue_slot(slot)
     }
 
-    /// Ends a slot. Writes the buffer to the file if it is long enough.
+    /// Finishes a slot. Flushes the buffer if it is large enough.
     ///
     /// # Errors
     ///
@@ -57,13 +54,12 @@ impl Receive {
         self.new.base.end_slot(slot)
     }
 
-    /// Returns true if the appended log stream has reached everything that the entries hold. Then the receipt
-    /// can be finished.
-    pub fn is_reached(&self) -> bool {
+    /// Returns true once the appended log has caught up with the entries, so the transfer can be finished.
+    pub fn is_caught_up(&self) -> bool {
         self.new.state().pending.lock().end() >= self.new.base.highest_cut()
     }
 
-    /// Makes entries and log durable, and makes the range count. Blocks for the disk.
+    /// Makes the entries and log durable, and activates the range. Blocks on disk I/O.
     ///
     /// # Errors
     ///
@@ -72,7 +68,7 @@ impl Receive {
         let written = self.new.base.finish()?;
         let core = Arc::clone(&self.new.core);
         let generation = Generation(core.open_generation.load(Ordering::Acquire));
-        core.want_durable(generation);
+        core.request_sync(generation);
         core.wait_durable_blocking(generation)?;
         self.new.install(written)
     }

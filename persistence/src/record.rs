@@ -6,26 +6,26 @@ use shared::slot::Slot;
 use crate::dependency::Dependency;
 use crate::header::HEADER_BYTES;
 
-/// Length of a record's header, bytes.
+/// Record header size in bytes.
 pub(crate) const RECORD_HEADER_BYTES: usize = 16;
 
-/// Length of an item's header, bytes.
+/// Item header size in bytes.
 pub(crate) const ITEM_HEADER_BYTES: usize = 6;
 
-/// Longest payload, bytes. A record takes one more item while it is shorter than its target.
+/// Maximum payload size in bytes. A record accepts another item while below its target size.
 const PAYLOAD_BYTES_MAX: usize = RECORD_BYTES_TARGET + ITEM_BYTES_MAX;
 
-/// The slot of the item that is the table of cuts.
+/// Reserved slot number for the cut table.
 pub(crate) const CUTS_SLOT: u16 = u16::MAX;
 
-/// The slot of an item that is a dependency.
+/// Reserved slot number for dependencies.
 pub(crate) const DEPENDENCY_SLOT: u16 = u16::MAX - 1;
 
 /// The first 16 bytes of a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RecordHeader {
     pub(crate) crc: u32,
-    /// Length of the payload, bytes.
+    /// Payload length in bytes.
     pub(crate) length: u32,
     pub(crate) offset: u64,
 }
@@ -38,13 +38,13 @@ impl RecordHeader {
         RecordHeader { crc: u32_at(0), length: u32_at(4), offset }
     }
 
-    /// Returns the reason why this header cannot stand at this offset, with this many bytes of the file after
-    /// it. `None`: it can.
-    pub(crate) fn refuse(&self, offset: u64, remaining: u64) -> Option<&'static str> {
+    /// Returns why this header is invalid at this offset with `remaining` bytes left in the file, or `None`
+    /// if it is valid.
+    pub(crate) fn invalid_reason(&self, offset: u64, remaining: u64) -> Option<&'static str> {
         if !is_payload_length(self.length) {
-            Some("no record has such a length")
+            Some("invalid record length")
         } else if self.offset != offset {
-            Some("the record has another offset")
+            Some("record offset mismatch")
         } else if u64::from(self.length) > remaining {
             Some("the record is longer than the rest of the file")
         } else {
@@ -52,9 +52,8 @@ impl RecordHeader {
         }
     }
 
-    /// Returns true if these bytes can begin the header of a record at this offset. There may be fewer than
-    /// 16 of them.
-    pub(crate) fn may_begin_with(bytes: &[u8], offset: u64) -> bool {
+    /// Returns true if these bytes, possibly fewer than 16, can start a record header at this offset.
+    pub(crate) fn is_valid_prefix(bytes: &[u8], offset: u64) -> bool {
         let length = bytes.get(4..).and_then(|rest| rest.first_chunk());
         length.is_none_or(|length| is_payload_length(u32::from_le_bytes(*length)))
             && bytes.get(8..).is_none_or(|rest| offset.to_le_bytes().starts_with(rest))
@@ -65,19 +64,19 @@ fn is_payload_length(length: u32) -> bool {
     (ITEM_HEADER_BYTES..=PAYLOAD_BYTES_MAX).contains(&(length as usize))
 }
 
-/// Offset in the log stream of this byte of a file. `start` is the offset of the file's first record.
+/// Converts a file position to a log stream offset. `start` is the offset of the file's first record.
 pub(crate) fn offset_at(byte: u64, start: u64) -> u64 {
-    // Wraps instead of overflowing: only damage gives a start near the largest number, and then no record is
+    // Wrap instead of overflowing: only corruption yields a start near the maximum, and then no record is
     // valid.
     start.wrapping_add(byte - HEADER_BYTES as u64)
 }
 
-/// The right CRC for a record with this payload and header. The CRC in the header is ignored.
+/// Computes a record's CRC from its header and payload, ignoring the header's CRC field.
 pub(crate) fn crc_of(header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 {
     crc_with_length(RecordHeader::decode(header).length, header, payload)
 }
 
-/// The right CRC for a record of this length. The length in the header is ignored.
+/// Computes a record's CRC using this length instead of the header's.
 pub(crate) fn crc_with_length(length: u32, header: &[u8; RECORD_HEADER_BYTES], payload: &[u8]) -> u32 {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(&length.to_le_bytes());
@@ -100,9 +99,9 @@ pub(crate) fn seal(mut records: &mut [u8]) {
 /// An effect: its slot, its position in the log stream, and its bytes.
 pub(crate) type LocatedEffect<'a> = (Slot, u64, &'a [u8]);
 
-/// The effects of complete records that continue the log stream of a range at `offset`. The error names the
-/// fault.
-pub(crate) fn records_of(
+/// Parses the effects from complete records that continue a range's log stream at `offset`, or returns an
+/// error message.
+pub(crate) fn parse_effects(
     range: usize,
     offset: u64,
     mut records: &[u8],
@@ -110,7 +109,7 @@ pub(crate) fn records_of(
     let (mut items, mut offset) = (Vec::new(), offset);
     while let Some((raw, rest)) = records.split_first_chunk::<RECORD_HEADER_BYTES>() {
         let header = RecordHeader::decode(raw);
-        header.refuse(offset, rest.len() as u64).map_or(Ok(()), Err)?;
+        header.invalid_reason(offset, rest.len() as u64).map_or(Ok(()), Err)?;
         let (payload, next) = rest.split_at(header.length as usize);
         if crc_of(raw, payload) != header.crc {
             return Err("the record's CRC is wrong");
@@ -128,22 +127,22 @@ pub(crate) fn records_of(
         }
         (records, offset) = (next, first + payload.len() as u64);
     }
-    if records.is_empty() { Ok(items) } else { Err("the record's header is cut") }
+    if records.is_empty() { Ok(items) } else { Err("the record's header is truncated") }
 }
 
 /// One effect or entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Item<'a> {
+pub struct RecordItem<'a> {
     /// The slot as written. The reader checks that it belongs to the range.
     pub slot: u16,
-    /// Byte of the payload at which the item begins.
+    /// The item's byte offset in the payload.
     pub at: usize,
-    /// Bytes that the caller encoded.
+    /// The bytes encoded by the caller.
     pub bytes: &'a [u8],
 }
 
-/// The items of a record's payload, in order. If an item does not fit, the iterator returns its place as an
-/// error, and ends.
+/// Iterates over the items in a record's payload. If one overruns it, yields its position as an error and
+/// stops.
 #[derive(Debug, Clone)]
 pub struct Items<'a> {
     payload: &'a [u8],
@@ -158,7 +157,7 @@ impl<'a> Items<'a> {
 }
 
 impl<'a> Iterator for Items<'a> {
-    type Item = Result<Item<'a>, usize>;
+    type Item = Result<RecordItem<'a>, usize>;
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
@@ -167,7 +166,7 @@ impl<'a> Iterator for Items<'a> {
         let item = rest.split_first_chunk::<ITEM_HEADER_BYTES>().and_then(|(header, rest)| {
             let [slot_low, slot_high, length @ ..] = *header;
             let bytes = rest.get(..u32::from_le_bytes(length) as usize)?;
-            Some(Item { slot: u16::from_le_bytes([slot_low, slot_high]), at, bytes })
+            Some(RecordItem { slot: u16::from_le_bytes([slot_low, slot_high]), at, bytes })
         });
         self.at = item.map_or(self.payload.len(), |item| at + ITEM_HEADER_BYTES + item.bytes.len());
         Some(item.ok_or(at))
@@ -185,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn items_are_read_in_order_with_their_places() {
+    fn yields_items_in_order_with_positions() {
         let payload = [item(7, b"one"), item(16_383, b""), item(0, b"three")].concat();
         let items: Vec<_> = Items::new(&payload).collect::<Result<_, _>>().unwrap();
         let read: Vec<_> = items.iter().map(|item| (item.slot, item.at, item.bytes)).collect();
@@ -193,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn an_item_that_does_not_fit_ends_the_payload_and_names_its_place() {
+    fn overrunning_item_ends_iteration_with_its_position() {
         let mut payload = [item(7, b"one"), item(8, b"two")].concat();
         payload.pop();
         let read: Vec<_> = Items::new(&payload).map(|item| item.map(|item| item.slot)).collect();
@@ -202,7 +201,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_payload_is_walked_within_its_bounds(payload in proptest::collection::vec(any::<u8>(), 0..200)) {
+        fn iteration_stays_in_bounds_for_any_payload(payload in proptest::collection::vec(any::<u8>(), 0..200)) {
             let mut end = 0;
             for item in Items::new(&payload) {
                 let Ok(item) = item else { break };

@@ -1,22 +1,22 @@
-//! A buffer of records whose items are encoded in place. The records still lack their CRC.
+//! A buffer of records whose items are encoded in place. CRCs are not set yet.
 
 use shared::limits::{ITEM_BYTES_MAX, RECORD_BYTES_TARGET};
 
 use crate::record::{ITEM_HEADER_BYTES, RECORD_HEADER_BYTES};
 
-/// New records for one file. Items are added to the last record until it is long enough.
+/// New records for one file. Items are added to the last record until it is full.
 #[derive(Debug, Default)]
 pub(crate) struct RecordBuffer {
     bytes: Vec<u8>,
-    /// Position in `bytes` at which the last record begins.
+    /// Start of the last record in `bytes`.
     record: usize,
     /// Offset of `bytes[0]`.
     start: u64,
-    /// True if the last record is sealed. Then it takes no more items.
+    /// True if the last record is sealed and accepts no more items.
     closed: bool,
 }
 
-/// The encoded item is too long for its length field, or the encoder removed bytes that were there before.
+/// The encoded item is too long for its length field, or the encoder removed existing bytes.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct BadItem;
 
@@ -26,10 +26,10 @@ impl RecordBuffer {
         RecordBuffer { bytes: Vec::new(), record: 0, start, closed: false }
     }
 
-    /// Adds an item: `encode` appends its bytes. After an error, or a panic of `encode`, nothing was added.
+    /// Adds an item; `encode` appends its bytes. Nothing is added on error or if `encode` panics.
     #[inline]
     pub(crate) fn push(&mut self, slot: u16, encode: impl FnOnce(&mut Vec<u8>)) -> Result<(), BadItem> {
-        let mut open = Unfinished { len: self.bytes.len(), record: self.record, buffer: self, done: false };
+        let mut open = RollbackGuard { len: self.bytes.len(), record: self.record, buffer: self, done: false };
         let buffer = &mut *open.buffer;
         if buffer.bytes.len() - buffer.record >= RECORD_BYTES_TARGET
             || buffer.bytes.is_empty()
@@ -46,7 +46,7 @@ impl RecordBuffer {
         else {
             return Err(BadItem);
         };
-        // The lengths fit: an item has at most ITEM_BYTES_MAX, and a record at most RECORD_BYTES_TARGET more.
+        // The lengths fit: an item is at most ITEM_BYTES_MAX, and a record at most RECORD_BYTES_TARGET more.
         // `limits` asserts this.
         buffer.bytes[at + 2..at + 6].copy_from_slice(&(length as u32).to_le_bytes());
         let (record, payload) = (buffer.record, end - buffer.record - RECORD_HEADER_BYTES);
@@ -56,7 +56,7 @@ impl RecordBuffer {
         Ok(())
     }
 
-    /// Adds complete, sealed records. The first must have the offset at which the buffer ends.
+    /// Appends complete, sealed records. The first must start at the buffer's end offset.
     pub(crate) fn append_sealed(&mut self, records: &[u8]) {
         self.bytes.extend_from_slice(records);
         self.closed = true;
@@ -68,7 +68,7 @@ impl RecordBuffer {
         self.bytes.extend_from_slice(&(self.start + self.record as u64).to_le_bytes());
     }
 
-    /// Offset of the end of the buffer.
+    /// The buffer's end offset.
     pub(crate) fn end(&self) -> u64 {
         self.start + self.bytes.len() as u64
     }
@@ -81,8 +81,8 @@ impl RecordBuffer {
         self.bytes.is_empty()
     }
 
-    /// Moves the records to `spare`; they still lack their CRC. The buffer continues behind them, in the
-    /// memory that `spare` had.
+    /// Moves the records, still without CRCs, to `spare`. The buffer continues after them, reusing the
+    /// allocation of `spare`.
     pub(crate) fn take(&mut self, spare: &mut Vec<u8>) {
         self.start = self.end();
         self.record = 0;
@@ -92,15 +92,15 @@ impl RecordBuffer {
     }
 }
 
-/// Removes the new bytes of an item if it was not completed.
-struct Unfinished<'a> {
+/// Rolls back a partially encoded item.
+struct RollbackGuard<'a> {
     buffer: &'a mut RecordBuffer,
     len: usize,
     record: usize,
     done: bool,
 }
 
-impl Drop for Unfinished<'_> {
+impl Drop for RollbackGuard<'_> {
     #[inline]
     fn drop(&mut self) {
         if !self.done {
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn items_share_a_record_until_it_is_long_enough() {
+    fn items_share_a_record_until_it_is_full() {
         let mut buffer = RecordBuffer::new(1_000);
         for _ in 0..3 {
             buffer.push(1, |bytes| bytes.extend_from_slice(b"small")).unwrap();
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_item_leaves_nothing_behind() {
+    fn failed_item_is_rolled_back() {
         let mut buffer = RecordBuffer::new(0);
         assert_eq!(buffer.push(1, Vec::clear), Err(BadItem));
         assert!(buffer.is_empty());

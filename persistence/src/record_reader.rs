@@ -5,36 +5,36 @@ use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs::File;
 
-use crate::error::{Doing, Error};
+use crate::error::{IoContext, Error};
 use crate::header::HEADER_BYTES;
 use crate::record::{RECORD_HEADER_BYTES, RecordHeader, crc_of, offset_at};
 
-/// Bytes read from a file at once.
+/// Read buffer size in bytes.
 const READ_BYTES: usize = 256 * 1024;
 
-/// The records of a file, from its header to the length that it had when it was opened.
+/// Reads a file's records, from its header up to its length when opened.
 #[derive(Debug)]
 pub(crate) struct RecordReader {
     path: PathBuf,
     input: BufReader<File>,
-    /// Byte of the file that is read next.
+    /// File position of the next read.
     at: u64,
-    /// Length of the file, bytes.
+    /// File size in bytes.
     length: u64,
     /// Offset of the first record.
     start: u64,
     payload: Vec<u8>,
 }
 
-/// The next part of a file.
+/// The result of reading the next record.
 #[derive(Debug)]
-pub(crate) enum Next<'a> {
+pub(crate) enum NextRecord<'a> {
     Record {
-        /// Byte of the file at which the record begins.
+        /// The record's file position.
         at: u64,
-        /// Offset of the first byte of the payload.
+        /// Offset of the first payload byte.
         offset: u64,
-        /// The record's header, as it is in the file.
+        /// The raw record header.
         header: [u8; RECORD_HEADER_BYTES],
         payload: &'a [u8],
     },
@@ -46,59 +46,59 @@ pub(crate) enum Next<'a> {
 }
 
 impl RecordReader {
-    /// Reads the records of a file whose header was read before.
+    /// Creates a reader for a file whose header was already read.
     pub(crate) fn new(mut file: File, path: &Path, length: u64, start: u64) -> Result<RecordReader, Error> {
-        file.seek(SeekFrom::Start(HEADER_BYTES as u64)).doing("cannot seek", path)?;
+        file.seek(SeekFrom::Start(HEADER_BYTES as u64)).io_context("cannot seek", path)?;
         let input = BufReader::with_capacity(READ_BYTES, file);
         let at = HEADER_BYTES as u64;
         Ok(RecordReader { path: path.to_path_buf(), input, at, length, start, payload: Vec::new() })
     }
 
-    /// The offset of the byte that is read next.
+    /// Offset of the next byte to read.
     pub(crate) fn offset(&self) -> u64 {
         offset_at(self.at, self.start)
     }
 
-    /// Reads the next record. After [`Next::Bad`] nothing more can be read.
-    pub(crate) fn next(&mut self) -> Result<Next<'_>, Error> {
+    /// Reads the next record. After [`NextRecord::Bad`] nothing more can be read.
+    pub(crate) fn next(&mut self) -> Result<NextRecord<'_>, Error> {
         let (at, offset) = (self.at, self.offset());
         let left = self.length.saturating_sub(at);
         if left == 0 {
-            return Ok(Next::End);
+            return Ok(NextRecord::End);
         }
         let Some(left) = left.checked_sub(RECORD_HEADER_BYTES as u64) else {
-            return Ok(Next::Bad { at, what: "the record's header is cut" });
+            return Ok(NextRecord::Bad { at, what: "the record's header is truncated" });
         };
         let mut raw = [0; RECORD_HEADER_BYTES];
-        self.input.read_exact(&mut raw).doing("cannot read", &self.path)?;
+        self.input.read_exact(&mut raw).io_context("cannot read", &self.path)?;
         let header = RecordHeader::decode(&raw);
-        if let Some(what) = header.refuse(offset, left) {
-            return Ok(Next::Bad { at, what });
+        if let Some(what) = header.invalid_reason(offset, left) {
+            return Ok(NextRecord::Bad { at, what });
         }
         self.payload.clear();
         let mut payload = (&mut self.input).take(u64::from(header.length));
-        let read = payload.read_to_end(&mut self.payload).doing("cannot read", &self.path)?;
+        let read = payload.read_to_end(&mut self.payload).io_context("cannot read", &self.path)?;
         if read != header.length as usize || crc_of(&raw, &self.payload) != header.crc {
-            return Ok(Next::Bad { at, what: "the record's CRC is wrong" });
+            return Ok(NextRecord::Bad { at, what: "the record's CRC is wrong" });
         }
         self.at += (RECORD_HEADER_BYTES + read) as u64;
         let offset = offset + RECORD_HEADER_BYTES as u64;
-        Ok(Next::Record { at, offset, header: raw, payload: &self.payload })
+        Ok(NextRecord::Record { at, offset, header: raw, payload: &self.payload })
     }
 
-    /// Continues at this offset. A record must begin there.
+    /// Seeks to this offset, which must be the start of a record.
     pub(crate) fn skip_to(&mut self, offset: u64) -> Result<(), Error> {
         self.at = HEADER_BYTES as u64 + (offset - self.start);
-        self.input.seek(SeekFrom::Start(self.at)).doing("cannot seek", &self.path)?;
+        self.input.seek(SeekFrom::Start(self.at)).io_context("cannot seek", &self.path)?;
         Ok(())
     }
 
-    /// The path of the file.
+    /// The file's path.
     pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The file, for a closer look at a bad place.
+    /// The file, for inspecting a bad record.
     pub(crate) fn file(&self) -> &File {
         self.input.get_ref()
     }

@@ -1,24 +1,24 @@
-//! Wakes the writer and the syncer. If they are awake already, this costs only one load.
+//! Wakes the writer and the syncer. Costs only one load if they are already awake.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use parking_lot::{Condvar, Mutex};
 use rustidocs_runtime::time::{Duration, Instant};
 
-/// The urgency of the work for a thread.
+/// The urgency of a thread's work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(crate) enum Urgency {
-    /// There is work, but nobody waits for it.
+    /// There is work, but no caller is waiting.
     Soon = 1,
-    /// A caller waits.
+    /// A caller is waiting.
     Now = 2,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Signal {
     level: AtomicU8,
-    /// The level for which the sleeping thread can be woken.
+    /// The level that wakes the sleeping thread.
     sleeper: Mutex<u8>,
     raised: Condvar,
 }
@@ -27,8 +27,8 @@ impl Signal {
     /// Raises the level if it is lower. Call it after a change under a lock that the sleeper takes after
     /// [`Signal::clear`].
     ///
-    /// If the change came before the sleeper took that lock, the sleeper finds the change. If it came later,
-    /// this load finds the cleared level, and raises it.
+    /// If the change happened before the sleeper took that lock, the sleeper sees it. Otherwise, this load
+    /// sees the cleared level and raises it.
     #[inline]
     pub(crate) fn raise_after_lock(&self, urgency: Urgency) {
         if self.level.load(Ordering::Relaxed) < urgency as u8 {
@@ -41,7 +41,7 @@ impl Signal {
     #[cold]
     pub(crate) fn raise(&self, urgency: Urgency) {
         if self.level.fetch_max(urgency as u8, Ordering::AcqRel) < urgency as u8 {
-            // A sleeper that waits for a higher level is not woken. It finds the work when its time is over.
+            // A sleeper waiting for a higher level is not woken. It finds the work when it times out.
             if *self.sleeper.lock() <= urgency as u8 {
                 self.raised.notify_all();
             }
@@ -53,8 +53,7 @@ impl Signal {
         self.level.swap(0, Ordering::AcqRel);
     }
 
-    /// Sleeps until the level is at least this high, or until this time. Returns true if the level is
-    /// reached.
+    /// Sleeps until this level is reached or the deadline passes. Returns true if the level was reached.
     pub(crate) fn wait(&self, urgency: Urgency, until: Option<Instant>) -> bool {
         let mut held = self.sleeper.lock();
         *held = urgency as u8;
@@ -79,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_sleeper_wakes_at_its_level_and_not_below() {
+    fn sleeper_wakes_at_its_level_and_not_below() {
         let signal = Signal::default();
         signal.raise(Urgency::Soon);
         signal.wait(Urgency::Soon, None);

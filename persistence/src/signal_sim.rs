@@ -4,13 +4,13 @@ use std::sync::atomic::{AtomicU8, Ordering};
 
 use tokio::sync::Notify;
 
-/// The urgency of the work for a task.
+/// The urgency of a task's work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub(crate) enum Urgency {
-    /// There is work, but nobody waits for it.
+    /// There is work, but no caller is waiting.
     Soon = 1,
-    /// A caller waits.
+    /// A caller is waiting.
     Now = 2,
 }
 

@@ -1,43 +1,43 @@
-//! State that all parts of a running store share.
+//! Shared state of a running store.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use shared::limits::RANGES;
 
-use crate::config::{Fsync, Rewriting};
+use crate::config::{Fsync, RewritePolicy};
 use crate::error::Error;
 use crate::follow::Followers;
-use crate::generation::{Appended, Generation, Progress};
-use crate::history::History;
-use crate::layout::Layout;
+use crate::generation::{AppendOutcome, Generation, GenerationWatermark};
+use crate::history::LogHistory;
+use crate::layout::StoreLayout;
 use crate::lock::DirectoryLock;
 use crate::poison::Poison;
 use crate::range::Range;
 use crate::signal::{Signal, Urgency};
 use crate::store_id::StoreId;
 
-/// State that all parts of a running store share.
+/// Shared state of a running store.
 #[derive(Debug)]
 pub(crate) struct Core {
-    pub(crate) layout: Layout,
+    pub(crate) layout: StoreLayout,
     pub(crate) id: StoreId,
     pub(crate) ranges: Box<[Range; RANGES]>,
-    /// Held by a step that must happen to all ranges at once: appending the parts of a write, taking a
-    /// generation, and listing it for the syncer. It is taken before any lock of a range.
+    /// Held for operations that must be atomic across ranges: appending the parts of a write, taking a
+    /// generation, and listing it for the syncer. Acquired before any range lock.
     pub(crate) all_ranges: Mutex<()>,
-    /// True while the store has the mark of [`Store::mark_incomplete`](crate::Store::mark_incomplete).
+    /// True while the store is marked by [`Store::mark_incomplete`](crate::Store::mark_incomplete).
     pub(crate) incomplete: AtomicBool,
     pub(crate) poison: Poison,
     /// The generation that the writer takes next.
     pub(crate) open_generation: AtomicU64,
-    pub(crate) written: Progress,
-    pub(crate) durable: Progress,
-    /// The highest generation that a caller waits for to become durable.
+    pub(crate) written: GenerationWatermark,
+    pub(crate) durable: GenerationWatermark,
+    /// The highest generation whose durability a caller is awaiting.
     pub(crate) wanted_durable: AtomicU64,
-    /// True while an fsync runs.
+    /// True while an fsync is running.
     pub(crate) syncing: AtomicBool,
-    /// True if the syncer is to remove the journal.
+    /// True if the syncer should remove the journal.
     pub(crate) drop_journal: AtomicBool,
     pub(crate) writer_signal: Signal,
     pub(crate) syncer_signal: Signal,
@@ -47,13 +47,13 @@ pub(crate) struct Core {
     #[cfg(feature = "sim")]
     pub(crate) drivers: Mutex<std::sync::Weak<crate::threads::Drivers>>,
     pub(crate) group_commits: AtomicU64,
-    /// Duration of the last group commit, microseconds.
+    /// Duration of the last group commit in microseconds.
     pub(crate) last_commit_us: AtomicU64,
     pub(crate) followers: Followers,
-    /// The history of the log, as it is on the disk.
-    pub(crate) history: Mutex<History>,
+    /// The on-disk log history.
+    pub(crate) history: Mutex<LogHistory>,
     pub(crate) fsync: AtomicU8,
-    pub(crate) rewriting: Mutex<Rewriting>,
+    pub(crate) rewriting: Mutex<RewritePolicy>,
     pub(crate) _lock: DirectoryLock,
 }
 
@@ -63,51 +63,51 @@ impl Core {
     }
 
     pub(crate) fn poison(&self, error: &Error) {
-        self.poison_because(&error.to_string());
+        self.poison_with_reason(&error.to_string());
     }
 
-    pub(crate) fn poison_because(&self, reason: &str) {
+    pub(crate) fn poison_with_reason(&self, reason: &str) {
         self.poison.set(reason);
         self.written.wake();
         self.durable.wake();
     }
 
-    /// Tells the writer that something was appended.
+    /// Notifies the writer of an append.
     #[inline]
-    pub(crate) fn appended(&self, appended: Appended) {
+    pub(crate) fn notify_append(&self, appended: AppendOutcome) {
         self.writer_signal.raise_after_lock(if appended.backpressure { Urgency::Now } else { Urgency::Soon });
     }
 
-    /// Records that the writer has written this generation. `behind`: the system should begin to write a log
-    /// to the disk.
-    pub(crate) fn written_up_to(&self, generation: Generation, behind: bool) {
+    /// Marks this generation as written. `behind` means a log needs OS writeback.
+    pub(crate) fn mark_written(&self, generation: Generation, behind: bool) {
         self.written.publish(generation);
         let wanted = self.wanted_durable.load(Ordering::Acquire) > self.durable.reached().0;
         let now = wanted || behind || self.fsync() == Fsync::Always;
         self.syncer_signal.raise(if now { Urgency::Now } else { Urgency::Soon });
     }
 
-    /// Starts the next group commit at once, because somebody waits for this generation to become durable.
-    pub(crate) fn want_durable(&self, generation: Generation) {
+    /// Starts the next group commit immediately, because a caller is waiting for this generation to become
+    /// durable.
+    pub(crate) fn request_sync(&self, generation: Generation) {
         if self.durable.reached() < generation {
             self.wanted_durable.fetch_max(generation.0, Ordering::SeqCst);
             if self.written.reached() >= generation || !self.syncing.load(Ordering::SeqCst) {
-                // The syncer first writes what is pending. So no fsync is spent on less, and no other thread
-                // must wake up for it.
+                // The syncer writes pending data first, so each fsync covers everything and no other thread
+                // has to wake up.
                 self.syncer_signal.raise(Urgency::Now);
             }
-            // Otherwise an fsync runs. The next one begins when it ends, with everything that comes until
+            // Otherwise an fsync is running. The next starts right after it and covers everything appended by
             // then.
         }
     }
 
-    pub(crate) fn want_written(&self, generation: Generation) {
+    pub(crate) fn request_write(&self, generation: Generation) {
         if self.written.reached() < generation {
             self.writer_signal.raise(Urgency::Now);
         }
     }
 
-    /// Waits as a thread until the generation is written.
+    /// Blocks until the generation is written.
     pub(crate) fn wait_written_blocking(&self, generation: Generation) -> Result<(), Error> {
         #[cfg(feature = "sim")]
         while self.written.reached() < generation {
@@ -116,7 +116,7 @@ impl Core {
         self.written.wait_blocking(generation, &self.poison)
     }
 
-    /// Waits as a thread until the generation is durable.
+    /// Blocks until the generation is durable.
     pub(crate) fn wait_durable_blocking(&self, generation: Generation) -> Result<(), Error> {
         #[cfg(feature = "sim")]
         while self.durable.reached() < generation {

@@ -1,4 +1,4 @@
-//! The API of a store: append, wait, rewrite, close.
+//! The store API: append, wait, rewrite, close.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
@@ -9,22 +9,22 @@ use shared::limits::RANGES;
 use shared::slot::Slot;
 
 use crate::base::new::RewriteReport;
-use crate::config::{Config, Fsync, Rewriting};
+use crate::config::{Config, Fsync, RewritePolicy};
 use crate::disk;
 use crate::error::Error;
-use crate::follow::{Follower, Followers};
-use crate::generation::{Appended, Generation, Progress};
-use crate::history::{History, Offsets};
-use crate::layout::Layout;
-use crate::log::pending::Pending;
+use crate::follow::{LogFollower, Followers};
+use crate::generation::{AppendOutcome, Generation, GenerationWatermark};
+use crate::history::{LogHistory, Offsets};
+use crate::layout::StoreLayout;
+use crate::log::pending::PendingRecords;
 use crate::log::piece::LogPiece;
 use crate::log::rewrite::{Rewrite, RewriteStep, SlotDump};
-use crate::log::writer::{Increment, Writer};
-use crate::manifest::{Manifest, NotInstalled, write_durably};
+use crate::log::writer::{Increment, LogWriter};
+use crate::manifest::{Manifest, InstallError, write_durably};
 use crate::poison::Poison;
 use crate::range::{Range, RangeStatus};
-use crate::receive::Receive;
-use crate::recovery::{self, Recovered, RecoveryReport, Replay};
+use crate::receive::RangeReceiver;
+use crate::recovery::{self, RecoveredRange, RecoveryReport, Replay};
 use crate::signal::{Signal, Urgency};
 use crate::state::Core;
 use crate::store_id::StoreId;
@@ -38,26 +38,26 @@ pub struct Store {
     owner: Arc<Owner>,
 }
 
-/// State that the handles of a store share, but not its threads. So it is dropped with the last handle, and
-/// ends the store.
+/// State shared by a store's handles but not its threads, so it is dropped with the last handle and shuts the
+/// store down.
 #[derive(Debug)]
 struct Owner {
     core: Arc<Core>,
-    /// Writer and syncer, until somebody takes them to drive them.
-    drivers: Mutex<Option<(Writer, Syncer)>>,
+    /// The writer and syncer, until a caller takes them.
+    drivers: Mutex<Option<(LogWriter, Syncer)>>,
     threads: Mutex<Option<Threads>>,
 }
 
-/// State of a store, for INFO and metrics.
+/// Store status, for INFO and metrics.
 #[derive(Debug, Clone)]
-pub struct Status {
-    /// The reason why the store takes no more writes, if it does not.
+pub struct StoreStatus {
+    /// Why the store has stopped accepting writes, if it has.
     pub poisoned: Option<Arc<str>>,
     /// The last written generation.
     pub written: Generation,
     /// The last durable generation.
     pub durable: Generation,
-    /// Bytes that are in memory and not written yet.
+    /// Bytes buffered in memory and not yet written.
     pub pending_bytes: u64,
     /// Number of group commits so far.
     pub group_commits: u64,
@@ -68,8 +68,8 @@ pub struct Status {
 }
 
 impl Store {
-    /// Opens the store of a directory, or makes it, and replays its contents. Ranges are replayed in
-    /// parallel, each of them in order.
+    /// Opens or creates the store in a directory and replays its contents. Ranges are replayed in parallel,
+    /// each in order.
     ///
     /// Nothing is written until [`Store::start`] or until the [`Store::drivers`] are stepped.
     ///
@@ -78,13 +78,13 @@ impl Store {
     /// [`Error::InUse`], [`Error::Damaged`], [`Error::Version`], [`Error::Replay`]: no file that counts was
     /// changed. [`Error::Io`].
     pub fn open(config: &Config, replay: &impl Replay) -> Result<(Store, RecoveryReport), Error> {
-        let layout = Layout::new(&config.dir).without(&config.skipped);
+        let layout = StoreLayout::new(&config.dir).with_skipped(&config.skipped);
         let (lock, recovered, report) = recovery::open(&layout, config.cut_torn, replay)?;
-        let history = recovery::history(&layout)?;
-        let id = recovery::id(&layout)?;
+        let history = recovery::read_history(&layout)?;
+        let id = recovery::read_or_create_id(&layout)?;
         let incomplete = AtomicBool::new(recovery::is_incomplete(&layout)?);
         let ends = std::array::from_fn(|range| recovered.get(range).map_or(0, |range| range.end));
-        let range = |of: &Recovered| Range::new(of.manifest.clone(), of.end, of.log_bytes);
+        let range = |of: &RecoveredRange| Range::new(of.manifest.clone(), of.end, of.log_bytes);
         let ranges: Vec<Range> = recovered.iter().map(range).collect();
         let ranges: Box<[Range; RANGES]> =
             ranges.try_into().map_err(|_| Error::NoSuchRange { range: recovered.len() })?;
@@ -96,8 +96,8 @@ impl Store {
             incomplete,
             poison: Poison::default(),
             open_generation: AtomicU64::new(1),
-            written: Progress::new(),
-            durable: Progress::new(),
+            written: GenerationWatermark::new(),
+            durable: GenerationWatermark::new(),
             wanted_durable: AtomicU64::new(0),
             writer_signal: Signal::default(),
             syncer_signal: Signal::default(),
@@ -116,7 +116,7 @@ impl Store {
             _lock: lock,
         });
         let increments = recovered.into_iter().map(Increment::from).collect();
-        let drivers = (Writer::new(Arc::clone(&core), increments), Syncer::new(Arc::clone(&core)));
+        let drivers = (LogWriter::new(Arc::clone(&core), increments), Syncer::new(Arc::clone(&core)));
         let owner = Owner { core, drivers: Mutex::new(Some(drivers)), threads: Mutex::new(None) };
         Ok((Store { owner: Arc::new(owner) }, report))
     }
@@ -125,11 +125,11 @@ impl Store {
         &self.owner.core
     }
 
-    /// Starts the two threads that write and sync. Does nothing if somebody has taken the [`Store::drivers`].
+    /// Starts the writer and syncer threads. Does nothing if the [`Store::drivers`] have been taken.
     ///
     /// # Errors
     ///
-    /// [`Error::Io`] if the system gives no thread.
+    /// [`Error::Io`] if a thread cannot be spawned.
     pub fn start(&self) -> Result<(), Error> {
         if let Some((writer, syncer)) = self.drivers() {
             *self.owner.threads.lock() = Some(Threads::start(writer, syncer)?);
@@ -137,47 +137,47 @@ impl Store {
         Ok(())
     }
 
-    /// The writer and the syncer, to be stepped by hand instead of [`Store::start`]. Only the first call
+    /// Takes the writer and syncer, for manual stepping instead of [`Store::start`]. Only the first call
     /// returns them.
-    pub fn drivers(&self) -> Option<(Writer, Syncer)> {
+    pub fn drivers(&self) -> Option<(LogWriter, Syncer)> {
         self.owner.drivers.lock().take()
     }
 
-    /// Appends an effect of a slot: `encode` adds its bytes to the buffer. Call it under the lock that orders
-    /// the writes of this slot.
+    /// Appends an effect for a slot; `encode` adds its bytes to the buffer. The caller must hold the lock
+    /// that orders this slot's writes.
     ///
-    /// Never waits for the disk. Costs 20 ns more than the encoding alone; the documentation of the crate
-    /// says how this was measured.
+    /// Never blocks on disk I/O. Costs 20 ns more than the encoding alone; see the crate docs for the
+    /// measurement.
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`]: nothing was taken.
     #[inline]
-    pub fn append(&self, slot: Slot, encode: impl FnOnce(&mut Vec<u8>)) -> Result<Appended, Error> {
+    pub fn append(&self, slot: Slot, encode: impl FnOnce(&mut Vec<u8>)) -> Result<AppendOutcome, Error> {
         let core = &*self.owner.core;
         core.poison.check()?;
         let appended = core.ranges[slot.range()].pending.lock().append(slot, encode);
-        let Ok(appended) = appended else { return Err(self.refuse_item(slot)) };
-        core.appended(appended);
+        let Ok(appended) = appended else { return Err(self.poison_on_bad_item(slot)) };
+        core.notify_append(appended);
         Ok(appended)
     }
 
-    /// Poisons the store. The keyspace has changed already but the log lacks the effect, so nothing later may
+    /// Poisons the store. The keyspace has already changed but the log lacks the effect, so nothing later may
     /// be acknowledged.
     #[cold]
-    pub(crate) fn refuse_item(&self, slot: Slot) -> Error {
+    pub(crate) fn poison_on_bad_item(&self, slot: Slot) -> Error {
         self.owner
             .core
-            .poison_because(&format!("an effect of slot {slot} is too long, or its encoder cut the buffer"));
+            .poison_with_reason(&format!("an effect of slot {slot} is too long, or its encoder truncated the buffer"));
         self.owner.core.poison.error()
     }
 
-    /// A generation that is not before any effect appended so far.
+    /// A generation that covers every effect appended so far.
     pub fn generation(&self) -> Generation {
         Generation(self.owner.core.open_generation.load(Ordering::Acquire))
     }
 
-    /// The last written generation. It survives the end of the process.
+    /// The last written generation. It survives a process crash.
     pub fn written(&self) -> Generation {
         self.owner.core.written.reached()
     }
@@ -187,19 +187,19 @@ impl Store {
         self.owner.core.durable.reached()
     }
 
-    /// Waits until a generation is written. The writer starts at once.
+    /// Waits until a generation is written. The writer starts immediately.
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`].
     pub async fn wait_written(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
-        core.want_written(generation);
+        core.request_write(generation);
         core.written.wait(generation, &core.poison).await
     }
 
-    /// Has a generation written, without waiting for it. The thread of the caller writes it, unless an fsync
-    /// runs or the writer is busy. Then the writer does it at once.
+    /// Triggers the write of a generation without waiting for it. The calling thread writes it, unless an
+    /// fsync is running or the writer is busy, in which case the writer does so right away.
     pub fn write_now(&self, generation: Generation) {
         let core = &*self.owner.core;
         if self.written() >= generation {
@@ -212,32 +212,32 @@ impl Store {
         }
     }
 
-    /// Waits like [`Store::wait_written`], for a thread that may block.
+    /// Blocking version of [`Store::wait_written`].
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`].
     pub fn wait_written_blocking(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
-        core.want_written(generation);
+        core.request_write(generation);
         core.wait_written_blocking(generation)
     }
 
-    /// Waits until a generation is durable. The next fsync starts at once under every policy, and serves all
-    /// callers that wait.
+    /// Waits until a generation is durable. The next fsync starts immediately under every policy and serves
+    /// all waiters.
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`].
     pub async fn wait_durable(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
-        core.want_durable(generation);
+        core.request_sync(generation);
         core.durable.wait(generation, &core.poison).await
     }
 
-    /// Starts the next fsync at once under every policy, without waiting for it.
-    pub fn want_durable(&self, generation: Generation) {
-        self.owner.core.want_durable(generation);
+    /// Starts the next fsync immediately under every policy, without waiting for it.
+    pub fn request_sync(&self, generation: Generation) {
+        self.owner.core.request_sync(generation);
     }
 
     /// Waits until a generation is durable, without starting an fsync: the policy decides when that happens.
@@ -245,23 +245,23 @@ impl Store {
     /// # Errors
     ///
     /// [`Error::Poisoned`].
-    pub async fn reaches_durable(&self, generation: Generation) -> Result<(), Error> {
+    pub async fn wait_durable_passive(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
         core.durable.wait(generation, &core.poison).await
     }
 
-    /// Waits like [`Store::wait_durable`], for a thread that may block.
+    /// Blocking version of [`Store::wait_durable`].
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`].
     pub fn wait_durable_blocking(&self, generation: Generation) -> Result<(), Error> {
         let core = &*self.owner.core;
-        core.want_durable(generation);
+        core.request_sync(generation);
         core.wait_durable_blocking(generation)
     }
 
-    /// Checks that the store still takes writes.
+    /// Checks that the store still accepts writes.
     ///
     /// # Errors
     ///
@@ -276,17 +276,17 @@ impl Store {
         self.owner.core.syncer_signal.raise(Urgency::Now);
     }
 
-    /// Changes the conditions for rewriting a range (`CONFIG SET auto-aof-rewrite-…`).
-    pub fn set_rewriting(&self, rewriting: Rewriting) {
+    /// Changes the rewrite thresholds (`CONFIG SET auto-aof-rewrite-…`).
+    pub fn set_rewrite_policy(&self, rewriting: RewritePolicy) {
         *self.owner.core.rewriting.lock() = rewriting;
     }
 
-    /// The range whose log has outgrown its limit most, if any has. Call [`Store::rewrite`] for it.
+    /// Returns the range whose log is furthest over its limit, if any. Call [`Store::rewrite`] for it.
     pub fn rewrite_due(&self, now: Instant) -> Option<usize> {
-        let Rewriting { percentage, min_bytes } = *self.owner.core.rewriting.lock();
+        let RewritePolicy { percentage, min_bytes } = *self.owner.core.rewriting.lock();
         let bytes = |status: &RangeStatus| status.base_bytes + status.log_bytes;
-        // The limit is for the whole store. With a limit for each range, a shard with few ranges rewrote each
-        // of them every second under full load, and QUORUM had only 0.9 of its writes.
+        // The limit is store-wide. With a per-range limit, a shard with few ranges rewrote each one every
+        // second under full load, cutting QUORUM write throughput to 0.9x.
         if self.owner.core.ranges.iter().map(|range| bytes(&range.status())).sum::<u64>() < min_bytes {
             return None;
         }
@@ -304,25 +304,25 @@ impl Store {
         ranges.max_by_key(|(_, range)| range.log_bytes.load(Ordering::Relaxed)).map(|(range, _)| range)
     }
 
-    /// Begins to rewrite a range: its log becomes a new base, while writes go on. The caller steps the
-    /// result. [`Store::rewrite`] does all steps on a thread that may block.
+    /// Starts rewriting a range's log into a new base while writes continue. The caller steps the result.
+    /// [`Store::rewrite`] runs all steps, blocking the thread.
     ///
     /// # Errors
     ///
-    /// [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], [`Error::Io`] (the store is as
-    /// good as before).
+    /// [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], [`Error::Io`] (the store
+    /// remains intact).
     pub fn begin_rewrite(&self, range: usize) -> Result<Rewrite, Error> {
         Rewrite::begin(&self.owner.core, range)
     }
 
-    /// Rewrites a range. `dump` is called for each of its slots in order. It takes the lock that orders the
-    /// writes of the slot, calls [`SlotDump::begin`], pushes every entry of the slot, and releases the lock.
+    /// Rewrites a range, calling `dump` for each slot in order. The callback takes the lock that orders the
+    /// slot's writes, calls [`SlotDump::begin`], pushes all the slot's entries, and releases the lock.
     ///
-    /// Blocks for the disk. Another thread must drive the writer.
+    /// Blocks on disk I/O. Another thread must drive the writer.
     ///
     /// # Errors
     ///
-    /// Those of [`Store::begin_rewrite`], and [`Error::SlotNotDumped`].
+    /// Same as [`Store::begin_rewrite`], plus [`Error::SlotNotDumped`].
     pub fn rewrite(
         &self,
         range: usize,
@@ -338,50 +338,49 @@ impl Store {
         }
     }
 
-    /// Has the journal removed soon, with the old writes that it still holds. The next group commit makes a
+    /// Schedules removal of the journal and the old writes it still holds. The next group commit creates a
     /// new one.
     pub fn drop_journal(&self) {
         self.owner.core.drop_journal.store(true, Ordering::Release);
         self.owner.core.syncer_signal.raise(Urgency::Now);
     }
 
-    /// End of the log stream of each range, including everything that is not written yet.
+    /// End offset of each range's log stream, including unwritten data.
     pub fn ends(&self) -> Offsets {
         std::array::from_fn(|range| self.owner.core.ranges[range].pending.lock().end())
     }
 
-    /// Returns true if a range is being received, or was not received completely. Then it counts as empty,
-    /// whatever was appended to it.
+    /// Returns true if a range is being received or was only partly received. It then counts as empty,
+    /// regardless of any appends.
     pub fn is_receiving(&self, range: usize) -> bool {
         self.owner.core.ranges.get(range).is_some_and(|range| range.manifest.lock().receiving)
     }
 
-    /// Makes a range that was not received completely count as an empty range. Blocks for the disk.
+    /// Turns a partly received range into a regular empty one. Blocks on disk I/O.
     ///
     /// # Errors
     ///
-    /// Those of [`Store::receive`].
-    pub fn empty(&self, range: usize) -> Result<(), Error> {
+    /// Same as [`Store::receive`].
+    pub fn reset_range(&self, range: usize) -> Result<(), Error> {
         let mut receive = self.receive(range, 0)?;
-        for slot in Slot::of_range(range) {
+        for slot in Slot::in_range(range) {
             receive.begin_slot(slot, 0);
             receive.end_slot(slot)?;
         }
         receive.finish().map(drop)
     }
 
-    /// End of the log stream of each range, as written.
+    /// Written end offset of each range's log stream.
     pub fn written_ends(&self) -> Offsets {
         self.owner.core.followers.ends()
     }
 
     /// Follows the log from now on.
-    pub fn follow(&self) -> Follower {
-        Follower::new(&self.owner.core)
+    pub fn follow(&self) -> LogFollower {
+        LogFollower::new(&self.owner.core)
     }
 
-    /// A piece of the log stream of a range, between two offsets. Returns `None` if the files do not reach
-    /// back so far.
+    /// Opens a range's log stream between two offsets. Returns `None` if the files do not go back that far.
     ///
     /// # Errors
     ///
@@ -396,40 +395,38 @@ impl Store {
         LogPiece::open(&core.layout.range(range), &manifest, from, until)
     }
 
-    /// The end of the log stream of a slot's range. Read under the lock that orders the writes of the slot,
-    /// it is the cut of the slot's contents.
+    /// The log end offset of a slot's range. When read under the lock that orders the slot's writes, it is
+    /// the cut for the slot's contents.
     pub fn cut(&self, slot: Slot) -> u64 {
-        let pending: &Mutex<Pending> = &self.owner.core.ranges[slot.range()].pending;
+        let pending: &Mutex<PendingRecords> = &self.owner.core.ranges[slot.range()].pending;
         pending.lock().end()
     }
 
-    /// Deletes the contents of a range and receives it anew, with the log stream from `start` on. Blocks for
-    /// the disk.
+    /// Clears a range to receive a fresh copy, with the log stream beginning at `start`. Blocks on disk I/O.
     ///
     /// # Errors
     ///
     /// [`Error::RewriteRunning`], [`Error::NoSuchRange`], [`Error::Poisoned`], [`Error::Io`].
-    pub fn receive(&self, range: usize, start: u64) -> Result<Receive, Error> {
-        Receive::begin(&self.owner.core, range, start)
+    pub fn receive(&self, range: usize, start: u64) -> Result<RangeReceiver, Error> {
+        RangeReceiver::begin(&self.owner.core, range, start)
     }
 
-    /// The name of the store.
+    /// The store's id.
     pub fn id(&self) -> StoreId {
         self.owner.core.id
     }
 
-    /// The history of the log.
-    pub fn history(&self) -> History {
+    /// The log history.
+    pub fn history(&self) -> LogHistory {
         self.owner.core.history.lock().clone()
     }
 
-    /// Records the history durably. Call it before appending anything that belongs to a new stretch. Blocks
-    /// for the disk.
+    /// Durably records the history. Call it before appending anything in a new stretch. Blocks on disk I/O.
     ///
     /// # Errors
     ///
     /// [`Error::Io`]: the old history still counts, or the store is poisoned.
-    pub fn set_history(&self, history: History) -> Result<(), Error> {
+    pub fn set_history(&self, history: LogHistory) -> Result<(), Error> {
         let core = &*self.owner.core;
         let mut noted = core.history.lock();
         let new = core.layout.dir().join("history.new");
@@ -442,9 +439,9 @@ impl Store {
     }
 
     /// The current state of the store.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> StoreStatus {
         let core = &*self.owner.core;
-        Status {
+        StoreStatus {
             poisoned: core.poison.reason(),
             written: self.written(),
             durable: self.durable(),
@@ -455,8 +452,8 @@ impl Store {
         }
     }
 
-    /// Closes the store. Everything appended becomes durable, later appends are refused, and the manifests
-    /// record how far the logs reach. The directory is free when the last handle is dropped.
+    /// Closes the store. Everything appended becomes durable, later appends are rejected, and the manifests
+    /// record the log end offsets. The directory is unlocked when the last handle is dropped.
     ///
     /// # Errors
     ///
@@ -474,11 +471,11 @@ impl Store {
         core.poison.close();
         core.written.wake();
         core.durable.wake();
-        self.note_durable_ends()
+        self.record_durable_ends()
     }
 
-    /// Records in the manifests how far the logs are durable.
-    pub(crate) fn note_durable_ends(&self) -> Result<(), Error> {
+    /// Records each log's durable end offset in its manifest.
+    pub(crate) fn record_durable_ends(&self) -> Result<(), Error> {
         let core = &*self.owner.core;
         for range in core.ranges.iter() {
             let mut manifest = range.manifest.lock();
@@ -487,7 +484,7 @@ impl Store {
                 let noted = Manifest { reaches, ..manifest.clone() };
                 match noted.install(&core.layout.range(manifest.range)) {
                     Ok(()) => *manifest = noted,
-                    Err(NotInstalled::Before(error) | NotInstalled::Unknown(error)) => return Err(error),
+                    Err(InstallError::Before(error) | InstallError::Unknown(error)) => return Err(error),
                 }
             }
         }

@@ -1,23 +1,23 @@
-//! The name of a store. It tells this copy of the data from another one in the same folder.
+//! The store id, which distinguishes this copy of the data from another in the same directory.
 
 use std::fmt;
 use std::str::FromStr;
 
 use rustidocs_runtime::rng;
-use shared::node_id::{NodeId, NotANodeId};
+use shared::node_id::{NodeId, ParseNodeIdError};
 
-/// 160 random bits, drawn when the store is made, and written like the name of a node. If somebody deletes
-/// the folder and starts anew, the store gets a new name, although the node keeps its old one.
+/// 160 random bits, generated when the store is created and formatted like a node id. If the directory is
+/// deleted and recreated, the store gets a new id even though the node keeps its own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StoreId(NodeId);
 
 impl StoreId {
-    /// The id with these bits.
+    /// Creates an id from raw bytes.
     pub fn from_bytes(bytes: [u8; NodeId::BYTES]) -> StoreId {
         StoreId(NodeId::from_bytes(bytes))
     }
 
-    /// Its bits.
+    /// The raw bytes.
     pub fn as_bytes(&self) -> &[u8; NodeId::BYTES] {
         self.0.as_bytes()
     }
@@ -30,9 +30,9 @@ impl StoreId {
 }
 
 impl FromStr for StoreId {
-    type Err = NotANodeId;
+    type Err = ParseNodeIdError;
 
-    fn from_str(text: &str) -> Result<StoreId, NotANodeId> {
+    fn from_str(text: &str) -> Result<StoreId, ParseNodeIdError> {
         text.trim_end_matches('\n').parse().map(StoreId)
     }
 }

@@ -1,4 +1,4 @@
-//! Group commit: one fsync makes everything durable that was written before it.
+//! Group commit: one fsync makes all earlier writes durable.
 
 use std::ops::DerefMut;
 use std::sync::Arc;
@@ -13,32 +13,32 @@ use crate::error::Error;
 use crate::generation::Generation;
 use crate::journal::Journal;
 use crate::log::LogFile;
-use crate::log::writer::{WriteMode, Writer};
-use crate::range::Unsynced;
+use crate::log::writer::{WriteMode, LogWriter};
+use crate::range::UnsyncedFile;
 use crate::state::Core;
 use crate::sync_threads::SyncThreads;
 
-/// The only syncer of a store. It does nothing by itself: a thread ([`Store::start`](crate::Store::start)) or
-/// a simulation steps it.
+/// A store's only syncer. It is passive: a thread ([`Store::start`](crate::Store::start)) or a simulation
+/// drives it.
 #[derive(Debug)]
 pub struct Syncer {
     pub(crate) core: Arc<Core>,
     /// Start of the last fsync.
     last: Option<Instant>,
-    /// Helper threads. They are started when several files must be made durable at once for the first time.
+    /// Helper threads, started the first time several files must be synced together.
     threads: Option<SyncThreads>,
-    /// The journal. It is made when somebody waits for the first time.
+    /// The journal, created the first time a caller waits.
     journal: Option<Journal>,
-    /// True if no journal could be made.
+    /// True if creating the journal failed.
     without_journal: bool,
 }
 
-/// The time of the next step.
+/// When the next step is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum When {
-    /// The next step is due when something was written, or when somebody waits.
+pub enum NextSync {
+    /// After the next write, or when a caller waits.
     Woken,
-    /// The next step is due at this time, or earlier when somebody waits.
+    /// At this time, or earlier if a caller waits.
     At(Instant),
 }
 
@@ -47,45 +47,45 @@ impl Syncer {
         Syncer { core, last: None, threads: None, journal: None, without_journal: false }
     }
 
-    /// Makes written bytes durable, if the policy or a waiting caller wants it now.
+    /// Makes written data durable if the policy or a waiter requires it now.
     ///
     /// # Errors
     ///
     /// [`Error::Io`] if an fsync fails, and [`Error::Poisoned`] from then on.
-    pub fn step(&mut self, now: Instant) -> Result<When, Error> {
+    pub fn step(&mut self, now: Instant) -> Result<NextSync, Error> {
         self.core.syncer_signal.clear();
         self.core.poison.check()?;
-        self.drop_journal_if_asked()?;
+        self.drop_journal_if_requested()?;
         let (written, durable) = (self.core.written.reached(), self.core.durable.reached());
         if written == durable {
-            return Ok(When::Woken);
+            return Ok(NextSync::Woken);
         }
         let wanted = Generation(self.core.wanted_durable.load(Ordering::Acquire)) > durable;
         let due = self.last.map(|last| last + Duration::from_millis(FSYNC_INTERVAL_MS));
         match (self.core.fsync(), due) {
             (Fsync::No, _) if !wanted => {
                 self.begin_writeback()?;
-                return Ok(When::Woken);
+                return Ok(NextSync::Woken);
             }
             (Fsync::EverySecond, Some(due)) if !wanted && now < due => {
                 self.begin_writeback()?;
-                return Ok(When::At(due));
+                return Ok(NextSync::At(due));
             }
             _ => {}
         }
         self.last = Some(now);
         self.sync(written, wanted || self.core.fsync() == Fsync::Always, &mut || ())?;
-        Ok(When::Woken)
+        Ok(NextSync::Woken)
     }
 
-    /// Writes what is pending and makes it durable, for callers that wait for it. The journal gets the bytes
-    /// first, and the logs get them later. This saves six writes to the disk before the reply, and gives 1.08
-    /// times as many writes at QUORUM. `writer` is released when everything is written.
+    /// Writes pending data and makes it durable for waiting callers. The data goes to the journal first and
+    /// to the logs later, which saves six disk writes before the reply and gives 1.08x the QUORUM write
+    /// throughput. `writer` is released once everything is written.
     pub(crate) fn commit_pending(
         &mut self,
         now: Instant,
-        mut writer: impl DerefMut<Target = Writer>,
-    ) -> Result<When, Error> {
+        mut writer: impl DerefMut<Target = LogWriter>,
+    ) -> Result<NextSync, Error> {
         self.core.syncer_signal.clear();
         self.last = Some(now);
         let generation = writer.take(WriteMode::ToJournal)?;
@@ -97,24 +97,24 @@ impl Syncer {
             }
         };
         self.sync(generation, true, &mut tell)?;
-        self.drop_journal_if_asked().map(|()| When::Woken)
+        self.drop_journal_if_requested().map(|()| NextSync::Woken)
     }
 
-    /// Begins to write bytes to the disk before anybody waits for them, so that a later fsync is short.
+    /// Starts writeback before any caller waits, to shorten a later fsync.
     fn begin_writeback(&self) -> Result<(), Error> {
         let unsynced: Vec<_> =
             self.core.ranges.iter().flat_map(|range| range.unsynced.lock().clone()).collect();
         begin_writeback(&unsynced).inspect_err(|error| self.core.poison(error))
     }
 
-    /// Makes everything written durable in the logs themselves, under every policy, and removes the journal.
+    /// Syncs all written data in the logs themselves, regardless of policy, and removes the journal.
     pub(crate) fn sync_now(&mut self) -> Result<(), Error> {
         self.core.poison.check()?;
         self.sync(self.core.written.reached(), false, &mut || ())?;
         self.remove_journal()
     }
 
-    fn drop_journal_if_asked(&mut self) -> Result<(), Error> {
+    fn drop_journal_if_requested(&mut self) -> Result<(), Error> {
         if self.core.drop_journal.swap(false, Ordering::AcqRel) {
             self.remove_journal().inspect_err(|error| self.core.poison(error))?;
         }
@@ -123,16 +123,16 @@ impl Syncer {
 
     fn remove_journal(&mut self) -> Result<(), Error> {
         let Some(journal) = self.journal.take() else { return Ok(()) };
-        self.sync_all(&journal.behind()).inspect_err(|error| self.core.poison(error))?;
+        self.sync_all(&journal.unsynced_increments()).inspect_err(|error| self.core.poison(error))?;
         journal.remove()
     }
 
-    /// Makes everything written durable. If somebody waits (`waited_for`), this happens in the journal if
-    /// possible. Otherwise it happens in the logs, and the bytes need not be written twice. Calls `tell` at
-    /// least once when everything is written, before the fsync.
+    /// Makes all written data durable. If a caller is waiting (`waited_for`), uses the journal if possible.
+    /// Otherwise syncs the logs, which avoids writing the data twice. Calls `tell` at least once after
+    /// everything is written, before the fsync.
     fn sync(&mut self, written: Generation, waited_for: bool, tell: &mut dyn FnMut()) -> Result<(), Error> {
-        // `written` was read before the lists. So they name every file of that generation.
-        let mut files: Vec<(usize, Unsynced)> = Vec::new();
+        // `written` was read before the lists, so they include every file of that generation.
+        let mut files: Vec<(usize, UnsyncedFile)> = Vec::new();
         let all_ranges = self.core.all_ranges.lock();
         for (range, state) in self.core.ranges.iter().enumerate() {
             files.extend(state.unsynced.lock().drain(..).map(|unsynced| (range, unsynced)));
@@ -140,7 +140,7 @@ impl Syncer {
         drop(all_ranges);
         let began = Instant::now();
         if !files.is_empty() {
-            self.core.sync_begins();
+            self.core.begin_sync();
         }
         let logs: Vec<_> =
             files.iter().map(|(range, unsynced)| (*range, Arc::clone(&unsynced.log))).collect();
@@ -148,7 +148,7 @@ impl Syncer {
             true => self.commit(&logs, tell),
             false => self.sync_logs(&logs, tell),
         };
-        self.core.sync_ended();
+        self.core.end_sync();
         if let Err(error) = synced {
             self.core.poison(&error);
             return Err(error);
@@ -159,30 +159,30 @@ impl Syncer {
             self.core.group_commits.fetch_add(1, Ordering::Relaxed);
         }
         for (range, unsynced) in &files {
-            self.core.ranges[*range].synced(unsynced);
+            self.core.ranges[*range].mark_synced(unsynced);
         }
         self.core.durable.publish(written);
-        // The journal will be full one day, and then everybody waits for the logs. So their bytes start on
-        // their way to the disk now.
+        // The journal will eventually fill up, making all callers wait for the logs, so start their writeback
+        // now.
         begin_writeback(files.iter().map(|(_, unsynced)| unsynced))
             .inspect_err(|error| self.core.poison(error))
     }
 
-    /// Makes the written bytes of these logs durable in the journal. If there is no journal, or if it is
-    /// full, this happens in the logs.
+    /// Makes these logs' written data durable through the journal. Syncs the logs instead if the journal is
+    /// missing or full.
     fn commit(&mut self, logs: &[(usize, Arc<LogFile>)], tell: &mut dyn FnMut()) -> Result<(), Error> {
         if self.journal.is_none() && !self.without_journal {
             let created = Journal::create(&self.core.layout);
             // A full disk is one possible cause. The logs alone are enough.
-            let told = created.inspect_err(|error| tracing::warn!(%error, "no journal: logs are synced"));
+            let told = created.inspect_err(|error| tracing::warn!(%error, "no journal; syncing logs directly"));
             self.journal = told.ok();
             self.without_journal = self.journal.is_none();
         }
-        let stretches = logs.iter().map(|(_, log)| log.not_durable());
+        let stretches = logs.iter().map(|(_, log)| log.unsynced_range());
         let much =
             stretches.map(|stretch| stretch.end - stretch.start).sum::<u64>() > JOURNAL_RECORD_BYTES_MAX;
         let Some(journal) = self.journal.as_mut().filter(|_| !much) else {
-            // If there are many bytes, most of them are on the disk already, or on their way.
+            // With a lot of data, most of it is already on disk or in flight.
             return self.sync_logs(logs, tell);
         };
         let committed = journal.commit(logs, tell);
@@ -190,15 +190,15 @@ impl Syncer {
             return Ok(());
         }
         let others = |log: &Arc<LogFile>| logs.iter().all(|(_, other)| !Arc::ptr_eq(log, other));
-        let behind: Vec<_> = journal.behind().into_iter().filter(others).collect();
+        let behind: Vec<_> = journal.unsynced_increments().into_iter().filter(others).collect();
         self.sync_logs(logs, tell)?;
         self.sync_all(&behind)?;
         // Nothing depends on the journal now, whatever state it is in.
-        let begun = committed.and_then(|_| self.journal.as_mut().map_or(Ok(()), Journal::begin_anew));
+        let begun = committed.and_then(|_| self.journal.as_mut().map_or(Ok(()), Journal::reset));
         if let Err(error) = begun {
-            tracing::warn!(%error, "no journal any more: logs are synced");
+            tracing::warn!(%error, "journal disabled; syncing logs directly");
             self.without_journal = true;
-            // If the journal stays, replaying it changes nothing.
+            // If the journal remains, replaying it is a no-op.
             let removed = self.journal.take().map_or(Ok(()), Journal::remove);
             removed.unwrap_or_else(|error| tracing::warn!(%error, "the next start will remove the journal"));
         }
@@ -212,15 +212,15 @@ impl Syncer {
         self.sync_all(&logs)
     }
 
-    /// Makes files durable, several at the same time if there is more than one.
+    /// Syncs files, in parallel if there are several.
     fn sync_all(&mut self, logs: &[Arc<LogFile>]) -> Result<(), Error> {
         if logs.len() <= 1 || rustidocs_runtime::SIMULATED {
             return logs.iter().try_for_each(|log| log.sync());
         }
         if self.threads.is_none() {
             let started = SyncThreads::start();
-            // Without threads, the files are synced one after the other.
-            let told = started.inspect_err(|error| tracing::warn!(%error, "no threads for fsync"));
+            // Without threads, sync the files sequentially.
+            let told = started.inspect_err(|error| tracing::warn!(%error, "cannot start fsync threads"));
             self.threads = told.ok();
         }
         match &self.threads {
@@ -230,30 +230,30 @@ impl Syncer {
     }
 }
 
-fn begin_writeback<'u>(files: impl IntoIterator<Item = &'u Unsynced>) -> Result<(), Error> {
+fn begin_writeback<'u>(files: impl IntoIterator<Item = &'u UnsyncedFile>) -> Result<(), Error> {
     files.into_iter().try_for_each(|unsynced| unsynced.log.begin_writeback())
 }
 
 impl Core {
-    /// Marks the start of an fsync. Everything that it makes durable is written.
-    fn sync_begins(&self) {
+    /// Marks the start of an fsync. All the data it covers has been written.
+    fn begin_sync(&self) {
         self.syncing.store(true, Ordering::SeqCst);
     }
 
-    /// Marks the end of an fsync. The caller must then write what others have asked for meanwhile.
-    fn sync_ended(&self) {
+    /// Marks the end of an fsync. The caller must then perform any writes requested during it.
+    fn end_sync(&self) {
         self.syncing.store(false, Ordering::SeqCst);
     }
 
-    /// Returns true if somebody waits for the durability of effects that are not written yet.
-    pub(crate) fn wants_write(&self) -> bool {
+    /// Returns true if a caller is waiting for unwritten effects to become durable.
+    pub(crate) fn needs_write(&self) -> bool {
         self.wanted_durable.load(Ordering::SeqCst) > self.written.reached().0
     }
 }
 
 #[cfg(all(test, not(feature = "sim")))]
 mod tests {
-    use rustidocs_runtime::testing::TempFolder;
+    use rustidocs_runtime::testing::TestDir;
     use shared::slot::Slot;
 
     use super::*;
@@ -261,23 +261,23 @@ mod tests {
     use crate::{Config, Store};
 
     #[test]
-    fn what_is_waited_for_while_an_fsync_runs_is_written_when_it_ends() {
-        let folder = TempFolder::new("sync");
+    fn write_requested_during_fsync_runs_after_it() {
+        let folder = TestDir::new("sync");
         let (store, _) = Store::open(&Config::new(folder.path()), &()).unwrap();
         let (mut writer, syncer) = store.drivers().unwrap();
         let core = Arc::clone(&syncer.core);
         let hurries = || core.syncer_signal.wait(Urgency::Now, Some(Instant::now()));
-        let append = || store.append(Slot::of_key(b"key"), |bytes| bytes.push(1)).unwrap().generation;
-        store.want_durable(append());
-        assert!(hurries() && core.wants_write(), "no fsync runs");
+        let append = || store.append(Slot::for_key(b"key"), |bytes| bytes.push(1)).unwrap().generation;
+        store.request_sync(append());
+        assert!(hurries() && core.needs_write(), "no fsync runs");
         writer.step().unwrap();
         core.syncer_signal.clear();
-        core.sync_begins();
-        store.want_durable(append());
+        core.begin_sync();
+        store.request_sync(append());
         assert!(!hurries());
-        assert!(core.wants_write());
-        core.sync_ended();
+        assert!(core.needs_write());
+        core.end_sync();
         writer.step().unwrap();
-        assert!(!core.wants_write(), "nobody waits for more");
+        assert!(!core.needs_write(), "nobody waits for more");
     }
 }

@@ -1,5 +1,5 @@
-//! Threads that make several files durable at the same time. The file system then combines these fsyncs. The
-//! threads stay, because starting one costs more processor time than its fsync.
+//! Threads that sync files in parallel, so that the file system can batch the fsyncs. They are long-lived
+//! because spawning one costs more CPU time than its fsync.
 
 use std::collections::VecDeque;
 use std::io;
@@ -12,7 +12,7 @@ use shared::limits::FSYNC_THREADS_MAX;
 use crate::error::Error;
 use crate::log::LogFile;
 
-/// Threads that help the syncer. They end when this is dropped.
+/// The syncer's helper threads. They exit on drop.
 #[derive(Debug)]
 pub(crate) struct SyncThreads {
     state: Arc<State>,
@@ -22,7 +22,7 @@ pub(crate) struct SyncThreads {
 #[derive(Debug, Default)]
 struct State {
     queue: Mutex<Queue>,
-    /// Signals that there are files to sync, or that the threads must end.
+    /// Signals that there are files to sync, or that the threads must exit.
     added: Condvar,
     /// Signals that the last file is done.
     done: Condvar,
@@ -31,23 +31,23 @@ struct State {
 #[derive(Debug, Default)]
 struct Queue {
     files: VecDeque<Arc<LogFile>>,
-    /// Files that a thread has taken and not finished.
+    /// Number of files being synced.
     running: usize,
     error: Option<Error>,
     ends: bool,
 }
 
 impl SyncThreads {
-    /// Starts as many threads as are useful beside the calling one.
+    /// Starts as many threads as are useful in addition to the caller's.
     ///
     /// # Errors
     ///
-    /// The system cannot start a thread.
+    /// Fails if a thread cannot be spawned.
     pub(crate) fn start() -> io::Result<SyncThreads> {
         let mut started = SyncThreads { state: Arc::default(), threads: Vec::new() };
         for _ in 1..FSYNC_THREADS_MAX {
             let state = Arc::clone(&started.state);
-            let thread = Builder::new().name("log-fsync".into()).spawn(move || help(&state))?;
+            let thread = Builder::new().name("log-fsync".into()).spawn(move || run_worker(&state))?;
             started.threads.push(thread);
         }
         Ok(started)
@@ -57,7 +57,7 @@ impl SyncThreads {
     ///
     /// # Errors
     ///
-    /// [`Error::Io`] of one file, after all of them were tried.
+    /// One file's [`Error::Io`], after all have been tried.
     pub(crate) fn sync(&self, files: impl Iterator<Item = Arc<LogFile>>) -> Result<(), Error> {
         let mut queue = self.state.queue.lock();
         queue.files.extend(files);
@@ -80,7 +80,7 @@ impl Drop for SyncThreads {
         self.state.queue.lock().ends = true;
         self.state.added.notify_all();
         for thread in self.threads.drain(..) {
-            // The thread has no code that panics, and nobody waits for its result.
+            // The thread cannot panic, and its result is not needed.
             let _ended = thread.join();
         }
     }
@@ -89,7 +89,7 @@ impl Drop for SyncThreads {
 type QueueGuard<'w> = parking_lot::MutexGuard<'w, Queue>;
 
 impl State {
-    /// Makes a file durable that was taken from the queue. The lock is released meanwhile.
+    /// Syncs a file taken from the queue, releasing the lock while it does.
     fn sync_one<'w>(&'w self, mut queue: QueueGuard<'w>, file: &LogFile) -> QueueGuard<'w> {
         queue.running += 1;
         drop(queue);
@@ -106,7 +106,7 @@ impl State {
     }
 }
 
-fn help(state: &State) {
+fn run_worker(state: &State) {
     let mut queue = state.queue.lock();
     while !queue.ends {
         match queue.files.pop_front() {

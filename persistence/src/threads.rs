@@ -8,23 +8,23 @@ use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::WRITE_DELAY_MS;
 
-use crate::error::{Doing, Error};
-use crate::log::writer::Writer;
+use crate::error::{IoContext, Error};
+use crate::log::writer::LogWriter;
 use crate::signal::Urgency;
 use crate::state::Core;
-use crate::sync::{Syncer, When};
+use crate::sync::{Syncer, NextSync};
 
 #[derive(Debug)]
 pub(crate) struct Threads {
     core: Arc<Core>,
-    /// The writer of the thread. Other threads can borrow it to write at once.
-    lent: Arc<Mutex<Writer>>,
+    /// The thread's writer. Other threads can borrow it to write immediately.
+    lent: Arc<Mutex<LogWriter>>,
     writer: JoinHandle<()>,
     syncer: JoinHandle<()>,
 }
 
 impl Threads {
-    pub(crate) fn start(writer: Writer, mut syncer: Syncer) -> Result<Threads, Error> {
+    pub(crate) fn start(writer: LogWriter, mut syncer: Syncer) -> Result<Threads, Error> {
         let core = Arc::clone(&writer.core);
         let dir = core.layout.dir();
         let lent = Arc::new(Mutex::new(writer));
@@ -32,10 +32,10 @@ impl Threads {
         let writer = Builder::new()
             .name("log-writer".into())
             .spawn(move || run_writer(&driven))
-            .doing("cannot start the log's writer", dir)?;
+            .io_context("cannot start the log's writer", dir)?;
         let driven = Arc::clone(&lent);
         let syncer = Builder::new().name("log-syncer".into()).spawn(move || run_syncer(&mut syncer, &driven));
-        match syncer.doing("cannot start the log's syncer", dir) {
+        match syncer.io_context("cannot start the log's syncer", dir) {
             Ok(syncer) => Ok(Threads { core, lent, writer, syncer }),
             Err(error) => {
                 core.poison(&error);
@@ -54,16 +54,16 @@ impl Threads {
         })
     }
 
-    /// Returns a function that writes to the file of a range the bytes that only the journal holds. The
-    /// caller can release the lock on the threads before it calls this function.
+    /// Returns a closure that writes a range's journal-only bytes to its file. The caller can release the
+    /// lock on the threads before calling it.
     pub(crate) fn flush(&self, range: usize) -> impl FnOnce() -> Result<(), Error> + use<> {
         let writer = Arc::clone(&self.lent);
         move || writer.lock().flush(range)
     }
 
-    /// Writes everything appended and makes it durable. Then ends both threads.
+    /// Writes and syncs everything appended, then stops both threads.
     pub(crate) fn stop(self) {
-        // The writer ends first, so that the syncer can make its last writes durable.
+        // Stop the writer first, so that the syncer can make its last writes durable.
         self.core.stop_writer.store(true, Ordering::Release);
         stop(&self.core, self.writer);
         self.core.stop_syncer.store(true, Ordering::Release);
@@ -75,33 +75,33 @@ fn stop(core: &Core, thread: JoinHandle<()>) {
     core.writer_signal.raise(Urgency::Now);
     core.syncer_signal.raise(Urgency::Now);
     if thread.join().is_err() {
-        core.poison_because("a thread of the store panicked");
+        core.poison_with_reason("a store thread panicked");
     }
 }
 
-/// Poisons the store if its thread panics. Otherwise the waiting callers would never get an answer.
+/// Poisons the store if its thread panics. Otherwise waiters would hang forever.
 struct PoisonOnPanic<'a>(&'a Core);
 
 impl Drop for PoisonOnPanic<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.0.poison_because("a thread of the store panicked");
+            self.0.poison_with_reason("a store thread panicked");
         }
     }
 }
 
-fn run_writer(writer: &Mutex<Writer>) {
+fn run_writer(writer: &Mutex<LogWriter>) {
     let core = Arc::clone(&writer.lock().core);
     let _guard = PoisonOnPanic(&core);
     loop {
-        // Read again after every step, because a step also clears the signal to stop.
+        // Recheck after every step, because a step also clears the stop signal.
         if !core.stop_writer.load(Ordering::Acquire) {
             core.writer_signal.wait(Urgency::Soon, None);
             let before = core.written.reached();
             let until = Instant::now() + Duration::from_millis(WRITE_DELAY_MS);
             let waited_for = core.writer_signal.wait(Urgency::Now, Some(until));
             if !waited_for && core.written.reached() > before {
-                // Another thread wrote meanwhile, so the effects that are pending now are new.
+                // Another thread has since written, so any pending effects are new.
                 continue;
             }
         }
@@ -112,7 +112,7 @@ fn run_writer(writer: &Mutex<Writer>) {
     }
 }
 
-fn run_syncer(syncer: &mut Syncer, writer: &Mutex<Writer>) {
+fn run_syncer(syncer: &mut Syncer, writer: &Mutex<LogWriter>) {
     let core = Arc::clone(&syncer.core);
     let _guard = PoisonOnPanic(&core);
     loop {
@@ -120,19 +120,19 @@ fn run_syncer(syncer: &mut Syncer, writer: &Mutex<Writer>) {
             let _ = syncer.sync_now();
             return;
         }
-        let when = match core.wants_write() {
-            // The syncer's thread writes as well. Waking the writer and waiting for it would cost two thread
-            // switches for each group commit.
+        let when = match core.needs_write() {
+            // The syncer thread also writes. Waking the writer and waiting for it would cost two context
+            // switches per group commit.
             true => syncer.commit_pending(Instant::now(), writer.lock()),
             false => syncer.step(Instant::now()),
         };
-        if core.stop_syncer.load(Ordering::Acquire) || when.is_ok() && core.wants_write() {
-            // The step may have cleared the signal for this, or the signal came during the step.
+        if core.stop_syncer.load(Ordering::Acquire) || when.is_ok() && core.needs_write() {
+            // The step may have cleared the signal for this, or the signal arrived during the step.
             continue;
         }
         let _woken = match when {
-            Ok(When::Woken) => core.syncer_signal.wait(Urgency::Soon, None),
-            Ok(When::At(time)) => core.syncer_signal.wait(Urgency::Now, Some(time)),
+            Ok(NextSync::Woken) => core.syncer_signal.wait(Urgency::Soon, None),
+            Ok(NextSync::At(time)) => core.syncer_signal.wait(Urgency::Now, Some(time)),
             Err(_) => return,
         };
     }

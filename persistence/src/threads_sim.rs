@@ -1,23 +1,23 @@
-//! Drives the writer and the syncer on a simulated machine. Two tasks do it, and also every caller that would
-//! block for them.
+//! Drives the writer and syncer on a simulated machine, from two tasks and from any caller that would block
+//! on them.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use parking_lot::Mutex;
-use rustidocs_runtime::sim::Host;
+use rustidocs_runtime::sim::SimHost;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, timeout, timeout_at};
 use shared::limits::WRITE_DELAY_MS;
 
 use crate::error::Error;
-use crate::log::writer::Writer;
+use crate::log::writer::LogWriter;
 use crate::signal::Urgency;
 use crate::state::Core;
-use crate::sync::{Syncer, When};
+use crate::sync::{Syncer, NextSync};
 
-/// Writer and syncer, for whoever steps them.
-pub(crate) type Drivers = Mutex<(Writer, Syncer)>;
+/// The writer and syncer, shared for stepping.
+pub(crate) type Drivers = Mutex<(LogWriter, Syncer)>;
 
 #[derive(Debug)]
 pub(crate) struct Threads {
@@ -25,7 +25,7 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    pub(crate) fn start(writer: Writer, syncer: Syncer) -> Result<Threads, Error> {
+    pub(crate) fn start(writer: LogWriter, syncer: Syncer) -> Result<Threads, Error> {
         let core = Arc::clone(&writer.core);
         let drivers = Arc::new(Mutex::new((writer, syncer)));
         *core.drivers.lock() = Arc::downgrade(&drivers);
@@ -34,7 +34,7 @@ impl Threads {
         Ok(Threads { drivers })
     }
 
-    /// Writes everything pending. Returns false if somebody is writing already.
+    /// Writes everything pending. Returns false if a write is already in progress.
     pub(crate) fn write_now(&self) -> bool {
         self.drivers.try_lock().is_some_and(|mut drivers| {
             let _poisoned = drivers.0.step();
@@ -42,7 +42,7 @@ impl Threads {
         })
     }
 
-    /// Returns a function that writes to the file of a range the bytes that only the journal holds.
+    /// Returns a closure that writes a range's journal-only bytes to its file.
     pub(crate) fn flush(&self, range: usize) -> impl FnOnce() -> Result<(), Error> + use<> {
         let drivers = Arc::clone(&self.drivers);
         move || drivers.lock().0.flush(range)
@@ -53,17 +53,17 @@ impl Threads {
         let core = Arc::clone(&self.drivers.lock().0.core);
         core.stop_writer.store(true, Ordering::Release);
         core.stop_syncer.store(true, Ordering::Release);
-        if Host::current().is_some_and(|host| !host.is_dead()) {
+        if SimHost::current().is_some_and(|host| !host.is_dead()) {
             let (writer, syncer) = &mut *self.drivers.lock();
             let _ = writer.step().and_then(|()| syncer.sync_now());
         }
     }
 }
 
-/// Does the work of the threads while the caller blocks.
+/// Does the threads' work while the caller blocks.
 pub(crate) fn drive(core: &Core) -> Result<(), Error> {
     let Some(drivers) = core.drivers.lock().upgrade() else {
-        core.poison_because("nobody drives the store");
+        core.poison_with_reason("nobody drives the store");
         return Err(core.poison.error());
     };
     let (writer, syncer) = &mut *drivers.lock();
@@ -85,19 +85,19 @@ async fn run_writer(core: Arc<Core>, drivers: Arc<Drivers>) {
 
 async fn run_syncer(core: Arc<Core>, drivers: Arc<Drivers>) {
     loop {
-        if let Some(host) = Host::current() {
-            host.disk_works().await;
+        if let Some(host) = SimHost::current() {
+            host.simulate_disk_latency().await;
         }
         let when = match &mut *drivers.lock() {
-            (writer, syncer) if core.wants_write() => syncer.commit_pending(Instant::now(), writer),
+            (writer, syncer) if core.needs_write() => syncer.commit_pending(Instant::now(), writer),
             (_, syncer) => syncer.step(Instant::now()),
         };
         if core.stop_syncer.load(Ordering::Acquire) {
             return;
         }
         match when {
-            Ok(When::Woken) => core.syncer_signal.raised(Urgency::Soon).await,
-            Ok(When::At(time)) => {
+            Ok(NextSync::Woken) => core.syncer_signal.raised(Urgency::Soon).await,
+            Ok(NextSync::At(time)) => {
                 let _early = timeout_at(time, core.syncer_signal.raised(Urgency::Now)).await;
             }
             Err(_) => return,

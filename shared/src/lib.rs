@@ -1,9 +1,9 @@
-//! The parts that both ends of a connection must agree on. Documents are in crates of their own, in the
-//! folders beside `src`, so that the node does not depend on them.
+//! Definitions that both ends of a connection must agree on. Documents live in separate crates next to `src`,
+//! so the node does not depend on them.
 //!
 //! # Examples
 //!
-//! Everything of one document lies in one slot.
+//! All of a document's data is in one slot.
 //!
 //! ```
 //! use shared::names::DocumentId;
@@ -17,12 +17,12 @@
 //!
 //! # Layout
 //!
-//! - [`limits`]: every bound by name, with its unit.
+//! - [`limits`]: every limit by name, with its unit.
 //! - [`slot`], [`slot_set`], [`epoch`], [`node_id`], [`offset`]: concepts of the Redis Cluster specification.
-//! - [`names`]: names of keys and channels of a document.
-//! - [`messages`]: marks of the texts that are translated.
+//! - [`names`]: a document's key and channel names.
+//! - [`messages`]: markers for translatable strings.
 //! - [`resp`]: the protocol between clients and nodes.
-//! - [`protocol`]: the messages of a document's channel: y-protocols, byte for byte, and *saved*.
+//! - [`protocol`]: document channel messages: y-protocols, byte for byte, and *saved*.
 
 pub mod epoch;
 pub mod limits;

@@ -1,13 +1,14 @@
-//! Marks of messages that the window translates later.
+//! Markers for messages that the desktop app translates later.
 //!
-//! `cargo xtask po` finds the texts by these names. It also finds each `#[error("…")]` without a placeholder.
+//! `cargo xtask po` extracts strings by these names, along with every `#[error("…")]` that has no
+//! placeholder.
 
-/// Marks a message, and returns it as it is.
+/// Marks a message for translation and returns it unchanged.
 pub const fn msgid(text: &'static str) -> &'static str {
     text
 }
 
-/// Marks the singular and the plural of a message, and returns them as they are.
+/// Marks a message's singular and plural forms and returns them unchanged.
 pub const fn msgid_plural(one: &'static str, many: &'static str) -> (&'static str, &'static str) {
     (one, many)
 }

@@ -1,6 +1,6 @@
 //! Names of a document's keys and channels in the cluster.
 //!
-//! All of them share the hash tag `{ID}`. So a document has one slot, moves as a whole, and fits into one
+//! They all share the hash tag `{ID}`, so a document lives in one slot, migrates as a unit, and fits in one
 //! transaction.
 
 use std::fmt;
@@ -14,68 +14,67 @@ use crate::slot::Slot;
 /// The channel for JSON requests and their replies, for clients that speak only RESP.
 pub const CONTROL_CHANNEL: &str = "docs:control";
 
-/// The key with the time of the last complete backup, Unix milliseconds.
+/// Key holding the time of the last complete backup, in Unix milliseconds.
 pub const LAST_BACKUP_KEY: &str = "docs:last-backup";
 
-/// The workspace of documents that name no other one.
+/// The workspace for documents that do not specify one.
 pub const DEFAULT_WORKSPACE: &str = "default";
 
-/// Key of the sorted set that lists the documents of a workspace. The score is the time of the last change,
-/// Unix milliseconds.
+/// Key of the sorted set of a workspace's documents, scored by last modification time in Unix milliseconds.
 pub fn workspace_key(workspace: &str) -> String {
     format!("docs:{{{workspace}}}")
 }
 
-/// The name of a document. It is part of its address, its keys and its channel.
+/// A document's identifier, used in its URL, keys and channel.
 ///
-/// It has 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or
-/// `Meeting notes`. Braces are not allowed, because they would change the hash tag. Control characters are
-/// not allowed either.
+/// It is 1 to [`DOCUMENT_ID_BYTES_MAX`] bytes of UTF-8, such as `notes`, `project/42/page` or `Meeting
+/// notes`. Control characters are not allowed, nor are braces, which would change the hash tag.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DocumentId(Box<str>);
 
-/// The reason why a text is not a document id.
+/// The reason a string is not a valid document id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum BadDocumentId {
-    /// The text is empty.
+pub enum InvalidDocumentId {
+    /// The id is empty.
     #[error("a document id cannot be empty")]
     Empty,
-    /// The text has more than [`DOCUMENT_ID_BYTES_MAX`] bytes.
-    #[error("a document id has at most {DOCUMENT_ID_BYTES_MAX} bytes")]
+    /// The id exceeds [`DOCUMENT_ID_BYTES_MAX`] bytes.
+    #[error("a document id must be at most {DOCUMENT_ID_BYTES_MAX} bytes")]
     TooLong,
-    /// The text has a brace or a control character.
+    /// The id contains a brace or a control character.
     #[error("a document id cannot contain {0:?}")]
     Character(char),
 }
 
 impl DocumentId {
-    /// The id as text.
+    /// The id as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
     /// The slot of all its keys and its channel.
     pub fn slot(&self) -> Slot {
-        Slot::of_key(self.0.as_bytes())
+        Slot::for_key(self.0.as_bytes())
     }
 
-    /// Its sharded channel. Each message is one y-protocols message. An edit may have its author behind it.
+    /// The document's sharded channel. Each payload is one y-protocols message. An edit may be followed by
+    /// its author.
     pub fn channel(&self) -> String {
         format!("doc:{{{self}}}")
     }
 
-    /// Key of the readable snapshot, a string: plain text, or the sheet as CSV.
+    /// Key of the readable snapshot, a string: plain text, or CSV for a spreadsheet.
     pub fn snapshot_key(&self) -> String {
         format!("doc:{{{self}}}")
     }
 
-    /// Key of the state, a string: the log id up to which it covers the log, and one Yjs v1 update.
+    /// Key of the state, a string: the last log id it covers, and one Yjs v1 update.
     pub fn state_key(&self) -> String {
         format!("doc:{{{self}}}:state")
     }
 
-    /// Key of the log, a stream. It has every edit since the snapshot. The field `u` is one Yjs v1 update,
-    /// and `a` is its author.
+    /// Key of the log, a stream of all edits since the snapshot. Field `u` is one Yjs v1 update, and `a` is
+    /// its author.
     pub fn log_key(&self) -> String {
         format!("doc:{{{self}}}:log")
     }
@@ -85,84 +84,81 @@ impl DocumentId {
         format!("doc:{{{self}}}:meta")
     }
 
-    /// Key of a copy of the readable snapshot, a string. It exists while the snapshot of a text is newer than
-    /// its state.
+    /// Key of a copy of the readable snapshot, a string. Exists while a text document's snapshot is newer
+    /// than its state.
     pub fn copy_key(&self) -> String {
         format!("doc:{{{self}}}:copy")
     }
 
-    /// Key of the differences between the last snapshots of a text, the newest first. A list with a time to
-    /// live.
+    /// Key of the diffs between a text document's recent snapshots, newest first. A list with a TTL.
     pub fn changes_key(&self) -> String {
         format!("doc:{{{self}}}:changes")
     }
 
-    /// Key for text that somebody wrote to [`DocumentId::snapshot_key`] and the service could not use. A
-    /// string with a time to live.
-    pub fn refused_key(&self) -> String {
+    /// Key for text written to [`DocumentId::snapshot_key`] that the service could not apply. A string with a
+    /// TTL.
+    pub fn rejected_key(&self) -> String {
         format!("doc:{{{self}}}:refused")
     }
 
-    /// Key of the parts of its history that are not in the object store yet, a hash.
+    /// Key of the hash of history parts not yet in the object store.
     pub fn history_key(&self) -> String {
         format!("doc:{{{self}}}:history")
     }
 
-    /// Key of the text that programs have read last, with the changes before it. A string with a time to
-    /// live.
+    /// Key of the text that API clients last read, with the preceding changes. A string with a TTL.
     pub fn seen_key(&self) -> String {
         format!("doc:{{{self}}}:seen")
     }
 
-    /// Key of the lease of the service that saves the document. A string with a time to live.
+    /// Key of the lease held by the service that saves the document. A string with a TTL.
     pub fn lease_key(&self) -> String {
         format!("doc:{{{self}}}:lease")
     }
 
-    /// Key of the links to the document, a hash. A field is the id of a link, its value is JSON.
+    /// Key of the document's share links, a hash from link id to JSON.
     pub fn links_key(&self) -> String {
         format!("doc:{{{self}}}:links")
     }
 
-    /// Path of its page in a browser. Slashes stay readable, unless a browser would change the path: it
-    /// resolves `.` and `..`. The page does the same (`doc-service/web/src/address.ts`).
+    /// The document's URL path in the web app. Slashes stay unescaped unless a browser would normalize the
+    /// path by resolving `.` and `..`. The web app does the same (`doc-service/web/src/address.ts`).
     pub fn page_path(&self) -> String {
         let is_resolved = self.0.split('/').any(|segment| matches!(segment, "" | "." | ".."));
         let segments: Vec<String> = self.0.split('/').map(path_segment).collect();
         format!("/d/{}", if is_resolved { path_segment(&self.0) } else { segments.join("/") })
     }
 
-    /// Names of the hash with the answers to requests that had an `Idempotency-Key`, and of the list with
-    /// their order.
+    /// Keys of the hash of responses to `Idempotency-Key` requests, and of the list that orders them.
     pub fn receipt_keys(&self) -> [String; 2] {
         ["receipts", "receipts:order"].map(|name| format!("{}:{name}", self.snapshot_key()))
     }
 
-    /// Name of the key that says that a conditional write has begun at this revision.
+    /// Key marking that a conditional write has started at this revision.
     pub fn revision_key(&self, revision: u64) -> String {
         format!("{}:revision:{revision:016x}", self.snapshot_key())
     }
 
-    /// The document with this channel. Returns `None` for other channels.
-    pub fn of_channel(channel: &[u8]) -> Option<DocumentId> {
+    /// Parses a document channel name. Returns `None` for other channels.
+    pub fn from_channel(channel: &[u8]) -> Option<DocumentId> {
         let text = std::str::from_utf8(channel).ok()?;
         text.strip_prefix("doc:{")?.strip_suffix('}')?.parse().ok()
     }
 }
 
 impl FromStr for DocumentId {
-    type Err = BadDocumentId;
+    type Err = InvalidDocumentId;
 
-    fn from_str(text: &str) -> Result<DocumentId, BadDocumentId> {
+    fn from_str(text: &str) -> Result<DocumentId, InvalidDocumentId> {
         if text.is_empty() {
-            return Err(BadDocumentId::Empty);
+            return Err(InvalidDocumentId::Empty);
         }
         if text.len() > DOCUMENT_ID_BYTES_MAX {
-            return Err(BadDocumentId::TooLong);
+            return Err(InvalidDocumentId::TooLong);
         }
         let refused = |c: char| matches!(c, '{' | '}') || c.is_control();
         match text.chars().find(|&c| refused(c)) {
-            Some(c) => Err(BadDocumentId::Character(c)),
+            Some(c) => Err(InvalidDocumentId::Character(c)),
             None => Ok(DocumentId(text.into())),
         }
     }
@@ -180,7 +176,7 @@ impl fmt::Debug for DocumentId {
     }
 }
 
-/// Writes a text as one segment of a URL's path: all but the unreserved characters of RFC 3986 are encoded.
+/// Percent-encodes a URL path segment, leaving only RFC 3986 unreserved characters.
 pub fn path_segment(text: &str) -> String {
     const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
     utf8_percent_encode(text, RESERVED).to_string()
@@ -191,29 +187,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_names_of_a_document_lie_in_its_slot() {
+    fn all_document_keys_share_one_slot() {
         for id in ["notes", "project/42/page", "Meeting notes", "a:state", "/", "été 🙂", "50%?#&+"] {
             let id: DocumentId = id.parse().unwrap();
             for name in
                 [id.channel(), id.snapshot_key(), id.state_key(), id.log_key(), id.meta_key(), id.links_key()]
             {
-                assert_eq!(Slot::of_key(name.as_bytes()), id.slot(), "{name}");
+                assert_eq!(Slot::for_key(name.as_bytes()), id.slot(), "{name}");
             }
-            assert_eq!(DocumentId::of_channel(id.channel().as_bytes()), Some(id));
+            assert_eq!(DocumentId::from_channel(id.channel().as_bytes()), Some(id));
         }
     }
 
     #[test]
-    fn names_that_would_leave_the_slot_are_refused() {
+    fn rejects_ids_that_would_change_the_slot() {
         for (bad, why) in [
-            ("", BadDocumentId::Empty),
-            ("a{b", BadDocumentId::Character('{')),
-            ("a}b", BadDocumentId::Character('}')),
-            ("a\nb", BadDocumentId::Character('\n')),
-            ("a\u{7}", BadDocumentId::Character('\u{7}')),
+            ("", InvalidDocumentId::Empty),
+            ("a{b", InvalidDocumentId::Character('{')),
+            ("a}b", InvalidDocumentId::Character('}')),
+            ("a\nb", InvalidDocumentId::Character('\n')),
+            ("a\u{7}", InvalidDocumentId::Character('\u{7}')),
         ] {
             assert_eq!(bad.parse::<DocumentId>(), Err(why));
         }
-        assert_eq!("é".repeat(101).parse::<DocumentId>(), Err(BadDocumentId::TooLong));
+        assert_eq!("é".repeat(101).parse::<DocumentId>(), Err(InvalidDocumentId::TooLong));
     }
 }

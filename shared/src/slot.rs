@@ -1,4 +1,4 @@
-//! Slots, and the slot of a key (Redis Cluster specification, key distribution model).
+//! Hash slots and key hashing (Redis Cluster specification, key distribution model).
 
 use std::fmt;
 
@@ -16,24 +16,24 @@ impl Slot {
         (usize::from(number) < SLOTS).then_some(Slot(number))
     }
 
-    /// The slot of a key or of a sharded channel: CRC16 (XMODEM) of its hash tag.
+    /// The slot for a key or sharded channel: CRC16 (XMODEM) of its hash tag.
     #[inline]
-    pub fn of_key(key: &[u8]) -> Slot {
+    pub fn for_key(key: &[u8]) -> Slot {
         Slot(crc16(hash_tag(key)) & (SLOTS as u16 - 1))
     }
 
-    /// The slot after this many steps of a walk over all slots. After the last one it begins again.
-    pub fn around(steps: u64) -> Slot {
+    /// The slot at this index, wrapping around after the last one.
+    pub fn wrapping(steps: u64) -> Slot {
         Slot((steps % SLOTS as u64) as u16)
     }
 
-    /// Its number, 0 to 16,383.
+    /// The slot number, 0 to 16,383.
     #[inline]
     pub fn number(self) -> u16 {
         self.0
     }
 
-    /// Its number as an index.
+    /// The slot number as an index.
     #[inline]
     pub fn index(self) -> usize {
         usize::from(self.0)
@@ -45,7 +45,7 @@ impl Slot {
         self.index() / (SLOTS / PARTITIONS)
     }
 
-    /// The range whose folder stores it, 0 to 15.
+    /// The range whose directory stores it, 0 to 15.
     #[inline]
     pub fn range(self) -> usize {
         self.index() / SLOTS_PER_RANGE
@@ -57,7 +57,7 @@ impl Slot {
     }
 
     /// Every slot of the range with this index (0 to 15), in order.
-    pub fn of_range(range: usize) -> impl DoubleEndedIterator<Item = Slot> {
+    pub fn in_range(range: usize) -> impl DoubleEndedIterator<Item = Slot> {
         debug_assert!(range < RANGES);
         let first = (range * SLOTS_PER_RANGE) as u16;
         (first..first + SLOTS_PER_RANGE as u16).map(Slot)
@@ -99,15 +99,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slots_are_those_that_redis_computes() {
+    fn key_slots_match_redis() {
         // Expected values from `CLUSTER KEYSLOT` of redis-server 7.0.15.
         for (key, slot) in [("123456789", 12_739), ("foo", 12_182), ("", 0), ("doc:{notes}", 9_643)] {
-            assert_eq!(Slot::of_key(key.as_bytes()).number(), slot, "{key}");
+            assert_eq!(Slot::for_key(key.as_bytes()).number(), slot, "{key}");
         }
     }
 
     #[test]
-    fn the_hash_tag_is_the_first_non_empty_one() {
+    fn hash_tag_is_the_first_braced_part_if_non_empty() {
         for (key, tag) in [
             ("{user1000}.following", "user1000"),
             ("foo{}{bar}", "foo{}{bar}"),
@@ -121,11 +121,11 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_and_a_range_hold_neighbouring_slots() {
+    fn partitions_and_ranges_hold_adjacent_slots() {
         let slot = Slot::new(16_383).unwrap();
         assert_eq!((slot.partition(), slot.range()), (255, 15));
         assert_eq!(Slot::new(16_384), None);
-        assert!(Slot::of_range(3).all(|s| s.range() == 3));
-        assert_eq!(Slot::of_range(3).count(), SLOTS_PER_RANGE);
+        assert!(Slot::in_range(3).all(|s| s.range() == 3));
+        assert_eq!(Slot::in_range(3).count(), SLOTS_PER_RANGE);
     }
 }

@@ -1,4 +1,4 @@
-//! A set of slots as a bitmap. Gossip uses it for the slots of a node.
+//! A slot bitmap, used in gossip for a node's slots.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -16,7 +16,7 @@ pub struct SlotSet {
 }
 
 impl SlotSet {
-    /// Length of the binary form, bytes.
+    /// Length of the binary form, in bytes.
     pub const WIRE_BYTES: usize = SLOTS / 8;
 
     /// The empty set.
@@ -31,7 +31,7 @@ impl SlotSet {
 
     /// Adds a slot. Returns true if it was not in the set.
     pub fn insert(&mut self, slot: Slot) -> bool {
-        let (word, bit) = place(slot);
+        let (word, bit) = word_and_bit(slot);
         let new = self.words[word] & bit == 0;
         self.words[word] |= bit;
         new
@@ -39,7 +39,7 @@ impl SlotSet {
 
     /// Removes a slot. Returns true if it was in the set.
     pub fn remove(&mut self, slot: Slot) -> bool {
-        let (word, bit) = place(slot);
+        let (word, bit) = word_and_bit(slot);
         let had = self.words[word] & bit != 0;
         self.words[word] &= !bit;
         had
@@ -48,7 +48,7 @@ impl SlotSet {
     /// Returns true if the slot is in the set.
     #[inline]
     pub fn contains(&self, slot: Slot) -> bool {
-        let (word, bit) = place(slot);
+        let (word, bit) = word_and_bit(slot);
         self.words[word] & bit != 0
     }
 
@@ -68,7 +68,7 @@ impl SlotSet {
             let mut rest = word;
             std::iter::from_fn(move || {
                 let bit = rest.trailing_zeros() as usize;
-                // Removes the lowest bit, or ends if there is none left.
+                // Clear the lowest bit, or stop if none is left.
                 rest &= rest.checked_sub(1)?;
                 Slot::new((index * 64 + bit) as u16)
             })
@@ -76,21 +76,20 @@ impl SlotSet {
     }
 
     /// The slots of this set that are not in the other set.
-    pub fn minus(&self, other: &SlotSet) -> SlotSet {
+    pub fn difference(&self, other: &SlotSet) -> SlotSet {
         let mut rest = self.clone();
         rest.words.iter_mut().zip(other.words.iter()).for_each(|(word, other)| *word &= !other);
         rest
     }
 
-    /// The slots that are in this set or in the other set.
-    pub fn plus(&self, other: &SlotSet) -> SlotSet {
+    /// The slots in either set.
+    pub fn union(&self, other: &SlotSet) -> SlotSet {
         let mut sum = self.clone();
         sum.words.iter_mut().zip(other.words.iter()).for_each(|(word, other)| *word |= other);
         sum
     }
 
-    /// The first slot from this number on that is in the set (`inside`) or not in it. Returns 16,384 if there
-    /// is none.
+    /// The first slot at or after `from` whose membership equals `inside`. Returns 16,384 if there is none.
     fn next(&self, from: usize, inside: bool) -> usize {
         let mut at = from;
         while at < SLOTS {
@@ -104,7 +103,7 @@ impl SlotSet {
         SLOTS
     }
 
-    /// The slots as ranges of neighbours, in order.
+    /// The slots as contiguous ranges, in order.
     pub fn ranges(&self) -> Vec<RangeInclusive<u16>> {
         let mut ranges = Vec::new();
         let mut first = self.next(0, true);
@@ -116,7 +115,7 @@ impl SlotSet {
         ranges
     }
 
-    /// The binary form, 2,048 bytes. Slot `n` is bit `n % 8` of byte `n / 8`, as in the bus header of Redis.
+    /// The 2,048-byte binary form. Slot `n` is bit `n % 8` of byte `n / 8`, as in the Redis bus header.
     pub fn to_wire(&self) -> [u8; SlotSet::WIRE_BYTES] {
         let mut wire = [0; SlotSet::WIRE_BYTES];
         for (chunk, word) in wire.chunks_exact_mut(8).zip(self.words.iter()) {
@@ -137,7 +136,7 @@ impl SlotSet {
     }
 }
 
-fn place(slot: Slot) -> (usize, u64) {
+fn word_and_bit(slot: Slot) -> (usize, u64) {
     (slot.index() / 64, 1 << (slot.index() % 64))
 }
 
@@ -172,25 +171,25 @@ mod tests {
     }
 
     #[test]
-    fn slots_come_in_order_and_without_those_of_another_set() {
+    fn iterates_in_order_and_subtracts_sets() {
         let numbers = [0, 1, 63, 64, 65, 127, 9_000, 16_383];
         let all = set(&numbers);
         assert_eq!(all.iter().map(Slot::number).collect::<Vec<_>>(), numbers);
-        assert_eq!(all.minus(&set(&[1, 64, 2])), set(&[0, 63, 65, 127, 9_000, 16_383]));
-        assert_eq!(set(&[1, 64]).plus(&set(&[2, 64, 16_383])), set(&[1, 2, 64, 16_383]));
+        assert_eq!(all.difference(&set(&[1, 64, 2])), set(&[0, 63, 65, 127, 9_000, 16_383]));
+        assert_eq!(set(&[1, 64]).union(&set(&[2, 64, 16_383])), set(&[1, 2, 64, 16_383]));
         assert_eq!(SlotSet::full().iter().count(), SLOTS);
-        assert_eq!(SlotSet::full().minus(&SlotSet::full()), SlotSet::new());
+        assert_eq!(SlotSet::full().difference(&SlotSet::full()), SlotSet::new());
     }
 
     #[test]
-    fn neighbours_are_one_range() {
+    fn adjacent_slots_form_one_range() {
         assert_eq!(set(&[0, 1, 2, 63, 64, 16_383]).ranges(), vec![0..=2, 63..=64, 16_383..=16_383]);
         assert_eq!(SlotSet::full().ranges(), vec![0..=16_383]);
         assert!(set(&[]).ranges().is_empty());
     }
 
     #[test]
-    fn the_wire_form_has_slot_n_in_byte_n_over_8() {
+    fn wire_format_puts_slot_n_in_byte_n_div_8() {
         let set = set(&[9, 16_383]);
         let wire = set.to_wire();
         assert_eq!((wire[1], wire[2_047]), (0b10, 0x80));
@@ -198,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn insert_and_remove_say_what_changed() {
+    fn insert_and_remove_report_changes() {
         let mut set = SlotSet::new();
         let slot = Slot::new(70).unwrap();
         assert!(set.insert(slot) && !set.insert(slot) && set.contains(slot));

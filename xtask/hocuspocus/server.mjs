@@ -1,5 +1,5 @@
-// Hocuspocus with its documents in a SQLite database, as its extension for SQLite keeps them. That extension
-// compiles a package of its own, so this uses the SQLite of Node.js.
+// Hocuspocus with documents stored in SQLite, as its SQLite extension does. That extension compiles its own
+// package, so this uses Node.js's built-in SQLite.
 //
 // node server.mjs PORT DATABASE
 

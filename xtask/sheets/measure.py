@@ -42,7 +42,7 @@ class Service:
         return [self.pid] + [pid for children in lists for pid in read(children).split()]
 
     def cpu_s(self):
-        # Fields 14 to 17 of proc(5) count the children that have ended, too.
+        # Fields 14 to 17 in proc(5) include exited children.
         fields = (read(f"/proc/{pid}/stat").rpartition(")")[2].split()[11:15] for pid in self.processes())
         return sum(int(ticks) for some in fields for ticks in some) / os.sysconf("SC_CLK_TCK")
 

@@ -3,8 +3,8 @@
 
 use std::process::Command;
 
-use crate::Outcome;
-use crate::child::{cargo_command, finish};
+use crate::TaskResult;
+use crate::child::{cargo_command, run_to_completion};
 use crate::repository::root;
 
 /// Development builds leave out jemalloc, which takes two CPU minutes to configure and compile.
@@ -13,23 +13,23 @@ const FEATURES: [&str; 3] = ["--no-default-features", "--features", "desktop-cli
 /// Features that the tests cover but a local run does not need.
 const INTEGRATIONS: [&str; 2] = ["--features", "doc-service/oidc,doc-service/s3"];
 
-/// An example that is built together with the programs. With it cargo turns on the features that only tests
-/// need. Without it, every dependency with such a feature is compiled again for the tests.
+/// An example built alongside the binaries so that cargo enables test-only features. Otherwise every
+/// dependency with such a feature is recompiled for the tests.
 const WITH_TEST_FEATURES: [&str; 2] = ["--example", "publish"];
 
-/// A cargo command, such as `build`, on all crates of the product.
+/// A cargo command, such as `build`, for all product crates.
 pub(crate) fn cargo(command: &[&str]) -> Command {
     let mut cargo = cargo_command();
     cargo.args(command).arg("--locked").args(FEATURES).args(INTEGRATIONS).current_dir(root());
     cargo
 }
 
-/// Builds some programs of the workspace.
-pub(crate) fn programs(names: &[&str]) -> Outcome {
+/// Builds the named workspace binaries.
+pub(crate) fn binaries(names: &[&str]) -> TaskResult {
     let mut build = cargo_command();
     build.args(["build", "--locked"]).args(FEATURES).args(WITH_TEST_FEATURES).current_dir(root());
     for name in names {
         build.args(["--bin", name]);
     }
-    finish(build)
+    run_to_completion(build)
 }

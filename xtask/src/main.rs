@@ -1,21 +1,21 @@
-//! `cargo xtask`: all commands that a newcomer needs to run, test and measure the project.
+//! `cargo xtask`: everything a newcomer needs to run, test and benchmark the project.
 //!
 //! # Layout
 //!
-//! - [`setup`]: installs missing system packages, the test runner, and packages of Node.js.
-//! - [`run`]: starts a local cluster, the document service and a window.
-//! - [`web`]: builds the application in the browser.
-//! - [`pictures`]: takes the pictures of the documentation.
-//! - [`build`]: development builds, the same for `run` and `test`.
+//! - [`setup`]: installs missing system packages, the test runner and Node.js packages.
+//! - [`run`]: starts a local cluster, the document service and the desktop app.
+//! - [`web`]: builds the web app.
+//! - [`screenshots`]: takes the documentation screenshots.
+//! - [`build`]: development builds, shared by `run` and `test`.
 //! - [`test`]: runs all tests.
-//! - [`package`]: makes the Debian packages and the archive, and tests them.
-//! - [`sim`]: simulates a whole cluster. The seed decides everything that happens.
-//! - [`bench`]: measures speed and size, and compares them with other programs and with goals.
-//! - [`tidy`]: checks rules that neither the compiler nor clippy knows.
-//! - [`child`]: child processes that end with xtask.
-//! - [`openapi`]: the service against its own description.
-//! - [`programs`]: programs of the Redis world on our node.
-//! - [`redis_suite`]: the test suite of Redis against our node.
+//! - [`package`]: builds and tests the Debian packages and the archive.
+//! - [`sim`]: simulates an entire cluster, deterministically from a seed.
+//! - [`bench`]: measures speed and size against baselines and goals.
+//! - [`tidy`]: checks rules that neither the compiler nor clippy enforces.
+//! - [`child`]: child processes that exit with xtask.
+//! - [`openapi`]: tests the service against its OpenAPI spec.
+//! - [`ecosystem`]: runs Redis ecosystem software against our node.
+//! - [`redis_suite`]: runs the Redis test suite against our node.
 //! - [`repository`]: paths in the repository.
 
 use std::process::ExitCode;
@@ -25,8 +25,8 @@ mod build;
 mod child;
 mod openapi;
 mod package;
-mod pictures;
-mod programs;
+mod screenshots;
+mod ecosystem;
 mod redis_suite;
 mod repository;
 mod run;
@@ -37,41 +37,41 @@ mod tidy;
 mod translations;
 mod web;
 
-pub(crate) use child::Outcome;
+pub(crate) use child::TaskResult;
 
 const USAGE: &str = "\
 cargo xtask COMMAND
 
-  run [DOCUMENT]     install what is missing, build, start a local cluster of three primaries and
-                     three replicas, the document service and the desktop window
+  run [DOCUMENT]     install dependencies, build, and start a local cluster of three primaries and
+                     three replicas, the document service and the desktop app
   test [-p CRATE] [FILTER]…
-                     install what tests need, build, run every test, or those of a crate or with such names
-  test --all         the same with more random cases and seeds: a run for the night
-  test --doc            the examples in the documentation
-  test --s3             a part of --all: versions and backups on the S3 of SeaweedFS
-  test --openapi        a part of --all: schemathesis sends requests as /openapi.json describes them
-  test --programs       a part of --all: BullMQ, Celery and other programs of the Redis world on our node
+                     install test dependencies, build, and run all tests, or filter by crate or name
+  test --all         run the nightly suite, with more random cases and seeds
+  test --doc            run the doctests
+  test --s3             part of --all: versions and backups against SeaweedFS S3
+  test --openapi        part of --all: check the API against /openapi.json with schemathesis
+  test --programs       part of --all: BullMQ, Celery and other Redis-based software against our node
   test --redis-suite [UNIT]…
-                        a part of --all: Redis 7.0's own tests, on our node and on redis-server
+                        part of --all: Redis 7.0's own tests, on our node and on redis-server
   test --package [--programs DIR]
-                        a part of --all: checks the packages, and installs them in a new Debian 12
-  test --fuzz [TARGET]… a part of --all: every fuzz target, or the named ones, for a minute each
-  test --other-servers  its last part: the service on Valkey and Redis 8; needs micromamba
+                        part of --all: check the packages and install them on a fresh Debian 12
+  test --fuzz [TARGET]… part of --all: every fuzz target, or the named ones, for a minute each
+  test --other-servers  last part of --all: the service against Valkey and Redis 8; requires micromamba
   sim [meta] [--seeds N] [--from S]
-                     simulate a whole cluster, its clients and what goes wrong, a process a seed
-                     (meta: each seed twice, and the same must happen)
+                     simulate a whole cluster and its clients with fault injection, one process per seed
+                     (meta: run each seed twice to check determinism)
   sim processes [--minutes M] [--seed S]
-                     real nodes and services, one killed or stopped every 5 s under 20 typists
+                     run real nodes and services, killing or pausing one every 5 s while 20 users type
   bench [--short] [PART]…
-                     measure speed and size, and write docs/BENCHMARKS.md (short: one round, only printed)
+                     run the benchmarks and update docs/BENCHMARKS.md (short: one round, print only)
   package [--programs DIR]
-                     make the Debian packages and an archive in target/package, from a release
-                     build or from the programs in DIR
+                     build the Debian packages and an archive in target/package, from a release
+                     build or from the binaries in DIR
   tidy               check import rules, module docs, file sizes, line widths and translations
-  po                 bring the catalogs in po/ up to date with the messages in the code
-  web                build the page for the browser; `cargo build` then puts it into the service
-  pictures           take the pictures in docs/pictures anew
-  setup              only install what is missing
+  po                 update the translation catalogs in po/ from the source code
+  web                build the web app; `cargo build` then embeds it in the service
+  pictures           regenerate the screenshots in docs/pictures
+  setup              install missing dependencies only
 ";
 
 fn main() -> ExitCode {
@@ -89,13 +89,13 @@ fn main() -> ExitCode {
         "tidy" => tidy::tidy(),
         "po" => translations::update(),
         "web" => web::build(),
-        "pictures" => pictures::take(),
+        "pictures" => screenshots::take(),
         "setup" => setup::packages(setup::Purpose::Test).and_then(|()| setup::node_packages()),
         "help" | "--help" | "-h" => {
             print!("{USAGE}");
             Ok(())
         }
-        other => Err(format!("no such command: {other}\n\n{USAGE}")),
+        other => Err(format!("unknown command: {other}\n\n{USAGE}")),
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,

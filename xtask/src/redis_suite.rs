@@ -1,7 +1,7 @@
-//! Runs the test suite of Redis 7.0 against our node and against redis-server, and counts what passes.
+//! Runs the Redis 7.0 test suite against our node and redis-server, and counts the passes.
 //!
-//! The suite comes with Debian's source package. It runs in its external mode, in which it starts no servers
-//! and skips the tests that need to. Each unit gets a new server, so a unit that fails harms no other.
+//! The suite comes from Debian's source package. It runs in external mode, which starts no servers and skips
+//! tests that need to. Each unit gets a fresh server, so failures are isolated.
 
 use std::fs::{self, File};
 use std::net::TcpStream;
@@ -11,70 +11,71 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::bench::free_port;
-use crate::child::{Service, finish};
-use crate::repository::{built, root};
-use crate::{Outcome, build, setup};
+use crate::child::{Service, run_to_completion};
+use crate::repository::{profile_dir, root};
+use crate::{TaskResult, build, setup};
 
-/// The source of Debian 12's packages, for apt.
+/// The apt source entry for Debian 12.
 const SOURCES: &str = "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bookworm main\n";
 
-/// Options of the suite. It goes on after a failure, and does not check how Redis lays out its values.
+/// Suite options: continue after a failure, and skip checks of Redis's internal encodings.
 const OPTIONS: [&str; 3] = ["--durable", "--ignore-encoding", "--ignore-digest"];
 
-/// A test that would wait in vain on our node, and so end its unit. It expects that a script tracks the keys
-/// that it declares. We track those that it reads, as Valkey does. It counts as failed.
+/// A test that would hang on our node and abort its unit. It expects a script to track the keys it declares;
+/// we track those it reads, as Valkey does. It counts as failed.
 const SKIPPED: [&str; 2] =
     ["--skiptest", "Tracking only occurs for scripts when a command calls a read-only command"];
 
-/// Longest time for one unit, seconds.
+/// Timeout per unit, in seconds.
 const UNIT_S_MAX: &str = "900";
 
-/// Longest time for one test, seconds. A test that waits for a reply in vain ends its unit.
+/// Timeout per test, in seconds. A test that hangs waiting for a reply aborts its unit.
 const TEST_S_MAX: &str = "120";
 
 const START_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Runs these units, such as `unit/type/list`, or all. Fails if our node ends, and not because tests fail:
-/// some of them are about the inside of Redis.
-pub(crate) fn test(units: &[String]) -> Outcome {
+/// Runs the given units, such as `unit/type/list`, or all. Fails if our node exits, but not on test failures,
+/// since some tests cover Redis internals.
+pub(crate) fn test(units: &[String]) -> TaskResult {
     setup::install(&["redis-server", "tcl"])?;
     let folder = root().join("target/redis-suite");
     let suite = download(&folder)?;
-    build::programs(&["rustidocs-node"])?;
+    build::binaries(&["rustidocs-node"])?;
     let units = if units.is_empty() { all_units(&suite)? } else { units.to_vec() };
     let (mut our_sum, mut their_sum) = (0, 0);
-    println!("{:<28}{:>8}{:>8}{:>8}", "tests that pass", "ours", "redis", "of");
+    println!("{:<28}{:>8}{:>8}{:>8}", "tests passed", "ours", "redis", "of");
     for unit in &units {
         let theirs = run(&suite, unit, "redis-server".as_ref(), &["--save", ""], &[])?;
         if theirs.all == 0 {
             continue;
         }
-        let ours = run(&suite, unit, &built("debug").join("rustidocs-node"), &[], &SKIPPED)?;
+        let ours = run(&suite, unit, &profile_dir("debug").join("rustidocs-node"), &[], &SKIPPED)?;
         println!("{unit:<28}{:>8}{:>8}{:>8}", ours.passed, theirs.passed, theirs.all);
         (our_sum, their_sum) = (our_sum + ours.passed, their_sum + theirs.passed);
     }
     println!(
-        "{:<28}{our_sum:>8}{their_sum:>8}\nThe failures are in {}.",
+        "{:<28}{our_sum:>8}{their_sum:>8}\nFailures are listed in {}.",
         "all",
         suite.join("logs").display()
     );
     Ok(())
 }
 
-fn failed(path: &Path) -> impl Fn(std::io::Error) -> String {
+fn path_error(path: &Path) -> impl Fn(std::io::Error) -> String {
     move |error| format!("{}: {error}", path.display())
 }
 
-/// Gets the suite, unless it is there. Returns the folder that has `tests/`. The system's apt stays as it is.
+/// Downloads the suite if needed, without touching the system's apt state. Returns the directory containing
+/// `tests/`.
 fn download(folder: &Path) -> Result<PathBuf, String> {
     let suite = folder.join("suite");
     if suite.join("tests").exists() {
         return Ok(suite);
     }
     for inner in [&folder.join("lists/partial"), &suite] {
-        fs::create_dir_all(inner).map_err(failed(inner))?;
+        fs::create_dir_all(inner).map_err(path_error(inner))?;
     }
-    fs::write(folder.join("sources.list"), SOURCES).map_err(failed(folder))?;
+    fs::write(folder.join("sources.list"), SOURCES).map_err(path_error(folder))?;
     for task in [&["update"][..], &["source", "--download-only", "redis"]] {
         let mut apt = Command::new("apt-get");
         for (name, file) in [
@@ -86,44 +87,44 @@ fn download(folder: &Path) -> Result<PathBuf, String> {
             apt.arg(format!("-oDir::{name}={}", folder.join(file).display()));
         }
         apt.arg("--quiet").args(task).current_dir(folder);
-        finish(apt)?;
+        run_to_completion(apt)?;
     }
-    let mut files = fs::read_dir(folder).map_err(failed(folder))?.flatten().map(|entry| entry.path());
+    let mut files = fs::read_dir(folder).map_err(path_error(folder))?.flatten().map(|entry| entry.path());
     let archive = files.find(|file| file.to_string_lossy().ends_with(".orig.tar.gz"));
     let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(archive.ok_or("the source package of redis has no archive")?);
+    tar.arg("-xzf").arg(archive.ok_or("no archive found in the redis source package")?);
     tar.args(["--strip-components=1", "--wildcards", "--no-wildcards-match-slash", "*/tests"])
         .current_dir(&suite);
-    finish(tar)?;
+    run_to_completion(tar)?;
     Ok(suite)
 }
 
-/// The units that the suite lists, without those that test the programs of Redis together.
+/// The suite's units, excluding integration tests of the Redis binaries.
 fn all_units(suite: &Path) -> Result<Vec<String>, String> {
     let helper = suite.join("tests/test_helper.tcl");
-    let text = fs::read_to_string(&helper).map_err(failed(&helper))?;
+    let text = fs::read_to_string(&helper).map_err(path_error(&helper))?;
     Ok(text.lines().map(str::trim).filter(|line| line.starts_with("unit/")).map(str::to_owned).collect())
 }
 
-/// The numbers of tests that a run reached.
-struct Count {
+/// Test counts for one run.
+struct TestCounts {
     passed: usize,
     all: usize,
 }
 
-/// Runs one unit against a new server.
+/// Runs one unit against a fresh server.
 fn run(
     suite: &Path,
     unit: &str,
     program: &Path,
     options: &[&str],
     skipped: &[&str],
-) -> Result<Count, String> {
+) -> Result<TestCounts, String> {
     let name = format!("{}-{}", program.file_name().unwrap_or_default().display(), unit.replace('/', "-"));
     let (data, logs, port) = (suite.join("data"), suite.join("logs"), free_port()?);
     let _ = fs::remove_dir_all(&data);
     for folder in [&data, &logs] {
-        fs::create_dir_all(folder).map_err(failed(folder))?;
+        fs::create_dir_all(folder).map_err(path_error(folder))?;
     }
     let (port_text, dir) = (port.to_string(), data.to_string_lossy());
     let common = ["--port", &port_text, "--dir", &dir, "--logfile", "log", "--enable-debug-command", "yes"];
@@ -131,12 +132,12 @@ fn run(
     let deadline = Instant::now() + START_DEADLINE;
     while TcpStream::connect(("127.0.0.1", port)).is_err() {
         if Instant::now() > deadline {
-            return Err(server.ended().unwrap_or(format!("{} does not start", program.display())));
+            return Err(server.exit_reason().unwrap_or(format!("{} failed to start", program.display())));
         }
         thread::sleep(Duration::from_millis(20));
     }
     let log = logs.join(name);
-    let file = File::create(&log).map_err(failed(&log))?;
+    let file = File::create(&log).map_err(path_error(&log))?;
     let mut tcl = Command::new("timeout");
     tcl.args([UNIT_S_MAX, "tclsh", "tests/test_helper.tcl", "--host", "127.0.0.1", "--port", &port_text]);
     tcl.args(["--single", unit, "--timeout", TEST_S_MAX])
@@ -144,11 +145,11 @@ fn run(
         .args(skipped)
         .env("TERM", "dumb")
         .current_dir(suite);
-    tcl.stderr(file.try_clone().map_err(failed(&log))?).stdout(file).status().map_err(failed(suite))?;
-    if let Some(how) = server.ended() {
+    tcl.stderr(file.try_clone().map_err(path_error(&log))?).stdout(file).status().map_err(path_error(suite))?;
+    if let Some(how) = server.exit_reason() {
         return Err(format!("{unit}: {how}; see {}", data.display()));
     }
-    let text = fs::read(&log).map_err(failed(&log))?;
+    let text = fs::read(&log).map_err(path_error(&log))?;
     let count = |mark: &[u8]| text.split(|byte| *byte == b'\n').filter(|line| line.starts_with(mark)).count();
-    Ok(Count { passed: count(b"[ok]"), all: count(b"[ok]") + count(b"[err]") })
+    Ok(TestCounts { passed: count(b"[ok]"), all: count(b"[ok]") + count(b"[err]") })
 }

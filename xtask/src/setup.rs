@@ -1,20 +1,19 @@
-//! Installs missing system packages, the test runner, and packages of Node.js. System packages need Debian
-//! 12.
+//! Installs missing system packages, the test runner and Node.js packages. System packages require Debian 12.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::Outcome;
-use crate::child::{cargo_command, finish};
+use crate::TaskResult;
+use crate::child::{cargo_command, run_to_completion};
 use crate::repository::root;
 use crate::web;
 
 /// The purpose of the packages.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// To build and to run.
+    /// Building and running.
     Run,
-    /// To run all tests as well.
+    /// Running all tests as well.
     Test,
 }
 
@@ -28,12 +27,12 @@ const BUILD_PACKAGES: &[&str] = &[
     "pkg-config",
 ];
 
-/// Packages to show the window and its charts, and to try the cluster with redis-cli.
+/// Packages to run the desktop app with charts, and to try the cluster with redis-cli.
 const RUN_PACKAGES: &[&str] =
     &["adwaita-icon-theme", "fonts-dejavu-core", "librsvg2-common", "redis-tools", "webp-pixbuf-loader"];
 
-/// Packages for the tests: a display, accessibility, networks that can be cut, and programs of others that
-/// ours must work with.
+/// Test packages: a display, accessibility, network partitioning, and third-party software for
+/// interoperability tests.
 const TEST_PACKAGES: &[&str] = &[
     "at-spi2-core",
     "chromium-headless-shell",
@@ -61,7 +60,7 @@ const TEST_PACKAGES: &[&str] = &[
     "xvfb",
 ];
 
-/// Libraries of the window, by their names for pkg-config. Other systems than Debian must have them.
+/// pkg-config names of the desktop app's libraries. Non-Debian systems must provide them.
 const LIBRARIES: &[&str] = &["gtk4", "libadwaita-1", "gtksourceview-5"];
 
 /// Commands that install a compiler and the libraries on other systems.
@@ -69,7 +68,7 @@ const ELSEWHERE: &str = "\
   Fedora: sudo dnf install gcc gettext pkgconf gtk4-devel libadwaita-devel gtksourceview5-devel
   Arch:   sudo pacman -S --needed base-devel gtk4 libadwaita gtksourceview5";
 
-/// Programs that the tests start, for systems that do not have the packages of Debian.
+/// Executables that the tests need on systems without Debian's packages.
 const TEST_PROGRAMS: &[&str] = &[
     "Xvfb",
     "chromium",
@@ -90,19 +89,19 @@ const TEST_PROGRAMS: &[&str] = &[
     "xdotool",
 ];
 
-/// The test runner, and the version that we use.
+/// The test runner and its pinned version.
 const NEXTEST: (&str, &str) = ("cargo-nextest", "0.9.143");
 
-/// Installs the system packages that are missing.
-pub(crate) fn packages(purpose: Purpose) -> Outcome {
+/// Installs missing system packages.
+pub(crate) fn packages(purpose: Purpose) -> TaskResult {
     if !on_path("apt-get") {
-        return elsewhere(purpose);
+        return check_without_apt(purpose);
     }
     let mut wanted: Vec<&str> = [BUILD_PACKAGES, RUN_PACKAGES].concat();
     if purpose == Purpose::Test {
         wanted.extend(TEST_PACKAGES);
     }
-    // They build the page for the browser. A newer version of Node.js than Debian's is kept.
+    // These build the web app. A Node.js newer than Debian's is kept.
     for (program, package) in [("node", "nodejs"), ("npm", "npm")] {
         if !on_path(program) {
             wanted.push(package);
@@ -111,63 +110,66 @@ pub(crate) fn packages(purpose: Purpose) -> Outcome {
     install(&wanted)
 }
 
-/// Installs those of these Debian packages that are missing.
-pub(crate) fn install(wanted: &[&str]) -> Outcome {
-    let missing: Vec<&str> = wanted.iter().copied().filter(|package| !installed(package)).collect();
+/// Installs any of these Debian packages that are missing.
+pub(crate) fn install(wanted: &[&str]) -> TaskResult {
+    let missing: Vec<&str> = wanted.iter().copied().filter(|package| !is_installed(package)).collect();
     if missing.is_empty() {
         return Ok(());
     }
     if !is_root() && !on_path("sudo") {
-        return Err(format!("packages are missing; as root, type: apt-get install {}", missing.join(" ")));
+        return Err(format!(
+            "required packages are missing; run as root: apt-get install {}",
+            missing.join(" ")
+        ));
     }
     println!("xtask: installing {}", missing.join(" "));
-    finish(as_root("apt-get", &["update", "--quiet"]))?;
+    run_to_completion(as_root("apt-get", &["update", "--quiet"]))?;
     let mut arguments = vec!["install", "--yes", "--quiet", "--no-install-recommends"];
     arguments.extend(&missing);
-    finish(as_root("apt-get", &arguments))
+    run_to_completion(as_root("apt-get", &arguments))
 }
 
-/// Checks the libraries and programs on a system without apt. Nothing is installed there.
-fn elsewhere(purpose: Purpose) -> Outcome {
+/// Checks for libraries and executables on a system without apt. Installs nothing.
+fn check_without_apt(purpose: Purpose) -> TaskResult {
     let found = |library: &&&str| {
         let status = Command::new("pkg-config").args(["--exists", library]).status();
         status.is_ok_and(|status| status.success())
     };
     let missing: Vec<&str> = LIBRARIES.iter().filter(|library| !found(library)).copied().collect();
     if !missing.is_empty() {
-        return Err(format!("pkg-config does not find {}. To install:\n{ELSEWHERE}", missing.join(", ")));
+        return Err(format!("pkg-config could not find {}. To install:\n{ELSEWHERE}", missing.join(", ")));
     }
     let needed = if purpose == Purpose::Test { TEST_PROGRAMS } else { &[] };
     let missing: Vec<&str> = needed.iter().filter(|program| !on_path(program)).copied().collect();
     if missing.is_empty() {
         return Ok(());
     }
-    Err(format!("the tests need these programs, please install them: {}", missing.join(", ")))
+    Err(format!("install these programs to run the tests: {}", missing.join(", ")))
 }
 
 /// Installs the test runner if it is missing.
-pub(crate) fn nextest() -> Outcome {
+pub(crate) fn nextest() -> TaskResult {
     if on_path(NEXTEST.0) || cargo_home().join("bin").join(NEXTEST.0).exists() {
         return Ok(());
     }
     println!("xtask: installing {} {}", NEXTEST.0, NEXTEST.1);
     let mut cargo = Command::new("cargo");
     cargo.args(["install", "--locked", "--quiet", NEXTEST.0, "--version", NEXTEST.1]);
-    finish(cargo)
+    run_to_completion(cargo)
 }
 
-/// Installs a tool from crates.io into `target/`, unless this version is there. Returns its path.
+/// Installs a crates.io tool into `target/`, unless this version is present. Returns its path.
 pub(crate) fn cargo_tool(name: &str, version: &str) -> Result<PathBuf, String> {
     let tools = root().join("target/tools");
     let mut install = cargo_command();
     install.args(["install", name, "--version", version, "--locked", "--debug", "--quiet", "--root"]);
     install.arg(&tools);
-    finish(install)?;
+    run_to_completion(install)?;
     Ok(tools.join("bin").join(name))
 }
 
-/// Installs packages of Node.js for every test folder with a lock file.
-pub(crate) fn node_packages() -> Outcome {
+/// Installs Node.js packages for every test directory with a lockfile.
+pub(crate) fn node_packages() -> TaskResult {
     for folder in [
         "cluster/tests/ioredis",
         "cluster/tests/programs",
@@ -180,18 +182,18 @@ pub(crate) fn node_packages() -> Outcome {
     Ok(())
 }
 
-/// Installs the packages in the lock file of a folder, unless they are installed already.
-pub(crate) fn install_node_packages(folder: &Path) -> Outcome {
-    if !folder.join("package-lock.json").exists() || fresh(folder) {
+/// Installs the packages in a directory's lockfile, if needed.
+pub(crate) fn install_node_packages(folder: &Path) -> TaskResult {
+    if !folder.join("package-lock.json").exists() || is_up_to_date(folder) {
         return Ok(());
     }
     let mut npm = Command::new("npm");
     npm.args(["ci", "--no-audit", "--no-fund"]).current_dir(folder);
-    finish(npm)
+    run_to_completion(npm)
 }
 
-/// Returns true if the installed packages of Node.js are at least as new as their lock file.
-fn fresh(folder: &Path) -> bool {
+/// Returns true if the installed Node.js packages are at least as new as their lockfile.
+fn is_up_to_date(folder: &Path) -> bool {
     let modified = |path: PathBuf| path.metadata().and_then(|m| m.modified()).ok();
     match (
         modified(folder.join("node_modules/.package-lock.json")),
@@ -202,7 +204,7 @@ fn fresh(folder: &Path) -> bool {
     }
 }
 
-fn installed(package: &str) -> bool {
+fn is_installed(package: &str) -> bool {
     Command::new("dpkg-query")
         .args(["--show", "--showformat=${db:Status-Status}", package])
         .stderr(Stdio::null())
@@ -210,7 +212,7 @@ fn installed(package: &str) -> bool {
         .is_ok_and(|output| output.stdout == b"installed")
 }
 
-/// Returns true if a program is installed.
+/// Returns true if an executable is installed.
 pub(crate) fn on_path(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
@@ -226,7 +228,7 @@ fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// Runs the command as root, with sudo for other users. It never asks a question.
+/// Runs the command as root, using sudo if needed. Never prompts.
 pub(crate) fn as_root(program: &str, arguments: &[&str]) -> Command {
     let mut command = if is_root() {
         Command::new(program)

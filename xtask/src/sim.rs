@@ -1,5 +1,5 @@
-//! Runs the simulation of a whole cluster, with one process for each seed. Also runs the test that kills and
-//! stops real processes.
+//! Runs the cluster simulation, with one process per seed. Also runs the test that kills and pauses real
+//! processes.
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -8,42 +8,42 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
-use crate::Outcome;
-use crate::child::{cargo_command, finish};
+use crate::TaskResult;
+use crate::child::{cargo_command, run_to_completion};
 use crate::repository::root;
 
-/// Number of seeds that run at the same time.
+/// Number of seeds run in parallel.
 const AT_ONCE: usize = 2;
 /// Default number of seeds.
 const SEEDS: u64 = 100;
-/// The same in a deep run, `cargo xtask test --all`.
+/// Number of seeds in a deep run (`cargo xtask test --all`).
 const DEEP_SEEDS: u64 = 1_000;
-/// Number of seeds within which a planted fault must be found.
+/// Number of seeds within which an injected bug must be found.
 const PLANT_SEEDS: u64 = 200;
-/// Number of seeds that `cargo xtask test` runs twice to compare the records.
+/// Number of seeds that `cargo xtask test` runs twice to compare traces.
 const META_SEEDS: &str = "2";
-/// Default length of the test with real processes, minutes.
+/// Default duration of the real-process test, in minutes.
 const PROCESS_MINUTES: u64 = 2;
-/// Time for which a replica is away under load after that, seconds.
+/// How long a replica then stays down under load, in seconds.
 const PROCESS_AWAY_SECONDS: &str = "60";
 /// Number of failed seeds whose results are printed.
 const TOLD_MAX: usize = 5;
 
 /// Runs the simulation for `cargo xtask test`: the first seeds, and some of them twice.
-pub(crate) fn test(deep: bool) -> Outcome {
+pub(crate) fn test(deep: bool) -> TaskResult {
     let seeds = if deep { DEEP_SEEDS } else { SEEDS };
     sim(&["--seeds".to_owned(), seeds.to_string()])?;
     sim(&["meta", "--seeds", META_SEEDS].map(str::to_owned))
 }
 
-/// Builds the simulation and runs seeds. Arguments are `[meta] [--seeds N] [--from S]`, and those of
-/// `sim run`.
-pub(crate) fn sim(words: &[String]) -> Outcome {
+/// Builds the simulation and runs seeds. Accepts `[meta] [--seeds N] [--from S]` plus the `sim run`
+/// arguments.
+pub(crate) fn sim(words: &[String]) -> TaskResult {
     if let Some(("processes", words)) = words.split_first().map(|(first, others)| (first.as_str(), others)) {
         return processes(words);
     }
     if words.first().is_some_and(|word| word == "plants") {
-        return plants(&words[1..]);
+        return run_injected_bugs(&words[1..]);
     }
     let (mut seeds, mut from) = (SEEDS, 1);
     let (command, words) = match words.split_first() {
@@ -52,8 +52,9 @@ pub(crate) fn sim(words: &[String]) -> Outcome {
     };
     let (mut rest, mut words) = (vec![command.to_owned()], words.iter());
     while let Some(word) = words.next() {
-        let value = words.next().ok_or_else(|| format!("{word} takes a value"))?;
-        let number = || value.parse::<u64>().map_err(|_| format!("{word} takes a number, not '{value}'"));
+        let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
+        let number =
+            || value.parse::<u64>().map_err(|_| format!("{word} requires a number, but got '{value}'"));
         match word.as_str() {
             "--seeds" => seeds = number()?,
             "--from" => from = number()?,
@@ -65,40 +66,41 @@ pub(crate) fn sim(words: &[String]) -> Outcome {
     let bad = run(&program, from..from.saturating_add(seeds), &rest)?;
     let took = began.elapsed().as_secs_f32();
     if bad.is_empty() {
-        println!("{command}: {seeds} seeds from {from} on are good, {took:.0} s");
+        println!("{command}: {seeds} seeds starting at {from} passed in {took:.0} s");
         return Ok(());
     }
-    Err(format!("{} of {seeds} seeds are bad: {bad:?}, {took:.0} s", bad.len()))
+    Err(format!("{} of {seeds} seeds failed: {bad:?}, {took:.0} s", bad.len()))
 }
 
-/// Runs the test with real processes for longer than `cargo xtask test` does. Arguments are
-/// `[--minutes M | --seconds S] [--seed N]`.
-fn processes(words: &[String]) -> Outcome {
+/// Runs the real-process test for longer than `cargo xtask test` does. Accepts `[--minutes M | --seconds S]
+/// [--seed N]`.
+fn processes(words: &[String]) -> TaskResult {
     let mut cargo = cargo_command();
     cargo.args(["test", "--locked", "--test", "service", "processes::"]);
     cargo.args(["--", "--nocapture", "--test-threads=1"]).current_dir(root());
     cargo.env("RUSTIDOCS_SECONDS", (PROCESS_MINUTES * 60).to_string());
     cargo.env("RUSTIDOCS_AWAY_SECONDS", PROCESS_AWAY_SECONDS);
     for pair in words.chunks(2) {
-        let [word, value] = pair else { return Err(format!("{} takes a value", pair[0])) };
-        let number: u64 = value.parse().map_err(|_| format!("{word} takes a number, not '{value}'"))?;
+        let [word, value] = pair else { return Err(format!("{} requires a value", pair[0])) };
+        let number: u64 =
+            value.parse().map_err(|_| format!("{word} requires a number, but got '{value}'"))?;
         match word.as_str() {
             "--minutes" => cargo.env("RUSTIDOCS_SECONDS", number.saturating_mul(60).to_string()),
             "--seconds" => cargo.env("RUSTIDOCS_SECONDS", value),
             "--seed" => cargo.env("RUSTIDOCS_SEED", value),
-            _ => return Err(format!("sim processes knows no {word}")),
+            _ => return Err(format!("unknown option for sim processes: {word}")),
         };
     }
-    // The test starts these programs, in the same profile.
+    // The test starts these binaries from the same profile.
     let mut build = cargo_command();
     build.args(["build", "--bins", "--locked"]).current_dir(root());
-    finish(build)?;
-    finish(cargo)
+    run_to_completion(build)?;
+    run_to_completion(cargo)
 }
 
-/// Runs seeds with each planted fault, or with the named ones, until a seed fails. This gives the table in
+/// Runs seeds against each injected bug, or the named ones, until a seed fails. Produces the table in
 /// sim/README.md.
-fn plants(names: &[String]) -> Outcome {
+fn run_injected_bugs(names: &[String]) -> TaskResult {
     let program = build()?;
     let listed = Command::new(&program).arg("plants").output().map_err(|error| error.to_string())?;
     let listed = String::from_utf8_lossy(&listed.stdout).into_owned();
@@ -106,7 +108,7 @@ fn plants(names: &[String]) -> Outcome {
     for plant in listed.lines().filter(|plant| names.is_empty() || names.iter().any(|name| name == plant)) {
         let rest = ["run", "--plant", plant].map(str::to_owned);
         let caught = (1..=PLANT_SEEDS).step_by(AT_ONCE).find_map(|from| {
-            match quietly(&program, from..from + AT_ONCE as u64, &rest) {
+            match run_quietly(&program, from..from + AT_ONCE as u64, &rest) {
                 Ok(bad) => bad.first().map(|bad| Ok(*bad)),
                 Err(why) => Some(Err(why)),
             }
@@ -122,23 +124,23 @@ fn plants(names: &[String]) -> Outcome {
     if missed.is_empty() { Ok(()) } else { Err(format!("not found: {missed:?}")) }
 }
 
-/// Builds the simulation. The node is optimised, because it runs hours of simulated time.
+/// Builds the simulation. The node is optimized because it runs for hours of simulated time.
 fn build() -> Result<PathBuf, String> {
     let mut cargo = cargo_command();
     cargo
         .args(["build", "--package", "world", "--locked", "--config", "sim/optimised.toml"])
         .current_dir(root());
-    finish(cargo)?;
+    run_to_completion(cargo)?;
     Ok(root().join("target/debug/sim"))
 }
 
-/// Runs seeds, [`AT_ONCE`] at the same time, and prints the results of those that fail.
+/// Runs seeds, [`AT_ONCE`] at a time, and prints the failures.
 fn run(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
-    run_each(program, seeds, rest, tell)
+    run_each(program, seeds, rest, report_failure)
 }
 
 /// Runs seeds like [`run`], without printing anything.
-fn quietly(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
+fn run_quietly(program: &Path, seeds: Range<u64>, rest: &[String]) -> Result<Vec<u64>, String> {
     run_each(program, seeds, rest, |_, _, _, _| {})
 }
 
@@ -149,7 +151,7 @@ fn run_each(
     tell: impl Fn(&Path, u64, &[String], &Output) + Sync,
 ) -> Result<Vec<u64>, String> {
     let (seeds, bad) = (Mutex::new(seeds), Mutex::new(Vec::new()));
-    let runner = || -> Outcome {
+    let runner = || -> TaskResult {
         while let Some(seed) = { lock(&seeds).next() } {
             let output = run_one(program, seed, rest)?;
             if !output.status.success() {
@@ -166,7 +168,7 @@ fn run_each(
         let runners = [(); AT_ONCE].map(|()| scope.spawn(runner));
         runners
             .into_iter()
-            .try_for_each(|runner| runner.join().map_err(|_| "a runner of seeds panicked".to_owned())?)
+            .try_for_each(|runner| runner.join().map_err(|_| "a seed runner panicked".to_owned())?)
     })?;
     let mut bad = lock(&bad).split_off(0);
     bad.sort_unstable();
@@ -183,7 +185,7 @@ fn run_one(program: &Path, seed: u64, rest: &[String]) -> Result<Output, String>
     command.output().map_err(|error| format!("{}: {error}", program.display()))
 }
 
-fn tell(program: &Path, seed: u64, rest: &[String], output: &Output) {
+fn report_failure(program: &Path, seed: u64, rest: &[String], output: &Output) {
     println!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    println!("again: {} {} --seed {seed} --trace FILE\n", program.display(), rest.join(" "));
+    println!("to reproduce: {} {} --seed {seed} --trace FILE\n", program.display(), rest.join(" "));
 }

@@ -1,7 +1,7 @@
 //! Translations for the desktop and web apps: extracts messages, checks the catalogs, and compiles them.
 //!
 //! Debian 12's xgettext supports neither Rust nor TypeScript, so their messages are extracted here. xgettext
-//! adds those of the other files.
+//! handles the other files.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -9,15 +9,15 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::Outcome;
-use crate::child::finish;
-use crate::repository::{built, root};
-use crate::tidy::texts;
+use crate::TaskResult;
+use crate::child::run_to_completion;
+use crate::repository::{profile_dir, root};
+use crate::tidy::source_files;
 
-/// The folder of the catalogs. Its file `LINGUAS` names the languages.
+/// The catalog directory. Its `LINGUAS` file lists the languages.
 const PO: &str = "po";
 
-/// Code whose messages the window shows.
+/// Code whose messages the desktop app displays.
 const CODE: [&str; 7] = [
     "desktop-client/src",
     "shared/calc/src",
@@ -31,7 +31,7 @@ const CODE: [&str; 7] = [
 /// The TypeScript files with the web app's messages.
 const WEB_MESSAGES: &str = "doc-service/web/src/messages";
 
-/// The calls that mark a message in the code. `true` means that the call has a plural as its second text.
+/// The calls that mark a message for translation. `true` means the second string is the plural.
 const MARKS: [(&str, bool); 7] = [
     ("tr(", false),
     ("tr!(", false),
@@ -42,23 +42,23 @@ const MARKS: [(&str, bool); 7] = [
     ("msgid_plural(", true),
 ];
 
-/// An error is looked up by its finished text. So it is a message only if it has no placeholder.
+/// Errors are looked up by their formatted text, so only those without placeholders are translatable.
 const ERROR: &str = "#[error(";
 
-/// Each line begins with the name of a colour.
+/// Each line starts with a color name.
 const PALETTE: &str = "shared/sheet/src/style/palette.tsv";
 
 const SHORTCUTS: &str = "desktop-client/src/ui/shortcuts.ui";
 
-/// Files for the desktop, which get their translations in the package: the option of msgfmt for the format,
-/// the file, and its folder in `/usr/share`.
+/// Desktop files translated at packaging time: the msgfmt format option, the file, and its directory in
+/// `/usr/share`.
 const DATA: [(&str, &str, &str); 2] = [
     ("--desktop", "desktop-client/data/org.rustidocs.RustiDocs.desktop", "applications"),
     ("--xml", "desktop-client/data/org.rustidocs.RustiDocs.metainfo.xml", "metainfo"),
 ];
 
-/// Brings every catalog up to date with the code. New messages are empty in it, and old ones are removed.
-pub(crate) fn update() -> Outcome {
+/// Syncs every catalog with the code. New messages are added untranslated, and obsolete ones are removed.
+pub(crate) fn update() -> TaskResult {
     let template = template()?;
     for (_, catalog) in catalogs()? {
         if !catalog.exists() {
@@ -66,42 +66,43 @@ pub(crate) fn update() -> Outcome {
         }
         let mut merge = tool("msgmerge", &["--quiet", "--update", "--backup=none", "--no-fuzzy-matching"]);
         merge.arg(&catalog).arg(&template);
-        finish(merge)?;
+        run_to_completion(merge)?;
         let mut clean = tool("msgattrib", &["--no-obsolete", "--no-location", "--no-wrap", "--output-file"]);
         clean.arg(&catalog).arg(&catalog);
-        finish(clean)?;
+        run_to_completion(clean)?;
     }
     Ok(())
 }
 
 /// Checks that every catalog translates every message, with the right placeholders.
-pub(crate) fn check() -> Outcome {
+pub(crate) fn check() -> TaskResult {
     let template = template()?;
     catalogs()?.into_iter().try_for_each(|(_, catalog)| {
         let mut compare = tool("msgcmp", &["--no-fuzzy-matching"]);
         compare.arg(catalog).arg(&template);
-        finish(compare).map_err(|_| "messages are not translated: `cargo xtask po` adds them".to_owned())
+        run_to_completion(compare)
+            .map_err(|_| "translations are missing: run `cargo xtask po` to add the messages".to_owned())
     })?;
-    compile(&built("po"))
+    compile(&profile_dir("po"))
 }
 
-/// Compiles the catalogs into a folder `locale` in this folder. A wrong placeholder is an error.
-pub(crate) fn compile(folder: &Path) -> Outcome {
+/// Compiles the catalogs into a `locale` subdirectory. A mismatched placeholder is an error.
+pub(crate) fn compile(folder: &Path) -> TaskResult {
     for (language, catalog) in catalogs()? {
         let mut compile = tool("msgfmt", &["--check", "--output-file"]);
-        compile.arg(made(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
+        compile.arg(ensure_dir(&folder.join("locale").join(language).join("LC_MESSAGES"))?.join("rustidocs.mo"));
         compile.arg(catalog);
-        finish(compile)?;
+        run_to_completion(compile)?;
     }
     Ok(())
 }
 
-/// Writes the catalogs, the desktop file and the AppStream data into a folder like `/usr/share`.
-pub(crate) fn install(share: &Path) -> Outcome {
+/// Writes the catalogs, desktop file and AppStream data to a directory laid out like `/usr/share`.
+pub(crate) fn install(share: &Path) -> TaskResult {
     for (format, file, folder) in DATA {
         let mut merge = tool("msgfmt", &[format, "--template", file, "-d", PO, "--output-file"]);
-        merge.arg(made(&share.join(folder))?.join(Path::new(file).file_name().unwrap_or_default()));
-        finish(merge)?;
+        merge.arg(ensure_dir(&share.join(folder))?.join(Path::new(file).file_name().unwrap_or_default()));
+        run_to_completion(merge)?;
     }
     compile(share)
 }
@@ -113,16 +114,16 @@ fn catalogs() -> Result<Vec<(String, PathBuf)>, String> {
     Ok(read(&folder.join("LINGUAS"))?.split_whitespace().map(catalog).collect())
 }
 
-/// Writes all messages into a template, and returns that file.
+/// Writes all messages to a template and returns its path.
 fn template() -> Result<PathBuf, String> {
     let web = fs::read_dir(root().join(WEB_MESSAGES)).map_err(|error| format!("{WEB_MESSAGES}: {error}"))?;
     let mut files: Vec<PathBuf> = web.flatten().map(|entry| entry.path()).collect();
     for folder in CODE {
-        files.extend(texts(&root().join(folder))?);
+        files.extend(source_files(&root().join(folder))?);
     }
     let mut messages = BTreeMap::new();
     for file in files {
-        messages.extend(marked(&read(&file)?));
+        messages.extend(extract_messages(&read(&file)?));
     }
     let palette = read(&root().join(PALETTE))?;
     messages.extend(palette.lines().filter_map(|line| Some((line.split('\t').next()?.to_owned(), None))));
@@ -135,16 +136,16 @@ fn template() -> Result<PathBuf, String> {
         });
         let _ = write!(entries, "\n{flag}msgid \"{one}\"\n{rest}\n");
     }
-    let folder = made(&built("po"))?;
+    let folder = ensure_dir(&profile_dir("po"))?;
     let (code, template) = (folder.join("code.pot"), folder.join("rustidocs.pot"));
     fs::write(&code, entries).map_err(|error| format!("{}: {error}", code.display()))?;
     let mut all = tool("xgettext", &["--from-code=UTF-8", "--no-location", "--output"]);
     all.arg(&template).arg(code).arg(SHORTCUTS).args(DATA.map(|(_, file, _)| file));
-    finish(all).map(|()| template)
+    run_to_completion(all).map(|()| template)
 }
 
 /// Finds the messages in Rust or TypeScript code, each with its plural, escaped as in a catalog.
-fn marked(code: &str) -> Vec<(String, Option<String>)> {
+fn extract_messages(code: &str) -> Vec<(String, Option<String>)> {
     let product = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
     let lines: Vec<&str> = product.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
     let code = lines.join("\n");
@@ -164,7 +165,7 @@ fn marked(code: &str) -> Vec<(String, Option<String>)> {
     found
 }
 
-/// Reads the string literal with which some code begins. Returns its text, and the code behind it.
+/// Parses a leading string literal. Returns its text and the remaining code.
 fn literal(code: &str) -> Option<(String, &str)> {
     let (quote, mut rest) = code.trim_start().split_at_checked(1)?;
     let quote = quote.parse().ok().filter(|quote| matches!(quote, '"' | '\''))?;
@@ -193,7 +194,7 @@ fn read(file: &Path) -> Result<String, String> {
     fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))
 }
 
-fn made(folder: &Path) -> Result<PathBuf, String> {
+fn ensure_dir(folder: &Path) -> Result<PathBuf, String> {
     fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     Ok(folder.to_owned())
 }
@@ -205,12 +206,12 @@ mod tests {
     #[test]
     fn extracts_typescript_literals() {
         let code = r#"{ a: tr('it\'s "kg"'), b: tr("it's"), c: n => trn('row', 'rows', n), d: 'other' }"#;
-        let found: Vec<String> = marked(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
+        let found: Vec<String> = extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
         assert_eq!(found, [r#"it's \"kg\" None"#, "it's None", r#"row Some("rows")"#]);
     }
 
     #[test]
-    fn marked_texts_are_found_and_no_others() {
+    fn extracts_only_marked_strings() {
         let code = r#"
             // tr("comment")
             #[error("plain")] #[error("with {0}")]
@@ -218,7 +219,7 @@ mod tests {
                 "say \"{it}\" \
                  twice", it = "value");
             trn!("one", "{count} rows", 2, count)"#;
-        let found: Vec<String> = marked(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
+        let found: Vec<String> = extract_messages(code).iter().map(|(one, many)| format!("{one} {many:?}")).collect();
         assert_eq!(found, [r#"say \"{it}\" twice None"#, "plain None", r#"one Some("{count} rows")"#]);
     }
 }

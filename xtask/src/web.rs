@@ -1,18 +1,18 @@
-//! Builds the application in the browser (`doc-service/web`). Cargo then embeds it into `rustidocs-server`.
+//! Builds the web app (`doc-service/web`). Cargo then embeds it in `rustidocs-server`.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use crate::child::finish;
+use crate::child::run_to_completion;
 use crate::repository::root;
-use crate::{Outcome, setup};
+use crate::{TaskResult, setup};
 
-/// The folder of the application, in the repository.
+/// The web app's directory in the repository.
 pub(crate) const FOLDER: &str = "doc-service/web";
 
-/// The inputs of the build, relative to [`FOLDER`].
+/// Build inputs, relative to [`FOLDER`].
 const INPUTS: [&str; 7] = [
     "src",
     "build.mjs",
@@ -26,34 +26,33 @@ const INPUTS: [&str; 7] = [
 /// Records the time of the last build. Git ignores it together with the packages.
 const STAMP: &str = "node_modules/.built";
 
-/// Builds the application, unless nothing has changed since the last time. Without npm, the service is built
-/// without the page.
-pub(crate) fn build() -> Outcome {
+/// Builds the web app if anything has changed. Without npm, the service is built without it.
+pub(crate) fn build() -> TaskResult {
     if !setup::on_path("npm") || !setup::on_path("node") {
-        println!("xtask: without npm, there is no page for the browser; install Node.js with npm to get it");
+        println!("xtask: npm not found, skipping the web app; install Node.js and npm to build it");
         return Ok(());
     }
     setup::install_node_packages(&root().join(FOLDER))?;
     let folder = root().join(FOLDER);
-    if is_new(&folder) {
+    if is_up_to_date(&folder) {
         return Ok(());
     }
-    println!("xtask: building the page for the browser");
+    println!("xtask: building the web app");
     run("check")?;
     run("build")?;
     let stamp = folder.join(STAMP);
     File::create(&stamp).map(drop).map_err(|error| format!("{}: {error}", stamp.display()))
 }
 
-/// Runs a script of the application's `package.json`.
-pub(crate) fn run(script: &str) -> Outcome {
+/// Runs a script from the web app's `package.json`.
+pub(crate) fn run(script: &str) -> TaskResult {
     let mut npm = Command::new("npm");
     npm.args(["run", "--silent", script]).current_dir(root().join(FOLDER));
-    finish(npm)
+    run_to_completion(npm)
 }
 
 /// Returns true if nothing has changed since the last build.
-fn is_new(folder: &Path) -> bool {
+fn is_up_to_date(folder: &Path) -> bool {
     let Some(built) = modified(&folder.join(STAMP)) else { return false };
     let mut paths: Vec<PathBuf> = INPUTS.map(|name| folder.join(name)).into();
     while let Some(path) = paths.pop() {

@@ -1,4 +1,4 @@
-//! Applies any bytes as the rules of a user.
+//! Applies arbitrary bytes as ACL rules.
 
 #![no_main]
 
@@ -6,5 +6,5 @@
 mod body;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    body::rules(bytes);
+    body::fuzz_rules(bytes);
 });

@@ -1,14 +1,14 @@
-//! Decodes any bytes as frames of replication and of slot migration. Each frame that is accepted must encode
-//! to the same bytes.
+//! Decodes arbitrary bytes as replication and slot migration frames. Every accepted frame must re-encode to
+//! the same bytes.
 
 #![no_main]
 
 use cluster::node::replicas::Ack;
 use cluster::replication::frame::{self, FRAME_BYTES_MAX, HEADER_BYTES, RangeDigests};
-use cluster::slot_migration::frame::{Answer, Frame};
+use cluster::slot_migration::frame::{TargetFrame, SourceFrame};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    let _first = frame::first(bytes, FRAME_BYTES_MAX);
+    let _first = frame::peek(bytes, FRAME_BYTES_MAX);
     let Some((kind, rest)) = bytes.split_first() else { return };
     let mut written = Vec::new();
     let mut same = |write: &dyn Fn(&mut Vec<u8>)| {
@@ -16,7 +16,7 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         write(&mut written);
         assert_eq!((written[0], &written[HEADER_BYTES..]), (*kind, rest));
     };
-    if let Some(frame) = frame::Frame::decode(*kind, rest) {
+    if let Some(frame) = frame::PrimaryFrame::decode(*kind, rest) {
         same(&|out| frame.encode(out));
     }
     if let Some(ack) = Ack::decode(*kind, rest) {
@@ -25,10 +25,10 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     if let Some(digests) = RangeDigests::decode(*kind, rest) {
         same(&|out| digests.encode(out));
     }
-    if let Some(frame) = Frame::decode(*kind, rest) {
+    if let Some(frame) = SourceFrame::decode(*kind, rest) {
         same(&|out| frame.encode(out));
     }
-    if let Some(answer) = Answer::decode(*kind, rest) {
+    if let Some(answer) = TargetFrame::decode(*kind, rest) {
         same(&|out| answer.encode(out));
     }
 });

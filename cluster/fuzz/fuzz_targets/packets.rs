@@ -1,5 +1,5 @@
-//! Decodes any bytes as a packet of the cluster bus: as they are, and after a valid head and CRC. They are
-//! refused completely, or are the one packet that encodes to the same bytes.
+//! Decodes arbitrary bytes as a cluster bus packet, both raw and behind a valid header and CRC. The input
+//! must either be rejected outright or re-encode to the same bytes.
 
 #![no_main]
 

@@ -1,7 +1,8 @@
-//! Reads any bytes as RDB payloads and snapshots. Each value that is accepted must come back from the log.
+//! Parses arbitrary bytes as RDB payloads and snapshots. Every accepted value must round-trip through the
+//! log.
 
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    cluster::rdb::laws::any_bytes(bytes);
+    cluster::rdb::invariants::check_input(bytes);
 });

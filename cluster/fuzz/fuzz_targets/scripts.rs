@@ -1,12 +1,12 @@
-//! Gives any bytes to scripts as their arguments.
+//! Passes arbitrary bytes as script arguments.
 
 #![no_main]
 
-use rustidocs_lua::{Call, Command, Host, Interpreter};
+use rustidocs_lua::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
 
 #[path = "../script_body.rs"]
 mod body;
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
-    body::arguments(bytes);
+    body::fuzz_arguments(bytes);
 });

@@ -1,4 +1,4 @@
-//! Compiles source text, within bounds. Compiled code of others is never loaded.
+//! Compiles source code, subject to limits. External bytecode is never loaded.
 
 use rilua::compiler::lexer::Lexer;
 use rilua::compiler::token::Token;
@@ -7,23 +7,23 @@ use rilua::vm::instructions::{Instruction, MAXARG_SBX, OpCode};
 use rilua::vm::proto::Proto;
 use rilua::{LuaApiMut, ProtoRef};
 
-use crate::values::{Result, State, Table, Val, fail};
+use crate::values::{Result, State, LuaTable, Val, fail};
 
-/// Longest source text, bytes.
+/// Maximum source size in bytes.
 const SOURCE_BYTES_MAX: usize = 4 << 20;
 
-/// Deepest expression, counted in operators, calls and indexes. The compiler recurses once for each.
+/// Maximum expression depth, counting operators, calls and indexing. The compiler recurses once for each.
 const DEPTH_MAX: usize = 500;
 
-/// Most strings that one instruction joins. Memory is checked only between instructions.
+/// Maximum number of strings concatenated by one instruction. Memory is checked only between instructions.
 const JOINED_MAX: u32 = 4;
 
-/// Compiles a chunk into a function with these globals.
-pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: Table) -> Result<Val> {
+/// Compiles a chunk into a function with the given globals.
+pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: LuaTable) -> Result<Val> {
     if source.len() > SOURCE_BYTES_MAX {
-        return fail(format!("a script may have {SOURCE_BYTES_MAX} bytes at most"));
+        return fail(format!("the script must be at most {SOURCE_BYTES_MAX} bytes"));
     }
-    // With a space in front, rilua sees neither compiled code nor a first line to skip.
+    // The leading space stops rilua from detecting bytecode or skipping the first line.
     let source = [b" ", source].concat();
     check_depth(&source, name)?;
     let function = state.load_bytes(&source, name)?.gc_ref();
@@ -31,32 +31,32 @@ pub(crate) fn compile(state: &mut State, source: &[u8], name: &str, globals: Tab
         return fail("invalid function");
     };
     closure.env = globals;
-    split_joins(ProtoRef::make_mut(&mut closure.proto))?;
+    split_concats(ProtoRef::make_mut(&mut closure.proto))?;
     Ok(Val::Function(function))
 }
 
-/// The depth of the expressions in one pair of brackets, or in one block.
+/// Expression depth within one pair of brackets or one block.
 #[derive(Default)]
-struct Level {
-    /// Operators, calls and indexes of the current expression.
+struct NestingLevel {
+    /// Operators, calls and index operations in the current expression.
     chain: usize,
-    /// Depth of its deepest part.
+    /// Depth of its deepest subexpression.
     inner: usize,
-    /// Depth of the deepest expression that has ended.
+    /// Depth of the deepest completed expression.
     deepest: usize,
 }
 
-impl Level {
+impl NestingLevel {
     fn depth(&self) -> usize {
         self.deepest.max(self.chain + self.inner)
     }
 }
 
-/// Refuses a text whose syntax tree may be deeper than [`DEPTH_MAX`]. The parser bounds only the nesting.
+/// Rejects source whose syntax tree could be deeper than [`DEPTH_MAX`]. The parser only limits nesting.
 fn check_depth(source: &[u8], name: &str) -> Result<()> {
-    let (mut lexer, mut outer, mut level) = (Lexer::new(source, name), Vec::new(), Level::default());
+    let (mut lexer, mut outer, mut level) = (Lexer::new(source, name), Vec::new(), NestingLevel::default());
     let mut after_value = false;
-    // The parser reports what the lexer refuses.
+    // Lexer errors are left for the parser to report.
     while let Ok((token, _)) = lexer.next() {
         use Token::{
             Char, Do, Else, ElseIf, End, Eos, Function, If, Local, Name, Repeat, Return, Then, Until,
@@ -69,7 +69,7 @@ fn check_depth(source: &[u8], name: &str) -> Result<()> {
                 Char(b',' | b';' | b'=') | Local | Return | Then | Else | ElseIf | Do | If | Repeat
             );
         if begins_anew {
-            level = Level { deepest: level.depth(), ..Level::default() };
+            level = NestingLevel { deepest: level.depth(), ..NestingLevel::default() };
         }
         match token {
             Eos => break,
@@ -95,9 +95,9 @@ fn check_depth(source: &[u8], name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Replaces each `..` of more than [`JOINED_MAX`] values by a jump to several shorter ones.
-fn split_joins(proto: &mut Proto) -> Result<()> {
-    proto.protos.iter_mut().try_for_each(|inner| split_joins(ProtoRef::make_mut(inner)))?;
+/// Replaces each `..` of more than [`JOINED_MAX`] values with a jump to several shorter ones.
+fn split_concats(proto: &mut Proto) -> Result<()> {
+    proto.protos.iter_mut().try_for_each(|inner| split_concats(ProtoRef::make_mut(inner)))?;
     let mut is_data = false;
     for at in 0..proto.code.len() {
         // The word after a long table constructor's SETLIST is a number.

@@ -1,38 +1,38 @@
-//! The first line of a script or library (`#!lua`), and the flags of scripts.
+//! The shebang line of a script or library (`#!lua`), and script flags.
 
-/// The properties that a script or function declares.
+/// Flags declared by a script or function.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Flags(u8);
+pub struct ScriptFlags(u8);
 
-impl Flags {
-    /// It only reads.
-    pub const NO_WRITES: Flags = Flags(1);
-    /// It may write although memory is full.
-    pub const ALLOW_OOM: Flags = Flags(1 << 1);
-    /// It does not work in a cluster.
-    pub const NO_CLUSTER: Flags = Flags(1 << 3);
+impl ScriptFlags {
+    /// The script is read-only.
+    pub const NO_WRITES: ScriptFlags = ScriptFlags(1);
+    /// The script can write even when memory is full.
+    pub const ALLOW_OOM: ScriptFlags = ScriptFlags(1 << 1);
+    /// The script does not support cluster mode.
+    pub const NO_CLUSTER: ScriptFlags = ScriptFlags(1 << 3);
 
-    /// The names, by the number of their bit.
+    /// Flag names, indexed by bit position.
     const NAMES: [&str; 5] = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
     /// Returns true if this flag is set.
-    pub fn has(self, flag: Flags) -> bool {
+    pub fn has(self, flag: ScriptFlags) -> bool {
         self.0 & flag.0 != 0
     }
 
     /// Returns the names of the flags that are set.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
-        Flags::NAMES
+        ScriptFlags::NAMES
             .into_iter()
             .enumerate()
             .filter(move |(bit, _)| self.0 >> bit & 1 == 1)
             .map(|(_, name)| name)
     }
 
-    /// Adds a flag by its name. Returns `None` if the name is unknown.
-    pub(crate) fn with(self, name: &[u8]) -> Option<Flags> {
-        let bit = Flags::NAMES.iter().position(|known| known.as_bytes().eq_ignore_ascii_case(name))?;
-        Some(Flags(self.0 | 1 << bit))
+    /// Adds a flag by name. Returns `None` if the name is unknown.
+    pub(crate) fn with(self, name: &[u8]) -> Option<ScriptFlags> {
+        let bit = ScriptFlags::NAMES.iter().position(|known| known.as_bytes().eq_ignore_ascii_case(name))?;
+        Some(ScriptFlags(self.0 | 1 << bit))
     }
 }
 
@@ -40,8 +40,8 @@ impl Flags {
 ///
 /// # Errors
 ///
-/// The header is malformed, or names another language or an unknown flag.
-pub fn of_script(source: &[u8]) -> Result<Option<Flags>, String> {
+/// The header is malformed, or specifies another language or an unknown flag.
+pub fn script_flags(source: &[u8]) -> Result<Option<ScriptFlags>, String> {
     if !source.starts_with(b"#!") {
         return Ok(None);
     }
@@ -50,7 +50,7 @@ pub fn of_script(source: &[u8]) -> Result<Option<Flags>, String> {
     if let Some(engine) = words.next().filter(|engine| *engine != "#!lua") {
         return Err(format!("Unexpected engine in script shebang: {engine}"));
     }
-    let mut flags = Flags::default();
+    let mut flags = ScriptFlags::default();
     for word in words {
         let names =
             word.strip_prefix("flags=").ok_or_else(|| format!("Unknown lua shebang option: {word}"))?;
@@ -66,8 +66,8 @@ pub fn of_script(source: &[u8]) -> Result<Option<Flags>, String> {
 ///
 /// # Errors
 ///
-/// The header is missing or malformed, or names another language.
-pub fn of_library(source: &[u8]) -> Result<String, String> {
+/// The header is missing, malformed, or specifies another language.
+pub fn library_name(source: &[u8]) -> Result<String, String> {
     let rest = source.strip_prefix(b"#!").ok_or("Missing library metadata")?;
     let line = first_line(rest).ok_or("Invalid library metadata")?;
     let (engine, options) = line.split_once([' ', '\t', '\r']).unwrap_or((&line, ""));
@@ -79,15 +79,15 @@ pub fn of_library(source: &[u8]) -> Result<String, String> {
             return Err("Invalid metadata value, name argument was given multiple times".into());
         }
     }
-    let name = checked_name(name.ok_or("Library name was not given")?.as_bytes())?;
+    let name = validate_name(name.ok_or("Library name was not given")?.as_bytes())?;
     if !engine.eq_ignore_ascii_case("lua") {
         return Err(format!("Engine '{engine}' not found"));
     }
     Ok(name)
 }
 
-/// Checks the name of a library or function.
-pub(crate) fn checked_name(name: &[u8]) -> Result<String, &'static str> {
+/// Validates a library or function name.
+pub(crate) fn validate_name(name: &[u8]) -> Result<String, &'static str> {
     if name.is_empty() || !name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_') {
         return Err(
             "Library names can only contain letters, numbers, or underscores(_) and must be at least one \
@@ -97,7 +97,7 @@ pub(crate) fn checked_name(name: &[u8]) -> Result<String, &'static str> {
     Ok(String::from_utf8_lossy(name).into_owned())
 }
 
-/// Returns the source without its header. The line end stays, so that lines keep their numbers.
+/// Returns the source without its header. Keeps the newline to preserve line numbers.
 pub(crate) fn body(source: &[u8]) -> &[u8] {
     let end = source.iter().position(|byte| *byte == b'\n').filter(|_| source.starts_with(b"#!"));
     &source[end.unwrap_or(0)..]

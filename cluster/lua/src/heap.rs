@@ -1,7 +1,7 @@
-//! Collects garbage, and bounds the memory of scripts.
+//! Garbage collection and script memory limits.
 //!
-//! rilua's own schedule is off. Its incremental collector frees values that are still in use, and forgets
-//! the sizes of strings and tables. Here each collection runs to its end, and the heap is measured after it.
+//! rilua's automatic collection is disabled: its incremental collector frees live values and loses track of
+//! string and table sizes. Instead, each collection runs to completion and the heap is then measured.
 
 use rilua::LuaError;
 use rilua::vm::callinfo::CallInfo;
@@ -9,22 +9,22 @@ use rilua::vm::callinfo::CallInfo;
 use crate::scope;
 use crate::values::{Result, State, Val, fail};
 
-/// Largest heap of an interpreter, bytes. Each worker has one.
+/// Maximum heap size per interpreter, in bytes. Each worker has one.
 pub(crate) const HEAP_BYTES_MAX: usize = 256 << 20;
 
-/// Most values on the stack of a script or coroutine.
+/// Maximum number of values on a script or coroutine stack.
 const STACK_VALUES_MAX: usize = 200_000;
 
-/// Least garbage for which a collection is made, bytes.
+/// Minimum garbage that triggers a collection, in bytes.
 pub(crate) const GARBAGE_BYTES_MIN: usize = 256 << 10;
 
-/// Size of a heap from which its interpreter is not used again, bytes.
+/// Heap size at which an interpreter is no longer reused, in bytes.
 const LARGE_BYTES: usize = 32 << 20;
 
-/// Most instructions between two calls of [`tick`].
+/// Maximum number of instructions between calls to [`tick`].
 pub(crate) const TICK_INSTRUCTIONS_MAX: i32 = 250;
 
-/// Runs between instructions: ends a script that must end, and collects garbage.
+/// Runs between instructions to abort the script if needed and collect garbage.
 pub(crate) fn tick(state: &mut State) -> Result<u32> {
     scope::check(state)?;
     if state.top > STACK_VALUES_MAX {
@@ -33,22 +33,22 @@ pub(crate) fn tick(state: &mut State) -> Result<u32> {
     reserve(state, 0).map(|()| 0)
 }
 
-/// Makes sure that this many more bytes fit. All values in use must be on the stack.
+/// Ensures there is room for `bytes` more bytes. All live values must be on the stack.
 #[inline]
 pub(crate) fn reserve(state: &mut State, bytes: usize) -> Result<()> {
     if state.gc.total_alloc().saturating_add(bytes) >= scope::with(|scope| scope.run.collect_at) {
         collect(state)?;
     }
-    fits(state, bytes)
+    check_capacity(state, bytes)
 }
 
-/// Returns an error if this many more bytes do not fit. It collects nothing.
+/// Fails if there is no room for `bytes` more bytes. Does not collect garbage.
 #[inline]
-pub(crate) fn fits(state: &State, bytes: usize) -> Result<()> {
+pub(crate) fn check_capacity(state: &State, bytes: usize) -> Result<()> {
     if state.gc.total_alloc().saturating_add(bytes) > HEAP_BYTES_MAX { Err(LuaError::Memory) } else { Ok(()) }
 }
 
-/// Collects all garbage, and measures what is left.
+/// Runs a full collection and measures the live heap.
 #[cold]
 pub(crate) fn collect(state: &mut State) -> Result<()> {
     let before = state.gc.total_alloc();
@@ -61,7 +61,8 @@ pub(crate) fn collect(state: &mut State) -> Result<()> {
     live += gc.tables.iter().map(|(_, table, _)| table.estimated_memory()).sum::<usize>();
     live += gc.threads.iter().map(|(_, thread, _)| stack_bytes(thread)).sum::<usize>();
     (gc.gc_state.total_bytes, gc.gc_state.gc_threshold) = (live, usize::MAX);
-    // Each instruction may copy the longest string, and the garbage until the next tick must fit.
+    // Any instruction may copy the longest string, so leave room for the garbage created before the next
+    // tick.
     let instructions = (HEAP_BYTES_MAX / 4 / longest).clamp(1, TICK_INSTRUCTIONS_MAX as usize) as i32;
     state.hook.base_hook_count = instructions;
     state.hook.hook_count = state.hook.hook_count.min(instructions);
@@ -73,7 +74,7 @@ pub(crate) fn collect(state: &mut State) -> Result<()> {
     Ok(())
 }
 
-/// Returns the memory of a coroutine's stacks, bytes.
+/// Returns the size of a coroutine's stacks in bytes.
 pub(crate) fn stack_bytes(thread: &rilua::vm::state::LuaThread) -> usize {
     thread.stack.len() * size_of::<Val>() + thread.call_stack.len() * size_of::<CallInfo>()
 }

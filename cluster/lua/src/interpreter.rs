@@ -1,4 +1,4 @@
-//! An interpreter: compiles scripts and libraries, and runs them one at a time.
+//! The interpreter, which compiles scripts and libraries and runs them one at a time.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -9,42 +9,42 @@ use shared::resp::Protocol;
 
 use crate::compile::compile;
 use crate::library::{self, Globals, json};
-use crate::resp::{COUNTED, Writer};
-use crate::scope::{self, Command, Function, Host, Registered, Run, Scope};
+use crate::resp::{COUNTED, ReplyWriter};
+use crate::scope::{self, ScriptCommand, Function, ScriptHost, RegisteredFunction, ScriptState, ScriptScope};
 use crate::values::{self, State, Val, Values, number};
 use crate::{header, heap, sandbox};
 
-/// Capacity of a buffer from which it is not kept for the next script, bytes.
+/// Capacity at which a buffer is no longer reused for the next script, in bytes.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
-/// One call of a script or function.
-pub struct Call<'c, Words> {
+/// An invocation of a script or function.
+pub struct ScriptCall<'c, Words> {
     /// The compiled code.
     pub function: Function,
-    /// The SHA-1 of the script, or the name of the function, for messages.
+    /// The script's SHA-1 or the function's name, for error messages.
     pub name: &'c str,
     /// The keys.
     pub keys: Words,
     /// The other arguments.
     pub arguments: Words,
-    /// The protocol of the client.
+    /// The client's protocol.
     pub protocol: Protocol,
 }
 
-/// The error with which a script ended.
+/// The error that terminated a script.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Failure {
-    /// The error reply, with its code first.
+pub struct ScriptError {
+    /// The error reply, starting with its code.
     pub text: String,
-    /// True if it is the error of a command, which the host has seen already.
+    /// True if the error came from a command, so the host has already seen it.
     pub is_of_command: bool,
 }
 
-/// An interpreter. It belongs to one thread.
+/// A Lua interpreter, owned by a single thread.
 pub struct Interpreter {
     state: State,
     globals: Globals,
-    run: Run,
+    run: ScriptState,
     is_broken: bool,
 }
 
@@ -65,10 +65,10 @@ impl Interpreter {
             ..HookState::new()
         };
         state.hook.base_hook_count = heap::TICK_INSTRUCTIONS_MAX;
-        let run = Run {
+        let run = ScriptState {
             protocol: Protocol::Resp2,
             json: json::DEFAULTS,
-            command: Command::default(),
+            command: ScriptCommand::default(),
             reply: Vec::new(),
             registered: None,
             collect_at: heap::GARBAGE_BYTES_MIN,
@@ -80,38 +80,38 @@ impl Interpreter {
         Ok(Interpreter { state, globals, run, is_broken: false })
     }
 
-    /// Returns true if the interpreter should be replaced: it has failed, or holds much unused memory.
-    pub fn is_spent(&self) -> bool {
+    /// Returns true if the interpreter has failed or holds a lot of unused memory, and should be replaced.
+    pub fn needs_replacement(&self) -> bool {
         self.is_broken || self.run.was_large
     }
 
-    /// Returns the size of the heap with its garbage, bytes.
+    /// Returns the heap size in bytes, including garbage.
     pub fn memory(&self) -> usize {
         self.state.gc.total_alloc()
     }
 
-    /// Compiles a script. It stays as long as the interpreter.
+    /// Compiles a script, which lives as long as the interpreter.
     ///
     /// # Errors
     ///
-    /// The script has a syntax error, or is too long or too deep.
-    pub fn compile(&mut self, source: &[u8], host: &mut dyn Host) -> Result<Function, String> {
-        let compiled = self.protected(host, |state, globals| {
+    /// The script has a syntax error, or is too long or too deeply nested.
+    pub fn compile(&mut self, source: &[u8], host: &mut dyn ScriptHost) -> Result<Function, String> {
+        let compiled = self.run_protected(host, |state, globals| {
             let value = compile(state, header::body(source), "@user_script", globals.proxy)?;
-            Function::keep(state, value, true)
+            Function::anchor(state, value, true)
         });
-        compiled.map_err(|(error, _)| format!("Error compiling script (new function): {}", bare(&error)))
+        compiled.map_err(|(error, _)| format!("Error compiling script (new function): {}", bare_message(&error)))
     }
 
-    /// Runs the text of a library, and returns the functions that it registers.
+    /// Runs a library's source and returns the functions it registers.
     ///
     /// # Errors
     ///
-    /// The text cannot be compiled, fails, or registers nothing.
-    pub fn load(&mut self, source: &[u8], host: &mut dyn Host) -> Result<Vec<Registered>, String> {
+    /// The source does not compile, fails, or registers nothing.
+    pub fn load(&mut self, source: &[u8], host: &mut dyn ScriptHost) -> Result<Vec<RegisteredFunction>, String> {
         let mut is_compiled = false;
         self.run.registered = Some(Vec::new());
-        let loaded = self.protected(host, |state, globals| {
+        let loaded = self.run_protected(host, |state, globals| {
             let library = compile(state, header::body(source), "@user_function", globals.proxy)?;
             is_compiled = true;
             sandbox::redirect(state, globals.proxy, globals.loading)?;
@@ -122,7 +122,7 @@ impl Interpreter {
             (Err((error, _)), _) if is_compiled => {
                 Err(format!("Error registering functions: {}", error.text))
             }
-            (Err((error, _)), _) => Err(format!("Error compiling function: {}", bare(&error))),
+            (Err((error, _)), _) => Err(format!("Error compiling function: {}", bare_message(&error))),
             (Ok(_), registered) if registered.is_empty() => Err("No functions registered".into()),
             (Ok(_), registered) => Ok(registered),
         }
@@ -132,18 +132,18 @@ impl Interpreter {
     ///
     /// # Errors
     ///
-    /// The script fails, is ended by the host, or returns an error. Then nothing is appended.
+    /// The script fails, is aborted by the host, or returns an error. Nothing is appended in that case.
     pub fn run<'w, Words: ExactSizeIterator<Item = &'w [u8]>>(
         &mut self,
-        call: Call<'_, Words>,
-        host: &mut dyn Host,
+        call: ScriptCall<'_, Words>,
+        host: &mut dyn ScriptHost,
         out: &mut Vec<u8>,
-    ) -> Result<(), Failure> {
-        let Call { function, name, keys, arguments, protocol } = call;
+    ) -> Result<(), ScriptError> {
+        let ScriptCall { function, name, keys, arguments, protocol } = call;
         let start = out.len();
-        let result = self.protected(host, |state, globals| {
+        let result = self.run_protected(host, |state, globals| {
             heap::reserve(state, 0)?;
-            let lists = [list(state, keys)?, list(state, arguments)?];
+            let lists = [string_array(state, keys)?, string_array(state, arguments)?];
             let (as_globals, as_arguments) =
                 if function.is_script { (lists, &[][..]) } else { ([Val::Nil; 2], &lists[..]) };
             globals.set_arguments(state, as_globals)?;
@@ -152,7 +152,7 @@ impl Interpreter {
                 return Ok(Err(failure));
             }
             let has_booleans = scope::with(|scope| scope.run.protocol) == Protocol::Resp3;
-            Writer { state, out, start, protocol, has_booleans }.value(result, 0).map(Ok)
+            ReplyWriter { state, out, start, protocol, has_booleans }.write_value(result, 0).map(Ok)
         });
         result.unwrap_or_else(|(mut failure, place)| {
             out.truncate(start);
@@ -161,19 +161,19 @@ impl Interpreter {
         })
     }
 
-    /// Does work with Lua, and cleans up after an error. The error comes with its place in the script.
-    fn protected<T>(
+    /// Runs a Lua operation and cleans up on failure. The error includes its script location.
+    fn run_protected<T>(
         &mut self,
-        host: &mut dyn Host,
+        host: &mut dyn ScriptHost,
         work: impl FnOnce(&mut State, &Globals) -> values::Result<T>,
-    ) -> Result<T, (Failure, Option<String>)> {
+    ) -> Result<T, (ScriptError, Option<String>)> {
         let Interpreter { state, globals, run, is_broken } = self;
         (run.protocol, run.compiled, run.stack_start) = (Protocol::Resp2, 0, scope::stack_position());
         run.json = json::DEFAULTS;
         state.hook.hook_count = state.hook.base_hook_count;
         let bottom = state.top;
         let result =
-            scope::enter(Scope { host, run }, || catch_unwind(AssertUnwindSafe(|| work(state, globals))));
+            scope::enter(ScriptScope { host, run }, || catch_unwind(AssertUnwindSafe(|| work(state, globals))));
         if run.reply.capacity().max(run.command.request.capacity()) > KEPT_BYTES_MAX {
             (run.reply, run.command) = Default::default();
         }
@@ -191,7 +191,7 @@ impl Interpreter {
                 .unwrap_or_else(|| failure(&state.text(value).unwrap_or_else(|| "unknown error".into()))),
             None => failure(&error.to_string()),
         };
-        let place = place(state);
+        let place = source_location(state);
         state.close_upvalues(bottom);
         (state.ci, state.top, state.base, state.ci_overflow) = (0, bottom, state.call_stack[0].base, false);
         state.hook.base_hook_count = heap::TICK_INSTRUCTIONS_MAX;
@@ -199,33 +199,33 @@ impl Interpreter {
     }
 }
 
-fn list<'w>(state: &mut State, words: impl ExactSizeIterator<Item = &'w [u8]>) -> values::Result<Val> {
+fn string_array<'w>(state: &mut State, words: impl ExactSizeIterator<Item = &'w [u8]>) -> values::Result<Val> {
     let table = state.table(words.len());
     for (index, word) in words.enumerate() {
-        heap::fits(state, word.len())?;
+        heap::check_capacity(state, word.len())?;
         let word = state.string(word);
         state.set(table, number(index + 1), word)?;
     }
     Ok(Val::Table(table))
 }
 
-/// Returns the error that a table `{err = …}` stands for.
-fn error_reply(state: &mut State, value: Val) -> Option<Failure> {
+/// Converts an `{err = …}` table to an error.
+fn error_reply(state: &mut State, value: Val) -> Option<ScriptError> {
     let Val::Table(table) = value else { return None };
     let text @ Val::Str(_) = state.field(table, "err") else { return None };
-    Some(Failure { text: state.text(text)?, is_of_command: state.field(table, COUNTED).is_truthy() })
+    Some(ScriptError { text: state.text(text)?, is_of_command: state.field(table, COUNTED).is_truthy() })
 }
 
-fn failure(message: &str) -> Failure {
-    Failure { text: format!("ERR {message}"), is_of_command: false }
+fn failure(message: &str) -> ScriptError {
+    ScriptError { text: format!("ERR {message}"), is_of_command: false }
 }
 
-fn bare(failure: &Failure) -> &str {
+fn bare_message(failure: &ScriptError) -> &str {
     failure.text.strip_prefix("ERR ").unwrap_or(&failure.text)
 }
 
 /// Returns the innermost line of Lua code on the call stack, such as `@user_script:3`.
-fn place(state: &State) -> Option<String> {
+fn source_location(state: &State) -> Option<String> {
     state.call_stack.get(1..=state.ci)?.iter().rev().find_map(|frame| {
         let Val::Function(function) = state.stack_get(frame.func) else { return None };
         let proto = &state.gc.closures.get(function).and_then(Closure::as_lua)?.proto;

@@ -1,13 +1,13 @@
-//! Lua 5.1 in a sandbox, with the libraries that Redis scripts expect. It knows no keys: commands go to a
-//! [`Host`]. The interpreter is rilua (docs/decisions/lua.md).
+//! Sandboxed Lua 5.1 with the libraries that Redis scripts expect. It has no keyspace access: commands go to
+//! a [`ScriptHost`]. The interpreter is rilua (docs/decisions/lua.md).
 //!
 //! # Layout
 //!
-//! - `interpreter`: compiles and runs scripts. `compile`: source text, within bounds.
-//! - `scope`: the host and the state of the running script. `heap`: collects garbage, and bounds memory.
-//! - `sandbox`: the read-only globals. `library`: the functions in them.
-//! - `resp`: replies as Lua values, and Lua values as replies. `values`: tables and strings, for Rust.
-//! - [`header`]: the line `#!lua`, and the flags of scripts.
+//! - `interpreter`: compiles and runs scripts. `compile`: compilation limits.
+//! - `scope`: the running script's host and state. `heap`: garbage collection and memory limits.
+//! - `sandbox`: the read-only globals. `library`: the functions they expose.
+//! - `resp`: conversion between replies and Lua values. `values`: Rust access to tables and strings.
+//! - [`header`]: the `#!lua` line and script flags.
 
 mod compile;
 pub mod header;
@@ -21,6 +21,6 @@ mod scope;
 mod tests;
 mod values;
 
-pub use self::interpreter::{Call, Failure, Interpreter};
+pub use self::interpreter::{ScriptCall, ScriptError, Interpreter};
 pub use self::library::redis::sha1_hex;
-pub use self::scope::{Command, Function, Host, Registered};
+pub use self::scope::{ScriptCommand, Function, ScriptHost, RegisteredFunction};

@@ -1,21 +1,21 @@
-//! Replies as Lua values, and Lua values as replies (Redis Lua API reference, data type conversion).
+//! Conversion between replies and Lua values (Redis Lua API reference, data type conversion).
 
 use shared::resp::{Protocol, write};
 
-use crate::values::{Result, State, Table, Val, Values, fail, number};
+use crate::values::{Result, State, LuaTable, Val, Values, fail, number};
 use crate::{heap, scope};
 
-/// Deepest reply of a script. A table may contain itself.
+/// Maximum depth of a script reply. Tables can be cyclic.
 const DEPTH_MAX: usize = 200;
 
-/// The field of an error that the server has counted already.
+/// Field marking an error that the server has already counted.
 pub(crate) const COUNTED: &str = "ignore_error_stats_update";
 
-/// Takes one reply of the server from the front of `input`.
+/// Consumes one server reply from the front of `input`.
 pub(crate) fn read(state: &mut State, input: &mut &[u8]) -> Result<Val> {
     let end = input.iter().position(|byte| *byte == b'\r').filter(|end| *end > 0);
     let Some((&[kind, ref line @ ..], [_, _, rest @ ..])) = end.map(|end| input.split_at(end)) else {
-        return fail("the command gave no reply");
+        return fail("the command returned no reply");
     };
     *input = rest;
     let float =
@@ -28,10 +28,10 @@ pub(crate) fn read(state: &mut State, input: &mut &[u8]) -> Result<Val> {
         b'$' | b'*' if line == b"-1" => return Ok(Val::Bool(false)),
         b'$' | b'=' => {
             let Some((bytes, [_, _, rest @ ..])) = input.split_at_checked(size()) else {
-                return fail("the reply is cut short");
+                return fail("the reply is truncated");
             };
             *input = rest;
-            heap::fits(state, bytes.len())?;
+            heap::check_capacity(state, bytes.len())?;
             let (b'=', [a, b, c, _, text @ ..]) = (kind, bytes) else { return Ok(state.string(bytes)) };
             let (table, format, text) = (state.table(0), state.string([*a, *b, *c]), state.string(text));
             state.set_field(table, "string", text)?;
@@ -39,7 +39,7 @@ pub(crate) fn read(state: &mut State, input: &mut &[u8]) -> Result<Val> {
             ("verbatim_string", Val::Table(table))
         }
         b'*' | b'>' => {
-            heap::fits(state, size() * size_of::<Val>())?;
+            heap::check_capacity(state, size() * size_of::<Val>())?;
             let table = state.table(size());
             for index in 1..=size() {
                 let element = read(state, input)?;
@@ -75,23 +75,23 @@ pub(crate) fn read(state: &mut State, input: &mut &[u8]) -> Result<Val> {
 }
 
 /// Writes the result of a script as a reply.
-pub(crate) struct Writer<'w> {
+pub(crate) struct ReplyWriter<'w> {
     pub(crate) state: &'w mut State,
     pub(crate) out: &'w mut Vec<u8>,
     /// Length of `out` before the reply.
     pub(crate) start: usize,
-    /// The protocol of the client.
+    /// The client's protocol.
     pub(crate) protocol: Protocol,
-    /// True if the script has chosen RESP3. Only then booleans stay booleans.
+    /// True if the script selected RESP3. Only then are booleans preserved.
     pub(crate) has_booleans: bool,
 }
 
-impl Writer<'_> {
-    /// Appends a value that lies inside `depth` tables.
-    pub(crate) fn value(&mut self, value: Val, depth: usize) -> Result<()> {
+impl ReplyWriter<'_> {
+    /// Appends a value nested `depth` tables deep.
+    pub(crate) fn write_value(&mut self, value: Val, depth: usize) -> Result<()> {
         scope::visit(self.state)?;
         if self.out.len() - self.start > heap::HEAP_BYTES_MAX {
-            return fail("the reply of the script is too long");
+            return fail("the script's reply is too long");
         }
         match value {
             Val::Str(_) => write::bulk(self.out, self.state.bytes(value)),
@@ -99,12 +99,12 @@ impl Writer<'_> {
             Val::Bool(value) if self.has_booleans => write::boolean(self.out, self.protocol, value),
             Val::Bool(true) => write::integer(self.out, 1),
             Val::Table(_) if depth >= DEPTH_MAX => write::error(self.out, "ERR reached lua stack limit"),
-            Val::Table(table) if self.special(table, depth + 1)? => {}
+            Val::Table(table) if self.write_typed_table(table, depth + 1)? => {}
             Val::Table(table) => {
                 let count = (1..).take_while(|index| !self.state.get(table, number(*index)).is_nil()).count();
                 write::array(self.out, count);
                 for index in 1..=count {
-                    self.value(self.state.get(table, number(index)), depth + 1)?;
+                    self.write_value(self.state.get(table, number(index)), depth + 1)?;
                 }
             }
             _ => write::null(self.out, self.protocol),
@@ -112,21 +112,21 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Appends a table that stands for another type than an array. Returns false for other tables.
-    fn special(&mut self, table: Table, depth: usize) -> Result<bool> {
+    /// Appends a table that represents a non-array type. Returns false for other tables.
+    fn write_typed_table(&mut self, table: LuaTable, depth: usize) -> Result<bool> {
         if self.state.gc.tables.get(table).is_none_or(|table| table.hash_size() == 0) {
             return Ok(false);
         }
-        if let Some(text) = self.line(table, "err") {
+        if let Some(text) = self.single_line_field(table, "err") {
             write::error(self.out, &text);
-        } else if let Some(text) = self.line(table, "ok") {
+        } else if let Some(text) = self.single_line_field(table, "ok") {
             write::simple(self.out, &text);
         } else if let Val::Num(number) = self.state.field(table, "double") {
             write::double(self.out, self.protocol, number);
-        } else if let Some(digits) = self.line(table, "big_number") {
+        } else if let Some(digits) = self.single_line_field(table, "big_number") {
             write::big_number(self.out, self.protocol, &digits);
         } else if let Val::Table(verbatim) = self.state.field(table, "verbatim_string")
-            && let Some(format) = self.line(verbatim, "format")
+            && let Some(format) = self.single_line_field(verbatim, "format")
             && let text @ Val::Str(_) = self.state.field(verbatim, "string")
         {
             let format = std::array::from_fn(|at| format.as_bytes().get(at).copied().unwrap_or(b' '));
@@ -134,19 +134,19 @@ impl Writer<'_> {
         } else if let Val::Table(map) = self.state.field(table, "map") {
             let entries = self.state.entries(map)?;
             write::map(self.out, self.protocol, entries.len());
-            entries.into_iter().flat_map(<[Val; 2]>::from).try_for_each(|value| self.value(value, depth))?;
+            entries.into_iter().flat_map(<[Val; 2]>::from).try_for_each(|value| self.write_value(value, depth))?;
         } else if let Val::Table(set) = self.state.field(table, "set") {
             let entries = self.state.entries(set)?;
             write::set(self.out, self.protocol, entries.len());
-            entries.into_iter().try_for_each(|(member, _)| self.value(member, depth))?;
+            entries.into_iter().try_for_each(|(member, _)| self.write_value(member, depth))?;
         } else {
             return Ok(false);
         }
         Ok(true)
     }
 
-    /// Returns a field that is a string, with spaces for its line ends.
-    fn line(&mut self, table: Table, name: &str) -> Option<String> {
+    /// Returns a string field with newlines replaced by spaces.
+    fn single_line_field(&mut self, table: LuaTable, name: &str) -> Option<String> {
         let value @ Val::Str(_) = self.state.field(table, name) else { return None };
         Some(self.state.text(value)?.replace(['\r', '\n'], " "))
     }

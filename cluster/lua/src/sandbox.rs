@@ -1,19 +1,19 @@
-//! Read-only tables. Scripts of all clients share one interpreter, so none may change what the others see.
+//! Read-only tables. All clients' scripts share one interpreter, so no script may modify shared state.
 //!
-//! A read-only table is an empty proxy. Its metatable leads reads to the real table, and refuses writes.
+//! A read-only table is an empty proxy whose metatable forwards reads to the real table and rejects writes.
 
-use crate::values::{Result, State, Table, Val, Values, fail};
+use crate::values::{Result, State, LuaTable, Val, Values, fail};
 
-/// The key that marks the metatable of a proxy. No script can name it.
+/// Key that marks a proxy's metatable. Scripts cannot construct it.
 const REAL: Val = Val::LightUserdata(1);
 
-/// Returns a proxy of a table.
-pub(crate) fn read_only(state: &mut State, real: Table) -> Result<Table> {
-    // `getmetatable` gives this, which is its own read-only metatable's proxy.
+/// Returns a proxy for a table.
+pub(crate) fn read_only(state: &mut State, real: LuaTable) -> Result<LuaTable> {
+    // `getmetatable` returns this, a proxy for its own read-only metatable.
     let (shown, nothing) = (state.table(0), state.table(0));
     let proxy = state.table(0);
     for (proxy, real) in [(shown, nothing), (proxy, real)] {
-        let (metatable, refuse) = (state.table(0), state.function(|_| refused(), &[]));
+        let (metatable, refuse) = (state.table(0), state.function(|_| read_only_error(), &[]));
         state.set_field(metatable, "__newindex", refuse)?;
         state.set_field(metatable, "__metatable", Val::Table(shown))?;
         state.set_metatable(proxy, metatable);
@@ -22,26 +22,26 @@ pub(crate) fn read_only(state: &mut State, real: Table) -> Result<Table> {
     Ok(proxy)
 }
 
-/// Makes a proxy show another table.
-pub(crate) fn redirect(state: &mut State, proxy: Table, real: Table) -> Result<()> {
+/// Points a proxy at a different table.
+pub(crate) fn redirect(state: &mut State, proxy: LuaTable, real: LuaTable) -> Result<()> {
     let Some(metatable) = state.metatable(proxy) else { return Ok(()) };
     state.set(metatable, REAL, Val::Table(real))?;
     state.set_field(metatable, "__index", Val::Table(real))
 }
 
 /// Returns the table behind a proxy, or `None` for other values.
-pub(crate) fn real(state: &State, value: Val) -> Option<Table> {
+pub(crate) fn proxy_target(state: &State, value: Val) -> Option<LuaTable> {
     let Val::Table(table) = value else { return None };
     if let Val::Table(real) = state.get(state.metatable(table)?, REAL) { Some(real) } else { None }
 }
 
-/// Returns the first argument, which must be a table that scripts may change.
-pub(crate) fn writable(state: &State) -> Result<Table> {
-    if real(state, state.argument(1)).is_some() { refused() } else { state.table_argument(1) }
+/// Returns the first argument, which must be a writable table.
+pub(crate) fn writable_table(state: &State) -> Result<LuaTable> {
+    if proxy_target(state, state.argument(1)).is_some() { read_only_error() } else { state.table_argument(1) }
 }
 
-/// Makes it an error to read a name that a table does not have.
-pub(crate) fn strict(state: &mut State, table: Table) -> Result<()> {
+/// Makes reading an undefined name from the table an error.
+pub(crate) fn make_strict(state: &mut State, table: LuaTable) -> Result<()> {
     let missing = |state: &mut State| {
         let name = state.text(state.argument(2)).unwrap_or_default();
         fail(format!("Script attempted to access nonexistent global variable '{name}'"))
@@ -52,6 +52,6 @@ pub(crate) fn strict(state: &mut State, table: Table) -> Result<()> {
     Ok(())
 }
 
-fn refused<T>() -> Result<T> {
+fn read_only_error<T>() -> Result<T> {
     fail("Attempt to modify a readonly table")
 }

@@ -1,47 +1,46 @@
-//! The host and the state of the running script. Functions of rilua cannot capture anything, so they find
-//! both here.
+//! The running script's host and state. rilua functions cannot capture variables, so they look both up here.
 
 use std::ops::Range;
 
 use scoped_tls_hkt::{ReborrowMut, scoped_thread_local};
 use shared::resp::Protocol;
 
-use crate::header::Flags;
+use crate::header::ScriptFlags;
 use crate::values::{Result, State, Val, Values, fail};
 
-/// Most of the thread's stack that a script may use, bytes. A thread has 2 MiB. The rest is for the callers,
-/// and for recursions that have a small bound of their own.
+/// Maximum native stack a script can use, in bytes. A thread has 2 MiB; the rest is left for callers and for
+/// recursion that has its own small limit.
 const NATIVE_STACK_BYTES_MAX: usize = 1 << 20;
 
-/// Number of values that Rust code visits between two checks by the host.
+/// Number of values Rust code visits between host checks.
 const VISITS_PER_CHECK: u32 = 256;
 
-/// A command of a script.
+/// A command issued by a script.
 #[derive(Default)]
-pub struct Command {
+pub struct ScriptCommand {
     /// The command as a RESP array.
     pub request: Vec<u8>,
-    /// Positions of its words in `request`. There is at least one.
+    /// Argument ranges within `request`. Never empty.
     pub words: Vec<Range<usize>>,
 }
 
-/// The server, as a script sees it.
-pub trait Host {
-    /// Runs a command, and appends its reply. An error is a reply too.
-    fn call(&mut self, command: &Command, protocol: Protocol, reply: &mut Vec<u8>);
+/// A script's interface to the server.
+pub trait ScriptHost {
+    /// Runs a command and appends its reply, which may be an error.
+    fn call(&mut self, command: &ScriptCommand, protocol: Protocol, reply: &mut Vec<u8>);
 
-    /// Returns true if the user may run a command, or `None` if there is no such command.
-    fn is_allowed(&mut self, command: &Command) -> Option<bool>;
+    /// Returns whether the user can run a command, or `None` if the command is unknown.
+    fn is_allowed(&mut self, command: &ScriptCommand) -> Option<bool>;
 
-    /// Is called many times in a millisecond while a script computes.
+    /// Called many times per millisecond while a script is running.
     ///
     /// # Errors
     ///
-    /// The reason why the script must end, with its code first. All later calls must return it too.
+    /// The reason to abort the script, starting with an error code. All later calls must also return it.
     fn check(&mut self) -> std::result::Result<(), String>;
 }
 
-/// A compiled script or function. It is valid only in the interpreter that made it.
+/// A compiled script or function, valid only in the interpreter that created it.
 #[derive(Clone, Copy)]
 pub struct Function {
     pub(crate) value: Val,
@@ -51,92 +50,92 @@ pub struct Function {
 
 impl Function {
     /// Protects a function from the garbage collector.
-    pub(crate) fn keep(state: &mut State, value: Val, is_script: bool) -> Result<Function> {
+    pub(crate) fn anchor(state: &mut State, value: Val, is_script: bool) -> Result<Function> {
         state.set(state.registry, value, Val::Bool(true))?;
         Ok(Function { value, is_script })
     }
 }
 
-/// A function that a library has registered.
+/// A function registered by a library.
 #[derive(Clone)]
-pub struct Registered {
-    /// Its name for `FCALL`.
+pub struct RegisteredFunction {
+    /// Name used by `FCALL`.
     pub name: String,
-    /// Its description for `FUNCTION LIST`.
+    /// Description shown by `FUNCTION LIST`.
     pub description: Option<String>,
-    /// Its flags.
-    pub flags: Flags,
+    /// Declared flags.
+    pub flags: ScriptFlags,
     /// The function in the interpreter that loaded the library.
     pub function: Function,
 }
 
-/// The settings of `cjson`.
+/// `cjson` settings.
 #[derive(Clone, Copy)]
 pub(crate) struct JsonSettings {
     pub(crate) encode_depth: usize,
     pub(crate) decode_depth: usize,
-    /// NaN and infinities are refused (`off`), or written as they are (`on`) or as `null`.
+    /// Whether NaN and infinities are rejected (`off`), written as is (`on`), or written as `null`.
     pub(crate) invalid_numbers: &'static str,
-    /// It changes no result in CJSON either. No buffer is kept here.
+    /// Does not affect results, as in CJSON. We never keep a buffer.
     pub(crate) keep_buffer: &'static str,
 }
 
-/// The state of the running script. Its buffers serve the next one again.
-pub(crate) struct Run {
-    /// The protocol of `redis.call`, as `redis.setresp` has set it.
+/// State of the running script. Buffers are reused across scripts.
+pub(crate) struct ScriptState {
+    /// Protocol for `redis.call`, as set by `redis.setresp`.
     pub(crate) protocol: Protocol,
     pub(crate) json: JsonSettings,
-    pub(crate) command: Command,
+    pub(crate) command: ScriptCommand,
     pub(crate) reply: Vec<u8>,
-    /// The functions so far, while a library is loaded.
-    pub(crate) registered: Option<Vec<Registered>>,
-    /// Size of the heap at which garbage is collected next, bytes.
+    /// Functions registered so far, while loading a library.
+    pub(crate) registered: Option<Vec<RegisteredFunction>>,
+    /// Heap size that triggers the next collection, in bytes.
     pub(crate) collect_at: usize,
-    /// Memory of code that this script has compiled, bytes.
+    /// Size of the code compiled by this script, in bytes.
     pub(crate) compiled: usize,
-    /// The address in the thread's stack at which the script began.
+    /// Native stack address at the start of the script.
     pub(crate) stack_start: usize,
-    /// Number of calls of [`visit`].
+    /// Number of calls to [`visit`].
     pub(crate) visits: u32,
-    /// True if the heap was large once. Its arenas never shrink.
+    /// True if the heap has ever been large. Its arenas never shrink.
     pub(crate) was_large: bool,
 }
 
-/// The host and the state of the running script.
-pub(crate) struct Scope<'s> {
-    pub(crate) host: &'s mut (dyn Host + 's),
-    pub(crate) run: &'s mut Run,
+/// The running script's host and state.
+pub(crate) struct ScriptScope<'s> {
+    pub(crate) host: &'s mut (dyn ScriptHost + 's),
+    pub(crate) run: &'s mut ScriptState,
 }
 
-impl<'s> ReborrowMut<'s> for Scope<'_> {
-    type Result = Scope<'s>;
+impl<'s> ReborrowMut<'s> for ScriptScope<'_> {
+    type Result = ScriptScope<'s>;
 
-    fn reborrow_mut(&'s mut self) -> Scope<'s> {
-        Scope { host: self.host, run: self.run }
+    fn reborrow_mut(&'s mut self) -> ScriptScope<'s> {
+        ScriptScope { host: self.host, run: self.run }
     }
 }
 
-scoped_thread_local!(static mut SCOPE: for<'s> Scope<'s>);
+scoped_thread_local!(static mut SCOPE: for<'s> ScriptScope<'s>);
 
-/// Makes a scope the current one while `work` runs.
-pub(crate) fn enter<T>(scope: Scope<'_>, work: impl FnOnce() -> T) -> T {
+/// Sets the current scope for the duration of `work`.
+pub(crate) fn enter<T>(scope: ScriptScope<'_>, work: impl FnOnce() -> T) -> T {
     SCOPE.set(scope, work)
 }
 
-/// Lends the current scope. `work` must not run Lua code.
-pub(crate) fn with<T>(work: impl FnOnce(Scope<'_>) -> T) -> T {
+/// Borrows the current scope. `work` must not run Lua code.
+pub(crate) fn with<T>(work: impl FnOnce(ScriptScope<'_>) -> T) -> T {
     SCOPE.with(work)
 }
 
-/// Returns the present address in the thread's stack.
+/// Returns the current native stack address.
 #[inline]
 pub(crate) fn stack_position() -> usize {
     let here = 0_u8;
     std::hint::black_box(&raw const here).addr()
 }
 
-/// Bounds the depth and the time of Rust code that walks a value. Call it for each value. Tables that are
-/// shared make a walk far longer than the value is large, and the size of a stack frame depends on the build.
+/// Limits the depth and duration of a value traversal in Rust. Call it once per value. Shared tables can make
+/// a traversal far longer than the value's size suggests, and stack frame sizes vary by build.
 #[inline]
 pub(crate) fn visit(state: &mut State) -> Result<()> {
     let (visits, start) = with(|scope| {
@@ -154,11 +153,11 @@ fn check_stack(start: usize) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the script may go on: it has stack left, and the host agrees.
+/// Checks that the script has stack space left and that the host lets it continue.
 pub(crate) fn check(state: &mut State) -> Result<()> {
     let (agrees, start) = with(|scope| (scope.host.check(), scope.run.stack_start));
     let Err(reason) = agrees else { return check_stack(start) };
-    // The script may catch the error. Then its next instruction fails too.
+    // If the script catches the error, its next instruction fails too.
     (state.hook.base_hook_count, state.hook.hook_count) = (1, 1);
     let reason = state.string(reason);
     let error = state.record("err", reason)?;

@@ -1,24 +1,24 @@
-//! Tests of the bounds and of the sandbox. The node's tests compare results with those of Redis.
+//! Tests for limits and the sandbox. The node's tests compare results with Redis.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 
 use shared::resp::{Protocol, write};
 
-use crate::{Call, Command, Host, Interpreter};
+use crate::{ScriptCall, ScriptCommand, ScriptHost, Interpreter};
 
 #[path = "../../fuzz/script_body.rs"]
 mod fuzzed;
 
-/// Answers each command with its last word, and ends a script after some checks.
-struct Echo {
+/// Echoes each command's last argument, and aborts the script after a set number of checks.
+struct EchoHost {
     checks_left: usize,
 }
 
-impl Host for Echo {
-    fn call(&mut self, command: &Command, _: Protocol, reply: &mut Vec<u8>) {
+impl ScriptHost for EchoHost {
+    fn call(&mut self, command: &ScriptCommand, _: Protocol, reply: &mut Vec<u8>) {
         write::bulk(reply, &command.request[command.words.last().unwrap().clone()]);
     }
 
-    fn is_allowed(&mut self, _: &Command) -> Option<bool> {
+    fn is_allowed(&mut self, _: &ScriptCommand) -> Option<bool> {
         None
     }
 
@@ -28,24 +28,24 @@ impl Host for Echo {
     }
 }
 
-fn run_within(interpreter: &mut Interpreter, source: &str, checks_left: usize) -> String {
-    let (mut host, mut out) = (Echo { checks_left }, Vec::new());
+fn run_with_budget(interpreter: &mut Interpreter, source: &str, checks_left: usize) -> String {
+    let (mut host, mut out) = (EchoHost { checks_left }, Vec::new());
     let function = match interpreter.compile(source.as_bytes(), &mut host) {
         Ok(function) => function,
         Err(error) => return error,
     };
     let none = || std::iter::empty::<&[u8]>();
-    let call = Call { function, name: "s", keys: none(), arguments: none(), protocol: Protocol::Resp2 };
+    let call = ScriptCall { function, name: "s", keys: none(), arguments: none(), protocol: Protocol::Resp2 };
     let result = interpreter.run(call, &mut host, &mut out);
     result.map_or_else(|failure| failure.text, |()| String::from_utf8_lossy(&out).replace("\r\n", " "))
 }
 
 fn run(source: &str) -> String {
-    run_within(&mut Interpreter::new(1).unwrap(), source, usize::MAX)
+    run_with_budget(&mut Interpreter::new(1).unwrap(), source, usize::MAX)
 }
 
 #[test]
-fn a_script_ends_when_the_host_says_so_whatever_it_is_doing() {
+fn host_can_abort_script_at_any_point() {
     let mut interpreter = Interpreter::new(1).unwrap();
     for source in [
         "while true do end",
@@ -59,13 +59,13 @@ fn a_script_ends_when_the_host_says_so_whatever_it_is_doing() {
         "local t = {1} for i = 1, 15 do t = {t, t, t} end return cmsgpack.pack(t)",
         "return string.find(string.rep('a', 2000), 'a*b')",
     ] {
-        assert!(run_within(&mut interpreter, source, 50).contains("time is up"), "{source}");
-        assert_eq!(run_within(&mut interpreter, "return 1 + 1", 50), ":2 ");
+        assert!(run_with_budget(&mut interpreter, source, 50).contains("time is up"), "{source}");
+        assert_eq!(run_with_budget(&mut interpreter, "return 1 + 1", 50), ":2 ");
     }
 }
 
 #[test]
-fn memory_is_bounded_and_garbage_does_not_count() {
+fn memory_limit_excludes_garbage() {
     let megabytes = |count| format!("local s = string.rep('x', {count} * 2^20) ");
     for source in [
         "return #string.rep('x', 300 * 2^20)".to_owned(),
@@ -90,7 +90,7 @@ fn values_survive_many_collections() {
 }
 
 #[test]
-fn depth_is_bounded_within_the_stack_of_a_worker() {
+fn depth_limit_prevents_worker_stack_overflow() {
     for (source, expected) in [
         (format!("return 1{}", " + x".repeat(600)), "too many syntax levels"),
         (format!("local x = 1 return 1{}", " + x".repeat(490)), ":491"),
@@ -114,7 +114,7 @@ fn depth_is_bounded_within_the_stack_of_a_worker() {
 }
 
 #[test]
-fn no_script_changes_what_the_next_one_sees() {
+fn scripts_are_isolated_from_each_other() {
     let mut interpreter = Interpreter::new(1).unwrap();
     for source in [
         "x = 1",
@@ -130,13 +130,13 @@ fn no_script_changes_what_the_next_one_sees() {
         "for _, library in pairs(_G) do if library == math then library.pi = 3 end end",
         "loadstring('x = 1')()",
     ] {
-        let result = run_within(&mut interpreter, source, usize::MAX);
+        let result = run_with_budget(&mut interpreter, source, usize::MAX);
         assert!(result.contains("Attempt to modify a readonly table"), "{source}: {result}");
     }
 }
 
 #[test]
-fn only_the_named_globals_exist() {
+fn only_allowlisted_globals_exist() {
     let names = "local function names(t) local all = {} for name in pairs(t) do all[#all + 1] = name end
         table.sort(all) return table.concat(all, ' ') end return names(_G) .. ' | ' .. names(os) .. ' ' .. type(string.dump)";
     let expected = "ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error gcinfo getmetatable \
@@ -146,7 +146,7 @@ fn only_the_named_globals_exist() {
 }
 
 #[test]
-fn any_arguments_give_a_reply_or_an_error() {
+fn arbitrary_arguments_yield_reply_or_error() {
     let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
@@ -158,5 +158,5 @@ fn any_arguments_give_a_reply_or_an_error() {
             .collect()
     };
     let inputs: Vec<Vec<u8>> = (0..=u8::MAX).chain(0..=u8::MAX).map(&mut input).collect();
-    assert!(inputs.iter().filter(|bytes| fuzzed::arguments(bytes)).count() > 20);
+    assert!(inputs.iter().filter(|bytes| fuzzed::fuzz_arguments(bytes)).count() > 20);
 }

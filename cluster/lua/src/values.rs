@@ -1,7 +1,7 @@
-//! Arguments, tables and strings of Lua, for functions that are written in Rust.
+//! Access to Lua arguments, tables and strings from Rust functions.
 //!
-//! Garbage is collected only in [`crate::heap`] and while Lua code runs. Between these, values may be held in
-//! Rust alone.
+//! Garbage is collected only in [`crate::heap`] and while Lua code runs. At other times, Rust can hold
+//! unrooted values.
 
 pub(crate) use rilua::vm::state::LuaState as State;
 pub(crate) use rilua::{LuaResult as Result, Val};
@@ -11,30 +11,30 @@ use rilua::vm::gc::arena::GcRef;
 use rilua::vm::table;
 use rilua::{LuaError, RustFn};
 
-/// A table.
-pub(crate) type Table = GcRef<table::Table>;
+/// A Lua table.
+pub(crate) type LuaTable = GcRef<table::Table>;
 
-/// Most values that a function may return, as in the reference implementation.
+/// Maximum number of return values, as in the reference implementation.
 pub(crate) const RESULTS_MAX: usize = 7_999;
 
-/// Access to the values of an interpreter. Arguments are counted from 1.
+/// Access to an interpreter's values. Arguments are 1-based.
 pub(crate) trait Values {
     /// Returns the number of arguments.
     fn count(&self) -> usize;
-    /// Returns an argument; nil beyond the last.
+    /// Returns an argument, or nil if out of range.
     fn argument(&self, number: usize) -> Val;
-    /// Returns an argument that must be a string. A number becomes one, also on the stack.
+    /// Returns a required string argument. Numbers are converted in place on the stack.
     fn string_argument(&mut self, number: usize) -> Result<Val>;
-    /// Returns an argument that must be a table.
-    fn table_argument(&self, number: usize) -> Result<Table>;
-    /// Returns the bytes of a string, and nothing for other values.
+    /// Returns a required table argument.
+    fn table_argument(&self, number: usize) -> Result<LuaTable>;
+    /// Returns a string's bytes, or an empty slice for other values.
     fn bytes(&self, value: Val) -> &[u8];
     /// Returns a string or number as text.
     fn text(&self, value: Val) -> Option<String>;
     /// Creates a string.
     fn string(&mut self, bytes: impl AsRef<[u8]>) -> Val;
-    /// Creates a table with room for this many elements.
-    fn table(&mut self, elements: usize) -> Table;
+    /// Creates a table with the given capacity.
+    fn table(&mut self, elements: usize) -> LuaTable;
     /// Creates a table with one field.
     fn record(&mut self, name: &str, value: Val) -> Result<Val>;
     /// Creates a function.
@@ -42,27 +42,27 @@ pub(crate) trait Values {
     /// Returns the upvalues of the running function.
     fn upvalues(&mut self) -> &mut [Val];
     /// Reads from a table, without metamethods.
-    fn get(&self, table: Table, key: Val) -> Val;
-    /// Reads a field by its name.
-    fn field(&mut self, table: Table, name: &str) -> Val;
-    /// Writes to a table, without metamethods, and counts its growth.
-    fn set(&mut self, table: Table, key: Val, value: Val) -> Result<()>;
-    /// Writes a field by its name.
-    fn set_field(&mut self, table: Table, name: &str, value: Val) -> Result<()>;
+    fn get(&self, table: LuaTable, key: Val) -> Val;
+    /// Reads a field by name.
+    fn field(&mut self, table: LuaTable, name: &str) -> Val;
+    /// Writes to a table, bypassing metamethods, and accounts for its growth.
+    fn set(&mut self, table: LuaTable, key: Val, value: Val) -> Result<()>;
+    /// Writes a field by name.
+    fn set_field(&mut self, table: LuaTable, name: &str, value: Val) -> Result<()>;
     /// Returns `#table`.
-    fn length(&self, table: Table) -> usize;
-    /// Returns the keys and values of a table, in the order of `next`.
-    fn entries(&self, table: Table) -> Result<Vec<(Val, Val)>>;
+    fn length(&self, table: LuaTable) -> usize;
+    /// Returns a table's keys and values in `next` order.
+    fn entries(&self, table: LuaTable) -> Result<Vec<(Val, Val)>>;
     /// Returns the metatable of a table.
-    fn metatable(&self, table: Table) -> Option<Table>;
+    fn metatable(&self, table: LuaTable) -> Option<LuaTable>;
     /// Sets the metatable of a table.
-    fn set_metatable(&mut self, table: Table, metatable: Table);
+    fn set_metatable(&mut self, table: LuaTable, metatable: LuaTable);
     /// Calls a function, and returns its first result.
     fn call(&mut self, function: Val, arguments: &[Val]) -> Result<Val>;
-    /// Ends a function with one result.
-    fn give(&mut self, value: Val) -> Result<u32>;
-    /// Ends a function with a string.
-    fn give_string(&mut self, bytes: impl AsRef<[u8]>) -> Result<u32>;
+    /// Returns a single value to Lua.
+    fn return_value(&mut self, value: Val) -> Result<u32>;
+    /// Returns a string to Lua.
+    fn return_string(&mut self, bytes: impl AsRef<[u8]>) -> Result<u32>;
     /// Returns an error that carries a value, as `error(value)` does.
     fn raise(&mut self, value: Val) -> LuaError;
 }
@@ -88,7 +88,7 @@ impl Values for State {
         }
     }
 
-    fn table_argument(&self, number: usize) -> Result<Table> {
+    fn table_argument(&self, number: usize) -> Result<LuaTable> {
         match self.argument(number) {
             Val::Table(table) => Ok(table),
             _ => Err(self.type_error(number, "table")),
@@ -112,7 +112,7 @@ impl Values for State {
         Val::Str(self.gc.intern_string(bytes.as_ref()))
     }
 
-    fn table(&mut self, elements: usize) -> Table {
+    fn table(&mut self, elements: usize) -> LuaTable {
         self.gc.alloc_table(table::Table::with_sizes(elements, 0))
     }
 
@@ -133,16 +133,16 @@ impl Values for State {
         closure.map_or(&mut [], |closure| &mut closure.upvalues)
     }
 
-    fn get(&self, table: Table, key: Val) -> Val {
+    fn get(&self, table: LuaTable, key: Val) -> Val {
         self.gc.tables.get(table).map_or(Val::Nil, |table| table.get(key, &self.gc.string_arena))
     }
 
-    fn field(&mut self, table: Table, name: &str) -> Val {
+    fn field(&mut self, table: LuaTable, name: &str) -> Val {
         let key = self.string(name);
         self.get(table, key)
     }
 
-    fn set(&mut self, table: Table, key: Val, value: Val) -> Result<()> {
+    fn set(&mut self, table: LuaTable, key: Val, value: Val) -> Result<()> {
         let Some(table) = self.gc.tables.get_mut(table) else { return fail("invalid table") };
         let before = table.estimated_memory();
         table.raw_set(key, value, &self.gc.string_arena)?;
@@ -150,16 +150,16 @@ impl Values for State {
         self.gc.check_alloc_limit()
     }
 
-    fn set_field(&mut self, table: Table, name: &str, value: Val) -> Result<()> {
+    fn set_field(&mut self, table: LuaTable, name: &str, value: Val) -> Result<()> {
         let key = self.string(name);
         self.set(table, key, value)
     }
 
-    fn length(&self, table: Table) -> usize {
+    fn length(&self, table: LuaTable) -> usize {
         self.gc.tables.get(table).map_or(0, |table| table.len(&self.gc.string_arena))
     }
 
-    fn entries(&self, table: Table) -> Result<Vec<(Val, Val)>> {
+    fn entries(&self, table: LuaTable) -> Result<Vec<(Val, Val)>> {
         let Some(table) = self.gc.tables.get(table) else { return fail("invalid table") };
         let (mut entries, mut key) = (Vec::new(), Val::Nil);
         while let Some(entry) = table.next(key, &self.gc.string_arena)? {
@@ -169,11 +169,11 @@ impl Values for State {
         Ok(entries)
     }
 
-    fn metatable(&self, table: Table) -> Option<Table> {
+    fn metatable(&self, table: LuaTable) -> Option<LuaTable> {
         self.gc.tables.get(table)?.metatable()
     }
 
-    fn set_metatable(&mut self, table: Table, metatable: Table) {
+    fn set_metatable(&mut self, table: LuaTable, metatable: LuaTable) {
         self.gc.tables.get_mut(table).into_iter().for_each(|table| table.set_metatable(Some(metatable)));
     }
 
@@ -193,7 +193,7 @@ impl Values for State {
 
     fn give_string(&mut self, bytes: impl AsRef<[u8]>) -> Result<u32> {
         let string = self.string(bytes);
-        self.give(string)
+        self.return_value(string)
     }
 
     fn raise(&mut self, value: Val) -> LuaError {
@@ -207,16 +207,16 @@ pub(crate) fn number(count: usize) -> Val {
     Val::Num(count as f64)
 }
 
-/// Returns an error with this message. The interpreter puts the place in front of it.
+/// Returns an error with this message. The interpreter prepends the location.
 pub(crate) fn fail<T>(message: impl Into<String>) -> Result<T> {
     Err(rilua::runtime_error(message))
 }
 
-/// Functions with their names.
+/// A list of named functions.
 pub(crate) type Functions = &'static [(&'static str, RustFn)];
 
-/// Puts functions into a table.
-pub(crate) fn add(state: &mut State, table: Table, functions: Functions) -> Result<()> {
+/// Adds functions to a table.
+pub(crate) fn add_functions(state: &mut State, table: LuaTable, functions: Functions) -> Result<()> {
     functions.iter().try_for_each(|(name, function)| {
         let function = state.function(*function, &[]);
         state.set_field(table, name, function)

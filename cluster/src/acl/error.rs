@@ -1,53 +1,53 @@
-//! The reasons why a rule is refused, in the words of Redis.
+//! ACL rule errors, worded as in Redis.
 
-/// The reason why one rule is refused.
+/// The reason a single rule was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Reason {
-    /// It is no rule.
+pub enum RuleErrorKind {
+    /// Not a valid rule.
     #[error("Syntax error")]
     Syntax,
-    /// It names an unknown command or category.
+    /// Unknown command or category.
     #[error("Unknown command or category name in ACL")]
     Unknown,
-    /// It names the first argument of a subcommand.
+    /// The rule specifies a subcommand's first argument.
     #[error("Allowing first-arg of a subcommand is not supported")]
     ArgumentOfSubcommand,
-    /// It adds keys to all keys.
+    /// A key pattern follows `allkeys`.
     #[error(
         "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns"
     )]
     AfterAllKeys,
-    /// It adds channels to all channels.
+    /// A channel pattern follows `allchannels`.
     #[error(
         "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have any effect. Try 'resetchannels' to start with an empty list of channels"
     )]
     AfterAllChannels,
-    /// It removes a password that the user does not have.
+    /// The password to remove does not exist.
     #[error("The password you are trying to remove from the user does not exist")]
     NoSuchPassword,
-    /// Its hash is malformed.
+    /// Malformed password hash.
     #[error(
         "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
     )]
     Hash,
-    /// It names a database that cannot exist.
+    /// Invalid database number.
     #[error("The provided database ID is out of range")]
     Database,
 }
 
-/// The reason why the rules of a user are refused.
+/// An error in a user's rules.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RuleError {
-    /// The name cannot be written into a file.
+    /// The name cannot be stored in a file.
     #[error("Usernames can't contain spaces or null characters")]
     Name,
-    /// This rule is refused.
+    /// This rule was rejected.
     #[error("Error in ACL SETUSER modifier '{0}': {1}")]
-    Rule(String, Reason),
-    /// The selector that begins with this word has no end.
+    Rule(String, RuleErrorKind),
+    /// The selector starting at this token is never closed.
     #[error("Unmatched parenthesis in acl selector starting at '{0}'.")]
     Parenthesis(String),
-    /// The rules are longer than this many bytes.
-    #[error("The rules of a user take at most {0} bytes")]
+    /// The rules exceed this many bytes.
+    #[error("A user's rules must be at most {0} bytes")]
     TooLong(usize),
 }

@@ -1,21 +1,21 @@
-//! Recent refusals of requests and logins: `ACL LOG`.
+//! Recently denied requests and logins (`ACL LOG`).
 
 use std::collections::VecDeque;
 
 use parking_lot::Mutex;
 
-/// Largest length of a name that an entry keeps, bytes.
+/// Maximum length of a name stored in an entry, in bytes.
 const NAME_BYTES_MAX: usize = 1024;
 
-/// Number of the newest entries in which an equal refusal is searched.
+/// Number of recent entries searched for a matching denial.
 const GROUPED_MAX: usize = 10;
 
-/// Time after which an equal refusal gets an entry of its own, milliseconds.
+/// Time after which a repeated denial gets its own entry, in milliseconds.
 const GROUPED_MS: u64 = 60_000;
 
-/// The thing that was refused.
+/// The kind of access that was denied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Denied {
+pub enum DenialReason {
     /// A login.
     Auth,
     /// A command.
@@ -28,50 +28,50 @@ pub enum Denied {
     Channel,
 }
 
-impl Denied {
+impl DenialReason {
     /// Returns the `reason` in `ACL LOG`.
     pub fn name(self) -> &'static str {
         match self {
-            Denied::Auth => "auth",
-            Denied::Command => "command",
-            Denied::Database => "database",
-            Denied::Key => "key",
-            Denied::Channel => "channel",
+            DenialReason::Auth => "auth",
+            DenialReason::Command => "command",
+            DenialReason::Database => "database",
+            DenialReason::Key => "key",
+            DenialReason::Channel => "channel",
         }
     }
 }
 
-/// A refusal.
+/// A denied request or login.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Refusal {
-    /// The kind of thing that was refused.
-    pub denied: Denied,
+pub struct DeniedAttempt {
+    /// The kind of access denied.
+    pub denied: DenialReason,
     /// `toplevel`, `multi` or `lua`.
     pub context: &'static str,
     /// The name of the command, key or channel.
     pub object: Vec<u8>,
-    /// The name of the user.
+    /// The username.
     pub user: Vec<u8>,
 }
 
-/// Equal refusals that came soon after each other.
+/// A group of identical denials in quick succession.
 #[derive(Debug, Clone)]
 pub struct AclLogEntry {
     /// Unique and ascending.
     pub id: u64,
-    /// The refusal.
-    pub refusal: Refusal,
-    /// Number of refusals.
+    /// The denial.
+    pub refusal: DeniedAttempt,
+    /// Number of denials.
     pub count: u64,
-    /// Time of the first one, Unix milliseconds.
+    /// First occurrence, in Unix milliseconds.
     pub first_ms: u64,
-    /// Time of the last one, Unix milliseconds.
+    /// Last occurrence, in Unix milliseconds.
     pub last_ms: u64,
     /// The last client, as in `CLIENT INFO`.
     pub client: String,
 }
 
-/// The newest refusals.
+/// The most recent denials.
 #[derive(Default)]
 pub struct AclLog(Mutex<Inner>);
 
@@ -79,12 +79,12 @@ pub struct AclLog(Mutex<Inner>);
 struct Inner {
     entries: VecDeque<AclLogEntry>,
     next_id: u64,
-    counts: [u64; Denied::Channel as usize + 1],
+    counts: [u64; DenialReason::Channel as usize + 1],
 }
 
 impl AclLog {
-    /// Adds a refusal. Entries beyond `len_max` are dropped, the oldest first.
-    pub fn add(&self, mut refusal: Refusal, client: String, now_ms: u64, len_max: usize) {
+    /// Records a denial, dropping the oldest entries beyond `len_max`.
+    pub fn add(&self, mut refusal: DeniedAttempt, client: String, now_ms: u64, len_max: usize) {
         refusal.object = refusal.object[..refusal.object.len().min(NAME_BYTES_MAX)].to_vec();
         refusal.user = refusal.user[..refusal.user.len().min(NAME_BYTES_MAX)].to_vec();
         let mut inner = self.0.lock();
@@ -110,7 +110,7 @@ impl AclLog {
         inner.entries.truncate(len_max);
     }
 
-    /// Returns this many of the newest entries, newest first.
+    /// Returns the `count` most recent entries, newest first.
     pub fn newest(&self, count: usize) -> Vec<AclLogEntry> {
         self.0.lock().entries.iter().take(count).cloned().collect()
     }
@@ -120,8 +120,8 @@ impl AclLog {
         self.0.lock().entries.clear();
     }
 
-    /// Returns the number of refusals of this kind since the start.
-    pub fn count(&self, denied: Denied) -> u64 {
+    /// Returns the number of denials of this kind since startup.
+    pub fn count(&self, denied: DenialReason) -> u64 {
         self.0.lock().counts[denied as usize]
     }
 }

@@ -1,17 +1,17 @@
-//! Access control lists: users, their passwords and their rights, in the rules of Redis and Valkey.
+//! Access control lists: users, passwords and permissions, in Redis and Valkey rule syntax.
 //!
-//! This module knows no request and no connection. `server::access` applies it to them.
+//! This module is independent of requests and connections. `server::access` enforces the rules.
 //!
 //! # Layout
 //!
 //! - [`user`]: one user and its rules. [`selector`]: a set of commands, keys, channels and databases.
-//! - [`catalog`]: the commands that rules can name. [`error`]: the reasons why a rule is refused.
-//! - [`users`]: all users of a node, from its configuration and from the log. [`lines`]: users as text.
-//! - [`log`]: recent refusals.
+//! - [`catalog`]: the commands that rules can refer to. [`error`]: rule errors.
+//! - [`users`]: a node's users, from its configuration and the log. [`acl_file`]: the text format.
+//! - [`log`]: recent denials.
 
 pub mod catalog;
 pub mod error;
-pub mod lines;
+pub mod acl_file;
 pub mod log;
 pub mod selector;
 pub mod user;

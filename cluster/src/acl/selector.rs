@@ -1,25 +1,25 @@
 //! A selector: commands, keys, channels and databases that may be used together.
 
 use super::catalog::Catalog;
-use super::error::Reason;
+use super::error::RuleErrorKind;
 use crate::command::args::parse_int;
 use crate::glob;
 
-/// Kinds of access to a key. With neither, any pattern that matches the key is enough.
+/// Key access modes. If neither is set, any matching pattern is sufficient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Access {
     /// The value is read.
     pub read: bool,
-    /// The key is changed.
+    /// The key is modified.
     pub write: bool,
 }
 
 impl Access {
-    /// Reading only.
+    /// Read-only.
     pub const READ: Access = Access { read: true, write: false };
-    /// Writing only.
+    /// Write-only.
     pub const WRITE: Access = Access { read: false, write: true };
-    /// Reading and writing.
+    /// Read and write.
     pub const BOTH: Access = Access { read: true, write: true };
 
     fn includes(self, other: Access) -> bool {
@@ -32,25 +32,25 @@ impl Access {
 pub struct Selector {
     /// True if `command_rules` come after `+@all`, false after `-@all`.
     from_all: bool,
-    /// The rules about commands, in lower case and in their order. True stands for `+`.
+    /// Command rules, lowercased and in order. True means `+`.
     command_rules: Vec<(bool, Vec<u8>)>,
-    /// The result of these rules, for each command of the catalog.
+    /// Whether the rules allow each command in the catalog.
     commands: Vec<bool>,
     /// Commands that are allowed only with this first argument.
     first_arguments: Vec<(usize, Vec<u8>)>,
     keys: Vec<(Vec<u8>, Access)>,
     channels: Vec<Vec<u8>>,
-    /// The numbers of the databases, sorted. `None` stands for all.
+    /// Sorted database numbers. `None` means all.
     databases: Option<Vec<i64>>,
 }
 
-/// Returns true if these bytes can be one word of a line.
+/// Returns true if `bytes` is valid as a single word in a line.
 pub(super) fn is_word(bytes: &[u8]) -> bool {
     !bytes.iter().any(|byte| byte.is_ascii_whitespace() || matches!(byte, 0 | 0x0b))
 }
 
 impl Selector {
-    /// Creates a selector without commands and keys.
+    /// Creates a selector that allows no commands or keys.
     pub(super) fn new(catalog: &Catalog, all_channels: bool) -> Selector {
         Selector {
             from_all: false,
@@ -64,9 +64,9 @@ impl Selector {
     }
 
     /// Applies one rule.
-    pub(super) fn apply(&mut self, rule: &[u8], catalog: &Catalog) -> Result<(), Reason> {
+    pub(super) fn apply(&mut self, rule: &[u8], catalog: &Catalog) -> Result<(), RuleErrorKind> {
         if !is_word(rule) {
-            return Err(Reason::Syntax);
+            return Err(RuleErrorKind::Syntax);
         }
         let lower = rule.to_ascii_lowercase();
         match &lower[..] {
@@ -78,28 +78,28 @@ impl Selector {
             b"nocommands" | b"-@all" => self.reset_commands(false),
             b"alldbs" => self.databases = None,
             b"resetdbs" => self.databases = Some(Vec::new()),
-            [b'd', b'b', b'=', numbers @ ..] => self.databases = Some(databases(numbers)?),
+            [b'd', b'b', b'=', numbers @ ..] => self.databases = Some(parse_databases(numbers)?),
             [b'~', ..] => self.add_keys(&rule[1..], Access::BOTH)?,
             [b'%', rest @ ..] => {
                 let letters = rest.split(|byte| *byte == b'~').next().unwrap_or_default();
                 if letters.is_empty() || letters.iter().any(|letter| !b"rw".contains(letter)) {
-                    return Err(Reason::Syntax);
+                    return Err(RuleErrorKind::Syntax);
                 }
                 let access = Access { read: letters.contains(&b'r'), write: letters.contains(&b'w') };
                 self.add_keys(rule.get(letters.len() + 2..).unwrap_or_default(), access)?;
             }
-            [b'&', ..] if self.has_all_channels() => return Err(Reason::AfterAllChannels),
+            [b'&', ..] if self.has_all_channels() => return Err(RuleErrorKind::AfterAllChannels),
             [b'&', ..] if self.channels.iter().any(|known| *known == rule[1..]) => {}
             [b'&', ..] => self.channels.push(rule[1..].to_vec()),
             [sign @ (b'+' | b'-'), name @ ..] => self.set_commands(*sign == b'+', name, catalog)?,
-            _ => return Err(Reason::Syntax),
+            _ => return Err(RuleErrorKind::Syntax),
         }
         Ok(())
     }
 
-    fn add_keys(&mut self, pattern: &[u8], access: Access) -> Result<(), Reason> {
+    fn add_keys(&mut self, pattern: &[u8], access: Access) -> Result<(), RuleErrorKind> {
         if self.has_all_keys(Access::BOTH) {
-            return Err(Reason::AfterAllKeys);
+            return Err(RuleErrorKind::AfterAllKeys);
         }
         match self.keys.iter_mut().find(|(known, _)| known == pattern) {
             Some((_, old)) => *old = Access { read: old.read | access.read, write: old.write | access.write },
@@ -118,25 +118,25 @@ impl Selector {
         self.first_arguments.clear();
     }
 
-    fn set_commands(&mut self, allows: bool, name: &[u8], catalog: &Catalog) -> Result<(), Reason> {
-        if let Some(named) = catalog.named(name) {
+    fn set_commands(&mut self, allows: bool, name: &[u8], catalog: &Catalog) -> Result<(), RuleErrorKind> {
+        if let Some(named) = catalog.resolve(name) {
             named.iter().for_each(|command| self.commands[*command] = allows);
             self.first_arguments.retain(|(command, _)| !named.contains(command));
         } else {
             let bar =
-                name.iter().rposition(|byte| *byte == b'|').filter(|_| allows).ok_or(Reason::Unknown)?;
+                name.iter().rposition(|byte| *byte == b'|').filter(|_| allows).ok_or(RuleErrorKind::Unknown)?;
             let (container, argument) = (&name[..bar], &name[bar + 1..]);
-            let command = catalog.find(container).ok_or(Reason::Unknown)?;
+            let command = catalog.find(container).ok_or(RuleErrorKind::Unknown)?;
             let allowed = (command, argument.to_vec());
             match () {
-                () if container.contains(&b'|') => return Err(Reason::ArgumentOfSubcommand),
-                () if argument.is_empty() => return Err(Reason::Syntax),
-                () if !catalog.members(container).is_empty() => return Err(Reason::Unknown),
+                () if container.contains(&b'|') => return Err(RuleErrorKind::ArgumentOfSubcommand),
+                () if argument.is_empty() => return Err(RuleErrorKind::Syntax),
+                () if !catalog.subcommands(container).is_empty() => return Err(RuleErrorKind::Unknown),
                 () if self.commands[command] || self.first_arguments.contains(&allowed) => return Ok(()),
                 () => self.first_arguments.push(allowed),
             }
         }
-        // Rules without an effect are dropped: those that this one overrides, and those that repeat the base.
+        // Drop redundant rules: those this one overrides, and those that repeat the base.
         let is_overridden =
             |old: &[u8]| old.strip_prefix(name).is_some_and(|rest| matches!(rest, [] | [b'|', ..]));
         self.command_rules.retain(|(_, old)| !is_overridden(old));
@@ -146,7 +146,7 @@ impl Selector {
         Ok(())
     }
 
-    /// Returns true if it allows the command with this index in the catalog.
+    /// Returns true if the command at this catalog index is allowed.
     pub fn allows_command(&self, command: usize, first_argument: Option<&[u8]>) -> bool {
         let is_first =
             |allowed: &[u8]| first_argument.is_some_and(|first| first.eq_ignore_ascii_case(allowed));
@@ -154,13 +154,13 @@ impl Selector {
             || self.first_arguments.iter().any(|(of, first)| *of == command && is_first(first))
     }
 
-    /// Returns true if it allows this access to a key.
+    /// Returns true if this access to `key` is allowed.
     pub fn allows_key(&self, key: &[u8], access: Access) -> bool {
         self.keys.iter().any(|(pattern, allowed)| allowed.includes(access) && glob::matches(pattern, key))
     }
 
-    /// Returns true if it surely allows this access to every key that matches a pattern. That is so if it has
-    /// the same pattern, or `prefix*` with a plain prefix that the pattern has too.
+    /// Returns true if this access is guaranteed for every key matching `pattern`: the selector has either
+    /// the same pattern, or `prefix*` with a literal prefix that the pattern shares.
     pub fn allows_pattern(&self, pattern: &[u8], access: Access) -> bool {
         let covers = |own: &[u8]| {
             let prefix =
@@ -170,12 +170,12 @@ impl Selector {
         self.keys.iter().any(|(own, allowed)| allowed.includes(access) && covers(own))
     }
 
-    /// Returns true if it allows this access to all keys.
+    /// Returns true if this access is allowed for all keys.
     pub fn has_all_keys(&self, access: Access) -> bool {
         self.keys.iter().any(|(pattern, allowed)| pattern == b"*" && allowed.includes(access))
     }
 
-    /// Returns true if it allows a channel. A pattern of PSUBSCRIBE must be equal to one of its own.
+    /// Returns true if the channel is allowed. A PSUBSCRIBE pattern must equal one of the selector's.
     pub fn allows_channel(&self, name: &[u8], is_pattern: bool) -> bool {
         let allows = |own: &Vec<u8>| if is_pattern { own == name } else { glob::matches(own, name) };
         self.has_all_channels() || self.channels.iter().any(allows)
@@ -185,30 +185,30 @@ impl Selector {
         self.channels.first().is_some_and(|first| first == b"*")
     }
 
-    /// Returns true if it allows the database with this number.
+    /// Returns true if this database is allowed.
     pub fn allows_database(&self, number: i64) -> bool {
         self.databases.as_ref().is_none_or(|numbers| numbers.binary_search(&number).is_ok())
     }
 
-    /// Returns true if it allows all databases.
+    /// Returns true if all databases are allowed.
     pub fn has_all_databases(&self) -> bool {
         self.databases.is_none()
     }
 
-    /// Returns true if it allows every request.
+    /// Returns true if every request is allowed.
     pub(super) fn allows_all(&self) -> bool {
         let commands = self.from_all && self.command_rules.is_empty();
         commands && self.has_all_keys(Access::BOTH) && self.has_all_channels() && self.has_all_databases()
     }
 
-    /// Returns its rules about commands.
+    /// Returns the command rules.
     pub fn command_rules(&self) -> Vec<Vec<u8>> {
         let rule = |allows: bool, name: &[u8]| [if allows { b"+" } else { b"-" }, name].concat();
         let rules = self.command_rules.iter().map(|(allows, name)| rule(*allows, name));
         std::iter::once(rule(self.from_all, b"@all")).chain(rules).collect()
     }
 
-    /// Returns its rules about keys.
+    /// Returns the key rules.
     pub fn key_rules(&self) -> Vec<Vec<u8>> {
         let rule = |(pattern, access): &(Vec<u8>, Access)| match *access {
             Access::READ => [b"%R~", &pattern[..]].concat(),
@@ -218,12 +218,12 @@ impl Selector {
         self.keys.iter().map(rule).collect()
     }
 
-    /// Returns its rules about channels.
+    /// Returns the channel rules.
     pub fn channel_rules(&self) -> Vec<Vec<u8>> {
         self.channels.iter().map(|pattern| [b"&", &pattern[..]].concat()).collect()
     }
 
-    /// Returns its rule about databases, unless it allows all.
+    /// Returns the database rule, unless all are allowed.
     pub fn database_rule(&self) -> Option<Vec<u8>> {
         let numbers: Vec<_> = self.databases.as_ref()?.iter().map(i64::to_string).collect();
         Some(if numbers.is_empty() {
@@ -233,7 +233,7 @@ impl Selector {
         })
     }
 
-    /// Returns the rules that make it, whatever `acl-pubsub-default` says.
+    /// Returns rules that recreate this selector, regardless of `acl-pubsub-default`.
     pub(super) fn rules(&self) -> Vec<Vec<u8>> {
         let mut rules = self.key_rules();
         rules.extend((!self.has_all_channels()).then(|| b"resetchannels".to_vec()));
@@ -244,10 +244,10 @@ impl Selector {
     }
 }
 
-fn databases(list: &[u8]) -> Result<Vec<i64>, Reason> {
-    let number = |text| match parse_int(text).ok_or(Reason::Syntax)? {
+fn parse_databases(list: &[u8]) -> Result<Vec<i64>, RuleErrorKind> {
+    let number = |text| match parse_int(text).ok_or(RuleErrorKind::Syntax)? {
         number if (0..=i64::from(i32::MAX)).contains(&number) => Ok(number),
-        _ => Err(Reason::Database),
+        _ => Err(RuleErrorKind::Database),
     };
     let mut numbers = list.split(|byte| *byte == b',').map(number).collect::<Result<Vec<_>, _>>()?;
     numbers.sort_unstable();

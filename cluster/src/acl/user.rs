@@ -1,15 +1,15 @@
-//! One user: its passwords and its selectors, and the rules that change them.
+//! An ACL user: passwords, selectors, and the rules that modify them.
 
 use ring::digest::{SHA256, digest};
 
 use super::catalog::Catalog;
-use super::error::{Reason, RuleError};
+use super::error::{RuleErrorKind, RuleError};
 use super::selector::{Selector, is_word};
 
-/// The user of a connection that has not logged in.
+/// The user for unauthenticated connections.
 pub const DEFAULT: &[u8] = b"default";
 
-/// Largest length of a user's line in `ACL LIST`, and of the rules of one change, bytes.
+/// Maximum size in bytes of a user's `ACL LIST` line, and of the rules in one change.
 pub const USER_BYTES_MAX: usize = 64 * 1024;
 
 /// The SHA-256 of a password, as 64 hexadecimal digits.
@@ -17,7 +17,7 @@ pub fn hash(password: &[u8]) -> Vec<u8> {
     hex(digest(&SHA256, password).as_ref())
 }
 
-/// Returns bytes as hexadecimal digits in lower case.
+/// Encodes bytes as lowercase hex.
 pub fn hex(bytes: &[u8]) -> Vec<u8> {
     bytes
         .iter()
@@ -26,39 +26,39 @@ pub fn hex(bytes: &[u8]) -> Vec<u8> {
         .collect()
 }
 
-/// The things that the meaning of a rule depends on.
+/// Context needed to interpret a rule.
 #[derive(Clone, Copy)]
-pub struct Grammar<'c> {
+pub struct RuleContext<'c> {
     /// The commands.
     pub catalog: &'c Catalog,
-    /// True if a new selector has all channels: `acl-pubsub-default allchannels`.
+    /// True if new selectors allow all channels (`acl-pubsub-default allchannels`).
     pub all_channels: bool,
 }
 
-/// One user.
+/// An ACL user.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct User {
+pub struct AclUser {
     name: Vec<u8>,
     is_on: bool,
-    /// The hashes of its passwords. `None` means that any password will do: `nopass`.
+    /// Password hashes. `None` accepts any password (`nopass`).
     passwords: Option<Vec<Vec<u8>>>,
-    /// The selector of the rules outside parentheses, then the others.
+    /// The root selector (rules outside parentheses), then the others.
     selectors: Vec<Selector>,
 }
 
-impl User {
-    /// Creates a user that is off and may do nothing.
-    pub fn new(name: &[u8], grammar: Grammar<'_>) -> User {
+impl AclUser {
+    /// Creates a disabled user with no permissions.
+    pub fn new(name: &[u8], grammar: RuleContext<'_>) -> AclUser {
         let selectors = vec![Selector::new(grammar.catalog, grammar.all_channels)];
-        User { name: name.to_vec(), is_on: false, passwords: Some(Vec::new()), selectors }
+        AclUser { name: name.to_vec(), is_on: false, passwords: Some(Vec::new()), selectors }
     }
 
-    /// Returns the user with these rules applied. A selector may be one word or several.
+    /// Returns the user with these rules applied. A selector can span several words.
     ///
     /// # Errors
     ///
     /// The name or a rule is invalid, or the rules are too long.
-    pub fn with(mut self, words: &[&[u8]], grammar: Grammar<'_>) -> Result<User, RuleError> {
+    pub fn with_rules(mut self, words: &[&[u8]], grammar: RuleContext<'_>) -> Result<AclUser, RuleError> {
         if self.name.is_empty() || !is_word(&self.name) {
             return Err(RuleError::Name);
         }
@@ -84,28 +84,28 @@ impl User {
         Ok(self)
     }
 
-    fn apply(&mut self, rule: &[u8], grammar: Grammar<'_>) -> Result<(), Reason> {
+    fn apply(&mut self, rule: &[u8], grammar: RuleContext<'_>) -> Result<(), RuleErrorKind> {
         match &rule.to_ascii_lowercase()[..] {
-            // RESTORE checks every payload, whatever a user's rules say.
+            // RESTORE validates every payload, regardless of the user's rules.
             b"" | b"sanitize-payload" | b"skip-sanitize-payload" => {}
             b"on" => self.is_on = true,
             b"off" => self.is_on = false,
             b"nopass" => self.passwords = None,
             b"resetpass" => self.passwords = Some(Vec::new()),
             b"clearselectors" => self.selectors.truncate(1),
-            b"reset" => *self = User::new(&self.name, grammar),
+            b"reset" => *self = AclUser::new(&self.name, grammar),
             [b'>', ..] => self.add_password(hash(&rule[1..])),
-            [b'#', ..] => self.add_password(valid_hash(&rule[1..])?.to_vec()),
+            [b'#', ..] => self.add_password(validate_hash(&rule[1..])?.to_vec()),
             [b'<', ..] => self.remove_password(&hash(&rule[1..]))?,
-            [b'!', ..] => self.remove_password(valid_hash(&rule[1..])?)?,
+            [b'!', ..] => self.remove_password(validate_hash(&rule[1..])?)?,
             [b'(', .., b')'] => {
                 let mut selector = Selector::new(grammar.catalog, grammar.all_channels);
                 for rule in
                     rule[1..rule.len() - 1].split(|byte| *byte == b' ').filter(|rule| !rule.is_empty())
                 {
-                    // In a file, such a rule would end its selector.
+                    // In a file, such a rule would close its selector.
                     if rule.ends_with(b")") {
-                        return Err(Reason::Syntax);
+                        return Err(RuleErrorKind::Syntax);
                     }
                     selector.apply(rule, grammar.catalog)?;
                 }
@@ -123,55 +123,55 @@ impl User {
         }
     }
 
-    fn remove_password(&mut self, hash: &[u8]) -> Result<(), Reason> {
-        let passwords = self.passwords.as_mut().ok_or(Reason::NoSuchPassword)?;
-        passwords.remove(passwords.iter().position(|known| known == hash).ok_or(Reason::NoSuchPassword)?);
+    fn remove_password(&mut self, hash: &[u8]) -> Result<(), RuleErrorKind> {
+        let passwords = self.passwords.as_mut().ok_or(RuleErrorKind::NoSuchPassword)?;
+        passwords.remove(passwords.iter().position(|known| known == hash).ok_or(RuleErrorKind::NoSuchPassword)?);
         Ok(())
     }
 
-    /// Returns the user with the password of `requirepass` in place of its own. Empty means `nopass`.
-    pub fn with_requirepass(&self, password: &str) -> User {
-        User { passwords: (!password.is_empty()).then(|| vec![hash(password.as_bytes())]), ..self.clone() }
+    /// Returns the user with its passwords replaced by `requirepass`. Empty means `nopass`.
+    pub fn with_requirepass(&self, password: &str) -> AclUser {
+        AclUser { passwords: (!password.is_empty()).then(|| vec![hash(password.as_bytes())]), ..self.clone() }
     }
 
-    /// Returns its name.
+    /// Returns the username.
     pub fn name(&self) -> &[u8] {
         &self.name
     }
 
-    /// Returns true if it may log in.
-    pub fn is_on(&self) -> bool {
+    /// Returns true if the user can log in.
+    pub fn is_enabled(&self) -> bool {
         self.is_on
     }
 
-    /// Returns the hashes of its passwords, or `None` if any password will do.
+    /// Returns the password hashes, or `None` if any password is accepted.
     pub fn passwords(&self) -> Option<&[Vec<u8>]> {
         self.passwords.as_deref()
     }
 
-    /// Returns true if it may log in without a password.
-    pub fn is_open(&self) -> bool {
+    /// Returns true if the user can log in without a password.
+    pub fn allows_passwordless_login(&self) -> bool {
         self.is_on && self.passwords.is_none()
     }
 
-    /// Returns true if it may log in with this password. Only hashes are compared, so the time tells nothing
-    /// about a password.
+    /// Returns true if the user can log in with this password. Only hashes are compared, so timing reveals
+    /// nothing about the password.
     pub fn accepts(&self, password: &[u8]) -> bool {
         self.is_on && self.passwords.as_ref().is_none_or(|known| known.contains(&hash(password)))
     }
 
-    /// Returns its selectors: that of the rules outside parentheses, then the others. One of them must allow
-    /// all of a request.
+    /// Returns the root selector (rules outside parentheses), then the others. A single selector must allow
+    /// the entire request.
     pub fn selectors(&self) -> &[Selector] {
         &self.selectors
     }
 
-    /// Returns true if it may make every request.
-    pub fn may_do_all(&self) -> bool {
+    /// Returns true if every request is allowed.
+    pub fn is_unrestricted(&self) -> bool {
         self.selectors.iter().any(Selector::allows_all)
     }
 
-    /// Returns its line in `ACL LIST` and in files.
+    /// Returns the user's line for `ACL LIST` and ACL files.
     pub fn line(&self) -> Vec<u8> {
         let state = if self.is_on { &b"on"[..] } else { b"off" };
         let mut words = vec![b"user".to_vec(), self.name.clone(), state.to_vec()];
@@ -187,7 +187,7 @@ impl User {
     }
 }
 
-fn valid_hash(hash: &[u8]) -> Result<&[u8], Reason> {
+fn validate_hash(hash: &[u8]) -> Result<&[u8], RuleErrorKind> {
     let is_valid = hash.len() == 64 && hash.iter().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'));
-    if is_valid { Ok(hash) } else { Err(Reason::Hash) }
+    if is_valid { Ok(hash) } else { Err(RuleErrorKind::Hash) }
 }

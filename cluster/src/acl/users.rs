@@ -1,11 +1,11 @@
-//! All users of a node: those of its configuration, and on top of them the changes that its shard has stored.
+//! A node's users: those from its configuration, overlaid with the changes stored by its shard.
 //!
-//! The stored changes are the global [`Global::Users`], a text with these lines:
+//! Changes are stored in the [`Global::Users`] global, as lines of text:
 //!
-//! - `user NAME RULE…`: the whole user, as in `ACL LIST`.
-//! - `removed NAME`: there is no such user, whatever the configuration says.
-//! - `requirepass default HASH`: the setting at the time when the default user was stored. A node with
-//!   another `requirepass` gives that password to the default user, unless it is empty.
+//! - `user NAME RULE…`: a complete user, as in `ACL LIST`.
+//! - `removed NAME`: the user is deleted, regardless of the configuration.
+//! - `requirepass default HASH`: the setting's value when the default user was stored. A node with a
+//!   different, non-empty `requirepass` applies that password to the default user.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,41 +14,41 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 
 use super::catalog::Catalog;
-use super::lines::{self, UserTable, lines, words};
+use super::acl_file::{self, UserTable, lines, words};
 use super::log::AclLog;
-use super::user::{DEFAULT, Grammar, User, hash};
-use crate::config::{Config, Settings};
+use super::user::{DEFAULT, RuleContext, AclUser, hash};
+use crate::config::{Config, RawSettings};
 use crate::keyspace::globals::{Global, Globals};
 
-/// All users of a node.
+/// All users on a node.
 pub struct Users {
-    /// Recent refusals.
+    /// Recent denials.
     pub log: AclLog,
     catalog: &'static Catalog,
-    /// Counts the changes of the configuration, from 1.
+    /// Configuration change counter, starting at 1.
     configurations: AtomicU64,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// The users of the configuration. The default user is always one of them.
+    /// Configured users. Always includes the default user.
     configured: UserTable,
     requirepass: String,
     /// All users at `version`.
     table: Arc<UserTable>,
     version: u64,
-    /// The stored users by their lines, so that a change parses only its own line.
-    parsed: BTreeMap<Vec<u8>, Arc<User>>,
+    /// Stored users keyed by line, so that a change only reparses its own line.
+    parsed: BTreeMap<Vec<u8>, Arc<AclUser>>,
 }
 
 impl Users {
-    /// Reads the users of a configuration: `requirepass`, and `aclfile` or the directives `user`.
+    /// Loads the configured users from `requirepass` and either `aclfile` or `user` directives.
     ///
     /// # Errors
     ///
-    /// The file cannot be read, a user is invalid, or there are both a file and directives.
-    pub fn new(catalog: &'static Catalog, settings: &Settings, config: &Config) -> Result<Users, String> {
+    /// The file cannot be read, a user is invalid, or both a file and directives are given.
+    pub fn new(catalog: &'static Catalog, settings: &RawSettings, config: &Config) -> Result<Users, String> {
         let state = State { requirepass: config.requirepass.clone(), ..State::default() };
         let users = Users {
             log: AclLog::default(),
@@ -60,33 +60,33 @@ impl Users {
         if let Some(file) = &config.aclfile {
             if let Some(directive) = settings.users.first() {
                 return Err(format!(
-                    "{}: users are either in the configuration or in aclfile",
+                    "{}: define users in either the configuration or aclfile, not both",
                     directive.location
                 ));
             }
-            table = lines::read(&config.dir.join(file), users.grammar(config))?;
+            table = lines::read(&config.dir.join(file), users.rule_context(config))?;
         }
         for directive in &settings.users {
             let words: Vec<_> = directive.words.iter().map(String::as_bytes).collect();
-            let added = lines::add(&mut table, &words, users.grammar(config));
+            let added = lines::add(&mut table, &words, users.rule_context(config));
             added.map_err(|why| format!("{}: {why}", directive.location))?;
         }
         users.configure(table);
         Ok(users)
     }
 
-    /// Returns the meaning of rules under these settings.
-    pub fn grammar(&self, config: &Config) -> Grammar<'static> {
-        Grammar { catalog: self.catalog, all_channels: config.acl_all_channels }
+    /// Returns the rule context for these settings.
+    pub fn rule_context(&self, config: &Config) -> RuleContext<'static> {
+        RuleContext { catalog: self.catalog, all_channels: config.acl_all_channels }
     }
 
-    /// Returns a user that may do nothing.
-    pub fn nobody(&self, name: &[u8]) -> Arc<User> {
-        Arc::new(User::new(name, Grammar { catalog: self.catalog, all_channels: false }))
+    /// Returns a user with no permissions.
+    pub fn unprivileged_user(&self, name: &[u8]) -> Arc<AclUser> {
+        Arc::new(AclUser::new(name, RuleContext { catalog: self.catalog, all_channels: false }))
     }
 
-    /// Replaces the users of the configuration. Unless they include the default user, that one has all rights
-    /// and the password of `requirepass`.
+    /// Replaces the configured users. If the default user is not among them, it gets full permissions and the
+    /// `requirepass` password.
     pub fn configure(&self, mut table: UserTable) {
         let mut state = self.state.lock();
         table.entry(DEFAULT.to_vec()).or_insert_with(|| {
@@ -96,7 +96,7 @@ impl Users {
         self.configurations.fetch_add(1, Ordering::Release);
     }
 
-    /// Gives the password of `requirepass` to the default user of the configuration.
+    /// Applies `requirepass` to the configured default user.
     pub fn set_requirepass(&self, password: &str) {
         let mut state = self.state.lock();
         password.clone_into(&mut state.requirepass);
@@ -106,13 +106,13 @@ impl Users {
         self.configurations.fetch_add(1, Ordering::Release);
     }
 
-    /// Returns a number above 0 that grows with each change of a user.
+    /// Returns a positive version that increases whenever a user changes.
     #[inline]
     pub fn version(&self, globals: &Globals) -> u64 {
         self.configurations.load(Ordering::Acquire) + globals.version(Global::Users)
     }
 
-    /// Returns all users. They are at least as new as a version that was read before.
+    /// Returns all users, at least as recent as any version read earlier.
     pub fn all(&self, globals: &Globals) -> Arc<UserTable> {
         let mut state = self.state.lock();
         let version = self.version(globals);
@@ -124,15 +124,15 @@ impl Users {
     }
 
     /// Returns the user with this name.
-    pub fn get(&self, globals: &Globals, name: &[u8]) -> Option<Arc<User>> {
+    pub fn get(&self, globals: &Globals, name: &[u8]) -> Option<Arc<AclUser>> {
         self.all(globals).get(name).cloned()
     }
 
-    /// Returns the names of the users that differ from the configuration, because of stored changes.
-    pub fn changed(&self, globals: &Globals) -> Vec<Vec<u8>> {
+    /// Returns the names of users whose stored changes differ from the configuration.
+    pub fn overridden_names(&self, globals: &Globals) -> Vec<Vec<u8>> {
         let (table, stored) = (self.all(globals), globals.get(Global::Users));
         let state = self.state.lock();
-        let names = lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(name_in);
+        let names = lines(&stored).filter(|line| !line.starts_with(b"requirepass")).filter_map(parse_username);
         names.filter(|name| table.get(*name) != state.configured.get(*name)).map(<[u8]>::to_vec).collect()
     }
 
@@ -151,7 +151,7 @@ impl Users {
                     table.insert(name.to_vec(), user);
                 }
                 [b"removed", name] if name != DEFAULT => drop(table.remove(name)),
-                // A setting that is missing opens no user that has a password.
+                // A missing setting must not remove a user's password.
                 [b"requirepass", ..] if state.requirepass.is_empty() => {}
                 [b"requirepass", name, then] if then != hash(state.requirepass.as_bytes()) => {
                     if let Some(user) = table.get_mut(name) {
@@ -164,19 +164,19 @@ impl Users {
         state.table = Arc::new(table);
     }
 
-    /// Parses a line that a node wrote. A newer node may have named a command that this one lacks.
-    fn parse(&self, line: &[u8]) -> Arc<User> {
-        let (name, rules) = (name_in(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
-        let grammar = Grammar { catalog: self.catalog, all_channels: false };
-        User::new(name, grammar).with(&rules, grammar).map(Arc::new).unwrap_or_else(|error| {
-            tracing::error!(user = %name.escape_ascii(), %error, "a stored user cannot be read: it is off");
-            self.nobody(name)
+    /// Parses a line written by a node. A newer node may refer to a command that this one lacks.
+    fn parse(&self, line: &[u8]) -> Arc<AclUser> {
+        let (name, rules) = (parse_username(line).unwrap_or_default(), words(line).skip(2).collect::<Vec<_>>());
+        let grammar = RuleContext { catalog: self.catalog, all_channels: false };
+        AclUser::new(name, grammar).with_rules(&rules, grammar).map(Arc::new).unwrap_or_else(|error| {
+            tracing::error!(user = %name.escape_ascii(), %error, "cannot read a stored user; disabling it");
+            self.unprivileged_user(name)
         })
     }
 
-    /// Returns the stored changes with this user.
-    pub fn stored_with(&self, stored: &[u8], user: &User) -> Vec<u8> {
-        let mut new = without(stored, user.name());
+    /// Returns the stored changes, updated with this user.
+    pub fn stored_with(&self, stored: &[u8], user: &AclUser) -> Vec<u8> {
+        let mut new = without_user(stored, user.name());
         new.extend(user.line());
         if user.name() == DEFAULT {
             new.extend(b"\nrequirepass default ");
@@ -186,10 +186,10 @@ impl Users {
         new
     }
 
-    /// Returns the stored changes with the removal of a user. It leaves a line only if a configuration might
-    /// bring the user back.
+    /// Returns the stored changes with a user removed. Leaves a tombstone only if a configuration could bring
+    /// the user back.
     pub fn stored_without(&self, stored: &[u8], name: &[u8], config: &Config) -> Vec<u8> {
-        let mut new = without(stored, name);
+        let mut new = without_user(stored, name);
         if config.aclfile.is_some() || self.is_configured(name) {
             new.extend([b"removed ", name, b"\n"].concat());
         }
@@ -197,16 +197,16 @@ impl Users {
     }
 }
 
-/// Returns true if the stored changes have a line about this user.
+/// Returns true if the stored changes mention this user.
 pub fn is_stored(stored: &[u8], name: &[u8]) -> bool {
-    lines(stored).any(|line| name_in(line) == Some(name))
+    lines(stored).any(|line| parse_username(line) == Some(name))
 }
 
-fn name_in(line: &[u8]) -> Option<&[u8]> {
+fn parse_username(line: &[u8]) -> Option<&[u8]> {
     words(line).nth(1)
 }
 
-fn without(stored: &[u8], name: &[u8]) -> Vec<u8> {
-    let others = stored.split_inclusive(|byte| *byte == b'\n').filter(|line| name_in(line) != Some(name));
+fn without_user(stored: &[u8], name: &[u8]) -> Vec<u8> {
+    let others = stored.split_inclusive(|byte| *byte == b'\n').filter(|line| parse_username(line) != Some(name));
     others.collect::<Vec<_>>().concat()
 }

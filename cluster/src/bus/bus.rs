@@ -1,4 +1,4 @@
-//! The cluster bus of a node: it holds the engine behind one lock, and performs its effects in order.
+//! The cluster bus: holds the engine behind a single lock and applies its effects in order.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -17,14 +17,14 @@ use tokio::sync::Notify;
 use super::connection::IDLE_TIMEOUTS;
 use super::counters::Counters;
 use super::encryption::Encryption;
-use super::host::Host;
-use super::links::{Link, Links};
-use super::messages::{self, MessageLinks, TooLong, outgoing};
-use super::packet::{self, Kind, Packet};
-use super::ports::{Ports, told};
+use super::host::BusHost;
+use super::links::{GossipLink, Links};
+use super::messages::{self, MessageLinks, MessageTooLong, outgoing};
+use super::packet::{self, PacketKind, Packet};
+use super::ports::{Ports, advertised_address};
 use super::unsynced::UnsyncedChanges;
 use crate::config::Config;
-use crate::engine::{Effect, Engine, Event, LinkId, Settings};
+use crate::engine::{Effect, Engine, EngineEvent, LinkId, EngineSettings};
 use crate::pubsub::PubSub;
 use crate::tls::Tls;
 use crate::topology::describe::WallClock;
@@ -33,18 +33,18 @@ use crate::topology::nodes_conf::render;
 use crate::topology::view::ClusterView;
 use crate::topology::{Address, Moment, RunId, Topology};
 
-/// Delay before `nodes.conf` is written again after an error, milliseconds.
+/// Delay before retrying a failed `nodes.conf` write, in milliseconds.
 const SAVE_RETRY_MS: u64 = 1_000;
 
-/// Longest time until `nodes.conf` has the changes in its journal, milliseconds. People read this file.
+/// Maximum delay before journaled changes reach `nodes.conf`, in milliseconds. Operators read this file.
 const CHECKPOINT_MS: u64 = 1_000;
 
-/// Time between two ticks while somebody waits for the state of the log, milliseconds.
+/// Tick interval while something is waiting on the log state, in milliseconds.
 const HURRIED_TICK_MS: u64 = 5;
 
 /// The engine's part of the configuration.
-fn settings(config: &Config) -> Settings {
-    Settings {
+fn settings(config: &Config) -> EngineSettings {
+    EngineSettings {
         node_timeout_ms: config.cluster_node_timeout_ms,
         require_full_coverage: config.cluster_require_full_coverage,
         announce_ip: config.cluster_announce_ip,
@@ -55,13 +55,13 @@ fn settings(config: &Config) -> Settings {
     }
 }
 
-/// The reason why a node cannot start in a cluster.
+/// An error starting a node in cluster mode.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// `nodes.conf` exists, but cannot be used.
     #[error(transparent)]
     Load(#[from] file::LoadError),
-    /// Another process uses this `nodes.conf`.
+    /// Another process is using this `nodes.conf`.
     #[error("the cluster configuration file {0} is already used by a different cluster node")]
     InUse(PathBuf),
     /// `nodes.conf` cannot be written.
@@ -69,12 +69,12 @@ pub enum StartError {
     Save {
         /// The file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The OS error.
         why: String,
     },
 }
 
-/// Locks a `nodes.conf` with a second file beside it, because the file itself is replaced by each write.
+/// Locks `nodes.conf` through a separate lock file, because each write replaces the file itself.
 fn lock(nodes_conf: &Path) -> Result<File, StartError> {
     let mut name = nodes_conf.as_os_str().to_owned();
     name.push(".lock");
@@ -88,54 +88,53 @@ fn lock(nodes_conf: &Path) -> Result<File, StartError> {
     }
 }
 
-/// The cluster bus of a node. Its connections and the driver share it.
+/// A node's cluster bus, shared by its connections and the driver.
 pub struct Bus {
     state: Mutex<EngineState>,
     view: Arc<ClusterView>,
     pubsub: Arc<PubSub>,
     /// The node, once it is attached.
-    host: OnceLock<Weak<dyn Host>>,
+    host: OnceLock<Weak<dyn BusHost>>,
     /// The bus itself, for its tasks.
     me: Weak<Bus>,
-    /// Held while the node runs. Two processes with the same node id would replace each other again and
-    /// again.
+    /// Held while the node runs. Two processes with the same node ID would keep displacing each other.
     _lock: File,
-    /// The real ports. Other nodes are told these, unless others are announced.
+    /// The bound ports, advertised to peers unless announced ports are configured.
     ports: Ports,
     pub(super) encryption: Encryption,
     clock: WallClock,
-    /// This node's name, for code that does not use the engine.
+    /// This node's ID, for code that does not use the engine.
     my_id: RwLock<NodeId>,
     /// Links for gossip.
     pub links: Links,
     /// Links for published messages.
     pub messages: MessageLinks,
-    /// Changes about moving slots that are not on disk yet.
+    /// Slot migration changes that are not on disk yet.
     pub unsynced: UnsyncedChanges,
     /// Statistics.
     pub counters: Counters,
-    /// Links that the driver must open. The engine wants at most one for each peer.
-    dials: Mutex<Vec<(Arc<Link>, SocketAddr)>>,
+    /// Links for the driver to open. The engine requests at most one per peer.
+    dials: Mutex<Vec<(Arc<GossipLink>, SocketAddr)>>,
     dial_wanted: Notify,
 }
 
-/// The engine, and the state that its effects need. One lock guards it.
+/// The engine and the state its effects need, guarded by one lock.
 struct EngineState {
     engine: Engine,
     rng: Rng,
     nodes_conf: NodesConf,
-    /// The time at which `nodes.conf` is replaced, if its journal has changes.
+    /// When to rewrite `nodes.conf`, if its journal has changes.
     next_checkpoint: Moment,
-    /// Set while `nodes.conf` cannot be written. The node then sends and serves nothing.
-    unsaved: Option<Unsaved>,
-    /// The time of the next removal of interests without subscribers.
+    /// Set while `nodes.conf` cannot be written. The node stops sending and serving.
+    unsaved: Option<SaveFailure>,
+    /// When to next remove interests that have no subscribers.
     next_sweep: Moment,
-    /// Effects for the node, which wait until it is attached, each once. Other nodes are already heard while
-    /// a long log is being opened.
+    /// Deduplicated effects, queued until the node is attached. Peer messages can arrive while a long log is
+    /// still being opened.
     waiting: Vec<Effect>,
 }
 
-struct Unsaved {
+struct SaveFailure {
     why: String,
     retry_at: Moment,
 }
@@ -144,7 +143,7 @@ impl Bus {
     /// Reads the node's view of its cluster, or creates one, and writes `nodes.conf`.
     ///
     /// # Errors
-    /// `nodes.conf` is damaged, in use by another process, or cannot be written.
+    /// `nodes.conf` is corrupt, in use by another process, or not writable.
     pub fn start(
         config: &Config,
         ports: Ports,
@@ -157,13 +156,13 @@ impl Bus {
         let mut topology = match file::load(&path)? {
             Some(topology) => topology,
             None => {
-                let id = new_name();
+                let id = random_node_id();
                 tracing::info!(%id, "No cluster configuration found, I'm a new node");
-                Topology::new(id, told(config, ports, None))
+                Topology::new(id, advertised_address(config, ports, None))
             }
         };
         let me = topology.me_mut();
-        me.address = Some(told(config, ports, me.address.and_then(|address| address.ip)));
+        me.address = Some(advertised_address(config, ports, me.address.and_then(|address| address.ip)));
         me.hostname = config.cluster_announce_hostname.clone();
         let my_id = topology.my_id();
         let mut rng = Rng::from_system();
@@ -199,35 +198,35 @@ impl Bus {
         bus.apply_effects(&mut bus.state.lock(), effects);
         let unsaved = bus.state.lock().unsaved.take();
         match unsaved {
-            Some(Unsaved { why, .. }) => Err(StartError::Save { path, why }),
+            Some(SaveFailure { why, .. }) => Err(StartError::Save { path, why }),
             None => Ok(bus),
         }
     }
 
-    /// Attaches the node once its log is open. From now on, the engine knows the state of the log, and the
-    /// node performs its effects. `is_primary` is true for a primary.
-    pub fn attach<H: Host + 'static>(&self, host: &Arc<H>, is_primary: bool) {
+    /// Attaches the node once its log is open. From then on, the engine sees the log state and the node
+    /// applies its effects. `is_primary` is true for a primary.
+    pub fn attach<H: BusHost + 'static>(&self, host: &Arc<H>, is_primary: bool) {
         let log = host.log_status();
-        let host: Arc<dyn Host> = Arc::<H>::clone(host);
-        // This is called once.
+        let host: Arc<dyn BusHost> = Arc::<H>::clone(host);
+        // Only called once.
         let _attached = self.host.set(Arc::downgrade(&host));
-        let opened = self.order(|engine, _, _| {
-            engine.opened(log);
+        let opened = self.execute(|engine, _, _| {
+            engine.on_log_opened(log);
             if is_primary {
-                engine.promoted();
+                engine.mark_promoted();
             }
         });
         if let Err(why) = opened {
             tracing::error!(why, "cannot write nodes.conf");
         }
-        self.read(|engine| self.dial_publishing(engine));
+        self.read(|engine| self.update_message_links(engine));
     }
 
-    pub(super) fn host(&self) -> Option<Arc<dyn Host>> {
+    pub(super) fn host(&self) -> Option<Arc<dyn BusHost>> {
         self.host.get().and_then(Weak::upgrade)
     }
 
-    /// Gives the engine a tick.
+    /// Ticks the engine.
     pub(super) fn tick(&self) {
         let log = self.host().map(|host| host.log_status());
         let state = &mut *self.state.lock();
@@ -235,26 +234,26 @@ impl Bus {
             state.engine.set_log(log);
         }
         let now = self.now();
-        let effects = state.engine.handle(Event::Tick, now, &mut state.rng);
+        let effects = state.engine.handle(EngineEvent::Tick, now, &mut state.rng);
         self.apply_effects(state, effects);
         if now >= state.next_checkpoint && !state.nodes_conf.is_checkpointed() && state.unsaved.is_none() {
             self.try_save(state, NodesConf::checkpoint);
         }
-        self.dial_publishing(&state.engine);
+        self.update_message_links(&state.engine);
         if now >= state.next_sweep {
             state.next_sweep = now.after(INTEREST_KEPT_MS_MAX);
             self.pubsub.interest.sweep();
         }
     }
 
-    /// Syncs the journal without the lock of the engine.
+    /// Syncs the journal without holding the engine lock.
     pub(super) fn sync_journal(&self) {
         let Some(unsynced) = self.state.lock().nodes_conf.unsynced() else { return };
         let synced = unsynced.sync();
         let state = &mut *self.state.lock();
         match synced {
             Ok(()) => {
-                state.nodes_conf.synced(&unsynced);
+                state.nodes_conf.mark_synced(&unsynced);
                 self.unsynced.publish(&state.nodes_conf);
             }
             Err(error) => {
@@ -265,24 +264,24 @@ impl Bus {
     }
 
     /// Time until the next tick.
-    pub(super) fn tick_in(&self) -> Duration {
-        let ms = self.read(|engine| if engine.is_hurried() { HURRIED_TICK_MS } else { engine.tick_ms() });
+    pub(super) fn time_until_tick(&self) -> Duration {
+        let ms = self.read(|engine| if engine.needs_fast_ticks() { HURRIED_TICK_MS } else { engine.tick_ms() });
         Duration::from_millis(ms)
     }
 
-    /// Changes the settings: CONFIG SET.
+    /// Applies new settings (CONFIG SET).
     pub fn configure(&self, config: &Config) {
-        let ordered = self.order(|engine, _, _| {
+        let ordered = self.execute(|engine, _, _| {
             let known = engine.topology().me().address.and_then(|address| address.ip);
             let hostname = config.cluster_announce_hostname.clone();
-            engine.configure(settings(config), told(config, self.ports, known), hostname);
+            engine.configure(settings(config), advertised_address(config, self.ports, known), hostname);
         });
         if let Err(why) = ordered {
             tracing::error!(why, "the cluster's settings are not in nodes.conf yet");
         }
     }
 
-    /// Reads the state of the engine.
+    /// Reads the engine state.
     pub fn read<T>(&self, question: impl FnOnce(&Engine) -> T) -> T {
         question(&self.state.lock().engine)
     }
@@ -292,14 +291,14 @@ impl Bus {
         self.read(|engine| engine.topology().my_primary().and_then(|member| member.address))
     }
 
-    /// Records that the log is that of a primary from now on.
-    pub fn promoted(&self) {
-        if let Err(why) = self.order(|engine, _, _| engine.promoted()) {
+    /// Records that the log now belongs to a primary.
+    pub fn mark_promoted(&self) {
+        if let Err(why) = self.execute(|engine, _, _| engine.mark_promoted()) {
             tracing::error!(why, "cannot write nodes.conf");
         }
     }
 
-    /// The name of this node.
+    /// This node's ID.
     pub fn my_id(&self) -> NodeId {
         *self.my_id.read()
     }
@@ -309,19 +308,19 @@ impl Bus {
         self.read(|engine| engine.topology().me().primary.is_some())
     }
 
-    /// Gives the engine an order, and performs the effects. All changes are on disk when this returns.
+    /// Runs an engine command and applies its effects. All changes are on disk when this returns.
     ///
     /// # Errors
-    /// The reason why `nodes.conf` could not be written. The order stays valid, but no other node hears of it
-    /// before it is written.
-    pub fn order<T>(&self, order: impl FnOnce(&mut Engine, Moment, &mut Rng) -> T) -> Result<T, String> {
+    /// `nodes.conf` could not be written. The command remains in effect, but is not announced to other nodes
+    /// until it is saved.
+    pub fn execute<T>(&self, order: impl FnOnce(&mut Engine, Moment, &mut Rng) -> T) -> Result<T, String> {
         let state = &mut *self.state.lock();
         let now = self.now();
         let answer = order(&mut state.engine, now, &mut state.rng);
         let effects = state.engine.effects(now);
         self.apply_effects(state, effects);
-        if state.engine.wants_links(now) || state.engine.is_hurried() {
-            // The driver must not wait for the next tick. This makes `CLUSTER MEET` quick.
+        if state.engine.has_links_to_open(now) || state.engine.needs_fast_ticks() {
+            // Wake the driver before the next tick to keep `CLUSTER MEET` fast.
             self.dial_wanted.notify_one();
         }
         match &state.unsaved {
@@ -330,10 +329,10 @@ impl Bus {
         }
     }
 
-    /// Replaces the file `nodes.conf` itself: for `CLUSTER SAVECONFIG`, and when the node ends.
+    /// Rewrites `nodes.conf` itself, for `CLUSTER SAVECONFIG` and at shutdown.
     ///
     /// # Errors
-    /// The reason why it could not be written.
+    /// The file could not be written.
     pub fn save_config(&self) -> Result<(), String> {
         let state = &mut *self.state.lock();
         self.try_save(state, NodesConf::checkpoint);
@@ -343,30 +342,31 @@ impl Bus {
         }
     }
 
-    /// Gives the engine an event, and performs the effects.
-    pub fn handle(&self, event: Event) {
+    /// Passes an event to the engine and applies the effects.
+    pub fn handle(&self, event: EngineEvent) {
         let state = &mut *self.state.lock();
-        let connected = matches!(event, Event::Connected(_));
+        let connected = matches!(event, EngineEvent::Connected(_));
         let effects = state.engine.handle(event, self.now(), &mut state.rng);
         self.apply_effects(state, effects);
         if connected {
-            // This may be a peer that was suspected. Messages published from now on wait for its link.
-            self.dial_publishing(&state.engine);
+            // This may be a previously suspected peer. From now on, published messages are queued for its
+            // link.
+            self.update_message_links(&state.engine);
         }
     }
 
-    /// Sends a published message to every node that has subscribers for it, or may have some.
+    /// Sends a published message to every node that may have subscribers for it.
     ///
     /// # Errors
     /// The message is too long for a packet.
-    pub fn publish(&self, channel: &[u8], payload: &[u8]) -> Result<(), TooLong> {
+    pub fn publish(&self, channel: &[u8], payload: &[u8]) -> Result<(), MessageTooLong> {
         self.messages.publish(self.my_id(), channel, payload, &self.counters)
     }
 
-    /// The version of this node's interests, if a node that publishes here does not know it yet.
+    /// This node's interest version, if a publishing peer has not acknowledged it yet.
     pub fn unconfirmed_interest(&self) -> Option<u64> {
         let version = self.pubsub.interest.last_added();
-        (!self.messages.incoming.have_heard(version)).then_some(version)
+        (!self.messages.incoming.all_acked(version)).then_some(version)
     }
 
     /// The subscriptions on this node.
@@ -374,18 +374,18 @@ impl Bus {
         &self.pubsub
     }
 
-    /// True if a node of this name is a member of the cluster.
-    pub(super) fn knows(&self, id: NodeId) -> bool {
-        self.view.knows(id)
+    /// True if this node ID is a cluster member.
+    pub(super) fn is_member(&self, id: NodeId) -> bool {
+        self.view.has_node(id)
     }
 
-    /// Connects to the bus of a peer.
+    /// Connects to a peer's bus.
     pub(super) async fn dial(&self, to: SocketAddr) -> io::Result<TcpStream> {
         self.encryption.connect(to).await
     }
 
-    /// Agrees on encryption with a peer that has connected.
-    pub(super) async fn admit(&self, stream: TcpStream) -> io::Result<TcpStream> {
+    /// Negotiates encryption on an incoming connection.
+    pub(super) async fn negotiate_encryption(&self, stream: TcpStream) -> io::Result<TcpStream> {
         let timeout = self.peer_timeout();
         self.encryption.accept(stream, timeout * IDLE_TIMEOUTS, timeout).await
     }
@@ -395,38 +395,38 @@ impl Bus {
         self.links.incoming_count() + self.messages.incoming.len()
     }
 
-    /// The present time on the engine's clock.
+    /// The current time on the engine's clock.
     pub fn now(&self) -> Moment {
         self.view.now()
     }
 
-    /// Converts the engine's moments into Unix time.
+    /// Converts engine time to Unix time.
     pub fn clock(&self) -> WallClock {
         self.clock
     }
 
-    /// The timeout for a peer.
+    /// The peer timeout.
     pub(super) fn peer_timeout(&self) -> Duration {
         Duration::from_millis(self.read(|engine| engine.settings().node_timeout_ms))
     }
 
-    /// Handles a packet that came over a link.
-    pub(super) fn received(&self, link: &Link, local: IpAddr, remote: IpAddr, packet: Packet) {
+    /// Handles a packet received on a link.
+    pub(super) fn handle_packet(&self, link: &GossipLink, local: IpAddr, remote: IpAddr, packet: Packet) {
         let Packet { sender, message } = packet;
-        self.counters.received(Kind::of(&message));
-        self.handle(Event::Received { link: link.id, local, remote, sender, message });
-        if self.view.knows(sender) {
+        self.counters.record_received(PacketKind::of(&message));
+        self.handle(EngineEvent::Received { link: link.id, local, remote, sender, message });
+        if self.view.has_node(sender) {
             link.set_peer(sender);
         }
     }
 
-    /// Waits until there is a link to open, or an order was given.
-    pub(super) async fn dial_wanted(&self) {
+    /// Waits until there is a link to open or an engine command has run.
+    pub(super) async fn wait_for_dial_request(&self) {
         self.dial_wanted.notified().await;
     }
 
     /// Takes the links that must be opened now.
-    pub(super) fn take_dials(&self) -> Vec<(Arc<Link>, SocketAddr)> {
+    pub(super) fn take_dials(&self) -> Vec<(Arc<GossipLink>, SocketAddr)> {
         std::mem::take(&mut *self.dials.lock())
     }
 
@@ -442,8 +442,8 @@ impl Bus {
                     *self.my_id.write() = state.engine.topology().my_id();
                 }
                 Effect::Write => self.try_save(state, NodesConf::write),
-                Effect::Show => self.show(state),
-                Effect::SlotsLost(slots) => self.pubsub.slots_lost(&slots),
+                Effect::Show => self.update_view(state),
+                Effect::SlotsLost(slots) => self.pubsub.on_slots_lost(&slots),
                 Effect::Forget(_)
                 | Effect::AskedToClaim(..)
                 | Effect::ClaimAnswered
@@ -459,43 +459,42 @@ impl Bus {
                     }
                 }
                 Effect::Connect { link, to } => {
-                    let link = self.links.outgoing(link, time::now_ms());
+                    let link = self.links.add_outgoing(link, time::now_ms());
                     self.dials.lock().push((link, to));
                     self.dial_wanted.notify_one();
                 }
                 Effect::Close(link) => self.links.close(link),
                 Effect::Send { link, message } => {
                     if state.unsaved.is_none() {
-                        self.counters.sent(Kind::of(&message), 1);
+                        self.counters.record_sent(PacketKind::of(&message), 1);
                         self.links.send(link, packet::encode(state.engine.topology().my_id(), &message));
                     }
                 }
             }
         }
-        self.view.lease(state.engine.leased_until());
+        self.view.set_lease(state.engine.leased_until());
     }
 
-    fn show(&self, state: &EngineState) {
-        self.view.show(state.engine.topology(), state.engine.up() && state.unsaved.is_none());
-        self.dial_publishing(&state.engine);
+    fn update_view(&self, state: &EngineState) {
+        self.view.update(state.engine.topology(), state.engine.is_up() && state.unsaved.is_none());
+        self.update_message_links(&state.engine);
     }
 
-    /// Updates the message links: this node opens them to the nodes that it reaches, and accepts them from
-    /// members only.
-    fn dial_publishing(&self, engine: &Engine) {
+    /// Updates the message links: opens them to reachable nodes, and accepts them only from members.
+    fn update_message_links(&self, engine: &Engine) {
         let Some((host, bus)) = self.host().zip(self.me.upgrade()) else { return };
         let topology = engine.topology();
-        let peers: Vec<_> = topology.peers().filter_map(messages::dialled).collect();
+        let peers: Vec<_> = topology.peers().filter_map(messages::dial_target).collect();
         self.messages.set_timeout(engine.settings().node_timeout_ms);
-        self.messages.incoming.keep(|peer| topology.member(peer).is_some_and(|member| member.joined()));
+        self.messages.incoming.retain(|peer| topology.member(peer).is_some_and(|member| member.has_joined()));
         for link in self.messages.dial(&peers, time::now_ms()) {
             host.spawn(Box::pin(outgoing::run(Arc::clone(&bus), link)));
         }
     }
 
-    /// Saves the state of the engine with the function `way`. If that fails, the node is silent and serves
-    /// nothing, because nothing that it says or does may be forgotten. An attempt after an error writes new
-    /// files from the start, so it does not depend on the state of the old ones.
+    /// Saves the engine state using `way`. On failure, the node stops sending and serving, because everything
+    /// it announces or does must be durable. A retry writes new files from scratch, so it does not depend on
+    /// the state of the old ones.
     fn try_save(&self, state: &mut EngineState, way: fn(&mut NodesConf, &str) -> io::Result<()>) {
         let text = render(state.engine.topology(), self.clock);
         let saved = way(&mut state.nodes_conf, &text);
@@ -506,8 +505,8 @@ impl Bus {
         match saved {
             Ok(()) => {
                 if state.unsaved.take().is_some() {
-                    tracing::info!("nodes.conf could be written again");
-                    self.show(state);
+                    tracing::info!("nodes.conf is writable again");
+                    self.update_view(state);
                 }
             }
             Err(error) => {
@@ -515,24 +514,24 @@ impl Bus {
                     tracing::error!(path = %state.nodes_conf.path().display(), %error, "cannot write nodes.conf");
                 }
                 let retry_at = self.now().after(SAVE_RETRY_MS);
-                state.unsaved = Some(Unsaved { why: error.to_string(), retry_at });
-                self.show(state);
+                state.unsaved = Some(SaveFailure { why: error.to_string(), retry_at });
+                self.update_view(state);
             }
         }
     }
 }
 
-/// A random name for a new node.
-pub fn new_name() -> NodeId {
+/// A random ID for a new node.
+pub fn random_node_id() -> NodeId {
     let mut bytes = [0; NodeId::BYTES];
     rng::fill(&mut bytes);
     NodeId::from_bytes(bytes)
 }
 
-/// Ends an outgoing link, and tells the engine.
-pub(super) fn ended(bus: &Bus, link: &Link) {
+/// Closes an outgoing link and notifies the engine.
+pub(super) fn close_outgoing_link(bus: &Bus, link: &GossipLink) {
     bus.links.close(link.id);
     if let LinkId::Out(number) = link.id {
-        bus.handle(Event::Closed(number));
+        bus.handle(EngineEvent::Closed(number));
     }
 }

@@ -1,4 +1,4 @@
-//! The task of a gossip link: it reads packets and gives them to the engine, and writes the queued ones.
+//! The gossip link task: passes incoming packets to the engine and writes queued ones.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -10,31 +10,31 @@ use shared::node_id::NodeId;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::bus::Bus;
-use super::links::Link;
+use super::links::GossipLink;
 use super::messages::incoming;
-use super::packet::{self, BadPacket, Kind};
+use super::packet::{self, BadPacket, PacketKind};
 
-/// Number of bytes read at once.
+/// Bytes per read.
 pub(super) const READ_BYTES: usize = 64 * 1024;
-/// Small packets are copied together up to this length, bytes, so that one system call sends many.
+/// Small packets are coalesced up to this many bytes, so that one system call sends many.
 const WRITE_BYTES: usize = 64 * 1024;
-/// Time without a packet after which a link is closed, in node timeouts. Peers ping twice in each.
+/// Idle time before a link is closed, in node timeouts. Peers ping twice per timeout.
 pub(super) const IDLE_TIMEOUTS: u32 = 8;
-/// Least write timeout for a peer, milliseconds.
+/// Minimum peer write timeout in milliseconds.
 const WRITE_TIMEOUT_MS_MIN: u64 = 1_000;
 
-/// The reason why a link ended.
+/// The reason a link closed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Ended {
+pub(super) enum LinkCloseReason {
     #[error("closed by the peer")]
     ByPeer,
     #[error("closed by this node")]
     Here,
-    #[error("silent for too long")]
+    #[error("idle for too long")]
     Silent,
-    #[error("the peer does not read")]
+    #[error("the peer is not reading")]
     Stuck,
-    #[error("{0} publishes to another node, or is no member")]
+    #[error("{0} publishes to another node, or is not a member")]
     Stranger(NodeId),
     #[error(transparent)]
     Io(#[from] std::io::Error),
@@ -42,13 +42,13 @@ pub(super) enum Ended {
     Packet(#[from] BadPacket),
 }
 
-/// Serves an incoming link until it ends. The first packet shows what the link is for.
-pub(super) async fn receive(bus: &Arc<Bus>, link: &Arc<Link>, mut stream: TcpStream) {
+/// Serves an incoming link until it closes. The first packet determines the link type.
+pub(super) async fn receive(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: TcpStream) {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
         match packet::frame(&buffer).map(|frame| frame.map(|frame| frame.kind)) {
             Ok(None) => {}
-            Ok(Some(Kind::Publisher)) => {
+            Ok(Some(PacketKind::Publisher)) => {
                 if let Err(ended) = incoming::take_over(bus, stream, buffer) {
                     tracing::debug!(link = ?link.id, %ended, "message link refused");
                 }
@@ -67,9 +67,9 @@ pub(super) async fn receive(bus: &Arc<Bus>, link: &Arc<Link>, mut stream: TcpStr
     }
 }
 
-/// Serves a gossip link until it ends. `buffer` has the bytes that were already read. Returns true if the
-/// peer has said anything.
-pub(super) async fn serve(bus: &Arc<Bus>, link: &Arc<Link>, mut stream: TcpStream, buffer: BytesMut) -> bool {
+/// Serves a gossip link until it closes. `buffer` holds any bytes already read. Returns true if the peer sent
+/// anything.
+pub(super) async fn serve(bus: &Arc<Bus>, link: &Arc<GossipLink>, mut stream: TcpStream, buffer: BytesMut) -> bool {
     let (local, remote) = match (stream.local_addr(), stream.peer_addr()) {
         (Ok(local), Ok(remote)) => (local.ip().to_canonical(), remote.ip().to_canonical()),
         _ => return false,
@@ -85,82 +85,82 @@ pub(super) async fn serve(bus: &Arc<Bus>, link: &Arc<Link>, mut stream: TcpStrea
         ended = read(bus, link, (reader, buffer), local, remote, &mut was_heard) => ended,
     };
     match ended {
-        Ended::Packet(error) => tracing::warn!(link = ?link.id, %remote, %error, "link ended"),
-        ended => tracing::debug!(link = ?link.id, %remote, %ended, "link ended"),
+        LinkCloseReason::Packet(error) => tracing::warn!(link = ?link.id, %remote, %error, "link closed"),
+        ended => tracing::debug!(link = ?link.id, %remote, %ended, "link closed"),
     }
     was_heard
 }
 
 async fn read(
     bus: &Arc<Bus>,
-    link: &Link,
+    link: &GossipLink,
     (mut reader, mut buffer): (ReadHalf<'_>, BytesMut),
     local: IpAddr,
     remote: IpAddr,
     was_heard: &mut bool,
-) -> Ended {
+) -> LinkCloseReason {
     loop {
         loop {
-            // If this node has refused the peer, it reads nothing more.
+            // Stop reading once this node has rejected the peer.
             if link.queue.is_closed() {
-                return Ended::Here;
+                return LinkCloseReason::Here;
             }
             match packet::next(&mut buffer) {
                 Ok(Some(packet)) => {
                     *was_heard = true;
-                    bus.received(link, local, remote, packet);
+                    bus.handle_packet(link, local, remote, packet);
                 }
                 Ok(None) => break,
                 Err(error) => return error.into(),
             }
         }
-        make_room(&mut buffer);
+        reserve_read_space(&mut buffer);
         match time::timeout(bus.peer_timeout() * IDLE_TIMEOUTS, reader.read_buf(&mut buffer)).await {
-            Ok(Ok(0)) => return Ended::ByPeer,
+            Ok(Ok(0)) => return LinkCloseReason::ByPeer,
             Ok(Ok(_)) => {}
             Ok(Err(error)) => return error.into(),
-            Err(_) => return Ended::Silent,
+            Err(_) => return LinkCloseReason::Silent,
         }
     }
 }
 
-/// Makes room for the next read, unless a packet is incomplete.
-pub(super) fn make_room(buffer: &mut BytesMut) {
+/// Reserves space for the next read, unless a packet is incomplete.
+pub(super) fn reserve_read_space(buffer: &mut BytesMut) {
     if !buffer.is_empty() {
         return;
     }
-    // This frees the memory of a long packet.
+    // Free the memory used by a large packet.
     if buffer.capacity() > 2 * READ_BYTES {
         *buffer = BytesMut::new();
     }
     buffer.reserve(READ_BYTES);
 }
 
-async fn write(bus: &Arc<Bus>, link: &Link, mut writer: WriteHalf<'_>) -> Ended {
+async fn write(bus: &Arc<Bus>, link: &GossipLink, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let (mut packets, mut buffer) = (Vec::new(), WriteBuffer::default());
     while link.queue.take(&mut packets).await {
         if let Err(ended) = write_timeout(&mut writer, &mut packets, &mut buffer, bus.peer_timeout()).await {
             return ended;
         }
     }
-    Ended::Here
+    LinkCloseReason::Here
 }
 
-/// Small packets that are sent together.
+/// A buffer that coalesces small packets.
 #[derive(Default)]
 pub(super) struct WriteBuffer(Vec<u8>);
 
-/// Writes packets. Returns an error if the peer takes none of them within the timeout.
+/// Writes packets. Fails if the peer accepts none within the timeout.
 pub(super) async fn write_timeout(
     writer: &mut WriteHalf<'_>,
     packets: &mut Vec<Bytes>,
     buffer: &mut WriteBuffer,
     timeout: Duration,
-) -> Result<(), Ended> {
+) -> Result<(), LinkCloseReason> {
     let timeout = timeout.max(Duration::from_millis(WRITE_TIMEOUT_MS_MIN));
     match time::timeout(timeout, write_all(writer, packets, &mut buffer.0)).await {
         Ok(written) => Ok(written?),
-        Err(_) => Err(Ended::Stuck),
+        Err(_) => Err(LinkCloseReason::Stuck),
     }
 }
 

@@ -2,40 +2,40 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::packet::Kind;
+use super::packet::PacketKind;
 
-/// Number of packets by kind, and of links that were reset because their queue was full.
+/// Counts of packets by kind, and of links reset because of a full queue.
 #[derive(Debug, Default)]
 pub struct Counters {
-    sent: [AtomicU64; Kind::ALL.len()],
-    received: [AtomicU64; Kind::ALL.len()],
+    sent: [AtomicU64; PacketKind::ALL.len()],
+    received: [AtomicU64; PacketKind::ALL.len()],
     overflows: AtomicU64,
 }
 
 impl Counters {
-    /// Counts packets of a kind that were given to links.
-    pub fn sent(&self, kind: Kind, count: u64) {
-        self.sent[place(kind)].fetch_add(count, Ordering::Relaxed);
+    /// Counts packets of one kind that were queued on links.
+    pub fn record_sent(&self, kind: PacketKind, count: u64) {
+        self.sent[index_of(kind)].fetch_add(count, Ordering::Relaxed);
     }
 
     /// Counts a received packet.
-    pub fn received(&self, kind: Kind) {
-        self.received[place(kind)].fetch_add(1, Ordering::Relaxed);
+    pub fn record_received(&self, kind: PacketKind) {
+        self.received[index_of(kind)].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Counts a link that was reset because its peer did not read the published messages.
-    pub fn overflowed(&self) {
+    /// Counts a link reset because its peer was not reading published messages.
+    pub fn record_overflow(&self) {
         self.overflows.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Number of sent packets by kind.
-    pub fn all_sent(&self) -> impl Iterator<Item = (Kind, u64)> {
-        Kind::ALL.into_iter().map(|kind| (kind, self.sent[place(kind)].load(Ordering::Relaxed)))
+    pub fn sent_by_kind(&self) -> impl Iterator<Item = (PacketKind, u64)> {
+        PacketKind::ALL.into_iter().map(|kind| (kind, self.sent[index_of(kind)].load(Ordering::Relaxed)))
     }
 
     /// Number of received packets by kind.
-    pub fn all_received(&self) -> impl Iterator<Item = (Kind, u64)> {
-        Kind::ALL.into_iter().map(|kind| (kind, self.received[place(kind)].load(Ordering::Relaxed)))
+    pub fn received_by_kind(&self) -> impl Iterator<Item = (PacketKind, u64)> {
+        PacketKind::ALL.into_iter().map(|kind| (kind, self.received[index_of(kind)].load(Ordering::Relaxed)))
     }
 
     /// Number of links that were reset because of a full queue.
@@ -44,6 +44,6 @@ impl Counters {
     }
 }
 
-fn place(kind: Kind) -> usize {
+fn index_of(kind: PacketKind) -> usize {
     usize::from(kind as u16 - 1)
 }

@@ -1,4 +1,4 @@
-//! The driver of the bus: accepts and opens links, and gives the engine its ticks.
+//! The bus driver: accepts and opens links, and ticks the engine.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,16 +9,15 @@ use rustidocs_runtime::task::JoinSet;
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::BUS_LINKS_MAX;
 
-use super::bus::{Bus, ended};
-use super::links::Link;
+use super::bus::{Bus, close_outgoing_link};
+use super::links::GossipLink;
 use super::{connection, hostnames};
-use crate::engine::Event;
+use crate::engine::EngineEvent;
 
-/// Pause after an error of accepting, milliseconds. Without it, the task would spin when there are no file
-/// descriptors left.
+/// Delay after an accept error, in milliseconds. Keeps the task from spinning when file descriptors run out.
 const ACCEPT_PAUSE_MS: u64 = 50;
 
-/// Drives the bus for ever. When dropped, it ends all links.
+/// Drives the bus indefinitely. Dropping the future closes all links.
 pub async fn run(bus: Arc<Bus>, listeners: Vec<TcpListener>) {
     let mut tasks = JoinSet::new();
     for listener in listeners {
@@ -30,41 +29,41 @@ pub async fn run(bus: Arc<Bus>, listeners: Vec<TcpListener>) {
         tokio::select! {
             biased;
             () = time::sleep_until(tick_at) => bus.tick(),
-            () = bus.dial_wanted() => bus.tick(),
-            () = bus.unsynced.wanted() => {
+            () = bus.wait_for_dial_request() => bus.tick(),
+            () = bus.unsynced.wait_for_unsynced() => {
                 bus.sync_journal();
-                // The ticks keep their times.
+                // Keep the ticks on schedule.
                 continue;
             }
             Some(done) = tasks.join_next() => {
                 if let Err(error) = done {
-                    tracing::error!(%error, "a task of the cluster bus ended");
+                    tracing::error!(%error, "a cluster bus task exited");
                 }
             }
         }
-        tick_at = Instant::now() + bus.tick_in();
+        tick_at = Instant::now() + bus.time_until_tick();
         for (link, to) in bus.take_dials() {
             tasks.spawn(connect(Arc::clone(&bus), link, to));
         }
     }
 }
 
-async fn connect(bus: Arc<Bus>, link: Arc<Link>, to: SocketAddr) {
+async fn connect(bus: Arc<Bus>, link: Arc<GossipLink>, to: SocketAddr) {
     match time::timeout(bus.peer_timeout(), bus.dial(to)).await {
         Ok(Ok(stream)) => {
-            link.opened();
+            link.mark_open();
             if let crate::engine::LinkId::Out(number) = link.id {
-                bus.handle(Event::Connected(number));
+                bus.handle(EngineEvent::Connected(number));
             }
             let is_encrypted = stream.is_encrypted();
             if !connection::serve(&bus, &link, stream, BytesMut::new()).await {
-                bus.encryption.was_refused(to, is_encrypted);
+                bus.encryption.record_rejection(to, is_encrypted);
             }
         }
         Ok(Err(error)) => tracing::debug!(%to, %error, "cannot connect to a peer"),
-        Err(_) => tracing::debug!(%to, "connecting to a peer took too long"),
+        Err(_) => tracing::debug!(%to, "timed out connecting to a peer"),
     }
-    ended(&bus, &link);
+    close_outgoing_link(&bus, &link);
 }
 
 async fn accept(bus: Arc<Bus>, listener: TcpListener) {
@@ -77,23 +76,23 @@ async fn accept(bus: Arc<Bus>, listener: TcpListener) {
         };
         match accepted {
             Ok((_, peer)) if bus.incoming_count() >= BUS_LINKS_MAX => {
-                tracing::warn!(%peer, "too many links of the cluster bus");
+                tracing::warn!(%peer, "too many cluster bus links");
             }
             Ok((stream, peer)) => {
                 let bus = Arc::clone(&bus);
                 links.spawn(async move {
-                    let link = bus.links.incoming(time::now_ms());
-                    match bus.admit(stream).await {
+                    let link = bus.links.add_incoming(time::now_ms());
+                    match bus.negotiate_encryption(stream).await {
                         Ok(stream) => connection::receive(&bus, &link, stream).await,
                         Err(error) => {
                             tracing::warn!(%peer, %error, "Error accepting cluster node connection")
                         }
                     }
-                    ended(&bus, &link);
+                    close_outgoing_link(&bus, &link);
                 });
             }
             Err(error) => {
-                tracing::warn!(%error, "accepting a link of the cluster bus failed");
+                tracing::warn!(%error, "cannot accept a cluster bus link");
                 time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
             }
         }

@@ -1,8 +1,8 @@
-//! Encryption of the links between nodes.
+//! Encryption for node-to-node links.
 //!
-//! Two nodes with certificates encrypt their links, and `tls-cluster yes` refuses all others. So a running
-//! cluster changes to TLS one node after the other: first every node gets a certificate, then every node
-//! refuses plain links.
+//! Links are encrypted when both nodes have certificates, and `tls-cluster yes` rejects all others. This lets
+//! a live cluster switch to TLS one node at a time: first give every node a certificate, then have every node
+//! reject plaintext links.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,19 +17,18 @@ use tokio::sync::Semaphore;
 
 use crate::tls::Tls;
 
-/// The certificates for links, and the TLS handshakes that run now. All others wait, because handshakes need
-/// the processor for long, and gossip must go on meanwhile.
+/// Link certificates and limits on concurrent TLS handshakes. Excess handshakes wait, because they are
+/// CPU-intensive and must not stall gossip.
 pub(super) struct Encryption {
     tls: Arc<Tls>,
-    /// True if plain links are refused (`tls-cluster`).
+    /// True if plaintext links are rejected (`tls-cluster`).
     is_required: bool,
-    /// Room for handshakes that peers begin. They do not share it with the others: two busy nodes could
-    /// otherwise wait for each other.
+    /// Permits for incoming handshakes. Separate from outgoing ones, or two busy nodes could deadlock.
     incoming: Semaphore,
-    /// Room for handshakes that this node begins.
+    /// Permits for outgoing handshakes.
     outgoing: Semaphore,
-    /// Peers that get plain links, because they refuse the certificate. It may be for the clients of this
-    /// node alone.
+    /// Peers that reject our certificate and so get plaintext links. The certificate may be meant only for
+    /// clients.
     refusing: Mutex<BTreeSet<SocketAddr>>,
 }
 
@@ -43,7 +42,7 @@ impl Encryption {
     /// Connects to a peer.
     pub(super) async fn connect(&self, to: SocketAddr) -> io::Result<TcpStream> {
         let stream = TcpStream::connect(to).await?;
-        if !self.is_required && (!self.tls.is_for_nodes() || self.refusing.lock().contains(&to)) {
+        if !self.is_required && (!self.tls.has_node_certificate() || self.refusing.lock().contains(&to)) {
             return Ok(stream);
         }
         let encrypted = {
@@ -52,16 +51,16 @@ impl Encryption {
         };
         match encrypted {
             Err(error) if !self.is_required => {
-                tracing::debug!(%to, %error, "this peer gets a plain link");
+                tracing::debug!(%to, %error, "using an unencrypted link for this peer");
                 TcpStream::connect(to).await
             }
             encrypted => encrypted,
         }
     }
 
-    /// Records that a peer ended a link before it said anything. With TLS 1.3, only this shows that it
-    /// refuses the certificate. The next link is plain then, and encrypted again if that is refused too.
-    pub(super) fn was_refused(&self, by: SocketAddr, was_encrypted: bool) {
+    /// Records that a peer closed a link without sending anything. In TLS 1.3, that is the only sign of a
+    /// rejected certificate. The next link uses plaintext, and reverts to TLS if that is rejected too.
+    pub(super) fn record_rejection(&self, by: SocketAddr, was_encrypted: bool) {
         let mut refusing = self.refusing.lock();
         if !was_encrypted {
             refusing.remove(&by);
@@ -73,7 +72,8 @@ impl Encryption {
         }
     }
 
-    /// Accepts a peer that has connected. It has `silent_max` to begin, and `handshake_max` to agree on keys.
+    /// Accepts an incoming connection. The peer has `silent_max` to start sending and `handshake_max` to
+    /// finish the handshake.
     pub(super) async fn accept(
         &self,
         stream: TcpStream,
@@ -99,34 +99,34 @@ mod tests {
     use std::task::Poll;
 
     use rustidocs_runtime::net::TcpListener;
-    use rustidocs_runtime::testing::{Certificates, TempFolder};
+    use rustidocs_runtime::testing::{Certificates, TestDir};
 
     use super::*;
-    use crate::config::{Config, Settings};
+    use crate::config::{Config, RawSettings};
 
     const LONG: Duration = Duration::from_secs(60);
 
-    fn with_certificate(folder: &TempFolder) -> Encryption {
+    fn with_certificate(folder: &TestDir) -> Encryption {
         let certificates = Certificates::new(folder.path(), "ours");
         let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
-        let mut settings = Settings::default();
+        let mut settings = RawSettings::default();
         let files =
             [("tls-cert-file", &certificate), ("tls-key-file", &key), ("tls-ca-cert-file", &authority)];
         files.iter().for_each(|(name, file)| settings.put(name, &[file]).unwrap());
         settings.put("tls-cluster", &["yes"]).unwrap();
         let tls = Arc::new(Tls::default());
-        tls.read(&Config::of(&settings).unwrap()).unwrap();
+        tls.read(&Config::from_settings(&settings).unwrap()).unwrap();
         Encryption::new(tls, true)
     }
 
     #[tokio::test]
-    async fn handshakes_beyond_the_bound_wait_for_their_turn() {
-        let encryption = with_certificate(&TempFolder::new("handshakes"));
+    async fn handshakes_over_limit_are_queued() {
+        let encryption = with_certificate(&TestDir::new("handshakes"));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (mut strangers, mut accepts) = (Vec::new(), Vec::new());
         for _ in 0..=BUS_HANDSHAKES_MAX {
             let mut stranger = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-            // This is how a handshake begins, and nothing follows.
+            // Send the first byte of a handshake, then stall.
             tokio::io::AsyncWriteExt::write_all(&mut stranger, &[22]).await.unwrap();
             strangers.push(stranger);
             let (stream, _) = listener.accept().await.unwrap();
@@ -138,7 +138,7 @@ mod tests {
                 if encryption.incoming.available_permits() == 0 { Poll::Ready(()) } else { Poll::Pending }
             });
             time::timeout(LONG, all_turns_are_taken).await.unwrap();
-            // The one that waits takes the turn of one that ends.
+            // The queued handshake gets the released permit.
             drop(accepts.remove(0));
         }
     }

@@ -8,14 +8,13 @@ use crate::engine::failover::LogStatus;
 use crate::topology::Topology;
 
 /// The node that a bus belongs to.
-pub trait Host: Send + Sync {
-    /// The state of its log.
+pub trait BusHost: Send + Sync {
+    /// The node's log status.
     fn log_status(&self) -> LogStatus;
 
-    /// Performs an effect that concerns the node. The caller holds the lock of the engine, which has this
-    /// topology.
+    /// Applies an effect to the node. The caller holds the engine lock; `topology` is the engine's.
     fn apply(self: Arc<Self>, effect: Effect, topology: &Topology);
 
-    /// Runs a task on a worker of the node.
+    /// Spawns a task on one of the node's workers.
     fn spawn(&self, task: Pin<Box<dyn Future<Output = ()> + Send>>);
 }

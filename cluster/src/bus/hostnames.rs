@@ -1,5 +1,5 @@
-//! Finds members by their hostnames (`cluster-announce-hostname`) when their IP does not answer. So a cluster
-//! comes together again even if all its addresses have changed.
+//! Resolves members by hostname (`cluster-announce-hostname`) when their IP is unreachable, so a cluster can
+//! re-form even if all its addresses have changed.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,15 +13,15 @@ use shared::node_id::NodeId;
 use super::bus::Bus;
 use crate::topology::{Address, Hostname};
 
-/// Time between two rounds.
+/// Interval between rounds.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Longest time to resolve a name and to connect.
+/// Timeout for resolving a name and connecting.
 const PROBE_MAX: Duration = Duration::from_secs(3);
 
-/// Looks for the members without a link, for ever.
+/// Continuously probes members that have no link.
 pub(super) async fn run(bus: Arc<Bus>) {
-    // The topology forgets an address, with its ports, when another node answers there.
+    // The topology drops an address and its ports when a different node responds there.
     let mut last_known: BTreeMap<NodeId, Address> = BTreeMap::new();
     loop {
         let lost: Vec<(NodeId, Hostname, Address)> = bus.read(|engine| {
@@ -29,21 +29,22 @@ pub(super) async fn run(bus: Arc<Bus>) {
             last_known.retain(|id, _| topology.member(*id).is_some());
             let named = || topology.peers().filter(|peer| peer.hostname.get().is_some());
             last_known.extend(named().filter_map(|peer| Some((peer.id, peer.address?))));
-            // Nodes of one kind often have the same ports.
+            // Similar nodes often use the same ports.
             let ports = |id| last_known.get(&id).copied().or(topology.me().address);
             let lost = named().filter(|peer| !peer.is_linked());
             lost.filter_map(|peer| Some((peer.id, peer.hostname.clone(), ports(peer.id)?))).collect()
         });
-        let looks = lost.iter().map(|(id, hostname, old)| look_for(&bus, *id, hostname, *old));
+        let looks = lost.iter().map(|(id, hostname, old)| probe_hostname(&bus, *id, hostname, *old));
         join_all(looks.map(|look| time::timeout(PROBE_MAX, look))).await;
         time::sleep(LOOK_EVERY).await;
     }
 }
 
-/// Tells the engine where the name leads, if a bus listens there. The name may be meant for clients only.
-async fn look_for(bus: &Bus, id: NodeId, hostname: &Hostname, old: Address) -> Option<()> {
+/// Reports the resolved address to the engine if a bus is listening there. The name may be meant only for
+/// clients.
+async fn probe_hostname(bus: &Bus, id: NodeId, hostname: &Hostname, old: Address) -> Option<()> {
     let mut ips = net::resolve(hostname.get()?).await.ok()?;
-    // On Debian, a machine's own name leads to 127.0.1.1. Other machines would be told that address.
+    // On Debian, the local hostname resolves to 127.0.1.1, which would be gossiped to other machines.
     ips.retain(|ip| !ip.is_loopback() || old.ip.is_some_and(|old| old.is_loopback()));
     let tried = bus.read(|engine| engine.topology().member(id)?.address?.ip);
     if ips.is_empty() || tried.is_some_and(|tried| ips.contains(&tried)) {
@@ -51,5 +52,5 @@ async fn look_for(bus: &Bus, id: NodeId, hostname: &Hostname, old: Address) -> O
     }
     let probe = |ip: IpAddr| Box::pin(async move { bus.dial((ip, old.bus_port).into()).await.map(|_| ip) });
     let (ip, _) = select_ok(ips.into_iter().map(probe)).await.ok()?;
-    bus.order(|engine, now, _| engine.found(id, Address { ip: Some(ip), ..old }, now)).ok()
+    bus.execute(|engine, now, _| engine.try_resolved_address(id, Address { ip: Some(ip), ..old }, now)).ok()
 }

@@ -1,4 +1,4 @@
-//! The gossip links of a node.
+//! A node's gossip links.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,34 +14,33 @@ use crate::engine::LinkId;
 
 /// A gossip link: one connection to a peer.
 #[derive(Debug)]
-pub struct Link {
-    /// Its number.
+pub struct GossipLink {
+    /// Link ID.
     pub id: LinkId,
-    /// Time at which it was made, Unix milliseconds.
+    /// Creation time in Unix milliseconds.
     pub since_unix_ms: u64,
-    /// Messages that wait to be sent.
+    /// Messages waiting to be sent.
     pub queue: SendQueue,
-    /// True if it is open. An outgoing link must first be connected.
+    /// True if open. An outgoing link must connect first.
     open: AtomicBool,
-    /// The member at the other end of an incoming link: the first that sent something over it.
+    /// The peer of an incoming link: the first member to send on it.
     peer: OnceLock<NodeId>,
 }
 
-impl Link {
-    /// Marks it as open.
-    pub fn opened(&self) {
+impl GossipLink {
+    /// Marks the link as open.
+    pub fn mark_open(&self) {
         self.open.store(true, Ordering::Release);
     }
 
-    /// True if it is open.
+    /// True if the link is open.
     pub fn is_open(&self) -> bool {
         self.open.load(Ordering::Acquire)
     }
 
-    /// Records the member that sent something over it.
+    /// Records the member that sent on this link.
     pub fn set_peer(&self, member: NodeId) {
-        // The first member stays the name of the link. Another name would only change what CLUSTER LINKS
-        // shows.
+        // The first sender wins. A different ID would only affect CLUSTER LINKS output.
         self.peer.get_or_init(|| member);
     }
 
@@ -51,29 +50,29 @@ impl Link {
     }
 }
 
-/// The gossip links of a node by number.
+/// A node's gossip links, by ID.
 #[derive(Debug, Default)]
 pub struct Links {
-    links: RwLock<BTreeMap<LinkId, Arc<Link>>>,
+    links: RwLock<BTreeMap<LinkId, Arc<GossipLink>>>,
     last_incoming: AtomicU64,
 }
 
 impl Links {
-    /// Adds a link that the engine wants. It is not open yet.
-    pub fn outgoing(&self, number: u64, now_unix_ms: u64) -> Arc<Link> {
+    /// Adds a link requested by the engine. It is not open yet.
+    pub fn add_outgoing(&self, number: u64, now_unix_ms: u64) -> Arc<GossipLink> {
         self.add(LinkId::Out(number), now_unix_ms)
     }
 
     /// Adds a link that a peer opened.
-    pub fn incoming(&self, now_unix_ms: u64) -> Arc<Link> {
+    pub fn add_incoming(&self, now_unix_ms: u64) -> Arc<GossipLink> {
         let number = self.last_incoming.fetch_add(1, Ordering::Relaxed) + 1;
         let link = self.add(LinkId::In(number), now_unix_ms);
-        link.opened();
+        link.mark_open();
         link
     }
 
-    fn add(&self, id: LinkId, since_unix_ms: u64) -> Arc<Link> {
-        let link = Arc::new(Link {
+    fn add(&self, id: LinkId, since_unix_ms: u64) -> Arc<GossipLink> {
+        let link = Arc::new(GossipLink {
             id,
             since_unix_ms,
             queue: SendQueue::default(),
@@ -84,14 +83,14 @@ impl Links {
         link
     }
 
-    /// Ends a link, if it exists.
+    /// Closes a link, if it exists.
     pub fn close(&self, id: LinkId) {
         if let Some(link) = self.links.write().remove(&id) {
             link.queue.close();
         }
     }
 
-    /// Queues a packet on a link. Does nothing if the link does not exist any more.
+    /// Queues a packet on a link. Does nothing if the link no longer exists.
     pub fn send(&self, id: LinkId, packet: Bytes) {
         if let Some(link) = self.links.read().get(&id) {
             link.queue.push_gossip(packet);
@@ -103,8 +102,8 @@ impl Links {
         self.links.read().keys().filter(|id| matches!(id, LinkId::In(_))).count()
     }
 
-    /// All links in the order of their numbers.
-    pub fn all(&self) -> Vec<Arc<Link>> {
+    /// All links, ordered by ID.
+    pub fn all(&self) -> Vec<Arc<GossipLink>> {
         self.links.read().values().map(Arc::clone).collect()
     }
 }

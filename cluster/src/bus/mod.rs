@@ -1,20 +1,17 @@
-//! The cluster bus: the connections between the nodes of a cluster, and the driver that performs the effects
-//! of [`crate::engine`]. Published messages have links of their own, which the workers serve. So gossip never
-//! waits for them.
+//! The cluster bus: node-to-node connections, and the driver that applies the effects of [`crate::engine`].
+//! Published messages use separate links served by the workers, so they never delay gossip.
 //!
 //! # Layout
 //!
-//! - [`packet`]: the format of one message, which is checked completely before use. [`wire`]: its numbers and
-//!   texts.
-//! - [`queue`]: the bounded send queue of a link. [`links`]: the gossip links of a node. [`connection`]: the
-//!   task of such a link.
-//! - [`ports`]: the ports of a node, real and announced. `hostnames`: finds members whose IP has changed.
-//! - `encryption`: TLS on the links, and when it is needed.
-//! - [`unsynced`]: changes about moving slots that are not on disk yet.
+//! - [`packet`]: the message format, fully validated before use. [`wire`]: number and string encoding.
+//! - [`queue`]: a link's bounded send queue. [`links`]: the gossip links. [`connection`]: the per-link task.
+//! - [`ports`]: bound and announced ports. `hostnames`: finds members whose IP has changed.
+//! - `encryption`: link TLS, and when it is required.
+//! - [`unsynced`]: slot migration changes that are not on disk yet.
 //! - [`messages`]: the links for published messages.
-//! - [`bus`]: the engine behind one lock, and its effects, performed in order.
+//! - [`bus`]: holds the engine behind one lock and applies its effects in order.
 //! - [`host`]: the interface to the node.
-//! - [`driver`]: the task that accepts and opens links, and gives the engine its ticks.
+//! - [`driver`]: the task that accepts and opens links and ticks the engine.
 //! - [`counters`]: counters for `CLUSTER INFO`.
 
 #[allow(clippy::module_inception)]
@@ -34,6 +31,6 @@ pub mod unsynced;
 mod wire;
 
 pub use bus::{Bus, StartError};
-pub use host::Host;
+pub use host::BusHost;
 pub use packet::{BadPacket, Packet};
 pub use ports::{Ports, port};

@@ -1,19 +1,18 @@
-//! The format of a packet: one message of the bus.
+//! The packet format for bus messages.
 //!
-//! | bytes | what |
+//! | bytes | field |
 //! |---|---|
 //! | 4 | `RDcb` |
-//! | 2 | version of the format, 10 |
+//! | 2 | format version, 10 |
 //! | 2 | kind |
-//! | 4 | length of the whole packet |
+//! | 4 | total packet length |
 //! | 4 | CRC-32 of all other bytes of the packet |
-//! | 20 | name of the sender |
+//! | 20 | sender ID |
 //! | … | body |
 //!
-//! Numbers are big-endian. A packet is checked completely before any of it is used: its length, its CRC,
-//! every field, and that nothing follows the last one. An invalid packet changes nothing, and ends the link
-//! that it came over. The bodies here are those of gossip. [`super::messages::link_packet`] has those of
-//! message links.
+//! Numbers are big-endian. A packet is fully validated before use: its length, its CRC, every field, and the
+//! absence of trailing bytes. An invalid packet has no effect except to close its link. This module defines
+//! gossip bodies; see [`super::messages::link_packet`] for message link bodies.
 
 use bytes::{Buf, Bytes, BytesMut};
 use shared::limits::{BUS_PACKET_BYTES_MAX, GOSSIP_PACKET_BYTES_MAX};
@@ -21,145 +20,145 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::wire::{
-    Reader, put_address, put_epoch, put_hostname, put_in_sync, put_known_shards, put_shard, put_terms,
+    PacketReader, put_address, put_epoch, put_hostname, put_in_sync, put_known_shards, put_shard, put_terms,
 };
 use crate::engine::{
-    Claim, ClaimRequest, Heartbeat, Message, Recorded, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, Heartbeat, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
 };
 use crate::topology::{Address, RunId, TransferId};
 
 const MAGIC: [u8; 4] = *b"RDcb";
 const VERSION: u16 = 10;
 const CRC_AT: usize = 12;
-/// Length of the head, which comes before the sender's name, bytes.
+/// Size of the header that precedes the sender ID, in bytes.
 const HEAD_BYTES: usize = 16;
 /// Length of a packet with an empty body.
 pub(super) const PACKET_BYTES_MIN: usize = HEAD_BYTES + NodeId::BYTES;
 
-/// The kind of a packet. The number minus one is its index in the counters.
+/// The packet kind. Its value minus one indexes the counters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u16)]
-pub enum Kind {
-    /// Asks for a pong.
+pub enum PacketKind {
+    /// Requests a pong.
     Ping = 1,
-    /// Answers a ping or meet.
+    /// Reply to a ping or meet.
     Pong = 2,
-    /// Asks to join the cluster.
+    /// Request to join the cluster.
     Meet = 3,
-    /// Says that a node has failed.
+    /// Reports that a node has failed.
     Fail = 4,
-    /// Answers an old claim.
+    /// Reply to a stale claim.
     Update = 5,
     /// A published message for subscribers.
     Publish = 6,
     /// A new in-sync set.
     InSync = 7,
-    /// Answers that the set is recorded.
+    /// Confirms that the set is recorded.
     Recorded = 8,
-    /// Asks for a vote.
+    /// Requests a vote.
     VoteRequest = 9,
     /// A vote.
     Vote = 10,
-    /// Asks the primary to hand over.
+    /// Requests a handover from the primary.
     Handover = 11,
-    /// Answers that the primary has resigned.
+    /// Confirms that the primary has resigned.
     Resigned = 12,
-    /// Asks for the outcome of a transfer.
+    /// Queries the outcome of a transfer.
     TransferQuery = 13,
-    /// Answers that the slots were never taken.
+    /// Reports that the slots were never taken over.
     TransferRefused = 14,
-    /// Says that this is a message link, over which the sender publishes.
+    /// Identifies a message link that the sender will publish over.
     Publisher = 15,
-    /// All interests of the sender.
+    /// The sender's full interest set.
     Interest = 16,
-    /// Changes of the sender's interests.
+    /// Changes to the sender's interests.
     InterestChanges = 17,
-    /// Confirms that the sender knows the interests.
+    /// Acknowledges an interest update.
     InterestHeard = 18,
-    /// Asks for permission to claim a slot.
+    /// Requests permission to claim a slot.
     ClaimRequest = 19,
-    /// Answers such a request.
+    /// Reply to a claim request.
     ClaimAnswer = 20,
-    /// Says that the sender is about to end.
+    /// Announces that the sender is shutting down.
     Stopping = 21,
 }
 
-impl Kind {
-    /// Every kind in the order of their numbers.
-    pub const ALL: [Kind; 21] = [
-        Kind::Ping,
-        Kind::Pong,
-        Kind::Meet,
-        Kind::Fail,
-        Kind::Update,
-        Kind::Publish,
-        Kind::InSync,
-        Kind::Recorded,
-        Kind::VoteRequest,
-        Kind::Vote,
-        Kind::Handover,
-        Kind::Resigned,
-        Kind::TransferQuery,
-        Kind::TransferRefused,
-        Kind::Publisher,
-        Kind::Interest,
-        Kind::InterestChanges,
-        Kind::InterestHeard,
-        Kind::ClaimRequest,
-        Kind::ClaimAnswer,
-        Kind::Stopping,
+impl PacketKind {
+    /// All kinds, in numeric order.
+    pub const ALL: [PacketKind; 21] = [
+        PacketKind::Ping,
+        PacketKind::Pong,
+        PacketKind::Meet,
+        PacketKind::Fail,
+        PacketKind::Update,
+        PacketKind::Publish,
+        PacketKind::InSync,
+        PacketKind::Recorded,
+        PacketKind::VoteRequest,
+        PacketKind::Vote,
+        PacketKind::Handover,
+        PacketKind::Resigned,
+        PacketKind::TransferQuery,
+        PacketKind::TransferRefused,
+        PacketKind::Publisher,
+        PacketKind::Interest,
+        PacketKind::InterestChanges,
+        PacketKind::InterestHeard,
+        PacketKind::ClaimRequest,
+        PacketKind::ClaimAnswer,
+        PacketKind::Stopping,
     ];
 
-    /// Its name in `CLUSTER INFO`.
+    /// The name shown in `CLUSTER INFO`.
     pub fn name(self) -> &'static str {
         match self {
-            Kind::Ping => "ping",
-            Kind::Pong => "pong",
-            Kind::Meet => "meet",
-            Kind::Fail => "fail",
-            Kind::Update => "update",
-            Kind::Publish => "publish",
-            Kind::InSync => "note",
-            Kind::Recorded => "noted",
-            Kind::VoteRequest => "auth-req",
-            Kind::Vote => "auth-ack",
-            Kind::Handover => "mfstart",
-            Kind::Resigned => "resigned",
-            Kind::TransferQuery => "transfer-ask",
-            Kind::TransferRefused => "transfer-never",
-            Kind::Publisher => "publisher",
-            Kind::Interest => "interest",
-            Kind::InterestChanges => "interest-changes",
-            Kind::InterestHeard => "interest-heard",
-            Kind::ClaimRequest => "claim-ask",
-            Kind::ClaimAnswer => "claim-answer",
-            Kind::Stopping => "stopping",
+            PacketKind::Ping => "ping",
+            PacketKind::Pong => "pong",
+            PacketKind::Meet => "meet",
+            PacketKind::Fail => "fail",
+            PacketKind::Update => "update",
+            PacketKind::Publish => "publish",
+            PacketKind::InSync => "note",
+            PacketKind::Recorded => "noted",
+            PacketKind::VoteRequest => "auth-req",
+            PacketKind::Vote => "auth-ack",
+            PacketKind::Handover => "mfstart",
+            PacketKind::Resigned => "resigned",
+            PacketKind::TransferQuery => "transfer-ask",
+            PacketKind::TransferRefused => "transfer-never",
+            PacketKind::Publisher => "publisher",
+            PacketKind::Interest => "interest",
+            PacketKind::InterestChanges => "interest-changes",
+            PacketKind::InterestHeard => "interest-heard",
+            PacketKind::ClaimRequest => "claim-ask",
+            PacketKind::ClaimAnswer => "claim-answer",
+            PacketKind::Stopping => "stopping",
         }
     }
 
-    fn of_number(number: u16) -> Option<Kind> {
-        Kind::ALL.into_iter().find(|&kind| kind as u16 == number)
+    fn from_number(number: u16) -> Option<PacketKind> {
+        PacketKind::ALL.into_iter().find(|&kind| kind as u16 == number)
     }
 
-    /// The kind for a message of the engine.
-    pub fn of(message: &Message) -> Kind {
+    /// The kind for an engine message.
+    pub fn of(message: &Message) -> PacketKind {
         match message {
-            Message::Ping(_) => Kind::Ping,
-            Message::Pong(_) => Kind::Pong,
-            Message::Meet(_) => Kind::Meet,
-            Message::Fail(_) => Kind::Fail,
-            Message::Update(_) => Kind::Update,
-            Message::InSync(..) => Kind::InSync,
-            Message::Recorded(..) => Kind::Recorded,
-            Message::VoteRequest(_) => Kind::VoteRequest,
-            Message::Vote(_) => Kind::Vote,
-            Message::Handover => Kind::Handover,
-            Message::Stopping => Kind::Stopping,
-            Message::Resigned(_) => Kind::Resigned,
-            Message::TransferQuery(_) => Kind::TransferQuery,
-            Message::TransferRefused(_) => Kind::TransferRefused,
-            Message::ClaimRequest(_) => Kind::ClaimRequest,
-            Message::ClaimAnswer(..) => Kind::ClaimAnswer,
+            Message::Ping(_) => PacketKind::Ping,
+            Message::Pong(_) => PacketKind::Pong,
+            Message::Meet(_) => PacketKind::Meet,
+            Message::Fail(_) => PacketKind::Fail,
+            Message::Update(_) => PacketKind::Update,
+            Message::InSync(..) => PacketKind::InSync,
+            Message::Recorded(..) => PacketKind::Recorded,
+            Message::VoteRequest(_) => PacketKind::VoteRequest,
+            Message::Vote(_) => PacketKind::Vote,
+            Message::Handover => PacketKind::Handover,
+            Message::Stopping => PacketKind::Stopping,
+            Message::Resigned(_) => PacketKind::Resigned,
+            Message::TransferQuery(_) => PacketKind::TransferQuery,
+            Message::TransferRefused(_) => PacketKind::TransferRefused,
+            Message::ClaimRequest(_) => PacketKind::ClaimRequest,
+            Message::ClaimAnswer(..) => PacketKind::ClaimAnswer,
         }
     }
 }
@@ -169,22 +168,22 @@ impl Kind {
 pub struct Packet {
     /// The node that claims to have sent it.
     pub sender: NodeId,
-    /// Its contents.
+    /// The payload.
     pub message: Message,
 }
 
-/// A packet with a valid head, length and CRC. Its body is not decoded yet.
+/// A packet with a valid header, length and CRC, and an undecoded body.
 #[derive(Debug, Clone, Copy)]
-pub struct Frame<'p> {
-    /// The kind of its body.
-    pub kind: Kind,
+pub struct PacketFrame<'p> {
+    /// The packet kind.
+    pub kind: PacketKind,
     /// The node that claims to have sent it.
     pub sender: NodeId,
     pub(super) body: &'p [u8],
 }
 
-impl Frame<'_> {
-    /// Length of the whole packet, bytes.
+impl PacketFrame<'_> {
+    /// Total packet length in bytes.
     pub fn len(&self) -> usize {
         PACKET_BYTES_MIN + self.body.len()
     }
@@ -195,45 +194,45 @@ impl Frame<'_> {
     }
 }
 
-/// The reason why bytes are not a valid packet.
+/// A packet decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BadPacket {
-    /// They do not begin like a packet.
-    #[error("no packet of the cluster bus")]
+    /// Wrong magic bytes.
+    #[error("not a cluster bus packet")]
     Magic,
-    /// The packet has another version of the format.
-    #[error("a packet of version {0}, this node speaks {VERSION}")]
+    /// Unsupported format version.
+    #[error("unsupported packet version {0} (expected {VERSION})")]
     Version(u16),
-    /// This version does not know the kind.
-    #[error("a packet of unknown kind {0}")]
+    /// Unknown packet kind.
+    #[error("unknown packet type {0}")]
     Kind(u16),
     /// The sender is not the node that the link belongs to.
-    #[error("a packet of another node, {0}")]
+    #[error("packet from unexpected node {0}")]
     Sender(NodeId),
-    /// Links of this sort do not carry this kind.
-    #[error("a packet of kind {0:?} on a link for others")]
-    Link(Kind),
-    /// The packet is too long for such a link, or shorter than any packet.
-    #[error("a packet of {0} bytes")]
+    /// This kind is not allowed on this link type.
+    #[error("packet type {0:?} is not allowed on this link")]
+    Link(PacketKind),
+    /// The packet is too long for this link type, or below the minimum length.
+    #[error("invalid packet length: {0} bytes")]
     Length(u32),
-    /// The bytes were damaged on their way.
-    #[error("a packet with a wrong CRC")]
+    /// The packet was corrupted in transit.
+    #[error("packet CRC mismatch")]
     Crc,
     /// The body is too short.
-    #[error("a packet with a body too short")]
+    #[error("packet body is too short")]
     Short,
     /// The body is too long.
-    #[error("a packet with a body too long")]
+    #[error("packet body is too long")]
     Long,
     /// A field has an invalid value.
-    #[error("a packet with {0}")]
+    #[error("packet contains {0}")]
     Value(&'static str),
 }
 
-/// Takes the next gossip packet from the front. Returns `None` while it is incomplete.
+/// Consumes the next gossip packet. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// The bytes cannot become a valid packet. This is known after the first 16 bytes.
+/// The input cannot form a valid packet. Detected after the first 16 bytes.
 pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, BadPacket> {
     let Some(frame) = frame(buffer)? else { return Ok(None) };
     let (packet, length) = (decode(frame)?, frame.len());
@@ -241,22 +240,21 @@ pub fn next(buffer: &mut BytesMut) -> Result<Option<Packet>, BadPacket> {
     Ok(Some(packet))
 }
 
-/// Decodes the packet at the front, which must not be a published message. Returns `None` while it is
-/// incomplete.
+/// Decodes the next packet, which must not be a published message. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// The bytes cannot become a valid packet. This is known after the first 16 bytes.
-pub fn frame(bytes: &[u8]) -> Result<Option<Frame<'_>>, BadPacket> {
-    frame_within(GOSSIP_PACKET_BYTES_MAX, bytes)
+/// The input cannot form a valid packet. Detected after the first 16 bytes.
+pub fn frame(bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, BadPacket> {
+    frame_with_limit(GOSSIP_PACKET_BYTES_MAX, bytes)
 }
 
-/// Decodes the packet at the front, of at most `bytes_max` bytes. Returns `None` while it is incomplete.
+/// Decodes the next packet, of at most `bytes_max` bytes. Returns `None` if it is incomplete.
 ///
 /// # Errors
-/// The same as for [`frame`].
-pub(super) fn frame_within(bytes_max: usize, bytes: &[u8]) -> Result<Option<Frame<'_>>, BadPacket> {
+/// Same as [`frame`].
+pub(super) fn frame_with_limit(bytes_max: usize, bytes: &[u8]) -> Result<Option<PacketFrame<'_>>, BadPacket> {
     let Some(head) = bytes.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
-    let (kind, length) = check_head(head, bytes_max)?;
+    let (kind, length) = check_header(head, bytes_max)?;
     let Some(packet) = bytes.get(..length) else { return Ok(None) };
     let told = u32::from_be_bytes([packet[12], packet[13], packet[14], packet[15]]);
     if crc(packet) != told {
@@ -264,10 +262,10 @@ pub(super) fn frame_within(bytes_max: usize, bytes: &[u8]) -> Result<Option<Fram
     }
     let (sender, body) =
         packet[HEAD_BYTES..].split_first_chunk::<{ NodeId::BYTES }>().ok_or(BadPacket::Short)?;
-    Ok(Some(Frame { kind, sender: NodeId::from_bytes(*sender), body }))
+    Ok(Some(PacketFrame { kind, sender: NodeId::from_bytes(*sender), body }))
 }
 
-fn check_head(head: &[u8; HEAD_BYTES], bytes_max: usize) -> Result<(Kind, usize), BadPacket> {
+fn check_header(head: &[u8; HEAD_BYTES], bytes_max: usize) -> Result<(PacketKind, usize), BadPacket> {
     if head[..4] != MAGIC {
         return Err(BadPacket::Magic);
     }
@@ -276,7 +274,7 @@ fn check_head(head: &[u8; HEAD_BYTES], bytes_max: usize) -> Result<(Kind, usize)
         return Err(BadPacket::Version(version));
     }
     let kind = u16::from_be_bytes([head[6], head[7]]);
-    let kind = Kind::of_number(kind).ok_or(BadPacket::Kind(kind))?;
+    let kind = PacketKind::from_number(kind).ok_or(BadPacket::Kind(kind))?;
     let told = u32::from_be_bytes([head[8], head[9], head[10], head[11]]);
     match usize::try_from(told) {
         Ok(length) if (PACKET_BYTES_MIN..=bytes_max).contains(&length) => Ok((kind, length)),
@@ -291,28 +289,28 @@ fn crc(packet: &[u8]) -> u32 {
     crc.finalize()
 }
 
-fn decode(frame: Frame<'_>) -> Result<Packet, BadPacket> {
-    let Frame { kind, sender, body } = frame;
-    let mut reader = Reader::new(body);
+fn decode(frame: PacketFrame<'_>) -> Result<Packet, BadPacket> {
+    let PacketFrame { kind, sender, body } = frame;
+    let mut reader = PacketReader::new(body);
     let message = match kind {
-        Kind::Ping => Message::Ping(decode_heartbeat(&mut reader)?),
-        Kind::Pong => Message::Pong(decode_heartbeat(&mut reader)?),
-        Kind::Meet => Message::Meet(decode_heartbeat(&mut reader)?),
-        Kind::Fail => Message::Fail(reader.node_id()?),
-        Kind::Update => Message::Update(Claim {
+        PacketKind::Ping => Message::Ping(decode_heartbeat(&mut reader)?),
+        PacketKind::Pong => Message::Pong(decode_heartbeat(&mut reader)?),
+        PacketKind::Meet => Message::Meet(decode_heartbeat(&mut reader)?),
+        PacketKind::Fail => Message::Fail(reader.node_id()?),
+        PacketKind::Update => Message::Update(Claim {
             node: reader.node_id()?,
             config_epoch: reader.epoch()?,
             shard: reader.shard()?,
             term: reader.epoch()?,
             slots: reader.slots()?,
         }),
-        Kind::InSync => Message::InSync(reader.shard()?, reader.in_sync()?),
-        Kind::Recorded => {
+        PacketKind::InSync => Message::InSync(reader.shard()?, reader.in_sync()?),
+        PacketKind::Recorded => {
             let shard = reader.shard()?;
-            let recorded = Recorded { term: reader.epoch()?, version: reader.u64()?, terms: reader.terms()? };
+            let recorded = InSyncAck { term: reader.epoch()?, version: reader.u64()?, terms: reader.terms()? };
             Message::Recorded(shard, recorded)
         }
-        Kind::VoteRequest => Message::VoteRequest(Box::new(VoteRequest {
+        PacketKind::VoteRequest => Message::VoteRequest(Box::new(VoteRequest {
             epoch: reader.epoch()?,
             shard: reader.shard()?,
             store: reader.store()?,
@@ -322,33 +320,33 @@ fn decode(frame: Frame<'_>) -> Result<Packet, BadPacket> {
             manual: reader.flag()?,
             resigned: if reader.flag()? { Some(reader.epoch()?) } else { None },
         })),
-        Kind::Vote => Message::Vote(Vote {
+        PacketKind::Vote => Message::Vote(Vote {
             epoch: reader.epoch()?,
             shard: reader.shard()?,
             recorded: reader.in_sync()?,
             others: reader.known_shards()?,
         }),
-        Kind::Handover => Message::Handover,
-        Kind::Stopping => Message::Stopping,
-        Kind::Resigned => Message::Resigned(reader.epoch()?),
-        Kind::TransferQuery => Message::TransferQuery(TransferQuery {
+        PacketKind::Handover => Message::Handover,
+        PacketKind::Stopping => Message::Stopping,
+        PacketKind::Resigned => Message::Resigned(reader.epoch()?),
+        PacketKind::TransferQuery => Message::TransferQuery(TransferQuery {
             id: TransferId(reader.node_id()?),
             slots: reader.slots()?,
         }),
-        Kind::ClaimRequest => {
+        PacketKind::ClaimRequest => {
             Message::ClaimRequest(ClaimRequest { id: TransferId(reader.node_id()?), slot: reader.slot()? })
         }
-        Kind::ClaimAnswer => Message::ClaimAnswer(TransferId(reader.node_id()?), reader.flag()?),
-        Kind::TransferRefused => Message::TransferRefused(TransferId(reader.node_id()?)),
-        Kind::Publish | Kind::Publisher | Kind::Interest | Kind::InterestChanges | Kind::InterestHeard => {
+        PacketKind::ClaimAnswer => Message::ClaimAnswer(TransferId(reader.node_id()?), reader.flag()?),
+        PacketKind::TransferRefused => Message::TransferRefused(TransferId(reader.node_id()?)),
+        PacketKind::Publish | PacketKind::Publisher | PacketKind::Interest | PacketKind::InterestChanges | PacketKind::InterestHeard => {
             return Err(BadPacket::Link(kind));
         }
     };
-    reader.end()?;
+    reader.finish()?;
     Ok(Packet { sender, message })
 }
 
-fn decode_heartbeat(reader: &mut Reader<'_>) -> Result<Heartbeat, BadPacket> {
+fn decode_heartbeat(reader: &mut PacketReader<'_>) -> Result<Heartbeat, BadPacket> {
     Ok(Heartbeat {
         current_epoch: reader.epoch()?,
         config_epoch: reader.epoch()?,
@@ -373,7 +371,7 @@ fn decode_heartbeat(reader: &mut Reader<'_>) -> Result<Heartbeat, BadPacket> {
     })
 }
 
-fn decode_own_address(reader: &mut Reader<'_>) -> Result<Address, BadPacket> {
+fn decode_own_address(reader: &mut PacketReader<'_>) -> Result<Address, BadPacket> {
     let address = reader.address()?;
     if address.port.max(address.tls_port) == 0 || address.bus_port == 0 {
         return Err(BadPacket::Value("a sender without a port"));
@@ -381,7 +379,7 @@ fn decode_own_address(reader: &mut Reader<'_>) -> Result<Address, BadPacket> {
     Ok(address)
 }
 
-fn decode_rumors(reader: &mut Reader<'_>) -> Result<Vec<Rumor>, BadPacket> {
+fn decode_rumors(reader: &mut PacketReader<'_>) -> Result<Vec<Rumor>, BadPacket> {
     let count = reader.count()?;
     let mut rumors = Vec::with_capacity(count);
     for _ in 0..count {
@@ -391,16 +389,16 @@ fn decode_rumors(reader: &mut Reader<'_>) -> Result<Vec<Rumor>, BadPacket> {
             0 => RumoredHealth::Reachable,
             1 => RumoredHealth::Suspected,
             2 => RumoredHealth::Failed,
-            _ => return Err(BadPacket::Value("an unknown state of health")),
+            _ => return Err(BadPacket::Value("an unknown health state")),
         };
         rumors.push(Rumor { node, address, health });
     }
     Ok(rumors)
 }
 
-/// Encodes a message of the engine.
+/// Encodes an engine message.
 pub fn encode(sender: NodeId, message: &Message) -> Bytes {
-    let mut out = begin(sender, Kind::of(message), SlotSet::WIRE_BYTES + 256);
+    let mut out = begin(sender, PacketKind::of(message), SlotSet::WIRE_BYTES + 256);
     match message {
         Message::Ping(heartbeat) | Message::Pong(heartbeat) | Message::Meet(heartbeat) => {
             put_heartbeat(&mut out, heartbeat);
@@ -446,7 +444,7 @@ pub fn encode(sender: NodeId, message: &Message) -> Bytes {
         }
         Message::TransferRefused(id) => out.extend_from_slice(id.0.as_bytes()),
     }
-    end(out)
+    finish(out)
 }
 
 fn put_heartbeat(out: &mut Vec<u8>, heartbeat: &Heartbeat) {
@@ -472,7 +470,7 @@ fn put_heartbeat(out: &mut Vec<u8>, heartbeat: &Heartbeat) {
     out.extend_from_slice(&heartbeat.run.0.to_be_bytes());
     out.push(u8::from(heartbeat.up));
     out.extend_from_slice(&heartbeat.slots.to_wire());
-    // The engine knows at most CLUSTER_NODES_MAX nodes, so the count fits.
+    // The engine tracks at most CLUSTER_NODES_MAX nodes, so the count fits.
     let count = u16::try_from(heartbeat.rumors.len()).unwrap_or(u16::MAX);
     out.extend_from_slice(&count.to_be_bytes());
     for rumor in heartbeat.rumors.iter().take(usize::from(count)) {
@@ -506,8 +504,8 @@ fn put_vote_request(out: &mut Vec<u8>, request: &VoteRequest) {
     }
 }
 
-/// Begins a packet with its head, and room for a body of this length.
-pub(super) fn begin(sender: NodeId, kind: Kind, body_bytes: usize) -> Vec<u8> {
+/// Writes a packet header and reserves space for the body.
+pub(super) fn begin(sender: NodeId, kind: PacketKind, body_bytes: usize) -> Vec<u8> {
     let mut out = Vec::with_capacity(PACKET_BYTES_MIN + body_bytes);
     out.extend_from_slice(&MAGIC);
     out.extend_from_slice(&VERSION.to_be_bytes());
@@ -518,7 +516,7 @@ pub(super) fn begin(sender: NodeId, kind: Kind, body_bytes: usize) -> Vec<u8> {
 }
 
 /// Sets the length and the CRC.
-pub(super) fn end(mut out: Vec<u8>) -> Bytes {
+pub(super) fn finish(mut out: Vec<u8>) -> Bytes {
     debug_assert!(out.len() <= BUS_PACKET_BYTES_MAX);
     let length = u32::try_from(out.len()).unwrap_or(u32::MAX);
     out[8..CRC_AT].copy_from_slice(&length.to_be_bytes());

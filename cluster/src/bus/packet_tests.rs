@@ -1,14 +1,14 @@
-//! Tests of the packet format: every valid packet is decoded, and nothing else.
+//! Packet format tests: all valid packets decode, and nothing else does.
 
 use super::*;
-use crate::topology::{CopyId, InSync, RunId, Shard, ShardId, Terms};
+use crate::topology::{CopyId, InSyncSet, RunId, Shard, ShardId, Terms};
 use persistence::StoreId;
 use proptest::prelude::*;
 use shared::epoch::Epoch;
 use shared::limits::{EPOCH_MAX, GOSSIP_PACKET_BYTES_MAX, IN_SYNC_COPIES_MAX};
 use shared::slot::Slot;
 
-fn names() -> impl Strategy<Value = NodeId> {
+fn node_ids() -> impl Strategy<Value = NodeId> {
     any::<[u8; 20]>().prop_map(NodeId::from_bytes)
 }
 
@@ -36,7 +36,7 @@ fn rumors() -> impl Strategy<Value = Rumor> {
         Just(RumoredHealth::Suspected),
         Just(RumoredHealth::Failed)
     ];
-    (names(), proptest::option::of(addresses()), health).prop_map(|(node, address, health)| Rumor {
+    (node_ids(), proptest::option::of(addresses()), health).prop_map(|(node, address, health)| Rumor {
         node,
         address,
         health,
@@ -44,7 +44,7 @@ fn rumors() -> impl Strategy<Value = Rumor> {
 }
 
 fn heartbeats() -> impl Strategy<Value = Heartbeat> {
-    let roles = (prop::option::of(names()), shards(), epochs(), any::<bool>(), any::<u64>());
+    let roles = (prop::option::of(node_ids()), shards(), epochs(), any::<bool>(), any::<u64>());
     let lease = (any::<u64>(), any::<u64>(), any::<bool>(), any::<u32>());
     let elections = (epochs(), terms());
     let epochs = (epochs(), epochs());
@@ -92,8 +92,8 @@ fn messages() -> impl Strategy<Value = Message> {
         heartbeats().prop_map(Message::Ping),
         heartbeats().prop_map(Message::Pong),
         heartbeats().prop_map(Message::Meet),
-        names().prop_map(Message::Fail),
-        (names(), epochs(), shards(), epochs(), slot_sets()).prop_map(
+        node_ids().prop_map(Message::Fail),
+        (node_ids(), epochs(), shards(), epochs(), slot_sets()).prop_map(
             |(node, config_epoch, shard, term, slots)| Message::Update(Claim {
                 node,
                 config_epoch,
@@ -104,7 +104,7 @@ fn messages() -> impl Strategy<Value = Message> {
         ),
         (shards(), in_sync_sets()).prop_map(|(shard, set)| Message::InSync(shard, set)),
         (shards(), epochs(), any::<u64>(), terms()).prop_map(|(shard, term, version, terms)| {
-            Message::Recorded(shard, Recorded { term, version, terms })
+            Message::Recorded(shard, InSyncAck { term, version, terms })
         }),
         vote_requests().prop_map(|request| Message::VoteRequest(Box::new(request))),
         (epochs(), shards(), in_sync_sets(), prop::collection::btree_map(shards(), known_shards(), 0..4))
@@ -116,18 +116,18 @@ fn messages() -> impl Strategy<Value = Message> {
             })),
         prop_oneof![Just(Message::Handover), Just(Message::Stopping)],
         epochs().prop_map(Message::Resigned),
-        (names(), slot_sets())
+        (node_ids(), slot_sets())
             .prop_map(|(id, slots)| Message::TransferQuery(TransferQuery { id: TransferId(id), slots })),
-        names().prop_map(|id| Message::TransferRefused(TransferId(id))),
-        (names(), 0..16_384_u16).prop_map(|(id, slot)| {
+        node_ids().prop_map(|id| Message::TransferRefused(TransferId(id))),
+        (node_ids(), 0..16_384_u16).prop_map(|(id, slot)| {
             Message::ClaimRequest(ClaimRequest { id: TransferId(id), slot: Slot::new(slot).unwrap() })
         }),
-        (names(), any::<bool>()).prop_map(|(id, may)| Message::ClaimAnswer(TransferId(id), may)),
+        (node_ids(), any::<bool>()).prop_map(|(id, may)| Message::ClaimAnswer(TransferId(id), may)),
     ]
 }
 
 fn shards() -> impl Strategy<Value = ShardId> {
-    names().prop_map(ShardId)
+    node_ids().prop_map(ShardId)
 }
 
 fn terms() -> impl Strategy<Value = Terms> {
@@ -135,7 +135,7 @@ fn terms() -> impl Strategy<Value = Terms> {
 }
 
 fn known_shards() -> impl Strategy<Value = Shard> {
-    let votes = prop::collection::btree_map(names(), epochs(), 0..3);
+    let votes = prop::collection::btree_map(node_ids(), epochs(), 0..3);
     (epochs(), votes, prop::option::of(in_sync_sets())).prop_map(|(term, votes, recorded)| Shard {
         term,
         votes,
@@ -147,10 +147,10 @@ fn stores() -> impl Strategy<Value = StoreId> {
     any::<[u8; 20]>().prop_map(StoreId::from_bytes)
 }
 
-fn in_sync_sets() -> impl Strategy<Value = InSync> {
-    let copies = (names(), stores()).prop_map(|(node, store)| CopyId { node, store });
+fn in_sync_sets() -> impl Strategy<Value = InSyncSet> {
+    let copies = (node_ids(), stores()).prop_map(|(node, store)| CopyId { node, store });
     let copies = prop::collection::btree_set(copies, 0..=IN_SYNC_COPIES_MAX);
-    (epochs(), any::<u64>(), copies).prop_map(|(term, version, copies)| InSync { term, version, copies })
+    (epochs(), any::<u64>(), copies).prop_map(|(term, version, copies)| InSyncSet { term, version, copies })
 }
 
 fn vote_requests() -> impl Strategy<Value = VoteRequest> {
@@ -176,14 +176,14 @@ fn read(bytes: &[u8]) -> Result<Option<Packet>, BadPacket> {
 
 proptest! {
     #[test]
-    fn what_is_written_is_read(sender in names(), message in messages()) {
+    fn packets_round_trip(sender in node_ids(), message in messages()) {
         let bytes = encode(sender, &message);
         prop_assert_eq!(read(&bytes), Ok(Some(Packet { sender, message })));
     }
 
     #[test]
-    fn a_packet_cut_short_is_waited_for_and_several_are_read_in_order(
-        sender in names(), sent in prop::collection::vec(messages(), 1..5), pieces in 1_usize..5_000,
+    fn waits_for_partial_packet_and_decodes_several_in_order(
+        sender in node_ids(), sent in prop::collection::vec(messages(), 1..5), pieces in 1_usize..5_000,
     ) {
         let bytes: Vec<u8> = sent.iter().flat_map(|m| encode(sender, m)).collect();
         let (mut buffer, mut got) = (BytesMut::new(), Vec::new());
@@ -198,36 +198,36 @@ proptest! {
     }
 
     #[test]
-    fn any_changed_bit_is_noticed(message in messages(), at: prop::sample::Index, bit in 0_u32..8) {
+    fn detects_any_flipped_bit(message in messages(), at: prop::sample::Index, bit in 0_u32..8) {
         let mut bytes = encode(NodeId::from_bytes([1; 20]), &message).to_vec();
         let at = at.index(bytes.len());
         bytes[at] ^= 1 << bit;
-        // A packet with a greater length is incomplete. Its CRC shows the error later.
+        // An increased length makes the packet incomplete. The CRC catches it later.
         prop_assert!(!matches!(read(&bytes), Ok(Some(_))));
     }
 
     #[test]
-    fn garbage_behind_a_true_head_and_crc_is_refused_or_read_without_panic(
+    fn garbage_with_valid_header_and_crc_never_panics(
         kind in 0_u16..20, body in prop::collection::vec(any::<u8>(), 0..3_000),
     ) {
         let mut bytes = encode(NodeId::from_bytes([1; 20]), &Message::Fail(NodeId::from_bytes([2; 20]))).to_vec();
         bytes.truncate(PACKET_BYTES_MIN);
         bytes[6..8].copy_from_slice(&kind.to_be_bytes());
         bytes.extend_from_slice(&body);
-        if let Ok(Some(Packet { sender, message })) = read(&end(bytes.clone())) {
-            prop_assert_eq!(encode(sender, &message), end(bytes), "what is read has one form");
+        if let Ok(Some(Packet { sender, message })) = read(&finish(bytes.clone())) {
+            prop_assert_eq!(encode(sender, &message), finish(bytes), "what is read has one form");
         }
     }
 
     #[test]
-    fn random_bytes_never_become_a_packet(bytes in prop::collection::vec(any::<u8>(), 16..200)) {
+    fn random_bytes_never_decode(bytes in prop::collection::vec(any::<u8>(), 16..200)) {
         prop_assume!(bytes[..4] != MAGIC);
         prop_assert_eq!(read(&bytes), Err(BadPacket::Magic));
     }
 }
 
 #[test]
-fn hostile_heads_are_refused_before_anything_is_waited_for() {
+fn rejects_malicious_headers_without_waiting_for_body() {
     let good = encode(NodeId::from_bytes([1; 20]), &Message::Fail(NodeId::from_bytes([2; 20])));
     let with = |at: usize, bytes: &[u8]| {
         let mut bad = good[..HEAD_BYTES].to_vec();
@@ -247,7 +247,7 @@ fn hostile_heads_are_refused_before_anything_is_waited_for() {
 }
 
 #[test]
-fn impossible_values_are_refused_although_the_crc_is_right() {
+fn rejects_invalid_values_despite_valid_crc() {
     let heartbeat = Heartbeat {
         current_epoch: Epoch(EPOCH_MAX + 1),
         config_epoch: Epoch(0),
@@ -272,7 +272,7 @@ fn impossible_values_are_refused_although_the_crc_is_right() {
     };
     let read_ping =
         |heartbeat: &Heartbeat| read(&encode(NodeId::from_bytes([1; 20]), &Message::Ping(heartbeat.clone())));
-    assert_eq!(read_ping(&heartbeat), Err(BadPacket::Value("an epoch beyond all use")));
+    assert_eq!(read_ping(&heartbeat), Err(BadPacket::Value("an out-of-range epoch")));
     let portless = Heartbeat {
         current_epoch: Epoch(0),
         address: Address { bus_port: 2, ..Address::UNKNOWN },
@@ -281,7 +281,7 @@ fn impossible_values_are_refused_although_the_crc_is_right() {
     assert_eq!(read_ping(&portless), Err(BadPacket::Value("a sender without a port")));
 }
 
-/// A ping as nodes sent it before they knew TLS: up to its slots, which are none, and the rest.
+/// A ping in the pre-TLS format: the parts before and after its empty slot set.
 const PING_BEFORE_TLS: [&str; 2] = [
     "52446362000a0001000008cefc73f272010101010101010101010101010101010101010100000000000000070000000000000003\
      010202020202020202020202020202020202020202030303030303030303030303030303030303030300000000000000000000\
@@ -291,7 +291,7 @@ const PING_BEFORE_TLS: [&str; 2] = [
 ];
 
 #[test]
-fn nodes_from_before_tls_understand_addresses_without_it() {
+fn plaintext_addresses_are_compatible_with_pre_tls_nodes() {
     let [front, back] = PING_BEFORE_TLS.map(|digits| {
         let byte = |at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap();
         (0..digits.len()).step_by(2).map(byte).collect::<Vec<_>>()

@@ -1,4 +1,4 @@
-//! The send queue of a link.
+//! A link's send queue.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use shared::limits::BUS_QUEUE_BYTES_MAX;
 use tokio::sync::Notify;
 
-/// Packets in their order, with a limit in bytes.
+/// A FIFO packet queue with a byte limit.
 #[derive(Debug, Default)]
 pub struct SendQueue {
     inner: Mutex<Inner>,
@@ -22,8 +22,7 @@ struct Inner {
 }
 
 impl SendQueue {
-    /// Adds a gossip packet. If there is no room, the oldest packets are dropped, because later ones repeat
-    /// their contents.
+    /// Queues a gossip packet. When full, drops the oldest packets, since later ones supersede them.
     pub fn push_gossip(&self, packet: Bytes) {
         let mut inner = self.inner.lock();
         while inner.bytes + packet.len() > BUS_QUEUE_BYTES_MAX {
@@ -33,7 +32,7 @@ impl SendQueue {
         self.append(inner, packet);
     }
 
-    /// Adds a packet without dropping others. Returns false if there is no room.
+    /// Queues a packet without dropping others. Returns false if the queue is full.
     #[must_use]
     pub fn push(&self, packet: Bytes) -> bool {
         let inner = self.inner.lock();
@@ -63,14 +62,14 @@ impl SendQueue {
         (inner.packets, inner.bytes) = (VecDeque::new(), 0);
     }
 
-    /// Ends the link: drops all packets, and takes no more.
+    /// Closes the link, dropping all packets and accepting no more.
     pub fn close(&self) {
         self.inner.lock().closed = true;
         self.clear();
         self.filled.notify_one();
     }
 
-    /// True if the link has ended.
+    /// True if the link is closed.
     pub fn is_closed(&self) -> bool {
         self.inner.lock().closed
     }
@@ -80,7 +79,7 @@ impl SendQueue {
         self.inner.lock().bytes
     }
 
-    /// Waits for packets and moves all to `out`, in order. Returns false once the link is closed.
+    /// Waits for packets and drains them into `out`, in order. Returns false once the link is closed.
     pub async fn take(&self, out: &mut Vec<Bytes>) -> bool {
         loop {
             let filled = self.filled.notified();
@@ -104,34 +103,34 @@ impl SendQueue {
 mod tests {
     use super::*;
 
-    fn of(bytes: usize) -> Bytes {
+    fn packet_of_size(bytes: usize) -> Bytes {
         vec![0; bytes].into()
     }
 
     #[tokio::test]
-    async fn packets_leave_in_order_and_a_closed_queue_says_so() {
+    async fn queue_preserves_order_and_reports_closure() {
         let queue = SendQueue::default();
-        queue.push_gossip(of(1));
-        assert!(queue.push(of(2)));
+        queue.push_gossip(packet_of_size(1));
+        assert!(queue.push(packet_of_size(2)));
         let mut out = Vec::new();
         assert!(queue.take(&mut out).await);
         assert_eq!(out.iter().map(Bytes::len).collect::<Vec<_>>(), vec![1, 2]);
         assert_eq!(queue.bytes(), 0);
         queue.close();
         assert!(!queue.take(&mut out).await);
-        assert!(queue.push(of(1)) && queue.bytes() == 0, "nobody waits for it");
+        assert!(queue.push(packet_of_size(1)) && queue.bytes() == 0, "nobody waits for it");
     }
 
     #[test]
-    fn the_oldest_gossip_makes_room_and_a_message_without_room_is_refused() {
+    fn full_queue_drops_oldest_gossip_and_rejects_messages() {
         let queue = SendQueue::default();
         let half = BUS_QUEUE_BYTES_MAX / 2;
-        queue.push_gossip(of(1));
-        queue.push_gossip(of(half));
-        queue.push_gossip(of(half));
+        queue.push_gossip(packet_of_size(1));
+        queue.push_gossip(packet_of_size(half));
+        queue.push_gossip(packet_of_size(half));
         assert_eq!(queue.bytes(), 2 * half, "the oldest is gone");
-        assert!(!queue.push(of(1)));
+        assert!(!queue.push(packet_of_size(1)));
         queue.clear();
-        assert!(queue.push(of(2 * half)) && !queue.push(of(1)));
+        assert!(queue.push(packet_of_size(2 * half)) && !queue.push(packet_of_size(1)));
     }
 }

@@ -1,9 +1,9 @@
-//! Changes of `nodes.conf` about slots that begin to move, on their way to the disk.
+//! Tracks `nodes.conf` changes that start a slot migration, until they are on disk.
 //!
-//! `CLUSTER SETSLOT … IMPORTING` and `MIGRATING` are answered when the change was given to the operating
-//! system. If a crash loses the change, the slot stays with its old owner, and nothing was done yet. The
-//! driver of the bus syncs it at once. Two things wait for that: replies about moving slots
-//! (`server/barrier`), and the removal of keys that have moved.
+//! `CLUSTER SETSLOT … IMPORTING` and `MIGRATING` reply once the change is handed to the OS. If a crash loses
+//! it, the slot stays with its old owner and nothing has moved yet. The bus driver syncs it immediately. Two
+//! things wait for the sync: replies about migrating slots (`server/barrier`), and the removal of migrated
+//! keys.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::topology::nodes_conf::file::NodesConf;
 
-/// The progress of writing and syncing the texts of `nodes.conf`.
+/// Write and sync progress of `nodes.conf` revisions.
 pub struct UnsyncedChanges {
     written: AtomicU64,
     durable: watch::Sender<u64>,
@@ -26,54 +26,54 @@ impl Default for UnsyncedChanges {
 }
 
 impl UnsyncedChanges {
-    /// Updates the progress. This comes before anybody sees the new state.
+    /// Updates the progress. Called before the new state becomes visible.
     pub(super) fn publish(&self, nodes_conf: &NodesConf) {
-        self.written.store(nodes_conf.texts(), Ordering::Release);
+        self.written.store(nodes_conf.written_versions(), Ordering::Release);
         self.durable.send_if_modified(|durable| {
-            std::mem::replace(durable, nodes_conf.durable()) != nodes_conf.durable()
+            std::mem::replace(durable, nodes_conf.durable_versions()) != nodes_conf.durable_versions()
         });
         if nodes_conf.unsynced().is_some() {
             self.wanted.notify_one();
         }
     }
 
-    /// Waits until there is a text to sync.
-    pub(super) async fn wanted(&self) {
+    /// Waits until there is a revision to sync.
+    pub(super) async fn wait_for_unsynced(&self) {
         self.wanted.notified().await;
     }
 
-    /// The number of the text that this node's present state depends on, if it is not on disk yet.
+    /// The revision this node's current state depends on, if it is not on disk yet.
     pub fn latest(&self) -> Option<u64> {
         let written = self.written.load(Ordering::Acquire);
         (*self.durable.borrow() < written).then_some(written)
     }
 
-    /// Waits until this text or a later one is on disk.
+    /// Waits until this revision or a later one is on disk.
     ///
     /// # Errors
-    /// `timeout` has passed.
+    /// `timeout` elapsed.
     pub async fn wait_durable(&self, text: u64, timeout: Duration) -> Result<(), String> {
         let mut durable = self.durable.subscribe();
         // The sender lives as long as `self`.
         let durable = async { durable.wait_for(|durable| *durable >= text).await.map(drop).ok() };
         let durable = time::timeout(timeout, durable).await;
-        durable.map(drop).map_err(|_| "nodes.conf is not on the disk".to_owned())
+        durable.map(drop).map_err(|_| "nodes.conf is not synced to disk".to_owned())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_runtime::testing::{TempFolder, Wire, wait};
+    use rustidocs_runtime::testing::{TestDir, BlockingConnection, wait};
     use shared::slot::Slot;
 
     use super::*;
     use crate::bus::Bus;
-    use crate::config::Settings;
+    use crate::config::RawSettings;
     use crate::start::RunningNode;
 
     impl UnsyncedChanges {
-        /// Pretends that `nodes.conf` has a text that is not on disk, or then that it is.
-        fn pretend(&self, is_durable: bool) {
+        /// Simulates an unsynced `nodes.conf` revision, or the completion of its sync.
+        fn simulate_durability(&self, is_durable: bool) {
             self.written.store(u64::MAX, Ordering::Release);
             if is_durable {
                 self.durable.send_replace(u64::MAX);
@@ -81,29 +81,29 @@ mod tests {
         }
     }
 
-    /// A cluster node in this process, with its files.
-    struct Started {
+    /// An in-process cluster node and its files.
+    struct NodeFixture {
         running: RunningNode,
-        _folder: TempFolder,
+        _folder: TestDir,
     }
 
-    impl Started {
-        fn new(name: &str) -> Started {
-            let folder = TempFolder::new(name);
-            let mut settings = Settings::default();
+    impl NodeFixture {
+        fn new(name: &str) -> NodeFixture {
+            let folder = TestDir::new(name);
+            let mut settings = RawSettings::default();
             let dir = folder.path().display().to_string();
             let pairs = [("port", "0"), ("dir", &dir), ("io-threads", "1"), ("appendonly", "yes")];
             let more = [("cluster-enabled", "yes"), ("cluster-node-timeout", "1000")];
             pairs.iter().chain(&more).for_each(|(name, value)| settings.put(name, &[value]).unwrap());
-            Started { running: RunningNode::start(settings).unwrap(), _folder: folder }
+            NodeFixture { running: RunningNode::start(settings).unwrap(), _folder: folder }
         }
 
         fn bus(&self) -> &Bus {
             self.running.node().bus.as_ref().unwrap()
         }
 
-        fn wire(&self) -> Wire {
-            Wire::connect(self.running.node().port)
+        fn wire(&self) -> BlockingConnection {
+            BlockingConnection::connect(self.running.node().port)
         }
 
         fn port(&self) -> String {
@@ -111,23 +111,23 @@ mod tests {
         }
 
         fn is_up(&self) -> bool {
-            self.running.node().view.up()
+            self.running.node().view.is_up()
         }
     }
 
-    /// A node with all slots, and a second one to which a slot with a key is moving. Also returns that key's
-    /// slot.
-    fn moving() -> (Started, Started, String) {
-        let (source, target) = (Started::new("source"), Started::new("target"));
+    /// Starts a node that owns all slots, and a second that is importing a slot with one key. Also returns
+    /// that slot.
+    fn start_migration() -> (NodeFixture, NodeFixture, String) {
+        let (source, target) = (NodeFixture::new("source"), NodeFixture::new("target"));
         let (mut old, mut new) = (source.wire(), target.wire());
         assert!(old.call(&["CLUSTER", "ADDSLOTSRANGE", "0", "16383"]).is_ok());
         assert!(new.call(&["CLUSTER", "MEET", "127.0.0.1", &source.port()]).is_ok());
-        let knows = |node: &Started, other: &Started| node.bus().knows(other.bus().my_id());
+        let knows = |node: &NodeFixture, other: &NodeFixture| node.bus().is_member(other.bus().my_id());
         wait::until("they know each other", || {
             knows(&source, &target) && knows(&target, &source) && source.is_up() && target.is_up()
         });
         assert!(old.call(&["SET", "k", "1"]).is_ok());
-        let slot = Slot::of_key(b"k").to_string();
+        let slot = Slot::for_key(b"k").to_string();
         let (from, to) = (source.bus().my_id().to_string(), target.bus().my_id().to_string());
         assert!(new.call(&["CLUSTER", "SETSLOT", &slot, "IMPORTING", &from]).is_ok());
         assert!(old.call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to]).is_ok());
@@ -138,41 +138,41 @@ mod tests {
     }
 
     #[test]
-    fn replies_that_depend_on_a_move_wait_until_it_is_on_the_disk() {
-        let (source, target, slot) = moving();
-        source.bus().unsynced.pretend(false);
+    fn dependent_replies_wait_until_migration_is_durable() {
+        let (source, target, slot) = start_migration();
+        source.bus().unsynced.simulate_durability(false);
         let mut sent_away = source.wire();
         assert!(sent_away.try_call(&["GET", "{k}none"]).is_none(), "closed without ASK");
         let mut others = source.wire();
         assert!(others.call(&["GET", "elsewhere"]).is_null(), "other slots are served");
-        source.bus().unsynced.pretend(true);
+        source.bus().unsynced.simulate_durability(true);
         let asked = source.wire().call(&["GET", "{k}none"]);
         assert_eq!(asked.as_error().unwrap().code(), "ASK");
 
-        target.bus().unsynced.pretend(false);
+        target.bus().unsynced.simulate_durability(false);
         let mut asking = target.wire();
         assert!(asking.call(&["ASKING"]).is_ok());
         assert!(asking.try_call(&["SET", "{k}none", "2"]).is_none(), "closed without OK");
-        target.bus().unsynced.pretend(true);
+        target.bus().unsynced.simulate_durability(true);
         let mut asking = target.wire();
         assert!(asking.call(&["ASKING"]).is_ok());
         assert_eq!(asking.call(&["GET", "{k}none"]).as_str(), Some("2"), "slot {slot}");
     }
 
     #[test]
-    fn a_key_leaves_when_both_nodes_have_the_move_on_the_disk() {
-        let (source, target, slot) = moving();
+    fn key_moves_only_after_both_nodes_persist_migration() {
+        let (source, target, slot) = start_migration();
         let mut wire = source.wire();
         let port = target.port();
-        // Only the move that must fail has a short timeout. The others wait for a slow disk.
+        // Only the migration expected to fail has a short timeout. The others allow for a slow disk.
         let mut migrate = |takes: bool| {
             let timeout = if takes { "3000" } else { "300" };
             wire.call(&["MIGRATE", "127.0.0.1", &port, "k", "0", timeout, "REPLACE"])
         };
-        // The other node takes the key as soon as its own change is on disk. The move then waits for this
-        // node only.
+        // The other node accepts the key as soon as its own change is on disk. The migration then waits only
+        // for this node.
         for (node, takes) in [(&source, true), (&target, false)] {
-            node.bus().unsynced.pretend(false);
+            node.bus().unsynced.simulate_durability(false);
             let answer = migrate(takes);
             assert_eq!(answer.is_ok(), takes, "{answer}");
             let failed = answer.as_error().is_some_and(|error| error.code() == "IOERR");
@@ -181,7 +181,7 @@ mod tests {
             wait::until("it stays here", || {
                 counting.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(1)
             });
-            node.bus().unsynced.pretend(true);
+            node.bus().unsynced.simulate_durability(true);
             assert_eq!(source.wire().call(&["GET", "k"]).as_str(), Some("1"), "it is still here");
         }
         assert!(migrate(true).is_ok());

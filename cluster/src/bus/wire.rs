@@ -1,4 +1,4 @@
-//! Encoding of numbers, names and addresses in a packet. All numbers are big-endian.
+//! Wire encoding of numbers, IDs and addresses. All numbers are big-endian.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,20 +11,20 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::packet::BadPacket;
-use crate::topology::{Address, CopyId, Hostname, InSync, Shard, ShardId, Terms};
+use crate::topology::{Address, CopyId, Hostname, InSyncSet, Shard, ShardId, Terms};
 
-/// Added to the byte before an IP if the address has a port for TLS. Addresses without one have the form that
-/// they had before nodes knew TLS. So old and new nodes understand each other while a cluster is updated.
+/// Set in the byte before an IP if the address has a TLS port. Other addresses keep their pre-TLS encoding,
+/// so old and new nodes interoperate during a rolling upgrade.
 const WITH_TLS_PORT: u8 = 0x80;
 
-/// Reads the body of a packet from front to back. Missing or invalid fields are errors.
-pub(super) struct Reader<'p> {
+/// Reads a packet body sequentially. Missing or invalid fields are errors.
+pub(super) struct PacketReader<'p> {
     rest: &'p [u8],
 }
 
-impl<'p> Reader<'p> {
-    pub(super) fn new(body: &'p [u8]) -> Reader<'p> {
-        Reader { rest: body }
+impl<'p> PacketReader<'p> {
+    pub(super) fn new(body: &'p [u8]) -> PacketReader<'p> {
+        PacketReader { rest: body }
     }
 
     pub(super) fn take(&mut self, count: usize) -> Result<&'p [u8], BadPacket> {
@@ -50,7 +50,7 @@ impl<'p> Reader<'p> {
     pub(super) fn epoch(&mut self) -> Result<Epoch, BadPacket> {
         match u64::from_be_bytes(self.array()?) {
             epoch if epoch <= EPOCH_MAX => Ok(Epoch(epoch)),
-            _ => Err(BadPacket::Value("an epoch beyond all use")),
+            _ => Err(BadPacket::Value("an out-of-range epoch")),
         }
     }
 
@@ -58,7 +58,7 @@ impl<'p> Reader<'p> {
         match self.u8()? {
             0 => Ok(false),
             1 => Ok(true),
-            _ => Err(BadPacket::Value("a truth value that is neither 0 nor 1")),
+            _ => Err(BadPacket::Value("a boolean that is neither 0 nor 1")),
         }
     }
 
@@ -82,32 +82,32 @@ impl<'p> Reader<'p> {
         Ok(StoreId::from_bytes(self.array()?))
     }
 
-    pub(super) fn in_sync(&mut self) -> Result<InSync, BadPacket> {
+    pub(super) fn in_sync(&mut self) -> Result<InSyncSet, BadPacket> {
         let (term, version) = (self.epoch()?, self.u64()?);
         let count = usize::from(self.u8()?);
         if count > IN_SYNC_COPIES_MAX {
-            return Err(BadPacket::Value("more copies than an in-sync set has"));
+            return Err(BadPacket::Value("too many copies for an in-sync set"));
         }
         let mut copies = BTreeSet::new();
         for _ in 0..count {
             let copy = CopyId { node: self.node_id()?, store: self.store()? };
             if copies.last().is_some_and(|last| *last >= copy) {
-                return Err(BadPacket::Value("copies that are not in order"));
+                return Err(BadPacket::Value("unsorted copies"));
             }
             copies.insert(copy);
         }
-        Ok(InSync { term, version, copies })
+        Ok(InSyncSet { term, version, copies })
     }
 
-    /// The number of items in a list. No list has more items than a cluster has nodes.
+    /// Reads a list length, which cannot exceed the maximum cluster size.
     pub(super) fn count(&mut self) -> Result<usize, BadPacket> {
         match usize::from(self.u16()?) {
             count if count <= CLUSTER_NODES_MAX => Ok(count),
-            _ => Err(BadPacket::Value("more of something than nodes")),
+            _ => Err(BadPacket::Value("a count above the node limit")),
         }
     }
 
-    /// A map with facts about nodes or shards, ordered by their names.
+    /// Reads a map keyed and sorted by node or shard ID.
     fn map<K: Ord, V>(
         &mut self,
         key: impl Fn(NodeId) -> K,
@@ -117,7 +117,7 @@ impl<'p> Reader<'p> {
         for _ in 0..self.count()? {
             let key = key(self.node_id()?);
             if map.last_key_value().is_some_and(|(last, _)| *last >= key) {
-                return Err(BadPacket::Value("names that are not in order"));
+                return Err(BadPacket::Value("unsorted names"));
             }
             map.insert(key, value(self)?);
         }
@@ -125,21 +125,21 @@ impl<'p> Reader<'p> {
     }
 
     pub(super) fn terms(&mut self) -> Result<Terms, BadPacket> {
-        self.map(ShardId, Reader::epoch)
+        self.map(ShardId, PacketReader::epoch)
     }
 
     pub(super) fn known_shards(&mut self) -> Result<BTreeMap<ShardId, Shard>, BadPacket> {
         self.map(ShardId, |reader| {
             Ok(Shard {
                 term: reader.epoch()?,
-                votes: reader.map(|candidate| candidate, Reader::epoch)?,
+                votes: reader.map(|candidate| candidate, PacketReader::epoch)?,
                 recorded: if reader.flag()? { Some(reader.in_sync()?) } else { None },
             })
         })
     }
 
     pub(super) fn slot(&mut self) -> Result<Slot, BadPacket> {
-        Slot::new(self.u16()?).ok_or(BadPacket::Value("a slot that there is none of"))
+        Slot::new(self.u16()?).ok_or(BadPacket::Value("an out-of-range slot"))
     }
 
     pub(super) fn slots(&mut self) -> Result<SlotSet, BadPacket> {
@@ -152,13 +152,13 @@ impl<'p> Reader<'p> {
             0 => None,
             4 => Some(IpAddr::from(self.array::<4>()?)),
             6 => Some(IpAddr::from(self.array::<16>()?)),
-            _ => return Err(BadPacket::Value("an IP of no known version")),
+            _ => return Err(BadPacket::Value("an unknown IP version")),
         };
         let port = self.u16()?;
         let tls_port = match kind & WITH_TLS_PORT {
             0 => 0,
             _ => match self.u16()? {
-                0 => return Err(BadPacket::Value("a port for TLS that is none")),
+                0 => return Err(BadPacket::Value("an invalid TLS port")),
                 port => port,
             },
         };
@@ -168,16 +168,16 @@ impl<'p> Reader<'p> {
     pub(super) fn hostname(&mut self) -> Result<Hostname, BadPacket> {
         let length = usize::from(self.u8()?);
         let name = std::str::from_utf8(self.take(length)?).ok().and_then(|name| name.parse().ok());
-        name.ok_or(BadPacket::Value("a hostname that is none"))
+        name.ok_or(BadPacket::Value("an invalid hostname"))
     }
 
-    /// All remaining bytes, for a body without a fixed end.
+    /// All remaining bytes, for a variable-length body.
     pub(super) fn rest(self) -> &'p [u8] {
         self.rest
     }
 
-    /// Ends the reading. Returns an error if there are more bytes.
-    pub(super) fn end(self) -> Result<(), BadPacket> {
+    /// Finishes reading. Fails if there are trailing bytes.
+    pub(super) fn finish(self) -> Result<(), BadPacket> {
         if self.rest.is_empty() { Ok(()) } else { Err(BadPacket::Long) }
     }
 }
@@ -204,7 +204,7 @@ pub(super) fn put_address(out: &mut Vec<u8>, address: Address) {
 
 pub(super) fn put_hostname(out: &mut Vec<u8>, hostname: &Hostname) {
     let name = hostname.get().unwrap_or_default();
-    // No longer name exists.
+    // Hostnames are never too long for this.
     out.push(u8::try_from(name.len()).unwrap_or_default());
     out.extend_from_slice(name.as_bytes());
 }
@@ -213,10 +213,10 @@ pub(super) fn put_shard(out: &mut Vec<u8>, shard: ShardId) {
     out.extend_from_slice(shard.0.as_bytes());
 }
 
-pub(super) fn put_in_sync(out: &mut Vec<u8>, set: &InSync) {
+pub(super) fn put_in_sync(out: &mut Vec<u8>, set: &InSyncSet) {
     put_epoch(out, set.term);
     out.extend_from_slice(&set.version.to_be_bytes());
-    // A primary never names more copies than this.
+    // A primary never lists more copies than this.
     out.push(u8::try_from(set.copies.len().min(IN_SYNC_COPIES_MAX)).unwrap_or(u8::MAX));
     for copy in set.copies.iter().take(IN_SYNC_COPIES_MAX) {
         out.extend_from_slice(copy.node.as_bytes());
@@ -234,7 +234,7 @@ fn put_map<K: Copy, V>(
     name: impl Fn(K) -> NodeId,
     put: impl Fn(&mut Vec<u8>, &V),
 ) {
-    // A cluster has no more nodes than this, and no more shards than nodes. So the count fits.
+    // A cluster has at most this many nodes, and no more shards than nodes, so the count fits.
     let count = u16::try_from(map.len().min(CLUSTER_NODES_MAX)).unwrap_or(u16::MAX);
     out.extend_from_slice(&count.to_be_bytes());
     for (&key, value) in map.iter().take(usize::from(count)) {

@@ -1,10 +1,10 @@
-//! The arguments of one request, as ranges of the buffer in which it arrived.
+//! Request arguments, as ranges into the receive buffer.
 
 use std::ops::{Index, Range};
 
 use super::{CommandError, float};
 
-/// The arguments of a request, with the name of the command first. Cheap to copy.
+/// A request's arguments, starting with the command name. Cheap to copy.
 #[derive(Clone, Copy)]
 pub struct Args<'a> {
     buffer: &'a [u8],
@@ -13,49 +13,49 @@ pub struct Args<'a> {
 }
 
 impl<'a> Args<'a> {
-    /// Creates arguments from ranges of `buffer`. `raw` is the whole request if it came as a RESP array,
-    /// which goes to the log unchanged. It is empty for an inline request.
+    /// Creates arguments from ranges of `buffer`. For a RESP array, `raw` is the full request, which is
+    /// logged verbatim. For an inline request, it is empty.
     pub fn new(buffer: &'a [u8], words: &'a [Range<usize>], raw: &'a [u8]) -> Args<'a> {
         Args { buffer, words, raw }
     }
 
-    /// Returns the number of arguments, the name included.
+    /// Returns the number of arguments, including the name.
     #[inline]
-    #[allow(clippy::len_without_is_empty, reason = "a request has at least its name")]
+    #[allow(clippy::len_without_is_empty, reason = "a request always has a command name")]
     pub fn len(&self) -> usize {
         self.words.len()
     }
 
-    /// Returns the argument with this index. It lives as long as the request.
+    /// Returns the argument at `index`. It lives as long as the request.
     #[inline]
     pub fn at(&self, index: usize) -> &'a [u8] {
         &self.buffer[self.words[index].clone()]
     }
 
-    /// Returns the argument with this index, if there is one.
+    /// Returns the argument at `index`, if any.
     #[inline]
     pub fn get(&self, index: usize) -> Option<&'a [u8]> {
         self.words.get(index).map(|word| &self.buffer[word.clone()])
     }
 
-    /// Returns the arguments from this index on.
+    /// Returns the arguments starting at `first`.
     pub fn from(&self, first: usize) -> impl ExactSizeIterator<Item = &'a [u8]> + Clone + 'a {
         let (buffer, words) = (self.buffer, self.words);
         words[first.min(words.len())..].iter().map(move |word| &buffer[word.clone()])
     }
 
-    /// Returns the request that begins with the argument at this index.
+    /// Returns the subrequest starting at argument `first`.
     pub fn after(&self, first: usize) -> Args<'a> {
         Args { buffer: self.buffer, words: &self.words[first.min(self.words.len())..], raw: &[] }
     }
 
-    /// Returns true if the argument with this index is `word`, in upper or lower case. False beyond the end.
+    /// Returns true if the argument at `index` equals `word`, ignoring case. False if out of range.
     #[inline]
     pub fn is(&self, index: usize, word: &str) -> bool {
         self.get(index).is_some_and(|w| w.eq_ignore_ascii_case(word.as_bytes()))
     }
 
-    /// Parses the argument with this index as an integer, as strictly as Redis.
+    /// Parses the argument at `index` as an integer, as strictly as Redis.
     ///
     /// # Errors
     ///
@@ -64,7 +64,7 @@ impl<'a> Args<'a> {
         self.get(index).and_then(parse_int).ok_or(CommandError::NotAnInteger)
     }
 
-    /// Parses the argument with this index as a float. `inf` and `-inf` are allowed.
+    /// Parses the argument at `index` as a float. `inf` and `-inf` are allowed.
     ///
     /// # Errors
     ///
@@ -74,7 +74,7 @@ impl<'a> Args<'a> {
         self.get(index).and_then(float::parse).ok_or(CommandError::NotAFloat)
     }
 
-    /// Returns the whole request as it came, or nothing if it was inline.
+    /// Returns the request as received, or an empty slice if it was inline.
     pub(crate) fn raw(&self) -> &'a [u8] {
         self.raw
     }
@@ -112,19 +112,19 @@ pub fn parse_int(text: &[u8]) -> Option<i64> {
 
 /// A request that outlives its buffer: queued by MULTI, or waiting in a blocking command.
 #[derive(Debug, Clone)]
-pub struct Request {
+pub struct OwnedRequest {
     bytes: Box<[u8]>,
     words: Box<[Range<usize>]>,
 }
 
-impl Request {
+impl OwnedRequest {
     /// Copies these arguments into one RESP array.
-    pub fn copy(args: &Args<'_>) -> Request {
-        Request::of(args.from(0))
+    pub fn copy(args: &Args<'_>) -> OwnedRequest {
+        OwnedRequest::from_words(args.from(0))
     }
 
     /// Creates a request from these arguments.
-    pub fn of<'w>(words: impl ExactSizeIterator<Item = &'w [u8]>) -> Request {
+    pub fn from_words<'w>(words: impl ExactSizeIterator<Item = &'w [u8]>) -> OwnedRequest {
         let mut bytes = Vec::new();
         let mut ranges = Vec::with_capacity(words.len());
         shared::resp::write::array(&mut bytes, words.len());
@@ -133,7 +133,7 @@ impl Request {
             let end = bytes.len() - 2;
             ranges.push(end - word.len()..end);
         }
-        Request { bytes: bytes.into(), words: ranges.into() }
+        OwnedRequest { bytes: bytes.into(), words: ranges.into() }
     }
 
     /// Returns the arguments.
@@ -141,12 +141,12 @@ impl Request {
         Args::new(&self.bytes, &self.words, &self.bytes)
     }
 
-    /// The bytes, and the positions of the words in them.
+    /// The bytes and the argument ranges within them.
     pub fn into_parts(self) -> (Box<[u8]>, Box<[Range<usize>]>) {
         (self.bytes, self.words)
     }
 
-    /// Returns the memory of the request, bytes.
+    /// Returns the request's memory usage in bytes.
     pub fn memory(&self) -> usize {
         self.bytes.len() + size_of_val(&*self.words)
     }
@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn integers_are_read_as_strictly_as_redis_does() {
+    fn parses_integers_as_strictly_as_redis() {
         for (text, value) in [
             ("0", Some(0)),
             ("-1", Some(-1)),
@@ -177,8 +177,8 @@ mod tests {
     }
 
     #[test]
-    fn a_kept_request_has_the_same_words() {
-        let request = Request::of([&b"SET"[..], b"", b"v\r\n"].into_iter());
+    fn copied_request_has_same_arguments() {
+        let request = OwnedRequest::from_words([&b"SET"[..], b"", b"v\r\n"].into_iter());
         let args = request.args();
         assert_eq!((args.len(), &args[0], &args[1], &args[2]), (3, &b"SET"[..], &b""[..], &b"v\r\n"[..]));
         assert_eq!(args.raw(), b"*3\r\n$3\r\nSET\r\n$0\r\n\r\n$3\r\nv\r\n\r\n");

@@ -1,4 +1,4 @@
-//! The time and the settings that depend on it, as a command sees them.
+//! A command's view of the current time and related settings.
 
 use rustidocs_runtime::rng::Rng;
 
@@ -7,32 +7,32 @@ use crate::config::notify::Classes;
 use crate::config::validated::EvictBy;
 use crate::keyspace::clock::{self, Lfu};
 use crate::keyspace::database::Database;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::sieve::UNVISITED;
 use crate::keyspace::tracking::NO_CLIENT;
 
-/// Clock of one batch of requests. All commands that arrived together share one reading.
+/// The clock for a request batch. Commands that arrive together share one reading.
 #[derive(Debug, Clone, Copy)]
 pub struct Clock {
     /// Unix milliseconds.
     pub now_ms: u64,
-    /// Settings of LFU, if the eviction policy uses it.
+    /// LFU settings, if the eviction policy is LFU.
     pub lfu: Option<Lfu>,
     /// True if the eviction policy is SIEVE.
     pub sieve: bool,
-    /// True if access by this client does not count as use (CLIENT NO-TOUCH).
+    /// True if this client's accesses do not touch keys (CLIENT NO-TOUCH).
     pub no_touch: bool,
-    /// Keyspace events that are published.
+    /// Enabled keyspace events.
     pub notify: Classes,
-    /// True if expired keys are hidden and not removed. So it is on a replica, whose primary removes them.
+    /// True if expired keys are hidden rather than removed, as on a replica, whose primary removes them.
     pub keeps_expired: bool,
-    /// One command in this many is counted for hot keys; 0 means none.
+    /// One in this many commands is sampled for hot keys; 0 disables sampling.
     pub hot_keys_ratio: u32,
-    /// Length from which new strings are compressed, bytes.
+    /// Minimum size at which new strings are compressed, in bytes.
     pub compress_from_bytes: usize,
-    /// The id of the client.
+    /// The client ID.
     pub client: u64,
-    /// The database of the client.
+    /// The client's selected database.
     pub database: Database,
     /// Number of databases.
     pub databases: u16,
@@ -41,7 +41,7 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Creates the clock of this moment.
+    /// Creates a clock for the given time.
     #[inline]
     pub fn at(now_ms: u64, config: &Config) -> Clock {
         let lfu = (config.maxmemory_policy.by == EvictBy::Lfu)
@@ -62,7 +62,7 @@ impl Clock {
         }
     }
 
-    /// Returns the access clock of a key that is created now.
+    /// Returns the initial access clock for a new key.
     #[inline]
     pub fn new_key(&self) -> u32 {
         match self.lfu {
@@ -72,15 +72,15 @@ impl Clock {
         }
     }
 
-    /// Records the use of a key.
+    /// Records a key access.
     #[inline]
-    pub fn touch(&self, entry: &mut Entry, rng: &mut Rng) {
+    pub fn touch(&self, entry: &mut KeyEntry, rng: &mut Rng) {
         if self.no_touch {
             return;
         }
         let clock = match self.lfu {
             None => clock::lru(self.now_ms),
-            Some(lfu) => lfu.used(entry.clock(), self.now_ms, rng),
+            Some(lfu) => lfu.after_access(entry.clock(), self.now_ms, rng),
         };
         entry.set_clock(clock);
     }

@@ -1,5 +1,4 @@
-//! Shared parts of the commands on collections: options of SCAN commands, random members, ranges of indices,
-//! counted keys.
+//! Helpers for collection commands: SCAN options, random members, index ranges and counted key lists.
 
 use super::{Args, CommandError, Reply};
 use crate::glob;
@@ -9,22 +8,22 @@ use shared::limits::{COLLECTION_ENTRIES_MAX, RANDOM_MEMBERS_MAX};
 use std::cell::RefCell;
 use std::ops::Range;
 
-/// Error for a count of members that is not positive.
+/// Error for a non-positive member count.
 pub const MUST_BE_POSITIVE: &str = "ERR value is out of range, must be positive";
 
-/// Options of HSCAN, SSCAN and ZSCAN.
+/// Options for HSCAN, SSCAN and ZSCAN.
 #[derive(Debug, Clone, Copy)]
 pub struct ScanOptions<'a> {
     pattern: Option<&'a [u8]>,
-    /// Number of entries to look at.
+    /// Number of entries to examine.
     pub count: usize,
-    /// True if the reply has no values or scores.
+    /// True if the reply omits values or scores.
     pub only_names: bool,
 }
 
 impl<'a> ScanOptions<'a> {
-    /// Parses `[MATCH pattern] [COUNT count]` from the argument at `first` on. `only_names` is the option
-    /// that leaves out values or scores, if the command has one.
+    /// Parses `[MATCH pattern] [COUNT count]` starting at argument `first`. `only_names` is the option that
+    /// omits values or scores, if the command has one.
     ///
     /// # Errors
     ///
@@ -59,12 +58,12 @@ impl<'a> ScanOptions<'a> {
     }
 
     /// Returns true if an entry with this name matches the pattern.
-    pub fn takes(&self, name: &[u8]) -> bool {
+    pub fn matches(&self, name: &[u8]) -> bool {
         self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
     }
 }
 
-/// Parses the cursor of a SCAN command.
+/// Parses a SCAN cursor.
 ///
 /// # Errors
 ///
@@ -74,7 +73,7 @@ pub fn cursor(args: Args<'_>, at: usize) -> Result<u64, CommandError> {
     text.and_then(|text| text.parse().ok()).ok_or(CommandError::text("ERR invalid cursor"))
 }
 
-/// Writes the reply of a SCAN command: the next cursor and the entries.
+/// Writes a SCAN reply: the next cursor and the entries.
 pub fn scan_reply(reply: &mut Reply<'_>, cursor: u64, found: &Packed) {
     reply.array(2);
     reply.bulk(cursor.to_string().as_bytes());
@@ -82,12 +81,12 @@ pub fn scan_reply(reply: &mut Reply<'_>, cursor: u64, found: &Packed) {
     found.iter().for_each(|entry| reply.bulk(entry));
 }
 
-/// Writes the reply of a SCAN command for a key that does not exist.
-pub fn scan_nothing(reply: &mut Reply<'_>) {
+/// Writes the SCAN reply for a missing key.
+pub fn empty_scan_reply(reply: &mut Reply<'_>) {
     scan_reply(reply, 0, &Packed::new());
 }
 
-/// Returns the valid indices from `start` to `end`, both included. Negative numbers count from the end.
+/// Returns the valid indices from `start` to `end`, inclusive. Negative numbers count from the end.
 pub fn index_range(start: i64, end: i64, len: usize) -> Range<usize> {
     let len_signed = i64::try_from(len).unwrap_or(i64::MAX);
     let absolute = |index: i64| if index < 0 { index.saturating_add(len_signed) } else { index };
@@ -96,19 +95,18 @@ pub fn index_range(start: i64, end: i64, len: usize) -> Range<usize> {
     if first >= behind { 0..0 } else { first..behind }
 }
 
-/// Converts an index that may count from the end to one from the front. Returns `None` if it is before the
-/// first element.
+/// Converts a possibly negative index to an absolute one. Returns `None` if it is before the first element.
 pub fn absolute_index(index: i64, len: usize) -> Option<usize> {
     let len = i64::try_from(len).unwrap_or(i64::MAX);
     usize::try_from(if index < 0 { index.saturating_add(len) } else { index }).ok()
 }
 
-/// Number of random members that a command wants, with or without repetition.
+/// Number of random members requested, with or without replacement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sample {
-    /// This many, each at most once.
+    /// Sample without replacement.
     Distinct(usize),
-    /// This many, each drawn from all members.
+    /// Sample with replacement.
     Repeated(usize),
 }
 
@@ -129,7 +127,7 @@ impl Sample {
         Ok(if count < 0 { Sample::Repeated(size) } else { Sample::Distinct(size) })
     }
 
-    /// Returns random indices below `len`: as many as requested, or as there are.
+    /// Returns the requested number of random indices below `len`, or as many as exist.
     ///
     /// # Errors
     ///
@@ -177,8 +175,8 @@ fn distinct_below(len: usize, count: usize) -> Vec<usize> {
 ///
 /// # Errors
 ///
-/// It would have more entries than its index can number.
-pub fn room(len: usize, more: usize) -> Result<(), CommandError> {
+/// The entry count would overflow the collection's index.
+pub fn check_capacity(len: usize, more: usize) -> Result<(), CommandError> {
     if len.saturating_add(more) > COLLECTION_ENTRIES_MAX {
         return Err(CommandError::text("ERR the value would hold too many entries"));
     }
@@ -198,28 +196,28 @@ pub fn counted_keys(args: Args<'_>, at: usize, too_many: CommandError) -> Result
     if count > args.len() - first { Err(too_many) } else { Ok(first..first + count) }
 }
 
-/// Parses the argument at `at` as a number above 0.
+/// Parses the argument at `at` as a positive integer.
 ///
 /// # Errors
 ///
-/// An error with this `text` if the argument is anything else.
+/// Fails with `text` for any other argument.
 pub fn positive(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number =
         args.int(at).ok().and_then(|number| usize::try_from(number).ok()).filter(|number| *number > 0);
     number.ok_or(CommandError::text(text))
 }
 
-/// Parses the argument at `at` as a number that is not negative.
+/// Parses the argument at `at` as a non-negative integer.
 ///
 /// # Errors
 ///
-/// An error with this `text` if the argument is anything else.
-pub fn not_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
+/// Fails with `text` for any other argument.
+pub fn non_negative(args: Args<'_>, at: usize, text: &'static str) -> Result<usize, CommandError> {
     let number = args.int(at).ok().and_then(|number| usize::try_from(number).ok());
     number.ok_or(CommandError::text(text))
 }
 
-/// Parses the timeout of a blocking command, in seconds with a fraction. `None` means no timeout.
+/// Parses a blocking command's timeout, in fractional seconds. `None` means no timeout.
 ///
 /// # Errors
 ///
@@ -242,7 +240,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn index_ranges_are_those_of_lrange() {
+    fn index_ranges_match_lrange() {
         for (start, end, len, expected) in [
             (0, -1, 5, 0..5),
             (-3, -2, 5, 2..4),
@@ -259,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn distinct_samples_are_distinct_and_as_many_as_asked_for() {
+    fn distinct_samples_have_requested_size_and_no_duplicates() {
         for count in [0, 1, 5, 99, 100, 1_000] {
             let indices = Sample::Distinct(count).indices(100).unwrap();
             assert_eq!(indices.len(), count.min(100));

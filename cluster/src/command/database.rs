@@ -1,12 +1,12 @@
-//! Requests in numbered databases: their keys as clients name them, and as they are stored.
+//! Translation between client key names and stored keys in numbered databases.
 
 use std::borrow::Cow;
 
-use super::{Args, CommandError, CommandSpec, KeySpec, Request, flag};
+use super::{Args, CommandError, CommandSpec, KeySpec, OwnedRequest, flag};
 use crate::keyspace::database::Database;
 
 impl Database {
-    /// Parses the argument with this index as the number of one of `count` databases.
+    /// Parses the argument at `index` as a database number below `count`.
     ///
     /// # Errors
     ///
@@ -18,35 +18,35 @@ impl Database {
         database.ok_or(CommandError::text("ERR DB index is out of range"))
     }
 
-    /// Returns the request of a client in this database with stored keys in place of their names, or `None`
-    /// if these are the same. Sharded channels belong to no database.
+    /// Rewrites a request in this database to use stored keys. Returns `None` if nothing changes. Sharded
+    /// channels belong to no database.
     #[inline]
-    pub fn stored_request(self, spec: &CommandSpec, args: &Args<'_>) -> Option<Request> {
+    pub fn stored_request(self, spec: &CommandSpec, args: &Args<'_>) -> Option<OwnedRequest> {
         if let KeySpec::Span { first: 1, last: 1, .. } = spec.keys
-            && args.get(1).is_none_or(|name| self.stores_as_named(name))
+            && args.get(1).is_none_or(|name| self.is_stored_unprefixed(name))
         {
             return None;
         }
-        with_keys(spec, args, &|name| self.stored(name))
+        map_keys(spec, args, &|name| self.stored_key(name))
     }
 
-    /// Returns a request with stored keys as its client has sent it, or `None` if that is the same.
-    pub fn named_request(spec: &CommandSpec, args: &Args<'_>) -> Option<Request> {
-        with_keys(spec, args, &|stored| Database::split(stored).1.into())
+    /// Restores the client's key names in a request with stored keys. Returns `None` if nothing changes.
+    pub fn original_request(spec: &CommandSpec, args: &Args<'_>) -> Option<OwnedRequest> {
+        map_keys(spec, args, &|stored| Database::split(stored).1.into())
     }
 }
 
-/// Returns the request with a prefix added to each key or taken from it, or `None` if no key changes.
-fn with_keys<'a>(
+/// Adds or strips a prefix on each key in the request. Returns `None` if no key changes.
+fn map_keys<'a>(
     spec: &CommandSpec,
     args: &Args<'a>,
     change: &dyn Fn(&'a [u8]) -> Cow<'a, [u8]>,
-) -> Option<Request> {
+) -> Option<OwnedRequest> {
     if spec.has(flag::CHANNEL_KEYS) {
         return None;
     }
     let mut words: Vec<Cow<'a, [u8]>> = Vec::new();
-    spec.keys.each(args, &mut |index| {
+    spec.keys.for_each_key(args, &mut |index| {
         let key = change(args.at(index));
         if key.len() != args.at(index).len() {
             if words.is_empty() {
@@ -55,5 +55,5 @@ fn with_keys<'a>(
             words[index] = key;
         }
     });
-    (!words.is_empty()).then(|| Request::of(words.iter().map(|word| &**word)))
+    (!words.is_empty()).then(|| OwnedRequest::from_words(words.iter().map(|word| &**word)))
 }

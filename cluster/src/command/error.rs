@@ -1,4 +1,4 @@
-//! Error replies of commands, in Redis's exact words.
+//! Command error replies, worded exactly as in Redis.
 
 use std::borrow::Cow;
 
@@ -9,7 +9,7 @@ use crate::topology::Address;
 /// An error reply. `Display` returns the text after the `-`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
-    /// The command does not work on the type of this key.
+    /// The key holds the wrong type for this command.
     #[error("WRONGTYPE Operation against a key holding the wrong kind of value")]
     WrongType,
     /// An argument or a stored value is not a 64-bit integer.
@@ -18,45 +18,45 @@ pub enum CommandError {
     /// An argument or a stored value is not a float.
     #[error("ERR value is not a valid float")]
     NotAFloat,
-    /// Options are unknown, or do not work together.
+    /// Unknown or conflicting options.
     #[error("ERR syntax error")]
     Syntax,
     /// The key does not exist.
     #[error("ERR no such key")]
     NoSuchKey,
-    /// An index is beyond the end.
+    /// An index is out of range.
     #[error("ERR index out of range")]
     IndexOutOfRange,
-    /// The command has too few or too many arguments. Contains its name (`config|get` for a subcommand).
+    /// Wrong number of arguments. Contains the command name (`config|get` for a subcommand).
     #[error("ERR wrong number of arguments for '{0}' command")]
     Arity(String),
-    /// No command has this name. Contains the whole error text.
+    /// Unknown command. Contains the full error message.
     #[error("{0}")]
     Unknown(String),
-    /// A string would be longer than allowed.
+    /// A string would exceed the maximum length.
     #[error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")]
     StringTooLong,
-    /// A deadline is out of range. Contains the name of the command.
+    /// An expiry is out of range. Contains the command name.
     #[error("ERR invalid expire time in '{0}' command")]
     InvalidExpire(&'static str),
-    /// Memory has reached `maxmemory`, and nothing may be evicted.
+    /// Memory has reached `maxmemory`, and nothing can be evicted.
     #[error("OOM command not allowed when used memory > 'maxmemory'.")]
     OutOfMemory,
     /// The client has not authenticated.
     #[error("NOAUTH Authentication required.")]
     NoAuth,
-    /// A RESP2 client with subscriptions may not run this command.
+    /// A subscribed RESP2 client cannot run this command.
     #[error(
         "ERR Can't execute '{0}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
     )]
     WhileSubscribed(&'static str),
-    /// The keys of one command are in several slots.
+    /// The command's keys span multiple slots.
     #[error("CROSSSLOT Keys in request don't hash to the same slot")]
     CrossSlot,
-    /// Writes are refused after a failed write or fsync of the log.
+    /// Writes are rejected after a failed log write or fsync.
     #[error("MISCONF Errors writing to the AOF file: {0}")]
     Misconfigured(String),
-    /// The node is still receiving the data that it will serve.
+    /// The node is still loading its dataset.
     #[error("LOADING Redis is loading the dataset in memory")]
     Loading,
     /// Fewer replicas are connected than `min-replicas-to-write`.
@@ -65,28 +65,28 @@ pub enum CommandError {
     /// The node is a replica.
     #[error("READONLY You can't write against a read only replica.")]
     ReadOnly,
-    /// The slot is changing its owner, or a key of it is being sent to another node. The request waits until
-    /// this has ended. The client gets the error only if it takes too long.
-    #[error("TRYAGAIN Slot {0} is changing hands")]
+    /// The slot is changing owners, or one of its keys is being migrated. The request waits for this to
+    /// finish; the client only sees the error on timeout.
+    #[error("TRYAGAIN Slot {0} is being migrated")]
     InTransfer(Slot),
     /// Another node serves the slot.
     #[error("MOVED {0} {host}:{port}", host = .1.host(), port = .1.port)]
     Moved(Slot, Address),
-    /// The key must be requested from the node to which the slot is moving.
+    /// The key must be requested from the node importing the slot.
     #[error("ASK {0} {host}:{port}", host = .1.host(), port = .1.port)]
     Ask(Slot, Address),
-    /// Any other error, with the code first: `ERR …`.
+    /// Any other error, starting with its code: `ERR …`.
     #[error("{0}")]
     Text(Cow<'static, str>),
 }
 
 impl CommandError {
-    /// Creates an error with a fixed text, which begins with the code.
+    /// Creates an error from a static message that starts with the code.
     pub const fn text(text: &'static str) -> CommandError {
         CommandError::Text(Cow::Borrowed(text))
     }
 
-    /// Creates an error with a composed text, which begins with the code.
+    /// Creates an error from an owned message that starts with the code.
     pub fn owned(text: String) -> CommandError {
         CommandError::Text(Cow::Owned(text))
     }
@@ -100,8 +100,8 @@ impl CommandError {
         ))
     }
 
-    /// Returns true if the command was not run because its slot or the role of the node is changing, or is
-    /// not what the client expected. The client may try again, here or on another node.
+    /// Returns true if the command did not run because its slot or the node's role is changing, or is not
+    /// what the client expected. The client can retry here or on another node.
     pub fn is_redirection(&self) -> bool {
         match self {
             CommandError::Moved(..) | CommandError::Ask(..) => true,
@@ -111,7 +111,7 @@ impl CommandError {
         }
     }
 
-    /// Returns the code, which is the first word. Clients read it, and INFO counts it.
+    /// Returns the error code (the first word), which clients parse and INFO counts.
     pub fn code(&self) -> String {
         self.to_string().split(' ').next().unwrap_or_default().to_owned()
     }

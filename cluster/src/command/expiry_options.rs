@@ -1,38 +1,38 @@
-//! The options of MSETEX, HSETEX and HGETEX: conditions, and what becomes of deadlines.
+//! Condition and expiry options for MSETEX, HSETEX and HGETEX.
 
 use std::ops::Range;
 
-use super::deadline::TimeForm;
+use super::expiry_format::ExpiryFormat;
 use super::{Args, CommandError};
 
-/// The option that decides about deadlines.
+/// An expiry option.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expiry {
     /// `KEEPTTL`
     Keep,
     /// `PERSIST`
     Persist,
-    /// `EX`, `PX`, `EXAT` or `PXAT`, with the index of its number.
-    Time(TimeForm, usize),
+    /// `EX`, `PX`, `EXAT` or `PXAT`, with the index of its value.
+    Time(ExpiryFormat, usize),
 }
 
-/// Options that were given. Each may be repeated, and the last time counts.
+/// Parsed options. If an option is repeated, the last one wins.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct ExpiryOptions {
     /// True for `XX`, false for `NX`.
     pub key_exists: Option<bool>,
     /// True for `FXX`, false for `FNX`.
     pub fields_exist: Option<bool>,
-    /// The option about deadlines.
+    /// The expiry option.
     pub expiry: Option<Expiry>,
 }
 
 impl ExpiryOptions {
-    /// Adds the options at these indices. `flags` are the words that the command takes besides times.
+    /// Parses the options at these indices. `flags` lists the non-time options the command accepts.
     ///
     /// # Errors
     ///
-    /// [`CommandError::Syntax`] if an option is unknown, lacks its number, or contradicts another.
+    /// [`CommandError::Syntax`] if an option is unknown, lacks its value, or conflicts with another.
     pub fn add(
         &mut self,
         args: &Args<'_>,
@@ -41,13 +41,13 @@ impl ExpiryOptions {
     ) -> Result<(), CommandError> {
         while let Some(at) = indices.next() {
             let agrees = match flags.iter().copied().find(|flag| args.is(at, flag)) {
-                Some(flag @ ("nx" | "xx")) => choose(&mut self.key_exists, flag == "xx"),
-                Some(flag @ ("fnx" | "fxx")) => choose(&mut self.fields_exist, flag == "fxx"),
-                Some("keepttl") => choose(&mut self.expiry, Expiry::Keep),
-                Some("persist") => choose(&mut self.expiry, Expiry::Persist),
+                Some(flag @ ("nx" | "xx")) => set_exclusive(&mut self.key_exists, flag == "xx"),
+                Some(flag @ ("fnx" | "fxx")) => set_exclusive(&mut self.fields_exist, flag == "fxx"),
+                Some("keepttl") => set_exclusive(&mut self.expiry, Expiry::Keep),
+                Some("persist") => set_exclusive(&mut self.expiry, Expiry::Persist),
                 _ => {
                     let (form, number) =
-                        TimeForm::of_option(args, at).zip(indices.next()).ok_or(CommandError::Syntax)?;
+                        ExpiryFormat::from_option(args, at).zip(indices.next()).ok_or(CommandError::Syntax)?;
                     let old = self.expiry.replace(Expiry::Time(form, number));
                     old.is_none_or(|old| matches!(old, Expiry::Time(other, _) if other == form))
                 }
@@ -60,7 +60,7 @@ impl ExpiryOptions {
     }
 }
 
-/// Records a choice. Returns false if another one was made before.
-fn choose<T: Copy + PartialEq>(choice: &mut Option<T>, new: T) -> bool {
+/// Records a choice. Returns false if it conflicts with an earlier one.
+fn set_exclusive<T: Copy + PartialEq>(choice: &mut Option<T>, new: T) -> bool {
     *choice.get_or_insert(new) == new
 }

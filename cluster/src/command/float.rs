@@ -1,45 +1,46 @@
-//! Floats as Redis reads them, with C's `strtod`. It accepts `1.`, `.5`, `+5`, `1e3`, `0x10` and `Infinity`.
+//! Float parsing as in Redis, which uses C's `strtod`. Accepts `1.`, `.5`, `+5`, `1e3`, `0x10` and
+//! `Infinity`.
 
 use rustc_apfloat::Float;
 use rustc_apfloat::ieee::Double;
 
-/// Longest text of a float, bytes: Redis's `MAX_LONG_DOUBLE_CHARS`. Sums that Redis has stored have hundreds
-/// of digits.
+/// Maximum float length in bytes (Redis's `MAX_LONG_DOUBLE_CHARS`). Sums stored by Redis can have hundreds of
+/// digits.
 const BYTES_MAX: usize = 5 * 1_024;
 
-/// Parses a float in an argument or a stored value. Spaces around it and NaN are errors. So are numbers that
-/// are too large for a double, or so small that they would become zero.
+/// Parses a float from an argument or stored value. Rejects surrounding whitespace, NaN, and numbers that
+/// overflow a double or underflow to zero.
 #[inline]
 pub fn parse(text: &[u8]) -> Option<f64> {
-    let literal = Literal::of(text)?;
-    literal.double().filter(|value| literal.is_in_range(*value == 0.0, value.is_infinite()))
+    let literal = Literal::classify(text)?;
+    literal.to_f64().filter(|value| literal.is_in_range(*value == 0.0, value.is_infinite()))
 }
 
-/// Parses a float as a bound of scores, where Redis is less strict. Spaces may come before it, an empty text
-/// is 0, and a number that is too large is infinite.
+/// Parses a score bound, where Redis is more lenient: leading whitespace is allowed, an empty string is 0,
+/// and overflow gives infinity.
 pub fn parse_bound(text: &[u8]) -> Option<f64> {
     let is_space = |byte: &&u8| matches!(byte, b' ' | b'\t'..=b'\r');
     let spaces = text.iter().take_while(is_space).count();
-    if text.is_empty() { Some(0.0) } else { Literal::of(&text[spaces..])?.double() }
+    if text.is_empty() { Some(0.0) } else { Literal::classify(&text[spaces..])?.to_f64() }
 }
 
-/// The text of a number, by its kind.
+/// A numeric literal, classified by kind.
 pub(super) enum Literal<'t> {
-    /// `inf`, `Infinity` and similar texts. True if it is negative.
+    /// `inf`, `Infinity` and the like. True if negative.
     Infinity(bool),
-    /// Digits with an optional point and exponent. Only the beginning of the text was checked.
+    /// Digits with an optional point and exponent. Only the prefix has been validated.
     Decimal(&'t str),
-    /// A checked hexadecimal number after `0x`, with an exponent of two.
+    /// A validated `0x` hexadecimal number with a binary exponent.
     Hexadecimal(String),
 }
 
 impl Literal<'_> {
     #[inline]
-    pub(super) fn of(text: &[u8]) -> Option<Literal<'_>> {
+    pub(super) fn classify(text: &[u8]) -> Option<Literal<'_>> {
         let text = std::str::from_utf8(text).ok().filter(|text| text.len() <= BYTES_MAX)?;
         let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
         match unsigned.as_bytes() {
-            [b'0', b'x' | b'X', digits @ ..] => hexadecimal(text, digits).map(Literal::Hexadecimal),
+            [b'0', b'x' | b'X', digits @ ..] => normalize_hex(text, digits).map(Literal::Hexadecimal),
             [b'0'..=b'9' | b'.', ..] => Some(Literal::Decimal(text)),
             word if word.eq_ignore_ascii_case(b"inf") || word.eq_ignore_ascii_case(b"infinity") => {
                 Some(Literal::Infinity(text.starts_with('-')))
@@ -49,7 +50,7 @@ impl Literal<'_> {
     }
 
     #[inline]
-    fn double(&self) -> Option<f64> {
+    fn to_f64(&self) -> Option<f64> {
         match self {
             Literal::Infinity(negative) => Some(if *negative { f64::NEG_INFINITY } else { f64::INFINITY }),
             Literal::Decimal(text) => text.parse().ok(),
@@ -59,8 +60,8 @@ impl Literal<'_> {
         }
     }
 
-    /// Returns true if the parsed value is zero or infinite only where the text itself says so. False means
-    /// that its type cannot hold the number.
+    /// Returns false if the value parsed as zero or infinity only because its type cannot represent the
+    /// literal.
     #[inline]
     pub(super) fn is_in_range(&self, is_zero: bool, is_infinite: bool) -> bool {
         let (text, exponent) = match self {
@@ -74,9 +75,9 @@ impl Literal<'_> {
     }
 }
 
-/// Returns the text of a hexadecimal number. Adds the exponent if it is missing, which C allows.
+/// Normalizes a hexadecimal literal by adding the exponent, which is optional in C.
 #[cold]
-fn hexadecimal(text: &str, digits: &[u8]) -> Option<String> {
+fn normalize_hex(text: &str, digits: &[u8]) -> Option<String> {
     let mut parts = digits.splitn(2, |byte| matches!(byte, b'p' | b'P'));
     let (mantissa, exponent) = (parts.next()?, parts.next());
     let points = mantissa.iter().filter(|byte| **byte == b'.').count();
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arguments_are_read_as_by_strtod_with_nothing_left_over() {
+    fn parses_like_strtod_and_rejects_trailing_input() {
         for (text, value) in [
             ("1.", 1.0),
             (".5", 0.5),
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bound_may_be_empty_or_follow_spaces_or_lie_beyond_all_numbers() {
+    fn bounds_allow_empty_input_leading_spaces_and_overflow() {
         let bounds = [
             ("", 0.0),
             (" \t5", 5.0),

@@ -1,32 +1,31 @@
-//! The keyspace as a command sees it, under the locks that the command holds.
+//! A command's view of the keyspace, under the locks it holds.
 
 mod databases;
 
 use shared::slot::Slot;
 
-use super::notify::{self, Event, Touch};
+use super::notify::{self, KeyspaceEvent, KeyEffect};
 use super::pending_effects::{PendingEffects, WaitForKeys};
 use super::spec::KeysHandler;
-use super::{Args, Clock, CommandError, Reply, Request, overdue_fields};
+use super::{Args, Clock, CommandError, Reply, OwnedRequest, expired_fields};
 use crate::keyspace::Partitions;
 use crate::keyspace::clock::Lfu;
-use crate::keyspace::entry::{Deadline, Entry, NEVER};
+use crate::keyspace::entry::{KeyExpiry, KeyEntry, NEVER};
 use crate::keyspace::slot_table::EntryPosition;
 use crate::keyspace::value::{Collection, LiveHash};
-use crate::pubsub::{PubSub, Scope};
+use crate::pubsub::{PubSub, SubscriptionKind};
 
-/// Keys whose memory is prefetched at the same time. All of it must still be in the processor's cache when
-/// the keys are looked up.
+/// Number of keys prefetched together. They must all still be in the CPU cache at lookup time.
 pub const PREFETCHED_KEYS: usize = 16;
 
-/// The keyspace as a command sees it.
+/// A command's view of the keyspace.
 ///
-/// An expired key does not exist. The command that looks it up removes it, and the removal is logged before
-/// the effect of the command.
+/// Expired keys are treated as missing. A lookup removes them, and the removal is logged before the command's
+/// effect.
 ///
-/// Every change must be reported. The methods here do that, and [`KeyContext::changed`] reports changes
-/// through [`KeyContext::find_mut`]. Then clients that watch the key learn of it, and the command is logged:
-/// as it came, or as [`KeyContext::effect`] says if running it again could give another result.
+/// Every change must be reported. The methods here do so; use [`KeyContext::mark_changed`] for changes made
+/// through [`KeyContext::find_mut`]. This notifies clients watching the key and logs the command, either
+/// verbatim or, if replaying it could give a different result, as specified by [`KeyContext::log_effect`].
 ///
 /// A command that returns an error must not have changed anything.
 pub struct KeyContext<'c> {
@@ -34,15 +33,15 @@ pub struct KeyContext<'c> {
     effects: &'c mut PendingEffects,
     slot: Option<Slot>,
     clock: Clock,
-    /// True if look-ups count as hits and misses.
+    /// True if lookups count as hits and misses.
     reads: bool,
     may_block: bool,
     pubsub: &'c PubSub,
 }
 
 impl<'c> KeyContext<'c> {
-    /// Creates a view of these partitions. `slot` is the slot of all keys, if they share one. With a clock of
-    /// 0 no key expires, which replay needs. `reads` is true for a command that changes nothing.
+    /// Creates a view of these partitions. `slot` is the keys' common slot, if any. A clock of 0 disables
+    /// expiry, as replay requires. `reads` is true for read-only commands.
     pub(crate) fn new(
         partitions: &'c mut (dyn Partitions + 'c),
         effects: &'c mut PendingEffects,
@@ -54,8 +53,8 @@ impl<'c> KeyContext<'c> {
         KeyContext { partitions, effects, slot, clock, reads, may_block, pubsub }
     }
 
-    /// Runs a command. Then it measures the values that the command changed in place, removes the empty ones,
-    /// and records the events for subscribers.
+    /// Runs a command, then remeasures the values it modified in place, removes empty ones, and records
+    /// events for subscribers.
     #[inline]
     pub(crate) fn run(
         mut self,
@@ -66,39 +65,39 @@ impl<'c> KeyContext<'c> {
         let result = handler(&mut self, args, reply);
         let KeyContext { partitions, effects, clock, .. } = self;
         for ((slot, key), position) in effects.borrowed.iter().zip(&effects.positions) {
-            partitions.partition(slot.partition()).settle(slot, key, *position);
+            partitions.partition(slot.partition()).finish_edit(slot, key, *position);
         }
         if clock.notify.any() {
-            notify::note(partitions, effects, clock.notify, &args);
+            notify::record_events(partitions, effects, clock.notify, &args);
         }
         result
     }
 
-    /// Publishes a message on a sharded channel. It is sent when all effects of the command or transaction
-    /// are logged, in the order of the slot. Returns the current number of subscribers.
+    /// Publishes a message on a sharded channel. It is sent in per-slot order, once all effects of the
+    /// command or transaction are logged. Returns the current subscriber count.
     pub fn publish(&mut self, channel: &[u8], message: &[u8]) -> usize {
         let slot = self.slot_of(channel);
         self.effects.publish(slot, channel, message);
-        self.pubsub.subscriber_count(Scope::Shard, channel)
+        self.pubsub.subscriber_count(SubscriptionKind::Shard, channel)
     }
 
-    /// Returns the time of this command, Unix milliseconds. It stays the same while the command runs. It is 0
-    /// while the log is replayed.
+    /// Returns the command's time in Unix milliseconds. It is fixed for the duration of the command, and 0
+    /// during log replay.
     pub fn now_ms(&self) -> u64 {
         self.clock.now_ms
     }
 
-    /// Returns the access clock of a key that is created now.
+    /// Returns the initial access clock for a new key.
     pub fn clock(&self) -> u32 {
         self.clock.new_key()
     }
 
-    /// Returns the settings of LFU, if the eviction policy uses it.
+    /// Returns the LFU settings, if the eviction policy is LFU.
     pub fn lfu(&self) -> Option<Lfu> {
         self.clock.lfu
     }
 
-    /// Returns true if the eviction policy is SIEVE. Access clocks are then no times.
+    /// Returns true if the eviction policy is SIEVE, where access clocks are not timestamps.
     pub fn is_sieve(&self) -> bool {
         self.clock.sieve
     }
@@ -111,7 +110,7 @@ impl<'c> KeyContext<'c> {
     /// Returns the slot of a key.
     #[inline]
     pub fn slot_of(&self, key: &[u8]) -> Slot {
-        self.slot.unwrap_or_else(|| Slot::of_key(key))
+        self.slot.unwrap_or_else(|| Slot::for_key(key))
     }
 
     /// Returns the locked partitions, for commands that need more than keys.
@@ -119,8 +118,8 @@ impl<'c> KeyContext<'c> {
         self.partitions
     }
 
-    /// Prefetches the memory for the look-ups of up to [`PREFETCHED_KEYS`] keys. Each look-up would wait
-    /// twice, for the line of its table and for its entry. This way they wait together.
+    /// Prefetches memory for up to [`PREFETCHED_KEYS`] lookups. Each would otherwise stall twice, on its
+    /// table's cache line and on its entry; this overlaps the stalls.
     pub fn prefetch<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>) {
         let mut hashes = [None; PREFETCHED_KEYS];
         for (fetched, key) in hashes.iter_mut().zip(keys) {
@@ -135,28 +134,28 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Returns the entry of a key.
+    /// Returns a key's entry.
     #[inline]
-    pub fn entry(&mut self, key: &[u8]) -> Option<&Entry> {
+    pub fn entry(&mut self, key: &[u8]) -> Option<&KeyEntry> {
         let (slot, position) = self.look_up(key, true)?;
         self.partitions.partition(slot.partition()).at(slot, position)
     }
 
-    /// Returns the entry of a key. This does not count as use.
-    pub fn peek(&mut self, key: &[u8]) -> Option<&Entry> {
+    /// Returns a key's entry without touching it.
+    pub fn peek(&mut self, key: &[u8]) -> Option<&KeyEntry> {
         let (slot, position) = self.look_up(key, false)?;
         self.partitions.partition(slot.partition()).at(slot, position)
     }
 
-    /// Makes look-ups count as use from now on, also after CLIENT NO-TOUCH.
-    pub fn touches(&mut self) {
+    /// Makes subsequent lookups touch keys, even under CLIENT NO-TOUCH.
+    pub fn force_touch(&mut self) {
         self.clock.no_touch = false;
     }
 
-    /// Decides if look-ups count as hits and misses from now on. At first they do for commands that change
-    /// nothing. A command that reads and writes turns this on for its reads. A command that looks up a key
-    /// twice turns it off for one of them.
-    pub fn reads(&mut self, reads: bool) {
+    /// Sets whether subsequent lookups count as hits and misses. On by default for read-only commands. A
+    /// read-write command enables it for its reads, and a command that looks up a key twice disables it for
+    /// one of the lookups.
+    pub fn count_lookups(&mut self, reads: bool) {
         self.reads = reads;
     }
 
@@ -175,12 +174,12 @@ impl<'c> KeyContext<'c> {
         let Some((slot, position)) = self.look_up(key, true) else { return Ok(None) };
         match self.partitions.partition(slot.partition()).at(slot, position) {
             None => Ok(None),
-            Some(Entry::Str(string)) => Ok(Some(string.value_in(&mut self.effects.decompressed))),
-            Some(Entry::Object(_)) => Err(CommandError::WrongType),
+            Some(KeyEntry::Str(string)) => Ok(Some(string.value_in(&mut self.effects.decompressed))),
+            Some(KeyEntry::Object(_)) => Err(CommandError::WrongType),
         }
     }
 
-    /// Returns the length of a string, bytes, without decompressing it.
+    /// Returns a string's length in bytes without decompressing it.
     ///
     /// # Errors
     ///
@@ -188,24 +187,24 @@ impl<'c> KeyContext<'c> {
     pub fn string_len(&mut self, key: &[u8]) -> Result<Option<usize>, CommandError> {
         match self.entry(key) {
             None => Ok(None),
-            Some(Entry::Str(string)) => Ok(Some(string.value_len())),
-            Some(Entry::Object(_)) => Err(CommandError::WrongType),
+            Some(KeyEntry::Str(string)) => Ok(Some(string.value_len())),
+            Some(KeyEntry::Object(_)) => Err(CommandError::WrongType),
         }
     }
 
-    /// Sets a key to a string, whatever its value was.
+    /// Sets a key to a string, overwriting any value.
     #[inline]
-    pub fn set_string(&mut self, key: &[u8], value: &[u8], deadline: Deadline) {
+    pub fn set_string(&mut self, key: &[u8], value: &[u8], deadline: KeyExpiry) {
         let slot = self.slot_of(key);
         let found = self.locate_in(slot, key, true);
         self.put_string(slot, found, key, value, deadline);
     }
 
-    /// Replaces the string value of a key by the result of `new`, which gets the old one. The deadline stays.
+    /// Replaces a key's string with the result of calling `new` on the old value. Preserves the expiry.
     ///
     /// # Errors
     ///
-    /// [`CommandError::WrongType`] if the key holds another type, or the error of `new`. The value is then
+    /// [`CommandError::WrongType`] if the key holds another type, or any error from `new`. The value is left
     /// unchanged.
     pub fn replace_string<T: AsRef<[u8]>>(
         &mut self,
@@ -220,7 +219,7 @@ impl<'c> KeyContext<'c> {
             Some(entry) => Some(entry.as_string().ok_or(CommandError::WrongType)?),
         };
         let new = new(old.as_deref())?;
-        self.put_string(slot, found, key, new.as_ref(), Deadline::Keep);
+        self.put_string(slot, found, key, new.as_ref(), KeyExpiry::Keep);
         Ok(new)
     }
 
@@ -232,15 +231,15 @@ impl<'c> KeyContext<'c> {
         found: Option<EntryPosition>,
         key: &[u8],
         value: &[u8],
-        deadline: Deadline,
+        deadline: KeyExpiry,
     ) {
         let clock = self.clock.new_key();
         let partition = self.partitions.partition(slot.partition());
         match found {
             Some(position) => partition.put_string(slot, position, key, value, deadline, clock),
             None => {
-                let deadline = if let Deadline::At(at) = deadline { at } else { NEVER };
-                partition.insert(slot, Entry::string(key, value, deadline, clock));
+                let deadline = if let KeyExpiry::At(at) = deadline { at } else { NEVER };
+                partition.insert(slot, KeyEntry::string(key, value, deadline, clock));
             }
         }
         if value.len() >= self.clock.compress_from_bytes
@@ -248,16 +247,16 @@ impl<'c> KeyContext<'c> {
         {
             partition.change(slot, position, |entry| entry.compress(value.len()));
         }
-        partition.changed_by(slot, key, self.clock.client);
-        self.effects.changed(slot, key);
+        partition.notify_changed_by(slot, key, self.clock.client);
+        self.effects.record_change(slot, key);
         if found.is_none() {
-            self.touched(key, Touch::Created);
+            self.record_touch(key, KeyEffect::Created);
         }
-        self.touched(key, Touch::Changed);
+        self.record_touch(key, KeyEffect::Changed);
     }
 
-    /// Changes a string in place. A missing key first becomes a string of zero bytes. `change` gets at least
-    /// `len` bytes, and returns true as its second result if it changed one of them.
+    /// Modifies a string in place. A missing key is first created zero-filled. `change` receives at least
+    /// `len` bytes, and its second result reports whether it modified any.
     ///
     /// # Errors
     ///
@@ -275,32 +274,32 @@ impl<'c> KeyContext<'c> {
             None => {
                 let slot = self.slot_of(key);
                 let partition = self.partitions.partition(slot.partition());
-                partition.insert(slot, Entry::string(key, b"", NEVER, self.clock.new_key()));
+                partition.insert(slot, KeyEntry::string(key, b"", NEVER, self.clock.new_key()));
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.touched(key, Touch::Created);
+                self.record_touch(key, KeyEffect::Created);
                 (slot, position)
             }
         };
-        let edit = |entry: &mut Entry| match entry {
-            Entry::Str(string) => {
+        let edit = |entry: &mut KeyEntry| match entry {
+            KeyEntry::Str(string) => {
                 if string.value_len() < len {
                     string.resize(len);
                     grows = true;
                 }
-                string.edited();
+                string.mark_edited();
                 Ok(change(string.value_mut()))
             }
-            Entry::Object(_) => Err(CommandError::WrongType),
+            KeyEntry::Object(_) => Err(CommandError::WrongType),
         };
         let partition = self.partitions.partition(slot.partition());
         let (result, changed) = partition.change(slot, position, edit).ok_or(CommandError::NoSuchKey)??;
         if changed || grows {
-            self.changed(key);
+            self.mark_changed(key);
         }
         Ok(result)
     }
 
-    /// Returns the hash of a key, for reads. On a replica, [`KeyContext::find`] would show overdue fields.
+    /// Returns a key's hash for reading. On a replica, [`KeyContext::find`] would expose expired fields.
     ///
     /// # Errors
     ///
@@ -311,7 +310,7 @@ impl<'c> KeyContext<'c> {
         Ok(self.find(key)?.map(|hash| LiveHash::new(hash, now_ms)))
     }
 
-    /// Returns the collection of a key.
+    /// Returns the collection stored at a key.
     ///
     /// # Errors
     ///
@@ -323,8 +322,8 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Returns the collection of a key, for changes. After the command it is measured again, and the key is
-    /// removed if the collection is empty.
+    /// Mutably borrows a key's collection. It is remeasured after the command, and the key is removed if it
+    /// is empty.
     ///
     /// # Errors
     ///
@@ -336,8 +335,7 @@ impl<'c> KeyContext<'c> {
         }
     }
 
-    /// Returns the collection of a key, for changes, like [`KeyContext::find_mut`]. A missing key gets an
-    /// empty one.
+    /// Like [`KeyContext::find_mut`], but creates an empty collection if the key is missing.
     ///
     /// # Errors
     ///
@@ -347,34 +345,34 @@ impl<'c> KeyContext<'c> {
         let position = match self.locate_in(slot, key, true) {
             Some(position) => position,
             None => {
-                let entry = Entry::object(key, C::default().into(), NEVER, self.clock.new_key());
+                let entry = KeyEntry::object(key, C::default().into(), NEVER, self.clock.new_key());
                 let partition = self.partitions.partition(slot.partition());
                 partition.insert(slot, entry);
                 let position = partition.find(slot, key).ok_or(CommandError::NoSuchKey)?;
-                self.touched(key, Touch::Created);
+                self.record_touch(key, KeyEffect::Created);
                 position
             }
         };
         self.borrow(slot, position, key)
     }
 
-    /// Returns the collection at a position, for changes.
+    /// Mutably borrows the collection at a position.
     fn borrow<C: Collection>(
         &mut self,
         slot: Slot,
         position: EntryPosition,
         key: &[u8],
     ) -> Result<&mut C, CommandError> {
-        self.effects.borrowed(slot, position, key);
+        self.effects.record_borrow(slot, position, key);
         let object = match self.partitions.partition(slot.partition()).at_mut(slot, position) {
-            Some(Entry::Object(object)) => Some(object),
+            Some(KeyEntry::Object(object)) => Some(object),
             _ => None,
         };
         object.and_then(|object| C::of_mut(&mut object.value)).ok_or(CommandError::WrongType)
     }
 
-    /// Replaces the entry of a key, or adds it.
-    pub fn put(&mut self, mut entry: Entry) {
+    /// Inserts or replaces a key's entry.
+    pub fn put(&mut self, mut entry: KeyEntry) {
         entry.compress(self.clock.compress_from_bytes);
         let key: Box<[u8]> = entry.key().into();
         let slot = self.slot_of(&key);
@@ -383,21 +381,21 @@ impl<'c> KeyContext<'c> {
             partition.find(slot, &key).and_then(|position| partition.remove(slot, position)).is_some();
         partition.insert(slot, entry);
         if !there {
-            self.touched(&key, Touch::Created);
+            self.record_touch(&key, KeyEffect::Created);
         }
-        self.changed(&key);
+        self.mark_changed(&key);
     }
 
-    /// Sets a key to this collection, whatever its value was. The key has no deadline.
+    /// Sets a key to this collection, overwriting any value and clearing the expiry.
     pub fn set_collection<C: Collection>(&mut self, key: &[u8], value: C) {
-        self.put(Entry::object(key, value.into(), NEVER, self.clock.new_key()));
+        self.put(KeyEntry::object(key, value.into(), NEVER, self.clock.new_key()));
     }
 
     /// Removes a key and returns its entry.
-    pub fn take(&mut self, key: &[u8]) -> Option<Entry> {
+    pub fn take(&mut self, key: &[u8]) -> Option<KeyEntry> {
         let (slot, position) = self.locate(key, false)?;
         let entry = self.partitions.partition(slot.partition()).remove(slot, position)?;
-        self.changed(key);
+        self.mark_changed(key);
         Some(entry)
     }
 
@@ -406,34 +404,33 @@ impl<'c> KeyContext<'c> {
         self.take(key).is_some()
     }
 
-    /// Returns the deadline of a key, Unix milliseconds or [`NEVER`]. Returns `None` if the key does not
-    /// exist.
-    pub fn deadline(&mut self, key: &[u8]) -> Option<u64> {
-        self.peek(key).map(Entry::deadline)
+    /// Returns a key's expiry in Unix milliseconds, or [`NEVER`]. Returns `None` if the key does not exist.
+    pub fn expiry(&mut self, key: &[u8]) -> Option<u64> {
+        self.peek(key).map(KeyEntry::expiry)
     }
 
-    /// Sets the deadline of a key; [`NEVER`] removes it. Returns false if the key does not exist.
-    pub fn set_deadline(&mut self, key: &[u8], deadline: u64) -> bool {
+    /// Sets a key's expiry; [`NEVER`] clears it. Returns false if the key does not exist.
+    pub fn set_expiry(&mut self, key: &[u8], deadline: u64) -> bool {
         let Some((slot, position)) = self.locate(key, false) else { return false };
-        self.partitions.partition(slot.partition()).set_deadline(slot, position, key, deadline);
-        self.changed(key);
+        self.partitions.partition(slot.partition()).set_expiry(slot, position, key, deadline);
+        self.mark_changed(key);
         true
     }
 
-    /// Removes all keys of a partition.
+    /// Removes all keys in a partition.
     pub(crate) fn flush_partition(&mut self, index: usize) {
         let partition = self.partitions.partition(index);
         let slots = partition.slots_in_use(index);
-        self.effects.flushed(slots, partition.take_all());
+        self.effects.record_flush(slots, partition.take_all());
     }
 
-    /// Reports that a key has changed. Clients that watch it learn of this, and the command will be logged.
+    /// Marks a key as changed, so that its watchers are notified and the command is logged.
     #[inline]
-    pub fn changed(&mut self, key: &[u8]) {
+    pub fn mark_changed(&mut self, key: &[u8]) {
         let slot = self.slot_of(key);
-        self.partitions.partition(slot.partition()).changed_by(slot, key, self.clock.client);
-        self.effects.changed(slot, key);
-        self.touched(key, Touch::Changed);
+        self.partitions.partition(slot.partition()).notify_changed_by(slot, key, self.clock.client);
+        self.effects.record_change(slot, key);
+        self.record_touch(key, KeyEffect::Changed);
     }
 
     /// Returns true if the command has changed a key.
@@ -441,78 +438,77 @@ impl<'c> KeyContext<'c> {
         self.effects.changes > 0
     }
 
-    /// Reports a change of a consumer group. It is logged, but as in Redis no watcher learns of it.
-    pub fn changed_unwatched(&mut self, key: &[u8]) {
-        self.effects.changed(self.slot_of(key), key);
+    /// Reports a consumer group change. It is logged, but as in Redis, watchers are not notified.
+    pub fn mark_changed_unwatched(&mut self, key: &[u8]) {
+        self.effects.record_change(self.slot_of(key), key);
     }
 
-    /// Returns true if a command that reads may also change a key. On a replica it may not.
-    pub fn may_change(&self) -> bool {
+    /// Returns true if a read command is allowed to modify a key. False on replicas.
+    pub fn can_modify(&self) -> bool {
         !self.clock.keeps_expired
     }
 
     /// Records an effect on a key, for keyspace events.
     #[inline]
-    fn touched(&mut self, key: &[u8], touch: Touch) {
+    fn record_touch(&mut self, key: &[u8], touch: KeyEffect) {
         if self.clock.notify.any() {
             let slot = self.slot_of(key);
             self.effects.touched.add(slot, key, touch);
         }
     }
 
-    /// Adds a keyspace event that does not follow from the name of the command.
-    pub fn event(&mut self, key: &[u8], event: Event) {
-        self.touched(key, Touch::Event(event));
+    /// Adds a keyspace event that is not implied by the command name.
+    pub fn add_event(&mut self, key: &[u8], event: KeyspaceEvent) {
+        self.record_touch(key, KeyEffect::Event(event));
     }
 
-    /// Reports that waiting clients may use a key now. They are served when the command has ended.
+    /// Signals that a key is ready for blocked clients. They are served after the command finishes.
     pub fn signal_ready(&mut self, key: &[u8]) {
         let slot = self.slot_of(key);
         if self.partitions.partition(slot.partition()).blocked.has(key) {
-            self.effects.ready(slot, key);
+            self.effects.mark_ready(slot, key);
         }
     }
 
-    /// Returns true if the command may block its client. Inside MULTI it may not, and replies at once as if
-    /// its timeout had passed.
+    /// Returns true if the command can block its client. Inside MULTI it cannot, and replies immediately as
+    /// if it had timed out.
     pub fn may_block(&self) -> bool {
         self.may_block
     }
 
-    /// Handles a key with another type, for commands that look at several keys. The type is an error. But if
-    /// the command was waiting and is being served now, the key is skipped, as it was while the command
-    /// waited.
+    /// Handles a wrong-type key in a multi-key command. This is normally an error, but a blocked command that
+    /// is now being served skips the key, as it did while blocked.
     ///
     /// # Errors
     ///
     /// The error in `found`, unless the key is skipped.
-    pub fn or_pass_over<T>(&self, found: Result<Option<T>, CommandError>) -> Result<Option<T>, CommandError> {
+    pub fn skip_wrong_type_if_unblocked<T>(&self, found: Result<Option<T>, CommandError>) -> Result<Option<T>, CommandError> {
         match found {
             Err(CommandError::WrongType) if self.effects.serves => Ok(None),
             found => found,
         }
     }
 
-    /// Blocks the client until one of these keys is ready. The command that makes it ready then runs `again`,
-    /// or the original request if that is `None`, under its own lock. If `timeout_ms` passes first, the
-    /// client gets null. `None` means no timeout. The reply written so far is removed.
+    /// Blocks the client until one of these keys is ready. The command that makes it ready then runs `again`
+    /// (or the original request if `None`) under its own lock. If `timeout_ms` elapses first, the client gets
+    /// null; `None` means no timeout. Any partial reply is discarded.
     pub fn block_on_keys<'k>(
         &mut self,
         keys: impl Iterator<Item = &'k [u8]>,
         timeout_ms: Option<u64>,
-        again: Option<Request>,
+        again: Option<OwnedRequest>,
     ) {
         let keys = keys.map(Into::into).collect();
         self.effects.wait = Some(WaitForKeys { keys, timeout_ms, again });
     }
 
-    /// Logs these arguments instead of the original request. Each call adds one command. Its first
-    /// argument is a key, and its other keys lie in the same slot.
-    pub fn effect(&mut self, words: &[&[u8]]) {
-        self.effects.effect(words);
+    /// Logs these arguments instead of the original request. Each call adds one command, whose first argument
+    /// is a key and whose other keys are in the same slot.
+    pub fn log_effect(&mut self, words: &[&[u8]]) {
+        self.effects.add_effect(words);
     }
 
-    /// Returns the position of a key that has not expired, and counts a hit or miss.
+    /// Returns the position of a live key, and counts a hit or miss.
     #[inline]
     fn look_up(&mut self, key: &[u8], used: bool) -> Option<(Slot, EntryPosition)> {
         let slot = self.slot_of(key);
@@ -521,40 +517,40 @@ impl<'c> KeyContext<'c> {
             let partition = self.partitions.partition(slot.partition());
             *(if found.is_some() { &mut partition.hits } else { &mut partition.misses }) += 1;
             if found.is_none() {
-                self.touched(key, Touch::Missed);
+                self.record_touch(key, KeyEffect::Missed);
             }
         }
         found.map(|position| (slot, position))
     }
 
-    /// Returns the position of a key that has not expired. Removes an expired one.
+    /// Returns the position of a live key. Removes the key if it has expired.
     #[inline]
     fn locate(&mut self, key: &[u8], used: bool) -> Option<(Slot, EntryPosition)> {
         let slot = self.slot_of(key);
         self.locate_in(slot, key, used).map(|position| (slot, position))
     }
 
-    /// Does the same for a key with a known slot.
+    /// Same, for a key whose slot is known.
     #[inline]
     fn locate_in(&mut self, slot: Slot, key: &[u8], used: bool) -> Option<EntryPosition> {
         let partition = self.partitions.partition(slot.partition());
         let position = partition.find(slot, key)?;
         let entry = partition.at_mut(slot, position)?;
-        if entry.deadline() < self.clock.now_ms {
+        if entry.expiry() < self.clock.now_ms {
             if self.clock.keeps_expired {
                 return None;
             }
             partition.expire(slot, position);
-            partition.changed(slot, key);
-            self.effects.expired(slot, key);
-            self.effects.keyspace_events.add(self.clock.notify, Event::EXPIRED, key);
+            partition.notify_changed(slot, key);
+            self.effects.log_expiration(slot, key);
+            self.effects.keyspace_events.add(self.clock.notify, KeyspaceEvent::EXPIRED, key);
             return None;
         }
         if used {
             self.clock.touch(entry, &mut self.effects.rng);
         }
-        if entry.has_overdue_fields(self.clock.now_ms) {
-            return overdue_fields::survives(partition, self.effects, (slot, position), &self.clock)
+        if entry.has_expired_fields(self.clock.now_ms) {
+            return expired_fields::expire_on_access(partition, self.effects, (slot, position), &self.clock)
                 .then_some(position);
         }
         Some(position)

@@ -1,18 +1,17 @@
-//! Sums of floats for INCRBYFLOAT and HINCRBYFLOAT. On every machine they have the same digits as those of
-//! Redis on x86.
+//! Float addition for INCRBYFLOAT and HINCRBYFLOAT. On every platform, results match Redis on x86 exactly.
 //!
-//! There Redis adds long doubles with a mantissa of 64 bits, and prints 17 decimals. So `0.1` and `0.2` give
-//! `0.3`, but `5000` and `0.3` give `5000.29999999999999982`.
+//! On x86, Redis adds long doubles with a 64-bit mantissa and prints 17 decimal places, so `0.1` plus `0.2`
+//! is `0.3`, but `5000` plus `0.3` is `5000.29999999999999982`.
 
 use rustc_apfloat::Float;
 use rustc_apfloat::ieee::X87DoubleExtended;
 
 use super::float::Literal;
 
-/// Decimals in the printed sum.
+/// Decimal places in the formatted sum.
 const DECIMALS: usize = 17;
 
-/// Decimal digits in a limb of a large number.
+/// Decimal digits per bignum limb.
 const LIMB_DIGITS: usize = 18;
 
 /// A long double.
@@ -20,13 +19,13 @@ const LIMB_DIGITS: usize = 18;
 pub struct LongDouble(X87DoubleExtended);
 
 impl LongDouble {
-    /// Parses the same texts as [`super::float::parse`], and rounds to the nearest long double. The number
-    /// may be larger than a double.
+    /// Accepts the same syntax as [`super::float::parse`], and rounds to the nearest long double. The value
+    /// can exceed the range of a double.
     pub fn parse(text: &[u8]) -> Option<LongDouble> {
-        let literal = Literal::of(text)?;
+        let literal = Literal::classify(text)?;
         let value = match &literal {
             Literal::Infinity(_) => X87DoubleExtended::INFINITY,
-            // The parser for long doubles accepts some texts that are not numbers. So `f64` parses first.
+            // The long double parser accepts some non-numeric input, so validate with `f64` first.
             Literal::Decimal(text) => text.parse::<f64>().ok().and_then(|_| text.parse().ok())?,
             Literal::Hexadecimal(text) => text.parse().ok()?,
         };
@@ -41,38 +40,37 @@ impl LongDouble {
     /// Returns the sum in plain notation, without trailing zeros, or `None` if it is infinite.
     pub fn sum(self, other: LongDouble) -> Option<String> {
         let sum = (self.0 + other.0).value;
-        sum.is_finite().then(|| text(sum))
+        sum.is_finite().then(|| format_decimal(sum))
     }
 }
 
-/// Formats like C's `%.17Lf`, without trailing zeros and without a sign before zero.
-fn text(value: X87DoubleExtended) -> String {
+/// Formats like C's `%.17Lf`, but without trailing zeros or negative zero.
+fn format_decimal(value: X87DoubleExtended) -> String {
     let bits = value.to_bits();
     let (mantissa, exponent) = (u128::from(bits as u64), (bits >> 64 & 0x7FFF) as i32 - 16_383 - 63);
     let text = if exponent >= 0 {
-        integer(mantissa, exponent.unsigned_abs())
+        format_integer(mantissa, exponent.unsigned_abs())
     } else {
         // `mantissa` times 10^17 is below 2^121.
         let scaled = mantissa * 10_u128.pow(DECIMALS as u32);
-        let digits = format!("{:0>1$}", halved(scaled, exponent.unsigned_abs()), DECIMALS + 1);
+        let digits = format!("{:0>1$}", shift_right_rounded(scaled, exponent.unsigned_abs()), DECIMALS + 1);
         let (whole, fraction) = digits.split_at(digits.len() - DECIMALS);
         format!("{whole}.{fraction}").trim_end_matches('0').trim_end_matches('.').to_owned()
     };
     if value.is_negative() && text != "0" { format!("-{text}") } else { text }
 }
 
-/// Divides `number` by two this many times. The result is rounded to the nearest integer, and to the even one
-/// in the middle.
-fn halved(number: u128, times: u32) -> u128 {
+/// Divides `number` by 2^`times`, rounding to nearest with ties to even.
+fn shift_right_rounded(number: u128, times: u32) -> u128 {
     let Some(whole) = number.checked_shr(times) else { return 0 };
     let (rest, half) = (number - (whole << times), 1 << (times - 1));
     whole + u128::from(rest > half || rest == half && whole % 2 == 1)
 }
 
-/// Returns the digits of `number` after it was doubled this many times.
-fn integer(number: u128, mut times: u32) -> String {
+/// Returns the decimal digits of `number` × 2^`times`.
+fn format_integer(number: u128, mut times: u32) -> String {
     const LIMB: u128 = 10_u128.pow(LIMB_DIGITS as u32);
-    // Limbs, the lowest first.
+    // Limbs, least significant first.
     let mut limbs = vec![number % LIMB, number / LIMB];
     while times > 0 {
         let step = times.min(64);
@@ -104,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn sums_are_those_of_redis_on_x86() {
+    fn sums_match_redis_on_x86() {
         for (a, b, expected) in [
             ("0.1", "0.2", Some("0.3")),
             ("5000", "0.3", Some("5000.29999999999999982")),
@@ -132,13 +130,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn integers_are_added_as_integers(a: i32, b: i32) {
+        fn integer_sums_are_exact(a: i32, b: i32) {
             let expected = (i64::from(a) + i64::from(b)).to_string();
             prop_assert_eq!(sum(&a.to_string(), &b.to_string()), Some(expected));
         }
 
         #[test]
-        fn no_text_makes_it_panic(a in "[-+.eExXpP0-9a-f]{0,12}", b in "[-+.eE0-9]{0,12}") {
+        fn arbitrary_input_never_panics(a in "[-+.eExXpP0-9a-f]{0,12}", b in "[-+.eE0-9]{0,12}") {
             sum(&a, &b);
         }
     }

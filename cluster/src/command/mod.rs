@@ -1,24 +1,23 @@
-//! Commands on keys. They know neither the connection nor the node. `server::command` has the commands that
-//! do.
+//! Key commands, which are independent of the connection and the node. See `server::command` for the rest.
 //!
 //! # Layout
 //!
-//! - [`table`]: commands on keys by name; [`spec`]: the columns of the table.
-//! - [`args`], [`reply`], [`error`]: input and output of a handler.
-//! - [`key_context`]: the keyspace as a handler sees it, under the lock of its slot; `pending_effects`:
-//!   effects that are handled after the command.
-//! - [`clock`]: the time, as a command sees it; [`deadline`]: times to live; [`float`]: parsing of floats;
+//! - [`table`]: key commands by name; [`spec`]: command metadata.
+//! - [`args`], [`reply`], [`error`]: handler input and output.
+//! - [`key_context`]: a handler's view of the keyspace, under its slot's lock; `pending_effects`: effects
+//!   deferred until after the command.
+//! - [`clock`]: a command's view of time; [`expiry_format`]: TTL arguments; [`float`]: float parsing.
 //!   [`long_double`]: sums of them.
 //! - `database`: requests in numbered databases.
-//! - [`expiry_options`]: options of writes with deadlines; `overdue_fields`: removal of expired hash fields.
-//! - [`notify`]: keyspace notifications. `collection`: shared parts of the commands on collections.
-//! - One module for each group of commands, with its rows in `COMMANDS`.
+//! - [`expiry_options`]: expiry options for writes; `overdue_fields`: removal of expired hash fields.
+//! - [`notify`]: keyspace notifications. `collection`: helpers for collection commands.
+//! - One module per command group, listing its commands in `COMMANDS`.
 
 pub mod args;
 pub mod clock;
 pub mod collection;
 mod database;
-pub mod deadline;
+pub mod expiry_format;
 pub mod error;
 pub mod expiry_options;
 pub mod float;
@@ -30,7 +29,7 @@ pub mod keys;
 pub mod list;
 pub mod long_double;
 pub mod notify;
-pub(crate) mod overdue_fields;
+pub(crate) mod expired_fields;
 pub(crate) mod pending_effects;
 pub mod reply;
 pub mod set;
@@ -40,9 +39,9 @@ pub mod stream;
 pub mod string;
 pub mod table;
 
-pub use args::{Args, Request};
+pub use args::{Args, OwnedRequest};
 pub use clock::Clock;
 pub use error::CommandError;
 pub use key_context::KeyContext;
 pub use reply::Reply;
-pub use spec::{CommandSpec, Group, KeySpec, KeysCommand, flag};
+pub use spec::{CommandSpec, CommandGroup, KeySpec, KeysCommand, flag};

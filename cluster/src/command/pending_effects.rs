@@ -1,17 +1,17 @@
-//! Effects of a command or transaction that are handled at its end: records to log, values to measure,
-//! clients to serve.
+//! Effects deferred to the end of a command or transaction: records to log, values to measure, clients to
+//! serve.
 //!
-//! Each connection has one [`PendingEffects`] and reuses it, so that a command allocates no memory here.
+//! Each connection reuses one [`PendingEffects`], so commands do not allocate here.
 
 use std::sync::Arc;
 
-use persistence::Appended;
+use persistence::AppendOutcome;
 use rustidocs_runtime::rng::Rng;
 use shared::resp::write;
 use shared::slot::Slot;
 
-use super::Request;
-use super::notify::{KeyspaceEvents, Touched};
+use super::OwnedRequest;
+use super::notify::{KeyspaceEvents, TouchedKeys};
 use crate::keyspace::blocked::BlockedClient;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
 
@@ -39,70 +39,69 @@ impl Keys {
         self.ends.is_empty()
     }
 
-    /// Returns the keys in the order in which they were added.
+    /// Returns the keys in insertion order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (Slot, &[u8])> {
         let mut start = 0;
         self.ends.iter().map(move |&(slot, end)| (slot, &self.bytes[std::mem::replace(&mut start, end)..end]))
     }
 }
 
-/// Keys for which a command waits.
+/// Keys that a command is blocked on.
 pub(crate) struct WaitForKeys {
     pub(crate) keys: Vec<Box<[u8]>>,
     pub(crate) timeout_ms: Option<u64>,
     /// The request to run when a key is ready. `None` means the original one.
-    pub(crate) again: Option<Request>,
+    pub(crate) again: Option<OwnedRequest>,
 }
 
-/// Effects of a command or transaction that are handled at its end.
+/// Effects deferred to the end of a command or transaction.
 pub struct PendingEffects {
-    /// Effects for the log: requests as RESP arrays, one after another.
+    /// Effects to log, as concatenated RESP arrays.
     pub(crate) payload: Vec<u8>,
-    /// Keys whose values were borrowed for changes. They are measured again at the end of the command.
+    /// Keys whose values were mutably borrowed. Remeasured when the command finishes.
     pub(crate) borrowed: Keys,
     /// Position of each borrowed value.
     pub(crate) positions: Vec<EntryPosition>,
-    /// Keys that the current command changed. They are recorded only with `several_slots`.
+    /// Keys changed by the current command. Only recorded with `several_slots`.
     pub(crate) changed: Keys,
-    /// Keys that waiting clients may use now.
+    /// Keys now ready for blocked clients.
     pub(crate) ready: Keys,
     /// Number of changes by the current command.
     pub(crate) changes: usize,
-    /// True if the current command named its own effect.
+    /// True if the current command logged an explicit effect.
     pub(crate) explicit: bool,
-    /// True if the command or transaction may change keys in several slots. Then each effect names keys of
-    /// one slot only, because the logs of the slots are read independently.
+    /// True if the command or transaction can change keys in several slots. Each effect is then confined to
+    /// one slot, because slot logs are read independently.
     pub(crate) several_slots: bool,
-    /// With `several_slots`, the parts of `payload`: the slot of each, and the position at which it ends.
+    /// With `several_slots`, the slot and end offset of each part of `payload`.
     parts: Vec<(Slot, usize)>,
     /// Slots whose keys were all removed.
     pub(crate) flushed: Vec<Slot>,
-    /// True if clients must drop all keys that they cache.
+    /// True if clients must invalidate all cached keys.
     pub(crate) voids_caches: bool,
-    /// The removed tables and entries. They are dropped after the locks are released, because that takes
-    /// long.
+    /// Removed tables and entries. Dropping them is slow, so it happens after the locks are released.
     pub(crate) removed: Vec<Box<dyn Send + Sync>>,
-    /// Sharded channels and messages in turn. They are sent when everything is logged.
+    /// Alternating sharded channels and messages, sent once everything is logged.
     pub(crate) published: Keys,
-    /// Effects of the current command on keys, if keyspace events are published.
-    pub(crate) touched: Touched,
-    /// Keyspace events that are published when everything is logged.
+    /// The current command's effects on keys, if keyspace events are enabled.
+    pub(crate) touched: TouchedKeys,
+    /// Keyspace events to publish once everything is logged.
     pub(crate) keyspace_events: KeyspaceEvents,
-    /// The plain form of the compressed string that was read last.
+    /// Decompressed contents of the last compressed string read.
     pub(crate) decompressed: Vec<u8>,
-    /// Random numbers for RANDOMKEY and LFU.
+    /// RNG for RANDOMKEY and LFU.
     pub(crate) rng: Rng,
-    /// Keys for which the current command waits.
+    /// Keys that the current command is blocked on.
     pub(crate) wait: Option<WaitForKeys>,
-    /// Waiting clients that were served, with their replies.
+    /// Blocked clients that were served, with their replies.
     pub(crate) served: Vec<(Arc<BlockedClient>, Vec<u8>)>,
-    /// The last record that was appended to the log. The connection takes it.
-    pub(crate) appended: Option<Appended>,
-    /// State of a moving slot on which the reply depends: the text of `nodes.conf` that must be on disk
-    /// before the reply is sent. It is 0 if only other replicas of the shard must learn something first. The
-    /// connection takes it.
+    /// The last record appended to the log. Consumed by the connection.
+    pub(crate) appended: Option<AppendOutcome>,
+    /// Slot migration state that the reply depends on: the `nodes.conf` revision that must be on disk before
+    /// it is sent, or 0 if only the shard's other replicas need to catch up first. Consumed by the
+    /// connection.
     pub(crate) unsynced_move: Option<u64>,
-    /// True if the current command waited before, and the command that made a key ready runs it again.
+    /// True if the current command was blocked and is being rerun by the command that made a key ready.
     pub(crate) serves: bool,
 }
 
@@ -122,7 +121,7 @@ impl Default for PendingEffects {
             voids_caches: false,
             removed: Vec::new(),
             published: Keys::default(),
-            touched: Touched::default(),
+            touched: TouchedKeys::default(),
             keyspace_events: KeyspaceEvents::default(),
             decompressed: Vec::new(),
             rng: Rng::from_system(),
@@ -164,25 +163,25 @@ impl PendingEffects {
 
     /// Records that effects were appended to the log.
     #[inline]
-    pub(crate) fn appended(&mut self, appended: Option<Appended>) {
+    pub(crate) fn record_append(&mut self, appended: Option<AppendOutcome>) {
         if let Some(new) = appended {
             let backpressure = new.backpressure || self.appended.is_some_and(|old| old.backpressure);
-            // Of two ranges, the one that is appended to later may still be in the earlier generation.
+            // A range appended to later may still be in an earlier generation than the other.
             let generation = self.appended.map_or(new.generation, |old| old.generation.max(new.generation));
-            self.appended = Some(Appended { generation, backpressure });
+            self.appended = Some(AppendOutcome { generation, backpressure });
         }
     }
 
     #[inline]
-    pub(crate) fn changed(&mut self, slot: Slot, key: &[u8]) {
+    pub(crate) fn record_change(&mut self, slot: Slot, key: &[u8]) {
         self.changes += 1;
         if self.several_slots {
             self.changed.push(slot, key);
         }
     }
 
-    /// Records that all keys of these slots were removed.
-    pub(crate) fn flushed(&mut self, slots: Vec<Slot>, removed: Box<[SlotTable]>) {
+    /// Records that these slots were flushed.
+    pub(crate) fn record_flush(&mut self, slots: Vec<Slot>, removed: Box<[SlotTable]>) {
         for slot in &slots {
             self.encode(&[b"FLUSHALL"]);
             self.end_part(*slot);
@@ -193,7 +192,7 @@ impl PendingEffects {
         self.explicit = true;
     }
 
-    /// Adds an effect on a whole slot.
+    /// Adds a slot-wide effect.
     pub(crate) fn slot_effect(&mut self, slot: Slot, words: &[&[u8]]) {
         self.encode(words);
         self.end_part(slot);
@@ -201,12 +200,12 @@ impl PendingEffects {
         self.explicit = true;
     }
 
-    pub(crate) fn borrowed(&mut self, slot: Slot, position: EntryPosition, key: &[u8]) {
+    pub(crate) fn record_borrow(&mut self, slot: Slot, position: EntryPosition, key: &[u8]) {
         self.borrowed.push(slot, key);
         self.positions.push(position);
     }
 
-    pub(crate) fn ready(&mut self, slot: Slot, key: &[u8]) {
+    pub(crate) fn mark_ready(&mut self, slot: Slot, key: &[u8]) {
         self.ready.push(slot, key);
     }
 
@@ -215,22 +214,22 @@ impl PendingEffects {
         self.published.push(slot, message);
     }
 
-    /// Logs the removal of an expired key, before the effect of the command.
-    pub(crate) fn expired(&mut self, slot: Slot, key: &[u8]) {
+    /// Logs the removal of an expired key, ahead of the command's effect.
+    pub(crate) fn log_expiration(&mut self, slot: Slot, key: &[u8]) {
         self.encode(&[b"DEL", key]);
         self.end_part(slot);
     }
 
-    /// Adds an effect that a command names itself. Its first argument is a key.
-    pub(crate) fn effect(&mut self, words: &[&[u8]]) {
+    /// Adds an explicit effect. Its first argument is a key.
+    pub(crate) fn add_effect(&mut self, words: &[&[u8]]) {
         self.explicit = true;
         self.encode(words);
         if let (true, [_, key, ..]) = (self.several_slots, words) {
-            self.end_part(Slot::of_key(key));
+            self.end_part(Slot::for_key(key));
         }
     }
 
-    /// Assigns to a slot what was added to `payload` since the last part.
+    /// Assigns everything added to `payload` since the last part to `slot`.
     pub(crate) fn end_part(&mut self, slot: Slot) {
         match self.parts.last_mut() {
             _ if !self.several_slots => {}
@@ -239,7 +238,7 @@ impl PendingEffects {
         }
     }
 
-    /// Returns the effects of each part with its slot, in order.
+    /// Returns each part's slot and effects, in order.
     pub(crate) fn parts(&self) -> impl ExactSizeIterator<Item = (Slot, &[u8])> {
         let mut start = 0;
         self.parts

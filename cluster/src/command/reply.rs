@@ -1,4 +1,4 @@
-//! The reply of one command. It is written directly to the output of the connection.
+//! A command's reply, written directly to the connection's output buffer.
 
 use shared::resp::Protocol;
 use shared::resp::write::{self, Digits};
@@ -21,14 +21,15 @@ impl<'o> Reply<'o> {
         Reply { out, start, protocol, pushes: false }
     }
 
-    /// Returns the position in the output at which the reply begins.
+    /// Returns the reply's start offset in the output.
     pub(crate) fn start(&self) -> usize {
         self.start
     }
 
-    /// Returns true if the reply consists of push messages. A client gets them even if it wants no replies.
+    /// Returns true if the reply consists of push messages, which are sent even if the client has disabled
+    /// replies.
     #[inline]
-    pub(crate) fn pushes(&self) -> bool {
+    pub(crate) fn is_push(&self) -> bool {
         self.pushes
     }
 
@@ -48,7 +49,7 @@ impl<'o> Reply<'o> {
         self.out.extend_from_slice(b"+OK\r\n");
     }
 
-    /// Appends a simple string, which must not contain a line end.
+    /// Appends a simple string, which must not contain a newline.
     pub fn simple(&mut self, text: &str) {
         write::simple(self.out, text);
     }
@@ -59,7 +60,7 @@ impl<'o> Reply<'o> {
         write::bulk(self.out, bytes);
     }
 
-    /// Appends the name of a stored key, which is the key without the prefix of its database.
+    /// Appends a stored key without its database prefix.
     #[inline]
     pub fn key(&mut self, stored: &[u8]) {
         self.bulk(Database::split(stored).1);
@@ -80,7 +81,7 @@ impl<'o> Reply<'o> {
         write::integer(self.out, value);
     }
 
-    /// Appends an integer whose digits are already known.
+    /// Appends a preformatted integer.
     #[inline]
     pub fn digits(&mut self, digits: &Digits) {
         self.out.push(b':');
@@ -100,33 +101,33 @@ impl<'o> Reply<'o> {
         self.int(i64::from(value));
     }
 
-    /// Appends null in place of a string.
+    /// Appends a null string.
     #[inline]
     pub fn null(&mut self) {
         write::null(self.out, self.protocol);
     }
 
-    /// Appends null in place of an array.
+    /// Appends a null array.
     pub fn null_array(&mut self) {
         write::null_array(self.out, self.protocol);
     }
 
-    /// Begins an array. This many values must follow.
+    /// Starts an array. Must be followed by `len` values.
     pub fn array(&mut self, len: usize) {
         write::array(self.out, len);
     }
 
-    /// Begins a map. This many keys must follow, each with its value.
+    /// Starts a map. Must be followed by `pairs` key-value pairs.
     pub fn map(&mut self, pairs: usize) {
         write::map(self.out, self.protocol, pairs);
     }
 
-    /// Begins a set. This many values must follow.
+    /// Starts a set. Must be followed by `len` values.
     pub fn set(&mut self, len: usize) {
         write::set(self.out, self.protocol, len);
     }
 
-    /// Begins a push message, which is not a reply to a request. This many values must follow.
+    /// Starts an out-of-band push message. Must be followed by `len` values.
     pub fn push(&mut self, len: usize) {
         self.pushes = true;
         write::push(self.out, self.protocol, len);
@@ -142,27 +143,27 @@ impl<'o> Reply<'o> {
         write::boolean(self.out, self.protocol, value);
     }
 
-    /// Appends a text for people, which is a bulk string in RESP2.
+    /// Appends human-readable text (a bulk string in RESP2).
     pub fn verbatim(&mut self, text: &str) {
         write::verbatim(self.out, self.protocol, *b"txt", text.as_bytes());
     }
 
-    /// Appends an error, as the reply or inside it.
+    /// Appends a top-level or nested error.
     pub fn error(&mut self, error: &CommandError) {
         write::error(self.out, &error.to_string());
     }
 
-    /// Removes everything that was appended since the reply began.
-    pub fn cut(&mut self) {
+    /// Discards everything written to this reply.
+    pub fn discard(&mut self) {
         self.out.truncate(self.start);
     }
 
-    /// Begins a reply inside this one. It can be removed separately.
+    /// Starts a nested reply that can be discarded separately.
     pub fn nested(&mut self, protocol: Protocol) -> Reply<'_> {
         Reply::new(self.out, protocol)
     }
 
-    /// Returns the number of bytes that were written.
+    /// Returns the number of bytes written.
     pub fn len(&self) -> usize {
         self.out.len() - self.start
     }
@@ -172,7 +173,7 @@ impl<'o> Reply<'o> {
         self.out.len() == self.start
     }
 
-    /// Returns the output, for one encoded value to be appended.
+    /// Returns the output buffer, for appending one encoded value.
     pub(crate) fn output(&mut self) -> &mut Vec<u8> {
         self.out
     }

@@ -1,59 +1,59 @@
-//! The columns of the command table.
+//! Command table metadata.
 
 use super::{Args, CommandError, KeyContext, Reply};
 
-/// Properties of commands: bits of [`CommandSpec::flags`].
+/// Bit flags for [`CommandSpec::flags`].
 pub mod flag {
-    /// The command changes keys.
+    /// The command modifies keys.
     pub const WRITE: u32 = 1;
-    /// The command reads keys and changes none.
+    /// The command only reads keys.
     pub const READ: u32 = 1 << 1;
-    /// The command is refused when memory has reached `maxmemory`.
+    /// The command is rejected once memory reaches `maxmemory`.
     pub const DENY_OOM: u32 = 1 << 2;
-    /// The command is for administrators.
+    /// An administrative command.
     pub const ADMIN: u32 = 1 << 3;
-    /// The command is about channels.
+    /// A Pub/Sub command.
     pub const PUBSUB: u32 = 1 << 4;
     /// The command is allowed before authentication.
     pub const NO_AUTH: u32 = 1 << 5;
-    /// The command is refused inside MULTI.
+    /// The command is not allowed inside MULTI.
     pub const NO_MULTI: u32 = 1 << 6;
-    /// The command may wait for keys.
+    /// The command may block on keys.
     pub const BLOCKING: u32 = 1 << 7;
     /// The command takes constant or logarithmic time.
     pub const FAST: u32 = 1 << 8;
-    /// The positions of the keys depend on other arguments.
+    /// Key positions depend on other arguments.
     pub const MOVABLE_KEYS: u32 = 1 << 9;
-    /// A RESP2 client with subscriptions may use the command.
+    /// The command is allowed for a subscribed RESP2 client.
     pub const WHILE_SUBSCRIBED: u32 = 1 << 10;
-    /// A command on keys that visits partitions one after another, each under its own lock.
+    /// A key command that locks and visits one partition at a time.
     pub const WALKS: u32 = 1 << 11;
-    /// A command on keys that holds all partitions at once.
+    /// A key command that locks all partitions together.
     pub const WHOLE: u32 = 1 << 12;
-    /// The command runs at once inside MULTI and is not queued.
+    /// Inside MULTI, the command runs immediately instead of being queued.
     pub const NOT_QUEUED: u32 = 1 << 13;
-    /// The key is a sharded channel. It decides the slot, but no key is read or changed.
+    /// The key is a sharded channel. It determines the slot, but no key is accessed.
     pub const CHANNEL_KEYS: u32 = 1 << 14;
-    /// The command may contain a password, which MONITOR and the command logs do not show.
+    /// The command may contain a password, which is redacted from MONITOR and the command logs.
     pub const SECRET: u32 = 1 << 15;
-    /// The node runs the command while it is loading data.
+    /// The command is allowed while the node is loading.
     pub const LOADING: u32 = 1 << 16;
-    /// The command is not timed by itself, although it has no [`FAST`]: SET.
+    /// The command is not timed individually, despite lacking [`FAST`] (SET).
     pub const QUICK: u32 = 1 << 18;
-    /// A node without the newest data runs the command.
+    /// The command is allowed on a node with stale data.
     pub const STALE: u32 = 1 << 17;
-    /// The command runs in a slot that is being imported, also without ASKING.
+    /// The command runs in an importing slot even without ASKING.
     pub const ASKING: u32 = 1 << 19;
-    /// The command locks partitions itself. So it cannot be in a transaction with commands on keys, for which
-    /// EXEC holds the locks.
+    /// The command takes its own partition locks, so it cannot share a transaction with key commands, whose
+    /// locks EXEC holds.
     pub const LOCKS: u32 = 1 << 20;
-    /// The reply describes all keys at one moment. Without cluster mode, the command holds all partitions.
+    /// The reply is a point-in-time view of all keys. In standalone mode, the command locks all partitions.
     pub const SURVEYS: u32 = 1 << 21;
-    /// The key only names a slot, and the command needs all keys of that slot on one node.
+    /// The key only selects a slot, which must be entirely on one node.
     pub const WHOLE_SLOT: u32 = 1 << 22;
-    /// The command may read keys by the patterns of SORT.
+    /// The command may read keys through SORT patterns.
     pub const KEY_PATTERNS: u32 = 1 << 23;
-    /// The command runs a script or function, which may use other keys than those that it names.
+    /// The command runs a script or function, which may access undeclared keys.
     pub const SCRIPT: u32 = 1 << 24;
 }
 
@@ -68,21 +68,21 @@ pub enum KeySpec {
         first: usize,
         /// Index of the last key; -1 is the last argument.
         last: isize,
-        /// Distance between two keys.
+        /// Step between keys.
         step: usize,
     },
-    /// The argument at `count` is the number of keys after it. `destination` is one more key before it.
+    /// The argument at `count` gives the number of keys that follow. `destination` is an extra key before it.
     Counted {
-        /// Index of the argument with the number of keys.
+        /// Index of the key count argument.
         count: usize,
-        /// Index of a further key, or 0.
+        /// Index of an extra key, or 0.
         destination: usize,
     },
-    /// A function finds the keys. It calls back with the index of each.
+    /// A function locates the keys and passes each index to a callback.
     Found {
         /// The function.
         find: fn(&Args<'_>, &mut dyn FnMut(usize)),
-        /// Index of the key that COMMAND shows; 0 if no key has a fixed position.
+        /// Key index reported by COMMAND; 0 if no key has a fixed position.
         shown: usize,
     },
 }
@@ -94,9 +94,9 @@ pub const ONE_KEY: KeySpec = KeySpec::Span { first: 1, last: 1, step: 1 };
 pub const ALL_KEYS: KeySpec = KeySpec::Span { first: 1, last: -1, step: 1 };
 
 impl KeySpec {
-    /// Calls back with the index of each key of a request.
+    /// Calls `found` with the index of each key in a request.
     #[inline]
-    pub fn each(&self, args: &Args<'_>, found: &mut dyn FnMut(usize)) {
+    pub fn for_each_key(&self, args: &Args<'_>, found: &mut dyn FnMut(usize)) {
         match *self {
             KeySpec::None => {}
             KeySpec::Span { first, last, step } => {
@@ -117,14 +117,14 @@ impl KeySpec {
         }
     }
 
-    /// True if a request has as many keys as it says.
-    pub fn has_all(&self, args: &Args<'_>) -> bool {
+    /// True if a request has as many keys as it declares.
+    pub fn has_all_keys(&self, args: &Args<'_>) -> bool {
         let KeySpec::Counted { count, .. } = *self else { return true };
         let said = args.int(count).ok().and_then(|said| usize::try_from(said).ok());
         said.is_some_and(|said| said > 0 && said < args.len() - count)
     }
 
-    /// Returns `first`, `last` and `step` as COMMAND shows them.
+    /// Returns `first`, `last` and `step` as reported by COMMAND.
     pub fn positions(&self) -> (i64, i64, i64) {
         match *self {
             KeySpec::Span { first, last, step } => (first as i64, last as i64, step as i64),
@@ -136,12 +136,12 @@ impl KeySpec {
     }
 }
 
-/// Group of a command in COMMAND DOCS.
+/// A command's group in COMMAND DOCS.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Group {
+pub enum CommandGroup {
     /// Strings.
     String,
-    /// Bits of strings.
+    /// Bitmaps.
     Bitmap,
     /// Keys of any type.
     Generic,
@@ -157,46 +157,46 @@ pub enum Group {
     Stream,
     /// HyperLogLog.
     HyperLogLog,
-    /// Places on the earth.
+    /// Geospatial indexes.
     Geo,
     /// Lua scripts and functions.
     Scripting,
-    /// Channels.
+    /// Pub/Sub.
     PubSub,
     /// MULTI and similar commands.
     Transactions,
-    /// The connection.
+    /// Connection management.
     Connection,
-    /// The node.
+    /// Server management.
     Server,
-    /// The cluster.
+    /// Cluster management.
     Cluster,
 }
 
-impl Group {
+impl CommandGroup {
     /// Returns the name for COMMAND DOCS.
     pub fn name(self) -> &'static str {
         match self {
-            Group::String => "string",
-            Group::Bitmap => "bitmap",
-            Group::Generic => "generic",
-            Group::Hash => "hash",
-            Group::List => "list",
-            Group::Set => "set",
-            Group::SortedSet => "sorted-set",
-            Group::Stream => "stream",
-            Group::HyperLogLog => "hyperloglog",
-            Group::Geo => "geo",
-            Group::Scripting => "scripting",
-            Group::PubSub => "pubsub",
-            Group::Transactions => "transactions",
-            Group::Connection => "connection",
-            Group::Server => "server",
-            Group::Cluster => "cluster",
+            CommandGroup::String => "string",
+            CommandGroup::Bitmap => "bitmap",
+            CommandGroup::Generic => "generic",
+            CommandGroup::Hash => "hash",
+            CommandGroup::List => "list",
+            CommandGroup::Set => "set",
+            CommandGroup::SortedSet => "sorted-set",
+            CommandGroup::Stream => "stream",
+            CommandGroup::HyperLogLog => "hyperloglog",
+            CommandGroup::Geo => "geo",
+            CommandGroup::Scripting => "scripting",
+            CommandGroup::PubSub => "pubsub",
+            CommandGroup::Transactions => "transactions",
+            CommandGroup::Connection => "connection",
+            CommandGroup::Server => "server",
+            CommandGroup::Cluster => "cluster",
         }
     }
 
-    /// The columns of a command of this family.
+    /// Creates the spec for a command in this group.
     pub const fn spec(
         self,
         name: &'static str,
@@ -209,7 +209,7 @@ impl Group {
         CommandSpec { name, arity, flags, keys, group: self, since, summary }
     }
 
-    /// Creates a row of this group for a command on keys.
+    /// Creates a table row for a key command in this group.
     #[allow(clippy::too_many_arguments, reason = "the columns of a table")]
     pub const fn row(
         self,
@@ -225,12 +225,12 @@ impl Group {
     }
 }
 
-/// Handler of a command on keys. It runs under the lock of their partition and never awaits.
+/// A key command handler. Runs under the partition lock and never awaits.
 pub type KeysHandler = fn(&mut KeyContext<'_>, Args<'_>, &mut Reply<'_>) -> Result<(), CommandError>;
 
-/// A command on keys with its handler.
+/// A key command and its handler.
 pub struct KeysCommand {
-    /// The row of the command.
+    /// The command's metadata.
     pub spec: CommandSpec,
     /// The handler.
     pub handler: KeysHandler,
@@ -238,19 +238,19 @@ pub struct KeysCommand {
 
 /// One row of the command table.
 pub struct CommandSpec {
-    /// Name in lower case.
+    /// Lowercase name.
     pub name: &'static str,
-    /// Number of arguments with the name. A negative number is a minimum.
+    /// Number of arguments, including the name. A negative value is a minimum.
     pub arity: i16,
-    /// Bits of [`flag`].
+    /// A combination of [`flag`] bits.
     pub flags: u32,
     /// Positions of the keys.
     pub keys: KeySpec,
     /// Group in COMMAND DOCS.
-    pub group: Group,
+    pub group: CommandGroup,
     /// Redis version that introduced it.
     pub since: &'static str,
-    /// Summary, one sentence.
+    /// One-sentence summary.
     pub summary: &'static str,
 }
 
@@ -261,9 +261,9 @@ impl CommandSpec {
         self.flags & flags == flags
     }
 
-    /// Returns true if the command accepts this number of arguments, the name included.
+    /// Returns true if the command accepts this many arguments, including the name.
     #[inline]
-    pub fn takes(&self, words: usize) -> bool {
+    pub fn accepts_arity(&self, words: usize) -> bool {
         let arity = usize::from(self.arity.unsigned_abs());
         if self.arity >= 0 { words == arity } else { words >= arity }
     }

@@ -1,10 +1,10 @@
-//! Commands on keys by name. `server::command::table` has all commands.
+//! Key command lookup by name. See `server::command::table` for all commands.
 
 use std::sync::LazyLock;
 
 use super::KeysCommand;
 
-/// The groups of commands on keys. A new group is one more line here.
+/// The key command groups. Add new groups here.
 static GROUPS: &[&[KeysCommand]] = &[
     super::string::COMMANDS,
     super::keys::COMMANDS,
@@ -17,39 +17,39 @@ static GROUPS: &[&[KeysCommand]] = &[
     super::hyperloglog::COMMANDS,
 ];
 
-/// Longest name, bytes. A request's name is copied into a buffer of this size, in lower case.
+/// Maximum name length in bytes. A request's name is lowercased into a buffer of this size.
 const NAME_BYTES_MAX: usize = 24;
 
-static TABLE: LazyLock<Table<&KeysCommand>> =
-    LazyLock::new(|| Table::new(all().map(|command| (command.spec.name, command))));
+static TABLE: LazyLock<NameTable<&KeysCommand>> =
+    LazyLock::new(|| NameTable::new(all().map(|command| (command.spec.name, command))));
 
-/// The command on keys with this name. Upper and lower case are equal.
+/// Looks up a key command by name, ignoring case.
 pub fn find(name: &[u8]) -> Option<&'static KeysCommand> {
     TABLE.find(name).copied()
 }
 
-/// The command that runs a request of the log. Some of these exist only there.
+/// Looks up the command for a logged request. Some are log-only.
 pub fn find_logged(name: &[u8]) -> Option<&'static KeysCommand> {
     let only_logged = &super::stream::DELIVERED;
     find(name).or_else(|| name.eq_ignore_ascii_case(only_logged.spec.name.as_bytes()).then_some(only_logged))
 }
 
-/// All commands on keys.
+/// All key commands.
 pub fn all() -> impl Iterator<Item = &'static KeysCommand> {
     GROUPS.iter().copied().flatten()
 }
 
-/// A hash table over names. At most a quarter of its buckets is used, so a look-up is one hash, one probe and
-/// one comparison.
-pub struct Table<T> {
+/// A hash table keyed by name. It is at most a quarter full, so a lookup takes one hash, one probe and one
+/// comparison.
+pub struct NameTable<T> {
     rows: Vec<(&'static str, T)>,
     /// Index into `rows` plus one; 0 is empty.
     buckets: Vec<u16>,
 }
 
-impl<T> Table<T> {
-    /// A table of these rows. Names are in lower case.
-    pub fn new(rows: impl Iterator<Item = (&'static str, T)>) -> Table<T> {
+impl<T> NameTable<T> {
+    /// Builds a table from rows with lowercase names.
+    pub fn new(rows: impl Iterator<Item = (&'static str, T)>) -> NameTable<T> {
         let rows: Vec<_> = rows.collect();
         let mut buckets = vec![0; (rows.len() * 4).next_power_of_two()];
         for (index, (name, _)) in rows.iter().enumerate() {
@@ -60,10 +60,10 @@ impl<T> Table<T> {
             }
             buckets[bucket] = index as u16 + 1;
         }
-        Table { rows, buckets }
+        NameTable { rows, buckets }
     }
 
-    /// The row with this name. Upper and lower case are equal.
+    /// Looks up a row by name, ignoring case.
     #[inline]
     pub fn find(&self, name: &[u8]) -> Option<&T> {
         let mut lower = [0; NAME_BYTES_MAX];
@@ -88,7 +88,7 @@ impl<T> Table<T> {
     }
 }
 
-/// Hashes a name with FNV-1a, which is fast for short texts.
+/// Hashes a name with FNV-1a, which is fast for short strings.
 #[inline]
 fn hash(name: &[u8]) -> usize {
     let hash = name.iter().fold(0xcbf2_9ce4_8422_2325_u64, |hash, &byte| {

@@ -1,4 +1,4 @@
-//! Clients that wait for keys (`BLPOP` and similar commands): their queues, and the writes that serve them.
+//! Queuing and serving clients blocked on keys (`BLPOP` and similar commands).
 
 use std::sync::Arc;
 
@@ -7,40 +7,40 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 
-use super::effects::note;
+use super::effects::record_effects;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
-use crate::command::{Args, Clock, CommandSpec, Reply, Request, flag, table};
-use crate::keyspace::blocked::{BlockedClient, Wake};
+use crate::command::{Args, Clock, CommandSpec, Reply, OwnedRequest, flag, table};
+use crate::keyspace::blocked::{BlockedClient, WakeReason};
 use crate::keyspace::database::Database;
 use crate::keyspace::tracking::NO_CLIENT;
 use crate::keyspace::value::Value;
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions};
 use crate::node::Node;
 
-/// A client that waits for keys, as its connection sees it.
+/// The connection's handle to a client blocked on keys.
 pub struct KeyWait {
-    /// Resolves when the client is served or must try again.
-    pub woken: oneshot::Receiver<Wake>,
-    /// The entry in the queues, which is needed to leave them.
+    /// Resolves when the client is served or must retry.
+    pub woken: oneshot::Receiver<WakeReason>,
+    /// The queue entry, needed to dequeue the client.
     pub client: Arc<BlockedClient>,
-    /// The keys it waits for.
+    /// The keys it is blocked on.
     pub keys: Vec<Box<[u8]>>,
-    /// Longest time to wait, milliseconds. `None` means no limit.
+    /// Timeout in milliseconds. `None` means no limit.
     pub timeout_ms: Option<u64>,
     spec: &'static CommandSpec,
 }
 
 impl KeyWait {
-    /// Returns the request that its connection runs again, with the names of its keys.
+    /// Returns the request for the connection to retry, with the client's key names.
     pub fn request(&self) -> Vec<u8> {
         let BlockedClient { request, words, .. } = &*self.client;
-        let named = Database::named_request(self.spec, &Args::new(request, words, request));
+        let named = Database::original_request(self.spec, &Args::new(request, words, request));
         named.map_or_else(|| request.to_vec(), |named| named.into_parts().0.into())
     }
 }
 
-/// Adds a client to the queues of its keys.
+/// Adds a client to its keys' wait queues.
 pub(super) fn enqueue(
     locks: &mut PartitionLocks<'_>,
     wait: WaitForKeys,
@@ -49,7 +49,7 @@ pub(super) fn enqueue(
     protocol: Protocol,
 ) -> KeyWait {
     let (sender, woken) = oneshot::channel();
-    let (request, words) = wait.again.unwrap_or_else(|| Request::copy(args)).into_parts();
+    let (request, words) = wait.again.unwrap_or_else(|| OwnedRequest::copy(args)).into_parts();
     let client = Arc::new(BlockedClient {
         request,
         words,
@@ -60,30 +60,30 @@ pub(super) fn enqueue(
         in_group: spec.name == "xreadgroup",
     });
     for key in &wait.keys {
-        locks.partition(slot.unwrap_or_else(|| Slot::of_key(key)).partition()).blocked.add(key, &client);
+        locks.partition(slot.unwrap_or_else(|| Slot::for_key(key)).partition()).blocked.add(key, &client);
     }
     KeyWait { woken, client, keys: wait.keys, timeout_ms: wait.timeout_ms, spec }
 }
 
-/// Removes a client from the queues of its keys.
-pub fn leave(keyspace: &Keyspace, wait: &KeyWait) {
+/// Removes a client from its keys' wait queues.
+pub fn dequeue(keyspace: &Keyspace, wait: &KeyWait) {
     for key in &wait.keys {
-        keyspace.lock(Slot::of_key(key).partition()).blocked.remove(key, &wait.client);
+        keyspace.lock(Slot::for_key(key).partition()).blocked.remove(key, &wait.client);
     }
 }
 
-/// Returns true if a key that a client waited for holds no stream any more, and has not moved to another
+/// Returns true if a key the client was blocked on no longer holds a stream, and has not moved to another
 /// node.
-pub fn has_lost_stream(node: &Node, wait: &KeyWait) -> bool {
+pub fn is_stream_deleted(node: &Node, wait: &KeyWait) -> bool {
     wait.keys.iter().any(|key| {
-        let slot = Slot::of_key(key);
+        let slot = Slot::for_key(key);
         let partition = node.keyspace.lock(slot.partition());
         let value = partition.find(slot, key).and_then(|position| partition.at(slot, position)?.as_object());
         !matches!(value, Some(Value::Stream(_))) && node.view.is_mine(slot) && !node.replication.is_replica()
     })
 }
 
-/// Serves the clients that wait for keys that are ready now, in the order in which they came.
+/// Serves clients blocked on keys that are now ready, in FIFO order.
 #[cold]
 pub(super) fn serve(
     node: &Node,
@@ -92,12 +92,12 @@ pub(super) fn serve(
     slot: Option<Slot>,
     clock: Clock,
 ) {
-    // These writes are not those of the client that has made the keys ready.
+    // These writes do not belong to the client that made the keys ready.
     let clock = Clock { client: NO_CLIENT, ..clock };
     while !effects.ready.is_empty() {
         let ready = std::mem::take(&mut effects.ready);
         for (slot_of_key, key) in ready.iter() {
-            for client in locks.partition(slot_of_key.partition()).blocked.of(key) {
+            for client in locks.partition(slot_of_key.partition()).blocked.blocked_on(key) {
                 let served = client.is_done() || serve_one(node, locks, effects, slot, clock, &client);
                 if served {
                     locks.partition(slot_of_key.partition()).blocked.remove(key, &client);
@@ -107,7 +107,7 @@ pub(super) fn serve(
     }
 }
 
-/// Runs a waiting command again. Returns false if it still waits.
+/// Retries a blocked command. Returns false if it is still blocked.
 fn serve_one(
     node: &Node,
     locks: &mut PartitionLocks<'_>,
@@ -116,10 +116,10 @@ fn serve_one(
     clock: Clock,
     client: &Arc<BlockedClient>,
 ) -> bool {
-    // If the locks of several slots are needed, only the client itself can take them. In a cluster, nobody
-    // has checked that this node serves its slot.
+    // Only the client itself can lock multiple slots. In a cluster, ownership of its slot has not been
+    // checked.
     if client.retries || slot.is_none() && clock.is_cluster {
-        client.wake(Wake::Retry);
+        client.wake(WakeReason::Retry);
         return true;
     }
     let args = Args::new(&client.request, &client.words, &client.request);
@@ -134,12 +134,12 @@ fn serve_one(
         return false;
     }
     if let Err(error) = result {
-        reply.cut();
+        reply.discard();
         reply.error(&error);
-        node.stats.failed(&error);
+        node.stats.record_error(&error);
     }
-    note(node, locks, effects, (&command.spec, args));
-    node.stats.unblocked();
+    record_effects(node, locks, effects, (&command.spec, args));
+    node.stats.record_unblocked();
     effects.served.push((Arc::clone(client), out));
     true
 }

@@ -4,12 +4,12 @@ use shared::slot::Slot;
 
 use super::blocked::serve;
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Request};
+use crate::command::{Args, Clock, CommandError, CommandSpec, OwnedRequest};
 use crate::keyspace::{PartitionLocks, Partitions, dump};
 use crate::node::Node;
 
-/// Adds the effects of a command that has run, unless it named its own.
-pub(super) fn note(
+/// Records a completed command's effects, unless it logged explicit ones.
+pub(super) fn record_effects(
     node: &Node,
     locks: &mut dyn Partitions,
     effects: &mut PendingEffects,
@@ -19,27 +19,27 @@ pub(super) fn note(
         return;
     }
     if !effects.several_slots {
-        return note_verbatim(effects, args);
+        return record_verbatim(effects, args);
     }
     let (mut first, mut crosses) = (None, false);
-    spec.keys.each(&args, &mut |index| {
+    spec.keys.for_each_key(&args, &mut |index| {
         if !crosses {
-            let slot = Slot::of_key(args.at(index));
+            let slot = Slot::for_key(args.at(index));
             crosses = *first.get_or_insert(slot) != slot;
         }
     });
     match first {
         Some(slot) if !crosses => {
-            note_verbatim(effects, args);
+            record_verbatim(effects, args);
             effects.end_part(slot);
         }
-        _ => note_values(locks, effects),
+        _ => record_values(locks, effects),
     }
 }
 
-/// Adds the new value of each changed key. This is for commands over several slots that replace or remove
-/// whole keys, such as MSET, DEL and RENAME. Those that change a part of a value name their own effects.
-fn note_values(locks: &mut dyn Partitions, effects: &mut PendingEffects) {
+/// Records the new value of each changed key. Used for multi-slot commands that replace or remove entire
+/// keys, such as MSET, DEL and RENAME. Commands that modify part of a value log explicit effects.
+fn record_values(locks: &mut dyn Partitions, effects: &mut PendingEffects) {
     let changed = std::mem::take(&mut effects.changed);
     for (slot, key) in changed.iter() {
         let partition = locks.partition(slot.partition());
@@ -52,15 +52,15 @@ fn note_values(locks: &mut dyn Partitions, effects: &mut PendingEffects) {
     effects.changed = changed;
 }
 
-/// Adds the command as it came.
-fn note_verbatim(effects: &mut PendingEffects, args: Args<'_>) {
+/// Records the command verbatim.
+fn record_verbatim(effects: &mut PendingEffects, args: Args<'_>) {
     match args.raw() {
-        [] => effects.payload.extend_from_slice(Request::copy(&args).args().raw()),
+        [] => effects.payload.extend_from_slice(OwnedRequest::copy(&args).args().raw()),
         raw => effects.payload.extend_from_slice(raw),
     }
 }
 
-/// Serves the clients that wait for changed keys, then appends all effects as one write.
+/// Serves clients blocked on changed keys, then appends all effects in one write.
 #[inline]
 pub(super) fn log(
     node: &Node,
@@ -70,7 +70,7 @@ pub(super) fn log(
     last: Option<(&CommandSpec, Args<'_>)>,
     clock: Clock,
 ) -> Result<(), CommandError> {
-    // The common write: one command and no other effect. Its bytes go from the read buffer to the log.
+    // Fast path: one command with no other effects. Log its bytes straight from the read buffer.
     if let (Some((_, args)), Some(slot)) = (last, slot)
         && effects.changes > 0
         && !effects.explicit
@@ -78,11 +78,11 @@ pub(super) fn log(
         && effects.ready.is_empty()
         && !args.raw().is_empty()
     {
-        effects.appended(node.log.append(slot, args.raw())?);
+        effects.record_append(node.log.append(slot, args.raw())?);
         return Ok(());
     }
     if let Some(command) = last {
-        note(node, locks, effects, command);
+        record_effects(node, locks, effects, command);
     }
     if !effects.ready.is_empty() {
         serve(node, locks, effects, slot, clock);
@@ -92,7 +92,7 @@ pub(super) fn log(
     }
     match slot {
         Some(slot) if !effects.payload.is_empty() => {
-            effects.appended(node.log.append(slot, &effects.payload)?);
+            effects.record_append(node.log.append(slot, &effects.payload)?);
             Ok(())
         }
         _ => Ok(()),
@@ -104,13 +104,13 @@ fn log_parts(node: &Node, effects: &mut PendingEffects) -> Result<(), CommandErr
     if std::mem::take(&mut effects.voids_caches) {
         node.keyspace.trackers.invalidate_all();
     }
-    effects.flushed.iter().for_each(|slot| node.slot_migrations.flushed(*slot));
+    effects.flushed.iter().for_each(|slot| node.slot_migrations.on_flush(*slot));
     // In a cluster only FLUSHALL changes several slots, and slots move between nodes one by one.
     let appended = if effects.parts().len() > 1 && node.bus.is_none() {
         vec![node.log.append_atomic(effects.parts())?]
     } else {
         effects.parts().map(|(slot, part)| node.log.append(slot, part)).collect::<Result<_, _>>()?
     };
-    appended.into_iter().for_each(|appended| effects.appended(appended));
+    appended.into_iter().for_each(|appended| effects.record_append(appended));
     Ok(())
 }

@@ -1,10 +1,10 @@
-//! `maxmemory`: evicts keys when the data is larger than this.
+//! Evicts keys when the dataset exceeds `maxmemory`.
 //!
-//! Keys are chosen by sampling, as in Redis. Some random keys of the whole node are compared, and the best
-//! one for the policy is evicted. Every eviction is logged as a deletion.
+//! As in Redis, victims are chosen by sampling: a few random keys from across the node are compared, and the
+//! policy's best candidate is evicted. Every eviction is logged as a deletion.
 //!
-//! SIEVE takes no samples. Each partition has a queue with a hand of its own. A partition is drawn by the
-//! keys ahead of its hand, so all hands reach their ends together, like the one hand of a single queue.
+//! SIEVE does not sample. Each partition has its own queue and hand. Partitions are picked in proportion to
+//! the keys ahead of their hands, so all hands finish together, as if there were a single queue.
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::time::Instant;
@@ -17,29 +17,28 @@ use crate::config::Config;
 use crate::config::validated::{EvictBy, EvictionPolicy};
 use crate::keyspace::Partition;
 use crate::keyspace::clock::{self, Lfu};
-use crate::keyspace::entry::{Entry, NEVER};
+use crate::keyspace::entry::{KeyEntry, NEVER};
 use crate::keyspace::partition::PartitionStats;
 use crate::keyspace::sieve::TICKET_BYTES;
 use crate::node::Node;
 
-/// Memory that an entry takes in its slot's table, with its share of free positions, bytes.
+/// Bytes per entry in a slot table, including its share of free positions.
 pub const TABLE_ENTRY_BYTES: usize = 26;
 
-/// Largest number of keys evicted for one batch of requests. They free more memory than a batch adds, and the
-/// time stays limited.
+/// Maximum evictions per request batch. Enough to free more than a batch adds, while bounding latency.
 const EVICTIONS_PER_BATCH: usize = 1_024;
 
-/// Number of failed attempts after which no key counts as evictable.
+/// Failed attempts before concluding that no key is evictable.
 const FRUITLESS_MAX: usize = 64;
 
-/// Number of keys to check for each sample, if only keys with a deadline may be evicted.
+/// Keys checked per sample when only keys with an expiry can be evicted.
 const TRIES_PER_SAMPLE: usize = 8;
 
-/// Most steps of the hands of SIEVE for one eviction. After so many used keys, a random one is evicted.
+/// Maximum SIEVE hand steps per eviction. After this many visited keys, a random one is evicted.
 const SIEVE_STEPS_MAX: usize = 256;
 
-/// Memory of all data, bytes. It is never 0, so `maxmemory 1` refuses the first write too, as in Redis.
-pub fn used(node: &Node) -> u64 {
+/// Dataset size in bytes. Never 0, so `maxmemory 1` rejects even the first write, as in Redis.
+pub fn used_memory(node: &Node) -> u64 {
     let bytes = |stats: &PartitionStats| {
         stats.memory() + stats.keys() * TABLE_ENTRY_BYTES + stats.sieve_len().0 * TICKET_BYTES
     };
@@ -47,16 +46,16 @@ pub fn used(node: &Node) -> u64 {
 }
 
 /// Frees memory according to the policy. Returns false if nothing more can be evicted.
-pub fn make_room(node: &Node, config: &Config, effects: &mut PendingEffects, now_ms: u64) -> bool {
+pub fn evict_until_under_limit(node: &Node, config: &Config, effects: &mut PendingEffects, now_ms: u64) -> bool {
     let policy = config.maxmemory_policy;
     let lfu = Lfu { log_factor: config.lfu_log_factor, decay_min: config.lfu_decay_min };
     let (mut evicted, mut fruitless) = (0, 0);
     let (mut candidates, mut ahead) = (Candidates::default(), Candidates::default());
     let mut began = None;
     let room = loop {
-        // The sums over all partitions are computed only now and then. A few keys more or less do not matter.
+        // Recompute the partition totals only occasionally. Being off by a few keys is fine.
         if evicted % 16 == 0 {
-            if used(node) <= config.maxmemory {
+            if used_memory(node) <= config.maxmemory {
                 break true;
             }
             began.get_or_insert_with(Instant::now);
@@ -69,9 +68,9 @@ pub fn make_room(node: &Node, config: &Config, effects: &mut PendingEffects, now
             evicted += 1;
             continue;
         }
-        let rank = |entry: &Entry| rank(entry, policy, lfu, now_ms);
-        match victim(node, &candidates, policy, config.maxmemory_samples, effects, rank) {
-            Some(key) if commit::evict(node, effects, Slot::of_key(&key), &key) => evicted += 1,
+        let rank = |entry: &KeyEntry| rank(entry, policy, lfu, now_ms);
+        match pick_victim(node, &candidates, policy, config.maxmemory_samples, effects, rank) {
+            Some(key) if commit::evict(node, effects, Slot::for_key(&key), &key) => evicted += 1,
             // The counted keys are gone, or the sample found none.
             _ => {
                 fruitless += 1;
@@ -79,17 +78,17 @@ pub fn make_room(node: &Node, config: &Config, effects: &mut PendingEffects, now
             }
         }
     };
-    node.stats.evicted(evicted as u64);
+    node.stats.record_evictions(evicted as u64);
     if let Some(began) = began {
-        node.latency.note("eviction-cycle", began.elapsed(), config);
+        node.latency.record("eviction-cycle", began.elapsed(), config);
     }
     room
 }
 
-/// Moves the hands of SIEVE until a key is evicted. Returns false if none was: the queues are not built yet,
-/// or too many used keys came in a row. `ahead` has the keys ahead of the hands, as last counted.
+/// Advances the SIEVE hands until a key is evicted. Returns false if the queues are not built yet, or there
+/// were too many visited keys in a row. `ahead` is the last count of keys ahead of the hands.
 fn evict_by_sieve(node: &Node, ahead: &mut Candidates, effects: &mut PendingEffects) -> bool {
-    let count = || Candidates::of(node, |stats| stats.sieve_len().1);
+    let count = || Candidates::count_by(node, |stats| stats.sieve_len().1);
     for _ in 0..SIEVE_STEPS_MAX {
         let drawn = ahead.draw(&mut effects.rng).map(|index| node.keyspace.lock(index));
         let Some(mut partition) = drawn.filter(|partition| partition.sieve_len().1 > 0) else {
@@ -105,7 +104,7 @@ fn evict_by_sieve(node: &Node, ahead: &mut Candidates, effects: &mut PendingEffe
         };
         let Some(key) = partition.move_hand() else { continue };
         drop(partition);
-        let slot = Slot::of_key(&key);
+        let slot = Slot::for_key(&key);
         if commit::evict(node, effects, slot, &key) {
             return true;
         }
@@ -114,17 +113,16 @@ fn evict_by_sieve(node: &Node, ahead: &mut Candidates, effects: &mut PendingEffe
     false
 }
 
-/// The number of evictable keys in each partition and all before it. A random number up to the last sum
-/// selects a partition.
+/// Cumulative evictable key counts by partition. A random number up to the total selects a partition.
 #[derive(Default)]
 struct Candidates(Vec<usize>);
 
 impl Candidates {
     fn count(node: &Node, policy: EvictionPolicy) -> Candidates {
-        Candidates::of(node, |stats| if policy.volatile { stats.volatile() } else { stats.keys() })
+        Candidates::count_by(node, |stats| if policy.volatile { stats.volatile() } else { stats.keys() })
     }
 
-    fn of(node: &Node, keys: impl Fn(&PartitionStats) -> usize) -> Candidates {
+    fn count_by(node: &Node, keys: impl Fn(&PartitionStats) -> usize) -> Candidates {
         let mut sum = 0;
         let up_to = node.keyspace.stats().map(|stats| {
             sum += keys(stats);
@@ -137,7 +135,7 @@ impl Candidates {
         self.0.last().is_none_or(|all| *all == 0)
     }
 
-    /// Draws a partition. Its chance grows with its number of candidates. Returns `None` if there are none.
+    /// Picks a random partition, weighted by candidate count. Returns `None` if there are none.
     fn draw(&self, rng: &mut Rng) -> Option<usize> {
         let all = self.0.last().copied().filter(|all| *all > 0)?;
         let drawn = rng.below(all as u64) as usize;
@@ -145,24 +143,24 @@ impl Candidates {
     }
 }
 
-/// The rank of an entry: the highest is evicted first.
-fn rank(entry: &Entry, policy: EvictionPolicy, lfu: Lfu, now_ms: u64) -> u64 {
+/// An entry's eviction rank. Highest goes first.
+fn rank(entry: &KeyEntry, policy: EvictionPolicy, lfu: Lfu, now_ms: u64) -> u64 {
     match policy.by {
         EvictBy::Nothing | EvictBy::Random | EvictBy::Sieve => 0,
         EvictBy::Lru => u64::from(clock::idle_s(entry.clock(), now_ms)),
         EvictBy::Lfu => u64::from(u32::MAX - lfu.frequency(entry.clock(), now_ms)),
-        EvictBy::Ttl => u64::MAX - entry.deadline(),
+        EvictBy::Ttl => u64::MAX - entry.expiry(),
     }
 }
 
-/// Compares some random keys, and returns the one with the highest rank.
-fn victim(
+/// Samples random keys and returns the highest-ranked one.
+fn pick_victim(
     node: &Node,
     candidates: &Candidates,
     policy: EvictionPolicy,
     samples: usize,
     effects: &mut PendingEffects,
-    rank: impl Fn(&Entry) -> u64,
+    rank: impl Fn(&KeyEntry) -> u64,
 ) -> Option<Box<[u8]>> {
     let samples = if matches!(policy.by, EvictBy::Random | EvictBy::Sieve) { 1 } else { samples };
     let mut best: Option<(u64, Box<[u8]>)> = None;
@@ -177,13 +175,13 @@ fn victim(
     best.map(|(_, key)| key)
 }
 
-/// A random key of a partition. With `volatile`, only keys with a deadline count.
-fn sample<'p>(partition: &'p Partition, volatile: bool, rng: &mut Rng) -> Option<&'p Entry> {
+/// A random key from a partition. With `volatile`, only keys with an expiry qualify.
+fn sample<'p>(partition: &'p Partition, volatile: bool, rng: &mut Rng) -> Option<&'p KeyEntry> {
     if !volatile {
         return partition.sample(rng.next_u64());
     }
     let mut tries = (0..TRIES_PER_SAMPLE).map_while(|_| partition.sample(rng.next_u64()));
-    tries.find(|entry| entry.deadline() != NEVER)
+    tries.find(|entry| entry.expiry() != NEVER)
 }
 
 #[cfg(test)]
@@ -191,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_is_drawn_as_often_as_it_has_candidates() {
+    fn partitions_are_drawn_in_proportion_to_candidates() {
         // Partition 1 has 3 candidates, partition 4 has 1, and the others have none.
         let candidates = Candidates(vec![0, 3, 3, 3, 4, 4]);
         let mut rng = Rng::from_seed(1);

@@ -1,17 +1,17 @@
-//! Changes of the values that belong to no slot.
+//! Updates to globals, the values that belong to no slot.
 
 use crate::command::CommandError;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::globals::{GLOBAL_BYTES_MAX, Global};
 use crate::node::Node;
 
-/// Replaces a global by what `change` makes of it, and logs that. An equal value is not logged. The caller
-/// may hold partitions, but `change` must not lock any.
+/// Replaces a global with the result of `change`, and logs it if it differs. The caller may hold partition
+/// locks, but `change` must not take any.
 ///
 /// # Errors
 ///
-/// The error of `change`. Also if the node is a replica, the new value is too large, or the log refuses it.
-/// The value stays then.
+/// `change` fails, the node is a replica, the new value is too large, or the log rejects it. The value is
+/// left unchanged.
 pub fn change_global(
     node: &Node,
     effects: &mut PendingEffects,
@@ -20,7 +20,7 @@ pub fn change_global(
 ) -> Result<(), CommandError> {
     let globals = &node.keyspace.globals;
     let _changing = globals.lock();
-    // This is checked under the lock. Once the node is a replica, only its primary changes globals here.
+    // Checked under the lock: once the node is a replica, only its primary can change globals.
     node.replication.check_write()?;
     node.log.check_slot(Global::slot())?;
     let old = globals.get(global);
@@ -30,10 +30,10 @@ pub fn change_global(
     }
     if new.len() > GLOBAL_BYTES_MAX {
         return Err(CommandError::owned(format!(
-            "ERR users and functions may each take at most {GLOBAL_BYTES_MAX} bytes"
+            "ERR users and functions are each limited to {GLOBAL_BYTES_MAX} bytes"
         )));
     }
-    effects.appended(node.log.append(Global::slot(), &global.effect(&new))?);
+    effects.record_append(node.log.append(Global::slot(), &global.effect(&new))?);
     globals.set(global, &new);
     Ok(())
 }

@@ -1,8 +1,8 @@
-//! Data of a Redis or Valkey: snapshots, and the commands of its append-only files and its replication
-//! stream. They change keys and log like the commands of a client, but also on a node that takes no writes.
+//! Imports Redis or Valkey data: snapshots, and commands from append-only files or a replication stream. They
+//! are applied and logged like client commands, even on a node that rejects writes.
 //!
-//! The commands have run there already, and must have the same outcome here. So no key expires for them: the
-//! source sends every removal. A command that fails here is an error of the whole import.
+//! The commands already ran on the source and must have the same outcome here, so keys never expire for them:
+//! the source sends every removal. Any failing command fails the entire import.
 
 use rustidocs_runtime::time;
 use shared::limits::QUERY_BUFFER_BYTES_MAX;
@@ -10,37 +10,37 @@ use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::route::Route;
-use super::{Transaction, finish, forget_all, lock, slot_of};
+use super::{Transaction, finish, remove_all_keys, lock, slot_of};
 use crate::command::pending_effects::PendingEffects;
-use crate::command::{Args, Clock, CommandError, KeysCommand, Reply, Request, flag, table};
+use crate::command::{Args, Clock, CommandError, KeysCommand, Reply, OwnedRequest, flag, table};
 use crate::keyspace::database::Database;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::{GLOBAL_BYTES_MAX, Global};
 use crate::keyspace::{Partitions, dump};
 use crate::node::Node;
 use crate::rdb::file::{Snapshot, quoted};
 use crate::rdb::libraries;
 
-/// The time for most commands, Unix milliseconds. It is before every deadline. 0 would mean replay.
+/// The time used for most commands, in Unix milliseconds. Precedes every expiry; 0 would mean replay.
 const EARLIEST_MS: u64 = 1;
 
-/// A command of the source that waits for its turn.
-struct Step {
-    /// Its row, if it is a command on keys.
+/// A queued command from the source.
+struct ImportCommand {
+    /// Its table row, if it is a key command.
     command: Option<&'static KeysCommand>,
     database: Database,
-    /// The request, with keys as they are stored.
-    request: Request,
+    /// The request, with stored keys.
+    request: OwnedRequest,
 }
 
-/// Takes in the data of a Redis or Valkey. Errors are sentences for an operator, and name the key.
+/// Imports data from Redis or Valkey. Error messages are written for operators and name the key.
 pub struct Import<'n> {
     node: &'n Node,
     effects: PendingEffects,
     database: Database,
     /// Set between MULTI and EXEC: the database that was selected at MULTI.
     transaction: Option<Database>,
-    queue: Vec<Step>,
+    queue: Vec<ImportCommand>,
     queued_bytes: usize,
 }
 
@@ -51,17 +51,17 @@ impl<'n> Import<'n> {
         Import { node, effects, database, transaction: None, queue: Vec::new(), queued_bytes: 0 }
     }
 
-    /// Checks that this node has a place for all of a snapshot.
+    /// Checks that this node can hold the entire snapshot.
     ///
     /// # Errors
     ///
-    /// A key is in a database beyond the last one.
+    /// A key's database is out of range.
     pub fn check(&self, snapshot: &Snapshot) -> Result<(), String> {
         let count = self.databases();
         let mut keys = snapshot.entries.iter().map(|entry| Database::split(entry.key()));
         match keys.find(|(database, _)| database.number() >= count) {
             None => Ok(()),
-            Some((database, name)) => Err(about(database, name, &too_few(count))),
+            Some((database, name)) => Err(key_error(database, name, &too_few_databases(count))),
         }
     }
 
@@ -69,38 +69,38 @@ impl<'n> Import<'n> {
         self.node.config().databases
     }
 
-    /// Removes all keys, and takes the functions of a snapshot. [`Import::insert`] adds its keys.
+    /// Removes all keys and loads a snapshot's functions. [`Import::insert`] adds its keys.
     ///
     /// # Errors
     ///
-    /// The functions are too large, or the log refuses them.
+    /// The functions are too large, or the log rejects them.
     pub fn begin(&mut self, snapshot: &Snapshot) -> Result<(), String> {
         self.abandon_transaction();
         self.database = snapshot.selected;
-        forget_all(self.node);
+        remove_all_keys(self.node);
         self.set_libraries(&snapshot.libraries).map_err(|error| error.to_string())
     }
 
-    /// Adds a key of a snapshot. It blocks while the disk is behind.
+    /// Inserts a snapshot key. Blocks while the disk is lagging.
     ///
     /// # Errors
     ///
-    /// The key exists, or the log refuses it.
-    pub fn insert(&mut self, mut entry: Entry) -> Result<(), String> {
-        let (node, slot) = (self.node, Slot::of_key(entry.key()));
+    /// The key exists, or the log rejects it.
+    pub fn insert(&mut self, mut entry: KeyEntry) -> Result<(), String> {
+        let (node, slot) = (self.node, Slot::for_key(entry.key()));
         let mut partition = node.keyspace.lock(slot.partition());
         if partition.find(slot, entry.key()).is_some() {
             let (database, name) = Database::split(entry.key());
-            return Err(about(database, name, "the snapshot has it twice"));
+            return Err(key_error(database, name, "duplicate key in the snapshot"));
         }
         if node.log.store().is_some() {
             self.effects.start(false);
             dump::write_restore(&entry, &mut self.effects.payload);
             let appended = node.log.append(slot, &self.effects.payload).map_err(|error| error.to_string())?;
-            self.effects.appended(appended);
+            self.effects.record_append(appended);
         }
         entry.compress(node.config().compress_from_bytes);
-        partition.changed(slot, entry.key());
+        partition.notify_changed(slot, entry.key());
         partition.insert(slot, entry);
         drop(partition);
         self.wait_for_disk()
@@ -115,38 +115,38 @@ impl<'n> Import<'n> {
         }
     }
 
-    /// Returns true between MULTI and EXEC. Nothing of the transaction has run then.
+    /// Returns true between MULTI and EXEC, when none of the transaction has run yet.
     pub fn in_transaction(&self) -> bool {
         self.transaction.is_some()
     }
 
-    /// Forgets a transaction whose end did not come.
+    /// Discards an incomplete transaction.
     pub fn abandon_transaction(&mut self) {
         self.database = self.transaction.take().unwrap_or(self.database);
         (self.queue, self.queued_bytes) = (Vec::new(), 0);
     }
 
-    /// Runs the next command of the source, or keeps it until EXEC. It blocks while the disk is behind.
+    /// Runs the source's next command, or queues it until EXEC. Blocks while the disk is lagging.
     ///
     /// # Errors
     ///
-    /// This node lacks the command or its database, the command fails, or the log refuses its effects.
-    pub fn take(&mut self, args: Args<'_>) -> Result<(), String> {
+    /// This node lacks the command or its database, the command fails, or the log rejects its effects.
+    pub fn apply_command(&mut self, args: Args<'_>) -> Result<(), String> {
         match &args.at(0).to_ascii_lowercase()[..] {
             b"ping" | b"replconf" => {}
             b"multi" => self.transaction = Some(self.database),
             b"exec" => self.transaction = None,
             b"select" if args.len() == 2 => {
                 let number = args.int(1).ok().and_then(|number| usize::try_from(number).ok());
-                let unknown = || format!("this node cannot have the database {}", quoted(args.at(1)));
+                let unknown = || format!("database {} is out of range on this node", quoted(args.at(1)));
                 self.database = number.and_then(Database::new).ok_or_else(unknown)?;
             }
             _ => {
-                let step = self.step(args)?;
+                let step = self.prepare_command(args)?;
                 self.queued_bytes += step.request.memory();
                 self.queue.push(step);
                 if self.queued_bytes > QUERY_BUFFER_BYTES_MAX {
-                    return Err(format!("a transaction has more than {QUERY_BUFFER_BYTES_MAX} bytes"));
+                    return Err(format!("a transaction exceeds {QUERY_BUFFER_BYTES_MAX} bytes"));
                 }
             }
         }
@@ -155,42 +155,42 @@ impl<'n> Import<'n> {
         }
         let steps = std::mem::take(&mut self.queue);
         self.queued_bytes = 0;
-        self.run_on_keys(&steps)?;
+        self.run_key_commands(&steps)?;
         for step in steps.iter().filter(|step| step.command.is_none()) {
-            self.run_other(step.request.args()).map_err(|error| step.failed(&error))?;
+            self.run_other(step.request.args()).map_err(|error| step.describe_error(&error))?;
         }
         self.wait_for_disk()
     }
 
-    fn step(&self, args: Args<'_>) -> Result<Step, String> {
+    fn prepare_command(&self, args: Args<'_>) -> Result<ImportCommand, String> {
         let (database, command) = (self.database, table::find(args.at(0)));
         let refused = |why: &str| {
             let (name, key) = (quoted(args.at(0)).to_uppercase(), args.get(1).unwrap_or_default());
-            about(database, key, &format!("{name}: {why}"))
+            key_error(database, key, &format!("{name}: {why}"))
         };
         let request = match command {
             None if ["function", "publish", "spublish"].iter().any(|name| args.is(0, name))
                 && args.len() > 1 =>
             {
-                Request::copy(&args)
+                OwnedRequest::copy(&args)
             }
-            None => return Err(refused("this node lacks the command")),
-            Some(command) if !command.spec.takes(args.len()) => {
+            None => return Err(refused("unsupported command")),
+            Some(command) if !command.spec.accepts_arity(args.len()) => {
                 return Err(refused("wrong number of arguments"));
             }
             Some(command) if database.number() >= self.databases() && command.spec.name != "flushall" => {
-                return Err(refused(&too_few(self.databases())));
+                return Err(refused(&too_few_databases(self.databases())));
             }
             Some(command) => {
-                let request = without_idle_options(&args);
+                let request = strip_noop_options(&args);
                 database.stored_request(&command.spec, &request.args()).unwrap_or(request)
             }
         };
-        Ok(Step { command, database, request })
+        Ok(ImportCommand { command, database, request })
     }
 
-    /// Runs the commands on keys as one write.
-    fn run_on_keys(&mut self, steps: &[Step]) -> Result<(), String> {
+    /// Runs the key commands as one write.
+    fn run_key_commands(&mut self, steps: &[ImportCommand]) -> Result<(), String> {
         let (node, effects) = (self.node, &mut self.effects);
         let Some(route) = route(steps) else { return Ok(()) };
         let (locks, slot) = (lock(&node.keyspace, &route), slot_of(&route));
@@ -211,9 +211,9 @@ impl<'n> Import<'n> {
                     (&command.spec, command.handler, args),
                     &mut Reply::new(&mut Vec::new(), Protocol::Resp2),
                 )
-                .map_err(|error| step.failed(&error))?;
-            // To eviction, the keys would look as old as the time that the command saw.
-            each_entry(command, &args, &mut running.locks, |entry| entry.set_clock(used_now));
+                .map_err(|error| step.describe_error(&error))?;
+            // Otherwise, eviction would consider the keys as old as the command's clock.
+            for_each_entry(command, &args, &mut running.locks, |entry| entry.set_clock(used_now));
             Ok(())
         });
         let Transaction { mut locks, effects, .. } = running;
@@ -256,43 +256,43 @@ impl<'n> Import<'n> {
         let (globals, value) = (&self.node.keyspace.globals, libraries::join(sources));
         if value.len() > GLOBAL_BYTES_MAX {
             return Err(CommandError::owned(format!(
-                "the functions have more than {GLOBAL_BYTES_MAX} bytes"
+                "the functions exceed {GLOBAL_BYTES_MAX} bytes"
             )));
         }
         let _changing = globals.lock();
         if *globals.get(Global::Functions) != *value {
-            self.effects.appended(self.node.log.append(Global::slot(), &Global::Functions.effect(&value))?);
+            self.effects.record_append(self.node.log.append(Global::slot(), &Global::Functions.effect(&value))?);
             globals.set(Global::Functions, &value);
         }
         Ok(())
     }
 }
 
-impl Step {
-    /// Describes an error of the command, with its first key.
-    fn failed(&self, error: &CommandError) -> String {
+impl ImportCommand {
+    /// Describes a command error, including the first key.
+    fn describe_error(&self, error: &CommandError) -> String {
         let (args, mut first) = (self.request.args(), None);
         if let Some(command) = self.command {
-            command.spec.keys.each(&args, &mut |index| first = first.or(Some(index)));
+            command.spec.keys.for_each_key(&args, &mut |index| first = first.or(Some(index)));
         }
         let why = format!("{}: {error}", quoted(args.at(0)).to_uppercase());
-        first.map_or(why.clone(), |index| about(self.database, Database::split(args.at(index)).1, &why))
+        first.map_or(why.clone(), |index| key_error(self.database, Database::split(args.at(index)).1, &why))
     }
 }
 
-fn about(database: Database, name: &[u8], why: &str) -> String {
+fn key_error(database: Database, name: &[u8], why: &str) -> String {
     format!("key '{}' in database {}: {why}", quoted(name), database.number())
 }
 
-fn too_few(count: usize) -> String {
-    format!("the settings give this node only {count} databases")
+fn too_few_databases(count: usize) -> String {
+    format!("this node is configured with only {count} databases")
 }
 
-/// Copies a request. XADD and XTRIM lose two options that change nothing: Redis 8 adds `KEEPREF`, which asks
-/// for what they do anyway, and `LIMIT` stays when the source has made an approximate trimming exact.
-fn without_idle_options(args: &Args<'_>) -> Request {
+/// Copies a request, stripping two no-op options from XADD and XTRIM: `KEEPREF`, which Redis 8 adds but is
+/// the default behavior, and `LIMIT`, which is left over when the source makes an approximate trim exact.
+fn strip_noop_options(args: &Args<'_>) -> OwnedRequest {
     if !args.is(0, "xadd") && !args.is(0, "xtrim") {
-        return Request::copy(args);
+        return OwnedRequest::copy(args);
     }
     let (mut kept, mut at) = (vec![args.at(0), args.at(1)], 2);
     while at < args.len() {
@@ -301,22 +301,22 @@ fn without_idle_options(args: &Args<'_>) -> Request {
             b"limit" => (2, false),
             b"nomkstream" => (1, true),
             b"maxlen" | b"minid" => (if matches!(args.get(at + 1), Some(b"=" | b"~")) { 3 } else { 2 }, true),
-            // This is the id, and fields follow.
+            // This is the ID; fields follow.
             _ => (args.len(), true),
         };
         kept.extend(args.from(at).take(words).filter(|_| is_kept));
         at += words;
     }
-    Request::of(kept.into_iter())
+    OwnedRequest::from_words(kept.into_iter())
 }
 
-/// Returns the locks for the commands on keys, if there are any.
-fn route(steps: &[Step]) -> Option<Route> {
+/// Returns the locks for the key commands, if any.
+fn route(steps: &[ImportCommand]) -> Option<Route> {
     let mut slots = Vec::new();
     for (command, args) in steps.iter().filter_map(|step| Some((step.command?, step.request.args()))) {
         let before = slots.len();
-        command.spec.keys.each(&args, &mut |index| slots.push(Slot::of_key(args.at(index))));
-        // SORT may read keys that it does not name.
+        command.spec.keys.for_each_key(&args, &mut |index| slots.push(Slot::for_key(args.at(index))));
+        // SORT may read undeclared keys.
         if slots.len() == before || command.spec.flags & (flag::WHOLE | flag::KEY_PATTERNS) != 0 {
             return Some(Route::All);
         }
@@ -328,8 +328,8 @@ fn route(steps: &[Step]) -> Option<Route> {
     Some(if slots.len() > 1 { Route::Several(partitions) } else { Route::Slot(*slots.first()?) })
 }
 
-/// Returns true if a command stores the present time, or a time that counts from it. Since Redis 7, only
-/// RESTORE and commands on consumer groups come in such a form.
+/// Returns true if a command stores the current time, or one relative to it. Since Redis 7, only RESTORE and
+/// consumer group commands arrive in that form.
 fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
     let has = |from: usize, option: &str| (from..args.len()).any(|at| args.is(at, option));
     match command.spec.name {
@@ -341,22 +341,22 @@ fn needs_time(command: &KeysCommand, args: &Args<'_>) -> bool {
     }
 }
 
-/// Returns the present time, or the last one at which the keys of a command had not expired.
+/// Returns the current time, or the last moment before any of the command's keys expired.
 fn time_for(command: &KeysCommand, args: &Args<'_>, locks: &mut dyn Partitions) -> u64 {
     let mut now_ms = time::now_ms();
-    each_entry(command, args, locks, |entry| now_ms = now_ms.min(entry.deadline()));
+    for_each_entry(command, args, locks, |entry| now_ms = now_ms.min(entry.expiry()));
     now_ms
 }
 
-/// Visits the entries of the keys that a command names, also the expired ones.
-fn each_entry(
+/// Visits the entries for a command's keys, including expired ones.
+fn for_each_entry(
     command: &KeysCommand,
     args: &Args<'_>,
     locks: &mut dyn Partitions,
-    mut visit: impl FnMut(&mut Entry),
+    mut visit: impl FnMut(&mut KeyEntry),
 ) {
-    command.spec.keys.each(args, &mut |index| {
-        let (key, slot) = (args.at(index), Slot::of_key(args.at(index)));
+    command.spec.keys.for_each_key(args, &mut |index| {
+        let (key, slot) = (args.at(index), Slot::for_key(args.at(index)));
         let partition = locks.partition(slot.partition());
         if let Some(entry) = partition.find(slot, key).and_then(|position| partition.at_mut(slot, position)) {
             visit(entry);

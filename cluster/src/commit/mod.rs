@@ -1,66 +1,65 @@
-//! The only place where writes happen. It runs commands under the locks that they need, and gives all their
-//! effects one order for each slot.
+//! The single write path. Runs commands under the required locks, and totally orders their effects within
+//! each slot.
 //!
-//! All of this happens under the lock. The handler changes the keyspace, and the effect is appended to the
-//! log. Then clients that waited for a changed key are served, and their effects follow. A transaction does
-//! the same with several handlers and one write to the log.
+//! Everything happens under the lock: the handler modifies the keyspace, the effect is appended to the log,
+//! and then clients blocked on a changed key are served and their effects appended. A transaction does the
+//! same with several handlers and one log write.
 //!
 //! # Layout
 //!
 //! - [`route`]: finds the locks for a request, and checks that this node serves its slot.
-//! - [`effects`]: appends effects to the log; [`blocked`]: clients that wait for keys.
-//! - [`moving`]: slots and keys that move to another node.
-//! - [`undeclared`]: keys that a script names while it runs.
+//! - [`effects`]: appends effects to the log; [`blocked`]: clients blocked on keys.
+//! - [`migration`]: slot and key migration.
+//! - [`undeclared`]: keys that a script specifies at run time.
 //! - [`globals`]: values that belong to no slot.
-//! - [`import`]: snapshots and commands of a Redis or Valkey.
-//! - [`removal`]: keys that the node removes by itself; [`eviction`]: removes keys when the data is larger
-//!   than allowed.
+//! - [`import`]: snapshots and commands from Redis or Valkey.
+//! - [`removal`]: automatic key removal; [`eviction`]: removes keys when over the memory limit.
 
 mod blocked;
 mod effects;
 pub mod eviction;
 mod globals;
 pub mod import;
-mod moving;
+mod migration;
 mod removal;
 pub mod route;
 mod undeclared;
 
 use shared::slot::Slot;
 
-pub use self::blocked::{KeyWait, has_lost_stream, leave};
+pub use self::blocked::{KeyWait, is_stream_deleted, dequeue};
 pub use self::globals::change_global;
-pub use self::moving::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
-pub use self::removal::{empty, evict, expire_key, forget, forget_all, remove_expired};
+pub use self::migration::{KeyInTransit, KeysInTransit, check_queued, redirect_blocked};
+pub use self::removal::{clear_slot, evict, expire_key, remove_slot_keys, remove_all_keys, remove_expired};
 
 use self::blocked::enqueue;
-use self::effects::{log, note};
-use self::moving::Decision;
+use self::effects::{log, record_effects};
+use self::migration::Decision;
 use self::route::Route;
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::{PendingEffects, WaitForKeys};
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Group, Reply, Request, flag};
-use crate::keyspace::blocked::Wake;
+use crate::command::{Args, Clock, CommandError, CommandSpec, CommandGroup, Reply, OwnedRequest, flag};
+use crate::keyspace::blocked::WakeReason;
 use crate::keyspace::database::Database;
 use crate::keyspace::{Keyspace, Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 use crate::pubsub::PubSub;
 
 /// Outcome of a command.
-pub enum Outcome {
+pub enum CommandOutcome {
     /// The command has run and replied.
     Done,
-    /// The client waits for keys. There is no reply yet.
+    /// The client is blocked on keys. There is no reply yet.
     Blocked(KeyWait),
 }
 
-/// Runs one command on keys. Its arguments have stored keys ([`Database::stored_request`]).
+/// Runs a key command whose arguments use stored keys ([`Database::stored_request`]).
 ///
 /// # Errors
 ///
-/// The error of the handler. Also if this replica or the migration of the slot does not allow the command, or
-/// the log refuses its effects.
+/// The handler fails, the command is not allowed on this replica or during slot migration, or the log rejects
+/// its effects.
 pub fn run(
     node: &Node,
     effects: &mut PendingEffects,
@@ -68,26 +67,26 @@ pub fn run(
     route: &Route,
     clock: Clock,
     reply: &mut Reply<'_>,
-) -> Result<Outcome, CommandError> {
+) -> Result<CommandOutcome, CommandError> {
     let mut locks = lock(&node.keyspace, route);
-    // This is checked under the lock. Once the node is a replica, only its primary changes keys here.
+    // Checked under the lock: once the node is a replica, only its primary can change keys.
     let replica = node.replication.is_replica();
     if replica {
         check_on_replica(node, spec)?;
     }
-    // During a pause, not even a read changes the data.
+    // While paused, even reads must not modify data.
     let keeps_expired =
-        replica || spec.has(flag::READ) && (node.clients.paused().is_some() || cannot_cache(node, spec));
+        replica || spec.has(flag::READ) && (node.clients.current_pause().is_some() || cannot_cache(node, spec));
     let clock = Clock { keeps_expired, ..clock };
     effects.start(!matches!(route, Route::Slot(_)));
     let slot = slot_of(route);
     if let Some(slot) = slot.filter(|slot| !node.view.is_mine(*slot)) {
-        match moving::may_run(node, effects, &mut locks, (spec, &args), slot, clock)? {
+        match migration::may_run(node, effects, &mut locks, (spec, &args), slot, clock)? {
             Decision::Run => {}
             Decision::WaitForKey(key) => {
-                let again = Some(Request::copy(&args));
+                let again = Some(OwnedRequest::copy(&args));
                 let wait = WaitForKeys { keys: vec![key], timeout_ms: None, again };
-                return Ok(Outcome::Blocked(enqueue(
+                return Ok(CommandOutcome::Blocked(enqueue(
                     &mut locks,
                     wait,
                     (spec, &args),
@@ -104,25 +103,24 @@ pub fn run(
     if result.is_ok()
         && let Some(wait) = effects.wait.take()
     {
-        reply.cut();
+        reply.discard();
         let wait = enqueue(&mut locks, wait, (spec, &args), slot, reply.protocol());
         finish(node, &mut locks, effects, slot, None, clock)?;
-        return Ok(Outcome::Blocked(wait));
+        return Ok(CommandOutcome::Blocked(wait));
     }
     let finished = finish(node, &mut locks, effects, slot, Some((spec, args)), clock);
     drop(locks);
     effects.removed.clear();
     finished?;
-    result.map(|()| Outcome::Done)
+    result.map(|()| CommandOutcome::Done)
 }
 
-/// Runs the commands of a transaction as one. No other command runs in between, and the log has all of it or
-/// none.
+/// Runs a transaction atomically. No other command interleaves, and it is logged in full or not at all.
 ///
 /// # Errors
 ///
-/// This replica or the migration of the slot does not allow a command, or the log refuses the effects. Errors
-/// of single commands are left to `each`.
+/// A command is not allowed on this replica or during slot migration, or the log rejects the effects. Errors
+/// from individual commands are left to `each`.
 pub fn run_all<'q>(
     node: &Node,
     effects: &mut PendingEffects,
@@ -141,7 +139,7 @@ pub fn run_all<'q>(
     let slot = slot_of(route);
     let served = slot.filter(|slot| node.view.is_mine(*slot));
     if let (Some(slot), None) = (slot, served) {
-        moving::may_run_all(node, effects, &mut locks, queue, slot, clock)?;
+        migration::may_run_all(node, effects, &mut locks, queue, slot, clock)?;
     }
     let mut transaction = Transaction { node, locks, effects, slot, clock, served, moving: None };
     each(&mut transaction);
@@ -149,7 +147,7 @@ pub fn run_all<'q>(
     effects.next_command();
     let finished = finish(node, &mut locks, effects, slot, None, clock);
     if let (Some(slot), Some(_)) = (moving, effects.appended) {
-        moving::changed(node, slot);
+        migration::record_change(node, slot);
     }
     drop(locks);
     effects.removed.clear();
@@ -163,24 +161,24 @@ pub struct Transaction<'t> {
     effects: &'t mut PendingEffects,
     slot: Option<Slot>,
     clock: Clock,
-    /// A slot that this node served as a whole when its lock was taken. It cannot leave while that is held.
+    /// A slot that was fully served by this node when it was locked. It cannot move while the lock is held.
     served: Option<Slot>,
-    /// A slot that a script has used while it moves.
+    /// A migrating slot that a script has accessed.
     moving: Option<Slot>,
 }
 
 impl Transaction<'_> {
-    /// Sets the database of the commands that follow. Their keys must have its prefix.
+    /// Selects the database for subsequent commands. Their keys must have its prefix.
     pub fn select(&mut self, database: Database) {
         self.clock.database = database;
     }
 
-    /// Returns the partition of a slot in which a command of the transaction has a key.
+    /// Returns the partition of a slot that holds one of the transaction's keys.
     pub fn partition(&mut self, slot: Slot) -> &mut Partition {
         self.locks.partition(slot.partition())
     }
 
-    /// Removes a key if its deadline has passed, so that clients that watch it learn of the change.
+    /// Removes a key if it has expired, so that its watchers see the change.
     pub fn expire(&mut self, key: &[u8]) {
         self.effects.next_command();
         KeyContext::new(
@@ -198,7 +196,7 @@ impl Transaction<'_> {
     ///
     /// # Errors
     ///
-    /// The error of the handler.
+    /// Any error from the handler.
     pub fn run(
         &mut self,
         (spec, handler, args): (&CommandSpec, KeysHandler, Args<'_>),
@@ -217,45 +215,45 @@ impl Transaction<'_> {
             &self.node.pubsub,
         );
         let result = context.run(handler, args, reply);
-        note(self.node, &mut self.locks, self.effects, (spec, args));
+        record_effects(self.node, &mut self.locks, self.effects, (spec, args));
         result
     }
 }
 
-/// Counts the keys of a command for HOTKEYS, if it is drawn as a sample.
+/// Counts a command's keys for HOTKEYS, if it is sampled.
 #[inline]
 fn sample(node: &Node, effects: &mut PendingEffects, (spec, args): (&CommandSpec, &Args<'_>), clock: Clock) {
     let ratio = clock.hot_keys_ratio;
-    // A fixed stride would always miss the same command of a client's loop.
+    // A fixed stride would always miss the same command in a client's loop.
     if ratio != 0
         && effects.rng.below(ratio.into()) == 0
         && spec.flags & (flag::CHANNEL_KEYS | flag::WHOLE_SLOT) == 0
     {
-        spec.keys.each(args, &mut |index| node.hot_keys.count(args.at(index), ratio, clock.now_ms));
+        spec.keys.for_each_key(args, &mut |index| node.hot_keys.count(args.at(index), ratio, clock.now_ms));
     }
 }
 
-/// Returns true for PFCOUNT while the log takes no writes. It must still answer, but cannot cache its result.
+/// Returns true for PFCOUNT while the log rejects writes. It must still reply, but cannot cache its result.
 #[inline]
 fn cannot_cache(node: &Node, spec: &CommandSpec) -> bool {
-    spec.group == Group::HyperLogLog && node.log.check().is_err()
+    spec.group == CommandGroup::HyperLogLog && node.log.check().is_err()
 }
 
-/// Refuses a write on a replica, and a read while a full sync replaces its data.
+/// Rejects writes on a replica, and reads while a full sync is replacing its data.
 fn check_on_replica(node: &Node, spec: &CommandSpec) -> Result<(), CommandError> {
     if spec.has(flag::WRITE) {
         return Err(CommandError::ReadOnly);
     }
-    node.replication.check_whole(spec)
+    node.replication.check_loaded(spec)
 }
 
 fn lock<'k>(keyspace: &'k Keyspace, route: &Route) -> PartitionLocks<'k> {
     match route {
         Route::Slot(slot) => PartitionLocks::One(keyspace.lock(slot.partition())),
         Route::Several(partitions) => PartitionLocks::several(keyspace, partitions),
-        Route::Growing(partitions) => PartitionLocks::growing(keyspace, partitions),
+        Route::Growing(partitions) => PartitionLocks::on_demand(keyspace, partitions),
         Route::All => PartitionLocks::all(keyspace),
-        Route::OneByOne | Route::NoKeys => PartitionLocks::walking(keyspace),
+        Route::OneByOne | Route::NoKeys => PartitionLocks::one_at_a_time(keyspace),
     }
 }
 
@@ -263,8 +261,8 @@ fn slot_of(route: &Route) -> Option<Slot> {
     if let Route::Slot(slot) = route { Some(*slot) } else { None }
 }
 
-/// Logs the effects, serves clients that waited for them, and publishes messages. This order makes sure that
-/// a change exists when its message arrives. The lock is still held, so messages have the order of the slot.
+/// Logs the effects, serves blocked clients, and then publishes messages, so a change is always visible by
+/// the time its message arrives. The lock is still held, so messages are ordered per slot.
 #[inline]
 fn finish(
     node: &Node,
@@ -276,19 +274,19 @@ fn finish(
 ) -> Result<(), CommandError> {
     log(node, locks, effects, slot, last, clock)?;
     if let (Some(slot), Some(_)) = (slot, effects.appended) {
-        moving::changed(node, slot);
+        migration::record_change(node, slot);
     }
     if !effects.published.is_empty() {
-        hand_over(&node.pubsub, effects);
+        deliver_messages(&node.pubsub, effects);
     }
     if !effects.keyspace_events.is_empty() {
         effects.keyspace_events.publish(clock.notify, &node.pubsub);
     }
     if !effects.served.is_empty() {
-        // The generation that contains the writes of the served clients is known only now.
+        // Only now do we know which generation holds the served clients' writes.
         let generation = effects.appended.map(|appended| appended.generation);
         for (client, reply) in effects.served.drain(..) {
-            client.wake(Wake::Served { reply, generation });
+            client.wake(WakeReason::Served { reply, generation });
         }
     }
     Ok(())
@@ -296,7 +294,7 @@ fn finish(
 
 /// Sends published messages to their subscribers.
 #[cold]
-fn hand_over(pubsub: &PubSub, effects: &PendingEffects) {
+fn deliver_messages(pubsub: &PubSub, effects: &PendingEffects) {
     let mut published = effects.published.iter();
     while let (Some((_, channel)), Some((_, message))) = (published.next(), published.next()) {
         pubsub.deliver_sharded(channel, message);

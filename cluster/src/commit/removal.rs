@@ -1,19 +1,19 @@
-//! Keys and hash fields that the node removes by itself, because they have expired or are evicted.
+//! Automatic removal of expired or evicted keys and hash fields.
 
 use shared::slot::Slot;
 
-use crate::command::notify::Event;
-use crate::command::overdue_fields;
+use crate::command::notify::KeyspaceEvent;
+use crate::command::expired_fields;
 use crate::command::pending_effects::PendingEffects;
 use crate::keyspace::Partition;
 use crate::keyspace::slot_table::{EntryPosition, SlotTable};
 use crate::node::Node;
 
-/// Time after which a hash that is moving between nodes is looked at again, milliseconds.
+/// Delay before rechecking a migrating hash, in milliseconds.
 const MOVING_HASH_RETRY_MS: u64 = 500;
 
-/// Removes expired keys and hash fields of a partition, about `limit` of each at most, and logs that. Returns
-/// true if there may be more.
+/// Removes a partition's expired keys and hash fields, up to about `limit` of each, and logs the removals.
+/// Returns true if more may remain.
 pub fn remove_expired(
     node: &Node,
     effects: &mut PendingEffects,
@@ -22,28 +22,28 @@ pub fn remove_expired(
     limit: usize,
 ) -> bool {
     let mut partition = node.keyspace.lock(index);
-    // The primary removes them, and replicates that.
+    // The primary removes them and replicates the removal.
     if node.replication.is_replica() {
         return false;
     }
     let mut expired = Vec::new();
     let more = partition.expired_keys(index, now_ms, limit, &mut expired);
     for (slot, key) in expired {
-        // The old node decides about keys of a slot that is still being imported. Expired ones are removed
-        // when the slot is here.
+        // The source node controls a slot's keys until the import completes. Expired ones are removed
+        // afterward.
         if node.slot_migrations.is_importing(slot) {
             continue;
         }
         let Some(position) = partition.find(slot, &key) else { continue };
         partition.expire(slot, position);
-        removed(node, effects, &mut partition, (slot, &key), Event::EXPIRED);
+        report_removal(node, effects, &mut partition, (slot, &key), KeyspaceEvent::EXPIRED);
     }
     let mut left = limit;
     while left > 0
-        && let Some((slot, position)) = partition.next_overdue_hash(now_ms)
+        && let Some((slot, position)) = partition.next_due_hash(now_ms)
     {
         let key = partition.at(slot, position).map(|entry| entry.key());
-        // A key that changes while it is sent would stay on both nodes.
+        // A key modified in transit would end up on both nodes.
         let is_sent = partition.in_transit.iter().any(|other| Some(&**other) == key);
         if is_sent || node.slot_migrations.is_importing(slot) {
             partition.postpone_hash(slot, position, now_ms + MOVING_HASH_RETRY_MS);
@@ -55,7 +55,7 @@ pub fn remove_expired(
     more || left == 0
 }
 
-/// Removes up to `limit` overdue fields of a hash, and logs that. Returns their number.
+/// Removes up to `limit` expired hash fields and logs the removal. Returns the count.
 fn expire_fields(
     node: &Node,
     effects: &mut PendingEffects,
@@ -66,34 +66,34 @@ fn expire_fields(
 ) -> usize {
     let classes = node.config().notify;
     effects.start(false);
-    let count = overdue_fields::remove(partition, effects, (slot, position), now_ms, limit, classes);
+    let count = expired_fields::remove(partition, effects, (slot, position), now_ms, limit, classes);
     if count > 0 {
         if let Err(error) = node.log.append(slot, &effects.payload) {
-            tracing::debug!(%error, "the removal of fields is not logged");
+            tracing::debug!(%error, "cannot log the removal of fields");
         }
-        super::moving::changed(node, slot);
+        super::migration::record_change(node, slot);
         effects.keyspace_events.publish(classes, &node.pubsub);
     }
     count
 }
 
-/// Removes a key if its deadline has passed, or else its overdue fields, and logs that.
+/// Removes a key if it has expired, or else its expired fields, and logs the removal.
 pub fn expire_key(node: &Node, effects: &mut PendingEffects, key: &[u8], now_ms: u64) {
-    let slot = Slot::of_key(key);
+    let slot = Slot::for_key(key);
     let mut partition = node.keyspace.lock(slot.partition());
     if node.replication.is_replica() {
         return;
     }
     let Some(position) = partition.find(slot, key) else { return };
-    if partition.at(slot, position).is_some_and(|entry| entry.deadline() < now_ms) {
+    if partition.at(slot, position).is_some_and(|entry| entry.expiry() < now_ms) {
         partition.expire(slot, position);
-        removed(node, effects, &mut partition, (slot, key), Event::EXPIRED);
-    } else if partition.at(slot, position).is_some_and(|entry| entry.has_overdue_fields(now_ms)) {
+        report_removal(node, effects, &mut partition, (slot, key), KeyspaceEvent::EXPIRED);
+    } else if partition.at(slot, position).is_some_and(|entry| entry.has_expired_fields(now_ms)) {
         expire_fields(node, effects, &mut partition, (slot, position), now_ms, usize::MAX);
     }
 }
 
-/// Evicts a key, and logs that. Returns false if the key did not exist any more.
+/// Evicts a key and logs the removal. Returns false if the key no longer exists.
 pub fn evict(node: &Node, effects: &mut PendingEffects, slot: Slot, key: &[u8]) -> bool {
     let mut partition = node.keyspace.lock(slot.partition());
     if node.replication.is_replica() || node.slot_migrations.is_importing(slot) {
@@ -101,24 +101,24 @@ pub fn evict(node: &Node, effects: &mut PendingEffects, slot: Slot, key: &[u8]) 
     }
     let Some(position) = partition.find(slot, key) else { return false };
     partition.remove(slot, position);
-    removed(node, effects, &mut partition, (slot, key), Event::EVICTED);
+    report_removal(node, effects, &mut partition, (slot, key), KeyspaceEvent::EVICTED);
     true
 }
 
-/// Removes all keys, and logs that. CLUSTER RESET needs it on a replica that leaves its primary.
-pub fn forget_all(node: &Node) {
+/// Removes all keys and logs the removal. Used by CLUSTER RESET when a replica leaves its primary.
+pub fn remove_all_keys(node: &Node) {
     let mut effects = PendingEffects::default();
     for slot in Slot::all() {
         let mut partition = node.keyspace.lock(slot.partition());
         let keys =
-            (!partition.table(slot).is_empty()).then(|| empty(node, &mut effects, &mut partition, slot));
+            (!partition.table(slot).is_empty()).then(|| clear_slot(node, &mut effects, &mut partition, slot));
         drop(partition);
         drop(keys);
     }
 }
 
-/// Removes all keys of these slots, and logs that. Does nothing on a replica, because its primary does it.
-pub fn forget(node: &Node, slots: impl Iterator<Item = Slot>) {
+/// Removes all keys in these slots and logs the removal. A no-op on replicas, whose primary does this.
+pub fn remove_slot_keys(node: &Node, slots: impl Iterator<Item = Slot>) {
     let mut effects = PendingEffects::default();
     for slot in slots {
         let mut partition = node.keyspace.lock(slot.partition());
@@ -126,41 +126,41 @@ pub fn forget(node: &Node, slots: impl Iterator<Item = Slot>) {
             return;
         }
         let keys =
-            (!partition.table(slot).is_empty()).then(|| empty(node, &mut effects, &mut partition, slot));
+            (!partition.table(slot).is_empty()).then(|| clear_slot(node, &mut effects, &mut partition, slot));
         drop(partition);
-        // The memory is freed without a lock.
+        // Free the memory outside the lock.
         drop(keys);
     }
 }
 
-/// Removes all keys of a slot, and logs that.
-pub fn empty(node: &Node, effects: &mut PendingEffects, partition: &mut Partition, slot: Slot) -> SlotTable {
+/// Clears a slot and logs the removal.
+pub fn clear_slot(node: &Node, effects: &mut PendingEffects, partition: &mut Partition, slot: Slot) -> SlotTable {
     let keys = partition.take_slot(slot);
     effects.start(false);
     effects.encode(&[b"FLUSHALL"]);
     if let Err(error) = node.log.append(slot, &effects.payload) {
-        tracing::debug!(%error, "the removal of all keys is not logged");
+        tracing::debug!(%error, "cannot log the removal of all keys");
     }
     keys
 }
 
-/// Logs and publishes that the node itself removed a key.
-pub(super) fn removed(
+/// Logs and publishes an automatic key removal.
+pub(super) fn report_removal(
     node: &Node,
     effects: &mut PendingEffects,
     partition: &mut Partition,
     (slot, key): (Slot, &[u8]),
-    event: Event,
+    event: KeyspaceEvent,
 ) {
-    partition.changed(slot, key);
+    partition.notify_changed(slot, key);
     effects.start(false);
     effects.encode(&[b"DEL", key]);
     if let Err(error) = node.log.append(slot, &effects.payload) {
-        // If the store is closed for writes, clients learn that from their own writes. Here no client waits
-        // for a reply.
-        tracing::debug!(%error, "the removal of a key is not logged");
+        // No client is waiting for a reply here. If the store is closed for writes, clients find out from
+        // their own writes.
+        tracing::debug!(%error, "cannot log the removal of a key");
     }
-    super::moving::changed(node, slot);
+    super::migration::record_change(node, slot);
     let classes = node.config().notify;
     if classes.any() {
         effects.keyspace_events.add(classes, event, key);

@@ -1,4 +1,4 @@
-//! Routing: the locks that a request needs, and the check that this node serves its slot (Redis Cluster
+//! Routing: determines which locks a request needs, and checks that this node serves its slot (Redis Cluster
 //! specification, MOVED redirection).
 
 use shared::slot::Slot;
@@ -11,34 +11,34 @@ use crate::topology::view::{ClusterView, Ownership};
 /// The locks that a request needs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Route {
-    /// The lock of one slot.
+    /// Lock a single slot.
     Slot(Slot),
-    /// The locks of these partitions, each once, in ascending order. Only without cluster mode.
+    /// Lock these partitions (deduplicated, ascending). Standalone mode only.
     Several(Vec<usize>),
-    /// The locks of these partitions, and of those that a script uses later.
+    /// Lock these partitions, plus any that a script accesses later.
     Growing(Vec<usize>),
     /// All locks.
     All,
-    /// All locks, one after another.
+    /// All locks, one at a time.
     OneByOne,
     /// No lock: the request has no key.
     NoKeys,
 }
 
-/// Flags that a client has set for requests on slots of other nodes.
+/// Client flags for accessing slots owned by other nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ClientFlags {
     /// ASKING: the client was redirected here for a slot that is being imported.
     pub asking: bool,
-    /// READONLY: the client reads from replicas, and accepts older data.
+    /// READONLY: the client reads from replicas and accepts stale data.
     pub readonly: bool,
 }
 
-/// Returns the locks that a request needs, or the reason why it is refused here.
+/// Returns the locks a request needs, or why this node rejects it.
 ///
 /// # Errors
 ///
-/// [`CommandError::CrossSlot`] if the keys lie in several slots of a cluster, and the errors of [`serves`].
+/// [`CommandError::CrossSlot`] if the keys span multiple slots in a cluster, or any error from [`check_slot`].
 #[inline]
 pub fn route(
     spec: &CommandSpec,
@@ -53,8 +53,8 @@ pub fn route(
     let mut first: Option<Slot> = None;
     // The partitions of all keys, if the keys are in more than one slot.
     let mut partitions = Vec::new();
-    spec.keys.each(args, &mut |index| {
-        let slot = Slot::of_key(args.at(index));
+    spec.keys.for_each_key(args, &mut |index| {
+        let slot = Slot::for_key(args.at(index));
         match first {
             None => first = Some(slot),
             Some(first) if first == slot => {}
@@ -70,7 +70,7 @@ pub fn route(
     let Some(slot) = first else {
         return Ok(match spec.flags {
             flags if flags & flag::WHOLE != 0 => Route::All,
-            // A walk could see a part of a write over several slots.
+            // Locking one at a time could expose a partial multi-slot write.
             flags if flags & flag::SURVEYS != 0 && !config.cluster_enabled => Route::All,
             flags if flags & flag::WALKS != 0 => Route::OneByOne,
             _ => Route::NoKeys,
@@ -84,17 +84,17 @@ pub fn route(
     if crossing {
         return Err(CommandError::CrossSlot);
     }
-    serves(config, view, slot, spec.flags, client)?;
+    check_slot(config, view, slot, spec.flags, client)?;
     Ok(Route::Slot(slot))
 }
 
-/// Refuses a command with these flags if this node does not serve the slot.
+/// Rejects a command with these flags unless this node serves the slot.
 ///
 /// # Errors
 ///
-/// The same as for [`serves_owned`].
+/// Same as [`check_slot_with_owner`].
 #[inline]
-pub fn serves(
+pub fn check_slot(
     config: &Config,
     view: &ClusterView,
     slot: Slot,
@@ -104,18 +104,18 @@ pub fn serves(
     if view.is_mine(slot) {
         return Ok(());
     }
-    serves_owned(config, view, (slot, view.owner(slot)), flags, client)
+    check_slot_with_owner(config, view, (slot, view.owner(slot)), flags, client)
 }
 
-/// Does the same for a slot whose owner is already known. The configuration may allow the command although
-/// the cluster is down.
+/// Same, for a slot whose owner is already known. The configuration may allow the command even when the
+/// cluster is down.
 ///
 /// # Errors
 ///
-/// [`CommandError::Moved`] if another node serves the slot, [`CommandError::InTransfer`] while it changes its
-/// owner, `CLUSTERDOWN` if nobody serves it or the cluster is down.
+/// [`CommandError::Moved`] if another node serves the slot, [`CommandError::InTransfer`] while it is changing
+/// owners, `CLUSTERDOWN` if it is unassigned or the cluster is down.
 #[cold]
-pub fn serves_owned(
+pub fn check_slot_with_owner(
     config: &Config,
     view: &ClusterView,
     (slot, owner): (Slot, Ownership),
@@ -154,45 +154,45 @@ pub fn serves_owned(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Settings;
+    use crate::config::RawSettings;
     use crate::topology::tests::{id, three_nodes};
 
     fn config(pairs: &[(&str, &str)]) -> Config {
-        let mut settings = Settings::default();
+        let mut settings = RawSettings::default();
         pairs.iter().for_each(|(name, value)| settings.put(name, &[value]).unwrap());
-        Config::of(&settings).unwrap()
+        Config::from_settings(&settings).unwrap()
     }
 
     fn outcome(config: &Config, view: &ClusterView, slot: u16, flags: u32) -> String {
-        match serves(config, view, Slot::new(slot).unwrap(), flags, ClientFlags::default()) {
+        match check_slot(config, view, Slot::new(slot).unwrap(), flags, ClientFlags::default()) {
             Ok(()) => "served".to_owned(),
             Err(error) => error.to_string(),
         }
     }
 
     #[test]
-    fn each_slot_is_served_or_refused_in_the_words_of_the_specification() {
+    fn slot_routing_replies_match_cluster_specification() {
         let mut topology = three_nodes();
         topology.assign(Slot::new(1).unwrap(), id(1));
         topology.assign(Slot::new(2).unwrap(), id(2));
         let (view, strict) = (ClusterView::down(false), config(&[]));
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert_eq!(outcome(&strict, &view, 1, flag::WRITE), "served");
         assert_eq!(outcome(&strict, &view, 2, flag::READ), "MOVED 2 127.0.0.2:7000");
         assert_eq!(outcome(&strict, &view, 3, flag::READ), "CLUSTERDOWN Hash slot not served");
-        view.show(&topology, false);
+        view.update(&topology, false);
         assert_eq!(outcome(&strict, &view, 1, flag::READ), "CLUSTERDOWN The cluster is down");
         assert_eq!(outcome(&strict, &view, 3, flag::READ), "CLUSTERDOWN Hash slot not served");
         assert_eq!(outcome(&strict, &view, 1, flag::CHANNEL_KEYS), "served");
     }
 
     #[test]
-    fn configuration_lets_reads_through_and_keeps_channels_back() {
+    fn config_can_allow_reads_and_block_channels_when_down() {
         let mut topology = three_nodes();
         topology.assign(Slot::new(1).unwrap(), id(1));
         topology.assign(Slot::new(2).unwrap(), id(2));
         let view = ClusterView::down(false);
-        view.show(&topology, false);
+        view.update(&topology, false);
         let config = config(&[
             ("cluster-allow-reads-when-down", "yes"),
             ("cluster-allow-pubsubshard-when-down", "no"),

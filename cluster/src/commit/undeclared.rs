@@ -1,15 +1,15 @@
-//! Keys that a script names while it runs. Nothing was checked for them when its transaction began.
+//! Keys that a script specifies at run time. They were not checked when its transaction began.
 
 use shared::slot::Slot;
 
 use super::Transaction;
-use super::moving::{self, Decision};
+use super::migration::{self, Decision};
 use super::route::Route;
 use crate::command::{Args, CommandError, CommandSpec};
 use crate::keyspace::{PartitionLocks, Partitions};
 
 impl Transaction<'_> {
-    /// Returns the only slot that the transaction may use, if there is one.
+    /// Returns the slot the transaction is confined to, if any.
     pub fn only_slot(&self) -> Option<Slot> {
         self.slot
     }
@@ -19,9 +19,9 @@ impl Transaction<'_> {
         !matches!(&self.locks, PartitionLocks::Growing(_, locked, _) if locked.is_empty())
     }
 
-    /// Takes a lock of a route that the transaction may use. The role of the node that is read afterwards
-    /// holds until the effects are logged.
-    pub fn enter(&mut self, route: &Route) {
+    /// Takes a lock for a route the transaction is allowed to use. A node role read after this remains valid
+    /// until the effects are logged.
+    pub fn lock_route(&mut self, route: &Route) {
         self.locks.partition(match route {
             Route::Slot(slot) => slot.partition(),
             Route::Several(partitions) | Route::Growing(partitions) => {
@@ -33,29 +33,29 @@ impl Transaction<'_> {
         self.clock.keeps_expired |= self.node.replication.is_replica();
     }
 
-    /// Checks that the keys of a command are on this node. Their slot must have been entered.
+    /// Checks that a command's keys are on this node. Their slot must already be locked.
     ///
     /// # Errors
     ///
-    /// The redirection or refusal that a client would get.
-    pub fn check_here(&mut self, slot: Slot, command: (&CommandSpec, &Args<'_>)) -> Result<(), CommandError> {
+    /// The redirection or rejection a client would get.
+    pub fn check_keys_local(&mut self, slot: Slot, command: (&CommandSpec, &Args<'_>)) -> Result<(), CommandError> {
         if self.served == Some(slot) || self.node.view.is_mine(slot) {
             self.served = Some(slot);
             return Ok(());
         }
         self.moving = Some(slot);
-        match moving::may_run(self.node, self.effects, &mut self.locks, command, slot, self.clock)? {
+        match migration::may_run(self.node, self.effects, &mut self.locks, command, slot, self.clock)? {
             Decision::Run => Ok(()),
             Decision::WaitForKey(_) => Err(CommandError::InTransfer(slot)),
         }
     }
 
-    /// Lets commands remove expired keys again, after a start with `keeps_expired`. Only a primary may.
+    /// Re-enables removal of expired keys after starting with `keeps_expired`. Primary only.
     pub fn remove_expired(&mut self) {
         self.clock.keeps_expired = false;
     }
 
-    /// Releases growing locks, if there are no effects yet. The caller must keep other writers away.
+    /// Releases on-demand locks if there are no effects yet. The caller must exclude other writers.
     pub fn release(&mut self) {
         if let PartitionLocks::Growing(_, locked, order) = &mut self.locks
             && self.effects.payload.is_empty()

@@ -1,23 +1,22 @@
-//! The command line and configuration files as typed: `[FILE.conf] [--NAME VALUE…]…`, in redis-server's
-//! syntax.
+//! Command line and config file parsing, in redis-server syntax: `[FILE.conf] [--NAME VALUE…]…`.
 
 use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::fs;
 use shared::resp::inline;
 
-use super::settings::Settings;
+use super::settings::RawSettings;
 
-/// Deepest nesting of `include`. It makes a file that includes itself an error.
+/// Maximum `include` depth. Catches files that include themselves.
 const INCLUDE_NESTING_MAX: usize = 16;
 
-/// The location of options.
+/// The location reported for options.
 const COMMAND_LINE: &str = "command line";
 
-/// One setting as typed.
+/// A raw, unvalidated setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Directive {
-    /// Name in lower case.
+    /// Lowercase name.
     pub name: String,
     /// Values, with quotes and escapes resolved.
     pub words: Vec<String>,
@@ -25,7 +24,7 @@ pub struct Directive {
     pub location: String,
 }
 
-/// Errors in settings, in the words of redis-server.
+/// Configuration errors, worded as in redis-server.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// A file could not be read.
@@ -33,15 +32,15 @@ pub enum ConfigError {
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The OS error.
         source: std::io::Error,
     },
-    /// A directive is wrong.
+    /// A directive is invalid.
     #[error("{location}: >>> '{directive}': {reason}")]
     Directive {
         /// `FILE:LINE` or `command line`.
         location: String,
-        /// The directive as typed.
+        /// The directive as written.
         directive: String,
         /// The reason.
         reason: String,
@@ -49,7 +48,7 @@ pub enum ConfigError {
 }
 
 impl Directive {
-    fn wrong(&self, reason: impl Into<String>) -> ConfigError {
+    fn invalid(&self, reason: impl Into<String>) -> ConfigError {
         let quoted: Vec<_> = self.words.iter().map(|word| format!(" \"{word}\"")).collect();
         ConfigError::Directive {
             location: self.location.clone(),
@@ -59,53 +58,53 @@ impl Directive {
     }
 }
 
-/// Reads the settings of a command line, without the program's name. The first word may name a file, and
-/// options follow.
+/// Loads settings from the command line, excluding the program name: an optional file followed by options.
 ///
 /// # Errors
 ///
 /// [`ConfigError::Unreadable`] if a file cannot be read, [`ConfigError::Directive`] if a directive or option
-/// is refused.
-pub fn load(args: impl Iterator<Item = String>) -> Result<Settings, ConfigError> {
+/// is rejected.
+pub fn load(args: impl Iterator<Item = String>) -> Result<RawSettings, ConfigError> {
     let mut args = args.peekable();
     let mut directives = Vec::new();
     let mut file = None;
     if let Some(path) = args.next_if(|arg| !arg.starts_with("--")) {
         let path = PathBuf::from(path);
         read(&path, 0, &mut directives)?;
-        // The full path is kept, because `dir` may change the working folder before CONFIG REWRITE.
+        // Store the absolute path, because `dir` may change the working directory before CONFIG REWRITE.
         file = Some(path.canonicalize().unwrap_or(path));
     }
-    options(args, &mut directives)?;
-    let mut settings = Settings::default();
+    parse_options(args, &mut directives)?;
+    let mut settings = RawSettings::default();
     settings.file = file;
     for directive in &directives {
-        settings.apply(directive).map_err(|reason| directive.wrong(reason))?;
+        settings.apply(directive).map_err(|reason| directive.invalid(reason))?;
     }
-    keep_what_redis_would(&directives, &mut settings)?;
+    enable_log_instead_of_snapshots(&directives, &mut settings)?;
     Ok(settings)
 }
 
-/// Turns the log on if a file turns it off and leaves the data to snapshots, as the redis.conf of Debian
-/// does. Redis makes snapshots unless it is told `save ""`, and this node makes none.
-fn keep_what_redis_would(directives: &[Directive], settings: &mut Settings) -> Result<(), ConfigError> {
+/// Enables the log if a file disables it and relies on snapshots, as Debian's redis.conf does. Redis takes
+/// snapshots unless given `save ""`, but this node never does.
+fn enable_log_instead_of_snapshots(directives: &[Directive], settings: &mut RawSettings) -> Result<(), ConfigError> {
     let last = |name: &str| directives.iter().rfind(|directive| directive.name == name);
     let snapshots = last("save").is_none() || settings.get("save") != Some("");
     if let Some(off) = last("appendonly").filter(|directive| directive.location != COMMAND_LINE)
         && settings.get("appendonly") == Some("no")
         && snapshots
     {
-        settings.put("appendonly", &["yes"]).map_err(|reason| off.wrong(reason))?;
+        settings.put("appendonly", &["yes"]).map_err(|reason| off.invalid(reason))?;
         settings.notes.push(format!(
-            "{}: 'appendonly' is yes all the same: Redis would keep the data in snapshots, and this node has only its log. With save \"\" it keeps nothing",
+            "{}: 'appendonly' is forced to yes: Redis would persist the data in snapshots, but this node \
+             only has a log. Set save \"\" to disable persistence",
             off.location
         ));
     }
     Ok(())
 }
 
-/// Reads options of the form `--NAME WORD…`. The words end at the next one with two dashes.
-fn options(args: impl Iterator<Item = String>, directives: &mut Vec<Directive>) -> Result<(), ConfigError> {
+/// Parses `--NAME WORD…` options. Each one extends to the next argument starting with `--`.
+fn parse_options(args: impl Iterator<Item = String>, directives: &mut Vec<Directive>) -> Result<(), ConfigError> {
     let location = || COMMAND_LINE.to_owned();
     for arg in args {
         match (arg.strip_prefix("--"), directives.last_mut()) {
@@ -119,15 +118,15 @@ fn options(args: impl Iterator<Item = String>, directives: &mut Vec<Directive>) 
             (_, Some(last)) if last.location == location() => last.words.push(arg),
             _ => {
                 let stray = Directive { name: arg, words: Vec::new(), location: location() };
-                return Err(stray.wrong("expected --NAME VALUE"));
+                return Err(stray.invalid("expected --NAME VALUE"));
             }
         }
     }
     Ok(())
 }
 
-/// Reads a file with lines of the form `name word…`. A line with `#` at its beginning is a comment.
-/// `include FILE` reads another file, relative to the working folder as in redis-server.
+/// Reads a file of `name word…` lines. Lines starting with `#` are comments. `include FILE` reads another
+/// file, relative to the working directory as in redis-server.
 fn read(path: &Path, nesting: usize, directives: &mut Vec<Directive>) -> Result<(), ConfigError> {
     let unreadable = |source| ConfigError::Unreadable { path: path.to_owned(), source };
     if nesting > INCLUDE_NESTING_MAX {
@@ -176,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn options_take_words_up_to_the_next_option() {
+    fn option_values_extend_to_next_option() {
         let settings =
             load(words("--port 7000 --bind 127.0.0.1 ::1 --maxmemory 1kb --save  --appendonly YES")).unwrap();
         assert_eq!(settings.get("port"), Some("7000"));
@@ -186,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_its_place() {
+    fn errors_include_location() {
         for (line, said) in [
             ("--nosuch 1", "command line: >>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
             ("--port abc", "command line: >>> 'port \"abc\"': argument couldn't be parsed into an integer"),
@@ -201,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn files_have_comments_quotes_and_includes() {
+    fn files_support_comments_quotes_and_includes() {
         let dir = std::env::temp_dir().join(format!("rustidocs-config-{}", std::process::id()));
         std::fs::create_dir_all(&dir).unwrap();
         let (main, other) = (dir.join("main.conf"), dir.join("other.conf"));

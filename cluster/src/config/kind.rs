@@ -1,27 +1,27 @@
-//! Kinds of values of settings. Each value has one canonical text.
+//! Setting value types. Each value has one canonical string form.
 
 use super::notify::Classes;
 
-/// A kind of value.
+/// A setting's value type.
 #[derive(Debug, Clone, Copy)]
-pub enum Kind {
+pub enum SettingKind {
     /// `yes` or `no`.
     Bool,
-    /// An integer between two bounds, which are allowed too.
+    /// An integer in an inclusive range.
     Int(i64, i64),
-    /// Bytes, with units (`1k` 1000, `1kb` 1024), up to the bound.
+    /// A byte size with units (`1k` = 1000, `1kb` = 1024), up to a limit.
     Memory(u64),
     /// One of these words.
     OneOf(&'static [&'static str]),
     /// One word.
     Text,
-    /// Letters for the classes of keyspace events.
+    /// Keyspace event class flags.
     Events,
-    /// Up to this number of words.
+    /// Up to this many words.
     Words(usize),
     /// Any number of percentages, from 0 to 100.
     Percentages,
-    /// Permissions of a file, in octal.
+    /// File permissions in octal.
     Permissions,
     /// `save SECONDS CHANGES…`, or one empty word.
     Save,
@@ -32,53 +32,53 @@ pub enum Kind {
 /// The classes of `client-output-buffer-limit`.
 const CLASSES: [&str; 3] = ["normal", "slave", "pubsub"];
 
-impl Kind {
-    /// Returns the canonical text of these words. Some kinds are set in parts: they keep the rest of
-    /// `before`, the text until now.
+impl SettingKind {
+    /// Returns the canonical form of these words. Kinds that allow partial updates keep the rest of the
+    /// previous value, `before`.
     ///
     /// # Errors
     ///
-    /// The words are not a valid value of this kind. The text is the reason, in redis-server's words.
+    /// The value is invalid for this kind. The message is worded as in redis-server.
     pub fn canonical(self, words: &[&str], before: &str) -> Result<String, String> {
         let wrong_number = || Err("Bad directive or wrong number of arguments".to_owned());
         match (self, words) {
-            (Kind::Words(most), _) if words.len() <= most => Ok(words.join(" ").trim().to_owned()),
-            (Kind::Percentages, _) => percentages(words),
-            (Kind::Save, _) => save(words),
-            (Kind::OutputLimits, _) => output_limits(words, before),
-            (Kind::Words(_), _) => wrong_number(),
-            (_, [word]) => self.one(word),
+            (SettingKind::Words(most), _) if words.len() <= most => Ok(words.join(" ").trim().to_owned()),
+            (SettingKind::Percentages, _) => percentages(words),
+            (SettingKind::Save, _) => save(words),
+            (SettingKind::OutputLimits, _) => output_limits(words, before),
+            (SettingKind::Words(_), _) => wrong_number(),
+            (_, [word]) => self.canonical_word(word),
             _ => wrong_number(),
         }
     }
 
-    fn one(self, word: &str) -> Result<String, String> {
+    fn canonical_word(self, word: &str) -> Result<String, String> {
         match self {
-            Kind::Bool => match word.to_ascii_lowercase().as_str() {
+            SettingKind::Bool => match word.to_ascii_lowercase().as_str() {
                 lower @ ("yes" | "no") => Ok(lower.to_owned()),
                 _ => Err("argument must be 'yes' or 'no'".into()),
             },
-            Kind::Int(low, high) => match word.parse::<i64>() {
+            SettingKind::Int(low, high) => match word.parse::<i64>() {
                 Ok(number) if (low..=high).contains(&number) => Ok(number.to_string()),
                 Ok(_) => Err(format!("argument must be between {low} and {high} inclusive")),
                 Err(_) => Err("argument couldn't be parsed into an integer".into()),
             },
-            Kind::Memory(high) => match memory(word) {
+            SettingKind::Memory(high) => match memory(word) {
                 Some(bytes) if bytes <= high => Ok(bytes.to_string()),
                 Some(_) => Err(format!("argument must be between 0 and {high} inclusive")),
                 None => Err("argument must be a memory value".into()),
             },
-            Kind::OneOf(names) => {
+            SettingKind::OneOf(names) => {
                 let lower = word.to_ascii_lowercase();
                 let known = names.contains(&lower.as_str());
                 let said = || format!("argument(s) must be one of the following: {}", names.join(", "));
                 if known { Ok(lower) } else { Err(said()) }
             }
-            Kind::Permissions => match u32::from_str_radix(word, 8) {
+            SettingKind::Permissions => match u32::from_str_radix(word, 8) {
                 Ok(mode @ ..=0o777) => Ok(format!("{mode:o}")),
                 _ => Err("argument must be an octal number between 0 and 777 inclusive".into()),
             },
-            Kind::Events => match Classes::parse(word) {
+            SettingKind::Events => match Classes::parse(word) {
                 Some(classes) => Ok(classes.to_string()),
                 None => Err("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.".into()),
             },
@@ -87,7 +87,7 @@ impl Kind {
     }
 }
 
-/// Parses a memory value, digits with a unit, into bytes.
+/// Parses a memory size with a unit into bytes.
 pub fn memory(text: &str) -> Option<u64> {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
@@ -107,7 +107,7 @@ pub fn memory(text: &str) -> Option<u64> {
 fn percentages(words: &[&str]) -> Result<String, String> {
     let canonical = |word: &str| match word.parse::<f64>() {
         Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(percent.abs().to_string()),
-        _ => Err("a percentile is a number between 0 and 100".to_owned()),
+        _ => Err("a percentile must be a number between 0 and 100".to_owned()),
     };
     let words = words.iter().flat_map(|word| word.split_whitespace());
     Ok(words.map(canonical).collect::<Result<Vec<_>, _>>()?.join(" "))
@@ -123,7 +123,7 @@ fn save(words: &[&str]) -> Result<String, String> {
     }
 }
 
-/// Updates the named classes in `before`, the limits of all three classes.
+/// Updates the given classes in `before`, which holds the limits for all three.
 fn output_limits(words: &[&str], before: &str) -> Result<String, String> {
     let words: Vec<_> = words.iter().flat_map(|word| word.split_whitespace()).collect();
     let mut all: Vec<String> = before.split(' ').map(str::to_owned).collect();
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_has_units_of_two_sorts() {
+    fn memory_accepts_decimal_and_binary_units() {
         for (text, bytes) in [
             ("0", Some(0)),
             ("1k", Some(1_000)),
@@ -170,9 +170,9 @@ mod tests {
     }
 
     #[test]
-    fn a_class_of_output_limits_is_set_without_the_others() {
+    fn output_limit_classes_are_set_independently() {
         let before = "normal 0 0 0 slave 1 2 3 pubsub 4 5 6";
-        let kind = Kind::OutputLimits;
+        let kind = SettingKind::OutputLimits;
         assert_eq!(
             kind.canonical(&["pubsub", "1kb", "0", "9"], before).unwrap(),
             "normal 0 0 0 slave 1 2 3 pubsub 1024 0 9"
@@ -187,9 +187,9 @@ mod tests {
     }
 
     #[test]
-    fn save_is_pairs_of_numbers() {
-        assert_eq!(Kind::Save.canonical(&["3600", "1", "300", "100"], "").unwrap(), "3600 1 300 100");
-        assert_eq!(Kind::Save.canonical(&[""], "60 1").unwrap(), "");
-        assert!(Kind::Save.canonical(&["60"], "").is_err());
+    fn save_requires_pairs_of_numbers() {
+        assert_eq!(SettingKind::Save.canonical(&["3600", "1", "300", "100"], "").unwrap(), "3600 1 300 100");
+        assert_eq!(SettingKind::Save.canonical(&[""], "60 1").unwrap(), "");
+        assert!(SettingKind::Save.canonical(&["60"], "").is_err());
     }
 }

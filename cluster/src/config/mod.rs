@@ -1,12 +1,12 @@
-//! Settings as typed and as validated.
+//! Raw and validated configuration.
 //!
 //! # Layout
 //!
-//! - [`directives`]: reads the command line and files into names and words.
-//! - [`names`]: every name with its kind and default; [`kind`]: the kinds of values.
-//! - [`settings`]: the text of every setting, for CONFIG GET and CONFIG SET.
-//! - [`validated`]: validated settings, as typed values; [`tls`]: those of TLS; [`notify`]: classes of
-//!   keyspace events; `consistency`: ONE, QUORUM and ALL.
+//! - [`directives`]: parses the command line and files into names and values.
+//! - [`names`]: every setting with its kind and default; [`kind`]: value types.
+//! - [`settings`]: string values, for CONFIG GET and CONFIG SET.
+//! - [`validated`]: typed, validated settings; [`tls`]: TLS settings; [`notify`]: keyspace event classes;
+//!   `consistency`: ONE, QUORUM and ALL.
 //! - [`rewrite`]: CONFIG REWRITE.
 
 mod consistency;
@@ -20,5 +20,5 @@ pub mod tls;
 pub mod validated;
 
 pub use consistency::Consistency;
-pub use settings::Settings;
+pub use settings::RawSettings;
 pub use validated::Config;

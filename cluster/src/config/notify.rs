@@ -1,11 +1,11 @@
-//! Classes and channels of keyspace events: the letters of `notify-keyspace-events`.
+//! Keyspace event classes and channels: the `notify-keyspace-events` flags.
 
 use std::fmt::{self, Write};
 
-/// A class of events.
+/// An event class.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Class {
-    /// Commands on keys of any type.
+    /// Generic key commands.
     Generic = 1,
     /// Strings.
     String = 1 << 1,
@@ -17,27 +17,27 @@ pub enum Class {
     Hash = 1 << 4,
     /// Sorted sets.
     SortedSet = 1 << 5,
-    /// Keys whose deadline has passed.
+    /// Expired keys.
     Expired = 1 << 6,
-    /// Keys that were evicted.
+    /// Evicted keys.
     Evicted = 1 << 7,
     /// Streams.
     Stream = 1 << 8,
-    /// Types of modules. This node has none.
+    /// Module types. This node has none.
     Module = 1 << 9,
     /// New keys.
     New = 1 << 10,
-    /// Keys that a command looked up and that do not exist.
+    /// Key misses.
     Missed = 1 << 11,
 }
 
 const BY_KEY: u16 = 1 << 12;
 const BY_EVENT: u16 = 1 << 13;
 
-/// All classes that the letter `A` stands for.
+/// All classes covered by the `A` flag.
 const ALL: u16 = Class::New as u16 - 1;
 
-/// Letters in the order in which redis-server returns them.
+/// Flag characters, in the order redis-server returns them.
 const LETTERS: [(char, u16); 14] = [
     ('g', Class::Generic as u16),
     ('$', Class::String as u16),
@@ -55,12 +55,12 @@ const LETTERS: [(char, u16); 14] = [
     ('m', Class::Missed as u16),
 ];
 
-/// The classes and channels of the events that are published.
+/// The enabled event classes and channels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Classes(u16);
 
 impl Classes {
-    /// Parses letters. Returns `None` if one of them is unknown.
+    /// Parses flag characters. Returns `None` if any is unknown.
     pub fn parse(text: &str) -> Option<Classes> {
         let bits = |letter| match letter {
             'A' => Some(ALL),
@@ -76,22 +76,22 @@ impl Classes {
     }
 
     /// Returns true if events of a class are published.
-    pub fn include(self, class: Class) -> bool {
+    pub fn includes(self, class: Class) -> bool {
         self.0 & class as u16 != 0
     }
 
-    /// Returns true if events are published on the channels of keys.
+    /// Returns true if events are published on keyspace channels.
     pub fn by_key(self) -> bool {
         self.0 & BY_KEY != 0
     }
 
-    /// Returns true if events are published on the channels of events.
+    /// Returns true if events are published on keyevent channels.
     pub fn by_event(self) -> bool {
         self.0 & BY_EVENT != 0
     }
 }
 
-/// The text of CONFIG GET in redis-server, except that `n` is kept after `A`.
+/// Formats like redis-server's CONFIG GET, except that `n` is kept after `A`.
 impl fmt::Display for Classes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let all = self.0 & ALL == ALL;
@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn letters_are_answered_as_redis_does() {
+    fn flags_are_formatted_like_redis() {
         for (given, answered) in [
             ("KEA", "AKE"),
             ("KEAn", "AnKE"),

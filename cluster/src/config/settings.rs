@@ -1,35 +1,35 @@
-//! The text of every setting, for CONFIG GET and CONFIG SET.
+//! Settings as strings, for CONFIG GET and CONFIG SET.
 
 use std::path::PathBuf;
 
 use super::directives::Directive;
-use super::names::{self, Change, HIDDEN, Meaning, OLDER, ROWS};
+use super::names::{self, Mutability, HIDDEN, SupportLevel, OLDER, ROWS};
 use super::validated::Config;
 use crate::glob;
 
-/// The canonical text of every setting.
+/// The canonical string value of every setting.
 #[derive(Debug, Clone)]
-pub struct Settings {
-    /// Texts in the order of [`ROWS`].
+pub struct RawSettings {
+    /// Values in [`ROWS`] order.
     texts: Vec<String>,
-    /// File that the start read. CONFIG REWRITE writes it.
+    /// The file loaded at startup, and written by CONFIG REWRITE.
     pub file: Option<PathBuf>,
-    /// Warnings for the log: values that have no effect here, each with its position and the reason.
+    /// Warnings to log about ignored values, each with its location and reason.
     pub notes: Vec<String>,
-    /// The directives `user`, which declare one user each.
+    /// The `user` directives, one per user.
     pub users: Vec<Directive>,
 }
 
-/// Reason why the default of a setting stays, whatever the value.
+/// The reason a setting is fixed at its default.
 type Reason = &'static str;
 
-/// Errors of CONFIG SET, in redis-server's words. Nothing was changed.
+/// CONFIG SET errors, worded as in redis-server. Nothing was changed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SetError {
-    /// No setting has this name.
+    /// Unknown setting.
     #[error("ERR Unknown option or number of arguments for CONFIG SET - '{0}'")]
     Unknown(String),
-    /// The value is refused.
+    /// The value was rejected.
     #[error("ERR CONFIG SET failed (possibly related to argument '{name}') - {reason}")]
     Refused {
         /// The setting.
@@ -39,9 +39,9 @@ pub enum SetError {
     },
 }
 
-impl Default for Settings {
-    fn default() -> Settings {
-        Settings {
+impl Default for RawSettings {
+    fn default() -> RawSettings {
+        RawSettings {
             texts: ROWS.iter().map(|row| row.2.to_owned()).collect(),
             file: None,
             notes: Vec::new(),
@@ -50,13 +50,13 @@ impl Default for Settings {
     }
 }
 
-impl Settings {
-    /// Returns the text of a setting.
+impl RawSettings {
+    /// Returns a setting's value.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.texts.get(names::index(name)?).map(String::as_str)
     }
 
-    /// Returns the settings whose names match a glob. Upper and lower case are the same.
+    /// Returns the settings whose names match a glob, ignoring case.
     pub fn matching<'s>(&'s self, pattern: &'s [u8]) -> impl Iterator<Item = (&'static str, &'s str)> + 's {
         let names = ROWS.iter().map(|row| row.0).chain(OLDER.iter().map(|(older, _)| *older));
         names
@@ -65,7 +65,7 @@ impl Settings {
             .filter_map(|name| Some((name, self.get(name)?)))
     }
 
-    /// Applies a directive of the command line or a file. The error is the reason.
+    /// Applies a directive from the command line or a file. Returns the reason on failure.
     pub(super) fn apply(&mut self, directive: &Directive) -> Result<(), String> {
         let Directive { name, words, location } = directive;
         if name == "user" {
@@ -73,55 +73,55 @@ impl Settings {
             return Ok(());
         }
         let words: Vec<_> = words.iter().map(String::as_str).collect();
-        if let Some(reason) = self.take(name, &words)? {
-            self.notes.push(format!("{location}: '{name}' stays as it is: {reason}"));
-        } else if let Some(note) = self.without_effect(name) {
+        if let Some(reason) = self.set_or_ignore(name, &words)? {
+            self.notes.push(format!("{location}: '{name}' is left unchanged: {reason}"));
+        } else if let Some(note) = self.no_effect_notice(name) {
             self.notes.push(format!("{location}: {note}"));
         }
         Ok(())
     }
 
-    /// Returns a note for the log if a setting only tunes Redis and differs from its default.
-    pub fn without_effect(&self, name: &str) -> Option<String> {
+    /// Returns a log notice if a Redis-only tuning setting differs from its default.
+    pub fn no_effect_notice(&self, name: &str) -> Option<String> {
         let row = &ROWS[names::index(name)?];
-        let Meaning::Tuning(reason) = row.4 else { return None };
+        let SupportLevel::Tuning(reason) = row.4 else { return None };
         (self.get(name) != Some(row.2)).then(|| format!("'{name}' has no effect here: {reason}"))
     }
 
-    /// Sets a setting, also one that CONFIG SET may not change. For settings that the program makes itself.
+    /// Sets a value, even one that CONFIG SET cannot change. For internal use.
     ///
     /// # Errors
     ///
-    /// The name is unknown, or the words are not a valid value. The text is the reason.
+    /// The name is unknown or the value is invalid. The message gives the reason.
     pub fn put(&mut self, name: &str, words: &[&str]) -> Result<(), String> {
-        self.take(name, words).map(drop)
+        self.set_or_ignore(name, words).map(drop)
     }
 
-    /// Sets a setting. Returns the reason if the default stays and that does no harm.
-    fn take(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
+    /// Sets a value. Returns the reason if it is harmlessly ignored in favor of the default.
+    fn set_or_ignore(&mut self, name: &str, words: &[&str]) -> Result<Option<Reason>, String> {
         let index = names::index(name).ok_or(match name {
             "loadmodule" => "this server cannot load modules",
-            "rename-command" => "commands keep their names here: take them from users with ACL rules",
+            "rename-command" => "commands cannot be renamed; restrict them with ACL rules instead",
             _ => "Bad directive or wrong number of arguments",
         })?;
         let row = &ROWS[index];
         let text = row.1.canonical(words, &self.texts[index])?;
         let (text, reason) = match row.4 {
-            Meaning::Idle(reason) if text != row.2 => (row.2.to_owned(), Some(reason)),
-            Meaning::Missing(reason) if text != row.2 => return Err(reason.to_owned()),
+            SupportLevel::Idle(reason) if text != row.2 => (row.2.to_owned(), Some(reason)),
+            SupportLevel::Missing(reason) if text != row.2 => return Err(reason.to_owned()),
             _ => (text, None),
         };
         self.texts[index] = text;
         Ok(reason)
     }
 
-    /// Returns a copy with all these changes. The pairs are names, in upper or lower case, and values.
+    /// Returns a copy with all these name-value pairs applied. Names are case-insensitive.
     ///
     /// # Errors
     ///
-    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] if a setting is immutable and would
-    /// change, is named twice, or gets an invalid value.
-    pub fn with(&self, pairs: &[(String, String)]) -> Result<(Settings, Config), SetError> {
+    /// [`SetError::Unknown`] for an unknown name. [`SetError::Refused`] for a change to an immutable setting,
+    /// a duplicate name, or an invalid value.
+    pub fn with_changes(&self, pairs: &[(String, String)]) -> Result<(RawSettings, Config), SetError> {
         let mut new = self.clone();
         let refused =
             |name: &str, reason: &str| SetError::Refused { name: name.to_owned(), reason: reason.to_owned() };
@@ -129,11 +129,10 @@ impl Settings {
             names::index(name).ok_or_else(|| SetError::Unknown(name.clone()))?;
         }
         for (number, (name, value)) in pairs.iter().enumerate() {
-            // Tools set the value that they want without looking first. That is no change if it holds
-            // already.
+            // Tools set values without checking first, so setting the current value is not a change.
             let is_allowed = |index: usize| {
                 let (row, now) = (&ROWS[index], &self.texts[index]);
-                row.3 == Change::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)
+                row.3 == Mutability::Live || row.1.canonical(&[value], now).is_ok_and(|text| text == *now)
             };
             if !names::index(name).is_some_and(is_allowed) {
                 return Err(refused(name, "can't set immutable config"));
@@ -141,16 +140,16 @@ impl Settings {
             if pairs[..number].iter().any(|(earlier, _)| names::index(earlier) == names::index(name)) {
                 return Err(refused(name, "duplicate parameter"));
             }
-            if let Some(reason) = new.take(name, &[value]).map_err(|reason| refused(name, &reason))? {
+            if let Some(reason) = new.set_or_ignore(name, &[value]).map_err(|reason| refused(name, &reason))? {
                 return Err(refused(name, reason));
             }
         }
-        let config = Config::of(&new).map_err(|(name, reason)| refused(name, &reason))?;
+        let config = Config::from_settings(&new).map_err(|(name, reason)| refused(name, &reason))?;
         Ok((new, config))
     }
 
     /// Returns the settings that differ from their defaults, sorted by name.
-    pub fn changed(&self) -> impl Iterator<Item = (&'static str, &str)> {
+    pub fn non_default(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let pairs = ROWS.iter().zip(&self.texts);
         pairs.filter(|(row, text)| row.2 != text.as_str()).map(|(row, text)| (row.0, text.as_str()))
     }
@@ -165,9 +164,9 @@ mod tests {
     }
 
     #[test]
-    fn several_are_set_or_none() {
-        let settings = Settings::default();
-        let (new, config) = settings.with(&pairs(&[("maxmemory", "1mb"), ("timeout", "5")])).unwrap();
+    fn setting_multiple_values_is_atomic() {
+        let settings = RawSettings::default();
+        let (new, config) = settings.with_changes(&pairs(&[("maxmemory", "1mb"), ("timeout", "5")])).unwrap();
         assert_eq!((new.get("maxmemory"), config.maxmemory), (Some("1048576"), 1_048_576));
         assert_eq!(config.timeout_s, 5);
         for (wrong, said) in [
@@ -189,28 +188,29 @@ mod tests {
             ),
             (
                 &[("timeout", "3"), ("shutdown-timeout", "50")],
-                "ERR CONFIG SET failed (possibly related to argument 'shutdown-timeout') - the node always writes its log to the end before it stops",
+                "ERR CONFIG SET failed (possibly related to argument 'shutdown-timeout') - \
+                 the log is always flushed before shutdown",
             ),
         ] {
-            assert_eq!(settings.with(&pairs(wrong)).unwrap_err().to_string(), said);
+            assert_eq!(settings.with_changes(&pairs(wrong)).unwrap_err().to_string(), said);
         }
     }
 
     #[test]
-    fn what_is_not_done_keeps_its_default_or_is_refused() {
-        let mut settings = Settings::default();
-        assert_eq!(settings.take("shutdown-timeout", &["10"]), Ok(None));
-        assert!(settings.take("shutdown-timeout", &["16"]).unwrap().is_some());
+    fn unsupported_settings_keep_default_or_are_rejected() {
+        let mut settings = RawSettings::default();
+        assert_eq!(settings.set_or_ignore("shutdown-timeout", &["10"]), Ok(None));
+        assert!(settings.set_or_ignore("shutdown-timeout", &["16"]).unwrap().is_some());
         assert_eq!(settings.get("shutdown-timeout"), Some("10"));
         assert!(settings.put("syslog-enabled", &["yes"]).is_err());
     }
 
     #[test]
-    fn two_names_of_one_setting_stay_the_same() {
-        let mut settings = Settings::default();
+    fn aliases_share_one_value() {
+        let mut settings = RawSettings::default();
         settings.put("slave-priority", &["7"]).unwrap();
         assert_eq!(settings.get("replica-priority"), Some("7"));
         assert_eq!(settings.matching(b"*-PRIORITY").count(), 2);
-        assert_eq!(settings.changed().count(), 1);
+        assert_eq!(settings.non_default().count(), 1);
     }
 }

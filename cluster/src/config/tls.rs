@@ -1,66 +1,65 @@
-//! Settings of TLS (`tls-*`).
+//! TLS settings (`tls-*`).
 
 use std::path::PathBuf;
 
 use rustidocs_runtime::tls::Versions;
 
-use super::settings::Settings;
+use super::settings::RawSettings;
 
-/// Certificates that the node asks of encrypted clients (`tls-auth-clients`).
+/// Client certificate policy (`tls-auth-clients`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AuthClients {
-    /// None.
+    /// No certificate is requested.
     No,
-    /// One that is valid, if the client has one.
+    /// A certificate is optional, but must be valid.
     Optional,
-    /// A valid one.
+    /// A valid certificate is required.
     Yes,
 }
 
-/// A certificate and its key, as files.
+/// Paths to a certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdentityFiles {
-    /// The certificate, and those that lead to its authority.
+    /// The certificate chain.
     pub certificate: PathBuf,
     /// The private key.
     pub key: PathBuf,
 }
 
-/// Validated settings of TLS.
+/// Validated TLS settings.
 #[derive(Debug, Clone)]
 pub struct TlsConfig {
-    /// Port for encrypted clients; 0 for none.
+    /// TLS client port; 0 for none.
     pub port: u16,
-    /// What the node shows to its clients.
+    /// The identity presented to clients.
     pub identity: Option<IdentityFiles>,
-    /// What the node shows where it is a client itself, if that is something else.
+    /// The identity presented on outgoing connections, if different.
     pub client_identity: Option<IdentityFiles>,
-    /// Certificates of the authorities that are believed.
+    /// Trusted CA certificates.
     pub authorities: Option<PathBuf>,
-    /// Certificates that clients need.
+    /// Client certificate policy.
     pub auth_clients: AuthClients,
-    /// Versions of TLS for clients.
+    /// TLS versions accepted from clients.
     pub versions: Versions,
-    /// True if the bus is encrypted, and all connections on which this node is a client of another one,
-    /// except for replication.
+    /// True to encrypt the bus and all outgoing connections to other nodes, except replication.
     pub cluster: bool,
     /// True if this node replicates over an encrypted connection.
     pub replication: bool,
 }
 
 impl TlsConfig {
-    /// Validates the settings. The error names one of them, and the reason.
-    pub(super) fn of(settings: &Settings) -> Result<TlsConfig, (&'static str, String)> {
+    /// Validates the settings. Errors give the setting name and the reason.
+    pub(super) fn from_settings(settings: &RawSettings) -> Result<TlsConfig, (&'static str, String)> {
         let text = |name| settings.get(name).unwrap_or_default();
-        // Names of files are relative to the folder of the node, as in redis-server.
+        // Paths are relative to the node's directory, as in redis-server.
         let file = |name| {
             Some(text(name)).filter(|name| !name.is_empty()).map(|name| PathBuf::from(text("dir")).join(name))
         };
         let pair = |certificate, key| match (file(certificate), file(key)) {
             (Some(certificate), Some(key)) => Ok(Some(IdentityFiles { certificate, key })),
             (None, None) => Ok(None),
-            (Some(_), None) => Err((key, format!("{certificate} needs its key"))),
-            (None, Some(_)) => Err((certificate, format!("{key} needs its certificate"))),
+            (Some(_), None) => Err((key, format!("{certificate} requires a matching key"))),
+            (None, Some(_)) => Err((certificate, format!("{key} requires a matching certificate"))),
         };
         let config = TlsConfig {
             port: text("tls-port").parse().unwrap_or_default(),
@@ -76,7 +75,7 @@ impl TlsConfig {
             cluster: text("tls-cluster") == "yes",
             replication: text("tls-replication") == "yes",
         };
-        if config.is_used() {
+        if config.is_enabled() {
             config.check()?;
         }
         if text("cluster-enabled") == "yes" {
@@ -86,7 +85,7 @@ impl TlsConfig {
     }
 
     /// True if any connection is encrypted.
-    pub fn is_used(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.port != 0 || self.cluster || self.replication
     }
 
@@ -96,24 +95,25 @@ impl TlsConfig {
             return Err(("tls-cert-file", why.into()));
         }
         if self.authorities.is_none() && (self.cluster || self.replication) {
-            let why = "the authority that signs the certificates of nodes must be named";
+            let why = "a CA certificate is required to verify other nodes";
             return Err(("tls-ca-cert-file", why.into()));
         }
         if self.authorities.is_none() && self.auth_clients != AuthClients::No {
-            let why = "the authority that signs the certificates of clients must be named; without such certificates, tls-auth-clients is no";
+            let why = "a CA certificate is required to verify clients; if they have no certificates, set \
+                 tls-auth-clients to no";
             return Err(("tls-ca-cert-file", why.into()));
         }
         Ok(())
     }
 
-    /// Checks that other nodes can connect. `no_plain` is true if there may be no plain port.
+    /// Checks that other nodes can connect. `no_plain` is true if there may be no plaintext port.
     fn check_in_cluster(&self, no_plain: bool) -> Result<(), (&'static str, String)> {
         for (name, is_on) in [("tls-cluster", self.cluster), ("tls-replication", self.replication)] {
             if is_on && self.port == 0 {
-                return Err(("tls-port", format!("{name} needs it: other nodes connect there")));
+                return Err(("tls-port", format!("required by {name}, because other nodes connect to this port")));
             }
             if !is_on && self.port != 0 && no_plain {
-                return Err((name, "without a plain port, nodes must reach each other with TLS: yes".into()));
+                return Err((name, "must be yes when there is no plaintext port, so that nodes can reach each other".into()));
             }
         }
         Ok(())

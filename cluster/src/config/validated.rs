@@ -1,4 +1,4 @@
-//! Validated settings, as typed values. Settings that do nothing in this node are not here.
+//! Typed, validated settings. Those with no effect on this node are omitted.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -7,40 +7,40 @@ use rustidocs_runtime::time::Duration;
 
 use super::consistency::Consistency;
 use super::notify::Classes;
-use super::settings::Settings;
+use super::settings::RawSettings;
 use super::tls::TlsConfig;
-use crate::topology::{Hostname, Source};
+use crate::topology::{Hostname, PrimaryAddress};
 
-/// Highest port whose bus port (plus 10,000) is a port too.
+/// Highest port whose bus port (port + 10,000) is still valid.
 const PORT_WITH_BUS_MAX: u16 = 55_535;
 
-/// Longest wait for another node, in node timeouts.
+/// Maximum wait for a peer, in node timeouts.
 const PEER_TIMEOUTS: u64 = 2;
 
-/// Fsync policy of the log.
+/// The log's fsync policy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AppendFsync {
-    /// The log is on disk before the reply.
+    /// Sync before replying.
     Always,
-    /// The log is on disk at most a second later.
+    /// Sync within one second.
     EverySecond,
     /// The operating system decides.
     No,
 }
 
-/// Choice of the keys that are evicted when memory reaches `maxmemory`.
+/// Selects which keys to evict when memory reaches `maxmemory`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct EvictionPolicy {
-    /// True if only keys with a deadline may be evicted.
+    /// True if only keys with an expiry can be evicted.
     pub volatile: bool,
-    /// Property by which the key is chosen.
+    /// The eviction criterion.
     pub by: EvictBy,
 }
 
-/// Property by which the key to evict is chosen.
+/// The criterion for choosing a key to evict.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EvictBy {
-    /// No key is evicted: writes are refused.
+    /// No eviction: writes are rejected.
     Nothing,
     /// The least recently used key.
     Lru,
@@ -48,46 +48,46 @@ pub enum EvictBy {
     Lfu,
     /// A random key.
     Random,
-    /// The key with the nearest deadline.
+    /// The key that expires soonest.
     Ttl,
-    /// The next unused key in the order of arrival (SIEVE).
+    /// The next unvisited key in insertion order (SIEVE).
     Sieve,
 }
 
-/// Limits for the unread output of a client. Beyond them the client is disconnected.
+/// Client output buffer limits. A client that exceeds them is disconnected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct OutputLimit {
-    /// Bytes beyond which it is disconnected at once; 0 means no limit.
+    /// Disconnect immediately above this many bytes; 0 means no limit.
     pub hard_bytes: u64,
-    /// Bytes beyond which it is disconnected after [`OutputLimit::soft_s`]; 0 means no limit.
+    /// Disconnect after [`OutputLimit::soft_s`] above this many bytes; 0 means no limit.
     pub soft_bytes: u64,
-    /// Time that it may stay above `soft_bytes`, seconds.
+    /// Time allowed above `soft_bytes`, in seconds.
     pub soft_s: u64,
 }
 
-/// Limits of a log of commands.
+/// Limits for a command log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogLimit {
-    /// Duration or size from which a command is added; [`u64::MAX`] if the log is off.
+    /// Minimum duration or size for a command to be logged; [`u64::MAX`] if disabled.
     pub threshold: u64,
-    /// Most entries.
+    /// Maximum number of entries.
     pub len_max: usize,
 }
 
-/// Form in which clients learn the address of a node.
+/// The type of endpoint advertised to clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum EndpointType {
-    /// Its IP address.
+    /// IP address.
     Ip,
-    /// Its hostname.
+    /// Hostname.
     Hostname,
-    /// None: clients go on using the host that they are connected to, with another port.
+    /// None: clients reuse their current host with a different port.
     Unknown,
 }
 
-/// Clients that may use DEBUG.
+/// Clients allowed to use DEBUG.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DebugFor {
+pub enum DebugAccess {
     /// None.
     Nobody,
     /// Clients on the same machine.
@@ -99,173 +99,169 @@ pub enum DebugFor {
 /// Validated settings.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Port that clients connect to; 0 lets the system choose, or is none beside a port for TLS or a Unix
-    /// socket.
+    /// Client port. 0 lets the OS choose, or disables it if there is a TLS port or Unix socket.
     pub port: u16,
     /// Path of the Unix socket, if there is one.
     pub unix_socket: Option<PathBuf>,
-    /// Its permissions. Without them, it is for the owner only.
+    /// Unix socket permissions. Defaults to owner-only.
     pub unix_socket_mode: Option<u32>,
-    /// Port for HTTP; 0 for none.
+    /// HTTP port; 0 for none.
     pub http_port: u16,
-    /// A password that is good only for `/metrics`; empty for none.
+    /// A password valid only for `/metrics`; empty for none.
     pub metrics_token: String,
-    /// Encrypted connections.
+    /// TLS settings.
     pub tls: TlsConfig,
-    /// Addresses to listen on. One that begins with `-` may be missing on this machine.
+    /// Addresses to listen on. A leading `-` marks an address as optional.
     pub bind: Vec<String>,
     /// True if a node without a password serves only clients on the same machine.
     pub protected_mode: bool,
-    /// Folder of all files of the node.
+    /// The node's data directory.
     pub dir: PathBuf,
     /// True if the node logs effects to disk.
     pub appendonly: bool,
-    /// Name of the log's folder in `dir`.
+    /// Name of the log directory within `dir`.
     pub appenddirname: String,
     /// Name of the snapshot that Redis would load from `dir`.
     pub dbfilename: String,
     /// Name of the log that Redis before version 7 would load from `dir`.
     pub appendfilename: String,
-    /// Fsync policy of the log.
+    /// The log's fsync policy.
     pub appendfsync: AppendFsync,
-    /// Consistency of clients that ask for none.
+    /// Default consistency level for clients.
     pub consistency: Consistency,
-    /// Growth since the last rewrite at which a log is rewritten again, percent; 0 means never.
+    /// Percentage growth since the last rewrite that triggers another; 0 means never.
     pub rewrite_percentage: u64,
-    /// Size below which a log is not rewritten, bytes.
+    /// Minimum log size for a rewrite, in bytes.
     pub rewrite_min_bytes: u64,
-    /// True if a log with a torn end is cut and loaded. Otherwise the node does not start.
+    /// True to truncate and load a log with a torn tail. Otherwise startup fails.
     pub load_truncated: bool,
     /// True if the node is part of a cluster.
     pub cluster_enabled: bool,
     /// Name of the file in `dir` that stores the cluster state.
     pub cluster_config_file: String,
-    /// Port of the cluster bus; 0 is `port` + 10,000.
+    /// Cluster bus port; 0 means `port` + 10,000.
     pub cluster_port: u16,
-    /// Node timeout: a node that is silent for longer is suspected to have failed, milliseconds.
+    /// Node timeout in milliseconds. A node unresponsive for longer is suspected of failure.
     pub cluster_node_timeout_ms: u64,
     /// True if the whole cluster is down when a slot has no owner.
     pub cluster_require_full_coverage: bool,
-    /// True if the node answers reads while the cluster is down.
+    /// True if the node serves reads while the cluster is down.
     pub cluster_allow_reads_when_down: bool,
-    /// Rank among replicas with the same offset: the lowest is elected first. 0 means that it is never
-    /// elected.
+    /// Election priority among replicas with the same offset, lowest first. 0 means never elected.
     pub replica_priority: u32,
-    /// True if this replica starts a failover only by command.
+    /// True if this replica only fails over manually.
     pub cluster_replica_no_failover: bool,
-    /// True if this replica may move to a primary that has lost all its replicas.
+    /// True if this replica can migrate to a primary that has lost all its replicas.
     pub cluster_allow_replica_migration: bool,
-    /// Replicas that the old primary must keep when this one moves.
+    /// Replicas that the old primary must retain when this one migrates.
     pub cluster_migration_barrier: usize,
     /// True if sharded channels work while the cluster is down.
     pub cluster_allow_pubsubshard_when_down: bool,
-    /// True if the node forwards commands on slots of other nodes to them.
+    /// True to forward commands for other nodes' slots to their owners.
     pub cluster_proxy: bool,
     /// Number of databases: `cluster-databases` in cluster mode, otherwise `databases`.
     pub databases: usize,
-    /// IP address announced to other nodes. `None` means the one that they see.
+    /// IP address announced to peers. `None` means the address they observe.
     pub cluster_announce_ip: Option<IpAddr>,
     /// Hostname announced to clients.
     pub cluster_announce_hostname: Hostname,
-    /// Form in which clients learn the address of a node.
+    /// The type of endpoint advertised to clients.
     pub cluster_preferred_endpoint: EndpointType,
-    /// Port announced to others; 0 means the real one.
+    /// Announced port; 0 means the bound port.
     pub cluster_announce_port: u16,
-    /// Port for TLS announced to others; 0 means the real one.
+    /// Announced TLS port; 0 means the bound port.
     pub cluster_announce_tls_port: u16,
-    /// Bus port announced to others; 0 means the real one.
+    /// Announced bus port; 0 means the bound port.
     pub cluster_announce_bus_port: u16,
-    /// The password of the default user; empty for none.
+    /// The default user's password; empty for none.
     pub requirepass: String,
-    /// The file of the users, relative to `dir`.
+    /// The ACL file, relative to `dir`.
     pub aclfile: Option<PathBuf>,
-    /// True if a new user may use all channels.
+    /// True if new users can access all channels.
     pub acl_all_channels: bool,
-    /// Largest number of entries in ACL LOG.
+    /// Maximum number of ACL LOG entries.
     pub acllog_len_max: usize,
-    /// Most clients connected at a time.
+    /// Maximum number of connected clients.
     pub maxclients: usize,
-    /// Worker threads; 0 means one for each core but one.
+    /// Worker threads; 0 means the number of cores minus one.
     pub workers: usize,
-    /// Log file of the program; empty means standard output.
+    /// Log file path; empty means standard output.
     pub logfile: String,
-    /// Lowest level that is logged: `debug`, `verbose`, `notice`, `warning`, `nothing`.
+    /// Minimum log level: `debug`, `verbose`, `notice`, `warning`, `nothing`.
     pub loglevel: String,
-    /// File that stores the process id while the node runs; empty means none.
+    /// File that holds the PID while the node runs; empty for none.
     pub pidfile: String,
-    /// Bytes of data beyond which the node evicts keys or refuses writes; 0 means no limit.
+    /// Dataset size in bytes above which keys are evicted or writes rejected; 0 means no limit.
     pub maxmemory: u64,
-    /// Choice of the keys that are evicted then.
+    /// The eviction policy.
     pub maxmemory_policy: EvictionPolicy,
-    /// Length from which strings are compressed, bytes; [`usize::MAX`] if none are.
+    /// Minimum string size for compression, in bytes; [`usize::MAX`] if disabled.
     pub compress_from_bytes: usize,
-    /// Keys compared to choose one to evict.
+    /// Keys sampled per eviction.
     pub maxmemory_samples: usize,
-    /// Slowness of the LFU counter: it grows more slowly with a higher factor.
+    /// LFU log factor. Higher values make the counter grow more slowly.
     pub lfu_log_factor: u32,
-    /// Minutes after which the LFU counter falls by one; 0 means never.
+    /// Minutes between LFU counter decrements; 0 means never.
     pub lfu_decay_min: u32,
-    /// One command in this many is counted for hot keys; 0 means none.
+    /// One in this many commands is sampled for hot keys; 0 disables sampling.
     pub hot_keys_ratio: u32,
-    /// Largest number of keys that CLIENT TRACKING remembers; 0 leaves only the fixed bound.
+    /// Maximum keys tracked by CLIENT TRACKING; 0 applies only the built-in limit.
     pub tracked_keys_max: usize,
     /// Seconds after which an idle client is disconnected; 0 means never.
     pub timeout_s: u64,
     /// Seconds between probes of idle connections; 0 means no probes.
     pub tcp_keepalive_s: u64,
-    /// Connections that wait to be accepted.
+    /// Length of the accept queue.
     pub tcp_backlog: u32,
-    /// Output limit of ordinary clients.
+    /// Output limit for normal clients.
     pub output_limit_normal: OutputLimit,
-    /// Output limit of clients with subscriptions.
+    /// Output limit for Pub/Sub clients.
     pub output_limit_pubsub: OutputLimit,
-    /// Bytes that a client may send before its request is complete.
+    /// Maximum bytes buffered for an incomplete request.
     pub query_buffer_bytes_max: u64,
-    /// Longest argument, bytes.
+    /// Maximum argument size in bytes.
     pub bulk_bytes_max: usize,
-    /// Limits of the slow log. Its threshold is in microseconds.
+    /// Slow log limits. The threshold is in microseconds.
     pub slow_log: LogLimit,
-    /// Limits of the log of large requests. Its threshold is in bytes.
+    /// Large request log limits. The threshold is in bytes.
     pub large_request_log: LogLimit,
-    /// Limits of the log of large replies. Its threshold is in bytes.
+    /// Large reply log limits. The threshold is in bytes.
     pub large_reply_log: LogLimit,
-    /// Duration from which the latency monitor records an event; [`Duration::MAX`] if it is off.
+    /// Minimum duration recorded by the latency monitor; [`Duration::MAX`] if disabled.
     pub latency_threshold: Duration,
-    /// True if the distribution of each command's durations is recorded.
+    /// True to record per-command latency distributions.
     pub latency_tracking: bool,
-    /// Time after which other clients get BUSY while a script runs, milliseconds.
+    /// Script run time after which other clients get BUSY, in milliseconds.
     pub busy_reply_ms: u64,
-    /// The percentiles of these durations that INFO shows.
+    /// Latency percentiles reported by INFO.
     pub latency_percentiles: Vec<f64>,
-    /// Keyspace events that are published (`notify-keyspace-events`).
+    /// Enabled keyspace events (`notify-keyspace-events`).
     pub notify: Classes,
-    /// Clients that may use DEBUG.
-    pub debug_for: DebugFor,
-    /// Memory beyond the data that INFO does not report as fragmentation, bytes
-    /// (`active-defrag-ignore-bytes`).
+    /// Clients allowed to use DEBUG.
+    pub debug_for: DebugAccess,
+    /// Bytes of overhead that INFO does not report as fragmentation (`active-defrag-ignore-bytes`).
     pub fragmentation_ignored_bytes: u64,
-    /// True if the program runs in the background.
+    /// True to run in the background.
     pub daemonize: bool,
-    /// True if the node tells the service manager when it is ready.
+    /// True to notify the service manager when ready.
     pub tells_manager: bool,
-    /// Primary that the node replicates from its start.
-    pub replicaof: Option<Source>,
-    /// Time after which a silent replication link is closed, seconds.
+    /// Primary to replicate from at startup.
+    pub replicaof: Option<PrimaryAddress>,
+    /// Idle timeout for replication links, in seconds.
     pub repl_timeout_s: u64,
-    /// Least time between two comparisons of all slots of a replica with its primary, seconds; 0 means no
-    /// comparison.
+    /// Minimum interval between full comparisons of a replica with its primary, in seconds; 0 disables them.
     pub repl_digest_period_s: u64,
     /// Replicas that must be connected for the node to accept writes; 0 means none.
     pub min_replicas_to_write: usize,
-    /// Time for which such a replica may have been silent, seconds.
+    /// Maximum time since such a replica last responded, in seconds.
     pub min_replicas_max_lag_s: u64,
 }
 
-/// Refused settings: the name of one, and the reason.
-type Unfit = (&'static str, String);
+/// A rejected setting's name, and the reason.
+type InvalidSetting = (&'static str, String);
 
 impl Config {
-    /// Longest wait for other nodes. By then, a node that does not answer has failed or left the in-sync set.
+    /// Maximum wait for peers. By then, an unresponsive node has failed or left the in-sync set.
     pub fn peer_timeout(&self) -> Duration {
         Duration::from_millis(PEER_TIMEOUTS.saturating_mul(self.cluster_node_timeout_ms.max(1)))
     }
@@ -274,9 +270,8 @@ impl Config {
     ///
     /// # Errors
     ///
-    /// A value cannot be used, alone or together with the others. The error has the name of the setting and
-    /// the reason.
-    pub fn of(settings: &Settings) -> Result<Config, Unfit> {
+    /// A value is invalid or conflicts with another. The error gives the setting name and the reason.
+    pub fn from_settings(settings: &RawSettings) -> Result<Config, InvalidSetting> {
         let text = |name| settings.get(name).unwrap_or_default();
         let owned = |name| text(name).to_owned();
         let yes = |name| text(name) == "yes";
@@ -289,7 +284,8 @@ impl Config {
             len_max: size(len_max),
         };
         if !yes("appendonly") && !text("save").is_empty() {
-            let reason = "there are no snapshots: appendonly yes keeps every write, save \"\" and appendonly no keep nothing";
+            let reason = "snapshots are not supported: appendonly yes persists every write; save \"\" with \
+                 appendonly no disables persistence";
             return Err(("save", reason.into()));
         }
         let announced = text("cluster-announce-ip");
@@ -297,39 +293,40 @@ impl Config {
             Ok(ip) => Some(ip),
             Err(_) if announced.is_empty() => None,
             Err(_) => {
-                let reason = "this is an IP; a name is announced with cluster-announce-hostname";
+                let reason = "must be an IP address; use cluster-announce-hostname for a hostname";
                 return Err(("cluster-announce-ip", reason.into()));
             }
         };
         let hostname = text("cluster-announce-hostname").parse::<Hostname>();
         let hostname = hostname.map_err(|error| ("cluster-announce-hostname", error.to_string()))?;
         if text("supervised") == "upstart" {
-            return Err(("supervised", "upstart is not spoken to; systemd is".into()));
+            return Err(("supervised", "upstart is not supported; use systemd".into()));
         }
-        let replicaof = source(text("replicaof"))?;
+        let replicaof = parse_replicaof(text("replicaof"))?;
         if replicaof.is_some() && yes("cluster-enabled") {
             return Err(("replicaof", "replicaof directive not allowed in cluster mode".into()));
         }
         if replicaof.is_some() && !yes("appendonly") {
-            return Err(("replicaof", "a replica keeps a log: appendonly must be yes".into()));
+            return Err(("replicaof", "a replica requires a log: appendonly must be yes".into()));
         }
         let consistency = Consistency::parse(text("consistency").as_bytes()).unwrap_or_default();
         if consistency != Consistency::One && !yes("appendonly") {
             return Err((
                 "consistency",
-                "without a log nothing is kept on disk: appendonly must be yes".into(),
+                "persistence is disabled: appendonly must be yes".into(),
             ));
         }
-        let tls = TlsConfig::of(settings)?;
+        let tls = TlsConfig::from_settings(settings)?;
         let first = if tls.cluster || port("port") == 0 { "tls-port" } else { "port" };
         if yes("cluster-enabled") && port("cluster-port") == 0 && port(first) > PORT_WITH_BUS_MAX {
             let reason = format!(
-                "with cluster-enabled, {first} is at most {PORT_WITH_BUS_MAX} unless cluster-port is set"
+                "with cluster-enabled, {first} must be at most {PORT_WITH_BUS_MAX} unless cluster-port is \
+                 set"
             );
             return Err((first, reason));
         }
         if yes("cluster-enabled") && port(first) == 0 && !text("unixsocket").is_empty() {
-            return Err(("port", "a node of a cluster needs a port beside its unixsocket".into()));
+            return Err(("port", "a cluster node needs a port in addition to its unixsocket".into()));
         }
         if text("appenddirname").is_empty() || text("appenddirname").contains('/') {
             return Err(("appenddirname", "appenddirname can't be a path, just a dirname".into()));
@@ -393,7 +390,7 @@ impl Config {
             loglevel: owned("loglevel"),
             pidfile: owned("pidfile"),
             maxmemory: number("maxmemory"),
-            maxmemory_policy: EvictionPolicy::of(text("maxmemory-policy")),
+            maxmemory_policy: EvictionPolicy::from_name(text("maxmemory-policy")),
             compress_from_bytes: Some(size("compression-threshold"))
                 .filter(|bytes| *bytes > 0)
                 .unwrap_or(usize::MAX),
@@ -405,8 +402,8 @@ impl Config {
             timeout_s: number("timeout"),
             tcp_keepalive_s: number("tcp-keepalive"),
             tcp_backlog: number("tcp-backlog") as u32,
-            output_limit_normal: OutputLimit::of(text("client-output-buffer-limit"), "normal"),
-            output_limit_pubsub: OutputLimit::of(text("client-output-buffer-limit"), "pubsub"),
+            output_limit_normal: OutputLimit::for_class(text("client-output-buffer-limit"), "normal"),
+            output_limit_pubsub: OutputLimit::for_class(text("client-output-buffer-limit"), "pubsub"),
             query_buffer_bytes_max: number("client-query-buffer-limit"),
             bulk_bytes_max: size("proto-max-bulk-len"),
             slow_log: log_limit("slowlog-log-slower-than", "slowlog-max-len"),
@@ -427,9 +424,9 @@ impl Config {
                 .collect(),
             notify: Classes::parse(text("notify-keyspace-events")).unwrap_or_default(),
             debug_for: match text("enable-debug-command") {
-                "no" => DebugFor::Nobody,
-                "local" => DebugFor::Local,
-                _ => DebugFor::All,
+                "no" => DebugAccess::Nobody,
+                "local" => DebugAccess::Local,
+                _ => DebugAccess::All,
             },
             fragmentation_ignored_bytes: number("active-defrag-ignore-bytes"),
             daemonize: yes("daemonize"),
@@ -443,18 +440,18 @@ impl Config {
     }
 }
 
-/// Returns the primary that `replicaof` names, if any.
-fn source(text: &str) -> Result<Option<Source>, (&'static str, String)> {
+/// Returns the primary specified by `replicaof`, if any.
+fn parse_replicaof(text: &str) -> Result<Option<PrimaryAddress>, (&'static str, String)> {
     let Some((host, port)) = text.split_once(' ') else { return Ok(None) };
     if host.eq_ignore_ascii_case("no") && port.eq_ignore_ascii_case("one") {
         return Ok(None);
     }
     let port = port.parse().map_err(|_| ("replicaof", "Invalid master port".to_owned()))?;
-    Ok(Some(Source { host: host.to_owned(), port }))
+    Ok(Some(PrimaryAddress { host: host.to_owned(), port }))
 }
 
 impl EvictionPolicy {
-    fn of(name: &str) -> EvictionPolicy {
+    fn from_name(name: &str) -> EvictionPolicy {
         let by = match name.split_once('-').map_or(name, |(_, by)| by) {
             "lru" => EvictBy::Lru,
             "lfu" => EvictBy::Lfu,
@@ -468,7 +465,7 @@ impl EvictionPolicy {
 }
 
 impl OutputLimit {
-    fn of(text: &str, class: &str) -> OutputLimit {
+    fn for_class(text: &str, class: &str) -> OutputLimit {
         let words: Vec<_> = text.split(' ').collect();
         let row = words.chunks(4).find(|row| row.first() == Some(&class)).unwrap_or_default();
         let number = |at: usize| row.get(at).and_then(|word| word.parse().ok()).unwrap_or_default();
@@ -481,11 +478,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_become_values() {
-        let mut settings = Settings::default();
+    fn parses_strings_into_typed_values() {
+        let mut settings = RawSettings::default();
         settings.put("client-output-buffer-limit", &["pubsub", "2mb", "1mb", "9"]).unwrap();
         settings.put("maxmemory-policy", &["volatile-lfu"]).unwrap();
-        let config = Config::of(&settings).unwrap();
+        let config = Config::from_settings(&settings).unwrap();
         assert_eq!(
             config.output_limit_pubsub,
             OutputLimit { hard_bytes: 2 << 20, soft_bytes: 1 << 20, soft_s: 9 }
@@ -496,7 +493,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_supported_is_refused() {
+    fn rejects_unsupported_settings() {
         for (name, value) in [
             ("appenddirname", &["a/b"][..]),
             ("cluster-announce-ip", &["node.example"]),
@@ -506,25 +503,25 @@ mod tests {
             ("replicaof", &["127.0.0.1", "6379"]),
             ("save", &["3600 1"]),
         ] {
-            let mut settings = Settings::default();
+            let mut settings = RawSettings::default();
             settings.put("appendonly", &["no"]).unwrap();
             settings.put(name, value).unwrap();
-            assert_eq!(Config::of(&settings).unwrap_err().0, name);
+            assert_eq!(Config::from_settings(&settings).unwrap_err().0, name);
         }
-        let mut settings = Settings::default();
+        let mut settings = RawSettings::default();
         for (value, source) in [
-            (&["127.0.0.1", "6379"][..], Ok(Some(Source { host: "127.0.0.1".into(), port: 6379 }))),
+            (&["127.0.0.1", "6379"][..], Ok(Some(PrimaryAddress { host: "127.0.0.1".into(), port: 6379 }))),
             (&["127.0.0.1", "70000"], Err("replicaof")),
             (&["no", "one"], Ok(None)),
         ] {
             settings.put("replicaof", value).unwrap();
-            assert_eq!(Config::of(&settings).map(|config| config.replicaof).map_err(|error| error.0), source);
+            assert_eq!(Config::from_settings(&settings).map(|config| config.replicaof).map_err(|error| error.0), source);
         }
-        let mut settings = Settings::default();
+        let mut settings = RawSettings::default();
         settings.put("cluster-enabled", &["yes"]).unwrap();
         settings.put("port", &["60000"]).unwrap();
-        assert_eq!(Config::of(&settings).unwrap_err().0, "port");
+        assert_eq!(Config::from_settings(&settings).unwrap_err().0, "port");
         settings.put("cluster-port", &["17000"]).unwrap();
-        assert!(Config::of(&settings).is_ok());
+        assert!(Config::from_settings(&settings).is_ok());
     }
 }

@@ -1,5 +1,4 @@
-//! Orders of administrators: the `CLUSTER` commands that change something. Each is refused or carried out as
-//! a whole.
+//! Admin operations: the `CLUSTER` commands that modify state. Each is either rejected or applied in full.
 
 use std::net::IpAddr;
 
@@ -12,33 +11,32 @@ use shared::slot_set::SlotSet;
 
 use super::effect::Effect;
 use super::engine::Engine;
-use super::handshake::random_name;
+use super::handshake::random_node_id;
 use crate::keyspace::SlotKeys;
-use crate::topology::{Address, Member, Moment, Moves, ShardId, Side};
+use crate::topology::{Address, Member, Moment, SlotMoves, ShardId, TransferRole};
 
-/// Time for which rumors about a forgotten node are ignored, milliseconds (Redis Cluster specification,
-/// FORGET).
+/// Time to ignore gossip about a forgotten node, in milliseconds (Redis Cluster specification, FORGET).
 const FORGOTTEN_MS: u64 = 60_000;
 
-/// The reason why an order is refused, in the words of Redis.
+/// Admin command errors, worded as in Redis.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
-    /// FORGET with the name of this node.
+pub enum ClusterAdminError {
+    /// FORGET with this node's own ID.
     #[error("I tried hard but I can't forget myself...")]
     ForgetMyself,
-    /// FORGET with the name of the primary that this node follows.
+    /// FORGET with the ID of this node's primary.
     #[error("Can't forget my master!")]
     ForgetMyPrimary,
-    /// No node has this name.
+    /// Unknown node ID.
     #[error("Unknown node {0}")]
     UnknownNode(String),
-    /// A slot to be added has an owner.
+    /// A slot to be added already has an owner.
     #[error("Slot {0} is already busy")]
     Busy(u16),
     /// A slot to be removed has no owner.
     #[error("Slot {0} is already unassigned")]
     Unassigned(u16),
-    /// SETSLOT MIGRATING for a slot of another node.
+    /// SETSLOT MIGRATING for another node's slot.
     #[error("I'm not the owner of hash slot {0}")]
     NotOwner(u16),
     /// SETSLOT IMPORTING for a slot that this node owns.
@@ -50,19 +48,19 @@ pub enum Refused {
     /// SETSLOT NODE would give away a slot whose keys are still here.
     #[error("Can't assign hashslot {0} to a different node while I still hold keys for this hash slot.")]
     HoldsKeys(u16),
-    /// REPLICATE with the name of this node.
+    /// REPLICATE with this node's own ID.
     #[error("Can't replicate myself")]
     ReplicateMyself,
-    /// REPLICATE with the name of a replica.
+    /// REPLICATE with a replica's ID.
     #[error("I can only replicate a master, not a replica.")]
     ReplicaOfReplica,
-    /// REPLICATE with the name of a primary that keeps no log.
-    #[error("A primary that is followed keeps a log: appendonly must be yes on node {0}")]
+    /// REPLICATE with the ID of a primary that has no log.
+    #[error("A primary with replicas requires a log: appendonly must be yes on node {0}")]
     KeepsNoLog(NodeId),
     /// REPLICATE on a node that would lose data.
     #[error("To set a master the node must be empty and without assigned slots.")]
     NotEmpty,
-    /// SETSLOT with the name of a replica.
+    /// SETSLOT with a replica's ID.
     #[error("Target node is not a master")]
     TargetIsReplica,
     /// ADDSLOTS on a replica.
@@ -71,34 +69,35 @@ pub enum Refused {
     /// SETSLOT on a replica.
     #[error("You can use SETSLOT only with masters.")]
     NotPrimary,
-    /// The slot is already moving.
-    #[error("Slot {0} is being migrated already")]
+    /// The slot is already migrating.
+    #[error("Slot {0} is already being migrated")]
     OnTheMove(u16),
-    /// The slot was given to a node that can claim it at any time.
+    /// The slot was released to a node that can claim it at any time.
     #[error(
-        "Slot {0} has gone to node {1}, which can claim it at any time. To finish the move, send it CLUSTER SETSLOT {0} NODE {1}"
+        "Slot {0} was handed over to node {1}, which can claim it at any time. To finish the move, send it \
+         CLUSTER SETSLOT {0} NODE {1}"
     )]
     LetGo(u16, NodeId),
-    /// The owner of the slot has not confirmed that none of its keys are left there.
-    #[error("The owner of slot {0} has not let go of it")]
+    /// The owner has not confirmed that it holds no more keys in the slot.
+    #[error("The owner of slot {0} has not released it")]
     NotLetGo(u16),
-    /// The slot is to be claimed, but was not imported.
+    /// The slot to be claimed was not imported.
     #[error("Slot {0} is not importing")]
     NotImporting(u16),
     /// The slot is not migrating, or is migrating to another node.
     #[error("Slot {0} is not migrating to that node")]
     NotMigrating(u16),
-    /// The slots do not belong to the node that they should come from.
-    #[error("Hash slot {0} is not served by the node it comes from")]
+    /// The source node does not own the slots.
+    #[error("Hash slot {0} is not served by the source node")]
     NotTheirs(u16),
     /// MIGRATESLOTS to a node whose address is not known.
-    #[error("The address of the target node is not known")]
+    #[error("The address of the target node is unknown")]
     NoAddress,
-    /// This node takes part in too many transfers.
+    /// This node is involved in too many transfers.
     #[error("Too many slot migrations at once")]
     TooManyTransfers,
-    /// The transfer has ended, or was refused.
-    #[error("The slot migration is over")]
+    /// The transfer has finished or was rejected.
+    #[error("The slot migration has already finished")]
     TransferOver,
     /// SET-CONFIG-EPOCH on a node that knows other nodes.
     #[error("The user can assign a config epoch only when the node does not know any other node.")]
@@ -113,15 +112,15 @@ pub enum Refused {
 
 /// The result of BUMPEPOCH.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Bumped {
+pub enum BumpResult {
     /// The node has a new epoch.
     To(Epoch),
-    /// The node's epoch was the highest already.
+    /// The node already had the highest epoch.
     Still(Epoch),
 }
 
 impl Engine {
-    /// `CLUSTER MEET`: begins a handshake, if none with this address is under way.
+    /// `CLUSTER MEET`: starts a handshake, unless one with this address is in progress.
     pub fn meet(&mut self, ip: IpAddr, port: u16, bus_port: u16, now: Moment, rng: &mut Rng) {
         self.begin_handshake(Address { ip: Some(ip), port, tls_port: 0, bus_port }, true, now, rng);
     }
@@ -129,57 +128,56 @@ impl Engine {
     /// `CLUSTER FORGET`.
     ///
     /// # Errors
-    /// The name is unknown, or is this node's own.
-    pub fn forget(&mut self, id: NodeId, now: Moment) -> Result<(), Refused> {
+    /// The ID is unknown or is this node's own.
+    pub fn forget(&mut self, id: NodeId, now: Moment) -> Result<(), ClusterAdminError> {
         if id == self.topology.my_id() {
-            return Err(Refused::ForgetMyself);
+            return Err(ClusterAdminError::ForgetMyself);
         }
         if self.topology.member(id).is_none() {
-            return Err(Refused::UnknownNode(id.to_string()));
+            return Err(ClusterAdminError::UnknownNode(id.to_string()));
         }
         if self.topology.me().primary == Some(id) {
-            return Err(Refused::ForgetMyPrimary);
+            return Err(ClusterAdminError::ForgetMyPrimary);
         }
         self.forgotten.insert(id, now.after(FORGOTTEN_MS));
         // The administrator knows that the node was not elected, or is gone for good.
-        self.topology.forget_votes(Some(id));
+        self.topology.clear_votes(Some(id));
         self.drop_member(id, now);
         Ok(())
     }
 
-    /// `CLUSTER REPLICATE`: this node follows a primary from now on. `is_empty` is true if it holds no key.
+    /// `CLUSTER REPLICATE`: makes this node follow a primary. `is_empty` is true if it holds no keys.
     ///
     /// # Errors
-    /// The other node is not a primary of the cluster, or this node is a primary that owns slots or holds
-    /// keys.
+    /// The other node is not a primary in the cluster, or this node is a primary with slots or keys.
     pub fn replicate(
         &mut self,
         primary: NodeId,
         is_empty: bool,
         now: Moment,
         rng: &mut Rng,
-    ) -> Result<(), Refused> {
+    ) -> Result<(), ClusterAdminError> {
         let my_id = self.topology.my_id();
-        let Some(member) = self.known(primary) else {
-            return Err(Refused::UnknownNode(primary.to_string()));
+        let Some(member) = self.known_member(primary) else {
+            return Err(ClusterAdminError::UnknownNode(primary.to_string()));
         };
         if primary == my_id {
-            return Err(Refused::ReplicateMyself);
+            return Err(ClusterAdminError::ReplicateMyself);
         }
         if !member.is_primary() {
-            return Err(Refused::ReplicaOfReplica);
+            return Err(ClusterAdminError::ReplicaOfReplica);
         }
         if !member.keeps_log {
-            return Err(Refused::KeepsNoLog(primary));
+            return Err(ClusterAdminError::KeepsNoLog(primary));
         }
         let me = self.topology.me();
         if me.primary.is_none() && !(me.slots().is_empty() && is_empty) {
-            return Err(Refused::NotEmpty);
+            return Err(ClusterAdminError::NotEmpty);
         }
-        self.topology.moves = Moves::default();
-        self.topology.primary_moves = Moves::default();
+        self.topology.moves = SlotMoves::default();
+        self.topology.primary_moves = SlotMoves::default();
         self.become_replica(primary);
-        for id in self.peers_where(Member::joined) {
+        for id in self.peers_where(Member::has_joined) {
             self.send_heartbeat(id, now, rng);
         }
         Ok(())
@@ -188,31 +186,31 @@ impl Engine {
     /// `CLUSTER ADDSLOTS`, `ADDSLOTSRANGE`.
     ///
     /// # Errors
-    /// One of the slots has an owner.
-    pub fn add_slots(&mut self, slots: &SlotSet) -> Result<(), Refused> {
+    /// One of the slots already has an owner.
+    pub fn add_slots(&mut self, slots: &SlotSet) -> Result<(), ClusterAdminError> {
         if self.topology.me().primary.is_some() {
-            return Err(Refused::OwnsNothing);
+            return Err(ClusterAdminError::OwnsNothing);
         }
         if let Some(busy) = slots.iter().find(|&s| self.topology.owner(s).is_some()) {
-            return Err(Refused::Busy(busy.number()));
+            return Err(ClusterAdminError::Busy(busy.number()));
         }
         let my_id = self.topology.my_id();
         for slot in slots.iter() {
             self.topology.assign(slot, my_id);
-            // The slots that were importing are here now.
+            // Any import of these slots is now complete.
             self.topology.moves.importing.remove(&slot);
         }
-        self.changed();
+        self.mark_changed();
         Ok(())
     }
 
-    /// `CLUSTER DELSLOTS`, `DELSLOTSRANGE`: this node forgets the owners of the slots. Other nodes do not.
+    /// `CLUSTER DELSLOTS`, `DELSLOTSRANGE`: unassigns the slots in this node's view only.
     ///
     /// # Errors
     /// One of the slots has no owner.
-    pub fn delete_slots(&mut self, slots: &SlotSet) -> Result<(), Refused> {
+    pub fn delete_slots(&mut self, slots: &SlotSet) -> Result<(), ClusterAdminError> {
         if let Some(free) = slots.iter().find(|&s| self.topology.owner(s).is_none()) {
-            return Err(Refused::Unassigned(free.number()));
+            return Err(ClusterAdminError::Unassigned(free.number()));
         }
         let lost = slots.iter().filter(|&s| self.topology.me().slots().contains(s)).collect();
         for slot in slots.iter() {
@@ -220,16 +218,15 @@ impl Engine {
             self.topology.moves.end(slot);
         }
         self.drop_claims(slots);
-        // Slots that were given to a lost shard stay here with their keys. An administrator may add them
-        // again.
+        // Slots handed to a lost shard stay here with their keys, so an administrator can add them back.
         self.topology.transfers.retain(|_, transfer| {
-            if transfer.side == Side::Giving {
-                transfer.slots = transfer.slots.minus(slots);
+            if transfer.side == TransferRole::Giving {
+                transfer.slots = transfer.slots.difference(slots);
             }
             !transfer.slots.is_empty()
         });
-        self.slots_lost(lost);
-        self.changed();
+        self.notify_slots_lost(lost);
+        self.mark_changed();
         Ok(())
     }
 
@@ -239,30 +236,30 @@ impl Engine {
         for slot in mine.iter() {
             self.topology.unassign(slot);
         }
-        self.topology.moves = Moves::default();
-        self.slots_lost(mine);
-        self.changed();
+        self.topology.moves = SlotMoves::default();
+        self.notify_slots_lost(mine);
+        self.mark_changed();
     }
 
-    /// `CLUSTER SETSLOT slot MIGRATING to`: clients are sent there for keys that are not here.
+    /// `CLUSTER SETSLOT slot MIGRATING to`: redirects clients there for keys that are not here.
     ///
     /// # Errors
     /// This node does not own the slot, or does not know the other node.
-    pub fn migrate_slot(&mut self, slot: Slot, to: NodeId) -> Result<(), Refused> {
-        self.must_be_primary()?;
+    pub fn migrate_slot(&mut self, slot: Slot, to: NodeId) -> Result<(), ClusterAdminError> {
+        self.ensure_primary()?;
         if !self.topology.me().slots().contains(slot) {
-            return Err(Refused::NotOwner(slot.number()));
+            return Err(ClusterAdminError::NotOwner(slot.number()));
         }
-        self.not_given(slot)?;
-        self.target(to, Refused::Stranger)?;
-        // The slot may go again to the node that it has gone to, or to that node's successor.
+        self.ensure_not_in_transfer(slot)?;
+        self.check_migration_peer(to, ClusterAdminError::Stranger)?;
+        // The migration can be repeated to the same target, or to its successor.
         if !self.migrates_to(slot, to) {
-            self.not_let_go(slot)?;
+            self.ensure_not_released(slot)?;
         }
         self.topology.moves.migrating.insert(slot, to);
         self.transfers.leaving.remove(&slot);
         self.topology.won.remove(&slot);
-        self.slot_moves();
+        self.mark_migration_started();
         Ok(())
     }
 
@@ -270,69 +267,69 @@ impl Engine {
     ///
     /// # Errors
     /// This node owns the slot, or does not know the other node.
-    pub fn import_slot(&mut self, slot: Slot, from: NodeId) -> Result<(), Refused> {
-        self.must_be_primary()?;
+    pub fn import_slot(&mut self, slot: Slot, from: NodeId) -> Result<(), ClusterAdminError> {
+        self.ensure_primary()?;
         if self.topology.me().slots().contains(slot) {
-            return Err(Refused::AlreadyOwner(slot.number()));
+            return Err(ClusterAdminError::AlreadyOwner(slot.number()));
         }
-        self.not_given(slot)?;
-        self.target(from, Refused::Stranger)?;
+        self.ensure_not_in_transfer(slot)?;
+        self.check_migration_peer(from, ClusterAdminError::Stranger)?;
         self.topology.moves.importing.insert(slot, from);
-        self.slot_moves();
+        self.mark_migration_started();
         Ok(())
     }
 
-    /// `CLUSTER SETSLOT slot STABLE`: ends the move. The slot stays with its owner.
+    /// `CLUSTER SETSLOT slot STABLE`: cancels the migration. The slot stays with its owner.
     ///
     /// # Errors
-    /// This node is not a primary, or has let go of the slot.
-    pub fn keep_slot(&mut self, slot: Slot) -> Result<(), Refused> {
-        self.must_be_primary()?;
-        self.not_let_go(slot)?;
+    /// This node is not a primary, or has released the slot.
+    pub fn set_slot_stable(&mut self, slot: Slot) -> Result<(), ClusterAdminError> {
+        self.ensure_primary()?;
+        self.ensure_not_released(slot)?;
         if let Some(claim) = self.claim_of(slot) {
-            self.claim_not(claim);
+            self.cancel_claim(claim);
         }
-        self.not_given(slot)?;
+        self.ensure_not_in_transfer(slot)?;
         self.topology.moves.end(slot);
-        self.changed();
+        self.mark_changed();
         Ok(())
     }
 
-    /// `CLUSTER SETSLOT slot NODE to`: the slot has moved. `keys` says whether any of its keys are still
+    /// `CLUSTER SETSLOT slot NODE to`: completes a migration. `keys` indicates whether any of its keys remain
     /// here.
     ///
-    /// - The old owner lets go of the slot. It goes on to send clients to the new owner until it hears that
-    ///   node's claim. If the new owner crashed before it saved the claim, the slot would otherwise have no
-    ///   owner.
-    /// - For the same reason, a third node believes only the claim.
+    /// - The old owner releases the slot, but keeps redirecting clients to the new owner until it receives
+    ///   that node's claim. Otherwise the slot would be orphaned if the new owner crashed before saving the
+    ///   claim.
+    /// - For the same reason, other nodes trust only the claim.
     /// - The node that imported the slot claims it ([`Engine::claim_imported`]).
     ///
     /// # Errors
-    /// The node is unknown, keys of the slot would be left behind, or the slot was given to another node.
-    pub fn give_slot(&mut self, slot: Slot, to: NodeId, keys: SlotKeys) -> Result<(), Refused> {
-        self.must_be_primary()?;
-        self.not_given(slot)?;
-        self.target(to, Refused::UnknownNode)?;
+    /// The node is unknown, keys would be left behind, or the slot was assigned to another node.
+    pub fn set_slot_node(&mut self, slot: Slot, to: NodeId, keys: SlotKeys) -> Result<(), ClusterAdminError> {
+        self.ensure_primary()?;
+        self.ensure_not_in_transfer(slot)?;
+        self.check_migration_peer(to, ClusterAdminError::UnknownNode)?;
         let my_id = self.topology.my_id();
         let was_mine = self.topology.me().slots().contains(slot);
         if self.migrates_to(slot, to) {
-            return self.let_go(slot, to, keys);
+            return self.release_slot(slot, to, keys);
         }
         if was_mine && to != my_id && keys != SlotKeys::None {
-            return Err(Refused::HoldsKeys(slot.number()));
+            return Err(ClusterAdminError::HoldsKeys(slot.number()));
         }
         if to != my_id && self.topology.moves.let_go.contains(&slot) {
-            // The slot was given to another node before. This node has not heard that node's claim yet, nor
-            // that it gave the slot away.
+            // The slot was already assigned to another node. We have not yet seen that node claim it or pass
+            // it on.
             return Ok(());
         }
-        self.not_let_go(slot)?;
-        if self.imports(slot, to) {
-            return Err(Refused::NotLetGo(slot.number()));
+        self.ensure_not_released(slot)?;
+        if self.is_import_target(slot, to) {
+            return Err(ClusterAdminError::NotLetGo(slot.number()));
         }
         if !was_mine && to != my_id && self.topology.owner(slot).is_some() {
-            // This node will hear it from the new owner. If it believed the order, the old owner could lose
-            // the slot before the new one has it.
+            // Wait for the new owner's claim. If we trusted the command, the old owner could lose the slot
+            // before the new one has it.
             return Ok(());
         }
         if keys == SlotKeys::None {
@@ -340,90 +337,90 @@ impl Engine {
         }
         self.topology.assign(slot, to);
         if was_mine && to != my_id {
-            self.slots_lost([slot].into_iter().collect());
+            self.notify_slots_lost([slot].into_iter().collect());
         }
         if to == my_id {
-            self.changed();
+            self.mark_changed();
         } else {
             // The new owner claims the slot in a higher epoch.
-            self.heard_change();
+            self.mark_gossip_change();
         }
         Ok(())
     }
 
-    /// Refuses a slot that moves in a transfer.
-    pub(crate) fn not_given(&self, slot: Slot) -> Result<(), Refused> {
+    /// Rejects a slot that is part of a transfer.
+    pub(crate) fn ensure_not_in_transfer(&self, slot: Slot) -> Result<(), ClusterAdminError> {
         let open = self.topology.transfers.values().filter(|transfer| transfer.side.is_open());
         let moving = open.into_iter().any(|transfer| transfer.slots.contains(slot));
-        if moving { Err(Refused::OnTheMove(slot.number())) } else { Ok(()) }
+        if moving { Err(ClusterAdminError::OnTheMove(slot.number())) } else { Ok(()) }
     }
 
-    pub(crate) fn must_be_primary(&self) -> Result<(), Refused> {
-        if self.topology.me().primary.is_some() { Err(Refused::NotPrimary) } else { Ok(()) }
+    pub(crate) fn ensure_primary(&self) -> Result<(), ClusterAdminError> {
+        if self.topology.me().primary.is_some() { Err(ClusterAdminError::NotPrimary) } else { Ok(()) }
     }
 
-    /// Refuses a node that cannot send or receive slots.
-    fn target(&self, id: NodeId, unknown: fn(String) -> Refused) -> Result<(), Refused> {
-        let member = self.known(id).ok_or_else(|| unknown(id.to_string()))?;
-        if member.is_primary() { Ok(()) } else { Err(Refused::TargetIsReplica) }
+    /// Rejects a node that cannot send or receive slots.
+    fn check_migration_peer(&self, id: NodeId, unknown: fn(String) -> ClusterAdminError) -> Result<(), ClusterAdminError> {
+        let member = self.known_member(id).ok_or_else(|| unknown(id.to_string()))?;
+        if member.is_primary() { Ok(()) } else { Err(ClusterAdminError::TargetIsReplica) }
     }
 
-    fn known(&self, id: NodeId) -> Option<&Member> {
-        self.topology.member(id).filter(|member| member.joined())
+    fn known_member(&self, id: NodeId) -> Option<&Member> {
+        self.topology.member(id).filter(|member| member.has_joined())
     }
 
-    /// `CLUSTER BUMPEPOCH`: takes a new config epoch without asking others, unless this node has the highest.
-    pub fn bump_epoch(&mut self) -> Bumped {
+    /// `CLUSTER BUMPEPOCH`: takes a new config epoch without consensus, unless this node has the highest.
+    pub fn bump_epoch(&mut self) -> BumpResult {
         let (mine, highest) = (self.topology.me().config_epoch, self.topology.highest_epoch());
         if mine != Epoch::default() && mine == highest {
-            return Bumped::Still(mine);
+            return BumpResult::Still(mine);
         }
-        Bumped::To(self.take_new_epoch())
+        BumpResult::To(self.take_new_epoch())
     }
 
     /// `CLUSTER SET-CONFIG-EPOCH`, for a node that knows no other node and has no epoch.
     ///
     /// # Errors
     /// The node knows others or has an epoch, or the number is not a valid epoch.
-    pub fn set_config_epoch(&mut self, epoch: i64) -> Result<(), Refused> {
-        let number = u64::try_from(epoch).ok().filter(|&e| e <= EPOCH_MAX).ok_or(Refused::BadEpoch(epoch))?;
+    pub fn set_config_epoch(&mut self, epoch: i64) -> Result<(), ClusterAdminError> {
+        let number = u64::try_from(epoch).ok().filter(|&e| e <= EPOCH_MAX).ok_or(ClusterAdminError::BadEpoch(epoch))?;
         if self.topology.len() > 1 {
-            return Err(Refused::NotAlone);
+            return Err(ClusterAdminError::NotAlone);
         }
         if self.topology.me().config_epoch != Epoch::default() {
-            return Err(Refused::EpochSet);
+            return Err(ClusterAdminError::EpochSet);
         }
         self.topology.me_mut().config_epoch = Epoch(number);
         self.topology.current_epoch = self.topology.current_epoch.max(Epoch(number));
-        self.changed();
+        self.mark_changed();
         Ok(())
     }
 
-    /// `CLUSTER RESET`: forgets all peers and slots. With a new name, it forgets all epochs too.
+    /// `CLUSTER RESET`: forgets all peers and slots. With a new ID, also resets all epochs.
     pub fn reset(&mut self, new_name: Option<NodeId>, now: Moment, rng: &mut Rng) {
         self.flush_slots();
         let me = self.topology.me_mut();
         // The old shard continues without this node, which gets a new shard.
-        (me.primary, me.term, me.shard) = (None, Epoch::default(), ShardId(random_name(rng)));
+        (me.primary, me.term, me.shard) = (None, Epoch::default(), ShardId(random_node_id(rng)));
         (self.topology.primary_state, self.topology.log_term) = (None, None);
         self.drop_lease();
         for id in self.peers_where(|_| true) {
             self.drop_member(id, now);
         }
         if let Some(name) = new_name {
-            self.topology.rename_me(name);
+            self.topology.set_my_id(name);
             self.topology.me_mut().config_epoch = Epoch::default();
             self.topology.current_epoch = Epoch::default();
             self.topology.last_vote_epoch = Epoch::default();
         }
         self.forgotten.clear();
-        self.topology.forget_shards();
-        self.forget_transfers(true);
+        self.topology.clear_shards();
+        self.clear_transfers(true);
         self.check_primary_state();
-        self.changed();
+        self.mark_changed();
     }
 
-    /// The effects of all orders since the last event.
+    /// The effects of all admin commands since the last event.
     pub fn effects(&mut self, now: Moment) -> Vec<Effect> {
         self.finish(now)
     }

@@ -1,4 +1,4 @@
-//! Claims to slots in heartbeats, and collisions of config epochs.
+//! Slot claims in heartbeats, and config epoch collisions.
 
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -10,20 +10,21 @@ use super::message::{Claim, Heartbeat, Message};
 use super::receive::Packet;
 
 impl Engine {
-    /// Handles the slots that a member claims. It gets those that its epoch entitles it to. If its claim is
-    /// old, it is told the new owner.
-    pub(super) fn hear_claims(&mut self, packet: Packet, heartbeat: &Heartbeat) {
+    /// Handles a member's slot claims, granting those its epoch entitles it to. If the claim is stale,
+    /// replies with the new owner.
+    pub(super) fn handle_claims(&mut self, packet: Packet, heartbeat: &Heartbeat) {
         if let Some(member) = self.topology.member(packet.sender)
-            && self.is_overtaken(member)
+            && self.is_superseded(member)
         {
-            // Another copy of its shard was elected since, so it owns nothing, whatever its config epoch.
+            // Another copy of its shard has since been elected, so it owns nothing, regardless of its config
+            // epoch.
             let newer = self.topology.primary_of(member.shard).map(|primary| primary.id);
             if let Some(newer) = newer.filter(|newer| *newer != packet.sender) {
-                self.correct(packet, newer);
+                self.correct_stale_claim(packet, newer);
             }
             return;
         }
-        // This message may be older than the member's newest epoch, and arrive late.
+        // This may be a delayed message that predates the member's latest epoch.
         if self
             .topology
             .member(packet.sender)
@@ -32,81 +33,81 @@ impl Engine {
             return;
         }
         let outcome = self.topology.claim(packet.sender, heartbeat.config_epoch, &heartbeat.slots);
-        self.hear_disclaim(packet.sender, &heartbeat.slots);
+        self.handle_dropped_claims(packet.sender, &heartbeat.slots);
         if outcome.changed {
-            self.heard_change();
+            self.mark_gossip_change();
         }
-        self.slots_lost_to(heartbeat.config_epoch, outcome.lost);
+        self.handle_slots_lost(heartbeat.config_epoch, outcome.lost);
         if let Some(owner) = outcome.overruled_by {
-            self.correct(packet, owner);
+            self.correct_stale_claim(packet, owner);
         }
-        self.settle_collision(packet.sender, heartbeat);
+        self.resolve_epoch_collision(packet.sender, heartbeat);
     }
 
-    /// Handles a message that a node owns slots in a higher epoch than this node knew, or that the sender
+    /// Handles an update stating that a node owns slots in a higher epoch than we knew, or that the sender
     /// owns them in the same epoch.
-    pub(super) fn told_of_claim(&mut self, sender: NodeId, claim: &Claim) {
+    pub(super) fn handle_claim_update(&mut self, sender: NodeId, claim: &Claim) {
         if claim.node == self.topology.my_id() {
             return;
         }
         let Some(member) = self.topology.member_mut(claim.node) else { return };
         let is_known = member.config_epoch == claim.config_epoch;
-        if !member.joined() || member.config_epoch > claim.config_epoch || is_known && sender != claim.node {
+        if !member.has_joined() || member.config_epoch > claim.config_epoch || is_known && sender != claim.node {
             return;
         }
         member.config_epoch = claim.config_epoch;
         (member.shard, member.term, member.primary) = (claim.shard, member.term.max(claim.term), None);
-        self.heard_change();
-        self.heard_primary(claim.node, claim.shard, claim.term);
-        if self.topology.member(claim.node).is_none_or(|member| self.is_overtaken(member)) {
+        self.mark_gossip_change();
+        self.handle_new_primary(claim.node, claim.shard, claim.term);
+        if self.topology.member(claim.node).is_none_or(|member| self.is_superseded(member)) {
             return;
         }
         let outcome = self.topology.claim(claim.node, claim.config_epoch, &claim.slots);
         if !is_known {
-            self.hear_disclaim(claim.node, &claim.slots);
+            self.handle_dropped_claims(claim.node, &claim.slots);
         }
-        self.slots_lost_to(claim.config_epoch, outcome.lost);
+        self.handle_slots_lost(claim.config_epoch, outcome.lost);
     }
 
-    /// Handles slots of this node that another node owns since this epoch. For a slot that was let go, the
-    /// epoch may be lower than this node's own. That must be saved: otherwise this node would claim the slot
-    /// again after a restart, and be believed.
-    fn slots_lost_to(&mut self, epoch: Epoch, lost: SlotSet) {
+    /// Handles losing slots to another node as of this epoch. For a released slot, the epoch may be lower
+    /// than our own. That must be persisted, or this node would successfully reclaim the slot after a
+    /// restart.
+    fn handle_slots_lost(&mut self, epoch: Epoch, lost: SlotSet) {
         if !lost.is_empty() && epoch <= self.topology.me().config_epoch {
-            self.changed();
+            self.mark_changed();
         }
-        self.slots_lost(lost);
+        self.notify_slots_lost(lost);
     }
 
-    /// Handles the slots that a member claims, and so those that it does not claim any more. A replica
-    /// ignores this from its own primary. It gets the transfers of its shard with the log, in order. If it is
-    /// elected meanwhile, it must not believe that another shard owns the slots already.
-    fn hear_disclaim(&mut self, id: NodeId, claimed: &SlotSet) {
+    /// Handles the slots that a member no longer claims. A replica ignores this from its own primary, because
+    /// it receives its shard's transfers in order through the log. If elected in the meantime, it must not
+    /// assume that another shard already owns the slots.
+    fn handle_dropped_claims(&mut self, id: NodeId, claimed: &SlotSet) {
         if self.topology.me().primary != Some(id) {
             self.topology.disclaim(id, claimed);
         }
     }
 
-    /// Tells the present owner of the slots to a node with an old claim.
-    fn correct(&mut self, packet: Packet, owner: NodeId) {
+    /// Sends the slots' current owner to a node with a stale claim.
+    fn correct_stale_claim(&mut self, packet: Packet, owner: NodeId) {
         let Some(owner) = self.topology.member(owner) else { return };
-        let claim = Claim::of(&self.topology, owner);
+        let claim = Claim::for_member(&self.topology, owner);
         let link = self.topology.member(packet.sender).and_then(|m| m.contact.open_link());
         self.send(link.map_or(packet.link, LinkId::Out), Message::Update(claim));
     }
 
-    /// Resolves a collision: two primaries have the same config epoch. The one with the smaller name takes a
-    /// new epoch (Redis Cluster specification, "configEpoch conflicts resolution algorithm").
-    fn settle_collision(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
+    /// Resolves a config epoch collision between two primaries. The one with the smaller ID takes a new epoch
+    /// (Redis Cluster specification, "configEpoch conflicts resolution algorithm").
+    fn resolve_epoch_collision(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
         let me = self.topology.me();
         if me.primary.is_some()
-            || self.is_overtaken(me)
+            || self.is_superseded(me)
             || heartbeat.config_epoch != me.config_epoch
             || sender <= me.id
         {
             return;
         }
         let epoch = self.take_new_epoch();
-        tracing::info!(%sender, %epoch, "config epoch collision: took a new one");
+        tracing::info!(%sender, %epoch, "config epoch collision: switched to a new epoch");
     }
 }

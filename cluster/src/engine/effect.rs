@@ -1,4 +1,4 @@
-//! Effects: the actions that the engine asks of its driver, which performs them in order.
+//! Effects: actions requested by the engine, which the driver performs in order.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -10,37 +10,37 @@ use super::event::LinkId;
 use super::message::{ClaimRequest, Message};
 use crate::topology::CopyId;
 
-/// One action.
+/// An action for the driver.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     /// Write `nodes.conf` and sync it. Later effects may send messages that depend on it.
     Save,
     /// Write `nodes.conf` without waiting for the disk. Replies that depend on it wait for the sync.
     Write,
-    /// Show the topology to the request path.
+    /// Publish the topology to the request path.
     Show,
-    /// These slots are no longer this node's. Their sharded subscribers must be told.
+    /// This node no longer owns these slots. Notify their sharded subscribers.
     SlotsLost(SlotSet),
-    /// These slots belong to another shard. Their data here must be deleted.
+    /// These slots belong to another shard. Delete their local data.
     Forget(SlotSet),
-    /// A node of another shard asks to claim a slot that is migrating to it. This node must let go of the
-    /// slot once none of its keys are left here.
+    /// A node in another shard wants to claim a slot that is migrating to it. Release the slot once none of
+    /// its keys remain here.
     AskedToClaim(NodeId, ClaimRequest),
-    /// The owner of a slot that this node wants to claim has answered.
+    /// A slot's owner has replied to this node's claim request.
     ClaimAnswered,
-    /// The slots of this shard or its transfers have changed. The replicas must be told.
+    /// This shard's slots or transfers have changed. Notify the replicas.
     TellCopies,
-    /// The copies that must have a write before it is called saved. `None`: nothing can be saved now.
+    /// The copies that must have a write for it to count as saved. `None` if nothing can be saved right now.
     WaitFor(Option<BTreeSet<CopyId>>),
-    /// Follow the primary that the topology names. From now on, clients cannot write here.
+    /// Follow the primary in the topology, and stop accepting client writes.
     Follow,
     /// Continue the log as a primary.
     Promote,
-    /// Hold back the writes of clients (true), or stop doing so.
+    /// Pause (true) or resume client writes.
     Pause(bool),
     /// Open an outgoing link.
     Connect {
-        /// Its number.
+        /// The link ID.
         link: u64,
         /// The address to connect to.
         to: SocketAddr,

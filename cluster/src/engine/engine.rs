@@ -1,4 +1,4 @@
-//! The gossip engine: the state of one node of the cluster, and its reactions to events.
+//! The gossip engine: a cluster node's state and event handling.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,35 +10,34 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use super::effect::Effect;
-use super::event::{Event, LinkId};
+use super::event::{EngineEvent, LinkId};
 use super::failover::Failover;
 use super::message::Message;
 use super::slots::transfer::TransferState;
 use super::state::ClusterState;
-use crate::topology::{Address, Contact, Hostname, Link, Moment, RunId, Topology};
+use crate::topology::{Address, Contact, Hostname, OutboundLink, Moment, RunId, Topology};
 
-/// Time between two ticks of the driver, milliseconds, as in Redis's `clusterCron`. With a short node
-/// timeout, ticks are more frequent.
+/// Tick interval in milliseconds, as in Redis's `clusterCron`. A short node timeout makes ticks more
+/// frequent.
 pub const TICK_MS: u64 = 100;
-/// Least number of ticks in a node timeout.
+/// Minimum ticks per node timeout.
 const TICKS_A_TIMEOUT: u64 = 20;
 
-/// The settings of the cluster bus.
+/// Cluster bus settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Settings {
-    /// Time without an answer after which a node is suspected, milliseconds (`cluster-node-timeout`).
+pub struct EngineSettings {
+    /// Time before an unresponsive node is suspected, in milliseconds (`cluster-node-timeout`).
     pub node_timeout_ms: u64,
     /// True if one unserved slot stops the whole cluster (`cluster-require-full-coverage`).
     pub require_full_coverage: bool,
-    /// The IP to announce, if it is not the one that other nodes see (`cluster-announce-ip`).
+    /// The IP to announce, if different from the one peers observe (`cluster-announce-ip`).
     pub announce_ip: Option<IpAddr>,
-    /// Of several replicas with the same offset, the one with the lowest number becomes a candidate first. A
-    /// replica with 0 never does (`replica-priority`).
+    /// Among replicas with the same offset, the lowest value becomes a candidate first; 0 means never
+    /// (`replica-priority`).
     pub replica_priority: u32,
     /// True if this replica becomes a candidate only in a manual failover (`cluster-replica-no-failover`).
     pub replica_no_failover: bool,
-    /// True if a replica may move to a primary that has lost all of its own
-    /// (`cluster-allow-replica-migration`).
+    /// True if a replica can migrate to an orphaned primary (`cluster-allow-replica-migration`).
     pub allow_replica_migration: bool,
     /// Number of replicas that its old primary must keep (`cluster-migration-barrier`).
     pub migration_barrier: usize,
@@ -49,18 +48,18 @@ pub struct Settings {
 #[derive(Debug)]
 pub struct Engine {
     pub(crate) topology: Topology,
-    pub(crate) settings: Settings,
-    /// The id of this process.
+    pub(crate) settings: EngineSettings,
+    /// This process's run ID.
     pub(super) run: RunId,
-    /// True if the node's own IP is from before the start, and no node has reached it there since. The IP may
-    /// have come from old settings.
+    /// True if the node's IP predates this run and no peer has reached it there since. It may come from old
+    /// settings.
     pub(super) ip_is_old: bool,
     pub(crate) failover: Failover,
     pub(crate) transfers: TransferState,
     pub(super) state: ClusterState,
-    /// Forgotten nodes, and the time until which rumors about them are ignored.
+    /// Forgotten nodes, and when to stop ignoring gossip about them.
     pub(super) forgotten: BTreeMap<NodeId, Moment>,
-    /// The member at the other end of each outgoing link, by link number.
+    /// The peer of each outgoing link, by link ID.
     pub(super) links: BTreeMap<u64, NodeId>,
     next_link: u64,
     pub(super) next_random_ping: Moment,
@@ -72,28 +71,28 @@ pub struct Engine {
     /// A change must be saved, but nothing depends on it yet. It is saved with the next change, or by
     /// [`Engine::save_delayed`].
     unsaved_delayed: bool,
-    /// A change must be told to the replicas of the shard. The request path does not see it.
+    /// A change must be sent to the shard's replicas. It is not visible to the request path.
     untold: bool,
-    /// A change came from other nodes, which will tell it again if it is forgotten. It is saved together with
-    /// all changes until `next_heard_save`.
+    /// A change was learned from peers, which will repeat it if it is lost. It is saved in a batch at
+    /// `next_heard_save`.
     unsaved_heard: bool,
     next_heard_save: Moment,
-    /// A change must be shown to the request path.
+    /// A change must be published to the request path.
     unshown: bool,
 }
 
 impl Engine {
-    /// Number of entries that the engine holds about other nodes, so that a test can check their bounds.
+    /// Sizes of the engine's per-peer collections, so tests can check that they stay bounded.
     #[cfg(feature = "sim")]
-    pub fn held(&self) -> Vec<(&'static str, usize)> {
-        let mut held = self.failover.held().to_vec();
-        held.extend(self.transfers.held());
+    pub fn collection_sizes(&self) -> Vec<(&'static str, usize)> {
+        let mut held = self.failover.collection_sizes().to_vec();
+        held.extend(self.transfers.collection_sizes());
         held.extend([("forgotten nodes", self.forgotten.len()), ("outgoing links", self.links.len())]);
         held
     }
 
-    /// The engine of a node that starts now with this topology.
-    pub fn new(mut topology: Topology, settings: Settings, run: RunId, now: Moment) -> Engine {
+    /// Creates the engine for a node starting with this topology.
+    pub fn new(mut topology: Topology, settings: EngineSettings, run: RunId, now: Moment) -> Engine {
         for peer in topology.peers_mut() {
             peer.contact = Contact::default();
         }
@@ -122,22 +121,22 @@ impl Engine {
     }
 
     /// Handles an event. Returns the actions for the driver, in order.
-    pub fn handle(&mut self, event: Event, now: Moment, rng: &mut Rng) -> Vec<Effect> {
+    pub fn handle(&mut self, event: EngineEvent, now: Moment, rng: &mut Rng) -> Vec<Effect> {
         match event {
-            Event::Tick => {
+            EngineEvent::Tick => {
                 if self.unsaved_heard && now >= self.next_heard_save {
                     self.unsaved = true;
                     self.next_heard_save = now.after(TICK_MS);
                 }
                 self.save_delayed();
-                self.forget_leaving();
+                self.expire_leaving_slots();
                 self.tick(now, rng);
                 self.tick_failover(now, rng);
-                self.ask_about_transfers(now);
+                self.query_transfers(now);
             }
-            Event::Connected(link) => self.connected(link, now, rng),
-            Event::Closed(link) => self.closed(link, now),
-            Event::Received { link, local, remote, sender, message } => {
+            EngineEvent::Connected(link) => self.on_link_connected(link, now, rng),
+            EngineEvent::Closed(link) => self.on_link_closed(link, now),
+            EngineEvent::Received { link, local, remote, sender, message } => {
                 self.receive(super::receive::Packet { link, local, remote, sender }, message, now, rng);
             }
         }
@@ -145,46 +144,45 @@ impl Engine {
         self.finish(now)
     }
 
-    /// The topology that this node knows.
+    /// This node's view of the topology.
     pub fn topology(&self) -> &Topology {
         &self.topology
     }
 
-    /// True if the cluster is in state ok.
-    pub fn up(&self) -> bool {
-        self.state.up()
+    /// True if the cluster state is ok.
+    pub fn is_up(&self) -> bool {
+        self.state.is_up()
     }
 
-    /// The present settings.
-    pub fn settings(&self) -> Settings {
+    /// The current settings.
+    pub fn settings(&self) -> EngineSettings {
         self.settings
     }
 
-    /// Time between two ticks, milliseconds.
+    /// Tick interval in milliseconds.
     pub fn tick_ms(&self) -> u64 {
         (self.settings.node_timeout_ms / TICKS_A_TIMEOUT).clamp(10, TICK_MS)
     }
 
-    /// Changes the settings and the announced address. They apply from the next event on.
-    pub fn configure(&mut self, settings: Settings, mut address: Address, hostname: Hostname) {
+    /// Updates the settings and announced address, effective from the next event.
+    pub fn configure(&mut self, settings: EngineSettings, mut address: Address, hostname: Hostname) {
         if self.settings.announce_ip.is_some() && settings.announce_ip.is_none() {
-            // The announced IP is not valid any more. The next ping shows the address at which this node is
-            // reached.
+            // The announced IP is no longer valid. The next ping reveals this node's address.
             address.ip = None;
         }
         self.settings = settings;
         let me = self.topology.me_mut();
         if me.address != Some(address) || me.hostname != hostname {
             (me.address, me.hostname) = (Some(address), hostname);
-            self.changed();
+            self.mark_changed();
         }
     }
 
-    /// Ends the handling of an event. What must be on disk first comes first in the list of effects.
+    /// Finishes handling an event. Required disk writes come first in the returned effects.
     pub(crate) fn finish(&mut self, now: Moment) -> Vec<Effect> {
         let untold = std::mem::take(&mut self.untold);
-        let tells = (self.unshown || untold) && self.settle_transfers();
-        self.judge_state(now);
+        let tells = (self.unshown || untold) && self.prune_transfers();
+        self.update_cluster_state(now);
         let mut effects = Vec::with_capacity(self.effects.len() + 2);
         let moved = std::mem::take(&mut self.unsaved_move);
         let saved = std::mem::take(&mut self.unsaved);
@@ -192,7 +190,7 @@ impl Engine {
             (self.unsaved_heard, self.unsaved_delayed) = (false, false);
             effects.push(if saved { Effect::Save } else { Effect::Write });
         }
-        // This comes before clients see the change. Replies to them may wait until the copies know it.
+        // Do this before clients see the change, since their replies may wait for the copies to receive it.
         if tells {
             effects.push(Effect::TellCopies);
         }
@@ -204,46 +202,46 @@ impl Engine {
     }
 
     /// Records a change that must survive a restart and that clients may see.
-    pub(crate) fn changed(&mut self) {
+    pub(crate) fn mark_changed(&mut self) {
         self.unsaved = true;
         self.unshown = true;
     }
 
-    /// Records that a slot began to move. Commands on its keys wait until this is on disk.
-    pub(crate) fn slot_moves(&mut self) {
+    /// Records that a slot started migrating. Commands on its keys wait until this is on disk.
+    pub(crate) fn mark_migration_started(&mut self) {
         self.unsaved_move = true;
         self.unshown = true;
     }
 
     /// Records that a slot will be claimed. Nothing depends on it before [`Engine::save_delayed`].
-    pub(crate) fn claimed_soon(&mut self) {
+    pub(crate) fn mark_claim_pending(&mut self) {
         self.unsaved_delayed = true;
         self.unshown = true;
     }
 
-    /// Records that a slot was let go. Nothing depends on it yet, and clients do not see it.
-    pub(crate) fn let_go_soon(&mut self) {
+    /// Records that a slot was released. Nothing depends on it yet, and it is not visible to clients.
+    pub(crate) fn mark_release_pending(&mut self) {
         self.unsaved_delayed = true;
         self.untold = true;
     }
 
-    /// Asks for a save of the changes that could wait until now.
+    /// Requests a save of deferred changes.
     pub fn save_delayed(&mut self) {
         self.unsaved_move |= self.unsaved_delayed;
     }
 
-    /// Records something that other nodes will say again, such as the owners of slots and their epochs.
-    pub(crate) fn heard_change(&mut self) {
+    /// Records a change that peers will gossip again, such as slot owners and their epochs.
+    pub(crate) fn mark_gossip_change(&mut self) {
         self.unsaved_heard = true;
         self.unshown = true;
     }
 
-    /// Records that the state of the cluster changed. Clients see it, but it need not be saved.
-    pub(crate) fn state_changed(&mut self) {
+    /// Records a cluster state change that is visible to clients but need not be saved.
+    pub(crate) fn mark_state_changed(&mut self) {
         self.unshown = true;
     }
 
-    pub(crate) fn effect(&mut self, effect: Effect) {
+    pub(crate) fn push_effect(&mut self, effect: Effect) {
         self.effects.push(effect);
     }
 
@@ -254,13 +252,13 @@ impl Engine {
     /// Sends a message to every member with an open link.
     pub(crate) fn broadcast(&mut self, message: &Message) {
         let links: Vec<u64> =
-            self.topology.peers().filter(|p| p.joined()).filter_map(|p| p.contact.open_link()).collect();
+            self.topology.peers().filter(|p| p.has_joined()).filter_map(|p| p.contact.open_link()).collect();
         for link in links {
             self.send(LinkId::Out(link), message.clone());
         }
     }
 
-    pub(crate) fn slots_lost(&mut self, slots: SlotSet) {
+    pub(crate) fn notify_slots_lost(&mut self, slots: SlotSet) {
         if !slots.is_empty() {
             self.effects.push(Effect::SlotsLost(slots));
         }
@@ -272,7 +270,7 @@ impl Engine {
         let Some(to) = member.address.and_then(|a| a.bus()) else { return };
         self.next_link += 1;
         let link = self.next_link;
-        member.contact.link = Link::Opening { link, backoff_ms };
+        member.contact.link = OutboundLink::Opening { link, backoff_ms };
         self.links.insert(link, id);
         self.effects.push(Effect::Connect { link, to });
     }
@@ -281,7 +279,7 @@ impl Engine {
     pub(super) fn close_link(&mut self, id: NodeId, now: Moment) {
         let Some(member) = self.topology.member_mut(id) else { return };
         if let Some(link) = member.contact.any_link() {
-            member.contact.link = Link::Down { retry_at: now, backoff_ms: 0 };
+            member.contact.link = OutboundLink::Down { retry_at: now, backoff_ms: 0 };
             self.links.remove(&link);
             self.effects.push(Effect::Close(LinkId::Out(link)));
         }
@@ -294,17 +292,17 @@ impl Engine {
         for peer in self.topology.peers_mut() {
             peer.reports.remove(&id);
         }
-        if member.joined() {
-            self.changed();
+        if member.has_joined() {
+            self.mark_changed();
         }
     }
 
-    /// Takes a config epoch that is higher than all that this node knows.
+    /// Takes a config epoch higher than any this node has seen.
     pub(crate) fn take_new_epoch(&mut self) -> Epoch {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         self.topology.current_epoch = epoch;
         self.topology.me_mut().config_epoch = epoch;
-        self.changed();
+        self.mark_changed();
         epoch
     }
 }

@@ -1,4 +1,4 @@
-//! Events on a node's side of the cluster bus.
+//! Cluster bus events.
 
 use std::net::IpAddr;
 
@@ -6,36 +6,36 @@ use shared::node_id::NodeId;
 
 use super::message::Message;
 
-/// The id of a connection between two nodes, as one of them numbers it. Numbers are never used again.
+/// A node-local ID for a connection between two nodes. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LinkId {
-    /// A connection that this node opened, to send pings. The engine numbers it.
+    /// A connection this node opened to send pings. Numbered by the engine.
     Out(u64),
-    /// A connection that a peer opened, to send pings to this node. The driver numbers it.
+    /// A connection a peer opened to ping this node. Numbered by the driver.
     In(u64),
 }
 
-/// One event.
+/// An input to the engine.
 #[derive(Debug, Clone)]
 #[expect(clippy::large_enum_variant, reason = "made and taken at once, never kept")]
-pub enum Event {
-    /// Time has passed, about [`super::engine::TICK_MS`] since the last tick.
+pub enum EngineEvent {
+    /// A timer tick, about every [`super::engine::TICK_MS`].
     Tick,
     /// The outgoing link is open.
     Connected(u64),
     /// The outgoing link was closed, or could not be opened.
     Closed(u64),
-    /// A message arrived and has a valid form.
+    /// A well-formed message arrived.
     Received {
-        /// The link that it came over.
+        /// The link it arrived on.
         link: LinkId,
-        /// The IP of this node on that link.
+        /// This node's IP on that link.
         local: IpAddr,
         /// The peer's IP on that link.
         remote: IpAddr,
         /// The node that claims to have sent it.
         sender: NodeId,
-        /// Its contents.
+        /// The payload.
         message: Message,
     },
 }

@@ -6,10 +6,10 @@ use super::engine::Engine;
 use super::message::Message;
 use crate::topology::{Health, Moment};
 
-/// Validity of a failure report, in node timeouts.
+/// Lifetime of a failure report, in node timeouts.
 const REPORT_TIMEOUTS: u64 = 2;
-/// Time, in node timeouts, until a failed primary with slots that answers again counts as reachable. Before
-/// that, a replica may still take over.
+/// Node timeouts before a failed slot-owning primary that responds again is considered reachable. Until then,
+/// a replica can still take over.
 const UNDO_TIMEOUTS: u64 = 2;
 
 impl Engine {
@@ -21,11 +21,11 @@ impl Engine {
             .map_or(0, |m| m.reports.values().filter(|&&at| now.since(at) <= valid_ms).count())
     }
 
-    /// Marks a suspected node as failed, if a majority of the primaries that own slots suspects it, this node
-    /// included. Then tells all others.
+    /// Marks a suspected node as failed and broadcasts it, if a majority of slot-owning primaries suspects
+    /// it, including this node.
     pub(super) fn fail_by_majority(&mut self, id: NodeId, now: Moment) {
         let valid_ms = self.settings.node_timeout_ms * REPORT_TIMEOUTS;
-        let (majority, i_vote) = (self.topology.majority(), self.topology.me().votes());
+        let (majority, i_vote) = (self.topology.majority(), self.topology.me().is_voter());
         let Some(member) = self.topology.member_mut(id) else { return };
         if member.health != Health::Suspected {
             return;
@@ -35,29 +35,29 @@ impl Engine {
             return;
         }
         member.health = Health::Failed { since: now };
-        tracing::warn!(%id, "FAIL: a majority cannot reach it");
-        self.changed();
+        tracing::warn!(%id, "FAIL: unreachable from a majority");
+        self.mark_changed();
         if i_vote {
             self.broadcast(&Message::Fail(id));
         }
     }
 
-    /// Handles a member's message that a majority agreed on a failure.
-    pub(super) fn told_of_failure(&mut self, id: NodeId, now: Moment) {
+    /// Handles a member's report that a majority agreed on a failure.
+    pub(super) fn handle_fail_message(&mut self, id: NodeId, now: Moment) {
         if id == self.topology.my_id() {
             return;
         }
         let Some(member) = self.topology.member_mut(id) else { return };
-        if member.joined() && !matches!(member.health, Health::Failed { .. }) {
+        if member.has_joined() && !matches!(member.health, Health::Failed { .. }) {
             member.health = Health::Failed { since: now };
-            tracing::warn!(%id, "FAIL: a majority cannot reach it, a peer says");
-            self.changed();
+            tracing::warn!(%id, "FAIL: unreachable from a majority, as reported by a peer");
+            self.mark_changed();
         }
     }
 
-    /// Handles an answer of a node that was suspected or had failed. It counts as reachable again, unless a
-    /// replica may be about to take over its slots.
-    pub(super) fn reachable_again(&mut self, id: NodeId, now: Moment) {
+    /// Handles a reply from a suspected or failed node. Marks it reachable, unless a replica may be about to
+    /// take over its slots.
+    pub(super) fn maybe_clear_failure(&mut self, id: NodeId, now: Moment) {
         let undo_ms = self.settings.node_timeout_ms * UNDO_TIMEOUTS;
         let Some(member) = self.topology.member_mut(id) else { return };
         let over = match member.health {
@@ -71,7 +71,7 @@ impl Engine {
             member.health = Health::Reachable;
             member.reports.clear();
             if failed {
-                self.changed();
+                self.mark_changed();
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Handshakes: a new node is first known under a random name. Its true name comes with its first pong.
+//! Handshakes: a new node is tracked under a random ID until its first pong reveals the real one.
 
 use rustidocs_runtime::rng::Rng;
 use shared::limits::CLUSTER_NODES_MAX;
@@ -8,10 +8,10 @@ use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Heartbeat;
 use super::receive::Packet;
-use crate::topology::{Address, Member, Moment, Stage};
+use crate::topology::{Address, Member, Moment, JoinStage};
 
 impl Engine {
-    /// Begins a handshake. Returns false if one with this address is under way, or the cluster is full.
+    /// Starts a handshake. Returns false if one with this address is in progress, or the cluster is full.
     pub(super) fn begin_handshake(
         &mut self,
         address: Address,
@@ -19,24 +19,24 @@ impl Engine {
         now: Moment,
         rng: &mut Rng,
     ) -> bool {
-        let same = |p: &Member| !p.joined() && p.address.and_then(|a| a.bus()) == address.bus();
+        let same = |p: &Member| !p.has_joined() && p.address.and_then(|a| a.bus()) == address.bus();
         if self.topology.len() >= CLUSTER_NODES_MAX || self.topology.peers().any(same) {
             return false;
         }
-        let stage = Stage::Handshake { since: now, meet };
-        self.topology.insert(Member::new(random_name(rng), Some(address), stage));
+        let stage = JoinStage::Handshake { since: now, meet };
+        self.topology.insert(Member::new(random_node_id(rng), Some(address), stage));
         true
     }
 
-    /// Handles a MEET from an unknown node. This node sends a ping back, and learns the name from the pong.
-    pub(super) fn meet_stranger(&mut self, packet: Packet, told: Address, now: Moment, rng: &mut Rng) {
+    /// Handles a MEET from an unknown node by pinging it and learning its ID from the pong.
+    pub(super) fn meet_unknown_node(&mut self, packet: Packet, told: Address, now: Moment, rng: &mut Rng) {
         if self.topology.member(packet.sender).is_none() {
             self.begin_handshake(packet.address(told), false, now, rng);
         }
     }
 
-    /// Checks which node answers on an outgoing link. Returns false if the pong must be ignored: it came over
-    /// no link of ours, or from another node than expected.
+    /// Identifies the node replying on an outgoing link. Returns false if the pong must be ignored, because
+    /// it did not arrive on one of our links or came from an unexpected node.
     pub(super) fn identify(&mut self, packet: Packet, heartbeat: &Heartbeat, now: Moment) -> bool {
         let LinkId::Out(link) = packet.link else { return false };
         let Some(member) = self.links.get(&link).and_then(|&id| self.topology.member(id)) else {
@@ -44,46 +44,45 @@ impl Engine {
         };
         let expected = member.id;
         match member.stage {
-            Stage::Joined if expected == packet.sender => true,
-            Stage::Joined => {
+            JoinStage::Joined if expected == packet.sender => true,
+            JoinStage::Joined => {
                 tracing::warn!(id = %expected, found = %packet.sender, "another node answers at this address");
-                self.lose_address(expected, now);
+                self.clear_address(expected, now);
                 false
             }
-            Stage::Handshake { .. } if self.topology.member(packet.sender).is_some() => {
-                // The node is known already: it was met twice, or it is this node itself. It may have a new
-                // address.
-                if self.is_member(packet.sender) && !self.refuses(packet, heartbeat, now) {
-                    self.moved(packet.sender, packet.address(heartbeat.address), now);
+            JoinStage::Handshake { .. } if self.topology.member(packet.sender).is_some() => {
+                // The node is already known: it was met twice, or it is us. It may have a new address.
+                if self.is_member(packet.sender) && !self.reject_if_duplicate(packet, heartbeat, now) {
+                    self.update_address(packet.sender, packet.address(heartbeat.address), now);
                 }
                 self.drop_member(expected, now);
                 false
             }
-            Stage::Handshake { .. } => {
+            JoinStage::Handshake { .. } => {
                 tracing::info!(id = %packet.sender, "handshake completed");
                 self.topology.rename(expected, packet.sender);
                 self.links.insert(link, packet.sender);
                 self.forgotten.remove(&packet.sender);
-                self.heard(packet.sender, now);
-                self.changed();
+                self.record_contact(packet.sender, now);
+                self.mark_changed();
                 true
             }
         }
     }
 
-    fn lose_address(&mut self, id: NodeId, now: Moment) {
+    fn clear_address(&mut self, id: NodeId, now: Moment) {
         self.close_link(id, now);
         if let Some(member) = self.topology.member_mut(id) {
             member.address = None;
-            // There is no address to ask any more. The silence counts from now on, unless it began before.
+            // There is no address left to ping. Start the timeout now, unless it is already running.
             member.contact.ping_sent.get_or_insert(now);
         }
-        self.changed();
+        self.mark_changed();
     }
 }
 
-/// A random name for a node whose true name is not known yet.
-pub(super) fn random_name(rng: &mut Rng) -> NodeId {
+/// A random placeholder for a node whose real ID is not yet known.
+pub(super) fn random_node_id(rng: &mut Rng) -> NodeId {
     let mut bytes = [0; NodeId::BYTES];
     for chunk in bytes.chunks_mut(8) {
         let word = rng.next_u64().to_le_bytes();

@@ -1,4 +1,4 @@
-//! Heartbeats: pings, pongs and meets, with facts about the sender and rumors about a few other nodes.
+//! Heartbeats: pings, pongs and meets, carrying the sender's state and rumors about a few other nodes.
 
 use rustidocs_runtime::rng::Rng;
 use shared::node_id::NodeId;
@@ -8,10 +8,10 @@ use super::message::{Heartbeat, Rumor, RumoredHealth};
 use super::tick::shuffle_front;
 use crate::topology::{Address, Health, Member, Moment, Terms};
 
-/// Least number of rumors in a heartbeat, if that many other nodes are known.
+/// Minimum rumors per heartbeat, if that many other nodes are known.
 const RUMORS_MIN: usize = 3;
-/// Share of the nodes that a heartbeat has rumors about: one in this many. It is enough to collect a majority
-/// of failure reports while they are valid (Redis, `clusterSendPing`).
+/// A heartbeat carries rumors about one in this many nodes, enough to collect a majority of failure reports
+/// before they expire (Redis, `clusterSendPing`).
 const RUMORS_SHARE: usize = 10;
 
 impl Engine {
@@ -29,28 +29,28 @@ impl Engine {
             serving: self.is_serving(),
             offset: self.offset_of(me),
             stamp: now.as_ms(),
-            lease_ms: self.lease_to_ask(),
+            lease_ms: self.requested_lease_ms(),
             overruled: false,
             terms: Terms::new(),
             priority: self.settings.replica_priority,
-            // Only an announced IP is sent. Otherwise the IP that the peer sees is right for the peer.
+            // Only send an announced IP. Otherwise the peer should use the IP it observes.
             address: Address { ip: self.settings.announce_ip, ..known },
             hostname: me.hostname.clone(),
             keeps_log: self.keeps_log(),
             run: self.run,
-            up: self.up(),
+            up: self.is_up(),
             slots: self.topology.claimed_by(me),
             rumors: self.rumors_for(to, rng),
         }
     }
 
-    /// The rumors for a heartbeat. All suspected nodes come first, because a majority may wait for these
-    /// reports. Then comes a random share of the others.
+    /// Selects a heartbeat's rumors: all suspected nodes first, since a majority may depend on these reports,
+    /// then a random sample of the rest.
     fn rumors_for(&self, to: Option<NodeId>, rng: &mut Rng) -> Vec<Rumor> {
-        let worth_telling = |p: &&Member| p.joined() && Some(p.id) != to && p.address.is_some();
+        let worth_telling = |p: &&Member| p.has_joined() && Some(p.id) != to && p.address.is_some();
         let (mut told, mut others): (Vec<&Member>, Vec<&Member>) =
             self.topology.peers().filter(worth_telling).partition(|p| p.health == Health::Suspected);
-        // A node without a link and without slots is most likely gone, so it is left out.
+        // Skip nodes with no link and no slots, since they are most likely gone.
         others.retain(|p| p.contact.open_link().is_some() || !p.slots().is_empty());
         let wanted = (self.topology.len() / RUMORS_SHARE).max(RUMORS_MIN).min(others.len());
         shuffle_front(&mut others, wanted, rng);

@@ -1,4 +1,4 @@
-//! Messages between the engines of nodes.
+//! Messages exchanged between engines.
 
 use std::collections::BTreeMap;
 
@@ -9,118 +9,116 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use crate::topology::{
-    Address, Hostname, InSync, Member, RunId, Shard, ShardId, Terms, Topology, TransferId,
+    Address, Hostname, InSyncSet, Member, RunId, Shard, ShardId, Terms, Topology, TransferId,
 };
 
-/// One message of the cluster bus. The sender's name is sent before it.
+/// A cluster bus message. Preceded on the wire by the sender's ID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Message {
-    /// Asks for a pong.
+    /// Requests a pong.
     Ping(Heartbeat),
-    /// Answers a ping or meet.
+    /// Reply to a ping or meet.
     Pong(Heartbeat),
-    /// Asks for a pong, and to be taken into the cluster.
+    /// Requests a pong and admission to the cluster.
     Meet(Heartbeat),
-    /// Says that a majority of primaries agrees that this node has failed.
+    /// Reports that a majority of primaries agrees that this node has failed.
     Fail(NodeId),
-    /// Answers an old claim: this node owns the slots.
+    /// Reply to a stale claim, giving the slots' owner.
     Update(Claim),
-    /// Sends a new in-sync set from the primary of a shard. The set is valid once a majority has recorded it.
-    InSync(ShardId, InSync),
-    /// Answers that the set is recorded on disk.
-    Recorded(ShardId, Recorded),
-    /// Asks for a vote.
+    /// A new in-sync set from a shard's primary. Takes effect once a majority has recorded it.
+    InSync(ShardId, InSyncSet),
+    /// Confirms that the set is on disk.
+    Recorded(ShardId, InSyncAck),
+    /// Requests a vote.
     VoteRequest(Box<VoteRequest>),
-    /// Gives a vote.
+    /// Grants a vote.
     Vote(Vote),
-    /// Asks the primary of the sender to hand over to it (`CLUSTER FAILOVER`).
+    /// Requests a handover from the sender's primary (`CLUSTER FAILOVER`).
     Handover,
-    /// Says that the sender's process is about to end. A primary says it to the replica that should take
-    /// over, and a replica to everybody.
+    /// Announces the sender's shutdown. A primary sends it to the replica that should take over; a replica
+    /// broadcasts it.
     Stopping,
-    /// Answers that the primary of this term has stopped, and that the replica has all its data.
+    /// Confirms that this term's primary has stepped down and the replica has all its data.
     Resigned(Epoch),
-    /// Asks for the outcome of a transfer. The primary of the source shard sends it.
+    /// Queries the outcome of a transfer. Sent by the source shard's primary.
     TransferQuery(TransferQuery),
-    /// Answers that the sender never took the slots and never will. A node that has them answers with its
-    /// claim.
+    /// Reports that the sender never took the slots and never will. A node that has them replies with its
+    /// claim instead.
     TransferRefused(TransferId),
-    /// Asks the owner of a slot for permission to claim it. A primary that imported the slot key by key sends
-    /// it.
+    /// Requests the owner's permission to claim a slot. Sent by a primary that imported it key by key.
     ClaimRequest(ClaimRequest),
-    /// Answers such a request: true if the owner has let go of the slot.
+    /// Reply to a claim request: true if the owner has released the slot.
     ClaimAnswer(TransferId, bool),
 }
 
-/// A request to claim a slot that came key by key.
+/// A request to claim a slot that was imported key by key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClaimRequest {
-    /// The id of the claim.
+    /// The claim ID.
     pub id: TransferId,
     /// The slot.
     pub slot: Slot,
 }
 
-/// A question about the slots of a transfer to another shard.
+/// A query about slots transferred to another shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TransferQuery {
-    /// The id of the transfer.
+    /// The transfer ID.
     pub id: TransferId,
-    /// The slots that were given.
+    /// The slots that were handed off.
     pub slots: SlotSet,
 }
 
-/// An in-sync set that a node has on disk.
+/// Acknowledgment that a node has persisted an in-sync set.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Recorded {
+pub struct InSyncAck {
     /// The term of the primary that sent it.
     pub term: Epoch,
-    /// The number of the set in that term.
+    /// The set's version within that term.
     pub version: u64,
-    /// The terms that the voter knows. It is not counted together with a voter whose term is over.
+    /// The terms known to the voter. It is not counted together with a voter whose term has ended.
     pub terms: Terms,
 }
 
-/// A request for a vote, from a copy that wants to become primary of its shard.
+/// A vote request from a copy that wants to become its shard's primary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VoteRequest {
-    /// The epoch of the election. It is the term of the copy, if it wins.
+    /// The election epoch, which becomes the copy's term if it wins.
     pub epoch: Epoch,
     /// The shard.
     pub shard: ShardId,
-    /// The store of the copy.
+    /// The copy's store.
     pub store: StoreId,
     /// The slots that the copy would own.
     pub slots: SlotSet,
-    /// The epoch of the claims to these slots, as the copy knows it.
+    /// The config epoch of these slots, as known to the copy.
     pub config_epoch: Epoch,
-    /// The newest in-sync set that the copy has heard of. It is as good as if the primary had sent it.
-    pub in_sync: Option<InSync>,
-    /// True for a manual failover (`CLUSTER FAILOVER`). It does not matter whether the primary has failed.
+    /// The latest in-sync set known to the copy. Treated as if the primary had sent it.
+    pub in_sync: Option<InSyncSet>,
+    /// True for a manual failover (`CLUSTER FAILOVER`), where the primary need not have failed.
     pub manual: bool,
-    /// The term of a primary that has resigned in favour of the copy. Promises to that primary do not count
-    /// any more.
+    /// The term of a primary that resigned in the copy's favor. Promises to that primary no longer apply.
     pub resigned: Option<Epoch>,
 }
 
 /// A vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Vote {
-    /// The epoch of the election.
+    /// The election epoch.
     pub epoch: Epoch,
-    /// The shard of the election.
+    /// The shard holding the election.
     pub shard: ShardId,
-    /// The in-sync set that the voter had recorded. After its vote, it records no older one.
-    pub recorded: InSync,
-    /// The records of the voter about the other shards, its own included. The new primary votes about them
-    /// from now on. Its predecessor may have been the only other node that knew them.
+    /// The in-sync set the voter had recorded. After voting, it never records an older one.
+    pub recorded: InSyncSet,
+    /// The voter's records for the other shards, including its own. The new primary will vote on these
+    /// shards, and its predecessor may have been the only other node with the records.
     pub others: BTreeMap<ShardId, Shard>,
 }
 
-/// The contents of a ping, pong or meet: facts about the sender, and rumors about a few other nodes.
+/// The payload of a ping, pong or meet: the sender's state, and rumors about a few other nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
-    /// The highest epoch that the sender has heard of.
+    /// The highest epoch the sender has seen.
     pub current_epoch: Epoch,
     /// The epoch of the sender's own claims.
     pub config_epoch: Epoch,
@@ -128,38 +126,39 @@ pub struct Heartbeat {
     pub primary: Option<NodeId>,
     /// The shard that it belongs to.
     pub shard: ShardId,
-    /// For a primary: the epoch in which it was elected. For a replica: the newest such epoch of its shard
-    /// that it has heard of.
+    /// For a primary, the epoch in which it was elected. For a replica, the latest such epoch it has seen for
+    /// its shard.
     pub term: Epoch,
     /// The epoch in which the sender is a candidate; 0 for none. Votes for it in other epochs, up to the
-    /// current one, cannot elect it any more.
+    /// current one, are void.
     pub candidate_epoch: Epoch,
-    /// For a primary: it serves with the store that it was elected with. For a replica: its data is complete.
+    /// For a primary, whether it is serving from the store it was elected with. For a replica, whether its
+    /// data is complete.
     pub serving: bool,
     /// End of the sender's log: the replication offset.
     pub offset: u64,
-    /// In a ping: the time of sending, on the sender's clock. In a pong: the value from the ping.
+    /// In a ping, the send time on the sender's clock. Echoed in the pong.
     pub stamp: u64,
-    /// The lease, milliseconds; 0 for none. A ping of a primary asks the other node to vote for no other copy
-    /// in this shard for that time. A pong promises it.
+    /// Lease duration in milliseconds; 0 for none. A primary's ping asks the peer not to vote for another
+    /// copy in its shard for this long, and the pong grants it.
     pub lease_ms: u64,
-    /// In a pong: true if the sender has voted for another copy of that shard since, or heard of a newer
-    /// primary. It promises nothing to this primary any more.
+    /// In a pong, true if the sender has since voted for another copy in that shard or learned of a newer
+    /// primary. It makes no further promises to this primary.
     pub overruled: bool,
-    /// In a pong with a promise: the terms that the sender knows, as in [`Recorded`].
+    /// In a pong with a promise: the terms that the sender knows, as in [`InSyncAck`].
     pub terms: Terms,
-    /// For a replica: of several with the same offset, the one with the lowest number becomes a candidate
-    /// first. A replica with 0 never does (`replica-priority`).
+    /// Among replicas with the same offset, the lowest value becomes a candidate first; 0 means never
+    /// (`replica-priority`).
     pub priority: u32,
-    /// The address of the sender. Without an IP, the one that the message came from counts.
+    /// The sender's address. If it has no IP, the message's source IP is used.
     pub address: Address,
-    /// The name that clients may get instead of the IP.
+    /// The hostname that clients may be given instead of the IP.
     pub hostname: Hostname,
-    /// True if the sender keeps a log. Without a log it can have no replicas.
+    /// True if the sender keeps a log, which is required to have replicas.
     pub keeps_log: bool,
-    /// The id of the sender's process. Another process may run on a copy of the folder.
+    /// The sender's run ID. Another process may be running on a copy of its directory.
     pub run: RunId,
-    /// True if the sender sees the cluster in state ok.
+    /// True if the sender considers the cluster state ok.
     pub up: bool,
     /// The slots that the sender claims.
     pub slots: SlotSet,
@@ -172,16 +171,16 @@ pub struct Heartbeat {
 pub struct Rumor {
     /// The node that the rumor is about.
     pub node: NodeId,
-    /// The address of that node.
+    /// That node's address.
     pub address: Option<Address>,
-    /// The health of that node, as the sender sees it.
+    /// That node's health, as seen by the sender.
     pub health: RumoredHealth,
 }
 
-/// The health of a node, as another one reports it.
+/// A node's health, as reported by a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RumoredHealth {
-    /// It answers.
+    /// The node is responding.
     Reachable,
     /// PFAIL.
     Suspected,
@@ -205,8 +204,8 @@ pub struct Claim {
 }
 
 impl Claim {
-    /// The claim of a member.
-    pub fn of(topology: &Topology, member: &Member) -> Claim {
+    /// Returns a member's claim.
+    pub fn for_member(topology: &Topology, member: &Member) -> Claim {
         Claim {
             node: member.id,
             config_epoch: member.config_epoch,

@@ -1,25 +1,25 @@
-//! The cluster engine: the nodes of a cluster find each other, agree on the owner of each slot, notice
-//! failures, and elect primaries (Redis Cluster specification).
+//! The cluster engine: node discovery, slot ownership, failure detection and primary election (Redis Cluster
+//! specification).
 //!
-//! Pure: [`Engine::handle`] takes an event, the time and a random source, and returns effects. It has no IO
-//! and no clock. `bus/` performs the effects.
+//! The engine is pure, with no I/O or clock: [`Engine::handle`] takes an event, the time and an RNG, and
+//! returns effects for `bus/` to perform.
 //!
-//! If there was a change that must not be forgotten, the first effect is [`Effect::Save`]. When a slot begins
-//! to move, it is [`Effect::Write`]. Changes that other nodes will tell again are saved with the next tick.
+//! After a change that must be durable, the first effect is [`Effect::Save`], or [`Effect::Write`] when a
+//! slot starts migrating. Changes that peers will gossip again are saved on the next tick.
 //!
 //! # Layout
 //!
 //! - [`engine`]: the engine and its settings. [`event`], [`effect`], [`message`]: its input, its output, and
 //!   the messages between nodes.
 //! - [`tick`]: periodic work: links, pings, suspicions.
-//! - [`heartbeat`]: makes pings and pongs. [`receive`]: handles them. [`rumors`]: handles what they say about
-//!   other nodes.
-//! - [`handshake`]: joins new nodes. `duplicate_id`: two processes with the same node id.
+//! - [`heartbeat`]: builds pings and pongs. [`receive`]: handles them. [`rumors`]: handles their reports
+//!   about other nodes.
+//! - [`handshake`]: adds new nodes. `duplicate_id`: two processes with the same node ID.
 //! - [`failure`]: suspicions, failure reports, majorities.
 //! - [`failover`]: elects the primary of each shard, so that no saved write is lost.
-//! - [`claims`]: claims to slots, and collisions of epochs. [`slots`]: moves slots to another shard.
-//! - [`state`]: the state of the cluster, ok or fail.
-//! - [`admin`]: orders of administrators: `CLUSTER MEET`, `FORGET`, `ADDSLOTS`….
+//! - [`claims`]: slot claims and epoch collisions. [`slots`]: moves slots to another shard.
+//! - [`state`]: the cluster state, ok or fail.
+//! - [`admin`]: admin commands: `CLUSTER MEET`, `FORGET`, `ADDSLOTS`….
 
 pub mod admin;
 mod claims;
@@ -43,8 +43,8 @@ mod tick;
 pub(crate) mod tests;
 
 pub use self::effect::Effect;
-pub use self::engine::{Engine, Settings};
-pub use self::event::{Event, LinkId};
+pub use self::engine::{Engine, EngineSettings};
+pub use self::event::{EngineEvent, LinkId};
 pub use self::message::{
-    Claim, ClaimRequest, Heartbeat, Message, Recorded, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
+    Claim, ClaimRequest, Heartbeat, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery, Vote, VoteRequest,
 };

@@ -1,4 +1,4 @@
-//! Handling of messages from peers.
+//! Peer message handling.
 
 use std::net::IpAddr;
 
@@ -10,7 +10,7 @@ use super::effect::Effect;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::{Heartbeat, Message};
-use crate::topology::{Address, Member, Moment, Stage};
+use crate::topology::{Address, Member, Moment, JoinStage};
 
 /// The source of a message.
 #[derive(Debug, Clone, Copy)]
@@ -22,8 +22,7 @@ pub(super) struct Packet {
 }
 
 impl Packet {
-    /// The sender's address: the one that it announces, with the IP that the packet came from if it announces
-    /// none.
+    /// The sender's announced address, falling back to the packet's source IP.
     pub(super) fn address(&self, told: Address) -> Address {
         Address { ip: Some(told.ip.unwrap_or(self.remote)), ..told }
     }
@@ -32,66 +31,66 @@ impl Packet {
 impl Engine {
     pub(super) fn receive(&mut self, packet: Packet, message: Message, now: Moment, rng: &mut Rng) {
         if let (LinkId::In(_), Message::Meet(said) | Message::Ping(said)) = (packet.link, &message)
-            && self.refuses(packet, said, now)
+            && self.reject_if_duplicate(packet, said, now)
         {
             return;
         }
-        self.heard(packet.sender, now);
+        self.record_contact(packet.sender, now);
         match message {
             Message::Meet(heartbeat) => {
                 self.learn_my_ip(packet.local, true);
-                self.meet_stranger(packet, heartbeat.address, now, rng);
-                self.answer(packet, &heartbeat, now, rng);
-                self.hear(packet, &heartbeat, now);
+                self.meet_unknown_node(packet, heartbeat.address, now, rng);
+                self.send_pong(packet, &heartbeat, now, rng);
+                self.handle_heartbeat(packet, &heartbeat, now);
             }
             Message::Ping(heartbeat) => {
                 let first = self.is_member(packet.sender) && std::mem::take(&mut self.ip_is_old);
                 self.learn_my_ip(packet.local, first);
-                // The sender's facts come first, because the answer may contain a promise.
-                self.hear(packet, &heartbeat, now);
-                self.answer(packet, &heartbeat, now, rng);
+                // Process the sender's state first, because the reply may contain a promise.
+                self.handle_heartbeat(packet, &heartbeat, now);
+                self.send_pong(packet, &heartbeat, now, rng);
             }
             Message::Pong(heartbeat) => {
                 if self.identify(packet, &heartbeat, now) {
-                    self.ponged(packet, now);
-                    self.hear(packet, &heartbeat, now);
-                    self.lease_granted(packet.sender, &heartbeat, now);
+                    self.handle_pong(packet, now);
+                    self.handle_heartbeat(packet, &heartbeat, now);
+                    self.handle_lease_grant(packet.sender, &heartbeat, now);
                 }
             }
-            Message::Fail(failed) if self.is_member(packet.sender) => self.told_of_failure(failed, now),
+            Message::Fail(failed) if self.is_member(packet.sender) => self.handle_fail_message(failed, now),
             Message::Update(claim) if self.is_member(packet.sender) => {
-                self.told_of_claim(packet.sender, &claim)
+                self.handle_claim_update(packet.sender, &claim)
             }
             Message::InSync(shard, set) if self.is_member(packet.sender) => {
-                self.told_in_sync(packet.sender, shard, &set);
+                self.handle_in_sync_set(packet.sender, shard, &set);
             }
             Message::Recorded(shard, recorded) if self.is_member(packet.sender) => {
-                self.heard_recorded(packet.sender, shard, recorded);
+                self.handle_in_sync_ack(packet.sender, shard, recorded);
             }
             Message::VoteRequest(request) if self.is_member(packet.sender) => {
-                self.asked_to_vote(packet.sender, &request, now);
+                self.handle_vote_request(packet.sender, &request, now);
             }
             Message::Vote(vote) if self.is_member(packet.sender) => {
-                self.heard_vote(packet.sender, vote, now, rng);
+                self.handle_vote(packet.sender, vote, now, rng);
             }
-            Message::Handover if self.is_member(packet.sender) => self.asked_to_hand_over(packet.sender, now),
-            Message::Stopping if self.is_member(packet.sender) => self.told_of_stop(packet.sender, now, rng),
+            Message::Handover if self.is_member(packet.sender) => self.handle_handover_request(packet.sender, now),
+            Message::Stopping if self.is_member(packet.sender) => self.handle_shutdown_notice(packet.sender, now, rng),
             Message::Resigned(term) if self.is_member(packet.sender) => {
-                self.told_of_resignation(packet.sender, term, now, rng);
+                self.handle_resignation(packet.sender, term, now, rng);
             }
             Message::TransferQuery(query) if self.is_member(packet.sender) => {
-                self.asked_about_transfer(packet.sender, &query, now);
+                self.handle_transfer_query(packet.sender, &query, now);
             }
             Message::TransferRefused(id) if self.is_member(packet.sender) => {
-                self.heard_transfer_refused(packet.sender, id)
+                self.handle_transfer_rejected(packet.sender, id)
             }
             Message::ClaimRequest(request) if self.is_member(packet.sender) => {
-                self.asked_to_claim(packet.sender, request)
+                self.handle_claim_request(packet.sender, request)
             }
             Message::ClaimAnswer(id, may) if self.is_member(packet.sender) => {
-                self.told_whether_to_claim(packet.sender, id, may);
+                self.handle_claim_reply(packet.sender, id, may);
             }
-            // Unknown nodes decide nothing here.
+            // Ignore these from unknown nodes.
             Message::Fail(_)
             | Message::Update(_)
             | Message::InSync(..)
@@ -108,14 +107,13 @@ impl Engine {
         }
     }
 
-    /// True if a node of this name belongs to the cluster and is not this node.
+    /// True if `id` is a cluster member other than this node.
     pub(super) fn is_member(&self, id: NodeId) -> bool {
-        id != self.topology.my_id() && self.topology.member(id).is_some_and(Member::joined)
+        id != self.topology.my_id() && self.topology.member(id).is_some_and(Member::has_joined)
     }
 
-    /// Learns this node's own IP from the address at which others reach it. A meet comes from an
-    /// administrator, so it sets the IP. So does the first ping of a member since the start. Other pings set
-    /// it only if it is unknown.
+    /// Learns this node's IP from the address peers connect to. A meet always sets it, since it comes from an
+    /// administrator, as does the first member ping after startup. Other pings set it only if it is unknown.
     fn learn_my_ip(&mut self, local: IpAddr, counts: bool) {
         if self.settings.announce_ip.is_some() {
             return;
@@ -124,18 +122,17 @@ impl Engine {
         if address.ip.is_none() || (counts && address.ip != Some(local)) {
             tracing::info!(ip = %local, "learned my own IP");
             address.ip = Some(local);
-            self.changed();
+            self.mark_changed();
         }
     }
 
-    /// Answers a ping. Unknown nodes get an answer too: they learn this node's name, but this node learns
-    /// nothing from them.
-    fn answer(&mut self, packet: Packet, asked: &Heartbeat, now: Moment, rng: &mut Rng) {
+    /// Replies to a ping. Unknown nodes also get a reply and learn our ID, but we accept nothing from them.
+    fn send_pong(&mut self, packet: Packet, asked: &Heartbeat, now: Moment, rng: &mut Rng) {
         let mut heartbeat = self.heartbeat(Some(packet.sender), now, rng);
         heartbeat.stamp = asked.stamp;
         heartbeat.lease_ms = 0;
         if self.is_member(packet.sender) {
-            heartbeat.lease_ms = self.promise(packet.sender, asked, now);
+            heartbeat.lease_ms = self.grant_promise(packet.sender, asked, now);
             heartbeat.overruled = self.has_overruled(asked);
             if heartbeat.lease_ms > 0 {
                 heartbeat.terms = self.terms();
@@ -144,34 +141,34 @@ impl Engine {
         self.send(packet.link, Message::Pong(heartbeat));
     }
 
-    /// Handles a member's facts about itself, and its rumors about others.
-    fn hear(&mut self, packet: Packet, heartbeat: &Heartbeat, now: Moment) {
+    /// Handles a member's own state and its rumors about others.
+    fn handle_heartbeat(&mut self, packet: Packet, heartbeat: &Heartbeat, now: Moment) {
         if !self.is_member(packet.sender) {
             return;
         }
-        self.hear_epochs(packet.sender, heartbeat);
+        self.update_epochs(packet.sender, heartbeat);
         if let Some(member) = self.topology.member_mut(packet.sender) {
             member.contact.run = Some(heartbeat.run);
         }
         if matches!(packet.link, LinkId::In(_)) {
-            // A message over this node's own link came from the known address. Over another link, it may come
-            // from a new one.
-            self.moved(packet.sender, packet.address(heartbeat.address), now);
+            // A message on our outgoing link came from the known address. On any other link, the address may
+            // be new.
+            self.update_address(packet.sender, packet.address(heartbeat.address), now);
         }
-        self.hear_copy(packet.sender, heartbeat, now);
-        self.heard_of_candidacy(packet.sender, heartbeat);
-        self.hear_role(packet.sender, heartbeat.primary);
+        self.update_copy_state(packet.sender, heartbeat, now);
+        self.handle_candidacy_report(packet.sender, heartbeat);
+        self.update_role(packet.sender, heartbeat.primary);
         if heartbeat.primary.is_none() {
-            self.heard_primary(packet.sender, heartbeat.shard, heartbeat.term);
+            self.handle_new_primary(packet.sender, heartbeat.shard, heartbeat.term);
         }
         if heartbeat.primary.is_none() {
-            self.hear_claims(packet, heartbeat);
+            self.handle_claims(packet, heartbeat);
         }
-        self.hear_rumors(packet.sender, &heartbeat.rumors, now);
+        self.handle_rumors(packet.sender, &heartbeat.rumors, now);
     }
 
-    /// Records the shard of a member, and the state of its copy.
-    fn hear_copy(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: Moment) {
+    /// Records a member's shard and the state of its copy.
+    fn update_copy_state(&mut self, sender: NodeId, heartbeat: &Heartbeat, now: Moment) {
         let Some(member) = self.topology.member_mut(sender) else { return };
         (member.offset, member.priority) = (heartbeat.offset, heartbeat.priority);
         member.term = if heartbeat.primary.is_none() { heartbeat.term } else { Epoch::default() };
@@ -181,13 +178,12 @@ impl Engine {
         if member.shard != heartbeat.shard || member.hostname != heartbeat.hostname {
             member.shard = heartbeat.shard;
             member.hostname = heartbeat.hostname.clone();
-            self.heard_change();
+            self.mark_gossip_change();
         }
     }
 
-    /// Records whether a member is a primary or a replica. A replica owns no slots, whatever was known
-    /// before.
-    fn hear_role(&mut self, sender: NodeId, primary: Option<NodeId>) {
+    /// Records whether a member is a primary or a replica. A replica loses any slots it was known to own.
+    fn update_role(&mut self, sender: NodeId, primary: Option<NodeId>) {
         let Some(member) = self.topology.member_mut(sender).filter(|m| m.primary != primary) else { return };
         member.primary = primary;
         if primary.is_some() {
@@ -203,52 +199,52 @@ impl Engine {
             && self.topology.member(next).is_some_and(Member::is_primary)
         {
             self.become_replica(next);
-            self.effect(Effect::Follow);
+            self.push_effect(Effect::Follow);
         }
-        self.heard_change();
+        self.mark_gossip_change();
     }
 
-    fn hear_epochs(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
+    fn update_epochs(&mut self, sender: NodeId, heartbeat: &Heartbeat) {
         if heartbeat.current_epoch > self.topology.current_epoch {
             self.topology.current_epoch = heartbeat.current_epoch;
-            self.heard_change();
+            self.mark_gossip_change();
         }
         if let Some(member) = self.topology.member_mut(sender)
             && heartbeat.config_epoch > member.config_epoch
         {
             member.config_epoch = heartbeat.config_epoch;
-            self.heard_change();
+            self.mark_gossip_change();
         }
     }
 
-    /// Tries the address to which the hostname of a lost member leads. Its pong shows whether it is there.
-    pub fn found(&mut self, id: NodeId, address: Address, now: Moment) {
+    /// Tries the address that an unreachable member's hostname resolves to. A pong confirms it.
+    pub fn try_resolved_address(&mut self, id: NodeId, address: Address, now: Moment) {
         if self.topology.member(id).is_some_and(|member| !member.is_linked()) {
-            self.moved(id, address, now);
+            self.update_address(id, address, now);
             // The link may have broken because this node has moved too.
             self.ip_is_old = true;
         }
     }
 
-    /// Records the new address of a member.
-    pub(super) fn moved(&mut self, id: NodeId, address: Address, now: Moment) {
+    /// Records a member's new address.
+    pub(super) fn update_address(&mut self, id: NodeId, address: Address, now: Moment) {
         let Some(member) = self.topology.member_mut(id) else { return };
         if member.address != Some(address) {
-            tracing::info!(%id, %address, "a node has another address");
+            tracing::info!(%id, %address, "node address changed");
             member.address = Some(address);
             self.close_link(id, now);
-            self.changed();
+            self.mark_changed();
         }
     }
 
-    fn ponged(&mut self, packet: Packet, now: Moment) {
+    fn handle_pong(&mut self, packet: Packet, now: Moment) {
         let LinkId::Out(link) = packet.link else { return };
         let Some(&id) = self.links.get(&link) else { return };
         if let Some(member) = self.topology.member_mut(id) {
             member.contact.pong_received = Some(now);
             member.contact.ping_sent = None;
-            debug_assert!(member.stage == Stage::Joined, "identify ends the handshake");
+            debug_assert!(member.stage == JoinStage::Joined, "identify ends the handshake");
         }
-        self.reachable_again(id, now);
+        self.maybe_clear_failure(id, now);
     }
 }

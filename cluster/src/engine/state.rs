@@ -1,25 +1,25 @@
-//! The state of the cluster, ok or fail, as this node sees it (Redis, `clusterUpdateState`).
+//! This node's view of the cluster state, ok or fail (Redis, `clusterUpdateState`).
 
 use shared::limits::SLOTS;
 
 use super::engine::Engine;
 use crate::topology::{Member, Moment};
 
-/// Delay before a starting node with slots serves: the node timeout, but at least and at most this,
-/// milliseconds. Other nodes may have to tell it that its slots have a new owner.
+/// Startup delay before a node with slots serves: the node timeout clamped to this range, in milliseconds.
+/// Gives peers time to report that its slots have a new owner.
 const START_DELAY_MS: (u64, u64) = (500, 2_000);
-/// Delay before a node without slots that was in a minority serves again, at least and at most, milliseconds.
+/// Minimum and maximum delay before a slotless node serves again after being in a minority, in milliseconds.
 const REJOIN_DELAY_MS: (u64, u64) = (500, 5_000);
 
-/// The state, and the facts besides the topology that it depends on.
+/// The cluster state, and its inputs other than the topology.
 #[derive(Debug)]
 pub(super) struct ClusterState {
     up: bool,
-    /// End of the delay after the start.
+    /// End of the startup delay.
     starting_until: Moment,
-    /// True if this node has been in a majority since its start. Before that it is starting, and not cut off.
+    /// True if this node has been in a majority since startup. Until then it is starting, not partitioned.
     had_majority: bool,
-    /// Time at which this node last saw itself in a minority.
+    /// When this node was last in a minority.
     minority_at: Option<Moment>,
 }
 
@@ -29,36 +29,35 @@ impl ClusterState {
         ClusterState { up: false, starting_until: now.after(delay), had_majority: false, minority_at: None }
     }
 
-    pub(super) fn up(&self) -> bool {
+    pub(super) fn is_up(&self) -> bool {
         self.up
     }
 }
 
 impl Engine {
-    /// Decides the state again. It is ok if this node hears a majority of the primaries with slots, and, if
-    /// configured, every slot is served.
-    pub(super) fn judge_state(&mut self, now: Moment) {
-        let covered = !self.settings.require_full_coverage || self.topology.served() == SLOTS;
+    /// Recomputes the state. It is ok if a majority of slot-owning primaries is reachable and, if required,
+    /// every slot is served.
+    pub(super) fn update_cluster_state(&mut self, now: Moment) {
+        let covered = !self.settings.require_full_coverage || self.topology.served_count() == SLOTS;
         let my_id = self.topology.my_id();
-        // A node that has sent nothing since the start may be dead.
-        let heard = |m: &&Member| m.id == my_id || (m.reachable() && m.contact.pong_received.is_some());
+        // A node that has sent nothing since startup may be down.
+        let heard = |m: &&Member| m.id == my_id || (m.is_reachable() && m.contact.pong_received.is_some());
         let is_heard =
-            self.topology.members().filter(|m| m.votes()).filter(heard).count() >= self.topology.majority();
+            self.topology.members().filter(|m| m.is_voter()).filter(heard).count() >= self.topology.majority();
         if is_heard {
             self.state.had_majority = true;
         } else if self.state.had_majority {
             self.state.minority_at = Some(now);
         }
-        // A node with slots serves them only if it is an active primary. The end of a lease does not change
-        // the state. Replies then wait until the lease is renewed, or until this node has heard nobody for
-        // the node timeout.
-        let entitled = !self.topology.me().votes() || self.may_serve();
+        // Only an active primary serves its slots. Lease expiry does not change the state: replies wait until
+        // the lease is renewed, or until this node has been isolated for the node timeout.
+        let entitled = !self.topology.me().is_voter() || self.may_serve();
         let up = covered && is_heard && entitled;
         if up == self.state.up || (up && self.must_wait(now)) {
             return;
         }
         self.state.up = up;
-        self.state_changed();
+        self.mark_state_changed();
         if up {
             tracing::info!("cluster state: ok");
         } else {
@@ -67,8 +66,8 @@ impl Engine {
     }
 
     fn must_wait(&self, now: Moment) -> bool {
-        // A lease shows that no other node was elected meanwhile.
-        let rejoin = if self.topology.me().votes() {
+        // A lease proves that no other node was elected in the meantime.
+        let rejoin = if self.topology.me().is_voter() {
             0
         } else {
             delay(REJOIN_DELAY_MS, self.settings.node_timeout_ms)

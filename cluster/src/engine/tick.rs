@@ -1,4 +1,4 @@
-//! Periodic work: opens links, pings silent peers, and suspects those that do not answer.
+//! Periodic work: opens links, pings idle peers, and suspects unresponsive ones.
 
 use rustidocs_runtime::rng::Rng;
 use shared::limits::TLS_HANDSHAKE_MS_MAX;
@@ -7,61 +7,63 @@ use shared::node_id::NodeId;
 use super::engine::Engine;
 use super::event::LinkId;
 use super::message::Message;
-use crate::topology::{Health, Link, Member, Moment, Stage};
+use crate::topology::{Health, OutboundLink, Member, Moment, JoinStage};
 
-/// Time between two random pings, milliseconds. Of a few random peers, the one that was silent for the
-/// longest time gets the ping.
+/// Interval between random pings, in milliseconds. Each goes to the least recently seen of a few random
+/// peers.
 const RANDOM_PING_MS: u64 = 1_000;
 /// Number of random peers to choose from.
 const RANDOM_PING_CANDIDATES: usize = 5;
-/// First delay after a link broke or could not be opened, milliseconds. It doubles up to [`BACKOFF_MS_MAX`].
+/// Initial reconnect delay after a link breaks or fails to open, in milliseconds. Doubles up to
+/// [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 100;
-/// Longest delay, milliseconds. A node that comes back is found after this time at the latest.
+/// Maximum reconnect delay in milliseconds. A recovered node is found within this time.
 const BACKOFF_MS_MAX: u64 = 1_000;
-/// Shortest time for a handshake, milliseconds, if the node timeout is shorter. Redis has one second, but TLS
-/// alone may take longer. If only one side gives up, the nodes stay half met until the next `CLUSTER MEET`.
+/// Minimum handshake timeout in milliseconds, used if the node timeout is shorter. Redis uses one second, but
+/// TLS alone can take longer. If only one side gives up, the handshake stays incomplete until the next
+/// `CLUSTER MEET`.
 const HANDSHAKE_MS_MIN: u64 = TLS_HANDSHAKE_MS_MAX;
 
 impl Engine {
     pub(super) fn tick(&mut self, now: Moment, rng: &mut Rng) {
         self.forgotten.retain(|_, until| *until > now);
-        self.give_up_handshakes(now);
+        self.expire_handshakes(now);
         self.open_links(now);
         if now >= self.next_random_ping {
             self.next_random_ping = now.after(RANDOM_PING_MS);
-            self.ping_longest_unheard(now, rng);
+            self.ping_least_recently_seen(now, rng);
         }
         self.reset_stale_links(now);
-        self.ping_the_silent(now, rng);
-        self.suspect_the_silent(now, rng);
+        self.ping_idle_peers(now, rng);
+        self.suspect_unresponsive_peers(now, rng);
     }
 
-    pub(super) fn connected(&mut self, link: u64, now: Moment, rng: &mut Rng) {
+    pub(super) fn on_link_connected(&mut self, link: u64, now: Moment, rng: &mut Rng) {
         let Some(member) = self.links.get(&link).and_then(|&id| self.topology.member_mut(id)) else { return };
-        member.contact.link = Link::Open { link, since: now };
+        member.contact.link = OutboundLink::Open { link, since: now };
         let id = member.id;
         let waiting_since = member.contact.ping_sent;
         self.ping(id, now, rng);
-        // A new link does not shorten the time for which the peer has been silent.
+        // Reconnecting does not reset the peer's timeout.
         if let (Some(since), Some(member)) = (waiting_since, self.topology.member_mut(id)) {
             member.contact.ping_sent = Some(since);
         }
     }
 
-    pub(super) fn closed(&mut self, link: u64, now: Moment) {
+    pub(super) fn on_link_closed(&mut self, link: u64, now: Moment) {
         let Some(id) = self.links.remove(&link) else { return };
         let Some(member) = self.topology.member_mut(id) else { return };
         let backoff_ms = match member.contact.link {
-            Link::Opening { backoff_ms, .. } => (backoff_ms * 2).clamp(BACKOFF_MS_MIN, BACKOFF_MS_MAX),
-            Link::Open { .. } | Link::Down { .. } => BACKOFF_MS_MIN,
+            OutboundLink::Opening { backoff_ms, .. } => (backoff_ms * 2).clamp(BACKOFF_MS_MIN, BACKOFF_MS_MAX),
+            OutboundLink::Open { .. } | OutboundLink::Down { .. } => BACKOFF_MS_MIN,
         };
-        member.contact.link = Link::Down { retry_at: now.after(backoff_ms), backoff_ms };
-        // The silence of an unreachable peer counts, even if no ping could be sent.
+        member.contact.link = OutboundLink::Down { retry_at: now.after(backoff_ms), backoff_ms };
+        // The timeout runs for an unreachable peer even if no ping could be sent.
         member.contact.ping_sent.get_or_insert(now);
         self.fail_if_stopped(id, now);
     }
 
-    pub(super) fn heard(&mut self, sender: NodeId, now: Moment) {
+    pub(super) fn record_contact(&mut self, sender: NodeId, now: Moment) {
         if let Some(member) = self.topology.member_mut(sender) {
             member.contact.heard = Some(now);
         }
@@ -74,37 +76,37 @@ impl Engine {
         let Some(link) = member.contact.open_link() else { return };
         member.contact.ping_sent = Some(now);
         let message = match member.stage {
-            Stage::Handshake { meet: true, .. } => Message::Meet(heartbeat),
-            Stage::Handshake { meet: false, .. } | Stage::Joined => Message::Ping(heartbeat),
+            JoinStage::Handshake { meet: true, .. } => Message::Meet(heartbeat),
+            JoinStage::Handshake { meet: false, .. } | JoinStage::Joined => Message::Ping(heartbeat),
         };
         self.send(LinkId::Out(link), message);
     }
 
-    fn give_up_handshakes(&mut self, now: Moment) {
+    fn expire_handshakes(&mut self, now: Moment) {
         let timeout = self.settings.node_timeout_ms.max(HANDSHAKE_MS_MIN);
         for id in self
-            .peers_where(|p| matches!(p.stage, Stage::Handshake { since, .. } if now.since(since) > timeout))
+            .peers_where(|p| matches!(p.stage, JoinStage::Handshake { since, .. } if now.since(since) > timeout))
         {
-            tracing::info!(%id, "handshake given up");
+            tracing::info!(%id, "handshake abandoned");
             self.drop_member(id, now);
         }
     }
 
     /// True if this node should connect to a peer now.
-    pub fn wants_links(&self, now: Moment) -> bool {
-        self.topology.peers().any(|peer| waits_for_link(peer, now))
+    pub fn has_links_to_open(&self, now: Moment) -> bool {
+        self.topology.peers().any(|peer| needs_link(peer, now))
     }
 
     fn open_links(&mut self, now: Moment) {
-        for id in self.peers_where(|peer| waits_for_link(peer, now)) {
-            if let Some(Link::Down { backoff_ms, .. }) = self.topology.member(id).map(|m| m.contact.link) {
+        for id in self.peers_where(|peer| needs_link(peer, now)) {
+            if let Some(OutboundLink::Down { backoff_ms, .. }) = self.topology.member(id).map(|m| m.contact.link) {
                 self.open_link(id, backoff_ms);
             }
         }
     }
 
-    fn ping_longest_unheard(&mut self, now: Moment, rng: &mut Rng) {
-        let mut candidates = self.peers_where(|p| p.joined() && p.contact.open_link().is_some());
+    fn ping_least_recently_seen(&mut self, now: Moment, rng: &mut Rng) {
+        let mut candidates = self.peers_where(|p| p.has_joined() && p.contact.open_link().is_some());
         let looked_at = candidates.len().min(RANDOM_PING_CANDIDATES);
         shuffle_front(&mut candidates, looked_at, rng);
         let longest = candidates[..looked_at]
@@ -118,13 +120,13 @@ impl Engine {
         }
     }
 
-    /// Replaces links that may be broken without an error. A link that brought nothing for half the node
-    /// timeout is replaced while there is still time. So is a link that owes a pong for twice the node
-    /// timeout, even if the peer is heard on its own link, because no lease comes back on it either.
+    /// Replaces links that may have failed silently. A link idle for half the node timeout is replaced while
+    /// there is still time. So is one with a pong outstanding for twice the node timeout, even if the peer's
+    /// own link is active, because it carries no lease grants either.
     fn reset_stale_links(&mut self, now: Moment) {
         let timeout = self.settings.node_timeout_ms;
         let stale = |p: &Member| {
-            let Link::Open { since, .. } = p.contact.link else { return false };
+            let OutboundLink::Open { since, .. } = p.contact.link else { return false };
             let owes = p.contact.ping_sent.is_some_and(|at| now.since(at) > 2 * timeout);
             let silent = p.contact.silent_ms(now).is_some_and(|ms| ms > timeout / 2);
             now.since(since) > timeout && (silent || owes)
@@ -134,10 +136,10 @@ impl Engine {
         }
     }
 
-    fn ping_the_silent(&mut self, now: Moment, rng: &mut Rng) {
+    fn ping_idle_peers(&mut self, now: Moment, rng: &mut Rng) {
         let timeout = self.settings.node_timeout_ms / 2;
         let silent = |p: &Member| {
-            p.joined()
+            p.has_joined()
                 && p.contact.open_link().is_some()
                 && p.contact.ping_sent.is_none()
                 && p.contact.pong_received.is_none_or(|at| now.since(at) > timeout)
@@ -147,43 +149,43 @@ impl Engine {
         }
     }
 
-    fn suspect_the_silent(&mut self, now: Moment, rng: &mut Rng) {
+    fn suspect_unresponsive_peers(&mut self, now: Moment, rng: &mut Rng) {
         let timeout = self.settings.node_timeout_ms;
         let gone = |p: &Member| {
-            p.joined() && p.reachable() && p.contact.silent_ms(now).is_some_and(|ms| ms > timeout)
+            p.has_joined() && p.is_reachable() && p.contact.silent_ms(now).is_some_and(|ms| ms > timeout)
         };
         let suspects = self.peers_where(gone);
         for &id in &suspects {
             if let Some(member) = self.topology.member_mut(id) {
                 member.health = Health::Suspected;
             }
-            // A suspicion is this node's own, and a restart may forget it. It is not worth an fsync.
-            tracing::warn!(%id, "PFAIL: no answer for the node timeout");
+            // Suspicions are local and can be lost on restart, so they are not worth an fsync.
+            tracing::warn!(%id, "PFAIL: no response within the node timeout");
             self.fail_by_majority(id, now);
         }
         if !suspects.is_empty() {
             // The others may need this report for a majority.
-            for id in self.peers_where(|p| p.votes() && p.reachable()) {
+            for id in self.peers_where(|p| p.is_voter() && p.is_reachable()) {
                 self.send_heartbeat(id, now, rng);
             }
         }
     }
 
-    /// Sends this node's state and suspicions to a peer at once, without waiting for its pong.
+    /// Immediately sends this node's state and suspicions to a peer, without waiting for its pong.
     pub(crate) fn send_heartbeat(&mut self, id: NodeId, now: Moment, rng: &mut Rng) {
         let Some(link) = self.topology.member(id).and_then(|m| m.contact.open_link()) else { return };
         let heartbeat = self.heartbeat(Some(id), now, rng);
         self.send(LinkId::Out(link), Message::Ping(heartbeat));
     }
 
-    /// Names of the peers for which the condition is true, in order.
+    /// IDs of the peers that match the predicate, in order.
     pub(crate) fn peers_where(&self, question: impl Fn(&Member) -> bool) -> Vec<NodeId> {
         self.topology.peers().filter(|p| question(p)).map(|p| p.id).collect()
     }
 }
 
-fn waits_for_link(peer: &Member, now: Moment) -> bool {
-    matches!(peer.contact.link, Link::Down { retry_at, .. } if retry_at <= now)
+fn needs_link(peer: &Member, now: Moment) -> bool {
+    matches!(peer.contact.link, OutboundLink::Down { retry_at, .. } if retry_at <= now)
 }
 
 /// Moves `count` random items to the front.

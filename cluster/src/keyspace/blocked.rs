@@ -1,9 +1,8 @@
-//! Blocked clients: they wait for keys (BLPOP, XREAD BLOCK).
+//! Clients blocked on keys (BLPOP, XREAD BLOCK).
 //!
-//! A waiting command is stored with its arguments. When another command makes a key ready, it serves the
-//! clients that wait for this key before it releases the lock. It runs their commands in the order in which
-//! they came, and sends the replies. So each client is served exactly once, and no other command can run in
-//! between.
+//! A blocked command is stored with its arguments. A command that makes a key ready serves the key's blocked
+//! clients before releasing the lock, running their commands in FIFO order and sending the replies. Each
+//! client is thus served exactly once, and no other command can interleave.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -15,37 +14,37 @@ use persistence::Generation;
 use shared::resp::Protocol;
 use tokio::sync::oneshot;
 
-/// Reason why a blocked client wakes.
-pub enum Wake {
+/// The reason a blocked client was woken.
+pub enum WakeReason {
     /// Its command has run.
     Served {
         /// The encoded reply.
         reply: Vec<u8>,
-        /// The generation of the log that contains its write, if anything is logged.
+        /// The log generation containing its write, if anything was logged.
         generation: Option<Generation>,
     },
-    /// The client must run its command again itself, because its keys are behind several locks, or because a
-    /// key or slot has moved.
+    /// The client must retry the command itself, because its keys span several locks, or a key or slot has
+    /// moved.
     Retry,
-    /// The value of a key that the client cannot do without was removed. It may have been replaced.
+    /// The value of a required key was removed, and possibly replaced.
     Removed,
 }
 
-/// A client that waits for keys. The queue of each of its keys has it.
+/// A blocked client, present in the queue of each of its keys.
 pub struct BlockedClient {
-    /// The request to run again, as a RESP array.
+    /// The request to retry, as a RESP array.
     pub request: Box<[u8]>,
-    /// The positions of its words.
+    /// Argument ranges.
     pub words: Box<[Range<usize>]>,
     /// True if the request changes keys.
     pub writes: bool,
-    /// The protocol version of its client.
+    /// The client's protocol version.
     pub protocol: Protocol,
-    /// Sends the reply. It is `None` once the client is served, and closed once the client has given up.
-    pub wake: Mutex<Option<oneshot::Sender<Wake>>>,
-    /// True if its keys are behind several locks, which happens only on a node without cluster mode.
+    /// The reply channel. `None` once the client is served, and closed if it has given up.
+    pub wake: Mutex<Option<oneshot::Sender<WakeReason>>>,
+    /// True if its keys span several locks (standalone mode only).
     pub retries: bool,
-    /// True if it waits in a consumer group, which ends with the value of its key.
+    /// True if it is blocked in a consumer group, which is deleted along with the key's value.
     pub in_group: bool,
 }
 
@@ -55,26 +54,26 @@ impl BlockedClient {
         self.wake.lock().as_ref().is_none_or(oneshot::Sender::is_closed)
     }
 
-    /// Wakes the client. Returns false if it was served before or has given up.
-    pub fn wake(&self, wake: Wake) -> bool {
+    /// Wakes the client. Returns false if it was already served or has given up.
+    pub fn wake(&self, wake: WakeReason) -> bool {
         self.wake.lock().take().is_some_and(|sender| sender.send(wake).is_ok())
     }
 }
 
-/// The blocked clients of a partition, by key.
+/// A partition's blocked clients, by key.
 #[derive(Default)]
 pub struct BlockedClients {
     keys: HashMap<Box<[u8]>, VecDeque<Arc<BlockedClient>>, foldhash::quality::RandomState>,
 }
 
 impl BlockedClients {
-    /// Returns true if a client waits for this key.
+    /// Returns true if any client is blocked on this key.
     #[inline]
     pub fn has(&self, key: &[u8]) -> bool {
         !self.keys.is_empty() && self.keys.contains_key(key)
     }
 
-    /// Adds a client to the queue of a key.
+    /// Adds a client to a key's queue.
     pub fn add(&mut self, key: &[u8], client: &Arc<BlockedClient>) {
         let queue = self.keys.entry(key.into()).or_default();
         if !queue.iter().any(|other| Arc::ptr_eq(other, client)) {
@@ -82,7 +81,7 @@ impl BlockedClients {
         }
     }
 
-    /// Removes a client from the queue of a key.
+    /// Removes a client from a key's queue.
     pub fn remove(&mut self, key: &[u8], client: &Arc<BlockedClient>) {
         if let Some(queue) = self.keys.get_mut(key) {
             queue.retain(|other| !Arc::ptr_eq(other, client));
@@ -92,21 +91,21 @@ impl BlockedClients {
         }
     }
 
-    /// Returns the clients that wait for a key, in the order in which they came.
-    pub fn of(&self, key: &[u8]) -> Vec<Arc<BlockedClient>> {
+    /// Returns the clients blocked on a key, in FIFO order.
+    pub fn blocked_on(&self, key: &[u8]) -> Vec<Arc<BlockedClient>> {
         self.keys.get(key).into_iter().flatten().cloned().collect()
     }
 
-    /// Wakes the clients that wait in a consumer group of a key whose value is removed.
-    pub fn value_removed(&self, key: &[u8]) {
+    /// Wakes clients blocked in a key's consumer groups when its value is removed.
+    pub fn on_value_removed(&self, key: &[u8]) {
         if self.has(key) {
-            for client in self.of(key).iter().filter(|client| client.in_group) {
-                client.wake(Wake::Removed);
+            for client in self.blocked_on(key).iter().filter(|client| client.in_group) {
+                client.wake(WakeReason::Removed);
             }
         }
     }
 
-    /// Returns the keys that clients wait for.
+    /// Returns the keys that clients are blocked on.
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
         self.keys.keys().map(|key| &**key)
     }
@@ -116,7 +115,7 @@ impl BlockedClients {
         self.keys.values().map(VecDeque::len).sum()
     }
 
-    /// Returns true if no client waits.
+    /// Returns true if no client is blocked.
     pub fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }

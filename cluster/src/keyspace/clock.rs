@@ -1,23 +1,21 @@
-//! The access clock of a key, 24 bits. For LRU it is the second of the last use. For LFU it is a minute and a
-//! logarithmic counter.
+//! A key's 24-bit access clock. LRU stores the last access time in seconds; LFU stores a time in minutes and
+//! a logarithmic counter.
 
 use rustidocs_runtime::rng::Rng;
 
-/// Mask of the clock's bits.
+/// Bit mask for the clock.
 const MASK: u32 = 0x00FF_FFFF;
 
-/// Counter of a new key (Redis's `LFU_INIT_VAL`). It is above 0, so that a new key is not the first one to be
-/// evicted.
+/// Initial counter value (Redis's `LFU_INIT_VAL`). Nonzero so that new keys are not evicted first.
 const LFU_START: u32 = 5;
 
-/// Returns the LRU clock of a moment.
+/// Returns the LRU clock for a timestamp.
 #[inline]
 pub fn lru(now_ms: u64) -> u32 {
     (now_ms / 1_000) as u32 & MASK
 }
 
-/// Returns the LRU clock of a key that was last used `idle_s` seconds before a moment. Longer times than the
-/// clock can hold are cut.
+/// Returns the LRU clock of a key idle for `idle_s` seconds, clamped to the clock's range.
 pub fn idle_since(idle_s: u64, now_ms: u64) -> u32 {
     lru(now_ms).wrapping_sub(idle_s.min(u64::from(MASK)) as u32) & MASK
 }
@@ -27,25 +25,25 @@ pub fn idle_s(clock: u32, now_ms: u64) -> u32 {
     lru(now_ms).wrapping_sub(clock) & MASK
 }
 
-/// The settings of LFU.
+/// LFU settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lfu {
     /// `lfu-log-factor`: with a higher factor the counter grows more slowly.
     pub log_factor: u32,
-    /// `lfu-decay-time`: minutes after which the counter falls by one; 0 means never.
+    /// `lfu-decay-time`: minutes between counter decrements; 0 means never.
     pub decay_min: u32,
 }
 
 impl Lfu {
-    /// Returns the counter of a clock now, 0 to 255. It has fallen since the last use.
+    /// Returns a clock's counter (0 to 255), after decay since the last access.
     pub fn frequency(&self, clock: u32, now_ms: u64) -> u32 {
         let elapsed = minutes(now_ms).wrapping_sub(clock >> 8) & 0xFFFF;
         let fallen = elapsed.checked_div(self.decay_min).unwrap_or(0);
         (clock & 0xFF).saturating_sub(fallen)
     }
 
-    /// Returns the clock after a use. The higher the counter, the less likely it grows.
-    pub fn used(&self, clock: u32, now_ms: u64, rng: &mut Rng) -> u32 {
+    /// Returns the clock after an access. Higher counters are less likely to increase.
+    pub fn after_access(&self, clock: u32, now_ms: u64, rng: &mut Rng) -> u32 {
         let counter = self.frequency(clock, now_ms);
         let above = u64::from(counter.saturating_sub(LFU_START));
         let grows = counter < 0xFF && rng.below(above * u64::from(self.log_factor) + 1) == 0;
@@ -72,12 +70,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frequency_grows_with_use_and_falls_with_time() {
+    fn frequency_grows_with_use_and_decays_over_time() {
         let lfu = Lfu { log_factor: 10, decay_min: 1 };
         let mut rng = Rng::from_seed(1);
         let now = 1_700_000_000_000;
         let used = |times: usize, rng: &mut Rng| {
-            (0..times).fold(lfu.new_key(now), |clock, _| lfu.used(clock, now, rng))
+            (0..times).fold(lfu.new_key(now), |clock, _| lfu.after_access(clock, now, rng))
         };
         let (few, many) = (used(100, &mut rng), used(100_000, &mut rng));
         let frequency = |clock, now| lfu.frequency(clock, now);
@@ -91,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn idle_time_survives_the_wrap_of_the_clock() {
+    fn idle_time_survives_clock_wraparound() {
         let wrap_ms = (u64::from(MASK) + 1) * 1_000;
         assert_eq!(idle_s(lru(wrap_ms - 2_000), wrap_ms + 3_000), 5);
     }

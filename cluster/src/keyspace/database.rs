@@ -1,28 +1,28 @@
-//! Numbered databases (`SELECT`). All of them share the slot tables: a key of another database than 0 is
-//! stored with a prefix.
+//! Numbered databases (`SELECT`). They all share the slot tables: keys outside database 0 are stored with a
+//! prefix.
 //!
-//! The CRC-16 of the prefix is 0, and it has no `{`. So a stored key has the slot of its name, and the log,
-//! replication, migration, expiry and eviction need not know about databases.
+//! The prefix has a CRC-16 of 0 and contains no `{`, so a stored key hashes to the same slot as its name. The
+//! log, replication, migration, expiry and eviction need not know about databases.
 
 use std::borrow::Cow;
 
 use shared::slot::crc16;
 
-/// The first bytes of a prefix. They are not UTF-8.
+/// Marker bytes that start a prefix. Not valid UTF-8.
 const MARK: [u8; 4] = [0xff, 0xdb, 0xc0, 0xfe];
 
-/// Length of a prefix: the mark, the number in two bytes, a filler, and the CRC-16 of these.
+/// Prefix length: the marker, a two-byte database number, a filler, and their CRC-16.
 pub const PREFIX_BYTES: usize = MARK.len() + 5;
 
-/// The number of a database.
+/// A database number.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Database(u16);
 
 impl Database {
-    /// The database of a new connection.
+    /// The default database for new connections.
     pub const FIRST: Database = Database(0);
 
-    /// Largest number of databases.
+    /// Maximum number of databases.
     pub const COUNT_MAX: usize = 1 << 14;
 
     /// Returns the database with this number, if it is below [`Database::COUNT_MAX`].
@@ -38,17 +38,17 @@ impl Database {
     /// Returns true if a key with this name is stored without a prefix. In database 0, only a name that looks
     /// like a prefixed key gets one.
     #[inline]
-    pub fn stores_as_named(self, name: &[u8]) -> bool {
+    pub fn is_stored_unprefixed(self, name: &[u8]) -> bool {
         self == Database::FIRST && !has_prefix(name)
     }
 
-    /// Returns the stored key for the name that a client uses in this database.
+    /// Returns the stored key for a client's key name in this database.
     #[inline]
-    pub fn stored(self, name: &[u8]) -> Cow<'_, [u8]> {
-        if self.stores_as_named(name) { name.into() } else { [&self.prefix(), name].concat().into() }
+    pub fn stored_key(self, name: &[u8]) -> Cow<'_, [u8]> {
+        if self.is_stored_unprefixed(name) { name.into() } else { [&self.prefix(), name].concat().into() }
     }
 
-    /// Returns the database of a stored key, and its name there.
+    /// Splits a stored key into its database and name.
     #[inline]
     pub fn split(stored: &[u8]) -> (Database, &[u8]) {
         match stored.split_first_chunk::<PREFIX_BYTES>() {
@@ -77,8 +77,8 @@ impl Database {
     }
 }
 
-/// Returns true if a key begins with a prefix. The CRC counts too, so that random keys in folders from before
-/// the databases stay in database 0.
+/// Returns true if a key starts with a prefix. The CRC is checked too, so that random keys in data
+/// directories predating databases stay in database 0.
 #[inline]
 fn has_prefix(key: &[u8]) -> bool {
     key.first_chunk::<PREFIX_BYTES>().is_some_and(|prefix| prefix.starts_with(&MARK) && crc16(prefix) == 0)
@@ -91,12 +91,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stored_key_has_the_slot_of_its_name_and_tells_its_database() {
-        let marked = Database(3).stored(b"a").into_owned();
+    fn stored_key_preserves_slot_and_encodes_database() {
+        let marked = Database(3).stored_key(b"a").into_owned();
         for database in (0..Database::COUNT_MAX).filter_map(Database::new) {
             for name in [&b""[..], b"key", b"a{tag}b", b"{}b}", b"}{", &marked, &MARK] {
-                let stored = database.stored(name);
-                assert_eq!(Slot::of_key(&stored), Slot::of_key(name), "{database:?} {name:?}");
+                let stored = database.stored_key(name);
+                assert_eq!(Slot::for_key(&stored), Slot::for_key(name), "{database:?} {name:?}");
                 assert_eq!(Database::split(&stored), (database, name));
             }
         }

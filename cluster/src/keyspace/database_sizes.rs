@@ -1,27 +1,27 @@
-//! The number of keys that each database has in a partition, for DBSIZE and INFO.
+//! Per-database key counts in a partition, for DBSIZE and INFO.
 
 use super::database::Database;
 
-/// Numbers of keys.
+/// Key counts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Size {
     /// All keys.
     pub keys: usize,
-    /// Keys with a deadline.
+    /// Keys with an expiry.
     pub volatile: usize,
 }
 
-/// The sizes of the databases beside the first one. That has the rest, so its keys cost only a comparison.
+/// Sizes of all databases except the first. Its size is the remainder, so its keys cost only a comparison.
 #[derive(Default)]
 pub(super) struct DatabaseSizes {
-    /// Sorted, and without empty databases.
+    /// Sorted, omitting empty databases.
     pub(super) others: Vec<(Database, Size)>,
     /// True if `others` has changed since it was published.
     pub(super) changed: bool,
 }
 
 impl DatabaseSizes {
-    /// Adds to the size of the database of a stored key.
+    /// Adjusts the size of a stored key's database.
     #[inline]
     pub(super) fn add(&mut self, key: &[u8], keys: isize, volatile: isize) {
         let (database, _) = Database::split(key);
@@ -52,7 +52,7 @@ impl DatabaseSizes {
     }
 }
 
-/// Returns the sizes of all databases that have keys, from their `total` and those beside the first one.
+/// Returns the sizes of all non-empty databases, deriving the first from `total` and `others`.
 pub(super) fn all(total: Size, others: &[(Database, Size)]) -> impl Iterator<Item = (Database, Size)> {
     let first = others.iter().fold(total, |rest, (_, size)| Size {
         keys: rest.keys.saturating_sub(size.keys),

@@ -1,46 +1,46 @@
-//! Digests of keys. Two nodes compare them instead of sending the keys.
+//! Key digests, which nodes compare instead of sending the keys.
 //!
-//! A digest covers what clients can see and later effects depend on: key, deadline, value. It does not depend
-//! on the encoding of the value, on the order of a hash or set, or on the access clock.
+//! A digest covers everything that is visible to clients or affects later effects: key, expiry and value. It
+//! is independent of the encoding, hash or set order, and the access clock.
 //!
-//! The function is our own, so both nodes compute the same digest even if they were built with other versions
-//! of libraries. It does not protect against somebody who makes two values with one digest on purpose.
+//! We use our own hash function so that nodes built with different library versions agree. It does not resist
+//! deliberate collisions.
 
-use super::entry::{Entry, NEVER};
+use super::entry::{KeyEntry, NEVER};
 use super::value::stream::StreamId;
 use super::value::{Stream, Value};
 
-/// Returns the digest of an entry. The digest of several entries is the wrapping sum, in any order.
-pub fn digest(entry: &Entry) -> u64 {
+/// Returns an entry's digest. Digests are combined by wrapping addition, in any order.
+pub fn digest(entry: &KeyEntry) -> u64 {
     let mut mixer = Mixer::new();
     mixer.bytes(entry.key());
-    mixer.word(entry.deadline());
-    content(entry, mixer)
+    mixer.word(entry.expiry());
+    content_digest(entry, mixer)
 }
 
-/// Returns the digest of a value and of whether it has a deadline. The deadline itself is left out, because
-/// it changes by some milliseconds when a key moves.
-pub fn value_digest(entry: &Entry) -> u64 {
+/// Returns a digest of the value and whether it has an expiry. The expiry itself is excluded, because it
+/// shifts by a few milliseconds when a key migrates.
+pub fn value_digest(entry: &KeyEntry) -> u64 {
     let mut mixer = Mixer::new();
-    mixer.word(u64::from(entry.deadline() == NEVER));
-    content(entry, mixer)
+    mixer.word(u64::from(entry.expiry() == NEVER));
+    content_digest(entry, mixer)
 }
 
-fn content(entry: &Entry, mut mixer: Mixer) -> u64 {
+fn content_digest(entry: &KeyEntry, mut mixer: Mixer) -> u64 {
     match entry {
-        Entry::Str(string) => {
+        KeyEntry::Str(string) => {
             mixer.word(0);
             mixer.bytes(&string.value());
         }
-        Entry::Object(object) => {
+        KeyEntry::Object(object) => {
             mixer.word(u64::from(object.value.tag()));
-            value(&object.value, &mut mixer);
+            mix_value(&object.value, &mut mixer);
         }
     }
     mixer.finish()
 }
 
-fn value(value: &Value, mixer: &mut Mixer) {
+fn mix_value(value: &Value, mixer: &mut Mixer) {
     match value {
         Value::Hash(hash) => {
             mixer.word(hash.len() as u64);
@@ -48,8 +48,8 @@ fn value(value: &Value, mixer: &mut Mixer) {
                 let mut mixer = Mixer::new();
                 mixer.bytes(name);
                 mixer.bytes(value);
-                // A field without a deadline has the digest that it had before fields could expire.
-                Some(hash.deadline(name)).filter(|at| *at != NEVER).into_iter().for_each(|at| mixer.word(at));
+                // A field with no expiry keeps the digest it had before field expiration was added.
+                Some(hash.expiry(name)).filter(|at| *at != NEVER).into_iter().for_each(|at| mixer.word(at));
                 mixer.finish()
             });
             mixer.word(fields.fold(0, u64::wrapping_add));
@@ -68,11 +68,11 @@ fn value(value: &Value, mixer: &mut Mixer) {
             mixer.bytes(entry.member);
             mixer.word(entry.score.to_bits());
         }),
-        Value::Stream(stream) => self::stream(stream, mixer),
+        Value::Stream(stream) => self::mix_stream(stream, mixer),
     }
 }
 
-fn stream(stream: &Stream, mixer: &mut Mixer) {
+fn mix_stream(stream: &Stream, mixer: &mut Mixer) {
     let id = |mixer: &mut Mixer, id: StreamId| {
         mixer.word(id.ms);
         mixer.word(id.seq);
@@ -92,7 +92,7 @@ fn stream(stream: &Stream, mixer: &mut Mixer) {
         id(mixer, group.last_id);
         mixer.word(group.entries_read.unwrap_or(u64::MAX));
         mixer.word(group.consumers().len() as u64);
-        // `seen_ms` is left out: like the access clock, it changes without a record in the log.
+        // Skip `seen_ms`: like the access clock, it changes without being logged.
         for (name, consumer) in group.consumers() {
             mixer.bytes(name);
             mixer.word(consumer.active_ms.unwrap_or(u64::MAX));
@@ -107,8 +107,8 @@ fn stream(stream: &Stream, mixer: &mut Mixer) {
     }
 }
 
-/// Mixes words into one. Each step is a bijection of the state and of the word. So contents that differ in
-/// only one word have different digests.
+/// Mixes words into one. Each step is bijective in both the state and the word, so inputs that differ in a
+/// single word always have different digests.
 struct Mixer(u64);
 
 impl Mixer {
@@ -122,7 +122,7 @@ impl Mixer {
         self.0 = (mixed ^ mixed >> 29).wrapping_add(0x9E37_79B9_7F4A_7C15);
     }
 
-    /// Mixes in the length, then the bytes. The last word is filled up with zeros.
+    /// Mixes in the length, then the bytes, zero-padding the last word.
     #[inline]
     fn bytes(&mut self, bytes: &[u8]) {
         self.word(bytes.len() as u64);
@@ -135,7 +135,7 @@ impl Mixer {
         }
     }
 
-    /// Ends the digest. The last mixing makes a sum of digests as good as a single one.
+    /// Finalizes the digest. The final mix makes a sum of digests as strong as a single one.
     fn finish(mut self) -> u64 {
         self.word(0);
         let mixed = (self.0 ^ self.0 >> 33).wrapping_mul(0xFF51_AFD7_ED55_8CCD);
@@ -153,15 +153,15 @@ mod tests {
     use proptest::sample::Index;
 
     use super::super::dump::{dump, restore};
-    use super::super::value::list::End;
+    use super::super::value::list::ListEnd;
     use super::super::value::{Hash, List, Set, SortedSet};
     use super::*;
 
     type Text = Vec<u8>;
 
     #[test]
-    fn that_of_a_value_knows_whether_there_is_a_deadline_and_not_when() {
-        let of = |key: &[u8], value: &[u8], deadline| value_digest(&Entry::string(key, value, deadline, 0));
+    fn value_digest_covers_presence_of_expiry_but_not_its_time() {
+        let of = |key: &[u8], value: &[u8], deadline| value_digest(&KeyEntry::string(key, value, deadline, 0));
         assert_eq!(of(b"key", b"value", 1_000), of(b"other", b"value", 1_007));
         assert_ne!(of(b"key", b"value", 1_000), of(b"key", b"value", NEVER));
         assert_ne!(of(b"key", b"value", NEVER), of(b"key", b"values", NEVER));
@@ -187,21 +187,21 @@ mod tests {
         set.into()
     }
 
-    fn of(value: Value) -> u64 {
-        digest(&Entry::object(b"key", value, NEVER, 0))
+    fn digest_of(value: Value) -> u64 {
+        digest(&KeyEntry::object(b"key", value, NEVER, 0))
     }
 
     /// Checks that an entry has the same digest after dump and restore.
-    fn comes_back(entry: &Entry) {
+    fn assert_round_trips(entry: &KeyEntry) {
         let mut bytes = Vec::new();
         dump(entry, &mut bytes);
-        let back = restore(entry.key(), &bytes, entry.deadline(), 7).unwrap();
+        let back = restore(entry.key(), &bytes, entry.expiry(), 7).unwrap();
         assert_eq!(digest(&back), digest(entry), "{}", entry.type_name());
     }
 
     proptest! {
         #[test]
-        fn the_order_in_which_a_hash_was_made_and_how_it_is_stored_do_not_count(
+        fn hash_digest_ignores_insertion_order_and_encoding(
             fields in btree_map(text(), text(), 1..40),
             others in btree_set(text(), 0..30),
             more in 0..600,
@@ -209,16 +209,16 @@ mod tests {
             let one = hash(fields.iter());
             let others: BTreeSet<Text> =
                 others.into_iter().chain((0..more).map(|number| format!("{number}").into_bytes())).collect();
-            // The set grows beyond the packed size, and shrinks again.
+            // Grow past the packed size, then shrink again.
             let mut other = Hash::new();
             others.iter().for_each(|name| { other.set(name, b""); });
             fields.iter().rev().for_each(|(name, value)| { other.set(name, value); });
             others.iter().filter(|name| !fields.contains_key(*name)).for_each(|name| { other.remove(name); });
-            prop_assert_eq!(of(one), of(other.into()));
+            prop_assert_eq!(digest_of(one), digest_of(other.into()));
         }
 
         #[test]
-        fn the_order_in_which_a_set_was_made_and_how_it_is_stored_do_not_count(
+        fn set_digest_ignores_insertion_order_and_encoding(
             members in btree_set(prop_oneof![text(), any::<i16>().prop_map(|number| number.to_string().into_bytes())], 1..40),
         ) {
             let mut grown = Set::new();
@@ -229,40 +229,40 @@ mod tests {
             if !members.contains(&b"no number"[..]) {
                 grown.remove(b"no number");
             }
-            prop_assert_eq!(of(set(members.iter())), of(grown.into()));
+            prop_assert_eq!(digest_of(set(members.iter())), digest_of(grown.into()));
         }
 
         #[test]
-        fn a_byte_more_or_another_one_shows_in_every_type(
+        fn added_or_changed_byte_changes_digest_for_every_type(
             mut texts in vec(text(), 2..10), other in text(), at: Index, change in 1_u8..,
         ) {
             let whole = |texts: &[Text]| {
                 let [key, value, ..] = texts else { unreachable!() };
                 let mut list = List::new();
-                texts.iter().for_each(|text| list.push(End::Right, text));
+                texts.iter().for_each(|text| list.push(ListEnd::Right, text));
                 let mut sorted = SortedSet::new();
                 texts.iter().for_each(|text| { sorted.insert(text, 1.5); });
                 let mut stream = Stream::new();
                 (1..).zip(texts).for_each(|(ms, text)| { stream.append(StreamId::new(ms, 1), [(&key[..], &text[..])].into_iter()); });
                 let entries = [
-                    Entry::string(key, value, NEVER, 3),
-                    Entry::string(key, value, 9, 3),
-                    Entry::object(b"key", hash(texts.iter().map(|text| (text, value))), 9, 3),
-                    Entry::object(b"key", set(texts.iter()), 9, 3),
-                    Entry::object(b"key", list.into(), 9, 3),
-                    Entry::object(b"key", sorted.into(), 9, 3),
-                    Entry::object(b"key", stream.into(), 9, 3),
+                    KeyEntry::string(key, value, NEVER, 3),
+                    KeyEntry::string(key, value, 9, 3),
+                    KeyEntry::object(b"key", hash(texts.iter().map(|text| (text, value))), 9, 3),
+                    KeyEntry::object(b"key", set(texts.iter()), 9, 3),
+                    KeyEntry::object(b"key", list.into(), 9, 3),
+                    KeyEntry::object(b"key", sorted.into(), 9, 3),
+                    KeyEntry::object(b"key", stream.into(), 9, 3),
                 ];
-                entries.iter().for_each(comes_back);
+                entries.iter().for_each(assert_round_trips);
                 entries.each_ref().map(digest)
             };
             let before = whole(&texts);
             prop_assert_eq!(before[0] == before[1], false, "a deadline shows");
-            // A number makes all strings different, because a set cannot hold one twice.
+            // Number the strings to make them unique, since a set cannot hold duplicates.
             texts.iter_mut().zip(0_u8..).for_each(|(text, number)| text.insert(0, number));
             let before = whole(&texts);
             let place = at.index(texts[0].len());
-            // The first byte keeps them different.
+            // The first byte keeps them unique.
             if place > 0 { texts[0][place] ^= change } else { texts[0].push(change) }
             let after = whole(&texts);
             for (before, after) in before.iter().zip(after) {
@@ -275,16 +275,16 @@ mod tests {
     }
 
     #[test]
-    fn deadlines_show_and_access_clocks_do_not() {
-        let entry = |deadline, clock| digest(&Entry::string(b"k", b"v", deadline, clock));
+    fn digest_covers_expiry_but_not_access_clock() {
+        let entry = |deadline, clock| digest(&KeyEntry::string(b"k", b"v", deadline, clock));
         assert_eq!(entry(NEVER, 1), entry(NEVER, 2));
         assert_ne!(entry(NEVER, 1), entry(5, 1));
         assert_ne!(entry(6, 1), entry(5, 1));
         let [never, early, late] = [NEVER, 5, 6].map(|deadline| {
             let mut hash = Hash::new();
             hash.set(b"f", b"v");
-            hash.set_deadline(b"f", deadline);
-            of(hash.into())
+            hash.set_expiry(b"f", deadline);
+            digest_of(hash.into())
         });
         assert!(never != early && early != late);
     }

@@ -1,34 +1,34 @@
-//! One key with its value, deadline and access clock.
+//! A key with its value, expiry and access clock.
 //!
-//! A string key is one allocation: a header of four bytes, an optional deadline, the length of the key, the
-//! key and the value. With the pointer in the slot table this is 21 bytes beside the data, so a key takes no
-//! more memory than in Redis.
+//! A string key is a single allocation: a four-byte header, an optional expiry, the key length, the key and
+//! the value. Including the slot table pointer, the overhead is 21 bytes, so a key uses no more memory than
+//! in Redis.
 
 use std::borrow::Cow;
 
 use prefetch_index::prefetch_index;
 
 use super::compression;
-use super::value::heap::allocated;
+use super::value::heap::allocation_size;
 use super::value::{Collection, Hash, Value};
 
-/// The deadline of a key that has none, Unix milliseconds.
+/// Sentinel for "no expiry", in Unix milliseconds.
 pub const NEVER: u64 = u64::MAX;
 
-/// Size of a cache line of the processor, bytes.
+/// CPU cache line size in bytes.
 const CACHE_LINE_BYTES: usize = 64;
 
-/// Deadline for a key that is set.
+/// The expiry to apply when setting a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Deadline {
-    /// The deadline that the key had before.
+pub enum KeyExpiry {
+    /// Keep the existing expiry.
     Keep,
-    /// This Unix millisecond, or [`NEVER`].
+    /// A time in Unix milliseconds, or [`NEVER`].
     At(u64),
 }
 
 /// A key with its value.
-pub enum Entry {
+pub enum KeyEntry {
     /// A string.
     Str(StrEntry),
     /// Any other type.
@@ -39,8 +39,8 @@ pub enum Entry {
 pub struct Object {
     key: Box<[u8]>,
     deadline: u64,
-    /// The access clock, in the lowest [`CLOCK_BITS`]. Above it is the memory as last measured, bytes. The
-    /// sum of the partition contains this number.
+    /// The low [`CLOCK_BITS`] hold the access clock. The rest hold the last measured size in bytes, which is
+    /// included in the partition total.
     clock_and_memory: u64,
     /// The value.
     pub value: Value,
@@ -50,32 +50,32 @@ const CLOCK_BITS: u32 = 24;
 const CLOCK_MASK: u64 = (1 << CLOCK_BITS) - 1;
 const _: () = assert!(size_of::<Object>() <= 80, "the next size class costs each key 16 bytes more");
 
-impl Entry {
+impl KeyEntry {
     /// Creates a string key.
     #[inline]
-    pub fn string(key: &[u8], value: &[u8], deadline: u64, clock: u32) -> Entry {
-        Entry::Str(StrEntry::new(key, value, deadline, clock))
+    pub fn string(key: &[u8], value: &[u8], deadline: u64, clock: u32) -> KeyEntry {
+        KeyEntry::Str(StrEntry::new(key, value, deadline, clock))
     }
 
-    /// Creates the entry for a free position in a table. It takes no memory.
-    pub(super) fn vacant() -> Entry {
-        Entry::Str(StrEntry(Box::default()))
+    /// Creates a placeholder for a free table position. Does not allocate.
+    pub(super) fn vacant() -> KeyEntry {
+        KeyEntry::Str(StrEntry(Box::default()))
     }
 
-    /// Creates a key of another type.
-    pub fn object(key: &[u8], value: Value, deadline: u64, clock: u32) -> Entry {
+    /// Creates a non-string key.
+    pub fn object(key: &[u8], value: Value, deadline: u64, clock: u32) -> KeyEntry {
         let clock_and_memory = u64::from(clock) & CLOCK_MASK;
         let mut object = Box::new(Object { key: key.into(), deadline, clock_and_memory, value });
         object.measure();
-        Entry::Object(object)
+        KeyEntry::Object(object)
     }
 
-    /// Its key.
+    /// Returns the key.
     #[inline]
     pub fn key(&self) -> &[u8] {
         match self {
-            Entry::Str(entry) => entry.key(),
-            Entry::Object(object) => &object.key,
+            KeyEntry::Str(entry) => entry.key(),
+            KeyEntry::Object(object) => &object.key,
         }
     }
 
@@ -83,32 +83,32 @@ impl Entry {
     #[inline]
     pub(super) fn prefetch(&self) {
         match self {
-            Entry::Str(entry) => {
+            KeyEntry::Str(entry) => {
                 prefetch_index(&entry.0, 0);
                 prefetch_index(&entry.0, CACHE_LINE_BYTES);
             }
-            Entry::Object(object) => prefetch_index(std::slice::from_ref(&**object), 0),
+            KeyEntry::Object(object) => prefetch_index(std::slice::from_ref(&**object), 0),
         }
     }
 
-    /// Returns the deadline, Unix milliseconds, or [`NEVER`].
+    /// Returns the expiry in Unix milliseconds, or [`NEVER`].
     #[inline]
-    pub fn deadline(&self) -> u64 {
+    pub fn expiry(&self) -> u64 {
         match self {
-            Entry::Str(entry) => entry.deadline(),
-            Entry::Object(object) => object.deadline,
+            KeyEntry::Str(entry) => entry.expiry(),
+            KeyEntry::Object(object) => object.deadline,
         }
     }
 
-    /// Returns true if the key exists at this moment, Unix milliseconds. A hash ends with its last field.
+    /// Returns true if the key is live at `now_ms` (Unix milliseconds). A hash expires with its last field.
     pub fn is_alive(&self, now_ms: u64) -> bool {
-        self.deadline() >= now_ms && self.as_hash().is_none_or(|hash| hash.latest_deadline() >= now_ms)
+        self.expiry() >= now_ms && self.as_hash().is_none_or(|hash| hash.latest_expiry() >= now_ms)
     }
 
-    /// Returns true if it is a hash with a field whose deadline is before `now_ms`.
+    /// Returns true if this is a hash with a field that expired before `now_ms`.
     #[inline]
-    pub fn has_overdue_fields(&self, now_ms: u64) -> bool {
-        self.as_hash().is_some_and(|hash| hash.earliest_deadline() < now_ms)
+    pub fn has_expired_fields(&self, now_ms: u64) -> bool {
+        self.as_hash().is_some_and(|hash| hash.earliest_expiry() < now_ms)
     }
 
     /// Returns the value if it is a hash.
@@ -117,29 +117,29 @@ impl Entry {
         self.as_object().and_then(Hash::of)
     }
 
-    /// Returns the value, for changes, if it is a hash.
+    /// Mutably borrows the value if it is a hash.
     #[inline]
     pub fn as_hash_mut(&mut self) -> Option<&mut Hash> {
-        if let Entry::Object(object) = self { Hash::of_mut(&mut object.value) } else { None }
+        if let KeyEntry::Object(object) = self { Hash::of_mut(&mut object.value) } else { None }
     }
 
-    /// Sets the deadline; [`NEVER`] removes it.
-    pub fn set_deadline(&mut self, deadline: u64) {
+    /// Sets the expiry; [`NEVER`] clears it.
+    pub fn set_expiry(&mut self, deadline: u64) {
         match self {
-            Entry::Str(entry) if (entry.deadline() == NEVER) == (deadline == NEVER) => {
-                entry.put_deadline(deadline)
+            KeyEntry::Str(entry) if (entry.expiry() == NEVER) == (deadline == NEVER) => {
+                entry.overwrite_expiry(deadline)
             }
-            Entry::Str(entry) => *entry = entry.with(entry.key(), deadline),
-            Entry::Object(object) => object.deadline = deadline,
+            KeyEntry::Str(entry) => *entry = entry.with_key_and_expiry(entry.key(), deadline),
+            KeyEntry::Object(object) => object.deadline = deadline,
         }
     }
 
-    /// Returns the access clock: 24 bits, for eviction.
+    /// Returns the 24-bit access clock used for eviction.
     #[inline]
     pub fn clock(&self) -> u32 {
         match self {
-            Entry::Str(entry) => entry.clock(),
-            Entry::Object(object) => (object.clock_and_memory & CLOCK_MASK) as u32,
+            KeyEntry::Str(entry) => entry.clock(),
+            KeyEntry::Object(object) => (object.clock_and_memory & CLOCK_MASK) as u32,
         }
     }
 
@@ -147,8 +147,8 @@ impl Entry {
     #[inline]
     pub fn set_clock(&mut self, clock: u32) {
         match self {
-            Entry::Str(entry) => entry.set_clock(clock),
-            Entry::Object(object) => {
+            KeyEntry::Str(entry) => entry.set_clock(clock),
+            KeyEntry::Object(object) => {
                 object.clock_and_memory =
                     object.clock_and_memory & !CLOCK_MASK | u64::from(clock) & CLOCK_MASK
             }
@@ -159,20 +159,21 @@ impl Entry {
     #[inline]
     pub fn as_string(&self) -> Option<Cow<'_, [u8]>> {
         match self {
-            Entry::Str(entry) => Some(entry.value()),
-            Entry::Object(_) => None,
+            KeyEntry::Str(entry) => Some(entry.value()),
+            KeyEntry::Object(_) => None,
         }
     }
 
-    /// Compresses a string of at least this length, if that pays. One that is changed in place stays plain.
+    /// Compresses a string of at least `from_bytes`, if worthwhile. Strings edited in place stay
+    /// uncompressed.
     #[inline]
     pub fn compress(&mut self, from_bytes: usize) {
-        if let Entry::Str(entry) = self
+        if let KeyEntry::Str(entry) = self
             && entry.0[0] & (EDITED | COMPRESSED) == 0
-            && entry.stored().len() >= from_bytes
-            && let Some(compressed) = compression::compress(entry.stored())
+            && entry.raw_value().len() >= from_bytes
+            && let Some(compressed) = compression::compress(entry.raw_value())
         {
-            entry.replace(&compressed, entry.deadline());
+            entry.replace(&compressed, entry.expiry());
             entry.0[0] |= COMPRESSED;
         }
     }
@@ -180,33 +181,32 @@ impl Entry {
     /// Returns the value if it is not a string.
     pub fn as_object(&self) -> Option<&Value> {
         match self {
-            Entry::Str(_) => None,
-            Entry::Object(object) => Some(&object.value),
+            KeyEntry::Str(_) => None,
+            KeyEntry::Object(object) => Some(&object.value),
         }
     }
 
-    /// Returns the name of the type for the command TYPE.
+    /// Returns the type name reported by TYPE.
     pub fn type_name(&self) -> &'static str {
         match self {
-            Entry::Str(_) => "string",
-            Entry::Object(object) => object.value.type_name(),
+            KeyEntry::Str(_) => "string",
+            KeyEntry::Object(object) => object.value.type_name(),
         }
     }
 
-    /// Returns the memory of the entry as last measured, bytes. The memory of the slot table is not part of
-    /// it.
+    /// Returns the entry's last measured size in bytes, excluding the slot table.
     #[inline]
     pub fn memory(&self) -> usize {
         match self {
-            Entry::Str(entry) => allocated(entry.0.len()),
-            Entry::Object(object) => (object.clock_and_memory >> CLOCK_BITS) as usize,
+            KeyEntry::Str(entry) => allocation_size(entry.0.len()),
+            KeyEntry::Object(object) => (object.clock_and_memory >> CLOCK_BITS) as usize,
         }
     }
 
-    /// Measures an object again after a change. Returns the bytes before and after.
+    /// Remeasures an object after a change. Returns the old and new sizes in bytes.
     pub fn remeasure(&mut self) -> (usize, usize) {
         let before = self.memory();
-        if let Entry::Object(object) = self {
+        if let KeyEntry::Object(object) = self {
             object.measure();
         }
         (before, self.memory())
@@ -214,25 +214,25 @@ impl Entry {
 }
 
 impl Object {
-    /// Returns the object with another key.
-    pub fn renamed(mut self: Box<Object>, key: &[u8]) -> Entry {
+    /// Returns the object under a new key.
+    pub fn with_key(mut self: Box<Object>, key: &[u8]) -> KeyEntry {
         self.key = key.into();
         self.measure();
-        Entry::Object(self)
+        KeyEntry::Object(self)
     }
 
     fn measure(&mut self) {
-        let bytes = allocated(size_of::<Object>()) + allocated(self.key.len()) + self.value.memory_bytes();
+        let bytes = allocation_size(size_of::<Object>()) + allocation_size(self.key.len()) + self.value.memory_bytes();
         self.clock_and_memory = (bytes as u64) << CLOCK_BITS | self.clock_and_memory & CLOCK_MASK;
     }
 }
 
-/// A string key as one allocation.
+/// A string key stored in a single allocation.
 ///
-/// Byte 0 holds the flags, bytes 1 to 3 the access clock. These follow:
+/// Byte 0 holds the flags and bytes 1 to 3 the access clock, followed by:
 ///
-/// - the deadline, 8 bytes, if [`HAS_DEADLINE`] is set
-/// - the length of the key, 1 byte, or 4 if [`LONG_KEY`] is set
+/// - the expiry (8 bytes), if [`HAS_DEADLINE`] is set
+/// - the key length (1 byte, or 4 if [`LONG_KEY`] is set)
 /// - the key
 /// - the value, compressed if [`COMPRESSED`] is set
 ///
@@ -241,13 +241,13 @@ pub struct StrEntry(Box<[u8]>);
 
 const HAS_DEADLINE: u8 = 1;
 const LONG_KEY: u8 = 2;
-/// The value was changed in place, as by APPEND. OBJECT ENCODING then calls it `raw`, whatever its length.
+/// The value was edited in place, e.g. by APPEND. OBJECT ENCODING then reports `raw` regardless of length.
 const EDITED: u8 = 4;
 const COMPRESSED: u8 = 8;
 const HEADER_BYTES: usize = 4;
 
 impl StrEntry {
-    /// Creates a string key. A key may have up to 4 GiB, and a bulk string has at most 512 MiB.
+    /// Creates a string key. Keys can be up to 4 GiB, while bulk strings are limited to 512 MiB.
     pub fn new(key: &[u8], value: &[u8], deadline: u64, clock: u32) -> StrEntry {
         let mut flags = 0;
         let mut len = HEADER_BYTES + 1 + key.len() + value.len();
@@ -272,15 +272,15 @@ impl StrEntry {
         StrEntry(bytes.into_boxed_slice())
     }
 
-    /// Returns the entry with another key and deadline.
-    pub fn with(&self, key: &[u8], deadline: u64) -> StrEntry {
-        let mut entry = StrEntry::new(key, self.stored(), deadline, self.clock());
+    /// Returns a copy with a different key and expiry.
+    pub fn with_key_and_expiry(&self, key: &[u8], deadline: u64) -> StrEntry {
+        let mut entry = StrEntry::new(key, self.raw_value(), deadline, self.clock());
         entry.0[0] |= self.0[0] & (EDITED | COMPRESSED);
         entry
     }
 
     /// Records that the value was changed in place.
-    pub fn edited(&mut self) {
+    pub fn mark_edited(&mut self) {
         self.decompress();
         self.0[0] |= EDITED;
     }
@@ -302,38 +302,38 @@ impl StrEntry {
         }
     }
 
-    /// Its key.
+    /// Returns the key.
     #[inline]
     pub fn key(&self) -> &[u8] {
         let (start, end) = self.key_at();
         &self.0[start..end]
     }
 
-    /// Its value.
+    /// Returns the value.
     #[inline]
     pub fn value(&self) -> Cow<'_, [u8]> {
         if !self.is_compressed() {
-            return Cow::Borrowed(self.stored());
+            return Cow::Borrowed(self.raw_value());
         }
         let mut plain = Vec::new();
-        compression::decompress(self.stored(), &mut plain);
+        compression::decompress(self.raw_value(), &mut plain);
         Cow::Owned(plain)
     }
 
-    /// Its value. A compressed one is decompressed into `buffer`.
+    /// Returns the value, decompressing into `buffer` if needed.
     #[inline]
     pub fn value_in<'v>(&'v self, buffer: &'v mut Vec<u8>) -> &'v [u8] {
         if !self.is_compressed() {
-            return self.stored();
+            return self.raw_value();
         }
-        compression::decompress(self.stored(), buffer);
+        compression::decompress(self.raw_value(), buffer);
         buffer
     }
 
-    /// Length of its value, bytes.
+    /// Value length in bytes.
     #[inline]
     pub fn value_len(&self) -> usize {
-        if self.is_compressed() { compression::plain_len(self.stored()) } else { self.stored().len() }
+        if self.is_compressed() { compression::uncompressed_len(self.raw_value()) } else { self.raw_value().len() }
     }
 
     #[inline]
@@ -341,21 +341,21 @@ impl StrEntry {
         self.0[0] & COMPRESSED != 0
     }
 
-    /// The value as it is in memory.
+    /// The value as stored in memory.
     #[inline]
-    fn stored(&self) -> &[u8] {
+    fn raw_value(&self) -> &[u8] {
         &self.0[self.key_at().1..]
     }
 
-    /// Stores the value plain, for changes in place.
+    /// Decompresses the value for in-place editing.
     #[inline]
     fn decompress(&mut self) {
         if self.is_compressed() {
-            *self = StrEntry::new(self.key(), &self.value(), self.deadline(), self.clock());
+            *self = StrEntry::new(self.key(), &self.value(), self.expiry(), self.clock());
         }
     }
 
-    /// The value, for changes in place.
+    /// Mutably borrows the value.
     #[inline]
     pub fn value_mut(&mut self) -> &mut [u8] {
         self.decompress();
@@ -363,8 +363,7 @@ impl StrEntry {
         &mut self.0[end..]
     }
 
-    /// Changes the length of the value. The end is cut, or zero bytes are added. The entry may move in
-    /// memory.
+    /// Resizes the value by truncating or zero-padding it. The entry may be reallocated.
     pub fn resize(&mut self, len: usize) {
         self.decompress();
         let end = self.key_at().1 + len;
@@ -376,9 +375,9 @@ impl StrEntry {
         self.0 = bytes.into_boxed_slice();
     }
 
-    /// Returns the deadline, Unix milliseconds, or [`NEVER`].
+    /// Returns the expiry in Unix milliseconds, or [`NEVER`].
     #[inline]
-    pub fn deadline(&self) -> u64 {
+    pub fn expiry(&self) -> u64 {
         if self.0[0] & HAS_DEADLINE == 0 {
             return NEVER;
         }
@@ -387,8 +386,8 @@ impl StrEntry {
         u64::from_le_bytes(bytes)
     }
 
-    /// Overwrites the deadline, if the entry has one.
-    fn put_deadline(&mut self, deadline: u64) {
+    /// Overwrites the expiry, if the entry has one.
+    fn overwrite_expiry(&mut self, deadline: u64) {
         if self.0[0] & HAS_DEADLINE != 0 {
             self.0[HEADER_BYTES..HEADER_BYTES + 8].copy_from_slice(&deadline.to_le_bytes());
         }
@@ -404,10 +403,10 @@ impl StrEntry {
         self.0[1..HEADER_BYTES].copy_from_slice(&clock.to_le_bytes()[..3]);
     }
 
-    /// Replaces value and deadline, in place if their sizes stay the same.
+    /// Replaces the value and expiry, in place if their sizes are unchanged.
     pub fn replace(&mut self, value: &[u8], deadline: u64) {
-        if (self.deadline() == NEVER) == (deadline == NEVER) && self.stored().len() == value.len() {
-            self.put_deadline(deadline);
+        if (self.expiry() == NEVER) == (deadline == NEVER) && self.raw_value().len() == value.len() {
+            self.overwrite_expiry(deadline);
             self.0[0] &= !(EDITED | COMPRESSED);
             self.value_mut().copy_from_slice(value);
         } else {
@@ -421,14 +420,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_string_keeps_key_value_deadline_and_clock() {
+    fn string_entry_preserves_key_value_expiry_and_clock() {
         for key in [vec![], b"k".to_vec(), vec![b'x'; 255], vec![b'x'; 256], vec![7; 70_000]] {
             for deadline in [NEVER, 0, 1_700_000_000_000] {
                 let mut entry = StrEntry::new(&key, b"value", deadline, 0xABCDEF);
                 assert_eq!((entry.key(), &*entry.value()), (&key[..], &b"value"[..]));
-                assert_eq!((entry.deadline(), entry.clock()), (deadline, 0xABCDEF));
+                assert_eq!((entry.expiry(), entry.clock()), (deadline, 0xABCDEF));
                 entry.replace(b"other", 5);
-                assert_eq!((entry.key(), &*entry.value(), entry.deadline()), (&key[..], &b"other"[..], 5));
+                assert_eq!((entry.key(), &*entry.value(), entry.expiry()), (&key[..], &b"other"[..], 5));
                 entry.resize(7);
                 assert_eq!(&*entry.value(), b"other\0\0");
                 entry.resize(1);
@@ -438,9 +437,9 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_is_two_words_in_the_table() {
-        assert_eq!(size_of::<Entry>(), 16);
-        let entry = Entry::string(&[b'k'; 16], &[b'v'; 100], NEVER, 0);
+    fn entry_size_is_two_words() {
+        assert_eq!(size_of::<KeyEntry>(), 16);
+        let entry = KeyEntry::string(&[b'k'; 16], &[b'v'; 100], NEVER, 0);
         assert_eq!(entry.memory(), 128);
     }
 }

@@ -1,26 +1,25 @@
-//! The hashes of a partition that have fields with deadlines, ordered by the time at which they need a visit.
+//! A partition's hashes with expiring fields, ordered by when they are next due.
 //!
-//! Each such hash has exactly one item here, and remembers its time ([`Hash::scheduled`]). So nothing stale
-//! stays behind, however often the deadlines change.
+//! Each such hash has exactly one item here and stores its time ([`Hash::scheduled_at`]), so no stale items
+//! accumulate, however often expiries change.
 
 use std::collections::BTreeSet;
 
 use shared::slot::Slot;
 
 use super::KeyHasher;
-use super::entry::{Entry, NEVER};
+use super::entry::{KeyEntry, NEVER};
 #[cfg(doc)]
 use super::value::Hash;
 
-/// Times in Unix milliseconds, each with the slot and the hash of a key.
+/// Due times in Unix milliseconds, each with a slot and key hash.
 #[derive(Default)]
 pub(super) struct ExpiringHashes(BTreeSet<(u64, Slot, u64)>);
 
 impl ExpiringHashes {
-    /// Schedules an entry for its earliest field, if it has fields with deadlines. The time is at least
-    /// `not_before`.
+    /// Schedules an entry for its earliest field expiry, if any, but no earlier than `not_before`.
     #[inline]
-    pub(super) fn schedule(&mut self, slot: Slot, entry: &mut Entry, hasher: KeyHasher, not_before: u64) {
+    pub(super) fn schedule(&mut self, slot: Slot, entry: &mut KeyEntry, hasher: KeyHasher, not_before: u64) {
         let Some((old, new)) = entry.as_hash_mut().and_then(|hash| hash.reschedule(not_before)) else {
             return;
         };
@@ -31,15 +30,15 @@ impl ExpiringHashes {
         }
     }
 
-    /// Forgets an entry that leaves the partition.
+    /// Unschedules an entry that is leaving the partition.
     #[inline]
-    pub(super) fn forget(&mut self, slot: Slot, entry: &Entry, hasher: KeyHasher) {
-        if let Some(time) = entry.as_hash().map(|hash| hash.scheduled()).filter(|time| *time != NEVER) {
+    pub(super) fn unschedule(&mut self, slot: Slot, entry: &KeyEntry, hasher: KeyHasher) {
+        if let Some(time) = entry.as_hash().map(|hash| hash.scheduled_at()).filter(|time| *time != NEVER) {
             self.0.remove(&(time, slot, hasher.hash(entry.key())));
         }
     }
 
-    /// Takes out the first key whose time is before `now_ms`. The caller must schedule or remove it.
+    /// Pops the first key due before `now_ms`. The caller must reschedule or remove it.
     pub(super) fn pop_due(&mut self, now_ms: u64) -> Option<(Slot, u64)> {
         self.0.first().filter(|(time, ..)| *time < now_ms)?;
         self.0.pop_first().map(|(_, slot, hash)| (slot, hash))

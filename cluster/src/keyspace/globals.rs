@@ -1,8 +1,8 @@
-//! Globals: small values of a shard that belong to no slot, such as its users.
+//! Globals: small per-shard values that belong to no slot, such as users.
 //!
-//! They are stored and replicated with slot 0, whichever node owns that slot: a change is an effect in its
-//! log, and all globals together are one entry of its base. They are no keys. So FLUSHALL leaves them, and
-//! they stay when the slot moves.
+//! They are stored and replicated with slot 0, whichever node owns it: each change is an effect in its log,
+//! and all globals form one entry in its base. They are not keys, so they survive FLUSHALL and stay behind
+//! when the slot moves.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,37 +12,37 @@ use shared::resp::write;
 use shared::slot::Slot;
 
 use super::digest::digest;
-use super::entry::{Entry, NEVER};
+use super::entry::{KeyEntry, NEVER};
 use super::value::codec::{bytes_at, put_bytes};
 
-/// Largest size of a global, bytes. Each change logs the whole value.
+/// Maximum size of a global in bytes. Each change logs the entire value.
 pub const GLOBAL_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// The beginning of the effect `SETGLOBAL name value`. No command has this name.
+/// Prefix of the `SETGLOBAL name value` effect. No command has this name.
 const EFFECT: &[u8] = b"*3\r\n$9\r\nSETGLOBAL\r\n";
 
-/// The beginning of the entry in a base. The entry of a key cannot begin so, because no key is that long.
+/// Prefix of the globals entry in a base. It cannot start a key entry, because no key is that long.
 const ENTRY: [u8; 12] = [0xff; 12];
 
 /// The name of a global.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Global {
-    /// The users that ACL commands have changed.
+    /// Users modified by ACL commands.
     Users,
-    /// The source texts of all libraries of functions, each as a RESP bulk string.
+    /// The source of each function library, as RESP bulk strings.
     Functions,
 }
 
 impl Global {
     const ALL: [Global; 2] = [Global::Users, Global::Functions];
 
-    /// Returns the slot in whose log globals are stored.
+    /// Returns the slot whose log stores the globals.
     pub fn slot() -> Slot {
-        Slot::around(0)
+        Slot::wrapping(0)
     }
 
-    /// Returns the global with this name in the log.
-    pub fn named(name: &[u8]) -> Option<Global> {
+    /// Looks up a global by its logged name.
+    pub fn from_name(name: &[u8]) -> Option<Global> {
         Global::ALL.into_iter().find(|global| global.name() == name)
     }
 
@@ -53,7 +53,7 @@ impl Global {
         }
     }
 
-    /// Returns the effect that gives it a value. The effect must be logged on its own.
+    /// Returns the effect that sets this global. It must be logged on its own.
     pub fn effect(self, value: &[u8]) -> Vec<u8> {
         let mut effect = EFFECT.to_vec();
         write::bulk(&mut effect, self.name());
@@ -62,33 +62,33 @@ impl Global {
     }
 }
 
-/// Returns true if an effect of the log changes a global.
+/// Returns true if a logged effect changes a global.
 pub fn is_effect(effect: &[u8]) -> bool {
     effect.starts_with(EFFECT)
 }
 
-/// Returns true if an entry of a base holds the globals.
+/// Returns true if a base entry holds the globals.
 pub fn is_entry(entry: &[u8]) -> bool {
     entry.starts_with(&ENTRY)
 }
 
-/// The globals of a node.
+/// A node's globals.
 #[derive(Default)]
 pub struct Globals {
     values: RwLock<[Arc<[u8]>; Global::ALL.len()]>,
     versions: [AtomicU64; Global::ALL.len()],
-    /// Held while a change is made and logged. It is taken after the locks of partitions.
+    /// Held while a change is applied and logged. Acquired after partition locks.
     changing: Mutex<()>,
 }
 
 impl Globals {
-    /// Returns a value. It is empty if there is none.
+    /// Returns a value, which is empty if unset.
     pub fn get(&self, global: Global) -> Arc<[u8]> {
         Arc::clone(&self.values.read()[global as usize])
     }
 
-    /// Returns a number that grows with each change of a value, from 0. A value that is read afterwards is at
-    /// least that new.
+    /// Returns a value's version, which starts at 0 and increases on each change. Later reads are at least
+    /// that recent.
     #[inline]
     pub fn version(&self, global: Global) -> u64 {
         self.versions[global as usize].load(Ordering::Acquire)
@@ -103,23 +103,23 @@ impl Globals {
         }
     }
 
-    /// Removes all values, without logging that.
+    /// Removes all values without logging.
     pub(crate) fn clear(&self) {
         Global::ALL.into_iter().for_each(|global| self.set(global, b""));
     }
 
-    /// Keeps other changes out. No partition may be locked while the guard lives.
+    /// Blocks other changes. Do not lock a partition while holding the guard.
     pub(crate) fn lock(&self) -> MutexGuard<'_, ()> {
         self.changing.lock()
     }
 
-    /// Does the same if they are stored with this slot, so that they fit a cut of its log.
-    pub(crate) fn lock_with(&self, slot: Slot) -> Option<MutexGuard<'_, ()>> {
+    /// Same, if the globals are stored with this slot, to keep them consistent with a cut of its log.
+    pub(crate) fn lock_for_slot(&self, slot: Slot) -> Option<MutexGuard<'_, ()>> {
         (slot == Global::slot()).then(|| self.lock())
     }
 
-    /// Returns their entry for the base of a slot, if they are stored with it and one has a value. It is the
-    /// first entry of the slot.
+    /// Returns the globals entry for a slot's base, if they are stored with that slot and any is set. It is
+    /// the slot's first entry.
     pub(crate) fn entry(&self, slot: Slot) -> Option<Vec<u8>> {
         if slot != Global::slot() {
             return None;
@@ -136,19 +136,19 @@ impl Globals {
 
     /// Returns the digest of [`Globals::entry`].
     pub(crate) fn digest(&self, slot: Slot) -> Option<u64> {
-        self.entry(slot).map(|entry| digest(&Entry::string(b"", &entry, NEVER, 0)))
+        self.entry(slot).map(|entry| digest(&KeyEntry::string(b"", &entry, NEVER, 0)))
     }
 
-    /// Replaces all values by those of an entry.
+    /// Replaces all values with those in an entry.
     ///
     /// # Errors
     ///
-    /// The entry is cut short, or names an unknown global. Nothing changes then.
+    /// The entry is truncated or names an unknown global. Nothing is changed.
     pub(crate) fn restore(&self, entry: &[u8]) -> Result<(), String> {
         let (mut values, mut at) = ([&b""[..]; Global::ALL.len()], ENTRY.len());
         while at < entry.len() {
-            let global = bytes_at(entry, &mut at).and_then(Global::named).ok_or("a global is unknown")?;
-            values[global as usize] = bytes_at(entry, &mut at).ok_or("a global is cut short")?;
+            let global = bytes_at(entry, &mut at).and_then(Global::from_name).ok_or("unknown global record")?;
+            values[global as usize] = bytes_at(entry, &mut at).ok_or("truncated global record")?;
         }
         Global::ALL.into_iter().zip(values).for_each(|(global, value)| self.set(global, value));
         Ok(())

@@ -1,9 +1,9 @@
-//! The locks of one command or transaction.
+//! Locks held by a command or transaction.
 
 use parking_lot::{RwLockReadGuard, RwLockWriteGuard};
 use shared::limits::PARTITIONS;
 
-use super::{Keyspace, Locked, Partition};
+use super::{Keyspace, PartitionGuard, Partition};
 
 /// Partitions that a handler may use, by index.
 pub trait Partitions {
@@ -11,20 +11,19 @@ pub trait Partitions {
     fn partition(&mut self, index: usize) -> &mut Partition;
 }
 
-/// Locked partitions. Several are locked in ascending order, except by a script, which names its keys while
-/// it runs. To rule out a deadlock, nobody else holds several then.
+/// Locked partitions. They are locked in ascending order, except by scripts, whose keys are only known at run
+/// time. To prevent deadlock, nothing else holds multiple locks while a script does.
 pub enum PartitionLocks<'k> {
     /// One partition. No command in a cluster needs more.
-    One(Locked<'k>),
-    /// Several partitions, ascending. Only a node without cluster mode needs them, for commands on several
-    /// slots.
-    Several(Vec<(usize, Locked<'k>)>, RwLockReadGuard<'k, ()>),
+    One(PartitionGuard<'k>),
+    /// Several partitions, in ascending order. Only for multi-slot commands in standalone mode.
+    Several(Vec<(usize, PartitionGuard<'k>)>, RwLockReadGuard<'k, ()>),
     /// All partitions.
-    All(Vec<Locked<'k>>, RwLockReadGuard<'k, ()>),
-    /// The partitions that were used so far, ascending. Each is locked at its first use.
-    Growing(&'k Keyspace, Vec<(usize, Locked<'k>)>, Option<RwLockWriteGuard<'k, ()>>),
-    /// One partition after another. Each is locked only while it is in use.
-    Walking(&'k Keyspace, Option<(usize, Locked<'k>)>),
+    All(Vec<PartitionGuard<'k>>, RwLockReadGuard<'k, ()>),
+    /// The partitions used so far, in ascending order. Each is locked on first use.
+    Growing(&'k Keyspace, Vec<(usize, PartitionGuard<'k>)>, Option<RwLockWriteGuard<'k, ()>>),
+    /// One partition at a time, locked only while in use.
+    Walking(&'k Keyspace, Option<(usize, PartitionGuard<'k>)>),
 }
 
 impl<'k> PartitionLocks<'k> {
@@ -48,8 +47,8 @@ impl<'k> PartitionLocks<'k> {
         PartitionLocks::All((0..PARTITIONS).map(|index| keyspace.lock(index)).collect(), order)
     }
 
-    /// Locks these partitions now, and others when they are used.
-    pub fn growing(keyspace: &'k Keyspace, indices: &[usize]) -> PartitionLocks<'k> {
+    /// Locks these partitions now, and others on first use.
+    pub fn on_demand(keyspace: &'k Keyspace, indices: &[usize]) -> PartitionLocks<'k> {
         let mut locks = PartitionLocks::Growing(keyspace, Vec::new(), None);
         for &index in indices {
             locks.partition(index);
@@ -57,8 +56,8 @@ impl<'k> PartitionLocks<'k> {
         locks
     }
 
-    /// Creates a walk that holds no lock yet.
-    pub fn walking(keyspace: &'k Keyspace) -> PartitionLocks<'k> {
+    /// Locks one partition at a time, starting with none.
+    pub fn one_at_a_time(keyspace: &'k Keyspace) -> PartitionLocks<'k> {
         PartitionLocks::Walking(keyspace, None)
     }
 }
@@ -73,10 +72,10 @@ impl Partitions for PartitionLocks<'_> {
                 &mut locked[position].1
             }
             PartitionLocks::All(locked, _) => &mut locked[index],
-            PartitionLocks::Growing(keyspace, locked, order) => grow(keyspace, locked, order, index),
+            PartitionLocks::Growing(keyspace, locked, order) => get_or_lock(keyspace, locked, order, index),
             PartitionLocks::Walking(keyspace, current) => {
                 if current.as_ref().is_none_or(|(known, _)| *known != index) {
-                    // The old lock is released before the next one is taken, so a walk holds one at a time.
+                    // Release the old lock before taking the next, so that only one is ever held.
                     *current = None;
                 }
                 &mut current.get_or_insert_with(|| (index, keyspace.lock(index))).1
@@ -85,11 +84,11 @@ impl Partitions for PartitionLocks<'_> {
     }
 }
 
-/// Returns a partition, and locks it if that was not done yet.
+/// Returns a partition, locking it if necessary.
 #[inline(never)]
-fn grow<'l, 'k>(
+fn get_or_lock<'l, 'k>(
     keyspace: &'k Keyspace,
-    locked: &'l mut Vec<(usize, Locked<'k>)>,
+    locked: &'l mut Vec<(usize, PartitionGuard<'k>)>,
     order: &mut Option<RwLockWriteGuard<'k, ()>>,
     index: usize,
 ) -> &'l mut Partition {

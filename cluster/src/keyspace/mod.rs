@@ -1,20 +1,20 @@
-//! The data: 16,384 slot tables inside 256 partitions, each partition behind one lock.
+//! The keyspace: 16,384 slot tables in 256 partitions, each with its own lock.
 //!
 //! # Layout
 //!
-//! - [`partition`]: the data behind one lock; [`locks`]: the locks of one command.
-//! - [`slot_table`]: the keys of one slot; [`lines`]: a hash table made of cache lines.
-//! - [`entry`]: one key with its value; [`dump`]: entries as bytes; [`digest`]: digests of them; [`clock`]:
-//!   their access clocks; `compression`: long strings in less memory.
-//! - [`database`]: numbered databases, as prefixes of keys; [`database_sizes`]: their numbers of keys;
-//!   `whole_database`: changes of all their keys.
+//! - [`partition`]: the data behind one lock; [`locks`]: the locks held by a command.
+//! - [`slot_table`]: the keys of one slot; [`cache_line_table`]: a hash table made of cache lines.
+//! - [`entry`]: a key and its value; [`dump`]: serialization; [`digest`]: entry digests; [`clock`]: access
+//!   clocks; `compression`: compression of long strings.
+//! - [`database`]: numbered databases as key prefixes; [`database_sizes`]: their key counts;
+//!   `whole_database`: database-wide operations.
 //! - [`globals`]: values that belong to no slot.
-//! - [`prefetch`]: prefetches memory for look-ups.
-//! - [`value`]: the types of values that are not strings.
-//! - [`wheel`]: deadlines of keys; [`sieve`]: their order for eviction by SIEVE.
-//! - `expiring_hashes`: hashes whose fields have deadlines.
-//! - [`watch`]: keys that transactions watch; [`blocked`]: clients that wait for keys.
-//! - [`tracking`]: keys that clients cache.
+//! - [`prefetch`]: memory prefetching for lookups.
+//! - [`value`]: non-string value types.
+//! - [`wheel`]: key expiry; [`sieve`]: SIEVE eviction order.
+//! - `expiring_hashes`: hashes with expiring fields.
+//! - [`watch`]: keys watched by transactions; [`blocked`]: clients blocked on keys.
+//! - [`tracking`]: keys cached by clients.
 
 pub mod blocked;
 pub mod clock;
@@ -26,7 +26,7 @@ pub mod dump;
 pub mod entry;
 mod expiring_hashes;
 pub mod globals;
-pub mod lines;
+pub mod cache_line_table;
 pub mod locks;
 pub mod partition;
 mod prefetch;
@@ -36,7 +36,7 @@ pub mod tracking;
 pub mod value;
 pub mod watch;
 pub mod wheel;
-mod whole_database;
+mod database_ops;
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hasher};
@@ -73,32 +73,32 @@ impl KeyHasher {
     }
 }
 
-/// A partition with its lock, and the statistics that are readable without it.
+/// A partition, its lock, and its lock-free statistics.
 struct Cell {
     lock: Mutex<Partition>,
     stats: PartitionStats,
 }
 
-/// Number of keys, with short values, up to which look-ups mostly find everything in the processor's cache.
+/// Maximum number of keys with short values for which lookups mostly hit the CPU cache.
 const NEAR_KEYS_MAX: usize = 8_192;
 
-/// All keys of a node.
+/// All keys on a node.
 pub struct Keyspace {
     /// The values that belong to no slot.
     pub globals: globals::Globals,
     cells: Box<[Cell]>,
-    /// Shared by those who lock several partitions in ascending order. A script takes it for itself.
+    /// Held shared when locking several partitions in ascending order, and exclusively by scripts.
     order: RwLock<()>,
     hasher: KeyHasher,
     large: AtomicBool,
     /// The clients that cache keys.
     pub trackers: Trackers,
-    /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys stay until a command meets them.
+    /// True after `DEBUG SET-ACTIVE-EXPIRE 0`: expired keys remain until accessed.
     pub expires_lazily: AtomicBool,
 }
 
 impl Keyspace {
-    /// Creates an empty keyspace. `seed` is for its hashes. Deadlines are searched from `now_ms` on.
+    /// Creates an empty keyspace with hash seed `seed`. Expiry scanning starts at `now_ms`.
     pub fn new(seed: u64, now_ms: u64) -> Keyspace {
         let hasher = KeyHasher::new(seed);
         let cell =
@@ -115,7 +115,7 @@ impl Keyspace {
         }
     }
 
-    /// Returns true if look-ups wait for memory, so that prefetching pays.
+    /// Returns true if lookups stall on memory, making prefetching worthwhile.
     #[inline]
     pub fn is_large(&self) -> bool {
         self.large.load(Ordering::Relaxed)
@@ -129,12 +129,12 @@ impl Keyspace {
     /// Locks the partition with this index (0 to 255). While a thread holds one, it may lock only higher
     /// ones.
     #[inline]
-    pub fn lock(&self, partition: usize) -> Locked<'_> {
+    pub fn lock(&self, partition: usize) -> PartitionGuard<'_> {
         let cell = &self.cells[partition];
-        Locked { guard: cell.lock.lock(), stats: &cell.stats }
+        PartitionGuard { guard: cell.lock.lock(), stats: &cell.stats }
     }
 
-    /// Builds or drops the queue of SIEVE in a partition. Returns true if it was built now.
+    /// Builds or drops a partition's SIEVE queue. Returns true if this call built it.
     pub fn use_sieve(&self, partition: usize, is_used: bool) -> bool {
         let mut locked = self.lock(partition);
         let built = locked.use_sieve(is_used);
@@ -142,12 +142,12 @@ impl Keyspace {
         built
     }
 
-    /// Returns the hasher of its keys.
+    /// Returns the key hasher.
     pub fn hasher(&self) -> KeyHasher {
         self.hasher
     }
 
-    /// Returns the statistics of each partition, as the last holder of its lock left them.
+    /// Returns each partition's statistics as of its last unlock.
     pub fn stats(&self) -> impl Iterator<Item = &PartitionStats> {
         self.cells.iter().map(|cell| &cell.stats)
     }
@@ -162,7 +162,7 @@ impl Keyspace {
         self.len() == 0
     }
 
-    /// Returns the size of all tables of tracked keys.
+    /// Returns the total size of the tracking tables.
     pub fn tracked(&self) -> TrackedSize {
         let sizes = self.stats().map(PartitionStats::tracked);
         sizes.fold(TrackedSize::default(), |sum, size| TrackedSize {
@@ -171,7 +171,7 @@ impl Keyspace {
         })
     }
 
-    /// Returns the sizes of the databases that have keys. It takes no lock of a partition.
+    /// Returns the sizes of non-empty databases without locking any partition.
     pub fn database_sizes(&self) -> BTreeMap<Database, Size> {
         let mut sums = BTreeMap::<Database, Size>::new();
         for (database, size) in self.stats().flat_map(PartitionStats::database_sizes) {
@@ -182,23 +182,22 @@ impl Keyspace {
         sums
     }
 
-    /// Returns the number of keys of a database in a slot, without those that are being sent to another node.
+    /// Returns the number of a database's keys in a slot, excluding those in transit.
     pub fn count_in_slot(&self, slot: Slot, database: Database) -> usize {
         let partition = self.lock(slot.partition());
-        match partition.len_of(database) {
+        match partition.database_len(database) {
             0 => 0,
             len if len == partition.len() => partition.count_in_slot(slot),
             _ => names_in_slot(&partition, slot, database).count(),
         }
     }
 
-    /// Returns true if keys of a slot are being sent to another node.
+    /// Returns true if a slot has keys in transit to another node.
     pub fn has_keys_in_transit(&self, slot: Slot) -> bool {
-        self.lock(slot.partition()).in_transit.iter().any(|key| Slot::of_key(key) == slot)
+        self.lock(slot.partition()).in_transit.iter().any(|key| Slot::for_key(key) == slot)
     }
 
-    /// Returns the names of up to `limit` keys of a database in a slot, without those that are being sent to
-    /// another node.
+    /// Returns up to `limit` of a database's key names in a slot, excluding those in transit.
     pub fn keys_in_slot(&self, slot: Slot, database: Database, limit: usize) -> Vec<Box<[u8]>> {
         let partition = self.lock(slot.partition());
         names_in_slot(&partition, slot, database).take(limit).map(Box::from).collect()
@@ -216,19 +215,19 @@ fn names_in_slot(partition: &Partition, slot: Slot, database: Database) -> impl 
 }
 
 /// A locked partition. Unlocking publishes its statistics.
-pub struct Locked<'k> {
+pub struct PartitionGuard<'k> {
     guard: MutexGuard<'k, Partition>,
     stats: &'k PartitionStats,
 }
 
-impl Drop for Locked<'_> {
+impl Drop for PartitionGuard<'_> {
     #[inline]
     fn drop(&mut self) {
         self.stats.publish(&mut self.guard);
     }
 }
 
-impl std::ops::Deref for Locked<'_> {
+impl std::ops::Deref for PartitionGuard<'_> {
     type Target = Partition;
 
     #[inline]
@@ -237,7 +236,7 @@ impl std::ops::Deref for Locked<'_> {
     }
 }
 
-impl std::ops::DerefMut for Locked<'_> {
+impl std::ops::DerefMut for PartitionGuard<'_> {
     #[inline]
     fn deref_mut(&mut self) -> &mut Partition {
         &mut self.guard

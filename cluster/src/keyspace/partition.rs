@@ -1,4 +1,4 @@
-//! The data behind one lock: the tables of 64 neighbouring slots and what belongs to them.
+//! The data behind one lock: the tables and related state for 64 adjacent slots.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -10,65 +10,65 @@ use super::KeyHasher;
 use super::blocked::BlockedClients;
 use super::database::Database;
 use super::database_sizes::{self, DatabaseSizes, Size};
-use super::entry::{Deadline, Entry, NEVER};
+use super::entry::{KeyExpiry, KeyEntry, NEVER};
 use super::expiring_hashes::ExpiringHashes;
 use super::sieve::{Sieve, Ticket, UNVISITED};
 use super::slot_table::{EntryPosition, SlotTable};
-use super::tracking::{NO_CLIENT, Tracked, TrackedSize};
-use super::watch::Watched;
-use super::wheel::{ExpiringKey, Wheel};
+use super::tracking::{NO_CLIENT, TrackingTable, TrackedSize};
+use super::watch::WatchedKeys;
+use super::wheel::{ExpiringKey, TimingWheel};
 
-/// Slots in a partition.
+/// Slots per partition.
 const SLOTS_PER_PARTITION: usize = SLOTS / PARTITIONS;
 
-/// The tables of 64 neighbouring slots. Keys change only through its methods, so that its sums stay right.
+/// The tables for 64 adjacent slots. All key changes go through its methods, to keep the totals accurate.
 pub struct Partition {
     tables: Box<[SlotTable]>,
     hasher: KeyHasher,
     keys: usize,
-    /// Memory of all entries, bytes, as in [`Entry::memory`].
+    /// Total entry size in bytes, per [`KeyEntry::memory`].
     memory: usize,
-    /// Number of keys with a deadline.
+    /// Number of keys with an expiry.
     volatile: usize,
     sizes: DatabaseSizes,
-    /// Deadlines of the keys.
-    wheel: Wheel,
-    /// Hashes whose fields have deadlines.
+    /// Key expiry times.
+    wheel: TimingWheel,
+    /// Hashes with expiring fields.
     expiring_hashes: ExpiringHashes,
-    /// Order of the keys, while the policy is `allkeys-sieve`. Each key has at least one ticket.
+    /// Eviction order under `allkeys-sieve`. Each key has at least one ticket.
     sieve: Option<Box<Sieve>>,
-    /// Number of look-ups that found their key.
+    /// Number of lookup hits.
     pub hits: u64,
-    /// Number of look-ups that did not find it.
+    /// Number of lookup misses.
     pub misses: u64,
-    /// Number of keys that were removed because their deadline had passed.
+    /// Number of expired keys removed.
     pub expired: u64,
-    /// Number of fields of hashes that were removed for that reason.
+    /// Number of expired hash fields removed.
     pub expired_fields: u64,
-    /// Keys that transactions watch.
-    pub watched: Watched,
-    /// Keys that clients cache.
-    pub tracked: Tracked,
-    /// Clients that wait for keys.
+    /// Keys watched by transactions.
+    pub watched: WatchedKeys,
+    /// Keys cached by clients.
+    pub tracked: TrackingTable,
+    /// Clients blocked on keys.
     pub blocked: BlockedClients,
-    /// Keys that are being sent to another node. No command may use them until they have arrived there.
+    /// Keys in transit to another node. Commands cannot access them until they arrive.
     pub in_transit: Vec<Box<[u8]>>,
 }
 
-/// Keys of a slot on this node.
+/// The state of a slot's keys on this node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SlotKeys {
-    /// There are none.
+    /// The slot is empty.
     None,
-    /// All keys are being sent to another node. MIGRATE has sent them, and the other node has not yet
-    /// confirmed that they are on its disk.
+    /// All keys are in transit: MIGRATE has sent them, but the target has not confirmed that they are on
+    /// disk.
     InTransit,
-    /// There are keys that are not being sent.
+    /// Some keys are not in transit.
     Present,
 }
 
 impl Partition {
-    /// Creates an empty partition. Deadlines are searched from `now_ms` on.
+    /// Creates an empty partition. Expiry scanning starts at `now_ms`.
     pub fn new(hasher: KeyHasher, now_ms: u64) -> Partition {
         let tables = (0..SLOTS_PER_PARTITION).map(|_| SlotTable::new()).collect();
         Partition {
@@ -78,27 +78,27 @@ impl Partition {
             memory: 0,
             volatile: 0,
             sizes: DatabaseSizes::default(),
-            wheel: Wheel::new(now_ms),
+            wheel: TimingWheel::new(now_ms),
             expiring_hashes: ExpiringHashes::default(),
             sieve: None,
             hits: 0,
             misses: 0,
             expired: 0,
             expired_fields: 0,
-            watched: Watched::default(),
-            tracked: Tracked::default(),
+            watched: WatchedKeys::default(),
+            tracked: TrackingTable::default(),
             blocked: BlockedClients::default(),
             in_transit: Vec::new(),
         }
     }
 
-    /// Returns the hash of a key in its tables.
+    /// Hashes a key for this partition's tables.
     #[inline]
     pub fn hash(&self, key: &[u8]) -> u64 {
         self.hasher.hash(key)
     }
 
-    /// Returns the hasher of its keys.
+    /// Returns the key hasher.
     pub fn hasher(&self) -> KeyHasher {
         self.hasher
     }
@@ -112,14 +112,14 @@ impl Partition {
         }
     }
 
-    /// Returns the number of keys of a slot that are not being sent to another node.
+    /// Returns the number of keys in a slot, excluding those in transit.
     pub fn count_in_slot(&self, slot: Slot) -> usize {
         let in_transit = self.in_transit.iter();
-        let in_transit = in_transit.filter(|key| Slot::of_key(key) == slot && self.find(slot, key).is_some());
+        let in_transit = in_transit.filter(|key| Slot::for_key(key) == slot && self.find(slot, key).is_some());
         self.table(slot).len() - in_transit.count()
     }
 
-    /// Returns the table of a slot.
+    /// Returns a slot's table.
     #[inline]
     pub fn table(&self, slot: Slot) -> &SlotTable {
         &self.tables[slot.index() % SLOTS_PER_PARTITION]
@@ -130,20 +130,20 @@ impl Partition {
         &mut self.tables[slot.index() % SLOTS_PER_PARTITION]
     }
 
-    /// Tells the clients that watch or cache a key that it has changed.
+    /// Notifies clients watching or caching a key that it has changed.
     #[inline]
-    pub fn changed(&mut self, slot: Slot, key: &[u8]) {
-        self.changed_by(slot, key, NO_CLIENT);
+    pub fn notify_changed(&mut self, slot: Slot, key: &[u8]) {
+        self.notify_changed_by(slot, key, NO_CLIENT);
     }
 
-    /// Does the same for a change by the client with this id.
+    /// Same, for a change made by the client with this ID.
     #[inline]
-    pub fn changed_by(&mut self, slot: Slot, key: &[u8], writer: u64) {
-        self.watched.changed(key);
-        self.tracked.changed(slot, key, writer);
+    pub fn notify_changed_by(&mut self, slot: Slot, key: &[u8], writer: u64) {
+        self.watched.mark_changed(key);
+        self.tracked.notify_changed(slot, key, writer);
     }
 
-    /// Returns the position of a key, also if it has expired.
+    /// Returns a key's position, even if it has expired.
     #[inline]
     pub fn find(&self, slot: Slot, key: &[u8]) -> Option<EntryPosition> {
         self.table(slot).find(self.hash(key), key)
@@ -151,17 +151,17 @@ impl Partition {
 
     /// Returns the entry at a position.
     #[inline]
-    pub fn at(&self, slot: Slot, position: EntryPosition) -> Option<&Entry> {
+    pub fn at(&self, slot: Slot, position: EntryPosition) -> Option<&KeyEntry> {
         self.table(slot).at(position)
     }
 
-    /// Changes the entry at a position, and measures it again.
+    /// Modifies and remeasures the entry at a position.
     #[inline]
     pub fn change<R>(
         &mut self,
         slot: Slot,
         position: EntryPosition,
-        change: impl FnOnce(&mut Entry) -> R,
+        change: impl FnOnce(&mut KeyEntry) -> R,
     ) -> Option<R> {
         let entry = self.table_mut(slot).at_mut(position)?;
         let before = entry.memory();
@@ -171,16 +171,15 @@ impl Partition {
         Some(result)
     }
 
-    /// Returns the entry at a position, for changes. The caller must call [`Partition::settle`] afterwards.
+    /// Mutably borrows the entry at a position. The caller must then call [`Partition::finish_edit`].
     #[inline]
-    pub fn at_mut(&mut self, slot: Slot, position: EntryPosition) -> Option<&mut Entry> {
+    pub fn at_mut(&mut self, slot: Slot, position: EntryPosition) -> Option<&mut KeyEntry> {
         self.table_mut(slot).at_mut(position)
     }
 
-    /// Measures a key again after its value was changed in place. Removes the key if the value is empty now,
-    /// and returns true in that case. `position` is the position before the change, which is mostly still
-    /// right.
-    pub fn settle(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> bool {
+    /// Remeasures a key after an in-place change. If the value is now empty, removes the key and returns
+    /// true. `position` is from before the change, and is usually still valid.
+    pub fn finish_edit(&mut self, slot: Slot, key: &[u8], position: EntryPosition) -> bool {
         let there = self.at(slot, position).is_some_and(|entry| entry.key() == key);
         let Some(position) = (if there { Some(position) } else { self.find(slot, key) }) else {
             return false;
@@ -199,28 +198,28 @@ impl Partition {
 
     /// Removes the entry at a position.
     #[inline]
-    pub fn remove(&mut self, slot: Slot, position: EntryPosition) -> Option<Entry> {
+    pub fn remove(&mut self, slot: Slot, position: EntryPosition) -> Option<KeyEntry> {
         let hasher = self.hasher;
         let entry = self.table_mut(slot).remove(position, hasher)?;
-        self.expiring_hashes.forget(slot, &entry, hasher);
+        self.expiring_hashes.unschedule(slot, &entry, hasher);
         self.keys -= 1;
         self.memory -= entry.memory();
-        self.volatile -= usize::from(entry.deadline() != NEVER);
-        self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
+        self.volatile -= usize::from(entry.expiry() != NEVER);
+        self.sizes.add(entry.key(), -1, -isize::from(entry.expiry() != NEVER));
         if entry.as_object().is_some() {
-            self.blocked.value_removed(entry.key());
+            self.blocked.on_value_removed(entry.key());
         }
         Some(entry)
     }
 
-    /// Removes the entry at a position because it has expired.
+    /// Removes the expired entry at a position.
     #[cold]
-    pub fn expire(&mut self, slot: Slot, position: EntryPosition) -> Option<Entry> {
+    pub fn expire(&mut self, slot: Slot, position: EntryPosition) -> Option<KeyEntry> {
         self.expired += 1;
         self.remove(slot, position)
     }
 
-    /// Replaces the value of the key at a position by a string, in place if the sizes stay the same.
+    /// Replaces the value at a position with a string, in place if the sizes are unchanged.
     #[inline]
     pub fn put_string(
         &mut self,
@@ -228,34 +227,34 @@ impl Partition {
         position: EntryPosition,
         key: &[u8],
         value: &[u8],
-        deadline: Deadline,
+        deadline: KeyExpiry,
         clock: u32,
     ) {
         let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) else { return };
-        let (memory, old) = (entry.memory(), entry.deadline());
-        let new = if let Deadline::At(at) = deadline { at } else { old };
+        let (memory, old) = (entry.memory(), entry.expiry());
+        let new = if let KeyExpiry::At(at) = deadline { at } else { old };
         match entry {
-            Entry::Str(string) => string.replace(value, new),
-            Entry::Object(_) => {
-                self.expiring_hashes.forget(slot, entry, self.hasher);
-                *entry = Entry::string(key, value, new, clock);
-                self.blocked.value_removed(key);
+            KeyEntry::Str(string) => string.replace(value, new),
+            KeyEntry::Object(_) => {
+                self.expiring_hashes.unschedule(slot, entry, self.hasher);
+                *entry = KeyEntry::string(key, value, new, clock);
+                self.blocked.on_value_removed(key);
             }
         }
         let now = entry.memory();
         self.memory = self.memory - memory + now;
-        self.deadline_changed(slot, key, old, new);
+        self.on_expiry_changed(slot, key, old, new);
     }
 
-    /// Sets the deadline of the key at a position; [`NEVER`] removes it.
-    pub fn set_deadline(&mut self, slot: Slot, position: EntryPosition, key: &[u8], deadline: u64) {
-        let Some(old) = self.at(slot, position).map(Entry::deadline) else { return };
-        self.change(slot, position, |entry| entry.set_deadline(deadline));
-        self.deadline_changed(slot, key, old, deadline);
+    /// Sets the expiry of the key at a position; [`NEVER`] clears it.
+    pub fn set_expiry(&mut self, slot: Slot, position: EntryPosition, key: &[u8], deadline: u64) {
+        let Some(old) = self.at(slot, position).map(KeyEntry::expiry) else { return };
+        self.change(slot, position, |entry| entry.set_expiry(deadline));
+        self.on_expiry_changed(slot, key, old, deadline);
     }
 
     #[inline]
-    fn deadline_changed(&mut self, slot: Slot, key: &[u8], old: u64, new: u64) {
+    fn on_expiry_changed(&mut self, slot: Slot, key: &[u8], old: u64, new: u64) {
         self.volatile = self.volatile + usize::from(new != NEVER) - usize::from(old != NEVER);
         if (new == NEVER) != (old == NEVER) {
             self.sizes.add(key, 0, if new == NEVER { -1 } else { 1 });
@@ -265,7 +264,7 @@ impl Partition {
         }
     }
 
-    /// Adds a deadline to the wheel.
+    /// Adds an expiry to the wheel.
     fn schedule_expiry(&mut self, slot: Slot, hash: u64, deadline: u64) {
         self.wheel.insert(ExpiringKey::new(hash, slot.index() % SLOTS_PER_PARTITION, deadline));
         let (tables, hasher) = (&self.tables, self.hasher);
@@ -273,12 +272,12 @@ impl Partition {
             let table = &tables[key.slot_index()];
             table
                 .find_hash(key.hash, hasher)
-                .any(|position| table.at(position).is_some_and(|entry| is_of(entry, key)))
+                .any(|position| table.at(position).is_some_and(|entry| matches_expiry(entry, key)))
         });
     }
 
-    /// Finds the keys that have expired, about `limit` at most, with their slots. They stay in the table.
-    /// Returns true if there may be more. `index` is the index of this partition.
+    /// Finds up to about `limit` expired keys and their slots, without removing them. Returns true if there
+    /// may be more. `index` is this partition's index.
     pub fn expired_keys(
         &mut self,
         index: usize,
@@ -293,13 +292,13 @@ impl Partition {
             let Some(slot) = number.and_then(Slot::new) else { continue };
             let table = &self.tables[key.slot_index()];
             let entries = table.find_hash(key.hash, self.hasher).filter_map(|position| table.at(position));
-            found.extend(entries.filter(|entry| is_of(entry, &key)).map(|entry| (slot, entry.key().into())));
+            found.extend(entries.filter(|entry| matches_expiry(entry, &key)).map(|entry| (slot, entry.key().into())));
         }
         more
     }
 
-    /// Returns a hash with overdue fields. The caller must settle, postpone or remove it.
-    pub fn next_overdue_hash(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
+    /// Returns a hash with expired fields. The caller must finish editing, postpone or remove it.
+    pub fn next_due_hash(&mut self, now_ms: u64) -> Option<(Slot, EntryPosition)> {
         loop {
             let (slot, hash) = self.expiring_hashes.pop_due(now_ms)?;
             if let Some(position) = self.table(slot).find_hash(hash, self.hasher).next() {
@@ -308,7 +307,7 @@ impl Partition {
         }
     }
 
-    /// Hides a hash from [`Partition::next_overdue_hash`] until a time, Unix milliseconds, or its next
+    /// Hides a hash from [`Partition::next_due_hash`] until `until_ms` (Unix milliseconds) or its next
     /// change.
     pub fn postpone_hash(&mut self, slot: Slot, position: EntryPosition, until_ms: u64) {
         if let Some(entry) = self.tables[slot.index() % SLOTS_PER_PARTITION].at_mut(position) {
@@ -318,15 +317,15 @@ impl Partition {
 
     /// Inserts an entry whose key is not in the table.
     #[inline]
-    pub fn insert(&mut self, slot: Slot, mut entry: Entry) {
+    pub fn insert(&mut self, slot: Slot, mut entry: KeyEntry) {
         self.expiring_hashes.schedule(slot, &mut entry, self.hasher, 0);
         self.keys += 1;
         self.memory += entry.memory();
-        self.volatile += usize::from(entry.deadline() != NEVER);
-        self.sizes.add(entry.key(), 1, isize::from(entry.deadline() != NEVER));
+        self.volatile += usize::from(entry.expiry() != NEVER);
+        self.sizes.add(entry.key(), 1, isize::from(entry.expiry() != NEVER));
         let hash = self.hash(entry.key());
         let hasher = self.hasher;
-        let deadline = entry.deadline();
+        let deadline = entry.expiry();
         self.table_mut(slot).insert(hash, entry, hasher);
         if deadline != NEVER {
             self.schedule_expiry(slot, hash, deadline);
@@ -336,18 +335,18 @@ impl Partition {
         }
     }
 
-    /// Builds or drops the queue of SIEVE. Returns true if it was built now.
+    /// Builds or drops the SIEVE queue. Returns true if this call built it.
     pub fn use_sieve(&mut self, is_used: bool) -> bool {
         if is_used == self.sieve.is_some() {
             return false;
         }
-        let ticket = |entry: &Entry, slot| Ticket::new(slot, self.hash(entry.key()));
-        let tickets = self.iter().map(|entry| ticket(entry, Slot::of_key(entry.key())));
+        let ticket = |entry: &KeyEntry, slot| Ticket::new(slot, self.hash(entry.key()));
+        let tickets = self.iter().map(|entry| ticket(entry, Slot::for_key(entry.key())));
         self.sieve = is_used.then(|| Box::new(Sieve { ahead: tickets.collect(), ..Sieve::default() }));
         is_used
     }
 
-    /// Puts the key with this hash at the end of the queue of SIEVE.
+    /// Appends the key with this hash to the SIEVE queue.
     pub fn enqueue(&mut self, slot: Slot, hash: u64) {
         let Some(sieve) = &mut self.sieve else { return };
         sieve.ahead.push_back(Ticket::new(slot, hash));
@@ -357,8 +356,8 @@ impl Partition {
         });
     }
 
-    /// Moves the hand of SIEVE over one ticket. Returns its key if that is to be evicted. The caller must
-    /// remove this key, or [`Partition::enqueue`] it again.
+    /// Advances the SIEVE hand by one ticket, returning its key if it should be evicted. The caller must
+    /// remove the key or [`Partition::enqueue`] it again.
     pub fn move_hand(&mut self) -> Option<Box<[u8]>> {
         let ticket = self.sieve.as_mut()?.ahead.pop_front()?;
         let position = self.table(ticket.slot).find_hash(ticket.hash(), self.hasher).next()?;
@@ -371,25 +370,24 @@ impl Partition {
         None
     }
 
-    /// Moves the hand of SIEVE back to the oldest key.
+    /// Rewinds the SIEVE hand to the oldest key.
     pub fn rewind_hand(&mut self) {
         self.sieve.iter_mut().for_each(|sieve| sieve.rewind());
     }
 
-    /// Returns the number of all tickets of SIEVE, and of those ahead of its hand.
+    /// Returns the total number of SIEVE tickets, and the number ahead of the hand.
     #[inline]
     pub fn sieve_len(&self) -> (usize, usize) {
         self.sieve.as_ref().map_or((0, 0), |sieve| (sieve.len(), sieve.ahead.len()))
     }
 
-    /// Adds the deadlines of a slot to the wheel again, because keys that came out of the wheel before may
-    /// have been skipped.
-    pub fn schedule_expiry_of_slot(&mut self, slot: Slot) {
+    /// Re-adds a slot's expiries to the wheel, since keys that came due earlier may have been skipped.
+    pub fn reschedule_slot_expiries(&mut self, slot: Slot) {
         let deadlines: Vec<(u64, u64)> = self
             .table(slot)
             .iter()
-            .filter(|entry| entry.deadline() != NEVER)
-            .map(|entry| (self.hash(entry.key()), entry.deadline()))
+            .filter(|entry| entry.expiry() != NEVER)
+            .map(|entry| (self.hash(entry.key()), entry.expiry()))
             .collect();
         deadlines.into_iter().for_each(|(hash, deadline)| self.schedule_expiry(slot, hash, deadline));
     }
@@ -398,11 +396,11 @@ impl Partition {
     pub fn take_all(&mut self) -> Box<[SlotTable]> {
         let watched = self.watched.keys();
         watched
-            .filter(|key| self.find(Slot::of_key(key), key).is_some())
-            .for_each(|key| self.watched.changed(key));
+            .filter(|key| self.find(Slot::for_key(key), key).is_some())
+            .for_each(|key| self.watched.mark_changed(key));
         self.tracked.invalidate_slots(|_| true);
         self.expiring_hashes = ExpiringHashes::default();
-        self.blocked.keys().for_each(|key| self.blocked.value_removed(key));
+        self.blocked.keys().for_each(|key| self.blocked.on_value_removed(key));
         (self.keys, self.memory, self.volatile) = (0, 0, 0);
         self.sizes.clear();
         self.sieve.iter_mut().for_each(|sieve| **sieve = Sieve::default());
@@ -410,23 +408,23 @@ impl Partition {
         std::mem::replace(&mut self.tables, empty)
     }
 
-    /// Removes all keys of a slot.
+    /// Removes all keys in a slot.
     pub fn take_slot(&mut self, slot: Slot) -> SlotTable {
         let table = std::mem::take(self.table_mut(slot));
         self.tracked.invalidate_slots(|other| other == slot);
         for entry in table.iter() {
             self.keys -= 1;
             self.memory -= entry.memory();
-            self.volatile -= usize::from(entry.deadline() != NEVER);
-            self.sizes.add(entry.key(), -1, -isize::from(entry.deadline() != NEVER));
-            self.changed(slot, entry.key());
-            self.expiring_hashes.forget(slot, entry, self.hasher);
-            self.blocked.value_removed(entry.key());
+            self.volatile -= usize::from(entry.expiry() != NEVER);
+            self.sizes.add(entry.key(), -1, -isize::from(entry.expiry() != NEVER));
+            self.notify_changed(slot, entry.key());
+            self.expiring_hashes.unschedule(slot, entry, self.hasher);
+            self.blocked.on_value_removed(entry.key());
         }
         table
     }
 
-    /// Returns the slots that have keys. `index` is the index of this partition.
+    /// Returns the non-empty slots. `index` is this partition's index.
     pub fn slots_in_use(&self, index: usize) -> Vec<Slot> {
         let number = |index_in_partition: usize| {
             u16::try_from(index * SLOTS_PER_PARTITION + index_in_partition).ok().and_then(Slot::new)
@@ -435,19 +433,18 @@ impl Partition {
         used.filter_map(|(index, _)| number(index)).collect()
     }
 
-    /// Returns the number of keys with a deadline.
+    /// Returns the number of keys with an expiry.
     pub fn volatile(&self) -> usize {
         self.volatile
     }
 
     /// Returns all entries, in no particular order.
-    pub fn iter(&self) -> impl Iterator<Item = &Entry> {
+    pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
         self.tables.iter().flat_map(SlotTable::iter)
     }
 
-    /// Returns an entry chosen by random bits, or `None` if there is none. The chance of a slot is
-    /// proportional to its keys.
-    pub fn sample(&self, random: u64) -> Option<&Entry> {
+    /// Returns a random entry, or `None` if empty. Slots are weighted by key count.
+    pub fn sample(&self, random: u64) -> Option<&KeyEntry> {
         let mut nth = (random % self.keys.max(1) as u64) as usize;
         let table = self.tables.iter().find(|table| {
             let here = nth < table.len();
@@ -457,12 +454,12 @@ impl Partition {
         table.and_then(|table| table.sample(random.rotate_right(8)))
     }
 
-    /// Returns the memory of all entries, bytes.
+    /// Returns the total entry size in bytes.
     pub fn memory(&self) -> usize {
         self.memory
     }
 
-    /// Returns the memory of the tables, bytes, without the memory behind the entries.
+    /// Returns the size of the tables in bytes, excluding the entries' allocations.
     pub fn table_memory(&self) -> usize {
         self.tables.iter().map(SlotTable::table_memory).sum()
     }
@@ -472,8 +469,8 @@ impl Partition {
         self.keys
     }
 
-    /// Returns the number of keys of a database.
-    pub fn len_of(&self, database: Database) -> usize {
+    /// Returns the number of keys in a database.
+    pub fn database_len(&self, database: Database) -> usize {
         let mut sizes = database_sizes::all(Size { keys: self.keys, volatile: 0 }, &self.sizes.others);
         sizes.find(|(known, _)| *known == database).map_or(0, |(_, size)| size.keys)
     }
@@ -484,13 +481,12 @@ impl Partition {
     }
 }
 
-/// Returns true if an entry of the wheel has the current deadline of the key.
-fn is_of(entry: &Entry, key: &ExpiringKey) -> bool {
-    entry.deadline() != NEVER && ExpiringKey::new(key.hash, key.slot_index(), entry.deadline()) == *key
+/// Returns true if a wheel entry matches the key's current expiry.
+fn matches_expiry(entry: &KeyEntry, key: &ExpiringKey) -> bool {
+    entry.expiry() != NEVER && ExpiringKey::new(key.hash, key.slot_index(), entry.expiry()) == *key
 }
 
-/// Statistics of a partition that are readable without its lock. They are those that the last holder of the
-/// lock left.
+/// Partition statistics as of the last unlock, readable without the lock.
 #[derive(Default)]
 pub struct PartitionStats {
     keys: AtomicUsize,
@@ -500,19 +496,19 @@ pub struct PartitionStats {
     misses: AtomicU64,
     expired: AtomicU64,
     expired_fields: AtomicU64,
-    /// [`Partition::sieve_len`]. Without a queue, unlocking does not store it.
+    /// [`Partition::sieve_len`]. Only updated on unlock if there is a queue.
     sieve: [AtomicUsize; 2],
-    /// The sizes of the databases beside the first one. While they change, so do `keys` and `volatile`.
+    /// Sizes of all databases except the first. Updated together with `keys` and `volatile`.
     others: Mutex<Vec<(Database, Size)>>,
-    /// The keys and the reads of [`TrackedSize`].
+    /// The key and read counts of [`TrackedSize`].
     tracked: [AtomicUsize; 2],
 }
 
 impl PartitionStats {
-    /// Publishes the statistics. Only the holder of the lock calls this, so plain stores are enough.
+    /// Publishes the statistics. Only the lock holder calls this, so plain stores suffice.
     #[inline]
     pub(super) fn publish(&self, partition: &mut Partition) {
-        if let Some(size) = partition.tracked.settle() {
+        if let Some(size) = partition.tracked.flush() {
             self.tracked[0].store(size.keys, Ordering::Relaxed);
             self.tracked[1].store(size.reads, Ordering::Relaxed);
         }
@@ -542,7 +538,7 @@ impl PartitionStats {
         self.sieve[1].store(ahead, Ordering::Relaxed);
     }
 
-    /// Returns the number of all tickets of SIEVE, and of those ahead of its hand.
+    /// Returns the total number of SIEVE tickets, and the number ahead of the hand.
     pub fn sieve_len(&self) -> (usize, usize) {
         (self.sieve[0].load(Ordering::Relaxed), self.sieve[1].load(Ordering::Relaxed))
     }
@@ -552,12 +548,12 @@ impl PartitionStats {
         self.keys.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of keys with a deadline.
+    /// Returns the number of keys with an expiry.
     pub fn volatile(&self) -> usize {
         self.volatile.load(Ordering::Relaxed)
     }
 
-    /// Returns the size of the table of tracked keys.
+    /// Returns the size of the tracking table.
     pub fn tracked(&self) -> TrackedSize {
         TrackedSize {
             keys: self.tracked[0].load(Ordering::Relaxed),
@@ -565,33 +561,33 @@ impl PartitionStats {
         }
     }
 
-    /// Returns the sizes of the databases that have keys.
+    /// Returns the sizes of non-empty databases.
     pub fn database_sizes(&self) -> Vec<(Database, Size)> {
         let others = self.others.lock();
         database_sizes::all(Size { keys: self.keys(), volatile: self.volatile() }, &others).collect()
     }
 
-    /// Returns the number of look-ups that found their key.
+    /// Returns the number of lookup hits.
     pub fn hits(&self) -> u64 {
         self.hits.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of look-ups that did not find their key.
+    /// Returns the number of lookup misses.
     pub fn misses(&self) -> u64 {
         self.misses.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of keys that were removed because they had expired.
+    /// Returns the number of expired keys removed.
     pub fn expired(&self) -> u64 {
         self.expired.load(Ordering::Relaxed)
     }
 
-    /// Returns the number of fields of hashes that were removed because they had expired.
+    /// Returns the number of expired hash fields removed.
     pub fn expired_fields(&self) -> u64 {
         self.expired_fields.load(Ordering::Relaxed)
     }
 
-    /// Returns the memory of all entries, bytes.
+    /// Returns the total entry size in bytes.
     pub fn memory(&self) -> usize {
         self.memory.load(Ordering::Relaxed)
     }

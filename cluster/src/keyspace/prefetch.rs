@@ -1,15 +1,14 @@
-//! Prefetches memory for look-ups while the node does other work. This never waits: it skips partitions that
-//! are locked.
+//! Prefetches memory for lookups while the node does other work. Never blocks: locked partitions are skipped.
 
 use shared::slot::Slot;
 
 use super::Keyspace;
 
 impl Keyspace {
-    /// Prefetches the line of the table for a key. Returns the arguments for [`Keyspace::prefetch_entry`].
+    /// Prefetches a key's table line. Returns the arguments for [`Keyspace::prefetch_entry`].
     #[inline]
     pub fn prefetch_line(&self, key: &[u8]) -> (Slot, u64) {
-        let (slot, hash) = (Slot::of_key(key), self.hasher.hash(key));
+        let (slot, hash) = (Slot::for_key(key), self.hasher.hash(key));
         if let Some(partition) = self.cells[slot.partition()].lock.try_lock() {
             partition.table(slot).prefetch_line(hash);
         }

@@ -1,30 +1,29 @@
-//! The queue of SIEVE, for one partition (Zhang and others, "SIEVE is Simpler than LRU", NSDI 2024).
+//! A partition's SIEVE queue (Zhang et al., "SIEVE is Simpler than LRU", NSDI 2024).
 //!
-//! Keys stand in the order of their arrival, and a hand moves from the oldest to the newest. It evicts a key
-//! that was not used since the hand last passed, and leaves the others in their places. So keys that are
-//! used once go quickly, and a scan does not push out the others.
+//! Keys are kept in insertion order, and a hand moves from oldest to newest. It evicts keys not accessed
+//! since its last pass and leaves the rest in place. Keys used only once are thus evicted quickly, and a scan
+//! does not displace the others.
 //!
-//! Entries have no links, so that other policies pay nothing. The queue holds tickets, which name keys by
-//! their hashes. The ticket of a removed key stays until the hand or a sweep finds it.
+//! Entries have no list pointers, so other policies pay nothing. Instead, the queue holds tickets that
+//! identify keys by hash. A removed key's ticket remains until the hand or a sweep finds it.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use shared::slot::Slot;
 
-/// The access clock of a key that was not used since its arrival or the last pass of the hand. Any use sets
-/// another value.
+/// The access clock of a key not accessed since insertion or the hand's last pass. Any access changes it.
 pub const UNVISITED: u32 = 0;
 
-/// Memory of one place in the queue, bytes.
+/// Size of a queue item in bytes.
 pub const TICKET_BYTES: usize = size_of::<Ticket>();
 
-/// Tickets of removed keys that never cause a sweep.
+/// Number of stale tickets always tolerated without a sweep.
 const SLACK: usize = 64;
 
-/// The place of a key in the queue.
+/// A key's item in the queue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Ticket {
-    /// As bytes, so that a ticket has no padding.
+    /// Stored as bytes to avoid padding.
     hash: [u8; 8],
     pub(super) slot: Slot,
 }
@@ -39,7 +38,7 @@ impl Ticket {
     }
 }
 
-/// The queue, cut in two at the hand. Both parts begin with their oldest ticket.
+/// The queue, split at the hand. Both halves are ordered oldest first.
 #[derive(Default)]
 pub(super) struct Sieve {
     pub(super) behind: VecDeque<Ticket>,
@@ -57,8 +56,8 @@ impl Sieve {
         self.ahead = std::mem::take(&mut self.behind);
     }
 
-    /// Bounds the queue at about two tickets for each of `keys`. A key that was removed and set again has
-    /// several tickets, and keeps its oldest.
+    /// Limits the queue to about twice `keys` tickets. A key that was removed and set again has several
+    /// tickets, and keeps the oldest.
     pub(super) fn sweep(&mut self, keys: usize, has_key: impl Fn(Ticket) -> bool) {
         if self.len() <= 2 * keys + SLACK {
             return;
@@ -74,17 +73,17 @@ impl Sieve {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::keyspace::entry::{Entry, NEVER};
+    use crate::keyspace::entry::{KeyEntry, NEVER};
     use crate::keyspace::{KeyHasher, Partition};
 
-    /// The slot and the name of a key. All keys share one slot.
+    /// A key's slot and name. All keys share one slot.
     fn name(key: u8) -> (Slot, [u8; 4]) {
-        (Slot::of_key(b"t"), [b'{', b't', b'}', key])
+        (Slot::for_key(b"t"), [b'{', b't', b'}', key])
     }
 
     fn set(partition: &mut Partition, key: u8) {
         let (slot, key) = name(key);
-        partition.insert(slot, Entry::string(&key, b"", NEVER, UNVISITED));
+        partition.insert(slot, KeyEntry::string(&key, b"", NEVER, UNVISITED));
     }
 
     fn remove(partition: &mut Partition, key: u8) {
@@ -105,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn a_used_key_survives_one_pass_and_keeps_its_place() {
+    fn accessed_key_survives_one_pass_and_keeps_position() {
         let mut partition = Partition::new(KeyHasher::new(1), 0);
         set(&mut partition, b'a');
         assert!(partition.use_sieve(true));
@@ -120,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_come_and_go_do_not_fill_the_queue() {
+    fn key_churn_does_not_grow_queue() {
         let mut partition = Partition::new(KeyHasher::new(1), 0);
         partition.use_sieve(true);
         set(&mut partition, b'a');

@@ -1,36 +1,34 @@
 //! The keys of one slot.
 //!
-//! Most slots have few keys, in one table. If a slot grows beyond [`LEAF_ENTRIES_MAX`], it is split into
-//! leaves by the bits of the hash (extendible hashing). So an insertion never moves more than one leaf,
-//! however many keys share a hash tag. And SCAN can go in the order of the hashes, which growth does not
-//! change.
+//! Most slots have few keys and use a single table. Beyond [`LEAF_ENTRIES_MAX`], a slot is split into leaves
+//! by hash bits (extendible hashing). An insertion therefore never moves more than one leaf, however many
+//! keys share a hash tag, and SCAN can iterate in hash order, which is stable across growth.
 
 use shared::limits::SLOTS;
 
 use super::KeyHasher;
-use super::entry::Entry;
-use super::lines::Lines;
+use super::entry::KeyEntry;
+use super::cache_line_table::CacheLineTable;
 
-/// Entries in a leaf before it is split. They fill 512 lines, so a split moves no more than these.
+/// Maximum entries per leaf before it splits. They fill 512 lines, which bounds the cost of a split.
 const LEAF_ENTRIES_MAX: usize = 1_280;
 
-/// Deepest split. Beyond it a leaf grows as a plain table (2^32 leaves never fit in memory).
+/// Maximum split depth. Beyond it, a leaf grows as a plain table (2^32 leaves would never fit in memory).
 const DEPTH_MAX: u32 = 32;
 
-/// Bits of the order of a hash. With the bits of a slot before them they make a cursor of 53 bits. A client
-/// that stores numbers as floats can hold it exactly.
+/// Bits in a hash's scan position. With the slot bits, they form a 53-bit cursor, which clients that store
+/// numbers as floats can represent exactly.
 pub const ORDER_BITS: u32 = 39;
 const _: () = assert!(SLOTS << ORDER_BITS == 1 << f64::MANTISSA_DIGITS);
 
-/// Returns the position of a hash in the order of SCAN, [`ORDER_BITS`] bits. The top seven bits of the hash
-/// are left out. So they still differ within a leaf, where they are part of the tags in its lines. The lowest
-/// bits are left out because they choose the line.
+/// Returns a hash's position in SCAN order ([`ORDER_BITS`] bits). Excludes the top seven bits, which are used
+/// in tags and must still vary within a leaf, and the lowest bits, which select the line.
 #[inline]
 pub fn order(hash: u64) -> u64 {
     (hash << 7) >> (64 - ORDER_BITS)
 }
 
-/// Position of an entry. It is valid until the table changes.
+/// An entry's position, valid until the table changes.
 #[derive(Clone, Copy)]
 pub struct EntryPosition {
     leaf: usize,
@@ -38,15 +36,15 @@ pub struct EntryPosition {
 }
 
 /// The keys of one slot.
-pub struct SlotTable(Shape);
+pub struct SlotTable(TableLayout);
 
-enum Shape {
-    One(Lines),
+enum TableLayout {
+    One(CacheLineTable),
     Many(Box<Directory>),
 }
 
 struct Directory {
-    /// The top `depth` bits of an order are the index of its leaf.
+    /// The top `depth` bits of a scan position index its leaf.
     depth: u32,
     index: Vec<u32>,
     leaves: Vec<Leaf>,
@@ -55,21 +53,21 @@ struct Directory {
 
 struct Leaf {
     depth: u32,
-    table: Lines,
+    table: CacheLineTable,
 }
 
 impl SlotTable {
     /// Creates an empty table.
     pub fn new() -> SlotTable {
-        SlotTable(Shape::One(Lines::new()))
+        SlotTable(TableLayout::One(CacheLineTable::new()))
     }
 
     /// Returns the number of keys.
     #[inline]
     pub fn len(&self) -> usize {
         match &self.0 {
-            Shape::One(table) => table.len(),
-            Shape::Many(directory) => directory.len,
+            TableLayout::One(table) => table.len(),
+            TableLayout::Many(directory) => directory.len,
         }
     }
 
@@ -82,8 +80,8 @@ impl SlotTable {
     #[inline]
     pub fn find(&self, hash: u64, key: &[u8]) -> Option<EntryPosition> {
         let (leaf, table) = match &self.0 {
-            Shape::One(table) => (0, table),
-            Shape::Many(directory) => directory.leaf(hash),
+            TableLayout::One(table) => (0, table),
+            TableLayout::Many(directory) => directory.leaf(hash),
         };
         let index = table.find(hash, |entry| entry.key() == key)?;
         Some(EntryPosition { leaf, index })
@@ -103,29 +101,29 @@ impl SlotTable {
 
     /// Returns the table for keys with this hash.
     #[inline]
-    fn table(&self, hash: u64) -> &Lines {
+    fn table(&self, hash: u64) -> &CacheLineTable {
         match &self.0 {
-            Shape::One(table) => table,
-            Shape::Many(directory) => directory.leaf(hash).1,
+            TableLayout::One(table) => table,
+            TableLayout::Many(directory) => directory.leaf(hash).1,
         }
     }
 
     /// Returns the entry at a position.
     #[inline]
-    pub fn at(&self, position: EntryPosition) -> Option<&Entry> {
+    pub fn at(&self, position: EntryPosition) -> Option<&KeyEntry> {
         self.leaf(position.leaf)?.get(position.index)
     }
 
-    /// Returns the entry at a position, for changes.
+    /// Mutably borrows the entry at a position.
     #[inline]
-    pub fn at_mut(&mut self, position: EntryPosition) -> Option<&mut Entry> {
+    pub fn at_mut(&mut self, position: EntryPosition) -> Option<&mut KeyEntry> {
         self.leaf_mut(position.leaf)?.get_mut(position.index)
     }
 
     /// Removes the entry at a position.
-    pub fn remove(&mut self, position: EntryPosition, hasher: KeyHasher) -> Option<Entry> {
+    pub fn remove(&mut self, position: EntryPosition, hasher: KeyHasher) -> Option<KeyEntry> {
         let entry = self.leaf_mut(position.leaf)?.remove(position.index, |entry| hasher.hash(entry.key()))?;
-        if let Shape::Many(directory) = &mut self.0 {
+        if let TableLayout::Many(directory) = &mut self.0 {
             directory.len -= 1;
         }
         if self.is_empty() {
@@ -135,32 +133,32 @@ impl SlotTable {
     }
 
     /// Inserts an entry whose key is not in the table.
-    pub fn insert(&mut self, hash: u64, entry: Entry, hasher: KeyHasher) {
-        if let Shape::One(table) = &mut self.0 {
+    pub fn insert(&mut self, hash: u64, entry: KeyEntry, hasher: KeyHasher) {
+        if let TableLayout::One(table) = &mut self.0 {
             if table.len() < LEAF_ENTRIES_MAX {
                 table.insert(hash, entry, |entry| hasher.hash(entry.key()));
                 return;
             }
             let leaf = Leaf { depth: 0, table: std::mem::take(table) };
             let len = leaf.table.len();
-            self.0 = Shape::Many(Box::new(Directory { depth: 0, index: vec![0], leaves: vec![leaf], len }));
+            self.0 = TableLayout::Many(Box::new(Directory { depth: 0, index: vec![0], leaves: vec![leaf], len }));
         }
-        if let Shape::Many(directory) = &mut self.0 {
+        if let TableLayout::Many(directory) = &mut self.0 {
             directory.insert(hash, entry, hasher);
         }
     }
 
     /// Returns all entries, in no particular order.
-    pub fn iter(&self) -> impl Iterator<Item = &Entry> {
-        (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).flat_map(Lines::iter)
+    pub fn iter(&self) -> impl Iterator<Item = &KeyEntry> {
+        (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).flat_map(CacheLineTable::iter)
     }
 
-    /// Returns the entries of one leaf in ascending order, from `from` on, which chooses the leaf. Also
-    /// returns the order at which the next leaf begins, or `None` after the last one.
-    pub fn scan(&self, from: u64, hasher: KeyHasher) -> (Vec<(u64, &Entry)>, Option<u64>) {
+    /// Returns one leaf's entries in scan order, starting at `from`, which also selects the leaf. Also
+    /// returns where the next leaf starts, or `None` after the last.
+    pub fn scan(&self, from: u64, hasher: KeyHasher) -> (Vec<(u64, &KeyEntry)>, Option<u64>) {
         let (table, next) = match &self.0 {
-            Shape::One(table) => (table, None),
-            Shape::Many(directory) => directory.leaf_in_order(from),
+            TableLayout::One(table) => (table, None),
+            TableLayout::Many(directory) => directory.leaf_in_order(from),
         };
         let mut found: Vec<_> = table
             .iter()
@@ -171,8 +169,8 @@ impl SlotTable {
         (found, next)
     }
 
-    /// Returns an entry chosen by random bits, or `None` if the table is empty.
-    pub fn sample(&self, random: u64) -> Option<&Entry> {
+    /// Returns a random entry, or `None` if the table is empty.
+    pub fn sample(&self, random: u64) -> Option<&KeyEntry> {
         if self.is_empty() {
             return None;
         }
@@ -186,11 +184,11 @@ impl SlotTable {
         (0..positions).find_map(|step| table.get((start + step) % positions))
     }
 
-    /// Returns the positions of keys with this hash. There is only one, unless 64 bits collide.
+    /// Returns the positions of keys with this hash. Only one, barring a 64-bit collision.
     pub fn find_hash(&self, hash: u64, hasher: KeyHasher) -> impl Iterator<Item = EntryPosition> {
         let (leaf, table) = match &self.0 {
-            Shape::One(table) => (0, table),
-            Shape::Many(directory) => directory.leaf(hash),
+            TableLayout::One(table) => (0, table),
+            TableLayout::Many(directory) => directory.leaf(hash),
         };
         table
             .matching(hash)
@@ -198,12 +196,12 @@ impl SlotTable {
             .map(move |index| EntryPosition { leaf, index })
     }
 
-    /// Returns the memory of the tables, bytes, without the memory behind the entries.
+    /// Returns the size of the tables in bytes, excluding the entries' allocations.
     pub fn table_memory(&self) -> usize {
-        let tables: usize = (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).map(Lines::memory).sum();
+        let tables: usize = (0..self.leaves()).filter_map(|leaf| self.leaf(leaf)).map(CacheLineTable::memory).sum();
         match &self.0 {
-            Shape::One(_) => tables,
-            Shape::Many(directory) => {
+            TableLayout::One(_) => tables,
+            TableLayout::Many(directory) => {
                 tables + directory.index.len() * 4 + directory.leaves.len() * size_of::<Leaf>()
             }
         }
@@ -211,24 +209,24 @@ impl SlotTable {
 
     fn leaves(&self) -> usize {
         match &self.0 {
-            Shape::One(_) => 1,
-            Shape::Many(directory) => directory.leaves.len(),
+            TableLayout::One(_) => 1,
+            TableLayout::Many(directory) => directory.leaves.len(),
         }
     }
 
     #[inline]
-    fn leaf(&self, leaf: usize) -> Option<&Lines> {
+    fn leaf(&self, leaf: usize) -> Option<&CacheLineTable> {
         match &self.0 {
-            Shape::One(table) => Some(table),
-            Shape::Many(directory) => directory.leaves.get(leaf).map(|leaf| &leaf.table),
+            TableLayout::One(table) => Some(table),
+            TableLayout::Many(directory) => directory.leaves.get(leaf).map(|leaf| &leaf.table),
         }
     }
 
     #[inline]
-    fn leaf_mut(&mut self, leaf: usize) -> Option<&mut Lines> {
+    fn leaf_mut(&mut self, leaf: usize) -> Option<&mut CacheLineTable> {
         match &mut self.0 {
-            Shape::One(table) => Some(table),
-            Shape::Many(directory) => directory.leaves.get_mut(leaf).map(|leaf| &mut leaf.table),
+            TableLayout::One(table) => Some(table),
+            TableLayout::Many(directory) => directory.leaves.get_mut(leaf).map(|leaf| &mut leaf.table),
         }
     }
 }
@@ -241,18 +239,18 @@ impl Default for SlotTable {
 
 impl Directory {
     #[inline]
-    fn leaf(&self, hash: u64) -> (usize, &Lines) {
+    fn leaf(&self, hash: u64) -> (usize, &CacheLineTable) {
         let leaf = self.index[top_bits(order(hash), self.depth)] as usize;
         (leaf, &self.leaves[leaf].table)
     }
 
-    fn leaf_in_order(&self, from: u64) -> (&Lines, Option<u64>) {
+    fn leaf_in_order(&self, from: u64) -> (&CacheLineTable, Option<u64>) {
         let leaf = &self.leaves[self.index[top_bits(from, self.depth)] as usize];
         let next = (top_bits(from, leaf.depth) as u64 + 1) << (ORDER_BITS - leaf.depth);
         (&leaf.table, (next >> ORDER_BITS == 0).then_some(next))
     }
 
-    fn insert(&mut self, hash: u64, entry: Entry, hasher: KeyHasher) {
+    fn insert(&mut self, hash: u64, entry: KeyEntry, hasher: KeyHasher) {
         let mut leaf = self.leaf(hash).0;
         while self.leaves[leaf].table.len() >= LEAF_ENTRIES_MAX && self.leaves[leaf].depth < DEPTH_MAX {
             self.split(leaf, hash, hasher);
@@ -262,7 +260,7 @@ impl Directory {
         self.len += 1;
     }
 
-    /// Splits a leaf by its next bit. The entries with this bit set move to a new leaf. `hash` is any hash in
+    /// Splits a leaf on its next bit, moving entries with that bit set to a new leaf. `hash` is any hash in
     /// the leaf.
     fn split(&mut self, leaf: usize, hash: u64, hasher: KeyHasher) {
         let depth = self.leaves[leaf].depth;
@@ -271,7 +269,7 @@ impl Directory {
             self.depth += 1;
         }
         let mut old = std::mem::take(&mut self.leaves[leaf].table);
-        let mut halves = [Lines::with_capacity(old.len() / 2), Lines::with_capacity(old.len() / 2)];
+        let mut halves = [CacheLineTable::with_capacity(old.len() / 2), CacheLineTable::with_capacity(old.len() / 2)];
         for entry in old.drain() {
             let hash = hasher.hash(entry.key());
             let half = &mut halves[top_bits(order(hash), depth + 1) & 1];
@@ -287,7 +285,7 @@ impl Directory {
     }
 }
 
-/// Returns the first `bits` bits of an order.
+/// Returns the top `bits` bits of a scan position.
 #[inline]
 fn top_bits(order: u64, bits: u32) -> usize {
     (order >> (ORDER_BITS - bits)) as usize
@@ -304,11 +302,11 @@ mod tests {
         format!("key:{number}").into_bytes()
     }
 
-    fn filled(hasher: KeyHasher, count: usize) -> SlotTable {
+    fn filled_table(hasher: KeyHasher, count: usize) -> SlotTable {
         let mut table = SlotTable::new();
         for number in 0..count {
             let key = key(number);
-            table.insert(hasher.hash(&key), Entry::string(&key, b"v", NEVER, 0), hasher);
+            table.insert(hasher.hash(&key), KeyEntry::string(&key, b"v", NEVER, 0), hasher);
         }
         table
     }
@@ -317,7 +315,7 @@ mod tests {
     fn keys_are_found_and_removed_before_and_after_splits() {
         let hasher = KeyHasher::new(1);
         for count in [1, LEAF_ENTRIES_MAX, LEAF_ENTRIES_MAX + 1, 20_000] {
-            let mut table = filled(hasher, count);
+            let mut table = filled_table(hasher, count);
             assert_eq!((table.len(), table.iter().count()), (count, count));
             for number in 0..count {
                 let key = key(number);
@@ -332,9 +330,9 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_meets_every_key_that_stays_while_others_come_and_go() {
+    fn scan_visits_every_stable_key_despite_churn() {
         let hasher = KeyHasher::new(7);
-        let mut table = filled(hasher, 1_000);
+        let mut table = filled_table(hasher, 1_000);
         let (mut from, mut met, mut more) = (0, BTreeSet::new(), 1_000);
         loop {
             let (found, next) = table.scan(from, hasher);
@@ -350,7 +348,7 @@ mod tests {
             let grow = if more < 20_000 { 100 } else { 0 };
             for _ in 0..grow {
                 let key = key(more);
-                table.insert(hasher.hash(&key), Entry::string(&key, b"v", NEVER, 0), hasher);
+                table.insert(hasher.hash(&key), KeyEntry::string(&key, b"v", NEVER, 0), hasher);
                 more += 1;
             }
         }

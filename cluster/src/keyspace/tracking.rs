@@ -1,10 +1,10 @@
-//! CLIENT TRACKING: the keys of a partition that clients may hold in caches of their own.
+//! CLIENT TRACKING: a partition's keys that may be in client-side caches.
 //!
-//! A client is told once, at the next change of a key that it has read. It may always be told without a
-//! change. So whenever the node cannot or will not remember a key, it tells the clients and forgets it. With
-//! BCAST, a client is told of every change under its prefixes instead.
+//! A client is notified once, on the next change to a key it has read. Spurious invalidations are always
+//! allowed, so the node can stop tracking a key at any time by invalidating it. With BCAST, a client is
+//! instead notified of every change under its prefixes.
 //!
-//! As in Redis, keys are tracked by their names, whatever their database.
+//! As in Redis, keys are tracked by name, regardless of database.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -15,30 +15,30 @@ use shared::slot::Slot;
 
 use super::database::Database;
 
-/// Bytes of a key that count as one more read.
+/// Key bytes that count as one extra read.
 const BYTES_PER_READ: usize = 128;
 
-/// The writer of a change that no client has made. The ids of clients begin at 1.
+/// Writer ID for changes not made by a client. Client IDs start at 1.
 pub const NO_CLIENT: u64 = 0;
 
-/// A client with a cache. Its methods are called under the lock of a partition, so they must not wait.
+/// A caching client. Its methods are called under a partition lock and must not block.
 pub trait Tracker: Send + Sync {
-    /// Tells the client to drop these keys, which are sorted. `None` means all keys.
+    /// Sends an invalidation for these sorted keys. `None` means all keys.
     fn invalidate(&self, names: Option<&[&[u8]]>);
 
-    /// Returns true if it does not want to hear of changes by the client with this id (NOLOOP).
+    /// Returns true if changes by the client with this ID should be ignored (NOLOOP).
     fn ignores(&self, writer: u64) -> bool;
 
-    /// Returns true if a key has one of its prefixes (BCAST).
+    /// Returns true if a key matches one of the client's prefixes (BCAST).
     fn covers(&self, name: &[u8]) -> bool;
 }
 
-/// All clients of a node that have a cache.
+/// All caching clients on a node.
 #[derive(Default)]
 pub struct Trackers(Mutex<Vec<Weak<dyn Tracker>>>);
 
 impl Trackers {
-    /// Adds a client. It stays until it is dropped.
+    /// Registers a client until it is dropped.
     pub fn add(&self, tracker: Weak<dyn Tracker>) {
         let mut all = self.0.lock();
         if all.len() == all.capacity() {
@@ -47,43 +47,43 @@ impl Trackers {
         all.push(tracker);
     }
 
-    /// Tells every client to drop all keys.
+    /// Invalidates all keys for every client.
     pub fn invalidate_all(&self) {
         self.0.lock().iter().filter_map(Weak::upgrade).for_each(|tracker| tracker.invalidate(None));
     }
 }
 
-/// Keys with the clients that have read them. Those that are gone stay until the key is dropped here.
+/// Keys and the clients that have read them. Disconnected clients remain until the key is untracked.
 type Readers = BTreeMap<Box<[u8]>, Vec<Weak<dyn Tracker>>>;
 
-/// A client with BCAST.
+/// A client in BCAST mode.
 struct Broadcast {
     tracker: Weak<dyn Tracker>,
-    /// The keys that have changed under the present lock. One message has them all.
+    /// Keys changed under the current lock, sent in a single message.
     names: BTreeSet<Box<[u8]>>,
 }
 
-/// The tracked keys of a partition.
+/// A partition's tracked keys.
 #[derive(Default)]
-pub struct Tracked {
+pub struct TrackingTable {
     slots: BTreeMap<Slot, Readers>,
     size: TrackedSize,
     broadcasts: Vec<Broadcast>,
-    /// True if [`Tracked::settle`] has work to do.
+    /// True if [`TrackingTable::flush`] has work to do.
     unsettled: bool,
 }
 
-/// The size of a table of tracked keys.
+/// The size of a tracking table.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TrackedSize {
     /// Number of keys.
     pub keys: usize,
-    /// Number of pairs of a key and a client. A long key counts several times.
+    /// Number of key-client pairs. Long keys count more than once.
     pub reads: usize,
 }
 
-impl Tracked {
-    /// Remembers that a client reads the key with this name.
+impl TrackingTable {
+    /// Records that a client read this key.
     pub fn track(&mut self, slot: Slot, name: &[u8], tracker: Weak<dyn Tracker>) {
         let known = self.slots.get(&slot).and_then(|keys| keys.get(name));
         if known.is_some_and(|readers| readers.iter().any(|reader| reader.ptr_eq(&tracker))) {
@@ -99,15 +99,15 @@ impl Tracked {
         readers.push(tracker);
     }
 
-    /// Adds a client with BCAST. It stays until it is dropped.
+    /// Registers a BCAST client until it is dropped.
     pub fn broadcast_to(&mut self, tracker: Weak<dyn Tracker>) {
         self.broadcasts.push(Broadcast { tracker, names: BTreeSet::new() });
         self.unsettled = true;
     }
 
-    /// Tells the clients that may hold a stored key that `writer` has changed it.
+    /// Notifies clients that may have cached a stored key that `writer` changed it.
     #[inline]
-    pub fn changed(&mut self, slot: Slot, key: &[u8], writer: u64) {
+    pub fn notify_changed(&mut self, slot: Slot, key: &[u8], writer: u64) {
         if self.size.keys + self.broadcasts.len() > 0 {
             self.invalidate(slot, Database::split(key).1, writer);
         }
@@ -126,7 +126,7 @@ impl Tracked {
         self.size.remove(name, &readers);
         for reader in readers.iter().filter_map(Weak::upgrade) {
             if reader.ignores(writer) {
-                // The client was not told, so it may still hold the key.
+                // The client was not notified, so it may still have the key cached.
                 self.track(slot, name, Arc::downgrade(&reader));
             } else {
                 reader.invalidate(Some(&[name]));
@@ -134,27 +134,28 @@ impl Tracked {
         }
     }
 
-    /// Tells the clients to drop all keys that they have read in the slots for which `is_void` is true.
+    /// Invalidates all tracked keys in slots for which `is_void` is true.
     pub fn invalidate_slots(&mut self, is_void: impl Fn(Slot) -> bool) {
         self.slots.retain(|slot, keys| {
             let is_void = is_void(*slot);
             if is_void {
-                keys.iter().for_each(|(name, readers)| self.size.tell_and_remove(name, readers));
+                keys.iter().for_each(|(name, readers)| self.size.invalidate_and_remove(name, readers));
                 self.unsettled = true;
             }
             !is_void
         });
     }
 
-    /// Tells the clients to drop up to `count` keys that they have read.
+    /// Invalidates up to `count` tracked keys.
     pub fn shrink_by(&mut self, count: usize) {
         let first = self.slots.values_mut().flat_map(|keys| std::iter::from_fn(move || keys.pop_first()));
-        first.take(count).for_each(|(name, readers)| self.size.tell_and_remove(&name, &readers));
+        first.take(count).for_each(|(name, readers)| self.size.invalidate_and_remove(&name, &readers));
         self.unsettled = true;
     }
 
-    /// Forgets all keys without telling. [`Trackers::invalidate_all`] must follow under the same lock.
-    pub fn forget(&mut self) {
+    /// Clears all keys without notifying clients. [`Trackers::invalidate_all`] must follow under the same
+    /// lock.
+    pub fn clear(&mut self) {
         self.slots.clear();
         self.broadcasts.iter_mut().for_each(|broadcast| broadcast.names.clear());
         (self.size, self.unsettled) = (TrackedSize::default(), true);
@@ -165,9 +166,9 @@ impl Tracked {
         self.size.keys
     }
 
-    /// Sends the broadcasts, before the lock is released. Returns the size if it may have changed.
+    /// Sends pending broadcasts before the lock is released. Returns the size if it may have changed.
     #[inline]
-    pub(super) fn settle(&mut self) -> Option<TrackedSize> {
+    pub(super) fn flush(&mut self) -> Option<TrackedSize> {
         self.unsettled.then(|| self.send_broadcasts())
     }
 
@@ -191,7 +192,7 @@ impl TrackedSize {
         self.reads -= readers.len() * weight(name);
     }
 
-    fn tell_and_remove(&mut self, name: &[u8], readers: &[Weak<dyn Tracker>]) {
+    fn invalidate_and_remove(&mut self, name: &[u8], readers: &[Weak<dyn Tracker>]) {
         readers.iter().filter_map(Weak::upgrade).for_each(|reader| reader.invalidate(Some(&[name])));
         self.remove(name, readers);
     }
@@ -222,11 +223,11 @@ mod tests {
     }
 
     #[test]
-    fn a_full_table_forgets_no_key_without_telling() {
-        let (mut tracked, told) = (Tracked::default(), Arc::new(AtomicUsize::new(0)));
+    fn full_table_invalidates_every_key_it_evicts() {
+        let (mut tracked, told) = (TrackingTable::default(), Arc::new(AtomicUsize::new(0)));
         let keys = TRACKED_READS_PER_PARTITION_MAX + 10;
         for key in (0..keys).flat_map(|key| [key, key]) {
-            tracked.track(Slot::of_key(b""), &key.to_be_bytes(), Arc::<AtomicUsize>::downgrade(&told));
+            tracked.track(Slot::for_key(b""), &key.to_be_bytes(), Arc::<AtomicUsize>::downgrade(&told));
         }
         assert_eq!((tracked.size.reads, told.load(Ordering::Relaxed)), (10, keys - 10));
     }

@@ -1,21 +1,21 @@
-//! WATCH: the watched keys of a partition.
+//! Per-partition WATCH state.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use hashbrown::HashMap;
 
-/// Set when a watched key has changed. Then the transaction that watches the key must not run.
+/// Set when a watched key changes, aborting the watching transaction.
 pub type WatchFlag = Arc<AtomicBool>;
 
-/// The watched keys of a partition.
+/// A partition's watched keys.
 #[derive(Default)]
-pub struct Watched {
+pub struct WatchedKeys {
     keys: HashMap<Box<[u8]>, Vec<WatchFlag>, foldhash::quality::RandomState>,
 }
 
-impl Watched {
-    /// Sets `flag` at the next change of the key.
+impl WatchedKeys {
+    /// Sets `flag` the next time the key changes.
     pub fn watch(&mut self, key: &[u8], flag: &WatchFlag) {
         let flags = self.keys.entry(key.into()).or_default();
         if !flags.iter().any(|other| Arc::ptr_eq(other, flag)) {
@@ -33,11 +33,11 @@ impl Watched {
         }
     }
 
-    /// Sets the flags of a key that has changed.
+    /// Flags all watchers of a modified key.
     #[inline]
-    pub fn changed(&self, key: &[u8]) {
+    pub fn mark_changed(&self, key: &[u8]) {
         if !self.keys.is_empty() {
-            self.tell(key);
+            self.notify_watchers(key);
         }
     }
 
@@ -47,7 +47,7 @@ impl Watched {
     }
 
     #[cold]
-    fn tell(&self, key: &[u8]) {
+    fn notify_watchers(&self, key: &[u8]) {
         for flag in self.keys.get(key).into_iter().flatten() {
             flag.store(true, Ordering::Release);
         }

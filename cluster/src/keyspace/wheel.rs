@@ -1,42 +1,42 @@
-//! A hierarchical timing wheel for the deadlines of a partition's keys.
+//! A hierarchical timing wheel for key expiry in a partition.
 //!
-//! It has six levels of 64 buckets. A bucket of level *l* spans 64^*l* ticks. A key is added to the bucket of
-//! its deadline and moves down a level at most five times. It comes out within a tick of its deadline.
+//! The wheel has six levels of 64 buckets; a level-*l* bucket spans 64^*l* ticks. A key is placed in the
+//! bucket for its expiry time, cascades down at most five times, and fires within one tick of expiring.
 //!
-//! If a key is removed or gets another deadline, its old entry stays. So the caller compares what comes out
-//! with the key. [`Wheel::sweep`] removes the stale entries when most are stale.
+//! Removing a key or changing its expiry leaves the old entry behind, so callers must check fired entries
+//! against the key. [`TimingWheel::sweep`] drops stale entries once they are the majority.
 
-/// Length of a tick, milliseconds. A key may come out this late.
+/// Tick length in milliseconds. A key may fire this late.
 pub const TICK_MS: u64 = 8;
 
 const LEVELS: usize = 6;
 const BUCKETS: u64 = 64;
 const BUCKET_BITS: u32 = 6;
 
-/// Stale entries that are tolerated before a sweep pays.
+/// Number of stale entries tolerated before sweeping.
 const STALE_MIN: usize = 1_024;
 
 /// Bits of [`ExpiringKey::packed`] for the slot within the partition.
 const SLOT_BITS: u32 = 6;
 
-/// A key with a deadline, identified by its hash.
+/// A key with an expiry, identified by its hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ExpiringKey {
     /// Hash of the key.
     pub hash: u64,
-    /// Deadline and slot in one word, so that an entry takes 16 bytes.
+    /// Expiry and slot packed into one word to keep entries at 16 bytes.
     packed: u64,
 }
 
 impl ExpiringKey {
-    /// Creates an entry. `slot_index` is the index of the slot in its partition (0 to 63).
+    /// Creates an entry. `slot_index` is the slot's index within its partition (0 to 63).
     pub fn new(hash: u64, slot_index: usize, deadline_ms: u64) -> ExpiringKey {
         let deadline = deadline_ms.min(u64::MAX >> SLOT_BITS);
         ExpiringKey { hash, packed: deadline << SLOT_BITS | slot_index as u64 }
     }
 
-    /// Returns the deadline, Unix milliseconds. Deadlines after the year 9 million are cut.
-    pub fn deadline_ms(&self) -> u64 {
+    /// Returns the expiry in Unix milliseconds, clamped at the year 9 million.
+    pub fn expiry_ms(&self) -> u64 {
         self.packed >> SLOT_BITS
     }
 
@@ -46,25 +46,25 @@ impl ExpiringKey {
     }
 
     fn tick(&self) -> u64 {
-        self.deadline_ms() / TICK_MS + 1
+        self.expiry_ms() / TICK_MS + 1
     }
 }
 
-/// The deadlines of a partition.
-pub struct Wheel {
-    /// The last tick that has passed.
+/// A partition's expiry schedule.
+pub struct TimingWheel {
+    /// The last elapsed tick.
     now: u64,
     levels: [Vec<Vec<ExpiringKey>>; LEVELS],
     len: usize,
 }
 
-impl Wheel {
-    /// Creates an empty wheel that begins at this moment.
-    pub fn new(now_ms: u64) -> Wheel {
-        Wheel { now: now_ms / TICK_MS, levels: Default::default(), len: 0 }
+impl TimingWheel {
+    /// Creates an empty wheel starting at `now_ms`.
+    pub fn new(now_ms: u64) -> TimingWheel {
+        TimingWheel { now: now_ms / TICK_MS, levels: Default::default(), len: 0 }
     }
 
-    /// Returns the number of entries, stale ones included.
+    /// Returns the number of entries, including stale ones.
     pub fn len(&self) -> usize {
         self.len
     }
@@ -80,8 +80,7 @@ impl Wheel {
         self.len += 1;
     }
 
-    /// Advances to a moment, and takes out the expired keys, about `limit` at most. Returns true if there may
-    /// be more.
+    /// Advances to `now_ms` and drains up to roughly `limit` expired keys. Returns true if more may remain.
     pub fn advance(&mut self, now_ms: u64, limit: usize, out: &mut Vec<ExpiringKey>) -> bool {
         let target = now_ms / TICK_MS;
         while self.now < target {
@@ -93,7 +92,7 @@ impl Wheel {
                 return true;
             }
             self.now += 1;
-            // Higher levels come first, because entries that move down may have to move down again.
+            // Process higher levels first, since cascaded entries may need to cascade again.
             for level in (1..LEVELS).rev() {
                 if self.now.trailing_zeros() >= BUCKET_BITS * level as u32 {
                     self.cascade(level);
@@ -108,7 +107,7 @@ impl Wheel {
         false
     }
 
-    /// Removes stale entries if most are stale. `volatile` is the number of keys with a deadline.
+    /// Removes stale entries if they are the majority. `volatile` is the number of keys with an expiry.
     pub fn sweep(&mut self, volatile: usize, live: impl Fn(&ExpiringKey) -> bool) {
         if self.len <= 2 * volatile + STALE_MIN {
             return;
@@ -126,12 +125,12 @@ impl Wheel {
         fallen.into_iter().for_each(|key| self.add_to_bucket(key, self.now));
     }
 
-    /// Adds a key to the bucket of its tick, but not before the bucket of `earliest`.
+    /// Adds a key to the bucket for its tick, but no earlier than `earliest`.
     fn add_to_bucket(&mut self, key: ExpiringKey, earliest: u64) {
         let tick = key.tick().max(earliest);
         let distance = tick - self.now;
         let level = (distance.max(1).ilog2() / BUCKET_BITS) as usize;
-        // A deadline beyond the last level goes into its last bucket, and is placed again from there.
+        // An expiry beyond the top level goes in that level's last bucket and is rescheduled from there.
         let (level, tick) = match level {
             0..LEVELS => (level, tick),
             _ => (LEVELS - 1, self.now + (1 << (BUCKET_BITS * LEVELS as u32)) - 1),
@@ -152,12 +151,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_key_comes_out_after_its_deadline_and_within_a_tick_of_being_looked_for() {
+    fn keys_fire_after_expiry_within_one_tick_of_polling() {
         let start = 1_700_000_000_123;
-        // In each run, more time passes than a bucket of level 4 spans.
+        // Each run covers more time than a level-4 bucket spans.
         for seed in 0..cases(2, 20) {
             let mut rng = Rng::from_seed(seed);
-            let mut wheel = Wheel::new(start);
+            let mut wheel = TimingWheel::new(start);
             let mut now = start;
             let mut waiting = Vec::new();
             for step in 0..400_u64 {
@@ -173,19 +172,19 @@ mod tests {
                 let mut out = Vec::new();
                 assert!(!wheel.advance(now, usize::MAX, &mut out));
                 for key in out {
-                    assert!(key.deadline_ms() < now, "seed {seed}: too early");
+                    assert!(key.expiry_ms() < now, "seed {seed}: too early");
                     let position = waiting.iter().position(|other| *other == key).unwrap();
                     waiting.swap_remove(position);
                 }
-                let late = waiting.iter().filter(|key| key.deadline_ms() + 2 * TICK_MS < now).count();
+                let late = waiting.iter().filter(|key| key.expiry_ms() + 2 * TICK_MS < now).count();
                 assert_eq!((late, wheel.len()), (0, waiting.len()), "seed {seed}");
             }
         }
     }
 
     #[test]
-    fn stale_entries_are_forgotten_when_they_are_most() {
-        let mut wheel = Wheel::new(0);
+    fn sweeps_when_most_entries_are_stale() {
+        let mut wheel = TimingWheel::new(0);
         (0..10_000).for_each(|hash| wheel.insert(ExpiringKey::new(hash, 0, 1_000_000 + hash)));
         wheel.sweep(5_000, |_| false);
         assert_eq!(wheel.len(), 10_000);
@@ -194,8 +193,8 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_leaves_the_rest_for_the_next_time() {
-        let mut wheel = Wheel::new(0);
+    fn limit_defers_remaining_keys_to_next_call() {
+        let mut wheel = TimingWheel::new(0);
         (0..1_000).for_each(|hash| wheel.insert(ExpiringKey::new(hash, 0, hash)));
         let mut out = Vec::new();
         assert!(wheel.advance(10_000, 100, &mut out));

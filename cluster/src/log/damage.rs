@@ -1,9 +1,9 @@
-//! A node with damaged files serves its other ranges, and refuses all that would take a damaged one for
-//! empty.
+//! A node with corrupt files serves its intact ranges and rejects anything that would treat a damaged range
+//! as empty.
 
 use std::path::PathBuf;
 
-use persistence::{Remedy, Repaired, slots_of};
+use persistence::{RepairMode, RepairReport, slots_of};
 use shared::slot::Slot;
 
 use super::Log;
@@ -14,24 +14,24 @@ use crate::config::Config;
 /// Commands that would copy a range to another node, or replace it.
 const COPYING: [&str; 5] = ["replsync", "sync", "slotsync", "replicaof", "slaveof"];
 
-/// Subcommands of `CLUSTER` that read or move the keys of slots.
+/// `CLUSTER` subcommands that read or move a slot's keys.
 const OF_SLOTS: [&str; 6] =
     ["countkeysinslot", "getkeysinslot", "migrateslots", "replicate", "reset", "setslot"];
 
-/// Returns the folder of a node's log.
-pub fn folder(config: &Config) -> PathBuf {
+/// Returns the node's log directory.
+pub fn log_dir(config: &Config) -> PathBuf {
     config.dir.join(&config.appenddirname)
 }
 
-/// Mends what needs no person. If another node `has_copy` of all that is saved, the damaged ranges will come
-/// from there. Otherwise they stay as they are, and are returned.
+/// Performs automatic repairs. If another node has all saved data (`has_copy`), damaged ranges will be synced
+/// from it. Otherwise they are left untouched and returned.
 ///
 /// # Errors
 ///
 /// The journal is damaged and there is no copy, or a file cannot be read or written.
-pub fn mend(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
-    let remedy = if has_copy { Remedy::Receive } else { Remedy::Lossless };
-    let Repaired { notes, left } = persistence::repair(&folder(config), remedy)?;
+pub fn auto_repair(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::Error> {
+    let remedy = if has_copy { RepairMode::Receive } else { RepairMode::Lossless };
+    let RepairReport { notes, left } = persistence::repair(&log_dir(config), remedy)?;
     notes.iter().for_each(|note| tracing::warn!("{note}"));
     for damage in &left {
         tracing::error!("{damage}. These slots are not served: see `rustidocs-node repair --help`");
@@ -40,47 +40,47 @@ pub fn mend(config: &Config, has_copy: bool) -> Result<Vec<usize>, persistence::
 }
 
 impl Log {
-    /// Returns true if a range is not served.
+    /// Returns true if any range is unavailable.
     #[inline]
     pub fn is_damaged(&self) -> bool {
         !self.damaged.is_empty()
     }
 
-    /// Returns the slots that are not served, such as `0-1023,4096-5119`.
+    /// Returns the unavailable slots, such as `0-1023,4096-5119`.
     pub fn damaged_slots(&self) -> String {
         self.damaged.iter().map(|range| slots_of(*range)).collect::<Vec<_>>().join(",")
     }
 
-    /// Refuses a request that needs a damaged range.
+    /// Rejects requests that need a damaged range.
     ///
     /// # Errors
     ///
-    /// `DAMAGED`, with the slots.
+    /// `DAMAGED`, listing the slots.
     #[cold]
     pub fn check_damage(&self, spec: &CommandSpec, args: &Args<'_>) -> Result<(), CommandError> {
         let (mut has_keys, mut needs) = (false, false);
-        spec.keys.each(args, &mut |index| {
+        spec.keys.for_each_key(args, &mut |index| {
             has_keys = true;
-            needs |= self.damaged.contains(&Slot::of_key(args.at(index)).range());
+            needs |= self.damaged.contains(&Slot::for_key(args.at(index)).range());
         });
         let needs = needs && !spec.has(flag::CHANNEL_KEYS)
             || !has_keys && spec.flags & (flag::WHOLE | flag::WALKS | flag::SURVEYS) != 0
             || reads_by_pattern(spec, args)
             || COPYING.contains(&spec.name)
             || spec.name == "cluster" && OF_SLOTS.iter().any(|name| args.is(1, name));
-        if needs { Err(self.needs_repair()) } else { Ok(()) }
+        if needs { Err(self.damaged_error()) } else { Ok(()) }
     }
 
-    /// Refuses a write to the log of a slot whose range is damaged.
+    /// Rejects log writes for a slot in a damaged range.
     ///
     /// # Errors
     ///
-    /// `DAMAGED`, with the slots.
+    /// `DAMAGED`, listing the slots.
     pub fn check_slot(&self, slot: Slot) -> Result<(), CommandError> {
-        if self.damaged.contains(&slot.range()) { Err(self.needs_repair()) } else { Ok(()) }
+        if self.damaged.contains(&slot.range()) { Err(self.damaged_error()) } else { Ok(()) }
     }
 
-    fn needs_repair(&self) -> CommandError {
-        CommandError::owned(format!("DAMAGED The files of the slots {} need a repair", self.damaged_slots()))
+    fn damaged_error(&self) -> CommandError {
+        CommandError::owned(format!("DAMAGED The files for slots {} need repair", self.damaged_slots()))
     }
 }

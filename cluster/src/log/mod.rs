@@ -1,6 +1,6 @@
-//! The log of a node: appends effects, and rewrites ranges that have grown.
+//! The node's log: appends effects and rewrites ranges as they grow.
 //!
-//! - [`replay`]: restores the keys from it. [`damage`]: ranges that cannot be restored.
+//! - [`replay`]: restores the keyspace. [`damage`]: ranges that cannot be restored.
 
 pub mod damage;
 pub mod replay;
@@ -8,7 +8,7 @@ pub mod replay;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, MutexGuard};
-use persistence::{Appended, Fsync, Generation, Rewriting, Store};
+use persistence::{AppendOutcome, Fsync, Generation, RewritePolicy, Store};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::RANGES;
 use shared::slot::Slot;
@@ -19,37 +19,37 @@ use crate::config::Config;
 use crate::config::validated::AppendFsync;
 use crate::keyspace::Keyspace;
 
-/// Time between two searches for ranges to rewrite, milliseconds.
+/// Interval between rewrite checks, in milliseconds.
 const REWRITE_LOOK_MS: u64 = 500;
 
-/// The log of a node. Without `appendonly` it stores nothing.
+/// The node's log. Stores nothing unless `appendonly` is on.
 pub struct Log {
     store: Option<Store>,
-    /// The ranges that are not served.
+    /// Ranges that cannot be served.
     damaged: Vec<usize>,
-    /// Counts the calls of BGREWRITEAOF.
+    /// Number of BGREWRITEAOF calls.
     asks: AtomicU64,
-    /// Ranges that BGREWRITEAOF wants to rewrite, one bit each.
+    /// Bitmask of ranges queued by BGREWRITEAOF.
     asked: AtomicU32,
-    /// Ranges whose last rewrite failed, one bit each.
+    /// Bitmask of ranges whose last rewrite failed.
     rewrite_failed: AtomicU32,
-    /// Number of ranges that were rewritten since the start.
+    /// Number of range rewrites since startup.
     rewrites: AtomicU64,
-    /// Time at which everything was last known to be on disk, Unix seconds: LASTSAVE.
+    /// When all data was last known to be on disk, in Unix seconds (LASTSAVE).
     saved_s: AtomicU64,
-    /// Locks of [`Log::intake`], one for each range.
+    /// Per-range locks for [`Log::lock_intake`].
     intake: [Mutex<()>; RANGES],
-    /// The offset at which the log ended before [`Log::taking`], while that runs. Otherwise `u64::MAX`.
+    /// While [`Log::with_frozen_offset`] runs, the log's end offset before the call; otherwise `u64::MAX`.
     applied_up_to: AtomicU64,
 }
 
 impl Log {
-    /// Opens the log with these settings, and replays its contents, except those of the `damaged` ranges.
+    /// Opens the log with the given settings and replays it, skipping the `damaged` ranges.
     ///
     /// # Errors
     ///
-    /// The folder is in use, a file cannot be read or written, is damaged or has an unknown version, or an
-    /// entry cannot be replayed.
+    /// The directory is in use, file I/O fails, a file is corrupt or has an unknown version, or an entry
+    /// cannot be replayed.
     pub fn open(
         config: &Config,
         damaged: Vec<usize>,
@@ -70,15 +70,15 @@ impl Log {
             return Ok(log);
         }
         let store_config = persistence::Config {
-            dir: damage::folder(config),
-            fsync: fsync(config.appendfsync),
-            rewriting: rewriting(config),
+            dir: damage::log_dir(config),
+            fsync: fsync_policy(config.appendfsync),
+            rewriting: rewrite_policy(config),
             cut_torn: config.load_truncated,
             skipped: log.damaged.clone(),
         };
         let (store, report) = Store::open(&store_config, replay)?;
-        for torn in report.torn() {
-            tracing::warn!(file = %torn.file.display(), at = torn.at, bytes = torn.bytes, "cut off a torn end of the log");
+        for torn in report.torn_tails() {
+            tracing::warn!(file = %torn.file.display(), at = torn.at, bytes = torn.bytes, "truncated a torn write at the end of the log");
         }
         tracing::info!("DB loaded from append only file: {report}");
         store.start()?;
@@ -86,52 +86,52 @@ impl Log {
         Ok(log)
     }
 
-    /// Appends effects to the log of a slot. Called under the lock of its partition, so the log has the order
-    /// of the changes.
+    /// Appends effects to a slot's log. Called under the partition lock, so log order matches execution
+    /// order.
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store refuses the write, as it does after a disk failure.
+    /// [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
     #[inline]
-    pub fn append(&self, slot: Slot, effects: &[u8]) -> Result<Option<Appended>, CommandError> {
+    pub fn append(&self, slot: Slot, effects: &[u8]) -> Result<Option<AppendOutcome>, CommandError> {
         #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::strikes("answer-before-append") {
+        if rustidocs_runtime::sim::trigger_bug("answer-before-append") {
             return Ok(self.append_later(slot, effects));
         }
         match &self.store {
             None => Ok(None),
             Some(store) => match store.append(slot, |buffer| buffer.extend_from_slice(effects)) {
                 Ok(appended) => Ok(Some(appended)),
-                Err(error) => Err(refused(&error)),
+                Err(error) => Err(to_command_error(&error)),
             },
         }
     }
 
-    /// Appends the effects of one write to the logs of several slots. A crash keeps all of them or none.
+    /// Appends one write's effects to several slots' logs. Either all or none survive a crash.
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store refuses the write, as it does after a disk failure.
+    /// [`CommandError::Misconfigured`] if the store rejects the write, e.g. after a disk failure.
     pub fn append_atomic<'e>(
         &self,
         effects: impl Iterator<Item = (Slot, &'e [u8])>,
-    ) -> Result<Option<Appended>, CommandError> {
+    ) -> Result<Option<AppendOutcome>, CommandError> {
         self.store
             .as_ref()
-            .map(|store| store.append_atomic(effects).map_err(|error| refused(&error)))
+            .map(|store| store.append_atomic(effects).map_err(|error| to_command_error(&error)))
             .transpose()
     }
 
-    /// A planted fault: the reply leaves a moment before its effects are in the log.
+    /// Injected bug: the reply is sent just before its effects are logged.
     #[cfg(feature = "sim")]
-    fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<Appended> {
+    fn append_later(&self, slot: Slot, effects: &[u8]) -> Option<AppendOutcome> {
         let (store, effects) = (self.store.clone()?, effects.to_owned());
         let generation = store.generation();
         rustidocs_runtime::task::spawn(async move {
             time::sleep(Duration::from_millis(20)).await;
             let _late = store.append(slot, |buffer| buffer.extend_from_slice(&effects));
         });
-        Some(Appended { generation, backpressure: false })
+        Some(AppendOutcome { generation, backpressure: false })
     }
 
     /// Checks that the log accepts writes.
@@ -143,7 +143,7 @@ impl Log {
     pub fn check(&self) -> Result<(), CommandError> {
         match &self.store {
             None => Ok(()),
-            Some(store) => store.check().map_err(|error| refused(&error)),
+            Some(store) => store.check().map_err(|error| to_command_error(&error)),
         }
     }
 
@@ -155,19 +155,19 @@ impl Log {
     /// Applies changed settings.
     pub fn configure(&self, config: &Config) {
         if let Some(store) = &self.store {
-            store.set_fsync(fsync(config.appendfsync));
-            store.set_rewriting(rewriting(config));
+            store.set_fsync(fsync_policy(config.appendfsync));
+            store.set_rewrite_policy(rewrite_policy(config));
         }
     }
 
-    /// Starts the rewrite of all ranges, one after another: BGREWRITEAOF.
-    pub fn ask_rewrite(&self) {
+    /// Schedules a sequential rewrite of all ranges (BGREWRITEAOF).
+    pub fn request_rewrite(&self) {
         self.asks.fetch_add(1, Ordering::AcqRel);
         self.asked.store((1 << RANGES) - 1, Ordering::Release);
     }
 
     /// Returns true if a range is being rewritten or BGREWRITEAOF has not finished.
-    pub fn rewriting(&self) -> bool {
+    pub fn is_rewriting(&self) -> bool {
         self.asked.load(Ordering::Acquire) != 0
             || self
                 .store
@@ -175,23 +175,23 @@ impl Log {
                 .is_some_and(|store| store.status().ranges.iter().any(|range| range.rewriting))
     }
 
-    /// Returns true if the last rewrite of any range failed. The log of that range goes on growing.
+    /// Returns true if any range's last rewrite failed, in which case its log keeps growing.
     pub fn rewrite_failed(&self) -> bool {
         self.rewrite_failed.load(Ordering::Relaxed) != 0
     }
 
-    /// Returns the number of ranges that were rewritten since the start.
+    /// Returns the number of range rewrites since startup.
     pub fn rewrites(&self) -> u64 {
         self.rewrites.load(Ordering::Relaxed)
     }
 
-    /// Records that everything is on disk now.
-    pub fn saved(&self) {
+    /// Records that all data is now on disk.
+    pub fn mark_saved(&self) {
         self.saved_s.store(time::now_ms() / 1_000, Ordering::Relaxed);
     }
 
-    /// Returns the time at which everything was last known to be on disk, Unix seconds.
-    pub fn saved_s(&self) -> u64 {
+    /// Returns when all data was last known to be on disk, in Unix seconds.
+    pub fn last_save_s(&self) -> u64 {
         self.saved_s.load(Ordering::Relaxed)
     }
 
@@ -199,16 +199,16 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// [`CommandError::Misconfigured`] if the store fails before that.
-    pub async fn durable(&self, generation: Generation) -> Result<(), CommandError> {
+    /// [`CommandError::Misconfigured`] if the store fails first.
+    pub async fn wait_durable(&self, generation: Generation) -> Result<(), CommandError> {
         match &self.store {
             None => Ok(()),
-            Some(store) => store.wait_durable(generation).await.map_err(|error| refused(&error)),
+            Some(store) => store.wait_durable(generation).await.map_err(|error| to_command_error(&error)),
         }
     }
 
-    /// Rewrites ranges that have outgrown their bases, and those of BGREWRITEAOF, until the node stops.
-    /// Blocks its thread.
+    /// Rewrites ranges that outgrow their base files or are queued by BGREWRITEAOF, until shutdown. Blocks
+    /// the thread.
     pub async fn run_rewriter(&self, keyspace: &Keyspace) {
         let Some(store) = &self.store else { return };
         loop {
@@ -224,33 +224,32 @@ impl Log {
             };
             let asks = self.asks.load(Ordering::Acquire);
             self.rewrite(store, keyspace, range);
-            // After BGREWRITEAOF no file has a key that was deleted before it: neither this base nor the
-            // journal.
+            // After BGREWRITEAOF, previously deleted keys must be gone from both this base and the journal.
             if asks == self.asks.load(Ordering::Acquire)
                 && self.asked.fetch_and(!(1 << range), Ordering::AcqRel) == 1 << range
             {
                 store.drop_journal();
             }
-            // Gives the runtime a chance to end this task when the node stops.
+            // Let the runtime cancel this task on shutdown.
             time::sleep(Duration::ZERO).await;
         }
     }
 
-    /// Locks the intake of a range. While the lock is held, each effect from a primary is both in the log and
-    /// applied, or neither. It is taken before the lock of any partition.
-    pub fn intake(&self, range: usize) -> MutexGuard<'_, ()> {
+    /// Takes a range's intake lock. While it is held, each effect from the primary is either both logged and
+    /// applied, or neither. Acquire it before any partition lock.
+    pub fn lock_intake(&self, range: usize) -> MutexGuard<'_, ()> {
         self.intake[range].lock()
     }
 
-    /// Returns the replication offset: the sum of the offsets at which the logs of all ranges end. Records of
-    /// a primary count only when their effects are in the keys.
+    /// Returns the replication offset: the sum of all ranges' log end offsets. Records from a primary only
+    /// count once applied to the keyspace.
     pub fn offset(&self) -> u64 {
         let ends = self.store().map_or(0, |store| store.ends().iter().sum());
         ends.min(self.applied_up_to.load(Ordering::SeqCst))
     }
 
-    /// Runs `take`, which appends records of a primary and then applies them. The offset stays meanwhile.
-    pub fn taking<T>(&self, take: impl FnOnce() -> T) -> T {
+    /// Runs `take`, which appends and then applies a primary's records, with the offset frozen.
+    pub fn with_frozen_offset<T>(&self, take: impl FnOnce() -> T) -> T {
         self.applied_up_to.store(self.offset(), Ordering::SeqCst);
         let taken = take();
         self.applied_up_to.store(u64::MAX, Ordering::SeqCst);
@@ -259,9 +258,9 @@ impl Log {
 
     fn rewrite(&self, store: &Store, keyspace: &Keyspace, range: usize) {
         let result = store.rewrite(range, |slot, dump| {
-            let _intake = self.intake(range);
+            let _intake = self.lock_intake(range);
             let partition = keyspace.lock(slot.partition());
-            let _globals = keyspace.globals.lock_with(slot);
+            let _globals = keyspace.globals.lock_for_slot(slot);
             let mut entries = dump.begin();
             if let Some(globals) = keyspace.globals.entry(slot) {
                 entries.push(|buffer| buffer.extend_from_slice(&globals));
@@ -273,7 +272,7 @@ impl Log {
         });
         match result {
             Ok(report) => {
-                self.saved();
+                self.mark_saved();
                 self.rewrites.fetch_add(1, Ordering::Relaxed);
                 self.rewrite_failed.fetch_and(!(1 << range), Ordering::Relaxed);
                 tracing::info!(
@@ -294,17 +293,17 @@ impl Log {
     ///
     /// # Errors
     ///
-    /// The last write or fsync fails, or the store has failed before.
+    /// The final write or fsync fails, or the store has already failed.
     pub fn close(&self) -> Result<(), persistence::Error> {
         self.store.as_ref().map_or(Ok(()), Store::close)
     }
 }
 
-fn refused(error: &persistence::Error) -> CommandError {
+fn to_command_error(error: &persistence::Error) -> CommandError {
     CommandError::Misconfigured(error.to_string())
 }
 
-fn fsync(policy: AppendFsync) -> Fsync {
+fn fsync_policy(policy: AppendFsync) -> Fsync {
     match policy {
         AppendFsync::Always => Fsync::Always,
         AppendFsync::EverySecond => Fsync::EverySecond,
@@ -312,7 +311,7 @@ fn fsync(policy: AppendFsync) -> Fsync {
     }
 }
 
-fn rewriting(config: &Config) -> Rewriting {
+fn rewrite_policy(config: &Config) -> RewritePolicy {
     let percentage = u32::try_from(config.rewrite_percentage).unwrap_or(u32::MAX);
-    Rewriting { percentage, min_bytes: config.rewrite_min_bytes }
+    RewritePolicy { percentage, min_bytes: config.rewrite_min_bytes }
 }

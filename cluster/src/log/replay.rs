@@ -1,17 +1,17 @@
 //! Restores the keyspace from the log.
 //!
-//! An effect is one or more requests as RESP arrays. The same handlers run them as when they came, with a
-//! clock that lets no key expire, because every removal was logged. `FLUSHALL`, `FLUSHDB database` and
-//! `SWAPDB` concern only the slot that they are logged for.
+//! An effect is one or more requests encoded as RESP arrays. They are replayed by the regular handlers with a
+//! clock that never expires keys, since every removal was logged. `FLUSHALL`, `FLUSHDB database` and `SWAPDB`
+//! apply only to the slot they were logged for.
 //!
-//! An entry of a base has these parts:
+//! A base file entry consists of:
 //!
-//! - the deadline (8 bytes, little-endian, all ones for none)
-//! - the length of the key (4 bytes, little-endian)
+//! - the expiry (8 bytes, little-endian, all ones for none)
+//! - the key length (4 bytes, little-endian)
 //! - the key
-//! - the value in the format of [`dump`]
+//! - the value in [`dump`] format
 //!
-//! The [`globals`] have an effect and an entry of their own.
+//! The [`globals`] have their own effect and entry.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -19,50 +19,49 @@ use std::ops::Range;
 use persistence::Replay;
 use shared::limits::BULK_BYTES_MAX;
 use shared::resp::Protocol;
-use shared::resp::request::{Bounds, Decoded, decode_within};
+use shared::resp::request::{RequestLimits, DecodedRequest, decode_with_limits};
 use shared::slot::Slot;
 
 use crate::command::key_context::KeyContext;
 use crate::command::pending_effects::PendingEffects;
 use crate::command::{Args, Clock, Reply, table};
 use crate::keyspace::database::{Database, PREFIX_BYTES};
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::globals::{self, Global};
 use crate::keyspace::{Keyspace, PartitionLocks, Partitions, dump};
 use crate::pubsub::PubSub;
 
-/// A stored key may be longer than any word of a client.
-const BOUNDS: Bounds = Bounds { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..Bounds::AUTHENTICATED };
+/// A stored key can be longer than any client argument.
+const BOUNDS: RequestLimits = RequestLimits { bulk_bytes_max: BULK_BYTES_MAX + PREFIX_BYTES, ..RequestLimits::AUTHENTICATED };
 
 thread_local! {
     static BUFFERS: RefCell<(PendingEffects, Vec<u8>, Vec<Range<usize>>)> = RefCell::default();
 }
 
-/// Appends an entry in the format of base files.
-pub fn write_base_entry(entry: &Entry, out: &mut Vec<u8>) {
-    out.extend_from_slice(&entry.deadline().to_le_bytes());
+/// Appends an entry in base file format.
+pub fn write_base_entry(entry: &KeyEntry, out: &mut Vec<u8>) {
+    out.extend_from_slice(&entry.expiry().to_le_bytes());
     out.extend_from_slice(&(entry.key().len() as u32).to_le_bytes());
     out.extend_from_slice(entry.key());
     dump::dump(entry, out);
 }
 
-/// Splits an entry of a base into its deadline, key and dumped value.
-fn base_entry(entry: &[u8]) -> Option<(u64, &[u8], &[u8])> {
+/// Splits a base entry into its expiry, key and serialized value.
+fn parse_base_entry(entry: &[u8]) -> Option<(u64, &[u8], &[u8])> {
     let (deadline, rest) = entry.split_first_chunk()?;
     let (len, rest) = rest.split_first_chunk()?;
     let (key, dumped) = rest.split_at_checked(u32::from_le_bytes(*len) as usize)?;
     Some((u64::from_le_bytes(*deadline), key, dumped))
 }
 
-/// Appends the effect that restores a key from an entry of a base. Returns `None` if the entry is malformed.
-pub fn write_restore_of(entry: &[u8], out: &mut Vec<u8>) -> Option<()> {
-    let (deadline, key, dumped) = base_entry(entry)?;
-    dump::write_restore_of(key, deadline, dumped.to_vec(), out);
+/// Appends the effect that restores a key from a base entry. Returns `None` if the entry is malformed.
+pub fn write_restore_effect(entry: &[u8], out: &mut Vec<u8>) -> Option<()> {
+    let (deadline, key, dumped) = parse_base_entry(entry)?;
+    dump::write_restore_from_dump(key, deadline, dumped.to_vec(), out);
     Some(())
 }
 
-/// Fills a keyspace from a log. Ranges are replayed in parallel, and each one changes only its own
-/// partitions.
+/// Populates a keyspace from a log. Ranges are replayed in parallel, each touching only its own partitions.
 pub struct KeyspaceReplay<'k> {
     /// The keyspace to fill.
     pub keyspace: &'k Keyspace,
@@ -77,39 +76,39 @@ impl Replay for KeyspaceReplay<'_> {
         if globals::is_entry(entry) {
             return self.keyspace.globals.restore(entry);
         }
-        let entry = self.restored(entry)?;
+        let entry = self.restore_entry(entry)?;
         let mut partition = self.keyspace.lock(slot.partition());
-        // During a full sync, a client of the replica may have cached that the key is missing.
-        partition.changed(slot, entry.key());
+        // During a full sync, a client of the replica may have cached the key as missing.
+        partition.notify_changed(slot, entry.key());
         partition.insert(slot, entry);
         Ok(())
     }
 
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String> {
-        self.effect_under(&mut PartitionLocks::One(self.keyspace.lock(slot.partition())), slot, effect)
+        self.apply_effect_locked(&mut PartitionLocks::One(self.keyspace.lock(slot.partition())), slot, effect)
     }
 }
 
 impl KeyspaceReplay<'_> {
-    /// Restores an entry of a base.
+    /// Restores a base file entry.
     ///
     /// # Errors
     ///
-    /// The entry is cut short, or its value is damaged. The text says which.
-    pub fn restored(&self, entry: &[u8]) -> Result<Entry, String> {
-        let (deadline, key, dumped) = base_entry(entry).ok_or("an entry is cut short")?;
+    /// The entry is truncated or its value is corrupt. The message indicates which.
+    pub fn restore_entry(&self, entry: &[u8]) -> Result<KeyEntry, String> {
+        let (deadline, key, dumped) = parse_base_entry(entry).ok_or("an entry is truncated")?;
         let mut entry = dump::restore(key, dumped, deadline, self.clock.new_key())?;
         entry.compress(self.clock.compress_from_bytes);
         Ok(entry)
     }
 
-    /// Runs an effect. The caller holds the slot's partition.
+    /// Applies an effect. The caller holds the slot's partition lock.
     ///
     /// # Errors
     ///
-    /// The effect is not a sequence of complete requests, or one of them cannot be run. Earlier ones stay
-    /// applied.
-    pub fn effect_under(
+    /// The effect is not a sequence of complete requests, or one cannot be executed. Earlier requests are not
+    /// rolled back.
+    pub fn apply_effect_locked(
         &self,
         locks: &mut PartitionLocks<'_>,
         slot: Slot,
@@ -118,13 +117,13 @@ impl KeyspaceReplay<'_> {
         BUFFERS.with_borrow_mut(|(effects, reply, words)| {
             let mut at = 0;
             while at < effect.len() {
-                match decode_within(&BOUNDS, &effect[at..], words) {
-                    Ok(Decoded::Request { consumed }) if !words.is_empty() => {
+                match decode_with_limits(&BOUNDS, &effect[at..], words) {
+                    Ok(DecodedRequest::Request { consumed }) if !words.is_empty() => {
                         let args = Args::new(&effect[at..], words, &[]);
                         self.run(locks, slot, args, (effects, reply))?;
                         at += consumed;
                     }
-                    _ => return Err("an effect is no request".into()),
+                    _ => return Err("a logged effect is not a valid request".into()),
                 }
             }
             Ok(())
@@ -144,10 +143,10 @@ impl KeyspaceReplay<'_> {
             return Ok(());
         }
         if args.is(0, "setglobal") && args.len() == 3 {
-            self.keyspace.globals.set(Global::named(args.at(1)).ok_or("a global is unknown")?, args.at(2));
+            self.keyspace.globals.set(Global::from_name(args.at(1)).ok_or("unknown global record")?, args.at(2));
             return Ok(());
         }
-        // The log may name a database that the settings do not allow any more.
+        // The log may refer to a database that the config no longer allows.
         let database =
             |at| Database::parse(&args, at, Database::COUNT_MAX).map_err(|error| error.to_string());
         if args.is(0, "flushdb") {
@@ -158,18 +157,18 @@ impl KeyspaceReplay<'_> {
             locks.partition(slot.partition()).swap_databases(slot, database(1)?, database(2)?);
             return Ok(());
         }
-        let Some(command) = table::find_logged(args.at(0)).filter(|command| command.spec.takes(args.len()))
+        let Some(command) = table::find_logged(args.at(0)).filter(|command| command.spec.accepts_arity(args.len()))
         else {
-            return Err(format!("no command on keys is called {name}"));
+            return Err(format!("unknown keyspace command {name}"));
         };
         out.clear();
         effects.start(false);
         let clock = Clock { now_ms: 0, databases: Database::COUNT_MAX as u16, ..self.clock };
         let context = KeyContext::new(locks, effects, Some(slot), clock, (false, false), self.pubsub);
-        // A command that changed something and then failed was logged too, and fails again in the same way.
-        // No command should do that.
+        // A command that failed after making changes was still logged, and fails the same way on replay. No
+        // command should do this.
         if let Err(error) = context.run(command.handler, args, &mut Reply::new(out, Protocol::Resp2)) {
-            tracing::warn!(%slot, command = name, %error, "an effect of the log failed");
+            tracing::warn!(%slot, command = name, %error, "cannot replay a logged effect");
         }
         if !effects.keyspace_events.is_empty() {
             effects.keyspace_events.publish(clock.notify, self.pubsub);

@@ -1,58 +1,58 @@
-//! The arguments of `machine`: as typed, and as settings for both nodes.
+//! Parses `machine` arguments into settings for both nodes.
 
 use std::path::{Path, PathBuf};
 
 use rustidocs_runtime::client::Address;
 use shared::limits::MACHINE_NODES;
 
-use crate::config::{Settings, directives};
-use crate::rebalance::arguments::address;
+use crate::config::{RawSettings, directives};
+use crate::rebalance::arguments::parse_address;
 
 /// The output of `machine --help`.
 pub const USAGE: &str = "\
 usage: rustidocs-node machine FILE.conf --name HOST --port 7000 --dir DIR --seed HOST:PORT…
 
-Runs the two nodes of a machine, in a cluster that arranges its slots and replicas by itself.
-`rustidocs-server --machine` starts this, with a FILE.conf that has password and certificates.
-New nodes meet the seeds. The machine of the first seed founds the cluster, if no other seed has one.";
+Runs the two nodes of a machine, in a cluster that assigns slots and replicas automatically.
+`rustidocs-server --machine` starts this, with a FILE.conf that sets the password and certificates.
+New nodes contact the seeds. The first seed's machine creates the cluster if no other seed has one.";
 
 /// The parsed arguments of `machine`.
-pub struct Arguments {
-    /// The name by which other machines reach this one.
+pub struct MachineArgs {
+    /// The name other machines use to reach this one.
     pub name: String,
-    /// The first node of each machine that the invitation names.
+    /// The first node of each machine listed in the invitation.
     pub seeds: Vec<Address>,
-    /// The folder that holds the folder of each node.
+    /// Parent of the per-node directories.
     pub dir: PathBuf,
-    /// The settings of each node.
-    pub settings: Vec<Settings>,
+    /// Per-node settings.
+    pub settings: Vec<RawSettings>,
 }
 
-impl Arguments {
-    /// Parses the words after `machine`.
+impl MachineArgs {
+    /// Parses the arguments after `machine`.
     ///
     /// # Errors
-    /// The fault, as a text for the user.
-    pub fn of(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
+    /// A user-facing error message.
+    pub fn parse(mut words: impl Iterator<Item = String>) -> Result<MachineArgs, String> {
         let file = words.next().ok_or(USAGE)?;
         let (mut name, mut port, mut dir, mut seeds) = (None, None, None, Vec::new());
         while let Some(word) = words.next() {
-            let value = words.next().ok_or_else(|| format!("{word} takes a value"))?;
+            let value = words.next().ok_or_else(|| format!("{word} requires a value"))?;
             match word.as_str() {
                 "--name" => name = Some(value),
                 "--port" => port = value.parse::<u16>().ok(),
                 "--dir" => dir = Some(PathBuf::from(value)),
-                "--seed" => seeds.push(address(&value).map(|(host, port)| Address::new(&host, port))?),
-                _ => return Err(format!("what is {word}?\n{USAGE}")),
+                "--seed" => seeds.push(parse_address(&value).map(|(host, port)| Address::new(&host, port))?),
+                _ => return Err(format!("unknown argument {word}\n{USAGE}")),
             }
         }
         let (Some(name), Some(port), Some(dir)) = (name, port, dir) else { return Err(USAGE.into()) };
-        let settings = (port..port.saturating_add(MACHINE_NODES)).map(|port| node(&file, &name, port, &dir));
-        Ok(Arguments { settings: settings.collect::<Result<_, _>>()?, name, seeds, dir })
+        let settings = (port..port.saturating_add(MACHINE_NODES)).map(|port| node_settings(&file, &name, port, &dir));
+        Ok(MachineArgs { settings: settings.collect::<Result<_, _>>()?, name, seeds, dir })
     }
 }
 
-fn node(file: &str, name: &str, port: u16, dir: &Path) -> Result<Settings, String> {
+fn node_settings(file: &str, name: &str, port: u16, dir: &Path) -> Result<RawSettings, String> {
     let port = port.to_string();
     let dir = dir.join(&port);
     let own = [
@@ -64,7 +64,7 @@ fn node(file: &str, name: &str, port: u16, dir: &Path) -> Result<Settings, Strin
         ["--appendonly", "yes"],
         ["--cluster-enabled", "yes"],
         ["--cluster-announce-hostname", name],
-        // That rule knows nothing of machines, and would work against the plan.
+        // Replica migration is not machine-aware and would conflict with the plan.
         ["--cluster-allow-replica-migration", "no"],
     ];
     let words = std::iter::once(file).chain(own.into_iter().flatten()).map(str::to_owned);

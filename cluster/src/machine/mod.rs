@@ -1,21 +1,21 @@
-//! `rustidocs-node machine`: the two nodes of one machine, in a cluster that arranges itself.
+//! `rustidocs-node machine`: runs one machine's two nodes in a self-organizing cluster.
 //!
-//! From three machines on, each has one primary with an even share of the slots, and the replica of another
-//! machine's primary. So any one machine may die: the others have all data, and a majority of the primaries.
-//! Two machines have no majority without each other. So one has all slots, and the other a copy.
+//! With three or more machines, each hosts a primary with an equal share of the slots and a replica of
+//! another machine's primary. If any one machine fails, the rest still have all the data and a majority of
+//! primaries. With two machines, neither has a majority alone, so one owns all slots and the other holds a
+//! copy.
 //!
-//! There is no coordinator. Every machine computes the same next step from what gossip says, and the machine
-//! that it concerns takes it, by an ordinary `CLUSTER` command. A machine is the hostname that its nodes
-//! announce.
+//! There is no coordinator. Every machine derives the same next step from gossip, and the affected machine
+//! executes it with a regular `CLUSTER` command. A machine is identified by the hostname its nodes announce.
 //!
 //! # Layout
 //!
-//! - [`arguments`]: the arguments. [`joining`]: founds a cluster, or meets one.
-//! - [`plan`]: the next step. Pure. [`arranger`]: takes the steps of this machine when they are safe.
+//! - [`arguments`]: argument parsing. [`bootstrap`]: bootstraps or joins a cluster.
+//! - [`plan`]: computes the next step; no I/O. [`reconciler`]: executes this machine's steps when safe.
 
 pub mod arguments;
-pub mod arranger;
-pub mod joining;
+pub mod reconciler;
+pub mod bootstrap;
 pub mod plan;
 
 use std::sync::Arc;
@@ -28,25 +28,25 @@ use crate::node::Node;
 use crate::rebalance;
 use crate::start::RunningNode;
 
-pub use self::arguments::Arguments;
+pub use self::arguments::MachineArgs;
 
-/// A node of this machine, and the way to give it commands.
-struct OwnNode {
+/// A handle for sending commands to a node on this machine.
+struct LocalNode {
     node: Arc<Node>,
     bus: Arc<Bus>,
     address: Address,
     client: ClientConfig,
 }
 
-impl OwnNode {
-    fn of(running: &RunningNode) -> Option<OwnNode> {
+impl LocalNode {
+    fn from_running(running: &RunningNode) -> Option<LocalNode> {
         let node = Arc::clone(running.node());
-        let client = rebalance::Arguments::of_node(&node.settings.read().0, Default::default()).client();
+        let client = rebalance::RebalanceArgs::from_settings(&node.settings.read().0, Default::default()).client_config();
         let address = Address::new("127.0.0.1", node.config().tls.port);
-        Some(OwnNode { bus: node.bus.clone()?, node, address, client })
+        Some(LocalNode { bus: node.bus.clone()?, node, address, client })
     }
 
-    async fn ask(&self, words: &[&str]) -> Result<Value, String> {
-        self.client.ask(&self.address, words).await
+    async fn execute(&self, words: &[&str]) -> Result<Value, String> {
+        self.client.query_node(&self.address, words).await
     }
 }

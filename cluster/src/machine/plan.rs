@@ -1,7 +1,7 @@
-//! The next step towards an arranged cluster. Pure. It depends only on what gossip tells every machine, so
-//! all machines come to the same step.
+//! Computes the next step toward the target layout. A pure function of gossip state, so all machines arrive
+//! at the same step.
 //!
-//! Each machine that stays has a *keeper*: the node that is its primary, or will be. Its other node is for a
+//! Each remaining machine has a *keeper*: its current or future primary. Its other node is reserved for a
 //! replica. With fewer than three machines there is only one keeper.
 
 use std::cmp::Reverse;
@@ -12,26 +12,26 @@ use shared::node_id::NodeId;
 use shared::slot_set::SlotSet;
 
 use crate::rebalance::plan;
-use crate::rebalance::survey::Primary;
+use crate::rebalance::overview::Primary;
 
-/// A node, as the plan sees it.
+/// The planner's view of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peer {
-    /// Its name.
+    /// The node ID.
     pub id: NodeId,
-    /// The name of its machine.
+    /// The machine name.
     pub machine: String,
-    /// True if that machine leaves the cluster.
+    /// True if the machine is leaving the cluster.
     pub is_leaving: bool,
-    /// The primary that it follows; `None` for a primary.
+    /// The node's primary; `None` if it is a primary.
     pub primary: Option<NodeId>,
-    /// The slots that it owns.
+    /// The slots it owns.
     pub slots: SlotSet,
 }
 
-/// One step. Each concerns one node.
+/// A plan step, executed by a single node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Step {
+pub enum LayoutStep {
     /// This replica takes over from its primary.
     TakeOver(NodeId),
     /// A node becomes the replica of a primary.
@@ -43,25 +43,26 @@ pub enum Step {
     },
     /// This replica becomes an empty primary.
     Release(NodeId),
-    /// Slots go to another primary.
-    Move(plan::Step),
+    /// Slots move to another primary.
+    Move(plan::SlotMove),
 }
 
-impl Step {
-    /// The node that takes the step.
+impl LayoutStep {
+    /// The node that executes the step.
     pub fn node(&self) -> NodeId {
         match self {
-            Step::TakeOver(node) | Step::Replicate { node, .. } | Step::Release(node) => *node,
-            Step::Move(step) => step.from,
+            LayoutStep::TakeOver(node) | LayoutStep::Replicate { node, .. } | LayoutStep::Release(node) => *node,
+            LayoutStep::Move(step) => step.from,
         }
     }
 }
 
-/// Returns the next step, or `None` if the cluster is arranged. All `peers` answer, and they are in the order
-/// of their names.
-pub fn next(peers: &[Peer]) -> Option<Step> {
-    let layout = Layout::of(peers);
-    // The cheapest way first. Replicas come before slots, so that no slot moves to a primary without one.
+/// Returns the next step, or `None` if the layout has converged. `peers` must all be reachable and sorted by
+/// ID.
+pub fn next(peers: &[Peer]) -> Option<LayoutStep> {
+    let layout = Layout::new(peers);
+    // Try the cheapest option first. Assign replicas before slots so no slot moves to an unreplicated
+    // primary.
     layout
         .take_over()
         .or_else(|| layout.replicate())
@@ -71,27 +72,27 @@ pub fn next(peers: &[Peer]) -> Option<Step> {
 
 struct Layout<'p> {
     peers: &'p [Peer],
-    /// The machines that stay.
+    /// Machines that are not leaving.
     machines: BTreeSet<&'p str>,
-    /// Those with slots first.
+    /// Slot owners come first.
     keepers: Vec<&'p Peer>,
 }
 
 impl<'p> Layout<'p> {
-    fn of(peers: &'p [Peer]) -> Layout<'p> {
+    fn new(peers: &'p [Peer]) -> Layout<'p> {
         let machines = peers.iter().filter(|it| !it.is_leaving).map(|it| it.machine.as_str()).collect();
         let mut layout = Layout { peers, machines, keepers: Vec::new() };
-        // No step may make a keeper lose its place to another node, or the steps could go in circles.
+        // No step may displace a keeper with another node, or the plan could loop.
         let rank = |peer: &&Peer| {
-            let is_followed = layout.staying().any(|it| it.primary == Some(peer.id));
+            let is_followed = layout.remaining_peers().any(|it| it.primary == Some(peer.id));
             let follows_no_slots = layout.primary_of(peer).is_none_or(|primary| primary.slots.is_empty());
             (!peer.slots.is_empty(), peer.primary.is_none(), is_followed, follows_no_slots, Reverse(peer.id))
         };
         let mut keepers: Vec<&Peer> = if layout.machines.len() < MACHINES_FOR_FAILOVER {
-            layout.staying().max_by_key(|peer| (peer.slots.len(), rank(peer))).into_iter().collect()
+            layout.remaining_peers().max_by_key(|peer| (peer.slots.len(), rank(peer))).into_iter().collect()
         } else {
             let keeper =
-                |machine: &&str| layout.staying().filter(|it| it.machine == *machine).max_by_key(rank);
+                |machine: &&str| layout.remaining_peers().filter(|it| it.machine == *machine).max_by_key(rank);
             layout.machines.iter().filter_map(keeper).collect()
         };
         keepers.sort_by_key(|keeper| keeper.slots.is_empty());
@@ -99,7 +100,7 @@ impl<'p> Layout<'p> {
         layout
     }
 
-    fn staying(&self) -> impl Iterator<Item = &'p Peer> + use<'p> {
+    fn remaining_peers(&self) -> impl Iterator<Item = &'p Peer> + use<'p> {
         self.peers.iter().filter(|peer| !peer.is_leaving)
     }
 
@@ -111,18 +112,18 @@ impl<'p> Layout<'p> {
         self.keepers.iter().any(|keeper| keeper.id == peer.id)
     }
 
-    /// The keepers that are primaries already.
+    /// Keepers that are already primaries.
     fn primaries(&self) -> impl Iterator<Item = &'p Peer> {
         self.keepers.iter().copied().filter(|keeper| keeper.primary.is_none())
     }
 
-    /// Number of the replicas of a primary that outlive its machine, and that will stay replicas.
+    /// Counts a primary's replicas that would outlive its machine and will remain replicas.
     fn copies(&self, primary: &Peer) -> usize {
         let is_copy = |it: &&Peer| it.primary == Some(primary.id) && it.machine != primary.machine;
-        self.staying().filter(is_copy).filter(|it| !self.is_keeper(it)).count()
+        self.remaining_peers().filter(is_copy).filter(|it| !self.is_keeper(it)).count()
     }
 
-    /// True if a node has no work where it is.
+    /// True if the node is not needed in its current role.
     fn is_spare(&self, peer: &Peer) -> bool {
         !self.is_keeper(peer)
             && self.primary_of(peer).map_or(peer.slots.is_empty(), |primary| {
@@ -131,9 +132,9 @@ impl<'p> Layout<'p> {
             })
     }
 
-    /// Gives a machine without a primary one, if a chain of takeovers leads to a machine that has one too
-    /// many. This undoes a failover when the machine is back.
-    fn take_over(&self) -> Option<Step> {
+    /// Moves a primary to a machine that has none, via a chain of takeovers from a machine with one too many.
+    /// This reverts a failover once the machine recovers.
+    fn take_over(&self) -> Option<LayoutStep> {
         let owners = || self.peers.iter().filter(|peer| !peer.slots.is_empty());
         if owners().count().min(self.machines.len()) < MACHINES_FOR_FAILOVER {
             return None;
@@ -147,9 +148,9 @@ impl<'p> Layout<'p> {
                 !reached.contains(&*replica.machine) && self.primary_of(replica).is_some_and(gives)
             };
             let takers: BTreeMap<&str, NodeId> =
-                self.staying().filter(could_take).map(|it| (it.machine.as_str(), it.id)).collect();
+                self.remaining_peers().filter(could_take).map(|it| (it.machine.as_str(), it.id)).collect();
             if let Some((_, replica)) = takers.iter().find(|(machine, _)| load(machine) == 0) {
-                return Some(Step::TakeOver(*replica));
+                return Some(LayoutStep::TakeOver(*replica));
             } else if takers.is_empty() {
                 return None;
             }
@@ -158,27 +159,27 @@ impl<'p> Layout<'p> {
     }
 
     /// Gives a keeper a replica on another machine.
-    fn replicate(&self) -> Option<Step> {
-        let spares = || self.staying().filter(|peer| self.is_spare(peer));
+    fn replicate(&self) -> Option<LayoutStep> {
+        let spares = || self.remaining_peers().filter(|peer| self.is_spare(peer));
         let lacking = || self.primaries().filter(|keeper| self.copies(keeper) == 0);
         let direct = lacking().find_map(|keeper| {
-            // The replicas of a primary would come with it.
+            // A primary would bring its replicas along.
             let spare =
                 spares().filter(|it| it.machine != keeper.machine).min_by_key(|it| it.primary.is_none());
             Some((spare?, keeper))
         });
-        // The only spare node is on the same machine. It relieves the replica of another keeper.
+        // The only spare node is on the same machine, so use it to free up another keeper's replica.
         let (spare, primary) = direct.or_else(|| {
             let spare = lacking().find_map(|keeper| spares().find(|it| it.machine == keeper.machine))?;
             let others = self.primaries().filter(|it| it.machine != spare.machine);
             Some((spare, others.min_by_key(|it| it.slots.len())?))
         })?;
-        (spare.primary != Some(primary.id)).then_some(Step::Replicate { node: spare.id, primary: primary.id })
+        (spare.primary != Some(primary.id)).then_some(LayoutStep::Replicate { node: spare.id, primary: primary.id })
     }
 
-    /// Frees a keeper that is still a replica, or a replica whose primary has no future.
-    fn release(&self) -> Option<Step> {
-        // If all primaries leave, the slots have nowhere to go until a copy is given up.
+    /// Detaches a keeper that is still a replica, or a replica whose primary is being retired.
+    fn release(&self) -> Option<LayoutStep> {
+        // If all primaries are leaving, the slots have nowhere to go until a replica is released.
         let is_needed = self.primaries().next().is_none();
         let is_free = |replica: &&Peer| {
             self.primary_of(replica).is_some_and(|primary| match self.is_keeper(replica) {
@@ -186,11 +187,11 @@ impl<'p> Layout<'p> {
                 false => primary.slots.is_empty() && !self.is_keeper(primary),
             })
         };
-        self.staying().find(is_free).map(|replica| Step::Release(replica.id))
+        self.remaining_peers().find(is_free).map(|replica| LayoutStep::Release(replica.id))
     }
 
-    /// Spreads the slots evenly over the keepers.
-    fn balance(&self) -> Option<Step> {
+    /// Distributes slots evenly across the keepers.
+    fn balance(&self) -> Option<LayoutStep> {
         let all = || self.peers.iter().filter(|peer| peer.primary.is_none());
         let primary = |it: &Peer| Primary {
             id: it.id,
@@ -200,7 +201,7 @@ impl<'p> Layout<'p> {
         };
         let drained: Vec<NodeId> = all().filter(|it| !self.is_keeper(it)).map(|it| it.id).collect();
         let steps = plan::plan(&all().map(primary).collect::<Vec<_>>(), &drained).ok()?;
-        steps.into_iter().next().map(Step::Move)
+        steps.into_iter().next().map(LayoutStep::Move)
     }
 }
 

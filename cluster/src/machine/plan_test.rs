@@ -1,4 +1,4 @@
-//! Tests of the plan, on a model of the cluster that takes every step at once.
+//! Planner tests, using a cluster model that applies each step instantly.
 
 use proptest::prelude::*;
 use rustidocs_runtime::rng::Rng;
@@ -13,28 +13,28 @@ struct Model {
     names: usize,
 }
 
-/// The work that arranging took.
+/// The work needed to converge.
 #[derive(Debug, Default, PartialEq)]
-struct Work {
+struct ConvergenceStats {
     moved: usize,
     takeovers: usize,
-    /// True if a step took the last copy on another machine away from a slot.
+    /// True if a step removed a slot's last off-machine copy.
     has_exposed: bool,
 }
 
 impl Model {
-    fn founded(seed: u64) -> Model {
+    fn bootstrap(seed: u64) -> Model {
         let mut model = Model { peers: Vec::new(), rng: Rng::from_seed(seed), names: 0 };
         model.join();
         model.peers[0].slots = Slot::all().collect();
         model
     }
 
-    fn of(machines: usize, seed: u64) -> Model {
-        let mut model = Model::founded(seed);
+    fn with_machines(machines: usize, seed: u64) -> Model {
+        let mut model = Model::bootstrap(seed);
         for _ in 1..machines {
             model.join();
-            model.arrange();
+            model.converge();
         }
         model
     }
@@ -64,12 +64,12 @@ impl Model {
         self.peers.iter_mut().filter(|it| it.machine == machine).for_each(|it| it.is_leaving = true);
     }
 
-    /// Replicas take over from a machine. Returns its name, or `None` if it has the last copy of a slot.
+    /// Fails over a machine to its replicas. Returns its name, or `None` if it holds a slot's last copy.
     fn fail(&mut self) -> Option<String> {
         let machine = self.any_machine();
         let owners = self.peers.iter().filter(|it| it.machine == machine && !it.slots.is_empty());
         let heirs: Option<Vec<NodeId>> = owners.map(|owner| self.copy_of(owner)).collect();
-        heirs?.into_iter().for_each(|heir| self.take(Step::TakeOver(heir)));
+        heirs?.into_iter().for_each(|heir| self.apply(LayoutStep::TakeOver(heir)));
         Some(machine)
     }
 
@@ -96,16 +96,16 @@ impl Model {
         followers.for_each(|it| it.primary = Some(primary));
     }
 
-    fn take(&mut self, step: Step) {
+    fn apply(&mut self, step: LayoutStep) {
         match step {
-            Step::TakeOver(node) => {
+            LayoutStep::TakeOver(node) => {
                 let old = self.peer(node).primary.take().unwrap();
                 self.peer(node).slots = std::mem::take(&mut self.peer(old).slots);
                 self.follow(old, node);
             }
-            Step::Replicate { node, primary } => self.follow(node, primary),
-            Step::Release(node) => self.peer(node).primary = None,
-            Step::Move(step) => {
+            LayoutStep::Replicate { node, primary } => self.follow(node, primary),
+            LayoutStep::Release(node) => self.peer(node).primary = None,
+            LayoutStep::Move(step) => {
                 // A move may be interrupted.
                 let part = step.slots.len().div_ceil(1 + self.rng.below(2) as usize).max(64);
                 for slot in step.slots.iter().take(part) {
@@ -115,31 +115,31 @@ impl Model {
         }
     }
 
-    fn protected(&self) -> usize {
+    fn protected_slots(&self) -> usize {
         self.peers.iter().filter(|it| self.copy_of(it).is_some()).map(|it| it.slots.len()).sum()
     }
 
-    fn arrange(&mut self) -> Work {
-        let mut work = Work::default();
+    fn converge(&mut self) -> ConvergenceStats {
+        let mut work = ConvergenceStats::default();
         for _ in 0..500 {
             let Some(step) = next(&self.peers) else {
                 self.peers.retain(|it| !it.is_leaving);
-                self.assert_arranged();
+                self.assert_converged();
                 return work;
             };
-            let (before, protected) = (self.peers.clone(), self.protected());
-            self.take(step.clone());
-            work.takeovers += usize::from(matches!(step, Step::TakeOver(_)));
-            work.has_exposed |= self.protected() < protected;
-            if let Step::Move(_) = step {
-                let gained = |(old, new): (&Peer, &Peer)| new.slots.minus(&old.slots).len();
+            let (before, protected) = (self.peers.clone(), self.protected_slots());
+            self.apply(step.clone());
+            work.takeovers += usize::from(matches!(step, LayoutStep::TakeOver(_)));
+            work.has_exposed |= self.protected_slots() < protected;
+            if let LayoutStep::Move(_) = step {
+                let gained = |(old, new): (&Peer, &Peer)| new.slots.difference(&old.slots).len();
                 work.moved += before.iter().zip(&self.peers).map(gained).sum::<usize>();
             }
         }
         panic!("the steps go in circles, at {:?}", next(&self.peers));
     }
 
-    fn assert_arranged(&self) {
+    fn assert_converged(&self) {
         let machines = self.machines().len();
         let owners: Vec<&Peer> = self.peers.iter().filter(|it| !it.slots.is_empty()).collect();
         let places: BTreeSet<&str> = owners.iter().map(|it| it.machine.as_str()).collect();
@@ -147,40 +147,40 @@ impl Model {
         assert_eq!((owners.len(), places.len()), (shards, shards));
         assert_eq!(owners.iter().map(|it| it.slots.len()).sum::<usize>(), SLOTS);
         assert!(owners.iter().all(|it| it.slots.len().abs_diff(SLOTS / shards) <= 1));
-        assert_eq!(self.protected(), if machines > 1 { SLOTS } else { 0 });
+        assert_eq!(self.protected_slots(), if machines > 1 { SLOTS } else { 0 });
         let is_known = |id: NodeId| self.peers.iter().any(|peer| peer.id == id);
         assert!(self.peers.iter().all(|peer| peer.primary.is_none_or(is_known)));
     }
 }
 
 #[test]
-fn a_new_machine_takes_its_share_and_no_slot_is_without_a_copy_meanwhile() {
+fn new_machine_takes_its_share_while_slots_stay_replicated() {
     for seed in 0..4 {
-        let mut model = Model::founded(seed);
+        let mut model = Model::bootstrap(seed);
         for share in [0, SLOTS * 2 / 3, SLOTS / 4, SLOTS / 5] {
             model.join();
-            let work = model.arrange();
+            let work = model.converge();
             assert!(work.moved.abs_diff(share) <= 4 && !work.has_exposed, "seed {seed}: {work:?}");
         }
     }
 }
 
 #[test]
-fn a_machine_that_is_back_takes_its_primary_back_and_no_slot_moves() {
+fn recovered_machine_regains_primary_without_moving_slots() {
     for seed in 0..4 {
-        let mut model = Model::of(3 + seed as usize % 2, seed);
+        let mut model = Model::with_machines(3 + seed as usize % 2, seed);
         model.fail().unwrap();
-        assert_eq!(model.arrange(), Work { moved: 0, takeovers: 1, has_exposed: false }, "seed {seed}");
+        assert_eq!(model.converge(), ConvergenceStats { moved: 0, takeovers: 1, has_exposed: false }, "seed {seed}");
     }
 }
 
 #[test]
-fn only_the_share_of_a_machine_that_leaves_moves() {
+fn only_departing_machine_slots_move() {
     for seed in 0..4 {
         let machines = 4 + seed as usize % 2;
-        let mut model = Model::of(machines, seed);
+        let mut model = Model::with_machines(machines, seed);
         model.leave();
-        let work = model.arrange();
+        let work = model.converge();
         assert!(work.moved.abs_diff(SLOTS / machines) <= 4, "seed {seed}: {work:?}");
     }
 }
@@ -189,24 +189,24 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(12, 1_000)))]
 
     #[test]
-    fn whatever_happens_and_however_fast_the_cluster_ends_arranged(
+    fn layout_converges_after_any_event_sequence(
         seed: u64,
         events in proptest::collection::vec((0..6_u8, 0..6_usize), 1..14),
     ) {
-        let mut model = Model::founded(seed);
+        let mut model = Model::bootstrap(seed);
         for (event, steps) in events {
             let has_others = model.machines().len() > 1;
             match event {
                 0 if has_others => model.leave(),
                 1 => drop(model.fail()),
                 2 if has_others => model.fail().into_iter().for_each(|machine| model.forget(&machine)),
-                3 => drop(model.arrange()),
+                3 => drop(model.converge()),
                 _ => model.join(),
             }
             for _ in 0..steps {
-                next(&model.peers).into_iter().for_each(|step| model.take(step));
+                next(&model.peers).into_iter().for_each(|step| model.apply(step));
             }
         }
-        model.arrange();
+        model.converge();
     }
 }

@@ -1,13 +1,13 @@
-//! Busy polling: a worker that has just served requests checks its sockets a few times before it sleeps.
+//! Busy polling: after serving requests, a worker polls its sockets a few times before sleeping.
 //!
-//! Waking a sleeping thread costs the sender more than the sending itself. So the faster a worker is, the
-//! more often it sleeps, and the more each request costs its clients. With 50 clients at pipeline 1 on two
-//! cores, redis-benchmark sent 0.95 to 0.98 times as many requests as to redis-server. With 40 checks it sent
-//! 1.03 to 1.07 times as many, for 0.1 of the processor time of a request.
+//! Waking a sleeping thread costs the sender more than the send itself, so a faster worker sleeps more often
+//! and makes each request more expensive for clients. With 50 clients at pipeline 1 on two cores,
+//! redis-benchmark reached 0.95–0.98x the throughput of redis-server. With 40 polls it reached 1.03–1.07x, at
+//! a cost of 10% of the CPU time per request.
 //!
-//! A worker that finds nothing checks less often, because the next request of a single client comes later
-//! than all checks. Then a GET of one client at pipeline 1 took 18.5 instead of 38.5 µs of processor time,
-//! and one of 50 clients 7.3 instead of 8.3 (medians of five rounds in turn, on a loaded machine).
+//! A worker backs off when polls come up empty, since a lone client's next request arrives after polling has
+//! ended. This cut CPU time per GET at pipeline 1 from 38.5 to 18.5 µs with one client, and from 8.3 to 7.3
+//! with 50 (medians of five interleaved rounds on a loaded machine).
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -16,25 +16,25 @@ use std::task::{Poll, Waker};
 
 use tokio::task::yield_now;
 
-/// Largest number of checks. Each is an `epoll_wait` that returns at once, so all take some ten microseconds.
-/// With 40 checks, 50 clients sent no more (1.01 times, medians of 16 rounds in turn). But the processor time
-/// was 1.1 times as high, and 1.4 times for a single client that asks again at once.
+/// Maximum number of polls. Each is a non-blocking `epoll_wait`, so together they take about ten
+/// microseconds. 40 polls did not improve throughput with 50 clients (1.01x, medians of 16 interleaved
+/// rounds) but used 1.1x the CPU time, and 1.4x with one client sending back-to-back requests.
 const CHECKS_MAX: u32 = 12;
 
-/// A worker that finds nothing soon checks only once, for example with a single client that is slower than
-/// all checks. After this many times without success, it checks the full number again.
+/// A worker that finds nothing quickly backs off to one poll, e.g. when a lone client is slower than the
+/// polling window. After this many misses, it retries with the full budget.
 const FRUITLESS_MAX: u32 = 64;
 
 thread_local! {
-    /// True if a connection was served since the last check.
+    /// True if a connection was served since the last poll.
     static BUSY: Cell<bool> = const { Cell::new(false) };
-    /// Wakes the task that checks.
+    /// Wakes the polling task.
     static ASLEEP: RefCell<Option<Waker>> = const { RefCell::new(None) };
 }
 
-/// Records that a connection of this worker has served requests.
+/// Records that a connection on this worker served requests.
 #[inline]
-pub(crate) fn served() {
+pub(crate) fn mark_busy() {
     if !BUSY.replace(true)
         && let Some(waker) = ASLEEP.take()
     {
@@ -42,15 +42,15 @@ pub(crate) fn served() {
     }
 }
 
-/// The number of checks, which falls while the worker finds nothing.
+/// The poll count, which shrinks while polls come up empty.
 struct PollBudget {
-    /// True if the last call asked for a check.
+    /// True if the last call requested a poll.
     checking: bool,
-    /// Number of checks left now.
+    /// Polls left in this round.
     left: u32,
-    /// Number of checks the next time.
+    /// Polls allowed in the next round.
     most: u32,
-    /// Number of times without success since the last success.
+    /// Number of consecutive misses.
     fruitless: u32,
 }
 
@@ -59,8 +59,8 @@ impl PollBudget {
         PollBudget { checking: false, left: 0, most: CHECKS_MAX, fruitless: 0 }
     }
 
-    /// Returns true if the worker should check once more. `busy` is true if a connection was served since the
-    /// last call.
+    /// Returns true if the worker should poll again. `busy` is true if a connection was served since the last
+    /// call.
     fn spend(&mut self, busy: bool) -> bool {
         if busy {
             if self.checking {
@@ -79,12 +79,12 @@ impl PollBudget {
     }
 }
 
-/// Checks for more requests after each served connection. One such task runs on each worker.
+/// Polls for more requests after a connection is served. Each worker runs one such task.
 pub(crate) async fn run() {
     let mut budget = PollBudget::new();
     poll_fn(|cx| {
         if budget.spend(BUSY.replace(false)) {
-            // Wakes this task after the runtime has checked its sockets once.
+            // Wake this task once the runtime has polled its sockets.
             let _later = pin!(yield_now()).poll(cx);
         } else {
             ASLEEP.set(Some(cx.waker().clone()));
@@ -98,8 +98,8 @@ pub(crate) async fn run() {
 mod tests {
     use super::*;
 
-    /// Number of checks after a served connection, if nothing else comes.
-    fn checks_in_vain(budget: &mut PollBudget) -> u32 {
+    /// Counts the polls after serving a connection when nothing else arrives.
+    fn count_empty_polls(budget: &mut PollBudget) -> u32 {
         let mut busy = true;
         let mut checks = 0;
         while budget.spend(std::mem::take(&mut busy)) {
@@ -109,17 +109,17 @@ mod tests {
     }
 
     #[test]
-    fn who_finds_nothing_looks_less_and_tries_again_now_and_then() {
+    fn idle_worker_backs_off_and_retries_periodically() {
         let mut budget = PollBudget::new();
-        let checks: Vec<u32> = (0..FRUITLESS_MAX + 2).map(|_| checks_in_vain(&mut budget)).collect();
+        let checks: Vec<u32> = (0..FRUITLESS_MAX + 2).map(|_| count_empty_polls(&mut budget)).collect();
         assert_eq!(checks[..7], [CHECKS_MAX, 6, 3, 1, 1, 1, 1]);
         assert_eq!(checks[FRUITLESS_MAX as usize - 1..], [1, CHECKS_MAX, 6]);
     }
 
     #[test]
-    fn who_finds_something_looks_for_the_whole_time_again() {
+    fn successful_poll_restores_full_budget() {
         let mut budget = PollBudget::new();
-        (0..10).for_each(|_| _ = checks_in_vain(&mut budget));
+        (0..10).for_each(|_| _ = count_empty_polls(&mut budget));
         assert!(budget.spend(true) && budget.left == 0, "one check");
         assert!(budget.spend(true), "and it finds something");
         assert_eq!(budget.left, CHECKS_MAX - 1);

@@ -1,4 +1,4 @@
-//! The registry of clients: for CLIENT LIST, CLIENT KILL and CLIENT PAUSE.
+//! The client registry, used by CLIENT LIST, CLIENT KILL and CLIENT PAUSE.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
@@ -10,60 +10,60 @@ use rustidocs_runtime::time::Instant;
 use tokio::sync::{oneshot, watch};
 
 use super::traffic::{ClientTraffic, Traffic};
-use crate::acl::user::{DEFAULT, User};
+use crate::acl::user::{DEFAULT, AclUser};
 use crate::pubsub::Subscriber;
 use crate::pubsub::outbox::Outbox;
 
-/// A test of the rights of a user.
-pub type UserTest = Box<dyn Fn(&User) -> bool + Send>;
+/// A predicate on a user's permissions.
+pub type PermissionCheck = Box<dyn Fn(&AclUser) -> bool + Send>;
 
-/// The facts about a client that other connections can see.
-pub struct Client {
-    /// Unique and ascending while the node runs.
+/// Client state that is visible to other connections.
+pub struct ClientInfo {
+    /// Unique and increasing for the node's lifetime.
     pub id: u64,
     /// Address of the client.
     pub peer: SocketAddr,
-    /// Address of the node that the client connected to.
+    /// The local address the client connected to.
     pub local: SocketAddr,
-    /// Path of the Unix socket, if it came that way. `peer` is then the loopback address.
+    /// The socket path for Unix socket clients, whose `peer` is the loopback address.
     pub unix_socket: OnceLock<String>,
-    /// True if its connection is encrypted.
+    /// True if the connection is encrypted.
     pub encrypted: bool,
-    /// Time of the connection, Unix milliseconds.
+    /// Connection time, in Unix milliseconds.
     pub since_ms: u64,
-    /// Time of its last request, Unix milliseconds.
+    /// Last request time, in Unix milliseconds.
     pub last_ms: AtomicU64,
-    /// The name of its user.
+    /// The client's username.
     pub user: Mutex<Vec<u8>>,
-    /// Its subscriptions, so that they can be checked when its user changes.
+    /// The client's subscriptions, rechecked when its user changes.
     pub subscriber: Mutex<Weak<Subscriber>>,
-    /// Set while a request of it waits, for the same reason: tells if a user may make that request.
-    pub may_wait: Mutex<Option<UserTest>>,
+    /// Set while a request is blocked, so its permissions can be rechecked as well.
+    pub may_wait: Mutex<Option<PermissionCheck>>,
     /// CLIENT SETNAME.
     pub name: Mutex<String>,
-    /// CLIENT SETINFO: name and version of its library.
+    /// Library name and version (CLIENT SETINFO).
     pub library: Mutex<(String, String)>,
-    /// The number of its database.
+    /// The selected database index.
     pub database: AtomicUsize,
     /// CLIENT NO-EVICT.
     pub no_evict: AtomicBool,
     /// CLIENT TRACKING.
     pub tracks: AtomicBool,
-    /// The id of the client that gets its messages of tracking; 0 if it gets them itself.
+    /// ID of the client that receives its tracking messages; 0 if not redirected.
     pub redirect: AtomicU64,
-    /// True if that client was gone when there was a message.
+    /// True if the redirect target was gone when a message was sent.
     pub redirect_is_broken: AtomicBool,
-    /// Number of its prefixes of BCAST.
+    /// Number of BCAST prefixes.
     pub prefixes: AtomicUsize,
-    /// Messages pushed to it.
+    /// Outgoing push messages.
     pub outbox: Arc<Outbox>,
-    /// Set while the client waits for keys. CLIENT UNBLOCK sends through it; true answers with an error.
+    /// Set while blocked on keys. CLIENT UNBLOCK sends on it; true means reply with an error.
     pub unblock: Mutex<Option<oneshot::Sender<bool>>>,
-    /// True while it waits for something else than keys: replicas, the disk, another node, or a pause.
+    /// True while blocked on something other than keys: replicas, the disk, another node, or a pause.
     pub waits: AtomicBool,
     /// MONITOR.
     pub monitors: AtomicBool,
-    /// True if a replica gets the log over this connection.
+    /// True if this connection streams the log to a replica.
     pub is_replica: AtomicBool,
     /// CLIENT CAPA REDIRECT.
     pub follows_redirects: AtomicBool,
@@ -71,88 +71,88 @@ pub struct Client {
     pub readonly: AtomicBool,
     /// CLIENT NO-TOUCH.
     pub no_touch: AtomicBool,
-    /// Its bytes and requests so far.
+    /// Byte and request counters.
     pub traffic: ClientTraffic,
-    /// Bytes of its running requests, and of those that have not run yet.
+    /// Size of running and pending requests, in bytes.
     pub input_bytes: AtomicUsize,
-    /// Bytes of replies that its socket has not taken yet.
+    /// Reply bytes not yet written to the socket.
     pub unsent_bytes: AtomicUsize,
-    /// Bytes of the requests queued after MULTI.
+    /// Size of the MULTI queue, in bytes.
     pub queued_bytes: AtomicUsize,
-    /// Number of keys that it watches.
+    /// Number of watched keys.
     pub watched: AtomicUsize,
     /// Number of requests queued after MULTI; -1 without MULTI.
     pub queued: AtomicI64,
-    /// Number of its subscriptions to channels, patterns and sharded channels.
+    /// Subscription counts for channels, patterns and sharded channels.
     pub listens: [AtomicUsize; 3],
     /// True if it uses RESP3.
     pub resp3: AtomicBool,
-    /// The row of its last command or subcommand, plus one.
+    /// Table index of the last command or subcommand, plus one.
     pub last_command: AtomicUsize,
 }
 
-impl Client {
-    /// True if it has any subscription.
-    pub fn subscribed(&self) -> bool {
+impl ClientInfo {
+    /// True if the client has any subscriptions.
+    pub fn is_subscribed(&self) -> bool {
         self.listens.iter().any(|count| count.load(Ordering::Relaxed) > 0)
     }
 
-    /// Its address as CLIENT LIST shows it.
+    /// The peer address as shown by CLIENT LIST.
     pub fn address(&self) -> String {
         self.unix_socket.get().map_or_else(|| self.peer.to_string(), |path| format!("{path}:0"))
     }
 
-    /// The address that it connected to, in the same form.
+    /// The local address, in the same format.
     pub fn local_address(&self) -> String {
         self.unix_socket.get().map_or_else(|| self.local.to_string(), |path| format!("{path}:0"))
     }
 
-    /// Bytes of replies and messages that wait for it.
+    /// Size of pending replies and messages, in bytes.
     pub fn output_bytes(&self) -> usize {
         self.unsent_bytes.load(Ordering::Relaxed) + self.outbox.bytes()
     }
 
-    /// Bytes of all its requests, replies and messages that the node holds.
+    /// Total size of buffered requests, replies and messages, in bytes.
     pub fn memory(&self) -> usize {
         self.input_bytes.load(Ordering::Relaxed)
             + self.queued_bytes.load(Ordering::Relaxed)
             + self.output_bytes()
     }
 
-    /// True if its request waits, for keys or for something else.
+    /// True if the client is blocked for any reason.
     pub fn is_waiting(&self) -> bool {
-        self.waits.load(Ordering::Relaxed) || self.blocked()
+        self.waits.load(Ordering::Relaxed) || self.is_blocked()
     }
 
-    /// The id of REDIRECT as clients see it: 0 without one, and -1 without tracking.
+    /// The REDIRECT ID reported to clients: 0 if none, -1 if tracking is off.
     pub fn redirection(&self) -> i64 {
         if self.tracks.load(Ordering::Relaxed) { self.redirect.load(Ordering::Relaxed) as i64 } else { -1 }
     }
 
-    /// True if it waits for keys.
-    pub fn blocked(&self) -> bool {
+    /// True if the client is blocked on keys.
+    pub fn is_blocked(&self) -> bool {
         self.unblock.lock().is_some()
     }
 }
 
 /// A CLIENT PAUSE.
 #[derive(Debug, Clone, Copy)]
-pub struct Paused {
-    /// End of the pause, unless it is lifted before.
+pub struct ClientPause {
+    /// When the pause ends, unless lifted earlier.
     pub until: Instant,
-    /// True if reads are held back too.
+    /// True if reads are paused too.
     pub all: bool,
 }
 
-/// All clients of a node.
+/// The node's connected clients.
 pub struct Clients {
-    by_id: DashMap<u64, Arc<Client>, foldhash::fast::RandomState>,
+    by_id: DashMap<u64, Arc<ClientInfo>, foldhash::fast::RandomState>,
     last_id: AtomicU64,
     count: AtomicUsize,
-    /// The traffic of the clients that have left. Its lock keeps a client from being counted twice or never.
+    /// Traffic from disconnected clients. The lock ensures each client is counted exactly once.
     gone: Mutex<Traffic>,
     pausing: AtomicBool,
-    pause: watch::Sender<Option<Paused>>,
+    pause: watch::Sender<Option<ClientPause>>,
 }
 
 impl Default for Clients {
@@ -170,9 +170,9 @@ impl Default for Clients {
 
 impl Clients {
     /// Registers a client.
-    pub fn add(&self, peer: SocketAddr, local: SocketAddr, encrypted: bool, now_ms: u64) -> Arc<Client> {
+    pub fn add(&self, peer: SocketAddr, local: SocketAddr, encrypted: bool, now_ms: u64) -> Arc<ClientInfo> {
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-        let client = Arc::new(Client {
+        let client = Arc::new(ClientInfo {
             id,
             peer,
             local,
@@ -217,7 +217,7 @@ impl Clients {
     /// Removes a client.
     pub fn remove(&self, id: u64) {
         #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::strikes("client-not-forgotten") {
+        if rustidocs_runtime::sim::trigger_bug("client-not-forgotten") {
             return;
         }
         let mut gone = self.gone.lock();
@@ -227,14 +227,14 @@ impl Clients {
         }
     }
 
-    /// The traffic of all clients since the start.
+    /// Total client traffic since startup.
     pub fn traffic(&self) -> Traffic {
         let gone = self.gone.lock();
         self.by_id.iter().fold(*gone, |sum, client| sum.plus(client.traffic.total()))
     }
 
-    /// The client with this id.
-    pub fn get(&self, id: u64) -> Option<Arc<Client>> {
+    /// Looks up a client by ID.
+    pub fn get(&self, id: u64) -> Option<Arc<ClientInfo>> {
         self.by_id.get(&id).map(|client| Arc::clone(&client))
     }
 
@@ -248,20 +248,20 @@ impl Clients {
         self.len() == 0
     }
 
-    /// All clients, in the order of their ids.
-    pub fn all(&self) -> Vec<Arc<Client>> {
+    /// All clients, ordered by ID.
+    pub fn all(&self) -> Vec<Arc<ClientInfo>> {
         let mut all: Vec<_> = self.by_id.iter().map(|client| Arc::clone(&client)).collect();
         all.sort_unstable_by_key(|client| client.id);
         all
     }
 
-    /// Holds back commands until this time. If a pause is running, the longer time counts, and reads are held
-    /// back if one of both does so.
+    /// Pauses commands until the given time. If already paused, the later end time wins, and reads are paused
+    /// if either pause covers them.
     pub fn pause(&self, until: Instant, all: bool) {
         self.pause.send_modify(|pause| {
             let old = pause.filter(|old| old.until > Instant::now());
             let until = old.map_or(until, |old| old.until.max(until));
-            *pause = Some(Paused { until, all: all || old.is_some_and(|old| old.all) });
+            *pause = Some(ClientPause { until, all: all || old.is_some_and(|old| old.all) });
         });
         self.pausing.store(true, Ordering::Release);
     }
@@ -272,9 +272,9 @@ impl Clients {
         self.pause.send_replace(None);
     }
 
-    /// The running pause, if there is one.
+    /// The active pause, if any.
     #[inline]
-    pub fn paused(&self) -> Option<Paused> {
+    pub fn current_pause(&self) -> Option<ClientPause> {
         if !self.pausing.load(Ordering::Acquire) {
             return None;
         }
@@ -285,8 +285,8 @@ impl Clients {
         paused
     }
 
-    /// A receiver that tells changes of the pause.
-    pub(crate) fn pauses(&self) -> watch::Receiver<Option<Paused>> {
+    /// Subscribes to pause changes.
+    pub(crate) fn watch_pause(&self) -> watch::Receiver<Option<ClientPause>> {
         self.pause.subscribe()
     }
 }

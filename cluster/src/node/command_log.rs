@@ -5,35 +5,35 @@ use std::collections::VecDeque;
 use parking_lot::Mutex;
 use rustidocs_runtime::time;
 
-use super::clients::Client;
+use super::clients::ClientInfo;
 use super::redaction;
 use crate::command::{Args, CommandSpec};
 use crate::config::validated::LogLimit;
 
-/// Largest number of words that an entry keeps (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
+/// Maximum arguments stored per entry (Redis's `SLOWLOG_ENTRY_MAX_ARGC`).
 const WORDS_MAX: usize = 32;
 
-/// Largest length of a word that an entry keeps, bytes (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
+/// Maximum bytes stored per argument (Redis's `SLOWLOG_ENTRY_MAX_STRING`).
 const WORD_BYTES_MAX: usize = 128;
 
-/// One command.
+/// A logged command.
 #[derive(Clone)]
-pub struct Entry {
-    /// Unique and ascending in its log.
+pub struct CommandLogEntry {
+    /// Unique and increasing within the log.
     pub id: u64,
-    /// Time of the command, Unix seconds.
+    /// When the command ran, in Unix seconds.
     pub at_s: u64,
-    /// Its duration in microseconds, or the size of its request or reply in bytes.
+    /// Duration in microseconds, or request or reply size in bytes.
     pub measure: u64,
-    /// Its words, shortened, and without passwords.
+    /// The arguments, truncated and with passwords redacted.
     pub words: Vec<Vec<u8>>,
     /// Address of the client.
     pub peer: String,
-    /// The name that the client has set.
+    /// The client's name.
     pub name: String,
 }
 
-/// The three logs of a node.
+/// The node's three command logs.
 #[derive(Default)]
 pub struct CommandLogs {
     /// Slow commands.
@@ -44,26 +44,26 @@ pub struct CommandLogs {
     pub large_reply: CommandLog,
 }
 
-/// The newest commands that were beyond a threshold.
+/// The most recent commands to exceed a threshold.
 #[derive(Default)]
 pub struct CommandLog {
-    /// The next id, and the entries with the newest first.
-    inner: Mutex<(u64, VecDeque<Entry>)>,
+    /// The next ID and the entries, newest first.
+    inner: Mutex<(u64, VecDeque<CommandLogEntry>)>,
 }
 
 impl CommandLog {
-    /// Adds a command if its measure reaches the threshold. The oldest entries make room for it.
+    /// Logs a command if `measure` reaches the threshold, evicting the oldest entries.
     #[inline]
-    pub fn note(&self, limit: LogLimit, measure: u64, request: (&CommandSpec, &Args<'_>), client: &Client) {
+    pub fn record(&self, limit: LogLimit, measure: u64, request: (&CommandSpec, &Args<'_>), client: &ClientInfo) {
         if measure >= limit.threshold {
             self.add(limit.len_max, measure, request, client);
         }
     }
 
     #[cold]
-    fn add(&self, len_max: usize, measure: u64, (spec, args): (&CommandSpec, &Args<'_>), client: &Client) {
+    fn add(&self, len_max: usize, measure: u64, (spec, args): (&CommandSpec, &Args<'_>), client: &ClientInfo) {
         let mut words: Vec<_> =
-            redaction::shown(spec, args).into_iter().take(WORDS_MAX).map(shortened).collect();
+            redaction::redacted_args(spec, args).into_iter().take(WORDS_MAX).map(truncate_arg).collect();
         if args.len() > WORDS_MAX {
             words.truncate(WORDS_MAX - 1);
             words.push(format!("... ({} more arguments)", args.len() - WORDS_MAX + 1).into_bytes());
@@ -72,12 +72,12 @@ impl CommandLog {
         let mut inner = self.inner.lock();
         let id = inner.0;
         inner.0 += 1;
-        inner.1.push_front(Entry { id, at_s: time::now_ms() / 1_000, measure, words, peer, name });
+        inner.1.push_front(CommandLogEntry { id, at_s: time::now_ms() / 1_000, measure, words, peer, name });
         inner.1.truncate(len_max);
     }
 
-    /// This many of the newest entries, newest first.
-    pub fn newest(&self, count: usize) -> Vec<Entry> {
+    /// The latest `count` entries, newest first.
+    pub fn newest(&self, count: usize) -> Vec<CommandLogEntry> {
         self.inner.lock().1.iter().take(count).cloned().collect()
     }
 
@@ -97,7 +97,7 @@ impl CommandLog {
     }
 }
 
-fn shortened(word: &[u8]) -> Vec<u8> {
+fn truncate_arg(word: &[u8]) -> Vec<u8> {
     if word.len() <= WORD_BYTES_MAX {
         return word.to_vec();
     }

@@ -6,19 +6,19 @@ use parking_lot::Mutex;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::RANGES;
 
-/// Shortest time between two repairs of the same range.
+/// Minimum interval between repairs of the same range.
 const REPAIR_EVERY: Duration = Duration::from_secs(60);
 
-/// Statistics of the comparisons, and the ranges to be repaired.
+/// Comparison statistics and pending range repairs.
 #[derive(Debug, Default)]
 pub struct Digests {
-    /// Digests that were sent to replicas.
+    /// Digests sent to replicas.
     pub sent: AtomicU64,
-    /// Digests of the primary that were compared with the data here.
+    /// Primary digests checked against local data.
     pub checked: AtomicU64,
-    /// Comparisons that found a difference.
+    /// Comparisons that found a mismatch.
     pub differed: AtomicU64,
-    /// Ranges that were received because they differed.
+    /// Ranges resynced after a mismatch.
     pub repaired: AtomicU64,
     repairs: Mutex<[Repair; RANGES]>,
 }
@@ -26,15 +26,15 @@ pub struct Digests {
 /// The state of a range's repair.
 #[derive(Debug, Default, Clone, Copy)]
 struct Repair {
-    /// True if the range must be received.
+    /// True if the range needs a resync.
     asked: bool,
-    /// Time of the last request for a repair.
+    /// When a repair was last requested.
     at: Option<Instant>,
 }
 
 impl Digests {
-    /// Records that a range differs from the primary's. Returns true if it must be received now.
-    pub(crate) fn differs(&self, range: usize, now: Instant) -> bool {
+    /// Records that a range differs from the primary's. Returns true if it should be resynced now.
+    pub(crate) fn record_mismatch(&self, range: usize, now: Instant) -> bool {
         self.differed.fetch_add(1, Ordering::Relaxed);
         let mut repairs = self.repairs.lock();
         let repair = &mut repairs[range];
@@ -45,20 +45,20 @@ impl Digests {
         true
     }
 
-    /// True if a range must be received.
-    pub(crate) fn is_asked(&self, range: usize) -> bool {
+    /// True if a range needs a resync.
+    pub(crate) fn is_repair_requested(&self, range: usize) -> bool {
         self.repairs.lock()[range].asked
     }
 
     /// Records that a range was received.
-    pub(crate) fn received(&self, range: usize) {
+    pub(crate) fn mark_received(&self, range: usize) {
         if std::mem::take(&mut self.repairs.lock()[range].asked) {
             self.repaired.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    /// Cancels all repairs, because the node is a primary now and its own data is right.
-    pub(crate) fn promoted(&self) {
+    /// Cancels all repairs: the node is now a primary, so its data is authoritative.
+    pub(crate) fn cancel_repairs(&self) {
         self.repairs.lock().iter_mut().for_each(|repair| repair.asked = false);
     }
 }
@@ -68,20 +68,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_range_is_not_repaired_again_at_once() {
+    fn range_repairs_are_rate_limited() {
         let (digests, now) = (Digests::default(), Instant::now());
-        assert!(digests.differs(3, now));
-        assert!(!digests.differs(3, now), "it is asked for already");
-        assert!(digests.is_asked(3) && !digests.is_asked(4));
-        digests.received(3);
-        digests.received(4);
+        assert!(digests.record_mismatch(3, now));
+        assert!(!digests.record_mismatch(3, now), "it is asked for already");
+        assert!(digests.is_repair_requested(3) && !digests.is_repair_requested(4));
+        digests.mark_received(3);
+        digests.mark_received(4);
         assert_eq!(digests.repaired.load(Ordering::Relaxed), 1);
-        assert!(!digests.differs(3, now + REPAIR_EVERY / 2));
-        assert!(!digests.is_asked(3));
-        assert!(digests.differs(4, now + REPAIR_EVERY / 2), "another range");
-        assert!(digests.differs(3, now + REPAIR_EVERY));
+        assert!(!digests.record_mismatch(3, now + REPAIR_EVERY / 2));
+        assert!(!digests.is_repair_requested(3));
+        assert!(digests.record_mismatch(4, now + REPAIR_EVERY / 2), "another range");
+        assert!(digests.record_mismatch(3, now + REPAIR_EVERY));
         assert_eq!(digests.differed.load(Ordering::Relaxed), 5);
-        digests.promoted();
-        assert!(!digests.is_asked(3));
+        digests.cancel_repairs();
+        assert!(!digests.is_repair_requested(3));
     }
 }

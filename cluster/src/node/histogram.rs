@@ -1,17 +1,17 @@
-//! Counts of durations by bucket, for `/metrics`.
+//! Duration histograms for `/metrics`.
 //!
-//! The histogram of prometheus-client takes a lock, and one duration at a time. Workers count whole runs of
-//! commands here.
+//! prometheus-client's histogram takes a lock and records one duration at a time. This one lets workers
+//! record whole command batches.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustidocs_runtime::time::Duration;
 
-/// Upper bounds of the buckets, microseconds. One more bucket has all longer durations.
+/// Bucket upper bounds in microseconds. An extra bucket holds anything longer.
 const BOUNDS_US: [u64; 14] =
     [5, 10, 50, 100, 500, 1_000, 2_500, 5_000, 10_000, 50_000, 100_000, 500_000, 1_000_000, 5_000_000];
 
-/// Counts of durations by bucket.
+/// A histogram of durations.
 #[derive(Default)]
 pub struct Histogram {
     buckets: [AtomicU64; BOUNDS_US.len() + 1],
@@ -19,7 +19,7 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    /// Counts `count` events that together took this long. Each counts with their mean.
+    /// Records `count` events totaling `took`, each at the mean duration.
     pub fn observe(&self, count: u64, took: Duration) {
         let took_ns = took.as_nanos() as u64;
         let bucket = BOUNDS_US.partition_point(|bound| (bound * 1_000).saturating_mul(count) < took_ns);
@@ -27,13 +27,13 @@ impl Histogram {
         self.sum_ns.fetch_add(took_ns, Ordering::Relaxed);
     }
 
-    /// Returns each bucket's upper bound, seconds, and its own count. The last bound is infinite.
+    /// Returns each bucket's upper bound in seconds and its non-cumulative count. The last bound is infinite.
     pub fn buckets(&self) -> Vec<(f64, u64)> {
         let bounds = BOUNDS_US.iter().map(|bound| *bound as f64 / 1e6).chain([f64::INFINITY]);
         bounds.zip(self.buckets.iter().map(|count| count.load(Ordering::Relaxed))).collect()
     }
 
-    /// Returns the sum of all durations, seconds.
+    /// Returns the total duration in seconds.
     pub fn sum_s(&self) -> f64 {
         self.sum_ns.load(Ordering::Relaxed) as f64 / 1e9
     }
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_counts_with_its_mean_and_a_bound_belongs_to_its_bucket() {
+    fn batches_use_mean_and_bucket_bounds_are_inclusive() {
         let histogram = Histogram::default();
         histogram.observe(100, Duration::from_millis(1));
         histogram.observe(1, Duration::from_secs(6));

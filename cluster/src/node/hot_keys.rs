@@ -1,8 +1,8 @@
-//! Hot keys: the keys with the most commands in the last seconds (`HOTKEYS LIST`).
+//! Hot keys: the most accessed keys over the last few seconds (`HOTKEYS LIST`).
 //!
-//! One command in `hotkeys-sample-ratio` is a sample. Samples are counted in a table of a fixed size, by the
-//! algorithm of Misra and Gries ("Finding repeated elements", 1982). It never counts too much, and too little
-//! by at most the number of samples divided by the size of the table.
+//! One in `hotkeys-sample-ratio` commands is sampled into a fixed-size table using the Misra-Gries algorithm
+//! ("Finding repeated elements", 1982). It never overcounts, and undercounts by at most the sample count
+//! divided by the table size.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,35 +12,36 @@ use shared::limits::{HOT_KEY_BYTES_MAX, HOT_KEYS_MAX, HOT_KEYS_WINDOW_MS};
 
 type Counts = BTreeMap<Box<[u8]>, u64>;
 
-/// The counts of samples by key.
+/// Per-key sample counts.
 #[derive(Default)]
-pub struct HotKeys(Mutex<Windows>);
+pub struct HotKeys(Mutex<SampleWindows>);
 
 #[derive(Default)]
-struct Windows {
-    /// Number of the present window, counted from 1970.
+struct SampleWindows {
+    /// Index of the current window since 1970.
     number: u64,
-    /// Commands that one sample stands for.
+    /// Commands represented by each sample.
     ratio: u32,
     present: Counts,
     last: Counts,
 }
 
-impl Windows {
-    /// Forgets samples that are too old, or were taken at another ratio.
+impl SampleWindows {
+    /// Discards samples that are too old or were taken at a different ratio.
     fn advance(&mut self, ratio: u32, now_ms: u64) {
         let number = now_ms / HOT_KEYS_WINDOW_MS;
         if ratio == self.ratio && number == self.number + 1 {
             (self.number, self.last) = (number, std::mem::take(&mut self.present));
         } else if ratio != self.ratio || number.abs_diff(self.number) > 1 {
-            // One window back is no jump: the clock of another worker's batch may be a little older.
-            *self = Windows { number, ratio, ..Windows::default() };
+            // Going back one window is not a clock jump: another worker's batch may have a slightly older
+            // time.
+            *self = SampleWindows { number, ratio, ..SampleWindows::default() };
         }
     }
 }
 
 impl HotKeys {
-    /// Counts a sample that stands for `ratio` commands on a key.
+    /// Records a sample representing `ratio` commands on a key.
     pub fn count(&self, key: &[u8], ratio: u32, now_ms: u64) {
         if key.len() > HOT_KEY_BYTES_MAX {
             return;
@@ -60,8 +61,8 @@ impl HotKeys {
         }
     }
 
-    /// Returns keys with their estimated number of commands, the hottest first. A key with a single sample
-    /// may be chance, and is left out.
+    /// Returns keys with estimated command counts, hottest first. Keys sampled only once may be noise and are
+    /// omitted.
     pub fn list(&self, ratio: u32, now_ms: u64) -> Vec<(Box<[u8]>, u64)> {
         let mut windows = self.0.lock();
         windows.advance(ratio, now_ms);
@@ -82,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_that_gets_hot_late_is_found_among_many_in_bounded_memory() {
+    fn finds_late_hot_key_in_bounded_memory() {
         let hot_keys = HotKeys::default();
         for number in 0..100_000_u32 {
             let (is_hot, cold) = (number >= 50_000 && number % 50 == 0, number.to_be_bytes());
@@ -95,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn samples_count_for_two_windows() {
+    fn samples_expire_after_two_windows() {
         let hot_keys = HotKeys::default();
         for window in [5, 5, 6, 6, 5] {
             hot_keys.count(b"k", 10, window * HOT_KEYS_WINDOW_MS);

@@ -1,4 +1,4 @@
-//! The invalidations that clients have started on this node, and their progress (`INVALIDATE`).
+//! Tracks the invalidations that clients started on this node (`INVALIDATE`).
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -11,75 +11,75 @@ use tokio::sync::Notify;
 
 use crate::keyspace::database::Database;
 
-/// The removal of all keys of the cluster that match a pattern.
+/// A cluster-wide deletion of keys matching a pattern.
 pub struct Invalidation {
-    /// A random name, so that a restarted node does not take an old name for one of its own.
+    /// A random ID, so a restarted node does not mistake an old ID for one of its own.
     pub id: String,
-    /// The database of the keys.
+    /// The target database.
     pub database: Database,
     /// The glob pattern.
     pub pattern: Vec<u8>,
     /// Address of the client that started it.
     pub peer: SocketAddr,
-    /// Address at which that client reached the node.
+    /// The local address that client connected to.
     pub local: SocketAddr,
-    /// Its progress.
-    pub progress: Mutex<Progress>,
+    /// Progress so far.
+    pub progress: Mutex<InvalidationProgress>,
 }
 
 /// The progress of an invalidation.
 #[derive(Debug, Clone, Default)]
-pub struct Progress {
-    /// Its state.
-    pub state: State,
-    /// Number of slots that are finished.
+pub struct InvalidationProgress {
+    /// The current state.
+    pub state: InvalidationState,
+    /// Number of slots completed.
     pub slots: usize,
-    /// Number of keys that were looked at.
+    /// Number of keys scanned.
     pub scanned: u64,
-    /// Number of keys that were removed. A step whose reply was lost is not counted.
+    /// Number of keys deleted, excluding steps whose reply was lost.
     pub deleted: u64,
-    /// The error that holds it up, or that has ended it.
+    /// The error that stalled or aborted it.
     pub error: Option<String>,
 }
 
 /// The state of an invalidation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum State {
-    /// An earlier one is still running.
+pub enum InvalidationState {
+    /// Queued behind an earlier invalidation.
     #[default]
     Waiting,
-    /// It is removing keys.
+    /// Deleting keys.
     Running,
-    /// Every slot is finished.
+    /// All slots are complete.
     Done,
-    /// It has given up. Matching keys may be left.
+    /// Failed. Matching keys may remain.
     Failed,
-    /// A client has stopped it. Matching keys may be left.
+    /// Canceled by a client. Matching keys may remain.
     Cancelled,
 }
 
-impl State {
-    /// Returns the name for clients.
+impl InvalidationState {
+    /// Returns the name shown to clients.
     pub fn name(self) -> &'static str {
         match self {
-            State::Waiting => "waiting",
-            State::Running => "running",
-            State::Done => "done",
-            State::Failed => "failed",
-            State::Cancelled => "cancelled",
+            InvalidationState::Waiting => "waiting",
+            InvalidationState::Running => "running",
+            InvalidationState::Done => "done",
+            InvalidationState::Failed => "failed",
+            InvalidationState::Cancelled => "cancelled",
         }
     }
 
-    fn has_ended(self) -> bool {
-        !matches!(self, State::Waiting | State::Running)
+    fn is_finished(self) -> bool {
+        !matches!(self, InvalidationState::Waiting | InvalidationState::Running)
     }
 }
 
 impl Invalidation {
-    /// Changes the state, unless the invalidation has ended. Returns true if it was changed.
-    pub fn enter(&self, state: State) -> bool {
+    /// Sets the state unless the invalidation has finished. Returns true if it changed.
+    pub fn transition_to(&self, state: InvalidationState) -> bool {
         let mut progress = self.progress.lock();
-        let changes = !progress.state.has_ended();
+        let changes = !progress.state.is_finished();
         if changes {
             progress.state = state;
         }
@@ -87,7 +87,7 @@ impl Invalidation {
     }
 
     /// Returns the state.
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> InvalidationState {
         self.progress.lock().state
     }
 }
@@ -100,7 +100,7 @@ pub struct Invalidations {
 }
 
 impl Invalidations {
-    /// Queues an invalidation and returns its id. Returns `None` if too many have not ended yet.
+    /// Queues an invalidation and returns its ID, or `None` if too many are unfinished.
     pub fn add(
         &self,
         database: Database,
@@ -110,7 +110,7 @@ impl Invalidations {
     ) -> Option<String> {
         let mut all = self.all.lock();
         if all.len() >= INVALIDATIONS_MAX {
-            let ended = all.iter().position(|old| old.state().has_ended())?;
+            let ended = all.iter().position(|old| old.state().is_finished())?;
             all.remove(ended);
         }
         let (id, pattern) = (format!("{:016x}", rng::random_u64()), pattern.to_vec());
@@ -126,16 +126,16 @@ impl Invalidations {
         Some(id)
     }
 
-    /// Returns the invalidation with this id.
+    /// Looks up an invalidation by ID.
     pub fn find(&self, id: &[u8]) -> Option<Arc<Invalidation>> {
         self.all.lock().iter().find(|one| one.id.as_bytes() == id).cloned()
     }
 
-    /// Waits for an invalidation that has not ended, and returns the oldest as running. Only one task calls
-    /// this.
+    /// Waits for an unfinished invalidation, then marks the oldest as running and returns it. Only one task
+    /// calls this.
     pub async fn next(&self) -> Arc<Invalidation> {
         loop {
-            let next = self.all.lock().iter().find(|one| one.enter(State::Running)).cloned();
+            let next = self.all.lock().iter().find(|one| one.transition_to(InvalidationState::Running)).cloned();
             match next {
                 Some(next) => return next,
                 None => self.added.notified().await,
@@ -149,12 +149,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_an_invalidation_that_has_ended_makes_room() {
+    fn only_finished_invalidations_are_evicted() {
         let (all, address) = (Invalidations::default(), SocketAddr::from(([127, 0, 0, 1], 1)));
         let add = || all.add(Database::FIRST, b"*", address, address);
         let ids: Vec<_> = (0..INVALIDATIONS_MAX).map(|_| add().unwrap()).collect();
         assert_eq!(add(), None);
-        assert!(all.find(ids[3].as_bytes()).unwrap().enter(State::Cancelled));
+        assert!(all.find(ids[3].as_bytes()).unwrap().transition_to(InvalidationState::Cancelled));
         assert!(add().is_some());
         assert!(all.find(ids[3].as_bytes()).is_none() && all.find(ids[0].as_bytes()).is_some());
     }

@@ -1,4 +1,4 @@
-//! Latencies: the distribution of a command's durations, and the spikes of the latency monitor.
+//! Per-command latency distributions and latency monitor spikes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,17 +8,16 @@ use rustidocs_runtime::time::{self, Duration};
 
 use crate::config::Config;
 
-/// Each doubling of the duration has 2 to the power of this many buckets. So a bucket is at most 1/32 of its
-/// durations wide.
+/// Log2 of the number of buckets per doubling, so a bucket's width is at most 1/32 of its value.
 const PRECISION_BITS: u32 = 5;
 
-/// Longer durations count as this one, nanoseconds. It is about 18 minutes.
+/// Durations are clamped to this many nanoseconds (about 18 minutes).
 const DURATION_NS_MAX: u64 = (1 << 40) - 1;
 
-/// Most spikes that are kept of one event, as in Redis.
+/// Maximum spikes retained per event, as in Redis.
 const SPIKES_MAX: usize = 160;
 
-/// Counts of durations, in buckets that grow with the duration. Workers add to it without a lock.
+/// A histogram whose buckets widen with the duration. Workers update it without locking.
 pub struct Distribution(Box<[AtomicU64]>);
 
 impl Default for Distribution {
@@ -33,87 +32,87 @@ fn bucket(duration_ns: u64) -> usize {
     ((u64::from(shift) << PRECISION_BITS) + (duration_ns >> shift)) as usize
 }
 
-/// The longest duration in a bucket, nanoseconds.
+/// A bucket's maximum duration, in nanoseconds.
 fn upper_bound_ns(bucket: usize) -> u64 {
     let shift = (bucket >> PRECISION_BITS).saturating_sub(1);
     (((bucket - (shift << PRECISION_BITS)) as u64 + 1) << shift) - 1
 }
 
 impl Distribution {
-    /// Counts this many events that each took so many nanoseconds.
+    /// Records `count` events of `each_ns` nanoseconds each.
     #[inline]
     pub fn add(&self, count: u64, each_ns: u64) {
         self.0[bucket(each_ns.min(DURATION_NS_MAX))].fetch_add(count, Ordering::Relaxed);
     }
 
-    /// Returns the counts at this moment.
-    pub fn counts(&self) -> Counts {
+    /// Returns a snapshot of the counts.
+    pub fn counts(&self) -> CumulativeCounts {
         let counts = self.0.iter().map(|count| count.load(Ordering::Relaxed)).enumerate();
         let mut sum = 0;
         let used = counts.filter(|(_, count)| *count > 0).map(|(bucket, count)| {
             sum += count;
             (upper_bound_ns(bucket), sum)
         });
-        Counts(used.collect())
+        CumulativeCounts(used.collect())
     }
 
-    /// Forgets all events.
+    /// Clears all counts.
     pub fn clear(&self) {
         self.0.iter().for_each(|count| count.store(0, Ordering::Relaxed));
     }
 }
 
-/// Ascending durations in nanoseconds, each with the number of events that took at most so long.
+/// Ascending durations in nanoseconds, each with its cumulative event count.
 #[derive(Default)]
-pub struct Counts(Vec<(u64, u64)>);
+pub struct CumulativeCounts(Vec<(u64, u64)>);
 
-impl Counts {
-    /// Number of all events.
+impl CumulativeCounts {
+    /// Total number of events.
     pub fn total(&self) -> u64 {
         self.0.last().map_or(0, |(_, sum)| *sum)
     }
 
-    /// The duration that this percentage of the events did not exceed, nanoseconds; 0 without events.
+    /// The given percentile in nanoseconds, or 0 if there are no events.
     pub fn percentile_ns(&self, percent: f64) -> u64 {
         let rank = ((self.total() as f64 * percent / 100.0).ceil() as u64).min(self.total());
         self.0.iter().find(|(_, sum)| *sum >= rank).map_or(0, |(bound, _)| *bound)
     }
 
-    /// The cumulative counts by the bounds of LATENCY HISTOGRAM: 1,024 ns and its doublings, in whole
-    /// microseconds. Bounds that add no event are left out.
-    pub fn by_doubling_us(&self) -> BTreeMap<u64, u64> {
+    /// Cumulative counts for the LATENCY HISTOGRAM buckets: powers of two from 1,024 ns, in whole
+    /// microseconds. Empty buckets are omitted.
+    pub fn power_of_two_buckets_us(&self) -> BTreeMap<u64, u64> {
         let bound_us = |bound_ns: u64| (bound_ns + 1).next_power_of_two().max(1_024) / 1_000;
-        // The last sum for a bound stays.
+        // The last sum for each bound wins.
         self.0.iter().map(|(bound_ns, sum)| (bound_us(*bound_ns), *sum)).collect()
     }
 }
 
-/// The longest run of an event in one second.
+/// An event's peak latency within one second.
 #[derive(Debug, Clone, Copy)]
 pub struct Spike {
-    /// The second, in Unix time.
+    /// Unix time in seconds.
     pub at_s: u64,
-    /// Duration, milliseconds.
+    /// Duration in milliseconds.
     pub took_ms: u64,
 }
 
-/// The spikes of one event.
+/// One event's spike history.
 #[derive(Debug, Clone, Default)]
-pub struct History {
-    /// The latest ones, the oldest first.
+pub struct LatencyHistory {
+    /// Recent spikes, oldest first.
     pub spikes: VecDeque<Spike>,
-    /// The longest duration ever, milliseconds.
+    /// All-time maximum, in milliseconds.
     pub longest_ms: u64,
 }
 
-/// Events that took at least `latency-monitor-threshold`, by their names in Redis.
+/// Events that took at least `latency-monitor-threshold`, keyed by Redis event name.
 #[derive(Default)]
-pub struct LatencyMonitor(Mutex<BTreeMap<&'static str, History>>);
+pub struct LatencyMonitor(Mutex<BTreeMap<&'static str, LatencyHistory>>);
 
 impl LatencyMonitor {
-    /// Records an event if it took long enough.
+    /// Records an event if it reaches the threshold.
     #[inline]
-    pub fn note(&self, event: &'static str, took: Duration, config: &Config) {
+    pub fn record(&self, event: &'static str, took: Duration, config: &Config) {
         if took >= config.latency_threshold {
             self.add(event, took.as_millis() as u64);
         }
@@ -134,11 +133,11 @@ impl LatencyMonitor {
     }
 
     /// All events with spikes, sorted by name.
-    pub fn all(&self) -> BTreeMap<&'static str, History> {
+    pub fn all(&self) -> BTreeMap<&'static str, LatencyHistory> {
         self.0.lock().clone()
     }
 
-    /// Forgets the events whose names are chosen. Returns their number.
+    /// Clears the events selected by `is_chosen` and returns their count.
     pub fn reset(&self, is_chosen: impl Fn(&str) -> bool) -> usize {
         let mut events = self.0.lock();
         let before = events.len();
@@ -152,7 +151,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_duration_is_at_most_a_thirty_second_below_the_bound_of_its_bucket() {
+    fn bucket_bound_is_within_one_32nd_of_duration() {
         let around_doublings = (1..40).flat_map(|bits| [(1 << bits) - 1, 1 << bits, (1 << bits) + 1]);
         for duration in (0..5_000).chain(around_doublings) {
             let bound = upper_bound_ns(bucket(duration));
@@ -161,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn percentiles_and_doublings_count_every_event() {
+    fn percentiles_and_histogram_count_every_event() {
         let distribution = Distribution::default();
         for (count, each_ns) in [(50, 500), (40, 1_023), (9, 20_000), (1, u64::MAX)] {
             distribution.add(count, each_ns);
@@ -169,6 +168,6 @@ mod tests {
         let counts = distribution.counts();
         let percentiles = [0.0, 50.0, 51.0, 99.0, 100.0].map(|percent| counts.percentile_ns(percent));
         assert_eq!(percentiles, [503, 503, 1_023, 20_479, DURATION_NS_MAX]);
-        assert_eq!(Vec::from_iter(counts.by_doubling_us()), [(1, 90), (32, 99), (1_099_511_627, 100)]);
+        assert_eq!(Vec::from_iter(counts.power_of_two_buckets_us()), [(1, 90), (32, 99), (1_099_511_627, 100)]);
     }
 }

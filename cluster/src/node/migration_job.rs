@@ -1,4 +1,4 @@
-//! A migration of slots, as `CLUSTER GETSLOTMIGRATIONS` shows it.
+//! A slot migration, as reported by `CLUSTER GETSLOTMIGRATIONS`.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -10,93 +10,93 @@ use tokio::sync::watch;
 
 use crate::topology::TransferId;
 
-/// The role of a node in a migration.
+/// A node's role in a migration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Operation {
-    /// Its slots move to another node.
+pub enum MigrationDirection {
+    /// Slots are moving to another node.
     Export,
-    /// Slots move to it.
+    /// Slots are moving to this node.
     Import,
 }
 
-impl Operation {
-    /// The word for it in replies.
+impl MigrationDirection {
+    /// The name used in replies.
     pub fn name(self) -> &'static str {
         match self {
-            Operation::Export => "EXPORT",
-            Operation::Import => "IMPORT",
+            MigrationDirection::Export => "EXPORT",
+            MigrationDirection::Import => "IMPORT",
         }
     }
 }
 
 /// The state of a migration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
-    /// Other migrations come first.
+pub enum MigrationState {
+    /// Queued behind other migrations.
     Waiting,
-    /// This node connects to the other one.
+    /// Connecting to the other node.
     Connecting,
-    /// The data of the slots is being sent.
+    /// Sending the slots' data.
     Snapshotting,
-    /// New writes are being sent.
+    /// Streaming new writes.
     Streaming,
-    /// The handover is running. Requests for the slots wait.
+    /// Handover in progress. Requests for the slots are blocked.
     HandingOver,
-    /// The slots belong to the other node now.
+    /// The other node now owns the slots.
     Success,
-    /// The migration failed, and the slots stay with their owner.
+    /// The migration failed; ownership is unchanged.
     Failed,
-    /// A person cancelled the migration, and the slots stay with their owner.
+    /// A user canceled the migration; ownership is unchanged.
     Cancelled,
 }
 
-impl State {
-    /// The word for it in replies.
+impl MigrationState {
+    /// The name used in replies.
     pub fn name(self) -> &'static str {
         match self {
-            State::Waiting => "waiting",
-            State::Connecting => "connecting",
-            State::Snapshotting => "snapshotting",
-            State::Streaming => "streaming",
-            State::HandingOver => "handing-over",
-            State::Success => "success",
-            State::Failed => "failed",
-            State::Cancelled => "cancelled",
+            MigrationState::Waiting => "waiting",
+            MigrationState::Connecting => "connecting",
+            MigrationState::Snapshotting => "snapshotting",
+            MigrationState::Streaming => "streaming",
+            MigrationState::HandingOver => "handing-over",
+            MigrationState::Success => "success",
+            MigrationState::Failed => "failed",
+            MigrationState::Cancelled => "cancelled",
         }
     }
 
-    /// True if the migration is not over.
+    /// True if the migration has not finished.
     pub fn is_active(self) -> bool {
-        !matches!(self, State::Success | State::Failed | State::Cancelled)
+        !matches!(self, MigrationState::Success | MigrationState::Failed | MigrationState::Cancelled)
     }
 }
 
-/// One migration.
+/// A slot migration.
 #[derive(Debug)]
-pub struct Job {
-    /// Its id, the same on both nodes.
+pub struct MigrationJob {
+    /// The ID, shared by both nodes.
     pub id: TransferId,
     /// The role of this node.
-    pub operation: Operation,
-    /// The slots that move.
+    pub operation: MigrationDirection,
+    /// The slots being migrated.
     pub slots: SlotSet,
     /// The old owner.
     pub source: NodeId,
     /// The new owner.
     pub target: NodeId,
-    /// Time of the order, Unix milliseconds.
+    /// Request time, in Unix milliseconds.
     pub created_ms: u64,
     progress: Mutex<Progress>,
     /// Number of slots whose entries were sent or received.
     pub slots_done: AtomicU64,
-    /// Least number of bytes that were written here and that the other node has not confirmed.
+    /// Lower bound on the bytes written locally but not yet acknowledged by the other node.
     pub remaining_bytes: AtomicU64,
     cancelled: watch::Sender<bool>,
 }
 
 #[derive(Debug)]
 struct Progress {
-    state: State,
+    state: MigrationState,
     message: String,
     updated_ms: u64,
     acked_ms: u64,
@@ -104,24 +104,24 @@ struct Progress {
 
 /// The status of a migration.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Status {
-    /// Its state.
-    pub state: State,
-    /// The reason of an error, or empty.
+pub struct MigrationStatus {
+    /// The current state.
+    pub state: MigrationState,
+    /// The error message, or empty.
     pub message: String,
-    /// Time of the last progress, Unix milliseconds.
+    /// When progress was last made, in Unix milliseconds.
     pub updated_ms: u64,
-    /// Time of the other node's last confirmation, Unix milliseconds; 0 for never.
+    /// When the other node last acknowledged, in Unix milliseconds; 0 if never.
     pub acked_ms: u64,
 }
 
-impl Job {
-    /// A migration that waits to begin.
-    pub fn new(id: TransferId, operation: Operation, slots: SlotSet, source: NodeId, target: NodeId) -> Job {
+impl MigrationJob {
+    /// Creates a queued migration.
+    pub fn new(id: TransferId, operation: MigrationDirection, slots: SlotSet, source: NodeId, target: NodeId) -> MigrationJob {
         let now = time::now_ms();
         let progress =
-            Progress { state: State::Waiting, message: String::new(), updated_ms: now, acked_ms: 0 };
-        Job {
+            Progress { state: MigrationState::Waiting, message: String::new(), updated_ms: now, acked_ms: 0 };
+        MigrationJob {
             id,
             operation,
             slots,
@@ -135,30 +135,30 @@ impl Job {
         }
     }
 
-    /// The present state.
-    pub fn state(&self) -> State {
+    /// The current state.
+    pub fn state(&self) -> MigrationState {
         self.progress.lock().state
     }
 
-    /// The present status.
-    pub fn status(&self) -> Status {
+    /// The current status.
+    pub fn status(&self) -> MigrationStatus {
         let Progress { state, message, updated_ms, acked_ms } = &*self.progress.lock();
-        Status { state: *state, message: message.clone(), updated_ms: *updated_ms, acked_ms: *acked_ms }
+        MigrationStatus { state: *state, message: message.clone(), updated_ms: *updated_ms, acked_ms: *acked_ms }
     }
 
     /// Enters a new state.
-    pub(crate) fn enters(&self, state: State) {
-        self.ends(state, String::new());
+    pub(crate) fn set_state(&self, state: MigrationState) {
+        self.set_state_with_message(state, String::new());
     }
 
-    /// Enters a state, with the reason.
-    pub(crate) fn ends(&self, state: State, message: String) {
+    /// Sets the state along with a reason.
+    pub(crate) fn set_state_with_message(&self, state: MigrationState, message: String) {
         let mut progress = self.progress.lock();
         (progress.state, progress.message, progress.updated_ms) = (state, message, time::now_ms());
     }
 
-    /// Records a confirmation of the other node.
-    pub(crate) fn acked(&self) {
+    /// Records an acknowledgment from the other node.
+    pub(crate) fn record_ack(&self) {
         let mut progress = self.progress.lock();
         (progress.acked_ms, progress.updated_ms) = (time::now_ms(), time::now_ms());
         self.remaining_bytes.store(0, Ordering::Relaxed);
@@ -169,13 +169,13 @@ impl Job {
         self.cancelled.send_replace(true);
     }
 
-    /// True if the migration was cancelled.
+    /// True if the migration was canceled.
     pub fn is_cancelled(&self) -> bool {
         *self.cancelled.borrow()
     }
 
-    /// Waits until the migration is cancelled.
-    pub(crate) async fn until_cancelled(&self) {
+    /// Waits until the migration is canceled.
+    pub(crate) async fn wait_cancelled(&self) {
         let mut cancelled = self.cancelled.subscribe();
         // The sender lives as long as `self`.
         let _cancelled = cancelled.wait_for(|cancelled| *cancelled).await;

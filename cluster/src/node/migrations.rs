@@ -1,4 +1,4 @@
-//! Slot migrations of a node: their state.
+//! The node's slot migration state.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -12,34 +12,34 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 
-use super::migration_job::{Job, Operation, State};
+use super::migration_job::{MigrationJob, MigrationDirection, MigrationState};
 use crate::engine::ClaimRequest;
 use crate::keyspace::Keyspace;
 use crate::topology::TransferId;
 
-/// Time after which the old owner of a slot is asked again to let it go. The first request may be lost.
+/// Retry interval for asking a slot's old owner to release it, since the first request may be lost.
 pub(crate) const ASK_EVERY: Duration = Duration::from_millis(200);
 
-/// Age at which an unanswered question is dropped.
+/// Age at which an unanswered claim request is dropped.
 const CLAIM_REQUEST_AGE_MAX: Duration = ASK_EVERY.saturating_mul(3);
 
-/// The slot migrations of a node.
+/// The node's slot migrations.
 #[derive(Default)]
 pub struct SlotMigrations {
     /// The running migrations and some finished ones, oldest first.
-    jobs: Mutex<VecDeque<Arc<Job>>>,
+    jobs: Mutex<VecDeque<Arc<MigrationJob>>>,
     /// Bit `n % 64` of word `n / 64` is set while slot `n` is being imported.
     importing: ImportingBits,
-    /// Slots that moved away, and whose keys are being removed.
+    /// Exported slots whose keys are being deleted.
     pub(crate) emptied: Mutex<SlotSet>,
-    /// Notified when a migration waits to begin.
+    /// Notified when a migration is queued.
     pub(crate) waiting: Notify,
-    /// Notified when keys that were on their way by MIGRATE have arrived or failed.
+    /// Notified when an in-flight MIGRATE completes or fails.
     pub settled: watch::Sender<()>,
-    /// Questions of nodes that want to claim slots that came to them key by key.
+    /// Requests from nodes to claim slots they imported key by key.
     pub claim_requests: ClaimRequests,
-    /// Claims that this node must make of slots that came key by key.
-    pub claims: Claims,
+    /// This node's pending claims on slots it imported key by key.
+    pub claims: SlotClaims,
 }
 
 struct ImportingBits([AtomicU64; SLOTS / 64]);
@@ -50,21 +50,21 @@ impl Default for ImportingBits {
     }
 }
 
-/// This node takes part in too many migrations.
+/// This node is involved in too many migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("Too many slot migrations at once")]
-pub struct TooMany;
+pub struct TooManyMigrations;
 
 impl SlotMigrations {
-    /// Adds migrations, all or none. Exports begin one after another.
+    /// Adds migrations atomically. Exports start one at a time.
     ///
     /// # Errors
-    /// There are too many.
-    pub fn add(&self, new: Vec<Arc<Job>>) -> Result<(), TooMany> {
+    /// There are too many migrations.
+    pub fn add(&self, new: Vec<Arc<MigrationJob>>) -> Result<(), TooManyMigrations> {
         let mut jobs = self.jobs.lock();
         let active = jobs.iter().filter(|job| job.state().is_active()).count();
         if active + new.len() > TRANSFERS_MAX {
-            return Err(TooMany);
+            return Err(TooManyMigrations);
         }
         jobs.extend(new);
         let mut over = jobs.iter().filter(|job| !job.state().is_active()).count();
@@ -78,25 +78,24 @@ impl SlotMigrations {
         Ok(())
     }
 
-    /// All migrations that are shown, oldest first.
-    pub fn all(&self) -> Vec<Arc<Job>> {
+    /// All listed migrations, oldest first.
+    pub fn all(&self) -> Vec<Arc<MigrationJob>> {
         self.jobs.lock().iter().cloned().collect()
     }
 
-    /// The first of these slots that is part of a running or waiting migration, if there is one.
-    pub fn overlaps(&self, slots: &SlotSet) -> Option<Slot> {
+    /// The first of `slots` that is in a running or queued migration, if any.
+    pub fn first_overlap(&self, slots: &SlotSet) -> Option<Slot> {
         let jobs = self.jobs.lock();
         let active = jobs.iter().filter(|job| job.state().is_active());
         active.flat_map(|job| job.slots.iter()).find(|slot| slots.contains(*slot))
     }
 
-    pub(crate) fn next_export(&self) -> Option<Arc<Job>> {
-        let waits = |job: &&Arc<Job>| job.operation == Operation::Export && job.state() == State::Waiting;
+    pub(crate) fn next_export(&self) -> Option<Arc<MigrationJob>> {
+        let waits = |job: &&Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state() == MigrationState::Waiting;
         self.jobs.lock().iter().find(waits).cloned()
     }
 
-    /// True if a slot is being imported. Its data here is then not served, and this node itself does not
-    /// change it.
+    /// True if a slot is being imported, in which case this node neither serves nor modifies its data itself.
     #[inline]
     pub fn is_importing(&self, slot: Slot) -> bool {
         let word = &self.importing.0[slot.index() / 64];
@@ -114,9 +113,8 @@ impl SlotMigrations {
         }
     }
 
-    /// Handles FLUSHALL, which has removed the data of a slot. If the slot was being imported, its migration
-    /// must begin again.
-    pub fn flushed(&self, slot: Slot) {
+    /// Handles FLUSHALL clearing a slot. If the slot was being imported, its migration must restart.
+    pub fn on_flush(&self, slot: Slot) {
         if self.is_importing(slot) {
             for job in self.jobs.lock().iter().filter(|job| job.slots.contains(slot)) {
                 job.cancel();
@@ -124,21 +122,21 @@ impl SlotMigrations {
         }
     }
 
-    /// True if keys of these slots are still being removed.
+    /// True if keys in these slots are still being deleted.
     pub(crate) fn is_emptying(&self, slots: &SlotSet) -> bool {
         let emptied = self.emptied.lock();
         !emptied.is_empty() && slots.iter().any(|slot| emptied.contains(slot))
     }
 }
 
-/// Unanswered questions of nodes that want to claim slots that came to them key by key, by slot.
+/// Pending requests from nodes to claim slots they imported key by key, indexed by slot.
 #[derive(Default)]
 pub struct ClaimRequests {
     by_slot: Mutex<BTreeMap<Slot, OpenClaimRequest>>,
     pub(crate) wakes: Notify,
 }
 
-/// A question that waits for its answer.
+/// A claim request awaiting a reply.
 #[derive(Clone, Copy)]
 pub(crate) struct OpenClaimRequest {
     pub(crate) by: NodeId,
@@ -147,15 +145,15 @@ pub(crate) struct OpenClaimRequest {
 }
 
 impl ClaimRequests {
-    /// Adds the question of a node that wants to claim a slot.
+    /// Adds a node's request to claim a slot.
     pub fn add(&self, by: NodeId, request: ClaimRequest) {
         let open = OpenClaimRequest { by, claim: request.id, since: Instant::now() };
         self.by_slot.lock().insert(request.slot, open);
         self.wakes.notify_one();
     }
 
-    /// Takes the questions that can be answered, because no key of their slots is on its way by MIGRATE.
-    /// Drops questions that were not repeated for a long time: their nodes have given up.
+    /// Takes the requests that can be answered because their slots have no MIGRATE in flight. Drops requests
+    /// that have not been repeated recently, as their senders have given up.
     pub(crate) fn take(&self, keyspace: &Keyspace) -> Vec<(Slot, OpenClaimRequest)> {
         let mut asked = self.by_slot.lock();
         asked.retain(|_, open| open.since.elapsed() < CLAIM_REQUEST_AGE_MAX);
@@ -168,18 +166,18 @@ impl ClaimRequests {
     }
 }
 
-/// Largest number of claims at the same time. Further orders wait.
+/// Maximum concurrent claims. Further requests wait.
 const CLAIMS_MAX: usize = TRANSFERS_MAX / 2;
 
-/// The claims that this node was ordered to make.
-pub struct Claims {
-    pub(crate) added: Mutex<Vec<Pending>>,
+/// Claims this node has been instructed to make.
+pub struct SlotClaims {
+    pub(crate) added: Mutex<Vec<PendingClaim>>,
     room: Arc<Semaphore>,
     pub(crate) wakes: Notify,
 }
 
-/// A claim that is not made yet.
-pub(crate) struct Pending {
+/// A claim that has not been made yet.
+pub(crate) struct PendingClaim {
     pub(crate) id: TransferId,
     pub(crate) slot: Slot,
     pub(crate) since: Instant,
@@ -187,26 +185,26 @@ pub(crate) struct Pending {
     _room: OwnedSemaphorePermit,
 }
 
-impl Default for Claims {
-    fn default() -> Claims {
-        Claims { added: Mutex::default(), room: Arc::new(Semaphore::new(CLAIMS_MAX)), wakes: Notify::new() }
+impl Default for SlotClaims {
+    fn default() -> SlotClaims {
+        SlotClaims { added: Mutex::default(), room: Arc::new(Semaphore::new(CLAIMS_MAX)), wakes: Notify::new() }
     }
 }
 
-impl Claims {
-    /// The permits for claims.
-    pub fn room(&self) -> Arc<Semaphore> {
+impl SlotClaims {
+    /// The semaphore limiting claims.
+    pub fn permits(&self) -> Arc<Semaphore> {
         Arc::clone(&self.room)
     }
 
     /// Adds a claim that the engine has recorded.
     pub fn add(&self, id: TransferId, slot: Slot, room: OwnedSemaphorePermit) {
-        self.added.lock().push(Pending { id, slot, since: Instant::now(), asked: None, _room: room });
+        self.added.lock().push(PendingClaim { id, slot, since: Instant::now(), asked: None, _room: room });
         self.wakes.notify_one();
     }
 
-    /// Records that an old owner has answered.
-    pub fn answered(&self) {
+    /// Records a reply from an old owner.
+    pub fn notify_reply(&self) {
         self.wakes.notify_one();
     }
 }

@@ -1,16 +1,16 @@
-//! A node as a value: its state and its counters. It has no tasks. The modules above it act on it.
+//! Node state and counters. This module runs no tasks; higher layers operate on it.
 //!
 //! # Layout
 //!
-//! - [`role`]: primary or replica. [`replicas`]: the links to replicas, and their acknowledgements. [`sent`]:
-//!   the progress of sending. [`digests`]: results of comparisons with the primary.
-//! - [`migrations`]: slots that move. [`migration_job`]: one migration, as `CLUSTER GETSLOTMIGRATIONS` shows
-//!   it.
+//! - [`role`]: primary or replica. [`replicas`]: replica links and acknowledgments. [`send_progress`]: send progress.
+//!   [`digests`]: results of comparisons with the primary.
+//! - [`migrations`]: slot migrations. [`migration_job`]: one migration, as reported by `CLUSTER
+//!   GETSLOTMIGRATIONS`.
 //! - [`clients`]: the registry of all clients. [`workers`]: the threads that serve them. [`busy_poll`]: their
 //!   busy polling.
-//! - [`invalidations`]: removals of keys by pattern. [`hot_keys`]: the most used keys.
-//! - [`scripts`]: kept Lua scripts, and slow ones.
-//! - [`stats`]: counters for INFO. [`traffic`]: those of connections. [`histogram`], [`latency`]: durations.
+//! - [`invalidations`]: key deletion by pattern. [`hot_keys`]: the most accessed keys.
+//! - [`scripts`]: cached and slow Lua scripts.
+//! - [`stats`]: INFO counters. [`traffic`]: connection counters. [`histogram`], [`latency`]: durations.
 //! - [`monitors`]: clients that see all requests. [`command_log`]: recent slow and large commands.
 //!   [`redaction`]: hides passwords from both.
 
@@ -29,7 +29,7 @@ pub mod redaction;
 pub mod replicas;
 pub mod role;
 pub mod scripts;
-pub mod sent;
+pub mod send_progress;
 pub mod stats;
 pub mod traffic;
 pub mod workers;
@@ -55,26 +55,26 @@ use crate::acl::users::Users;
 use crate::bus::Bus;
 use crate::command::{CommandError, CommandSpec, flag};
 use crate::config::settings::SetError;
-use crate::config::{Config, Settings};
+use crate::config::{Config, RawSettings};
 use crate::keyspace::Keyspace;
 use crate::log::Log;
-use crate::peer::Targets;
+use crate::peer::TargetPool;
 use crate::pubsub::PubSub;
 use crate::system::logging;
 use crate::tls::Tls;
-use crate::topology::Source;
+use crate::topology::PrimaryAddress;
 use crate::topology::view::ClusterView;
 
-/// The state of a node, which all its parts share.
+/// State shared by all of a node's components.
 pub struct Node {
-    pub(crate) settings: RwLock<(Settings, Arc<Config>)>,
+    pub(crate) settings: RwLock<(RawSettings, Arc<Config>)>,
     /// All keys.
     pub keyspace: Keyspace,
-    /// The log of effects.
+    /// The effect log.
     pub log: Log,
-    /// The role of the node, and its replication links.
+    /// The node's role and replication links.
     pub replication: Replication,
-    /// The users, and their recent refusals.
+    /// Users and their recent denials.
     pub users: Users,
     /// The connected clients.
     pub clients: Clients,
@@ -82,51 +82,51 @@ pub struct Node {
     pub stats: Stats,
     /// Recent slow and large commands (`SLOWLOG`, `COMMANDLOG`).
     pub command_logs: CommandLogs,
-    /// Recent spikes of latency (`LATENCY`).
+    /// Recent latency spikes (`LATENCY`).
     pub latency: LatencyMonitor,
     /// Clients that see all requests (`MONITOR`).
     pub monitors: Monitors,
-    /// Removals of keys by pattern (`INVALIDATE`).
+    /// Key deletions by pattern (`INVALIDATE`).
     pub invalidations: Invalidations,
-    /// The most used keys (`HOTKEYS`).
+    /// The most accessed keys (`HOTKEYS`).
     pub hot_keys: HotKeys,
     /// Lua scripts.
     pub scripts: Scripts,
-    /// The owners of slots.
+    /// Slot ownership.
     pub view: Arc<ClusterView>,
-    /// Connections to nodes that keys were sent to.
-    pub targets: Targets,
-    /// Slots that are moving to other nodes or from them.
+    /// Connections to key migration targets.
+    pub targets: TargetPool,
+    /// Slots migrating to or from other nodes.
     pub slot_migrations: SlotMigrations,
-    /// Statistics of forwarded requests.
+    /// Request forwarding statistics.
     pub proxy: Proxy,
     /// The cluster bus, in cluster mode.
     pub bus: Option<Arc<Bus>>,
     /// Pub/sub subscriptions.
     pub pubsub: Arc<PubSub>,
-    /// The threads that serve connections. They also run all other tasks of the node.
+    /// The threads that serve connections and run all other node tasks.
     pub workers: Workers,
-    /// The port for clients. It is the real one, even if the system chose it; 0 if all clients use TLS.
+    /// The bound client port, even if OS-assigned; 0 if all clients use TLS.
     pub port: u16,
     /// Certificates for encrypted connections.
     pub tls: Arc<Tls>,
-    /// Time of the start, Unix milliseconds.
+    /// Startup time, in Unix milliseconds.
     pub started_ms: u64,
 }
 
 impl Node {
-    /// The present settings as values.
+    /// The current parsed configuration.
     #[inline]
     pub fn config(&self) -> Arc<Config> {
         Arc::clone(&self.settings.read().1)
     }
 
-    /// The present settings as texts.
-    pub fn settings(&self) -> Settings {
+    /// The current settings as strings.
+    pub fn settings(&self) -> RawSettings {
         self.settings.read().0.clone()
     }
 
-    /// CONFIG SET: changes settings, all or none. They are valid for every request that arrives later.
+    /// Changes settings atomically (CONFIG SET). They apply to all subsequent requests.
     ///
     /// # Errors
     ///
@@ -134,9 +134,9 @@ impl Node {
     /// TLS files cannot be used.
     pub fn set(&self, pairs: &[(String, String)]) -> Result<(), SetError> {
         let mut settings = self.settings.write();
-        let (new, config) = settings.0.with(pairs)?;
+        let (new, config) = settings.0.with_changes(pairs)?;
         if let Some((name, _)) = pairs.iter().find(|(name, _)| name.starts_with("tls-")) {
-            // A file is read anew even if its name stays the same.
+            // Reload the file even if its name is unchanged.
             let refused = |error: BadPem| SetError::Refused { name: name.clone(), reason: error.to_string() };
             self.tls.read(&config).map_err(refused)?;
         }
@@ -147,7 +147,7 @@ impl Node {
         self.stats.track_latency(config.latency_tracking);
         pairs
             .iter()
-            .filter_map(|(name, _)| new.without_effect(name))
+            .filter_map(|(name, _)| new.no_effect_notice(name))
             .for_each(|note| tracing::info!("{note}"));
         self.log.configure(&config);
         if let Some(bus) = &self.bus {
@@ -161,7 +161,7 @@ impl Node {
         Ok(())
     }
 
-    /// Refuses a command that the present state of the node does not allow.
+    /// Rejects a command that is not allowed in the node's current state.
     ///
     /// # Errors
     ///
@@ -170,29 +170,29 @@ impl Node {
     /// the log has failed.
     #[inline]
     pub fn check_state(&self, spec: &CommandSpec, config: &Config) -> Result<(), CommandError> {
-        self.replication.check_whole(spec)?;
+        self.replication.check_loaded(spec)?;
         if spec.has(flag::WRITE) { self.check_write(config) } else { Ok(()) }
     }
 
-    /// Refuses a write that the present state of the node does not allow.
+    /// Rejects a write that is not allowed in the node's current state.
     ///
     /// # Errors
     ///
-    /// Those of [`Node::check_state`] for a write.
+    /// Same as [`Node::check_state`] for a write.
     #[inline]
     pub fn check_write(&self, config: &Config) -> Result<(), CommandError> {
         self.replication.check_write()?;
-        self.replication.check_copies(config)?;
+        self.replication.check_min_replicas(config)?;
         self.log.check()
     }
 
-    /// The primary that this node follows in its cluster, at the port for replication.
-    pub fn my_primary(&self) -> Option<Source> {
+    /// This node's cluster primary, with its replication port.
+    pub fn my_primary(&self) -> Option<PrimaryAddress> {
         let encrypted = self.config().tls.replication;
-        self.bus.as_ref()?.my_primary().map(|address| Source::at(address.over(encrypted)))
+        self.bus.as_ref()?.my_primary().map(|address| PrimaryAddress::at(address.for_transport(encrypted)))
     }
 
-    /// The port at which other nodes are clients of this one.
+    /// The port other nodes use to connect as clients.
     pub fn port_for_nodes(&self, encrypted: bool) -> u16 {
         match self.config().tls.port {
             tls_port if self.port == 0 || (encrypted && tls_port != 0) => tls_port,
@@ -200,7 +200,7 @@ impl Node {
         }
     }
 
-    /// The path of a file in the node's folder.
+    /// The path to a file in the node's directory.
     pub fn path(&self, name: &str) -> PathBuf {
         self.config().dir.join(name)
     }

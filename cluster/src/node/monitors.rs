@@ -1,4 +1,4 @@
-//! The clients that have sent MONITOR, and the lines that they get.
+//! MONITOR clients and their output.
 
 use std::io::Write;
 use std::sync::Arc;
@@ -8,32 +8,32 @@ use bytes::Bytes;
 use parking_lot::RwLock;
 use rustidocs_runtime::time;
 
-use super::clients::Client;
+use super::clients::ClientInfo;
 use crate::keyspace::database::Database;
 
-/// Most bytes that wait for one monitor. A monitor that falls further behind is disconnected.
+/// Maximum bytes queued per monitor. A monitor that falls further behind is disconnected.
 const UNSENT_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Most bytes of a request that a line shows. Escapes make a line up to four times as long.
+/// Maximum request bytes shown per line. Escaping can make a line up to four times as long.
 const SHOWN_BYTES_MAX: usize = 1024 * 1024;
 
-/// The monitors of a node.
+/// The node's MONITOR clients.
 #[derive(Default)]
 pub struct Monitors {
-    clients: RwLock<Vec<Arc<Client>>>,
-    /// True if there is one. Every command reads this, and takes no lock.
+    clients: RwLock<Vec<Arc<ClientInfo>>>,
+    /// True if there are any monitors. Read by every command without locking.
     any: AtomicBool,
 }
 
 impl Monitors {
-    /// True if a client monitors.
+    /// True if any client is monitoring.
     #[inline]
     pub fn any(&self) -> bool {
         self.any.load(Ordering::Relaxed)
     }
 
-    /// Makes a client a monitor, unless it is one.
-    pub fn add(&self, client: &Arc<Client>) {
+    /// Registers a client as a monitor if it is not one already.
+    pub fn add(&self, client: &Arc<ClientInfo>) {
         let mut clients = self.clients.write();
         if !client.monitors.swap(true, Ordering::Relaxed) {
             clients.push(Arc::clone(client));
@@ -41,8 +41,8 @@ impl Monitors {
         self.any.store(true, Ordering::Relaxed);
     }
 
-    /// Ends the monitoring of a client. It gets no line after this. Returns false if it was no monitor.
-    pub fn remove(&self, client: &Client) -> bool {
+    /// Unregisters a monitor, which receives no further output. Returns false if it was not a monitor.
+    pub fn remove(&self, client: &ClientInfo) -> bool {
         if !client.monitors.swap(false, Ordering::Relaxed) {
             return false;
         }
@@ -52,12 +52,12 @@ impl Monitors {
         true
     }
 
-    /// Sends a request to all monitors. `origin` is the address of its client, or `lua`.
+    /// Sends a request to all monitors. `origin` is the client address, or `lua`.
     pub fn feed(&self, database: Database, origin: &str, words: &[&[u8]]) {
-        let line = line(time::now_us(), database, origin, words);
+        let line = format_line(time::now_us(), database, origin, words);
         for client in self.clients.read().iter() {
             if client.outbox.push(line.clone()) > UNSENT_BYTES_MAX {
-                tracing::warn!(id = client.id, "a monitor does not take its lines: disconnected");
+                tracing::warn!(id = client.id, "disconnecting a slow MONITOR client");
                 client.outbox.close_for_limit();
             }
         }
@@ -65,11 +65,11 @@ impl Monitors {
 }
 
 /// Encodes `+1700000000.000001 [0 127.0.0.1:5000] "get" "key"`.
-fn line(now_us: u64, database: Database, origin: &str, words: &[&[u8]]) -> Bytes {
+fn format_line(now_us: u64, database: Database, origin: &str, words: &[&[u8]]) -> Bytes {
     let (seconds, micros, database) = (now_us / 1_000_000, now_us % 1_000_000, database.number());
     let mut line = format!("+{seconds}.{micros:06} [{database} {origin}]").into_bytes();
     let mut room = SHOWN_BYTES_MAX;
-    // Writing to a Vec does not fail.
+    // Writing to a Vec cannot fail.
     for (index, word) in words.iter().enumerate() {
         if room == 0 {
             let _ = write!(line, " \"... ({} more arguments)\"", words.len() - index);
@@ -88,7 +88,7 @@ fn line(now_us: u64, database: Database, origin: &str, words: &[&[u8]]) -> Bytes
     line.into()
 }
 
-/// Appends a byte as redis-cli shows it between quotes.
+/// Appends a byte, escaped as in redis-cli's quoted strings.
 fn escape(byte: u8, line: &mut Vec<u8>) {
     match byte {
         b'\'' => line.push(byte),

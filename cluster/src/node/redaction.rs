@@ -1,4 +1,4 @@
-//! Requests as other clients may see them, in MONITOR and the command logs.
+//! Redacts requests shown to other clients in MONITOR and the command logs.
 
 use crate::command::{Args, CommandSpec, flag};
 
@@ -16,8 +16,8 @@ const SECRET_SETTINGS: [&str; 8] = [
     "tls-key-file-pass",
 ];
 
-/// Returns the words of a request without its credentials.
-pub fn shown<'a>(spec: &CommandSpec, args: &Args<'a>) -> Vec<&'a [u8]> {
+/// Returns a request's arguments with credentials redacted.
+pub fn redacted_args<'a>(spec: &CommandSpec, args: &Args<'a>) -> Vec<&'a [u8]> {
     let mut words: Vec<_> = args.from(0).collect();
     if spec.has(flag::SECRET) {
         let secrets = words.iter_mut().enumerate().filter(|(index, _)| is_secret(spec.name, args, *index));
@@ -26,7 +26,7 @@ pub fn shown<'a>(spec: &CommandSpec, args: &Args<'a>) -> Vec<&'a [u8]> {
     words
 }
 
-/// True if the argument with this index may be a credential.
+/// True if the argument at `index` may be a credential.
 fn is_secret(command: &str, args: &Args<'_>, index: usize) -> bool {
     let follows = |word: &str, distance: usize| index > distance && args.is(index - distance, word);
     match command {

@@ -1,4 +1,4 @@
-//! All links to replicas, and their acknowledgements. They decide if a write is saved: [`Feeds::is_saved`].
+//! Replica links and their acknowledgments, which determine whether a write is saved: [`Feeds::is_saved`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,38 +10,37 @@ use persistence::{Generation, Store};
 use rustidocs_runtime::time::{self, Instant};
 use tokio::sync::{oneshot, watch};
 
-use super::sent::Sent;
-use crate::engine::failover::Follower;
+use super::send_progress::SendProgress;
+use crate::engine::failover::ConnectedReplica;
 use crate::topology::CopyId;
 
-/// An acknowledgement of a replica.
+/// An acknowledgment from a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ack {
-    /// The generation of the primary's store up to which the replica has applied everything.
+    /// The latest primary store generation the replica has fully applied.
     pub applied: u64,
-    /// The generation up to which it has everything on disk.
+    /// The latest generation it has fully persisted.
     pub durable: u64,
-    /// Sum of the ends of its logs.
+    /// Sum of its log end offsets.
     pub offset: u64,
 }
 
 /// One link to a replica.
 #[derive(Debug)]
 pub struct Feed {
-    /// The replica's address, with the port that it listens on.
+    /// The replica's address and listening port.
     pub address: SocketAddr,
-    /// The replica as a copy of its shard, in cluster mode.
+    /// The replica's copy ID within its shard, in cluster mode.
     pub copy: Option<CopyId>,
-    /// True if it has everything and follows.
+    /// True once synced and streaming.
     online: AtomicBool,
     applied: AtomicU64,
     durable: AtomicU64,
     offset: AtomicU64,
     heard_ms: AtomicU64,
-    /// True if the same copy has opened a newer link. Then acknowledgements over this link are ignored.
+    /// True if the same copy has opened a newer link, in which case acks on this one are ignored.
     replaced: AtomicBool,
-    /// A generation that a client waits for and that the replica does not have on disk, and the time since
-    /// which this is so.
+    /// A generation that a client is waiting for the replica to persist, and when the wait began.
     awaited: Mutex<Option<(u64, Instant)>>,
 }
 
@@ -50,7 +49,7 @@ impl Feed {
         self.is_online() && self.durable.load(Ordering::Relaxed) >= generation
     }
 
-    /// Time for which a client has waited until the replica has something on disk, milliseconds.
+    /// How long a client has been waiting for the replica to persist a write, in milliseconds.
     fn behind_ms(&self, wanted: u64) -> u64 {
         let (mut awaited, durable, now) =
             (self.awaited.lock(), self.durable.load(Ordering::Relaxed), Instant::now());
@@ -62,17 +61,17 @@ impl Feed {
             .map_or(0, |(_, since)| u64::try_from(now.duration_since(since).as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// True if it has everything and follows.
+    /// True once synced and streaming.
     pub fn is_online(&self) -> bool {
         self.online.load(Ordering::Relaxed)
     }
 
-    /// The replication offset: the sum of the ends of its logs.
+    /// The replication offset: the sum of its log end offsets.
     pub fn offset(&self) -> u64 {
         self.offset.load(Ordering::Relaxed)
     }
 
-    /// Time since its last message, seconds.
+    /// Seconds since the replica's last message.
     pub fn lag_s(&self) -> u64 {
         time::now_ms().saturating_sub(self.heard_ms.load(Ordering::Relaxed)) / 1_000
     }
@@ -81,49 +80,49 @@ impl Feed {
 /// All links to replicas.
 #[derive(Debug)]
 pub struct Feeds {
-    list: Mutex<List>,
-    /// Counts acknowledgements, so that waiting tasks check again.
+    list: Mutex<FeedList>,
+    /// Incremented on each ack so waiting tasks recheck.
     acks: watch::Sender<u64>,
     /// The highest generation that a client wants on a replica's disk.
     wanted: watch::Sender<u64>,
-    /// Counts the times at which all links were ended.
+    /// Incremented whenever all links are closed.
     ended: watch::Sender<u64>,
-    /// Counts the clients that began to wait for acknowledgements.
+    /// Incremented when a client starts waiting for acks.
     asks: AtomicU64,
-    /// Counts changes of the shard's slots that replicas must know, from 1.
+    /// Counts shard slot changes that replicas must learn of, starting at 1.
     shard_changes: AtomicU64,
-    /// Counts these changes, and the keys that left for another node.
+    /// Counts those changes plus keys migrated to another node.
     departures: AtomicU64,
-    /// The part of this count that all electable copies have on disk.
+    /// How many of those all electable copies have persisted.
     departures_known: AtomicU64,
-    /// The progress of sending to the replicas.
-    pub sent: Sent,
+    /// Per-replica send progress.
+    pub sent: SendProgress,
 }
 
-/// The links, and the copies that a write needs to be called saved.
+/// The links, and the copies required for a write to count as saved.
 #[derive(Debug)]
-struct List {
+struct FeedList {
     next: u64,
     links: BTreeMap<u64, Arc<Feed>>,
-    /// The copies that must have a write on disk before it is called saved. `None`: nothing can be saved now.
+    /// Copies that must persist a write before it counts as saved. `None` if nothing can currently be saved.
     waited_for: Option<BTreeSet<CopyId>>,
-    /// The newest generation that was here when this node became primary, or was called saved since. A
-    /// replica that has it is level.
+    /// The newest generation present at promotion or reported as saved since. A replica that has it is caught
+    /// up.
     floor: u64,
-    /// Tasks that wait until a generation is saved, by that generation and a number of their own. Each is
-    /// woken once, when it is saved.
+    /// Tasks waiting for a generation to be saved, keyed by generation and waiter ID. Each is woken once,
+    /// when it is saved.
     waiting: BTreeMap<(u64, u64), oneshot::Sender<()>>,
 }
 
-impl List {
-    /// True if all copies that must have a generation have it on disk.
+impl FeedList {
+    /// True if all required copies have persisted the generation.
     fn is_saved(&self, generation: u64) -> bool {
         let has = |copy: &CopyId| {
             self.links.values().any(|feed| feed.copy == Some(*copy) && feed.is_durable(generation))
         };
         let saved = self.waited_for.as_ref().is_some_and(|copies| copies.iter().all(has));
         #[cfg(feature = "sim")]
-        if !saved && self.waited_for.is_some() && rustidocs_runtime::sim::strikes("saved-without-the-set") {
+        if !saved && self.waited_for.is_some() && rustidocs_runtime::sim::trigger_bug("saved-without-the-set") {
             return true;
         }
         saved
@@ -144,11 +143,11 @@ impl List {
 }
 
 impl Feeds {
-    /// The links of a node. In a cluster, nothing is saved before the node knows which copies that needs.
+    /// Creates the link set. In a cluster, nothing is saved until the required copies are known.
     pub fn new(cluster: bool) -> Feeds {
         let waited_for = if cluster { None } else { Some(BTreeSet::new()) };
         Feeds {
-            list: Mutex::new(List {
+            list: Mutex::new(FeedList {
                 next: 0,
                 links: BTreeMap::new(),
                 waited_for,
@@ -162,26 +161,26 @@ impl Feeds {
             shard_changes: AtomicU64::new(1),
             departures: AtomicU64::new(1),
             departures_known: AtomicU64::new(0),
-            sent: Sent::default(),
+            sent: SendProgress::default(),
         }
     }
 }
 
-/// A task that waits until a generation is saved. When dropped, it leaves the list of waiting tasks.
-struct Waits<'f> {
+/// A task waiting for a generation to be saved. Deregisters on drop.
+struct SaveWaiter<'f> {
     feeds: &'f Feeds,
     key: (u64, u64),
     told: oneshot::Receiver<()>,
 }
 
-impl Waits<'_> {
-    async fn until_told(mut self) {
-        // The other end always sends before it is dropped.
+impl SaveWaiter<'_> {
+    async fn wait(mut self) {
+        // The sender always sends before being dropped.
         let _told = (&mut self.told).await;
     }
 }
 
-impl Drop for Waits<'_> {
+impl Drop for SaveWaiter<'_> {
     fn drop(&mut self) {
         if !self.told.is_terminated() {
             self.feeds.list.lock().waiting.remove(&self.key);
@@ -189,29 +188,28 @@ impl Drop for Waits<'_> {
     }
 }
 
-/// A link in the list. When dropped, it leaves the list.
-pub(crate) struct Listed<'f> {
+/// A registered link. Deregisters on drop.
+pub(crate) struct FeedGuard<'f> {
     feeds: &'f Feeds,
     id: u64,
     feed: Arc<Feed>,
 }
 
-impl Listed<'_> {
-    /// Records that the replica has everything that was there when it connected.
-    pub(crate) fn online(&self) {
+impl FeedGuard<'_> {
+    /// Records that the replica has all data that existed when it connected.
+    pub(crate) fn mark_online(&self) {
         self.feed.online.store(true, Ordering::Relaxed);
     }
 
     /// Records that everything up to this generation was sent. Replies that depend on later writes wait for
     /// this link.
-    pub(crate) fn sent(&self, generation: u64) {
-        self.feeds.sent.sent(self.id, generation);
+    pub(crate) fn mark_sent(&self, generation: u64) {
+        self.feeds.sent.mark_sent(self.id, generation);
     }
 
-    /// Records that the replica takes nothing. Replies do not wait for this link until the replica has been
-    /// sent everything again.
-    pub(crate) fn is_slow(&self) {
-        self.feeds.sent.skip(self.id);
+    /// Marks the replica as stalled. Replies stop waiting for this link until sending has caught up.
+    pub(crate) fn mark_slow(&self) {
+        self.feeds.sent.untrack(self.id);
     }
 
     /// True if the replica has opened a newer link.
@@ -219,27 +217,27 @@ impl Listed<'_> {
         self.feed.replaced.load(Ordering::Relaxed)
     }
 
-    /// Records an acknowledgement.
-    pub(crate) fn acked(&self, ack: Ack) {
+    /// Records an acknowledgment.
+    pub(crate) fn record_ack(&self, ack: Ack) {
         self.feed.applied.store(ack.applied, Ordering::Relaxed);
         self.feed.durable.store(ack.durable, Ordering::Relaxed);
         self.feed.offset.store(ack.offset, Ordering::Relaxed);
         self.feed.heard_ms.store(time::now_ms(), Ordering::Relaxed);
-        self.feeds.changed();
+        self.feeds.notify_waiters();
     }
 }
 
-impl Drop for Listed<'_> {
+impl Drop for FeedGuard<'_> {
     fn drop(&mut self) {
         self.feeds.list.lock().links.remove(&self.id);
-        self.feeds.sent.skip(self.id);
-        // Tasks that wait for its acknowledgement check again.
-        self.feeds.changed();
+        self.feeds.sent.untrack(self.id);
+        // Wake tasks waiting for its ack so they recheck.
+        self.feeds.notify_waiters();
     }
 }
 
 impl Feeds {
-    pub(crate) fn add(&self, address: SocketAddr, copy: Option<CopyId>) -> Listed<'_> {
+    pub(crate) fn add(&self, address: SocketAddr, copy: Option<CopyId>) -> FeedGuard<'_> {
         let feed = Arc::new(Feed {
             address,
             copy,
@@ -258,7 +256,7 @@ impl Feeds {
         let id = list.next;
         list.next += 1;
         list.links.insert(id, Arc::clone(&feed));
-        Listed { feeds: self, id, feed }
+        FeedGuard { feeds: self, id, feed }
     }
 
     /// All links, oldest first.
@@ -266,16 +264,16 @@ impl Feeds {
         self.list.lock().links.values().cloned().collect()
     }
 
-    /// Records that this node is a primary now. Copies in sync must have everything up to this generation.
+    /// Records this node's promotion. In-sync copies must have everything up to `generation`.
     pub(crate) fn begin(&self, generation: Generation) {
         self.list.lock().floor = generation.number();
     }
 
-    /// Sets the copies that must have a write on disk before it is called saved. `None`: nothing can be saved
-    /// now.
-    pub fn wait_for(&self, copies: Option<BTreeSet<CopyId>>) {
+    /// Sets the copies that must persist a write before it counts as saved. `None` means nothing can
+    /// currently be saved.
+    pub fn set_required_copies(&self, copies: Option<BTreeSet<CopyId>>) {
         self.list.lock().waited_for = copies;
-        self.changed();
+        self.notify_waiters();
     }
 
     /// True if no other copy could be elected in this node's place.
@@ -283,14 +281,14 @@ impl Feeds {
         self.list.lock().waited_for.as_ref().is_some_and(BTreeSet::is_empty)
     }
 
-    /// Wakes waiting tasks after an acknowledgement, or after a change of the copies that saved needs.
-    fn changed(&self) {
+    /// Wakes waiting tasks after an ack or a change in the required copies.
+    fn notify_waiters(&self) {
         self.list.lock().wake_saved();
         self.acks.send_modify(|count| *count += 1);
     }
 
-    /// True if a generation that is on this node's disk is saved: no failover loses it. Copies that are in
-    /// sync later must have it too.
+    /// True if a locally persisted generation is saved, meaning no failover can lose it. Copies that come
+    /// into sync later must have it too.
     pub fn is_saved(&self, generation: Generation) -> bool {
         let mut list = self.list.lock();
         let number = generation.number();
@@ -301,9 +299,9 @@ impl Feeds {
         saved
     }
 
-    /// Waits until this generation is on disk in all other copies that must have it. It is saved once it is
-    /// also on this node's disk.
-    pub async fn until_saved(&self, generation: Generation) {
+    /// Waits until all other required copies have persisted `generation`. It is saved once it is also on the
+    /// local disk.
+    pub async fn wait_saved(&self, generation: Generation) {
         let waits = {
             let mut list = self.list.lock();
             let (sender, told) = oneshot::channel();
@@ -311,19 +309,19 @@ impl Feeds {
             list.next += 1;
             list.waiting.insert(key, sender);
             list.wake_saved();
-            Waits { feeds: self, key, told }
+            SaveWaiter { feeds: self, key, told }
         };
-        waits.until_told().await;
+        waits.wait().await;
     }
 
     /// The state of the connected replicas, for failover.
-    pub fn followers(&self, store: &Store) -> Vec<Follower> {
-        // These are read first. A replica that has this much had everything at that moment.
+    pub fn followers(&self, store: &Store) -> Vec<ConnectedReplica> {
+        // Read these first, so a replica that has reached them was fully caught up at that point.
         let (end, pending) = (store.ends().iter().sum::<u64>(), store.status().pending_bytes);
         let wanted = *self.wanted.borrow();
         let list = self.list.lock();
         let follower = |feed: &Arc<Feed>| {
-            Some(Follower {
+            Some(ConnectedReplica {
                 copy: feed.copy?,
                 follows: feed.is_online(),
                 level: feed.is_durable(list.floor),
@@ -331,28 +329,28 @@ impl Feeds {
                 caught_up: feed.is_online() && pending == 0 && feed.offset() == end,
             })
         };
-        let followers: Vec<Follower> = list.links.values().filter_map(follower).collect();
+        let followers: Vec<ConnectedReplica> = list.links.values().filter_map(follower).collect();
         let floor = list.floor;
         drop(list);
-        // The primary waits for replicas that are not level yet, so they sync at once.
+        // The primary is waiting on replicas that have not caught up, so have them sync immediately.
         if followers.iter().any(|follower| follower.follows && !follower.level) {
-            self.want(floor);
+            self.request_generation(floor);
         }
         followers
     }
 
     /// Number of replicas that have applied everything up to this generation.
-    pub fn holding(&self, generation: Generation) -> usize {
+    pub fn count_applied(&self, generation: Generation) -> usize {
         self.count(|feed| feed.applied.load(Ordering::Relaxed) >= generation.number())
     }
 
-    /// Number of replicas that have it on disk.
-    pub fn on_disk(&self, generation: Generation) -> usize {
+    /// Number of replicas that have persisted it.
+    pub fn count_durable(&self, generation: Generation) -> usize {
         self.count(|feed| feed.durable.load(Ordering::Relaxed) >= generation.number())
     }
 
-    /// Number of replicas that follow and sent something within this many seconds.
-    pub fn good(&self, lag_s_max: u64) -> usize {
+    /// Number of online replicas heard from within `lag_s_max` seconds.
+    pub fn count_good(&self, lag_s_max: u64) -> usize {
         self.count(|feed| feed.lag_s() <= lag_s_max)
     }
 
@@ -360,19 +358,19 @@ impl Feeds {
         self.list.lock().links.values().filter(|feed| feed.is_online() && holds(feed)).count()
     }
 
-    /// Asks the replicas for an acknowledgement at once.
-    pub fn ask(&self) {
+    /// Requests an immediate ack from the replicas.
+    pub fn request_ack(&self) {
         self.asks.fetch_add(1, Ordering::AcqRel);
-        // This wakes the feeds that wait for new writes.
+        // Wake the feeds waiting for new writes.
         self.wanted.send_modify(|_| {});
     }
 
-    pub(crate) fn asks(&self) -> u64 {
+    pub(crate) fn ack_requests(&self) -> u64 {
         self.asks.load(Ordering::Acquire)
     }
 
-    /// Waits until the condition is true. It is checked after each acknowledgement.
-    pub async fn until(&self, is_true: impl Fn(&Feeds) -> bool) {
+    /// Waits for a condition, rechecking after each ack.
+    pub async fn wait_until(&self, is_true: impl Fn(&Feeds) -> bool) {
         let mut acks = self.acks.subscribe();
         while !is_true(self) {
             // The sender lives as long as `self`.
@@ -382,12 +380,12 @@ impl Feeds {
         }
     }
 
-    /// Asks the replicas to sync this generation at once.
-    pub fn want_on_disk(&self, generation: Generation) {
-        self.want(generation.number());
+    /// Asks the replicas to fsync this generation immediately.
+    pub fn request_durable(&self, generation: Generation) {
+        self.request_generation(generation.number());
     }
 
-    fn want(&self, number: u64) {
+    fn request_generation(&self, number: u64) {
         self.wanted.send_if_modified(|wanted| {
             let more = number > *wanted;
             *wanted = (*wanted).max(number);
@@ -395,48 +393,47 @@ impl Feeds {
         });
     }
 
-    pub(crate) fn wanted(&self) -> watch::Receiver<u64> {
+    pub(crate) fn watch_requested(&self) -> watch::Receiver<u64> {
         self.wanted.subscribe()
     }
 
-    /// Records that the slots of the shard or its transfers have changed. Replicas are told before they can
-    /// acknowledge a generation that is not written yet.
-    pub fn shard_changed(&self) {
+    /// Records a change to the shard's slots or transfers. Replicas are notified before they can acknowledge
+    /// any generation not yet written.
+    pub fn notify_shard_changed(&self) {
         self.shard_changes.fetch_add(1, Ordering::AcqRel);
-        self.keys_left();
-        // This wakes the feeds that wait for new writes.
+        self.record_departure();
+        // Wake the feeds waiting for new writes.
         self.wanted.send_modify(|_| {});
     }
 
-    pub(crate) fn shard_change(&self) -> u64 {
+    pub(crate) fn shard_version(&self) -> u64 {
         self.shard_changes.load(Ordering::Acquire)
     }
 
-    /// Records that a key was removed because it is on another node now. The caller holds the lock of the key
-    /// and has logged the removal.
-    pub fn keys_left(&self) {
+    /// Records that a key was removed after moving to another node. The caller holds the key's lock and has
+    /// logged the removal.
+    pub fn record_departure(&self) {
         self.departures.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// The number of departures and changes of the shard, if some electable copy may not know them all. If
-    /// such a copy were elected, it would answer for keys that are not its own any more. `None` if all copies
-    /// know them.
-    pub fn departures_unknown(&self) -> Option<u64> {
+    /// The count of departures and shard changes, or `None` if every electable copy has them all. If a copy
+    /// that missed some were elected, it would serve keys it no longer owns.
+    pub fn unconfirmed_departures(&self) -> Option<u64> {
         let departures = self.departures.load(Ordering::Acquire);
         (self.departures_known.load(Ordering::Acquire) < departures).then_some(departures)
     }
 
-    /// Records that all these copies have this many departures on disk.
-    pub fn departures_are_known(&self, departures: u64) {
+    /// Records that all electable copies have persisted this many departures.
+    pub fn confirm_departures(&self, departures: u64) {
         self.departures_known.fetch_max(departures, Ordering::AcqRel);
     }
 
-    /// Ends all links.
-    pub(crate) fn end(&self) {
+    /// Closes all links.
+    pub(crate) fn close_all(&self) {
         self.ended.send_modify(|count| *count += 1);
     }
 
-    pub(crate) fn ended(&self) -> watch::Receiver<u64> {
+    pub(crate) fn watch_closed(&self) -> watch::Receiver<u64> {
         self.ended.subscribe()
     }
 }

@@ -1,9 +1,9 @@
-//! The role of a node, primary or replica, and its changes.
+//! The node's role (primary or replica) and role transitions.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use persistence::{History, Store};
+use persistence::{LogHistory, Store};
 use shared::limits::{PARTITIONS, RANGES};
 use shared::slot::Slot;
 use tokio::sync::watch;
@@ -15,18 +15,19 @@ use crate::config::Config;
 use crate::keyspace::Keyspace;
 use crate::keyspace::globals::Global;
 use crate::log::Log;
-use crate::topology::Source;
+use crate::topology::PrimaryAddress;
 
 /// The role of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Role {
-    /// The node takes writes.
+pub enum ReplicationRole {
+    /// The node accepts writes.
     Primary,
-    /// The node follows another one.
+    /// The node replicates another node.
     Replica {
-        /// The primary that it follows.
-        source: Source,
-        /// True if its data may be replaced by the primary's, even by less. This is so after REPLICAOF.
+        /// The node's primary.
+        source: PrimaryAddress,
+        /// True if the primary's data may replace local data even when the primary has less. Set by
+        /// REPLICAOF.
         may_replace: bool,
     },
 }
@@ -34,18 +35,18 @@ pub enum Role {
 /// The state of a replica's link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LinkState {
-    /// Not connected. The replica tries again and again.
+    /// Not connected. The replica keeps retrying.
     Connect,
     /// The connection is being opened.
     Connecting,
-    /// A full sync is running.
+    /// A full sync is in progress.
     Sync,
-    /// The replica follows.
+    /// Streaming from the primary.
     Connected,
 }
 
 impl LinkState {
-    /// The name in the reply of ROLE.
+    /// The name used in the ROLE reply.
     pub fn name(self) -> &'static str {
         match self {
             LinkState::Connect => "connect",
@@ -61,60 +62,60 @@ impl LinkState {
 pub struct LinkStatus {
     /// The state of the link.
     pub state: LinkState,
-    /// Time of the last message, Unix milliseconds; 0 for never.
+    /// Last message time, in Unix milliseconds; 0 if never.
     pub heard_ms: u64,
-    /// The error that ended the last attempt, if there was one.
+    /// The error from the last attempt, if any.
     pub trouble: Option<String>,
-    /// Set if the primary is a Redis or a Valkey.
+    /// Set if the primary is a Redis or Valkey server.
     pub foreign: Option<ForeignLink>,
 }
 
-/// The status of a link to a Redis or a Valkey.
+/// Status of a link to a Redis or Valkey server.
 #[derive(Debug, Clone, Default)]
 pub struct ForeignLink {
-    /// The primary's replication id; empty before the first sync.
+    /// The primary's replication ID; empty before the first sync.
     pub id: String,
-    /// The offset in the primary's stream up to which all is applied.
+    /// The applied offset in the primary's stream.
     pub offset: u64,
-    /// True if the primary sent something that this node cannot take. The node does not connect again.
+    /// True if the primary sent something unsupported. The node will not reconnect.
     pub has_stopped: bool,
-    /// True if REPLICAOF NO ONE was refused once, because the import is incomplete.
+    /// True if REPLICAOF NO ONE was already rejected once due to an incomplete import.
     pub has_warned: bool,
 }
 
-/// The role of a node, and its replication links.
+/// A node's role and replication links.
 pub struct Replication {
-    role: watch::Sender<Role>,
-    /// True for a replica. A copy of the role, for the path of every command.
+    role: watch::Sender<ReplicationRole>,
+    /// True for a replica. Cached from the role for the command hot path.
     replica: AtomicBool,
     /// The link to the primary.
     pub link: Mutex<LinkStatus>,
     /// The links to replicas.
     pub feeds: Feeds,
-    /// Number of ranges that needed a full sync and got some entries.
+    /// Number of ranges that needed a full sync and received entries.
     pub ranges_received: AtomicU64,
-    /// Number of ranges that needed a full sync, but had equal data already.
+    /// Number of ranges that needed a full sync but already matched.
     pub ranges_equal: AtomicU64,
-    /// Number of slots that were received with their entries.
+    /// Number of slots received with their entries.
     pub slots_received: AtomicU64,
     /// Comparisons with the primary, and ranges to be repaired.
     pub digests: Digests,
-    /// True while a range is being received, so that the node's data is incomplete.
+    /// True while a range is being received, leaving the node's data incomplete.
     partial: AtomicBool,
-    /// True if the history of the log names this process as its author. Then replicas may copy it.
+    /// True if the log history lists this process as its author, allowing replicas to copy it.
     is_author: AtomicBool,
     /// Held while the role changes, so that the flags above change together.
     changing: Mutex<()>,
-    /// Counts the promotions of the node: how often it has become a primary.
+    /// Number of times the node has been promoted to primary.
     promoted: watch::Sender<u64>,
-    /// The same count, for the path of every command.
+    /// The same count, cached for the command hot path.
     promotions: AtomicU64,
 }
 
 impl Replication {
-    /// The state of a node that starts with this role, in a cluster or not.
-    pub fn new(role: Role, cluster: bool) -> Replication {
-        let replica = AtomicBool::new(role != Role::Primary);
+    /// Creates the state for the given initial role and cluster mode.
+    pub fn new(role: ReplicationRole, cluster: bool) -> Replication {
+        let replica = AtomicBool::new(role != ReplicationRole::Primary);
         let link = LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
         Replication {
             role: watch::Sender::new(role),
@@ -133,14 +134,14 @@ impl Replication {
         }
     }
 
-    /// True if the node is a replica. Then only the link changes keys. An answer that was read under the lock
-    /// of a partition is valid while the lock is held.
+    /// True if the node is a replica, where only the link modifies keys. If read under a partition lock, the
+    /// result is valid while the lock is held.
     #[inline]
     pub fn is_replica(&self) -> bool {
         self.replica.load(Ordering::Relaxed)
     }
 
-    /// Refuses a write on a replica.
+    /// Rejects writes on a replica.
     ///
     /// # Errors
     ///
@@ -150,33 +151,33 @@ impl Replication {
         if self.is_replica() { Err(CommandError::ReadOnly) } else { Ok(()) }
     }
 
-    /// Refuses a command that needs the node's data while that is incomplete.
+    /// Rejects commands that need the dataset while it is incomplete.
     ///
     /// # Errors
     ///
-    /// [`CommandError::Loading`] if the data is incomplete and the command lacks the flag `LOADING`.
+    /// [`CommandError::Loading`] if the data is incomplete and the command lacks the `LOADING` flag.
     #[inline]
-    pub fn check_whole(&self, spec: &CommandSpec) -> Result<(), CommandError> {
+    pub fn check_loaded(&self, spec: &CommandSpec) -> Result<(), CommandError> {
         if self.is_partial() && !spec.has(flag::LOADING) { Err(CommandError::Loading) } else { Ok(()) }
     }
 
-    /// Refuses a write if there are too few replicas (`min-replicas-to-write`).
+    /// Rejects a write if there are too few replicas (`min-replicas-to-write`).
     ///
     /// # Errors
     ///
     /// [`CommandError::NoReplicas`] if too few replicas are within `min-replicas-max-lag`.
     #[inline]
-    pub fn check_copies(&self, config: &Config) -> Result<(), CommandError> {
-        // A 0 in either setting turns the check off (redis.conf).
+    pub fn check_min_replicas(&self, config: &Config) -> Result<(), CommandError> {
+        // Setting either to 0 disables the check (redis.conf).
         if config.min_replicas_to_write == 0 || config.min_replicas_max_lag_s == 0 {
             return Ok(());
         }
-        let good = self.feeds.good(config.min_replicas_max_lag_s);
+        let good = self.feeds.count_good(config.min_replicas_max_lag_s);
         if good >= config.min_replicas_to_write { Ok(()) } else { Err(CommandError::NoReplicas) }
     }
 
     /// True if replicas may copy the log.
-    pub fn may_feed(&self) -> bool {
+    pub fn can_feed_replicas(&self) -> bool {
         !self.is_replica() && self.is_author.load(Ordering::Relaxed)
     }
 
@@ -185,33 +186,33 @@ impl Replication {
         self.partial.load(Ordering::Relaxed)
     }
 
-    /// The present role.
-    pub fn role(&self) -> Role {
+    /// The current role.
+    pub fn role(&self) -> ReplicationRole {
         self.role.borrow().clone()
     }
 
-    /// Number of promotions of this node. Code that remembers a generation of the log must remember this
-    /// number too. The node may have been a replica in between, and have dropped data.
+    /// The node's promotion count. Store it alongside any log generation, since the node may have been a
+    /// replica in the meantime and dropped data.
     #[inline]
     pub fn promotions(&self) -> u64 {
         self.promotions.load(Ordering::Relaxed)
     }
 
-    /// True if the node has been a primary without a break since this promotion.
+    /// True if the node has remained a primary since the given promotion.
     pub fn is_primary_since(&self, promotions: u64) -> bool {
         if self.is_replica() {
             return false;
         }
         let since = self.promotions() == promotions;
         #[cfg(feature = "sim")]
-        if !since && rustidocs_runtime::sim::strikes("saved-in-a-stale-term") {
+        if !since && rustidocs_runtime::sim::trigger_bug("saved-in-a-stale-term") {
             return true;
         }
         since
     }
 
     /// Waits until the node is a primary.
-    pub async fn until_primary(&self) {
+    pub async fn wait_until_primary(&self) {
         let mut promoted = self.promoted.subscribe();
         while self.is_replica() {
             // The sender lives as long as `self`.
@@ -221,105 +222,105 @@ impl Replication {
         }
     }
 
-    /// A receiver that tells changes of the role.
-    pub fn watch_role(&self) -> watch::Receiver<Role> {
+    /// Subscribes to role changes.
+    pub fn watch_role(&self) -> watch::Receiver<ReplicationRole> {
         self.role.subscribe()
     }
 
-    /// REPLICAOF: makes the node follow another one. When this returns, the node takes no more writes.
-    pub fn follow(&self, keyspace: &Keyspace, source: Source) {
+    /// Makes the node a replica (REPLICAOF). Once this returns, it accepts no more writes.
+    pub fn follow(&self, keyspace: &Keyspace, source: PrimaryAddress) {
         let _changing = self.changing.lock();
         self.replica.store(true, Ordering::Relaxed);
-        // A command that checked the role before still holds a lock.
+        // A command that already checked the role may still hold a lock.
         (0..PARTITIONS).for_each(|partition| drop(keyspace.lock(partition)));
         drop(keyspace.globals.lock());
-        self.feeds.end();
+        self.feeds.close_all();
         *self.link.lock() =
             LinkStatus { state: LinkState::Connect, heard_ms: 0, trouble: None, foreign: None };
-        self.role.send_replace(Role::Replica { source, may_replace: true });
+        self.role.send_replace(ReplicationRole::Replica { source, may_replace: true });
     }
 
-    /// Opens the link to the primary anew, because other settings count for it.
+    /// Reconnects to the primary to pick up new settings.
     pub fn reconnect(&self) {
         self.role.send_modify(|_| {});
     }
 
-    /// Refuses the first `REPLICAOF NO ONE` if an import from Redis or Valkey has stopped, or has brought
-    /// nothing yet. Both offsets can be 0 then, which looks as if the node had everything.
+    /// Rejects the first `REPLICAOF NO ONE` if an import from Redis or Valkey has stopped or received nothing
+    /// yet. Both offsets may then be 0, making the node appear caught up.
     ///
     /// # Errors
     ///
-    /// The reason why the import is incomplete.
+    /// Explains why the import is incomplete.
     pub fn warn_of_incomplete_import(&self) -> Result<(), CommandError> {
         let LinkStatus { foreign: Some(link), trouble, .. } = &mut *self.link.lock() else { return Ok(()) };
         let why = match trouble {
             Some(why) if link.has_stopped => why.as_str(),
-            _ if link.id.is_empty() => "the snapshot of the primary has not arrived",
+            _ if link.id.is_empty() => "the primary's snapshot has not arrived",
             _ => return Ok(()),
         };
         if std::mem::replace(&mut link.has_warned, true) {
             return Ok(());
         }
-        Err(CommandError::owned(format!("ERR {why}. Say REPLICAOF NO ONE again to go on with what is here")))
+        Err(CommandError::owned(format!("ERR {why}. Run REPLICAOF NO ONE again to continue with the current data")))
     }
 
-    /// Makes the node a primary (`REPLICAOF NO ONE`). First the link to its old primary ends. Then the node
-    /// continues the log ([`Replication::promoted`]).
+    /// Promotes the node (`REPLICAOF NO ONE`). The link to the old primary is closed first, then the node
+    /// takes over the log ([`Replication::finish_promotion`]).
     pub fn promote(&self) {
-        self.role.send_replace(Role::Primary);
+        self.role.send_replace(ReplicationRole::Primary);
     }
 
-    /// Makes the node an active primary, if that is still its role. New writes of this process follow the
-    /// present end of the log. Other logs with more records at this point have another history.
-    pub fn promoted(&self, log: &Log, keyspace: &Keyspace) {
+    /// Activates the node as a primary, if that is still its role. New writes continue from the log's current
+    /// end; logs that extend past this point have a different history.
+    pub fn finish_promotion(&self, log: &Log, keyspace: &Keyspace) {
         let _changing = self.changing.lock();
-        if *self.role.borrow() != Role::Primary {
+        if *self.role.borrow() != ReplicationRole::Primary {
             return;
         }
         if let Some(store) = log.store() {
-            // Everything that is here gets a generation, by which replicas can acknowledge it.
+            // Assign existing data a generation so replicas can acknowledge it.
             let generation = store.generation();
             let _written = store.wait_written_blocking(generation);
             self.feeds.begin(generation);
-            // If the disk is too full for this, clients can still read, but replicas are refused.
-            let recorded = give_up_parts(store, keyspace).and_then(|()| {
-                // The end of a damaged log is not known. So no replica can go on where it was.
-                let history = store.history().continued(store.ends());
-                store.set_history(if log.is_damaged() { History::default() } else { history })
+            // If the disk is too full for this, clients can still read, but replicas are rejected.
+            let recorded = discard_partial_ranges(store, keyspace).and_then(|()| {
+                // A damaged log's end is unknown, so no replica can resume where it left off.
+                let history = store.history().with_new_stretch(store.ends());
+                store.set_history(if log.is_damaged() { LogHistory::default() } else { history })
             });
             self.is_author.store(recorded.is_ok() && !log.is_damaged(), Ordering::Relaxed);
             if let Err(error) = recorded {
-                tracing::warn!(%error, "cannot record who writes the log from here on: no replica is taken");
+                tracing::warn!(%error, "cannot record the new log writer; replicas will be rejected");
             }
         }
-        // This comes before the node takes writes: what code remembers from before does not count any more.
+        // Do this before accepting writes, to invalidate any state cached earlier.
         self.promotions.fetch_add(1, Ordering::Relaxed);
         self.replica.store(false, Ordering::Relaxed);
         self.partial.store(false, Ordering::Relaxed);
-        self.digests.promoted();
+        self.digests.cancel_repairs();
         self.promoted.send_modify(|count| *count += 1);
     }
 
-    /// Prepares a replica for the snapshot of a Redis or Valkey. It writes its log itself from here on, so
-    /// the log gets a history of its own. The data is incomplete until the store is marked as complete.
+    /// Prepares a replica for a Redis or Valkey snapshot. It now writes its own log, which therefore gets a
+    /// new history. The data is incomplete until the store is marked complete.
     pub(crate) fn begin_own_log(&self, store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
-        self.replacing();
+        self.begin_replace();
         store.wait_written_blocking(store.generation())?;
-        give_up_parts(store, keyspace)?;
+        discard_partial_ranges(store, keyspace)?;
         store.mark_incomplete()?;
-        store.set_history(store.history().continued(store.ends()))
+        store.set_history(store.history().with_new_stretch(store.ends()))
     }
 
-    /// Records that ranges are being received, until [`Replication::replaced`] is called.
-    pub(crate) fn replacing(&self) {
+    /// Records that ranges are being received, until [`Replication::finish_replace`] is called.
+    pub(crate) fn begin_replace(&self) {
         self.partial.store(true, Ordering::Relaxed);
     }
 
-    /// Records that the node now has its primary's data. From now on, it only takes additions to them.
-    pub(crate) fn replaced(&self) {
+    /// Records that the node now has its primary's data and accepts only incremental updates.
+    pub(crate) fn finish_replace(&self) {
         self.partial.store(false, Ordering::Relaxed);
         self.role.send_if_modified(|role| {
-            if let Role::Replica { may_replace, .. } = role {
+            if let ReplicationRole::Replica { may_replace, .. } = role {
                 *may_replace = false;
             }
             false
@@ -328,19 +329,19 @@ impl Replication {
 }
 
 /// Empties the ranges whose sync was interrupted.
-fn give_up_parts(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
+fn discard_partial_ranges(store: &Store, keyspace: &Keyspace) -> Result<(), persistence::Error> {
     if store.is_incomplete() {
-        tracing::warn!("a full sync was interrupted: this primary has only a part of the data");
+        tracing::warn!("a full sync was interrupted: this primary has only part of the data");
     }
     for range in (0..RANGES).filter(|range| store.is_receiving(*range)) {
-        for slot in Slot::of_range(range) {
+        for slot in Slot::in_range(range) {
             let keys = keyspace.lock(slot.partition()).take_slot(slot);
             drop(keys);
         }
         if range == Global::slot().range() {
             keyspace.globals.clear();
         }
-        store.empty(range)?;
+        store.reset_range(range)?;
     }
     store.mark_complete()
 }

@@ -1,40 +1,40 @@
-//! The scripts that a node knows, and those that have been running for long.
+//! The script cache and tracking of long-running scripts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::RwLock;
-use rustidocs_lua::header::Flags;
+use rustidocs_lua::header::ScriptFlags;
 use rustidocs_runtime::time::Instant;
 use tokio::sync::watch;
 
 use crate::command::CommandError;
 
-/// Most scripts that are kept only because EVAL ran them. It is Valkey's number.
+/// Maximum number of scripts cached only by EVAL, as in Valkey.
 const EVICTABLE_MAX: usize = 500;
 
-/// Most memory of all kept scripts, bytes.
+/// Maximum script cache size, in bytes.
 const CACHE_BYTES_MAX: usize = 256 << 20;
 
-/// Memory of a kept script without its text, bytes.
+/// Bytes per cached script, excluding its source.
 const SCRIPT_BYTES: usize = 192;
 
-/// A script that compiles.
+/// A script known to compile.
 pub struct Script {
-    /// The SHA-1 of its text, in lower-case hex digits.
+    /// SHA-1 of the source, in lowercase hex.
     pub sha: String,
-    /// Its text.
+    /// The source code.
     pub source: Box<[u8]>,
-    /// The flags of its header, if it has one.
-    pub flags: Option<Flags>,
-    /// Time of its last use, Unix milliseconds.
+    /// Header flags, if there is a header.
+    pub flags: Option<ScriptFlags>,
+    /// Last use, in Unix milliseconds.
     used_ms: AtomicU64,
 }
 
 impl Script {
-    /// Creates a script that is used at this time.
-    pub fn new(sha: String, source: &[u8], flags: Option<Flags>, now_ms: u64) -> Script {
+    /// Creates a script last used at `now_ms`.
+    pub fn new(sha: String, source: &[u8], flags: Option<ScriptFlags>, now_ms: u64) -> Script {
         Script { sha, source: source.into(), flags, used_ms: AtomicU64::new(now_ms) }
     }
 
@@ -43,48 +43,48 @@ impl Script {
     }
 }
 
-/// Scripts by their SHA-1.
-type BySha = BTreeMap<Box<[u8]>, Arc<Script>>;
+/// Scripts keyed by SHA-1.
+type ScriptMap = BTreeMap<Box<[u8]>, Arc<Script>>;
 
 #[derive(Default)]
 struct Cache {
-    /// Those of SCRIPT LOAD. They stay until SCRIPT FLUSH.
-    loaded: BySha,
-    /// Those of EVAL. The least recently used one makes room.
-    evictable: BySha,
+    /// Scripts from SCRIPT LOAD, kept until SCRIPT FLUSH.
+    loaded: ScriptMap,
+    /// Scripts from EVAL, subject to LRU eviction.
+    evictable: ScriptMap,
     bytes: usize,
 }
 
-/// A script that has been running for long. Requests of other clients wait for its end.
+/// A long-running script. Other clients' requests block until it finishes.
 pub struct SlowScript {
-    /// The SHA-1 of the script, or the name of the function.
+    /// The script's SHA-1, or the function name.
     pub name: String,
-    /// The words of its request, if it is a function.
+    /// The request arguments, for a function.
     pub call: Option<Vec<Vec<u8>>>,
-    /// The time at which it began.
+    /// Start time.
     pub began: Instant,
-    /// True once it has written. It cannot be killed then.
+    /// True after its first write, when it can no longer be killed.
     pub has_written: AtomicBool,
-    /// True if a client has asked to end it.
+    /// True if a client has asked to kill it.
     pub is_killed: AtomicBool,
 }
 
-/// The scripts of a node.
+/// The node's scripts.
 #[derive(Default)]
 pub struct Scripts {
     cache: RwLock<Cache>,
-    /// Number of scripts that made room for others.
+    /// Number of evicted scripts.
     pub evicted: AtomicU64,
     /// True if scripts may call DEBUG PROTOCOL.
     pub may_debug: AtomicBool,
     slow: watch::Sender<Vec<Arc<SlowScript>>>,
     has_slow: AtomicBool,
-    /// Held by the slow script that has a thread of its own.
+    /// Held by the slow script running on a dedicated thread.
     pub turn: tokio::sync::Mutex<()>,
 }
 
 impl Scripts {
-    /// Returns the script with this SHA-1, in upper or lower case, and records its use.
+    /// Looks up a script by SHA-1 (case-insensitive) and marks it as used.
     pub fn get(&self, sha: &[u8], now_ms: u64) -> Option<Arc<Script>> {
         let mut sha = <[u8; 40]>::try_from(sha).ok()?;
         sha.make_ascii_lowercase();
@@ -94,12 +94,12 @@ impl Scripts {
         Some(Arc::clone(script))
     }
 
-    /// Keeps a script. With `stays` it is never evicted.
+    /// Caches a script. With `stays`, it is never evicted.
     ///
     /// # Errors
     ///
-    /// The scripts that stay leave no room for it.
-    pub fn keep(&self, script: &Arc<Script>, stays: bool) -> Result<(), CommandError> {
+    /// The cache is full of non-evictable scripts.
+    pub fn insert(&self, script: &Arc<Script>, stays: bool) -> Result<(), CommandError> {
         let Cache { loaded, evictable, bytes } = &mut *self.cache.write();
         let sha = script.sha.as_bytes();
         if loaded.contains_key(sha) {
@@ -110,7 +110,7 @@ impl Scripts {
             let oldest = evictable.values().min_by_key(|it| it.used_ms.load(Ordering::Relaxed)).cloned();
             let oldest = oldest.ok_or_else(|| {
                 CommandError::owned(format!(
-                    "OOM loaded scripts may take at most {CACHE_BYTES_MAX} bytes. SCRIPT FLUSH removes them"
+                    "OOM loaded scripts are limited to {CACHE_BYTES_MAX} bytes. SCRIPT FLUSH removes them"
                 ))
             })?;
             evictable.remove(oldest.sha.as_bytes());
@@ -122,47 +122,47 @@ impl Scripts {
         Ok(())
     }
 
-    /// Forgets all scripts.
+    /// Clears the cache.
     pub fn flush(&self) {
         *self.cache.write() = Cache::default();
     }
 
-    /// Returns the number of kept scripts, and their memory in bytes.
+    /// Returns the number of cached scripts and their size in bytes.
     pub fn size(&self) -> (usize, usize) {
         let cache = self.cache.read();
         (cache.loaded.len() + cache.evictable.len(), cache.bytes)
     }
 
-    /// Returns true while a slow script runs. Then nothing else may change keys.
+    /// Returns true while a slow script is running, when nothing else may modify keys.
     #[inline]
     pub fn has_slow(&self) -> bool {
         self.has_slow.load(Ordering::Acquire)
     }
 
-    /// Returns the slow script that began first.
+    /// Returns the oldest slow script.
     pub fn slow(&self) -> Option<Arc<SlowScript>> {
         self.slow.borrow().first().cloned()
     }
 
-    /// Records that a script is slow, until [`Scripts::remove_slow`].
+    /// Marks a script as slow until [`Scripts::remove_slow`].
     pub fn add_slow(&self, script: Arc<SlowScript>) {
-        self.change_slow(|slow| slow.push(script));
+        self.update_slow(|slow| slow.push(script));
     }
 
-    /// Records that a slow script has ended.
+    /// Records that a slow script has finished.
     pub fn remove_slow(&self, script: &Arc<SlowScript>) {
-        self.change_slow(|slow| slow.retain(|other| !Arc::ptr_eq(other, script)));
+        self.update_slow(|slow| slow.retain(|other| !Arc::ptr_eq(other, script)));
     }
 
-    fn change_slow(&self, change: impl FnOnce(&mut Vec<Arc<SlowScript>>)) {
+    fn update_slow(&self, change: impl FnOnce(&mut Vec<Arc<SlowScript>>)) {
         self.slow.send_modify(|slow| {
             change(slow);
             self.has_slow.store(!slow.is_empty(), Ordering::Release);
         });
     }
 
-    /// Waits until no slow script runs.
-    pub async fn idle(&self) {
+    /// Waits until no slow script is running.
+    pub async fn wait_idle(&self) {
         self.slow.subscribe().wait_for(Vec::is_empty).await.map(drop).unwrap_or_default();
     }
 }
@@ -172,11 +172,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_least_recently_used_script_of_eval_makes_room_and_loaded_ones_stay() {
+    fn evicts_lru_eval_script_and_keeps_loaded_scripts() {
         let scripts = Scripts::default();
         let sha = |number: usize| format!("{number:040x}");
         let keep = |number, stays| {
-            scripts.keep(&Arc::new(Script::new(sha(number), b"", None, number as u64)), stays).unwrap();
+            scripts.insert(&Arc::new(Script::new(sha(number), b"", None, number as u64)), stays).unwrap();
         };
         keep(0, true);
         (1..=EVICTABLE_MAX).for_each(|number| keep(number, false));

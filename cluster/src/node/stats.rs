@@ -1,4 +1,4 @@
-//! Counters of the node, for INFO.
+//! Node counters for INFO.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -10,19 +10,18 @@ use rustidocs_runtime::time::Duration;
 
 use super::clients::Clients;
 use super::histogram::Histogram;
-use super::latency::{Counts, Distribution};
+use super::latency::{CumulativeCounts, Distribution};
 use super::traffic::{Rates, Traffic};
 use crate::command::CommandError;
 use crate::keyspace::Keyspace;
 
-/// Largest number of error codes that are counted by themselves. They have a limit because their texts can
-/// come from requests of clients.
+/// Maximum number of error codes tracked individually. Capped because codes can come from client requests.
 const ERROR_CODES_MAX: usize = 128;
 
-/// Name under which all further codes are counted, as in Valkey.
+/// Catch-all name for additional codes, as in Valkey.
 const FURTHER_CODES: &str = "ERRORSTATS_OVERFLOW";
 
-/// Counters since the start or the last CONFIG RESETSTAT.
+/// Counters since startup or the last CONFIG RESETSTAT.
 pub struct Stats {
     connections: AtomicU64,
     rejected: AtomicU64,
@@ -30,39 +29,39 @@ pub struct Stats {
     evicted: AtomicU64,
     counters: [AtomicU64; Counter::COUNT],
     by_command: Box<[CommandStats]>,
-    /// The setting `latency-tracking`.
+    /// The `latency-tracking` setting.
     tracks_latency: AtomicBool,
-    /// The traffic of the clients at the last reset.
+    /// Client traffic at the last reset.
     traffic_before: Mutex<Traffic>,
-    /// The present traffic of the clients.
+    /// Current client traffic rates.
     pub rates: Mutex<Rates>,
-    /// The most memory that was seen in use, bytes.
+    /// Peak observed memory usage, in bytes.
     peak_bytes: AtomicU64,
-    /// The counters of the keyspace at the last reset.
-    lookups_before: Mutex<Lookups>,
+    /// Keyspace counters at the last reset.
+    lookups_before: Mutex<KeyspaceCounters>,
     errors: Mutex<BTreeMap<String, u64>>,
-    /// Durations of commands. They are counted only with `http-port`, where they can be read.
+    /// Command durations. Only recorded when `http-port` is set to expose them.
     pub command_durations: Histogram,
-    /// Counters of the HTTP port.
+    /// HTTP counters.
     pub http: HttpStats,
 }
 
 /// Counters that only INFO reads.
 #[derive(Debug, Clone, Copy)]
 pub enum Counter {
-    /// Clients that were disconnected because of `client-query-buffer-limit`.
+    /// Clients disconnected for exceeding `client-query-buffer-limit`.
     QueryLimitDisconnections,
-    /// Clients that were disconnected because they did not read.
+    /// Clients disconnected for not reading their output.
     OutputLimitDisconnections,
-    /// Bytes that came from the primary.
+    /// Bytes received from the primary.
     ReplicationInputBytes,
-    /// Bytes that went to replicas.
+    /// Bytes sent to replicas.
     ReplicationOutputBytes,
     /// Replicas that needed a full sync of at least one range.
     FullSyncs,
-    /// Replicas that got all that they lacked from the log.
+    /// Replicas that caught up from the log alone.
     PartialSyncs,
-    /// Time for removing expired keys in the background, microseconds.
+    /// Time spent on background key expiry, in microseconds.
     ExpiryMicros,
 }
 
@@ -70,48 +69,48 @@ impl Counter {
     const COUNT: usize = Counter::ExpiryMicros as usize + 1;
 }
 
-/// Counters of the HTTP port, since the start.
+/// HTTP counters since startup.
 #[derive(Default)]
 pub struct HttpStats {
     /// Number of open connections.
     pub connections: AtomicUsize,
-    /// Number of responses for each status.
+    /// Response counts by status code.
     pub responses: Mutex<BTreeMap<u16, u64>>,
-    /// Times from the head of a request to its response.
+    /// Latency from request headers to response.
     pub durations: Histogram,
 }
 
-/// The counters of one command.
+/// Per-command counters.
 #[derive(Default)]
 struct CommandStats {
     name: &'static str,
-    /// Calls that are not in `durations`. So a call costs one addition with and without `latency-tracking`.
+    /// Calls not recorded in `durations`, so a call costs one increment with or without `latency-tracking`.
     calls: AtomicU64,
-    /// The first call makes it, because most commands are never used.
+    /// Initialized on first call, since most commands are never used.
     durations: OnceLock<Distribution>,
     nanos: AtomicU64,
     rejected: AtomicU64,
     failed: AtomicU64,
 }
 
-/// The statistics of one command.
+/// Statistics for one command.
 pub struct CommandCalls {
-    /// Its name, such as `get` or `config|get`.
+    /// The command name, such as `get` or `config|get`.
     pub name: &'static str,
     /// Number of calls.
     pub calls: u64,
-    /// Duration of all calls, microseconds.
+    /// Total duration, in microseconds.
     pub took_us: u64,
-    /// Durations of the calls that ran here while `latency-tracking` was on.
-    pub durations: Counts,
-    /// Number of calls that were refused before they ran.
+    /// Durations of calls executed locally with `latency-tracking` on.
+    pub durations: CumulativeCounts,
+    /// Number of calls rejected before execution.
     pub rejected: u64,
     /// Number of calls that returned an error.
     pub failed: u64,
 }
 
 impl Stats {
-    /// Counters with one row for each of these commands and subcommands.
+    /// Creates counters with one row per command and subcommand.
     pub fn new(names: impl Iterator<Item = &'static str>) -> Stats {
         Stats {
             connections: AtomicU64::new(0),
@@ -132,17 +131,17 @@ impl Stats {
     }
 }
 
-/// Statistics of forwarding, and the id of this process for nodes that forward to it.
+/// Forwarding statistics, and this process's ID for nodes that forward to it.
 pub struct Proxy {
-    /// A random number, which changes with each start.
+    /// A random number, regenerated on each start.
     pub run: u64,
-    /// Number of forwarded requests. The parts of split ones count too.
+    /// Number of forwarded requests, including parts of split requests.
     pub forwarded: AtomicU64,
     /// Number of split requests.
     pub split: AtomicU64,
-    /// Number of requests that were sent again.
+    /// Number of retried requests.
     pub again: AtomicU64,
-    /// Number of open connections that belong to a single client.
+    /// Number of open dedicated connections.
     pub dedicated: Arc<AtomicUsize>,
 }
 
@@ -158,23 +157,23 @@ impl Default for Proxy {
     }
 }
 
-/// Counters of the keyspace's partitions.
+/// Keyspace partition counters.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Lookups {
-    /// Number of look-ups that found their key.
+pub struct KeyspaceCounters {
+    /// Number of successful key lookups.
     pub hits: u64,
-    /// Number of look-ups that did not find it.
+    /// Number of failed key lookups.
     pub misses: u64,
-    /// Number of keys that were removed because their deadline had passed.
+    /// Number of expired keys removed.
     pub expired: u64,
-    /// Number of fields of hashes that were removed for that reason.
+    /// Number of expired hash fields removed.
     pub expired_fields: u64,
 }
 
-impl Lookups {
-    /// The counts since the start.
-    fn of(keyspace: &Keyspace) -> Lookups {
-        keyspace.stats().fold(Lookups::default(), |sum, stats| Lookups {
+impl KeyspaceCounters {
+    /// Totals since startup.
+    fn from_keyspace(keyspace: &Keyspace) -> KeyspaceCounters {
+        keyspace.stats().fold(KeyspaceCounters::default(), |sum, stats| KeyspaceCounters {
             hits: sum.hits + stats.hits(),
             misses: sum.misses + stats.misses(),
             expired: sum.expired + stats.expired(),
@@ -185,53 +184,53 @@ impl Lookups {
 
 impl Stats {
     /// Counts an accepted client.
-    pub fn connected(&self) {
+    pub fn record_connection(&self) {
         self.connections.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Counts a client that was refused because of `maxclients`.
-    pub fn rejected(&self) {
+    /// Counts a client rejected due to `maxclients`.
+    pub fn record_rejected_connection(&self) {
         self.rejected.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Adds to a counter.
-    pub fn count(&self, counter: Counter, more: u64) {
+    pub fn increment(&self, counter: Counter, more: u64) {
         self.counters[counter as usize].fetch_add(more, Ordering::Relaxed);
     }
 
     /// The value of a counter.
-    pub fn counted(&self, counter: Counter) -> u64 {
+    pub fn counter_value(&self, counter: Counter) -> u64 {
         self.counters[counter as usize].load(Ordering::Relaxed)
     }
 
-    /// Turns the recording of each command's durations on or off.
+    /// Enables or disables per-command latency tracking.
     pub fn track_latency(&self, is_on: bool) {
         self.tracks_latency.store(is_on, Ordering::Relaxed);
     }
 
-    /// Takes the memory in use as a sample, bytes. Returns the largest sample.
+    /// Records a memory usage sample in bytes and returns the peak.
     pub fn sample_memory(&self, used: u64) -> u64 {
         self.peak_bytes.fetch_max(used, Ordering::Relaxed).max(used)
     }
 
-    /// The traffic of all clients since the last reset.
+    /// Total client traffic since the last reset.
     pub fn traffic(&self, clients: &Clients) -> Traffic {
         clients.traffic().since(*self.traffic_before.lock())
     }
 
     /// Counts a blocked client that was served.
-    pub fn unblocked(&self) {
+    pub fn record_unblocked(&self) {
         self.unblocked.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Counts evicted keys.
-    pub fn evicted(&self, keys: u64) {
+    pub fn record_evictions(&self, keys: u64) {
         self.evicted.fetch_add(keys, Ordering::Relaxed);
     }
 
-    /// Counts calls of the command or subcommand in this row, and their duration. Each counts with their
-    /// mean. A forwarded call has no duration.
-    pub fn called(&self, row: usize, calls: u64, took: Duration) {
+    /// Records calls to the command or subcommand in `row`, each at the mean duration. Forwarded calls have
+    /// no duration.
+    pub fn record_calls(&self, row: usize, calls: u64, took: Duration) {
         let (Some(stats), took_ns) = (self.by_command.get(row), took.as_nanos() as u64) else { return };
         stats.nanos.fetch_add(took_ns, Ordering::Relaxed);
         if took_ns > 0 && self.tracks_latency.load(Ordering::Relaxed) {
@@ -241,9 +240,9 @@ impl Stats {
         }
     }
 
-    /// Counts a call that was refused before it ran.
+    /// Counts a call rejected before execution.
     #[cold]
-    pub fn command_rejected(&self, index: usize) {
+    pub fn record_rejected_call(&self, index: usize) {
         if let Some(stats) = self.by_command.get(index) {
             stats.rejected.fetch_add(1, Ordering::Relaxed);
         }
@@ -251,27 +250,27 @@ impl Stats {
 
     /// Counts a call that returned an error.
     #[cold]
-    pub fn command_failed(&self, index: usize) {
+    pub fn record_failed_call(&self, index: usize) {
         if let Some(stats) = self.by_command.get(index) {
             stats.failed.fetch_add(1, Ordering::Relaxed);
         }
     }
 
     /// Counts an error reply.
-    pub fn failed(&self, error: &CommandError) {
+    pub fn record_error(&self, error: &CommandError) {
         let code = error.code();
         let mut errors = self.errors.lock();
         let is_counted = errors.len() < ERROR_CODES_MAX || errors.contains_key(&code);
         *errors.entry(if is_counted { code } else { FURTHER_CODES.to_owned() }).or_default() += 1;
     }
 
-    /// Number of connections, refused connections, served blocked clients, and evicted keys.
+    /// Counts of connections, rejected connections, served blocked clients, and evicted keys.
     pub fn totals(&self) -> [u64; 4] {
         [&self.connections, &self.rejected, &self.unblocked, &self.evicted]
             .map(|counter| counter.load(Ordering::Relaxed))
     }
 
-    /// The counters of each command and subcommand, in the order of their rows.
+    /// Counters for each command and subcommand, in row order.
     pub fn by_command(&self) -> impl Iterator<Item = CommandCalls> {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         self.by_command.iter().map(move |stats| {
@@ -292,10 +291,10 @@ impl Stats {
         self.by_command.get(row).map(|stats| stats.name)
     }
 
-    /// The counts of the keyspace since the last reset.
-    pub fn lookups(&self, keyspace: &Keyspace) -> Lookups {
-        let (now, before) = (Lookups::of(keyspace), *self.lookups_before.lock());
-        Lookups {
+    /// Keyspace counters since the last reset.
+    pub fn lookups(&self, keyspace: &Keyspace) -> KeyspaceCounters {
+        let (now, before) = (KeyspaceCounters::from_keyspace(keyspace), *self.lookups_before.lock());
+        KeyspaceCounters {
             hits: now.hits.saturating_sub(before.hits),
             misses: now.misses.saturating_sub(before.misses),
             expired: now.expired.saturating_sub(before.expired),
@@ -303,7 +302,7 @@ impl Stats {
         }
     }
 
-    /// Number of replies for each error code.
+    /// Reply counts by error code.
     pub fn errors(&self) -> Vec<(String, u64)> {
         self.errors.lock().iter().map(|(code, count)| (code.clone(), *count)).collect()
     }
@@ -312,7 +311,7 @@ impl Stats {
     pub fn reset(&self, keyspace: &Keyspace, clients: &Clients) {
         *self.traffic_before.lock() = clients.traffic();
         self.by_command.iter().filter_map(|stats| stats.durations.get()).for_each(Distribution::clear);
-        *self.lookups_before.lock() = Lookups::of(keyspace);
+        *self.lookups_before.lock() = KeyspaceCounters::from_keyspace(keyspace);
         let totals = [&self.connections, &self.rejected, &self.unblocked, &self.evicted];
         let by_command = self.by_command.iter();
         let by_command =
@@ -328,10 +327,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_error_is_left_out_of_the_count() {
+    fn every_error_is_counted() {
         let stats = Stats::new(std::iter::empty());
         let codes = 2 * ERROR_CODES_MAX as u64;
-        (0..codes).for_each(|code| stats.failed(&CommandError::owned(format!("CODE{code} of a client"))));
+        (0..codes).for_each(|code| stats.record_error(&CommandError::owned(format!("CODE{code} of a client"))));
         let errors = stats.errors();
         assert_eq!(errors.len(), ERROR_CODES_MAX + 1);
         assert_eq!(errors.iter().map(|(_, count)| count).sum::<u64>(), codes);

@@ -1,10 +1,11 @@
-//! Bytes and system calls of connections, and the rates that INFO calls instantaneous.
+//! Connection byte and syscall counters, and INFO's instantaneous rates.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use rustidocs_runtime::time::Instant;
 
-/// The counters of one connection. Only its own task adds to them, so workers share no cache line for this.
+/// Per-connection counters. Only the connection's task writes them, so workers do not contend on a cache
+/// line.
 #[derive(Default)]
 pub struct ClientTraffic {
     input_bytes: AtomicU64,
@@ -14,34 +15,34 @@ pub struct ClientTraffic {
     commands: AtomicU64,
 }
 
-/// Adds to a counter that has one writer. That needs no atomic addition.
+/// Adds to a single-writer counter, which needs no atomic add.
 #[inline]
 fn add(counter: &AtomicU64, more: u64) {
     counter.store(counter.load(Ordering::Relaxed) + more, Ordering::Relaxed);
 }
 
 impl ClientTraffic {
-    /// Counts a read of this many bytes.
+    /// Records a read of `bytes` bytes.
     #[inline]
     pub fn read(&self, bytes: usize) {
         add(&self.input_bytes, bytes as u64);
         add(&self.reads, 1);
     }
 
-    /// Counts a write of this many bytes.
+    /// Records a write of `bytes` bytes.
     #[inline]
-    pub fn wrote(&self, bytes: usize) {
+    pub fn record_write(&self, bytes: usize) {
         add(&self.output_bytes, bytes as u64);
         add(&self.writes, 1);
     }
 
     /// Counts handled requests.
     #[inline]
-    pub fn ran(&self, commands: u64) {
+    pub fn record_commands(&self, commands: u64) {
         add(&self.commands, commands);
     }
 
-    /// The counts since the connection began.
+    /// Totals since the connection opened.
     pub fn total(&self) -> Traffic {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         Traffic {
@@ -54,14 +55,14 @@ impl ClientTraffic {
     }
 }
 
-/// The counts of one or more connections.
+/// Totals for one or more connections.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Traffic {
-    /// Bytes that were received.
+    /// Bytes received.
     pub input_bytes: u64,
-    /// Bytes that were sent.
+    /// Bytes sent.
     pub output_bytes: u64,
-    /// Number of reads that returned bytes.
+    /// Number of non-empty reads.
     pub reads: u64,
     /// Number of writes.
     pub writes: u64,
@@ -70,17 +71,17 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// The sum of both.
+    /// Returns the sum of the two.
     pub fn plus(self, other: Traffic) -> Traffic {
-        self.with(other, u64::saturating_add)
+        self.zip_with(other, u64::saturating_add)
     }
 
-    /// The growth since earlier counts.
+    /// Returns the increase since `earlier`.
     pub fn since(self, earlier: Traffic) -> Traffic {
-        self.with(earlier, u64::saturating_sub)
+        self.zip_with(earlier, u64::saturating_sub)
     }
 
-    fn with(self, other: Traffic, combine: impl Fn(u64, u64) -> u64) -> Traffic {
+    fn zip_with(self, other: Traffic, combine: impl Fn(u64, u64) -> u64) -> Traffic {
         Traffic {
             input_bytes: combine(self.input_bytes, other.input_bytes),
             output_bytes: combine(self.output_bytes, other.output_bytes),
@@ -91,21 +92,21 @@ impl Traffic {
     }
 }
 
-/// The traffic in the time between the last two samples.
+/// Traffic between the last two samples.
 #[derive(Default)]
 pub struct Rates {
     last: Option<(Instant, Traffic)>,
-    /// The counts for one second.
+    /// Per-second rates.
     pub per_second: Traffic,
 }
 
 impl Rates {
-    /// Takes the counts since the start as a sample.
+    /// Records a sample of the totals since startup.
     pub fn sample(&mut self, total: Traffic) {
         let now = Instant::now();
         if let Some((then, before)) = self.last.replace((now, total)) {
             let passed_ms = ((now - then).as_millis() as u64).max(1);
-            self.per_second = total.with(before, |now, then| now.saturating_sub(then) * 1_000 / passed_ms);
+            self.per_second = total.zip_with(before, |now, then| now.saturating_sub(then) * 1_000 / passed_ms);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Workers: the threads that serve connections. Each has a runtime of its own. So a connection stays on one
-//! thread, and no task is stolen on the hot path. All tasks of a node are spawned here.
+//! Worker threads that serve connections. Each has its own runtime, so connections stay on one thread and the
+//! hot path has no work stealing. All node tasks are spawned here.
 
 use std::future::Future;
 use std::io;
@@ -12,10 +12,10 @@ use tokio::sync::watch;
 
 use super::busy_poll;
 
-/// Largest number of workers. More never helped, and each has its buffers.
+/// Maximum number of workers. More never helped, and each needs its own buffers.
 const WORKERS_MAX: usize = 128;
 
-/// The workers of a node.
+/// The node's worker threads.
 pub struct Workers {
     handles: Vec<Handle>,
     next: AtomicUsize,
@@ -24,13 +24,12 @@ pub struct Workers {
 }
 
 impl Workers {
-    /// Starts this many workers. 0 starts one for each core but one. That core is for the log's writer, the
-    /// bus, and the kernel's work on sockets. With a worker there too, one request in a round trip took 1.1
-    /// times the processor time on two cores.
+    /// Starts `count` workers. 0 means one per core, leaving one core for the log writer, the bus and kernel
+    /// socket work. On two cores, adding a worker there raised CPU time per unpipelined request by 10%.
     ///
     /// # Errors
     ///
-    /// The system cannot start a thread or its runtime.
+    /// A thread or its runtime cannot be started.
     pub fn start(count: usize) -> io::Result<Workers> {
         let cores = task::parallelism();
         let count = if count == 0 { (cores - 1).max(1) } else { count }.min(WORKERS_MAX);
@@ -38,7 +37,7 @@ impl Workers {
         let mut workers =
             Workers { handles: Vec::new(), next: AtomicUsize::new(0), stopping, threads: Mutex::default() };
         for number in 0..count {
-            let handle = workers.start_apart(&format!("worker-{number}"))?;
+            let handle = workers.start_dedicated(&format!("worker-{number}"))?;
             if !rustidocs_runtime::SIMULATED {
                 handle.spawn(busy_poll::run());
             }
@@ -47,13 +46,13 @@ impl Workers {
         Ok(workers)
     }
 
-    /// Starts a thread with a runtime that serves no connections, for work that must not wait for commands.
-    /// It ends with the workers.
+    /// Starts a dedicated thread and runtime for work that must not wait behind commands. It serves no
+    /// connections and stops with the workers.
     ///
     /// # Errors
     ///
-    /// The system cannot start a thread or its runtime.
-    pub fn start_apart(&self, name: &str) -> io::Result<Handle> {
+    /// A thread or its runtime cannot be started.
+    pub fn start_dedicated(&self, name: &str) -> io::Result<Handle> {
         let mut stop = self.stopping.subscribe();
         let until = async move { stop.wait_for(|stop| *stop).await.map(drop).unwrap_or_default() };
         let (handle, thread) = Thread::start(name, until)?;
@@ -61,7 +60,7 @@ impl Workers {
         Ok(handle)
     }
 
-    /// Number of entries.
+    /// Number of workers.
     pub fn len(&self) -> usize {
         self.handles.len()
     }
@@ -71,34 +70,33 @@ impl Workers {
         self.handles.is_empty()
     }
 
-    /// Enters the runtime of a worker. Sockets that are made on this thread belong to it while the guard
-    /// lives.
+    /// Enters a worker's runtime. Sockets created on this thread belong to it while the guard is held.
     pub fn enter(&self, worker: usize) -> impl Sized + use<'_> {
         self.handles[worker % self.handles.len()].enter()
     }
 
-    /// Runs a task on the next worker in turn.
+    /// Spawns a task on the next worker, round-robin.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.spawn_on(self.next.fetch_add(1, Ordering::Relaxed), task);
     }
 
-    /// Runs a task on the worker with this number (modulo their count).
+    /// Spawns a task on the given worker (modulo the worker count).
     pub fn spawn_on(&self, worker: usize, task: impl Future<Output = ()> + Send + 'static) {
         self.handles[worker % self.handles.len()].spawn(task);
     }
 
-    /// Waits until each worker has ended the batch that it runs now.
-    pub async fn settle(&self) {
+    /// Waits for each worker to finish its current batch.
+    pub async fn barrier(&self) {
         for handle in &self.handles {
             handle.spawn(async {}).await.unwrap_or_default();
         }
     }
 
-    /// Runs a task on a thread of its own until the node stops, for work that must not wait for commands.
+    /// Runs a task on a dedicated thread until shutdown, for work that must not wait behind commands.
     ///
     /// # Errors
-    /// The system gives no thread or no runtime.
-    pub fn spawn_apart(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
+    /// The thread or its runtime cannot be started.
+    pub fn spawn_dedicated(&self, name: &str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
         let mut stop = self.stopping.subscribe();
         let until = async move {
             tokio::select! {
@@ -112,17 +110,17 @@ impl Workers {
         Ok(())
     }
 
-    /// A receiver that becomes true when the node stops. Tasks that hold something end themselves then.
-    pub fn stopping(&self) -> watch::Receiver<bool> {
+    /// A receiver that turns true on shutdown, signaling tasks that hold resources to exit.
+    pub fn shutdown_signal(&self) -> watch::Receiver<bool> {
         self.stopping.subscribe()
     }
 
-    /// Asks the owner of the node to stop it: SHUTDOWN.
-    pub fn ask_stop(&self) {
+    /// Asks the node's owner to stop it (SHUTDOWN).
+    pub fn request_shutdown(&self) {
         self.stopping.send_replace(true);
     }
 
-    /// Ends all tasks and waits for the threads.
+    /// Stops all tasks and joins the threads.
     pub fn stop(&self) {
         self.stopping.send_replace(true);
         for thread in self.threads.lock().drain(..) {

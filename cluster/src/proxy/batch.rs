@@ -1,5 +1,4 @@
-//! A batch: the forwarded requests of one client that are sent together. Their replies are put between this
-//! node's own.
+//! Batches one client's forwarded requests and interleaves their replies with local ones.
 
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -9,81 +8,81 @@ use shared::limits::{BATCH_REPLY_BYTES_MAX, PROXY_BATCH_BYTES_MAX, PROXY_BATCH_R
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::mode::Mode;
-use super::pool::Origin;
-use super::split::{self, Kind, Share};
+use super::mode::SessionMode;
+use super::pool::RequestOrigin;
+use super::split::{self, MergeStrategy, SlotRequest};
 
-/// The forwarded requests of one client that are sent together.
-pub struct Batch {
-    pub(super) origin: Origin,
-    pub(super) mode: Mode,
-    /// The requests of all parts, as they are sent.
+/// One client's requests, forwarded together.
+pub struct ForwardBatch {
+    pub(super) origin: RequestOrigin,
+    pub(super) mode: SessionMode,
+    /// The encoded requests of all parts.
     pub(super) requests: Vec<u8>,
-    pub(super) parts: Vec<Part>,
-    /// The replies of the parts, in the order in which they came.
+    pub(super) parts: Vec<BatchPart>,
+    /// The parts' replies, in arrival order.
     pub(super) replies: Vec<u8>,
-    answers: Vec<Piece>,
+    answers: Vec<PendingReply>,
     slots: SlotSet,
     requests_max: usize,
     closed: bool,
 }
 
-/// A part: a request, or several, for one slot.
-pub(super) struct Part {
+/// One or more requests for a single slot.
+pub(super) struct BatchPart {
     pub(super) slot: Slot,
     /// Its range in `requests`.
     pub(super) bytes: Range<usize>,
-    /// Number of its replies. A transaction has more than one, and the last is its reply.
+    /// Number of replies expected. A transaction has several, and the last is its result.
     pub(super) replies: usize,
-    /// True if it changes something, so that it must not run twice.
+    /// True if it writes and therefore must not run twice.
     pub(super) writes: bool,
-    /// Its target, if that is not the owner of its slot.
+    /// The target, if not the slot's owner.
     pub(super) hop: Option<Hop>,
     /// The range of its reply in `replies`.
     pub(super) reply: Option<Range<usize>>,
-    /// The reason why it has no reply yet: an error, which begins with its code.
+    /// Why there is no reply yet: an error message starting with its code.
     pub(super) why: String,
 }
 
-/// The target of a part that is not sent to the owner of its slot in the usual way.
+/// A routing override for a part.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Hop {
-    /// The node that a reply named as the owner of the slot.
+    /// The slot's owner according to a redirect.
     Moved(SocketAddr),
-    /// The node that a reply named for this key.
+    /// The node this key was redirected to.
     Ask(SocketAddr),
-    /// The owner of the slot. No other request on the slot is sent with it.
+    /// The slot's owner, with no other request for the slot sent alongside.
     Alone,
 }
 
 /// One reply to the client.
-struct Piece {
-    /// Number of bytes of this node's own replies before it.
+struct PendingReply {
+    /// Bytes of local replies that precede it.
     at: usize,
-    /// True if the client wants it.
+    /// True if the client expects the reply.
     wanted: bool,
-    from: From,
+    from: ReplySource,
 }
 
-enum From {
+enum ReplySource {
     Part(usize),
-    Joined { kind: Kind, parts: Vec<(usize, Vec<usize>)> },
+    Joined { kind: MergeStrategy, parts: Vec<(usize, Vec<usize>)> },
 }
 
 /// The result of a batch.
-pub struct Answered {
-    /// All replies that the client wants, with this node's own.
+pub struct ForwardOutcome {
+    /// All replies the client expects, including local ones.
     pub replies: Vec<u8>,
     /// Owners that ran writes, and their tokens ([`super::forwarded_session::token`]).
     pub wrote: Vec<(SocketAddr, Arc<str>)>,
-    /// Largest number of requests in the next batch. It is smaller after long replies.
+    /// Request limit for the next batch, lowered after large replies.
     pub requests_max: usize,
 }
 
-impl Batch {
-    /// An empty batch for a client, with room for this many requests.
-    pub fn new(origin: Origin, mode: Mode, requests_max: usize) -> Batch {
-        Batch {
+impl ForwardBatch {
+    /// Creates an empty batch of up to `requests_max` requests.
+    pub fn new(origin: RequestOrigin, mode: SessionMode, requests_max: usize) -> ForwardBatch {
+        ForwardBatch {
             origin,
             mode,
             requests: Vec::new(),
@@ -96,12 +95,12 @@ impl Batch {
         }
     }
 
-    /// True if it has a request on this slot.
-    pub fn holds(&self, slot: Slot) -> bool {
+    /// True if the batch has a request for `slot`.
+    pub fn contains_slot(&self, slot: Slot) -> bool {
         self.slots.contains(slot)
     }
 
-    /// True if it takes no more requests.
+    /// True if no more requests can be added.
     pub fn is_full(&self) -> bool {
         self.closed || self.parts.len() >= self.requests_max || self.requests.len() >= PROXY_BATCH_BYTES_MAX
     }
@@ -116,14 +115,14 @@ impl Batch {
         self.len() == 0
     }
 
-    /// Adds a request. Its reply comes after `at` bytes of this node's own replies.
+    /// Adds a request whose reply follows `at` bytes of local replies.
     pub fn push(&mut self, slot: Slot, request: &[u8], writes: bool, (at, wanted): (usize, bool)) {
-        let part = self.part(slot, request, 1, writes);
-        self.answers.push(Piece { at, wanted, from: From::Part(part) });
+        let part = self.add_part(slot, request, 1, writes);
+        self.answers.push(PendingReply { at, wanted, from: ReplySource::Part(part) });
     }
 
-    /// Like [`Batch::push`], for a key that is on another node although this node owns its slot. No request
-    /// can be added after it.
+    /// Like [`ForwardBatch::push`], for a key that is on another node even though this node owns its slot. Must be
+    /// the last request.
     pub fn push_asking(
         &mut self,
         (slot, to): (Slot, Option<SocketAddr>),
@@ -138,7 +137,7 @@ impl Batch {
         self.closed = true;
     }
 
-    /// Adds a transaction of this many requests, with MULTI and EXEC. No request can be added after it.
+    /// Adds a transaction with the given request count, including MULTI and EXEC. Must be the last request.
     pub fn push_transaction(
         &mut self,
         slot: Slot,
@@ -146,35 +145,35 @@ impl Batch {
         requests: usize,
         (at, wanted): (usize, bool),
     ) {
-        let part = self.part(slot, request, requests, true);
-        self.answers.push(Piece { at, wanted, from: From::Part(part) });
+        let part = self.add_part(slot, request, requests, true);
+        self.answers.push(PendingReply { at, wanted, from: ReplySource::Part(part) });
         self.closed = true;
     }
 
-    /// Adds a request that was split. Parts that this node has already run come with their replies.
+    /// Adds a split request. Parts already executed locally include their replies.
     pub fn push_split(
         &mut self,
-        kind: Kind,
-        shares: Vec<(Share, Option<Vec<u8>>)>,
+        kind: MergeStrategy,
+        shares: Vec<(SlotRequest, Option<Vec<u8>>)>,
         writes: bool,
         (at, wanted): (usize, bool),
     ) {
         let parts = shares.into_iter().map(|(share, reply)| {
             let part = match reply {
-                None => self.part(share.slot, share.request.args().raw(), 1, writes),
+                None => self.add_part(share.slot, share.request.args().raw(), 1, writes),
                 Some(reply) => {
-                    let part = self.part(share.slot, &[], 1, writes);
-                    self.reply(part, &reply);
+                    let part = self.add_part(share.slot, &[], 1, writes);
+                    self.set_reply(part, &reply);
                     part
                 }
             };
             (part, share.places)
         });
-        let from = From::Joined { kind, parts: parts.collect() };
-        self.answers.push(Piece { at, wanted, from });
+        let from = ReplySource::Joined { kind, parts: parts.collect() };
+        self.answers.push(PendingReply { at, wanted, from });
     }
 
-    fn part(&mut self, slot: Slot, request: &[u8], replies: usize, writes: bool) -> usize {
+    fn add_part(&mut self, slot: Slot, request: &[u8], replies: usize, writes: bool) -> usize {
         let start = self.requests.len();
         self.requests.extend_from_slice(request);
         if !request.is_empty() {
@@ -182,19 +181,19 @@ impl Batch {
         }
         let bytes = start..self.requests.len();
         let why = String::new();
-        self.parts.push(Part { slot, bytes, replies, writes, hop: None, reply: None, why });
+        self.parts.push(BatchPart { slot, bytes, replies, writes, hop: None, reply: None, why });
         self.parts.len() - 1
     }
 
-    /// Stores the reply of a part.
-    pub(super) fn reply(&mut self, part: usize, reply: &[u8]) {
+    /// Stores a part's reply.
+    pub(super) fn set_reply(&mut self, part: usize, reply: &[u8]) {
         let start = self.replies.len();
         self.replies.extend_from_slice(reply);
         self.parts[part].reply = Some(start..self.replies.len());
     }
 
-    /// Joins all replies in the order of the requests, with this node's own.
-    pub(super) fn answer(self, own: &[u8], wrote: Vec<(SocketAddr, Arc<str>)>) -> Answered {
+    /// Merges forwarded and local replies in request order.
+    pub(super) fn into_outcome(self, own: &[u8], wrote: Vec<(SocketAddr, Arc<str>)>) -> ForwardOutcome {
         let mut replies = Vec::with_capacity(own.len() + self.replies.len());
         let mut from = 0;
         for piece in &self.answers {
@@ -209,15 +208,15 @@ impl Batch {
             0 => (self.requests_max * 2).min(PROXY_BATCH_REQUESTS_MAX),
             times => (self.parts.len() / (times + 1)).max(1),
         };
-        Answered { replies, wrote, requests_max }
+        ForwardOutcome { replies, wrote, requests_max }
     }
 
-    fn append(&self, from: &From, out: &mut Vec<u8>) {
+    fn append(&self, from: &ReplySource, out: &mut Vec<u8>) {
         let reply =
             |part: usize| self.parts[part].reply.clone().map_or(&[][..], |range| &self.replies[range]);
         match from {
-            From::Part(part) => out.extend_from_slice(reply(*part)),
-            From::Joined { kind, parts } => {
+            ReplySource::Part(part) => out.extend_from_slice(reply(*part)),
+            ReplySource::Joined { kind, parts } => {
                 let parts: Vec<_> = parts.iter().map(|(part, places)| (reply(*part), &places[..])).collect();
                 split::join(*kind, &parts, self.mode.protocol, out);
             }

@@ -1,38 +1,38 @@
-//! A dedicated connection to an owner. It belongs to one client while that waits for keys or watches some.
+//! A dedicated connection to an owner, held by one client while it blocks on or watches keys.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rustidocs_runtime::client::connection::{Connection, Failure, Replies as _};
+use rustidocs_runtime::client::connection::{RespConnection, Failure, Replies as _};
 use rustidocs_runtime::time::{self, Instant};
 use shared::limits::PROXY_DEDICATED_MAX;
 use shared::resp::write;
 use tokio::io::AsyncWriteExt;
 
-use super::mode::Mode;
+use super::mode::SessionMode;
 use super::replies::Replies;
 use super::{owner, pool};
 use crate::keyspace::database::Database;
 use crate::node::Node;
 
-/// A connection that belongs to one client.
+/// A connection reserved for one client.
 pub struct DedicatedConnection {
-    connection: Connection,
+    connection: RespConnection,
     address: SocketAddr,
-    mode: Mode,
-    /// The client id of this connection on the owner.
+    mode: SessionMode,
+    /// This connection's client ID on the owner.
     pub(super) id: i64,
-    /// The replies to a request before the first one.
+    /// An empty reply set to start each request from.
     none: Replies,
     _permit: Permit,
 }
 
-/// The permit for one dedicated connection. Their number is limited.
+/// A permit that limits the number of dedicated connections.
 struct Permit(Arc<AtomicUsize>);
 
 impl Permit {
-    fn take(count: &Arc<AtomicUsize>) -> Option<Permit> {
+    fn try_acquire(count: &Arc<AtomicUsize>) -> Option<Permit> {
         let one_more = |count: usize| (count < PROXY_DEDICATED_MAX).then_some(count + 1);
         count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, one_more).ok()?;
         Some(Permit(Arc::clone(count)))
@@ -46,24 +46,24 @@ impl Drop for Permit {
 }
 
 impl DedicatedConnection {
-    /// Returns a connection to this owner: an unused one, or a new one.
+    /// Returns a connection to the owner, reusing an idle one if possible.
     pub(super) async fn open(
         node: &Node,
         address: SocketAddr,
-        mode: Mode,
+        mode: SessionMode,
     ) -> Result<DedicatedConnection, Failure> {
-        if let Some(unused) = pool::unused(address, mode) {
+        if let Some(unused) = pool::take_idle(address, mode) {
             return Ok(unused);
         }
-        let permit = Permit::take(&node.proxy.dedicated).ok_or_else(|| {
-            Failure::NotSent("too many clients need a connection of their own to an owner".to_owned())
+        let permit = Permit::try_acquire(&node.proxy.dedicated).ok_or_else(|| {
+            Failure::NotSent("too many clients need a dedicated connection to a slot owner".to_owned())
         })?;
         let (connection, none, id) = owner::connect(node, address, mode, false).await?;
         Ok(DedicatedConnection { connection, address, mode, id, none, _permit: permit })
     }
 
-    /// True if it is to this owner and in this mode.
-    pub(super) fn is_for(&self, address: SocketAddr, mode: Mode) -> bool {
+    /// True if the owner and mode match.
+    pub(super) fn is_for(&self, address: SocketAddr, mode: SessionMode) -> bool {
         self.address == address && self.mode == mode
     }
 
@@ -73,13 +73,13 @@ impl DedicatedConnection {
     }
 
     /// True if the owner has neither closed it nor sent anything.
-    pub(super) fn is_quiet(&self) -> bool {
-        self.connection.is_quiet()
+    pub(super) fn is_idle(&self) -> bool {
+        self.connection.is_idle()
     }
 
-    /// Returns the connection in this database, or `None` if the owner does not select it in time. A client
-    /// may change its database after WATCH.
-    pub(super) async fn in_database(
+    /// Switches the connection to a database, or returns `None` if the owner does not select it in time. A
+    /// client may switch databases after WATCH.
+    pub(super) async fn select_database(
         mut self,
         node: &Node,
         database: Database,
@@ -88,15 +88,15 @@ impl DedicatedConnection {
         if self.mode.database != database {
             let mut request = Vec::new();
             write::request(&mut request, &["SELECT", &database.number().to_string()]);
-            let replies = self.ask(node, &request, 1, Some(deadline)).await.ok()?;
+            let replies = self.send_request(node, &request, 1, Some(deadline)).await.ok()?;
             self.mode.database = (replies.last() == b"+OK\r\n").then_some(database)?;
         }
         Some(self)
     }
 
-    /// Sends requests, and waits for their replies until the deadline. Without a deadline, it waits until the
-    /// owner owns no slots any more.
-    pub(super) async fn ask(
+    /// Sends requests and waits for replies until the deadline or, without one, until the owner no longer has
+    /// any slots.
+    pub(super) async fn send_request(
         &mut self,
         node: &Node,
         request: &[u8],
@@ -104,7 +104,7 @@ impl DedicatedConnection {
         deadline: Option<Instant>,
     ) -> Result<Replies, Failure> {
         let address = self.address;
-        if !self.is_quiet() {
+        if !self.is_idle() {
             return Err(Failure::NotSent(format!("{address}: the connection was lost")));
         }
         let late = async {
@@ -119,8 +119,8 @@ impl DedicatedConnection {
                 Ok(replies) => return Ok(replies),
                 Err(error) => error.to_string(),
             },
-            () = late => "the owner does not answer".to_owned(),
-            why = owner::gone(node, address) => why,
+            () = late => "the owner is not responding".to_owned(),
+            why = owner::wait_until_slotless(node, address) => why,
         };
         Err(Failure::Unknown(format!("{address}: {why}")))
     }

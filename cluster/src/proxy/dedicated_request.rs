@@ -4,106 +4,105 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use rustidocs_runtime::client::connection::{Failure, Request};
+use rustidocs_runtime::client::connection::{Failure, LinkRequest};
 use rustidocs_runtime::time::Instant;
 use shared::resp::write;
 use shared::slot::Slot;
 use tokio::sync::oneshot;
 
-use super::claim::Claims;
+use super::forwarded_wait::ForwardedWait;
 use super::dedicated_connection::DedicatedConnection;
-use super::mode::Mode;
-use super::pool::{self, Origin};
+use super::mode::SessionMode;
+use super::pool::{self, RequestOrigin};
 use super::redirect_kind::RedirectKind;
 use super::replies::Replies;
 use super::{count_forwarded, pause, request_timeout, retry};
 use crate::node::Node;
-use crate::node::clients::Client;
+use crate::node::clients::ClientInfo;
 
 /// A request that needs its own connection.
 pub struct DedicatedRequest {
-    /// The client's id, and the address of this node.
-    pub origin: Origin,
-    /// The mode of its session.
-    pub mode: Mode,
+    /// The client ID and this node's address.
+    pub origin: RequestOrigin,
+    /// The session mode.
+    pub mode: SessionMode,
     /// The client, which can be unblocked.
-    pub client: Arc<Client>,
+    pub client: Arc<ClientInfo>,
     /// The request.
     pub kind: RequestKind,
 }
 
-/// A dedicated request, by kind.
+/// The kinds of dedicated request.
 pub enum RequestKind {
-    /// A command that may wait for keys of one slot. The owner applies its timeout.
+    /// A command that may block on keys in one slot. The owner enforces the timeout.
     Blocking {
         /// The slot.
         slot: Slot,
         /// The request.
         request: Vec<u8>,
-        /// True if it changes something, so that it must not run twice.
+        /// True if it writes and therefore must not run twice.
         writes: bool,
     },
-    /// WATCH for keys of one slot.
+    /// WATCH for keys in one slot.
     Watch {
         /// The slot.
         slot: Slot,
         /// The request.
         request: Vec<u8>,
-        /// The keys that the client watches already.
+        /// The keys the client is already watching.
         watch: Option<RemoteWatch>,
     },
     /// MULTI … EXEC after a WATCH.
     Exec {
         /// The requests.
         request: Vec<u8>,
-        /// Number of the requests.
+        /// Number of requests.
         requests: usize,
         /// The watched keys.
         watch: RemoteWatch,
     },
     /// WAIT or WAITAOF.
-    Claim(Claims),
+    Claim(ForwardedWait),
 }
 
-/// A remote watch: keys that are watched on their owner.
+/// Keys watched on their remote owner.
 pub struct RemoteWatch {
     /// Their slot.
     pub slot: Slot,
-    /// The connection that watches them. `None` if it was lost or the slot has moved. EXEC then does nothing,
-    /// as if a key had changed.
+    /// The watching connection. `None` if it was lost or the slot moved, in which case EXEC aborts as if a
+    /// key had changed.
     connection: Option<DedicatedConnection>,
 }
 
 impl RemoteWatch {
-    /// Ends the watch. EXEC will do nothing.
-    pub fn lose(&mut self) {
+    /// Invalidates the watch so EXEC aborts.
+    pub fn invalidate(&mut self) {
         self.connection = None;
     }
 }
 
 /// The result of a dedicated request.
 #[derive(Default)]
-pub struct Done {
+pub struct DedicatedOutcome {
     /// The reply.
     pub reply: Vec<u8>,
-    /// The keys that the client watches now.
+    /// The keys the client is now watching.
     pub watch: Option<RemoteWatch>,
     /// The owner that ran a write, and its token ([`super::forwarded_session::token`]).
     pub wrote: Option<(SocketAddr, Arc<str>)>,
-    /// True if the client's earlier writes do not count any more. The client was told that their state is not
-    /// known.
+    /// True to stop tracking the client's earlier writes, after reporting that their state is unknown.
     pub forget: bool,
 }
 
-impl Done {
-    fn error(text: &str) -> Done {
+impl DedicatedOutcome {
+    fn error(text: &str) -> DedicatedOutcome {
         let mut reply = Vec::new();
         write::error(&mut reply, text);
-        Done { reply, ..Done::default() }
+        DedicatedOutcome { reply, ..DedicatedOutcome::default() }
     }
 }
 
-/// The next node to ask.
+/// The next node to try.
 #[derive(Default)]
 struct Target {
     to: Option<SocketAddr>,
@@ -112,9 +111,9 @@ struct Target {
 
 impl DedicatedRequest {
     /// Runs the request.
-    pub async fn run(self, node: Arc<Node>) -> Done {
+    pub async fn run(self, node: Arc<Node>) -> DedicatedOutcome {
         let DedicatedRequest { origin, mode, client, kind } = self;
-        let run = Run { node: &node, origin, mode, client: &client };
+        let run = Execution { node: &node, origin, mode, client: &client };
         match kind {
             RequestKind::Blocking { slot, request, writes } => run.block(slot, &request, writes).await,
             RequestKind::Watch { slot, request, watch } => run.watch(slot, &request, watch).await,
@@ -124,81 +123,81 @@ impl DedicatedRequest {
     }
 }
 
-/// A dedicated request while it runs.
-struct Run<'e> {
+/// An in-flight dedicated request.
+struct Execution<'e> {
     node: &'e Arc<Node>,
-    origin: Origin,
-    mode: Mode,
-    client: &'e Client,
+    origin: RequestOrigin,
+    mode: SessionMode,
+    client: &'e ClientInfo,
 }
 
-impl Run<'_> {
-    async fn block(&self, slot: Slot, request: &[u8], writes: bool) -> Done {
+impl Execution<'_> {
+    async fn block(&self, slot: Slot, request: &[u8], writes: bool) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
         let (unblock, mut unblocked) = oneshot::channel();
         *self.client.unblock.lock() = Some(unblock);
-        let found = self.find(slot, request, writes, &mut unblocked).await;
+        let found = self.send_with_retries(slot, request, writes, &mut unblocked).await;
         *self.client.unblock.lock() = None;
         match found {
             Ok((connection, replies)) => {
                 let reply = replies.last().to_vec();
                 let wrote = writes.then_some((connection.address(), replies.token));
-                pool::keep(connection);
-                Done { reply, wrote, ..Done::default() }
+                pool::release(connection);
+                DedicatedOutcome { reply, wrote, ..DedicatedOutcome::default() }
             }
-            Err(error) => Done::error(&error),
+            Err(error) => DedicatedOutcome::error(&error),
         }
     }
 
-    async fn watch(&self, slot: Slot, request: &[u8], watch: Option<RemoteWatch>) -> Done {
+    async fn watch(&self, slot: Slot, request: &[u8], watch: Option<RemoteWatch>) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
         let mut ok = Vec::new();
         write::simple(&mut ok, "OK");
         let Some(mut watch) = watch else {
             let (_never, mut unblocked) = oneshot::channel();
-            return match self.find(slot, request, false, &mut unblocked).await {
+            return match self.send_with_retries(slot, request, false, &mut unblocked).await {
                 Ok((connection, replies)) => {
                     let watch = RemoteWatch { slot, connection: Some(connection) };
-                    Done { reply: replies.last().to_vec(), watch: Some(watch), ..Done::default() }
+                    DedicatedOutcome { reply: replies.last().to_vec(), watch: Some(watch), ..DedicatedOutcome::default() }
                 }
-                Err(error) => Done::error(&error),
+                Err(error) => DedicatedOutcome::error(&error),
             };
         };
         let deadline = Instant::now() + request_timeout(&self.node.config());
         if let Some(connection) = watch.connection.take()
             && let Some(mut connection) =
-                connection.in_database(self.node, self.mode.database, deadline).await
+                connection.select_database(self.node, self.mode.database, deadline).await
         {
-            let answered = connection.ask(self.node, request, 1, Some(deadline)).await;
+            let answered = connection.send_request(self.node, request, 1, Some(deadline)).await;
             watch.connection = answered.is_ok_and(|replies| replies.last() == ok).then_some(connection);
         }
-        Done { reply: ok, watch: Some(watch), ..Done::default() }
+        DedicatedOutcome { reply: ok, watch: Some(watch), ..DedicatedOutcome::default() }
     }
 
-    /// Runs the EXEC. It is never sent again, because only this connection knows the watched keys.
-    async fn exec(&self, request: &[u8], requests: usize, watch: RemoteWatch) -> Done {
+    /// Runs the EXEC. Never retried, since the watch exists only on this connection.
+    async fn exec(&self, request: &[u8], requests: usize, watch: RemoteWatch) -> DedicatedOutcome {
         count_forwarded(self.node, 1);
         let mut nothing = Vec::new();
         write::null_array(&mut nothing, self.mode.protocol);
-        let nothing = Done { reply: nothing, ..Done::default() };
+        let nothing = DedicatedOutcome { reply: nothing, ..DedicatedOutcome::default() };
         let Some(connection) = watch.connection else { return nothing };
         let deadline = Instant::now() + request_timeout(&self.node.config());
-        let selected = connection.in_database(self.node, self.mode.database, deadline).await;
+        let selected = connection.select_database(self.node, self.mode.database, deadline).await;
         let Some(mut connection) = selected else { return nothing };
-        match connection.ask(self.node, request, requests, Some(deadline)).await {
+        match connection.send_request(self.node, request, requests, Some(deadline)).await {
             Ok(replies) if replies.redirect(0, requests).is_some() => nothing,
             Ok(replies) => {
                 let wrote = Some((connection.address(), replies.token.clone()));
-                pool::keep(connection);
-                Done { reply: replies.last().to_vec(), wrote, ..Done::default() }
+                pool::release(connection);
+                DedicatedOutcome { reply: replies.last().to_vec(), wrote, ..DedicatedOutcome::default() }
             }
             Err(Failure::NotSent(_) | Failure::Refused(_)) => nothing,
-            Err(Failure::Unknown(why)) => Done::error(&retry::unknown(&why)),
+            Err(Failure::Unknown(why)) => DedicatedOutcome::error(&retry::unknown_outcome_error(&why)),
         }
     }
 
-    /// Asks the owner of the slot until a node answers. Returns its connection and its replies.
-    async fn find(
+    /// Retries against the slot's owner until a node responds. Returns its connection and replies.
+    async fn send_with_retries(
         &self,
         slot: Slot,
         request: &[u8],
@@ -223,15 +222,15 @@ impl Run<'_> {
                     asked.extend_from_slice(request);
                     let replies = 1 + usize::from(target.asking);
                     let waited = Instant::now();
-                    match self.ask(owner, &asked, replies, unblocked).await {
-                        Err(Failure::Unknown(why)) if writes => return Err(retry::unknown(&why)),
+                    match self.send_to_owner(owner, &asked, replies, unblocked).await {
+                        Err(Failure::Unknown(why)) if writes => return Err(retry::unknown_outcome_error(&why)),
                         Err(Failure::Refused(why)) => return Err(format!("ERR cluster-proxy: {why}")),
                         Err(Failure::NotSent(why) | Failure::Unknown(why)) => {
                             (target, hops) = (Target::default(), 0);
                             format!("ERR cluster-proxy: the owner cannot be reached: {why}")
                         }
                         Ok((connection, replies)) => {
-                            // The request may have waited for long before the slot moved.
+                            // The request may have blocked for a long time before the slot moved.
                             deadline += waited.elapsed();
                             target = match replies.redirect(replies.len() - 1, 1) {
                                 None => return Ok((connection, replies)),
@@ -240,7 +239,7 @@ impl Run<'_> {
                                 Some((_, RedirectKind::Later | RedirectKind::Stuck)) => Target::default(),
                             };
                             hops = if target.to.is_some() { hops + 1 } else { 0 };
-                            pool::keep(connection);
+                            pool::release(connection);
                             retry::error_text(replies.last())
                         }
                     }
@@ -255,8 +254,8 @@ impl Run<'_> {
         }
     }
 
-    /// Asks one owner over a connection of its own. If the client is unblocked, it is unblocked on the owner.
-    async fn ask(
+    /// Sends to one owner over a dedicated connection. Unblocking the client also unblocks it on the owner.
+    async fn send_to_owner(
         &self,
         owner: SocketAddr,
         request: &[u8],
@@ -266,7 +265,7 @@ impl Run<'_> {
         let mut connection = DedicatedConnection::open(self.node, owner, self.mode).await?;
         let id = connection.id;
         let answer = {
-            let mut asked = Box::pin(connection.ask(self.node, request, replies, None));
+            let mut asked = Box::pin(connection.send_request(self.node, request, replies, None));
             tokio::select! {
                 biased;
                 answer = &mut asked => answer,
@@ -284,10 +283,9 @@ impl Run<'_> {
         let how = if with_error { "ERROR" } else { "TIMEOUT" };
         write::request(&mut request, &["CLIENT", "UNBLOCK", &id.to_string(), how]);
         let timeout = request_timeout(&self.node.config());
-        let request = Request { bytes: request.into(), replies: 1, timeout, only_on: None };
+        let request = LinkRequest { bytes: request.into(), replies: 1, timeout, only_on: None };
         let link = pool::link(self.node, owner, self.mode, self.origin);
-        // If this does not arrive, the client goes on waiting. The owner is then gone, and this node will
-        // notice that.
+        // If this is lost, the client stays blocked. But then the owner is down, which this node will detect.
         let _told = link.send(request, Instant::now() + timeout).await;
     }
 }

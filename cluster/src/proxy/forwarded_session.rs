@@ -1,11 +1,9 @@
-//! Forwarded sessions: the owner's side of a connection over which another node forwards requests (CLIENT
-//! PROXY).
+//! The owner's side of a connection that carries requests forwarded by another node (CLIENT PROXY).
 //!
-//! Such a session never forwards requests, so no request goes round in circles. If many clients share the
-//! connection, it also keeps the order on each slot. After it has refused a request because of the place of
-//! its slot, it refuses all later ones on that slot, until the forwarding node says that it knows of the
-//! refusal. Otherwise the slot could come back between two requests. The second would then run first, and the
-//! first after it, when it is sent again.
+//! These sessions never forward, so requests cannot loop. A shared connection also preserves per-slot
+//! ordering: after rejecting a request because of its slot's location, it rejects all later requests for that
+//! slot until the forwarding node acknowledges the rejection. Otherwise the slot could move back between two
+//! requests, and the second would run before the first was retried.
 
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
@@ -13,44 +11,44 @@ use shared::slot_set::SlotSet;
 use crate::command::CommandError;
 use crate::node::Node;
 
-/// The error for a request on a slot on which an earlier one was refused.
+/// Returned when an earlier request for the same slot was rejected.
 pub const STUCK: CommandError =
-    CommandError::text("TRYAGAIN An earlier request on this slot was refused, and this one with it");
+    CommandError::text("TRYAGAIN An earlier request on this slot was rejected, so this one was too");
 
-/// The error for a request that would wait on a connection shared by several clients.
-pub const WOULD_WAIT: CommandError = CommandError::text("TRYAGAIN The request would have to wait");
+/// Returned when a request would block a shared connection.
+pub const WOULD_WAIT: CommandError = CommandError::text("TRYAGAIN The request would block");
 
 /// The state of a forwarded session.
 #[derive(Debug, Default)]
 pub struct ForwardedSession {
-    /// Slots on which a request was refused. `None` on a connection of a single client.
+    /// Slots with a rejected request. `None` on a dedicated connection.
     refused: Option<SlotSet>,
 }
 
 impl ForwardedSession {
-    /// The state for a connection of one client, or for a shared one.
+    /// Creates the state for a dedicated or shared connection.
     pub fn new(is_shared: bool) -> ForwardedSession {
         ForwardedSession { refused: is_shared.then(SlotSet::new) }
     }
 
-    /// True if several clients share the connection. Then no request may wait on it.
+    /// True if several clients share the connection, so requests must not block.
     pub fn is_shared(&self) -> bool {
         self.refused.is_some()
     }
 
-    /// True if an earlier request on this slot was refused.
+    /// True if an earlier request for this slot was rejected.
     pub fn is_stuck(&self, slot: Slot) -> bool {
         self.refused.as_ref().is_some_and(|refused| refused.contains(slot))
     }
 
-    /// Records that a request on this slot was refused.
-    pub fn refuse(&mut self, slot: Slot) {
+    /// Records that a request for this slot was rejected.
+    pub fn mark_rejected(&mut self, slot: Slot) {
         if let Some(refused) = &mut self.refused {
             refused.insert(slot);
         }
     }
 
-    /// Forgets all refusals. The forwarding node knows of them.
+    /// Clears all rejections once the forwarding node has acknowledged them.
     pub fn resume(&mut self) {
         if let Some(refused) = &mut self.refused {
             *refused = SlotSet::new();
@@ -58,23 +56,21 @@ impl ForwardedSession {
     }
 }
 
-/// The token of this node's present time as a primary. It changes with each restart and each promotion.
+/// A token for this node's current term as primary. Changes on every restart and promotion.
 pub fn token(node: &Node, promotions: u64) -> String {
     format!("{:016x}-{promotions}", node.proxy.run)
 }
 
-/// Checks a token. Returns the number of promotions of the node, if it has been primary all the time since it
-/// gave the token.
+/// Validates a token. Returns the node's promotion count if it has remained primary since issuing it.
 ///
 /// # Errors
-/// The node has not been primary all the time, or another node gave the token. Writes of that time may be
-/// lost.
+/// The node has not remained primary, or another node issued the token. Writes from that period may be lost.
 pub fn check(node: &Node, said: &[u8]) -> Result<u64, CommandError> {
     let promotions = node.replication.promotions();
     if said == token(node, promotions).as_bytes() && node.replication.is_primary_since(promotions) {
         return Ok(promotions);
     }
     Err(CommandError::text(
-        "ERR this node was not the primary all the time since then: what became of earlier writes is not known",
+        "ERR this node lost the primary role in the meantime: the outcome of earlier writes is unknown",
     ))
 }

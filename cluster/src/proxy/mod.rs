@@ -1,27 +1,25 @@
-//! `cluster-proxy yes`: forwards commands on slots of other nodes to their owners. So a client that does not
-//! know Redis Cluster can connect to any node.
+//! `cluster-proxy yes`: forwards commands for remote slots to their owners, so clients without Redis Cluster
+//! support can connect to any node.
 //!
-//! The requests that a client sent together are forwarded together, with one write to each owner. They are
-//! answered together, in their order. A request may be refused because its slot is moving or its owner has
-//! failed. It is then sent again, to the owner that is known by then, until the timeout
-//! ([`request_timeout`]). Only requests that certainly did not run are sent again. Of two requests on one
-//! slot, the later one never runs before the earlier one ([`forwarded_session`] says how). If a connection is
-//! lost after a write was sent, the client gets the error that the outcome is not known.
+//! Pipelined requests are forwarded together, with one write per owner, and answered together in order. A
+//! request rejected because its slot is migrating or its owner has failed is retried against the latest known
+//! owner until the timeout ([`request_timeout`]). Only requests that definitely did not execute are retried.
+//! Requests for the same slot are never reordered (see [`forwarded_session`]). If a connection drops after a
+//! write was sent, the client gets an unknown-outcome error.
 //!
 //! # Layout
 //!
-//! - [`batch`]: requests of one client that are sent together, and their replies. [`split`]: commands that
-//!   are split by slot, and their joined replies. [`retry`]: sends a batch, and refused requests again.
-//! - [`dedicated_request`]: blocking commands, WATCH and its EXEC. [`dedicated_connection`]: the connection
-//!   that they need for themselves. [`claim`]: WAIT and WAITAOF.
-//! - [`pool`]: all connections of a worker. Its links are those of the cluster client
-//!   (`rustidocs_runtime::client::connection`). [`owner`]: the handshake with an owner. [`replies`]: its
-//!   replies. [`redirect_kind`]: the kind of redirect in a reply. [`mode`]: the settings of a session that
-//!   change its replies.
-//! - [`forwarded_session`]: the owner's side: a session whose requests were forwarded.
+//! - [`batch`]: one client's batched requests and replies. [`split`]: splits commands by slot and merges the
+//!   replies. [`retry`]: sends a batch and retries rejected requests.
+//! - [`dedicated_request`]: blocking commands, WATCH and its EXEC. [`dedicated_connection`]: their exclusive
+//!   connection. [`forwarded_wait`]: WAIT and WAITAOF.
+//! - [`pool`]: a worker's connections, built on the cluster client's links
+//!   (`rustidocs_runtime::client::connection`). [`owner`]: the owner handshake. [`replies`]: owner replies.
+//!   [`redirect_kind`]: redirect classification. [`mode`]: session settings that affect replies.
+//! - [`forwarded_session`]: the owner's side of a forwarded session.
 
 pub mod batch;
-pub mod claim;
+pub mod forwarded_wait;
 pub mod dedicated_connection;
 pub mod dedicated_request;
 pub mod forwarded_session;
@@ -41,23 +39,23 @@ use tokio::sync::watch;
 use crate::config::Config;
 use crate::node::Node;
 
-/// Least timeout of a forwarded request, milliseconds. An owner may hold back replies for five seconds
+/// Minimum timeout for a forwarded request, in milliseconds. An owner may delay replies by five seconds
 /// (CLIENT CONSISTENCY).
 const REQUEST_TIMEOUT_MS_MIN: u64 = 6_000;
 
-/// Difference between this timeout and the time for which an owner may hold back replies, milliseconds.
+/// Margin between this timeout and an owner's maximum reply delay, in milliseconds.
 const REQUEST_TIMEOUT_MARGIN_MS: u64 = 1_000;
 
-/// Longest delay before a request is sent again, milliseconds. It ends earlier if the owners change.
+/// Maximum retry delay in milliseconds. Cut short if slot ownership changes.
 const AGAIN_MS: u64 = 10;
 
-/// The timeout of a forwarded request, with its retries. It is long enough for a failover.
+/// The timeout for a forwarded request, including retries. Long enough to cover a failover.
 fn request_timeout(config: &Config) -> Duration {
     let held = config.cluster_node_timeout_ms.saturating_mul(2);
     Duration::from_millis(REQUEST_TIMEOUT_MS_MIN.max(held.saturating_add(REQUEST_TIMEOUT_MARGIN_MS)))
 }
 
-/// Waits until the owners of slots change, or for a short time.
+/// Waits briefly, or until slot ownership changes.
 async fn pause(changes: &mut watch::Receiver<u64>, deadline: Instant) {
     let until = deadline.min(Instant::now() + Duration::from_millis(AGAIN_MS));
     let _heard = time::timeout_at(until, changes.changed()).await;

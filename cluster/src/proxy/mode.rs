@@ -1,14 +1,14 @@
-//! The settings of a session that change its replies. Each connection to an owner is for one such mode.
+//! Session settings that affect replies. Each owner connection serves a single mode.
 
 use shared::resp::Protocol;
 
 use crate::config::Consistency;
 use crate::keyspace::database::Database;
 
-/// The settings of a session that change its replies.
+/// Session settings that affect replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Mode {
-    /// The protocol of the replies.
+pub struct SessionMode {
+    /// The reply protocol.
     pub protocol: Protocol,
     /// CLIENT CONSISTENCY.
     pub consistency: Consistency,
@@ -18,8 +18,8 @@ pub struct Mode {
     pub database: Database,
 }
 
-impl Mode {
-    /// A different number for each mode.
+impl SessionMode {
+    /// A unique number for each mode.
     pub(super) fn code(self) -> usize {
         let consistency = match self.consistency {
             Consistency::One => 0,

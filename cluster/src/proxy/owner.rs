@@ -1,33 +1,32 @@
-//! Connections to the owner of slots: their handshake, and their end.
+//! Handshake and teardown for slot owner connections.
 
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rustidocs_runtime::client::Address;
-use rustidocs_runtime::client::connection::{Connection, Connector, Failure};
+use rustidocs_runtime::client::connection::{RespConnection, Connector, Failure};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::{Protocol, ServerError, Value, write};
 
-use super::mode::Mode;
+use super::mode::SessionMode;
 use super::replies::Replies;
 use crate::keyspace::database::Database;
 use crate::node::Node;
 
-/// Least and longest time for opening a connection, milliseconds. Between these limits, it is the node
-/// timeout.
+/// Connect timeout limits, in milliseconds. The node timeout is clamped to this range.
 const CONNECT_MS_MIN: u64 = 500;
 const CONNECT_MS_MAX: u64 = 5_000;
 
-/// Time for which replies are still expected from a node that owns no slots any more. By then it has answered
-/// or refused every request.
+/// Grace period for replies from a node that no longer owns slots. By then it has answered or rejected every
+/// request.
 const GONE_GRACE: Duration = Duration::from_millis(200);
 
-/// Connects a link to an owner. The link is for all clients of a worker with the same mode.
+/// Opens a link to an owner, shared by all of a worker's clients with the same mode.
 pub(super) struct OwnerConnector {
     pub(super) node: Arc<Node>,
     pub(super) address: SocketAddr,
-    pub(super) mode: Mode,
+    pub(super) mode: SessionMode,
 }
 
 impl Connector for OwnerConnector {
@@ -35,13 +34,13 @@ impl Connector for OwnerConnector {
 
     const IDLE_MAX: Option<Duration> = Some(Duration::from_secs(30));
 
-    async fn connect(&self) -> Result<(Connection, Replies), Failure> {
+    async fn connect(&self) -> Result<(RespConnection, Replies), Failure> {
         let (connection, none, _) = connect(&self.node, self.address, self.mode, true).await?;
         Ok((connection, none))
     }
 
     async fn gone(&self) -> String {
-        gone(&self.node, self.address).await
+        wait_until_slotless(&self.node, self.address).await
     }
 }
 
@@ -51,18 +50,17 @@ impl fmt::Display for OwnerConnector {
     }
 }
 
-/// Connects, and says that the requests are forwarded, with the mode of their sessions. `is_shared` is true
-/// if they come from several clients. Returns the connection, an empty collection of replies, and the client
-/// id of the connection on the owner.
+/// Connects, marks the connection as forwarding, and sets the session mode. `is_shared` is true if it serves
+/// several clients. Returns the connection, an empty reply set, and its client ID on the owner.
 ///
 /// # Errors
-/// The owner cannot be reached, or refuses forwarded requests.
+/// The owner is unreachable or rejects forwarded requests.
 pub(super) async fn connect(
     node: &Node,
     address: SocketAddr,
-    mode: Mode,
+    mode: SessionMode,
     is_shared: bool,
-) -> Result<(Connection, Replies, i64), Failure> {
+) -> Result<(RespConnection, Replies, i64), Failure> {
     let settings = node.settings();
     let setting = |name: &str| settings.get(name).unwrap_or_default().to_owned();
     let (user, password) = (setting("masteruser"), setting("masterauth"));
@@ -83,7 +81,7 @@ pub(super) async fn connect(
     if mode.protocol == Protocol::Resp3 {
         say(&["HELLO", "3"]);
     }
-    // ONE is said too, because the owner may have another setting.
+    // Send ONE explicitly too, since the owner's default may differ.
     say(&["CLIENT", "CONSISTENCY", mode.consistency.name()]);
     if mode.no_touch {
         say(&["CLIENT", "NO-TOUCH", "ON"]);
@@ -97,37 +95,37 @@ pub(super) async fn connect(
     let broken = |error: std::io::Error| Failure::NotSent(format!("{address}: {error}"));
     let owner = Address::new(&address.ip().to_string(), address.port());
     let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(broken)?;
-    let opened = Connection::open(owner.host(), owner.port(), tls.as_ref(), deadline).await;
+    let opened = RespConnection::open(owner.host(), owner.port(), tls.as_ref(), deadline).await;
     let mut connection = opened.map_err(broken)?;
     connection.decoder.set_protocol(mode.protocol);
     connection.write(&request, deadline).await.map_err(broken)?;
     for _ in 0..before {
-        answer(address, connection.read(deadline).await.map_err(broken)?)?;
+        check_reply(address, connection.read(deadline).await.map_err(broken)?)?;
     }
-    let id = answer(address, connection.read(deadline).await.map_err(broken)?)?.as_int().unwrap_or_default();
-    let token = answer(address, connection.read(deadline).await.map_err(broken)?)?;
-    let stranger = || refused(format!("{address} is no node that takes what is forwarded"));
+    let id = check_reply(address, connection.read(deadline).await.map_err(broken)?)?.as_int().unwrap_or_default();
+    let token = check_reply(address, connection.read(deadline).await.map_err(broken)?)?;
+    let stranger = || rejection(format!("{address} does not accept forwarded requests"));
     let token = token.as_str().ok_or_else(stranger)?.into();
-    Ok((connection, Replies::none(owner, token), id))
+    Ok((connection, Replies::new(owner, token), id))
 }
 
-/// Returns the answer, unless it is an error.
-fn answer(address: SocketAddr, value: Value) -> Result<Value, Failure> {
+/// Returns the reply unless it is an error.
+fn check_reply(address: SocketAddr, value: Value) -> Result<Value, Failure> {
     match value {
         Value::Error(error) if error.code() == "NOAUTH" => {
-            Err(refused(format!("{address} asks for a password: masterauth must be set")))
+            Err(rejection(format!("{address} requires a password: masterauth must be set")))
         }
-        Value::Error(error) => Err(refused(format!("{address} answered: {error}"))),
+        Value::Error(error) => Err(rejection(format!("{address} replied: {error}"))),
         value => Ok(value),
     }
 }
 
-fn refused(why: String) -> Failure {
+fn rejection(why: String) -> Failure {
     Failure::Refused(ServerError::new(why.as_bytes()))
 }
 
-/// Waits until a node that owned slots owns none any more, and a little longer. Returns this as a reason.
-pub(super) async fn gone(node: &Node, address: SocketAddr) -> String {
+/// Waits until shortly after a node loses its last slot, then returns a message saying so.
+pub(super) async fn wait_until_slotless(node: &Node, address: SocketAddr) -> String {
     let mut changes = node.view.changes();
     let owns = || node.view.owners().is_owner(address);
     if !owns() {
@@ -141,7 +139,7 @@ pub(super) async fn gone(node: &Node, address: SocketAddr) -> String {
         }
         time::sleep(GONE_GRACE).await;
         if !owns() {
-            return "the owner owns no slots any more".to_owned();
+            return "the node no longer owns any slots".to_owned();
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The kind of redirect in a reply.
+//! Classifies redirect replies.
 
 use std::net::SocketAddr;
 
 use rustidocs_runtime::client::Address;
-use rustidocs_runtime::client::redirect::{self, Refusal};
+use rustidocs_runtime::client::redirect::{self, RetryDecision};
 use shared::resp::ServerError;
 
 use super::forwarded_session::STUCK;
@@ -15,36 +15,36 @@ pub(super) enum RedirectKind {
     Moved(SocketAddr),
     /// ASK: this key is on another node.
     Ask(SocketAddr),
-    /// The request must be sent again later.
+    /// Retry later.
     Later,
-    /// Refused, because an earlier request on the slot was refused.
+    /// Rejected because an earlier request for the slot was rejected.
     Stuck,
 }
 
 impl RedirectKind {
-    /// The kind of redirect in a reply of the node at this address. `None` if the reply is the answer.
+    /// Classifies a reply from the node at `from`. Returns `None` if the reply is final.
     #[inline]
-    pub(super) fn of(reply: &[u8], from: &Address) -> Option<RedirectKind> {
+    pub(super) fn from_reply(reply: &[u8], from: &Address) -> Option<RedirectKind> {
         match reply {
-            [b'-', error @ ..] => of_error(error.strip_suffix(b"\r\n").unwrap_or(error), from),
+            [b'-', error @ ..] => from_error(error.strip_suffix(b"\r\n").unwrap_or(error), from),
             _ => None,
         }
     }
 }
 
 #[cold]
-fn of_error(error: &[u8], from: &Address) -> Option<RedirectKind> {
+fn from_error(error: &[u8], from: &Address) -> Option<RedirectKind> {
     // If a transaction was discarded, none of its commands ran.
     let error = redirect::cause(ServerError::new(error));
     let socket = |to: Address| Some(SocketAddr::new(to.host().parse().ok()?, to.port()));
-    match Refusal::of(&error, from) {
-        // The client gets errors about full disks and missing replicas at once.
-        Refusal::Later if matches!(error.code(), "MISCONF" | "NOREPLICAS") => None,
-        Refusal::Later if error.as_str() == STUCK.to_string() => Some(RedirectKind::Stuck),
-        Refusal::Later | Refusal::NotPrimary => Some(RedirectKind::Later),
-        Refusal::Moved(_, to) => Some(socket(to).map_or(RedirectKind::Later, RedirectKind::Moved)),
-        Refusal::Ask(to) => Some(socket(to).map_or(RedirectKind::Later, RedirectKind::Ask)),
-        Refusal::Final => None,
+    match RetryDecision::classify(&error, from) {
+        // Disk-full and missing-replica errors go straight to the client.
+        RetryDecision::Later if matches!(error.code(), "MISCONF" | "NOREPLICAS") => None,
+        RetryDecision::Later if error.as_str() == STUCK.to_string() => Some(RedirectKind::Stuck),
+        RetryDecision::Later | RetryDecision::NotPrimary => Some(RedirectKind::Later),
+        RetryDecision::Moved(_, to) => Some(socket(to).map_or(RedirectKind::Later, RedirectKind::Moved)),
+        RetryDecision::Ask(to) => Some(socket(to).map_or(RedirectKind::Later, RedirectKind::Ask)),
+        RetryDecision::Final => None,
     }
 }
 
@@ -53,9 +53,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn redirects_say_where_to_go_and_other_errors_are_answers() {
+    fn redirects_carry_target_and_other_errors_are_final() {
         let from = Address::new("10.0.0.1", 7_000);
-        let of = |reply: &str| RedirectKind::of(format!("{reply}\r\n").as_bytes(), &from);
+        let of = |reply: &str| RedirectKind::from_reply(format!("{reply}\r\n").as_bytes(), &from);
         let at = |text: &str| text.parse().unwrap();
         for (reply, kind) in [
             ("-MOVED 5 10.0.0.2:7001", RedirectKind::Moved(at("10.0.0.2:7001"))),
@@ -65,7 +65,7 @@ mod tests {
             ("-ASK 5 10.0.0.2:7001", RedirectKind::Ask(at("10.0.0.2:7001"))),
             ("-TRYAGAIN Multiple keys request during rehashing of slot", RedirectKind::Later),
             (
-                "-EXECABORT Transaction discarded because of: TRYAGAIN Slot 1 is changing hands",
+                "-EXECABORT Transaction discarded because of: TRYAGAIN Slot 1 is being migrated",
                 RedirectKind::Later,
             ),
             ("-CLUSTERDOWN The cluster is down", RedirectKind::Later),

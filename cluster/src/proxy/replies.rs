@@ -1,40 +1,40 @@
-//! The replies of an owner, as they came.
+//! Raw replies from an owner.
 
 use std::io;
 use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 use rustidocs_runtime::client::Address;
-use rustidocs_runtime::client::connection::{self, Connection};
+use rustidocs_runtime::client::connection::{self, RespConnection};
 
 use super::redirect_kind::RedirectKind;
 
-/// The replies to requests that were sent together.
+/// Replies to a batch of requests.
 #[derive(Debug, Clone)]
 pub(super) struct Replies {
-    /// The replies, without gaps.
+    /// The concatenated replies.
     bytes: Vec<u8>,
-    /// The end of each reply.
+    /// End offset of each reply.
     ends: Vec<usize>,
-    /// The redirects among them, each with the number of its reply.
+    /// Any redirects, with their reply indices.
     redirects: Vec<(usize, RedirectKind)>,
     owner: Address,
-    /// The token that the owner gave for the connection ([`super::forwarded_session::token`]).
+    /// The owner's token for this connection ([`super::forwarded_session::token`]).
     pub(super) token: Arc<str>,
 }
 
 impl Replies {
-    /// No replies yet, from this owner.
-    pub(super) fn none(owner: Address, token: Arc<str>) -> Replies {
+    /// Creates an empty reply set for an owner.
+    pub(super) fn new(owner: Address, token: Arc<str>) -> Replies {
         Replies { bytes: Vec::new(), ends: Vec::new(), redirects: Vec::new(), owner, token }
     }
 
-    /// Number of the replies.
+    /// Number of replies.
     pub(super) fn len(&self) -> usize {
         self.ends.len()
     }
 
-    /// Returns the reply with this number.
+    /// Returns the reply at `index`.
     pub(super) fn get(&self, index: usize) -> &[u8] {
         let start = index.checked_sub(1).map_or(0, |before| self.ends[before]);
         &self.bytes[start..self.ends[index]]
@@ -45,7 +45,7 @@ impl Replies {
         self.get(self.ends.len() - 1)
     }
 
-    /// Finds the first redirect among `count` replies, from `first` on. Returns its number too.
+    /// Returns the first redirect and its index among `count` replies starting at `first`.
     pub(super) fn redirect(&self, first: usize, count: usize) -> Option<(usize, RedirectKind)> {
         let next = self.redirects.partition_point(|(index, _)| *index < first);
         self.redirects.get(next).copied().filter(|(index, _)| *index < first + count)
@@ -53,9 +53,9 @@ impl Replies {
 }
 
 impl connection::Replies for Replies {
-    fn take(&mut self, connection: &mut Connection, length: usize) -> io::Result<()> {
+    fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()> {
         let reply = &connection.input[..length];
-        if let Some(kind) = RedirectKind::of(reply, &self.owner) {
+        if let Some(kind) = RedirectKind::from_reply(reply, &self.owner) {
             self.redirects.push((self.ends.len(), kind));
         }
         self.bytes.extend_from_slice(reply);
@@ -64,8 +64,7 @@ impl connection::Replies for Replies {
         Ok(())
     }
 
-    /// Tells the owner that this node knows of the redirects. Until then, the owner refuses later requests on
-    /// these slots.
+    /// Acknowledges the redirects. Until then, the owner rejects further requests for those slots.
     fn follow_up(&self) -> Option<Bytes> {
         const RESUME: &[u8] = b"*3\r\n$6\r\nCLIENT\r\n$5\r\nPROXY\r\n$6\r\nRESUME\r\n";
         (!self.redirects.is_empty()).then_some(Bytes::from_static(RESUME))

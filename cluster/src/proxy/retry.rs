@@ -1,4 +1,4 @@
-//! Sends a batch, and then refused parts again, until all parts have their replies.
+//! Sends a batch and retries rejected parts until all have replies.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -6,30 +6,30 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
-use rustidocs_runtime::client::connection::{Answer, Failure, Request};
+use rustidocs_runtime::client::connection::{RequestResult, Failure, LinkRequest};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::write;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::batch::{Answered, Batch, Hop};
+use super::batch::{ForwardOutcome, ForwardBatch, Hop};
 use super::redirect_kind::RedirectKind;
 use super::replies::Replies;
 use super::{count_forwarded, pause, pool, request_timeout};
 use crate::node::Node;
-use crate::topology::view::{Owner, Owners};
+use crate::topology::view::{SlotOwner, Owners};
 
-/// The parts that are sent to one owner together.
+/// Parts sent together to one owner.
 struct Group {
     to: SocketAddr,
     bytes: Vec<u8>,
     replies: usize,
-    /// The parts, each with the number of its first reply.
+    /// The parts, each with the index of its first reply.
     parts: Vec<(usize, usize)>,
     writes: bool,
 }
 
-/// The result of sending all open parts once.
+/// The result of sending all pending parts once.
 #[derive(Default)]
 struct Attempt {
     answered: bool,
@@ -37,10 +37,10 @@ struct Attempt {
     again: bool,
 }
 
-impl Batch {
-    /// Sends all parts until each has its reply or the timeout ends. Then puts the replies between this
-    /// node's own.
-    pub async fn run(mut self, node: Arc<Node>, own: Vec<u8>) -> Answered {
+impl ForwardBatch {
+    /// Sends the parts until all have replies or the timeout expires, then interleaves the replies with local
+    /// ones.
+    pub async fn run(mut self, node: Arc<Node>, own: Vec<u8>) -> ForwardOutcome {
         count_forwarded(&node, self.len());
         let timeout = request_timeout(&node.config());
         let mut deadline = Instant::now() + timeout;
@@ -49,7 +49,7 @@ impl Batch {
         let mut attempts = 0;
         loop {
             changes.mark_unchanged();
-            let groups = self.groups(&node.view.owners(), attempts > 0);
+            let groups = self.group_by_owner(&node.view.owners(), attempts > 0);
             let attempt = self.attempt(&node, groups, (timeout, deadline), &mut wrote).await;
             let pending = self.len();
             if pending == 0 {
@@ -67,12 +67,12 @@ impl Batch {
                 pause(&mut changes, deadline).await;
             }
         }
-        self.answer(&own, wrote)
+        self.into_outcome(&own, wrote)
     }
 
-    /// Groups the open parts by owner. Parts on the same slot go to one owner in their order. No part on a
-    /// slot follows one that must be sent alone.
-    fn groups(&mut self, owners: &Owners, again: bool) -> Vec<Group> {
+    /// Groups pending parts by owner. Parts for the same slot go to one owner in order, and none follows a
+    /// part that must be sent alone.
+    fn group_by_owner(&mut self, owners: &Owners, again: bool) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         let mut barred = SlotSet::new();
         let mut moved: BTreeMap<u16, SocketAddr> = BTreeMap::new();
@@ -115,7 +115,7 @@ impl Batch {
         groups
     }
 
-    /// Sends all groups at once, and handles their replies.
+    /// Sends all groups concurrently and handles their replies.
     async fn attempt(
         &mut self,
         node: &Arc<Node>,
@@ -126,21 +126,21 @@ impl Batch {
         let sent = groups.iter_mut().map(|group| {
             let link = pool::link(node, group.to, self.mode, self.origin);
             let bytes = std::mem::take(&mut group.bytes).into();
-            let request = Request { bytes, replies: group.replies, timeout, only_on: None };
+            let request = LinkRequest { bytes, replies: group.replies, timeout, only_on: None };
             async move { link.queue(request, deadline).await?.await }
         });
         let answers = join_all(sent).await;
         let mut attempt = Attempt { again: groups.is_empty(), ..Attempt::default() };
         for (group, answer) in groups.iter().zip(answers) {
-            self.take(group, answer, &mut attempt, wrote);
+            self.handle_replies(group, answer, &mut attempt, wrote);
         }
         attempt
     }
 
-    fn take(
+    fn handle_replies(
         &mut self,
         group: &Group,
-        answer: Answer<Replies>,
+        answer: RequestResult<Replies>,
         attempt: &mut Attempt,
         wrote: &mut Vec<(SocketAddr, Arc<str>)>,
     ) {
@@ -150,30 +150,29 @@ impl Batch {
                 let mut has_written = false;
                 for &(part, first) in &group.parts {
                     let count = self.parts[part].replies;
-                    // Errors inside the reply of an EXEC are results of the transaction, so they are no
-                    // redirects.
+                    // Errors nested in an EXEC reply are transaction results, not redirects.
                     match replies.redirect(first, count) {
                         None => {
                             has_written |= self.parts[part].writes;
                             attempt.answered = true;
-                            self.reply(part, replies.get(first + count - 1));
+                            self.set_reply(part, replies.get(first + count - 1));
                         }
-                        Some((index, kind)) => self.redirected(part, kind, replies.get(index), attempt),
+                        Some((index, kind)) => self.handle_redirect(part, kind, replies.get(index), attempt),
                     }
                 }
                 if has_written {
                     wrote.push((group.to, replies.token));
                 }
             }
-            Err(Failure::NotSent(why)) => self.not_sent(group, &why, attempt),
-            // Reads can be sent again.
-            Err(Failure::Unknown(why)) if !group.writes => self.not_sent(group, &why, attempt),
-            Err(Failure::Refused(why)) => self.error(group, &format!("ERR cluster-proxy: {why}"), attempt),
-            Err(Failure::Unknown(why)) => self.error(group, &unknown(&why), attempt),
+            Err(Failure::NotSent(why)) => self.handle_unsent(group, &why, attempt),
+            // Reads are safe to retry.
+            Err(Failure::Unknown(why)) if !group.writes => self.handle_unsent(group, &why, attempt),
+            Err(Failure::Refused(why)) => self.fail_group(group, &format!("ERR cluster-proxy: {why}"), attempt),
+            Err(Failure::Unknown(why)) => self.fail_group(group, &unknown_outcome_error(&why), attempt),
         }
     }
 
-    fn redirected(&mut self, part: usize, kind: RedirectKind, reply: &[u8], attempt: &mut Attempt) {
+    fn handle_redirect(&mut self, part: usize, kind: RedirectKind, reply: &[u8], attempt: &mut Attempt) {
         let part = &mut self.parts[part];
         part.why = error_text(reply);
         part.hop = match kind {
@@ -187,27 +186,27 @@ impl Batch {
         };
     }
 
-    fn not_sent(&mut self, group: &Group, why: &str, attempt: &mut Attempt) {
+    fn handle_unsent(&mut self, group: &Group, why: &str, attempt: &mut Attempt) {
         attempt.again = true;
         for (part, _) in &group.parts {
             self.parts[*part].why = format!("ERR cluster-proxy: the owner cannot be reached: {why}");
         }
     }
 
-    fn error(&mut self, group: &Group, error: &str, attempt: &mut Attempt) {
+    fn fail_group(&mut self, group: &Group, error: &str, attempt: &mut Attempt) {
         attempt.answered = true;
         let mut reply = Vec::new();
         write::error(&mut reply, error);
-        group.parts.iter().for_each(|(part, _)| self.reply(*part, &reply));
+        group.parts.iter().for_each(|(part, _)| self.set_reply(*part, &reply));
     }
 
-    /// Ends the batch at the timeout: each part without a reply gets its error.
+    /// On timeout, fails each unanswered part with its error.
     fn give_up(&mut self) {
         for index in 0..self.parts.len() {
             if self.parts[index].reply.is_none() {
                 let mut reply = Vec::new();
                 write::error(&mut reply, &self.parts[index].why);
-                self.reply(index, &reply);
+                self.set_reply(index, &reply);
             }
         }
     }
@@ -216,16 +215,16 @@ impl Batch {
 /// The address of a slot's owner.
 pub(super) fn owner(owners: &Owners, slot: Slot, own: SocketAddr) -> Option<SocketAddr> {
     match owners.of(slot) {
-        Owner::Me => Some(own),
-        Owner::At(address) => Some(address),
-        Owner::Unknown => None,
+        SlotOwner::Me => Some(own),
+        SlotOwner::At(address) => Some(address),
+        SlotOwner::Unknown => None,
     }
 }
 
 /// The error for a write that was sent but not answered.
-pub(super) fn unknown(why: &str) -> String {
+pub(super) fn unknown_outcome_error(why: &str) -> String {
     format!(
-        "ERR cluster-proxy: the outcome is not known, the command may have been executed, or may yet be: {why}"
+        "ERR cluster-proxy: the outcome is unknown; the command may have run or may still run: {why}"
     )
 }
 

@@ -1,65 +1,65 @@
-//! Splitting of MGET, MSET, DEL, UNLINK, EXISTS and TOUCH over several slots: one request for each slot.
-//! Their replies are joined.
+//! Splits multi-slot MGET, MSET, DEL, UNLINK, EXISTS and TOUCH into one request per slot and merges the
+//! replies.
 
 use std::ops::Range;
 
-use shared::resp::boundary::{Boundary, Found};
+use shared::resp::boundary::{BoundaryScanner, BoundaryStatus};
 use shared::resp::{Protocol, write};
 use shared::slot::Slot;
 
-use crate::command::{Args, CommandSpec, Request};
+use crate::command::{Args, CommandSpec, OwnedRequest};
 
-/// The way in which the replies of the parts are joined.
+/// The strategy for merging per-slot replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
-    /// Puts each value at the place of its key.
+pub enum MergeStrategy {
+    /// Puts each value at its key's position.
     Values,
-    /// Adds all numbers.
+    /// Sums the integers.
     Sum,
-    /// Answers OK if all parts did.
+    /// Replies OK if all parts did.
     Ok,
 }
 
-/// The way in which a command is split.
+/// Describes how to split a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Split {
-    /// The way in which the replies of its parts are joined.
-    pub kind: Kind,
-    /// Number of words for each key: the key, and its value if it has one.
+    /// The strategy for merging replies.
+    pub kind: MergeStrategy,
+    /// Arguments per key: the key itself, plus its value if any.
     words: usize,
 }
 
 /// The part of a command for one slot.
-pub struct Share {
+pub struct SlotRequest {
     /// The slot.
     pub slot: Slot,
     /// The request.
-    pub request: Request,
-    /// The places of its keys among all keys of the command.
+    pub request: OwnedRequest,
+    /// Positions of its keys among the original command's keys.
     pub places: Vec<usize>,
 }
 
 impl Split {
-    /// The way in which this command is split; `None` if it cannot be split.
-    pub fn of(spec: &CommandSpec) -> Option<Split> {
+    /// Returns how to split this command, or `None` if it cannot be split.
+    pub fn for_command(spec: &CommandSpec) -> Option<Split> {
         let (kind, words) = match spec.name {
-            "mget" => (Kind::Values, 1),
-            "mset" => (Kind::Ok, 2),
-            "del" | "unlink" | "exists" | "touch" => (Kind::Sum, 1),
+            "mget" => (MergeStrategy::Values, 1),
+            "mset" => (MergeStrategy::Ok, 2),
+            "del" | "unlink" | "exists" | "touch" => (MergeStrategy::Sum, 1),
             _ => return None,
         };
         Some(Split { kind, words })
     }
 
-    /// Splits the command into one part for each slot, in the order of the slots. The keys of a slot keep
-    /// their order. Returns `None` if a key has no value.
-    pub fn shares(self, args: &Args<'_>) -> Option<Vec<Share>> {
+    /// Splits the command into one part per slot, in slot order, preserving key order within each. Returns
+    /// `None` if a key has no value.
+    pub fn by_slot(self, args: &Args<'_>) -> Option<Vec<SlotRequest>> {
         if !(args.len() - 1).is_multiple_of(self.words) {
             return None;
         }
         let keys = (args.len() - 1) / self.words;
         let mut order: Vec<(Slot, usize)> =
-            (0..keys).map(|place| (Slot::of_key(args.at(1 + place * self.words)), place)).collect();
+            (0..keys).map(|place| (Slot::for_key(args.at(1 + place * self.words)), place)).collect();
         order.sort_by_key(|(slot, _)| slot.number());
         let shares = order.chunk_by(|one, other| one.0 == other.0).map(|same| {
             let places: Vec<usize> = same.iter().map(|(_, place)| *place).collect();
@@ -68,36 +68,35 @@ impl Split {
                 (first..first + self.words).map(|index| args.at(index))
             });
             let words: Vec<&[u8]> = std::iter::once(args.at(0)).chain(words).collect();
-            Share { slot: same[0].0, request: Request::of(words.into_iter()), places }
+            SlotRequest { slot: same[0].0, request: OwnedRequest::from_words(words.into_iter()), places }
         });
         Some(shares.collect())
     }
 }
 
-/// Joins the replies of all parts, which come with the places of their keys. If one of them is an error, that
-/// is the reply.
-pub(super) fn join(kind: Kind, parts: &[(&[u8], &[usize])], protocol: Protocol, out: &mut Vec<u8>) {
+/// Merges the parts' replies, given with their key positions. If any is an error, that becomes the reply.
+pub(super) fn join(kind: MergeStrategy, parts: &[(&[u8], &[usize])], protocol: Protocol, out: &mut Vec<u8>) {
     let is_error = |reply: &[u8]| matches!(reply.first(), Some(b'-' | b'!'));
     if let Some((error, _)) = parts.iter().find(|(reply, _)| is_error(reply)) {
         return out.extend_from_slice(error);
     }
     let joined = match kind {
-        Kind::Ok => {
+        MergeStrategy::Ok => {
             write::simple(out, "OK");
             Some(())
         }
-        Kind::Sum => parts
+        MergeStrategy::Sum => parts
             .iter()
             .map(|(reply, _)| number(reply))
             .sum::<Option<i64>>()
             .map(|sum| write::integer(out, sum)),
-        Kind::Values => values(parts, protocol).map(|values| {
+        MergeStrategy::Values => values(parts, protocol).map(|values| {
             write::array(out, values.len());
             values.iter().for_each(|value| out.extend_from_slice(value));
         }),
     };
     if joined.is_none() {
-        write::error(out, "ERR cluster-proxy: an owner's reply has not the shape that was expected");
+        write::error(out, "ERR cluster-proxy: unexpected reply format from the slot owner");
     }
 }
 
@@ -106,7 +105,7 @@ fn number(reply: &[u8]) -> Option<i64> {
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-/// The values in the order of their keys.
+/// The values in key order.
 fn values<'r>(parts: &[(&'r [u8], &[usize])], protocol: Protocol) -> Option<Vec<&'r [u8]>> {
     let keys = parts.iter().map(|(_, places)| places.len()).sum();
     let mut values: Vec<&[u8]> = vec![&[]; keys];
@@ -123,9 +122,9 @@ fn values<'r>(parts: &[(&'r [u8], &[usize])], protocol: Protocol) -> Option<Vec<
 fn elements(reply: &[u8], protocol: Protocol) -> Option<impl Iterator<Item = &[u8]>> {
     let head = reply.strip_prefix(b"*")?.windows(2).position(|end| end == b"\r\n")? + 3;
     let mut rest: Range<usize> = head..reply.len();
-    let mut boundary = Boundary::new();
+    let mut boundary = BoundaryScanner::new();
     Some(std::iter::from_fn(move || match boundary.find(&reply[rest.clone()], protocol) {
-        Ok(Found::End(length)) => {
+        Ok(BoundaryStatus::End(length)) => {
             let element = &reply[rest.start..rest.start + length];
             rest.start += length;
             Some(element)
@@ -139,16 +138,16 @@ mod tests {
     use super::*;
     use crate::command::table;
 
-    fn shares(line: &str) -> Option<Vec<(Vec<String>, Vec<usize>)>> {
-        let request = Request::of(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
+    fn split_line(line: &str) -> Option<Vec<(Vec<String>, Vec<usize>)>> {
+        let request = OwnedRequest::from_words(line.split(' ').map(str::as_bytes).collect::<Vec<_>>().into_iter());
         let args = request.args();
-        let split = Split::of(&table::find(args.at(0))?.spec)?;
+        let split = Split::for_command(&table::find(args.at(0))?.spec)?;
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
-        let words = |share: &Share| share.request.args().from(0).map(text).collect();
-        Some(split.shares(&args)?.into_iter().map(|share| (words(&share), share.places)).collect())
+        let words = |share: &SlotRequest| share.request.args().from(0).map(text).collect();
+        Some(split.by_slot(&args)?.into_iter().map(|share| (words(&share), share.places)).collect())
     }
 
-    fn joined(kind: Kind, parts: &[(&str, &[usize])]) -> String {
+    fn joined(kind: MergeStrategy, parts: &[(&str, &[usize])]) -> String {
         let parts: Vec<_> = parts.iter().map(|(reply, places)| (reply.as_bytes(), *places)).collect();
         let mut out = Vec::new();
         join(kind, &parts, Protocol::Resp2, &mut out);
@@ -156,25 +155,25 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_a_slot_go_together_and_keep_their_order() {
+    fn groups_keys_by_slot_in_order() {
         let words = |line: &str| line.split(' ').map(str::to_owned).collect::<Vec<_>>();
-        // The slot of `bar` is 5061, and that of `foo` is 12182.
+        // `bar` hashes to slot 5061 and `foo` to 12182.
         let expected = vec![(words("MGET bar x{bar}"), vec![1, 3]), (words("MGET foo foo"), vec![0, 2])];
-        assert_eq!(shares("MGET foo bar foo x{bar}"), Some(expected));
+        assert_eq!(split_line("MGET foo bar foo x{bar}"), Some(expected));
         let expected = vec![(words("MSET bar 2 bar 4"), vec![1, 3]), (words("MSET foo 1 foo 3"), vec![0, 2])];
-        assert_eq!(shares("MSET foo 1 bar 2 foo 3 bar 4"), Some(expected));
-        assert_eq!(shares("MSET foo 1 bar"), None);
-        assert_eq!(shares("SINTER foo bar"), None);
+        assert_eq!(split_line("MSET foo 1 bar 2 foo 3 bar 4"), Some(expected));
+        assert_eq!(split_line("MSET foo 1 bar"), None);
+        assert_eq!(split_line("SINTER foo bar"), None);
     }
 
     #[test]
-    fn replies_become_one() {
+    fn merges_replies() {
         let values = [("*2\r\n$1\r\nb\r\n$-1\r\n", &[1, 2][..]), ("*1\r\n$4\r\n\r\n$1\r\n", &[0])];
-        assert_eq!(joined(Kind::Values, &values), "*3\r\n$4\r\n\r\n$1\r\n$1\r\nb\r\n$-1\r\n");
-        assert_eq!(joined(Kind::Sum, &[(":2\r\n", &[0, 1]), (":0\r\n", &[2])]), ":2\r\n");
-        assert_eq!(joined(Kind::Ok, &[("+OK\r\n", &[0]), ("+OK\r\n", &[1])]), "+OK\r\n");
-        assert_eq!(joined(Kind::Ok, &[("+OK\r\n", &[0]), ("-OOM no\r\n", &[1])]), "-OOM no\r\n");
-        assert!(joined(Kind::Values, &[("*1\r\n:1\r\n", &[0, 1])]).starts_with("-ERR"));
-        assert!(joined(Kind::Sum, &[("+OK\r\n", &[0])]).starts_with("-ERR"));
+        assert_eq!(joined(MergeStrategy::Values, &values), "*3\r\n$4\r\n\r\n$1\r\n$1\r\nb\r\n$-1\r\n");
+        assert_eq!(joined(MergeStrategy::Sum, &[(":2\r\n", &[0, 1]), (":0\r\n", &[2])]), ":2\r\n");
+        assert_eq!(joined(MergeStrategy::Ok, &[("+OK\r\n", &[0]), ("+OK\r\n", &[1])]), "+OK\r\n");
+        assert_eq!(joined(MergeStrategy::Ok, &[("+OK\r\n", &[0]), ("-OOM no\r\n", &[1])]), "-OOM no\r\n");
+        assert!(joined(MergeStrategy::Values, &[("*1\r\n:1\r\n", &[0, 1])]).starts_with("-ERR"));
+        assert!(joined(MergeStrategy::Sum, &[("+OK\r\n", &[0])]).starts_with("-ERR"));
     }
 }

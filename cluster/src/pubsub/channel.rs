@@ -5,12 +5,11 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::message::Encoded;
+use super::message::EncodedMessage;
 use super::subscriber::Subscriber;
 use crate::config::validated::OutputLimit;
 
-/// The subscribers of one channel or pattern, in the order of their ids. The lock gives its messages one
-/// order.
+/// The subscribers of one channel or pattern, sorted by ID. The lock gives messages a total order.
 #[derive(Default)]
 pub struct Channel {
     subscribers: Mutex<BTreeMap<u64, Arc<Subscriber>>>,
@@ -21,7 +20,7 @@ impl Channel {
         self.subscribers.lock().insert(subscriber.id(), Arc::clone(subscriber));
     }
 
-    /// Removes a subscriber. Returns true if none is left.
+    /// Removes a subscriber. Returns true if none remain.
     pub(super) fn remove(&self, subscriber: &Subscriber) -> bool {
         let mut subscribers = self.subscribers.lock();
         subscribers.remove(&subscriber.id());
@@ -38,14 +37,14 @@ impl Channel {
         self.len() == 0
     }
 
-    /// Sends a message to every subscriber, and returns their number.
-    pub(super) fn fan_out(&self, message: &Encoded<'_>, limit: &OutputLimit) -> usize {
+    /// Sends a message to all subscribers and returns their count.
+    pub(super) fn fan_out(&self, message: &EncodedMessage<'_>, limit: &OutputLimit) -> usize {
         let subscribers = self.subscribers.lock();
         for subscriber in subscribers.values() {
             #[cfg(feature = "sim")]
-            if rustidocs_runtime::sim::is_planted("message-not-delivered")
+            if rustidocs_runtime::sim::is_bug_injected("message-not-delivered")
                 && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
-                && rustidocs_runtime::sim::strikes("message-not-delivered")
+                && rustidocs_runtime::sim::trigger_bug("message-not-delivered")
             {
                 continue;
             }

@@ -1,13 +1,12 @@
-//! Subscriptions of this node as other nodes know them, so that they send only messages with a subscriber
-//! here.
+//! The subscriptions this node advertises, so peers only send messages that have a subscriber here.
 //!
-//! Other nodes learn the slots of channels, not their names. So a node keeps at most 2 KiB for each other
-//! node, however many channels there are. In return it gets the messages of all channels of these slots. A
-//! node with a subscriber to a pattern gets all messages. Sharded channels are not part of this, because
-//! their messages stay on the node that owns the slot.
+//! Peers learn channel slots, not names, so a node stores at most 2 KiB per peer regardless of channel count.
+//! The tradeoff is that it receives messages for every channel in those slots. A node with a pattern
+//! subscriber receives everything. Sharded channels are excluded, since their messages stay on the slot's
+//! owner.
 //!
-//! Every change gets a number, its *version*. A peer that has received a version sends everything that was
-//! wanted then.
+//! Each change is assigned a *version*. A peer that has received a version forwards everything wanted as of
+//! that version.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -17,10 +16,10 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::sync::watch;
 
-/// A slot or all patterns, as the unit of interest.
+/// The unit of interest: one slot, or all patterns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Topic {
-    /// Channels whose names have this slot.
+pub enum InterestTopic {
+    /// Channels that hash to this slot.
     Slot(Slot),
     /// All channels, because a pattern may match any of them.
     Patterns,
@@ -29,59 +28,58 @@ pub enum Topic {
 /// A set of topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Topics {
-    /// Slots of channels.
+    /// Channel slots.
     pub slots: SlotSet,
-    /// True if there is a subscriber to a pattern.
+    /// True if there is a pattern subscriber.
     pub patterns: bool,
 }
 
 impl Topics {
-    fn contains(&self, topic: Topic) -> bool {
+    fn contains(&self, topic: InterestTopic) -> bool {
         match topic {
-            Topic::Slot(slot) => self.slots.contains(slot),
-            Topic::Patterns => self.patterns,
+            InterestTopic::Slot(slot) => self.slots.contains(slot),
+            InterestTopic::Patterns => self.patterns,
         }
     }
 
-    fn set(&mut self, topic: Topic, wanted: bool) {
+    fn set(&mut self, topic: InterestTopic, wanted: bool) {
         match topic {
-            Topic::Slot(slot) if wanted => drop(self.slots.insert(slot)),
-            Topic::Slot(slot) => drop(self.slots.remove(slot)),
-            Topic::Patterns => self.patterns = wanted,
+            InterestTopic::Slot(slot) if wanted => drop(self.slots.insert(slot)),
+            InterestTopic::Slot(slot) => drop(self.slots.remove(slot)),
+            InterestTopic::Patterns => self.patterns = wanted,
         }
     }
 }
 
-/// Update of the interest for a peer.
+/// An interest update for a peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum InterestUpdate {
-    /// Everything that is wanted. The rest is not.
+    /// The complete set of wanted topics.
     Full(Topics),
-    /// The topics that changed, each with true if it is wanted now; at most [`INTEREST_CHANGES_MAX`].
-    Changes(Vec<(Topic, bool)>),
+    /// Changed topics and whether each is now wanted; at most [`INTEREST_CHANGES_MAX`].
+    Changes(Vec<(InterestTopic, bool)>),
 }
 
-/// The topics that this node wants.
+/// The topics this node is interested in.
 pub struct Interest {
-    wanted: Mutex<Wanted>,
+    wanted: Mutex<InterestState>,
     /// The current version. It wakes the task that updates the peers.
     version: watch::Sender<u64>,
 }
 
 #[derive(Default)]
-struct Wanted {
-    /// Number of channels or patterns with subscribers for each topic, never 0.
-    counts: BTreeMap<Topic, usize>,
-    /// The topics that peers know.
+struct InterestState {
+    /// Number of subscribed channels or patterns per topic; never 0.
+    counts: BTreeMap<InterestTopic, usize>,
+    /// The topics advertised to peers.
     known_to_peers: Topics,
-    /// Topics that peers know and that have no subscribers any more. They stay for a while, because
-    /// subscribers may come back.
-    idle: BTreeSet<Topic>,
+    /// Advertised topics with no remaining subscribers. Kept for a while in case subscribers return.
+    idle: BTreeSet<InterestTopic>,
     version: u64,
     /// Version at which a topic was last added.
     last_added: u64,
-    /// The latest changes. The last one made `version`.
-    recent: VecDeque<Topic>,
+    /// Recent changes. The last one produced `version`.
+    recent: VecDeque<InterestTopic>,
 }
 
 impl Default for Interest {
@@ -91,8 +89,8 @@ impl Default for Interest {
 }
 
 impl Interest {
-    /// Counts a channel or pattern that got its first subscriber.
-    pub(super) fn add(&self, topic: Topic) {
+    /// Records that a channel or pattern gained its first subscriber.
+    pub(super) fn add(&self, topic: InterestTopic) {
         let mut wanted = self.wanted.lock();
         *wanted.counts.entry(topic).or_default() += 1;
         wanted.idle.remove(&topic);
@@ -103,8 +101,8 @@ impl Interest {
         }
     }
 
-    /// Counts a channel or pattern that lost its last subscriber.
-    pub(super) fn remove(&self, topic: Topic) {
+    /// Records that a channel or pattern lost its last subscriber.
+    pub(super) fn remove(&self, topic: InterestTopic) {
         let wanted = &mut *self.wanted.lock();
         let Some(count) = wanted.counts.get_mut(&topic) else { return };
         *count -= 1;
@@ -114,8 +112,8 @@ impl Interest {
         }
     }
 
-    /// Removes the topics that have no subscribers any more. Called periodically. Until then peers go on
-    /// sending, so a subscriber that soon comes back need not wait for them.
+    /// Removes topics with no subscribers. Called periodically; peers keep sending until then, so a quick
+    /// resubscribe need not wait for them.
     pub fn sweep(&self) {
         let wanted = &mut *self.wanted.lock();
         if wanted.idle.is_empty() {
@@ -127,18 +125,18 @@ impl Interest {
         self.version.send_replace(wanted.version);
     }
 
-    /// Returns the version that a peer must know to send everything that is wanted now.
+    /// Returns the version a peer needs in order to forward everything currently wanted.
     pub fn last_added(&self) -> u64 {
         self.wanted.lock().last_added
     }
 
-    /// Returns the current version and each new one.
+    /// Subscribes to the version, starting with the current one.
     pub fn versions(&self) -> watch::Receiver<u64> {
         self.version.subscribe()
     }
 
-    /// Returns the update for a peer that knows the version `known`, or nothing yet, with the version that it
-    /// knows afterwards. Returns `None` if there is nothing new.
+    /// Returns the update and resulting version for a peer at version `known` (if any), or `None` if it is up
+    /// to date.
     pub fn since(&self, known: Option<u64>) -> Option<(u64, InterestUpdate)> {
         let wanted = self.wanted.lock();
         let behind = known.map(|known| usize::try_from(wanted.version - known).unwrap_or(usize::MAX));
@@ -151,8 +149,8 @@ impl Interest {
     }
 }
 
-impl Wanted {
-    fn change(&mut self, topic: Topic, wanted: bool) {
+impl InterestState {
+    fn change(&mut self, topic: InterestTopic, wanted: bool) {
         self.known_to_peers.set(topic, wanted);
         self.version += 1;
         if self.recent.len() == INTEREST_CHANGES_MAX {
@@ -162,7 +160,7 @@ impl Wanted {
     }
 
     /// Returns the latest `count` changes.
-    fn changes(&self, count: usize) -> Vec<(Topic, bool)> {
+    fn changes(&self, count: usize) -> Vec<(InterestTopic, bool)> {
         let first = self.recent.len() - count;
         self.recent.range(first..).map(|&topic| (topic, self.known_to_peers.contains(topic))).collect()
     }
@@ -172,12 +170,12 @@ impl Wanted {
 mod tests {
     use super::*;
 
-    fn slot(number: u16) -> Topic {
-        Topic::Slot(Slot::new(number).unwrap())
+    fn slot(number: u16) -> InterestTopic {
+        InterestTopic::Slot(Slot::new(number).unwrap())
     }
 
-    /// Updates a peer. Its state is the version and the topics that it knows.
-    fn tell(peer: &mut (Option<u64>, Topics), interest: &Interest) {
+    /// Updates a peer, modeled as its known version and topics.
+    fn sync_peer(peer: &mut (Option<u64>, Topics), interest: &Interest) {
         let Some((version, update)) = interest.since(peer.0) else { return };
         match update {
             InterestUpdate::Full(topics) => peer.1 = topics,
@@ -189,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slot_is_wanted_from_its_first_channel_until_a_while_after_its_last() {
+    fn slot_interest_starts_with_first_channel_and_outlasts_last() {
         let interest = Interest::default();
         interest.add(slot(7));
         interest.add(slot(7));
@@ -209,11 +207,11 @@ mod tests {
     }
 
     #[test]
-    fn a_subscriber_that_soon_comes_back_changes_nothing() {
+    fn quick_resubscribe_changes_nothing() {
         let interest = Interest::default();
-        interest.add(Topic::Patterns);
-        interest.remove(Topic::Patterns);
-        interest.add(Topic::Patterns);
+        interest.add(InterestTopic::Patterns);
+        interest.remove(InterestTopic::Patterns);
+        interest.add(InterestTopic::Patterns);
         interest.sweep();
         assert_eq!(interest.since(Some(1)), None);
         assert!(matches!(
@@ -223,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_missed_more_changes_than_are_kept_gets_a_full_update() {
+    fn peer_too_far_behind_gets_full_update() {
         let interest = Interest::default();
         let count = INTEREST_CHANGES_MAX as u64 + 10;
         (0..count).for_each(|number| interest.add(slot(number as u16)));
@@ -237,24 +235,24 @@ mod tests {
     }
 
     #[test]
-    fn changes_and_full_updates_lead_to_the_same_topics() {
+    fn incremental_and_full_updates_converge() {
         let mut rng = rustidocs_runtime::rng::Rng::from_seed(3);
         let interest = Interest::default();
         let mut often = (None, Topics::default());
         let mut seldom = (None, Topics::default());
         for step in 0..20_000 {
-            let topic = if rng.below(10) == 0 { Topic::Patterns } else { slot(rng.below(300) as u16) };
+            let topic = if rng.below(10) == 0 { InterestTopic::Patterns } else { slot(rng.below(300) as u16) };
             match rng.below(20) {
                 0 => interest.sweep(),
                 1..10 => interest.add(topic),
                 _ => interest.remove(topic),
             }
-            tell(&mut often, &interest);
-            // These updates are further apart than the changes that are kept.
+            sync_peer(&mut often, &interest);
+            // These updates are further apart than the retained history covers.
             if step % (5 * INTEREST_CHANGES_MAX) == 0 {
-                tell(&mut seldom, &interest);
+                sync_peer(&mut seldom, &interest);
                 let mut new = (None, Topics::default());
-                tell(&mut new, &interest);
+                sync_peer(&mut new, &interest);
                 assert_eq!(often, new, "step {step}");
                 assert_eq!(seldom, new, "step {step}");
             }

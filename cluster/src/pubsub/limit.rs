@@ -1,9 +1,9 @@
-//! Limits for the unsent bytes of a subscriber (`client-output-buffer-limit pubsub`).
+//! Subscriber output buffer limits (`client-output-buffer-limit pubsub`).
 
 use crate::config::validated::OutputLimit;
 
-/// Returns true if a connection with this many unsent bytes must end. The caller keeps `over_since_ms`: the
-/// time at which the connection passed the soft limit, or 0 if it is below.
+/// Returns true if a connection with this many unsent bytes must be closed. The caller stores
+/// `over_since_ms`: when the soft limit was exceeded, or 0 while under it.
 pub(super) fn exceeded(
     limit: &OutputLimit,
     bytes: u64,
@@ -25,7 +25,7 @@ pub(super) fn exceeded(
 }
 
 /// Returns the number of bytes below which no limit can be exceeded.
-pub(super) fn unbounded_below(limit: &OutputLimit) -> u64 {
+pub(super) fn lowest_limit(limit: &OutputLimit) -> u64 {
     let bound = |bytes| if bytes == 0 { u64::MAX } else { bytes };
     bound(limit.soft_bytes).min(bound(limit.hard_bytes))
 }
@@ -35,10 +35,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_hard_bound_ends_at_once_and_the_soft_one_after_its_time() {
+    fn hard_limit_is_immediate_and_soft_limit_has_grace_period() {
         let limit = OutputLimit { hard_bytes: 100, soft_bytes: 10, soft_s: 1 };
         let mut since = 0;
-        assert_eq!(unbounded_below(&limit), 10);
+        assert_eq!(lowest_limit(&limit), 10);
         assert!(exceeded(&limit, 101, &mut since, || 5));
         assert!(!exceeded(&limit, 11, &mut since, || 5_000));
         assert!(!exceeded(&limit, 11, &mut since, || 6_000));
@@ -46,6 +46,6 @@ mod tests {
         assert!(!exceeded(&limit, 10, &mut since, || 6_002) && since == 0, "caught up");
         let none = OutputLimit { hard_bytes: 0, soft_bytes: 0, soft_s: 0 };
         assert!(!exceeded(&none, u64::MAX, &mut since, || 1));
-        assert_eq!(unbounded_below(&none), u64::MAX);
+        assert_eq!(lowest_limit(&none), u64::MAX);
     }
 }

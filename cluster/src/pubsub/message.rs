@@ -1,27 +1,27 @@
-//! Messages to subscribers, as bytes.
+//! Pub/sub message encoding.
 
 use std::cell::OnceCell;
 
 use bytes::Bytes;
 use shared::resp::{Protocol, write};
 
-/// Most bytes of a message beside its texts.
+/// Maximum framing overhead per message, in bytes.
 const FRAME_BYTES: usize = 64;
 
-/// One message. It is encoded when the first subscriber with a protocol version needs it, and then shared.
-pub struct Encoded<'m> {
+/// A message that is lazily encoded once per protocol version, then shared.
+pub struct EncodedMessage<'m> {
     words: &'m [&'m [u8]],
     resp2: OnceCell<Bytes>,
     resp3: OnceCell<Bytes>,
 }
 
-impl<'m> Encoded<'m> {
-    /// Creates a message of these words. The first one is its kind: `message`, `pmessage`, `smessage`.
-    pub fn new(words: &'m [&'m [u8]]) -> Encoded<'m> {
-        Encoded { words, resp2: OnceCell::new(), resp3: OnceCell::new() }
+impl<'m> EncodedMessage<'m> {
+    /// Creates a message from `words`. The first is its kind: `message`, `pmessage` or `smessage`.
+    pub fn new(words: &'m [&'m [u8]]) -> EncodedMessage<'m> {
+        EncodedMessage { words, resp2: OnceCell::new(), resp3: OnceCell::new() }
     }
 
-    /// Returns the bytes for subscribers with this protocol version.
+    /// Returns the encoding for a protocol version.
     pub fn bytes(&self, protocol: Protocol) -> Bytes {
         let cell = match protocol {
             Protocol::Resp2 => &self.resp2,
@@ -38,10 +38,10 @@ impl<'m> Encoded<'m> {
     }
 }
 
-/// Writes the confirmation that a subscription began or ended. `name` is the channel or pattern, or `None` if
-/// there was none to end. `count` is the number of subscriptions that the connection has now, where sharded
-/// channels are counted apart.
-pub fn confirmation(out: &mut Vec<u8>, protocol: Protocol, kind: &str, name: Option<&[u8]>, count: usize) {
+/// Writes a subscribe or unsubscribe confirmation. `name` is the channel or pattern, or `None` if there was
+/// nothing to unsubscribe from. `count` is the connection's current subscription count; sharded channels are
+/// counted separately.
+pub fn write_confirmation(out: &mut Vec<u8>, protocol: Protocol, kind: &str, name: Option<&[u8]>, count: usize) {
     write::push(out, protocol, 3);
     write::bulk(out, kind.as_bytes());
     match name {
@@ -56,9 +56,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_an_array_in_resp2_and_a_push_in_resp3_and_encoded_once() {
+    fn encodes_once_as_resp2_array_or_resp3_push() {
         let words: &[&[u8]] = &[b"message", b"c", b"hi"];
-        let message = Encoded::new(words);
+        let message = EncodedMessage::new(words);
         let resp2 = message.bytes(Protocol::Resp2);
         assert_eq!(&resp2[..], b"*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$2\r\nhi\r\n");
         assert_eq!(message.bytes(Protocol::Resp3)[0], b'>');
@@ -66,9 +66,9 @@ mod tests {
     }
 
     #[test]
-    fn ending_nothing_names_nothing() {
+    fn empty_unsubscribe_has_null_name() {
         let mut out = Vec::new();
-        confirmation(&mut out, Protocol::Resp2, "punsubscribe", None, 0);
+        write_confirmation(&mut out, Protocol::Resp2, "punsubscribe", None, 0);
         assert_eq!(out, b"*3\r\n$12\r\npunsubscribe\r\n$-1\r\n:0\r\n");
     }
 }

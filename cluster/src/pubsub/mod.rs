@@ -1,15 +1,15 @@
 //! Pub/sub: channels, patterns, sharded channels.
 //!
-//! A message is encoded once for each protocol version and shared by all its subscribers. The lock of a
-//! channel is held while a message is sent, so all subscribers on a node get the messages in one order.
+//! Each message is encoded once per protocol version and shared among subscribers. The channel lock is held
+//! during delivery, so all subscribers on a node see the same order.
 //!
 //! # Layout
 //!
-//! - [`registry`]: all subscriptions of a node, and the delivery of messages.
-//! - [`subscriber`]: one connection with subscriptions; [`channel`]: the subscribers of one name.
-//! - [`message`]: messages to subscribers, as bytes.
-//! - [`interest`]: subscriptions of this node as other nodes know them.
-//! - [`outbox`]: messages pushed to a client; `limit`: limits for the unsent bytes of a subscriber.
+//! - [`registry`]: the node's subscriptions and message delivery.
+//! - [`subscriber`]: a subscribed connection; [`channel`]: the subscribers to one name.
+//! - [`message`]: message encoding.
+//! - [`interest`]: the subscriptions advertised to other nodes.
+//! - [`outbox`]: messages pushed to a client; `limit`: subscriber output buffer limits.
 
 pub mod channel;
 pub mod interest;
@@ -20,7 +20,7 @@ pub mod registry;
 pub mod subscriber;
 
 pub use registry::PubSub;
-pub use subscriber::{Scope, Subscriber, Subscription};
+pub use subscriber::{SubscriptionKind, Subscriber, Subscription};
 
 #[cfg(test)]
 mod tests;

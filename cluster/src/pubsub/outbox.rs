@@ -1,4 +1,4 @@
-//! The outbox of a connection: messages that other connections push to it (pub/sub).
+//! A connection's outbox: pub/sub messages pushed to it by other connections.
 
 use std::collections::VecDeque;
 use std::task::{Context, Waker};
@@ -6,10 +6,9 @@ use std::task::{Context, Waker};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-/// Pushed messages that are not sent yet. The sender must limit them, with the size that [`Outbox::push`]
-/// returns.
+/// Unsent push messages. Senders must enforce limits using the size returned by [`Outbox::push`].
 pub struct Outbox {
-    /// The id of the client. It is unique and ascending.
+    /// The client ID, unique and increasing.
     pub client: u64,
     inner: Mutex<Inner>,
 }
@@ -24,7 +23,7 @@ struct Inner {
 }
 
 impl Outbox {
-    /// The empty outbox of a client.
+    /// Creates an empty outbox for a client.
     pub fn new(client: u64) -> Outbox {
         Outbox { client, inner: Mutex::default() }
     }
@@ -46,8 +45,7 @@ impl Outbox {
         bytes
     }
 
-    /// Makes the connection close, and drops the queued messages. The client was killed, or did not read its
-    /// messages.
+    /// Drops queued messages and closes the connection. Used when the client is killed or stops reading.
     pub fn close(&self) {
         let mut inner = self.inner.lock();
         inner.closed = true;
@@ -60,7 +58,7 @@ impl Outbox {
         }
     }
 
-    /// Closes it because the client did not read its messages.
+    /// Closes the outbox because the client is not reading its messages.
     pub fn close_for_limit(&self) {
         self.inner.lock().over_limit = true;
         self.close();
@@ -88,9 +86,9 @@ impl Outbox {
         inner.messages.drain(..).collect()
     }
 
-    /// Moves messages to `out` until that holds `room` bytes. The next push wakes `cx`. Further pushes do not
-    /// wake it again before the next call.
-    pub(crate) fn poll_take(&self, cx: &Context<'_>, out: &mut Vec<u8>, room: usize) -> Taken {
+    /// Moves messages into `out` until it holds `room` bytes. The next push wakes `cx`; later pushes do not
+    /// until this is called again.
+    pub(crate) fn poll_take(&self, cx: &Context<'_>, out: &mut Vec<u8>, room: usize) -> OutboxPoll {
         let mut inner = self.inner.lock();
         let before = out.len();
         while out.len() < room
@@ -103,16 +101,16 @@ impl Outbox {
             inner.waker = Some(cx.waker().clone());
         }
         match () {
-            () if inner.closed => Taken::Closed,
-            () if out.len() > before => Taken::Some,
-            () => Taken::Nothing,
+            () if inner.closed => OutboxPoll::Closed,
+            () if out.len() > before => OutboxPoll::Some,
+            () => OutboxPoll::Nothing,
         }
     }
 }
 
 /// The result of [`Outbox::poll_take`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Taken {
+pub(crate) enum OutboxPoll {
     /// The connection must close.
     Closed,
     /// Messages were moved. There may be more.

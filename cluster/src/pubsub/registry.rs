@@ -1,4 +1,4 @@
-//! The subscriptions of a node, and the delivery of messages.
+//! The node's subscriptions and message delivery.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,31 +11,31 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::channel::Channel;
-use super::interest::{Interest, Topic};
-use super::message::{Encoded, confirmation};
-use super::subscriber::{Scope, Subscriber};
+use super::interest::{Interest, InterestTopic};
+use super::message::{EncodedMessage, write_confirmation};
+use super::subscriber::{SubscriptionKind, Subscriber};
 use crate::config::validated::OutputLimit;
 use crate::glob;
 
 type Channels = DashMap<Bytes, Arc<Channel>, foldhash::fast::RandomState>;
 
-/// The subscriptions of a node.
+/// The node's subscription registry.
 ///
-/// Locks are taken in this order: a subscriber's names, the registry, a channel or the interest, an outbox.
+/// Lock order: a subscriber's names, the registry, a channel or the interest, an outbox.
 pub struct PubSub {
     channels: Channels,
     shard_channels: Channels,
-    /// Sorted by pattern: a subscriber to several patterns gets the messages in this order.
+    /// Sorted by pattern, which is the delivery order for a subscriber to several patterns.
     patterns: RwLock<BTreeMap<Bytes, Arc<Channel>>>,
-    /// Length of `patterns`. Most nodes have none, and then no lock is taken.
+    /// Length of `patterns`. Avoids locking in the common case where there are none.
     pattern_count: AtomicUsize,
-    /// The subscriptions as other nodes know them.
+    /// The subscriptions advertised to other nodes.
     pub interest: Interest,
     limit: RwLock<OutputLimit>,
 }
 
 impl PubSub {
-    /// Creates a registry without subscriptions. `limit` is for the unsent bytes of each subscriber.
+    /// Creates an empty registry. `limit` caps each subscriber's output buffer.
     pub fn new(limit: OutputLimit) -> PubSub {
         PubSub {
             channels: Channels::default(),
@@ -47,17 +47,17 @@ impl PubSub {
         }
     }
 
-    /// Changes the limit for the unsent bytes of each subscriber.
+    /// Sets the per-subscriber output buffer limit.
     pub fn set_limit(&self, limit: OutputLimit) {
         *self.limit.write() = limit;
     }
 
-    /// Sends a message to the subscribers on this node: first to those of the channel, then to those of
-    /// matching patterns. Returns their number.
+    /// Delivers a message to local channel subscribers, then to matching pattern subscribers. Returns the
+    /// recipient count.
     pub fn deliver(&self, channel: &[u8], payload: &[u8]) -> usize {
         let limit = *self.limit.read();
         let direct = find(&self.channels, channel)
-            .map_or(0, |found| found.fan_out(&Encoded::new(&[b"message", channel, payload]), &limit));
+            .map_or(0, |found| found.fan_out(&EncodedMessage::new(&[b"message", channel, payload]), &limit));
         direct + self.deliver_to_patterns(channel, payload, &limit)
     }
 
@@ -75,52 +75,51 @@ impl PubSub {
         matching
             .iter()
             .map(|(pattern, found)| {
-                found.fan_out(&Encoded::new(&[b"pmessage", pattern, channel, payload]), limit)
+                found.fan_out(&EncodedMessage::new(&[b"pmessage", pattern, channel, payload]), limit)
             })
             .sum()
     }
 
-    /// Sends a message to the subscribers of a sharded channel, and returns their number. The caller holds
-    /// the lock that orders the messages of its slot.
+    /// Delivers a message to a sharded channel and returns the recipient count. The caller holds the lock
+    /// that orders the slot's messages.
     pub fn deliver_sharded(&self, channel: &[u8], payload: &[u8]) -> usize {
         let limit = *self.limit.read();
         find(&self.shard_channels, channel)
-            .map_or(0, |found| found.fan_out(&Encoded::new(&[b"smessage", channel, payload]), &limit))
+            .map_or(0, |found| found.fan_out(&EncodedMessage::new(&[b"smessage", channel, payload]), &limit))
     }
 
-    /// Ends the subscriptions to sharded channels of slots that another node serves now, and tells the
-    /// subscribers.
-    pub fn slots_lost(&self, slots: &SlotSet) {
+    /// Cancels sharded subscriptions for slots that moved to another node, and notifies the subscribers.
+    pub fn on_slots_lost(&self, slots: &SlotSet) {
         let mut names: Vec<Bytes> = self.shard_channels.iter().map(|entry| entry.key().clone()).collect();
-        names.retain(|name| slots.contains(Slot::of_key(name)));
+        names.retain(|name| slots.contains(Slot::for_key(name)));
         names.sort();
         let limit = *self.limit.read();
         for name in names {
             let subscribers = find(&self.shard_channels, &name).map(|found| found.all()).unwrap_or_default();
             for subscriber in subscribers {
-                self.end_sharded(&subscriber, &name, &limit);
+                self.cancel_sharded(&subscriber, &name, &limit);
             }
         }
     }
 
-    fn end_sharded(&self, subscriber: &Arc<Subscriber>, name: &Bytes, limit: &OutputLimit) {
-        let count = self.unsubscribe(subscriber, Scope::Shard, name);
+    fn cancel_sharded(&self, subscriber: &Arc<Subscriber>, name: &Bytes, limit: &OutputLimit) {
+        let count = self.unsubscribe(subscriber, SubscriptionKind::Shard, name);
         let mut message = Vec::new();
-        confirmation(&mut message, subscriber.protocol(), "sunsubscribe", Some(name), count);
+        write_confirmation(&mut message, subscriber.protocol(), "sunsubscribe", Some(name), count);
         subscriber.push(message.into(), limit);
     }
 
-    pub(super) fn subscribe(&self, subscriber: &Arc<Subscriber>, scope: Scope, name: &[u8]) -> usize {
+    pub(super) fn subscribe(&self, subscriber: &Arc<Subscriber>, scope: SubscriptionKind, name: &[u8]) -> usize {
         let mut names = subscriber.names.lock();
         let name = Bytes::copy_from_slice(name);
-        if names.of(scope).insert(name.clone()) {
+        if names.for_scope(scope).insert(name.clone()) {
             match scope {
-                Scope::Channel => self.add(name, subscriber),
-                Scope::Shard => self.shard_channels.entry(name).or_default().add(subscriber),
-                Scope::Pattern => {
+                SubscriptionKind::Channel => self.add(name, subscriber),
+                SubscriptionKind::Shard => self.shard_channels.entry(name).or_default().add(subscriber),
+                SubscriptionKind::Pattern => {
                     let mut patterns = self.patterns.write();
                     if !patterns.contains_key(&name) {
-                        self.interest.add(Topic::Patterns);
+                        self.interest.add(InterestTopic::Patterns);
                     }
                     patterns.entry(name).or_default().add(subscriber);
                     self.pattern_count.store(patterns.len(), Ordering::Relaxed);
@@ -132,31 +131,30 @@ impl PubSub {
     }
 
     fn add(&self, name: Bytes, subscriber: &Arc<Subscriber>) {
-        let slot = Slot::of_key(&name);
+        let slot = Slot::for_key(&name);
         let entry = self.channels.entry(name);
-        // This runs under the lock of the name's entry in the map. So the end of a channel is never counted
-        // before its beginning.
+        // The map entry is locked here, so a channel's removal is never counted before its creation.
         if matches!(entry, Entry::Vacant(_)) {
-            self.interest.add(Topic::Slot(slot));
+            self.interest.add(InterestTopic::Slot(slot));
         }
         entry.or_default().add(subscriber);
     }
 
-    pub(super) fn unsubscribe(&self, subscriber: &Arc<Subscriber>, scope: Scope, name: &[u8]) -> usize {
+    pub(super) fn unsubscribe(&self, subscriber: &Arc<Subscriber>, scope: SubscriptionKind, name: &[u8]) -> usize {
         let mut names = subscriber.names.lock();
-        if names.of(scope).remove(name) {
+        if names.for_scope(scope).remove(name) {
             match scope {
-                Scope::Channel => {
+                SubscriptionKind::Channel => {
                     if remove(&self.channels, name, subscriber) {
-                        self.interest.remove(Topic::Slot(Slot::of_key(name)));
+                        self.interest.remove(InterestTopic::Slot(Slot::for_key(name)));
                     }
                 }
-                Scope::Shard => drop(remove(&self.shard_channels, name, subscriber)),
-                Scope::Pattern => {
+                SubscriptionKind::Shard => drop(remove(&self.shard_channels, name, subscriber)),
+                SubscriptionKind::Pattern => {
                     let mut patterns = self.patterns.write();
                     if patterns.get(name).is_some_and(|found| found.remove(subscriber)) {
                         patterns.remove(name);
-                        self.interest.remove(Topic::Patterns);
+                        self.interest.remove(InterestTopic::Patterns);
                     }
                     self.pattern_count.store(patterns.len(), Ordering::Relaxed);
                 }
@@ -166,26 +164,26 @@ impl PubSub {
         names.confirmed_count(scope)
     }
 
-    /// Returns the names that have subscribers, sorted. If a pattern is given, only those that match it.
-    pub fn active(&self, scope: Scope, pattern: Option<&[u8]>) -> Vec<Bytes> {
+    /// Returns the sorted names that have subscribers, optionally filtered by a pattern.
+    pub fn active(&self, scope: SubscriptionKind, pattern: Option<&[u8]>) -> Vec<Bytes> {
         let wanted = |name: &Bytes| pattern.is_none_or(|pattern| glob::matches(pattern, name));
         let mut names: Vec<Bytes> = match scope {
-            Scope::Channel => self.channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect(),
-            Scope::Shard => {
+            SubscriptionKind::Channel => self.channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect(),
+            SubscriptionKind::Shard => {
                 self.shard_channels.iter().map(|entry| entry.key().clone()).filter(wanted).collect()
             }
-            Scope::Pattern => self.patterns.read().keys().filter(|name| wanted(name)).cloned().collect(),
+            SubscriptionKind::Pattern => self.patterns.read().keys().filter(|name| wanted(name)).cloned().collect(),
         };
         names.sort();
         names
     }
 
-    /// Returns the number of subscribers to a name. Subscribers to patterns that match it are not counted.
-    pub fn subscriber_count(&self, scope: Scope, name: &[u8]) -> usize {
+    /// Returns a name's subscriber count, excluding matching pattern subscribers.
+    pub fn subscriber_count(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         match scope {
-            Scope::Channel => find(&self.channels, name).map_or(0, |found| found.len()),
-            Scope::Shard => find(&self.shard_channels, name).map_or(0, |found| found.len()),
-            Scope::Pattern => self.patterns.read().get(name).map_or(0, |found| found.len()),
+            SubscriptionKind::Channel => find(&self.channels, name).map_or(0, |found| found.len()),
+            SubscriptionKind::Shard => find(&self.shard_channels, name).map_or(0, |found| found.len()),
+            SubscriptionKind::Pattern => self.patterns.read().get(name).map_or(0, |found| found.len()),
         }
     }
 
@@ -195,14 +193,14 @@ impl PubSub {
     }
 }
 
-/// Returns a channel. The lock of the registry is not held afterwards.
+/// Looks up a channel, releasing the registry lock before returning.
 fn find(channels: &Channels, name: &[u8]) -> Option<Arc<Channel>> {
     channels.get(name).map(|found| Arc::clone(&found))
 }
 
-/// Removes a subscriber. Returns true if it was the last one, so that the channel was removed too.
+/// Removes a subscriber. Returns true if it was the last one and the channel was removed too.
 fn remove(channels: &Channels, name: &[u8], subscriber: &Subscriber) -> bool {
-    // The second check holds the lock of the map: a new subscriber may have come in between.
+    // Recheck under the map lock, since a new subscriber may have joined in between.
     find(channels, name).is_some_and(|found| found.remove(subscriber))
         && channels.remove_if(name, |_, found| found.is_empty()).is_some()
 }

@@ -1,4 +1,4 @@
-//! One connection with subscriptions.
+//! A subscribed connection.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -14,50 +14,50 @@ use super::outbox::Outbox;
 use super::registry::PubSub;
 use crate::config::validated::OutputLimit;
 
-/// Kind of a subscription.
+/// The kind of subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Scope {
-    /// A channel of the whole cluster.
+pub enum SubscriptionKind {
+    /// A cluster-wide channel.
     Channel,
-    /// A pattern for such channels.
+    /// A pattern matching such channels.
     Pattern,
-    /// A channel of one slot.
+    /// A sharded channel, tied to one slot.
     Shard,
 }
 
-/// One connection with subscriptions, as the registry sees it.
+/// The registry's view of a subscribed connection.
 pub struct Subscriber {
     outbox: Arc<Outbox>,
     resp3: AtomicBool,
-    /// Time since which it is above the soft output limit, Unix milliseconds; 0 if it is below.
+    /// When the soft output limit was exceeded, in Unix milliseconds; 0 while under it.
     over_since_ms: Mutex<u64>,
-    pub(super) names: Mutex<Names>,
-    /// Number of `names`, readable without their lock.
+    pub(super) names: Mutex<SubscribedNames>,
+    /// Size of `names`, readable without locking.
     count: AtomicUsize,
 }
 
-/// Names to which a connection is subscribed.
+/// The names a connection is subscribed to.
 #[derive(Default)]
-pub(super) struct Names {
+pub(super) struct SubscribedNames {
     channels: BTreeSet<Bytes>,
     patterns: BTreeSet<Bytes>,
     shard: BTreeSet<Bytes>,
 }
 
-impl Names {
-    pub(super) fn of(&mut self, scope: Scope) -> &mut BTreeSet<Bytes> {
+impl SubscribedNames {
+    pub(super) fn for_scope(&mut self, scope: SubscriptionKind) -> &mut BTreeSet<Bytes> {
         match scope {
-            Scope::Channel => &mut self.channels,
-            Scope::Pattern => &mut self.patterns,
-            Scope::Shard => &mut self.shard,
+            SubscriptionKind::Channel => &mut self.channels,
+            SubscriptionKind::Pattern => &mut self.patterns,
+            SubscriptionKind::Shard => &mut self.shard,
         }
     }
 
-    /// Returns the count for a confirmation. Sharded channels are counted apart.
-    pub(super) fn confirmed_count(&self, scope: Scope) -> usize {
+    /// Returns the count used in confirmations. Sharded channels are counted separately.
+    pub(super) fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
         match scope {
-            Scope::Channel | Scope::Pattern => self.channels.len() + self.patterns.len(),
-            Scope::Shard => self.shard.len(),
+            SubscriptionKind::Channel | SubscriptionKind::Pattern => self.channels.len() + self.patterns.len(),
+            SubscriptionKind::Shard => self.shard.len(),
         }
     }
 
@@ -72,102 +72,102 @@ impl Subscriber {
             outbox,
             resp3: AtomicBool::new(protocol == Protocol::Resp3),
             over_since_ms: Mutex::new(0),
-            names: Mutex::new(Names::default()),
+            names: Mutex::new(SubscribedNames::default()),
             count: AtomicUsize::new(0),
         }
     }
 
-    /// The client's id: unique and ascending.
+    /// The client ID, unique and increasing.
     pub fn id(&self) -> u64 {
         self.outbox.client
     }
 
-    /// Returns the current protocol version of the connection.
+    /// Returns the connection's current protocol version.
     pub fn protocol(&self) -> Protocol {
         if self.resp3.load(Ordering::Relaxed) { Protocol::Resp3 } else { Protocol::Resp2 }
     }
 
-    /// Returns true if all its subscriptions pass a test.
-    pub fn all(&self, test: impl Fn(Scope, &[u8]) -> bool) -> bool {
+    /// Returns true if every subscription satisfies `test`.
+    pub fn all(&self, test: impl Fn(SubscriptionKind, &[u8]) -> bool) -> bool {
         let mut names = self.names.lock();
-        let mut scopes = [Scope::Channel, Scope::Pattern, Scope::Shard].into_iter();
-        scopes.all(|scope| names.of(scope).iter().all(|name| test(scope, name)))
+        let mut scopes = [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard].into_iter();
+        scopes.all(|scope| names.for_scope(scope).iter().all(|name| test(scope, name)))
     }
 
-    /// Sends a message to the subscriber. Disconnects it if it exceeds the limit for unsent bytes.
+    /// Sends a message, disconnecting the subscriber if it exceeds its output buffer limit.
     pub(super) fn push(&self, message: Bytes, limit: &OutputLimit) {
         let queued = self.outbox.push(message) as u64;
-        // Most subscribers are far below every limit. They need no clock and no lock.
-        if queued <= limit::unbounded_below(limit) {
+        // Most subscribers are well under the limits, so skip the clock and the lock.
+        if queued <= limit::lowest_limit(limit) {
             return;
         }
         if limit::exceeded(limit, queued, &mut self.over_since_ms.lock(), time::now_ms) {
             tracing::warn!(
                 client = self.outbox.client,
                 queued,
-                "a subscriber does not take its messages: disconnected"
+                "disconnecting a slow subscriber"
             );
             self.outbox.close_for_limit();
         }
     }
 
-    /// Updates the count. Called after each change of `names`.
-    pub(super) fn update_count(&self, names: &Names) {
+    /// Updates the count. Called whenever `names` changes.
+    pub(super) fn update_count(&self, names: &SubscribedNames) {
         self.count.store(names.len(), Ordering::Relaxed);
     }
 }
 
-/// The subscriptions of a connection, held by the connection. Dropping them ends them all.
+/// A connection's handle to its subscriptions. Dropping it cancels them all.
 pub struct Subscription {
     pubsub: Arc<PubSub>,
     subscriber: Arc<Subscriber>,
 }
 
 impl Subscription {
-    /// Creates a connection without subscriptions.
+    /// Creates a handle with no subscriptions.
     pub fn new(pubsub: Arc<PubSub>, outbox: Arc<Outbox>, protocol: Protocol) -> Subscription {
         Subscription { pubsub, subscriber: Arc::new(Subscriber::new(outbox, protocol)) }
     }
 
-    /// Returns the connection as others see it, while the subscriptions last.
+    /// Returns a reference to the subscriber, valid while the subscriptions last.
     pub fn subscriber(&self) -> Weak<Subscriber> {
         Arc::downgrade(&self.subscriber)
     }
 
-    /// Changes the protocol version of the connection.
+    /// Sets the connection's protocol version.
     pub fn set_protocol(&self, protocol: Protocol) {
         self.subscriber.resp3.store(protocol == Protocol::Resp3, Ordering::Relaxed);
     }
 
-    /// Returns the number of its subscriptions.
+    /// Returns the number of subscriptions.
     pub fn count(&self) -> usize {
         self.subscriber.count.load(Ordering::Relaxed)
     }
 
-    /// Returns the count for a confirmation. Sharded channels are counted apart.
-    pub fn confirmed_count(&self, scope: Scope) -> usize {
+    /// Returns the count used in confirmations. Sharded channels are counted separately.
+    pub fn confirmed_count(&self, scope: SubscriptionKind) -> usize {
         self.subscriber.names.lock().confirmed_count(scope)
     }
 
     /// Subscribes to a name. Returns the count for the confirmation.
-    pub fn subscribe(&self, scope: Scope, name: &[u8]) -> usize {
+    pub fn subscribe(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         self.pubsub.subscribe(&self.subscriber, scope, name)
     }
 
     /// Unsubscribes from a name. Returns the count for the confirmation.
-    pub fn unsubscribe(&self, scope: Scope, name: &[u8]) -> usize {
+    pub fn unsubscribe(&self, scope: SubscriptionKind, name: &[u8]) -> usize {
         self.pubsub.unsubscribe(&self.subscriber, scope, name)
     }
 
-    /// Returns all names of a scope, sorted.
-    pub fn names(&self, scope: Scope) -> Vec<Bytes> {
-        self.subscriber.names.lock().of(scope).iter().cloned().collect()
+    /// Returns all names in a scope, sorted.
+    pub fn names(&self, scope: SubscriptionKind) -> Vec<Bytes> {
+        self.subscriber.names.lock().for_scope(scope).iter().cloned().collect()
     }
 }
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        for scope in [Scope::Channel, Scope::Pattern, Scope::Shard] {
+        for scope in [SubscriptionKind::Channel, SubscriptionKind::Pattern, SubscriptionKind::Shard] {
             for name in self.names(scope) {
                 self.pubsub.unsubscribe(&self.subscriber, scope, &name);
             }

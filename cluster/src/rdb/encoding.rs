@@ -1,4 +1,4 @@
-//! Lengths and strings of RDB, and a reader that trusts none of them.
+//! RDB length and string encodings, and a reader that validates them.
 
 use std::borrow::Cow;
 
@@ -6,10 +6,10 @@ use shared::limits::BULK_BYTES_MAX;
 
 use super::error::Error;
 
-/// Most bytes that one value may gain while it is read, by decompression and by repeated names.
+/// Maximum bytes a value may expand by while being read, through decompression and repeated names.
 const EXPANSION_BYTES_MAX: usize = BULK_BYTES_MAX;
 
-pub(super) const CUT_SHORT: Error = Error::Damaged("it ends too early");
+pub(super) const CUT_SHORT: Error = Error::Damaged("unexpected end of data");
 
 /// Appends a length, or any other unsigned number.
 pub(super) fn put_length(out: &mut Vec<u8>, length: u64) {
@@ -27,40 +27,40 @@ pub(super) fn put_length(out: &mut Vec<u8>, length: u64) {
     }
 }
 
-/// Appends a string, without compression.
+/// Appends an uncompressed string.
 pub(super) fn put_string(out: &mut Vec<u8>, string: &[u8]) {
     put_length(out, string.len() as u64);
     out.extend_from_slice(string);
 }
 
-/// Returns the error for a value that is longer than a request may be.
+/// Returns the error for a value that exceeds the request size limit.
 pub(super) fn too_large() -> Error {
     Error::Lacks(format!("an imported value of more than {BULK_BYTES_MAX} bytes"))
 }
 
-/// Bytes that are read from front to back. No number in them decides how much memory is reserved.
-pub(super) struct Input<'a> {
+/// A sequential byte reader. Never sizes an allocation from a number in the input.
+pub(super) struct RdbInput<'a> {
     rest: &'a [u8],
-    /// The part of [`EXPANSION_BYTES_MAX`] that the current value has used.
+    /// How much of [`EXPANSION_BYTES_MAX`] the current value has used.
     expanded: usize,
 }
 
-impl<'a> Input<'a> {
-    pub(super) fn new(bytes: &'a [u8]) -> Input<'a> {
-        Input { rest: bytes, expanded: 0 }
+impl<'a> RdbInput<'a> {
+    pub(super) fn new(bytes: &'a [u8]) -> RdbInput<'a> {
+        RdbInput { rest: bytes, expanded: 0 }
     }
 
-    /// Returns the bytes that were not read yet.
+    /// Returns the unread bytes.
     pub(super) fn rest(&self) -> &'a [u8] {
         self.rest
     }
 
     /// Checks that all bytes were read.
     pub(super) fn finish(&self) -> Result<(), Error> {
-        if self.rest.is_empty() { Ok(()) } else { Err(Error::Damaged("bytes follow its end")) }
+        if self.rest.is_empty() { Ok(()) } else { Err(Error::Damaged("unexpected trailing bytes")) }
     }
 
-    /// Counts bytes that the value gains.
+    /// Charges `bytes` to the expansion limit.
     pub(super) fn expand(&mut self, bytes: usize) -> Result<(), Error> {
         self.expanded = self.expanded.saturating_add(bytes);
         if self.expanded > EXPANSION_BYTES_MAX { Err(too_large()) } else { Ok(()) }
@@ -92,7 +92,7 @@ impl<'a> Input<'a> {
             first @ 0x40..0x80 => Ok(u16::from_be_bytes([first & 0x3f, self.byte()?]).into()),
             0x80 => Ok(u32::from_be_bytes(self.array()?).into()),
             0x81 => Ok(u64::from_be_bytes(self.array()?)),
-            _ => Err(Error::Damaged("a length has an unknown form")),
+            _ => Err(Error::Damaged("unknown length encoding")),
         }
     }
 
@@ -122,10 +122,10 @@ impl<'a> Input<'a> {
     }
 }
 
-/// Decompresses LZF: runs of literal bytes, and references to earlier output.
+/// Decompresses LZF, which consists of literal runs and back-references.
 fn decompress(compressed: &[u8], plain_bytes: usize) -> Result<Vec<u8>, Error> {
-    const DAMAGED: Error = Error::Damaged("a compressed string does not fit its length");
-    let (mut input, mut plain) = (Input::new(compressed), Vec::new());
+    const DAMAGED: Error = Error::Damaged("compressed string length mismatch");
+    let (mut input, mut plain) = (RdbInput::new(compressed), Vec::new());
     while !input.rest.is_empty() && plain.len() <= plain_bytes {
         let control = usize::from(input.byte()?);
         let count = match control >> 5 {
@@ -138,7 +138,7 @@ fn decompress(compressed: &[u8], plain_bytes: usize) -> Result<Vec<u8>, Error> {
         };
         let distance = ((control & 0x1f) << 8 | usize::from(input.byte()?)) + 1;
         let (start, end) = (plain.len().checked_sub(distance).ok_or(DAMAGED)?, plain.len() + count);
-        // A reference may reach into its own output, which then repeats.
+        // A back-reference may overlap its own output, repeating it.
         while plain.len() < end {
             plain.extend_from_within(start..plain.len().min(start + end - plain.len()));
         }

@@ -1,25 +1,25 @@
-//! Errors of RDB data.
+//! RDB errors.
 
-/// The reason why RDB data is refused.
+/// An error reading RDB data.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// The version is unknown, or the checksum is wrong.
-    #[error("the version of the RDB format is unknown, or the checksum is wrong")]
+    #[error("unknown RDB version or checksum mismatch")]
     Envelope,
-    /// A rule of the format is broken.
+    /// The data violates the format.
     #[error("the data is damaged: {0}")]
     Damaged(&'static str),
-    /// The data is valid, but a node has no place for it.
-    #[error("this node cannot hold {0}")]
+    /// The data is valid but unsupported.
+    #[error("this node does not support {0}")]
     Lacks(String),
-    /// An error in the value of one key of a snapshot.
+    /// An error in the value of a snapshot key.
     #[error("key '{key}' in database {database}: {error}")]
     InKey {
-        /// The name of the key, escaped.
+        /// The escaped key name.
         key: String,
-        /// The number of its database.
+        /// The database index.
         database: usize,
-        /// The error of its value.
+        /// The underlying error.
         error: Box<Error>,
     },
 }

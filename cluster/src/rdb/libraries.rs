@@ -1,15 +1,15 @@
-//! Libraries of functions. RDB has their source texts, and so has the global of a node.
+//! Function libraries, stored as source code in both RDB and the node's global.
 
 use shared::resp::write;
 
-use super::encoding::{Input, put_string};
+use super::encoding::{RdbInput, put_string};
 use super::error::Error;
 use super::version::Version;
 
-/// The opcode before the source text of a library.
+/// The opcode preceding a library's source.
 pub(super) const LIBRARY: u8 = 0xf5;
 
-/// Splits the value of the global into its source texts.
+/// Splits the global's value into library sources.
 pub fn split(mut global: &[u8]) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let line = global.split_off(..global.iter().position(|byte| *byte == b'\n')? + 1)?;
@@ -18,14 +18,14 @@ pub fn split(mut global: &[u8]) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Returns the value of the global with these source texts.
+/// Builds the global's value from library sources.
 pub fn join(sources: &[impl AsRef<[u8]>]) -> Vec<u8> {
     let mut global = Vec::new();
     sources.iter().for_each(|source| write::bulk(&mut global, source.as_ref()));
     global
 }
 
-/// Returns the name that the first line of a source text gives: `#!lua name=NAME`.
+/// Returns the name from the source's first line: `#!lua name=NAME`.
 pub fn name(source: &[u8]) -> Option<&[u8]> {
     let line = source.split(|byte| *byte == b'\n').next()?;
     line.split(u8::is_ascii_whitespace).find_map(|word| {
@@ -35,7 +35,7 @@ pub fn name(source: &[u8]) -> Option<&[u8]> {
     })
 }
 
-/// Appends the libraries of a global as records of a file.
+/// Appends the global's libraries as file records.
 pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
     for source in split(global) {
         out.push(LIBRARY);
@@ -43,23 +43,23 @@ pub(super) fn write(global: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// Returns the payload of FUNCTION DUMP for the value of the global.
+/// Returns the FUNCTION DUMP payload for the global's value.
 pub fn dump(global: &[u8]) -> Vec<u8> {
     let mut body = Vec::new();
     write(global, &mut body);
     Version::COMMON.seal(body)
 }
 
-/// Returns the source texts in a payload of FUNCTION DUMP.
+/// Extracts the sources from a FUNCTION DUMP payload.
 ///
 /// # Errors
 ///
-/// [`Error::Envelope`] if version or checksum are wrong. Another one if it holds anything but libraries.
+/// [`Error::Envelope`] on a bad version or checksum; another error if it contains anything but libraries.
 pub fn restore(payload: &[u8]) -> Result<Vec<Vec<u8>>, Error> {
-    let (mut input, mut sources) = (Input::new(Version::unseal(payload)?.1), Vec::new());
+    let (mut input, mut sources) = (RdbInput::new(Version::unseal(payload)?.1), Vec::new());
     while !input.rest().is_empty() {
         if input.byte()? != LIBRARY {
-            return Err(Error::Damaged("it holds something that is no library"));
+            return Err(Error::Damaged("the payload contains data other than libraries"));
         }
         sources.push(input.string()?.into_owned());
     }

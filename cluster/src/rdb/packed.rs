@@ -1,21 +1,21 @@
-//! Several elements in one string: listpacks, intsets, and the older ziplists and zipmaps.
+//! Packed encodings: listpacks, intsets, and the legacy ziplists and zipmaps.
 
 use std::borrow::Cow;
 
-use super::encoding::{CUT_SHORT, Input};
+use super::encoding::{CUT_SHORT, RdbInput};
 use super::error::Error;
 
-/// The byte after the last element.
+/// The terminator byte.
 const END: u8 = 0xff;
 
-/// Length of the header of a listpack: its size in 32 bits, and its number of elements in 16.
+/// Listpack header length: a 32-bit size and a 16-bit element count.
 const LISTPACK_HEADER_BYTES: usize = 6;
 
-const UNKNOWN: Error = Error::Damaged("a packed element has an unknown form");
+const UNKNOWN: Error = Error::Damaged("a packed element has an unknown encoding");
 
 /// The layout of packed elements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Packing {
+pub(super) enum PackedFormat {
     Listpack,
     Ziplist,
     Zipmap,
@@ -27,51 +27,51 @@ enum Element<'a> {
     Text(&'a [u8]),
 }
 
-/// Packed elements that are read in order.
+/// A sequential reader for packed elements.
 pub(super) struct Elements<'a> {
-    packing: Packing,
-    input: Input<'a>,
-    /// The number of elements, if the header has it.
+    packing: PackedFormat,
+    input: RdbInput<'a>,
+    /// The element count, if present in the header.
     count: Option<usize>,
     read: usize,
-    /// Length of each integer of an intset, bytes.
+    /// Bytes per intset integer.
     width: usize,
 }
 
 impl<'a> Elements<'a> {
-    /// Checks the header and the end.
-    pub(super) fn open(packing: Packing, bytes: &'a [u8]) -> Result<Elements<'a>, Error> {
-        let mut input = Input::new(match packing {
-            Packing::Intset => bytes,
+    /// Validates the header and terminator.
+    pub(super) fn open(packing: PackedFormat, bytes: &'a [u8]) -> Result<Elements<'a>, Error> {
+        let mut input = RdbInput::new(match packing {
+            PackedFormat::Intset => bytes,
             _ => bytes.strip_suffix(&[END]).ok_or(CUT_SHORT)?,
         });
         let (fits, count, width) = match packing {
-            Packing::Listpack | Packing::Ziplist => {
+            PackedFormat::Listpack | PackedFormat::Ziplist => {
                 let size = u32::from_le_bytes(input.array()?) as usize;
-                input.take(if packing == Packing::Ziplist { 4 } else { 0 })?;
+                input.take(if packing == PackedFormat::Ziplist { 4 } else { 0 })?;
                 let count = u16::from_le_bytes(input.array()?);
                 (size == bytes.len(), (count != u16::MAX).then_some(count.into()), 0)
             }
-            Packing::Zipmap => {
+            PackedFormat::Zipmap => {
                 let pairs = usize::from(input.byte()?);
                 (true, (pairs < 254).then_some(2 * pairs), 0)
             }
-            Packing::Intset => {
+            PackedFormat::Intset => {
                 let width = u32::from_le_bytes(input.array()?) as usize;
                 (matches!(width, 2 | 4 | 8), Some(u32::from_le_bytes(input.array()?) as usize), width)
             }
         };
         if !fits {
-            return Err(Error::Damaged("packed elements have a wrong header"));
+            return Err(Error::Damaged("packed elements have an invalid header"));
         }
         Ok(Elements { packing, input, count, read: 0, width })
     }
 
-    /// Returns true if another element follows. At the end it checks their number.
+    /// Returns true if another element follows. Verifies the count at the end.
     pub(super) fn has_more(&self) -> Result<bool, Error> {
         let has_more = !self.input.rest().is_empty();
         if !has_more && self.count.is_some_and(|count| count != self.read) {
-            return Err(Error::Damaged("packed elements have a wrong count"));
+            return Err(Error::Damaged("packed element count mismatch"));
         }
         Ok(has_more)
     }
@@ -88,7 +88,7 @@ impl<'a> Elements<'a> {
     pub(super) fn integer(&mut self) -> Result<i64, Error> {
         match self.element()? {
             Element::Integer(integer) => Ok(integer),
-            Element::Text(_) => Err(Error::Damaged("a packed element is no integer")),
+            Element::Text(_) => Err(Error::Damaged("a packed element is not an integer")),
         }
     }
 
@@ -96,15 +96,15 @@ impl<'a> Elements<'a> {
         self.read += 1;
         let input = &mut self.input;
         match self.packing {
-            Packing::Listpack => of_listpack(input),
-            Packing::Ziplist => of_ziplist(input),
-            Packing::Zipmap => of_zipmap(input, self.read.is_multiple_of(2)),
-            Packing::Intset => input.signed(self.width).map(Element::Integer),
+            PackedFormat::Listpack => read_listpack_element(input),
+            PackedFormat::Ziplist => read_ziplist_element(input),
+            PackedFormat::Zipmap => read_zipmap_element(input, self.read.is_multiple_of(2)),
+            PackedFormat::Intset => input.signed(self.width).map(Element::Integer),
         }
     }
 }
 
-fn of_listpack<'a>(input: &mut Input<'a>) -> Result<Element<'a>, Error> {
+fn read_listpack_element<'a>(input: &mut RdbInput<'a>) -> Result<Element<'a>, Error> {
     let before = input.rest().len();
     let element = match input.byte()? {
         first @ 0..0x80 => Element::Integer(first.into()),
@@ -122,18 +122,18 @@ fn of_listpack<'a>(input: &mut Input<'a>) -> Result<Element<'a>, Error> {
         0xf4 => Element::Integer(input.signed(8)?),
         _ => return Err(UNKNOWN),
     };
-    // The length of the element follows, seven bits in a byte. Redis 7.0 has a 0 before some lengths.
+    // The element's length follows, seven bits per byte. Redis 7.0 prefixes some lengths with a 0.
     let size = before - input.rest().len();
     let padding = usize::from(input.rest().first() == Some(&0));
     let repeated = input.take(padding + size.ilog2() as usize / 7 + 1)?;
     if repeated.iter().fold(0, |sum, byte| sum << 7 | usize::from(byte & 0x7f)) != size {
-        return Err(Error::Damaged("an element of a listpack has two lengths"));
+        return Err(Error::Damaged("listpack element length mismatch"));
     }
     Ok(element)
 }
 
-fn of_ziplist<'a>(input: &mut Input<'a>) -> Result<Element<'a>, Error> {
-    // The length of the element before this one serves only those who read backwards.
+fn read_ziplist_element<'a>(input: &mut RdbInput<'a>) -> Result<Element<'a>, Error> {
+    // The previous element's length is only needed for reverse traversal.
     if input.byte()? == 0xfe {
         input.take(4)?;
     }
@@ -152,7 +152,7 @@ fn of_ziplist<'a>(input: &mut Input<'a>) -> Result<Element<'a>, Error> {
     input.take(size).map(Element::Text)
 }
 
-fn of_zipmap<'a>(input: &mut Input<'a>, is_value: bool) -> Result<Element<'a>, Error> {
+fn read_zipmap_element<'a>(input: &mut RdbInput<'a>, is_value: bool) -> Result<Element<'a>, Error> {
     let size = match input.byte()? {
         END => return Err(UNKNOWN),
         0xfe => u32::from_le_bytes(input.array()?) as usize,
@@ -164,7 +164,7 @@ fn of_zipmap<'a>(input: &mut Input<'a>, is_value: bool) -> Result<Element<'a>, E
     Ok(Element::Text(text))
 }
 
-/// A listpack that is being written.
+/// A listpack builder.
 #[derive(Default)]
 pub(super) struct Listpack {
     elements: Vec<u8>,
@@ -172,9 +172,10 @@ pub(super) struct Listpack {
 }
 
 impl Listpack {
-    /// Returns true if all servers store a string in the same way. After an element of 2^14 - 1, 2^21 - 1 or
-    /// 2^28 - 1 bytes, Redis 7.0 expects one byte more than Redis 8.8 and Valkey 9.1. Their form is written.
-    pub(super) fn has_common_form(string: &[u8]) -> bool {
+    /// Returns true if all servers encode the string identically. After an element of 2^14 - 1, 2^21 - 1 or
+    /// 2^28 - 1 bytes, Redis 7.0 expects one more byte than Redis 8.8 and Valkey 9.1. We write the newer
+    /// form.
+    pub(super) fn is_portable(string: &[u8]) -> bool {
         const HEAD_BYTES: usize = 5;
         ![1 << 14, 1 << 21, 1 << 28].contains(&(HEAD_BYTES + string.len() + 1))
     }
@@ -208,7 +209,7 @@ impl Listpack {
         self.count += 1;
     }
 
-    /// Returns the bytes, with header and end.
+    /// Returns the bytes, including header and terminator.
     pub(super) fn finish(self) -> Vec<u8> {
         let size = (LISTPACK_HEADER_BYTES + self.elements.len() + 1) as u32;
         let count = u16::try_from(self.count).unwrap_or(u16::MAX);

@@ -1,42 +1,41 @@
 //! Streams: entries in listpacks, then counters, then consumer groups.
 //!
-//! A listpack begins with its numbers of live and deleted entries, and with the field names of its first
-//! entry. Each entry has flags, its id as a difference to the id of the listpack, its fields, and the number
-//! of its elements.
+//! A listpack starts with its live and deleted entry counts and the first entry's field names. Each entry has
+//! flags, its ID as a delta from the listpack's ID, its fields, and its element count.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use shared::limits::REQUEST_ARGS_MAX;
 
-use super::encoding::{Input, put_length, put_string};
+use super::encoding::{RdbInput, put_length, put_string};
 use super::error::Error;
-use super::packed::{Elements, Listpack, Packing};
-use crate::keyspace::value::stream::{Entry, Group, Stream, StreamId};
+use super::packed::{Elements, Listpack, PackedFormat};
+use crate::keyspace::value::stream::{StreamEntry, ConsumerGroup, Stream, StreamId};
 
-// Flags of an entry.
+// Entry flags.
 const DELETED: i64 = 1;
 const SAME_NAMES: i64 = 2;
 
-/// A listpack that is written ends with this many entries, or beyond this size.
+/// When writing, a listpack is closed at this many entries or past this size.
 const LISTPACK_ENTRIES_MAX: usize = 100;
 const LISTPACK_BYTES: usize = 4_096;
 
-/// Most fields of an entry. No request could add one with more.
+/// Maximum fields per entry. No request could add more.
 const FIELDS_MAX: usize = REQUEST_ARGS_MAX / 2;
 
-/// Length of an id in its binary form.
+/// Length of a binary-encoded ID.
 const ID_BYTES: usize = 16;
 
-const MISCOUNTED: Error = Error::Damaged("a stream has a wrong count");
-const UNORDERED: Error = Error::Damaged("ids of a stream do not ascend");
+const MISCOUNTED: Error = Error::Damaged("stream entry count mismatch");
+const UNORDERED: Error = Error::Damaged("stream IDs are out of order");
 
-/// The layouts of a stream. Each one adds to the one before it.
+/// Stream layouts. Each extends the previous one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Layout {
+pub(super) enum StreamLayout {
     /// Redis 5.
     First,
-    /// Redis 7.0. This one is written.
+    /// Redis 7.0. Used for writing.
     WithCounters,
     /// Redis 7.2 and Valkey.
     WithActiveTimes,
@@ -46,12 +45,12 @@ pub(super) enum Layout {
     WithReleasedEntries,
 }
 
-pub(super) fn read(input: &mut Input<'_>, layout: Layout) -> Result<Stream, Error> {
+pub(super) fn read(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<Stream, Error> {
     let mut stream = Stream::new();
     for _ in 0..input.length()? {
-        let base = (*input.string()?).try_into().map_err(|_| Error::Damaged("an id has a wrong length"))?;
+        let base = (*input.string()?).try_into().map_err(|_| Error::Damaged("invalid ID length"))?;
         let listpack = input.string()?;
-        read_entries(&mut stream, of_binary(base), &listpack, input)?;
+        read_entries(&mut stream, id_from_bytes(base), &listpack, input)?;
     }
     if input.length()? != stream.len() {
         return Err(MISCOUNTED);
@@ -60,42 +59,42 @@ pub(super) fn read(input: &mut Input<'_>, layout: Layout) -> Result<Stream, Erro
     if last_id < stream.last_id() {
         return Err(UNORDERED);
     }
-    stream.set_past(last_id, None, None);
-    if layout >= Layout::WithCounters {
+    stream.set_metadata(last_id, None, None);
+    if layout >= StreamLayout::WithCounters {
         let (_first_id, max_deleted_id, entries_added) = (read_id(input)?, read_id(input)?, input.length()?);
         if entries_added < stream.len() || i64::try_from(entries_added).is_err() {
             return Err(MISCOUNTED);
         }
-        stream.set_past(last_id, Some(entries_added), Some(max_deleted_id));
+        stream.set_metadata(last_id, Some(entries_added), Some(max_deleted_id));
     }
     for _ in 0..input.length()? {
         let (name, mut group) = (input.string()?, read_group(input, layout)?);
-        if layout < Layout::WithCounters {
+        if layout < StreamLayout::WithCounters {
             group.entries_read = stream.added_up_to(group.last_id);
         }
         if !stream.add_group(&name, group) {
-            return Err(Error::Damaged("two consumer groups have one name"));
+            return Err(Error::Damaged("duplicate consumer group name"));
         }
     }
-    if layout >= Layout::WithProducers {
-        // The limits and the statistics mean nothing without producers.
+    if layout >= StreamLayout::WithProducers {
+        // The limits and statistics are meaningless without producers.
         let (_duration_s, _ids_max) = (input.length()?, input.length()?);
         if input.length()? != 0 {
-            return Err(Error::Lacks("the ids that a stream remembers of producers (XADD IDMP)".into()));
+            return Err(Error::Lacks("stream producer IDs (XADD IDMP)".into()));
         }
         let (_added, _duplicates) = (input.length()?, input.length()?);
     }
     Ok(stream)
 }
 
-/// Adds the entries of a listpack to a stream. `input` counts the memory that they gain.
+/// Adds a listpack's entries to a stream. `input` tracks how much they expand.
 fn read_entries(
     stream: &mut Stream,
     base: StreamId,
     listpack: &[u8],
-    input: &mut Input<'_>,
+    input: &mut RdbInput<'_>,
 ) -> Result<(), Error> {
-    let mut elements = Elements::open(Packing::Listpack, listpack)?;
+    let mut elements = Elements::open(PackedFormat::Listpack, listpack)?;
     let (live, _deleted, before) = (elements.integer()?, elements.integer()?, stream.len());
     let count = |elements: &mut Elements<'_>| {
         let count = usize::try_from(elements.integer()?).ok();
@@ -128,45 +127,45 @@ fn read_entries(
     if u64::try_from(live) == Ok(stream.len() - before) { Ok(()) } else { Err(MISCOUNTED) }
 }
 
-fn read_group(input: &mut Input<'_>, layout: Layout) -> Result<Group, Error> {
+fn read_group(input: &mut RdbInput<'_>, layout: StreamLayout) -> Result<ConsumerGroup, Error> {
     const MISPLACED: Error = Error::Damaged("a pending entry does not belong to exactly one consumer");
     let last_id = read_id(input)?;
-    let entries_read = if layout >= Layout::WithCounters { known(input.length()?) } else { None };
-    let (mut group, mut pending) = (Group::new(last_id, entries_read), BTreeMap::new());
+    let entries_read = if layout >= StreamLayout::WithCounters { non_negative(input.length()?) } else { None };
+    let (mut group, mut pending) = (ConsumerGroup::new(last_id, entries_read), BTreeMap::new());
     for _ in 0..input.length()? {
-        let (id, delivered_ms) = (of_binary(input.array()?), read_time(input)?.unwrap_or(0));
+        let (id, delivered_ms) = (id_from_bytes(input.array()?), read_time(input)?.unwrap_or(0));
         if pending.insert(id, (delivered_ms, input.length()?)).is_some() {
             return Err(MISPLACED);
         }
     }
     for _ in 0..input.length()? {
         let (name, seen_ms) = (input.string()?, read_time(input)?);
-        let active_ms = if layout >= Layout::WithActiveTimes { read_time(input)? } else { seen_ms };
+        let active_ms = if layout >= StreamLayout::WithActiveTimes { read_time(input)? } else { seen_ms };
         if !group.set_consumer(&name, seen_ms.unwrap_or(0), active_ms) {
-            return Err(Error::Damaged("two consumers have one name"));
+            return Err(Error::Damaged("duplicate consumer name"));
         }
         for _ in 0..input.length()? {
-            let id = of_binary(input.array()?);
+            let id = id_from_bytes(input.array()?);
             let (delivered_ms, deliveries) = pending.remove(&id).ok_or(MISPLACED)?;
             group.set_pending(id, &name, delivered_ms, deliveries);
         }
     }
-    if layout >= Layout::WithReleasedEntries && input.length()? != 0 {
+    if layout >= StreamLayout::WithReleasedEntries && input.length()? != 0 {
         return Err(Error::Lacks("pending entries without a consumer (XNACK)".into()));
     }
     if pending.is_empty() { Ok(group) } else { Err(MISPLACED) }
 }
 
-/// Returns a number unless it stands for a negative one, which means that there is none.
-fn known(number: u64) -> Option<u64> {
+/// Returns the number unless it encodes a negative value, which means unset.
+fn non_negative(number: u64) -> Option<u64> {
     i64::try_from(number).is_ok().then_some(number)
 }
 
-fn read_time(input: &mut Input<'_>) -> Result<Option<u64>, Error> {
-    Ok(known(u64::from_le_bytes(input.array()?)))
+fn read_time(input: &mut RdbInput<'_>) -> Result<Option<u64>, Error> {
+    Ok(non_negative(u64::from_le_bytes(input.array()?)))
 }
 
-fn read_id(input: &mut Input<'_>) -> Result<StreamId, Error> {
+fn read_id(input: &mut RdbInput<'_>) -> Result<StreamId, Error> {
     Ok(StreamId::new(input.length()?, input.length()?))
 }
 
@@ -175,29 +174,29 @@ fn put_id(out: &mut Vec<u8>, id: StreamId) {
     put_length(out, id.seq);
 }
 
-fn of_binary(bytes: [u8; ID_BYTES]) -> StreamId {
+fn id_from_bytes(bytes: [u8; ID_BYTES]) -> StreamId {
     let both = u128::from_be_bytes(bytes);
     StreamId::new((both >> 64) as u64, both as u64)
 }
 
-fn binary(id: StreamId) -> [u8; ID_BYTES] {
+fn id_to_bytes(id: StreamId) -> [u8; ID_BYTES] {
     (u128::from(id.ms) << 64 | u128::from(id.seq)).to_be_bytes()
 }
 
-/// Returns true if all servers store the entries of a stream in the same way.
-pub(super) fn has_common_form(stream: &Stream) -> bool {
+/// Returns true if all servers encode the stream's entries identically.
+pub(super) fn is_portable(stream: &Stream) -> bool {
     let mut fields = stream.range(StreamId::MIN, StreamId::MAX).flat_map(|entry| entry.fields);
-    fields.all(|(name, value)| Listpack::has_common_form(name) && Listpack::has_common_form(value))
+    fields.all(|(name, value)| Listpack::is_portable(name) && Listpack::is_portable(value))
 }
 
-/// Appends a stream with [`Layout::WithCounters`]. That has no place for the time at which a consumer was
-/// last active. Readers take the time at which it was last seen.
+/// Appends a stream using [`StreamLayout::WithCounters`], which cannot store a consumer's last active time. Readers
+/// fall back to its last seen time.
 pub(super) fn write(stream: &Stream, out: &mut Vec<u8>) {
     let mut entries = stream.range(StreamId::MIN, StreamId::MAX);
     let (mut count, mut listpacks) = (0, Vec::new());
     while let Some(first) = entries.next() {
         let size =
-            |entry: &Entry<'_>| entry.fields.clone().map(|(name, it)| name.len() + it.len()).sum::<usize>();
+            |entry: &StreamEntry<'_>| entry.fields.clone().map(|(name, it)| name.len() + it.len()).sum::<usize>();
         let (mut bytes, mut together) = (size(&first), vec![first]);
         while bytes < LISTPACK_BYTES
             && together.len() < LISTPACK_ENTRIES_MAX
@@ -223,13 +222,13 @@ pub(super) fn write(stream: &Stream, out: &mut Vec<u8>) {
     }
 }
 
-fn write_entries(entries: &[Entry<'_>], out: &mut Vec<u8>) {
+fn write_entries(entries: &[StreamEntry<'_>], out: &mut Vec<u8>) {
     let (Some(first), mut listpack) = (entries.first(), Listpack::default()) else { return };
     let names = first.fields.clone().map(|(name, _)| name);
     [entries.len(), 0, names.len()].into_iter().for_each(|count| listpack.integer(count as i64));
     names.clone().for_each(|name| listpack.string(name));
     listpack.integer(0);
-    for Entry { id, fields } in entries {
+    for StreamEntry { id, fields } in entries {
         let (count, is_same) = (fields.len() as i64, fields.clone().map(|(name, _)| name).eq(names.clone()));
         listpack.integer(if is_same { SAME_NAMES } else { 0 });
         listpack.integer(id.ms.wrapping_sub(first.id.ms) as i64);
@@ -245,16 +244,16 @@ fn write_entries(entries: &[Entry<'_>], out: &mut Vec<u8>) {
         }
         listpack.integer(if is_same { 3 + count } else { 4 + 2 * count });
     }
-    put_string(out, &binary(first.id));
+    put_string(out, &id_to_bytes(first.id));
     put_string(out, &listpack.finish());
 }
 
-fn write_group(group: &Group, out: &mut Vec<u8>) {
+fn write_group(group: &ConsumerGroup, out: &mut Vec<u8>) {
     put_id(out, group.last_id);
     put_length(out, group.entries_read.unwrap_or(u64::MAX));
     put_length(out, group.pending().len() as u64);
     for (id, pending) in group.pending() {
-        out.extend_from_slice(&binary(*id));
+        out.extend_from_slice(&id_to_bytes(*id));
         out.extend_from_slice(&pending.delivered_ms.to_le_bytes());
         put_length(out, pending.deliveries);
     }
@@ -263,6 +262,6 @@ fn write_group(group: &Group, out: &mut Vec<u8>) {
         put_string(out, name);
         out.extend_from_slice(&consumer.seen_ms.to_le_bytes());
         put_length(out, consumer.pending().len() as u64);
-        consumer.pending().iter().for_each(|id| out.extend_from_slice(&binary(*id)));
+        consumer.pending().iter().for_each(|id| out.extend_from_slice(&id_to_bytes(*id)));
     }
 }

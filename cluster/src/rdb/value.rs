@@ -1,19 +1,19 @@
-//! Values of all types, in each of the forms that RDB has for them.
+//! All value types, in each of their RDB encodings.
 
 use shared::limits::BULK_BYTES_MAX;
 
-use super::encoding::{Input, put_length, put_string, too_large};
+use super::encoding::{RdbInput, put_length, put_string, too_large};
 use super::error::Error;
-use super::packed::{Elements, Packing};
-use super::stream::{self, Layout};
+use super::packed::{Elements, PackedFormat};
+use super::stream::{self, StreamLayout};
 use super::version::Version;
 use crate::keyspace::dump;
-use crate::keyspace::entry::{Entry, NEVER};
-use crate::keyspace::value::list::End;
-use crate::keyspace::value::sorted_set::Change;
+use crate::keyspace::entry::{KeyEntry, NEVER};
+use crate::keyspace::value::list::ListEnd;
+use crate::keyspace::value::sorted_set::InsertOutcome;
 use crate::keyspace::value::{Hash, List, Set, SortedSet, Value};
 
-// The numbers of the types.
+// Type codes.
 const STRING: u8 = 0;
 const LIST: u8 = 1;
 const SET: u8 = 2;
@@ -41,40 +41,40 @@ const REDIS_STREAM_4: u8 = 26;
 const REDIS_STREAM_5: u8 = 27;
 const REDIS_ARRAY: u8 = 28;
 
-const TWICE: Error = Error::Damaged("a value has an element twice");
+const TWICE: Error = Error::Damaged("a value has a duplicate element");
 
-/// Returns the type as which an entry is written, and the version that a reader must know.
-pub(super) fn form(entry: &Entry) -> (u8, Version) {
+/// Returns an entry's RDB type and the version required to read it.
+pub(super) fn type_and_version(entry: &KeyEntry) -> (u8, Version) {
     let kind = match entry.as_object() {
         None => STRING,
-        Some(Value::Hash(hash)) if has_deadlines(hash) => return (VALKEY_EXPIRING_HASH, Version::VALKEY),
+        Some(Value::Hash(hash)) if has_expiring_fields(hash) => return (VALKEY_EXPIRING_HASH, Version::VALKEY),
         Some(Value::Hash(_)) => HASH,
         Some(Value::List(_)) => LIST,
         Some(Value::Set(_)) => SET,
         Some(Value::SortedSet(_)) => ZSET,
-        Some(Value::Stream(it)) if !stream::has_common_form(it) => return (STREAM_2, Version::VALKEY),
+        Some(Value::Stream(it)) if !stream::is_portable(it) => return (STREAM_2, Version::VALKEY),
         Some(Value::Stream(_)) => STREAM_2,
     };
     (kind, Version::COMMON)
 }
 
-fn has_deadlines(hash: &Hash) -> bool {
-    hash.earliest_deadline() != NEVER
+fn has_expiring_fields(hash: &Hash) -> bool {
+    hash.earliest_expiry() != NEVER
 }
 
-/// Appends the value of an entry, as the type that [`form`] returns.
-pub(super) fn write(entry: &Entry, out: &mut Vec<u8>) {
+/// Appends an entry's value, using the type returned by [`type_and_version`].
+pub(super) fn write(entry: &KeyEntry, out: &mut Vec<u8>) {
     match entry.as_object() {
         None => put_string(out, &entry.as_string().unwrap_or_default()),
         Some(Value::Hash(hash)) => {
-            let has_deadlines = has_deadlines(hash);
+            let has_deadlines = has_expiring_fields(hash);
             put_length(out, hash.len() as u64);
             for (name, value) in hash.iter() {
                 put_string(out, name);
                 put_string(out, value);
                 if has_deadlines {
-                    // Valkey also has all ones for a field that stays.
-                    out.extend_from_slice(&hash.deadline(name).to_le_bytes());
+                    // Valkey also uses all ones for a field with no expiry.
+                    out.extend_from_slice(&hash.expiry(name).to_le_bytes());
                 }
             }
         }
@@ -97,23 +97,23 @@ pub(super) fn write(entry: &Entry, out: &mut Vec<u8>) {
     }
 }
 
-/// Reads a value of this type. Returns `None` for a collection without elements, as old files have them.
+/// Reads a value of the given type. Returns `None` for empty collections, which occur in old files.
 pub(super) fn read(
-    input: &mut Input<'_>,
+    input: &mut RdbInput<'_>,
     (kind, version): (u8, Version),
     key: &[u8],
     deadline: u64,
     clock: u32,
-) -> Result<Option<Entry>, Error> {
+) -> Result<Option<KeyEntry>, Error> {
     let entry = if kind == STRING {
-        Entry::string(key, &input.string()?, deadline, clock)
+        KeyEntry::string(key, &input.string()?, deadline, clock)
     } else {
-        match collection(input, kind, version)? {
+        match read_collection(input, kind, version)? {
             value if value.is_empty() => return Ok(None),
-            value => Entry::object(key, value, deadline, clock),
+            value => KeyEntry::object(key, value, deadline, clock),
         }
     };
-    // The log gets the value as one argument of a request.
+    // The value is logged as a single request argument.
     if entry.memory() > BULK_BYTES_MAX / 16 {
         let mut logged = Vec::new();
         dump::dump(&entry, &mut logged);
@@ -124,44 +124,44 @@ pub(super) fn read(
     Ok(Some(entry))
 }
 
-fn collection(input: &mut Input<'_>, kind: u8, version: Version) -> Result<Value, Error> {
+fn read_collection(input: &mut RdbInput<'_>, kind: u8, version: Version) -> Result<Value, Error> {
     let is_valkey = version == Version::VALKEY;
     Ok(match kind {
-        LIST | LIST_ZIPLIST | LIST_OF_ZIPLISTS | LIST_OF_LISTPACKS => list(input, kind)?.into(),
-        SET | SET_INTSET | SET_LISTPACK => set(input, kind)?.into(),
-        ZSET | ZSET_WITH_TEXTS | ZSET_ZIPLIST | ZSET_LISTPACK => sorted_set(input, kind)?.into(),
-        HASH | HASH_ZIPMAP | HASH_ZIPLIST | HASH_LISTPACK => hash(input, kind)?.into(),
-        VALKEY_EXPIRING_HASH if is_valkey => hash(input, kind)?.into(),
-        REDIS_EXPIRING_HASH | REDIS_EXPIRING_HASH_LISTPACK if !is_valkey => hash(input, kind)?.into(),
-        STREAM_1 => stream::read(input, Layout::First)?.into(),
-        STREAM_2 => stream::read(input, Layout::WithCounters)?.into(),
-        STREAM_3 => stream::read(input, Layout::WithActiveTimes)?.into(),
-        REDIS_STREAM_4 if !is_valkey => stream::read(input, Layout::WithProducers)?.into(),
-        REDIS_STREAM_5 if !is_valkey => stream::read(input, Layout::WithReleasedEntries)?.into(),
+        LIST | LIST_ZIPLIST | LIST_OF_ZIPLISTS | LIST_OF_LISTPACKS => read_list(input, kind)?.into(),
+        SET | SET_INTSET | SET_LISTPACK => read_set(input, kind)?.into(),
+        ZSET | ZSET_WITH_TEXTS | ZSET_ZIPLIST | ZSET_LISTPACK => read_sorted_set(input, kind)?.into(),
+        HASH | HASH_ZIPMAP | HASH_ZIPLIST | HASH_LISTPACK => read_hash(input, kind)?.into(),
+        VALKEY_EXPIRING_HASH if is_valkey => read_hash(input, kind)?.into(),
+        REDIS_EXPIRING_HASH | REDIS_EXPIRING_HASH_LISTPACK if !is_valkey => read_hash(input, kind)?.into(),
+        STREAM_1 => stream::read(input, StreamLayout::First)?.into(),
+        STREAM_2 => stream::read(input, StreamLayout::WithCounters)?.into(),
+        STREAM_3 => stream::read(input, StreamLayout::WithActiveTimes)?.into(),
+        REDIS_STREAM_4 if !is_valkey => stream::read(input, StreamLayout::WithProducers)?.into(),
+        REDIS_STREAM_5 if !is_valkey => stream::read(input, StreamLayout::WithReleasedEntries)?.into(),
         MODULE => return Err(Error::Lacks(format!("a value of the module type {}", module_name(input)?))),
         REDIS_ARRAY if !is_valkey => return Err(Error::Lacks("an array".into())),
         _ => return Err(Error::Lacks(format!("a value of the RDB type {kind}"))),
     })
 }
 
-/// Reads the id of a module's type. Its upper 54 bits are nine letters.
-pub(super) fn module_name(input: &mut Input<'_>) -> Result<String, Error> {
+/// Reads a module type ID, whose upper 54 bits encode nine characters.
+pub(super) fn module_name(input: &mut RdbInput<'_>) -> Result<String, Error> {
     const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     let id = input.length()?;
     Ok((0..9).map(|index| char::from(LETTERS[(id >> (58 - 6 * index)) as usize & 63])).collect())
 }
 
-/// Reads a string of packed elements, and calls `take` until it has read them all.
+/// Reads a packed string and calls `take` until all elements are consumed.
 fn unpack(
-    input: &mut Input<'_>,
+    input: &mut RdbInput<'_>,
     kind: u8,
     mut take: impl FnMut(&mut Elements<'_>) -> Result<(), Error>,
 ) -> Result<(), Error> {
     let packing = match kind {
-        HASH_ZIPMAP => Packing::Zipmap,
-        SET_INTSET => Packing::Intset,
-        LIST_ZIPLIST | LIST_OF_ZIPLISTS | ZSET_ZIPLIST | HASH_ZIPLIST => Packing::Ziplist,
-        _ => Packing::Listpack,
+        HASH_ZIPMAP => PackedFormat::Zipmap,
+        SET_INTSET => PackedFormat::Intset,
+        LIST_ZIPLIST | LIST_OF_ZIPLISTS | ZSET_ZIPLIST | HASH_ZIPLIST => PackedFormat::Ziplist,
+        _ => PackedFormat::Listpack,
     };
     let bytes = input.string()?;
     let mut elements = Elements::open(packing, &bytes)?;
@@ -171,27 +171,27 @@ fn unpack(
     Ok(())
 }
 
-fn list(input: &mut Input<'_>, kind: u8) -> Result<List, Error> {
+fn read_list(input: &mut RdbInput<'_>, kind: u8) -> Result<List, Error> {
     let mut list = List::new();
     let nodes = if kind == LIST_ZIPLIST { 1 } else { input.length()? };
     for _ in 0..nodes {
         let is_plain = match kind {
             LIST_OF_LISTPACKS => match input.length()? {
                 container @ (1 | 2) => container == 1,
-                _ => return Err(Error::Damaged("a node of a list has an unknown form")),
+                _ => return Err(Error::Damaged("unknown list node encoding")),
             },
             _ => kind == LIST,
         };
         if is_plain {
-            list.push(End::Right, &input.string()?);
+            list.push(ListEnd::Right, &input.string()?);
         } else {
-            unpack(input, kind, |elements| elements.string().map(|element| list.push(End::Right, &element)))?;
+            unpack(input, kind, |elements| elements.string().map(|element| list.push(ListEnd::Right, &element)))?;
         }
     }
     Ok(list)
 }
 
-fn set(input: &mut Input<'_>, kind: u8) -> Result<Set, Error> {
+fn read_set(input: &mut RdbInput<'_>, kind: u8) -> Result<Set, Error> {
     let mut set = Set::new();
     let mut add = |member: &[u8]| if set.add(member) { Ok(()) } else { Err(TWICE) };
     match kind {
@@ -201,11 +201,11 @@ fn set(input: &mut Input<'_>, kind: u8) -> Result<Set, Error> {
     Ok(set)
 }
 
-fn sorted_set(input: &mut Input<'_>, kind: u8) -> Result<SortedSet, Error> {
+fn read_sorted_set(input: &mut RdbInput<'_>, kind: u8) -> Result<SortedSet, Error> {
     let mut set = SortedSet::new();
     let mut add = |member: &[u8], score: f64| match score.is_nan() {
         true => Err(Error::Damaged("a score is not a number")),
-        false if set.insert(member, score) == Change::Added => Ok(()),
+        false if set.insert(member, score) == InsertOutcome::Added => Ok(()),
         false => Err(TWICE),
     };
     let parse =
@@ -228,7 +228,7 @@ fn sorted_set(input: &mut Input<'_>, kind: u8) -> Result<SortedSet, Error> {
     Ok(set)
 }
 
-fn hash(input: &mut Input<'_>, kind: u8) -> Result<Hash, Error> {
+fn read_hash(input: &mut RdbInput<'_>, kind: u8) -> Result<Hash, Error> {
     let mut hash = Hash::new();
     let mut add = |name: &[u8], value: &[u8], deadline: u64| {
         if !hash.set(name, value) {
@@ -236,7 +236,7 @@ fn hash(input: &mut Input<'_>, kind: u8) -> Result<Hash, Error> {
         }
         if deadline != NEVER {
             i64::try_from(deadline).map_err(|_| Error::Damaged("a field expires before 1970"))?;
-            hash.set_deadline(name, deadline);
+            hash.set_expiry(name, deadline);
         }
         Ok(())
     };

@@ -1,4 +1,4 @@
-//! Versions of the format, and the checksum that follows them.
+//! Format versions and the checksum that follows them.
 
 use crc::{CRC_64_REDIS, Crc, Table};
 
@@ -6,15 +6,15 @@ use super::error::Error;
 
 static CRC: Crc<u64, Table<16>> = Crc::<u64, Table<16>>::new(&CRC_64_REDIS);
 
-/// Length of the header of a file, bytes.
+/// File header length, in bytes.
 pub(super) const HEADER_BYTES: usize = 9;
 
-/// Returns the checksum of payloads and files.
+/// Computes the checksum for a payload or file.
 pub(super) fn checksum(bytes: &[u8]) -> [u8; 8] {
     CRC.checksum(bytes).to_le_bytes()
 }
 
-/// A known version of the format. After 11, Redis and Valkey give the same numbers to different types.
+/// A supported format version. After 11, Redis and Valkey use the same codes for different types.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Version(u16);
 
@@ -28,39 +28,39 @@ impl Version {
     /// Valkey 9.
     pub(super) const VALKEY: Version = Version(80);
 
-    fn known(number: u16) -> Option<Version> {
+    fn from_number(number: u16) -> Option<Version> {
         Some(Version(number))
             .filter(|it| (Version(1)..=Version::REDIS).contains(it) || *it == Version::VALKEY)
     }
 
-    /// Returns the version that the header of a file names.
-    pub(super) fn of_header(header: &[u8]) -> Option<Version> {
+    /// Parses the version from a file header.
+    pub(super) fn from_header(header: &[u8]) -> Option<Version> {
         let digits = header.strip_prefix(b"REDIS").or(header.strip_prefix(b"VALKEY"))?;
-        let version = Version::known(std::str::from_utf8(digits).ok()?.parse().ok()?)?;
+        let version = Version::from_number(std::str::from_utf8(digits).ok()?.parse().ok()?)?;
         (version.header().as_bytes() == header).then_some(version)
     }
 
-    /// Returns the header of a file, which has [`HEADER_BYTES`].
+    /// Returns the file header, [`HEADER_BYTES`] long.
     pub(super) fn header(self) -> String {
         if self == Version::VALKEY { format!("VALKEY{:03}", self.0) } else { format!("REDIS{:04}", self.0) }
     }
 
-    /// Returns the version that the end of a payload names.
-    pub(super) fn of_payload(payload: &[u8]) -> Option<Version> {
+    /// Parses the version from a payload's footer.
+    pub(super) fn from_payload(payload: &[u8]) -> Option<Version> {
         let [low, high, ..] = *payload.last_chunk::<10>()?;
-        Version::known(u16::from_le_bytes([low, high]))
+        Version::from_number(u16::from_le_bytes([low, high]))
     }
 
-    /// Makes a payload of a body: appends version and checksum.
+    /// Turns a body into a payload by appending the version and checksum.
     pub(super) fn seal(self, mut body: Vec<u8>) -> Vec<u8> {
         body.extend_from_slice(&self.0.to_le_bytes());
         body.extend_from_slice(&checksum(&body));
         body
     }
 
-    /// Checks a payload, and returns its version and its body.
+    /// Verifies a payload and returns its version and body.
     pub(super) fn unseal(payload: &[u8]) -> Result<(Version, &[u8]), Error> {
-        let version = Version::of_payload(payload).ok_or(Error::Envelope)?;
+        let version = Version::from_payload(payload).ok_or(Error::Envelope)?;
         match payload.split_last_chunk() {
             Some((summed, sum)) if checksum(summed) == *sum => Ok((version, &summed[..summed.len() - 2])),
             _ => Err(Error::Envelope),

@@ -1,50 +1,49 @@
-//! `rustidocs-node rebalance --cluster HOST:PORT [--add HOST:PORT]… [--drain NODE]… [--plan]`: spreads the
-//! slots of a cluster evenly over its primaries, and moves as few as possible.
+//! `rustidocs-node rebalance --cluster HOST:PORT [--add HOST:PORT]… [--drain NODE]… [--plan]`: distributes
+//! slots evenly across a cluster's primaries, moving as few as possible.
 //!
-//! It is an ordinary client, which uses only public commands. It always begins with the present state of
-//! the cluster. So after an interrupted run, the next one continues.
+//! This is a regular client that uses only public commands. It always starts from the cluster's current
+//! state, so rerunning it resumes an interrupted run.
 //!
 //! # Layout
 //!
-//! - [`arguments`]: the arguments.
-//! - [`survey`]: the nodes of the cluster, and their slots.
+//! - [`arguments`]: argument parsing.
+//! - [`overview`]: the cluster's nodes and their slots.
 //! - [`plan`]: the slots to move.
-//! - [`mover`]: moves them, and shows the progress.
-//! - [`globals`]: gives a new node the functions and users of the cluster.
-//! - [`joining`]: the same for a new node, by itself.
+//! - [`mover`]: moves them and shows progress.
+//! - [`globals`]: copies the cluster's functions and users to a new node.
+//! - [`auto_join`]: does all this automatically for a new node.
 
 pub mod arguments;
 mod globals;
-pub mod joining;
+pub mod auto_join;
 mod mover;
 pub mod plan;
-pub mod survey;
+pub mod overview;
 
 use rustidocs_runtime::time::{self, Duration, Instant};
 
-pub use self::arguments::Arguments;
-use self::mover::Mover;
-use self::plan::Step;
-use self::survey::Survey;
+pub use self::arguments::RebalanceArgs;
+use self::mover::SlotMover;
+use self::plan::SlotMove;
+use self::overview::ClusterOverview;
 
-/// Longest time until all nodes know a new node, milliseconds.
+/// Timeout for all nodes to discover a new node, in milliseconds.
 const JOIN_MS: u64 = 30_000;
-/// Longest time until the asked node knows the new owners of the slots, milliseconds.
+/// Timeout for the seed node to learn the new slot owners, in milliseconds.
 const KNOWN_MS: u64 = 10_000;
-/// Time between two checks, milliseconds.
+/// Polling interval, in milliseconds.
 const LOOK_MS: u64 = 100;
 
-/// Spreads the slots, or shows the plan.
+/// Rebalances the slots, or prints the plan.
 ///
 /// # Errors
-/// A text for the user. Slots that have already moved stay with their new owner, and the others with the old
-/// one.
-pub async fn run(arguments: Arguments) -> Result<(), String> {
-    let mut survey = Survey::of(&arguments).await?;
+/// A user-facing message. Slots already moved stay with their new owner; the rest stay with the old one.
+pub async fn run(arguments: RebalanceArgs) -> Result<(), String> {
+    let mut survey = ClusterOverview::fetch(&arguments).await?;
     let mut added = Vec::new();
     for new in &arguments.added {
         match arguments.only_plan {
-            true => survey.suppose(new).await?,
+            true => survey.simulate_join(new).await?,
             false => {
                 added.push(survey.meet(new).await?);
                 globals::copy(&arguments, new).await?;
@@ -53,21 +52,21 @@ pub async fn run(arguments: Arguments) -> Result<(), String> {
     }
     if !added.is_empty() {
         let until = Instant::now() + Duration::from_millis(JOIN_MS);
-        while !(survey.knows(&added) && survey.is_known_to_all().await) {
+        while !(survey.contains_all(&added) && survey.has_converged().await) {
             if Instant::now() >= until {
-                return Err("not all nodes have come to know the new ones in time".into());
+                return Err("timed out waiting for all nodes to discover the new ones".into());
             }
             time::sleep(Duration::from_millis(LOOK_MS)).await;
-            survey = Survey::of(&arguments).await?;
+            survey = ClusterOverview::fetch(&arguments).await?;
         }
     }
-    let moves = plan::plan(&survey.primaries, &survey.drained(&arguments.drained)?)?;
+    let moves = plan::plan(&survey.primaries, &survey.resolve_drained(&arguments.drained)?)?;
     let slots: usize = moves.iter().map(|step| step.slots.len()).sum();
     if slots == 0 {
-        println!("{} primaries, every slot is where it belongs: nothing moves", survey.primaries.len());
+        println!("{} primaries, already balanced: nothing to move", survey.primaries.len());
         return Ok(());
     }
-    println!("{} primaries, {slots} of 16384 slots move:", survey.primaries.len());
+    println!("{} primaries, {slots} of 16384 slots to move:", survey.primaries.len());
     for step in &moves {
         let (from, to) = (survey.address(step.from), survey.address(step.to));
         println!("  {} slots from {from} to {to}", step.slots.len());
@@ -75,30 +74,29 @@ pub async fn run(arguments: Arguments) -> Result<(), String> {
     if arguments.only_plan {
         return Ok(());
     }
-    Mover::new(&arguments, &survey, slots).run(&moves).await?;
-    wait_until_known(&arguments, &moves).await?;
+    SlotMover::new(&arguments, &survey, slots).run(&moves).await?;
+    wait_for_new_owners(&arguments, &moves).await?;
     println!("{slots} slots have moved");
-    for id in survey.drained(&arguments.drained)? {
-        println!("{} owns no slot any more and can leave: CLUSTER FORGET {id}", survey.address(id));
+    for id in survey.resolve_drained(&arguments.drained)? {
+        println!("{} no longer owns any slots and can be removed: CLUSTER FORGET {id}", survey.address(id));
     }
     Ok(())
 }
 
-/// Waits until the asked node knows the new owners of the slots. So the next command of the user shows the
-/// same result.
-async fn wait_until_known(arguments: &Arguments, moves: &[Step]) -> Result<(), String> {
+/// Waits until the seed node sees the new slot owners, so the user's next command shows the same result.
+async fn wait_for_new_owners(arguments: &RebalanceArgs, moves: &[SlotMove]) -> Result<(), String> {
     let until = Instant::now() + Duration::from_millis(KNOWN_MS);
     loop {
-        let survey = Survey::of(arguments).await?;
-        let has = |step: &Step| {
+        let survey = ClusterOverview::fetch(arguments).await?;
+        let has = |step: &SlotMove| {
             let owner = survey.primaries.iter().find(|primary| primary.id == step.to);
-            owner.is_some_and(|owner| step.slots.minus(&owner.slots).is_empty())
+            owner.is_some_and(|owner| step.slots.difference(&owner.slots).is_empty())
         };
         if moves.iter().all(has) {
             return Ok(());
         }
         if Instant::now() >= until {
-            return Err("the slots have moved, but the node that was asked does not know it yet".into());
+            return Err("the slots have moved, but the queried node has not seen the change yet".into());
         }
         time::sleep(Duration::from_millis(LOOK_MS)).await;
     }

@@ -1,4 +1,4 @@
-//! Moves the slots of a plan, a few hundred at a time, and shows the progress.
+//! Executes a plan a few hundred slots at a time and shows progress.
 
 use std::io::{IsTerminal as _, Write as _};
 
@@ -9,42 +9,42 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 use tokio::signal;
 
-use super::Arguments;
-use super::plan::Step;
-use super::survey::{Survey, ask};
+use super::RebalanceArgs;
+use super::plan::SlotMove;
+use super::overview::{ClusterOverview, send_command};
 
-/// Number of slots in one migration. If the run is stopped, at most the work for these is lost.
+/// Slots per migration. Limits the work lost if the run is interrupted.
 const SLOTS_AT_ONCE: usize = 1_024;
 
-/// Time between two checks of the progress, milliseconds.
+/// Progress polling interval, in milliseconds.
 const LOOK_MS: u64 = 50;
 
-/// Width of the progress bar, characters.
+/// Progress bar width, in characters.
 const BAR: usize = 30;
 
-/// Number of attempts for a node that does not answer.
+/// Maximum attempts to reach an unresponsive node.
 const TRIES: usize = 100;
 
-pub(super) struct Mover<'m> {
-    arguments: &'m Arguments,
-    survey: &'m Survey,
-    /// Number of all slots to move.
+pub(super) struct SlotMover<'m> {
+    arguments: &'m RebalanceArgs,
+    survey: &'m ClusterOverview,
+    /// Total number of slots to move.
     all: usize,
     moved: usize,
     shown: usize,
 }
 
-impl<'m> Mover<'m> {
-    pub(super) fn new(arguments: &'m Arguments, survey: &'m Survey, all: usize) -> Mover<'m> {
-        Mover { arguments, survey, all, moved: 0, shown: usize::MAX }
+impl<'m> SlotMover<'m> {
+    pub(super) fn new(arguments: &'m RebalanceArgs, survey: &'m ClusterOverview, all: usize) -> SlotMover<'m> {
+        SlotMover { arguments, survey, all, moved: 0, shown: usize::MAX }
     }
 
-    /// Moves all slots, one migration after the other.
+    /// Moves all slots, one migration at a time.
     ///
     /// # Errors
     /// A migration failed, or the user pressed Ctrl-C. Slots that have already moved stay with their new
     /// owner.
-    pub(super) async fn run(mut self, steps: &[Step]) -> Result<(), String> {
+    pub(super) async fn run(mut self, steps: &[SlotMove]) -> Result<(), String> {
         for step in steps {
             let slots: Vec<Slot> = step.slots.iter().collect();
             for some in slots.chunks(SLOTS_AT_ONCE) {
@@ -54,29 +54,29 @@ impl<'m> Mover<'m> {
                     moved = self.migrate(step, some) => moved,
                 };
                 if let Err(why) = moved {
-                    self.end();
+                    self.finish_progress();
                     let from = self.source(step);
-                    let _stopped = ask(self.arguments, &from, &["CLUSTER", "CANCELSLOTMIGRATIONS"]).await;
+                    let _stopped = send_command(self.arguments, &from, &["CLUSTER", "CANCELSLOTMIGRATIONS"]).await;
                     let why = if why.is_empty() { "stopped".to_owned() } else { why };
                     return Err(format!(
-                        "{why}\n{} of {} slots have moved; say it again to go on",
+                        "{why}\n{} of {} slots have moved; run the command again to continue",
                         self.moved, self.all
                     ));
                 }
                 self.moved += some.len();
-                self.show(0, step);
+                self.show_progress(0, step);
             }
         }
-        self.end();
+        self.finish_progress();
         Ok(())
     }
 
-    fn source(&self, step: &Step) -> (String, u16) {
+    fn source(&self, step: &SlotMove) -> (String, u16) {
         let found = self.survey.primaries.iter().find(|primary| primary.id == step.from);
         found.map(|primary| primary.address.clone()).unwrap_or_default()
     }
 
-    async fn migrate(&mut self, step: &Step, slots: &[Slot]) -> Result<(), String> {
+    async fn migrate(&mut self, step: &SlotMove, slots: &[Slot]) -> Result<(), String> {
         let from = self.source(step);
         let ranges = slots.iter().copied().collect::<SlotSet>().ranges();
         let bounds: Vec<String> =
@@ -87,13 +87,13 @@ impl<'m> Mover<'m> {
             .chain(bounds.iter().map(String::as_str))
             .chain(["NODE", &target])
             .collect();
-        ask(self.arguments, &from, &words).await?;
+        send_command(self.arguments, &from, &words).await?;
         let mut failures = 0;
         loop {
             time::sleep(Duration::from_millis(LOOK_MS)).await;
-            let all = match ask(self.arguments, &from, &["CLUSTER", "GETSLOTMIGRATIONS"]).await {
+            let all = match send_command(self.arguments, &from, &["CLUSTER", "GETSLOTMIGRATIONS"]).await {
                 Ok(all) => all,
-                // The node may be busy, so one failed attempt does not end the migration.
+                // The node may be busy, so one failed attempt does not abort the migration.
                 Err(_) if failures < TRIES => {
                     failures += 1;
                     continue;
@@ -101,7 +101,7 @@ impl<'m> Mover<'m> {
                 Err(why) => return Err(why),
             };
             let job =
-                all.elements().and_then(|jobs| jobs.last()).ok_or("the migration is not known any more")?;
+                all.elements().and_then(|jobs| jobs.last()).ok_or("the migration no longer exists")?;
             match field(job, "state") {
                 "success" => return Ok(()),
                 state @ ("failed" | "cancelled") => {
@@ -109,18 +109,18 @@ impl<'m> Mover<'m> {
                 }
                 _ => {
                     let sent = number(job, "slots_sent");
-                    self.show(sent.min(slots.len()), step);
+                    self.show_progress(sent.min(slots.len()), step);
                 }
             }
         }
     }
 
-    /// Shows a progress bar on a terminal. Otherwise prints one line for each step.
-    fn show(&mut self, sent: usize, step: &Step) {
+    /// Shows a progress bar on a terminal; otherwise prints one line per step.
+    fn show_progress(&mut self, sent: usize, step: &SlotMove) {
         let done = (self.moved + sent).min(self.all);
         let mut out = std::io::stdout();
         let is_terminal = out.is_terminal();
-        // Without a terminal, only a step that has ended is shown.
+        // Without a terminal, only print completed steps.
         if done == self.shown || (sent > 0 && !is_terminal) {
             return;
         }
@@ -128,7 +128,7 @@ impl<'m> Mover<'m> {
         let (from, to) = (self.survey.address(step.from), self.survey.address(step.to));
         let full = (BAR * done).checked_div(self.all).unwrap_or(BAR);
         let percent = (100 * done).checked_div(self.all).unwrap_or(100);
-        // If this output is lost, the last line still says everything.
+        // If this output is lost, the final line still has the full result.
         let _shown = if is_terminal {
             let bar = format!("{}{}", "█".repeat(full), "░".repeat(BAR - full));
             write!(out, "\r{bar} {percent:>3} %  {done} of {} slots  {from} → {to}\x1b[K", self.all)
@@ -138,7 +138,7 @@ impl<'m> Mover<'m> {
         let _flushed = out.flush();
     }
 
-    fn end(&self) {
+    fn finish_progress(&self) {
         if std::io::stdout().is_terminal() {
             println!();
         }
@@ -147,7 +147,7 @@ impl<'m> Mover<'m> {
 
 const _: () = assert!(SLOTS_AT_ONCE < SLOTS);
 
-/// A text field of a migration.
+/// Returns a string field of a migration.
 fn field<'v>(job: &'v Value, name: &str) -> &'v str {
     value(job, name).and_then(Value::as_str).unwrap_or_default()
 }

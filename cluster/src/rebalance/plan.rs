@@ -1,4 +1,4 @@
-//! Plans the moves, so that all primaries have the same number of slots and as few as possible move. Pure.
+//! Plans the fewest moves that give every primary the same number of slots. No I/O.
 
 use std::cmp::Reverse;
 
@@ -7,12 +7,12 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::survey::{Primary, missing};
+use super::overview::{Primary, first_unassigned_slot};
 
 /// Slots to move from one primary to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Step {
-    /// The present owner.
+pub struct SlotMove {
+    /// The current owner.
     pub from: NodeId,
     /// The new owner.
     pub to: NodeId,
@@ -20,25 +20,25 @@ pub struct Step {
     pub slots: SlotSet,
 }
 
-/// Makes the plan. Primaries in `drained` own nothing afterwards. The numbers of slots of the others differ
-/// by one at most.
+/// Computes the plan. Primaries in `drained` end up with no slots; the others' slot counts differ by at most
+/// one.
 ///
 /// # Errors
-/// A slot has no owner, a primary with slots does not answer, or no primary is left.
-pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<Step>, String> {
-    if let Some(slot) = missing(primaries) {
-        return Err(format!("slot {slot} is owned by nobody: redis-cli --cluster fix says how to mend that"));
+/// A slot has no owner, a primary with slots is unreachable, or no primaries would remain.
+pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<SlotMove>, String> {
+    if let Some(slot) = first_unassigned_slot(primaries) {
+        return Err(format!("slot {slot} has no owner: run redis-cli --cluster fix"));
     }
     let silent = |primary: &&Primary| !primary.reachable && !primary.slots.is_empty();
     if let Some(primary) = primaries.iter().find(silent) {
-        return Err(format!("the primary {} does not answer: its slots cannot move now", primary.id));
+        return Err(format!("the primary {} is not responding: its slots cannot move now", primary.id));
     }
     let mut kept: Vec<&Primary> =
         primaries.iter().filter(|p| p.reachable && !drained.contains(&p.id)).collect();
     if kept.is_empty() {
         return Err("no primary is left to own the slots".into());
     }
-    // If there is a remainder, the primaries with the most slots get one more. Then the fewest slots move.
+    // Give any remainder to the primaries with the most slots, one each, to minimize moves.
     kept.sort_by_key(|primary| (Reverse(primary.slots.len()), primary.id));
     let (each, more) = (SLOTS / kept.len(), SLOTS % kept.len());
     let quota = |id: NodeId| {
@@ -62,7 +62,7 @@ pub fn plan(primaries: &[Primary], drained: &[NodeId]) -> Result<Vec<Step>, Stri
         let mut rest = &slots[..];
         while let (Some((to, wants)), false) = (&mut next, rest.is_empty()) {
             let (gone, left) = rest.split_at(rest.len().min(*wants));
-            steps.push(Step { from, to: *to, slots: gone.iter().copied().collect() });
+            steps.push(SlotMove { from, to: *to, slots: gone.iter().copied().collect() });
             *wants -= gone.len();
             rest = left;
             if *wants == 0 {
@@ -92,12 +92,12 @@ mod tests {
         (first..=last).filter_map(Slot::new).collect()
     }
 
-    fn three() -> Vec<Primary> {
+    fn three_primaries() -> Vec<Primary> {
         vec![primary(1, range(0, 5_460)), primary(2, range(5_461, 10_922)), primary(3, range(10_923, 16_383))]
     }
 
-    /// The number of slots of each primary after the plan, and the number of moved slots.
-    fn after(primaries: &[Primary], steps: &[Step]) -> (Vec<usize>, usize) {
+    /// Returns each primary's slot count after the plan, and the number of slots moved.
+    fn apply_plan(primaries: &[Primary], steps: &[SlotMove]) -> (Vec<usize>, usize) {
         let mut owned: Vec<SlotSet> = primaries.iter().map(|primary| primary.slots.clone()).collect();
         let place = |id| primaries.iter().position(|primary| primary.id == id).unwrap();
         for step in steps {
@@ -110,34 +110,34 @@ mod tests {
     }
 
     #[test]
-    fn one_more_node_gets_its_share_and_nothing_else_moves() {
-        assert_eq!(plan(&three(), &[]).unwrap(), []);
-        let mut four = three();
+    fn new_node_gets_its_share_and_nothing_else_moves() {
+        assert_eq!(plan(&three_primaries(), &[]).unwrap(), []);
+        let mut four = three_primaries();
         four.push(primary(4, SlotSet::new()));
-        assert_eq!(after(&four, &plan(&four, &[]).unwrap()), (vec![4_096; 4], 4_096));
+        assert_eq!(apply_plan(&four, &plan(&four, &[]).unwrap()), (vec![4_096; 4], 4_096));
     }
 
     #[test]
-    fn a_node_that_is_drained_gives_all_it_has_to_the_others() {
-        let steps = plan(&three(), &[id(2)]).unwrap();
-        assert_eq!(after(&three(), &steps), (vec![8_192, 0, 8_192], 5_462));
-        assert!(plan(&three(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primary is left"));
+    fn drained_node_hands_off_all_slots() {
+        let steps = plan(&three_primaries(), &[id(2)]).unwrap();
+        assert_eq!(apply_plan(&three_primaries(), &steps), (vec![8_192, 0, 8_192], 5_462));
+        assert!(plan(&three_primaries(), &[id(1), id(2), id(3)]).unwrap_err().starts_with("no primary is left"));
     }
 
     #[test]
-    fn what_cannot_be_moved_well_is_not_begun() {
-        let mut silent = three();
+    fn rejects_infeasible_rebalance() {
+        let mut silent = three_primaries();
         silent[0].reachable = false;
-        assert!(plan(&silent, &[]).unwrap_err().contains("does not answer"));
-        assert!(plan(&three()[..2], &[]).unwrap_err().starts_with("slot 10923 is owned by nobody"));
-        let mut empty = three();
+        assert!(plan(&silent, &[]).unwrap_err().contains("is not responding"));
+        assert!(plan(&three_primaries()[..2], &[]).unwrap_err().starts_with("slot 10923 has no owner"));
+        let mut empty = three_primaries();
         empty.push(Primary { reachable: false, ..primary(4, SlotSet::new()) });
         assert_eq!(plan(&empty, &[]).unwrap(), [], "an empty node that does not answer gets nothing");
     }
 
     proptest! {
         #[test]
-        fn everybody_has_as_many_or_one_more_and_as_few_as_possible_move(
+        fn slot_counts_differ_by_at_most_one_with_minimal_moves(
             seed: u64,
             drained in proptest::collection::vec(0_u8..6, 0..3),
         ) {
@@ -147,7 +147,7 @@ mod tests {
             let primaries: Vec<Primary> = (0..6).map(|n| primary(n, of(n))).collect();
             let gone: Vec<NodeId> = drained.iter().map(|n| id(*n)).collect();
             let steps = plan(&primaries, &gone).unwrap();
-            let (owned, moved) = after(&primaries, &steps);
+            let (owned, moved) = apply_plan(&primaries, &steps);
             let kept: Vec<usize> = (0..6).filter(|n| !drained.contains(n)).map(usize::from).collect();
             let each = SLOTS / kept.len();
             prop_assert!(kept.iter().all(|n| owned[*n] == each || owned[*n] == each + 1), "{owned:?}");

@@ -1,22 +1,22 @@
-//! Full sync of a range that only sends the slots that differ. It is used when the log of the range does not
-//! reach back far enough.
+//! A full range sync that sends only the slots that differ. Used when the range's log does not go back far
+//! enough.
 //!
-//! The replica first sends a digest of each slot of the range. It does not change a slot until the slot
-//! comes, because it takes no records of this range yet. The primary compares one slot at a time: under the
-//! lock of the slot, it computes its own digest and reads the end of the log (the cut). If both digests are
-//! equal, both sides hold what the log did before the cut, and writes go on. It does not matter how the
-//! replica got its data: its log may have another author, or an earlier sync may have been interrupted.
+//! The replica first sends a digest of each slot in the range. It is not yet applying records for this range,
+//! so a slot stays unchanged until it arrives. The primary compares one slot at a time: under the slot lock,
+//! it computes its own digest and reads the log's end offset (the cut). If the digests match, both sides
+//! reflect the log up to the cut, and writes continue. How the replica got its data is irrelevant: its log
+//! may have a different author, or an earlier sync may have been interrupted.
 
 use persistence::Store;
 use rustidocs_runtime::task::yield_now;
 use shared::slot::Slot;
 
-use super::digests::{BYTES_MAX, KEYS_MAX, Portion, sum};
+use super::digests::{BYTES_MAX, KEYS_MAX, DigestChunk, sum};
 use super::frame::{RangeDigests, SlotDigest};
 use crate::keyspace::Keyspace;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 
-/// The amount of data that was digested since other tasks last ran.
+/// Tracks how much data has been hashed since the last yield.
 #[derive(Debug, Default)]
 pub(super) struct ScanBudget {
     keys: usize,
@@ -29,7 +29,7 @@ impl ScanBudget {
         self.bytes += bytes;
     }
 
-    /// True if other tasks should run now. The count then begins again.
+    /// Returns true, and resets the count, if it is time to yield.
     pub(super) fn is_spent(&mut self) -> bool {
         let spent = self.keys >= KEYS_MAX || self.bytes >= BYTES_MAX;
         if spent {
@@ -39,14 +39,14 @@ impl ScanBudget {
     }
 }
 
-/// Digests of all slots that this replica holds of a range. Large slots are digested in portions, because
-/// nothing changes them meanwhile.
+/// Computes digests for this replica's slots in a range. Large slots can be hashed in chunks because nothing
+/// modifies them concurrently.
 pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDigests {
     let (mut slots, mut budget) = (Vec::new(), ScanBudget::default());
-    for slot in Slot::of_range(range) {
+    for slot in Slot::in_range(range) {
         let (mut slot_digest, mut from) = (SlotDigest::default(), Some(0));
         while let Some(place) = from {
-            let portion = Portion::of(&keyspace.lock(slot.partition()), slot, place);
+            let portion = DigestChunk::compute(&keyspace.lock(slot.partition()), slot, place);
             slot_digest.held = portion.held as u64;
             slot_digest.digest = slot_digest.digest.wrapping_add(portion.digest);
             budget.spend(portion.keys, portion.bytes);
@@ -66,9 +66,9 @@ pub(super) async fn range_digests(keyspace: &Keyspace, range: usize) -> RangeDig
     RangeDigests { range, slots }
 }
 
-/// Compares a slot with the replica's digest. If they are equal, returns the end of the log of the slot's
-/// range. The lock is held no longer than for a dump.
-pub(super) fn same(
+/// Compares a slot with the replica's digest. On a match, returns the end offset of the range's log. Holds
+/// the lock no longer than a dump would.
+pub(super) fn cut_if_equal(
     keyspace: &Keyspace,
     store: &Store,
     slot: Slot,
@@ -78,14 +78,14 @@ pub(super) fn same(
     let partition = keyspace.lock(slot.partition());
     let table = partition.table(slot);
     #[cfg(feature = "sim")]
-    if rustidocs_runtime::sim::strikes("slots-taken-for-equal") {
+    if rustidocs_runtime::sim::trigger_bug("slots-taken-for-equal") {
         return Some(store.cut(slot));
     }
-    let _globals = keyspace.globals.lock_with(slot);
+    let _globals = keyspace.globals.lock_for_slot(slot);
     let globals = keyspace.globals.digest(slot);
     if table.len() as u64 + u64::from(globals.is_some()) != theirs.held {
         return None;
     }
-    budget.spend(table.len(), table.iter().map(Entry::memory).sum());
+    budget.spend(table.len(), table.iter().map(KeyEntry::memory).sum());
     (sum(table.iter()).wrapping_add(globals.unwrap_or(0)) == theirs.digest).then(|| store.cut(slot))
 }

@@ -1,17 +1,17 @@
-//! Digests: the primary checks in the background that its replicas hold the same data, and differing ranges
-//! are repaired.
+//! The primary uses background digests to verify that its replicas hold the same data. Mismatched ranges are
+//! repaired.
 //!
-//! The primary walks through its slots again and again for each replica. Under the lock of a slot, it
-//! computes the digest of the slot and reads the end of the log of its range (the cut). The replica compares
-//! when it has applied all records before the cut, and none after it. Both nodes then look at the same moment
-//! in the slot's history. This works because the digest is sent before any record that begins at the cut: all
-//! records sent until then were written before the lock was taken. So the log does not contain digests.
+//! For each replica, the primary cycles through its slots. Under the slot lock, it computes the digest and
+//! reads the end offset of the range's log (the cut). The replica compares once it has applied exactly the
+//! records before the cut, so both nodes see the same point in the slot's history. This works because the
+//! digest is sent before any record starting at the cut: everything sent earlier was written before the lock
+//! was taken. Digests therefore stay out of the log.
 //!
-//! Large slots are compared in portions, so that no lock is held for long. Each node hashes its keys in its
-//! own way, so a portion names its keys. The number of keys in the slot shows whether the replica has others.
+//! Large slots are compared in chunks to avoid holding locks for long. Key hashing differs between nodes, so
+//! each chunk lists its keys. The slot's key count reveals whether the replica has extra ones.
 //!
-//! The primary is right. If a range differs, the replica's next link does not continue it from its log, but
-//! receives the slots that differ.
+//! The primary is authoritative. If a range differs, the replica's next link receives the differing slots
+//! instead of resuming from its log.
 
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering;
@@ -23,56 +23,54 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::entries;
-use super::frame::{Frame, SlotDigest};
+use super::frame::{PrimaryFrame, SlotDigest};
 use crate::keyspace::digest::digest;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::{Partition, PartitionLocks, Partitions};
 use crate::node::Node;
 
-/// Number of keys after which a slot is digested in portions, and a step ends: about 0.2 ms.
+/// Key count beyond which a slot is split into chunks and a step ends (about 0.2 ms).
 pub(super) const KEYS_MAX: usize = 1_024;
 
-/// The same limit in bytes. A larger value is digested under one lock, as it is dumped under one.
+/// The same limit in bytes. A larger value is hashed under a single lock, just as when it is dumped.
 pub(super) const BYTES_MAX: usize = 1024 * 1024;
 
-/// Largest number of digests in a step. The next step waits until the replica was sent all records that these
-/// digests cover.
+/// Maximum digests per step. The next step waits until all records they cover have been sent to the replica.
 pub(super) const OPEN_MAX: usize = 64;
 
-/// The part of the time that steps may use: one in this many.
+/// Steps may use 1/N of the time.
 const SHARE: u32 = 100;
 
-/// Longest time that counts as the work of a step, for each [`BYTES_MAX`] begun.
+/// Maximum time counted as a step's work, per [`BYTES_MAX`] (rounded up).
 const WORK_MAX: Duration = Duration::from_millis(5);
 
-/// Interval for checking the settings while digests are turned off.
+/// Config polling interval while digests are disabled.
 const OFF: Duration = Duration::from_secs(1);
 
-/// The digests that the primary sends to one replica.
+/// Sends the primary's digests to one replica.
 pub(super) struct DigestSender {
     slot: Slot,
-    /// The place in the slot's order of keys at which the next portion begins.
+    /// Start of the next chunk in the slot's key order.
     from: u64,
-    /// Time of the next step.
+    /// When the next step is due.
     due: Instant,
     /// Ranges and cuts of the last digests.
     open: Vec<(usize, u64)>,
 }
 
 impl DigestSender {
-    /// Begins at a random slot. Otherwise links that break early would never reach the last slots.
+    /// Starts at a random slot, or short-lived links would never reach the last slots.
     pub(super) fn new() -> DigestSender {
-        DigestSender { slot: Slot::around(random_u64()), from: 0, due: Instant::now(), open: Vec::new() }
+        DigestSender { slot: Slot::wrapping(random_u64()), from: 0, due: Instant::now(), open: Vec::new() }
     }
 
-    /// Time for which there is nothing to do.
-    pub(super) fn idle(&self) -> Duration {
-        // The step waits for records to be written, and that wakes the feed.
+    /// Time until there is work to do.
+    pub(super) fn idle_time(&self) -> Duration {
+        // The step is waiting for records to be written, which wakes the feed.
         if self.open.is_empty() { self.due.saturating_duration_since(Instant::now()) } else { Duration::MAX }
     }
 
-    /// Adds the next digests, if it is time. `told` is the offset in each range up to which records were sent
-    /// to the replica.
+    /// Appends the next digests, if due. `told` holds each range's offset sent to the replica so far.
     pub(super) fn step(&mut self, node: &Node, store: &Store, told: &Offsets, output: &mut Vec<u8>) {
         self.open.retain(|(range, cut)| told[*range] < *cut);
         let began = Instant::now();
@@ -88,20 +86,20 @@ impl DigestSender {
         for _ in 0..OPEN_MAX {
             let slot = self.slot;
             let partition = node.keyspace.lock(slot.partition());
-            let globals = node.keyspace.globals.lock_with(slot);
-            let mut portion = Portion::of(&partition, slot, self.from);
+            let globals = node.keyspace.globals.lock_for_slot(slot);
+            let mut portion = DigestChunk::compute(&partition, slot, self.from);
             portion.digest = with_globals(node, slot, portion.digest);
             let cut = store.cut(slot);
             drop((globals, partition));
             keys += portion.keys;
             bytes += portion.bytes;
-            if !portion.is_nothing() {
+            if !portion.covers_no_keys() {
                 portion.frame(slot, cut).encode(output);
                 self.open.push((slot.range(), cut));
             }
             self.from = portion.next.unwrap_or(0);
             if portion.next.is_none() {
-                self.slot = Slot::around(slot.index() as u64 + 1);
+                self.slot = Slot::wrapping(slot.index() as u64 + 1);
                 slots += 1;
             }
             if keys >= KEYS_MAX || bytes >= BYTES_MAX {
@@ -109,40 +107,40 @@ impl DigestSender {
             }
         }
         node.replication.digests.sent.fetch_add(self.open.len() as u64, Ordering::Relaxed);
-        // If nothing is being written, the replica has all records already.
+        // If nothing is being written, the replica already has all records.
         self.open.retain(|(range, cut)| told[*range] < *cut);
         let pace = period * slots / SLOTS as u32;
-        self.due = began + pace.max(rest(began.elapsed(), bytes));
+        self.due = began + pace.max(throttle_delay(began.elapsed(), bytes));
     }
 }
 
-/// Time from a step to the next one that keeps [`SHARE`]. The clock also runs while the thread waits for a
-/// processor or a lock. That is no work, and a stall of a second must not stop the digests for a hundred.
-fn rest(took: Duration, bytes: usize) -> Duration {
+/// The delay between steps needed to stay within [`SHARE`]. Elapsed time includes waiting for a CPU or lock,
+/// which is not work: a one-second stall must not pause digests for 100 seconds.
+fn throttle_delay(took: Duration, bytes: usize) -> Duration {
     took.min(WORK_MAX * (1 + bytes / BYTES_MAX) as u32) * SHARE
 }
 
 /// The digest of a slot, or of some of its keys.
-pub(super) struct Portion {
+pub(super) struct DigestChunk {
     /// Number of keys in the slot.
     pub(super) held: usize,
-    /// The keys that the digest covers, each with its length before it; empty if it covers all.
+    /// The length-prefixed keys covered by the digest; empty if it covers all.
     named: Vec<u8>,
     pub(super) digest: u64,
     /// Number of keys that the digest covers.
     pub(super) keys: usize,
     pub(super) bytes: usize,
-    /// The place in the order of keys at which the next portion begins.
+    /// Start of the next chunk in key order.
     pub(super) next: Option<u64>,
 }
 
-impl Portion {
-    pub(super) fn of(partition: &Partition, slot: Slot, from: u64) -> Portion {
+impl DigestChunk {
+    pub(super) fn compute(partition: &Partition, slot: Slot, from: u64) -> DigestChunk {
         let table = partition.table(slot);
         let mut portion =
-            Portion { held: table.len(), named: Vec::new(), digest: 0, keys: 0, bytes: 0, next: None };
+            DigestChunk { held: table.len(), named: Vec::new(), digest: 0, keys: 0, bytes: 0, next: None };
         if from == 0 && table.len() <= KEYS_MAX {
-            portion.bytes = table.iter().map(Entry::memory).sum();
+            portion.bytes = table.iter().map(KeyEntry::memory).sum();
             if portion.bytes <= BYTES_MAX {
                 portion.keys = table.len();
                 portion.digest = sum(table.iter());
@@ -154,7 +152,7 @@ impl Portion {
         portion.next = next;
         let mut last = None;
         for (order, entry) in entries {
-            // Keys at the same place are in the same portion, because the next one begins at a place.
+            // Keys at the same position must share a chunk, since chunks are delimited by position.
             if portion.bytes > BYTES_MAX && last != Some(order) {
                 portion.next = Some(order);
                 break;
@@ -169,57 +167,57 @@ impl Portion {
         portion
     }
 
-    /// True if the digest covers no key, although the slot has some.
-    fn is_nothing(&self) -> bool {
+    /// True if the digest covers no keys even though the slot has some.
+    fn covers_no_keys(&self) -> bool {
         self.keys == 0 && self.held > 0
     }
 
-    fn frame(&self, slot: Slot, cut: u64) -> Frame<'_> {
-        Frame::Digest { slot, cut, held: self.held as u64, digest: self.digest, keys: &self.named }
+    fn frame(&self, slot: Slot, cut: u64) -> PrimaryFrame<'_> {
+        PrimaryFrame::Digest { slot, cut, held: self.held as u64, digest: self.digest, keys: &self.named }
     }
 }
 
-pub(super) fn sum<'e>(entries: impl Iterator<Item = &'e Entry>) -> u64 {
+pub(super) fn sum<'e>(entries: impl Iterator<Item = &'e KeyEntry>) -> u64 {
     entries.map(digest).fold(0, u64::wrapping_add)
 }
 
-/// Adds the digest of the globals that are stored with a slot. Each portion of the slot covers them.
+/// Mixes in the digest of the globals stored with a slot. Every chunk of the slot covers them.
 fn with_globals(node: &Node, slot: Slot, digest: u64) -> u64 {
     digest.wrapping_add(node.keyspace.globals.digest(slot).unwrap_or(0))
 }
 
-/// A digest that the primary sent.
+/// A digest received from the primary.
 #[derive(Debug)]
 pub(super) struct PrimaryDigest {
     pub(super) slot: Slot,
-    /// The digest covers the effects of the range's log before this offset.
+    /// The digest covers the range's log up to, but excluding, this offset.
     pub(super) cut: u64,
     /// Number of keys in the slot.
     pub(super) held: u64,
     pub(super) digest: u64,
-    /// The keys that the digest covers, each with its length before it; empty if it covers all.
+    /// The length-prefixed keys covered by the digest; empty if it covers all.
     pub(super) keys: Vec<u8>,
 }
 
 impl PrimaryDigest {
-    /// Computes the same digest of the data here. The caller must not hold the lock of the partition.
+    /// Computes the same digest over local data. The caller must not hold the partition lock.
     fn compare(&self, partition: &Partition) -> SlotDigest {
         let table = partition.table(self.slot);
         let digest = if self.keys.is_empty() {
             sum(table.iter())
         } else {
-            let named = entries::each(&self.keys).flatten();
+            let named = entries::parse_entries(&self.keys).flatten();
             sum(named.filter_map(|key| partition.at(self.slot, partition.find(self.slot, key)?)))
         };
         SlotDigest { held: table.len() as u64, digest }
     }
 }
 
-/// Digests that cannot be compared yet, because this node's log has not reached their cuts.
+/// Digests waiting for the local log to reach their cuts.
 #[derive(Debug, Default)]
 pub(super) struct PendingDigests {
     digests: VecDeque<PrimaryDigest>,
-    /// A range that must be received.
+    /// A range that needs a resync.
     pub(super) differs: Option<usize>,
 }
 
@@ -230,13 +228,13 @@ impl PendingDigests {
         self.digests.len() <= OPEN_MAX
     }
 
-    /// True if no digest is waiting.
+    /// True if no digests are pending.
     #[inline]
     pub(super) fn is_empty(&self) -> bool {
         self.digests.is_empty()
     }
 
-    /// Compares the digests that are due before this effect of a slot is applied.
+    /// Compares any digests due before this effect is applied to the slot.
     pub(super) fn before_effect(
         &mut self,
         node: &Node,
@@ -247,9 +245,9 @@ impl PendingDigests {
         self.compare(node, locks, |expected| expected.slot == slot && expected.cut <= position);
     }
 
-    /// Compares the digests that are due when a range is applied up to this offset.
-    pub(super) fn reached(&mut self, node: &Node, range: usize, end: u64) {
-        let mut locks = PartitionLocks::walking(&node.keyspace);
+    /// Compares any digests due once a range is applied up to `end`.
+    pub(super) fn on_offset_reached(&mut self, node: &Node, range: usize, end: u64) {
+        let mut locks = PartitionLocks::one_at_a_time(&node.keyspace);
         self.compare(node, &mut locks, |expected| expected.slot.range() == range && expected.cut <= end);
     }
 
@@ -265,11 +263,11 @@ impl PendingDigests {
             digests.checked.fetch_add(1, Ordering::Relaxed);
             if (here.held, here.digest) != (expected.held, expected.digest) {
                 let (slot, range) = (expected.slot, expected.slot.range());
-                let repairs = digests.differs(range, Instant::now());
+                let repairs = digests.record_mismatch(range, Instant::now());
                 let theirs = format_args!("{} keys, {:016x}", expected.held, expected.digest);
                 let ours = format_args!("{} keys, {:016x}", here.held, here.digest);
                 if repairs {
-                    tracing::warn!(%slot, range, cut = expected.cut, %theirs, %ours, "a slot differs from the primary's: its range is received anew");
+                    tracing::warn!(%slot, range, cut = expected.cut, %theirs, %ours, "a slot differs from the primary's: resyncing its range");
                     differs = Some(range);
                 } else {
                     tracing::debug!(%slot, range, cut = expected.cut, %theirs, %ours, "a slot differs from the primary's");
@@ -293,33 +291,33 @@ mod tests {
     const SLOT: &[u8] = b"{s}";
 
     fn put(keyspace: &Keyspace, number: u64, value: &[u8]) {
-        let (slot, key) = (Slot::of_key(SLOT), format!("{{s}}{number}"));
+        let (slot, key) = (Slot::for_key(SLOT), format!("{{s}}{number}"));
         let mut partition = keyspace.lock(slot.partition());
         if let Some(position) = partition.find(slot, key.as_bytes()) {
             partition.remove(slot, position);
         }
-        partition.insert(slot, Entry::string(key.as_bytes(), value, NEVER, 0));
+        partition.insert(slot, KeyEntry::string(key.as_bytes(), value, NEVER, 0));
     }
 
     fn remove(keyspace: &Keyspace, number: u64) {
-        let (slot, key) = (Slot::of_key(SLOT), format!("{{s}}{number}"));
+        let (slot, key) = (Slot::for_key(SLOT), format!("{{s}}{number}"));
         let mut partition = keyspace.lock(slot.partition());
         let position = partition.find(slot, key.as_bytes()).unwrap();
         partition.remove(slot, position);
     }
 
-    /// Compares all portions, and calls `between` after each. Returns the number of portions that differ, and
-    /// the number of keys that they cover.
-    fn ask(here: &Keyspace, there: &Keyspace, mut between: impl FnMut()) -> (usize, usize) {
-        let slot = Slot::of_key(SLOT);
+    /// Compares all chunks, calling `between` after each. Returns the number of mismatched chunks and of keys
+    /// covered.
+    fn compare_chunks(here: &Keyspace, there: &Keyspace, mut between: impl FnMut()) -> (usize, usize) {
+        let slot = Slot::for_key(SLOT);
         let (mut from, mut differ, mut keys) = (0, 0, 0);
         loop {
-            let portion = Portion::of(&here.lock(slot.partition()), slot, from);
+            let portion = DigestChunk::compute(&here.lock(slot.partition()), slot, from);
             keys += portion.keys;
-            let Frame::Digest { slot, cut, held, digest, keys: named } = portion.frame(slot, 0) else {
+            let PrimaryFrame::Digest { slot, cut, held, digest, keys: named } = portion.frame(slot, 0) else {
                 unreachable!()
             };
-            if !portion.is_nothing() {
+            if !portion.covers_no_keys() {
                 let expected = PrimaryDigest { slot, cut, held, digest, keys: named.to_vec() };
                 let compared = expected.compare(&there.lock(slot.partition()));
                 differ += usize::from((compared.held, compared.digest) != (held, digest));
@@ -336,7 +334,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(30))]
 
         #[test]
-        fn what_is_equal_never_differs_and_one_key_always_does(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
+        fn equal_slots_match_and_single_key_difference_is_detected(seed: u64, count in 1_u64..5_000, long in 1_usize..400) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             let mut rng = Rng::from_seed(seed);
             let mut value = |number: u64| vec![number as u8; rng.below(long as u64) as usize + 1];
@@ -345,21 +343,21 @@ mod tests {
                 put(&here, number, &value);
                 put(&there, number, &value);
             }
-            prop_assert_eq!(ask(&here, &there, || {}), (0, count as usize));
+            prop_assert_eq!(compare_chunks(&here, &there, || {}), (0, count as usize));
             let chosen = seed % count;
             put(&there, chosen, b"");
-            prop_assert_eq!(ask(&here, &there, || {}).0, 1, "another value");
+            prop_assert_eq!(compare_chunks(&here, &there, || {}).0, 1, "another value");
             remove(&there, chosen);
-            prop_assert!(ask(&here, &there, || {}).0 > 0, "a key is missing");
+            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key is missing");
             put(&there, count, b"");
-            prop_assert!(ask(&here, &there, || {}).0 > 0, "a key has another name");
+            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key has another name");
             put(&there, chosen, b"");
             put(&here, chosen, b"");
-            prop_assert!(ask(&here, &there, || {}).0 > 0, "a key too many");
+            prop_assert!(compare_chunks(&here, &there, || {}).0 > 0, "a key too many");
         }
 
         #[test]
-        fn keys_that_stay_are_asked_about_while_others_come_and_go(seed: u64, count in 2_000_u64..5_000) {
+        fn stable_keys_are_covered_despite_churn(seed: u64, count in 2_000_u64..5_000) {
             let (here, there) = (Keyspace::new(seed, 0), Keyspace::new(seed ^ 1, 0));
             for number in 0..count {
                 put(&here, number, b"value");
@@ -367,7 +365,7 @@ mod tests {
             }
             put(&there, seed % count, b"other");
             let mut next = count;
-            let (differ, _) = ask(&here, &there, || {
+            let (differ, _) = compare_chunks(&here, &there, || {
                 for _ in 0..700 {
                     for keyspace in [&here, &there] {
                         put(keyspace, next, b"value");
@@ -383,21 +381,21 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_after_a_step_grows_with_its_work_and_not_with_a_stall() {
+    fn throttle_delay_scales_with_work_not_stalls() {
         let ms = Duration::from_millis;
-        assert_eq!(rest(ms(1), 0), ms(100));
-        assert_eq!(rest(ms(200), 100 * BYTES_MAX), ms(20_000));
-        assert_eq!(rest(ms(60_000), 1_000), ms(500));
+        assert_eq!(throttle_delay(ms(1), 0), ms(100));
+        assert_eq!(throttle_delay(ms(200), 100 * BYTES_MAX), ms(20_000));
+        assert_eq!(throttle_delay(ms(60_000), 1_000), ms(500));
     }
 
     #[test]
-    fn no_portion_is_longer_than_it_may_by_more_than_a_value() {
+    fn chunks_exceed_limit_by_at_most_one_value() {
         let keyspace = Keyspace::new(1, 0);
-        let slot = Slot::of_key(SLOT);
+        let slot = Slot::for_key(SLOT);
         (0..40).for_each(|number| put(&keyspace, number, &vec![7; BYTES_MAX / 3]));
         let (mut from, mut portions) = (0, 0);
         loop {
-            let portion = Portion::of(&keyspace.lock(slot.partition()), slot, from);
+            let portion = DigestChunk::compute(&keyspace.lock(slot.partition()), slot, from);
             assert!(portion.bytes <= 2 * BYTES_MAX && portion.keys <= KEYS_MAX);
             portions += 1;
             match portion.next {

@@ -1,5 +1,5 @@
-//! The entries of a slot in their form for sending. Each has the form of base files, with its length (four
-//! bytes, little-endian) before it.
+//! Wire encoding of a slot's entries. Each is in base file format with a four-byte little-endian length
+//! prefix.
 
 use persistence::Store;
 use shared::slot::Slot;
@@ -7,12 +7,12 @@ use shared::slot::Slot;
 use crate::keyspace::Keyspace;
 use crate::log::replay::write_base_entry;
 
-/// Returns the entries of a slot, and the offset of the log up to which they include its effects. With
-/// `for_replica`, they include the globals that are stored with the slot.
-pub(crate) fn of_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replica: bool) -> (u64, Vec<u8>) {
+/// Returns a slot's entries and the log offset they are current as of. With `for_replica`, includes the
+/// globals stored with the slot.
+pub(crate) fn dump_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replica: bool) -> (u64, Vec<u8>) {
     let mut entries = Vec::new();
     let partition = keyspace.lock(slot.partition());
-    let _globals = keyspace.globals.lock_with(slot);
+    let _globals = keyspace.globals.lock_for_slot(slot);
     let cut = store.cut(slot);
     if for_replica && let Some(globals) = keyspace.globals.entry(slot) {
         entries.extend_from_slice(&(globals.len() as u32).to_le_bytes());
@@ -28,9 +28,9 @@ pub(crate) fn of_slot(keyspace: &Keyspace, store: &Store, slot: Slot, for_replic
     (cut, entries)
 }
 
-/// Splits entries into pieces of about this many bytes; at least one piece. Frames have a maximum length, and
-/// the other side reads a whole frame before it uses it.
-pub(crate) fn pieces(entries: &[u8], about: usize) -> impl Iterator<Item = &[u8]> {
+/// Splits entries into one or more chunks of roughly `about` bytes. Frames have a size limit, and the
+/// receiver buffers each one in full.
+pub(crate) fn chunks(entries: &[u8], about: usize) -> impl Iterator<Item = &[u8]> {
     let mut rest = Some(entries);
     std::iter::from_fn(move || {
         let entries = rest?;
@@ -45,29 +45,29 @@ pub(crate) fn pieces(entries: &[u8], about: usize) -> impl Iterator<Item = &[u8]
     })
 }
 
-/// Reads entries one by one. Returns an error if one is incomplete.
-pub(crate) fn each(mut entries: &[u8]) -> impl Iterator<Item = Result<&[u8], CutShort>> {
+/// Iterates over entries, yielding an error if one is truncated.
+pub(crate) fn parse_entries(mut entries: &[u8]) -> impl Iterator<Item = Result<&[u8], TruncatedEntry>> {
     std::iter::from_fn(move || {
         let (len, rest) = match entries.split_first_chunk() {
             Some((len, rest)) => (u32::from_le_bytes(*len) as usize, rest),
             None if entries.is_empty() => return None,
             None => {
                 entries = &[];
-                return Some(Err(CutShort));
+                return Some(Err(TruncatedEntry));
             }
         };
         let Some((entry, behind)) = rest.split_at_checked(len) else {
             entries = &[];
-            return Some(Err(CutShort));
+            return Some(Err(TruncatedEntry));
         };
         entries = behind;
         Some(Ok(entry))
     })
 }
 
-/// An entry is incomplete.
+/// An entry is truncated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct CutShort;
+pub(crate) struct TruncatedEntry;
 
 #[cfg(test)]
 mod tests {
@@ -78,14 +78,14 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_cut_between_two_of_them_and_read_back() {
+    fn chunks_split_at_entry_boundaries_and_round_trip() {
         let all = [entry(b"one"), entry(b""), entry(b"three")].concat();
-        let cut: Vec<&[u8]> = pieces(&all, 7).collect();
+        let cut: Vec<&[u8]> = chunks(&all, 7).collect();
         assert_eq!(cut, [&all[..7], &all[7..]]);
-        assert_eq!(pieces(b"", 7).collect::<Vec<_>>(), [b""]);
-        let read: Vec<_> = each(&all).map(Result::unwrap).collect();
+        assert_eq!(chunks(b"", 7).collect::<Vec<_>>(), [b""]);
+        let read: Vec<_> = parse_entries(&all).map(Result::unwrap).collect();
         assert_eq!(read, [&b"one"[..], b"", b"three"]);
-        let cut_short: Vec<_> = each(&all[..9]).collect();
-        assert_eq!(cut_short, [Ok(&b"one"[..]), Err(CutShort)]);
+        let cut_short: Vec<_> = parse_entries(&all[..9]).collect();
+        assert_eq!(cut_short, [Ok(&b"one"[..]), Err(TruncatedEntry)]);
     }
 }

@@ -1,89 +1,89 @@
-//! The link to a primary that is a Redis or a Valkey (`PSYNC`). The node gets a snapshot and then commands.
-//! It runs them, and writes their effects to a log of its own.
+//! Replication from a Redis or Valkey primary (`PSYNC`). The node receives a snapshot followed by commands,
+//! executes them, and writes the effects to its own log.
 //!
-//! The position in the primary's stream is kept only in memory. So a lost link goes on where it was, and a
-//! restart begins with a snapshot.
+//! The stream position is kept only in memory, so a dropped link resumes where it left off but a restart
+//! needs a new snapshot.
 
 use std::io;
 
 use bytes::{Buf, BytesMut};
 use persistence::Store;
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::ready::READ_BYTES;
+use rustidocs_runtime::nonblocking::READ_BYTES;
 use rustidocs_runtime::task::yield_now;
 use rustidocs_runtime::time::{self, Duration, Instant, timeout};
-use shared::resp::request::{Decoded, decode};
+use shared::resp::request::{DecodedRequest, decode};
 use shared::resp::write;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 
-use super::greeting::{self, GreetingError};
+use super::handshake::{self, HandshakeError};
 use crate::command::{Args, Clock};
 use crate::commit::import::Import;
 use crate::node::Node;
-use crate::node::role::{ForeignLink, LinkState, Role};
-use crate::rdb::file::{Reader, Snapshot};
-use crate::topology::Source;
+use crate::node::role::{ForeignLink, LinkState, ReplicationRole};
+use crate::rdb::file::{SnapshotReader, Snapshot};
+use crate::topology::PrimaryAddress;
 
-/// Time between two signs of life, and between two attempts to connect.
+/// Heartbeat and reconnect interval.
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// After REPLICAOF NO ONE, the node reads what has arrived. It stops when nothing has come for this time.
+/// After REPLICAOF NO ONE, the node drains its input until it has been idle this long.
 const ARRIVED: Duration = Duration::from_millis(5);
-/// It stops after this time at the latest.
+/// Maximum drain time.
 const ARRIVED_MAX: Duration = Duration::from_millis(200);
 
-/// Longest line before a snapshot, bytes.
+/// Maximum length of a line before the snapshot, in bytes.
 const LINE_BYTES_MAX: usize = 1_024;
 
-/// Length of the mark that ends a snapshot of unknown size, bytes.
+/// Length of the EOF marker for a snapshot of unknown size, in bytes.
 const MARK_BYTES: usize = 40;
 
-/// Number of keys that are read or stored between two looks at the clock.
+/// Keys read or stored between clock checks.
 const KEYS_AT_ONCE: usize = 1_024;
 
-/// The reason why a link ended.
+/// The reason a link closed.
 #[derive(Debug, thiserror::Error)]
 enum LinkError {
     #[error("{0}")]
     Io(#[from] io::Error),
     #[error("the primary {0}")]
-    Greeting(#[from] GreetingError),
-    #[error("no sign of life for repl-timeout")]
+    Greeting(#[from] HandshakeError),
+    #[error("no response within repl-timeout")]
     Silent,
-    /// Another attempt would end in the same way, and cost the primary a snapshot.
+    /// A retry would fail the same way and cost the primary another snapshot.
     #[error("the import has stopped: {0}")]
     Stopped(String),
 }
 
-fn stopped(why: impl ToString) -> LinkError {
+fn fatal_error(why: impl ToString) -> LinkError {
     LinkError::Stopped(why.to_string())
 }
 
-/// Follows a Redis or Valkey until the role of the node changes. `may_replace` is true after REPLICAOF.
+/// Replicates from Redis or Valkey until the node's role changes. `may_replace` is true after REPLICAOF.
 ///
 /// # Errors
 ///
-/// [`GreetingError::Foreign`] if the server does not know the replication of Redis.
+/// [`HandshakeError::Foreign`] if the server does not support Redis replication.
 pub(super) async fn follow(
     node: &Node,
     store: &Store,
-    source: &Source,
+    source: &PrimaryAddress,
     may_replace: bool,
-    roles: &mut watch::Receiver<Role>,
-) -> Result<(), GreetingError> {
+    roles: &mut watch::Receiver<ReplicationRole>,
+) -> Result<(), HandshakeError> {
     node.replication.link.lock().foreign = Some(ForeignLink::default());
     let mut follower = Follower { node, store, import: Import::new(node), position: None, may_replace };
     let ended = loop {
-        let error = match follower.link(source, roles).await {
+        let error = match follower.run_link(source, roles).await {
             Ok(()) => break Ok(()),
-            Err(LinkError::Greeting(GreetingError::Foreign)) => break Err(GreetingError::Foreign),
+            Err(LinkError::Greeting(HandshakeError::Foreign)) => break Err(HandshakeError::Foreign),
             Err(error) => error,
         };
         let is_final = matches!(error, LinkError::Stopped(_));
-        follower.note_end(source, error.to_string(), is_final);
+        follower.record_disconnect(source, error.to_string(), is_final);
         // The role may have changed while the last commands were read.
-        if *roles.borrow() == Role::Primary {
+        if *roles.borrow() == ReplicationRole::Primary {
             break Ok(());
         }
         tokio::select! {
@@ -96,14 +96,14 @@ pub(super) async fn follow(
     ended
 }
 
-/// The state that outlives a connection.
+/// State that persists across connections.
 struct Follower<'f> {
     node: &'f Node,
     store: &'f Store,
     import: Import<'f>,
-    /// The primary's replication id, and the offset in its stream up to which all is applied here.
+    /// The primary's replication ID and the locally applied stream offset.
     position: Option<(String, u64)>,
-    /// True if an empty primary may replace the keys here.
+    /// True if an empty primary may overwrite local keys.
     may_replace: bool,
 }
 
@@ -111,8 +111,8 @@ struct Follower<'f> {
 type FullSync = ((String, u64), Snapshot);
 
 impl<'f> Follower<'f> {
-    /// Connects, and follows until an error or until the role changes.
-    async fn link(&mut self, source: &Source, roles: &mut watch::Receiver<Role>) -> Result<(), LinkError> {
+    /// Connects and replicates until an error or role change.
+    async fn run_link(&mut self, source: &PrimaryAddress, roles: &mut watch::Receiver<ReplicationRole>) -> Result<(), LinkError> {
         let (mut connection, full_sync) = tokio::select! {
             biased;
             _ = roles.changed() => return Ok(()),
@@ -123,7 +123,7 @@ impl<'f> Follower<'f> {
         }
         self.node.replication.link.lock().trouble = None;
         self.import.abandon_transaction();
-        // The bytes of a transaction count only at its end.
+        // A transaction's bytes only count once it completes.
         let (mut uncounted, mut needed) = (0, 0);
         let mut asked = true;
         loop {
@@ -140,7 +140,7 @@ impl<'f> Follower<'f> {
             }
         }
         let until = Instant::now() + ARRIVED_MAX;
-        while *roles.borrow() == Role::Primary
+        while *roles.borrow() == ReplicationRole::Primary
             && Instant::now() < until
             && matches!(timeout(ARRIVED, connection.read()).await, Ok(Ok(())))
         {
@@ -149,13 +149,13 @@ impl<'f> Follower<'f> {
         Ok(())
     }
 
-    /// Asks for what this node lacks. For a full sync, it returns the snapshot and its position. Nothing
-    /// changes here until all of the snapshot is known to be good.
-    async fn open(&mut self, source: &Source) -> Result<(Connection<'f>, Option<FullSync>), LinkError> {
+    /// Requests the missing data. For a full sync, returns the snapshot and its position. Local data is
+    /// untouched until the entire snapshot is validated.
+    async fn open(&mut self, source: &PrimaryAddress) -> Result<(Connection<'f>, Option<FullSync>), LinkError> {
         let node = self.node;
         node.replication.link.lock().state = LinkState::Connecting;
         let patience = Duration::from_secs(node.config().repl_timeout_s.max(1));
-        let greeted = timeout(patience, greeting::greet_foreign(node, source)).await;
+        let greeted = timeout(patience, handshake::foreign_handshake(node, source)).await;
         let (stream, input) = greeted.map_err(|_| LinkError::Silent)??;
         let now = Instant::now();
         let mut connection = Connection { node, stream, input, patience, heard_at: now, sent_at: now };
@@ -163,39 +163,39 @@ impl<'f> Follower<'f> {
             Some((id, offset)) => connection.send(&["PSYNC", id, &(offset + 1).to_string()]).await?,
             None => connection.send(&["PSYNC", "?", "-1"]).await?,
         }
-        let answer = connection.line().await?;
+        let answer = connection.read_line().await?;
         let position = match (&answer.split(' ').collect::<Vec<_>>()[..], &mut self.position) {
             (["+CONTINUE", new_id @ ..], Some((id, _))) => {
                 new_id.iter().for_each(|new_id| *id = (*new_id).to_owned());
-                tracing::info!(primary = %source, "the primary goes on where the link was lost");
+                tracing::info!(primary = %source, "resuming replication with a partial sync");
                 return Ok((connection, None));
             }
             (["+FULLRESYNC", id, offset], _) => {
                 let offset = offset.parse::<i64>().ok().and_then(|offset| u64::try_from(offset).ok());
-                ((*id).to_owned(), offset.ok_or(GreetingError::Protocol)?)
+                ((*id).to_owned(), offset.ok_or(HandshakeError::Protocol)?)
             }
-            _ => return Err(GreetingError::Refused(answer.trim_start_matches('-').to_owned()).into()),
+            _ => return Err(HandshakeError::Refused(answer.trim_start_matches('-').to_owned()).into()),
         };
         node.replication.link.lock().state = LinkState::Sync;
-        let bytes = connection.snapshot().await?;
+        let bytes = connection.read_snapshot().await?;
         let clock = Clock::at(time::now_ms(), &node.config()).new_key();
-        let mut reader = Reader::open(&bytes, clock).map_err(stopped)?;
-        while reader.advance().map_err(stopped)? {
+        let mut reader = SnapshotReader::open(&bytes, clock).map_err(fatal_error)?;
+        while reader.advance().map_err(fatal_error)? {
             if reader.snapshot.entries.len().is_multiple_of(KEYS_AT_ONCE) {
                 connection.keep_alive().await;
             }
         }
         let snapshot = reader.snapshot;
-        self.import.check(&snapshot).map_err(stopped)?;
+        self.import.check(&snapshot).map_err(fatal_error)?;
         let is_known = self.position.as_ref().is_some_and(|(id, _)| *id == position.0);
         if snapshot.entries.is_empty() && !node.keyspace.is_empty() && !is_known && !self.may_replace {
-            let why = "the primary has no keys, as after a restart without its files, and this node has some";
-            return Err(stopped(format!("{why}. Say REPLICAOF again to drop them")));
+            let why = "the primary has no keys (it may have restarted without its files), but this node does";
+            return Err(fatal_error(format!("{why}. Run REPLICAOF again to drop them")));
         }
         Ok((connection, Some((position, snapshot))))
     }
 
-    /// Replaces all data by a snapshot. No reads are answered meanwhile.
+    /// Replaces all data with a snapshot. Reads are not served during this.
     async fn replace(
         &mut self,
         connection: &mut Connection<'_>,
@@ -204,23 +204,23 @@ impl<'f> Follower<'f> {
     ) -> Result<(), LinkError> {
         let (replication, keys) = (&self.node.replication, snapshot.entries.len());
         self.position = None;
-        replication.begin_own_log(self.store, &self.node.keyspace).map_err(stopped)?;
-        self.import.begin(&snapshot).map_err(stopped)?;
+        replication.begin_own_log(self.store, &self.node.keyspace).map_err(fatal_error)?;
+        self.import.begin(&snapshot).map_err(fatal_error)?;
         for (index, entry) in std::mem::take(&mut snapshot.entries).into_iter().enumerate() {
-            self.import.insert(entry).map_err(stopped)?;
+            self.import.insert(entry).map_err(fatal_error)?;
             if index.is_multiple_of(KEYS_AT_ONCE) {
                 connection.keep_alive().await;
             }
         }
-        self.store.mark_complete().map_err(stopped)?;
-        replication.replaced();
+        self.store.mark_complete().map_err(fatal_error)?;
+        replication.finish_replace();
         (self.position, self.may_replace) = (Some(position), false);
         connection.heard_at = Instant::now();
-        tracing::info!(keys, "took over the snapshot of the primary");
+        tracing::info!(keys, "loaded the primary's snapshot");
         Ok(())
     }
 
-    /// Runs the complete commands in the input. Returns true if the primary asked for an acknowledgement.
+    /// Executes all complete commands in the input. Returns true if the primary requested an ack.
     fn apply(
         &mut self,
         input: &mut BytesMut,
@@ -231,18 +231,18 @@ impl<'f> Follower<'f> {
         let (mut words, mut asked, mut outcome) = (Vec::new(), false, Ok(()));
         while input.len() >= *needed && outcome.is_ok() {
             *needed = 0;
-            let consumed = match decode(input, &mut words).map_err(stopped)? {
-                Decoded::Incomplete { needed: bytes } => {
+            let consumed = match decode(input, &mut words).map_err(fatal_error)? {
+                DecodedRequest::Incomplete { needed: bytes } => {
                     *needed = bytes;
                     break;
                 }
-                Decoded::Inline { line, consumed } if line.is_empty() => consumed,
-                Decoded::Inline { .. } => return Err(stopped("the primary sent what is no command")),
-                Decoded::Request { consumed } if words.is_empty() => consumed,
-                Decoded::Request { consumed } => {
+                DecodedRequest::Inline { line, consumed } if line.is_empty() => consumed,
+                DecodedRequest::Inline { .. } => return Err(fatal_error("the primary sent an invalid command")),
+                DecodedRequest::Request { consumed } if words.is_empty() => consumed,
+                DecodedRequest::Request { consumed } => {
                     let args = Args::new(input, &words, &input[..consumed]);
                     asked |= args.is(0, "replconf");
-                    outcome = self.import.take(args);
+                    outcome = self.import.apply_command(args);
                     consumed
                 }
             };
@@ -255,18 +255,18 @@ impl<'f> Follower<'f> {
         let mut status = self.node.replication.link.lock();
         status.state = LinkState::Connected;
         status.foreign = Some(ForeignLink { id: id.clone(), offset: *offset, ..ForeignLink::default() });
-        outcome.map(|()| asked).map_err(stopped)
+        outcome.map(|()| asked).map_err(fatal_error)
     }
 
-    /// Records why a link ended. An error that repeats is logged once.
-    fn note_end(&self, source: &Source, trouble: String, is_final: bool) {
+    /// Records why a link closed. Repeated errors are logged once.
+    fn record_disconnect(&self, source: &PrimaryAddress, trouble: String, is_final: bool) {
         let mut status = self.node.replication.link.lock();
         status.state = LinkState::Connect;
         status.foreign.iter_mut().for_each(|foreign| foreign.has_stopped = is_final);
         if is_final {
             tracing::error!(primary = %source, "{trouble}");
         } else if status.trouble.as_ref() != Some(&trouble) {
-            tracing::warn!(primary = %source, error = trouble, "the link to the primary ended");
+            tracing::warn!(primary = %source, error = trouble, "the link to the primary was closed");
         }
         status.trouble = Some(trouble);
     }
@@ -276,7 +276,7 @@ struct Connection<'c> {
     node: &'c Node,
     stream: TcpStream,
     input: BytesMut,
-    /// The setting `repl-timeout`.
+    /// The `repl-timeout` setting.
     patience: Duration,
     heard_at: Instant,
     sent_at: Instant,
@@ -295,7 +295,8 @@ impl Connection<'_> {
         Ok(())
     }
 
-    /// Sends a request. If the primary is gone, its last commands can still be read, and then that is told.
+    /// Sends a request. If the primary has disconnected, that is reported only after its last commands are
+    /// read.
     async fn send(&mut self, words: &[&str]) -> Result<(), LinkError> {
         let mut request = Vec::new();
         write::request(&mut request, words);
@@ -303,50 +304,50 @@ impl Connection<'_> {
         timeout(self.patience, self.stream.write_all(&request)).await.map(drop).map_err(|_| LinkError::Silent)
     }
 
-    /// Tells the primary that this node is still busy with the snapshot, and lets the node stop.
+    /// Signals to the primary that the snapshot is still loading, and lets the node shut down.
     async fn keep_alive(&mut self) {
         if self.sent_at.elapsed() >= PERIOD {
             self.sent_at = Instant::now();
-            // The snapshot is good without the link. The next read finds out about that.
+            // The snapshot is valid even if the link is down. The next read will detect that.
             let _written = timeout(PERIOD, self.stream.write_all(b"\n")).await;
         }
         yield_now().await;
     }
 
-    /// Reads a line. Empty ones are signs of life, while the primary makes its snapshot.
-    async fn line(&mut self) -> Result<String, LinkError> {
+    /// Reads a line. Empty lines are heartbeats sent while the primary builds its snapshot.
+    async fn read_line(&mut self) -> Result<String, LinkError> {
         loop {
             match self.input.iter().position(|byte| *byte == b'\n') {
                 Some(end) => match self.input.split_to(end + 1).trim_ascii() {
                     [] => {}
                     line => return Ok(String::from_utf8_lossy(line).into_owned()),
                 },
-                None if self.input.len() > LINE_BYTES_MAX => return Err(GreetingError::Protocol.into()),
+                None if self.input.len() > LINE_BYTES_MAX => return Err(HandshakeError::Protocol.into()),
                 None => self.read().await?,
             }
         }
     }
 
-    /// Reads a snapshot. It comes after its size, or between two equal marks.
-    async fn snapshot(&mut self) -> Result<BytesMut, LinkError> {
-        let line = self.line().await?;
+    /// Reads a snapshot, either length-prefixed or enclosed in matching markers.
+    async fn read_snapshot(&mut self) -> Result<BytesMut, LinkError> {
+        let line = self.read_line().await?;
         let (size, mark_bytes) = match line.strip_prefix("$EOF:").map(str::as_bytes) {
             Some(mark) if mark.len() == MARK_BYTES => {
-                // Nothing follows the mark until this node acknowledges.
+                // Nothing follows the marker until this node acks.
                 while !self.input.ends_with(mark) {
                     self.read().await?;
                 }
                 (self.input.len() - MARK_BYTES, MARK_BYTES)
             }
             _ => (
-                line.strip_prefix('$').and_then(|size| size.parse().ok()).ok_or(GreetingError::Protocol)?,
+                line.strip_prefix('$').and_then(|size| size.parse().ok()).ok_or(HandshakeError::Protocol)?,
                 0,
             ),
         };
         while self.input.len() < size {
             self.read().await?;
         }
-        // The rest is copied, so that it does not keep the memory of the snapshot.
+        // Copy the remainder so it does not keep the snapshot's buffer alive.
         let rest = BytesMut::from(&self.input[size + mark_bytes..]);
         self.input.truncate(size);
         Ok(std::mem::replace(&mut self.input, rest))

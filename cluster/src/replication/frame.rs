@@ -1,8 +1,8 @@
-//! Frames: the messages on a replication link, in both directions. They follow after a request and its
-//! answer, which is one line.
+//! Frames exchanged in both directions on a replication link, after the initial request and its one-line
+//! reply.
 //!
-//! A frame is one byte for its kind, four bytes for its length, and its contents. Numbers are little-endian.
-//! A length above [`FRAME_BYTES_MAX`] ends the connection.
+//! A frame is a one-byte kind, a four-byte length, and a payload. Numbers are little-endian. A length above
+//! [`FRAME_BYTES_MAX`] closes the connection.
 
 use shared::limits::{ITEM_BYTES_MAX, RANGES, RECORD_BYTES_TARGET, SLOTS_PER_RANGE};
 use shared::slot::Slot;
@@ -10,31 +10,31 @@ use shared::slot_set::SlotSet;
 
 use crate::node::replicas::Ack;
 
-/// Version of the link: both sides must speak the same.
+/// Link protocol version. Must match on both sides.
 pub const LINK_VERSION: u64 = 7;
 
-/// Length of a frame's header, bytes.
+/// Frame header length, in bytes.
 pub const HEADER_BYTES: usize = 5;
 
-/// Longest frame, bytes: one record, which may have a single item of the greatest length.
+/// Maximum frame size in bytes: one record, which may hold a single maximum-size item.
 pub const FRAME_BYTES_MAX: usize = ITEM_BYTES_MAX + RECORD_BYTES_TARGET + 4096;
 
-/// Length of an acknowledgement, bytes.
+/// Ack length, in bytes.
 pub const ACK_BYTES: usize = 24;
 
-/// Length of a slot in [`RangeDigests`], bytes.
+/// Bytes per slot in [`RangeDigests`].
 const SLOT_DIGEST_BYTES: usize = 18;
 
-/// Longest frame of a replica, bytes: the digests of a range.
+/// Maximum size of a frame from a replica, in bytes: one range's digests.
 pub const RANGE_DIGESTS_BYTES_MAX: usize = 1 + SLOTS_PER_RANGE * SLOT_DIGEST_BYTES;
 
-/// The end of a range that the replica has only in part, or with other data. No log ends there.
+/// Sentinel end offset for a range that is partial or has diverged on the replica. No real log ends here.
 pub const INCOMPLETE: u64 = u64::MAX;
 
-/// The way in which a range is synced.
+/// The sync strategy for a range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyncMode {
-    /// The primary sends its log from the end of the replica's log.
+    /// The primary sends its log from where the replica's ends.
     Partial,
     /// The primary sends the entries of the slots that differ from the replica's [`RangeDigests`].
     Full,
@@ -45,86 +45,82 @@ pub enum SyncMode {
 pub struct SlotDigest {
     /// Number of keys.
     pub held: u64,
-    /// Sum of the digests of the keys.
+    /// Sum of the key digests.
     pub digest: u64,
 }
 
-/// A frame of the primary.
+/// A frame sent by the primary.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Frame<'a> {
-    /// The first frame: the history and the ends of the primary's log, and the way in which each range is
-    /// synced.
+pub enum PrimaryFrame<'a> {
+    /// The first frame: the primary's log history and end offsets, and each range's sync mode.
     Plan {
-        /// In the form that `persistence::History` writes.
+        /// Encoded by `persistence::History`.
         history: &'a [u8],
-        /// End of the log of each range.
+        /// Log end offset for each range.
         ends: [u64; RANGES],
         /// The mode for each range.
         modes: [SyncMode; RANGES],
     },
-    /// Records of a range's log.
+    /// Records from a range's log.
     Records {
         /// The range, 0 to 15.
         range: usize,
         /// Complete records.
         bytes: &'a [u8],
     },
-    /// Begins the full sync of a range. Its log follows from `start` on.
+    /// Starts a range's full sync. Its log is streamed from `start`.
     Begin {
         /// The range, 0 to 15.
         range: usize,
-        /// An offset in the log of the range.
+        /// An offset in the range's log.
         start: u64,
     },
-    /// Entries of a slot. They include the effects of its log before `cut`. Further frames may hold more
-    /// entries of the same slot.
+    /// A slot's entries, reflecting its log up to `cut`. Later frames may carry more entries for the same
+    /// slot.
     Slot {
         /// The slot.
         slot: Slot,
-        /// An offset in the log of the range.
+        /// An offset in the range's log.
         cut: u64,
-        /// The entries, each with its length (four bytes) before it.
+        /// The entries, each with a four-byte length prefix.
         entries: &'a [u8],
     },
-    /// Says that the replica's data of this slot is equal. The replica keeps it. It includes the effects of
-    /// the log before `cut`.
+    /// The replica's data for this slot matches and is kept. It reflects the log up to `cut`.
     Same {
         /// The slot.
         slot: Slot,
-        /// An offset in the log of the range.
+        /// An offset in the range's log.
         cut: u64,
     },
-    /// Ends the full sync of a range.
+    /// Ends a range's full sync.
     End {
         /// The range, 0 to 15.
         range: usize,
     },
-    /// The slots of the shard, and those that move. The replica has this on disk before it acknowledges a
-    /// later generation.
+    /// The shard's owned and migrating slots. The replica persists this before acknowledging a later
+    /// generation.
     Shard {
         /// The epoch in which the primary claims the slots.
         config_epoch: u64,
-        /// In the form that `SlotSet::to_wire` writes.
+        /// Encoded by `SlotSet::to_wire`.
         slots: &'a [u8; SlotSet::WIRE_BYTES],
-        /// In the form of `nodes.conf`, with the slots that move key by key.
+        /// In `nodes.conf` format, including slots migrating key by key.
         transfers: &'a [u8],
     },
-    /// The digest of a slot, or of some of its keys, at the moment when the log of its range ended at `cut`.
+    /// The digest of a slot, or some of its keys, as of offset `cut` in the range's log.
     Digest {
         /// The slot.
         slot: Slot,
-        /// An offset in the log of the range.
+        /// An offset in the range's log.
         cut: u64,
         /// Number of keys in the slot.
         held: u64,
-        /// Sum of the digests of the keys.
+        /// Sum of the key digests.
         digest: u64,
-        /// The keys that the digest covers, each with its length (four bytes) before it; empty if it covers
-        /// all.
+        /// The keys covered by the digest, each with a four-byte length prefix; empty if it covers all.
         keys: &'a [u8],
     },
-    /// Says that everything up to this generation of the primary was sent. The replica answers with an
-    /// [`Ack`].
+    /// The primary has sent everything up to this generation. The replica replies with an [`Ack`].
     Generation {
         /// A generation of the primary's store.
         generation: u64,
@@ -133,13 +129,13 @@ pub enum Frame<'a> {
     },
 }
 
-/// The digests of a replica's data in a range that needs a full sync. After the plan, the replica sends one
-/// for each such range, in order.
+/// A replica's digests for a range that needs a full sync. After the plan, it sends one per such range, in
+/// order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RangeDigests {
     /// The range, 0 to 15.
     pub range: usize,
-    /// Slots with keys, in order. The others are empty.
+    /// Non-empty slots, in order.
     pub slots: Vec<(Slot, SlotDigest)>,
 }
 
@@ -155,7 +151,7 @@ const DIGEST: u8 = 9;
 const SAME: u8 = 10;
 const RANGE_DIGESTS: u8 = 11;
 
-/// Begins a frame of this kind. [`close`] sets its length.
+/// Starts a frame of the given kind. [`close`] fills in its length.
 pub(crate) fn open(out: &mut Vec<u8>, kind: u8) -> usize {
     out.extend_from_slice(&[kind, 0, 0, 0, 0]);
     out.len()
@@ -166,62 +162,62 @@ pub(crate) fn close(out: &mut [u8], from: usize) {
     out[from - 4..from].copy_from_slice(&len.to_le_bytes());
 }
 
-impl Frame<'_> {
+impl PrimaryFrame<'_> {
     /// Appends the frame.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            Frame::Plan { history, ends, modes } => {
+            PrimaryFrame::Plan { history, ends, modes } => {
                 let at = open(out, PLAN);
                 ends.iter().for_each(|end| out.extend_from_slice(&end.to_le_bytes()));
                 out.extend(modes.iter().map(|mode| u8::from(*mode == SyncMode::Full)));
                 out.extend_from_slice(history);
                 close(out, at);
             }
-            Frame::Records { range, bytes } => {
+            PrimaryFrame::Records { range, bytes } => {
                 let at = open(out, RECORDS);
                 out.push(*range as u8);
                 out.extend_from_slice(bytes);
                 close(out, at);
             }
-            Frame::Begin { range, start } => {
+            PrimaryFrame::Begin { range, start } => {
                 let at = open(out, BEGIN);
                 out.push(*range as u8);
                 out.extend_from_slice(&start.to_le_bytes());
                 close(out, at);
             }
-            Frame::Slot { slot, cut, entries } => {
+            PrimaryFrame::Slot { slot, cut, entries } => {
                 let at = open(out, SLOT);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(&cut.to_le_bytes());
                 out.extend_from_slice(entries);
                 close(out, at);
             }
-            Frame::Same { slot, cut } => {
+            PrimaryFrame::Same { slot, cut } => {
                 let at = open(out, SAME);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(&cut.to_le_bytes());
                 close(out, at);
             }
-            Frame::End { range } => {
+            PrimaryFrame::End { range } => {
                 let at = open(out, END);
                 out.push(*range as u8);
                 close(out, at);
             }
-            Frame::Shard { config_epoch, slots, transfers } => {
+            PrimaryFrame::Shard { config_epoch, slots, transfers } => {
                 let at = open(out, SHARD);
                 out.extend_from_slice(&config_epoch.to_le_bytes());
                 out.extend_from_slice(&slots[..]);
                 out.extend_from_slice(transfers);
                 close(out, at);
             }
-            Frame::Digest { slot, cut, held, digest, keys } => {
+            PrimaryFrame::Digest { slot, cut, held, digest, keys } => {
                 let at = open(out, DIGEST);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 [cut, held, digest].iter().for_each(|number| out.extend_from_slice(&number.to_le_bytes()));
                 out.extend_from_slice(keys);
                 close(out, at);
             }
-            Frame::Generation { generation, wanted } => {
+            PrimaryFrame::Generation { generation, wanted } => {
                 let at = open(out, GENERATION);
                 out.extend_from_slice(&generation.to_le_bytes());
                 out.extend_from_slice(&wanted.to_le_bytes());
@@ -230,8 +226,8 @@ impl Frame<'_> {
         }
     }
 
-    /// Decodes the contents of a frame of this kind. Returns `None` if they are invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<Frame<'_>> {
+    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    pub fn decode(kind: u8, bytes: &[u8]) -> Option<PrimaryFrame<'_>> {
         match kind {
             PLAN => {
                 let (told, rest) = bytes.split_at_checked(RANGES * 8)?;
@@ -247,44 +243,44 @@ impl Frame<'_> {
                         _ => return None,
                     };
                 }
-                Some(Frame::Plan { history, ends, modes })
+                Some(PrimaryFrame::Plan { history, ends, modes })
             }
             RECORDS => {
                 let (range, bytes) = range(bytes)?;
-                Some(Frame::Records { range, bytes })
+                Some(PrimaryFrame::Records { range, bytes })
             }
             BEGIN => {
                 let (range, rest) = range(bytes)?;
                 (rest.len() == 8).then_some(())?;
-                Some(Frame::Begin { range, start: number(rest)? })
+                Some(PrimaryFrame::Begin { range, start: number(rest)? })
             }
             SLOT => {
                 let (slot, rest) = bytes.split_first_chunk::<2>()?;
                 let (cut, entries) = rest.split_first_chunk::<8>()?;
                 let slot = Slot::new(u16::from_le_bytes(*slot))?;
-                Some(Frame::Slot { slot, cut: u64::from_le_bytes(*cut), entries })
+                Some(PrimaryFrame::Slot { slot, cut: u64::from_le_bytes(*cut), entries })
             }
             SAME => {
                 let (slot, cut) = bytes.split_first_chunk::<2>()?;
                 (cut.len() == 8).then_some(())?;
-                Some(Frame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: number(cut)? })
+                Some(PrimaryFrame::Same { slot: Slot::new(u16::from_le_bytes(*slot))?, cut: number(cut)? })
             }
-            END => range(bytes).filter(|(_, rest)| rest.is_empty()).map(|(range, _)| Frame::End { range }),
+            END => range(bytes).filter(|(_, rest)| rest.is_empty()).map(|(range, _)| PrimaryFrame::End { range }),
             SHARD => {
                 let (epoch, rest) = bytes.split_first_chunk::<8>()?;
                 let (slots, transfers) = rest.split_first_chunk::<{ SlotSet::WIRE_BYTES }>()?;
-                Some(Frame::Shard { config_epoch: u64::from_le_bytes(*epoch), slots, transfers })
+                Some(PrimaryFrame::Shard { config_epoch: u64::from_le_bytes(*epoch), slots, transfers })
             }
             DIGEST => {
                 let (slot, rest) = bytes.split_first_chunk::<2>()?;
                 let (numbers, keys) = rest.split_at_checked(24)?;
                 let slot = Slot::new(u16::from_le_bytes(*slot))?;
                 let (cut, held, digest) = (number(numbers)?, number(&numbers[8..])?, number(&numbers[16..])?);
-                Some(Frame::Digest { slot, cut, held, digest, keys })
+                Some(PrimaryFrame::Digest { slot, cut, held, digest, keys })
             }
             GENERATION => {
                 (bytes.len() == 16).then_some(())?;
-                Some(Frame::Generation { generation: number(bytes)?, wanted: number(&bytes[8..])? })
+                Some(PrimaryFrame::Generation { generation: number(bytes)?, wanted: number(&bytes[8..])? })
             }
             _ => None,
         }
@@ -301,7 +297,7 @@ impl Ack {
         close(out, at);
     }
 
-    /// Decodes the contents of a frame of this kind. Returns `None` if they are invalid.
+    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<Ack> {
         (kind == ACK && bytes.len() == ACK_BYTES).then_some(())?;
         Some(Ack { applied: number(bytes)?, durable: number(&bytes[8..])?, offset: number(&bytes[16..])? })
@@ -309,8 +305,8 @@ impl Ack {
 }
 
 impl RangeDigests {
-    /// The contents of a slot, as a summary.
-    pub fn of(&self, slot: Slot) -> SlotDigest {
+    /// Returns a slot's digest.
+    pub fn for_slot(&self, slot: Slot) -> SlotDigest {
         let found = self.slots.binary_search_by_key(&slot.index(), |(slot, _)| slot.index());
         found.map_or(SlotDigest::default(), |at| self.slots[at].1)
     }
@@ -327,7 +323,7 @@ impl RangeDigests {
         close(out, at);
     }
 
-    /// Decodes the contents of a frame of this kind. Returns `None` if they are invalid.
+    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
     pub fn decode(kind: u8, bytes: &[u8]) -> Option<RangeDigests> {
         let (range, rest) = range(bytes).filter(|_| kind == RANGE_DIGESTS)?;
         let (slots, cut_short) = rest.as_chunks::<SLOT_DIGEST_BYTES>();
@@ -343,25 +339,24 @@ impl RangeDigests {
     }
 }
 
-/// Finds the first frame in these bytes. Returns its kind and the place where it ends, or `None` if it is
-/// incomplete.
+/// Returns the first frame's kind and end offset, or `None` if it is incomplete.
 ///
 /// # Errors
 ///
-/// [`Oversized`] if its contents are longer than `most` bytes.
-pub fn first(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, Oversized> {
+/// [`FrameTooLarge`] if the payload exceeds `most` bytes.
+pub fn peek(bytes: &[u8], most: usize) -> Result<Option<(u8, usize)>, FrameTooLarge> {
     let Some((kind, rest)) = bytes.split_first() else { return Ok(None) };
     let Some((len, rest)) = rest.split_first_chunk() else { return Ok(None) };
     let len = u32::from_le_bytes(*len) as usize;
     if len > most {
-        return Err(Oversized);
+        return Err(FrameTooLarge);
     }
     Ok((rest.len() >= len).then_some((*kind, HEADER_BYTES + len)))
 }
 
-/// A frame is longer than allowed.
+/// A frame exceeds the size limit.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Oversized;
+pub struct FrameTooLarge;
 
 fn number(bytes: &[u8]) -> Option<u64> {
     bytes.first_chunk().map(|bytes| u64::from_le_bytes(*bytes))
@@ -380,20 +375,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_are_read_as_they_were_written() {
+    fn frames_round_trip() {
         let slot = Slot::new(5_000).unwrap();
         let mut modes = [SyncMode::Partial; RANGES];
         modes[3] = SyncMode::Full;
         let frames = [
-            Frame::Plan { history: b"text", ends: std::array::from_fn(|range| range as u64 * 7), modes },
-            Frame::Records { range: 15, bytes: b"records" },
-            Frame::Begin { range: 0, start: u64::MAX },
-            Frame::Slot { slot, cut: 9, entries: b"" },
-            Frame::Same { slot, cut: 9 },
-            Frame::End { range: 4 },
-            Frame::Shard { config_epoch: 3, slots: &[7; SlotSet::WIRE_BYTES], transfers: b"text" },
-            Frame::Digest { slot, cut: 9, held: 2, digest: u64::MAX, keys: b"keys" },
-            Frame::Generation { generation: 5, wanted: 0 },
+            PrimaryFrame::Plan { history: b"text", ends: std::array::from_fn(|range| range as u64 * 7), modes },
+            PrimaryFrame::Records { range: 15, bytes: b"records" },
+            PrimaryFrame::Begin { range: 0, start: u64::MAX },
+            PrimaryFrame::Slot { slot, cut: 9, entries: b"" },
+            PrimaryFrame::Same { slot, cut: 9 },
+            PrimaryFrame::End { range: 4 },
+            PrimaryFrame::Shard { config_epoch: 3, slots: &[7; SlotSet::WIRE_BYTES], transfers: b"text" },
+            PrimaryFrame::Digest { slot, cut: 9, held: 2, digest: u64::MAX, keys: b"keys" },
+            PrimaryFrame::Generation { generation: 5, wanted: 0 },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| frame.encode(&mut bytes));
@@ -402,13 +397,13 @@ mod tests {
         let mut rest = &bytes[..];
         for frame in &frames {
             for cut in 0..HEADER_BYTES {
-                assert_eq!(first(&rest[..cut], FRAME_BYTES_MAX), Ok(None));
+                assert_eq!(peek(&rest[..cut], FRAME_BYTES_MAX), Ok(None));
             }
-            let (kind, end) = first(rest, FRAME_BYTES_MAX).unwrap().unwrap();
-            assert_eq!(Frame::decode(kind, &rest[HEADER_BYTES..end]).as_ref(), Some(frame));
+            let (kind, end) = peek(rest, FRAME_BYTES_MAX).unwrap().unwrap();
+            assert_eq!(PrimaryFrame::decode(kind, &rest[HEADER_BYTES..end]).as_ref(), Some(frame));
             rest = &rest[end..];
         }
-        let (kind, end) = first(rest, FRAME_BYTES_MAX).unwrap().unwrap();
+        let (kind, end) = peek(rest, FRAME_BYTES_MAX).unwrap().unwrap();
         assert_eq!((Ack::decode(kind, &rest[HEADER_BYTES..]), end), (Some(ack), rest.len()));
         let digests = RangeDigests {
             range: slot.range(),
@@ -417,15 +412,15 @@ mod tests {
         let mut bytes = Vec::new();
         digests.encode(&mut bytes);
         assert_eq!(RangeDigests::decode(bytes[0], &bytes[HEADER_BYTES..]).as_ref(), Some(&digests));
-        assert_eq!(digests.of(slot).held, 2);
-        assert_eq!(digests.of(Slot::new(5_001).unwrap()), SlotDigest::default());
-        assert_eq!(first(&[RECORDS, 0xff, 0xff, 0xff, 0xff], FRAME_BYTES_MAX), Err(Oversized));
+        assert_eq!(digests.for_slot(slot).held, 2);
+        assert_eq!(digests.for_slot(Slot::new(5_001).unwrap()), SlotDigest::default());
+        assert_eq!(peek(&[RECORDS, 0xff, 0xff, 0xff, 0xff], FRAME_BYTES_MAX), Err(FrameTooLarge));
     }
 
     proptest! {
         #[test]
-        fn any_bytes_are_no_frame_or_the_one_that_is_written_so(kind: u8, bytes: Vec<u8>) {
-            if let Some(frame) = Frame::decode(kind, &bytes) {
+        fn decoded_frames_reencode_to_same_bytes(kind: u8, bytes: Vec<u8>) {
+            if let Some(frame) = PrimaryFrame::decode(kind, &bytes) {
                 let mut again = Vec::new();
                 frame.encode(&mut again);
                 prop_assert_eq!((again[0], &again[HEADER_BYTES..]), (kind, &bytes[..]));
@@ -433,7 +428,7 @@ mod tests {
         }
 
         #[test]
-        fn what_a_replica_holds_is_read_in_one_form_and_no_other(
+        fn range_digests_accept_only_canonical_encoding(
             range in 0..RANGES,
             held in prop::collection::btree_map(0..SLOTS_PER_RANGE, (1_u64.., any::<u64>()), 0..40),
             flipped: prop::sample::Index, cut: prop::sample::Index,

@@ -1,4 +1,4 @@
-//! The replica's side of a replication link. It keeps the link open while the node is a replica.
+//! The replica's side of a replication link. Maintains the link while the node is a replica.
 
 use std::collections::VecDeque;
 use std::io;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 use persistence::{Generation, Store};
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::ready::{self, READ_BYTES};
+use rustidocs_runtime::nonblocking::{self, READ_BYTES};
 use rustidocs_runtime::task::yield_now;
 use rustidocs_runtime::time::{self, Duration, Instant, timeout};
 use shared::epoch::Epoch;
@@ -20,60 +20,59 @@ use tokio::task::coop::consume_budget;
 
 use super::catch_up;
 use super::foreign;
-use super::frame::{self, FRAME_BYTES_MAX, Frame, HEADER_BYTES};
-use super::greeting::{GreetingError, ask_to_follow};
-use super::intake::{Intake, IntakeError};
+use super::frame::{self, FRAME_BYTES_MAX, PrimaryFrame, HEADER_BYTES};
+use super::handshake::{HandshakeError, request_sync};
+use super::ingest::{Ingester, IngestError};
 use crate::engine::slots::transfer::ShardSlots;
 use crate::node::Node;
 use crate::node::replicas::Ack;
-use crate::node::role::{LinkState, Role};
+use crate::node::role::{LinkState, ReplicationRole};
 use crate::node::stats::Counter;
 use crate::topology::nodes_conf::extensions;
-use crate::topology::{Moves, Source, Transfers};
+use crate::topology::{SlotMoves, PrimaryAddress, Transfers};
 
-/// First delay after a link broke, milliseconds. It doubles up to [`BACKOFF_MS_MAX`].
+/// Initial reconnect delay, in milliseconds. Doubles up to [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 100;
-/// Longest delay, milliseconds.
+/// Maximum delay, in milliseconds.
 const BACKOFF_MS_MAX: u64 = 1_000;
 
-/// If no client waits, the replica acknowledges when nothing has come for this time, milliseconds.
+/// If no client is waiting, the replica acks after this many idle milliseconds.
 const ACK_MS: u64 = 5;
-/// It acknowledges after this time at the latest, milliseconds.
+/// Maximum ack delay, in milliseconds.
 const ACK_MS_MAX: u64 = 1_000;
-/// A replica that acknowledges this much too late was itself stopped, milliseconds. So was one that read
-/// nothing for this time and then finds more than one generation. The primary may have been killed meanwhile.
-/// Its system then still delivers the bytes that it had taken, but only until a packet arrives there. So the
-/// replica sends no acknowledgement for [`ACK_MS_MAX`], unless it is asked.
+/// A replica assumes it was suspended if an ack is this many milliseconds late, or if it reads nothing for
+/// this long and then finds multiple generations. The primary may have been killed in that time. Its kernel
+/// keeps delivering buffered bytes, but only until it receives a packet, so the replica withholds unrequested
+/// acks for [`ACK_MS_MAX`].
 const STOPPED_MS: u64 = 100;
 
-/// After an election, the replica reads what the old primary had sent. It stops when nothing has come for
-/// this time, milliseconds.
+/// After an election, the replica drains the old primary's data until the link is idle for this many
+/// milliseconds.
 const ARRIVED_MS: u64 = 5;
-/// It stops after this time at the latest, milliseconds.
+/// Maximum drain time, in milliseconds.
 const ARRIVED_MS_MAX: u64 = 200;
 
-/// Number of bytes that are read ahead after a record. It is more than one write of a primary that is not
-/// late.
+/// Bytes to read ahead after a record. Exceeds one write from a primary that is keeping up.
 const AHEAD_BYTES: usize = 4 * READ_BYTES;
 
-/// Largest number of the primary's generations that wait for the disk here. Beyond it, the oldest are
-/// acknowledged together.
+/// Maximum number of primary generations awaiting local fsync. Beyond this, the oldest are acknowledged
+/// together.
 const UNSYNCED_MAX: usize = 4_096;
 
-/// The reason why a link ended.
+/// The reason a link closed.
 #[derive(Debug, thiserror::Error)]
 enum ConnectionError {
     #[error("{0}")]
     Io(#[from] io::Error),
     #[error("{0}")]
-    Intake(#[from] IntakeError),
+    Intake(#[from] IngestError),
     #[error("{0}")]
     Store(#[from] persistence::Error),
     #[error("the primary {0}")]
-    Greeting(#[from] GreetingError),
-    #[error("the primary sent what is no frame")]
+    Greeting(#[from] HandshakeError),
+    #[error("the primary sent an invalid frame")]
     Protocol,
-    #[error("no sign of life for repl-timeout")]
+    #[error("no response within repl-timeout")]
     Silent,
     #[error("it is not the primary that this node follows")]
     Stranger,
@@ -81,7 +80,7 @@ enum ConnectionError {
     Unsaved(String),
 }
 
-/// Keeps the link open that the node's role needs, until the node stops.
+/// Maintains the link required by the node's role until shutdown.
 pub async fn run(node: Arc<Node>) {
     let Some(store) = node.log.store() else { return };
     let mut roles = node.replication.watch_role();
@@ -89,11 +88,11 @@ pub async fn run(node: Arc<Node>) {
     loop {
         let role = roles.borrow_and_update().clone();
         match role {
-            Role::Primary => {
+            ReplicationRole::Primary => {
                 if node.replication.is_replica() {
-                    node.replication.promoted(&node.log, &node.keyspace);
+                    node.replication.finish_promotion(&node.log, &node.keyspace);
                     if let Some(bus) = &node.bus {
-                        bus.promoted();
+                        bus.mark_promoted();
                         node.clients.unpause();
                     }
                 }
@@ -101,13 +100,13 @@ pub async fn run(node: Arc<Node>) {
                     return;
                 }
             }
-            Role::Replica { .. } if node.log.is_damaged() => {
-                tracing::error!("a node with damaged files follows no primary: start it again, and it does");
+            ReplicationRole::Replica { .. } if node.log.is_damaged() => {
+                tracing::error!("a node with damaged files cannot replicate: restart it to sync from the primary");
                 if roles.changed().await.is_err() {
                     return;
                 }
             }
-            Role::Replica { source, may_replace } => {
+            ReplicationRole::Replica { source, may_replace } => {
                 // In a cluster, the primary may have a new address, or another node may be primary.
                 let source = node.my_primary().unwrap_or(source);
                 let opened = tokio::select! {
@@ -121,38 +120,38 @@ pub async fn run(node: Arc<Node>) {
                 let connected = matches!(opened, Some(Ok(_)));
                 let ended = match opened {
                     None => None,
-                    Some(Err(ConnectionError::Greeting(GreetingError::Foreign))) if node.bus.is_none() => {
+                    Some(Err(ConnectionError::Greeting(HandshakeError::Foreign))) if node.bus.is_none() => {
                         let following = foreign::follow(&node, store, &source, may_replace, &mut roles);
                         Box::pin(following).await.err().map(ConnectionError::from)
                     }
                     Some(Err(error)) => Some(error),
                     Some(Ok((mut link, mut intake))) => link.follow(&mut intake, &mut roles).await.err(),
                 };
-                note_end(&node, &source, ended.as_ref());
+                record_disconnect(&node, &source, ended.as_ref());
                 if ended.is_none() {
                     continue;
                 }
                 backoff_ms = if connected { BACKOFF_MS_MIN } else { (backoff_ms * 2).min(BACKOFF_MS_MAX) };
-                wait_or_change(&mut roles, backoff_ms).await;
+                sleep_or_role_change(&mut roles, backoff_ms).await;
             }
         }
     }
 }
 
-/// Records that a link ended. Without an error, it ended because the role changed.
-fn note_end(node: &Node, source: &Source, error: Option<&ConnectionError>) {
+/// Records that a link closed. No error means the role changed.
+fn record_disconnect(node: &Node, source: &PrimaryAddress, error: Option<&ConnectionError>) {
     let mut status = node.replication.link.lock();
     status.state = LinkState::Connect;
     let trouble = error.map(ConnectionError::to_string);
-    // An error that repeats is logged once.
+    // Log a repeated error only once.
     if let Some(trouble) = trouble.as_ref().filter(|trouble| status.trouble.as_ref() != Some(trouble)) {
-        tracing::warn!(primary = %source, error = trouble, "the link to the primary ended");
+        tracing::warn!(primary = %source, error = trouble, "the link to the primary was closed");
     }
     status.trouble = trouble;
 }
 
-/// Waits for this time, or until the role changes.
-async fn wait_or_change(roles: &mut watch::Receiver<Role>, ms: u64) {
+/// Waits for `ms`, or until the role changes.
+async fn sleep_or_role_change(roles: &mut watch::Receiver<ReplicationRole>, ms: u64) {
     let _elapsed = timeout(Duration::from_millis(ms), async {
         if roles.has_changed().unwrap_or(true) {
             return;
@@ -166,17 +165,17 @@ async fn wait_or_change(roles: &mut watch::Receiver<Role>, ms: u64) {
 async fn open<'l>(
     node: &'l Arc<Node>,
     store: &'l Store,
-    source: &Source,
+    source: &PrimaryAddress,
     may_replace: bool,
-) -> Result<(Link<'l>, Intake<'l>), ConnectionError> {
+) -> Result<(PrimaryLink<'l>, Ingester<'l>), ConnectionError> {
     node.replication.link.lock().state = LinkState::Connecting;
     let repl_timeout = Duration::from_secs(node.config().repl_timeout_s.max(1));
-    let greeted = timeout(repl_timeout, ask_to_follow(node, store, source))
+    let greeted = timeout(repl_timeout, request_sync(node, store, source))
         .await
         .map_err(|_| ConnectionError::Silent)?;
     let (stream, input, primary) = greeted?;
-    let may_replace = replaces(node, primary, may_replace)?;
-    let mut link = Link {
+    let may_replace = can_replace_data(node, primary, may_replace)?;
+    let mut link = PrimaryLink {
         node,
         store,
         stream,
@@ -192,13 +191,13 @@ async fn open<'l>(
         wanted: 0,
         durable: 0,
     };
-    let (kind, end) = link.frame().await?;
+    let (kind, end) = link.read_frame().await?;
     let plan = link.input.split_to(end);
-    let plan = Frame::decode(kind, &plan[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
-    let intake = match Intake::begin(node, store, &plan, may_replace) {
-        Err(error @ IntakeError::WouldLose) => {
+    let plan = PrimaryFrame::decode(kind, &plan[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
+    let intake = match Ingester::begin(node, store, &plan, may_replace) {
+        Err(error @ IngestError::WouldLose) => {
             if let Some(bus) = &node.bus {
-                bus.order(|engine, now, rng| engine.primary_has_less(now, rng))
+                bus.execute(|engine, now, rng| engine.handle_primary_behind(now, rng))
                     .map_err(ConnectionError::Unsaved)?;
             }
             return Err(error.into());
@@ -207,13 +206,13 @@ async fn open<'l>(
     };
     {
         let mut status = node.replication.link.lock();
-        status.state = if intake.follows_all() { LinkState::Connected } else { LinkState::Sync };
+        status.state = if intake.is_fully_synced() { LinkState::Connected } else { LinkState::Sync };
         status.trouble = None;
     }
-    if intake.follows_all() {
-        link.in_sync()?;
+    if intake.is_fully_synced() {
+        link.mark_in_sync()?;
     }
-    for range in intake.not_begun() {
+    for range in intake.unstarted_ranges() {
         let mut digests = Vec::new();
         catch_up::range_digests(&node.keyspace, range).await.encode(&mut digests);
         timeout(repl_timeout, link.stream.write_all(&digests))
@@ -223,9 +222,9 @@ async fn open<'l>(
     Ok((link, intake))
 }
 
-/// Returns true if this node's data may be replaced by less. In a cluster, this is so if the primary was
-/// elected after the one that this node was last in sync with.
-fn replaces(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result<bool, ConnectionError> {
+/// Returns true if local data may be replaced even when the primary has less. In a cluster, that requires a
+/// primary elected after the one this node last synced with.
+fn can_replace_data(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result<bool, ConnectionError> {
     match (&node.bus, primary) {
         (None, _) => Ok(said),
         (Some(bus), Some((id, term))) => bus
@@ -235,74 +234,74 @@ fn replaces(node: &Node, primary: Option<(NodeId, Epoch)>, said: bool) -> Result
     }
 }
 
-/// Waits until this time. Without a time, it waits for ever.
-async fn at(time: Option<Instant>) {
+/// Sleeps until `time`, or forever if `None`.
+async fn sleep_until_opt(time: Option<Instant>) {
     match time {
         Some(time) => time::sleep_until(time).await,
         None => std::future::pending().await,
     }
 }
 
-struct Link<'l> {
+struct PrimaryLink<'l> {
     node: &'l Arc<Node>,
     store: &'l Store,
     stream: TcpStream,
     input: BytesMut,
-    /// The name and term that the primary gave; only in a cluster.
+    /// The ID and term reported by the primary; cluster mode only.
     primary: Option<(NodeId, Epoch)>,
     repl_timeout: Duration,
-    /// Generations of the primary that are applied, but not on disk. Each has the generation of this store
-    /// that holds it.
+    /// Primary generations that are applied but not yet on disk, each with the local generation containing
+    /// it.
     unsynced: VecDeque<(u64, Generation)>,
-    /// The newest generation of the primary that is applied and not acknowledged, and the time at which the
-    /// oldest such generation was applied.
+    /// The newest applied but unacknowledged primary generation, and when the oldest such generation was
+    /// applied.
     unacknowledged: Option<(u64, Instant)>,
     /// The newest generation that the primary has sent.
     told: u64,
-    /// Time at which the last generation came.
+    /// When the last generation arrived.
     told_at: Instant,
-    /// No acknowledgement is sent before this time, unless a client waits for it.
+    /// Acks are suppressed until this time unless a client is waiting.
     quiet_until: Instant,
-    /// True if the primary reads nothing any more. Frames that it sent before may still come.
+    /// True if the primary has stopped reading. Frames it already sent may still arrive.
     write_failed: bool,
-    /// The generation of the primary that a client wants on this node's disk.
+    /// The primary generation that a client wants this node to persist.
     wanted: u64,
-    /// The generation of the primary up to which everything is on disk here.
+    /// The latest primary generation fully persisted locally.
     durable: u64,
 }
 
-impl Link<'_> {
-    /// Reads until the input begins with a complete frame. Returns its kind and the place where it ends.
-    async fn frame(&mut self) -> Result<(u8, usize), ConnectionError> {
+impl PrimaryLink<'_> {
+    /// Reads until a complete frame is buffered. Returns its kind and end offset.
+    async fn read_frame(&mut self) -> Result<(u8, usize), ConnectionError> {
         loop {
             if let Some(found) =
-                frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?
+                frame::peek(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?
             {
                 return Ok(found);
             }
             let read = timeout(self.repl_timeout, self.stream.read_buf(&mut self.input)).await;
             let bytes = read.map_err(|_| ConnectionError::Silent)??;
-            self.node.stats.count(Counter::ReplicationInputBytes, bytes as u64);
+            self.node.stats.increment(Counter::ReplicationInputBytes, bytes as u64);
             if bytes == 0 {
                 return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
             }
         }
     }
 
-    /// Follows the primary until an error, or until the role changes.
+    /// Replicates from the primary until an error or role change.
     async fn follow(
         &mut self,
-        intake: &mut Intake<'_>,
-        roles: &mut watch::Receiver<Role>,
+        intake: &mut Ingester<'_>,
+        roles: &mut watch::Receiver<ReplicationRole>,
     ) -> Result<(), ConnectionError> {
         loop {
             let store = self.store;
-            // The wanted generation is the oldest one that is not on disk, or a later one.
+            // The requested generation is no older than the oldest unsynced one.
             let (oldest, wanted) = (self.unsynced.front().copied(), self.wanted > self.durable);
             let on_disk = async move {
                 match oldest {
                     Some((_, local)) if wanted => store.wait_durable(local).await,
-                    Some((_, local)) => store.reaches_durable(local).await,
+                    Some((_, local)) => store.wait_durable_passive(local).await,
                     None => std::future::pending().await,
                 }
             };
@@ -311,25 +310,25 @@ impl Link<'_> {
             let frame = tokio::select! {
                 biased;
                 _ = roles.changed() => {
-                    if intake.follows_all() && *roles.borrow() == Role::Primary {
-                        self.take_what_has_arrived(intake).await;
+                    if intake.is_fully_synced() && *roles.borrow() == ReplicationRole::Primary {
+                        self.drain_input(intake).await;
                     }
                     return Ok(());
                 }
-                frame = self.frame() => Some(frame?),
+                frame = self.read_frame() => Some(frame?),
                 synced = on_disk => {
                     synced?;
-                    self.note_durable();
+                    self.update_durable();
                     if !wanted {
                         self.unacknowledged.get_or_insert((0, Instant::now()));
                         continue;
                     }
                     None
                 }
-                () = at(due) => {
+                () = sleep_until_opt(due) => {
                     let late = due.map_or(Duration::ZERO, |due| due.elapsed());
                     if late > Duration::from_millis(STOPPED_MS) {
-                        self.keep_quiet();
+                        self.suppress_acks();
                         continue;
                     }
                     None
@@ -337,27 +336,27 @@ impl Link<'_> {
             };
             if let Some((kind, end)) = frame {
                 let bytes = self.input.split_to(end).freeze();
-                let frame = Frame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
-                if matches!(frame, Frame::Generation { generation: 1.., .. }) {
-                    intake.generation_ends()?;
+                let frame = PrimaryFrame::decode(kind, &bytes[HEADER_BYTES..]).ok_or(ConnectionError::Protocol)?;
+                if matches!(frame, PrimaryFrame::Generation { generation: 1.., .. }) {
+                    intake.on_generation_end()?;
                 }
-                self.heard(intake)?;
-                if let Frame::Shard { config_epoch, slots, transfers } = frame {
-                    self.told_of_shard(config_epoch, slots, transfers)?;
+                self.record_activity(intake)?;
+                if let PrimaryFrame::Shard { config_epoch, slots, transfers } = frame {
+                    self.handle_shard_update(config_epoch, slots, transfers)?;
                     continue;
                 }
-                if let Frame::Records { range, .. } = frame
-                    && intake.follows_all()
+                if let PrimaryFrame::Records { range, .. } = frame
+                    && intake.is_fully_synced()
                 {
-                    self.records(intake, range, &bytes)?;
-                    // Frames that were read ahead need no wait. This lets other tasks and timers run.
+                    self.handle_records(intake, range, &bytes)?;
+                    // Buffered frames never block, so yield to other tasks and timers.
                     consume_budget().await;
                     continue;
                 }
-                let Frame::Generation { generation, wanted } = frame else {
-                    intake.take(&frame)?;
-                    if matches!(frame, Frame::Same { .. }) {
-                        // This frame is short, but makes the node do much work.
+                let PrimaryFrame::Generation { generation, wanted } = frame else {
+                    intake.handle_frame(&frame)?;
+                    if matches!(frame, PrimaryFrame::Same { .. }) {
+                        // This frame is small but expensive to process.
                         yield_now().await;
                     }
                     continue;
@@ -370,44 +369,44 @@ impl Link<'_> {
                 let (now, stopped) = (Instant::now(), Duration::from_millis(STOPPED_MS));
                 let was_stopped = now.duration_since(std::mem::replace(&mut self.told_at, now)) > stopped;
                 if was_stopped && !self.input.is_empty() {
-                    self.keep_quiet();
+                    self.suppress_acks();
                 }
                 let (before, since) = self.unacknowledged.unwrap_or((0, now));
                 self.unacknowledged = Some((generation.max(before), since));
-                // A generation that comes again asks for an acknowledgement. If a client waits for the disk,
-                // the replica acknowledges once, when the generation is on disk.
+                // A repeated generation requests an ack. If a client is waiting for durability, ack just
+                // once, when the generation is on disk.
                 let asked = generation <= self.told;
                 self.told = self.told.max(generation);
                 if !asked && now.duration_since(since) < Duration::from_millis(ACK_MS_MAX) {
                     continue;
                 }
             }
-            self.acknowledge(intake.follows_all()).await?;
+            self.acknowledge(intake.is_fully_synced()).await?;
         }
     }
 
-    /// Handles records, together with those of other ranges that were already received. If a client wants
-    /// them on disk, they are synced while they are applied. This gives 1.13 times as many writes at QUORUM
-    /// (50 clients at pipeline 16 on two cores).
-    fn records(
+    /// Handles records, along with any already received for other ranges. If a client needs them on disk,
+    /// they are synced while being applied. This gives 1.13x the write throughput at QUORUM (50 clients at
+    /// pipeline 16 on two cores).
+    fn handle_records(
         &mut self,
-        intake: &mut Intake<'_>,
+        intake: &mut Ingester<'_>,
         range: usize,
         frame: &Bytes,
     ) -> Result<(), ConnectionError> {
         let (mut frames, mut wanted) = (vec![(range, frame.clone())], 0);
-        // An error that ends the link is found by the next read.
-        while self.input.len() < AHEAD_BYTES && matches!(ready::read(&self.stream, &mut self.input), Ok(true))
+        // The next read will detect any fatal error.
+        while self.input.len() < AHEAD_BYTES && matches!(nonblocking::read(&self.stream, &mut self.input), Ok(true))
         {
         }
         loop {
-            let next = frame::first(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?;
+            let next = frame::peek(&self.input, FRAME_BYTES_MAX).map_err(|_| ConnectionError::Protocol)?;
             let Some((kind, end)) = next else { break };
-            match Frame::decode(kind, &self.input[HEADER_BYTES..end]) {
-                Some(Frame::Records { range, .. }) if frames.iter().all(|(other, _)| *other != range) => {
+            match PrimaryFrame::decode(kind, &self.input[HEADER_BYTES..end]) {
+                Some(PrimaryFrame::Records { range, .. }) if frames.iter().all(|(other, _)| *other != range) => {
                     frames.push((range, self.input.split_to(end).freeze()));
                 }
-                Some(Frame::Generation { wanted: told, .. }) => {
+                Some(PrimaryFrame::Generation { wanted: told, .. }) => {
                     wanted = told;
                     break;
                 }
@@ -417,34 +416,32 @@ impl Link<'_> {
         let records: Vec<_> =
             frames.iter().map(|(range, frame)| (*range, &frame[HEADER_BYTES + 1..])).collect();
         let (store, durable) = (self.store, self.durable);
-        intake.records(&records, || {
+        intake.handle_records(&records, || {
             if wanted > durable {
-                store.want_durable(store.generation());
+                store.request_sync(store.generation());
             }
         })?;
         Ok(())
     }
 
-    /// Sends no acknowledgements for a while. This node was stopped, so it first reads everything that has
-    /// arrived.
-    fn keep_quiet(&mut self) {
+    /// Pauses acks after this node was suspended, so it can drain its input first.
+    fn suppress_acks(&mut self) {
         let now = Instant::now();
         self.quiet_until = now + Duration::from_millis(ACK_MS_MAX);
         self.unacknowledged = self.unacknowledged.map(|(generation, _)| (generation, now));
     }
 
-    /// Records that this node's data is a prefix of the primary's. This is on disk before any
-    /// acknowledgement.
-    fn in_sync(&self) -> Result<(), ConnectionError> {
+    /// Records that this node's data is a prefix of the primary's. Persisted before any ack.
+    fn mark_in_sync(&self) -> Result<(), ConnectionError> {
         if let (Some(bus), Some((_, term))) = (&self.node.bus, self.primary) {
-            bus.order(|engine, _, _| engine.in_sync_with(term)).map_err(ConnectionError::Unsaved)?;
+            bus.execute(|engine, _, _| engine.mark_in_sync(term)).map_err(ConnectionError::Unsaved)?;
         }
-        self.node.replication.replaced();
+        self.node.replication.finish_replace();
         Ok(())
     }
 
-    /// Records the slots of the shard, and those that move. They are on disk when this returns.
-    fn told_of_shard(
+    /// Records the shard's owned and migrating slots, persisting them before returning.
+    fn handle_shard_update(
         &self,
         config_epoch: u64,
         slots: &[u8; SlotSet::WIRE_BYTES],
@@ -456,50 +453,50 @@ impl Link<'_> {
             config_epoch: Epoch(config_epoch.min(EPOCH_MAX)),
             slots: SlotSet::from_wire(slots),
             transfers: Transfers::new(),
-            moves: Moves::default(),
+            moves: SlotMoves::default(),
         };
         for line in text.lines().take(TRANSFERS_RECORDED_MAX + 1) {
             let words: Vec<&str> = line.split_ascii_whitespace().collect();
             if let ["moves", words @ ..] = words.as_slice() {
-                told.moves = extensions::moves(words).map_err(|_| ConnectionError::Protocol)?;
+                told.moves = extensions::parse_moves(words).map_err(|_| ConnectionError::Protocol)?;
                 continue;
             }
-            let (id, transfer) = extensions::transfer(&words).map_err(|_| ConnectionError::Protocol)?;
+            let (id, transfer) = extensions::parse_transfer(&words).map_err(|_| ConnectionError::Protocol)?;
             told.transfers.insert(id, transfer);
         }
-        bus.order(|engine, _, _| engine.told_of_shard(primary, told)).map_err(ConnectionError::Unsaved)
+        bus.execute(|engine, _, _| engine.handle_shard_slots(primary, told)).map_err(ConnectionError::Unsaved)
     }
 
-    fn heard(&self, intake: &Intake<'_>) -> Result<(), ConnectionError> {
+    fn record_activity(&self, intake: &Ingester<'_>) -> Result<(), ConnectionError> {
         let mut status = self.node.replication.link.lock();
         status.heard_ms = time::now_ms();
-        if status.state == LinkState::Sync && intake.follows_all() {
+        if status.state == LinkState::Sync && intake.is_fully_synced() {
             status.state = LinkState::Connected;
             drop(status);
-            self.in_sync()?;
+            self.mark_in_sync()?;
         }
         Ok(())
     }
 
-    /// Reads the frames that the old primary had sent, because this node was elected. Clients of the old
-    /// primary may know of these writes.
-    async fn take_what_has_arrived(&mut self, intake: &mut Intake<'_>) {
+    /// Drains the old primary's frames after this node is elected. Its clients may have observed these
+    /// writes.
+    async fn drain_input(&mut self, intake: &mut Ingester<'_>) {
         let until = Instant::now() + Duration::from_millis(ARRIVED_MS_MAX);
         while Instant::now() < until {
-            let next = timeout(Duration::from_millis(ARRIVED_MS), self.frame()).await;
+            let next = timeout(Duration::from_millis(ARRIVED_MS), self.read_frame()).await;
             let Ok(Ok((kind, end))) = next else { return };
             let bytes = self.input.split_to(end).freeze();
-            let frame = Frame::decode(kind, &bytes[HEADER_BYTES..]);
-            if let Some(frame @ Frame::Records { .. }) = frame
-                && let Err(error) = intake.take(&frame)
+            let frame = PrimaryFrame::decode(kind, &bytes[HEADER_BYTES..]);
+            if let Some(frame @ PrimaryFrame::Records { .. }) = frame
+                && let Err(error) = intake.handle_frame(&frame)
             {
-                return tracing::warn!(%error, "the end of what the old primary sent could not be taken in");
+                return tracing::warn!(%error, "cannot apply the remaining data from the old primary");
             }
         }
     }
 
-    /// Updates the generation of the primary up to which everything is on disk.
-    fn note_durable(&mut self) {
+    /// Updates the latest fully persisted primary generation.
+    fn update_durable(&mut self) {
         let durable = self.store.durable();
         while let Some((generation, _)) = self.unsynced.front().filter(|(_, local)| *local <= durable) {
             self.durable = *generation;
@@ -507,17 +504,17 @@ impl Link<'_> {
         }
     }
 
-    /// Sends an acknowledgement. Until all ranges are complete (`whole`), nothing counts as being on disk,
-    /// because a crash would empty the others.
+    /// Sends an ack. Nothing counts as durable until all ranges are complete (`whole`), since a crash would
+    /// empty the incomplete ones.
     async fn acknowledge(&mut self, whole: bool) -> Result<(), ConnectionError> {
         let applied = self.unacknowledged.take().map_or(0, |(generation, _)| generation);
-        // Only the newest primary that this node knows may count this copy.
+        // Only the newest known primary may count this copy.
         if let (Some(bus), Some((primary, term))) = (&self.node.bus, self.primary)
             && !bus.read(|engine| engine.follows(primary, term))
         {
             return Err(ConnectionError::Stranger);
         }
-        self.note_durable();
+        self.update_durable();
         let applied = applied.max(self.unsynced.back().map_or(self.durable, |(generation, _)| *generation));
         let mut frame = Vec::new();
         let durable = if whole { self.durable } else { 0 };

@@ -1,44 +1,44 @@
-//! Blocked clients: events that a connection waits for before it takes its next request.
+//! Blocked clients: events a connection waits for before processing its next request.
 
 use std::pin::Pin;
 
 use rustidocs_runtime::time::Instant;
 use shared::slot::Slot;
 
-use super::scripting::slow::Slow;
+use super::scripting::slow::SlowScriptGuard;
 use crate::commit::KeyWait;
 use crate::proxy::dedicated_request::DedicatedRequest;
 use crate::replication::feed::ReplicaState;
 use crate::slot_migration::import::Offer;
 
-/// A reply that takes time. The future returns it encoded.
-pub type LateReply = Pin<Box<dyn Future<Output = Vec<u8>> + Send>>;
+/// A future that resolves to an encoded reply.
+pub type DeferredReply = Pin<Box<dyn Future<Output = Vec<u8>> + Send>>;
 
-/// The event that a blocked client waits for.
+/// The event a blocked client is waiting for.
 pub enum BlockedOn {
     /// A key (BLPOP, XREAD BLOCK).
     Keys(KeyWait),
     /// The reply (WAITAOF, SAVE, DEBUG SLEEP).
-    Reply(LateReply),
-    /// The end of the connection, which is a replication link now.
+    Reply(DeferredReply),
+    /// Disconnection: the connection is now a replication link.
     ReplicaLink(Box<ReplicaState>),
-    /// The answer of another node over a connection of the client's own.
+    /// Another node's reply on a dedicated connection.
     Dedicated(Box<DedicatedRequest>),
-    /// The end of CLIENT PAUSE. Then the request runs.
+    /// The end of CLIENT PAUSE, after which the request runs.
     ClientPause(Instant),
-    /// The end of a slow script of another client, or this time. Then the request runs.
+    /// The end of another client's slow script, or this deadline, after which the request runs.
     SlowScript(Instant),
-    /// A thread of its own. The request is a slow script, and runs again there.
-    OwnThread(Slow),
-    /// The end of a slot's transfer, or this time. Then the request runs.
+    /// A dedicated thread on which to rerun the request, a slow script.
+    OwnThread(SlowScriptGuard),
+    /// The end of a slot transfer, or this deadline, after which the request runs.
     SlotTransfer(Slot, Instant),
-    /// The end of the connection, over which another node sends slots.
+    /// Disconnection: another node is using the connection to send slots.
     SlotImport(Box<Offer>),
 }
 
 impl BlockedOn {
-    /// Returns true if the request stays in the input, to run after the event.
-    pub(super) fn runs_request_again(&self) -> bool {
+    /// Returns true if the request stays buffered and runs after the event.
+    pub(super) fn retries_request(&self) -> bool {
         matches!(
             self,
             Self::ClientPause(_) | Self::SlotTransfer(..) | Self::SlowScript(_) | Self::OwnThread(_)

@@ -1,13 +1,13 @@
-//! A connection: reads from the socket, runs every complete request, and answers all of them with one write.
-//! [`waits`]: waits between requests. [`unsent`]: holds back replies until their writes were sent to the
+//! A client connection: reads from the socket, runs every complete request, and replies with a single write.
+//! [`blocking`]: waits between requests. [`held_replies`]: holds back replies until their writes were sent to the
 //! replicas. [`socket`]: the node's end of the connection. [`unix`]: clients on the Unix socket.
-//! [`own_thread`]: slow scripts.
+//! [`script_thread`]: slow scripts.
 
-mod own_thread;
+mod script_thread;
 mod socket;
 pub(super) mod unix;
-mod unsent;
-mod waits;
+mod held_replies;
+mod blocking;
 
 use std::future::poll_fn;
 use std::io;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 
-use rustidocs_runtime::net::{Detached, TcpStream};
+use rustidocs_runtime::net::{DetachedStream, TcpStream};
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{
     BATCH_REPLY_BYTES_MAX, TLS_HANDSHAKE_MS_MAX, UNAUTHENTICATED_BATCH_REPLY_BYTES_MAX,
@@ -26,68 +26,68 @@ use shared::limits::{
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, DuplexStream, ReadBuf};
 
 use self::socket::Socket;
-use self::unsent::Unsent;
+use self::held_replies::HeldReplies;
 use super::access;
 use super::barrier::Barrier;
 use super::blocked::BlockedOn;
-use super::dispatch::{BatchOutcome, Next, RequestBatch};
+use super::dispatch::{BatchOutcome, DispatchResult, RequestBatch};
 use super::scratch::{READ_BYTES, SCRATCH, Scratch};
 use super::session::Session;
 use crate::node::stats::Counter;
 use crate::node::{Node, busy_poll};
-use crate::pubsub::outbox::Taken;
+use crate::pubsub::outbox::OutboxPoll;
 
-/// Number of bytes of pushed messages that are sent with one write.
+/// Bytes of push messages sent per write.
 const PUSHED_BYTES: usize = 64 * 1024;
 
-/// Longest replies that wait until the other ready connections were read, bytes.
+/// Maximum size of replies deferred until other ready connections are read, in bytes.
 const DEFERRED_BYTES_MAX: usize = 4 * 1024;
 
-/// Longest time for telling a client that it is refused, milliseconds.
+/// Timeout for sending a rejection to a client, in milliseconds.
 const REFUSAL_MS: u64 = 1_000;
 
-/// The reason why a connection ends.
+/// The reason a connection closed.
 #[derive(Debug)]
 enum CloseReason {
-    /// The client has closed it.
+    /// The client disconnected.
     Gone,
-    /// The client asked for it, broke the protocol, or was killed. Waiting replies are sent first.
+    /// The client quit, violated the protocol, or was killed. Pending replies are sent first.
     Asked,
 }
 
-/// The reason why a connection takes no more requests for now.
-struct Suspend {
+/// The reason a connection has paused request processing.
+struct Suspension {
     /// The outcome of the last batch, with the barriers that its replies wait for.
     outcome: BatchOutcome,
-    /// The replies of this node, if replies of other nodes belong between them.
+    /// Local replies, if remote replies must be interleaved with them.
     own: Vec<u8>,
-    /// The event that the last request waits for.
+    /// The event the last request is blocked on.
     blocked_on: Option<BlockedOn>,
-    /// True if more requests or unsent replies are there, but other connections run first.
+    /// True if requests or unsent replies remain, but other connections should run first.
     yields: bool,
 }
 
-impl Suspend {
-    /// For a connection that only waits for this barrier.
-    fn held(barrier: Barrier) -> Suspend {
+impl Suspension {
+    /// Suspends on a single barrier.
+    fn on_barrier(barrier: Barrier) -> Suspension {
         let outcome = BatchOutcome { barriers: vec![barrier], ..BatchOutcome::default() };
-        Suspend { outcome, own: Vec::new(), blocked_on: None, yields: false }
+        Suspension { outcome, own: Vec::new(), blocked_on: None, yields: false }
     }
 }
 
-/// Serves a connection until it ends.
-pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, local: SocketAddr) {
+/// Serves a connection until it closes.
+pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketAddr, local: SocketAddr) {
     let stream = match stream.attach() {
         Ok(stream) => stream,
-        Err(error) => return tracing::warn!(%error, "a connection could not be taken over"),
+        Err(error) => return tracing::warn!(%error, "cannot register a connection"),
     };
-    if let Some(refusal) = refusal(&node, peer) {
-        node.stats.rejected();
-        // A client that does not read the message is not waited for.
+    if let Some(refusal) = rejection_reason(&node, peer) {
+        node.stats.record_rejected_connection();
+        // Do not wait for a client that is not reading the message.
         let mut stream = stream;
         let written = stream.write_all(refusal);
         let _written = time::timeout(Duration::from_millis(REFUSAL_MS), written).await;
-        stream.say_goodbye();
+        stream.send_close_notify();
         return;
     }
     let session = new_session(&node, peer, local, stream.is_encrypted());
@@ -98,35 +98,35 @@ pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, l
         return tracing::info!(%peer, %error, "Error accepting a client connection");
     }
     let why = connection.run().await;
-    connection.stream.tcp().into_iter().for_each(TcpStream::say_goodbye);
+    connection.stream.tcp().into_iter().for_each(TcpStream::send_close_notify);
     tracing::trace!(id = connection.session.client.id, ?why, "connection ended");
 }
 
 /// Registers an accepted client, and returns its session.
 fn new_session(node: &Node, peer: SocketAddr, local: SocketAddr, encrypted: bool) -> Session {
-    node.stats.connected();
+    node.stats.record_connection();
     let client = node.clients.add(peer, local, encrypted, time::now_ms());
-    Session::new(client, access::is_open(node))
+    Session::new(client, access::is_passwordless(node))
 }
 
-/// Serves a client inside this process until it drops its end.
+/// Serves an in-process client until it drops its end.
 pub(super) async fn serve_local(node: Arc<Node>, stream: DuplexStream, session: Session) {
     Connection::new(node, Socket::Local(stream), session).run().await;
 }
 
-/// Agrees on the keys of an encrypted connection.
+/// Performs the TLS handshake.
 async fn handshake(stream: &mut TcpStream) -> io::Result<()> {
     let done = time::timeout(Duration::from_millis(TLS_HANDSHAKE_MS_MAX), stream.handshake()).await;
-    done.unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake took too long")))
+    done.unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::TimedOut, "the TLS handshake timed out")))
 }
 
-/// The reason why a new connection is refused, if it is.
-pub(super) fn refusal(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
+/// Returns the reason to reject a new connection, if any.
+pub(super) fn rejection_reason(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
     let config = node.config();
     if node.clients.len() >= config.maxclients {
         return Some(b"-ERR max number of clients reached\r\n");
     }
-    if is_kept_out(node, peer) {
+    if is_denied_by_protected_mode(node, peer) {
         return Some(
             b"-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the \
               default user. In this mode connections are only accepted from the loopback interface. Set a password \
@@ -136,44 +136,43 @@ pub(super) fn refusal(node: &Node, peer: SocketAddr) -> Option<&'static [u8]> {
     None
 }
 
-/// True if protected mode refuses a client with this address.
-pub(super) fn is_kept_out(node: &Node, peer: SocketAddr) -> bool {
-    node.config().protected_mode && !peer.ip().to_canonical().is_loopback() && access::is_open(node)
+/// True if protected mode rejects this address.
+pub(super) fn is_denied_by_protected_mode(node: &Node, peer: SocketAddr) -> bool {
+    node.config().protected_mode && !peer.ip().to_canonical().is_loopback() && access::is_passwordless(node)
 }
 
 struct Connection {
     node: Arc<Node>,
     stream: Socket,
     session: Session,
-    /// Input that is not a complete request yet, or comes after a request that waits. Mostly empty, because
-    /// requests are read into the scratch buffers.
+    /// An incomplete request, or input following a blocked one. Usually empty, since requests are read into
+    /// the scratch buffers.
     input: Vec<u8>,
-    /// Length that `input` must have before it is decoded again.
+    /// Length `input` must reach before decoding is retried.
     needed: usize,
-    /// Replies that the socket did not take at once. The first `sent` bytes are sent already.
+    /// Replies the socket did not accept immediately. The first `sent` bytes are already sent.
     output: Vec<u8>,
     sent: usize,
-    /// True if the connection ends once `output` is sent.
+    /// True to close the connection once `output` is sent.
     closing: bool,
     /// True while `output` is held back because its writes are not in the log yet.
     held_back: bool,
-    /// Set while `output` is held back because its writes were not sent to the replicas yet.
-    unsent: Option<Unsent>,
-    /// Time since which more bytes wait than the soft limit allows.
+    /// Set while `output` is held back until its writes are sent to the replicas.
+    unsent: Option<HeldReplies>,
+    /// When pending output exceeded the soft limit.
     over_since: Option<Instant>,
 }
 
 impl Drop for Connection {
-    /// Removes the client from the registry and ends its WATCH, however the connection ends, even by a panic
-    /// in a command.
+    /// Unregisters the client and clears its WATCH on any exit, including a panic in a command.
     fn drop(&mut self) {
-        self.session.watch.end(&self.node.keyspace);
+        self.session.watch.clear(&self.node.keyspace);
         if self.unsent.is_some() {
-            self.node.replication.feeds.sent.leave(self.session.client.id);
+            self.node.replication.feeds.sent.remove_waiter(self.session.client.id);
         }
         self.node.monitors.remove(&self.session.client);
         if self.session.client.outbox.was_over_limit() {
-            self.node.stats.count(Counter::OutputLimitDisconnections, 1);
+            self.node.stats.increment(Counter::OutputLimitDisconnections, 1);
         }
         self.node.clients.remove(self.session.client.id);
     }
@@ -208,12 +207,12 @@ impl Connection {
         }
     }
 
-    /// Reads, runs and writes until there is nothing to do, or a request waits for something.
-    fn poll_batches(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspend, CloseReason>> {
+    /// Reads, executes and writes until idle or until a request blocks.
+    fn poll_batches(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspension, CloseReason>> {
         loop {
             self.check_limit()?;
             if let Some(barrier) = ready!(self.poll_sent(cx))? {
-                return Poll::Ready(Ok(Suspend::held(barrier)));
+                return Poll::Ready(Ok(Suspension::on_barrier(barrier)));
             }
             let flushed = self.poll_pushes(cx)?.is_ready();
             if self.closing && flushed {
@@ -236,8 +235,8 @@ impl Connection {
         }
     }
 
-    /// Runs the requests that are there, or reads some first.
-    fn poll_requests(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspend, CloseReason>> {
+    /// Runs buffered requests, reading some first if needed.
+    fn poll_requests(&mut self, cx: &mut Context<'_>) -> Poll<Result<Suspension, CloseReason>> {
         SCRATCH.with_borrow_mut(|scratch| {
             scratch.clear();
             let mut suspend = if self.input.is_empty() {
@@ -258,7 +257,7 @@ impl Connection {
                 if self.input.len() < self.needed {
                     self.input
                         .reserve(READ_BYTES.max((self.needed - self.input.len()).min(self.input.len())));
-                    ready!(self.poll_more(cx))?;
+                    ready!(self.poll_read_more(cx))?;
                 }
                 let mut input = std::mem::take(&mut self.input);
                 let (consumed, suspend) = self.run_requests(&input, scratch);
@@ -268,9 +267,9 @@ impl Connection {
                 }
                 suspend
             };
-            busy_poll::served();
+            busy_poll::mark_busy();
             if !scratch.output.is_empty() || suspend.outcome.forwarded.is_some() {
-                self.note_unsent(suspend.outcome.unsent);
+                self.hold_until_sent(suspend.outcome.unsent);
             }
             if suspend.outcome.forwarded.is_some() {
                 suspend.own.extend_from_slice(&scratch.output);
@@ -280,18 +279,18 @@ impl Connection {
                 && !self.closing
                 && (1..=DEFERRED_BYTES_MAX).contains(&scratch.output.len())
             {
-                // Writes that follow each other wake their clients less often. This saves a tenth of the
-                // processor time with 50 clients at pipeline 16.
+                // Back-to-back writes wake clients less often. This saves 10% of CPU time with 50 clients at
+                // pipeline 16.
                 self.output.extend_from_slice(&scratch.output);
                 suspend.yields = true;
             } else {
-                self.answer(cx, &scratch.output)?;
+                self.send_replies(cx, &scratch.output)?;
             }
             Poll::Ready(Ok(suspend))
         })
     }
 
-    /// Ends the connection if more bytes wait than `client-output-buffer-limit` allows.
+    /// Closes the connection if pending output exceeds `client-output-buffer-limit`.
     fn check_limit(&mut self) -> Result<(), CloseReason> {
         let unsent = (self.output.len() - self.sent) as u64;
         self.session.client.unsent_bytes.store(unsent as usize, Ordering::Relaxed);
@@ -302,35 +301,35 @@ impl Connection {
         if !self.session.authenticated && unsent > UNAUTHENTICATED_UNSENT_BYTES_MAX as u64 {
             tracing::debug!(
                 id = self.session.client.id,
-                "closing a client that takes no replies and owes a password"
+                "closing an unauthenticated client that is not reading replies"
             );
             return Err(CloseReason::Gone);
         }
         let config = self.node.config();
-        let subscribed = self.session.subscribed();
+        let subscribed = self.session.is_subscribed();
         let limit = if subscribed { config.output_limit_pubsub } else { config.output_limit_normal };
         let over_soft = limit.soft_bytes > 0 && unsent > limit.soft_bytes;
         self.over_since = if over_soft { self.over_since.or_else(|| Some(Instant::now())) } else { None };
         let soft = Duration::from_secs(limit.soft_s);
         let over_long = self.over_since.is_some_and(|since| since.elapsed() >= soft);
         if limit.hard_bytes > 0 && unsent > limit.hard_bytes || over_long {
-            tracing::warn!(id = self.session.client.id, unsent, "closing a client that takes no replies");
-            self.node.stats.count(Counter::OutputLimitDisconnections, 1);
+            tracing::warn!(id = self.session.client.id, unsent, "closing a client that is not reading replies");
+            self.node.stats.increment(Counter::OutputLimitDisconnections, 1);
             return Err(CloseReason::Gone);
         }
         Ok(())
     }
 
-    /// Runs every complete request in `input`, up to [`BATCH_REPLY_BYTES_MAX`] of replies. Returns the number
-    /// of bytes that were used, and the event that the last request waits for.
-    fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspend) {
+    /// Runs every complete request in `input`, up to [`BATCH_REPLY_BYTES_MAX`] of replies. Returns the bytes
+    /// consumed and the event the last request is blocked on.
+    fn run_requests(&mut self, input: &[u8], scratch: &mut Scratch) -> (usize, Suspension) {
         access::refresh(&self.node, &mut self.session);
         let mut batch = RequestBatch::new(&self.node, time::now_ms());
         self.session.client.input_bytes.store(input.len(), Ordering::Relaxed);
-        // CONFIG SET also protects programs whose connections stay open for months.
+        // This way CONFIG SET also protects clients that stay connected for months.
         self.session.consistency = self.session.asked_consistency.unwrap_or(batch.config.consistency);
         if self.session.tracking.is_some() {
-            // A reply then proves that the client has every push from before its request.
+            // A reply then guarantees the client has every push that preceded its request.
             self.session.client.outbox.take().iter().for_each(|push| scratch.output.extend_from_slice(push));
         }
         let (mut consumed, mut yields) = (0, false);
@@ -345,31 +344,31 @@ impl Connection {
                 break None;
             }
             match batch.next(&input[consumed..], &mut self.session, scratch) {
-                Next::Ran { bytes } => consumed += bytes,
-                Next::Blocked { bytes, on } => {
+                DispatchResult::Ran { bytes } => consumed += bytes,
+                DispatchResult::Blocked { bytes, on } => {
                     consumed += bytes;
-                    // The input after it is decoded again later.
+                    // The remaining input is decoded again later.
                     self.needed = 0;
                     break Some(on);
                 }
-                Next::Incomplete { needed } => {
+                DispatchResult::Incomplete { needed } => {
                     self.needed = needed;
                     if (input.len() - consumed) as u64 > self.node.config().query_buffer_bytes_max {
                         tracing::warn!(
                             id = self.session.client.id,
-                            "closing a client beyond client-query-buffer-limit"
+                            "closing a client that exceeded client-query-buffer-limit"
                         );
-                        self.node.stats.count(Counter::QueryLimitDisconnections, 1);
+                        self.node.stats.increment(Counter::QueryLimitDisconnections, 1);
                         consumed = input.len();
                         self.closing = true;
                     }
                     break None;
                 }
-                Next::Later => {
+                DispatchResult::Later => {
                     self.needed = 0;
                     break None;
                 }
-                Next::Close => {
+                DispatchResult::Close => {
                     consumed = input.len();
                     self.closing = true;
                     break None;
@@ -379,17 +378,17 @@ impl Connection {
         self.session.client.input_bytes.store(input.len() - consumed, Ordering::Relaxed);
         let outcome = batch.end(&mut self.session);
         access::refresh(&self.node, &mut self.session);
-        (consumed, Suspend { outcome, own: Vec::new(), blocked_on, yields })
+        (consumed, Suspension { outcome, own: Vec::new(), blocked_on, yields })
     }
 
-    /// Sends replies at once, if no others wait before them. Keeps the part that the socket does not take.
-    fn answer(&mut self, cx: &mut Context<'_>, replies: &[u8]) -> Result<(), CloseReason> {
+    /// Sends replies immediately unless others are queued ahead. Buffers whatever the socket does not accept.
+    fn send_replies(&mut self, cx: &mut Context<'_>, replies: &[u8]) -> Result<(), CloseReason> {
         let mut rest = replies;
         if self.output.is_empty() {
             while !rest.is_empty() {
                 match self.stream.poll_write(cx, rest) {
                     Poll::Ready(Ok(written)) => {
-                        self.session.client.traffic.wrote(written);
+                        self.session.client.traffic.record_write(written);
                         rest = &rest[written..];
                     }
                     Poll::Ready(Err(_)) => return Err(CloseReason::Gone),
@@ -401,27 +400,27 @@ impl Connection {
         Ok(())
     }
 
-    /// Sends waiting replies and pushed messages. Messages leave the outbox only as fast as the client reads
-    /// them, so the limit of the outbox bounds them.
+    /// Sends pending replies and push messages. The outbox drains only as fast as the client reads, so its
+    /// limit bounds them.
     fn poll_pushes(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         loop {
             let flushed = self.poll_flush(cx)?;
             let room = if flushed.is_ready() { PUSHED_BYTES } else { 0 };
             match self.session.client.outbox.poll_take(cx, &mut self.output, room) {
-                Taken::Closed => return Poll::Ready(Err(CloseReason::Asked)),
-                Taken::Some => {}
-                Taken::Nothing => return flushed.map(Ok),
+                OutboxPoll::Closed => return Poll::Ready(Err(CloseReason::Asked)),
+                OutboxPoll::Some => {}
+                OutboxPoll::Nothing => return flushed.map(Ok),
             }
         }
     }
 
-    /// Sends waiting replies.
+    /// Sends pending replies.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         while self.sent < self.output.len() {
             let written = ready!(self.stream.poll_write(cx, &self.output[self.sent..]));
             let written = written.map_err(|_| CloseReason::Gone)?;
             self.sent += written;
-            self.session.client.traffic.wrote(written);
+            self.session.client.traffic.record_write(written);
             self.session.client.unsent_bytes.store(self.output.len() - self.sent, Ordering::Relaxed);
         }
         self.sent = 0;
@@ -433,8 +432,8 @@ impl Connection {
         Poll::Ready(Ok(()))
     }
 
-    /// Reads more input after that in `input`.
-    fn poll_more(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
+    /// Reads more data into `input`.
+    fn poll_read_more(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), CloseReason>> {
         let read = ready!(pin!(self.stream.read_buf(&mut self.input)).poll(cx));
         match read {
             Ok(0) | Err(_) => Poll::Ready(Err(CloseReason::Gone)),

@@ -1,5 +1,5 @@
-//! Housekeeping: removes expired keys, disconnects idle clients, takes samples for INFO, reads changed
-//! certificates, and runs invalidations.
+//! Housekeeping: expires keys, disconnects idle clients, samples INFO stats, reloads changed certificates,
+//! and runs invalidations.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -15,19 +15,19 @@ use crate::config::validated::EvictBy;
 use crate::node::Node;
 use crate::node::stats::Counter;
 
-/// Interval at which a worker removes expired keys, milliseconds. It is that of Redis at its `hz` of 10.
+/// Per-worker key expiry interval, in milliseconds. Matches Redis with `hz` 10.
 const EXPIRE_EVERY_MS: u64 = 100;
 
-/// Number of expired keys that are removed under one lock. This takes a few dozen microseconds.
+/// Expired keys removed per lock acquisition. Takes a few dozen microseconds.
 const EXPIRE_KEYS_MAX: usize = 256;
 
-/// Interval of the check for changed users, milliseconds.
+/// Interval between checks for user changes, in milliseconds.
 const USERS_EVERY_MS: u64 = 100;
 
-/// Interval of the check for idle clients, milliseconds.
+/// Interval between idle client checks, in milliseconds.
 const IDLE_EVERY_MS: u64 = 1_000;
 
-/// Starts these tasks.
+/// Starts the housekeeping tasks.
 pub fn start(node: &Arc<Node>) {
     let sieve = node.config().maxmemory_policy.by == EvictBy::Sieve;
     for index in (0..PARTITIONS).filter(|_| sieve) {
@@ -38,11 +38,11 @@ pub fn start(node: &Arc<Node>) {
     }
     node.workers.spawn_on(0, disconnect_idle(Arc::clone(node)));
     node.workers.spawn_on(0, disconnect_revoked(Arc::clone(node)));
-    node.workers.spawn_on(0, renew_certificates(Arc::clone(node)));
+    node.workers.spawn_on(0, reload_certificates(Arc::clone(node)));
     node.workers.spawn_on(0, invalidation::run(Arc::clone(node)));
 }
 
-/// Disconnects clients whose user or channels are gone. On a replica, such changes come with the log.
+/// Disconnects clients whose user or channels were revoked. Replicas receive such changes through the log.
 async fn disconnect_revoked(node: Arc<Node>) {
     let mut seen = node.users.version(&node.keyspace.globals);
     loop {
@@ -54,35 +54,35 @@ async fn disconnect_revoked(node: Arc<Node>) {
     }
 }
 
-/// Reads the files of certificates anew when they have changed.
-async fn renew_certificates(node: Arc<Node>) {
+/// Reloads certificate files when they change.
+async fn reload_certificates(node: Arc<Node>) {
     let mut trouble = None;
     loop {
         time::sleep(Duration::from_millis(TLS_FILES_LOOK_MS)).await;
-        if !node.config().tls.is_used() {
+        if !node.config().tls.is_enabled() {
             continue;
         }
         let reader = Arc::clone(&node);
-        let Ok(renewed) = task::spawn_blocking(move || reader.tls.renew()).await else { continue };
+        let Ok(renewed) = task::spawn_blocking(move || reader.tls.reload()).await else { continue };
         let now = renewed.as_ref().err().map(ToString::to_string);
         match renewed {
-            Ok(true) => tracing::info!("new certificates are used from now on"),
-            // Somebody may be writing the files. An error that repeats is logged once.
-            Err(error) if trouble != now => tracing::warn!(%error, "the old certificates stay"),
+            Ok(true) => tracing::info!("reloaded the TLS certificates"),
+            // The files may be mid-write. Log a repeated error only once.
+            Err(error) if trouble != now => tracing::warn!(%error, "cannot reload the TLS certificates; keeping the old ones"),
             _ => {}
         }
         trouble = now;
     }
 }
 
-/// Removes the expired keys of some partitions: those whose number modulo the count of workers is `worker`.
-/// Also wakes clients that wait for keys of slots that have moved, and follows changes to and from SIEVE.
+/// Expires keys in the partitions whose index modulo the worker count is `worker`. Also wakes clients blocked
+/// on slots that have moved, and handles switching to and from SIEVE.
 async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
     let mut effects = PendingEffects::default();
     loop {
         time::sleep(Duration::from_millis(EXPIRE_EVERY_MS)).await;
-        // A slow script must see no key vanish, and may hold locks.
-        node.scripts.idle().await;
+        // A slow script must not see keys disappear, and may hold locks.
+        node.scripts.wait_idle().await;
         node.keyspace.update_size();
         let (config, mut busy) = (node.config(), Duration::ZERO);
         let sieve = config.maxmemory_policy.by == EvictBy::Sieve;
@@ -92,9 +92,9 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
                 task::yield_now().await;
             }
             commit::redirect_blocked(&node, index);
-            tracking::tidy(&node, index);
-            // During a pause, the data does not change.
-            while node.clients.paused().is_none()
+            tracking::prune(&node, index);
+            // Data must not change during a pause.
+            while node.clients.current_pause().is_none()
                 && !node.scripts.has_slow()
                 && !node.keyspace.expires_lazily.load(Ordering::Relaxed)
             {
@@ -103,25 +103,25 @@ async fn expire(node: Arc<Node>, worker: usize, mut has_sieve: bool) {
                     commit::remove_expired(&node, &mut effects, index, time::now_ms(), EXPIRE_KEYS_MAX);
                 let took = began.elapsed();
                 busy += took;
-                node.latency.note("expire-cycle", took, &config);
+                node.latency.record("expire-cycle", took, &config);
                 if !more {
                     break;
                 }
-                // Other tasks of this thread run in between.
+                // Yield to other tasks on this thread.
                 time::sleep(Duration::ZERO).await;
             }
         }
-        node.stats.count(Counter::ExpiryMicros, busy.as_micros() as u64);
+        node.stats.increment(Counter::ExpiryMicros, busy.as_micros() as u64);
     }
 }
 
-/// Disconnects clients that were idle for `timeout` seconds. Subscribers, monitors, replicas and clients that
-/// wait are not idle. Also takes the samples of traffic and memory.
+/// Disconnects clients idle for `timeout` seconds, except subscribers, monitors, replicas and blocked
+/// clients. Also samples traffic and memory.
 async fn disconnect_idle(node: Arc<Node>) {
     loop {
         time::sleep(Duration::from_millis(IDLE_EVERY_MS)).await;
         node.stats.rates.lock().sample(node.clients.traffic());
-        node.stats.sample_memory(commit::eviction::used(&node));
+        node.stats.sample_memory(commit::eviction::used_memory(&node));
         let timeout_ms = node.config().timeout_s * 1_000;
         if timeout_ms == 0 {
             continue;
@@ -131,7 +131,7 @@ async fn disconnect_idle(node: Arc<Node>) {
             let idle_ms = now_ms.saturating_sub(client.last_ms.load(Ordering::Relaxed));
             let listens =
                 client.monitors.load(Ordering::Relaxed) || client.is_replica.load(Ordering::Relaxed);
-            if idle_ms > timeout_ms && !listens && !client.subscribed() && !client.is_waiting() {
+            if idle_ms > timeout_ms && !listens && !client.is_subscribed() && !client.is_waiting() {
                 tracing::debug!(id = client.id, "closing an idle client");
                 client.outbox.close();
             }

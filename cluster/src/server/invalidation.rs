@@ -1,8 +1,8 @@
-//! Runs invalidations, one after another: removes the keys of the whole cluster that match a pattern.
+//! Runs invalidations one at a time, deleting keys that match a pattern across the cluster.
 //!
-//! The walk goes by slots, not by nodes. Each step is a DELMATCH, which is forwarded to whoever owns its slot
-//! then. So no key escapes by moving to a node that is finished. Steps run at QUORUM, so no failover brings
-//! a key back. A step that runs twice does no harm, so every step without a sure result is sent again.
+//! The scan iterates over slots, not nodes. Each step is a DELMATCH forwarded to the slot's current owner, so
+//! no key escapes by moving to a node that was already scanned. Steps run at QUORUM, so a failover cannot
+//! resurrect a key. Repeating a step is harmless, so any with an uncertain result is retried.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -15,78 +15,78 @@ use shared::slot::Slot;
 use super::local_client::{CallError, LocalClient};
 use crate::config::Consistency;
 use crate::node::Node;
-use crate::node::invalidations::{Invalidation, State};
+use crate::node::invalidations::{Invalidation, InvalidationState};
 
-/// Pause after a round without progress.
+/// Delay after a round with no progress.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 const STALL_MAX: Duration = Duration::from_millis(INVALIDATION_STALL_MS_MAX);
 
-/// The cursor of DELMATCH at the beginning and at the end of a slot.
+/// The initial and final DELMATCH cursor for a slot.
 const ENDS: &[u8] = b"0";
 
-/// A slot that is not finished.
-struct OpenSlot {
-    /// A key of the slot, by which its steps are routed.
+/// An unfinished slot.
+struct PendingSlot {
+    /// A key in the slot, used to route its steps.
     key: [u8; 2],
     cursor: Vec<u8>,
 }
 
-/// Runs the invalidations of a node, until it stops.
+/// Runs the node's invalidations until shutdown.
 pub(super) async fn run(node: Arc<Node>) {
     loop {
         let invalidation = node.invalidations.next().await;
         let state = walk(&node, &invalidation).await;
-        invalidation.enter(state);
+        invalidation.transition_to(state);
         let progress = invalidation.progress.lock().clone();
-        tracing::info!(id = invalidation.id, ?progress, "an invalidation has ended");
+        tracing::info!(id = invalidation.id, ?progress, "invalidation finished");
     }
 }
 
-/// Walks over all slots. Returns the state in which the invalidation ends.
-async fn walk(node: &Arc<Node>, invalidation: &Invalidation) -> State {
+/// Scans all slots and returns the invalidation's final state.
+async fn walk(node: &Arc<Node>, invalidation: &Invalidation) -> InvalidationState {
     let mut open = all_slots();
     let mut deadline = Instant::now() + STALL_MAX;
     while !open.is_empty() {
-        if invalidation.state() == State::Cancelled {
-            return State::Cancelled;
+        if invalidation.state() == InvalidationState::Cancelled {
+            return InvalidationState::Cancelled;
         }
         let mut round = Round { invalidation, open: &mut open, has_advanced: false, error: None };
         let Ok(ended) = time::timeout_at(deadline, round.run(node)).await else {
             invalidation.progress.lock().error.get_or_insert_with(|| "A step took too long.".to_owned());
-            return State::Failed;
+            return InvalidationState::Failed;
         };
         let error = ended.err().or(round.error);
         invalidation.progress.lock().error = error.as_ref().map(ToString::to_string);
         if error.is_some_and(|error| !error.is_transient()) {
-            return State::Failed;
+            return InvalidationState::Failed;
         }
         if round.has_advanced {
             deadline = Instant::now() + STALL_MAX;
         } else if Instant::now() + RETRY_PAUSE >= deadline {
-            return State::Failed;
+            return InvalidationState::Failed;
         } else {
             time::sleep(RETRY_PAUSE).await;
         }
     }
-    State::Done
+    InvalidationState::Done
 }
 
-/// Returns every slot, in order. CRC16 maps the keys of two bytes one to one, so each slot has four of them.
-fn all_slots() -> VecDeque<OpenSlot> {
+/// Returns every slot in order. CRC16 is a bijection on two-byte keys, so each slot has four.
+fn all_slots() -> VecDeque<PendingSlot> {
     let mut keys = vec![[0; 2]; SLOTS];
     for key in (0..=u16::MAX).map(u16::to_be_bytes) {
-        keys[Slot::of_key(&key).index()] = key;
+        keys[Slot::for_key(&key).index()] = key;
     }
-    keys.into_iter().map(|key| OpenSlot { key, cursor: ENDS.to_vec() }).collect()
+    keys.into_iter().map(|key| PendingSlot { key, cursor: ENDS.to_vec() }).collect()
 }
 
-/// One step in each of the first open slots.
+/// One step for each of the first few pending slots.
 struct Round<'r> {
     invalidation: &'r Invalidation,
-    open: &'r mut VecDeque<OpenSlot>,
+    open: &'r mut VecDeque<PendingSlot>,
     has_advanced: bool,
-    /// The transient error of a step.
+    /// A step's transient error.
     error: Option<CallError>,
 }
 
@@ -94,7 +94,7 @@ impl Round<'_> {
     async fn run(&mut self, node: &Arc<Node>) -> Result<(), CallError> {
         let mut client = LocalClient::open(node, self.invalidation.peer, self.invalidation.local, None)?;
         if node.log.store().is_some() && node.config().consistency == Consistency::One {
-            client.ask_for(Consistency::Quorum).await?;
+            client.set_consistency(Consistency::Quorum).await?;
         }
         client.call(&[b"SELECT", self.invalidation.database.number().to_string().as_bytes()]).await?;
         let (steps, mut requests) = (self.open.len().min(INVALIDATION_SLOTS_PER_ROUND), Vec::new());
@@ -106,7 +106,7 @@ impl Round<'_> {
         for _ in 0..steps {
             let reply = client.read().await;
             let Some(mut slot) = self.open.pop_front() else { break };
-            match reply.and_then(|reply| self.count(&reply).ok_or(CallError::NoReply)) {
+            match reply.and_then(|reply| self.record_progress(&reply).ok_or(CallError::NoReply)) {
                 Ok(cursor) if cursor == ENDS => continue,
                 Ok(cursor) => slot.cursor = cursor,
                 Err(error) if error.is_transient() => self.error = Some(error),
@@ -117,8 +117,8 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Adds the reply of a step to the progress. Returns the next cursor.
-    fn count(&mut self, reply: &Value) -> Option<Vec<u8>> {
+    /// Updates progress from a step's reply and returns the next cursor.
+    fn record_progress(&mut self, reply: &Value) -> Option<Vec<u8>> {
         let Value::Array(parts) = reply else { return None };
         let [cursor, Value::Int(scanned), Value::Int(deleted)] = &parts[..] else { return None };
         let (cursor, mut progress) = (cursor.as_bytes()?, self.invalidation.progress.lock());
@@ -136,6 +136,6 @@ mod tests {
 
     #[test]
     fn every_slot_has_a_key() {
-        assert!(all_slots().iter().map(|slot| Slot::of_key(&slot.key)).eq(Slot::all()));
+        assert!(all_slots().iter().map(|slot| Slot::for_key(&slot.key)).eq(Slot::all()));
     }
 }

@@ -1,9 +1,9 @@
-//! Accepts connections and hands them to the workers in turn.
+//! Accepts connections and distributes them to workers round-robin.
 
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use rustidocs_runtime::net::{self, Detached, TcpListener, TcpStream};
+use rustidocs_runtime::net::{self, DetachedStream, TcpListener, TcpStream};
 use rustidocs_runtime::time::{self, Duration};
 use rustidocs_runtime::unix::UnixListener;
 
@@ -11,8 +11,7 @@ use super::{connection, http};
 use crate::config::Config;
 use crate::node::Node;
 
-/// Pause after an error of accepting, milliseconds. Without it, the task would spin when there are no file
-/// descriptors left.
+/// Delay after an accept error, in milliseconds. Prevents spinning when file descriptors run out.
 const ACCEPT_PAUSE_MS: u64 = 50;
 
 /// The node cannot listen on a port or path.
@@ -23,21 +22,21 @@ pub struct ListenError {
     pub kind: &'static str,
     /// `host:port`, or the path.
     pub address: String,
-    /// The error of the operating system.
+    /// The underlying OS error.
     pub source: std::io::Error,
 }
 
-/// Binds a port on every configured address, in the current runtime. For port 0, the system chooses a port
-/// for the first address, and the others use the same. Returns the real port.
+/// Binds a port on every configured address in the current runtime. For port 0, the OS picks one for the
+/// first address and the rest reuse it. Returns the bound port.
 ///
 /// # Errors
 ///
-/// [`ListenError`] if an address cannot be bound, unless it is optional (`-` before it).
+/// [`ListenError`] if an address cannot be bound, unless it is optional (prefixed with `-`).
 pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), ListenError> {
     let mut port = port;
     let mut listeners = Vec::new();
     for host in &config.bind {
-        // In redis.conf, `-` before an address means that the address may be missing.
+        // In redis.conf, a `-` prefix marks an address as optional.
         let (host, optional) = host.strip_prefix('-').map_or((host.as_str(), false), |host| (host, true));
         let host = match host {
             "*" => "0.0.0.0",
@@ -63,7 +62,7 @@ pub fn bind(config: &Config, port: u16) -> Result<(Vec<TcpListener>, u16), Liste
 ///
 /// # Errors
 ///
-/// Those of [`bind`].
+/// See [`bind`].
 pub fn bind_http(config: &Config) -> Result<Vec<TcpListener>, ListenError> {
     if config.http_port == 0 { Ok(Vec::new()) } else { Ok(bind(config, config.http_port)?.0) }
 }
@@ -72,7 +71,7 @@ pub fn bind_http(config: &Config) -> Result<Vec<TcpListener>, ListenError> {
 ///
 /// # Errors
 ///
-/// [`ListenError`] if another process listens there, or the socket cannot be made.
+/// [`ListenError`] if another process is listening there or the socket cannot be created.
 pub fn bind_unix(config: &Config) -> Result<Option<UnixListener>, ListenError> {
     let Some(path) = &config.unix_socket else { return Ok(None) };
     let failed = |source| ListenError { kind: "Unix", address: path.display().to_string(), source };
@@ -85,18 +84,18 @@ fn listen(host: &str, port: u16, backlog: u32) -> std::io::Result<TcpListener> {
     net::listen(address, backlog)
 }
 
-/// The connections that a listener accepts.
+/// The type of connection a listener accepts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Transport {
     /// Plain TCP.
     Plain,
     /// TLS.
     Encrypted,
-    /// HTTP. It is encrypted if the node has a port for TLS.
+    /// HTTP, encrypted if the node has a TLS port.
     Http,
 }
 
-/// Begins to accept connections.
+/// Starts accepting connections.
 pub fn start(node: &Arc<Node>, listeners: Vec<TcpListener>, transport: Transport) {
     for listener in listeners {
         let task = accept(Arc::clone(node), listener, transport);
@@ -104,7 +103,7 @@ pub fn start(node: &Arc<Node>, listeners: Vec<TcpListener>, transport: Transport
     }
 }
 
-/// Begins to accept connections on the Unix socket, if there is one. `tcp` is a listener of the same node.
+/// Starts accepting Unix socket connections, if configured. `tcp` is one of this node's listeners.
 pub fn start_unix(node: &Arc<Node>, listener: Option<UnixListener>, tcp: Option<&TcpListener>) {
     let Some(listener) = listener else { return };
     let local = tcp.and_then(|tcp| tcp.local_addr().ok()).filter(|local| !local.ip().is_unspecified());
@@ -114,7 +113,7 @@ pub fn start_unix(node: &Arc<Node>, listener: Option<UnixListener>, tcp: Option<
 
 async fn accept_unix(node: Arc<Node>, listener: UnixListener, local: SocketAddr) {
     let path = node.config().unix_socket.clone().unwrap_or_default().display().to_string();
-    let mut stopping = node.workers.stopping();
+    let mut stopping = node.workers.shutdown_signal();
     loop {
         let accepted = tokio::select! {
             biased;
@@ -134,7 +133,7 @@ async fn accept_unix(node: Arc<Node>, listener: UnixListener, local: SocketAddr)
 }
 
 async fn accept(node: Arc<Node>, listener: TcpListener, transport: Transport) {
-    let mut stopping = node.workers.stopping();
+    let mut stopping = node.workers.shutdown_signal();
     loop {
         let accepted = tokio::select! {
             biased;
@@ -142,7 +141,7 @@ async fn accept(node: Arc<Node>, listener: TcpListener, transport: Transport) {
             accepted = listener.accept() => accepted,
         };
         match accepted {
-            Ok((stream, peer)) => hand_over(&node, stream, peer, transport),
+            Ok((stream, peer)) => assign_to_worker(&node, stream, peer, transport),
             Err(error) => {
                 tracing::warn!(%error, "accepting a connection failed");
                 time::sleep(Duration::from_millis(ACCEPT_PAUSE_MS)).await;
@@ -151,10 +150,10 @@ async fn accept(node: Arc<Node>, listener: TcpListener, transport: Transport) {
     }
 }
 
-/// Gives a connection to the worker that will serve it. The runtime of that worker watches its socket.
-fn hand_over(node: &Arc<Node>, stream: TcpStream, peer: SocketAddr, transport: Transport) {
+/// Hands a connection to a worker, whose runtime then polls its socket.
+fn assign_to_worker(node: &Arc<Node>, stream: TcpStream, peer: SocketAddr, transport: Transport) {
     let local = stream.local_addr().unwrap_or(peer);
-    match prepared(node, stream, transport) {
+    match prepare_stream(node, stream, transport) {
         Ok(stream) if transport == Transport::Http => {
             node.workers.spawn(http::serve(Arc::clone(node), stream, peer, local));
         }
@@ -162,11 +161,11 @@ fn hand_over(node: &Arc<Node>, stream: TcpStream, peer: SocketAddr, transport: T
             let task = connection::serve(Arc::clone(node), stream, peer, local);
             node.workers.spawn(task);
         }
-        Err(error) => tracing::debug!(%error, "a connection was gone before it was served"),
+        Err(error) => tracing::debug!(%error, "a connection closed before it was served"),
     }
 }
 
-fn prepared(node: &Node, mut stream: TcpStream, transport: Transport) -> std::io::Result<Detached> {
+fn prepare_stream(node: &Node, mut stream: TcpStream, transport: Transport) -> std::io::Result<DetachedStream> {
     let keepalive_s = node.config().tcp_keepalive_s;
     stream.set_nodelay(true)?;
     if keepalive_s > 0 {
@@ -175,5 +174,5 @@ fn prepared(node: &Node, mut stream: TcpStream, transport: Transport) -> std::io
     if transport == Transport::Encrypted || transport == Transport::Http && node.config().tls.port != 0 {
         stream = stream.with_server_tls(&node.tls.server()?)?;
     }
-    Detached::from(stream)
+    DetachedStream::from(stream)
 }

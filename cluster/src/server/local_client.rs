@@ -1,7 +1,7 @@
-//! A client inside the node's process, for HTTP requests and invalidations.
+//! An in-process client for HTTP requests and invalidations.
 //!
-//! It sends RESP to an ordinary connection, through memory. So routing, forwarding, `maxmemory`, pauses and
-//! the barriers of replies hold for it as for every client.
+//! It sends RESP to a regular connection over an in-memory stream, so routing, forwarding, `maxmemory`,
+//! pauses and reply barriers apply as for any client.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,25 +17,25 @@ use super::{access, connection};
 use crate::config::Consistency;
 use crate::node::Node;
 
-/// The reason why a request has no result.
+/// The reason a call failed.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CallError {
     /// The node replied with an error.
     #[error(transparent)]
     Refused(ServerError),
-    /// The node ended the connection, because it could not promise that its reply stays true.
-    #[error("The outcome is not known: the other copies did not confirm it, or the primary has changed.")]
+    /// The node closed the connection because it could not guarantee its reply would hold.
+    #[error("The outcome is unknown: the other copies did not confirm it, or the primary has changed.")]
     NoReply,
 }
 
 impl CallError {
-    /// True if the command may have run all the same.
+    /// True if the command may have run anyway.
     pub(super) fn may_have_run(&self) -> bool {
         let CallError::Refused(error) = self else { return true };
-        error.detail().starts_with("cluster-proxy: the outcome is not known")
+        error.detail().starts_with("cluster-proxy: the outcome is unknown")
     }
 
-    /// True if the same request may succeed later, without the help of an operator.
+    /// True if a retry may succeed without operator intervention.
     pub(super) fn is_transient(&self) -> bool {
         let CallError::Refused(error) = self else { return true };
         let beginnings = ["cluster-proxy: the owner cannot be reached", "max number of clients"];
@@ -45,7 +45,7 @@ impl CallError {
     }
 }
 
-/// A client that is authenticated, and reaches the keys of the whole cluster. Its caller sets deadlines.
+/// An authenticated client with access to keys across the cluster. The caller handles timeouts.
 pub(super) struct LocalClient {
     stream: DuplexStream,
     decoder: ReplyDecoder,
@@ -53,16 +53,16 @@ pub(super) struct LocalClient {
 }
 
 impl LocalClient {
-    /// Connects on behalf of somebody at `peer`, who has reached the node at `local`. CLIENT LIST and the
-    /// slow log show these addresses. Without a `user`, it does the node's own work, with all rights.
+    /// Connects on behalf of a client at `peer` that reached the node at `local`. These addresses appear in
+    /// CLIENT LIST and the slow log. Without a `user`, it is an internal client with full permissions.
     pub(super) fn open(
         node: &Arc<Node>,
         peer: SocketAddr,
         local: SocketAddr,
         user: Option<&[u8]>,
     ) -> Result<LocalClient, CallError> {
-        if let Some(refusal) = connection::refusal(node, peer) {
-            node.stats.rejected();
+        if let Some(refusal) = connection::rejection_reason(node, peer) {
+            node.stats.record_rejected_connection();
             return Err(CallError::Refused(ServerError::new(refusal[1..].trim_ascii_end())));
         }
         let (stream, other_end) = duplex(LOCAL_CLIENT_BUFFER_BYTES);
@@ -76,8 +76,8 @@ impl LocalClient {
         Ok(LocalClient { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() })
     }
 
-    /// Sets the consistency of the requests that follow.
-    pub(super) async fn ask_for(&mut self, consistency: Consistency) -> Result<(), CallError> {
+    /// Sets the consistency level for subsequent requests.
+    pub(super) async fn set_consistency(&mut self, consistency: Consistency) -> Result<(), CallError> {
         self.call(&[b"CLIENT", b"CONSISTENCY", consistency.name().as_bytes()]).await.map(drop)
     }
 
@@ -91,7 +91,7 @@ impl LocalClient {
 
     /// Sends encoded requests.
     pub(super) async fn send(&mut self, requests: &[u8]) {
-        // If the node has ended the connection, the next read tells why.
+        // If the node closed the connection, the next read reports why.
         let _sent = self.stream.write_all(requests).await;
     }
 

@@ -3,15 +3,14 @@
 //! # Layout
 //!
 //! - [`listener`]: accepts connections. [`housekeeping`]: background tasks.
-//! - [`connection`]: one connection: reads, runs, writes. `dispatch`: one request. `forwarding`: requests for
-//!   other nodes. `prefetch`: fetches the memory for later requests. `timing`: command timing. [`blocked`]:
-//!   events that block a client. `pause`: the commands that CLIENT PAUSE holds back.
-//! - `barrier`: decides when a reply may leave. `scratch`: buffers that the connections of a worker share.
-//! - `http`: the HTTP port. `invalidation`: removes keys by pattern. `local_client`: their way to the
-//!   commands.
-//! - [`session`]: the state of a connection. [`tracking`]: pushes for its cache. [`monitor`]: MONITOR.
+//! - [`connection`]: the read, execute, write loop. `dispatch`: a single request. `forwarding`: requests for
+//!   other nodes. `prefetch`: prefetches memory for upcoming requests. `timing`: command timing. [`blocked`]:
+//!   events that block a client. `pause`: the commands blocked by CLIENT PAUSE.
+//! - `barrier`: decides when a reply can be sent. `scratch`: buffers shared by a worker's connections.
+//! - `http`: the HTTP port. `invalidation`: deletes keys by pattern. `local_client`: runs commands for both.
+//! - [`session`]: connection state. [`tracking`]: client-side cache invalidation. [`monitor`]: MONITOR.
 //! - [`scripting`]: Lua scripts and functions.
-//! - [`command`]: commands about connections and the node, and the table of all commands.
+//! - [`command`]: connection and server commands, and the command table.
 
 pub mod access;
 mod barrier;

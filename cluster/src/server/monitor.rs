@@ -1,6 +1,6 @@
-//! MONITOR: shows the requests that run on this node to clients that ask for them.
+//! MONITOR: streams the requests executed on this node to monitoring clients.
 
-use super::command::{Found, SessionContext, facts};
+use super::command::{ResolvedCommand, SessionContext, metadata};
 use super::session::Session;
 use crate::command::{Args, CommandError, Reply};
 use crate::node::{Node, redaction};
@@ -8,9 +8,9 @@ use crate::node::{Node, redaction};
 /// The sender of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Caller {
-    /// The client of the session, also inside a transaction.
+    /// The session's client, including inside a transaction.
     Client,
-    /// A script that this client runs.
+    /// A script run by that client.
     Script,
 }
 
@@ -18,7 +18,7 @@ pub enum Caller {
 ///
 /// # Errors
 ///
-/// It runs inside a transaction.
+/// Called inside a transaction.
 pub fn monitor(
     context: &mut SessionContext<'_>,
     _: Args<'_>,
@@ -32,25 +32,24 @@ pub fn monitor(
     Ok(())
 }
 
-/// Shows a request to the monitors, if there are any. Call it before the request runs. It takes no lock of a
-/// partition, and does not wait.
+/// Sends a request to any monitors. Call before executing it. Never blocks or takes a partition lock.
 #[inline]
-pub fn feed(node: &Node, session: &Session, found: Found, args: &Args<'_>, caller: Caller) {
+pub fn feed(node: &Node, session: &Session, found: ResolvedCommand, args: &Args<'_>, caller: Caller) {
     if node.monitors.any() {
-        show(node, session, found, args, caller);
+        report(node, session, found, args, caller);
     }
 }
 
-/// True if a command is shown after it has run: EXEC follows its commands, SELECT has its new database, and
+/// True if a command is reported after it runs: EXEC follows its commands, SELECT shows its new database, and
 /// a monitor does not see its own RESET.
-pub(super) fn is_shown_late(found: Found) -> bool {
+pub(super) fn is_reported_after_run(found: ResolvedCommand) -> bool {
     matches!(found.spec.name, "exec" | "select" | "reset")
 }
 
 #[cold]
-fn show(node: &Node, session: &Session, found: Found, args: &Args<'_>, caller: Caller) {
-    // As in Redis, commands of administrators are not shown.
-    if facts::has_flag(found.spec.name, args, "admin") {
+fn report(node: &Node, session: &Session, found: ResolvedCommand, args: &Args<'_>, caller: Caller) {
+    // As in Redis, admin commands are not shown.
+    if metadata::has_flag(found.spec.name, args, "admin") {
         return;
     }
     let origin = match (caller, session.client.unix_socket.get()) {
@@ -58,5 +57,5 @@ fn show(node: &Node, session: &Session, found: Found, args: &Args<'_>, caller: C
         (Caller::Client, Some(path)) => format!("unix:{path}"),
         (Caller::Client, None) => session.client.address(),
     };
-    node.monitors.feed(session.database, &origin, &redaction::shown(found.spec, args));
+    node.monitors.feed(session.database, &origin, &redaction::redacted_args(found.spec, args));
 }

@@ -1,4 +1,4 @@
-//! The commands that CLIENT PAUSE holds back.
+//! Determines which commands CLIENT PAUSE blocks.
 
 use rustidocs_runtime::time::Instant;
 
@@ -6,25 +6,25 @@ use super::scripting::eval;
 use super::session::Session;
 use crate::command::{Args, CommandSpec, flag};
 use crate::node::Node;
-use crate::node::clients::Paused;
+use crate::node::clients::ClientPause;
 
-/// The time until which CLIENT PAUSE holds back a command, if it does.
+/// Returns the deadline if CLIENT PAUSE blocks the command.
 pub(super) fn paused_until(
     node: &Node,
-    paused: &Paused,
+    paused: &ClientPause,
     (spec, args): (&CommandSpec, &Args<'_>),
     session: &Session,
     now_ms: u64,
 ) -> Option<Instant> {
     let writes = |spec: &CommandSpec, args: &Args<'_>| {
         spec.has(flag::WRITE)
-            || spec.has(flag::SCRIPT) && !eval::only_reads(node, spec, args, now_ms)
+            || spec.has(flag::SCRIPT) && !eval::is_read_only(node, spec, args, now_ms)
             || matches!(spec.name, "publish" | "spublish" | "pfcount" | "function")
     };
     let queue = session.transaction.iter().flat_map(|transaction| &transaction.queue);
     let exec_writes =
         spec.name == "exec" && queue.into_iter().any(|(found, request)| writes(found.spec, &request.args()));
-    // These commands always run, so that a pause can be ended.
+    // These commands always run, so a pause can be lifted.
     let always = matches!(spec.name, "client" | "shutdown" | "quit" | "replconf");
     let held = !always && (paused.all || writes(spec, args) || exec_writes);
     (held && paused.until > Instant::now()).then_some(paused.until)

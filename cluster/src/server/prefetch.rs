@@ -1,36 +1,34 @@
-//! Prefetch: fetches the memory that later requests of a pipeline will need.
+//! Prefetches memory for upcoming requests in a pipeline.
 //!
-//! With a million keys, a look-up waits for memory twice: for the line of its table, and for its entry. A
-//! client that pipelines has already sent its next requests, so these waits can overlap. First the lines for
-//! a group of requests are fetched, then the entries that the lines point to. Then the requests run. A node
-//! with few keys has them in the processor's cache and prefetches nothing. Figures: `docs/BENCHMARKS.md`,
-//! pipeline 16 and 64.
+//! With a million keys, a lookup stalls on memory twice: for the table's cache line and for the entry. A
+//! pipelining client has already sent its next requests, so these stalls can overlap. We prefetch the lines
+//! for a group of requests, then the entries they point to, then run the requests. A node with few keys has
+//! them in the CPU cache and skips this. See `docs/BENCHMARKS.md`, pipeline 16 and 64.
 
 use std::ops::Range;
 
-use shared::resp::request::{Bounds, Decoded, decode_within};
+use shared::resp::request::{RequestLimits, DecodedRequest, decode_with_limits};
 use shared::slot::Slot;
 
 use super::command::table;
 use crate::command::Args;
 use crate::keyspace::Keyspace;
 
-/// Number of requests in a group. The memory fetched for one (three cache lines) must still be in the cache
-/// when it runs.
+/// Requests per group. Each one's prefetched memory (three cache lines) must still be cached when it runs.
 const GROUP: usize = 16;
 
-/// Longer requests are not prefetched: reading them costs more than the wait.
-const BOUNDS: Bounds = Bounds { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
+/// Longer requests are not prefetched, since parsing them costs more than the stall.
+const BOUNDS: RequestLimits = RequestLimits { args_max: 8, bulk_bytes_max: 16 * 1024, unauthenticated: false };
 
-/// The state of the prefetch.
+/// Prefetcher state.
 #[derive(Default)]
 pub(super) struct Prefetch {
-    /// Number of waiting requests whose keys are being fetched.
+    /// Number of pending requests whose keys are being prefetched.
     left: usize,
 }
 
 impl Prefetch {
-    /// Called before each request. `input` begins with it, and it has this many bytes.
+    /// Called before each request with its length. `input` starts at that request.
     #[inline]
     pub(super) fn before_request(
         &mut self,
@@ -47,12 +45,12 @@ impl Prefetch {
     }
 }
 
-/// Fetches the memory for the first requests in `input`. Returns their number.
+/// Prefetches for the leading requests in `input` and returns their count.
 fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) -> usize {
     let mut hashes: [Option<(Slot, u64)>; GROUP] = [None; GROUP];
     let (mut count, mut rest) = (0, input);
     for hash in &mut hashes {
-        let Ok(Decoded::Request { consumed }) = decode_within(&BOUNDS, rest, words) else { break };
+        let Ok(DecodedRequest::Request { consumed }) = decode_with_limits(&BOUNDS, rest, words) else { break };
         *hash = first_key(&Args::new(rest, words, &[])).map(|key| keyspace.prefetch_line(key));
         (count, rest) = (count + 1, &rest[consumed..]);
     }
@@ -62,15 +60,15 @@ fn prefetch(keyspace: &Keyspace, input: &[u8], words: &mut Vec<Range<usize>>) ->
     count
 }
 
-/// The first key of a request.
+/// A request's first key.
 #[inline]
 fn first_key<'r>(args: &Args<'r>) -> Option<&'r [u8]> {
     if args.len() < 2 {
         return None;
     }
-    let spec = table::find(args.at(0)).filter(|found| found.spec.takes(args.len()))?.spec;
+    let spec = table::find(args.at(0)).filter(|found| found.spec.accepts_arity(args.len()))?.spec;
     let mut first = None;
-    spec.keys.each(args, &mut |index| first = first.or(Some(index)));
+    spec.keys.for_each_key(args, &mut |index| first = first.or(Some(index)));
     first.map(|index| args.at(index))
 }
 
@@ -78,8 +76,7 @@ fn first_key<'r>(args: &Args<'r>) -> Option<&'r [u8]> {
 mod tests {
     use super::*;
 
-    /// Runs all requests of `input`, which are all `GET k`. Returns the size of each group that was
-    /// prefetched.
+    /// Runs the requests in `input` (all `GET k`) and returns the size of each prefetched group.
     fn groups(input: &[u8]) -> Vec<usize> {
         let (keyspace, mut prefetch, mut words) = (Keyspace::new(1, 0), Prefetch::default(), Vec::new());
         let one = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".len();
@@ -95,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn every_request_of_a_pipeline_is_looked_at_once() {
+    fn prefetches_each_pipelined_request_once() {
         let get = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n";
         assert_eq!(groups(get), [0], "nothing stands behind it");
         assert_eq!(groups(&get.repeat(2)), [2]);
@@ -104,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn it_stops_at_what_it_does_not_read() {
+    fn stops_at_unparsable_request() {
         let (keyspace, mut words) = (Keyspace::new(1, 0), Vec::new());
         let mut count = |behind: &[u8]| prefetch(&keyspace, behind, &mut words);
         assert_eq!(count(b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*2\r\n$3\r\nGE"), 1);

@@ -1,23 +1,23 @@
-//! Buffers of a worker, which its connections use in turn. An idle connection holds none, and those of a busy
-//! worker stay in the processor's cache.
+//! Per-worker buffers shared among connections. Idle connections hold none, and a busy worker's stay in the
+//! CPU cache.
 
 use std::cell::RefCell;
 use std::ops::Range;
 
 use crate::command::pending_effects::PendingEffects;
 
-/// Number of bytes read at once.
+/// Bytes per read.
 pub(super) const READ_BYTES: usize = 64 * 1024;
 
-/// Largest reply buffer that is kept, bytes. A larger one is freed.
+/// Maximum reply buffer size to retain, in bytes. Larger buffers are freed.
 const KEEP_BYTES_MAX: usize = 1024 * 1024;
 
-/// The buffers.
+/// A worker's scratch buffers.
 pub(super) struct Scratch {
     pub(super) input: Box<[u8]>,
     pub(super) output: Vec<u8>,
     pub(super) words: Vec<Range<usize>>,
-    /// The words of the next request, for the prefetch.
+    /// The next request's arguments, for prefetching.
     pub(super) prefetch_words: Vec<Range<usize>>,
     pub(super) effects: PendingEffects,
 }
@@ -36,8 +36,8 @@ impl Scratch {
     /// Prepares the buffers for the next connection.
     pub(super) fn clear(&mut self) {
         if self.input.len() != READ_BYTES {
-            // A panic took the buffers. Without this, every later connection would read nothing and be
-            // closed.
+            // The buffers were lost in a panic. Without this, every later connection would read nothing and
+            // be closed.
             *self = Scratch::new();
         }
         self.output.clear();
@@ -51,7 +51,7 @@ impl Scratch {
 }
 
 thread_local! {
-    /// Borrowed only between two awaits.
+    /// Never borrowed across an await.
     pub(super) static SCRATCH: RefCell<Scratch> = RefCell::new(Scratch::new());
 }
 
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_while_the_buffers_are_out_costs_no_later_connection() {
+    fn buffers_recover_after_panic() {
         let mut scratch = Scratch::new();
         drop(std::mem::take(&mut scratch.input));
         scratch.clear();

@@ -1,38 +1,38 @@
-//! Tests with a node in this process, and with a command that panics and exists only here.
+//! In-process node tests, using a test-only command that panics.
 
-use rustidocs_runtime::testing::{TempFolder, Wire, wait};
+use rustidocs_runtime::testing::{TestDir, BlockingConnection, wait};
 use shared::slot::Slot;
 
-use super::command::{Command, Handler};
-use crate::command::{Args, CommandError, Group, KeyContext, KeySpec, Reply, flag};
-use crate::config::Settings;
+use super::command::{CommandEntry, Handler};
+use crate::command::{Args, CommandError, CommandGroup, KeyContext, KeySpec, Reply, flag};
+use crate::config::RawSettings;
 use crate::start::RunningNode;
 
-/// The commands of this module.
-pub(crate) const COMMANDS: &[Command] = &[Command {
-    spec: Group::Server.spec("test.panic", 1, flag::READ, KeySpec::None, "7.0.0", "Panics."),
-    handler: Handler::Keys(panics),
+/// This module's commands.
+pub(crate) const COMMANDS: &[CommandEntry] = &[CommandEntry {
+    spec: CommandGroup::Server.spec("test.panic", 1, flag::READ, KeySpec::None, "7.0.0", "Panics."),
+    handler: Handler::Keys(panicking_command),
 }];
 
-fn panics(_: &mut KeyContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
+fn panicking_command(_: &mut KeyContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
     panic!("as the test wants it");
 }
 
 #[test]
-fn who_ran_into_a_panic_is_forgotten_and_others_are_served() {
-    let folder = TempFolder::new("panic");
-    let mut settings = Settings::default();
+fn panic_drops_only_the_affected_client() {
+    let folder = TestDir::new("panic");
+    let mut settings = RawSettings::default();
     settings.put("port", &["0"]).unwrap();
     settings.put("dir", &[&folder.path().display().to_string()]).unwrap();
     settings.put("io-threads", &["1"]).unwrap();
     let running = RunningNode::start(settings).unwrap();
     let node = running.node();
-    let (mut fallen, mut other) = (Wire::connect(node.port), Wire::connect(node.port));
+    let (mut fallen, mut other) = (BlockingConnection::connect(node.port), BlockingConnection::connect(node.port));
     assert_eq!(other.call(&["SET", "k", "v"]).as_str(), Some("OK"));
     assert_eq!(fallen.call(&["WATCH", "k"]).as_str(), Some("OK"));
     assert!(fallen.try_call(&["TEST.PANIC"]).is_none(), "its connection ends");
     wait::until("the client is forgotten", || node.clients.len() == 1);
-    let partition = node.keyspace.lock(Slot::of_key(b"k").partition());
+    let partition = node.keyspace.lock(Slot::for_key(b"k").partition());
     assert_eq!(partition.watched.keys().count(), 0);
     drop(partition);
     assert_eq!(other.call(&["GET", "k"]).as_str(), Some("v"));

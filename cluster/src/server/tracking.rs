@@ -1,8 +1,8 @@
-//! CLIENT TRACKING: pushes `invalidate` to a client when a key that it may hold changes.
+//! CLIENT TRACKING: pushes `invalidate` to a client when a key it may have cached changes.
 //!
-//! Two orders make a cache safe. A push never overtakes the reply that it voids, because a connection takes
-//! pushes only between batches. And no reply overtakes an earlier push, because a batch begins with them.
-//! With REDIRECT the messages take another connection, so neither order holds.
+//! Two ordering guarantees keep caches safe. A push never overtakes the reply it invalidates, because
+//! connections only take pushes between batches. A reply never overtakes an earlier push, because each batch
+//! sends pushes first. With REDIRECT, messages use another connection, so neither guarantee holds.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;
@@ -18,52 +18,52 @@ use crate::command::{Args, CommandSpec, flag};
 use crate::commit::Transaction;
 use crate::keyspace::tracking::Tracker;
 use crate::node::Node;
-use crate::node::clients::Client;
+use crate::node::clients::ClientInfo;
 
-/// The channel of the messages that a client with RESP2 gets for another one.
+/// The channel on which a RESP2 client receives redirected invalidations.
 const CHANNEL: &[u8] = b"__redis__:invalidate";
 
-/// The keys that a client hears of.
+/// Selects the keys a client is notified about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mode {
-    /// Those that it reads.
+pub enum TrackingMode {
+    /// Keys it reads.
     Reads,
-    /// Those that it reads after CLIENT CACHING YES.
+    /// Keys it reads after CLIENT CACHING YES.
     OptIn,
-    /// Those that it reads, except after CLIENT CACHING NO.
+    /// Keys it reads, except after CLIENT CACHING NO.
     OptOut,
-    /// All that have one of its prefixes.
+    /// All keys matching one of its prefixes.
     Broadcast,
 }
 
-/// The tracking of one connection. The keyspace holds it weakly, so dropping it ends the pushes.
+/// A connection's tracking state. The keyspace holds a weak reference, so dropping it stops the pushes.
 pub struct Tracking {
-    /// The keys that it hears of. This never changes from or to [`Mode::Broadcast`].
-    pub(super) mode: Mode,
+    /// The tracking mode. Never changes to or from [`TrackingMode::Broadcast`].
+    pub(super) mode: TrackingMode,
     /// True after CLIENT CACHING, for the next command or transaction.
     pub(super) caching: bool,
-    pub(super) pushes: Arc<Pushes>,
+    pub(super) pushes: Arc<InvalidationSender>,
 }
 
-/// The part of a client's tracking that writers use.
-pub(super) struct Pushes {
+/// The part of a client's tracking state used by writers.
+pub(super) struct InvalidationSender {
     node: Arc<Node>,
-    client: Arc<Client>,
+    client: Arc<ClientInfo>,
     /// NOLOOP.
     pub(super) ignores_own: AtomicBool,
-    /// The prefixes of BCAST. None of them begins with another one, except with the empty one.
+    /// BCAST prefixes. None is a prefix of another, except the empty one.
     pub(super) prefixes: RwLock<BTreeSet<Vec<u8>>>,
 }
 
-impl Pushes {
-    /// Returns the length of the prefix that a key has.
+impl InvalidationSender {
+    /// Returns the length of the prefix matching a key.
     fn prefix_len(&self, name: &[u8]) -> Option<usize> {
         let prefixes = self.prefixes.read();
         let nearest = prefixes.range::<[u8], _>((Bound::Unbounded, Bound::Included(name))).next_back();
         nearest.into_iter().chain(prefixes.first()).find(|prefix| name.starts_with(prefix)).map(Vec::len)
     }
 
-    /// Sends one message to the client, or to that of its REDIRECT.
+    /// Sends a message to the client or its REDIRECT target.
     fn send(&self, names: Option<&[&[u8]]>) {
         let redirect = self.client.redirect.load(Ordering::Relaxed);
         let other = (redirect != 0).then(|| self.node.clients.get(redirect));
@@ -85,12 +85,12 @@ impl Pushes {
                 write::push(&mut push, protocol, 2);
                 write::bulk(&mut push, b"invalidate");
             }
-            (Some(_), Protocol::Resp2) if receiver.subscribed() => {
+            (Some(_), Protocol::Resp2) if receiver.is_subscribed() => {
                 write::push(&mut push, protocol, 3);
                 write::bulk(&mut push, b"message");
                 write::bulk(&mut push, CHANNEL);
             }
-            // The client would take the message for a reply.
+            // The client would mistake the message for a reply.
             (_, Protocol::Resp2) => return,
         }
         match names {
@@ -104,13 +104,13 @@ impl Pushes {
     }
 }
 
-fn deliver(client: &Client, push: Vec<u8>) {
+fn deliver(client: &ClientInfo, push: Vec<u8>) {
     if client.outbox.push(push.into()) > TRACKING_PUSH_BYTES_MAX {
         client.outbox.close();
     }
 }
 
-impl Tracker for Pushes {
+impl Tracker for InvalidationSender {
     fn invalidate(&self, names: Option<&[&[u8]]>) {
         let Some(names) = names else { return self.send(None) };
         // As in Redis, each prefix has its own message.
@@ -130,9 +130,9 @@ impl Tracker for Pushes {
 }
 
 impl Tracking {
-    /// Begins to track for a client. For BCAST, the caller must hold no partition.
-    pub(super) fn new(node: &Arc<Node>, client: &Arc<Client>, mode: Mode) -> Tracking {
-        let pushes = Arc::new(Pushes {
+    /// Starts tracking for a client. For BCAST, the caller must not hold any partition lock.
+    pub(super) fn new(node: &Arc<Node>, client: &Arc<ClientInfo>, mode: TrackingMode) -> Tracking {
+        let pushes = Arc::new(InvalidationSender {
             node: Arc::clone(node),
             client: Arc::clone(client),
             ignores_own: AtomicBool::new(false),
@@ -140,7 +140,7 @@ impl Tracking {
         });
         let tracking = Tracking { mode, caching: false, pushes };
         node.keyspace.trackers.add(tracking.tracker());
-        if mode == Mode::Broadcast {
+        if mode == TrackingMode::Broadcast {
             (0..PARTITIONS)
                 .for_each(|index| node.keyspace.lock(index).tracked.broadcast_to(tracking.tracker()));
         }
@@ -148,46 +148,46 @@ impl Tracking {
     }
 
     fn tracker(&self) -> Weak<dyn Tracker> {
-        Arc::<Pushes>::downgrade(&self.pushes)
+        Arc::<InvalidationSender>::downgrade(&self.pushes)
     }
 
-    /// Returns true if the keys that the running command reads are tracked.
+    /// Returns true if the current command's reads are tracked.
     fn tracks_reads(&self) -> bool {
         match self.mode {
-            Mode::Reads => true,
-            Mode::OptIn => self.caching,
-            Mode::OptOut => !self.caching,
-            Mode::Broadcast => false,
+            TrackingMode::Reads => true,
+            TrackingMode::OptIn => self.caching,
+            TrackingMode::OptOut => !self.caching,
+            TrackingMode::Broadcast => false,
         }
     }
 
-    /// Tracks the keys that a command reads. Call it before the command runs: a change in between then costs
-    /// a needless push, and none is missed.
+    /// Tracks the keys a command reads. Call before executing it, so a concurrent change causes a spurious
+    /// push rather than a missed one.
     #[cold]
-    pub(super) fn before(&self, spec: &CommandSpec, args: &Args<'_>) {
-        self.each_read(spec, args, |slot, name| {
+    pub(super) fn track_before_run(&self, spec: &CommandSpec, args: &Args<'_>) {
+        self.for_each_read_key(spec, args, |slot, name| {
             self.pushes.node.keyspace.lock(slot.partition()).tracked.track(slot, name, self.tracker());
         });
     }
 
-    /// Does the same for a command that has run in a transaction, which still holds the locks of its keys.
+    /// Does the same after a command runs in a transaction, which still holds its key locks.
     #[cold]
-    pub(super) fn within(&self, running: &mut Transaction<'_>, spec: &CommandSpec, args: &Args<'_>) {
-        self.each_read(spec, args, |slot, name| {
+    pub(super) fn track_in_transaction(&self, running: &mut Transaction<'_>, spec: &CommandSpec, args: &Args<'_>) {
+        self.for_each_read_key(spec, args, |slot, name| {
             running.partition(slot).tracked.track(slot, name, self.tracker())
         });
     }
 
-    fn each_read(&self, spec: &CommandSpec, args: &Args<'_>, mut track: impl FnMut(Slot, &[u8])) {
+    fn for_each_read_key(&self, spec: &CommandSpec, args: &Args<'_>, mut track: impl FnMut(Slot, &[u8])) {
         if spec.has(flag::READ) && self.tracks_reads() {
-            spec.keys.each(args, &mut |index| track(Slot::of_key(args.at(index)), args.at(index)));
+            spec.keys.for_each_key(args, &mut |index| track(Slot::for_key(args.at(index)), args.at(index)));
         }
     }
 }
 
-/// Voids cached keys of a partition. Another node may change them: their slot has left, or this node may have
-/// been replaced. Or there are more than `tracking-table-max-keys`.
-pub(super) fn tidy(node: &Node, partition: usize) {
+/// Invalidates a partition's cached keys if another node may modify them (their slot moved, or this node may
+/// have been replaced), or if they exceed `tracking-table-max-keys`.
+pub(super) fn prune(node: &Node, partition: usize) {
     let tracked = &mut node.keyspace.lock(partition).tracked;
     if tracked.keys() == 0 {
         return;

@@ -1,5 +1,5 @@
-//! The frames between two nodes during a slot migration. They follow after `SLOTSYNC` and its answer, and
-//! have the form of the replication frames ([`crate::replication::frame`]).
+//! Frames exchanged during a slot migration, after `SLOTSYNC` and its reply. They use the replication frame
+//! format ([`crate::replication::frame`]).
 
 use shared::epoch::Epoch;
 use shared::limits::EPOCH_MAX;
@@ -7,20 +7,19 @@ use shared::slot::Slot;
 
 use crate::replication::frame::{close, open};
 
-/// Version of the protocol: both sides must speak the same.
+/// Protocol version. Must match on both sides.
 pub const VERSION: u64 = 1;
 
-/// A frame of the source.
+/// A frame sent by the source.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Frame<'a> {
-    /// Entries of a slot.
+pub enum SourceFrame<'a> {
+    /// A slot's entries.
     Slot {
         /// The slot.
         slot: Slot,
-        /// True for the first entries of the slot. Data that the target already has in the slot is from an
-        /// earlier attempt.
+        /// True for the slot's first chunk. Any data the target already has there is from an earlier attempt.
         first: bool,
-        /// The entries in the form of base files, each with its length (four bytes) before it.
+        /// The entries in base file format, each with a four-byte length prefix.
         entries: &'a [u8],
     },
     /// An effect on a slot whose entries were sent.
@@ -30,29 +29,29 @@ pub enum Frame<'a> {
         /// The effect: one or more requests.
         effect: &'a [u8],
     },
-    /// Asks for an [`Answer::Ack`] of everything before.
+    /// Requests an [`TargetFrame::Ack`] for everything sent so far.
     Sync {
-        /// True if everything must be on the disks of all electable copies.
+        /// True if all electable copies must have persisted it.
         durable: bool,
     },
-    /// Says that the slots are the target's. The source does not serve and claim them any more.
+    /// Transfers the slots to the target. The source no longer serves or claims them.
     Take {
         /// The config epoch of this step.
         epoch: Epoch,
     },
 }
 
-/// A frame of the target.
+/// A frame sent by the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
-    /// Confirms that it has everything that came before the [`Frame::Sync`].
+pub enum TargetFrame {
+    /// Acknowledges everything before the [`SourceFrame::Sync`].
     Ack,
-    /// Says that it owns the slots.
+    /// The target now owns the slots.
     Taken {
         /// The config epoch of its claim.
         epoch: Epoch,
     },
-    /// Says that it refuses the slots, or stops the migration.
+    /// The target rejects the slots or aborts the migration.
     Refused {
         /// The reason.
         why: String,
@@ -67,32 +66,32 @@ const ACK: u8 = 5;
 const TAKEN: u8 = 6;
 const REFUSED: u8 = 7;
 
-/// Longest answer, bytes.
+/// Maximum response size, in bytes.
 pub const ANSWER_BYTES_MAX: usize = 1_024;
 
-impl Frame<'_> {
+impl SourceFrame<'_> {
     /// Appends the frame.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            Frame::Slot { slot, first, entries } => {
+            SourceFrame::Slot { slot, first, entries } => {
                 let at = open(out, SLOT);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.push(u8::from(*first));
                 out.extend_from_slice(entries);
                 close(out, at);
             }
-            Frame::Effect { slot, effect } => {
+            SourceFrame::Effect { slot, effect } => {
                 let at = open(out, EFFECT);
                 out.extend_from_slice(&slot.number().to_le_bytes());
                 out.extend_from_slice(effect);
                 close(out, at);
             }
-            Frame::Sync { durable } => {
+            SourceFrame::Sync { durable } => {
                 let at = open(out, SYNC);
                 out.push(u8::from(*durable));
                 close(out, at);
             }
-            Frame::Take { epoch } => {
+            SourceFrame::Take { epoch } => {
                 let at = open(out, TAKE);
                 out.extend_from_slice(&epoch.0.to_le_bytes());
                 close(out, at);
@@ -100,39 +99,39 @@ impl Frame<'_> {
         }
     }
 
-    /// Decodes the contents of a frame of this kind. Returns `None` if they are invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<Frame<'_>> {
+    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    pub fn decode(kind: u8, bytes: &[u8]) -> Option<SourceFrame<'_>> {
         match kind {
             SLOT => {
                 let (slot, rest) = slot(bytes)?;
                 let (first, entries) = rest.split_first()?;
-                Some(Frame::Slot { slot, first: flag(*first)?, entries })
+                Some(SourceFrame::Slot { slot, first: flag(*first)?, entries })
             }
-            EFFECT => slot(bytes).map(|(slot, effect)| Frame::Effect { slot, effect }),
+            EFFECT => slot(bytes).map(|(slot, effect)| SourceFrame::Effect { slot, effect }),
             SYNC => match bytes {
-                [durable] => Some(Frame::Sync { durable: flag(*durable)? }),
+                [durable] => Some(SourceFrame::Sync { durable: flag(*durable)? }),
                 _ => None,
             },
-            TAKE => Some(Frame::Take { epoch: epoch(bytes)? }),
+            TAKE => Some(SourceFrame::Take { epoch: epoch(bytes)? }),
             _ => None,
         }
     }
 }
 
-impl Answer {
+impl TargetFrame {
     /// Appends the frame.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
-            Answer::Ack => {
+            TargetFrame::Ack => {
                 let at = open(out, ACK);
                 close(out, at);
             }
-            Answer::Taken { epoch } => {
+            TargetFrame::Taken { epoch } => {
                 let at = open(out, TAKEN);
                 out.extend_from_slice(&epoch.0.to_le_bytes());
                 close(out, at);
             }
-            Answer::Refused { why } => {
+            TargetFrame::Refused { why } => {
                 let at = open(out, REFUSED);
                 let end = why.floor_char_boundary(ANSWER_BYTES_MAX);
                 out.extend_from_slice(&why.as_bytes()[..end]);
@@ -141,12 +140,12 @@ impl Answer {
         }
     }
 
-    /// Decodes the contents of a frame of this kind. Returns `None` if they are invalid.
-    pub fn decode(kind: u8, bytes: &[u8]) -> Option<Answer> {
+    /// Decodes the payload of a `kind` frame. Returns `None` if invalid.
+    pub fn decode(kind: u8, bytes: &[u8]) -> Option<TargetFrame> {
         match kind {
-            ACK => bytes.is_empty().then_some(Answer::Ack),
-            TAKEN => Some(Answer::Taken { epoch: epoch(bytes)? }),
-            REFUSED => Some(Answer::Refused { why: std::str::from_utf8(bytes).ok()?.to_owned() }),
+            ACK => bytes.is_empty().then_some(TargetFrame::Ack),
+            TAKEN => Some(TargetFrame::Taken { epoch: epoch(bytes)? }),
+            REFUSED => Some(TargetFrame::Refused { why: std::str::from_utf8(bytes).ok()?.to_owned() }),
             _ => None,
         }
     }
@@ -174,37 +173,37 @@ mod tests {
     use crate::replication::frame::HEADER_BYTES;
 
     #[test]
-    fn frames_and_answers_are_read_as_they_were_written() {
+    fn source_and_target_frames_round_trip() {
         let slot = Slot::new(5_000).unwrap();
         let frames = [
-            Frame::Slot { slot, first: true, entries: b"entries" },
-            Frame::Effect { slot, effect: b"effect" },
-            Frame::Sync { durable: true },
-            Frame::Take { epoch: Epoch(7) },
+            SourceFrame::Slot { slot, first: true, entries: b"entries" },
+            SourceFrame::Effect { slot, effect: b"effect" },
+            SourceFrame::Sync { durable: true },
+            SourceFrame::Take { epoch: Epoch(7) },
         ];
         for frame in frames {
             let mut bytes = Vec::new();
             frame.encode(&mut bytes);
-            assert_eq!(Frame::decode(bytes[0], &bytes[HEADER_BYTES..]), Some(frame));
+            assert_eq!(SourceFrame::decode(bytes[0], &bytes[HEADER_BYTES..]), Some(frame));
         }
         let answers =
-            [Answer::Ack, Answer::Taken { epoch: Epoch(9) }, Answer::Refused { why: "no".to_owned() }];
+            [TargetFrame::Ack, TargetFrame::Taken { epoch: Epoch(9) }, TargetFrame::Refused { why: "no".to_owned() }];
         for answer in answers {
             let mut bytes = Vec::new();
             answer.encode(&mut bytes);
-            assert_eq!(Answer::decode(bytes[0], &bytes[HEADER_BYTES..]), Some(answer));
+            assert_eq!(TargetFrame::decode(bytes[0], &bytes[HEADER_BYTES..]), Some(answer));
         }
     }
 
     proptest! {
         #[test]
-        fn any_bytes_are_no_frame_or_the_one_that_is_written_so(kind: u8, bytes: Vec<u8>) {
+        fn decoded_frames_reencode_to_same_bytes(kind: u8, bytes: Vec<u8>) {
             let mut again = Vec::new();
-            if let Some(frame) = Frame::decode(kind, &bytes) {
+            if let Some(frame) = SourceFrame::decode(kind, &bytes) {
                 frame.encode(&mut again);
                 prop_assert_eq!((again[0], &again[HEADER_BYTES..]), (kind, &bytes[..]));
             }
-            if let Some(answer) = Answer::decode(kind, &bytes) {
+            if let Some(answer) = TargetFrame::decode(kind, &bytes) {
                 again.clear();
                 answer.encode(&mut again);
                 prop_assert_eq!((again[0], &again[HEADER_BYTES..]), (kind, &bytes[..]));

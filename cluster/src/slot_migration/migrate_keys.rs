@@ -1,16 +1,16 @@
-//! MIGRATE: moves single keys to another node.
+//! MIGRATE: moves individual keys to another node.
 //!
-//! A key is removed here only when it is as safe on the other node as it was here. If this node keeps a log,
-//! the key must be on the other node's disk. Redis removes it as soon as the other node has it in memory, so
-//! a crash of that node loses the key.
+//! A key is deleted locally only once it is equally durable on the target: if this node keeps a log, the key
+//! must be on the target's disk. Redis deletes it as soon as the target has it in memory, so a target crash
+//! loses the key.
 //!
-//! For a slot that is migrating, the reply also comes when the other node has the keys in memory. The keys
-//! are then on their way until they are on its disk, and clients that want them wait. The other node cannot
-//! claim the slot before this one has let go of it ([`slot_migration`](crate::slot_migration)).
+//! For a migrating slot, the reply is likewise sent once the target has the keys in memory. They stay in
+//! flight until they reach its disk, and clients accessing them block. The target cannot claim the slot until
+//! this node releases it ([`slot_migration`](crate::slot_migration)).
 
 use std::io;
 
-use rustidocs_runtime::client::connection::Connection;
+use rustidocs_runtime::client::connection::RespConnection;
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::resp::{Value, write};
 use shared::slot::Slot;
@@ -20,35 +20,35 @@ use crate::command::CommandError;
 use crate::commit::{KeyInTransit, KeysInTransit};
 use crate::keyspace::database::Database;
 use crate::node::Node;
-use crate::peer::Target;
-use crate::slot_migration::{settled, wait_moves_known};
+use crate::peer::MigrationTarget;
+use crate::slot_migration::{wait_for_in_flight_keys, wait_moves_persisted};
 
-/// Largest number of keys that are sent at once.
+/// Maximum keys per batch.
 const BATCH_KEYS_MAX: usize = 128;
 
 /// Keys to move, and their target.
 pub struct Migration {
-    /// The other node.
-    pub target: Target,
-    /// The stored keys. Those that do not exist here are left out.
+    /// The target node.
+    pub target: MigrationTarget,
+    /// The stored keys. Those that do not exist locally are skipped.
     pub keys: Vec<Box<[u8]>>,
-    /// Longest time without an answer from the other node.
+    /// Timeout for a reply from the target.
     pub timeout: Duration,
-    /// True if the keys also stay here.
+    /// True to keep the local keys.
     pub copy: bool,
-    /// True if keys that exist on the other node are replaced.
+    /// True to replace existing keys on the target.
     pub replace: bool,
-    /// True if the other node is still importing their slot.
+    /// True if the target is still importing their slot.
     pub asking: bool,
 }
 
-/// The number of keys that were sent, or an error in the words of Redis. After an error, the keys that had
-/// arrived are removed here. The others are still here, and may also be on the other node.
-pub type Answer = oneshot::Sender<Result<usize, CommandError>>;
+/// The number of keys sent, or a Redis-compatible error. On error, keys that arrived are deleted locally; the
+/// rest remain, and may also exist on the target.
+pub type MigrateResultSender = oneshot::Sender<Result<usize, CommandError>>;
 
-/// Sends keys, and removes those that have arrived. Answers when this is done. For slots that are migrating,
-/// it answers when only disks are still to be waited for.
-pub async fn migrate(node: &Node, migration: Migration, answer: Answer) {
+/// Sends keys, deletes those that arrive, then replies. For migrating slots, replies as soon as only disk
+/// syncs remain.
+pub async fn migrate(node: &Node, migration: Migration, answer: MigrateResultSender) {
     let mut answer = Some(answer);
     let moved = send_all(node, migration, &mut answer).await;
     match (answer, moved) {
@@ -62,14 +62,14 @@ pub async fn migrate(node: &Node, migration: Migration, answer: Answer) {
 async fn send_all(
     node: &Node,
     migration: Migration,
-    answer: &mut Option<Answer>,
+    answer: &mut Option<MigrateResultSender>,
 ) -> Result<usize, CommandError> {
     let mut connection = None;
     let mut sent = 0;
     let batches = migration.keys.len().div_ceil(BATCH_KEYS_MAX);
     for (number, batch) in migration.keys.chunks(BATCH_KEYS_MAX).enumerate() {
         let keys: Vec<&[u8]> = batch.iter().map(|key| &**key).collect();
-        arrivals(node, &keys, migration.timeout).await;
+        wait_for_other_migrations(node, &keys, migration.timeout).await;
         let mut in_transit = KeysInTransit::begin(node, &keys, time::now_ms())?;
         if in_transit.keys().is_empty() {
             continue;
@@ -87,25 +87,25 @@ async fn send_all(
         connection = Some(send(node, &migration, &mut in_transit, open, arrived).await?);
     }
     if let Some(connection) = connection {
-        node.targets.keep(migration.target, connection);
+        node.targets.release(migration.target, connection);
     }
     Ok(sent)
 }
 
-/// Waits until no other MIGRATE has keys of these slots on their way, or until `timeout` has passed.
-async fn arrivals(node: &Node, keys: &[&[u8]], timeout: Duration) {
-    let slots = keys.iter().map(|key| Slot::of_key(key)).filter(|slot| node.view.is_migrating(*slot));
+/// Waits up to `timeout` until no other MIGRATE has keys from these slots in flight.
+async fn wait_for_other_migrations(node: &Node, keys: &[&[u8]], timeout: Duration) {
+    let slots = keys.iter().map(|key| Slot::for_key(key)).filter(|slot| node.view.is_migrating(*slot));
     let mut slots: Vec<Slot> = slots.collect();
     slots.dedup();
     let all = async {
         for slot in slots {
-            settled(node, slot).await;
+            wait_for_in_flight_keys(node, slot).await;
         }
     };
     time::timeout(timeout, all).await.ok();
 }
 
-async fn connect(node: &Node, migration: &Migration) -> Result<Connection, CommandError> {
+async fn connect(node: &Node, migration: &Migration) -> Result<RespConnection, CommandError> {
     let Migration { target, timeout, .. } = migration;
     if let Some(connection) = node.targets.take(target) {
         return Ok(connection);
@@ -113,9 +113,9 @@ async fn connect(node: &Node, migration: &Migration) -> Result<Connection, Comma
     let unknown = CommandError::text("IOERR error or timeout connecting to the client");
     let port: u16 = target.port.parse().map_err(|_| unknown)?;
     let deadline = Instant::now() + *timeout;
-    let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(writing)?;
-    let opened = Connection::open(&target.host, port, tls.as_ref(), deadline).await;
-    let mut connection = opened.map_err(writing)?;
+    let tls = node.tls.for_nodes(node.config().tls.cluster).map_err(write_error)?;
+    let opened = RespConnection::open(&target.host, port, tls.as_ref(), deadline).await;
+    let mut connection = opened.map_err(write_error)?;
     let database = target.database.to_string();
     let auth = [&b"AUTH"[..]].into_iter().chain(target.auth.iter().map(Vec::as_slice)).collect();
     let auth: Option<Vec<&[u8]>> = (!target.auth.is_empty()).then_some(auth);
@@ -123,23 +123,23 @@ async fn connect(node: &Node, migration: &Migration) -> Result<Connection, Comma
     for words in [auth, select].into_iter().flatten() {
         let mut request = Vec::new();
         write::request(&mut request, &words);
-        connection.write(&request, deadline).await.map_err(writing)?;
-        if let Value::Error(error) = connection.read(deadline).await.map_err(reading)? {
+        connection.write(&request, deadline).await.map_err(write_error)?;
+        if let Value::Error(error) = connection.read(deadline).await.map_err(read_error)? {
             return Err(CommandError::owned(format!("ERR Target instance replied with error: {error}")));
         }
     }
     Ok(connection)
 }
 
-/// Sends the keys in transit, and settles each by the other node's answer. If their slot is migrating,
-/// `arrived` is called when the other node has them all in memory, and only disks are still to be waited for.
+/// Sends the in-flight keys and resolves each from the target's reply. If their slot is migrating, calls
+/// `arrived` once the target has them all in memory and only disk syncs remain.
 async fn send(
     node: &Node,
     migration: &Migration,
     in_transit: &mut KeysInTransit<'_>,
-    mut connection: Connection,
+    mut connection: RespConnection,
     arrived: impl FnOnce(),
-) -> Result<Connection, CommandError> {
+) -> Result<RespConnection, CommandError> {
     let mut request = Vec::new();
     for key in in_transit.keys() {
         let name: &[u8] = if migration.asking { b"RESTORE-ASKING" } else { b"RESTORE" };
@@ -155,12 +155,12 @@ async fn send(
         let timeout = migration.timeout.as_millis().to_string();
         write::request(&mut request, &["WAITAOF", "1", "0", &timeout]);
     }
-    connection.write(&request, Instant::now() + migration.timeout).await.map_err(writing)?;
+    connection.write(&request, Instant::now() + migration.timeout).await.map_err(write_error)?;
     let mut answers = Vec::with_capacity(in_transit.keys().len());
     for _ in 0..in_transit.keys().len() {
-        answers.push(connection.read(Instant::now() + migration.timeout).await.map_err(reading)?);
+        answers.push(connection.read(Instant::now() + migration.timeout).await.map_err(read_error)?);
     }
-    let moves = |sent: &KeyInTransit| node.view.is_migrating(Slot::of_key(&sent.key));
+    let moves = |sent: &KeyInTransit| node.view.is_migrating(Slot::for_key(&sent.key));
     if durable
         && in_transit.keys().iter().all(moves)
         && answers.iter().all(|answer| answer.as_error().is_none())
@@ -168,22 +168,22 @@ async fn send(
         arrived();
     }
     if durable {
-        // The other node waits for its own timeout before it says that the data is not on disk.
-        let answer = connection.read(Instant::now() + 2 * migration.timeout).await.map_err(reading)?;
+        // The target waits out its own timeout before reporting that the data is not on disk.
+        let answer = connection.read(Instant::now() + 2 * migration.timeout).await.map_err(read_error)?;
         let on_disk = answer.elements().and_then(|counts| counts.first()?.as_int()) == Some(1);
-        if !on_disk && !answer.as_error().is_some_and(|error| promises_no_disk(&error.to_string())) {
-            return Err(reading(io::ErrorKind::TimedOut.into()));
+        if !on_disk && !answer.as_error().is_some_and(|error| is_durability_unsupported(&error.to_string())) {
+            return Err(read_error(io::ErrorKind::TimedOut.into()));
         }
     }
     if !migration.copy {
-        // If this fact were lost, this node or its successor would believe that the slot is complete. It
-        // would then answer that the keys never existed.
-        let known = wait_moves_known(node, migration.timeout).await;
+        // If this were lost, this node or its successor would consider the slot complete and report that the
+        // keys never existed.
+        let known = wait_moves_persisted(node, migration.timeout).await;
         known.map_err(|why| CommandError::owned(format!("IOERR {why}")))?;
     }
     let mut outcome = Ok(());
     for answer in answers {
-        let settled = in_transit.end_first(answer.as_error().is_none() && !migration.copy);
+        let settled = in_transit.finish_first(answer.as_error().is_none() && !migration.copy);
         outcome = match answer {
             Value::Error(error) => outcome
                 .and(Err(CommandError::owned(format!("ERR Target instance replied with error: {error}")))),
@@ -193,17 +193,16 @@ async fn send(
     outcome.map(|()| connection)
 }
 
-/// True if this error of WAITAOF comes from a node without a log, or from a server that does not know the
-/// command. Such a node never promised more safety. Other errors mean that the keys may be lost, for example
-/// because a disk failed or the node is not a primary any more.
-fn promises_no_disk(error: &str) -> bool {
+/// True if this WAITAOF error comes from a node with no log or no support for the command, which never
+/// promised durability. Other errors mean the keys may be lost, e.g. after a disk failure or demotion.
+fn is_durability_unsupported(error: &str) -> bool {
     error.starts_with("ERR unknown command") || error.contains("appendonly is disabled")
 }
 
-fn writing(_: io::Error) -> CommandError {
+fn write_error(_: io::Error) -> CommandError {
     CommandError::text("IOERR error or timeout writing to target instance")
 }
 
-fn reading(_: io::Error) -> CommandError {
+fn read_error(_: io::Error) -> CommandError {
     CommandError::text("IOERR error or timeout reading from target instance")
 }

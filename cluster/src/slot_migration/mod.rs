@@ -1,20 +1,20 @@
-//! Slot migration: slots move to another node, as a stream or key by key.
+//! Slot migration: moves slots to another node, as a stream or key by key.
 //!
-//! `CLUSTER MIGRATESLOTS` moves them as a stream (Valkey 9, atomic slot migration). The old owner serves the
-//! slots until the handover. It sends their entries, slot by slot, and then the new writes. No client is
-//! redirected for a single key (ASK), and commands on several keys work all the time. During the handover,
-//! requests for the slots wait for some ten milliseconds. They are then sent to the new owner, which has all
-//! data on its disk and on those of its replicas in sync.
+//! `CLUSTER MIGRATESLOTS` streams them (Valkey 9 atomic slot migration). The old owner serves the slots until
+//! the handover, sending their entries slot by slot, followed by new writes. There are no per-key redirects
+//! (ASK), and multi-key commands work throughout. During the handover, requests for the slots block for
+//! roughly ten milliseconds. They then go to the new owner, which has persisted all the data, as have its
+//! in-sync replicas.
 //!
 //! # Layout
 //!
 //! - [`export`]: the source's side. [`import`]: the target's side. [`frame`]: the frames between them.
-//! - [`claims`]: the new owner's side of a slot whose keys move one by one (`CLUSTER SETSLOT`, `MIGRATE`).
-//!   [`answers`]: the old owner's side. [`migrate_keys`]: MIGRATE.
+//! - [`claims`]: the new owner's side of a key-by-key migration (`CLUSTER SETSLOT`, `MIGRATE`).
+//!   [`claim_responder`]: the old owner's side. [`migrate_keys`]: MIGRATE.
 //!
 //! [`crate::engine::slots`] decides which of two shards owns a slot.
 
-mod answers;
+mod claim_responder;
 mod claims;
 mod export;
 pub mod frame;
@@ -28,38 +28,37 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-pub use self::answers::{run_answers, settled};
+pub use self::claim_responder::{run_claim_responder, wait_for_in_flight_keys};
 pub use self::claims::run_claims;
 use crate::bus::Bus;
 use crate::commit;
 use crate::node::Node;
 
-/// Time between two searches for transfers that no task drives, milliseconds.
+/// Interval between checks for orphaned transfers, in milliseconds.
 const LOOK_MS: u64 = 200;
 
-/// Time for which a change waits for others before it is synced, if no client waits for it.
+/// Batching delay before syncing a change that no client is waiting for.
 const TOGETHER: Duration = Duration::from_millis(5);
 
-/// Number of slots that are emptied before other tasks run.
+/// Slots to empty before yielding.
 const EMPTIED_AT_ONCE: usize = 64;
 
-/// Time between two checks whether slots are empty, milliseconds.
+/// Polling interval while waiting for slots to empty, in milliseconds.
 const EMPTY_LOOK_MS: u64 = 5;
 
-const NO_PRIMARY: &str = "this node is no primary any more";
+const NO_PRIMARY: &str = "this node is no longer a primary";
 
-/// Removes the remaining keys of a slot that moved away, unless this is done already. So keys that come into
-/// the slot later are safe.
-pub fn empty(node: &Node, slot: Slot) {
+/// Deletes an exported slot's remaining keys, unless already done, so keys added to the slot later are safe.
+pub fn purge_slot(node: &Node, slot: Slot) {
     let mut emptied = node.slot_migrations.emptied.lock();
     if emptied.contains(slot) {
-        commit::forget(node, std::iter::once(slot));
+        commit::remove_slot_keys(node, std::iter::once(slot));
         emptied.remove(slot);
     }
 }
 
-/// Removes the data of slots that moved away, a few slots at a time.
-pub fn forget(node: &Arc<Node>, slots: SlotSet) {
+/// Deletes exported slots' data, a few slots at a time.
+pub fn purge_slots(node: &Arc<Node>, slots: SlotSet) {
     slots.iter().for_each(|slot| {
         node.slot_migrations.emptied.lock().insert(slot);
     });
@@ -67,20 +66,20 @@ pub fn forget(node: &Arc<Node>, slots: SlotSet) {
     node.workers.spawn(async move {
         let slots: Vec<Slot> = slots.iter().collect();
         for some in slots.chunks(EMPTIED_AT_ONCE) {
-            some.iter().for_each(|slot| empty(&owned, *slot));
+            some.iter().for_each(|slot| purge_slot(&owned, *slot));
             time::sleep(Duration::ZERO).await;
         }
     });
 }
 
-/// Waits until no key of these slots is being removed.
-async fn emptied(node: &Node, slots: &SlotSet) {
+/// Waits until no keys in these slots are being deleted.
+async fn wait_until_purged(node: &Node, slots: &SlotSet) {
     while node.slot_migrations.is_emptying(slots) {
         time::sleep(Duration::from_millis(EMPTY_LOOK_MS)).await;
     }
 }
 
-/// Runs the exports of this node one after another, until it stops.
+/// Runs this node's exports one at a time until shutdown.
 pub async fn run(node: Arc<Node>) {
     let Some(bus) = node.bus.clone() else { return };
     loop {
@@ -91,39 +90,39 @@ pub async fn run(node: Arc<Node>) {
     }
 }
 
-/// Completes transfers to this node that no task drives any more, until the node stops.
+/// Completes orphaned incoming transfers until shutdown.
 pub async fn complete_transfers(node: Arc<Node>) {
     let Some(bus) = node.bus.clone() else { return };
     loop {
         time::sleep(Duration::from_millis(LOOK_MS)).await;
         for id in bus.read(|engine| engine.unfinished_transfers()) {
             let timeout = node.config().peer_timeout();
-            let (known, saved) = tokio::join!(wait_moves_known(&node, timeout), wait_saved(&node, timeout));
+            let (known, saved) = tokio::join!(wait_moves_persisted(&node, timeout), wait_saved(&node, timeout));
             let completed = match known.and(saved) {
-                Ok(()) => bus.order(|engine, _, _| {
-                    // This asks an old owner that has not answered yet.
-                    engine.ask_to_claim(id);
+                Ok(()) => bus.execute(|engine, _, _| {
+                    // Query an old owner that has not responded yet.
+                    engine.send_claim_request(id);
                     engine.complete(id).map_err(|error| error.to_string())
                 }),
                 Err(why) => Err(why),
             };
             match completed {
-                Ok(Ok(_)) => tracing::info!(transfer = %id, "completed a transfer of slots"),
+                Ok(Ok(_)) => tracing::info!(transfer = %id, "completed a slot transfer"),
                 Ok(Err(why)) | Err(why) => tracing::debug!(transfer = %id, why, "not completed yet"),
             }
         }
     }
 }
 
-/// Waits until all present data of this node and its records about transfers are on its disk, and on those of
-/// all electable copies of its shard.
+/// Waits until this node's current data and transfer records are persisted locally and on all electable
+/// copies in its shard.
 ///
 /// # Errors
-/// `timeout` has passed, or this node is not a primary any more.
+/// `timeout` expired, or this node is no longer a primary.
 async fn wait_saved(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(store) = node.log.store() else { return Ok(()) };
     let generation = store.generation();
-    store.want_durable(generation);
+    store.request_sync(generation);
     let durable = async {
         let durable = time::timeout(timeout, store.wait_durable(generation)).await;
         durable
@@ -141,29 +140,29 @@ async fn wait_saved_by_replicas(node: &Node, timeout: Duration) -> Result<(), St
     let Some(store) = node.log.store() else { return Ok(()) };
     let (feeds, promotions) = (&node.replication.feeds, node.replication.promotions());
     let generation = store.generation();
-    feeds.want_on_disk(generation);
+    feeds.request_durable(generation);
     let saved = async {
         if !feeds.is_alone() {
-            // A write is sent to the copies only after it is written here.
+            // Writes are only sent to the copies after being written locally.
             store.wait_written(generation).await.map_err(|error| error.to_string())?;
         }
-        feeds.until(|feeds| feeds.is_saved(generation)).await;
+        feeds.wait_until(|feeds| feeds.is_saved(generation)).await;
         Ok::<(), String>(())
     };
     time::timeout(timeout, saved).await.map_err(|_| "too few copies have confirmed".to_owned())??;
     if node.replication.is_primary_since(promotions) { Ok(()) } else { Err(NO_PRIMARY.to_owned()) }
 }
 
-/// Waits until two things are known: `nodes.conf` on disk has the moving slots and the planned claims, and
-/// all electable copies know them too.
+/// Waits until migrating slots and planned claims are persisted in `nodes.conf` and known to all electable
+/// copies.
 ///
 /// # Errors
-/// `timeout` has passed, or this node is not a primary any more.
-pub(crate) async fn wait_moves_known(node: &Node, timeout: Duration) -> Result<(), String> {
+/// `timeout` expired, or this node is no longer a primary.
+pub(crate) async fn wait_moves_persisted(node: &Node, timeout: Duration) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
     let text = bus.unsynced.latest().unwrap_or(0);
     let others = async {
-        match node.replication.feeds.departures_unknown() {
+        match node.replication.feeds.unconfirmed_departures() {
             Some(_) => wait_saved_by_replicas(node, timeout).await,
             None => Ok(()),
         }
@@ -172,21 +171,21 @@ pub(crate) async fn wait_moves_known(node: &Node, timeout: Duration) -> Result<(
     known.and(others)
 }
 
-/// Waits until all electable copies know which slots are moving from here, and which keys have left.
+/// Waits until all electable copies know which slots are migrating away and which keys have moved.
 ///
 /// # Errors
-/// `timeout` has passed, or this node is not a primary any more.
-pub(crate) async fn known_to_copies(node: &Node, timeout: Duration) -> Result<(), String> {
+/// `timeout` expired, or this node is no longer a primary.
+pub(crate) async fn wait_departures_replicated(node: &Node, timeout: Duration) -> Result<(), String> {
     let feeds = &node.replication.feeds;
-    if let Some(departures) = feeds.departures_unknown() {
+    if let Some(departures) = feeds.unconfirmed_departures() {
         wait_saved(node, timeout).await?;
-        feeds.departures_are_known(departures);
+        feeds.confirm_departures(departures);
     }
     Ok(())
 }
 
-/// The address of a node for logs and errors; its name if there is none.
-fn named(bus: &Bus, id: NodeId) -> String {
+/// A node's address for logs and errors, falling back to its ID.
+fn node_label(bus: &Bus, id: NodeId) -> String {
     bus.read(|engine| engine.topology().member(id).and_then(|member| member.address))
         .map_or_else(|| id.to_string(), |address| address.to_string())
 }

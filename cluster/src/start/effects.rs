@@ -1,4 +1,4 @@
-//! The node performs the effects that concern it, and reports the state of its log to the engine.
+//! Applies engine effects to the node and reports log state back to the engine.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -6,15 +6,15 @@ use std::sync::Arc;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::RANGES;
 
-use crate::bus::Host;
+use crate::bus::BusHost;
 use crate::engine::Effect;
 use crate::engine::failover::LogStatus;
 use crate::engine::failover::handover::HANDOVER_MS;
 use crate::node::Node;
 use crate::slot_migration;
-use crate::topology::{Source, Topology};
+use crate::topology::{PrimaryAddress, Topology};
 
-impl Host for Node {
+impl BusHost for Node {
     fn log_status(&self) -> LogStatus {
         let Some(store) = self.log.store() else { return LogStatus { whole: true, ..LogStatus::default() } };
         LogStatus {
@@ -28,36 +28,36 @@ impl Host for Node {
 
     fn apply(self: Arc<Self>, effect: Effect, topology: &Topology) {
         match effect {
-            Effect::Forget(slots) => slot_migration::forget(&self, slots),
+            Effect::Forget(slots) => slot_migration::purge_slots(&self, slots),
             Effect::AskedToClaim(to, request) => self.slot_migrations.claim_requests.add(to, request),
-            Effect::ClaimAnswered => self.slot_migrations.claims.answered(),
+            Effect::ClaimAnswered => self.slot_migrations.claims.notify_reply(),
             Effect::TellCopies => {
-                self.replication.feeds.shard_changed();
+                self.replication.feeds.notify_shard_changed();
                 if !topology.moves.migrating.is_empty() && !self.replication.feeds.is_alone() {
-                    // This begins now, so that later commands do not have to wait for it.
+                    // Start this now so later commands need not wait for it.
                     let told = Arc::clone(&self);
                     self.workers.spawn(async move {
                         let timeout = Duration::from_millis(told.config().cluster_node_timeout_ms.max(1));
-                        if let Err(why) = slot_migration::known_to_copies(&told, timeout).await {
-                            tracing::debug!(why, "not all copies know which slots move");
+                        if let Err(why) = slot_migration::wait_departures_replicated(&told, timeout).await {
+                            tracing::debug!(why, "not all replicas have confirmed which slots are migrating");
                         }
                     });
                 }
             }
-            Effect::WaitFor(copies) => self.replication.feeds.wait_for(copies),
+            Effect::WaitFor(copies) => self.replication.feeds.set_required_copies(copies),
             Effect::Follow => {
                 let primary = topology.my_primary().and_then(|member| member.address);
-                let source = primary.map_or(Source { host: String::new(), port: 0 }, Source::at);
+                let source = primary.map_or(PrimaryAddress { host: String::new(), port: 0 }, PrimaryAddress::at);
                 self.replication.follow(&self.keyspace, source);
-                // Clients that wait for this node to take writes are redirected to the new primary.
+                // Clients waiting for this node to accept writes are redirected to the new primary.
                 self.clients.unpause();
             }
             Effect::Promote => {
-                // Clients that are already redirected here wait until the log is that of a primary.
-                hold_back(&self);
+                // Clients already redirected here wait until the log has switched to primary mode.
+                pause_for_handover(&self);
                 self.replication.promote();
             }
-            Effect::Pause(true) => hold_back(&self),
+            Effect::Pause(true) => pause_for_handover(&self),
             Effect::Pause(false) => self.clients.unpause(),
             _ => {}
         }
@@ -68,7 +68,7 @@ impl Host for Node {
     }
 }
 
-/// Makes all writes wait, and the requests that are refused only because a primary hands over.
-fn hold_back(node: &Node) {
+/// Blocks all writes, plus any requests that would be rejected only because of a handover.
+fn pause_for_handover(node: &Node) {
     node.clients.pause(Instant::now() + Duration::from_millis(HANDOVER_MS), false);
 }

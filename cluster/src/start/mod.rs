@@ -2,13 +2,13 @@
 //!
 //! # Layout
 //!
-//! - [`effects`]: the effects of the engine that concern the node.
-//! - [`redis_files`]: imports the data files of Redis and Valkey.
-//! - [`local`]: several nodes in one process that form a cluster by themselves.
-//! - [`background`]: reports to the process that started this one. [`signals`]: the signals that end the
-//!   process. [`handover`]: what primaries do then.
+//! - [`effects`]: engine effects that apply to the node.
+//! - [`redis_files`]: imports Redis and Valkey data files.
+//! - [`local`]: a self-forming cluster in a single process.
+//! - [`daemon`]: reports to the parent process. [`signals`]: termination signals. [`handover`]: primary
+//!   handover on shutdown.
 
-pub mod background;
+pub mod daemon;
 mod effects;
 pub mod handover;
 pub mod local;
@@ -27,7 +27,7 @@ use crate::acl::users::Users;
 use crate::bus::{self, Bus, Ports};
 use crate::command::Clock;
 use crate::config::notify::Classes;
-use crate::config::{Config, Settings};
+use crate::config::{Config, RawSettings};
 use crate::keyspace::Keyspace;
 use crate::log::replay::KeyspaceReplay;
 use crate::log::{Log, damage};
@@ -39,11 +39,11 @@ use crate::node::invalidations::Invalidations;
 use crate::node::latency::LatencyMonitor;
 use crate::node::migrations::SlotMigrations;
 use crate::node::monitors::Monitors;
-use crate::node::role::{Replication, Role};
+use crate::node::role::{Replication, ReplicationRole};
 use crate::node::scripts::Scripts;
 use crate::node::stats::{Proxy, Stats};
 use crate::node::workers::Workers;
-use crate::peer::Targets;
+use crate::peer::TargetPool;
 use crate::pubsub::PubSub;
 use crate::replication;
 use crate::server::access;
@@ -52,21 +52,21 @@ use crate::server::listener::{ListenError, Transport};
 use crate::server::{housekeeping, listener};
 use crate::slot_migration;
 use crate::tls::Tls;
-use crate::topology::Source;
+use crate::topology::PrimaryAddress;
 use crate::topology::view::ClusterView;
 
-/// A running node. If it is dropped without [`RunningNode::stop`], it stops too, but not in an orderly way.
+/// A running node. Dropping it without calling [`RunningNode::stop`] stops it abruptly.
 pub struct RunningNode {
     node: Arc<Node>,
 }
 
-/// The reason why a node did not start, or did not stop in an orderly way.
+/// An error starting or gracefully stopping a node.
 #[derive(Debug, thiserror::Error)]
 pub enum NodeError {
     /// A setting is invalid.
     #[error("'{0}': {1}")]
     Settings(&'static str, String),
-    /// A user of the configuration is invalid, or `aclfile` cannot be read.
+    /// A configured user is invalid, or `aclfile` cannot be read.
     #[error("{0}")]
     Users(String),
     /// A certificate or key cannot be used.
@@ -78,35 +78,35 @@ pub enum NodeError {
     /// The node cannot start in its cluster.
     #[error(transparent)]
     Bus(#[from] bus::StartError),
-    /// The log could not be opened, or not be written completely.
+    /// The log could not be opened or fully written.
     #[error("append only file: {0}")]
     Log(#[from] persistence::Error),
-    /// The folder holds data of Redis or Valkey that cannot be imported.
+    /// The directory contains Redis or Valkey data that cannot be imported.
     #[error(transparent)]
     Import(#[from] redis_files::ImportError),
     /// A thread or a runtime could not be created.
     #[error("cannot start a worker: {0}")]
     Worker(std::io::Error),
-    /// A file of the node could not be read or written.
+    /// One of the node's files could not be read or written.
     #[error("{path}: {source}")]
     File {
         /// The file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: std::io::Error,
     },
 }
 
 impl RunningNode {
-    /// Starts a node. It accepts connections when this returns.
+    /// Starts a node, returning once it accepts connections.
     ///
     /// # Errors
     ///
-    /// [`NodeError`] if a setting or certificate is invalid, files of Redis cannot be imported, or a port, a
-    /// file, the log, the cluster bus or a thread cannot be set up.
-    pub fn start(settings: Settings) -> Result<RunningNode, NodeError> {
-        let config = Config::of(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
-        let users = Users::new(&access::needs::CATALOG, &settings, &config).map_err(NodeError::Users)?;
+    /// [`NodeError`] if a setting or certificate is invalid, Redis files cannot be imported, or a port, file,
+    /// thread, the log or the cluster bus cannot be set up.
+    pub fn start(settings: RawSettings) -> Result<RunningNode, NodeError> {
+        let config = Config::from_settings(&settings).map_err(|(name, reason)| NodeError::Settings(name, reason))?;
+        let users = Users::new(&access::requirements::CATALOG, &settings, &config).map_err(NodeError::Users)?;
         fs::create_dir_all(&config.dir)
             .map_err(|source| NodeError::File { path: config.dir.clone(), source })?;
         let workers = Workers::start(config.workers).map_err(NodeError::Worker)?;
@@ -115,7 +115,7 @@ impl RunningNode {
         let (listeners, port, encrypted) = {
             let _runtime = workers.enter(0);
             match config.tls.port {
-                // `port 0` means here that there is only the Unix socket.
+                // Here, `port 0` means Unix socket only.
                 0 if config.port == 0 && config.unix_socket.is_some() => (Vec::new(), 0, Vec::new()),
                 0 => {
                     let (listeners, port) = listener::bind(&config, config.port)?;
@@ -123,7 +123,7 @@ impl RunningNode {
                 }
                 tls_port => {
                     let (encrypted, _) = listener::bind(&config, tls_port)?;
-                    // `port 0` means here that there are only encrypted connections.
+                    // Here, `port 0` means TLS only.
                     let plain =
                         if config.port == 0 { Vec::new() } else { listener::bind(&config, config.port)?.0 };
                     (plain, config.port, encrypted)
@@ -139,35 +139,35 @@ impl RunningNode {
             let (view, bus) = join(&config, port, &tls, &workers, &pubsub)?;
             (view, Some(bus))
         } else {
-            (Arc::new(ClusterView::alone()), None)
+            (Arc::new(ClusterView::standalone()), None)
         };
         let has_copy = bus.as_ref().map_or(config.replicaof.is_some(), |bus| has_copy(bus));
         let (keyspace, log) = match load(&config, &pubsub, Vec::new()) {
             Err(persistence::Error::Damaged { .. }) => {
-                load(&config, &pubsub, damage::mend(&config, has_copy)?)?
+                load(&config, &pubsub, damage::auto_repair(&config, has_copy)?)?
             }
             loaded => loaded?,
         };
-        // In a cluster, each attempt to connect asks for the primary's address.
-        let unknown = Source { host: String::new(), port: 0 };
+        // In a cluster, each connection attempt looks up the primary's address.
+        let unknown = PrimaryAddress { host: String::new(), port: 0 };
         let replicates = bus.as_ref().is_some_and(|bus| bus.is_replica());
         let source = if replicates { Some(unknown) } else { config.replicaof.clone() };
         let role = match source {
-            Some(source) => Role::Replica { source, may_replace: false },
-            None => Role::Primary,
+            Some(source) => ReplicationRole::Replica { source, may_replace: false },
+            None => ReplicationRole::Primary,
         };
         let replication = Replication::new(role, bus.is_some());
         if replicates && log.store().is_none() {
-            let why = "this node is a replica, and a replica keeps a log: appendonly must be yes";
+            let why = "this node is a replica, and a replica requires a log: appendonly must be yes";
             return Err(NodeError::Settings("appendonly", why.into()));
         }
         if !replication.is_replica() {
-            replication.promoted(&log, &keyspace);
+            replication.finish_promotion(&log, &keyspace);
         } else if log
             .store()
             .is_some_and(|store| store.is_incomplete() || (0..RANGES).any(|range| store.is_receiving(range)))
         {
-            replication.replacing();
+            replication.begin_replace();
         }
         write_pid(&config);
         let stats = Stats::new(table::row_names());
@@ -187,7 +187,7 @@ impl RunningNode {
             invalidations: Invalidations::default(),
             scripts: Scripts::default(),
             view,
-            targets: Targets::default(),
+            targets: TargetPool::default(),
             slot_migrations: SlotMigrations::default(),
             proxy: Proxy::default(),
             bus,
@@ -212,27 +212,27 @@ impl RunningNode {
         housekeeping::start(&node);
         let rewriter = Arc::clone(&node);
         let rewriting = async move { rewriter.log.run_rewriter(&rewriter.keyspace).await };
-        node.workers.spawn_apart("log-rewriter", rewriting).map_err(NodeError::Worker)?;
+        node.workers.spawn_dedicated("log-rewriter", rewriting).map_err(NodeError::Worker)?;
         let link = replication::link::run(Arc::clone(&node));
-        node.workers.spawn_apart("replica-link", link).map_err(NodeError::Worker)?;
+        node.workers.spawn_dedicated("replica-link", link).map_err(NodeError::Worker)?;
         if node.bus.is_some() {
             let migrating = slot_migration::run(Arc::clone(&node));
-            node.workers.spawn_apart("slot-migration", migrating).map_err(NodeError::Worker)?;
+            node.workers.spawn_dedicated("slot-migration", migrating).map_err(NodeError::Worker)?;
             node.workers.spawn(slot_migration::complete_transfers(Arc::clone(&node)));
             node.workers.spawn(slot_migration::run_claims(Arc::clone(&node)));
-            node.workers.spawn(slot_migration::run_answers(Arc::clone(&node)));
+            node.workers.spawn(slot_migration::run_claim_responder(Arc::clone(&node)));
         }
         tracing::info!(port, "Ready to accept connections");
         Ok(RunningNode { node })
     }
 
-    /// The state that all parts of the node share.
+    /// The node's shared state.
     pub fn node(&self) -> &Arc<Node> {
         &self.node
     }
 
-    /// Stops the node in an orderly way: accepts no new connections, closes the old ones, and writes and
-    /// syncs the log.
+    /// Shuts down gracefully: stops accepting connections, closes existing ones, and flushes and syncs the
+    /// log.
     ///
     /// # Errors
     ///
@@ -242,14 +242,14 @@ impl RunningNode {
         if let Some(bus) = &self.node.bus
             && let Err(why) = bus.save_config()
         {
-            tracing::warn!(why, "nodes.conf is not as it should be");
+            tracing::warn!(why, "cannot update nodes.conf");
         }
         let closed = self.node.log.close();
         let config = self.node.config();
         if !config.pidfile.is_empty()
             && let Err(error) = fs::remove_file(self.node.path(&config.pidfile))
         {
-            tracing::debug!(%error, "the pid file was gone");
+            tracing::debug!(%error, "cannot remove the pid file");
         }
         closed?;
         tracing::info!("bye bye...");
@@ -257,30 +257,30 @@ impl RunningNode {
     }
 }
 
-/// Reads the keys from the log, except those of the `damaged` ranges.
+/// Loads keys from the log, skipping the `damaged` ranges.
 fn load(
     config: &Config,
     pubsub: &PubSub,
     damaged: Vec<usize>,
 ) -> Result<(Keyspace, Log), persistence::Error> {
     let keyspace = Keyspace::new(rng::random_u64(), time::now_ms());
-    // Effects in the log are from the past, so they send no notifications.
+    // Replayed effects already happened, so they send no notifications.
     let clock = Clock { notify: Classes::default(), ..Clock::at(time::now_ms(), config) };
     let log = Log::open(config, damaged, &KeyspaceReplay { keyspace: &keyspace, pubsub, clock })?;
     Ok((keyspace, log))
 }
 
-/// Returns true if another node of the shard has all that was saved here.
+/// Returns true if another node in the shard has everything saved here.
 fn has_copy(bus: &Bus) -> bool {
     let me = bus.my_id();
     bus.is_replica()
         || bus.read(|engine| {
-            engine.topology().primary_state.as_ref().is_some_and(|it| !it.waits_for(me).is_empty())
+            engine.topology().primary_state.as_ref().is_some_and(|it| !it.required_copies(me).is_empty())
         })
 }
 
-/// Starts the node in a cluster: the one in its `nodes.conf`, or a new one. The bus has a thread of its own,
-/// so that failure detection never waits for commands.
+/// Starts the node in the cluster from its `nodes.conf`, or a new one. The bus runs on a dedicated thread so
+/// commands never delay failure detection.
 fn join(
     config: &Config,
     port: u16,
@@ -288,7 +288,7 @@ fn join(
     workers: &Workers,
     pubsub: &Arc<PubSub>,
 ) -> Result<(Arc<ClusterView>, Arc<Bus>), NodeError> {
-    let apart = workers.start_apart("cluster-bus").map_err(NodeError::Worker)?;
+    let apart = workers.start_dedicated("cluster-bus").map_err(NodeError::Worker)?;
     let first = if config.tls.cluster || port == 0 { config.tls.port } else { port };
     let bus_port = bus::port(config, first);
     let (mut listeners, _) = {
@@ -298,22 +298,22 @@ fn join(
     let view = Arc::new(ClusterView::down(config.tls.cluster));
     let ports = Ports { clients: port, tls: config.tls.port, bus: bus_port };
     let bus = Bus::start(config, ports, Arc::clone(tls), Arc::clone(&view), Arc::clone(pubsub))?;
-    // `tls-cluster` changes the bus port. If it changes for all nodes at once, each of them looks for the
-    // others at their old ports.
+    // `tls-cluster` changes the bus port. If all nodes switch at once, each looks for the others on their old
+    // ports.
     let second = if first == port { config.tls.port } else { port };
     if second != 0 && config.cluster_port == 0 {
         let _runtime = apart.enter();
         match listener::bind(config, bus::port(config, second)) {
             Ok((more, _)) => listeners.extend(more),
-            Err(error) => tracing::warn!(%error, "nodes that knew this one before `tls-cluster` may miss it"),
+            Err(error) => tracing::warn!(%error, "nodes that knew this one before `tls-cluster` was enabled may be unable to reach it"),
         }
     }
     apart.spawn(bus::driver::run(Arc::clone(&bus), listeners));
     Ok((view, bus))
 }
 
-/// Writes the pid file. A failure is no reason to end, as in redis-server: the stock configuration files name
-/// a folder that only root can write.
+/// Writes the pid file. As in redis-server, failure is not fatal: stock config files point to a directory
+/// only root can write to.
 fn write_pid(config: &Config) {
     let path = config.dir.join(&config.pidfile);
     if !config.pidfile.is_empty()

@@ -1,8 +1,7 @@
-//! Data files of Redis and Valkey in the folder of a node. The node imports them once, and never changes
-//! them.
+//! Redis and Valkey data files in the node's directory. They are imported once and never modified.
 //!
-//! A mark in the folder of the log lists the files. Its name is `importing` until all their data is on disk
-//! here, and `imported` after that. A start that finds `importing` begins again.
+//! A marker in the log directory lists the files. It is named `importing` until all their data is persisted,
+//! then `imported`. If startup finds `importing`, the import restarts.
 
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
@@ -11,7 +10,7 @@ use std::time::UNIX_EPOCH;
 
 use rustidocs_runtime::{fs, time};
 use shared::resp::inline;
-use shared::resp::request::{Decoded, decode};
+use shared::resp::request::{DecodedRequest, decode};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
@@ -19,74 +18,74 @@ use crate::command::{Args, Clock};
 use crate::commit::import::Import;
 use crate::config::Config;
 use crate::keyspace::database::Database;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::log::damage;
 use crate::node::Node;
-use crate::rdb::file::{self, Reader, Snapshot, quoted};
+use crate::rdb::file::{self, SnapshotReader, Snapshot, quoted};
 
-/// Endings of the files that Redis 7 keeps in `appenddirname`. No file of a store has one of them.
+/// Extensions of the files Redis 7 keeps in `appenddirname`. No store file uses them.
 const ENDINGS: [&str; 3] = ["manifest", "aof", "rdb"];
 
-/// Number of bytes at the end of a file by which it is recognised. A snapshot ends with its checksum.
+/// Trailing bytes used to fingerprint a file. A snapshot ends with its checksum.
 const TAIL_BYTES: u64 = 4_096;
 
-/// Number of bytes at the beginning of a snapshot that tell when it was taken.
+/// Leading bytes of a snapshot that contain its creation time.
 const HEAD_BYTES: u64 = 256;
 
-/// Time that even a small snapshot may need to be written, seconds.
+/// Time that writing even a small snapshot may take, in seconds.
 const SAVE_S_MIN: u64 = 10;
 
-/// The slowest writing of a snapshot that is plausible, bytes per second.
+/// Slowest plausible snapshot write rate, in bytes per second.
 const SAVE_BYTES_PER_S_MIN: u64 = 1 << 20;
 
-/// The reason why files of Redis or Valkey were not imported.
+/// An error importing Redis or Valkey files.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot import the data of Redis or Valkey in {path}: {why}")]
+#[error("cannot import Redis or Valkey data in {path}: {why}")]
 pub struct ImportError {
     path: PathBuf,
     why: String,
 }
 
-/// Returns a function that makes an error about this file.
-fn about<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
+/// Returns a function that wraps an error with this path.
+fn error_for<E: ToString>(path: &Path) -> impl Fn(E) -> ImportError {
     move |why| ImportError { path: path.to_owned(), why: why.to_string() }
 }
 
-/// Imports the files of Redis or Valkey, unless that was done before. Nothing else may use the node yet.
+/// Imports Redis or Valkey files unless already imported. The node must not be in use yet.
 ///
 /// # Errors
 ///
-/// A file is damaged or holds something that a node lacks, or this node has other data. The node must not
-/// start then. It keeps nothing of the import.
+/// A file is corrupt or contains unsupported data, or this node already has other data. The import is
+/// discarded and the node must not start.
 pub(super) fn import(node: &Node) -> Result<(), ImportError> {
     let config = node.config();
-    let (files, folder) = (find(&config), damage::folder(&config));
+    let (files, folder) = (find(&config), damage::log_dir(&config));
     let (importing, imported) = (folder.join("importing"), folder.join("imported"));
     let store = node.log.store();
     let was_interrupted = store.is_some() && fs::metadata(&importing).is_ok();
     let Some(first) = files.first() else {
-        let why = "an import was interrupted, and its files are gone. Put them back, or remove this folder";
-        return if was_interrupted { Err(about(&folder)(why)) } else { Ok(()) };
+        let why = "an import was interrupted, and its files are gone. Put them back, or remove this directory";
+        return if was_interrupted { Err(error_for(&folder)(why)) } else { Ok(()) };
     };
     let lines =
-        files.iter().map(|path| fingerprint(path).map_err(about(path))).collect::<Result<Vec<_>, _>>()?;
+        files.iter().map(|path| fingerprint(path).map_err(error_for(path))).collect::<Result<Vec<_>, _>>()?;
     let Some(store) = store else {
-        tracing::warn!("without a log, every start imports the files of Redis or Valkey again");
+        tracing::warn!("without a log, the Redis or Valkey files are imported again on every start");
         return load(node, &config, first);
     };
     let passed_over = folder.join("not-imported");
     if node.replication.is_replica() {
         if was_interrupted {
-            return Err(about(first)("its import was interrupted. Start this node as a primary first"));
+            return Err(error_for(first)("its import was interrupted. Start this node as a primary first"));
         }
-        tracing::warn!(file = %first.display(), "a replica gets its data from its primary: this is not imported");
-        // The files must not keep the node from starting when it has become a primary.
+        tracing::warn!(file = %first.display(), "skipping import: a replica gets its data from its primary");
+        // The files must not block startup once the node has become a primary.
         let lines = lines.join("\n");
         if fs::read_to_string(&passed_over).is_ok_and(|known| known == lines) {
             return Ok(());
         }
         let _missing = fs::remove_file(&passed_over);
-        return fs::create_private(&passed_over, lines.as_bytes()).map_err(about(&passed_over));
+        return fs::create_private(&passed_over, lines.as_bytes()).map_err(error_for(&passed_over));
     }
     if !was_interrupted {
         let marks = [&imported].into_iter().chain((!node.keyspace.is_empty()).then_some(&passed_over));
@@ -95,15 +94,16 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
         let Some(new) = lines.iter().position(|line| !known.contains(&**line)) else { return Ok(()) };
         if !node.keyspace.is_empty() || node.log.is_damaged() {
             let why =
-                "this node has data of its own. Move the file away, or start a node with another dir on it";
-            return Err(about(&files[new])(why));
+                "this node already has data. Move the file elsewhere, or import it into a node with a \
+                 different dir";
+            return Err(error_for(&files[new])(why));
         }
     }
-    let durably = |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(about(&importing));
-    let on_disk = || store.wait_durable_blocking(store.generation()).map_err(about(&folder));
-    let forget = || Import::new(node).begin(&Snapshot::default()).map_err(about(&folder));
+    let durably = |done: io::Result<()>| done.and_then(|()| fs::sync_dir(&folder)).map_err(error_for(&importing));
+    let on_disk = || store.wait_durable_blocking(store.generation()).map_err(error_for(&folder));
+    let forget = || Import::new(node).begin(&Snapshot::default()).map_err(error_for(&folder));
     if was_interrupted {
-        // The mark may go only when the part that it stands for is gone.
+        // Remove the marker only after the partial import is gone.
         forget().and_then(|()| on_disk())?;
         durably(fs::remove_file(&importing))?;
     }
@@ -119,7 +119,7 @@ pub(super) fn import(node: &Node) -> Result<(), ImportError> {
 
 /// Returns the files that Redis may have written with these settings, sorted.
 fn find(config: &Config) -> Vec<PathBuf> {
-    let parts = fs::read_dir(damage::folder(config)).into_iter().flatten().flatten();
+    let parts = fs::read_dir(damage::log_dir(config)).into_iter().flatten().flatten();
     let is_part =
         |path: &PathBuf| path.extension().is_some_and(|end| ENDINGS.iter().any(|known| end == *known));
     let named = [&config.dbfilename, &config.appendfilename].map(|name| config.dir.join(name));
@@ -131,7 +131,7 @@ fn has_data(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| !file.is_dir() && file.len() > 0)
 }
 
-/// Returns the line by which a file is recognised, also in a copy of the folder.
+/// Returns a line that identifies a file, even in a copy of the directory.
 fn fingerprint(path: &Path) -> io::Result<String> {
     let (mut file, mut tail) = (fs::File::open(path)?, Vec::new());
     let size = file.metadata()?.len();
@@ -143,79 +143,79 @@ fn fingerprint(path: &Path) -> io::Result<String> {
 /// Imports the append-only files or the snapshot, whichever is newer. `found` is one of the files.
 fn load(node: &Node, config: &Config, found: &Path) -> Result<(), ImportError> {
     let (snapshot, mut files) = (config.dir.join(&config.dbfilename), append_only_files(config)?);
-    // Redis leaves its append-only files behind when they are turned off.
+    // Redis leaves its append-only files behind when AOF is disabled.
     if has_data(&snapshot) && is_newest(&snapshot, &files)? {
         files = vec![snapshot];
     }
     if files.is_empty() {
-        return Err(about(found)(format!(
+        return Err(error_for(found)(format!(
             "there is no {}.manifest: see appendfilename",
             config.appendfilename
         )));
     }
     let mut import = Import::new(node);
     for (index, path) in files.iter().enumerate() {
-        let bytes = fs::read(path).map_err(about(path))?;
+        let bytes = fs::read(path).map_err(error_for(path))?;
         let commands = match index == 0 && (file::is_snapshot(&bytes) || path.ends_with(&config.dbfilename)) {
-            true => load_snapshot(&mut import, config, &bytes).map_err(about(path))?,
+            true => load_snapshot(&mut import, config, &bytes).map_err(error_for(path))?,
             false => &bytes,
         };
-        if !run_commands(&mut import, commands).map_err(about(path))? {
+        if !run_commands(&mut import, commands).map_err(error_for(path))? {
             if !config.load_truncated || index + 1 < files.len() {
-                return Err(about(path)("it ends inside a command or a transaction: see aof-load-truncated"));
+                return Err(error_for(path)("it ends inside a command or a transaction: see aof-load-truncated"));
             }
-            tracing::warn!(file = %path.display(), "the last command or transaction is incomplete, and left out");
+            tracing::warn!(file = %path.display(), "skipping the last command or transaction because it is incomplete");
         }
-        tracing::info!(file = %path.display(), keys = node.keyspace.len(), "imported a file of Redis or Valkey");
+        tracing::info!(file = %path.display(), keys = node.keyspace.len(), "imported a Redis or Valkey file");
     }
-    claim_slots(node).map_err(about(found))
+    claim_slots(node).map_err(error_for(found))
 }
 
 /// Returns true if a snapshot was taken after the last write to these files.
 ///
 /// # Errors
 ///
-/// The files seem newer, but that may be the time at which they were copied.
+/// The files look newer, but their timestamps may be from copying.
 fn is_newest(snapshot: &Path, files: &[PathBuf]) -> Result<bool, ImportError> {
-    let taken_s = taken_s(snapshot);
-    if files.iter().all(|path| written_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
+    let taken_s = snapshot_time_s(snapshot);
+    if files.iter().all(|path| mtime_s(path).is_some_and(|written_s| Some(written_s) < taken_s)) {
         return Ok(true);
     }
-    // A copy right after a shutdown shows only in the base of the append-only files, which is older. A file
-    // that is alone gets later commands behind its snapshot, so its time tells nothing.
+    // A copy made right after shutdown is only detectable from the older AOF base. A standalone file has
+    // commands appended after its snapshot, so its timestamp is inconclusive.
     if is_copy(snapshot) || matches!(files, [base, _, ..] if is_copy(base)) {
-        return Err(about(snapshot)(
-            "there are append-only files too, and a copy has changed their times. If the old server had \
-             `appendonly yes`, move this file away. If not, move the append-only files away",
+        return Err(error_for(snapshot)(
+            "there are append-only files too, and copying has changed their timestamps. If the old server \
+             had `appendonly yes`, move this file away. If not, move the append-only files away",
         ));
     }
-    tracing::warn!(file = %snapshot.display(), "this is not imported: the append-only files are newer");
+    tracing::warn!(file = %snapshot.display(), "skipping import: the append-only files are newer");
     Ok(false)
 }
 
-/// Returns true if the file of a snapshot was written long after that was taken.
+/// Returns true if a snapshot file was written long after the snapshot was taken.
 fn is_copy(path: &Path) -> bool {
     let writing_s = SAVE_S_MIN + fs::metadata(path).map_or(0, |file| file.len()) / SAVE_BYTES_PER_S_MIN;
-    taken_s(path).is_some_and(|taken_s| written_s(path) > Some(taken_s.saturating_add(writing_s)))
+    snapshot_time_s(path).is_some_and(|taken_s| mtime_s(path) > Some(taken_s.saturating_add(writing_s)))
 }
 
-/// Returns the time of the last write to a file, Unix seconds.
-fn written_s(path: &Path) -> Option<u64> {
+/// Returns a file's modification time, in Unix seconds.
+fn mtime_s(path: &Path) -> Option<u64> {
     Some(fs::metadata(path).ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_secs())
 }
 
-/// Returns the time at which the snapshot in a file was taken, Unix seconds.
-fn taken_s(path: &Path) -> Option<u64> {
+/// Returns when a file's snapshot was taken, in Unix seconds.
+fn snapshot_time_s(path: &Path) -> Option<u64> {
     let mut head = Vec::new();
     fs::File::open(path).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
-    let mut reader = Reader::open(&head, 0).ok()?;
+    let mut reader = SnapshotReader::open(&head, 0).ok()?;
     while reader.advance() == Ok(true) {}
     Some(reader.snapshot.taken_s)
 }
 
-/// Returns the append-only files in their order: those of the manifest, or the single one of Redis 6.
+/// Returns the append-only files in order: those in the manifest, or Redis 6's single file.
 fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
-    let folder = damage::folder(config);
+    let folder = damage::log_dir(config);
     let manifest = folder.join(format!("{}.manifest", config.appendfilename));
     let text = match fs::read_to_string(&manifest) {
         Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -224,12 +224,12 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
                 .filter(|it| has_data(it))
                 .collect());
         }
-        text => text.map_err(about(&manifest))?,
+        text => text.map_err(error_for(&manifest))?,
     };
     let mut files = Vec::new();
     for line in text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
         let (mut buffer, mut words) = (Vec::new(), Vec::new());
-        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(about(&manifest))?;
+        inline::split(line.as_bytes(), &mut buffer, &mut words).map_err(error_for(&manifest))?;
         let value = |name: &[u8]| {
             let pair = words.chunks_exact(2).find(|pair| buffer[pair[0].clone()] == *name)?;
             std::str::from_utf8(&buffer[pair[1].clone()]).ok()
@@ -237,11 +237,11 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
         match (value(b"file").filter(|name| !name.contains('/')), value(b"type")) {
             (Some(name), Some("b")) => files.insert(0, folder.join(name)),
             (Some(name), Some("i")) => files.push(folder.join(name)),
-            // The base has replaced this one.
+            // Superseded by the base.
             (Some(_), Some("h")) => {}
             _ => {
-                return Err(about(&manifest)(format!(
-                    "the line '{}' names no file",
+                return Err(error_for(&manifest)(format!(
+                    "the line '{}' does not name a file",
                     quoted(line.as_bytes())
                 )));
             }
@@ -250,10 +250,10 @@ fn append_only_files(config: &Config) -> Result<Vec<PathBuf>, ImportError> {
     Ok(files)
 }
 
-/// Imports the snapshot at the beginning of these bytes, and returns the rest.
+/// Imports the snapshot at the start of `bytes` and returns the remainder.
 fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) -> Result<&'b [u8], String> {
     let clock = Clock::at(time::now_ms(), config).new_key();
-    let mut reader = Reader::open(bytes, clock).map_err(|error| error.to_string())?;
+    let mut reader = SnapshotReader::open(bytes, clock).map_err(|error| error.to_string())?;
     while reader.advance().map_err(|error| error.to_string())? {}
     let rest = reader.rest();
     import.check(&reader.snapshot)?;
@@ -262,31 +262,31 @@ fn load_snapshot<'b>(import: &mut Import<'_>, config: &Config, bytes: &'b [u8]) 
     Ok(rest)
 }
 
-/// Runs the commands of an append-only file. Returns false if it ends inside a command or a transaction.
+/// Replays an append-only file. Returns false if it ends mid-command or mid-transaction.
 fn run_commands(import: &mut Import<'_>, mut bytes: &[u8]) -> Result<bool, String> {
     let mut words = Vec::new();
     while !bytes.is_empty() {
         let consumed = match decode(bytes, &mut words).map_err(|error| error.to_string())? {
-            Decoded::Incomplete { .. } => return Ok(false),
+            DecodedRequest::Incomplete { .. } => return Ok(false),
             // `aof-timestamp-enabled` writes such lines.
-            Decoded::Inline { consumed, .. } if bytes.starts_with(b"#") => consumed,
-            Decoded::Request { consumed } if !words.is_empty() => {
-                import.take(Args::new(bytes, &words, &bytes[..consumed]))?;
+            DecodedRequest::Inline { consumed, .. } if bytes.starts_with(b"#") => consumed,
+            DecodedRequest::Request { consumed } if !words.is_empty() => {
+                import.apply_command(Args::new(bytes, &words, &bytes[..consumed]))?;
                 consumed
             }
-            _ => return Err(format!("there is no command {} bytes before its end", bytes.len())),
+            _ => return Err(format!("invalid command {} bytes before the end of the file", bytes.len())),
         };
         bytes = &bytes[consumed..];
     }
     Ok(!import.in_transaction())
 }
 
-/// In a cluster, makes this node the owner of the slots of its keys.
+/// In a cluster, claims the slots that contain this node's keys.
 fn claim_slots(node: &Node) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
     let mut free = SlotSet::new();
     for slot in Slot::all() {
-        let name = |entry: &Entry| quoted(Database::split(entry.key()).1);
+        let name = |entry: &KeyEntry| quoted(Database::split(entry.key()).1);
         let Some(key) = node.keyspace.lock(slot.partition()).table(slot).iter().next().map(name) else {
             continue;
         };
@@ -296,5 +296,5 @@ fn claim_slots(node: &Node) -> Result<(), String> {
             Some(owner) => return Err(format!("key '{key}': its slot {slot} belongs to the node {owner}")),
         }
     }
-    bus.order(|engine, _, _| engine.add_slots(&free))?.map_err(|refused| refused.to_string())
+    bus.execute(|engine, _, _| engine.add_slots(&free))?.map_err(|refused| refused.to_string())
 }

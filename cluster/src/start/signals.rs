@@ -1,4 +1,4 @@
-//! Signals that end the process in an orderly way.
+//! Signal handling for graceful shutdown.
 
 use std::io;
 
@@ -8,8 +8,8 @@ use tokio::task::JoinSet;
 
 use super::RunningNode;
 
-/// Handlers for SIGTERM and SIGINT. Make this before the node starts: a signal during the start then does not
-/// kill the process, but ends it in an orderly way once it runs.
+/// SIGTERM and SIGINT handlers. Create this before starting the node, so a signal during startup triggers a
+/// graceful shutdown afterward instead of killing the process.
 pub struct Signals {
     runtime: Runtime,
     term: Signal,
@@ -20,8 +20,8 @@ impl Signals {
     /// Installs the handlers.
     ///
     /// # Errors
-    /// The system gives no runtime or no handler.
-    pub fn hear() -> io::Result<Signals> {
+    /// The runtime or a handler cannot be created.
+    pub fn install() -> io::Result<Signals> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let entered = runtime.enter();
         let (term, int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
@@ -29,8 +29,8 @@ impl Signals {
         Ok(Signals { runtime, term, int })
     }
 
-    /// Waits for a signal, or until one of the nodes ends by itself (SHUTDOWN). Runs a task meanwhile,
-    /// and another one after a signal.
+    /// Waits for a signal or for a node to stop itself (SHUTDOWN). Runs one task while waiting, and another
+    /// after a signal.
     pub fn wait(
         mut self,
         nodes: &[RunningNode],
@@ -40,7 +40,7 @@ impl Signals {
         self.runtime.block_on(async {
             let mut ends = JoinSet::new();
             for running in nodes {
-                let mut stopping = running.node().workers.stopping();
+                let mut stopping = running.node().workers.shutdown_signal();
                 ends.spawn(async move { stopping.wait_for(|stopping| *stopping).await.is_ok() });
             }
             let meanwhile = async {

@@ -1,4 +1,4 @@
-//! The event log of the process: its target and its level. This is not the log of effects.
+//! The process's event log: destination and level. Not to be confused with the effect log.
 
 use std::io;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::config::Config;
 
 static LEVEL: OnceLock<reload::Handle<LevelFilter, Registry>> = OnceLock::new();
 
-/// Starts logging with the settings of a node. A process has one event log, so later calls change nothing.
+/// Starts logging with a node's settings. There is one event log per process, so later calls do nothing.
 ///
 /// # Errors
 ///
@@ -29,8 +29,7 @@ pub fn start(config: &Config) -> io::Result<()> {
     };
     let (filter, handle) = reload::Layer::new(level(&config.loglevel));
     let format = tracing_subscriber::fmt::layer().with_ansi(false).with_target(false).with_writer(writer);
-    // Otherwise the library would report errors on standard error. It would panic if that cannot be written
-    // either, for example on a full disk.
+    // Otherwise the library reports errors to stderr and panics if that fails too, e.g. on a full disk.
     let format = format.log_internal_errors(false);
     if tracing_subscriber::registry().with(filter).with(format).try_init().is_ok() {
         let _first = LEVEL.set(handle);
@@ -38,14 +37,14 @@ pub fn start(config: &Config) -> io::Result<()> {
     Ok(())
 }
 
-/// Changes the level: CONFIG SET loglevel.
+/// Sets the log level (CONFIG SET loglevel).
 pub fn set_level(name: &str) {
     if let Some(Err(error)) = LEVEL.get().map(|handle| handle.reload(level(name))) {
-        tracing::warn!(%error, "loglevel stays as it is");
+        tracing::warn!(%error, "cannot change loglevel");
     }
 }
 
-/// The level for a name of redis-server.
+/// Maps a redis-server level name to a filter.
 fn level(name: &str) -> LevelFilter {
     match name {
         "debug" => LevelFilter::TRACE,

@@ -1,5 +1,4 @@
-//! Claims to slots: decides which of two claims is valid (Redis Cluster specification, hash slots
-//! configuration propagation).
+//! Resolves conflicting slot claims (Redis Cluster specification, hash slots configuration propagation).
 
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
@@ -10,18 +9,17 @@ use super::{Member, ShardId, Topology};
 /// The result of a claim.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ClaimOutcome {
-    /// True if any slot changed its owner.
+    /// True if any slot changed owner.
     pub changed: bool,
     /// Slots that this node lost.
     pub lost: SlotSet,
-    /// The owner of a claimed slot whose epoch is higher than the claim's. The claimant should hear from it.
+    /// The owner of a claimed slot, if its epoch is higher than the claim's. The claimant should be notified.
     pub overruled_by: Option<NodeId>,
 }
 
 impl Topology {
-    /// Handles a peer's claim that it owns these slots since `epoch`. The peer gets the slots without an
-    /// owner, and those whose owner claimed them in a lower epoch. Claims of unknown nodes and of replicas,
-    /// and claims about this node itself, change nothing.
+    /// Handles a peer's claim to `slots` as of `epoch`. The peer gets any that are unassigned or were claimed
+    /// in a lower epoch. Claims from unknown nodes or replicas, and claims about this node, are ignored.
     pub fn claim(&mut self, claimant: NodeId, epoch: Epoch, slots: &SlotSet) -> ClaimOutcome {
         let mut outcome = ClaimOutcome::default();
         let Some(member) = self.member(claimant).filter(|member| member.primary.is_none()) else {
@@ -31,29 +29,29 @@ impl Topology {
             return outcome;
         }
         let (shard, term) = (member.shard, member.term);
-        // The claimant no longer claims these slots, so it has heard that they are this node's.
+        // The claimant no longer claims these slots, so it knows they belong to this node.
         self.won.retain(|slot, from| *from != shard || slots.contains(*slot));
         let Some(member) = self.member(claimant).filter(|member| member.slots() != slots) else {
             return outcome;
         };
-        // The shard that was to get these slots claims them. The higher epoch of the old owner does not count
-        // any more.
-        let given = self.given_to(shard);
-        for slot in slots.minus(member.slots()).iter() {
-            // While this node imports a slot, only the node that moves it says who owns it. Until the move is
-            // complete, the slot belongs to the old owner, or to the replica that is elected in its place.
-            // A slot without an owner takes any claim, or this node would report the cluster as down.
+        // The intended recipient shard is claiming these slots, so the old owner's higher epoch no longer
+        // applies.
+        let given = self.outgoing_slots_to(shard);
+        for slot in slots.difference(member.slots()).iter() {
+            // While this node imports a slot, only the source determines its owner. Until the migration
+            // completes, it belongs to the old owner or the replica elected in its place. An unassigned slot
+            // accepts any claim, or this node would report the cluster as down.
             let source = self.moves.importing.get(&slot).filter(|_| self.owner(slot).is_some());
             if source.is_some_and(|from| self.shard_of(*from) != Some(shard)) {
                 continue;
             }
-            // The claimant has let go of the slot, but has not heard this node's claim yet.
+            // The claimant has released the slot but has not yet received this node's claim.
             if self.won.get(&slot) == Some(&shard) {
                 outcome.overruled_by.get_or_insert(self.my_id());
                 continue;
             }
-            // Inside a shard the term decides, as only elections raise it. Config epochs also rise when slots
-            // move.
+            // Within a shard the term decides, since only elections increase it. Config epochs also increase
+            // when slots move.
             let to = self.moves.migrating.get(&slot).filter(|_| self.moves.let_go.contains(&slot));
             let let_go = to.is_some_and(|to| self.shard_of(*to) == Some(shard));
             let given_up = self.is_disclaimed(slot) || given.contains(slot) || let_go;
@@ -91,7 +89,7 @@ impl Topology {
 mod tests {
     use super::*;
     use crate::topology::tests::{id, three_nodes};
-    use crate::topology::{Side, Transfer, TransferId};
+    use crate::topology::{TransferRole, Transfer, TransferId};
     use shared::slot::Slot;
 
     fn slots(numbers: &[u16]) -> SlotSet {
@@ -99,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn a_free_slot_goes_to_who_claims_it() {
+    fn unassigned_slot_goes_to_claimant() {
         let mut topology = three_nodes();
         let outcome = topology.claim(id(2), Epoch(0), &slots(&[1, 2]));
         assert!(outcome.changed && outcome.lost.is_empty() && outcome.overruled_by.is_none());
@@ -107,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn the_higher_epoch_holds_and_the_loser_is_named() {
+    fn higher_epoch_wins_and_overruled_claim_is_reported() {
         let mut topology = three_nodes();
         topology.member_mut(id(2)).unwrap().config_epoch = Epoch(5);
         topology.claim(id(2), Epoch(5), &slots(&[1]));
@@ -122,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_learns_which_of_its_own_slots_it_lost() {
+    fn node_learns_which_slots_it_lost() {
         let mut topology = three_nodes();
         topology.assign(Slot::new(9).unwrap(), id(1));
         let outcome = topology.claim(id(2), Epoch(1), &slots(&[8, 9]));
@@ -131,13 +129,13 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_gives_away_goes_to_whom_it_is_given_in_any_epoch_and_to_others_in_a_higher_one() {
+    fn only_recipient_can_claim_given_slot_without_higher_epoch() {
         let mut topology = three_nodes();
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(1));
         topology.me_mut().config_epoch = Epoch(7);
         let transfer =
-            Transfer { side: Side::Giving, shard: ShardId(id(2)), epoch: Epoch(7), slots: slots(&[9]) };
+            Transfer { side: TransferRole::Giving, shard: ShardId(id(2)), epoch: Epoch(7), slots: slots(&[9]) };
         topology.transfers.insert(TransferId(id(5)), transfer);
         assert!(!topology.claim(id(3), Epoch(6), &slots(&[9])).changed, "an old owner that comes back");
         assert_eq!(topology.claim(id(2), Epoch(6), &slots(&[9])).lost, slots(&[9]));
@@ -145,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn what_its_owner_does_not_claim_any_more_goes_to_whoever_claims_it() {
+    fn slot_released_by_owner_goes_to_any_claimant() {
         let mut topology = three_nodes();
         topology.member_mut(id(2)).unwrap().config_epoch = Epoch(5);
         topology.claim(id(2), Epoch(5), &slots(&[1, 2]));
@@ -161,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slot_that_is_imported_comes_from_whoever_is_elected_in_its_owners_place() {
+    fn import_follows_elected_successor_of_owner() {
         let mut topology = three_nodes();
         let slot = Slot::new(9).unwrap();
         topology.assign(slot, id(2));
@@ -178,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn importing_slot_without_an_owner_accepts_a_third_nodes_claim() {
+    fn unowned_importing_slot_accepts_third_party_claim() {
         let (mut topology, slot) = (three_nodes(), Slot::new(9).unwrap());
         topology.moves.importing.insert(slot, id(2));
         assert!(topology.owner(slot).is_none());
@@ -187,15 +185,15 @@ mod tests {
     }
 
     #[test]
-    fn claims_of_strangers_and_about_oneself_change_nothing() {
+    fn ignores_claims_from_unknown_nodes_and_about_self() {
         let mut topology = three_nodes();
         assert_eq!(topology.claim(id(8), Epoch(9), &slots(&[1])), ClaimOutcome::default());
         assert_eq!(topology.claim(id(1), Epoch(9), &slots(&[1])), ClaimOutcome::default());
-        assert_eq!(topology.assigned(), 0);
+        assert_eq!(topology.assigned_count(), 0);
     }
 
     #[test]
-    fn a_slot_no_longer_claimed_stays_where_it_was() {
+    fn slot_no_longer_claimed_keeps_its_owner() {
         let mut topology = three_nodes();
         topology.claim(id(2), Epoch(1), &slots(&[1, 2]));
         topology.claim(id(2), Epoch(1), &slots(&[1]));

@@ -3,80 +3,79 @@
 use super::address::Address;
 use super::moment::Moment;
 
-/// The id of a node's process: a random number, drawn at each start.
+/// A node's run ID, randomly generated on each start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RunId(pub u64);
 
 /// Pings, pongs and the outgoing link to a peer.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Contact {
-    /// Time of the ping that this node waits for an answer to, if there is one.
+    /// When the outstanding ping was sent, if any.
     pub ping_sent: Option<Moment>,
     /// Time of the last pong.
     pub pong_received: Option<Moment>,
-    /// Time of the last message of any kind. A busy link delays pongs, but shows that the peer lives.
+    /// When the last message of any kind arrived. A busy link delays pongs but proves the peer is alive.
     pub heard: Option<Moment>,
     /// The process that sent that message.
     pub run: Option<RunId>,
-    /// Address of another process that uses this node id (a duplicate node id), when it was last refused.
+    /// Address of another process using this node ID, as of its last rejection.
     pub duplicate: Option<Address>,
-    /// Time at which it said that its process is about to end.
+    /// When the peer announced it was shutting down.
     pub said_stopping: Option<Moment>,
-    /// The link on which this node sends its pings.
-    pub link: Link,
+    /// The link this node sends pings on.
+    pub link: OutboundLink,
 }
 
-/// The outgoing link to a peer. Link numbers are never used again.
+/// The outgoing link to a peer. Link IDs are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Link {
+pub enum OutboundLink {
     /// No link.
     Down {
         /// Time of the next attempt.
         retry_at: Moment,
-        /// Delay after the next failure, milliseconds.
+        /// Backoff after the next failure, in milliseconds.
         backoff_ms: u64,
     },
     /// The connection is being opened.
     Opening {
-        /// Its number.
+        /// The link ID.
         link: u64,
-        /// Delay before this attempt, milliseconds.
+        /// Backoff before this attempt, in milliseconds.
         backoff_ms: u64,
     },
     /// Connected.
     Open {
-        /// Its number.
+        /// The link ID.
         link: u64,
-        /// Time at which it was opened.
+        /// When the link was opened.
         since: Moment,
     },
 }
 
-impl Default for Link {
-    fn default() -> Link {
-        Link::Down { retry_at: Moment::default(), backoff_ms: 0 }
+impl Default for OutboundLink {
+    fn default() -> OutboundLink {
+        OutboundLink::Down { retry_at: Moment::default(), backoff_ms: 0 }
     }
 }
 
 impl Contact {
-    /// The number of the link if it is open.
+    /// The link ID, if open.
     pub fn open_link(&self) -> Option<u64> {
         match self.link {
-            Link::Open { link, .. } => Some(link),
-            Link::Down { .. } | Link::Opening { .. } => None,
+            OutboundLink::Open { link, .. } => Some(link),
+            OutboundLink::Down { .. } | OutboundLink::Opening { .. } => None,
         }
     }
 
-    /// The number of the link if there is one, open or being connected.
+    /// The link ID, if open or connecting.
     pub fn any_link(&self) -> Option<u64> {
         match self.link {
-            Link::Open { link, .. } | Link::Opening { link, .. } => Some(link),
-            Link::Down { .. } => None,
+            OutboundLink::Open { link, .. } | OutboundLink::Opening { link, .. } => Some(link),
+            OutboundLink::Down { .. } => None,
         }
     }
 
-    /// Time for which this node has waited for an answer without any message from the peer, milliseconds.
-    /// `None` if it waits for no answer.
+    /// Milliseconds spent awaiting a reply with no message from the peer. `None` if no reply is outstanding.
     pub fn silent_ms(&self, now: Moment) -> Option<u64> {
         let waiting = now.since(self.ping_sent?);
         Some(self.heard.map_or(waiting, |at| waiting.min(now.since(at))))

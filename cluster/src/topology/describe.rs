@@ -1,24 +1,23 @@
-//! A node as one line of text: `CLUSTER NODES` and `nodes.conf` share the form (Redis,
-//! `clusterGenNodeDescription`).
+//! The one-line node format shared by `CLUSTER NODES` and `nodes.conf` (Redis's `clusterGenNodeDescription`).
 
 use super::transfer::describe_slots;
-use super::{Health, Member, Moment, Stage, Topology};
+use super::{Health, Member, Moment, JoinStage, Topology};
 
-/// Converts moments of the node's own clock into Unix milliseconds, for people to read.
+/// Converts the node's clock readings to Unix milliseconds for display.
 #[derive(Debug, Clone, Copy)]
 pub struct WallClock {
-    /// Unix milliseconds of the moment 0.
+    /// Moment 0 in Unix milliseconds.
     pub started_unix_ms: u64,
 }
 
 impl WallClock {
-    /// Unix milliseconds of a moment. Without one it returns 0, which means "never" in Redis.
+    /// Converts a moment to Unix milliseconds. `None` becomes 0, which means "never" in Redis.
     pub fn unix_ms(self, moment: Option<Moment>) -> u64 {
         moment.map_or(0, |m| self.started_unix_ms + m.as_ms())
     }
 }
 
-/// Describes every node, also those in handshake, in one line each. `encrypted` shows the ports for TLS.
+/// Describes every node on its own line, including those in handshake. `encrypted` selects the TLS ports.
 pub fn nodes(topology: &Topology, clock: WallClock, encrypted: bool) -> String {
     let mut text = String::new();
     for member in topology.members() {
@@ -28,10 +27,10 @@ pub fn nodes(topology: &Topology, clock: WallClock, encrypted: bool) -> String {
     text
 }
 
-/// Describes every node for `nodes.conf`: with the name of its shard after its address, as in Redis 7.2.
+/// Describes every node for `nodes.conf`, with its shard ID after its address as in Redis 7.2.
 pub(super) fn nodes_with_shards(topology: &Topology, clock: WallClock) -> String {
     let mut text = String::new();
-    for member in topology.members().filter(|m| m.joined()) {
+    for member in topology.members().filter(|m| m.has_joined()) {
         let tls_port = member.address.map_or(0, |address| address.tls_port);
         let tls_port = if tls_port == 0 { String::new() } else { format!(",tls-port={tls_port}") };
         let fields = format!(",shard-id={}{tls_port}", member.shard);
@@ -49,7 +48,7 @@ pub fn node(topology: &Topology, member: &Member, clock: WallClock, encrypted: b
 
 fn line(topology: &Topology, member: &Member, clock: WallClock, fields: &str, encrypted: bool) -> String {
     let me = member.id == topology.my_id();
-    let address = member.address.map_or_else(|| ":0@0".to_owned(), |a| a.over(encrypted).to_string());
+    let address = member.address.map_or_else(|| ":0@0".to_owned(), |a| a.for_transport(encrypted).to_string());
     let linked = if me || member.contact.open_link().is_some() { "connected" } else { "disconnected" };
     let hostname = match member.hostname.get() {
         Some(name) => format!(",{name}"),
@@ -65,9 +64,8 @@ fn line(topology: &Topology, member: &Member, clock: WallClock, fields: &str, en
         clock.unix_ms(member.contact.pong_received),
         member.config_epoch,
     );
-    // Slots that their owner does not claim any more are left out. After a restart, the next node that claims
-    // them gets them.
-    let slots = if fields.is_empty() { member.slots().clone() } else { topology.owned_for_certain(member) };
+    // Omit slots that their owner no longer claims. After a restart, they go to the next claimant.
+    let slots = if fields.is_empty() { member.slots().clone() } else { topology.confirmed_slots(member) };
     if !slots.is_empty() {
         line.push(' ');
         line.push_str(&describe_slots(&slots, " "));
@@ -85,9 +83,9 @@ fn flags(member: &Member, me: bool) -> String {
         words.push("myself");
     }
     words.push(match member.stage {
-        Stage::Joined if member.primary.is_some() => "slave",
-        Stage::Joined => "master",
-        Stage::Handshake { .. } => "handshake",
+        JoinStage::Joined if member.primary.is_some() => "slave",
+        JoinStage::Joined => "master",
+        JoinStage::Handshake { .. } => "handshake",
     });
     match member.health {
         Health::Reachable => {}
@@ -103,13 +101,13 @@ fn flags(member: &Member, me: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::topology::Link;
+    use crate::topology::OutboundLink;
     use crate::topology::tests::{id, three_nodes};
     use shared::epoch::Epoch;
     use shared::slot::Slot;
 
     #[test]
-    fn a_line_has_the_form_of_redis() {
+    fn line_matches_redis_format() {
         let mut topology = three_nodes();
         for slot in Slot::all().take(5_461) {
             topology.assign(slot, id(2));
@@ -118,7 +116,7 @@ mod tests {
         let member = topology.member_mut(id(2)).unwrap();
         member.config_epoch = Epoch(3);
         member.contact.pong_received = Some(Moment::from_ms(338));
-        member.contact.link = Link::Open { link: 1, since: Moment::default() };
+        member.contact.link = OutboundLink::Open { link: 1, since: Moment::default() };
         let clock = WallClock { started_unix_ms: 1_795_253_404_000 };
         let line = node(&topology, topology.member(id(2)).unwrap(), clock, false);
         let name = "02".repeat(20);

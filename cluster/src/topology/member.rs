@@ -1,4 +1,4 @@
-//! A member of the cluster, as this node knows it. This node itself is one too.
+//! This node's view of each cluster member, including itself.
 
 use std::collections::BTreeMap;
 
@@ -11,76 +11,76 @@ use super::contact::Contact;
 use super::moment::Moment;
 use super::shard::ShardId;
 
-/// One node of the cluster as this node knows it.
+/// This node's view of a cluster member.
 #[derive(Debug, Clone)]
 pub struct Member {
-    /// Its name; random and temporary during the handshake.
+    /// The node ID; random and temporary during the handshake.
     pub id: NodeId,
-    /// Its address. `None` if the node at the last known address turned out to be another one (`noaddr`).
+    /// The address. `None` if a different node was found at the last known address (`noaddr`).
     pub address: Option<Address>,
-    /// The name that clients may get instead of the IP, as the node last said.
+    /// The last announced hostname, which can be given to clients instead of the IP.
     pub hostname: Hostname,
-    /// True if it keeps a log, as it last said. Without a log it can have no replicas.
+    /// Whether it last reported keeping a log. Without one it cannot have replicas.
     pub keeps_log: bool,
-    /// The stage of its joining.
-    pub stage: Stage,
-    /// Its health, as this node sees it.
+    /// Its progress in joining the cluster.
+    pub stage: JoinStage,
+    /// Its health, as seen by this node.
     pub health: Health,
-    /// The primary that it follows; `None` for a primary.
+    /// The node's primary; `None` if it is a primary.
     pub primary: Option<NodeId>,
-    /// The shard that it belongs to.
+    /// The shard it belongs to.
     pub shard: ShardId,
     /// For a primary: the epoch in which it was elected.
     pub term: Epoch,
     /// For a primary: it serves the log that it was elected with. For a replica: its log is complete.
     pub serving: bool,
-    /// The time since which it says that it is not serving, if so.
+    /// When it started reporting that it is not serving, if applicable.
     pub idle_since: Option<Moment>,
-    /// For a replica: its `replica-priority`, as it last said.
+    /// For a replica: its last reported `replica-priority`.
     pub priority: u32,
-    /// End of its log (the replication offset), as it last said.
+    /// Its last reported log end (replication offset).
     pub offset: u64,
-    /// The epoch of its claims to slots.
+    /// The epoch of its slot claims.
     pub config_epoch: Epoch,
-    /// The slots it owns. Kept equal to the owner map by [`super::Topology`].
+    /// The slots it owns. Kept in sync with the owner map by [`super::Topology`].
     pub(super) slots: SlotSet,
     /// Pings, pongs and the outgoing link.
     pub contact: Contact,
-    /// Failure reports: the nodes that say that it does not answer, and when they last said so.
+    /// Failure reports: the nodes that consider it unreachable, and when each last reported.
     pub reports: BTreeMap<NodeId, Moment>,
 }
 
-/// The stage of a node that joins the cluster.
+/// A node's progress in joining the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stage {
-    /// This node has its address, but does not know its name yet.
+pub enum JoinStage {
+    /// Its address is known, but not yet its ID.
     Handshake {
-        /// Time at which the handshake began. It is given up after a while.
+        /// When the handshake started. It eventually times out.
         since: Moment,
-        /// True if it is asked with MEET, which joins it to the cluster. Otherwise it is asked with PING.
+        /// True to send MEET, which adds it to the cluster; otherwise PING is sent.
         meet: bool,
     },
     /// It belongs to the cluster and can own slots.
     Joined,
 }
 
-/// The health of a node, as another one sees it (Redis Cluster specification, failure detection).
+/// A node's health as seen by another node (Redis Cluster specification, failure detection).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Health {
-    /// It answers.
+    /// The node is responding.
     Reachable,
-    /// PFAIL: it has not answered this node for the node timeout.
+    /// PFAIL: it has not responded to this node within the node timeout.
     Suspected,
-    /// FAIL: a majority of the primaries that own slots suspects it.
+    /// FAIL: a majority of slot-owning primaries suspect it.
     Failed {
-        /// Time at which this node learned it.
+        /// When this node learned of the failure.
         since: Moment,
     },
 }
 
 impl Member {
-    /// A node of which only the name and the address are known.
-    pub fn new(id: NodeId, address: Option<Address>, stage: Stage) -> Member {
+    /// Creates a member from just an ID and address.
+    pub fn new(id: NodeId, address: Option<Address>, stage: JoinStage) -> Member {
         Member {
             id,
             address,
@@ -107,29 +107,29 @@ impl Member {
         &self.slots
     }
 
-    /// True if the handshake is over.
-    pub fn joined(&self) -> bool {
-        self.stage == Stage::Joined
+    /// True if the handshake is complete.
+    pub fn has_joined(&self) -> bool {
+        self.stage == JoinStage::Joined
     }
 
-    /// True if it is a primary of the cluster, with slots or without.
+    /// True if it is a cluster primary, with or without slots.
     pub fn is_primary(&self) -> bool {
-        self.joined() && self.primary.is_none()
+        self.has_joined() && self.primary.is_none()
     }
 
-    /// True if it owns slots. Then its reports count in failure detection.
-    pub fn votes(&self) -> bool {
-        self.joined() && !self.slots.is_empty()
+    /// True if it owns slots, so its reports count toward failure detection.
+    pub fn is_voter(&self) -> bool {
+        self.has_joined() && !self.slots.is_empty()
     }
 
-    /// True if it answers, as far as this node knows.
-    pub fn reachable(&self) -> bool {
+    /// True if this node considers it reachable.
+    pub fn is_reachable(&self) -> bool {
         self.health == Health::Reachable
     }
 
-    /// True if it answers, and the link to it is open. The link of a process that has ended closes long
-    /// before the node timeout.
+    /// True if it is reachable and its link is open. A dead process's link closes long before the node
+    /// timeout.
     pub fn is_linked(&self) -> bool {
-        self.reachable() && self.contact.open_link().is_some()
+        self.is_reachable() && self.contact.open_link().is_some()
     }
 }

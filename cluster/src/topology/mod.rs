@@ -1,17 +1,16 @@
-//! The topology: a node's view of the cluster, with its members, and the owner and epoch of each slot.
+//! The topology: a node's view of the cluster's members and of each slot's owner and epoch.
 //!
-//! Pure: no IO and no clock. The engine changes it, `CLUSTER` commands read it, and [`nodes_conf`] keeps it
-//! on disk.
+//! Pure: no IO and no clock. The engine updates it, `CLUSTER` commands read it, and [`nodes_conf`] persists
+//! it.
 //!
 //! # Layout
 //!
-//! - [`member`], [`contact`], [`address`]: one node as another knows it; [`source`]: the primary of a
-//!   replica.
-//! - [`claim`]: decides which of two claims to a slot is valid. [`moves`]: slots that move key by key.
-//! - [`transfer`]: slots that move between two shards as a stream.
-//! - [`shard`]: records about a primary and its replicas, which a failover needs to lose nothing.
+//! - [`member`], [`contact`], [`address`]: one node's view of another; [`source`]: a replica's primary.
+//! - [`claim`]: resolves conflicting claims to a slot. [`moves`]: key-by-key slot migration.
+//! - [`transfer`]: streaming slot transfers between two shards.
+//! - [`shard`]: records about a primary and its replicas, needed for lossless failover.
 //! - [`nodes_conf`], [`describe`]: the text of `nodes.conf` and `CLUSTER NODES`.
-//! - [`view`]: the owners of slots, for the request path.
+//! - [`view`]: slot ownership, for the request path.
 //! - [`moment`]: the clock that measures delays.
 
 pub mod address;
@@ -37,59 +36,59 @@ use shared::slot_set::SlotSet;
 
 pub use address::{Address, Hostname};
 pub use claim::ClaimOutcome;
-pub use contact::{Contact, Link, RunId};
-pub use member::{Health, Member, Stage};
+pub use contact::{Contact, OutboundLink, RunId};
+pub use member::{Health, Member, JoinStage};
 pub use moment::Moment;
-pub use moves::Moves;
-pub use shard::{CopyId, InSync, PrimaryState, Shard, ShardId, Terms};
-pub use source::Source;
-pub use transfer::{Side, Transfer, TransferId, Transfers};
+pub use moves::SlotMoves;
+pub use shard::{CopyId, InSyncSet, PrimaryState, Shard, ShardId, Terms};
+pub use source::PrimaryAddress;
+pub use transfer::{TransferRole, Transfer, TransferId, Transfers};
 
-/// The cluster as one node knows it. That node is always a member.
+/// One node's view of the cluster. That node is always a member.
 #[derive(Debug, Clone)]
 pub struct Topology {
     my_id: NodeId,
-    /// Ordered by id, so that nothing depends on a hash.
+    /// Ordered by id, so nothing depends on hash order.
     members: BTreeMap<NodeId, Member>,
-    /// Owner of each slot. Holds the same facts as the members' slot sets.
+    /// The owner of each slot. Mirrors the members' slot sets.
     owners: Box<[Option<NodeId>]>,
-    /// Slots of this node that are migrating or importing.
-    pub moves: Moves,
-    /// Slots of this replica's primary that are migrating, as the primary last said. If this node is elected,
-    /// it continues with them.
-    pub primary_moves: Moves,
-    /// The highest epoch this node has heard of.
+    /// This node's migrating and importing slots.
+    pub moves: SlotMoves,
+    /// The migrating slots last reported by this replica's primary. If elected, this node continues the
+    /// migrations.
+    pub primary_moves: SlotMoves,
+    /// The highest epoch this node has seen.
     pub current_epoch: Epoch,
-    /// The epoch of this node's last vote. It is kept in `nodes.conf`, because a node votes only once in an
+    /// The epoch of this node's last vote. Persisted in `nodes.conf`, because a node votes only once per
     /// epoch.
     pub last_vote_epoch: Epoch,
     /// In-sync sets and votes that this node has recorded for each shard. Shards without records are left
     /// out.
     shards: BTreeMap<ShardId, Shard>,
-    /// The term of the primary that this node's log was last in sync with, if there was one. For a primary:
-    /// its own term.
+    /// The term of the primary that this node's log was last in sync with, if any. On a primary, its own
+    /// term.
     pub log_term: Option<Epoch>,
-    /// The primary state of this node, if it is a primary and has opened its log once.
+    /// This node's primary state, if it is a primary and has ever opened its log.
     pub primary_state: Option<PrimaryState>,
     /// The slot transfers of this node's shard.
     pub transfers: Transfers,
-    /// Slots that their known owner does not claim any more. The next node that claims them gets them.
+    /// Slots that their known owner no longer claims. They go to the next claimant.
     disclaimed: SlotSet,
-    /// Slots that came to this node key by key, and the shards they came from. An entry stays until the old
-    /// primary is heard not to claim the slot any more.
+    /// Slots imported key by key, with their source shards. An entry is kept until the old primary is seen to
+    /// drop its claim.
     pub won: BTreeMap<Slot, ShardId>,
 }
 
 impl Topology {
-    /// A cluster of one node without slots.
+    /// Creates a single-node cluster with no slots.
     pub fn new(my_id: NodeId, address: Address) -> Topology {
-        let me = Member::new(my_id, Some(address), Stage::Joined);
+        let me = Member::new(my_id, Some(address), JoinStage::Joined);
         Topology {
             my_id,
             members: BTreeMap::from([(my_id, me)]),
             owners: vec![None; SLOTS].into(),
-            moves: Moves::default(),
-            primary_moves: Moves::default(),
+            moves: SlotMoves::default(),
+            primary_moves: SlotMoves::default(),
             current_epoch: Epoch::default(),
             last_vote_epoch: Epoch::default(),
             shards: BTreeMap::new(),
@@ -101,52 +100,52 @@ impl Topology {
         }
     }
 
-    /// The name of this node.
+    /// This node's id.
     pub fn my_id(&self) -> NodeId {
         self.my_id
     }
 
     /// This node.
     pub fn me(&self) -> &Member {
-        // The constructors insert it, and `remove` refuses to remove it.
+        // The constructors insert it, and `remove` never removes it.
         &self.members[&self.my_id]
     }
 
-    /// This node, mutable.
+    /// A mutable reference to this node.
     pub fn me_mut(&mut self) -> &mut Member {
-        let me = Member::new(self.my_id, None, Stage::Joined);
+        let me = Member::new(self.my_id, None, JoinStage::Joined);
         self.members.entry(self.my_id).or_insert(me)
     }
 
-    /// Finds a node by name.
+    /// Looks up a node by id.
     pub fn member(&self, id: NodeId) -> Option<&Member> {
         self.members.get(&id)
     }
 
-    /// Finds a node by name, mutable.
+    /// Looks up a node by id, mutably.
     pub fn member_mut(&mut self, id: NodeId) -> Option<&mut Member> {
         self.members.get_mut(&id)
     }
 
-    /// All nodes in the order of their names, also this one and those in handshake.
+    /// All nodes in id order, including this one and those in handshake.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
         self.members.values()
     }
 
-    /// All nodes but this one, mutable, in the order of their names.
+    /// Iterates mutably over all other nodes, in id order.
     pub fn peers_mut(&mut self) -> impl Iterator<Item = &mut Member> {
         let my_id = self.my_id;
         self.members.values_mut().filter(move |m| m.id != my_id)
     }
 
-    /// All nodes but this one, in the order of their names.
+    /// All other nodes, in id order.
     pub fn peers(&self) -> impl Iterator<Item = &Member> {
         self.members.values().filter(|m| m.id != self.my_id)
     }
 
-    /// The replicas of a primary, in the order of their names.
+    /// A primary's replicas, in id order.
     pub fn replicas(&self, primary: NodeId) -> impl Iterator<Item = &Member> {
-        self.members.values().filter(move |m| m.joined() && m.primary == Some(primary))
+        self.members.values().filter(move |m| m.has_joined() && m.primary == Some(primary))
     }
 
     /// The primary that this node follows.
@@ -154,7 +153,7 @@ impl Topology {
         self.me().primary.and_then(|id| self.members.get(&id))
     }
 
-    /// Number of known nodes, with this one and those in handshake.
+    /// Number of known nodes, including this one and those in handshake.
     pub fn len(&self) -> usize {
         self.members.len()
     }
@@ -164,46 +163,45 @@ impl Topology {
         false
     }
 
-    /// Number of nodes that own slots. The majority of them decides.
+    /// Number of nodes that own slots. Decisions need a majority of them.
     pub fn size(&self) -> usize {
-        self.members.values().filter(|m| m.votes()).count()
+        self.members.values().filter(|m| m.is_voter()).count()
     }
 
-    /// Number of nodes that make a majority.
+    /// Number of nodes needed for a majority.
     pub fn majority(&self) -> usize {
         self.size() / 2 + 1
     }
 
-    /// The records of this node about a shard.
+    /// This node's records for a shard.
     pub fn shard(&self, id: ShardId) -> Option<&Shard> {
         self.shards.get(&id)
     }
 
-    /// The records of this node about a shard, mutable. Creates them if there are none.
+    /// Mutable access to this node's records for a shard, creating them if needed.
     pub fn shard_mut(&mut self, id: ShardId) -> &mut Shard {
         self.shards.entry(id).or_default()
     }
 
-    /// All shards that this node has records about.
+    /// All shards that this node has records for.
     pub fn shards(&self) -> impl Iterator<Item = (ShardId, &Shard)> {
-        self.shards.iter().filter(|(_, shard)| !shard.is_blank()).map(|(&id, shard)| (id, shard))
+        self.shards.iter().filter(|(_, shard)| !shard.is_empty()).map(|(&id, shard)| (id, shard))
     }
 
-    /// Forgets the records about shards without members, which nobody needs any more. So there are never more
-    /// records than members.
-    pub fn forget_memberless_shards(&mut self) {
+    /// Drops the obsolete records of shards with no members, so records never outnumber members.
+    pub fn prune_empty_shards(&mut self) {
         self.shards.retain(|shard, _| self.members.values().any(|member| member.shard == *shard));
     }
 
-    /// Forgets votes whose outcome is not known: those for one candidate, or all.
-    pub fn forget_votes(&mut self, candidate: Option<NodeId>) {
+    /// Clears votes with an unknown outcome, for one candidate or for all.
+    pub fn clear_votes(&mut self, candidate: Option<NodeId>) {
         for shard in self.shards.values_mut() {
             shard.votes.retain(|&id, _| candidate.is_some_and(|candidate| candidate != id));
         }
     }
 
-    /// Forgets the records about all shards.
-    pub fn forget_shards(&mut self) {
+    /// Clears all shard records.
+    pub fn clear_shards(&mut self) {
         self.shards.clear();
     }
 
@@ -215,7 +213,7 @@ impl Topology {
             .max_by_key(|m| (m.term, m.config_epoch))
     }
 
-    /// Adds a node. Does nothing if the name is known already.
+    /// Adds a node. Does nothing if the id is already known.
     pub fn insert(&mut self, member: Member) {
         debug_assert!(member.slots.is_empty(), "slots are assigned, not brought along");
         self.members.entry(member.id).or_insert(member);
@@ -231,16 +229,16 @@ impl Topology {
             .primary_of(member.shard)
             .filter(|successor| successor.shard != self.me().shard)
             .map(|successor| successor.id);
-        self.moves.forget(id, successor);
-        self.primary_moves.forget(id, successor);
+        self.moves.remove_node(id, successor);
+        self.primary_moves.remove_node(id, successor);
         for slot in member.slots.iter() {
             self.owners[slot.index()] = None;
         }
-        self.forget_memberless_shards();
+        self.prune_empty_shards();
         Some(member)
     }
 
-    /// Gives a node in handshake its true name.
+    /// Gives a node in handshake its real id.
     pub fn rename(&mut self, temporary: NodeId, id: NodeId) {
         if self.members.contains_key(&id) {
             return;
@@ -248,13 +246,13 @@ impl Topology {
         if let Some(mut member) = self.members.remove(&temporary) {
             member.id = id;
             member.shard = ShardId(id);
-            member.stage = Stage::Joined;
+            member.stage = JoinStage::Joined;
             self.members.insert(id, member);
         }
     }
 
-    /// Changes the name of this node, as `CLUSTER RESET HARD` does. The node must not own any slot.
-    pub fn rename_me(&mut self, id: NodeId) {
+    /// Changes this node's id, as `CLUSTER RESET HARD` does. The node must not own any slots.
+    pub fn set_my_id(&mut self, id: NodeId) {
         if let Some(mut me) = self.members.remove(&self.my_id) {
             debug_assert!(me.slots.is_empty());
             me.id = id;
@@ -269,7 +267,7 @@ impl Topology {
         self.owners[slot.index()].and_then(|id| self.members.get(&id))
     }
 
-    /// Gives a slot to a known primary, whoever owned it before. Does nothing for unknown names and for
+    /// Assigns a slot to a known primary, replacing any previous owner. Does nothing for unknown ids and
     /// replicas.
     pub fn assign(&mut self, slot: Slot, id: NodeId) {
         if self.members.get(&id).is_none_or(|member| member.primary.is_some()) {
@@ -283,7 +281,7 @@ impl Topology {
         }
     }
 
-    /// Takes a slot from its owner. Returns true if it had one.
+    /// Unassigns a slot. Returns true if it had an owner.
     pub fn unassign(&mut self, slot: Slot) -> bool {
         self.won.remove(&slot);
         let Some(id) = self.owners[slot.index()].take() else { return false };
@@ -293,58 +291,56 @@ impl Topology {
         true
     }
 
-    /// The slots that a member claims, as far as this node knows: those that it owns and has not given away
-    /// since.
+    /// The slots a member claims, as far as this node knows: those it owns and has not since handed off.
     pub fn claimed_by(&self, member: &Member) -> SlotSet {
         let of_mine = member.id == self.my_id || self.me().primary == Some(member.id);
-        let claimed = self.owned_for_certain(member);
-        if of_mine { claimed.minus(&self.given()) } else { claimed }
+        let claimed = self.confirmed_slots(member);
+        if of_mine { claimed.difference(&self.outgoing_slots()) } else { claimed }
     }
 
-    /// The slots of a member, without those that it does not claim any more.
-    pub fn owned_for_certain(&self, member: &Member) -> SlotSet {
-        member.slots.minus(&self.disclaimed)
+    /// A member's slots, excluding those it no longer claims.
+    pub fn confirmed_slots(&self, member: &Member) -> SlotSet {
+        member.slots.difference(&self.disclaimed)
     }
 
-    /// The slots that this node's shard gives away in unfinished transfers.
-    pub fn given(&self) -> SlotSet {
-        let giving = self.transfers.values().filter(|transfer| transfer.side == Side::Giving);
+    /// The slots this node's shard is handing off in unfinished transfers.
+    pub fn outgoing_slots(&self) -> SlotSet {
+        let giving = self.transfers.values().filter(|transfer| transfer.side == TransferRole::Giving);
         giving.flat_map(|transfer| transfer.slots.iter()).collect()
     }
 
-    /// The slots that came to this shard key by key, and that it will claim soon.
-    pub fn claiming(&self) -> impl Iterator<Item = Slot> {
-        let claiming = self.transfers.values().filter(|transfer| transfer.side == Side::Claiming);
+    /// The slots this shard has imported key by key and is about to claim.
+    pub fn pending_claims(&self) -> impl Iterator<Item = Slot> {
+        let claiming = self.transfers.values().filter(|transfer| transfer.side == TransferRole::Claiming);
         claiming.flat_map(|transfer| transfer.slots.iter())
     }
 
-    /// The slots that this shard gives to another shard in unfinished transfers.
-    pub fn given_to(&self, shard: ShardId) -> SlotSet {
-        let given = |transfer: &&Transfer| transfer.side == Side::Giving && transfer.shard == shard;
+    /// The slots this shard is handing off to the given shard in unfinished transfers.
+    pub fn outgoing_slots_to(&self, shard: ShardId) -> SlotSet {
+        let given = |transfer: &&Transfer| transfer.side == TransferRole::Giving && transfer.shard == shard;
         self.transfers.values().filter(given).flat_map(|transfer| transfer.slots.iter()).collect()
     }
 
-    /// Handles the full list of the slots that a member claims. Its other slots go to the next node that
-    /// claims them.
+    /// Applies the complete list of slots a member claims. Its other slots go to the next claimant.
     pub fn disclaim(&mut self, id: NodeId, claimed: &SlotSet) {
         let Some(member) = self.members.get(&id) else { return };
-        let given_up = member.slots.minus(claimed);
-        let kept = member.slots.minus(&given_up);
-        self.disclaimed = self.disclaimed.minus(&kept).plus(&given_up);
+        let given_up = member.slots.difference(claimed);
+        let kept = member.slots.difference(&given_up);
+        self.disclaimed = self.disclaimed.difference(&kept).union(&given_up);
     }
 
-    /// True if the owner of the slot does not claim it any more.
+    /// True if the slot's owner no longer claims it.
     pub fn is_disclaimed(&self, slot: Slot) -> bool {
         self.disclaimed.contains(slot)
     }
 
     /// Number of slots with an owner.
-    pub fn assigned(&self) -> usize {
+    pub fn assigned_count(&self) -> usize {
         self.members.values().map(|m| m.slots.len()).sum()
     }
 
     /// Number of slots whose owner is not known to have failed.
-    pub fn served(&self) -> usize {
+    pub fn served_count(&self) -> usize {
         let failed = |m: &&Member| matches!(m.health, Health::Failed { .. });
         self.members.values().filter(|m| !failed(m)).map(|m| m.slots.len()).sum()
     }
@@ -376,12 +372,12 @@ pub(crate) mod tests {
     pub(crate) fn three_nodes() -> Topology {
         let mut topology = Topology::new(id(1), address(1));
         for n in 2..=3 {
-            topology.insert(Member::new(id(n), Some(address(n)), Stage::Joined));
+            topology.insert(Member::new(id(n), Some(address(n)), JoinStage::Joined));
         }
         topology
     }
 
-    fn agree(topology: &Topology) {
+    fn assert_consistent(topology: &Topology) {
         for slot in Slot::all() {
             let holders: Vec<_> =
                 topology.members().filter(|m| m.slots.contains(slot)).map(|m| m.id).collect();
@@ -391,37 +387,37 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_slot_has_one_owner_and_both_sides_agree() {
+    fn slot_has_one_owner_and_both_indexes_agree() {
         let mut topology = three_nodes();
         let slot = Slot::new(7).unwrap();
         topology.assign(slot, id(2));
         topology.assign(slot, id(3));
-        agree(&topology);
+        assert_consistent(&topology);
         assert_eq!(topology.owner(slot).unwrap().id, id(3));
         topology.remove(id(3));
-        agree(&topology);
+        assert_consistent(&topology);
         assert!(topology.owner(slot).is_none());
         topology.assign(slot, id(9));
         assert!(topology.owner(slot).is_none());
         topology.member_mut(id(2)).unwrap().primary = Some(id(1));
         topology.assign(slot, id(2));
-        agree(&topology);
+        assert_consistent(&topology);
         assert!(topology.owner(slot).is_none(), "a replica owns nothing");
     }
 
     #[test]
-    fn a_node_cannot_forget_itself() {
+    fn node_cannot_remove_itself() {
         let mut topology = three_nodes();
         assert!(topology.remove(id(1)).is_none());
         assert_eq!(topology.me().id, id(1));
     }
 
     #[test]
-    fn a_renamed_node_is_known_by_its_true_name_only() {
+    fn renamed_node_is_found_only_by_its_real_id() {
         let mut topology = three_nodes();
-        let handshake = Stage::Handshake { since: Moment::default(), meet: true };
+        let handshake = JoinStage::Handshake { since: Moment::default(), meet: true };
         topology.insert(Member::new(id(50), Some(address(50)), handshake));
         topology.rename(id(50), id(4));
-        assert!(topology.member(id(50)).is_none() && topology.member(id(4)).unwrap().joined());
+        assert!(topology.member(id(50)).is_none() && topology.member(id(4)).unwrap().has_joined());
     }
 }

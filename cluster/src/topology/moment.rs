@@ -1,18 +1,17 @@
 //! A point on the node's own clock.
 
-/// Milliseconds since the node started, on a clock that never jumps. All delays of the cluster bus are
-/// measured on it.
+/// Milliseconds since node startup, on a monotonic clock. Used for all cluster bus timing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Moment(u64);
 
 impl Moment {
-    /// The moment that is this many milliseconds after the start.
+    /// The moment `ms` milliseconds after startup.
     #[must_use]
     pub fn from_ms(ms: u64) -> Moment {
         Moment(ms)
     }
 
-    /// Milliseconds since the start.
+    /// Milliseconds since startup.
     #[must_use]
     pub fn as_ms(self) -> u64 {
         self.0
@@ -24,7 +23,7 @@ impl Moment {
         self.0.saturating_sub(earlier.0)
     }
 
-    /// The moment that is this many milliseconds later.
+    /// The moment `ms` milliseconds later.
     #[must_use]
     pub fn after(self, ms: u64) -> Moment {
         Moment(self.0.saturating_add(ms))

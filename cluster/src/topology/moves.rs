@@ -1,4 +1,4 @@
-//! Slots that move key by key between two nodes, as one of them sees it (Redis Cluster specification, live
+//! Key-by-key slot migrations between two nodes, as seen by one of them (Redis Cluster specification, live
 //! resharding).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,37 +6,36 @@ use std::collections::{BTreeMap, BTreeSet};
 use shared::node_id::NodeId;
 use shared::slot::Slot;
 
-/// The moving slots of this node. A slot that it owns is migrating; one that it does not own is importing.
+/// This node's slot migrations. A slot is migrating if the node owns it, and importing otherwise.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Moves {
-    /// Slots whose keys go to another node. A key that is not here any more is there.
+pub struct SlotMoves {
+    /// Slots whose keys are moving to another node. Any key that is no longer here is there.
     pub migrating: BTreeMap<Slot, NodeId>,
-    /// Slots whose keys come from another node. A client must send ASKING before it asks for one of them
-    /// here.
+    /// Slots whose keys are arriving from another node. Clients must send ASKING before accessing them here.
     pub importing: BTreeMap<Slot, NodeId>,
-    /// Migrating slots that have no keys here any more. The other node gets such a slot as soon as it claims
-    /// it, in any epoch, because it may have been told so already. Nothing else changes these slots, unless
-    /// an administrator takes them from all nodes.
+    /// Migrating slots with no keys left here. The target gets such a slot as soon as it claims it, in any
+    /// epoch, because it may already have been notified. Nothing else changes these slots, unless an
+    /// administrator unassigns them on all nodes.
     pub let_go: BTreeSet<Slot>,
 }
 
-impl Moves {
-    /// Ends the move of a slot.
+impl SlotMoves {
+    /// Ends a slot's migration.
     pub fn end(&mut self, slot: Slot) {
         self.migrating.remove(&slot);
         self.importing.remove(&slot);
         self.let_go.remove(&slot);
     }
 
-    /// The migrating slots, for the replicas. Without them, an elected replica would answer that keys which
-    /// have moved never existed.
-    pub fn only_migrating(&self) -> Moves {
-        Moves { migrating: self.migrating.clone(), let_go: self.let_go.clone(), ..Moves::default() }
+    /// The migrating slots, to send to replicas. Without them, a promoted replica would report migrated keys
+    /// as nonexistent.
+    pub fn only_migrating(&self) -> SlotMoves {
+        SlotMoves { migrating: self.migrating.clone(), let_go: self.let_go.clone(), ..SlotMoves::default() }
     }
 
-    /// Handles the removal of a node: nothing moves to it or from it any more. If its shard has a successor,
-    /// slots that migrate to the node now migrate to the successor.
-    pub fn forget(&mut self, id: NodeId, successor: Option<NodeId>) {
+    /// Cancels migrations to and from a removed node. If its shard has a successor, slots that were migrating
+    /// to the node migrate to the successor instead.
+    pub fn remove_node(&mut self, id: NodeId, successor: Option<NodeId>) {
         if let Some(successor) = successor {
             self.migrating.values_mut().filter(|to| **to == id).for_each(|to| *to = successor);
         }
@@ -45,17 +44,17 @@ impl Moves {
         self.importing.retain(|_, from| *from != id);
     }
 
-    /// The form of this node's line in `CLUSTER NODES`: ` [slot->-to]`, ` [slot-<-from]`.
+    /// The format used in this node's `CLUSTER NODES` line: ` [slot->-to]`, ` [slot-<-from]`.
     pub fn describe(&self) -> String {
-        self.words(|_| "->-")
+        self.format_entries(|_| "->-")
     }
 
-    /// The form in `nodes.conf`. Slots that were let go are ` [slot->>-to]`.
+    /// The `nodes.conf` format. Released slots are written as ` [slot->>-to]`.
     pub fn encode(&self) -> String {
-        self.words(|slot| if self.let_go.contains(slot) { "->>-" } else { "->-" })
+        self.format_entries(|slot| if self.let_go.contains(slot) { "->>-" } else { "->-" })
     }
 
-    fn words(&self, migrates: impl Fn(&Slot) -> &'static str) -> String {
+    fn format_entries(&self, migrates: impl Fn(&Slot) -> &'static str) -> String {
         let migrating =
             self.migrating.iter().map(|(slot, to)| (slot, format!(" [{slot}{}{to}]", migrates(slot))));
         let importing = self.importing.iter().map(|(slot, from)| (slot, format!(" [{slot}-<-{from}]")));
@@ -63,12 +62,12 @@ impl Moves {
         words.into_values().collect()
     }
 
-    /// Reads a word of `nodes.conf` and adds what it says.
+    /// Parses a `nodes.conf` token and adds its entry.
     ///
     /// # Errors
-    /// The word does not have the form that [`Moves::encode`] writes.
+    /// The token is not in the format written by [`SlotMoves::encode`].
     pub fn read(&mut self, word: &str) -> Result<(), &'static str> {
-        const WHAT: &str = "a slot on the move is [slot->-node], [slot->>-node] or [slot-<-node]";
+        const WHAT: &str = "a migrating slot must be [slot->-node], [slot->>-node] or [slot-<-node]";
         let inner = word.strip_prefix('[').and_then(|word| word.strip_suffix(']')).ok_or(WHAT)?;
         let number = |word: &str| word.parse().ok().and_then(Slot::new).ok_or(WHAT);
         let name = |word: &str| word.parse::<NodeId>().map_err(|_| WHAT);

@@ -1,4 +1,4 @@
-//! Shards: the facts about a primary and its replicas that the primary and the voters must not forget
+//! Shards: the state about a primary and its replicas that the primary and the voters must persist
 //! (`sim/README.md`, "The rules").
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,10 +7,9 @@ use std::str::FromStr;
 
 use persistence::StoreId;
 use shared::epoch::Epoch;
-use shared::node_id::{NodeId, NotANodeId};
+use shared::node_id::{NodeId, ParseNodeIdError};
 
-/// The name of a shard, which stays when its primary changes. It is the name of the first primary, or random
-/// after CLUSTER RESET.
+/// A shard's id, stable across primary changes. It is the first primary's id, or random after CLUSTER RESET.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShardId(pub NodeId);
 
@@ -27,15 +26,15 @@ impl fmt::Debug for ShardId {
 }
 
 impl FromStr for ShardId {
-    type Err = NotANodeId;
+    type Err = ParseNodeIdError;
 
-    fn from_str(text: &str) -> Result<ShardId, NotANodeId> {
+    fn from_str(text: &str) -> Result<ShardId, ParseNodeIdError> {
         text.parse().map(ShardId)
     }
 }
 
-/// One copy of a shard's data. A node that comes back with an empty folder has a new store, and so is a new
-/// copy.
+/// One copy of a shard's data. A node that restarts with an empty directory has a new store and counts as a
+/// new copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CopyId {
     /// The node that has the copy.
@@ -51,55 +50,54 @@ impl fmt::Display for CopyId {
 }
 
 impl FromStr for CopyId {
-    type Err = NotANodeId;
+    type Err = ParseNodeIdError;
 
-    fn from_str(text: &str) -> Result<CopyId, NotANodeId> {
-        let (node, store) = text.split_once(':').ok_or(NotANodeId)?;
+    fn from_str(text: &str) -> Result<CopyId, ParseNodeIdError> {
+        let (node, store) = text.split_once(':').ok_or(ParseNodeIdError)?;
         Ok(CopyId { node: node.parse()?, store: store.parse()? })
     }
 }
 
-/// An in-sync set: the copies that have everything that was saved. When the primary fails, one of them
-/// replaces it. The primary sends each new set to the voters.
+/// An in-sync set: the copies that hold every saved write. If the primary fails, one of them replaces it. The
+/// primary sends each new set to the voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct InSync {
-    /// The term of the primary that made the set.
+pub struct InSyncSet {
+    /// The term of the primary that created the set.
     pub term: Epoch,
-    /// The number of the set in that term.
+    /// The set's version within that term.
     pub version: u64,
-    /// The copies, with the primary's own.
+    /// The copies, including the primary's.
     pub copies: BTreeSet<CopyId>,
 }
 
-impl InSync {
-    /// True if this set was made after the other one.
-    pub fn is_newer_than(&self, other: &InSync) -> bool {
+impl InSyncSet {
+    /// True if this set was created after `other`.
+    pub fn is_newer_than(&self, other: &InSyncSet) -> bool {
         (self.term, self.version) > (other.term, other.version)
     }
 }
 
-/// The records of this node about a shard. Its own votes and in-sync sets are on disk before anybody hears of
-/// them.
+/// This node's records for a shard. Its own votes and in-sync sets are persisted before they are announced.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Shard {
-    /// The highest term of a primary that this node has heard of: the epoch in which it was elected.
+    /// The highest primary term (election epoch) this node has seen.
     pub term: Epoch,
-    /// Votes whose outcome is not known: the candidates, and the epochs. They are this node's votes, or those
-    /// of the nodes that elected it. Each candidate may have been elected.
+    /// Votes with an unknown outcome, as candidates and epochs, cast by this node or by the nodes that
+    /// elected it. Any of the candidates may have won.
     pub votes: BTreeMap<NodeId, Epoch>,
     /// The newest in-sync set that this node has recorded.
-    pub recorded: Option<InSync>,
+    pub recorded: Option<InSyncSet>,
 }
 
 impl Shard {
     /// The lowest term in which a primary still gets promises from this node.
-    pub fn least_term(&self) -> Epoch {
+    pub fn min_term(&self) -> Epoch {
         self.votes.values().copied().fold(self.term, Epoch::max)
     }
 
-    /// Records that a primary was elected in this term. Returns true if the term is new. Older votes are then
-    /// forgotten.
-    pub fn heard(&mut self, term: Epoch) -> bool {
+    /// Records that a primary was elected in this term. If the term is new, discards older votes and returns
+    /// true.
+    pub fn observe_term(&mut self, term: Epoch) -> bool {
         let is_news = term > self.term;
         if is_news {
             self.term = term;
@@ -108,13 +106,13 @@ impl Shard {
         is_news
     }
 
-    /// Adds the records of another node.
-    pub fn learn(&mut self, other: &Shard) {
+    /// Merges in another node's records.
+    pub fn merge(&mut self, other: &Shard) {
         for (&candidate, &epoch) in &other.votes {
             let known = self.votes.entry(candidate).or_default();
             *known = epoch.max(*known);
         }
-        self.heard(other.term);
+        self.observe_term(other.term);
         let term = self.term;
         self.votes.retain(|_, epoch| *epoch > term);
         if let Some(recorded) = &other.recorded
@@ -125,49 +123,49 @@ impl Shard {
     }
 
     /// True if there are no records.
-    pub fn is_blank(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         *self == Shard::default()
     }
 }
 
-/// The newest possible term of each shard, as one node knows it.
+/// The newest possible term of each shard, according to one node.
 pub type Terms = BTreeMap<ShardId, Epoch>;
 
-/// The primary state: the facts that a primary must not forget.
+/// The state that a primary must persist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrimaryState {
-    /// The epoch in which it was elected; 0 for the first primary of a shard, which nobody elected.
+    /// The epoch in which it was elected; 0 for a shard's first primary, which is unelected.
     pub term: Epoch,
-    /// The store that it was elected with. `None`: it keeps nothing on disk, and so has no replicas.
+    /// The store it was elected with. `None` if it has no persistence, and therefore no replicas.
     pub store: Option<StoreId>,
     /// The committed in-sync set: the newest one that a majority has recorded. A new primary begins with
     /// version 0 and its own copy.
-    pub committed: InSync,
-    /// The pending in-sync set, which waits for a majority.
-    pub pending: Option<InSync>,
-    /// All copies that the votes for this primary named. The primary waits for them until a set of its own is
-    /// committed.
+    pub committed: InSyncSet,
+    /// The pending in-sync set, awaiting a majority.
+    pub pending: Option<InSyncSet>,
+    /// All copies listed in the votes for this primary. It waits for them until it has committed a set of its
+    /// own.
     pub inherited: BTreeSet<CopyId>,
-    /// True if it has resigned in favour of another node. Only an election makes it active again.
+    /// True if it has resigned in favor of another node. Only an election reactivates it.
     pub resigned: bool,
 }
 
 impl PrimaryState {
-    /// The state of a primary that was elected in this term. `voted` are the copies that its votes named.
+    /// Creates the state for a primary elected in `term`. `voted` holds the copies listed in its votes.
     pub fn new(term: Epoch, me: NodeId, store: Option<StoreId>, voted: BTreeSet<CopyId>) -> PrimaryState {
         let copies = store.map(|store| CopyId { node: me, store }).into_iter().collect();
         PrimaryState {
             term,
             store,
-            committed: InSync { term, version: 0, copies },
+            committed: InSyncSet { term, version: 0, copies },
             pending: None,
             inherited: voted,
             resigned: false,
         }
     }
 
-    /// The other copies that must have a write on disk before the primary calls it saved.
-    pub fn waits_for(&self, me: NodeId) -> BTreeSet<CopyId> {
+    /// The other copies that must have a write on disk before the primary considers it saved.
+    pub fn required_copies(&self, me: NodeId) -> BTreeSet<CopyId> {
         let pending = self.pending.iter().flat_map(|set| &set.copies);
         let named = self.committed.copies.iter().chain(pending).chain(&self.inherited);
         named.copied().filter(|copy| copy.node != me).collect()

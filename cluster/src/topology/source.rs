@@ -1,26 +1,26 @@
-//! The address of a primary, as its replica knows it.
+//! The address of a replica's primary.
 
 use std::fmt;
 
 use super::Address;
 
-/// A primary, as named by REPLICAOF.
+/// A primary, as given to REPLICAOF.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Source {
-    /// Its name or IP.
+pub struct PrimaryAddress {
+    /// Its hostname or IP.
     pub host: String,
-    /// Its port for clients.
+    /// Its client port.
     pub port: u16,
 }
 
-impl Source {
-    /// The primary at this address of the cluster.
-    pub fn at(address: Address) -> Source {
-        Source { host: address.host(), port: address.port }
+impl PrimaryAddress {
+    /// The primary at this cluster address.
+    pub fn at(address: Address) -> PrimaryAddress {
+        PrimaryAddress { host: address.host(), port: address.port }
     }
 }
 
-impl fmt::Display for Source {
+impl fmt::Display for PrimaryAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.host, self.port)
     }

@@ -1,23 +1,23 @@
-//! Transfers: slots that move between two shards as a stream (CLUSTER MIGRATESLOTS), and the facts that
-//! neither shard may forget about them.
+//! Streaming slot transfers between two shards (CLUSTER MIGRATESLOTS), and the state both shards must persist
+//! for them.
 //!
-//! The source shard stops serving and claiming the slots before it offers them. From then on, only the target
-//! shard knows who owns them. The target shard records that it takes them before it serves them. Both records
-//! are on the disks of all electable copies before the next step. So the next primary of each shard knows how
-//! far the transfer has come.
+//! The source shard stops serving and claiming the slots before offering them. From then on, only the target
+//! shard knows who owns them. The target records that it accepts them before serving them. Each record is on
+//! disk on every electable copy before the next step, so either shard's next primary knows how far the
+//! transfer got.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use shared::epoch::Epoch;
-use shared::node_id::{NodeId, NotANodeId};
+use shared::node_id::{NodeId, ParseNodeIdError};
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::ShardId;
 
-/// The name of a transfer: 160 random bits, like the name of a node.
+/// A transfer's id: 160 random bits, like a node id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TransferId(pub NodeId);
 
@@ -34,63 +34,61 @@ impl fmt::Debug for TransferId {
 }
 
 impl FromStr for TransferId {
-    type Err = NotANodeId;
+    type Err = ParseNodeIdError;
 
-    fn from_str(text: &str) -> Result<TransferId, NotANodeId> {
+    fn from_str(text: &str) -> Result<TransferId, ParseNodeIdError> {
         text.parse().map(TransferId)
     }
 }
 
 /// The role of this shard in a transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
-    /// The source: it had the slots, and neither serves nor claims them any more. The other shard may own
-    /// them already.
+pub enum TransferRole {
+    /// The source: it no longer serves or claims the slots. The other shard may already own them.
     Giving,
-    /// The target: it will own the slots, and no other shard can get them any more.
+    /// The target: it will own the slots, and no other shard can acquire them now.
     Taking,
-    /// The target of slots that came key by key. It claims them when all electable copies know of it and the
-    /// old owner has let go of them.
+    /// The target of a key-by-key migration. It claims the slots once all electable copies know about it and
+    /// the old owner has released them.
     Claiming,
-    /// The target of a finished transfer. This is remembered for a while, because the source may not have
-    /// heard of it.
+    /// The target of a finished transfer. Retained for a while, because the source may not know the outcome.
     Taken,
 }
 
-impl Side {
-    /// The word for it in `nodes.conf`.
-    pub fn word(self) -> &'static str {
+impl TransferRole {
+    /// The role's `nodes.conf` keyword.
+    pub fn keyword(self) -> &'static str {
         match self {
-            Side::Giving => "giving",
-            Side::Taking => "taking",
-            Side::Claiming => "claiming",
-            Side::Taken => "taken",
+            TransferRole::Giving => "giving",
+            TransferRole::Taking => "taking",
+            TransferRole::Claiming => "claiming",
+            TransferRole::Taken => "taken",
         }
     }
 
     /// True while the transfer is unfinished.
     pub fn is_open(self) -> bool {
-        self != Side::Taken
+        self != TransferRole::Taken
     }
 }
 
-/// A transfer, as one of its two shards knows it.
+/// A transfer, as seen by one of its two shards.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transfer {
     /// The role of this shard.
-    pub side: Side,
+    pub side: TransferRole,
     /// The shard on the other side.
     pub shard: ShardId,
-    /// The config epoch in which this shard gave or takes the slots.
+    /// The config epoch in which this shard released or acquires the slots.
     pub epoch: Epoch,
-    /// The slots that move.
+    /// The slots being transferred.
     pub slots: SlotSet,
 }
 
-/// The transfers of a shard.
+/// A shard's transfers.
 pub type Transfers = BTreeMap<TransferId, Transfer>;
 
-/// Writes slots as text: ranges with this separator, such as `0-5,9`.
+/// Formats slots as ranges with the given separator, such as `0-5,9`.
 pub fn describe_slots(slots: &SlotSet, between: &str) -> String {
     let range = |range: std::ops::RangeInclusive<u16>| match range.into_inner() {
         (first, last) if first == last => first.to_string(),
@@ -99,12 +97,12 @@ pub fn describe_slots(slots: &SlotSet, between: &str) -> String {
     slots.ranges().into_iter().map(range).collect::<Vec<_>>().join(between)
 }
 
-/// Reads the text that [`describe_slots`] writes with commas. It needs at least one slot, and no slot twice.
+/// Parses the comma-separated output of [`describe_slots`]. Requires at least one slot and no duplicates.
 ///
 /// # Errors
-/// The text does not have this form.
+/// The text is not in this format.
 pub fn parse_slots(text: &str) -> Result<SlotSet, &'static str> {
-    const WHAT: &str = "slots are ranges of numbers with commas between";
+    const WHAT: &str = "slots must be comma-separated ranges";
     let number = |word: &str| word.parse().ok().and_then(Slot::new).ok_or(WHAT);
     let mut slots = SlotSet::new();
     for word in text.split(',') {
@@ -123,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slots_are_read_as_they_are_written() {
+    fn slot_ranges_round_trip() {
         for text in ["0", "0-5,9", "1,3,5-16383"] {
             assert_eq!(describe_slots(&parse_slots(text).unwrap(), ","), text);
         }

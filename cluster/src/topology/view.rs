@@ -1,5 +1,5 @@
-//! The owners of slots, for the request path. For a slot of this node, a command costs one relaxed load from
-//! a bitmap of 2 KiB.
+//! Slot ownership for the request path. For a local slot, a command costs one relaxed load from a 2 KiB
+//! bitmap.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 use super::{Address, Moment, Topology};
 
-/// The node that serves a slot, and the answer that a client gets.
+/// The node that serves a slot, and the reply a client gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ownership {
     /// This node.
@@ -25,53 +25,53 @@ pub enum Ownership {
     Other(Address),
     /// No node: `CLUSTERDOWN Hash slot not served`.
     Unassigned,
-    /// This node, but the keys are migrating to another one. A client that asks for a key that is not here
-    /// any more is redirected there.
+    /// This node, but the keys are migrating to another. Requests for keys that are no longer here are
+    /// redirected there.
     Migrating(Address),
-    /// Another node, whose keys are coming to this one. Clients that were redirected here send ASKING.
+    /// Another node, from which this one is importing the keys. Clients redirected here send ASKING.
     Importing {
         /// The owner of the slot; `None` if there is none.
         from: Option<Address>,
     },
-    /// This node or already another one. Commands wait until the transfer is finished.
+    /// This node, unless ownership has already moved. Commands block until the transfer finishes.
     InTransfer,
-    /// The cluster is in state fail: `CLUSTERDOWN The cluster is down`. The configuration may let some
-    /// commands through.
+    /// The cluster state is fail: `CLUSTERDOWN The cluster is down`. The configuration may let some commands
+    /// through.
     Down {
         /// The node that would serve the slot; `None` for this node.
         elsewhere: Option<Address>,
     },
 }
 
-/// The slots of the cluster, shared by every connection of a node.
+/// The cluster's slot map, shared by all of a node's connections.
 #[derive(Debug)]
 pub struct ClusterView {
     /// Bit `n % 64` of word `n / 64` is set while this node serves slot `n` completely. All bits are clear
     /// while the cluster is down.
     mine: [AtomicU64; SLOTS / 64],
-    table: RwLock<Arc<Table>>,
-    /// Moment 0 of the engine, as time since the machine's start. This clock also counts while the machine
-    /// sleeps, so leases end then.
+    table: RwLock<Arc<OwnerTable>>,
+    /// The engine's moment 0, as time since boot. This clock keeps running during suspend, so leases still
+    /// expire.
     started: Duration,
-    /// End of this node's lease, milliseconds after `started`. Until then it may answer without asking
+    /// Lease expiry, in milliseconds after `started`. Until then this node can reply without consulting
     /// others.
     leased_until: AtomicU64,
     /// True if nodes connect to each other with TLS.
     encrypted: bool,
-    /// Counts changes of the slots that this node serves, and of its lease.
+    /// Counts changes to this node's served slots and lease.
     changes: watch::Sender<u64>,
 }
 
-/// The owners of all slots at one moment.
+/// A snapshot of slot ownership.
 #[derive(Debug, Clone)]
-pub struct Owners(Arc<Table>);
+pub struct Owners(Arc<OwnerTable>);
 
-/// The owner of a slot, whatever the state of the slot.
+/// A slot's owner, regardless of the slot's state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Owner {
+pub enum SlotOwner {
     /// This node.
     Me,
-    /// The node with this address for clients.
+    /// The node with this client address.
     At(SocketAddr),
     /// No node, or one whose address is not known.
     Unknown,
@@ -79,42 +79,42 @@ pub enum Owner {
 
 impl Owners {
     /// The owner of this slot.
-    pub fn of(&self, slot: Slot) -> Owner {
+    pub fn of(&self, slot: Slot) -> SlotOwner {
         match self.0.owners[slot.index()] {
-            NOBODY => Owner::Unknown,
-            MINE => Owner::Me,
-            place => self.0.client(&self.0.addresses[usize::from(place)]).map_or(Owner::Unknown, Owner::At),
+            NOBODY => SlotOwner::Unknown,
+            MINE => SlotOwner::Me,
+            place => self.0.client_address(&self.0.addresses[usize::from(place)]).map_or(SlotOwner::Unknown, SlotOwner::At),
         }
     }
 
-    /// True if another node with this address for clients owned any slot.
+    /// True if another node with this client address owned any slot.
     pub fn is_owner(&self, address: SocketAddr) -> bool {
-        self.0.addresses.iter().skip(1).any(|known| self.0.client(known) == Some(address))
+        self.0.addresses.iter().skip(1).any(|known| self.0.client_address(known) == Some(address))
     }
 }
 
 /// The owners of all slots, for commands that this node does not serve.
 #[derive(Debug)]
-struct Table {
+struct OwnerTable {
     up: bool,
     /// Index into `addresses` by slot.
     owners: Box<[u16]>,
     /// The addresses of the owners. Index [`MINE`] is this node.
     addresses: Vec<Address>,
-    /// True if nodes use each other's ports for TLS.
+    /// True if nodes use each other's TLS ports.
     encrypted: bool,
-    /// Slots of this node that are moving.
+    /// This node's slots that are being moved.
     moving: BTreeMap<Slot, Ownership>,
     /// Slots of the primary that this node follows.
     followed: SlotSet,
-    /// Names of the nodes past their handshake, sorted.
+    /// Sorted ids of the nodes that have completed the handshake.
     names: Vec<NodeId>,
 }
 
-impl Table {
-    /// The address at which this node is a client of another one.
-    fn client(&self, address: &Address) -> Option<SocketAddr> {
-        address.over(self.encrypted).client()
+impl OwnerTable {
+    /// The address for connecting to another node as a client.
+    fn client_address(&self, address: &Address) -> Option<SocketAddr> {
+        address.for_transport(self.encrypted).client()
     }
 }
 
@@ -123,9 +123,9 @@ const MINE: u16 = 0;
 const _: () = assert!(CLUSTER_NODES_MAX < NOBODY as usize);
 
 impl ClusterView {
-    /// The view of a node that serves every slot alone (`cluster-enabled no`).
-    pub fn alone() -> ClusterView {
-        let table = Table {
+    /// The view of a standalone node, which serves every slot (`cluster-enabled no`).
+    pub fn standalone() -> ClusterView {
+        let table = OwnerTable {
             up: true,
             owners: vec![MINE; SLOTS].into(),
             addresses: vec![Address::UNKNOWN],
@@ -147,7 +147,7 @@ impl ClusterView {
     /// The view of a cluster node that serves nothing yet. `encrypted` is true if nodes connect to each other
     /// with TLS.
     pub fn down(encrypted: bool) -> ClusterView {
-        let table = Table {
+        let table = OwnerTable {
             up: false,
             owners: vec![NOBODY; SLOTS].into(),
             addresses: Vec::new(),
@@ -166,28 +166,27 @@ impl ClusterView {
         }
     }
 
-    /// The present time on the engine's clock.
+    /// The current time on the engine's clock.
     pub fn now(&self) -> Moment {
         let since = time::uptime().saturating_sub(self.started);
         Moment::from_ms(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
     }
 
-    /// True while this node may answer alone, because a majority has promised to elect no other node. It is
-    /// checked right before replies are sent. So a process that was stopped for a while does not send old
-    /// answers.
+    /// True while this node can reply on its own, because a majority has promised not to elect another.
+    /// Checked just before replies are sent, so a process that was paused does not send stale replies.
     #[inline]
     pub fn is_leased(&self) -> bool {
         let until = self.leased_until.load(Ordering::Relaxed);
         let leased = until == u64::MAX || self.now().as_ms() < until;
         #[cfg(feature = "sim")]
-        if !leased && rustidocs_runtime::sim::strikes("old-primary-writes") {
+        if !leased && rustidocs_runtime::sim::trigger_bug("old-primary-writes") {
             return true;
         }
         leased
     }
 
-    /// Sets the end of the lease; `None` for no end.
-    pub fn lease(&self, until: Option<Moment>) {
+    /// Sets the lease expiry; `None` never expires.
+    pub fn set_lease(&self, until: Option<Moment>) {
         let until = until.map_or(u64::MAX, Moment::as_ms);
         if self.leased_until.swap(until, Ordering::Relaxed) != until {
             self.changes.send_modify(|count| *count += 1);
@@ -199,7 +198,7 @@ impl ClusterView {
         self.changes.subscribe()
     }
 
-    /// True if this node serves the slot now. The hot path asks only this.
+    /// True if this node currently serves the slot. The only check on the hot path.
     #[inline]
     pub fn is_mine(&self, slot: Slot) -> bool {
         self.mine[slot.index() / 64].load(Ordering::Relaxed) & (1 << (slot.index() % 64)) != 0
@@ -233,7 +232,7 @@ impl ClusterView {
         matches!(self.owner(slot), Ownership::Migrating(_))
     }
 
-    /// The present owners of all slots.
+    /// The current owners of all slots.
     pub fn owners(&self) -> Owners {
         Owners(Arc::clone(&self.table.read()))
     }
@@ -243,18 +242,18 @@ impl ClusterView {
         self.table.read().followed.contains(slot)
     }
 
-    /// True if the cluster is in state ok.
-    pub fn up(&self) -> bool {
+    /// True if the cluster state is ok.
+    pub fn is_up(&self) -> bool {
         self.table.read().up
     }
 
-    /// True if a node of this name is past its handshake.
-    pub fn knows(&self, id: NodeId) -> bool {
+    /// True if a node with this id has completed its handshake.
+    pub fn has_node(&self, id: NodeId) -> bool {
         self.table.read().names.binary_search(&id).is_ok()
     }
 
-    /// Updates the view from the topology. Slots that this node loses are stopped first.
-    pub fn show(&self, topology: &Topology, up: bool) {
+    /// Updates the view from the topology. Stops serving lost slots first.
+    pub fn update(&self, topology: &Topology, up: bool) {
         let mut owners = vec![NOBODY; SLOTS];
         let mut addresses = vec![topology.me().address.unwrap_or(Address::UNKNOWN)];
         let mut fill = |slots: &SlotSet, place: u16| {
@@ -263,7 +262,7 @@ impl ClusterView {
             }
         };
         fill(topology.me().slots(), MINE);
-        for peer in topology.peers().filter(|p| p.votes()) {
+        for peer in topology.peers().filter(|p| p.is_voter()) {
             // A node without an address gets port 0, as in Redis, until its address is known.
             addresses.push(peer.address.unwrap_or(Address::UNKNOWN));
             let place = u16::try_from(addresses.len() - 1).unwrap_or(NOBODY);
@@ -274,7 +273,7 @@ impl ClusterView {
         let mut moving = BTreeMap::new();
         for (slot, to) in &topology.moves.migrating {
             served.remove(*slot);
-            // The new node's address is unknown, so no client can be sent there. Commands wait.
+            // The new node's address is unknown, so clients cannot be redirected. Commands block.
             moving.insert(*slot, address_of(to).map_or(Ownership::InTransfer, Ownership::Migrating));
         }
         for slot in topology.moves.importing.keys() {
@@ -282,17 +281,17 @@ impl ClusterView {
             moving.insert(*slot, Ownership::Importing { from });
         }
         if topology.me().primary.is_none() {
-            for slot in topology.given().iter().filter(|slot| topology.me().slots().contains(*slot)) {
+            for slot in topology.outgoing_slots().iter().filter(|slot| topology.me().slots().contains(*slot)) {
                 served.remove(slot);
                 moving.insert(slot, Ownership::InTransfer);
             }
-            // This node will own these slots in a moment.
-            moving.extend(topology.claiming().map(|slot| (slot, Ownership::InTransfer)));
+            // This node is about to own these slots.
+            moving.extend(topology.pending_claims().map(|slot| (slot, Ownership::InTransfer)));
         }
-        let names = topology.members().filter(|m| m.joined()).map(|m| m.id).collect();
+        let names = topology.members().filter(|m| m.has_joined()).map(|m| m.id).collect();
         self.serve_only(&served);
         let followed = topology.my_primary().map(|primary| primary.slots().clone()).unwrap_or_default();
-        *self.table.write() = Arc::new(Table {
+        *self.table.write() = Arc::new(OwnerTable {
             up,
             owners: owners.into(),
             addresses,
@@ -338,70 +337,70 @@ mod tests {
     }
 
     #[test]
-    fn each_slot_has_the_answer_of_the_topology() {
+    fn ownership_matches_topology() {
         let mut topology = three_nodes();
         topology.assign(slot(63), id(1));
         topology.assign(slot(64), id(2));
         let view = ClusterView::down(false);
         assert_eq!(view.owner(slot(63)), Ownership::Unassigned);
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert_eq!(view.owner(slot(63)), Ownership::Mine);
         assert_eq!(view.owner(slot(64)), Ownership::Other(address(2)));
         assert_eq!(view.owner(slot(65)), Ownership::Unassigned);
         let owners = view.owners();
         let second = address(2).client().unwrap();
-        assert_eq!([63, 64, 65].map(|n| owners.of(slot(n))), [Owner::Me, Owner::At(second), Owner::Unknown]);
+        assert_eq!([63, 64, 65].map(|n| owners.of(slot(n))), [SlotOwner::Me, SlotOwner::At(second), SlotOwner::Unknown]);
         assert!(owners.is_owner(second) && !owners.is_owner(address(3).client().unwrap()));
-        assert!(view.knows(id(3)) && !view.knows(id(4)));
+        assert!(view.has_node(id(3)) && !view.has_node(id(4)));
     }
 
     #[test]
-    fn a_slot_that_moves_to_a_node_without_an_address_is_not_taken_for_a_whole_one() {
+    fn slot_migrating_to_unknown_address_is_not_served_as_complete() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.moves.migrating.insert(slot(1), id(2));
         let view = ClusterView::down(false);
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert_eq!(view.owner(slot(1)), Ownership::Migrating(address(2)));
         topology.member_mut(id(2)).unwrap().address = None;
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert_eq!(view.owner(slot(1)), Ownership::InTransfer);
     }
 
     #[test]
-    fn a_cluster_that_is_down_serves_nothing_but_says_who_would() {
+    fn down_cluster_serves_nothing_but_reports_owners() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.assign(slot(2), id(2));
         let view = ClusterView::down(false);
-        view.show(&topology, true);
-        view.show(&topology, false);
-        assert!(!view.is_mine(slot(1)) && !view.up());
+        view.update(&topology, true);
+        view.update(&topology, false);
+        assert!(!view.is_mine(slot(1)) && !view.is_up());
         assert_eq!(view.owner(slot(1)), Ownership::Down { elsewhere: None });
         assert_eq!(view.owner(slot(2)), Ownership::Down { elsewhere: Some(address(2)) });
         assert_eq!(view.owner(slot(3)), Ownership::Unassigned);
     }
 
     #[test]
-    fn a_slot_on_the_move_is_nobodys_whole() {
+    fn migrating_slot_is_not_fully_served_by_either_node() {
         let mut topology = three_nodes();
         topology.assign(slot(1), id(1));
         topology.assign(slot(2), id(2));
         topology.moves.migrating.insert(slot(1), id(3));
         topology.moves.importing.insert(slot(2), id(2));
         let view = ClusterView::down(false);
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert!(!view.is_mine(slot(1)));
         assert_eq!(view.owner(slot(1)), Ownership::Migrating(address(3)));
         assert_eq!(view.owner(slot(2)), Ownership::Importing { from: Some(address(2)) });
         topology.moves.end(slot(1));
-        view.show(&topology, true);
+        view.update(&topology, true);
         assert_eq!(view.owner(slot(1)), Ownership::Mine);
     }
 
     #[test]
-    fn alone_every_slot_is_mine() {
-        let view = ClusterView::alone();
-        assert!(Slot::all().all(|s| view.owner(s) == Ownership::Mine) && view.up());
+    fn standalone_node_owns_every_slot() {
+        let view = ClusterView::standalone();
+        assert!(Slot::all().all(|s| view.owner(s) == Ownership::Mine) && view.is_up());
     }
 }

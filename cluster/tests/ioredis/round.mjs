@@ -1,4 +1,4 @@
-// A round of everything, in Cluster mode. Arguments: the port of one node. Prints "all well" at the end.
+// A smoke test of all features in cluster mode. Takes one node's port. Prints "all well" when done.
 
 import assert from 'node:assert/strict'
 import { Cluster } from 'ioredis'
@@ -7,7 +7,7 @@ const port = Number(process.argv[2])
 const cluster = new Cluster([{ host: '127.0.0.1', port }])
 cluster.on('error', (error) => { throw error })
 
-// Keys of all slots.
+// Keys across all slots.
 const keys = Array.from({ length: 200 }, (_, number) => `key:${number}`)
 await Promise.all(keys.map((key) => cluster.set(key, key)))
 assert.deepEqual(await Promise.all(keys.map((key) => cluster.get(key))), keys)
@@ -16,7 +16,7 @@ const sizes = await Promise.all(cluster.nodes('master').map((node) => node.dbsiz
 assert.equal(sizes.reduce((sum, size) => sum + size), keys.length)
 assert.ok(sizes.every((size) => size > 0), `${sizes}`)
 
-// A pipeline stays in one slot with ioredis.
+// With ioredis, a pipeline is confined to one slot.
 const pipeline = cluster.pipeline()
 pipeline.set('{t}a', '1').incr('{t}a').hset('{t}h', { f: 'v', g: 'ü€😀' }).hgetall('{t}h').lpush('{t}a', 'x')
 const piped = await pipeline.exec()
@@ -25,19 +25,19 @@ assert.deepEqual(piped.slice(0, 4).map(([error, value]) => [error, value]), [
 ])
 assert.match(piped[4][0].message, /^WRONGTYPE /)
 
-// Transactions on one slot; one over several is refused.
+// Single-slot transactions work; cross-slot ones are rejected.
 assert.deepEqual(await cluster.multi().set('{t}b', '1').incrby('{t}b', 41).get('{t}b').exec(), [
   [null, 'OK'], [null, 42], [null, '42'],
 ])
 await assert.rejects(cluster.mset('a', '1', 'b', '2'), /CROSSSLOT|slot/)
 
-// Streams, sorted sets, scripts of types.
+// Streams and sorted sets.
 const id = await cluster.xadd('{t}x', '*', 'u', 'edit')
 assert.deepEqual(await cluster.xrange('{t}x', '-', '+'), [[id, ['u', 'edit']]])
 assert.deepEqual(await cluster.zadd('{t}z', 2, 'b', 1, 'a'), 2)
 assert.deepEqual(await cluster.zrange('{t}z', 0, -1, 'WITHSCORES'), ['a', '1', 'b', '2'])
 
-// Messages: plain ones reach subscribers on any node, sharded ones those on the slot's owner.
+// Pub/sub: regular messages reach subscribers on any node, sharded ones those on the slot's owner.
 const heard = (subscriber, event) => new Promise((resolve) => subscriber.once(event, (...words) => resolve(words)))
 const subscriber = new Cluster([{ host: '127.0.0.1', port }])
 await subscriber.subscribe('news')

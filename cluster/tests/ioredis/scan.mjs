@@ -1,4 +1,5 @@
-// SCAN, HSCAN, SSCAN and ZSCAN with cursors held as numbers, which are floats here. Arguments: the port of one node. Prints how many keys were found.
+// SCAN, HSCAN, SSCAN and ZSCAN with cursors stored as JavaScript numbers (floats). Takes one node's port.
+// Prints the number of keys found.
 
 import assert from 'node:assert/strict'
 import { Cluster } from 'ioredis'
@@ -15,7 +16,7 @@ for (let from = 0; from < KEYS; from += BATCH) {
   await Promise.all(Array.from({ length: BATCH }, (_, offset) => cluster.set(key(from + offset), 'v')))
 }
 
-// Every cursor becomes a number and goes back as one.
+// Every cursor round-trips through a number.
 async function walk (scan) {
   const found = new Set()
   let cursor = 0

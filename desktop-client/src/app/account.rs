@@ -1,4 +1,4 @@
-//! The server of the window, and the person's account there: sign in by a link, remember it, sign out.
+//! The app's server and the user's account on it: signing in with a link, remembering it, signing out.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -7,66 +7,66 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::prelude::*;
 use relm4::{Sender, adw, gtk};
-use rustidocs_document::people::Access;
+use rustidocs_document::users::Access;
 use serde_json::{Value, json};
 
-use super::asking::after;
+use super::dialogs::run_after_prompt;
 use super::{App, AppMsg};
-use crate::command_line::{self, Defaults, Flags};
+use crate::command_line::{self, Defaults, DesktopArgs};
 use crate::i18n::tr;
 use crate::session::logins::Logins;
-use crate::session::memory::Memory;
-use crate::session::notice::sentence;
+use crate::session::startup_cache::StartupCache;
+use crate::session::notice::to_sentence;
 use crate::session::url::PageAddress;
-use crate::session::{Api, DirectoryError, Server, Session, Settings};
-use crate::ui::panel::{Outcome, Panel, Rows, row};
+use crate::session::{Api, DirectoryError, ServerAddress, SessionHandle, SessionSettings};
+use crate::ui::panel::{PanelResult, Panel, Rows, row};
 use crate::ui::{dialogs, members};
 
-/// The way in which the program was started. Another server is reached in the same way.
+/// How the app was launched. Reused when connecting to another server.
 #[derive(Debug, Clone)]
-pub struct Start {
+pub struct LaunchContext {
     /// The command line.
-    pub flags: Flags,
+    pub flags: DesktopArgs,
     /// The environment.
     pub defaults: Defaults,
-    /// The folder for the state of all programs.
+    /// The state directory shared by all applications.
     pub state: PathBuf,
 }
 
 impl App {
-    /// Goes to the server of a link, and remembers the link. An invitation is exchanged for a session first.
+    /// Connects to a link's server and remembers the link. An invitation is first exchanged for a session.
     pub(super) fn sign_in(&mut self, link: PageAddress, is_remembered: bool, sender: &ComponentSender<App>) {
         let (logins, wake) = (Logins::new(&self.start.state), self.wake.clone());
         let defaults = Defaults { logins: logins.all(), ..self.start.defaults.clone() };
         let started =
             command_line::options(self.start.flags.with_link(&link), defaults).and_then(|options| {
-                let settings = Settings {
+                let settings = SessionSettings {
                     server: options.server.clone(),
                     person: self.person.clone(),
                     state: self.start.state.clone(),
                 };
                 Ok((
-                    Session::start(settings, move || wake.emit(())).map_err(|error| error.to_string())?,
+                    SessionHandle::start(settings, move || wake.emit(())).map_err(|error| error.to_string())?,
                     options,
                 ))
             });
         let (session, options) = match started {
             Ok(started) => started,
-            Err(words) => return self.window.toast(&sentence(&words)),
+            Err(words) => return self.window.toast(&to_sentence(&words)),
         };
-        self.finish();
+        self.commit_input();
         self.close_page();
         self.window.sidebar.show(Vec::new(), None);
         let (api, to) = (session.api(), sender.input_sender().clone());
-        self.session.replace(session).into_iter().for_each(Session::close);
+        self.session.replace(session).into_iter().for_each(SessionHandle::close);
         self.server = options.server;
-        (self.memory, self.last) = (Memory::read(&self.start.state, &self.server), None);
-        self.show_kept_list();
+        (self.memory, self.last) = (StartupCache::read(&self.start.state, &self.server), None);
+        self.show_cached_list();
         self.connect_comments();
         if let Some((id, kind)) = options.document {
             self.open(id, kind, true, sender);
         }
-        after(async move { is_remembered.then_some(()) }, sender, async move |()| {
+        run_after_prompt(async move { is_remembered.then_some(()) }, sender, async move |()| {
             let mut link = link;
             if let Some(invitation) = link.invitation() {
                 let session: Value =
@@ -75,24 +75,24 @@ impl App {
                 to.emit(AppMsg::SignIn(link.clone(), false));
             }
             // An address without a token must not replace the session.
-            let is_same = |known: &PageAddress| known.has_server_of(&link) && known.document == link.document;
+            let is_same = |known: &PageAddress| known.is_same_server(&link) && known.document == link.document;
             link.token = link.token.clone().or_else(|| logins.all().into_iter().find(is_same)?.token);
-            logins.remember(&link).map_err(|error| {
-                DirectoryError::Refused(tr!("The link cannot be remembered: {error}.", error))
+            logins.save(&link).map_err(|error| {
+                DirectoryError::Refused(tr!("Couldn’t save your sign-in details: {error}.", error))
             })
         });
     }
 
-    /// Goes on without a token. The files go last, because the old session writes a copy when it ends.
+    /// Continues without a token. Files are deleted last, because the old session writes a copy on shutdown.
     pub(super) fn sign_out(&mut self, here: PageAddress, sender: &ComponentSender<App>) {
         self.sign_in(here, false, sender);
-        self.forget_list();
-        self.memory.forget_all();
+        self.clear_list();
+        self.memory.clear_all();
     }
 }
 
 struct Account {
-    /// The address of the list on the window's server, without a token.
+    /// The address of the current server's document list, without a token.
     here: Option<PageAddress>,
     logins: Logins,
     to: Sender<AppMsg>,
@@ -103,33 +103,32 @@ struct Account {
 /// Opens the dialog.
 pub(super) fn open(
     around: (&adw::ApplicationWindow, Api),
-    server: &Server,
-    start: &Start,
+    server: &ServerAddress,
+    start: &LaunchContext,
     to: Sender<AppMsg>,
 ) {
     let (page, logins) = (adw::PreferencesPage::new(), Logins::new(&start.state));
-    let (own, made) = (Rows::on(&page, tr("This Server")), Rows::on(&page, ""));
-    let hint =
-        tr("Paste an invitation, a link, or the address of a server. It is remembered on this computer.");
-    let form = adw::PreferencesGroup::builder().title(tr("Sign In")).description(hint).build();
+    let (own, made) = (Rows::add_to(&page, tr("Current server")), Rows::add_to(&page, ""));
+    let hint = tr("Paste an invitation, sharing link, or server address. It will be saved on this computer.");
+    let form = adw::PreferencesGroup::builder().title(tr("Sign in")).description(hint).build();
     let field = adw::EntryRow::builder().title(tr("Link")).build();
     form.add(&field);
     page.add(&form);
     let (known, here) =
-        (Rows::on(&page, tr("Remembered")), server.root().and_then(|root| PageAddress::read(&root)));
+        (Rows::add_to(&page, tr("Saved servers")), server.base_url().and_then(|root| PageAddress::read(&root)));
     let panel = Panel::open(
         around,
-        tr("Server and Account"),
+        tr("Server and account"),
         (620, 620),
         &page,
         Account { here, logins, to, own, made },
     );
     let link = field.downgrade();
-    let sign_in = panel.button(tr("Sign In"), tr("Sign in"), async move |panel| {
+    let sign_in = panel.button(tr("Sign in"), tr("Sign in"), async move |panel| {
         let link = link.upgrade().and_then(|link| PageAddress::read(link.text().trim()));
-        panel
-            .go(link
-                .ok_or(DirectoryError::Refused(tr("A link begins with http:// or https://.").to_owned()))?)
+        panel.open_link(
+            link.ok_or(DirectoryError::Refused(tr("Links must start with http:// or https://.").to_owned()))?
+        )
     });
     sign_in.add_css_class("suggested-action");
     field.add_suffix(&sign_in);
@@ -141,14 +140,14 @@ pub(super) fn open(
             &server,
             &document,
             [panel
-                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| panel.go(link.clone()))
+                .button(tr("Open"), &tr!("Open {server}", server), async move |panel| panel.open_link(link.clone()))
                 .upcast()],
         )
     }));
-    let sign_out = panel.button(tr("Sign Out"), tr("Sign out"), async |panel| panel.sign_out().await);
+    let sign_out = panel.button(tr("Sign out"), tr("Sign out"), async |panel| panel.sign_out().await);
     sign_out.set_visible(server.has_token());
-    panel.parts.own.set([row(&server.root().unwrap_or_else(|| server.to_string()), "", [sign_out.upcast()])]);
-    // Who is no member has nothing more to see.
+    panel.parts.own.set([row(&server.base_url().unwrap_or_else(|| server.to_string()), "", [sign_out.upcast()])]);
+    // There is nothing more to show to non-members.
     panel.run(async |panel| {
         if let Ok(Access { member: Some(id), name, .. }) = panel.api.get("/access").await {
             panel.show_member(&id, name.unwrap_or_default());
@@ -158,30 +157,30 @@ pub(super) fn open(
 }
 
 impl Panel<Account> {
-    #[expect(clippy::unnecessary_wraps, reason = "it is the last step of the work of buttons")]
-    fn go(&self, link: PageAddress) -> Outcome {
+    #[expect(clippy::unnecessary_wraps, reason = "used as the tail call of button handlers")]
+    fn open_link(&self, link: PageAddress) -> PanelResult {
         self.parts.to.emit(AppMsg::SignIn(link, true));
         self.window.close();
         Ok(())
     }
 
-    async fn sign_out(&self) -> Outcome {
-        let hint = tr("You need a new invitation or link to come back.");
+    async fn sign_out(&self) -> PanelResult {
+        let hint = tr("You’ll need a new invitation or link to sign back in.");
         let (Some(here), Some(())) = (
             &self.parts.here,
-            dialogs::confirm(&self.window, [tr("Sign Out?"), hint, tr("_Sign Out")]).await,
+            dialogs::confirm(&self.window, [tr("Sign out?"), hint, tr("_Sign out")]).await,
         ) else {
             return Ok(());
         };
-        // A link is no session, and a server that is away must not keep the token on this computer.
+        // A link is not a session, and the local token must be removed even if the server is unreachable.
         let ended = self.api.change(Method::DELETE, "/session", Value::Null).await;
-        self.parts
-            .logins
-            .forget(here)
-            .map_err(|error| DirectoryError::Refused(tr!("The link is still remembered: {error}.", error)))?;
+        self.parts.logins.remove_server(here).map_err(|error| {
+            DirectoryError::Refused(tr!("Couldn’t remove your sign-in details: {error}.", error))
+        })?;
         if ended == Err(DirectoryError::Unreachable) {
             self.parts.to.emit(AppMsg::Notice(
-                tr("This computer has forgotten the link, but the server could not be told.").into(),
+                tr("You’re signed out on this computer, but your session couldn’t be ended on the server.")
+                    .into(),
             ));
         }
         self.parts.to.emit(AppMsg::SignOut(here.clone()));
@@ -192,9 +191,9 @@ impl Panel<Account> {
     fn show_member(self: &Rc<Self>, id: &str, name: String) {
         let (path, title) = (format!("/members/{id}"), tr!("Signed in as {name}", name));
         let invitations = format!("{path}/invitations");
-        let device = self.button(tr("Use Another Device"), tr("Use another device"), async move |panel| {
+        let device = self.button(tr("Add another device"), tr("Add another device"), async move |panel| {
             let root = panel.parts.here.as_ref().map_or("", |here| &here.server);
-            members::show_pass(
+            members::show_credential(
                 &panel.parts.made,
                 root,
                 &panel.api.call(Method::POST, &invitations, Value::Null).await?,
@@ -203,7 +202,7 @@ impl Panel<Account> {
         });
         let rename = self.button(tr("Rename…"), tr("Your name"), async move |panel| {
             if let Some(name) =
-                dialogs::ask(&panel.window, [tr("Your Name"), "", tr("Name"), tr("_Rename")], &name).await
+                dialogs::prompt(&panel.window, [tr("Your name"), "", tr("Name"), tr("_Rename")], &name).await
             {
                 panel.api.change(Method::PATCH, &path, json!({ "name": name })).await?;
                 panel.window.close();

@@ -1,19 +1,19 @@
-//! Actions of menus and keys.
+//! Actions for menus and keyboard shortcuts.
 
 use adw::prelude::*;
 use gtk::gio::ActionEntry;
 use gtk::glib;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 
-use super::asking::{Ask, AskAbout};
+use super::dialogs::{ServiceDialog, DocumentAction};
 use super::{App, AppMsg};
 use crate::page::PageInput;
 
-type Entry = ActionEntry<adw::ApplicationWindow>;
+type WindowAction = ActionEntry<adw::ApplicationWindow>;
 
-/// Keys of the window's actions. `ui/shortcuts.ui` shows the same keys to the person.
+/// Shortcuts for the window's actions. `ui/shortcuts.ui` lists the same ones for the user.
 const KEYS: &[(&str, &[&str])] = &[
     ("win.new-text", &["<Control>n"]),
     ("win.new-sheet", &["<Control><Shift>n"]),
@@ -31,28 +31,28 @@ const KEYS: &[(&str, &[&str])] = &[
     ("window.close", &["<Control>w", "<Control>q"]),
 ];
 
-/// Installs the actions of a window and their keys.
+/// Installs a window's actions and their shortcuts.
 pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
     let does = |name: &str, message: fn() -> AppMsg| {
         let sender = sender.input_sender().clone();
-        Entry::builder(name).activate(move |_, _, _| sender.emit(message())).build()
+        WindowAction::builder(name).activate(move |_, _, _| sender.emit(message())).build()
     };
     window.add_action_entries([
-        does("new-text", || AppMsg::Create(Kind::Text)),
-        does("new-sheet", || AppMsg::Create(Kind::Sheet)),
+        does("new-text", || AppMsg::Create(DocumentKind::Text)),
+        does("new-sheet", || AppMsg::Create(DocumentKind::Sheet)),
         does("open-file", || AppMsg::OpenFile(None)),
         does("open-folder", || AppMsg::OpenFolder),
         does("save-file", || AppMsg::SaveFile),
         does("print", || AppMsg::Print),
-        does("rename-open", || AppMsg::AskAbout(AskAbout::Rename, None)),
-        does("delete-open", || AppMsg::AskAbout(AskAbout::Delete, None)),
-        does("share", || AppMsg::AskAbout(AskAbout::Share, None)),
-        does("history", || AppMsg::AskAbout(AskAbout::History, None)),
-        does("trash", || AppMsg::Ask(Ask::Trash)),
-        does("members", || AppMsg::Ask(Ask::Members)),
-        does("audit", || AppMsg::Ask(Ask::Audit)),
-        does("cluster", || AppMsg::Ask(Ask::Cluster)),
-        does("account", || AppMsg::Ask(Ask::Account)),
+        does("rename-open", || AppMsg::AskAbout(DocumentAction::Rename, None)),
+        does("delete-open", || AppMsg::AskAbout(DocumentAction::Delete, None)),
+        does("share", || AppMsg::AskAbout(DocumentAction::Share, None)),
+        does("history", || AppMsg::AskAbout(DocumentAction::History, None)),
+        does("trash", || AppMsg::Ask(ServiceDialog::Trash)),
+        does("members", || AppMsg::Ask(ServiceDialog::Members)),
+        does("audit", || AppMsg::Ask(ServiceDialog::Audit)),
+        does("cluster", || AppMsg::Ask(ServiceDialog::Cluster)),
+        does("account", || AppMsg::Ask(ServiceDialog::Account)),
         does("search-documents", || AppMsg::SearchDocuments),
         does("undo", || AppMsg::ToPage(PageInput::Undo)),
         does("redo", || AppMsg::ToPage(PageInput::Redo)),
@@ -60,11 +60,11 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
         does("comment", || AppMsg::Comment),
         does("shortcuts", || AppMsg::Shortcuts),
         does("about", || AppMsg::About),
-        about_one("rename", sender, AskAbout::Rename),
-        about_one("star", sender, AskAbout::Star),
-        about_one("copy", sender, AskAbout::Copy),
-        about_one("move", sender, AskAbout::Move),
-        about_one("delete", sender, AskAbout::Delete),
+        document_action("rename", sender, DocumentAction::Rename),
+        document_action("star", sender, DocumentAction::Star),
+        document_action("copy", sender, DocumentAction::Copy),
+        document_action("move", sender, DocumentAction::Move),
+        document_action("delete", sender, DocumentAction::Delete),
         appearance(),
     ]);
     let app = relm4::main_application();
@@ -73,10 +73,10 @@ pub(super) fn install(window: &adw::ApplicationWindow, sender: &ComponentSender<
     }
 }
 
-/// Makes an action on one document. The target of the action is the id of the document.
-fn about_one(name: &str, sender: &ComponentSender<App>, ask: AskAbout) -> Entry {
+/// Creates a per-document action whose target is the document id.
+fn document_action(name: &str, sender: &ComponentSender<App>, ask: DocumentAction) -> WindowAction {
     let sender = sender.input_sender().clone();
-    Entry::builder(name)
+    WindowAction::builder(name)
         .parameter_type(Some(glib::VariantTy::STRING))
         .activate(move |_, _, target| {
             let id = target.and_then(|target| target.str()).and_then(|id| id.parse().ok());
@@ -87,9 +87,9 @@ fn about_one(name: &str, sender: &ComponentSender<App>, ask: AskAbout) -> Entry 
         .build()
 }
 
-/// Makes the action that chooses a light look, a dark look, or that of the desktop.
-fn appearance() -> Entry {
-    Entry::builder("appearance")
+/// Creates the action that selects the light, dark or system theme.
+fn appearance() -> WindowAction {
+    WindowAction::builder("appearance")
         .parameter_type(Some(glib::VariantTy::STRING))
         .state("default".to_variant())
         .activate(|_, action, target| {

@@ -1,4 +1,4 @@
-//! Ties the panel of comments to the server and to the open page.
+//! Connects the comments panel to the server and the open page.
 
 use relm4::prelude::*;
 
@@ -6,18 +6,18 @@ use super::{App, Page};
 use crate::page::PageInput;
 use crate::session::DocumentHandle;
 use crate::session::comments::CommentStore;
-use crate::session::journal::Folder;
+use crate::session::journal::StateDir;
 
 impl App {
     pub(super) fn connect_comments(&self) {
         let Some(session) = &self.session else { return };
-        let folder = Folder::new(&self.start.state, &self.server.to_string());
+        let folder = StateDir::new(&self.start.state, &self.server.to_string());
         self.window.comments.connect(CommentStore::new(folder, session.api()), &self.person.name);
     }
 
     /// A cluster without a service has no comments.
     pub(super) fn open_comments(&self, handle: &DocumentHandle, page: &Page) {
-        if self.server.page(&handle.document).is_none() {
+        if self.server.document_url(&handle.document).is_none() {
             return self.window.comments.close();
         }
         let subject = match page {
@@ -27,11 +27,11 @@ impl App {
         self.window.comments.open(handle.document.clone(), handle.kind, subject);
     }
 
-    /// Gives undo and redo to a comment that is being written. Returns true if it took them.
-    pub(super) fn is_for_comment(&self, input: &PageInput) -> bool {
+    /// Routes undo and redo to the comment being written. Returns true if it handled them.
+    pub(super) fn route_to_comment(&self, input: &PageInput) -> bool {
         match input {
-            PageInput::Undo => self.window.comments.takes("text.undo"),
-            PageInput::Redo => self.window.comments.takes("text.redo"),
+            PageInput::Undo => self.window.comments.try_activate("text.undo"),
+            PageInput::Redo => self.window.comments.try_activate("text.redo"),
             _ => false,
         }
     }

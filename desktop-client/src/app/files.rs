@@ -1,5 +1,5 @@
-//! Opens files as new documents, and saves sheets as files. [`text_files`](super::text_files) does the part
-//! for texts.
+//! Opens files as new documents and saves spreadsheets as files. [`text_files`](super::text_files) handles
+//! text documents.
 
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -8,8 +8,8 @@ use adw::prelude::*;
 use bytes::Bytes;
 use gtk::gio;
 use relm4::{ComponentController, ComponentSender, adw, gtk};
-use rustidocs_files::text::{self, ENCODINGS, TextForm};
-use rustidocs_files::{self as file, FileError, Format, Imported, Losses, Options, process, prose};
+use rustidocs_files::text::{self, ENCODINGS, CsvDialect};
+use rustidocs_files::{self as file, FileError, Format, ImportedSpreadsheet, Losses, ImportOptions, process, prose};
 use rustidocs_runtime::fs;
 use rustidocs_sheet::Locale;
 
@@ -19,15 +19,15 @@ use crate::i18n::{msgid, plural, tr};
 use crate::session::Api;
 use crate::session::room::driver::random_client;
 use crate::sheet::page::SheetContent;
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 
 const SEPARATORS: [(char, &str); 4] =
     [(',', msgid("Comma")), (';', msgid("Semicolon")), ('\t', msgid("Tab")), ('|', "|")];
-const DECIMALS: [(char, &str); 2] = [('.', msgid("Point: 1.5")), (',', msgid("Comma: 1,5"))];
+const DECIMALS: [(char, &str); 2] = [('.', msgid("Period (1.5)")), (',', msgid("Comma (1,5)"))];
 
 /// A new document from a file.
 #[derive(Debug)]
-pub struct NewSheet {
+pub struct ImportedDocument {
     /// Its title.
     pub title: String,
     /// Its edits, in order.
@@ -47,7 +47,7 @@ impl App {
         }
     }
 
-    /// Saves or prints the open document. Before it has arrived, that would give an empty one.
+    /// Saves or prints the open document. Doing so before it has loaded would produce an empty one.
     pub(super) fn export(&self, is_printed: bool, window: &adw::ApplicationWindow) {
         let Some(OpenDocument { page, handle, ready: true, .. }) = &self.open else { return };
         let title = self.title(&handle.document);
@@ -56,7 +56,7 @@ impl App {
                 let (window, content) = (window.clone(), page.model().content());
                 relm4::spawn_local(async move {
                     if let Err(words) = print(&window, &title, content, None).await {
-                        tell(&window, tr("The sheet was not printed"), &words);
+                        show_message(&window, tr("Couldn’t print the spreadsheet"), &words);
                     }
                 });
             }
@@ -69,8 +69,8 @@ impl App {
     }
 }
 
-/// Reads a file or a folder on another thread. Without a path, it asks for one by `action`. `app` hears of
-/// the new document.
+/// Reads a file or folder on another thread. Without a path, prompts for one using `action`. Notifies `app`
+/// of the new document.
 fn open(
     window: &adw::ApplicationWindow,
     api: Api,
@@ -80,10 +80,9 @@ fn open(
 ) {
     let window = window.clone();
     relm4::spawn_local(async move {
-        let title =
-            if action == gtk::FileChooserAction::Open { tr("Open File") } else { tr("Open Folder of Notes") };
+        let title = if action == gtk::FileChooserAction::Open { tr("Open file") } else { tr("Open folder") };
         let path =
-            if path.is_some() { path } else { choose(&window, action, title, tr("_Open"), None).await };
+            if path.is_some() { path } else { choose_file(&window, action, title, tr("_Open"), None).await };
         let Some(path) = path else { return };
         let opened =
             if path.is_dir() || prose::is_text(&path.file_name().unwrap_or_default().to_string_lossy()) {
@@ -94,65 +93,65 @@ fn open(
                     .map(|sheet| sheet.into_iter().for_each(|it| app.emit(AppMsg::FromFile(it))))
             };
         if let Err(words) = opened {
-            tell(&window, tr("The file was not opened"), &words);
+            show_message(&window, tr("Couldn’t open the file"), &words);
         }
     });
 }
 
-/// Asks for a name, and saves a sheet document there.
+/// Prompts for a file name and saves a spreadsheet to it.
 fn save(window: &adw::ApplicationWindow, title: String, content: SheetContent) {
     let window = window.clone();
     relm4::spawn_local(async move {
         if let Err(words) = write(&window, &title, content).await {
-            tell(&window, tr("The file was not saved"), &words);
+            show_message(&window, tr("Couldn’t save the file"), &words);
         }
     });
 }
 
-/// Returns `None` if the person has changed their mind.
-async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<NewSheet>, String> {
+/// Returns `None` if the user cancels.
+async fn read(window: &adw::ApplicationWindow, path: PathBuf) -> Result<Option<ImportedDocument>, String> {
     let name = path.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let ending = path.extension().map(|ending| ending.to_string_lossy().to_lowercase()).unwrap_or_default();
     let bytes = in_background(move || fs::read(&path)).await?.map_err(|error| error.to_string())?;
-    let mut options = Options { locale: locale_name(|name| std::env::var(name).ok()), text: None };
+    let mut options = ImportOptions { locale: locale_name(|name| std::env::var(name).ok()), text: None };
     if file::extensions::DELIMITED.contains(&ending.as_str()) {
-        let Some(form) = ask_form(window, &name, &bytes, &options.locale).await? else { return Ok(None) };
+        let Some(form) = prompt_import_options(window, &name, &bytes, &options.locale).await? else { return Ok(None) };
         options.text = Some(form);
     }
     let imported = in_background(move || process::read(&bytes, &options, random_client())).await?;
-    let Imported { updates, losses } = imported.map_err(sentence)?;
+    let ImportedSpreadsheet { updates, losses } = imported.map_err(error_message)?;
     let heading = tr!("Open “{name}”?", name);
-    if !losses.is_empty() && !accepts(window, &heading, &losses, tr("_Open")).await {
+    if !losses.is_empty() && !confirm_losses(window, &heading, &losses, tr("_Open")).await {
         return Ok(None);
     }
-    Ok(Some(NewSheet { title: name, updates: updates.into_iter().map(Bytes::from).collect() }))
+    Ok(Some(ImportedDocument { title: name, updates: updates.into_iter().map(Bytes::from).collect() }))
 }
 
 async fn write(window: &adw::ApplicationWindow, title: &str, content: SheetContent) -> Result<(), String> {
     let name = format!("{}.xlsx", title.replace('/', "-"));
     let action = gtk::FileChooserAction::Save;
-    let Some(path) = choose(window, action, tr("Save as File"), tr("_Save"), Some(&name)).await else {
+    let Some(path) = choose_file(window, action, tr("Export"), tr("_Save"), Some(&name)).await else {
         return Ok(());
     };
     if path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("pdf")) {
         return print(window, title, content, Some(path)).await;
     }
-    let format = Format::of_name(&path.to_string_lossy())
-        .ok_or(tr("The name of a file ends with .xlsx, .csv, .tsv or .pdf.").to_owned())?;
+    let format = Format::from_file_name(&path.to_string_lossy())
+        .ok_or(tr("The file name must end in .xlsx, .csv, .tsv, or .pdf.").to_owned())?;
     let make = move || {
         let sheet = (format != Format::Xlsx).then_some(content.sheet.as_str());
-        // The shown values may be older than the last edit.
+        // The displayed values may predate the last edit.
         file::export(&content.workbook, &*file::values(&content.workbook)?, format, sheet)
     };
-    let made = in_background(make).await?.map_err(sentence)?;
-    let heading = tr!("Save “{title}”?", title);
-    if !made.losses.is_empty() && !accepts(window, &heading, &made.losses, tr("_Save")).await {
+    let made = in_background(make).await?.map_err(error_message)?;
+    let heading = tr!("Export “{title}”?", title);
+    if !made.losses.is_empty() && !confirm_losses(window, &heading, &made.losses, tr("_Save")).await {
         return Ok(());
     }
     in_background(move || fs::write(&path, made.bytes)).await?.map_err(|error| error.to_string())
 }
 
-/// Prints the shown sheet, or writes it as a PDF.
+/// Prints the current sheet or exports it as a PDF.
 async fn print(
     window: &adw::ApplicationWindow,
     title: &str,
@@ -160,18 +159,18 @@ async fn print(
     pdf: Option<PathBuf>,
 ) -> Result<(), String> {
     let make = move || {
-        let values = file::values(&content.workbook).map_err(sentence)?;
+        let values = file::values(&content.workbook).map_err(error_message)?;
         let sheet = content.workbook.sheet_named(&content.sheet).ok_or_else(String::new)?;
-        values
-            .pages(&content.workbook, sheet)
-            .map_err(|_| tr("It has too many pages. Call the cells to print “Print_Area”.").to_owned())
+        values.pages(&content.workbook, sheet).map_err(|_| {
+            tr("Too many pages. To print part of the sheet, create a range named “Print_Area”.").to_owned()
+        })
     };
     let pages = in_background(make).await??;
-    crate::ui::printing::run(window.upcast_ref(), crate::sheet::paper::operation(title, pages), pdf).await
+    crate::ui::printing::run(window.upcast_ref(), crate::sheet::print::operation(title, pages), pdf).await
 }
 
-/// Lets the person choose a file.
-pub(super) async fn choose(
+/// Shows a file chooser.
+pub(super) async fn choose_file(
     window: &adw::ApplicationWindow,
     action: gtk::FileChooserAction,
     title: &str,
@@ -181,7 +180,7 @@ pub(super) async fn choose(
     let chooser =
         gtk::FileChooserNative::new(Some(title), Some(window), action, Some(accept), Some(tr("_Cancel")));
     let filter = gtk::FileFilter::new();
-    filter.set_name(Some(tr("Texts and spreadsheets")));
+    filter.set_name(Some(tr("Documents and spreadsheets")));
     for ending in file::extensions::all() {
         filter.add_suffix(ending);
     }
@@ -194,15 +193,15 @@ pub(super) async fn choose(
     (answer == gtk::ResponseType::Accept).then(|| chooser.file()?.path()).flatten()
 }
 
-/// Shows the first rows of a text file, and lets the person correct how it is read.
-async fn ask_form(
+/// Previews the first rows of a text file and lets the user adjust how it is parsed.
+async fn prompt_import_options(
     window: &adw::ApplicationWindow,
     name: &str,
     bytes: &[u8],
     locale: &str,
-) -> Result<Option<TextForm>, String> {
-    let locale = Locale::named(locale);
-    let first = text::preview(bytes, None, &locale).map_err(sentence)?;
+) -> Result<Option<CsvDialect>, String> {
+    let locale = Locale::from_name(locale);
+    let first = text::preview(bytes, None, &locale).map_err(error_message)?;
     let guessed = first.form.encoding.clone();
     let encodings: Vec<String> = std::iter::once(guessed.clone())
         .chain(ENCODINGS.iter().filter(|known| **known != guessed).map(|known| (*known).to_owned()))
@@ -210,14 +209,14 @@ async fn ask_form(
     let names: Vec<&str> = encodings.iter().map(String::as_str).collect();
     let chosen =
         |signs: &[(char, &str)], sign| signs.iter().position(|(known, _)| *known == sign).unwrap_or(0);
-    let encoding = choice(tr("Encoding"), &names, 0);
-    let separator = choice(
+    let encoding = dropdown(tr("Encoding"), &names, 0);
+    let separator = dropdown(
         tr("Separator"),
         &SEPARATORS.map(|(_, name)| tr(name)),
         chosen(&SEPARATORS, first.form.separator),
     );
-    let decimal = choice(
-        tr("Decimal sign"),
+    let decimal = dropdown(
+        tr("Decimal separator"),
         &DECIMALS.map(|(_, name)| tr(name)),
         chosen(&DECIMALS, first.form.decimal),
     );
@@ -226,7 +225,7 @@ async fn ask_form(
     show_rows(&rows, &first.rows);
     let form = {
         let (encoding, separator, decimal) = (encoding.clone(), separator.clone(), decimal.clone());
-        Rc::new(move || TextForm {
+        Rc::new(move || CsvDialect {
             encoding: encodings.get(encoding.selected() as usize).cloned().unwrap_or_default(),
             separator: SEPARATORS.get(separator.selected() as usize).map_or(',', |(sign, _)| *sign),
             decimal: DECIMALS.get(decimal.selected() as usize).map_or('.', |(sign, _)| *sign),
@@ -247,12 +246,12 @@ async fn ask_form(
     let content = gtk::Box::builder().orientation(gtk::Orientation::Vertical).spacing(12).build();
     content.append(&choices);
     content.append(&scroller);
-    let dialog = question(window, &tr!("How to read “{name}”", name), tr("_Open"));
+    let dialog = confirmation_dialog(window, &tr!("Import settings for “{name}”", name), tr("_Open"));
     dialog.set_extra_child(Some(&content));
     Ok(is_accepted(&dialog).await.then(|| form()))
 }
 
-fn choice(name: &str, options: &[&str], chosen: usize) -> gtk::DropDown {
+fn dropdown(name: &str, options: &[&str], chosen: usize) -> gtk::DropDown {
     let choice: gtk::DropDown = named(name);
     choice.set_model(Some(&gtk::StringList::new(options)));
     choice.set_selected(chosen as u32);
@@ -273,19 +272,22 @@ fn show_rows(grid: &gtk::Grid, rows: &[Vec<String>]) {
     }
 }
 
-/// Lists what is not kept, and asks if the person goes on.
-pub(super) async fn accepts(
+/// Lists what will be lost and asks whether to continue.
+pub(super) async fn confirm_losses(
     window: &adw::ApplicationWindow,
     heading: &str,
     losses: &Losses,
     accept: &str,
 ) -> bool {
-    let dialog = question(window, heading, accept);
-    dialog.set_body(&tr!("This is not kept:\n• {parts}", parts = losses.words_in(plural).join("\n• ")));
+    let dialog = confirmation_dialog(window, heading, accept);
+    dialog.set_body(&tr!(
+        "The following won’t be preserved:\n• {parts}",
+        parts = losses.localized_descriptions(plural).join("\n• ")
+    ));
     is_accepted(&dialog).await
 }
 
-fn question(window: &adw::ApplicationWindow, heading: &str, accept: &str) -> adw::MessageDialog {
+fn confirmation_dialog(window: &adw::ApplicationWindow, heading: &str, accept: &str) -> adw::MessageDialog {
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
@@ -308,7 +310,7 @@ async fn is_accepted(dialog: &adw::MessageDialog) -> bool {
     answers.recv().await.unwrap_or(false)
 }
 
-pub(super) fn tell(window: &adw::ApplicationWindow, heading: &str, words: &str) {
+pub(super) fn show_message(window: &adw::ApplicationWindow, heading: &str, words: &str) {
     let dialog =
         adw::MessageDialog::builder().transient_for(window).modal(true).heading(heading).body(words).build();
     dialog.add_response("close", tr("_Close"));
@@ -321,6 +323,6 @@ pub(super) async fn in_background<T: Send + 'static>(
     gio::spawn_blocking(work).await.map_err(|_| tr("Something went wrong.").to_owned())
 }
 
-pub(super) fn sentence(error: FileError) -> String {
-    crate::session::notice::sentence(&error.to_string())
+pub(super) fn error_message(error: FileError) -> String {
+    crate::session::notice::to_sentence(&error.to_string())
 }

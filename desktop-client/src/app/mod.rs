@@ -1,12 +1,12 @@
-//! The window: a sidebar of documents, one page, and the parts around it.
+//! The main window: a document sidebar, one page, and the surrounding UI.
 //!
 //! # Layout
 //!
 //! - [`window`]: the widgets.
-//! - [`actions`]: actions of menus and keys. [`files`], [`text_files`]: opening, saving and printing.
-//! - [`asking`]: dialogs about documents and the team. [`account`]: the server, and signing in.
-//! - [`type_ahead`]: keys that wait for the page. [`resume`]: what the next start remembers.
-//! - [`comments`]: ties the panel of comments to the server and the page.
+//! - [`actions`]: menu and shortcut actions. [`files`], [`text_files`]: opening, saving and printing.
+//! - [`dialogs`]: document and team dialogs. [`account`]: the server, and signing in.
+//! - [`type_ahead`]: keystrokes buffered for the page. [`resume`]: state restored on the next launch.
+//! - [`comments`]: connects the comments panel to the server and the page.
 
 use std::path::PathBuf;
 
@@ -14,22 +14,22 @@ use adw::prelude::*;
 use bytes::Bytes;
 use relm4::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
-use rustidocs_document::people::Role;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::AccessRole;
 use rustidocs_sheet::{InputContext, Locale};
 use shared::names::DocumentId;
 
-use crate::command_line::Options;
+use crate::command_line::AppOptions;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
-use crate::session::memory::{Last, Memory};
-use crate::session::replica::{Broken, SheetReplica, TextReplica};
-use crate::session::status::Connection;
-use crate::session::status::Status;
+use crate::session::startup_cache::{LastDocument, StartupCache};
+use crate::session::replica::{BrokenReplica, SheetReplica, TextReplica};
+use crate::session::status::ConnectionStatus;
+use crate::session::status::DocumentStatus;
 use crate::session::url::PageAddress;
 use crate::session::{
-    Batch, DirectoryError, DirectoryRequest, DocumentHandle, DocumentNews, Person, Server, Session, Settings,
-    Wanted, colors,
+    EventBatch, DirectoryError, DirectoryRequest, DocumentHandle, DocumentEvents, Collaborator, ServerAddress, SessionHandle, SessionSettings,
+    ListFilter, colors,
 };
 use crate::sheet::page::{SheetInit, SheetPage};
 use crate::text::{TextInit, TextPage};
@@ -37,7 +37,7 @@ use crate::ui::dialogs;
 
 mod account;
 mod actions;
-mod asking;
+mod dialogs;
 mod comments;
 mod files;
 mod resume;
@@ -45,90 +45,90 @@ mod text_files;
 mod type_ahead;
 mod window;
 
-pub use account::Start;
-pub use asking::{Ask, AskAbout};
-use files::NewSheet;
-use window::Window;
+pub use account::LaunchContext;
+pub use dialogs::{ServiceDialog, DocumentAction};
+use files::ImportedDocument;
+use window::MainWindow;
 
-/// Id of the program on the session bus and for the desktop.
+/// The application id, for the session bus and the desktop.
 pub const APP_ID: &str = "org.rustidocs.RustiDocs";
 
-/// Opens the window and runs until it is closed. Sheets show and read numbers and dates in the way of
+/// Opens the window and runs until it is closed. Spreadsheets format and parse numbers and dates according to
 /// `locale`.
 ///
 /// # Errors
 ///
 /// There is no display, or the session's thread cannot start.
-pub fn run(options: Options, start: Start, locale: Locale) -> std::io::Result<()> {
+pub fn run(options: AppOptions, start: LaunchContext, locale: Locale) -> std::io::Result<()> {
     // Without this check relm4 would panic.
-    gtk::init().map_err(|_| std::io::Error::other("there is no display"))?;
+    gtk::init().map_err(|_| std::io::Error::other("no display is available"))?;
     if let Err(error) = crate::i18n::start() {
-        tracing::warn!(%error, "the translations cannot be used");
+        tracing::warn!(%error, "failed to load translations");
     }
     gtk::Window::set_default_icon_name(APP_ID);
     let app = RelmApp::new(APP_ID).with_args(Vec::new());
-    // Two windows can belong to two people or to two servers, so each is a process of its own.
+    // Windows can belong to different users or servers, so each runs in its own process.
     app.allow_multiple_instances(true);
     let (wake, wakes) = relm4::channel();
-    let settings = Settings {
+    let settings = SessionSettings {
         server: options.server.clone(),
         person: options.person.clone(),
         state: start.state.clone(),
     };
-    // At most one message is on its way: the session calls again only after the window has taken its news.
+    // At most one message is in flight: the session calls again only after the window has drained its events.
     let sender = wake.clone();
-    let session = Session::start(settings, move || sender.emit(()))?;
+    let session = SessionHandle::start(settings, move || sender.emit(()))?;
     app.run::<App>(Init { session, wake, wakes, options, start, locale });
     Ok(())
 }
 
-/// Everything that the window needs to start.
+/// The window's startup parameters.
 pub struct Init {
-    session: Session,
+    session: SessionHandle,
     wake: relm4::Sender<()>,
     wakes: relm4::Receiver<()>,
-    options: Options,
-    start: Start,
+    options: AppOptions,
+    start: LaunchContext,
     locale: Locale,
 }
 
 /// The window's state.
 pub struct App {
-    session: Option<Session>,
-    /// A session calls this when it has news.
+    session: Option<SessionHandle>,
+    /// Signaled by a session when it has events.
     wake: relm4::Sender<()>,
-    start: Start,
-    server: Server,
-    person: Person,
+    start: LaunchContext,
+    server: ServerAddress,
+    person: Collaborator,
     locale: Locale,
-    window: Window,
+    window: MainWindow,
     open: Option<OpenDocument>,
-    memory: Memory,
-    /// The document of the last window, until this one has opened it.
-    last: Option<Last>,
-    /// True if the last attempt to read the list of documents succeeded.
+    memory: StartupCache,
+    /// The document from the previous run, until it has been reopened.
+    last: Option<LastDocument>,
+    /// True if the last attempt to fetch the document list succeeded.
     reachable: bool,
-    /// The document that this window asked to delete last.
+    /// The document this window most recently asked to delete.
     deleting: Option<DocumentId>,
-    /// True from the request for a new document until its answer.
+    /// True while a request to create a document is pending.
     is_creating: bool,
-    /// The edits of a file, until its new document is there.
+    /// An imported file's edits, held until its document is created.
     from_file: Option<Vec<Bytes>>,
 }
 
 struct OpenDocument {
     handle: DocumentHandle,
     page: Page,
-    status: Status,
+    status: DocumentStatus,
     /// True if there is something to show.
     ready: bool,
-    /// True if the page lets the person edit.
+    /// True if the user can edit the page.
     editable: bool,
-    /// The place of the person in the last window, until the document has come.
+    /// The user's position from the previous run, held until the document loads.
     place: Option<serde_json::Value>,
 }
 
-/// A page of any kind. All kinds take the same messages.
+/// A page of any kind. All kinds accept the same messages.
 enum Page {
     Text(Controller<TextPage>),
     Sheet(Controller<SheetPage>),
@@ -137,53 +137,53 @@ enum Page {
 /// Messages to the window.
 #[derive(Debug)]
 pub enum AppMsg {
-    /// The session has news for the window.
+    /// The session has events for the window.
     News,
     /// Opens a document.
-    Open(DocumentId, Kind),
+    Open(DocumentId, DocumentKind),
     /// Creates a document and opens it.
-    Create(Kind),
-    /// Opens this file, or asks for one.
+    Create(DocumentKind),
+    /// Opens this file, or prompts for one.
     OpenFile(Option<PathBuf>),
-    /// Asks for a folder of notes, and opens it.
+    /// Prompts for a folder of notes and opens it.
     OpenFolder,
     /// Creates a document from a file, and opens it.
-    FromFile(NewSheet),
+    FromFile(ImportedDocument),
     /// Asks where to save the open document as a file.
     SaveFile,
     /// Prints the open document.
     Print,
     /// Opens a dialog.
-    Ask(Ask),
-    /// Does something with this document, or with the open one.
-    AskAbout(AskAbout, Option<DocumentId>),
+    Ask(ServiceDialog),
+    /// Runs an action on this document, or on the open one.
+    AskAbout(DocumentAction, Option<DocumentId>),
     /// Renames or deletes a document.
     Request(DirectoryRequest),
-    /// Goes to the server of a link. If true, the link is remembered.
+    /// Connects to a link's server. If true, the link is remembered.
     SignIn(PageAddress, bool),
-    /// Leaves the server of this address, and removes what is kept of its documents.
+    /// Signs out of this server and deletes the local copies of its documents.
     SignOut(PageAddress),
-    /// Tells the person something.
+    /// Shows the user a notice.
     Notice(String),
-    /// Removes the data beside the text or the sheets of the open document.
+    /// Removes all data other than the text or sheets from the open document.
     RemoveOtherRoots,
-    /// Begins a comment on the selection.
+    /// Starts a comment on the selection.
     Comment,
     /// A message for the open page.
     ToPage(PageInput),
     /// A message from the page with this opening id.
     FromPage(u64, PageOutput),
-    /// The person typed a letter that no widget took.
+    /// The user typed a character that no widget handled.
     LostKey,
-    /// Puts the keyboard focus into the search field of the sidebar.
+    /// Focuses the sidebar's search field.
     SearchDocuments,
-    /// The sidebar has another search or view now.
-    Search(Wanted),
+    /// The sidebar's search or view changed.
+    Search(ListFilter),
     /// Shows the keyboard shortcuts.
     Shortcuts,
-    /// Shows name, version and licence of the program.
+    /// Shows the app's name, version and license.
     About,
-    /// The person closes the window.
+    /// The user is closing the window.
     Closing,
 }
 
@@ -201,7 +201,7 @@ impl Component for App {
 
     fn init(init: Init, root: adw::ApplicationWindow, sender: ComponentSender<App>) -> ComponentParts<App> {
         resume::restore_size(&root);
-        let window = Window::build(&root, &sender);
+        let window = MainWindow::build(&root, &sender);
         actions::install(&root, &sender);
         let news = sender.input_sender().clone();
         relm4::spawn_local(async move {
@@ -214,7 +214,7 @@ impl Component for App {
         let mut app = App {
             session: Some(init.session),
             wake: init.wake,
-            memory: Memory::read(&init.start.state, &init.options.server),
+            memory: StartupCache::read(&init.start.state, &init.options.server),
             last: None,
             start: init.start,
             server: init.options.server,
@@ -227,7 +227,7 @@ impl Component for App {
             is_creating: false,
             from_file: None,
         };
-        app.show_kept_list();
+        app.show_cached_list();
         app.connect_comments();
         if let Some(invitation) = init.options.invitation {
             app.sign_in(invitation, true, &sender);
@@ -243,49 +243,49 @@ impl Component for App {
 
     fn update(&mut self, message: AppMsg, sender: ComponentSender<App>, root: &adw::ApplicationWindow) {
         match message {
-            AppMsg::News => self.news(&sender),
+            AppMsg::News => self.handle_session_events(&sender),
             AppMsg::Open(id, kind) => self.open(id, kind, false, &sender),
             AppMsg::Create(kind) => {
                 let title = match kind {
-                    Kind::Text => tr("Untitled text"),
-                    Kind::Sheet => tr("Untitled sheet"),
+                    DocumentKind::Text => tr("Untitled document"),
+                    DocumentKind::Sheet => tr("Untitled spreadsheet"),
                 };
                 self.from_file = None;
                 self.create(kind, title.into(), root);
             }
             AppMsg::OpenFile(file) => self.open_file(file, gtk::FileChooserAction::Open, root, &sender),
             AppMsg::OpenFolder => self.open_file(None, gtk::FileChooserAction::SelectFolder, root, &sender),
-            AppMsg::FromFile(NewSheet { title, updates }) => {
+            AppMsg::FromFile(ImportedDocument { title, updates }) => {
                 self.from_file = Some(updates);
-                self.create(Kind::Sheet, title, root);
+                self.create(DocumentKind::Sheet, title, root);
             }
             AppMsg::SaveFile => self.export(false, root),
             AppMsg::Print => self.export(true, root),
-            AppMsg::Ask(ask) => self.ask(ask, root, &sender),
-            AppMsg::AskAbout(ask, id) => self.ask_about(ask, id, root, &sender),
+            AppMsg::Ask(ask) => self.open_dialog(ask, root, &sender),
+            AppMsg::AskAbout(ask, id) => self.run_document_action(ask, id, root, &sender),
             AppMsg::Request(request) => self.request(request),
             AppMsg::SignIn(link, is_remembered) => self.sign_in(link, is_remembered, &sender),
             AppMsg::SignOut(here) => self.sign_out(here, &sender),
             AppMsg::Notice(words) => self.window.toast(&words),
             AppMsg::RemoveOtherRoots => {
-                // The button that has the keyboard is about to go.
+                // The focused button is about to disappear.
                 sender.input(AppMsg::ToPage(PageInput::Focus));
                 if let Some(Err(error)) = self.open.as_ref().map(|open| open.handle.remove_other_roots()) {
                     self.window.toast(&error.to_string());
                 }
             }
             AppMsg::Comment => self.window.comments.begin(),
-            AppMsg::ToPage(input) if self.is_for_comment(&input) => {}
+            AppMsg::ToPage(input) if self.route_to_comment(&input) => {}
             AppMsg::ToPage(input) => {
                 if let Some(open) = &self.open {
                     open.page.emit(input);
                 }
             }
-            AppMsg::FromPage(opening_id, output) => self.page_says(opening_id, output),
+            AppMsg::FromPage(opening_id, output) => self.handle_page_output(opening_id, output),
             AppMsg::LostKey if self.is_creating => GtkWindowExt::set_focus(root, gtk::Widget::NONE),
             AppMsg::LostKey => match &self.open {
                 Some(open) => open.page.emit(PageInput::Focus),
-                None => drop(self.window.keys.give_up()),
+                None => drop(self.window.keys.discard()),
             },
             AppMsg::SearchDocuments => self.window.search_documents(),
             AppMsg::Search(wanted) => {
@@ -296,9 +296,9 @@ impl Component for App {
             AppMsg::Shortcuts => dialogs::shortcuts(root),
             AppMsg::About => dialogs::about(root),
             AppMsg::Closing => {
-                self.finish();
-                self.keep_last();
-                resume::keep_size(root);
+                self.commit_input();
+                self.save_last_document();
+                resume::save_size(root);
                 root.set_visible(false);
                 if let Some(session) = self.session.take() {
                     session.close();
@@ -310,30 +310,30 @@ impl Component for App {
 }
 
 impl App {
-    /// Asks for a new document. What the person types from now on is meant for it.
-    fn create(&mut self, kind: Kind, title: String, root: &adw::ApplicationWindow) {
+    /// Requests a new document. Anything typed from now on goes to it.
+    fn create(&mut self, kind: DocumentKind, title: String, root: &adw::ApplicationWindow) {
         let Some(session) = &self.session else { return };
         if let Err(error) = session.request(DirectoryRequest::Create { id: None, kind, title }) {
             return self.window.toast(&error.to_string());
         }
         self.is_creating = true;
-        self.window.keys.wait();
+        self.window.keys.start_buffering();
         GtkWindowExt::set_focus(root, gtk::Widget::NONE);
     }
 
-    /// Goes on with the open document, because the new one does not come.
+    /// Stays on the open document because the new one will not arrive.
     fn keep_page(&mut self) {
         self.is_creating = false;
-        self.window.give_back_keys();
+        self.window.discard_type_ahead();
         if let Some(open) = &self.open {
             if !open.ready {
-                self.window.keys.wait();
+                self.window.keys.start_buffering();
             }
             open.page.emit(PageInput::Focus);
         }
     }
 
-    fn open(&mut self, id: DocumentId, kind: Kind, make: bool, sender: &ComponentSender<App>) {
+    fn open(&mut self, id: DocumentId, kind: DocumentKind, make: bool, sender: &ComponentSender<App>) {
         if self.open.as_ref().is_some_and(|open| open.handle.document == id && open.handle.kind == kind) {
             self.window.fold_sidebar();
             if let Some(open) = &self.open {
@@ -341,8 +341,8 @@ impl App {
             }
             return;
         }
-        // The old page may hand a last edit to the session. This must happen before its room is told to end.
-        self.finish();
+        // The old page may submit a final edit to the session. That must happen before its room is closed.
+        self.commit_input();
         let Some(session) = &mut self.session else { return };
         let handle = match session.open(id.clone(), kind, make) {
             Ok(handle) => handle,
@@ -352,74 +352,73 @@ impl App {
             }
         };
         let Ok(page) = Page::launch(&handle, self.locale, sender) else {
-            self.window.show_closed(tr("The document could not be opened."));
+            self.window.show_closed(tr("Couldn’t open the document."));
             return;
         };
-        self.window.show_page(page.widget(), self.server.page(&id).is_some());
+        self.window.show_page(page.widget(), self.server.document_url(&id).is_some());
         self.window.enable("save-file", true);
         self.window.enable("print", true);
         self.window.select(Some(&id));
-        self.note_opened(&id);
+        self.mark_opened(&id);
         self.open_comments(&handle, &page);
-        let status = Status::default();
+        let status = DocumentStatus::default();
         self.window.show_status(&status);
-        self.window.show_people(&self.person, &[]);
+        self.window.show_collaborators(&self.person, &[]);
         if !std::mem::take(&mut self.is_creating) {
-            self.window.give_back_keys();
+            self.window.discard_type_ahead();
         }
-        self.window.keys.wait();
+        self.window.keys.start_buffering();
         page.emit(PageInput::Focus);
         page.emit(PageInput::Person(self.person.name.clone()));
         self.open = Some(OpenDocument { handle, page, status, ready: false, editable: false, place: None });
-        self.keep_last();
+        self.save_last_document();
         self.show_title();
     }
 
-    /// Makes an edit of the text in an open cell editor, as the page is about to go.
-    fn finish(&self) {
+    /// Commits any open cell editor, because the page is about to close.
+    fn commit_input(&self) {
         if let Some(open) = &self.open {
-            open.page.finish();
+            open.page.commit_input();
         }
     }
 
     fn close_page(&mut self) {
         self.open = None;
-        self.window.show_nothing();
+        self.window.show_empty_state();
         self.show_title();
     }
 
-    fn close_page_as(&mut self, words: &str) {
+    fn close_page_with_message(&mut self, words: &str) {
         self.open = None;
         self.window.show_closed(words);
         self.show_title();
     }
 
-    fn news(&mut self, sender: &ComponentSender<App>) {
+    fn handle_session_events(&mut self, sender: &ComponentSender<App>) {
         let Some(session) = &self.session else { return };
-        let Batch { document, directory, found, created, has_new_copy, notices } = session.take();
+        let EventBatch { document, directory, found, created, has_new_copy, notices } = session.take();
         let has_new_rows = directory.is_some() || found.is_some();
         if let Some(news) = document {
-            self.document_news(news);
+            self.handle_document_events(news);
         }
         let is_answered = directory.is_some();
         match directory {
             Some(Ok(listing)) => {
                 self.reachable = true;
-                self.memory.keep_list(&listing.entries);
+                self.memory.save_list(&listing.entries);
                 let open = self.open.as_ref().map(|open| &open.handle.document);
                 self.window.show_documents(listing, open);
                 self.show_title();
             }
             Some(Err(DirectoryError::Unreachable)) => {
                 self.reachable = false;
-                let words =
-                    tr!("{server} cannot be reached. It is tried again.", server = self.server.place());
+                let words = tr!("Can’t connect to {server}. Retrying…", server = self.server.host_and_port());
                 self.window.show_no_documents(&words);
             }
             Some(Err(error)) => {
                 if matches!(error, DirectoryError::Barred(_)) {
-                    self.window.offer(Role::Read, false);
-                    self.forget_list();
+                    self.window.apply_permissions(AccessRole::Read, false);
+                    self.clear_list();
                 }
                 self.window.show_no_documents(&error.to_string());
             }
@@ -430,7 +429,7 @@ impl App {
         }
         if let Some((wanted, found)) = found {
             let open = self.open.as_ref().map(|open| &open.handle.document);
-            self.window.sidebar.show_found(wanted, found.map(|found| found.entries), open);
+            self.window.sidebar.show_results(wanted, found.map(|found| found.entries), open);
             self.show_title();
         }
         if has_new_copy || has_new_rows {
@@ -448,9 +447,9 @@ impl App {
         }
     }
 
-    /// Puts the edits of a file into the document that was created for them.
-    fn fill_from_file(&mut self, id: &DocumentId, kind: Kind) {
-        let Some(updates) = self.from_file.take().filter(|_| kind == Kind::Sheet) else { return };
+    /// Applies an imported file's edits to the document created for it.
+    fn fill_from_file(&mut self, id: &DocumentId, kind: DocumentKind) {
+        let Some(updates) = self.from_file.take().filter(|_| kind == DocumentKind::Sheet) else { return };
         // If the new document could not be opened, the old one is still there.
         let Some(open) = self.open.as_ref().filter(|open| open.handle.document == *id) else { return };
         for update in &updates {
@@ -461,7 +460,7 @@ impl App {
         open.page.emit(PageInput::Updates(updates));
     }
 
-    fn document_news(&mut self, news: DocumentNews) {
+    fn handle_document_events(&mut self, news: DocumentEvents) {
         let Some(open) = self.open.as_mut().filter(|open| open.handle.opening_id == news.opening_id) else {
             return;
         };
@@ -472,7 +471,7 @@ impl App {
             self.window.other_roots.show(list);
         }
         if let Some(status) = news.status {
-            open.page.emit(PageInput::Online(status.connection == Connection::Online));
+            open.page.emit(PageInput::Online(status.connection == ConnectionStatus::Online));
             if status.is_unavailable || open.status.is_unavailable {
                 self.window.show_availability(&status);
             }
@@ -480,16 +479,16 @@ impl App {
             open.status = status;
         }
         if let Some(mut peers) = news.peers {
-            let mut own = colors::tell_apart(open.handle.client, &self.person, &mut peers);
-            // The others see the name that the token gives.
+            let mut own = colors::assign_colors(open.handle.client, &self.person, &mut peers);
+            // Other users see the name from the token.
             own.name = open.status.access.name.clone().unwrap_or(own.name);
-            self.window.show_people(&own, &peers);
+            self.window.show_collaborators(&own, &peers);
             open.page.emit(PageInput::Person(own.name));
             open.page.emit(PageInput::Peers(peers));
         }
         let is_first = news.ready && !open.ready;
         open.ready |= news.ready;
-        let editable = open.ready && open.status.may_write();
+        let editable = open.ready && open.status.can_write();
         if open.editable != editable {
             open.editable = editable;
             open.page.emit(PageInput::Editable(editable));
@@ -501,16 +500,16 @@ impl App {
         }
         open.page.emit(PageInput::Retry);
         if let Some(closed) = news.closed {
-            // The person who deleted the document needs no message about it.
+            // No need to notify the user who deleted the document.
             if self.deleting.take_if(|id| *id == open.handle.document).is_some() {
                 self.close_page();
             } else {
-                self.close_page_as(&closed.words);
+                self.close_page_with_message(&closed.words);
             }
         }
     }
 
-    fn page_says(&mut self, opening_id: u64, output: PageOutput) {
+    fn handle_page_output(&mut self, opening_id: u64, output: PageOutput) {
         if self.open.as_ref().is_none_or(|open| open.handle.opening_id != opening_id) {
             return;
         }
@@ -518,12 +517,12 @@ impl App {
             PageOutput::TakesKeys if self.is_creating => {}
             PageOutput::TakesKeys => self.window.keys.replay(),
             PageOutput::Summary(words) => {
-                self.window.summarize(&words);
+                self.window.show_summary(&words);
                 self.window.comments.touch();
             }
             PageOutput::UndoState { can_undo, can_redo } => self.window.show_undo(can_undo, can_redo),
             PageOutput::Notice(words) => self.window.toast(&words),
-            PageOutput::Failed(words) => self.close_page_as(&words),
+            PageOutput::Failed(words) => self.close_page_with_message(&words),
         }
     }
 
@@ -557,15 +556,15 @@ impl Page {
         handle: &DocumentHandle,
         locale: Locale,
         sender: &ComponentSender<App>,
-    ) -> Result<Page, Broken> {
+    ) -> Result<Page, BrokenReplica> {
         let (handle, opening_id) = (handle.clone(), handle.opening_id);
         let (to, from) = (sender.input_sender(), move |output| AppMsg::FromPage(opening_id, output));
         Ok(match handle.kind {
-            Kind::Text => {
+            DocumentKind::Text => {
                 let replica = TextReplica::new(handle.client)?;
                 Page::Text(TextPage::builder().launch(TextInit { handle, replica }).forward(to, from))
             }
-            Kind::Sheet => {
+            DocumentKind::Sheet => {
                 let mut replica = SheetReplica::new(handle.client)?;
                 replica.set_input_context(InputContext { locale, year: None });
                 Page::Sheet(SheetPage::builder().launch(SheetInit { handle, replica }).forward(to, from))
@@ -580,13 +579,13 @@ impl Page {
         }
     }
 
-    /// Turns text that is still being typed into an edit. This is a direct call, because nobody would read a
-    /// message after the page is gone.
-    fn finish(&self) {
+    /// Commits text that is still being typed. This is a direct call, because a message would go unread once
+    /// the page is gone.
+    fn commit_input(&self) {
         match self {
-            // In a text every letter becomes an edit at once.
+            // In a text document, every keystroke is committed immediately.
             Page::Text(_) => {}
-            Page::Sheet(page) => page.model().finish(),
+            Page::Sheet(page) => page.model().commit_input(),
         }
     }
 

@@ -1,42 +1,42 @@
-//! Lets the window start where the person left it: its size, the list, the last document and the caret.
+//! Restores the app to where the user left off: window size, document list, last document and caret.
 
 use adw::prelude::*;
 use relm4::adw;
 use relm4::prelude::*;
 
 use super::{App, Page};
-use crate::session::memory::Last;
-use crate::text::choices::{keep, recall};
+use crate::session::startup_cache::LastDocument;
+use crate::text::preferences::{store, load};
 
-/// Names under which the size of the window is kept.
+/// Keys under which the window size is stored.
 const WIDTH: &str = "window-width";
 const HEIGHT: &str = "window-height";
 const MAXIMIZED: &str = "window-maximized";
 
-/// Sides of a window, pixels. The narrowest width is that of the GNOME guidelines.
+/// Window dimensions in pixels. The minimum width follows the GNOME guidelines.
 const WIDTH_MIN: i32 = 360;
 const HEIGHT_MIN: i32 = 294;
 const SIDE_MAX: i32 = 8_000;
 
-/// Gives the window the size that the last one had.
+/// Restores the previous window size.
 pub(super) fn restore_size(root: &adw::ApplicationWindow) {
     root.set_height_request(HEIGHT_MIN);
-    if let (Some::<i32>(width), Some::<i32>(height)) = (recall(WIDTH), recall(HEIGHT)) {
+    if let (Some::<i32>(width), Some::<i32>(height)) = (load(WIDTH), load(HEIGHT)) {
         root.set_default_size(width.clamp(WIDTH_MIN, SIDE_MAX), height.clamp(HEIGHT_MIN, SIDE_MAX));
     }
-    root.set_maximized(recall(MAXIMIZED).unwrap_or(false));
+    root.set_maximized(load(MAXIMIZED).unwrap_or(false));
 }
 
-/// Keeps the size for the next window.
-pub(super) fn keep_size(root: &adw::ApplicationWindow) {
-    keep(WIDTH, root.default_width());
-    keep(HEIGHT, root.default_height());
-    keep(MAXIMIZED, root.is_maximized());
+/// Saves the window size for the next launch.
+pub(super) fn save_size(root: &adw::ApplicationWindow) {
+    store(WIDTH, root.default_width());
+    store(HEIGHT, root.default_height());
+    store(MAXIMIZED, root.is_maximized());
 }
 
 impl App {
-    /// Shows the list that is kept for the window's server, until that answers.
-    pub(super) fn show_kept_list(&self) {
+    /// Shows the cached document list until the server responds.
+    pub(super) fn show_cached_list(&self) {
         if !self.memory.list().is_empty() {
             self.window.sidebar.show(self.memory.list().to_vec(), None);
             self.mark_offline_documents();
@@ -48,35 +48,35 @@ impl App {
         self.window.sidebar.mark_offline(|entry| self.memory.is_available_offline(entry));
     }
 
-    /// Removes the list from the screen and from this computer.
-    pub(super) fn forget_list(&mut self) {
+    /// Clears the list from the screen and from the local cache.
+    pub(super) fn clear_list(&mut self) {
         if !self.memory.list().is_empty() {
-            self.memory.forget_list();
+            self.memory.clear_list();
             self.window.sidebar.show(Vec::new(), None);
         }
     }
 
-    /// Opens the last document, unless the person has chosen another one. This waits for the first attempt to
-    /// read the list: the copy of a document that was deleted meanwhile would make it anew.
+    /// Reopens the last document unless the user has chosen another. Waits for the first attempt to fetch the
+    /// list, because the local copy would recreate a document that has since been deleted.
     pub(super) fn resume(&mut self, sender: &ComponentSender<App>) {
-        let Some(Last { document, place }) = self.last.take() else { return };
+        let Some(LastDocument { document, place }) = self.last.take() else { return };
         let entry = document.parse().ok().and_then(|id| self.window.sidebar.entry(&id));
         let Some(entry) = entry.filter(|_| self.open.is_none() && !self.is_creating) else { return };
         self.open(entry.id, entry.kind, false, sender);
         if let Some(open) = &mut self.open {
             open.place = place;
         }
-        self.keep_last();
+        self.save_last_document();
     }
 
-    /// Keeps the open document, and the person's place in it.
-    pub(super) fn keep_last(&self) {
+    /// Saves which document is open and the user's position in it.
+    pub(super) fn save_last_document(&self) {
         let Some(open) = &self.open else { return };
         let place = match &open.page {
             _ if !open.ready => open.place.clone(),
-            Page::Text(page) => page.model().place(),
-            Page::Sheet(page) => page.model().place(),
+            Page::Text(page) => page.model().position(),
+            Page::Sheet(page) => page.model().position(),
         };
-        self.memory.keep_last(&Last { document: open.handle.document.to_string(), place });
+        self.memory.save_last(&LastDocument { document: open.handle.document.to_string(), place });
     }
 }

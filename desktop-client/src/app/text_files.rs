@@ -1,7 +1,7 @@
-//! Texts and files: opens files as texts, and saves or prints the open text.
+//! Imports files as text documents, and saves or prints the open one.
 //!
-//! The service reads a file, because it keeps the pictures. The window writes one, so that it has the last
-//! letter, also offline.
+//! Import runs on the service, which stores the images. Export runs in the app, so it includes the latest
+//! keystroke and works offline.
 
 use std::path::{Path, PathBuf};
 
@@ -11,9 +11,9 @@ use gtk::gdk_pixbuf::Pixbuf;
 use gtk::{gio, glib};
 use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_files::Format;
-use rustidocs_files::prose::{self, Content, Text};
+use rustidocs_files::prose::{self, EmbedContent, TextExport};
 use rustidocs_files::{FileError, Losses};
 use rustidocs_markdown::Embed;
 use rustidocs_runtime::fs;
@@ -22,30 +22,30 @@ use serde_json::Value;
 use shared::limits::FILE_BYTES_MAX;
 
 use super::AppMsg;
-use super::files::{accepts, choose, in_background, sentence, tell};
+use super::files::{confirm_losses, choose_file, in_background, error_message, show_message};
 use crate::convert::locale_name;
 use crate::i18n::{tr, trn};
 use crate::session::url::path_segment;
 use crate::session::{Api, Body, DirectoryError, DocumentHandle};
-use crate::text::paper;
+use crate::text::print;
 
-/// Most files and folders that are looked at in a folder of notes. Links may form a circle.
+/// Maximum number of entries visited in a folder of notes. Symlinks may form a cycle.
 const ENTRIES_MAX: usize = 10_000;
 
-/// The longer side of a chart in a file, pixels.
+/// The longer side of an exported chart, in pixels.
 const CHART_PIXELS: i32 = 1_200;
 
-/// The answer of `POST /files`.
+/// The response to `POST /files`.
 #[derive(Deserialize)]
-struct Imported {
-    /// It is missing if no text was made.
+struct ImportResponse {
+    /// Absent if no document was created.
     id: Option<String>,
     not_kept: Losses,
     #[serde(default)]
     others: Vec<Value>,
 }
 
-/// Makes texts from a file or a folder, and opens the first.
+/// Creates text documents from a file or folder and opens the first.
 pub(super) async fn open(
     window: &adw::ApplicationWindow,
     api: &Api,
@@ -54,53 +54,58 @@ pub(super) async fn open(
 ) -> Result<(), String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let address = format!("/files?name={}{}", path_segment(&name), if path.is_dir() { ".zip" } else { "" });
-    let file = Bytes::from(in_background(move || content(&path)).await??);
+    let file = Bytes::from(in_background(move || read_or_zip(&path)).await??);
     let send = async |address: &str| {
         let answer =
             api.bytes(Method::POST, address, Body::File(file.clone())).await.map_err(|it| it.to_string())?;
-        serde_json::from_slice::<Imported>(&answer)
-            .map_err(|_| tr("The server’s answer cannot be read.").to_owned())
+        serde_json::from_slice::<ImportResponse>(&answer)
+            .map_err(|_| tr("The server sent an invalid response.").to_owned())
     };
     let mut made = send(&format!("{address}&lossless=1")).await?;
-    if made.id.is_none() && accepts(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
+    if made.id.is_none() && confirm_losses(window, &tr!("Open “{name}”?", name), &made.not_kept, tr("_Open")).await
     {
         made = send(&address).await?;
     }
     if let Some(id) = made.id.and_then(|id| id.parse().ok()) {
-        app.emit(AppMsg::Open(id, Kind::Text));
+        app.emit(AppMsg::Open(id, DocumentKind::Text));
     }
     if !made.others.is_empty() {
         let count = made.others.len() + 1;
-        app.emit(AppMsg::Notice(trn!("{count} text was made.", "{count} texts were made.", count, count)));
+        app.emit(AppMsg::Notice(trn!(
+            "Imported {count} document.",
+            "Imported {count} documents.",
+            count,
+            count
+        )));
     }
     Ok(())
 }
 
-/// Asks for a format and a name, and saves a text there.
+/// Prompts for a format and file name, and saves a text document.
 pub(super) fn save(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
     let window = window.clone();
     relm4::spawn_local(async move {
         if let Err(words) = write(&window, &handle, &title, source).await {
-            tell(&window, tr("The file was not saved"), &words);
+            show_message(&window, tr("Couldn’t save the file"), &words);
         }
     });
 }
 
-/// Opens the dialog for printing a text.
+/// Opens the print dialog for a text document.
 pub(super) fn print(window: &adw::ApplicationWindow, handle: DocumentHandle, title: String, source: String) {
     let window = window.clone();
     relm4::spawn_local(async move {
         let printed = async {
-            let (text, flow, losses) = for_paper(&handle, &title, source).await?;
+            let (text, flow, losses) = prepare_for_print(&handle, &title, source).await?;
             if losses.is_empty()
-                || accepts(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
+                || confirm_losses(&window, &tr!("Print “{title}”?", title), &losses, tr("_Print")).await
             {
-                paper::print(window.upcast_ref(), &title, text, flow, None).await?;
+                print::print(window.upcast_ref(), &title, text, flow, None).await?;
             }
             Ok::<_, String>(())
         };
         if let Err(words) = printed.await {
-            tell(&window, tr("The text was not printed"), &words);
+            show_message(&window, tr("Couldn’t print the document"), &words);
         }
     });
 }
@@ -111,42 +116,43 @@ async fn write(
     title: &str,
     source: String,
 ) -> Result<(), String> {
-    let heading = tr!("Save “{title}”?", title);
+    let heading = tr!("Export “{title}”?", title);
     let place = async |name: &str, losses: &Losses| {
-        if !losses.is_empty() && !accepts(window, &heading, losses, tr("_Save")).await {
+        if !losses.is_empty() && !confirm_losses(window, &heading, losses, tr("_Save")).await {
             return None;
         }
-        choose(window, gtk::FileChooserAction::Save, tr("Save as File"), tr("_Save"), Some(name)).await
+        choose_file(window, gtk::FileChooserAction::Save, tr("Export"), tr("_Save"), Some(name)).await
     };
-    let answer = ask_format(window, title).await;
+    let answer = prompt_format(window, title).await;
     if answer == "pdf" {
-        let (text, flow, losses) = for_paper(handle, title, source).await?;
+        let (text, flow, losses) = prepare_for_print(handle, title, source).await?;
         let Some(path) = place(&text.file_name("pdf"), &losses).await else { return Ok(()) };
-        return paper::print(window.upcast_ref(), title, text, flow, Some(path)).await;
+        return print::print(window.upcast_ref(), title, text, flow, Some(path)).await;
     }
-    let Some(format) = Format::named(&answer) else { return Ok(()) };
-    let text = gather(handle, title, source, async |_| true).await?;
-    let file = in_background(move || text.export(format)).await?.map_err(sentence)?;
+    let Some(format) = Format::from_name(&answer) else { return Ok(()) };
+    let text = fetch_embeds(handle, title, source, async |_| true).await?;
+    let file = in_background(move || text.export(format)).await?.map_err(error_message)?;
     let Some(path) = place(&file.name, &file.losses).await else { return Ok(()) };
     if file.name.ends_with(".zip")
         && path.extension().is_none_or(|ending| !ending.eq_ignore_ascii_case("zip"))
     {
-        return Err(tr("Markdown with pictures is a zip file. Its name must end with .zip.").to_owned());
+        return Err(tr("Markdown with images is exported as a ZIP archive. The file name must end in .zip.")
+            .to_owned());
     }
     in_background(move || fs::write(&path, file.bytes)).await?.map_err(|error| error.to_string())
 }
 
-/// Returns the word of the chosen format, or `cancel`.
-async fn ask_format(window: &adw::ApplicationWindow, title: &str) -> String {
+/// Returns the id of the chosen format, or `cancel`.
+async fn prompt_format(window: &adw::ApplicationWindow, title: &str) -> String {
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
-        .heading(tr("Save as File"))
-        .body(tr("Your edits are saved on the server as you type. A file is a copy."))
+        .heading(tr("Export"))
+        .body(tr("Your changes are saved to the server automatically. Exporting creates a separate copy."))
         .default_response("bundle")
         .close_response("cancel")
         .build();
-    let source = if rustidocs_markdown::is_markdown(title) { "_Markdown" } else { tr("_Text") };
+    let source = if rustidocs_markdown::is_markdown(title) { "_Markdown" } else { tr("Plain _text") };
     let formats = [("pdf", "_PDF"), ("docx", "_Word (docx)"), ("html", "_HTML"), ("bundle", source)];
     dialog.add_response("cancel", tr("_Cancel"));
     dialog.add_responses(&formats);
@@ -156,24 +162,25 @@ async fn ask_format(window: &adw::ApplicationWindow, title: &str) -> String {
     answers.recv().await.unwrap_or_default()
 }
 
-async fn for_paper(
+async fn prepare_for_print(
     handle: &DocumentHandle,
     title: &str,
     source: String,
-) -> Result<(Text, prose::flow::Flow, Losses), String> {
-    let text = gather(handle, title, source, paper::can_draw).await?;
+) -> Result<(TextExport, prose::flow::Flow, Losses), String> {
+    let text = fetch_embeds(handle, title, source, print::can_draw).await?;
     let flow = move || text.flow().map(|(flow, losses)| (text, flow, losses));
-    in_background(flow).await?.map_err(sentence)
+    in_background(flow).await?.map_err(error_message)
 }
 
-/// Gets the pictures, ranges and charts of a text. Those that the service does not give are told as losses.
-async fn gather(
+/// Fetches a document's images, ranges and charts. Any that the service does not return are reported as
+/// losses.
+async fn fetch_embeds(
     handle: &DocumentHandle,
     title: &str,
     source: String,
     is_usable: impl AsyncFn(Bytes) -> bool,
-) -> Result<Text, String> {
-    let (api, text) = (handle.api(), Text::new(title, source));
+) -> Result<TextExport, String> {
+    let (api, text) = (handle.api(), TextExport::new(title, source));
     let (embeds, mut text) = in_background(move || (text.embeds(), text)).await?;
     let locale = path_segment(&locale_name(|name| std::env::var(name).ok()));
     for embed in embeds {
@@ -182,17 +189,17 @@ async fn gather(
         let content = match embed {
             Embed::Picture(_) => match api.bytes(Method::GET, &path, Body::Empty).await {
                 Ok(bytes) if !is_usable(bytes.clone()).await => continue,
-                answer => answer.map(|bytes| Content::Picture(bytes.into())),
+                answer => answer.map(|bytes| EmbedContent::Picture(bytes.into())),
             },
-            Embed::Range { .. } => api.get(&shown).await.map(Content::Cells),
+            Embed::Range { .. } => api.get(&shown).await.map(EmbedContent::Cells),
             Embed::Chart { .. } => match api.bytes(Method::GET, &shown, Body::Empty).await {
-                Ok(svg) => Ok(Content::Picture(in_background(move || png(&svg)).await?.unwrap_or_default())),
+                Ok(svg) => Ok(EmbedContent::Picture(in_background(move || render_png(&svg)).await?.unwrap_or_default())),
                 Err(error) => Err(error),
             },
         };
         match content {
-            Ok(content) => text.add(&embed, content).map_err(sentence)?,
-            // Each further one would wait as long.
+            Ok(content) => text.add(&embed, content).map_err(error_message)?,
+            // Each remaining request would wait just as long.
             Err(DirectoryError::Unreachable) => break,
             Err(_) => {}
         }
@@ -200,17 +207,17 @@ async fn gather(
     Ok(text)
 }
 
-/// Draws a chart as a picture that any program can show.
-fn png(svg: &[u8]) -> Option<Vec<u8>> {
+/// Renders a chart as an image that any application can display.
+fn render_png(svg: &[u8]) -> Option<Vec<u8>> {
     let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from(svg));
     let pixels =
         Pixbuf::from_stream_at_scale(&stream, CHART_PIXELS, CHART_PIXELS, true, gio::Cancellable::NONE);
     pixels.ok()?.save_to_bufferv("png", &[]).ok()
 }
 
-/// Returns the bytes of a file, or a folder as a zip file. Hidden files stay out.
-fn content(path: &Path) -> Result<Vec<u8>, String> {
-    let too_large = |what: String| sentence(FileError::TooLarge(what));
+/// Returns a file's bytes, or a folder as a zip archive without hidden files.
+fn read_or_zip(path: &Path) -> Result<Vec<u8>, String> {
+    let too_large = |what: String| error_message(FileError::TooLarge(what));
     let failed = |error: std::io::Error| error.to_string();
     let (mut ahead, mut files, mut bytes, mut entries) = (vec![path.to_owned()], Vec::new(), 0, 0);
     while let Some(next) = ahead.pop() {
@@ -226,7 +233,7 @@ fn content(path: &Path) -> Result<Vec<u8>, String> {
         } else if next == path || next.is_file() {
             bytes += fs::metadata(&next).map_err(failed)?.len();
             if bytes > FILE_BYTES_MAX as u64 {
-                return Err(too_large(format!("at most {} MB", FILE_BYTES_MAX >> 20)));
+                return Err(too_large(format!("the limit is {} MB", FILE_BYTES_MAX >> 20)));
             }
             let content = fs::read(&next).map_err(failed)?;
             if next == path {
@@ -236,5 +243,5 @@ fn content(path: &Path) -> Result<Vec<u8>, String> {
             files.push((inside.to_string_lossy().into_owned(), content));
         }
     }
-    prose::zip(files.iter().map(|(path, bytes)| (path.clone(), &bytes[..]))).map_err(sentence)
+    prose::zip(files.iter().map(|(path, bytes)| (path.clone(), &bytes[..]))).map_err(error_message)
 }

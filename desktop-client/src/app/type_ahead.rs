@@ -1,6 +1,6 @@
-//! Keys that the page cannot take when they are pressed: its document has not arrived, or the focus is on a
-//! button. They are kept, and GTK gets them again when the page is ready. So they mean the same as ever, also
-//! with dead keys and input methods.
+//! Buffers keystrokes that the page cannot handle yet, because its document has not loaded or a button has
+//! focus. They are replayed through GTK once the page is ready, so they behave as usual, even with dead keys
+//! and input methods.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -11,31 +11,31 @@ use gtk::{gdk, glib};
 use relm4::{adw, gtk};
 
 use crate::session::limits::TYPE_AHEAD_KEYS_MAX;
-use crate::ui::keys::types;
+use crate::ui::keys::is_text_input;
 
-/// The kept keys of one window.
+/// One window's buffered keystrokes.
 #[derive(Default)]
 pub(super) struct TypeAhead {
     keys: RefCell<VecDeque<gdk::Event>>,
-    /// True while a document is on its way.
+    /// True while a document is loading.
     is_waiting: Cell<bool>,
-    /// The key that GTK got again last. `None` while no keys are replayed.
+    /// The most recently replayed key. `None` when not replaying.
     replayed: RefCell<Option<gdk::Event>>,
 }
 
 impl TypeAhead {
-    /// Listens to the keys of a window. `pages` holds its page. `focus` is called for a letter that no widget
-    /// took. It must move the focus to the page, and then call [`TypeAhead::replay`] if the page is ready.
+    /// Listens for a window's key events. `pages` holds its page. `focus` is called for a character that no
+    /// widget handled. It must focus the page, then call [`TypeAhead::replay`] if the page is ready.
     pub(super) fn attach(
         root: &adw::ApplicationWindow,
         pages: &impl IsA<gtk::Widget>,
         focus: impl Fn() + 'static,
     ) -> Rc<TypeAhead> {
         let this = Rc::new(TypeAhead::default());
-        // The shortcuts of the window come before this, so they work while a document does not arrive.
+        // The window's shortcuts run first, so they work while a document is still loading.
         let (early, own) = (gtk::EventControllerKey::new(), Rc::clone(&this));
         early.set_propagation_phase(gtk::PropagationPhase::Capture);
-        early.connect_key_pressed(move |keys, _, _, _| (own.is_holding() && own.keep(keys)).into());
+        early.connect_key_pressed(move |keys, _, _, _| (own.is_buffering() && own.buffer_key(keys)).into());
         pages.add_controller(early);
 
         let (lost, own) = (gtk::EventControllerKey::new(), Rc::clone(&this));
@@ -43,9 +43,9 @@ impl TypeAhead {
             let widget = keys.widget().and_then(|window| window.root()?.focus());
             let in_menu =
                 widget.as_ref().is_some_and(|it| it.ancestor(gtk::Popover::static_type()).is_some());
-            let was_holding = own.is_holding();
-            let is_for_page = types(key, modifiers) && !in_menu || was_holding && widget.is_none();
-            let is_kept = is_for_page && own.keep(keys);
+            let was_holding = own.is_buffering();
+            let is_for_page = is_text_input(key, modifiers) && !in_menu || was_holding && widget.is_none();
+            let is_kept = is_for_page && own.buffer_key(keys);
             if is_kept && (!was_holding || widget.is_some()) {
                 focus();
             }
@@ -55,38 +55,38 @@ impl TypeAhead {
         this
     }
 
-    /// Keeps all keys for the page from now on.
-    pub(super) fn wait(&self) {
+    /// Starts buffering all keystrokes for the page.
+    pub(super) fn start_buffering(&self) {
         self.is_waiting.set(true);
     }
 
-    /// Gives the kept keys to the widget with the focus.
+    /// Replays the buffered keystrokes to the focused widget.
     pub(super) fn replay(self: &Rc<Self>) {
         self.is_waiting.set(false);
         if self.replayed.borrow().is_none() && self.replay_next().is_continue() {
-            // Each key has had its effect when GTK is idle again.
+            // Each key has taken effect by the time GTK is idle again.
             let own = Rc::clone(self);
             glib::idle_add_local(move || own.replay_next());
         }
     }
 
-    /// Drops the kept keys, because their document will not come. Returns the letters among them.
-    pub(super) fn give_up(&self) -> String {
+    /// Discards the buffered keystrokes because their document will not load. Returns the characters typed.
+    pub(super) fn discard(&self) -> String {
         self.is_waiting.set(false);
         let keys = self.keys.take().into_iter().filter_map(|event| event.downcast::<gdk::KeyEvent>().ok());
         let letter = |key: gdk::KeyEvent| match key.keyval() {
             gdk::Key::Return | gdk::Key::Tab => Some(' '),
-            other => other.to_unicode().filter(|_| types(other, key.modifier_state())),
+            other => other.to_unicode().filter(|_| is_text_input(other, key.modifier_state())),
         };
         keys.filter_map(letter).collect()
     }
 
-    fn is_holding(&self) -> bool {
+    fn is_buffering(&self) -> bool {
         self.is_waiting.get() || !self.keys.borrow().is_empty()
     }
 
-    /// Keeps the current key. Returns false if it was kept before, and has its turn now.
-    fn keep(&self, controller: &gtk::EventControllerKey) -> bool {
+    /// Buffers the current key. Returns false if it is being replayed.
+    fn buffer_key(&self, controller: &gtk::EventControllerKey) -> bool {
         let Some(event) = controller.current_event() else { return false };
         if self.replayed.borrow().as_ref().is_some_and(|replayed| replayed.as_ptr() == event.as_ptr()) {
             return false;

@@ -1,4 +1,4 @@
-//! The widgets of the window.
+//! The main window's widgets.
 
 use std::rc::Rc;
 
@@ -7,21 +7,21 @@ use gtk::{gio, glib};
 use relm4::prelude::*;
 use relm4::{adw, gtk};
 use rustidocs_document::other_roots::OtherRoots;
-use rustidocs_document::people::Role;
+use rustidocs_document::users::AccessRole;
 use shared::names::DocumentId;
 
 use super::type_ahead::TypeAhead;
 use super::{App, AppMsg};
 use crate::i18n::tr;
-use crate::session::person::Peer;
-use crate::session::status::Status;
-use crate::session::{Listing, Person};
+use crate::session::collaborator::Peer;
+use crate::session::status::DocumentStatus;
+use crate::session::{Listing, Collaborator};
 use crate::ui::banner::Banner;
 use crate::ui::comments::Comments;
-use crate::ui::named::{icon_button, menu_button, named};
-use crate::ui::narrow::if_room;
+use crate::ui::accessible::{icon_button, menu_button, named};
+use crate::ui::adaptive::show_if_fits;
 use crate::ui::other_roots::OtherRootsBanner;
-use crate::ui::people::People;
+use crate::ui::collaborators::Collaborators;
 use crate::ui::sidebar::Sidebar;
 use crate::ui::status_bar::StatusBar;
 use crate::ui::{empty, style};
@@ -31,26 +31,26 @@ const CLOSED: &str = "closed";
 const UNAVAILABLE: &str = "unavailable";
 const PAGE: &str = "page";
 
-/// Narrowest width of the sidebar, pixels.
+/// Minimum sidebar width in pixels.
 const SIDEBAR_WIDTH: i32 = 250;
 
-/// Narrowest width of the page, pixels. Without room for both, the sidebar lies over it.
+/// Minimum page width in pixels. If both do not fit, the sidebar overlays the page.
 const PAGE_WIDTH_MIN: i32 = 340;
 
-/// Longest title, characters. A longer one would push the buttons out of the header.
+/// Maximum title length in characters. A longer title would push the buttons out of the header.
 const TITLE_CHARS_MAX: i32 = 30;
 
-/// Time for which a notice stays, seconds. It may be the only word about what somebody typed, so there is
-/// time to read it twice.
+/// Toast duration in seconds. Long enough to read twice, since it may be the only record of what the user
+/// typed.
 const TOAST_S: u32 = 15;
 
 /// The window's widgets.
-pub(super) struct Window {
+pub(super) struct MainWindow {
     root: adw::ApplicationWindow,
     flap: adw::Flap,
     pub(super) sidebar: Sidebar,
     title: adw::WindowTitle,
-    people: People,
+    people: Collaborators,
     banner: Banner,
     pub(super) other_roots: OtherRootsBanner,
     pub(super) comments: Rc<Comments>,
@@ -63,8 +63,8 @@ pub(super) struct Window {
     pub(super) keys: Rc<TypeAhead>,
 }
 
-impl Window {
-    pub(super) fn build(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) -> Window {
+impl MainWindow {
+    pub(super) fn build(root: &adw::ApplicationWindow, sender: &ComponentSender<App>) -> MainWindow {
         style::load();
         let open = sender.input_sender().clone();
         let search = open.clone();
@@ -74,7 +74,7 @@ impl Window {
         );
         let title = adw::WindowTitle::new("RustiDocs", "");
         let (people, banner, status) =
-            (People::new(), Banner::new("network-offline-symbolic"), StatusBar::new());
+            (Collaborators::new(), Banner::new("network-offline-symbolic"), StatusBar::new());
         let (stack, closed, undo) = (gtk::Stack::new(), empty::closed(), undo_buttons());
         stack.set_vexpand(true);
         stack.set_transition_type(gtk::StackTransitionType::Crossfade);
@@ -102,11 +102,11 @@ impl Window {
         let notices = sender.input_sender().clone();
         let comments =
             Comments::new(&stack, status.clone(), move |words| notices.emit(AppMsg::Notice(words)));
-        header.pack_end(&if_room(comments.button()));
+        header.pack_end(&show_if_fits(comments.button()));
         content.append(comments.widget());
         content.append(status.widget());
         flap.set_content(Some(&content));
-        flap.set_flap(Some(&sidebar_side(&sidebar)));
+        flap.set_flap(Some(&sidebar_pane(&sidebar)));
         let toasts = adw::ToastOverlay::new();
         toasts.set_child(Some(&flap));
         root.set_content(Some(&toasts));
@@ -124,7 +124,7 @@ impl Window {
         let lost = sender.input_sender().clone();
         let keys = TypeAhead::attach(root, &stack, move || lost.emit(AppMsg::LostKey));
         let root = root.clone();
-        let window = Window {
+        let window = MainWindow {
             root,
             flap,
             sidebar,
@@ -141,11 +141,11 @@ impl Window {
             toasts,
             keys,
         };
-        window.show_nothing();
+        window.show_empty_state();
         window
     }
 
-    /// Shows a page. `can_share` is true if the document has an address for others.
+    /// Shows a page. `can_share` is true if the document has a shareable address.
     pub(super) fn show_page(&self, page: &gtk::Widget, can_share: bool) {
         if let Some(earlier) = self.stack.child_by_name(PAGE) {
             self.stack.remove(&earlier);
@@ -154,7 +154,7 @@ impl Window {
         self.stack.set_visible_child_name(PAGE);
         self.other_roots.show(&OtherRoots::default());
         self.status.widget().set_visible(true);
-        self.status.summarize("");
+        self.status.set_summary("");
         self.undo.set_visible(true);
         self.share.set_visible(can_share);
         self.enable("share", can_share);
@@ -163,16 +163,16 @@ impl Window {
         self.fold_sidebar();
     }
 
-    /// Hides the page while its document is unavailable, and shows it when the document has arrived.
-    pub(super) fn show_availability(&self, status: &Status) {
-        // Keys that were typed meanwhile would overwrite content that the user has not seen.
-        self.give_back_keys();
+    /// Hides the page while its document is unavailable, and shows it once loaded.
+    pub(super) fn show_availability(&self, status: &DocumentStatus) {
+        // Buffered keystrokes would overwrite content that the user has not seen.
+        self.discard_type_ahead();
         self.stack.set_visible_child_name(if status.is_unavailable { UNAVAILABLE } else { PAGE });
         self.enable("save-file", !status.is_unavailable);
         self.enable("print", !status.is_unavailable);
     }
 
-    pub(super) fn show_nothing(&self) {
+    pub(super) fn show_empty_state(&self) {
         self.leave_page(EMPTY);
     }
 
@@ -181,16 +181,16 @@ impl Window {
         self.leave_page(CLOSED);
     }
 
-    /// Drops the keys that were typed for a document which does not come, and tells the person.
-    pub(super) fn give_back_keys(&self) {
-        let typed = self.keys.give_up();
+    /// Discards keystrokes typed for a document that will not load, and notifies the user.
+    pub(super) fn discard_type_ahead(&self) {
+        let typed = self.keys.discard();
         if !typed.trim().is_empty() {
-            self.toast(&tr!("The document did not open. You typed: {typed}", typed));
+            self.toast(&tr!("Couldn’t open the document. You typed: {typed}", typed));
         }
     }
 
     fn leave_page(&self, instead: &str) {
-        self.give_back_keys();
+        self.discard_type_ahead();
         if let Some(page) = self.stack.child_by_name(PAGE) {
             self.stack.remove(&page);
         }
@@ -205,12 +205,12 @@ impl Window {
         self.enable("history", false);
         self.people.hide();
         self.comments.close();
-        self.banner.say(None);
+        self.banner.set_message(None);
         self.other_roots.show(&OtherRoots::default());
         self.select(None);
     }
 
-    /// Hides the sidebar in a narrow window. There it covers the page, and the person has made a choice.
+    /// Hides the sidebar after a selection in a narrow window, where it covers the page.
     pub(super) fn fold_sidebar(&self) {
         if self.flap.is_folded() {
             self.flap.set_reveal_flap(false);
@@ -219,26 +219,26 @@ impl Window {
 
     pub(super) fn search_documents(&self) {
         self.flap.set_reveal_flap(true);
-        self.sidebar.search();
+        self.sidebar.focus_search();
     }
 
     pub(super) fn show_documents(&self, listing: Listing, open: Option<&DocumentId>) {
-        self.offer(listing.role, listing.may_create);
+        self.apply_permissions(listing.role, listing.may_create);
         self.sidebar.show(listing.entries, open);
     }
 
-    /// Offers only those changes of the list that the server allows.
-    pub(super) fn offer(&self, role: Role, may_create: bool) {
-        self.enable("members", role == Role::Admin);
-        self.enable("audit", role == Role::Admin);
-        self.enable("cluster", role == Role::Admin);
+    /// Enables only the list actions that the server permits.
+    pub(super) fn apply_permissions(&self, role: AccessRole, may_create: bool) {
+        self.enable("members", role == AccessRole::Admin);
+        self.enable("audit", role == AccessRole::Admin);
+        self.enable("cluster", role == AccessRole::Admin);
         for action in ["new-text", "new-sheet", "open-file", "open-folder", "copy"] {
             self.enable(action, may_create);
         }
     }
 
     pub(super) fn show_no_documents(&self, why: &str) {
-        self.sidebar.show_nothing(why);
+        self.sidebar.show_error(why);
     }
 
     pub(super) fn select(&self, open: Option<&DocumentId>) {
@@ -247,31 +247,31 @@ impl Window {
 
     pub(super) fn show_title(&self, open: Option<&str>) {
         self.title.set_title(open.unwrap_or("RustiDocs"));
-        // A narrow window cuts the title.
+        // A narrow window truncates the title.
         self.title.set_tooltip_text(open);
         let window = open.map_or_else(|| "RustiDocs".to_owned(), |title| format!("{title} — RustiDocs"));
         self.root.set_title(Some(&window));
     }
 
-    pub(super) fn show_people(&self, own: &Person, peers: &[Peer]) {
+    pub(super) fn show_collaborators(&self, own: &Collaborator, peers: &[Peer]) {
         self.people.show(own, peers);
     }
 
-    pub(super) fn show_status(&self, status: &Status) {
+    pub(super) fn show_status(&self, status: &DocumentStatus) {
         self.status.show(status);
         self.comments.set_status(status);
-        let is_reader = !status.may_write() && status.trouble.is_none();
+        let is_reader = !status.can_write() && status.trouble.is_none();
         self.banner.set_icon(if is_reader { "changes-prevent-symbolic" } else { "network-offline-symbolic" });
-        self.banner.say(status.banner().as_deref());
-        self.other_roots.offer_removal(status.access.role == Role::Admin);
-        let actions = [("history", Role::Write), ("rename-open", Role::Write), ("delete-open", Role::Admin)];
+        self.banner.set_message(status.banner().as_deref());
+        self.other_roots.set_removable(status.access.role == AccessRole::Admin);
+        let actions = [("history", AccessRole::Write), ("rename-open", AccessRole::Write), ("delete-open", AccessRole::Admin)];
         for (action, needed) in actions {
             self.enable(action, status.access.role >= needed);
         }
     }
 
-    pub(super) fn summarize(&self, words: &str) {
-        self.status.summarize(words);
+    pub(super) fn show_summary(&self, words: &str) {
+        self.status.set_summary(words);
     }
 
     pub(super) fn show_undo(&self, can_undo: bool, can_redo: bool) {
@@ -307,7 +307,7 @@ fn page_header(
     flap: &adw::Flap,
     undo: &gtk::Box,
     title: &adw::WindowTitle,
-    people: &People,
+    people: &Collaborators,
     share: &gtk::Button,
 ) -> adw::HeaderBar {
     let toggle: gtk::ToggleButton = named(tr("Show documents"));
@@ -321,23 +321,23 @@ fn page_header(
         label.set_max_width_chars(TITLE_CHARS_MAX);
     }
     let header = adw::HeaderBar::builder().title_widget(title).build();
-    // Beside an open sidebar the page's header has no window buttons on that side.
+    // The page header has no window controls on the side next to an open sidebar.
     flap.bind_property("folded", &header, "show-start-title-buttons").sync_create().build();
     header.pack_start(&toggle);
-    header.pack_start(&if_room(undo));
+    header.pack_start(&show_if_fits(undo));
     header.pack_end(&main_menu());
-    header.pack_end(&if_room(share));
-    header.pack_end(&if_room(people.widget()));
+    header.pack_end(&show_if_fits(share));
+    header.pack_end(&show_if_fits(people.widget()));
     header
 }
 
-fn sidebar_side(sidebar: &Sidebar) -> gtk::Box {
+fn sidebar_pane(sidebar: &Sidebar) -> gtk::Box {
     let menu = gio::Menu::new();
-    menu.append(Some(tr("New _Text")), Some("win.new-text"));
-    menu.append(Some(tr("New _Sheet")), Some("win.new-sheet"));
-    menu.append(Some(tr("_Open File…")), Some("win.open-file"));
-    menu.append(Some(tr("Open _Folder of Notes…")), Some("win.open-folder"));
-    let new = menu_button(tr("New document"));
+    menu.append(Some(tr("New _document")), Some("win.new-text"));
+    menu.append(Some(tr("New _spreadsheet")), Some("win.new-sheet"));
+    menu.append(Some(tr("_Open file…")), Some("win.open-file"));
+    menu.append(Some(tr("Open _folder…")), Some("win.open-folder"));
+    let new = menu_button(tr("New"));
     new.set_icon_name("list-add-symbolic");
     new.set_menu_model(Some(&menu));
     let header = adw::HeaderBar::builder()
@@ -360,27 +360,26 @@ fn main_menu() -> gtk::MenuButton {
     document.append(Some(tr("_Find…")), Some("win.find"));
     document.append(Some(tr("Comments")), Some("win.comments"));
     document.append(Some(tr("_Share…")), Some("win.share"));
-    document.append(Some(tr("Version _History")), Some("win.history"));
-    document.append(Some(tr("Save as _File…")), Some("win.save-file"));
+    document.append(Some(tr("Version _history")), Some("win.history"));
+    document.append(Some(tr("_Export…")), Some("win.save-file"));
     document.append(Some(tr("_Print…")), Some("win.print"));
     document.append(Some(tr("_Rename…")), Some("win.rename-open"));
     document.append(Some(tr("_Delete…")), Some("win.delete-open"));
     let team = gio::Menu::new();
     team.append(Some(tr("_Trash")), Some("win.trash"));
     team.append(Some(tr("_Members")), Some("win.members"));
-    team.append(Some(tr("Audit _Log")), Some("win.audit"));
+    team.append(Some(tr("Audit _log")), Some("win.audit"));
     team.append(Some(tr("Cl_uster")), Some("win.cluster"));
-    team.append(Some(tr("Server and A_ccount")), Some("win.account"));
+    team.append(Some(tr("Server and a_ccount")), Some("win.account"));
     let look = gio::Menu::new();
-    for (words, target) in
-        [(tr("As the _Desktop"), "default"), (tr("_Light"), "light"), (tr("Dar_k"), "dark")]
+    for (words, target) in [(tr("Follow _system"), "default"), (tr("_Light"), "light"), (tr("Dar_k"), "dark")]
     {
         let item = gio::MenuItem::new(Some(words), None);
         item.set_action_and_target_value(Some("win.appearance"), Some(&target.to_variant()));
         look.append_item(&item);
     }
     let about = gio::Menu::new();
-    about.append(Some(tr("_Keyboard Shortcuts")), Some("win.shortcuts"));
+    about.append(Some(tr("_Keyboard shortcuts")), Some("win.shortcuts"));
     about.append(Some(tr("_About RustiDocs")), Some("win.about"));
     // A narrow header has no room for their buttons.
     let undo = gio::Menu::new();

@@ -1,4 +1,4 @@
-//! Requests of pages and dialogs to the document service: pictures, versions, trash, links and members.
+//! Requests from pages and dialogs to the document service: images, versions, trash, links and members.
 
 use bytes::Bytes;
 use hyper::Method;
@@ -6,18 +6,18 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 
-use super::changes::Topic;
-use super::worker::Command;
+use super::changes::ChangeTopic;
+use super::worker::SessionCommand;
 use super::{DirectoryError, SendError, send};
 use crate::i18n::tr;
 
-/// Sends requests through the session's thread. Its futures need no runtime, so the window can await them.
+/// Sends requests through the session thread. Its futures need no runtime, so the UI can await them.
 #[derive(Debug, Clone)]
-pub struct Api(pub(super) mpsc::Sender<Command>);
+pub struct Api(pub(super) mpsc::Sender<SessionCommand>);
 
-/// A request on its way.
+/// An in-flight request.
 #[derive(Debug)]
-pub(super) struct Call {
+pub(super) struct ApiCall {
     pub(super) method: Method,
     pub(super) path: String,
     pub(super) body: Body,
@@ -27,20 +27,20 @@ pub(super) struct Call {
 /// The body of a request.
 #[derive(Debug, Clone, Default)]
 pub enum Body {
-    /// There is none.
+    /// No body.
     #[default]
     Empty,
     /// JSON.
     Json(Value),
-    /// The bytes of a file.
+    /// File contents.
     File(Bytes),
 }
 
 impl Api {
-    /// Returns a channel that is signalled whenever the topic may have changed.
-    pub async fn watch(&self, topic: Topic) -> mpsc::Receiver<()> {
+    /// Returns a channel that is signaled whenever the topic may have changed.
+    pub async fn watch(&self, topic: ChangeTopic) -> mpsc::Receiver<()> {
         let (changed, changes) = mpsc::channel(1);
-        let _ = self.0.send(Command::Watch(topic, changed)).await;
+        let _ = self.0.send(SessionCommand::Watch(topic, changed)).await;
         changes
     }
 
@@ -48,7 +48,7 @@ impl Api {
     ///
     /// # Errors
     ///
-    /// As [`Api::call`].
+    /// See [`Api::call`].
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, DirectoryError> {
         self.call(Method::GET, path, Value::Null).await
     }
@@ -57,17 +57,17 @@ impl Api {
     ///
     /// # Errors
     ///
-    /// As [`Api::call`].
+    /// See [`Api::call`].
     pub async fn field<T: DeserializeOwned>(&self, path: &str, field: &str) -> Result<T, DirectoryError> {
         read(self.get::<Value>(path).await?.get_mut(field).map(Value::take).unwrap_or_default())
     }
 
-    /// Sends a request, without a body if that is `Null`. After a change, the list of documents is read
-    /// again.
+    /// Sends a request, omitting the body if it is `Null`. The document list is refreshed after a change.
     ///
     /// # Errors
     ///
-    /// There is no document service, it cannot be reached, it refuses, or its answer has another shape.
+    /// There is no document service, it is unreachable, it rejects the request, or the response has the wrong
+    /// shape.
     pub async fn call<T: DeserializeOwned>(
         &self,
         method: Method,
@@ -78,23 +78,23 @@ impl Api {
         read(serde_json::from_slice(&self.bytes(method, path, body).await?).unwrap_or_default())
     }
 
-    /// Sends a request, and returns the bytes of its answer.
+    /// Sends a request and returns the raw response body.
     ///
     /// # Errors
     ///
-    /// There is no document service, it cannot be reached, or it refuses.
+    /// There is no document service, it is unreachable, or it rejects the request.
     pub async fn bytes(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let unsent = |error: SendError| DirectoryError::Unavailable(error.to_string());
         let (answer, answered) = oneshot::channel();
-        send(&self.0, Command::Call(Call { method, path: path.to_owned(), body, answer })).map_err(unsent)?;
+        send(&self.0, SessionCommand::Call(ApiCall { method, path: path.to_owned(), body, answer })).map_err(unsent)?;
         answered.await.map_err(|_| unsent(SendError::Ended))?
     }
 
-    /// Sends a request whose answer says nothing more than that it is done.
+    /// Sends a request whose response only indicates success.
     ///
     /// # Errors
     ///
-    /// As [`Api::call`].
+    /// See [`Api::call`].
     pub async fn change(&self, method: Method, path: &str, body: Value) -> Result<(), DirectoryError> {
         self.call::<Value>(method, path, body).await.map(drop)
     }
@@ -102,5 +102,5 @@ impl Api {
 
 fn read<T: DeserializeOwned>(json: Value) -> Result<T, DirectoryError> {
     serde_json::from_value(json)
-        .map_err(|_| DirectoryError::Refused(tr("The server’s answer cannot be read.").to_owned()))
+        .map_err(|_| DirectoryError::Refused(tr("The server sent an invalid response.").to_owned()))
 }

@@ -1,16 +1,15 @@
-//! A different colour for everybody in the document, see [`rustidocs_document::people::colors`].
+//! A distinct color for each user in the document; see [`rustidocs_document::users::colors`].
 
-use rustidocs_document::people::colors;
+use rustidocs_document::users::colors;
 use shared::protocol::state_vector::ClientId;
 
-use super::person::{Peer, Person};
+use super::collaborator::{Peer, Collaborator};
 
-/// Gives each of these people, and the person at this window, a colour of their own. Returns the person at
-/// this window.
-pub fn tell_apart(client: ClientId, own: &Person, peers: &mut [Peer]) -> Person {
+/// Assigns distinct colors to these peers and the local user. Returns the local user.
+pub fn assign_colors(client: ClientId, own: &Collaborator, peers: &mut [Peer]) -> Collaborator {
     let mut own = own.clone();
     let others = peers.iter_mut().map(|peer| (peer.client, &mut peer.person));
-    colors::tell_apart(others.chain([(client, &mut own)]).collect());
+    colors::assign_distinct_colors(others.chain([(client, &mut own)]).collect());
     own
 }
 
@@ -22,15 +21,15 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
-    use crate::session::person::PALETTE;
+    use crate::session::collaborator::PALETTE;
 
     fn peer(client: ClientId, name: &str, color: &str) -> Peer {
-        Peer { client, person: Person::new(name, Some(color)), caret: None, state: Value::Null }
+        Peer { client, person: Collaborator::new(name, Some(color)), caret: None, state: Value::Null }
     }
 
     #[test]
     fn avatars_match_the_shared_cases() {
-        let cases = include_str!("../../../shared/document/src/people/avatars.tsv");
+        let cases = include_str!("../../../shared/document/src/users/avatars.tsv");
         for line in cases.lines().filter(|line| !line.starts_with('#')) {
             let (users, expected) = line.split_once('\t').unwrap();
             let user = |(client, user): (ClientId, &str)| match user.split_once('=') {
@@ -39,7 +38,7 @@ mod tests {
             };
             let mut peers: Vec<Peer> = (0..).zip(users.split(", ")).map(user).collect();
             let (own, others) = peers.split_first_mut().unwrap();
-            own.person = tell_apart(own.client, &own.person, others);
+            own.person = assign_colors(own.client, &own.person, others);
             let avatar = |Peer { person, .. }: &Peer| {
                 let color = PALETTE.iter().position(|color| *color == person.color).unwrap();
                 format!("{}={color}", person.initials())
@@ -49,16 +48,16 @@ mod tests {
     }
 
     proptest! {
-        /// Every window shows the same colours, and no colour appears twice while the palette lasts.
+        /// Every client shows the same colors, with no repeats until the palette runs out.
         #[test]
-        fn everybody_sees_everybody_in_the_same_colours(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
+        fn all_users_see_same_colors(said in prop::collection::vec((any::<u64>(), 0..PALETTE.len()), 1..12)) {
             let people: Vec<Peer> = said.iter().enumerate()
                 .map(|(n, (client, color))| peer(*client, &format!("person {n}"), PALETTE[*color])).collect();
             let mut seen: Vec<BTreeMap<String, String>> = Vec::new();
             for me in 0..people.len() {
                 let mut others = people.clone();
                 let own = others.remove(me);
-                let own = tell_apart(own.client, &own.person, &mut others);
+                let own = assign_colors(own.client, &own.person, &mut others);
                 let all = others.into_iter().map(|peer| peer.person).chain([own]);
                 seen.push(all.map(|person| (person.name, person.color)).collect());
             }

@@ -1,12 +1,12 @@
-//! The comments at one server. A command waits in a file of its own until the service has saved it. It has
-//! an id, so the service carries it out once, also if two windows send it.
+//! Comments on one server. Each command is queued in its own file until the service has saved it. Its id
+//! ensures that the service applies it once, even if two windows send it.
 
 use std::cell::RefCell;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use hyper::Method;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_editor::comments::{
     ChangedThread, Comment, CommentAction, CommentCommand, Thread, ThreadList, ThreadState,
 };
@@ -16,39 +16,39 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::names::{DocumentId, path_segment};
 
-use super::journal::Folder;
+use super::journal::StateDir;
 use super::{Api, DirectoryError};
 use crate::i18n::tr;
 
-/// The folder of the commands that wait, in that of their server.
+/// The directory for pending commands, inside the server's directory.
 const UNSENT: &str = "comments.unsent";
 
-/// Most commands that wait for one document.
+/// Maximum number of pending commands per document.
 const UNSENT_MAX: usize = 500;
 
-/// A command that the service has not saved.
+/// A command that the service has not saved yet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Unsent {
+pub struct PendingCommand {
     /// The id of its document.
     pub document: String,
     /// The command.
     pub command: CommentCommand,
-    /// The reason why the service has refused it. It then stays until the person decides.
+    /// Why the service rejected it. A rejected command is kept until the user decides what to do.
     pub refusal: Option<String>,
 }
 
-/// The way to the comments of a server, and what this computer keeps of them.
+/// Access to a server's comments, and their local cache.
 #[derive(Debug)]
 pub struct CommentStore {
     /// The service.
     pub api: Api,
-    folder: Folder,
-    /// The oldest first.
-    unsent: RefCell<Vec<Unsent>>,
+    folder: StateDir,
+    /// Oldest first.
+    unsent: RefCell<Vec<PendingCommand>>,
 }
 
-impl Unsent {
-    /// The id of the command. Later commands have greater ones.
+impl PendingCommand {
+    /// The command's id. Later commands have higher ids.
     pub fn id(&self) -> &str {
         self.command.id.as_deref().unwrap_or_default()
     }
@@ -58,8 +58,8 @@ impl Unsent {
         self.command.action.thread().unwrap_or(self.id())
     }
 
-    /// Shows its new comment among these threads, unless they have it already. Its time is 0.
-    pub fn show_in(&self, threads: &mut Vec<Thread>) {
+    /// Adds its new comment to these threads with a timestamp of 0, unless it is already there.
+    pub fn merge_into(&self, threads: &mut Vec<Thread>) {
         let (id, Some(text)) = (self.id().to_owned(), self.command.action.text()) else { return };
         let author = Author { name: self.command.name.clone(), ..Author::default() };
         let comment = Comment { id: id.clone(), author, text: text.to_owned(), ..Comment::default() };
@@ -83,12 +83,12 @@ impl Unsent {
 }
 
 impl CommentStore {
-    /// Reads the commands that earlier windows have left.
-    pub fn new(folder: Folder, api: Api) -> CommentStore {
+    /// Loads the commands left over from earlier runs.
+    pub fn new(folder: StateDir, api: Api) -> CommentStore {
         let files =
             fs::read_dir(folder.root().join(UNSENT)).into_iter().flatten().flatten().map(|it| it.path());
         let whole = files.filter(|path| path.extension().is_some_and(|ending| ending == "json"));
-        let mut unsent: Vec<Unsent> =
+        let mut unsent: Vec<PendingCommand> =
             whole.filter_map(|path| serde_json::from_slice(&fs::read(path).ok()?).ok()).collect();
         unsent.sort_by(|a, b| a.id().cmp(b.id()));
         CommentStore { api, folder, unsent: unsent.into() }
@@ -99,32 +99,32 @@ impl CommentStore {
         self.unsent.borrow().iter().any(|it| it.refusal.is_none())
     }
 
-    /// Returns the commands that wait for a document.
-    pub fn unsent(&self, document: &DocumentId) -> Vec<Unsent> {
+    /// Returns a document's pending commands.
+    pub fn unsent(&self, document: &DocumentId) -> Vec<PendingCommand> {
         self.unsent.borrow().iter().filter(|it| it.document == document.as_str()).cloned().collect()
     }
 
-    /// Puts the command of the person with this name on the disk.
+    /// Persists a command from the named user.
     ///
     /// # Errors
     ///
-    /// A sentence, if too many commands wait or the disk refuses.
+    /// A message if too many commands are pending or the write fails.
     pub fn push(&self, document: &DocumentId, name: &str, action: CommentAction) -> Result<(), String> {
         if self.unsent(document).len() >= UNSENT_MAX {
-            return Err(tr("Too many comments wait for a connection.").to_owned());
+            return Err(tr("Too many unsent comments. Reconnect to add more.").to_owned());
         }
         let id = Some(format!("{:012x}{:016x}", now_ms(), rng::random_u64()));
         let command = CommentCommand { id, name: Some(name.to_owned()), action };
-        let unsent = Unsent { document: document.to_string(), command, refusal: None };
+        let unsent = PendingCommand { document: document.to_string(), command, refusal: None };
         replace(&self.path(unsent.id()), &json!(unsent).to_string(), true)
-            .map_err(|error| tr!("The comment cannot be kept on this computer: {error}.", error))?;
+            .map_err(|error| tr!("Couldn’t save the comment on this computer: {error}.", error))?;
         self.unsent.borrow_mut().push(unsent);
         Ok(())
     }
 
-    /// Sends the oldest command that was not refused. Returns it with its outcome. `None` if there is none,
-    /// or the service is away.
-    pub async fn send_next(&self) -> Option<(Unsent, Result<Option<Thread>, String>)> {
+    /// Sends the oldest command that has not been rejected, and returns it with its outcome. `None` if there
+    /// is none or the service is unavailable.
+    pub async fn send_next(&self) -> Option<(PendingCommand, Result<Option<Thread>, String>)> {
         let next = self.unsent.borrow().iter().find(|it| it.refusal.is_none())?.clone();
         let outcome = match self.api.call(Method::POST, &address(&next.document), json!(next.command)).await {
             Ok(ChangedThread { thread }) => {
@@ -133,34 +133,34 @@ impl CommentStore {
             }
             Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => return None,
             Err(refusal) => {
-                self.set_refusal(next.id(), Some(refusal.to_string()));
+                self.set_rejection(next.id(), Some(refusal.to_string()));
                 Err(refusal.to_string())
             }
         };
         Some((next, outcome))
     }
 
-    /// Marks a command as refused, or lets it be sent again.
-    pub fn set_refusal(&self, id: &str, refusal: Option<String>) {
+    /// Marks a command as rejected, or clears the mark so it is retried.
+    pub fn set_rejection(&self, id: &str, refusal: Option<String>) {
         if let Some(unsent) = self.unsent.borrow_mut().iter_mut().find(|it| it.id() == id) {
             unsent.refusal = refusal;
-            // After a failure, the next window asks the service again.
+            // If this fails, the next run sends the command again.
             let _ = replace(&self.path(id), &json!(unsent).to_string(), true);
         }
     }
 
-    /// Forgets a command.
+    /// Discards a command.
     pub fn discard(&self, id: &str) {
         self.unsent.borrow_mut().retain(|it| it.id() != id);
         // Another window may have removed it.
         let _ = fs::remove_file(self.path(id));
     }
 
-    /// Asks for the threads of a document, unless they are at the `known` revision, and keeps them.
+    /// Fetches and caches a document's threads, unless they are still at the `known` revision.
     ///
     /// # Errors
     ///
-    /// As [`Api::call`].
+    /// See [`Api::call`].
     pub async fn read(
         &self,
         document: &DocumentId,
@@ -170,7 +170,7 @@ impl CommentStore {
         let (name, known) = (path_segment(name), path_segment(known));
         let path = format!("{}?places=false&name={name}&known={known}", address(document.as_str()));
         let (list, file): (ThreadList, _) = (self.api.get(&path).await?, self.folder.threads_path(document));
-        // Without the file, a start without a connection shows fewer comments.
+        // If this fails, an offline start just shows fewer comments.
         let _ = match &list.threads {
             Some(threads) if threads.is_empty() => fs::remove_file(file),
             Some(threads) => replace(&file, &serde_json::to_string(threads).unwrap_or_default(), false),
@@ -179,8 +179,8 @@ impl CommentStore {
         Ok(list)
     }
 
-    /// Returns the threads of a document as they were read last.
-    pub fn kept(&self, document: &DocumentId) -> Vec<Thread> {
+    /// Returns a document's threads as last fetched.
+    pub fn cached_threads(&self, document: &DocumentId) -> Vec<Thread> {
         serde_json::from_slice(&fs::read(self.folder.threads_path(document)).unwrap_or_default())
             .unwrap_or_default()
     }
@@ -194,7 +194,7 @@ fn address(document: &str) -> String {
     format!("/documents/{}/comments", path_segment(document))
 }
 
-/// Replaces a file in one step. Only its owner can read it.
+/// Atomically replaces a file, making it readable only by its owner.
 fn replace(path: &Path, json: &str, is_durable: bool) -> io::Result<()> {
     let (folder, beside) =
         (path.parent().unwrap_or(path), path.with_extension(rng::random_u64().to_string()));

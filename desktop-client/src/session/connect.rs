@@ -1,20 +1,20 @@
-//! Connections to a document service, and the reasons why there is none.
+//! Connecting to a document service, and the errors that can occur.
 
 use std::io;
 
 use rustidocs_runtime::client::{Address, Encryption};
 use rustidocs_runtime::net::TcpStream;
-use rustidocs_runtime::tls::Distrust;
+use rustidocs_runtime::tls::TrustError;
 
-use crate::i18n::{tr, translated};
+use crate::i18n::{tr, tr_dynamic};
 
-/// The reason why there is no connection.
+/// An error connecting to the service.
 #[derive(Debug, thiserror::Error)]
-pub enum NoConnection {
-    /// The server or the network is away.
+pub enum ConnectError {
+    /// The server or network is unavailable.
     #[error("{0}")]
     Away(#[from] io::Error),
-    /// The server is not trusted. This is a sentence for the person.
+    /// The server is not trusted. Holds a user-facing message.
     #[error("{0}")]
     Distrusted(String),
 }
@@ -23,26 +23,29 @@ pub enum NoConnection {
 pub(super) async fn connect(
     authority: &str,
     encryption: Option<&Encryption>,
-) -> Result<TcpStream, NoConnection> {
+) -> Result<TcpStream, ConnectError> {
     let Some(encryption) = encryption else {
         let stream = TcpStream::connect(authority).await?;
         stream.set_nodelay(true)?;
         return Ok(stream);
     };
     let tls = encryption.load().await;
-    let tls = tls.map_err(|why| NoConnection::Distrusted(tr!("Certificates cannot be read: {why}.", why)))?;
+    let tls = tls.map_err(|why| ConnectError::Distrusted(tr!("Couldn’t load certificates: {why}.", why)))?;
     let address: Address = authority.parse().map_err(io::Error::other)?;
     let connected = TcpStream::connect_with(address.host(), address.port(), Some(&tls)).await;
-    connected.map_err(|error| match Distrust::of(&error) {
-        Some(why) => NoConnection::Distrusted(distrusted(authority, &why)),
-        None => NoConnection::Away(error),
+    connected.map_err(|error| match TrustError::from_io_error(&error) {
+        Some(why) => ConnectError::Distrusted(untrusted_message(authority, &why)),
+        None => ConnectError::Away(error),
     })
 }
 
-fn distrusted(authority: &str, why: &Distrust) -> String {
-    let words = tr!("{authority} is not trusted: {why}.", authority, why = translated(&why.to_string()));
+fn untrusted_message(authority: &str, why: &TrustError) -> String {
+    let words = tr!("{authority} is not trusted: {why}.", authority, why = tr_dynamic(&why.to_string()));
     match why {
-        Distrust::Authority => format!("{words} {}", tr("If it is yours, start with --tls-ca-cert FILE.")),
+        TrustError::Authority => format!(
+            "{words} {}",
+            tr("To trust your own certificate authority, start the app with --tls-ca-cert FILE.")
+        ),
         _ => words,
     }
 }

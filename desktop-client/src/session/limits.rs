@@ -1,110 +1,108 @@
-//! Bounds of a session, with their units last. Bounds that both ends of a socket share are in
-//! `shared::limits`.
+//! Session limits, named with the unit last. Limits shared by both ends of a socket are in `shared::limits`.
 
 use rustidocs_runtime::time::Duration;
 use shared::limits::{DOCUMENT_BYTES_MAX, MESSAGE_BYTES_MAX};
 
-/// Most unsaved edits in the queue before neighbours are merged: 20 minutes of fast typing.
+/// Maximum number of unsaved edits queued before adjacent ones are merged: 20 minutes of fast typing.
 pub const PENDING_ENTRIES_MAX: usize = 8_192;
 
-/// Longest update that merging makes, and longest piece of a paste, bytes. A line of 18 kbit/s takes it
-/// within [`SEND_DEADLINE`].
+/// Maximum size of a merged update or paste chunk, in bytes. An 18 kbit/s connection can send it within
+/// [`SEND_DEADLINE`].
 pub const PENDING_MERGE_BYTES_MAX: usize = 128 * 1024;
 
-/// Most bytes of edits that wait to be saved. Beyond this the room takes no more edits.
+/// Maximum size of unsaved edits, in bytes. Beyond this the room accepts no more.
 pub const PENDING_BYTES_MAX: usize = DOCUMENT_BYTES_MAX;
 
-/// Size at which a journal is written again with only the pending edits, bytes.
+/// Size in bytes at which a journal is rewritten with only the pending edits.
 pub const JOURNAL_REWRITE_BYTES: u64 = 4 * 1024 * 1024;
 
-/// Longest time between a write to a journal and its fsync.
+/// Maximum delay between a journal write and its fsync.
 pub const JOURNAL_SYNC_WAIT: Duration = Duration::from_millis(200);
 
-/// Length of the queue of edits from the window's thread to the session's thread. A typist makes 20 edits a
-/// second. If the queue is full, the window keeps the edits and hands them over later as one update.
+/// Capacity of the edit queue from the UI thread to the session thread. A typist makes 20 edits per second.
+/// If the queue is full, the UI holds the edits and submits them later as one update.
 pub const EDIT_QUEUE_MAX: usize = 4_096;
 
-/// Most keys that the window keeps until a document has arrived: ten minutes of fast typing.
+/// Maximum number of keystrokes buffered while a document loads: ten minutes of fast typing.
 pub const TYPE_AHEAD_KEYS_MAX: usize = 4_096;
 
-/// Most requests of the window that have no answer yet.
+/// Maximum number of outstanding UI requests.
 pub const REQUEST_QUEUE_MAX: usize = 256;
 
-/// Shortest time between two batches to the window: one frame.
+/// Minimum interval between batches to the UI: one frame.
 pub const BATCH_WAIT: Duration = Duration::from_millis(16);
 
-/// Most updates of others in one batch before they are merged into one.
+/// Maximum number of remote updates in a batch before they are merged.
 pub const BATCH_UPDATES_MAX: usize = 512;
 
-/// Shortest time between two awareness messages about the person's own caret.
+/// Minimum interval between awareness messages for the local caret.
 pub const CARET_WAIT: Duration = Duration::from_millis(50);
 
-/// Time after which an awareness state is sent again (y-protocols: half of the timeout).
+/// Interval for resending the awareness state (y-protocols: half the timeout).
 pub const PRESENCE_REPEAT: Duration = Duration::from_secs(15);
 
-/// Time after which a silent peer counts as gone (y-protocols `outdatedTimeout`).
+/// Time after which a silent peer is considered gone (y-protocols `outdatedTimeout`).
 pub const PRESENCE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Most peers that are shown.
+/// Maximum number of peers shown.
 pub const PEERS_MAX: usize = 1_024;
 
-/// Longest wait for a connection, with its handshake.
+/// Connect timeout, including the handshake.
 pub const CONNECT_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Longest wait for the document's state on a new connection.
+/// Timeout for receiving the document state on a new connection.
 pub const SYNC_DEADLINE: Duration = Duration::from_secs(15);
 
-/// Longest loss of the cluster's channel before the window is offline. A slot that moves is back sooner.
+/// How long the cluster channel can be down before the app goes offline. A slot migration takes less.
 pub const RESUME_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Time between two requests of a window on the cluster that the document service holds its document open. A
-/// restarted service saves the document again after this time at most.
+/// How often an app connected directly to the cluster asks the document service to hold its document open. A
+/// restarted service resumes saving the document within this time.
 pub const HOLD_REPEAT: Duration = Duration::from_secs(10);
 
-/// Time between two pings to a node of the cluster.
+/// Interval between pings to a cluster node.
 pub const PING_WAIT: Duration = Duration::from_secs(2);
 
-/// Time after which a connection counts as good: the server accepts the messages of this window.
+/// How long a connection must last to count as stable, meaning the server accepts our messages.
 pub const LINK_HELD_MIN: Duration = Duration::from_secs(5);
 
-/// Waiting time before a new connection to a server that refuses the window's edits. Somebody may make room
-/// meanwhile.
+/// Delay before reconnecting to a server that rejects our edits. Someone may free up space in the meantime.
 pub const REFUSED_WAIT: Duration = Duration::from_secs(60);
 
-/// Longest wait until the system takes one frame. A silent connection ends sooner.
+/// Timeout for writing one frame to the socket. A silent connection is closed sooner.
 pub const SEND_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Longest wait for the clean end of a connection.
+/// Timeout for closing a connection cleanly.
 pub const LINK_CLOSE_DEADLINE: Duration = Duration::from_millis(300);
 
-/// Longest wait for an answer about the list of documents, and for each further part of it.
+/// Timeout for a document list response, and for each subsequent chunk.
 pub const DIRECTORY_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Longest time to send a file, until its answer begins. The service gives up before.
+/// Timeout for a file upload, until the response starts. The service times out first.
 pub const FILE_DEADLINE: Duration = Duration::from_secs(150);
 
-/// Longest wait for a search, which may read every title.
+/// Timeout for a search, which may read every title.
 pub const SEARCH_DEADLINE: Duration = Duration::from_secs(35);
 
 /// Polling interval while change notifications are unavailable.
 pub const DIRECTORY_WAIT: Duration = Duration::from_secs(4);
 
-/// Most documents in the list.
+/// Maximum number of documents in the list.
 pub const DIRECTORY_DOCUMENTS_MAX: usize = 1_000;
 
-/// Longest answer of the service, bytes. The changes of a version have two texts.
+/// Maximum service response size in bytes. A version diff contains two copies of the text.
 pub const DIRECTORY_ANSWER_BYTES_MAX: usize = 4 * DOCUMENT_BYTES_MAX;
 
-/// Longest time for which a closed window still saves its last edits. The journal keeps the rest.
+/// How long a closed window keeps trying to save its last edits. The rest stay in the journal.
 pub const CLOSE_DEADLINE: Duration = Duration::from_millis(1_500);
 
-/// Shortest time between two lists of a document's other roots.
+/// Minimum interval between listings of a document's other roots.
 pub const OTHER_ROOTS_WAIT_MS: u64 = 2_000;
 
-/// Time between a change of a document and the next write of its local copy.
+/// Delay between a document change and the next write of its local copy.
 pub const COPY_WAIT: Duration = Duration::from_secs(20);
 
-/// Most documents for which edits of earlier windows are delivered at the same time.
+/// Maximum number of documents whose edits from earlier runs are delivered concurrently.
 pub const LEFTOVER_ROOMS_MAX: usize = 64;
 
 const _: () = assert!(PENDING_MERGE_BYTES_MAX <= MESSAGE_BYTES_MAX && PENDING_BYTES_MAX >= MESSAGE_BYTES_MAX);

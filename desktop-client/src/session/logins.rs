@@ -1,4 +1,4 @@
-//! The links with which this person has signed in. They have tokens, so only the owner can read their file.
+//! The links the user has signed in with. They contain tokens, so the file is readable only by its owner.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,15 +7,15 @@ use rustidocs_runtime::{fs, rng};
 
 use super::url::PageAddress;
 
-/// Most links that are remembered.
+/// Maximum number of links remembered.
 const LOGINS_MAX: usize = 20;
 
-/// A file with one link in each line, the last used one first.
+/// A file with one link per line, most recently used first.
 #[derive(Debug, Clone)]
 pub struct Logins(PathBuf);
 
 impl Logins {
-    /// The links in this folder for the state of all programs.
+    /// The links stored under the shared state directory.
     pub fn new(state: &Path) -> Logins {
         Logins(state.join("rustidocs").join("logins"))
     }
@@ -26,24 +26,24 @@ impl Logins {
         text.lines().filter_map(PageAddress::read).collect()
     }
 
-    /// Remembers a link, in place of another one to the same page.
+    /// Saves a link, replacing any other link to the same page.
     ///
     /// # Errors
     ///
     /// The file cannot be written.
-    pub fn remember(&self, link: &PageAddress) -> io::Result<()> {
+    pub fn save(&self, link: &PageAddress) -> io::Result<()> {
         let others =
-            self.all().into_iter().filter(|it| !it.has_server_of(link) || it.document != link.document);
+            self.all().into_iter().filter(|it| !it.is_same_server(link) || it.document != link.document);
         self.write([link.clone()].into_iter().chain(others))
     }
 
-    /// Forgets all links to the server of this one.
+    /// Removes all links to this link's server.
     ///
     /// # Errors
     ///
     /// The file cannot be written.
-    pub fn forget(&self, link: &PageAddress) -> io::Result<()> {
-        self.write(self.all().into_iter().filter(|it| !it.has_server_of(link)))
+    pub fn remove_server(&self, link: &PageAddress) -> io::Result<()> {
+        self.write(self.all().into_iter().filter(|it| !it.is_same_server(link)))
     }
 
     fn write(&self, links: impl Iterator<Item = PageAddress>) -> io::Result<()> {
@@ -57,19 +57,19 @@ impl Logins {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_runtime::testing::TempFolder;
+    use rustidocs_runtime::testing::TestDir;
 
     use super::*;
 
     #[test]
-    fn a_link_to_one_document_does_not_replace_the_session_and_signing_out_forgets_both() {
-        let folder = TempFolder::new("logins");
+    fn document_link_keeps_session_and_sign_out_removes_both() {
+        let folder = TestDir::new("logins");
         let (logins, page) = (Logins::new(folder.path()), |link| PageAddress::read(link).unwrap());
         let links =
             ["http://a/#old", "https://b/x/?ssl_ca_certs=/c#T", "ws://a:80#new", "http://a/d/a%20b/c#guest"];
-        links.iter().for_each(|link| logins.remember(&page(link)).unwrap());
+        links.iter().for_each(|link| logins.save(&page(link)).unwrap());
         assert_eq!(logins.all(), [links[3], links[2], links[1]].map(page));
-        logins.forget(&page("http://a")).unwrap();
+        logins.remove_server(&page("http://a")).unwrap();
         assert_eq!(logins.all(), [page(links[1])]);
     }
 }

@@ -1,70 +1,70 @@
-//! News of the session for the window: one batch, which grows until the window takes it.
+//! Events from the session to the UI: a single batch that grows until the UI takes it.
 //!
-//! The session wakes the window at most once in [`BATCH_WAIT`], and only after the window has taken the last
-//! batch. So a busy document costs the window one turn a frame. A stuck window costs the session nothing:
-//! updates are merged, and of everything else only the latest state is kept.
+//! The session wakes the UI at most once per [`BATCH_WAIT`], and only after the previous batch was taken, so
+//! a busy document costs one wakeup per frame. A stuck UI costs the session nothing: updates are merged, and
+//! everything else keeps only its latest state.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::other_roots::OtherRoots;
 use rustidocs_runtime::time::{Instant, sleep_until};
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
 use tokio::sync::Notify;
 
-use super::directory::{DirectoryError, Listing, Wanted};
+use super::directory::{DirectoryError, Listing, ListFilter};
 use super::limits::{BATCH_UPDATES_MAX, BATCH_WAIT};
-use super::notice::Notice;
-use super::person::Peer;
-use super::status::Status;
+use super::notice::UserNotice;
+use super::collaborator::Peer;
+use super::status::DocumentStatus;
 
-/// Most notices that wait for the window. More would tell the person nothing new.
+/// Maximum number of queued notices. More would tell the user nothing new.
 const NOTICES_MAX: usize = 8;
 
-/// Opening id: the number of one opening of a document in a window. With it, late news of an earlier opening
-/// is recognised.
+/// Identifies one opening of a document in a window, so that late events from an earlier opening can be
+/// recognized.
 pub type OpeningId = u64;
 
-/// News that the window has not taken yet.
+/// Events that the UI has not taken yet.
 #[derive(Debug, Default)]
-pub struct Batch {
-    /// News of the open document.
-    pub document: Option<DocumentNews>,
-    /// The list of documents, if it was read again, or the reason why it could not be read.
+pub struct EventBatch {
+    /// Events for the open document.
+    pub document: Option<DocumentEvents>,
+    /// The result of refreshing the document list, if it was refreshed.
     pub directory: Option<Result<Listing, DirectoryError>>,
-    /// The last search, and its answer.
-    pub found: Option<(Wanted, Result<Listing, DirectoryError>)>,
-    /// A document that the window must open: it was just created, or it has another kind than the open page.
-    pub created: Option<(DocumentId, Kind)>,
+    /// The last search and its result.
+    pub found: Option<(ListFilter, Result<Listing, DirectoryError>)>,
+    /// A document the window must open, because it was just created or its kind differs from the open page's.
+    pub created: Option<(DocumentId, DocumentKind)>,
     /// True if a document has become available offline.
     pub has_new_copy: bool,
-    /// Messages for the person.
-    pub notices: Vec<Notice>,
+    /// Messages for the user.
+    pub notices: Vec<UserNotice>,
 }
 
-/// Changes of the open document since the last batch.
+/// Changes to the open document since the last batch.
 #[derive(Debug, Default)]
-pub struct DocumentNews {
-    /// The opening id of the page for which this news is.
+pub struct DocumentEvents {
+    /// The opening id of the page these events are for.
     pub opening_id: OpeningId,
-    /// Updates of others, in the order of their arrival.
+    /// Remote updates, in arrival order.
     pub updates: Vec<Bytes>,
     /// True when there is something to show: the local copy or the server's state.
     pub ready: bool,
-    /// The other people in the document, if anything about them changed.
+    /// The other users in the document, if anything about them changed.
     pub peers: Option<Vec<Peer>>,
-    /// The data beside the document's text or sheets, if it may have changed.
+    /// The document's data other than its text or sheets, if it may have changed.
     pub other_roots: Option<OtherRoots>,
-    /// The latest state of connection and saving.
-    pub status: Option<Status>,
-    /// The page must close for this reason.
-    pub closed: Option<Notice>,
+    /// The latest connection and save status.
+    pub status: Option<DocumentStatus>,
+    /// If set, why the page must close.
+    pub closed: Option<UserNotice>,
 }
 
-/// The mailbox. Session and window each hold a clone.
+/// The mailbox. The session and the UI each hold a clone.
 #[derive(Debug, Clone)]
 pub struct Mailbox {
     shared: Arc<Shared>,
@@ -72,7 +72,7 @@ pub struct Mailbox {
 
 #[derive(Debug, Default)]
 struct Shared {
-    batch: Mutex<Option<Batch>>,
+    batch: Mutex<Option<EventBatch>>,
     news: Notify,
 }
 
@@ -80,14 +80,14 @@ impl Mailbox {
     /// An empty mailbox.
     #[expect(
         clippy::new_without_default,
-        reason = "a second mailbox is never what a caller without one wants"
+        reason = "a default would create a disconnected mailbox by accident"
     )]
     pub fn new() -> Mailbox {
         Mailbox { shared: Arc::default() }
     }
 
-    /// Adds to the batch. If the batch was empty, the window is woken soon.
-    pub fn post(&self, add: impl FnOnce(&mut Batch)) {
+    /// Adds to the batch. If it was empty, the UI is woken shortly.
+    pub fn post(&self, add: impl FnOnce(&mut EventBatch)) {
         let mut batch = self.shared.batch.lock();
         let is_new = batch.is_none();
         add(batch.get_or_insert_default());
@@ -97,23 +97,23 @@ impl Mailbox {
         }
     }
 
-    /// Adds to the news of a document. News of an earlier opening is dropped.
-    pub fn post_document(&self, opening_id: OpeningId, add: impl FnOnce(&mut DocumentNews)) {
+    /// Adds to a document's events. Events from an earlier opening are dropped.
+    pub fn post_document(&self, opening_id: OpeningId, add: impl FnOnce(&mut DocumentEvents)) {
         self.post(|batch| {
             let news = batch.document.get_or_insert_default();
             if news.opening_id > opening_id {
                 return;
             }
             if news.opening_id < opening_id {
-                *news = DocumentNews { opening_id, ..DocumentNews::default() };
+                *news = DocumentEvents { opening_id, ..DocumentEvents::default() };
             }
             add(news);
             merge(&mut news.updates);
         });
     }
 
-    /// Adds a message for the person.
-    pub fn notify(&self, notice: Notice) {
+    /// Adds a message for the user.
+    pub fn notify(&self, notice: UserNotice) {
         self.post(|batch| {
             if batch.notices.len() < NOTICES_MAX && !batch.notices.contains(&notice) {
                 batch.notices.push(notice);
@@ -121,12 +121,12 @@ impl Mailbox {
         });
     }
 
-    /// Takes everything since the last call. The window calls this.
-    pub fn take(&self) -> Batch {
+    /// Takes everything posted since the last call. Called by the UI.
+    pub fn take(&self) -> EventBatch {
         self.shared.batch.lock().take().unwrap_or_default()
     }
 
-    /// Calls `window` each time when there is news. Never returns.
+    /// Calls `window` whenever there are new events. Never returns.
     pub async fn wake(&self, window: impl Fn()) {
         let mut next = Instant::now();
         loop {
@@ -138,8 +138,8 @@ impl Mailbox {
     }
 }
 
-/// Merges the updates if there are too many. They stay as they are if merging fails, or if the result would
-/// be longer than a message.
+/// Merges the updates if there are too many. Leaves them unchanged if merging fails or the result would not
+/// fit in a message.
 fn merge(updates: &mut Vec<Bytes>) {
     if updates.len() > BATCH_UPDATES_MAX
         && updates.iter().map(Bytes::len).sum::<usize>() <= MESSAGE_BYTES_MAX
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn the_window_is_woken_once_a_frame_and_not_again_before_it_has_taken() {
+    fn wakes_ui_once_per_frame_and_only_after_batch_is_taken() {
         runtime().block_on(async {
             let (mailbox, woken) = (Mailbox::new(), Arc::new(AtomicUsize::new(0)));
             let count = Arc::clone(&woken);
@@ -177,13 +177,13 @@ mod tests {
                     .await;
             });
             for _ in 0..1_000 {
-                mailbox.notify(Notice::new("something"));
+                mailbox.notify(UserNotice::new("something"));
                 sleep(Duration::from_millis(1)).await;
             }
             assert_eq!(woken.load(Ordering::Relaxed), 1);
             assert_eq!(mailbox.take().notices.len(), 1);
             for _ in 0..160 {
-                mailbox.notify(Notice::new("something"));
+                mailbox.notify(UserNotice::new("something"));
                 sleep(Duration::from_millis(1)).await;
                 mailbox.take();
             }
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn updates_that_nobody_takes_are_merged_and_none_is_lost() {
+    fn unconsumed_updates_are_merged_without_loss() {
         let doc = Doc::with_client_id(7);
         let text = doc.get_or_insert_text("content");
         let mailbox = Mailbox::new();
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn news_of_an_earlier_opening_never_reaches_a_later_page() {
+    fn stale_events_never_reach_reopened_page() {
         let mailbox = Mailbox::new();
         mailbox.post_document(1, |news| news.ready = true);
         mailbox.post_document(2, |news| news.updates.push(Bytes::from_static(b"b")));

@@ -1,28 +1,28 @@
 //! Everything between a page and the servers. It does not use GTK, so all of it is tested without a display.
 //!
-//! A window has one session: a thread with one runtime. A page hands its edits to the session. News comes
-//! back in batches, at most one a frame.
+//! Each window has one session: a thread with its own runtime. Pages submit edits to it, and events come back
+//! in batches, at most one per frame.
 //!
 //! # Layout
 //!
-//! - [`replica`]: the local document, on the page's thread. [`outgoing`]: its edits on their way.
+//! - [`replica`]: the local document, on the page's thread. [`outgoing`]: its outbound edits.
 //! - [`room`]: one open document on the session's thread. Its parts are [`pending`], [`journal`],
 //!   [`presence`], [`saving`] and [`status`].
-//! - [`connection`]: the connection of a room. [`backoff`]: waiting times between attempts. [`server`]: the
-//!   address. [`url`]: links that people send each other. [`connect`]: the socket.
-//! - [`directory`]: the list of documents. [`api`]: other requests. `worker`: the session's thread.
+//! - [`connection`]: a room's connection. [`backoff`]: retry delays. [`server`]: the address. [`url`]:
+//!   shareable links. [`connect`]: the socket.
+//! - [`directory`]: the document list. [`api`]: other requests. `worker`: the session thread.
 //! - [`changes`]: notifications that the list, comments or live ranges have changed.
-//! - [`logins`]: the links with which the person has signed in. [`memory`]: the list and the last
-//!   document, for the next start. `prefetch`: downloads documents for offline use.
-//! - [`comments`]: threads, and the commands for them that wait on disk.
-//! - [`mailbox`]: news for the window, in batches. [`notice`]: messages for the person.
-//! - [`person`]: name, colour and caret of a person. [`colors`]: a different colour for everybody.
-//! - [`limits`]: all bounds.
+//! - [`logins`]: saved sign-in links. [`startup_cache`]: the list and last document, cached for the next launch.
+//!   `prefetch`: downloads documents for offline use.
+//! - [`comments`]: threads, and their pending commands on disk.
+//! - [`mailbox`]: batched events for the UI. [`notice`]: messages for the user.
+//! - [`collaborator`]: a user's name, color and caret. [`colors`]: a distinct color for each user.
+//! - [`limits`]: all limits.
 
 use std::path::PathBuf;
 
 use bytes::Bytes;
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_runtime::task::Thread;
 use rustidocs_runtime::time::Instant;
 use serde_json::Value;
@@ -43,11 +43,11 @@ pub mod journal;
 pub mod limits;
 pub mod logins;
 pub mod mailbox;
-pub mod memory;
+pub mod startup_cache;
 pub mod notice;
 pub mod outgoing;
 pub mod pending;
-pub mod person;
+pub mod collaborator;
 mod prefetch;
 pub mod presence;
 pub mod replica;
@@ -62,74 +62,74 @@ mod worker;
 
 pub use api::{Api, Body};
 use directory::Directory;
-pub use directory::{DirectoryError, DirectoryRequest, Entry, Listing, Wanted};
-use journal::Folder;
+pub use directory::{DirectoryError, DirectoryRequest, DocumentEntry, Listing, ListFilter};
+use journal::StateDir;
 use limits::EDIT_QUEUE_MAX;
 use mailbox::Mailbox;
-pub use mailbox::{Batch, DocumentNews, OpeningId};
-pub use person::Person;
-use room::driver::{Opening, RoomCommand, RoomContext, random_client};
-pub use server::Server;
-use worker::{Command, Worker};
+pub use mailbox::{EventBatch, DocumentEvents, OpeningId};
+pub use collaborator::Collaborator;
+use room::driver::{RoomOptions, RoomCommand, RoomContext, random_client};
+pub use server::ServerAddress;
+use worker::{SessionCommand, Worker};
 
 use crate::i18n::tr;
 
-/// Settings of a session.
+/// Session settings.
 #[derive(Debug, Clone)]
-pub struct Settings {
+pub struct SessionSettings {
     /// The server that holds the documents.
-    pub server: Server,
-    /// The person at this window.
-    pub person: Person,
-    /// The folder for the state of all programs (`$XDG_STATE_HOME`).
+    pub server: ServerAddress,
+    /// The local user.
+    pub person: Collaborator,
+    /// The state directory shared by all applications (`$XDG_STATE_HOME`).
     pub state: PathBuf,
 }
 
-/// The window's handle of the session. Only [`Session::close`] waits.
+/// The UI's handle to the session. Only [`SessionHandle::close`] blocks.
 #[derive(Debug)]
-pub struct Session {
-    commands: mpsc::Sender<Command>,
+pub struct SessionHandle {
+    commands: mpsc::Sender<SessionCommand>,
     mailbox: Mailbox,
     thread: Option<Thread>,
     last_opening_id: OpeningId,
 }
 
-/// Reasons why the session does not take a command, as sentences for the person.
+/// An error sending a command to the session, with a user-facing message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
     /// The queue is full. The caller keeps the command and tries again.
-    #[error("{}", tr("The window is busy. Try again in a moment."))]
+    #[error("{}", tr("RustiDocs is busy. Try again in a moment."))]
     Busy,
-    /// The session's thread has ended. While a window is open, only a defect of this program can cause that.
-    #[error("{}", tr("Something went wrong. Open the document again; your edits are kept."))]
+    /// The session thread has exited. While a window is open, this can only be caused by a bug.
+    #[error("{}", tr("Something went wrong. Your changes are safe. Reopen the document to continue."))]
     Ended,
 }
 
-/// A page's handle of its open document.
+/// A page's handle to its open document.
 #[derive(Debug, Clone)]
 pub struct DocumentHandle {
     /// Its id.
     pub document: DocumentId,
-    /// Text or sheet.
-    pub kind: Kind,
-    /// The opening id. News with another id is not for this page.
+    /// Text document or spreadsheet.
+    pub kind: DocumentKind,
+    /// The opening id. Events with a different id are not for this page.
     pub opening_id: OpeningId,
     /// The Yjs client id for the page's replica.
     pub client: ClientId,
-    commands: mpsc::Sender<Command>,
+    commands: mpsc::Sender<SessionCommand>,
 }
 
-impl Session {
-    /// Starts the session's thread. That thread calls `window` when there is news to [take](Session::take).
+impl SessionHandle {
+    /// Starts the session thread, which calls `window` when there are events to [take](SessionHandle::take).
     ///
     /// # Errors
     ///
     /// The thread or its runtime cannot start.
-    pub fn start(settings: Settings, window: impl Fn() + Send + 'static) -> std::io::Result<Session> {
+    pub fn start(settings: SessionSettings, window: impl Fn() + Send + 'static) -> std::io::Result<SessionHandle> {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let mailbox = Mailbox::new();
         let context = RoomContext {
-            folder: Folder::new(&settings.state, &settings.server.to_string()),
+            folder: StateDir::new(&settings.state, &settings.server.to_string()),
             directory: Directory::new(&settings.server).into(),
             server: settings.server,
             mailbox: mailbox.clone(),
@@ -137,111 +137,111 @@ impl Session {
             started: Instant::now(),
         };
         let (_, thread) = Thread::start("session", Worker::new(context).run(receiver, window))?;
-        Ok(Session { commands, mailbox, thread: Some(thread), last_opening_id: 0 })
+        Ok(SessionHandle { commands, mailbox, thread: Some(thread), last_opening_id: 0 })
     }
 
-    /// Opens a document. The earlier one stays open in the background until its edits are saved. With `make`,
-    /// a missing document is created as soon as there is a connection.
+    /// Opens a document. The previous one stays open in the background until its edits are saved. With
+    /// `make`, a missing document is created once connected.
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
+    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
     pub fn open(
         &mut self,
         document: DocumentId,
-        kind: Kind,
+        kind: DocumentKind,
         make: bool,
     ) -> Result<DocumentHandle, SendError> {
         self.last_opening_id += 1;
         let (opening_id, client) = (self.last_opening_id, random_client());
-        let opening = Opening { document: document.clone(), kind, client, id: opening_id, make };
-        self.send(Command::Open(opening))?;
+        let opening = RoomOptions { document: document.clone(), kind, client, id: opening_id, make };
+        self.send(SessionCommand::Open(opening))?;
         Ok(DocumentHandle { document, kind, opening_id, client, commands: self.commands.clone() })
     }
 
-    /// Sends a request about the list of documents. The answer comes in a batch.
+    /// Sends a document list request. The response arrives in a batch.
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
+    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
     pub fn request(&self, request: DirectoryRequest) -> Result<(), SendError> {
-        self.send(Command::Directory(request))
+        self.send(SessionCommand::Directory(request))
     }
 
-    /// Searches among all documents. The answer comes in a batch, unless another search follows. The default
-    /// ends the search.
+    /// Searches all documents. The result arrives in a batch unless a later search supersedes it. The default
+    /// filter clears the search.
     ///
     /// # Errors
-    /// The session takes no command now.
-    pub fn search(&self, wanted: Wanted) -> Result<(), SendError> {
-        self.send(Command::Search(wanted))
+    /// The session cannot accept commands right now.
+    pub fn search(&self, wanted: ListFilter) -> Result<(), SendError> {
+        self.send(SessionCommand::Search(wanted))
     }
 
-    /// Returns the handle for further requests.
+    /// Returns the handle for other requests.
     pub fn api(&self) -> Api {
         Api(self.commands.clone())
     }
 
-    /// Takes all news since the last call.
-    pub fn take(&self) -> Batch {
+    /// Takes all events since the last call.
+    pub fn take(&self) -> EventBatch {
         self.mailbox.take()
     }
 
-    /// Ends the session, and waits for its thread. For a short time it still saves the last edits. The
-    /// journal keeps the rest.
+    /// Shuts down the session and joins its thread, which briefly tries to save the last edits. The rest stay
+    /// in the journal.
     pub fn close(mut self) {
-        // The thread takes commands until this one. So this call waits at most for a full queue.
-        let _ = self.commands.blocking_send(Command::Shutdown);
+        // The thread keeps receiving until this command, so this blocks only while the queue is full.
+        let _ = self.commands.blocking_send(SessionCommand::Shutdown);
         if let Some(thread) = self.thread.take() {
             let _ = thread.join();
         }
     }
 
-    fn send(&self, command: Command) -> Result<(), SendError> {
+    fn send(&self, command: SessionCommand) -> Result<(), SendError> {
         send(&self.commands, command)
     }
 }
 
 impl DocumentHandle {
-    /// Returns the way to send requests to the document service.
+    /// Returns a handle for sending requests to the document service.
     pub fn api(&self) -> Api {
         Api(self.commands.clone())
     }
 
-    /// Hands over an edit of the page: one Yjs v1 update.
+    /// Submits a local edit as one Yjs v1 update.
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
+    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
     pub fn edit(&self, update: Bytes) -> Result<(), SendError> {
         self.send(RoomCommand::Edit(update))
     }
 
-    /// Sets a field of the window's awareness state, such as the caret ([`presence::CURSOR`]). The others get
+    /// Sets a field of the local awareness state, such as the caret ([`presence::CURSOR`]). Peers receive
     /// only the latest value.
     ///
     /// # Errors
     ///
-    /// [`SendError::Busy`] if the session's queue is full, [`SendError::Ended`] if its thread has ended.
-    pub fn presence(&self, field: &'static str, value: Value) -> Result<(), SendError> {
+    /// [`SendError::Busy`] if the session queue is full, [`SendError::Ended`] if its thread has exited.
+    pub fn set_presence(&self, field: &'static str, value: Value) -> Result<(), SendError> {
         self.send(RoomCommand::Presence(field, value))
     }
 
-    /// Empties the document's other roots. That is an edit, which the page gets with the news.
+    /// Clears the document's other roots. The page receives the resulting edit as an event.
     ///
     /// # Errors
     ///
-    /// The session is busy, or has ended.
+    /// The session is busy or has exited.
     pub fn remove_other_roots(&self) -> Result<(), SendError> {
         self.send(RoomCommand::RemoveOtherRoots)
     }
 
     fn send(&self, command: RoomCommand) -> Result<(), SendError> {
-        send(&self.commands, Command::Room(self.opening_id, command))
+        send(&self.commands, SessionCommand::Room(self.opening_id, command))
     }
 }
 
-fn send(commands: &mpsc::Sender<Command>, command: Command) -> Result<(), SendError> {
+fn send(commands: &mpsc::Sender<SessionCommand>, command: SessionCommand) -> Result<(), SendError> {
     match commands.try_send(command) {
         Ok(()) => Ok(()),
         Err(TrySendError::Full(_)) => Err(SendError::Busy),

@@ -1,27 +1,27 @@
-//! Messages for the person.
+//! Messages for the user.
 
-use crate::i18n::{msgid, translated};
+use crate::i18n::{msgid, tr_dynamic};
 
-/// The answer to a change of the list of documents without a connection.
-pub const NEEDS_CONNECTION: &str = msgid("This needs a connection. Try again when you are online.");
+/// Shown when the user tries to change the document list while offline.
+pub const NEEDS_CONNECTION: &str = msgid("This action isn’t available offline. Reconnect and try again.");
 
 /// One sentence for a toast or a page.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Notice {
-    /// The sentence.
+pub struct UserNotice {
+    /// The message.
     pub words: String,
 }
 
-impl Notice {
-    /// A notice with this sentence.
-    pub fn new(words: impl Into<String>) -> Notice {
-        Notice { words: words.into() }
+impl UserNotice {
+    /// Creates a notice with this message.
+    pub fn new(words: impl Into<String>) -> UserNotice {
+        UserNotice { words: words.into() }
     }
 }
 
-/// Translates an error, and makes it a sentence: a capital letter at the start, and a full stop at the end.
-pub fn sentence(words: &str) -> String {
-    let words = translated(words);
+/// Translates an error and formats it as a sentence, capitalized and ending in a period.
+pub fn to_sentence(words: &str) -> String {
+    let words = tr_dynamic(words);
     let mut letters = words.chars();
     let first = letters.next().map(|letter| letter.to_uppercase().to_string()).unwrap_or_default();
     format!("{first}{}.", letters.as_str().trim_end_matches('.'))
@@ -32,8 +32,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_is_a_sentence() {
-        assert_eq!(sentence("there is no such sheet"), "There is no such sheet.");
-        assert_eq!(sentence("Done."), "Done.");
+    fn rejection_is_formatted_as_sentence() {
+        assert_eq!(to_sentence("there is no such sheet"), "There is no such sheet.");
+        assert_eq!(to_sentence("Done."), "Done.");
     }
 }

@@ -1,4 +1,4 @@
-//! Edits on their way from a page to the session. While the session is busy, they wait here in order.
+//! Outbound edits from a page to the session, queued here in order while the session is busy.
 
 use std::cell::{Cell, RefCell};
 
@@ -6,30 +6,30 @@ use bytes::Bytes;
 
 use super::{DocumentHandle, SendError};
 
-/// Most waiting updates before they are merged.
+/// Maximum number of queued updates before they are merged.
 const HELD_MAX: usize = 256;
 
-/// The queue of a page's edits.
+/// A page's edit queue.
 #[derive(Debug)]
-pub struct Outgoing {
+pub struct OutgoingEdits {
     handle: DocumentHandle,
     held: RefCell<Vec<Bytes>>,
     ended: Cell<bool>,
     is_batching: Cell<bool>,
 }
 
-impl Outgoing {
+impl OutgoingEdits {
     /// An empty queue for this document.
-    pub fn new(handle: DocumentHandle) -> Outgoing {
-        Outgoing { handle, held: RefCell::default(), ended: Cell::new(false), is_batching: Cell::new(false) }
+    pub fn new(handle: DocumentHandle) -> OutgoingEdits {
+        OutgoingEdits { handle, held: RefCell::default(), ended: Cell::new(false), is_batching: Cell::new(false) }
     }
 
-    /// The handle of the document.
+    /// The document handle.
     pub fn handle(&self) -> &DocumentHandle {
         &self.handle
     }
 
-    /// Hands over an edit now, or with a later [`Outgoing::retry`].
+    /// Submits an edit now, or on a later [`OutgoingEdits::retry`].
     pub fn push(&self, update: Bytes) {
         self.held.borrow_mut().push(update);
         let held = self.held.borrow().len();
@@ -38,7 +38,7 @@ impl Outgoing {
         }
     }
 
-    /// Hands over everything that `edit` pushes as one update.
+    /// Submits everything that `edit` pushes as one update.
     pub fn batch(&self, edit: impl FnOnce()) {
         self.is_batching.set(true);
         edit();
@@ -46,7 +46,7 @@ impl Outgoing {
         self.retry();
     }
 
-    /// Hands over the edits that wait. Several edits are merged into one update.
+    /// Submits the queued edits, merged into one update.
     pub fn retry(&self) {
         let mut held = self.held.borrow_mut();
         if held.len() > 1
@@ -67,7 +67,7 @@ impl Outgoing {
         held.drain(..sent);
     }
 
-    /// Returns true if the session has ended and takes no more edits. Then the page must close.
+    /// Returns true if the session has exited and accepts no more edits. The page must then close.
     pub fn has_ended(&self) -> bool {
         self.ended.get()
     }
@@ -75,15 +75,15 @@ impl Outgoing {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_document::Kind;
+    use rustidocs_document::DocumentKind;
 
     use super::*;
     use crate::session::testing::handle;
 
     #[test]
-    fn edits_that_nobody_takes_any_more_are_not_taken_for_delivered() {
-        let (handle, mut sent) = handle(Kind::Text, 1);
-        let outgoing = Outgoing::new(handle);
+    fn edits_to_closed_session_are_not_treated_as_delivered() {
+        let (handle, mut sent) = handle(DocumentKind::Text, 1);
+        let outgoing = OutgoingEdits::new(handle);
         outgoing.push(Bytes::from_static(b"heard"));
         assert_eq!((sent.take().0.len(), outgoing.has_ended()), (1, false));
         drop(sent);

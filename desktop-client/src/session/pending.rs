@@ -1,4 +1,4 @@
-//! Edits of this window that are not *saved* yet.
+//! Local edits that are not *saved* yet.
 
 use std::collections::VecDeque;
 
@@ -6,12 +6,12 @@ use bytes::Bytes;
 
 use super::limits::{PENDING_ENTRIES_MAX, PENDING_MERGE_BYTES_MAX};
 
-/// One edit of this window, or several that were merged into one update.
+/// One local edit, or several merged into one update.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edit {
-    /// Number of the first edit in the update. The window counts its edits from 1.
+pub struct LocalEdit {
+    /// Sequence number of the first edit in the update. Numbering starts at 1.
     pub first: u64,
-    /// Number of the last edit in the update.
+    /// Sequence number of the last edit in the update.
     pub last: u64,
     /// One Yjs v1 update.
     pub update: Bytes,
@@ -19,30 +19,30 @@ pub struct Edit {
 
 /// The queue of edits that are not *saved* yet, oldest first.
 ///
-/// Its length is bounded: many small edits of a long time offline are merged into a few larger ones. The room
-/// bounds its size. It takes no more edits at [`super::limits::PENDING_BYTES_MAX`].
+/// Its length is bounded: the many small edits from a long time offline are merged into a few larger ones.
+/// The room limits its size by accepting no more edits at [`super::limits::PENDING_BYTES_MAX`].
 #[derive(Debug, Default)]
-pub struct Pending {
-    edits: VecDeque<Edit>,
+pub struct PendingEdits {
+    edits: VecDeque<LocalEdit>,
     last: u64,
     bytes: usize,
 }
 
-impl Pending {
+impl PendingEdits {
     /// Adds an edit and numbers it.
-    pub fn push(&mut self, update: Bytes) -> &Edit {
+    pub fn push(&mut self, update: Bytes) -> &LocalEdit {
         if self.edits.len() >= PENDING_ENTRIES_MAX {
             self.merge();
         }
         self.last += 1;
         self.bytes += update.len();
-        self.edits.push_back(Edit { first: self.last, last: self.last, update });
+        self.edits.push_back(LocalEdit { first: self.last, last: self.last, update });
         &self.edits[self.edits.len() - 1]
     }
 
-    /// Removes every edit up to this number. Edits that were merged go only together. Returns true if any was
+    /// Removes every edit up to this number. Merged edits are only removed together. Returns true if any were
     /// removed.
-    pub fn saved_through(&mut self, number: u64) -> bool {
+    pub fn mark_saved_through(&mut self, number: u64) -> bool {
         let before = self.edits.len();
         while let Some(edit) = self.edits.front().filter(|edit| edit.last <= number) {
             self.bytes -= edit.update.len();
@@ -52,22 +52,22 @@ impl Pending {
     }
 
     /// The edits, oldest first.
-    pub fn iter(&self) -> impl Iterator<Item = &Edit> {
+    pub fn iter(&self) -> impl Iterator<Item = &LocalEdit> {
         self.edits.iter()
     }
 
     /// The edits after this number.
-    pub fn after(&self, number: u64) -> impl Iterator<Item = &Edit> {
+    pub fn after(&self, number: u64) -> impl Iterator<Item = &LocalEdit> {
         let start = self.edits.partition_point(|edit| edit.last <= number);
         self.edits.range(start..)
     }
 
-    /// The number of edits that are not saved. Merged edits count one by one.
-    pub fn changes(&self) -> u64 {
+    /// The number of unsaved edits, counting merged edits individually.
+    pub fn edit_count(&self) -> u64 {
         self.edits.iter().map(|edit| edit.last - edit.first + 1).sum()
     }
 
-    /// The size of all updates, bytes.
+    /// Total size of all updates, in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -77,16 +77,16 @@ impl Pending {
         self.edits.is_empty()
     }
 
-    /// Number of the last edit that was ever added; 0 before the first.
+    /// Sequence number of the last edit ever added, or 0 if none.
     pub fn last(&self) -> u64 {
         self.last
     }
 
-    /// Merges neighbours into updates of at most [`PENDING_MERGE_BYTES_MAX`] bytes. Updates that cannot be
-    /// merged stay as they are.
+    /// Merges adjacent edits into updates of at most [`PENDING_MERGE_BYTES_MAX`] bytes. Updates that cannot
+    /// be merged are left unchanged.
     pub fn merge(&mut self) {
-        let mut merged: VecDeque<Edit> = VecDeque::new();
-        let mut group: Vec<Edit> = Vec::new();
+        let mut merged: VecDeque<LocalEdit> = VecDeque::new();
+        let mut group: Vec<LocalEdit> = Vec::new();
         let mut group_bytes = 0;
         for edit in std::mem::take(&mut self.edits) {
             if !group.is_empty() && group_bytes + edit.update.len() > PENDING_MERGE_BYTES_MAX {
@@ -102,12 +102,12 @@ impl Pending {
     }
 }
 
-fn merge_group(group: &mut Vec<Edit>, merged: &mut VecDeque<Edit>) {
+fn merge_group(group: &mut Vec<LocalEdit>, merged: &mut VecDeque<LocalEdit>) {
     let (Some(first), Some(last)) = (group.first(), group.last()) else { return };
     let (first, last) = (first.first, last.last);
     match yrs::merge_updates_v1(group.iter().map(|edit| &edit.update[..])) {
         Ok(update) if group.len() > 1 => {
-            merged.push_back(Edit { first, last, update: update.into() });
+            merged.push_back(LocalEdit { first, last, update: update.into() });
             group.clear();
         }
         _ => merged.extend(group.drain(..)),
@@ -122,8 +122,8 @@ mod tests {
 
     use super::*;
 
-    /// The updates of typing `n` letters.
-    fn typed(n: usize) -> Vec<Bytes> {
+    /// The updates produced by typing `n` characters.
+    fn typing_updates(n: usize) -> Vec<Bytes> {
         let doc = Doc::with_client_id(7);
         let text = doc.get_or_insert_text("content");
         (0..n)
@@ -148,30 +148,30 @@ mod tests {
 
     #[test]
     fn merging_keeps_every_edit_and_its_numbers() {
-        let updates = typed(500);
-        let mut pending = Pending::default();
+        let updates = typing_updates(500);
+        let mut pending = PendingEdits::default();
         updates.iter().for_each(|update| {
             pending.push(update.clone());
         });
         let before = text_of(pending.iter().map(|edit| &edit.update));
         pending.merge();
         assert_eq!(pending.iter().count(), 1);
-        assert_eq!(pending.changes(), 500);
+        assert_eq!(pending.edit_count(), 500);
         assert_eq!(text_of(pending.iter().map(|edit| &edit.update)), before);
-        assert!(!pending.saved_through(499), "half of a merged edit is not saved");
-        assert!(pending.saved_through(500));
+        assert!(!pending.mark_saved_through(499), "half of a merged edit is not saved");
+        assert!(pending.mark_saved_through(500));
         assert!(pending.is_empty() && pending.bytes() == 0);
     }
 
     #[test]
-    fn the_count_of_entries_is_bounded() {
-        let updates = typed(2);
-        let mut pending = Pending::default();
+    fn entry_count_is_bounded() {
+        let updates = typing_updates(2);
+        let mut pending = PendingEdits::default();
         for _ in 0..3 * PENDING_ENTRIES_MAX {
             pending.push(updates[0].clone());
         }
         assert!(pending.iter().count() <= PENDING_ENTRIES_MAX);
-        assert_eq!(pending.changes(), 3 * PENDING_ENTRIES_MAX as u64);
+        assert_eq!(pending.edit_count(), 3 * PENDING_ENTRIES_MAX as u64);
     }
 
     proptest! {
@@ -179,19 +179,19 @@ mod tests {
         /// order.
         #[test]
         fn pending_is_trimmed_exactly(steps in prop::collection::vec(prop_oneof![Just(None), (0u64..60).prop_map(Some)], 0..80)) {
-            let update = typed(1).remove(0);
-            let mut pending = Pending::default();
+            let update = typing_updates(1).remove(0);
+            let mut pending = PendingEdits::default();
             let mut model: Vec<u64> = Vec::new();
             for step in steps {
                 match step {
                     None => model.push(pending.push(update.clone()).last),
                     Some(through) => {
-                        pending.saved_through(through);
+                        pending.mark_saved_through(through);
                         model.retain(|&number| number > through);
                     }
                 }
                 prop_assert_eq!(pending.iter().map(|edit| edit.first).collect::<Vec<_>>(), model.clone());
-                prop_assert_eq!(pending.changes(), model.len() as u64);
+                prop_assert_eq!(pending.edit_count(), model.len() as u64);
                 prop_assert_eq!(pending.bytes(), model.len() * update.len());
                 prop_assert_eq!(pending.after(20).map(|edit| edit.last).collect::<Vec<_>>(),
                     model.iter().copied().filter(|&n| n > 20).collect::<Vec<_>>());

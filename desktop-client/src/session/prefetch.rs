@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hyper::Method;
 use parking_lot::Mutex;
-use rustidocs_document::catalog::View;
+use rustidocs_document::catalog::DocumentListView;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use shared::names::DocumentId;
@@ -13,10 +13,10 @@ use tokio::sync::Notify;
 
 use super::room::driver::RoomContext;
 use super::url::path_segment;
-use super::{Body, DirectoryError, Entry, Wanted};
+use super::{Body, DirectoryError, DocumentEntry, ListFilter};
 
-/// The views whose documents are downloaded, each with the maximum number of them.
-const VIEWS: [(View, usize); 2] = [(View::Starred, 100), (View::Recent, 20)];
+/// The views whose documents are downloaded, each with its document limit.
+const VIEWS: [(DocumentListView, usize); 2] = [(DocumentListView::Starred, 100), (DocumentListView::Recent, 20)];
 
 /// The minimum time between two passes. The list changes with every save.
 const PASS_INTERVAL: Duration = Duration::from_secs(10);
@@ -27,7 +27,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(300);
 /// The state that the background task shares with its session.
 #[derive(Debug, Default)]
 pub(super) struct Prefetcher {
-    /// Notified after the list of documents was read.
+    /// Notified after the document list is fetched.
     pub(super) listed: Notify,
     /// The documents that this session has opened. Their rooms maintain their copies.
     pub(super) opened: Mutex<BTreeSet<DocumentId>>,
@@ -46,12 +46,12 @@ impl Prefetcher {
         }
     }
 
-    /// Downloads what is missing or outdated. Returns false if something has to be tried again.
+    /// Downloads missing or outdated documents. Returns false if a retry is needed.
     async fn pass(&self, context: &RoomContext, downloads: &mut BTreeMap<DocumentId, Instant>) -> bool {
         downloads.retain(|_, at| at.elapsed() < REFRESH_INTERVAL);
         let mut is_done = true;
         for (view, count) in VIEWS {
-            let entries = match context.directory.list(&Wanted { view, ..Wanted::default() }).await {
+            let entries = match context.directory.list(&ListFilter { view, ..ListFilter::default() }).await {
                 Ok(listing) => listing.entries,
                 Err(error) => return !is_temporary(&error),
             };
@@ -68,17 +68,17 @@ impl Prefetcher {
         is_done
     }
 
-    fn needs_download(&self, RoomContext { folder, .. }: &RoomContext, entry: &Entry) -> bool {
+    fn needs_download(&self, RoomContext { folder, .. }: &RoomContext, entry: &DocumentEntry) -> bool {
         let is_current = |downloaded: Vec<u8>| downloaded == entry.facts.modified.to_string().as_bytes();
         !folder.has_copy(&entry.id, entry.kind)
             || !(self.opened.lock().contains(&entry.id)
                 || fs::read(folder.downloaded_path(&entry.id)).is_ok_and(is_current))
     }
 
-    async fn download(&self, context: &RoomContext, entry: &Entry) -> Result<(), DirectoryError> {
+    async fn download(&self, context: &RoomContext, entry: &DocumentEntry) -> Result<(), DirectoryError> {
         let path = format!("/documents/{}?format=yjs", path_segment(entry.id.as_str()));
         let state = context.directory.call(Method::GET, &path, Body::Empty).await?;
-        // The user may have opened the document meanwhile.
+        // The user may have opened the document in the meantime.
         if self.needs_download(context, entry) && context.store_copy(&entry.id, entry.kind, &state) {
             // Without this file, the document is merely downloaded again.
             let _ = fs::write(context.folder.downloaded_path(&entry.id), entry.facts.modified.to_string());

@@ -1,69 +1,68 @@
-//! The progress of saving, for the status bar.
+//! Save progress, for the status bar.
 //!
-//! Between two letters of a typist, everything is saved for some hundredths of a second. The progress leaves
-//! out such short moments, so that the text on the screen does not flicker. Times are milliseconds of one
-//! clock that never goes back.
+//! Between keystrokes, everything is saved for a few hundredths of a second. Such brief moments are ignored
+//! so the status does not flicker. Times are in milliseconds on a monotonic clock.
 
-/// Time after the last edit before saving counts as settled, milliseconds.
+/// Milliseconds after the last edit before saving counts as settled.
 const SETTLED_AFTER_MS: u64 = 500;
 
-/// Time without an answer after which saving counts as late, milliseconds. Then the status bar shows the
-/// number of unsaved changes. A disk that is synced every second answers sooner.
+/// Milliseconds without an acknowledgment before saving counts as late and the status bar shows the number of
+/// unsaved changes. A disk synced every second responds sooner.
 const LATE_AFTER_MS: u64 = 3_000;
 
-/// The progress of saving.
+/// Save progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Progress {
-    /// Everything is saved, and the person pauses.
+pub enum SaveProgress {
+    /// Everything is saved and the user is idle.
     #[default]
     Settled,
-    /// Saving goes on, or ended a moment ago.
+    /// Saving is in progress or has just finished.
     UnderWay,
-    /// Saving takes longer than usual.
+    /// Saving is taking longer than usual.
     Late,
 }
 
-/// Times of the last edit and of the last answer.
+/// The times of the last edit and last acknowledgment.
 #[derive(Debug, Default)]
-pub struct Saving {
+pub struct SaveTracker {
     edited_ms: Option<u64>,
-    /// Begin of the wait for an answer. `None` while everything is saved.
+    /// When the wait for an acknowledgment began. `None` while everything is saved.
     waits_since_ms: Option<u64>,
 }
 
-impl Saving {
-    /// Records an edit of the person.
-    pub fn edited(&mut self, now_ms: u64) {
+impl SaveTracker {
+    /// Records a local edit.
+    pub fn record_edit(&mut self, now_ms: u64) {
         self.edited_ms = Some(now_ms);
         self.waits_since_ms.get_or_insert(now_ms);
     }
 
-    /// Records an answer, or a new connection. `unsaved` is true if more answers are to come.
-    pub fn answered(&mut self, unsaved: bool, now_ms: u64) {
+    /// Records an acknowledgment or a new connection. `unsaved` is true if more are expected.
+    pub fn record_ack(&mut self, unsaved: bool, now_ms: u64) {
         self.waits_since_ms = unsaved.then_some(now_ms);
     }
 
     /// The progress at this time.
-    pub fn progress(&self, unsaved: bool, now_ms: u64) -> Progress {
-        let (settles, late) = (self.settles_ms(), self.late_ms());
+    pub fn progress(&self, unsaved: bool, now_ms: u64) -> SaveProgress {
+        let (settles, late) = (self.settles_at_ms(), self.late_at_ms());
         match unsaved {
-            true if late.is_some_and(|late| late <= now_ms) => Progress::Late,
-            false if settles.is_none_or(|settles| settles <= now_ms) => Progress::Settled,
-            _ => Progress::UnderWay,
+            true if late.is_some_and(|late| late <= now_ms) => SaveProgress::Late,
+            false if settles.is_none_or(|settles| settles <= now_ms) => SaveProgress::Settled,
+            _ => SaveProgress::UnderWay,
         }
     }
 
-    /// The next time at which [`Saving::progress`] changes without another event.
+    /// The next time at which [`SaveTracker::progress`] changes without another event.
     pub fn changes_at_ms(&self, unsaved: bool, now_ms: u64) -> Option<u64> {
-        let change = if unsaved { self.late_ms() } else { self.settles_ms() };
+        let change = if unsaved { self.late_at_ms() } else { self.settles_at_ms() };
         change.filter(|at| *at > now_ms)
     }
 
-    fn settles_ms(&self) -> Option<u64> {
+    fn settles_at_ms(&self) -> Option<u64> {
         Some(self.edited_ms? + SETTLED_AFTER_MS)
     }
 
-    fn late_ms(&self) -> Option<u64> {
+    fn late_at_ms(&self) -> Option<u64> {
         Some(self.waits_since_ms? + LATE_AFTER_MS)
     }
 }
@@ -74,7 +73,7 @@ mod tests {
 
     #[test]
     fn progress_matches_the_shared_cases() {
-        let (mut saving, mut before) = (Saving::default(), 0);
+        let (mut saving, mut before) = (SaveTracker::default(), 0);
         for line in
             include_str!("saving.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
         {
@@ -83,9 +82,9 @@ mod tests {
             };
             let [now, unsaved] = [now, unsaved].map(|number| number.parse::<u64>().unwrap());
             if unsaved > before {
-                saving.edited(now);
+                saving.record_edit(now);
             } else if unsaved < before {
-                saving.answered(unsaved > 0, now);
+                saving.record_ack(unsaved > 0, now);
             }
             before = unsaved;
             let progress = format!("{:?}", saving.progress(unsaved > 0, now));

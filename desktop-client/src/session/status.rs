@@ -1,64 +1,63 @@
-//! The state of connection and saving, in words for the person.
+//! The connection and save status, as shown to the user.
 
-use rustidocs_document::people::{Access, Role};
+use rustidocs_document::users::{Access, AccessRole};
 
-use super::saving::Progress;
+use super::saving::SaveProgress;
 use crate::i18n::{msgid, tr, trn};
 
-/// What follows the reason why unsaved changes cannot be saved. The page in the browser says the same.
-const COPY: &str = msgid("Your last changes are not saved. Copy what you need into another document.");
+/// Appended to the reason that changes cannot be saved. The web app uses the same wording.
+const COPY: &str = msgid("Your latest changes weren’t saved. To keep them, copy them to another document.");
 
 /// The state of a document's connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Connection {
-    /// The first attempt to connect has not ended yet.
+pub enum ConnectionStatus {
+    /// The first connection attempt is still in progress.
     #[default]
     Connecting,
-    /// The document is connected, and all edits that others made meanwhile have arrived.
+    /// Connected and caught up on all remote edits.
     Online,
-    /// There is no connection. The session tries again.
+    /// Disconnected. The session keeps retrying.
     Offline,
 }
 
-/// The state of a document, for the person.
+/// A document's user-facing status.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Status {
+pub struct DocumentStatus {
     /// The state of the connection.
-    pub connection: Connection,
-    /// Number of the window's changes that are not *saved* (on disk and on a replica) yet.
+    pub connection: ConnectionStatus,
+    /// Number of local changes not yet *saved* (on disk and on a replica).
     pub unsaved: u64,
-    /// The progress of saving them.
-    pub progress: Progress,
-    /// True if the server refuses them.
+    /// Their save progress.
+    pub progress: SaveProgress,
+    /// True if the server rejects them.
     pub refused: bool,
-    /// True if a file on this computer has the unsaved changes too. It is false only if the disk refuses
-    /// them.
+    /// True if the unsaved changes are also on the local disk. False only if writing them failed.
     pub kept: bool,
     /// True if there is neither a connection nor a local copy, so that the document cannot be shown.
     pub is_unavailable: bool,
-    /// The person's right to the document.
+    /// The user's access to the document.
     pub access: Access,
-    /// The reason why the server refuses the connection, or is not trusted, as a sentence.
+    /// A message explaining why the server rejects the connection or is not trusted.
     pub trouble: Option<String>,
 }
 
-/// The importance of a label. It decides about icon and colour.
+/// A label's severity, which determines its icon and color.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Severity {
-    /// Everything is in order.
+    /// Everything is fine.
     Calm,
     /// Work is in progress.
     Busy,
-    /// There is a problem that the person should know.
+    /// There is a problem the user should know about.
     Concern,
 }
 
-impl Default for Status {
+impl Default for DocumentStatus {
     /// The state of a document that was just opened.
-    fn default() -> Status {
+    fn default() -> DocumentStatus {
         let (connection, unsaved, progress) = Default::default();
-        let (access, trouble) = (Access::of_everybody(), None);
-        Status {
+        let (access, trouble) = (Access::without_auth(), None);
+        DocumentStatus {
             connection,
             unsaved,
             progress,
@@ -71,77 +70,83 @@ impl Default for Status {
     }
 }
 
-impl Status {
-    /// Returns true if the person may edit the document.
-    pub fn may_write(&self) -> bool {
-        self.access.role >= Role::Write
+impl DocumentStatus {
+    /// Returns true if the user can edit the document.
+    pub fn can_write(&self) -> bool {
+        self.access.role >= AccessRole::Write
     }
 
-    /// The text of the status bar.
+    /// The status bar text.
     pub fn label(&self) -> String {
         let count = self.unsaved;
-        let unsaved = || trn!("{count} change not saved", "{count} changes not saved", count, count);
+        let unsaved = || trn!("{count} unsaved change", "{count} unsaved changes", count, count);
         match (self.connection, self.unsaved) {
-            (_, 1..) if !self.may_write() => unsaved(),
-            (Connection::Offline, 0) if self.trouble.is_some() => tr("Not connected").to_owned(),
-            (Connection::Connecting, 0) => tr("Connecting…").to_owned(),
-            (Connection::Online, 0) if self.progress == Progress::Settled => {
+            (_, 1..) if !self.can_write() => unsaved(),
+            (ConnectionStatus::Offline, 0) if self.trouble.is_some() => tr("Not connected").to_owned(),
+            (ConnectionStatus::Connecting, 0) => tr("Connecting…").to_owned(),
+            (ConnectionStatus::Online, 0) if self.progress == SaveProgress::Settled => {
                 tr("All changes saved").to_owned()
             }
-            (Connection::Online, _) if self.progress != Progress::Late => tr("Saving…").to_owned(),
-            (Connection::Offline, 0) => tr("Offline").to_owned(),
+            (ConnectionStatus::Online, _) if self.progress != SaveProgress::Late => tr("Saving…").to_owned(),
+            (ConnectionStatus::Offline, 0) => tr("Offline").to_owned(),
             _ => unsaved(),
         }
     }
 
-    /// The importance of the label.
+    /// The label's severity.
     pub fn severity(&self) -> Severity {
         match (self.connection, self.unsaved) {
-            (Connection::Online, 0) if self.progress == Progress::Settled => Severity::Calm,
-            (_, 1..) if !self.may_write() => Severity::Concern,
-            (Connection::Offline, _) => Severity::Concern,
+            (ConnectionStatus::Online, 0) if self.progress == SaveProgress::Settled => Severity::Calm,
+            (_, 1..) if !self.can_write() => Severity::Concern,
+            (ConnectionStatus::Offline, _) => Severity::Concern,
             _ => Severity::Busy,
         }
     }
 
-    /// The text of the banner. `None` if there is nothing to say.
+    /// The banner text, if any.
     pub fn banner(&self) -> Option<String> {
         if self.is_unavailable {
             return self.trouble.clone();
         }
-        if !self.may_write() {
+        if !self.can_write() {
             return Some(match (&self.trouble, self.unsaved) {
                 (Some(why), 0) => why.clone(),
                 (Some(why), _) => format!("{why} {}", tr(COPY)),
-                (None, 0) if self.access.role == Role::Comment => {
-                    tr("You can comment on this document, but not change it.").to_owned()
+                (None, 0) if self.access.role == AccessRole::Comment => {
+                    tr("You can comment on this document, but you can’t edit it.").to_owned()
                 }
-                (None, 0) => tr("You can read this document, but not change it.").to_owned(),
-                (None, _) => format!("{} {}", tr("You may only read this document now."), tr(COPY)),
+                (None, 0) => tr("You can view this document, but you can’t edit it.").to_owned(),
+                (None, _) => {
+                    format!("{} {}", tr("You now have view-only access to this document."), tr(COPY))
+                }
             });
         }
         if let Some(why) = &self.trouble {
-            let kept = tr("Your edits are kept, and merge when there is a connection.");
+            let kept = tr("Changes are saved on this device and will sync when you reconnect.");
             return Some(if self.kept { format!("{why} {kept}") } else { why.clone() });
         }
-        self.usual_banner().map(str::to_owned)
+        self.editor_banner().map(str::to_owned)
     }
 
-    /// The text of the banner for a person who may write.
-    fn usual_banner(&self) -> Option<&'static str> {
+    /// The banner text for a user with write permission.
+    fn editor_banner(&self) -> Option<&'static str> {
         if self.refused && self.unsaved > 0 {
             return Some(tr(
-                "The server does not take your last changes, and nobody else sees them. Copy what you need into another document.",
+                "The server isn’t accepting your latest changes, so no one else can see them. To \
+                 keep them, copy them to another document.",
             ));
         }
         match (self.connection, self.kept || self.unsaved == 0) {
-            (Connection::Offline, true) => {
-                Some(tr("You are offline. Your edits are kept and will merge when the connection is back."))
+            (ConnectionStatus::Offline, true) => {
+                Some(tr("You’re offline. Changes are saved on this device and will sync when you reconnect."))
             }
-            (Connection::Offline, false) => Some(tr(
-                "You are offline and this computer’s disk refuses to keep your edits. Leave the window open until the connection is back.",
-            )),
-            (_, false) => Some(tr("This computer’s disk refuses to keep your edits until they are saved.")),
+            (ConnectionStatus::Offline, false) => {
+                Some(tr("You’re offline, and your changes can’t be saved to disk. Keep this window open \
+                 until you reconnect."))
+            }
+            (_, false) => {
+                Some(tr("Your changes can’t be saved to disk. Keep this window open until they sync."))
+            }
             (_, true) => None,
         }
     }
@@ -151,44 +156,44 @@ impl Status {
 mod tests {
     use super::*;
 
-    fn status(connection: Connection, unsaved: u64) -> Status {
-        Status { connection, unsaved, ..Status::default() }
+    fn status(connection: ConnectionStatus, unsaved: u64) -> DocumentStatus {
+        DocumentStatus { connection, unsaved, ..DocumentStatus::default() }
     }
 
     #[test]
-    fn a_reader_is_told_and_so_is_everybody_whose_right_has_ended() {
-        let reader = Access { role: Role::Read, ..Access::of_everybody() };
-        let reads = Status { access: reader, ..status(Connection::Online, 0) };
-        assert_eq!(reads.banner().unwrap(), "You can read this document, but not change it.");
+    fn reports_read_only_and_revoked_access() {
+        let reader = Access { role: AccessRole::Read, ..Access::without_auth() };
+        let reads = DocumentStatus { access: reader, ..status(ConnectionStatus::Online, 0) };
+        assert_eq!(reads.banner().unwrap(), "You can view this document, but you can’t edit it.");
         assert_eq!(reads.label(), "All changes saved");
-        let wrote = Status { unsaved: 2, progress: Progress::UnderWay, ..reads.clone() };
-        assert_eq!(wrote.label(), "2 changes not saved");
-        assert!(wrote.banner().unwrap().contains("only read this document now. Your last changes"));
+        let wrote = DocumentStatus { unsaved: 2, progress: SaveProgress::UnderWay, ..reads.clone() };
+        assert_eq!(wrote.label(), "2 unsaved changes");
+        assert!(wrote.banner().unwrap().contains("view-only access to this document. Your latest changes"));
         let trouble = Some("This link was revoked.".to_owned());
-        let ended = Status { connection: Connection::Offline, trouble: trouble.clone(), ..reads };
+        let ended = DocumentStatus { connection: ConnectionStatus::Offline, trouble: trouble.clone(), ..reads };
         assert_eq!((ended.label().as_str(), ended.banner()), ("Not connected", trouble.clone()));
-        let ended = Status { unsaved: 1, ..ended };
+        let ended = DocumentStatus { unsaved: 1, ..ended };
         assert!(
-            ended.banner().unwrap().starts_with("This link was revoked. Your last changes are not saved.")
+            ended.banner().unwrap().starts_with("This link was revoked. Your latest changes weren’t saved.")
         );
-        let distrusted = Status { trouble, ..status(Connection::Offline, 1) };
+        let distrusted = DocumentStatus { trouble, ..status(ConnectionStatus::Offline, 1) };
         assert!(
             distrusted
                 .banner()
                 .unwrap()
-                .ends_with("Your edits are kept, and merge when there is a connection.")
+                .ends_with("Changes are saved on this device and will sync when you reconnect.")
         );
     }
 
     #[test]
-    fn all_changes_saved_is_said_only_online_and_with_nothing_pending() {
-        for connection in [Connection::Connecting, Connection::Online, Connection::Offline] {
+    fn shows_all_saved_only_when_online_with_nothing_pending() {
+        for connection in [ConnectionStatus::Connecting, ConnectionStatus::Online, ConnectionStatus::Offline] {
             for unsaved in [0, 1, 2, 1_000] {
-                for progress in [Progress::Settled, Progress::UnderWay, Progress::Late] {
-                    let status = Status { progress, ..status(connection, unsaved) };
+                for progress in [SaveProgress::Settled, SaveProgress::UnderWay, SaveProgress::Late] {
+                    let status = DocumentStatus { progress, ..status(connection, unsaved) };
                     let said = status.label() == "All changes saved";
                     let is =
-                        connection == Connection::Online && unsaved == 0 && progress == Progress::Settled;
+                        connection == ConnectionStatus::Online && unsaved == 0 && progress == SaveProgress::Settled;
                     assert_eq!(said, is, "{status:?}");
                 }
             }
@@ -196,22 +201,24 @@ mod tests {
     }
 
     #[test]
-    fn the_label_counts_in_plain_words() {
-        assert_eq!(status(Connection::Offline, 1).label(), "1 change not saved");
-        assert_eq!(status(Connection::Offline, 7).label(), "7 changes not saved");
-        let under_way = Status { progress: Progress::UnderWay, ..status(Connection::Online, 7) };
+    fn label_shows_unsaved_change_count() {
+        assert_eq!(status(ConnectionStatus::Offline, 1).label(), "1 unsaved change");
+        assert_eq!(status(ConnectionStatus::Offline, 7).label(), "7 unsaved changes");
+        let under_way = DocumentStatus { progress: SaveProgress::UnderWay, ..status(ConnectionStatus::Online, 7) };
         assert_eq!(under_way.label(), "Saving…");
-        let late = Status { progress: Progress::Late, ..under_way };
-        assert_eq!(late.label(), "7 changes not saved");
+        let late = DocumentStatus { progress: SaveProgress::Late, ..under_way };
+        assert_eq!(late.label(), "7 unsaved changes");
     }
 
     #[test]
-    fn the_banner_promises_to_keep_edits_only_when_they_are_kept() {
-        assert_eq!(status(Connection::Online, 9).banner(), None);
-        assert!(status(Connection::Offline, 0).banner().is_some_and(|text| text.contains("are kept")));
-        let lost = Status { kept: false, ..status(Connection::Offline, 3) };
-        assert!(lost.banner().is_some_and(|text| text.contains("refuses")));
-        let refused = Status { refused: true, ..status(Connection::Offline, 3) };
-        assert!(refused.banner().is_some_and(|text| text.contains("Copy") && !text.contains("will merge")));
+    fn banner_says_edits_are_stored_only_when_they_are() {
+        assert_eq!(status(ConnectionStatus::Online, 9).banner(), None);
+        assert!(status(ConnectionStatus::Offline, 0).banner().is_some_and(|text| text.contains("are saved")));
+        let lost = DocumentStatus { kept: false, ..status(ConnectionStatus::Offline, 3) };
+        assert!(lost.banner().is_some_and(|text| text.contains("can’t be saved")));
+        let refused = DocumentStatus { refused: true, ..status(ConnectionStatus::Offline, 3) };
+        assert!(
+            refused.banner().is_some_and(|text| text.contains("copy them") && !text.contains("will sync"))
+        );
     }
 }

@@ -1,10 +1,10 @@
-//! Helpers for tests of the session.
+//! Session test helpers.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::rng::random_u64;
 use serde_json::Value;
@@ -14,41 +14,41 @@ use tokio::sync::mpsc;
 use super::DocumentHandle;
 use super::limits::EDIT_QUEUE_MAX;
 use super::room::driver::RoomCommand;
-use super::worker::Command;
+use super::worker::SessionCommand;
 
-/// A folder that is removed together with the value.
+/// A temporary directory, removed on drop.
 #[derive(Debug)]
-pub struct TempFolder(PathBuf);
+pub struct TempDir(PathBuf);
 
-impl TempFolder {
-    /// A new empty folder.
+impl TempDir {
+    /// Creates an empty directory.
     #[expect(clippy::new_without_default, reason = "making a folder is no default")]
-    pub fn new() -> TempFolder {
+    pub fn new() -> TempDir {
         let path = std::env::temp_dir().join(format!("rustidocs-{:016x}", random_u64()));
         fs::create_dir_all(&path).expect("a folder for the test");
-        TempFolder(path)
+        TempDir(path)
     }
 
-    /// The path of the folder.
+    /// The directory's path.
     pub fn path(&self) -> &Path {
         &self.0
     }
 }
 
-impl Drop for TempFolder {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
 }
 
-/// The other end of a page's handle. A test reads here what the page sends to its session.
+/// The receiving end of a page's handle, where tests read what the page sends to its session.
 #[derive(Debug)]
 pub struct SentCommands {
-    commands: mpsc::Receiver<Command>,
+    commands: mpsc::Receiver<SessionCommand>,
 }
 
-/// A page's handle of a document, without a session.
-pub fn handle(kind: Kind, client: ClientId) -> (DocumentHandle, SentCommands) {
+/// Creates a document handle without a session.
+pub fn handle(kind: DocumentKind, client: ClientId) -> (DocumentHandle, SentCommands) {
     let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
     let document = "tested".parse().expect("a document id");
     (DocumentHandle { document, kind, opening_id: 1, client, commands }, SentCommands { commands: receiver })
@@ -60,8 +60,8 @@ impl SentCommands {
         let (mut edits, mut presence) = (Vec::new(), BTreeMap::new());
         while let Ok(command) = self.commands.try_recv() {
             match command {
-                Command::Room(_, RoomCommand::Edit(update)) => edits.push(update),
-                Command::Room(_, RoomCommand::Presence(field, value)) => drop(presence.insert(field, value)),
+                SessionCommand::Room(_, RoomCommand::Edit(update)) => edits.push(update),
+                SessionCommand::Room(_, RoomCommand::Presence(field, value)) => drop(presence.insert(field, value)),
                 _ => {}
             }
         }

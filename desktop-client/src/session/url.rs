@@ -1,25 +1,24 @@
-//! Names in URLs, and the addresses of pages.
+//! URL encoding of names, and web app addresses.
 
 use percent_encoding::percent_decode_str;
 use url::{Position, Url};
 
-use super::Server;
+use super::ServerAddress;
 
-/// The address of a page of the service, such as `http://127.0.0.1:8080/d/notes#TOKEN`. It is what people
-/// send each other.
+/// A shareable web app address, such as `http://127.0.0.1:8080/d/notes#TOKEN`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PageAddress {
-    /// Scheme, host, port, the path of a proxy, and the query, which may name certificates.
+    /// Scheme, host, port, proxy path, and the query, which may specify certificates.
     pub server: String,
-    /// Name of the document. The list of documents has none.
+    /// The document name. `None` for the document list.
     pub document: Option<String>,
     /// The fragment.
     pub token: Option<String>,
 }
 
 impl PageAddress {
-    /// Reads an address. Returns `None` if it is no page of a service. The name of the document
-    /// follows the first `/d/`.
+    /// Parses an address. Returns `None` if it is not a web app URL. The document name follows the first
+    /// `/d/`.
     pub fn read(text: &str) -> Option<PageAddress> {
         let url =
             Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https" | "ws" | "wss"))?;
@@ -34,33 +33,33 @@ impl PageAddress {
         Some(PageAddress { server: format!("{origin}{prefix}{query}"), document, token })
     }
 
-    /// Writes the address, with its token.
+    /// Formats the address, including its token.
     pub fn link(&self) -> String {
         let (root, query) = self.server.split_at(self.server.find('?').unwrap_or(self.server.len()));
         let page = self.document.as_deref().map(|id| format!("d/{}", path_segment(id))).unwrap_or_default();
         format!("{root}/{page}{query}#{}", self.token.as_deref().unwrap_or_default())
     }
 
-    /// Returns the token of an invitation, if the address is one.
+    /// Returns the invitation token, if this is an invitation.
     pub fn invitation(&self) -> Option<&str> {
         self.token.as_deref()?.strip_prefix("join=")
     }
 
-    /// Returns true if both lead to the same service, however they spell it.
-    pub fn has_server_of(&self, other: &PageAddress) -> bool {
-        let name = |page: &PageAddress| page.server.parse::<Server>().ok().map(|server| server.to_string());
+    /// Returns true if both point to the same service, however it is spelled.
+    pub fn is_same_server(&self, other: &PageAddress) -> bool {
+        let name = |page: &PageAddress| page.server.parse::<ServerAddress>().ok().map(|server| server.to_string());
         name(self).is_some_and(|server| Some(server) == name(other))
     }
 }
 
-/// Logs do not show the token.
+/// Keeps the token out of logs.
 impl std::fmt::Debug for PageAddress {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_tuple("PageAddress").field(&self.server).field(&self.document).finish()
     }
 }
 
-/// A name as one segment of a path. Everything but unreserved characters is percent-encoded.
+/// Encodes a name as one path segment, percent-encoding all but unreserved characters.
 pub fn path_segment(name: &str) -> String {
     match name {
         "." => "%2E".to_owned(),
@@ -74,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_address_of_a_page_has_server_document_and_token() {
+    fn parses_server_document_and_token() {
         let read = |text: &str| {
             PageAddress::read(text).map(|page| (page.server, page.document.unwrap_or_default(), page.token))
         };

@@ -1,4 +1,4 @@
-//! The session's thread: its runtime, the rooms, and the list of documents.
+//! The session thread: its runtime, the rooms, and the document list.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,35 +9,35 @@ use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, t
 use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
-use super::api::Call;
-use super::changes::{Topic, watch};
-use super::directory::{Directory, DirectoryError, DirectoryRequest, Wanted};
+use super::api::ApiCall;
+use super::changes::{ChangeTopic, watch};
+use super::directory::{Directory, DirectoryError, DirectoryRequest, ListFilter};
 use super::limits::{CLOSE_DEADLINE, DIRECTORY_WAIT, EDIT_QUEUE_MAX};
 use super::mailbox::{Mailbox, OpeningId};
-use super::notice::{NEEDS_CONNECTION, Notice};
+use super::notice::{NEEDS_CONNECTION, UserNotice};
 use super::prefetch::Prefetcher;
-use super::room::driver::{Driver, Opening, RoomCommand, RoomContext, random_client};
+use super::room::driver::{Driver, RoomOptions, RoomCommand, RoomContext, random_client};
 use crate::i18n::tr;
 
-/// Longest wait for a room to end when its document is opened again.
+/// How long to wait for a room to stop when its document is reopened.
 const LEAVE_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Commands of the window to its session.
+/// Commands from the UI to its session.
 #[derive(Debug)]
-pub(super) enum Command {
-    /// Opens a document on a page. The earlier one stays open in the background until its edits are saved.
-    Open(Opening),
-    /// A command of the page with this opening id.
+pub(super) enum SessionCommand {
+    /// Opens a document on a page. The previous one stays open in the background until its edits are saved.
+    Open(RoomOptions),
+    /// A command from the page with this opening id.
     Room(OpeningId, RoomCommand),
-    /// A request about the list of documents.
+    /// A document list request.
     Directory(DirectoryRequest),
-    /// A search among all documents. It replaces the one before.
-    Search(Wanted),
-    /// A request of a dialog.
-    Call(Call),
+    /// A search across all documents. Supersedes the previous one.
+    Search(ListFilter),
+    /// A request from a dialog.
+    Call(ApiCall),
     /// Subscribes to changes.
-    Watch(Topic, mpsc::Sender<()>),
-    /// Ends the session, because the window was closed.
+    Watch(ChangeTopic, mpsc::Sender<()>),
+    /// Shuts down the session when the window closes.
     Shutdown,
 }
 
@@ -47,13 +47,13 @@ struct OpenRoom {
     task: JoinHandle<()>,
 }
 
-/// The rooms, and the values that they share.
+/// The rooms and their shared state.
 pub(super) struct Worker {
     context: RoomContext,
     rooms: BTreeMap<DocumentId, OpenRoom>,
-    /// The view and the search of the sidebar.
-    search: Wanted,
-    /// The tasks that read the list and that search. There is one of each at most.
+    /// The sidebar's view and search.
+    search: ListFilter,
+    /// The tasks that fetch the list and run that search. At most one of each.
     listing: Option<JoinHandle<()>>,
     searching: Option<JoinHandle<()>>,
     /// False if the list has changed since it was requested, or if that request failed.
@@ -66,7 +66,7 @@ impl Worker {
         Worker {
             context,
             rooms: BTreeMap::new(),
-            search: Wanted::default(),
+            search: ListFilter::default(),
             listing: None,
             searching: None,
             is_list_current: Arc::default(),
@@ -74,34 +74,33 @@ impl Worker {
         }
     }
 
-    /// Runs until the window is closed. Then it waits until everything is saved, but at most
-    /// [`CLOSE_DEADLINE`].
+    /// Runs until the window is closed, then waits up to [`CLOSE_DEADLINE`] for everything to be saved.
     pub(super) async fn run(
         mut self,
-        mut commands: mpsc::Receiver<Command>,
+        mut commands: mpsc::Receiver<SessionCommand>,
         window: impl Fn() + Send + 'static,
     ) {
         let mailbox = self.context.mailbox.clone();
         let waker = task::spawn(async move { mailbox.wake(window).await });
-        self.deliver_leftovers();
+        self.deliver_orphaned_edits();
         // Without a service there are no stars and no recent documents.
         let prefetch = matches!(*self.context.directory, Directory::Service(_))
             .then(|| task::spawn(self.prefetcher.clone().run(self.context.clone())));
         let (changed, mut list_changes) = mpsc::channel(1);
-        self.watch(Topic::List, changed);
+        self.watch(ChangeTopic::List, changed);
         let mut list = interval(DIRECTORY_WAIT);
         list.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 biased;
                 command = commands.recv() => match command {
-                    Some(Command::Open(opening)) => self.open(opening).await,
-                    Some(Command::Room(opening_id, command)) => self.forward(opening_id, command).await,
-                    Some(Command::Directory(request)) => self.request(request),
-                    Some(Command::Search(wanted)) => self.search(wanted),
-                    Some(Command::Call(call)) => self.call(call),
-                    Some(Command::Watch(topic, changed)) => self.watch(topic, changed),
-                    Some(Command::Shutdown) | None => break,
+                    Some(SessionCommand::Open(opening)) => self.open(opening).await,
+                    Some(SessionCommand::Room(opening_id, command)) => self.forward(opening_id, command).await,
+                    Some(SessionCommand::Directory(request)) => self.request(request),
+                    Some(SessionCommand::Search(wanted)) => self.search(wanted),
+                    Some(SessionCommand::Call(call)) => self.call(call),
+                    Some(SessionCommand::Watch(topic, changed)) => self.watch(topic, changed),
+                    Some(SessionCommand::Shutdown) | None => break,
                 },
                 Some(()) = list_changes.recv() => {
                     self.is_list_current.store(false, Ordering::Relaxed);
@@ -116,14 +115,14 @@ impl Worker {
     }
 
     /// Delivers the edits of windows that were killed, or closed while they were offline.
-    fn deliver_leftovers(&mut self) {
-        for (document, kind) in self.context.folder.documents_left() {
+    fn deliver_orphaned_edits(&mut self) {
+        for (document, kind) in self.context.folder.documents_with_orphans() {
             let Ok(kind) = kind.parse() else { continue };
-            self.start(Opening { document, kind, client: random_client(), id: 0, make: false });
+            self.start(RoomOptions { document, kind, client: random_client(), id: 0, make: false });
         }
     }
 
-    async fn open(&mut self, opening: Opening) {
+    async fn open(&mut self, opening: RoomOptions) {
         for room in self.rooms.values() {
             let _ = room.commands.send(RoomCommand::Drain).await;
         }
@@ -136,7 +135,7 @@ impl Worker {
         self.start(opening);
     }
 
-    fn start(&mut self, opening: Opening) {
+    fn start(&mut self, opening: RoomOptions) {
         let (commands, receiver) = mpsc::channel(EDIT_QUEUE_MAX);
         let (document, opening_id) = (opening.document.clone(), opening.id);
         self.prefetcher.opened.lock().insert(document.clone());
@@ -150,9 +149,9 @@ impl Worker {
         }
     }
 
-    fn lister(&self) -> Lister {
+    fn list_fetcher(&self) -> ListFetcher {
         let RoomContext { directory, mailbox, .. } = &self.context;
-        Lister {
+        ListFetcher {
             directory: directory.clone(),
             mailbox: mailbox.clone(),
             is_current: self.is_list_current.clone(),
@@ -160,26 +159,26 @@ impl Worker {
         }
     }
 
-    fn watch(&self, topic: Topic, changed: mpsc::Sender<()>) {
+    fn watch(&self, topic: ChangeTopic, changed: mpsc::Sender<()>) {
         task::spawn(watch(self.context.server.clone(), topic, changed));
     }
 
-    /// Reads the list if it is out of date, unless a request is still in progress.
+    /// Fetches the list if it is stale, unless a request is still in flight.
     fn list(&mut self) {
         if self.listing.as_ref().is_none_or(JoinHandle::is_finished)
             && !self.is_list_current.swap(true, Ordering::Relaxed)
         {
-            let lister = self.lister();
-            // A view is kept new too. A search is not, because it costs more.
+            let lister = self.list_fetcher();
+            // Views are refreshed too. Searches are not, because they cost more.
             let view =
                 Some(self.search.clone()).filter(|wanted| wanted.search.is_empty()).unwrap_or_default();
             self.listing = Some(task::spawn(async move { lister.list(view).await }));
         }
     }
 
-    fn search(&mut self, wanted: Wanted) {
+    fn search(&mut self, wanted: ListFilter) {
         self.search.clone_from(&wanted);
-        let lister = self.lister();
+        let lister = self.list_fetcher();
         let searching = task::spawn(async move { lister.search(wanted).await });
         if let Some(earlier) = self.searching.replace(searching) {
             earlier.abort();
@@ -187,8 +186,8 @@ impl Worker {
     }
 
     fn request(&self, request: DirectoryRequest) {
-        let lister = self.lister();
-        // The room gets the news directly: on the cluster itself there may be no service that tells it.
+        let lister = self.list_fetcher();
+        // Notify the room directly: when connected straight to the cluster, there may be no service to do so.
         let deleted = match &request {
             DirectoryRequest::Delete(id) => self.rooms.get(id).map(|room| room.commands.clone()),
             _ => None,
@@ -198,15 +197,15 @@ impl Worker {
             let mailbox = &lister.mailbox;
             match execute(&lister.directory, mailbox, request, deleted).await {
                 Ok(()) => {}
-                Err(DirectoryError::Unreachable) => return mailbox.notify(Notice::new(tr(NEEDS_CONNECTION))),
-                Err(error) => return mailbox.notify(Notice::new(error.to_string())),
+                Err(DirectoryError::Unreachable) => return mailbox.notify(UserNotice::new(tr(NEEDS_CONNECTION))),
+                Err(error) => return mailbox.notify(UserNotice::new(error.to_string())),
             }
             lister.list(wanted).await;
         });
     }
 
-    fn call(&self, Call { method, path, body, answer }: Call) {
-        let lister = self.lister();
+    fn call(&self, ApiCall { method, path, body, answer }: ApiCall) {
+        let lister = self.list_fetcher();
         let wanted = self.search.clone();
         task::spawn(async move {
             let is_change = !method.is_safe();
@@ -232,8 +231,8 @@ impl Worker {
     }
 }
 
-/// Reads lists for the window.
-struct Lister {
+/// Fetches document lists for the UI.
+struct ListFetcher {
     directory: Arc<Directory>,
     mailbox: Mailbox,
     /// Cleared after a failure, so that the read is retried.
@@ -241,9 +240,9 @@ struct Lister {
     prefetcher: Arc<Prefetcher>,
 }
 
-impl Lister {
-    async fn list(&self, wanted: Wanted) {
-        let listed = self.directory.list(&Wanted::default()).await;
+impl ListFetcher {
+    async fn list(&self, wanted: ListFilter) {
+        let listed = self.directory.list(&ListFilter::default()).await;
         self.is_current.fetch_and(listed.is_ok(), Ordering::Relaxed);
         if listed.is_ok() {
             self.prefetcher.listed.notify_one();
@@ -252,8 +251,8 @@ impl Lister {
         self.search(wanted).await;
     }
 
-    async fn search(&self, wanted: Wanted) {
-        if wanted != Wanted::default() {
+    async fn search(&self, wanted: ListFilter) {
+        if wanted != ListFilter::default() {
             let found = self.directory.list(&wanted).await;
             self.is_current.fetch_and(found.is_ok(), Ordering::Relaxed);
             self.mailbox.post(|batch| batch.found = Some((wanted, found)));

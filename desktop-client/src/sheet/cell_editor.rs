@@ -1,4 +1,4 @@
-//! The editor of one cell. The entry in the cell and the formula bar share one text.
+//! The cell editor. The in-cell entry and the formula bar share one buffer.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -12,11 +12,11 @@ use super::selection::Direction;
 
 /// Result of an edit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Outcome {
+pub enum CellEditOutcome {
     /// The text becomes the cell's new content. The selection moves in this direction, or stays.
     Commit(Option<Direction>),
-    /// An arrow key in a text that replaces the cell's content. It points at a cell for the formula, or else
-    /// acts as [`Outcome::Commit`].
+    /// An arrow key while typing over a cell. It points at a cell for the formula, or else acts as
+    /// [`CellEditOutcome::Commit`].
     Arrow {
         /// Direction of the key.
         way: Direction,
@@ -27,12 +27,12 @@ pub enum Outcome {
     Cancel,
 }
 
-/// State of the editor. The meaning of arrow keys depends on it.
+/// The editor's mode, which determines what the arrow keys do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mode {
-    /// No cell is edited.
+    /// No cell is being edited.
     Idle,
-    /// The person typed over the cell. Arrow keys commit the text and move on.
+    /// The user typed over the cell. Arrow keys commit the text and move the selection.
     Replace,
     /// The edit began with F2, a double click, or in the formula bar. Arrow keys move the caret.
     Change,
@@ -41,7 +41,7 @@ enum Mode {
 /// The entry over the active cell, and the state of the edit.
 #[derive(Clone)]
 pub struct CellEditor {
-    /// A box as high as the row, with the entry in its middle.
+    /// A box as tall as the row, with the entry centered in it.
     root: gtk::Box,
     entry: gtk::Entry,
     mode: Rc<Cell<Mode>>,
@@ -70,7 +70,7 @@ impl CellEditor {
         editor
     }
 
-    /// The widget, which lies over the grid.
+    /// The widget, which overlays the grid.
     pub fn widget(&self) -> &gtk::Box {
         &self.root
     }
@@ -80,13 +80,13 @@ impl CellEditor {
         &self.entry
     }
 
-    /// Returns true while a cell is edited.
+    /// Returns true while a cell is being edited.
     pub fn is_editing(&self) -> bool {
         self.mode.get() != Mode::Idle
     }
 
-    /// Begins an edit in the cell. `typed` replaces the cell's content. Without it the person edits the
-    /// content.
+    /// Starts an in-cell edit. `typed` replaces the cell's content; without it, the existing content is
+    /// edited.
     pub fn begin(&self, typed: Option<&str>) {
         match typed {
             Some(typed) => {
@@ -100,16 +100,16 @@ impl CellEditor {
         self.entry.set_position(-1);
     }
 
-    /// Changes the meaning of arrow keys, as F2 does in an open cell: they move the caret, or they point at
-    /// cells and end the edit.
-    pub fn turn_arrows(&self) {
+    /// Toggles the arrow keys between moving the caret and pointing at cells or committing, as F2 does in an
+    /// open cell.
+    pub fn toggle_arrow_mode(&self) {
         self.mode.set(if self.mode.get() == Mode::Replace { Mode::Change } else { Mode::Replace });
     }
 
-    /// Hides the entry over the cell while another sheet is shown. The edit goes on in the formula bar.
+    /// Hides the in-cell entry while another sheet is shown. The edit continues in the formula bar.
     pub fn hide(&self, bar: &gtk::Entry) {
         let caret = self.entry.position();
-        if has_keyboard(&self.entry) {
+        if entry_has_focus(&self.entry) {
             bar.grab_focus_without_selecting();
             bar.set_position(caret);
         }
@@ -122,13 +122,13 @@ impl CellEditor {
         self.root.set_visible(false);
     }
 
-    /// Calls `on_event` when the person ends an edit, in the cell or in the formula bar.
-    /// `take` gets each key first. It returns true if the key has a special meaning.
+    /// Calls `on_event` when the user ends an edit in the cell or formula bar. `take` sees each key first and
+    /// returns true if it has a special meaning.
     pub fn connect_outcome(
         &self,
         bar: &gtk::Entry,
         take: impl Fn(Key, ModifierType) -> bool + 'static,
-        on_event: impl Fn(Outcome) + 'static,
+        on_event: impl Fn(CellEditOutcome) + 'static,
     ) {
         let (take, on_event) = (Rc::new(take), Rc::new(on_event));
         for entry in [&self.entry, bar] {
@@ -153,24 +153,24 @@ impl CellEditor {
 }
 
 /// Returns true if this entry has the keyboard focus.
-pub(super) fn has_keyboard(entry: &gtk::Entry) -> bool {
+pub(super) fn entry_has_focus(entry: &gtk::Entry) -> bool {
     entry.root().and_then(|root| root.focus()).is_some_and(|focus| focus.is_ancestor(entry))
 }
 
-/// The effect of a key on the edit. `None` if the key belongs to the text.
-fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<Outcome> {
+/// A key's effect on the edit. `None` for ordinary text editing keys.
+fn outcome(mode: Mode, key: Key, modifiers: ModifierType) -> Option<CellEditOutcome> {
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
     let way = match key {
         _ if mode == Mode::Idle => return None,
-        Key::Escape => return Some(Outcome::Cancel),
+        Key::Escape => return Some(CellEditOutcome::Cancel),
         Key::Return | Key::KP_Enter if shift => Direction::Up,
         Key::Return | Key::KP_Enter => Direction::Down,
         Key::ISO_Left_Tab => Direction::Left,
         Key::Tab => Direction::Right,
-        _ if mode == Mode::Replace => return Some(Outcome::Arrow { way: arrow(key)?, extend: shift }),
+        _ if mode == Mode::Replace => return Some(CellEditOutcome::Arrow { way: arrow(key)?, extend: shift }),
         _ => return None,
     };
-    Some(Outcome::Commit(Some(way)))
+    Some(CellEditOutcome::Commit(Some(way)))
 }
 
 fn arrow(key: Key) -> Option<Direction> {
@@ -188,18 +188,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arrows_end_an_edit_that_began_by_typing_and_move_the_caret_in_others() {
+    fn arrows_commit_when_typing_over_and_otherwise_move_caret() {
         let none = ModifierType::empty();
-        let left = Outcome::Arrow { way: Direction::Left, extend: false };
+        let left = CellEditOutcome::Arrow { way: Direction::Left, extend: false };
         assert_eq!(outcome(Mode::Replace, Key::Left, none), Some(left));
         assert_eq!(outcome(Mode::Replace, Key::a, none), None);
         assert_eq!(outcome(Mode::Change, Key::Left, none), None);
-        assert_eq!(outcome(Mode::Change, Key::Return, none), Some(Outcome::Commit(Some(Direction::Down))));
+        assert_eq!(outcome(Mode::Change, Key::Return, none), Some(CellEditOutcome::Commit(Some(Direction::Down))));
         assert_eq!(
             outcome(Mode::Change, Key::Return, ModifierType::SHIFT_MASK),
-            Some(Outcome::Commit(Some(Direction::Up)))
+            Some(CellEditOutcome::Commit(Some(Direction::Up)))
         );
-        assert_eq!(outcome(Mode::Replace, Key::Escape, none), Some(Outcome::Cancel));
+        assert_eq!(outcome(Mode::Replace, Key::Escape, none), Some(CellEditOutcome::Cancel));
         assert_eq!(outcome(Mode::Idle, Key::Escape, none), None);
     }
 }

@@ -1,4 +1,4 @@
-//! The dialog that changes a chart.
+//! The chart editing dialog.
 
 use adw::prelude::*;
 use gtk::glib;
@@ -8,25 +8,25 @@ use shared::limits::{CHART_TITLE_CHARS_MAX, TEXT_BOX_CHARS_MAX};
 
 use crate::i18n::tr;
 use crate::ui::dialogs::confirm_on_return;
-use crate::ui::named::named;
-use crate::ui::narrow::wrap_label;
+use crate::ui::accessible::named;
+use crate::ui::adaptive::wrap_label;
 
-/// Returns the word for a kind of chart.
+/// Returns a chart type's display name.
 pub fn kind_name(kind: ChartKind) -> &'static str {
     match kind {
-        ChartKind::Column => tr("Columns"),
-        ChartKind::Bar => tr("Bars"),
-        ChartKind::Line => tr("Lines"),
+        ChartKind::Column => tr("Column"),
+        ChartKind::Bar => tr("Bar"),
+        ChartKind::Line => tr("Line"),
         ChartKind::Pie => tr("Pie"),
         ChartKind::Scatter => tr("Scatter"),
-        ChartKind::Area => tr("Areas"),
-        ChartKind::Picture => tr("Picture"),
+        ChartKind::Area => tr("Area"),
+        ChartKind::Picture => tr("Image"),
         ChartKind::Text => tr("Text box"),
     }
 }
 
-/// Asks for kind, title and cells of a chart. `done` gets what the person has changed.
-pub fn ask(
+/// Prompts for a chart's type, title and data range. `done` receives the user's changes.
+pub fn show_dialog(
     window: &adw::ApplicationWindow,
     chart: &Chart,
     range: Option<CellRange>,
@@ -47,27 +47,27 @@ pub fn ask(
         CHART_TITLE_CHARS_MAX
     } as i32);
     let before = range.map(range_name).unwrap_or_default();
-    let cells = entry(tr("Cells, such as A1:C9"), &before);
+    let cells = entry(tr("Data range, such as A1:C9"), &before);
     let check = |label: &str, is_on| gtk::CheckButton::builder().label(label).active(is_on).build();
-    let row = check(tr("The first row has names"), chart.layout.header_row);
-    let col = check(tr("The first column has names"), chart.layout.header_col);
-    let series = check(tr("Each row is a series"), chart.layout.series_in_rows);
+    let row = check(tr("Use first row as headers"), chart.layout.header_row);
+    let col = check(tr("Use first column as labels"), chart.layout.header_col);
+    let series = check(tr("Switch rows and columns"), chart.layout.series_in_rows);
     let was_stacked = chart.stacking != Stacking::None;
-    let stacked = check(tr("Stack the series"), was_stacked);
+    let stacked = check(tr("Stack series"), was_stacked);
 
     let form = gtk::Grid::builder().row_spacing(8).column_spacing(12).build();
     let lines: [(&str, &gtk::Widget); 3] = [
-        (tr("Kind"), kind.upcast_ref()),
+        (tr("Chart type"), kind.upcast_ref()),
         (tr("Title"), title.upcast_ref()),
-        (tr("Cells"), cells.upcast_ref()),
+        (tr("Range"), cells.upcast_ref()),
     ];
-    for (line, (label, widget)) in (0..).zip(lines).filter(|(line, _)| chart.kind.draws_cells() || *line == 1)
+    for (line, (label, widget)) in (0..).zip(lines).filter(|(line, _)| chart.kind.plots_data() || *line == 1)
     {
         form.attach(&gtk::Label::builder().label(label).xalign(1.0).build(), 0, line, 1, 1);
         widget.set_hexpand(true);
         form.attach(widget, 1, line, 1, 1);
     }
-    for (line, button) in (3..).zip([&row, &col, &series, &stacked]).filter(|_| chart.kind.draws_cells()) {
+    for (line, button) in (3..).zip([&row, &col, &series, &stacked]).filter(|_| chart.kind.plots_data()) {
         wrap_label(button);
         form.attach(button, 1, line, 1, 1);
     }
@@ -75,20 +75,20 @@ pub fn ask(
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
-        .heading(tr("Change Chart"))
+        .heading(tr("Edit chart"))
         .extra_child(&form)
         .default_response("change")
         .close_response("cancel")
         .build();
     dialog.add_response("cancel", tr("_Cancel"));
-    dialog.add_response("change", tr("C_hange"));
+    dialog.add_response("change", tr("_Apply"));
     dialog.set_response_appearance("change", adw::ResponseAppearance::Suggested);
     let known = before.clone();
     cells.connect_changed(glib::clone!(
         #[weak]
         dialog,
         move |cells| {
-            let is_usable = cells.text() == known || range_named(&cells.text()).is_some();
+            let is_usable = cells.text() == known || parse_range(&cells.text()).is_some();
             dialog.set_response_enabled("change", is_usable);
         }
     ));
@@ -104,7 +104,7 @@ pub fn ask(
         done(ChartChange {
             kind: kind.filter(|kind| *kind != old_kind),
             title: Some(title).filter(|title| *title != old_title),
-            data: range_named(&cells.text()).filter(|_| cells.text() != before),
+            data: parse_range(&cells.text()).filter(|_| cells.text() != before),
             layout: Some(layout).filter(|layout| *layout != old_layout),
             stacking: (stacked.is_active() != was_stacked).then_some(if was_stacked {
                 Stacking::None
@@ -122,8 +122,8 @@ fn range_name(range: CellRange) -> String {
     format!("{}:{}", cell(range.first_row, range.first_col), cell(range.last_row, range.last_col))
 }
 
-/// The cells with an address such as `A1:C9`.
-fn range_named(text: &str) -> Option<CellRange> {
+/// Parses a range such as `A1:C9`.
+fn parse_range(text: &str) -> Option<CellRange> {
     let (one, other) = text.split_once(':').unwrap_or((text, text));
-    Some(CellRange::between(Position::named(one.trim())?, Position::named(other.trim())?))
+    Some(CellRange::between(Position::from_a1(one.trim())?, Position::from_a1(other.trim())?))
 }

@@ -1,7 +1,6 @@
-//! The widget of one chart. It lies over the grid, shows a picture, and reports the actions of the person.
+//! A chart widget. It overlays the grid, shows an image, and reports user actions.
 //!
-//! Only the visible part of a chart has a place in the window, so that headers, frozen lines and scroll bars
-//! stay free.
+//! Only a chart's visible part is allocated space, so it never covers headers, frozen panes or scrollbars.
 
 use std::cell::{Cell, RefCell};
 
@@ -14,46 +13,46 @@ use relm4::gtk;
 use super::grid::Grid;
 use super::selection::{Direction, Position};
 
-/// Side of the corner that resizes a chart, pixels.
+/// Size of the resize corner, in pixels.
 const CORNER: f64 = 18.0;
 
-/// Shortest way of the mouse that moves a chart, pixels.
+/// Minimum drag distance that moves a chart, in pixels.
 const DRAG_MIN: f64 = 4.0;
 
-/// Actions of the person on a chart. Distances are in pixels, across and down.
+/// User actions on a chart. Distances are horizontal and vertical, in pixels.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum ChartEvent {
-    /// Got the keyboard focus.
+    /// Received keyboard focus.
     Focused,
-    /// Moves by a cell.
+    /// Moves by one cell.
     Step(Direction),
     /// Moves by this distance.
     Move(f64, f64),
     /// Grows by this distance.
     Grow(f64, f64),
-    /// Asks for another kind, title or other cells.
+    /// Edits the type, title or data range.
     Edit,
     /// Deletes the chart.
     Delete,
-    /// Opens the menu at this place in the widget.
+    /// Opens the menu at this position in the widget.
     Menu(f64, f64),
-    /// Goes back to the cells.
+    /// Returns focus to the cells.
     Leave,
-    /// Undoes the person's own last edit.
+    /// Undoes the user's own last edit.
     Undo,
-    /// Redoes the edit that undo took back.
+    /// Redoes the last undone edit.
     Redo,
 }
 
-/// What a chart shows.
+/// A chart's displayed content.
 #[derive(Debug, Clone, Default)]
-pub enum Content {
+pub enum ChartContent {
     /// Nothing yet.
     #[default]
     Nothing,
-    /// Its picture.
+    /// The rendered image.
     Picture(gdk::Texture),
-    /// The reason why there is no picture.
+    /// A message explaining why there is no image.
     Words(String),
 }
 
@@ -65,18 +64,18 @@ mod imp {
     /// State of the widget.
     #[derive(Default)]
     pub struct ChartView {
-        pub(super) content: RefCell<Content>,
+        pub(super) content: RefCell<ChartContent>,
         /// Cell at the upper left corner.
         pub(super) at: Cell<Position>,
-        /// Width and height of the whole chart, pixels.
+        /// Width and height of the whole chart, in pixels.
         pub(super) size: Cell<(f64, f64)>,
-        /// Distance from the corner of that cell, pixels.
+        /// Offset from that cell's corner, in pixels.
         pub(super) offset: Cell<[u32; 2]>,
-        /// True for a picture or a text box. They have no paper and no frame.
+        /// True for an image or text box, which has no background or border.
         pub(super) is_bare: Cell<bool>,
-        /// Width and height that are hidden at the left and at the top, pixels.
+        /// Amount clipped at the left and top, in pixels.
         pub(super) hidden: Cell<(f64, f64)>,
-        /// A drag that moves the chart, or resizes it if the flag is true, and its distance.
+        /// The current drag: whether it resizes rather than moves the chart, and its distance.
         pub(super) drag: Cell<Option<(bool, f64, f64)>>,
         pub(super) on_event: RefCell<Option<OnEvent>>,
     }
@@ -99,7 +98,7 @@ mod imp {
             let view = self.obj();
             view.set_focusable(true);
             view.set_overflow(gtk::Overflow::Hidden);
-            super::listen(&view);
+            super::add_controllers(&view);
         }
     }
 
@@ -124,16 +123,16 @@ impl Default for ChartView {
 }
 
 impl ChartView {
-    /// Calls `on_event` for every action of the person.
+    /// Calls `on_event` for every user action.
     pub fn connect_event(&self, on_event: impl Fn(ChartEvent) + 'static) {
         self.imp().on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Sets the cell at the upper left corner, and takes the size from a chart.
-    pub fn set_place(&self, at: Position, chart: &rustidocs_sheet::Chart) {
+    /// Sets the top-left cell and takes the size from `chart`.
+    pub fn set_geometry(&self, at: Position, chart: &rustidocs_sheet::Chart) {
         let [width, height] = chart.size;
         self.imp().offset.set(chart.offset);
-        self.imp().is_bare.set(!chart.kind.draws_cells());
+        self.imp().is_bare.set(!chart.kind.plots_data());
         self.imp().at.set(at);
         self.imp().size.set((f64::from(width), f64::from(height)));
     }
@@ -147,19 +146,19 @@ impl ChartView {
     pub fn end(&self, grid: &Grid) -> Position {
         let (at, (width, height)) = (self.at(), self.imp().size.get());
         grid.read(|model| Position {
-            row: model.rows.line_at(model.rows.offset(at.row) + height).unwrap_or(at.row),
-            col: model.cols.line_at(model.cols.offset(at.col) + width).unwrap_or(at.col),
+            row: model.rows.index_at(model.rows.offset(at.row) + height).unwrap_or(at.row),
+            col: model.cols.index_at(model.cols.offset(at.col) + width).unwrap_or(at.col),
         })
     }
 
-    /// Shows a picture or a sentence.
-    pub fn show_content(&self, content: Content) {
+    /// Shows an image or a message.
+    pub fn show_content(&self, content: ChartContent) {
         self.imp().content.replace(content);
         self.queue_draw();
     }
 
-    /// What the chart shows.
-    pub fn content(&self) -> Content {
+    /// The displayed content.
+    pub fn content(&self) -> ChartContent {
         self.imp().content.borrow().clone()
     }
 
@@ -170,7 +169,7 @@ impl ChartView {
         self.set_has_tooltip(false);
     }
 
-    /// Returns the place of the visible part in the overlay that has the grid.
+    /// Returns the visible part's bounds within the grid's overlay.
     pub fn visible_part(&self, grid: &Grid, overlay: &gtk::Overlay) -> Option<gdk::Rectangle> {
         let (mut size, mut shift) = (self.imp().size.get(), (0.0, 0.0));
         match self.imp().drag.get() {
@@ -186,7 +185,7 @@ impl ChartView {
         let (right, bottom) = ((x + size.0).min(grid.width().into()), (y + size.1).min(grid.height().into()));
         self.queue_draw();
         if right - left < 1.0 || bottom - top < 1.0 {
-            // It is scrolled out of view. A widget without a place would get no keyboard focus.
+            // Scrolled out of view. A widget with no allocation could not receive keyboard focus.
             self.imp().hidden.set(size);
             return Some(gdk::Rectangle::new(0, 0, 1, 1));
         }
@@ -217,9 +216,9 @@ impl ChartView {
             snapshot.append_color(&paper, &whole);
         }
         match &*self.imp().content.borrow() {
-            Content::Nothing => {}
-            Content::Picture(texture) => snapshot.append_texture(texture, &whole),
-            Content::Words(words) => {
+            ChartContent::Nothing => {}
+            ChartContent::Picture(texture) => snapshot.append_texture(texture, &whole),
+            ChartContent::Words(words) => {
                 let layout = self.create_pango_layout(Some(words));
                 layout.set_width((size.0 as i32 - 32) * pango::SCALE);
                 layout.set_alignment(pango::Alignment::Center);
@@ -248,7 +247,7 @@ impl ChartView {
         }
     }
 
-    /// Returns true if a place in the widget is in the lower right corner of the chart.
+    /// Returns true if a point in the widget is in the chart's bottom-right corner.
     fn is_corner(&self, x: f64, y: f64) -> bool {
         let (size, hidden) = (self.imp().size.get(), self.imp().hidden.get());
         x + hidden.0 > size.0 - CORNER && y + hidden.1 > size.1 - CORNER
@@ -260,11 +259,11 @@ fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Rect {
 }
 
 /// Adds the event controllers.
-fn listen(view: &ChartView) {
+fn add_controllers(view: &ChartView) {
     let keys = gtk::EventControllerKey::new();
     let weak = view.downgrade();
     keys.connect_key_pressed(move |_, key, _, modifiers| {
-        let event = weak.upgrade().and_then(|view| Some((event_of(key, modifiers)?, view)));
+        let event = weak.upgrade().and_then(|view| Some((event_for_key(key, modifiers)?, view)));
         let Some((event, view)) = event else { return glib::Propagation::Proceed };
         view.report(event);
         glib::Propagation::Stop
@@ -317,17 +316,18 @@ fn listen(view: &ChartView) {
         let cells = overlay.and_then(|overlay| overlay.child()).and_downcast::<gtk::ScrolledWindow>();
         let Some(cells) = cells else { return glib::Propagation::Proceed };
         for (adjustment, by) in [(cells.hadjustment(), across), (cells.vadjustment(), down)] {
-            // One step is as long as over the cells.
+            // Use the same scroll step as over the cells.
             adjustment.set_value(adjustment.value() + by * adjustment.page_size().powf(2.0 / 3.0));
         }
         glib::Propagation::Stop
     });
     view.add_controller(wheel);
-    follow_drags(view);
+    connect_drag(view);
 }
 
-/// Moves and resizes the chart with the mouse. The widget moves too, so distances are those in its parent.
-fn follow_drags(view: &ChartView) {
+/// Moves and resizes the chart with the mouse. The widget itself moves, so distances are measured in its
+/// parent.
+fn connect_drag(view: &ChartView) {
     let drags = gtk::GestureDrag::new();
     let start: std::rc::Rc<Cell<Option<(bool, f64, f64)>>> = Default::default();
     let (weak, begun) = (view.downgrade(), start.clone());
@@ -363,9 +363,9 @@ fn follow_drags(view: &ChartView) {
     view.add_controller(drags);
 }
 
-/// The action of a key. `None` if it has none.
-fn event_of(key: Key, modifiers: ModifierType) -> Option<ChartEvent> {
-    /// Pixels by which a key resizes a chart.
+/// The action for a key, if any.
+fn event_for_key(key: Key, modifiers: ModifierType) -> Option<ChartEvent> {
+    /// Keyboard resize step, in pixels.
     const STEP: f64 = 20.0;
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
     let direction = match key {

@@ -9,16 +9,16 @@ use rustidocs_sheet::Axis;
 use rustidocs_sheet::conflict::{Conflict, ConflictSide, Conflicts, DeletedPart};
 use rustidocs_sheet::formula::convert::push_sheet_name;
 
-use crate::i18n::{filled, tr, trn};
-use crate::ui::narrow::wrapping;
+use crate::i18n::{interpolate, tr, trn};
+use crate::ui::adaptive::wrap_box;
 
 /// The maximum length of a value on a button, in characters.
 const LABEL_CHARS_MAX: usize = 12;
 
-/// If a sentence gets less room than this, in characters, its buttons move to the next line.
+/// If a message gets fewer characters of space than this, its buttons wrap to the next line.
 const SENTENCE_CHARS_MIN: i32 = 36;
 
-/// The height from which the list scrolls, in pixels.
+/// The height at which the list starts to scroll, in pixels.
 const LIST_HEIGHT_MAX: i32 = 120;
 
 /// A click in the bar.
@@ -34,7 +34,8 @@ pub(super) enum ConflictEvent {
 pub(super) struct ConflictBar {
     root: gtk::Box,
     title: gtk::Label,
-    /// Holds the buttons for all conflicts. It is hidden from readers, and the other buttons follow it.
+    /// Holds the buttons that resolve all conflicts. Hidden from viewers; the other buttons follow its
+    /// visibility.
     bulk: adw::Bin,
     list: gtk::ScrolledWindow,
     shown: RefCell<Conflicts>,
@@ -44,7 +45,7 @@ impl ConflictBar {
     pub(super) fn new() -> ConflictBar {
         let title = gtk::Label::builder().css_classes(["heading"]).hexpand(true).xalign(0.0).build();
         let bulk = adw::Bin::builder().visible(false).build();
-        let header = wrapping([title.clone().upcast::<gtk::Widget>(), bulk.clone().upcast()]);
+        let header = wrap_box([title.clone().upcast::<gtk::Widget>(), bulk.clone().upcast()]);
         let list = gtk::ScrolledWindow::builder()
             .hscrollbar_policy(gtk::PolicyType::Never)
             .overlay_scrolling(false)
@@ -98,7 +99,7 @@ impl ConflictBar {
             let place = button(&address(conflict), ConflictEvent::Go(address(conflict)));
             place.add_css_class("flat");
             place.set_sensitive(cell.is_some());
-            let sentence = sentence(conflict);
+            let sentence = describe_conflict(conflict);
             let text = gtk::Label::builder()
                 .label(&sentence)
                 .tooltip_text(&sentence)
@@ -118,7 +119,7 @@ impl ConflictBar {
                 sides(vec![id.clone()], tr!("Restore “{value}”", value = shorten(&lost.value)), keep);
             buttons.first_child().inspect(|restore| restore.set_visible(!is_notice));
             self.bulk.bind_property("visible", &buttons, "visible").sync_create().build();
-            rows.append(&wrapping([place.upcast::<gtk::Widget>(), text.upcast(), buttons.upcast()]));
+            rows.append(&wrap_box([place.upcast::<gtk::Widget>(), text.upcast(), buttons.upcast()]));
         }
         self.list.set_child(Some(&rows));
         let (count, ids) = (state.conflicts.len(), state.conflicts.into_iter().map(|it| it.id).collect());
@@ -137,7 +138,7 @@ fn address(Conflict { sheet, cell, .. }: &Conflict) -> String {
     address + cell
 }
 
-fn sentence(Conflict { deleted, moved, lost, current, .. }: &Conflict) -> String {
+fn describe_conflict(Conflict { deleted, moved, lost, current, .. }: &Conflict) -> String {
     let message = match deleted {
         Some(DeletedPart::Row) => tr("{author} entered “{lost}”, and {other} deleted the row."),
         Some(DeletedPart::Column) => tr("{author} entered “{lost}”, and {other} deleted the column."),
@@ -156,7 +157,7 @@ fn sentence(Conflict { deleted, moved, lost, current, .. }: &Conflict) -> String
     };
     let [author, other] =
         [lost, current].map(|it| if it.author.is_empty() { tr("Someone") } else { &it.author });
-    filled(
+    interpolate(
         message,
         &[("author", &author), ("other", &other), ("lost", &lost.value), ("current", &current.value)],
     )

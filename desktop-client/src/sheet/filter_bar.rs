@@ -1,10 +1,10 @@
-//! The bar below the grid that tells how many rows a filter shows.
+//! The bar below the grid that reports how many rows a filter shows.
 
 use gtk::prelude::*;
 use relm4::gtk;
 
 use crate::i18n::tr;
-use crate::ui::narrow::wrapping;
+use crate::ui::adaptive::wrap_box;
 
 /// The bar. It is hidden while all rows are shown.
 #[derive(Debug, Clone)]
@@ -16,7 +16,7 @@ pub struct FilterBar {
 }
 
 impl FilterBar {
-    /// A hidden bar.
+    /// Creates the bar, initially hidden.
     pub fn new() -> FilterBar {
         let root = gtk::Box::builder().spacing(8).margin_start(12).margin_end(8).visible(false).build();
         let words =
@@ -27,10 +27,10 @@ impl FilterBar {
             button.set_focus_on_click(false);
             button
         };
-        let again = button(tr("Apply _Again"), tr("Rows that were added or changed since then count too"));
-        let all = button(tr("Show _All Rows"), tr("Ends the conditions of the filter"));
+        let again = button(tr("Re_apply"), tr("Reapply the filter to new and changed rows"));
+        let all = button(tr("Show _all rows"), tr("Clear all filter conditions"));
         root.append(&words);
-        root.append(&wrapping([again.clone(), all.clone()]));
+        root.append(&wrap_box([again.clone(), all.clone()]));
         FilterBar { root, words, again, all }
     }
 
@@ -45,7 +45,7 @@ impl FilterBar {
         self.all.connect_clicked(move |_| all());
     }
 
-    /// Shows these words, or hides the bar.
+    /// Shows this message, or hides the bar.
     pub(super) fn show(&self, words: Option<&str>) {
         self.words.set_label(words.unwrap_or_default());
         self.root.set_visible(words.is_some());

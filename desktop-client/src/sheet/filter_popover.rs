@@ -1,4 +1,4 @@
-//! The popover in which people choose what a column of a filter shows.
+//! The popover for choosing a column's filter.
 
 use std::rc::Rc;
 
@@ -12,12 +12,12 @@ use rustidocs_sheet::Condition;
 use super::grid::Grid;
 use crate::i18n::{msgid, tr};
 use crate::ui::dialogs::confirm_on_return;
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 
-/// The kinds of conditions, in the order in which they are offered.
+/// The condition types, in display order.
 const KINDS: [&str; 7] = [
-    msgid("Chosen values"),
-    msgid("Contains"),
+    msgid("Filter by values"),
+    msgid("Text contains"),
     msgid("Greater than"),
     msgid("Less than"),
     msgid("Between"),
@@ -25,20 +25,20 @@ const KINDS: [&str; 7] = [
     msgid("Is not empty"),
 ];
 
-/// What the popover shows at first.
+/// The popover's initial state.
 pub(super) struct ColumnFilter {
-    /// The condition now.
+    /// The current condition.
     pub(super) condition: Option<Condition>,
-    /// The limits in the condition, as they are typed.
+    /// The condition's bounds, as typed.
     pub(super) limits: [String; 2],
     pub(super) choices: Choices,
-    /// True if the filter is for everybody.
+    /// True if the filter applies to everyone.
     pub(super) for_all: bool,
-    /// True if the person may change the document.
+    /// True if the user can edit the document.
     pub(super) editable: bool,
 }
 
-/// The widgets that the person fills in.
+/// The input widgets.
 struct Form {
     kind: gtk::DropDown,
     limits: [gtk::Entry; 2],
@@ -47,8 +47,8 @@ struct Form {
     for_all: gtk::CheckButton,
 }
 
-/// Opens the popover at a place in the grid. `done` gets what was chosen, and true if it is for everybody. It
-/// returns false if a limit is no number.
+/// Opens the popover at a position in the grid. `done` receives the condition and whether it applies to
+/// everyone, and returns false if a bound is not a number.
 pub(super) fn open(
     grid: &Grid,
     at: gdk::Rectangle,
@@ -56,7 +56,7 @@ pub(super) fn open(
     done: impl Fn(Option<TypedCondition>, bool) -> bool + 'static,
 ) {
     let (kind, first, second): (gtk::DropDown, gtk::Entry, gtk::Entry) =
-        (named(tr("Condition")), named(tr("Value")), named(tr("Greatest value")));
+        (named(tr("Condition")), named(tr("Value")), named(tr("Maximum value")));
     kind.set_model(Some(&gtk::StringList::new(&KINDS.map(tr))));
     let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
     let all = gtk::CheckButton::with_label(tr("All values"));
@@ -64,7 +64,7 @@ pub(super) fn open(
     all.set_active(!matches!(condition, Some(Condition::Values(_))));
     list.append(&all);
     let button = |choice: &Choice| {
-        let words = if choice.text.is_empty() { tr("(empty)") } else { &choice.text };
+        let words = if choice.text.is_empty() { tr("(Blanks)") } else { &choice.text };
         let button = gtk::CheckButton::with_label(words);
         button.set_active(choice.chosen);
         list.append(&button);
@@ -72,7 +72,7 @@ pub(super) fn open(
     };
     let values: Vec<(gtk::CheckButton, String)> = column.choices.values.iter().map(button).collect();
     if column.choices.has_more {
-        let words = tr("There are more values. Find them with “Contains”.");
+        let words = tr("Not all values are shown. Use “Text contains” to find others.");
         list.append(
             &gtk::Label::builder().label(words).wrap(true).xalign(0.0).css_classes(["dim-label"]).build(),
         );
@@ -83,8 +83,8 @@ pub(super) fn open(
         .propagate_natural_height(true)
         .max_content_height(230)
         .build();
-    let for_all = gtk::CheckButton::with_mnemonic(tr("For _everybody"));
-    for_all.set_tooltip_text(Some(tr("Otherwise, the others see all rows")));
+    let for_all = gtk::CheckButton::with_mnemonic(tr("Filter for _everyone"));
+    for_all.set_tooltip_text(Some(tr("When this is off, the filter only affects your view")));
     for_all.set_active(column.for_all && column.editable);
     for_all.set_sensitive(column.editable);
     let apply = gtk::Button::with_mnemonic(tr("_Apply"));
@@ -118,7 +118,7 @@ pub(super) fn open(
     }
     popover.set_default_widget(Some(&apply));
     let form = Rc::new(Form { kind, limits: [first, second], all, values, for_all });
-    // The first button chooses all values or none. It shows if only some are chosen.
+    // The first checkbox selects all or none, and indicates a partial selection.
     let mark = |form: &Form| {
         let some = form.values.iter().any(|(button, _)| !button.is_active());
         form.all.set_inconsistent(form.all.is_active() && some);
@@ -138,7 +138,7 @@ pub(super) fn open(
         #[weak]
         popover,
         move |_| {
-            if done(form.chosen(), form.for_all.is_active()) {
+            if done(form.selected_condition(), form.for_all.is_active()) {
                 popover.popdown();
             } else {
                 form.limits.iter().for_each(|entry| entry.add_css_class("error"));
@@ -170,7 +170,7 @@ fn kind_of(condition: Option<&Condition>) -> u32 {
 }
 
 impl Form {
-    fn chosen(&self) -> Option<TypedCondition> {
+    fn selected_condition(&self) -> Option<TypedCondition> {
         let [first, second] = self.limits.each_ref().map(|entry| entry.text().trim().to_owned());
         match self.kind.selected() {
             1 if first.is_empty() => None,
@@ -185,7 +185,7 @@ impl Form {
                     let values = self.values.iter().filter(move |(button, _)| button.is_active() == active);
                     values.map(|(_, value)| value.clone()).collect()
                 };
-                // Values that come later are shown, unless the person began with none.
+                // Values added later are shown, unless the user started from none.
                 if !self.all.is_active() {
                     Some(TypedCondition::Values(with(true)))
                 } else if self.values.iter().all(|(button, _)| button.is_active()) {

@@ -1,4 +1,4 @@
-//! The bar above the grid: name and content of the active cell.
+//! The bar above the grid, with the active cell's name and content.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -8,20 +8,20 @@ use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 
 use crate::i18n::{msgid, tr};
-use crate::ui::named::{menu_button, named};
+use crate::ui::accessible::{menu_button, named};
 
-/// Width of the box with the active cell's name, characters.
+/// Width of the name box, in characters.
 const NAME_CHARS: i32 = 7;
 
-/// Tooltip of the entry with the content.
-const CONTENT_HINT: &str = msgid("Content of the active cell; a formula starts with =");
+/// Tooltip for the content entry.
+const CONTENT_HINT: &str = msgid("Enter a value, or start a formula with =");
 
 /// The bar's widgets.
 #[derive(Debug, Clone)]
 pub struct FormulaBar {
     root: gtk::Box,
     name: gtk::Entry,
-    /// The name of the active cell. It stays while the person types another one into the name box.
+    /// The active cell's name, retained while the user types another into the name box.
     active: Rc<RefCell<String>>,
     names: gtk::MenuButton,
     content: gtk::Entry,
@@ -40,17 +40,17 @@ impl FormulaBar {
         ] {
             set_margin(&root, 6);
         }
-        let name: gtk::Entry = named(tr("Cell name"));
+        let name: gtk::Entry = named(tr("Name box"));
         name.set_width_chars(NAME_CHARS);
         name.set_max_width_chars(NAME_CHARS);
         gtk::prelude::EntryExt::set_alignment(&name, 0.5);
         name.set_tooltip_text(Some(tr(
-            "Cell name: type one to go there. A new name is given to the selected cells",
+            "Type a cell reference to go to it, or a new name for the selected range",
         )));
-        let names = menu_button(tr("Names of cells"));
+        let names = menu_button(tr("Named ranges"));
         names.add_css_class("flat");
         let sign = gtk::Label::builder().label("ƒx").css_classes(["dim-label"]).build();
-        let content: gtk::Entry = named(tr("Cell content"));
+        let content: gtk::Entry = named(tr("Formula bar"));
         content.set_buffer(text);
         content.set_hexpand(true);
         content.set_tooltip_text(Some(tr(CONTENT_HINT)));
@@ -79,32 +79,32 @@ impl FormulaBar {
         &self.names
     }
 
-    /// The entry with the content of the cell.
+    /// The entry for the cell's content.
     pub fn content(&self) -> &gtk::Entry {
         &self.content
     }
 
-    /// Shows the name of the active cell. Edits of others also cause this call. So a name that the person is
-    /// typing stays while the same cell is active.
+    /// Shows the active cell's name. Remote edits also trigger this, so a name the user is typing is
+    /// preserved while the same cell stays active.
     pub fn set_name(&self, name: &str) {
         if self.active.replace(name.to_owned()) != name {
             self.name.set_text(name);
         }
     }
 
-    /// Puts the keyboard focus into the name box.
-    pub fn ask_name(&self) {
+    /// Focuses the name box.
+    pub fn focus_name_box(&self) {
         self.name.grab_focus();
         self.name.select_region(0, -1);
     }
 
-    /// Calls `go` with the name of a cell after the person has typed one.
+    /// Calls `go` when the user enters a cell name.
     pub fn connect_go(&self, go: impl Fn(&str) + 'static) {
         self.name.connect_activate(move |entry| go(entry.text().as_str()));
     }
 
-    /// Marks the content as a refused formula, with the reason as tooltip. `None` removes the mark.
-    pub fn set_refused(&self, why: Option<&str>) {
+    /// Marks the content as a rejected formula, with the reason as its tooltip. `None` clears the mark.
+    pub fn set_error(&self, why: Option<&str>) {
         match why {
             Some(why) => {
                 self.content.add_css_class("error");
@@ -117,7 +117,7 @@ impl FormulaBar {
         }
     }
 
-    /// Lets Escape in the name box return the keyboard focus to `back`.
+    /// Makes Escape in the name box return focus to `back`.
     pub fn return_focus_to(&self, back: &impl IsA<gtk::Widget>) {
         let keys = gtk::EventControllerKey::new();
         let back = back.clone().upcast::<gtk::Widget>().downgrade();
@@ -140,7 +140,7 @@ mod tests {
     use crate::ui::testing::on_display;
 
     #[test]
-    fn the_name_that_a_person_types_stays_while_others_edit() {
+    fn typed_name_survives_remote_edits() {
         on_display(|| {
             let bar = FormulaBar::new(&gtk::EntryBuffer::new(None::<&str>));
             bar.set_name("B1");

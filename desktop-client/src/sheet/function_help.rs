@@ -1,4 +1,4 @@
-//! Help while a person types a formula: a list of names, or the arguments of a function.
+//! Help while typing a formula: name suggestions, or a function's arguments.
 
 use std::rc::Rc;
 
@@ -7,7 +7,7 @@ use gtk::{gdk, glib};
 use relm4::gtk;
 use rustidocs_sheet::formula::functions::Function;
 
-/// Space between the help and the text that it is for, pixels.
+/// Gap between the help and the text it refers to, in pixels.
 const GAP: i32 = 4;
 
 /// A card over the grid. It never takes the keyboard focus.
@@ -28,17 +28,17 @@ impl Default for FunctionHelp {
 }
 
 impl FunctionHelp {
-    /// The widget, which lies over the grid.
+    /// The widget, which overlays the grid.
     pub fn widget(&self) -> &gtk::Box {
         &self.root
     }
 
-    /// Offers names, each with some words about it. `choose` gets the position of a clicked one.
-    pub fn offer(&self, names: &[(String, String)], chosen: usize, choose: impl Fn(usize) + 'static) {
+    /// Suggests names, each with a short description. `choose` receives the index of the one clicked.
+    pub fn suggest(&self, names: &[(String, String)], chosen: usize, choose: impl Fn(usize) + 'static) {
         self.clear();
         let choose = Rc::new(choose);
         for (at, (name, words)) in names.iter().enumerate() {
-            let row = label(&format!("<b>{}</b>   {}", escaped(name), escaped(words)));
+            let row = label(&format!("<b>{}</b>   {}", escape_markup(name), escape_markup(words)));
             if at == chosen {
                 row.add_css_class("chosen");
             }
@@ -56,12 +56,12 @@ impl FunctionHelp {
         let Function { name, parameters, result, .. } = function;
         let current = function.parameter(argument);
         let parameter = |(at, name): (usize, &&str)| {
-            let name = escaped(name);
+            let name = escape_markup(name);
             if Some(at) == current { format!("<b>{name}</b>") } else { name }
         };
         let parameters: Vec<String> = parameters.iter().enumerate().map(parameter).collect();
-        self.root.append(&label(&format!("{}({})", escaped(name), parameters.join(", "))));
-        let result = label(&escaped(result));
+        self.root.append(&label(&format!("{}({})", escape_markup(name), parameters.join(", "))));
+        let result = label(&escape_markup(result));
         result.add_css_class("dim-label");
         self.root.append(&result);
         self.root.set_visible(true);
@@ -72,8 +72,8 @@ impl FunctionHelp {
         self.root.set_visible(false);
     }
 
-    /// The place below the edited cell, or above it. A cell that is edited in the formula bar has the help at
-    /// the top of the grid.
+    /// Positions the help below or above the edited cell, or at the top of the grid when editing in the
+    /// formula bar.
     pub fn place(&self, over: &gtk::Overlay, cell: Option<gdk::Rectangle>) -> gdk::Rectangle {
         let width = self.root.measure(gtk::Orientation::Horizontal, -1).1.min(over.width());
         let height = self.root.measure(gtk::Orientation::Vertical, width).1;
@@ -103,6 +103,6 @@ fn label(markup: &str) -> gtk::Label {
         .build()
 }
 
-fn escaped(text: &str) -> String {
+fn escape_markup(text: &str) -> String {
     glib::markup_escape_text(text).into()
 }

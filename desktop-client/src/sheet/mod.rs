@@ -1,17 +1,17 @@
-//! The sheet page: a drawn grid with its formula bar.
+//! The spreadsheet page: a custom-drawn grid with its formula bar.
 //!
 //! # Layout
 //!
 //! - [`page`]: the page that the window opens.
 //! - [`binding`]: the bridge between the widgets and the replica.
-//! - [`grid`]: the drawn widget. [`axis`]: positions of rows and columns.
-//! - [`formula_bar`], [`cell_editor`]: show and edit the content of a cell. [`function_help`]: names and
-//!   arguments for its formula. `colors`: colours of its references.
-//! - [`tools`]: the toolbar. `strokes`: lines around cells.
+//! - [`grid`]: the grid widget. [`axis`]: row and column positions.
+//! - [`formula_bar`], [`cell_editor`]: show and edit a cell's content. [`function_help`]: name and argument
+//!   hints. `colors`: reference colors.
+//! - [`tools`]: the toolbar. `strokes`: cell borders.
 //! - [`replace_bar`]: replaces what the find bar finds. `conflict_bar`: lists conflicting edits.
-//! - `sort_dialog`, `filter_popover`, [`filter_bar`]: ask how to sort and filter, and tell what is shown.
-//! - [`chart_view`]: a chart over the grid. [`chart_dialog`]: changes one.
-//! - [`tabs`]: the sheets of the document. [`notice`]: tells that the person must wait.
+//! - `sort_dialog`, `filter_popover`, [`filter_bar`]: sort and filter options, and the filter status.
+//! - [`chart_view`]: a chart over the grid. [`chart_dialog`]: edits one.
+//! - [`tabs`]: the sheet tabs. [`busy_indicator`]: the busy indicator.
 
 pub mod axis;
 mod binding;
@@ -25,9 +25,9 @@ mod filter_popover;
 pub mod formula_bar;
 pub mod function_help;
 pub mod grid;
-pub mod notice;
+pub mod busy_indicator;
 pub mod page;
-pub(crate) mod paper;
+pub(crate) mod print;
 pub mod replace_bar;
 mod sort_dialog;
 mod strokes;

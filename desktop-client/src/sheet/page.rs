@@ -1,4 +1,4 @@
-//! The sheet page: tabs, formula bar and grid around one binding.
+//! The spreadsheet page: tabs, formula bar and grid around one binding.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -12,41 +12,41 @@ use rustidocs_calc::EvaluatorClient;
 use rustidocs_sheet::SheetId;
 
 pub(crate) use super::binding::SheetContent;
-use super::binding::{Binding, BindingEvent, Parts};
+use super::binding::{Binding, BindingEvent, SheetWidgets};
 use super::cell_editor::CellEditor;
 use super::chart_view::ChartView;
 use super::function_help::FunctionHelp;
 use super::grid::Grid;
-use super::notice::{NOTICE_AFTER, Notice};
+use super::busy_indicator::{NOTICE_AFTER, BusyIndicator};
 use super::replace_bar::ReplaceBar;
 use crate::i18n::tr;
 use crate::page::{PageInput, PageOutput};
-use crate::session::outgoing::Outgoing;
+use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::SheetReplica;
 use crate::session::{DocumentHandle, SendError};
-use crate::ui::comments::Subject;
+use crate::ui::comments::CommentTarget;
 use crate::ui::dialogs;
 use crate::ui::find_bar::FindBar;
 
-/// Shortest time between two summaries of the selection.
+/// Minimum interval between selection summary updates.
 const SUMMARY_WAIT: Duration = Duration::from_millis(120);
 
-/// Space around the text in the editor of a cell, pixels.
+/// Padding around the cell editor's text, in pixels.
 const EDITOR_PADDING: i32 = 16;
 
-/// Everything that a sheet page needs to start.
+/// A spreadsheet page's startup parameters.
 pub struct SheetInit {
-    /// The page's handle of its document. It takes the edits.
+    /// The document handle, which receives the page's edits.
     pub handle: DocumentHandle,
-    /// The replica that the page edits. It is empty at first.
+    /// The replica that the page edits, initially empty.
     pub replica: SheetReplica,
 }
 
-/// The page of a sheet document.
+/// The page for a spreadsheet.
 pub struct SheetPage {
     binding: Rc<Binding>,
     find: FindBar,
-    notice: Notice,
+    notice: BusyIndicator,
     has_arrived: bool,
     /// The cells to select when the document is shown.
     place: Cell<Option<serde_json::Value>>,
@@ -54,16 +54,16 @@ pub struct SheetPage {
     summing: Rc<Cell<bool>>,
 }
 
-/// Messages of the page to itself.
+/// The page's internal messages.
 #[derive(Debug)]
 pub enum SheetEvent {
-    /// New values of formulas are ready.
+    /// New formula values are ready.
     Computed,
     /// A message from the binding.
     Binding(BindingEvent),
-    /// It is time to sum up the selection.
+    /// Time to update the selection summary.
     Sum,
-    /// It is time to tell that the person must wait.
+    /// Time to show the busy indicator.
     Wait,
 }
 
@@ -80,8 +80,8 @@ impl Component for SheetPage {
     }
 
     fn init(init: SheetInit, root: gtk::Box, sender: ComponentSender<Self>) -> ComponentParts<Self> {
-        let parts = Parts::new();
-        let find = FindBar::new(tr("Find in this sheet"));
+        let parts = SheetWidgets::new();
+        let find = FindBar::new(tr("Find in sheet"));
         let replace = ReplaceBar::new(find.widget());
         root.append(find.widget());
         root.append(replace.widget());
@@ -93,9 +93,9 @@ impl Component for SheetPage {
         root.append(&row);
         root.append(&gtk::Separator::new(gtk::Orientation::Horizontal));
         let cells = overlay(&parts.grid, &parts.editor, &parts.help);
-        let notice = Notice::opening();
-        root.append(&notice.over(&cells));
-        wait_soon(&sender);
+        let notice = BusyIndicator::opening();
+        root.append(&notice.overlay_on(&cells));
+        schedule_busy_indicator(&sender);
         root.append(parts.conflicts.widget());
         root.append(parts.filter.widget());
         root.append(parts.tabs.widget());
@@ -105,22 +105,22 @@ impl Component for SheetPage {
             let _ = notes.send(SheetEvent::Computed);
         });
         if let Err(error) = &evaluator {
-            tracing::error!(%error, "no thread for formulas");
-            let _ = sender.output(PageOutput::Notice(tr("Formulas cannot be computed right now.").into()));
+            tracing::error!(%error, "failed to spawn the formula thread");
+            let _ = sender.output(PageOutput::Notice(tr("Formulas can’t be calculated right now.").into()));
         }
         let notes = sender.command_sender().clone();
         let binding =
-            Binding::new(parts, init.replica, Outgoing::new(init.handle), evaluator.ok(), move |note| {
+            Binding::new(parts, init.replica, OutgoingEdits::new(init.handle), evaluator.ok(), move |note| {
                 let _ = notes.send(SheetEvent::Binding(note));
             });
-        binding.lay_charts_on(&cells);
-        let (finder, found) = (Rc::downgrade(&binding), find.found().clone());
+        binding.attach_charts(&cells);
+        let (finder, found) = (Rc::downgrade(&binding), find.count_label().clone());
         find.connect_event(move |event| {
             if let Some(binding) = finder.upgrade() {
                 found.set_label(&binding.find(event));
             }
         });
-        let (replacer, found) = (Rc::downgrade(&binding), find.found().clone());
+        let (replacer, found) = (Rc::downgrade(&binding), find.count_label().clone());
         replace.connect_event(move |event| {
             if let Some(binding) = replacer.upgrade() {
                 found.set_label(&binding.replace(event));
@@ -142,7 +142,7 @@ impl Component for SheetPage {
         match input {
             PageInput::Updates(updates) => self.binding.receive(&updates),
             PageInput::Peers(peers) => self.binding.set_peers(peers),
-            PageInput::Person(name) => self.binding.set_person(name),
+            PageInput::Person(name) => self.binding.set_user_name(name),
             PageInput::Editable(editable) => self.binding.set_editable(editable),
             PageInput::Title(_) => {}
             PageInput::Retry => self.binding.retry(),
@@ -154,34 +154,34 @@ impl Component for SheetPage {
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.binding.focus_typing();
-                self.tell_ready(&sender);
+                self.report_ready(&sender);
             }
         }
-        self.tell_undo(&sender);
+        self.report_undo_state(&sender);
     }
 
     fn update_cmd(&mut self, note: SheetEvent, sender: ComponentSender<Self>, _root: &gtk::Box) {
         match note {
-            SheetEvent::Computed => self.binding.computed(),
+            SheetEvent::Computed => self.binding.show_computed_values(),
             SheetEvent::Sum => {
                 let _ = sender.output(PageOutput::Summary(self.binding.summary()));
             }
             SheetEvent::Wait => self.notice.update(self.binding.is_busy()),
-            SheetEvent::Binding(BindingEvent::Busy(true)) => wait_soon(&sender),
-            SheetEvent::Binding(BindingEvent::Busy(false)) => self.tell_ready(&sender),
+            SheetEvent::Binding(BindingEvent::Busy(true)) => schedule_busy_indicator(&sender),
+            SheetEvent::Binding(BindingEvent::Busy(false)) => self.report_ready(&sender),
             SheetEvent::Binding(BindingEvent::Changed) => {
-                self.tell_undo(&sender);
-                self.sum_soon(&sender);
+                self.report_undo_state(&sender);
+                self.schedule_summary(&sender);
             }
             SheetEvent::Binding(BindingEvent::Message(words)) => {
                 let _ = sender.output(PageOutput::Notice(words));
             }
-            SheetEvent::Binding(BindingEvent::AskName(sheet, name)) => self.ask_name(sheet, &name),
+            SheetEvent::Binding(BindingEvent::AskName(sheet, name)) => self.prompt_rename(sheet, &name),
             SheetEvent::Binding(BindingEvent::Ended) => {
                 let _ = sender.output(PageOutput::Failed(SendError::Ended.to_string()));
             }
             SheetEvent::Binding(BindingEvent::Failed) => {
-                let words = tr("This sheet holds something that this version cannot show.");
+                let words = tr("This spreadsheet has content that this version of RustiDocs can’t display.");
                 let _ = sender.output(PageOutput::Failed(words.into()));
             }
         }
@@ -189,38 +189,38 @@ impl Component for SheetPage {
 }
 
 impl SheetPage {
-    /// Stores the text of an open cell editor, as the page is about to go.
-    pub fn finish(&self) {
-        self.binding.leave();
+    /// Commits any open cell editor, because the page is about to close.
+    pub fn commit_input(&self) {
+        self.binding.flush_before_close();
     }
 
     /// Returns the selected cells, for [`PageInput::Place`].
-    pub fn place(&self) -> Option<serde_json::Value> {
+    pub fn position(&self) -> Option<serde_json::Value> {
         self.binding.cursor()
     }
 
-    /// Returns the sheets as comments need them.
-    pub fn subject(&self) -> Rc<dyn Subject> {
+    /// Returns the workbook's interface for comments.
+    pub fn subject(&self) -> Rc<dyn CommentTarget> {
         Rc::new(Rc::clone(&self.binding))
     }
 
-    /// Returns the document as it is shown, for a file.
+    /// Returns the document as displayed, for export.
     pub(crate) fn content(&self) -> SheetContent {
         self.binding.content()
     }
 
-    /// Tells the window if the person sees the document.
-    fn tell_ready(&self, sender: &ComponentSender<Self>) {
+    /// Notifies the window once the document is displayed.
+    fn report_ready(&self, sender: &ComponentSender<Self>) {
         if self.has_arrived && !self.binding.is_opening() {
-            self.place.take().into_iter().for_each(|place| self.binding.return_to(place));
+            self.place.take().into_iter().for_each(|place| self.binding.restore_cursor(place));
             if !self.binding.is_busy() {
-                self.notice.opened();
+                self.notice.mark_loaded();
             }
             let _ = sender.output(PageOutput::TakesKeys);
         }
     }
 
-    fn tell_undo(&self, sender: &ComponentSender<Self>) {
+    fn report_undo_state(&self, sender: &ComponentSender<Self>) {
         let state = self.binding.undo_state();
         if self.told_undo.replace(state) != state {
             let (can_undo, can_redo) = state;
@@ -228,7 +228,7 @@ impl SheetPage {
         }
     }
 
-    fn sum_soon(&self, sender: &ComponentSender<Self>) {
+    fn schedule_summary(&self, sender: &ComponentSender<Self>) {
         if !self.summing.replace(true) {
             let (summing, notes) = (Rc::clone(&self.summing), sender.command_sender().clone());
             glib::timeout_add_local_once(SUMMARY_WAIT, move || {
@@ -238,28 +238,28 @@ impl SheetPage {
         }
     }
 
-    fn ask_name(&self, sheet: SheetId, name: &str) {
+    fn prompt_rename(&self, sheet: SheetId, name: &str) {
         let window = self.binding.grid().root().and_downcast::<adw::ApplicationWindow>();
         if let Some(window) = window {
             let binding = Rc::clone(&self.binding);
-            let answer = dialogs::ask(&window, [tr("Rename Sheet"), "", tr("Title"), tr("_Rename")], name);
+            let answer = dialogs::prompt(&window, [tr("Rename sheet"), "", tr("Title"), tr("_Rename")], name);
             relm4::spawn_local(async move { answer.await.map(|name| binding.rename(&sheet, &name)) });
         }
     }
 }
 
-/// Tells the person after a time that they must wait, if that is still so.
-fn wait_soon(sender: &ComponentSender<SheetPage>) {
+/// Shows the busy indicator after a delay, if still busy.
+fn schedule_busy_indicator(sender: &ComponentSender<SheetPage>) {
     let notes = sender.command_sender().clone();
     glib::timeout_add_local_once(NOTICE_AFTER, move || {
         let _ = notes.send(SheetEvent::Wait);
     });
 }
 
-/// The grid, with the editor over the active cell, and the help for its formula.
+/// The grid, overlaid with the cell editor and formula help.
 fn overlay(grid: &Grid, editor: &CellEditor, help: &FunctionHelp) -> gtk::Overlay {
     let scroll = gtk::ScrolledWindow::builder().child(grid).vexpand(true).hexpand(true).build();
-    // An open cell that is scrolled away must not lie on the toolbar.
+    // A cell editor that scrolls out of view must not overlap the toolbar.
     let overlay = gtk::Overlay::builder().child(&scroll).overflow(gtk::Overflow::Hidden).build();
     overlay.add_overlay(editor.widget());
     overlay.add_overlay(help.widget());
@@ -275,7 +275,7 @@ fn overlay(grid: &Grid, editor: &CellEditor, help: &FunctionHelp) -> gtk::Overla
         let at = grid.read(|model| model.selection.active);
         let (x, y, width, height) = grid.cell_area(at);
         let (x, y) = grid.translate_coordinates(overlay, x, y)?;
-        // The editor grows with its text, so that the person sees all of it.
+        // The editor grows with its text so all of it stays visible.
         let text = entry.create_pango_layout(Some(entry.text().as_str())).pixel_size().0;
         let room = (f64::from(overlay.width()) - x).max(width);
         let least = widget.measure(gtk::Orientation::Horizontal, -1).0;

@@ -1,27 +1,27 @@
-//! The bar below the find bar: how to search, and what replaces the found text.
+//! The bar below the find bar: search options and replacement text.
 
 use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_sheet::data::search::Query;
+use rustidocs_sheet::data::search::SearchQuery;
 
 use crate::i18n::tr;
-use crate::ui::named::named;
-use crate::ui::narrow::wrapping;
+use crate::ui::accessible::named;
+use crate::ui::adaptive::wrap_box;
 
-/// Events of the bar.
+/// Replace bar events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReplaceEvent {
-    /// Searches in this way. The text of the query is empty.
-    Options(Query),
-    /// Replaces the text in the active cell, and goes on.
+    /// The search options changed. The query's text is empty.
+    Options(SearchQuery),
+    /// Replaces the text in the active cell and moves to the next match.
     One(String),
     /// Replaces the text in all cells.
     All(String),
 }
 
-/// The bar. It is open together with the find bar.
+/// The replace bar, shown together with the find bar.
 #[derive(Debug, Clone)]
 pub struct ReplaceBar {
     root: gtk::Revealer,
@@ -33,19 +33,19 @@ pub struct ReplaceBar {
 }
 
 impl ReplaceBar {
-    /// A bar that opens and closes with this one.
+    /// Creates a bar that opens and closes with `find`.
     pub fn new(find: &gtk::SearchBar) -> ReplaceBar {
         let with: gtk::Entry = named(tr("Replace with"));
         with.set_placeholder_text(Some(tr("Replace with")));
         with.set_hexpand(true);
-        let (one, all) = (gtk::Button::with_label(tr("Replace")), gtk::Button::with_label(tr("Replace All")));
-        let options = [tr("Match case"), tr("Whole cell"), tr("Formulas too"), tr("All sheets")]
+        let (one, all) = (gtk::Button::with_label(tr("Replace")), gtk::Button::with_label(tr("Replace all")));
+        let options = [tr("Match case"), tr("Match entire cell"), tr("Include formulas"), tr("All sheets")]
             .map(gtk::CheckButton::with_label);
         let buttons = gtk::Box::builder().spacing(6).homogeneous(true).build();
         buttons.append(&one);
         buttons.append(&all);
         let (first, second) =
-            (wrapping([with.clone().upcast::<gtk::Widget>(), buttons.upcast()]), wrapping(options.clone()));
+            (wrap_box([with.clone().upcast::<gtk::Widget>(), buttons.upcast()]), wrap_box(options.clone()));
         let rows = gtk::Box::builder()
             .orientation(gtk::Orientation::Vertical)
             .spacing(4)
@@ -62,7 +62,7 @@ impl ReplaceBar {
         ReplaceBar { root, with, one, all, options }
     }
 
-    /// Hides the options that only a sheet has.
+    /// Hides the spreadsheet-only options.
     pub fn for_text(self) -> ReplaceBar {
         self.options.iter().skip(1).for_each(|option| option.set_visible(false));
         self
@@ -73,7 +73,7 @@ impl ReplaceBar {
         &self.root
     }
 
-    /// Calls `on_event` for every event. `on_event` must not hold the bar.
+    /// Calls `on_event` for every event. `on_event` must not hold a reference to the bar.
     pub fn connect_event(&self, on_event: impl Fn(ReplaceEvent) + 'static) {
         let on_event = Rc::new(on_event);
         for (button, event) in
@@ -95,7 +95,7 @@ impl ReplaceBar {
                 let [match_case, whole_cell, formulas, all_sheets] =
                     all.each_ref().map(|option| option.upgrade().is_some_and(|option| option.is_active()));
                 let text = String::new();
-                on_event(ReplaceEvent::Options(Query { text, match_case, whole_cell, formulas, all_sheets }));
+                on_event(ReplaceEvent::Options(SearchQuery { text, match_case, whole_cell, formulas, all_sheets }));
             });
         }
     }

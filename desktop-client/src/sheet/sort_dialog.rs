@@ -1,4 +1,4 @@
-//! The dialog that asks by which columns to sort.
+//! The dialog for choosing sort columns.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,55 +10,55 @@ use rustidocs_calc::view::sort::SortKey;
 use shared::limits::SORT_KEYS_MAX;
 
 use crate::i18n::{msgid, tr};
-use crate::ui::named::{icon_button, named};
-use crate::ui::narrow::{cut_choice, wrap_label, wrapping};
+use crate::ui::accessible::{icon_button, named};
+use crate::ui::adaptive::{ellipsize_dropdown, wrap_label, wrap_box};
 
-/// Directions, as the dialog offers them.
+/// The sort direction labels.
 const DIRECTIONS: [&str; 2] = [msgid("A to Z, 1 to 9"), msgid("Z to A, 9 to 1")];
 
-/// The table that is sorted.
+/// The table being sorted.
 pub(super) struct SortTable {
-    /// Names of its columns in its first row, and their letters.
+    /// Its column names from the first row, and its column letters.
     pub(super) names: [Vec<String>; 2],
     /// Position of its first column.
     pub(super) first_col: usize,
-    /// Number of the column that is chosen at first.
+    /// Index of the initially selected column.
     pub(super) chosen: usize,
-    /// True if the first row seems to have names.
+    /// True if the first row looks like a header.
     pub(super) header: bool,
 }
 
-/// The rows of the dialog: each has a column and a direction.
-struct Keys {
+/// The dialog's rows, each with a column and a direction.
+struct SortKeyRows {
     list: gtk::Box,
     rows: RefCell<Vec<(gtk::Box, gtk::DropDown, gtk::DropDown)>>,
     header: gtk::CheckButton,
     table: SortTable,
 }
 
-/// Opens the dialog. `done` gets the columns, and true if the first row stays.
+/// Opens the dialog. `done` receives the columns and whether the first row is a header.
 pub(super) fn open(
     window: &adw::ApplicationWindow,
     table: SortTable,
     done: impl Fn(bool, Vec<SortKey>) + 'static,
 ) {
     let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
-    let header = gtk::CheckButton::with_mnemonic(tr("The first row has the _names of the columns"));
+    let header = gtk::CheckButton::with_mnemonic(tr("Data has _header row"));
     header.set_active(table.header);
     wrap_label(&header);
-    let add = gtk::Button::with_mnemonic(tr("_Add a Column"));
+    let add = gtk::Button::with_mnemonic(tr("_Add sort column"));
     add.set_halign(gtk::Align::Start);
     let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
     content.append(&header);
     content.append(&list);
     content.append(&add);
-    let keys = Rc::new(Keys { list, rows: RefCell::default(), header, table });
-    Keys::add(&keys, keys.table.chosen);
+    let keys = Rc::new(SortKeyRows { list, rows: RefCell::default(), header, table });
+    SortKeyRows::add(&keys, keys.table.chosen);
 
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
-        .heading(tr("Sort Rows"))
+        .heading(tr("Sort rows"))
         .extra_child(&content)
         .default_response("sort")
         .close_response("cancel")
@@ -70,14 +70,14 @@ pub(super) fn open(
         #[strong]
         keys,
         move |add| {
-            Keys::add(&keys, 0);
+            SortKeyRows::add(&keys, 0);
             add.set_sensitive(keys.rows.borrow().len() < SORT_KEYS_MAX);
         }
     ));
     let named = Rc::downgrade(&keys);
     keys.header.connect_toggled(move |_| {
         if let Some(keys) = named.upgrade() {
-            keys.rename();
+            keys.update_names();
         }
     });
     dialog.connect_response(Some("sort"), move |_, _| {
@@ -90,14 +90,14 @@ pub(super) fn open(
     dialog.present();
 }
 
-impl Keys {
-    /// Names of the columns, as the person sees them now.
+impl SortKeyRows {
+    /// The column names as currently displayed.
     fn names(&self) -> gtk::StringList {
         let names = &self.table.names[usize::from(!self.header.is_active())];
         gtk::StringList::new(&names.iter().map(String::as_str).collect::<Vec<_>>())
     }
 
-    fn add(keys: &Rc<Keys>, chosen: usize) {
+    fn add(keys: &Rc<SortKeyRows>, chosen: usize) {
         let is_first = keys.rows.borrow().is_empty();
         let row = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         let (col, direction): (gtk::DropDown, gtk::DropDown) = (named(tr("Column")), named(tr("Order")));
@@ -111,11 +111,11 @@ impl Keys {
             .build();
         words.set_width_chars(7);
         row.append(&words);
-        cut_choice(&col);
-        cut_choice(&direction);
-        row.append(&wrapping([col.clone(), direction.clone()]));
+        ellipsize_dropdown(&col);
+        ellipsize_dropdown(&direction);
+        row.append(&wrap_box([col.clone(), direction.clone()]));
         if !is_first {
-            let remove = icon_button("list-remove-symbolic", tr("Remove this column"));
+            let remove = icon_button("list-remove-symbolic", tr("Remove sort column"));
             let (keys, gone) = (Rc::downgrade(keys), row.downgrade());
             remove.connect_clicked(move |_| {
                 if let (Some(keys), Some(row)) = (keys.upgrade(), gone.upgrade()) {
@@ -129,8 +129,8 @@ impl Keys {
         keys.rows.borrow_mut().push((row, col, direction));
     }
 
-    /// Shows the other names of the columns.
-    fn rename(&self) {
+    /// Switches to the other set of column names.
+    fn update_names(&self) {
         for (_, col, _) in self.rows.borrow().iter() {
             let chosen = col.selected();
             col.set_model(Some(&self.names()));

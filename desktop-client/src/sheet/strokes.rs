@@ -1,9 +1,9 @@
-//! The kinds of lines around cells, as rectangles.
+//! Cell border styles, drawn as rectangles.
 
 use rustidocs_sheet::style::BorderLine;
 
-/// Calls `paint` for each part of a line: its start and end along the line, its distance before the line of
-/// the grid, and its thickness, pixels.
+/// Calls `paint` for each segment of a border with its start, end, offset before the gridline, and thickness,
+/// in pixels.
 pub(super) fn stroke(line: BorderLine, (start, end): (f64, f64), paint: impl Fn(f64, f64, f64, f64)) {
     let gaps = |length: f64, gap: f64| {
         let parts = std::iter::successors(Some(start), |from| Some(from + length + gap));

@@ -1,4 +1,4 @@
-//! The tabs of a document's sheets, below the grid.
+//! The sheet tabs below the grid.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -8,29 +8,29 @@ use relm4::gtk::glib;
 use relm4::gtk::prelude::*;
 
 use crate::i18n::tr;
-use crate::ui::named::icon_button;
+use crate::ui::accessible::icon_button;
 
-/// Actions of the person on the tabs. The number is the position of a sheet among them.
+/// User actions on the tabs. The number is the sheet's tab index.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TabEvent {
     /// Shows this sheet.
     Show(usize),
     /// Adds a sheet.
     Add,
-    /// Gives this sheet another name.
+    /// Renames this sheet.
     Rename(usize),
     /// Deletes this sheet.
     Delete(usize),
 }
 
-/// A sheet among the tabs.
+/// A sheet's tab.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Tab {
     /// Its name.
     pub name: String,
-    /// The colour below its name.
+    /// The color under its name.
     pub color: Option<gtk::gdk::RGBA>,
-    /// True if it is left out.
+    /// True if it is hidden.
     pub hidden: bool,
 }
 
@@ -48,13 +48,13 @@ pub struct Tabs {
 }
 
 impl Tabs {
-    /// A row without tabs.
+    /// Creates an empty tab row.
     pub fn new() -> Tabs {
         let root = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         root.add_css_class("sheet-tabs");
         let buttons = gtk::Box::new(gtk::Orientation::Horizontal, 0);
         buttons.add_css_class("linked");
-        let add = icon_button("list-add-symbolic", tr("Add a sheet"));
+        let add = icon_button("list-add-symbolic", tr("Add sheet"));
         add.add_css_class("flat");
         let scroll = gtk::ScrolledWindow::builder()
             .vscrollbar_policy(gtk::PolicyType::Never)
@@ -77,12 +77,12 @@ impl Tabs {
         &self.root
     }
 
-    /// Calls `on_event` for every action of the person.
+    /// Calls `on_event` for every user action.
     pub fn connect_event(&self, on_event: impl Fn(TabEvent) + 'static) {
         self.on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Shows the tabs of these sheets. `shown` is the position of the visible sheet.
+    /// Shows tabs for these sheets. `shown` is the current sheet's index.
     pub fn set(&self, names: Vec<Tab>, shown: usize) {
         if *self.names.borrow() == (names.clone(), shown) {
             return;
@@ -103,7 +103,7 @@ impl Tabs {
         self.names.replace((names, shown));
     }
 
-    /// Scrolls to a new tab as soon as GTK has placed it.
+    /// Scrolls to a new tab once GTK has laid it out.
     fn reveal(&self, tab: &gtk::ToggleButton) {
         let (row, scrolled) = (self.buttons.clone(), self.scrolled.clone());
         tab.add_tick_callback(move |tab, _| {
@@ -119,7 +119,7 @@ impl Tabs {
             .label(name)
             .active(shown)
             .focus_on_click(false)
-            .tooltip_text(tr("Double click renames, right click offers more"))
+            .tooltip_text(tr("Double-click to rename, or right-click for more options"))
             .build();
         let on_event = self.on_event.clone();
         // A click does not switch the tab itself. It reports the action, and then `Tabs::set` shows the
@@ -183,7 +183,7 @@ fn menu(tab: &gtk::Widget, place: usize, on_event: &OnEvent) {
     popover.set_parent(tab);
     popover.connect_closed(|popover| {
         let popover = popover.clone();
-        // The popover needs its parent until the signal has ended.
+        // The popover needs its parent until the signal handler returns.
         glib::idle_add_local_once(move || popover.unparent());
     });
     popover.popup();
@@ -195,7 +195,7 @@ mod tests {
     use crate::ui::testing::{on_display, wait_for};
 
     #[test]
-    fn the_tab_of_the_sheet_that_is_seen_is_seen_among_many() {
+    fn active_tab_is_scrolled_into_view() {
         on_display(|| {
             let tabs = Tabs::new();
             let window = gtk::Window::builder().default_width(400).child(tabs.widget()).build();

@@ -1,7 +1,7 @@
-//! The carets and selections of others in a text view.
+//! Remote carets and selections in a text view.
 //!
-//! Two marks hold each caret, so that it moves with the letters around it. The view draws in layers:
-//! selections below the text, carets and names above it.
+//! Each caret is held by two marks, so it moves with the surrounding text. The view draws in layers:
+//! selections under the text, carets and names over it.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -10,16 +10,16 @@ use gtk::prelude::*;
 use gtk::{gdk, graphene, gsk, pango};
 use relm4::gtk;
 
-use crate::session::person::Peer;
+use crate::session::collaborator::Peer;
 use crate::ui::NAME_SHOWN;
-use crate::ui::contrast::letters_on;
+use crate::ui::contrast::text_color_on;
 
 const CARET_WIDTH: f32 = 2.0;
 const DOT: f32 = 6.0;
 const NAME_PADDING: (f32, f32) = (6.0, 2.0);
 const NAME_RADIUS: f32 = 4.0;
 const SELECTION_OPACITY: f32 = 0.22;
-/// Greatest height of a hidden mark in pixels, and most letters that are passed to find a visible one.
+/// Maximum height of hidden markup in pixels, and maximum number of characters skipped to find a visible one.
 const HIDDEN_HEIGHT_MAX: i32 = 4;
 const HIDDEN_CHARS_MAX: usize = 300;
 
@@ -40,9 +40,8 @@ struct RemoteCaret {
 }
 
 impl Carets {
-    /// Places the carets of these people. `resolve` returns the position of a caret in the buffer. A caret
-    /// with an unknown position stays at its old one; a new caret is not shown yet. Returns true if a
-    /// position was unknown.
+    /// Positions these users' carets. `resolve` maps a caret to a buffer position. An unresolved caret keeps
+    /// its old position or, if new, is not shown yet. Returns true if any was unresolved.
     pub(super) fn place(
         &mut self,
         buffer: &gtk::TextBuffer,
@@ -55,7 +54,7 @@ impl Carets {
             let known = self.carets.remove(&peer.client);
             match resolve(peer) {
                 Some(place) => {
-                    kept.insert(peer.client, placed(known, buffer, peer, place));
+                    kept.insert(peer.client, upsert_caret(known, buffer, peer, place));
                 }
                 None => {
                     unknown = true;
@@ -72,7 +71,7 @@ impl Carets {
         unknown
     }
 
-    /// Returns true if a name is shown. It will disappear by itself.
+    /// Returns true if a name is showing. It will disappear automatically.
     pub(super) fn shows_names(&self) -> bool {
         self.carets.values().any(|caret| caret.moved.elapsed() < NAME_SHOWN)
     }
@@ -89,7 +88,7 @@ impl Carets {
             let (start, end) = if anchor < head { (anchor, head) } else { (head, anchor) };
             let mut color = caret.color;
             color.set_alpha(SELECTION_OPACITY);
-            for line in lines(view, &visible, start, end) {
+            for line in selection_rects(view, &visible, start, end) {
                 snapshot.append_color(&color, &line);
             }
         }
@@ -138,7 +137,7 @@ impl RemoteCaret {
         fill_rounded(snapshot, &flag, NAME_RADIUS, &self.color);
         snapshot.save();
         snapshot.translate(&graphene::Point::new(left + NAME_PADDING.0, top + NAME_PADDING.1));
-        snapshot.append_layout(layout, &letters_on(&self.color));
+        snapshot.append_layout(layout, &text_color_on(&self.color));
         snapshot.restore();
     }
 
@@ -147,7 +146,7 @@ impl RemoteCaret {
     }
 }
 
-fn placed(
+fn upsert_caret(
     known: Option<RemoteCaret>,
     buffer: &gtk::TextBuffer,
     peer: &Peer,
@@ -181,8 +180,8 @@ fn placed(
     }
 }
 
-/// The rectangles of a selection, one for each displayed line, in buffer coordinates.
-fn lines(
+/// A selection's rectangles, one per display line, in buffer coordinates.
+fn selection_rects(
     view: &gtk::TextView,
     visible: &gdk::Rectangle,
     start: gtk::TextIter,
@@ -216,7 +215,8 @@ fn lines(
     rectangles
 }
 
-/// The rectangle of a letter. A hidden mark has no height, so it gets that of the nearest letter in its line.
+/// A character's rectangle. Hidden markup has no height, so it uses that of the nearest character on its
+/// line.
 pub(super) fn location(view: &gtk::TextView, at: &gtk::TextIter) -> gdk::Rectangle {
     let own = view.iter_location(at);
     let (mut before, mut behind) = (*at, *at);

@@ -1,14 +1,14 @@
-//! Ben's caret in a text that Ana sees.
+//! Ben's caret in a document that Ana is viewing.
 
 use serde_json::Value;
 
 use super::*;
-use crate::session::person::{Caret, Person};
+use crate::session::collaborator::{Caret, Collaborator};
 use crate::ui::testing::{on_display, wait_for};
 
 fn ben() -> Peer {
     let caret = Caret { anchor: Value::Null, head: Value::Null };
-    Peer { client: 2, person: Person::new("Ben", None), caret: Some(caret), state: Value::Null }
+    Peer { client: 2, person: Collaborator::new("Ben", None), caret: Some(caret), state: Value::Null }
 }
 
 /// Ana's view, in a window.
@@ -32,7 +32,7 @@ impl Fixture {
         self.carets.place(&self.view.buffer(), &[ben()], |_| place)
     }
 
-    /// Left edge of a letter, pixels.
+    /// A character's left edge, in pixels.
     fn x(&self, offset: i32) -> f32 {
         self.view.iter_location(&self.view.buffer().iter_at_offset(offset)).x() as f32
     }
@@ -55,13 +55,13 @@ impl Fixture {
 }
 
 #[test]
-fn anothers_selection_is_drawn_on_its_letters_and_moves_with_them() {
+fn remote_selection_covers_its_text_and_moves_with_it() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         assert!(!fixture.place(Some((4, 10))));
         let drawn = fixture.selection().expect("a selection");
         assert_eq!((drawn.x(), drawn.x() + drawn.width()), (fixture.x(4), fixture.x(10)));
-        // A selection from its end to its begin looks the same.
+        // A backward selection looks the same.
         fixture.place(Some((10, 4)));
         assert_eq!(fixture.selection(), Some(drawn));
         fixture.view.buffer().insert(&mut fixture.view.buffer().start_iter(), "Oh! ");
@@ -74,7 +74,7 @@ fn anothers_selection_is_drawn_on_its_letters_and_moves_with_them() {
 }
 
 #[test]
-fn a_place_that_cannot_be_told_yet_keeps_the_caret_and_who_leaves_takes_it_along() {
+fn unresolved_caret_stays_put_and_is_removed_when_peer_leaves() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         let before = fixture.marks_at(4);
@@ -90,7 +90,7 @@ fn a_place_that_cannot_be_told_yet_keeps_the_caret_and_who_leaves_takes_it_along
 }
 
 #[test]
-fn a_name_is_shown_while_its_caret_moves_and_goes_when_it_stands() {
+fn name_shows_while_caret_moves_and_hides_when_idle() {
     on_display(|| {
         let mut fixture = Fixture::new("The garden is green");
         fixture.place(Some((4, 4)));

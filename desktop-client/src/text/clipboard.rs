@@ -1,7 +1,7 @@
-//! Pasted HTML becomes Markdown, and a copy has HTML too.
+//! Converts pasted HTML to Markdown, and adds HTML when copying.
 //!
-//! The plain text of a paste stands in the text at once, so nobody waits. Its Markdown then takes its place,
-//! as a step of undo of its own.
+//! A paste inserts its plain text immediately, so there is no wait. The Markdown then replaces it as a
+//! separate undo step.
 
 use std::rc::Rc;
 
@@ -12,11 +12,11 @@ use hyper::Method;
 use relm4::gtk;
 use rustidocs_files::losses::Lost;
 use rustidocs_files::process;
-use rustidocs_files::prose::{Notes, Text, fitted};
-use rustidocs_markdown::{Kind, spans};
+use rustidocs_files::prose::{Notes, TextExport, pad_for_paste};
+use rustidocs_markdown::{SpanKind, spans};
 use shared::limits::FILE_BYTES_MAX;
 
-use super::input::Input;
+use super::input::BufferBinding;
 use super::tools::Tools;
 use super::view::DocumentView;
 use crate::i18n::{tr, trn};
@@ -26,15 +26,15 @@ use crate::session::{Body, DocumentHandle};
 
 const HTML: &str = "text/html";
 
-/// Longest selection that is copied as HTML too, bytes. The window waits while that is made.
+/// Maximum selection size that is also copied as HTML, in bytes. The UI blocks during conversion.
 const COPY_BYTES_MAX: usize = 256 * 1024;
 
-/// Longest wait for the program that has the clipboard.
+/// How long to wait for the clipboard's owner.
 const CLIPBOARD_DEADLINE: std::time::Duration = std::time::Duration::from_secs(10);
 
 pub(super) fn bind(
     view: &DocumentView,
-    input: &Rc<Input>,
+    input: &Rc<BufferBinding>,
     tools: &Rc<Tools>,
     handle: &DocumentHandle,
     output: &relm4::Sender<PageOutput>,
@@ -82,11 +82,11 @@ pub(super) fn bind(
     view.add_controller(keys);
 }
 
-/// Puts the selection on the clipboard. Returns `None` if it leaves that to GTK.
+/// Copies the selection to the clipboard. Returns `None` to leave that to GTK.
 fn copy(view: &DocumentView) -> Option<()> {
     let (start, end) = view.buffer().selection_bounds()?;
     let source = Some(view.buffer().text(&start, &end, true)).filter(|it| it.len() <= COPY_BYTES_MAX)?;
-    let html = Text::new("", source.as_str()).for_clipboard().ok()?;
+    let html = TextExport::new("", source.as_str()).for_clipboard().ok()?;
     let forms = gdk::ContentProvider::new_union(&[
         gdk::ContentProvider::for_value(&source.to_value()),
         gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html)),
@@ -94,17 +94,17 @@ fn copy(view: &DocumentView) -> Option<()> {
     view.clipboard().set_content(Some(&forms)).ok()
 }
 
-fn is_in_code(view: &DocumentView, input: &Input) -> bool {
+fn is_in_code(view: &DocumentView, input: &BufferBinding) -> bool {
     let text = input.text();
-    let at = text.byte_of(view.buffer().cursor_position() as usize);
+    let at = text.scalar_to_byte(view.buffer().cursor_position() as usize);
     let is_inside = |range: &std::ops::Range<usize>| range.start < at && at < range.end;
     let spans = spans(&text.to_string(), at..at, None);
-    spans.iter().any(|span| matches!(span.kind, Kind::Code | Kind::CodeBlock) && is_inside(&span.range))
+    spans.iter().any(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock) && is_inside(&span.range))
 }
 
 async fn paste(
     view: &DocumentView,
-    input: &Input,
+    input: &BufferBinding,
     handle: &DocumentHandle,
     output: &relm4::Sender<PageOutput>,
 ) -> Option<()> {
@@ -116,21 +116,21 @@ async fn paste(
         buffer.selection_bounds().map_or(caret..caret, |(start, end)| start.offset()..end.offset());
     view.is_editable().then(|| input.change([(selected.clone(), plain.as_str())]))?;
     view.scroll_mark_onscreen(&buffer.get_insert());
-    // What is typed at either end stays outside of these marks.
+    // Text typed at either end stays outside these marks.
     let marks = [(selected.start, false), (buffer.cursor_position(), true)]
         .map(|(at, is_left)| buffer.create_mark(None, &buffer.iter_at_offset(at), is_left));
     let place = || marks.each_ref().map(|mark| buffer.iter_at_mark(mark));
     let words = || buffer.text(&place()[0], &place()[1], true);
     let pasted = words();
 
-    let read = converted(&clipboard).await;
+    let read = convert_html(&clipboard).await;
     let mut lost = read.as_ref().map_or(0, |read| read.losses.count(Lost::Pictures));
     let note = read.as_ref().and_then(|read| read.notes.first());
     let path = format!("/documents/{}/pictures", path_segment(handle.document.as_str()));
     let pictures = read.iter().filter(|_| note.is_some()).flat_map(|read| read.pictures.values());
     let mut has_failed = false;
     for (_, bytes) in pictures {
-        // After one failure, each further picture would wait as long.
+        // After one failure, each remaining image would wait just as long.
         has_failed = has_failed
             || handle.api().bytes(Method::POST, &path, Body::File(bytes.clone().into())).await.is_err();
         lost += usize::from(has_failed);
@@ -140,28 +140,23 @@ async fn paste(
         let [before, after] =
             [start.offset() - 2, end.offset() + 2].map(|at| buffer.iter_at_offset(at.max(0)));
         let markdown =
-            fitted(&note.text, &buffer.text(&before, &start, true), &buffer.text(&end, &after, true));
+            pad_for_paste(&note.text, &buffer.text(&before, &start, true), &buffer.text(&end, &after, true));
         input.change([(start.offset()..end.offset(), markdown.as_str())]);
         view.scroll_mark_onscreen(&buffer.get_insert());
         if lost > 0 {
-            let words = trn!(
-                "{count} picture was not pasted.",
-                "{count} pictures were not pasted.",
-                lost,
-                count = lost
-            );
+            let words =
+                trn!("Couldn’t paste {count} image.", "Couldn’t paste {count} images.", lost, count = lost);
             let _ = output.send(PageOutput::Notice(words));
         }
     } else if read.is_none() {
-        let _ =
-            output.send(PageOutput::Notice(tr("The words were pasted without their formats.").to_owned()));
+        let _ = output.send(PageOutput::Notice(tr("Pasted without formatting.").to_owned()));
     }
     marks.iter().for_each(|mark| buffer.delete_mark(mark));
     Some(())
 }
 
-/// Reads the HTML of the clipboard, and converts it in the process that reads files.
-async fn converted(clipboard: &gdk::Clipboard) -> Option<Notes> {
+/// Reads the clipboard's HTML and converts it in the file import process.
+async fn convert_html(clipboard: &gdk::Clipboard) -> Option<Notes> {
     let html = async {
         let (stream, _) = clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await.ok()?;
         let mut html = Vec::new();
@@ -186,11 +181,11 @@ mod tests {
     use crate::ui::testing::{on_display, wait_for};
 
     #[test]
-    fn pasted_html_becomes_markdown_but_not_in_code_and_not_from_a_text() {
+    fn pasted_html_becomes_markdown_unless_in_code_or_own_copy() {
         on_display(|| {
             let buffer = sourceview5::Buffer::new(None);
-            let (handle, _sent) = handle(rustidocs_document::Kind::Text, 1);
-            let input = Input::bind(&buffer, TextReplica::new(1).unwrap(), handle.clone(), || {});
+            let (handle, _sent) = handle(rustidocs_document::DocumentKind::Text, 1);
+            let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle.clone(), || {});
             let view = crate::text::document_view(&buffer);
             view.set_editable(true);
             let (tools, (output, _notices)) = (Tools::bind(&view, &input), relm4::channel());

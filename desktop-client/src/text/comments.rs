@@ -1,4 +1,4 @@
-//! Marks the words of threads. Marks and tags move with the letters, so a key costs no search.
+//! Highlights commented text. Marks and tags move with the text, so keystrokes need no search.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -8,50 +8,50 @@ use std::rc::Rc;
 use gtk::gdk;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_editor::comments::{CommentAnchor, CommentPlace, Locator, Thread};
+use rustidocs_editor::comments::{CommentAnchor, CommentLocation, Locator, Thread};
 
 use super::TextPage;
-use super::input::Input;
-use crate::ui::comments::Subject;
+use super::input::BufferBinding;
+use crate::ui::comments::CommentTarget;
 
-/// Colours behind the words of comments, and of suggestions. They suit the light and the dark style.
+/// Highlight colors for comments and suggestions. They work in both light and dark themes.
 const COLORS: [gdk::RGBA; 2] =
     [gdk::RGBA::new(0.96, 0.76, 0.07, 0.3), gdk::RGBA::new(0.18, 0.76, 0.49, 0.28)];
 
-struct Words {
+struct CommentHighlights {
     view: gtk::TextView,
-    input: Rc<Input>,
+    input: Rc<BufferBinding>,
     tags: [gtk::TextTag; 2],
-    /// Start and end of each thread that was found, by its id.
+    /// Start and end of each located thread, by id.
     marks: RefCell<BTreeMap<String, [gtk::TextMark; 2]>>,
 }
 
 impl TextPage {
-    /// Returns the text as comments need it.
-    pub fn subject(&self) -> Rc<dyn Subject> {
+    /// Returns the document's interface for comments.
+    pub fn subject(&self) -> Rc<dyn CommentTarget> {
         let tags = COLORS.map(|color| gtk::TextTag::builder().background_rgba(&color).build());
         tags.iter().for_each(|tag| _ = self.buffer.tag_table().add(tag));
         let (view, input) = (self.view.clone().upcast(), Rc::clone(&self.input));
-        Rc::new(Words { view, input, tags, marks: RefCell::default() })
+        Rc::new(CommentHighlights { view, input, tags, marks: RefCell::default() })
     }
 }
 
-impl Words {
+impl CommentHighlights {
     fn range(&self, id: &str) -> Option<Range<usize>> {
         let (buffer, marks) = (self.view.buffer(), self.marks.borrow());
         let [start, end] = marks.get(id)?.each_ref().map(|mark| buffer.iter_at_mark(mark).offset() as usize);
         Some(start..end)
     }
 
-    /// Returns the characters and the place of each thread.
-    fn find(&self, threads: &[&Thread]) -> Vec<Option<(Range<usize>, CommentPlace)>> {
+    /// Returns each thread's character range and location.
+    fn find(&self, threads: &[&Thread]) -> Vec<Option<(Range<usize>, CommentLocation)>> {
         let found = self.input.read(|document| {
             let locator = Locator::new(document);
             let find = |thread: &&Thread| {
                 let CommentAnchor::Text(anchor) = &thread.anchor else { return None };
-                let marked = self.range(&thread.id).filter(|range| anchor.is_at(document.visible(), range));
+                let marked = self.range(&thread.id).filter(|range| anchor.matches_at(document.visible(), range));
                 let range = marked.or_else(|| locator.range(anchor))?;
-                Some((range.clone(), locator.place(anchor, range)))
+                Some((range.clone(), locator.location(anchor, range)))
             };
             Some(threads.iter().map(find).collect())
         });
@@ -59,14 +59,14 @@ impl Words {
     }
 }
 
-impl Subject for Words {
+impl CommentTarget for CommentHighlights {
     fn selected(&self) -> Option<CommentAnchor> {
         let (start, end) = self.view.buffer().selection_bounds()?;
         let range = start.offset() as usize..end.offset() as usize;
         self.input.read(|document| Some(CommentAnchor::Text(Locator::new(document).anchor(range)?.into())))
     }
 
-    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentPlace>> {
+    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentLocation>> {
         let (buffer, found) = (self.view.buffer(), self.find(threads));
         let ranges = || threads.iter().zip(&found).filter_map(|(thread, it)| Some((thread, &it.as_ref()?.0)));
         let stands = ranges().count() == self.marks.borrow().len()

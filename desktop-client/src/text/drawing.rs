@@ -1,4 +1,4 @@
-//! The layout of a figure.
+//! Figure layout.
 
 use gtk::graphene::{Point, Rect};
 use gtk::prelude::*;
@@ -10,56 +10,56 @@ use rustidocs_sheet::style::Align;
 use super::tags::{LINE, SHADE};
 use crate::i18n::tr;
 
-/// Room around the words of a cell or a message, pixels: at the sides, and above and below.
+/// Horizontal and vertical padding around cell or message text, in pixels.
 const PADDING: [f32; 2] = [12.0, 6.0];
-/// Width at which the words of a cell wrap, pixels.
+/// Width at which cell text wraps, in pixels.
 const CELL_WIDTH_MAX: i32 = 240;
-/// Indentation of each level in a table of contents, pixels.
+/// Indentation per level in a table of contents, in pixels.
 const LEVEL_INDENT: f32 = 20.0;
-/// Room below a figure, pixels.
+/// Space below a figure, in pixels.
 const GAP: f32 = 6.0;
 
 /// The content of a figure.
 pub(super) enum Figure {
-    /// The reason why there is none.
+    /// A message explaining why there is no content.
     Words(String),
-    /// With its width and height, pixels.
+    /// An image with its width and height in pixels.
     Picture(gdk::Texture, [f32; 2]),
     Cells(Excerpt),
-    /// The levels and the words of the headings.
+    /// The level and text of each heading.
     Contents(Vec<(u8, String)>),
 }
 
-/// The colour of words.
+/// A text color.
 #[derive(Debug, Clone, Copy)]
-enum Ink {
+enum TextColor {
     Text,
     Quiet,
-    /// A link to the heading with this number.
+    /// A link to the heading at this index.
     Link(usize),
 }
 
-/// The parts of a figure at their places.
+/// A figure's positioned parts.
 #[derive(Debug, Default)]
 pub(super) struct Drawing {
-    /// The room that it needs, pixels.
+    /// The space it needs, in pixels.
     pub(super) height: f32,
     picture: Option<(gdk::Texture, Rect)>,
     areas: Vec<(Rect, gdk::RGBA)>,
-    words: Vec<(Point, pango::Layout, Ink)>,
+    words: Vec<(Point, pango::Layout, TextColor)>,
 }
 
 impl Drawing {
     /// Lays out a figure for a column of this width.
-    pub(super) fn of(figure: &Figure, is_stale: bool, view: &gtk::Widget, width: i32) -> Drawing {
+    pub(super) fn for_figure(figure: &Figure, is_stale: bool, view: &gtk::Widget, width: i32) -> Drawing {
         let (mut drawing, width) = (Drawing::default(), width.max(CELL_WIDTH_MAX));
         let mut caption = Vec::new();
         match figure {
-            Figure::Words(words) => drawing.message(view, words, width),
+            Figure::Words(words) => drawing.add_message(view, words, width),
             Figure::Contents(headings) if headings.is_empty() => {
-                drawing.message(view, tr("This text has no headings yet."), width);
+                drawing.add_message(view, tr("Headings you add will appear here."), width);
             }
-            Figure::Contents(headings) => drawing.contents(view, headings, width),
+            Figure::Contents(headings) => drawing.add_contents(view, headings, width),
             Figure::Picture(texture, [across, down]) => {
                 let fit = (width as f32 / across).min(1.0);
                 drawing.height = (down * fit).round();
@@ -67,23 +67,23 @@ impl Drawing {
                 drawing.picture = Some((texture.clone(), area));
             }
             Figure::Cells(excerpt) => {
-                let has_room = drawing.cells(view, &excerpt.rows, width as f32);
+                let has_room = drawing.add_cells(view, &excerpt.rows, width as f32);
                 caption.push(&excerpt.range[..]);
-                caption.extend((excerpt.is_cut || !has_room).then(|| tr("Only a part is shown")));
+                caption.extend((excerpt.is_cut || !has_room).then(|| tr("Too large to show in full")));
             }
         }
-        caption.extend(is_stale.then(|| tr("Offline: this may be out of date")));
+        caption.extend(is_stale.then(|| tr("Offline: may be out of date")));
         if !caption.is_empty() {
             let caption =
                 layout(view, &caption.join(" · "), width, Some(pango::AttrFloat::new_scale(0.8).into()));
             drawing.height += 3.0;
-            drawing.line(0.0, caption, Ink::Quiet);
+            drawing.add_line(0.0, caption, TextColor::Quiet);
         }
         drawing.height += GAP;
         drawing
     }
 
-    /// Draws it with its upper left corner at a point.
+    /// Draws it with its top-left corner at a point.
     pub(super) fn draw(&self, view: &gtk::Widget, snapshot: &gtk::Snapshot, corner: &Point) {
         let style = view.style_context();
         snapshot.save();
@@ -92,9 +92,9 @@ impl Drawing {
         self.areas.iter().for_each(|(area, color)| snapshot.append_color(color, area));
         for (place, layout, ink) in &self.words {
             let color = match ink {
-                Ink::Text => style.color(),
-                Ink::Quiet => style.color().with_alpha(0.6),
-                Ink::Link(_) => style.lookup_color("accent_color").unwrap_or(style.color()),
+                TextColor::Text => style.color(),
+                TextColor::Quiet => style.color().with_alpha(0.6),
+                TextColor::Link(_) => style.lookup_color("accent_color").unwrap_or(style.color()),
             };
             snapshot.save();
             snapshot.translate(place);
@@ -104,40 +104,40 @@ impl Drawing {
         snapshot.restore();
     }
 
-    /// Returns the number of the heading whose entry is at this distance from the upper left corner.
+    /// Returns the index of the heading whose entry is at this offset from the top-left corner.
     pub(super) fn heading_at(&self, x: f32, y: f32) -> Option<usize> {
         self.words.iter().find_map(|(place, layout, ink)| {
-            let (Ink::Link(heading), (width, height)) = (ink, layout.pixel_size()) else { return None };
+            let (TextColor::Link(heading), (width, height)) = (ink, layout.pixel_size()) else { return None };
             let area = Rect::new(place.x(), place.y(), width as f32, height as f32);
             area.contains_point(&Point::new(x, y)).then_some(*heading)
         })
     }
 
-    fn line(&mut self, x: f32, layout: pango::Layout, ink: Ink) {
+    fn add_line(&mut self, x: f32, layout: pango::Layout, ink: TextColor) {
         let top = self.height;
         self.height += layout.pixel_size().1 as f32;
         self.words.push((Point::new(x, top), layout, ink));
     }
 
-    fn message(&mut self, view: &gtk::Widget, words: &str, width: i32) {
+    fn add_message(&mut self, view: &gtk::Widget, words: &str, width: i32) {
         self.height = PADDING[1];
-        self.line(PADDING[0], layout(view, words, width - 2 * PADDING[0] as i32, None), Ink::Quiet);
+        self.add_line(PADDING[0], layout(view, words, width - 2 * PADDING[0] as i32, None), TextColor::Quiet);
         self.height += PADDING[1];
         self.areas.push((Rect::new(0.0, 0.0, width as f32, self.height), SHADE));
     }
 
-    fn contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
+    fn add_contents(&mut self, view: &gtk::Widget, headings: &[(u8, String)], width: i32) {
         let top = headings.iter().map(|(level, _)| *level).min().unwrap_or(1);
         for (number, (level, words)) in headings.iter().enumerate() {
             let x = PADDING[0] + f32::from(level - top) * LEVEL_INDENT;
             self.height += 3.0;
-            self.line(x, layout(view, words, width - x as i32, None), Ink::Link(number));
+            self.add_line(x, layout(view, words, width - x as i32, None), TextColor::Link(number));
         }
         self.areas.push((Rect::new(0.0, 0.0, 2.0, self.height + 3.0), LINE));
     }
 
     /// Adds the columns that fit. Returns false if some do not.
-    fn cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32) -> bool {
+    fn add_cells(&mut self, view: &gtk::Widget, rows: &[Vec<ExcerptCell>], width: f32) -> bool {
         let cell = |cell: &ExcerptCell| {
             let bold = cell.bold.then(|| pango::AttrInt::new_weight(pango::Weight::Bold).into());
             (layout(view, &cell.text, CELL_WIDTH_MAX, bold), cell.align)
@@ -167,7 +167,7 @@ impl Drawing {
                 self.words.push((
                     Point::new(sides[0] + PADDING[0] + before, self.height + PADDING[1]),
                     layout,
-                    Ink::Text,
+                    TextColor::Text,
                 ));
             }
             self.height += height as f32 + 2.0 * PADDING[1];
@@ -178,7 +178,7 @@ impl Drawing {
     }
 }
 
-/// Lays out words that wrap at a width, pixels.
+/// Lays out text wrapped at `width` pixels.
 fn layout(view: &gtk::Widget, words: &str, width: i32, look: Option<pango::Attribute>) -> pango::Layout {
     let layout = view.create_pango_layout(Some(&words.replace('\0', "\u{FFFD}")));
     let attributes = pango::AttrList::new();

@@ -1,5 +1,5 @@
-//! What is drawn in the place of a source: pictures, ranges and charts of sheets, and the table of contents.
-//! Those near the screen are loaded, and kept up to date.
+//! Figures drawn in place of their source: images, spreadsheet ranges and charts, and the table of contents.
+//! Those near the viewport are loaded and kept up to date.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -15,40 +15,40 @@ use relm4::{adw, gtk};
 use rustidocs_markdown::{Embed, outline};
 
 use super::drawing::{Drawing, Figure};
-use super::input::Input;
+use super::input::BufferBinding;
 use super::view::{COLUMN_WIDTH_MAX, DocumentView};
 use crate::convert::locale_name;
 use crate::i18n::tr;
-use crate::session::changes::Topic;
+use crate::session::changes::ChangeTopic;
 use crate::session::url::path_segment;
 use crate::session::{Body, DirectoryError};
 use crate::ui::pixels::Pixels;
 use crate::ui::watch::Watch;
 
-/// Interval at which due figures are looked for, and the table of contents follows the text.
+/// Interval for checking for due figures and refreshing the table of contents.
 const TICK: Duration = Duration::from_millis(500);
-/// Time before a request is retried if the service was unreachable.
+/// Retry delay when the service is unreachable.
 const RECONNECT: Duration = Duration::from_secs(2);
-/// The same after a refusal.
+/// Retry delay after a rejection.
 const RETRY: Duration = Duration::from_secs(15);
-/// Most requests at the same time. They share their queue with the person's edits.
+/// Maximum number of concurrent requests. They share a queue with the user's edits.
 const LOADING_MAX: usize = 4;
-/// Most figures that are kept, besides those near the screen.
+/// Maximum number of cached figures, besides those near the viewport.
 const KEPT_MAX: usize = 40;
-/// Height of the highest picture, pixels.
+/// Maximum image height in pixels.
 const PICTURE_HEIGHT_MAX: i32 = 900;
 
-/// The thing that a figure shows.
+/// The source of a figure's content.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(super) enum Subject {
+pub(super) enum FigureSource {
     Embed(Embed),
     Contents,
 }
 
-impl Subject {
+impl FigureSource {
     fn workbook(&self) -> Option<&String> {
         match self {
-            Subject::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => Some(document),
+            FigureSource::Embed(Embed::Range { document, .. } | Embed::Chart { document, .. }) => Some(document),
             _ => None,
         }
     }
@@ -57,35 +57,35 @@ impl Subject {
 /// The figures of one view.
 pub(super) struct Figures {
     view: DocumentView,
-    input: Rc<Input>,
-    known: RefCell<HashMap<Subject, Known>>,
-    /// True if the text has changed since the table of contents was made.
+    input: Rc<BufferBinding>,
+    known: RefCell<HashMap<FigureSource, CachedFigure>>,
+    /// True if the text has changed since the table of contents was built.
     is_edited: Cell<bool>,
     loading: Cell<usize>,
-    /// The workbooks that have a figure near the screen, by id.
+    /// The workbooks that have a figure near the viewport, by id.
     watched: RefCell<HashMap<String, Watch>>,
     is_dark: Cell<bool>,
     changed: Box<dyn Fn()>,
 }
 
-struct Known {
+struct CachedFigure {
     figure: Figure,
-    /// The answer that it was made of. An equal one changes nothing.
+    /// The response it was built from. An identical one is ignored.
     answer: Bytes,
-    /// True if it may be out of date, because the service does not answer.
+    /// True if it may be out of date because the service is not responding.
     is_stale: bool,
     is_near: bool,
     /// True if it has been requested since its workbook last changed.
     is_current: bool,
-    /// The earliest time of the next request. `None` during one, and for a picture that has come.
+    /// The earliest time for the next request. `None` while one is in flight, or once an image has loaded.
     due: Option<Instant>,
-    /// Its layout, and the width that this is for.
+    /// Its layout, and the width it was computed for.
     drawing: Option<(i32, Rc<Drawing>)>,
 }
 
 impl Figures {
-    /// `changed` is called when a figure must be drawn anew.
-    pub(super) fn new(view: &DocumentView, input: &Rc<Input>, changed: impl Fn() + 'static) -> Rc<Figures> {
+    /// `changed` is called when a figure needs redrawing.
+    pub(super) fn new(view: &DocumentView, input: &Rc<BufferBinding>, changed: impl Fn() + 'static) -> Rc<Figures> {
         let (known, is_edited, loading, watched, is_dark) = Default::default();
         let (view, input, changed) = (view.clone(), Rc::clone(input), Box::new(changed));
         let figures = Rc::new(Figures { view, input, known, is_edited, loading, watched, is_dark, changed });
@@ -96,8 +96,8 @@ impl Figures {
         figures
     }
 
-    /// Begins a new list of the figures that are near the screen.
-    pub(super) fn forget_near(&self) {
+    /// Resets the list of figures near the viewport.
+    pub(super) fn clear_nearby(&self) {
         let mut known = self.known.borrow_mut();
         if known.values().filter(|it| !it.is_near).count() > KEPT_MAX {
             known.retain(|_, it| it.is_near);
@@ -105,15 +105,15 @@ impl Figures {
         known.values_mut().for_each(|it| it.is_near = false);
     }
 
-    /// Forgets the layouts, because the letters have changed.
-    pub(super) fn forget_layouts(&self) {
+    /// Invalidates the layouts after a font change.
+    pub(super) fn invalidate_layouts(&self) {
         self.known.borrow_mut().values_mut().for_each(|it| it.drawing = None);
     }
 
-    /// Returns a figure as far as it is known, for a column of this width. From now on it is near.
-    pub(super) fn drawing(&self, subject: Subject, width: i32) -> Rc<Drawing> {
+    /// Returns a figure's current drawing for a column of this width, and marks it as nearby.
+    pub(super) fn drawing(&self, subject: FigureSource, width: i32) -> Rc<Drawing> {
         let mut known = self.known.borrow_mut();
-        let known = known.entry(subject).or_insert_with(|| Known {
+        let known = known.entry(subject).or_insert_with(|| CachedFigure {
             figure: Figure::Words(tr("Loading…").into()),
             answer: Bytes::new(),
             is_stale: false,
@@ -125,18 +125,18 @@ impl Figures {
         known.is_near = true;
         known.drawing.take_if(|(made_for, _)| *made_for != width);
         let make =
-            || (width, Rc::new(Drawing::of(&known.figure, known.is_stale, self.view.upcast_ref(), width)));
+            || (width, Rc::new(Drawing::for_figure(&known.figure, known.is_stale, self.view.upcast_ref(), width)));
         Rc::clone(&known.drawing.get_or_insert_with(make).1)
     }
 
-    /// Loads the near figures whose time has come.
+    /// Loads the nearby figures that are due.
     pub(super) fn load_due(self: &Rc<Self>) {
-        self.watch_near();
+        self.watch_nearby();
         let now = Instant::now();
         for (subject, known) in self.known.borrow_mut().iter_mut().filter(|(_, it)| it.is_near) {
             let is_current = match subject {
-                Subject::Contents => !self.is_edited.get() && matches!(known.figure, Figure::Contents(_)),
-                Subject::Embed(_) => known.is_current,
+                FigureSource::Contents => !self.is_edited.get() && matches!(known.figure, Figure::Contents(_)),
+                FigureSource::Embed(_) => known.is_current,
             };
             if is_current
                 || self.loading.get() == LOADING_MAX
@@ -150,13 +150,13 @@ impl Figures {
             relm4::spawn_local(async move {
                 let loaded = figures.load(&subject, before).await;
                 figures.loading.set(figures.loading.get() - 1);
-                figures.take(&subject, loaded);
+                figures.store_result(&subject, loaded);
             });
         }
     }
 
-    /// Watches the workbooks of the near figures. Each new watch starts with a notification.
-    fn watch_near(self: &Rc<Self>) {
+    /// Watches the nearby figures' workbooks. Each new watch starts with a notification.
+    fn watch_nearby(self: &Rc<Self>) {
         let (known, mut watched) = (self.known.borrow(), self.watched.borrow_mut());
         let near = known.iter().filter(|(_, it)| it.is_near && !it.answer.is_empty());
         let workbooks: Vec<&String> = near.filter_map(|(subject, _)| subject.workbook()).collect();
@@ -166,7 +166,7 @@ impl Figures {
         for id in workbooks {
             watched.entry(id.clone()).or_insert_with(|| {
                 let (figures, id) = (Rc::downgrade(self), id.clone());
-                Watch::new(self.input.handle.api(), Topic::Content(id.clone()), move || {
+                Watch::new(self.input.handle.api(), ChangeTopic::Content(id.clone()), move || {
                     let Some(figures) = figures.upgrade() else { return };
                     for (subject, known) in figures.known.borrow_mut().iter_mut() {
                         known.is_current &= subject.workbook() != Some(&id);
@@ -176,13 +176,13 @@ impl Figures {
         }
     }
 
-    /// Returns the answer and its figure, or `None` if the answer is as `before`.
+    /// Returns the response and its figure, or `None` if the response equals `before`.
     async fn load(
         &self,
-        subject: &Subject,
+        subject: &FigureSource,
         before: Bytes,
     ) -> Result<Option<(Bytes, Figure)>, DirectoryError> {
-        let Subject::Embed(embed) = subject else {
+        let FigureSource::Embed(embed) = subject else {
             self.is_edited.set(false);
             let text = self.input.text();
             let headings = gio::spawn_blocking(move || outline(&text.to_string())).await.unwrap_or_default();
@@ -204,18 +204,19 @@ impl Figures {
             serde_json::from_slice(&answer).ok().map(Figure::Cells)
         } else {
             let (file, scale) = (answer.clone(), self.view.scale_factor());
-            let unpacked = gio::spawn_blocking(move || unpack(&file, scale)).await.ok().flatten();
+            let unpacked = gio::spawn_blocking(move || decode_image(&file, scale)).await.ok().flatten();
             unpacked.map(|(pixels, size)| Figure::Picture(pixels.texture(), size))
         };
-        let figure = figure.unwrap_or_else(|| Figure::Words(tr("This system cannot show this.").into()));
-        // A picture is not asked for again.
+        let figure = figure
+            .unwrap_or_else(|| Figure::Words(tr("This content can’t be displayed on your system.").into()));
+        // Images are never refetched.
         Ok(Some((if is_picture { Bytes::new() } else { answer }, figure)))
     }
 
-    fn take(&self, subject: &Subject, loaded: Result<Option<(Bytes, Figure)>, DirectoryError>) {
+    fn store_result(&self, subject: &FigureSource, loaded: Result<Option<(Bytes, Figure)>, DirectoryError>) {
         let mut all = self.known.borrow_mut();
         let Some(known) = all.get_mut(subject) else { return };
-        let is_picture = matches!(subject, Subject::Embed(Embed::Picture(_)));
+        let is_picture = matches!(subject, FigureSource::Embed(Embed::Picture(_)));
         let wait = match &loaded {
             Ok(_) => (!is_picture).then_some(Duration::ZERO),
             Err(DirectoryError::Unreachable) => Some(RECONNECT),
@@ -230,7 +231,7 @@ impl Figures {
             Err(_) if is_stale => None,
             Err(DirectoryError::Barred(_)) if !is_picture => Some((
                 Bytes::new(),
-                Figure::Words(tr("This comes from a sheet that you may not see.").into()),
+                Figure::Words(tr("You don’t have access to the linked spreadsheet.").into()),
             )),
             Err(error) => Some((Bytes::new(), Figure::Words(error.to_string()))),
         };
@@ -245,12 +246,12 @@ impl Figures {
     }
 }
 
-/// Unpacks a picture with no more pixels than the screen can show. Returns it with its width and height.
-fn unpack(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
+/// Decodes an image at no more than screen resolution. Returns it with its width and height.
+fn decode_image(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let (loader, factor) = (PixbufLoader::new(), Rc::new(Cell::new(1.0)));
     let (told, is_svg) = (Rc::clone(&factor), file.starts_with(b"<svg"));
     loader.connect_size_prepared(move |loader, width, height| {
-        // A photo may be turned afterwards.
+        // A photo may be rotated afterward.
         let (short, long) = (width.min(height) as f32, width.max(height) as f32);
         let fit = (COLUMN_WIDTH_MAX as f32 / short).min(2.0 * PICTURE_HEIGHT_MAX as f32 / long).min(1.0);
         told.set(if is_svg { fit * scale as f32 } else { (fit * scale as f32).min(1.0) });
@@ -260,10 +261,10 @@ fn unpack(file: &[u8], scale: i32) -> Option<(Pixels, [f32; 2])> {
     let written = loader.write(file);
     written
         .and(loader.close())
-        .inspect_err(|error| tracing::warn!(%error, "a picture cannot be shown"))
+        .inspect_err(|error| tracing::warn!(%error, "failed to display an image"))
         .ok()?;
     let picture = loader.pixbuf()?.apply_embedded_orientation()?;
     let [width, height] = [picture.width(), picture.height()].map(|side| side as f32 / factor.get());
     let fit = (PICTURE_HEIGHT_MAX as f32 / height).min(1.0);
-    Some((Pixels::of(&picture), [width * fit, height * fit]))
+    Some((Pixels::from_pixbuf(&picture), [width * fit, height * fit]))
 }

@@ -1,4 +1,4 @@
-//! Search and replace in a text.
+//! Find and replace in a text document.
 
 use std::rc::Rc;
 
@@ -7,23 +7,23 @@ use relm4::gtk;
 use shared::limits::TEXT_MATCHES_MAX;
 use sourceview5::prelude::*;
 
-use super::input::Input;
+use super::input::BufferBinding;
 use super::view::DocumentView;
 use crate::i18n::{tr, trn};
 use crate::sheet::replace_bar::{ReplaceBar, ReplaceEvent};
 use crate::ui::find_bar::{FindBar, FindEvent};
 
-/// Makes the bars that search and replace in this view.
+/// Creates the find and replace bars for this view.
 pub(super) fn bars(
     view: &DocumentView,
     buffer: &sourceview5::Buffer,
-    input: &Rc<Input>,
+    input: &Rc<BufferBinding>,
 ) -> (FindBar, ReplaceBar) {
     let settings = sourceview5::SearchSettings::builder().wrap_around(true).build();
     let context = sourceview5::SearchContext::builder().buffer(buffer).settings(&settings).build();
     context.set_highlight(true);
-    let bar = FindBar::new(tr("Find in this text"));
-    let finder = Rc::new(Finder { view: view.clone(), context, settings, found: bar.found().clone() });
+    let bar = FindBar::new(tr("Find in document"));
+    let finder = Rc::new(Finder { view: view.clone(), context, settings, found: bar.count_label().clone() });
     finder.context.connect_occurrences_count_notify(glib::clone!(
         #[weak]
         finder,
@@ -44,7 +44,7 @@ pub(super) fn bars(
         search.inspect(|search| search.set_search_mode(false)).is_some().into()
     });
     replace.widget().add_controller(keys);
-    bar.connect_event(move |event| finder.act(event));
+    bar.connect_event(move |event| finder.handle_event(event));
     (bar, replace)
 }
 
@@ -56,15 +56,15 @@ struct Finder {
 }
 
 impl Finder {
-    fn act(&self, event: FindEvent) {
+    fn handle_event(&self, event: FindEvent) {
         match event {
             FindEvent::Words(words) => {
                 self.context.set_highlight(true);
                 self.settings.set_search_text(Some(words.as_str()).filter(|words| !words.is_empty()));
-                self.go(true, true);
+                self.go_to_match(true, true);
             }
-            FindEvent::Next => self.go(true, false),
-            FindEvent::Previous => self.go(false, false),
+            FindEvent::Next => self.go_to_match(true, false),
+            FindEvent::Previous => self.go_to_match(false, false),
             FindEvent::Closed => {
                 self.context.set_highlight(false);
                 self.settings.set_search_text(None);
@@ -73,31 +73,31 @@ impl Finder {
         }
     }
 
-    fn replace(&self, input: &Input, event: ReplaceEvent) {
+    fn replace(&self, input: &BufferBinding, event: ReplaceEvent) {
         let buffer = self.view.buffer();
         let from = |at: &gtk::TextIter| self.context.forward(at).filter(|(_, _, has_wrapped)| !has_wrapped);
         match event {
             ReplaceEvent::Options(query) => self.settings.set_case_sensitive(query.match_case),
             ReplaceEvent::One(with) => {
-                // Without a selected match, the person first sees what would be replaced.
+                // If no match is selected, first show the user what would be replaced.
                 let is_match =
                     |(start, end): &_| from(start).is_some_and(|it| (it.0, it.1) == (*start, *end));
                 let selected = buffer.selection_bounds().filter(is_match);
                 input.change(selected.map(|(start, end)| (start.offset()..end.offset(), &with[..])));
             }
             ReplaceEvent::All(with) => {
-                // Each match is an edit. The bar counts those that are left for the next click.
+                // Each match is one edit. The bar shows how many remain for the next click.
                 let all = std::iter::successors(from(&buffer.start_iter()), |(_, end, _)| from(end));
                 let found: Vec<_> =
                     all.take(TEXT_MATCHES_MAX).map(|it| it.0.offset()..it.1.offset()).collect();
                 input.change(found.into_iter().rev().map(|chars| (chars, &with[..])));
             }
         }
-        self.go(true, true);
+        self.go_to_match(true, true);
     }
 
-    /// Selects the next or the previous match. With `here`, a match at the begin of the selection counts too.
-    fn go(&self, forward: bool, here: bool) {
+    /// Selects the next or previous match. With `here`, a match at the start of the selection counts too.
+    fn go_to_match(&self, forward: bool, here: bool) {
         let buffer = self.view.buffer();
         let (start, end) = buffer.selection_bounds().unwrap_or_else(|| {
             (buffer.iter_at_mark(&buffer.get_insert()), buffer.iter_at_mark(&buffer.get_insert()))

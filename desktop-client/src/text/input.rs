@@ -1,8 +1,8 @@
-//! The bridge between the buffer that GTK edits and the replica of the document.
+//! The bridge between the GTK buffer and the document replica.
 //!
-//! A local edit enters the replica inside the buffer's own signal, before GTK changes the buffer. So nothing
-//! can come between reading a position and using it. Remote edits reach the buffer as insertions and
-//! deletions, never as a new text.
+//! A local edit is applied to the replica inside the buffer's signal handler, before GTK changes the buffer,
+//! so nothing can slip in between reading a position and using it. Remote edits reach the buffer as
+//! insertions and deletions, never as a full replacement.
 
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
@@ -18,52 +18,52 @@ use rustidocs_markdown::{Splice, fit_to_table, follow_cell};
 use shared::limits::DOCUMENT_BYTES_MAX;
 use sourceview5::Buffer;
 
-use super::passage::{Passage, Restart};
+use super::passage::{Passage, RestartPoint};
 use crate::session::DocumentHandle;
-use crate::session::outgoing::Outgoing;
-use crate::session::person::{Caret, Peer};
-use crate::session::replica::{Broken, Change, TextReplica, Undone};
+use crate::session::outgoing::OutgoingEdits;
+use crate::session::collaborator::{Caret, Peer};
+use crate::session::replica::{BrokenReplica, ViewChange, TextReplica, UndoOutcome};
 
 /// A buffer and its replica, which always have the same text.
-pub(super) struct Input {
+pub(super) struct BufferBinding {
     buffer: Buffer,
     replica: RefCell<TextReplica>,
-    /// The document, for requests about it.
+    /// The document handle, for making requests.
     pub(super) handle: DocumentHandle,
-    pub(super) outgoing: Outgoing,
-    restart: Restart,
+    pub(super) outgoing: OutgoingEdits,
+    restart: RestartPoint,
     edited: Box<dyn Fn()>,
-    /// True while the view hides the pipes of tables, so that typing must not break them.
+    /// True while the view hides table pipes, so typing must not break them.
     pub(super) shows_grids: Cell<bool>,
-    /// True while remote changes are applied. The signals that they cause are not edits.
+    /// True while remote changes are being applied. The signals they trigger are not edits.
     applying: Cell<bool>,
-    /// True while an input method composes letters at the caret.
+    /// True while an input method is composing at the caret.
     composing: Cell<bool>,
-    /// True after an edit did not reach the replica. Then the page must close.
+    /// True once an edit has failed to reach the replica. The page must then close.
     failed: Cell<bool>,
-    /// True after a text was refused because the document has no room for it.
+    /// True after text was rejected because the document would be too large.
     too_long: Cell<bool>,
     /// True after a change from the replica has deleted a pipe, and so perhaps a table cell.
     lost_pipe: Cell<bool>,
 }
 
-/// Longest text of a page, bytes. The rest of a document's size is for the data of its edits.
+/// Maximum text size in bytes. The rest of the document size limit is reserved for edit metadata.
 const TEXT_BYTES_MAX: usize = DOCUMENT_BYTES_MAX / 8 * 7;
 
-impl Input {
-    /// Binds an empty buffer to the replica of a document. `edited` is called after each local edit.
+impl BufferBinding {
+    /// Binds an empty buffer to a document replica. `edited` is called after each local edit.
     pub(super) fn bind(
         buffer: &Buffer,
         replica: TextReplica,
         handle: DocumentHandle,
         edited: impl Fn() + Clone + 'static,
-    ) -> Rc<Input> {
-        let input = Rc::new(Input {
+    ) -> Rc<BufferBinding> {
+        let input = Rc::new(BufferBinding {
             buffer: buffer.clone(),
             replica: RefCell::new(replica),
-            outgoing: Outgoing::new(handle.clone()),
+            outgoing: OutgoingEdits::new(handle.clone()),
             handle,
-            restart: Restart::default(),
+            restart: RestartPoint::default(),
             edited: Box::new(edited.clone()),
             shows_grids: Cell::new(false),
             applying: Cell::new(false),
@@ -78,7 +78,7 @@ impl Input {
             #[strong]
             edited,
             move |buffer, at, text| {
-                input.restart.edited(position(at.offset()));
+                input.restart.invalidate(position(at.offset()));
                 if input.insert(buffer, at, text) {
                     edited();
                 }
@@ -88,7 +88,7 @@ impl Input {
             #[weak]
             input,
             move |_, start, end| {
-                input.restart.edited(position(start.offset()));
+                input.restart.invalidate(position(start.offset()));
                 if input.delete(start.offset(), end.offset()) {
                     edited();
                 }
@@ -112,7 +112,7 @@ impl Input {
         self.replica.borrow().is_read_only()
     }
 
-    /// Reads the document, unless another program keeps it in a form of its own.
+    /// Reads the document, unless it is stored in another editor's format.
     pub(super) fn read<T>(&self, read: impl FnOnce(&TextDocument) -> Option<T>) -> Option<T> {
         read(self.replica.borrow().document()?)
     }
@@ -122,27 +122,27 @@ impl Input {
         self.failed.get()
     }
 
-    /// Returns true if a text was refused because it was too long. This call resets the flag.
+    /// Returns true if text was rejected as too long, and resets the flag.
     pub(super) fn take_too_long(&self) -> bool {
         self.too_long.take()
     }
 
-    /// Returns true if the session has ended and takes no more edits.
+    /// Returns true if the session has exited and accepts no more edits.
     pub(super) fn has_ended(&self) -> bool {
         self.outgoing.has_ended()
     }
 
-    /// Records that an input method begins or ends to compose.
+    /// Records that an input method started or stopped composing.
     pub(super) fn set_composing(&self, composing: bool) {
         self.composing.set(composing);
     }
 
-    /// Returns true while an input method composes. Keys belong to it then.
+    /// Returns true while an input method is composing and owns the keystrokes.
     pub(super) fn is_composing(&self) -> bool {
         self.composing.get()
     }
 
-    /// Replaces ranges of characters one after the other, as one step of undo.
+    /// Replaces character ranges in sequence, as one undo step.
     pub(super) fn change<'a>(&self, splices: impl IntoIterator<Item = (Range<i32>, &'a str)>) {
         self.close_undo_group();
         for (chars, text) in splices {
@@ -165,7 +165,7 @@ impl Input {
                 splices.iter().map(|it| (offset(it.chars.start)..offset(it.chars.end), &it.text[..])),
             );
             self.applying.set(false);
-            self.hand_over(update);
+            self.submit(update);
         }
         (self.edited)();
     }
@@ -173,7 +173,7 @@ impl Input {
     /// Repairs Markdown markup that has just collided, and publishes the repair.
     pub(super) fn repair(&self, is_reconnect: bool) {
         let repaired = self.replica.borrow_mut().repair(is_reconnect);
-        let Ok(Undone { changes, update }) = repaired else { return self.failed.set(true) };
+        let Ok(UndoOutcome { changes, update }) = repaired else { return self.failed.set(true) };
         self.show(&changes);
         update.into_iter().for_each(|update| self.outgoing.push(update));
     }
@@ -182,7 +182,7 @@ impl Input {
     pub(super) fn keep_cell(&self, receive: impl FnOnce()) {
         let selection = |text: &VisibleText| {
             let marks = [self.buffer.get_insert(), self.buffer.selection_bound()];
-            marks.map(|mark| text.byte_of(position(self.buffer.iter_at_mark(&mark).offset())))
+            marks.map(|mark| text.scalar_to_byte(position(self.buffer.iter_at_mark(&mark).offset())))
         };
         let before = self.text();
         let from = selection(&before);
@@ -191,7 +191,7 @@ impl Input {
         if self.lost_pipe.get() && !self.has_failed() {
             let text = self.text();
             let (old, new, to) = (before.to_string(), text.to_string(), selection(&text));
-            let place = |at| self.buffer.iter_at_offset(offset(text.scalar_of_byte(at)));
+            let place = |at| self.buffer.iter_at_offset(offset(text.byte_to_scalar(at)));
             if let [Some(head), Some(anchor)] = [0, 1].map(|end| follow_cell(&old, from[end], &new, to[end]))
             {
                 self.buffer.select_range(&place(head), &place(anchor));
@@ -199,31 +199,31 @@ impl Input {
         }
     }
 
-    /// Applies updates of others, and shows them.
+    /// Applies and displays remote updates.
     pub(super) fn receive(&self, updates: &[Bytes]) {
         let applied = self.replica.borrow_mut().apply(updates);
         match applied {
             Ok(changes) => self.show(&changes),
             Err(error) => {
-                tracing::error!(%error, "the page cannot go on");
+                tracing::error!(%error, "failed to apply updates to the editor");
                 self.failed.set(true);
             }
         }
     }
 
-    /// Undoes the last edits of this window.
+    /// Undoes the latest local edits.
     pub(super) fn undo(&self) {
         let undone = self.replica.borrow_mut().undo();
         self.show_undone(undone);
     }
 
-    /// Redoes the edits that undo took back.
+    /// Redoes the edits that were undone.
     pub(super) fn redo(&self) {
         let undone = self.replica.borrow_mut().redo();
         self.show_undone(undone);
     }
 
-    /// Returns two flags: undo is possible, redo is possible.
+    /// Returns whether undo and redo are available.
     pub(super) fn undo_state(&self) -> (bool, bool) {
         let replica = self.replica.borrow();
         (replica.can_undo(), replica.can_redo())
@@ -234,14 +234,14 @@ impl Input {
         self.replica.borrow_mut().close_undo_group();
     }
 
-    /// The person's own selection, for the others.
+    /// The local selection, to send to peers.
     pub(super) fn caret(&self) -> Option<Caret> {
         let head = self.buffer.iter_at_mark(&self.buffer.get_insert()).offset();
         let anchor = self.buffer.iter_at_mark(&self.buffer.selection_bound()).offset();
         self.replica.borrow().caret(position(anchor), position(head))
     }
 
-    /// The selection of a peer: anchor and head, characters.
+    /// A peer's selection: anchor and head, in characters.
     pub(super) fn resolve(&self, peer: &Peer) -> Option<(i32, i32)> {
         self.locate(peer.caret.as_ref()?)
     }
@@ -252,7 +252,7 @@ impl Input {
         Some((offset(anchor), offset(head)))
     }
 
-    /// Hands over the edits that the session was too busy to take.
+    /// Resubmits edits that the session was too busy to accept.
     pub(super) fn retry(&self) {
         self.outgoing.retry();
     }
@@ -266,20 +266,20 @@ impl Input {
             self.too_long.set(true);
             return true;
         }
-        if let Some(adapted) = self.adapted(at, text) {
+        if let Some(adapted) = self.normalize_insertion(at, text) {
             buffer.stop_signal_emission_by_name("insert-text");
             buffer.insert(at, &adapted);
             return false;
         }
         let update = self.replica.borrow_mut().splice(position(at.offset()), 0, text);
-        self.hand_over(update);
+        self.submit(update);
         true
     }
 
     /// Returns the text to insert instead of this one, if any.
-    fn adapted(&self, at: &gtk::TextIter, text: &str) -> Option<String> {
+    fn normalize_insertion(&self, at: &gtk::TextIter, text: &str) -> Option<String> {
         if text.contains(['\r', '\u{2029}']) {
-            // Lines end with LF in every document. A pasted text may have other line ends.
+            // Documents always use LF, but pasted text may have other line endings.
             return Some(text.replace("\r\n", "\n").replace(['\r', '\u{2029}'], "\n"));
         }
         let mut line = self.buffer.iter_at_offset((at.offset() - 1).max(0));
@@ -295,11 +295,11 @@ impl Input {
         }
         let (start, end) = (start.min(end), start.max(end));
         let update = self.replica.borrow_mut().splice(position(start), position(end - start), "");
-        self.hand_over(update);
+        self.submit(update);
         true
     }
 
-    fn hand_over(&self, update: Result<Option<Bytes>, Broken>) {
+    fn submit(&self, update: Result<Option<Bytes>, BrokenReplica>) {
         let Ok(Some(update)) = update else {
             self.failed.set(true);
             return;
@@ -307,7 +307,7 @@ impl Input {
         self.outgoing.push(update);
     }
 
-    fn show_undone(&self, undone: Result<Undone, Broken>) {
+    fn show_undone(&self, undone: Result<UndoOutcome, BrokenReplica>) {
         let Ok(undone) = undone else {
             self.failed.set(true);
             return;
@@ -316,15 +316,15 @@ impl Input {
         self.show(&undone.changes);
         if let Some(last) = undone.changes.last() {
             let at = match last {
-                Change::Insert { at, text } => at + text.chars().count(),
-                Change::Delete { at, .. } => *at,
+                ViewChange::Insert { at, text } => at + text.chars().count(),
+                ViewChange::Delete { at, .. } => *at,
             };
             self.buffer.place_cursor(&self.buffer.iter_at_offset(offset(at)));
         }
-        self.hand_over(Ok(Some(update)));
+        self.submit(Ok(Some(update)));
     }
 
-    fn show(&self, changes: &[Change]) {
+    fn show(&self, changes: &[ViewChange]) {
         if changes.is_empty() {
             return;
         }
@@ -333,10 +333,10 @@ impl Input {
         self.applying.set(true);
         for change in changes {
             match change {
-                Change::Insert { at, text } => {
+                ViewChange::Insert { at, text } => {
                     self.buffer.insert(&mut self.buffer.iter_at_offset(offset(*at)), &displayable(text));
                 }
-                Change::Delete { at, chars } => {
+                ViewChange::Delete { at, chars } => {
                     let mut start = self.buffer.iter_at_offset(offset(*at));
                     let mut end = self.buffer.iter_at_offset(offset(at + chars));
                     self.lost_pipe.update(|lost| lost || start.slice(&end).contains('|'));
@@ -346,9 +346,8 @@ impl Input {
             kept = kept.map(|caret| change.map(caret));
         }
         self.applying.set(false);
-        // GTK moves its caret behind text that comes in at the same place. Our caret stays in front of it. So
-        // two people who type in one place get two whole words. Moving the caret would end the work of an
-        // input method.
+        // GTK moves the caret past text inserted at its position. We keep it in front, so two users typing at
+        // the same spot get two intact words. Moving the caret would interrupt input method composition.
         let moved =
             carets.iter().zip(kept).any(|(mark, at)| position(self.buffer.iter_at_mark(mark).offset()) != at);
         if moved && !self.composing.get() {

@@ -3,16 +3,16 @@
 //! # Layout
 //!
 //! - [`input`]: the bridge between the buffer and the replica.
-//! - [`view`]: the view, with the [`carets`] of others.
-//! - [`preview`]: Markdown as it is meant, made of [`tags`] and [`ornaments`]. It parses a [`passage`].
-//! - [`figures`]: loads pictures, ranges, charts and the table of contents. [`drawing`] lays them out.
-//!   [`pictures`] and [`ranges`] insert them.
-//! - [`tools`]: the toolbar and the keys of Markdown, with the [`outline`]. [`editing`] applies their edits.
+//! - [`view`]: the view, with remote [`carets`].
+//! - [`preview`]: rendered Markdown, built from [`tags`] and [`decorations`]. It parses a [`passage`].
+//! - [`figures`]: loads images, ranges, charts and the table of contents. [`drawing`] lays them out.
+//!   [`images`] and [`ranges`] insert them.
+//! - [`tools`]: the Markdown toolbar and shortcuts, with the [`outline`]. [`editing`] applies their edits.
 //! - [`tables`]: the table menu, and the caret in a grid.
-//! - [`choices`]: source view and zoom, which are remembered.
-//! - [`find`]: search and replace. [`spelling`]: the spell check.
-//! - [`comments`]: marks the words of threads.
-//! - [`clipboard`]: pastes and copies HTML. [`paper`]: prints.
+//! - [`preferences`]: the source view and zoom preferences.
+//! - [`find`]: find and replace. [`spelling`]: spell checking.
+//! - [`comments`]: highlights commented text.
+//! - [`clipboard`]: pastes and copies HTML. [`print`]: prints.
 //! - [`statistics`]: counts for the status bar.
 
 use std::cell::Cell;
@@ -26,16 +26,16 @@ use sourceview5::prelude::*;
 
 use crate::i18n::{msgid, tr};
 use crate::page::{PageInput, PageOutput};
-use crate::session::person::Peer;
+use crate::session::collaborator::Peer;
 use crate::session::presence::CURSOR;
 use crate::session::replica::TextReplica;
 use crate::session::{DocumentHandle, SendError};
 use crate::ui::banner::Banner;
 use crate::ui::find_bar::FindBar;
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 
 mod carets;
-pub(crate) mod choices;
+pub(crate) mod preferences;
 mod clipboard;
 mod comments;
 mod drawing;
@@ -43,11 +43,11 @@ mod editing;
 mod figures;
 mod find;
 mod input;
-mod ornaments;
+mod decorations;
 mod outline;
-pub(crate) mod paper;
+pub(crate) mod print;
 mod passage;
-mod pictures;
+mod images;
 mod preview;
 mod ranges;
 mod spelling;
@@ -57,60 +57,60 @@ mod tags;
 mod tools;
 mod view;
 
-use input::Input;
-use spelling::Spelling;
+use input::BufferBinding;
+use spelling::SpellChecker;
 use tools::Tools;
 use view::DocumentView;
 
-/// Shortest time between two counts for the status bar.
+/// Minimum interval between status bar recounts.
 const SUMMARY_WAIT: Duration = Duration::from_millis(250);
 
-/// Each count reads the whole text. So the wait is a millisecond longer for this many bytes.
+/// Each count reads the whole text, so the interval grows by one millisecond per this many bytes.
 const SUMMARY_BYTES_PER_MS: u64 = 500;
 
-/// Shortest time between two reports of the person's own caret to the session. The session sends even fewer.
+/// Minimum interval between local caret reports to the session, which throttles them further.
 const CARET_WAIT: Duration = Duration::from_millis(30);
 
-/// Text of the banner while the document cannot be edited here.
+/// Banner text for a document that cannot be edited here.
 const READ_ONLY: &str =
-    msgid("Another program keeps this document in a form of its own. You see its text; edit it there.");
+    msgid("This document uses another app’s format. You can view the text here and edit it in that app.");
 
-/// Everything that a text page needs to start.
+/// A text page's startup parameters.
 pub struct TextInit {
-    /// The page's handle of its document. It takes the edits.
+    /// The document handle, which receives the page's edits.
     pub handle: DocumentHandle,
-    /// The replica that the page edits. It is empty at first.
+    /// The replica that the page edits, initially empty.
     pub replica: TextReplica,
 }
 
-/// The page of a text document.
+/// The page for a text document.
 pub struct TextPage {
-    input: Rc<Input>,
+    input: Rc<BufferBinding>,
     handle: DocumentHandle,
     buffer: sourceview5::Buffer,
     view: DocumentView,
     tools: Rc<Tools>,
-    spelling: Rc<Spelling>,
+    spelling: Rc<SpellChecker>,
     find: FindBar,
     banner: Banner,
-    /// True if the window lets the person edit.
+    /// True if the window allows editing.
     editable: bool,
     has_arrived: bool,
     is_online: bool,
     peers: Vec<Peer>,
-    /// True while a count is planned.
+    /// True while a recount is scheduled.
     counting: Rc<Cell<bool>>,
     told_undo: Cell<(bool, bool)>,
 }
 
-/// Messages of the page to itself.
+/// The page's internal messages.
 #[derive(Debug)]
 pub enum TextEvent {
-    /// The person edited or moved the caret.
+    /// The user edited or moved the caret.
     Changed,
-    /// It is time to count words and lines.
+    /// Time to count words and lines.
     Count,
-    /// The text with the counts.
+    /// The formatted counts.
     Counted(String),
 }
 
@@ -133,13 +133,13 @@ impl Component for TextPage {
         buffer.set_highlight_matching_brackets(false);
         buffer.set_highlight_syntax(false);
         let view = document_view(&buffer);
-        let scroller = view.scrolled();
+        let scroller = view.in_scrolled_window();
         scroller.hadjustment().connect_page_size_notify(glib::clone!(
             #[weak]
             view,
             move |adjustment| {
-                // GTK sends this signal while it validates the visible lines. It ends the program if a
-                // handler makes them invalid. So the new width is set later.
+                // GTK emits this signal while validating the visible lines, and aborts if a handler
+                // invalidates them, so set the new width later.
                 let (view, width) = (view.downgrade(), adjustment.page_size() as i32);
                 glib::idle_add_local_full(glib::Priority::HIGH_IDLE, move || {
                     if let Some(view) = view.upgrade() {
@@ -162,18 +162,18 @@ impl Component for TextPage {
                 });
             }
         };
-        let input = Input::bind(&buffer, init.replica, init.handle.clone(), touch.clone());
+        let input = BufferBinding::bind(&buffer, init.replica, init.handle.clone(), touch.clone());
         buffer.connect_cursor_position_notify(move |_| touch());
         view.connect_preedit_changed(glib::clone!(
             #[weak]
             input,
             move |_, composed| input.set_composing(!composed.is_empty())
         ));
-        choices::zoom_by_keys(&view);
+        preferences::add_zoom_shortcuts(&view);
         let (find, replace) = find::bars(&view, &buffer, &input);
         let model = TextPage {
             tools: Tools::bind(&view, &input),
-            spelling: Spelling::bind(&view, &input),
+            spelling: SpellChecker::bind(&view, &input),
             input,
             handle: init.handle,
             buffer,
@@ -188,7 +188,7 @@ impl Component for TextPage {
             told_undo: Cell::new((false, false)),
         };
         clipboard::bind(&model.view, &model.input, &model.tools, &model.handle, sender.output_sender());
-        model.count_soon(&sender);
+        model.schedule_count(&sender);
         root.append(model.banner.widget());
         root.append(model.tools.widget());
         root.append(find.widget());
@@ -204,9 +204,9 @@ impl Component for TextPage {
                     self.input.receive(&updates);
                     self.repair(!self.is_online);
                 });
-                self.tell_editable();
+                self.update_editable();
                 self.place_carets();
-                self.count_soon(&sender);
+                self.schedule_count(&sender);
             }
             PageInput::Peers(peers) => {
                 self.peers = peers;
@@ -216,7 +216,7 @@ impl Component for TextPage {
                 self.editable = editable;
                 // The first updates can arrive before the permission to repair them.
                 self.repair(true);
-                self.tell_editable();
+                self.update_editable();
             }
             PageInput::Title(title) => {
                 self.tools.set_title(&title);
@@ -225,10 +225,10 @@ impl Component for TextPage {
             PageInput::Place(place) => self.go_to(place),
             PageInput::Online(is_online) => self.is_online = is_online,
             PageInput::Retry => self.input.retry(),
-            PageInput::Undo if self.editable => self.revert(Input::undo),
-            PageInput::Redo if self.editable => self.revert(Input::redo),
+            PageInput::Undo if self.editable => self.revert(BufferBinding::undo),
+            PageInput::Redo if self.editable => self.revert(BufferBinding::redo),
             PageInput::Undo | PageInput::Redo | PageInput::Person(_) => {}
-            PageInput::Find => self.find.open(self.selected().as_deref()),
+            PageInput::Find => self.find.open(self.selected_text().as_deref()),
             PageInput::Arrived => self.has_arrived = true,
             PageInput::Focus => {
                 self.view.grab_focus();
@@ -237,9 +237,9 @@ impl Component for TextPage {
                 }
             }
         }
-        self.tell_undo(&sender);
+        self.report_undo_state(&sender);
         if self.input.has_failed() {
-            let words = tr("This text holds something that this version cannot show.");
+            let words = tr("This document has content that this version of RustiDocs can’t display.");
             let _ = sender.output(PageOutput::Failed(words.into()));
         }
     }
@@ -251,12 +251,13 @@ impl Component for TextPage {
             }
             TextEvent::Changed => {
                 if self.input.take_too_long() {
-                    let words = tr("This is too long for one document. Nothing was inserted.");
+                    let words =
+                        tr("Couldn’t insert the text because it would exceed the document size limit.");
                     let _ = sender.output(PageOutput::Notice(words.into()));
                 }
-                self.tell_caret();
-                self.tell_undo(&sender);
-                self.count_soon(&sender);
+                self.publish_caret();
+                self.report_undo_state(&sender);
+                self.schedule_count(&sender);
             }
             TextEvent::Count => {
                 let text = self.input.text();
@@ -271,22 +272,22 @@ impl Component for TextPage {
 
 impl TextPage {
     /// Returns the caret, for [`PageInput::Place`].
-    pub fn place(&self) -> Option<serde_json::Value> {
+    pub fn position(&self) -> Option<serde_json::Value> {
         serde_json::to_value(self.input.caret()?).ok()
     }
 
-    /// Nothing is selected: the first key would replace words that the person has forgotten.
+    /// Restores only the caret, so the first keystroke cannot replace a forgotten selection.
     fn go_to(&self, place: serde_json::Value) {
         let Some((_, head)) = serde_json::from_value(place).ok().and_then(|it| self.input.locate(&it)) else {
             return;
         };
         self.buffer.place_cursor(&self.buffer.iter_at_offset(head));
-        // Before the view has its size and its column, it knows no heights of lines.
+        // Line heights are unknown until the view has its size and column width.
         self.view.add_tick_callback(|view, _| {
             if view.height() == 0 || view.left_margin() == 0 {
                 return glib::ControlFlow::Continue;
             }
-            // GTK measures all lines before this has its turn. A scroll between them would drift.
+            // GTK measures all lines before this runs. Scrolling any earlier would drift.
             let view = view.downgrade();
             glib::idle_add_local_once(move || {
                 if let Some(view) = view.upgrade() {
@@ -302,7 +303,7 @@ impl TextPage {
         self.input.text().to_string()
     }
 
-    fn revert(&self, step: fn(&Input)) {
+    fn revert(&self, step: fn(&BufferBinding)) {
         self.input.outgoing.batch(|| {
             step(&self.input);
             self.repair(false);
@@ -316,17 +317,17 @@ impl TextPage {
         }
     }
 
-    fn tell_editable(&self) {
+    fn update_editable(&self) {
         let read_only = self.input.is_read_only();
         self.view.set_editable(self.editable && !read_only);
-        self.banner.say(read_only.then_some(tr(READ_ONLY)));
+        self.banner.set_message(read_only.then_some(tr(READ_ONLY)));
     }
 
     fn place_carets(&self) {
         self.view.place_carets(&self.peers, |peer| self.input.resolve(peer));
     }
 
-    fn count_soon(&self, sender: &ComponentSender<Self>) {
+    fn schedule_count(&self, sender: &ComponentSender<Self>) {
         if !self.counting.replace(true) {
             let (counting, notes) = (Rc::clone(&self.counting), sender.command_sender().clone());
             let longer = Duration::from_millis(self.input.text().len_bytes() as u64 / SUMMARY_BYTES_PER_MS);
@@ -337,14 +338,14 @@ impl TextPage {
         }
     }
 
-    fn tell_caret(&self) {
-        if let Some(caret) = self.place() {
+    fn publish_caret(&self) {
+        if let Some(caret) = self.position() {
             // A busy session gets the next position instead.
-            let _ = self.handle.presence(CURSOR, caret);
+            let _ = self.handle.set_presence(CURSOR, caret);
         }
     }
 
-    fn tell_undo(&self, sender: &ComponentSender<Self>) {
+    fn report_undo_state(&self, sender: &ComponentSender<Self>) {
         let state = if self.editable { self.input.undo_state() } else { (false, false) };
         if self.told_undo.replace(state) != state {
             let (can_undo, can_redo) = state;
@@ -357,7 +358,7 @@ impl TextPage {
         self.view.scroll_mark_onscreen(&self.buffer.get_insert());
     }
 
-    fn selected(&self) -> Option<String> {
+    fn selected_text(&self) -> Option<String> {
         let (start, end) = self.buffer.selection_bounds()?;
         Some(self.buffer.text(&start, &end, false).into())
     }
@@ -376,7 +377,7 @@ fn document_view(buffer: &sourceview5::Buffer) -> DocumentView {
     view
 }
 
-/// Switches the buffer's colours together with the light and dark style.
+/// Keeps the buffer's colors in sync with the light or dark theme.
 fn follow_color_scheme(buffer: &sourceview5::Buffer) {
     let apply = |buffer: &sourceview5::Buffer, dark: bool| {
         let name = if dark { "Adwaita-dark" } else { "Adwaita" };

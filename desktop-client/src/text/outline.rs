@@ -1,4 +1,4 @@
-//! The outline: a list of the headings, to go to one of them.
+//! The outline: a navigable list of headings.
 
 use gtk::prelude::*;
 use gtk::{glib, pango};
@@ -9,15 +9,15 @@ use rustidocs_markdown::outline;
 use super::view::DocumentView;
 use crate::i18n::tr;
 
-/// Indentation of each level, pixels.
+/// Indentation per level, in pixels.
 const LEVEL_INDENT: i32 = 14;
 
-/// Makes the list for a text as it is now.
+/// Builds the list from the current text.
 pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
     let list = gtk::ListBox::builder().css_classes(["navigation-sidebar"]).build();
-    list.set_placeholder(Some(&gtk::Label::new(Some(tr("This text has no headings yet.")))));
+    list.set_placeholder(Some(&gtk::Label::new(Some(tr("Headings you add will appear here.")))));
     let buffer = view.buffer();
-    // Others may type while the list is open, and marks move with their letters.
+    // Others may type while the list is open, so use marks, which move with the text.
     let mut marks = Vec::new();
     for heading in outline(&text.to_string()) {
         let label = gtk::Label::builder()
@@ -29,7 +29,7 @@ pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
         list.append(&label.build());
         marks.push(buffer.create_mark(
             None,
-            &buffer.iter_at_offset(text.scalar_of_byte(heading.at) as i32),
+            &buffer.iter_at_offset(text.byte_to_scalar(heading.at) as i32),
             true,
         ));
     }
@@ -57,7 +57,7 @@ pub(super) fn popover(view: &DocumentView, text: &VisibleText) -> gtk::Popover {
     let view = view.downgrade();
     popover.connect_closed(move |_| {
         marks.iter().for_each(|mark| buffer.delete_mark(mark));
-        // GTK gives the focus to the button after this signal.
+        // GTK focuses the button after this signal.
         let view = view.clone();
         glib::idle_add_local_once(move || _ = view.upgrade().map(|view| view.grab_focus()));
     });

@@ -1,66 +1,67 @@
-//! The part of a text that is parsed for the screen.
+//! The part of a document that is parsed for display.
 //!
-//! Only the start of a text tells whether a line is inside a block of code. Reading from there for each key
-//! would make typing at the end of a long text slow. So a place is remembered from which parsing can begin.
+//! Whether a line is inside a code block depends on everything before it. Parsing from the top on each
+//! keystroke would make typing at the end of a long document slow, so a safe restart point is cached.
 
 use std::cell::Cell;
 use std::ops::Range;
 
 use rustidocs_document::text::VisibleText;
-use rustidocs_markdown::restart;
+use rustidocs_markdown::find_parse_start;
 
-/// Characters before and behind the wanted ones that belong to a passage. Those before it let a person scroll
-/// up a little, without a new search for its start.
+/// Characters of context on each side of the requested range. The leading context lets the user scroll up a
+/// little without a new search for the start.
 const CONTEXT_CHARS: usize = 20_000;
 
-/// The place from which the last passage could be parsed, characters.
+/// The character offset from which the last passage could be parsed.
 #[derive(Default)]
-pub(super) struct Restart(Cell<usize>);
+pub(super) struct RestartPoint(Cell<usize>);
 
-impl Restart {
-    /// Forgets the place if an edit at this character can change the meaning of what follows it.
-    pub(super) fn edited(&self, at: usize) {
+impl RestartPoint {
+    /// Clears the restart point if an edit at this offset could change how the following text parses.
+    pub(super) fn invalidate(&self, at: usize) {
         if at <= self.0.get() {
             self.0.set(0);
         }
     }
 
-    /// Returns the passage around some characters.
+    /// Returns the passage around a character range.
     pub(super) fn passage(&self, text: &VisibleText, chars: &Range<i32>) -> Passage {
         let first = chars.start as usize;
         let known = if self.0.get() <= first { self.0.get() } else { 0 };
-        let (start, source) = (text.byte_of(known), text.slice(known..chars.end as usize + CONTEXT_CHARS));
-        let above = text.byte_of(first.saturating_sub(CONTEXT_CHARS)).saturating_sub(start);
-        self.0.set(text.scalar_of_byte(start + restart(&source, above)));
+        let (start, source) = (text.scalar_to_byte(known), text.slice(known..chars.end as usize + CONTEXT_CHARS));
+        let above = text.scalar_to_byte(first.saturating_sub(CONTEXT_CHARS)).saturating_sub(start);
+        self.0.set(text.byte_to_scalar(start + find_parse_start(&source, above)));
         Passage { text: text.clone(), start, source }
     }
 }
 
-/// A part of a text that can be parsed without what is above it.
+/// A part of a document that can be parsed without the text above it.
 pub(super) struct Passage {
     text: VisibleText,
-    /// The place of `source` in `text`, bytes.
+    /// Byte offset of `source` in `text`.
     start: usize,
     pub(super) source: String,
 }
 
 impl Passage {
-    /// The byte of the source for a character of the text. For one above the passage, it is beyond its end.
+    /// Converts a document character offset to a source byte offset. Offsets before the passage map past its
+    /// end.
     pub(super) fn byte(&self, at: i32) -> usize {
-        self.text.byte_of(at as usize).checked_sub(self.start).unwrap_or(usize::MAX)
+        self.text.scalar_to_byte(at as usize).checked_sub(self.start).unwrap_or(usize::MAX)
     }
 
-    /// The bytes of the source for characters of the passage.
+    /// Converts a character range in the passage to a source byte range.
     pub(super) fn bytes(&self, chars: &Range<i32>) -> Range<usize> {
         self.byte(chars.start)..self.byte(chars.end)
     }
 
-    /// The character of the text for a byte of the source.
+    /// Converts a source byte offset to a document character offset.
     pub(super) fn char(&self, byte: usize) -> i32 {
-        self.text.scalar_of_byte(self.start + byte) as i32
+        self.text.byte_to_scalar(self.start + byte) as i32
     }
 
-    /// The characters of the text for bytes of the source.
+    /// Converts a source byte range to a document character range.
     pub(super) fn chars(&self, bytes: &Range<usize>) -> Range<i32> {
         self.char(bytes.start)..self.char(bytes.end)
     }

@@ -1,4 +1,4 @@
-//! Counts of a text for the status bar.
+//! Word and line counts for the status bar.
 
 use rustidocs_document::text::VisibleText;
 
@@ -6,13 +6,13 @@ use crate::i18n::trn;
 
 /// A summary such as `1 word · 1 line`. Words are separated by white space.
 pub(super) fn summary(text: &VisibleText) -> String {
-    let (words, lines) = (words(text), text.lines());
-    let words = trn!("{count} word", "{count} words", words, count = grouped(words));
-    let lines = trn!("{count} line", "{count} lines", lines, count = grouped(lines));
+    let (words, lines) = (word_count(text), text.lines());
+    let words = trn!("{count} word", "{count} words", words, count = group_digits(words));
+    let lines = trn!("{count} line", "{count} lines", lines, count = group_digits(lines));
     format!("{words} · {lines}")
 }
 
-fn words(text: &VisibleText) -> usize {
+fn word_count(text: &VisibleText) -> usize {
     let mut words = 0;
     let mut inside = false;
     for chunk in text.chunks() {
@@ -25,7 +25,7 @@ fn words(text: &VisibleText) -> usize {
     words
 }
 
-fn grouped(count: usize) -> String {
+fn group_digits(count: usize) -> String {
     let digits = count.to_string();
     let mut grouped = String::new();
     for (place, digit) in digits.chars().enumerate() {

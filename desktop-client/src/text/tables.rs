@@ -6,37 +6,37 @@ use std::rc::Rc;
 use gtk::prelude::*;
 use gtk::{gio, glib};
 use relm4::gtk;
-use rustidocs_markdown::{Align, Command, caret_in_cell, edit};
+use rustidocs_markdown::{Align, MarkdownCommand, caret_in_cell, edit};
 
-use super::editing::Editing;
-use super::input::Input;
-use super::ornaments::Ornament;
+use super::editing::EditHandle;
+use super::input::BufferBinding;
+use super::decorations::Decoration;
 use super::view::DocumentView;
 use crate::i18n::tr;
 
 /// Makes a button insert a table, or open the table menu if the caret is in one.
-pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
+pub(super) fn bind_button(button: &gtk::Button, editing: &EditHandle) {
     let sections = [
         vec![
-            ("rowAbove", tr("Insert row above"), Command::RowAbove),
-            ("rowBelow", tr("Insert row below"), Command::RowBelow),
-            ("columnLeft", tr("Insert column left"), Command::ColumnLeft),
-            ("columnRight", tr("Insert column right"), Command::ColumnRight),
+            ("rowAbove", tr("Insert row above"), MarkdownCommand::RowAbove),
+            ("rowBelow", tr("Insert row below"), MarkdownCommand::RowBelow),
+            ("columnLeft", tr("Insert column left"), MarkdownCommand::ColumnLeft),
+            ("columnRight", tr("Insert column right"), MarkdownCommand::ColumnRight),
         ],
         vec![
-            ("moveRowUp", tr("Move row up"), Command::MoveRowUp),
-            ("moveRowDown", tr("Move row down"), Command::MoveRowDown),
-            ("moveColumnLeft", tr("Move column left"), Command::MoveColumnLeft),
-            ("moveColumnRight", tr("Move column right"), Command::MoveColumnRight),
+            ("moveRowUp", tr("Move row up"), MarkdownCommand::MoveRowUp),
+            ("moveRowDown", tr("Move row down"), MarkdownCommand::MoveRowDown),
+            ("moveColumnLeft", tr("Move column left"), MarkdownCommand::MoveColumnLeft),
+            ("moveColumnRight", tr("Move column right"), MarkdownCommand::MoveColumnRight),
         ],
         vec![
-            ("alignLeft", tr("Align column left"), Command::Align(Align::Left)),
-            ("alignCenter", tr("Centre column"), Command::Align(Align::Center)),
-            ("alignRight", tr("Align column right"), Command::Align(Align::Right)),
+            ("alignLeft", tr("Align column left"), MarkdownCommand::Align(Align::Left)),
+            ("alignCenter", tr("Center column"), MarkdownCommand::Align(Align::Center)),
+            ("alignRight", tr("Align column right"), MarkdownCommand::Align(Align::Right)),
         ],
         vec![
-            ("deleteRow", tr("Delete row"), Command::DeleteRow),
-            ("deleteColumn", tr("Delete column"), Command::DeleteColumn),
+            ("deleteRow", tr("Delete row"), MarkdownCommand::DeleteRow),
+            ("deleteColumn", tr("Delete column"), MarkdownCommand::DeleteColumn),
         ],
     ];
     let (menu, actions) = (gio::Menu::new(), gio::SimpleActionGroup::new());
@@ -53,7 +53,7 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
     button.insert_action_group("table", Some(&actions));
     let editing = editing.clone();
     button.connect_clicked(move |button| {
-        if run(&editing, Command::Table) {
+        if run(&editing, MarkdownCommand::Table) {
             return focus(&editing);
         }
         let (popover, editing) = (gtk::PopoverMenu::from_model(Some(&menu)), editing.clone());
@@ -72,11 +72,11 @@ pub(super) fn bind_button(button: &gtk::Button, editing: &Editing) {
     });
 }
 
-fn run(editing: &Editing, command: Command) -> bool {
+fn run(editing: &EditHandle, command: MarkdownCommand) -> bool {
     editing.apply(|text, selection| edit(text, selection, command))
 }
 
-fn focus(editing: &Editing) {
+fn focus(editing: &EditHandle) {
     if let Some(view) = editing.view.upgrade() {
         view.grab_focus();
     }
@@ -85,13 +85,13 @@ fn focus(editing: &Editing) {
 /// Returns true if the caret is in a table that is drawn as a grid.
 pub(super) fn is_in_grid(view: &DocumentView) -> bool {
     let line = line_start(&view.buffer());
-    view.ornaments().borrow().iter().any(|ornament| {
-        matches!(ornament, Ornament::Grid { rows, .. } if (rows.first()..=rows.last()).contains(&Some(&line)))
+    view.decorations().borrow().iter().any(|ornament| {
+        matches!(ornament, Decoration::Grid { rows, .. } if (rows.first()..=rows.last()).contains(&Some(&line)))
     })
 }
 
 /// Moves the caret into a cell whenever a key or a click leaves it in hidden markup.
-pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<Input>) {
+pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<BufferBinding>) {
     let from = Rc::new(Cell::new(0));
     let previous = Rc::clone(&from);
     view.connect_move_cursor(move |view, _, _, _| previous.set(view.buffer().cursor_position()));
@@ -99,17 +99,17 @@ pub(super) fn keep_caret_in_cells(view: &DocumentView, input: &Rc<Input>) {
     view.connect_local("move-cursor", true, move |_| {
         let view = weak.upgrade().filter(|view| is_in_grid(view) && !view.buffer().has_selection())?;
         let (buffer, text) = (view.buffer(), input.upgrade()?.text());
-        let [from, to] = [from.get(), buffer.cursor_position()].map(|at| text.byte_of(at as usize));
+        let [from, to] = [from.get(), buffer.cursor_position()].map(|at| text.scalar_to_byte(at as usize));
         let at = caret_in_cell(&text.to_string(), Some(from), to).filter(|at| *at != to)?;
-        buffer.place_cursor(&buffer.iter_at_offset(text.scalar_of_byte(at) as i32));
+        buffer.place_cursor(&buffer.iter_at_offset(text.byte_to_scalar(at) as i32));
         None
     });
 }
 
-/// Returns the position that a click at a point of the buffer means, if it hit a cell but missed its text.
-pub(super) fn beside_text(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
-    let on_drawn_line = view.ornaments().borrow().iter().find_map(|ornament| match ornament {
-        Ornament::CellLine(line) => line.position_at(view.upcast_ref(), x, y),
+/// Returns the text position for a click that hit a cell but missed its text.
+pub(super) fn position_in_cell(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
+    let on_drawn_line = view.decorations().borrow().iter().find_map(|ornament| match ornament {
+        Decoration::CellLine(line) => line.position_at(view.upcast_ref(), x, y),
         _ => None,
     });
     if on_drawn_line.is_some() {
@@ -117,8 +117,8 @@ pub(super) fn beside_text(view: &DocumentView, x: i32, y: i32) -> Option<i32> {
     }
     let line = view.line_at_y(y).0;
     let (top, height) = view.line_yrange(&line);
-    let content = view.ornaments().borrow().iter().find_map(|ornament| {
-        let Ornament::Grid { rows, edges, cells } = ornament else { return None };
+    let content = view.decorations().borrow().iter().find_map(|ornament| {
+        let Decoration::Grid { rows, edges, cells } = ornament else { return None };
         let row = rows.iter().rposition(|start| *start <= line.offset())?;
         let (row, is_inside) = (cells.get(row)?, line.offset() <= *rows.last()? && y <= top + height);
         let column = edges.iter().skip(1).filter(|edge| view.left_margin() + **edge <= x).count();

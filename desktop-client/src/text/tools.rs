@@ -1,4 +1,4 @@
-//! The toolbar and the keys of a Markdown text. The page in the browser has the same order.
+//! The Markdown toolbar and shortcuts. The web app uses the same order.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -7,18 +7,18 @@ use gtk::gdk::{Key, ModifierType};
 use gtk::glib;
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_markdown::{Command, edit};
+use rustidocs_markdown::{MarkdownCommand, edit};
 
-use super::editing::Editing;
-use super::input::Input;
-use super::preview::{Mode, Preview};
+use super::editing::EditHandle;
+use super::input::BufferBinding;
+use super::preview::{PreviewMode, Preview};
 use super::view::DocumentView;
-use super::{choices, outline, pictures, ranges, tables};
+use super::{preferences, outline, images, ranges, tables};
 use crate::i18n::tr;
-use crate::sheet::tools::icons::drawn;
-use crate::ui::named::{menu_button, named};
+use crate::sheet::tools::icons::drawing_area;
+use crate::ui::accessible::{menu_button, named};
 
-/// An icon of the desktop's theme, or lines in a square of 16 units.
+/// A desktop theme icon, or lines in a 16-unit square.
 enum Icon {
     Named(&'static str),
     Lines(&'static [&'static [(u8, u8)]]),
@@ -60,17 +60,17 @@ pub(super) struct Tools {
     formats: gtk::Box,
     source: gtk::ToggleButton,
     view: DocumentView,
-    input: Rc<Input>,
-    editing: Editing,
+    input: Rc<BufferBinding>,
+    editing: EditHandle,
     preview: Rc<Preview>,
     is_markdown: Rc<Cell<bool>>,
 }
 
 impl Tools {
-    pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Tools> {
+    pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<Tools> {
         let is_markdown = Rc::new(Cell::new(true));
         let tools = Rc::new(Tools {
-            editing: Editing::new(view, input, &is_markdown),
+            editing: EditHandle::new(view, input, &is_markdown),
             // In a narrow window, the row scrolls.
             root: gtk::ScrolledWindow::builder()
                 .vscrollbar_policy(gtk::PolicyType::Never)
@@ -78,31 +78,31 @@ impl Tools {
                 .css_classes(["tool-row"])
                 .build(),
             formats: gtk::Box::builder().hexpand(true).build(),
-            source: button(tr("Show the source"), &SOURCE),
+            source: button(tr("Show source"), &SOURCE),
             view: view.clone(),
             input: Rc::clone(input),
             preview: Preview::bind(view, input),
             is_markdown,
         });
         for (command, name, icon) in [
-            (Command::NextHeading, tr("Heading"), HEADING),
-            (Command::Bold, tr("Bold (Ctrl+B)"), Icon::Named("format-text-bold-symbolic")),
-            (Command::Italic, tr("Italic (Ctrl+I)"), Icon::Named("format-text-italic-symbolic")),
+            (MarkdownCommand::NextHeading, tr("Heading"), HEADING),
+            (MarkdownCommand::Bold, tr("Bold (Ctrl+B)"), Icon::Named("format-text-bold-symbolic")),
+            (MarkdownCommand::Italic, tr("Italic (Ctrl+I)"), Icon::Named("format-text-italic-symbolic")),
             (
-                Command::Strike,
+                MarkdownCommand::Strike,
                 tr("Strikethrough (Ctrl+Shift+X)"),
                 Icon::Named("format-text-strikethrough-symbolic"),
             ),
-            (Command::Code, tr("Code (Ctrl+E)"), CODE),
-            (Command::Link, tr("Link (Ctrl+Shift+K)"), LINK),
-            (Command::List, tr("List (Ctrl+Shift+8)"), Icon::Named("view-list-bullet-symbolic")),
+            (MarkdownCommand::Code, tr("Code (Ctrl+E)"), CODE),
+            (MarkdownCommand::Link, tr("Link (Ctrl+Shift+K)"), LINK),
+            (MarkdownCommand::List, tr("Bulleted list (Ctrl+Shift+8)"), Icon::Named("view-list-bullet-symbolic")),
             (
-                Command::NumberedList,
+                MarkdownCommand::NumberedList,
                 tr("Numbered list (Ctrl+Shift+7)"),
                 Icon::Named("view-list-ordered-symbolic"),
             ),
-            (Command::TaskList, tr("Task list (Ctrl+Shift+9)"), TASK),
-            (Command::Quote, tr("Quote"), QUOTE),
+            (MarkdownCommand::TaskList, tr("Checklist (Ctrl+Shift+9)"), TASK),
+            (MarkdownCommand::Quote, tr("Quote"), QUOTE),
         ] {
             let button: gtk::Button = button(name, &icon);
             button.connect_clicked(glib::clone!(
@@ -120,14 +120,14 @@ impl Tools {
         tables::keep_caret_in_cells(view, input);
         tools.formats.append(&table);
         for (name, icon, choose) in [
-            (tr("Picture"), PICTURE, pictures::choose as fn(&Editing)),
-            (tr("Cells or chart of a sheet"), SHEET, ranges::choose),
+            (tr("Image"), PICTURE, images::choose as fn(&EditHandle)),
+            (tr("Insert linked range or chart"), SHEET, ranges::show_dialog),
         ] {
             let (button, editing): (gtk::Button, _) = (button(name, &icon), tools.editing.clone());
             button.connect_clicked(move |_| choose(&editing));
             tools.formats.append(&button);
         }
-        pictures::bind(&tools.editing);
+        images::bind(&tools.editing);
         view.bind_property("editable", &tools.formats, "sensitive").sync_create().build();
         let row = gtk::Box::builder().css_classes(["text-tools"]).build();
         row.append(&tools.formats);
@@ -146,20 +146,20 @@ impl Tools {
         row.append(&tools.source);
         tools.root.set_child(Some(&row));
 
-        tools.source.set_active(choices::recall(choices::SOURCE).unwrap_or(false));
+        tools.source.set_active(preferences::load(preferences::SOURCE).unwrap_or(false));
         tools.source.connect_toggled(glib::clone!(
             #[weak]
             tools,
             move |source| {
                 tools.show();
-                choices::keep(choices::SOURCE, source.is_active());
+                preferences::store(preferences::SOURCE, source.is_active());
             }
         ));
         let keys =
             gtk::EventControllerKey::builder().propagation_phase(gtk::PropagationPhase::Capture).build();
         let weak = Rc::downgrade(&tools);
         keys.connect_key_pressed(move |_, key, code, modifiers| {
-            let command = command_of(key, code, modifiers);
+            let command = command_for_key(key, code, modifiers);
             weak.upgrade().zip(command).is_some_and(|(tools, command)| tools.run(command)).into()
         });
         view.add_controller(keys);
@@ -185,15 +185,15 @@ impl Tools {
         self.root.set_visible(self.is_markdown.get());
         self.input.shows_grids.set(self.is_markdown.get() && !self.source.is_active());
         self.preview.set_mode(match (self.is_markdown.get(), self.source.is_active()) {
-            (false, _) => Mode::Plain,
-            (true, true) => Mode::Source,
-            (true, false) => Mode::Live,
+            (false, _) => PreviewMode::Plain,
+            (true, true) => PreviewMode::Source,
+            (true, false) => PreviewMode::Live,
         });
     }
 
     /// Runs a command. Returns false if it does not apply, so that the view gets the key.
-    pub(super) fn run(&self, command: Command) -> bool {
-        if matches!(command, Command::Backspace | Command::Delete) {
+    pub(super) fn run(&self, command: MarkdownCommand) -> bool {
+        if matches!(command, MarkdownCommand::Backspace | MarkdownCommand::Delete) {
             // Fast typing can be ahead of the preview.
             self.preview.update();
             if !tables::is_in_grid(&self.view) {
@@ -204,34 +204,34 @@ impl Tools {
     }
 }
 
-/// The meaning of a key. `code` is its hardware code: with Shift, each keyboard has other signs on digits.
-fn command_of(key: Key, code: u32, modifiers: ModifierType) -> Option<Command> {
-    /// Hardware code of the key before `1`. The digits follow.
+/// The command for a key. `code` is its hardware keycode, since shifted digits vary by keyboard layout.
+fn command_for_key(key: Key, code: u32, modifiers: ModifierType) -> Option<MarkdownCommand> {
+    /// Hardware keycode of the key before `1`. The digits follow.
     const BEFORE_DIGITS: u32 = 9;
     let [control, shift, alt] =
         [ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK, ModifierType::ALT_MASK]
             .map(|it| modifiers.contains(it));
     Some(match (control, shift, alt, key.to_lower(), code.saturating_sub(BEFORE_DIGITS)) {
-        (false, false, false, Key::Return | Key::KP_Enter, _) => Command::Enter,
-        (false, false, false, Key::Tab, _) => Command::Tab,
-        (false, true, false, Key::Tab | Key::ISO_Left_Tab, _) => Command::BackTab,
-        (_, _, _, Key::BackSpace, _) => Command::Backspace,
-        (_, _, _, Key::Delete | Key::KP_Delete, _) => Command::Delete,
-        (true, false, false, Key::b, _) => Command::Bold,
-        (true, false, false, Key::i, _) => Command::Italic,
-        (true, false, false, Key::e, _) => Command::Code,
-        (true, true, false, Key::x, _) => Command::Strike,
+        (false, false, false, Key::Return | Key::KP_Enter, _) => MarkdownCommand::Enter,
+        (false, false, false, Key::Tab, _) => MarkdownCommand::Tab,
+        (false, true, false, Key::Tab | Key::ISO_Left_Tab, _) => MarkdownCommand::BackTab,
+        (_, _, _, Key::BackSpace, _) => MarkdownCommand::Backspace,
+        (_, _, _, Key::Delete | Key::KP_Delete, _) => MarkdownCommand::Delete,
+        (true, false, false, Key::b, _) => MarkdownCommand::Bold,
+        (true, false, false, Key::i, _) => MarkdownCommand::Italic,
+        (true, false, false, Key::e, _) => MarkdownCommand::Code,
+        (true, true, false, Key::x, _) => MarkdownCommand::Strike,
         // Ctrl+K searches documents.
-        (true, true, false, Key::k, _) => Command::Link,
-        (true, true, false, _, 7) => Command::NumberedList,
-        (true, true, false, _, 8) => Command::List,
-        (true, true, false, _, 9) => Command::TaskList,
-        (true, false, true, _, level @ 1..=3) => Command::Heading(level as u8),
+        (true, true, false, Key::k, _) => MarkdownCommand::Link,
+        (true, true, false, _, 7) => MarkdownCommand::NumberedList,
+        (true, true, false, _, 8) => MarkdownCommand::List,
+        (true, true, false, _, 9) => MarkdownCommand::TaskList,
+        (true, false, true, _, level @ 1..=3) => MarkdownCommand::Heading(level as u8),
         _ => return None,
     })
 }
 
-/// A button whose name is its tooltip too. A click leaves the keyboard focus as it was.
+/// A button whose name is also its tooltip. Clicking it does not move keyboard focus.
 fn button<T: IsA<gtk::Button> + IsA<gtk::Widget> + IsA<glib::Object> + Default>(
     name: &str,
     icon: &Icon,
@@ -247,11 +247,11 @@ fn button<T: IsA<gtk::Button> + IsA<gtk::Widget> + IsA<glib::Object> + Default>(
 fn icon(icon: &Icon) -> gtk::Widget {
     match *icon {
         Icon::Named(name) => gtk::Image::from_icon_name(name).upcast(),
-        Icon::Lines(lines) => drawn(16, 16, move |context, color| {
+        Icon::Lines(lines) => drawing_area(16, 16, move |context, color| {
             context.set_source_color(color);
             for line in lines {
                 line.iter().for_each(|(x, y)| context.line_to((*x).into(), (*y).into()));
-                // A surface that cannot be drawn to has no icon.
+                // If drawing fails, the icon is simply blank.
                 let _ = context.stroke();
             }
         })

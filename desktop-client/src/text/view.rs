@@ -1,4 +1,4 @@
-//! A text view that shows the carets of others and keeps a readable width.
+//! A text view that shows remote carets and keeps a readable width.
 
 use std::cell::RefCell;
 
@@ -8,14 +8,14 @@ use gtk::subclass::prelude::*;
 use relm4::gtk;
 
 use super::carets::Carets;
-use super::ornaments::Ornament;
-use crate::session::person::Peer;
+use super::decorations::Decoration;
+use crate::session::collaborator::Peer;
 use crate::ui::NAME_SHOWN;
 
-/// Widest column of text, pixels: about 80 letters.
+/// Maximum text column width in pixels: about 80 characters.
 pub(super) const COLUMN_WIDTH_MAX: i32 = 780;
 
-/// Smallest margin beside the column, pixels.
+/// Minimum side margin in pixels.
 const SIDE_MARGIN_MIN: i32 = 24;
 
 glib::wrapper! {
@@ -32,22 +32,22 @@ impl Default for DocumentView {
 }
 
 impl DocumentView {
-    /// Shows the carets of others. Returns true if a position was unknown.
+    /// Shows remote carets. Returns true if any position was unresolved.
     pub(super) fn place_carets(&self, peers: &[Peer], resolve: impl Fn(&Peer) -> Option<(i32, i32)>) -> bool {
         let unknown = self.imp().carets.borrow_mut().place(&self.buffer(), peers, resolve);
         self.queue_draw();
-        self.redraw_when_names_go();
+        self.redraw_when_names_expire();
         unknown
     }
 
-    /// The ornaments that are drawn below the text.
-    pub(super) fn ornaments(&self) -> &RefCell<Vec<Ornament>> {
+    /// The decorations drawn under the text.
+    pub(super) fn decorations(&self) -> &RefCell<Vec<Decoration>> {
         &self.imp().ornaments
     }
 
-    /// Puts the view into a scrolled window in which it jumps to its caret. GTK would glide there, and stop
-    /// on the way when the preview changes the height of a line. It glides only with the window's adjustment.
-    pub(super) fn scrolled(&self) -> gtk::ScrolledWindow {
+    /// Wraps the view in a scrolled window where it jumps to its caret. GTK would animate the scroll and stop
+    /// short when the preview changes a line's height. It only animates with the window's own adjustment.
+    pub(super) fn in_scrolled_window(&self) -> gtk::ScrolledWindow {
         let scroller = gtk::ScrolledWindow::builder()
             .hscrollbar_policy(gtk::PolicyType::Never)
             .vexpand(true)
@@ -69,7 +69,7 @@ impl DocumentView {
         scroller
     }
 
-    /// Centres the column in a view of this width.
+    /// Centers the column in a view of this width.
     pub(super) fn fit_column(&self, width: i32) {
         let margin = ((width - COLUMN_WIDTH_MAX) / 2).max(SIDE_MARGIN_MIN);
         if self.left_margin() != margin {
@@ -78,7 +78,7 @@ impl DocumentView {
         }
     }
 
-    fn redraw_when_names_go(&self) {
+    fn redraw_when_names_expire(&self) {
         let imp = self.imp();
         if imp.timer.borrow().is_some() || !imp.carets.borrow().shows_names() {
             return;
@@ -91,7 +91,7 @@ impl DocumentView {
                 move || {
                     view.imp().timer.take();
                     view.queue_draw();
-                    view.redraw_when_names_go();
+                    view.redraw_when_names_expire();
                 }
             ),
         );
@@ -105,7 +105,7 @@ mod imp {
     #[derive(Default)]
     pub struct DocumentView {
         pub(super) carets: RefCell<Carets>,
-        pub(super) ornaments: RefCell<Vec<Ornament>>,
+        pub(super) ornaments: RefCell<Vec<Decoration>>,
         pub(super) timer: RefCell<Option<glib::SourceId>>,
     }
 
@@ -127,7 +127,7 @@ mod imp {
     impl WidgetImpl for DocumentView {}
 
     impl TextViewImpl for DocumentView {
-        /// Copies without tags. GTK would paste each styled piece as an edit of its own.
+        /// Copies without tags. GTK would paste each styled piece as a separate edit.
         fn copy_clipboard(&self) {
             if let Some((start, end)) = self.obj().buffer().selection_bounds() {
                 self.obj().clipboard().set_text(&start.text(&end));

@@ -1,10 +1,10 @@
-//! The strip above a page. It tells the person why the page is not as usual: the connection is gone, or the
-//! document cannot be edited here.
+//! The banner above a page, which tells the user that the connection is lost or the document cannot be edited
+//! here.
 
 use gtk::prelude::*;
 use relm4::gtk;
 
-/// A strip that slides in. libadwaita 1.2 has no banner widget.
+/// A banner that slides in. libadwaita 1.2 has no such widget.
 #[derive(Debug, Clone)]
 pub struct Banner {
     revealer: gtk::Revealer,
@@ -14,7 +14,7 @@ pub struct Banner {
 }
 
 impl Banner {
-    /// A hidden banner with this icon before its text.
+    /// Creates a hidden banner with this icon before its text.
     pub fn new(icon: &str) -> Banner {
         let icon = gtk::Image::from_icon_name(icon);
         let label = gtk::Label::builder().wrap(true).xalign(0.0).build();
@@ -59,7 +59,7 @@ impl Banner {
     }
 
     /// Shows this text, or hides the banner.
-    pub fn say(&self, words: Option<&str>) {
+    pub fn set_message(&self, words: Option<&str>) {
         if let Some(words) = words {
             self.label.set_label(words);
             self.revealer.set_visible(true);

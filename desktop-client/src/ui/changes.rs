@@ -1,22 +1,22 @@
-//! Draws the changes that the service has found, in the colours of their authors.
+//! Renders the service's diffs, colored by author.
 
 use std::collections::HashMap;
 
 use gtk::prelude::*;
 use gtk::{gdk, pango};
 use relm4::gtk;
-use rustidocs_document::history::shapes::{Change, Changes, Run, SheetChanges};
+use rustidocs_document::history::schema::{DiffKind, Changes, DiffRun, SheetChanges};
 
-use super::named::named;
+use super::accessible::named;
 use super::panel::name_of;
 use crate::i18n::tr;
 
-/// Most letters of a cell's content that are shown.
+/// Maximum number of characters shown per cell.
 const CELL_CHARS_MAX: usize = 40;
 
-/// Makes a view that tells the author of the words under the pointer.
+/// Creates a view with a tooltip naming the author of the hovered text.
 pub fn view() -> gtk::TextView {
-    let view: gtk::TextView = named(tr("Content of the version"));
+    let view: gtk::TextView = named(tr("Version preview"));
     view.set_editable(false);
     view.set_monospace(true);
     view.set_has_tooltip(true);
@@ -26,25 +26,25 @@ pub fn view() -> gtk::TextView {
     view.connect_query_tooltip(|view, x, y, _, tooltip| {
         let (x, y) = view.window_to_buffer_coords(gtk::TextWindowType::Widget, x, y);
         let name = view.iter_at_location(x, y).and_then(|at| at.tags().first()?.name());
-        // The name of a tag is its number, and then the name of its author.
+        // A tag's name is its number followed by its author's name.
         tooltip.set_text(name.as_deref().and_then(|name| Some(name.split_once(' ')?.1)));
         name.is_some()
     });
     view
 }
 
-/// Shows a text, or the sheets as tables, from the first change on.
+/// Shows a document, or sheets as tables, starting at the first change.
 pub fn show(view: &gtk::TextView, changes: &Changes) {
     let (buffer, tables) =
         (gtk::TextBuffer::new(None), changes.sheets.iter().flat_map(table).collect::<Vec<_>>());
     let (mut tags, mut first) = (HashMap::new(), None);
-    for Run { text, change, author } in changes.runs.iter().chain(&tables) {
+    for DiffRun { text, change, author } in changes.runs.iter().chain(&tables) {
         let (by, text) = (author.and_then(|at| changes.authors.get(at)), text.replace('\0', "\u{fffd}"));
-        if *change == Change::Kept && by.is_none() {
+        if *change == DiffKind::Kept && by.is_none() {
             buffer.insert(&mut buffer.end_iter(), &text);
             continue;
         }
-        if *change != Change::Kept {
+        if *change != DiffKind::Kept {
             first.get_or_insert_with(|| buffer.create_mark(None, &buffer.end_iter(), true));
         }
         let number = tags.len();
@@ -56,8 +56,8 @@ pub fn show(view: &gtk::TextView, changes: &Changes) {
             let tag = gtk::TextTag::builder()
                 .name(format!("{number} {}", by.map_or(tr("Someone"), |by| name_of(&by.author))))
                 .background_rgba(&color)
-                .strikethrough(*change == Change::Removed)
-                .underline(if *change == Change::Added {
+                .strikethrough(*change == DiffKind::Removed)
+                .underline(if *change == DiffKind::Added {
                     pango::Underline::Single
                 } else {
                     pango::Underline::None
@@ -79,19 +79,19 @@ pub fn show(view: &gtk::TextView, changes: &Changes) {
 pub fn has_any(changes: &Changes) -> bool {
     let cells =
         changes.sheets.iter().flat_map(|sheet| &sheet.rows).flat_map(|row| row.cells.iter().flatten());
-    changes.runs.iter().chain(cells).any(|run| run.change != Change::Kept)
+    changes.runs.iter().chain(cells).any(|run| run.change != DiffKind::Kept)
 }
 
-/// Lays a sheet out in letters of equal width. Thousands of cells would be too many widgets.
-fn table(sheet: &SheetChanges) -> Vec<Run> {
-    let plain = |text: &str| Run { text: text.to_owned(), change: Change::Kept, author: None };
+/// Lays out a sheet as monospaced text. Thousands of cells would need too many widgets.
+fn table(sheet: &SheetChanges) -> Vec<DiffRun> {
+    let plain = |text: &str| DiffRun { text: text.to_owned(), change: DiffKind::Kept, author: None };
     let name = |name: &String| vec![plain(if name.is_empty() { "–" } else { name })];
-    let cut = |run: &Run| {
+    let cut = |run: &DiffRun| {
         let mut letters = run.text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
         let text: String = letters.by_ref().take(CELL_CHARS_MAX).collect();
-        Run { text: text + letters.next().map_or("", |_| "…"), ..*run }
+        DiffRun { text: text + letters.next().map_or("", |_| "…"), ..*run }
     };
-    let mut rows: Vec<Vec<Vec<Run>>> =
+    let mut rows: Vec<Vec<Vec<DiffRun>>> =
         vec![[Vec::new()].into_iter().chain(sheet.columns.iter().map(name)).collect()];
     for row in &sheet.rows {
         rows.push(
@@ -101,14 +101,14 @@ fn table(sheet: &SheetChanges) -> Vec<Run> {
                 .collect(),
         );
     }
-    let width = |cell: &Vec<Run>| cell.iter().map(|run| run.text.chars().count() + 1).sum::<usize>();
+    let width = |cell: &Vec<DiffRun>| cell.iter().map(|run| run.text.chars().count() + 1).sum::<usize>();
     let widest = |column| rows.iter().filter_map(|row| row.get(column)).map(width).max().unwrap_or(0);
     let widths: Vec<usize> = (0..=sheet.columns.len()).map(widest).collect();
     let mut runs = vec![plain(&sheet.name)];
     if sheet.omitted > 0 {
         runs.push(plain(&format!(
             " · {}",
-            tr!("rows and columns that are not shown: {count}", count = sheet.omitted)
+            tr!("rows and columns not shown: {count}", count = sheet.omitted)
         )));
     }
     for row in rows {

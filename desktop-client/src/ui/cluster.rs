@@ -1,17 +1,17 @@
-//! The machines that keep the documents. This dialog is for administrators.
+//! The administrator dialog that lists the machines storing the documents.
 
 use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_document::cluster::{ClusterReport, Machine, Replica};
+use rustidocs_document::cluster::{ClusterReport, MachineReport, ReplicaReport};
 use shared::limits::SLOTS;
 
-use super::panel::{Outcome, Panel, Rows, at_minute, row};
+use super::panel::{PanelResult, Panel, Rows, format_date_time, row};
 use crate::i18n::tr;
 use crate::session::Api;
 
-struct Cluster {
+struct ClusterDialog {
     state: Rows,
     machines: Rows,
 }
@@ -19,18 +19,18 @@ struct Cluster {
 /// Opens the list of machines.
 pub fn open(around: (&adw::ApplicationWindow, Api)) {
     let page = adw::PreferencesPage::new();
-    let parts = Cluster { state: Rows::on(&page, ""), machines: Rows::on(&page, tr("Machines")) };
+    let parts = ClusterDialog { state: Rows::add_to(&page, ""), machines: Rows::add_to(&page, tr("Servers")) };
     Panel::open(around, tr("Cluster"), (660, 480), &page, parts).run(async |panel| panel.read().await);
 }
 
-impl Panel<Cluster> {
-    async fn read(self: &Rc<Self>) -> Outcome {
+impl Panel<ClusterDialog> {
+    async fn read(self: &Rc<Self>) -> PanelResult {
         let ClusterReport { machines, risk, last_backup } = self.api.get("/cluster").await?;
-        let backup = last_backup.map(|time| tr!("Last backup: {time}.", time = at_minute(time)));
+        let backup = last_backup.map(|time| tr!("Last backup: {time}.", time = format_date_time(time)));
         let refresh = self.button(tr("Refresh"), tr("Refresh"), async |panel| Box::pin(panel.read()).await);
         self.parts.state.set([row(
-            risk.as_deref().unwrap_or(tr("Any one machine may die.")),
-            backup.as_deref().unwrap_or(tr("No backup is known.")),
+            risk.as_deref().unwrap_or(tr("The cluster can survive the loss of any one server.")),
+            backup.as_deref().unwrap_or(tr("No backups on record.")),
             [refresh.upcast()],
         )]);
         self.parts.machines.set(machines.iter().map(machine_row));
@@ -38,16 +38,16 @@ impl Panel<Cluster> {
     }
 }
 
-fn machine_row(machine: &Machine) -> adw::ActionRow {
-    let copies = machine.replicas.iter().map(|Replica { of, lag_bytes }| match lag_bytes {
-        Some(lag) => tr!("copy of {of}, {lag} bytes behind", of, lag),
-        None => tr!("copy of {of}, not following", of),
+fn machine_row(machine: &MachineReport) -> adw::ActionRow {
+    let copies = machine.replicas.iter().map(|ReplicaReport { of, lag_bytes }| match lag_bytes {
+        Some(lag) => tr!("replica of {of}, {lag} bytes behind", of, lag),
+        None => tr!("replica of {of}, disconnected", of),
     });
     let facts = std::iter::once(tr!("{count} of {all} slots", count = machine.slots, all = SLOTS))
         .chain(copies)
         .collect::<Vec<_>>()
         .join(" · ");
-    let state = gtk::Label::new(Some(if machine.is_up { tr("running") } else { tr("does not answer") }));
+    let state = gtk::Label::new(Some(if machine.is_up { tr("running") } else { tr("not responding") }));
     state.add_css_class(if machine.is_up { "dim-label" } else { "error" });
     row(&machine.name, &facts, [state.upcast()])
 }

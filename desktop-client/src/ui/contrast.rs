@@ -1,15 +1,15 @@
-//! Letters that are readable on any colour.
+//! Text colors that are legible on any background.
 
 use relm4::gtk::gdk;
 
-/// Returns black or white: the one that is easier to read on this colour (relative luminance of WCAG 2).
-pub fn letters_on(color: &gdk::RGBA) -> gdk::RGBA {
+/// Returns black or white, whichever is more legible on this color (WCAG 2 relative luminance).
+pub fn text_color_on(color: &gdk::RGBA) -> gdk::RGBA {
     if luminance(color) > 0.36 { gdk::RGBA::BLACK } else { gdk::RGBA::WHITE }
 }
 
-/// Returns the colour of letters, made darker or lighter until it is readable on a background. WCAG 2 asks
-/// for a contrast of 4.5.
-pub fn readable(color: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
+/// Darkens or lightens a text color until it is legible on a background. WCAG 2 requires a contrast ratio of
+/// 4.5.
+pub fn ensure_contrast(color: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
     const CONTRAST_MIN: f32 = 4.5;
     const STEPS: u8 = 10;
     let behind = luminance(background) + 0.05;
@@ -17,13 +17,13 @@ pub fn readable(color: &gdk::RGBA, background: &gdk::RGBA) -> gdk::RGBA {
         let letters = luminance(color) + 0.05;
         letters.max(behind) / letters.min(behind) >= CONTRAST_MIN
     };
-    let end = letters_on(background);
-    let mut shades = (0..=STEPS).map(|step| mixed(color, &end, f32::from(step) / f32::from(STEPS)));
+    let end = text_color_on(background);
+    let mut shades = (0..=STEPS).map(|step| blend(color, &end, f32::from(step) / f32::from(STEPS)));
     shades.find(is_readable).unwrap_or(end)
 }
 
-/// Returns a colour between two others. `share` is that of the second one.
-pub fn mixed(from: &gdk::RGBA, to: &gdk::RGBA, share: f32) -> gdk::RGBA {
+/// Blends two colors. `share` is the weight of the second.
+pub fn blend(from: &gdk::RGBA, to: &gdk::RGBA, share: f32) -> gdk::RGBA {
     let mix = |a: f32, b: f32| a + (b - a) * share;
     gdk::RGBA::new(mix(from.red(), to.red()), mix(from.green(), to.green()), mix(from.blue(), to.blue()), 1.0)
 }
@@ -36,24 +36,24 @@ fn luminance(color: &gdk::RGBA) -> f32 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::person::PALETTE;
+    use crate::session::collaborator::PALETTE;
 
     #[test]
-    fn letters_are_white_on_the_palette_and_black_on_bright_colours() {
-        let letters = |color: &str| letters_on(&gdk::RGBA::parse(color).unwrap());
+    fn text_is_white_on_palette_and_black_on_bright_colors() {
+        let letters = |color: &str| text_color_on(&gdk::RGBA::parse(color).unwrap());
         assert!(PALETTE.iter().all(|color| letters(color) == gdk::RGBA::WHITE));
         assert!(["#ffff00", "#ffffff", "#8ff0a4"].iter().all(|color| letters(color) == gdk::RGBA::BLACK));
     }
 
     #[test]
-    fn the_colours_of_cells_are_readable_in_light_and_dark() {
+    fn cell_colors_are_legible_in_light_and_dark_themes() {
         let color = |color: &str| gdk::RGBA::parse(color).unwrap();
         let (light, dark) = (color("#ffffff"), color("#1e1e1e"));
         for shade in rustidocs_sheet::style::palette::palette() {
             let letters = color(shade.letters);
-            assert_eq!(readable(&letters, &light), letters, "{}", shade.name);
-            assert!(luminance(&readable(&letters, &dark)) > luminance(&letters), "{}", shade.name);
-            assert_eq!(letters_on(&color(shade.fill)), gdk::RGBA::BLACK, "{}", shade.name);
+            assert_eq!(ensure_contrast(&letters, &light), letters, "{}", shade.name);
+            assert!(luminance(&ensure_contrast(&letters, &dark)) > luminance(&letters), "{}", shade.name);
+            assert_eq!(text_color_on(&color(shade.fill)), gdk::RGBA::BLACK, "{}", shade.name);
         }
     }
 }

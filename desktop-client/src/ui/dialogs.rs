@@ -1,4 +1,4 @@
-//! Dialogs and other windows beside the main one.
+//! Dialogs and other secondary windows.
 
 use std::pin::Pin;
 
@@ -7,33 +7,33 @@ use gtk::glib;
 use relm4::{adw, gtk};
 use shared::limits::DOCUMENT_TITLE_BYTES_MAX;
 
-use super::named::named;
-use super::narrow::is_narrow;
+use super::accessible::named;
+use super::adaptive::is_narrow;
 use super::panel::row;
 use crate::i18n::tr;
 
-/// Description of the shortcuts window.
+/// UI definition of the shortcuts window.
 const SHORTCUTS: &str = include_str!("shortcuts.ui");
 
-/// The response that does what a dialog is for.
+/// The id of a dialog's affirmative response.
 const YES: &str = "yes";
 
-/// Longest title in a heading, characters.
+/// Maximum title length in a heading, in characters.
 const HEADING_CHARS_MAX: usize = 60;
 
-/// Asks for one line of text, which is `text` at first. Returns it without spaces around it, unless the
-/// person cancels. `hint` stands above it. Without a hint, the line must not be empty.
-pub fn ask(
+/// Prompts for one line, prefilled with `text`, and returns it trimmed unless the user cancels. `hint`
+/// appears above it. Without a hint, the line must not be empty.
+pub fn prompt(
     window: &impl IsA<gtk::Window>,
     [heading, hint, label, verb]: [&str; 4],
     text: &str,
-) -> Answer<String> {
+) -> DialogResponse<String> {
     let entry: gtk::Entry = named(label);
     entry.set_text(text);
     confirm_on_return(&entry);
     entry.set_max_width_chars(32);
     entry.set_max_length(i32::try_from(DOCUMENT_TITLE_BYTES_MAX / 4).unwrap_or(i32::MAX));
-    let dialog = question(window, [heading, hint, verb], adw::ResponseAppearance::Suggested);
+    let dialog = message_dialog(window, [heading, hint, verb], adw::ResponseAppearance::Suggested);
     dialog.set_extra_child(Some(&entry));
     dialog.set_default_response(Some(YES));
     if hint.is_empty() {
@@ -50,10 +50,10 @@ pub fn ask(
     answer
 }
 
-/// The answer to a dialog. It is `None` if the person cancels.
-pub type Answer<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
+/// A dialog's response. `None` if the user cancels.
+pub type DialogResponse<T> = Pin<Box<dyn Future<Output = Option<T>>>>;
 
-fn question(
+fn message_dialog(
     window: &impl IsA<gtk::Window>,
     [heading, body, verb]: [&str; 3],
     look: adw::ResponseAppearance,
@@ -66,15 +66,15 @@ fn question(
     dialog
 }
 
-fn present<T: 'static>(dialog: &adw::MessageDialog, value: impl Fn() -> T + 'static) -> Answer<T> {
+fn present<T: 'static>(dialog: &adw::MessageDialog, value: impl Fn() -> T + 'static) -> DialogResponse<T> {
     let (sender, receiver) = relm4::channel();
     dialog.connect_response(None, move |_, response| drop(sender.send((response == YES).then(&value))));
     dialog.present();
     Box::pin(async move { receiver.recv().await.flatten() })
 }
 
-/// Lets Return in an entry click the default button of its popover or dialog. GTK itself would do that a
-/// quarter of a second later, and the next keys would still go into the entry.
+/// Makes Enter in an entry click the default button of its popover or dialog. GTK would do so a quarter of a
+/// second later, and the next keystrokes would still go to the entry.
 pub fn confirm_on_return(entry: &gtk::Entry) {
     entry.connect_activate(|entry| {
         let default: Option<gtk::Widget> =
@@ -85,19 +85,19 @@ pub fn confirm_on_return(entry: &gtk::Entry) {
     });
 }
 
-/// Asks for a confirmation of something that removes. `words` are heading, body and verb.
-pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> Answer<()> {
-    present(&question(window, words, adw::ResponseAppearance::Destructive), || ())
+/// Asks the user to confirm a destructive action. `words` are the heading, body and verb.
+pub fn confirm(window: &impl IsA<gtk::Window>, words: [&str; 3]) -> DialogResponse<()> {
+    present(&message_dialog(window, words, adw::ResponseAppearance::Destructive), || ())
 }
 
-/// Cuts a title so that it fits into a heading of two lines.
-pub fn short(title: &str) -> String {
+/// Truncates a title to fit a two-line heading.
+pub fn truncate_title(title: &str) -> String {
     let mut letters = title.chars();
     let short: String = letters.by_ref().take(HEADING_CHARS_MAX).collect();
     if letters.next().is_some() { format!("{}…", short.trim_end()) } else { short }
 }
 
-/// Shows name, version and licence of the program.
+/// Shows the app's name, version and license.
 pub fn about(window: &adw::ApplicationWindow) {
     let about = adw::AboutWindow::builder()
         .transient_for(window)
@@ -105,17 +105,16 @@ pub fn about(window: &adw::ApplicationWindow) {
         .application_name("RustiDocs")
         .application_icon("accessories-text-editor")
         .version(env!("CARGO_PKG_VERSION"))
-        .comments(tr("Texts and sheets that people write together, live."))
+        .comments(tr("A real-time collaborative editor for documents and spreadsheets."))
         .developer_name(tr("The RustiDocs developers"))
-        .license(tr("MIT or Apache-2.0, as you like."))
+        .license(tr("Licensed under MIT or Apache-2.0, at your option."))
         .license_type(gtk::License::Custom)
         .build();
     about.present();
 }
 
-/// Shows the keyboard shortcuts in a new window each time. One window that is hidden and shown again is
-/// dangerous with GTK 4.8: a screen reader may ask for it just after it closed. A hidden window has no name
-/// to answer with, and then the program ends.
+/// Shows the keyboard shortcuts in a new window each time. Reusing a hidden window is unsafe on GTK 4.8: a
+/// screen reader may query it just after it closes, and since a hidden window has no name, the app crashes.
 pub fn shortcuts(window: &adw::ApplicationWindow) {
     let Some(shortcuts) = gtk::Builder::from_string(SHORTCUTS).object::<gtk::ShortcutsWindow>("shortcuts")
     else {
@@ -126,7 +125,7 @@ pub fn shortcuts(window: &adw::ApplicationWindow) {
     shown.present();
 }
 
-/// Turns the window of shortcuts into one column that scrolls. GTK's own has two, and cannot shrink.
+/// Turns the shortcuts window into one scrolling column. GTK's own has two and cannot shrink.
 fn as_list(shortcuts: &gtk::ShortcutsWindow, width: i32) -> gtk::Window {
     let (page, mut group) = (adw::PreferencesPage::new(), adw::PreferencesGroup::new());
     let mut waiting = vec![shortcuts.clone().upcast::<gtk::Widget>()];
@@ -157,9 +156,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_title_is_cut_in_a_heading() {
-        assert_eq!(short("Minutes"), "Minutes");
-        let cut = short(&"é ".repeat(100));
+    fn long_title_is_truncated_in_heading() {
+        assert_eq!(truncate_title("Minutes"), "Minutes");
+        let cut = truncate_title(&"é ".repeat(100));
         assert!(cut.ends_with("é…") && cut.chars().count() <= HEADING_CHARS_MAX + 1, "{cut}");
     }
 }

@@ -3,29 +3,27 @@
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
-use super::narrow::wrapping;
+use super::adaptive::wrap_box;
 use crate::i18n::tr;
 
-/// The page of a window in which no document is open.
+/// The page shown when no document is open.
 pub fn no_document() -> adw::StatusPage {
     let new_text = gtk::Button::builder()
-        .label(tr("New Text"))
+        .label(tr("New document"))
         .action_name("win.new-text")
         .css_classes(["pill", "suggested-action"])
         .build();
     let new_sheet = gtk::Button::builder()
-        .label(tr("New Sheet"))
+        .label(tr("New spreadsheet"))
         .action_name("win.new-sheet")
         .css_classes(["pill"])
         .build();
-    let buttons = wrapping([new_text, new_sheet]);
+    let buttons = wrap_box([new_text, new_sheet]);
     buttons.set_halign(gtk::Align::Center);
     adw::StatusPage::builder()
         .icon_name("x-office-document-symbolic")
-        .title(tr("Write Together"))
-        .description(tr(
-            "Choose a document, or begin a new one. Everybody who opens it sees your letters as you type.",
-        ))
+        .title(tr("Start collaborating"))
+        .description(tr("Open a document or create a new one. Collaborators see your changes in real time."))
         .child(&buttons)
         .vexpand(true)
         .build()
@@ -35,18 +33,18 @@ pub fn no_document() -> adw::StatusPage {
 pub fn closed() -> adw::StatusPage {
     adw::StatusPage::builder()
         .icon_name("dialog-warning-symbolic")
-        .title(tr("This Document Was Closed"))
+        .title(tr("Document closed"))
         .vexpand(true)
         .build()
 }
 
-/// The page that replaces a document for which there is neither a connection nor a local copy.
+/// The page shown for a document with neither a connection nor a local copy.
 pub fn unavailable() -> adw::StatusPage {
     adw::StatusPage::builder()
         .icon_name("network-offline-symbolic")
-        .title(tr("Document Unavailable"))
+        .title(tr("Document unavailable"))
         .description(tr(
-            "This document is not stored on this computer. It will open as soon as it can be downloaded.",
+            "This document isn’t available offline. It will open as soon as it can be downloaded.",
         ))
         .vexpand(true)
         .build()

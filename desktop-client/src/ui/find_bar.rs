@@ -4,19 +4,19 @@ use gtk::glib;
 use gtk::prelude::*;
 use relm4::{adw, gtk};
 
-use super::named::icon_button;
+use super::accessible::icon_button;
 use crate::i18n::tr;
 
-/// Events of the find bar.
+/// Find bar events.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FindEvent {
-    /// Finds this text, from the current position on. An empty text ends the search.
+    /// Searches for this text from the current position. An empty string clears the search.
     Words(String),
     /// Moves to the next match.
     Next,
     /// Moves to the previous match.
     Previous,
-    /// The bar was closed. The page takes the keyboard focus again.
+    /// The bar was closed. Focus returns to the page.
     Closed,
 }
 
@@ -53,8 +53,8 @@ impl FindBar {
         &self.bar
     }
 
-    /// The label for the number of matches. The page fills it.
-    pub fn found(&self) -> &gtk::Label {
+    /// The match count label, which the page fills in.
+    pub fn count_label(&self) -> &gtk::Label {
         &self.found
     }
 
@@ -91,7 +91,7 @@ impl FindBar {
         });
     }
 
-    /// Opens the bar, with this text if there is any. A closed bar forgets its text.
+    /// Opens the bar, optionally prefilled. Closing the bar clears its text.
     pub fn open(&self, words: Option<&str>) {
         self.bar.set_search_mode(true);
         if let Some(words) = words.filter(|words| !words.is_empty() && !words.contains('\n')) {

@@ -1,4 +1,4 @@
-//! The versions of a document: look at them, name one, restore one, and take back the edits of one author.
+//! Version history: view, name and restore versions, and revert one author's edits.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::rc::Rc;
@@ -7,23 +7,24 @@ use adw::prelude::*;
 use gtk::glib;
 use hyper::Method;
 use relm4::{adw, gtk};
-use rustidocs_document::history::shapes::{Changes, Contributor, Reason, Version, VersionList};
-use rustidocs_document::people::Author;
+use rustidocs_document::history::schema::{Changes, Contributor, VersionReason, Version, VersionList};
+use rustidocs_document::users::Author;
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
-use super::named::named;
-use super::panel::{Outcome, Panel, at_minute, facts, local_time, name_of, row};
+use super::accessible::named;
+use super::panel::{PanelResult, Panel, format_date_time, join_details, local_time, name_of, row};
 use super::{changes, dialogs};
 use crate::i18n::tr;
 use crate::session::url::path_segment;
 use crate::session::{Api, DirectoryError};
 
-/// Seconds for which a restore offers to be undone. After that, the version before it is in the list.
+/// How long Undo is offered after a restore, in seconds. After that, the previous version is still in the
+/// list.
 const UNDO_S: u32 = 30;
 
-struct History {
+struct HistoryDialog {
     /// The path of the document.
     path: String,
     /// The current version, and then a row for each of `versions`.
@@ -34,7 +35,7 @@ struct History {
     older: OnceCell<gtk::Button>,
     versions: RefCell<Vec<Version>>,
     shows_authors: Cell<bool>,
-    /// Number of the last request for changes. The answer to an earlier one is dropped.
+    /// Sequence number of the latest diff request. Responses to earlier ones are dropped.
     asked: Cell<u64>,
 }
 
@@ -60,7 +61,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     left.set_hexpand(false);
     right.append(&legend);
     right.append(&gtk::ScrolledWindow::builder().child(&view).hexpand(true).vexpand(true).build());
-    // In a narrow dialog, the versions lie over the changes.
+    // In a narrow dialog, the version list overlays the changes.
     let separator = gtk::Separator::new(gtk::Orientation::Vertical);
     let content = adw::Flap::builder().flap(&left).separator(&separator).content(&right).build();
     let toggle: gtk::ToggleButton = named(tr("Show versions"));
@@ -73,7 +74,7 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         content,
         move |_, _| content.set_reveal_flap(!content.is_folded())
     ));
-    let parts = History {
+    let parts = HistoryDialog {
         path: format!("/documents/{}", path_segment(id.as_str())),
         list,
         legend,
@@ -84,16 +85,17 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         shows_authors: Cell::new(false),
         asked: Cell::new(0),
     };
-    let panel = Panel::open(around, &tr!("History of “{title}”", title), (1000, 640), &content, parts);
-    let modes = [(false, tr("Changes")), (true, tr("Who wrote what"))];
+    let panel =
+        Panel::open(around, &tr!("Version history for “{title}”", title), (1000, 640), &content, parts);
+    let modes = [(false, tr("Changes")), (true, tr("Authors"))];
     panel.header.pack_start(&toggle);
-    tools.append(&panel.choice(tr("View"), (&modes, &false), async |panel, shows_authors| {
+    tools.append(&panel.dropdown(tr("View"), (&modes, &false), async |panel, shows_authors| {
         panel.parts.shows_authors.set(shows_authors);
         panel.show().await.map(drop)
     }));
-    tools.append(&panel.button(tr("Name Current…"), tr("Name the current version"), async |panel| {
+    tools.append(&panel.button(tr("Name version…"), tr("Name current version"), async |panel| {
         let asked =
-            dialogs::ask(&panel.window, [tr("Name the Current Version"), "", tr("Name"), tr("_Save")], "");
+            dialogs::prompt(&panel.window, [tr("Name current version"), "", tr("Name"), tr("_Save")], "");
         let Some(name) = asked.await else { return Ok(()) };
         panel
             .api
@@ -102,13 +104,12 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
         panel.read().await
     }));
     let restore = panel.button(tr("Restore"), tr("Restore this version"), async |panel| {
-        panel.go_back(&format!("versions/{}/restore", panel.id_at(panel.place())), Value::Null).await
+        panel.restore_or_revert(&format!("versions/{}/restore", panel.id_at(panel.selected_index())), Value::Null).await
     });
     restore.add_css_class("suggested-action");
     restore.set_sensitive(false);
     panel.header.pack_end(panel.parts.restore.get_or_init(|| restore));
-    let older =
-        panel.button(tr("Show Older Ones"), tr("Show older ones"), async |panel| panel.read_older().await);
+    let older = panel.button(tr("Show more"), tr("Show more"), async |panel| panel.load_older().await);
     older.set_visible(false);
     left.append(panel.parts.older.get_or_init(|| older));
     let weak = Rc::downgrade(&panel);
@@ -120,25 +121,25 @@ pub fn open(around: (&adw::ApplicationWindow, Api), id: &DocumentId, title: &str
     panel.run(async |panel| panel.read().await);
 }
 
-impl Panel<History> {
-    /// Reads the newest versions, and shows the last change.
-    async fn read(self: &Rc<Self>) -> Outcome {
-        let History { list, versions, shows_authors, .. } = &self.parts;
+impl Panel<HistoryDialog> {
+    /// Loads the newest versions and shows the latest change.
+    async fn read(self: &Rc<Self>) -> PanelResult {
+        let HistoryDialog { list, versions, shows_authors, .. } = &self.parts;
         versions.take();
         while let Some(row) = list.row_at_index(0) {
             list.remove(&row);
         }
         self.add_row(tr("Current version"), "");
-        self.read_older().await?;
+        self.load_older().await?;
         list.select_row(list.row_at_index(0).as_ref());
-        if !self.show().await? && !shows_authors.get() && self.place() == 0 && !versions.borrow().is_empty() {
+        if !self.show().await? && !shows_authors.get() && self.selected_index() == 0 && !versions.borrow().is_empty() {
             list.select_row(list.row_at_index(1).as_ref());
             self.show().await?;
         }
         Ok(())
     }
 
-    async fn read_older(&self) -> Outcome {
+    async fn load_older(&self) -> PanelResult {
         let last = || {
             self.parts.versions.borrow().last().map(|last| format!("?before={}", last.id)).unwrap_or_default()
         };
@@ -150,16 +151,16 @@ impl Panel<History> {
         }
         for version in &versions {
             let (time, authors) =
-                (at_minute(version.time), version.authors.iter().map(name_of).collect::<Vec<_>>());
+                (format_date_time(version.time), version.authors.iter().map(name_of).collect::<Vec<_>>());
             let reason = match version.reason {
-                Reason::Start => tr("First version"),
-                Reason::Time => "",
-                Reason::BeforeDeletion => tr("Before a large change"),
-                Reason::BeforeImport => tr("Before an import"),
-                Reason::BeforeRestore => tr("Before a restore"),
-                Reason::Named => &time,
+                VersionReason::Start => tr("First version"),
+                VersionReason::Time => "",
+                VersionReason::BeforeDeletion => tr("Before major change"),
+                VersionReason::BeforeImport => tr("Before import"),
+                VersionReason::BeforeRestore => tr("Before restore"),
+                VersionReason::Named => &time,
             };
-            self.add_row(version.name.as_deref().unwrap_or(&time), &facts(&[reason, &authors.join(", ")]));
+            self.add_row(version.name.as_deref().unwrap_or(&time), &join_details(&[reason, &authors.join(", ")]));
         }
         self.parts.versions.borrow_mut().extend(versions);
         self.parts.older.get().inspect(|older| older.set_visible(more));
@@ -172,8 +173,8 @@ impl Panel<History> {
         self.parts.list.append(&row);
     }
 
-    /// The place of the chosen row.
-    fn place(&self) -> usize {
+    /// The selected row's index.
+    fn selected_index(&self) -> usize {
         self.parts.list.selected_row().and_then(|row| row.index().try_into().ok()).unwrap_or(0)
     }
 
@@ -186,15 +187,15 @@ impl Panel<History> {
             .to_owned()
     }
 
-    /// Shows the chosen version. Returns false if it has no changes.
+    /// Shows the selected version. Returns false if it has no changes.
     async fn show(self: &Rc<Self>) -> Result<bool, DirectoryError> {
-        let History { path, legend, view, restore, older, versions, shows_authors, asked, .. } = &self.parts;
-        let (place, number) = (self.place(), asked.get() + 1);
+        let HistoryDialog { path, legend, view, restore, older, versions, shows_authors, asked, .. } = &self.parts;
+        let (place, number) = (self.selected_index(), asked.get() + 1);
         asked.set(number);
         restore.get().inspect(|restore| restore.set_sensitive(false));
         changes::show(view, &Changes::default());
         if place == versions.borrow().len() && older.get().is_some_and(WidgetExt::is_visible) {
-            self.read_older().await?;
+            self.load_older().await?;
         }
         let before = versions.borrow().get(place).filter(|_| !shows_authors.get()).cloned();
         let since = before.as_ref().map(|before| format!("?since={}", before.id)).unwrap_or_default();
@@ -219,22 +220,26 @@ impl Panel<History> {
         Contributor { author, color }: &Contributor,
         since: String,
     ) -> gtk::Button {
-        let (by, question) = (author.clone(), tr!("Take back the edits of {name}", name = name_of(author)));
+        let (by, question) = (author.clone(), tr!("Revert edits by {name}", name = name_of(author)));
         let button = self.button("", &question.clone(), async move |panel| {
-            let hint = tr("All their edits since this time go. The work of all others stays. A link counts as one author.");
-            let Some(time) = dialogs::ask(&panel.window, [&question, hint, tr("Time"), tr("_Take Back")], &since).await else {
+            let hint = tr("All their edits since this time will be reverted. Other people’s edits \
+                 will be kept. Everyone using the same link counts as one author.");
+            let Some(time) =
+                dialogs::prompt(&panel.window, [&question, hint, tr("Time"), tr("_Revert")], &since).await
+            else {
                 return Ok(());
             };
             let read = |time: &str| glib::DateTime::from_iso8601(time, Some(&glib::TimeZone::local()));
             let time = read(&time).or_else(|_| read(&format!("{time}:00")));
-            let time = time.map_err(|_| DirectoryError::Refused(tr!("A time is written like {since}.", since)))?;
-            panel.go_back("revert", json!({ "author": by, "since": time.to_unix() * 1_000 })).await
+            let time = time
+                .map_err(|_| DirectoryError::Refused(tr!("Enter a time in this format: {since}.", since)))?;
+            panel.restore_or_revert("revert", json!({ "author": by, "since": time.to_unix() * 1_000 })).await
         });
         let [color, name] = [color, name_of(author)].map(glib::markup_escape_text);
         let offer = if *author == Author::default() {
             String::new()
         } else {
-            format!("<span alpha='60%'> · {}</span>", tr("Take back…"))
+            format!("<span alpha='60%'> · {}</span>", tr("Revert…"))
         };
         let words = format!("<span color='{color}'>●</span> {name}{offer}");
         button.set_child(Some(&gtk::Label::builder().use_markup(true).wrap(true).label(words).build()));
@@ -243,22 +248,21 @@ impl Panel<History> {
         button
     }
 
-    /// Restores or takes back, and offers to undo that.
-    async fn go_back(self: &Rc<Self>, part: &str, body: Value) -> Outcome {
+    /// Restores a version or reverts edits, and offers to undo that.
+    async fn restore_or_revert(self: &Rc<Self>, part: &str, body: Value) -> PanelResult {
         let answer: Value = self.api.call(Method::POST, &format!("{}/{part}", self.parts.path), body).await?;
-        self.tell(answer["undo"].as_str());
+        self.show_toast(answer["undo"].as_str());
         self.read().await
     }
 
-    fn tell(self: &Rc<Self>, undo: Option<&str>) {
+    fn show_toast(self: &Rc<Self>, undo: Option<&str>) {
         let Some(undo) = undo else {
-            return self.toasts.add_toast(adw::Toast::new(tr("There was nothing to change.")));
+            return self.toasts.add_toast(adw::Toast::new(tr("No changes were needed.")));
         };
-        let toast =
-            adw::Toast::builder().title(tr("The document was changed for everybody.")).timeout(UNDO_S);
+        let toast = adw::Toast::builder().title(tr("Document updated for everyone.")).timeout(UNDO_S);
         let toast = toast.priority(adw::ToastPriority::High).button_label(tr("Undo")).build();
         let part = format!("versions/{undo}/restore");
-        let undo = self.action(async move |panel| Box::pin(panel.go_back(&part, Value::Null)).await);
+        let undo = self.action(async move |panel| Box::pin(panel.restore_or_revert(&part, Value::Null)).await);
         toast.connect_button_clicked(move |_| undo());
         self.toasts.add_toast(toast);
     }

@@ -1,9 +1,9 @@
-//! Keys that type, as opposed to shortcuts.
+//! Text input keys, as opposed to shortcuts.
 
 use relm4::gtk::gdk::{Key, ModifierType};
 
-/// Returns true if a key types a letter, or begins one: a dead key, or the Compose key.
-pub fn types(key: Key, modifiers: ModifierType) -> bool {
+/// Returns true if a key types a character or starts one, like a dead key or the Compose key.
+pub fn is_text_input(key: Key, modifiers: ModifierType) -> bool {
     let shortcut = ModifierType::CONTROL_MASK
         | ModifierType::ALT_MASK
         | ModifierType::SUPER_MASK

@@ -1,20 +1,20 @@
-//! The window's own parts, around the page.
+//! The window's own widgets, around the page.
 //!
 //! # Layout
 //!
-//! - [`sidebar`]: the documents.
-//! - [`people`]: the people in the document.
-//! - [`status_bar`], [`banner`]: connection and saving.
-//! - [`other_roots`]: the banner about data beside the text or the sheets.
+//! - [`sidebar`]: the document list.
+//! - [`collaborators`]: the users in the document.
+//! - [`status_bar`], [`banner`]: connection and save status.
+//! - [`other_roots`]: the banner about data other than the text or sheets.
 //! - [`empty`]: pages without a document.
 //! - [`comments`]: the threads beside a page.
-//! - [`find_bar`]: the find bar of a page.
-//! - [`dialogs`]: questions, about, shortcuts.
+//! - [`find_bar`]: a page's find bar.
+//! - [`dialogs`]: prompts, about, shortcuts.
 //! - [`panel`]: dialogs that send requests. They are [`share`], [`history`] with [`changes`], [`trash`] and
 //!   [`members`], [`cluster`].
-//! - [`named`]: names of widgets for screen readers. [`keys`]: keys that type.
-//! - [`narrow`]: parts that give way in a narrow window.
-//! - [`style`]: colours and sizes; [`contrast`]: letters on the colour of a person.
+//! - [`accessible`]: widget names for screen readers. [`keys`]: text input keys.
+//! - [`adaptive`]: widgets that adapt to a narrow window.
+//! - [`style`]: colors and sizes; [`contrast`]: legible text on a user's color.
 
 use std::time::Duration;
 
@@ -29,11 +29,11 @@ pub mod find_bar;
 pub mod history;
 pub mod keys;
 pub mod members;
-pub mod named;
-pub mod narrow;
+pub mod accessible;
+pub mod adaptive;
 pub mod other_roots;
 pub mod panel;
-pub mod people;
+pub mod collaborators;
 pub mod pixels;
 pub(crate) mod printing;
 pub mod share;
@@ -45,5 +45,5 @@ pub(crate) mod testing;
 pub mod trash;
 pub mod watch;
 
-/// Time for which a name stays beside the caret or the cells of a person who moved.
+/// How long a user's name stays next to their caret or selection after they move.
 pub const NAME_SHOWN: Duration = Duration::from_secs(4);

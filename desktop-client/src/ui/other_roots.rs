@@ -1,4 +1,4 @@
-//! The banner about data beside the text or the sheets of a document, with a button that removes it.
+//! The banner about document data other than the text or sheets, with a button to remove it.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -11,7 +11,7 @@ use rustidocs_document::other_roots::OtherRoots;
 use super::banner::Banner;
 use crate::i18n::tr;
 
-/// Most roots that the banner names.
+/// Maximum number of roots named in the banner.
 const NAMES_MAX: usize = 3;
 
 /// The banner.
@@ -23,7 +23,7 @@ pub struct OtherRootsBanner {
 }
 
 impl OtherRootsBanner {
-    /// Makes a hidden banner. It calls `remove` after the person has confirmed.
+    /// Creates a hidden banner that calls `remove` once the user confirms.
     pub fn new(window: &adw::ApplicationWindow, remove: impl Fn() + Clone + 'static) -> OtherRootsBanner {
         let banner = Banner::new("dialog-warning-symbolic");
         let button = gtk::Button::builder().label(tr("Remove…")).valign(gtk::Align::Center).build();
@@ -44,10 +44,10 @@ impl OtherRootsBanner {
         self.banner.widget()
     }
 
-    /// Tells of these roots, unless they are all that the document has.
+    /// Reports these roots, unless they are the document's only content.
     pub fn show(&self, list: &OtherRoots) {
         if list.count == 0 || !list.has_own_content {
-            return self.banner.say(None);
+            return self.banner.set_message(None);
         }
         let names: Vec<_> =
             list.roots.iter().take(NAMES_MAX).map(|root| format!("“{}”", root.name)).collect();
@@ -56,12 +56,12 @@ impl OtherRootsBanner {
             more => format!(" {}", tr!("and {more} more", more)),
         };
         let data = format!("{}{more} ({})", names.join(", "), glib::format_size(list.bytes as u64));
-        self.banner.say(Some(&tr!("This document also holds data of another program: {data}.", data)));
+        self.banner.set_message(Some(&tr!("This document also contains data from another app: {data}.", data)));
         self.data.replace(data);
     }
 
     /// Shows or hides the button.
-    pub fn offer_removal(&self, is_offered: bool) {
+    pub fn set_removable(&self, is_offered: bool) {
         self.button.set_visible(is_offered);
     }
 }
@@ -70,9 +70,9 @@ fn confirm(window: &adw::ApplicationWindow, data: &str, remove: impl Fn() + 'sta
     let dialog = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
-        .heading(tr("Remove the other data?"))
+        .heading(tr("Remove data from other apps?"))
         .body(tr!(
-            "This removes {data} for everybody, also for a program that needs it. This cannot be undone.",
+            "This will remove {data} for everyone, including any apps that rely on it. This can’t be undone.",
             data
         ))
         .default_response("cancel")

@@ -1,4 +1,4 @@
-//! Dialogs that stay open while they send requests, and the parts that they share.
+//! Dialogs that stay open while sending requests, and their shared widgets.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -6,15 +6,15 @@ use std::rc::Rc;
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 
-use super::named::{icon_button, named};
-use super::narrow::{cut_choice, is_narrow, wrapping};
+use super::accessible::{icon_button, named};
+use super::adaptive::{ellipsize_dropdown, is_narrow, wrap_box};
 use crate::i18n::tr;
 use crate::session::{Api, DirectoryError};
 
-/// The end of some requests. An error is shown to the person.
-pub type Outcome = Result<(), DirectoryError>;
+/// The result of a dialog's requests. Errors are shown to the user.
+pub type PanelResult = Result<(), DirectoryError>;
 
 /// An open dialog with its own `parts`. It lives until its window closes: handlers have only weak references.
 pub struct Panel<T> {
@@ -22,7 +22,7 @@ pub struct Panel<T> {
     pub window: adw::Window,
     /// Its header.
     pub header: adw::HeaderBar,
-    /// The place of its notices.
+    /// The overlay for its toasts.
     pub toasts: adw::ToastOverlay,
     /// The service.
     pub api: Api,
@@ -31,7 +31,7 @@ pub struct Panel<T> {
 }
 
 impl<T: 'static> Panel<T> {
-    /// Opens a dialog of this width and height, pixels.
+    /// Opens a dialog with this width and height in pixels.
     pub fn open(
         (parent, api): (&adw::ApplicationWindow, Api),
         title: &str,
@@ -62,8 +62,8 @@ impl<T: 'static> Panel<T> {
         panel
     }
 
-    /// Begins some work.
-    pub fn run(self: &Rc<Self>, work: impl AsyncFnOnce(&Rc<Self>) -> Outcome + 'static) {
+    /// Spawns a task.
+    pub fn run(self: &Rc<Self>, work: impl AsyncFnOnce(&Rc<Self>) -> PanelResult + 'static) {
         let panel = Rc::clone(self);
         relm4::spawn_local(async move {
             if let Err(error) = work(&panel).await {
@@ -72,8 +72,8 @@ impl<T: 'static> Panel<T> {
         });
     }
 
-    /// Returns a function that begins the work, unless that is still running.
-    pub fn action<W: AsyncFn(&Rc<Self>) -> Outcome + 'static>(self: &Rc<Self>, work: W) -> Box<dyn Fn()> {
+    /// Returns a function that starts the task unless it is already running.
+    pub fn action<W: AsyncFn(&Rc<Self>) -> PanelResult + 'static>(self: &Rc<Self>, work: W) -> Box<dyn Fn()> {
         let (panel, work) = (Rc::downgrade(self), Rc::new(work));
         Box::new(move || {
             if let Some(panel) = panel.upgrade().filter(|_| Rc::strong_count(&work) == 1) {
@@ -83,15 +83,15 @@ impl<T: 'static> Panel<T> {
         })
     }
 
-    /// Makes a button. Screen readers call it `name`.
+    /// Creates a button with the accessible name `name`.
     pub fn button(
         self: &Rc<Self>,
         label: &str,
         name: &str,
-        work: impl AsyncFn(&Rc<Self>) -> Outcome + 'static,
+        work: impl AsyncFn(&Rc<Self>) -> PanelResult + 'static,
     ) -> gtk::Button {
         let (button, action): (gtk::Button, _) = (named(name), self.action(work));
-        // A label of the button itself would replace its name.
+        // Setting the button's own label would override its name.
         button.set_child(Some(&gtk::Label::new(Some(label))));
         button.add_css_class("text-button");
         button.set_valign(gtk::Align::Center);
@@ -99,12 +99,12 @@ impl<T: 'static> Panel<T> {
         button
     }
 
-    /// Makes a choice that shows `value` at first.
-    pub fn choice<V: Clone + PartialEq + 'static>(
+    /// Creates a drop-down with `value` initially selected.
+    pub fn dropdown<V: Clone + PartialEq + 'static>(
         self: &Rc<Self>,
         name: &str,
         (choices, value): (&[(V, &str)], &V),
-        work: impl AsyncFn(&Rc<Self>, V) -> Outcome + 'static,
+        work: impl AsyncFn(&Rc<Self>, V) -> PanelResult + 'static,
     ) -> gtk::DropDown {
         let choice: gtk::DropDown = named(name);
         choice.set_model(Some(&gtk::StringList::new(&choices.iter().map(|it| it.1).collect::<Vec<_>>())));
@@ -112,7 +112,7 @@ impl<T: 'static> Panel<T> {
             choices.iter().position(|it| it.0 == *value).and_then(|at| at.try_into().ok()).unwrap_or(0),
         );
         choice.set_valign(gtk::Align::Center);
-        cut_choice(&choice);
+        ellipsize_dropdown(&choice);
         let values: Vec<V> = choices.iter().map(|it| it.0.clone()).collect();
         let (panel, work) = (Rc::downgrade(self), Rc::new(work));
         choice.connect_selected_notify(move |choice| {
@@ -131,7 +131,7 @@ pub struct Rows(pub adw::PreferencesGroup, RefCell<Vec<adw::ActionRow>>);
 
 impl Rows {
     /// Adds an empty group to a page.
-    pub fn on(page: &adw::PreferencesPage, title: &str) -> Rows {
+    pub fn add_to(page: &adw::PreferencesPage, title: &str) -> Rows {
         let group = adw::PreferencesGroup::builder().title(title).visible(false).build();
         page.add(&group);
         Rows(group, RefCell::default())
@@ -153,8 +153,8 @@ impl Rows {
         }
     }
 
-    /// Shows an address or a token, with a button that copies it.
-    pub fn show_to_copy(&self, title: &str, text: String, hint: &str) {
+    /// Shows a URL or token with a copy button.
+    pub fn show_copyable(&self, title: &str, text: String, hint: &str) {
         let copy = icon_button("edit-copy-symbolic", tr("Copy"));
         copy.set_valign(gtk::Align::Center);
         copy.add_css_class("flat");
@@ -169,7 +169,7 @@ impl Rows {
     }
 }
 
-/// Makes a row with controls at its end.
+/// Creates a row with trailing controls.
 pub fn row(title: &str, facts: &str, controls: impl IntoIterator<Item = gtk::Widget>) -> adw::ActionRow {
     // In a builder, the title may be read as markup before `use_markup` is set.
     let row = adw::ActionRow::builder().use_markup(false).build();
@@ -178,54 +178,54 @@ pub fn row(title: &str, facts: &str, controls: impl IntoIterator<Item = gtk::Wid
     match &controls.into_iter().collect::<Vec<_>>()[..] {
         [] => {}
         [one] => row.add_suffix(one),
-        several => row.add_suffix(&wrapping(several.iter().cloned())),
+        several => row.add_suffix(&wrap_box(several.iter().cloned())),
     }
     row
 }
 
-/// Makes a row of a form that chooses among these words. [`chosen`] reads it.
+/// Creates a form row for picking one of these choices. Read it with [`selected_value`].
 pub fn choice_row<T>(title: &str, choices: &[(T, &'static str)]) -> adw::ComboRow {
     let words = gtk::StringList::new(&choices.iter().map(|it| tr(it.1)).collect::<Vec<_>>());
     adw::ComboRow::builder().title(title).model(&words).build()
 }
 
-/// Translates the words of choices.
+/// Translates the choices' labels.
 pub fn translated_choices<T, const N: usize>(choices: [(T, &'static str); N]) -> [(T, &'static str); N] {
     choices.map(|(choice, words)| (choice, tr(words)))
 }
 
-/// Returns the value that a row of a form shows.
-pub fn chosen<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T {
+/// Returns a form row's selected value.
+pub fn selected_value<T: Copy>(row: &adw::ComboRow, choices: &[(T, &str)]) -> T {
     choices.get(row.selected() as usize).unwrap_or(&choices[0]).0
 }
 
-/// Returns the words for a value.
-pub fn words<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
+/// Returns the label for a value.
+pub fn label_for<T: PartialEq>(choices: &[(T, &'static str)], wanted: &T) -> &'static str {
     choices.iter().find(|(choice, _)| choice == wanted).map_or("", |(_, words)| tr(words))
 }
 
-/// Returns the text of a row of a form, unless it is empty.
-pub fn entered(row: &adw::EntryRow) -> Option<String> {
+/// Returns a form row's text, unless it is empty.
+pub fn entry_text(row: &adw::EntryRow) -> Option<String> {
     Some(row.text().trim().to_owned()).filter(|text| !text.is_empty())
 }
 
-/// Joins the facts that are not empty.
-pub fn facts(facts: &[&str]) -> String {
+/// Joins the non-empty details.
+pub fn join_details(facts: &[&str]) -> String {
     facts.iter().copied().filter(|fact| !fact.is_empty()).collect::<Vec<_>>().join(" · ")
 }
 
-/// Writes Unix milliseconds as local time, in a format of `g_date_time_format`.
+/// Formats Unix milliseconds as local time, using a `g_date_time_format` pattern.
 pub fn local_time(ms: u64, format: &str) -> String {
     let time = glib::DateTime::from_unix_local((ms / 1_000).cast_signed());
     time.and_then(|time| time.format(format)).map(String::from).unwrap_or_default()
 }
 
-/// Writes Unix milliseconds with day and minute.
-pub fn at_minute(ms: u64) -> String {
+/// Formats Unix milliseconds as a date and time, to the minute.
+pub fn format_date_time(ms: u64) -> String {
     local_time(ms, "%-d %b %Y, %R")
 }
 
-/// Returns the name under which an author is shown.
+/// Returns an author's display name.
 pub fn name_of(author: &Author) -> &str {
     author.name.as_deref().unwrap_or(if author.link.is_some() {
         tr("Someone with a link")

@@ -1,11 +1,11 @@
-//! Pictures that are unpacked on another thread.
+//! Images decoded on another thread.
 
 use gtk::gdk_pixbuf::Pixbuf;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
 
-/// The pixels of a picture. Only the thread of the window may make a texture of them.
+/// An image's pixels. Only the UI thread may turn them into a texture.
 pub struct Pixels {
     bytes: glib::Bytes,
     width: i32,
@@ -15,8 +15,8 @@ pub struct Pixels {
 }
 
 impl Pixels {
-    /// Takes the pixels of an unpacked picture.
-    pub fn of(picture: &Pixbuf) -> Pixels {
+    /// Takes the pixels from a decoded image.
+    pub fn from_pixbuf(picture: &Pixbuf) -> Pixels {
         Pixels {
             bytes: picture.read_pixel_bytes(),
             width: picture.width(),
@@ -26,7 +26,7 @@ impl Pixels {
         }
     }
 
-    /// Makes them ready to be drawn.
+    /// Creates a texture for drawing.
     pub fn texture(&self) -> gdk::Texture {
         gdk::MemoryTexture::new(self.width, self.height, self.format, &self.bytes, self.row_bytes).upcast()
     }

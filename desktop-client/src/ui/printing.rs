@@ -8,7 +8,7 @@ use relm4::gtk;
 
 use crate::i18n::tr;
 
-/// Asks how to print, and prints. With a path, it writes a PDF there instead.
+/// Shows the print dialog and prints. Given a path, writes a PDF there instead.
 pub(crate) async fn run(
     window: &gtk::Window,
     operation: gtk::PrintOperation,
@@ -16,7 +16,7 @@ pub(crate) async fn run(
 ) -> Result<(), String> {
     let action = match &pdf {
         Some(path) => {
-            // GTK would only warn about a path that cannot be written.
+            // GTK would only warn about an unwritable path.
             rustidocs_runtime::fs::write(path, b"").map_err(|error| error.to_string())?;
             operation.set_export_filename(path);
             gtk::PrintOperationAction::Export
@@ -24,7 +24,7 @@ pub(crate) async fn run(
         None => gtk::PrintOperationAction::PrintDialog,
     };
     let ((to_us, outcome), window) = (relm4::channel(), window.clone());
-    // GTK runs a main loop of its own meanwhile. Inside a future, that loop could poll no other.
+    // GTK runs a nested main loop while printing. Inside a future, that loop could not poll any other future.
     glib::idle_add_local_once(move || drop(to_us.send(operation.run(action, Some(&window)))));
     match outcome.recv().await {
         Some(Err(error)) => Err(error.to_string()),

@@ -1,5 +1,5 @@
-//! The dialog that shares a document: with members, by links with a right and an end, or only its address. It
-//! has the words of the page in the browser (`doc-service/web/src/share`).
+//! The Share dialog: share a document with members, through links with a role and expiry, or just by its
+//! address. It uses the web app's wording (`doc-service/web/src/share`).
 
 use std::rc::Rc;
 
@@ -7,91 +7,91 @@ use adw::prelude::*;
 use hyper::Method;
 use relm4::{adw, gtk};
 use rustidocs_document::catalog::Sharing;
-use rustidocs_document::people::member::{Member, MemberState};
-use rustidocs_document::people::{Access, Role};
+use rustidocs_document::users::member::{TeamMember, MemberState};
+use rustidocs_document::users::{Access, AccessRole};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
 use super::panel::{
-    Outcome, Panel, Rows, choice_row, chosen, entered, facts, local_time, row, translated_choices, words,
+    PanelResult, Panel, Rows, choice_row, selected_value, entry_text, join_details, local_time, row, translated_choices, label_for,
 };
 use crate::i18n::{msgid, tr};
 use crate::session::url::path_segment;
-use crate::session::{Api, DirectoryError, Server};
+use crate::session::{Api, DirectoryError, ServerAddress};
 
-/// The rights that a link can give, with their words. The first one is chosen at first.
-const ROLES: [(Role, &str); 4] = [
-    (Role::Write, msgid("can write")),
-    (Role::Comment, msgid("can comment")),
-    (Role::Read, msgid("can read")),
-    (Role::Admin, msgid("can write, share and delete")),
+/// The roles a link can grant, with their labels. The first is the default.
+const ROLES: [(AccessRole, &str); 4] = [
+    (AccessRole::Write, msgid("Editor")),
+    (AccessRole::Comment, msgid("Commenter")),
+    (AccessRole::Read, msgid("Viewer")),
+    (AccessRole::Admin, msgid("Manager (can share and delete)")),
 ];
 
-/// The rights of a member.
-const RIGHTS: [(Right, &str); 6] = [
-    (Right::Role(None), msgid("no access")),
-    (Right::Role(Some(Role::Read)), msgid("can read")),
-    (Right::Role(Some(Role::Comment)), msgid("can comment")),
-    (Right::Role(Some(Role::Write)), msgid("can write")),
-    (Right::Role(Some(Role::Admin)), msgid("can write, share and delete")),
-    (Right::Owner, msgid("owns it")),
+/// A member's permission levels.
+const RIGHTS: [(Permission, &str); 6] = [
+    (Permission::Role(None), msgid("No access")),
+    (Permission::Role(Some(AccessRole::Read)), msgid("Viewer")),
+    (Permission::Role(Some(AccessRole::Comment)), msgid("Commenter")),
+    (Permission::Role(Some(AccessRole::Write)), msgid("Editor")),
+    (Permission::Role(Some(AccessRole::Admin)), msgid("Manager (can share and delete)")),
+    (Permission::Owner, msgid("Owner")),
 ];
 
-/// The times for which a link can be valid, with their words. The first one is chosen at first.
+/// The link expiry options, with their labels. The first is the default.
 const ENDS: [(Option<&str>, &str); 4] = [
-    (Some("7d"), msgid("after a week")),
-    (Some("30d"), msgid("after 30 days")),
-    (Some("1d"), msgid("after a day")),
-    (None, msgid("never")),
+    (Some("7d"), msgid("In 7 days")),
+    (Some("30d"), msgid("In 30 days")),
+    (Some("1d"), msgid("In 1 day")),
+    (None, msgid("Never")),
 ];
 
-/// Told to people who share a document of a service without tokens.
-const OPEN_TO_ALL: &str = msgid("Everybody who reaches this server can open this address and write along.");
+/// Shown when sharing a document on a service without tokens.
+const OPEN_TO_ALL: &str = msgid("Anyone with access to this server can open this link and edit.");
 
-/// Told to people who may not make links.
+/// Shown to users who cannot create links.
 const ONLY_OWNERS_SHARE: &str =
-    msgid("This address works for people who have access already. Only its owner can make links for others.");
+    msgid("Only people with access can open this link. Ask the owner to share it with others.");
 
 #[derive(Clone, Copy, PartialEq)]
-enum Right {
-    Role(Option<Role>),
+enum Permission {
+    Role(Option<AccessRole>),
     Owner,
 }
 
 #[derive(Deserialize)]
-struct Link {
+struct ShareLink {
     id: String,
-    role: Role,
+    role: AccessRole,
     name: Option<String>,
     /// Unix seconds.
     expires: Option<u64>,
 }
 
-struct Share {
-    /// The id of the document, as a part of a path.
+struct ShareDialog {
+    /// The document id, as a path segment.
     id: String,
-    /// The member at this window. They become the owner of a document that has none.
+    /// The signed-in member, who becomes the owner if the document has none.
     member: Option<String>,
     people: Rows,
     made: Rows,
     links: Rows,
 }
 
-/// Opens the dialog for a document, to which the person has this access.
+/// Opens the dialog for a document, given the user's access to it.
 pub fn open(
     around: (&adw::ApplicationWindow, Api),
-    server: &Server,
+    server: &ServerAddress,
     id: &DocumentId,
     title: &str,
     access: &Access,
 ) {
     let (page, form) =
         (adw::PreferencesPage::new(), adw::PreferencesGroup::builder().visible(access.links).build());
-    let people = Rows::on(&page, "");
+    let people = Rows::add_to(&page, "");
     page.add(&form);
-    let (made, links) = (Rows::on(&page, ""), Rows::on(&page, tr("Links")));
-    let parts = Share { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
+    let (made, links) = (Rows::add_to(&page, ""), Rows::add_to(&page, tr("Links")));
+    let parts = ShareDialog { id: path_segment(id.as_str()), member: access.member.clone(), people, made, links };
     let panel = Panel::open(
         around,
         &tr!("Share “{title}”", title),
@@ -101,88 +101,86 @@ pub fn open(
     );
     if !access.links {
         let hint = if server.has_token() { tr(ONLY_OWNERS_SHARE) } else { tr(OPEN_TO_ALL) };
-        return panel.parts.made.show_to_copy(tr("Address"), server.page(id).unwrap_or_default(), hint);
+        return panel.parts.made.show_copyable(tr("URL"), server.document_url(id).unwrap_or_default(), hint);
     }
-    let (role, end) =
-        (choice_row(tr("Whoever has the link"), &ROLES), choice_row(tr("The link ends"), &ENDS));
+    let (role, end) = (choice_row(tr("Anyone with the link"), &ROLES), choice_row(tr("Expires"), &ENDS));
     let (name, root) = (
-        adw::EntryRow::builder().title(tr("For one person (name)")).build(),
-        server.root().unwrap_or_default(),
+        adw::EntryRow::builder().title(tr("Recipient (optional)")).build(),
+        server.base_url().unwrap_or_default(),
     );
     for widget in [role.upcast_ref::<gtk::Widget>(), end.upcast_ref(), name.upcast_ref()] {
         form.add(widget);
     }
-    let make = panel.button(tr("Make a Link"), tr("Make a Link"), async move |panel| {
+    let make = panel.button(tr("Create link"), tr("Create link"), async move |panel| {
         let body =
-            json!({ "role": chosen(&role, &ROLES), "expires": chosen(&end, &ENDS), "name": entered(&name) });
+            json!({ "role": selected_value(&role, &ROLES), "expires": selected_value(&end, &ENDS), "name": entry_text(&name) });
         let link: Value = panel.api.call(Method::POST, &format!("/links/{}", panel.parts.id), body).await?;
         let address = format!("{root}{}", link["address"].as_str().unwrap_or_default());
-        panel.parts.made.show_to_copy(
-            tr("Address"),
+        panel.parts.made.show_copyable(
+            tr("URL"),
             address,
-            tr("Copy the link now. It is shown only once."),
+            tr("Copy this link now. You won’t be able to see it again."),
         );
-        panel.read_links().await
+        panel.load_links().await
     });
     make.set_css_classes(&["pill", "suggested-action"]);
     make.set_halign(gtk::Align::Center);
     make.set_margin_top(18);
     form.add(&make);
-    panel.run(async |panel| panel.read_links().await);
+    panel.run(async |panel| panel.load_links().await);
     if access.team {
-        panel.run(async |panel| panel.read_people().await);
+        panel.run(async |panel| panel.load_members().await);
     }
 }
 
-impl Panel<Share> {
-    async fn read_links(self: &Rc<Self>) -> Outcome {
-        let links: Vec<Link> = self.api.field(&format!("/links/{}", self.parts.id), "links").await?;
+impl Panel<ShareDialog> {
+    async fn load_links(self: &Rc<Self>) -> PanelResult {
+        let links: Vec<ShareLink> = self.api.field(&format!("/links/{}", self.parts.id), "links").await?;
         self.parts.links.set(links.into_iter().map(|link| self.link_row(link)));
         Ok(())
     }
 
-    fn link_row(self: &Rc<Self>, Link { id, role, name, expires }: Link) -> adw::ActionRow {
+    fn link_row(self: &Rc<Self>, ShareLink { id, role, name, expires }: ShareLink) -> adw::ActionRow {
         let (name, path) = (
-            name.as_deref().unwrap_or(tr("Anybody")),
+            name.as_deref().unwrap_or(tr("Anyone")),
             format!("/links/{}?link={}", self.parts.id, path_segment(&id)),
         );
-        let revoke =
-            self.button(tr("Revoke"), &tr!("Revoke the link for {name}", name), async move |panel| {
-                panel.api.change(Method::DELETE, &path, Value::Null).await?;
-                panel.read_links().await
-            });
+        let revoke = self.button(tr("Revoke"), &tr!("Revoke link for {name}", name), async move |panel| {
+            panel.api.change(Method::DELETE, &path, Value::Null).await?;
+            panel.load_links().await
+        });
         let end = expires.map_or_else(
-            || tr("never ends").to_owned(),
-            |end| local_time(end.saturating_mul(1_000), tr("until %x")),
+            || tr("Never expires").to_owned(),
+            |end| local_time(end.saturating_mul(1_000), tr("Expires %x")),
         );
-        row(name, &facts(&[words(&ROLES, &role), &end]), [revoke.upcast()])
+        row(name, &join_details(&[label_for(&ROLES, &role), &end]), [revoke.upcast()])
     }
 
     async fn sharing(&self) -> Result<Option<Sharing>, DirectoryError> {
         let sharing: Option<Sharing> =
             self.api.field(&format!("/documents/{}?format=info", self.parts.id), "sharing").await?;
-        let first = |owner| Sharing { owner, workspace: Some(Role::Write), ..Sharing::default() };
+        let first = |owner| Sharing { owner, workspace: Some(AccessRole::Write), ..Sharing::default() };
         Ok(sharing.or(self.parts.member.clone().map(first)))
     }
 
-    async fn read_people(self: &Rc<Self>) -> Outcome {
+    async fn load_members(self: &Rc<Self>) -> PanelResult {
         if let Some(sharing) = self.sharing().await? {
-            self.show_people(&sharing, &self.api.field::<Vec<Member>>("/members", "members").await?);
+            self.show_members(&sharing, &self.api.field::<Vec<TeamMember>>("/members", "members").await?);
         }
         Ok(())
     }
 
-    fn show_people(self: &Rc<Self>, sharing: &Sharing, members: &[Member]) {
-        let choose = |name: &str, rights: &[_], role: Option<Role>, id: Option<String>| {
-            let give = async move |panel: &Rc<Self>, right| panel.give(id.clone(), right).await;
-            row(name, "", [self.choice(name, (rights, &Right::Role(role)), give).upcast()])
+    fn show_members(self: &Rc<Self>, sharing: &Sharing, members: &[TeamMember]) {
+        let choose = |name: &str, rights: &[_], role: Option<AccessRole>, id: Option<String>| {
+            let give = async move |panel: &Rc<Self>, right| panel.grant(id.clone(), right).await;
+            row(name, "", [self.dropdown(name, (rights, &Permission::Role(role)), give).upcast()])
         };
         let rights = translated_choices(RIGHTS);
-        let (mut rows, mut rest) = (Vec::new(), vec![(None, tr("Add a member…"))]);
-        for Member { id, name, state, .. } in members {
+        let (mut rows, mut rest) = (Vec::new(), vec![(None, tr("Add people…"))]);
+        for TeamMember { id, name, state, .. } in members {
             match sharing.people.get(id) {
                 _ if *id == sharing.owner => {
-                    rows.insert(0, row(name, "", [gtk::Label::new(Some(tr("owns it"))).upcast()]))
+                    rows.insert(0, row(name, "", [gtk::Label::new(Some(tr("Owner"))).upcast()]))
                 }
                 _ if *state == MemberState::Removed => {}
                 Some(role) => rows.push(choose(name, &rights, Some(*role), Some(id.clone()))),
@@ -191,8 +189,8 @@ impl Panel<Share> {
         }
         rows.push(choose(tr("All members"), &rights[..4], sharing.workspace, None));
         if rest.len() > 1 {
-            let add = self.choice(tr("Add a member"), (&rest, &None), async |panel, id| match id {
-                Some(_) => panel.give(id, Right::Role(Some(Role::Write))).await,
+            let add = self.dropdown(tr("Add people"), (&rest, &None), async |panel, id| match id {
+                Some(_) => panel.grant(id, Permission::Role(Some(AccessRole::Write))).await,
                 None => Ok(()),
             });
             rows.push(row("", "", [add.upcast()]));
@@ -200,19 +198,20 @@ impl Panel<Share> {
         self.parts.people.set(rows);
     }
 
-    /// Gives a right to a member, or to all. Somebody else may have changed others while the dialog was open.
-    async fn give(self: &Rc<Self>, member: Option<String>, right: Right) -> Outcome {
+    /// Grants a permission to one member or to everyone. Other permissions may have changed while the dialog
+    /// was open.
+    async fn grant(self: &Rc<Self>, member: Option<String>, right: Permission) -> PanelResult {
         let Some(mut sharing) = self.sharing().await? else { return Ok(()) };
         match (member, right) {
-            (None, Right::Role(role)) => sharing.workspace = role,
-            (None, Right::Owner) => {}
-            (Some(id), Right::Role(None)) => _ = sharing.people.remove(&id),
-            (Some(id), Right::Role(Some(role))) => _ = sharing.people.insert(id, role),
-            (Some(id), Right::Owner) => {
-                _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), Role::Admin)
+            (None, Permission::Role(role)) => sharing.workspace = role,
+            (None, Permission::Owner) => {}
+            (Some(id), Permission::Role(None)) => _ = sharing.people.remove(&id),
+            (Some(id), Permission::Role(Some(role))) => _ = sharing.people.insert(id, role),
+            (Some(id), Permission::Owner) => {
+                _ = sharing.people.insert(std::mem::replace(&mut sharing.owner, id), AccessRole::Admin)
             }
         }
         let done = self.api.change(Method::PUT, &format!("/sharing/{}", self.parts.id), json!(sharing)).await;
-        done.and(self.read_people().await)
+        done.and(self.load_members().await)
     }
 }

@@ -1,4 +1,4 @@
-//! The documents: a list to choose from, with a search field, views and folders.
+//! The document list, with a search field, views and folders.
 
 use std::cell::RefCell;
 use std::cmp::Reverse;
@@ -9,31 +9,31 @@ use std::time::Duration;
 use gtk::prelude::*;
 use gtk::{gio, glib, pango};
 use relm4::gtk;
-use rustidocs_document::Kind;
-use rustidocs_document::catalog::{Search, View};
-use rustidocs_document::people::Role;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::catalog::{Search, DocumentListView};
+use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::time::now_ms;
 use shared::names::DocumentId;
 
-use super::named::{menu_button, named};
-use super::panel::{facts, local_time};
+use super::accessible::{menu_button, named};
+use super::panel::{join_details, local_time};
 use crate::i18n::{msgid, tr};
 use crate::session::limits::DIRECTORY_DOCUMENTS_MAX;
-use crate::session::{DirectoryError, Entry, Wanted};
-use crate::sheet::tools::icons::drawn;
+use crate::session::{DirectoryError, DocumentEntry, ListFilter};
+use crate::sheet::tools::icons::drawing_area;
 
-/// Time after which GTK has laid out new rows of the list: some frames.
+/// Time allowed for GTK to lay out new rows: a few frames.
 const LAYOUT_WAIT: Duration = Duration::from_millis(120);
 
 const NO_DOCUMENTS: &str = msgid("No documents yet");
 
-/// The views. Folders follow them in the same choice.
-const VIEWS: [(View, &str); 5] = [
-    (View::All, msgid("All documents")),
-    (View::Recent, msgid("Recent")),
-    (View::Starred, msgid("Starred")),
-    (View::Shared, msgid("Shared with me")),
-    (View::Comments, msgid("Comments for me")),
+/// The views. Folders follow them in the same drop-down.
+const VIEWS: [(DocumentListView, &str); 5] = [
+    (DocumentListView::All, msgid("All documents")),
+    (DocumentListView::Recent, msgid("Recent")),
+    (DocumentListView::Starred, msgid("Starred")),
+    (DocumentListView::Shared, msgid("Shared with me")),
+    (DocumentListView::Comments, msgid("Comments for me")),
 ];
 
 /// The list of documents, with its search field.
@@ -44,16 +44,16 @@ pub struct Sidebar {
     search: gtk::SearchEntry,
     views: gtk::DropDown,
     stack: gtk::Stack,
-    /// A text that stands in place of an empty list, such as "No documents yet".
+    /// Placeholder for an empty list, such as "No documents yet".
     words: gtk::Label,
     scroller: gtk::ScrolledWindow,
-    /// A text that stands in the list while the search field hides all rows.
+    /// Placeholder shown when the search hides all rows.
     not_found: gtk::Label,
     rows: Rc<RefCell<BTreeMap<DocumentId, Row>>>,
-    /// The documents that were changed last.
-    recent: RefCell<Vec<Entry>>,
-    /// The answer to the search. It may have documents that are too old for `recent`.
-    found: RefCell<(Wanted, Vec<Entry>)>,
+    /// The most recently modified documents.
+    recent: RefCell<Vec<DocumentEntry>>,
+    /// The search results, which may include documents too old for `recent`.
+    found: RefCell<(ListFilter, Vec<DocumentEntry>)>,
 }
 
 #[derive(Debug, Clone)]
@@ -63,15 +63,15 @@ struct Row {
     facts: gtk::Label,
     offline: gtk::Image,
     more: gtk::MenuButton,
-    entry: Entry,
-    /// Its place in the answer to the search.
+    entry: DocumentEntry,
+    /// Its index in the search results.
     found: Option<usize>,
 }
 
 impl Sidebar {
-    /// An empty list. `chosen` is called when the person chooses a document, and `searched` with each
-    /// new search or view.
-    pub fn new(chosen: impl Fn(DocumentId, Kind) + 'static, searched: impl Fn(Wanted) + 'static) -> Sidebar {
+    /// Creates an empty list. `chosen` is called when the user picks a document, and `searched` on each new
+    /// search or view.
+    pub fn new(chosen: impl Fn(DocumentId, DocumentKind) + 'static, searched: impl Fn(ListFilter) + 'static) -> Sidebar {
         let list: gtk::ListBox = named(tr("Documents"));
         list.set_selection_mode(gtk::SelectionMode::Single);
         list.add_css_class("navigation-sidebar");
@@ -84,7 +84,7 @@ impl Sidebar {
             .vexpand(true)
             .child(&list)
             .build();
-        // This text stays empty until the list was read: before that, nobody knows if there are documents.
+        // Stays empty until the list has loaded, since we do not yet know whether there are any documents.
         let words = gtk::Label::builder()
             .css_classes(["dim-label", "sidebar-words"])
             .justify(gtk::Justification::Center)
@@ -105,11 +105,11 @@ impl Sidebar {
         root.append(&views);
         root.append(&stack);
         let sign_in = gtk::Button::builder()
-            .label(tr("Sign In…"))
+            .label(tr("Sign in…"))
             .action_name("win.account")
             .css_classes(["sidebar-sign-in"])
             .build();
-        // It is offered while the list cannot be read.
+        // Shown while the list cannot be loaded.
         words
             .bind_property("label", &sign_in, "visible")
             .transform_to(|_, words: String| Some(!words.is_empty() && words != tr(NO_DOCUMENTS)))
@@ -125,7 +125,7 @@ impl Sidebar {
                 chosen(entry.id, entry.kind);
             }
         });
-        arrange(&list, &rows, &search, &views);
+        sort_and_filter(&list, &rows, &search, &views);
         let known = Rc::clone(&rows);
         let changed = Rc::new(glib::clone!(
             #[weak]
@@ -141,7 +141,7 @@ impl Sidebar {
                 not_found.set_label(tr("Searching…"));
                 list.invalidate_filter();
                 list.invalidate_sort();
-                searched(wanted(&search, &views));
+                searched(current_filter(&search, &views));
             }
         ));
         let chose = Rc::clone(&changed);
@@ -174,26 +174,26 @@ impl Sidebar {
         &self.root
     }
 
-    /// Puts the keyboard focus into the search field.
-    pub fn search(&self) {
+    /// Focuses the search field.
+    pub fn focus_search(&self) {
         self.search.grab_focus();
     }
 
-    /// A document as it is listed.
-    pub fn entry(&self, id: &DocumentId) -> Option<Entry> {
+    /// A document's list entry.
+    pub fn entry(&self, id: &DocumentId) -> Option<DocumentEntry> {
         self.rows.borrow().get(id).map(|row| row.entry.clone())
     }
 
-    /// Shows the documents that were changed last.
-    pub fn show(&self, entries: Vec<Entry>, open: Option<&DocumentId>) {
-        self.offer_folders(&entries);
+    /// Shows the most recently modified documents.
+    pub fn show(&self, entries: Vec<DocumentEntry>, open: Option<&DocumentId>) {
+        self.update_folders(&entries);
         self.views.set_visible(entries.iter().any(|entry| entry.facts.role.is_some()));
         self.recent.replace(entries);
         self.draw(open);
     }
 
-    /// Changes only those entries of the choice that differ, so that the chosen one stays.
-    fn offer_folders(&self, entries: &[Entry]) {
+    /// Updates only the drop-down entries that differ, preserving the selection.
+    fn update_folders(&self, entries: &[DocumentEntry]) {
         let Some(names) = self.views.model().and_downcast::<gtk::StringList>() else { return };
         let mut folders = BTreeSet::new();
         for folder in entries.iter().map(|entry| &entry.facts.folder).filter(|folder| !folder.is_empty()) {
@@ -210,21 +210,21 @@ impl Sidebar {
         folders.into_iter().for_each(|folder| names.append(folder));
     }
 
-    /// Shows the answer to a search, if the person still wants that.
-    pub fn show_found(
+    /// Shows search results, if that search is still current.
+    pub fn show_results(
         &self,
-        asked: Wanted,
-        found: Result<Vec<Entry>, DirectoryError>,
+        asked: ListFilter,
+        found: Result<Vec<DocumentEntry>, DirectoryError>,
         open: Option<&DocumentId>,
     ) {
-        if asked != wanted(&self.search, &self.views) {
+        if asked != current_filter(&self.search, &self.views) {
             return;
         }
         match found {
             Ok(entries) => {
                 self.not_found.set_label(&match asked.search.as_str() {
-                    "" => tr("There are no such documents.").to_owned(),
-                    words => tr!("No document has “{words}”.", words),
+                    "" => tr("No documents found.").to_owned(),
+                    words => tr!("No results for “{words}”.", words),
                 });
                 self.found.replace((asked, entries));
                 self.draw(open);
@@ -234,20 +234,20 @@ impl Sidebar {
     }
 
     /// The documents that need a row.
-    fn entries(&self, open: Option<&DocumentId>) -> BTreeMap<DocumentId, Entry> {
+    fn entries(&self, open: Option<&DocumentId>) -> BTreeMap<DocumentId, DocumentEntry> {
         let (recent, mut older) = (self.recent.borrow(), Vec::new());
         if recent.len() >= DIRECTORY_DOCUMENTS_MAX {
-            // The open document keeps its row, and so its title, after the search that found it.
+            // The open document keeps its row, and thus its title, after the search that found it ends.
             older.extend(open.and_then(|id| Some(self.rows.borrow().get(id)?.entry.clone())));
         }
-        if self.found.borrow().0 != wanted(&self.search, &self.views) {
+        if self.found.borrow().0 != current_filter(&self.search, &self.views) {
             self.found.take();
         }
         let found = self.found.borrow();
         older.iter().chain(&*recent).chain(&found.1).map(|entry| (entry.id.clone(), entry.clone())).collect()
     }
 
-    /// Known rows stay, so that they keep the focus and their open menus.
+    /// Existing rows are reused so they keep their focus and open menus.
     fn draw(&self, open: Option<&DocumentId>) {
         let entries = self.entries(open);
         let mut gone = std::mem::take(&mut *self.rows.borrow_mut());
@@ -256,9 +256,9 @@ impl Sidebar {
         for entry in entries.into_values() {
             let mut row = match gone.remove(&entry.id) {
                 Some(known) if known.entry == entry => known,
-                Some(known) if known.entry.title == entry.title => described(Row { entry, ..known }),
+                Some(known) if known.entry.title == entry.title => with_details(Row { entry, ..known }),
                 Some(known) => {
-                    // GTK 4.8 takes the name for assistive technologies only when a widget is made.
+                    // GTK 4.8 reads the accessible name only when a widget is created.
                     self.list.remove(&known.row);
                     row(entry)
                 }
@@ -282,8 +282,8 @@ impl Sidebar {
         self.select(open);
     }
 
-    /// Tells the person why the list cannot be read. An older list stays as it is.
-    pub fn show_nothing(&self, why: &str) {
+    /// Shows why the list cannot be loaded. Any existing list is left as is.
+    pub fn show_error(&self, why: &str) {
         if self.rows.borrow().is_empty() {
             self.search.set_visible(false);
             self.words.set_label(why);
@@ -291,11 +291,11 @@ impl Sidebar {
     }
 
     /// Marks the documents that are available offline.
-    pub fn mark_offline(&self, is_available: impl Fn(&Entry) -> bool) {
+    pub fn mark_offline(&self, is_available: impl Fn(&DocumentEntry) -> bool) {
         self.rows.borrow().values().for_each(|row| row.offline.set_visible(is_available(&row.entry)));
     }
 
-    /// Marks the document that is open.
+    /// Highlights the open document.
     pub fn select(&self, open: Option<&DocumentId>) {
         let row = open.and_then(|id| self.rows.borrow().get(id).map(|row| row.row.clone()));
         if self.list.selected_row() == row {
@@ -312,19 +312,19 @@ impl Sidebar {
     }
 }
 
-fn wanted(search: &gtk::SearchEntry, views: &gtk::DropDown) -> Wanted {
+fn current_filter(search: &gtk::SearchEntry, views: &gtk::DropDown) -> ListFilter {
     let view = VIEWS.get(views.selected() as usize).map(|(view, _)| *view);
     let name = views.selected_item().and_downcast::<gtk::StringObject>().map(|name| name.string().into());
-    Wanted {
+    ListFilter {
         search: search.text().trim().to_owned(),
         view: view.unwrap_or_default(),
         folder: name.filter(|_| view.is_none()),
     }
 }
 
-/// Sorts rows, the last changed first, and hides some. Titles are searched at once. The service finds the
-/// rest.
-fn arrange(
+/// Sorts rows by most recently modified and filters them. Titles are matched immediately; the service finds
+/// the rest.
+fn sort_and_filter(
     list: &gtk::ListBox,
     rows: &Rc<RefCell<BTreeMap<DocumentId, Row>>>,
     search: &gtk::SearchEntry,
@@ -334,7 +334,7 @@ fn arrange(
     list.set_sort_func(move |a, b| {
         let known = known.borrow();
         let is_by_visit =
-            VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == View::Recent);
+            VIEWS.get(choice.selected() as usize).is_some_and(|(view, _)| *view == DocumentListView::Recent);
         let key = |row| {
             row_of(&known, row)
                 .map(|it| (it.found.filter(|_| is_by_visit), Reverse(it.entry.facts.modified), &it.entry.id))
@@ -344,18 +344,18 @@ fn arrange(
     let (known, search, views) = (Rc::clone(rows), search.clone(), views.clone());
     list.set_filter_func(move |row| {
         let has_title =
-            |row: &Row| views.selected() == 0 && Search::new(&search.text()).finds(&row.entry.title);
+            |row: &Row| views.selected() == 0 && Search::new(&search.text()).matches(&row.entry.title);
         row_of(&known.borrow(), row).is_none_or(|row| row.found.is_some() || has_title(row))
     });
 }
 
-/// Writes the facts of a row, and makes its menu.
-fn described(row: Row) -> Row {
+/// Fills in a row's details and builds its menu.
+fn with_details(row: Row) -> Row {
     let (about, target) = (&row.entry.facts, row.entry.id.as_str().to_variant());
     let words = match &about.excerpt {
-        _ if about.damaged => tr("Damaged on the server").to_owned(),
+        _ if about.damaged => tr("Corrupted on the server").to_owned(),
         Some(excerpt) => excerpt.clone(),
-        None => facts(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
+        None => join_details(&[if about.starred { "★" } else { "" }, &about.folder, &about.changed_by]),
     };
     let is_this_year = local_time(about.modified, "%Y") == local_time(now_ms(), "%Y");
     row.time.set_label(&local_time(about.modified, if is_this_year { "%-d %b, %R" } else { "%-d %b %Y" }));
@@ -363,13 +363,13 @@ fn described(row: Row) -> Row {
     row.facts.set_label(&words);
     row.facts.set_tooltip_text(Some(&words));
     row.facts.set_visible(!words.is_empty());
-    let (menu, role) = (gio::Menu::new(), about.role.unwrap_or(Role::Admin));
+    let (menu, role) = (gio::Menu::new(), about.role.unwrap_or(AccessRole::Admin));
     for (words, action, is_offered) in [
-        (if about.starred { tr("Remove the _Star") } else { tr("_Star") }, "win.star", about.role.is_some()),
-        (tr("Make a _Copy…"), "win.copy", about.role.is_some()),
-        (tr("_Move to a Folder…"), "win.move", about.role >= Some(Role::Write)),
-        (tr("_Rename…"), "win.rename", role >= Role::Write),
-        (tr("_Delete…"), "win.delete", role == Role::Admin),
+        (if about.starred { tr("Remove _star") } else { tr("Add _star") }, "win.star", about.role.is_some()),
+        (tr("Make a _copy…"), "win.copy", about.role.is_some()),
+        (tr("_Move to folder…"), "win.move", about.role >= Some(AccessRole::Write)),
+        (tr("_Rename…"), "win.rename", role >= AccessRole::Write),
+        (tr("_Delete…"), "win.delete", role == AccessRole::Admin),
     ] {
         if is_offered {
             let item = gio::MenuItem::new(Some(words), None);
@@ -384,12 +384,12 @@ fn described(row: Row) -> Row {
     row
 }
 
-/// Finds the document of a widget, whose name is the id.
+/// Finds a widget's document, using the widget's name as the id.
 fn row_of<'a>(rows: &'a BTreeMap<DocumentId, Row>, widget: &gtk::ListBoxRow) -> Option<&'a Row> {
     rows.get(&widget.widget_name().parse::<DocumentId>().ok()?)
 }
 
-/// Scrolls until the chosen row is visible.
+/// Scrolls the selected row into view.
 fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
     let area = list.selected_row().and_then(|row| row.compute_bounds(list));
     if let Some(area) = area {
@@ -398,10 +398,10 @@ fn reveal(list: &gtk::ListBox, scroller: &gtk::ScrolledWindow) {
     }
 }
 
-/// A blue page or a green grid, as in the browser. The theme's icons for the two look alike.
-fn kind_icon(kind: Kind) -> gtk::DrawingArea {
+/// A blue page or a green grid, as in the web app. The theme's icons for the two look alike.
+fn kind_icon(kind: DocumentKind) -> gtk::DrawingArea {
     let (class, lines): (_, &[&[(u8, u8)]]) = match kind {
-        Kind::Text => (
+        DocumentKind::Text => (
             "accent",
             &[
                 &[(4, 1), (12, 1), (16, 5), (16, 19), (4, 19), (4, 0)],
@@ -409,7 +409,7 @@ fn kind_icon(kind: Kind) -> gtk::DrawingArea {
                 &[(7, 13), (13, 13)],
             ],
         ),
-        Kind::Sheet => (
+        DocumentKind::Sheet => (
             "success",
             &[
                 &[(1, 3), (19, 3), (19, 17), (1, 17), (1, 2)],
@@ -420,11 +420,11 @@ fn kind_icon(kind: Kind) -> gtk::DrawingArea {
             ],
         ),
     };
-    let icon = drawn(20, 20, move |context, color| {
+    let icon = drawing_area(20, 20, move |context, color| {
         context.set_source_color(color);
         for line in lines {
             line.iter().for_each(|(x, y)| context.line_to((*x).into(), (*y).into()));
-            // A surface that cannot be drawn to has no icon.
+            // If drawing fails, the icon is simply blank.
             let _ = context.stroke();
         }
     });
@@ -432,7 +432,7 @@ fn kind_icon(kind: Kind) -> gtk::DrawingArea {
     icon
 }
 
-fn row(entry: Entry) -> Row {
+fn row(entry: DocumentEntry) -> Row {
     let label = gtk::Label::builder()
         .label(&entry.title)
         .tooltip_text(&entry.title)
@@ -458,7 +458,7 @@ fn row(entry: Entry) -> Row {
     below.append(&time);
     below.append(&facts);
     lines.append(&below);
-    let more = menu_button(tr("More about this document"));
+    let more = menu_button(tr("Document options"));
     more.set_icon_name("view-more-symbolic");
     more.set_valign(gtk::Align::Center);
     more.set_css_classes(&["flat", "circular", "more"]);
@@ -467,8 +467,8 @@ fn row(entry: Entry) -> Row {
     content.append(&lines);
     content.append(&more);
     let kind = match entry.kind {
-        Kind::Text => tr("text"),
-        Kind::Sheet => tr("sheet"),
+        DocumentKind::Text => tr("document"),
+        DocumentKind::Sheet => tr("spreadsheet"),
     };
     let row: gtk::ListBoxRow = named(&format!("{}, {kind}", entry.title));
     row.set_widget_name(entry.id.as_str());
@@ -480,5 +480,5 @@ fn row(entry: Entry) -> Row {
         move |_, _, _, _| more.popup()
     ));
     row.add_controller(click);
-    described(Row { row, time, facts, offline, more, entry, found: None })
+    with_details(Row { row, time, facts, offline, more, entry, found: None })
 }

@@ -1,4 +1,4 @@
-//! The line at the bottom: the state of saving, and a few words about the document.
+//! The status bar: the save status and a short document summary.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -7,7 +7,7 @@ use gtk::prelude::*;
 use relm4::gtk;
 
 use crate::i18n::trn;
-use crate::session::status::{Severity, Status};
+use crate::session::status::{Severity, DocumentStatus};
 
 /// The status bar.
 #[derive(Debug, Clone)]
@@ -16,13 +16,13 @@ pub struct StatusBar {
     icon: gtk::Image,
     saved: gtk::Label,
     summary: gtk::Label,
-    /// The state that is shown, and the number of comments that wait.
-    shown: Rc<RefCell<(Status, usize)>>,
+    /// The displayed status and the number of pending comments.
+    shown: Rc<RefCell<(DocumentStatus, usize)>>,
 }
 
 impl StatusBar {
     /// An empty status bar.
-    #[expect(clippy::new_without_default, reason = "making widgets is no default")]
+    #[expect(clippy::new_without_default, reason = "`Default` should not create widgets")]
     pub fn new() -> StatusBar {
         let icon = gtk::Image::builder().pixel_size(14).build();
         let saved = gtk::Label::builder().xalign(0.0).wrap(true).build();
@@ -44,14 +44,14 @@ impl StatusBar {
         &self.root
     }
 
-    /// Shows the state of the connection and of saving.
-    pub fn show(&self, status: &Status) {
+    /// Shows the connection and save status.
+    pub fn show(&self, status: &DocumentStatus) {
         self.shown.borrow_mut().0 = status.clone();
         self.draw();
     }
 
-    /// Takes the number of the person's comments that the service has not saved.
-    pub fn count_comments(&self, unsent: usize) {
+    /// Sets the number of the user's comments that the service has not saved yet.
+    pub fn set_pending_comments(&self, unsent: usize) {
         self.shown.borrow_mut().1 = unsent;
         self.draw();
     }
@@ -77,8 +77,8 @@ impl StatusBar {
         self.saved.set_css_classes(&[class]);
     }
 
-    /// Shows a few words about the document.
-    pub fn summarize(&self, summary: &str) {
+    /// Shows a short document summary.
+    pub fn set_summary(&self, summary: &str) {
         self.summary.set_label(summary);
     }
 }
@@ -86,17 +86,17 @@ impl StatusBar {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::status::Connection;
+    use crate::session::status::ConnectionStatus;
     use crate::ui::testing::on_display;
 
     #[test]
-    fn nothing_is_called_saved_while_a_comment_waits() {
+    fn does_not_show_saved_while_comment_is_pending() {
         on_display(|| {
             let bar = StatusBar::new();
-            bar.show(&Status { connection: Connection::Online, ..Status::default() });
-            bar.count_comments(2);
+            bar.show(&DocumentStatus { connection: ConnectionStatus::Online, ..DocumentStatus::default() });
+            bar.set_pending_comments(2);
             assert_eq!(bar.saved.label(), "2 comments not sent");
-            bar.count_comments(0);
+            bar.set_pending_comments(0);
             assert_eq!(bar.saved.label(), "All changes saved");
         });
     }

@@ -1,6 +1,6 @@
-//! Colours and sizes that GNOME's own style does not have.
+//! Colors and sizes that the GNOME theme does not provide.
 
-/// The style sheet of the window.
+/// The app's style sheet.
 const CSS: &str = "
 .document-text, .document-text text { background-color: @view_bg_color; }
 .text-tools { padding: 3px 4px; background-color: @view_bg_color; border-bottom: 1px solid @borders; }
@@ -56,7 +56,7 @@ popover .chosen { font-weight: bold; }
 .document-row:hover .more, .document-row:focus-within .more, .document-row .more:checked { opacity: 1; }
 ";
 
-/// Loads the style sheet. Call it once in a process, after GTK was initialised.
+/// Loads the style sheet. Call once per process, after initializing GTK.
 pub fn load() {
     relm4::set_global_css(CSS);
 }

@@ -12,19 +12,19 @@ use std::process::{Command, Stdio};
 
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_runtime::testing::{TempFolder, binary, wait};
+use rustidocs_runtime::testing::{TestDir, binary, wait};
 
-/// Environment variable that is set in the process with the display.
+/// Environment variable that marks the process that has the display.
 const INSIDE: &str = "RUSTIDOCS_TEST_HAS_DISPLAY";
 
-/// Time for which an X server waits for the next test.
+/// How long an X server waits for the next test.
 const IDLE_SECONDS: &str = "2";
 
 /// The X11 connection setup request: little-endian, version 11.0, no authorization.
 const X11_SETUP: [u8; 12] = [b'l', 0, 11, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-/// Runs the body of the calling test on an empty display. A process cannot change its own environment safely.
-/// So the test starts itself again with the display in the environment.
+/// Runs the calling test's body on an empty display. A process cannot safely change its own environment, so
+/// the test re-executes itself with the display set.
 pub(crate) fn on_display(body: impl FnOnce()) {
     if std::env::var_os(INSIDE).is_some() {
         adw::init().expect("a display");
@@ -32,7 +32,7 @@ pub(crate) fn on_display(body: impl FnOnce()) {
         return;
     }
     let test = std::thread::current().name().expect("tests have names").to_owned();
-    let folder = TempFolder::new("display");
+    let folder = TestDir::new("display");
     let program = std::env::current_exe().expect("the path of the test");
     let display = Display::borrow_from(&program.with_file_name("displays"));
     let output = Command::new(program)
@@ -53,7 +53,7 @@ pub(crate) fn on_display(body: impl FnOnce()) {
     assert!(words.contains("1 passed"), "{words}\n{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Lets GTK work until `done` returns true.
+/// Runs the GTK main loop until `done` returns true.
 #[track_caller]
 pub(crate) fn wait_for(what: &str, mut done: impl FnMut() -> bool) {
     wait::until(what, || {
@@ -62,7 +62,7 @@ pub(crate) fn wait_for(what: &str, mut done: impl FnMut() -> bool) {
     });
 }
 
-/// Lets GTK do all work that is ready now.
+/// Processes all pending GTK events.
 pub(crate) fn settle() {
     while glib::MainContext::default().iteration(false) {}
 }
@@ -72,7 +72,7 @@ struct Display {
     number: u32,
     /// Keeps the server from exiting.
     _connection: UnixStream,
-    /// Keeps other tests away.
+    /// Locks out other tests.
     _lock: File,
 }
 

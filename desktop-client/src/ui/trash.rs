@@ -1,4 +1,4 @@
-//! Deleted documents: restore them, or delete them for ever.
+//! The trash dialog: restores or permanently deletes documents.
 
 use std::collections::HashSet;
 use std::rc::Rc;
@@ -6,11 +6,11 @@ use std::rc::Rc;
 use adw::prelude::*;
 use hyper::Method;
 use relm4::adw;
-use rustidocs_document::history::shapes::Trashed;
+use rustidocs_document::history::schema::TrashedDocument;
 use serde_json::Value;
 
 use super::dialogs;
-use super::panel::{Outcome, Panel, Rows, at_minute, facts, name_of, row};
+use super::panel::{PanelResult, Panel, Rows, format_date_time, join_details, name_of, row};
 use crate::i18n::tr;
 use crate::session::Api;
 use crate::session::url::path_segment;
@@ -20,43 +20,44 @@ struct Trash(Rows);
 /// Opens the dialog.
 pub fn open(around: (&adw::ApplicationWindow, Api)) {
     let page = adw::PreferencesPage::new();
-    let rows = Rows::on(&page, "");
-    rows.0.set_description(Some(tr("A deleted document stays here for 30 days.")));
+    let rows = Rows::add_to(&page, "");
+    rows.0.set_description(Some(tr("Items in the trash are deleted forever after 30 days.")));
     Panel::open(around, tr("Trash"), (660, 480), &page, Trash(rows)).run(async |panel| panel.read().await);
 }
 
 impl Panel<Trash> {
-    async fn read(self: &Rc<Self>) -> Outcome {
-        let (documents, mut ids): (Vec<Trashed>, _) =
+    async fn read(self: &Rc<Self>) -> PanelResult {
+        let (documents, mut ids): (Vec<TrashedDocument>, _) =
             (self.api.field("/trash", "documents").await?, HashSet::new());
         let rows = documents.iter().map(|trashed| self.row(trashed, ids.insert(&trashed.id)));
         self.parts.0.set(rows.chain(documents.is_empty().then(|| row(tr("The trash is empty."), "", []))));
         Ok(())
     }
 
-    /// A request names only the id, and means the last document that had it.
+    /// Requests carry only the id, which refers to the latest document with that id.
     fn row(
         self: &Rc<Self>,
-        Trashed { id, title, deleted, by, .. }: &Trashed,
+        TrashedDocument { id, title, deleted, by, .. }: &TrashedDocument,
         is_last: bool,
     ) -> adw::ActionRow {
         let path = format!("/trash/{}", path_segment(id));
         let (back, question) =
-            (format!("{path}/restore"), tr!("Delete “{title}” for ever?", title = dialogs::short(title)));
-        let restore = self.button(tr("Restore"), &tr!("Restore: {title}", title), async move |panel| {
+            (format!("{path}/restore"), tr!("Delete “{title}” forever?", title = dialogs::truncate_title(title)));
+        let restore = self.button(tr("Restore"), &tr!("Restore {title}", title), async move |panel| {
             panel.api.change(Method::POST, &back, Value::Null).await?;
             panel.read().await
         });
         let purge =
-            self.button(tr("Delete for Ever"), &tr!("Delete for ever: {title}", title), async move |panel| {
-                let hint = tr("The document and all its versions are removed. This cannot be undone.");
-                if dialogs::confirm(&panel.window, [&question, hint, tr("_Delete for Ever")]).await.is_some()
-                {
+            self.button(tr("Delete forever"), &tr!("Delete {title} forever", title), async move |panel| {
+                let hint = tr(
+                    "This document and its version history will be deleted forever. This can’t be undone.",
+                );
+                if dialogs::confirm(&panel.window, [&question, hint, tr("_Delete forever")]).await.is_some() {
                     panel.api.change(Method::DELETE, &path, Value::Null).await?;
                 }
                 panel.read().await
             });
         let buttons = [restore, purge].into_iter().filter(|_| is_last).map(Cast::upcast);
-        row(title, &facts(&[&at_minute(*deleted), name_of(by)]), buttons)
+        row(title, &join_details(&[&format_date_time(*deleted), name_of(by)]), buttons)
     }
 }

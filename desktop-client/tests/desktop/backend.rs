@@ -1,18 +1,18 @@
-//! The servers of one test: a cluster and a document service.
+//! A test's servers: a cluster and a document service.
 
 use std::path::Path;
 use std::process::Command;
 
-use rustidocs_runtime::testing::{Cluster, Service, TempFolder, binary, wait};
+use rustidocs_runtime::testing::{Cluster, Service, TestDir, binary, wait};
 
-/// Name of the file with the secret of the service.
+/// Name of the service's secret file.
 pub(crate) const SECRET: &str = "secret";
 
-/// Fields are dropped from the top, so the service stops before its cluster.
+/// Fields are dropped in order, so the service stops before its cluster.
 pub(crate) struct Backend {
     pub(crate) service: Service,
     pub(crate) cluster: Cluster,
-    folder: TempFolder,
+    folder: TestDir,
 }
 
 impl Backend {
@@ -23,18 +23,18 @@ impl Backend {
 
     /// Like [`Backend::new`], for tests that connect to the cluster directly or kill its nodes.
     pub(crate) fn with_nodes(nodes: usize) -> Backend {
-        Backend::start(TempFolder::new("desktop"), nodes, &[])
+        Backend::start(TestDir::new("desktop"), nodes, &[])
     }
 
     /// Like [`Backend::new`], with a service that requires a [link](Backend::link).
     pub(crate) fn with_links() -> Backend {
-        let folder = TempFolder::new("desktop");
+        let folder = TestDir::new("desktop");
         let secret = folder.path().join(SECRET).display().to_string();
         std::fs::write(&secret, "a secret for the tests of the desktop app").expect("a file");
         Backend::start(folder, 1, &["--secret-file", &secret])
     }
 
-    fn start(folder: TempFolder, nodes: usize, options: &[&str]) -> Backend {
+    fn start(folder: TestDir, nodes: usize, options: &[&str]) -> Backend {
         let cluster = Cluster::ours(nodes, 0);
         let service = Service::start_on(&cluster.url(), folder.path(), options);
         Backend { service, cluster, folder }
@@ -47,7 +47,7 @@ impl Backend {
 
     /// A link that `rustidocs-server token` prints for these arguments.
     pub(crate) fn link(&self, arguments: &str) -> String {
-        let mut server = Command::new(binary::ours(binary::SERVER));
+        let mut server = Command::new(binary::workspace_binary(binary::SERVER));
         server
             .arg("token")
             .args(arguments.split(' '))
@@ -64,7 +64,7 @@ impl Backend {
     }
 
     /// A directory for the test's files.
-    pub(crate) fn folder(&self) -> &Path {
+    pub(crate) fn dir(&self) -> &Path {
         self.folder.path()
     }
 }

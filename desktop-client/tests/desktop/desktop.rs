@@ -1,4 +1,4 @@
-//! The desktop of one test: a display, a session bus, windows and keys.
+//! A test's desktop: display, session bus, windows and keyboard.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -10,16 +10,16 @@ use rustidocs_runtime::testing::process::Process;
 use rustidocs_runtime::testing::{binary, wait};
 
 use crate::backend::Backend;
-use crate::sight::{ScreenReader, Sight};
+use crate::accessibility::{ScreenReader, AccessibilityTree};
 
-/// The first and the longest pause between two looks at a window. Each look takes CPU time from the app.
+/// Initial and maximum interval for polling a window. Each poll costs the app CPU time.
 const LOOK_PAUSE: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(200));
 
 /// Without a GPU, every frame of an animation or a blinking caret is drawn by the CPU.
 const GTK_SETTINGS: &str = "[Settings]\ngtk-enable-animations=false\ngtk-cursor-blink=false\n";
 
-/// Servers, display and bus of one test. Fields are dropped from the top, so each program ends before those
-/// that it needs.
+/// A test's servers, display and bus. Fields are dropped in order, so each process stops before its
+/// dependencies.
 pub(crate) struct Desktop {
     screen: Screen,
     pub(crate) backend: Backend,
@@ -30,24 +30,24 @@ pub(crate) struct Screen {
     display: String,
     bus: String,
     folder: PathBuf,
-    /// The file that windows see as `/etc/hosts`.
+    /// The file that the app sees as `/etc/hosts`.
     hosts: Option<PathBuf>,
-    /// The language of the windows.
+    /// The UI language.
     language: &'static str,
     _bus: Process,
     _screen: Process,
 }
 
-/// Somebody who types without a pause. Dropping this value stops the typing in the middle of a word.
-pub(crate) struct Typist {
+/// Types continuously. Dropping it stops the typing mid-word.
+pub(crate) struct BackgroundTypist {
     process: Process,
     display: String,
-    /// Every letter that is typed.
+    /// All characters to be typed.
     letters: String,
 }
 
 /// One open window.
-pub(crate) struct Window {
+pub(crate) struct AppWindow {
     process: Process,
     display: String,
     reader: Mutex<ScreenReader>,
@@ -56,47 +56,47 @@ pub(crate) struct Window {
 impl Desktop {
     /// Starts an empty screen for windows that use these servers.
     pub(crate) fn new(backend: Backend) -> Desktop {
-        Desktop { screen: Screen::new(backend.folder()), backend }
+        Desktop { screen: Screen::new(backend.dir()), backend }
     }
 
-    /// Opens a window on a text, through the service. All windows of a user share a state directory.
-    pub(crate) fn window(&self, person: &str, document: &str) -> Window {
+    /// Opens a text document through the service. A user's windows share a state directory.
+    pub(crate) fn window(&self, person: &str, document: &str) -> AppWindow {
         self.open(&["--server", &self.backend.url(), document], person)
     }
 
-    /// Opens a window on a sheet, through the service.
-    pub(crate) fn sheet(&self, person: &str, document: &str) -> Window {
+    /// Opens a spreadsheet through the service.
+    pub(crate) fn sheet(&self, person: &str, document: &str) -> AppWindow {
         self.open(&["--server", &self.backend.url(), "--kind", "sheet", document], person)
     }
 
     /// Opens a window without a document, through the service.
-    pub(crate) fn window_without_document(&self, person: &str) -> Window {
+    pub(crate) fn window_without_document(&self, person: &str) -> AppWindow {
         self.open(&["--server", &self.backend.url()], person)
     }
 
-    /// Lets the next windows speak this language.
-    pub(crate) fn speaks(&mut self, language: &'static str) {
+    /// Sets the language for windows opened from now on.
+    pub(crate) fn set_language(&mut self, language: &'static str) {
         self.screen.language = language;
     }
 
-    /// A folder for files of the test.
-    pub(crate) fn folder(&self) -> &Path {
-        self.backend.folder()
+    /// A directory for the test's files.
+    pub(crate) fn dir(&self) -> &Path {
+        self.backend.dir()
     }
 
     /// Opens a window with these arguments.
-    pub(crate) fn open(&self, arguments: &[&str], person: &str) -> Window {
+    pub(crate) fn open(&self, arguments: &[&str], person: &str) -> AppWindow {
         self.screen.open(arguments, person)
     }
 
-    /// Begins to type this number of words into each of these windows, one word into each in turn. `word`
-    /// makes a word from its number and the position of the window. The words must have no capital letters.
-    pub(crate) fn types_in_turn(
+    /// Starts typing the given number of words into each window, round-robin. `word` builds a word from its
+    /// number and the window's index. Words must not contain uppercase letters.
+    pub(crate) fn type_round_robin(
         &self,
-        windows: &[&Window],
+        windows: &[&AppWindow],
         word: impl Fn(usize, usize) -> String,
         words: usize,
-    ) -> Typist {
+    ) -> BackgroundTypist {
         let ids: Vec<String> =
             windows.iter().map(|window| window.x11_id().expect("the window is open")).collect();
         let (mut chain, mut letters): (Vec<String>, String) = Default::default();
@@ -122,22 +122,22 @@ impl Desktop {
                 }
             }
         }
-        let log = self.backend.folder().join("typing.log");
+        let log = self.backend.dir().join("typing.log");
         let process = Process::spawn_with(&binary::installed("xdotool"), &chain, &log, |command| {
             command.env("DISPLAY", &self.screen.display)
         });
-        Typist { process, display: self.screen.display.clone(), letters }
+        BackgroundTypist { process, display: self.screen.display.clone(), letters }
     }
 }
 
 impl Screen {
-    /// An empty screen. Logs and the files of windows lie in `folder`.
+    /// Creates an empty screen. Logs and app files go in `folder`.
     pub(crate) fn new(folder: &Path) -> Screen {
         let settings = folder.join("config/gtk-4.0");
         std::fs::create_dir_all(&settings).expect("a directory");
         std::fs::write(settings.join("settings.ini"), GTK_SETTINGS).expect("a file");
-        let (screen, display) = screen(folder);
-        let (bus_process, bus) = bus(folder, &display);
+        let (screen, display) = start_x_server(folder);
+        let (bus_process, bus) = start_session_bus(folder, &display);
         Screen {
             display,
             bus,
@@ -149,8 +149,8 @@ impl Screen {
         }
     }
 
-    /// Makes windows find this machine under a host name. The test must be `isolated`.
-    pub(crate) fn knowing(mut self, name: &str) -> Screen {
+    /// Makes the app resolve a host name to this machine. The test must be `isolated`.
+    pub(crate) fn with_host_alias(mut self, name: &str) -> Screen {
         let hosts = self.folder.join("hosts");
         std::fs::write(&hosts, format!("127.0.0.1 localhost {name}\n")).expect("a file");
         self.hosts = Some(hosts);
@@ -158,17 +158,17 @@ impl Screen {
     }
 
     /// Opens a window with these arguments.
-    pub(crate) fn open(&self, arguments: &[&str], person: &str) -> Window {
+    pub(crate) fn open(&self, arguments: &[&str], person: &str) -> AppWindow {
         let state = self.folder.join(format!("state-{person}"));
         let log = self.folder.join(format!("window-{person}.log"));
-        let mut words = vec![binary::ours(binary::DESKTOP)];
+        let mut words = vec![binary::workspace_binary(binary::DESKTOP)];
         words.extend([&["--name", person], arguments].concat().into_iter().map(PathBuf::from));
         if let Some(hosts) = &self.hosts {
             let mount = ["unshare", "--mount", "sh", "-c", r#"mount --bind "$0" /etc/hosts && exec "$@""#];
             words.splice(..0, mount.map(PathBuf::from).into_iter().chain([hosts.clone()]));
         }
         let process = Process::spawn_with(&words[0], &words[1..], &log, |command| {
-            prepared(command, &self.folder, &self.display, &self.bus)
+            with_clean_env(command, &self.folder, &self.display, &self.bus)
                 .env("GTK_IM_MODULE", "gtk-im-context-simple")
                 .env("LANGUAGE", self.language)
                 .env("DICPATH", &self.folder)
@@ -176,18 +176,18 @@ impl Screen {
                 .env("RUSTIDOCS_LOG", "info")
         });
         let reader = Mutex::new(ScreenReader::start(process.id(), &self.bus));
-        let window = Window { process, display: self.display.clone(), reader };
+        let window = AppWindow { process, display: self.display.clone(), reader };
         // Waiting on the bus is cheaper than searching the display over and over.
-        window.look();
+        window.accessibility_tree();
         wait::until(&format!("{person}'s window is open"), || window.x11_id().is_some());
         window
     }
 }
 
-impl Drop for Typist {
+impl Drop for BackgroundTypist {
     fn drop(&mut self) {
         self.process.kill();
-        // The kill leaves a key pressed. The next window must not find it so.
+        // The kill leaves a key held down. Release it before the next window opens.
         let key = |letter| match letter {
             '\n' => "Return".to_owned(),
             letter => format!("U{:04X}", u32::from(letter)),
@@ -201,36 +201,36 @@ impl Drop for Typist {
     }
 }
 
-impl Window {
-    /// The view of assistive technologies on this window now.
-    pub(crate) fn look(&self) -> Sight {
+impl AppWindow {
+    /// Reads the window's current accessibility tree.
+    pub(crate) fn accessibility_tree(&self) -> AccessibilityTree {
         self.wait_for("the window", |_| true)
     }
 
-    /// Waits for the widget with this name. Returns its area in the window, pixels: left, top, width, height.
+    /// Waits for the named widget. Returns its bounds within the window, in pixels: left, top, width, height.
     #[track_caller]
     fn area(&self, name: &str) -> [i32; 4] {
         // A new widget is listed before it has been laid out.
         let mut last = None;
-        let sight = self.watch(name, &[name], |sight| {
+        let sight = self.poll_until(name, &[name], |sight| {
             let area = sight.area(name).filter(|[.., width, height]| *width > 0 && *height > 0);
             std::mem::replace(&mut last, area) == area && area.is_some()
         });
         sight.area(name).expect("an area")
     }
 
-    /// Waits until the window looks as wanted. Panics with the last view if that takes too long.
+    /// Waits until the window satisfies the predicate. On timeout, panics with the last observed state.
     #[track_caller]
-    pub(crate) fn wait_for(&self, what: &str, wanted: impl Fn(&Sight) -> bool) -> Sight {
-        self.watch(what, &[], wanted)
+    pub(crate) fn wait_for(&self, what: &str, wanted: impl Fn(&AccessibilityTree) -> bool) -> AccessibilityTree {
+        self.poll_until(what, &[], wanted)
     }
 
     #[track_caller]
-    fn watch(&self, what: &str, measured: &[&str], mut wanted: impl FnMut(&Sight) -> bool) -> Sight {
+    fn poll_until(&self, what: &str, measured: &[&str], mut wanted: impl FnMut(&AccessibilityTree) -> bool) -> AccessibilityTree {
         let (mut last, mut pause) = (None, LOOK_PAUSE.0);
         let deadline = Instant::now() + wait::TIMEOUT;
         while Instant::now() < deadline {
-            match self.reader.lock().look(measured) {
+            match self.reader.lock().read_tree(measured) {
                 Some(sight) if wanted(&sight) => return sight,
                 sight => last = sight.or(last),
             }
@@ -246,7 +246,7 @@ impl Window {
         self.wait_for(&format!("the text {text:?}"), |sight| sight.text().as_deref() == Some(text));
     }
 
-    /// Waits until the grid has this [description](Sight::sheet).
+    /// Waits until the grid has this [description](AccessibilityTree::sheet).
     #[track_caller]
     pub(crate) fn wait_sheet(&self, description: &str) {
         self.wait_for(description, |sight| sight.sheet().as_deref() == Some(description));
@@ -254,44 +254,43 @@ impl Window {
 
     /// Waits until a label has this text.
     #[track_caller]
-    pub(crate) fn wait_says(&self, words: &str) {
-        self.wait_for(words, |sight| sight.says(words));
+    pub(crate) fn wait_label(&self, words: &str) {
+        self.wait_for(words, |sight| sight.has_text(words));
     }
 
-    /// Stops the window for some work, as a closed laptop does.
-    pub(crate) fn while_asleep(&self, work: impl FnOnce()) {
+    /// Suspends the app while `work` runs, like closing a laptop.
+    pub(crate) fn while_suspended(&self, work: impl FnOnce()) {
         self.process.pause();
         work();
         self.process.resume();
     }
 
-    /// Asks the window's process for windows that it does not have.
-    pub(crate) fn is_asked_for_gone_windows(&self) {
-        self.reader.lock().ask_for_closed_windows();
+    /// Queries the app's process for nonexistent windows.
+    pub(crate) fn query_closed_windows(&self) {
+        self.reader.lock().query_closed_windows();
     }
 
-    /// Types letters into the text.
-    pub(crate) fn types(&self, letters: &str) {
+    /// Types text into the document.
+    pub(crate) fn type_text(&self, letters: &str) {
         self.focus();
         self.xdotool(&["type", "--delay", "12", letters]);
     }
 
     /// Presses keys, such as `ctrl+z`.
-    pub(crate) fn presses(&self, keys: &[&str]) {
+    pub(crate) fn press(&self, keys: &[&str]) {
         self.focus();
         self.xdotool(&[&["key", "--delay", "30"], keys].concat());
     }
 
-    /// Clicks in the middle of the widget with this name.
-    pub(crate) fn clicks(&self, name: &str) {
+    /// Clicks the center of the named widget.
+    pub(crate) fn click(&self, name: &str) {
         let [.., width, height] = self.area(name);
         let middle = (f64::from(width) / 2.0, f64::from(height) / 2.0);
-        self.drags(name, middle, middle);
+        self.drag(name, middle, middle);
     }
 
-    /// Presses the pointer at one point of the widget with this name, and releases it at another. The points
-    /// are pixels from its corner.
-    pub(crate) fn drags(&self, name: &str, from: (f64, f64), to: (f64, f64)) {
+    /// Drags between two points in the named widget, given in pixels from its corner.
+    pub(crate) fn drag(&self, name: &str, from: (f64, f64), to: (f64, f64)) {
         let [left, top, ..] = self.area(name);
         let place = |(x, y): (f64, f64)| {
             [f64::from(left) + x, f64::from(top) + y].map(|pixels| format!("{pixels:.0}"))
@@ -301,21 +300,21 @@ impl Window {
         let id = self.x11_id().expect("the window is open");
         let pointer =
             |[x, y]: &[String; 2]| ["mousemove", "--sync", "--window", &id, x, y].map(str::to_owned);
-        // All windows are at the same place on the screen.
+        // All windows share the same screen position.
         let mut chain: Vec<String> = ["windowraise", &id].map(str::to_owned).into();
         chain.extend(pointer(&from));
         chain.extend(["mousedown", "1"].map(str::to_owned));
         if to != from {
             chain.extend(pointer(&to));
         }
-        // A tooltip would open where the pointer rests. It is a window of its own, and would take the keys.
+        // A tooltip would open under the idle pointer. It is a separate window and would steal keystrokes.
         chain.extend(["mouseup", "1", "mousemove", "--window", &id, "1", "1"].map(str::to_owned));
         self.xdotool(&chain.iter().map(String::as_str).collect::<Vec<_>>());
     }
 
-    /// Gives the window a size, and waits until it has that. GTK grows again if its content does not fit.
+    /// Resizes the window and waits for the new size. GTK enlarges it again if the content does not fit.
     #[track_caller]
-    pub(crate) fn takes_size(&self, width: u32, height: u32) {
+    pub(crate) fn resize(&self, width: u32, height: u32) {
         let id = self.x11_id().expect("the window is open");
         self.xdotool(&["windowsize", &id, &width.to_string(), &height.to_string()]);
         self.wait_size(width, height);
@@ -333,19 +332,19 @@ impl Window {
         });
     }
 
-    /// Goes to a cell of the sheet by its name.
+    /// Jumps to a cell by name.
     #[track_caller]
-    pub(crate) fn goes_to(&self, cell: &str) {
-        self.presses(&["ctrl+g"]);
-        self.types(cell);
-        self.presses(&["Return"]);
+    pub(crate) fn go_to(&self, cell: &str) {
+        self.press(&["ctrl+g"]);
+        self.type_text(cell);
+        self.press(&["Return"]);
         let there = format!("{cell}: ");
         self.wait_for(cell, |sight| sight.sheet().is_some_and(|words| words.starts_with(&there)));
     }
 
-    /// Closes the window with its key, and checks that the process ends without an error.
+    /// Closes the window with its shortcut, and checks that the process exits cleanly.
     pub(crate) fn close(mut self) {
-        self.presses(&["ctrl+w"]);
+        self.press(&["ctrl+w"]);
         let ended = self.process.wait();
         assert!(ended.success(), "{ended}");
     }
@@ -365,14 +364,14 @@ impl Window {
         let mut search = Command::new("xdotool");
         search.env("DISPLAY", &self.display).args(["search", "--onlyvisible", "--pid", &pid]);
         let found = search.output().expect("xdotool is installed");
-        // Ids grow, so a dialog has a higher one than its window.
+        // Ids increase, so a dialog's is higher than its parent window's.
         let ids =
             String::from_utf8_lossy(&found.stdout).lines().filter_map(|id| id.parse::<u64>().ok()).max();
         ids.map(|id| id.to_string())
     }
 
     fn xdotool(&self, arguments: &[&str]) {
-        // In another locale, it cannot read letters such as `€`.
+        // In other locales, xdotool cannot read characters such as `€`.
         let status = Command::new("xdotool")
             .env("DISPLAY", &self.display)
             .env("LC_ALL", "C.UTF-8")
@@ -382,12 +381,12 @@ impl Window {
     }
 }
 
-/// A screen. The X server chooses its number.
-fn screen(folder: &Path) -> (Process, String) {
+/// Starts an X server, which picks its own display number.
+fn start_x_server(folder: &Path) -> (Process, String) {
     let log = folder.join("screen.log");
-    // Without -noreset the server restarts when its last client leaves, and refuses the next one meanwhile.
-    // Even a search for windows is a client. With -r no key repeats: on a busy machine the screen hears late
-    // that a key was let go.
+    // Without -noreset, the server restarts when its last client disconnects, and rejects new ones until it
+    // is back. Even a window search is a client. -r disables key repeat: on a busy machine, key releases
+    // arrive late.
     let arguments = ["-displayfd", "1", "-screen", "0", "1400x900x24", "-nolisten", "tcp", "-noreset", "-r"];
     let arguments = [&arguments[..], &["-extension", "GLX"]].concat();
     let process = Process::spawn(&binary::installed("Xvfb"), &arguments, &log);
@@ -397,12 +396,12 @@ fn screen(folder: &Path) -> (Process, String) {
     (process, format!(":{number}"))
 }
 
-/// A session bus. The first program that asks for assistive technologies starts them on it.
-fn bus(folder: &Path, display: &str) -> (Process, String) {
+/// Starts a session bus. Accessibility services start on it when first requested.
+fn start_session_bus(folder: &Path, display: &str) -> (Process, String) {
     let log = folder.join("bus.log");
     let arguments = ["--session", "--nofork", "--print-address"];
     let process = Process::spawn_with(&binary::installed("dbus-daemon"), &arguments, &log, |command| {
-        prepared(command, folder, display, "")
+        with_clean_env(command, folder, display, "")
     });
     let address = wait::until_some("the bus has an address", || {
         process.log().lines().find(|line| line.starts_with("unix:")).map(str::to_owned)
@@ -410,8 +409,8 @@ fn bus(folder: &Path, display: &str) -> (Process, String) {
     (process, address)
 }
 
-/// An environment without the files and settings of the person at this computer.
-fn prepared<'a>(command: &'a mut Command, folder: &Path, display: &str, bus: &str) -> &'a mut Command {
+/// Isolates a command from the local user's files and settings.
+fn with_clean_env<'a>(command: &'a mut Command, folder: &Path, display: &str, bus: &str) -> &'a mut Command {
     let runtime: PathBuf = folder.join("run");
     std::fs::create_dir_all(&runtime).expect("a runtime folder");
     let private = std::fs::Permissions::from_mode(0o700);

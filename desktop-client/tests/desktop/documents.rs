@@ -5,135 +5,137 @@ use serde_json::Value;
 
 use crate::OFFLINE;
 use crate::backend::Backend;
-use crate::desktop::{Desktop, Window};
+use crate::desktop::{Desktop, AppWindow};
 
-const NEEDS_CONNECTION: &str = "This needs a connection. Try again when you are online.";
+const NEEDS_CONNECTION: &str = "This action isn’t available offline. Reconnect and try again.";
 
 /// Chooses "Delete" for the first document in the list: its row, the row's menu button, the last item.
 const DELETE_FIRST: [&str; 6] = ["ctrl+k", "Return", "Tab", "space", "Up", "Return"];
 
 #[test]
-fn documents_are_created_renamed_and_deleted_without_losing_a_keystroke() {
+fn create_rename_and_delete_lose_no_keystrokes() {
     let mut desktop = Desktop::new(Backend::new());
     let ben = start_before_the_service(&mut desktop);
-    survive_a_screen_reader_that_asks_for_closed_windows(&ben);
+    survive_queries_for_closed_windows(&ben);
     create_and_delete_a_spreadsheet(&mut desktop, &ben);
     let ana = type_ahead(&desktop, &ben);
-    ben.wait_for("Ana's documents", |sight| sight.lists("notes, text") && sight.lists("Plan, sheet"));
+    ben.wait_for("Ana's documents", |sight| {
+        sight.has_sidebar_row("notes, document") && sight.has_sidebar_row("Plan, spreadsheet")
+    });
     leave_while_editing_a_cell(&desktop.backend, ana);
 
     ben.wait_text("one two\né three");
     // A deleted document closes in every window.
     let deleted = desktop.backend.service.request("DELETE", "/documents/notes", "").unwrap_or_default();
     assert!(deleted.starts_with("HTTP/1.1 204"), "{deleted}");
-    ben.wait_says("Somebody deleted this document.");
-    ben.wait_for("one document less", |sight| !sight.lists("notes, text"));
+    ben.wait_label("This document was deleted.");
+    ben.wait_for("one document less", |sight| !sight.has_sidebar_row("notes, document"));
 }
 
-fn start_before_the_service(desktop: &mut Desktop) -> Window {
+fn start_before_the_service(desktop: &mut Desktop) -> AppWindow {
     desktop.backend.service.kill();
     let ben = desktop.window_without_document("Ben");
-    ben.wait_says(&format!("{} cannot be reached. It is tried again.", desktop.backend.service.address()));
-    ben.presses(&["ctrl+n"]);
-    ben.wait_says(NEEDS_CONNECTION);
+    ben.wait_label(&format!("Can’t connect to {}. Retrying…", desktop.backend.service.address()));
+    ben.press(&["ctrl+n"]);
+    ben.wait_label(NEEDS_CONNECTION);
     desktop.backend.service.start();
-    ben.wait_says("No documents yet");
+    ben.wait_label("No documents yet");
     ben
 }
 
-fn survive_a_screen_reader_that_asks_for_closed_windows(ben: &Window) {
-    ben.is_asked_for_gone_windows();
-    // The window with the shortcuts opens and closes.
-    ben.presses(&["ctrl+question"]);
-    ben.wait_says("Shortcuts");
-    ben.presses(&["Escape"]);
-    ben.wait_for("the window of keys gone", |sight| !sight.says("Shortcuts"));
-    ben.is_asked_for_gone_windows();
-    ben.wait_says("No documents yet");
+fn survive_queries_for_closed_windows(ben: &AppWindow) {
+    ben.query_closed_windows();
+    // The shortcuts window opens and closes.
+    ben.press(&["ctrl+question"]);
+    ben.wait_label("Shortcuts");
+    ben.press(&["Escape"]);
+    ben.wait_for("the window of keys gone", |sight| !sight.has_text("Shortcuts"));
+    ben.query_closed_windows();
+    ben.wait_label("No documents yet");
 }
 
-fn create_and_delete_a_spreadsheet(desktop: &mut Desktop, ben: &Window) {
-    let question = "Delete “Untitled sheet”?";
-    ben.presses(&["ctrl+shift+n"]);
+fn create_and_delete_a_spreadsheet(desktop: &mut Desktop, ben: &AppWindow) {
+    let question = "Delete “Untitled spreadsheet”?";
+    ben.press(&["ctrl+shift+n"]);
     ben.wait_sheet("A1: empty");
-    ben.wait_says("All changes saved");
+    ben.wait_label("All changes saved");
     ben.wait_for("the new spreadsheet, and no toast", |sight| {
-        sight.lists("Untitled sheet, sheet") && !sight.says(NEEDS_CONNECTION)
+        sight.has_sidebar_row("Untitled spreadsheet, spreadsheet") && !sight.has_text(NEEDS_CONNECTION)
     });
 
     desktop.backend.service.kill();
-    ben.wait_says(OFFLINE);
-    ben.presses(&DELETE_FIRST);
-    ben.wait_says(NEEDS_CONNECTION);
-    ben.wait_for("no dialog", |sight| sight.sheet().is_some() && !sight.says(question));
+    ben.wait_label(OFFLINE);
+    ben.press(&DELETE_FIRST);
+    ben.wait_label(NEEDS_CONNECTION);
+    ben.wait_for("no dialog", |sight| sight.sheet().is_some() && !sight.has_text(question));
     desktop.backend.service.start();
-    ben.wait_for("no banner", |sight| sight.says("All changes saved") && !sight.says(OFFLINE));
+    ben.wait_for("no banner", |sight| sight.has_text("All changes saved") && !sight.has_text(OFFLINE));
 
-    ben.presses(&DELETE_FIRST);
-    ben.wait_says(question);
-    ben.presses(&["alt+d"]);
-    ben.wait_for("no document", |sight| sight.says("No documents yet") && sight.sheet().is_none());
+    ben.press(&DELETE_FIRST);
+    ben.wait_label(question);
+    ben.press(&["alt+d"]);
+    ben.wait_for("no document", |sight| sight.has_text("No documents yet") && sight.sheet().is_none());
 }
 
-/// Keys that are pressed before a document has loaded reach it. Returns Ana's window, which shows "Plan".
-fn type_ahead(desktop: &Desktop, ben: &Window) -> Window {
+/// Keys pressed while a document is loading still reach it. Returns Ana's window, which shows "Plan".
+fn type_ahead(desktop: &Desktop, ben: &AppWindow) -> AppWindow {
     let service = desktop.backend.service.process().expect("the service runs");
     service.pause();
     let ana = desktop.window("Ana", "notes");
-    ana.types("one twx");
-    ana.presses(&["BackSpace", "o", "Return", "dead_acute", "e"]);
+    ana.type_text("one twx");
+    ana.press(&["BackSpace", "o", "Return", "dead_acute", "e"]);
     service.resume();
-    ana.types(" three");
+    ana.type_text(" three");
     ana.wait_text("one two\né three");
-    ana.wait_says("All changes saved");
-    ben.clicks("notes, text");
+    ana.wait_label("All changes saved");
+    ben.click("notes, document");
     // Raise Ana's window again: keys go to the top window when a dialog closes.
-    ana.clicks("Text");
+    ana.click("Text");
 
-    // These keys are for the new sheet, and not for the text that is still shown.
+    // These keys belong to the new spreadsheet, not to the document still on screen.
     service.pause();
-    ana.presses(&["ctrl+shift+n"]);
-    ana.types("12");
-    // Only a shortcut begins with Shift+Space or Super. A dead key begins a letter.
-    ana.presses(&["Return", "dead_acute", "e", "Return", "Up", "Up", "shift+space", "super+x", "Down"]);
+    ana.press(&["ctrl+shift+n"]);
+    ana.type_text("12");
+    // Shift+Space and Super only start shortcuts. A dead key starts a character.
+    ana.press(&["Return", "dead_acute", "e", "Return", "Up", "Up", "shift+space", "super+x", "Down"]);
     service.resume();
     ana.wait_sheet("A2: é");
-    ana.presses(&["Up"]);
+    ana.press(&["Up"]);
     ana.wait_sheet("A1: 12");
 
-    ana.presses(&["shift+F2"]);
-    ana.wait_says("Rename Document");
-    ana.types("Plan");
-    // The next key is no part of the title.
-    ana.presses(&["Return", "x"]);
-    // Without a window manager, only the test can give the focus back to the window.
-    ana.wait_for("no dialog", |sight| !sight.says("Rename Document") && sight.lists("Plan, sheet"));
-    ana.presses(&["Escape", "7", "Return", "Up"]);
+    ana.press(&["shift+F2"]);
+    ana.wait_label("Rename document");
+    ana.type_text("Plan");
+    // The next key is not part of the title.
+    ana.press(&["Return", "x"]);
+    // Without a window manager, the test has to refocus the window itself.
+    ana.wait_for("no dialog", |sight| !sight.has_text("Rename document") && sight.has_sidebar_row("Plan, spreadsheet"));
+    ana.press(&["Escape", "7", "Return", "Up"]);
     ana.wait_sheet("A1: 7");
     ana
 }
 
 /// The text in the cell editor is stored when another document opens, and when the window closes.
-fn leave_while_editing_a_cell(backend: &Backend, ana: Window) {
+fn leave_while_editing_a_cell(backend: &Backend, ana: AppWindow) {
     let begin_edit = |text: &str| {
-        ana.types(text);
-        ana.wait_for(text, |sight| sight.entry("Cell content").as_deref() == Some(text));
+        ana.type_text(text);
+        ana.wait_for(text, |sight| sight.entry("Formula bar").as_deref() == Some(text));
     };
     begin_edit("switched");
-    ana.presses(&["ctrl+n"]);
+    ana.press(&["ctrl+n"]);
     ana.wait_for("a new document", |sight| {
-        sight.lists("Untitled text, text") && sight.text().as_deref() == Some("")
+        sight.has_sidebar_row("Untitled document, document") && sight.text().as_deref() == Some("")
     });
     backend.wait_csv(&id_of(backend, "Plan"), "Sheet1", "switched");
-    ana.types("hello");
+    ana.type_text("hello");
     ana.wait_text("hello");
 
-    ana.presses(&["ctrl+shift+n"]);
+    ana.press(&["ctrl+shift+n"]);
     ana.wait_sheet("A1: empty");
-    ana.wait_says("All changes saved");
+    ana.wait_label("All changes saved");
     begin_edit("closed");
     ana.close();
-    backend.wait_csv(&id_of(backend, "Untitled sheet"), "Sheet1", "closed");
+    backend.wait_csv(&id_of(backend, "Untitled spreadsheet"), "Sheet1", "closed");
 }
 
 fn id_of(backend: &Backend, title: &str) -> String {

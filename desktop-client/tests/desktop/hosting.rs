@@ -1,5 +1,5 @@
-//! The service as `docs/HOSTING.md` hosts it, and people on other machines. They reach it by a name, over
-//! plain http, on a line that takes 100 ms there and back (`doc-service/tests/node/line.mjs`).
+//! The service deployed as in `docs/HOSTING.md`, with users on other machines. They connect by host name,
+//! over plain HTTP, with a 100 ms round-trip time (`doc-service/tests/node/line.mjs`).
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -7,83 +7,83 @@ use std::path::Path;
 
 use rustidocs_runtime::testing::guide::{Servers, commands};
 use rustidocs_runtime::testing::machines::isolated;
-use rustidocs_runtime::testing::{Process, Script, TempFolder, office, wait};
+use rustidocs_runtime::testing::{Process, Script, TestDir, office, wait};
 use serde_json::json;
 
 use crate::OFFLINE;
-use crate::desktop::{Screen, Window};
+use crate::desktop::{Screen, AppWindow};
 
-/// The name of the service in the guide.
+/// The host name used in the guide.
 const NAME: &str = "docs.example";
 
 #[test]
-fn people_on_other_machines_write_together_on_a_line_that_goes_silent_or_slow() {
+fn remote_users_collaborate_over_stalled_or_slow_connection() {
     isolated(|| {
         let servers = Servers::new(1);
         let (_service, [anas_link, bens_link]) = start(&servers);
         let mut team = Team::new(servers.address(8080), "hosting.mjs");
-        let text = team.works(&anas_link, &bens_link);
+        let text = team.run_scenario(&anas_link, &bens_link);
 
         let written = "Still Ana Cleo Ben offline";
-        text.while_asleep(|| {
-            team.pages.ask("guestDestroys", json!({}));
+        text.while_suspended(|| {
+            team.pages.call("guestDestroys", json!({}));
             team.pages
-                .ask("ownerMends", json!({ "text": written, "cells": { "C1": "56", "C2": "offline" } }));
+                .call("ownerMends", json!({ "text": written, "cells": { "C1": "56", "C2": "offline" } }));
         });
-        text.presses(&["ctrl+End"]);
-        text.types("!");
+        text.press(&["ctrl+End"]);
+        text.type_text("!");
         text.wait_text(&format!("{written}!"));
-        team.pages.ask("show", json!({ "text": format!("{written}!"), "cells": {} }));
-        assert_eq!(team.pages.ask("faults", json!({})), json!([]));
+        team.pages.call("show", json!({ "text": format!("{written}!"), "cells": {} }));
+        assert_eq!(team.pages.call("faults", json!({})), json!([]));
 
-        team.pages.ask("pasteSlowly", json!({}));
+        team.pages.call("pasteSlowly", json!({}));
         text.wait_for("the long text", |sight| sight.text().is_some_and(|text| text.ends_with("the end")));
-        team.pages.ask("stayedConnected", json!({}));
+        team.pages.call("stayedConnected", json!({}));
     });
 }
 
 #[test]
-fn they_do_so_behind_nginx_under_a_path() {
+fn remote_users_collaborate_behind_nginx_subpath() {
     isolated(|| {
         let servers = Servers::new(1);
         let ([start, enter], [invite]) = (commands("Behind nginx"), commands("Let people in"));
         let (_service, _nginx) = (servers.serve(0, &start), servers.nginx());
-        // The address without its last slash leads to the list too.
+        // The URL also opens the list without its trailing slash.
         let first_link = servers.run(&enter).replace("/docs/#", "/docs#");
         Team::new(servers.address(80), "hosting.mjs")
-            .works(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
+            .run_scenario(&first_link, &servers.run(&invite.replace(":8080", "/docs")));
         let help = request(servers.address(80), "GET /docs/help", "", "");
         assert!(help.contains("ws://docs.example/docs/ws"), "{help}");
     });
 }
 
 #[test]
-fn they_write_minutes_with_a_picture_and_live_cells_which_a_guest_reviews_and_libreoffice_opens() {
+fn guest_reviewed_minutes_with_image_and_live_cells_open_in_libreoffice() {
     isolated(|| {
         let servers = Servers::new(1);
         let (_service, [ana, ben]) = start(&servers);
         let Team { mut pages, screen, folder } = Team::new(servers.address(8080), "minutes.mjs");
-        let links = pages.ask("begin", json!({ "ana": ana, "ben": ben }));
+        let links = pages.call("begin", json!({ "ana": ana, "ben": ben }));
         let [list, id] = ["list", "id"].map(|name| links[name].as_str().expect("an address"));
         let ben = screen.open(&["--server", list, id], "Ben");
         ben.wait_for("the picture", |sight| sight.text().is_some_and(|text| text.contains("](pictures/")));
-        ben.presses(&["ctrl+End"]);
-        ben.clicks("Cells or chart of a sheet");
-        ben.wait_for("the first sheet", |sight| sight.entry("Cells").as_deref() == Some("Sheet1"));
-        ben.clicks("Insert");
-        pages.ask("seeCells", json!({}));
+        ben.press(&["ctrl+End"]);
+        ben.click("Insert linked range or chart");
+        ben.wait_for("the first sheet", |sight| sight.entry("Range").as_deref() == Some("Sheet1"));
+        ben.click("Insert");
+        pages.call("seeCells", json!({}));
 
-        pages.ask("reviewOffline", json!({}));
-        ben.wait_says(OFFLINE);
-        ben.presses(&["ctrl+Home", "End"]);
-        ben.types(" of May");
-        pages.ask("comeBack", json!({}));
-        ben.clicks("Comments");
-        ben.wait_says("Replace with: Sunday");
-        ben.clicks("Accept");
+        pages.call("reviewOffline", json!({}));
+        ben.wait_label(OFFLINE);
+        ben.press(&["ctrl+Home", "End"]);
+        ben.type_text(" of May");
+        pages.call("comeBack", json!({}));
+        ben.click("Comments");
+        ben.wait_label("Replace with: Sunday");
+        ben.click("Accept");
 
         let file = folder.path().join("minutes.docx");
-        assert_eq!(pages.ask("download", json!({ "file": file })), json!([]));
+        assert_eq!(pages.call("download", json!({ "file": file })), json!([]));
         office::convert("fodt", &[&file], folder.path());
         let read = std::fs::read_to_string(file.with_extension("fodt")).expect("the file of LibreOffice");
         let mut rest = read.split_once("<office:body>").expect("a body").1;
@@ -105,7 +105,7 @@ fn they_write_minutes_with_a_picture_and_live_cells_which_a_guest_reviews_and_li
     });
 }
 
-/// Starts the service by the guide. Returns it with the links of its owner, and of somebody who may write.
+/// Starts the service as the guide describes. Returns it with an owner link and a writer link.
 fn start(servers: &Servers) -> (Process, [String; 2]) {
     let ([start], [invite]) = (commands("Start"), commands("Let people in"));
     // `script` gives it a terminal.
@@ -118,7 +118,7 @@ fn start(servers: &Servers) -> (Process, [String; 2]) {
     (service, [first_link, servers.run(&invite)])
 }
 
-/// Sends a request such as `GET /help`. Returns the answer, which must be a success.
+/// Sends a request such as `GET /help`, asserts success, and returns the response.
 fn request(address: SocketAddr, what: &str, token: &str, body: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("a connection");
     stream.set_read_timeout(Some(wait::TIMEOUT)).expect("a time limit");
@@ -131,52 +131,52 @@ fn request(address: SocketAddr, what: &str, token: &str, body: &str) -> String {
     answer
 }
 
-/// Ana at a desktop and Cleo on a phone, both in Chromium, and Ben at windows.
+/// Ana (desktop) and Cleo (phone) use Chromium. Ben uses the desktop app.
 struct Team {
     pages: Script,
     screen: Screen,
-    folder: TempFolder,
+    folder: TestDir,
 }
 
 impl Team {
     fn new(service: SocketAddr, script: &str) -> Team {
         let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
         let pages = Script::run(&scripts, &[script, &service.to_string()], "");
-        let folder = TempFolder::new("team");
-        Team { pages, screen: Screen::new(folder.path()).knowing(NAME), folder }
+        let folder = TestDir::new("team");
+        Team { pages, screen: Screen::new(folder.path()).with_host_alias(NAME), folder }
     }
 
-    /// The whole story. Ana may do everything, and Ben may write in all documents. Returns his window on the
-    /// text.
-    fn works(&mut self, anas_link: &str, bens_link: &str) -> Window {
-        let links = self.pages.ask("begin", json!({ "ana": anas_link, "ben": bens_link }));
+    /// Runs the full scenario. Ana has all permissions, and Ben can edit all documents. Returns his text
+    /// document window.
+    fn run_scenario(&mut self, anas_link: &str, bens_link: &str) -> AppWindow {
+        let links = self.pages.call("begin", json!({ "ana": anas_link, "ben": bens_link }));
         let link = |name: &str| links[name].as_str().expect("a link");
         let text = self.screen.open(&[link("text")], "Ben");
         let sheet =
             self.screen.open(&["--server", link("list"), "--kind", "sheet", link("sheetId")], "Ben-2");
         text.wait_text("Ana Cleo");
-        text.presses(&["ctrl+End"]);
-        text.types(" Ben");
+        text.press(&["ctrl+End"]);
+        text.type_text(" Ben");
         sheet.wait_for("the sheet", |sight| sight.sheet().is_some_and(|words| words.starts_with("A1: 6")));
-        sheet.goes_to("C1");
-        sheet.types("=A1*B1");
-        sheet.presses(&["Return"]);
-        self.pages.ask("show", json!({ "text": "Ana Cleo Ben", "cells": { "C1": "42" } }));
+        sheet.go_to("C1");
+        sheet.type_text("=A1*B1");
+        sheet.press(&["Return"]);
+        self.pages.call("show", json!({ "text": "Ana Cleo Ben", "cells": { "C1": "42" } }));
 
-        self.pages.ask("goSilent", json!({}));
-        text.wait_says(OFFLINE);
-        text.types(" offline");
-        sheet.wait_says(OFFLINE);
-        sheet.types("offline");
-        sheet.presses(&["Return"]);
+        self.pages.call("goSilent", json!({}));
+        text.wait_label(OFFLINE);
+        text.type_text(" offline");
+        sheet.wait_label(OFFLINE);
+        sheet.type_text("offline");
+        sheet.press(&["Return"]);
         let merged = "Still Ana Cleo Ben offline";
-        self.pages.ask("comeBack", json!({ "text": merged, "cells": { "C1": "56", "C2": "offline" } }));
+        self.pages.call("comeBack", json!({ "text": merged, "cells": { "C1": "56", "C2": "offline" } }));
         text.wait_text(merged);
         for window in [&text, &sheet] {
-            window.wait_says("All changes saved");
+            window.wait_label("All changes saved");
         }
-        self.pages.ask("walkAround", json!({}));
-        assert_eq!(self.pages.ask("faults", json!({})), json!([]));
+        self.pages.call("walkAround", json!({}));
+        assert_eq!(self.pages.call("faults", json!({})), json!([]));
         text
     }
 }

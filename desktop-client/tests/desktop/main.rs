@@ -1,16 +1,16 @@
 //! Tests of the desktop app against real servers.
 //!
-//! A story starts whole apps on its own display, presses keys, and reads the windows as a screen reader does.
-//! That is slow, so stories only check that the parts are wired together. Test a rule in `rustidocs_editor`,
-//! a widget beside its code, and syncing in [`session`], which needs no display.
+//! A scenario starts full apps on its own display, presses keys, and reads the windows like a screen reader.
+//! That is slow, so scenarios only check that the parts are wired together. Test logic in `rustidocs_editor`,
+//! widgets next to their code, and syncing in [`session`], which needs no display.
 //!
 //! # Layout
 //!
-//! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`sight`] (the screen reader).
-//! - Text documents: [`together`], [`other_editors`].
+//! - Support: [`backend`] (servers), [`desktop`] (display, windows, keys), [`accessibility`] (the screen reader).
+//! - Text documents: [`collaboration`], [`other_editors`].
 //! - Spreadsheets: [`budget`], [`invoice`], [`parity`].
 //! - Managing documents: [`documents`], [`sharing`], [`versions`].
-//! - Starting and crashing: [`start`], [`resume`], [`kills`].
+//! - Starting and crashing: [`start`], [`resume`], [`crash_recovery`].
 //! - Users on other machines: [`hosting`].
 
 #![expect(clippy::expect_used, clippy::panic, reason = "tests fail by panicking")]
@@ -21,16 +21,16 @@ mod desktop;
 mod documents;
 mod hosting;
 mod invoice;
-mod kills;
+mod crash_recovery;
 mod other_editors;
 mod parity;
 mod resume;
 mod session;
 mod sharing;
-mod sight;
+mod accessibility;
 mod start;
-mod together;
+mod collaboration;
 mod versions;
 
-/// The banner that is shown without a connection.
-const OFFLINE: &str = "You are offline. Your edits are kept and will merge when the connection is back.";
+/// The banner shown while offline.
+const OFFLINE: &str = "You’re offline. Changes are saved on this device and will sync when you reconnect.";

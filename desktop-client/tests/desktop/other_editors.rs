@@ -1,4 +1,4 @@
-//! Documents that other editors keep in a form of their own.
+//! Documents that other editors store in their own format.
 
 use shared::names::DocumentId;
 use yrs::{Doc, Text, Transact, WriteTxn, XmlElementPrelim, XmlFragment, XmlTextPrelim};
@@ -7,7 +7,7 @@ use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn data_of_other_editors_is_shown_and_can_be_removed() {
+fn foreign_editor_data_is_shown_and_can_be_removed() {
     let desktop = Desktop::new(Backend::new());
     view_a_foreign_document(&desktop);
     remove_a_foreign_root(&desktop);
@@ -30,12 +30,12 @@ fn view_a_foreign_document(desktop: &Desktop) {
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "page");
     ana.wait_text("Plan\nBuy milk");
-    ana.wait_says(
-        "Another program keeps this document in a form of its own. You see its text; edit it there.",
+    ana.wait_label(
+        "This document uses another app’s format. You can view the text here and edit it in that app.",
     );
-    assert!(!ana.look().says("Remove…"), "the page is all that the document has");
-    ana.types("typed");
-    ana.wait_says("All changes saved");
+    assert!(!ana.accessibility_tree().has_text("Remove…"), "the page is all that the document has");
+    ana.type_text("typed");
+    ana.wait_label("All changes saved");
     ana.wait_text("Plan\nBuy milk");
     let read = desktop.backend.service.request("GET", "/documents/page?format=text", "").expect("a response");
     assert!(read.ends_with("\r\n\r\nPlan\nBuy milk"), "{read}");
@@ -54,16 +54,16 @@ fn remove_a_foreign_root(desktop: &Desktop) {
     wire.call(&[&b"XADD"[..], key.as_bytes(), b"*", b"u", &update]);
     let ana = desktop.window("Ana", "notes");
     ana.wait_text("mine\nx");
-    let notice = "This document also holds data of another program: “junk” (9 bytes).";
-    ana.wait_says(notice);
-    ana.clicks("Remove…");
-    ana.wait_says("Remove the other data?");
-    ana.presses(&["alt+r"]);
-    ana.wait_for("no notice", |sight| !sight.says(notice) && sight.text().as_deref() == Some("mine"));
-    ana.presses(&["ctrl+End"]);
-    ana.types(" again");
+    let notice = "This document also contains data from another app: “junk” (9 bytes).";
+    ana.wait_label(notice);
+    ana.click("Remove…");
+    ana.wait_label("Remove data from other apps?");
+    ana.press(&["alt+r"]);
+    ana.wait_for("no notice", |sight| !sight.has_text(notice) && sight.text().as_deref() == Some("mine"));
+    ana.press(&["ctrl+End"]);
+    ana.type_text(" again");
     ana.wait_text("mine again");
-    ana.wait_says("All changes saved");
+    ana.wait_label("All changes saved");
     let read = desktop.backend.service.request("GET", "/roots/notes", "").expect("a response");
     assert!(read.contains(r#""count":0"#), "{read}");
 }

@@ -1,4 +1,4 @@
-//! The same steps in window, page and API make the same workbook.
+//! The same steps produce the same workbook on desktop, web and API.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::backend::Backend;
 use crate::desktop::Desktop;
 
-/// The cell at which a person begins, the text and the keys that follow, and the command of a program.
+/// The starting cell, the text and keys to type, and the equivalent API command.
 const STEPS: [(&str, &str, &[&str], &str); 11] = [
     ("A1", "10", &["Return"], r#"{"do":"type","at":"A1","text":"10"}"#),
     ("A2", "$30", &["Return"], r#"{"do":"append_rows","values":[["$30"]]}"#),
@@ -31,29 +31,29 @@ fn cells(documents: &str, id: &str) -> Vec<(String, String)> {
     let document = SheetDocument::load(1, &state).expect("a workbook");
     let (workbook, sheet) = (document.workbook(), document.workbook().sheets().first().expect("a sheet"));
     let keys = (0..4).flat_map(|row| (0..3).filter_map(move |col| sheet.key_at(row, col)));
-    keys.map(|key| (workbook.typed(sheet, key), format!("{:?}", sheet.style(key)))).collect()
+    keys.map(|key| (workbook.input_text(sheet, key), format!("{:?}", sheet.style(key)))).collect()
 }
 
 #[test]
-fn window_page_and_api_end_with_the_same_workbook() {
+fn desktop_web_and_api_produce_same_workbook() {
     let desktop = Desktop::new(Backend::new());
     let documents = format!("http://{}/documents", desktop.backend.service.address());
     for id in ["page", "api"] {
         curl(&[&documents, "--json", &json!({ "kind": "sheet", "id": id }).to_string()]);
     }
     let window = desktop.sheet("Ana", "window");
-    window.wait_says("All changes saved");
+    window.wait_label("All changes saved");
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../doc-service/tests/node");
     let mut page = Script::run(&folder, &["invoice.mjs", &desktop.backend.service.address()], "");
-    page.ask("open", json!({ "document": "page" }));
+    page.call("open", json!({ "document": "page" }));
 
     for (at, text, keys, _) in STEPS {
-        window.goes_to(at);
+        window.go_to(at);
         if !text.is_empty() {
-            window.types(text);
+            window.type_text(text);
         }
-        window.presses(keys);
-        page.ask("press", json!({ "at": at, "text": text, "keys": keys }));
+        window.press(keys);
+        page.call("press", json!({ "at": at, "text": text, "keys": keys }));
     }
     curl(&[&format!("{documents}/api/edits"), "-d", &format!("[{}]", STEPS.map(|step| step.3).join(","))]);
 

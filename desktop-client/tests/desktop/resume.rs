@@ -1,46 +1,46 @@
-//! What a window remembers for the next one.
+//! State that the app preserves across restarts.
 
 use crate::backend::Backend;
 use crate::desktop::Desktop;
 
 #[test]
-fn a_window_starts_offline_where_the_last_one_ended_and_mends_a_word() {
+fn app_resumes_offline_at_last_position_and_corrects_a_word() {
     let mut desktop = Desktop::new(Backend::new());
-    std::fs::write(desktop.folder().join("en_US.aff"), "SET UTF-8\nTRY o").unwrap();
-    std::fs::write(desktop.folder().join("en_US.dic"), "2\nbring\nspoons").unwrap();
+    std::fs::write(desktop.dir().join("en_US.aff"), "SET UTF-8\nTRY o").unwrap();
+    std::fs::write(desktop.dir().join("en_US.dic"), "2\nbring\nspoons").unwrap();
     for made in
         [r#"{"id":"a","kind":"text","title":"Picnic"}"#, r#"{"id":"b","kind":"sheet","title":"Costs"}"#]
     {
         assert!(desktop.backend.service.request("POST", "/documents", made).is_some());
     }
     let ana = desktop.window("Ana", "a");
-    ana.wait_for("the list", |sight| sight.lists("Costs, sheet"));
-    ana.types("bring spons");
-    ana.presses(&["Home", "ctrl+Right"]);
+    ana.wait_for("the list", |sight| sight.has_sidebar_row("Costs, spreadsheet"));
+    ana.type_text("bring spons");
+    ana.press(&["Home", "ctrl+Right"]);
     ana.wait_text("bring spons");
-    ana.wait_says("All changes saved");
-    ana.takes_size(360, 500);
+    ana.wait_label("All changes saved");
+    ana.resize(360, 500);
     ana.close();
 
     desktop.backend.service.kill();
     let ana = desktop.window_without_document("Ana");
     ana.wait_text("bring spons");
     ana.wait_size(360, 500);
-    ana.types(" Zorro");
+    ana.type_text(" Zorro");
     ana.wait_text("bring Zorro spons");
-    ana.wait_says("6 changes not saved");
-    ana.presses(&["Left", "Menu"]);
-    ana.wait_says("Add to Dictionary");
-    ana.presses(&["y"]);
-    ana.wait_for("no menu", |sight| !sight.says("Add to Dictionary"));
+    ana.wait_label("6 unsaved changes");
+    ana.press(&["Left", "Menu"]);
+    ana.wait_label("Add to dictionary");
+    ana.press(&["y"]);
+    ana.wait_for("no menu", |sight| !sight.has_text("Add to dictionary"));
     assert_eq!(
-        std::fs::read_to_string(desktop.folder().join("state-Ana/rustidocs/words")).unwrap(),
+        std::fs::read_to_string(desktop.dir().join("state-Ana/rustidocs/words")).unwrap(),
         "zorro\n"
     );
-    ana.presses(&["End", "Menu"]);
-    ana.wait_says("spoons");
-    ana.presses(&["Up", "Up", "Up", "Return"]);
+    ana.press(&["End", "Menu"]);
+    ana.wait_label("spoons");
+    ana.press(&["Up", "Up", "Up", "Return"]);
     ana.wait_text("bring Zorro spoons");
-    ana.presses(&["F9"]);
-    ana.wait_for("the list", |sight| sight.lists("Picnic, text") && sight.lists("Costs, sheet"));
+    ana.press(&["F9"]);
+    ana.wait_for("the list", |sight| sight.has_sidebar_row("Picnic, document") && sight.has_sidebar_row("Costs, spreadsheet"));
 }

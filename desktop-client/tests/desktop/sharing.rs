@@ -1,69 +1,69 @@
 //! An owner shares documents with a writer, a commenter and a reader.
 
 use crate::backend::Backend;
-use crate::desktop::{Desktop, Window};
-use crate::session::Client;
+use crate::desktop::{Desktop, AppWindow};
+use crate::session::SessionClient;
 
 #[test]
 fn links_let_guests_write_comment_or_read() {
     let mut desktop = Desktop::new(Backend::with_links());
     let ana = desktop.open(&["--server", &desktop.backend.link("--everything --role admin"), "notes"], "Ana");
-    ana.wait_says("All changes saved");
+    ana.wait_label("All changes saved");
     write_until_the_link_is_revoked(&desktop, &ana);
     suggest_offline_and_crash(&mut desktop, &ana);
     read_a_spreadsheet(&desktop);
 }
 
-fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &Window) {
-    ana.types("Ana");
-    ana.clicks("Share");
-    ana.wait_says("Share “notes”");
-    ana.clicks("Make a Link");
+fn write_until_the_link_is_revoked(desktop: &Desktop, ana: &AppWindow) {
+    ana.type_text("Ana");
+    ana.click("Share");
+    ana.wait_label("Share “notes”");
+    ana.click("Create link");
     let link = ana.wait_for("a link", |sight| sight.link().is_some()).link().unwrap_or_default();
     let ben = desktop.open(&[&link], "Ben");
     ben.wait_text("Ana");
-    ben.types("Ben and ");
+    ben.type_text("Ben and ");
     ana.wait_text("Ben and Ana");
-    ben.wait_says("All changes saved");
+    ben.wait_label("All changes saved");
 
-    ana.clicks("Revoke the link for Anybody");
-    ben.wait_says("This link was revoked: ask for a new one.");
-    ben.wait_says("Not connected");
-    ben.types("typed");
-    ben.presses(&["ctrl+z", "BackSpace"]);
+    ana.click("Revoke link for Anyone");
+    ben.wait_label("This link was revoked: ask for a new one.");
+    ben.wait_label("Not connected");
+    ben.type_text("typed");
+    ben.press(&["ctrl+z", "BackSpace"]);
     ben.wait_text("Ben and Ana");
-    ana.presses(&["Escape"]);
-    ana.wait_for("no dialog", |sight| !sight.says("Share “notes”"));
-    ana.presses(&["ctrl+End"]);
-    ana.types("!");
+    ana.press(&["Escape"]);
+    ana.wait_for("no dialog", |sight| !sight.has_text("Share “notes”"));
+    ana.press(&["ctrl+End"]);
+    ana.type_text("!");
     ana.wait_text("Ben and Ana!");
 }
 
-fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &Window) {
-    ana.presses(&["ctrl+a"]);
-    ana.types("We meet on Monday");
-    ana.presses(&["ctrl+a", "ctrl+c", "End"]);
-    ana.clicks("Comments");
-    ana.wait_says("There are no comments here.");
+fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &AppWindow) {
+    ana.press(&["ctrl+a"]);
+    ana.type_text("We meet on Monday");
+    ana.press(&["ctrl+a", "ctrl+c", "End"]);
+    ana.click("Comments");
+    ana.wait_label("No comments");
     let link = desktop.backend.link("--document notes --role comment");
     let gil = desktop.open(&[&link], "Gil");
     gil.wait_text("We meet on Monday");
-    gil.wait_says("You can comment on this document, but not change it.");
-    gil.types("typed");
-    gil.presses(&["ctrl+End", "ctrl+v", "BackSpace", "ctrl+shift+Left", "ctrl+alt+m"]);
-    gil.clicks("Suggest");
+    gil.wait_label("You can comment on this document, but you can’t edit it.");
+    gil.type_text("typed");
+    gil.press(&["ctrl+End", "ctrl+v", "BackSpace", "ctrl+shift+Left", "ctrl+alt+m"]);
+    gil.click("Suggest");
 
     desktop.backend.service.kill();
     gil.wait_for("the field", |sight| sight.entry("Replace with").as_deref() == Some("Monday"));
-    gil.types("Sunday");
-    gil.presses(&["ctrl+Return"]);
-    gil.wait_says("Not sent yet");
+    gil.type_text("Sunday");
+    gil.press(&["ctrl+Return"]);
+    gil.wait_label("Not sent yet");
     gil.kill();
     desktop.backend.service.start();
 
     let gil = desktop.open(&[&link], "Gil");
-    ana.wait_says("Replace with: Sunday");
-    ana.clicks("Accept");
+    ana.wait_label("Replace with: Sunday");
+    ana.click("Accept");
     gil.wait_text("We meet on Sunday");
 }
 
@@ -71,16 +71,16 @@ fn suggest_offline_and_crash(desktop: &mut Desktop, ana: &Window) {
 fn read_a_spreadsheet(desktop: &Desktop) {
     let everything = desktop.backend.link("--everything --role admin");
     let mut owner =
-        Client::open(&desktop.backend, "Ida", &["--server", &everything, "--kind", "sheet", "plan"]);
+        SessionClient::open(&desktop.backend, "Ida", &["--server", &everything, "--kind", "sheet", "plan"]);
     owner.wait_saved();
     owner.fill("A1", "42");
     owner.wait_saved();
     let rui = desktop.open(&[&desktop.backend.link("--document plan --role read")], "Rui");
-    rui.wait_says("You can read this document, but not change it.");
+    rui.wait_label("You can view this document, but you can’t edit it.");
     rui.wait_sheet("A1: 42");
-    rui.types("7");
-    rui.presses(&["Return", "Delete"]);
-    rui.goes_to("B2");
-    rui.goes_to("A1");
+    rui.type_text("7");
+    rui.press(&["Return", "Delete"]);
+    rui.go_to("B2");
+    rui.go_to("A1");
     rui.wait_sheet("A1: 42");
 }

@@ -11,7 +11,7 @@ from collections import defaultdict, namedtuple
 from gi.repository import Gio, GLib
 
 TIMEOUT_MS = 10_000
-# GTK lists a widget only once it has been asked for, so a new one can replace a hidden one unnoticed.
+# GTK lists a widget only once it has been queried, so a new one can replace a hidden one unnoticed.
 CHILDREN_AGE_SECONDS_MAX = 4
 ROOT = "/org/a11y/atspi/accessible/root"
 ACCESSIBLE = "org.a11y.atspi.Accessible"
@@ -60,7 +60,7 @@ class Reader:
             try:
                 self.call(ROOT, ACCESSIBLE, "GetChildAtIndex", "(i)", index)
             except GLib.Error as error:
-                # "No such window" is a valid answer. No reply means that the process has crashed.
+                # "No such window" is a valid reply. No reply means that the process has crashed.
                 if "NoReply" in Gio.DBusError.get_remote_error(error):
                     raise
 

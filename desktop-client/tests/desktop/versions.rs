@@ -1,42 +1,42 @@
-//! A member at the window: signing in, versions, and the trash.
+//! Sign-in, versions and the trash in the desktop app.
 
-use rustidocs_runtime::testing::{Service, TempFolder, ports, wait};
+use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 
 use crate::desktop::Screen;
 
 #[test]
-fn the_first_administrator_signs_in_once_and_gets_back_an_emptied_and_a_deleted_text() {
-    let folder = TempFolder::new("versions");
+fn first_admin_signs_in_once_and_restores_emptied_and_deleted_docs() {
+    let folder = TestDir::new("versions");
     let secret = folder.path().join("secret").display().to_string();
-    let _service = Service::start_alone(folder.path(), ports::free_port(), &["--secret-file", &secret]);
+    let _service = Service::start_standalone(folder.path(), ports::free_port(), &["--secret-file", &secret]);
     let link =
         wait::until_some("the first link", || std::fs::read_to_string(folder.path().join("first-link")).ok());
     let screen = Screen::new(folder.path());
     let ana = screen.open(&[link.trim()], "Ana");
-    ana.wait_says("No documents yet");
+    ana.wait_label("No documents yet");
     ana.close();
 
     let ana = screen.open(&["notes"], "Ana");
-    ana.wait_says("All changes saved");
-    ana.types("A year of work on this text");
-    ana.presses(&["ctrl+a", "BackSpace"]);
+    ana.wait_label("All changes saved");
+    ana.type_text("A year of work on this text");
+    ana.press(&["ctrl+a", "BackSpace"]);
     ana.wait_text("");
-    ana.wait_says("All changes saved");
-    ana.presses(&["ctrl+shift+h"]);
-    ana.clicks("Before a large change · Administrator");
+    ana.wait_label("All changes saved");
+    ana.press(&["ctrl+shift+h"]);
+    ana.click("Before major change · Administrator");
     ana.wait_for("its text", |sight| {
-        sight.entry("Content of the version").as_deref() == Some("A year of work on this text")
+        sight.entry("Version preview").as_deref() == Some("A year of work on this text")
     });
-    ana.clicks("Restore this version");
+    ana.click("Restore this version");
     ana.wait_text("A year of work on this text");
-    ana.presses(&["Escape"]);
-    ana.wait_for("no dialog", |sight| sight.entry("Content of the version").is_none());
+    ana.press(&["Escape"]);
+    ana.wait_for("no dialog", |sight| sight.entry("Version preview").is_none());
 
-    ana.presses(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
-    ana.wait_says("Delete “notes”?");
-    ana.presses(&["alt+d"]);
-    ana.wait_says("No documents yet");
-    ana.presses(&["F10", "t"]);
-    ana.clicks("Restore: notes");
-    ana.wait_for("it is back", |sight| sight.lists("notes, text"));
+    ana.press(&["ctrl+k", "Return", "Tab", "space", "Up", "Return"]);
+    ana.wait_label("Delete “notes”?");
+    ana.press(&["alt+d"]);
+    ana.wait_label("No documents yet");
+    ana.press(&["F10", "t"]);
+    ana.click("Restore notes");
+    ana.wait_for("it is back", |sight| sight.has_sidebar_row("notes, document"));
 }

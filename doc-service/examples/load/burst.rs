@@ -1,18 +1,18 @@
-//! One author who sends letters as fast as they come back, and one reader.
+//! One author sending characters as fast as they are echoed, and one reader.
 
 use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
 
-use super::audience::Audience;
-use super::client::Target;
-use super::flood::typed;
+use super::client_group::ClientGroup;
+use super::client::TargetDocument;
+use super::flood::generate_updates;
 use super::meter::Meter;
 
-/// Sends `count` letters. At most `in_flight` of them have not arrived at both clients. Afterwards both must
-/// have the same document.
-pub(crate) async fn run(target: &Target, count: usize, in_flight: usize, meter: &Meter) -> Value {
-    let (mut audience, mut senders) = Audience::open(target, 2).await;
-    let edits = typed(count);
+/// Sends `count` characters, with at most `in_flight` not yet received by both clients. Both must end up with
+/// the same document.
+pub(crate) async fn run(target: &TargetDocument, count: usize, in_flight: usize, meter: &Meter) -> Value {
+    let (mut audience, mut senders) = ClientGroup::open(target, 2).await;
+    let edits = generate_updates(count);
     let (started_at, before) = (Instant::now(), meter.cpu_ms());
     for (number, edit) in edits.iter().enumerate() {
         audience.wait_for(number.saturating_sub(in_flight)).await;
@@ -21,6 +21,6 @@ pub(crate) async fn run(target: &Target, count: usize, in_flight: usize, meter: 
     audience.wait_for(count).await;
     let seconds = started_at.elapsed().as_secs_f64();
     let cpu_ms = meter.cpu_ms_until_stored(before).await;
-    audience.check_all_have(count).await;
+    audience.assert_converged(count).await;
     json!({ "edits": count, "seconds": seconds, "edits_per_second": count as f64 / seconds, "cpu_ms": cpu_ms })
 }

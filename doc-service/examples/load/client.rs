@@ -1,5 +1,5 @@
-//! A WebSocket client with Yjs updates as bytes. It speaks the protocol of y-websocket, or that of
-//! Hocuspocus, which has the name of the document in front of each message.
+//! A WebSocket client for raw Yjs updates. Speaks the y-websocket protocol or the Hocuspocus protocol, which
+//! prefixes each message with the document name.
 
 use bytes::Bytes;
 use futures_util::stream::{SplitSink, SplitStream};
@@ -10,12 +10,12 @@ use shared::protocol::{Message, StateVector};
 use tokio_tungstenite::tungstenite;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-/// Number of a message of Hocuspocus that has the token of a client.
+/// Hocuspocus message type that carries the client's token.
 const AUTH: u64 = 2;
-/// Version of the client that such a message names.
+/// Client version sent in that message.
 const HOCUSPOCUS: &[u8] = b"4.8.0";
 
-/// The protocol of a server.
+/// The server's protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Protocol {
     YWebsocket,
@@ -24,7 +24,7 @@ pub(crate) enum Protocol {
 
 /// A document on a server.
 #[derive(Debug, Clone)]
-pub(crate) struct Target {
+pub(crate) struct TargetDocument {
     pub(crate) protocol: Protocol,
     /// HOST:PORT
     pub(crate) server: String,
@@ -43,9 +43,9 @@ pub(crate) struct Receiver {
     prefix: Vec<u8>,
 }
 
-impl Target {
-    /// Connects to the document and asks for it. Returns the connection and the whole document, as one update
-    /// or several.
+impl TargetDocument {
+    /// Connects and requests the document. Returns the connection and the full document, as one or more
+    /// updates.
     pub(crate) async fn open(&self) -> (Sender, Receiver, Vec<Bytes>) {
         let (mut sender, mut receiver) = self.dial().await;
         sender.send(&Message::SyncStep1(&StateVector::new().encode())).await;
@@ -67,15 +67,15 @@ impl Target {
         (sender, receiver, document)
     }
 
-    /// Returns `count` documents whose names begin with that of this one. The first is this one.
-    pub(crate) fn several(&self, count: usize) -> Vec<Target> {
-        let numbered = |number| Target { document: format!("{}-{number}", self.document), ..self.clone() };
+    /// Returns `count` documents with this one's name as a prefix, starting with this one.
+    pub(crate) fn series(&self, count: usize) -> Vec<TargetDocument> {
+        let numbered = |number| TargetDocument { document: format!("{}-{number}", self.document), ..self.clone() };
         std::iter::once(self.clone()).chain((1..count).map(numbered)).collect()
     }
 
     async fn dial(&self) -> (Sender, Receiver) {
         let (server, document) = (&self.server, &self.document);
-        let socket = TcpStream::connect(server).await.expect("the server listens");
+        let socket = TcpStream::connect(server).await.expect("the server should be listening");
         socket.set_nodelay(true).expect("nodelay");
         let (socket, _) =
             client_async(format!("ws://{server}/ws/{document}"), socket).await.expect("a handshake");
@@ -109,7 +109,7 @@ impl Sender {
 
     async fn send_bytes(&mut self, message: &[u8]) {
         let message = tungstenite::Message::Binary([&self.prefix, message].concat().into());
-        self.sink.send(message).await.expect("the server takes messages");
+        self.sink.send(message).await.expect("the server should accept messages");
     }
 }
 
@@ -119,7 +119,7 @@ impl Receiver {
         loop {
             match self.stream.next().await? {
                 Ok(tungstenite::Message::Binary(bytes)) => {
-                    assert!(bytes.starts_with(&self.prefix), "a message of another document");
+                    assert!(bytes.starts_with(&self.prefix), "received a message for another document");
                     return Some(bytes.slice(self.prefix.len()..));
                 }
                 Ok(tungstenite::Message::Close(frame)) => {

@@ -1,5 +1,5 @@
-//! Measures the number of edits per second that one document takes. The edits are published by RESP (log and
-//! channel), until a WebSocket client has received them all.
+//! Measures one document's throughput in edits per second, from publishing over RESP (log and channel) until
+//! a WebSocket client has received them all.
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -11,22 +11,22 @@ use rustidocs_runtime::time::Instant;
 use serde_json::{Value, json};
 use yrs::{Doc, Text, Transact};
 
-use super::client::Target;
+use super::client::TargetDocument;
 
-/// Publishes `count` edits of one typist, with `in_flight` at the same time, and waits until the service has
-/// relayed the last one.
-pub(crate) async fn run(target: &Target, cluster: &str, count: usize, in_flight: usize) -> Value {
-    let edits = typed(count);
+/// Publishes `count` edits from one typist, `in_flight` at a time, and waits until the service has relayed
+/// the last one.
+pub(crate) async fn run(target: &TargetDocument, cluster: &str, count: usize, in_flight: usize) -> Value {
+    let edits = generate_updates(count);
     let (_sender, mut receiver, _) = target.open().await;
     let client = Client::connect_url(cluster).await.expect("the cluster");
     let document_client = DocumentClient::new(&client, &target.document.parse().expect("a document id"));
     let started_at = Instant::now();
     let heard = tokio::spawn(async move {
-        // Every edit is one letter, so its clock counts the edits, even if the service relays a burst as one
+        // Each edit is one character, so the clock counts edits even if the service relays a burst as one
         // update.
         let mut letters = 0;
         while letters < count as u32 {
-            let update = receiver.update().await.expect("the service goes on");
+            let update = receiver.update().await.expect("the service should keep running");
             let facts = validate(&update).expect("an update");
             letters = facts.clocks.iter().map(|range| range.end).fold(letters, u32::max);
         }
@@ -36,11 +36,11 @@ pub(crate) async fn run(target: &Target, cluster: &str, count: usize, in_flight:
     for edit in edits {
         publishing.push(document_client.publish(edit));
         if publishing.len() >= in_flight {
-            publishing.next().await.transpose().expect("the cluster takes edits");
+            publishing.next().await.transpose().expect("the cluster should accept edits");
         }
     }
     while let Some(published) = publishing.next().await {
-        published.expect("the cluster takes edits");
+        published.expect("the cluster should accept edits");
     }
     let published_in = started_at.elapsed().as_secs_f64();
     let heard_in = (heard.await.expect("the reader") - started_at).as_secs_f64();
@@ -52,8 +52,8 @@ pub(crate) async fn run(target: &Target, cluster: &str, count: usize, in_flight:
     })
 }
 
-/// Types letters at changing places of a growing text. Returns one update per letter.
-pub(crate) fn typed(count: usize) -> Vec<Vec<u8>> {
+/// Types at varying positions in a growing text. Returns one update per character.
+pub(crate) fn generate_updates(count: usize) -> Vec<Vec<u8>> {
     let mut rng = Rng::from_seed(random_u64());
     let doc = Doc::new();
     let text = doc.get_or_insert_text("content");
@@ -62,7 +62,7 @@ pub(crate) fn typed(count: usize) -> Vec<Vec<u8>> {
         .map(|_| {
             let mut transaction = doc.transact_mut();
             let length = text.len(&transaction);
-            // The place is near the end, because a local edit walks over all blocks before it.
+            // Stay near the end, because a local edit scans all preceding blocks.
             if rng.below(50) == 0 {
                 at = length.saturating_sub(rng.below(200) as u32);
             }

@@ -1,34 +1,34 @@
-//! Many open documents in which nobody types.
+//! Many open but idle documents.
 
 use rustidocs_runtime::time::{Duration, sleep};
 use serde_json::{Value, json};
 use yrs::{Doc, Text, Transact};
 
-use super::audience::Audience;
-use super::client::Target;
+use super::client_group::ClientGroup;
+use super::client::TargetDocument;
 use super::meter::{Meter, STORED_AFTER};
 
-/// Opens each document with one client, which pastes `letters` letters. When all is stored, measures the
-/// growth of the server's memory. Then measures its processor time for `time`.
-pub(crate) async fn run(targets: &[Target], letters: usize, time: Duration, meter: &Meter) -> Value {
+/// Opens each document with one client, which pastes `letters` characters. Once everything is stored,
+/// measures the server's memory growth, then its CPU time over `time`.
+pub(crate) async fn run(targets: &[TargetDocument], letters: usize, time: Duration, meter: &Meter) -> Value {
     let page: String =
         "A line of a page that somebody has left open.\n".chars().cycle().take(letters).collect();
     let empty_kib = meter.resident_kib();
     let mut open = Vec::new();
     for target in targets {
-        let (mut audience, mut senders) = Audience::open(target, 1).await;
-        senders[0].edit(&pasted(&page)).await;
+        let (mut audience, mut senders) = ClientGroup::open(target, 1).await;
+        senders[0].edit(&paste_update(&page)).await;
         audience.wait_for(letters).await;
         open.push((audience, senders));
     }
     sleep(STORED_AFTER).await;
     let grown_kib = meter.resident_kib().zip(empty_kib).map(|(full, empty)| full - empty);
-    eprintln!("load: the idle time begins");
+    eprintln!("load: idle phase started");
     let before = meter.cpu_ms();
     sleep(time).await;
     let cpu_ms = meter.cpu_ms().zip(before).map(|(after, before)| after - before);
     for (audience, _senders) in open {
-        audience.check_all_have(letters).await;
+        audience.assert_converged(letters).await;
     }
     json!({
         "documents": targets.len(),
@@ -39,7 +39,7 @@ pub(crate) async fn run(targets: &[Target], letters: usize, time: Duration, mete
     })
 }
 
-fn pasted(page: &str) -> Vec<u8> {
+fn paste_update(page: &str) -> Vec<u8> {
     let doc = Doc::new();
     let text = doc.get_or_insert_text("content");
     let mut transaction = doc.transact_mut();

@@ -1,4 +1,4 @@
-//! Latency of letters, from sending to arrival.
+//! Keystroke latency, from send to arrival.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,32 +9,32 @@ use serde_json::{Value, json};
 
 use super::replica::Arrival;
 
-/// Letters of one author: the time at which each was sent, by its clock.
-pub(crate) type Sent = Arc<Mutex<Vec<Instant>>>;
+/// Send times of one author's characters, indexed by clock.
+pub(crate) type SendTimes = Arc<Mutex<Vec<Instant>>>;
 
-/// Latencies of all clients of a run.
+/// Latencies across all clients in a run.
 #[derive(Debug, Default)]
 pub(crate) struct Latencies {
-    /// Sent letters by Yjs client.
-    sent: HashMap<u64, Sent>,
+    /// Send times by Yjs client.
+    sent: HashMap<u64, SendTimes>,
     taken: Vec<Duration>,
 }
 
 impl Latencies {
-    /// Returns the list in which an author records its letters.
-    pub(crate) fn author(&mut self, client: u64) -> Sent {
+    /// Returns the list in which an author records its send times.
+    pub(crate) fn author(&mut self, client: u64) -> SendTimes {
         self.sent.entry(client).or_default().clone()
     }
 
-    /// Records the latencies of letters that have arrived.
-    pub(crate) fn arrived(&mut self, news: &[Arrival]) {
+    /// Records the latencies of received characters.
+    pub(crate) fn record_arrivals(&mut self, news: &[Arrival]) {
         for Arrival { author, letter, at } in news {
             let Some(author) = self.sent.get(author) else { continue };
             self.taken.push(*at - author.lock()[*letter]);
         }
     }
 
-    /// Returns percentiles of the latencies, in milliseconds.
+    /// Returns latency percentiles, in milliseconds.
     pub(crate) fn summary(&mut self) -> Value {
         let mut taken = std::mem::take(&mut self.taken);
         taken.sort_unstable();

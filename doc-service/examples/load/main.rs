@@ -1,8 +1,9 @@
-//! Load on a running document service, or on Hocuspocus (`--protocol hocuspocus`). Prints one JSON object.
+//! Load generator for a running document service or Hocuspocus (`--protocol hocuspocus`). Prints one JSON
+//! object.
 //!
-//! With `--pid`, it also tells the processor time and the memory of that process and its children. The option
-//! may be repeated, for a node that runs by itself. The processor time begins with the first edit, and ends
-//! 3.5 s after the last one, when the documents are stored. A line on stderr tells a profiler when to begin.
+//! With `--pid`, also reports the CPU time and memory of that process and its children. Repeat the option for
+//! a standalone node. CPU time is measured from the first edit until 3.5 s after the last, when the documents
+//! are stored. A line on stderr signals a profiler to start.
 //!
 //! ```text
 //! cargo build --release -p doc-service --example load
@@ -28,22 +29,22 @@
 //! $load --flood 200000 --in-flight 1000 --cluster redis://127.0.0.1:7000
 //! ```
 
-// A load generator that cannot continue prints the reason and ends.
+// On a fatal error, the load generator prints the reason and exits.
 #![allow(clippy::expect_used, clippy::unwrap_used, clippy::panic)]
 
-mod audience;
+mod client_group;
 mod burst;
 mod client;
 mod flood;
 mod idle;
 mod latency;
 mod meter;
-mod opening;
+mod cold_open;
 mod readers;
 mod replica;
 mod typing;
 
-use client::{Protocol, Target};
+use client::{Protocol, TargetDocument};
 use meter::{Meter, STORED_AFTER};
 use rustidocs_document::text::long_text;
 use rustidocs_runtime::rng::random_u64;
@@ -55,7 +56,7 @@ const CLOSED_FOR: Duration = Duration::from_secs(3);
 
 /// Command line options.
 struct Flags {
-    target: Target,
+    target: TargetDocument,
     cluster: Option<String>,
     meter: Meter,
     documents: usize,
@@ -74,22 +75,22 @@ struct Flags {
 }
 
 fn main() {
-    let flags = flags();
+    let flags = parse_flags();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     let result = runtime.block_on(async {
         let target = &flags.target;
-        let (targets, time) = (target.several(flags.documents), Duration::from_secs(flags.seconds));
+        let (targets, time) = (target.series(flags.documents), Duration::from_secs(flags.seconds));
         if flags.flood > 0 {
-            let cluster = flags.cluster.as_deref().expect("--flood needs --cluster redis://host:port");
+            let cluster = flags.cluster.as_deref().expect("--flood requires --cluster redis://host:port");
             flood::run(target, cluster, flags.flood, flags.in_flight).await
         } else if flags.burst > 0 {
             burst::run(target, flags.burst, flags.in_flight, &flags.meter).await
         } else if !flags.open.is_empty() {
-            opening::run(target, &flags.open, flags.times, CLOSED_FOR).await
+            cold_open::run(target, &flags.open, flags.times, CLOSED_FOR).await
         } else if flags.idle > 0 {
             idle::run(&targets, flags.idle, time, &flags.meter).await
         } else {
-            let mut plan = typing::Plan {
+            let mut plan = typing::Workload {
                 clients: flags.clients,
                 typists: flags.typists,
                 time,
@@ -99,7 +100,7 @@ fn main() {
             if !flags.text.is_empty() {
                 plan.pause = STORED_AFTER;
                 for target in &targets {
-                    opening::upload(target, &flags.text).await;
+                    cold_open::upload(target, &flags.text).await;
                 }
             }
             let readers = readers::start(target, flags.readers);
@@ -111,9 +112,9 @@ fn main() {
     println!("{result}");
 }
 
-fn flags() -> Flags {
+fn parse_flags() -> Flags {
     let mut flags = Flags {
-        target: Target {
+        target: TargetDocument {
             protocol: Protocol::YWebsocket,
             server: "127.0.0.1:8080".into(),
             document: format!("load-{:x}", random_u64()),
@@ -136,15 +137,15 @@ fn flags() -> Flags {
     };
     let mut words = std::env::args().skip(1);
     while let Some(name) = words.next() {
-        let value = words.next().unwrap_or_else(|| panic!("{name} needs a value"));
-        let number = || value.parse::<u64>().unwrap_or_else(|_| panic!("{name} {value}: no number"));
+        let value = words.next().unwrap_or_else(|| panic!("{name} requires a value"));
+        let number = || value.parse::<u64>().unwrap_or_else(|_| panic!("{name} {value}: expected a number"));
         match name.as_str() {
             "--server" => flags.target.server = value.trim_start_matches("ws://").to_owned(),
             "--protocol" => {
                 flags.target.protocol = match value.as_str() {
                     "y-websocket" => Protocol::YWebsocket,
                     "hocuspocus" => Protocol::Hocuspocus,
-                    _ => panic!("{name} {value}: y-websocket or hocuspocus?"),
+                    _ => panic!("{name} {value}: expected y-websocket or hocuspocus"),
                 }
             }
             "--cluster" => flags.cluster = Some(value),
@@ -169,11 +170,11 @@ fn flags() -> Flags {
     flags
 }
 
-/// Makes a text of a number of edits, or reads a file with a Yjs update.
+/// Generates a document with the given number of edits, or reads a Yjs update file.
 fn long_text(source: &str) -> Vec<u8> {
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(7);
     match source.parse() {
-        Ok(edits) => long_text::typed(edits, |bound| rng.below(bound)).into(),
+        Ok(edits) => long_text::generate(edits, |bound| rng.below(bound)).into(),
         Err(_) => std::fs::read(source).unwrap_or_else(|error| panic!("{source}: {error}")),
     }
 }

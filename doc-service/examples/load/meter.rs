@@ -1,17 +1,17 @@
-//! Processor time and memory of the server, as Linux tells them. Its child processes count too, such as the
-//! node of `rustidocs-server --data`.
+//! The server's CPU time and memory, as reported by Linux. Includes child processes, such as the node started
+//! by `rustidocs-server --data`.
 
 use std::fs;
 
 use rustidocs_runtime::time::{Duration, sleep};
 
-/// Time after the last edit by which a server has stored a document.
+/// Time a server needs to store a document after the last edit.
 pub(crate) const STORED_AFTER: Duration = Duration::from_millis(3_500);
 
-/// The unit of times in `/proc` (`USER_HZ`). `schedstat` is finer, but forgets the threads that have ended.
+/// The time unit in `/proc` (`USER_HZ`). `schedstat` is more precise, but omits threads that have exited.
 const TICK_MS: f64 = 10.0;
 
-/// The processes of a server. Without any, there are no figures.
+/// The server's processes. If empty, nothing is measured.
 #[derive(Debug, Default)]
 pub(crate) struct Meter {
     pids: Vec<u32>,
@@ -27,16 +27,16 @@ impl Meter {
         }
     }
 
-    /// Returns the processor time so far, user and system, in milliseconds.
+    /// Returns the total user and system CPU time, in milliseconds.
     pub(crate) fn cpu_ms(&self) -> Option<f64> {
         self.sum("stat", |stat| {
-            // The values are fields 14 and 15 (proc(5)). The name in field 2 may have spaces.
+            // The values are fields 14 and 15 (proc(5)). The name in field 2 may contain spaces.
             let fields = stat.rsplit(')').next()?.split_whitespace();
             fields.skip(11).take(2).map(|ticks| Some(ticks.parse::<f64>().ok()? * TICK_MS)).sum()
         })
     }
 
-    /// Waits until the server has stored the edits. Returns the processor time since `before`.
+    /// Waits until the server has stored the edits. Returns the CPU time since `before`.
     pub(crate) async fn cpu_ms_until_stored(&self, before: Option<f64>) -> Option<f64> {
         let before = before?;
         sleep(STORED_AFTER).await;
@@ -49,7 +49,9 @@ impl Meter {
     }
 
     fn sum(&self, file: &str, figure: impl Fn(&str) -> Option<f64>) -> Option<f64> {
-        let read = |pid| fs::read_to_string(format!("/proc/{pid}/{file}")).expect("the server still runs");
-        self.pids.iter().map(|pid| figure(&read(pid)).expect("a figure of the kernel")).reduce(|a, b| a + b)
+        let read = |pid| {
+            fs::read_to_string(format!("/proc/{pid}/{file}")).expect("the server should still be running")
+        };
+        self.pids.iter().map(|pid| figure(&read(pid)).expect("a kernel counter")).reduce(|a, b| a + b)
     }
 }

@@ -1,12 +1,11 @@
-//! Readers that come and go while others type. Each one connects, reads the whole document, leaves, and
-//! starts again.
+//! Reader churn during typing. Each reader connects, reads the whole document, disconnects, and repeats.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::task::JoinHandle;
 
-use super::client::Target;
+use super::client::TargetDocument;
 
 /// Running readers.
 pub(crate) struct Readers {
@@ -15,7 +14,7 @@ pub(crate) struct Readers {
 }
 
 /// Starts `count` readers of a document.
-pub(crate) fn start(target: &Target, count: usize) -> Readers {
+pub(crate) fn start(target: &TargetDocument, count: usize) -> Readers {
     let reads = Arc::new(AtomicU64::new(0));
     let tasks = (0..count).map(|_| {
         let (target, reads) = (target.clone(), reads.clone());
@@ -30,7 +29,7 @@ pub(crate) fn start(target: &Target, count: usize) -> Readers {
 }
 
 impl Readers {
-    /// Stops the readers. Returns the number of times that they have read the document.
+    /// Stops the readers. Returns how many times they read the document.
     pub(crate) fn stop(self) -> u64 {
         self.tasks.iter().for_each(JoinHandle::abort);
         self.reads.load(Ordering::Relaxed)

@@ -7,21 +7,21 @@ use rustidocs_runtime::time::Instant;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, Transact, Update};
 
-/// The updates that a client received. They are looked at as late as possible, because many clients share one
-/// processor core with the load.
+/// The updates a client has received. Decoded as late as possible, because many clients share one CPU core
+/// with the load.
 #[derive(Debug, Default)]
-pub(crate) struct Replica {
-    /// All updates, one after another.
+pub(crate) struct ClientReplica {
+    /// All updates, concatenated.
     bytes: Vec<u8>,
-    /// End of each update in `bytes`, and the time of its arrival.
+    /// Each update's end offset in `bytes`, and its arrival time.
     ends: Vec<(usize, Instant)>,
-    /// Number of updates that were looked at.
+    /// Number of updates decoded so far.
     known: usize,
-    /// The letters of each author that have arrived, by their clocks. They may come in another order.
+    /// Characters received per author, indexed by clock. They may arrive out of order.
     letters: HashMap<u64, Vec<bool>>,
 }
 
-/// A letter that has arrived.
+/// A received character.
 pub(crate) struct Arrival {
     pub(crate) author: u64,
     /// Its clock.
@@ -29,23 +29,23 @@ pub(crate) struct Arrival {
     pub(crate) at: Instant,
 }
 
-impl Replica {
-    /// Makes the replica of a client that received these updates. They are no [news](Self::news).
-    pub(crate) fn of(updates: impl IntoIterator<Item = impl AsRef<[u8]>>) -> Replica {
-        let mut replica = Replica::default();
+impl ClientReplica {
+    /// Creates a replica from initial updates, which do not count as [new arrivals](Self::take_arrivals).
+    pub(crate) fn from_updates(updates: impl IntoIterator<Item = impl AsRef<[u8]>>) -> ClientReplica {
+        let mut replica = ClientReplica::default();
         updates.into_iter().for_each(|update| replica.receive(update.as_ref()));
         replica.known = replica.ends.len();
         replica
     }
 
-    /// Adds an update that arrives now.
+    /// Adds a newly received update.
     pub(crate) fn receive(&mut self, update: &[u8]) {
         self.bytes.extend_from_slice(update);
         self.ends.push((self.bytes.len(), Instant::now()));
     }
 
-    /// Returns the letters that arrived for the first time since the last call.
-    pub(crate) fn news(&mut self) -> Vec<Arrival> {
+    /// Returns the characters first received since the last call.
+    pub(crate) fn take_arrivals(&mut self) -> Vec<Arrival> {
         let mut news = Vec::new();
         for (update, at) in self.updates().skip(self.known) {
             for range in validate(update).expect("a valid update").clocks {
@@ -76,7 +76,7 @@ impl Replica {
         let mut transaction = doc.transact_mut();
         for (update, _) in self.updates() {
             let update = Update::decode_v1(update).expect("a valid update");
-            transaction.apply_update(update).expect("an update that fits");
+            transaction.apply_update(update).expect("the update should apply");
         }
         drop(transaction);
         doc

@@ -1,4 +1,5 @@
-//! Typists: bursts of letters and a few corrections, each typist in a separate line at the end of the text.
+//! Simulated typists: bursts of characters with a few corrections, each on their own line at the end of the
+//! text.
 
 use futures_util::future::{join_all, try_join_all};
 use rustidocs_runtime::rng::{Rng, random_u64};
@@ -6,52 +7,52 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use serde_json::{Value, json};
 use yrs::{Doc, Text, Transact};
 
-use super::audience::Audience;
-use super::client::{Sender, Target};
-use super::latency::Sent;
+use super::client_group::ClientGroup;
+use super::client::{Sender, TargetDocument};
+use super::latency::SendTimes;
 use super::meter::Meter;
 
-/// Work of one typist.
-struct Typed {
+/// One typist's results.
+struct TypistResult {
     keystrokes: usize,
-    /// Number of keystrokes that were letters, and number of letters that were not deleted again.
+    /// Number of characters typed, and number that were not deleted.
     letters: usize,
     left: usize,
     /// The connection. It must stay open until everything has arrived.
     _sender: Sender,
 }
 
-/// The people in each document, and their work.
-pub(crate) struct Plan {
+/// The users per document and their activity.
+pub(crate) struct Workload {
     pub(crate) clients: usize,
     /// Number of clients that type. The others only read.
     pub(crate) typists: usize,
     pub(crate) time: Duration,
-    /// Keystrokes of each typist in a second.
+    /// Keystrokes per second per typist.
     pub(crate) per_second: u32,
-    /// Time between the opening and the first keystroke, in which the server ends its earlier work.
+    /// Delay between opening and the first keystroke, so the server can finish earlier work.
     pub(crate) pause: Duration,
 }
 
-/// Lets people type in all documents at once. Measures the server's processor time from the first keystroke
-/// until all is stored, and the latency of the letters of the first document. Afterwards all clients of a
-/// document must have the same text.
-pub(crate) async fn run(targets: &[Target], plan: &Plan, meter: &Meter) -> Value {
+/// Types in all documents concurrently. Measures the server's CPU time from the first keystroke until
+/// everything is stored, and keystroke latency in the first document. All clients of a document must end up
+/// with the same text.
+pub(crate) async fn run(targets: &[TargetDocument], plan: &Workload, meter: &Meter) -> Value {
     let mut rooms = Vec::new();
     for target in targets {
-        let (audience, mut senders) = Audience::open(target, plan.clients).await;
+        let (audience, mut senders) = ClientGroup::open(target, plan.clients).await;
         senders.truncate(plan.typists);
         let authors: Vec<_> = senders.into_iter().map(|sender| (sender, audience.doc())).collect();
         rooms.push((audience, authors));
     }
     sleep(plan.pause).await;
-    eprintln!("load: the typing begins");
+    eprintln!("load: typing phase started");
     let (end, before) = (Instant::now() + plan.time, meter.cpu_ms());
     let per_second = plan.per_second;
     let rooms = rooms.into_iter().map(|(mut audience, authors)| async move {
         let typists = authors.into_iter().map(|(sender, doc)| {
             let sent = audience.latencies.author(doc.client_id().get());
-            tokio::spawn(typist(sender, doc, sent, end, per_second))
+            tokio::spawn(run_typist(sender, doc, sent, end, per_second))
         });
         let typed = try_join_all(typists).await.expect("a typist");
         (audience, typed)
@@ -64,7 +65,7 @@ pub(crate) async fn run(targets: &[Target], plan: &Plan, meter: &Meter) -> Value
     let latencies = rooms[0].0.latencies.summary();
     let keystrokes: usize = rooms.iter().flat_map(|(_, typed)| typed).map(|typed| typed.keystrokes).sum();
     for (audience, typed) in rooms {
-        audience.check_all_have(typed.iter().map(|typed| typed.left).sum()).await;
+        audience.assert_converged(typed.iter().map(|typed| typed.left).sum()).await;
     }
     json!({
         "documents": targets.len(),
@@ -79,7 +80,7 @@ pub(crate) async fn run(targets: &[Target], plan: &Plan, meter: &Meter) -> Value
     })
 }
 
-async fn typist(mut sender: Sender, doc: Doc, sent: Sent, end: Instant, per_second: u32) -> Typed {
+async fn run_typist(mut sender: Sender, doc: Doc, sent: SendTimes, end: Instant, per_second: u32) -> TypistResult {
     let mut rng = Rng::from_seed(random_u64());
     let text = doc.get_or_insert_text("content");
     let start = text.len(&doc.transact());
@@ -88,7 +89,7 @@ async fn typist(mut sender: Sender, doc: Doc, sent: Sent, end: Instant, per_seco
     let mut next = Instant::now() + Duration::from_micros(rng.below(pause_us));
     loop {
         sleep_until(next).await;
-        // A deletion has no clock. So the last keystroke is a letter, which arrives after all others.
+        // Deletions have no clock, so the last keystroke is an insertion, which arrives after all others.
         let is_last = next >= end;
         let update = {
             let mut transaction = doc.transact_mut();
@@ -106,7 +107,7 @@ async fn typist(mut sender: Sender, doc: Doc, sent: Sent, end: Instant, per_seco
         sender.edit(&update).await;
         keystrokes += 1;
         if is_last {
-            return Typed { keystrokes, letters, left, _sender: sender };
+            return TypistResult { keystrokes, letters, left, _sender: sender };
         }
         next += Duration::from_micros(pause_us / 2 + rng.below(pause_us));
     }

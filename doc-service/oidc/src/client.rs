@@ -12,7 +12,7 @@ use openidconnect::{
     TokenResponse,
 };
 
-use crate::{Attempt, HttpRequest, HttpResponse, Later, Person, Provider, Transport};
+use crate::{SignInAttempt, HttpRequest, HttpResponse, BoxFuture, OidcUser, Provider, Transport};
 
 type Client = CoreClient<
     EndpointSet,
@@ -25,7 +25,7 @@ type Client = CoreClient<
 
 impl<'c> openidconnect::AsyncHttpClient<'c> for Transport {
     type Error = io::Error;
-    type Future = Later<'c, io::Result<HttpResponse>>;
+    type Future = BoxFuture<'c, io::Result<HttpResponse>>;
 
     fn call(&'c self, request: HttpRequest) -> Self::Future {
         self.0(request)
@@ -33,16 +33,16 @@ impl<'c> openidconnect::AsyncHttpClient<'c> for Transport {
 }
 
 impl Provider {
-    /// Returns the address to which the browser goes. The provider sends it back to `redirect`.
+    /// Returns the authorization URL for the browser. The provider redirects back to `redirect`.
     ///
     /// # Errors
     ///
-    /// The provider cannot be asked, or its description is not valid. The text says why.
+    /// The provider is unreachable or its metadata is invalid. The message says why.
     pub fn begin<'a>(
         &'a self,
         http: Transport,
         redirect: &'a str,
-    ) -> Later<'a, Result<(String, Attempt), String>> {
+    ) -> BoxFuture<'a, Result<(String, SignInAttempt), String>> {
         Box::pin(async move {
             let (client, (challenge, verifier)) =
                 (self.client(http, redirect).await?, PkceCodeChallenge::new_random_sha256());
@@ -57,47 +57,47 @@ impl Provider {
                 .url();
             let [state, nonce, verifier] =
                 [state.secret(), nonce.secret(), verifier.secret()].map(String::clone);
-            Ok((url.into(), Attempt { state, nonce, verifier }))
+            Ok((url.into(), SignInAttempt { state, nonce, verifier }))
         })
     }
 
-    /// Returns the person for whom the provider has sent the browser back with this `state` and `code`.
+    /// Returns the user identified by the `state` and `code` in the provider's redirect.
     ///
     /// # Errors
     ///
-    /// The state is that of another attempt, the provider refuses the code, or its token is not valid.
+    /// The state belongs to another attempt, the provider rejects the code, or its token is invalid.
     pub fn finish<'a>(
         &'a self,
         http: Transport,
         redirect: &'a str,
-        attempt: Attempt,
+        attempt: SignInAttempt,
         (state, code): (String, String),
-    ) -> Later<'a, Result<Person, String>> {
+    ) -> BoxFuture<'a, Result<OidcUser, String>> {
         Box::pin(async move {
             if state != attempt.state {
-                return Err("this browser has begun another sign-in".to_owned());
+                return Err("another sign-in was started in this browser".to_owned());
             }
             let client = self.client(http, redirect).await?;
-            let exchange = client.exchange_code(AuthorizationCode::new(code)).map_err(message)?;
+            let exchange = client.exchange_code(AuthorizationCode::new(code)).map_err(error_chain)?;
             let exchange = exchange.set_pkce_verifier(PkceCodeVerifier::new(attempt.verifier));
-            let tokens = exchange.request_async(&http).await.map_err(message)?;
-            let token = tokens.id_token().ok_or("the provider has sent no ID token")?;
+            let tokens = exchange.request_async(&http).await.map_err(error_chain)?;
+            let token = tokens.id_token().ok_or("the provider did not return an ID token")?;
             let claims =
-                token.claims(&client.id_token_verifier(), &Nonce::new(attempt.nonce)).map_err(message)?;
+                token.claims(&client.id_token_verifier(), &Nonce::new(attempt.nonce)).map_err(error_chain)?;
             let (mut email, mut is_verified, mut name) =
                 (claims.email().cloned(), claims.email_verified(), claims.name().cloned());
-            // A provider may keep these out of the token (OpenID Connect Core, 5.4).
+            // A provider may omit these from the token (OpenID Connect Core, 5.4).
             if email.is_none() {
                 let request = client.user_info(tokens.access_token().clone(), Some(claims.subject().clone()));
                 let info: CoreUserInfoClaims = request
-                    .map_err(message)?
+                    .map_err(error_chain)?
                     .request_async::<_, _, CoreGenderClaim>(&http)
                     .await
-                    .map_err(message)?;
+                    .map_err(error_chain)?;
                 (email, is_verified, name) =
                     (info.email().cloned(), info.email_verified(), info.name().cloned());
             }
-            Ok(Person {
+            Ok(OidcUser {
                 subject: claims.subject().to_string(),
                 email: email.filter(|_| is_verified == Some(true)).map(|email| email.to_string()),
                 name: name.and_then(|name| Some(name.get(None)?.to_string())),
@@ -105,19 +105,19 @@ impl Provider {
         })
     }
 
-    /// Asks the provider for its addresses and keys. They are never old then, and sign-ins are rare.
+    /// Fetches the provider's endpoints and keys, so they are never stale. Sign-ins are rare.
     async fn client(&self, http: Transport, redirect: &str) -> Result<Client, String> {
-        let issuer = IssuerUrl::new(self.issuer.clone()).map_err(message)?;
-        let metadata = CoreProviderMetadata::discover_async(issuer, &http).await.map_err(message)?;
+        let issuer = IssuerUrl::new(self.issuer.clone()).map_err(error_chain)?;
+        let metadata = CoreProviderMetadata::discover_async(issuer, &http).await.map_err(error_chain)?;
         let (id, secret) =
             (ClientId::new(self.client_id.clone()), self.client_secret.clone().map(ClientSecret::new));
-        let redirect = RedirectUrl::new(redirect.to_owned()).map_err(message)?;
+        let redirect = RedirectUrl::new(redirect.to_owned()).map_err(error_chain)?;
         Ok(CoreClient::from_provider_metadata(metadata, id, secret).set_redirect_uri(redirect))
     }
 }
 
-/// Returns an error with its causes.
-fn message(error: impl Error) -> String {
+/// Formats an error with its causes.
+fn error_chain(error: impl Error) -> String {
     let causes = iter::successors(error.source(), |cause| (*cause).source());
     causes.fold(error.to_string(), |message, cause| format!("{message}: {cause}"))
 }

@@ -1,10 +1,10 @@
-//! Sign-in by OpenID Connect: the authorization code flow with PKCE (OpenID Connect Core 1.0, 3.1; RFC 7636).
+//! OpenID Connect sign-in: the authorization code flow with PKCE (OpenID Connect Core 1.0, 3.1; RFC 7636).
 //!
-//! The library `openidconnect` checks everything. Its types are slow to compile, so they stay in this crate.
+//! The `openidconnect` crate does all validation. Its types are slow to compile, so they stay in this crate.
 //!
 //! # Examples
 //!
-//! The browser keeps the secrets of its attempt in a cookie, so the service remembers nothing.
+//! The browser stores each attempt's secrets in a cookie, so the service is stateless.
 //!
 //! ```
 //! let attempt: rustidocs_oidc::Attempt = "state.nonce.verifier".parse()?;
@@ -28,37 +28,37 @@ pub type HttpRequest = http::Request<Vec<u8>>;
 /// A response from the provider.
 pub type HttpResponse = http::Response<Vec<u8>>;
 
-/// Work that ends later.
-pub type Later<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+/// A boxed future.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// Sends a request to the provider. It must follow no redirect.
+/// Sends a request to the provider. Must not follow redirects.
 #[derive(Clone, Copy, Debug)]
-pub struct Transport(pub fn(HttpRequest) -> Later<'static, io::Result<HttpResponse>>);
+pub struct Transport(pub fn(HttpRequest) -> BoxFuture<'static, io::Result<HttpResponse>>);
 
-/// An identity provider, and the account of this service there.
+/// An identity provider and this service's client credentials.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Provider {
-    /// Its address, exactly as its tokens name it.
+    /// The issuer URL, exactly as it appears in tokens.
     pub issuer: String,
-    /// The id of this service.
+    /// This service's client id.
     pub client_id: String,
-    /// Its secret, unless it is a public client.
+    /// The client secret, unless this is a public client.
     pub client_secret: Option<String>,
 }
 
-/// The secrets of one sign-in, from its start to its end.
-pub struct Attempt {
+/// The secrets of a sign-in in progress.
+pub struct SignInAttempt {
     state: String,
     nonce: String,
     verifier: String,
 }
 
-/// A person, as the provider knows them.
+/// A user, as reported by the provider.
 #[derive(Debug)]
-pub struct Person {
-    /// The id that the provider never changes.
+pub struct OidcUser {
+    /// The provider's stable id for the user.
     pub subject: String,
-    /// The address, if the provider has verified it.
+    /// The email address, if verified by the provider.
     pub email: Option<String>,
     /// The full name.
     pub name: Option<String>,
@@ -70,18 +70,19 @@ impl fmt::Debug for Provider {
     }
 }
 
-impl fmt::Display for Attempt {
+impl fmt::Display for SignInAttempt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}.{}", self.state, self.nonce, self.verifier)
     }
 }
 
-impl FromStr for Attempt {
+impl FromStr for SignInAttempt {
     type Err = String;
 
-    fn from_str(text: &str) -> Result<Attempt, String> {
+    fn from_str(text: &str) -> Result<SignInAttempt, String> {
         let parts: Vec<String> = text.split('.').map(str::to_owned).collect();
-        let [state, nonce, verifier] = parts.try_into().map_err(|_| "this browser has begun no sign-in")?;
-        Ok(Attempt { state, nonce, verifier })
+        let [state, nonce, verifier] =
+            parts.try_into().map_err(|_| "no sign-in is in progress in this browser")?;
+        Ok(SignInAttempt { state, nonce, verifier })
     }
 }

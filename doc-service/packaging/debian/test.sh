@@ -1,6 +1,6 @@
 #!/bin/bash
-# Checks the packages in a folder. Then it boots a new Debian 12 with its systemd, and there it installs,
-# starts, upgrades and removes them. `cargo xtask test --package` runs this as root.
+# Checks the packages in a directory, then boots a fresh Debian 12 with systemd to install, start, upgrade and
+# remove them. `cargo xtask test --package` runs this as root.
 set -euo pipefail
 packages=$(realpath "$1")
 root=$(mktemp -d /var/tmp/rustidocs-debian.XXXXXX)
@@ -46,7 +46,7 @@ mmdebstrap --quiet --variant=apt --include=systemd-sysv,dbus,curl,iproute2,man-d
 chmod 755 "$root"
 cp "$packages"/rustidocs-server_*.deb "$root/server.deb"
 cp "$packages"/rustidocs_*.deb "$root/window.deb"
-# The machine gets no network, so that its ports are its own.
+# The machine has no network, so its ports are isolated.
 "${nspawn[@]}" sh -c 'apt-get -qq update && apt-get -qq install -d --no-install-recommends /*.deb' </dev/null
 "${nspawn[@]}" --boot --private-network </dev/null >/dev/null &
 machine=$!
@@ -91,7 +91,7 @@ apt_get install /newer.deb >/dev/null
 soon has_the_text
 [ "$(unit MainPID)" != "$before" ]
 inside grep -qz RUSTIDOCS_MEMORY=1G "/proc/$(unit MainPID)/environ"
-inside journalctl -u rustidocs-server --grep 'every open document is saved' >/dev/null
+inside journalctl -u rustidocs-server --grep 'all open documents were saved' >/dev/null
 
 step "with a name, the machine invites others, and the doctor finds no fault"
 inside ip address add 192.0.2.1/32 dev lo

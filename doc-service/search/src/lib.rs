@@ -1,9 +1,9 @@
-//! An index of the words in documents, in memory (`docs/decisions/search-in-memory.md`). It holds no text,
-//! and knows documents by numbers. The caller folds case and accents.
+//! An in-memory full-text index (`docs/decisions/search-in-memory.md`). It stores no text and identifies
+//! documents by number. The caller folds case and accents.
 //!
 //! # Examples
 //!
-//! A search finds the documents that have all its words, in any order. A word may be only the start of one.
+//! A search returns the documents that contain all query words, in any order. Words match by prefix.
 //!
 //! ```
 //! let index = rustidocs_search::WordIndex::new()?;
@@ -24,10 +24,10 @@ use tantivy::{Index, IndexReader, IndexWriter, ReloadPolicy, TantivyDocument, Te
 
 const NUMBER: &str = "number";
 
-/// Only this much of the start of a word counts, bytes.
+/// Words are truncated to this length, in bytes.
 const WORD_BYTES_MAX: usize = 48;
 
-/// The words of many documents. Its calls take time, and block their thread.
+/// A word index over many documents. Its methods are slow and blocking.
 pub struct WordIndex {
     index: Index,
     reader: IndexReader,
@@ -36,11 +36,11 @@ pub struct WordIndex {
 }
 
 impl WordIndex {
-    /// Makes an index without documents.
+    /// Creates an empty index.
     ///
     /// # Errors
     ///
-    /// The library fails.
+    /// The search library fails.
     pub fn new() -> Result<WordIndex, Error> {
         let mut schema = Schema::builder();
         let (number, word) =
@@ -50,13 +50,13 @@ impl WordIndex {
         Ok(WordIndex { index, reader, number, word })
     }
 
-    /// Replaces the texts of documents. An empty text removes its document.
+    /// Replaces the text of the given documents. An empty string removes a document.
     ///
     /// # Errors
     ///
-    /// The system gives no thread, or another update is running.
+    /// A thread cannot be spawned, or another update is running.
     pub fn update(&self, texts: &[(u64, String)]) -> Result<(), Error> {
-        // A writer has threads and a large buffer, so none is kept.
+        // A writer owns threads and a large buffer, so it is not cached.
         let options = IndexWriterOptions::builder().num_worker_threads(1).num_merge_threads(1).build();
         let mut writer: IndexWriter = self.index.writer_with_options(options)?;
         for (number, text) in texts {
@@ -76,11 +76,11 @@ impl WordIndex {
         self.reader.reload()
     }
 
-    /// Returns the documents that have, for each word of the query, a word that starts with it.
+    /// Returns the documents that have a prefix match for every query word.
     ///
     /// # Errors
     ///
-    /// The library fails.
+    /// The search library fails.
     pub fn find(&self, query: &str) -> Result<HashSet<u64>, Error> {
         let starting = |word: &str| -> Box<dyn Query> {
             let bound = |text: &str| Bound::Included(Term::from_field_text(self.word, text));
@@ -98,7 +98,7 @@ impl WordIndex {
     }
 }
 
-/// Returns the words of a text. Where a script has no spaces, each letter begins a word of two.
+/// Splits text into words. Scripts without spaces yield overlapping bigrams.
 pub fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_unspaced =
         |letter: char| matches!(letter, '\u{e00}'..='\u{109f}' | '\u{2e80}'..='\u{d7ff}' | '\u{20000}'..);
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_text_replaces_the_old_one_and_scripts_without_spaces_are_found() {
+    fn update_replaces_text_and_unspaced_scripts_are_searchable() {
         let index = WordIndex::new().unwrap();
         index
             .update(&[(1, "old words".into()), (2, "明日東京でPDF".into()), (3, "京都と東北".into())])

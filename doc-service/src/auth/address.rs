@@ -1,9 +1,8 @@
-//! The address of the page, with a token in its fragment. A browser sends no fragment to the server, so no
-//! log sees the token.
+//! Web app URLs with a token in the fragment. Browsers do not send fragments, so the token stays out of logs.
 
 use shared::names::DocumentId;
 
-/// Path and fragment of a document's page, or of the list of documents.
+/// Path and fragment for a document or the document list.
 pub fn path(document: Option<&DocumentId>, token: &str) -> String {
     let path = document.map_or_else(|| "/".to_owned(), DocumentId::page_path);
     format!("{path}#{token}")
@@ -19,14 +18,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slashes_stay_and_other_signs_are_written_as_bytes() {
+    fn special_characters_except_slashes_are_percent_encoded() {
         let id = "project/42/été?".parse().unwrap();
         assert_eq!(path(Some(&id), "T"), "/d/project/42/%C3%A9t%C3%A9%3F#T");
         assert_eq!(path(None, "T"), "/#T");
     }
 
     #[test]
-    fn a_browser_finds_no_other_document_by_dots() {
+    fn dot_segments_cannot_resolve_to_another_document() {
         for (id, page) in [
             ("mine/../yours", "/d/mine%2F..%2Fyours#T"),
             ("a/./b", "/d/a%2F.%2Fb#T"),

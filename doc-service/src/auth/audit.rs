@@ -1,11 +1,11 @@
-//! The audit log, kept in the cluster: the stream `docs:audit`. Failed sign-ins have a stream of their own,
-//! so that strangers cannot push the other entries out.
+//! The audit log, stored in the cluster stream `docs:audit`. Failed sign-ins use a separate stream, so
+//! unauthenticated clients cannot push out other entries.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
 
 use parking_lot::Mutex;
-use rustidocs_document::people::member::{Action, AuditEntry};
+use rustidocs_document::users::member::{AuditAction, AuditEntry};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
@@ -20,37 +20,35 @@ use super::Claims;
 const KEY: &str = "docs:audit";
 const FAILURES_KEY: &str = "docs:audit:failures";
 
-/// Time in which the same export or failure is recorded once, milliseconds. Programs repeat them all the
-/// time.
+/// Deduplication window for exports and failures, in milliseconds. API clients repeat them constantly.
 const REPEAT_MS: u64 = 10 * 60_000;
 
-/// Most different exports and failures that are remembered in that time. Further failures are not recorded.
+/// Maximum distinct exports and failures tracked per window. Further failures are not recorded.
 const REMEMBERED_MAX: usize = 10_000;
 
-/// Longest wait of a request for its entry. The entry is still written afterwards.
+/// How long a request waits for its entry. The entry is still written after that.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The audit log of a cluster.
 #[derive(Debug)]
 pub struct Audit {
     client: Client,
-    /// The number of the present period, and digests of its exports and failures.
+    /// The current window's number, and hashes of its exports and failures.
     recent: Mutex<(u64, HashSet<u64>)>,
     hasher: RandomState,
 }
 
 impl Audit {
-    /// The log in the cluster of this client.
+    /// Opens the audit log in this client's cluster.
     pub fn new(client: Client) -> Audit {
         Audit { client, recent: Mutex::default(), hasher: RandomState::new() }
     }
 
-    /// Records what somebody has done. An entry that the cluster does not take goes into the log of the
-    /// service.
+    /// Records a user action. If the cluster does not accept the entry, it goes to the service log.
     pub async fn record(
         &self,
         claims: &Claims,
-        action: Action,
+        action: AuditAction,
         document: Option<&DocumentId>,
         detail: impl ToString,
     ) {
@@ -58,26 +56,26 @@ impl Audit {
             (claims.author(), claims.from.clone(), document.map(DocumentId::to_string));
         let mut entry =
             AuditEntry { id: String::new(), time: 0, action, by, from, document, detail: detail.to_string() };
-        if matches!(action, Action::Exported | Action::SignInFailed) && !self.is_news(&entry) {
+        if matches!(action, AuditAction::Exported | AuditAction::SignInFailed) && !self.should_record(&entry) {
             return;
         }
         entry.time = now_ms();
         let (client, json) = (self.client.clone(), json!(entry).to_string());
-        let add = Command::new("XADD").key(if action == Action::SignInFailed { FAILURES_KEY } else { KEY });
+        let add = Command::new("XADD").key(if action == AuditAction::SignInFailed { FAILURES_KEY } else { KEY });
         let add = add.arg("MAXLEN").arg("~").arg(AUDIT_ENTRIES_MAX.to_string()).arg("*").arg("e").arg(&json);
         let written = task::spawn(async move {
             if let Err(error) = client.call(add).await {
-                tracing::error!(%error, entry = json, "this is not in the audit log");
+                tracing::error!(%error, entry = json, "failed to write an audit log entry");
             }
         });
         let _ = timeout(WAIT_MAX, written).await;
     }
 
-    /// Returns at most [`AUDIT_LISTED_MAX`] entries before one, the newest first.
+    /// Returns up to [`AUDIT_LISTED_MAX`] entries before the given one, newest first.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn entries(&self, before: Option<LogId>) -> Result<Vec<AuditEntry>, ClientError> {
         let (end, mut entries) = (before.map_or("+".to_owned(), |id| format!("({id}")), Vec::new());
         for key in [KEY, FAILURES_KEY] {
@@ -95,13 +93,13 @@ impl Audit {
         Ok(entries.into_iter().take(AUDIT_LISTED_MAX).map(|(_, entry)| entry).collect())
     }
 
-    fn is_news(&self, entry: &AuditEntry) -> bool {
+    fn should_record(&self, entry: &AuditEntry) -> bool {
         let (period, mut recent) = (now_ms() / REPEAT_MS, self.recent.lock());
         if recent.0 != period {
             *recent = (period, HashSet::new());
         }
         if recent.1.len() >= REMEMBERED_MAX {
-            return entry.action != Action::SignInFailed;
+            return entry.action != AuditAction::SignInFailed;
         }
         recent.1.insert(self.hasher.hash_one(json!(entry).to_string()))
     }

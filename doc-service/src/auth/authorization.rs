@@ -1,50 +1,50 @@
-//! The right of an open connection. It can end or change while the connection lives.
+//! An open connection's authorization, which can expire or change at any time.
 //!
 //! # When a right changes
 //!
-//! The service that changes a link, a member or the sharing of a document tells all others on `docs:control`.
-//! Each open connection that depends on such a right then asks the cluster again. A message can be lost, so
-//! it also asks every [`CHECK_EVERY`].
+//! A service that changes a link, member or sharing setting notifies the others on `docs:control`. Each
+//! affected connection then rechecks with the cluster. Messages can be lost, so it also rechecks every
+//! [`CHECK_EVERY`].
 //!
 //! # When the cluster does not answer
 //!
-//! The connection keeps its right, and asks again every [`AGAIN`]. This is safe, because the links of a
-//! document lie in the same slot as its log: while nobody can read the links, nobody can log an edit either.
-//! A room that waits too long closes all its clients. A new connection gets in only when the cluster answers.
-//! The end of a token's time needs no cluster.
+//! The connection keeps its access and retries every [`AGAIN`]. This is safe because a document's links share
+//! a slot with its log: while the links cannot be read, no edit can be logged either. A room that waits too
+//! long closes all its clients. New connections are only admitted once the cluster responds. Token expiry
+//! does not depend on the cluster.
 
 use std::sync::Arc;
 
-use rustidocs_document::people::Access;
+use rustidocs_document::users::Access;
 use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use shared::names::DocumentId;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::watch;
 
 use super::Permissions;
-use super::claims::{Claims, Role, Scope};
-use super::gate::{Auth, Denied};
+use super::claims::{Claims, AccessRole, TokenScope};
+use super::authorizer::{Auth, AccessDenied};
 
-/// Time between two checks of a link without news of it.
+/// Interval for rechecking a link without a notification.
 const CHECK_EVERY: Duration = Duration::from_secs(10);
 
-/// Time until the next check if the cluster did not answer.
+/// Retry delay if the cluster did not respond.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// Time limit for the answer of the cluster.
+/// Timeout for the cluster's reply.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// The right of one connection for one document.
+/// One connection's access to one document.
 #[derive(Debug)]
 pub struct Authorization {
     auth: Arc<Auth>,
     claims: Claims,
     document: DocumentId,
-    role: watch::Sender<Role>,
+    role: watch::Sender<AccessRole>,
 }
 
 impl Authorization {
-    /// Checks the right of a new connection.
+    /// Authorizes a new connection.
     ///
     /// # Errors
     ///
@@ -53,7 +53,7 @@ impl Authorization {
         auth: Arc<Auth>,
         claims: Claims,
         document: DocumentId,
-    ) -> Result<Authorization, Denied> {
+    ) -> Result<Authorization, AccessDenied> {
         let role = auth.role(&claims, &document).await?;
         Ok(Authorization { auth, claims, document, role: watch::Sender::new(role) })
     }
@@ -63,30 +63,30 @@ impl Authorization {
         &self.document
     }
 
-    /// The permissions that the token gives.
+    /// The permissions that the token grants.
     pub fn claims(&self) -> &Claims {
         &self.claims
     }
 
     /// The current permissions.
     pub fn permissions(&self) -> Permissions {
-        Permissions { write: *self.role.borrow() >= Role::Write }
+        Permissions { write: *self.role.borrow() >= AccessRole::Write }
     }
 
-    /// The current right, as the client is told.
+    /// The current access, as reported to the client.
     pub fn access(&self) -> Access {
         self.auth.access(&self.claims, *self.role.borrow())
     }
 
-    /// Reports each change of the role from now on.
-    pub fn changes(&self) -> watch::Receiver<Role> {
+    /// Subscribes to role changes.
+    pub fn changes(&self) -> watch::Receiver<AccessRole> {
         self.role.subscribe()
     }
 
-    /// Keeps the permissions up to date until there are none any more. Returns the reason.
-    pub async fn ended(&self) -> Denied {
+    /// Keeps the permissions up to date until access is lost. Returns the reason.
+    pub async fn wait_revoked(&self) -> AccessDenied {
         let Claims { link, pass, expires, scope, .. } = &self.claims;
-        if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, Scope::Workspace(_)) {
+        if link.is_none() && pass.is_none() && expires.is_none() && !matches!(scope, TokenScope::Workspace(_)) {
             return std::future::pending().await;
         }
         // From now on no change is missed. Changes since `begin` are found by the first check.
@@ -98,7 +98,7 @@ impl Authorization {
                     self.role.send_if_modified(|known| std::mem::replace(known, role) != role);
                     CHECK_EVERY
                 }
-                Ok(Err(Denied::Away(_))) | Err(_) => AGAIN,
+                Ok(Err(AccessDenied::Away(_))) | Err(_) => AGAIN,
                 Ok(Err(denied)) => return denied,
             };
             let _ =
@@ -107,7 +107,7 @@ impl Authorization {
         }
     }
 
-    /// Time until the token ends. It is measured anew each time, because somebody may set the clock.
+    /// Time until the token expires. Recomputed each time, because the clock may be adjusted.
     pub fn time_left(&self) -> Duration {
         let end_ms = self.claims.expires.map_or(u64::MAX, |expires| expires.saturating_mul(1_000));
         Duration::from_millis(end_ms.saturating_sub(now_ms()))

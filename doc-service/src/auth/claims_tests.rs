@@ -1,4 +1,4 @@
-//! Tests the claims of tokens.
+//! Tests for token claims.
 
 use super::*;
 
@@ -9,56 +9,56 @@ fn read(raw_claims: Value) -> Result<Claims, BadToken> {
 }
 
 #[test]
-fn what_is_written_is_read_again() {
+fn claims_round_trip() {
     let link = Claims {
-        scope: Scope::Document("a/b".parse().unwrap()),
-        role: Role::Write,
+        scope: TokenScope::Document("a/b".parse().unwrap()),
+        role: AccessRole::Write,
         identity: Some(Identity { name: Some("Ana".into()), id: Some("ana@example".into()) }),
         expires: Some(NOW_S + 1),
         link: Some("x7".into()),
-        ..Claims::of_everybody()
+        ..Claims::unrestricted()
     };
     let plain = Claims { identity: Some(Identity::default()), expires: None, link: None, ..link.clone() };
-    let workspace = Claims { scope: Scope::Workspace("team".into()), ..plain.clone() };
-    let everything = Claims { scope: Scope::Everything, ..plain.clone() };
+    let workspace = Claims { scope: TokenScope::Workspace("team".into()), ..plain.clone() };
+    let everything = Claims { scope: TokenScope::Everything, ..plain.clone() };
     let patterns = ["notes", "project/*"].map(|pattern| pattern.parse().unwrap());
-    let documents = Claims { scope: Scope::Documents(patterns.into()), ..plain.clone() };
+    let documents = Claims { scope: TokenScope::Documents(patterns.into()), ..plain.clone() };
     for claims in [link, plain, workspace, everything, documents] {
         assert_eq!(Claims::read(&claims.raw_claims(), NOW_S), Ok(claims));
     }
 }
 
 #[test]
-fn a_host_may_add_claims_of_its_own() {
+fn custom_claims_are_allowed() {
     let raw_claims =
         json!({ "document": "a", "role": "read", "iss": "shop", "iat": 1, "jti": "17", "plan": [] });
     assert_eq!(read(raw_claims).unwrap().link, None);
 }
 
 #[test]
-fn missing_wrong_and_double_claims_are_named() {
+fn errors_name_missing_invalid_and_conflicting_claims() {
     for (raw_claims, words) in [
         (json!({ "role": "read" }), "exactly one"),
         (json!({ "role": "read", "documnet": "a" }), "exactly one"),
         (json!({ "role": "read", "document": "a", "workspace": "b" }), "exactly one"),
         (json!({ "role": "read", "document": "a", "everything": true }), "exactly one"),
-        (json!({ "role": "read", "everything": false }), "everything is not true"),
+        (json!({ "role": "read", "everything": false }), "`everything` must be true"),
         (json!({ "role": "read", "workspace": "" }), "exactly one"),
-        (json!({ "role": "read", "document": "a{b" }), "not an id"),
-        (json!({ "role": "read", "document": 7 }), "document is not a text"),
+        (json!({ "role": "read", "document": "a{b" }), "must be a valid id"),
+        (json!({ "role": "read", "document": 7 }), "document must be a string"),
         (json!({ "role": "read", "document": "a", "documents": ["b"] }), "exactly one"),
-        (json!({ "role": "read", "documents": "a" }), "not a list"),
-        (json!({ "role": "read", "documents": ["a", "b*"] }), "not a list"),
-        (json!({ "documents": ["a"], "role": "read", "link": true, "jti": "1" }), "not for a document"),
-        (json!({ "document": "a" }), "no role"),
-        (json!({ "document": "a", "role": "owner" }), "role is not"),
-        (json!({ "document": "a", "role": ["admin"] }), "role is not a text"),
+        (json!({ "role": "read", "documents": "a" }), "must be a list"),
+        (json!({ "role": "read", "documents": ["a", "b*"] }), "must be a list"),
+        (json!({ "documents": ["a"], "role": "read", "link": true, "jti": "1" }), "requires document"),
+        (json!({ "document": "a" }), "role is missing"),
+        (json!({ "document": "a", "role": "owner" }), "role must be"),
+        (json!({ "document": "a", "role": ["admin"] }), "role must be a string"),
         (json!({ "document": "a", "role": "read", "name": " " }), "name is empty"),
         (json!({ "document": "a", "role": "read", "name": "x".repeat(PERSON_BYTES_MAX + 1) }), "too long"),
-        (json!({ "document": "a", "role": "read", "exp": "tomorrow" }), "exp is not a time"),
-        (json!({ "document": "a", "role": "read", "exp": -1 }), "exp is not a time"),
-        (json!({ "document": "a", "role": "read", "link": true }), "no jti"),
-        (json!({ "workspace": "a", "role": "read", "link": true, "jti": "1" }), "not for a document"),
+        (json!({ "document": "a", "role": "read", "exp": "tomorrow" }), "exp must be a timestamp"),
+        (json!({ "document": "a", "role": "read", "exp": -1 }), "exp must be a timestamp"),
+        (json!({ "document": "a", "role": "read", "link": true }), "jti is required"),
+        (json!({ "workspace": "a", "role": "read", "link": true, "jti": "1" }), "requires document"),
     ] {
         let refused = read(raw_claims.clone()).unwrap_err().to_string();
         assert!(refused.contains(words), "{raw_claims}: {refused}");
@@ -66,7 +66,7 @@ fn missing_wrong_and_double_claims_are_named() {
 }
 
 #[test]
-fn a_token_is_valid_from_its_beginning_to_its_end() {
+fn token_is_valid_between_nbf_and_exp() {
     let at = |exp: f64, nbf: u64| read(json!({ "document": "a", "role": "read", "exp": exp, "nbf": nbf }));
     let now = NOW_S as f64;
     assert!(at(now + 1.0, NOW_S).is_ok());

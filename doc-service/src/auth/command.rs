@@ -1,4 +1,4 @@
-//! `rustidocs-server token`: prints a token, signed with the secret of the service.
+//! `rustidocs-server token`: prints a token signed with the service's secret.
 
 use std::path::PathBuf;
 
@@ -6,23 +6,23 @@ use clap::{ArgGroup, Args};
 use shared::names::DocumentId;
 use url::Url;
 
-use super::claims::{Claims, Identity, Scope, is_person};
-use super::gate::now_s;
+use super::claims::{Claims, Identity, TokenScope, is_valid_user};
+use super::authorizer::now_s;
 use super::keys::Keys;
 use super::scope::Pattern;
-use super::{Role, address, lifetime};
+use super::{AccessRole, address, lifetime};
 
-/// The command line of `token`. The comments are its help.
+/// Arguments for `token`. The doc comments are its help text.
 #[derive(Debug, Clone, Args)]
 #[command(group = ArgGroup::new("scope").required(true))]
 pub struct TokenFlags {
-    /// The document that the token is for
+    /// Grant access to this document
     #[arg(long, group = "scope", value_name = "ID")]
     document: Option<DocumentId>,
-    /// A document, or a prefix such as 'project/*'. Repeat it for a list
+    /// A document, or a prefix such as 'project/*'. Can be repeated
     #[arg(long, group = "scope", value_name = "PATTERN")]
     documents: Vec<Pattern>,
-    /// All documents of a workspace
+    /// All documents in a workspace
     #[arg(long, group = "scope", value_name = "NAME")]
     workspace: Option<String>,
     /// All documents, and the service itself
@@ -33,20 +33,20 @@ pub struct TokenFlags {
     metrics: bool,
     /// One of read, comment, write and admin
     #[arg(long, default_value = "read")]
-    role: Role,
-    /// The name that others see
+    role: AccessRole,
+    /// The user's display name
     #[arg(long, value_parser = person)]
     name: Option<String>,
-    /// A stable id of the person
+    /// A stable id for the user
     #[arg(long, value_parser = person)]
     id: Option<String>,
-    /// Lifetime of the token, such as 90m, 12h, 7d or 4w. Default: without end
+    /// Token lifetime, such as 90m, 12h, 7d or 4w. Default: never expires
     #[arg(long, value_name = "TIME", value_parser = lifetime::seconds)]
     expires: Option<u64>,
-    /// The secret of the service
+    /// The service's secret file
     #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
     secret_file: PathBuf,
-    /// Print a link instead, for a service at this address, such as `https://docs.example`
+    /// Print a link instead, for the service at this URL, such as `https://docs.example`
     #[arg(long, value_parser = service_url)]
     url: Option<String>,
 }
@@ -54,20 +54,20 @@ pub struct TokenFlags {
 /// Returns the token or the link.
 ///
 /// # Errors
-/// The secret cannot be read. The text is one sentence for the terminal.
+/// The secret cannot be read. The error is a one-sentence terminal message.
 pub fn run(flags: TokenFlags) -> Result<String, String> {
     let TokenFlags { document, documents, workspace, role, name, id, expires, secret_file, url, .. } = flags;
-    let keys = Keys::of_secret_file(&secret_file).map_err(|error| error.to_string())?;
-    let scope = document.clone().map(Scope::Document).or(workspace.map(Scope::Workspace));
-    let scope = scope.or((!documents.is_empty()).then_some(Scope::Documents(documents)));
+    let keys = Keys::from_secret_file(&secret_file).map_err(|error| error.to_string())?;
+    let scope = document.clone().map(TokenScope::Document).or(workspace.map(TokenScope::Workspace));
+    let scope = scope.or((!documents.is_empty()).then_some(TokenScope::Documents(documents)));
     let claims = Claims {
-        scope: scope.unwrap_or(if flags.metrics { Scope::Metrics } else { Scope::Everything }),
+        scope: scope.unwrap_or(if flags.metrics { TokenScope::Metrics } else { TokenScope::Everything }),
         role,
         identity: Some(Identity { name, id }),
         expires: expires.map(|seconds| now_s() + seconds),
-        ..Claims::of_everybody()
+        ..Claims::unrestricted()
     };
-    let token = keys.sign(&claims).ok_or("the token cannot be signed")?;
+    let token = keys.sign(&claims).ok_or("failed to sign the token")?;
     Ok(match url {
         Some(url) => format!("{}{}", url.trim_end_matches('/'), address::path(document.as_ref(), &token)),
         None => token,
@@ -78,11 +78,13 @@ fn service_url(text: &str) -> Result<String, &'static str> {
     let is_service =
         |url: Url| matches!(url.scheme(), "http" | "https") && !url.path().split('/').any(|part| part == "d");
     let is_service = Url::parse(text).is_ok_and(is_service) && !text.contains(['?', '#']);
-    is_service.then(|| text.to_owned()).ok_or("name the list of documents, such as https://docs.example")
+    is_service
+        .then(|| text.to_owned())
+        .ok_or("expected the base URL of the service, such as https://docs.example")
 }
 
-fn person(text: &str) -> Result<String, &'static str> {
-    is_person(text)
+fn parse_user(text: &str) -> Result<String, &'static str> {
+    is_valid_user(text)
         .then(|| text.to_owned())
-        .ok_or("a name or id of a person is one line of at most 200 bytes")
+        .ok_or("a user name or id must be a single line of at most 200 bytes")
 }

@@ -1,34 +1,34 @@
-//! The invitation of the first administrator, made when the service has just made its secret.
+//! The first administrator's invitation, created when the service generates its secret.
 
 use std::io::{IsTerminal, Write, stdout};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 
-use rustidocs_document::people::member::MemberState;
+use rustidocs_document::users::member::MemberState;
 use rustidocs_runtime::fs;
 use shared::limits::INVITATION_DAYS;
 
-use super::gate::Auth;
-use super::members::{Pass, Team};
-use super::{Role, address};
+use super::authorizer::Auth;
+use super::members::{MemberCredential, Team};
+use super::{AccessRole, address};
 use crate::runtime::fetch::Failure;
 
-/// The file beside the secret that has the link.
+/// The link file, stored next to the secret.
 pub const FIRST_LINK_FILE: &str = "first-link";
 
-/// Writes the link into a file, and prints it to a terminal. Any other standard output is a log, and no log
-/// may have a token.
-pub async fn tell(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted: bool) {
+/// Writes the link to a file, and prints it if stdout is a terminal. Otherwise stdout is a log, which must
+/// never contain tokens.
+pub async fn announce(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted: bool) {
     let file = secret.with_file_name(FIRST_LINK_FILE);
     let written = async {
         let invite = |team: &mut Team| {
-            let account = team.add("Administrator", None, Role::Admin, MemberState::Invited)?;
-            Ok(account.issue(Pass::for_days(INVITATION_DAYS, true)))
+            let account = team.add("Administrator", None, AccessRole::Admin, MemberState::Invited)?;
+            Ok(account.issue(MemberCredential::for_days(INVITATION_DAYS, true)))
         };
-        let token = auth.token_of(&auth.members.change(invite).await?).ok_or("there is no secret")?;
+        let token = auth.sign_credential(&auth.members.update(invite).await?).ok_or("no secret is configured")?;
         let scheme = if encrypted { "https" } else { "http" };
         let link = format!("{scheme}://{}{}\n", host(auth, listen), address::invitation(&token));
-        // That of an earlier secret opens nothing.
+        // A link from an earlier secret no longer works.
         let _ = fs::remove_file(&file);
         fs::create_private(&file, link.as_bytes())?;
         Ok::<_, Failure>(link)
@@ -38,17 +38,20 @@ pub async fn tell(auth: &Auth, secret: &Path, listen: SocketAddr, encrypted: boo
             let words = format!(
                 "\n  Open this link within {INVITATION_DAYS} days to become the administrator:\n\n  {link}\n"
             );
-            // Without a reader there is nobody to tell.
+            // If stdout is closed, there is no one to notify.
             let _ = stdout().write_all(words.as_bytes());
         }
-        Ok(_) => tracing::info!("the link for the first administrator is in {}", file.display()),
+        Ok(_) => tracing::info!("the administrator setup link is in {}", file.display()),
         Err(error) => {
-            tracing::error!(%error, "there is no first link: make one with `rustidocs-server token`")
+            tracing::error!(
+                %error,
+                "failed to create the setup link: create one with `rustidocs-server token`"
+            )
         }
     }
 }
 
-/// The name of the service, or an address where this machine reaches it.
+/// The service's host name, or an address reachable from this machine.
 fn host(auth: &Auth, listen: SocketAddr) -> String {
     if let Some(host) = auth.allowed_origins.hosts.first() {
         return host.clone();

@@ -1,7 +1,7 @@
-//! The keys of tokens: the secret of this service, and the public keys of programs that sign their own.
+//! Token keys: the service's secret, and the public keys of applications that sign their own tokens.
 //!
-//! The secret is the text of its file without white space at the ends. A program that shares it can sign
-//! tokens too.
+//! The secret is the file's content, with surrounding whitespace trimmed. Any application that shares it can
+//! sign tokens too.
 
 use std::convert::Infallible;
 use std::io;
@@ -20,10 +20,10 @@ use super::public_key::PublicKey;
 use super::settings::AuthSettings;
 use super::signature;
 
-/// The audience of tokens that name one.
+/// The expected audience, if a token has one.
 pub const AUDIENCE: &str = "rustidocs";
 
-/// The keys of a service.
+/// The service's token keys.
 #[derive(Debug)]
 pub struct Keys {
     secret: Option<Secret>,
@@ -37,50 +37,50 @@ struct Secret {
     checks: DecodingKey,
 }
 
-/// A key that cannot be used.
+/// An unusable key.
 #[derive(Debug, thiserror::Error)]
 pub enum BadKey {
-    /// Its file cannot be read or made.
+    /// The key file cannot be read or created.
     #[error("{}: {error}", .path.display())]
     File {
         /// The file.
         path: PathBuf,
-        /// The system's error.
+        /// The OS error.
         error: io::Error,
     },
     /// The secret is short enough to be guessed.
-    #[error("{}: a secret has at least {TOKEN_SECRET_BYTES_MIN} bytes", .0.display())]
+    #[error("{}: the secret must be at least {TOKEN_SECRET_BYTES_MIN} bytes", .0.display())]
     Short(PathBuf),
-    /// The file has no key of a kind that is accepted.
+    /// The file contains no key of a supported type.
     #[error(
-        "{}: this is no public key (Ed25519, P-256, or RSA of 2048 bits or more); `openssl pkey -in PRIVATE \
-         -pubout` writes one",
+        "{}: not a supported public key (Ed25519, P-256, or RSA with at least 2048 bits); create one with \
+         `openssl pkey -in PRIVATE -pubout`",
         .0.display()
     )]
     Public(PathBuf),
-    /// The published keys cannot be read. The text gives the reason.
+    /// The JWKS cannot be loaded. Holds the reason.
     #[error("--jwks: {0}")]
     Jwks(String),
 }
 
 impl Keys {
-    /// Reads the keys. Returns `None` if the settings name none. Makes the secret if its file is missing, and
-    /// then calls `made`.
+    /// Loads the keys. Returns `None` if none are configured. If the secret file is missing, generates it and
+    /// calls `made`.
     ///
     /// # Errors
     ///
-    /// [`BadKey::File`] if a file cannot be read or made, [`BadKey::Short`] if the secret is too short,
-    /// [`BadKey::Public`] if the public key cannot be used, [`BadKey::Jwks`] if no published key can.
+    /// [`BadKey::File`] if a file cannot be read or created, [`BadKey::Short`] if the secret is too short,
+    /// [`BadKey::Public`] if the public key is unusable, [`BadKey::Jwks`] if the JWKS has no usable key.
     pub async fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
         if settings.secret_file.is_none() && settings.public_key.is_none() && settings.jwks.is_none() {
             return Ok(None);
         }
         if let Some(path) = settings.secret_file.as_ref().filter(|path| is_missing(path)) {
-            make_secret(path).map_err(|error| BadKey::File { path: path.clone(), error })?;
+            create_secret_file(path).map_err(|error| BadKey::File { path: path.clone(), error })?;
             made(path);
         }
         let mut keys = match &settings.secret_file {
-            Some(path) => Keys::of_secret_file(path)?,
+            Some(path) => Keys::from_secret_file(path)?,
             None => Keys { secret: None, public: None, jwks: None },
         };
         keys.public = settings.public_key.as_deref().map(public_key).transpose()?;
@@ -91,13 +91,13 @@ impl Keys {
         Ok(Some(keys))
     }
 
-    /// Reads a secret that exists.
+    /// Reads an existing secret.
     ///
     /// # Errors
     ///
     /// [`BadKey::File`] if the file cannot be read, [`BadKey::Short`] if the secret has fewer than
     /// [`TOKEN_SECRET_BYTES_MIN`] bytes.
-    pub fn of_secret_file(path: &Path) -> Result<Keys, BadKey> {
+    pub fn from_secret_file(path: &Path) -> Result<Keys, BadKey> {
         let text = fs::read(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
         let secret = text.trim_ascii();
         let key = || {
@@ -126,7 +126,7 @@ impl Keys {
         encode(&Header::new(Algorithm::HS256), &claims.raw_claims(), &secret.signs).ok()
     }
 
-    /// Checks a token, and returns the permissions that it gives.
+    /// Verifies a token and returns the permissions it grants.
     ///
     /// # Errors
     ///
@@ -137,20 +137,20 @@ impl Keys {
         if token.len() > TOKEN_BYTES_MAX {
             return Err(BadToken::Malformed);
         }
-        // The head only chooses one of our keys. Each key has one algorithm, so a token cannot use a public
+        // The header only selects one of our keys. Each key has one algorithm, so a token cannot use a public
         // key as a secret.
         let head = decode_header(token).map_err(|error| match error.kind() {
             ErrorKind::Json(_) => BadToken::Algorithm,
             _ => BadToken::Malformed,
         })?;
         let mut validation = Validation::new(head.alg);
-        // `Claims::read` checks the times, by the clock of `rustidocs_runtime`.
+        // `Claims::read` checks timestamps against the `rustidocs_runtime` clock.
         validation.validate_exp = false;
         validation.required_spec_claims.clear();
         validation.set_audience(&[AUDIENCE]);
         let published = self.jwks.as_ref().and_then(|jwks| Some((jwks.key(&head)?, &jwks.settings)));
         let key = match &published {
-            // These keys sign for other services too, so the token must say that it is for this one.
+            // These keys also sign for other services, so the token must name this one as its audience.
             Some((key, JwksSettings { audience, issuer, .. })) => {
                 validation.set_audience(&[audience]);
                 validation.set_required_spec_claims(&["aud"]);
@@ -166,22 +166,21 @@ impl Keys {
             }
         };
         let checked = decode::<RawClaims>(token, key.ok_or(BadToken::Algorithm)?, &validation);
-        Claims::read(&checked.map_err(|error| refusal(error.kind()))?.claims, now_s)
+        Claims::read(&checked.map_err(|error| token_error(error.kind()))?.claims, now_s)
     }
 
-    /// Reads the published keys again if the key of a token may have been added. Returns true if it is there
-    /// now.
-    pub(super) async fn look_for(&self, token: &str) -> bool {
+    /// Refreshes the JWKS if a token's key may be new. Returns true if the key is now known.
+    pub(super) async fn fetch_missing_key(&self, token: &str) -> bool {
         let (Some(jwks), Ok(head)) = (&self.jwks, decode_header(token)) else { return false };
         if matches!(head.alg, Algorithm::RS256 | Algorithm::ES256 | Algorithm::EdDSA)
             && jwks.key(&head).is_none()
         {
-            jwks.refreshed().await;
+            jwks.request_refresh().await;
         }
         jwks.key(&head).is_some()
     }
 
-    /// Keeps the published keys up to date.
+    /// Keeps the JWKS up to date.
     pub(super) async fn refresh(&self) -> Infallible {
         match &self.jwks {
             Some(jwks) => jwks.refresh().await,
@@ -190,7 +189,7 @@ impl Keys {
     }
 }
 
-fn refusal(error: &ErrorKind) -> BadToken {
+fn token_error(error: &ErrorKind) -> BadToken {
     let claim = match error {
         ErrorKind::InvalidSignature => return BadToken::Signature,
         ErrorKind::InvalidAudience => "aud",
@@ -199,8 +198,8 @@ fn refusal(error: &ErrorKind) -> BadToken {
         _ => return BadToken::Malformed,
     };
     BadToken::Claim(match claim {
-        "iss" => "iss is not the issuer that this service trusts",
-        _ => "aud does not name this service",
+        "iss" => "iss does not match the trusted issuer",
+        _ => "aud does not include this service",
     })
 }
 
@@ -208,11 +207,11 @@ fn is_missing(path: &Path) -> bool {
     fs::metadata(path).is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
-fn make_secret(path: &Path) -> io::Result<()> {
+fn create_secret_file(path: &Path) -> io::Result<()> {
     fs::create_private(path, format!("{}\n", new_secret()?).as_bytes())
 }
 
-/// Makes a secret that nobody can guess. It never begins with a dash, so it can be the value of a flag.
+/// Generates an unguessable secret. It never starts with a dash, so it can be passed as a flag value.
 pub(crate) fn new_secret() -> io::Result<String> {
     let mut bits = [0; TOKEN_SECRET_BYTES_MIN];
     rng::fill_secret(&mut bits)?;
@@ -221,7 +220,7 @@ pub(crate) fn new_secret() -> io::Result<String> {
 
 fn public_key(path: &Path) -> Result<PublicKey, BadKey> {
     let text = fs::read_to_string(path).map_err(|error| BadKey::File { path: path.to_owned(), error })?;
-    PublicKey::of_pem(&text).ok_or_else(|| BadKey::Public(path.to_owned()))
+    PublicKey::from_pem(&text).ok_or_else(|| BadKey::Public(path.to_owned()))
 }
 
 #[cfg(test)]

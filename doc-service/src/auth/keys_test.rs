@@ -1,29 +1,29 @@
-//! Tests tokens with forged heads, wrong keys and wrong algorithms.
+//! Tests tokens with forged headers, wrong keys and wrong algorithms.
 
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 use ring::signature::{Ed25519KeyPair, KeyPair};
-use rustidocs_runtime::testing::TempFolder;
+use rustidocs_runtime::testing::TestDir;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::auth::claims::{Identity, Role, Scope};
+use crate::auth::claims::{Identity, AccessRole, TokenScope};
 use crate::auth::public_key::ED25519_DER;
 
 const SECRET: &str = "0123456789abcdef0123456789abcdef";
 
-/// Reads keys. Only a JWKS would make that wait.
+/// Loads keys. Only a JWKS would block.
 fn open(settings: &AuthSettings, made: impl FnOnce(&Path)) -> Result<Option<Keys>, BadKey> {
     Keys::open(settings, made).now_or_never().unwrap()
 }
 
-fn part(value: &Value) -> String {
+fn encode_segment(value: &Value) -> String {
     URL_SAFE_NO_PAD.encode(value.to_string())
 }
 
-/// Makes a token with any head and any signature.
+/// Builds a token with an arbitrary header and signature.
 fn token(head: &Value, raw_claims: &Value, sign: impl FnOnce(&[u8]) -> Vec<u8>) -> String {
-    let message = format!("{}.{}", part(head), part(raw_claims));
+    let message = format!("{}.{}", encode_segment(head), encode_segment(raw_claims));
     let signature = URL_SAFE_NO_PAD.encode(sign(message.as_bytes()));
     format!("{message}.{signature}")
 }
@@ -33,9 +33,9 @@ fn hs256(secret: &[u8]) -> impl FnOnce(&[u8]) -> Vec<u8> {
     move |message| ring::hmac::sign(&key, message).as_ref().to_vec()
 }
 
-/// Keys of a service with a secret and a public key, and the private key for it.
+/// Service keys with a secret and a public key, plus the matching private key.
 fn keys() -> (Keys, Ed25519KeyPair, String) {
-    let folder = TempFolder::new("keys");
+    let folder = TestDir::new("keys");
     let (secret, public) = (folder.path().join("secret"), folder.path().join("public.pem"));
     std::fs::write(&secret, format!("  {SECRET}\n")).unwrap();
     let pair = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
@@ -49,19 +49,19 @@ fn keys() -> (Keys, Ed25519KeyPair, String) {
 }
 
 #[test]
-fn tokens_of_both_keys_are_taken() {
+fn tokens_signed_with_either_key_are_accepted() {
     let (keys, pair, _) = keys();
     let raw_claims = json!({ "document": "notes", "role": "write", "aud": ["x", "rustidocs"] });
     let shared = token(&json!({ "alg": "HS256", "typ": "JWT" }), &raw_claims, hs256(SECRET.as_bytes()));
     let signed =
         token(&json!({ "alg": "EdDSA" }), &raw_claims, |message| pair.sign(message).as_ref().to_vec());
     for token in [shared, signed] {
-        assert_eq!(keys.check(&token, 0).unwrap().role, Role::Write, "{token}");
+        assert_eq!(keys.check(&token, 0).unwrap().role, AccessRole::Write, "{token}");
     }
 }
 
 #[test]
-fn forged_tokens_are_refused() {
+fn forged_tokens_are_rejected() {
     let (keys, _, pem) = keys();
     let raw_claims = json!({ "everything": true, "role": "admin" });
     let pair = Ed25519KeyPair::from_seed_unchecked(&[8; 32]).unwrap();
@@ -97,7 +97,7 @@ fn forged_tokens_are_refused() {
         ("x".repeat(TOKEN_BYTES_MAX + 1), BadToken::Malformed),
         (
             token(&json!({ "alg": "HS256" }), &other, hs256(SECRET.as_bytes())),
-            BadToken::Claim("aud does not name this service"),
+            BadToken::Claim("aud does not include this service"),
         ),
     ] {
         assert_eq!(keys.check(&forged, 0), Err(why), "{forged}");
@@ -105,30 +105,30 @@ fn forged_tokens_are_refused() {
 }
 
 #[test]
-fn a_missing_secret_is_made_once_and_only_its_owner_reads_it() {
+fn missing_secret_is_generated_once_with_owner_only_access() {
     use std::os::unix::fs::PermissionsExt;
-    let folder = TempFolder::new("secret");
+    let folder = TestDir::new("secret");
     let path = folder.path().join("secret");
     let settings = AuthSettings { secret_file: Some(path.clone()), ..AuthSettings::default() };
     let mut made = 0;
     let first = open(&settings, |_| made += 1).unwrap().unwrap();
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
-    let (scope, role, identity) = (Scope::Everything, Role::Admin, Some(Identity::default()));
-    let token = first.sign(&Claims { scope, role, identity, ..Claims::of_everybody() }).unwrap();
+    let (scope, role, identity) = (TokenScope::Everything, AccessRole::Admin, Some(Identity::default()));
+    let token = first.sign(&Claims { scope, role, identity, ..Claims::unrestricted() }).unwrap();
     let again = open(&settings, |_| made += 1).unwrap().unwrap();
     assert!(again.check(&token, 0).is_ok());
     assert_eq!(made, 1);
 }
 
 #[test]
-fn keys_that_are_none_are_refused_with_their_file() {
-    let folder = TempFolder::new("bad-keys");
+fn invalid_key_errors_name_the_file() {
+    let folder = TestDir::new("bad-keys");
     let path = folder.path().join("key");
     std::fs::write(&path, "short\n").unwrap();
     let secret = AuthSettings { secret_file: Some(path.clone()), ..AuthSettings::default() };
     let public = AuthSettings { public_key: Some(path), ..AuthSettings::default() };
-    for (settings, words) in [(secret, "at least 32 bytes"), (public, "no public key")] {
+    for (settings, words) in [(secret, "at least 32 bytes"), (public, "not a supported public key")] {
         let refused = open(&settings, |_| {}).unwrap_err().to_string();
         assert!(refused.contains("/key: ") && refused.contains(words), "{refused}");
     }

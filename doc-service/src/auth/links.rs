@@ -1,45 +1,45 @@
-//! Links to documents, kept in the cluster: the hash `doc:{ID}:links`, in the slot of the document.
+//! Share links, stored in the cluster hash `doc:{ID}:links`, in the document's slot.
 //!
-//! A link is a token that is valid only while this hash has its id. So a revoked link ends everywhere, and
-//! the links of a deleted document end with it. The hash holds no token, and nobody can make one from it.
+//! A link is a token that is only valid while this hash contains its id. Revoking a link or deleting its
+//! document thus invalidates it everywhere. The hash holds no tokens, and none can be derived from it.
 
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use shared::limits::DOCUMENT_LINKS_MAX;
 use shared::names::DocumentId;
 
-use super::claims::{Claims, Role};
+use super::claims::{Claims, AccessRole};
 
 /// A link to a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct Link {
-    /// Its id, which is the field in the hash.
+pub struct ShareLink {
+    /// The link id, which is its field in the hash.
     #[serde(default)]
     pub id: String,
-    /// The role of everybody who has it.
-    pub role: Role,
-    /// The name that others see, if the link is for one person.
+    /// The role it grants.
+    pub role: AccessRole,
+    /// The display name, if the link is for a single user.
     pub name: Option<String>,
-    /// Time of its creation, Unix seconds.
+    /// Creation time, in Unix seconds.
     pub created: u64,
-    /// Its end, Unix seconds.
+    /// Expiry, in Unix seconds.
     pub expires: Option<u64>,
-    /// The member who has made it. It gives no more than this member may do.
+    /// The member who created the link. It never grants more than they have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_member: Option<String>,
-    /// The link with which it was made. It gives no more than that link.
+    /// The link used to create this one. It never grants more than that link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_link: Option<String>,
 }
 
-impl Link {
-    /// Binds a link to the right of its maker. The session of a member ends, but its right does not.
-    pub fn made_by(self, maker: &Claims) -> Link {
+impl ShareLink {
+    /// Ties a link to its creator's access. A member's session expires, but their access does not.
+    pub fn created_by(self, maker: &Claims) -> ShareLink {
         let end = maker.expires.filter(|_| maker.member().is_none());
         let expires = self.expires.into_iter().chain(end).min();
-        Link { expires, by_member: maker.member().map(str::to_owned), by_link: maker.link.clone(), ..self }
+        ShareLink { expires, by_member: maker.member().map(str::to_owned), by_link: maker.link.clone(), ..self }
     }
 }
 
@@ -50,22 +50,22 @@ pub struct Links {
 }
 
 impl Links {
-    /// The links in the cluster of this client.
+    /// Opens the link store in this client's cluster.
     pub fn new(client: Client) -> Links {
         Links { client }
     }
 
-    /// Returns the links of a document, oldest first. Removes those whose time is over.
+    /// Returns a document's links, oldest first. Removes expired ones.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn list(&self, document: &DocumentId, now_s: u64) -> Result<Vec<Link>, ClientError> {
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn list(&self, document: &DocumentId, now_s: u64) -> Result<Vec<ShareLink>, ClientError> {
         let key = document.links_key();
         let fields =
             self.client.call(Command::new("HGETALL").key(&key)).await?.into_pairs().unwrap_or_default();
         let links = fields.iter().filter_map(|(id, link)| read(id.as_str()?, link.as_bytes()?));
-        let (mut links, over): (Vec<Link>, Vec<Link>) =
+        let (mut links, over): (Vec<ShareLink>, Vec<ShareLink>) =
             links.partition(|link| link.expires.is_none_or(|expires| expires > now_s));
         if !over.is_empty() {
             let remove =
@@ -76,57 +76,57 @@ impl Links {
         Ok(links)
     }
 
-    /// Returns one link. A revoked link is not there.
+    /// Looks up a link. Revoked links are not found.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<Link>, ClientError> {
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn find(&self, document: &DocumentId, id: &str) -> Result<Option<ShareLink>, ClientError> {
         let found = self.client.call(Command::new("HGET").key(document.links_key()).arg(id)).await?;
         Ok(found.as_bytes().and_then(|link| read(id, link)))
     }
 
-    /// Adds a link with a new id, or returns `None` if the document has too many. `link.id` does not matter.
+    /// Adds a link with a new id, or returns `None` if the document has too many. `link.id` is ignored.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn add(&self, document: &DocumentId, link: Link) -> Result<Option<Link>, ClientError> {
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn add(&self, document: &DocumentId, link: ShareLink) -> Result<Option<ShareLink>, ClientError> {
         if self.list(document, link.created).await?.len() >= DOCUMENT_LINKS_MAX {
             return Ok(None);
         }
-        let link = Link { id: format!("{:016x}", rng::random_u64()), ..link };
+        let link = ShareLink { id: format!("{:016x}", rng::random_u64()), ..link };
         self.client.call(set(&document.links_key(), &link)).await?;
         Ok(Some(link))
     }
 
-    /// Gives a link another role, and returns it. Whoever raises it becomes its maker. Returns `None` if it
-    /// does not exist, also if it is revoked at the same time.
+    /// Changes a link's role and returns the link. A user who raises the role becomes its creator. Returns
+    /// `None` if it does not exist or is revoked concurrently.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn change(
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn set_role(
         &self,
         document: &DocumentId,
         id: &str,
-        role: Role,
+        role: AccessRole,
         by: &Claims,
-    ) -> Result<Option<Link>, ClientError> {
+    ) -> Result<Option<ShareLink>, ClientError> {
         let keys = [document.links_key()];
         let [key] = &keys;
         loop {
             let mut link = None;
             let get = Command::new("HGET").key(key).arg(id);
-            let changed = self.client.watched(&keys, vec![get], |replies| {
+            let changed = self.client.watched_transaction(&keys, vec![get], |replies| {
                 let found = replies.first().and_then(|found| read(id, found.as_bytes()?))?;
-                let found = if role > found.role { found.made_by(by) } else { found };
-                Some(vec![set(key, link.insert(Link { role, ..found }))])
+                let found = if role > found.role { found.created_by(by) } else { found };
+                Some(vec![set(key, link.insert(ShareLink { role, ..found }))])
             });
             match changed.await? {
-                Watched::Done(_) => return Ok(link),
-                Watched::NotWanted => return Ok(None),
-                Watched::Changed => {}
+                WatchOutcome::Done(_) => return Ok(link),
+                WatchOutcome::NotWanted => return Ok(None),
+                WatchOutcome::Changed => {}
             }
         }
     }
@@ -135,7 +135,7 @@ impl Links {
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn remove(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
         let remove = Command::new("HDEL").key(document.links_key()).arg(id).idempotent();
         Ok(self.client.call(remove).await?.as_int() == Some(1))
@@ -143,11 +143,11 @@ impl Links {
 }
 
 /// Returns the command that writes a link into the hash with this key.
-pub fn set(key: &str, link: &Link) -> Command {
+pub fn set(key: &str, link: &ShareLink) -> Command {
     Command::new("HSET").key(key).arg(&link.id).arg(json!(link).to_string()).idempotent()
 }
 
-fn read(id: &str, link: &[u8]) -> Option<Link> {
-    let link: Link = serde_json::from_slice(link).ok()?;
-    Some(Link { id: id.to_owned(), ..link })
+fn read(id: &str, link: &[u8]) -> Option<ShareLink> {
+    let link: ShareLink = serde_json::from_slice(link).ok()?;
+    Some(ShareLink { id: id.to_owned(), ..link })
 }

@@ -1,12 +1,12 @@
-//! The members of the team, kept in the cluster: the hash `docs:members` (`docs/decisions/members.md`).
+//! Team members, stored in the cluster hash `docs:members` (`docs/decisions/members.md`).
 //!
-//! The field `ID` is a member. A field `ID/PASS` is one of its sessions or invitations. A token names both,
-//! and is valid only while both are there. The hash holds no token and no password.
+//! The field `ID` is a member, and `ID/PASS` is one of their sessions or invitations. A token references
+//! both, and is only valid while both exist. The hash holds no tokens or passwords.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rustidocs_document::people::member::{Member, MemberState};
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_document::users::member::{TeamMember, MemberState};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -14,63 +14,63 @@ use serde_json::json;
 use shared::limits::{MEMBER_PASSES_MAX, MEMBERS_MAX};
 use shared::resp::Value;
 
-use super::Role;
-use super::gate::now_s;
+use super::AccessRole;
+use super::authorizer::now_s;
 
 /// The key of the hash.
 pub const MEMBERS_KEY: &str = "docs:members";
 
-/// Attempts of a change. One fails if another change comes between.
+/// Maximum attempts per update. An attempt fails on a concurrent change.
 const TRIES: usize = 16;
 
 /// The members of a cluster.
 #[derive(Debug)]
 pub struct Members(Client);
 
-/// A session, the token of a program, or an invitation.
+/// A session, an API token, or an invitation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Pass {
+pub struct MemberCredential {
     /// True if it can only be exchanged for a session, once.
     pub is_invitation: bool,
-    /// Its end, Unix seconds.
+    /// Expiry, in Unix seconds.
     pub expires: Option<u64>,
-    /// The member who has made an invitation. One for somebody else ends when they are no administrator any
-    /// more.
+    /// The member who created an invitation. Invitations for others lapse when that member is no longer an
+    /// administrator.
     pub by: Option<String>,
 }
 
-/// A member, with what only the service knows.
+/// A member, including service-internal data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
     /// The member.
-    pub member: Member,
-    /// Its id at the identity provider, after the first sign-in there.
+    pub member: TeamMember,
+    /// The member's id at the identity provider, set on first sign-in.
     pub subject: Option<String>,
-    /// Its passes, by their ids.
+    /// Credentials by id.
     #[serde(skip)]
-    pub passes: BTreeMap<String, Pass>,
+    pub passes: BTreeMap<String, MemberCredential>,
 }
 
-/// All members, by their ids.
+/// All members by id.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Team(pub BTreeMap<String, Account>);
 
-/// Reasons why a member is not changed.
+/// Reasons why a member update fails.
 #[derive(Debug, thiserror::Error)]
 pub enum MemberError {
     /// There is no such member, or it was removed.
-    #[error("there is no such member")]
+    #[error("member not found")]
     Unknown,
-    /// The change contradicts the team as it is. The text says how.
+    /// The change conflicts with the team's current state. Holds the reason.
     #[error("{0}")]
     Conflict(String),
-    /// The cluster fails.
-    #[error("the cluster: {0}")]
+    /// The cluster request failed.
+    #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
 }
 
 impl Members {
-    /// The members in the cluster of this client.
+    /// Opens the member store in this client's cluster.
     pub fn new(client: Client) -> Members {
         Members(client)
     }
@@ -79,43 +79,43 @@ impl Members {
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn team(&self) -> Result<Team, ClientError> {
         Ok(Team::read(self.0.call(Command::new("HGETALL").key(MEMBERS_KEY)).await?))
     }
 
-    /// Returns a member that was not removed, and this pass of it if it is still valid.
+    /// Returns an active member, and the given credential if it is still valid.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
-    pub async fn find(&self, id: &str, pass: &str) -> Result<Option<(Member, Option<Pass>)>, ClientError> {
+    /// The cluster request fails.
+    pub async fn find(&self, id: &str, pass: &str) -> Result<Option<(TeamMember, Option<MemberCredential>)>, ClientError> {
         let found =
             self.0.call(Command::new("HMGET").key(MEMBERS_KEY).arg(id).arg(format!("{id}/{pass}"))).await?;
         let Some([account, pass]) = found.elements() else { return Ok(None) };
         let member =
             read::<Account>(account).map(|it| it.member).filter(|it| it.state != MemberState::Removed);
-        Ok(member.map(|member| (member, read(pass).filter(Pass::is_valid))))
+        Ok(member.map(|member| (member, read(pass).filter(MemberCredential::is_valid))))
     }
 
-    /// Changes the team, as one step among all services. `change` may be called several times.
+    /// Updates the team atomically across all services. `change` may be called several times.
     ///
     /// # Errors
     ///
-    /// The error of `change`, or the cluster fails.
-    pub async fn change<T>(
+    /// `change` or the cluster request fails.
+    pub async fn update<T>(
         &self,
         change: impl Fn(&mut Team) -> Result<T, MemberError>,
     ) -> Result<T, MemberError> {
         for _ in 0..TRIES {
             let (read, mut result) =
                 (vec![Command::new("HGETALL").key(MEMBERS_KEY)], Err(MemberError::Unknown));
-            let watched = self.0.watched(&[MEMBERS_KEY], read, |replies| {
+            let watched = self.0.watched_transaction(&[MEMBERS_KEY], read, |replies| {
                 let mut team = Team::read(replies.first()?.clone());
                 let old = team.fields();
                 team.0.values_mut().for_each(|account| account.passes.retain(|_, pass| pass.is_valid()));
                 result = change(&mut team);
-                team.end_orphaned_invitations();
+                team.revoke_orphaned_invitations();
                 let (new, command) = (team.fields(), |name| Command::new(name).key(MEMBERS_KEY));
                 let gone = old
                     .keys()
@@ -126,17 +126,17 @@ impl Members {
                     gone.chain(set.map(|(field, value)| command("HSET").arg(field).arg(value))).collect();
                 Some(commands).filter(|commands| result.is_ok() && !commands.is_empty())
             });
-            if watched.await? != Watched::Changed {
+            if watched.await? != WatchOutcome::Changed {
                 return result;
             }
         }
-        Err(ClientError::Deadline("others change the members all the time".into()).into())
+        Err(ClientError::Deadline("too many concurrent changes to the member list".into()).into())
     }
 }
 
 impl Team {
-    /// Ends the members and the passes with these ids.
-    pub fn end(&mut self, revoked: &BTreeSet<String>) {
+    /// Revokes the members and credentials with these ids.
+    pub fn revoke(&mut self, revoked: &BTreeSet<String>) {
         for (id, account) in &mut self.0 {
             account.passes.retain(|id, _| !revoked.contains(id));
             if revoked.contains(id) {
@@ -145,9 +145,9 @@ impl Team {
         }
     }
 
-    fn end_orphaned_invitations(&mut self) {
+    fn revoke_orphaned_invitations(&mut self) {
         let members = self.0.values().map(|account| &account.member);
-        let admins = members.filter(|it| it.role == Role::Admin && it.state != MemberState::Removed);
+        let admins = members.filter(|it| it.role == AccessRole::Admin && it.state != MemberState::Removed);
         let admins: BTreeSet<String> = admins.map(|admin| admin.id.clone()).collect();
         for (id, account) in &mut self.0 {
             account
@@ -156,8 +156,8 @@ impl Team {
         }
     }
 
-    /// Reads the fields of the hash.
-    pub fn of_fields<'f>(fields: impl Iterator<Item = (&'f str, &'f [u8])> + Clone) -> Team {
+    /// Parses the hash fields.
+    pub fn from_fields<'f>(fields: impl Iterator<Item = (&'f str, &'f [u8])> + Clone) -> Team {
         let accounts =
             fields.clone().filter_map(|(id, json)| Some((id.to_owned(), serde_json::from_slice(json).ok()?)));
         let mut team = Team(accounts.collect());
@@ -169,7 +169,7 @@ impl Team {
         team
     }
 
-    /// Writes the fields of the hash.
+    /// Serializes to hash fields.
     pub fn fields(&self) -> BTreeMap<String, String> {
         let mut fields = BTreeMap::new();
         for (id, account) in &self.0 {
@@ -181,7 +181,7 @@ impl Team {
         fields
     }
 
-    /// Returns a member that was not removed.
+    /// Returns an active member.
     ///
     /// # Errors
     ///
@@ -197,25 +197,28 @@ impl Team {
     ///
     /// # Errors
     ///
-    /// The team is full, or a member has this address.
+    /// The team is full, or the email address is taken.
     pub fn add(
         &mut self,
         name: &str,
         email: Option<&str>,
-        role: Role,
+        role: AccessRole,
         state: MemberState,
     ) -> Result<&mut Account, MemberError> {
         let email = email.map(str::to_lowercase);
         if self.0.len() >= MEMBERS_MAX {
-            return Err(MemberError::Conflict(format!("a team has at most {MEMBERS_MAX} members")));
+            return Err(MemberError::Conflict(format!("a team can have at most {MEMBERS_MAX} members")));
         }
         let has_it = |it: &&Account| {
             email.is_some() && it.member.email == email && it.member.state != MemberState::Removed
         };
         if let Some(other) = self.0.values().find(has_it) {
-            return Err(MemberError::Conflict(format!("{} has this address already", other.member.name)));
+            return Err(MemberError::Conflict(format!(
+                "{} already uses this email address",
+                other.member.name
+            )));
         }
-        let member = Member { id: new_id(), name: name.to_owned(), email, role, state, created: now_s() };
+        let member = TeamMember { id: new_id(), name: name.to_owned(), email, role, state, created: now_s() };
         Ok(self.0.entry(member.id.clone()).or_insert(Account {
             member,
             subject: None,
@@ -225,13 +228,13 @@ impl Team {
 
     fn read(hash: Value) -> Team {
         let pairs = hash.into_pairs().unwrap_or_default();
-        Team::of_fields(pairs.iter().filter_map(|(field, json)| Some((field.as_str()?, json.as_bytes()?))))
+        Team::from_fields(pairs.iter().filter_map(|(field, json)| Some((field.as_str()?, json.as_bytes()?))))
     }
 }
 
 impl Account {
-    /// Adds a pass. Returns the member, and the id of the pass.
-    pub fn issue(&mut self, pass: Pass) -> (Member, String, Pass) {
+    /// Adds a credential. Returns the member and the credential id.
+    pub fn issue(&mut self, pass: MemberCredential) -> (TeamMember, String, MemberCredential) {
         if self.passes.len() >= MEMBER_PASSES_MAX {
             let first = self.passes.iter().min_by_key(|(_, pass)| pass.expires).map(|(id, _)| id.clone());
             self.passes.retain(|id, _| Some(id) != first.as_ref());
@@ -244,17 +247,17 @@ impl Account {
         (self.member.clone(), id, pass)
     }
 
-    /// Ends all permissions of the member, for good.
+    /// Permanently revokes all of the member's permissions.
     pub fn remove(&mut self) {
         self.member.state = MemberState::Removed;
         self.passes.clear();
     }
 }
 
-impl Pass {
-    /// Makes a pass that is valid for some days.
-    pub fn for_days(days: u64, is_invitation: bool) -> Pass {
-        Pass { is_invitation, expires: Some(now_s() + days * 24 * 3_600), by: None }
+impl MemberCredential {
+    /// Creates a credential valid for this many days.
+    pub fn for_days(days: u64, is_invitation: bool) -> MemberCredential {
+        MemberCredential { is_invitation, expires: Some(now_s() + days * 24 * 3_600), by: None }
     }
 
     fn is_valid(&self) -> bool {

@@ -1,27 +1,27 @@
-//! Public keys of programs that sign tokens, from PEM or from a JWK. Each key has exactly one algorithm.
+//! Token issuers' public keys, from PEM or a JWK. Each key has exactly one algorithm.
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use jsonwebtoken::{Algorithm, DecodingKey};
 use serde_json::Value;
 
-/// Start of an Ed25519 public key in the DER form of RFC 8410. The key follows.
+/// DER prefix of an Ed25519 public key (RFC 8410). The key follows.
 pub(super) const ED25519_DER: &[u8] = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
 
-/// Start of a P-256 public key in the DER form of RFC 5480. The point follows.
+/// DER prefix of a P-256 public key (RFC 5480). The point follows.
 const P256_DER: &[u8] =
     b"\x30\x59\x30\x13\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07\x03\x42\x00";
 
-/// The middle of an RSA public key in the DER form of RFC 3279: its algorithm, and the start of a string.
+/// Middle of a DER-encoded RSA public key (RFC 3279): the algorithm and the start of a string.
 const RSA_DER: &[u8] = b"\x30\x0d\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00\x03\x82";
 
-/// Length of an Ed25519 key, and of each coordinate of a P-256 key, bytes.
+/// Size of an Ed25519 key and of each P-256 coordinate, in bytes.
 const COORDINATE_BYTES: usize = 32;
 
-/// Shortest modulus of an RSA key, bytes: 2,048 bits (RFC 7518, 3.3).
+/// Minimum RSA modulus size, in bytes: 2,048 bits (RFC 7518, 3.3).
 const RSA_BYTES_MIN: usize = 256;
 
-/// A key that checks signatures.
+/// A signature verification key.
 #[derive(Debug, Clone)]
 pub(super) struct PublicKey {
     pub(super) algorithm: Algorithm,
@@ -29,8 +29,8 @@ pub(super) struct PublicKey {
 }
 
 impl PublicKey {
-    /// Reads what `openssl pkey -pubout` writes. Returns `None` unless it is Ed25519, P-256 or RSA.
-    pub(super) fn of_pem(text: &str) -> Option<PublicKey> {
+    /// Parses the output of `openssl pkey -pubout`. Returns `None` unless it is Ed25519, P-256 or RSA.
+    pub(super) fn from_pem(text: &str) -> Option<PublicKey> {
         let (_, rest) = text.split_once("-----BEGIN PUBLIC KEY-----")?;
         let (body, _) = rest.split_once("-----END PUBLIC KEY-----")?;
         let der = STANDARD.decode(body.split_whitespace().collect::<String>()).ok()?;
@@ -40,7 +40,7 @@ impl PublicKey {
             let is_whole = point.len() == 1 + 2 * COORDINATE_BYTES;
             is_whole.then(|| (Algorithm::ES256, DecodingKey::from_ec_der(point)))?
         } else {
-            // Both lengths have two bytes. Those of a key that is much too short have one.
+            // Both lengths take two bytes. They only take one if the key is far too short.
             let [0x30, 0x82, _, _, rest @ ..] = &der[..] else { return None };
             let [_, _, 0, key @ ..] = rest.strip_prefix(RSA_DER)? else { return None };
             (Algorithm::RS256, DecodingKey::from_rsa_der(key))
@@ -48,9 +48,9 @@ impl PublicKey {
         Some(PublicKey { algorithm, key })
     }
 
-    /// Reads a JWK (RFC 7517). Returns `None` for a key of another kind or purpose. A shared secret is one of
-    /// those: everybody who can fetch it could sign.
-    pub(super) fn of_jwk(jwk: &Value) -> Option<PublicKey> {
+    /// Parses a JWK (RFC 7517). Returns `None` for other key types or uses, including shared secrets: anyone
+    /// who can fetch one could sign.
+    pub(super) fn from_jwk(jwk: &Value) -> Option<PublicKey> {
         let text = |name: &str| jwk.get(name)?.as_str();
         let bytes = |name: &str| URL_SAFE_NO_PAD.decode(text(name)?.trim_end_matches('=')).ok();
         let coordinate = |name: &str| bytes(name).filter(|bytes| bytes.len() == COORDINATE_BYTES);
@@ -59,12 +59,12 @@ impl PublicKey {
                 (Algorithm::EdDSA, "EdDSA", DecodingKey::from_ed_der(&coordinate("x")?))
             }
             ("EC", Some("P-256")) => {
-                // The 4 says that both coordinates follow.
+                // The 4 marks an uncompressed point.
                 let point = [vec![4], coordinate("x")?, coordinate("y")?].concat();
                 (Algorithm::ES256, "ES256", DecodingKey::from_ec_der(&point))
             }
             ("RSA", _) => {
-                // Some libraries write a zero before the number, which `ring` refuses.
+                // Some libraries add a leading zero, which `ring` rejects.
                 let modulus: Vec<u8> = bytes("n")?.into_iter().skip_while(|byte| *byte == 0).collect();
                 if modulus.len() < RSA_BYTES_MIN {
                     return None;

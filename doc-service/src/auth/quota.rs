@@ -1,9 +1,8 @@
-//! What each person uses at the same time. The bounds for one person are lower than those of the whole
-//! service, so that nobody takes the places of all others.
+//! Per-user concurrency quotas. They are lower than the service-wide limits, so one user cannot starve the
+//! rest.
 //!
-//! The last person who leaves a document or a sheet keeps the permit until it is closed here, or until
-//! somebody comes. Otherwise, one could open one document after the other, and each would stay open for a
-//! while.
+//! The last user to leave a document or spreadsheet keeps the permit until it closes here or another user
+//! joins. Otherwise a user could open one document after another, and each would stay open for a while.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -15,34 +14,34 @@ use shared::names::DocumentId;
 use super::claims::Claims;
 use crate::runtime::outbox::CloseReason;
 
-/// The use of the service by each [holder](Claims::holder) of a token.
+/// Service usage per token [holder](Claims::holder).
 #[derive(Debug, Default)]
 pub struct Quotas {
-    used: Mutex<HashMap<String, Used>>,
+    used: Mutex<HashMap<String, Usage>>,
 }
 
 #[derive(Debug, Default)]
-struct Used {
+struct Usage {
     connections: usize,
-    /// Number of browsers by sheet.
+    /// Number of browsers per spreadsheet.
     sheets: BTreeMap<DocumentId, usize>,
 }
 
-/// Permit for one connection. It is given back when it is dropped.
+/// Permit for one connection, released on drop.
 #[derive(Debug)]
 pub struct QuotaPermit {
     quotas: Arc<Quotas>,
-    /// `None` where nobody needs a token.
+    /// `None` if tokens are not required.
     holder: Option<String>,
     sheet: Option<DocumentId>,
 }
 
 impl Quotas {
-    /// Permits a connection. `sheet` is the sheet that it shows in a browser.
+    /// Acquires a connection permit. `sheet` is the spreadsheet it displays in a browser.
     ///
     /// # Errors
-    /// The person uses too much.
-    pub fn take(
+    /// The user is over quota.
+    pub fn acquire(
         self: &Arc<Quotas>,
         claims: &Claims,
         sheet: Option<&DocumentId>,
@@ -61,15 +60,15 @@ impl Quotas {
     }
 }
 
-impl Used {
+impl Usage {
     fn check(&self, sheet: Option<&DocumentId>) -> Result<(), CloseReason> {
         let viewers = sheet.map(|sheet| self.sheets.get(sheet).copied().unwrap_or_default());
         if self.connections >= PERSON_CONNECTIONS_MAX {
-            Err(CloseReason::Full("connections with your link or token"))
+            Err(CloseReason::Full("connections using your link or token"))
         } else if viewers == Some(0) && self.sheets.len() >= PERSON_SHEETS_MAX {
-            Err(CloseReason::Full("open sheets with your link or token"))
+            Err(CloseReason::Full("open spreadsheets using your link or token"))
         } else if viewers >= Some(PERSON_SHEET_VIEWERS_MAX) {
-            Err(CloseReason::Full("browsers in this sheet with your link or token"))
+            Err(CloseReason::Full("connections to this spreadsheet using your link or token"))
         } else {
             Ok(())
         }
@@ -98,16 +97,16 @@ impl Drop for QuotaPermit {
 
 #[cfg(test)]
 mod tests {
-    use super::super::claims::{Identity, Role, Scope};
+    use super::super::claims::{Identity, AccessRole, TokenScope};
     use super::*;
 
-    fn person(id: Option<&str>, name: &str) -> Claims {
+    fn user_claims(id: Option<&str>, name: &str) -> Claims {
         let identity = Identity { name: Some(name.to_owned()), id: id.map(str::to_owned) };
         Claims {
-            scope: Scope::Everything,
-            role: Role::Write,
+            scope: TokenScope::Everything,
+            role: AccessRole::Write,
             identity: Some(identity),
-            ..Claims::of_everybody()
+            ..Claims::unrestricted()
         }
     }
 
@@ -116,34 +115,34 @@ mod tests {
     }
 
     #[test]
-    fn nobody_takes_the_places_of_others() {
+    fn one_user_cannot_starve_others() {
         let quotas = Arc::new(Quotas::default());
-        let (ana, ben) = (person(Some("ana"), "Ana"), person(None, "Ben"));
-        let again = person(Some("ana"), "Ana with another token");
+        let (ana, ben) = (user_claims(Some("ana"), "Ana"), user_claims(None, "Ben"));
+        let again = user_claims(Some("ana"), "Ana with another token");
         let refused = |claims: &Claims, sheet: Option<&DocumentId>, what: &str| {
-            let refused = quotas.take(claims, sheet).unwrap_err();
-            assert!(refused.words().starts_with(&format!("too many {what} with your link")), "{refused}");
+            let refused = quotas.acquire(claims, sheet).unwrap_err();
+            assert!(refused.message().starts_with(&format!("too many {what} using your link")), "{refused}");
         };
         let mut permits: Vec<_> =
-            (0..PERSON_SHEETS_MAX).map(|number| quotas.take(&ana, Some(&sheet(number))).unwrap()).collect();
-        refused(&again, Some(&sheet(PERSON_SHEETS_MAX)), "open sheets");
+            (0..PERSON_SHEETS_MAX).map(|number| quotas.acquire(&ana, Some(&sheet(number))).unwrap()).collect();
+        refused(&again, Some(&sheet(PERSON_SHEETS_MAX)), "open spreadsheets");
         let more = 1..PERSON_SHEET_VIEWERS_MAX;
-        permits.extend(more.map(|_| quotas.take(&ana, Some(&sheet(0))).unwrap()));
-        refused(&ana, Some(&sheet(0)), "browsers in this sheet");
+        permits.extend(more.map(|_| quotas.acquire(&ana, Some(&sheet(0))).unwrap()));
+        refused(&ana, Some(&sheet(0)), "connections to this spreadsheet");
         let rest = permits.len()..PERSON_CONNECTIONS_MAX;
-        permits.extend(rest.map(|_| quotas.take(&again, None).unwrap()));
+        permits.extend(rest.map(|_| quotas.acquire(&again, None).unwrap()));
         refused(&ana, None, "connections");
-        let _other = quotas.take(&ben, Some(&sheet(0))).unwrap();
+        let _other = quotas.acquire(&ben, Some(&sheet(0))).unwrap();
         drop(permits);
         assert_eq!(quotas.used.lock().len(), 1, "only Ben is left");
-        assert!(quotas.take(&ana, Some(&sheet(99))).is_ok());
+        assert!(quotas.acquire(&ana, Some(&sheet(99))).is_ok());
     }
 
     #[test]
-    fn without_tokens_there_are_no_persons_to_tell_apart() {
+    fn quotas_do_not_apply_without_tokens() {
         let quotas = Arc::new(Quotas::default());
-        let everybody = Claims::of_everybody();
-        let permits: Vec<_> = (0..=PERSON_CONNECTIONS_MAX).map(|_| quotas.take(&everybody, None)).collect();
+        let everybody = Claims::unrestricted();
+        let permits: Vec<_> = (0..=PERSON_CONNECTIONS_MAX).map(|_| quotas.acquire(&everybody, None)).collect();
         assert!(permits.iter().all(Result::is_ok));
     }
 }

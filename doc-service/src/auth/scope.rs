@@ -1,57 +1,57 @@
-//! The documents that a token is for, as far as their names tell: lists, prefixes and subdocuments.
+//! Name-based token scopes: document lists, prefixes and subdocuments.
 //!
 //! # Subdocuments
 //!
-//! Yjs leaves it to the application to open a subdocument, usually under its `guid`. Whoever may write a
-//! document can put any `guid` into it, also the id of a foreign document. So the content never gives a
-//! right. Only the name does: the subdocuments of `notes` are called `notes/subdocuments/GUID`.
+//! Yjs leaves it to the application to open a subdocument, usually under its `guid`. Any writer can put any
+//! `guid` into a document, including another document's id. Content therefore never grants access. Only the
+//! name does: the subdocuments of `notes` are called `notes/subdocuments/GUID`.
 
 use std::fmt;
 use std::str::FromStr;
 
 use shared::names::DocumentId;
 
-/// Stands between the id of a document and the name of its subdocument. A slash alone is not enough, because
-/// `project/42` and `project/42/salaries` are often documents of different people.
+/// Separates a document id from a subdocument name. A slash is not enough, because `project/42` and
+/// `project/42/salaries` often belong to different users.
 const SUBDOCUMENTS: &str = "/subdocuments/";
 
-/// The documents that a right is for.
+/// The documents that a token covers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Scope {
+pub enum TokenScope {
     /// All documents, and the service itself.
     Everything,
     /// The documents of one workspace.
     Workspace(String),
     /// One document.
     Document(DocumentId),
-    /// The documents that one of these patterns covers.
+    /// The documents matching any of these patterns.
     Documents(Vec<Pattern>),
     /// No document, only `/metrics`.
     Metrics,
 }
 
-/// One entry of the claim `documents`.
+/// One entry in the `documents` claim.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Pattern {
     /// One document, such as `notes`.
     Id(DocumentId),
-    /// All documents below a name: `project` for `project/*`.
+    /// All documents under a prefix: `project` for `project/*`.
     Below(DocumentId),
 }
 
-/// A text that is no [`Pattern`].
+/// The string is not a valid [`Pattern`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("this is neither an id without a star nor a prefix such as project/*")]
+#[error("expected a document id without wildcards, or a prefix such as project/*")]
 pub struct BadPattern;
 
 impl Pattern {
-    /// Returns true if this is a pattern for the document, or for one of which it is a subdocument.
+    /// Returns true if the pattern matches the document or one of its ancestors.
     pub fn covers(&self, document: &DocumentId) -> bool {
         match self {
             Pattern::Id(id) => belongs_to(document, id),
             Pattern::Below(name) => {
                 let rest = document.as_str().strip_prefix(name.as_str());
-                // `project/*` is not for the document `project`, so it is not for its subdocuments either.
+                // `project/*` does not match the document `project`, nor therefore its subdocuments.
                 rest.and_then(|rest| rest.strip_prefix('/')).is_some_and(|rest| !rest.is_empty())
                     && !belongs_to(document, name)
             }
@@ -63,7 +63,7 @@ impl FromStr for Pattern {
     type Err = BadPattern;
 
     fn from_str(text: &str) -> Result<Pattern, BadPattern> {
-        // Any other star is refused, because its author would expect it to match something.
+        // Reject any other asterisk, because the user would expect it to be a wildcard.
         let id = |name: &str| name.parse().ok().filter(|_| !name.contains('*')).ok_or(BadPattern);
         match text.strip_suffix("/*") {
             Some(name) => id(name).map(Pattern::Below),
@@ -86,12 +86,12 @@ pub(super) fn belongs_to(document: &DocumentId, own: &DocumentId) -> bool {
     document == own || parents(document).any(|parent| parent == own.as_str())
 }
 
-/// Returns the outermost document that a subdocument belongs to. Any other document is its own.
+/// Returns a subdocument's top-level document, or else the document itself.
 pub(super) fn outermost(document: &DocumentId) -> DocumentId {
     parents(document).find_map(|parent| parent.parse().ok()).unwrap_or_else(|| document.clone())
 }
 
-/// Returns the names of all documents of which this is a subdocument, the outermost first.
+/// Returns the names of a subdocument's ancestors, outermost first.
 fn parents(document: &DocumentId) -> impl Iterator<Item = &str> {
     let name = document.as_str();
     name.match_indices(SUBDOCUMENTS).map(|(at, _)| &name[..at])
@@ -102,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pattern_covers_its_documents_and_their_subdocuments_and_no_others() {
+    fn pattern_covers_only_its_documents_and_their_subdocuments() {
         for (pattern, document, is_covered) in [
             ("notes", "notes", true),
             ("notes", "notes/subdocuments/7", true),
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_star_stands_only_at_the_end_and_behind_a_slash() {
+    fn wildcard_is_only_allowed_after_final_slash() {
         for bad in ["", "*", "/*", "project*", "*/notes", "a/*/b", "a/*/*", "a{b/*"] {
             assert_eq!(bad.parse::<Pattern>(), Err(BadPattern), "{bad}");
         }

@@ -1,4 +1,4 @@
-//! The part of the command line about permissions: keys of tokens, and pages that may use the service.
+//! Authentication flags: token keys and allowed origins.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -11,20 +11,20 @@ use crate::auth::keys::AUDIENCE;
 use crate::auth::sign_in::OidcSettings;
 use crate::runtime::bad_settings::BadSettings;
 
-/// File of the secret in the folder of the documents.
+/// Name of the secret file in the data directory.
 pub const SECRET_FILE: &str = "secret";
 
 #[derive(Debug, Clone, Default, clap::Args)]
-#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
+#[expect(missing_docs, reason = "clap would use a doc comment as the program description")]
 pub struct AuthFlags {
-    /// The secret that signs tokens, made at the first start if it is missing. It is needed where other
-    /// machines reach the service. Default with --data, and without --public-key: DIR/secret
+    /// Token signing secret, generated on first start if missing. Required if other machines can reach the
+    /// service. Default with --data and without --public-key: DIR/secret
     #[arg(long, env = "RUSTIDOCS_SECRET_FILE", value_name = "FILE")]
     pub secret_file: Option<String>,
-    /// The public key (PEM: Ed25519, P-256 or RSA) of a program that signs tokens
+    /// Public key (PEM: Ed25519, P-256 or RSA) of an app that signs tokens
     #[arg(long, env = "RUSTIDOCS_PUBLIC_KEY", value_name = "FILE")]
     pub public_key: Option<String>,
-    /// The public keys (JWKS) of a program or identity provider that signs tokens
+    /// Public keys (JWKS) of an app or identity provider that signs tokens
     #[arg(long, env = "RUSTIDOCS_JWKS", value_name = "URL|FILE")]
     pub jwks: Option<String>,
     /// Required audience (aud) of its tokens. Default: rustidocs
@@ -33,13 +33,13 @@ pub struct AuthFlags {
     /// Required issuer (iss) of its tokens. Set it if the provider signs for others with the same keys
     #[arg(long, env = "RUSTIDOCS_JWKS_ISSUER", value_name = "ISS", requires = "jwks")]
     pub jwks_issuer: Option<String>,
-    /// The identity provider with which people sign in (OpenID Connect), such as `https://id.example`
+    /// OpenID Connect provider for signing in, such as `https://id.example`
     #[arg(long, env = "RUSTIDOCS_OIDC_ISSUER", value_name = "URL", requires = "oidc_client_id")]
     pub oidc_issuer: Option<String>,
-    /// The id of this service there. Register ADDRESS/oidc as its redirect URI
+    /// OpenID Connect client id. Register ADDRESS/oidc as its redirect URI
     #[arg(long, env = "RUSTIDOCS_OIDC_CLIENT_ID", value_name = "ID", requires = "oidc_issuer")]
     pub oidc_client_id: Option<String>,
-    /// Its secret. The variable keeps it out of the list of processes
+    /// Client secret. Use the environment variable to keep it out of the process list
     #[arg(
         long,
         env = "RUSTIDOCS_OIDC_CLIENT_SECRET",
@@ -48,7 +48,7 @@ pub struct AuthFlags {
         allow_hyphen_values = true
     )]
     pub oidc_client_secret: Option<String>,
-    /// People with a verified address in this domain join without an invitation
+    /// Let users with a verified email in this domain join without an invitation
     #[arg(
         long,
         env = "RUSTIDOCS_OIDC_DOMAIN",
@@ -57,37 +57,37 @@ pub struct AuthFlags {
         requires = "oidc_issuer"
     )]
     pub oidc_domain: Vec<String>,
-    /// Pages that may use the service besides its own, such as `https://app.example`
+    /// Additional origins that can use the service, such as `https://app.example`
     #[arg(long, env = "RUSTIDOCS_ALLOW_ORIGIN", value_name = "URL", value_delimiter = ',')]
     pub allow_origin: Vec<String>,
-    /// Names of this service besides localhost, such as docs.example
+    /// Host names of this service besides localhost, such as docs.example
     #[arg(long, env = "RUSTIDOCS_ALLOW_HOST", value_name = "NAME", value_delimiter = ',')]
     pub allow_host: Vec<String>,
 }
 
-/// Settings about permissions. Without a key, everybody who reaches the service may do everything.
+/// Authentication settings. Without a key, anyone who can reach the service has full access.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AuthSettings {
-    /// File with the secret that signs tokens. The service makes it if it is missing.
+    /// File containing the token signing secret. Generated if missing.
     pub secret_file: Option<PathBuf>,
-    /// File with the public key of a program that signs tokens.
+    /// File containing an external token issuer's public key.
     pub public_key: Option<PathBuf>,
-    /// The keys that such a program publishes.
+    /// The keys published by such an issuer.
     pub jwks: Option<JwksSettings>,
-    /// The identity provider of members.
+    /// The identity provider for members.
     pub oidc: Option<OidcSettings>,
-    /// The pages that may use the service.
+    /// The origins that can use the service.
     pub allowed_origins: AllowedOrigins,
 }
 
 impl AuthSettings {
-    /// Checks the flags of a service that listens on this address. `data` is the folder of its documents. If
-    /// people need tokens, and no key is named, the secret lies there.
+    /// Validates the flags for a service listening on this address. `data` is the data directory, which holds
+    /// the secret if tokens are required and no key is given.
     ///
     /// # Errors
     ///
-    /// [`BadSettings`] if an allowed origin, a host or the address of the JWKS is malformed, or if people
-    /// need tokens and there is neither a key nor a data folder.
+    /// [`BadSettings`] if an allowed origin, a host or the JWKS URL is malformed, or if tokens are required
+    /// and there is neither a key nor a data directory.
     pub fn new(
         flags: AuthFlags,
         listen: SocketAddr,
@@ -121,13 +121,13 @@ impl AuthSettings {
                 return Err(bad(
                     "--oidc-issuer",
                     issuer,
-                    "a provider has https, or is on this machine".into(),
+                    "the provider URL must use https unless it is on localhost".into(),
                 ));
             } else if secret_file.is_none() {
                 return Err(bad(
                     "--oidc-issuer",
                     issuer,
-                    "sessions need a secret: add --secret-file FILE".into(),
+                    "sessions require a secret: add --secret-file FILE".into(),
                 ));
             }
         }
@@ -144,21 +144,17 @@ impl AuthSettings {
                 Some(host) if is_loopback => ("--allow-host", host.clone()),
                 _ => ("--listen", listen.to_string()),
             };
-            let why = "other machines reach the service, so people need tokens: add --secret-file FILE (the \
-                       service makes the file)";
+            let why = "authentication is required when the service is reachable from other machines: add \
+                       --secret-file FILE (the file is created automatically)";
             return Err(bad(name, &value, why.to_owned()));
         }
         let origin = |text: &String| {
-            allowed_origins::origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
+            allowed_origins::normalize_origin(text).map_err(|error| bad("--allow-origin", text, error.to_string()))
         };
         let origins = flags.allow_origin.iter().map(origin).collect::<Result<_, _>>()?;
         let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '@', ' ']);
         if let Some(host) = flags.allow_host.iter().find(|host| !is_host(host)) {
-            return Err(bad(
-                "--allow-host",
-                host,
-                "a name is HOST or HOST:PORT, such as docs.example".into(),
-            ));
+            return Err(bad("--allow-host", host, "expected HOST or HOST:PORT, such as docs.example".into()));
         }
         let allowed_origins = AllowedOrigins { origins, hosts: flags.allow_host, checks_host: is_open };
         Ok(AuthSettings { secret_file, public_key, jwks, oidc, allowed_origins })
@@ -175,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn only_loopback_is_open_to_everybody() {
+    fn only_loopback_allows_anonymous_access() {
         for listen in ["127.0.0.1:80", "127.9.9.9:80", "[::1]:80", "[::ffff:127.0.0.1]:80"] {
             assert!(settings(listen, None).unwrap().allowed_origins.checks_host, "{listen}");
         }
@@ -187,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_of_the_documents_holds_the_secret_where_people_need_tokens() {
+    fn secret_defaults_to_data_dir_when_tokens_are_required() {
         let secret = |listen: &str, host: &[&str], public_key: Option<&str>| {
             let allow_host = host.iter().map(|host| (*host).to_owned()).collect();
             let flags =
@@ -201,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn origins_and_names_are_checked() {
+    fn origins_and_hosts_are_validated() {
         let mut flags = AuthFlags {
             allow_origin: vec!["https://a.example/".into(), "http://localhost:5173".into()],
             allow_host: vec!["docs.example".into()],

@@ -1,50 +1,50 @@
-//! Members come in and go: invitations, sessions, and the identity provider.
+//! Member sign-in: invitations, sessions, and the identity provider.
 
 use std::io;
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, Response};
-use rustidocs_document::people::member::{Action, Member, MemberState};
-use rustidocs_oidc::{HttpRequest, HttpResponse, Later, Person, Provider};
+use rustidocs_document::users::member::{AuditAction, TeamMember, MemberState};
+use rustidocs_oidc::{HttpRequest, HttpResponse, BoxFuture, OidcUser, Provider};
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{JWKS_BYTES_MAX, SESSION_DAYS};
 
-use super::claims::{BadToken, is_person};
-use super::gate::now_s;
+use super::claims::{BadToken, is_valid_user};
+use super::authorizer::now_s;
 use super::jwks::JwksSource;
-use super::members::{MemberError, Pass, Team};
-use super::{Auth, Claims, Denied, Role};
-use crate::runtime::fetch::{Failure, Fetched, fetch};
+use super::members::{MemberError, MemberCredential, Team};
+use super::{Auth, Claims, AccessDenied, AccessRole};
+use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 
-/// Time limit for one request to the identity provider.
+/// Timeout for one request to the identity provider.
 const PROVIDER_DEADLINE: Duration = Duration::from_secs(8);
 
-/// The identity provider, and who may join through it.
+/// The identity provider, and who can join through it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OidcSettings {
     /// The provider.
     pub provider: Provider,
-    /// Domains whose people need no invitation, in small letters.
+    /// Lowercase domains whose users need no invitation.
     pub domains: Vec<String>,
 }
 
 impl Auth {
-    /// Signs the token of a pass. Returns `None` without a secret.
-    pub fn token_of(&self, (member, id, pass): &(Member, String, Pass)) -> Option<String> {
+    /// Signs a credential's token. Returns `None` without a secret.
+    pub fn sign_credential(&self, (member, id, pass): &(TeamMember, String, MemberCredential)) -> Option<String> {
         self.sign(
-            &Claims { pass: Some(id.clone()), expires: pass.expires, ..Claims::of_everybody() }
-                .of_member(member),
+            &Claims { pass: Some(id.clone()), expires: pass.expires, ..Claims::unrestricted() }
+                .with_member(member),
         )
     }
 
-    /// Exchanges an invitation for a session. Returns the member, and the token of the session.
+    /// Exchanges an invitation for a session. Returns the member and the session token.
     ///
     /// # Errors
     ///
-    /// The invitation is not valid or was used, or the cluster fails.
-    pub async fn accept(&self, invitation: &str, from: String) -> Result<(Member, String), Denied> {
+    /// The invitation is invalid or already used, or the cluster request fails.
+    pub async fn accept_invitation(&self, invitation: &str, from: String) -> Result<(TeamMember, String), AccessDenied> {
         let claims =
             self.keys.as_ref().ok_or(BadToken::Used).and_then(|keys| keys.check(invitation, now_s()));
         let exchange = |team: &mut Team| {
@@ -52,60 +52,60 @@ impl Auth {
             let account = team.account(claims.member().unwrap_or_default())?;
             let pass = claims.pass.as_ref().and_then(|id| account.passes.remove(id));
             pass.filter(|pass| pass.is_invitation).ok_or(MemberError::Unknown)?;
-            Ok(account.issue(Pass::for_days(SESSION_DAYS, false)))
+            Ok(account.issue(MemberCredential::for_days(SESSION_DAYS, false)))
         };
         let issued =
-            if claims.is_ok() { self.members.change(exchange).await } else { Err(MemberError::Unknown) };
+            if claims.is_ok() { self.members.update(exchange).await } else { Err(MemberError::Unknown) };
         match issued {
-            Ok(issued) => Ok(self.signed_in(issued, from, "invitation").await),
+            Ok(issued) => Ok(self.complete_sign_in(issued, from, "invitation").await),
             Err(MemberError::Cluster(error)) => Err(error.into()),
             Err(_) => {
                 let bad = claims.clone().err().unwrap_or(BadToken::Used);
-                let claims = Claims { from, ..claims.unwrap_or_else(|_| Claims::of_everybody()) };
-                self.audit.record(&claims, Action::SignInFailed, None, &bad).await;
+                let claims = Claims { from, ..claims.unwrap_or_else(|_| Claims::unrestricted()) };
+                self.audit.record(&claims, AuditAction::SignInFailed, None, &bad).await;
                 Err(bad.into())
             }
         }
     }
 
-    /// Begins a session for a person whom the identity provider has sent.
+    /// Starts a session for a user authenticated by the identity provider.
     ///
     /// # Errors
     ///
-    /// The person was not invited, or was removed. Or the cluster fails.
-    pub async fn welcome(
+    /// The user was not invited or was removed, or the cluster request fails.
+    pub async fn sign_in_oidc(
         &self,
-        person: &Person,
+        person: &OidcUser,
         domains: &[String],
         from: String,
-    ) -> Result<(Member, String), MemberError> {
+    ) -> Result<(TeamMember, String), MemberError> {
         let issue = |team: &mut Team| {
             let id = member_for(team, person, domains)?;
             let account = team.account(&id)?;
             account.subject = Some(person.subject.clone());
-            Ok(account.issue(Pass::for_days(SESSION_DAYS, false)))
+            Ok(account.issue(MemberCredential::for_days(SESSION_DAYS, false)))
         };
-        Ok(self.signed_in(self.members.change(issue).await?, from, "identity provider").await)
+        Ok(self.complete_sign_in(self.members.update(issue).await?, from, "identity provider").await)
     }
 
-    async fn signed_in(&self, issued: (Member, String, Pass), from: String, way: &str) -> (Member, String) {
+    async fn complete_sign_in(&self, issued: (TeamMember, String, MemberCredential), from: String, way: &str) -> (TeamMember, String) {
         self.audit
             .record(
-                &Claims { from, ..Claims::of_everybody() }.of_member(&issued.0),
-                Action::SignedIn,
+                &Claims { from, ..Claims::unrestricted() }.with_member(&issued.0),
+                AuditAction::SignedIn,
                 None,
                 way,
             )
             .await;
         self.wait_saved().await;
-        let token = self.token_of(&issued).unwrap_or_default();
+        let token = self.sign_credential(&issued).unwrap_or_default();
         (issued.0, token)
     }
 }
 
-/// Finds or adds the member for a person. An address counts only until its member has signed in once, because
-/// the provider may give it to somebody else later.
-fn member_for(team: &mut Team, person: &Person, domains: &[String]) -> Result<String, MemberError> {
+/// Finds or creates a user's member record. Email is only matched until the member's first sign-in, because
+/// the provider may reassign the address later.
+fn member_for(team: &mut Team, person: &OidcUser, domains: &[String]) -> Result<String, MemberError> {
     let email = person.email.as_ref().map(|email| email.to_lowercase());
     let mut known: Vec<_> = team.0.values().collect();
     known.retain(|it| {
@@ -118,7 +118,7 @@ fn member_for(team: &mut Team, person: &Person, domains: &[String]) -> Result<St
             refused(format!("{} was removed", member.name))
         }
         (Some(member), _) => Ok(member.id.clone()),
-        (None, None) => refused("the identity provider has named no verified address".to_owned()),
+        (None, None) => refused("the identity provider did not return a verified email address".to_owned()),
         (None, Some(email))
             if email.rsplit_once('@').is_some_and(|(_, it)| domains.iter().any(|domain| domain == it)) =>
         {
@@ -126,25 +126,25 @@ fn member_for(team: &mut Team, person: &Person, domains: &[String]) -> Result<St
                 .name
                 .iter()
                 .chain([&email])
-                .find(|name| is_person(name))
+                .find(|name| is_valid_user(name))
                 .map_or("Member", String::as_str);
-            Ok(team.add(name, Some(&email), Role::Write, MemberState::Invited)?.member.id.clone())
+            Ok(team.add(name, Some(&email), AccessRole::Write, MemberState::Invited)?.member.id.clone())
         }
-        (None, Some(email)) => refused(format!("{email} is not invited: ask an administrator")),
+        (None, Some(email)) => refused(format!("{email} has not been invited: contact an administrator")),
     }
 }
 
 /// Sends a request to the identity provider.
-pub fn transport(request: HttpRequest) -> Later<'static, io::Result<HttpResponse>> {
+pub fn transport(request: HttpRequest) -> BoxFuture<'static, io::Result<HttpResponse>> {
     let send = async move {
         let (parts, body) = request.into_parts();
-        // Keys and codes must not travel in the open.
+        // Keys and codes must not be sent in cleartext.
         let Ok(JwksSource::Url(url)) = parts.uri.to_string().parse() else {
-            return Err("the provider names an address without https".into());
+            return Err("the provider returned a non-HTTPS URL".into());
         };
         let head = Request::builder().method(parts.method);
         let head = parts.headers.iter().fold(head, |head, (name, value)| head.header(name, value));
-        let Fetched { response, connection: _open } =
+        let FetchResponse { response, connection: _open } =
             fetch(&url, head, Bytes::from(body), &Encryption::default()).await?;
         let (parts, body) = response.into_parts();
         let body = Limited::new(body, JWKS_BYTES_MAX).collect().await?.to_bytes();
@@ -160,16 +160,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_provider_lets_in_who_is_invited_or_of_the_domain_and_nobody_who_was_removed() {
+    fn oidc_admits_invited_and_domain_users_but_not_removed_ones() {
         let (mut team, domains) = (Team::default(), ["team.example".to_owned()]);
         let ana = team
-            .add("Ana", Some("Ana@else.example"), Role::Admin, MemberState::Invited)
+            .add("Ana", Some("Ana@else.example"), AccessRole::Admin, MemberState::Invited)
             .unwrap()
             .member
             .id
             .clone();
         let sign_in = |team: &mut Team, subject: &str, email: &str| {
-            let person = Person {
+            let person = OidcUser {
                 subject: subject.into(),
                 email: email.contains('@').then(|| email.into()),
                 name: None,
@@ -189,7 +189,7 @@ mod tests {
         team.account(&ben).unwrap().remove();
         assert_eq!(sign_in(&mut team, "5", "ben@team.example"), None);
         let again = team
-            .add("Ben", Some("ben@team.example"), Role::Read, MemberState::Invited)
+            .add("Ben", Some("ben@team.example"), AccessRole::Read, MemberState::Invited)
             .unwrap()
             .member
             .id

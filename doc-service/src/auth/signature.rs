@@ -1,7 +1,7 @@
-//! The signatures of tokens: HS256, RS256, ES256 and EdDSA. `ring` computes them.
+//! Token signatures (HS256, RS256, ES256 and EdDSA), computed by `ring`.
 //!
-//! `jsonwebtoken` reads and writes tokens, and leaves signatures to a provider. Its own providers bring
-//! algorithms that are not accepted here, with dozens of crates.
+//! `jsonwebtoken` encodes and decodes tokens, and delegates signatures to a provider. Its built-in providers
+//! pull in dozens of crates for algorithms that we do not accept.
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{ErrorKind, Result};
@@ -18,9 +18,9 @@ static PROVIDER: CryptoProvider = CryptoProvider {
     key_utils: KeyUtils::new_unimplemented(),
 };
 
-/// Makes `jsonwebtoken` use these signatures in this process.
+/// Installs this as the process-wide `jsonwebtoken` provider.
 pub(super) fn install() {
-    // A second call finds the same provider.
+    // On a second call, it is already installed.
     let _ = PROVIDER.install_default();
 }
 
@@ -34,7 +34,7 @@ fn signer(algorithm: &Algorithm, key: &EncodingKey) -> Result<Box<dyn JwtSigner>
 fn verifier(algorithm: &Algorithm, key: &DecodingKey) -> Result<Box<dyn JwtVerifier>> {
     match algorithm {
         Algorithm::HS256 => Ok(Box::new(Hs256(hmac::Key::new(hmac::HMAC_SHA256, key.try_get_as_bytes()?)))),
-        _ => Ok(Box::new(Public { algorithm: *algorithm, key: key.clone() })),
+        _ => Ok(Box::new(PublicKeyVerifier { algorithm: *algorithm, key: key.clone() })),
     }
 }
 
@@ -64,12 +64,12 @@ impl JwtVerifier for Hs256 {
     }
 }
 
-struct Public {
+struct PublicKeyVerifier {
     algorithm: Algorithm,
     key: DecodingKey,
 }
 
-impl Verifier<Vec<u8>> for Public {
+impl Verifier<Vec<u8>> for PublicKeyVerifier {
     fn verify(&self, message: &[u8], signature: &Vec<u8>) -> std::result::Result<(), Error> {
         let verified = match (self.algorithm, self.key.kind()) {
             (Algorithm::EdDSA, DecodingKeyKind::SecretOrDer(key)) => {
@@ -90,7 +90,7 @@ impl Verifier<Vec<u8>> for Public {
     }
 }
 
-impl JwtVerifier for Public {
+impl JwtVerifier for PublicKeyVerifier {
     fn algorithm(&self) -> Algorithm {
         self.algorithm
     }

@@ -1,4 +1,4 @@
-//! The command line as typed: names are checked, values are not parsed yet. The comments are the help.
+//! The raw command line: names are checked, but values are not parsed yet. Doc comments are the help text.
 
 use std::path::PathBuf;
 
@@ -11,7 +11,7 @@ use super::invitation::machine_name;
 use crate::auth::command::TokenFlags;
 use crate::store::history::store::StoreAddress;
 
-/// The document service of RustiDocs.
+/// The RustiDocs document service.
 #[derive(Debug, Clone, Parser)]
 #[command(
     name = "rustidocs-server",
@@ -19,32 +19,32 @@ use crate::store::history::store::StoreAddress;
     args_override_self = true,
     args_conflicts_with_subcommands = true
 )]
-pub struct Flags {
-    /// Something else than serving.
+pub struct ServerFlags {
+    /// A subcommand to run instead of serving.
     #[command(subcommand)]
-    pub task: Option<Task>,
-    /// Flags about the place where people reach the service.
+    pub task: Option<CliTask>,
+    /// Listener flags.
     #[command(flatten)]
     pub endpoint: EndpointFlags,
-    /// Flags about the place of the documents.
+    /// Storage flags.
     #[command(flatten)]
     pub storage: StorageFlags,
-    /// The host name or IPv4 address by which other machines of the cluster reach this one. It lets them
-    /// join. Default with --join: the host name of the system
+    /// Host name or IPv4 address at which other cluster machines reach this one. Lets them join. Default with
+    /// --join: the system host name
     #[arg(long, env = "RUSTIDOCS_MACHINE", value_name = "NAME", requires = "data", value_parser = machine_name)]
     pub machine: Option<String>,
-    /// Join the cluster of this invitation, which `invite` prints. The variable keeps it out of the list of
-    /// processes
+    /// Join a cluster with an invitation printed by `invite`. Use the environment variable to keep it out of
+    /// the process list
     #[arg(long, env = "RUSTIDOCS_JOIN", value_name = "INVITATION", requires = "data")]
     #[arg(hide_env_values = true, allow_hyphen_values = true)]
     pub join: Option<String>,
-    /// Interval between the snapshots of a changed document, such as 500ms, 3s or 1m
+    /// Snapshot interval for changed documents, such as 500ms, 3s or 1m
     #[arg(long, env = "RUSTIDOCS_SAVE_EVERY", value_name = "TIME", default_value = "3s")]
     pub save_every: String,
-    /// Time for which a document without clients stays open
+    /// How long a document stays open without clients
     #[arg(long, env = "RUSTIDOCS_IDLE_AFTER", value_name = "TIME", default_value = "60s")]
     pub idle_after: String,
-    /// Memory for open documents, such as 512M or 8G. One document may take a quarter of it
+    /// Memory for open documents, such as 512M or 8G. One document can use up to a quarter
     #[arg(long, env = "RUSTIDOCS_MEMORY", value_name = "SIZE", default_value = "2G")]
     pub memory: String,
     /// One of error, warn, info, debug and trace, or rules such as `info,doc_service::room::save=debug`
@@ -56,27 +56,27 @@ pub struct Flags {
 }
 
 #[derive(Debug, Clone, clap::Args)]
-#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
+#[expect(missing_docs, reason = "clap would use a doc comment as the program description")]
 pub struct EndpointFlags {
-    /// Address for HTTP and WebSocket
+    /// Listen address for HTTP and WebSocket
     #[arg(long, env = "RUSTIDOCS_LISTEN", value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     pub listen: String,
-    /// Certificate in PEM, for HTTPS and encrypted WebSockets. New files are used without a restart
+    /// PEM certificate for HTTPS and secure WebSockets. Reloaded without a restart
     #[arg(long, env = "RUSTIDOCS_TLS_CERT", value_name = "FILE")]
     pub tls_cert: Option<String>,
-    /// The key of that certificate
+    /// The certificate's private key
     #[arg(long, env = "RUSTIDOCS_TLS_KEY", value_name = "FILE")]
     pub tls_key: Option<String>,
 }
 
 #[derive(Debug, Clone, clap::Args)]
-#[expect(missing_docs, reason = "clap would print it as the purpose of the program")]
+#[expect(missing_docs, reason = "clap would use a doc comment as the program description")]
 pub struct StorageFlags {
-    /// Keep all documents in this folder, and run a node for them
+    /// Store all documents in this directory, and run a node for them
     #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR", conflicts_with = "cluster")]
     pub data: Option<String>,
-    /// Instead of --data, nodes of a running cluster: `redis://[user:password@]host:port`, or encrypted
-    /// `rediss://host:port?ssl_ca_certs=FILE`. Repeat it, or separate with commas. Default:
+    /// Nodes of a running cluster, instead of --data: `redis://[user:password@]host:port`, or
+    /// `rediss://host:port?ssl_ca_certs=FILE` for TLS. Repeat or separate with commas. Default:
     /// `redis://127.0.0.1:7000`
     #[arg(
         long,
@@ -86,24 +86,24 @@ pub struct StorageFlags {
         hide_env_values = true
     )]
     pub cluster: Vec<String>,
-    /// Object store for versions and the trash: a folder, or `s3://BUCKET/PREFIX` with the variables
+    /// Object store for versions and the trash: a directory, or `s3://BUCKET/PREFIX` with the variables
     /// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT. Default: `objects` in --data
     #[arg(long, env = "RUSTIDOCS_OBJECTS", value_name = "PLACE")]
     pub objects: Option<StoreAddress>,
-    /// User of the cluster
+    /// Cluster username
     #[arg(long, env = "RUSTIDOCS_USERNAME", value_name = "NAME")]
     pub username: Option<String>,
-    /// Password of the cluster. The variable keeps it out of the list of processes
+    /// Cluster password. Use the environment variable to keep it out of the process list
     #[arg(long, env = "RUSTIDOCS_PASSWORD", hide_env_values = true, allow_hyphen_values = true)]
     pub password: Option<String>,
 }
 
-/// A task that ends by itself.
+/// A one-off subcommand.
 #[derive(Debug, Clone, Subcommand)]
-pub enum Task {
-    /// Print a token for somebody
+pub enum CliTask {
+    /// Print an access token
     Token(TokenFlags),
-    /// Write all documents, versions, members and links into one archive. People can go on typing
+    /// Back up all documents, versions, members and links to one archive. Users can keep editing
     Backup {
         /// The archive, such as backup.zip
         file: PathBuf,
@@ -111,46 +111,46 @@ pub enum Task {
         #[command(flatten)]
         storage: StorageFlags,
     },
-    /// Bring back the content of an archive, as new edits. People can go on typing
+    /// Restore an archive's content as new edits. Users can keep editing
     Restore {
         /// The archive
         file: PathBuf,
-        /// Only this document
+        /// Restore only this document
         #[arg(long, value_name = "ID")]
         document: Option<DocumentId>,
         /// The same as for the service.
         #[command(flatten)]
         storage: StorageFlags,
     },
-    /// A task that looks after a service or a machine.
+    /// An administration task for a service or machine.
     #[command(flatten)]
     Admin(AdminTask),
 }
 
-/// A task that looks after a service or a machine.
+/// An administration task for a service or machine.
 #[derive(Debug, Clone, Subcommand)]
 pub enum AdminTask {
-    /// Print the invitation with which another machine joins. It is as secret as all documents
+    /// Print an invitation for another machine to join. Keep it as secret as your documents
     Invite {
-        /// The folder of this machine
+        /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
     },
-    /// Give this machine's documents to the others, and end its service. People can go on typing
+    /// Move this machine's documents to the others, and stop its service. Users can keep editing
     Leave {
-        /// The folder of this machine
+        /// This machine's data directory
         #[arg(long, env = "RUSTIDOCS_DATA", value_name = "DIR")]
         data: PathBuf,
-        /// Instead, remove this other machine, which is dead for good
+        /// Remove this other, permanently failed machine instead
         #[arg(long, value_name = "NAME", value_parser = machine_name)]
         dead: Option<String>,
-        /// Let its replicas take over although nobody can elect them. Saved edits may be lost
+        /// Promote its replicas even if no election is possible. Saved edits may be lost
         #[arg(long, requires = "dead")]
         force: bool,
     },
-    /// Check limits, disk, clock, certificates, cluster and proxy, and say what to do
+    /// Check limits, disk, clock, certificates, cluster and proxy, and suggest fixes
     Doctor {
-        /// The address at which people open the service, such as `https://docs.example`
+        /// The service's public URL, such as `https://docs.example`
         #[arg(long)]
         url: Option<Url>,
         /// The same as for the service.
@@ -160,7 +160,7 @@ pub enum AdminTask {
         #[command(flatten)]
         storage: Box<StorageFlags>,
     },
-    /// Ask the service on this machine whether it saves edits. The exit code is 0 if it does
+    /// Check whether the local service can save edits. Exits with 0 if it can
     Health(EndpointFlags),
 }
 
@@ -168,19 +168,19 @@ pub enum AdminTask {
 mod tests {
     use super::*;
 
-    fn parse(line: &str) -> Result<Flags, String> {
-        Flags::try_parse_from(["server"].into_iter().chain(line.split_whitespace()))
+    fn parse(line: &str) -> Result<ServerFlags, String> {
+        ServerFlags::try_parse_from(["server"].into_iter().chain(line.split_whitespace()))
             .map_err(|bad| bad.to_string())
     }
 
     #[test]
-    fn a_list_is_repeated_or_has_commas_and_of_other_values_the_last_one_counts() {
+    fn list_flags_accumulate_and_last_value_wins_for_others() {
         let flags = parse("--log a --log=b --cluster redis://a:1,redis://b:2 --cluster redis://c:3").unwrap();
         assert_eq!((flags.log.as_str(), flags.storage.cluster.len()), ("b", 3));
     }
 
     #[test]
-    fn what_is_not_understood_is_named() {
+    fn errors_name_the_unrecognized_argument() {
         for (line, part) in [
             ("--lisen x", "'--listen'"),
             ("--data d --cluster redis://a:1", "cannot be used with"),

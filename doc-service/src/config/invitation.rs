@@ -1,5 +1,5 @@
-//! The invitation with which a machine joins a cluster: `KEY@HOST[:PORT],…`. The password of the nodes and
-//! their certificates all follow from the key, so nothing else has to be copied.
+//! The invitation for joining a cluster: `KEY@HOST[:PORT],…`. The node password and certificates are all
+//! derived from the key, so nothing else has to be copied.
 
 use std::fmt;
 use std::str::FromStr;
@@ -11,22 +11,22 @@ use ring::hmac;
 use rustidocs_runtime::client::Address;
 use shared::limits::TOKEN_SECRET_BYTES_MIN;
 
-/// The port of a machine's first node, unless it is taken. It is the usual one for Redis Cluster.
+/// Port of a machine's first node, unless taken. The conventional Redis Cluster port.
 pub const FIRST_PORT: u16 = 7_000;
 
-/// The bytes before an Ed25519 key in PKCS #8 (RFC 8410, section 7).
+/// PKCS #8 prefix of an Ed25519 key (RFC 8410, section 7).
 const ED25519_HEAD: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 
-/// The key of a cluster, and some of its machines. It is a secret, so it is not shown in logs.
+/// A cluster's key and some of its machines. Secret, so it is never logged.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Invitation {
     /// The key.
     pub key: String,
-    /// The first node of each named machine. There is at least one.
+    /// The first node of each listed machine. Never empty.
     pub seeds: Vec<Address>,
 }
 
-/// The files with which nodes and services know each other, in PEM.
+/// PEM files with which nodes and services authenticate each other.
 #[derive(Debug)]
 pub(crate) struct Certificates {
     pub(crate) authority: String,
@@ -37,17 +37,17 @@ pub(crate) struct Certificates {
 impl Invitation {
     /// The password of all nodes.
     pub fn password(&self) -> String {
-        // Without a dash in front, redis-cli cannot take it for an option.
+        // Avoid a leading dash, which redis-cli would parse as an option.
         format!("p{}", URL_SAFE_NO_PAD.encode(self.derive("password")))
     }
 
-    /// A name that only this cluster knows, and that tells nothing of the key.
-    pub fn mark(&self) -> String {
+    /// An identifier known only to this cluster, which reveals nothing about the key.
+    pub fn fingerprint(&self) -> String {
         self.derive("mark").as_ref().iter().take(16).map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Makes the authority, which is the same on all machines, and the certificate of this one. They do
-    /// not expire: whoever has the key could make new ones anyway.
+    /// Generates the CA, which is the same on all machines, and this machine's certificate. They never
+    /// expire: anyone with the key could issue new ones anyway.
     pub(crate) fn certificates(&self, machine: &str) -> Result<Certificates, rcgen::Error> {
         let named = |names: Vec<String>, common_name: &str| {
             let mut params = CertificateParams::new(names)?;
@@ -66,19 +66,20 @@ impl Invitation {
         Ok(Certificates { authority, certificate: certificate.pem(), key: key.serialize_pem() })
     }
 
-    /// The key may also sign tokens. What a token signs has a dot and no space, so it is never one of these.
+    /// The key may also sign tokens. A token's signing input has a dot and no space, so it never collides
+    /// with these.
     fn derive(&self, purpose: &str) -> hmac::Tag {
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.key.as_bytes());
         hmac::sign(&key, format!("rustidocs cluster {purpose}").as_bytes())
     }
 }
 
-/// Returns true if a text can be the key of a cluster.
+/// Returns true if a string is a valid cluster key.
 pub(crate) fn is_key(text: &str) -> bool {
     text.len() >= TOKEN_SECRET_BYTES_MIN && text.bytes().all(|it| it.is_ascii_graphic() && it != b'@')
 }
 
-/// Checks the name of a machine. Names of hosts are the same in upper and lower case.
+/// Validates a machine name. Host names are case-insensitive.
 ///
 /// # Errors
 ///
@@ -88,7 +89,7 @@ pub fn machine_name(text: &str) -> Result<String, &'static str> {
     if is_name && (1..=253).contains(&text.len()) && !text.starts_with('-') && text != "0.0.0.0" {
         Ok(text.to_ascii_lowercase())
     } else {
-        Err("a machine is named by its host name or its IPv4 address, without a port")
+        Err("expected a host name or IPv4 address without a port")
     }
 }
 
@@ -106,7 +107,7 @@ impl FromStr for Invitation {
                 seeds: seeds.split(',').map(seed).collect::<Option<_>>()?,
             })
         });
-        parsed.ok_or("an invitation is KEY@HOST, as `rustidocs-server invite` prints it: copy all of it")
+        parsed.ok_or("expected KEY@HOST: copy the whole invitation printed by `rustidocs-server invite`")
     }
 }
 
@@ -130,7 +131,7 @@ mod tests {
     const KEY: &str = "0123456789abcdef0123456789abcdef";
 
     #[test]
-    fn an_invitation_is_read_as_it_is_printed_and_a_part_of_one_is_refused() {
+    fn invitation_round_trips_and_partial_one_is_rejected() {
         let text = format!("{KEY}@one.example,10.0.0.2:7004");
         assert_eq!(text.parse::<Invitation>().unwrap().to_string(), text);
         for bad in [KEY.to_owned(), format!("{KEY}@"), text[1..].to_owned(), format!("{KEY}@a:b")] {
@@ -140,10 +141,10 @@ mod tests {
 
     /// Machines of different versions must agree on these. The values are from `openssl dgst -hmac`.
     #[test]
-    fn what_follows_from_a_key_never_changes() {
+    fn key_derivation_is_stable() {
         let invitation: Invitation = format!("{KEY}@a").parse().unwrap();
         assert_eq!(invitation.password(), "psyItJqHb2OgkUb7RDjVIdblovNgboRyNXn--j-w-c1U");
-        assert_eq!(invitation.mark(), "9990848dfba2f42937c803e4f07079fa");
+        assert_eq!(invitation.fingerprint(), "9990848dfba2f42937c803e4f07079fa");
         let [a, b] = ["a", "b"].map(|name| invitation.certificates(name).unwrap());
         assert!(a.authority == b.authority && a.certificate != b.certificate);
     }

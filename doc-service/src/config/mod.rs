@@ -1,10 +1,10 @@
-//! Configuration of the service: as typed ([`Flags`]) and as parsed and checked ([`Settings`]).
-//! [`invitation`] is the value of `--join`.
+//! Service configuration: raw ([`ServerFlags`]), and parsed and validated ([`ServerSettings`]). [`invitation`] is the
+//! value of `--join`.
 
 mod flags;
 pub mod invitation;
 mod settings;
 
 pub use crate::auth::settings::{AuthFlags, AuthSettings, SECRET_FILE};
-pub use flags::{AdminTask, EndpointFlags, Flags, StorageFlags, Task};
-pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, Settings};
+pub use flags::{AdminTask, EndpointFlags, ServerFlags, StorageFlags, CliTask};
+pub use settings::{CertificateFiles, MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, ServerSettings};

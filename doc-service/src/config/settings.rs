@@ -1,4 +1,4 @@
-//! The parsed configuration: every value has its type and lies within its limits.
+//! The parsed configuration: every value is typed and within range.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -10,39 +10,38 @@ use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Duration;
 
 use super::invitation::Invitation;
-use super::{AuthSettings, EndpointFlags, Flags, StorageFlags};
+use super::{AuthSettings, EndpointFlags, ServerFlags, StorageFlags};
 use crate::runtime::bad_settings::BadSettings;
 use crate::store::history::store::StoreAddress;
 
-/// Settings of the service.
+/// Service settings.
 #[derive(Debug, Clone)]
-pub struct Settings {
-    /// Address for HTTP and WebSocket. With port 0 the system chooses a port.
+pub struct ServerSettings {
+    /// Listen address for HTTP and WebSocket. With port 0, the OS picks a port.
     pub listen: SocketAddr,
     /// The certificate for HTTPS; `None` for HTTP.
     pub tls: Option<CertificateFiles>,
-    /// Folder of all documents, if the service runs a node for them.
+    /// The data directory, if the service runs its own node.
     pub data: Option<PathBuf>,
-    /// That folder as one of several machines.
+    /// Multi-machine settings for that directory.
     pub machine: MachineSettings,
-    /// The place of versions and the trash. Without one, there are none.
+    /// Storage for versions and the trash. Both are disabled without it.
     pub objects: Option<StoreAddress>,
-    /// Addresses of the cluster, and the user and password for it. There are none if the service runs a
-    /// node.
+    /// Cluster addresses and credentials. Empty if the service runs its own node.
     pub cluster: ClientConfig,
     /// Delay from a change to its snapshot, 10 ms to 1 h.
     pub save_every: Duration,
-    /// Time that a document without clients and edits stays open, 10 ms to 24 h.
+    /// How long a document stays open without clients or edits, 10 ms to 24 h.
     pub idle_after: Duration,
-    /// Memory for documents, bytes, 16 MiB to 1 TiB.
+    /// Memory for documents in bytes, 16 MiB to 1 TiB.
     pub memory: usize,
-    /// Log rules in the syntax of `tracing`.
+    /// Log filter, in `tracing` syntax.
     pub log: String,
-    /// Keys of tokens, and pages that may use the service.
+    /// Token keys and allowed origins.
     pub auth: AuthSettings,
 }
 
-/// The flags that make a data folder one of several machines. A folder remembers them.
+/// Flags that make a data directory part of a multi-machine cluster. They are persisted there.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MachineSettings {
     /// The name by which other machines reach this one.
@@ -51,59 +50,59 @@ pub struct MachineSettings {
     pub invitation: Option<Invitation>,
 }
 
-/// Files of a certificate and its key, in PEM.
+/// PEM files for a certificate and its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateFiles {
-    /// The certificate, and those that lead to its authority.
+    /// The certificate chain.
     pub certificate: PathBuf,
     /// The private key.
     pub key: PathBuf,
 }
 
-/// The object store in the folder of the documents.
+/// The object store's subdirectory in the data directory.
 pub const OBJECTS_FOLDER: &str = "objects";
 
-/// The folder, in that of the documents, in which a machine remembers its flags.
+/// The subdirectory of the data directory where a machine persists its flags.
 pub const MACHINE_FOLDER: &str = "machine";
 
-/// The cluster without `--data` and `--cluster`. `cargo xtask run` starts one there.
+/// Default cluster without `--data` or `--cluster`. `cargo xtask run` starts one there.
 const CLUSTER: &str = "redis://127.0.0.1:7000";
 
 const SAVE_EVERY: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(3_600));
 const IDLE_AFTER: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(86_400));
 
-impl Settings {
-    /// Checks the values of the command line.
+impl ServerSettings {
+    /// Validates the command line values.
     ///
     /// # Errors
     ///
-    /// A value cannot be read or is out of its bounds, or two values contradict each other.
-    pub fn new(flags: Flags) -> Result<Settings, BadSettings> {
+    /// A value is malformed or out of range, or two values conflict.
+    pub fn new(flags: ServerFlags) -> Result<ServerSettings, BadSettings> {
         let (listen, tls) = flags.endpoint.parse()?;
         let cluster = flags.storage.client()?;
         let StorageFlags { data, objects, .. } = flags.storage;
         let data = data.map(PathBuf::from);
-        // The invitation is not repeated in the error: it may hold a key.
+        // Omit the invitation from the error: it may contain a key.
         let bad = |why: &str| BadSettings { name: "--join", value: String::new(), why: why.to_owned() };
         let invitation = flags.join.map(|text| text.parse().map_err(bad)).transpose()?;
         let auth = AuthSettings::new(flags.auth, listen, data.as_deref())?;
-        Ok(Settings {
+        Ok(ServerSettings {
             listen,
             tls,
             objects: objects.or_else(|| data.as_deref().map(store_of)),
             data,
             machine: MachineSettings { name: flags.machine, invitation },
             cluster,
-            save_every: duration("--save-every", &flags.save_every, SAVE_EVERY)?,
-            idle_after: duration("--idle-after", &flags.idle_after, IDLE_AFTER)?,
-            memory: memory(&flags.memory)?,
+            save_every: parse_duration("--save-every", &flags.save_every, SAVE_EVERY)?,
+            idle_after: parse_duration("--idle-after", &flags.idle_after, IDLE_AFTER)?,
+            memory: parse_memory(&flags.memory)?,
             log: flags.log,
             auth,
         })
     }
 }
 
-/// The object store of a data folder: the one that it shares with other machines, or its own.
+/// A data directory's object store: either shared with other machines, or its own.
 fn store_of(data: &Path) -> StoreAddress {
     let shared = fs::read_to_string(data.join(MACHINE_FOLDER).join(OBJECTS_FOLDER)).ok();
     shared
@@ -116,11 +115,11 @@ impl EndpointFlags {
     ///
     /// # Errors
     ///
-    /// The address is malformed, or only one of certificate and key is named.
+    /// The address is malformed, or only one of certificate and key is given.
     pub fn parse(self) -> Result<(SocketAddr, Option<CertificateFiles>), BadSettings> {
         let bad = |name, value, why: &str| Err(BadSettings { name, value, why: why.to_owned() });
         let Ok(listen) = self.listen.parse() else {
-            return bad("--listen", self.listen, "an address is IP:PORT, such as 127.0.0.1:8080");
+            return bad("--listen", self.listen, "expected IP:PORT, such as 127.0.0.1:8080");
         };
         match (self.tls_cert, self.tls_key) {
             (None, None) => Ok((listen, None)),
@@ -134,11 +133,11 @@ impl EndpointFlags {
 }
 
 impl StorageFlags {
-    /// Returns the way to the cluster. With `--data`, it has no seeds.
+    /// Returns the cluster client configuration. With `--data`, it has no seeds.
     ///
     /// # Errors
     ///
-    /// An address is malformed, or two contradict each other.
+    /// An address is malformed, or two conflict.
     pub fn client(&self) -> Result<ClientConfig, BadSettings> {
         let is_default = self.data.is_none() && self.cluster.is_empty();
         let mut client = if is_default { cluster(&[CLUSTER.to_owned()])? } else { cluster(&self.cluster)? };
@@ -148,13 +147,12 @@ impl StorageFlags {
     }
 }
 
-/// Merges several addresses into one configuration: they are nodes of the same cluster. The first user and
-/// the first password are used for all, so either all connections are encrypted or none is. The files for TLS
-/// need to stand in one address only.
+/// Merges the URLs of one cluster's nodes into one configuration. The first username and password apply to
+/// all, so either every connection is encrypted or none is. TLS files only need to appear in one URL.
 fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
     let mut cluster: Option<ClientConfig> = None;
     for url in urls {
-        // The URL is not repeated in the error: it may hold a password.
+        // Omit the URL from the error: it may contain a password.
         let bad = |why: String| BadSettings { name: "--cluster", value: String::new(), why };
         let one: ClientConfig = url.parse().map_err(|error: BadUrl| bad(error.to_string()))?;
         match &mut cluster {
@@ -168,9 +166,9 @@ fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
                     (Some(known), Some(other)) if *known == Encryption::default() => *known = other,
                     (Some(known), Some(other)) if *known == other || other == Encryption::default() => {}
                     (Some(_), Some(_)) => {
-                        return Err(bad("the addresses name different files for TLS".into()));
+                        return Err(bad("all addresses must use the same TLS files".into()));
                     }
-                    _ => return Err(bad("the addresses are all redis://, or all rediss://".into())),
+                    _ => return Err(bad("cannot mix redis:// and rediss:// addresses".into())),
                 }
             }
         }
@@ -178,7 +176,7 @@ fn cluster(urls: &[String]) -> Result<ClientConfig, BadSettings> {
     Ok(cluster.unwrap_or_else(|| ClientConfig::new(Vec::new())))
 }
 
-fn memory(text: &str) -> Result<usize, BadSettings> {
+fn parse_memory(text: &str) -> Result<usize, BadSettings> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     let unit: Option<usize> = match unit.to_ascii_uppercase().as_str() {
         "M" | "MB" | "MIB" => Some(1 << 20),
@@ -189,19 +187,18 @@ fn memory(text: &str) -> Result<usize, BadSettings> {
     bytes.filter(|bytes| (16..=1 << 20).contains(&(bytes >> 20))).ok_or_else(|| BadSettings {
         name: "--memory",
         value: text.to_owned(),
-        why: "a size is a number and a unit, from 16M to 1024G".into(),
+        why: "expected a size between 16M and 1024G".into(),
     })
 }
 
-fn duration(
+fn parse_duration(
     name: &'static str,
     text: &str,
     (least, most): (Duration, Duration),
 ) -> Result<Duration, BadSettings> {
     let bad = |why: &str| BadSettings { name, value: text.to_owned(), why: why.to_owned() };
-    let time =
-        humantime::parse_duration(text).map_err(|_| bad("a time is a number and a unit, such as 3s"))?;
-    let bounds = || format!("it must be from {} to {}", format_duration(least), format_duration(most));
+    let time = humantime::parse_duration(text).map_err(|_| bad("expected a duration, such as 3s"))?;
+    let bounds = || format!("must be between {} and {}", format_duration(least), format_duration(most));
     Some(time).filter(|time| (least..=most).contains(time)).ok_or_else(|| bad(&bounds()))
 }
 
@@ -211,8 +208,8 @@ mod tests {
 
     use super::*;
 
-    fn settings(line: &str) -> Result<Settings, BadSettings> {
-        Settings::new(Flags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap())
+    fn settings(line: &str) -> Result<ServerSettings, BadSettings> {
+        ServerSettings::new(ServerFlags::try_parse_from(["server"].into_iter().chain(line.split_whitespace())).unwrap())
     }
 
     #[test]
@@ -221,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn several_urls_are_one_cluster() {
+    fn multiple_urls_form_one_cluster() {
         let settings =
             settings("--cluster redis://ana:w%3Ard@10.0.0.1:7001 --cluster redis://db/ --save-every 250ms")
                 .unwrap();
@@ -233,11 +230,11 @@ mod tests {
     }
 
     #[test]
-    fn a_password_never_goes_over_a_plain_connection_if_one_address_is_encrypted() {
+    fn password_is_never_sent_in_plaintext_if_any_url_uses_tls() {
         let urls = ["redis://:secret@a:1", "rediss://b:2"];
         for [first, second] in [urls, [urls[1], urls[0]]] {
             let refused = settings(&format!("--cluster {first} --cluster {second}")).unwrap_err().to_string();
-            assert!(refused.contains("all redis://, or all rediss://"), "{refused}");
+            assert!(refused.contains("cannot mix redis:// and rediss://"), "{refused}");
         }
         let (with_files, other) = ("rediss://a?ssl_ca_certs=/ca.pem", "rediss://c?ssl_ca_certs=/other.pem");
         for [first, second] in [[with_files, "rediss://b"], ["rediss://b", with_files]] {
@@ -248,13 +245,13 @@ mod tests {
     }
 
     #[test]
-    fn a_typed_password_beats_that_of_the_url() {
+    fn password_flag_overrides_url_password() {
         let password = settings("--cluster redis://:url@a:1 --password -typed").unwrap().cluster.password;
         assert_eq!(password.as_deref(), Some("-typed"));
     }
 
     #[test]
-    fn values_that_cannot_be_meant_are_refused_without_showing_a_password() {
+    fn invalid_values_are_rejected_without_leaking_password() {
         for bad in [
             "--listen 8080",
             "--tls-cert a.crt",

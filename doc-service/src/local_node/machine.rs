@@ -1,5 +1,5 @@
-//! A data folder as one of several machines (`--machine`, `--join`). `DIR/machine` has its name, its object
-//! store and its invitation, so later starts need no flags. The other files there are made from these.
+//! A data directory in a multi-machine cluster (`--machine`, `--join`). `DIR/machine` records its name,
+//! object store and invitation, so later starts need no flags. The other files there are derived from these.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -14,57 +14,58 @@ use super::{FOLDER, LocalNodeError, port, settings};
 use crate::auth::keys::new_secret;
 use crate::config::invitation::{FIRST_PORT, Invitation, is_key, machine_name};
 use crate::config::{MACHINE_FOLDER, MachineSettings, OBJECTS_FOLDER, SECRET_FILE};
-use crate::runtime::survey;
+use crate::runtime::cluster_status;
 use crate::store::history::store::Store;
 
-/// The folder in the object store with an empty object for each cluster that uses it.
+/// Object store directory with an empty marker for each cluster that uses the store.
 const MARKS: &str = "clusters";
 
-/// Silence after which a machine counts as dead, milliseconds. Writes to its slots wait for about this long.
+/// Node timeout, in milliseconds. Writes to a failed machine's slots block for about this long.
 const NODE_TIMEOUT_MS: u64 = 3_000;
 
-/// Time between two looks for the mark of the first machine.
+/// Polling interval for the first machine's marker.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// A machine of a cluster.
+/// A machine in a cluster.
 #[derive(Debug, Clone)]
-pub struct Machine {
+pub struct LocalMachine {
     data: PathBuf,
     /// The name by which other machines reach it.
     pub name: String,
     /// The port of its first node.
     pub port: u16,
-    /// The invitation with which it has joined.
+    /// The invitation it joined with.
     pub invitation: Invitation,
-    /// True if this start has made the secret of a new cluster, so that nobody has a link yet.
+    /// True if this start generated a new cluster's secret, so no one has a link yet.
     pub has_new_secret: bool,
 }
 
-impl Machine {
-    /// Reads the machine of a data folder. Returns `None` if the folder is alone.
+impl LocalMachine {
+    /// Loads a data directory's machine. Returns `None` if it is standalone.
     ///
     /// # Errors
     ///
     /// Its files cannot be read.
-    pub fn of(data: &Path) -> Result<Option<Machine>, LocalNodeError> {
+    pub fn load(data: &Path) -> Result<Option<LocalMachine>, LocalNodeError> {
         let folder = data.join(MACHINE_FOLDER);
         let Some(invitation) = read(&folder.join("invitation"))? else { return Ok(None) };
-        let damaged = |why| LocalNodeError::Machine(format!("{} is damaged: {why}", folder.display()));
+        let damaged = |why| LocalNodeError::Machine(format!("{} is corrupt: {why}", folder.display()));
         let invitation = invitation.parse().map_err(damaged)?;
         let name = machine_name(&read(&folder.join("name"))?.unwrap_or_default()).map_err(damaged)?;
-        let port = port::known(&data.join(FOLDER), MACHINE_NODES)?.unwrap_or(FIRST_PORT);
-        Ok(Some(Machine { data: data.to_owned(), name, port, invitation, has_new_secret: false }))
+        let port = port::previous_port(&data.join(FOLDER), MACHINE_NODES)?.unwrap_or(FIRST_PORT);
+        Ok(Some(LocalMachine { data: data.to_owned(), name, port, invitation, has_new_secret: false }))
     }
 
-    /// Makes a data folder a machine, or applies the flags to one that is. `port` is that of its first node.
+    /// Sets up a data directory as a machine, or applies the flags to an existing one. `port` is its first
+    /// node's port.
     pub(super) async fn prepare(
         data: &Path,
         flags: &MachineSettings,
         port: u16,
         store: &Store,
-    ) -> Result<Machine, LocalNodeError> {
+    ) -> Result<LocalMachine, LocalNodeError> {
         let refuse = |why: &str| Err(LocalNodeError::Machine(format!("{} {why}", data.display())));
-        let known = Machine::of(data)?;
+        let known = LocalMachine::load(data)?;
         let name = match flags.name.clone().or(known.as_ref().map(|known| known.name.clone())) {
             Some(name) => name,
             None => machine_name(&rustix::system::uname().nodename().to_string_lossy())
@@ -73,31 +74,40 @@ impl Machine {
         let secret = read(&data.join(SECRET_FILE))?;
         let invitation = match (&known, flags.invitation.clone()) {
             (Some(known), _) if known.has_left() => {
-                return refuse("has left its cluster, or was removed: join again with an empty folder");
+                return refuse("is no longer part of its cluster: rejoin with an empty data directory");
             }
             (Some(known), Some(new)) if new.key != known.invitation.key => {
-                return refuse("belongs to another cluster than this invitation: join with an empty folder");
+                return refuse(
+                    "belongs to a different cluster than this invitation: join with an empty data directory",
+                );
             }
             (Some(known), new) => new.unwrap_or_else(|| known.invitation.clone()),
             (None, Some(_)) if port::has_data(&data.join(FOLDER))? => {
                 return refuse(
-                    "may have documents of its own, so it cannot join: start with an empty folder, and bring \
-                     them along with `backup` and `restore`",
+                    "may already contain documents, so it cannot join: use an empty data directory, and \
+                     migrate the documents with `backup` and `restore`",
                 );
             }
             (None, Some(new)) if new.seeds.iter().all(|seed| seed.host() == name) => {
-                return refuse("is empty, and the invitation names only this machine: get one from another");
+                return refuse(
+                    "is empty, and the invitation lists only this machine: get an invitation from another \
+                     machine",
+                );
             }
             (None, Some(new)) => new,
-            // The secret becomes the key, so that the links of this machine work on all others.
+            // The secret becomes the key, so this machine's links work on all the others.
             (None, None) => match secret.clone().map_or_else(new_secret, Ok).map_err(file_error(data))? {
                 key if is_key(&key) => Invitation { key, seeds: vec![Address::new(&name, port)] },
-                _ => return refuse("has a secret that no invitation can carry: move it to a --secret-file"),
+                _ => {
+                    return refuse(
+                        "has a secret that cannot be used in an invitation: move it to a --secret-file",
+                    );
+                }
             },
         };
         let is_first = invitation.seeds.first().is_some_and(|seed| seed.host() == name);
         let has_new_secret = known.is_none() && secret.is_none() && is_first;
-        let machine = Machine { data: data.to_owned(), name, port, invitation, has_new_secret };
+        let machine = LocalMachine { data: data.to_owned(), name, port, invitation, has_new_secret };
         match &known {
             Some(_) => machine.check_store(store).await?,
             None => machine.find_store(store, is_first).await?,
@@ -106,50 +116,52 @@ impl Machine {
         if known.as_ref().is_none_or(|known| known.name != machine.name) {
             machine.check_name().await?;
         }
-        // Later, a secret is missing only because somebody wants a new one.
+        // After that, a missing secret means the operator wants a new one.
         if known.is_none() && (secret.is_none() || flags.invitation.is_some()) {
             replace(&data.join(SECRET_FILE), &format!("{}\n", machine.invitation.key))?;
         }
         replace(&machine.file("name"), &format!("{}\n", machine.name))?;
         replace(&machine.file(OBJECTS_FOLDER), &format!("{}\n", store.address))?;
-        // The invitation makes the folder a machine, so it comes last.
+        // The invitation marks the directory as a machine, so write it last.
         replace(&machine.file("invitation"), &format!("{}\n", machine.invitation))?;
         Ok(machine)
     }
 
-    /// Refuses a name that a living machine has. Copies of one virtual machine have the same host name.
+    /// Rejects a name used by a live machine. Cloned VMs share a host name.
     async fn check_name(&self) -> Result<(), LocalNodeError> {
         let cluster = ClientConfig { seeds: self.invitation.seeds.clone(), ..self.client() };
-        let nodes = survey::nodes(&cluster).await.unwrap_or_default();
+        let nodes = cluster_status::nodes(&cluster).await.unwrap_or_default();
         if nodes.iter().any(|node| node.machine == self.name && node.info.is_some()) {
-            let why =
-                format!("another machine is called {}: give this one its own --machine NAME", self.name);
+            let why = format!(
+                "another machine is already named {}: choose a unique name with --machine NAME",
+                self.name
+            );
             return Err(LocalNodeError::Machine(why));
         }
         Ok(())
     }
 
-    /// Checks that the object store is that of the cluster. With a store of its own, a machine would show
-    /// other versions and another trash than the rest. A store that is away is no reason not to type.
+    /// Checks that the object store is the cluster's. With its own store, a machine would show different
+    /// versions and trash from the rest. An unavailable store does not block editing.
     ///
     /// # Errors
     ///
-    /// The store lacks the mark of the cluster.
+    /// The store lacks the cluster's marker.
     pub async fn check_store(&self, store: &Store) -> Result<(), LocalNodeError> {
-        let mark = self.invitation.mark();
+        let mark = self.invitation.fingerprint();
         if store.list(MARKS).await.is_ok_and(|marks| !marks.contains(&mark)) {
             return Err(LocalNodeError::Machine(format!(
-                "{} is not the object store of this cluster: check --objects, and that it is mounted. If \
-                 the store is lost for good, make the empty file {MARKS}/{mark} in the new one",
+                "{} is not this cluster's object store: check --objects and make sure the store is \
+                 mounted. If it is permanently lost, create an empty file {MARKS}/{mark} in the new store",
                 store.address
             )));
         }
         Ok(())
     }
 
-    /// The first machine marks the object store, and each further one must find the mark.
+    /// The first machine writes a marker to the object store, and all others must find it.
     async fn find_store(&self, store: &Store, is_first: bool) -> Result<(), LocalNodeError> {
-        let mark = self.invitation.mark();
+        let mark = self.invitation.fingerprint();
         let put = async || store.put(&format!("{MARKS}/{mark}"), Bytes::new()).await;
         // If all machines have the same invitation, they and their store may start in any order.
         let seeds = &self.invitation.seeds;
@@ -159,16 +171,21 @@ impl Machine {
                 if is_first { put().await.map(|()| vec![mark.clone()]) } else { store.list(MARKS).await };
             let why = match marks {
                 Ok(marks) if marks.contains(&mark) => return Ok(()),
-                Ok(marks) if marks.is_empty() => "no other machine uses this object store: give all machines \
-                                                  the same --objects, a bucket of S3 or a folder that they share"
-                    .to_owned(),
-                Ok(_) => "the object store knows no cluster with this invitation: copy all of it".to_owned(),
+                Ok(marks) if marks.is_empty() => {
+                    "no other machine uses this object store: set --objects to the same S3 bucket or \
+                     shared directory on every machine"
+                        .to_owned()
+                }
+                Ok(_) => {
+                    "no cluster in the object store matches this invitation: make sure you copied all of it"
+                        .to_owned()
+                }
                 Err(error) => format!("--objects: {error}"),
             };
             if !may_be_early {
                 return Err(LocalNodeError::Machine(why));
             }
-            tracing::info!("waits, and tries again: {why}");
+            tracing::info!("waiting to retry: {why}");
             sleep(LOOK_EVERY).await;
         }
     }
@@ -177,13 +194,19 @@ impl Machine {
         fs::create_private_dir(&self.file("")).map_err(file_error(&self.file("")))?;
         let made = self.invitation.certificates(&self.name);
         let made =
-            made.map_err(|why| LocalNodeError::Machine(format!("no certificate can be made: {why}")))?;
+            made.map_err(|why| LocalNodeError::Machine(format!("failed to generate a certificate: {why}")))?;
         let quoted = |path: PathBuf| format!("{:?}", path.to_string_lossy());
         let settings = format!(
-            "# This file is made at each start. Own settings belong into the file that it includes.\n\
-             bind * -::*\ncluster-node-timeout {NODE_TIMEOUT_MS}\ntls-auth-clients no\ninclude {}\n\
-             tls-ca-cert-file {}\ntls-cert-file {}\ntls-key-file {}\n\
-             requirepass {password}\nmasterauth {password}\n",
+            "# This file is regenerated on every start. Put custom settings in the included file.\n\
+             bind * -::*\n\
+             cluster-node-timeout {NODE_TIMEOUT_MS}\n\
+             tls-auth-clients no\n\
+             include {}\n\
+             tls-ca-cert-file {}\n\
+             tls-cert-file {}\n\
+             tls-key-file {}\n\
+             requirepass {password}\n\
+             masterauth {password}\n",
             quoted(self.data.join(settings::FILE)),
             quoted(self.file("ca.crt")),
             quoted(self.file("node.crt")),
@@ -199,15 +222,15 @@ impl Machine {
         files.iter().try_for_each(|(name, text)| replace(&self.file(name), text))
     }
 
-    /// A file in the folder of the machine.
+    /// Returns a path in the machine directory.
     pub(super) fn file(&self, name: &str) -> PathBuf {
         self.data.join(MACHINE_FOLDER).join(name)
     }
 
-    /// The configuration of a client that begins with the nodes of this machine.
+    /// A client configuration seeded with this machine's nodes.
     pub fn client(&self) -> ClientConfig {
         let seeds = (0..MACHINE_NODES).map(|number| Address::new("127.0.0.1", self.port + number));
-        // Nodes name each other by their IPs, which may change.
+        // Nodes refer to each other by IP address, which may change.
         let encryption = Encryption {
             authorities: Some(self.file("ca.crt")),
             certificate: Some(self.file("node.crt")),
@@ -218,12 +241,12 @@ impl Machine {
         ClientConfig { password, encryption, ..ClientConfig::new(seeds.collect()) }
     }
 
-    /// Returns true if the machine has given everything away (`leave`).
+    /// Returns true if the machine has been drained (`leave`).
     pub fn has_left(&self) -> bool {
         fs::metadata(self.data.join(FOLDER).join(LEFT_FILE)).is_ok()
     }
 
-    /// Records that the machine is no part of the cluster any more.
+    /// Records that the machine is no longer part of the cluster.
     ///
     /// # Errors
     ///
@@ -232,8 +255,8 @@ impl Machine {
         replace(&self.data.join(FOLDER).join(LEFT_FILE), "")
     }
 
-    /// Returns true if new machines get the secret that signs tokens here with the invitation.
-    pub fn shares_its_secret(&self) -> bool {
+    /// Returns true if the invitation gives new machines this one's token signing secret.
+    pub fn shares_secret(&self) -> bool {
         read(&self.data.join(SECRET_FILE)).is_ok_and(|it| it.is_none_or(|it| it == self.invitation.key))
     }
 }
@@ -246,7 +269,7 @@ fn read(path: &Path) -> Result<Option<String>, LocalNodeError> {
     }
 }
 
-/// Replaces a file at once. One that is right stays, so that the machine also starts on a full disk.
+/// Atomically replaces a file. Skips it if unchanged, so the machine can start on a full disk.
 fn replace(path: &Path, text: &str) -> Result<(), LocalNodeError> {
     if read(path)?.is_some_and(|old| old == text.trim()) {
         return Ok(());

@@ -1,18 +1,18 @@
-//! The node that the service runs beside itself (`--data DIR`), so that one command is enough to host
+//! The node that the service runs alongside itself (`--data DIR`), so one command is enough to host
 //! documents.
 //!
-//! It is a whole cluster of one node, made by `rustidocs-node local`. Its files lie in `DIR/cluster/PORT`,
-//! and Redis clients reach it on that port of this machine. With `--machine` or `--join` there are two nodes,
-//! made by `rustidocs-node machine`, in a cluster with those of other machines.
+//! It is a single-node cluster, created by `rustidocs-node local`. Its files are in `DIR/cluster/PORT`, and
+//! Redis clients connect on that local port. With `--machine` or `--join`, `rustidocs-node machine` runs two
+//! nodes, clustered with those of other machines.
 //!
 //! # Layout
 //!
-//! - [`port`]: chooses the port, and finds it again. [`settings`]: `DIR/node.conf`, with the password.
-//! - [`folder`]: the permissions to the folder, and the room on its disk.
-//! - [`machine`]: the folder as one of several machines.
-//! - [`supervisor`]: starts the process, and starts it again when it has ended.
+//! - [`port`]: chooses and remembers the port. [`settings`]: `DIR/node.conf`, with the password.
+//! - [`data_dir`]: directory permissions and disk space.
+//! - [`machine`]: multi-machine setup.
+//! - [`supervisor`]: starts the process, and restarts it when it exits.
 
-mod folder;
+mod data_dir;
 pub mod machine;
 mod port;
 mod settings;
@@ -28,72 +28,73 @@ use shared::limits::MACHINE_NODES;
 
 use crate::config::MachineSettings;
 use crate::store::history::store::Store;
-use machine::Machine;
+use machine::LocalMachine;
 use settings::NodeSettings;
 use supervisor::Supervisor;
 
-/// Folder of the node's files in the data folder.
+/// The node's subdirectory in the data directory.
 const FOLDER: &str = "cluster";
 
-/// Reasons why the node does not start.
+/// Reasons why the node fails to start.
 #[derive(Debug, thiserror::Error)]
 pub enum LocalNodeError {
-    /// A file or folder cannot be used.
+    /// A file or directory is unusable.
     #[error("{0}: {1}")]
     File(String, io::Error),
-    /// Another program uses the port that belongs to the data.
+    /// Another process is using the data directory's port.
     #[error(
-        "port {0} belongs to the data in {1}, and is in use: does another rustidocs-server run on this folder?"
+        "port {0}, required by the data in {1}, is in use: is another rustidocs-server using this directory?"
     )]
     PortInUse(u16, String),
     /// No port is free.
-    #[error("no port from {0} to {1} is free for the node")]
+    #[error("no free port for the node between {0} and {1}")]
     NoPort(u16, u16),
-    /// The folder has the files of several nodes.
+    /// The directory contains files from several nodes.
     #[error(
-        "{0} has the files of several nodes: start them with `rustidocs-node local`, and name them with --cluster"
+        "{0} contains data for multiple nodes: start them with `rustidocs-node local` and connect with \
+         --cluster"
     )]
     SeveralNodes(String),
-    /// The folder cannot be a machine of this cluster.
+    /// The directory cannot be a machine in this cluster.
     #[error("{0}")]
     Machine(String),
-    /// The process ended while it started.
-    #[error("the node does not start; its own messages are above: {0}")]
+    /// The process exited during startup.
+    #[error("the node failed to start (see its output above): {0}")]
     Ended(String),
 }
 
-/// A running node. It is stopped when this is dropped.
+/// A running node. Stopped on drop.
 #[derive(Debug)]
 pub struct LocalNode {
     data: PathBuf,
     access: ClientConfig,
-    machine: Option<Machine>,
+    machine: Option<LocalMachine>,
     supervisor: Supervisor,
 }
 
 impl LocalNode {
-    /// Starts the node of a data folder, which is made if it is missing. A machine checks that `store`, which
-    /// every data folder has, is that of its cluster.
+    /// Starts a data directory's node, creating the directory if needed. Every data directory has a `store`,
+    /// and a machine checks that it is its cluster's.
     ///
     /// # Errors
     ///
-    /// [`LocalNodeError`] if the folder cannot be prepared, holds several nodes or cannot join, no port is
-    /// available, or the thread of the node cannot start.
+    /// [`LocalNodeError`] if the directory cannot be prepared, holds several nodes or cannot join, no port is
+    /// available, or the node's thread cannot start.
     pub async fn start(
         data: &Path,
         flags: &MachineSettings,
         store: Option<&Store>,
     ) -> Result<LocalNode, LocalNodeError> {
         let failed = |error| LocalNodeError::File(data.display().to_string(), error);
-        // A node takes the paths in its settings as relative to its own folder.
+        // A node resolves configured paths relative to its own directory.
         let data = &std::path::absolute(data).map_err(failed)?;
         let folder = data.join(FOLDER);
-        folder::prepare(data).map_err(failed)?;
-        let settings = NodeSettings::of(data).map_err(failed)?;
-        let is_alone = *flags == MachineSettings::default() && Machine::of(data)?.is_none();
-        let port = port::of(&folder, if is_alone { 1 } else { MACHINE_NODES }).await?;
+        data_dir::prepare(data).map_err(failed)?;
+        let settings = NodeSettings::load_or_create(data).map_err(failed)?;
+        let is_alone = *flags == MachineSettings::default() && LocalMachine::load(data)?.is_none();
+        let port = port::choose(&folder, if is_alone { 1 } else { MACHINE_NODES }).await?;
         let machine = match store.filter(|_| !is_alone) {
-            Some(store) => Some(Machine::prepare(data, flags, port, store).await?),
+            Some(store) => Some(LocalMachine::prepare(data, flags, port, store).await?),
             None => None,
         };
         let mut arguments: Vec<OsString> = match &machine {
@@ -106,60 +107,60 @@ impl LocalNode {
         };
         arguments.extend(["--port".into(), port.to_string().into(), "--dir".into(), folder.into()]);
         let supervisor = Supervisor::start(arguments)
-            .map_err(|error| LocalNodeError::File("the thread of the node".into(), error))?;
+            .map_err(|error| LocalNodeError::File("the node thread".into(), error))?;
         let host = machine.as_ref().map_or("127.0.0.1", |machine| &machine.name);
-        tracing::info!("Redis clients find the documents on {host}:{port}");
-        let access = machine.as_ref().map_or_else(|| settings.client(port), Machine::client);
+        tracing::info!("Redis clients can connect to {host}:{port}");
+        let access = machine.as_ref().map_or_else(|| settings.client(port), LocalMachine::client);
         Ok(LocalNode { data: data.to_owned(), access, machine, supervisor })
     }
 
-    /// Returns the way to the node of a data folder, if a service runs it.
+    /// Returns the client configuration for a data directory's node, if a service is running it.
     ///
     /// # Errors
     ///
-    /// The settings of that node cannot be read.
-    pub async fn running(data: &Path) -> Result<Option<ClientConfig>, LocalNodeError> {
-        let machine = Machine::of(data)?;
+    /// The node's settings cannot be read.
+    pub async fn find_running(data: &Path) -> Result<Option<ClientConfig>, LocalNodeError> {
+        let machine = LocalMachine::load(data)?;
         let count = if machine.is_some() { MACHINE_NODES } else { 1 };
         let Some(port) = port::in_use(&data.join(FOLDER), count).await else { return Ok(None) };
-        let settings = NodeSettings::of(data)
+        let settings = NodeSettings::load_or_create(data)
             .map_err(|error| LocalNodeError::File(data.display().to_string(), error))?;
         Ok(Some(machine.map_or_else(|| settings.client(port), |machine| machine.client())))
     }
 
-    /// The way to this node. Only this folder, or its cluster, has the password. So if another node gets the
-    /// port, the client does not write there.
+    /// The client configuration for this node. Only this directory or its cluster has the password, so the
+    /// client never writes to another node that takes the port.
     pub fn client(&self) -> ClientConfig {
         self.access.clone()
     }
 
-    /// The machine, if there may be several.
-    pub fn machine(&self) -> Option<&Machine> {
+    /// The machine, in a multi-machine setup.
+    pub fn machine(&self) -> Option<&LocalMachine> {
         self.machine.as_ref()
     }
 
-    /// Returns true if this is the address of the node that is alone. On a machine of several, a replica
-    /// takes over from a node whose disk has failed.
+    /// Returns true if this is the standalone node's address. With several machines, a replica takes over
+    /// from a node whose disk has failed.
     pub fn is_at(&self, address: &Address) -> bool {
         self.access.seeds.contains(address)
     }
 
-    /// Restarts the node if its disk takes writes. A node that has failed to write takes no more until then,
-    /// but it still answers reads. Returns when the old process has ended.
-    pub async fn restart_if_there_is_room(&self) {
+    /// Restarts the node if its disk is writable. After a write failure, a node only serves reads until
+    /// restarted. Returns once the old process has exited.
+    pub async fn restart_if_writable(&self) {
         let data = self.data.clone();
-        if task::spawn_blocking(move || folder::has_room(&data)).await.unwrap_or(false) {
-            tracing::info!("the disk takes writes again; the node is restarted");
+        if task::spawn_blocking(move || data_dir::has_free_space(&data)).await.unwrap_or(false) {
+            tracing::info!("the disk is writable again; restarting the node");
             self.supervisor.restart().await;
         }
     }
 
-    /// Checks that the process has not ended since its first start.
+    /// Checks that the process has not exited since it first started.
     ///
     /// # Errors
     ///
-    /// [`LocalNodeError::Ended`] if it has ended. The error says how.
+    /// [`LocalNodeError::Ended`] if it has exited, with the cause.
     pub fn check_start(&self) -> Result<(), LocalNodeError> {
-        self.supervisor.first_end().map_or(Ok(()), |how| Err(LocalNodeError::Ended(how)))
+        self.supervisor.first_exit().map_or(Ok(()), |how| Err(LocalNodeError::Ended(how)))
     }
 }

@@ -1,5 +1,5 @@
-//! The port of the node. The first start chooses it, and names the folder of the node's files after it. Later
-//! starts take the port from that name, so that Redis clients find the node again.
+//! The node's port. The first start picks it and names the node's directory after it. Later starts read it
+//! from that name, so it stays stable for Redis clients.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -11,23 +11,23 @@ use rustidocs_runtime::time::{Duration, Instant, sleep};
 use super::LocalNodeError;
 use crate::config::invitation::FIRST_PORT;
 
-/// Ports that the first start tries.
+/// Ports to try on first start.
 const PORTS: std::ops::RangeInclusive<u16> = FIRST_PORT..=7_099;
 
-/// Distance from the port for clients to the port of the cluster bus.
+/// Offset from the client port to the cluster bus port.
 const BUS_OFFSET: u16 = 10_000;
 
-/// Time that the node of a killed service has to write its log to disk and to end.
+/// Time allowed for a killed service's node to flush its log and exit.
 const FREE_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Interval between two checks of a port.
+/// Port polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Returns the first of the ports for the `count` nodes with these files, when they are free.
-pub(super) async fn of(folder: &Path, count: u16) -> Result<u16, LocalNodeError> {
-    if let Some(first) = known(folder, count)? {
+/// Returns the first port for the `count` nodes in this directory, once their ports are free.
+pub(super) async fn choose(folder: &Path, count: u16) -> Result<u16, LocalNodeError> {
+    if let Some(first) = previous_port(folder, count)? {
         let deadline = Instant::now() + FREE_DEADLINE;
-        while let Some(port) = taken(first, count).await {
+        while let Some(port) = find_busy_port(first, count).await {
             if Instant::now() >= deadline {
                 return Err(LocalNodeError::PortInUse(port, folder.display().to_string()));
             }
@@ -36,20 +36,20 @@ pub(super) async fn of(folder: &Path, count: u16) -> Result<u16, LocalNodeError>
         return Ok(first);
     }
     for first in PORTS {
-        if taken(first, count).await.is_none() {
+        if find_busy_port(first, count).await.is_none() {
             return Ok(first);
         }
     }
     Err(LocalNodeError::NoPort(*PORTS.start(), *PORTS.end()))
 }
 
-/// Returns the port of the first of the `count` nodes with these files, if it is running.
+/// Returns the port of the first of the `count` nodes in this directory, if it is running.
 pub(super) async fn in_use(folder: &Path, count: u16) -> Option<u16> {
-    taken(known(folder, count).ok()??, 1).await
+    find_busy_port(previous_port(folder, count).ok()??, 1).await
 }
 
-/// The port of the first node of an earlier start. There may be `count` nodes in a row.
-pub(super) fn known(folder: &Path, count: u16) -> Result<Option<u16>, LocalNodeError> {
+/// The first node's port from an earlier start. There may be `count` consecutive nodes.
+pub(super) fn previous_port(folder: &Path, count: u16) -> Result<Option<u16>, LocalNodeError> {
     let ports = ports(folder)?;
     match ports.iter().min().zip(ports.iter().max()) {
         Some((first, last)) if last - first >= count => {
@@ -59,7 +59,7 @@ pub(super) fn known(folder: &Path, count: u16) -> Result<Option<u16>, LocalNodeE
     }
 }
 
-/// Returns true if a node has run on these files.
+/// Returns true if a node has run in this directory.
 pub(super) fn has_data(folder: &Path) -> Result<bool, LocalNodeError> {
     let has_files = |port: &u16| fs::read_dir(folder.join(port.to_string())).is_ok_and(|it| it.count() > 0);
     Ok(ports(folder)?.iter().any(has_files))
@@ -71,8 +71,8 @@ fn ports(folder: &Path) -> Result<Vec<u16>, LocalNodeError> {
     Ok(entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect())
 }
 
-/// Returns the port of one of these nodes if another program has it, or the port of its bus.
-async fn taken(first: u16, count: u16) -> Option<u16> {
+/// Returns a client or bus port of these nodes that another process is using.
+async fn find_busy_port(first: u16, count: u16) -> Option<u16> {
     for node in first..first.saturating_add(count) {
         for port in [node, node.saturating_add(BUS_OFFSET)] {
             if TcpListener::bind(SocketAddr::from(([127, 0, 0, 1], port))).await.is_err() {

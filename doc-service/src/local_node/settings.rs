@@ -1,5 +1,5 @@
-//! The settings of the node, in `DIR/node.conf`. The first start makes the file, with a password that nobody
-//! can guess. People may add other settings of redis.conf to it.
+//! Node settings in `DIR/node.conf`. The file is created on first start, with a random password. Operators
+//! can add other redis.conf settings.
 
 use std::io::{Error, ErrorKind, Result};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ pub(super) const FILE: &str = "node.conf";
 /// Random bytes in a password.
 const PASSWORD_BYTES: usize = 24;
 
-/// The file with the settings of the node.
+/// The node's configuration file.
 #[derive(Debug)]
 pub(super) struct NodeSettings {
     pub(super) file: PathBuf,
@@ -24,17 +24,19 @@ pub(super) struct NodeSettings {
 }
 
 impl NodeSettings {
-    /// Reads the settings in a data folder. Makes the file if it is missing.
-    pub(super) fn of(data: &Path) -> Result<NodeSettings> {
+    /// Reads the settings from a data directory, creating the file if needed.
+    pub(super) fn load_or_create(data: &Path) -> Result<NodeSettings> {
         let file = data.join(FILE);
         if fs::metadata(&file).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
             let mut bytes = [0; PASSWORD_BYTES];
             rng::fill_secret(&mut bytes)?;
             let password = URL_SAFE_NO_PAD.encode(bytes);
             let text = format!(
-                "# Settings of the node in this folder, as in redis.conf.\n\
-                 # Redis clients need this password. With several machines, that in machine/node.conf counts.\n\
-                 requirepass {password}\nmasterauth {password}\n"
+                "# Settings for the node in this directory, in redis.conf format.\n\
+                 # Redis clients need this password. With multiple machines, use the one in \
+                 machine/node.conf.\n\
+                 requirepass {password}\n\
+                 masterauth {password}\n"
             );
             fs::create_private(&file, text.as_bytes())?;
         }
@@ -42,14 +44,14 @@ impl NodeSettings {
         Ok(NodeSettings { file, password: password(&text) })
     }
 
-    /// The configuration of a client of the node with these settings.
+    /// Returns the client configuration for this node.
     pub(super) fn client(&self, port: u16) -> ClientConfig {
         let seeds = vec![Address::new("127.0.0.1", port)];
         ClientConfig { password: self.password.clone(), ..ClientConfig::new(seeds) }
     }
 }
 
-/// The password in a configuration file. The last one counts.
+/// The password in a configuration file. The last one wins.
 fn password(text: &str) -> Option<String> {
     let (mut bytes, mut words, mut password) = (Vec::new(), Vec::new(), None);
     for line in text.lines() {
@@ -69,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_password_in_the_file_counts() {
+    fn last_password_in_file_wins() {
         assert_eq!(password("# requirepass a\nport 1\nrequirepass b\nRequirePass \"c\"\n"), Some("c".into()));
         assert_eq!(password("requirepass \"\"\n"), None);
     }

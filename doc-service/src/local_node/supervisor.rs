@@ -1,4 +1,4 @@
-//! Runs the process of the node. If it ends, it is started again.
+//! Runs the node process and restarts it when it exits.
 
 use std::ffi::OsString;
 use std::io;
@@ -13,46 +13,45 @@ use rustidocs_runtime::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
 
-/// The program of the node. It lies beside this one.
+/// The node binary, located next to this one.
 const PROGRAM: &str = "rustidocs-node";
 
-/// Interval between two checks of the process.
+/// Process polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// Waiting time before the process is started again. It doubles each time, until the process has run for
-/// [`STEADY_AFTER`].
+/// Restart backoff. Doubles each time, until the process has run for [`STEADY_AFTER`].
 const AGAIN_AFTER: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
 const STEADY_AFTER: Duration = Duration::from_secs(30);
 
-/// Time for the process to hand over, to write its log to disk and to end. After that, it is killed.
+/// Time allowed for the process to hand off, flush its log and exit before it is killed.
 const STOP_DEADLINE: Duration = Duration::from_secs(15);
 
-/// An order to restart the process. It is dropped when the old one has ended.
+/// A restart request. Dropped once the old process has exited.
 type Restart = oneshot::Sender<()>;
 
-/// The thread that runs the process. The process is stopped when this is dropped.
+/// The thread that supervises the process. Stops the process on drop.
 #[derive(Debug)]
 pub(super) struct Supervisor {
-    /// Asks for restarts. Without it, the thread stops.
+    /// Sends restart requests. Dropping it stops the thread.
     orders: Option<SyncSender<Restart>>,
     thread: Option<JoinHandle<()>>,
     first_end: Arc<OnceLock<String>>,
 }
 
 impl Supervisor {
-    /// Starts the program with these arguments.
+    /// Starts the binary with these arguments.
     pub(super) fn start(arguments: Vec<OsString>) -> io::Result<Supervisor> {
         let (orders, ordered) = sync_channel(1);
         let first_end = Arc::new(OnceLock::new());
         let ends = first_end.clone();
-        // The kernel stops the process when the thread that started it ends. So the thread lives as long as
-        // the service.
+        // The kernel stops the process when its parent thread exits, so this thread lives as long as the
+        // service.
         let thread = thread::Builder::new().name("node".into());
         let thread = thread.spawn(move || supervise(&ordered, &ends, || spawn(&arguments)))?;
         Ok(Supervisor { orders: Some(orders), thread: Some(thread), first_end })
     }
 
-    /// Stops the process, and waits until it has ended. The next one is started at once.
+    /// Stops the process and waits for it to exit. A new one starts immediately.
     pub(super) async fn restart(&self) {
         let (restart, ended) = oneshot::channel();
         if self.orders.as_ref().is_some_and(|orders| orders.try_send(restart).is_ok()) {
@@ -60,8 +59,8 @@ impl Supervisor {
         }
     }
 
-    /// The reason, in words, if the process has ended at least once.
-    pub(super) fn first_end(&self) -> Option<String> {
+    /// Describes why the process first exited, if it has.
+    pub(super) fn first_exit(&self) -> Option<String> {
         self.first_end.get().cloned()
     }
 }
@@ -83,16 +82,16 @@ fn supervise(
     let mut wait = AGAIN_AFTER.0;
     loop {
         let started = Instant::now();
-        let how = match start().map(|mut child| until_ended(&mut child, orders)) {
-            Ok(End::Stopped) => return,
-            Ok(End::Restarted) => continue,
-            Ok(End::Exited(status)) => status.to_string(),
+        let how = match start().map(|mut child| wait_for_exit(&mut child, orders)) {
+            Ok(ExitReason::Stopped) => return,
+            Ok(ExitReason::Restarted) => continue,
+            Ok(ExitReason::Exited(status)) => status.to_string(),
             Err(error) => error.to_string(),
         };
         if started.elapsed() >= STEADY_AFTER {
             wait = AGAIN_AFTER.0;
         }
-        tracing::error!("the node has ended ({how}); it is started again");
+        tracing::error!("the node exited ({how}); restarting it");
         let _ = first_end.set(how);
         if matches!(orders.recv_timeout(wait), Err(RecvTimeoutError::Disconnected)) {
             return;
@@ -101,24 +100,24 @@ fn supervise(
     }
 }
 
-/// Reasons why the process has ended.
-enum End {
+/// Reasons why the process exited.
+enum ExitReason {
     Exited(ExitStatus),
     Restarted,
-    /// The service stops.
+    /// The service is shutting down.
     Stopped,
 }
 
-/// Waits until the process has ended, by itself or by an order.
-fn until_ended(child: &mut Child, orders: &Receiver<Restart>) -> End {
+/// Waits until the process exits, on its own or on request.
+fn wait_for_exit(child: &mut Child, orders: &Receiver<Restart>) -> ExitReason {
     loop {
         if let Ok(Some(status)) = child.try_wait() {
-            return End::Exited(status);
+            return ExitReason::Exited(status);
         }
         let order = orders.recv_timeout(LOOK_EVERY);
         if !matches!(order, Err(RecvTimeoutError::Timeout)) {
             terminate(child);
-            return if order.is_ok() { End::Restarted } else { End::Stopped };
+            return if order.is_ok() { ExitReason::Restarted } else { ExitReason::Stopped };
         }
     }
 }
@@ -130,7 +129,7 @@ fn terminate(child: &mut Child) {
     let deadline = Instant::now() + STOP_DEADLINE;
     while matches!(child.try_wait(), Ok(None)) {
         if Instant::now() >= deadline {
-            tracing::warn!("the node does not stop; it is killed");
+            tracing::warn!("the node did not stop in time; killing it");
             let _ = child.kill();
             let _ = child.wait();
             return;
@@ -140,14 +139,14 @@ fn terminate(child: &mut Child) {
 }
 
 /// Starts the process. `setpriv` (util-linux) makes the kernel stop it if the service is killed. Ctrl+C in a
-/// terminal reaches the service only, which first saves its documents.
+/// terminal only reaches the service, which saves its documents first.
 fn spawn(arguments: &[OsString]) -> io::Result<Child> {
     let mut command = Command::new("setpriv");
-    command.args(["--pdeathsig", "TERM", "--"]).arg(program()).args(arguments);
+    command.args(["--pdeathsig", "TERM", "--"]).arg(binary_path()).args(arguments);
     command.process_group(0).spawn()
 }
 
-fn program() -> PathBuf {
+fn binary_path() -> PathBuf {
     let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(PROGRAM)));
     beside.filter(|path| path.exists()).unwrap_or_else(|| PROGRAM.into())
 }

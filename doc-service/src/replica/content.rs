@@ -1,11 +1,11 @@
-//! The document of a replica. Nothing here does I/O.
+//! A replica's document. Nothing here does I/O.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_document::text::{self, Delta, VisibleText};
 use rustidocs_document::{
-    Applied, BadUpdate, Document, DocumentOptions, Kind, READ_ONLY_CLIENT, TextDocument,
+    ApplyOutcome, BadUpdate, Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, TextDocument,
 };
 use rustidocs_runtime::rng;
 use rustidocs_sheet::SheetDocument;
@@ -17,56 +17,56 @@ use super::view::session::SheetSession;
 use crate::runtime::outbox::CloseReason;
 
 /// A document of either kind.
-pub(super) enum Content {
+pub(super) enum ReplicaContent {
     Text(Box<TextDocument>),
     /// A workbook with its evaluator and the browsers that show it.
     Sheet(Box<SheetSession>),
 }
 
 /// The result of applying updates.
-pub(super) struct Merged {
+pub(super) struct MergeResult {
     /// The updates that inserted something new.
     pub(super) new: Vec<Bytes>,
     /// The change to the visible text, which is empty for other content. `None` if a workbook is unchanged.
     pub(super) delta: Option<Vec<Delta>>,
 }
 
-impl Content {
+impl ReplicaContent {
     /// Loads a document. `computed` is notified whenever formulas have new values.
     pub(super) fn load(
         options: DocumentOptions,
         state: &[u8],
         computed: Arc<Notify>,
-    ) -> Result<Content, BadUpdate> {
-        if options.kind == Kind::Text {
-            let text = TextDocument::of(Document::load(options, READ_ONLY_CLIENT, state)?);
-            return Ok(Content::Text(text.map_err(|_| BadUpdate::Engine)?.into()));
+    ) -> Result<ReplicaContent, BadUpdate> {
+        if options.kind == DocumentKind::Text {
+            let text = TextDocument::from_document(Document::load(options, READ_ONLY_CLIENT, state)?);
+            return Ok(ReplicaContent::Text(text.map_err(|_| BadUpdate::Engine)?.into()));
         }
         // Two replicas must never share a client id.
         let document = SheetDocument::load(rng::random_u64() & NUMBER_MAX, state)?;
-        Ok(Content::Sheet(SheetSession::new(document, state.len(), computed).into()))
+        Ok(ReplicaContent::Sheet(SheetSession::new(document, state.len(), computed).into()))
     }
 
     pub(super) fn document(&self) -> &Document {
         match self {
-            Content::Text(text) => text.document(),
-            Content::Sheet(session) => session.document().document(),
+            ReplicaContent::Text(text) => text.document(),
+            ReplicaContent::Sheet(session) => session.document().document(),
         }
     }
 
     pub(super) fn sheet(&mut self) -> Option<&mut SheetSession> {
-        if let Content::Sheet(session) = self { Some(session) } else { None }
+        if let ReplicaContent::Sheet(session) = self { Some(session) } else { None }
     }
 
     /// Applies updates that the room has accepted. After an error, the document must be reloaded.
-    pub(super) fn apply(&mut self, updates: &[Bytes]) -> Result<Merged, CloseReason> {
+    pub(super) fn apply(&mut self, updates: &[Bytes]) -> Result<MergeResult, CloseReason> {
         let slices: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
         let (delta, results) = match self {
-            Content::Text(text) => {
+            ReplicaContent::Text(text) => {
                 let (delta, results) = text.apply(&slices);
                 (Some(delta), results)
             }
-            Content::Sheet(session) => {
+            ReplicaContent::Sheet(session) => {
                 let (has_changed, results) = session.receive(&slices);
                 (has_changed.then(Vec::new), results)
             }
@@ -74,7 +74,7 @@ impl Content {
         let mut new = Vec::new();
         for (update, result) in updates.iter().zip(results) {
             match result {
-                Ok(Applied::Known) => {}
+                Ok(ApplyOutcome::Known) => {}
                 Ok(_) => new.push(update.clone()),
                 Err(error) => {
                     tracing::warn!(%error, "a replica rejected an update from its room");
@@ -82,14 +82,14 @@ impl Content {
                 }
             }
         }
-        Ok(Merged { new, delta })
+        Ok(MergeResult { new, delta })
     }
 
     /// Captures the content for followers. For rich text this reads the whole document.
     pub(super) fn snapshot(&mut self) -> Result<Snapshot, CloseReason> {
         Ok(match self {
-            Content::Sheet(session) => Snapshot::Workbook(session.state(Default::default()).into()),
-            Content::Text(text) => match text::contents(text.document())
+            ReplicaContent::Sheet(session) => Snapshot::Workbook(session.state(Default::default()).into()),
+            ReplicaContent::Text(text) => match text::contents(text.document())
                 .map_err(|_| CloseReason::reloading())?
             {
                 Some(contents) => Snapshot::Text { text: VisibleText::new(&contents.text()), is_rich: true },

@@ -19,27 +19,27 @@ pub mod view;
 use std::sync::Arc;
 
 use calls::queue::CallQueues;
-use calls::{Answer, Call, Problem};
+use calls::{CallResponse, ApiCall, Problem};
 use registry::Registry;
 use shared::names::DocumentId;
-use view::pages::Pages;
+use view::tabs::BrowserTabs;
 
 use crate::service::Service;
 
-/// The entry point for everything that needs the content of documents.
+/// The entry point for all access to document content.
 #[derive(Debug)]
 pub struct Replicas {
     /// The open replicas.
     pub registry: Arc<Registry>,
     /// The browser tabs that show spreadsheets.
-    pub(crate) pages: Pages,
+    pub(crate) pages: BrowserTabs,
     calls: CallQueues,
 }
 
 impl Replicas {
     /// Creates the entry point. From now on, saves take formula values from replicas.
     pub fn new(service: Arc<Service>) -> Replicas {
-        Replicas { registry: Registry::new(service), pages: Pages::default(), calls: CallQueues::default() }
+        Replicas { registry: Registry::new(service), pages: BrowserTabs::default(), calls: CallQueues::default() }
     }
 
     /// The service that the documents belong to.
@@ -53,7 +53,7 @@ impl Replicas {
     /// # Errors
     ///
     /// The [`Problem`] says why. Nothing was changed, unless its code is `unconfirmed`.
-    pub async fn call(&self, id: &DocumentId, call: Call) -> Result<Answer, Problem> {
+    pub async fn call(&self, id: &DocumentId, call: ApiCall) -> Result<CallResponse, Problem> {
         let answer = self.calls.push(&self.registry, id, call)?;
         answer.await.map_err(|_| Problem::unconfirmed("the request was interrupted"))?
     }

@@ -1,61 +1,61 @@
-//! The people in a sheet: those in browsers here, and those in windows and elsewhere.
+//! A spreadsheet's collaborators: browsers on this service, plus desktop and other remote clients.
 //!
-//! Each browser has an awareness state of its own. So a window shows a person in a browser like any other.
+//! Each browser has its own awareness state, so the desktop app shows web users like any other.
 
 use std::collections::BTreeMap;
 
-use rustidocs_document::people::colors::tell_apart;
-use rustidocs_document::people::person::Person;
-use rustidocs_document::people::presence::{Presence, SheetCursor, User};
+use rustidocs_document::users::colors::assign_distinct_colors;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::users::presence::{Presence, SheetCursor, PresenceUser};
 use rustidocs_runtime::rng;
-use shared::protocol::awareness::{self, Awareness, RENEW_MS, Report};
+use shared::protocol::awareness::{self, Awareness, RENEW_MS, AwarenessEntry};
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::protocol::state_vector::ClientId;
 
-/// Awareness state of a person who has left.
+/// Awareness state of a user who has left.
 const GONE: &str = "null";
 
-/// Shortest time between two lists of the people, milliseconds: a fixed part, and one for each person. Every
-/// browser gets a list of all people, so the work grows with the square of their number.
+/// Minimum interval between collaborator lists, in milliseconds: a base plus an amount per user. Every
+/// browser gets the full list, so the cost is quadratic.
 const LIST_EVERY_MS: u64 = 50;
 const LIST_EVERY_PER_PERSON_MS: u64 = 2;
 
-/// A person and their selection.
+/// A collaborator and their selection.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Present {
-    pub(crate) person: Person,
+pub(crate) struct UserPresence {
+    pub(crate) person: Collaborator,
     pub(crate) cursor: Option<SheetCursor>,
 }
 
 /// The awareness state of one browser.
 #[derive(Debug)]
-struct Own {
+struct LocalAwareness {
     clock: u64,
-    state: Present,
+    state: UserPresence,
     /// Time of the last announcement. `None` if the current state was not announced.
     said_ms: Option<u64>,
 }
 
-/// Everybody who has the document open.
+/// Everyone who has the document open.
 #[derive(Debug, Default)]
-pub(crate) struct People {
-    own: BTreeMap<ClientId, Own>,
+pub(crate) struct Collaborators {
+    own: BTreeMap<ClientId, LocalAwareness>,
     elsewhere: Awareness,
-    /// The states of the others, decoded.
-    decoded: Vec<(ClientId, Present)>,
+    /// Decoded remote states.
+    decoded: Vec<(ClientId, UserPresence)>,
     gone: Vec<(ClientId, u64)>,
     changed: bool,
-    /// The list that the browsers show: sorted by name, and everybody with a colour of their own.
-    listed: Vec<(ClientId, Present)>,
-    /// Earliest time of the next list.
+    /// The list shown in browsers: sorted by name, with a distinct color per user.
+    listed: Vec<(ClientId, UserPresence)>,
+    /// Earliest time for the next list.
     lists_at_ms: u64,
 }
 
-impl People {
+impl Collaborators {
     /// Adds a browser. Returns its Yjs client id.
-    pub(crate) fn join(&mut self, person: Person) -> ClientId {
+    pub(crate) fn join(&mut self, person: Collaborator) -> ClientId {
         let client = rng::random_u64() & NUMBER_MAX;
-        self.own.insert(client, Own { clock: 0, state: Present { person, cursor: None }, said_ms: None });
+        self.own.insert(client, LocalAwareness { clock: 0, state: UserPresence { person, cursor: None }, said_ms: None });
         self.changed = true;
         client
     }
@@ -68,8 +68,8 @@ impl People {
         }
     }
 
-    /// Changes the state of a browser.
-    pub(crate) fn update(&mut self, client: ClientId, change: impl FnOnce(&mut Present)) {
+    /// Updates a browser's state.
+    pub(crate) fn update(&mut self, client: ClientId, change: impl FnOnce(&mut UserPresence)) {
         let Some(own) = self.own.get_mut(&client) else { return };
         let before = own.state.clone();
         change(&mut own.state);
@@ -79,13 +79,13 @@ impl People {
         }
     }
 
-    /// Applies an awareness update of the room.
+    /// Applies an awareness update from the room.
     pub(crate) fn receive(&mut self, update: &[u8], now_ms: u64) {
         let Ok(mut reports) = awareness::decode(update) else { return };
         reports.retain(|report| {
             let Some(own) = self.own.get_mut(&report.client) else { return true };
-            // The others know a higher clock, so the state must be sent again with a still higher one.
-            if report.clock > own.clock || report.clock == own.clock && report.leaves() {
+            // Peers have seen a higher clock, so resend the state with an even higher one.
+            if report.clock > own.clock || report.clock == own.clock && report.is_leaving() {
                 (own.clock, own.said_ms) = (report.clock, None);
             }
             false
@@ -96,19 +96,19 @@ impl People {
         }
     }
 
-    /// Forgets all people elsewhere, because the room is gone. The others must hear of the browsers again.
-    pub(crate) fn lost(&mut self) {
+    /// Drops all remote users after losing the room. Local browsers must be announced again.
+    pub(crate) fn on_room_lost(&mut self) {
         self.elsewhere = Awareness::new();
         self.decode();
-        self.say_again();
+        self.reannounce();
     }
 
     /// Announces all browsers again.
-    pub(crate) fn say_again(&mut self) {
+    pub(crate) fn reannounce(&mut self) {
         self.own.values_mut().for_each(|own| own.said_ms = None);
     }
 
-    /// Returns the awareness update about browsers whose state is new, or was not repeated for a while.
+    /// Returns an awareness update for browsers whose state is new or due for renewal.
     pub(crate) fn announcement(&mut self, now_ms: u64) -> Option<Vec<u8>> {
         if !self.elsewhere.expire(None, now_ms).is_empty() {
             self.decode();
@@ -122,33 +122,33 @@ impl People {
             (own.clock, own.said_ms) = ((own.clock + 1).min(NUMBER_MAX), Some(now_ms));
             said.push((*client, own.clock, own.state.to_json()));
         }
-        let reports: Vec<Report<'_>> = said
+        let reports: Vec<AwarenessEntry<'_>> = said
             .iter()
-            .map(|(client, clock, state)| Report { client: *client, clock: *clock, state: &state[..] })
+            .map(|(client, clock, state)| AwarenessEntry { client: *client, clock: *clock, state: &state[..] })
             .collect();
         (!reports.is_empty()).then(|| awareness::encode(&reports))
     }
 
-    /// Makes a new list of the people, if they have changed and if it is time. Returns true if there is one.
-    pub(crate) fn list(&mut self, now_ms: u64) -> bool {
+    /// Rebuilds the collaborator list if it has changed and is due. Returns true if it did.
+    pub(crate) fn refresh_list(&mut self, now_ms: u64) -> bool {
         if !self.changed || now_ms < self.lists_at_ms {
             return false;
         }
         let own = self.own.iter().map(|(client, own)| (*client, own.state.clone()));
         self.listed = own.chain(self.decoded.iter().cloned()).collect();
-        tell_apart(self.listed.iter_mut().map(|(client, present)| (*client, &mut present.person)).collect());
+        assign_distinct_colors(self.listed.iter_mut().map(|(client, present)| (*client, &mut present.person)).collect());
         self.listed.sort_by(|(a, one), (b, other)| (&one.person.name, a).cmp(&(&other.person.name, b)));
         self.lists_at_ms = now_ms + LIST_EVERY_MS + LIST_EVERY_PER_PERSON_MS * self.listed.len() as u64;
         self.changed = false;
         true
     }
 
-    /// Returns everybody in the list except one browser.
-    pub(crate) fn others(&self, client: ClientId) -> impl Iterator<Item = &Present> {
+    /// Returns everyone in the list except one browser.
+    pub(crate) fn others(&self, client: ClientId) -> impl Iterator<Item = &UserPresence> {
         self.listed.iter().filter(move |(other, _)| *other != client).map(|(_, present)| present)
     }
 
-    /// Returns the colour of a browser in the list.
+    /// Returns a listed browser's color.
     pub(crate) fn color(&self, client: ClientId) -> Option<&str> {
         let (_, present) = self.listed.iter().find(|(listed, _)| *listed == client)?;
         Some(&present.person.color)
@@ -157,18 +157,18 @@ impl People {
     fn decode(&mut self) {
         let decoded = self.elsewhere.states().filter_map(|(client, state)| {
             let Presence { user, sheet, .. } = Presence::from_json(state);
-            let User { name, color, .. } = user?;
-            Some((client, Present { person: Person::new(&name, Some(&color)), cursor: sheet }))
+            let PresenceUser { name, color, .. } = user?;
+            Some((client, UserPresence { person: Collaborator::new(&name, Some(&color)), cursor: sheet }))
         });
         self.decoded = decoded.collect();
         self.changed = true;
     }
 }
 
-impl Present {
+impl UserPresence {
     fn to_json(&self) -> String {
-        let Person { name, color } = self.person.clone();
-        let user = Some(User { name, color, color_light: String::new() });
+        let Collaborator { name, color } = self.person.clone();
+        let user = Some(PresenceUser { name, color, color_light: String::new() });
         Presence { user, cursor: None, sheet: self.cursor.clone() }.to_json()
     }
 }
@@ -179,18 +179,18 @@ mod tests {
 
     use super::*;
 
-    fn names(people: &mut People, client: ClientId) -> Vec<String> {
+    fn names(people: &mut Collaborators, client: ClientId) -> Vec<String> {
         people.lists_at_ms = 0;
-        people.list(0);
+        people.refresh_list(0);
         people.others(client).map(|present| present.person.name.clone()).collect()
     }
 
     #[test]
-    fn people_in_two_services_see_each_other_and_not_themselves() {
-        let (mut here, mut there) = (People::default(), People::default());
-        let ana = here.join(Person::new("Ana", None));
-        let ben = here.join(Person::new("Ben", None));
-        let carla = there.join(Person::new("Carla", None));
+    fn users_on_two_services_see_each_other_but_not_themselves() {
+        let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
+        let ana = here.join(Collaborator::new("Ana", None));
+        let ben = here.join(Collaborator::new("Ben", None));
+        let carla = there.join(Collaborator::new("Carla", None));
         let update = here.announcement(0).unwrap();
         assert_eq!(here.announcement(1), None);
         there.receive(&update, 1);
@@ -205,39 +205,39 @@ mod tests {
     }
 
     #[test]
-    fn everybody_has_a_colour_of_their_own_and_the_same_one_in_every_service() {
-        let (mut here, mut there) = (People::default(), People::default());
-        let green = |name| Person::new(name, Some("#26a269"));
+    fn user_colors_are_distinct_and_consistent_across_services() {
+        let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
+        let green = |name| Collaborator::new(name, Some("#26a269"));
         let clients = [here.join(green("Ana")), here.join(green("Ben")), there.join(green("Carla"))];
         there.receive(&here.announcement(0).unwrap(), 0);
         here.receive(&there.announcement(0).unwrap(), 0);
-        assert!(here.list(0) && there.list(0));
-        let colors = |people: &People| clients.map(|client| people.color(client).unwrap().to_owned());
+        assert!(here.refresh_list(0) && there.refresh_list(0));
+        let colors = |people: &Collaborators| clients.map(|client| people.color(client).unwrap().to_owned());
         assert_eq!(colors(&here), colors(&there));
         assert_eq!(BTreeSet::from(colors(&here)).len(), 3, "{:?}", colors(&here));
     }
 
     #[test]
-    fn a_selection_that_moves_all_the_time_makes_a_list_now_and_then() {
-        let mut people = People::default();
+    fn rapid_selection_changes_are_throttled() {
+        let mut people = Collaborators::default();
         let clients: Vec<ClientId> =
-            (0..100).map(|number| people.join(Person::new(&format!("{number}"), None))).collect();
+            (0..100).map(|number| people.join(Collaborator::new(&format!("{number}"), None))).collect();
         let mut lists = 0;
         for ms in 0..1_000 {
             people.update(clients[0], |present| present.person.name = format!("{ms}"));
-            lists += u64::from(people.list(ms));
+            lists += u64::from(people.refresh_list(ms));
         }
         assert_eq!(lists, 4, "one each 250 ms");
-        assert!(people.list(1_000), "the latest state is not forgotten");
-        assert!(!people.list(2_000), "nothing has changed");
+        assert!(people.refresh_list(1_000), "the latest state is not forgotten");
+        assert!(!people.refresh_list(2_000), "nothing has changed");
     }
 
     #[test]
-    fn who_is_said_to_be_gone_but_is_here_says_so() {
-        let (mut here, mut there) = (People::default(), People::default());
-        let ana = here.join(Person::new("Ana", None));
+    fn user_wrongly_reported_gone_is_reannounced() {
+        let (mut here, mut there) = (Collaborators::default(), Collaborators::default());
+        let ana = here.join(Collaborator::new("Ana", None));
         there.receive(&here.announcement(0).unwrap(), 0);
-        let forged = awareness::encode(&[Report { client: ana, clock: 50, state: GONE }]);
+        let forged = awareness::encode(&[AwarenessEntry { client: ana, clock: 50, state: GONE }]);
         there.receive(&forged, 1);
         assert!(names(&mut there, 0).is_empty());
         here.receive(&forged, 1);

@@ -1,13 +1,13 @@
-//! The open replicas. Finds the task of a document, or starts it.
+//! The open replicas. Finds or starts a document's task.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use dashmap::DashMap;
 use dashmap::mapref::entry::Entry;
-use rustidocs_document::catalog::Found;
-use rustidocs_document::people::Author;
-use rustidocs_document::{DocumentOptions, Kind};
+use rustidocs_document::catalog::MetaLookup;
+use rustidocs_document::users::Author;
+use rustidocs_document::{DocumentOptions, DocumentKind};
 use rustidocs_runtime::task::spawn;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::{REPLICAS_MAX, SHEET_INBOX_MESSAGES_MAX};
@@ -15,11 +15,11 @@ use shared::names::DocumentId;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::calls::Problem;
-use super::content::Content;
-use super::events::Follower;
+use super::content::ReplicaContent;
+use super::events::EventFollower;
 use super::task::{self, Job, Reply, ToReplica};
 use super::view::browsers::FromBrowser;
-use super::view::request::{Numbered, RequestError};
+use super::view::request::{NumberedRequest, RequestError};
 use super::view::session::SheetClientId;
 use super::view::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
@@ -28,7 +28,7 @@ use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
 use crate::store::export::WorkbookState;
 
-/// Time limit for a replica to respond, including the time to load it.
+/// Timeout for a replica's reply, including load time.
 const REPLY_DEADLINE: Duration = Duration::from_secs(30);
 
 /// How long a replica stays open after a save, so that the next save finds its formulas calculated.
@@ -38,12 +38,12 @@ const KEPT_AFTER_SAVE: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub struct Registry {
     pub(super) service: Arc<Service>,
-    replicas: DashMap<DocumentId, Replica>,
+    replicas: DashMap<DocumentId, ReplicaHandle>,
 }
 
-/// A handle to the task of a replica. The replica stays open while a handle exists outside the registry.
+/// A handle to a replica's task. The replica stays open while a handle exists outside the registry.
 #[derive(Debug, Clone)]
-pub(crate) struct Replica {
+pub(crate) struct ReplicaHandle {
     inbox: mpsc::Sender<ToReplica>,
     changes: watch::Receiver<()>,
 }
@@ -52,7 +52,7 @@ pub(crate) struct Replica {
 #[derive(Debug)]
 pub struct Viewer {
     id: SheetClientId,
-    replica: Replica,
+    replica: ReplicaHandle,
     /// The messages for the browser.
     pub view_outbox: ViewOutbox,
 }
@@ -81,10 +81,12 @@ impl Registry {
     ) -> Result<Viewer, CloseReason> {
         let found = self.service.catalog.find(id).await;
         let replica = match found.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
-            Found::Document(meta) if meta.kind == Kind::Sheet => self.start(id, meta.options())?,
-            Found::Document(_) => return Err(CloseReason::BadAddress("this document is not a sheet".into())),
-            Found::Nothing | Found::Deleted => {
-                return Err(CloseReason::BadAddress("there is no such document".into()));
+            MetaLookup::Document(meta) if meta.kind == DocumentKind::Sheet => self.start(id, meta.options())?,
+            MetaLookup::Document(_) => {
+                return Err(CloseReason::BadAddress("this document is not a spreadsheet".into()));
+            }
+            MetaLookup::Nothing | MetaLookup::Deleted => {
+                return Err(CloseReason::BadAddress("document not found".into()));
             }
         };
         let join = |reply| ToReplica::Browser(FromBrowser::Join(permissions, author, reply));
@@ -102,19 +104,19 @@ impl Registry {
         self: &Arc<Self>,
         id: &DocumentId,
         after: Option<String>,
-    ) -> Result<Follower, Problem> {
-        let (follower, replica) = (Follower(Outbox::new()), self.open(id).await?);
+    ) -> Result<EventFollower, Problem> {
+        let (follower, replica) = (EventFollower(Outbox::new()), self.open(id).await?);
         replica.request(|reply| ToReplica::Job(Job::Follow(follower.0.clone(), after), reply)).await?;
         Ok(follower)
     }
 
     /// Returns the replica of a document if it is open.
-    pub(super) fn get(&self, id: &DocumentId) -> Option<Replica> {
+    pub(super) fn get(&self, id: &DocumentId) -> Option<ReplicaHandle> {
         self.replicas.get(id).map(|replica| replica.clone()).filter(|replica| !replica.inbox.is_closed())
     }
 
     /// Returns the replica of a document, opening it if necessary.
-    pub(crate) async fn open(self: &Arc<Self>, id: &DocumentId) -> Result<Replica, Problem> {
+    pub(crate) async fn open(self: &Arc<Self>, id: &DocumentId) -> Result<ReplicaHandle, Problem> {
         match self.get(id) {
             Some(replica) => Ok(replica),
             None => Ok(self.start(id, self.service.options(id).await?)?),
@@ -132,7 +134,7 @@ impl Registry {
         state.await.ok()?
     }
 
-    fn start(self: &Arc<Self>, id: &DocumentId, options: DocumentOptions) -> Result<Replica, CloseReason> {
+    fn start(self: &Arc<Self>, id: &DocumentId, options: DocumentOptions) -> Result<ReplicaHandle, CloseReason> {
         let is_full = self.replicas.len() >= REPLICAS_MAX;
         match self.replicas.entry(id.clone()) {
             Entry::Occupied(known) if !known.get().inbox.is_closed() => Ok(known.get().clone()),
@@ -144,27 +146,27 @@ impl Registry {
                 spawn(async move {
                     // The check holds the map's lock, so nobody can get a handle to a replica that is
                     // closing.
-                    let is_unused = |_: &_, replica: &Replica| replica.inbox.strong_count() == 1;
+                    let is_unused = |_: &_, replica: &ReplicaHandle| replica.inbox.strong_count() == 1;
                     let retire = || registry.replicas.remove_if(&id, is_unused).is_some();
                     task::run(&registry.service, &id, options, inbox, changed, retire).await;
                     registry.replicas.remove_if(&id, |_, replica| replica.inbox.is_closed());
                 });
-                Ok(entry.insert(Replica { inbox: sender, changes }).clone())
+                Ok(entry.insert(ReplicaHandle { inbox: sender, changes }).clone())
             }
         }
     }
 }
 
-impl Replica {
+impl ReplicaHandle {
     /// Reports changes to the content, until the replica closes.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.changes.clone()
     }
 
-    /// Runs a function on the current content. Browsers wait meanwhile.
+    /// Runs a function on the current content, blocking browsers until it returns.
     pub(super) async fn inspect<T: Send + 'static>(
         &self,
-        read: impl FnOnce(&mut Content) -> T + Send + 'static,
+        read: impl FnOnce(&mut ReplicaContent) -> T + Send + 'static,
     ) -> Result<T, CloseReason> {
         let (sender, result) = oneshot::channel();
         self.run(Job::Inspect(Box::new(move |content| _ = sender.send(read(content))))).await?;
@@ -186,27 +188,27 @@ impl Replica {
             let _ = self.inbox.send(message(reply)).await;
             response.await.map_err(|_| CloseReason::reloading())?
         };
-        let late = |_| CloseReason::ClusterAway("the document did not open in time".into());
+        let late = |_| CloseReason::ClusterAway("timed out opening the document".into());
         timeout(REPLY_DEADLINE, exchange).await.map_err(late)?
     }
 }
 
 impl Viewer {
-    /// Sends a request of the browser and waits until it is handled. Returns how long handling it took. If
-    /// the replica has closed, the outbox has the reason.
-    pub async fn ask(&self, request: Numbered) -> Duration {
+    /// Submits a browser's request and waits until it is handled. Returns the processing time. If the replica
+    /// has closed, the outbox has the reason.
+    pub async fn submit(&self, request: NumberedRequest) -> Duration {
         let (reply, took) = oneshot::channel();
         self.send(FromBrowser::Request(self.id, Box::new(request), reply)).await;
         took.await.unwrap_or_default()
     }
 
     /// Reports to the browser that its message was invalid.
-    pub async fn refuse(&self, error: RequestError) {
+    pub async fn reject(&self, error: RequestError) {
         self.send(FromBrowser::Invalid(self.id, error)).await;
     }
 
-    /// Changes the permissions of the browser.
-    pub async fn allow(&self, permissions: Permissions) {
+    /// Changes the browser's permissions.
+    pub async fn set_permissions(&self, permissions: Permissions) {
         self.send(FromBrowser::Allow(self.id, permissions)).await;
     }
 

@@ -1,12 +1,11 @@
-//! The connection of a replica in this service to the room of its document. It speaks the same protocol as a
-//! WebSocket client.
+//! A local replica's connection to its document's room. It speaks the same protocol as a WebSocket client.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_document::update::Update;
 use rustidocs_document::{BadUpdate, Document, validate};
 use rustidocs_runtime::task;
@@ -17,16 +16,16 @@ use shared::protocol::message::split_author;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
-use crate::room::long_edit::LongEdit;
+use crate::room::chunked_edit::ChunkedEdit;
 use crate::room::registry::Membership;
 use crate::room::save::load::Size;
 use crate::room::size::NO_MEMORY;
-use crate::room::{Edit, Question, Request};
-use crate::runtime::outbox::{CloseReason, Extras, Frame, Outbox, Waiting};
+use crate::room::{ValidatedEdit, RoomQuery, RoomRequest};
+use crate::runtime::outbox::{CloseReason, Extras, OutboxFrame, Outbox, WriterAction};
 use crate::service::Service;
 use crate::store::memory::Reservation;
 
-/// Time limit for the document to arrive from its room, and for an edit to be saved.
+/// Timeout for receiving the document from its room, and for saving an edit.
 pub(super) const ROOM_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Pause before rejoining the room.
@@ -35,21 +34,21 @@ const REJOIN_PAUSE: Duration = Duration::from_secs(1);
 /// A message to the room.
 #[derive(Debug)]
 pub(super) enum Outgoing {
-    /// An edit with its author. It is counted by the room.
+    /// An edit and its author. Counted by the room.
     Edit(Bytes, Author),
-    /// The edits that the room lacks. They may be by several authors, so they have none.
+    /// The edits that the room lacks. Unattributed, since they may have several authors.
     Answer(Bytes),
-    /// A question. The messages behind it wait for the answer.
-    Question(Question),
+    /// A query. Later messages wait for its reply.
+    Question(RoomQuery),
     /// Any other request.
-    Request(Request),
+    Request(RoomRequest),
 }
 
 /// A membership, for as long as the room is open.
 #[derive(Debug)]
 pub(super) struct RoomConnection {
     outbox: Outbox,
-    /// Counts answers to pings, so that the room knows that the replica is alive.
+    /// Counts pongs, so the room knows that the replica is alive.
     received: Arc<AtomicU64>,
     to_room: mpsc::Sender<Outgoing>,
 }
@@ -64,7 +63,7 @@ pub(super) enum RoomEvent {
     },
     /// The edits that the copy was missing when it joined.
     Missed(Bytes),
-    /// The room asks for the edits that this state vector lacks.
+    /// The room requests the edits missing from this state vector.
     SyncRequest(StateVector),
     Awareness(Bytes),
     AwarenessQuery,
@@ -72,8 +71,8 @@ pub(super) enum RoomEvent {
     Saved(u64),
 }
 
-/// A copy of a document that was just loaded.
-pub(super) struct Loaded<T> {
+/// A freshly loaded copy of a document.
+pub(super) struct LoadedDocument<T> {
     pub(super) document: T,
     pub(super) connection: RoomConnection,
     pub(super) memory: ReplicaMemory,
@@ -81,12 +80,12 @@ pub(super) struct Loaded<T> {
     pub(super) events: Vec<RoomEvent>,
 }
 
-/// The share of one copy in the memory budget.
+/// One copy's share of the memory budget.
 pub(super) struct ReplicaMemory {
     reservation: Reservation,
-    /// Weight at the last measurement, bytes.
+    /// Weight at the last measurement, in bytes.
     measured: usize,
-    /// Upper bound on the weight that edits have added since, bytes.
+    /// Upper bound on the weight that edits have added since, in bytes.
     added: usize,
 }
 
@@ -95,13 +94,13 @@ pub(super) async fn load<T: Send + 'static>(
     service: &Service,
     id: &DocumentId,
     decode: impl FnOnce(&[u8]) -> Result<T, BadUpdate> + Send + 'static,
-) -> Result<Loaded<T>, CloseReason> {
+) -> Result<LoadedDocument<T>, CloseReason> {
     let connection = RoomConnection::join(service, id, StateVector::new()).await?;
-    let late = |_| CloseReason::ClusterAway("the document did not arrive in time".into());
-    let (state, events) = timeout(ROOM_DEADLINE, connection.first_state()).await.map_err(late)??;
+    let late = |_| CloseReason::ClusterAway("timed out waiting for the document".into());
+    let (state, events) = timeout(ROOM_DEADLINE, connection.initial_state()).await.map_err(late)??;
     let mut reservation = service.memory.reserve();
     let decoding = task::spawn_blocking(move || {
-        let measured = weigh(&state);
+        let measured = estimate_weight(&state);
         if !reservation.try_resize(measured) {
             return Err(NO_MEMORY);
         }
@@ -109,10 +108,10 @@ pub(super) async fn load<T: Send + 'static>(
         Ok((document, ReplicaMemory { reservation, measured, added: 0 }))
     });
     let (document, memory) = decoding.await.map_err(|error| CloseReason::Damaged(error.to_string()))??;
-    Ok(Loaded { document, connection, memory, events })
+    Ok(LoadedDocument { document, connection, memory, events })
 }
 
-/// Joins the room again after a pause, for a copy that has the edits in `known`.
+/// Rejoins the room after a delay, for a copy that has the edits in `known`.
 pub(super) async fn rejoin(
     service: &Service,
     id: &DocumentId,
@@ -122,7 +121,7 @@ pub(super) async fn rejoin(
     RoomConnection::join(service, id, known).await
 }
 
-fn weigh(state: &[u8]) -> usize {
+fn estimate_weight(state: &[u8]) -> usize {
     Update::measure(state).map_or(0, |(weight, _)| weight.own)
 }
 
@@ -147,7 +146,7 @@ impl ReplicaMemory {
         if self.is_outdated()
             && let Ok(state) = document.encode_since(&StateVector::new())
         {
-            (self.measured, self.added) = (weigh(&state).max(document.least_weight()), 0);
+            (self.measured, self.added) = (estimate_weight(&state).max(document.min_weight()), 0);
             self.reservation.resize(self.weight());
         }
     }
@@ -161,31 +160,31 @@ impl RoomConnection {
         known: StateVector,
     ) -> Result<RoomConnection, CloseReason> {
         let received = Arc::new(AtomicU64::new(0));
-        let outbox = Outbox::with(Extras::Authors, received.clone());
+        let outbox = Outbox::with_extras(Extras::Authors, received.clone());
         let member = service.directory.join(id, outbox.clone(), true).await?;
         let (to_room, requests) = mpsc::channel(SHEET_OUTGOING_MAX);
-        task::spawn(hand_over(member, requests, outbox.clone()));
+        task::spawn(forward_to_room(member, requests, outbox.clone()));
         let connection = RoomConnection { outbox, received, to_room };
-        let first = [Outgoing::Request(Request::SpeakForMany), Outgoing::Question(Question::Missing(known))];
+        let first = [Outgoing::Request(RoomRequest::SpeakForMany), Outgoing::Question(RoomQuery::Missing(known))];
         for outgoing in first {
-            // There is room, because the queue is new.
+            // A new queue cannot be full.
             let _ = connection.to_room.try_send(outgoing);
         }
         Ok(connection)
     }
 
-    /// Waits for messages from the room. It is cancel safe.
+    /// Waits for messages from the room. Cancel safe.
     pub(super) async fn receive(&self) -> Result<Vec<RoomEvent>, CloseReason> {
         match self.outbox.wait().await {
-            Waiting::Frames(frames) => {
+            WriterAction::Frames(frames) => {
                 Ok(frames.into_iter().filter_map(|frame| self.decode(frame)).collect())
             }
-            Waiting::Close(reason) => Err(reason),
+            WriterAction::Close(reason) => Err(reason),
         }
     }
 
-    fn decode(&self, frame: Frame) -> Option<RoomEvent> {
-        let Frame::Message(payload) = frame else {
+    fn decode(&self, frame: OutboxFrame) -> Option<RoomEvent> {
+        let OutboxFrame::Message(payload) = frame else {
             self.received.fetch_add(1, Ordering::Relaxed);
             return None;
         };
@@ -207,7 +206,7 @@ impl RoomConnection {
     }
 
     /// Waits for the whole document. Returns it with the other messages that have arrived.
-    async fn first_state(&self) -> Result<(Bytes, Vec<RoomEvent>), CloseReason> {
+    async fn initial_state(&self) -> Result<(Bytes, Vec<RoomEvent>), CloseReason> {
         let mut others = Vec::new();
         loop {
             let mut events = self.receive().await?.into_iter();
@@ -224,14 +223,14 @@ impl RoomConnection {
         }
     }
 
-    /// Sends a message, when the queue to the room has a place. If the room is gone,
-    /// [`RoomConnection::receive`] tells that.
+    /// Sends a message once the room's queue has capacity. If the room is gone, [`RoomConnection::receive`]
+    /// reports it.
     pub(super) async fn push(&self, outgoing: Outgoing) {
         let _ = self.to_room.send(outgoing).await;
     }
 
-    /// Waits until a message can be sent. If the room is gone, it waits for ever: [`RoomConnection::receive`]
-    /// tells that.
+    /// Waits until a message can be sent. Never completes if the room is gone: [`RoomConnection::receive`]
+    /// reports that.
     pub(super) async fn ready(&self) {
         if self.to_room.reserve().await.is_err() {
             std::future::pending::<()>().await;
@@ -248,8 +247,8 @@ impl RoomConnection {
     }
 }
 
-/// Hands messages to the room, which may be busy, until the replica drops its connection.
-async fn hand_over(member: Membership, mut requests: mpsc::Receiver<Outgoing>, outbox: Outbox) {
+/// Forwards messages to the room, which may be busy, until the replica drops its connection.
+async fn forward_to_room(member: Membership, mut requests: mpsc::Receiver<Outgoing>, outbox: Outbox) {
     let mut current = Author::default();
     while let Some(outgoing) = requests.recv().await {
         let author = match &outgoing {
@@ -258,11 +257,11 @@ async fn hand_over(member: Membership, mut requests: mpsc::Receiver<Outgoing>, o
             Outgoing::Question(_) | Outgoing::Request(_) => None,
         };
         if let Some(author) = author.filter(|author| *author != current) {
-            member.request(Request::Author(author.clone().into())).await;
+            member.request(RoomRequest::Author(author.clone().into())).await;
             current = author;
         }
         let is_there = match outgoing {
-            Outgoing::Question(question) => member.ask(question).await.is_some(),
+            Outgoing::Question(question) => member.query(question).await.is_some(),
             Outgoing::Request(request) => member.request(request).await,
             Outgoing::Edit(update, _) => edit(&member, update, false, &outbox).await,
             Outgoing::Answer(update) => edit(&member, update, true, &outbox).await,
@@ -277,7 +276,7 @@ async fn hand_over(member: Membership, mut requests: mpsc::Receiver<Outgoing>, o
 
 async fn edit(member: &Membership, update: Bytes, is_answer: bool, outbox: &Outbox) -> bool {
     if update.len() > PIECE_BYTES {
-        let cut = task::spawn_blocking(move || LongEdit::cut(update, is_answer)).await;
+        let cut = task::spawn_blocking(move || ChunkedEdit::split(update, is_answer)).await;
         let requests = match cut {
             Ok(Ok(requests)) => requests,
             Ok(Err(reason)) => {
@@ -298,8 +297,8 @@ async fn edit(member: &Membership, update: Bytes, is_answer: bool, outbox: &Outb
     }
     match validate(&update) {
         Ok(facts) => {
-            let edit = Edit { saves: facts.state_vector(), update, weight_behind: 0 };
-            member.request(if is_answer { Request::Offline(edit) } else { Request::Edit(edit) }).await
+            let edit = ValidatedEdit { saves: facts.state_vector(), update, weight_behind: 0 };
+            member.request(if is_answer { RoomRequest::Offline(edit) } else { RoomRequest::Edit(edit) }).await
         }
         Err(bad) => {
             outbox.close(CloseReason::Refused(bad.to_string()));

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use rustidocs_document::DocumentOptions;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
-use rustidocs_document::update::{Bounds, Pieces};
+use rustidocs_document::update::{UpdateLimits, UpdateChunks};
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
 use shared::limits::{PIECE_BYTES, PROGRAM_WAITING_MAX};
@@ -17,11 +17,11 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
-use super::content::{Content, Merged};
+use super::content::{ReplicaContent, MergeResult};
 use super::events::feed::Feed;
-use super::room_connection::{Loaded, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin};
-use super::view::browsers::{Browsers, FromBrowser};
-use crate::room::Request;
+use super::room_connection::{LoadedDocument, Outgoing, ReplicaMemory, RoomConnection, RoomEvent, load, rejoin};
+use super::view::browsers::{BrowserScheduler, FromBrowser};
+use crate::room::RoomRequest;
 use crate::room::request::NOTHING;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::service::Service;
@@ -52,7 +52,7 @@ pub(super) enum ToReplica {
 
 /// Work that needs the current content. Unlike browsers, it waits while the replica is out of date.
 pub(super) enum Job {
-    Inspect(Box<dyn FnOnce(&mut Content) + Send>),
+    Inspect(Box<dyn FnOnce(&mut ReplicaContent) + Send>),
     /// Adds a follower, which last received the event with this id.
     Follow(Outbox, Option<String>),
     /// Applies a saved edit.
@@ -72,7 +72,7 @@ pub(super) async fn run(
         let (mut actor, mut wake) = Actor::open(service.clone(), id.clone(), options, changed).await?;
         loop {
             let (is_tick, weight) = (matches!(wake, Wake::Tick), actor.weight_of(&wake));
-            let handled = memory::work(weight, move || (actor.handle(wake), actor)).await;
+            let handled = memory::run_or_offload(weight, move || (actor.handle(wake), actor)).await;
             let result;
             (result, actor) = handled.map_err(|_| CloseReason::reloading())?;
             if let Err(reason) = result {
@@ -102,16 +102,16 @@ pub(super) async fn run(
 struct Actor {
     service: Arc<Service>,
     id: DocumentId,
-    content: Content,
+    content: ReplicaContent,
     memory: ReplicaMemory,
     membership: Membership,
     /// False from losing the room until it has sent the missed edits and saved the offline ones.
     is_current: bool,
     /// Messages that do not fit into the queue to the room yet.
     outgoing: VecDeque<Outgoing>,
-    browsers: Browsers,
+    browsers: BrowserScheduler,
     feed: Option<Feed>,
-    /// Signalled after each edit.
+    /// Signaled after each edit.
     changed: watch::Sender<()>,
     jobs: VecDeque<(Job, Reply<()>)>,
     /// Notified when formulas have new values.
@@ -154,8 +154,8 @@ impl Actor {
     ) -> Result<(Box<Actor>, Wake), CloseReason> {
         let computed = Arc::new(Notify::new());
         let notify = computed.clone();
-        let Loaded { document, connection, memory, events } =
-            load(&service, &id, move |state| Content::load(options, state, notify)).await?;
+        let LoadedDocument { document, connection, memory, events } =
+            load(&service, &id, move |state| ReplicaContent::load(options, state, notify)).await?;
         let now = Instant::now();
         let actor = Actor {
             service,
@@ -165,7 +165,7 @@ impl Actor {
             membership: Membership::Joined { connection, before: Some(0) },
             is_current: true,
             outgoing: VecDeque::new(),
-            browsers: Browsers::default(),
+            browsers: BrowserScheduler::default(),
             feed: None,
             changed,
             jobs: VecDeque::new(),
@@ -199,7 +199,7 @@ impl Actor {
                 None => pending().await,
             }
         };
-        // The room comes late, so that a flood of edits starves nothing. The inbox drains it too.
+        // Poll the room late, so a flood of edits starves nothing. The inbox drains it too.
         tokio::select! {
             biased;
             sent = feed => sent.map_or_else(Wake::FeedFailed, |()| Wake::Ready),
@@ -238,7 +238,7 @@ impl Actor {
             Wake::Joined(connection) => self.membership = Membership::Joined { connection, before: None },
             Wake::Lost(reason) => self.rejoin(reason)?,
             Wake::FeedFailed(reason) => self.feed.take().into_iter().for_each(|feed| feed.close(&reason)),
-            Wake::Computed => self.content.sheet().into_iter().for_each(|session| session.computed()),
+            Wake::Computed => self.content.sheet().into_iter().for_each(|session| session.on_computed()),
             Wake::Messages(messages, events) => {
                 self.receive(events.clone().unwrap_or_default())?;
                 messages.into_iter().try_for_each(|message| self.accept(message))?;
@@ -253,12 +253,12 @@ impl Actor {
             if session.is_broken() {
                 return Err(CloseReason::reloading());
             }
-            session.list_people(now_ms);
+            session.refresh_collaborators(now_ms);
         }
         if let Membership::Joined { connection, before: Some(_) } = &self.membership {
             connection.send(&mut self.outgoing);
         }
-        self.content.sheet().into_iter().for_each(|session| self.browsers.show(session));
+        self.content.sheet().into_iter().for_each(|session| self.browsers.send_updates(session));
         self.run_jobs()
     }
 
@@ -300,7 +300,7 @@ impl Actor {
     fn run_jobs(&mut self) -> Result<(), CloseReason> {
         // An included edit can depend on edits that the room has yet to relay.
         while self.is_current
-            && self.content.document().waiting().next().is_none()
+            && self.content.document().pending_updates().next().is_none()
             && let Some((job, reply)) = self.jobs.pop_front()
         {
             if self.content.sheet().is_some_and(|session| session.refresh_clock(Instant::now())) {
@@ -317,7 +317,7 @@ impl Actor {
                     result = feed.follow(follower, after.as_deref());
                 }
                 Job::Include(update, author) => {
-                    let pieces = Pieces::of(update, Bounds::LONG_MESSAGE, PIECE_BYTES)
+                    let pieces = UpdateChunks::new(update, UpdateLimits::LONG_MESSAGE, PIECE_BYTES)
                         .map_err(|_| CloseReason::reloading())?;
                     self.apply(
                         &pieces.map(|piece| Bytes::copy_from_slice(&piece)).collect::<Vec<_>>(),
@@ -343,7 +343,7 @@ impl Actor {
                     self.send_missing(&known);
                 }
                 (RoomEvent::Awareness(update), Some(session)) => session.people.receive(&update, now_ms),
-                (RoomEvent::AwarenessQuery, Some(session)) => session.people.say_again(),
+                (RoomEvent::AwarenessQuery, Some(session)) => session.people.reannounce(),
                 (RoomEvent::Saved(count), Some(session)) => {
                     if let Membership::Joined { before: Some(before), .. } = &self.membership
                         && count > 0
@@ -372,7 +372,7 @@ impl Actor {
     }
 
     fn apply(&mut self, updates: &[Bytes], author: Option<Author>) -> Result<(), CloseReason> {
-        let Merged { new, delta } = self.content.apply(updates)?;
+        let MergeResult { new, delta } = self.content.apply(updates)?;
         new.iter().for_each(|update| self.memory.grow(update));
         delta.map_or(Ok(()), |delta| self.notify_followers(author, delta))
     }
@@ -392,7 +392,7 @@ impl Actor {
         let Some(missing) = session.missing(known) else { return };
         self.outgoing.push_back(Outgoing::Answer(missing.into()));
         if let Membership::Joined { before: before @ None, .. } = &mut self.membership {
-            *before = Some(session.made());
+            *before = Some(session.edit_count());
             // Once this empty edit is saved, so is everything in the answer.
             session.count_edit();
             self.outgoing.push_back(Outgoing::Edit(Bytes::from_static(NOTHING), Author::default()));
@@ -408,12 +408,12 @@ impl Actor {
             CloseReason::GoingAway | CloseReason::Deleted | CloseReason::TooBig(..) => return Err(reason),
             other => return Err(CloseReason::ClusterAway(other.to_string())),
         }
-        tracing::info!(document = %self.id, %reason, "a replica lost its room");
+        tracing::info!(document = %self.id, %reason, "a replica was disconnected from its room");
         self.close_api_clients(&reason);
         self.outgoing.clear();
         self.is_current = false;
         if let Some(session) = self.content.sheet() {
-            session.people.lost();
+            session.people.on_room_lost();
             session.set_online(false);
         }
         let (service, id, known) =
@@ -431,7 +431,7 @@ impl Actor {
         session.tick(self.ticked_at);
         session.set_online(is_joined);
         if is_joined && let Some(update) = session.people.announcement(now_ms) {
-            self.outgoing.push_back(Outgoing::Request(Request::Presence(update.into())));
+            self.outgoing.push_back(Outgoing::Request(RoomRequest::Presence(update.into())));
         }
     }
 
@@ -450,7 +450,7 @@ impl Actor {
     }
 
     fn is_needed_by_browsers(&mut self) -> bool {
-        self.content.sheet().is_some_and(|session| self.browsers.need(session))
+        self.content.sheet().is_some_and(|session| self.browsers.needs_replica(session))
     }
 
     fn is_joined(&self) -> bool {

@@ -1,5 +1,5 @@
-//! Task of one open document: listens to the channel, takes requests, and carries out the effects of the
-//! room's state machine.
+//! An open document's task: listens on the channel, accepts requests, and executes the effects of the room's
+//! state machine.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use rustidocs_document::DocumentOptions;
 use rustidocs_runtime::client::document::{DocumentClient, LogId};
-use rustidocs_runtime::client::{ClientError, Event, Subscription};
+use rustidocs_runtime::client::{ClientError, SubscriptionEvent, Subscription};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep, sleep_until};
 use shared::limits::{OUTBOX_BYTES_MAX, ROOM_BATCH_MESSAGES};
@@ -16,37 +16,36 @@ use shared::protocol::Message;
 use tokio::sync::{mpsc, oneshot};
 
 use super::message::RoomMessage;
-use super::publications::{Arrived, Publications};
-use super::questions::{Questions, Waiting};
-use super::saving::{SaveWake, Saving};
+use super::publications::{PublishOutcome, Publications};
+use super::queries::{QueryQueue, PendingQuery};
+use super::save_coordinator::{SaveEvent, SaveCoordinator};
 use super::state::{Effects, Room, TICK};
 use super::{Context, ParticipantId};
 use crate::auth::quota::QuotaPermit;
 use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 
-/// Time after which a room without its channel closes, because its clients do not see each other's edits. An
-/// edit waits for the cluster just as long
-/// ([`ClientConfig::call_deadline`](rustidocs_runtime::client::ClientConfig)), so both cases end in the same
+/// A room closes after this long without its channel, because its clients cannot see each other's edits.
+/// Edits wait just as long for the cluster
+/// ([`ClientConfig::call_deadline`](rustidocs_runtime::client::ClientConfig)), so both cases fail the same
 /// way.
 const CHANNEL_LOST_MAX: Duration = Duration::from_secs(15);
 
-/// Minimum time between two loads of the whole document.
+/// Minimum interval between full reloads.
 const RELOAD_PAUSE: Duration = Duration::from_secs(1);
 
-/// Longest wait for slow readers between two pieces of a long edit. A client that reads less than one piece
-/// in this time is closed as too slow.
+/// Maximum wait for slow readers between chunks of a large edit. A client that reads less than one chunk in
+/// this time is disconnected.
 const PACE_MAX: Duration = Duration::from_millis(500);
 
-/// Pause after relaying edits, for each client. A write to a client takes several microseconds of processor
-/// time, however many edits it has. So in a document with many clients, the edits of a few milliseconds go
-/// out together.
+/// Per-client delay after relaying edits. Each write costs several microseconds of CPU time regardless of its
+/// edit count, so documents with many clients batch a few milliseconds of edits.
 const RELAY_PAUSE_PER_CLIENT: Duration = Duration::from_micros(50);
 
-/// Shorter pauses are left out, because timers count milliseconds. They would slow down small documents.
+/// Shorter delays are skipped: timers have millisecond resolution and would slow down small documents.
 const RELAY_PAUSE_MIN: Duration = Duration::from_millis(1);
 
-/// Longest pause after relaying edits. Nobody sees it in the letters of others.
+/// Maximum delay after relaying edits. Too short to notice in remote typing.
 const RELAY_PAUSE_MAX: Duration = Duration::from_millis(15);
 
 pub(super) struct Actor {
@@ -56,45 +55,44 @@ pub(super) struct Actor {
     pub(super) document_client: DocumentClient,
     subscription: Subscription,
     pub(super) room: Room,
-    /// Id of a log entry. The document certainly contains the log up to it.
+    /// The document is guaranteed to contain the log up to this entry.
     pub(super) position: LogId,
     publications: Publications,
-    pub(super) questions: Questions,
-    pub(super) saving: Saving,
+    pub(super) questions: QueryQueue,
+    pub(super) saving: SaveCoordinator,
     channel_lost_at: Option<Instant>,
     /// Earliest time of the next relay.
     relay_after: Instant,
     used_at: Instant,
-    /// Permit of the last client, until another one comes.
+    /// The last client's permit, held until another joins.
     last_permit: Option<QuotaPermit>,
-    /// Earliest time of the next reload after an overflow. The updates that are still missing may be on their
-    /// way.
+    /// Earliest time to reload after an overflow. The missing updates may still be in flight.
     reload_after: Instant,
-    /// Senders of long edits that wait to send the next piece, and the start of their wait.
+    /// Senders of large edits waiting to send the next chunk, and since when.
     paced: Vec<(Instant, oneshot::Sender<()>)>,
     stopping: Vec<oneshot::Sender<()>>,
 }
 
 /// Reasons why a room closes.
 #[derive(Debug)]
-pub(super) enum End {
-    /// The document is saved and has no clients. A client that joins at this moment opens it again.
+pub(super) enum RoomExit {
+    /// The document is saved and has no clients. A client that joins concurrently reopens it.
     Idle,
     /// The clients get this close reason.
     Closed(CloseReason),
 }
 
-impl End {
-    /// Makes the end for a failed request to the cluster.
-    pub(super) fn away(error: &ClientError) -> End {
-        End::Closed(CloseReason::ClusterAway(error.to_string()))
+impl RoomExit {
+    /// The exit reason for a failed cluster request.
+    pub(super) fn cluster_unavailable(error: &ClientError) -> RoomExit {
+        RoomExit::Closed(CloseReason::ClusterAway(error.to_string()))
     }
 }
 
-impl From<CatalogError> for End {
-    fn from(error: CatalogError) -> End {
-        End::Closed(match error {
-            CatalogError::Cluster(error) => return End::away(&error),
+impl From<CatalogError> for RoomExit {
+    fn from(error: CatalogError) -> RoomExit {
+        RoomExit::Closed(match error {
+            CatalogError::Cluster(error) => return RoomExit::cluster_unavailable(&error),
             CatalogError::Busy => CloseReason::Full("documents are being loaded"),
             other => CloseReason::Damaged(other.to_string()),
         })
@@ -103,11 +101,11 @@ impl From<CatalogError> for End {
 
 /// Events that wake the room.
 enum Wake {
-    Event(Option<Event>),
-    Arrived(Arrived),
-    Save(SaveWake),
+    Event(Option<SubscriptionEvent>),
+    Arrived(PublishOutcome),
+    Save(SaveEvent),
     Asked(Vec<RoomMessage>),
-    /// The next question is to be answered.
+    /// The next query is due.
     Question,
     Tick,
 }
@@ -119,7 +117,7 @@ impl Actor {
         document_client: DocumentClient,
         subscription: Subscription,
         room: Room,
-        saving: Saving,
+        saving: SaveCoordinator,
         position: LogId,
     ) -> Actor {
         let now = Instant::now();
@@ -131,7 +129,7 @@ impl Actor {
             subscription,
             room,
             position,
-            questions: Questions::new(now),
+            questions: QueryQueue::new(now),
             saving,
             channel_lost_at: None,
             relay_after: now,
@@ -145,20 +143,20 @@ impl Actor {
     }
 
     /// Serves the document until it must close.
-    pub(super) async fn serve(&mut self, inbox: &mut mpsc::Receiver<RoomMessage>) -> End {
+    pub(super) async fn serve(&mut self, inbox: &mut mpsc::Receiver<RoomMessage>) -> RoomExit {
         let mut timer = pin!(sleep(Duration::ZERO));
         let mut tick_at = None;
         loop {
-            // The timer is only ever set to an earlier time. A tick that comes too early does nothing.
+            // The timer only ever moves earlier. An early tick is a no-op.
             if let Some(due) = self.next_tick().filter(|due| tick_at.is_none_or(|at| *due < at)) {
                 timer.as_mut().reset(due);
                 tick_at = Some(due);
             }
-            let may_ask = self.publications.has_room();
+            let may_ask = self.publications.has_capacity();
             let wake = tokio::select! {
                 biased;
-                // The save comes before the channel. It has few requests, and in a flood of edits nothing
-                // after the channel would get a turn.
+                // Poll the save before the channel. It has few requests, and a flood of edits would starve
+                // anything after the channel.
                 wake = self.saving.next() => Wake::Save(wake),
                 () = &mut timer, if tick_at.is_some() => {
                     tick_at = None;
@@ -168,7 +166,7 @@ impl Actor {
                 event = next_event(&mut self.subscription, self.relay_after) => Wake::Event(event),
                 arrived = self.publications.next() => Wake::Arrived(arrived),
                 messages = batch(inbox), if may_ask => Wake::Asked(messages),
-                // Nothing else waits, also after a second look.
+                // Nothing else is ready, even after yielding.
                 () = task::yield_now(), if !self.questions.is_empty() => Wake::Question,
                 () = report_due() => {
                     #[cfg(feature = "sim")]
@@ -177,7 +175,7 @@ impl Actor {
                 }
             };
             if let Err(end) = self.handle(wake).await {
-                if let End::Closed(reason) = &end {
+                if let RoomExit::Closed(reason) = &end {
                     self.room.participants().close_all(reason);
                 }
                 for done in self.stopping.drain(..) {
@@ -188,21 +186,21 @@ impl Actor {
         }
     }
 
-    async fn handle(&mut self, wake: Wake) -> Result<(), End> {
+    async fn handle(&mut self, wake: Wake) -> Result<(), RoomExit> {
         let now = Instant::now();
         let mut out = Effects::default();
         match wake {
             Wake::Event(event) => self.receive(event, now, &mut out).await?,
-            Wake::Arrived(Arrived::Edit(Ok(_))) => {}
-            Wake::Arrived(Arrived::Edit(Err(error))) => return Err(End::away(&error)),
-            Wake::Arrived(Arrived::Saved(publication)) => self.room.saved(publication, now),
+            Wake::Arrived(PublishOutcome::Edit(Ok(_))) => {}
+            Wake::Arrived(PublishOutcome::Edit(Err(error))) => return Err(RoomExit::cluster_unavailable(&error)),
+            Wake::Arrived(PublishOutcome::Saved(publication)) => self.room.confirm_saved(publication, now),
             Wake::Save(wake) => self.on_save(wake, now, &mut out).await?,
             Wake::Asked(messages) => {
                 for message in messages {
                     if message.needs_document() {
                         self.load().await?;
                     }
-                    self.ask(message, now, &mut out)?;
+                    self.handle_message(message, now, &mut out)?;
                 }
             }
             Wake::Question => self.answer_next(now, &mut out),
@@ -213,12 +211,12 @@ impl Actor {
         Ok(())
     }
 
-    /// Lets the senders of long edits continue when all clients have read enough.
+    /// Resumes senders of large edits once all clients have read enough.
     fn pace(&mut self, now: Instant) {
         if self.paced.is_empty() {
             return;
         }
-        let unread = self.room.participants().bytes_most() + self.publications.bytes();
+        let unread = self.room.participants().max_outbox_bytes() + self.publications.bytes();
         let may_go_on = |(since, _): &mut (Instant, _)| {
             unread <= OUTBOX_BYTES_MAX / 2 || now.saturating_duration_since(*since) >= PACE_MAX
         };
@@ -227,24 +225,22 @@ impl Actor {
         }
     }
 
-    /// Handles this event together with all others that have arrived, so that a burst is relayed at once.
-    async fn receive(&mut self, first: Option<Event>, now: Instant, out: &mut Effects) -> Result<(), End> {
+    /// Handles this event and all others already received, so a burst is relayed as one batch.
+    async fn receive(&mut self, first: Option<SubscriptionEvent>, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
         let mut payloads: Vec<Bytes> = Vec::new();
         let mut next = match first {
             Some(event) => Some(event),
             None => {
-                return Err(End::Closed(CloseReason::ClusterAway(
-                    "the subscription to the channel has ended".into(),
-                )));
+                return Err(RoomExit::Closed(CloseReason::ClusterAway("lost the channel subscription".into())));
             }
         };
         while let Some(event) = next {
             match event {
-                Event::Message { payload, .. } => payloads.push(payload),
-                Event::Lost => self.channel_lost_at = self.channel_lost_at.or(Some(now)),
-                Event::Resumed => {
+                SubscriptionEvent::Message { payload, .. } => payloads.push(payload),
+                SubscriptionEvent::Lost => self.channel_lost_at = self.channel_lost_at.or(Some(now)),
+                SubscriptionEvent::Resumed => {
                     self.channel_lost_at = None;
-                    self.saving.doubt_log(now);
+                    self.saving.mark_log_suspect(now);
                     out.read_log = true;
                 }
             }
@@ -252,7 +248,7 @@ impl Actor {
         }
         if !payloads.is_empty() {
             self.used_at = now;
-            // After a full batch, more edits wait already.
+            // A full batch means more edits are already queued.
             if payloads.len() < ROOM_BATCH_MESSAGES {
                 self.relay_after = now + relay_pause(self.room.participants().len());
             }
@@ -264,14 +260,14 @@ impl Actor {
             }
             // A step 1 announces a state with edits that are not in the log. The next save merges it.
             if payloads.iter().any(|payload| matches!(Message::decode(payload), Ok(Message::SyncStep1(_)))) {
-                self.saving.ticker.changed(now);
+                self.saving.ticker.mark_dirty(now);
             }
-            self.room.received(&payloads, now, out);
+            self.room.on_channel_messages(&payloads, now, out);
         }
         Ok(())
     }
 
-    fn ask(&mut self, message: RoomMessage, now: Instant, out: &mut Effects) -> Result<(), End> {
+    fn handle_message(&mut self, message: RoomMessage, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
         match message {
             RoomMessage::Join { outbox, wants_saved, reply } => {
                 let joined = self.room.join(outbox, wants_saved);
@@ -279,7 +275,7 @@ impl Actor {
                 self.last_permit = None;
                 self.saving.has_saved_last = false;
                 if let (Err(_), Some(id)) = (reply.send(joined), id) {
-                    // The client left while it waited.
+                    // The client left while waiting.
                     self.room.leave(id, now, out);
                 }
             }
@@ -289,19 +285,19 @@ impl Actor {
             }
             RoomMessage::Request(participant, request) => self.room.request(participant, request, now, out),
             RoomMessage::Ask(from, question, reply) => {
-                self.questions.add(Waiting::Client(from, question, reply));
+                self.questions.add(PendingQuery::Client(from, question, reply));
             }
-            RoomMessage::Read(reply) => self.questions.add(Waiting::Reader(reply)),
+            RoomMessage::Read(reply) => self.questions.add(PendingQuery::Reader(reply)),
             RoomMessage::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
             RoomMessage::Hold(reply) => {
                 self.used_at = now;
                 let _ = reply.send(self.room.participants().len());
             }
             RoomMessage::Reached(reply) => self.paced.push((now, reply)),
-            RoomMessage::SnapshotDiffers => self.saving.ticker.hurry(now),
-            RoomMessage::Deleted => return Err(End::Closed(CloseReason::Deleted)),
+            RoomMessage::SnapshotDiffers => self.saving.ticker.expedite(now),
+            RoomMessage::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
             RoomMessage::Reload => {
-                return Err(End::Closed(CloseReason::reloading()));
+                return Err(RoomExit::Closed(CloseReason::reloading()));
             }
             RoomMessage::Stop(done) => {
                 self.stopping.push(done);
@@ -317,7 +313,7 @@ impl Actor {
         self.room.leave(participant, now, out);
     }
 
-    /// Returns the time at which something is due. Without it, the room sleeps until a message comes.
+    /// Returns the next deadline. Without one, the room sleeps until a message arrives.
     fn next_tick(&self) -> Option<Instant> {
         let now = Instant::now();
         let is_waiting =
@@ -331,45 +327,43 @@ impl Actor {
         [within.map(|within| now + within), idle_at, self.saving.ticker.next_at()].into_iter().flatten().min()
     }
 
-    async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), End> {
+    async fn tick(&mut self, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
         out.broken |= now >= self.reload_after && self.room.is_overflowed();
         if self.channel_lost_at.is_some_and(|since| now.saturating_duration_since(since) >= CHANNEL_LOST_MAX)
         {
-            return Err(End::Closed(CloseReason::ClusterAway(
-                "the channel of the document cannot be reached".into(),
-            )));
+            return Err(RoomExit::Closed(CloseReason::ClusterAway("the document channel is unreachable".into())));
         }
         self.room.tick(now, out);
         let is_unused = self.room.participants().is_empty()
             && now.saturating_duration_since(self.used_at) >= self.context.idle_after;
-        let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_quiet();
+        let is_closing = (is_unused || !self.stopping.is_empty()) && self.publications.is_idle();
         let is_saved = !self.saving.ticker.is_busy() && self.room.size().log().bytes == 0;
-        // The clients of other services may go on typing for ever.
+        // Other services' clients may keep typing indefinitely.
         if is_closing && (is_saved || (!self.stopping.is_empty() && self.saving.has_saved_last)) {
             return Err(if self.stopping.is_empty() {
-                End::Idle
+                RoomExit::Idle
             } else {
-                End::Closed(CloseReason::GoingAway)
+                RoomExit::Closed(CloseReason::GoingAway)
             });
         }
         self.start_save(is_closing, now).await
     }
 
-    /// Carries out the effects, and those that follow from them.
-    async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), End> {
+    /// Executes the effects, and any that they trigger.
+    async fn perform(&mut self, mut out: Effects, now: Instant) -> Result<(), RoomExit> {
         loop {
             out.publish.drain(..).for_each(|edit| self.publications.publish(edit));
             out.presence.drain(..).for_each(|update| self.publications.announce(update));
             out.stateless.drain(..).for_each(|stateless| self.publications.broadcast(stateless));
             if self.room.take_changed() {
-                self.saving.modified(now);
+                self.saving.mark_modified(now);
             }
-            if self.room.size().is_asked() {
-                self.saving.ticker.hurry(now);
+            if self.room.size().needs_measurement() {
+                self.saving.ticker.expedite(now);
             }
-            self.publications.send_new().await.map_err(|error| End::away(&error))?;
+            self.publications.send_new().await.map_err(|error| RoomExit::cluster_unavailable(&error))?;
             if self.room.in_flight().has_unsaved() {
-                self.publications.await_saved(self.room.in_flight().published());
+                self.publications.await_saved(self.room.in_flight().last_publication());
             }
             if out.broken {
                 out = self.reload().await?;
@@ -383,14 +377,13 @@ impl Actor {
     }
 }
 
-/// Waits until the simulation wants to know the sizes of the queues. That is no tick, so that it notices a
-/// missing one.
+/// Waits until the simulation requests queue sizes. Not a tick, so that it can detect a missing one.
 async fn report_due() {
     if cfg!(feature = "sim") { sleep(TICK).await } else { std::future::pending().await }
 }
 
-/// Waits for the next event of the channel, at least until `earliest`. It is cancel safe.
-async fn next_event(subscription: &mut Subscription, earliest: Instant) -> Option<Event> {
+/// Waits for the next channel event, no sooner than `earliest`. Cancel safe.
+async fn next_event(subscription: &mut Subscription, earliest: Instant) -> Option<SubscriptionEvent> {
     if earliest > Instant::now() {
         sleep_until(earliest).await;
     }
@@ -405,7 +398,7 @@ fn relay_pause(clients: usize) -> Duration {
 async fn batch(inbox: &mut mpsc::Receiver<RoomMessage>) -> Vec<RoomMessage> {
     let mut messages = Vec::new();
     if inbox.recv_many(&mut messages, ROOM_BATCH_MESSAGES).await == 0 {
-        // The directory holds a sender of the inbox as long as the room is open.
+        // The registry holds an inbox sender while the room is open.
         std::future::pending::<()>().await;
     }
     messages
@@ -416,7 +409,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_documents_with_many_clients_wait_for_more_edits() {
+    fn relay_is_delayed_only_with_many_clients() {
         let pauses = [2, 19, 200, 2_000].map(|clients| relay_pause(clients).as_millis());
         assert_eq!(pauses, [0, 0, 10, 15]);
     }

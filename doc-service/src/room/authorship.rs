@@ -1,8 +1,8 @@
-//! The author under whom a client's edits are published.
+//! Attribution of a client's published edits.
 
 use bytes::Bytes;
-use rustidocs_document::people::Author;
-use rustidocs_document::people::person::Person;
+use rustidocs_document::users::Author;
+use rustidocs_document::users::collaborator::Collaborator;
 use serde::Deserialize;
 use shared::protocol::awareness;
 
@@ -10,7 +10,7 @@ use shared::protocol::awareness;
 #[derive(Debug, Default)]
 pub struct Authorship {
     author: Author,
-    /// True if the name comes from the token, so that the client cannot choose another one.
+    /// True if the name comes from the token, so the client cannot override it.
     is_named: bool,
     encoded: Bytes,
 }
@@ -26,24 +26,24 @@ struct User {
 }
 
 impl Authorship {
-    /// Starts with what the token says.
+    /// Starts with the token's author.
     pub fn new(author: Author) -> Authorship {
         Authorship { is_named: author.name.is_some(), encoded: author.encode().into(), author }
     }
 
-    /// The author as JSON, or nothing.
+    /// The author as JSON, or empty.
     pub fn encoded(&self) -> Bytes {
         self.encoded.clone()
     }
 
     /// Takes the name from the client's own awareness update, unless its token has one.
-    pub fn announce(&mut self, update: &[u8]) {
+    pub fn update_from_awareness(&mut self, update: &[u8]) {
         if !self.is_named
             && let Ok([report]) = awareness::decode(update).as_deref()
             && let Ok(State { user }) = serde_json::from_str(report.state)
             && self.author.name.as_ref() != Some(&user.name)
         {
-            self.author.name = Some(Person::new(&user.name, None).name);
+            self.author.name = Some(Collaborator::new(&user.name, None).name);
             self.encoded = self.author.encode().into();
         }
     }
@@ -51,16 +51,16 @@ impl Authorship {
 
 #[cfg(test)]
 mod tests {
-    use shared::protocol::awareness::Report;
+    use shared::protocol::awareness::AwarenessEntry;
 
     use super::*;
 
     #[test]
-    fn a_client_chooses_only_the_name_that_its_token_leaves_open() {
+    fn client_chooses_name_only_if_token_has_none() {
         let state = r#"{"user":{"id":"boss","name":"Boss"}}"#;
         for (name, wanted) in [(None, "Boss"), (Some("Ben".to_owned()), "Ben")] {
             let mut authorship = Authorship::new(Author { name, ..Author::default() });
-            authorship.announce(&awareness::encode(&[Report { client: 5, clock: 1, state }]));
+            authorship.update_from_awareness(&awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]));
             assert_eq!(authorship.encoded(), format!(r#"{{"name":"{wanted}"}}"#));
         }
     }

@@ -1,28 +1,28 @@
-//! Answers to sync step 1 from clients that may only read.
+//! Replies to sync step 1 from read-only clients.
 //!
-//! A Yjs client answers with the edits that the room lacks, and always with all deletions that it knows. So
-//! an answer of a reader usually has deletions, and nothing new.
+//! A Yjs client replies with the edits that the room lacks, plus every deletion it knows. A reader's reply
+//! thus usually has deletions but nothing new.
 
 use rustidocs_document::Document;
-use rustidocs_document::update::{Bounds, Delete, Update};
+use rustidocs_document::update::{UpdateLimits, DeleteRange, Update};
 
-/// Returns true if the document has everything in an update.
+/// Returns true if the document already contains the whole update.
 pub(super) fn is_known(document: &Document, update: &[u8]) -> bool {
-    let Ok(echo) = Update::walk(update, Bounds::MESSAGE) else { return false };
+    let Ok(echo) = Update::parse(update, UpdateLimits::MESSAGE) else { return false };
     if echo.blocks.iter().any(|block| block.end() > document.clock(block.id.client)) {
         return false;
     }
     if echo.deletes.is_empty() {
         return true;
     }
-    // An answer to somebody who knows all edits has the deletions only.
+    // A diff against the full state vector contains only deletions.
     let Ok(deletions) = document.encode_since(&document.state_vector()) else { return false };
-    let Ok(known) = Update::walk(&deletions, Bounds::DOCUMENT) else { return false };
+    let Ok(known) = Update::parse(&deletions, UpdateLimits::DOCUMENT) else { return false };
     echo.deletes.iter().all(|delete| is_covered(delete, &known.deletes))
 }
 
-/// Returns true if these ranges, which are in order, cover a deletion. Several of them may do so together.
-fn is_covered(delete: &Delete, known: &[Delete]) -> bool {
+/// Returns true if these sorted ranges together cover a deletion.
+fn is_covered(delete: &DeleteRange, known: &[DeleteRange]) -> bool {
     let mut reached = delete.id.clock;
     let client = delete.id.client;
     let first = known.partition_point(|range| (range.id.client, range.end()) <= (client, reached));
@@ -37,12 +37,12 @@ fn is_covered(delete: &Delete, known: &[Delete]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_document::{Kind, READ_ONLY_CLIENT};
+    use rustidocs_document::{DocumentKind, READ_ONLY_CLIENT};
     use yrs::{Doc, ReadTxn, StateVector, Text, Transact, WriteTxn};
 
     use super::*;
 
-    fn whole(doc: &Doc) -> Vec<u8> {
+    fn encode_state(doc: &Doc) -> Vec<u8> {
         doc.transact().encode_state_as_update_v1(&StateVector::default())
     }
 
@@ -53,7 +53,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_new_is_an_edit() {
+    fn only_new_content_counts_as_edit() {
         let doc = Doc::with_client_id(1);
         {
             let mut transaction = doc.transact_mut();
@@ -61,20 +61,20 @@ mod tests {
             content.push(&mut transaction, "abcdefgh");
         }
         delete(&doc, 2, 2);
-        let reader = whole(&doc);
+        let reader = encode_state(&doc);
         delete(&doc, 0, 1);
         delete(&doc, 2, 1);
-        let mut document = Document::new(Kind::Text, READ_ONLY_CLIENT);
-        document.apply(&whole(&doc)).unwrap();
-        assert!(is_known(&document, &reader) && is_known(&document, &whole(&doc)));
+        let mut document = Document::new(DocumentKind::Text, READ_ONLY_CLIENT);
+        document.apply(&encode_state(&doc)).unwrap();
+        assert!(is_known(&document, &reader) && is_known(&document, &encode_state(&doc)));
         delete(&doc, 1, 1);
-        assert!(!is_known(&document, &whole(&doc)), "a deletion");
+        assert!(!is_known(&document, &encode_state(&doc)), "a deletion");
         let letter = Doc::with_client_id(2);
         {
             let mut transaction = letter.transact_mut();
             let content = transaction.get_or_insert_text("content");
             content.push(&mut transaction, "x");
         }
-        assert!(!is_known(&document, &whole(&letter)), "a letter");
+        assert!(!is_known(&document, &encode_state(&letter)), "a letter");
     }
 }

@@ -1,10 +1,10 @@
-//! Messages to the task of a room.
+//! Messages to a room's task.
 
 use rustidocs_runtime::time::Duration;
 use tokio::sync::oneshot;
 
 use super::participants::ParticipantId;
-use super::request::{Question, Request};
+use super::request::{RoomQuery, RoomRequest};
 use crate::auth::quota::QuotaPermit;
 use crate::room::save::load::EncodedDocument;
 use crate::runtime::outbox::{CloseReason, Outbox};
@@ -16,44 +16,43 @@ pub enum RoomMessage {
     Join {
         /// Queue for messages to the client.
         outbox: Outbox,
-        /// True if the client wants to know which of its edits are saved.
+        /// True if the client requested save confirmations.
         wants_saved: bool,
-        /// Id of the client in the room, or the reason why it cannot join.
+        /// The client's id in the room, or why it cannot join.
         reply: oneshot::Sender<Result<ParticipantId, CloseReason>>,
     },
-    /// A client has left. The last one leaves its permit here.
+    /// A client has left. The last one hands over its permit.
     Leave(ParticipantId, Option<QuotaPermit>),
-    /// A request of a client.
-    Request(ParticipantId, Request),
-    /// A question of a client. The answer is the time that it took.
-    Ask(ParticipantId, Question, oneshot::Sender<Duration>),
+    /// A client request.
+    Request(ParticipantId, RoomRequest),
+    /// A client query. The reply is its processing time.
+    Ask(ParticipantId, RoomQuery, oneshot::Sender<Duration>),
     /// Read the current document.
     Read(oneshot::Sender<EncodedDocument>),
-    /// Keep the document open, because somebody uses it without a WebSocket. The answer is the number of its
-    /// WebSocket clients.
+    /// Keep the document open for a non-WebSocket user. The reply is its WebSocket client count.
     Hold(oneshot::Sender<usize>),
-    /// Requests the revision of the document, which is `None` if it is damaged.
+    /// Requests the document's revision, which is `None` if it is corrupt.
     Revision(oneshot::Sender<Option<u64>>),
-    /// Answer when all earlier messages are handled and the clients have read most of their outboxes. The
-    /// sender of a long edit waits for this after each piece.
+    /// Reply once all earlier messages are handled and the client outboxes are mostly drained. The sender of
+    /// a large edit waits for this after each chunk.
     Reached(oneshot::Sender<()>),
-    /// Another program has changed or removed the readable snapshot.
+    /// Another client has changed or removed the readable snapshot.
     SnapshotDiffers,
     /// The document was deleted: close it without saving.
     Deleted,
-    /// The document was created with other options than the room has: close it.
+    /// The document was created with different options from the room's: close it.
     Reload,
-    /// The service stops: save, close, and answer.
+    /// The service is stopping: save, close, and reply.
     Stop(oneshot::Sender<()>),
 }
 
 impl RoomMessage {
-    /// Returns true if the stored bytes of the document are not enough to handle the message.
+    /// Returns true if handling the message needs more than the document's stored bytes.
     pub(super) fn needs_document(&self) -> bool {
         match self {
-            RoomMessage::Request(_, request) => matches!(request, Request::Edit(_) | Request::Offline(_)),
-            RoomMessage::Ask(_, Question::Missing(known), _) => !known.is_empty(),
-            RoomMessage::Ask(_, Question::Echo(_), _) => true,
+            RoomMessage::Request(_, request) => matches!(request, RoomRequest::Edit(_) | RoomRequest::Offline(_)),
+            RoomMessage::Ask(_, RoomQuery::Missing(known), _) => !known.is_empty(),
+            RoomMessage::Ask(_, RoomQuery::Echo(_), _) => true,
             _ => false,
         }
     }

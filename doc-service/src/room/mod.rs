@@ -2,18 +2,16 @@
 //!
 //! # Layout
 //!
-//! - [`state`]: the state machine of a room: events go in, effects come out. It has no socket and no task.
-//! - [`participants`]: its clients. [`presence`]: their awareness states, and the right to send them.
-//!   `echo`: answers of clients that may only read. [`in_flight`]: published edits that are not yet seen or
-//!   saved.
+//! - [`state`]: a room's state machine: events in, effects out. It has no socket or task.
+//! - [`participants`]: its clients. [`presence`]: their awareness states, and who can send them. `echo`:
+//!   replies from read-only clients. [`in_flight`]: published edits not yet seen or saved.
 //! - [`registry`]: all open rooms. [`save`]: writes snapshots and loads documents.
-//! - [`long_edit`]: splits a long edit into short ones.
+//! - [`chunked_edit`]: splits a large edit into small ones.
 //! - [`authorship`]: the author of a client's edits.
-//! - [`request`]: requests of clients. `questions`: those that take long. [`message`]: all messages to a
-//!   room.
-//! - [`life`]: opens and closes a document. [`actor`]: the task that drives the state machine.
+//! - [`request`]: client requests. `questions`: the slow ones. [`message`]: all messages to a room.
+//! - [`lifecycle`]: opens and closes a document. [`actor`]: the task that drives the state machine.
 //! - [`loading`]: reads from the cluster. [`publications`]: writes to it.
-//! - [`saving`]: starts saves and handles their results. [`size`]: the size of the document, and its bound.
+//! - [`save_coordinator`]: starts saves and handles their results. [`size`]: document size and its limit.
 //!   [`unlogged`]: edits that the log may lack.
 //!
 //! # When the cluster cannot be reached
@@ -22,69 +20,68 @@
 //! retries until its deadline. A failover of a few seconds is therefore only a pause, and the queues stay
 //! within their limits.
 //!
-//! After the deadline the room closes, and each client gets close code 1013. The clients keep their edits in
-//! their own documents and reconnect after a while. The first sync with the new room brings every edit that
-//! the log does not have. The same happens if the channel is lost for too long. So a client never keeps
-//! typing into a room whose edits nobody else will see.
+//! After the deadline, the room closes with code 1013. Clients keep their edits locally and reconnect later.
+//! The first sync with the new room delivers every edit missing from the log. The same happens if the channel
+//! is lost for too long. A client thus never keeps typing into a room whose edits no one else will see.
 
 mod actor;
 pub mod authorship;
 mod echo;
 pub mod in_flight;
-mod life;
+mod lifecycle;
 mod loading;
-pub mod long_edit;
+pub mod chunked_edit;
 pub mod message;
 pub mod participants;
 pub mod presence;
 mod publications;
-mod questions;
+mod queries;
 pub mod registry;
 pub mod request;
 pub mod save;
-mod saving;
+mod save_coordinator;
 pub mod size;
 pub mod state;
 pub mod unlogged;
 
 use std::sync::Arc;
 
-pub use life::live;
+pub use lifecycle::run;
 pub use message::RoomMessage;
 pub use participants::ParticipantId;
-pub use request::{Edit, Question, Request};
+pub use request::{ValidatedEdit, RoomQuery, RoomRequest};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::time::Duration;
 pub use state::{Effects, Room};
 
 use crate::runtime::metrics::Metrics;
-use crate::runtime::ticker::Beat;
+use crate::runtime::ticker::TickOrigin;
 use crate::store::catalog::Catalog;
 use crate::store::export::LiveWorkbooks;
-use crate::store::history::History;
-use crate::store::memory::Memory;
+use crate::store::history::HistoryStore;
+use crate::store::memory::MemoryBudget;
 
 /// State that all rooms share.
 #[derive(Debug)]
 pub struct Context {
-    /// Client of the cluster.
+    /// The cluster client.
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
     /// The source of formula values.
     pub live_workbooks: Arc<LiveWorkbooks>,
     /// The history, if the service has an object store.
-    pub history: Option<Arc<History>>,
-    /// The memory of all documents.
-    pub memory: Arc<Memory>,
-    /// Counters of the service.
+    pub history: Option<Arc<HistoryStore>>,
+    /// The memory budget for all documents.
+    pub memory: Arc<MemoryBudget>,
+    /// Service metrics.
     pub metrics: Arc<Metrics>,
-    /// Name of this service as holder of the save lease.
+    /// This service's name as a save lease holder.
     pub holder: String,
-    /// Delay from a change of a document to its snapshot.
+    /// Delay between a change and its snapshot.
     pub save_every: Duration,
-    /// The beat on which saves begin.
-    pub beat: Beat,
-    /// Time that a document without clients and edits stays open.
+    /// The shared tick on which saves start.
+    pub beat: TickOrigin,
+    /// How long a document stays open without clients or edits.
     pub idle_after: Duration,
 }

@@ -10,43 +10,43 @@ use shared::protocol::{Message, StateVector};
 use super::authorship::Authorship;
 use crate::runtime::outbox::{CloseReason, Extras, Outbox};
 
-/// Interval at which a client is asked for the edits that its own edits build on. They may have arrived in
-/// another way meanwhile.
+/// Interval for requesting the edits that a client's edits depend on. They may have arrived another way by
+/// then.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 
-/// Time that a client has to show that it is alive when another connection claims its identity.
+/// Liveness check timeout when another connection claims a client's identity.
 const ALIVE_ANSWER_MAX: Duration = Duration::from_secs(1);
 
-/// Id of a connection within its room. It is never reused.
+/// A connection's id within its room. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ParticipantId(pub u64);
 
-/// A client, and the room's state about it.
+/// The room's state for one client.
 #[derive(Debug)]
 pub struct Participant {
     outbox: Outbox,
     /// The author of its edits.
     pub authorship: Authorship,
-    /// True if it asked for *saved* messages (`?saved=1`).
+    /// True if it requested *saved* messages (`?saved=1`).
     pub wants_saved: bool,
     /// State vector of its saved edits.
     pub saved: StateVector,
-    /// Number of edits that it has sent, as it counts them: sync updates, without its answer to step 1.
+    /// Number of edits it has sent, by its own count: sync updates, excluding its reply to step 1.
     pub sent_edits: u64,
     /// Number of its saved edits.
     pub saved_edits: u64,
-    /// Set if it sent an edit that builds on an unknown one.
+    /// Set if it sent an edit that depends on an unknown one.
     pub gap: Option<Gap>,
-    /// Weight of the rest of a paste that it has begun to send, bytes.
+    /// Remaining weight of a partially sent paste, in bytes.
     pub weight_behind: usize,
-    /// True if it was told that it may only read, after an answer with an edit.
+    /// True if it was notified that it is read-only, after a sync reply with an edit.
     pub is_told: bool,
-    alive_check: Option<AliveCheck>,
+    alive_check: Option<LivenessCheck>,
 }
 
-/// A check if a client is alive. It was pinged because another connection claims its identity.
+/// A liveness check. The client was pinged because another connection claims its identity.
 #[derive(Debug)]
-struct AliveCheck {
+struct LivenessCheck {
     since: Instant,
     /// Number of bytes received from it at that time.
     received: u64,
@@ -62,15 +62,13 @@ pub struct Claim {
     pub update: Bytes,
 }
 
-/// A gap in the edits of a client: it sent an edit that builds on an unknown one. The room does not apply
-/// such an edit. The client's next answer to step 1 brings it again, together with the missing ones.
+/// A gap in a client's edits: one depends on an unknown edit, so the room does not apply it. The client's
+/// next reply to step 1 resends it along with the missing ones.
 #[derive(Debug, Clone)]
 pub struct Gap {
-    /// Number of edits that it had sent before the gap. No more may be reported as saved until the gap is
-    /// closed.
+    /// Number of edits sent before the gap. No more can be reported as saved until it is closed.
     pub edits_before: u64,
-    /// State vector of the edits that were not applied. Only an answer that brings all of them closes the
-    /// gap.
+    /// State vector of the unapplied edits. Only a reply containing all of them closes the gap.
     pub untaken: StateVector,
     /// Time of the last request for the missing edits.
     pub asked_at: Instant,
@@ -78,12 +76,12 @@ pub struct Gap {
 
 impl Participant {
     /// Returns the number of its edits that were applied before any gap.
-    pub fn taken_edits(&self) -> u64 {
+    pub fn applied_edits(&self) -> u64 {
         self.gap.as_ref().map_or(self.sent_edits, |gap| gap.edits_before)
     }
 }
 
-/// All clients of a room, in order of arrival. Messages to everybody are sent in this order.
+/// A room's clients in join order, which is also the broadcast order.
 #[derive(Debug, Default)]
 pub struct Participants {
     members: BTreeMap<ParticipantId, Participant>,
@@ -113,23 +111,23 @@ impl Participants {
         id
     }
 
-    /// Removes a client, and returns it if it was still there.
+    /// Removes a client, returning it if present.
     pub fn leave(&mut self, id: ParticipantId) -> Option<Participant> {
         self.members.remove(&id)
     }
 
-    /// Returns a client, if it is still there.
-    pub fn of(&mut self, id: ParticipantId) -> Option<&mut Participant> {
+    /// Returns a client, if present.
+    pub fn get_mut(&mut self, id: ParticipantId) -> Option<&mut Participant> {
         self.members.get_mut(&id)
     }
 
-    /// Returns the weight of the rests of pastes from all clients except this one, bytes.
-    pub fn weight_behind_others(&self, id: ParticipantId) -> usize {
+    /// Returns the remaining weight of all other clients' pastes, in bytes.
+    pub fn others_pending_weight(&self, id: ParticipantId) -> usize {
         self.members.iter().filter(|(other, _)| **other != id).map(|(_, other)| other.weight_behind).sum()
     }
 
-    /// Returns the clients with a gap that must be asked again now, and records that they were asked.
-    pub fn ask_again(&mut self, now: Instant) -> Vec<ParticipantId> {
+    /// Returns the clients whose gap is due for another request, and records the attempt.
+    pub fn take_due_gap_retries(&mut self, now: Instant) -> Vec<ParticipantId> {
         let mut asked = Vec::new();
         for (id, participant) in &mut self.members {
             let due = |gap: &&mut Gap| now.saturating_duration_since(gap.asked_at) >= ASK_EVERY;
@@ -149,18 +147,18 @@ impl Participants {
             Some(alive_check) => alive_check.claim = claim,
             None => {
                 let received = participant.outbox.received();
-                participant.alive_check = Some(AliveCheck { since: now, received, claim });
+                participant.alive_check = Some(LivenessCheck { since: now, received, claim });
                 participant.outbox.ping();
             }
         }
     }
 
-    /// Returns the clients that did not answer in time, with the claims against them.
-    pub fn silent(&mut self, now: Instant) -> Vec<(ParticipantId, Claim)> {
+    /// Returns the clients that did not respond in time, with the claims against them.
+    pub fn take_unresponsive(&mut self, now: Instant) -> Vec<(ParticipantId, Claim)> {
         let mut silent = Vec::new();
         for (id, participant) in &mut self.members {
             let received = participant.outbox.received();
-            let is_over = |alive_check: &mut AliveCheck| {
+            let is_over = |alive_check: &mut LivenessCheck| {
                 received != alive_check.received
                     || now.saturating_duration_since(alive_check.since) >= ALIVE_ANSWER_MAX
             };
@@ -173,15 +171,15 @@ impl Participants {
         silent
     }
 
-    /// Returns true if a client has a gap, or must show that it is alive.
-    pub fn are_awaited(&self) -> bool {
+    /// Returns true if any client has a gap or a pending liveness check.
+    pub fn has_pending_replies(&self) -> bool {
         self.members
             .values()
             .any(|participant| participant.gap.is_some() || participant.alive_check.is_some())
     }
 
-    /// Returns the length of the longest outbox, bytes.
-    pub fn bytes_most(&self) -> usize {
+    /// Returns the size of the largest outbox, in bytes.
+    pub fn max_outbox_bytes(&self) -> usize {
         self.members.values().map(|participant| participant.outbox.bytes()).max().unwrap_or(0)
     }
 
@@ -195,8 +193,8 @@ impl Participants {
         self.members.is_empty()
     }
 
-    /// Queues messages for everybody. A client whose outbox is full closes its own connection and then
-    /// leaves. Only those who asked for them get the authors behind edits.
+    /// Queues messages for all clients. A client with a full outbox closes its own connection and leaves.
+    /// Edit authors are only sent to clients that requested them.
     pub fn send_all(&self, messages: &[Bytes]) {
         if messages.is_empty() {
             return;
@@ -204,9 +202,9 @@ impl Participants {
         let plain: Vec<Bytes> = messages.iter().map(|it| it.slice(..split_author(it).0.len())).collect();
         for participant in self.members.values() {
             #[cfg(feature = "sim")]
-            if rustidocs_runtime::sim::is_planted("fan-out-dropped")
+            if rustidocs_runtime::sim::is_bug_injected("fan-out-dropped")
                 && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
-                && rustidocs_runtime::sim::strikes("fan-out-dropped")
+                && rustidocs_runtime::sim::trigger_bug("fan-out-dropped")
             {
                 continue;
             }
@@ -215,7 +213,7 @@ impl Participants {
         }
     }
 
-    /// Queues stateless messages for the clients that take them.
+    /// Queues stateless messages for the clients that accept them.
     pub fn send_stateless(&self, messages: &[Bytes]) {
         if messages.is_empty() {
             return;
@@ -225,15 +223,15 @@ impl Participants {
         }
     }
 
-    /// Sends an awareness update to everybody.
-    pub fn show_all(&self, update: &Bytes) {
+    /// Broadcasts an awareness update.
+    pub fn broadcast_awareness(&self, update: &Bytes) {
         let message = Bytes::from(Message::Awareness(update).encode());
         for participant in self.members.values() {
-            participant.outbox.show(&message);
+            participant.outbox.push_awareness(&message);
         }
     }
 
-    /// Queues messages for one client, if it is still there.
+    /// Queues messages for one client, if present.
     pub fn send(&self, id: ParticipantId, messages: &[Bytes]) {
         if let Some(participant) = self.members.get(&id) {
             participant.outbox.push(messages);
@@ -245,14 +243,14 @@ impl Participants {
         self.members.get(&id).is_none_or(|participant| participant.outbox.is_closed())
     }
 
-    /// Closes the connection of one client.
+    /// Disconnects one client.
     pub fn close(&self, id: ParticipantId, reason: CloseReason) {
         if let Some(participant) = self.members.get(&id) {
             participant.outbox.close(reason);
         }
     }
 
-    /// Closes the connections of all clients.
+    /// Disconnects all clients.
     pub fn close_all(&self, reason: &CloseReason) {
         for participant in self.members.values() {
             participant.outbox.close(reason.clone());

@@ -1,70 +1,68 @@
-//! Awareness of a document, and the right of each connection to send states for Yjs clients.
+//! A document's awareness, and which connection can send states for which Yjs client.
 //!
 //! # Ownership of client ids
 //!
-//! An awareness update has no author. Whoever sends a higher clock for a client id replaces that client's
-//! state, and the highest possible clock would silence the client for ever. Therefore a client id belongs to
-//! the connection that announced it first, for as long as the connection lives. Updates from other
-//! connections for this id are dropped silently, because an honest y-websocket client sends back all states
-//! that it receives. An id that arrived on the channel belongs to the service or client that announced it
-//! there. The id of a client that has left belongs to nobody.
+//! Awareness updates have no author. Anyone who sends a higher clock for a client id replaces its state, and
+//! the maximum clock would silence it permanently. A client id therefore belongs to the first connection that
+//! announces it, for that connection's lifetime. Other connections' updates for the id are silently dropped,
+//! because a well-behaved y-websocket client echoes every state it receives. An id from the channel belongs
+//! to the service or client that announced it there. A departed client's id is unowned.
 //!
 //! # Clients that reconnect
 //!
-//! A Yjs client that reconnects sends its state with its old clock, and a new client sends clock 0. Other
-//! clients ignore both as old, so the client would be invisible until it renews its state after 15 s.
-//! Therefore the room sends the client's own state back to it with the next clock. According to y-protocols,
-//! the client then adopts that clock and sends its state with it. If the client has sent a newer state
-//! meanwhile, that state has the same clock, and the client ignores the room's answer as old.
+//! A reconnecting Yjs client sends its state with its old clock, and a new client sends clock 0. Peers ignore
+//! both as stale, so the client would be invisible until it renews its state after 15 s. The room therefore
+//! echoes the client's state with the next clock. Per y-protocols, the client adopts that clock and resends
+//! its state. If it has already sent a newer state, that has the same clock, and it ignores the room's reply
+//! as stale.
 //!
-//! After a change of network, a client reconnects while its old connection still seems to be alive. The first
-//! update of the new connection then has the state of one client, and that client belongs to another
-//! connection. In this case the room [checks](Announced::check_alive) once if the other connection is alive.
-//! It checks only once, because a client that has no state of its own and only sends back what it receives
-//! begins in the same way.
+//! After a network change, a client reconnects while its old connection still appears alive. The new
+//! connection's first update then has a single client's state, owned by another connection. The room
+//! [checks](AwarenessOutcome::check_alive) whether that connection is alive, but only once, because a client with no
+//! state of its own that merely echoes starts the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde::de::IgnoredAny;
 use shared::limits::{AWARENESS_CLIENTS_MAX, CONNECTION_PRESENCES_MAX};
-use shared::protocol::awareness::{self, Awareness, BadAwareness, Report};
+use shared::protocol::awareness::{self, Awareness, AwarenessError, AwarenessEntry};
 use shared::protocol::lib0::NUMBER_MAX;
 use shared::protocol::state_vector::ClientId;
 
 use super::participants::ParticipantId;
 
-/// Maximum step by which a connection may raise the clock of a client that belongs elsewhere. This keeps the
-/// clock away from its last value.
+/// Maximum amount by which a connection can advance the clock of a client owned elsewhere. Keeps the clock
+/// from reaching its maximum.
 const CLOCK_LEAP_MAX: u64 = 1 << 20;
 
 /// Awareness state of a client that has left.
 const GONE: &str = "null";
 
-/// Awareness states of all clients, as this service knows them.
+/// This service's view of all clients' awareness states.
 #[derive(Debug, Default)]
-pub struct Presence {
+pub struct RoomPresence {
     awareness: Awareness,
     /// The connection that owns each Yjs client id.
     owners: BTreeMap<ClientId, Owner>,
-    /// The client that each connection named first, and alone. If the connection is honest and has a state,
-    /// this is its own client. `None` after its one check of another connection.
+    /// The client that each connection first announced on its own. For a well-behaved connection with a
+    /// state, this is its own client. `None` once it has used its one liveness check.
     first_named: BTreeMap<ParticipantId, Option<ClientId>>,
-    /// Parts of the service that announce many people.
+    /// Internal participants that announce multiple users.
     speak_for_many: BTreeSet<ParticipantId>,
 }
 
 #[derive(Debug)]
 struct Owner {
     connection: ParticipantId,
-    /// The last clock that it sent. It may not have come back on the channel yet.
+    /// The last clock it sent, which the channel may not have echoed yet.
     clock: u64,
 }
 
 /// Result of an awareness update from a connection.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Announced {
-    /// The update to publish for everybody.
+pub struct AwarenessOutcome {
+    /// The update to broadcast.
     pub publish: Option<Bytes>,
     /// An awareness update for the connection itself.
     pub answer: Option<Bytes>,
@@ -75,45 +73,44 @@ pub struct Announced {
 /// Decision about one client's state in an awareness update.
 enum Decision {
     Published,
-    /// Published, and also sent back with the next clock, because others may know the current clock already.
+    /// Published, and echoed with the next clock, because peers may already know the current one.
     Raised,
-    /// The client has left with this clock, but the sender believes that it is still here.
+    /// The client left with this clock, but the sender believes it is still present.
     Gone(u64),
     /// Another connection owns the client id.
     CheckOwner(ParticipantId),
-    /// Another service, or a client of the cluster, owns the client id. This is the highest clock that was
-    /// sent for it.
+    /// Another service or cluster client owns the client id. Holds the highest clock sent for it.
     CheckElsewhere(u64),
     Dropped,
 }
 
-/// Returns true if a state is JSON and not too long. Clients with y-protocols do not check the states that
-/// they receive.
-pub fn is_sound(report: &Report<'_>) -> bool {
+/// Returns true if a state is JSON and within the size limit. y-protocols clients do not validate incoming
+/// states.
+pub fn is_valid_state(report: &AwarenessEntry<'_>) -> bool {
     !report.is_too_long() && serde_json::from_str::<IgnoredAny>(report.state).is_ok()
 }
 
-impl Presence {
-    /// Handles the awareness update of a connection.
-    pub fn announce(&mut self, from: ParticipantId, update: &Bytes) -> Announced {
-        let Ok(reports) = awareness::decode(update) else { return Announced::default() };
-        // An honest client sends its own state first. An update with several states is an echo.
+impl RoomPresence {
+    /// Handles a connection's awareness update.
+    pub fn announce(&mut self, from: ParticipantId, update: &Bytes) -> AwarenessOutcome {
+        let Ok(reports) = awareness::decode(update) else { return AwarenessOutcome::default() };
+        // A well-behaved client sends its own state first. An update with several states is an echo.
         let named = match &reports[..] {
-            [] => return Announced::default(),
+            [] => return AwarenessOutcome::default(),
             [report] => Some(report.client),
             _ => None,
         };
         let claims = named.is_some() && *self.first_named.entry(from).or_insert(named) == named;
         let (mut published, mut answer, mut check_alive, mut checks) = (Vec::new(), Vec::new(), None, false);
         for report in &reports {
-            let gone = |clock| Report { client: report.client, clock, state: GONE };
+            let gone = |clock| AwarenessEntry { client: report.client, clock, state: GONE };
             let decision = self.decide(from, report, claims);
             checks |= matches!(decision, Decision::CheckOwner(_) | Decision::CheckElsewhere(_));
             match decision {
                 Decision::Published => published.push(report.clone()),
                 Decision::Raised => {
                     published.push(report.clone());
-                    answer.push(Report { clock: (report.clock + 1).min(NUMBER_MAX), ..report.clone() });
+                    answer.push(AwarenessEntry { clock: (report.clock + 1).min(NUMBER_MAX), ..report.clone() });
                 }
                 Decision::Gone(clock) => answer.push(gone(clock)),
                 Decision::CheckOwner(owner) => check_alive = Some(owner),
@@ -126,9 +123,9 @@ impl Presence {
             self.first_named.insert(from, None);
         }
         let encoded =
-            |reports: &[Report<'_>]| (!reports.is_empty()).then(|| awareness::encode(reports).into());
+            |reports: &[AwarenessEntry<'_>]| (!reports.is_empty()).then(|| awareness::encode(reports).into());
         let publish = if published == reports { Some(update.clone()) } else { encoded(&published) };
-        Announced { publish, answer: encoded(&answer), check_alive }
+        AwarenessOutcome { publish, answer: encoded(&answer), check_alive }
     }
 
     /// Lets a connection announce any number of clients.
@@ -136,8 +133,8 @@ impl Presence {
         self.speak_for_many.insert(id);
     }
 
-    /// Returns true if a connection may announce any number of clients.
-    pub fn speaks_for_many(&self, id: ParticipantId) -> bool {
+    /// Returns true if a connection can announce any number of clients.
+    pub fn can_announce_many(&self, id: ParticipantId) -> bool {
         self.speak_for_many.contains(&id)
     }
 
@@ -145,11 +142,11 @@ impl Presence {
     ///
     /// # Errors
     ///
-    /// [`BadAwareness`] if the update is malformed or names too many clients.
-    pub fn received(&mut self, update: &[u8], now_ms: u64) -> Result<Vec<ClientId>, BadAwareness> {
+    /// [`AwarenessError`] if the update is malformed or names too many clients.
+    pub fn apply_remote(&mut self, update: &[u8], now_ms: u64) -> Result<Vec<ClientId>, AwarenessError> {
         let mut reports = awareness::decode(update)?;
         let all = reports.len();
-        reports.retain(is_sound);
+        reports.retain(is_valid_state);
         let clients = reports.iter().map(|report| report.client).collect();
         if reports.len() == all {
             self.awareness.apply(update, None, now_ms)?;
@@ -164,8 +161,8 @@ impl Presence {
         self.first_named.remove(&id);
         self.speak_for_many.remove(&id);
         let left = self.owners.extract_if(.., |_, owner| owner.connection == id);
-        let gone: Vec<Report<'_>> =
-            left.map(|(client, Owner { clock, .. })| Report { client, clock, state: GONE }).collect();
+        let gone: Vec<AwarenessEntry<'_>> =
+            left.map(|(client, Owner { clock, .. })| AwarenessEntry { client, clock, state: GONE }).collect();
         if gone.is_empty() {
             return None;
         }
@@ -175,8 +172,8 @@ impl Presence {
         Some(update.into())
     }
 
-    /// Removes clients that were silent for too long.
-    pub fn forget_outdated(&mut self, now_ms: u64) {
+    /// Removes clients that have timed out.
+    pub fn remove_outdated(&mut self, now_ms: u64) {
         self.awareness.expire(None, now_ms);
     }
 
@@ -185,32 +182,32 @@ impl Presence {
         self.awareness.states().next().is_none()
     }
 
-    /// Returns the update with the states of all clients.
-    pub fn everybody(&self) -> Vec<u8> {
+    /// Encodes all clients' states as an update.
+    pub fn encode_all(&self) -> Vec<u8> {
         self.awareness.encode_all()
     }
 
-    /// Returns the update with the states of these clients.
-    pub fn of(&self, clients: &[ClientId]) -> Vec<u8> {
+    /// Encodes these clients' states as an update.
+    pub fn encode_clients(&self, clients: &[ClientId]) -> Vec<u8> {
         self.awareness.encode(clients)
     }
 
-    fn decide(&mut self, from: ParticipantId, report: &Report<'_>, claims: bool) -> Decision {
+    fn decide(&mut self, from: ParticipantId, report: &AwarenessEntry<'_>, claims: bool) -> Decision {
         let is_here = self.awareness.state(report.client).is_some();
-        let is_news = self.awareness.is_news(report);
+        let is_news = self.awareness.is_newer(report);
         let known = self.awareness.clock(report.client).unwrap_or(0);
         if let Some(owner) = self.owners.get_mut(&report.client) {
             if owner.connection != from {
-                let checks = claims && !report.leaves();
+                let checks = claims && !report.is_leaving();
                 return if checks { Decision::CheckOwner(owner.connection) } else { Decision::Dropped };
             }
             owner.clock = owner.clock.max(report.clock);
-            if report.leaves() {
+            if report.is_leaving() {
                 self.owners.remove(&report.client);
             }
             return if is_news { Decision::Published } else { Decision::Dropped };
         }
-        if report.leaves() {
+        if report.is_leaving() {
             return Decision::Dropped;
         }
         if is_here {
@@ -222,7 +219,7 @@ impl Presence {
                 Decision::Dropped
             };
         }
-        // The client had left. Either it is back, or the sender has not heard that it left.
+        // The client had left. Either it is back, or the sender is unaware that it left.
         if !(is_news || claims && report.clock == known) {
             return Decision::Gone(known);
         }

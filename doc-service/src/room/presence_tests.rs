@@ -6,126 +6,126 @@ const ANA: ParticipantId = ParticipantId(1);
 const MALLORY: ParticipantId = ParticipantId(2);
 const ANA_AGAIN: ParticipantId = ParticipantId(3);
 
-fn said(client: ClientId, clock: u64, state: &str) -> Bytes {
-    awareness::encode(&[Report { client, clock, state }]).into()
+fn awareness_update(client: ClientId, clock: u64, state: &str) -> Bytes {
+    awareness::encode(&[AwarenessEntry { client, clock, state }]).into()
 }
 
-/// Returns the update that everybody receives after this one.
-fn published(presence: &mut Presence, from: ParticipantId, update: &Bytes) -> Option<Bytes> {
+/// Returns the broadcast that this update triggers.
+fn published(presence: &mut RoomPresence, from: ParticipantId, update: &Bytes) -> Option<Bytes> {
     let publish = presence.announce(from, update).publish;
     if let Some(update) = &publish {
-        presence.received(update, 0).unwrap();
+        presence.apply_remote(update, 0).unwrap();
     }
     publish
 }
 
-/// Makes a room in which Ana's connection has announced Yjs client 5, and Mallory's connection client 6.
-fn with_ana() -> Presence {
-    let mut presence = Presence::default();
-    for (from, update) in [(ANA, said(5, 1, "{}")), (MALLORY, said(6, 1, "{}"))] {
+/// Creates a room in which Ana's connection has announced Yjs client 5, and Mallory's client 6.
+fn with_ana() -> RoomPresence {
+    let mut presence = RoomPresence::default();
+    for (from, update) in [(ANA, awareness_update(5, 1, "{}")), (MALLORY, awareness_update(6, 1, "{}"))] {
         assert_eq!(published(&mut presence, from, &update), Some(update));
     }
     presence
 }
 
 #[test]
-fn nobody_else_speaks_for_a_client_whose_connection_lives() {
+fn connected_client_cannot_be_impersonated() {
     let mut presence = with_ana();
     for state in ["{}", "null"] {
-        assert_eq!(presence.announce(MALLORY, &said(5, NUMBER_MAX, state)), Announced::default());
+        assert_eq!(presence.announce(MALLORY, &awareness_update(5, NUMBER_MAX, state)), AwarenessOutcome::default());
     }
-    let both = [(5, NUMBER_MAX), (6, 2)].map(|(client, clock)| Report { client, clock, state: "{}" });
+    let both = [(5, NUMBER_MAX), (6, 2)].map(|(client, clock)| AwarenessEntry { client, clock, state: "{}" });
     let both = awareness::encode(&both).into();
-    assert_eq!(presence.announce(MALLORY, &both).publish, Some(said(6, 2, "{}")), "its own client only");
-    let moved = said(5, 2, "{\"a\":1}");
+    assert_eq!(presence.announce(MALLORY, &both).publish, Some(awareness_update(6, 2, "{}")), "its own client only");
+    let moved = awareness_update(5, 2, "{\"a\":1}");
     assert_eq!(presence.announce(ANA, &moved).publish, Some(moved.clone()));
 }
 
 #[test]
-fn an_announcement_that_has_not_come_back_yet_is_owned_too() {
-    let mut presence = Presence::default();
-    presence.announce(ANA, &said(5, 1, "{}"));
-    assert_eq!(presence.announce(MALLORY, &said(5, 9, "{}")).publish, None);
+fn client_id_is_owned_before_announcement_is_echoed() {
+    let mut presence = RoomPresence::default();
+    presence.announce(ANA, &awareness_update(5, 1, "{}"));
+    assert_eq!(presence.announce(MALLORY, &awareness_update(5, 9, "{}")).publish, None);
 }
 
 #[test]
-fn who_is_new_or_comes_back_is_given_a_clock_that_is_news_to_everybody() {
-    let mut presence = Presence::default();
-    assert_eq!(presence.announce(ANA, &said(5, 0, "{}")).answer, Some(said(5, 1, "{}")));
-    let moved = said(5, 1, "{}");
+fn new_and_returning_clients_get_a_fresh_clock() {
+    let mut presence = RoomPresence::default();
+    assert_eq!(presence.announce(ANA, &awareness_update(5, 0, "{}")).answer, Some(awareness_update(5, 1, "{}")));
+    let moved = awareness_update(5, 1, "{}");
     assert_eq!(published(&mut presence, ANA, &moved), Some(moved));
-    assert_eq!(presence.leave(ANA, 1), Some(said(5, 1, "null")));
+    assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 1, "null")));
     // It reconnects with its old clock.
-    assert_eq!(presence.announce(ANA_AGAIN, &said(5, 1, "{}")).answer, Some(said(5, 2, "{}")));
-    let back = said(5, 2, "{}");
+    assert_eq!(presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).answer, Some(awareness_update(5, 2, "{}")));
+    let back = awareness_update(5, 2, "{}");
     assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
     assert!(!presence.is_empty());
 }
 
 #[test]
-fn a_connection_that_leaves_takes_its_own_clients_along_and_what_it_said_last_with_them() {
+fn disconnect_removes_owned_clients_and_their_latest_states() {
     let mut presence = with_ana();
-    presence.announce(MALLORY, &said(5, 1, "{}"));
-    let last = said(5, 2, "{\"a\":1}");
+    presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
+    let last = awareness_update(5, 2, "{\"a\":1}");
     presence.announce(ANA, &last);
-    assert_eq!(presence.leave(ANA, 1), Some(said(5, 2, "null")));
-    presence.received(&last, 1).unwrap();
-    assert_eq!(presence.of(&[5]), said(5, 2, "null"), "it was on its way and is old");
-    let echo = presence.announce(MALLORY, &said(5, 1, "{}"));
-    assert_eq!((echo.publish, echo.answer), (None, Some(said(5, 2, "null"))), "a late echo is corrected");
-    assert_eq!(presence.leave(MALLORY, 1), Some(said(6, 1, "null")), "what it echoed was never its own");
+    assert_eq!(presence.leave(ANA, 1), Some(awareness_update(5, 2, "null")));
+    presence.apply_remote(&last, 1).unwrap();
+    assert_eq!(presence.encode_clients(&[5]), awareness_update(5, 2, "null"), "it was on its way and is old");
+    let echo = presence.announce(MALLORY, &awareness_update(5, 1, "{}"));
+    assert_eq!((echo.publish, echo.answer), (None, Some(awareness_update(5, 2, "null"))), "a late echo is corrected");
+    assert_eq!(presence.leave(MALLORY, 1), Some(awareness_update(6, 1, "null")), "what it echoed was never its own");
 }
 
 #[test]
-fn who_comes_back_while_the_old_connection_seems_to_live_has_it_looked_after() {
+fn reconnect_triggers_liveness_check_of_old_connection() {
     let mut presence = with_ana();
-    assert_eq!(presence.announce(ANA_AGAIN, &said(5, 1, "{}")).check_alive, Some(ANA));
-    // The old connection is gone. Everybody hears it, also Ana, who then sends her state again.
+    assert_eq!(presence.announce(ANA_AGAIN, &awareness_update(5, 1, "{}")).check_alive, Some(ANA));
+    // The old connection is gone. Everyone is notified, including Ana, who resends her state.
     presence.leave(ANA, 1);
-    let back = said(5, 2, "{}");
+    let back = awareness_update(5, 2, "{}");
     assert_eq!(published(&mut presence, ANA_AGAIN, &back), Some(back));
 }
 
 #[test]
-fn who_is_here_by_the_channel_is_asked_there_whether_it_is_still_so() {
-    let mut presence = Presence::default();
-    presence.received(&said(7, 4, "{}"), 0).unwrap();
-    assert_eq!(presence.announce(ANA, &said(7, 4, "{}")).publish, Some(said(7, 4, "null")));
-    presence.announce(MALLORY, &said(6, 1, "{}"));
-    assert_eq!(presence.announce(MALLORY, &said(7, NUMBER_MAX, "{}")).publish, None, "it speaks for another");
-    presence.forget_outdated(awareness::OUTDATED_MS);
-    let moved_here = said(7, 5, "{}");
+fn remote_client_liveness_is_checked_via_channel() {
+    let mut presence = RoomPresence::default();
+    presence.apply_remote(&awareness_update(7, 4, "{}"), 0).unwrap();
+    assert_eq!(presence.announce(ANA, &awareness_update(7, 4, "{}")).publish, Some(awareness_update(7, 4, "null")));
+    presence.announce(MALLORY, &awareness_update(6, 1, "{}"));
+    assert_eq!(presence.announce(MALLORY, &awareness_update(7, NUMBER_MAX, "{}")).publish, None, "it speaks for another");
+    presence.remove_outdated(awareness::OUTDATED_MS);
+    let moved_here = awareness_update(7, 5, "{}");
     assert_eq!(presence.announce(ANA, &moved_here).publish, Some(moved_here.clone()));
 }
 
 #[test]
-fn who_says_nothing_of_itself_and_sends_back_what_it_hears_is_believed_to_be_another_once_at_most() {
+fn echo_only_client_triggers_at_most_one_liveness_check() {
     let mut presence = with_ana();
-    let echo = |clock| said(5, clock, "{}");
+    let echo = |clock| awareness_update(5, clock, "{}");
     assert_eq!(presence.announce(ANA_AGAIN, &echo(1)).check_alive, Some(ANA));
-    assert_eq!(presence.announce(ANA_AGAIN, &echo(1)), Announced::default());
-    let mut presence = Presence::default();
+    assert_eq!(presence.announce(ANA_AGAIN, &echo(1)), AwarenessOutcome::default());
+    let mut presence = RoomPresence::default();
     for clock in 4..9 {
-        presence.received(&echo(clock), 0).unwrap();
+        presence.apply_remote(&echo(clock), 0).unwrap();
         let publish = presence.announce(MALLORY, &echo(clock)).publish;
-        assert_eq!(publish, (clock == 4).then(|| said(5, 4, "null")), "clock {clock}");
+        assert_eq!(publish, (clock == 4).then(|| awareness_update(5, 4, "null")), "clock {clock}");
     }
 }
 
 #[test]
-fn a_connection_speaks_for_so_many_clients_and_no_more() {
-    let mut presence = Presence::default();
+fn clients_per_connection_are_limited() {
+    let mut presence = RoomPresence::default();
     for client in 0..CONNECTION_PRESENCES_MAX as ClientId {
-        assert!(presence.announce(MALLORY, &said(client, 1, "{}")).publish.is_some());
+        assert!(presence.announce(MALLORY, &awareness_update(client, 1, "{}")).publish.is_some());
     }
-    assert_eq!(presence.announce(MALLORY, &said(99, 1, "{}")).publish, None);
-    assert!(presence.announce(ANA, &said(99, 1, "{}")).publish.is_some());
+    assert_eq!(presence.announce(MALLORY, &awareness_update(99, 1, "{}")).publish, None);
+    assert!(presence.announce(ANA, &awareness_update(99, 1, "{}")).publish.is_some());
 }
 
 #[test]
-fn a_state_that_y_protocols_clients_would_stumble_over_is_not_handed_on() {
-    let mut presence = Presence::default();
-    let reports = [(5, "{"), (6, "{}")].map(|(client, state)| Report { client, clock: 1, state });
-    assert_eq!(presence.received(&awareness::encode(&reports), 0).unwrap(), [6]);
-    assert_eq!(presence.everybody(), said(6, 1, "{}"));
+fn states_that_would_break_y_protocols_are_not_relayed() {
+    let mut presence = RoomPresence::default();
+    let reports = [(5, "{"), (6, "{}")].map(|(client, state)| AwarenessEntry { client, clock: 1, state });
+    assert_eq!(presence.apply_remote(&awareness::encode(&reports), 0).unwrap(), [6]);
+    assert_eq!(presence.encode_all(), awareness_update(6, 1, "{}"));
 }

@@ -1,5 +1,5 @@
-//! Messages on their way from a room to the cluster: edits, awareness updates, stateless messages, and the
-//! question whether the edits are saved.
+//! In-flight messages from a room to the cluster: edits, awareness updates, stateless messages, and save
+//! checks.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,22 +19,22 @@ use shared::limits::{
 use shared::protocol::Message;
 
 use super::in_flight::PublicationNumber;
-use super::request::Stateless;
+use super::request::StatelessMessage;
 use super::state::Publication;
 use crate::runtime::metrics::Metrics;
 
-/// Time limit for publishing an awareness message. A caret position that arrives later is useless.
+/// Timeout for publishing an awareness message. A caret position is useless after that.
 const PRESENCE_MAX: Duration = Duration::from_secs(5);
 
-/// All running publications, as futures that the room's task polls.
+/// All in-flight publications, as futures polled by the room's task.
 pub(super) struct Publications {
     document_client: DocumentClient,
     metrics: Arc<Metrics>,
     edits: FuturesUnordered<BoxFuture<'static, Result<LogId, ClientError>>>,
     edit_bytes: Arc<AtomicUsize>,
     presence: FuturesUnordered<BoxFuture<'static, ()>>,
-    /// Only the first of them runs. Calls that run together can overtake each other, and these messages have
-    /// no clock that would tell their order.
+    /// Only the first one runs. Concurrent calls can be reordered, and these messages have no clock to order
+    /// them by.
     stateless: VecDeque<BoxFuture<'static, ()>>,
     /// Bytes of the awareness and stateless messages.
     presence_bytes: Arc<AtomicUsize>,
@@ -42,7 +42,7 @@ pub(super) struct Publications {
 }
 
 /// Result of a publication.
-pub(super) enum Arrived {
+pub(super) enum PublishOutcome {
     /// An edit is in the log and on the channel, or could not be published.
     Edit(Result<LogId, ClientError>),
     /// Every edit up to this publication is saved.
@@ -67,8 +67,8 @@ impl Publications {
 
     /// Adds an edit. [`Publications::send_new`] sends it.
     pub(super) fn publish(&mut self, Publication { update, author }: Publication) {
-        let (document_client, counted) = (self.document_client.clone(), Waiting::count(&self.metrics));
-        let held = Held::new(&self.edit_bytes, update.len());
+        let (document_client, counted) = (self.document_client.clone(), PendingEditGuard::count(&self.metrics));
+        let held = PendingBytesGuard::new(&self.edit_bytes, update.len());
         let publish = async move {
             let _both = (counted, held);
             document_client.publish_as(update, author).await
@@ -80,21 +80,21 @@ impl Publications {
     pub(super) fn announce(&mut self, update: Bytes) {
         let document_client = self.document_client.clone();
         let publish =
-            self.unlogged(update.len(), async move { document_client.publish_awareness(&update).await });
+            self.channel_only(update.len(), async move { document_client.publish_awareness(&update).await });
         self.presence.extend(publish);
     }
 
     /// Adds a stateless message. [`Publications::next`] sends it.
-    pub(super) fn broadcast(&mut self, Stateless { sender, payload }: Stateless) {
+    pub(super) fn broadcast(&mut self, StatelessMessage { sender, payload }: StatelessMessage) {
         let document_client = self.document_client.clone();
-        let publish = self.unlogged(payload.len(), async move {
+        let publish = self.channel_only(payload.len(), async move {
             document_client.publish_message(&Message::Stateless { sender, payload: &payload }).await
         });
         self.stateless.extend(publish);
     }
 
-    /// Gives a publication for the channel only its time limit. Returns `None` if too many wait already.
-    fn unlogged(
+    /// Adds a timeout to a channel-only publication. Returns `None` if too many are pending.
+    fn channel_only(
         &self,
         bytes: usize,
         publish: impl Future<Output = Result<(), ClientError>> + Send + 'static,
@@ -102,27 +102,26 @@ impl Publications {
         if self.presence.len() + self.stateless.len() >= ROOM_PRESENCE_PUBLISHING_MAX
             || self.presence_bytes.load(Ordering::Relaxed) >= ROOM_PRESENCE_PUBLISHING_BYTES_MAX
         {
-            // Clients send their caret position again every few seconds.
-            tracing::debug!("an awareness or stateless message is left out: too many wait for the cluster");
+            // Clients resend their caret position every few seconds.
+            tracing::debug!("dropped an awareness or stateless message: the publish queue is full");
             return None;
         }
-        let held = Held::new(&self.presence_bytes, bytes);
+        let held = PendingBytesGuard::new(&self.presence_bytes, bytes);
         let publish = async move {
             match timeout(PRESENCE_MAX, publish).await {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => {
-                    tracing::debug!(%error, "an awareness or stateless message was not published")
+                    tracing::debug!(%error, "failed to publish an awareness or stateless message")
                 }
-                Err(_) => tracing::debug!("an awareness or stateless message took too long"),
+                Err(_) => tracing::debug!("timed out publishing an awareness or stateless message"),
             }
             drop(held);
         };
         Some(publish.boxed())
     }
 
-    /// Polls all new publications. They are sent in the order of their first poll, and a question whether
-    /// edits are saved covers those that were sent before it. Returns an error if an edit could not be
-    /// published.
+    /// Polls all new publications. They are sent in first-poll order, and a save check covers those sent
+    /// before it. Returns an error if an edit could not be published.
     pub(super) async fn send_new(&mut self) -> Result<(), ClientError> {
         std::future::poll_fn(|context| {
             while let Poll::Ready(Some(result)) = self.edits.poll_next_unpin(context) {
@@ -136,88 +135,88 @@ impl Publications {
         .await
     }
 
-    /// Asks if everything up to this publication is saved, unless such a question is still open.
+    /// Starts a save check up to this publication, unless one is already pending.
     pub(super) fn await_saved(&mut self, publication: PublicationNumber) {
         if self.barrier.is_some() {
             return;
         }
         let document_client = self.document_client.clone();
         let barrier = async move {
-            document_client.saved().await;
+            document_client.wait_until_saved().await;
             publication
         };
         self.barrier = Some(barrier.boxed());
     }
 
-    /// Waits for the next result. It is cancel safe.
-    pub(super) async fn next(&mut self) -> Arrived {
+    /// Waits for the next result. Cancel safe.
+    pub(super) async fn next(&mut self) -> PublishOutcome {
         loop {
             tokio::select! {
                 biased;
-                Some(result) = self.edits.next(), if !self.edits.is_empty() => return Arrived::Edit(result),
+                Some(result) = self.edits.next(), if !self.edits.is_empty() => return PublishOutcome::Edit(result),
                 Some(()) = self.presence.next(), if !self.presence.is_empty() => {}
-                () = some(self.stateless.front_mut()) => drop(self.stateless.pop_front()),
-                publication = some(self.barrier.as_mut()) => {
+                () = await_optional(self.stateless.front_mut()) => drop(self.stateless.pop_front()),
+                publication = await_optional(self.barrier.as_mut()) => {
                     self.barrier = None;
-                    return Arrived::Saved(publication);
+                    return PublishOutcome::Saved(publication);
                 }
             }
         }
     }
 
     /// Returns true if no edit is being published.
-    pub(super) fn is_quiet(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         self.edits.is_empty()
     }
 
-    /// Returns the bytes of all edits that are being published.
+    /// Returns the total size of in-flight edits, in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.edit_bytes.load(Ordering::Relaxed)
     }
 
-    /// Returns true if more edits may be added. This limits the edits that wait for the cluster.
-    pub(super) fn has_room(&self) -> bool {
+    /// Returns true if more edits can be added. Limits the edits queued for the cluster.
+    pub(super) fn has_capacity(&self) -> bool {
         self.edits.len() < ROOM_PUBLISHING_MAX && self.bytes() < ROOM_PUBLISHING_BYTES_MAX
     }
 }
 
-/// Counts an edit as waiting until it is published or given up.
-struct Waiting(Arc<Metrics>);
+/// Counts an edit as pending until it is published or abandoned.
+struct PendingEditGuard(Arc<Metrics>);
 
-impl Waiting {
-    fn count(metrics: &Arc<Metrics>) -> Waiting {
+impl PendingEditGuard {
+    fn count(metrics: &Arc<Metrics>) -> PendingEditGuard {
         metrics.edits_waiting.inc();
-        Waiting(metrics.clone())
+        PendingEditGuard(metrics.clone())
     }
 }
 
-impl Drop for Waiting {
+impl Drop for PendingEditGuard {
     fn drop(&mut self) {
         self.0.edits_waiting.dec();
     }
 }
 
-/// Counts the bytes of a waiting message until it is published or given up.
-struct Held {
+/// Counts a pending message's bytes until it is published or abandoned.
+struct PendingBytesGuard {
     all: Arc<AtomicUsize>,
     bytes: usize,
 }
 
-impl Held {
-    fn new(all: &Arc<AtomicUsize>, bytes: usize) -> Held {
+impl PendingBytesGuard {
+    fn new(all: &Arc<AtomicUsize>, bytes: usize) -> PendingBytesGuard {
         all.fetch_add(bytes, Ordering::Relaxed);
-        Held { all: all.clone(), bytes }
+        PendingBytesGuard { all: all.clone(), bytes }
     }
 }
 
-impl Drop for Held {
+impl Drop for PendingBytesGuard {
     fn drop(&mut self) {
         self.all.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
-/// Waits for a future that may be missing.
-async fn some<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
+/// Awaits an optional future.
+async fn await_optional<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
     match future {
         Some(future) => future.await,
         None => std::future::pending().await,
@@ -227,15 +226,15 @@ async fn some<T>(future: Option<&mut BoxFuture<'static, T>>) -> T {
 #[cfg(test)]
 mod tests {
     use rustidocs_runtime::client::Client;
-    use rustidocs_runtime::testing::Node;
-    use rustidocs_runtime::testing::folder::TempFolder;
+    use rustidocs_runtime::testing::TestNode;
+    use rustidocs_runtime::testing::test_dir::TestDir;
 
     use super::*;
 
     #[tokio::test]
-    async fn carets_that_wait_for_the_cluster_are_bounded_and_edits_are_none_of_them() {
-        let folder = TempFolder::new("publications");
-        let node = Node::redis(folder.path(), &[]);
+    async fn pending_awareness_is_limited_separately_from_edits() {
+        let folder = TestDir::new("publications");
+        let node = TestNode::redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
         let document_client = DocumentClient::new(&client, &"notes".parse().unwrap());
         let mut publications = Publications::new(document_client, Arc::default());
@@ -243,8 +242,8 @@ mod tests {
             publications.announce(Bytes::from_static(&[0]));
         }
         assert_eq!(publications.presence.len(), ROOM_PRESENCE_PUBLISHING_MAX);
-        assert!(publications.is_quiet() && publications.has_room());
-        // They are sent, and then there is room for others.
+        assert!(publications.is_idle() && publications.has_capacity());
+        // Sending them frees capacity for more.
         publications.send_new().await.unwrap();
         let all = async {
             while !publications.presence.is_empty() {

@@ -1,68 +1,66 @@
-//! Requests of a client to its room. The connection has already checked them.
+//! Client requests to a room, already validated by the connection.
 
 use bytes::Bytes;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use shared::protocol::StateVector;
 
-/// One request of one client.
+/// A client request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Request {
+pub enum RoomRequest {
     /// Sync step 2: the edits that the room did not have when the client joined, such as offline edits.
-    Offline(Edit),
+    Offline(ValidatedEdit),
     /// An edit.
-    Edit(Edit),
-    /// Ask this client for the edits that the room does not have, by a sync step 1.
+    Edit(ValidatedEdit),
+    /// Send this client a sync step 1 to request the edits that the room lacks.
     Resync,
     /// An awareness update.
     Presence(Bytes),
-    /// A stateless message of HocuspocusProvider.
-    Stateless(Stateless),
-    /// This client is a part of the service, and announces many people. No message of a WebSocket client
-    /// becomes this request.
+    /// A HocuspocusProvider stateless message.
+    Stateless(StatelessMessage),
+    /// This client is internal and announces multiple users. WebSocket clients cannot trigger this request.
     SpeakForMany,
-    /// The following edits are by this author. No message of a WebSocket client becomes this request either.
+    /// Sets the author of subsequent edits. WebSocket clients cannot trigger this request either.
     Author(Box<Author>),
 }
 
-/// A text for the other clients of the document, which is not stored.
+/// A transient message for the document's other clients.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Stateless {
-    /// A random number by which the sender knows its own messages when they come back from the channel.
+pub struct StatelessMessage {
+    /// A random number that lets the sender recognize its own messages on the channel.
     pub sender: u64,
     /// The text.
     pub payload: String,
 }
 
-/// A question of one client. Its answer may take long, so it [waits for its turn](super::questions).
+/// A client query. It may be slow, so it is [queued](super::queries).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Question {
+pub enum RoomQuery {
     /// Sync step 1: send everything that this state vector lacks.
     Missing(StateVector),
-    /// Sync step 2 of a client that may only read. The room takes nothing of it, but looks if it has an edit.
+    /// Sync step 2 from a read-only client. The room only checks it for edits, and applies nothing.
     Echo(Bytes),
     /// Send the awareness states of all clients.
     WhoIsHere,
 }
 
-/// An empty update. It is published where only the publication matters: once it is saved, all edits before it
-/// are saved too.
+/// An empty update, published as a barrier: once it is saved, so are all earlier edits.
 pub const NOTHING: &[u8] = &[0, 0];
 
 /// A valid Yjs v1 update.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edit {
-    /// Bytes of the update.
+pub struct ValidatedEdit {
+    /// The encoded update.
     pub update: Bytes,
     /// State vector of the edits that are saved with it.
     pub saves: StateVector,
-    /// Weight of the pieces that follow, bytes, if this is a piece of a longer edit. The document has room
-    /// for the whole edit, or takes none of it.
+    /// Weight of the remaining chunks in bytes, if this is part of a larger edit. The document accepts the
+    /// whole edit or none of it.
     pub weight_behind: usize,
 }
 
 /// The empty edit.
-impl Default for Edit {
-    fn default() -> Edit {
-        Edit { update: Bytes::from_static(NOTHING), saves: StateVector::new(), weight_behind: 0 }
+impl Default for ValidatedEdit {
+    fn default() -> ValidatedEdit {
+        ValidatedEdit { update: Bytes::from_static(NOTHING), saves: StateVector::new(), weight_behind: 0 }
     }
 }

@@ -1,6 +1,6 @@
-//! The size of an open document. It decides if the document takes an edit, and when its state is written.
+//! An open document's size, which determines whether it accepts an edit and when its state is written.
 //!
-//! The size is measured whenever the state is written. Each later edit counts with the most that it can add.
+//! The size is measured whenever the state is written. Each later edit counts as its worst-case growth.
 
 use rustidocs_runtime::time::{Duration, Instant};
 
@@ -9,14 +9,14 @@ use crate::room::save::load::Size;
 use crate::runtime::outbox::CloseReason;
 use crate::store::memory::Reservation;
 
-/// The state is written when the log is longer than this part of it. So the work for states grows only in
-/// proportion to the edits, and loading the log takes less time than loading the state.
+/// The state is written when the log exceeds this fraction of it. That keeps the cost of states proportional
+/// to the edits, and the log faster to load than the state.
 const LOG_PARTS: usize = 4;
 
-/// Part of the highest weight by which deletions may exceed it. So a full document can be emptied.
+/// Fraction by which deletions can exceed the weight limit, so a full document can be emptied.
 const SLACK_PARTS: usize = 8;
 
-/// Time after measuring a full document during which it is not measured again for a refused edit.
+/// Cooldown before a rejected edit triggers another measurement of a full document.
 const MEASURE_PAUSE: Duration = Duration::from_secs(10);
 
 /// The size of a document, and its share of the service's memory.
@@ -26,9 +26,9 @@ pub struct DocumentSize {
     /// The edits since the state.
     log: Size,
     reservation: Reservation,
-    /// True if an edit was refused that may fit after the next measurement.
+    /// True if a rejected edit might fit after the next measurement.
     is_asked: bool,
-    /// Earliest time at which a refused edit asks for a measurement again.
+    /// Earliest time at which a rejected edit can trigger another measurement.
     asks_after: Option<Instant>,
 }
 
@@ -37,9 +37,9 @@ impl DocumentSize {
     ///
     /// # Errors
     ///
-    /// Other documents have taken the memory.
+    /// Other documents have used up the memory.
     pub fn new(mut reservation: Reservation, state: Size, log: Size) -> Result<DocumentSize, CloseReason> {
-        // The weight of a log is a highest value. It must not keep a document closed for ever.
+        // A log's weight is an upper bound. It must not make a document permanently unopenable.
         let weight = (state.weight + log.weight).min(reservation.memory().load_max());
         if !reservation.try_resize(weight) {
             return Err(NO_MEMORY);
@@ -47,7 +47,7 @@ impl DocumentSize {
         Ok(DocumentSize { state, log, reservation, is_asked: false, asks_after: None })
     }
 
-    /// Returns the highest weight that the document may have now, bytes.
+    /// Returns an upper bound on the document's current weight, in bytes.
     pub fn weight(&self) -> usize {
         self.state.weight + self.log.weight
     }
@@ -57,12 +57,11 @@ impl DocumentSize {
         self.log
     }
 
-    /// Decides if the document takes an edit that adds at most `growth`.
+    /// Decides whether to accept an edit that adds at most `growth`.
     ///
     /// # Errors
     ///
-    /// [`CloseReason::TooBig`] if the document has no room for it. [`CloseReason::Full`] if it may have room
-    /// later.
+    /// [`CloseReason::TooBig`] if it does not fit. [`CloseReason::Full`] if it may fit later.
     pub fn admit(&mut self, growth: usize, only_deletes: bool, now: Instant) -> Result<(), CloseReason> {
         let document_max = self.reservation.memory().document_max();
         let slack = if only_deletes { document_max / SLACK_PARTS } else { 0 };
@@ -84,8 +83,8 @@ impl DocumentSize {
         self.reservation.resize(self.weight());
     }
 
-    /// Records a state that was made when the edits since the last one had the size `covered`.
-    pub fn measured(&mut self, state: Size, covered: Size, now: Instant) {
+    /// Records a new state, captured when the edits since the last one had size `covered`.
+    pub fn record_measurement(&mut self, state: Size, covered: Size, now: Instant) {
         self.state = state;
         self.log.bytes = self.log.bytes.saturating_sub(covered.bytes);
         self.log.weight = self.log.weight.saturating_sub(covered.weight);
@@ -95,13 +94,13 @@ impl DocumentSize {
         }
     }
 
-    /// Returns true if a refused edit waits for a measurement.
-    pub fn is_asked(&self) -> bool {
+    /// Returns true if a rejected edit is waiting for a measurement.
+    pub fn needs_measurement(&self) -> bool {
         self.is_asked
     }
 
-    /// Returns the need for a new state.
-    pub fn need(&self) -> StateNeed {
+    /// Returns whether a new state is needed.
+    pub fn state_need(&self) -> StateNeed {
         if self.is_asked || self.log.weight >= self.reservation.memory().document_max() / SLACK_PARTS {
             StateNeed::Urgent
         } else if self.log.bytes * LOG_PARTS > self.state.bytes {
@@ -120,7 +119,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::store::memory::Memory;
+    use crate::store::memory::MemoryBudget;
 
     const MAX: usize = 1 << 24;
 
@@ -129,37 +128,37 @@ mod tests {
     }
 
     fn document(state: Size) -> DocumentSize {
-        DocumentSize::new(Arc::new(Memory::new(4 * MAX)).reserve(), state, Size::default()).unwrap()
+        DocumentSize::new(Arc::new(MemoryBudget::new(4 * MAX)).reserve(), state, Size::default()).unwrap()
     }
 
     #[test]
-    fn a_full_document_takes_deletions_and_then_edits_again() {
+    fn full_document_accepts_deletions_then_edits_again() {
         let (mut full, now) = (document(size(100, MAX)), Instant::now());
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::TooBig(_, MAX))));
         assert_eq!(full.admit(1_000, true, now), Ok(()));
         full.add(size(10, 1_000));
         assert!(matches!(full.admit(1, false, now), Err(CloseReason::Full(_))), "it may be lighter now");
-        assert_eq!(full.need(), StateNeed::Urgent);
-        full.measured(size(10, MAX / 2), full.log(), now);
-        assert_eq!((full.admit(1, false, now), full.need()), (Ok(()), StateNeed::None));
+        assert_eq!(full.state_need(), StateNeed::Urgent);
+        full.record_measurement(size(10, MAX / 2), full.log(), now);
+        assert_eq!((full.admit(1, false, now), full.state_need()), (Ok(()), StateNeed::None));
     }
 
     #[test]
-    fn an_edit_that_did_not_fit_after_a_measurement_is_refused_for_good_although_others_type() {
+    fn edit_too_big_after_measuring_stays_rejected_while_others_type() {
         let (mut half, now) = (document(size(100, MAX / 2)), Instant::now());
         half.add(size(10, 1_000));
         assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::Full(_))));
-        half.measured(size(110, MAX / 2 + 500), half.log(), now);
+        half.record_measurement(size(110, MAX / 2 + 500), half.log(), now);
         half.add(size(10, 1_000));
         assert!(matches!(half.admit(MAX / 2, false, now), Err(CloseReason::TooBig(..))));
     }
 
     #[test]
-    fn the_state_is_written_when_the_log_is_a_quarter_of_it() {
+    fn state_is_written_when_log_reaches_a_quarter_of_its_size() {
         let mut long = document(size(1_000, 10_000));
         long.add(size(250, 1_000));
-        assert_eq!(long.need(), StateNeed::None);
+        assert_eq!(long.state_need(), StateNeed::None);
         long.add(size(1, 1_000));
-        assert_eq!(long.need(), StateNeed::Wanted);
+        assert_eq!(long.state_need(), StateNeed::Wanted);
     }
 }

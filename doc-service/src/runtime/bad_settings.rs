@@ -1,6 +1,6 @@
 //! The error for an invalid flag or environment variable.
 
-/// A value that is not valid.
+/// An invalid value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{name} {value}: {why}")]
 pub struct BadSettings {

@@ -1,4 +1,4 @@
-//! Sends one HTTP request to another server, for published keys and for webhooks.
+//! Sends outgoing HTTP requests, for JWKS and webhooks.
 
 use std::error::Error;
 
@@ -15,31 +15,31 @@ use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task::JoinSet;
 use url::{Position, Url};
 
-/// The reason why a request has failed.
+/// The reason a request failed.
 pub type Failure = Box<dyn Error + Send + Sync>;
 
-/// An answer whose body is still to be read.
-pub struct Fetched {
-    /// The answer.
+/// A response whose body has not been read yet.
+pub struct FetchResponse {
+    /// The response.
     pub response: Response<Incoming>,
-    /// The connection. It ends when this is dropped.
+    /// The connection. Closed on drop.
     pub connection: JoinSet<hyper::Result<()>>,
 }
 
-/// Sends a request with the method and headers of `head`. It follows no redirect, which could lead to an
-/// address without encryption. The caller sets the deadline.
+/// Sends a request with the method and headers of `head`. Does not follow redirects, which could lead to an
+/// unencrypted URL. The caller sets the timeout.
 ///
 /// # Errors
 ///
-/// The server cannot be reached or trusted, or its answer is not HTTP.
+/// The server is unreachable or untrusted, or its response is not HTTP.
 pub async fn fetch(
     url: &Url,
     head: Builder,
     body: Bytes,
     encryption: &Encryption,
-) -> Result<Fetched, Failure> {
+) -> Result<FetchResponse, Failure> {
     let tls = if url.scheme() == "https" { Some(encryption.load().await?) } else { None };
-    let port = url.port_or_known_default().ok_or("the address has no port")?;
+    let port = url.port_or_known_default().ok_or("the URL has no port")?;
     let stream = TcpStream::connect_with(host(url), port, tls.as_ref()).await?;
     let (mut sender, driver) = http1::handshake(TokioIo::new(stream)).await?;
     let request = head
@@ -49,7 +49,7 @@ pub async fn fetch(
         .body(Full::new(body))?;
     let mut connection = JoinSet::new();
     connection.spawn(driver);
-    Ok(Fetched { response: sender.send_request(request).await?, connection })
+    Ok(FetchResponse { response: sender.send_request(request).await?, connection })
 }
 
 /// Returns the host, without the brackets of an IPv6 address.

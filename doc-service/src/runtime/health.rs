@@ -1,44 +1,44 @@
-//! Tells if documents can be edited and saved now.
+//! Reports whether documents can currently be edited and saved.
 //!
-//! One task makes all checks. Every few seconds it reads the settings of the primaries. When somebody asks,
-//! it also saves a write on each of them. Everybody who waits gets the result of the same check, and checks
-//! keep a distance. So no answer is old, and many questions make no more load than two a second.
+//! One task runs all checks. It reads the primaries' settings every few seconds and, on request, also saves a
+//! write on each. Concurrent callers share one check, and checks are rate limited. Results are thus never
+//! stale, and load is capped at two checks per second.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustidocs_runtime::client::{Address, Client, ClientError, Command, SavedMeaning};
+use rustidocs_runtime::client::{Address, Client, ClientError, Command, DurabilityGuarantee};
 use rustidocs_runtime::time::{Duration, Instant, sleep_until, timeout};
 use tokio::sync::{Notify, watch};
 
-/// Time limit for the answers of the primaries about their settings and their cluster.
+/// Timeout for querying the primaries' settings and cluster state.
 const ANSWER_MAX: Duration = Duration::from_secs(2);
 
-/// Time limit for a saved write. Redis syncs its log once a second, and so does its replica.
+/// Timeout for saving a write. Redis syncs its log once a second, and so does its replica.
 const SAVED_MAX: Duration = Duration::from_secs(4);
 
-/// Shortest time between the starts of two checks.
+/// Minimum interval between the starts of checks.
 const CHECK_DISTANCE: Duration = Duration::from_millis(500);
 
-/// Time between two looks at the settings while nobody asks.
+/// Settings polling interval when no check is requested.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
-/// Reasons why edits cannot be saved now.
+/// Reasons why edits cannot currently be saved.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum HealthProblem {
-    /// A primary does not answer.
-    #[error("the cluster does not answer within {ANSWER_MAX:?}")]
+    /// A primary is not responding.
+    #[error("the cluster did not respond within {ANSWER_MAX:?}")]
     Silent,
     /// A primary reports that slots are not served.
-    #[error("{0} says that the cluster is down")]
+    #[error("{0} reports that the cluster is down")]
     Down(Address),
-    /// A primary refuses, fails, or has an unsafe setting.
-    #[error("the cluster: {0}")]
+    /// A primary rejects the request, fails, or has an unsafe setting.
+    #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
 }
 
-/// The meaning of *saved*, or the reason why nothing is saved.
-pub type Verdict = Result<SavedMeaning, HealthProblem>;
+/// The durability that *saved* guarantees, or why nothing can be saved.
+pub type HealthResult = Result<DurabilityGuarantee, HealthProblem>;
 
 /// The health of the cluster, as this service sees it.
 #[derive(Debug)]
@@ -46,15 +46,15 @@ pub struct Health {
     client: Client,
     asked: Notify,
     /// The result of the last check.
-    checked: watch::Sender<Verdict>,
-    /// The result of the last look at the settings.
-    looked: watch::Sender<Verdict>,
-    /// True if the last check has found slots whose files are damaged.
+    checked: watch::Sender<HealthResult>,
+    /// The result of the last settings check.
+    looked: watch::Sender<HealthResult>,
+    /// True if the last check found slots with corrupt files.
     is_damaged: AtomicBool,
 }
 
 impl Health {
-    /// Makes the health of the cluster behind this client. Nothing is known yet.
+    /// Creates a monitor for this client's cluster. Its health is initially unknown.
     pub fn new(client: Client) -> Health {
         let unknown = || watch::Sender::new(Err(HealthProblem::Silent));
         Health {
@@ -66,12 +66,12 @@ impl Health {
         }
     }
 
-    /// Waits for the next check of [`Health::run`], and returns its result.
+    /// Waits for the next check by [`Health::run`], and returns its result.
     ///
     /// # Errors
     ///
     /// The problem that [`Health::check`] found.
-    pub async fn ask(&self) -> Verdict {
+    pub async fn request_check(&self) -> HealthResult {
         let mut checked = self.checked.subscribe();
         self.asked.notify_one();
         // The sender lives as long as `self`.
@@ -79,12 +79,12 @@ impl Health {
         checked.borrow().clone()
     }
 
-    /// Reports the result of each look at the settings.
-    pub fn looks(&self) -> watch::Receiver<Verdict> {
+    /// Subscribes to the results of settings checks.
+    pub fn subscribe(&self) -> watch::Receiver<HealthResult> {
         self.looked.subscribe()
     }
 
-    /// Makes the checks that people ask for, and looks at the settings between them.
+    /// Runs requested checks, and polls the settings in between.
     pub async fn run(&self) -> Infallible {
         loop {
             let is_asked = timeout(LOOK_EVERY, self.asked.notified()).await.is_ok();
@@ -93,8 +93,8 @@ impl Health {
                 let verdict = self.check().await;
                 self.checked.send_modify(|last| *last = verdict);
             } else {
-                // `look` has logged what it found.
-                let _ = self.look().await;
+                // `look` has already logged the result.
+                let _ = self.check_settings().await;
             }
             sleep_until(next).await;
         }
@@ -104,19 +104,19 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Down`] if a node says that the cluster is down, and the errors of [`Health::look`].
-    /// [`HealthProblem::Cluster`] also if the write is not saved in time.
-    pub async fn check(&self) -> Verdict {
-        let meaning = self.look().await?;
+    /// [`HealthProblem::Down`] if a node reports the cluster down, and the errors of [`Health::check_settings`]. Also
+    /// [`HealthProblem::Cluster`] if the write is not saved in time.
+    pub async fn check(&self) -> HealthResult {
+        let meaning = self.check_settings().await?;
         timeout(ANSWER_MAX, self.check_cluster()).await.unwrap_or(Err(HealthProblem::Silent))?;
-        self.client.prove_saving(SAVED_MAX).await?;
+        self.client.verify_saving(SAVED_MAX).await?;
         let damaged =
             timeout(ANSWER_MAX, self.damaged_slots()).await.map_err(|_| HealthProblem::Silent)??;
         self.is_damaged.store(!damaged.is_empty(), Ordering::Relaxed);
         Ok(meaning)
     }
 
-    /// Returns true if the last check has found damaged slots. The other slots are served.
+    /// Returns true if the last check found corrupt slots. The others are still served.
     pub fn is_damaged(&self) -> bool {
         self.is_damaged.load(Ordering::Relaxed)
     }
@@ -125,7 +125,7 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// A primary does not answer.
+    /// A primary does not respond.
     pub async fn damaged_slots(&self) -> Result<Vec<String>, ClientError> {
         let mut slots = Vec::new();
         for (node, info) in self.client.each_primary(&Command::new("INFO").arg("persistence")).await {
@@ -135,7 +135,7 @@ impl Health {
                 .unwrap_or_default()
                 .lines()
                 .find_map(|it| it.strip_prefix("aof_damaged_slots:"));
-            slots.extend(damaged.map(|damaged| format!("{damaged} of {node}")));
+            slots.extend(damaged.map(|damaged| format!("{damaged} on {node}")));
         }
         Ok(slots)
     }
@@ -144,10 +144,10 @@ impl Health {
     ///
     /// # Errors
     ///
-    /// [`HealthProblem::Silent`] if the cluster does not answer in time, [`HealthProblem::Cluster`] if a
-    /// primary cannot be asked or has unsafe settings.
-    pub async fn look(&self) -> Verdict {
-        let verdict = match timeout(ANSWER_MAX, self.client.saved_meaning()).await {
+    /// [`HealthProblem::Silent`] if the cluster times out, [`HealthProblem::Cluster`] if a primary cannot be
+    /// queried or has unsafe settings.
+    pub async fn check_settings(&self) -> HealthResult {
+        let verdict = match timeout(ANSWER_MAX, self.client.durability_guarantee()).await {
             Ok(meaning) => meaning.map_err(HealthProblem::from),
             Err(_) => Err(HealthProblem::Silent),
         };
@@ -155,9 +155,11 @@ impl Health {
         match (&verdict, before) {
             (Ok(now), Ok(before)) if *now == before => {}
             (Err(now), Err(before)) if now.to_string() == before.to_string() => {}
-            (Ok(meaning), _) if meaning.is_on_disk() => tracing::info!("saved means: {meaning}"),
-            (Ok(meaning), _) => tracing::warn!("saved means: {meaning}"),
-            (Err(problem), _) => tracing::warn!("edits cannot be saved now: {problem}"),
+            (Ok(meaning), _) if meaning.is_on_disk() => {
+                tracing::info!("durability of saved edits: {meaning}")
+            }
+            (Ok(meaning), _) => tracing::warn!("durability of saved edits: {meaning}"),
+            (Err(problem), _) => tracing::warn!("edits cannot be saved right now: {problem}"),
         }
         verdict
     }

@@ -1,4 +1,4 @@
-//! Counters of the service, and the text of `/metrics`.
+//! Service metrics and the `/metrics` output.
 
 use std::io;
 use std::path::Path;
@@ -10,7 +10,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
-use rustidocs_document::cluster::{ClusterReport, Machine};
+use rustidocs_document::cluster::{ClusterReport, MachineReport};
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Duration;
 use rustix::process::{Resource, getrlimit};
@@ -18,81 +18,79 @@ use rustix::process::{Resource, getrlimit};
 /// Media type of [`Metrics::text`].
 pub const MEDIA_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Upper bounds of the buckets of durations, seconds.
+/// Upper bounds of the duration buckets, in seconds.
 const BOUNDS: [f64; 13] =
     [0.00025, 0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.125, 0.25, 1.0, 4.0];
 
-/// Counters and gauges of the whole service.
+/// Service-wide counters and gauges.
 #[derive(Debug, Default)]
 pub struct Metrics {
-    /// Documents open now.
+    /// Currently open documents.
     pub rooms: Gauge,
-    /// WebSocket clients connected now.
+    /// Currently connected WebSocket clients.
     pub clients: Gauge,
-    /// Edits that are being written to the log now. There are many if the cluster is slow or cannot be
-    /// reached.
+    /// Edits being written to the log. High if the cluster is slow or unreachable.
     pub edits_waiting: Gauge,
-    /// Documents closed because the cluster did not answer in time.
+    /// Documents closed because the cluster timed out.
     pub away_total: Counter,
-    /// WebSocket clients ever connected.
+    /// Total WebSocket connections.
     pub connections_total: Counter,
     /// Edits received from clients, by WebSocket or HTTP.
     pub edits_received_total: Counter,
-    /// Edits from elsewhere that arrived on a channel and were applied.
+    /// Remote edits received on a channel and applied.
     pub edits_heard_total: Counter,
-    /// Bytes of messages received from WebSocket clients.
+    /// Message bytes received from WebSocket clients.
     pub received_bytes_total: Counter,
-    /// Bytes of messages sent to WebSocket clients.
+    /// Message bytes sent to WebSocket clients.
     pub sent_bytes_total: Counter,
-    /// Clients refused or closed because of the data that they sent.
+    /// Clients rejected or closed because of the data they sent.
     pub refused_total: Counter,
     /// Clients closed because they read too slowly.
     pub too_slow_total: Counter,
-    /// Messages on a document's channel, or entries of its log, that were not applied because they are
-    /// malformed or hostile.
+    /// Channel messages and log entries skipped as malformed or malicious.
     pub bad_messages_total: Counter,
-    /// Documents rebuilt from their snapshot and log after damage.
+    /// Documents rebuilt from their snapshot and log after corruption.
     pub rebuilt_total: Counter,
     /// Snapshots written.
     pub snapshots_total: Counter,
-    /// States that were written, each in the place of a log.
+    /// States written, each replacing a log.
     pub states_total: Counter,
     /// Snapshots that could not be written.
     pub snapshot_failures_total: Counter,
-    /// Time that rooms spent encoding snapshots. Edits wait meanwhile.
-    pub snapshot_stall: Durations,
-    /// Time from publishing an edit to its return on the channel.
-    pub seen: Durations,
-    /// Time from publishing an edit to the reply that confirms it as saved.
-    pub saved: Durations,
+    /// Time that rooms spent encoding snapshots, which blocks edits.
+    pub snapshot_stall: DurationHistogram,
+    /// Time from publishing an edit to its echo on the channel.
+    pub seen: DurationHistogram,
+    /// Time from publishing an edit to its save confirmation.
+    pub saved: DurationHistogram,
 }
 
-/// Values that are read when somebody asks. One that cannot be read now is left out.
+/// Values sampled at scrape time. Unavailable ones are omitted.
 #[derive(Debug, Default)]
-pub struct Readings {
-    /// The meaning of *saved* on this cluster, in words.
+pub struct SampledMetrics {
+    /// Describes what *saved* guarantees on this cluster.
     pub saved_meaning: String,
-    /// Number of the documents of the default workspace.
+    /// Number of documents in the default workspace.
     pub documents: Option<u64>,
-    /// Estimated memory of the open documents, bytes.
+    /// Estimated memory of the open documents, in bytes.
     pub room_bytes: u64,
-    /// Free and all bytes of the disk of `--data`.
+    /// Free and total bytes on the `--data` disk.
     pub disk: Option<(u64, u64)>,
     /// The machines.
     pub cluster: Option<ClusterReport>,
 }
 
-/// Returns the free bytes and all bytes of the disk that a folder is on.
+/// Returns the free and total bytes of a directory's disk.
 ///
 /// # Errors
 ///
-/// The folder cannot be reached.
+/// The directory is inaccessible.
 pub fn disk_bytes(folder: &Path) -> io::Result<(u64, u64)> {
     let disk = rustix::fs::statvfs(folder)?;
     Ok((disk.f_bavail.saturating_mul(disk.f_frsize), disk.f_blocks.saturating_mul(disk.f_frsize)))
 }
 
-impl Readings {
+impl SampledMetrics {
     fn register(self, registry: &mut Registry) {
         let pages = fs::read_to_string("/proc/self/statm").ok();
         let pages = pages.and_then(|statm| statm.split(' ').nth(1)?.parse::<u64>().ok());
@@ -101,27 +99,39 @@ impl Readings {
         let backup_s = cluster.and_then(|it| it.last_backup).map(|ms| ms / 1_000);
         let number = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
         for (name, help, value) in [
-            ("documents", "Documents of the default workspace", self.documents),
-            ("room_bytes", "Estimated memory of the open documents", Some(self.room_bytes)),
-            ("resident_bytes", "Memory of the process", pages.map(|pages| pages * page)),
-            ("open_files", "Files and sockets open now", open_files),
-            ("open_files_max", "Limit of those", getrlimit(Resource::Nofile).current),
-            ("disk_free_bytes", "Free room on the disk of --data", self.disk.map(|(free, _)| free)),
-            ("disk_bytes", "Size of that disk", self.disk.map(|(_, all)| all)),
-            ("cluster_answers", "1 if the cluster has told its state", Some(cluster.is_some().into())),
-            ("cluster_at_risk", "0 if any one machine may die", cluster.map(|it| it.risk.is_some().into())),
+            ("documents", "Documents in the default workspace", self.documents),
+            ("room_bytes", "Estimated memory used by open documents", Some(self.room_bytes)),
+            ("resident_bytes", "Memory used by the process", pages.map(|pages| pages * page)),
+            ("open_files", "Open file descriptors", open_files),
+            (
+                "open_files_max",
+                "Maximum number of open file descriptors",
+                getrlimit(Resource::Nofile).current,
+            ),
+            ("disk_free_bytes", "Free space on the data disk", self.disk.map(|(free, _)| free)),
+            ("disk_bytes", "Total size of the data disk", self.disk.map(|(_, all)| all)),
+            (
+                "cluster_answers",
+                "1 if the cluster responded to the status query",
+                Some(cluster.is_some().into()),
+            ),
+            (
+                "cluster_at_risk",
+                "0 if the cluster can survive the loss of any one machine",
+                cluster.map(|it| it.risk.is_some().into()),
+            ),
             ("last_backup_timestamp_seconds", "Time of the last complete backup", backup_s),
         ] {
             let (Some(value), gauge) = (value, Gauge::<i64>::default()) else { continue };
             gauge.set(number(value));
             registry.register(name, help, gauge);
         }
-        let lag = |machine: &Machine| machine.replicas.iter().filter_map(|replica| replica.lag_bytes).max();
-        type Read = fn(&Machine) -> Option<u64>;
-        let of_machines: [(_, _, Read); 3] = [
-            ("machine_up", "1 if all nodes of a machine answer", |it| Some(it.is_up.into())),
-            ("machine_slots", "Slots of the primaries of a machine", |it| Some(it.slots as u64)),
-            ("machine_lag_bytes", "Log that the replicas of a machine lack", lag),
+        let lag = |machine: &MachineReport| machine.replicas.iter().filter_map(|replica| replica.lag_bytes).max();
+        type MachineMetric = fn(&MachineReport) -> Option<u64>;
+        let of_machines: [(_, _, MachineMetric); 3] = [
+            ("machine_up", "1 if all nodes on the machine are responding", |it| Some(it.is_up.into())),
+            ("machine_slots", "Slots owned by the machine's primaries", |it| Some(it.slots as u64)),
+            ("machine_lag_bytes", "Replication lag of the machine's replicas", lag),
         ];
         for (name, help, read) in of_machines {
             let gauges = Family::<[(&str, String); 1], Gauge>::default();
@@ -132,62 +142,70 @@ impl Readings {
             registry.register(name, help, gauges);
         }
         let meaning = vec![("meaning", self.saved_meaning)];
-        registry.register("saved", "What saved means on this cluster", Info::new(meaning));
+        registry.register(
+            "saved",
+            "Durability guarantee for saved edits on this cluster",
+            Info::new(meaning),
+        );
     }
 }
 
-/// Counts of durations by bucket.
+/// A duration histogram.
 #[derive(Debug)]
-pub struct Durations(Histogram);
+pub struct DurationHistogram(Histogram);
 
-impl Default for Durations {
-    fn default() -> Durations {
-        Durations(Histogram::new(BOUNDS))
+impl Default for DurationHistogram {
+    fn default() -> DurationHistogram {
+        DurationHistogram(Histogram::new(BOUNDS))
     }
 }
 
-impl Durations {
-    /// Counts one duration.
+impl DurationHistogram {
+    /// Records a duration.
     pub fn observe(&self, duration: Duration) {
         self.0.observe(duration.as_secs_f64());
     }
 }
 
 impl Metrics {
-    /// Returns the text of `/metrics`.
-    pub fn text(&self, readings: Readings) -> String {
+    /// Renders the `/metrics` output.
+    pub fn text(&self, readings: SampledMetrics) -> String {
         let mut registry = Registry::with_prefix("rustidocs");
         for (name, help, gauge) in [
-            ("rooms", "Documents open now", &self.rooms),
-            ("clients", "WebSocket clients connected now", &self.clients),
-            ("edits_waiting", "Edits on their way into the log now", &self.edits_waiting),
+            ("rooms", "Currently open documents", &self.rooms),
+            ("clients", "Currently connected WebSocket clients", &self.clients),
+            ("edits_waiting", "Edits waiting to be written to the log", &self.edits_waiting),
         ] {
             registry.register(name, help, gauge.clone());
         }
         let calculations = Counter::default();
         calculations.inc_by(rustidocs_calc::full_calculations());
         for (name, help, counter) in [
-            ("away", "Documents closed because the cluster was away", &self.away_total),
-            ("connections", "WebSocket clients ever connected", &self.connections_total),
+            ("away", "Documents closed because the cluster was unavailable", &self.away_total),
+            ("connections", "Total WebSocket connections accepted", &self.connections_total),
             ("edits_received", "Edits received from clients", &self.edits_received_total),
-            ("edits_heard", "Edits from elsewhere that were applied", &self.edits_heard_total),
-            ("received_bytes", "Bytes of messages from WebSocket clients", &self.received_bytes_total),
-            ("sent_bytes", "Bytes of messages to WebSocket clients", &self.sent_bytes_total),
-            ("refused", "Clients closed for what they sent", &self.refused_total),
-            ("too_slow", "Clients closed because they read too slowly", &self.too_slow_total),
-            ("bad_messages", "Channel messages and log entries not applied", &self.bad_messages_total),
-            ("rebuilt", "Documents rebuilt after damage", &self.rebuilt_total),
-            ("full_calculations", "Workbooks calculated from scratch", &calculations),
+            ("edits_heard", "Remote edits applied", &self.edits_heard_total),
+            ("received_bytes", "Bytes received from WebSocket clients", &self.received_bytes_total),
+            ("sent_bytes", "Bytes sent to WebSocket clients", &self.sent_bytes_total),
+            ("refused", "Clients disconnected for sending invalid messages", &self.refused_total),
+            ("too_slow", "Clients disconnected for reading too slowly", &self.too_slow_total),
+            ("bad_messages", "Channel messages and log entries skipped", &self.bad_messages_total),
+            ("rebuilt", "Documents rebuilt after corruption", &self.rebuilt_total),
+            ("full_calculations", "Full workbook recalculations", &calculations),
             ("snapshots", "Snapshots written", &self.snapshots_total),
-            ("states", "States written in the place of a log", &self.states_total),
-            ("snapshot_failures", "Snapshots not written", &self.snapshot_failures_total),
+            ("states", "Document states written to compact the log", &self.states_total),
+            ("snapshot_failures", "Failed snapshot writes", &self.snapshot_failures_total),
         ] {
             registry.register(name, help, counter.clone());
         }
         for (name, help, durations) in [
-            ("seen_seconds", "From publishing an edit to hearing it on its channel", &self.seen),
-            ("saved_seconds", "From publishing an edit to knowing it is saved", &self.saved),
-            ("snapshot_stall_seconds", "Edits waiting for a snapshot's encoding", &self.snapshot_stall),
+            ("seen_seconds", "Time from publishing an edit to receiving it on its channel", &self.seen),
+            ("saved_seconds", "Time from publishing an edit until it is confirmed saved", &self.saved),
+            (
+                "snapshot_stall_seconds",
+                "Time that edits are blocked by snapshot encoding",
+                &self.snapshot_stall,
+            ),
         ] {
             registry.register(name, help, durations.0.clone());
         }
@@ -201,16 +219,16 @@ impl Metrics {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_document::cluster::Replica;
+    use rustidocs_document::cluster::ReplicaReport;
 
     use super::*;
 
     #[test]
-    fn series_have_the_names_that_dashboards_use() {
+    fn series_names_match_dashboards() {
         let metrics = Metrics::default();
         metrics.seen.observe(Duration::from_micros(700));
         metrics.snapshots_total.inc();
-        let text = metrics.text(Readings { saved_meaning: "on disk".into(), ..Readings::default() });
+        let text = metrics.text(SampledMetrics { saved_meaning: "on disk".into(), ..SampledMetrics::default() });
         for line in [
             "rustidocs_snapshots_total 1",
             "rustidocs_seen_seconds_bucket{le=\"0.0005\"} 0",
@@ -226,11 +244,11 @@ mod tests {
     }
 
     #[test]
-    fn the_dashboard_and_the_alerts_name_only_series_that_exist() {
-        let replicas = vec![Replica { of: "two".into(), lag_bytes: Some(0) }];
-        let machines = vec![Machine { name: "one".into(), is_up: true, slots: 1, replicas }];
+    fn dashboard_and_alerts_reference_only_existing_series() {
+        let replicas = vec![ReplicaReport { of: "two".into(), lag_bytes: Some(0) }];
+        let machines = vec![MachineReport { name: "one".into(), is_up: true, slots: 1, replicas }];
         let cluster = Some(ClusterReport { machines, risk: None, last_backup: Some(1) });
-        let readings = Readings { documents: Some(1), disk: Some((1, 2)), cluster, ..Readings::default() };
+        let readings = SampledMetrics { documents: Some(1), disk: Some((1, 2)), cluster, ..SampledMetrics::default() };
         let text = Metrics::default().text(readings);
         let series: Vec<&str> = text.lines().filter_map(|line| line.split([' ', '{']).next()).collect();
         for file in ["dashboard.json", "alerts.yml"] {

@@ -1,7 +1,7 @@
 //! Infrastructure that all other modules use.
 //!
 //! - [`outbox`]: queued messages for one client, and close reasons. [`announce`]: broadcasts to all services.
-//! - [`metrics`], [`log`], [`health`]: monitoring. [`survey`]: the state of the cluster's machines.
+//! - [`metrics`], [`log`], [`health`]: monitoring. [`cluster_status`]: the state of the cluster's machines.
 //! - [`fetch`]: outgoing HTTP requests. [`ticker`]: aligns timers so that they fire together.
 //! - [`bad_settings`]: the error for an invalid flag. [`notifications`]: changes that apps watch.
 
@@ -13,5 +13,5 @@ pub mod log;
 pub mod metrics;
 pub mod notifications;
 pub mod outbox;
-pub mod survey;
+pub mod cluster_status;
 pub mod ticker;

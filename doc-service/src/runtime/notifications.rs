@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 
 use parking_lot::Mutex;
-use rustidocs_catalog::notifications::{CHANNEL, Topic};
-use rustidocs_runtime::client::{Client, Event};
+use rustidocs_catalog::notifications::{CHANNEL, ChangeTopic};
+use rustidocs_runtime::client::{Client, SubscriptionEvent};
 use rustidocs_runtime::time::{Duration, sleep};
 use tokio::sync::watch;
 
-/// Pause after a failed subscription.
+/// Retry delay after a failed subscription.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
-/// Number of topics between two sweeps for those that nobody watches any more.
+/// Number of topics between sweeps for unwatched ones.
 const SWEEP_EVERY: usize = 64;
 
 /// The watched topics, by name.
@@ -21,7 +21,7 @@ pub struct Notifications(Mutex<BTreeMap<String, watch::Sender<()>>>);
 
 impl Notifications {
     /// Starts watching a topic.
-    pub fn watch(&self, topic: Topic<'_>) -> watch::Receiver<()> {
+    pub fn watch(&self, topic: ChangeTopic<'_>) -> watch::Receiver<()> {
         let mut topics = self.0.lock();
         if topics.len().is_multiple_of(SWEEP_EVERY) {
             topics.retain(|_, watchers| !watchers.is_closed());
@@ -37,9 +37,9 @@ impl Notifications {
                     self.notify_all();
                     while let Some(event) = subscription.next().await {
                         match event {
-                            Event::Message { payload, .. } => self.notify(&String::from_utf8_lossy(&payload)),
-                            Event::Resumed => self.notify_all(),
-                            Event::Lost => {}
+                            SubscriptionEvent::Message { payload, .. } => self.notify(&String::from_utf8_lossy(&payload)),
+                            SubscriptionEvent::Resumed => self.notify_all(),
+                            SubscriptionEvent::Lost => {}
                         }
                     }
                 }

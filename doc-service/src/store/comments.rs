@@ -1,8 +1,8 @@
-//! The threads of documents, in the cluster (`docs/decisions/comments.md`).
+//! Comment threads, stored in the cluster (`docs/decisions/comments.md`).
 //!
-//! The hash `doc:{ID}:comments` has a field for each thread, its `:revision`, and the people for whom threads
-//! are `:waiting`. The sorted set `doc:{ID}:comments:done` has the last commands, so that none is carried out
-//! twice. The sorted set `docs:commented:WHO` has the documents in which a thread has waited for a person.
+//! The hash `doc:{ID}:comments` has a field per thread, its `:revision`, and the users for whom threads are
+//! `:waiting`. The sorted set `doc:{ID}:comments:done` holds recent commands, for deduplication. The sorted
+//! set `docs:commented:WHO` holds the documents in which a thread has needed a user's attention.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use futures_util::future::try_join_all;
 use rustidocs_catalog::{Catalog, comment_keys};
 use rustidocs_document::catalog::Meta;
 use rustidocs_editor::comments::Thread;
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::{Duration, now_ms};
 use serde_json::json;
@@ -19,28 +19,28 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use crate::store::catalog::CatalogError;
-use crate::store::history::{self, History};
+use crate::store::history::{self, HistoryStore};
 
-/// Most bytes of all threads of a document, as JSON.
+/// Maximum JSON size of a document's threads, in bytes.
 const THREADS_BYTES_MAX: usize = 2 << 20;
 
-/// Most commands of a document whose repetition is recognised.
+/// Number of commands per document remembered for deduplication.
 const DONE_MAX: i64 = 10_000;
 
-/// Most documents that are listed as waiting for one person.
+/// Maximum documents listed as awaiting one user.
 const COMMENTED_MAX: i64 = 1_000;
 
-/// Attempts of a change. One fails if another change comes between.
+/// Maximum attempts per update. An attempt fails on a concurrent change.
 const TRIES: usize = 16;
 
-/// Longest wait until a change is saved.
+/// Timeout for saving a change.
 const SAVED_DEADLINE: Duration = Duration::from_secs(8);
 
-/// Fields beside the threads. No id has a colon.
+/// Non-thread fields. Ids never contain a colon.
 const REVISION: &str = ":revision";
 const WAITING: &str = ":waiting";
 
-/// Threads by their ids.
+/// Threads by id.
 pub type Threads = BTreeMap<String, Thread>;
 
 /// The comments of one document.
@@ -53,17 +53,17 @@ pub struct Comments<'a> {
 }
 
 impl<'a> Comments<'a> {
-    /// Names the comments of a document. It asks nothing yet.
-    pub fn of(client: &'a Client, id: &'a DocumentId) -> Comments<'a> {
+    /// Creates a handle to a document's comments. Does no I/O.
+    pub fn for_document(client: &'a Client, id: &'a DocumentId) -> Comments<'a> {
         let [hash, done] = comment_keys(id);
         Comments { client, id, hash, done }
     }
 
-    /// Returns a text that changes with each change of a thread.
+    /// Returns a string that changes whenever a thread does.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn revision(&self) -> Result<String, ClientError> {
         let revision = self.client.call(self.command("HGET").arg(REVISION)).await?;
         Ok(revision.as_str().unwrap_or("0").to_owned())
@@ -73,27 +73,27 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The cluster fails, or a thread is damaged.
+    /// The cluster request fails, or a thread is corrupt.
     pub async fn threads(&self) -> Result<Threads, CatalogError> {
         read(self.client.call(self.command("HGETALL")).await?)
     }
 
-    /// Returns true if the command with this digest was carried out.
+    /// Returns true if the command with this digest was already executed.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn is_done(&self, digest: &str) -> Result<bool, ClientError> {
         Ok(!self.client.call(self.score(digest)).await?.is_null())
     }
 
-    /// Changes threads, as one step among all services, and waits until that is saved. `change` may be called
-    /// several times, and is not called if the command with this digest was carried out. Returns all threads.
+    /// Updates threads atomically across all services, and waits until saved. `change` may be called several
+    /// times, or not at all if the command with this digest was already executed. Returns all threads.
     ///
     /// # Errors
     ///
-    /// The error of `change`; the document is deleted or has too many comments; the cluster fails.
-    pub async fn change<E: From<CatalogError>>(
+    /// `change` fails, the document is deleted or has too many comments, or the cluster request fails.
+    pub async fn update<E: From<CatalogError>>(
         &self,
         meta: &Meta,
         digest: &str,
@@ -106,7 +106,7 @@ impl<'a> Comments<'a> {
             let (reads, mut decided) = (vec![created, self.score(digest), self.command("HGETALL")], None);
             let decide = |replies: &[Value]| -> Result<(Threads, Vec<Command>), E> {
                 let [created, done, hash] = replies else {
-                    return Err(unsaved("replies are missing").into());
+                    return Err(unsaved_error("received too few replies").into());
                 };
                 if created.as_str().is_none_or(|created| created != meta.created.to_string()) {
                     return Err(CatalogError::Unknown(self.id.clone()).into());
@@ -120,36 +120,36 @@ impl<'a> Comments<'a> {
                 let commands = self.commands(&old, &new, owner, digest)?;
                 Ok((new, commands))
             };
-            let watched = self.client.watched(&keys, reads, |replies| {
+            let watched = self.client.watched_transaction(&keys, reads, |replies| {
                 let (_, commands) = decided.insert(decide(replies)).as_mut().ok()?;
                 Some(std::mem::take(commands)).filter(|commands| !commands.is_empty())
             });
             match watched.await.map_err(CatalogError::from)? {
-                Watched::Changed => continue,
-                Watched::Done(replies) => {
+                WatchOutcome::Changed => continue,
+                WatchOutcome::Done(replies) => {
                     if let Some(error) = replies.iter().find_map(Value::as_error) {
                         return Err(CatalogError::from(ClientError::from(error.clone())).into());
                     }
                 }
-                Watched::NotWanted => {}
+                WatchOutcome::NotWanted => {}
             }
-            let (threads, _) = decided.ok_or_else(|| unsaved("there is no answer"))??;
-            self.tell(waiting(&threads, owner)).await.map_err(CatalogError::from)?;
+            let (threads, _) = decided.ok_or_else(|| unsaved_error("no response received"))??;
+            self.index_for_users(awaited_users(&threads, owner)).await.map_err(CatalogError::from)?;
             Catalog::new(self.client.clone()).notify(self.id, &meta.workspace);
-            self.client.prove_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
-            // The proof may come from a new primary, which never got the change.
+            self.client.verify_saving(SAVED_DEADLINE).await.map_err(CatalogError::from)?;
+            // The confirmation may come from a new primary that never got the change.
             if self.is_done(digest).await.map_err(CatalogError::from)? {
                 return Ok(threads);
             }
         }
-        Err(unsaved("others change the comments all the time").into())
+        Err(unsaved_error("too many concurrent changes to the comments").into())
     }
 
     /// Returns all threads as JSON, for a backup or the trash. `None` if there are none.
     ///
     /// # Errors
     ///
-    /// As [`Comments::threads`].
+    /// See [`Comments::threads`].
     pub async fn export(&self) -> Result<Option<Vec<u8>>, CatalogError> {
         let threads = self.threads().await?;
         Ok((!threads.is_empty()).then(|| json!(threads).to_string().into_bytes()))
@@ -159,37 +159,37 @@ impl<'a> Comments<'a> {
     ///
     /// # Errors
     ///
-    /// The JSON is damaged, or as [`Comments::change`].
+    /// The JSON is corrupt. See also [`Comments::update`].
     pub async fn import(&self, meta: &Meta, json: &[u8]) -> Result<(), CatalogError> {
-        let exported: Threads = serde_json::from_slice(json).map_err(damaged)?;
+        let exported: Threads = serde_json::from_slice(json).map_err(corruption_error)?;
         let add = |threads: &mut Threads| {
             *threads = exported.clone().into_iter().chain(std::mem::take(threads)).collect();
             Ok(())
         };
-        self.change(meta, &random_id(), add).await.map(drop)
+        self.update(meta, &random_id(), add).await.map(drop)
     }
 
-    /// Puts the threads beside the history of a document that is about to be deleted.
+    /// Stores the threads next to the history of a document about to be deleted.
     ///
     /// # Errors
     ///
     /// The cluster or the store fails.
-    pub async fn put_in_trash(&self, history: &History, meta: &Meta) -> Result<(), CatalogError> {
+    pub async fn put_in_trash(&self, history: &HistoryStore, meta: &Meta) -> Result<(), CatalogError> {
         match self.export().await? {
-            Some(json) => history.store.put(&object(meta), json.into()).await,
-            None => history.store.delete(&object(meta)).await,
+            Some(json) => history.store.put(&object_name(meta), json.into()).await,
+            None => history.store.delete(&object_name(meta)).await,
         }
     }
 
-    /// Gives a document that is back from the trash its threads.
+    /// Restores the threads of a document recovered from the trash.
     ///
     /// # Errors
     ///
     /// The cluster or the store fails.
-    pub async fn take_from_trash(&self, history: &History, meta: &Meta) -> Result<(), CatalogError> {
-        let Some(json) = history.store.get(&object(meta)).await? else { return Ok(()) };
+    pub async fn restore_from_trash(&self, history: &HistoryStore, meta: &Meta) -> Result<(), CatalogError> {
+        let Some(json) = history.store.get(&object_name(meta)).await? else { return Ok(()) };
         self.import(meta, &json).await?;
-        history.store.delete(&object(meta)).await
+        history.store.delete(&object_name(meta)).await
     }
 
     fn commands(
@@ -200,12 +200,12 @@ impl<'a> Comments<'a> {
         digest: &str,
     ) -> Result<Vec<Command>, CatalogError> {
         let count = |threads: &Threads| threads.values().map(|it| it.comments.len()).sum::<usize>();
-        if count(new) > count(old) && serde_json::to_vec(new).map_err(damaged)?.len() > THREADS_BYTES_MAX {
+        if count(new) > count(old) && serde_json::to_vec(new).map_err(corruption_error)?.len() > THREADS_BYTES_MAX {
             let words =
-                format!("the comments of a document have at most {THREADS_BYTES_MAX} bytes: delete some");
+                format!("comments are limited to {THREADS_BYTES_MAX} bytes per document: delete some first");
             return Err(CatalogError::Refused(words));
         }
-        let waiting = json!(waiting(new, owner)).to_string();
+        let waiting = json!(awaited_users(new, owner)).to_string();
         let mut set = self.command("HSET").arg(REVISION).arg(random_id()).arg(WAITING).arg(waiting);
         for (id, thread) in new.iter().filter(|(id, thread)| old.get(*id) != Some(thread)) {
             set = set.arg(id).arg(json!(thread).to_string());
@@ -216,17 +216,17 @@ impl<'a> Comments<'a> {
         Ok([set, done, trim].into_iter().chain(gone).collect())
     }
 
-    /// Lists the document for these people. Nothing unlists it, so no race can hide a thread.
-    async fn tell(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
-        let told: Vec<_> = people.into_iter().map(|person| self.tell_one(commented_key(person))).collect();
+    /// Adds the document to these users' lists. Entries are never removed, so no race can hide a thread.
+    async fn index_for_users(&self, people: BTreeSet<&str>) -> Result<(), ClientError> {
+        let told: Vec<_> = people.into_iter().map(|person| self.add_to_index(commented_key(person))).collect();
         try_join_all(told).await.map(drop)
     }
 
-    async fn tell_one(&self, key: String) -> Result<(), ClientError> {
+    async fn add_to_index(&self, key: String) -> Result<(), ClientError> {
         let add = Command::new("ZADD").key(&key).arg(now_ms().to_string()).arg(self.id.as_str());
         let trim = Command::new("ZREMRANGEBYRANK").key(&key).int(0).int(-1 - COMMENTED_MAX);
         match self.client.transaction(&key, vec![add, trim]).await {
-            Err(error) if !error.is_damage() => Err(error),
+            Err(error) if !error.is_corruption() => Err(error),
             _ => Ok(()),
         }
     }
@@ -240,11 +240,11 @@ impl<'a> Comments<'a> {
     }
 }
 
-/// Returns the documents with a thread that waits for the person with this id, the last commented first.
+/// Returns the documents with a thread awaiting this user, most recently commented first.
 ///
 /// # Errors
 ///
-/// The cluster fails.
+/// The cluster request fails.
 pub async fn waiting_for(client: &Client, person: &str) -> Result<Vec<DocumentId>, ClientError> {
     let listed = client.call(Command::new("ZREVRANGE").key(commented_key(person)).int(0).int(-1)).await?;
     let ids = listed.elements().unwrap_or_default().iter().filter_map(|id| id.as_str()?.parse().ok());
@@ -257,8 +257,8 @@ async fn if_waiting(
     id: DocumentId,
     person: &str,
 ) -> Result<Option<DocumentId>, ClientError> {
-    let json = match client.call(Comments::of(client, &id).command("HGET").arg(WAITING)).await {
-        Err(error) if error.is_damage() => return Ok(None),
+    let json = match client.call(Comments::for_document(client, &id).command("HGET").arg(WAITING)).await {
+        Err(error) if error.is_corruption() => return Ok(None),
         json => json?,
     };
     let people: Option<BTreeSet<String>> = json.as_bytes().and_then(|it| serde_json::from_slice(it).ok());
@@ -270,16 +270,16 @@ pub fn random_id() -> String {
     format!("{:016x}", rng::random_u64())
 }
 
-fn waiting<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&'t str> {
-    threads.values().flat_map(|thread| thread.waits_for(owner)).collect()
+fn awaited_users<'t>(threads: &'t Threads, owner: Option<&'t str>) -> BTreeSet<&'t str> {
+    threads.values().flat_map(|thread| thread.waiting_on(owner)).collect()
 }
 
 fn commented_key(person: &str) -> String {
     format!("docs:commented:{:x}", Sha1::digest(person))
 }
 
-fn object(meta: &Meta) -> String {
-    format!("{}/comments", history::folder(meta.id.as_str(), meta.created))
+fn object_name(meta: &Meta) -> String {
+    format!("{}/comments", history::history_dir(meta.id.as_str(), meta.created))
 }
 
 fn read(hash: Value) -> Result<Threads, CatalogError> {
@@ -287,13 +287,13 @@ fn read(hash: Value) -> Result<Threads, CatalogError> {
     let threads = pairs.iter().filter(|(field, _)| field.as_str().is_some_and(|it| !it.starts_with(':')));
     let parsed =
         threads.map(|(_, json)| serde_json::from_slice::<Thread>(json.as_bytes().unwrap_or_default()));
-    parsed.map(|thread| thread.map(|it| (it.id.clone(), it)).map_err(damaged)).collect()
+    parsed.map(|thread| thread.map(|it| (it.id.clone(), it)).map_err(corruption_error)).collect()
 }
 
-fn damaged(why: serde_json::Error) -> CatalogError {
-    CatalogError::Damaged(format!("a thread of comments cannot be read: {why}"))
+fn corruption_error(why: serde_json::Error) -> CatalogError {
+    CatalogError::Damaged(format!("failed to read a comment thread: {why}"))
 }
 
-fn unsaved(why: &str) -> CatalogError {
+fn unsaved_error(why: &str) -> CatalogError {
     ClientError::Deadline(why.into()).into()
 }

@@ -1,4 +1,4 @@
-//! The readable snapshot of a document, the values of a workbook, and limits on concurrent exports.
+//! Readable snapshots, workbook values, and limits on concurrent exports.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -7,43 +7,42 @@ use futures_util::future::BoxFuture;
 use parking_lot::{Condvar, Mutex};
 use rustidocs_calc::view::export::workbook_to_csv;
 use rustidocs_calc::{Checkpoint, EvaluatorClient, Values, has_formulas};
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, text};
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, text};
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_sheet::Workbook;
 use shared::limits::CALCULATIONS_MAX;
 use shared::names::DocumentId;
 
-use crate::auth::{Place, Places};
+use crate::auth::{PoolPermit, PermitPool};
 use crate::store::catalog::CatalogError;
 
-/// Time limit for the start of a calculation, and then again for its values. It is longer than a calculation
-/// may take.
+/// Timeout for a calculation to start, and again for its values. Exceeds the calculation time limit.
 pub const COMPUTE_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Permits for the calculations that run at the same time.
+/// Permits for concurrent calculations.
 static CALCULATIONS: Permits = Permits { taken: Mutex::new(0), given_back: Condvar::new() };
 
-/// Most exports for clients at the same time. One calculation stays free for saving.
+/// Maximum concurrent client exports. One calculation is reserved for saving.
 const TURNS_MAX: usize = CALCULATIONS_MAX - 1;
 
-/// Most reads of plain text at the same time. Each has its document in memory.
+/// Maximum concurrent plain text reads. Each holds its document in memory.
 const TEXT_TURNS_MAX: usize = 16;
 
-/// Most exports that wait for their turn.
+/// Maximum queued exports.
 const WAITING_MAX: usize = 256;
 
-/// Time limit for the wait.
+/// Timeout for a queued export.
 const TURN_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Limits concurrent exports for clients. An export may take a thread for a long time, and opening and saving
-/// need these threads too.
+/// Limits concurrent client exports. An export can tie up a thread for a long time, and opening and saving
+/// need those threads too.
 #[derive(Debug)]
 pub struct ExportLimiter {
-    waiting: Places,
-    turns: Places,
+    waiting: PermitPool,
+    turns: PermitPool,
 }
 
-/// A workbook at one moment, which can be read on any thread.
+/// A workbook snapshot that can be read on any thread.
 pub struct WorkbookState {
     /// The content.
     pub workbook: Workbook,
@@ -61,11 +60,11 @@ pub type LiveState = BoxFuture<'static, Option<(u64, WorkbookState)>>;
 /// Reasons why a document cannot be exported.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ExportError {
-    /// The document is damaged.
-    #[error("the document is damaged")]
+    /// The document is corrupt.
+    #[error("the document is corrupt")]
     Damaged,
     /// The formulas were not calculated in time.
-    #[error("the formulas were not calculated in time")]
+    #[error("formula calculation timed out")]
     NotComputed,
 }
 
@@ -79,11 +78,11 @@ impl From<ExportError> for CatalogError {
 ///
 /// # Errors
 ///
-/// The document is damaged, or its formulas take too long.
+/// The document is corrupt, or its formulas time out.
 pub fn readable(document: &Document) -> Result<String, ExportError> {
     match document.kind() {
-        Kind::Text => text::plain(document).map_err(|_| ExportError::Damaged),
-        Kind::Sheet => {
+        DocumentKind::Text => text::plain_text(document).map_err(|_| ExportError::Damaged),
+        DocumentKind::Sheet => {
             WorkbookState::from(Workbook::read(document).map_err(|_| ExportError::Damaged)?).readable()
         }
     }
@@ -93,14 +92,14 @@ pub fn readable(document: &Document) -> Result<String, ExportError> {
 ///
 /// # Errors
 ///
-/// The document is damaged, or its formulas take too long.
-pub fn readable_state(kind: Kind, update: &[u8]) -> Result<String, ExportError> {
+/// The document is corrupt, or its formulas time out.
+pub fn readable_state(kind: DocumentKind, update: &[u8]) -> Result<String, ExportError> {
     match kind {
-        Kind::Text => {
+        DocumentKind::Text => {
             readable(&Document::load(kind, READ_ONLY_CLIENT, update).map_err(|_| ExportError::Damaged)?)
         }
-        Kind::Sheet => {
-            WorkbookState::from(Workbook::of_state(update).map_err(|_| ExportError::Damaged)?).readable()
+        DocumentKind::Sheet => {
+            WorkbookState::from(Workbook::from_state(update).map_err(|_| ExportError::Damaged)?).readable()
         }
     }
 }
@@ -116,7 +115,7 @@ impl WorkbookState {
     ///
     /// # Errors
     ///
-    /// They take too long, or the replica has closed.
+    /// The calculation times out, or the replica has closed.
     pub fn values(&self) -> Result<Arc<Values>, ExportError> {
         if let Some(checkpoint) = &self.checkpoint {
             return checkpoint.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed);
@@ -124,7 +123,7 @@ impl WorkbookState {
         if !has_formulas(&self.workbook) {
             return Ok(Arc::default());
         }
-        let _permit = CALCULATIONS.take(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
+        let _permit = CALCULATIONS.acquire(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)?;
         let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| ExportError::NotComputed)?;
         evaluator.load(&self.workbook);
         evaluator.wait(COMPUTE_DEADLINE).ok_or(ExportError::NotComputed)
@@ -134,7 +133,7 @@ impl WorkbookState {
     ///
     /// # Errors
     ///
-    /// The formulas take too long.
+    /// The formulas time out.
     pub fn readable(mut self) -> Result<String, ExportError> {
         self.checkpoint.take_if(|checkpoint| checkpoint.wait(COMPUTE_DEADLINE).is_none());
         Ok(workbook_to_csv(&self.workbook, &*self.values()?))
@@ -160,35 +159,35 @@ impl fmt::Debug for LiveWorkbooks {
 }
 
 impl ExportLimiter {
-    /// Makes the turns of work that may take long, such as the values of a sheet.
+    /// Creates a limiter for slow work, such as evaluating a spreadsheet.
     pub fn for_long_work() -> ExportLimiter {
         ExportLimiter::new(TURNS_MAX, TURNS_MAX - 1)
     }
 
-    /// Makes the turns of plain text, which is quick.
+    /// Creates a limiter for quick plain text exports.
     pub fn for_text() -> ExportLimiter {
         ExportLimiter::new(TEXT_TURNS_MAX, TEXT_TURNS_MAX / 4)
     }
 
     fn new(all: usize, per_person: usize) -> ExportLimiter {
         ExportLimiter {
-            waiting: Places::new(WAITING_MAX, WAITING_MAX / 2),
-            turns: Places::new(all, per_person),
+            waiting: PermitPool::new(WAITING_MAX, WAITING_MAX / 2),
+            turns: PermitPool::new(all, per_person),
         }
     }
 
-    /// Waits for a turn of this [holder](crate::auth::Claims::holder). It ends when the place is dropped.
+    /// Acquires a permit for this [holder](crate::auth::Claims::holder), released on drop.
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] if too many wait already, or the turn does not come in time.
-    pub async fn take(&self, holder: Option<String>) -> Result<Place, CatalogError> {
-        let _waiting = self.waiting.try_take(holder.clone()).ok_or(CatalogError::Busy)?;
-        timeout(TURN_DEADLINE, self.turns.take(holder)).await.map_err(|_| CatalogError::Busy)
+    /// [`CatalogError::Busy`] if the queue is full or the wait times out.
+    pub async fn acquire(&self, holder: Option<String>) -> Result<PoolPermit, CatalogError> {
+        let _waiting = self.waiting.try_acquire(holder.clone()).ok_or(CatalogError::Busy)?;
+        timeout(TURN_DEADLINE, self.turns.acquire(holder)).await.map_err(|_| CatalogError::Busy)
     }
 }
 
-/// Limits the number of calculations that run at the same time.
+/// Limits concurrent calculations.
 struct Permits {
     taken: Mutex<usize>,
     given_back: Condvar,
@@ -199,7 +198,7 @@ struct Permit(&'static Permits);
 
 impl Permits {
     /// Waits for a permit, up to the given time.
-    fn take(&'static self, at_most: Duration) -> Option<Permit> {
+    fn acquire(&'static self, at_most: Duration) -> Option<Permit> {
         let mut taken = self.taken.lock();
         let all_taken = |taken: &mut usize| *taken >= CALCULATIONS_MAX;
         if self.given_back.wait_while_for(&mut taken, all_taken, at_most).timed_out() {
@@ -224,15 +223,15 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn exports_take_turns_and_too_many_are_refused() {
+    async fn exports_are_queued_and_excess_is_rejected() {
         let turns = ExportLimiter::for_long_work();
         let mut running = Vec::new();
         for _ in 0..TURNS_MAX {
-            running.push(turns.take(None).await.unwrap());
+            running.push(turns.acquire(None).await.unwrap());
         }
-        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(turns.take(None))).collect();
+        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(turns.acquire(None))).collect();
         assert!(waiting.iter_mut().all(|turn| turn.now_or_never().is_none()));
-        assert!(matches!(turns.take(None).await, Err(CatalogError::Busy)));
+        assert!(matches!(turns.acquire(None).await, Err(CatalogError::Busy)));
         running.pop();
         assert!(waiting.remove(0).await.is_ok());
     }

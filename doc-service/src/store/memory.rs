@@ -1,13 +1,13 @@
-//! The bound on the memory of documents (`--memory`). Documents count with their
-//! [weight](rustidocs_document::update::weight), which is an estimate.
+//! The document memory limit (`--memory`). Documents are counted by their estimated
+//! [weight](rustidocs_document::update::weight).
 //!
 //! | share | use |
 //! |---|---|
-//! | three quarters | the open documents. An eighth of it is kept for light ones |
-//! | one quarter | copies that loading, saving and exporting make for a moment |
+//! | three quarters | open documents, with an eighth reserved for small ones |
+//! | one quarter | temporary copies for loading, saving and exporting |
 //!
-//! One document weighs a quarter at most. So every document that was accepted can be open and copied at the
-//! same time, and others still have room.
+//! A document can use at most a quarter, so any accepted document can be both open and copied, with space
+//! left for others.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,84 +19,84 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::store::catalog::CatalogError;
 
-/// Weight up to which work on a document takes less time than waking another thread, bytes.
+/// Weight in bytes up to which working inline is faster than waking another thread.
 const QUICK_BYTES_MAX: usize = 128 * 1024;
 
-/// Unit in which copies are counted, bytes. A lighter copy never waits.
+/// Accounting unit for copies, in bytes. Smaller copies never wait.
 const COPY_UNIT_BYTES: usize = 1024 * 1024;
 
-/// A document is light if this many of it fit into the share of the open documents.
+/// A document is small if this many of its size fit in the open document budget.
 const LIGHT_DOCUMENTS: usize = 256;
 
-/// Time limit for the wait until there is room for a copy.
+/// Timeout for reserving memory for a copy.
 const COPY_DEADLINE: Duration = Duration::from_secs(20);
 
-/// The memory of all documents of a service.
+/// A service's memory budget for documents.
 #[derive(Debug)]
-pub struct Memory {
+pub struct MemoryBudget {
     bound: usize,
     reserved: AtomicUsize,
     copies: Arc<Semaphore>,
 }
 
-/// The memory of one open document. It is given back when this is dropped.
+/// Memory reserved for one open document. Released on drop.
 #[derive(Debug)]
 pub struct Reservation {
-    memory: Arc<Memory>,
+    memory: Arc<MemoryBudget>,
     bytes: usize,
 }
 
-impl Memory {
-    /// Makes the memory of a service without open documents. `bound` is in bytes.
-    pub fn new(bound: usize) -> Memory {
+impl MemoryBudget {
+    /// Creates an unused budget. `bound` is in bytes.
+    pub fn new(bound: usize) -> MemoryBudget {
         let copies = Arc::new(Semaphore::new(bound / 4 / COPY_UNIT_BYTES));
-        Memory { bound, reserved: AtomicUsize::new(0), copies }
+        MemoryBudget { bound, reserved: AtomicUsize::new(0), copies }
     }
 
-    /// Returns the weight beyond which a document takes no edits, bytes.
+    /// Returns the weight above which a document rejects edits, in bytes.
     pub fn document_max(&self) -> usize {
         (self.bound / 4).min(DOCUMENT_WEIGHT_BYTES_MAX)
     }
 
-    /// Returns the weight beyond which a document is not loaded, bytes. It was written with a higher bound,
-    /// or past the service.
+    /// Returns the weight above which a document is not loaded, in bytes. Such a document was written under a
+    /// higher limit, or bypassed the service.
     pub fn load_max(&self) -> usize {
         self.bound / 16 * 5
     }
 
-    /// Returns the memory that is reserved for open documents, bytes.
+    /// Returns the memory reserved for open documents, in bytes.
     pub fn reserved(&self) -> usize {
         self.reserved.load(Ordering::Relaxed)
     }
 
-    /// Makes an empty reservation.
+    /// Creates an empty reservation.
     pub fn reserve(self: &Arc<Self>) -> Reservation {
         Reservation { memory: self.clone(), bytes: 0 }
     }
 
-    /// Waits until there is room for a copy of a document. The room is free again when the permit is dropped.
+    /// Waits for enough memory to copy a document. It is released when the permit is dropped.
     ///
     /// # Errors
     ///
-    /// [`CatalogError::Busy`] if there is no room in time.
-    pub async fn copy(&self, weight: usize) -> Result<OwnedSemaphorePermit, CatalogError> {
+    /// [`CatalogError::Busy`] on timeout.
+    pub async fn reserve_copy(&self, weight: usize) -> Result<OwnedSemaphorePermit, CatalogError> {
         let units = u32::try_from(weight.min(self.bound / 4) / COPY_UNIT_BYTES).unwrap_or(u32::MAX);
         let permit = timeout(COPY_DEADLINE, self.copies.clone().acquire_many_owned(units)).await;
         permit.ok().and_then(Result::ok).ok_or(CatalogError::Busy)
     }
 
-    /// Runs [`work`] that makes a copy of a document, when there is room for it.
+    /// Runs [`run_or_offload`] that copies a document, once memory is available.
     ///
     /// # Errors
     ///
-    /// There is no room in time, or the work panicked.
+    /// The wait timed out, or the work panicked.
     pub async fn with_copy<T: Send + 'static>(
         &self,
         weight: usize,
         make: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, CatalogError> {
-        let permit = self.copy(weight).await?;
-        work(weight, move || {
+        let permit = self.reserve_copy(weight).await?;
+        run_or_offload(weight, move || {
             let _permit = permit;
             make()
         })
@@ -104,28 +104,28 @@ impl Memory {
     }
 }
 
-/// Runs work on data of this weight: at once if it is light, or else on another thread.
+/// Runs work on data of this weight: inline if small, and otherwise on another thread.
 ///
 /// # Errors
 ///
 /// [`CatalogError::Damaged`] if the work panicked on the other thread.
-pub async fn work<T: Send + 'static>(
+pub async fn run_or_offload<T: Send + 'static>(
     weight: usize,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, CatalogError> {
     if weight <= QUICK_BYTES_MAX {
-        return Ok(work());
+        return Ok(run_or_offload());
     }
     task::spawn_blocking(work).await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))
 }
 
 impl Reservation {
-    /// Returns the memory that this is a part of.
-    pub fn memory(&self) -> &Memory {
+    /// Returns the budget that this reservation belongs to.
+    pub fn memory(&self) -> &MemoryBudget {
         &self.memory
     }
 
-    /// Changes the size if there is room, and returns true in this case.
+    /// Resizes if the budget allows, and returns whether it did.
     pub fn try_resize(&mut self, bytes: usize) -> bool {
         let open_max = self.memory.bound / 4 * 3;
         let most = if bytes <= open_max / LIGHT_DOCUMENTS { open_max } else { open_max / 8 * 7 };
@@ -138,7 +138,7 @@ impl Reservation {
         has_room
     }
 
-    /// Changes the size to what is in use anyway.
+    /// Resizes unconditionally, for memory already in use.
     pub fn resize(&mut self, bytes: usize) {
         self.memory.reserved.fetch_add(bytes, Ordering::Relaxed);
         self.memory.reserved.fetch_sub(std::mem::replace(&mut self.bytes, bytes), Ordering::Relaxed);
@@ -158,8 +158,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heavy_documents_leave_room_for_light_ones() {
-        let memory = Arc::new(Memory::new(2 << 30));
+    fn large_documents_leave_memory_for_small_ones() {
+        let memory = Arc::new(MemoryBudget::new(2 << 30));
         let [mut first, mut second, mut third] = [(); 3].map(|()| memory.reserve());
         assert!(first.try_resize(memory.document_max()) && second.try_resize(memory.document_max()));
         assert!(!third.try_resize(memory.document_max()));
@@ -171,12 +171,12 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn heavy_copies_take_turns_and_light_ones_never_wait() {
-        let memory = Memory::new(2 << 30);
-        let first = memory.copy(memory.load_max()).await.unwrap();
-        let mut second = Box::pin(memory.copy(memory.document_max() / 2));
+    async fn large_copies_queue_and_small_ones_never_wait() {
+        let memory = MemoryBudget::new(2 << 30);
+        let first = memory.reserve_copy(memory.load_max()).await.unwrap();
+        let mut second = Box::pin(memory.reserve_copy(memory.document_max() / 2));
         assert!((&mut second).now_or_never().is_none());
-        assert!(memory.copy(COPY_UNIT_BYTES - 1).now_or_never().is_some());
+        assert!(memory.reserve_copy(COPY_UNIT_BYTES - 1).now_or_never().is_some());
         drop(first);
         assert!(second.await.is_ok());
     }

@@ -1,5 +1,5 @@
-// Applications of others, controlled by a test: it reads one JSON request per line on stdin, and writes one JSON
-// answer per line on stdout.
+// Third-party applications, driven by a test. Reads one JSON request per line on stdin, and writes one JSON
+// reply per line on stdout.
 //
 //   node applications.mjs HOST:PORT
 
@@ -16,7 +16,7 @@ let secret
 let status = 200
 const attempts = []
 const receiver = http.createServer(async (request, response) => {
-  // The reference library checks signature and time. It throws, which ends this program.
+  // The reference library verifies the signature and timestamp. If it throws, this process exits.
   const { type, data } = new Webhook(secret).verify(await text(request), request.headers)
   attempts.push({ id: request.headers['webhook-id'], type, document: data.id, status })
   response.writeHead(status).end()
@@ -36,14 +36,14 @@ const requests = {
   answer: request => { ({ secret = secret, status } = request) },
   attempts: () => attempts,
 
-  // Takes a snapshot, and forgets the document.
+  // Takes a snapshot and discards the document.
   async snapshot ({ name }) {
     const { doc, provider } = await open(name)
     snapshots.set(name, Y.snapshot(doc))
     provider.destroy()
   },
 
-  // Gets the document anew, and returns its text at that snapshot.
+  // Refetches the document and returns its text at that snapshot.
   async earlier ({ name }) {
     const { doc, provider } = await open(name)
     provider.destroy()

@@ -1,9 +1,9 @@
-// Two people in Chromium, controlled by a test: it reads one JSON request per line on stdin, and writes one
-// JSON answer per line on stdout.
+// Two users in Chromium, driven by a test. Reads one JSON request per line on stdin, and writes one JSON
+// reply per line on stdout.
 //
 //   node browser.mjs HOST:PORT
 //
-// Elements are found by their role and name, as a screen reader finds them.
+// Elements are located by role and name, as in a screen reader.
 
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
@@ -15,7 +15,7 @@ const ana = await person('Ana')
 const ben = await person('Ben')
 let address
 
-/** Opens the text with words behind its address that are no token. The person's own token stays. */
+/** Opens the document with a URL suffix that is not a token. The user's own token is kept. */
 async function keepsRight (words) {
   const page = await person('Dan')
   const kept = () => page.evaluate(() => localStorage.getItem('rustidocs.tokens'))
@@ -29,12 +29,12 @@ async function keepsRight (words) {
 }
 
 const requests = {
-  /** Makes a text with the keyboard alone, from the empty list to the first word. */
+  /** Creates a document using only the keyboard, from the empty list to the first word. */
   async makeWithKeyboard () {
     await ana.goto('/')
     await ana.getByRole('heading', { name: 'No documents yet' }).waitFor()
     const focused = () => ana.evaluate(() => document.activeElement?.textContent?.trim())
-    for (let key = 0; await focused() !== 'New text'; key++) {
+    for (let key = 0; await focused() !== 'New document'; key++) {
       assert(key < 10, `Tab does not reach the button: ${await focused()}`)
       await ana.keyboard.press('Tab')
     }
@@ -51,7 +51,7 @@ const requests = {
     return decodeURIComponent(address.slice('/d/'.length))
   },
 
-  /** Both type at the same time, and see the other's letters, caret and name. */
+  /** Both type concurrently, and see each other's text, caret and name. */
   async typeTogether () {
     await ben.goto(address)
     await editor(ben).click()
@@ -67,7 +67,7 @@ const requests = {
     return await text(ana)
   },
 
-  /** Undo takes back one's own last word only. */
+  /** Undo only reverts the user's own last word. */
   async undoOwn () {
     const before = await text(ana)
     await ana.keyboard.press('Control+End')
@@ -86,15 +86,15 @@ const requests = {
     await until('both are as before', async () => (await text(ana)) === before && (await text(ben)) === before)
   },
 
-  /** The service is away. What people write now is kept, also when a tab is closed. */
+  /** The service is down. Edits are kept, even if a tab is closed. */
   async writeOffline () {
-    await ana.getByText('You are offline').first().waitFor()
+    await ana.getByText('You’re offline').first().waitFor()
     await ana.keyboard.press('Control+End')
     await ana.keyboard.type(' [Ana offline]')
     await editor(ben).click()
     await ben.keyboard.press('Control+Home')
     await ben.keyboard.type('[Ben offline] ')
-    await until('nothing is called saved', async () => /not saved/.test(await status(ana).textContent()))
+    await until('nothing is called saved', async () => /unsaved/.test(await status(ana).textContent()))
     await until('the browser keeps the edits', () => ben.evaluate(async () => {
       const open = indexedDB.open('rustidocs')
       const database = await new Promise(resolve => { open.onsuccess = () => resolve(open.result) })
@@ -108,7 +108,7 @@ const requests = {
   async merged () {
     await saved(ana)
     assert(!(await text(ana)).includes('Ben offline'))
-    // The list delivers what was written in a tab that is closed.
+    // The list page delivers the edits from a closed tab.
     await ben.goto('/')
     await until('Ana reads it', async () => (await text(ana)).includes('[Ben offline]') || await text(ana))
     await ben.goto(address)
@@ -120,7 +120,7 @@ const requests = {
     return await text(ana)
   },
 
-  /** Markdown is shown, and HTML in it is only text. */
+  /** Markdown is rendered, and embedded HTML is shown as text. */
   async preview () {
     await editor(ana).click()
     await ana.keyboard.press('Control+End')
@@ -129,50 +129,50 @@ const requests = {
     await editor(ana).getByRole('checkbox', { name: 'tea' }).click()
     await editor(ana).getByRole('checkbox', { name: 'tea', checked: true }).waitFor()
     assert.doesNotMatch(await editor(ana).innerText(), /\*paint\*/)
-    await ana.getByRole('button', { name: 'Show the source' }).click()
+    await ana.getByRole('button', { name: 'Show source' }).click()
     assert.match(await editor(ana).innerText(), /\*paint\*.*- \[x\] tea/s)
-    await ana.getByRole('button', { name: 'Show the source' }).click()
-    await ana.getByRole('button', { name: 'Both' }).click()
+    await ana.getByRole('button', { name: 'Show source' }).click()
+    await ana.getByRole('button', { name: 'Split' }).click()
     const preview = ana.getByRole('article', { name: 'Preview' })
     await preview.locator('em', { hasText: 'paint' }).waitFor()
     await preview.getByText('<img src=x').waitFor()
     assert.equal(await preview.locator('img, script, a[href^="javascript"]').count(), 0)
-    // A link to a heading opens no tab.
+    // A link to a heading does not open a new tab.
     const link = preview.getByRole('link', { name: 'start' })
     assert.equal(await link.getAttribute('target'), null)
     await link.click()
     assert.equal(new URL(ana.url()).hash, '')
     await accessible(ana)
-    await ana.getByRole('button', { name: 'Write', exact: true }).click()
+    await ana.getByRole('button', { name: 'Edit', exact: true }).click()
     await keepsRight('#getting-started-guide')
   },
 
-  /** On paper there is the text as it reads, and nothing else. A file has it too. */
+  /** A printout contains only the rendered text. It can also be exported to a file. */
   async takeAway () {
     await ana.emulateMedia({ media: 'print' })
     await ana.evaluate(() => dispatchEvent(new Event('beforeprint')))
     await ana.getByRole('article').locator('em', { hasText: 'paint' }).waitFor()
     for (const part of ['.cm-content', '.toolbar', 'header', 'footer']) assert(await ana.locator(part).isHidden(), part)
     await ana.emulateMedia({ media: null })
-    await ana.getByRole('button', { name: 'More about this document' }).click()
+    await ana.getByRole('button', { name: 'Document options' }).click()
     const download = ana.waitForEvent('download')
     await ana.getByRole('menuitem', { name: 'Download as HTML' }).click()
-    // The picture of another server is not loaded.
-    await ana.getByRole('dialog').getByText('1 picture').waitFor()
+    // Images from other servers are not loaded.
+    await ana.getByRole('dialog').getByText('1 image').waitFor()
     await ana.getByRole('button', { name: 'Download', exact: true }).click()
     const file = await download
     assert.equal(file.suggestedFilename(), 'Plan.html')
     assert.match(await readFile(await file.path(), 'utf8'), /<title>Plan<.*<em>paint</s)
   },
 
-  /** A file becomes a text, a pasted page becomes Markdown, and a copy has HTML. */
+  /** A file is imported as a document, a pasted page becomes Markdown, and copied text includes HTML. */
   async bringIn () {
     const page = await person('Eve')
     await page.goto('/')
     const chooser = page.waitForEvent('filechooser')
-    await page.getByRole('button', { name: 'Open a file' }).click()
+    await page.getByRole('button', { name: 'Open file' }).click()
     await (await chooser).setFiles({ name: 'Notes.md', mimeType: 'text/markdown', buffer: Buffer.from('![a](gone.png)') })
-    await page.getByRole('dialog').getByText('1 picture').waitFor()
+    await page.getByRole('dialog').getByText('1 image').waitFor()
     await page.getByRole('button', { name: 'Open', exact: true }).click()
     await editor(page).waitFor()
     const id = new URL(page.url()).pathname.slice('/d/'.length)
@@ -197,7 +197,7 @@ const requests = {
     await page.context().close()
   },
 
-  /** The address goes to the clipboard. */
+  /** Copies the URL to the clipboard. */
   async copyAddress () {
     await ana.getByRole('button', { name: 'Share' }).click()
     await ana.getByRole('button', { name: 'Copy' }).click()
@@ -205,7 +205,7 @@ const requests = {
     await ana.keyboard.press('Escape')
   },
 
-  /** A browser that keeps nothing for pages still makes and shows a text. */
+  /** A browser with storage disabled can still create and display a document. */
   async keepNothing () {
     const page = await person('Finn')
     await page.addInitScript(() => {
@@ -214,7 +214,7 @@ const requests = {
       }
     })
     await page.goto('/')
-    await page.getByRole('button', { name: 'New text' }).click()
+    await page.getByRole('button', { name: 'New document' }).click()
     await editor(page).click()
     await page.keyboard.type('kept by the service')
     await saved(page)
@@ -232,13 +232,13 @@ const requests = {
     return await text(ana)
   },
 
-  /** Renames in the list, and then deletes. The dialog names the document. */
+  /** Renames a document in the list, then deletes it. The dialog shows its name. */
   async renameAndDelete () {
     const page = await ana.context().newPage()
     await page.goto('/')
     await page.getByText('Plan').waitFor()
     await accessible(page)
-    const more = title => page.getByRole('button', { name: `More about ${title}` })
+    const more = title => page.getByRole('button', { name: `Options for ${title}` })
     await more('Plan').click()
     await page.getByRole('menuitem', { name: 'Rename' }).click()
     await page.getByRole('textbox', { name: 'Title', exact: true }).fill('House')
@@ -252,7 +252,7 @@ const requests = {
     await page.close()
   },
 
-  /** Returns the bytes that a first visit to a text transfers. */
+  /** Returns the bytes transferred on the first visit to a document. */
   async firstLoad ({ document }) {
     const page = await person('Cleo')
     const network = await page.context().newCDPSession(page)
@@ -266,26 +266,26 @@ const requests = {
     return bytes
   },
 
-  /** The search finds a document behind a thousand newer ones. A request that hangs is made again. */
+  /** Search finds a document buried under a thousand newer ones. A hung request is retried. */
   async findOld () {
     const page = await person('Gus')
     await page.goto('/')
     await page.getByText('Show older documents').waitFor()
     await page.locator('[type=search]').fill('nothing')
-    await page.getByText('No document has “nothing”.').waitFor()
+    await page.getByText('No results for “nothing”.').waitFor()
     await page.locator('[type=search]').fill('RESUME')
     await page.route('**/access?*', () => {}, { times: 1 })
     await page.getByText('Old résumé').click()
-    await page.getByText('The server cannot be reached.').waitFor()
+    await page.getByText('Can’t connect to the server.').waitFor()
     await saved(page)
     await page.context().close()
   },
 
-  /** A person whose browser speaks Spanish. */
+  /** A user whose browser is set to Spanish. */
   async spanish () {
     const page = await person('Eva', { locale: 'es-MX' })
     await page.goto('/')
-    await page.getByRole('button', { name: 'Texto nuevo' }).waitFor()
+    await page.getByRole('button', { name: 'Nuevo documento' }).waitFor()
     await page.context().close()
   },
 

@@ -1,4 +1,4 @@
-// Cells of a sheet in a page of Chromium.
+// Helpers for spreadsheet cells in Chromium.
 
 import { until } from './chromium.mjs'
 

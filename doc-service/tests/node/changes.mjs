@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { faults, person, serve } from './chromium.mjs'
 
-/** Three pulses take longer than the interval at which the app would poll. */
+/** Three heartbeats take longer than the interval at which the app would poll. */
 const QUIET_PULSES = 3
 
 async function api (method, path, body) {
@@ -13,7 +13,7 @@ async function api (method, path, body) {
   assert(response.ok, await response.text())
 }
 
-/** Opens a page. Its `quiet` resolves once it has made no request during several pulses of `/changes`. */
+/** Opens a page. Its `quiet` resolves once it has made no request for several `/changes` heartbeats. */
 async function open (path) {
   const page = await person('Ana')
   // The app replaces its socket after a stall.

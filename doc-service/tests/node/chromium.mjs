@@ -1,7 +1,7 @@
-// Chromium for tests: pages of people, and requests of the test. The test writes one JSON request per line to
-// stdin, and reads one JSON answer per line.
+// Chromium test harness: user pages and test requests. The test writes one JSON request per line to stdin,
+// and reads one JSON reply per line.
 //
-// People reach the service as colleagues do: by a name, over plain http, and on a line that takes time.
+// Users connect as real colleagues would: by host name, over plain HTTP, with network latency.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync } from 'node:fs'
@@ -12,10 +12,10 @@ import axe from 'axe-core'
 import { chromium } from 'playwright-core'
 import { Line, NAME } from './line.mjs'
 
-/** The line of all pages. */
+/** The network proxy shared by all pages. */
 export const line = await Line.to(process.argv[2])
 
-/** The browser may be Debian's or that of another system. The headless shell draws no tabs and bars, and so needs less time. */
+/** The binary name varies by distribution. The headless shell draws no browser UI, so it is faster. */
 const program = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
   .flatMap(name => (process.env.PATH ?? '').split(delimiter).map(folder => join(folder, name)))
   .find(path => existsSync(path))
@@ -29,10 +29,10 @@ export const browser = await chromium.launch({
   ]
 })
 
-/** What no page may do: load something from elsewhere, break its own policy, or fail. */
+/** Violations by any page: third-party requests, policy violations, and errors. */
 export const faults = []
 
-/** Opens a page for a person with this name. */
+/** Opens a page for a user with this name. */
 export async function person (name, options = {}) {
   const context = await browser.newContext({ locale: 'en-GB', baseURL: `http://${NAME}:8080`, ...options })
   context.setDefaultTimeout(15_000)
@@ -59,7 +59,7 @@ export async function person (name, options = {}) {
 
 let otherProgram
 
-/** Runs a function in another program of the desktop: a page that may use `navigator.clipboard`. */
+/** Runs a function as another desktop app: a page with access to `navigator.clipboard`. */
 export async function withClipboard (work, argument) {
   if (otherProgram === undefined) {
     otherProgram = await browser.newPage({ permissions: ['clipboard-read', 'clipboard-write'] })
@@ -72,7 +72,7 @@ export async function withClipboard (work, argument) {
 /** Returns the text on the clipboard. */
 export const clipboard = () => withClipboard(() => navigator.clipboard.readText())
 
-/** Fails if people with assistive technologies would meet a serious barrier on this page. */
+/** Fails if the page has a serious accessibility violation. */
 export async function accessible (page) {
   if (await page.evaluate(() => globalThis.axe === undefined)) await page.evaluate(axe.source)
   const barriers = await page.evaluate(async () => {
@@ -84,13 +84,15 @@ export async function accessible (page) {
   assert.deepEqual(barriers, [], page.url())
 }
 
-/** The source of the open text. The page hides its marks, so it is read as `EditorView.findFromDOM` would find it. */
+/**
+ * The open document's source. The editor hides markup, so it is read the way `EditorView.findFromDOM` does.
+ */
 export const text = page => page.locator('.cm-content').evaluateAll(all => all[0]?.cmTile.root.view.state.doc.toString() ?? '')
 
-/** The words for the state of saving. */
+/** The save status label. */
 export const status = page => page.locator('.saving-words')
 
-/** Waits until a page shows this. */
+/** Waits until a condition holds. */
 export async function until (what, isSo) {
   const end = Date.now() + 15_000
   let last
@@ -106,7 +108,7 @@ export async function until (what, isSo) {
 export const saved = page => until('everything is saved', async () =>
   (await status(page).textContent()) === 'All changes saved' || await status(page).textContent())
 
-/** Takes a picture of each open page, and returns their folder. */
+/** Takes a screenshot of each open page, and returns their directory. */
 async function pictures () {
   const folder = mkdtempSync(join(tmpdir(), 'rustidocs-pages-'))
   const pages = browser.contexts().flatMap(context => context.pages())
@@ -114,7 +116,7 @@ async function pictures () {
   return folder
 }
 
-/** Carries out the requests of the test until it ends. */
+/** Serves the test's requests until it ends. */
 export async function serve (requests) {
   for await (const text of readline.createInterface({ input: process.stdin })) {
     const request = JSON.parse(text)

@@ -1,5 +1,5 @@
-// One unmodified y-websocket client, controlled by a test: it reads one JSON request per line on stdin, and
-// writes one JSON answer per line on stdout.
+// An unmodified y-websocket client, driven by a test. Reads one JSON request per line on stdin, and writes
+// one JSON reply per line on stdout.
 //
 //   node client.mjs SERVER_URL ROOM
 
@@ -12,7 +12,7 @@ import { documents } from './documents.mjs'
 const [server, room] = process.argv.slice(2)
 const doc = new Y.Doc()
 const provider = new WebsocketProvider(server, room, doc, { WebSocketPolyfill: WebSocket, disableBc: true, connect: false })
-// `root` names another text than the one that the tests edit.
+// `root` selects a text root other than the one that the tests edit.
 const text = root => doc.getText(root ?? 'content')
 let closed = null
 let closings = 0
@@ -27,24 +27,24 @@ const requests = {
   // True if the provider is connected and has received the server's step 2.
   synced: () => provider.wsconnected && provider.synced,
   closed: () => closed,
-  // Number of connections that have ended.
+  // Number of disconnects.
   closings: () => closings,
   stopped: () => !provider.shouldConnect,
   clientId: () => doc.clientID,
   insert: ({ index, text: words }) => text().insert(index, words),
   append: ({ root, text: words }) => text(root).insert(text(root).length, words),
-  // Adds a long text, which is made here. It can be recognised by its end.
+  // Appends a long generated string with a recognizable ending.
   paste: ({ bytes, end }) => text().insert(text().length, 'lorem ipsum '.repeat(Math.ceil(bytes / 12)) + end),
-  // A value nested so deep that it is refused.
+  // A value nested deeply enough to be rejected.
   deep: ({ levels }) => { doc.getMap('files').set('deep', JSON.parse('['.repeat(levels) + ']'.repeat(levels))) },
-  // As versions before 3.1, which take no close for final.
+  // Mimics versions before 3.1, which treat no close code as final.
   returnAlways: () => { provider.shouldReconnect = () => true },
   endsWith: ({ text: words }) => text().toString().endsWith(words),
   remove: ({ index, length }) => text().delete(index, length),
   text: ({ root }) => text(root).toString(),
   write: ({ document }) => { documents[document](doc) },
   length: () => text().length,
-  // A cell of a sheet: a number, a text, or a formula as an object {f}.
+  // Sets a cell to a number, a string, or a formula object {f}.
   cell: ({ sheet, key, value }) => { doc.getMap('sheets').get(sheet).get('cells').set(key, value) },
   sheets: () => doc.getMap('sheets').toJSON(),
   presence: ({ state }) => provider.awareness.setLocalState(state),

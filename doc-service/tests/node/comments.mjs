@@ -1,4 +1,4 @@
-// A guest reviews a text, and a writer decides.
+// A guest reviews a document, and a writer decides on the suggestions.
 
 import assert from 'node:assert/strict'
 import { accessible, faults, person, serve, text, until } from './chromium.mjs'
@@ -11,7 +11,7 @@ await serve({
   async open ({ id, guest, writer }) {
     token = writer
     await Promise.all([gil.goto(`/d/${id}#${guest}`), ana.goto(`/d/${id}#${writer}`)])
-    await gil.getByRole('main').getByText('You can comment on this document, but not change it.').waitFor()
+    await gil.getByRole('main').getByText('You can comment on this document, but you can’t edit it.').waitFor()
     await Promise.all([press(gil, 'Comments'), press(ana, 'Comments')])
   },
 
@@ -23,7 +23,7 @@ await serve({
     await gil.keyboard.press('Control+Enter')
     await gil.getByText('Not sent yet').waitFor()
     assert.equal(await gil.getByRole('button', { name: 'Accept' }).count(), 0)
-    // The next page finds the suggestion in the browser.
+    // The next page finds the suggestion in browser storage.
     address = gil.url()
     await gil.goto('about:blank')
   },
@@ -45,7 +45,7 @@ await serve({
     for (const key of ['ArrowDown', 'ArrowRight']) await ana.keyboard.press(key)
     await until('the cell is selected', async () => await ana.locator('.sheet-bar input').first().inputValue() === 'B2')
     await press(ana, 'Comments')
-    await press(ana, 'New comment')
+    await press(ana, 'Add comment')
     await ana.getByRole('textbox', { name: 'Your comment' }).fill('Is this right?')
     await press(ana, 'Send')
     await ana.getByRole('button', { name: 'Go to Sheet1!B2' }).waitFor()

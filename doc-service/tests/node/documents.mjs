@@ -1,4 +1,4 @@
-// Documents in the form in which well-known programs write them with Yjs.
+// Yjs documents as popular editors write them.
 
 import * as Y from 'yjs'
 
@@ -24,7 +24,7 @@ export const documents = {
     { insert: 'Hello ' }, { insert: 'world', attributes: { bold: true, link: 'https://example.org' } },
     { insert: { image: 'a.png' } }, { insert: '\n' }
   ]),
-  // Lexical: a text that contains texts.
+  // Lexical: nested text types.
   lexical: doc => {
     const line = words => {
       const text = new Y.XmlText()
@@ -39,7 +39,7 @@ export const documents = {
   },
   // A board of cards, made of maps and arrays.
   board: doc => doc.getArray('cards').push([new Y.Map([['title', 'Paint'], ['tags', ['a', 'b']]]), { order: 2n, done: undefined }]),
-  // An array under the name of our text.
+  // An array under our text root's name.
   array: doc => doc.getArray('content').push(['one', 2, { three: 3, two: 2 }]),
   // A subdocument.
   subdocument: doc => doc.getMap('files').set('notes', new Y.Doc({ guid: 'notes-1', autoLoad: true })),

@@ -1,5 +1,5 @@
-// People in Chromium use `examples/tiptap`, and a page runs the JavaScript of docs/API.md. See `chromium.mjs` for
-// the requests.
+// Users try `examples/tiptap` in Chromium, and a page runs the JavaScript from docs/API.md. See
+// `chromium.mjs` for the requests.
 //
 //   node examples.mjs HOST:PORT
 

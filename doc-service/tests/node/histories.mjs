@@ -1,12 +1,11 @@
-// Makes histories of honest clients from a seed, for a test: it reads one JSON request per line on stdin, and
-// writes one JSON answer per line on stdout.
+// Generates edit histories of well-behaved clients from a seed, for a test. Reads one JSON request per line
+// on stdin, and writes one JSON reply per line on stdout.
 //
 //   node histories.mjs yjs|y14
 //
-// `make` lets a few people edit, sync, go offline, undo and reconnect. It returns the updates that they would
-// have sent.
-// `compare` reads a document that was made from these updates. It returns the differences from the document
-// that Yjs makes from them.
+// `make` has a few users edit, sync, go offline, undo and reconnect, and returns the updates they would have
+// sent. `compare` reads a document built from those updates, and returns how it differs from the one that Yjs
+// builds.
 
 import readline from 'node:readline'
 import * as Y13 from 'yjs'
@@ -18,7 +17,7 @@ const is14 = process.argv[2] === 'y14'
 const Y = is14 ? Y14 : Y13
 const makePeople = is14 ? makePeople14 : makePeople13
 
-/** Random numbers from a seed (mulberry32). */
+/** Seeded random numbers (mulberry32). */
 export class Random {
   constructor (seed) { this.state = seed >>> 0 }
   next () {
@@ -37,7 +36,7 @@ const hex = bytes => Buffer.from(bytes).toString('hex')
 const bytes = text => new Uint8Array(Buffer.from(text, 'hex'))
 let everything = null
 
-/** A person's document, and the updates that it would have sent. */
+/** A user's document, and the updates it would have sent. */
 class Desk {
   constructor (random, people) {
     this.random = random
@@ -46,10 +45,10 @@ class Desk {
     this.open()
   }
 
-  /** Starts a new session with another client id and the stored document. */
+  /** Starts a new session with a new client id and the stored document. */
   open () {
     const stored = this.doc ? Y.encodeStateAsUpdate(this.doc) : null
-    // Yjs 13.6 and 14 have client ids of 53 bits.
+    // Yjs 13.6 and 14 use 53-bit client ids.
     this.doc = new Y.Doc({ gc: !this.random.chance(5) })
     this.doc.clientID = this.random.chance(2) ? this.random.below(2 ** 32) : 2 ** 52 + this.random.below(2 ** 32)
     if (stored) Y.applyUpdate(this.doc, stored, 'others')
@@ -79,7 +78,7 @@ const requests = {
           if (random.chance(3)) desk.sent.push(Y.encodeStateAsUpdate(desk.doc))
           break
         case 5:
-          // Some programs collect updates and send them as one. Missing updates between them become gaps.
+          // Some clients batch updates into one. Missing updates between them become gaps.
           if (desk.sent.length > 2 && random.chance(2)) {
             desk.sent.push(Y.mergeUpdates(desk.sent.filter(() => random.chance(2)).concat(desk.sent.slice(-1))))
           }
@@ -107,7 +106,7 @@ const requests = {
 
 const root = (doc, name) => is14 ? doc.get(name) : doc.share.get(name) ?? doc.get(name)
 
-/** Returns everything that a type holds. Two types that a program can tell apart give different results. */
+/** Returns a type's full content. Any two observably different types give different results. */
 function contents (type) {
   const children = []
   const formats = new Map()
@@ -119,8 +118,7 @@ function contents (type) {
       else formats.set(item.content.key, said(item.content.value))
       continue
     }
-    // Each client removes formats without effect by itself, so only the resulting look of the letters is
-    // compared.
+    // Each client removes redundant formats on its own, so only the effective formatting is compared.
     const look = JSON.stringify([...formats].sort())
     // If a surrogate pair is split, each client replaces both halves when it sees the split.
     const values = kind === 'ContentString' ? [...item.content.str.replace(/[\ud800-\udfff]/g, '\ufffd')] : held(item.content, kind).map(said)
@@ -135,7 +133,7 @@ const held = (content, kind) => kind === 'ContentDoc'
   ? [{ guid: content.guid ?? content.doc.guid, opts: content.opts }]
   : content.getContent()
 
-/** Returns a value as text. BigInt and numbers, -0 and 0, undefined and null, and orders of keys differ. */
+/** Serializes a value, distinguishing BigInt from numbers, -0 from 0, undefined from null, and key orders. */
 function said (value) {
   if (value === undefined) return 'undefined'
   if (typeof value === 'bigint') return `${value}n`

@@ -1,5 +1,5 @@
-// Unmodified HocuspocusProviders on one WebSocket, controlled by a test: it reads one JSON request per line on
-// stdin, and writes one JSON answer per line on stdout. A request is for the first document, or names another.
+// Unmodified HocuspocusProviders on one WebSocket, driven by a test. Reads one JSON request per line on
+// stdin, and writes one JSON reply per line on stdout. Requests target the first document by default.
 //
 //   node hocuspocus.mjs URL DOCUMENT TOKEN [TEXT]
 
@@ -13,10 +13,10 @@ const websocketProvider = new HocuspocusProviderWebsocket({ url, WebSocketPolyfi
 const providers = new Map()
 const events = []
 const stateless = []
-// Types of the messages that came, in order: 0 is a sync message, 8 says that an edit is saved.
+// Received message types, in order: 0 is a sync message, 8 confirms a saved edit.
 const heard = []
 websocketProvider.on('message', ({ data }) => {
-  // The name of the document comes first, behind its length.
+  // The length-prefixed document name comes first.
   const bytes = new Uint8Array(data)
   heard.push(bytes[1 + bytes[0]])
 })
@@ -35,7 +35,7 @@ const open = (name, token, text = '', document) => {
   })
   providers.set(name, provider)
   content(provider).insert(0, text)
-  // As the documentation of Yjs does it: a subdocument gets a provider under its guid.
+  // As in the Yjs documentation, a subdocument gets a provider under its guid.
   provider.document.on('subdocs', ({ added }) => added.forEach(subdocument => open(subdocument.guid, token, '', subdocument)))
   provider.attach()
 }
@@ -43,7 +43,7 @@ const content = provider => provider.document.getText('content')
 open(first, token, text)
 
 const requests = {
-  // Scopes, reasons of refusals, and closings, in order.
+  // Scopes, rejection reasons and close events, in order.
   events: () => events,
   heard: () => heard,
   // True if the service has this client's edits, and the client has everything else.
@@ -53,12 +53,13 @@ const requests = {
   forceSync: provider => provider.forceSync(),
   present: (provider, { name }) => provider.setAwarenessField('user', { name, color: '#30bced' }),
   people: provider => [...provider.awareness.getStates().values()].map(({ user }) => user?.name ?? null),
-  // Shows another token for an open document.
+  // Presents a new token for an open document.
   renew: (provider, { token }) => {
     provider.configuration.token = token
     provider.sendToken()
   },
-  // Makes `token` a function. It gives `first` once, and until the time `from`. After that it gives `then`.
+  // Makes `token` a function. It returns `first` at least once and until the time `from`, and `then`
+  // afterward.
   tokens: (provider, { first, then, from, times = 1 }) => {
     let calls = 0
     provider.configuration.token = async () => (calls++ === 0 || Date.now() < from ? first : then)

@@ -1,5 +1,5 @@
-// Ana at a desktop and Cleo on a phone, who use a service that is hosted as docs/HOSTING.md says. A test controls
-// them: see `chromium.mjs`.
+// Ana (desktop) and Cleo (phone) use a service deployed as in docs/HOSTING.md. Driven by a test: see
+// `chromium.mjs`.
 //
 //   node hosting.mjs HOST:PORT
 
@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
 import { accessible, clipboard, faults, line, person, saved, serve, text, until, withClipboard } from './chromium.mjs'
 
-/** Longest time until a silent line is noticed, and until everything is back after it. */
+/** Timeouts for detecting a stalled connection, and for recovering from it. */
 const NOTICED_MS_MAX = 10_000
 
 const ana = { text: await person('Ana') }
@@ -17,23 +17,23 @@ for (const somebody of [ana, cleo]) somebody.sheet = await somebody.text.context
 const gus = await person('Gus')
 const pages = [ana.text, ana.sheet, cleo.text, cleo.sheet]
 
-/** The address of the list of documents. */
+/** The document list URL. */
 let list
-/** Number of WebSockets before the line became slow. */
+/** Number of WebSockets before the network was throttled. */
 let sockets
 
 const editor = page => page.locator('.cm-content')
 const button = (page, name) => page.getByRole('button', { name, exact: true })
 
-/** The line has a port of its own. */
+/** The proxy has its own port. */
 const onLine = link => Object.assign(new URL(link), { port: line.port }).href
 
-/** Makes a document from the list, and returns a link that lets others write. */
+/** Creates a document from the list, and returns an edit link. */
 async function makeAndShare (page, kind) {
   await button(page, kind).click()
   await saved(page)
   await button(page, 'Share').click()
-  await button(page, 'Make a link').click()
+  await button(page, 'Create link').click()
   await button(page, 'Copy').click()
   await until('the link is on the clipboard', async () => (await clipboard()).startsWith(`${page.url()}#`) || await clipboard())
   await page.keyboard.press('Escape')
@@ -46,7 +46,7 @@ async function fill (page, name, content) {
   await page.keyboard.type(`${content}\n`)
 }
 
-/** Returns the entries of the menu behind a button. */
+/** Returns the items in a button's menu. */
 async function menu (page, name) {
   await button(page, name).click()
   const entries = await page.getByRole('menuitem').allTextContents()
@@ -59,7 +59,10 @@ async function choose (page, name, entry) {
   await page.getByRole('menuitem', { name: entry, exact: true }).click()
 }
 
-/** Checks a page for barriers. With a folder in `RUSTIDOCS_PICTURES`, it takes a light and a dark picture too. */
+/**
+ * Checks a page's accessibility. If `RUSTIDOCS_PICTURES` names a directory, also takes light and dark
+ * screenshots.
+ */
 async function look (page, name) {
   await accessible(page)
   for (const colorScheme of process.env.RUSTIDOCS_PICTURES === undefined ? [] : ['dark', 'light']) {
@@ -68,10 +71,10 @@ async function look (page, name) {
   }
 }
 
-/** Lets a member in. The share dialog stays open. */
+/** Shares with a member. The share dialog stays open. */
 async function shareWith (page, name, right) {
   await button(page, 'Share').click()
-  await page.getByRole('combobox', { name: 'Add a member…' }).selectOption({ label: name })
+  await page.getByRole('combobox', { name: 'Add people…' }).selectOption({ label: name })
   const choice = page.getByRole('combobox', { name, exact: true })
   await choice.selectOption(right)
   await until(`${name} has the right`, async () => await choice.inputValue() === right)
@@ -86,15 +89,18 @@ async function inTime (what, work) {
 }
 
 const requests = {
-  /** Ana makes a text and a sheet, and lets Cleo in. Returns the addresses for Ben's windows. */
+  /**
+   * Ana creates a document and a spreadsheet, and shares them with Cleo. Returns the URLs for Ben's desktop
+   * app.
+   */
   async begin (links) {
     await ana.text.goto(onLine(links.ana))
     if (links.ana.includes('#join=')) await button(ana.text, 'Sign in').click()
     await ana.text.getByRole('heading', { name: 'No documents yet' }).waitFor()
     list = ana.text.url()
-    const toText = await makeAndShare(ana.text, 'New text')
+    const toText = await makeAndShare(ana.text, 'New document')
     await ana.sheet.goto(list)
-    const toSheet = await makeAndShare(ana.sheet, 'New sheet')
+    const toSheet = await makeAndShare(ana.sheet, 'New spreadsheet')
     await editor(ana.text).click()
     await ana.text.keyboard.type('Ana')
     await fill(ana.sheet, 'A1', '6')
@@ -116,7 +122,7 @@ const requests = {
     }
   },
 
-  /** Nothing arrives any more, not even the end of a connection. People go on writing. */
+  /** All traffic is dropped, even connection closes. Users keep editing. */
   async goSilent () {
     line.silence()
     const write = async () => {
@@ -125,9 +131,9 @@ const requests = {
       await fill(cleo.sheet, 'B1', '7')
       await fill(ana.sheet, 'A1', '8')
     }
-    const banners = () => Promise.all(pages.map(page => page.locator('.banner', { hasText: 'You are offline' }).waitFor()))
+    const banners = () => Promise.all(pages.map(page => page.locator('.banner', { hasText: 'You’re offline' }).waitFor()))
     await Promise.all([write(), inTime('silence is shown', banners)])
-    await ben.getByText('The server cannot be reached.').waitFor()
+    await ben.getByText('Can’t connect to the server.').waitFor()
   },
 
   async comeBack (wanted) {
@@ -139,34 +145,34 @@ const requests = {
     await Promise.all(pages.map(saved))
   },
 
-  /** Every way leads to an address of the service, and everybody is offered what they may do. */
+  /** All navigation stays within the service, and users are offered the actions they can perform. */
   async walkAround () {
     const changes = entries => entries.filter(entry => ['Rename', 'Delete'].includes(entry))
-    assert.deepEqual(changes(await menu(ben, 'More about Untitled text')), ['Rename'])
-    assert.deepEqual(changes(await menu(cleo.text, 'More about this document')), ['Rename'])
-    await button(cleo.sheet, 'More about this document').click()
+    assert.deepEqual(changes(await menu(ben, 'Options for Untitled document')), ['Rename'])
+    assert.deepEqual(changes(await menu(cleo.text, 'Document options')), ['Rename'])
+    await button(cleo.sheet, 'Document options').click()
     await Promise.all([cleo.sheet.waitForEvent('download'), cleo.sheet.getByRole('menuitem', { name: 'Download as CSV' }).click()])
 
-    // Proxies like to tidy up such names.
+    // Proxies tend to normalize such names.
     const page = await ana.text.context().newPage()
     for (const [path, id] of [['plans/2027/été', 'plans/2027/été'], ['a%2F%2Fb%2F..%2Fc', 'a//b/../c']]) {
       await page.goto(`${list}d/${path}`)
-      await button(page, 'New text').click()
+      await button(page, 'New document').click()
       await saved(page)
       assert.equal(await page.getByRole('textbox', { name: 'Title', exact: true }).inputValue(), id)
     }
     assert.equal(await page.getByRole('link', { name: 'All documents' }).evaluate(link => link.href), list)
-    await choose(page, 'More about this document', 'Delete')
+    await choose(page, 'Document options', 'Delete')
     await button(page, 'Delete').click()
     await page.waitForURL(list)
     await page.close()
   },
 
-  /** Ana invites Gus. He empties the text and the sheet, and deletes a third document. */
+  /** Ana invites Gus. He clears the document and the spreadsheet, and deletes a third document. */
   async guestDestroys () {
     const page = ana.list = await ana.text.context().newPage()
     await page.goto(list)
-    await choose(page, 'Trash, members and account', 'Members')
+    await choose(page, 'Main menu', 'Members')
     await page.getByRole('textbox', { name: 'Name', exact: true }).fill('Gus')
     await button(page, 'Invite').click()
     await gus.goto(await page.getByRole('textbox', { name: 'Invitation' }).inputValue())
@@ -179,7 +185,7 @@ const requests = {
     await Promise.all([ana.text, ana.sheet].map(page => page.keyboard.press('Escape')))
 
     await gus.goto(page.url())
-    await choose(gus, 'More about this document', 'Delete')
+    await choose(gus, 'Document options', 'Delete')
     await button(gus, 'Delete').click()
     await gus.waitForURL(list)
     for (const [open, target] of [[ana.sheet, cell(gus, 'A1')], [ana.text, editor(gus)]]) {
@@ -192,27 +198,27 @@ const requests = {
     }
   },
 
-  /** Ana takes back what Gus did to the text, restores the rest, and removes him. */
+  /** Ana reverts Gus's text edits, restores the rest, and removes him. */
   async ownerMends (wanted) {
-    await choose(ana.text, 'More about this document', 'Version history')
+    await choose(ana.text, 'Document options', 'Version history')
     await ana.text.locator('.changes del[title=Gus]').waitFor()
     await look(ana.text, 'text-history')
-    await button(ana.text, 'Gus · Take back…').click()
-    await button(ana.text, 'Take back').click()
-    await choose(ana.sheet, 'More about this document', 'Version history')
+    await button(ana.text, 'Gus · Revert…').click()
+    await button(ana.text, 'Revert').click()
+    await choose(ana.sheet, 'Document options', 'Version history')
     await ana.sheet.locator('.changes del[title=Gus]', { hasText: 'offline' }).waitFor()
     await look(ana.sheet, 'sheet-history')
-    await ana.sheet.getByRole('button', { name: 'Before a large change' }).first().click()
+    await ana.sheet.getByRole('button', { name: 'Before major change' }).first().click()
     await button(ana.sheet, 'Restore this version').click()
     for (const page of [ana.text, ana.sheet]) {
-      await page.getByText('The document was changed for everybody.').waitFor()
+      await page.getByText('Document updated for everyone.').waitFor()
       await button(page, 'Close').click()
     }
     await requests.show(wanted)
 
     const page = ana.list
     await page.goto(list)
-    await choose(page, 'Trash, members and account', 'Trash')
+    await choose(page, 'Main menu', 'Trash')
     await button(page, 'Restore: plans/2027/été').waitFor()
     await look(page, 'trash')
     await button(page, 'Restore: plans/2027/été').click()
@@ -222,18 +228,18 @@ const requests = {
     await page.getByRole('link', { name: wanted.text }).waitFor()
     await page.getByRole('searchbox').fill('')
     await look(page, 'list')
-    await choose(page, 'Trash, members and account', 'Members')
+    await choose(page, 'Main menu', 'Members')
     await button(page, 'Remove: Gus').click()
     await button(page, 'Remove').click()
-    await gus.locator('.banner', { hasText: 'has ended' }).waitFor()
+    await gus.locator('.banner', { hasText: 'has expired' }).waitFor()
     await page.reload()
-    await choose(page, 'Trash, members and account', 'Audit log')
+    await choose(page, 'Main menu', 'Audit log')
     await page.getByRole('listitem').filter({ hasText: 'Gus deleted' }).filter({ hasText: 'plans/2027/été' }).waitFor()
     await look(page, 'audit')
     await editor(ana.text).click()
   },
 
-  /** One message takes seven seconds to the service, and as long to the others. */
+  /** One message takes seven seconds to reach the service, and as long to reach the others. */
   async pasteSlowly () {
     sockets = line.sockets
     line.bytesPerSecond = 14_000

@@ -1,5 +1,4 @@
-// Cleo in Chromium, who writes an invoice with two people at desktop windows, controlled by a test: see
-// `chromium.mjs`.
+// Cleo writes an invoice in Chromium with two desktop users. Driven by a test: see `chromium.mjs`.
 //
 //   node invoice.mjs HOST:PORT
 
@@ -13,7 +12,7 @@ const requests = {
   async open ({ document }) {
     await page.goto(`/d/${document}`)
     await page.getByRole('grid').waitFor()
-    // The grid is drawn before the service has answered, and takes no letters until then.
+    // The grid is drawn before the service responds, and ignores typing until then.
     await saved(page)
     await cell(page, 'A1').click()
   },
@@ -27,7 +26,7 @@ const requests = {
     await saved(page)
   },
 
-  /** Types a text at a cell, and presses keys. They have the names of X11. */
+  /** Types into a cell, and presses keys given by their X11 names. */
   async press ({ at, text, keys }) {
     const names = { Return: 'Enter', Down: 'ArrowDown', ctrl: 'Control', shift: 'Shift', alt: 'Alt', space: 'Space' }
     await goTo(page, at)
@@ -50,7 +49,7 @@ const requests = {
     await saved(page)
   },
 
-  /** Leaves out rows for herself. */
+  /** Hides rows with a personal filter. */
   async filter ({ header, without }) {
     await goTo(page, header)
     await page.keyboard.press('Control+Shift+L')
@@ -65,14 +64,14 @@ const requests = {
     await cell(page, from).click()
     await cell(page, to).click({ modifiers: ['Shift'] })
     await page.keyboard.press('Shift+F10')
-    await choose('Insert a chart')
+    await choose('Insert chart')
     await page.getByRole('group', { name }).waitFor()
     await saved(page)
   },
 
-  /** Saves the document as a file. She is told what it does not keep. */
+  /** Downloads the document. She is warned about what the file loses. */
   async download ({ path }) {
-    await page.getByRole('button', { name: 'More about this document' }).click()
+    await page.getByRole('button', { name: 'Document options' }).click()
     const download = page.waitForEvent('download')
     await choose('Download as Excel')
     await page.getByRole('dialog').getByText('1 formula').waitFor()

@@ -1,5 +1,5 @@
-// An identity provider, controlled by a test: it reads one JSON request per line on stdin, and writes one JSON
-// answer per line on stdout. It signs with the OpenSSL of node, and publishes its keys by HTTP.
+// An identity provider, driven by a test. Reads one JSON request per line on stdin, and writes one JSON reply
+// per line on stdout. Signs with Node's OpenSSL, and publishes its keys over HTTP.
 //
 //   node issuer.mjs
 
@@ -22,7 +22,7 @@ const part = value => Buffer.from(JSON.stringify(value)).toString('base64url')
 const requests = {
   url: () => `http://127.0.0.1:${server.address().port}/keys`,
   fetches: () => fetches,
-  // Makes and publishes a key. The answer is its PEM.
+  // Generates and publishes a key. Returns its PEM.
   add: ({ kid, alg }) => {
     pairs.set(kid, { alg, ...generateKeyPairSync(...kinds[alg]) })
     return pairs.get(kid).publicKey.export({ format: 'pem', type: 'spki' })

@@ -1,28 +1,28 @@
-// The line between people and the service: a TCP proxy that takes 100 ms there and back. It can be slow, and it
-// can go silent.
+// The network between users and the service: a TCP proxy with a 100 ms round-trip time. It can throttle or
+// drop traffic.
 
 import { once } from 'node:events'
 import net from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** The name by which people reach the service. Browsers take no page of it for a secure context. */
+/** The service's host name. Browsers do not treat it as a secure context. */
 export const NAME = 'docs.example'
 
-/** Time from one end to the other. */
+/** One-way latency. */
 const DELAY_MS = 50
 
-/** Most bytes that a slow line delivers at once. */
+/** Maximum packet size when throttled, in bytes. */
 const PACKET_BYTES = 1_400
 
 export class Line {
-  /** The speed of each connection in each direction. */
+  /** Bandwidth per connection and direction. */
   bytesPerSecond = Infinity
-  /** Number of WebSockets that were opened to documents. */
+  /** Number of document WebSockets opened. */
   sockets = 0
   #isSilent = false
   #connections = new Set()
 
-  /** Opens a line to the service at `HOST:PORT`. People reach it at `port` of this machine. */
+  /** Starts a proxy to the service at `HOST:PORT`. Users connect to the local `port`. */
   static async to (address) {
     const line = new Line()
     const server = net.createServer({ allowHalfOpen: true, noDelay: true }, person => line.#connect(person, address))
@@ -31,13 +31,13 @@ export class Line {
     return line
   }
 
-  /** Delivers nothing from now on, not even the end of a connection. New connections get no answer. */
+  /** Drops all traffic from now on, even connection closes. New connections get no response. */
   silence () {
     this.#isSilent = true
     for (const connection of this.#connections) connection.isDead = true
   }
 
-  /** New connections work again. The others stay silent, as behind a router that has forgotten them. */
+  /** New connections work again. Existing ones stay dead, as if a router had lost their state. */
   restore () {
     this.#isSilent = false
   }
@@ -55,7 +55,7 @@ export class Line {
       const text = bytes.toString('latin1')
       if (!/^[A-Z]+ \/\S* HTTP\/1\.1\r\n/.test(text)) return bytes
       if (/^upgrade: websocket/im.test(text) && !/^GET \S*\/changes\b/.test(text)) this.sockets++
-      // A service that asks nobody for a token answers only to names of its own machine.
+      // A service that requires no tokens only responds to local host names.
       if (host !== '127.0.0.1') return bytes
       return Buffer.from(text.replace(/^(host: |origin: http:\/\/(?!127))[^\r]*/gim, `$1${address}`), 'latin1')
     })

@@ -1,5 +1,5 @@
-// Ana at a desktop and Cleo on a phone write the minutes of a meeting, and Gus reviews them as a guest. A test
-// controls them: see `chromium.mjs`.
+// Ana (desktop) and Cleo (phone) write meeting minutes, and Gus reviews them as a guest. Driven by a test:
+// see `chromium.mjs`.
 //
 //   node minutes.mjs HOST:PORT
 
@@ -15,7 +15,7 @@ const editor = page => page.locator('.cm-content')
 const button = (page, name) => page.getByRole('button', { name, exact: true })
 const has = (page, words) => until(`the text has ${words}`, async () => (await text(page)).includes(words) || await text(page))
 
-/** The line has a port of its own. */
+/** The proxy has its own port. */
 const onLine = link => Object.assign(new URL(link), { port: line.port }).href
 
 async function press (page, ...keys) {
@@ -30,19 +30,19 @@ async function fill (name, content) {
   await saved(sheet)
 }
 
-/** Returns a new link to Ana's text. */
+/** Returns a new link to Ana's document. */
 async function share (role) {
   const before = await clipboard()
   await button(ana, 'Share').click()
-  await ana.getByRole('combobox', { name: 'Whoever has the link' }).selectOption(role)
-  await button(ana, 'Make a link').click()
+  await ana.getByRole('combobox', { name: 'Anyone with the link' }).selectOption(role)
+  await button(ana, 'Create link').click()
   await button(ana, 'Copy').click()
   await until('the link is on the clipboard', async () => await clipboard() !== before)
   await ana.keyboard.press('Escape')
   return await clipboard()
 }
 
-/** With a folder in `RUSTIDOCS_PICTURES`, takes a light and a dark picture. */
+/** Takes light and dark screenshots if `RUSTIDOCS_PICTURES` names a directory. */
 async function look (page, name) {
   for (const colorScheme of process.env.RUSTIDOCS_PICTURES === undefined ? [] : ['dark', 'light']) {
     await page.emulateMedia({ colorScheme })
@@ -51,16 +51,16 @@ async function look (page, name) {
 }
 
 await serve({
-  /** Ana writes a table, and adds a picture. Returns the addresses for Ben's window. */
+  /** Ana writes a table and adds an image. Returns the URLs for Ben's desktop app. */
   async begin (links) {
     await ana.goto(onLine(links.ana))
     await button(ana, 'Sign in').click()
-    await button(ana, 'New text').waitFor()
+    await button(ana, 'New document').waitFor()
     await sheet.goto(ana.url())
-    await button(sheet, 'New sheet').click()
+    await button(sheet, 'New spreadsheet').click()
     await fill('A1', 'paint')
     await fill('B1', '41')
-    await button(ana, 'New text').click()
+    await button(ana, 'New document').click()
     await editor(ana).click()
     await ana.keyboard.type('# Minutes\n\n- Costs\nDates')
     await button(ana, 'Table').click()
@@ -73,13 +73,13 @@ await serve({
       await navigator.clipboard.write([new ClipboardItem({ 'image/png': await canvas.convertToBlob() })])
     })
     await press(ana, 'Control+v')
-    await editor(ana).getByRole('img', { name: 'Picture' }).waitFor()
+    await editor(ana).getByRole('img', { name: 'Image' }).waitFor()
 
     await press(ana, 'Control+a')
     const [before, chooser] = [await text(ana), ana.waitForEvent('filechooser')]
-    await button(ana, 'Picture').click()
+    await button(ana, 'Image').click()
     await (await chooser).setFiles({ name: 'large.png', mimeType: 'image/png', buffer: Buffer.alloc(11 << 20) })
-    await ana.getByText('This picture is too large').waitFor()
+    await ana.getByText('This image is too large').waitFor()
     assert.equal(await editor(ana).evaluate(({ cmTile }) => cmTile.root.view.state.selection.main.to), before.length)
     assert.equal(await text(ana), before)
     await press(ana, 'Control+End')
@@ -88,29 +88,29 @@ await serve({
     return { list: onLine(links.ben), id: ana.url().split('/').at(-1) }
   },
 
-  /** Ben has inserted the cells. They follow the sheet, but only for those who may see it. */
+  /** Ben has embedded the cells. They track the spreadsheet, but only for users who can read it. */
   async seeCells () {
     await editor(ana).getByRole('cell', { name: '41' }).waitFor()
     await fill('B1', '=6*7')
     await ana.bringToFront()
     await editor(ana).getByRole('cell', { name: '42' }).waitFor()
-    await editor(cleo).getByRole('img', { name: 'Picture' }).waitFor()
-    await editor(cleo).getByText('This comes from a sheet that you may not see.').waitFor()
+    await editor(cleo).getByRole('img', { name: 'Image' }).waitFor()
+    await editor(cleo).getByText('You don’t have access to the linked spreadsheet.').waitFor()
     await press(cleo, 'Control+End')
     await cleo.keyboard.type('We meet on Monday')
     await has(gus, 'Monday')
-    assert.doesNotMatch(await text(gus), /Untitled sheet/, 'a guest does not learn the title of the sheet')
+    assert.doesNotMatch(await text(gus), /Untitled spreadsheet/, 'a guest does not learn the title of the sheet')
     await accessible(ana)
     await Promise.all([look(ana, 'minutes'), look(cleo, 'minutes-phone')])
   },
 
-  /** Nothing arrives any more. Gus comments and suggests meanwhile. */
+  /** Gus comments and suggests while all traffic is dropped. */
   async reviewOffline () {
     await button(gus, 'Comments').click()
     await button(gus, 'Suggest').waitFor()
     line.silence()
     for (const [keys, action, words] of [
-      [['Control+Home', 'Shift+End'], 'New comment', 'Of which day?'],
+      [['Control+Home', 'Shift+End'], 'Add comment', 'Of which day?'],
       [['Control+End', 'Control+Shift+ArrowLeft'], 'Suggest', 'Sunday']
     ]) {
       await press(gus, ...keys)
@@ -124,22 +124,22 @@ await serve({
 
   async comeBack () {
     line.restore()
-    // The browser may try a connection of before, which stays silent.
+    // The browser may try an old connection, which stays dead.
     await gus.getByText('Not sent yet').first().waitFor({ state: 'detached', timeout: 45_000 })
   },
 
-  /** Ana saves the text for Word when all is merged. */
+  /** Once everything is merged, Ana exports the document to Word. */
   async download ({ file }) {
     for (const page of [ana, cleo, gus]) for (const words of ['Minutes of May', 'Sunday']) await has(page, words)
     await button(ana, 'Comments').click()
     await ana.getByText('Of which day?').waitFor()
     await look(ana, 'minutes-comments')
-    // Paper has what is loaded when the printing begins, though the view for readers was never shown.
+    // The printout has the data loaded when printing starts, even though the reading view was never shown.
     await fill('A1', 'brushes')
     await ana.evaluate(() => { window.print = () => { window.paper = document.querySelector('.preview').textContent } })
     await press(ana, 'Control+p')
     assert.match(await (await ana.waitForFunction(() => window.paper)).jsonValue(), /brushes42/)
-    await button(ana, 'More about this document').click()
+    await button(ana, 'Document options').click()
     const download = ana.waitForEvent('download')
     await ana.getByRole('menuitem', { name: 'Download as Word' }).click()
     await (await download).saveAs(file)

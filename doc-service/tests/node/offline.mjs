@@ -1,5 +1,5 @@
-// The page without a network. It needs a secure context, so Ana reaches it at `127.0.0.1`, under the path of a
-// proxy. The proxy can be away, and can pretend a new version of the page.
+// The web app offline. It needs a secure context, so Ana connects via `127.0.0.1`, under a proxy's path. The
+// proxy can simulate an outage or a new app version.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -8,7 +8,7 @@ import net from 'node:net'
 import { goTo, shows } from './cells.mjs'
 import { accessible, browser, faults, saved, serve, status, text, until } from './chromium.mjs'
 
-/** Longest wait for a worker, which loads some sixty files one after the other. */
+/** Timeout for installing a worker, which loads about sixty files sequentially. */
 const INSTALL_MS_MAX = 60_000
 
 const [, , service, token] = process.argv
@@ -68,34 +68,37 @@ await serve({
     await ana.getByRole('link', { name: /Plan.*Available offline/ }).click()
     await until('the text is there', async () => await text(ana) === 'Monday')
     await ana.keyboard.type('Not ')
-    await ana.getByText('4 changes not saved').waitFor()
+    await ana.getByText('4 unsaved changes').waitFor()
     await ana.goto('d/costs')
     await shows(ana, 'A2', 'cake')
-    // The page knows no id for row 900.
+    // The app has no id for row 900.
     for (const [name, words] of [['B1', '3'], ['B2', '4'], ['A900', 'far']]) await enter(ana, name, words)
-    await ana.getByText('3 changes not saved').waitFor()
+    await ana.getByText('3 unsaved changes').waitFor()
     await ana.reload()
     await shows(ana, 'B2', '4')
   },
 
-  /** Meanwhile somebody has filled B1, deleted the row of the cake, and inserted one at the top. Two tabs have the edits. */
+  /**
+   * Another user has since filled B1, deleted the cake row, and inserted one at the top. Two tabs have the
+   * edits.
+   */
   async comeBack () {
     const other = await context.newPage()
     await other.goto('d/costs')
-    await other.getByText('3 changes not saved').waitFor()
+    await other.getByText('3 unsaved changes').waitFor()
     isAway = false
     await Promise.all([saved(ana), saved(other)])
     await shows(ana, 'B2', '3')
     const told = (await Promise.all([ana, other].map(page => page.locator('.missing li').allTextContents()))).flat()
-    assert.deepEqual(told, ['Sheet1!A900: far – Somebody moved rows or columns meanwhile.'])
+    assert.deepEqual(told, ['Sheet1!A900: far – Someone moved rows or columns while you were editing.'])
     for (const page of [ana, other]) await page.getByText(/Ana entered “4”, and .+ deleted the row/).waitFor()
     await other.getByRole('button', { name: 'Restore “newer”' }).click()
     await shows(ana, 'B2', 'newer')
     await other.close()
-    // Until the person has closed the banner, a later tab tells of them again, and sends nothing.
+    // Until the user dismisses the banner, a new tab reports them again and sends nothing.
     await ana.reload()
     await banner.getByText('A900: far').waitFor()
-    assert.doesNotMatch(await status(ana).textContent(), /not saved/)
+    assert.doesNotMatch(await status(ana).textContent(), /unsaved/)
     await accessible(ana)
     await banner.getByRole('button').click()
     await ana.goto('d/plan')
@@ -105,11 +108,11 @@ await serve({
 
   async getNewVersion () {
     isNew = true
-    // The old worker stays busy with this request. The person hears of the new version all the same.
+    // This request keeps the old worker busy. The user is still notified of the new version.
     const isBusy = once(proxy, 'held')
     await ana.evaluate(() => { fetch('../assets/held').catch(() => {}) })
     const [held] = await isBusy
-    // `update` joins a check that is under way, and that one may have got the old script.
+    // `update` joins a check in progress, which may have fetched the old script.
     await until('the new worker is found', () => ana.evaluate(async () => {
       const { installing, waiting } = await (await navigator.serviceWorker.ready).update()
       return (installing ?? waiting) !== null
@@ -118,7 +121,7 @@ await serve({
     await ana.locator('script[src*=app-new]').waitFor({ state: 'attached' })
     await saved(ana)
     held.end()
-    // Chromium may miss the moment at which the old worker is idle. Its tools make it look again.
+    // Chromium may miss the old worker becoming idle. DevTools makes it check again.
     const tools = await context.newCDPSession(ana)
     await tools.send('ServiceWorker.enable')
     await until('the old files are gone', async () => {

@@ -5,7 +5,7 @@ import { element as listed, formats, letters, value } from './values.mjs'
 const ROOTS = ['content', 'default', 'quill', 'list', 'data', 'meta', 'mixed']
 
 export const makePeople13 = (Y, random) => {
-  // The same name can mean one type in one program, and another type in the next.
+  // Different apps can use the same name for different types.
   const usual = { content: Y.Text, default: Y.XmlFragment, quill: Y.Text, list: Y.Array, data: Y.Map, meta: Y.Map }
   return doc => {
     const roots = ROOTS.map(name => {
@@ -37,7 +37,7 @@ function somewhere (Y, random, type) {
   return type
 }
 
-/** Makes a new shared type, which may have content. */
+/** Creates a shared type, possibly with content. */
 function made (Y, random) {
   switch (random.below(7)) {
     case 0: return new Y.Text(letters(random))

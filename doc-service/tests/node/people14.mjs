@@ -1,4 +1,4 @@
-// Clients that use Yjs 14, in which every type has children, letters and attributes.
+// Clients that use Yjs 14, in which every type has children, text and attributes.
 
 import { element, formats, letters, value } from './values.mjs'
 

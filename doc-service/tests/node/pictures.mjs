@@ -1,4 +1,4 @@
-// The pictures of the documentation. `cargo xtask pictures` starts this on an empty service.
+// Documentation screenshots. `cargo xtask pictures` runs this against an empty service.
 //
 //   node pictures.mjs HOST:PORT TOKEN FOLDER
 
@@ -28,7 +28,7 @@ The new kitchen opens **before Easter**. Everybody adds what they know.
 > The plumber comes on Thursday at 8.
 `
 
-/** The columns of the sheet, from A. */
+/** The sheet's columns, starting at A. */
 const COLUMNS = [
   ['Item', 'Cabinets', 'Worktop, oak', 'Tiles, 14 m²', 'Plumber', 'Electrician', 'Paint', 'Lamps', '', 'Total'],
   ['Planned', '4200', '980', '=14*42', '1150', '870', '160', '240', '', '=SUM(B2:B8)'],
@@ -48,7 +48,7 @@ const DOCUMENTS = [
   ['text', 'Kitchen renovation']
 ]
 
-/** Makes a document, and returns its path. */
+/** Creates a document and returns its path. */
 async function make (kind, title) {
   const response = await fetch(`http://${address}/documents`, {
     method: 'POST',
@@ -59,7 +59,7 @@ async function make (kind, title) {
   return `/d/${(await response.json()).id}`
 }
 
-/** Opens a page for a person who may do everything. */
+/** Opens a page for a user with full access. */
 async function enter (name, options) {
   const page = await person(name, { viewport: { width: 1200, height: 760 }, ...options })
   await page.goto(`/#${token}`)
@@ -102,7 +102,7 @@ await take(ana, 'list')
 await Promise.all([ana, ben].map(page => page.goto(paths['Kitchen renovation'])))
 await ana.locator('.cm-content').click()
 await ana.keyboard.insertText(TEXT)
-await ana.getByRole('button', { name: 'Both' }).click()
+await ana.getByRole('button', { name: 'Split' }).click()
 await ben.getByText('Find a place for the piano').click()
 await ben.keyboard.press('End')
 await ana.locator('.cm-line', { hasText: 'The oak table stays.' }).click()
@@ -114,9 +114,9 @@ await saved(ana)
 await take(ana, 'text')
 
 await ana.getByRole('button', { name: 'Share' }).click()
-await ana.getByRole('combobox', { name: 'Whoever has the link' }).selectOption('write')
-await ana.getByRole('textbox', { name: 'For one person' }).fill('Cleo')
-await ana.getByRole('button', { name: 'Make a link' }).click()
+await ana.getByRole('combobox', { name: 'Anyone with the link' }).selectOption('write')
+await ana.getByRole('textbox', { name: 'Recipient (optional)' }).fill('Cleo')
+await ana.getByRole('button', { name: 'Create link' }).click()
 await ana.getByRole('button', { name: 'Revoke' }).waitFor()
 await take(ana, 'share')
 
@@ -134,7 +134,7 @@ await Promise.all([ana, ben].map(async page => {
   await page.locator('[role=gridcell]').first().click()
 }))
 await fillSheet(ana)
-// Ben's name covers the end of the cell above, where a text has nothing.
+// Ben's name tag covers the end of the cell above, which text leaves blank.
 await goTo(ben, 'E6')
 await goTo(ana, 'D10')
 await here(ana, 'Ben')

@@ -1,4 +1,4 @@
-// An identity provider (`oidc-provider`), and a browser that signs in at the service through it.
+// An identity provider (`oidc-provider`), and a browser that signs in to the service through it.
 //
 //   node provider.mjs PORT SERVICE
 
@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import readline from 'node:readline'
 import Provider from 'oidc-provider'
 
-// The answers to the test have the standard output to themselves.
+// Reserve stdout for replies to the test.
 console.info = console.error
 
 const [port, service] = [process.argv[2], `http://${process.argv[3]}`]
@@ -17,7 +17,7 @@ const provider = new Provider(`http://127.0.0.1:${port}`, {
 })
 await once(provider.listen(port, '127.0.0.1'), 'listening')
 
-/** Returns the page at which the person ends, and their right. Or the words of a refusal. */
+/** Returns the user's landing page and access, or the rejection message. */
 async function signIn ({ email }) {
   const cookies = new Map()
   async function visit (address, options = {}) {

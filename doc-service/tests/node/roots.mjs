@@ -1,4 +1,5 @@
-// The owner of a text in Chromium, into which a guest has put other roots. See `chromium.mjs` for the requests.
+// In Chromium, the owner of a document to which a guest has added other roots. See `chromium.mjs` for the
+// requests.
 //
 //   node roots.mjs HOST:PORT
 
@@ -7,7 +8,7 @@ import { accessible, faults, person, saved, serve } from './chromium.mjs'
 
 const ana = await person('Ana')
 const editor = ana.locator('.cm-content')
-const notice = ana.getByText('This document also holds data of another program: “junk” (20 kB).')
+const notice = ana.getByText('This document also contains data from another app: “junk” (20 kB).')
 
 await serve({
   async open () {

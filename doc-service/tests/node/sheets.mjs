@@ -1,4 +1,4 @@
-// Two people in one sheet in Chromium, controlled by a test: see `chromium.mjs`.
+// Two users share a spreadsheet in Chromium. Driven by a test: see `chromium.mjs`.
 //
 //   node sheets.mjs HOST:PORT
 
@@ -13,15 +13,15 @@ const ben = await person('Ben')
 
 const bothShow = (name, text) => Promise.all([ana, ben].map(page => shows(page, name, text)))
 
-const bar = page => page.getByRole('textbox', { name: 'Content of the cell' })
+const bar = page => page.getByRole('textbox', { name: 'Formula bar' })
 
 const requests = {
-  /** Both type at the same time, with the keyboard alone. Formulas follow. */
+  /** Both type concurrently, using only the keyboard. Formulas update. */
   async typeTogether () {
     for (const page of [ana, ben]) {
       await page.goto(ADDRESS)
       await page.getByRole('grid', { name: 'Budget' }).waitFor()
-      // Nobody has to click before they type.
+      // No click is needed before typing.
       await cell(page, 'A1').and(page.locator(':focus')).waitFor()
     }
     await goTo(ben, 'B1')
@@ -33,7 +33,7 @@ const requests = {
     await Promise.all([saved(ana), saved(ben)])
   },
 
-  /** The active cell has the focus, and says where it is. The formula bar has its content. */
+  /** The active cell has focus and announces its position. The formula bar shows its content. */
   async sayCell () {
     await goTo(ana, 'A3')
     await until('the content is there', async () => (await bar(ana).inputValue()) === '=A1+A2')
@@ -46,7 +46,7 @@ const requests = {
     assert.equal(await ana.getByRole('gridcell', { selected: true }).count(), 2)
   },
 
-  /** Undo takes back one's own action only. */
+  /** Undo only reverts the user's own action. */
   async undoOwn () {
     await goTo(ana, 'A2')
     await ana.keyboard.type('50\n')
@@ -63,10 +63,10 @@ const requests = {
       await bothShow('B2', text)
     }
     await ana.keyboard.press('Control+z')
-    await ana.getByText('That part stays as it is').first().waitFor()
+    await ana.getByText('Some changes were skipped').first().waitFor()
   },
 
-  /** Cells come from LibreOffice with their exact values, and go out as text and as a table. */
+  /** Cells pasted from LibreOffice keep their exact values, and are copied as text and as a table. */
   async pasteAndCopy () {
     await withClipboard(async () => {
       const html = '<table><tr><td sdval="1234.5" sdnum="1033;0;#,##0.00">1,234.50</td><td>paint</td></tr></table>'
@@ -79,7 +79,7 @@ const requests = {
     await ana.keyboard.press('Control+v')
     await bothShow('D1', '1,234.50')
     await bothShow('E1', 'paint')
-    // All pages have one clipboard, and it has this text already.
+    // All pages share one clipboard, which already has this text.
     await withClipboard(() => navigator.clipboard.writeText('nothing copied'))
     await goTo(ben, 'D1')
     await ben.keyboard.press('Shift+ArrowRight')
@@ -88,18 +88,18 @@ const requests = {
       const text = await clipboard()
       return text === '1,234.50\tpaint' || text
     })
-    // The menu does the same, though the page may not read the clipboard.
+    // The menu does the same, even though the page cannot read the clipboard.
     await cell(ana, 'B1').click({ button: 'right' })
     await ana.getByRole('menuitem', { name: 'Copy' }).click()
     await until('the clipboard has the cell', async () => await clipboard() === '84')
     await withClipboard(() => navigator.clipboard.writeText('by menu'))
     await cell(ana, 'E2').click({ button: 'right' })
     await ana.getByRole('menuitem', { name: 'Paste' }).click()
-    await ana.getByRole('textbox', { name: 'Paste into this field' }).press('Control+v')
+    await ana.getByRole('textbox', { name: 'Paste here' }).press('Control+v')
     await bothShow('E2', 'by menu')
   },
 
-  /** The status line sums up the selection. A search selects what it finds. */
+  /** The status bar summarizes the selection. Search selects the match. */
   async sumUpAndFind () {
     const summary = text => ana.locator('.summary', { hasText: text }).waitFor()
     await goTo(ana, 'A1')
@@ -113,7 +113,7 @@ const requests = {
     await until('the found cell has the focus', () => cell(ana, 'B2').evaluate(cell => document.activeElement === cell))
   },
 
-  /** Tools change the look of cells for everybody. An arrow key passes a merged cell in one step. */
+  /** Toolbar formatting applies for everyone. An arrow key crosses a merged cell in one step. */
   async format () {
     await goTo(ana, 'H1')
     await ana.keyboard.type('5\n')
@@ -130,7 +130,7 @@ const requests = {
     await accessible(ana)
   },
 
-  /** While a formula is typed, functions are offered and explained. An error is explained too. */
+  /** Typing a formula shows function suggestions and help. Errors are explained too. */
   async typeFormula () {
     await goTo(ana, 'F1')
     await ana.keyboard.type('=1+sum')
@@ -141,12 +141,13 @@ const requests = {
     await bothShow('F1', '43')
     await ana.keyboard.type('=F1/0\n')
     await ana.keyboard.press('ArrowUp')
-    await ana.locator('.summary', { hasText: '#DIV/0! Something is divided by zero.' }).waitFor()
+    await ana.locator('.summary', { hasText: '#DIV/0! Division by zero.' }).waitFor()
     await goTo(ana, 'F1')
     await ana.keyboard.press('Shift+ArrowDown')
     await ana.keyboard.press('Control+d')
     await bothShow('F2', '83')
-    // A long number is rounded to its cell. What is typed counts, even if the cell showed the same before.
+    // A long number is rounded to fit its cell. Typed input is stored, even if the cell already displayed the
+    // same.
     await goTo(ana, 'G10')
     await ana.keyboard.type('=10/3\n=ISNUMBER(G12)\n\'7\n')
     await until('digits are shown', async () => /^3\.3+$/.test(await cell(ana, 'G10').textContent()))
@@ -156,7 +157,10 @@ const requests = {
     await bothShow('G11', 'TRUE')
   },
 
-  /** An open formula frames its cells, and arrows point at them. Cells have names, notes and lists. */
+  /**
+   * Editing a formula outlines its cells, and arrow keys select references. Cells have names, notes and
+   * lists.
+   */
   async useCellTools () {
     await goTo(ana, 'H1')
     await ana.keyboard.type('=A3*')
@@ -190,12 +194,12 @@ const requests = {
     await ana.locator('.note-card', { hasText: 'Ben: Why?' }).waitFor()
 
     await ana.getByRole('button', { name: 'More actions' }).click()
-    await ana.getByRole('menuitem', { name: 'Drop-down list' }).click()
+    await ana.getByRole('menuitem', { name: 'Dropdown list' }).click()
     await ana.keyboard.type('oak, beech\n')
-    await ana.getByRole('button', { name: 'Choose' }).waitFor()
+    await ana.getByRole('button', { name: 'Choose a value' }).waitFor()
     await ana.keyboard.type('pine\n')
-    // If the answer takes more than a second, the banner has these words too.
-    await ana.getByRole('status').getByText('only what is in its list').waitFor()
+    // If the reply takes over a second, the banner shows this message too.
+    await ana.getByRole('status').getByText('Choose a value from the list').waitFor()
     await ana.keyboard.press('Escape')
     await ana.keyboard.press('Alt+ArrowDown')
     await ana.getByRole('menuitem', { name: 'oak' }).waitFor()
@@ -211,7 +215,7 @@ const requests = {
     await ana.keyboard.press('Escape')
   },
 
-  /** Rows are inserted from the menu, and what is typed stays with its row. */
+  /** Rows are inserted from the menu, and typed text stays with its row. */
   async insertRows () {
     await goTo(ben, 'B2')
     await ben.keyboard.press('F2')
@@ -226,7 +230,7 @@ const requests = {
     await bothShow('A3', '42')
   },
 
-  /** An open formula stays with its cells too. */
+  /** A formula being edited tracks its cells too. */
   async followFormula () {
     await goTo(ben, 'J9')
     await ben.keyboard.type('10\n20\n30\n=SUM(J9:J1')
@@ -246,7 +250,7 @@ const requests = {
     await ana.keyboard.press('Control+z')
   },
 
-  /** A chart shows the values of everybody. Keys move and delete it, and undo brings it back. */
+  /** A chart shows everyone's values. The keyboard moves and deletes it, and undo restores it. */
   async drawChart () {
     await goTo(ana, 'K1')
     await ana.keyboard.type('Tea\nMilk\n')
@@ -254,8 +258,8 @@ const requests = {
     await ana.keyboard.type('3\n4\n')
     await bothShow('L2', '4')
     await cell(ana, 'L2').click({ button: 'right' })
-    await ana.getByRole('menuitem', { name: 'Insert a chart' }).click()
-    const chart = page => page.getByRole('group', { name: 'Chart, Columns, 1 series' })
+    await ana.getByRole('menuitem', { name: 'Insert chart' }).click()
+    const chart = page => page.getByRole('group', { name: 'Chart, Column, 1 series' })
     const picture = page => chart(page).locator('img').evaluate(image => image.naturalWidth > 0 && image.src)
     await until('both see the picture', async () => Boolean(await picture(ana) && await picture(ben)))
     await accessible(ana)
@@ -276,22 +280,22 @@ const requests = {
     await chart(ana).waitFor({ state: 'detached' })
   },
 
-  /** A second sheet, and a formula that reaches it. */
+  /** A second sheet, and a formula that references it. */
   async addSheet () {
-    await ana.getByRole('button', { name: 'Add a sheet' }).click()
+    await ana.getByRole('button', { name: 'Add sheet' }).click()
     await ana.keyboard.type('=Sheet1!A3+1\n')
     await shows(ana, 'A1', '43')
     await ben.getByRole('tab', { name: 'Sheet2' }).click()
     await shows(ben, 'A1', '43')
   },
 
-  /** A long text in a frozen column runs over the empty one beside it. */
+  /** Long text in a frozen column overflows into the adjacent empty one. */
   async freezeLabel () {
     const label = 'A label that is longer than its column'
     await goTo(ana, 'A12')
     await ana.keyboard.type(`${label}\n`)
     await goTo(ana, 'C1')
-    const freeze = ana.getByRole('button', { name: 'Freeze up to this cell' })
+    const freeze = ana.getByRole('button', { name: 'Freeze or unfreeze panes' })
     const position = () => cell(ana, 'B12').evaluate(element => getComputedStyle(element).position)
     await freeze.click()
     await until('B is frozen', async () => (await position()) === 'sticky')
@@ -301,7 +305,7 @@ const requests = {
     await until('B is free', async () => (await position()) !== 'sticky')
   },
 
-  /** Rows are sorted from the menu. Only the person who filters them sees fewer. */
+  /** Rows are sorted from the menu. A filter only affects the user who sets it. */
   async sortAndFilter () {
     for (const [row, name, age] of [[10, 'Name', 'Age'], [11, 'Cleo', 30], [12, 'Ana', 20], [13, 'Ben', 25]]) {
       await goTo(ana, `E${row}`)
@@ -325,30 +329,33 @@ const requests = {
     await ana.getByText('2 of 3 rows').waitFor()
     await cell(ana, 'E12').waitFor({ state: 'detached' })
     await shows(ben, 'E12', 'Ben')
-    // The service is killed next, and a sort is not sent again.
+    // The service is killed next, and sorts are not resent.
     await saved(ana)
   },
 
-  /** The service is away. Typed values wait in the page. Cells cannot be cleared, as others may write there. */
+  /**
+   * The service is down. Typed values are queued in the browser. Cells cannot be cleared, as others may be
+   * editing them.
+   */
   async typeOffline () {
-    await ana.getByText('You are offline').first().waitFor()
+    await ana.getByText('You’re offline').first().waitFor()
     for (const page of [ana, ben]) await page.getByRole('tab', { name: 'Sheet2' }).waitFor()
     await goTo(ana, 'A1')
     await ana.keyboard.press('Delete')
-    await ana.getByText('This does not work offline.').waitFor()
+    await ana.getByText('This action isn’t available offline.').waitFor()
     await goTo(ana, 'C1')
     await ana.keyboard.type('offline\n')
     await shows(ana, 'C1', 'offline')
-    await until('nothing is called saved', async () => /not saved/.test(await status(ana).textContent()))
-    await ana.getByText('Your changes are kept here').first().waitFor()
+    await until('nothing is called saved', async () => /unsaved/.test(await status(ana).textContent()))
+    await ana.getByText('Changes are saved on this device').first().waitFor()
   },
 
-  /** The service is back, and gets them. */
+  /** The service is back and receives them. */
   async merged () {
     await saved(ana)
     await bothShow('C1', 'offline')
     await bothShow('A1', '43')
-    // Her own filter is still there.
+    // Her personal filter is still active.
     await ana.getByText('2 of 3 rows').waitFor()
     await cell(ana, 'E12').waitFor({ state: 'detached' })
     await ana.getByRole('button', { name: 'Show all rows' }).click()
@@ -357,7 +364,7 @@ const requests = {
     await shows(ana, 'A3', '42')
   },
 
-  /** A sheet that is not there yet does not look like an empty one. */
+  /** A loading spreadsheet does not look like an empty one. */
   async openSlowly () {
     const late = await person('Dora')
     let answer
@@ -372,13 +379,13 @@ const requests = {
     await late.context().close()
   },
 
-  /** On a phone, a finger selects and edits. */
+  /** Touch selection and editing on a phone. */
   async phone () {
     const phone = await person('Cleo', { viewport: { width: 390, height: 780 }, hasTouch: true, isMobile: true })
     await phone.goto(ADDRESS)
     await shows(phone, 'A3', '42')
     const { x, y } = await cell(phone, 'A5').boundingBox()
-    // The taps have their own times. On a busy machine they would be too far apart for a double tap.
+    // Use explicit timestamps. On a busy machine, the taps would be too far apart for a double tap.
     const screen = await phone.context().newCDPSession(phone)
     const now = Date.now() / 1000
     for (const timestamp of [now - 0.1, now]) {

@@ -1,8 +1,8 @@
-// A fast typist in Chromium, who never waits for the service. Controlled by a test: see `chromium.mjs`.
+// A fast typist in Chromium who never waits for the service. Driven by a test: see `chromium.mjs`.
 //
 //   node typing.mjs HOST:PORT
 //
-// The messages of the service are held back while she types, so no step depends on the speed of the machine.
+// Service messages are held back while she types, so no step depends on machine speed.
 
 import assert from 'node:assert/strict'
 import { cell, goTo, shows } from './cells.mjs'
@@ -11,7 +11,7 @@ import { accessible, faults, person, saved, serve, text, until } from './chromiu
 const ana = await person('Ana')
 const devtools = await ana.context().newCDPSession(ana)
 
-/** Deliveries that are held back, or `null` while they pass. */
+/** Held-back deliveries, or `null` when passing through. */
 let held = null
 let connection
 await ana.routeWebSocket(/./, socket => {
@@ -19,7 +19,7 @@ await ana.routeWebSocket(/./, socket => {
   socket.connectToServer().onMessage(message => held === null ? socket.send(message) : held.push(() => socket.send(message)))
 })
 
-/** Does something while no message of the service arrives. */
+/** Runs a function while service messages are held back. */
 async function unanswered (work) {
   held = []
   await work()
@@ -28,8 +28,8 @@ async function unanswered (work) {
 }
 
 /**
- * Does something while the page's timers of one second stand still. `started()` gives a function that ends
- * those which have begun so far.
+ * Runs a function with the page's one-second timers paused. `started()` returns a function that fires those
+ * started so far.
  */
 async function withoutSeconds (work) {
   const clock = await ana.evaluateHandle(() => {
@@ -55,7 +55,7 @@ async function withoutSeconds (work) {
   })
 }
 
-/** Types texts, and presses the keys in `<>`. */
+/** Types text, and presses the keys in `<>`. */
 async function keys (script) {
   for (const [at, part] of script.split(/[<>]/).entries()) {
     if (at % 2 === 0) await ana.keyboard.type(part)
@@ -63,7 +63,7 @@ async function keys (script) {
   }
 }
 
-/** Writes as an input method does: some attempts, and then the last text for good. */
+/** Simulates an input method: several candidates, then commits the last. */
 async function compose (...texts) {
   for (const text of texts) await devtools.send('Input.imeSetComposition', { text, selectionStart: text.length, selectionEnd: text.length })
   await devtools.send('Input.insertText', { text: texts.at(-1) })
@@ -71,7 +71,7 @@ async function compose (...texts) {
 
 const ahead = script => unanswered(() => keys(script))
 const button = name => ana.getByRole('button', { name, exact: true })
-const bar = ana.getByRole('textbox', { name: 'Content of the cell' })
+const bar = ana.getByRole('textbox', { name: 'Formula bar' })
 const editor = ana.getByRole('textbox', { name: 'Cell', exact: true })
 const opening = ana.getByRole('textbox', { name: 'Opening…' })
 const holds = (field, text) => until(`the field holds ${text}`, async () => await field.inputValue() === text || await field.inputValue())
@@ -81,18 +81,18 @@ const reads = wanted => until(`the text is ${JSON.stringify(wanted)}`, async () 
   return shown === wanted || shown
 })
 
-/** Waits until the cells show these texts, and the service has said so too. */
+/** Waits until the cells show these values, and the service has confirmed them. */
 async function show (cells) {
   for (const [name, text] of Object.entries(cells)) await shows(ana, name, text)
   await saved(ana)
 }
 
 const requests = {
-  /** Title and first words of a new text are typed before it has arrived. */
+  /** A new document's title and first words are typed before it loads. */
   async beginText () {
     await ana.goto('/')
     await unanswered(async () => {
-      await button('New text').first().click()
+      await button('New document').first().click()
       await ana.waitForURL('**/d/*')
       await keys('Plan<Enter>one twx<Backspace>o<Enter>')
       await compose('に', '日本')
@@ -107,31 +107,31 @@ const requests = {
       await keys('<Control+End> more')
     })
     await reads('one two\n日本! more')
-    await button('Both').click()
+    await button('Split').click()
     await keys('?')
     await reads('one two\n日本! more?')
   },
 
-  /** After a tool, the next word goes where the format is. */
+  /** After a toolbar action, the next word goes inside the formatting. */
   async formatText () {
     const tool = name => ana.getByRole('toolbar').getByRole('button', { name, exact: true }).click()
     for (const [wanted, ...steps] of [
       ['# word', ['Heading'], 'word'],
       ['## word', ['Heading'], ['Heading'], 'word'],
-      ['- word', ['List'], 'word'],
+      ['- word', ['Bulleted list'], 'word'],
       ['1. word', ['Numbered list'], 'word'],
-      ['- [ ] word', ['Task list'], 'word'],
+      ['- [ ] word', ['Checklist'], 'word'],
       ['> word', ['Quote'], 'word'],
-      ['> word', ['List'], ['Quote'], 'word'],
-      ['- word', ['Task list'], ['List'], 'word'],
-      ['word', ['List'], ['List'], 'word'],
-      ['- a word', 'word<Home>', ['List'], 'a '],
+      ['> word', ['Bulleted list'], ['Quote'], 'word'],
+      ['- word', ['Checklist'], ['Bulleted list'], 'word'],
+      ['word', ['Bulleted list'], ['Bulleted list'], 'word'],
+      ['- a word', 'word<Home>', ['Bulleted list'], 'a '],
       ['**word** on', ['Bold'], 'word', ['Bold'], ' on'],
       ['***word***', ['Bold'], ['Italic'], 'word'],
       ['**word** ', 'word <Shift+Home>', ['Bold']],
       ['`word`', ['Code'], 'word'],
       ['[word](https://)', ['Link'], 'word'],
-      ['- a\nb', 'a<Enter>b<Control+Home><Shift+ArrowDown>', ['List']],
+      ['- a\nb', 'a<Enter>b<Control+Home><Shift+ArrowDown>', ['Bulleted list']],
       ['```\nword\n```', 'a<Enter>b<Control+a>', ['Code'], 'word']
     ]) {
       await keys('<Control+a><Delete>')
@@ -141,7 +141,7 @@ const requests = {
     await saved(ana)
   },
 
-  /** Cells are filled before the sheet has arrived, and after Enter in its title. */
+  /** Cells are filled before the spreadsheet loads, and after pressing Enter in its title. */
   async beginSheet () {
     await unanswered(async () => {
       await ana.goto('/d/quick')
@@ -155,7 +155,7 @@ const requests = {
     await accessible(ana)
   },
 
-  /** The editor and the formula bar hold the content of a cell, and never what it shows. */
+  /** The editor and formula bar show a cell's input, never its displayed value. */
   async editContent () {
     await unanswered(async () => {
       await cell(ana, 'A2').dblclick()
@@ -165,7 +165,7 @@ const requests = {
       await keys('<End>+1<Enter>')
     })
     await show({ A2: '33' })
-    // Only the service knows the content after these.
+    // After these keys, only the service knows the content.
     await ahead('<ArrowUp><Shift+ArrowRight><Control+r><ArrowRight><F2>0<ArrowLeft>0<Enter>')
     await show({ B2: '102' })
     await unanswered(async () => {
@@ -184,7 +184,7 @@ const requests = {
     await keys('<Escape><Delete>')
   },
 
-  /** Keys after a jump, a new row or another sheet reach the cells that the person means. */
+  /** Keys pressed after a jump, row insertion or sheet switch reach the intended cells. */
   async typeAhead () {
     await ahead('<Control+Home><Control+ArrowDown><ArrowDown>below<Enter>')
     await show({ A1: '10', A3: 'end', A4: 'below' })
@@ -208,7 +208,7 @@ const requests = {
     await show({ C3: 'next', C4: 'last' })
   },
 
-  /** Tools and notes act on what the active cell has, and not on the cell before it. */
+  /** The toolbar and notes act on the active cell, not the previous one. */
   async useTools () {
     await ahead('<Control+g>D1<Enter>1.5<Enter><ArrowUp><Control+Alt+c>one<Escape>')
     await ana.locator('.note-card', { hasText: 'Ana: one' }).waitFor()
@@ -218,15 +218,15 @@ const requests = {
     })
     await ana.locator('.note-card', { hasText: 'Ana: one two' }).waitFor()
     await unanswered(async () => {
-      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'More decimal' }).click()
-      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'Several lines' }).click()
+      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'Increase decimal places' }).click()
+      for (const _ of [1, 2]) await ana.getByRole('button', { name: 'Wrap text' }).click()
       await keys('<ArrowDown>done<Enter>')
     })
     await show({ D1: '1.500', D2: 'done' })
     assert.doesNotMatch(await cell(ana, 'D1').getAttribute('class'), /is-wrap/)
   },
 
-  /** Input methods, dead keys and the keyboards of phones write into a selected cell. Shortcuts do not. */
+  /** Input methods, dead keys and phone keyboards type into a selected cell. Shortcuts do not. */
   async composeInCells () {
     await keys('<Control+g>E1<Enter>')
     await compose('に', '日本')
@@ -247,7 +247,7 @@ const requests = {
     await show({ A1: '10', A2: '33', E1: '日本' })
   },
 
-  /** A refusal stays in the banner only if its own command has waited for a second. */
+  /** A rejection only stays in the banner if its own command was pending for a second. */
   async refuse () {
     const banner = ana.locator('.missing li', { hasText: 'G2: =1)' })
     await goTo(ana, 'G1')
@@ -273,14 +273,14 @@ const requests = {
     await keys('<Escape>')
   },
 
-  /** What cannot be entered comes back in words. */
+  /** Input that cannot be entered is shown back in a message. */
   async getBack () {
     await ahead('<Control+g>F1<Enter>=1)<Enter>5<Enter>')
-    await ana.getByText('F1: This formula cannot be read. You typed: =1)').waitFor()
+    await ana.getByText('F1: Invalid formula. You typed: =1)').waitFor()
     await show({ F1: '', F2: '5' })
     await unanswered(async () => {
       await keys('<Control+Home><Control+ArrowDown>where')
-      await ana.getByText('Waiting for the service').waitFor()
+      await ana.getByText('Waiting for the server').waitFor()
       await connection.close()
       await ana.getByText('You typed: where').waitFor()
       held.length = 0

@@ -1,10 +1,10 @@
-// Values that programs put into documents.
+// Values that applications store in documents.
 
 const LETTERS = ['a', 'Hello', 'é', '😀', '👩‍👩‍👧', 'Grüße\n', '中文', '\u0000', '"', '\\', '<b>', ' ']
 
 export const letters = random => Array.from({ length: 1 + random.below(4) }, () => random.pick(LETTERS)).join('')
 
-/** Returns any value that fits into an array, a map, an embed or a format. With `inJson`, it is a JSON value. */
+/** Returns a random value for an array, map, embed or format. With `inJson`, it is a JSON value. */
 export function value (random, inJson = false, depth = 0) {
   const leaf = [
     () => null,

@@ -1,5 +1,4 @@
-// Ben and Cleo in Chromium, who write with somebody at the desktop window, controlled by a test: see
-// `chromium.mjs`.
+// Ben and Cleo collaborate in Chromium with a desktop user. Driven by a test: see `chromium.mjs`.
 //
 //   node window.mjs HOST:PORT
 
@@ -18,7 +17,7 @@ const requests = {
     })
   },
 
-  /** Both type at the same time: each their own words. */
+  /** Both type their own words concurrently. */
   async typeText ({ typed }) {
     await each((page, at) => page.keyboard.type(typed[at], { delay: 12 }))
     await each(saved)

@@ -1,4 +1,4 @@
-//! Two people write in real Chromium.
+//! Two users edit in a real Chromium.
 
 use rustidocs_runtime::testing::Cluster;
 use serde_json::{Value, json};
@@ -6,21 +6,23 @@ use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 
 use crate::support::http::request;
-use crate::support::stage::Stage;
+use crate::support::fixture::ServiceFixture;
 use crate::support::team;
 use crate::support::yjs::Yjs;
 
-/// Most bytes that a first visit to a text transfers. The goal is 300 KiB; the rest is for repeated requests.
+/// Maximum bytes transferred on the first visit to a document. The goal is 300 KiB; the rest allows for
+/// repeated requests.
 const FIRST_LOAD_BYTES_MAX: u64 = 310 * 1024;
 
-/// The web app cannot tell how many nodes there are, and idle nodes would use CPU time for the whole story.
-fn single_node() -> Stage {
-    Stage::on(Cluster::ours(1, 0), &[])
+/// The web app cannot tell how many nodes there are, and idle nodes would use CPU time for the whole
+/// scenario.
+fn single_node() -> ServiceFixture {
+    ServiceFixture::on(Cluster::ours(1, 0), &[])
 }
 
 /// Creates a document, and more newer ones than the list shows. Those are copied inside the node, which is
 /// much faster than a thousand requests.
-fn bury_document(stage: &Stage, title: &str) {
+fn bury_document(stage: &ServiceFixture, title: &str) {
     for (id, title) in [("old", title), ("newer", "Newer")] {
         let body = json!({ "kind": "text", "id": id, "title": title });
         assert_eq!(request(&stage.service, "POST", "/documents", Some(body)).status, 201);
@@ -40,14 +42,14 @@ fn bury_document(stage: &Stage, title: &str) {
     }
 }
 
-/// All steps share one browser, because its start takes seconds.
+/// All steps share one browser, because it takes seconds to start.
 #[test]
-fn people_write_together_in_the_browser() {
+fn users_edit_document_together_in_the_browser() {
     let mut stage = single_node();
     let page = stage.service.get("/").unwrap();
     assert!(page.contains("<script"), "the page is not built into the service: type `cargo xtask web`");
     let mut people = Yjs::run(&["browser.mjs", &stage.address()]);
-    let mut ask = |step: &str, with: Value| people.ask(step, with);
+    let mut ask = |step: &str, with: Value| people.call(step, with);
 
     let id = ask("makeWithKeyboard", json!({})).as_str().unwrap().to_owned();
     ask("typeTogether", json!({}));
@@ -56,7 +58,7 @@ fn people_write_together_in_the_browser() {
     ask("writeOffline", json!({}));
     stage.service.start();
     let merged = ask("merged", json!({}));
-    // Programs read what people see.
+    // API clients read what users see.
     let read = request(&stage.service, "GET", &format!("/documents/{id}?format=text"), None);
     assert_eq!(json!(read.body), merged);
 
@@ -78,12 +80,12 @@ fn people_write_together_in_the_browser() {
 }
 
 #[test]
-fn people_fill_one_sheet_together_in_the_browser() {
+fn users_edit_spreadsheet_together_in_the_browser() {
     let mut stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     let mut people = Yjs::run(&["sheets.mjs", &stage.address()]);
-    let mut does = |step: &str| drop(people.ask(step, json!({})));
+    let mut does = |step: &str| drop(people.call(step, json!({})));
     ["typeTogether", "sayCell", "undoOwn", "pasteAndCopy", "sumUpAndFind", "format", "typeFormula"]
         .into_iter()
         .for_each(&mut does);
@@ -96,26 +98,26 @@ fn people_fill_one_sheet_together_in_the_browser() {
     ["merged", "openSlowly", "phone"].into_iter().for_each(&mut does);
     let csv = request(&stage.service, "GET", "/documents/budget?format=csv", None).body;
     assert!(csv.contains("40,Ben again!"), "{csv}");
-    assert_eq!(people.ask("faults", json!({})), json!([]));
+    assert_eq!(people.call("faults", json!({})), json!([]));
 }
 
 #[test]
-fn a_fast_typist_loses_no_key_and_changes_no_other_cell_while_the_service_does_not_answer() {
+fn keystrokes_are_not_lost_or_misplaced_while_service_stalls() {
     let stage = single_node();
     let created = json!({ "kind": "sheet", "title": "Quick", "id": "quick" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     let mut ana = Yjs::run(&["typing.mjs", &stage.address()]);
-    let mut does = |step: &str| drop(ana.ask(step, json!({})));
+    let mut does = |step: &str| drop(ana.call(step, json!({})));
     ["beginText", "formatText", "beginSheet", "editContent", "typeAhead"].into_iter().for_each(&mut does);
     ["useTools", "composeInCells", "refuse", "getBack"].into_iter().for_each(&mut does);
-    assert_eq!(ana.ask("faults", json!({})), json!([]));
+    assert_eq!(ana.call("faults", json!({})), json!([]));
 }
 
 #[test]
-fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended() {
+fn web_app_opens_offline_and_clears_data_when_access_ends() {
     let (stage, admin) = team::stage(&[]);
     let does = |request: &str, body: Value| {
-        let answer = admin.tries(request, body);
+        let answer = admin.try_request(request, body);
         assert!(answer.status < 300, "{request}: {}", answer.body);
         serde_json::from_str::<Value>(&answer.body).unwrap_or_default()
     };
@@ -125,13 +127,13 @@ fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended(
     does("PUT /documents/costs/values/A1", json!({ "values": [["tea"], ["cake"], ["milk"]] }));
     let member = does("POST /members", json!({ "name": "Ana", "role": "write", "program": true }));
     let mut ana = Yjs::run(&["offline.mjs", &stage.address(), member["token"].as_str().unwrap()]);
-    ana.ask("visit", json!({}));
-    ana.ask("workOffline", json!({}));
+    ana.call("visit", json!({}));
+    ana.call("workOffline", json!({}));
     does("PUT /documents/costs/values/B1", json!({ "values": [["newer"]] }));
     let row = |what: &str, cell: &str| json!({ "do": what, "range": cell, "axis": "rows" });
     does("POST /documents/costs/edits", json!([row("delete", "A2"), row("insert", "A1")]));
-    ana.ask("comeBack", json!({}));
-    let csv = admin.tries("GET /documents/costs?format=csv", Value::Null).body;
+    ana.call("comeBack", json!({}));
+    let csv = admin.try_request("GET /documents/costs?format=csv", Value::Null).body;
     assert_eq!(csv.lines().skip(1).collect::<Vec<_>>(), ["tea,newer", "milk,"]);
     let listed = does("GET /documents/costs/conflicts", Value::Null);
     let conflict = &listed["conflicts"][0];
@@ -142,14 +144,14 @@ fn the_page_opens_without_a_network_and_keeps_nothing_after_the_right_has_ended(
     let resolve = json!([{ "do": "resolve_conflicts", "conflicts": [conflict["id"]], "keep": "lost" }]);
     does("POST /documents/costs/edits", resolve);
     assert_eq!(does("GET /documents/costs/values/A3:B3", Value::Null)["values"], json!([["cake", 4]]));
-    assert_eq!(admin.tries("GET /documents/plan?format=text", Value::Null).body, "Not Monday");
-    ana.ask("getNewVersion", json!({}));
+    assert_eq!(admin.try_request("GET /documents/plan?format=text", Value::Null).body, "Not Monday");
+    ana.call("getNewVersion", json!({}));
     does(&format!("DELETE /members/{}", member["member"]["id"].as_str().unwrap()), Value::Null);
-    assert_eq!(ana.ask("loseRight", json!({})), json!([]));
+    assert_eq!(ana.call("loseRight", json!({})), json!([]));
 }
 
 #[test]
 fn titles_comments_live_ranges_and_the_list_update_without_polling() {
     let stage = single_node();
-    assert_eq!(Yjs::run(&["changes.mjs", &stage.address()]).ask("follow", json!({})), json!([]));
+    assert_eq!(Yjs::run(&["changes.mjs", &stage.address()]).call("follow", json!({})), json!([]));
 }

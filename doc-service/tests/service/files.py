@@ -1,5 +1,5 @@
-# Writes the same workbook with openpyxl, pandas or XlsxWriter: python3 files.py WRITER FILE
-# With "arrays" in place of a writer, it writes array formulas of a fixed size, without values.
+# Writes the same workbook with openpyxl, pandas or XlsxWriter: `python3 files.py WRITER FILE`. With "arrays"
+# as the writer, it writes fixed-size array formulas without values.
 
 import datetime
 import sys
@@ -45,7 +45,7 @@ elif writer == "pandas":
 else:
     import xlsxwriter
 
-    # Its days count from 1904. Noon is still half a day.
+    # Uses the 1904 date system. Noon is still half a day.
     book = xlsxwriter.Workbook(file, {"date_1904": True})
     first = book.add_worksheet("Prices & more")
     first.merge_range("D1:E2", "")

@@ -1,8 +1,8 @@
 //! Tests the document service as a process, with unmodified clients, on real clusters.
 //!
-//! Most tests run on our own nodes. Tests for which a Redis 7 Cluster could behave differently run there as
-//! well. They cover the whole way: edits of Yjs clients, *saved*, snapshots, SIGKILL, HTTP, `docs:control`,
-//! messages of RESP clients, two services, and a full disk.
+//! Most tests run on our own nodes. Those where a Redis 7 Cluster could behave differently run there as well.
+//! Coverage is end to end: Yjs client edits, *saved*, snapshots, SIGKILL, HTTP, `docs:control`, RESP client
+//! messages, two services, and a full disk.
 //!
 //! Each directory covers one topic. [`support`] has the shared helpers.
 

@@ -1,36 +1,36 @@
-// What the person may do here.
+// The current user's permissions.
 
 import { RequestError, request } from './api'
 import type { Access, Role } from './generated/http'
-import { isOnlyInTab, keepToken, tokensFor, useToken } from './tokens'
+import { isOnlyInTab, storeToken, tokensFor, useToken } from './tokens'
 
-/** A service without rights lets everybody do everything. */
+/** Without access control, everyone has full access. */
 const EVERYTHING: Access = { role: 'admin', name: null, expires: null, links: false }
 
-/** Roles, the weakest first. */
+/** Roles, least privileged first. */
 const ROLES: Role[] = ['read', 'comment', 'write', 'admin']
 
-/** Documents whose new token was compared with the older ones. Once a page is enough. */
+/** Documents whose new token was compared with older ones. Once per page load is enough. */
 const compared = new Set<string>()
 
-/** Asks what this person may do with a document, or with the list. Tries each token once. */
+/** Fetches the user's permissions for a document or the list. Tries each token once. */
 export async function access(document = ''): Promise<Access> {
   const tokens = tokensFor(document)
-  if (tokens.length === 0) return await ask(document, null)
+  if (tokens.length === 0) return await fetchAccess(document, null)
   let refusal: unknown
   for (const [at, token] of tokens.entries()) {
     try {
-      const rights = await ask(document, token)
+      const rights = await fetchAccess(document, token)
       useToken(document, token, tokens.slice(0, at))
       if (isOnlyInTab(document, token) && !compared.has(document)) {
         compared.add(document)
-        // Without an answer, the next visit decides.
-        void keepUnlessWorse(document, token, rights.role, tokens.slice(at + 1)).catch(() => {})
+        // On failure, decide on the next visit.
+        void storeBestToken(document, token, rights.role, tokens.slice(at + 1)).catch(() => {})
       }
       return rights
     } catch (error) {
-      if (!isRefusal(error)) throw error
-      // A link that has ended may hide another right.
+      if (!isAccessDenied(error)) throw error
+      // An expired link may shadow a valid token.
       refusal ??= error
     }
   }
@@ -38,22 +38,22 @@ export async function access(document = ''): Promise<Access> {
 }
 
 /**
- * Keeps a new token for later visits. It stays in this tab if the person would lose something: the list that
- * they have, or a greater right to the document.
+ * Persists a new token for later visits. It stays tab-local if the user would otherwise lose their list
+ * access or a higher role on the document.
  */
-async function keepUnlessWorse(document: string, token: string, role: Role, others: string[]): Promise<void> {
+async function storeBestToken(document: string, token: string, role: Role, others: string[]): Promise<void> {
   for (const other of others) {
     try {
-      const known = await ask(document, other)
+      const known = await fetchAccess(document, other)
       if (document === '' || ROLES.indexOf(known.role) > ROLES.indexOf(role)) return
     } catch (error) {
-      if (!isRefusal(error)) throw error
+      if (!isAccessDenied(error)) throw error
     }
   }
-  keepToken(document, token)
+  storeToken(document, token)
 }
 
-async function ask(document: string, token: string | null): Promise<Access> {
+async function fetchAccess(document: string, token: string | null): Promise<Access> {
   const query = document === '' ? '' : `?document=${encodeURIComponent(document)}`
   try {
     return await request<Access>('GET', `/access${query}`, { token })
@@ -63,6 +63,6 @@ async function ask(document: string, token: string | null): Promise<Access> {
   }
 }
 
-/** Returns true if the service does not take the token. */
-export const isRefusal = (error: unknown): boolean =>
+/** Returns true if the service rejected the token. */
+export const isAccessDenied = (error: unknown): boolean =>
   error instanceof RequestError && (error.status === 401 || error.status === 403)

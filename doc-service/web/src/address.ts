@@ -1,9 +1,11 @@
-// Addresses of documents.
+// Document URLs.
 
-/** The path under which a proxy serves the service, such as `/docs`. Usually it is empty. All scripts are in `ROOT/assets/`. */
+/**
+ * The service's base path behind a proxy, such as `/docs`. Usually empty. All scripts are in `ROOT/assets/`.
+ */
 export const ROOT = new URL('..', import.meta.url).pathname.slice(0, -1)
 
-/** The path of the list of documents. */
+/** Path of the document list. */
 export const LIST_PATH = `${ROOT}/`
 
 const PAGES = `${ROOT}/d/`
@@ -19,21 +21,21 @@ export function documentAt(path: string): string | null {
 }
 
 /**
- * Returns an id as a part of a path. Slashes stay readable, unless a browser would change the path: it
- * resolves `.` and `..`.
+ * Encodes an id for use in a path. Slashes stay unescaped unless a browser would alter the path by resolving
+ * `.` and `..`.
  */
-export function inPath(id: string): string {
+export function encodePathId(id: string): string {
   const segments = id.split('/')
   const changes = segments.some(segment => segment === '' || segment === '.' || segment === '..')
   return changes ? encodeURIComponent(id) : segments.map(encodeURIComponent).join('/')
 }
 
 /** Returns the path of a document's page. */
-export const pagePath = (id: string): string => PAGES + inPath(id)
+export const pagePath = (id: string): string => PAGES + encodePathId(id)
 
-/** Returns the path for requests about a document, from `ROOT` on. A slash would begin a part of it. */
+/** Returns a document's API path, relative to `ROOT`. An unescaped slash would start a subresource. */
 export const documentPath = (id: string): string => `/documents/${encodeURIComponent(id)}`
 
-/** Returns the address of the service's WebSockets. */
-export const socketAddress = (path: string): string =>
+/** Returns a WebSocket URL on the service. */
+export const socketUrl = (path: string): string =>
   `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${ROOT}${path}`

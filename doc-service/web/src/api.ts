@@ -8,9 +8,9 @@ import { SESSION, tokenFor } from './tokens'
 
 export type { Meta as DocumentInfo } from './generated/http'
 
-/** A failed request, with the reason as a sentence for the person. */
+/** A failed request, with a user-facing message. */
 export class RequestError extends Error {
-  /** The HTTP status; 0 if there was no answer. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number
   constructor(status: number, reason: string) {
     super(reason)
@@ -18,15 +18,15 @@ export class RequestError extends Error {
   }
 }
 
-/** Longest waits until an answer begins, milliseconds. */
+/** Time-to-first-byte limits in milliseconds. */
 export const WAIT_MS = {
-  /** For what the page reads again by itself. */
+  /** For reads that are retried automatically. */
   read: SILENCE_S_MAX * 1_000,
-  /** For a change. */
+  /** For writes. */
   change: 15_000,
-  /** For a search, or a whole document. The service gives up before. */
+  /** For a search or a full document. The service times out first. */
   work: 35_000,
-  /** While a file is sent or made. The service gives up before. */
+  /** For uploads and exports. The service times out first. */
   file: 150_000,
 }
 
@@ -35,26 +35,28 @@ interface Options {
   document?: string
   token?: string | null
   wait?: number
-  /** True if the caller sends it again by itself: see `abortPolls`. */
+  /** True if the caller retries automatically: see `abortPolls`. */
   isPoll?: boolean
 }
 
-/** The requests under way that their callers send again. */
+/** In-flight requests that their callers will retry. */
 const polls = new Set<AbortController>()
 
-/** Ends these requests when the service is back. On a line that went silent, they would wait for their whole time. */
+/**
+ * Aborts polls once the service is back. On a dead connection they would otherwise run until their timeout.
+ */
 export function abortPolls(): void {
   for (const poll of polls) poll.abort()
 }
 
-/** A whole answer. */
-interface Answer {
+/** A complete response. */
+interface ApiResponse {
   status: number
   headers: Headers
   content: Blob
 }
 
-/** Sends a request. Without `token`, `document` chooses it. Returns the JSON of the answer, or `null`. */
+/** Sends a request. `token` defaults to the one for `document`. Returns the JSON response, or `null`. */
 export async function request<T>(
   method: string,
   path: string,
@@ -68,24 +70,25 @@ export async function requestText(path: string, document: string): Promise<strin
   return await (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work)).content.text()
 }
 
-/** Reads a picture, or a small part of a document. The browser may keep it, if the service allows that. */
+/** Fetches an image or a small part of a document. The browser may cache it if the service allows. */
 export async function requestBlob(path: string, document: string): Promise<Blob> {
   return (await send('GET', path, undefined, tokenFor(document), WAIT_MS.work, { cache: 'default', isPoll: true })).content
 }
 
-/** Sends a file. Returns the JSON of the answer. */
+/** Uploads a file and returns the JSON response. */
 export async function upload<T>(path: string, file: Blob): Promise<T> {
   return await json<T>(await send('POST', path, file, tokenFor(), WAIT_MS.file))
 }
 
-/** Reads a document as a file, and what the file does not keep of it. */
+/** Fetches a document as a file, along with what the export loses. */
 export async function requestFile(path: string, document: string): Promise<{ content: Blob; notKept: Record<string, number> }> {
   const { headers, content } = await send('GET', path, undefined, tokenFor(document), WAIT_MS.file)
   return { content, notKept: JSON.parse(headers.get('x-not-kept') ?? '{}') as Record<string, number> }
 }
 
-/** Returns true if the service, or its cluster, did not answer. A later request may work. */
-export const isAway = (error: unknown): boolean => error instanceof RequestError && (error.status === 0 || error.status >= 502)
+/** Returns true if the service or its cluster did not respond. A retry may succeed. */
+export const isUnavailable = (error: unknown): boolean =>
+  error instanceof RequestError && (error.status === 0 || error.status >= 502)
 
 async function send(
   method: string,
@@ -94,7 +97,7 @@ async function send(
   token: string | null,
   wait: number,
   { cache = 'no-store', isPoll = false }: { cache?: RequestCache; isPoll?: boolean } = {},
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const headers: Record<string, string> = {}
   if (token !== null && token !== SESSION) headers.authorization = `Bearer ${token}`
   const isFile = body instanceof Blob
@@ -105,8 +108,8 @@ async function send(
   throw new RequestError(answer.status, await reason(answer))
 }
 
-/** Reads a whole answer. Once it has begun, it may take as long as bytes keep coming. */
-async function exchange(address: string, options: RequestInit, wait: number, isPoll: boolean): Promise<Answer> {
+/** Reads a complete response. Once started, it does not time out as long as data keeps arriving. */
+async function exchange(address: string, options: RequestInit, wait: number, isPoll: boolean): Promise<ApiResponse> {
   const stop = new AbortController()
   if (isPoll) polls.add(stop)
   let timer = setTimeout(() => stop.abort(), wait)
@@ -130,9 +133,10 @@ async function exchange(address: string, options: RequestInit, wait: number, isP
   }
 }
 
-const json = async <T>({ status, content }: Answer): Promise<T> => (status === 204 ? null : JSON.parse(await content.text())) as T
+const json = async <T>({ status, content }: ApiResponse): Promise<T> =>
+  (status === 204 ? null : JSON.parse(await content.text())) as T
 
-async function reason(answer: Answer): Promise<string> {
+async function reason(answer: ApiResponse): Promise<string> {
   const { error } = await json<ProblemDetails>(answer).catch(() => ({ error: undefined }))
   switch (answer.status) {
     case 401:
@@ -145,7 +149,7 @@ async function reason(answer: Answer): Promise<string> {
     case 504:
       return messages.unreachable
     case 503:
-      // Without the object store, only versions and the trash are away.
+      // An object store outage affects only versions and the trash.
       return error?.includes('object store') ? messages.refused(error) : messages.clusterAway
   }
   return messages.refused(error ?? String(answer.status))

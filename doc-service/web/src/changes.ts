@@ -1,24 +1,26 @@
-// Change notifications from the service (`doc-service/src/api/http/changes.rs`). Without a connection, this polls.
+// Change notifications from the service (`doc-service/src/api/http/changes.rs`). Polls while disconnected.
 
-import { socketAddress } from './address'
+import { socketUrl } from './address'
 import { Socket } from './socket'
 import { protocolsFor, tokenFor } from './tokens'
 
-/** Interval for reconnecting, for polling meanwhile, and for retrying a failed refresh. */
+/** Interval for reconnecting, fallback polling, and retrying a failed refresh. */
 const RETRY_MS = 3_000
 
-/** Close code for an invalid token. Only reloading the page can bring another one. */
+/** Close code for an invalid token. Getting a new one requires a page reload. */
 const UNAUTHORIZED = 4401
 
 /** The metadata and comments of a document, or its content. The empty topic is the document list. */
 type Topic = { document?: string; content?: string }
 
-/** Reads the data again. Returning `false` requests a retry. */
+/** Reloads the data. Returning `false` requests a retry. */
 type Refresh = () => boolean | Promise<boolean>
 
 const watchers = new Map<string, Watcher>()
 
-/** Calls `refresh` whenever a topic may have changed and the tab is visible. Returns a function that stops this. */
+/**
+ * Calls `refresh` whenever a topic may have changed and the tab is visible. Returns an unsubscribe function.
+ */
 export function watch(topic: Topic, refresh: Refresh): () => void {
   const query = String(new URLSearchParams(topic))
   const watcher = watchers.get(query) ?? new Watcher(query, topic.document ?? topic.content)
@@ -54,7 +56,7 @@ class Watcher {
   }
 
   private connect(): void {
-    this.socket = new Socket(socketAddress(`/changes?${this.query}`), protocolsFor(tokenFor(this.id)))
+    this.socket = new Socket(socketUrl(`/changes?${this.query}`), protocolsFor(tokenFor(this.id)))
     this.socket.onmessage = () => {
       this.isLive = true
       this.invalidate()

@@ -1,13 +1,13 @@
-// The browser's databases for edits that are not saved yet: one for texts, one for sheets.
+// Browser databases for unsaved edits: one for text documents, one for spreadsheets.
 
-import { HAS_EDITS, HAS_SHEET_EDITS, keep, STORAGE_NAME } from './storage'
+import { HAS_EDITS, HAS_SHEET_EDITS, STORAGE_NAME, setStored } from './storage'
 
 const STORE = 'edits'
 
-/** Longest wait until a database is open. */
+/** Timeout for opening a database. */
 const OPEN_MS_MAX = 5_000
 
-/** A database with one store. Its keys begin with the id of a document. */
+/** A database with one store. Its keys start with a document id. */
 class Database {
   private opened: Promise<IDBDatabase> | undefined
 
@@ -18,7 +18,7 @@ class Database {
     return (await this.open()).transaction(STORE).objectStore(STORE)
   }
 
-  /** Changes the store in one transaction, and waits until the browser has it. No other tab comes between. */
+  /** Updates the store in one transaction, isolated from other tabs, and waits for the commit. */
   async change(edit: (store: IDBObjectStore) => void): Promise<void> {
     const transaction = (await this.open()).transaction(STORE, 'readwrite')
     const done = new Promise<void>((resolve, reject) => {
@@ -29,7 +29,7 @@ class Database {
     await done
   }
 
-  /** Returns the documents for which there are edits. */
+  /** Returns the documents that have edits. */
   async documents(): Promise<string[]> {
     const keys = await result((await this.read()).getAllKeys())
     return [...new Set(keys.map(key => (key as string[])[0]!))]
@@ -50,10 +50,10 @@ class Database {
 export const textEdits = new Database(STORAGE_NAME)
 export const sheetEdits = new Database(`${STORAGE_NAME}.sheets`)
 
-/** Returns the range of all keys of a document. */
+/** Returns a document's key range. */
 export const keysOf = (document: string): IDBKeyRange => IDBKeyRange.bound([document], [document, []])
 
-/** Waits for the answer to a request. */
+/** Waits for a request's result. */
 export const result = <T>(request: IDBRequest<T>): Promise<T> =>
   new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result)
@@ -66,9 +66,9 @@ export async function hasEdits(): Promise<boolean> {
   return documents.flat().length > 0
 }
 
-/** Removes all edits, so that they are not sent in the name of the next person at this browser. */
-export async function forgetEdits(): Promise<void> {
-  // A browser that refuses has kept none.
+/** Removes all edits, so that they are not sent on behalf of this browser's next user. */
+export async function deleteEdits(): Promise<void> {
+  // If access is denied, nothing was stored.
   await Promise.allSettled([textEdits, sheetEdits].map(async edits => await edits.change(store => store.clear())))
-  for (const name of [HAS_EDITS, HAS_SHEET_EDITS]) keep(name, null)
+  for (const name of [HAS_EDITS, HAS_SHEET_EDITS]) setStored(name, null)
 }

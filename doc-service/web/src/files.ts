@@ -6,9 +6,9 @@ import { DELIMITED_EXTENSIONS, ENCODINGS, FILE_BYTES_MAX, IMPORT_EXTENSIONS, WOR
 import type { Format, ImportedDocument, Losses, Preview, TextForm } from './generated/http'
 import { messages } from './messages'
 import { openDialog } from './ui/dialog'
-import { fill, h, say } from './ui/dom'
+import { fill, h, notify } from './ui/dom'
 
-/** Asks for a file, and makes a document from it. */
+/** Prompts for a file and imports it as a document. */
 export function openFile(): void {
   const input = h('input', { type: 'file', accept: IMPORT_EXTENSIONS.map(extension => `.${extension}`).join() })
   input.addEventListener('change', () => {
@@ -17,12 +17,14 @@ export function openFile(): void {
     const extension = /\.([^.]*)$/.exec(file.name)?.[1]?.toLowerCase() ?? ''
     const isTable = DELIMITED_EXTENSIONS.includes(extension)
     const isSheet = extension === '' || WORKBOOK_EXTENSIONS.includes(extension)
-    void (isTable ? openText(file) : isSheet ? make(file, {}) : makeTexts(file.name, file)).catch(notOpened(file.name))
+    void (isTable ? openText(file) : isSheet ? create(file, {}) : createDocuments(file.name, file)).catch(
+      openErrorHandler(file.name),
+    )
   })
   input.click()
 }
 
-/** Asks for a folder, and makes a text of each note in it. */
+/** Prompts for a folder and imports each note as a document. */
 export function openFolder(): void {
   const input = h('input', { type: 'file', webkitdirectory: true })
   input.addEventListener('change', () => {
@@ -31,17 +33,18 @@ export function openFolder(): void {
     if (name === undefined) return
     const open = async (): Promise<void> => {
       if (files.reduce((bytes, file) => bytes + file.size, 0) > FILE_BYTES_MAX) throw new Error(messages.files.folderTooLarge)
-      await makeTexts(`${name}.zip`, await (await import('./zip')).zip(files), name)
+      await createDocuments(`${name}.zip`, await (await import('./zip')).zip(files), name)
     }
-    void open().catch(notOpened(name))
+    void open().catch(openErrorHandler(name))
   })
   input.click()
 }
 
-const notOpened = (name: string) => (error: Error) => openDialog(messages.files.notOpened(name), [h('p', {}, error.message)])
+const openErrorHandler = (name: string) => (error: Error) =>
+  openDialog(messages.files.notOpened(name), [h('p', {}, error.message)])
 
-/** Makes texts from a file, and shows them. If something would be lost, the person decides first. */
-async function makeTexts(name: string, file: Blob, shownName = name): Promise<void> {
+/** Imports a file as text documents and shows them. Asks first if anything would be lost. */
+async function createDocuments(name: string, file: Blob, shownName = name): Promise<void> {
   const send = async (lossless: boolean): Promise<Partial<ImportedDocument>> => {
     const made = await upload<Partial<ImportedDocument>>(`/files?name=${encodeURIComponent(name)}&lossless=${lossless}`, file)
     if (made.id !== undefined) location.assign(made.others === undefined ? pagePath(made.id) : LIST_PATH)
@@ -49,26 +52,27 @@ async function makeTexts(name: string, file: Blob, shownName = name): Promise<vo
   }
   const { id, not_kept: losses = {} } = await send(true)
   const run = async (): Promise<void> => void (await send(false))
-  if (id === undefined) openDialog(messages.files.openQuestion(shownName), notKept(losses), { label: messages.files.open, run })
+  if (id === undefined)
+    openDialog(messages.files.openQuestion(shownName), lossWarnings(losses), { label: messages.files.open, run })
 }
 
-/** Makes a document from a file, and shows it. Before that, the person reads what it does not keep. */
-async function make(file: File, form: Partial<TextForm>): Promise<void> {
+/** Imports a file and opens the document, first showing the user what is lost. */
+async function create(file: File, form: Partial<TextForm>): Promise<void> {
   const query = new URLSearchParams({ title: file.name.replace(/\.\w+$/, ''), locale: locale(), ...form })
   const { id, not_kept: losses } = await upload<ImportedDocument>(`/files?${query.toString()}`, file)
   const show = async (): Promise<void> => location.assign(pagePath(id))
   if (Object.keys(losses).length === 0) return await show()
-  openDialog(messages.files.opened(file.name), notKept(losses), { label: messages.files.show, run: show })
+  openDialog(messages.files.opened(file.name), lossWarnings(losses), { label: messages.files.show, run: show })
 }
 
-/** Shows the first rows of a text file, and lets the person correct how it is read. */
+/** Previews the first rows of a text file and lets the user adjust the import options. */
 async function openText(file: File): Promise<void> {
-  const look = async (form: Partial<TextForm>): Promise<Preview> => {
+  const fetchPreview = async (form: Partial<TextForm>): Promise<Preview> => {
     const query = new URLSearchParams({ preview: 'true', locale: locale(), ...form })
-    // The beginning is enough. It is longer than what the service reads of it, so the service finds the end of a line.
+    // A prefix is enough. It is longer than the service reads, so the service finds a line ending.
     return await upload<Preview>(`/files?${query.toString()}`, file.slice(0, 200_000))
   }
-  const first = await look({})
+  const first = await fetchPreview({})
   const table = h('table', {})
   const trouble = h('p', { class: 'error', role: 'alert' })
   const show = ({ rows }: Preview): void => {
@@ -83,7 +87,7 @@ async function openText(file: File): Promise<void> {
       {
         'aria-label': label,
         onchange: () => {
-          void again()
+          void refresh()
         },
       },
       ...options.map(([value, name]) => h('option', { value, selected: value === chosen }, name)),
@@ -106,12 +110,12 @@ async function openText(file: File): Promise<void> {
     [',', decimals.comma],
   ])
   const form = (): TextForm => ({ encoding: encoding.value, separator: separator.value, decimal: decimal.value })
-  const again = async (): Promise<void> => {
+  const refresh = async (): Promise<void> => {
     try {
-      show(await look(form()))
-      say(trouble, '')
+      show(await fetchPreview(form()))
+      notify(trouble, '')
     } catch (error) {
-      say(trouble, (error as Error).message)
+      notify(trouble, (error as Error).message)
     }
   }
   show(first)
@@ -129,44 +133,44 @@ async function openText(file: File): Promise<void> {
       h('div', { class: 'file-rows', tabindex: 0, role: 'region', 'aria-label': messages.files.preview }, table),
       trouble,
     ],
-    { label: messages.files.open, run: async () => await make(file, form()) },
+    { label: messages.files.open, run: async () => await create(file, form()) },
   )
 }
 
-/** Saves a document as a file. Before that, the person reads what the file does not keep. */
+/** Exports a document, first showing the user what the format loses. */
 export async function saveFile({ id, title }: DocumentInfo, format: Format): Promise<void> {
-  // An open document shows one of its sheets. A csv file has only that one.
+  // A CSV file contains only the open document's active sheet.
   const sheet = document.querySelector('.tab-list [aria-selected=true]')?.textContent ?? null
   const only = format === 'csv' && sheet !== null ? `&sheet=${encodeURIComponent(sheet)}` : ''
   const shown = ['bundle', 'html', 'docx'].includes(format) ? `&locale=${locale()}` : ''
   try {
     const { content, notKept: losses } = await requestFile(`${documentPath(id)}?format=${format}${only}${shown}`, id)
-    // Markdown takes its pictures along in a zip file. Plain text and code have their endings in their titles.
+    // Markdown is zipped with its images. Plain text and code have the extension in their title.
     const ending = content.type === 'application/zip' ? 'zip' : format === 'bundle' ? 'md' : format
     const run = async (): Promise<void> =>
       save(content, content.type.startsWith('text/plain') ? title : `${title.replace(/\.md$/, '')}.${ending}`)
     if (Object.keys(losses).length === 0) return await run()
-    openDialog(messages.files.saved(title), notKept(losses), { label: messages.download, run })
+    openDialog(messages.files.saved(title), lossWarnings(losses), { label: messages.download, run })
   } catch (error) {
     openDialog(messages.notDownloaded, [h('p', {}, (error as Error).message)])
   }
 }
 
-/** Hands a file to the person. */
+/** Triggers a file download. */
 function save(content: Blob, name: string): void {
   const address = URL.createObjectURL(content)
   h('a', { href: address, download: name.replace(/[/\\]/g, '-') }).click()
   setTimeout(() => URL.revokeObjectURL(address), 10_000)
 }
 
-function notKept(losses: Losses): HTMLElement[] {
+function lossWarnings(losses: Losses): HTMLElement[] {
   const parts = Object.entries(losses) as Array<[keyof Losses, number]>
   const name = (part: keyof Losses, count: number): string =>
     (messages.files.parts[part]?.(count) ?? part).replace(/^./, first => first.toUpperCase())
   return [h('p', {}, messages.files.notKept), h('ul', {}, ...parts.map(([part, count]) => h('li', {}, name(part, count))))]
 }
 
-/** The person's country as the service knows it, such as `de_DE`. */
+/** The user's locale in the service's format, such as `de_DE`. */
 function locale(): string {
   const { language, region } = new Intl.Locale(navigator.language).maximize()
   return `${language}_${region ?? ''}`

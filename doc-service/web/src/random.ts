@@ -1,4 +1,4 @@
-// Random ids. `crypto.randomUUID` is missing where people reach the service by plain http.
+// Random ids. `crypto.randomUUID` is unavailable over plain HTTP.
 
-/** Returns a number of 64 bits that nobody can guess, in decimal digits. */
+/** Returns an unguessable 64-bit number as a decimal string. */
 export const randomId = (): string => String(crypto.getRandomValues(new BigUint64Array(1))[0])

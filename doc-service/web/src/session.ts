@@ -1,64 +1,64 @@
-// The session: who is at this page, what they may do with the document, and what the page shows of its state.
+// The session: the current user, their permissions on the document, and its displayed status.
 
 import type { Access, Role } from './generated/http'
 import { messages } from './messages'
-import { keepOwnName, ownName, type Person, person } from './person'
+import { createUser, ownName, saveOwnName, type User } from './user'
 import { protocolsFor, tokenFor } from './tokens'
 
-/** Returns true if a role may change documents. */
-export const mayWrite = (role: Role): boolean => role === 'write' || role === 'admin'
+/** Returns true if a role can edit documents. */
+export const roleCanWrite = (role: Role): boolean => role === 'write' || role === 'admin'
 
-/** Returns the sentence that tells a person who may not write so. */
-export const onlyRead = (role: Role): string => (role === 'comment' ? messages.onlyComment : messages.onlyRead)
+/** Returns the notice for a user without write access. */
+export const readOnlyMessage = (role: Role): string => (role === 'comment' ? messages.onlyComment : messages.onlyRead)
 
-/** The state of an open document. The page shows it in words: see `document/status.ts`. */
+/** The status of an open document, displayed by `document/status.ts`. */
 export interface Status {
-  /** `ended`: the service closed it for good, and `reason` says why. */
+  /** `ended`: the service closed it permanently; see `reason`. */
   connection: 'connecting' | 'online' | 'offline' | 'ended'
   /** Number of this page's changes that are not *saved* (on disk and on a replica) yet. */
   unsaved: number
-  /** Number of this person's comments that the service has not saved. */
+  /** Number of the user's comments that the service has not saved. */
   unsent?: number
-  /** True if this browser keeps the unsaved changes when the tab is closed. */
+  /** True if unsaved changes survive closing the tab. */
   kept: boolean
-  /** The reason for `ended`, as a sentence. Also for `offline`, if the service has no place now. */
+  /** User-facing reason for `ended`, or for `offline` if the service is at capacity. */
   reason: string
-  /** Why the document cannot be edited here, as a sentence; empty if it can. */
+  /** User-facing reason why editing is disabled; empty if it is enabled. */
   notice: string
-  /** Everybody who has the document open, this person first. */
-  people: Person[]
-  /** A few words about the document, such as the number of words. */
+  /** Everyone who has the document open, current user first. */
+  people: User[]
+  /** A short document summary, such as the word count. */
   summary: string
 }
 
-/** Handed to `open` of `text/` and `sheet/`. */
+/** Passed to `open` in `text/` and `sheet/`. */
 export interface Session {
-  /** The subprotocols of a WebSocket. They carry the token, so it stands in no address and no log. */
+  /** WebSocket subprotocols. They carry the token, keeping it out of URLs and logs. */
   readonly protocols: string[]
   readonly role: Role
   readonly canWrite: boolean
-  /** The name of this person. It may change while the document is open. */
+  /** The user's name. It can change while the document is open. */
   readonly name: string
   readonly color: string
-  /** True if the token gives the name, so that nobody can choose it. */
+  /** True if the name comes from the token and cannot be changed. */
   readonly hasFixedName: boolean
-  /** Tells the page what has changed in the state of the document. */
+  /** Reports a document status change to the page. */
   report: (change: Partial<Status>) => void
-  /** Calls `listener` when name or colour change. Returns how to end that. */
-  onPerson: (listener: () => void) => () => void
-  /** Changes the person's name, and keeps it for later visits. */
+  /** Calls `listener` when the name or color changes. Returns an unsubscribe function. */
+  onUserChange: (listener: () => void) => () => void
+  /** Changes the user's name and saves it for later visits. */
   rename: (name: string) => void
 }
 
-/** Makes the session of a document. */
+/** Creates a document session. */
 export function session(document: string, access: Access, report: Session['report']): Session {
-  let self = person(access.name ?? ownName())
+  let self = createUser(access.name ?? ownName())
   const listeners = new Set<() => void>()
   const token = tokenFor(document)
   return {
     protocols: protocolsFor(token),
     role: access.role,
-    canWrite: mayWrite(access.role),
+    canWrite: roleCanWrite(access.role),
     get name() {
       return self.name
     },
@@ -67,13 +67,13 @@ export function session(document: string, access: Access, report: Session['repor
     },
     hasFixedName: access.name !== null,
     report,
-    onPerson(listener) {
+    onUserChange(listener) {
       listeners.add(listener)
       return () => listeners.delete(listener)
     },
     rename(name) {
-      self = person(name)
-      keepOwnName(self.name)
+      self = createUser(name)
+      saveOwnName(self.name)
       listeners.forEach(listener => listener())
     },
   }

@@ -1,30 +1,30 @@
-// A WebSocket that ends when its connection goes silent. Browsers notice that only after minutes.
+// A WebSocket that closes when its connection goes silent, which browsers take minutes to notice.
 //
-// The service sends a frame every two seconds at least, and long messages in parts. So a slow line is not taken
-// for a silent one: see `shared/src/protocol/pulse.rs`.
+// The service sends a frame at least every two seconds and splits long messages, so a slow connection is not
+// mistaken for a dead one: see `shared/src/protocol/heartbeat.rs`.
 
 import { SILENCE_S_MAX } from './generated/constants'
-import { reachable } from './reach'
+import { reachable } from './reachability'
 
-/** First byte of a part of a message. A part without further bytes is a pulse. */
+/** First byte of a message fragment. An empty fragment is a heartbeat. */
 const PART = 127
 
-/** The close code of a connection that was lost without a close frame (RFC 6455). */
+/** Close code for a connection lost without a close frame (RFC 6455). */
 const LOST = 1006
 
-/** Longest wait for the first frame, on a line that was too slow for earlier attempts. */
+/** Maximum timeout for the first frame, on a network too slow for earlier attempts. */
 const CONNECT_S_MAX = 30
 
-/** Number of attempts in a row that got no frame. */
+/** Consecutive attempts that received no frame. */
 let failed = 0
 
-/** The part of `WebSocket` that y-websocket and sheets use. It connects to an address with `pulse=1`. */
+/** The subset of `WebSocket` used by y-websocket and spreadsheets. It connects to a URL with `pulse=1`. */
 export class Socket {
   readonly OPEN = WebSocket.OPEN
   onopen: (() => void) | null = null
   onmessage: ((event: { data: string | ArrayBuffer }) => void) | null = null
   onclose: ((event: { code: number; reason: string }) => void) | null = null
-  /** Called for each part of a message, and for each pulse. */
+  /** Called for each message fragment and heartbeat. */
   onpart: (() => void) | null = null
   private socket: WebSocket | undefined
   private parts: Uint8Array[] = []
@@ -37,7 +37,8 @@ export class Socket {
     address: string,
     private readonly protocols: string[],
   ) {
-    // After failed WebSockets, browsers hold new ones back: Firefox for up to a minute. They do not hold back requests.
+    // Browsers throttle WebSockets after failures, Firefox by up to a minute. HTTP requests are not
+    // throttled.
     if (failed === 0) this.connect(address)
     else
       void reachable().then(() => {
@@ -53,7 +54,7 @@ export class Socket {
     this.socket?.send(message)
   }
 
-  /** Ends the connection. No handler is called after this. */
+  /** Closes the connection. No handler is called after this. */
   close(): void {
     this.isClosed = true
     clearInterval(this.watch)
@@ -66,18 +67,19 @@ export class Socket {
     this.socket = new WebSocket(address, this.protocols)
     this.socket.binaryType = 'arraybuffer'
     this.socket.onopen = () => this.onopen?.()
-    this.socket.onmessage = ({ data }) => this.take(data as string | ArrayBuffer)
+    this.socket.onmessage = ({ data }) => this.receive(data as string | ArrayBuffer)
     this.socket.onclose = ({ code, reason }) => this.end(code, reason)
-    // Ticks are counted, not the clock: while the page is busy or asleep, frames wait for it.
+    // Count ticks, not elapsed time, because frames queue up while the page is busy or asleep.
     this.watch = setInterval(() => {
       if (--this.secondsLeft > 0) return
-      // Idle HTTP connections have gone silent too. Probes use them up, so that real requests do not hang on them.
+      // Idle HTTP connections are dead too. Flush them out with probes so that real requests do not hang on
+      // them.
       void reachable()
       this.end(LOST, '')
     }, 1_000)
   }
 
-  private take(data: string | ArrayBuffer): void {
+  private receive(data: string | ArrayBuffer): void {
     this.secondsLeft = SILENCE_S_MAX
     this.isHeard = true
     failed = 0

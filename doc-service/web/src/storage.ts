@@ -1,22 +1,25 @@
-// What the browser keeps for the page. A browser may refuse to keep anything, and even to show its storage.
+// Browser storage. A browser may reject all writes, or even deny access entirely.
 
 import { ROOT } from './address'
 
-/** `localStorage` is for all later visits, `sessionStorage` for this tab. */
-export type Place = 'localStorage' | 'sessionStorage'
+/** `localStorage` persists across visits; `sessionStorage` is per tab. */
+export type StorageArea = 'localStorage' | 'sessionStorage'
 
-/** The name of the page's database, and the beginning of its other names. Services under two paths of one host keep apart. */
+/**
+ * The database name and the prefix for other storage keys. It separates services under different paths on one
+ * host.
+ */
 export const STORAGE_NAME = `rustidocs${ROOT}`
 
-/** Set while the database may have edits, so that the list need not look for them. */
+/** Set while the database may contain edits, so that the list can skip checking. */
 export const HAS_EDITS = 'edits'
 export const HAS_SHEET_EDITS = 'sheet-edits'
 
-/** Has the last known comments of some documents, for a visit without a connection. */
+/** Caches some documents' last known comments for offline use. */
 export const THREADS = 'threads'
 
-/** Returns what is kept under a name, or `null`. */
-export function recall(name: string, place: Place = 'localStorage'): string | null {
+/** Returns the value stored under a key, or `null`. */
+export function getStored(name: string, place: StorageArea = 'localStorage'): string | null {
   try {
     return window[place].getItem(`${STORAGE_NAME}.${name}`)
   } catch {
@@ -24,8 +27,8 @@ export function recall(name: string, place: Place = 'localStorage'): string | nu
   }
 }
 
-/** Keeps a value, or forgets it for `null`. Returns false if the browser refuses. */
-export function keep(name: string, value: string | null, place: Place = 'localStorage'): boolean {
+/** Stores a value, or removes it if `null`. Returns false on failure. */
+export function setStored(name: string, value: string | null, place: StorageArea = 'localStorage'): boolean {
   try {
     if (value === null) window[place].removeItem(`${STORAGE_NAME}.${name}`)
     else window[place].setItem(`${STORAGE_NAME}.${name}`, value)
@@ -35,8 +38,8 @@ export function keep(name: string, value: string | null, place: Place = 'localSt
   }
 }
 
-/** Returns the values of all names that begin like this. */
-export function recallAll(start: string): string[] {
+/** Returns the values of all keys with this prefix. */
+export function getAllStored(start: string): string[] {
   try {
     const names = Object.keys(localStorage).filter(name => name.startsWith(`${STORAGE_NAME}.${start}`))
     return names.flatMap(name => localStorage.getItem(name) ?? [])

@@ -1,34 +1,34 @@
-// Tokens: what a person may do here. A link brings one behind its `#`, which no server and no log sees.
+// Access tokens. A link carries one in its `#` fragment, which never reaches a server or log.
 //
-// A new token is for this tab only, until the service has accepted it. Then this browser keeps it for later
-// visits: see `access.ts`. A token of a document is stronger than the one of the workspace.
+// A new token is tab-local until the service accepts it. It is then persisted for later visits: see
+// `access.ts`. A document token takes precedence over the workspace token.
 
 import { documentAt } from './address'
-import { keep, type Place, recall } from './storage'
+import { getStored, type StorageArea, setStored } from './storage'
 
 const STORE = 'tokens'
 
-/** Most tokens that are kept. The oldest go first, and never the one of the workspace. */
+/** Maximum stored tokens. The oldest are evicted first, but never the workspace token. */
 const TOKENS_MAX = 200
 
-/** Three parts in base64url. The last one is a signature of at least 32 bytes. No heading has this form. */
+/** Three base64url parts, the last a signature of at least 32 bytes. No heading looks like this. */
 const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]{43,}$/
 
-/** Stands for the session of a member. Its token is in a cookie that no script can read. */
+/** Placeholder for a member session, whose token is in a cookie that scripts cannot read. */
 export const SESSION = 'session'
 
-/** Returns true if this browser has a session, though that may have ended. */
+/** Returns true if this browser has a session, possibly expired. */
 export const hasSession = (): boolean => document.cookie.split('; ').includes('rustidocs_member=1')
 
-/** Tokens by document; the workspace's has the empty name. */
+/** Tokens by document. The workspace uses the empty key. */
 type Tokens = Map<string, string>
 
-/** Tokens in a storage of the browser. If it keeps nothing, this page has them. */
+/** Tokens in browser storage, with an in-memory fallback. */
 class Store {
   tokens: Tokens = new Map()
   private isKept = true
 
-  constructor(private readonly place: Place) {
+  constructor(private readonly place: StorageArea) {
     this.tokens = this.read()
   }
 
@@ -36,12 +36,12 @@ class Store {
     // Another tab may have changed them.
     if (this.isKept) this.tokens = this.read()
     edit(this.tokens)
-    this.isKept = keep(STORE, JSON.stringify(Object.fromEntries(this.tokens)), this.place)
+    this.isKept = setStored(STORE, JSON.stringify(Object.fromEntries(this.tokens)), this.place)
   }
 
   private read(): Tokens {
     try {
-      const stored = JSON.parse(recall(STORE, this.place) ?? '{}') as Record<string, string>
+      const stored = JSON.parse(getStored(STORE, this.place) ?? '{}') as Record<string, string>
       return new Map(Object.entries(stored).filter(([, token]) => TOKEN.test(token)))
     } catch {
       return this.tokens
@@ -56,10 +56,9 @@ const ofBrowser = new Store('localStorage')
 const accepted: Tokens = new Map()
 
 /**
- * Takes the token out of the address of this page, so that nobody copies it with the address. Returns true if
- * there was one.
+ * Strips the token from the page URL so that it is not copied along with it. Returns true if there was one.
  */
-export function takeTokenFromAddress(): boolean {
+export function consumeUrlToken(): boolean {
   const token = location.hash.slice(1)
   if (!TOKEN.test(token)) return false
   ofTab.change(tokens => tokens.set(documentAt(location.pathname) ?? '', token))
@@ -67,7 +66,7 @@ export function takeTokenFromAddress(): boolean {
   return true
 }
 
-/** Returns all tokens that may be good for a document, or for the list. The strongest is the first. */
+/** Returns the candidate tokens for a document or the list, in order of precedence. */
 export function tokensFor(document = ''): string[] {
   const links = document === '' ? [] : [ofTab.tokens.get(document), ofBrowser.tokens.get(document)]
   const found = [...links, ofTab.tokens.get(''), hasSession() ? SESSION : undefined, ofBrowser.tokens.get('')]
@@ -79,7 +78,7 @@ export function tokenFor(document = ''): string | null {
   return accepted.get(document) ?? tokensFor(document)[0] ?? null
 }
 
-/** Uses a token that the service accepts. Forgets the stronger ones of this document, which it refused. */
+/** Switches to an accepted token, and discards this document's rejected higher-priority ones. */
 export function useToken(document: string, token: string, refused: string[]): void {
   accepted.set(document, token)
   for (const store of [ofTab, ofBrowser]) {
@@ -90,8 +89,8 @@ export function useToken(document: string, token: string, refused: string[]): vo
 /** Returns true if only this tab has the token. */
 export const isOnlyInTab = (document: string, token: string): boolean => ofTab.tokens.get(document) === token
 
-/** Keeps a token of this tab for later visits. */
-export function keepToken(document: string, token: string): void {
+/** Persists a tab-local token for later visits. */
+export function storeToken(document: string, token: string): void {
   ofBrowser.change(tokens => {
     tokens.delete(document)
     tokens.set(document, token)
@@ -101,11 +100,11 @@ export function keepToken(document: string, token: string): void {
   ofTab.change(tokens => tokens.delete(document))
 }
 
-/** Returns the documents for which this person was given links. */
-export const invitedTo = (): string[] => [...ofBrowser.tokens.keys()].filter(document => document !== '')
+/** Returns the documents that this user has links to. */
+export const sharedDocumentIds = (): string[] => [...ofBrowser.tokens.keys()].filter(document => document !== '')
 
-/** Forgets all tokens, so that the next person at this browser has none of them. */
-export function forgetTokens(): void {
+/** Clears all tokens, so that this browser's next user cannot use them. */
+export function clearTokens(): void {
   for (const store of [ofTab, ofBrowser]) store.change(tokens => tokens.clear())
 }
 

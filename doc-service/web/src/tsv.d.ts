@@ -1,4 +1,4 @@
-// Tables are bundled as texts.
+// TSV files are bundled as strings.
 declare module '*.tsv' {
   const table: string
   export default table

@@ -1,4 +1,4 @@
-// The words of a thread are found again, by the cases that the service and the window pass too.
+// Comment anchoring, tested against the same cases as the service and the desktop app.
 
 import './globals'
 import assert from 'node:assert/strict'
@@ -12,14 +12,14 @@ const plain = (written: string): string => written.replace(/[«»]/g, '')
 const marked = (written: string): Range | undefined =>
   written.includes('«') ? [written.indexOf('«'), written.indexOf('»') - 1] : undefined
 
-test('a quotation finds its own words or none', () => {
+test('a quote anchors only to its original text', () => {
   for (const line of cases.trimEnd().split('\n').slice(1)) {
     const [name, first = '', later = '', due = ''] = line.split('\t')
     assert.deepEqual(locate(plain(later), quotation(plain(first), marked(first)!), marked(later)), marked(due), name)
   }
 })
 
-test('nothing is called saved while a comment waits', () => {
+test('the status is not saved while a comment is pending', () => {
   const online = { connection: 'online' as const, unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: '' }
   assert.deepEqual(
     [2, 0].map(unsent => label({ ...online, unsent }, 'settled')[0]),

@@ -6,9 +6,9 @@ import * as Y from 'yjs'
 import { commands } from '../src/text/commands'
 import { repair } from '../src/text/repair'
 import { TableMemory } from '../src/text/repair/memory'
-import { parsed } from './seen'
+import { parseState } from './notation'
 
-/** Anchor, head, a command's name or nothing, and the text that is typed afterwards. */
+/** Anchor, head, an optional command name, and the text typed afterward. */
 type Action = [number, number, keyof typeof commands | '', string]
 
 interface Round {
@@ -29,9 +29,9 @@ class User {
     this.doc.on('update', (update, origin) => origin !== 'remote' && this.outbox.push(update))
   }
 
-  act([anchor, head, command, typed]: Action): void {
+  dispatch([anchor, head, command, typed]: Action): void {
     const view = {
-      state: parsed(this.text.toString(), { anchor, head }),
+      state: parseState(this.text.toString(), { anchor, head }),
       focus: () => {},
       dispatch: (...specs: TransactionSpec[]) => {
         const { startState, state, changes } = view.state.update(...specs)
@@ -86,7 +86,7 @@ export function play({ text, users: actions, undoing }: Round): string[] {
   }
   users.forEach((user, index) => {
     Y.applyUpdate(user.doc, creator.outbox[0]!, 'remote')
-    for (const action of actions[index]!) user.act(action)
+    for (const action of actions[index]!) user.dispatch(action)
   })
   // The last user comes online once the others are in sync.
   const offline = users.at(-1)!

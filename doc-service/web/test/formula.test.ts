@@ -4,10 +4,10 @@ import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import cases from '../../../shared/sheet/src/formula/editing.tsv'
-import { expectsOperand, parameterAt, placeIn } from '../src/sheet/formula/caret'
+import { caretContext, expectsOperand, parameterAt } from '../src/sheet/formula/caret'
 import { FUNCTIONS } from '../src/sheet/formula/functions'
 import { cycleAbsolute, highlights } from '../src/sheet/formula/references'
-import { cellName, cellNamed, isUsableName, sheetPrefix } from '../src/sheet/names'
+import { cellName, isUsableName, parseCellName, sheetPrefix } from '../src/sheet/names'
 import { rows } from './cases'
 
 const TABS = ['Sheet1', 'Q 1', "Bob's", '2026', 'Año'].map((name, index) => ({ id: `s${index}`, name }))
@@ -22,7 +22,7 @@ const RULES: Record<string, (input: string) => string | null> = {
     return text && `${text.slice(0, caret)}|${text.slice(caret)}`
   },
   help(input) {
-    const place = placeIn(input)
+    const place = caretContext(input)
     return place && (place.kind === 'name' ? `name ${place.letters} ${place.start}` : `argument ${place.name} ${place.argument}`)
   },
   parameters(input) {
@@ -36,7 +36,7 @@ const RULES: Record<string, (input: string) => string | null> = {
   name: input => String(isUsableName(input)),
   sheet: sheetPrefix,
   cell(input) {
-    const at = cellNamed(input)
+    const at = parseCellName(input)
     return at && [...at, cellName(at)].join(' ')
   },
 }

@@ -1,4 +1,4 @@
-// What modules of the page ask of the browser when they are loaded. Newer versions of Node.js have a navigator.
+// Browser globals that the app's modules need at load time. Newer Node.js versions already have a navigator.
 
 Object.assign(
   globalThis,

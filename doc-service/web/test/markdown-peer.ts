@@ -6,8 +6,8 @@ import { json } from 'node:stream/consumers'
 import { syntaxTree } from '@codemirror/language'
 import { commands } from '../src/text/commands'
 import { play } from './concurrent'
-import { rendered } from './rendered'
-import { parsed, seen } from './seen'
+import { renderHtml } from './rendered'
+import { parseState, visibleText } from './notation'
 
 const NAMES: Record<string, string> = {
   Emphasis: 'em',
@@ -21,7 +21,7 @@ const NAMES: Record<string, string> = {
 }
 
 function structure(text: string): string {
-  const state = parsed(text, { anchor: text.length })
+  const state = parseState(text, { anchor: text.length })
   let names = ''
   syntaxTree(state).iterate({
     enter({ name }) {
@@ -29,9 +29,9 @@ function structure(text: string): string {
       if (found !== undefined) names += `${found} `
     },
   })
-  return names + seen(state).split('▦')[0]!.replace(/[ \t]/g, '')
+  return names + visibleText(state).split('▦')[0]!.replace(/[ \t]/g, '')
 }
 
-const tasks = { structure, rendered, play, commands: () => Object.keys(commands) }
+const tasks = { structure, rendered: renderHtml, play, commands: () => Object.keys(commands) }
 const [task, inputs] = (await json(process.stdin)) as [keyof typeof tasks, never[]]
 console.log(JSON.stringify(inputs.map(input => tasks[task](input))))

@@ -4,10 +4,10 @@ import './globals'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Awareness } from 'y-protocols/awareness'
-import cases from '../../../shared/document/src/people/avatars.tsv'
+import cases from '../../../shared/document/src/users/avatars.tsv'
 import { PALETTE } from '../src/generated/constants'
-import { everybody } from '../src/people'
-import { initials } from '../src/person'
+import { allUsers } from '../src/collaborators'
+import { initials } from '../src/user'
 import { rows } from './cases'
 
 for (const [users, expected] of rows(cases)) {
@@ -16,7 +16,7 @@ for (const [users, expected] of rows(cases)) {
       const [name, color] = user.split('=')
       return { user: { name, color: PALETTE[Number(color)] } }
     })
-    const { self, peers } = everybody({ clientID: 0, getStates: () => new Map(states.entries()) } as unknown as Awareness)
+    const { self, peers } = allUsers({ clientID: 0, getStates: () => new Map(states.entries()) } as unknown as Awareness)
     const avatars = [self, ...peers.map(peer => peer.person)].map(user => `${initials(user)}=${PALETTE.indexOf(user.color)}`)
     assert.equal(avatars.join(', '), expected)
   })

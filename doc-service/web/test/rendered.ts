@@ -27,7 +27,7 @@ class Element {
   }
 }
 
-export function rendered(source: string): string {
+export function renderHtml(source: string): string {
   const document = { createElement: (tag: string) => new Element(tag), createTextNode: (text: string) => text }
   Object.assign(globalThis, { document, HTMLElement: Element })
   const preview = new Preview()

@@ -1,4 +1,4 @@
-// The rules of the page that need no browser.
+// Spreadsheet logic that needs no browser.
 
 import './globals'
 import assert from 'node:assert/strict'
@@ -6,18 +6,18 @@ import { test } from 'node:test'
 import fitting from '../../../shared/sheet/src/format/fitting.tsv'
 import navigation from '../../../shared/sheet/src/grid/navigation.tsv'
 import { Axis } from '../src/sheet/grid/axis'
-import { fitted } from '../src/sheet/grid/cell'
-import { moved, TabRun } from '../src/sheet/grid/keys'
+import { fitNumber } from '../src/sheet/grid/cell'
+import { moveSelection, TabRun } from '../src/sheet/grid/keys'
 import { type Merge, Merges } from '../src/sheet/grid/merges'
 import { Model } from '../src/sheet/model'
-import { cellName, cellNamed, columnName, rangeName } from '../src/sheet/names'
+import { cellName, columnName, parseCellName, rangeName } from '../src/sheet/names'
 import { rows } from './cases'
 
 /** A model that shows rows 10 and 11. A10 has a formula. */
-function shown(): Model {
+function createModel(): Model {
   const model = new Model()
   const cells = [{ at: [9, 0] as [number, number], text: '30', typed: '=A1*3' }]
-  model.take({ view: { sheet: 's0', row: 9, col: 0, rows: ['r9', 'r10'], cols: ['c0'], cells } })
+  model.applyUpdate({ view: { sheet: 's0', row: 9, col: 0, rows: ['r9', 'r10'], cols: ['c0'], cells } })
   model.select({ active: [9, 0], extent: [9, 0] })
   return model
 }
@@ -32,7 +32,7 @@ test('a range is named from its top left corner', () => {
   )
 })
 
-test('hidden rows take no room, and keys pass over them', () => {
+test('hidden rows have zero height and keyboard navigation skips them', () => {
   const rows = new Axis({
     count: 100,
     usual: 20,
@@ -52,8 +52,8 @@ test('hidden rows take no room, and keys pass over them', () => {
   assert.deepEqual([rows.next(1, 1), rows.next(5, -1), rows.next(0, -1)], [5, 1, 0])
 })
 
-test('a cell is named by its ids where they are known', () => {
-  const model = shown()
+test('cells are referenced by id when available', () => {
+  const model = createModel()
   assert.deepEqual(
     [model.name([10, 0]), model.name([50, 3])],
     [
@@ -64,30 +64,30 @@ test('a cell is named by its ids where they are known', () => {
   assert.deepEqual([model.position(['r10', 'c0']), model.position(['gone', 'c0'])], [[10, 0], null])
 })
 
-test('the content of a cell is never guessed from what it shows', () => {
-  const model = shown()
-  assert.equal(model.typed([]), '=A1*3')
-  assert.equal(model.typed([{ do: 'type', sheet: 's0', at: ['r9', 'c0'], text: 'new' }]), 'new')
-  assert.equal(model.typed([{ do: 'undo' }]), null)
+test('cell content is never inferred from its displayed value', () => {
+  const model = createModel()
+  assert.equal(model.inputText([]), '=A1*3')
+  assert.equal(model.inputText([{ do: 'type', sheet: 's0', at: ['r9', 'c0'], text: 'new' }]), 'new')
+  assert.equal(model.inputText([{ do: 'undo' }]), null)
 })
 
-test('the selection stays with its cells when somebody inserts a row', () => {
-  const model = shown()
+test('the selection follows its cells when another user inserts a row', () => {
+  const model = createModel()
   const selected = model.range()
-  model.take({ view: { sheet: 's0', row: 9, col: 0, rows: ['new', 'r9'], cols: ['c0'], cells: [] } })
-  assert.deepEqual(model.followed(selected), { active: [10, 0], extent: [10, 0] })
+  model.applyUpdate({ view: { sheet: 's0', row: 9, col: 0, rows: ['new', 'r9'], cols: ['c0'], cells: [] } })
+  assert.deepEqual(model.remapSelection(selected), { active: [10, 0], extent: [10, 0] })
 })
 
 for (const [number, width, expected] of rows(fitting))
   test(`fitting: ${number} in ${width}`, () => {
     for (const decimal of '.,')
-      assert.equal(fitted(number.replace('.', decimal), decimal, Number(width)) ?? '-', expected.replace('.', decimal))
+      assert.equal(fitNumber(number.replace('.', decimal), decimal, Number(width)) ?? '-', expected.replace('.', decimal))
   })
 
 test('Page Down counts only visible rows', () => {
   const model = new Model()
   model.rows = new Axis({ count: 500, usual: 20, runs: [[2, 100, 0]] })
-  assert.deepEqual(moved({ key: 'PageDown' } as KeyboardEvent, model, 10 * 20)?.active, [110, 0])
+  assert.deepEqual(moveSelection({ key: 'PageDown' } as KeyboardEvent, model, 10 * 20)?.active, [110, 0])
 })
 
 for (const row of rows(navigation)) {
@@ -103,15 +103,16 @@ for (const row of rows(navigation)) {
     model.rows = axis(50, index => String(index + 1))
     model.cols = axis(10, columnName)
     model.used = [20, 6]
-    if (merged !== '-') model.merges = new Merges(merged.split(' ').map(range => range.split(':').flatMap(cellNamed) as Merge))
-    model.select({ active: cellNamed(start)!, extent: cellNamed(start)! })
+    if (merged !== '-')
+      model.merges = new Merges(merged.split(' ').map(range => range.split(':').flatMap(parseCellName) as Merge))
+    model.select({ active: parseCellName(start)!, extent: parseCellName(start)! })
     for (const chord of keys.split(' ')) {
       const key = chord
         .split('+')
         .at(-1)!
         .replace(/^(Up|Down|Left|Right)$/, 'Arrow$1')
       const event = { key, shiftKey: chord.includes('Shift+'), ctrlKey: chord.includes('Ctrl+') } as KeyboardEvent
-      model.select(tabs.after(key, model.selection.active, moved(event, model, 0)!))
+      model.select(tabs.after(key, model.selection.active, moveSelection(event, model, 0)!))
     }
     const { top, left, bottom, right } = model.selected()
     assert.equal(`${cellName(model.selection.active)} ${cellName([top, left])}:${cellName([bottom, right])}`, expected)

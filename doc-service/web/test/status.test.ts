@@ -6,12 +6,12 @@ import { test } from 'node:test'
 import { Text } from '@codemirror/state'
 import timeline from '../../../desktop-client/src/session/saving.tsv'
 import counts from '../../../desktop-client/src/text/statistics.tsv'
-import { Saving } from '../src/document/saving'
+import { SaveTracker } from '../src/document/saving'
 import { summary } from '../src/text/count'
 import { rows } from './cases'
 
 test('the save status follows the shared timeline', () => {
-  const saving = new Saving()
+  const saving = new SaveTracker()
   for (const [time, unsaved, ...expected] of rows(timeline)) {
     const now = Number(time)
     saving.record(Number(unsaved), now)

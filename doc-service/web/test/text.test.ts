@@ -1,4 +1,4 @@
-// The rules of Markdown, by the cases that the window passes too.
+// Markdown rules, tested against the same cases as the desktop app.
 
 import './globals'
 import assert from 'node:assert/strict'
@@ -9,15 +9,15 @@ import cases from '../../../shared/markdown/cases.tsv'
 import { commands } from '../src/text/commands'
 import { embedOf, insertBlock } from '../src/text/embeds'
 import { fitToTable } from '../src/text/grid'
-import { formOf } from '../src/text/languages'
+import { formatOf } from '../src/text/languages'
 import { outline } from '../src/text/outline'
 import { caretInCell } from '../src/text/tables'
-import { read, seen } from './seen'
+import { read, visibleText } from './notation'
 
 for (const line of cases.split('\n').filter(line => line !== '' && !line.startsWith('#'))) {
   const [name, before, after] = line.split('\t') as [string, string, string]
   test(line, () => {
-    if (name === 'title') return assert.equal(formOf(before) === 'markdown', after === 'markdown')
+    if (name === 'title') return assert.equal(formatOf(before) === 'markdown', after === 'markdown')
     if (name === 'outline')
       return assert.equal(
         outline(read(before))
@@ -40,7 +40,7 @@ for (const line of cases.split('\n').filter(line => line !== '' && !line.startsW
       const { anchor, head, empty } = selection.main
       return assert.equal(caretInCell(doc, empty ? undefined : anchor, head), read(after).selection.main.head)
     }
-    if (name === 'see') return assert.equal(seen(read(before)), after)
+    if (name === 'see') return assert.equal(visibleText(read(before)), after)
     const view = {
       state: read(before),
       focus: () => {},

@@ -1,5 +1,5 @@
-//! Uses any bytes as the growing log of a range, with right CRCs or without. They are recovered or refused,
-//! and a second recovery gives the same result.
+//! Uses arbitrary bytes as a range's active log, with or without valid CRCs. They must be recovered or
+//! rejected, and a second recovery must give the same result.
 
 #![no_main]
 

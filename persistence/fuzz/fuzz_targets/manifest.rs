@@ -1,5 +1,5 @@
-//! Reads any bytes as a manifest, with a right CRC or without. They are refused unless they have its exact
-//! form.
+//! Parses arbitrary bytes as a manifest, with or without a valid CRC. Anything not in canonical form must be
+//! rejected.
 
 #![no_main]
 

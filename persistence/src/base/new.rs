@@ -1,4 +1,4 @@
-//! A new base, the increment that begins beside it, and the manifest that names both.
+//! A new base, the increment started with it, and the manifest that lists both.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,12 +7,12 @@ use std::sync::atomic::Ordering;
 use rustidocs_runtime::fs;
 use rustidocs_runtime::time::Instant;
 
-use super::writer::{BaseWriter, Written};
+use super::writer::{BaseWriter, FinishedBase};
 use crate::disk;
 use crate::error::Error;
-use crate::layout::RangeFolder;
+use crate::layout::RangeDir;
 use crate::log::LogFile;
-use crate::manifest::{Manifest, NotInstalled};
+use crate::manifest::{Manifest, InstallError};
 use crate::range::Range;
 use crate::state::Core;
 
@@ -23,30 +23,29 @@ pub struct RewriteReport {
     pub range: usize,
     /// Entries in the new base.
     pub entries: u64,
-    /// Length of the new base, bytes.
+    /// Size of the new base in bytes.
     pub base_bytes: u64,
-    /// Disk space of the removed files, bytes.
+    /// Total size of the removed files in bytes.
     pub freed_bytes: u64,
 }
 
-/// A base that is being written; a range has at most one. If it is dropped before it is installed, its file
-/// is removed.
+/// A base being written; a range has at most one. Dropping it before installation removes its file.
 #[derive(Debug)]
 pub(crate) struct NewBase {
     pub(crate) core: Arc<Core>,
     pub(crate) base: BaseWriter,
-    folder: RangeFolder,
-    /// The number in the names of the base and of the increment.
+    folder: RangeDir,
+    /// The number in the base and increment file names.
     number: u64,
-    /// The manifest that counted before.
+    /// The previous manifest.
     older: Manifest,
     installed: bool,
 }
 
 impl NewBase {
-    /// Makes both files, and puts a new manifest in place. `manifest` makes it from the old one and the
-    /// number of the files. If it returns `None`, there can be no base now. The caller must tell the writer
-    /// to switch to the increment.
+    /// Creates both files and installs a new manifest, which `manifest` builds from the old one and the file
+    /// number. If it returns `None`, no base can be created now. The caller must switch the writer to the
+    /// increment.
     pub(crate) fn create(
         core: &Arc<Core>,
         range: usize,
@@ -59,7 +58,7 @@ impl NewBase {
         }
         let made = NewBase::prepare(core, state, range, manifest);
         if made.is_err() {
-            state.rewrite_ended(Some(Instant::now()));
+            state.finish_rewrite(Some(Instant::now()));
         }
         made
     }
@@ -74,16 +73,16 @@ impl NewBase {
         let mut old = state.manifest.lock();
         let number = old.next_number();
         let next = manifest(&old, number).ok_or(Error::RewriteRunning { range })?;
-        // The base comes first: once a manifest names the increment, the writer must switch to it.
+        // Create the base first: once a manifest lists the increment, the writer must switch to it.
         let base = BaseWriter::create(&folder.base(number), range, number)?;
         let log = LogFile::create(&folder.log(number), number)?;
         match next.install(&folder) {
             Ok(()) => {}
-            Err(NotInstalled::Before(error)) => {
+            Err(InstallError::Before(error)) => {
                 remove(&folder.log(number));
                 return Err(error);
             }
-            Err(NotInstalled::Unknown(error)) => {
+            Err(InstallError::Unknown(error)) => {
                 core.poison(&error);
                 return Err(error);
             }
@@ -104,9 +103,8 @@ impl NewBase {
         &self.core.ranges[self.folder.range]
     }
 
-    /// Puts the manifest in place that names the base and everything logged since. Then removes the older
-    /// files.
-    pub(crate) fn install(&mut self, written: Written) -> Result<RewriteReport, Error> {
+    /// Installs a manifest that lists the base and everything logged since, then removes the older files.
+    pub(crate) fn install(&mut self, written: FinishedBase) -> Result<RewriteReport, Error> {
         let core = Arc::clone(&self.core);
         let state = &core.ranges[self.folder.range];
         let mut manifest = state.manifest.lock();
@@ -120,8 +118,8 @@ impl NewBase {
         };
         match next.install(&self.folder) {
             Ok(()) => self.base.keep(),
-            Err(NotInstalled::Before(error)) => return Err(error),
-            Err(NotInstalled::Unknown(error)) => {
+            Err(InstallError::Before(error)) => return Err(error),
+            Err(InstallError::Unknown(error)) => {
                 self.base.keep();
                 core.poison(&error);
                 return Err(error);
@@ -133,7 +131,7 @@ impl NewBase {
         let base_freed = old.base.map_or(0, |(number, _)| remove(&self.folder.base(number)));
         state.base_bytes.store(written.length, Ordering::Relaxed);
         state.log_bytes.fetch_sub(log_freed, Ordering::Relaxed);
-        state.rewrite_ended(None);
+        state.finish_rewrite(None);
         self.installed = true;
         Ok(RewriteReport {
             range: self.folder.range,
@@ -143,7 +141,7 @@ impl NewBase {
         })
     }
 
-    /// Removes the files that counted before, unless the manifest in place still names them.
+    /// Removes the previous files, unless the current manifest still lists them.
     pub(crate) fn remove_older(&self) {
         if let Some((number, _)) = self.older.base {
             remove(&self.folder.base(number));
@@ -157,17 +155,16 @@ impl NewBase {
 impl Drop for NewBase {
     fn drop(&mut self) {
         if !self.installed {
-            self.state().rewrite_ended(Some(Instant::now()));
+            self.state().finish_rewrite(Some(Instant::now()));
         }
     }
 }
 
-/// Removes a file that no manifest names, and returns its length in bytes. If this fails, recovery removes
-/// the file.
+/// Removes an unreferenced file and returns its size in bytes. If this fails, recovery removes it.
 fn remove(path: &Path) -> u64 {
     let length = fs::metadata(path).map(|metadata| metadata.len()).unwrap_or_default();
     if let Err(error) = disk::remove(path) {
-        tracing::warn!(%error, "recovery will remove what no manifest names");
+        tracing::warn!(%error, "recovery will remove files not listed in a manifest");
     }
     length
 }

@@ -1,4 +1,4 @@
-//! Restores a base. A base is never cut: if anything in it is not as it was written, it is damaged.
+//! Restores a base. A base is never truncated: any deviation from what was written is corruption.
 
 use std::io::{ErrorKind, Read};
 use std::path::Path;
@@ -7,13 +7,13 @@ use rustidocs_runtime::fs::File;
 use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
-use crate::error::{Doing, Error};
-use crate::header::{BadHeader, HEADER_BYTES, Header, Kind, VERSION};
-use crate::layout::RangeFolder;
+use crate::error::{IoContext, Error};
+use crate::header::{HeaderError, HEADER_BYTES, Header, HeaderKind, VERSION};
+use crate::layout::RangeDir;
 use crate::record::{CUTS_SLOT, Items};
-use crate::record_reader::{Next, RecordReader};
+use crate::record_reader::{NextRecord, RecordReader};
 
-/// The cut of each slot of a range: the offset in the log stream at which the slot was dumped.
+/// The cut of each slot in a range: the log stream offset at which it was dumped.
 #[derive(Debug)]
 pub(crate) struct Cuts {
     first_slot: usize,
@@ -21,12 +21,12 @@ pub(crate) struct Cuts {
 }
 
 impl Cuts {
-    /// The cuts of a range without a base: every effect counts.
+    /// Cuts for a range without a base: every effect is replayed.
     pub(crate) fn none(range: usize) -> Cuts {
         Cuts { first_slot: range * SLOTS_PER_RANGE, cuts: vec![0; SLOTS_PER_RANGE] }
     }
 
-    /// Returns true if the base already holds the effect at this position of this slot.
+    /// Returns true if the base already includes this slot's effect at this position.
     #[inline]
     pub(crate) fn cover(&self, slot: Slot, position: u64) -> bool {
         position < self.cuts[slot.index() - self.first_slot]
@@ -37,9 +37,9 @@ impl Cuts {
     }
 }
 
-/// Hands every entry of the base with this number and length (bytes) to `each`, and returns the cuts.
+/// Calls `each` for every entry in the base with this number and byte length, and returns the cuts.
 pub(crate) fn restore(
-    folder: &RangeFolder,
+    folder: &RangeDir,
     number: u64,
     length: u64,
     mut each: impl FnMut(Slot, &[u8]) -> Result<(), String>,
@@ -49,10 +49,10 @@ pub(crate) fn restore(
     let mut table: Option<Cuts> = None;
     loop {
         let (at, payload) = match reader.next()? {
-            Next::Record { at, payload, .. } => (at, payload),
-            Next::Bad { at, what } => return Err(Error::damaged(&path, at, what)),
-            Next::End => {
-                return table.ok_or_else(|| Error::damaged(&path, length, "the table of cuts is missing"));
+            NextRecord::Record { at, payload, .. } => (at, payload),
+            NextRecord::Bad { at, what } => return Err(Error::damaged(&path, at, what)),
+            NextRecord::End => {
+                return table.ok_or_else(|| Error::damaged(&path, length, "the cut table is missing"));
             }
         };
         for item in Items::new(payload) {
@@ -60,11 +60,11 @@ pub(crate) fn restore(
                 return Err(Error::damaged(&path, at, "the items do not fill the record"));
             };
             if table.is_some() {
-                return Err(Error::damaged(&path, at, "something follows the table of cuts"));
+                return Err(Error::damaged(&path, at, "unexpected data after the cut table"));
             }
             if item.slot == CUTS_SLOT {
-                let cuts = cuts_of(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
-                let cuts = cuts.ok_or_else(|| Error::damaged(&path, at, "the table of cuts is not whole"))?;
+                let cuts = decode_cuts(item.bytes).filter(|cuts| cuts.len() == SLOTS_PER_RANGE);
+                let cuts = cuts.ok_or_else(|| Error::damaged(&path, at, "the cut table is incomplete"))?;
                 table = Some(Cuts { first_slot: folder.range * SLOTS_PER_RANGE, cuts });
                 continue;
             }
@@ -80,33 +80,33 @@ pub(crate) fn restore(
     }
 }
 
-fn open(folder: &RangeFolder, path: &Path, number: u64, length: u64) -> Result<RecordReader, Error> {
+fn open(folder: &RangeDir, path: &Path, number: u64, length: u64) -> Result<RecordReader, Error> {
     let mut file = match File::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => {
-            return Err(Error::damaged(path, 0, "the file is missing, but the manifest names it"));
+            return Err(Error::damaged(path, 0, "the file is missing, but the manifest lists it"));
         }
-        Err(error) => return Err(error).doing("cannot open", path),
+        Err(error) => return Err(error).io_context("cannot open", path),
     };
-    let found = file.metadata().doing("cannot look at", path)?.len();
+    let found = file.metadata().io_context("cannot stat", path)?.len();
     if found != length {
         let what = format!("the file has {found} bytes, but the manifest says {length}");
         return Err(Error::damaged(path, found.min(length), what));
     }
     let mut raw = Vec::with_capacity(HEADER_BYTES);
-    (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).doing("cannot read", path)?;
-    let expected = Header { kind: Kind::Base, range: folder.range as u16, number, start: 0 };
-    match Header::decode(Kind::Base, &raw) {
+    (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).io_context("cannot read", path)?;
+    let expected = Header { kind: HeaderKind::Base, range: folder.range as u16, number, start: 0 };
+    match Header::decode(HeaderKind::Base, &raw) {
         Ok(header) if header == expected => RecordReader::new(file, path, length, 0),
-        Ok(header) => Err(Error::damaged(path, 0, format!("the header is not {expected:?}, but {header:?}"))),
-        Err(BadHeader::Version(found)) => {
+        Ok(header) => Err(Error::damaged(path, 0, format!("expected header {expected:?}, found {header:?}"))),
+        Err(HeaderError::Version(found)) => {
             Err(Error::Version { file: path.to_path_buf(), found, known: VERSION })
         }
-        Err(BadHeader::Unreadable) => Err(Error::damaged(path, 0, "the header is not readable")),
+        Err(HeaderError::Unreadable) => Err(Error::damaged(path, 0, "the header is not readable")),
     }
 }
 
-pub(crate) fn cuts_of(bytes: &[u8]) -> Option<Vec<u64>> {
+pub(crate) fn decode_cuts(bytes: &[u8]) -> Option<Vec<u64>> {
     let (cuts, rest) = bytes.as_chunks::<8>();
     rest.is_empty().then(|| cuts.iter().map(|cut| u64::from_le_bytes(*cut)).collect())
 }

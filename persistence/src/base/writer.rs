@@ -8,12 +8,12 @@ use shared::limits::{RECORD_BYTES_TARGET, SLOTS_PER_RANGE};
 use shared::slot::Slot;
 
 use crate::disk;
-use crate::error::{Doing, Error};
-use crate::header::{HEADER_BYTES, Header, Kind};
+use crate::error::{IoContext, Error};
+use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::{CUTS_SLOT, seal};
 use crate::record_buffer::{BadItem, RecordBuffer};
 
-/// A base that is being written. If it is dropped before [`BaseWriter::finish`], its file is removed.
+/// A base being written. Dropping it before [`BaseWriter::finish`] removes its file.
 #[derive(Debug)]
 pub(crate) struct BaseWriter {
     file: File,
@@ -21,24 +21,24 @@ pub(crate) struct BaseWriter {
     first_slot: u16,
     records: RecordBuffer,
     taken: Vec<u8>,
-    /// The cut of each slot that was dumped.
+    /// The cut of each dumped slot.
     cuts: Vec<Option<u64>>,
     bad: Option<u16>,
     entries: u64,
     finished: bool,
 }
 
-/// A complete base. Its bytes are durable, its name is not yet.
+/// A complete base. Its data is durable, but not yet its directory entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Written {
-    /// Length of the file, bytes.
+pub(crate) struct FinishedBase {
+    /// File size in bytes.
     pub(crate) length: u64,
     pub(crate) entries: u64,
 }
 
 impl BaseWriter {
     pub(crate) fn create(path: &Path, range: usize, number: u64) -> Result<BaseWriter, Error> {
-        let file = OpenOptions::new().write(true).create_new(true).open(path).doing("cannot create", path)?;
+        let file = OpenOptions::new().write(true).create_new(true).open(path).io_context("cannot create", path)?;
         let mut writer = BaseWriter {
             file,
             path: path.to_path_buf(),
@@ -50,23 +50,23 @@ impl BaseWriter {
             entries: 0,
             finished: false,
         };
-        let header = Header { kind: Kind::Base, range: range as u16, number, start: 0 };
-        writer.file.write_all(&header.encode()).doing("cannot write", path)?;
+        let header = Header { kind: HeaderKind::Base, range: range as u16, number, start: 0 };
+        writer.file.write_all(&header.encode()).io_context("cannot write", path)?;
         Ok(writer)
     }
 
-    /// Begins a slot, which was dumped at the offset `cut` of the log stream, and takes its entries.
+    /// Starts a slot dumped at log stream offset `cut`, and returns a sink for its entries.
     pub(crate) fn begin_slot(&mut self, slot: Slot, cut: u64) -> SlotEntries<'_> {
         self.cuts[slot.index() - usize::from(self.first_slot)] = Some(cut);
         SlotEntries { slot, base: self }
     }
 
-    /// Takes more entries of the slot that was begun last.
-    pub(crate) fn same_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
+    /// Returns a sink for more entries of the current slot.
+    pub(crate) fn continue_slot(&mut self, slot: Slot) -> SlotEntries<'_> {
         SlotEntries { slot, base: self }
     }
 
-    /// Ends a slot, which must have been dumped. Writes the buffer to the file if it is long enough.
+    /// Finishes a slot, which must have been dumped. Flushes the buffer if it is large enough.
     pub(crate) fn end_slot(&mut self, slot: Slot) -> Result<(), Error> {
         if self.cuts[slot.index() - usize::from(self.first_slot)].is_none() || self.bad.is_some() {
             return Err(Error::SlotNotDumped { slot: slot.number() });
@@ -74,8 +74,8 @@ impl BaseWriter {
         if self.records.len() >= RECORD_BYTES_TARGET { self.flush() } else { Ok(()) }
     }
 
-    /// Writes the table of cuts and waits until everything is durable.
-    pub(crate) fn finish(&mut self) -> Result<Written, Error> {
+    /// Writes the cut table and waits until everything is durable.
+    pub(crate) fn finish(&mut self) -> Result<FinishedBase, Error> {
         let mut table = Vec::with_capacity(SLOTS_PER_RANGE * 8);
         for (slot, cut) in (self.first_slot..).zip(&self.cuts) {
             let cut = cut.ok_or(Error::SlotNotDumped { slot })?;
@@ -84,7 +84,7 @@ impl BaseWriter {
         self.push(CUTS_SLOT, |bytes| bytes.extend_from_slice(&table));
         self.flush()?;
         disk::sync_all(&self.file, &self.path)?;
-        Ok(Written { length: HEADER_BYTES as u64 + self.records.end(), entries: self.entries })
+        Ok(FinishedBase { length: HEADER_BYTES as u64 + self.records.end(), entries: self.entries })
     }
 
     /// The highest cut so far.
@@ -92,7 +92,7 @@ impl BaseWriter {
         self.cuts.iter().flatten().copied().max().unwrap_or_default()
     }
 
-    /// Keeps the file when this is dropped: a manifest names it now.
+    /// Keeps the file on drop, now that a manifest references it.
     pub(crate) fn keep(&mut self) {
         self.finished = true;
     }
@@ -106,7 +106,7 @@ impl BaseWriter {
     fn flush(&mut self) -> Result<(), Error> {
         self.records.take(&mut self.taken);
         seal(&mut self.taken);
-        self.file.write_all(&self.taken).doing("cannot write", &self.path)
+        self.file.write_all(&self.taken).io_context("cannot write", &self.path)
     }
 }
 
@@ -120,7 +120,7 @@ impl Drop for BaseWriter {
     }
 }
 
-/// Takes the entries of one slot into memory.
+/// Buffers one slot's entries in memory.
 #[derive(Debug)]
 pub struct SlotEntries<'a> {
     slot: Slot,
@@ -128,7 +128,7 @@ pub struct SlotEntries<'a> {
 }
 
 impl SlotEntries<'_> {
-    /// Adds an entry: `encode` appends its bytes to what the buffer holds.
+    /// Adds an entry. `encode` appends its bytes to the buffer.
     pub fn push(&mut self, encode: impl FnOnce(&mut Vec<u8>)) {
         self.base.push(self.slot.number(), encode);
         self.base.entries += 1;

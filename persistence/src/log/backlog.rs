@@ -4,13 +4,13 @@ use super::piece::LogPiece;
 use crate::dependency::{Dependency, RequiredEnds};
 use crate::error::Error;
 
-/// The records that a replica lacks, of all ranges.
+/// The records that a replica is missing, across all ranges.
 ///
-/// A replica holds records back until their dependencies are met. In this order, it never has to hold much
-/// more than one generation.
+/// A replica buffers records until their dependencies are met. With this ordering, it never has to buffer
+/// much more than one generation.
 #[derive(Debug, Default)]
 pub struct Backlog {
-    /// The pieces that have a record left.
+    /// Pieces with records remaining.
     sources: Vec<Source>,
     required: RequiredEnds,
 }
@@ -19,7 +19,7 @@ pub struct Backlog {
 struct Source {
     range: usize,
     piece: LogPiece,
-    /// The next record, and its offset.
+    /// The next record and its offset.
     record: Vec<u8>,
     offset: u64,
     /// The order of its dependency, if it has one.
@@ -38,11 +38,11 @@ impl Source {
 }
 
 impl Backlog {
-    /// Adds the piece of a range, which begins at `offset`.
+    /// Adds a range's piece, starting at `offset`.
     ///
     /// # Errors
     ///
-    /// Those of [`LogPiece::read`].
+    /// Same as [`LogPiece::read`].
     pub fn add(&mut self, range: usize, offset: u64, piece: LogPiece) -> Result<(), Error> {
         let mut source = Source { range, piece, record: Vec::new(), offset, order: None };
         if source.advance()? {
@@ -51,12 +51,12 @@ impl Backlog {
         Ok(())
     }
 
-    /// Replaces the contents of `into` by the next records of one range, up to about `bytes` bytes. Returns
-    /// the range, or `None` if nothing is left.
+    /// Replaces the contents of `into` with the next records of one range, up to about `bytes` bytes. Returns
+    /// the range, or `None` when done.
     ///
     /// # Errors
     ///
-    /// Those of [`LogPiece::read`].
+    /// Same as [`LogPiece::read`].
     pub fn read(&mut self, into: &mut Vec<u8>, bytes: usize) -> Result<Option<usize>, Error> {
         into.clear();
         let Some(index) = self.next_source() else { return Ok(None) };
@@ -76,8 +76,7 @@ impl Backlog {
         }
     }
 
-    /// Chooses the next record: one that the replica waits for, else one without a dependency, else the
-    /// oldest.
+    /// Picks the next record: one the replica is waiting for, else one without a dependency, else the oldest.
     fn next_source(&self) -> Option<usize> {
         let rank = |source: &Source| (self.required.is_met(source.range, source.offset), source.order);
         (0..self.sources.len()).min_by_key(|index| rank(&self.sources[*index]))

@@ -1,11 +1,11 @@
-//! The log of a range.
+//! Per-range logs.
 //!
 //! # Layout
 //!
-//! - [`pending`]: effects on their way to the writer.
+//! - [`pending`]: effects queued for the writer.
 //! - [`writer`]: writes the pending effects of all ranges.
-//! - [`reader`]: reads increments in order. [`tail`]: tells a torn tail from damage.
-//! - [`rewrite`]: turns a log into a base. [`piece`]: reads a piece of the log, for a replica.
+//! - [`reader`]: reads increments in order. [`tail`]: distinguishes a torn tail from corruption.
+//! - [`rewrite`]: compacts a log into a base. [`piece`]: reads a piece of the log for a replica.
 //!   [`backlog`]: merges the pieces of all ranges.
 
 pub(crate) mod backlog;
@@ -26,38 +26,38 @@ use rustidocs_runtime::fs::{self, File, FileExt, OpenOptions};
 use shared::limits::{JOURNAL_RECORD_BYTES_MAX, WRITEBACK_BYTES};
 
 use crate::disk;
-use crate::error::{Doing, Error};
+use crate::error::{IoContext, Error};
 
-/// An increment that is open for writing at its end.
+/// An increment open for appending.
 #[derive(Debug)]
 pub(crate) struct LogFile {
     pub(crate) file: File,
     pub(crate) path: PathBuf,
     /// The number in its name.
     pub(crate) number: u64,
-    /// The last bytes of the increment, if they are in the journal but not yet in the file.
+    /// Trailing bytes that are in the journal but not yet in the file.
     tail: Mutex<Vec<u8>>,
     /// Bytes written, including the tail.
     written: AtomicU64,
-    /// Bytes for which space on the disk is reserved.
+    /// Bytes of reserved disk space.
     reserved: AtomicU64,
-    /// Bytes that the system has written to the disk or has begun to write.
+    /// Bytes for which OS writeback has started or finished.
     begun: AtomicU64,
     /// Bytes that are durable, in the file or in the journal.
     durable: AtomicU64,
 }
 
 impl LogFile {
-    /// Makes a new, empty increment. Its name is not durable yet.
+    /// Creates an empty increment. Its directory entry is not durable yet.
     pub(crate) fn create(path: &Path, number: u64) -> Result<LogFile, Error> {
         let file = OpenOptions::new().read(true).append(true).create_new(true).open(path);
-        Ok(LogFile::new(file.doing("cannot create", path)?, path, number, 0))
+        Ok(LogFile::new(file.io_context("cannot create", path)?, path, number, 0))
     }
 
-    /// Opens an existing increment of this length. It must be made durable before anything is added.
+    /// Opens an existing increment of this length. It must be synced before any append.
     pub(crate) fn open(path: &Path, number: u64, length: u64) -> Result<LogFile, Error> {
         let file = OpenOptions::new().read(true).append(true).open(path);
-        Ok(LogFile::new(file.doing("cannot open for writing", path)?, path, number, length))
+        Ok(LogFile::new(file.io_context("cannot open for writing", path)?, path, number, length))
     }
 
     fn new(file: File, path: &Path, number: u64, length: u64) -> LogFile {
@@ -66,19 +66,19 @@ impl LogFile {
         LogFile { file, path: path.to_path_buf(), number, tail, written, reserved, begun, durable }
     }
 
-    /// Writes bytes at the end of the file.
+    /// Appends bytes to the file.
     pub(crate) fn write(&self, bytes: &[u8]) -> Result<(), Error> {
         let mut tail = self.tail.lock();
         self.write_tail(&mut tail)?;
-        (&self.file).write_all(bytes).doing("cannot write", &self.path)?;
+        (&self.file).write_all(bytes).io_context("cannot write", &self.path)?;
         self.written.fetch_add(bytes.len() as u64, Ordering::Release);
         Ok(())
     }
 
-    /// Adds bytes at the end that only the journal holds until [`LogFile::flush`] writes them to the file.
-    /// Returns `false` if nothing was done: there are too many bytes, or the disk has no space for them. A
-    /// lack of space must show now, and not after the bytes are durable.
-    pub(crate) fn keep(&self, bytes: &[u8]) -> bool {
+    /// Appends bytes that only the journal holds until [`LogFile::flush`] writes them to the file. Does
+    /// nothing and returns `false` if there are too many or the disk is full. A full disk must be detected
+    /// now, not after the bytes are durable.
+    pub(crate) fn try_buffer(&self, bytes: &[u8]) -> bool {
         if bytes.len() as u64 > JOURNAL_RECORD_BYTES_MAX {
             return false;
         }
@@ -109,37 +109,36 @@ impl LogFile {
                 Err(error) if error.kind() == ErrorKind::Interrupted => Ok(0),
                 written => written,
             };
-            // Drops each written part at once, so that it is not written again after an error.
-            drop(tail.drain(..written.doing("cannot write", &self.path)?));
+            // Drop each written part immediately, so that it is not rewritten after an error.
+            drop(tail.drain(..written.io_context("cannot write", &self.path)?));
         }
         tail.shrink_to(2 * WRITEBACK_BYTES as usize);
         Ok(())
     }
 
-    /// Reads written bytes, from byte `at` of the file.
+    /// Reads written bytes starting at file position `at`.
     pub(crate) fn read(&self, into: &mut [u8], at: u64) -> Result<(), Error> {
         let tail = self.tail.lock();
         let length = self.written.load(Ordering::Acquire) - tail.len() as u64;
         let (file, rest) = into.split_at_mut(length.saturating_sub(at).min(into.len() as u64) as usize);
-        self.file.read_exact_at(file, at).doing("cannot read", &self.path)?;
+        self.file.read_exact_at(file, at).io_context("cannot read", &self.path)?;
         if let Some(begin) = (at + file.len() as u64).checked_sub(length) {
             rest.copy_from_slice(&tail[begin as usize..][..rest.len()]);
         }
         Ok(())
     }
 
-    /// Returns true if so many written bytes wait for an fsync that it would take long.
+    /// Returns true if enough data is unsynced to make an fsync slow.
     pub(crate) fn is_behind(&self) -> bool {
         self.written.load(Ordering::Relaxed) >= self.begun.load(Ordering::Relaxed) + WRITEBACK_BYTES
     }
 
-    /// Makes the system begin to write the bytes to the disk, if there are many. A later fsync then has less
-    /// left to do.
+    /// Starts OS writeback if a lot of data is pending, leaving less for a later fsync.
     pub(crate) fn begin_writeback(&self) -> Result<(), Error> {
         if self.is_behind() {
             let (begun, written) = (self.begun.load(Ordering::Relaxed), self.written.load(Ordering::Acquire));
             self.flush()?;
-            // This is only a hint: the fsync does what it leaves undone.
+            // This is only a hint: the fsync does the rest.
             let _hinted = fs::begin_writeback(&self.file, begun..written);
             self.begun.store(written, Ordering::Relaxed);
         }
@@ -147,12 +146,12 @@ impl LogFile {
     }
 
     /// The bytes that are written but not durable.
-    pub(crate) fn not_durable(&self) -> Range<u64> {
+    pub(crate) fn unsynced_range(&self) -> Range<u64> {
         self.durable.load(Ordering::Acquire)..self.written.load(Ordering::Acquire)
     }
 
     /// Records that this many bytes are durable.
-    pub(crate) fn durable_up_to(&self, bytes: u64) {
+    pub(crate) fn mark_durable(&self, bytes: u64) {
         self.durable.fetch_max(bytes, Ordering::AcqRel);
     }
 
@@ -162,21 +161,21 @@ impl LogFile {
         self.flush()?;
         self.sync_file()?;
         self.begun.fetch_max(written, Ordering::Relaxed);
-        self.durable_up_to(written);
+        self.mark_durable(written);
         Ok(())
     }
 
     fn sync_file(&self) -> Result<(), Error> {
         #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::strikes("skipped-fsync") {
+        if rustidocs_runtime::sim::trigger_bug("skipped-fsync") {
             return Ok(());
         }
         disk::sync_data(&self.file, &self.path)
     }
 
-    /// Cuts the file and makes its new length durable.
-    pub(crate) fn cut(&self, length: u64) -> Result<(), Error> {
-        disk::cut(&self.file, length, &self.path)?;
+    /// Truncates the file and makes its new length durable.
+    pub(crate) fn truncate(&self, length: u64) -> Result<(), Error> {
+        disk::truncate(&self.file, length, &self.path)?;
         disk::sync_all(&self.file, &self.path)
     }
 }
@@ -190,12 +189,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_write_took_before_it_failed_is_not_written_again() {
-        // A socket without a reader takes some bytes and then no more, like a disk that becomes full.
+    fn partial_write_is_not_repeated_after_error() {
+        // A socket with no reader accepts only so many bytes, like a disk filling up.
         let (full, mut reader) = UnixStream::pair().unwrap();
         full.set_nonblocking(true).unwrap();
         let log = LogFile::new(OwnedFd::from(full).into(), Path::new("log.1"), 1, 0);
-        assert!(!log.keep(b"there is no room to set aside"));
+        assert!(!log.try_buffer(b"there is no room to set aside"));
         let bytes: Vec<u8> = (0..1_000_000_u32).flat_map(u32::to_le_bytes).collect();
         log.tail.lock().extend_from_slice(&bytes);
         let mut read = Vec::new();

@@ -1,4 +1,4 @@
-//! Effects of a range on their way to the writer.
+//! A range's effects queued for the writer.
 
 use std::sync::Arc;
 
@@ -7,19 +7,19 @@ use shared::slot::Slot;
 
 use super::LogFile;
 use crate::dependency::DEPENDENCY_BYTES;
-use crate::generation::{Appended, Generation};
+use crate::generation::{AppendOutcome, Generation};
 use crate::record::DEPENDENCY_SLOT;
 use crate::record_buffer::{BadItem, RecordBuffer};
 
 #[derive(Debug)]
-pub(crate) struct Pending {
+pub(crate) struct PendingRecords {
     records: RecordBuffer,
-    /// Generation of the effects that are taken next.
+    /// Generation of the next effects to be taken.
     generation: Generation,
-    /// Increments that the writer must switch to, in order. There is nearly always none, and at most one.
+    /// Increments that the writer must switch to, in order. Almost always empty, and at most one.
     next_logs: Vec<NextLog>,
-    /// Position of the dependency in the records, if they hold a part of a write over several slots. The
-    /// writer fills it in.
+    /// Position of the dependency in the records, if they include part of a multi-slot write. The writer
+    /// fills it in.
     dependency: Option<usize>,
 }
 
@@ -28,15 +28,15 @@ pub(crate) struct Pending {
 pub(crate) struct NextLog {
     pub(crate) log: Arc<LogFile>,
     pub(crate) number: u64,
-    /// Offset at which the log stream restarts, if it does. Then nothing of the old stream counts.
+    /// Offset at which the log stream restarts, if any. The old stream is then discarded.
     pub(crate) restart: Option<u64>,
 }
 
-impl Pending {
+impl PendingRecords {
     /// An empty buffer for a log stream that ends at this offset.
-    pub(crate) fn new(end: u64) -> Pending {
+    pub(crate) fn new(end: u64) -> PendingRecords {
         let records = RecordBuffer::new(end);
-        Pending { records, generation: Generation(1), next_logs: Vec::new(), dependency: None }
+        PendingRecords { records, generation: Generation(1), next_logs: Vec::new(), dependency: None }
     }
 
     #[inline]
@@ -44,16 +44,16 @@ impl Pending {
         &mut self,
         slot: Slot,
         encode: impl FnOnce(&mut Vec<u8>),
-    ) -> Result<Appended, BadItem> {
+    ) -> Result<AppendOutcome, BadItem> {
         self.records.push(slot.number(), encode)?;
-        Ok(Appended {
+        Ok(AppendOutcome {
             generation: self.generation,
             backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX,
         })
     }
 
-    /// Appends an effect that is a part of a write over several slots.
-    pub(crate) fn append_part(&mut self, slot: Slot, effect: &[u8]) -> Result<Appended, BadItem> {
+    /// Appends an effect that is part of a multi-slot write.
+    pub(crate) fn append_part(&mut self, slot: Slot, effect: &[u8]) -> Result<AppendOutcome, BadItem> {
         if self.dependency.is_none() {
             self.records.push(DEPENDENCY_SLOT, |bytes| bytes.extend_from_slice(&[0; DEPENDENCY_BYTES]))?;
             self.dependency = Some(self.records.len() - DEPENDENCY_BYTES);
@@ -61,13 +61,13 @@ impl Pending {
         self.append(slot, |bytes| bytes.extend_from_slice(effect))
     }
 
-    /// Appends complete, sealed records of another node's log, unchanged.
-    pub(crate) fn append_records(&mut self, records: &[u8]) -> Appended {
+    /// Appends complete, sealed records from another node's log verbatim.
+    pub(crate) fn append_records(&mut self, records: &[u8]) -> AppendOutcome {
         self.records.append_sealed(records);
-        Appended { generation: self.generation, backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX }
+        AppendOutcome { generation: self.generation, backpressure: self.records.len() > RANGE_PENDING_BYTES_MAX }
     }
 
-    /// End of the log stream, including everything that is pending.
+    /// End of the log stream, including pending data.
     pub(crate) fn end(&self) -> u64 {
         self.records.end()
     }
@@ -87,9 +87,8 @@ impl Pending {
         self.generation
     }
 
-    /// Moves the pending records to `into`, which must be empty; they still lack their CRC. What is appended
-    /// later belongs to the generation `next`. Returns the position of their dependency, and the increments
-    /// to switch to.
+    /// Moves the pending records, still without CRCs, to `into`, which must be empty. Later appends belong to
+    /// generation `next`. Returns the position of their dependency and the increments to switch to.
     pub(crate) fn take(&mut self, next: Generation, into: &mut Vec<u8>) -> (Option<usize>, Vec<NextLog>) {
         self.generation = next;
         if !self.records.is_empty() {

@@ -4,26 +4,25 @@ use std::io::Read;
 
 use rustidocs_runtime::fs::File;
 
-use crate::error::{Doing, Error};
-use crate::header::{HEADER_BYTES, Header, Kind};
-use crate::layout::RangeFolder;
+use crate::error::{IoContext, Error};
+use crate::header::{HEADER_BYTES, Header, HeaderKind};
+use crate::layout::RangeDir;
 use crate::manifest::Manifest;
 use crate::record::RECORD_HEADER_BYTES;
-use crate::record_reader::{Next, RecordReader};
+use crate::record_reader::{NextRecord, RecordReader};
 
-/// A piece of the log stream that begins with a record. It can still be read after a rewrite has removed its
-/// files.
+/// A piece of the log stream, starting at a record. It stays readable after a rewrite removes its files.
 #[derive(Debug)]
 pub struct LogPiece {
-    /// Readers of the increments, in reverse order: the last one is read first.
+    /// Increment readers in reverse order: the last is read first.
     readers: Vec<RecordReader>,
 }
 
 impl LogPiece {
-    /// Opens the piece from `from` to `until`. Both are offsets at which records begin or end. Returns `None`
-    /// if the increments begin later than `from`, or if no record begins there.
+    /// Opens the piece from `from` to `until`, both record boundaries. Returns `None` if the increments start
+    /// after `from`, or if no record starts there.
     pub(crate) fn open(
-        folder: &RangeFolder,
+        folder: &RangeDir,
         manifest: &Manifest,
         from: u64,
         until: u64,
@@ -34,15 +33,15 @@ impl LogPiece {
         let mut readers = Vec::new();
         for number in manifest.logs.iter().rev() {
             let path = folder.log(*number);
-            let mut file = File::open(&path).doing("cannot open", &path)?;
+            let mut file = File::open(&path).io_context("cannot open", &path)?;
             let mut raw = Vec::with_capacity(HEADER_BYTES);
-            (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).doing("cannot read", &path)?;
+            (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).io_context("cannot read", &path)?;
             // An increment without a header is still empty.
-            let Ok(Header { start, .. }) = Header::decode(Kind::Log, &raw) else { continue };
+            let Ok(Header { start, .. }) = Header::decode(HeaderKind::Log, &raw) else { continue };
             if start >= until {
                 continue;
             }
-            let length = file.metadata().doing("cannot look at", &path)?.len();
+            let length = file.metadata().io_context("cannot stat", &path)?.len();
             let length = length.min(HEADER_BYTES as u64 + (until - start));
             let mut reader = RecordReader::new(file, &path, length, start)?;
             if from > start {
@@ -58,8 +57,8 @@ impl LogPiece {
         Ok(None)
     }
 
-    /// Appends the next records to `into`: complete ones, and at least about `bytes` bytes if there are so
-    /// many. Returns false if nothing is left.
+    /// Appends the next complete records to `into`, roughly `bytes` bytes or more if available. Returns false
+    /// if nothing is left.
     ///
     /// # Errors
     ///
@@ -69,14 +68,14 @@ impl LogPiece {
         while into.len() - before < bytes {
             let Some(reader) = self.readers.last_mut() else { break };
             match reader.next()? {
-                Next::Record { header, payload, .. } => {
+                NextRecord::Record { header, payload, .. } => {
                     into.extend_from_slice(&header);
                     into.extend_from_slice(payload);
                 }
-                Next::End => {
+                NextRecord::End => {
                     self.readers.pop();
                 }
-                Next::Bad { at, what } => return Err(Error::damaged(reader.path(), at, what)),
+                NextRecord::Bad { at, what } => return Err(Error::damaged(reader.path(), at, what)),
             }
         }
         debug_assert!(into.len() == before || into.len() - before >= RECORD_HEADER_BYTES);

@@ -1,4 +1,4 @@
-//! Reads the increments of a range in order. FORMAT.md, "Recovery".
+//! Reads a range's increments in order. See FORMAT.md, "Recovery".
 
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
@@ -7,37 +7,37 @@ use rustidocs_runtime::fs::File;
 use shared::slot::Slot;
 
 use crate::dependency::Dependency;
-use crate::error::{Doing, Error};
-use crate::header::{BadHeader, HEADER_BYTES, Header, Kind, VERSION};
-use crate::layout::RangeFolder;
+use crate::error::{IoContext, Error};
+use crate::header::{HeaderError, HEADER_BYTES, Header, HeaderKind, VERSION};
+use crate::layout::RangeDir;
 use crate::log::tail::Tail;
 use crate::manifest::Manifest;
-use crate::record::{DEPENDENCY_SLOT, Item, Items, RECORD_HEADER_BYTES};
-use crate::record_reader::{Next, RecordReader};
+use crate::record::{DEPENDENCY_SLOT, RecordItem, Items, RECORD_HEADER_BYTES};
+use crate::record_reader::{NextRecord, RecordReader};
 
-/// An increment as found on the disk.
+/// An increment as found on disk.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct IncrementInfo {
     pub(crate) number: u64,
     pub(crate) path: PathBuf,
-    /// Offset in the log stream at which it starts.
+    /// Start offset in the log stream.
     pub(crate) start: u64,
-    /// Length of the file, bytes.
+    /// File size in bytes.
     pub(crate) length: u64,
-    /// Length of the valid part, bytes, including the header. 0: even the header is not valid.
+    /// Length of the valid part in bytes, including the header. 0 if even the header is invalid.
     pub(crate) valid: u64,
 }
 
-/// All increments of a range, after reading them.
+/// The result of scanning a range's increments.
 #[derive(Debug)]
-pub(crate) struct Walked {
-    pub(crate) increments: Vec<Found>,
+pub(crate) struct LogScan {
+    pub(crate) increments: Vec<IncrementInfo>,
     /// End of the valid log stream.
     pub(crate) end: u64,
 }
 
-impl Walked {
-    /// Makes the valid part end at this offset, at which a record begins or the log ends.
+impl LogScan {
+    /// Limits the valid part to this offset, which is a record start or the end of the log.
     pub(crate) fn end_at(&mut self, end: u64) {
         self.end = end;
         for found in &mut self.increments {
@@ -47,29 +47,29 @@ impl Walked {
     }
 }
 
-/// An item of a log.
-pub(crate) enum Logged<'a> {
+/// A log item.
+pub(crate) enum LogItem<'a> {
     /// An effect, with its position in the log stream.
     Effect { slot: Slot, position: u64, bytes: &'a [u8] },
     /// A dependency, with the offset of its record.
     Dependency { record: u64, dependency: Dependency },
 }
 
-/// Hands every item of the range to `each`, in order. Changes nothing on the disk.
+/// Calls `each` for every item in the range, in order. Does not modify any files.
 pub(crate) fn walk(
-    folder: &RangeFolder,
+    folder: &RangeDir,
     manifest: &Manifest,
-    mut each: impl FnMut(Logged<'_>) -> Result<(), String>,
-) -> Result<Walked, Error> {
-    let mut increments = find(folder, manifest)?;
+    mut each: impl FnMut(LogItem<'_>) -> Result<(), String>,
+) -> Result<LogScan, Error> {
+    let mut increments = find_increments(folder, manifest)?;
     let mut end = manifest.start;
     let mut before: Option<(PathBuf, u64)> = None;
     for index in 0..increments.len() {
         let followed = increments[index + 1..].iter().any(|later| later.length > 0);
         let increment = &mut increments[index];
         increment.start = end;
-        // An empty file: the writer never switched to it. If it had held something, the start of the next one
-        // would not fit.
+        // An empty file means the writer never switched to it. Had it held data, the next file's start would
+        // not match.
         if increment.length > 0 {
             let position = IncrementPosition { folder, before: before.as_ref(), start: end, followed };
             end = walk_one(&position, increment, &mut each)?;
@@ -83,18 +83,18 @@ pub(crate) fn walk(
         let what = format!("the log ends at offset {end}, but was durable up to {}", manifest.reaches);
         return Err(Error::damaged(&path, valid, what));
     }
-    Ok(Walked { increments, end })
+    Ok(LogScan { increments, end })
 }
 
-fn find(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<Found>, Error> {
+fn find_increments(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<IncrementInfo>, Error> {
     let found = |number: &u64| {
         let path = folder.log(*number);
         match rustidocs_runtime::fs::metadata(&path) {
-            Ok(metadata) => Ok(Found { number: *number, path, start: 0, length: metadata.len(), valid: 0 }),
+            Ok(metadata) => Ok(IncrementInfo { number: *number, path, start: 0, length: metadata.len(), valid: 0 }),
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                Err(Error::damaged(&path, 0, "the file is missing, but the manifest names it"))
+                Err(Error::damaged(&path, 0, "the file is missing, but the manifest lists it"))
             }
-            Err(error) => Err(error).doing("cannot look at", &path),
+            Err(error) => Err(error).io_context("cannot stat", &path),
         }
     };
     manifest.logs.iter().map(found).collect()
@@ -102,48 +102,48 @@ fn find(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<Found>, Error> 
 
 /// The position of an increment in the log stream.
 struct IncrementPosition<'a> {
-    folder: &'a RangeFolder,
-    /// The last increment before it that holds something, with its length.
+    folder: &'a RangeDir,
+    /// The last non-empty increment before it, and its length.
     before: Option<&'a (PathBuf, u64)>,
-    /// Offset at which it must start.
+    /// Expected start offset.
     start: u64,
-    /// True if a later increment holds something.
+    /// True if a later increment is non-empty.
     followed: bool,
 }
 
-/// Reads one increment. Returns the offset at which its valid part ends.
+/// Reads one increment. Returns the end offset of its valid part.
 fn walk_one(
     position: &IncrementPosition<'_>,
-    increment: &mut Found,
-    each: &mut impl FnMut(Logged<'_>) -> Result<(), String>,
+    increment: &mut IncrementInfo,
+    each: &mut impl FnMut(LogItem<'_>) -> Result<(), String>,
 ) -> Result<u64, Error> {
     let &IncrementPosition { folder, start, .. } = position;
     let path = &increment.path;
-    let mut file = File::open(path).doing("cannot open", path)?;
+    let mut file = File::open(path).io_context("cannot open", path)?;
     let mut raw = Vec::with_capacity(HEADER_BYTES);
-    (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).doing("cannot read", path)?;
+    (&mut file).take(HEADER_BYTES as u64).read_to_end(&mut raw).io_context("cannot read", path)?;
     let mut reader = RecordReader::new(file, path, increment.length, start)?;
-    match Header::decode(Kind::Log, &raw) {
+    match Header::decode(HeaderKind::Log, &raw) {
         Ok(header) => position.check(increment, header)?,
-        Err(BadHeader::Version(found)) => {
+        Err(HeaderError::Version(found)) => {
             return Err(Error::Version { file: path.clone(), found, known: VERSION });
         }
-        Err(BadHeader::Unreadable) => {
+        Err(HeaderError::Unreadable) => {
             position
                 .tail(increment, reader.file())
-                .judge_header(&position.header(increment).encode(), "the header is not readable")?;
+                .check_torn_header(&position.expected_header(increment).encode(), "the header is not readable")?;
             return Ok(start);
         }
     }
     loop {
         match reader.next()? {
-            Next::Record { at, offset, payload, .. } => walk_items(folder, path, at, offset, payload, each)?,
-            Next::End => {
+            NextRecord::Record { at, offset, payload, .. } => walk_items(folder, path, at, offset, payload, each)?,
+            NextRecord::End => {
                 increment.valid = increment.length;
                 return Ok(reader.offset());
             }
-            Next::Bad { at, what } => {
-                position.tail(increment, reader.file()).judge_record(at, what)?;
+            NextRecord::Bad { at, what } => {
+                position.tail(increment, reader.file()).check_torn_record(at, what)?;
                 increment.valid = at;
                 return Ok(reader.offset());
             }
@@ -152,17 +152,17 @@ fn walk_one(
 }
 
 impl IncrementPosition<'_> {
-    /// The header that the increment must have.
-    fn header(&self, increment: &Found) -> Header {
+    /// The increment's expected header.
+    fn expected_header(&self, increment: &IncrementInfo) -> Header {
         Header {
-            kind: Kind::Log,
+            kind: HeaderKind::Log,
             range: self.folder.range as u16,
             number: increment.number,
             start: self.start,
         }
     }
 
-    fn tail<'a>(&self, increment: &'a Found, file: &'a File) -> Tail<'a> {
+    fn tail<'a>(&self, increment: &'a IncrementInfo, file: &'a File) -> Tail<'a> {
         Tail {
             path: &increment.path,
             file,
@@ -172,10 +172,10 @@ impl IncrementPosition<'_> {
         }
     }
 
-    fn check(&self, increment: &Found, header: Header) -> Result<(), Error> {
-        let expected = self.header(increment);
+    fn check(&self, increment: &IncrementInfo, header: Header) -> Result<(), Error> {
+        let expected = self.expected_header(increment);
         if (header.range, header.number) != (expected.range, expected.number) {
-            let what = format!("the header is that of log {} of range {}", header.number, header.range);
+            let what = format!("the header belongs to log {} of range {}", header.number, header.range);
             return Err(Error::damaged(&increment.path, 0, what));
         }
         match self.before {
@@ -198,27 +198,27 @@ impl IncrementPosition<'_> {
 }
 
 fn walk_items(
-    folder: &RangeFolder,
+    folder: &RangeDir,
     path: &Path,
     at: u64,
     offset: u64,
     payload: &[u8],
-    each: &mut impl FnMut(Logged<'_>) -> Result<(), String>,
+    each: &mut impl FnMut(LogItem<'_>) -> Result<(), String>,
 ) -> Result<(), Error> {
     for item in Items::new(payload) {
-        let Ok(Item { slot, at: item_at, bytes }) = item else {
+        let Ok(RecordItem { slot, at: item_at, bytes }) = item else {
             return Err(Error::damaged(path, at, "the items do not fill the record"));
         };
         let logged = if slot == DEPENDENCY_SLOT {
             let malformed = || Error::damaged(path, at, "a dependency is malformed");
             let dependency = Dependency::decode(bytes).ok_or_else(malformed)?;
-            Logged::Dependency { record: offset - RECORD_HEADER_BYTES as u64, dependency }
+            LogItem::Dependency { record: offset - RECORD_HEADER_BYTES as u64, dependency }
         } else {
             let Some(slot) = Slot::new(slot).filter(|slot| slot.range() == folder.range) else {
                 return Err(Error::damaged(path, at, format!("slot {slot} does not belong to the range")));
             };
             let position = offset + item_at as u64;
-            Logged::Effect { slot, position, bytes }
+            LogItem::Effect { slot, position, bytes }
         };
         each(logged).map_err(|reason| Error::Replay { file: path.to_path_buf(), offset: at, reason })?;
     }

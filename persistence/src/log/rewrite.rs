@@ -1,5 +1,5 @@
-//! Turns a log into a base, without fork and without stopping writes. FORMAT.md, "Rewriting a range", says
-//! why this is correct.
+//! Compacts a log into a base without forking or pausing writes. FORMAT.md, "Rewriting a range", explains why
+//! this is correct.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -8,16 +8,16 @@ use parking_lot::Mutex;
 use shared::limits::SLOTS_PER_RANGE;
 use shared::slot::Slot;
 
-use super::pending::{NextLog, Pending};
+use super::pending::{NextLog, PendingRecords};
 use crate::base::SlotEntries;
 use crate::base::new::{NewBase, RewriteReport};
-use crate::base::writer::{BaseWriter, Written};
+use crate::base::writer::{BaseWriter, FinishedBase};
 use crate::error::Error;
 use crate::generation::Generation;
 use crate::manifest::Manifest;
 use crate::state::Core;
 
-/// A running rewrite of one range, done step by step. If it is dropped early, the store is as good as before.
+/// An incremental rewrite of one range. Dropping it early leaves the store intact.
 #[derive(Debug)]
 pub struct Rewrite {
     new: NewBase,
@@ -26,12 +26,12 @@ pub struct Rewrite {
 
 #[derive(Debug)]
 enum Stage {
-    /// The writer has not switched to the new increment until this generation is written.
+    /// Waiting for this generation to be written, which completes the switch to the new increment.
     Switching(Generation),
-    /// Slots are being dumped. This one is next; 0 is the first slot of the range.
+    /// Dumping slots. Holds the index of the next one within the range.
     Dumping(usize),
-    /// The log may end before the base does until this generation is durable.
-    Syncing(Generation, Written),
+    /// Waiting for this generation to be durable. Until then, the log may end before the base.
+    Syncing(Generation, FinishedBase),
     Done,
 }
 
@@ -42,21 +42,21 @@ pub enum RewriteStep {
     Working,
     /// The writer or the syncer must make progress first.
     Waiting,
-    /// The new base counts.
+    /// The new base is installed.
     Done(RewriteReport),
 }
 
-/// The dump of one slot, not begun yet.
+/// A slot dump that has not started yet.
 #[derive(Debug)]
 pub struct SlotDump<'a> {
     slot: Slot,
-    pending: &'a Mutex<Pending>,
+    pending: &'a Mutex<PendingRecords>,
     base: &'a mut BaseWriter,
 }
 
 impl<'a> SlotDump<'a> {
-    /// Begins the dump. The caller must hold the lock that orders the writes of this slot, until every entry
-    /// is pushed. Then the entries hold exactly the effects that were appended before.
+    /// Starts the dump. The caller must hold the lock that orders this slot's writes until every entry is
+    /// pushed, so that the entries reflect exactly the effects appended so far.
     pub fn begin(self) -> SlotEntries<'a> {
         let cut = self.pending.lock().end();
         self.base.begin_slot(self.slot, cut)
@@ -75,23 +75,22 @@ impl Rewrite {
         })?;
         let next = NextLog { log: Arc::new(log), number: new.number(), restart: None };
         let switched = new.state().pending.lock().switch(next);
-        core.want_written(switched);
+        core.request_write(switched);
         Ok(Rewrite { new, stage: Stage::Switching(switched) })
     }
 
-    /// Does the next piece of work, which dumps at most one slot. [`Store::rewrite`](crate::Store::rewrite)
-    /// describes `dump`.
+    /// Performs one step, dumping at most one slot. See [`Store::rewrite`](crate::Store::rewrite) for `dump`.
     ///
     /// # Errors
     ///
     /// [`Error::Poisoned`], [`Error::SlotNotDumped`], [`Error::Io`]: drop the rewrite then. Unless it is
-    /// poisoned, the store is as good as before.
+    /// poisoned, the store remains intact.
     pub fn step(&mut self, dump: &mut impl FnMut(Slot, SlotDump<'_>)) -> Result<RewriteStep, Error> {
         let core = Arc::clone(&self.new.core);
         core.poison.check()?;
         match self.stage {
             Stage::Switching(generation) if core.written.reached() < generation => {
-                core.want_written(generation);
+                core.request_write(generation);
                 Ok(RewriteStep::Waiting)
             }
             Stage::Switching(_) => {
@@ -101,7 +100,7 @@ impl Rewrite {
             Stage::Dumping(SLOTS_PER_RANGE) => {
                 let written = self.new.base.finish()?;
                 let generation = Generation(core.open_generation.load(Ordering::Acquire));
-                core.want_durable(generation);
+                core.request_sync(generation);
                 self.stage = Stage::Syncing(generation, written);
                 Ok(RewriteStep::Working)
             }
@@ -116,7 +115,7 @@ impl Rewrite {
                 Ok(RewriteStep::Working)
             }
             Stage::Syncing(generation, _) if core.durable.reached() < generation => {
-                core.want_durable(generation);
+                core.request_sync(generation);
                 Ok(RewriteStep::Waiting)
             }
             Stage::Syncing(_, written) => {
@@ -128,7 +127,7 @@ impl Rewrite {
         }
     }
 
-    /// Waits as a thread until the work can go on after [`RewriteStep::Waiting`].
+    /// Blocks until the rewrite can continue after [`RewriteStep::Waiting`].
     pub(crate) fn wait_blocking(&self) -> Result<(), Error> {
         let core = &self.new.core;
         match self.stage {

@@ -10,48 +10,47 @@ use super::pending::NextLog;
 use crate::dependency;
 use crate::error::Error;
 use crate::generation::Generation;
-use crate::header::{HEADER_BYTES, Header, Kind};
+use crate::header::{HEADER_BYTES, Header, HeaderKind};
 use crate::record::seal;
 use crate::state::Core;
 
-/// The only writer of a store. It does nothing by itself: a thread ([`Store::start`](crate::Store::start)) or
-/// a simulation steps it.
+/// A store's only writer. It is passive: a thread ([`Store::start`](crate::Store::start)) or a simulation
+/// drives it.
 #[derive(Debug)]
-pub struct Writer {
+pub struct LogWriter {
     pub(crate) core: Arc<Core>,
     increments: Vec<Increment>,
-    /// Buffers of taken records, one for each range. They are swapped with the pending buffers, so that both
-    /// keep their capacity.
+    /// Per-range record buffers. They are swapped with the pending buffers so that both keep their capacity.
     taken: Vec<Vec<u8>>,
 }
 
-/// The way in which records get to the file of a log.
+/// How records reach a log file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WriteMode {
-    /// Written to the file at once.
+    /// Written to the file immediately.
     ToFile,
-    /// Kept for the journal, and written to the file later, if there is space. This is quicker when somebody
-    /// waits until they are durable.
+    /// Buffered for the journal if there is space, and written to the file later. Faster when a caller is
+    /// waiting for durability.
     ToJournal,
 }
 
-/// The increment of a range that is being written.
+/// A range's active increment.
 #[derive(Debug)]
 pub(crate) struct Increment {
     pub(crate) log: Arc<LogFile>,
     pub(crate) number: u64,
-    /// End of the log stream, as written.
+    /// Written end offset of the log stream.
     pub(crate) end: u64,
     /// True if the header is written.
     pub(crate) has_header: bool,
 }
 
-impl Writer {
-    pub(crate) fn new(core: Arc<Core>, increments: Vec<Increment>) -> Writer {
-        Writer { core, increments, taken: vec![Vec::new(); RANGES] }
+impl LogWriter {
+    pub(crate) fn new(core: Arc<Core>, increments: Vec<Increment>) -> LogWriter {
+        LogWriter { core, increments, taken: vec![Vec::new(); RANGES] }
     }
 
-    /// Takes and writes one generation. Call it when something was appended, or when somebody waits.
+    /// Takes and writes one generation. Call it after an append, or when a caller is waiting.
     ///
     /// # Errors
     ///
@@ -59,7 +58,7 @@ impl Writer {
     pub fn step(&mut self) -> Result<(), Error> {
         let generation = self.take(WriteMode::ToFile)?;
         let behind = self.increments.iter().any(|increment| increment.log.is_behind());
-        self.core.written_up_to(generation, behind);
+        self.core.mark_written(generation, behind);
         Ok(())
     }
 
@@ -70,7 +69,7 @@ impl Writer {
         let (mut dependencies, mut next_logs) = ([None; RANGES], Vec::new());
         let all_ranges = self.core.all_ranges.lock();
         self.core.poison.check()?;
-        // An append to a buffer that is not taken yet still belongs to `generation`, and its buffer says so.
+        // An append to a buffer not yet taken still belongs to `generation`, as recorded in that buffer.
         let generation = Generation(self.core.open_generation.fetch_add(1, Ordering::AcqRel));
         for (range, (state, taken)) in self.core.ranges.iter().zip(&mut self.taken).enumerate() {
             let (dependency, logs) = state.pending.lock().take(Generation(generation.0 + 1), taken);
@@ -86,7 +85,7 @@ impl Writer {
         Ok(generation)
     }
 
-    /// Writes to the file of a range the bytes that only the journal holds.
+    /// Writes a range's journal-only bytes to its file.
     pub(crate) fn flush(&self, range: usize) -> Result<(), Error> {
         self.core.poison.check()?;
         self.increments[range].log.flush().inspect_err(|error| self.core.poison(error))
@@ -99,14 +98,14 @@ impl Writer {
             let bytes = taken.len() + if wrote_header { HEADER_BYTES } else { 0 };
             self.core.ranges[range].log_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         }
-        // The syncer and the followers get whole generations, so that they never end within a write.
+        // The syncer and followers get whole generations, so that they never stop mid-write.
         let runs = self.taken.iter().map(Vec::as_slice).enumerate().filter(|(_, run)| !run.is_empty());
         let all_ranges = self.core.all_ranges.lock();
         for (range, _) in runs.clone() {
-            self.core.ranges[range].written(&self.increments[range].log, self.increments[range].end);
+            self.core.ranges[range].mark_written(&self.increments[range].log, self.increments[range].end);
         }
         drop(all_ranges);
-        self.core.followers.wrote(generation, runs);
+        self.core.followers.publish(generation, runs);
         for taken in &mut self.taken {
             taken.clear();
             taken.shrink_to(RANGE_PENDING_BYTES_KEPT);
@@ -120,8 +119,8 @@ impl Writer {
         increment.switch(next_log)?;
         if let Some(start) = restart {
             increment.end = start;
-            state.restarted(start);
-            self.core.followers.restarted(range, start);
+            state.restart_at(start);
+            self.core.followers.restart_range(range, start);
         }
         state.increment_start.store(increment.end, Ordering::Release);
         Ok(())
@@ -129,24 +128,24 @@ impl Writer {
 }
 
 impl Increment {
-    /// Writes sealed records, after the header if that is missing. Returns `true` if it wrote the header.
+    /// Writes sealed records, preceded by the header if it is missing. Returns `true` if it wrote the header.
     fn write(&mut self, range: usize, records: &[u8], mode: WriteMode) -> Result<bool, Error> {
         let needs_header = !self.has_header;
         if needs_header {
             let header =
-                Header { kind: Kind::Log, range: range as u16, number: self.number, start: self.end };
+                Header { kind: HeaderKind::Log, range: range as u16, number: self.number, start: self.end };
             self.log.write(&header.encode())?;
             self.has_header = true;
         }
-        if mode == WriteMode::ToFile || !self.log.keep(records) {
+        if mode == WriteMode::ToFile || !self.log.try_buffer(records) {
             self.log.write(records)?;
         }
         self.end += records.len() as u64;
         Ok(needs_header)
     }
 
-    /// Switches to another file. This one becomes durable before the other gets its first byte. Recovery
-    /// relies on it.
+    /// Switches to another file. This one is synced before the first write to the next, which recovery relies
+    /// on.
     fn switch(&mut self, next: NextLog) -> Result<(), Error> {
         self.log.sync()?;
         self.log = next.log;

@@ -3,9 +3,9 @@
 //! # Layout
 //!
 //! - [`range`]: recovers one range.
-//! - [`create`]: makes a store.
-//! - [`report`]: what recovery found.
-//! - [`repair`]: finds and mends damage. [`salvage`]: mends one range.
+//! - [`create`]: creates a store.
+//! - [`report`]: recovery results.
+//! - [`repair`]: detects and repairs corruption. [`salvage`]: repairs one range.
 
 mod create;
 mod range;
@@ -26,31 +26,31 @@ use shared::slot::Slot;
 pub use report::{RangeReport, RecoveryReport, TornTail};
 
 use crate::disk;
-use crate::error::{Doing, Error};
-use crate::history::History;
+use crate::error::{IoContext, Error};
+use crate::history::LogHistory;
 use crate::journal::redo::redo;
-use crate::layout::Layout;
+use crate::layout::StoreLayout;
 use crate::lock::DirectoryLock;
 use crate::log::LogFile;
 use crate::log::writer::Increment;
 use crate::manifest::{Manifest, write_durably};
 use crate::store_id::StoreId;
 
-/// Takes the contents of a store during recovery. Several threads call it. Within a range they keep the
-/// order, and all entries of the base come first. Between ranges there is no order.
+/// Receives a store's contents during recovery, from multiple threads. Within a range, calls are ordered and
+/// all base entries come first. There is no ordering across ranges.
 pub trait Replay: Sync {
-    /// Restores an entry of the base, as a rewrite pushed it.
+    /// Restores a base entry, as pushed by a rewrite.
     ///
     /// # Errors
     ///
-    /// A message, if the bytes are not such an entry. Recovery stops then.
+    /// Returns a message if the entry is invalid, which aborts recovery.
     fn base_entry(&self, slot: Slot, entry: &[u8]) -> Result<(), String>;
 
     /// Applies an effect, as it was appended.
     ///
     /// # Errors
     ///
-    /// A message, if the bytes are not such an effect. Recovery stops then.
+    /// Returns a message if the effect is invalid, which aborts recovery.
     fn effect(&self, slot: Slot, effect: &[u8]) -> Result<(), String>;
 }
 
@@ -67,20 +67,20 @@ impl Replay for () {
 
 /// A recovered range that is ready for writing.
 #[derive(Debug)]
-pub(crate) struct Recovered {
+pub(crate) struct RecoveredRange {
     pub(crate) manifest: Manifest,
     /// The increment that new records are written to.
     pub(crate) log: LogFile,
     pub(crate) has_header: bool,
     /// End of the log stream.
     pub(crate) end: u64,
-    /// Length of all increments, bytes.
+    /// Total size of all increments in bytes.
     pub(crate) log_bytes: u64,
     pub(crate) report: RangeReport,
 }
 
-impl From<Recovered> for Increment {
-    fn from(recovered: Recovered) -> Increment {
+impl From<RecoveredRange> for Increment {
+    fn from(recovered: RecoveredRange) -> Increment {
         Increment {
             number: recovered.manifest.logs.last().copied().unwrap_or_default(),
             log: Arc::new(recovered.log),
@@ -90,83 +90,82 @@ impl From<Recovered> for Increment {
     }
 }
 
-/// Takes the lock, makes the store if there is none, and recovers every range. [`crate::Config::cut_torn`]
-/// explains `cut_torn`.
+/// Acquires the lock, creates the store if needed, and recovers every range. See [`crate::Config::cut_torn`]
+/// for `cut_torn`.
 pub(crate) fn open(
-    layout: &Layout,
+    layout: &StoreLayout,
     cut_torn: bool,
     replay: &impl Replay,
-) -> Result<(DirectoryLock, Vec<Recovered>, RecoveryReport), Error> {
+) -> Result<(DirectoryLock, Vec<RecoveredRange>, RecoveryReport), Error> {
     create::directory(layout.dir())?;
-    let lock = DirectoryLock::take(layout)?;
+    let lock = DirectoryLock::acquire(layout)?;
     recover(layout, cut_torn, replay).map(|(recovered, report)| (lock, recovered, report))
 }
 
 fn recover(
-    layout: &Layout,
+    layout: &StoreLayout,
     cut_torn: bool,
     replay: &impl Replay,
-) -> Result<(Vec<Recovered>, RecoveryReport), Error> {
+) -> Result<(Vec<RecoveredRange>, RecoveryReport), Error> {
     let began = Instant::now();
     match fs::read(layout.format()) {
         Ok(bytes) => create::check_format(layout, &bytes)?,
         Err(error) if error.kind() == ErrorKind::NotFound => create::store(layout)?,
-        Err(error) => return Err(error).doing("cannot read", &layout.format()),
+        Err(error) => return Err(error).io_context("cannot read", &layout.format()),
     }
-    create::stand_ins(layout)?;
+    create::placeholders(layout)?;
     redo(layout)?;
-    let mut ranges = in_parallel(0..RANGES, |range| range::survey(layout.range(range)))?;
+    let mut ranges = in_parallel(0..RANGES, |range| range::scan(layout.range(range)))?;
     if !is_incomplete(layout)? {
         range::drop_torn_writes(&mut ranges);
     }
     in_parallel(&mut ranges, |range| range::replay(range, replay))?;
     in_parallel(&mut ranges, |range| range::sync(range, cut_torn))?;
-    let recovered = in_parallel(ranges, range::settle)?;
+    let recovered = in_parallel(ranges, range::finalize)?;
     let ranges = recovered.iter().map(|recovered| recovered.report.clone()).collect();
     Ok((recovered, RecoveryReport { ranges, elapsed: began.elapsed() }))
 }
 
-/// Returns true if the store has the mark of [`Store::mark_incomplete`](crate::Store::mark_incomplete).
-pub(crate) fn is_incomplete(layout: &Layout) -> Result<bool, Error> {
+/// Returns true if the store is marked by [`Store::mark_incomplete`](crate::Store::mark_incomplete).
+pub(crate) fn is_incomplete(layout: &StoreLayout) -> Result<bool, Error> {
     match fs::metadata(layout.incomplete()) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(error).doing("cannot look at", &layout.incomplete()),
+        Err(error) => Err(error).io_context("cannot stat", &layout.incomplete()),
     }
 }
 
-/// Reads the history of a store's logs. It is empty if none was ever recorded.
-pub(crate) fn history(layout: &Layout) -> Result<History, Error> {
+/// Reads a store's log history, which is empty if none was ever recorded.
+pub(crate) fn read_history(layout: &StoreLayout) -> Result<LogHistory, Error> {
     let path = layout.history();
     match fs::read(&path) {
-        Ok(bytes) => History::decode(&bytes).map_err(|what| Error::damaged(&path, 0, what)),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(History::default()),
-        Err(error) => Err(error).doing("cannot read", &path),
+        Ok(bytes) => LogHistory::decode(&bytes).map_err(|what| Error::damaged(&path, 0, what)),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(LogHistory::default()),
+        Err(error) => Err(error).io_context("cannot read", &path),
     }
 }
 
-/// Reads the name of a store. A store without a name gets one.
-pub(crate) fn id(layout: &Layout) -> Result<StoreId, Error> {
+/// Reads a store's id, assigning one if it has none.
+pub(crate) fn read_or_create_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let path = layout.id();
     match fs::read(&path) {
         Ok(bytes) => String::from_utf8_lossy(&bytes)
             .parse()
-            .map_err(|_| Error::damaged(&path, 0, "not the id of a store")),
+            .map_err(|_| Error::damaged(&path, 0, "invalid store ID")),
         Err(error) if error.kind() == ErrorKind::NotFound => write_id(layout),
-        Err(error) => Err(error).doing("cannot read", &path),
+        Err(error) => Err(error).io_context("cannot read", &path),
     }
 }
 
-/// Gives a store a new name.
-fn write_id(layout: &Layout) -> Result<StoreId, Error> {
+/// Assigns a store a new id.
+fn write_id(layout: &StoreLayout) -> Result<StoreId, Error> {
     let (id, new) = (StoreId::random(), layout.dir().join("id.new"));
     write_durably(&new, format!("{id}\n").as_bytes())?;
     disk::rename(&new, &layout.id())?;
     disk::sync_dir(layout.dir()).map(|()| id)
 }
 
-/// Runs the job for every range, on as many threads as there are processors. If several fail, returns the
-/// error of the lowest range.
+/// Runs the job for every range, on one thread per CPU. If several fail, returns the lowest range's error.
 fn in_parallel<T: Send, U: Send>(
     ranges: impl IntoIterator<Item = T, IntoIter: Send>,
     job: impl Fn(T) -> Result<U, Error> + Sync,

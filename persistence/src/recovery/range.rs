@@ -7,35 +7,35 @@ use rustidocs_runtime::fs;
 use crate::base::reader::{Cuts, restore};
 use crate::dependency::{self, Dependency};
 use crate::disk;
-use crate::error::{Doing, Error};
+use crate::error::{IoContext, Error};
 use crate::header::HEADER_BYTES;
 use crate::history::Offsets;
-use crate::layout::{Named, RangeFolder};
+use crate::layout::{RangeFileName, RangeDir};
 use crate::log::LogFile;
-use crate::log::reader::{Found, Logged, Walked, walk};
-use crate::manifest::{Manifest, NotInstalled};
+use crate::log::reader::{IncrementInfo, LogItem, LogScan, walk};
+use crate::manifest::{Manifest, InstallError};
 use crate::recovery::report::{RangeReport, TornTail};
-use crate::recovery::{Recovered, Replay};
+use crate::recovery::{RecoveredRange, Replay};
 
 /// A range during recovery.
 #[derive(Debug)]
-pub(super) struct Recovering {
-    folder: RangeFolder,
+pub(super) struct RecoveringRange {
+    folder: RangeDir,
     manifest: Manifest,
-    walked: Walked,
-    /// The dependencies that a crash may have left unmet, with the offsets of their records.
+    walked: LogScan,
+    /// Dependencies that a crash may have left unmet, with their record offsets.
     dependencies: Vec<(u64, Dependency)>,
     report: RangeReport,
 }
 
-/// Finds the end of a range's log, and its dependencies. Changes nothing on the disk.
-pub(super) fn survey(folder: RangeFolder) -> Result<Recovering, Error> {
-    let manifest = Manifest::required(&folder)?;
-    refuse_unnamed(&folder, &manifest)?;
-    let (mut walked, mut dependencies) = (Walked { increments: Vec::new(), end: 0 }, Vec::new());
+/// Finds the end of a range's log and its dependencies. Does not modify any files.
+pub(super) fn scan(folder: RangeDir) -> Result<RecoveringRange, Error> {
+    let manifest = Manifest::read_required(&folder)?;
+    reject_unlisted_increments(&folder, &manifest)?;
+    let (mut walked, mut dependencies) = (LogScan { increments: Vec::new(), end: 0 }, Vec::new());
     if !manifest.receiving {
         walked = walk(&folder, &manifest, |logged| {
-            if let Logged::Dependency { record, dependency } = logged
+            if let LogItem::Dependency { record, dependency } = logged
                 && record >= manifest.reaches
             {
                 dependencies.push((record, dependency));
@@ -43,28 +43,28 @@ pub(super) fn survey(folder: RangeFolder) -> Result<Recovering, Error> {
             Ok(())
         })?;
     }
-    Ok(Recovering { folder, manifest, walked, dependencies, report: RangeReport::default() })
+    Ok(RecoveringRange { folder, manifest, walked, dependencies, report: RangeReport::default() })
 }
 
-/// Makes the logs end before the writes of which a crash left only a part. Changes nothing on the disk.
-pub(super) fn drop_torn_writes(ranges: &mut [Recovering]) {
+/// Moves the log ends back to exclude writes torn by a crash. Does not modify any files.
+pub(super) fn drop_torn_writes(ranges: &mut [RecoveringRange]) {
     // A range that is being received has no log that others could depend on.
     if ranges.iter().any(|range| range.manifest.receiving) {
         return;
     }
-    // The end of a damaged log is not known, and no other log is cut for it.
-    let end = |range: &Recovering| if range.folder.stands_in { u64::MAX } else { range.walked.end };
+    // A corrupt log's end is unknown, so no other log is truncated for it.
+    let end = |range: &RecoveringRange| if range.folder.stands_in { u64::MAX } else { range.walked.end };
     let ends: Offsets = std::array::from_fn(|range| end(&ranges[range]));
     let dependencies: Vec<_> = ranges.iter().map(|range| range.dependencies.as_slice()).collect();
-    let ends = dependency::whole_ends(ends, &dependencies);
+    let ends = dependency::consistent_ends(ends, &dependencies);
     for (range, end) in ranges.iter_mut().zip(ends) {
         range.walked.end_at(end.min(range.walked.end));
     }
 }
 
-/// Replays a range. Changes nothing on the disk.
-pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(), Error> {
-    let Recovering { folder, manifest, walked, report, .. } = range;
+/// Replays a range. Does not modify any files.
+pub(super) fn replay(range: &mut RecoveringRange, replay: &impl Replay) -> Result<(), Error> {
+    let RecoveringRange { folder, manifest, walked, report, .. } = range;
     if manifest.receiving {
         return Ok(());
     }
@@ -83,7 +83,7 @@ pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(),
         return Err(Error::damaged(&folder.manifest(), 0, what));
     }
     walk(folder, manifest, |logged| {
-        let Logged::Effect { slot, position, bytes } = logged else { return Ok(()) };
+        let LogItem::Effect { slot, position, bytes } = logged else { return Ok(()) };
         if position >= walked.end {
             return Ok(());
         }
@@ -93,7 +93,7 @@ pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(),
         }
         report.effects += 1;
         #[cfg(feature = "sim")]
-        if report.effects == 1 && rustidocs_runtime::sim::strikes("replay-off-by-one") {
+        if report.effects == 1 && rustidocs_runtime::sim::trigger_bug("replay-off-by-one") {
             return Ok(());
         }
         replay.effect(slot, bytes)
@@ -101,31 +101,30 @@ pub(super) fn replay(range: &mut Recovering, replay: &impl Replay) -> Result<(),
     Ok(())
 }
 
-/// Cuts off the torn end of a log and makes the rest durable, once every range is known to be good.
-pub(super) fn sync(range: &mut Recovering, cut_torn: bool) -> Result<(), Error> {
-    // The last increment comes first. After a crash in between, each must still start where the one before
-    // ends.
+/// Truncates a log's torn tail and syncs the rest, once every range is known to be good.
+pub(super) fn sync(range: &mut RecoveringRange, cut_torn: bool) -> Result<(), Error> {
+    // Go from last to first, so that the increments stay contiguous if a crash interrupts this.
     for found in range.walked.increments.iter().rev() {
         range.report.bytes += found.valid;
-        if let Some(torn) = settle_log(found, cut_torn)? {
+        if let Some(torn) = truncate_and_sync_log(found, cut_torn)? {
             range.report.torn = Some(torn);
         }
     }
     Ok(())
 }
 
-/// Removes the files of unfinished steps, and records how far the log reaches. The logs of all ranges must be
-/// durable, because dependencies before that offset are never checked again.
-pub(super) fn settle(range: Recovering) -> Result<Recovered, Error> {
-    let Recovering { folder, mut manifest, walked, mut report, .. } = range;
+/// Removes leftover files and records the log's end offset. All range logs must be durable, because
+/// dependencies before that offset are never checked again.
+pub(super) fn finalize(range: RecoveringRange) -> Result<RecoveredRange, Error> {
+    let RecoveringRange { folder, mut manifest, walked, mut report, .. } = range;
     if manifest.receiving {
-        return empty(folder, &manifest, report);
+        return reset_partial_range(folder, &manifest, report);
     }
     let last = walked.increments.last();
-    report.removed = remove_unnamed(&folder, &manifest)?;
-    note_end(&folder, &mut manifest, walked.end)?;
-    let last = last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "no increment is named"))?;
-    Ok(Recovered {
+    report.removed = remove_unlisted_files(&folder, &manifest)?;
+    record_end(&folder, &mut manifest, walked.end)?;
+    let last = last.ok_or_else(|| Error::damaged(&folder.manifest(), 0, "no increment is listed"))?;
+    Ok(RecoveredRange {
         log: LogFile::open(&last.path, last.number, last.valid)?,
         has_header: last.valid > 0,
         end: walked.end,
@@ -135,23 +134,23 @@ pub(super) fn settle(range: Recovering) -> Result<Recovered, Error> {
     })
 }
 
-/// Makes a new, empty log for a range that was not received completely. The range stays marked as being
-/// received, because data that it held before may be missing here. So nobody takes it for an empty range.
-fn empty(folder: RangeFolder, manifest: &Manifest, mut report: RangeReport) -> Result<Recovered, Error> {
-    report.removed = remove_unnamed(&folder, manifest)?;
+/// Creates an empty log for a partially received range. The range stays marked as receiving, so that it is
+/// not mistaken for an empty one: data it used to hold may be missing.
+fn reset_partial_range(folder: RangeDir, manifest: &Manifest, mut report: RangeReport) -> Result<RecoveredRange, Error> {
+    report.removed = remove_unlisted_files(&folder, manifest)?;
     let number = manifest.next_number();
     let log = LogFile::create(&folder.log(number), number)?;
-    let manifest = Manifest { logs: vec![number], receiving: true, ..Manifest::first(folder.range) };
+    let manifest = Manifest { logs: vec![number], receiving: true, ..Manifest::initial(folder.range) };
     manifest.install(&folder).map_err(|not_installed| match not_installed {
-        NotInstalled::Before(error) | NotInstalled::Unknown(error) => error,
+        InstallError::Before(error) | InstallError::Unknown(error) => error,
     })?;
-    report.removed.append(&mut remove_unnamed(&folder, &manifest)?);
-    tracing::warn!(range = folder.range, "a range was being received from another node: it is empty");
-    Ok(Recovered { log, has_header: false, end: 0, log_bytes: 0, manifest, report })
+    report.removed.append(&mut remove_unlisted_files(&folder, &manifest)?);
+    tracing::warn!(range = folder.range, "a range sync from another node was interrupted; the range is now empty");
+    Ok(RecoveredRange { log, has_header: false, end: 0, log_bytes: 0, manifest, report })
 }
 
-/// Cuts off a torn end. Makes durable what a crash of the process left in the page cache.
-fn settle_log(found: &Found, cut_torn: bool) -> Result<Option<TornTail>, Error> {
+/// Truncates a torn tail, and syncs whatever a process crash left in the page cache.
+fn truncate_and_sync_log(found: &IncrementInfo, cut_torn: bool) -> Result<Option<TornTail>, Error> {
     if found.length == 0 {
         return Ok(None);
     }
@@ -164,19 +163,19 @@ fn settle_log(found: &Found, cut_torn: bool) -> Result<Option<TornTail>, Error> 
         return Err(Error::damaged(
             &found.path,
             found.valid,
-            "a crash left its end unfinished, and it is not to be cut",
+            "a crash left an incomplete write at the end, and truncation is disabled",
         ));
     }
-    log.cut(found.valid)?;
+    log.truncate(found.valid)?;
     let torn = TornTail { file: found.path.clone(), at: found.valid, bytes: found.length - found.valid };
-    tracing::warn!(%torn, "cut off what a crash left unfinished");
+    tracing::warn!(%torn, "truncated an incomplete write left by a crash");
     debug_assert!(found.valid == 0 || found.valid >= HEADER_BYTES as u64);
     Ok(Some(torn))
 }
 
-/// Records in the manifest how far the log reaches, now that all of it is durable. From now on a shorter log
-/// is damage.
-fn note_end(folder: &RangeFolder, manifest: &mut Manifest, end: u64) -> Result<(), Error> {
+/// Records the log's end in the manifest, now that it is fully durable. From now on, a shorter log means
+/// corruption.
+fn record_end(folder: &RangeDir, manifest: &mut Manifest, end: u64) -> Result<(), Error> {
     if end <= manifest.reaches {
         return Ok(());
     }
@@ -184,36 +183,36 @@ fn note_end(folder: &RangeFolder, manifest: &mut Manifest, end: u64) -> Result<(
     match noted.install(folder) {
         Ok(()) => *manifest = noted,
         // A full disk must not keep the store from opening.
-        Err(NotInstalled::Before(error)) => tracing::warn!(%error, "cannot record how far the log reaches"),
-        Err(NotInstalled::Unknown(error)) => return Err(error),
+        Err(InstallError::Before(error)) => tracing::warn!(%error, "cannot record the log's end offset"),
+        Err(InstallError::Unknown(error)) => return Err(error),
     }
     Ok(())
 }
 
-/// Returns an error if the manifest misses an increment. An increment gets its first byte only after a
-/// manifest has named it. So a newer one that has bytes and no name there was lost from the manifest.
-pub(super) fn refuse_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<(), Error> {
+/// Returns an error if the manifest is missing an increment. An increment is only written after a manifest
+/// lists it, so a newer one that is non-empty but unlisted was lost from the manifest.
+pub(super) fn reject_unlisted_increments(folder: &RangeDir, manifest: &Manifest) -> Result<(), Error> {
     for path in files(folder)? {
-        if let Named::Log(number) = named(&path)
+        if let RangeFileName::Log(number) = parse_file_name(&path)
             && manifest.logs.first().is_some_and(|first| number > *first)
             && !manifest.logs.contains(&number)
-            && fs::metadata(&path).doing("cannot look at", &path)?.len() > 0
+            && fs::metadata(&path).io_context("cannot stat", &path)?.len() > 0
         {
-            return Err(Error::damaged(&path, 0, "it holds something, but the manifest does not name it"));
+            return Err(Error::damaged(&path, 0, "the file contains data but is not listed in the manifest"));
         }
     }
     Ok(())
 }
 
-/// Removes the files that unfinished steps left.
-fn remove_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<PathBuf>, Error> {
+/// Removes files left by interrupted operations.
+fn remove_unlisted_files(folder: &RangeDir, manifest: &Manifest) -> Result<Vec<PathBuf>, Error> {
     let mut removed = Vec::new();
     for path in files(folder)? {
-        let unnamed = match named(&path) {
-            Named::ManifestNew => true,
-            Named::Base(number) => manifest.base.is_none_or(|(named, _)| named != number),
-            Named::Log(number) => !manifest.logs.contains(&number),
-            Named::Manifest | Named::Foreign => false,
+        let unnamed = match parse_file_name(&path) {
+            RangeFileName::ManifestNew => true,
+            RangeFileName::Base(number) => manifest.base.is_none_or(|(named, _)| named != number),
+            RangeFileName::Log(number) => !manifest.logs.contains(&number),
+            RangeFileName::Manifest | RangeFileName::Foreign => false,
         };
         if unnamed {
             disk::remove(&path)?;
@@ -223,15 +222,15 @@ fn remove_unnamed(folder: &RangeFolder, manifest: &Manifest) -> Result<Vec<PathB
     Ok(removed)
 }
 
-/// The files in the folder of a range, sorted by name.
-pub(super) fn files(folder: &RangeFolder) -> Result<Vec<PathBuf>, Error> {
-    let entries = fs::read_dir(&folder.path).doing("cannot read", &folder.path)?;
+/// Lists a range directory's files, sorted by name.
+pub(super) fn files(folder: &RangeDir) -> Result<Vec<PathBuf>, Error> {
+    let entries = fs::read_dir(&folder.path).io_context("cannot read", &folder.path)?;
     let paths = entries.map(|entry| entry.map(|entry| entry.path()));
-    let mut paths = paths.collect::<Result<Vec<_>, _>>().doing("cannot read", &folder.path)?;
+    let mut paths = paths.collect::<Result<Vec<_>, _>>().io_context("cannot read", &folder.path)?;
     paths.sort();
     Ok(paths)
 }
 
-pub(super) fn named(path: &Path) -> Named {
-    Named::of(&path.file_name().unwrap_or_default().to_string_lossy())
+pub(super) fn parse_file_name(path: &Path) -> RangeFileName {
+    RangeFileName::parse(&path.file_name().unwrap_or_default().to_string_lossy())
 }

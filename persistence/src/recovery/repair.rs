@@ -1,4 +1,4 @@
-//! Finds and mends damage in a store that is not open. FORMAT.md, "What to do about damage".
+//! Detects and repairs corruption in a closed store. See FORMAT.md, "What to do about damage".
 
 use std::fmt;
 use std::path::Path;
@@ -6,39 +6,39 @@ use std::path::Path;
 use rustidocs_runtime::fs;
 use shared::limits::{RANGES, SLOTS_PER_RANGE};
 
-use super::{create, history, id, in_parallel, range, recover, salvage, write_id};
+use super::{create, read_history, read_or_create_id, in_parallel, range, recover, salvage, write_id};
 use crate::disk;
-use crate::error::{Doing, Error};
+use crate::error::{IoContext, Error};
 use crate::journal::redo::{redo, redo_all};
-use crate::layout::Layout;
+use crate::layout::StoreLayout;
 use crate::lock::DirectoryLock;
 
-/// A file that differs from what was written.
+/// A corrupt file.
 #[derive(Debug, Clone)]
 pub struct Damage {
-    /// The range that cannot be recovered, if it is only one.
+    /// The unrecoverable range, if only one is affected.
     pub range: Option<usize>,
-    /// The file, and the place in it.
+    /// The file and offset.
     pub error: Error,
 }
 
-/// The treatment of damaged ranges.
+/// How to handle corrupt ranges.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Remedy {
-    /// They stay as they are. Only what needs no decision is mended, and nothing is lost.
+pub enum RepairMode {
+    /// Leave them as is. Makes only repairs that need no decision and lose nothing.
     Lossless,
-    /// They count as not received, so that another copy sends them.
+    /// Mark them as not received, so that another copy resends them.
     Receive,
-    /// They keep what can still be read: their logs up to the last good record.
+    /// Keep what is readable: each log up to its last good record.
     Cut,
 }
 
 /// The result of a repair.
 #[derive(Debug, Default)]
-pub struct Repaired {
-    /// What was done and lost, as sentences for the operator.
+pub struct RepairReport {
+    /// Operator-facing messages on what was done and lost.
     pub notes: Vec<String>,
-    /// The ranges that are still damaged.
+    /// The ranges that are still corrupt.
     pub left: Vec<Damage>,
 }
 
@@ -47,107 +47,108 @@ pub fn slots_of(range: usize) -> String {
     format!("{}-{}", range * SLOTS_PER_RANGE, (range + 1) * SLOTS_PER_RANGE - 1)
 }
 
-/// Reads all files of a store. Like a start, it first completes the logs from the journal of a crash. If that
-/// fails, the ranges are not read.
+/// Reads all of a store's files. As on startup, it first replays any journal left by a crash. If that fails,
+/// the ranges are not read.
 ///
 /// # Errors
 ///
-/// There is no store, it is in use, it has an unknown version, or a file cannot be read.
+/// Fails if the store is missing, in use or of an unknown version, or a file is unreadable.
 pub fn check(dir: &Path) -> Result<Vec<Damage>, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut errors = Vec::new();
-    for read in [read_format(&layout), history(&layout).map(drop), id(&layout).map(drop)] {
-        errors.extend(damage(read)?);
+    for read in [read_format(&layout), read_history(&layout).map(drop), read_or_create_id(&layout).map(drop)] {
+        errors.extend(extract_damage(read)?);
     }
-    let ranges = match damage(redo(&layout))? {
+    let ranges = match extract_damage(redo(&layout))? {
         Some(error) => vec![Damage { range: None, error }],
         None => damaged_ranges(&layout)?,
     };
     Ok(errors.into_iter().map(|error| Damage { range: None, error }).chain(ranges).collect())
 }
 
-/// Mends a store. Each file that it changes is kept beside the new one, as `NAME.damaged-TIME`. If anything
-/// may be lost, the store gets a new id, so that no other node takes it for the copy that it was.
+/// Repairs a store. The original of each changed file is kept next to it as `NAME.damaged-TIME`. If data may
+/// have been lost, the store gets a new id so that other nodes do not mistake it for the old copy.
 ///
 /// # Errors
 ///
-/// The errors of [`check`]. With [`Remedy::Lossless`] also a damaged journal, which may concern every range.
-pub fn repair(dir: &Path, remedy: Remedy) -> Result<Repaired, Error> {
+/// Same as [`check`]. With [`RepairMode::Lossless`], also fails on a corrupt journal, which can affect every
+/// range.
+pub fn repair(dir: &Path, remedy: RepairMode) -> Result<RepairReport, Error> {
     let (layout, _lock) = lock(dir)?;
     let mut notes = Vec::new();
-    if let Some(error) = damage(read_format(&layout))? {
+    if let Some(error) = extract_damage(read_format(&layout))? {
         create::write_format(&layout)?;
-        notes.push(format!("{error}. It is written anew."));
+        notes.push(format!("{error}. It will be rewritten."));
     }
-    if let Some(error) = damage(id(&layout).map(drop))? {
+    if let Some(error) = extract_damage(read_or_create_id(&layout).map(drop))? {
         write_id(&layout)?;
         notes.push(format!("{error}. The store has a new id."));
     }
-    if let Some(error) = damage(history(&layout).map(drop))? {
-        forget_history(&layout)?;
+    if let Some(error) = extract_damage(read_history(&layout).map(drop))? {
+        clear_history(&layout)?;
         notes.push(format!("{error}. Replicas compare all their data at the next sync."));
     }
-    if let Some(error) = damage(redo(&layout))? {
+    if let Some(error) = extract_damage(redo(&layout))? {
         let is_journal = matches!(&error, Error::Damaged { file, .. } if *file == layout.journal());
-        if is_journal && remedy == Remedy::Lossless {
+        if is_journal && remedy == RepairMode::Lossless {
             return Err(error);
         } else if is_journal {
             write_id(&layout)?;
-            salvage::copy_aside(&layout.journal())?;
+            salvage::back_up_file(&layout.journal())?;
             notes.push(format!("{error}. The writes in that record of the journal may be lost."));
         } else {
-            notes.push(format!("{error}. The logs get what the journal has."));
+            notes.push(format!("{error}. The logs will be restored from the journal."));
         }
         redo_all(&layout)?;
     }
     let left = damaged_ranges(&layout)?;
-    if left.is_empty() || remedy == Remedy::Lossless {
-        return Ok(Repaired { notes, left });
+    if left.is_empty() || remedy == RepairMode::Lossless {
+        return Ok(RepairReport { notes, left });
     }
     write_id(&layout)?;
     let ranges: Vec<usize> = left.iter().filter_map(|damage| damage.range).collect();
-    if remedy == Remedy::Cut {
-        // Afterwards the other logs do not depend on the ends of these, and no replica has their bytes.
-        recover(&layout.clone().without(&ranges), true, &())?;
-        forget_history(&layout)?;
+    if remedy == RepairMode::Cut {
+        // After this, the other logs do not depend on these logs' ends, and no replica has their bytes.
+        recover(&layout.clone().with_skipped(&ranges), true, &())?;
+        clear_history(&layout)?;
     }
     for (damage, range) in left.iter().zip(ranges) {
         let done = match remedy {
-            Remedy::Cut => salvage::cut(&layout.range(range))?,
-            _ => salvage::receive(&layout.range(range)).map(|()| "Another copy will send them.".into())?,
+            RepairMode::Cut => salvage::keep_readable(&layout.range(range))?,
+            _ => salvage::mark_for_resync(&layout.range(range)).map(|()| "Another copy will send them.".into())?,
         };
         notes.push(format!("{damage}. {done}"));
     }
-    Ok(Repaired { notes, left: damaged_ranges(&layout)? })
+    Ok(RepairReport { notes, left: damaged_ranges(&layout)? })
 }
 
-fn lock(dir: &Path) -> Result<(Layout, DirectoryLock), Error> {
-    let layout = Layout::new(dir);
-    fs::metadata(layout.format()).or(fs::metadata(layout.id())).doing("there is no store", dir)?;
-    DirectoryLock::take(&layout).map(|lock| (layout, lock))
+fn lock(dir: &Path) -> Result<(StoreLayout, DirectoryLock), Error> {
+    let layout = StoreLayout::new(dir);
+    fs::metadata(layout.format()).or(fs::metadata(layout.id())).io_context("there is no store", dir)?;
+    DirectoryLock::acquire(&layout).map(|lock| (layout, lock))
 }
 
-fn read_format(layout: &Layout) -> Result<(), Error> {
+fn read_format(layout: &StoreLayout) -> Result<(), Error> {
     create::check_format(layout, &fs::read(layout.format()).unwrap_or_default())
 }
 
-fn forget_history(layout: &Layout) -> Result<(), Error> {
+fn clear_history(layout: &StoreLayout) -> Result<(), Error> {
     if fs::metadata(layout.history()).is_ok() {
         disk::remove(&layout.history())?;
     }
     disk::sync_dir(layout.dir())
 }
 
-fn damaged_ranges(layout: &Layout) -> Result<Vec<Damage>, Error> {
+fn damaged_ranges(layout: &StoreLayout) -> Result<Vec<Damage>, Error> {
     let found = in_parallel(0..RANGES, |number| {
-        let read = range::survey(layout.range(number)).and_then(|mut range| range::replay(&mut range, &()));
-        Ok(damage(read)?.map(|error| Damage { range: Some(number), error }))
+        let read = range::scan(layout.range(number)).and_then(|mut range| range::replay(&mut range, &()));
+        Ok(extract_damage(read)?.map(|error| Damage { range: Some(number), error }))
     });
     Ok(found?.into_iter().flatten().collect())
 }
 
-/// Tells damage from the errors that no repair mends.
-fn damage(read: Result<(), Error>) -> Result<Option<Error>, Error> {
+/// Separates corruption from errors that repair cannot fix.
+fn extract_damage(read: Result<(), Error>) -> Result<Option<Error>, Error> {
     match read {
         Err(error @ Error::Damaged { .. }) => Ok(Some(error)),
         other => other.map(|()| None),

@@ -1,11 +1,11 @@
-//! The report of a recovery.
+//! The recovery report.
 
 use std::fmt;
 use std::path::PathBuf;
 
 use rustidocs_runtime::time::Duration;
 
-/// Findings in all ranges.
+/// Recovery results for all ranges.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecoveryReport {
     /// Each range, in order.
@@ -14,37 +14,37 @@ pub struct RecoveryReport {
     pub elapsed: Duration,
 }
 
-/// Findings in one range.
+/// Recovery results for one range.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RangeReport {
     /// Entries restored from the base.
     pub entries: u64,
     /// Effects replayed.
     pub effects: u64,
-    /// Effects that were skipped, because the base holds them already.
+    /// Effects skipped because the base already includes them.
     pub covered: u64,
     /// Bytes read.
     pub bytes: u64,
-    /// The torn end of the log, if one was cut off.
+    /// The log's torn tail, if one was truncated.
     pub torn: Option<TornTail>,
-    /// Files of unfinished steps that were removed.
+    /// Leftover files that were removed.
     pub removed: Vec<PathBuf>,
 }
 
-/// The end of a log that a crash left unfinished.
+/// A log tail left incomplete by a crash.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TornTail {
     /// The file.
     pub file: PathBuf,
-    /// Byte of the file from which it was cut off.
+    /// File position of the truncation.
     pub at: u64,
-    /// Number of bytes that were cut off.
+    /// Number of bytes truncated.
     pub bytes: u64,
 }
 
 impl RecoveryReport {
-    /// Every torn end that was cut off, in the order of the ranges.
-    pub fn torn(&self) -> impl Iterator<Item = &TornTail> {
+    /// All truncated tails, in range order.
+    pub fn torn_tails(&self) -> impl Iterator<Item = &TornTail> {
         self.ranges.iter().filter_map(|range| range.torn.as_ref())
     }
 
@@ -64,7 +64,7 @@ impl fmt::Display for RecoveryReport {
             self.sum(|range| range.bytes),
             self.elapsed.as_secs_f64()
         )?;
-        self.torn().try_for_each(|torn| write!(f, "; {torn}"))
+        self.torn_tails().try_for_each(|torn| write!(f, "; {torn}"))
     }
 }
 

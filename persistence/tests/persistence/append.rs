@@ -2,14 +2,14 @@
 
 use persistence::{Error, Fsync, Generation};
 
-use crate::folder::Folder;
-use crate::model::{State, open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{KeyspaceState, open, on_demand_config, slot};
 
 #[test]
-fn what_was_appended_is_recovered_after_a_close_and_after_a_crash() {
-    let folder = Folder::new();
-    let (store, keyspace, report) = open(&quiet(&folder)).unwrap();
-    assert_eq!(report.torn().count(), 0);
+fn appends_are_recovered_after_close_and_after_crash() {
+    let folder = TestDir::new();
+    let (store, keyspace, report) = open(&on_demand_config(&folder)).unwrap();
+    assert_eq!(report.torn_tails().count(), 0);
     store.start().unwrap();
     let mut last = Generation::NONE;
     for number in 0..10_000u64 {
@@ -22,18 +22,18 @@ fn what_was_appended_is_recovered_after_a_close_and_after_a_crash() {
     assert!(matches!(store.append(slot(1), |_| {}), Err(Error::Poisoned { .. })));
     drop(store);
     for folder in [folder, crashed] {
-        let (_store, recovered, report) = open(&quiet(&folder)).unwrap();
+        let (_store, recovered, report) = open(&on_demand_config(&folder)).unwrap();
         assert_eq!(recovered.state(), keyspace.state());
         assert_eq!(report.ranges.iter().map(|range| range.effects).sum::<u64>(), 10_000);
     }
 }
 
 #[test]
-fn a_store_is_written_on_after_recovery() {
-    let folder = Folder::new();
-    let mut expected = State::new();
+fn store_accepts_writes_after_recovery() {
+    let folder = TestDir::new();
+    let mut expected = KeyspaceState::new();
     for round in 0..5u64 {
-        let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+        let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
         assert_eq!(keyspace.state(), expected);
         store.start().unwrap();
         keyspace.add(&store, slot(round as u16), round).unwrap();
@@ -43,10 +43,10 @@ fn a_store_is_written_on_after_recovery() {
 }
 
 #[test]
-fn dropping_the_last_handle_writes_what_is_pending() {
+fn dropping_last_handle_flushes_pending_writes() {
     for fsync in [Fsync::Always, Fsync::EverySecond, Fsync::No] {
-        let folder = Folder::new();
-        let mut config = quiet(&folder);
+        let folder = TestDir::new();
+        let mut config = on_demand_config(&folder);
         config.fsync = fsync;
         let (store, keyspace, _) = open(&config).unwrap();
         store.start().unwrap();

@@ -1,4 +1,4 @@
-//! Writes over several slots: a crash keeps all of a write or nothing, and a copy never has to hold much.
+//! Multi-slot writes: they are atomic across a crash, and a replica never has to buffer much.
 
 use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use rustidocs_runtime::rng::Rng;
 use shared::limits::{RANGES, RECORD_BYTES_TARGET};
 
-use crate::folder::Folder;
-use crate::model::{Keyspace, block_on, open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Two slots of range 0, and one each of ranges 1, 5 and 15.
 const SLOTS: [u16; 5] = [0, 1, 1_024, 5_120, 16_383];
@@ -21,7 +21,7 @@ enum Step {
     Write(Vec<u16>),
     Written,
     Durable,
-    /// Begins to rewrite the range of this slot, or finishes the running rewrite.
+    /// Starts rewriting this slot's range, or finishes the running rewrite.
     Rewrite(u16),
 }
 
@@ -35,18 +35,18 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn started(folder: &Folder) -> (Store, Keyspace) {
-    let (store, keyspace, _) = open(&quiet(folder)).unwrap();
+fn start_store(folder: &TestDir) -> (Store, Keyspace) {
+    let (store, keyspace, _) = open(&on_demand_config(folder)).unwrap();
     store.start().unwrap();
     (store, keyspace)
 }
 
-fn written(store: &Store) {
+fn wait_written(store: &Store) {
     store.wait_written_blocking(store.generation()).unwrap();
 }
 
-/// The growing increment of each range, relative to the folder, with its length.
-fn last_logs(folder: &Folder) -> BTreeMap<PathBuf, u64> {
+/// Each range's active increment, as a relative path, with its length.
+fn last_logs(folder: &TestDir) -> BTreeMap<PathBuf, u64> {
     let last = |range| {
         let range = PathBuf::from(format!("range-{range:02}"));
         let names = fs::read_dir(folder.path().join(&range)).unwrap().map(|entry| entry.unwrap().file_name());
@@ -58,7 +58,7 @@ fn last_logs(folder: &Folder) -> BTreeMap<PathBuf, u64> {
     (0..RANGES).map(last).collect()
 }
 
-fn cut(folder: &Folder, log: impl AsRef<std::path::Path>, length: u64) {
+fn truncate(folder: &TestDir, log: impl AsRef<std::path::Path>, length: u64) {
     OpenOptions::new().write(true).open(folder.path().join(log)).unwrap().set_len(length).unwrap();
 }
 
@@ -75,12 +75,12 @@ fn finish(store: &Store, keyspace: &Keyspace, mut rewrite: Rewrite) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
     #[test]
-    fn a_power_failure_keeps_all_of_a_write_or_nothing_and_all_that_was_durable(
+    fn power_failure_preserves_atomicity_and_durable_writes(
         steps in prop::collection::vec(step(), 1..40), seed: u64,
     ) {
-        let folder = Folder::fast();
-        let (store, keyspace) = started(&folder);
-        // The number of effects of each write, and the lengths below which no crash cuts a log.
+        let folder = TestDir::in_memory();
+        let (store, keyspace) = start_store(&folder);
+        // Each write's effect count, and the lengths below which a crash cannot truncate each log.
         let (mut writes, mut durable, mut floors, mut rewrite) = (Vec::new(), 0, BTreeMap::new(), None);
         for step in steps {
             let mut is_durable = matches!(step, Step::Durable);
@@ -93,7 +93,7 @@ proptest! {
                     }
                     writes.push(slots.len());
                 }
-                Step::Written | Step::Durable => written(&store),
+                Step::Written | Step::Durable => wait_written(&store),
                 Step::Rewrite(at) => match rewrite.take() {
                     None => rewrite = Some(store.begin_rewrite(slot(at).range()).unwrap()),
                     Some(rewrite) => {
@@ -107,53 +107,53 @@ proptest! {
                 (durable, floors) = (writes.len(), last_logs(&folder));
             }
         }
-        written(&store);
+        wait_written(&store);
         let (crashed, mut rng) = (folder.copy(), Rng::from_seed(seed));
         for (log, length) in last_logs(&crashed) {
             let floor = floors.get(&log).copied().unwrap_or(0);
             if rng.below(2) == 0 {
-                cut(&crashed, log, floor + rng.below(length - floor + 1));
+                truncate(&crashed, log, floor + rng.below(length - floor + 1));
             }
         }
-        let (recovered, keyspace) = started(&crashed);
+        let (recovered, keyspace) = start_store(&crashed);
         let found: Vec<u64> = keyspace.state().into_values().flatten().collect();
         for (number, effects) in writes.into_iter().enumerate() {
             let kept = found.iter().filter(|found| **found == number as u64).count();
             prop_assert!(kept == effects || kept == 0 && number >= durable, "write {number}: {kept} of {effects}");
         }
-        // What was cut off stays away when the logs grow past it.
+        // Truncated data must not reappear when the logs grow past it.
         (1_000..1_050).for_each(|number| keyspace.add_to_all(&recovered, &SLOTS, number));
-        written(&recovered);
-        prop_assert_eq!(open(&quiet(&crashed.copy())).unwrap().1.state(), keyspace.state());
+        wait_written(&recovered);
+        prop_assert_eq!(open(&on_demand_config(&crashed.copy())).unwrap().1.state(), keyspace.state());
     }
 }
 
 #[test]
-fn a_write_that_fills_two_records_of_one_range_is_whole_or_absent() {
-    let folder = Folder::fast();
-    let (store, _) = started(&folder);
+fn write_spanning_two_records_of_one_range_is_atomic() {
+    let folder = TestDir::in_memory();
+    let (store, _) = start_store(&folder);
     let long = vec![0; RECORD_BYTES_TARGET];
     store.append_atomic([(slot(0), &long[..]), (slot(1), &long[..8])]).unwrap();
-    written(&store);
-    assert_eq!(open(&quiet(&folder.copy())).unwrap().1.state().len(), 2);
+    wait_written(&store);
+    assert_eq!(open(&on_demand_config(&folder.copy())).unwrap().1.state().len(), 2);
     let crashed = folder.copy();
-    cut(&crashed, "range-00/log.1", store.ends()[0]);
-    let (_store, keyspace, report) = open(&quiet(&crashed)).unwrap();
-    assert_eq!((keyspace.state().len(), report.torn().count()), (0, 1));
+    truncate(&crashed, "range-00/log.1", store.ends()[0]);
+    let (_store, keyspace, report) = open(&on_demand_config(&crashed)).unwrap();
+    assert_eq!((keyspace.state().len(), report.torn_tails().count()), (0, 1));
 }
 
 #[test]
-fn nothing_is_cut_off_while_a_store_is_incomplete_nor_afterwards() {
-    let (from, to) = (Folder::fast(), Folder::fast());
-    let ((primary, keyspace), (copy, _)) = (started(&from), started(&to));
+fn incomplete_store_is_not_truncated_even_after_completion() {
+    let (from, to) = (TestDir::in_memory(), TestDir::in_memory());
+    let ((primary, keyspace), (copy, _)) = (start_store(&from), start_store(&to));
     let mut follower = primary.follow();
     keyspace.add_to_all(&primary, &[0, 1_024], 7);
-    written(&primary);
+    wait_written(&primary);
     let half = &follower.take().unwrap().runs[0];
     let _log_only = copy.append_records(&[(half.range, &half.bytes)]).unwrap();
-    written(&copy);
+    wait_written(&copy);
     let after_a_crash = || {
-        let (store, keyspace, _) = open(&quiet(&to.copy())).unwrap();
+        let (store, keyspace, _) = open(&on_demand_config(&to.copy())).unwrap();
         (store.is_incomplete(), keyspace.state().len())
     };
     assert_eq!(after_a_crash(), (false, 0));
@@ -164,9 +164,9 @@ fn nothing_is_cut_off_while_a_store_is_incomplete_nor_afterwards() {
 }
 
 #[test]
-fn a_backlog_brings_the_parts_of_a_write_close_together() {
-    let folder = Folder::fast();
-    let (store, keyspace) = started(&folder);
+fn backlog_keeps_parts_of_a_write_close_together() {
+    let folder = TestDir::in_memory();
+    let (store, keyspace) = start_store(&folder);
     let mut rng = Rng::from_seed(34);
     for number in 0..600 {
         let slots: Vec<u16> = (0..=rng.below(3)).map(|_| SLOTS[rng.below(5) as usize]).collect();
@@ -174,7 +174,7 @@ fn a_backlog_brings_the_parts_of_a_write_close_together() {
             [one] => drop(keyspace.add(&store, slot(one), number).unwrap()),
             _ => keyspace.add_to_all(&store, &slots, number),
         }
-        written(&store);
+        wait_written(&store);
     }
     let mut backlog = Backlog::default();
     for (range, end) in store.ends().into_iter().enumerate().filter(|(_, end)| *end > 0) {

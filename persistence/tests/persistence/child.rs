@@ -1,23 +1,23 @@
-//! A second process that does one job on a folder. It runs this test binary again.
+//! A child process that runs one job on a directory, by re-executing this test binary.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{ChildStdout, Command, Stdio};
 
 use persistence::{Error, Fsync};
 
-use crate::folder::Folder;
-use crate::model::{Keyspace, block_on, open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Opens the store, prints `open`, and keeps the store open until it is killed.
 pub(crate) const KEEP_OPEN: &str = "keep-open";
-/// Appends 1, 2, 3… without end, and prints each number once it is durable.
+/// Appends 1, 2, 3… forever, printing each number once it is durable.
 pub(crate) const APPEND_DURABLY: &str = "append-durably";
-/// Appends until the store refuses, and prints the reason. Its files may not grow beyond 64 KiB.
+/// Appends until the store rejects a write, and prints the reason. Files are limited to 64 KiB.
 pub(crate) const FILL_THE_DISK: &str = "fill-the-disk";
-/// Rewrites range 0 into a base that may not grow beyond 64 KiB, and prints why that fails. Then appends once
-/// more and prints `durable`.
+/// Rewrites range 0 with the base limited to 64 KiB, and prints the error. Then appends once more and prints
+/// `durable`.
 pub(crate) const REWRITE_ON_FULL_DISK: &str = "rewrite-on-full-disk";
-/// Opens the store and prints how many numbers it holds. No file may get a byte.
+/// Opens the store and prints how many numbers it holds. The file size limit is zero.
 pub(crate) const OPEN_ON_FULL_DISK: &str = "open-on-full-disk";
 
 const JOB: &str = "PERSISTENCE_CHILD_JOB";
@@ -29,9 +29,9 @@ pub(crate) struct Child {
 }
 
 impl Child {
-    pub(crate) fn start(job: &str, folder: &Folder) -> Child {
-        // A shell sets two things that std cannot set without unsafe code: the longest file length (in blocks
-        // of 512 bytes, as in dash and POSIX), and EFBIG instead of the signal.
+    pub(crate) fn start(job: &str, folder: &TestDir) -> Child {
+        // Use a shell for two things that std cannot set without unsafe code: the file size limit (in
+        // 512-byte blocks, as in dash and POSIX), and EFBIG instead of the signal.
         let blocks = match job {
             FILL_THE_DISK | REWRITE_ON_FULL_DISK => "128",
             OPEN_ON_FULL_DISK => "0",
@@ -41,7 +41,7 @@ impl Child {
         let mut child = Command::new("sh")
             .args(["-c", &shell])
             .arg(std::env::current_exe().unwrap())
-            .args(["--exact", "child::do_the_job_if_this_is_the_child", "--nocapture"])
+            .args(["--exact", "child::child_process_entry_point", "--nocapture"])
             .env(JOB, job)
             .env(DIR, folder.path())
             .stdout(Stdio::piped())
@@ -55,15 +55,15 @@ impl Child {
         self.child.id()
     }
 
-    /// The next line that the job prints, without those of the test harness. It is empty at the end.
-    pub(crate) fn line(&mut self) -> String {
+    /// Returns the job's next output line, skipping the test harness's. Empty at EOF.
+    pub(crate) fn read_line(&mut self) -> String {
         loop {
             let mut line = String::new();
             self.output.read_line(&mut line).unwrap();
             if line.is_empty() {
                 return line;
             }
-            // The harness prints `test NAME ... ` without a line end before the first one.
+            // The harness prints `test NAME ... ` without a newline before the first one.
             if let Some((_, said)) = line.split_once("child says ") {
                 return said.trim_end().to_owned();
             }
@@ -84,23 +84,22 @@ impl Drop for Child {
     }
 }
 
-fn say(what: impl std::fmt::Display) {
+fn report(what: impl std::fmt::Display) {
     let mut output = std::io::stdout().lock();
     writeln!(output, "child says {what}").unwrap();
     output.flush().unwrap();
 }
 
-/// Runs the job of a child process. It does nothing in the parent. It is a test because a test binary runs
-/// nothing else.
+/// Runs the child process's job; a no-op in the parent. It is a test because a test binary runs nothing else.
 #[test]
-fn do_the_job_if_this_is_the_child() {
+fn child_process_entry_point() {
     let (Ok(job), Some(dir)) = (std::env::var(JOB), std::env::var_os(DIR)) else { return };
-    let folder = Folder::existing(dir.into());
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+    let folder = TestDir::existing(dir.into());
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     match job.as_str() {
         KEEP_OPEN => {
-            say("open");
+            report("open");
             loop {
                 std::thread::park();
             }
@@ -108,7 +107,7 @@ fn do_the_job_if_this_is_the_child() {
         APPEND_DURABLY => append_durably(&store, &keyspace),
         FILL_THE_DISK => fill_the_disk(&store, &keyspace),
         REWRITE_ON_FULL_DISK => rewrite_on_full_disk(&store, &keyspace),
-        OPEN_ON_FULL_DISK => say(keyspace.state().values().map(Vec::len).sum::<usize>()),
+        OPEN_ON_FULL_DISK => report(keyspace.state().values().map(Vec::len).sum::<usize>()),
         other => panic!("no such job: {other}"),
     }
 }
@@ -122,7 +121,7 @@ fn append_durably(store: &persistence::Store, keyspace: &Keyspace) {
                 last = last.max(keyspace.add(store, slot(other * 400), number).unwrap().generation);
             }
             store.wait_durable(last).await.unwrap();
-            say(number);
+            report(number);
         }
     });
 }
@@ -132,10 +131,10 @@ fn fill_the_disk(store: &persistence::Store, keyspace: &Keyspace) {
         let appended = keyspace.add(store, slot(0), number);
         let saved = appended.and_then(|appended| store.wait_durable_blocking(appended.generation));
         match saved {
-            Ok(()) => say(number),
+            Ok(()) => report(number),
             Err(error) => {
                 assert!(matches!(error, Error::Poisoned { .. }));
-                say(format!("refused: {error}"));
+                report(format!("refused: {error}"));
                 return;
             }
         }
@@ -148,8 +147,8 @@ fn rewrite_on_full_disk(store: &persistence::Store, keyspace: &Keyspace) {
         let mut entries = dump.begin();
         entries.push(|bytes| bytes.resize(bytes.len() + 4_096, slot.number() as u8));
     });
-    say(rewritten.unwrap_err());
+    report(rewritten.unwrap_err());
     let last = keyspace.add(store, slot(0), 2).unwrap().generation;
     store.wait_durable_blocking(last).unwrap();
-    say("durable");
+    report("durable");
 }

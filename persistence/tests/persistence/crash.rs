@@ -1,4 +1,4 @@
-//! Crashes and damage at any place. The store recovers an exact prefix, or refuses the damage and names file
+//! Crashes and corruption at any position. The store either recovers an exact prefix or fails with the file
 //! and offset. It never returns a wrong value.
 
 use std::fs;
@@ -8,9 +8,9 @@ use persistence::{Error, RecoveryReport};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use crate::folder::Folder;
-use crate::model::{State, open, quiet};
-use crate::script::{History, World, of_range, script};
+use crate::test_dir::TestDir;
+use crate::model::{KeyspaceState, open, on_demand_config};
+use crate::script::{RangeHistory, ScriptRunner, range_state, script};
 
 /// A change to one file.
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ fn damage() -> impl Strategy<Value = Damage> {
 }
 
 impl Damage {
-    /// Changes the bytes. Returns `false` if they stay the same.
+    /// Mutates the bytes. Returns `false` if they are unchanged.
     fn apply(&self, bytes: &mut Vec<u8>) -> bool {
         let before = bytes.clone();
         match self {
@@ -64,17 +64,17 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Number of recovered effects in each range. Fails unless they are exactly the first ones.
-fn prefixes(histories: &[History], state: &State) -> Vec<usize> {
-    let prefix = |(range, history): (usize, &History)| {
-        let state = of_range(state, range);
+/// Number of recovered effects per range. Panics unless they form an exact prefix.
+fn prefixes(histories: &[RangeHistory], state: &KeyspaceState) -> Vec<usize> {
+    let prefix = |(range, history): (usize, &RangeHistory)| {
+        let state = range_state(state, range);
         history.prefix(&state).unwrap_or_else(|| panic!("range {range} holds what it never held: {state:?}"))
     };
     histories.iter().enumerate().map(prefix).collect()
 }
 
-fn reopen(folder: &Folder) -> Result<(State, RecoveryReport), Error> {
-    let (_store, keyspace, report) = open(&quiet(folder))?;
+fn reopen(folder: &TestDir) -> Result<(KeyspaceState, RecoveryReport), Error> {
+    let (_store, keyspace, report) = open(&on_demand_config(folder))?;
     Ok((keyspace.state(), report))
 }
 
@@ -82,19 +82,19 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: rustidocs_runtime::testing::cases(60, 600), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_crash_of_the_process_loses_nothing_that_was_written(script in script(60)) {
-        let (folder, histories) = World::run(&script).crash();
+    fn process_crash_loses_no_written_data(script in script(60)) {
+        let (folder, histories) = ScriptRunner::run(&script).crash();
         let (state, report) = reopen(&folder).unwrap();
         let written: Vec<_> = histories.iter().map(|history| history.written).collect();
         prop_assert_eq!(prefixes(&histories, &state), written);
-        prop_assert_eq!(report.torn().count(), 0);
+        prop_assert_eq!(report.torn_tails().count(), 0);
     }
 
     #[test]
-    fn a_loss_of_power_loses_nothing_that_was_durable(
+    fn power_loss_loses_no_durable_data(
         script in script(60), lost in any::<Index>(), zeros: bool,
     ) {
-        let (folder, histories) = World::run(&script).crash();
+        let (folder, histories) = ScriptRunner::run(&script).crash();
         for history in &histories {
             // A later increment may be lost completely, as nothing in it was durable.
             let Some((path, durable)) = &history.durable_file else { continue };
@@ -114,7 +114,7 @@ proptest! {
                 let number = |path: &Path| path.file_name()?.to_str()?.strip_prefix("log.")?.parse::<u64>().ok();
                 number(&path_of) > number(path) && fs::metadata(&path_of).unwrap().len() > 0
             });
-            // If a later log holds anything, the writer has switched, and has made this log durable first.
+            // If a later log is non-empty, the writer synced this log before switching.
             if !later_holds {
                 fs::write(path, bytes).unwrap();
             }
@@ -125,14 +125,14 @@ proptest! {
         }
         let (again, report) = reopen(&folder).unwrap();
         prop_assert_eq!(again, state, "recovery is done once");
-        prop_assert_eq!(report.torn().count(), 0);
+        prop_assert_eq!(report.torn_tails().count(), 0);
     }
 
     #[test]
-    fn damage_anywhere_is_refused_by_name_or_costs_the_tail_only(
+    fn corruption_is_reported_or_loses_only_the_tail(
         script in script(40), damages in prop::collection::vec((any::<Index>(), damage()), 20),
     ) {
-        let (folder, histories) = World::run(&script).crash();
+        let (folder, histories) = ScriptRunner::run(&script).crash();
         for (file, damage) in damages {
             let copy = folder.copy();
             let files = files(copy.path());
@@ -145,8 +145,8 @@ proptest! {
             fs::write(path, &bytes).unwrap();
             match reopen(&copy) {
                 Err(Error::Damaged { file, offset, .. }) => {
-                    // If a log was cut between two records, only a later file or the manifest shows it. All
-                    // other damage shows in the file itself.
+                    // Truncation at a record boundary is detectable only from a later file or the manifest.
+                    // All other corruption shows in the file itself.
                     let folder_of = |path: &Path| path.parent().unwrap().to_path_buf();
                     prop_assert_eq!(folder_of(&file), folder_of(path));
                     prop_assert!(file == *path || !matches!(damage, Damage::Flip { .. }), "{} instead of {}", file.display(), path.display());
@@ -158,10 +158,10 @@ proptest! {
                 Ok((state, report)) => {
                     let prefixes = prefixes(&histories, &state);
                     let lost: Vec<_> = (0..histories.len()).filter(|range| prefixes[*range] < histories[*range].written).collect();
-                    let torn: Vec<_> = report.torn().collect();
+                    let torn: Vec<_> = report.torn_tails().collect();
                     prop_assert!(torn.iter().all(|torn| torn.file == *path));
-                    // A log that was cut between two records is just a shorter log: nothing shows that there
-                    // was more. The same holds if the journal restores a part of the log and ends there.
+                    // A log truncated at a record boundary is indistinguishable from a shorter log. The same
+                    // holds if the journal restores only part of the log.
                     let cut = matches!(damage, Damage::Cut { .. } | Damage::Garbage { .. });
                     prop_assert!(lost.is_empty() || cut || (lost.len() == 1 && torn.len() == 1), "{lost:?} {torn:?}");
                 }

@@ -1,5 +1,4 @@
-//! The order in which data becomes durable, as FORMAT.md describes it. No step relies on data that is not on
-//! the disk yet.
+//! The order in which data becomes durable, per FORMAT.md. No step relies on data that is not yet on disk.
 
 use std::fmt::Debug;
 use std::fs;
@@ -13,10 +12,10 @@ use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 
-use crate::folder::Folder;
-use crate::model::{open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{open, on_demand_config, slot};
 
-/// Every step on the disk by all stores of this process.
+/// Every disk operation by any store in this process.
 static STEPS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 struct Recorder;
@@ -62,7 +61,7 @@ impl Subscriber for Recorder {
     fn exit(&self, _: &Id) {}
 }
 
-/// The steps below a folder since the last call, in order. File names are relative to the folder.
+/// The operations under a directory since the last call, in order, with relative file names.
 fn steps(dir: &Path) -> Vec<String> {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| tracing::subscriber::set_global_default(Recorder).unwrap());
@@ -77,19 +76,19 @@ fn steps(dir: &Path) -> Vec<String> {
     found
 }
 
-/// The steps in one range.
+/// The operations in one range.
 fn steps_of(dir: &Path, range: &str) -> Vec<String> {
     steps(dir).into_iter().filter(|step| step.contains(range)).collect()
 }
 
 #[test]
-fn a_store_is_made_range_by_range_and_named_last() {
-    let folder = Folder::new();
+fn store_is_created_range_by_range_and_gets_its_id_last() {
+    let folder = TestDir::new();
     steps(folder.path());
     let dir = folder.path().join("new/store");
-    drop(open(&persistence::Config { dir: dir.clone(), ..quiet(&folder) }).unwrap());
+    drop(open(&persistence::Config { dir: dir.clone(), ..on_demand_config(&folder) }).unwrap());
     let steps = steps(folder.path());
-    // First the folders above the store and its own name, before anything in it.
+    // First the parent directories and the store's own entry, before any contents.
     assert_eq!(steps[..2], ["fsync .", "fsync new"]);
     let place = |step: &str| {
         let found = steps.iter().position(|found| found == step);
@@ -107,15 +106,15 @@ fn a_store_is_made_range_by_range_and_named_last() {
         assert!(places.is_sorted() && places[2] < named, "{steps:#?}");
     }
     assert_eq!(steps[named + 1..named + 3], ["rename new/store/format.new", "fsync new/store"]);
-    // Then the store gets its name, by the same steps as an old store without one.
+    // Then the store gets its id, the same way as an old store without one.
     let name = ["fsync new/store/id.new", "rename new/store/id.new", "fsync new/store"];
     assert_eq!(steps[named + 3..], name);
 }
 
 #[test]
-fn a_rewriting_makes_everything_durable_before_the_manifest_that_names_it() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn rewrite_syncs_files_before_the_manifest_lists_them() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
     writer.step().unwrap();
@@ -146,31 +145,31 @@ fn a_rewriting_makes_everything_durable_before_the_manifest_that_names_it() {
 }
 
 #[test]
-fn recovery_makes_durable_what_a_killed_process_left_before_it_notes_it() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn recovery_syncs_leftover_data_before_recording_it() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, syncer) = store.drivers().unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
     writer.step().unwrap();
     drop((store, writer, syncer));
     steps(folder.path());
     let noted = ["fsync range-00/manifest.new", "rename range-00/manifest.new", "fsync range-00"];
-    drop(open(&quiet(&folder)).unwrap());
+    drop(open(&on_demand_config(&folder)).unwrap());
     assert_eq!(steps_of(folder.path(), "range-00"), [&["fsync range-00/log.1"][..], &noted].concat());
-    // Nothing is new, so nothing must be recorded.
-    drop(open(&quiet(&folder)).unwrap());
+    // Nothing is new, so there is nothing to record.
+    drop(open(&on_demand_config(&folder)).unwrap());
     assert_eq!(steps_of(folder.path(), "range-00"), ["fsync range-00/log.1"]);
     let log = folder.path().join("range-00/log.1");
     let torn = [&fs::read(&log).unwrap()[..], b"torn"].concat();
     fs::write(&log, torn).unwrap();
-    drop(open(&quiet(&folder)).unwrap());
+    drop(open(&on_demand_config(&folder)).unwrap());
     assert_eq!(steps_of(folder.path(), "range-00"), ["cut range-00/log.1", "fsync range-00/log.1"]);
 }
 
 #[test]
-fn a_group_is_durable_when_every_file_of_it_is() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn group_is_durable_once_all_its_files_are() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     for range in 0..16 {
         keyspace.add(&store, slot(range * 1_024), 1).unwrap();
@@ -189,28 +188,28 @@ fn a_group_is_durable_when_every_file_of_it_is() {
 }
 
 #[test]
-fn a_group_that_somebody_waits_for_is_durable_in_the_journal() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn awaited_group_is_made_durable_in_the_journal() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let mut group = || {
         for range in 0..16 {
             keyspace.add(&store, slot(range * 1_024), 1).unwrap();
         }
         writer.step().unwrap();
-        store.want_durable(store.written());
+        store.request_sync(store.written());
         steps(folder.path());
         syncer.step(Instant::now()).unwrap();
         assert_eq!(store.durable(), store.written());
         steps(folder.path())
     };
-    // The journal is first filled with zeros, and gets its name when it is complete.
+    // The journal is zero-filled first, and renamed once complete.
     let made = ["fsync journal.new", "fsync journal.new", "rename journal.new", "fsync .", "fsync journal"];
     assert_eq!(group(), made);
     assert_eq!(group(), ["fsync journal"]);
     drop((store, keyspace, writer, syncer));
-    // The contents of the journal are in the logs before it is removed.
-    drop(open(&quiet(&folder)).unwrap());
+    // The journal's contents reach the logs before it is removed.
+    drop(open(&on_demand_config(&folder)).unwrap());
     let redone = steps(folder.path());
     let removed = redone.iter().position(|step| step == "remove journal").unwrap();
     let mut synced = redone[..removed].to_vec();
@@ -220,27 +219,27 @@ fn a_group_that_somebody_waits_for_is_durable_in_the_journal() {
 }
 
 #[test]
-fn a_journal_that_is_full_begins_anew_when_the_logs_are_durable() {
-    let folder = Folder::fast();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn full_journal_resets_once_logs_are_durable() {
+    let folder = TestDir::in_memory();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let logs: Vec<_> = (0..16).map(|range| folder.path().join(format!("range-{range:02}/log.1"))).collect();
     let length = |path: &std::path::PathBuf| fs::metadata(path).unwrap().len();
-    // Length of each log that is durable in the log itself.
+    // Each log's length that is durable without the journal.
     let (mut durable, mut full) = ([0; 16], 0);
-    // True once a longer journal has replaced the first one. The number of rounds is enough for that.
+    // True once a larger journal has replaced the first. There are enough rounds for that.
     let mut replaced = false;
     for round in 0..4_500_u64 {
-        // Some ranges get effects in every round, others only in a few. So the journal can hold several
+        // Some ranges get effects in every round and others only rarely, so the journal can hold several
         // records for one log.
         for range in (0..16).filter(|range| round % (range + 1) == 0) {
             keyspace.add(&store, slot(range as u16 * 1_024), round).unwrap();
         }
         writer.step().unwrap();
-        store.want_durable(store.written());
+        store.request_sync(store.written());
         syncer.step(Instant::now()).unwrap();
         let mut steps = steps(folder.path());
-        // A thread makes a longer journal meanwhile. Its steps are ignored.
+        // Ignore the background thread that prepares a larger journal.
         steps.retain(|step| step != "fsync journal.new");
         if let Some(synced) = steps.iter().rposition(|step| step.ends_with("log.1")) {
             full += 1;
@@ -255,15 +254,15 @@ fn a_journal_that_is_full_begins_anew_when_the_logs_are_durable() {
             }
         }
         if round % 97 == 0 {
-            // The power fails. Each log keeps only the bytes that were durable in the log itself.
+            // Simulate a power failure. Each log keeps only the bytes synced in the log itself.
             let crashed = folder.copy();
             for (path, durable) in logs.iter().zip(durable) {
                 let path = crashed.path().join(path.strip_prefix(folder.path()).unwrap());
                 fs::OpenOptions::new().write(true).open(path).unwrap().set_len(durable).unwrap();
             }
-            let (_store, recovered, report) = open(&quiet(&crashed)).unwrap();
+            let (_store, recovered, report) = open(&on_demand_config(&crashed)).unwrap();
             assert_eq!(recovered.state(), keyspace.state(), "round {round}");
-            assert_eq!(report.torn().count(), 0);
+            assert_eq!(report.torn_tails().count(), 0);
         }
     }
     assert!(replaced && full < 300, "{full}");
@@ -271,12 +270,12 @@ fn a_journal_that_is_full_begins_anew_when_the_logs_are_durable() {
 }
 
 #[test]
-fn what_is_waited_for_is_in_the_journal_first_and_in_the_log_when_that_is_read() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn awaited_data_is_journaled_first_and_flushed_on_log_read() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     let length = || fs::metadata(folder.path().join("range-00/log.1")).unwrap().len();
-    // The writer is awake as well, and may have written the effect to the log before.
+    // The writer is also awake, and may already have written the effect to the log.
     let kept = (0..1_000).find(|number| {
         let before = length();
         let appended = keyspace.add(&store, slot(0), *number).unwrap();
@@ -285,7 +284,7 @@ fn what_is_waited_for_is_in_the_journal_first_and_in_the_log_when_that_is_read()
     });
     assert!(kept.is_some(), "every time it was in the log");
     // The process is killed here.
-    let (_other, recovered, _) = open(&quiet(&folder.copy())).unwrap();
+    let (_other, recovered, _) = open(&on_demand_config(&folder.copy())).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
     let (mut piece, mut read) = (store.read_log(0, 0, store.ends()[0]).unwrap().unwrap(), Vec::new());
     while piece.read(&mut read, 1024).unwrap() {}
@@ -293,16 +292,16 @@ fn what_is_waited_for_is_in_the_journal_first_and_in_the_log_when_that_is_read()
 }
 
 #[test]
-fn what_is_much_is_synced_in_the_logs_and_not_written_twice() {
-    let folder = Folder::fast();
-    let (store, _keyspace, _) = open(&quiet(&folder)).unwrap();
+fn large_writes_bypass_the_journal() {
+    let folder = TestDir::in_memory();
+    let (store, _keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     for (bytes, expected) in
         [(1, "fsync journal"), (5 * 1024 * 1024, "fsync range-00/log.1"), (1, "fsync journal")]
     {
         store.append(slot(0), |buffer| buffer.resize(buffer.len() + bytes, 1)).unwrap();
         writer.step().unwrap();
-        store.want_durable(store.written());
+        store.request_sync(store.written());
         steps(folder.path());
         syncer.step(Instant::now()).unwrap();
         assert_eq!(steps(folder.path()).last().unwrap(), expected);
@@ -310,33 +309,33 @@ fn what_is_much_is_synced_in_the_logs_and_not_written_twice() {
 }
 
 #[test]
-fn a_journal_that_is_too_short_for_every_group_commit_becomes_longer() {
-    let folder = Folder::fast();
-    let (store, _keyspace, _) = open(&quiet(&folder)).unwrap();
+fn journal_grows_if_too_small_for_any_group_commit() {
+    let folder = TestDir::in_memory();
+    let (store, _keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     wait::until("the journal holds what was appended", || {
         store.append(slot(0), |buffer| buffer.resize(buffer.len() + 300 * 1024, 1)).unwrap();
         writer.step().unwrap();
-        store.want_durable(store.written());
+        store.request_sync(store.written());
         steps(folder.path());
         syncer.step(Instant::now()).unwrap();
         let mut steps = steps(folder.path());
-        // A thread makes a longer journal meanwhile. Its steps are ignored.
+        // Ignore the background thread that prepares a larger journal.
         steps.retain(|step| step != "fsync journal.new");
         steps == ["fsync journal"]
     });
 }
 
 #[test]
-fn without_room_for_a_journal_the_logs_are_synced() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn logs_are_synced_if_there_is_no_space_for_a_journal() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     std::os::unix::fs::symlink("/dev/full", folder.path().join("journal.new")).unwrap();
     for number in 0..2 {
         keyspace.add(&store, slot(0), number).unwrap();
         writer.step().unwrap();
-        store.want_durable(store.written());
+        store.request_sync(store.written());
         steps(folder.path());
         syncer.step(Instant::now()).unwrap();
         assert_eq!(steps(folder.path()).last().unwrap(), "fsync range-00/log.1");
@@ -345,9 +344,9 @@ fn without_room_for_a_journal_the_logs_are_synced() {
 }
 
 #[test]
-fn an_orderly_end_notes_how_far_the_log_reaches_after_it_is_durable() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn clean_shutdown_records_log_end_after_syncing() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     steps(folder.path());
     keyspace.add(&store, slot(0), 1).unwrap();
     store.close().unwrap();

@@ -1,19 +1,18 @@
-//! Checks that files have the bytes that FORMAT.md describes, and that stores written by version 1 can always
-//! be read.
+//! Checks that files match FORMAT.md byte for byte, and that version 1 stores stay readable.
 
 use std::fs;
 use std::path::Path;
 
 use persistence::Error;
 
-use crate::folder::{Folder, copy_all};
-use crate::model::{State, open, quiet, slot};
+use crate::test_dir::{TestDir, copy_all};
+use crate::model::{KeyspaceState, open, on_demand_config, slot};
 
 fn crc(bytes: &[u8]) -> [u8; 4] {
     crc32fast::hash(bytes).to_le_bytes()
 }
 
-/// A header as FORMAT.md describes it.
+/// Builds a header per FORMAT.md.
 pub(crate) fn header(magic: &[u8; 8], range: u16, number: u64, start: u64) -> Vec<u8> {
     let before = [&magic[..], &1u16.to_le_bytes(), &range.to_le_bytes()].concat();
     let after = [number.to_le_bytes(), start.to_le_bytes()].concat();
@@ -39,9 +38,9 @@ fn copy(dir: &Path, from: &str, to: &str) {
 }
 
 #[test]
-fn the_bytes_are_those_of_the_format() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn bytes_match_documented_format() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let add = |slot_number, value| keyspace.add(&store, slot(slot_number), value).unwrap();
     add(3_072, 7);
@@ -87,46 +86,46 @@ fn the_bytes_are_those_of_the_format() {
 
 /// Reads `tests/fixtures/v1`, which the first version of this crate wrote. These files never change.
 #[test]
-fn a_store_of_version_1_is_read() {
-    let folder = Folder::new();
+fn reads_version_1_store() {
+    let folder = TestDir::new();
     copy_all(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/v1"), folder.path());
-    let (_store, keyspace, report) = open(&quiet(&folder)).unwrap();
-    let expected: State = [(slot(0), vec![1, 2, 3]), (slot(1), vec![4, 5]), (slot(1_023), vec![6])].into();
+    let (_store, keyspace, report) = open(&on_demand_config(&folder)).unwrap();
+    let expected: KeyspaceState = [(slot(0), vec![1, 2, 3]), (slot(1), vec![4, 5]), (slot(1_023), vec![6])].into();
     assert_eq!(keyspace.state(), expected);
     let range = &report.ranges[0];
     assert_eq!((range.entries, range.effects, range.covered), (2, 2, 0));
 }
 
 #[test]
-fn what_is_missing_or_foreign_is_refused_by_name() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn missing_or_foreign_file_is_named_in_error() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
     store.close().unwrap();
     drop(store);
     let refused = |change: &dyn Fn(&Path), file: &str, what: &str| {
         let copy = folder.copy();
         change(copy.path());
-        let Err(error) = open(&quiet(&copy)).map(drop) else { panic!("{file} was not refused") };
+        let Err(error) = open(&on_demand_config(&copy)).map(drop) else { panic!("{file} was not refused") };
         assert!(matches!(error, Error::Damaged { .. } | Error::Version { .. }), "{error:?}");
         let text = error.to_string();
         assert!(text.starts_with(copy.path().join(file).to_str().unwrap()) && text.contains(what), "{text}");
     };
-    refused(&|dir| fs::remove_file(dir.join("format")).unwrap(), "format", "range-00/log.1 holds something");
+    refused(&|dir| fs::remove_file(dir.join("format")).unwrap(), "format", "range-00/log.1 contains data");
     refused(&|dir| fs::write(dir.join("format"), "rustidocs store 2\n").unwrap(), "format", "version 2");
-    refused(&|dir| fs::write(dir.join("format"), "").unwrap(), "format", "not the title");
+    refused(&|dir| fs::write(dir.join("format"), "").unwrap(), "format", "invalid store header");
     refused(&|dir| fs::remove_file(dir.join("range-00/manifest")).unwrap(), "range-00/manifest", "missing");
     refused(&|dir| fs::remove_dir_all(dir.join("range-07")).unwrap(), "range-07/manifest", "missing");
     refused(&|dir| fs::remove_file(dir.join("range-00/log.1")).unwrap(), "range-00/log.1", "missing");
     refused(
         &|dir| copy(dir, "range-01/manifest", "range-00/manifest"),
         "range-00/manifest",
-        "that of range 1",
+        "belongs to range 1",
     );
     refused(
         &|dir| copy(dir, "range-00/log.1", "range-01/log.1"),
         "range-01/log.1",
-        "the header is that of log 1 of range 0",
+        "the header belongs to log 1 of range 0",
     );
     let mut newer = header(b"RUSTILOG", 0, 1, 0);
     newer[8] = 9;
@@ -138,41 +137,41 @@ fn what_is_missing_or_foreign_is_refused_by_name() {
 }
 
 #[test]
-fn a_damaged_range_leaves_the_torn_tail_of_another_as_it_is() {
-    let folder = Folder::new();
-    drop(open(&quiet(&folder)).unwrap());
+fn corrupt_range_leaves_other_torn_tails_untouched() {
+    let folder = TestDir::new();
+    drop(open(&on_demand_config(&folder)).unwrap());
     let torn = [&header(b"RUSTILOG", 0, 1, 0)[..], &record(0, &[(0, &number(1))])[..20]].concat();
     fs::write(folder.path().join("range-00/log.1"), &torn).unwrap();
     fs::write(folder.path().join("range-15/manifest"), "no manifest").unwrap();
-    let Err(Error::Damaged { file, .. }) = open(&quiet(&folder)).map(drop) else { panic!("taken") };
+    let Err(Error::Damaged { file, .. }) = open(&on_demand_config(&folder)).map(drop) else { panic!("taken") };
     assert_eq!(file, folder.path().join("range-15/manifest"));
     assert_eq!(fs::read(folder.path().join("range-00/log.1")).unwrap(), torn);
 }
 
 #[test]
-fn an_effect_that_the_caller_refuses_stops_recovery_by_name() {
-    let folder = Folder::new();
-    let (store, ..) = open(&quiet(&folder)).unwrap();
+fn rejected_effect_aborts_recovery_and_names_the_file() {
+    let folder = TestDir::new();
+    let (store, ..) = open(&on_demand_config(&folder)).unwrap();
     store.append(slot(0), |bytes| bytes.extend_from_slice(b"not eight")).unwrap();
     store.close().unwrap();
     drop(store);
-    let error = open(&quiet(&folder)).map(drop).unwrap_err().to_string();
+    let error = open(&on_demand_config(&folder)).map(drop).unwrap_err().to_string();
     assert!(
-        error.ends_with("range-00/log.1: cannot replay what lies at byte 32: not a list of numbers"),
+        error.ends_with("range-00/log.1: cannot replay the record at byte 32: not a list of numbers"),
         "{error}"
     );
 }
 
 #[test]
-fn unfinished_steps_are_cleared_away_and_foreign_files_are_left() {
-    let folder = Folder::new();
-    drop(open(&quiet(&folder)).unwrap());
+fn recovery_removes_leftovers_but_keeps_foreign_files() {
+    let folder = TestDir::new();
+    drop(open(&on_demand_config(&folder)).unwrap());
     let range = folder.path().join("range-00");
     for name in ["manifest.new", "base.9", "log.0", "notes", "log.07"] {
         fs::write(range.join(name), "something").unwrap();
     }
     fs::write(range.join("log.7"), "").unwrap();
-    let (.., report) = open(&quiet(&folder)).unwrap();
+    let (.., report) = open(&on_demand_config(&folder)).unwrap();
     assert_eq!(
         report.ranges[0].removed,
         ["base.9", "log.0", "log.7", "manifest.new"].map(|name| range.join(name))
@@ -183,16 +182,16 @@ fn unfinished_steps_are_cleared_away_and_foreign_files_are_left() {
 }
 
 #[test]
-fn a_making_that_was_cut_short_is_begun_again() {
-    let folder = Folder::new();
-    drop(open(&quiet(&folder)).unwrap());
+fn interrupted_creation_starts_over() {
+    let folder = TestDir::new();
+    drop(open(&on_demand_config(&folder)).unwrap());
     fs::remove_file(folder.path().join("format")).unwrap();
     fs::remove_file(folder.path().join("range-03/manifest")).unwrap();
     fs::remove_dir_all(folder.path().join("range-09")).unwrap();
     fs::write(folder.path().join("range-04/manifest.new"), "half a man").unwrap();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     keyspace.add(&store, slot(9_999), 1).unwrap();
     store.close().unwrap();
     drop(store);
-    assert_eq!(open(&quiet(&folder)).unwrap().1.state(), keyspace.state());
+    assert_eq!(open(&on_demand_config(&folder)).unwrap().1.state(), keyspace.state());
 }

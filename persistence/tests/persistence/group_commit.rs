@@ -1,14 +1,14 @@
-//! Group commit: one fsync serves everybody who waits. Also the fsync policies.
+//! Group commit (one fsync serves all waiters) and the fsync policies.
 
 use std::future::Future;
 use std::task::{Context, Poll, Waker};
 
-use persistence::{Fsync, Generation, When};
+use persistence::{Fsync, Generation, NextSync};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::FSYNC_INTERVAL_MS;
 
-use crate::folder::Folder;
-use crate::model::{Keyspace, block_on, open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{Keyspace, block_on, open, on_demand_config, slot};
 
 /// Polls a future once, without a waker.
 fn poll<T>(future: std::pin::Pin<&mut impl Future<Output = T>>) -> Poll<T> {
@@ -16,9 +16,9 @@ fn poll<T>(future: std::pin::Pin<&mut impl Future<Output = T>>) -> Poll<T> {
 }
 
 #[test]
-fn one_fsync_serves_all_who_wait() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn one_fsync_serves_all_waiters() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
     let mut waiters: Vec<_> = (0..100u64)
         .map(|number| {
@@ -28,19 +28,19 @@ fn one_fsync_serves_all_who_wait() {
         })
         .collect();
     assert!(waiters.iter_mut().all(|waiter| poll(waiter.as_mut()).is_pending()));
-    // One caller stops waiting. This does not disturb the others.
+    // One waiter cancels without affecting the others.
     waiters.truncate(99);
     writer.step().unwrap();
     assert!(waiters.iter_mut().all(|waiter| poll(waiter.as_mut()).is_pending()), "written is not durable");
-    assert_eq!(syncer.step(Instant::now()).unwrap(), When::Woken);
+    assert_eq!(syncer.step(Instant::now()).unwrap(), NextSync::Woken);
     assert!(waiters.iter_mut().all(|waiter| matches!(poll(waiter.as_mut()), Poll::Ready(Ok(())))));
     assert_eq!(store.status().group_commits, 1);
 }
 
 #[test]
-fn everysec_syncs_once_a_second_unless_somebody_waits() {
-    let folder = Folder::new();
-    let mut config = quiet(&folder);
+fn everysec_syncs_once_a_second_unless_a_caller_waits() {
+    let folder = TestDir::new();
+    let mut config = on_demand_config(&folder);
     config.fsync = Fsync::EverySecond;
     let (store, keyspace, _) = open(&config).unwrap();
     let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -52,12 +52,12 @@ fn everysec_syncs_once_a_second_unless_somebody_waits() {
         assert_eq!(store.written(), generation);
         generation
     };
-    assert_eq!(syncer.step(start).unwrap(), When::Woken, "nothing to do");
+    assert_eq!(syncer.step(start).unwrap(), NextSync::Woken, "nothing to do");
     let first = write(1);
     syncer.step(start).unwrap();
     assert_eq!(store.durable(), first);
     let second_one = write(2);
-    assert_eq!(syncer.step(start + second / 2).unwrap(), When::At(start + second));
+    assert_eq!(syncer.step(start + second / 2).unwrap(), NextSync::At(start + second));
     assert_eq!(store.durable(), first);
     syncer.step(start + second).unwrap();
     assert_eq!(store.durable(), second_one);
@@ -69,10 +69,10 @@ fn everysec_syncs_once_a_second_unless_somebody_waits() {
 }
 
 #[test]
-fn no_syncs_only_for_who_waits_and_always_syncs_every_group() {
+fn fsync_no_is_on_demand_and_fsync_always_is_per_group() {
     for (fsync, commits) in [(Fsync::No, 0), (Fsync::Always, 3)] {
-        let folder = Folder::new();
-        let mut config = quiet(&folder);
+        let folder = TestDir::new();
+        let mut config = on_demand_config(&folder);
         config.fsync = fsync;
         let (store, keyspace, _) = open(&config).unwrap();
         let (mut writer, mut syncer) = store.drivers().unwrap();
@@ -97,9 +97,9 @@ fn no_syncs_only_for_who_waits_and_always_syncs_every_group() {
 }
 
 #[test]
-fn waiting_for_the_open_generation_covers_everything_appended_before() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn open_generation_covers_all_earlier_appends() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     block_on(async {
         store.wait_durable(Generation::NONE).await.unwrap();
@@ -110,14 +110,14 @@ fn waiting_for_the_open_generation_covers_everything_appended_before() {
         store.wait_written(store.generation()).await.unwrap();
     });
     let crashed = folder.copy();
-    let (_other, recovered, _) = open(&quiet(&crashed)).unwrap();
+    let (_other, recovered, _) = open(&on_demand_config(&crashed)).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
 }
 
 #[test]
-fn many_tasks_on_two_threads_wait_for_their_own_and_are_grouped() {
-    let folder = Folder::new();
-    let mut config = quiet(&folder);
+fn concurrent_waiters_share_group_commits() {
+    let folder = TestDir::new();
+    let mut config = on_demand_config(&folder);
     config.fsync = Fsync::Always;
     let (store, keyspace, _) = open(&config).unwrap();
     store.start().unwrap();
@@ -145,9 +145,9 @@ fn many_tasks_on_two_threads_wait_for_their_own_and_are_grouped() {
 }
 
 #[test]
-fn a_pressed_caller_is_told_and_let_go_once_written() {
-    let folder = Folder::new();
-    let (store, _, _) = open(&quiet(&folder)).unwrap();
+fn backpressure_is_signaled_and_released_once_written() {
+    let folder = TestDir::new();
+    let (store, _, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, _syncer) = store.drivers().unwrap();
     let megabyte = vec![0; 8 << 20];
     let backpressure: Vec<_> = (0..5)

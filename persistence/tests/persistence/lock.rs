@@ -3,27 +3,27 @@
 use persistence::Error;
 
 use crate::child::{Child, KEEP_OPEN};
-use crate::folder::Folder;
-use crate::model::{open, quiet};
+use crate::test_dir::TestDir;
+use crate::model::{open, on_demand_config};
 
 #[test]
-fn a_directory_is_open_once_in_a_process() {
-    let folder = Folder::new();
-    let (store, ..) = open(&quiet(&folder)).unwrap();
-    let Err(Error::InUse { dir, owner }) = open(&quiet(&folder)).map(drop) else { panic!("opened twice") };
+fn directory_cannot_be_opened_twice_in_one_process() {
+    let folder = TestDir::new();
+    let (store, ..) = open(&on_demand_config(&folder)).unwrap();
+    let Err(Error::InUse { dir, owner }) = open(&on_demand_config(&folder)).map(drop) else { panic!("opened twice") };
     assert_eq!((dir.as_path(), owner), (folder.path(), Some(std::process::id().to_string())));
     store.close().unwrap();
     drop(store);
-    open(&quiet(&folder)).unwrap();
+    open(&on_demand_config(&folder)).unwrap();
 }
 
 #[test]
-fn another_process_is_refused_until_the_first_is_dead() {
-    let folder = Folder::new();
+fn second_process_is_rejected_until_first_exits() {
+    let folder = TestDir::new();
     let mut child = Child::start(KEEP_OPEN, &folder);
-    assert_eq!(child.line(), "open");
-    let Err(error) = open(&quiet(&folder)).map(drop) else { panic!("opened twice") };
+    assert_eq!(child.read_line(), "open");
+    let Err(error) = open(&on_demand_config(&folder)).map(drop) else { panic!("opened twice") };
     assert!(error.to_string().contains(&format!("in use by another process ({})", child.id())), "{error}");
     child.kill();
-    open(&quiet(&folder)).unwrap();
+    open(&on_demand_config(&folder)).unwrap();
 }

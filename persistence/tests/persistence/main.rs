@@ -1,15 +1,15 @@
-//! Tests of the store on real files: it recovers what was appended.
+//! Tests on real files that the store recovers what was appended.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod append;
 mod atomic;
 mod child;
-mod copying;
+mod replication;
 mod crash;
 mod durable_order;
 mod every_byte;
-mod folder;
+mod test_dir;
 mod format;
 mod fuzz_bodies;
 mod group_commit;

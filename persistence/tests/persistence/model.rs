@@ -1,27 +1,27 @@
-//! A model keyspace, simple enough to be right: each slot holds the list of its effects. Adding to a list is
-//! not idempotent. So the list shows every effect that was replayed twice, dropped, or applied out of order.
+//! An obviously correct model keyspace: each slot holds a list of its effects. Appending is not idempotent,
+//! so the list reveals any effect that was duplicated, dropped or reordered.
 
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use persistence::{Appended, Config, Error, Fsync, RecoveryReport, Replay, Rewriting, SlotDump, Store};
+use persistence::{AppendOutcome, Config, Error, Fsync, RecoveryReport, Replay, RewritePolicy, SlotDump, Store};
 use shared::limits::RANGES;
 use shared::slot::Slot;
 
-use crate::folder::Folder;
+use crate::test_dir::TestDir;
 
 /// Contents of each slot. Empty slots are absent.
-pub(crate) type State = BTreeMap<Slot, Vec<u64>>;
+pub(crate) type KeyspaceState = BTreeMap<Slot, Vec<u64>>;
 
-/// A model keyspace. One lock for each range stands for the partition locks.
+/// A model keyspace. One lock per range stands in for the partition locks.
 #[derive(Default)]
 pub(crate) struct Keyspace {
-    ranges: [Mutex<State>; RANGES],
+    ranges: [Mutex<KeyspaceState>; RANGES],
 }
 
 impl Keyspace {
     /// Adds a number to a slot's list, in memory and in the store, under one lock.
-    pub(crate) fn add(&self, store: &Store, slot: Slot, number: u64) -> Result<Appended, Error> {
+    pub(crate) fn add(&self, store: &Store, slot: Slot, number: u64) -> Result<AppendOutcome, Error> {
         let mut range = self.ranges[slot.range()].lock();
         let appended = store.append(slot, |bytes| bytes.extend_from_slice(&number.to_le_bytes()))?;
         range.entry(slot).or_default().push(number);
@@ -45,7 +45,7 @@ impl Keyspace {
         }
     }
 
-    pub(crate) fn state(&self) -> State {
+    pub(crate) fn state(&self) -> KeyspaceState {
         self.ranges.iter().flat_map(|range| range.lock().clone()).collect()
     }
 }
@@ -75,16 +75,16 @@ fn numbers(bytes: &[u8]) -> Result<Vec<u64>, String> {
     }
 }
 
-/// A configuration that syncs only when somebody waits, and in which no rewrite is ever due.
-pub(crate) fn quiet(folder: &Folder) -> Config {
+/// A configuration that syncs only when a caller waits and never triggers a rewrite.
+pub(crate) fn on_demand_config(folder: &TestDir) -> Config {
     Config {
         fsync: Fsync::No,
-        rewriting: Rewriting { percentage: 0, min_bytes: 0 },
+        rewriting: RewritePolicy { percentage: 0, min_bytes: 0 },
         ..Config::new(folder.path())
     }
 }
 
-/// Opens the store of a folder into a new keyspace.
+/// Opens a store and replays it into a new keyspace.
 pub(crate) fn open(config: &Config) -> Result<(Store, Keyspace, RecoveryReport), Error> {
     let keyspace = Keyspace::default();
     let (store, report) = Store::open(config, &keyspace)?;
@@ -96,7 +96,7 @@ pub(crate) fn slot(number: u16) -> Slot {
     Slot::new(number).unwrap()
 }
 
-/// Runs a future to its end on this thread.
+/// Runs a future to completion on this thread.
 pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(future)
 }

@@ -1,5 +1,5 @@
-//! Many threads append to one range. The log has the same order as their locks. Different ranges have no
-//! common order.
+//! Many threads append to one range. The log order matches their lock order. There is no ordering across
+//! ranges.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use parking_lot::{Condvar, Mutex};
 use persistence::{Replay, Store};
 use shared::slot::Slot;
 
-use crate::folder::Folder;
-use crate::model::{quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{on_demand_config, slot};
 
-/// All replayed effects, in their order.
+/// All replayed effects, in order.
 #[derive(Default)]
 struct Recorder {
     seen: Mutex<Vec<(Slot, u64)>>,
@@ -30,9 +30,9 @@ impl Replay for Recorder {
 }
 
 #[test]
-fn effects_of_a_range_are_in_the_order_in_which_its_lock_was_held() {
-    let folder = Folder::new();
-    let (store, _) = Store::open(&quiet(&folder), &Recorder::default()).unwrap();
+fn effects_in_a_range_follow_lock_order() {
+    let folder = TestDir::new();
+    let (store, _) = Store::open(&on_demand_config(&folder), &Recorder::default()).unwrap();
     store.start().unwrap();
     let order = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
@@ -51,14 +51,14 @@ fn effects_of_a_range_are_in_the_order_in_which_its_lock_was_held() {
     store.close().unwrap();
     drop(store);
     let recorder = Recorder::default();
-    let _store = Store::open(&quiet(&folder), &recorder).unwrap();
+    let _store = Store::open(&on_demand_config(&folder), &recorder).unwrap();
     assert!(*recorder.seen.lock() == *order.lock(), "another order");
 }
 
 #[test]
-fn without_a_common_lock_each_thread_still_finds_its_own_order() {
-    let folder = Folder::new();
-    let (store, _) = Store::open(&quiet(&folder), &Recorder::default()).unwrap();
+fn per_thread_order_is_preserved_without_a_shared_lock() {
+    let folder = TestDir::new();
+    let (store, _) = Store::open(&on_demand_config(&folder), &Recorder::default()).unwrap();
     store.start().unwrap();
     std::thread::scope(|scope| {
         for thread in 0..8u64 {
@@ -79,7 +79,7 @@ fn without_a_common_lock_each_thread_still_finds_its_own_order() {
     store.close().unwrap();
     drop(store);
     let recorder = Recorder::default();
-    let _store = Store::open(&quiet(&folder), &recorder).unwrap();
+    let _store = Store::open(&on_demand_config(&folder), &recorder).unwrap();
     let seen = recorder.seen.lock();
     for thread in 0..8u64 {
         let own = seen.iter().map(|(_, number)| number).filter(|number| **number >> 32 == thread);
@@ -89,12 +89,12 @@ fn without_a_common_lock_each_thread_still_finds_its_own_order() {
 
 /// A replay in which an effect waits until another range is being replayed too.
 #[derive(Default)]
-struct Together {
+struct RendezvousReplay {
     ranges: Mutex<BTreeSet<usize>>,
     arrived: Condvar,
 }
 
-impl Replay for Together {
+impl Replay for RendezvousReplay {
     fn base_entry(&self, _: Slot, _: &[u8]) -> Result<(), String> {
         Err("there is no base".into())
     }
@@ -110,14 +110,14 @@ impl Replay for Together {
 }
 
 #[test]
-fn ranges_are_recovered_at_the_same_time() {
+fn ranges_are_recovered_in_parallel() {
     assert!(std::thread::available_parallelism().unwrap().get() > 1, "this test needs two CPUs");
-    let folder = Folder::new();
-    let (store, _) = Store::open(&quiet(&folder), &Recorder::default()).unwrap();
+    let folder = TestDir::new();
+    let (store, _) = Store::open(&on_demand_config(&folder), &Recorder::default()).unwrap();
     for range in [3, 7] {
         store.append(slot(range * 1_024), |bytes| bytes.push(1)).unwrap();
     }
     store.close().unwrap();
     drop(store);
-    Store::open(&quiet(&folder), &Together::default()).unwrap();
+    Store::open(&on_demand_config(&folder), &RendezvousReplay::default()).unwrap();
 }

@@ -2,16 +2,16 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use persistence::{Error, Rewriting};
+use persistence::{Error, RewritePolicy};
 use rustidocs_runtime::time::Instant;
 
-use crate::folder::Folder;
-use crate::model::{block_on, open, quiet, slot};
+use crate::test_dir::TestDir;
+use crate::model::{block_on, open, on_demand_config, slot};
 
 #[test]
-fn writes_go_on_while_a_range_is_rewritten_and_every_crash_in_between_recovers_whole() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn rewrite_allows_concurrent_writes_and_survives_any_crash() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     // The first rewrite must also free something, even if the threads begin late.
     let first = keyspace.add(&store, slot(0), 0).unwrap().generation;
@@ -51,13 +51,13 @@ fn writes_go_on_while_a_range_is_rewritten_and_every_crash_in_between_recovers_w
     });
     store.close().unwrap();
     drop(store);
-    let (_store, recovered, _) = open(&quiet(&folder)).unwrap();
+    let (_store, recovered, _) = open(&on_demand_config(&folder)).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
     let all = keyspace.state();
     for crash in crashes {
-        // The copy does not show all files at one moment. But it does so for the log of each range, and only
+        // The copy is not an atomic snapshot of all files. It is one of each range's log, though, and only
         // range 0 was written.
-        let (_store, recovered, _) = open(&quiet(&crash)).unwrap();
+        let (_store, recovered, _) = open(&on_demand_config(&crash)).unwrap();
         for (slot, list) in recovered.state() {
             assert!(all[&slot].starts_with(&list), "slot {slot} holds what was never there");
         }
@@ -65,9 +65,9 @@ fn writes_go_on_while_a_range_is_rewritten_and_every_crash_in_between_recovers_w
 }
 
 #[test]
-fn a_range_is_rewritten_once_at_a_time_and_an_abandoned_rewriting_changes_nothing() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn rewrites_are_exclusive_per_range_and_safe_to_abandon() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     for number in 0..100 {
         keyspace.add(&store, slot(number), u64::from(number)).unwrap();
@@ -85,14 +85,14 @@ fn a_range_is_rewritten_once_at_a_time_and_an_abandoned_rewriting_changes_nothin
     assert!(matches!(store.rewrite(0, |_, _| ()), Err(Error::SlotNotDumped { slot: 0 })));
     store.close().unwrap();
     drop(store);
-    let (_store, recovered, _) = open(&quiet(&folder)).unwrap();
+    let (_store, recovered, _) = open(&on_demand_config(&folder)).unwrap();
     assert_eq!(recovered.state(), keyspace.state());
 }
 
 #[test]
-fn a_range_is_due_when_the_store_has_its_least_size_and_its_log_has_outgrown_the_base() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn rewrite_is_due_above_min_size_when_log_outgrows_base() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     store.start().unwrap();
     let now = Instant::now();
     assert_eq!(store.rewrite_due(now), None);
@@ -101,7 +101,7 @@ fn a_range_is_due_when_the_store_has_its_least_size_and_its_log_has_outgrown_the
         let last = numbers.map(|number| keyspace.add(&store, slot, number).unwrap().generation).last();
         store.wait_durable_blocking(last.unwrap()).unwrap();
     };
-    store.set_rewriting(Rewriting { percentage: 100, min_bytes: 400_000 });
+    store.set_rewrite_policy(RewritePolicy { percentage: 100, min_bytes: 400_000 });
     add(slot(2_048), 0..10_000);
     assert_eq!(store.rewrite_due(now), None, "140 KB");
     add(slot(2_049), 0..20_000);
@@ -111,7 +111,7 @@ fn a_range_is_due_when_the_store_has_its_least_size_and_its_log_has_outgrown_the
     let status = store.status().ranges[2];
     assert!(status.base_bytes > 240_000 && status.log_bytes == 0 && !status.rewriting, "{status:?}");
     // The store is large enough, but this range has less than a sixteenth of its size.
-    store.set_rewriting(Rewriting { percentage: 100, min_bytes: 200_000 });
+    store.set_rewrite_policy(RewritePolicy { percentage: 100, min_bytes: 200_000 });
     add(slot(5_120), 0..500);
     assert_eq!(store.rewrite_due(now), None, "7 KB");
     add(slot(5_120), 500..1_000);

@@ -1,20 +1,20 @@
-//! The end of a log. If a crash explains its bytes, recovery cuts them off and reports it. Otherwise it
-//! refuses the store, names file and offset, and changes nothing.
+//! Log tails. If a crash explains the bytes, recovery truncates and reports them. Otherwise it fails with the
+//! file and offset, and changes nothing.
 
 use std::fs;
 use std::path::PathBuf;
 
 use persistence::Error;
 
-use crate::folder::Folder;
+use crate::test_dir::TestDir;
 use crate::format::{header, number, record};
-use crate::model::{State, open, quiet, slot};
+use crate::model::{KeyspaceState, open, on_demand_config, slot};
 
 const SECTOR: usize = 512;
 
-/// An empty store. A test chooses the bytes of the log of range 0.
+/// An empty store whose range 0 log is supplied by the test.
 struct Log {
-    folder: Folder,
+    folder: TestDir,
     path: PathBuf,
     manifest: (PathBuf, Vec<u8>),
 }
@@ -22,8 +22,8 @@ struct Log {
 /// Result of opening the store.
 #[derive(Debug, PartialEq, Eq)]
 enum Outcome {
-    /// The store opened with this many effects. `cut` is the byte at which the log was cut, and the number of
-    /// bytes cut off.
+    /// The store opened with this many effects. `cut` is the truncation position and the number of bytes
+    /// removed.
     Opened {
         effects: usize,
         cut: Option<(u64, u64)>,
@@ -36,8 +36,8 @@ enum Outcome {
 
 impl Log {
     fn new() -> Log {
-        let folder = Folder::fast();
-        drop(open(&quiet(&folder)).unwrap());
+        let folder = TestDir::in_memory();
+        drop(open(&on_demand_config(&folder)).unwrap());
         let range = folder.path().join("range-00");
         let manifest = range.join("manifest");
         let bytes = fs::read(&manifest).unwrap();
@@ -45,12 +45,12 @@ impl Log {
     }
 
     /// Opens the store with these bytes as its log. No other file shows that there was more.
-    fn with(&self, bytes: &[u8]) -> Outcome {
+    fn open_with(&self, bytes: &[u8]) -> Outcome {
         fs::write(&self.manifest.0, &self.manifest.1).unwrap();
         fs::write(&self.path, bytes).unwrap();
-        match open(&quiet(&self.folder)) {
+        match open(&on_demand_config(&self.folder)) {
             Ok((_store, keyspace, report)) => {
-                let torn: Vec<_> = report.torn().collect();
+                let torn: Vec<_> = report.torn_tails().collect();
                 let left = fs::read(&self.path).unwrap();
                 assert!(bytes.starts_with(&left));
                 assert_eq!(torn.len(), usize::from(left.len() < bytes.len()), "a report for every cut");
@@ -68,17 +68,17 @@ impl Log {
     }
 
     #[track_caller]
-    fn refuses(&self, at: usize, bytes: &[u8]) {
-        match self.with(bytes) {
+    fn assert_rejected(&self, at: usize, bytes: &[u8]) {
+        match self.open_with(bytes) {
             Outcome::Damaged { at: found, .. } => assert_eq!(found, at as u64),
             opened => panic!("{opened:?} of {}", bytes.escape_ascii()),
         }
     }
 
     #[track_caller]
-    fn cuts(&self, at: usize, effects: usize, bytes: &[u8]) {
+    fn assert_truncated(&self, at: usize, effects: usize, bytes: &[u8]) {
         let cut = Some((at as u64, (bytes.len() - at) as u64));
-        assert_eq!(self.with(bytes), Outcome::Opened { effects, cut });
+        assert_eq!(self.open_with(bytes), Outcome::Opened { effects, cut });
     }
 }
 
@@ -86,7 +86,7 @@ fn log_header() -> Vec<u8> {
     header(b"RUSTILOG", 0, 1, 0)
 }
 
-/// A log of three records, and the byte at which each of its parts begins: header, records, end.
+/// A three-record log, and the position of each part: header, records, end.
 fn three_records() -> (Vec<u8>, Vec<usize>) {
     let (mut bytes, mut places) = (log_header(), vec![0]);
     for effects in 1..=3 {
@@ -100,8 +100,8 @@ fn three_records() -> (Vec<u8>, Vec<usize>) {
     (bytes, places)
 }
 
-/// Number of effects in the records before this byte, and the byte at which the last of these records ends.
-fn whole_before(places: &[usize], byte: usize) -> (usize, usize) {
+/// The number of effects in complete records before this byte, and where the last of those ends.
+fn complete_before(places: &[usize], byte: usize) -> (usize, usize) {
     let parts = places[1..].iter().take_while(|end| **end <= byte).count();
     ((0..parts).sum(), places[parts])
 }
@@ -115,7 +115,7 @@ fn long_record() -> (Vec<u8>, usize) {
     ([log_header(), short, long].concat(), at)
 }
 
-/// A record of exactly this length, bytes. It has effects of eight bytes, and as many empty ones as needed.
+/// A record of exactly `length` bytes, made of eight-byte effects and padded with empty ones.
 fn record_of_length(length: usize) -> Vec<u8> {
     let empty = (0..7).find(|empty| (length - 16 - empty * 6).is_multiple_of(14)).unwrap();
     let value = number(u64::MAX);
@@ -125,48 +125,47 @@ fn record_of_length(length: usize) -> Vec<u8> {
 }
 
 #[test]
-fn every_beginning_of_a_log_is_what_a_crash_leaves() {
+fn any_log_prefix_is_a_valid_crash_state() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for length in 0..=whole.len() {
-        let (effects, end) = whole_before(&places, length);
+        let (effects, end) = complete_before(&places, length);
         if length == end {
-            assert_eq!(log.with(&whole[..length]), Outcome::Opened { effects, cut: None });
+            assert_eq!(log.open_with(&whole[..length]), Outcome::Opened { effects, cut: None });
         } else {
-            log.cuts(end, effects, &whole[..length]);
+            log.assert_truncated(end, effects, &whole[..length]);
         }
     }
 }
 
 #[test]
-fn zeros_where_nothing_was_written_are_what_a_crash_leaves() {
+fn trailing_zeros_are_a_valid_crash_state() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for part in &places {
         for zeros in [1, 15, 16, 55, SECTOR, 10_000] {
-            // Nothing else is in the sector, so the header can be lost only together with everything.
+            // Nothing else is in the sector, so losing the header means losing everything.
             let bytes = [&whole[..*part], &vec![0; zeros]].concat();
-            log.cuts(*part, whole_before(&places, *part).0, &bytes);
+            log.assert_truncated(*part, complete_before(&places, *part).0, &bytes);
         }
     }
 }
 
 #[test]
-fn zeros_in_the_middle_of_a_sector_are_damage() {
+fn zeros_in_mid_sector_are_corruption() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for (part, next) in places.iter().zip(&places[1..]) {
         for from in part + 1..*next {
             let mut bytes = whole.clone();
             bytes[from..].fill(0);
-            // The disk loses a sector from the point where a write began. That is never the middle of a
-            // record.
+            // The disk loses a sector from the point where a write began, which is never mid-record.
             if bytes[*part..*next] != whole[*part..*next] {
-                log.refuses(*part, &bytes);
+                log.assert_rejected(*part, &bytes);
             }
         }
     }
 }
 
 #[test]
-fn a_lost_sector_tears_the_record_that_it_belongs_to() {
+fn lost_sector_tears_its_record() {
     let (log, (whole, at)) = (Log::new(), long_record());
     let sectors = (at / SECTOR)..whole.len().div_ceil(SECTOR);
     assert!(sectors.len() >= 4);
@@ -174,20 +173,20 @@ fn a_lost_sector_tears_the_record_that_it_belongs_to() {
         let lost = at.max(sector * SECTOR)..whole.len().min((sector + 1) * SECTOR);
         let mut bytes = whole.clone();
         bytes[lost.clone()].fill(0);
-        log.cuts(at, 1, &bytes);
-        // One byte of the sector is still there. So the sector was changed, not lost.
+        log.assert_truncated(at, 1, &bytes);
+        // One byte of the sector survives, so it was modified, not lost.
         bytes[lost.end - 1] = 7;
-        log.refuses(at, &bytes);
+        log.assert_rejected(at, &bytes);
     }
     let mut without_first = whole.clone();
     without_first[..SECTOR].fill(0);
-    log.cuts(0, 0, &without_first);
+    log.assert_truncated(0, 0, &without_first);
     without_first[SECTOR - 1] = 7;
-    log.refuses(0, &without_first);
+    log.assert_rejected(0, &without_first);
 }
 
 #[test]
-fn a_header_that_two_sectors_share_may_lose_either_half() {
+fn header_spanning_two_sectors_may_lose_either_half() {
     let log = Log::new();
     for before in (2..16).step_by(2) {
         // The first sector holds `before` bytes of the second record's header.
@@ -199,26 +198,26 @@ fn a_header_that_two_sectors_share_may_lose_either_half() {
         for lost in [at..SECTOR, SECTOR..2 * SECTOR] {
             let mut bytes = whole.clone();
             bytes[lost].fill(0);
-            let Outcome::Opened { cut: Some((cut, _)), .. } = log.with(&bytes) else { panic!("{before}") };
+            let Outcome::Opened { cut: Some((cut, _)), .. } = log.open_with(&bytes) else { panic!("{before}") };
             assert_eq!(cut, at as u64);
         }
     }
 }
 
 #[test]
-fn any_flipped_bit_of_a_log_is_damage() {
+fn any_bit_flip_in_a_log_is_corruption() {
     let log = Log::new();
     for (whole, step) in [(three_records().0, 1), (long_record().0, 37)] {
         for bit in (0..whole.len() * 8).step_by(step) {
             let mut bytes = whole.clone();
             bytes[bit / 8] ^= 1 << (bit % 8);
-            assert!(matches!(log.with(&bytes), Outcome::Damaged { .. }), "bit {bit}");
+            assert!(matches!(log.open_with(&bytes), Outcome::Damaged { .. }), "bit {bit}");
         }
     }
 }
 
 #[test]
-fn a_foreign_file_in_the_place_of_a_log_is_refused_at_its_first_byte() {
+fn foreign_file_as_log_is_rejected_at_first_byte() {
     let log = Log::new();
     let (records, _) = three_records();
     let elf = [&b"\x7fELF\x02\x01\x01"[..], &[0; 600]].concat();
@@ -255,12 +254,12 @@ fn a_foreign_file_in_the_place_of_a_log_is_refused_at_its_first_byte() {
     .collect();
     assert_eq!(foreign.len(), 24, "`R` alone is how a header begins");
     for bytes in &foreign {
-        log.refuses(0, bytes);
+        log.assert_rejected(0, bytes);
     }
 }
 
 #[test]
-fn foreign_bytes_behind_records_are_refused_where_they_begin() {
+fn trailing_garbage_is_rejected_at_its_offset() {
     let (log, (whole, places)) = (Log::new(), three_records());
     for foreign in [
         &b"somebody wrote more here"[..],
@@ -268,7 +267,7 @@ fn foreign_bytes_behind_records_are_refused_where_they_begin() {
         &[0xff; 16],
         &[0xff; 3_000],
         &whole[..32],
-        // The same record again, valid and with a right CRC, as an old block of the disk might bring it back.
+        // A duplicate record with a valid CRC, as a stale disk block might produce.
         &whole[places[1]..places[2]],
         // Nine bytes that contain an impossible offset.
         b"\0\0\0\0\x08\0\0\0\x01",
@@ -278,55 +277,54 @@ fn foreign_bytes_behind_records_are_refused_where_they_begin() {
     ] {
         for part in &places[1..] {
             if *part > 32 || !whole[32..].starts_with(foreign) {
-                log.refuses(*part, &[&whole[..*part], foreign].concat());
+                log.assert_rejected(*part, &[&whole[..*part], foreign].concat());
             }
         }
     }
-    // So few bytes may be the CRC of a record and the beginning of its length, because no effect is that
-    // short.
+    // So few bytes could be a record's CRC and the start of its length, because no effect is that short.
     for few in 1..8 {
-        log.cuts(whole.len(), 6, &[&whole[..], &b"zyxwvut"[..few]].concat());
+        log.assert_truncated(whole.len(), 6, &[&whole[..], &b"zyxwvut"[..few]].concat());
     }
 }
 
 #[test]
-fn a_record_that_is_whole_but_for_its_length_is_no_torn_one() {
+fn record_with_only_a_bad_length_is_not_torn() {
     let (log, (mut whole, places)) = (Log::new(), three_records());
     whole[places[3] + 6] ^= 1;
-    let Outcome::Damaged { at, what } = log.with(&whole) else { panic!("taken") };
+    let Outcome::Damaged { at, what } = log.open_with(&whole) else { panic!("taken") };
     assert_eq!((at, what.as_str()), (places[3] as u64, "the length of the record is wrong"));
 }
 
 #[test]
-fn what_was_recovered_once_is_not_missed_unnoticed() {
-    let folder = Folder::new();
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+fn loss_of_previously_recovered_data_is_detected() {
+    let folder = TestDir::new();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, _syncer) = store.drivers().unwrap();
     for value in 0..5 {
         keyspace.add(&store, slot(0), value).unwrap();
         writer.step().unwrap();
     }
     drop((store, writer, _syncer)); // as after SIGKILL: the manifest does not say where the log ends
-    drop(open(&quiet(&folder)).unwrap());
+    drop(open(&on_demand_config(&folder)).unwrap());
     let log = folder.path().join("range-00/log.1");
     let whole = fs::read(&log).unwrap();
-    // The log is cut between two records, within the last one, within the header, and to nothing. Only the
-    // manifest knows that there was more.
+    // Truncate the log between two records, within the last one, within the header, and to zero. Only the
+    // manifest shows that there was more.
     for length in [whole.len() - 30, whole.len() - 7, 32, 20, 0] {
         fs::write(&log, &whole[..length]).unwrap();
-        let Err(Error::Damaged { file, what, .. }) = open(&quiet(&folder)).map(drop) else { panic!("taken") };
+        let Err(Error::Damaged { file, what, .. }) = open(&on_demand_config(&folder)).map(drop) else { panic!("taken") };
         assert_eq!(file, log);
         assert!(what.ends_with("but was durable up to 150"), "{what}");
     }
     fs::write(&log, &whole).unwrap();
-    assert_eq!(open(&quiet(&folder)).unwrap().1.state(), State::from([(slot(0), vec![0, 1, 2, 3, 4])]));
+    assert_eq!(open(&on_demand_config(&folder)).unwrap().1.state(), KeyspaceState::from([(slot(0), vec![0, 1, 2, 3, 4])]));
 }
 
 #[test]
-fn a_later_increment_with_bytes_that_no_manifest_names_is_refused() {
-    let folder = Folder::new();
+fn rejects_nonempty_later_increment_missing_from_manifest() {
+    let folder = TestDir::new();
     let range = folder.path().join("range-00");
-    let (store, keyspace, _) = open(&quiet(&folder)).unwrap();
+    let (store, keyspace, _) = open(&on_demand_config(&folder)).unwrap();
     let (mut writer, _syncer) = store.drivers().unwrap();
     keyspace.add(&store, slot(0), 1).unwrap();
     writer.step().unwrap();
@@ -337,11 +335,11 @@ fn a_later_increment_with_bytes_that_no_manifest_names_is_refused() {
     keyspace.add(&store, slot(0), 3).unwrap();
     writer.step().unwrap();
     drop((rewrite, store, writer, _syncer));
-    // Somebody restores an old manifest.
+    // Restore an old manifest.
     let manifest = fs::read(range.join("manifest")).unwrap();
     fs::write(range.join("manifest"), &old_manifest).unwrap();
-    let error = open(&quiet(&folder)).map(drop).unwrap_err().to_string();
-    assert!(error.contains("range-00/log.2: damaged at byte 0: it holds something"), "{error}");
+    let error = open(&on_demand_config(&folder)).map(drop).unwrap_err().to_string();
+    assert!(error.contains("range-00/log.2: damaged at byte 0: the file contains data"), "{error}");
     fs::write(range.join("manifest"), manifest).unwrap();
-    assert_eq!(open(&quiet(&folder)).unwrap().1.state(), State::from([(slot(0), vec![1, 2, 3])]));
+    assert_eq!(open(&on_demand_config(&folder)).unwrap().1.state(), KeyspaceState::from([(slot(0), vec![1, 2, 3])]));
 }

@@ -1,11 +1,11 @@
-//! Measures what people do with a large sheet: 50,000 rows are pasted, taken back, done again, and opened by
-//! a second person. Prints processor time and memory of each step.
+//! Benchmarks a large spreadsheet: 50,000 rows are pasted, undone, redone, and opened by a second user.
+//! Prints each step's CPU time and memory use.
 //!
 //! ```text
 //! cargo run --release -p rustidocs-calc --example large_sheet
 //! ```
 
-// A measurement that cannot go on ends with a message.
+// Benchmarks abort with a message on error.
 #![allow(clippy::expect_used, clippy::unwrap_used)]
 
 use std::fmt::Write;
@@ -38,7 +38,7 @@ fn main() {
     evaluator.load(ana.workbook());
 
     let pasted = step("paste", || ana.paste_text(&sheet, first, &text).expect("a paste"));
-    step("evaluator", || evaluator.follow(ana.workbook(), &pasted.changes));
+    step("evaluator", || evaluator.apply_changes(ana.workbook(), &pasted.changes));
     let bytes: usize = pasted.updates.iter().map(Vec::len).sum();
     println!("{:>14} {bytes} bytes in {} updates", "", pasted.updates.len());
     let mut ben = SheetDocument::new(8).expect("a sheet");
@@ -46,7 +46,7 @@ fn main() {
     step("receive", || ben.apply(&updates));
     let snapshot = step("snapshot", || ana.document().snapshot().expect("a snapshot"));
     let loaded = step("load", || SheetDocument::load(9, &snapshot).expect("a document"));
-    step("used", || loaded.workbook().sheets()[0].used());
+    step("used", || loaded.workbook().sheets()[0].used_extent());
     step("undo", || ana.undo().expect("an undo"));
     step("redo", || ana.redo().expect("a redo"));
     step("close", || drop((loaded, ben, ana)));
@@ -61,7 +61,7 @@ fn main() {
         let _ = evaluator.wait(Duration::from_secs(60)).expect("values");
     };
     step("first values", || {
-        evaluator.follow(ana.workbook(), &typed.changes);
+        evaluator.apply_changes(ana.workbook(), &typed.changes);
         computed(&evaluator);
     });
     let in_chain = |dependents: usize| Position { row: chain.saturating_sub(dependents + 1), col: 0 };
@@ -76,7 +76,7 @@ fn main() {
         let text = if at.row > beside.row { format!("=A{}+2", at.row) } else { "12".into() };
         let edit = ana.type_into(&sheet, at, &text).expect("an edit");
         step(name, || {
-            evaluator.follow(ana.workbook(), &edit.changes);
+            evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);
         });
     }
@@ -95,23 +95,23 @@ fn main() {
     for text in ["7", "8", "9"] {
         let edit = ana.type_into(&sheet, Position::default(), text).expect("an edit");
         step("one lookup", || {
-            evaluator.follow(ana.workbook(), &edit.changes);
+            evaluator.apply_changes(ana.workbook(), &edit.changes);
             computed(&evaluator);
         });
     }
 }
 
-/// Does a step, and prints its time, the processor time of this program meanwhile, and the memory after it.
+/// Runs a step and prints its wall time, process CPU time, and memory use afterward.
 fn step<T>(name: &str, work: impl FnOnce() -> T) -> T {
-    let (start, processor) = (std::time::Instant::now(), processor_ms());
+    let (start, processor) = (std::time::Instant::now(), cpu_time_ms());
     let result = work();
-    let (time, processor) = (start.elapsed().as_secs_f64() * 1e3, processor_ms() - processor);
-    println!("{name:>14} {time:>8.1} ms, processor {processor:>6} ms, memory {:>5} MB", memory_mb());
+    let (time, processor) = (start.elapsed().as_secs_f64() * 1e3, cpu_time_ms() - processor);
+    println!("{name:>14} {time:>8.1} ms, CPU {processor:>6} ms, memory {:>5} MB", memory_mb());
     result
 }
 
-/// Processor time of all threads of this program so far.
-fn processor_ms() -> u64 {
+/// Total CPU time of this process so far.
+fn cpu_time_ms() -> u64 {
     let threads = std::fs::read_dir("/proc/self/task").expect("threads");
     let of_thread = |folder: std::path::PathBuf| {
         let text = std::fs::read_to_string(folder.join("schedstat")).ok()?;

@@ -1,32 +1,32 @@
-//! Cells that formulas read. After an edit, they tell which formulas may have another value.
+//! Tracks the cells that formulas read, to determine which formulas an edit may affect.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ironcalc_base::expressions::parser::Node;
-use rustidocs_sheet::formula::functions::{Trait, has, is_criterion};
+use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait, is_criterion};
 
 use super::rewrite::name_of;
 
-/// Most different ranges. To look through more of them would take longer than it saves.
+/// Maximum distinct ranges. Scanning more would cost more time than it saves.
 const RANGES_MAX: usize = 10_000;
 
-/// Most cells of a range that are recorded one by one. So a sum in each row of a long table adds no range.
+/// Ranges up to this size are recorded cell by cell, so per-row sums in a long table add no ranges.
 const SMALL_RANGE_CELLS_MAX: usize = 16;
 
-/// Most recorded references, of about 40 bytes each.
+/// Maximum recorded references, about 40 bytes each.
 const REFERENCES_MAX: usize = 1 << 21;
 
-/// Most formulas that are computed without the others, and most looks at ranges to find them.
+/// Maximum formulas in a partial recalculation, and range checks to find them.
 const DEPENDENTS_MAX: usize = 10_000;
 const LOOKS_MAX: usize = 1_000_000;
 
-/// Sheet, row and column, in the engine's positions.
+/// Sheet, row and column in engine coordinates.
 pub(super) type Address = (u32, i32, i32);
 
-/// Stands for the clock. Volatile functions read it, and every edit changes it.
+/// A pseudo-cell for the clock. Volatile functions read it, and every edit changes it.
 const CLOCK: Address = (0, 0, 0);
 
-/// Cells that formulas read. A removed formula still counts, because this only costs time.
+/// The cells that formulas read. Removed formulas stay in the graph, which only costs time.
 #[derive(Debug, Default)]
 pub(super) struct DependencyGraph {
     /// True if a formula may read any cell.
@@ -37,7 +37,7 @@ pub(super) struct DependencyGraph {
     references: usize,
 }
 
-/// Cells of a sheet, in the engine's positions.
+/// A range on one sheet, in engine coordinates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CellRange {
     sheet: u32,
@@ -51,7 +51,7 @@ impl CellRange {
         lines(self.first.0, self.last.0).saturating_mul(lines(self.first.1, self.last.1))
     }
 
-    /// Returns the part above a row that is returned for its sheet.
+    /// Returns the part above the row that `end` gives for its sheet.
     pub(super) fn above(self, end: impl FnOnce(u32) -> i32) -> CellRange {
         CellRange { last: (self.last.0.min(end(self.sheet)).max(self.first.0), self.last.1), ..self }
     }
@@ -69,7 +69,7 @@ impl CellRange {
 }
 
 impl DependencyGraph {
-    /// Returns these cells, and all formulas that depend on them. `None` if they are unknown, or too many.
+    /// Returns these cells and all their dependents, or `None` if they are unknown or too many.
     pub(super) fn dependents(&self, mut open: Vec<Address>) -> Option<BTreeSet<Address>> {
         open.push(CLOCK);
         let mut found: BTreeSet<Address> = open.iter().copied().collect();
@@ -91,7 +91,7 @@ impl DependencyGraph {
         *self = DependencyGraph { any: true, ..DependencyGraph::default() };
     }
 
-    /// Adds the cells that the formula in a cell reads.
+    /// Records the cells read by a cell's formula.
     pub(super) fn add(&mut self, formula: &Node, at: Address) {
         let has_room = !self.any && self.ranges.len() < RANGES_MAX && self.references < REFERENCES_MAX;
         let Some(ranges) = has_room.then(|| ranges(formula, (at.1, at.2))).flatten() else {
@@ -107,7 +107,7 @@ impl DependencyGraph {
     }
 }
 
-/// Returns the cells that the formula in a cell reads. `None` if they are not known.
+/// Returns the ranges read by a cell's formula, or `None` if unknown.
 pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
     let (mut found, mut open) = (Vec::new(), vec![formula]);
     while let Some(node) = open.pop() {
@@ -133,12 +133,12 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
             | Node::LambdaDefKind { body: child, .. } => open.push(child),
             Node::FunctionKind { args, .. } => {
                 let name = name_of(node);
-                if has(&name, Trait::Criteria) {
-                    found.extend(matched(&name, args, at)?);
-                } else if has(&name, Trait::Volatile) {
+                if has_trait(&name, FunctionTrait::Criteria) {
+                    found.extend(criteria_ranges(&name, args, at)?);
+                } else if has_trait(&name, FunctionTrait::Volatile) {
                     let (sheet, row, col) = CLOCK;
                     found.push(CellRange { sheet, first: (row, col), last: (row, col) });
-                } else if has(&name, Trait::Opaque) {
+                } else if has_trait(&name, FunctionTrait::Opaque) {
                     return None;
                 }
                 open.extend(args);
@@ -149,8 +149,8 @@ pub(super) fn ranges(formula: &Node, at: (i32, i32)) -> Option<Vec<CellRange>> {
     Some(found)
 }
 
-/// Returns the ranges of a function with criteria, each as large as the largest. `None` if one is computed.
-fn matched(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
+/// Returns a criteria function's ranges, each resized to match the largest. `None` if any is computed.
+fn criteria_ranges(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> {
     let is_range = |(place, _): &(usize, &Node)| !is_criterion(name, *place);
     let ranges = args.iter().enumerate().filter(is_range).map(|(_, arg)| range(arg, at));
     let mut ranges: Vec<CellRange> = ranges.collect::<Option<_>>()?;
@@ -162,7 +162,7 @@ fn matched(name: &str, args: &[Node], at: (i32, i32)) -> Option<Vec<CellRange>> 
     Some(ranges)
 }
 
-/// Returns the cells of a reference in the formula of a cell. `None` if the part is none.
+/// Resolves a reference in a cell's formula. `None` if the node is not a reference.
 fn range(node: &Node, at: (i32, i32)) -> Option<CellRange> {
     let place =
         |line: i32, is_absolute: bool, own: i32| if is_absolute { line } else { line.saturating_add(own) };

@@ -1,4 +1,4 @@
-//! Computing only the formulas that depend on an edit gives the same values as computing all.
+//! Incremental recalculation gives the same values as a full one.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use rustidocs_runtime::testing::{cases, wait};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 
-use super::evaluator::{Batch, Evaluator};
-use super::{CellInput, EvaluatorClient, Input, Value, WorkbookInput};
+use super::evaluator::{CalcBatch, Evaluator};
+use super::{CellInput, EvaluatorClient, InputValue, CalcValue, WorkbookInput};
 
-/// Formulas whose cells are known. `@` is a column.
+/// Formulas with known dependencies. `@` is a column.
 const KNOWN: &[&str] = &[
     "=@1+1",
     "=@2*@3",
@@ -59,7 +59,7 @@ const OTHERS: &[&str] = &[
     r#"=SUMIF(@1:@4,">1",INDEX(A1:A2,1))"#,
 ];
 
-/// A sheet, a cell and its text. Most formulas read a column at their left, so that there are few circles.
+/// A sheet, a cell and its text. Most formulas read a column to their left, so cycles are rare.
 fn edit() -> impl Strategy<Value = (usize, Position, String)> {
     let constants = vec!["", "0", "2", "3", "0.1", "0.2", "x", "TRUE"];
     let text = prop_oneof![50 => select(constants), 50 => select(KNOWN), 1 => select(OTHERS)];
@@ -72,7 +72,7 @@ fn edit() -> impl Strategy<Value = (usize, Position, String)> {
     )
 }
 
-/// Compares an evaluator that follows edits with one that gets the whole workbook after each.
+/// Compares an incremental evaluator with one that reloads the workbook after each edit.
 fn compare(edits: Vec<(usize, Position, String)>) {
     let mut document = SheetDocument::new(1).unwrap();
     let sheets = [FIRST_SHEET.into(), document.add_sheet(None).unwrap().0];
@@ -80,12 +80,12 @@ fn compare(edits: Vec<(usize, Position, String)>) {
     following.load(document.workbook());
     for (sheet, at, text) in edits {
         let edit = document.type_into(&sheets[sheet], at, &text).unwrap();
-        following.follow(document.workbook(), &edit.changes);
+        following.apply_changes(document.workbook(), &edit.changes);
         loading.load(document.workbook());
         let [some, all] = [&following, &loading].map(|one| one.wait(wait::TIMEOUT).unwrap());
         for id in &sheets {
             for cell in some.cells(id).chain(all.cells(id)) {
-                let (some, all) = (some.of_formula(id, cell), all.of_formula(id, cell));
+                let (some, all) = (some.formula_value(id, cell), all.formula_value(id, cell));
                 assert_eq!(some, all, "{:?} after {} in {}", cell, text, at.name());
             }
         }
@@ -98,13 +98,13 @@ proptest! {
         ..ProptestConfig::with_cases(cases(30, 3_000))
     })]
     #[test]
-    fn values_are_the_same_as_if_everything_were_computed_each_time(edits in prop::collection::vec(edit(), 40)) {
+    fn incremental_values_match_full_recalculation(edits in prop::collection::vec(edit(), 40)) {
         compare(edits);
     }
 }
 
 #[test]
-fn an_edit_in_a_chain_computes_only_the_formulas_after_it_and_volatile_ones() {
+fn edit_recalculates_only_dependent_and_volatile_formulas() {
     let mut document = SheetDocument::new(1).unwrap();
     for row in 1..50 {
         document.type_into(FIRST_SHEET, Position { row, col: 0 }, &format!("=A{row}+1")).unwrap();
@@ -114,19 +114,19 @@ fn an_edit_in_a_chain_computes_only_the_formulas_after_it_and_volatile_ones() {
         document.type_into(FIRST_SHEET, Position { row, col: 0 }, formula).unwrap();
     }
     let mut evaluator = Evaluator::default();
-    let load = Some(Arc::new(WorkbookInput::of(document.workbook())));
-    evaluator.compute(Batch { load, edits: Vec::new(), alone: None }).unwrap();
-    let edits = vec![(0, CellInput { row: 48, col: 0, input: Input::Formula("=A48*2".into()) })];
-    let outcome = evaluator.compute(Batch { load: None, edits, alone: None }).unwrap();
+    let load = Some(Arc::new(WorkbookInput::from_workbook(document.workbook())));
+    evaluator.compute(CalcBatch { load, edits: Vec::new(), alone: None }).unwrap();
+    let edits = vec![(0, CellInput { row: 48, col: 0, input: InputValue::Formula("=A48*2".into()) })];
+    let outcome = evaluator.compute(CalcBatch { load: None, edits, alone: None }).unwrap();
     let values: Vec<_> = outcome.values.into_iter().map(|one| (one.row, one.value)).collect();
-    assert_eq!(values, [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, Value::Number(number))));
+    assert_eq!(values, [(48, 94.0), (49, 95.0), (60, 0.0)].map(|(row, number)| (row, CalcValue::Number(number))));
 }
 
 #[test]
-fn arrays_that_are_typed_over_or_in_each_others_way_are_as_after_loading() {
+fn overwritten_or_colliding_spills_match_fresh_load() {
     let typed_over = [("D1", "=1"), ("A1", "=SEQUENCE(3)"), ("A1", "7"), ("A2", "=1+1")];
     let crossing = [("D1", "=1"), ("A2", "=SEQUENCE(1,2)"), ("B1", "=SEQUENCE(2)"), ("A2", "")];
     for edits in [typed_over, crossing] {
-        compare(edits.map(|(at, text)| (0, Position::named(at).unwrap(), text.to_owned())).to_vec());
+        compare(edits.map(|(at, text)| (0, Position::from_a1(at).unwrap(), text.to_owned())).to_vec());
     }
 }

@@ -1,47 +1,47 @@
-//! An engine together with its workbook. It takes whole workbooks and edits, and returns the values of the
-//! formulas. The size of the result is limited.
+//! An engine and its workbook. It takes full workbooks and edits, and returns formula values. The result size
+//! is limited.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use shared::limits::{CALCULATED_BYTES_MAX, CALCULATED_CELLS_MAX, CELL_TEXT_BYTES_MAX, SPILL_CELLS_MAX};
 
-use super::input::{CellInput, Input, WorkbookInput};
+use super::input::{CellInput, InputValue, WorkbookInput};
 use super::ironcalc::IronCalc;
-use super::value::{LIMIT_ERROR, Value};
-use super::{Engine, EngineFailed};
+use super::value::{LIMIT_ERROR, CalcValue};
+use super::{Engine, EngineError};
 
-/// Input of one calculation.
+/// Input to one calculation.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Batch {
+pub struct CalcBatch {
     /// A workbook that replaces the current one.
     pub load: Option<Arc<WorkbookInput>>,
-    /// Cells that changed after that, each with the position of its sheet.
+    /// Cells changed after that, each with its sheet index.
     pub edits: Vec<(usize, CellInput)>,
-    /// The sheet, row and column of a formula that is only tried, see [`IronCalc::evaluate_alone`].
+    /// Sheet, row and column of a formula to try in isolation; see [`IronCalc::evaluate_alone`].
     pub alone: Option<(usize, usize, usize)>,
 }
 
 /// Result of one calculation.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Outcome {
+pub struct CalcOutcome {
     /// The computed values.
-    pub values: Vec<Computed>,
-    /// True if only the formulas that depend on the edits were computed. The others keep their values.
+    pub values: Vec<ComputedCell>,
+    /// True if only the edits' dependents were recalculated. The rest keep their values.
     pub is_partial: bool,
 }
 
-/// Value of one formula, or of a cell into which a formula spilled.
+/// The value of a formula or spill cell.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Computed {
-    /// Position of its sheet.
+pub struct ComputedCell {
+    /// Sheet index.
     pub sheet: usize,
-    /// Row, from 0.
+    /// Zero-based row.
     pub row: usize,
-    /// Column, from 0.
+    /// Zero-based column.
     pub col: usize,
-    /// Value of the cell.
-    pub value: Value,
+    /// The cell's value.
+    pub value: CalcValue,
 }
 
 /// Computes on the caller's thread, which needs a stack of [`STACK_BYTES`](super::STACK_BYTES).
@@ -51,22 +51,22 @@ pub struct Evaluator {
     engine: Option<IronCalc>,
     /// Positions of the formulas in each sheet.
     formulas: Vec<BTreeSet<(usize, usize)>>,
-    /// Length of all texts that were returned since everything was computed, bytes.
+    /// Total bytes of strings returned since the last full calculation.
     bytes: usize,
 }
 
 impl Evaluator {
-    /// Applies a batch, and computes the formulas that may have another value.
+    /// Applies a batch and recalculates the formulas it may affect.
     ///
     /// # Errors
     ///
-    /// [`EngineFailed`] if the engine refuses the workbook or an edit, or the values are too long in total.
-    pub fn compute(&mut self, batch: Batch) -> Result<Outcome, EngineFailed> {
+    /// [`EngineError`] if the engine rejects the workbook or an edit, or the values are too large in total.
+    pub fn compute(&mut self, batch: CalcBatch) -> Result<CalcOutcome, EngineError> {
         let is_new = batch.load.is_some();
         if let Some(workbook) = batch.load {
             self.load(&workbook)?;
         }
-        let Some(engine) = &mut self.engine else { return Ok(Outcome::default()) };
+        let Some(engine) = &mut self.engine else { return Ok(CalcOutcome::default()) };
         for (sheet, cell) in &batch.edits {
             let Some(formulas) = self.formulas.get_mut(*sheet) else { continue };
             if cell.input.is_formula() {
@@ -79,27 +79,27 @@ impl Evaluator {
         if let Some((sheet, row, col)) = batch.alone {
             engine.evaluate_alone(sheet, row, col);
             values(engine, std::iter::once((sheet, row, col)), &mut self.bytes)?;
-            return Ok(Outcome::default());
+            return Ok(CalcOutcome::default());
         }
         if !is_new
             && let Some(dependents) = engine.evaluate_dependents(&batch.edits)
             && let Ok(values) = values(engine, dependents.into_iter(), &mut self.bytes)
         {
-            return Ok(Outcome { values, is_partial: true });
+            return Ok(CalcOutcome { values, is_partial: true });
         }
         engine.evaluate();
         self.bytes = 0;
         let sheets = self.formulas.iter().enumerate();
         let all = sheets.flat_map(|(sheet, cells)| cells.iter().map(move |(row, col)| (sheet, *row, *col)));
-        Ok(Outcome { values: values(engine, all, &mut self.bytes)?, is_partial: false })
+        Ok(CalcOutcome { values: values(engine, all, &mut self.bytes)?, is_partial: false })
     }
 
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed> {
-        // The last workbook may be that of somebody else, whose memory must not count against this one.
+    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
+        // The previous workbook may be another user's, and its memory must not count against this one.
         self.engine = None;
         let mut engine = IronCalc::new()?;
         engine.load(workbook)?;
-        let formulas = |cells: &BTreeMap<(u32, u32), Input>| {
+        let formulas = |cells: &BTreeMap<(u32, u32), InputValue>| {
             let formulas = cells.iter().filter(|(_, input)| input.is_formula());
             formulas.map(|((row, col), _)| (*row as usize, *col as usize)).collect()
         };
@@ -109,12 +109,12 @@ impl Evaluator {
     }
 }
 
-/// Returns the values of these formulas, and adds the length of their texts to `bytes`.
+/// Returns these formulas' values and adds their string lengths to `bytes`.
 fn values(
     engine: &IronCalc,
     formulas: impl Iterator<Item = (usize, usize, usize)>,
     bytes: &mut usize,
-) -> Result<Vec<Computed>, EngineFailed> {
+) -> Result<Vec<ComputedCell>, EngineError> {
     let mut values = Vec::new();
     for (sheet, first_row, first_col) in formulas {
         let (rows, cols) = engine.extent(sheet, first_row, first_col);
@@ -123,22 +123,22 @@ fn values(
         let (rows, cols) = if spills { (rows, cols) } else { (1, 1) };
         for row in first_row..first_row + rows {
             for col in first_col..first_col + cols {
-                let value = bounded(engine.value(sheet, row, col));
-                *bytes += if let Value::Text(text) = &value { text.len() } else { 0 };
+                let value = limit_text_length(engine.value(sheet, row, col));
+                *bytes += if let CalcValue::Text(text) = &value { text.len() } else { 0 };
                 if *bytes > CALCULATED_BYTES_MAX {
-                    return Err(EngineFailed("the values of the formulas are too long".to_owned()));
+                    return Err(EngineError("the formula results are too large".to_owned()));
                 }
-                values.push(Computed { sheet, row, col, value });
+                values.push(ComputedCell { sheet, row, col, value });
             }
         }
     }
     Ok(values)
 }
 
-/// Replaces a text that is too long for a cell by an error.
-fn bounded(value: Value) -> Value {
+/// Replaces a string that is too long for a cell with an error.
+fn limit_text_length(value: CalcValue) -> CalcValue {
     match value {
-        Value::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => Value::Error(LIMIT_ERROR.to_owned()),
+        CalcValue::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => CalcValue::Error(LIMIT_ERROR.to_owned()),
         value => value,
     }
 }

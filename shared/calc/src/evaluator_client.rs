@@ -1,10 +1,11 @@
-//! Computes the values of a workbook on another thread. The caller never waits. Changes that arrive during a
-//! calculation are merged, unless a [`Checkpoint`] lies between them.
+//! Calculates a workbook on another thread, never blocking the caller. Changes that arrive during a
+//! calculation are coalesced, unless a [`Checkpoint`] separates them.
 //!
-//! Without formulas, nothing is kept here, and edits are not even handed over.
+//! Without formulas, no state is kept and edits are not even forwarded.
 //!
-//! The engine may end at any time, because a formula can ask for too much (see [`process`](super::process)).
-//! That formula is then searched, and shows [`LIMIT_ERROR`]. If no single formula is the cause, all do.
+//! The engine can crash at any time, because a formula can exceed its limits (see
+//! [`process`](super::process)). That formula is then located and shows [`LIMIT_ERROR`]. If no single formula
+//! is the cause, all do.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -12,24 +13,23 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
-use rustidocs_sheet::{Cell, Change, Workbook};
+use rustidocs_sheet::{Cell, WorkbookChange, Workbook};
 use shared::limits::{CALCULATION_SECONDS_MAX, FORMULAS_OVER_LIMIT_MAX};
 
 use super::STACK_BYTES;
-use super::evaluator::{Batch, Computed, Evaluator, Outcome};
-use super::input::{CellInput, Input, WorkbookInput};
-use super::limits::{self, OverLimit, Place};
+use super::evaluator::{CalcBatch, ComputedCell, Evaluator, CalcOutcome};
+use super::input::{CellInput, InputValue, WorkbookInput};
+use super::limits::{self, ExcludedFormulas, CellCoords};
 use super::pool::PoolClient;
 use super::process::{Canceller, Program};
 use super::rule_formulas::{self, RuleFormulas};
-use super::value::{LIMIT_ERROR, Value, Values};
+use super::value::{LIMIT_ERROR, CalcValue, Values};
 use super::work_queue::{Edits, Slot, Work, WorkQueue};
 
-/// Most cells of an edit that are handed over one by one. For more of them, the whole workbook is copied,
-/// which takes the caller less time.
+/// Maximum edited cells sent individually. Beyond that, copying the whole workbook is faster for the caller.
 const EDITED_CELLS_MAX: usize = 2_000;
 
-/// Time without work after which the thread of an evaluator ends. The next change starts another one.
+/// Idle time before an evaluator's thread exits. The next change starts a new one.
 const THREAD_KEPT: Duration = Duration::from_secs(1);
 
 static FULL_CALCULATIONS: AtomicU64 = AtomicU64::new(0);
@@ -42,9 +42,9 @@ pub fn full_calculations() -> u64 {
 /// An evaluator. Dropping it stops its calculation.
 pub struct EvaluatorClient {
     shared: Arc<Shared>,
-    /// Number of workbooks and edits that the evaluator got so far.
+    /// Number of workbooks and edits submitted so far.
     handed: u64,
-    /// The formulas of conditional formats in the last workbook.
+    /// The last workbook's conditional format formulas.
     rules: RuleFormulas,
 }
 
@@ -57,7 +57,7 @@ pub struct Checkpoint {
 struct Shared {
     inbox: Mutex<Inbox>,
     arrived: Condvar,
-    latest: Mutex<Latest>,
+    latest: Mutex<LatestValues>,
     computed: Condvar,
     canceller: Canceller,
     /// The thread holds this lock as long as it runs.
@@ -65,18 +65,18 @@ struct Shared {
 }
 
 #[derive(Default)]
-struct Latest {
+struct LatestValues {
     values: Arc<Values>,
     /// Number of workbooks and edits that these values include.
     generation: u64,
-    /// Set when the evaluator is dropped. The result of the cancelled calculation is meaningless.
+    /// Set when the evaluator is dropped. The canceled calculation's result is meaningless.
     is_cancelled: bool,
 }
 
 #[derive(Default)]
 struct Inbox {
     queue: WorkQueue,
-    /// True if the last workbook had no formulas. Then the worker has not kept it.
+    /// True if the worker discarded the last workbook because it had no formulas.
     is_forgotten: bool,
     has_thread: bool,
     ends: bool,
@@ -88,17 +88,17 @@ impl EvaluatorClient {
     ///
     /// # Errors
     ///
-    /// The system cannot start the thread.
+    /// Fails if the thread cannot be spawned.
     pub fn spawn(on_values: impl Fn() + Send + 'static) -> std::io::Result<EvaluatorClient> {
-        EvaluatorClient::spawn_with(Program::own(), on_values)
+        EvaluatorClient::spawn_with(Program::current(), on_values)
     }
 
-    /// Starts an evaluator whose engine runs as a process of `program`. If `program` is `None`, the engine
+    /// Starts an evaluator whose engine runs in a `program` subprocess. If `program` is `None`, the engine
     /// runs on the evaluator's own thread without limits.
     ///
     /// # Errors
     ///
-    /// The system cannot start the thread.
+    /// Fails if the thread cannot be spawned.
     pub fn spawn_with(
         program: Option<Program>,
         on_values: impl Fn() + Send + 'static,
@@ -112,11 +112,11 @@ impl EvaluatorClient {
             worker: Mutex::new(Worker {
                 on_values: Box::new(on_values),
                 engine: program
-                    .map_or_else(|| Running::Here(None), |it| Running::Elsewhere(PoolClient::new(it))),
+                    .map_or_else(|| RunningEngine::Here(None), |it| RunningEngine::Elsewhere(PoolClient::new(it))),
                 workbook: Arc::default(),
                 formulas: 0,
                 has_new_formulas: false,
-                over_limit: OverLimit::default(),
+                over_limit: ExcludedFormulas::default(),
             }),
         });
         shared.wake(&mut shared.inbox.lock())?;
@@ -127,13 +127,13 @@ impl EvaluatorClient {
     fn submit(&self, inbox: &mut Inbox, work: Work) {
         inbox.queue.push(Work { generation: self.handed, ..work });
         if let Err(error) = self.shared.wake(inbox) {
-            tracing::error!(%error, "there is no thread for formulas");
+            tracing::error!(%error, "the formula thread is not running");
         }
     }
 
-    /// Gives the evaluator a whole workbook.
+    /// Submits a full workbook.
     pub fn load(&mut self, workbook: &Workbook) {
-        self.rules = rule_formulas::of(workbook);
+        self.rules = rule_formulas::collect(workbook);
         let workbook = workbook.clone();
         self.handed += 1;
         let mut inbox = self.shared.inbox.lock();
@@ -141,19 +141,19 @@ impl EvaluatorClient {
         self.submit(&mut inbox, Work { load: Some(workbook), ..Work::default() });
     }
 
-    /// Gives the evaluator the changes of a transaction: single cells, or the whole workbook if cells moved.
-    pub fn follow(&mut self, workbook: &Workbook, changes: &[Change]) {
-        let cells = |change: &Change| if let Change::Cells(_, keys) = change { keys.len() } else { 0 };
+    /// Submits a transaction's changes: individual cells, or the whole workbook if cells moved.
+    pub fn apply_changes(&mut self, workbook: &Workbook, changes: &[WorkbookChange]) {
+        let cells = |change: &WorkbookChange| if let WorkbookChange::Cells(_, keys) = change { keys.len() } else { 0 };
         let is_long = changes.iter().map(cells).sum::<usize>() > EDITED_CELLS_MAX;
-        if is_long || changes.iter().any(Change::moves_cells) || rule_formulas::of(workbook) != self.rules {
+        if is_long || changes.iter().any(WorkbookChange::moves_cells) || rule_formulas::collect(workbook) != self.rules {
             return self.load(workbook);
         }
         let mut edits = Edits::new();
         for change in changes {
-            if let Change::Cells(id, keys) = change
+            if let WorkbookChange::Cells(id, keys) = change
                 && let Some(sheet) = workbook.sheet(id)
             {
-                let cells = keys.iter().filter_map(|key| CellInput::of(workbook, sheet, *key));
+                let cells = keys.iter().filter_map(|key| CellInput::from_cell(workbook, sheet, *key));
                 edits.extend(cells.map(|cell| ((id.clone(), cell.row, cell.col), cell.input)));
             }
         }
@@ -163,7 +163,7 @@ impl EvaluatorClient {
         let mut inbox = self.shared.inbox.lock();
         if inbox.is_forgotten {
             drop(inbox);
-            if edits.values().any(Input::is_formula) {
+            if edits.values().any(InputValue::is_formula) {
                 self.load(workbook);
             }
             return;
@@ -190,7 +190,7 @@ impl EvaluatorClient {
         self.shared.latest.lock().values.clone()
     }
 
-    /// Returns the number of the latest change that the evaluator got.
+    /// Returns the number of the latest submitted change.
     pub fn generation(&self) -> u64 {
         self.handed
     }
@@ -200,10 +200,10 @@ impl EvaluatorClient {
         self.shared.latest.lock().generation >= generation
     }
 
-    /// Waits until all changes are computed, up to the given time. Returns `None` if it takes longer.
+    /// Waits until all changes are calculated. Returns `None` on timeout.
     pub fn wait(&self, at_most: Duration) -> Option<Arc<Values>> {
         let mut latest = self.shared.latest.lock();
-        let is_old = |latest: &mut Latest| latest.generation < self.handed;
+        let is_old = |latest: &mut LatestValues| latest.generation < self.handed;
         let waited = self.shared.computed.wait_while_for(&mut latest, is_old, at_most);
         (!waited.timed_out()).then(|| latest.values.clone())
     }
@@ -212,7 +212,7 @@ impl EvaluatorClient {
 impl Checkpoint {
     /// Waits for the values. Returns `None` on timeout, or if the evaluator was dropped first.
     pub fn wait(&self, at_most: Duration) -> Option<Arc<Values>> {
-        let is_pending = |latest: &mut Latest| self.values.get().is_none() && !latest.is_cancelled;
+        let is_pending = |latest: &mut LatestValues| self.values.get().is_none() && !latest.is_cancelled;
         self.shared.computed.wait_while_for(&mut self.shared.latest.lock(), is_pending, at_most);
         self.values.get().cloned()
     }
@@ -243,32 +243,32 @@ impl Shared {
 
 struct Worker {
     on_values: Box<dyn Fn() + Send>,
-    engine: Running,
-    /// The engine's current workbook. A new engine gets all of it.
+    engine: RunningEngine,
+    /// The engine's current workbook, sent in full to a new engine.
     workbook: Arc<WorkbookInput>,
     /// Number of formulas in it.
     formulas: usize,
-    /// True if the engine got formulas after its workbook.
+    /// True if formulas were added after the engine loaded its workbook.
     has_new_formulas: bool,
-    over_limit: OverLimit,
+    over_limit: ExcludedFormulas,
 }
 
-/// The engine has ended, or cannot be started.
-struct Ended;
+/// The engine has exited or cannot be started.
+struct EngineExited;
 
 /// The running engine: on this thread, or in another process.
-enum Running {
+enum RunningEngine {
     /// `None` before the first formula, and after the engine has failed.
     Here(Option<Box<Evaluator>>),
     Elsewhere(PoolClient),
 }
 
-impl Running {
+impl RunningEngine {
     /// Frees the engine's workbook.
-    fn forget(&mut self) {
+    fn unload(&mut self) {
         match self {
-            Running::Here(evaluator) => *evaluator = None,
-            Running::Elsewhere(pool) => pool.forget(),
+            RunningEngine::Here(evaluator) => *evaluator = None,
+            RunningEngine::Elsewhere(pool) => pool.kill_process(),
         }
     }
 }
@@ -305,27 +305,27 @@ impl Worker {
         }
     }
 
-    /// Forgets a workbook without formulas. Returns false if there are edits of it already.
-    fn forget(&mut self, shared: &Shared) -> bool {
+    /// Discards a workbook without formulas. Returns false if it already has pending edits.
+    fn discard_workbook(&mut self, shared: &Shared) -> bool {
         let mut inbox = shared.inbox.lock();
         let is_forgotten = !inbox.queue.has_changes();
         inbox.is_forgotten |= is_forgotten;
         drop(inbox);
         if is_forgotten {
             (self.workbook, self.formulas) = (Arc::default(), 0);
-            self.engine.forget();
+            self.engine.unload();
         }
         is_forgotten
     }
 
-    /// Returns the new values, or `None` if they are still the same.
+    /// Returns the new values, or `None` if unchanged.
     fn compute(&mut self, shared: &Shared, load: Option<Workbook>, edits: Edits) -> Option<Values> {
         let mut is_new = load.is_some();
         if let Some(workbook) = load {
-            if edits.is_empty() && !has_formulas(&workbook) && self.forget(shared) {
+            if edits.is_empty() && !has_formulas(&workbook) && self.discard_workbook(shared) {
                 return Some(Values::default());
             }
-            let mut input = WorkbookInput::of(&workbook);
+            let mut input = WorkbookInput::from_workbook(&workbook);
             input.sheets.extend(rule_formulas::sheets(&workbook));
             self.workbook = Arc::new(input);
             self.formulas = self.workbook.formulas().count();
@@ -337,7 +337,7 @@ impl Worker {
             let Some((place, sheet)) = sheets.find(|(_, sheet)| sheet.id == id) else { continue };
             let position = (row as u32, col as u32);
             let before = match &input {
-                Input::Nothing => sheet.cells.remove(&position),
+                InputValue::Nothing => sheet.cells.remove(&position),
                 input => sheet.cells.insert(position, input.clone()),
             };
             self.formulas += usize::from(input.is_formula());
@@ -349,110 +349,112 @@ impl Worker {
             changed.push((place, CellInput { row, col, input }));
         }
         if is_new {
-            self.over_limit = OverLimit::default();
+            self.over_limit = ExcludedFormulas::default();
         }
         if self.formulas == 0 {
-            self.engine.forget();
-            self.forget(shared);
+            self.engine.unload();
+            self.discard_workbook(shared);
             return Some(Values::default());
         }
-        match self.ask_within_limits(shared, (!is_new).then_some(changed)) {
-            Ok(Outcome { values, is_partial: false }) => Some(self.by_cell(Values::default(), values)),
-            Ok(Outcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
-            Ok(Outcome { values, .. }) => {
+        match self.evaluate_within_limits(shared, (!is_new).then_some(changed)) {
+            Ok(CalcOutcome { values, is_partial: false }) => Some(self.index_by_cell(Values::default(), values)),
+            Ok(CalcOutcome { values, .. }) if values.is_empty() && removed.is_empty() => None,
+            Ok(CalcOutcome { values, .. }) => {
                 let mut kept = Values::clone(&shared.latest.lock().values);
                 for (sheet, key) in removed {
                     kept.sheets.entry(sheet).or_default().remove(&key);
                 }
-                Some(self.by_cell(kept, values))
+                Some(self.index_by_cell(kept, values))
             }
-            Err(Ended) => {
-                self.engine.forget();
+            Err(EngineExited) => {
+                self.engine.unload();
                 let error =
-                    |(sheet, row, col)| Computed { sheet, row, col, value: Value::Error(LIMIT_ERROR.into()) };
-                Some(self.by_cell(Values::default(), self.workbook.formulas().map(error)))
+                    |(sheet, row, col)| ComputedCell { sheet, row, col, value: CalcValue::Error(LIMIT_ERROR.into()) };
+                Some(self.index_by_cell(Values::default(), self.workbook.formulas().map(error)))
             }
         }
     }
 
-    /// Asks for values, without the formulas that end the engine.
-    fn ask_within_limits(
+    /// Evaluates the workbook, excluding formulas that crash the engine.
+    fn evaluate_within_limits(
         &mut self,
         shared: &Shared,
         edits: Option<Vec<(usize, CellInput)>>,
-    ) -> Result<Outcome, Ended> {
-        let mut outcome = self.ask_like_others(shared, edits);
+    ) -> Result<CalcOutcome, EngineExited> {
+        let mut outcome = self.evaluate_deterministically(shared, edits);
         for _ in 0..FORMULAS_OVER_LIMIT_MAX {
             if outcome.is_ok() {
                 break;
             }
-            let found = self.find_over_limit(shared).ok_or(Ended)?;
+            let found = self.find_over_limit(shared).ok_or(EngineExited)?;
             self.over_limit.add(&self.workbook, found);
-            outcome = self.ask(shared, None, None);
+            outcome = self.request_values(shared, None, None);
         }
         outcome
     }
 
-    /// Returns the first formula that ends the engine. `None` if there is none, or the others take too long.
-    fn find_over_limit(&mut self, shared: &Shared) -> Option<Place> {
+    /// Returns the first formula that crashes the engine. `None` if there is none, or the others take too
+    /// long.
+    fn find_over_limit(&mut self, shared: &Shared) -> Option<CellCoords> {
         let began = Instant::now();
-        let order = limits::in_order(&self.workbook, self.workbook.formulas());
+        let order = limits::dependency_order(&self.workbook, self.workbook.formulas());
         let goes_on =
             |_: &_| began.elapsed().as_secs() < 2 * CALCULATION_SECONDS_MAX && !shared.inbox.lock().ends;
         let mut tries = order.into_iter().enumerate().take_while(goes_on);
         tries
-            .find(|(number, at)| self.ask(shared, (*number > 0).then(Vec::new), Some(*at)).is_err())
+            .find(|(number, at)| self.request_values(shared, (*number > 0).then(Vec::new), Some(*at)).is_err())
             .map(|(_, at)| at)
     }
 
-    /// Of two arrays that need the same cell, the engine shows the one that it got first. All people must see
-    /// the same, so it then gets the workbook anew.
-    fn ask_like_others(
+    /// When two arrays spill into the same cell, the engine shows the one it received first. All users must
+    /// see the same result, so the workbook is then reloaded.
+    fn evaluate_deterministically(
         &mut self,
         shared: &Shared,
         edits: Option<Vec<(usize, CellInput)>>,
-    ) -> Result<Outcome, Ended> {
-        let outcome = self.ask(shared, edits, None)?;
-        let is_blocked = |one: &Computed| matches!(&one.value, Value::Error(error) if error == "#SPILL!");
+    ) -> Result<CalcOutcome, EngineExited> {
+        let outcome = self.request_values(shared, edits, None)?;
+        let is_blocked = |one: &ComputedCell| matches!(&one.value, CalcValue::Error(error) if error == "#SPILL!");
         if self.has_new_formulas && outcome.values.iter().any(is_blocked) {
-            return self.ask(shared, None, None);
+            return self.request_values(shared, None, None);
         }
         Ok(outcome)
     }
 
-    /// Asks the engine for values. It gets only the edits if there are some, and if it has the workbook.
-    fn ask(
+    /// Requests values from the engine. Sends only the edits if there are any and it already has the
+    /// workbook.
+    fn request_values(
         &mut self,
         shared: &Shared,
         edits: Option<Vec<(usize, CellInput)>>,
-        alone: Option<Place>,
-    ) -> Result<Outcome, Ended> {
+        alone: Option<CellCoords>,
+    ) -> Result<CalcOutcome, EngineExited> {
         let batch = |has_workbook: bool| match edits.filter(|_| has_workbook) {
             Some(edits) => {
                 self.has_new_formulas |= edits.iter().any(|(_, cell)| cell.input.is_formula());
-                Batch { load: None, edits, alone }
+                CalcBatch { load: None, edits, alone }
             }
             None => {
                 FULL_CALCULATIONS.fetch_add(1, Ordering::Relaxed);
                 self.has_new_formulas = false;
-                Batch { load: Some(self.over_limit.left_out(&self.workbook)), edits: Vec::new(), alone }
+                CalcBatch { load: Some(self.over_limit.exclude_from(&self.workbook)), edits: Vec::new(), alone }
             }
         };
         match &mut self.engine {
-            Running::Here(evaluator) => {
+            RunningEngine::Here(evaluator) => {
                 let batch = batch(evaluator.is_some());
                 let computed =
                     catch_unwind(AssertUnwindSafe(|| evaluator.get_or_insert_default().compute(batch)));
-                computed.map_err(|_| Ended)?.map_err(|_| Ended)
+                computed.map_err(|_| EngineExited)?.map_err(|_| EngineExited)
             }
-            Running::Elsewhere(pool) => pool
+            RunningEngine::Elsewhere(pool) => pool
                 .with_process(|process, is_own| shared.canceller.compute(process, &batch(is_own)))
-                .map_err(|_| Ended),
+                .map_err(|_| EngineExited),
         }
     }
 
-    fn by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = Computed>) -> Values {
-        for Computed { sheet, row, col, value } in computed {
+    fn index_by_cell(&self, mut values: Values, computed: impl IntoIterator<Item = ComputedCell>) -> Values {
+        for ComputedCell { sheet, row, col, value } in computed {
             let Some(sheet) = self.workbook.sheets.get(sheet) else { continue };
             if let Some(key) = sheet.key_at(row, col) {
                 values.sheets.entry(sheet.id.clone()).or_default().insert(key, value);
@@ -465,5 +467,5 @@ impl Worker {
 /// Returns whether a workbook has any formula, in a cell or in a conditional format.
 pub fn has_formulas(workbook: &Workbook) -> bool {
     let mut cells = workbook.sheets().iter().flat_map(|sheet| sheet.cells());
-    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_))) || !rule_formulas::of(workbook).is_empty()
+    cells.any(|(_, cell)| matches!(cell, Cell::Formula(_))) || !rule_formulas::collect(workbook).is_empty()
 }

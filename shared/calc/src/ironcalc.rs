@@ -10,23 +10,22 @@ use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 use ironcalc_base::types::{Cell, FormulaValue, Row, SpillValue};
-use rustidocs_sheet::formula::functions::{Trait, calls};
-use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::formula::functions::{FunctionTrait, calls_function_with};
+use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 
 use super::dependency_graph::{Address, DependencyGraph};
-use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, Input, PROBE, WorkbookInput, engine_name};
+use super::input::{ABOUT_SHEETS, ANSWERS, CellInput, InputValue, PROBE, WorkbookInput, engine_name};
 use super::partial_recalculation::{PartialRecalculation, cell, is_blocked};
-use super::rewrite::{Rewriter, has_groups, leaving};
-use super::stepwise::{self, Stepwise};
-use super::subtotals::{Skipped, without_skipped};
-use super::value::{LIMIT_ERROR, Value};
-use super::{Engine, EngineFailed, formatter};
+use super::rewrite::{Rewriter, has_groups, formulas_with_residue};
+use super::stepwise::{self, StepwiseEvaluation};
+use super::subtotals::{SkippedRows, without_skipped};
+use super::value::{LIMIT_ERROR, CalcValue};
+use super::{Engine, EngineError, formatter};
 
-/// Maximum number of calculations if results need more rows, or sums have a rest that should be 0.
+/// Maximum recalculations when results need more rows or sums leave a rounding residue.
 const EVALUATIONS_MAX: usize = 4;
 
-/// Replaces a formula that the engine does not get. The cell shows `#ERROR!`, and so do cells that refer to
-/// it.
+/// Placeholder for a rejected formula. The cell and its dependents show `#ERROR!`.
 const REFUSED: &str = "=(1+)";
 
 /// An ironcalc model. It needs a thread with a stack of [`STACK_BYTES`](super::STACK_BYTES).
@@ -35,39 +34,39 @@ pub struct IronCalc {
     rewriter: Rewriter,
     /// The shared formulas, by sheet and in the engine's order.
     formulas: Vec<Vec<SharedFormula>>,
-    /// A new cell with each formula, and its typed form. The key is its sheet and its [`relative_form`].
+    /// A template cell and the original AST for each formula, keyed by sheet and [`relative_form`].
     copies: HashMap<(u32, Vec<u8>), (Cell, Arc<Node>)>,
     reads: DependencyGraph,
-    /// For each sheet, the rows that `SUBTOTAL` leaves out.
-    skipped: Vec<Skipped>,
-    /// True if formulas in a circle are computed until they settle.
+    /// For each sheet, the rows that `SUBTOTAL` ignores.
+    skipped: Vec<SkippedRows>,
+    /// True if circular references are iterated until they converge.
     iterates: bool,
-    /// True if there is an [`Input::OverLimit`]. The engine has no such error, so `#NULL!` stands for it.
+    /// True if there is an [`InputValue::OverLimit`]. The engine has no such error, so `#NULL!` represents it.
     has_limits: bool,
-    /// True if any edit may change all results: an array is blocked, or a cell of an array was edited.
+    /// True if any edit may change all results: a spill is blocked, or a spill cell was edited.
     is_tangled: bool,
     /// The state of [`IronCalc::evaluate_alone`].
-    steps: Option<Stepwise>,
+    steps: Option<StepwiseEvaluation>,
 }
 
 /// The shape and the references of a formula that many cells may share.
 struct SharedFormula {
-    /// True if it may have several values.
+    /// True if it may return multiple values.
     spills: bool,
-    /// True if it has random numbers.
+    /// True if it uses random numbers.
     is_random: bool,
-    /// Its form before it was rewritten, with the formulas of its names.
+    /// The formula before rewriting, with names expanded.
     typed: Arc<Node>,
 }
 
 impl IronCalc {
-    /// Makes an engine with one empty sheet.
+    /// Creates an engine with one empty sheet.
     ///
     /// # Errors
     ///
-    /// [`EngineFailed`] if IronCalc cannot create an empty workbook.
-    pub fn new() -> Result<IronCalc, EngineFailed> {
-        let mut model = Model::new_empty("workbook", "en", "UTC", "en").map_err(EngineFailed)?;
+    /// [`EngineError`] if IronCalc cannot create an empty workbook.
+    pub fn new() -> Result<IronCalc, EngineError> {
+        let mut model = Model::new_empty("workbook", "en", "UTC", "en").map_err(EngineError)?;
         model.set_max_evaluation_stack(super::STACK_BYTES / 4);
         let rewriter = Rewriter::new(model.workbook.get_worksheet_names(), &WorkbookInput::default());
         Ok(IronCalc {
@@ -84,8 +83,8 @@ impl IronCalc {
         })
     }
 
-    /// Computes only the formulas in these cells and those that depend on them, and returns their sheets,
-    /// rows and columns. Returns `None` if all formulas must be computed.
+    /// Recalculates only these cells' formulas and their dependents, and returns their sheets, rows and
+    /// columns. Returns `None` if a full recalculation is needed.
     pub fn evaluate_dependents(
         &mut self,
         edits: &[(usize, CellInput)],
@@ -105,51 +104,51 @@ impl IronCalc {
         partial_recalculation.leave(&mut self.model, &formulas).then(|| places.collect())
     }
 
-    /// Computes one formula, to see if it passes a limit. Those that were computed so before keep their
-    /// values. Afterwards, the engine must get a workbook again.
+    /// Evaluates one formula to see if it exceeds a limit. Formulas already evaluated this way keep their
+    /// values. The workbook must be reloaded afterward.
     pub fn evaluate_alone(&mut self, sheet: usize, row: usize, col: usize) {
         if self.steps.is_none() {
             self.count_used_rows();
         }
-        let steps = self.steps.get_or_insert_with(|| Stepwise::enter(&mut self.model));
+        let steps = self.steps.get_or_insert_with(|| StepwiseEvaluation::enter(&mut self.model));
         steps.compute(&mut self.model, address(sheet, row, col));
     }
 
-    /// Returns false if the formula in a cell has a function, a name or a form that cannot be computed.
-    pub fn knows(&self, sheet: usize, row: usize, col: usize) -> bool {
+    /// Returns false if a cell's formula uses an unsupported function, name or construct.
+    pub fn is_supported(&self, sheet: usize, row: usize, col: usize) -> bool {
         let index = self.cell(sheet, row, col).and_then(|cell| cell.get_formula());
         let formula = index.and_then(|index| self.model.parsed_formulas.get(sheet)?.get(index as usize));
-        formula.is_none_or(|(formula, _)| self.rewriter.knows(&mut (**formula).clone(), &[]))
+        formula.is_none_or(|(formula, _)| self.rewriter.is_supported(&mut (**formula).clone(), &[]))
     }
 
-    fn put(&mut self, sheet: usize, row: usize, col: usize, input: &Input) -> Result<(), EngineFailed> {
+    fn put(&mut self, sheet: usize, row: usize, col: usize, input: &InputValue) -> Result<(), EngineError> {
         let (sheet, row, col) = address(sheet, row, col);
         let model = &mut self.model;
         let done = match input {
-            Input::Number(number) => model.update_cell_with_number(sheet, row, col, *number),
-            Input::Text(text) => model.update_cell_with_text(sheet, row, col, text),
-            Input::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
-            Input::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
-            Input::OverLimit => {
+            InputValue::Number(number) => model.update_cell_with_number(sheet, row, col, *number),
+            InputValue::Text(text) => model.update_cell_with_text(sheet, row, col, text),
+            InputValue::Bool(value) => model.update_cell_with_bool(sheet, row, col, *value),
+            InputValue::Refused => model.set_user_input(sheet, row, col, REFUSED.to_owned()),
+            InputValue::OverLimit => {
                 self.has_limits = true;
                 model.set_user_input(sheet, row, col, "=#NULL!".to_owned())
             }
-            Input::Formula(formula) => {
+            InputValue::Formula(formula) => {
                 let put = self.put_formula(sheet, row, col, formula);
                 return put
                     .or_else(|_| self.model.set_user_input(sheet, row, col, REFUSED.to_owned()))
-                    .map_err(EngineFailed);
+                    .map_err(EngineError);
             }
-            Input::Nothing => {
+            InputValue::Nothing => {
                 let range =
                     ironcalc_base::expressions::types::Area { sheet, row, column: col, width: 1, height: 1 };
                 model.range_clear_contents(&range)
             }
         };
-        done.map_err(EngineFailed)
+        done.map_err(EngineError)
     }
 
-    /// Stores the number of used rows of each sheet. Returns true if a number has changed.
+    /// Stores each sheet's used row count. Returns true if any changed.
     fn count_used_rows(&mut self) -> bool {
         let sheets = self.model.workbook.worksheets.len() - 1;
         let mut more = false;
@@ -164,7 +163,7 @@ impl IronCalc {
         more
     }
 
-    /// Tells the engine the hidden rows, if a formula needs them. It searches all of them for each cell.
+    /// Passes hidden rows to the engine only if a formula needs them, since it scans them all for each cell.
     fn hide_rows(&mut self) {
         let sheets = self.model.workbook.worksheets.iter_mut().zip(&self.skipped);
         for (sheet, skipped) in sheets.filter(|_| self.rewriter.reads_hidden_rows) {
@@ -180,28 +179,28 @@ impl IronCalc {
         }
     }
 
-    /// Rewrites sums with a rest of numbers that cancel out. Returns true if there were any.
-    fn cut_sums(&mut self) -> bool {
+    /// Rewrites sums that left a cancellation residue. Returns true if there were any.
+    fn snap_sums_to_zero(&mut self) -> bool {
         let mut any = false;
         for (sheet, formulas) in self.model.workbook.worksheets.iter().zip(&mut self.model.parsed_formulas) {
-            for formula in leaving(sheet) {
-                any |= formulas.get_mut(formula).is_some_and(|(sum, _)| self.rewriter.cut_whole(sum));
+            for formula in formulas_with_residue(sheet) {
+                any |= formulas.get_mut(formula).is_some_and(|(sum, _)| self.rewriter.snap_top_level_sum(sum));
             }
         }
         any
     }
 
-    /// Puts a formula into a cell, in a form that the engine computes correctly.
+    /// Sets a cell's formula, in a form that the engine computes correctly.
     fn put_formula(&mut self, sheet: u32, row: i32, col: i32, formula: &str) -> Result<(), String> {
-        // The formula is put in brackets. Otherwise the engine reads as far as it understands, and shows the
-        // value of that part.
-        let formula = plain_signs(formula.strip_prefix('=').unwrap_or(formula));
+        // Parenthesize the formula. Otherwise the engine parses as much as it can and shows that prefix's
+        // value.
+        let formula = normalize_operators(formula.strip_prefix('=').unwrap_or(formula));
         let formula = with_computed_ends(&formula);
         let formula = match without_skipped(&formula, sheet as usize, &self.skipped) {
             Some(other) => Cow::Owned(other),
             None => formula,
         };
-        // Most formulas are copies of others. To parse them took two thirds of the time of loading.
+        // Most formulas are copies. Parsing them took two thirds of the load time.
         let copy = relative_form(&formula, row, col).map(|form| (sheet, form));
         let is_free = cell(&self.model, (sheet, row, col)).is_none();
         if let Some((original, typed)) =
@@ -213,11 +212,11 @@ impl IronCalc {
         }
         let kept = has_groups(&formula).then(|| {
             let cell = CellReferenceRC { sheet: engine_name(sheet as usize), row, column: col };
-            self.rewriter.with_groups_kept(&formula, &cell)
+            self.rewriter.preserve_grouping(&formula, &cell)
         });
         let formula = kept.flatten().unwrap_or(formula.into_owned());
         self.model.set_user_input(sheet, row, col, format!("=({formula})"))?;
-        let is_random = || calls(&formula, Trait::Random);
+        let is_random = || calls_function_with(&formula, FunctionTrait::Random);
         let cell = self.model.workbook.worksheet(sheet)?.cell(row, col).map(Cow::into_owned);
         let Some((cell, index)) =
             cell.and_then(|cell| cell.get_formula().map(|index| (cell, index as usize)))
@@ -263,26 +262,26 @@ impl IronCalc {
 }
 
 impl Engine for IronCalc {
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed> {
+    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError> {
         *self = IronCalc::new()?;
         self.skipped = workbook.sheets.iter().map(|sheet| sheet.skipped.clone()).collect();
-        self.model.rename_sheet_by_index(0, &engine_name(0)).map_err(EngineFailed)?;
+        self.model.rename_sheet_by_index(0, &engine_name(0)).map_err(EngineError)?;
         for place in 1..workbook.sheets.len() {
-            self.model.add_sheet(&engine_name(place)).map_err(EngineFailed)?;
+            self.model.add_sheet(&engine_name(place)).map_err(EngineError)?;
         }
         for own in [ANSWERS, PROBE, ABOUT_SHEETS] {
-            self.model.add_sheet(own).map_err(EngineFailed)?;
+            self.model.add_sheet(own).map_err(EngineError)?;
         }
         let about = self.model.workbook.worksheets.len() - 1;
         self.iterates = workbook.iterates;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             let (about, row, col) = address(about, place, 1);
-            // `INDIRECT` removes the quotes of a name as well.
+            // `INDIRECT` also strips quotes from names.
             let name = sheet.name.replace('\'', "");
-            self.model.update_cell_with_text(about, row, col, &name).map_err(EngineFailed)?;
+            self.model.update_cell_with_text(about, row, col, &name).map_err(EngineError)?;
             self.model
                 .update_cell_with_text(about, row, col + 1, &engine_name(place))
-                .map_err(EngineFailed)?;
+                .map_err(EngineError)?;
         }
         self.rewriter = Rewriter::new(self.model.workbook.get_worksheet_names(), workbook);
         let first_cell = CellReferenceRC { sheet: engine_name(0), row: 1, column: 1 };
@@ -290,23 +289,23 @@ impl Engine for IronCalc {
         for (place, (name, formula)) in workbook.names.iter().enumerate() {
             let formula = with_computed_ends(formula.trim_start_matches('='));
             let (about, row, col) = address(about, place, 3);
-            self.model.update_cell_with_text(about, row, col, name).map_err(EngineFailed)?;
-            self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineFailed)?;
+            self.model.update_cell_with_text(about, row, col, name).map_err(EngineError)?;
+            self.model.update_cell_with_text(about, row, col + 1, &formula).map_err(EngineError)?;
             if self.rewriter.define(name, &formula, &first_cell) {
                 functions.push((name, formula));
             }
         }
         for (name, formula) in functions {
-            // A name that the engine refuses shows #NAME? where it is used.
+            // A name that the engine rejects shows #NAME? where it is used.
             let _ = self.model.new_defined_name(
                 name,
                 None,
                 &self.rewriter.rewrite_function(&formula, &first_cell),
             );
         }
-        // `Stepwise` needs a formula that is in no cell.
-        self.model.set_user_input(about as u32 - 1, 1, 1, "=1+1".to_owned()).map_err(EngineFailed)?;
-        self.put(about - 1, 0, 0, &Input::Nothing)?;
+        // `StepwiseEvaluation` needs a formula that no cell uses.
+        self.model.set_user_input(about as u32 - 1, 1, 1, "=1+1".to_owned()).map_err(EngineError)?;
+        self.put(about - 1, 0, 0, &InputValue::Nothing)?;
         for (place, sheet) in workbook.sheets.iter().enumerate() {
             for ((row, col), input) in &sheet.cells {
                 self.put(place, *row as usize, *col as usize, input)?;
@@ -315,12 +314,12 @@ impl Engine for IronCalc {
         Ok(())
     }
 
-    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineFailed> {
-        // A constant would leave the other cells of the array behind, and the engine refuses to change those.
+    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError> {
+        // A constant would orphan the array's other cells, which the engine does not allow changing.
         self.is_tangled |= matches!(self.cell(sheet, cell.row, cell.col), Some(Cell::SpillCell { .. }));
         if self.extent(sheet, cell.row, cell.col) != (1, 1) {
             self.is_tangled = true;
-            self.put(sheet, cell.row, cell.col, &Input::Nothing)?;
+            self.put(sheet, cell.row, cell.col, &InputValue::Nothing)?;
         }
         self.put(sheet, cell.row, cell.col, &cell.input)
     }
@@ -342,9 +341,9 @@ impl Engine for IronCalc {
             if self.iterates {
                 stepwise::iterate(&mut self.model, evaluate);
             }
-            // Results may fill cells below the last used row, so there may be more used rows now.
+            // Results may have spilled below the last used row.
             let more_rows = self.rewriter.reads_used_rows() && self.count_used_rows();
-            if !self.cut_sums() && !more_rows {
+            if !self.snap_sums_to_zero() && !more_rows {
                 break;
             }
         }
@@ -352,35 +351,35 @@ impl Engine for IronCalc {
         self.is_tangled = cells.any(|(.., cell)| is_blocked(&cell));
     }
 
-    fn value(&self, sheet: usize, row: usize, col: usize) -> Value {
+    fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue {
         let error = |error: Error| {
-            Value::Error(if self.has_limits && error == Error::NULL {
+            CalcValue::Error(if self.has_limits && error == Error::NULL {
                 LIMIT_ERROR.to_owned()
             } else {
                 error.to_string()
             })
         };
         match self.cell(sheet, row, col) {
-            None | Some(Cell::EmptyCell { .. }) => Value::Nothing,
-            Some(Cell::BooleanCell { v, .. }) => Value::Bool(v),
-            Some(Cell::NumberCell { v, .. }) => Value::Number(v),
+            None | Some(Cell::EmptyCell { .. }) => CalcValue::Nothing,
+            Some(Cell::BooleanCell { v, .. }) => CalcValue::Bool(v),
+            Some(Cell::NumberCell { v, .. }) => CalcValue::Number(v),
             Some(Cell::ErrorCell { ei, .. }) => error(ei),
             Some(Cell::SharedString { si, .. }) => {
                 let text = usize::try_from(si).ok().and_then(|at| self.model.workbook.shared_strings.get(at));
-                text.map_or(Value::Nothing, |text| Value::Text(text.clone()))
+                text.map_or(CalcValue::Nothing, |text| CalcValue::Text(text.clone()))
             }
             Some(Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. }) => match v {
-                FormulaValue::Unevaluated => Value::Nothing,
-                FormulaValue::Boolean(value) => Value::Bool(value),
-                // Adding 0 replaces -0.
-                FormulaValue::Number(number) => Value::Number(number + 0.0),
-                FormulaValue::Text(text) => Value::Text(text),
+                FormulaValue::Unevaluated => CalcValue::Nothing,
+                FormulaValue::Boolean(value) => CalcValue::Bool(value),
+                // Adding 0 normalizes -0.
+                FormulaValue::Number(number) => CalcValue::Number(number + 0.0),
+                FormulaValue::Text(text) => CalcValue::Text(text),
                 FormulaValue::Error { ei, .. } => error(ei),
             },
             Some(Cell::SpillCell { v, .. }) => match v {
-                SpillValue::Boolean(value) => Value::Bool(value),
-                SpillValue::Number(number) => Value::Number(number),
-                SpillValue::Text(text) => Value::Text(text),
+                SpillValue::Boolean(value) => CalcValue::Bool(value),
+                SpillValue::Number(number) => CalcValue::Number(number),
+                SpillValue::Text(text) => CalcValue::Text(text),
                 SpillValue::Error(ei) => error(ei),
             },
         }
@@ -396,22 +395,22 @@ impl Engine for IronCalc {
     }
 }
 
-/// Converts a position for the engine, which counts from 1 in signed numbers. Sheets have far fewer rows and
-/// columns than these types allow.
+/// Converts a position to the engine's signed, one-based coordinates. Sheets have far fewer rows and columns
+/// than these types allow.
 fn address(sheet: usize, row: usize, col: usize) -> (u32, i32, i32) {
     (sheet as u32, row as i32 + 1, col as i32 + 1)
 }
 
-/// Returns bytes that are the same for all copies of the formula in a cell, and for no other formula. `None`
-/// if the engine may see more references in it.
+/// Returns a key shared by all copies of a cell's formula and by no other formula. `None` if the engine may
+/// find more references in it.
 fn relative_form(formula: &str, row: i32, col: i32) -> Option<Vec<u8>> {
     let mut form = Vec::with_capacity(2 * formula.len());
     for piece in scan(formula).ok()? {
         match piece {
-            Piece::Text(text) if text.contains(':') => return None,
-            Piece::Text(text) => form.extend(text.bytes()),
-            Piece::Reference { sheet, target, .. } => {
-                // No text has the bytes from 0xf8 on.
+            FormulaToken::Text(text) if text.contains(':') => return None,
+            FormulaToken::Text(text) => form.extend(text.bytes()),
+            FormulaToken::Reference { sheet, target, .. } => {
+                // UTF-8 never uses bytes 0xf8 and above.
                 form.push(0xf8);
                 form.extend(sheet.unwrap_or_default().bytes());
                 let corners = std::iter::once(target.first).chain(target.last);
@@ -430,25 +429,25 @@ fn relative_form(formula: &str, row: i32, col: i32) -> Option<Vec<u8>> {
     Some(form)
 }
 
-/// Lets the engine read ranges whose end is computed, such as `Sheet2!A1:INDEX(…)`. It takes any word behind
-/// a cell and a colon for a column.
+/// Lets the engine parse ranges with a computed end, such as `Sheet2!A1:INDEX(…)`. It treats any word after a
+/// cell and a colon as a column.
 fn with_computed_ends(formula: &str) -> Cow<'_, str> {
-    let is_open = |pair: &[Piece<'_>]| matches!(pair, [Piece::Reference { .. }, Piece::Text(text)] if text.starts_with(':'));
+    let is_open = |pair: &[FormulaToken<'_>]| matches!(pair, [FormulaToken::Reference { .. }, FormulaToken::Text(text)] if text.starts_with(':'));
     let pieces = if formula.contains(':') { scan(formula).unwrap_or_default() } else { Vec::new() };
     if !pieces.windows(2).any(is_open) {
         return Cow::Borrowed(formula);
     }
     let written = pieces.iter().enumerate().map(|(at, piece)| match piece {
-        Piece::Reference { typed, .. } if pieces.get(at..at + 2).is_some_and(is_open) => {
+        FormulaToken::Reference { typed, .. } if pieces.get(at..at + 2).is_some_and(is_open) => {
             format!("OFFSET({typed},0,0)")
         }
-        Piece::Reference { typed: text, .. } | Piece::Text(text) => (*text).to_owned(),
+        FormulaToken::Reference { typed: text, .. } | FormulaToken::Text(text) => (*text).to_owned(),
     });
     Cow::Owned(written.collect())
 }
 
-/// Replaces the operator signs of web pages and texts (`3×4`, `A1−5`) by those that the engine knows.
-fn plain_signs(formula: &str) -> Cow<'_, str> {
+/// Replaces typographic operators from web pages and documents (`3×4`, `A1−5`) with ones the engine supports.
+fn normalize_operators(formula: &str) -> Cow<'_, str> {
     if formula.is_ascii() {
         return Cow::Borrowed(formula);
     }

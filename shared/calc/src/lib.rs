@@ -1,8 +1,8 @@
-//! Values of formulas. Every peer computes them for itself, and they are not part of the document.
+//! Formula evaluation. Each peer computes values locally; they are not part of the document.
 //!
 //! # Examples
 //!
-//! An evaluator computes beside the thread that edits.
+//! An evaluator runs alongside the editing thread.
 //!
 //! ```
 //! use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -20,21 +20,20 @@
 //!
 //! # Layout
 //!
-//! - [`Engine`]: interface of a spreadsheet engine. [`ironcalc`] implements it with ironcalc_base.
+//! - [`Engine`]: the spreadsheet engine interface. [`ironcalc`] implements it with ironcalc_base.
 //! - `dependency_graph`: cells that formulas read. `partial_recalculation`: computes only the formulas that
 //!   depend on an edit.
-//! - `rewrite`: replaces formulas that ironcalc computes wrongly by equal ones that it computes correctly.
-//! - `stepwise`: computes one formula at a time, and iterates circles. `formatter`: `TEXT`.
-//! - `rule_formulas`: conditional formats by formula. `limits`: finds the formula that passes a limit.
-//! - [`input`]: input of an engine: cells by position, formulas with addresses. [`subtotals`]: the rows that
-//!   `SUBTOTAL` leaves out.
-//! - [`value`]: values of cells.
-//! - [`evaluator`]: an engine together with its workbook. It limits the size of the result.
+//! - `rewrite`: replaces formulas that ironcalc gets wrong with equivalents that it gets right.
+//! - `stepwise`: computes one formula at a time, and iterates circular references. `formatter`: `TEXT`.
+//! - `rule_formulas`: formula-based conditional formats. `limits`: finds the formula that exceeds a limit.
+//! - [`input`]: engine input: cells by position, formulas with addresses. [`subtotals`]: the rows that
+//!   `SUBTOTAL` ignores.
+//! - [`value`]: cell values.
+//! - [`evaluator`]: an engine and its workbook. Limits the result size.
 //! - [`process`]: an evaluator in a separate process, with limited memory and time. [`wire`]: their messages.
 //! - `pool`: these processes, shared by all workbooks.
-//! - [`evaluator_client`]: computes changes without blocking the caller. It restarts an engine that has
-//!   ended.
-//! - [`view`]: all that is derived from values.
+//! - [`evaluator_client`]: computes changes without blocking the caller, and restarts a crashed engine.
+//! - [`view`]: everything derived from values.
 
 mod dependency_graph;
 pub mod evaluator;
@@ -56,46 +55,46 @@ pub mod wire;
 mod work_queue;
 
 pub use evaluator_client::{Checkpoint, EvaluatorClient, full_calculations, has_formulas};
-pub use input::{CellInput, Input, WorkbookInput};
-pub use process::{Program, serve_if_asked};
-pub use value::{Value, Values};
+pub use input::{CellInput, InputValue, WorkbookInput};
+pub use process::{Program, serve_if_requested};
+pub use value::{CalcValue, Values};
 pub use view::rendered::RenderedCell;
 
-/// Stack size of the engine's thread, bytes. It is address space, not memory. An engine parses recursively,
-/// with about 3 KiB for each level. The worst formulas have 8192 characters and several levels for each
+/// The engine thread's stack size in bytes (address space, not resident memory). The engine parses
+/// recursively, using about 3 KiB per level. Worst-case formulas have 8192 characters and several levels per
 /// character.
 pub const STACK_BYTES: usize = 256 * 1024 * 1024;
 
-/// A spreadsheet engine. Rows, columns and sheets are given by their positions, from 0.
+/// A spreadsheet engine. Rows, columns and sheets are zero-based indexes.
 pub trait Engine {
-    /// Replaces everything by a workbook.
+    /// Loads a workbook, replacing all state.
     ///
     /// # Errors
     ///
-    /// [`EngineFailed`] if the engine refuses a sheet or a cell.
-    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineFailed>;
+    /// [`EngineError`] if the engine rejects a sheet or cell.
+    fn load(&mut self, workbook: &WorkbookInput) -> Result<(), EngineError>;
 
     /// Replaces the content of one cell.
     ///
     /// # Errors
     ///
-    /// [`EngineFailed`] if the engine refuses the cell, for example because its sheet does not exist.
-    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineFailed>;
+    /// [`EngineError`] if the engine rejects the cell, for example because its sheet does not exist.
+    fn set(&mut self, sheet: usize, cell: &CellInput) -> Result<(), EngineError>;
 
     /// Computes every formula.
     fn evaluate(&mut self);
 
     /// Returns the value of a cell after the last evaluation.
-    fn value(&self, sheet: usize, row: usize, col: usize) -> Value;
+    fn value(&self, sheet: usize, row: usize, col: usize) -> CalcValue;
 
-    /// Returns the number of rows and columns of a formula's result: 1 and 1, or more if it spills.
+    /// Returns a formula result's rows and columns: 1 by 1 unless it spills.
     fn extent(&self, sheet: usize, row: usize, col: usize) -> (usize, usize);
 }
 
-/// The engine refused a workbook or a cell. The text is its own error message.
+/// The engine rejected a workbook or cell. Contains its error message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the spreadsheet engine refused: {0}")]
-pub struct EngineFailed(pub String);
+#[error("spreadsheet engine error: {0}")]
+pub struct EngineError(pub String);
 
 #[cfg(test)]
 mod cases;

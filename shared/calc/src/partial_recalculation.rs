@@ -1,7 +1,7 @@
-//! Computes some formulas without the others (`docs/decisions/dependent-formulas.md`).
+//! Recalculates a subset of formulas (`docs/decisions/dependent-formulas.md`).
 //!
-//! The engine can only compute a whole workbook. So for a moment it gets an excerpt: these formulas, and the
-//! values of the cells that they read.
+//! The engine can only compute a whole workbook, so it is temporarily given an excerpt: these formulas and
+//! the values of the cells they read.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -13,20 +13,19 @@ use ironcalc_base::types::{Cell, FormulaValue, SheetData, SpillValue};
 
 use super::dependency_graph::{Address, CellRange, ranges};
 
-/// Most cells in an excerpt. To copy more of them would take longer than it saves.
+/// Maximum cells in an excerpt. Copying more would cost more time than it saves.
 const CELLS_MAX: usize = 200_000;
 
-/// The cells of all sheets, while the model has an excerpt of them.
+/// Holds all sheets' cells while the model has an excerpt.
 pub(super) struct PartialRecalculation {
     whole: Vec<SheetData>,
-    /// Number of the model's texts before the results of formulas were added.
+    /// The model's string count before formula results were added.
     texts: usize,
 }
 
 impl PartialRecalculation {
-    /// Replaces the cells of a model by an excerpt for these formulas. `typed` returns a shared formula of a
-    /// sheet as it was before it was rewritten. Returns `None`, and changes nothing, if everything must be
-    /// computed.
+    /// Replaces a model's cells with an excerpt for these formulas. `typed` returns a sheet's shared formula
+    /// before rewriting. Returns `None` without changing anything if a full recalculation is needed.
     pub(super) fn enter<'f>(
         model: &mut Model<'_>,
         formulas: &BTreeSet<Address>,
@@ -34,7 +33,7 @@ impl PartialRecalculation {
     ) -> Option<PartialRecalculation> {
         let mut read: BTreeSet<CellRange> = BTreeSet::new();
         for at @ (sheet, row, col) in formulas {
-            let index = cell(model, *at).filter(|cell| is_alone(cell))?.get_formula()?;
+            let index = cell(model, *at).filter(|cell| is_self_contained(cell))?.get_formula()?;
             read.extend(ranges(typed(*sheet, index)?, (*row, *col))?);
         }
         let used = |sheet: u32| model.workbook.worksheet(sheet).map_or(0, |sheet| sheet.dimension().max_row);
@@ -58,10 +57,10 @@ impl PartialRecalculation {
         Some(PartialRecalculation { whole: sheets, texts })
     }
 
-    /// Gives the model all its cells back, with the new values. Returns false if everything must be computed
-    /// after all.
+    /// Restores the model's cells, with the new values. Returns false if a full recalculation is needed after
+    /// all.
     pub(super) fn leave(mut self, model: &mut Model<'_>, formulas: &BTreeSet<Address>) -> bool {
-        let is_done = formulas.iter().all(|at| cell(model, *at).is_none_or(|cell| is_alone(&cell)));
+        let is_done = formulas.iter().all(|at| cell(model, *at).is_none_or(|cell| is_self_contained(&cell)));
         for at @ (sheet, row, col) in formulas.iter().filter(|_| is_done) {
             if let (Some(cell), Some(whole)) = (cell(model, *at), self.whole.get_mut(*sheet as usize)) {
                 whole.set_cell(*row, *col, cell.into_owned());
@@ -78,18 +77,18 @@ pub(super) fn cell<'m>(model: &'m Model<'_>, (sheet, row, col): Address) -> Opti
     model.workbook.worksheets.get(sheet as usize)?.cell(row, col)
 }
 
-/// Returns false for a formula whose result depends on more than the cells that it reads: it is in a circle,
-/// or it needs the cells around it.
-fn is_alone(cell: &Cell) -> bool {
+/// Returns false if a formula's result depends on more than the cells it reads: it is circular, or needs
+/// neighboring cells.
+fn is_self_contained(cell: &Cell) -> bool {
     !is_circular(cell) && !is_blocked(cell) && !matches!(cell, Cell::ArrayFormula { r, .. } if *r != (1, 1))
 }
 
-/// Returns true if other cells are in the way of a formula's result.
+/// Returns true if other cells block a formula's spill.
 pub(super) fn is_blocked(cell: &Cell) -> bool {
     matches!(cell, Cell::ArrayFormula { v: FormulaValue::Error { ei: Error::SPILL, .. }, .. })
 }
 
-/// Returns true if a cell has a formula that is in a circle, or reads one.
+/// Returns true if a cell's formula is part of a cycle or depends on one.
 pub(super) fn is_circular(cell: &Cell) -> bool {
     let (Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. }) = cell else { return false };
     matches!(v, FormulaValue::Error { ei: Error::CIRC, .. })
@@ -101,8 +100,8 @@ fn swap(model: &mut Model<'_>, sheets: &mut [SheetData]) {
     }
 }
 
-/// Returns the value of a cell as a constant. A text is added to `texts`, which the model has from position
-/// `first` on.
+/// Returns a cell's value as a constant. Strings are appended to `texts`, which starts at index `first` in
+/// the model.
 pub(super) fn constant(cell: Cell, first: usize, texts: &mut Vec<String>) -> Cell {
     let value = match cell {
         Cell::CellFormula { v, .. } | Cell::ArrayFormula { v, .. } => match v {

@@ -1,8 +1,8 @@
-//! The engine processes of all workbooks of a program.
+//! A pool of engine processes shared by all workbooks.
 //!
-//! A process holds one workbook, so a formula that ends it harms no other. It stays with its workbook after a
-//! calculation, and the next edit costs little. When there are many, the one that has rested longest goes to
-//! another workbook, which must then be sent as a whole.
+//! A process holds one workbook, so a formula that crashes it affects no other. It keeps that workbook after
+//! a calculation, making the next edit cheap. When there are many, the longest-idle process is reassigned to
+//! another workbook, which must then be sent in full.
 
 use std::collections::VecDeque;
 use std::io::Result;
@@ -14,33 +14,33 @@ use shared::limits::{ENGINES_KEPT_MAX, ENGINES_MAX};
 
 use super::process::{EngineProcess, Program};
 
-/// Time for which a workbook waits for a busy process before it gets a further one. Many workbooks that are
-/// opened at once share a few processes, and slow formulas of others hold up nobody for longer.
+/// How long a workbook waits for a busy process before getting an extra one. Workbooks opened together share
+/// a few processes, and another workbook's slow formulas never delay them for longer than this.
 const BUSY_WAIT: Duration = Duration::from_millis(250);
 
 static POOL: Mutex<Pool> = Mutex::new(Pool { resting: VecDeque::new(), busy: 0 });
 static FREED: Condvar = Condvar::new();
 
 struct Pool {
-    /// The one that was used last is at the back.
-    resting: VecDeque<Resting>,
+    /// Most recently used last.
+    resting: VecDeque<IdleProcess>,
     busy: usize,
 }
 
-struct Resting {
+struct IdleProcess {
     owner: u64,
     program: Program,
     process: EngineProcess,
 }
 
-/// The share of one workbook in the pool. Its resting process ends when this is dropped.
+/// A workbook's handle to the pool. Dropping it kills its idle process.
 pub(crate) struct PoolClient {
     id: u64,
     program: Program,
 }
 
 /// Counts a process as busy.
-struct Busy;
+struct BusyGuard;
 
 impl PoolClient {
     pub(crate) fn new(program: Program) -> PoolClient {
@@ -48,23 +48,30 @@ impl PoolClient {
         PoolClient { id: NEXT.fetch_add(1, Ordering::Relaxed), program }
     }
 
-    /// Lends a process to `work`, which is also told if the process still has this workbook. After an error,
-    /// the process ends.
+    /// Calls `work` with a process and whether it still has this workbook. The process is killed on error.
     pub(crate) fn with_process<T>(
         &self,
         work: impl FnOnce(&mut EngineProcess, bool) -> Result<T>,
     ) -> Result<T> {
-        let (busy, resting) = self.take();
-        let (mut process, is_own) = match resting.filter(|it| it.program == self.program && it.process.is_alive()) {
-            Some(Resting { owner, process, .. }) => (process, owner == self.id),
-            None => (EngineProcess::start(&self.program).inspect_err(|error| {
-                tracing::error!(%error, program = %self.program.path.display(), "formulas cannot be computed");
-            })?, false),
-        };
+        let (busy, resting) = self.acquire();
+        let (mut process, is_own) =
+            match resting.filter(|it| it.program == self.program && it.process.is_alive()) {
+                Some(IdleProcess { owner, process, .. }) => (process, owner == self.id),
+                None => (
+                    EngineProcess::start(&self.program).inspect_err(|error| {
+                        tracing::error!(
+                            %error,
+                            program = %self.program.path.display(),
+                            "failed to calculate formulas"
+                        );
+                    })?,
+                    false,
+                ),
+            };
         let done = work(&mut process, is_own)?;
         let mut pool = POOL.lock();
-        pool.resting.push_back(Resting { owner: self.id, program: self.program.clone(), process });
-        // The others may all be busy with slow formulas, so this one stays in any case.
+        pool.resting.push_back(IdleProcess { owner: self.id, program: self.program.clone(), process });
+        // The others may all be busy with slow formulas, so always keep this one.
         let is_over = pool.resting.len() > 1 && pool.resting.len() + pool.busy - 1 > ENGINES_KEPT_MAX;
         let surplus = pool.resting.pop_front_if(|_| is_over);
         drop(pool);
@@ -72,18 +79,18 @@ impl PoolClient {
         Ok(done)
     }
 
-    /// Ends the process that has this workbook.
-    pub(crate) fn forget(&self) {
+    /// Kills the process that holds this workbook.
+    pub(crate) fn kill_process(&self) {
         let own = POOL.lock().remove(self.id);
         drop(own);
     }
 
-    /// Waits for a turn. Without a resting process, the caller starts one.
-    fn take(&self) -> (Busy, Option<Resting>) {
+    /// Waits for a permit. If there is no idle process, the caller starts one.
+    fn acquire(&self) -> (BusyGuard, Option<IdleProcess>) {
         let mut pool = POOL.lock();
         let mut resting = pool.remove(self.id);
         if resting.is_none() {
-            // Calculations have a time limit, so the second wait ends too.
+            // Calculations have a timeout, so the second wait is bounded too.
             FREED.wait_while_for(
                 &mut pool,
                 |pool| pool.resting.is_empty() && pool.busy >= ENGINES_KEPT_MAX,
@@ -94,23 +101,23 @@ impl PoolClient {
             resting = pool.resting.pop_front_if(|_| is_full);
         }
         pool.busy += 1;
-        (Busy, resting)
+        (BusyGuard, resting)
     }
 }
 
 impl Pool {
-    fn remove(&mut self, owner: u64) -> Option<Resting> {
+    fn remove(&mut self, owner: u64) -> Option<IdleProcess> {
         self.resting.remove(self.resting.iter().position(|resting| resting.owner == owner)?)
     }
 }
 
 impl Drop for PoolClient {
     fn drop(&mut self) {
-        self.forget();
+        self.kill_process();
     }
 }
 
-impl Drop for Busy {
+impl Drop for BusyGuard {
     fn drop(&mut self) {
         POOL.lock().busy -= 1;
         FREED.notify_one();

@@ -1,12 +1,12 @@
 //! Runs the engine in a separate process, with limited memory and time.
 //!
-//! A formula is a small program, and everybody who may edit a sheet can write one. `=A1&A1` over a chain of
-//! 60 cells asks for 2⁶⁰ characters. A range times its own transposed form can ask for 4 × 10¹⁰ numbers, and
-//! a LAMBDA that calls itself for the whole stack.
+//! A formula is a small program, and anyone who can edit a sheet can write one. `=A1&A1` over a chain of 60
+//! cells needs 2⁶⁰ characters. A range times its transpose can need 4 × 10¹⁰ numbers, and a recursive LAMBDA
+//! the entire stack.
 //!
-//! No engine reports this beforehand, and none can be interrupted. A process that runs out of memory or stack
-//! ends. Therefore the engine gets its own process: the same program, started with [`FLAG`]. It ends itself
-//! if it needs too much, or if its parent is gone.
+//! No engine detects this in advance or can be interrupted, and running out of memory or stack aborts the
+//! process. The engine therefore gets its own: the same binary, started with [`FLAG`]. It exits if it exceeds
+//! a limit or its parent is gone.
 
 use std::io::{Error, ErrorKind, Read, Result, Write};
 use std::path::PathBuf;
@@ -20,63 +20,61 @@ use rustix::process::{Resource, Rlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use shared::limits::{CALCULATED_CELLS_MAX, CALCULATION_MEMORY_BYTES_MAX, CALCULATION_SECONDS_MAX};
 
-use super::evaluator::{Batch, Evaluator, Outcome};
+use super::evaluator::{CalcBatch, Evaluator, CalcOutcome};
 use super::{STACK_BYTES, wire};
 
-/// Argument that starts a program as an evaluator. Two limits follow: bytes of memory, and seconds for each
-/// calculation.
+/// Flag that starts a binary as an evaluator. Two limits follow: bytes of memory and seconds per calculation.
 pub const FLAG: &str = "--evaluator";
 
 /// Exit code after a calculation that took too long or returned too much.
 const EXIT_LIMIT: u8 = 3;
 
-/// Number of looks at the processor time while it could be used up.
+/// Number of CPU time checks per time limit period.
 const LOOKS: u32 = 20;
 
-/// Most looks. So a calculation also ends if it gets less than a sixth of a processor.
+/// Maximum checks, so a calculation also stops if it gets less than a sixth of a CPU.
 const WAITS_MAX: u32 = 6 * LOOKS;
 
-/// Maximum length of a message in either direction, bytes. It must fit a whole document with its formulas.
+/// Maximum message size in bytes, in either direction. Must fit a whole document with its formulas.
 const FRAME_BYTES_MAX: u32 = 1 << 30;
 
 const _: () = assert!(CALCULATED_CELLS_MAX * 24 < FRAME_BYTES_MAX as usize);
 
-/// This program, if its main function supports starting it as an evaluator.
+/// The current binary, if its main function supports evaluator mode.
 static PROGRAM: OnceLock<Program> = OnceLock::new();
 
-/// Work of a separate process: makes what answers the requests, one after the other. The process ends when
-/// there is no answer.
-pub type Work = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
+/// Creates a subprocess's handler, which serves requests sequentially. The process exits if it returns no
+/// response.
+pub type HandlerFactory = fn() -> Box<dyn FnMut(Vec<u8>) -> Option<Vec<u8>>>;
 
-/// A program that can run as an evaluator, and its limits.
+/// A binary that can run as an evaluator, and its limits.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Program {
-    /// Path of the program.
+    /// Path to the binary.
     pub path: PathBuf,
-    /// Maximum address space, bytes. It includes [`STACK_BYTES`] and the program itself.
+    /// Address space limit in bytes, including [`STACK_BYTES`] and the binary itself.
     pub memory_bytes: u64,
-    /// Maximum processor time for one calculation, seconds.
+    /// CPU time limit per calculation, in seconds.
     pub seconds: u64,
 }
 
 impl Program {
-    /// Makes a program with the default limits.
+    /// Uses the binary at `path` with default limits.
     pub fn new(path: PathBuf) -> Program {
         Program { path, memory_bytes: CALCULATION_MEMORY_BYTES_MAX, seconds: CALCULATION_SECONDS_MAX }
     }
 
-    /// Returns this program, if it has called [`serve_if_asked`].
-    pub fn own() -> Option<Program> {
+    /// Returns the current binary, if it has called [`serve_if_requested`].
+    pub fn current() -> Option<Program> {
         PROGRAM.get().cloned()
     }
 }
 
-/// Runs this process as an evaluator if it was started as one, and returns its exit code. A program that
-/// shows sheets must call this first in its main function. A program that does not call it, such as a test or
-/// a benchmark, computes on its own thread without limits.
-pub fn serve_if_asked() -> Option<ExitCode> {
-    // This path is used instead of the program's name, because the file may be replaced by an update while
-    // the program runs.
+/// Runs this process as an evaluator if it was started as one, and returns its exit code. Binaries that
+/// display spreadsheets must call this first in main. Those that do not, such as tests and benchmarks,
+/// calculate in-process without limits.
+pub fn serve_if_requested() -> Option<ExitCode> {
+    // Use this path rather than the binary's name, because an update may replace the file while it runs.
     let _ = PROGRAM.set(Program::new("/proc/self/exe".into()));
     serve_as(FLAG, || {
         let mut evaluator = Evaluator::default();
@@ -88,8 +86,8 @@ pub fn serve_if_asked() -> Option<ExitCode> {
     })
 }
 
-/// Does this work in this process if it was started with `flag`, and returns its exit code.
-pub fn serve_as(flag: &str, work: Work) -> Option<ExitCode> {
+/// Runs `work` if this process was started with `flag`, and returns its exit code.
+pub fn serve_as(flag: &str, work: HandlerFactory) -> Option<ExitCode> {
     let mut args = std::env::args().skip(1);
     if args.next().as_deref() != Some(flag) {
         return None;
@@ -99,22 +97,22 @@ pub fn serve_as(flag: &str, work: Work) -> Option<ExitCode> {
     Some(serve(work, memory_bytes, Duration::from_secs(seconds)).unwrap_or(ExitCode::FAILURE))
 }
 
-/// Reads requests and writes answers until the input ends.
-fn serve(work: Work, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
+/// Reads requests and writes responses until EOF.
+fn serve(work: HandlerFactory, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
     let limit = |bytes| Rlimit { current: Some(bytes), maximum: Some(bytes) };
     setrlimit(Resource::As, limit(memory_bytes))?;
     setrlimit(Resource::Core, limit(0))?;
     let (to_engine, batches) = sync_channel::<Vec<u8>>(0);
     let (to_main, values) = sync_channel::<Vec<u8>>(0);
     let engine = std::thread::Builder::new().name("engine".to_owned()).stack_size(STACK_BYTES);
-    engine.spawn(move || answer_all(work, &batches, &to_main))?;
+    engine.spawn(move || handle_requests(work, &batches, &to_main))?;
     let (to_us, asked) = sync_channel::<Vec<u8>>(0);
-    std::thread::Builder::new().name("input".to_owned()).spawn(move || read_all(&to_us))?;
+    std::thread::Builder::new().name("input".to_owned()).spawn(move || read_requests(&to_us))?;
     while let Ok(batch) = asked.recv() {
         if to_engine.send(batch).is_err() {
             return Ok(ExitCode::from(EXIT_LIMIT));
         }
-        match within(&values, at_most) {
+        match recv_within_cpu_limit(&values, at_most) {
             Ok(values) => write_frame(&mut std::io::stdout(), &values)?,
             Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
                 return Ok(ExitCode::from(EXIT_LIMIT));
@@ -124,9 +122,8 @@ fn serve(work: Work, memory_bytes: u64, at_most: Duration) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Waits for an answer until this process has used so much processor time. On a busy machine, that takes
-/// longer.
-fn within(values: &Receiver<Vec<u8>>, at_most: Duration) -> std::result::Result<Vec<u8>, RecvTimeoutError> {
+/// Waits for a response until this process has used `at_most` CPU time, which takes longer on a busy machine.
+fn recv_within_cpu_limit(values: &Receiver<Vec<u8>>, at_most: Duration) -> std::result::Result<Vec<u8>, RecvTimeoutError> {
     let used = || Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
     let end = used() + at_most;
     for _ in 0..WAITS_MAX {
@@ -138,8 +135,8 @@ fn within(values: &Receiver<Vec<u8>>, at_most: Duration) -> std::result::Result<
     Err(RecvTimeoutError::Timeout)
 }
 
-/// Runs the thread that works. It ends if the work fails or panics.
-fn answer_all(work: Work, requests: &Receiver<Vec<u8>>, to_main: &SyncSender<Vec<u8>>) {
+/// Runs the worker thread. It exits if the handler fails or panics.
+fn handle_requests(work: HandlerFactory, requests: &Receiver<Vec<u8>>, to_main: &SyncSender<Vec<u8>>) {
     let mut answer = work();
     while let Ok(request) = requests.recv() {
         let Some(answer) = answer(request) else { return };
@@ -149,9 +146,9 @@ fn answer_all(work: Work, requests: &Receiver<Vec<u8>>, to_main: &SyncSender<Vec
     }
 }
 
-/// Reads batches. At the end of the input nobody needs the result, so the process exits at once, even during
-/// a calculation.
-fn read_all(to_main: &SyncSender<Vec<u8>>) {
+/// Reads batches. At EOF the result is no longer needed, so the process exits immediately, even
+/// mid-calculation.
+fn read_requests(to_main: &SyncSender<Vec<u8>>) {
     let mut input = std::io::stdin().lock();
     while let Ok(frame) = read_frame(&mut input) {
         if to_main.send(frame).is_err() {
@@ -161,19 +158,19 @@ fn read_all(to_main: &SyncSender<Vec<u8>>) {
     std::process::exit(0);
 }
 
-/// A running engine process. It ends when this is dropped.
+/// A running engine process, killed on drop.
 pub struct EngineProcess {
     input: ChildStdin,
     output: ChildStdout,
     child: Arc<Mutex<Child>>,
 }
 
-/// Ends a calculation from another thread.
+/// Cancels a calculation from another thread.
 #[derive(Default)]
-pub(crate) struct Canceller(Mutex<Watched>);
+pub(crate) struct Canceller(Mutex<CancelState>);
 
 #[derive(Default)]
-struct Watched {
+struct CancelState {
     child: Option<Arc<Mutex<Child>>>,
     is_cancelled: bool,
 }
@@ -183,16 +180,16 @@ impl EngineProcess {
     ///
     /// # Errors
     ///
-    /// The system cannot run the program, or gives no pipes to it.
+    /// Fails if the process cannot be spawned or its pipes are unavailable.
     pub fn start(program: &Program) -> Result<EngineProcess> {
         EngineProcess::start_as(FLAG, program)
     }
 
-    /// Starts the process for the work that belongs to this flag, see [`serve_as`].
+    /// Starts the process in the mode for this flag; see [`serve_as`].
     ///
     /// # Errors
     ///
-    /// The system cannot run the program, or gives no pipes to it.
+    /// Fails if the process cannot be spawned or its pipes are unavailable.
     pub fn start_as(flag: &str, program: &Program) -> Result<EngineProcess> {
         let mut command = Command::new(&program.path);
         command.arg(flag).arg(program.memory_bytes.to_string()).arg(program.seconds.to_string());
@@ -202,27 +199,27 @@ impl EngineProcess {
         Ok(EngineProcess { input, output, child: Arc::new(Mutex::new(child)) })
     }
 
-    /// Returns false if the process has ended.
+    /// Returns false if the process has exited.
     pub(crate) fn is_alive(&self) -> bool {
         matches!(self.child.lock().try_wait(), Ok(None))
     }
 
-    /// Sends a batch and waits for the values. The process limits its own time.
+    /// Sends a batch and waits for the values. The process enforces its own timeout.
     ///
     /// # Errors
     ///
-    /// The process is gone, for example because it exceeded a limit, or its answer is malformed.
-    pub fn compute(&mut self, batch: &Batch) -> Result<Outcome> {
-        let values = self.ask(&wire::encode_batch(batch))?;
+    /// Fails if the process has exited, e.g. after exceeding a limit, or its response is malformed.
+    pub fn compute(&mut self, batch: &CalcBatch) -> Result<CalcOutcome> {
+        let values = self.call(&wire::encode_batch(batch))?;
         wire::decode_values(&values).map_err(|bad| Error::new(ErrorKind::InvalidData, bad))
     }
 
-    /// Sends a request and waits for the answer.
+    /// Sends a request and waits for the response.
     ///
     /// # Errors
     ///
-    /// The process is gone, for example because it exceeded a limit.
-    pub fn ask(&mut self, request: &[u8]) -> Result<Vec<u8>> {
+    /// Fails if the process has exited, e.g. after exceeding a limit.
+    pub fn call(&mut self, request: &[u8]) -> Result<Vec<u8>> {
         write_frame(&mut self.input, request)?;
         read_frame(&mut self.output)
     }
@@ -233,19 +230,20 @@ impl Drop for EngineProcess {
         let mut child = self.child.lock();
         let _ = child.kill();
         let ended = child.wait();
-        tracing::debug!(?ended, "the process of an evaluator has ended");
+        tracing::debug!(?ended, "the evaluator process exited");
     }
 }
 
 impl Canceller {
-    /// Computes a batch, unless it is cancelled before or meanwhile. The process may have been ended then.
-    pub(crate) fn compute(&self, process: &mut EngineProcess, batch: &Batch) -> Result<Outcome> {
+    /// Computes a batch unless canceled before or during the call, in which case the process may have been
+    /// killed.
+    pub(crate) fn compute(&self, process: &mut EngineProcess, batch: &CalcBatch) -> Result<CalcOutcome> {
         self.watch(Some(process.child.clone()))?;
         let outcome = process.compute(batch);
         self.watch(None).and(outcome)
     }
 
-    /// Ends the running calculation, and refuses all later ones.
+    /// Cancels the running calculation and rejects all later ones.
     pub(crate) fn cancel(&self) {
         let mut watched = self.0.lock();
         watched.is_cancelled = true;

@@ -1,5 +1,5 @@
-//! Conditional formats by formula. The engine gets a further sheet for each such rule, with a copy of its
-//! formula at the position of each of its cells.
+//! Formula-based conditional formats. The engine gets an extra sheet per rule, with a copy of the formula at
+//! each cell the rule covers.
 
 use std::sync::Arc;
 
@@ -8,14 +8,14 @@ use rustidocs_sheet::style::rules::{RuleFormula, StoredRule};
 use rustidocs_sheet::{Sheet, SheetId, Workbook, formula};
 use shared::limits::RULE_FORMULAS_MAX;
 
-use super::input::{Input, SheetInput, show};
-use super::subtotals::Skipped;
+use super::input::{InputValue, SheetInput, to_engine_syntax};
+use super::subtotals::SkippedRows;
 
-/// The formulas of all rules, each with the ids of its sheet and of its rule.
+/// All rule formulas, each with its sheet and rule ids.
 pub(super) type RuleFormulas = Vec<(SheetId, Arc<str>, RuleFormula)>;
 
-/// Returns the formulas of all rules. If they are others than before, the engine needs the workbook again.
-pub(super) fn of(workbook: &Workbook) -> RuleFormulas {
+/// Returns all rule formulas. If they have changed, the engine must reload the workbook.
+pub(super) fn collect(workbook: &Workbook) -> RuleFormulas {
     let mut found = Vec::new();
     for sheet in workbook.sheets() {
         let named = |rule: &StoredRule| Some((sheet.id().clone(), rule.id.clone(), rule.formula(sheet)?));
@@ -24,20 +24,20 @@ pub(super) fn of(workbook: &Workbook) -> RuleFormulas {
     found
 }
 
-/// Returns the id under which the values of a rule are kept.
+/// Returns the id under which a rule's values are stored.
 pub(super) fn id(sheet: &str, rule: &str) -> String {
     format!("{sheet}/if/{rule}")
 }
 
-/// Returns the further sheets.
+/// Returns the extra sheets.
 pub(super) fn sheets(workbook: &Workbook) -> Vec<SheetInput> {
     let mut room = RULE_FORMULAS_MAX;
     let sheet =
         |(sheet, rule, RuleFormula { stored, cells, is_number }): (SheetId, Arc<str>, RuleFormula)| {
             let here: &Sheet = workbook.sheet(&sheet)?;
             room = room.checked_sub(cells.cells())?;
-            // The function makes one value of an array, which must not spill.
-            let first = show(&with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
+            // The function reduces an array to one value, since it must not spill.
+            let first = to_engine_syntax(&with_sheet(&stored, &sheet), workbook, None, Some(cells.first_row));
             let first =
                 format!("={}({})", if is_number { "MAX" } else { "AND" }, first.trim_start_matches('='));
             let copies = cells.positions().map(|at| {
@@ -46,16 +46,16 @@ pub(super) fn sheets(workbook: &Workbook) -> Vec<SheetInput> {
                     (at.row - cells.first_row) as isize,
                     (at.col - cells.first_col) as isize,
                 );
-                ((at.row as u32, at.col as u32), copy.map_or(Input::Refused, Input::formula))
+                ((at.row as u32, at.col as u32), copy.map_or(InputValue::Refused, InputValue::formula))
             });
             Some(SheetInput {
                 id: id(&sheet, &rule).into(),
                 name: "".into(),
                 cells: copies.collect(),
-                skipped: Skipped::default(),
+                skipped: SkippedRows::default(),
                 rows: here.rows().order().clone(),
                 cols: here.cols().order().clone(),
             })
         };
-    of(workbook).into_iter().filter_map(sheet).collect()
+    collect(workbook).into_iter().filter_map(sheet).collect()
 }

@@ -1,8 +1,8 @@
-//! Computes one formula at a time, while others are frozen: they are constants with their last values.
+//! Evaluates one formula at a time while the others are frozen as constants with their last values.
 //!
-//! The engine can only compute a whole workbook. But it skips sheets that seem to have no formulas, and still
-//! computes a formula there when another one reads it. So all sheets are made to seem so, and one formula in
-//! a sheet of its own reads the wanted cell.
+//! The engine can only compute a whole workbook. However, it skips sheets that appear to have no formulas,
+//! yet still evaluates a formula there when another reads it. All sheets are therefore made to look
+//! formula-free, and one formula on a separate sheet reads the target cell.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,43 +14,43 @@ use ironcalc_base::types::{Cell, FormulaValue};
 use super::dependency_graph::Address;
 use super::partial_recalculation::{cell, constant, is_circular};
 
-/// Most times that formulas in a circle are computed.
+/// Maximum iterations for circular references.
 const ITERATIONS_MAX: usize = 200;
 
-/// Part of a number by which it may change in an iteration, when it counts as found.
+/// Relative change per iteration at which a number counts as converged.
 const TOLERANCE: f64 = 1e-12;
 
-/// The real cells of a model, while it has constants instead. The last sheet but one of the model must have
-/// exactly one formula, which is in no cell.
-pub(super) struct Stepwise {
+/// Holds a model's real cells while constants replace them. The model's second-to-last sheet must have
+/// exactly one formula, used by no cell.
+pub(super) struct StepwiseEvaluation {
     real: BTreeMap<Address, Cell>,
-    /// The texts of the formulas of each sheet.
+    /// Each sheet's formula strings.
     hidden: Vec<Vec<String>>,
 }
 
-impl Stepwise {
-    /// Begins with no frozen formula.
-    pub(super) fn enter(model: &mut Model<'_>) -> Stepwise {
+impl StepwiseEvaluation {
+    /// Starts with no formulas frozen.
+    pub(super) fn enter(model: &mut Model<'_>) -> StepwiseEvaluation {
         let probe = probe(model);
         let sheets = model.workbook.worksheets[..probe].iter_mut();
-        Stepwise {
+        StepwiseEvaluation {
             real: BTreeMap::new(),
             hidden: sheets.map(|sheet| std::mem::take(&mut sheet.shared_formulas)).collect(),
         }
     }
 
-    /// Begins with all formulas frozen.
-    pub(super) fn frozen(model: &mut Model<'_>) -> Stepwise {
+    /// Starts with all formulas frozen.
+    pub(super) fn enter_frozen(model: &mut Model<'_>) -> StepwiseEvaluation {
         let formulas: Vec<Address> = formulas(model).collect();
-        let mut steps = Stepwise::enter(model);
+        let mut steps = StepwiseEvaluation::enter(model);
         formulas.into_iter().for_each(|at| steps.freeze(model, at));
         steps
     }
 
-    /// Computes a formula, and freezes it. Returns true if its result is another one than before.
+    /// Evaluates and freezes a formula. Returns true if its result changed.
     pub(super) fn compute(&mut self, model: &mut Model<'_>, at @ (sheet, row, column): Address) -> bool {
         let cells: Vec<Address> =
-            self.real.get(&at).map(|formula| filled(formula, at).collect()).unwrap_or_default();
+            self.real.get(&at).map(|formula| result_cells(formula, at).collect()).unwrap_or_default();
         let before: Vec<Cell> = cells.iter().filter_map(|at| self.real.remove(at)).collect();
         cells.iter().for_each(|at| put(model, *at, None));
         if let Some(mut formula) = before.first().cloned() {
@@ -80,12 +80,12 @@ impl Stepwise {
         model.evaluate();
         put(model, (probe as u32, 1, 1), None);
         self.freeze(model, at);
-        let after = self.real.get(&at).into_iter().flat_map(|formula| filled(formula, at));
+        let after = self.real.get(&at).into_iter().flat_map(|formula| result_cells(formula, at));
         !after.filter_map(|at| self.real.get(&at)).eq(&before)
     }
 
-    /// Gives the model its formulas back, with their latest values. The caller removes the texts that were
-    /// added to the model.
+    /// Restores the model's formulas with their latest values. The caller removes any strings added to the
+    /// model.
     pub(super) fn leave(self, model: &mut Model<'_>) {
         self.real.into_iter().for_each(|(at, cell)| put(model, at, Some(cell)));
         for (sheet, formulas) in model.workbook.worksheets.iter_mut().zip(self.hidden) {
@@ -95,7 +95,7 @@ impl Stepwise {
 
     fn freeze(&mut self, model: &mut Model<'_>, at: Address) {
         let Some(formula) = cell(model, at).map(|formula| formula.into_owned()) else { return };
-        for at in filled(&formula, at) {
+        for at in result_cells(&formula, at) {
             let Some(real) = cell(model, at).map(|real| real.into_owned()) else { continue };
             let frozen = constant(real.clone(), 0, &mut model.workbook.shared_strings);
             put(model, at, Some(frozen));
@@ -104,8 +104,8 @@ impl Stepwise {
     }
 }
 
-/// Finds values for formulas that refer to each other in a circle: it starts with 0, and computes them until
-/// they stay the same. `evaluate` then computes the others. If they do not settle, they keep their errors.
+/// Solves circular references by iterating from 0 until they converge. `evaluate` then computes the other
+/// formulas. If they do not converge, they keep their errors.
 pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) {
     let with_cell = |at| Some((at, cell(model, at)?.into_owned()));
     let mut circle: Vec<(Address, Cell)> =
@@ -116,10 +116,10 @@ pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) 
     let texts = model.workbook.shared_strings.len();
     circle.iter().for_each(|(at, _)| put(model, *at, Some(Cell::NumberCell { v: 0.0, s: 0 })));
     let mut is_found = false;
-    // The circle may lead through other formulas, which have caught its error. So it must stay the same after
-    // these are computed again.
+    // The cycle may pass through other formulas that caught its error, so it must stay stable after those are
+    // recalculated.
     for round in 0..ITERATIONS_MAX {
-        let Some(iterations) = settle(model, &mut circle) else { break };
+        let Some(iterations) = converge(model, &mut circle) else { break };
         is_found = round > 0 && iterations == 0;
         if is_found {
             break;
@@ -133,11 +133,11 @@ pub(super) fn iterate(model: &mut Model<'_>, evaluate: impl Fn(&mut Model<'_>)) 
     model.workbook.shared_strings.truncate(texts);
 }
 
-/// Computes the formulas of a circle until they stay the same. The model has their values as constants,
-/// before and after. Returns the number of iterations that changed a value. `None` if they do not settle, or
+/// Iterates a cycle's formulas until they converge. The model holds their values as constants before and
+/// after. Returns the number of iterations that changed a value, or `None` if they do not converge or they
 /// spill.
-fn settle(model: &mut Model<'_>, circle: &mut [(Address, Cell)]) -> Option<usize> {
-    let mut steps = Stepwise::frozen(model);
+fn converge(model: &mut Model<'_>, circle: &mut [(Address, Cell)]) -> Option<usize> {
+    let mut steps = StepwiseEvaluation::enter_frozen(model);
     steps.real.extend(circle.iter().cloned());
     let iterations = (0..ITERATIONS_MAX).position(|_| {
         let moved = circle.iter().filter(|(at, _)| {
@@ -147,7 +147,7 @@ fn settle(model: &mut Model<'_>, circle: &mut [(Address, Cell)]) -> Option<usize
                 (Some(Cell::NumberCell { v: old, .. }), Some(Cell::NumberCell { v: new, .. })) => {
                     (new - old).abs() > TOLERANCE * new.abs().max(1.0)
                 }
-                // 0 divided by 0 at the start stays an error, as in other programs.
+                // An initial 0/0 stays an error, as in other spreadsheets.
                 _ => is_changed,
             }
         });
@@ -157,10 +157,10 @@ fn settle(model: &mut Model<'_>, circle: &mut [(Address, Cell)]) -> Option<usize
         steps.real.remove(at).into_iter().for_each(|computed| *formula = computed);
     }
     steps.leave(model);
-    iterations.filter(|_| circle.iter().all(|(at, formula)| filled(formula, *at).nth(1).is_none()))
+    iterations.filter(|_| circle.iter().all(|(at, formula)| result_cells(formula, *at).nth(1).is_none()))
 }
 
-/// Returns the cells of a model that have formulas, in the order of sheets and rows.
+/// Returns a model's formula cells, ordered by sheet and row.
 pub(super) fn formulas<'m>(model: &'m Model<'_>) -> impl Iterator<Item = Address> + 'm {
     let sheets =
         model.workbook.worksheets.iter().zip(0..).filter(|(sheet, _)| !sheet.shared_formulas.is_empty());
@@ -170,8 +170,8 @@ pub(super) fn formulas<'m>(model: &'m Model<'_>) -> impl Iterator<Item = Address
     })
 }
 
-/// Returns the cells that the result of a formula fills. Its own one comes first.
-fn filled(formula: &Cell, (sheet, row, col): Address) -> impl Iterator<Item = Address> + use<> {
+/// Returns the cells that a formula's result fills, starting with its own.
+fn result_cells(formula: &Cell, (sheet, row, col): Address) -> impl Iterator<Item = Address> + use<> {
     let (width, height) = if let Cell::ArrayFormula { r, .. } = formula { *r } else { (1, 1) };
     (row..row + height.max(1))
         .flat_map(move |row| (col..col + width.max(1)).map(move |col| (sheet, row, col)))

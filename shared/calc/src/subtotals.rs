@@ -1,34 +1,34 @@
-//! Rows that `SUBTOTAL` leaves out: those that the filter for everybody leaves out and, with the functions
-//! from 101 on, also hidden ones. `AGGREGATE` does the same if it is asked to. The engine does not know these
-//! rows. So it gets the others of each range: `SUBTOTAL(9,B2:B9)` becomes `SUBTOTAL(9,B2:B4,B7:B9)`.
+//! Rows that `SUBTOTAL` ignores: those excluded by the shared filter and, for functions 101 and up, hidden
+//! ones. `AGGREGATE` optionally does the same. The engine is unaware of these rows, so it is given only the
+//! rest of each range: `SUBTOTAL(9,B2:B9)` becomes `SUBTOTAL(9,B2:B4,B7:B9)`.
 //!
-//! A person's own filter does not count, because all people see the same values. For a range that `OFFSET`
-//! makes, the engine is told the hidden rows. Other computed ranges, and those with a name, keep all rows.
+//! Personal filters are ignored, because all users see the same values. For an `OFFSET` range, the hidden
+//! rows are passed to the engine. Other computed ranges and named ranges keep all rows.
 
 use std::fmt::Write;
 use std::ops::Range;
 
-use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{CellRange, Sheet};
 
-use super::input::place_of;
+use super::input::sheet_index_of;
 
-/// A range without content, for a subtotal from which all rows are left out.
+/// An empty range, for a subtotal whose rows are all excluded.
 const EMPTY: &str = "RustiDocs_sheets!XFD1:XFD1";
 
-/// Rows of a sheet that `SUBTOTAL` leaves out, as runs in order.
+/// A sheet's rows that `SUBTOTAL` ignores, as sorted runs.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Skipped {
-    /// Those that the filter for everybody leaves out.
+pub struct SkippedRows {
+    /// Rows excluded by the shared filter.
     pub filtered: Vec<Range<u32>>,
-    /// The same, and hidden ones.
+    /// Those plus hidden rows.
     pub hidden: Vec<Range<u32>>,
 }
 
-impl Skipped {
-    /// Finds the rows of a sheet.
-    pub(super) fn of(sheet: &Sheet) -> Skipped {
+impl SkippedRows {
+    /// Collects a sheet's skipped rows.
+    pub(super) fn from_sheet(sheet: &Sheet) -> SkippedRows {
         let said = sheet.rows().with_attributes();
         let has_filter = sheet.shared_filter().is_some();
         let filtered = said.iter().filter(|(_, said)| has_filter && said.filtered);
@@ -36,7 +36,7 @@ impl Skipped {
         let mut hidden: Vec<usize> = hidden.map(|(row, _)| *row).chain(sheet.rows().collapsed()).collect();
         hidden.sort_unstable();
         hidden.dedup();
-        Skipped { filtered: runs(filtered.map(|(row, _)| *row)), hidden: runs(hidden.into_iter()) }
+        SkippedRows { filtered: runs(filtered.map(|(row, _)| *row)), hidden: runs(hidden.into_iter()) }
     }
 }
 
@@ -52,9 +52,9 @@ fn runs(rows: impl Iterator<Item = usize>) -> Vec<Range<u32>> {
     runs
 }
 
-/// Returns a formula of the sheet at position `here` in which `SUBTOTAL` gets only the rows that count.
-/// `None` if the formula stays as it is.
-pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[Skipped]) -> Option<String> {
+/// Rewrites a formula on sheet `here` so that `SUBTOTAL` gets only the included rows. `None` if it is
+/// unchanged.
+pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[SkippedRows]) -> Option<String> {
     if skipped.iter().all(|rows| rows.hidden.is_empty()) {
         return None;
     }
@@ -67,17 +67,17 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[Skipped]) -
     let mut open = Vec::new();
     for (at, piece) in pieces.iter().enumerate() {
         let (sheet, target, typed) = match piece {
-            Piece::Text(text) => {
-                follow(text, &mut open);
+            FormulaToken::Text(text) => {
+                track_parentheses(text, &mut open);
                 out.push_str(text);
                 continue;
             }
-            Piece::Reference { sheet, target, typed } => (sheet.as_deref(), target, *typed),
+            FormulaToken::Reference { sheet, target, typed } => (sheet.as_deref(), target, *typed),
         };
         let ends = |text: &str| text.trim_start().starts_with([',', ')']);
         let is_argument = out.trim_end().ends_with(',')
-            && pieces.get(at + 1).is_some_and(|next| matches!(next, Piece::Text(text) if ends(text)));
-        let place = sheet.map_or(Some(here), place_of);
+            && pieces.get(at + 1).is_some_and(|next| matches!(next, FormulaToken::Text(text) if ends(text)));
+        let place = sheet.map_or(Some(here), sheet_index_of);
         let rows = place.and_then(|place| skipped.get(place)).filter(|_| is_argument);
         let rows = match (open.last(), rows) {
             (Some(Some(true)), Some(rows)) => &rows.hidden[..],
@@ -87,14 +87,14 @@ pub(super) fn without_skipped(formula: &str, here: usize, skipped: &[Skipped]) -
         if rows.is_empty() {
             out.push_str(typed);
         } else {
-            push_others(&mut out, sheet, CellRange::from(target), rows);
+            push_remaining_ranges(&mut out, sheet, CellRange::from(target), rows);
         }
     }
     Some(out)
 }
 
-/// Follows the brackets in a part of a formula. `open` has the result of [`leaves_out`] for each open one.
-fn follow(text: &str, open: &mut Vec<Option<bool>>) {
+/// Tracks parentheses in a formula fragment. `open` holds the result of [`skips_hidden_rows`] for each open one.
+fn track_parentheses(text: &str, open: &mut Vec<Option<bool>>) {
     let mut quote = None;
     for (at, letter) in text.char_indices() {
         match (quote, letter) {
@@ -104,7 +104,7 @@ fn follow(text: &str, open: &mut Vec<Option<bool>>) {
             (None, '(') => {
                 let is_other = |letter: char| !letter.is_alphanumeric() && !matches!(letter, '_' | '.');
                 let name = text[..at].rsplit(is_other).next().unwrap_or_default();
-                open.push(leaves_out(name, &text[at + 1..]));
+                open.push(skips_hidden_rows(name, &text[at + 1..]));
             }
             (None, ')') => {
                 open.pop();
@@ -114,21 +114,21 @@ fn follow(text: &str, open: &mut Vec<Option<bool>>) {
     }
 }
 
-/// Returns true for a function that leaves out hidden rows, and false if it leaves out only those that the
-/// filter does. `None` for functions that get all rows.
-fn leaves_out(function: &str, arguments: &str) -> Option<bool> {
+/// Returns true if a function skips hidden rows, false if it skips only filtered ones, and `None` if it uses
+/// all rows.
+fn skips_hidden_rows(function: &str, arguments: &str) -> Option<bool> {
     let mut numbers = arguments.split(',').map(|number| number.trim().parse::<u32>().unwrap_or(0));
     let (first, second) = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
     match &function.to_ascii_uppercase()[..] {
         "SUBTOTAL" => Some(first > 100),
-        // From 14 on, it has only one range. Of the options, the odd ones leave out hidden rows.
+        // Functions 14 and up take only one range. Odd options skip hidden rows.
         "AGGREGATE" if first <= 13 && second % 2 == 1 => Some(true),
         _ => None,
     }
 }
 
-/// Writes the part of a range that is in none of these rows.
-fn push_others(out: &mut String, sheet: Option<&str>, range: CellRange, rows: &[Range<u32>]) {
+/// Writes the parts of a range outside these rows.
+fn push_remaining_ranges(out: &mut String, sheet: Option<&str>, range: CellRange, rows: &[Range<u32>]) {
     let (mut next, end) = (range.first_row, range.last_row + 1);
     let mut is_first = true;
     let after = std::iter::once(end..end);
@@ -154,10 +154,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_ranges_of_subtotals_lose_rows() {
+    fn rows_are_excluded_only_from_subtotal_ranges() {
         let skipped = [
-            Skipped { filtered: runs([2, 4, 5].into_iter()), hidden: runs([0, 2, 4, 5].into_iter()) },
-            Skipped { filtered: runs(0..9), hidden: runs(0..9) },
+            SkippedRows { filtered: runs([2, 4, 5].into_iter()), hidden: runs([0, 2, 4, 5].into_iter()) },
+            SkippedRows { filtered: runs(0..9), hidden: runs(0..9) },
         ];
         for (formula, due) in [
             ("SUBTOTAL(9,B2:B9)+SUM(B2:B9)", "SUBTOTAL(9,B2:B2,B4:B4,B7:B9)+SUM(B2:B9)"),
@@ -171,6 +171,6 @@ mod tests {
             assert_eq!(without_skipped(formula, 0, &skipped).as_deref(), Some(due));
         }
         assert_eq!(without_skipped("SUM(B2:B9)", 0, &skipped), None);
-        assert_eq!(without_skipped("SUBTOTAL(9,B2:B9)", 0, &[Skipped::default()]), None);
+        assert_eq!(without_skipped("SUBTOTAL(9,B2:B9)", 0, &[SkippedRows::default()]), None);
     }
 }

@@ -1,12 +1,12 @@
-//! Tests the values of formulas.
+//! Tests formula evaluation.
 
 use std::time::Duration;
 
-use rustidocs_sheet::action::{Action, DimensionRange};
+use rustidocs_sheet::action::{SheetAction, DimensionRange};
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::exchange::csv::{self, TooSparse};
 use rustidocs_sheet::grid::address::parse_cell;
-use rustidocs_sheet::{Axis, CellKey, CellRange, Edit, Filter, Position, SheetDocument};
+use rustidocs_sheet::{Axis, CellKey, CellRange, SheetEdit, Filter, Position, SheetDocument};
 use shared::limits::{CSV_SEPARATOR_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::view::export;
@@ -27,30 +27,30 @@ impl Fixture {
         Fixture { document, evaluator }
     }
 
-    fn did(&mut self, edit: Edit) {
-        self.evaluator.follow(self.document.workbook(), &edit.changes);
+    fn apply_edit(&mut self, edit: SheetEdit) {
+        self.evaluator.apply_changes(self.document.workbook(), &edit.changes);
     }
 
     fn put(&mut self, sheet: &str, cell: &str, typed: &str) {
         let (row, col) = parse_cell(cell).unwrap();
         let edit = self.document.type_into(sheet, Position { row, col }, typed).unwrap();
-        self.did(edit);
+        self.apply_edit(edit);
     }
 
-    fn shows_in(&self, sheet: &str, cell: &str) -> String {
+    fn displayed_in(&self, sheet: &str, cell: &str) -> String {
         let values = self.evaluator.wait(LONG).expect("computed in time");
         let sheet = self.document.workbook().sheet(sheet).unwrap();
         let (row, col) = parse_cell(cell).unwrap();
-        values.shown(sheet, sheet.key_at(row, col).unwrap())
+        values.display_text(sheet, sheet.key_at(row, col).unwrap())
     }
 
-    fn shows(&self, cell: &str) -> String {
-        self.shows_in(FIRST_SHEET, cell)
+    fn displayed(&self, cell: &str) -> String {
+        self.displayed_in(FIRST_SHEET, cell)
     }
 }
 
 #[test]
-fn the_functions_of_the_first_version_compute() {
+fn basic_functions_evaluate() {
     let mut fixture = Fixture::new();
     for (n, typed) in ["1", "2", "3.5", "x", "TRUE"].iter().enumerate() {
         fixture.put(FIRST_SHEET, &format!("A{}", n + 1), typed);
@@ -76,12 +76,12 @@ fn the_functions_of_the_first_version_compute() {
     {
         let cell = format!("C{}", n + 1);
         fixture.put(FIRST_SHEET, &cell, typed);
-        assert_eq!(fixture.shows(&cell), *shows, "{typed}");
+        assert_eq!(fixture.displayed(&cell), *shows, "{typed}");
     }
 }
 
 #[test]
-fn errors_are_shown_in_the_words_of_spreadsheets() {
+fn errors_use_standard_spreadsheet_codes() {
     let mut fixture = Fixture::new();
     for (n, (typed, shows)) in [
         ("=1/0", "#DIV/0!"),
@@ -96,37 +96,37 @@ fn errors_are_shown_in_the_words_of_spreadsheets() {
     {
         let cell = format!("A{}", n + 1);
         fixture.put(FIRST_SHEET, &cell, typed);
-        assert_eq!(fixture.shows(&cell), *shows, "{typed}");
+        assert_eq!(fixture.displayed(&cell), *shows, "{typed}");
     }
     fixture.put(FIRST_SHEET, "B1", "1");
     fixture.put(FIRST_SHEET, "B2", "=B1+1");
     let edit = fixture.document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("B1"), "#REF!");
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("B1"), "#REF!");
     let edit = fixture.document.undo().unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("B2"), "2");
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("B2"), "2");
 }
 
 #[test]
-fn values_follow_edits_moves_other_sheets_and_names() {
+fn values_track_edits_moves_other_sheets_and_names() {
     let mut fixture = Fixture::new();
     let (data, edit) = fixture.document.add_sheet(Some("A name of more than thirty-one characters")).unwrap();
-    fixture.did(edit);
+    fixture.apply_edit(edit);
     fixture.put(&data, "B2", "21");
     fixture.put(FIRST_SHEET, "A1", "='A name of more than thirty-one characters'!B2*2");
-    assert_eq!(fixture.shows("A1"), "42");
+    assert_eq!(fixture.displayed("A1"), "42");
     fixture.put(&data, "B2", "4");
-    assert_eq!(fixture.shows("A1"), "8");
+    assert_eq!(fixture.displayed("A1"), "8");
     let edit = fixture.document.insert_dimension(&data, Axis::Row, 0, 3).unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("A1"), "8");
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("A1"), "8");
     let edit = fixture.document.name_formula("Tax", "=A1").unwrap();
-    fixture.did(edit);
+    fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A3", "=Tax*10+1");
-    assert_eq!(fixture.shows("A3"), "81");
+    assert_eq!(fixture.displayed("A3"), "81");
     fixture.put(FIRST_SHEET, "A1", "");
-    assert_eq!(fixture.shows("A3"), "1");
+    assert_eq!(fixture.displayed("A3"), "1");
     fixture.put(FIRST_SHEET, "D1", "50%");
     fixture.put(FIRST_SHEET, "D2", "=D1/3");
     let edit = fixture
@@ -135,15 +135,15 @@ fn values_follow_edits_moves_other_sheets_and_names() {
             style.number_format = Some("0.0%".into())
         })
         .unwrap();
-    fixture.did(edit);
-    assert_eq!((fixture.shows("D1"), fixture.shows("D2")), ("50%".into(), "16.7%".into()));
+    fixture.apply_edit(edit);
+    assert_eq!((fixture.displayed("D1"), fixture.displayed("D2")), ("50%".into(), "16.7%".into()));
 }
 
 #[test]
-fn a_text_refers_to_the_sheet_that_it_names() {
+fn text_reference_resolves_its_sheet_name() {
     let mut fixture = Fixture::new();
     let (january, edit) = fixture.document.add_sheet(Some("Jan's 2024")).unwrap();
-    fixture.did(edit);
+    fixture.apply_edit(edit);
     fixture.put(&january, "B2", "21");
     fixture.put(&january, "B3", "=B2*2");
     fixture.put(FIRST_SHEET, "A1", "Jan's 2024");
@@ -155,41 +155,41 @@ fn a_text_refers_to_the_sheet_that_it_names() {
         ("B5", "=INDIRECT(\"Nowhere!B1\")", "#REF!"),
     ] {
         fixture.put(FIRST_SHEET, cell, typed);
-        assert_eq!(fixture.shows(cell), shows, "{typed}");
+        assert_eq!(fixture.displayed(cell), shows, "{typed}");
     }
     let edit = fixture.document.rename_sheet(&january, "January").unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("B1"), "#REF!");
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("B1"), "#REF!");
     fixture.put(FIRST_SHEET, "A1", "January");
-    assert_eq!(fixture.shows("B1"), "21");
+    assert_eq!(fixture.displayed("B1"), "21");
 }
 
 #[test]
-fn a_function_that_a_name_stands_for_is_as_right_as_any_other() {
+fn named_functions_get_the_same_corrections() {
     let mut fixture = Fixture::new();
     let edit = fixture.document.name_formula("Shown", "=LAMBDA(x,\"is \"&x)").unwrap();
-    fixture.did(edit);
+    fixture.apply_edit(edit);
     fixture.put(FIRST_SHEET, "A1", "=Shown(0.1+0.2)");
-    assert_eq!(fixture.shows("A1"), "is 0.3");
+    assert_eq!(fixture.displayed("A1"), "is 0.3");
 }
 
 #[test]
-fn rewritten_formulas_follow_their_cells_and_stay_as_they_were_typed() {
+fn rewritten_formulas_track_cells_and_keep_their_source() {
     let mut fixture = Fixture::new();
     for (n, typed) in ["apple", "pear", "", "apple"].iter().enumerate() {
         fixture.put(FIRST_SHEET, &format!("A{}", n + 1), typed);
     }
     let typed = "=COUNTIF(A1:A4,\"<>apple\")&\" of \"&ROWS(A1:A4)";
     fixture.put(FIRST_SHEET, "C1", typed);
-    assert_eq!(fixture.shows("C1"), "2 of 4");
+    assert_eq!(fixture.displayed("C1"), "2 of 4");
     fixture.put(FIRST_SHEET, "A1", "12");
-    assert_eq!(fixture.shows("C1"), "3 of 4");
+    assert_eq!(fixture.displayed("C1"), "3 of 4");
     let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
-    assert_eq!(fixture.document.workbook().typed(sheet, sheet.key_at(0, 2).unwrap()), typed);
+    assert_eq!(fixture.document.workbook().input_text(sheet, sheet.key_at(0, 2).unwrap()), typed);
 }
 
 #[test]
-fn numbers_that_cancel_out_in_one_cell_are_0_to_all_others() {
+fn cancellation_residue_is_zero_for_dependents() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [
         ("A1", "1234.56"),
@@ -207,33 +207,33 @@ fn numbers_that_cancel_out_in_one_cell_are_0_to_all_others() {
         fixture.put(FIRST_SHEET, cell, typed);
     }
     for cell in ["B1", "B2", "B3"] {
-        assert_eq!(fixture.shows(cell), "0", "{cell}");
+        assert_eq!(fixture.displayed(cell), "0", "{cell}");
     }
-    assert_eq!([fixture.shows("C1"), fixture.shows("C2"), fixture.shows("C3")], ["balanced"; 3]);
-    assert_eq!(fixture.shows("C4"), "0");
+    assert_eq!([fixture.displayed("C1"), fixture.displayed("C2"), fixture.displayed("C3")], ["balanced"; 3]);
+    assert_eq!(fixture.displayed("C4"), "0");
     fixture.put(FIRST_SHEET, "A1", "1.6E-19");
     fixture.put(FIRST_SHEET, "A2", "");
     fixture.put(FIRST_SHEET, "A3", "");
-    assert_eq!([fixture.shows("B1"), fixture.shows("C1")], ["1.60E-19", "off"]);
+    assert_eq!([fixture.displayed("B1"), fixture.displayed("C1")], ["1.60E-19", "off"]);
 }
 
 #[test]
-fn what_is_looked_up_in_whole_columns_is_found_below_what_was_the_last_row() {
+fn whole_column_lookup_finds_appended_rows() {
     let mut fixture = Fixture::new();
     fixture.put(FIRST_SHEET, "D1", "=VLOOKUP(7,A:B,2,FALSE)");
     fixture.put(FIRST_SHEET, "D2", "=VLOOKUP(7.5,A:B,2)");
-    assert_eq!((fixture.shows("D1"), fixture.shows("D2")), ("#N/A".into(), "#N/A".into()));
+    assert_eq!((fixture.displayed("D1"), fixture.displayed("D2")), ("#N/A".into(), "#N/A".into()));
     fixture.put(FIRST_SHEET, "A40", "7");
     fixture.put(FIRST_SHEET, "B40", "seven");
-    assert_eq!((fixture.shows("D1"), fixture.shows("D2")), ("seven".into(), "seven".into()));
+    assert_eq!((fixture.displayed("D1"), fixture.displayed("D2")), ("seven".into(), "seven".into()));
     fixture.put(FIRST_SHEET, "A40", "");
     fixture.put(FIRST_SHEET, "A41", "=SEQUENCE(10)");
     fixture.put(FIRST_SHEET, "B47", "found");
-    assert_eq!(fixture.shows("D1"), "found", "below the last cell that anybody filled");
+    assert_eq!(fixture.displayed("D1"), "found", "below the last cell that anybody filled");
 }
 
 #[test]
-fn a_sheet_is_exported_with_its_values() {
+fn export_includes_computed_values() {
     let mut fixture = Fixture::new();
     fixture.put(FIRST_SHEET, "A1", "2");
     fixture.put(FIRST_SHEET, "B1", "=A1*3");
@@ -247,7 +247,7 @@ fn a_sheet_is_exported_with_its_values() {
 }
 
 #[test]
-fn cells_far_apart_do_not_make_an_endless_csv_and_it_says_so() {
+fn overly_sparse_csv_export_is_limited_and_reported() {
     let mut document = SheetDocument::new(1).unwrap();
     let put = |document: &mut SheetDocument, sheet: &str, row| {
         document.type_into(sheet, Position { row, col: 0 }, "far").unwrap();
@@ -261,7 +261,10 @@ fn cells_far_apart_do_not_make_an_endless_csv_and_it_says_so() {
     put(&mut document, &near, 0);
     let csv = export::workbook_to_csv(document.workbook(), &Values::default());
     assert!(csv.len() <= CSV_SEPARATOR_BYTES_MAX + 500, "{} bytes", csv.len());
-    assert_eq!(csv.matches("\n# This sheet is left out: its cells are too far apart for csv\n").count(), 2);
+    assert_eq!(
+        csv.matches("\n# This sheet was skipped: the data spans too many rows and columns for CSV\n").count(),
+        2
+    );
     assert_eq!(csv.matches("far\n").count(), 3);
     // Each of a million rows has its only cell in the last column.
     let far = document.workbook().sheets()[1].clone();
@@ -274,7 +277,7 @@ fn cells_far_apart_do_not_make_an_endless_csv_and_it_says_so() {
 }
 
 #[test]
-fn cells_that_a_formula_fills_are_exported_too() {
+fn export_includes_spilled_cells() {
     let mut fixture = Fixture::new();
     for (cell, typed) in [("A1", "2"), ("A2", "3"), ("A3", "4"), ("C2", "=A1:A3*2"), ("E1", "x")] {
         fixture.put(FIRST_SHEET, cell, typed);
@@ -291,7 +294,7 @@ fn cells_that_a_formula_fills_are_exported_too() {
 }
 
 #[test]
-fn hostile_formulas_that_others_stored_cost_nobody_the_process() {
+fn hostile_stored_formulas_do_not_crash_the_process() {
     let mut fixture = Fixture::new();
     let deep =
         |open: &str, close: &str, times: usize| format!("={}1{}", open.repeat(times), close.repeat(times));
@@ -310,66 +313,66 @@ fn hostile_formulas_that_others_stored_cost_nobody_the_process() {
         "=REPT(\"x\",1e9)".to_owned(),
     ];
     for (n, stored) in hostile.iter().enumerate() {
-        // Written directly into the shared map, like an edit of another program.
+        // Written directly to the shared map, like a third-party client's edit.
         fixture.document.store_unchecked(FIRST_SHEET, &format!("r{n}:c0"), stored);
     }
     fixture.put(FIRST_SHEET, "B1", "=1+1");
     fixture.evaluator.load(fixture.document.workbook());
-    assert_eq!(fixture.shows("B1"), "2");
-    assert_eq!(fixture.shows("A1"), "#ERROR!");
-    assert_eq!(fixture.shows("A2"), "#ERROR!");
+    assert_eq!(fixture.displayed("B1"), "2");
+    assert_eq!(fixture.displayed("A1"), "#ERROR!");
+    assert_eq!(fixture.displayed("A2"), "#ERROR!");
 }
 
 #[test]
-fn a_burst_of_edits_is_put_together_and_the_last_counts() {
+fn burst_of_edits_is_coalesced_and_last_wins() {
     let mut fixture = Fixture::new();
     fixture.put(FIRST_SHEET, "B1", "=A1*2");
     for number in 0..500 {
         fixture.put(FIRST_SHEET, "A1", &number.to_string());
     }
-    assert_eq!(fixture.shows("B1"), "998");
+    assert_eq!(fixture.displayed("B1"), "998");
 }
 
 #[test]
-fn a_subtotal_has_only_the_rows_that_everybody_sees() {
+fn subtotal_includes_only_rows_visible_to_everyone() {
     let mut fixture = Fixture::new();
     let cells = [("A1", "Price"), ("A2", "1"), ("A3", "2"), ("A4", "4"), ("A5", "8")];
     let sums = [("C1", "=SUBTOTAL(9,A2:A5)"), ("C2", "=SUBTOTAL(109,A2:A5)"), ("C3", "=SUM(A2:A5)")];
     cells.iter().chain(&sums).for_each(|(cell, typed)| fixture.put(FIRST_SHEET, cell, typed));
-    let shown = |fixture: &Fixture| ["C1", "C2", "C3"].map(|cell| fixture.shows(cell)).join(" ");
+    let shown = |fixture: &Fixture| ["C1", "C2", "C3"].map(|cell| fixture.displayed(cell)).join(" ");
     assert_eq!(shown(&fixture), "15 15 15");
     let sheet = fixture.document.workbook().sheet(FIRST_SHEET).unwrap();
     let (row, col) = (|at| sheet.rows().at(at).unwrap(), sheet.cols().at(0).unwrap());
     let filter = Filter { header: row(0), cols: (col, col), conditions: Default::default() };
-    let filter = Action::Filter(Some(filter), vec![row(2)]);
-    let edit = fixture.document.act(FIRST_SHEET, &filter).unwrap();
-    fixture.did(edit);
+    let filter = SheetAction::Filter(Some(filter), vec![row(2)]);
+    let edit = fixture.document.apply_action(FIRST_SHEET, &filter).unwrap();
+    fixture.apply_edit(edit);
     assert_eq!(shown(&fixture), "13 13 15");
-    let hide = Action::Hide(DimensionRange { axis: Axis::Row, at: 4, count: 1 });
-    let edit = fixture.document.act(FIRST_SHEET, &hide).unwrap();
-    fixture.did(edit);
+    let hide = SheetAction::Hide(DimensionRange { axis: Axis::Row, at: 4, count: 1 });
+    let edit = fixture.document.apply_action(FIRST_SHEET, &hide).unwrap();
+    fixture.apply_edit(edit);
     assert_eq!(shown(&fixture), "13 5 15");
 }
 
 #[test]
-fn long_chains_and_spilled_results_compute() {
+fn evaluates_long_chains_and_spills() {
     let mut fixture = Fixture::new();
     let typed: Vec<(Position, String)> = (0..20_000)
         .map(|row| (Position { row, col: 0 }, if row == 0 { "1".into() } else { format!("=A{row}+1") }))
         .collect();
     let typed: Vec<(Position, &str)> = typed.iter().map(|(at, text)| (*at, &text[..])).collect();
     let edit = fixture.document.type_all(FIRST_SHEET, &typed).unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("A20000"), "20000");
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("A20000"), "20000");
     fixture.put(FIRST_SHEET, "C1", "=SEQUENCE(3,2)");
-    assert_eq!((fixture.shows("C1"), fixture.shows("D3")), ("1".into(), "6".into()));
+    assert_eq!((fixture.displayed("C1"), fixture.displayed("D3")), ("1".into(), "6".into()));
 }
 
 #[test]
-fn circles_of_any_length_are_told_and_chains_of_any_direction_computed() {
+fn detects_long_cycles_and_evaluates_chains_in_any_direction() {
     const LONG_ONE: usize = 20_000;
     let mut fixture = Fixture::new();
-    // Each cell of column A needs the one below it, and the last one has a number. So the engine starts with
+    // Each cell in column A depends on the one below, and the last holds a number, so the engine starts with
     // the deepest chain.
     let below = |row: usize, end: &str| match row + 1 {
         LONG_ONE => end.to_owned(),
@@ -379,23 +382,23 @@ fn circles_of_any_length_are_told_and_chains_of_any_direction_computed() {
         (0..LONG_ONE).map(|row| (Position { row, col: 0 }, below(row, "1"))).collect();
     let column: Vec<(Position, &str)> = column.iter().map(|(at, text)| (*at, &text[..])).collect();
     let edit = fixture.document.type_all(FIRST_SHEET, &column).unwrap();
-    fixture.did(edit);
-    assert_eq!(fixture.shows("A1"), LONG_ONE.to_string());
-    // Now the last cell needs the first one.
+    fixture.apply_edit(edit);
+    assert_eq!(fixture.displayed("A1"), LONG_ONE.to_string());
+    // Now the last cell depends on the first.
     fixture.put(FIRST_SHEET, &format!("A{LONG_ONE}"), "=A1");
-    assert_eq!((fixture.shows("A1"), fixture.shows("A9999")), ("#CIRC!".into(), "#CIRC!".into()));
+    assert_eq!((fixture.displayed("A1"), fixture.displayed("A9999")), ("#CIRC!".into(), "#CIRC!".into()));
     fixture.put(FIRST_SHEET, "B2", "=SUM(B1:B3)");
     fixture.put(FIRST_SHEET, "B5", "=1+1");
-    assert_eq!((fixture.shows("B2"), fixture.shows("B5")), ("#CIRC!".into(), "2".into()));
+    assert_eq!((fixture.displayed("B2"), fixture.displayed("B5")), ("#CIRC!".into(), "2".into()));
     let (other, edit) = fixture.document.add_sheet(Some("Other")).unwrap();
-    fixture.did(edit);
+    fixture.apply_edit(edit);
     fixture.put(&other, "A1", "=Sheet1!C1");
     fixture.put(FIRST_SHEET, "C1", "=Other!A1");
-    assert_eq!(fixture.shows("C1"), "#CIRC!");
+    assert_eq!(fixture.displayed("C1"), "#CIRC!");
     fixture.put(&other, "A1", "7");
     fixture.put(FIRST_SHEET, &format!("A{LONG_ONE}"), "5");
     assert_eq!(
-        (fixture.shows("C1"), fixture.shows("A1")),
+        (fixture.displayed("C1"), fixture.displayed("A1")),
         ("7".into(), (LONG_ONE + 4).to_string()),
         "a circle that is broken up computes"
     );

@@ -1,25 +1,25 @@
-//! Values of cells.
+//! Cell values.
 
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use rustidocs_sheet::exchange::plain::{self, Origin};
+use rustidocs_sheet::exchange::plain::{self, NumberOrigin};
 use rustidocs_sheet::grid::cell_map::CellMap;
 use rustidocs_sheet::{Cell, CellKey, Locale, Sheet, SheetId, format};
 
 use super::rule_formulas;
 
-/// Error of a formula that needs too much memory or time, and of a value that is too long.
+/// The error for a formula that needs too much memory or time, or a value that is too long.
 pub const LIMIT_ERROR: &str = "#LIMIT!";
 
-/// Value of a formula or another cell.
+/// The value of a formula or any other cell.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Value {
+pub enum CalcValue {
     /// An empty cell.
     Nothing,
     /// A number.
     Number(f64),
-    /// A text.
+    /// A string.
     Text(String),
     /// TRUE or FALSE.
     Bool(bool),
@@ -27,56 +27,55 @@ pub enum Value {
     Error(String),
 }
 
-impl Value {
-    /// Returns the value as a cell shows it. Without a number format, a number is as short as possible.
+impl CalcValue {
+    /// Formats the value for display. Without a number format, numbers use their shortest form.
     pub fn show(&self, number_format: Option<&str>, locale: &Locale) -> String {
         match self {
-            Value::Number(number) => format::show(*number, number_format, locale),
-            other => other.word(),
+            CalcValue::Number(number) => format::format_value(*number, number_format, locale),
+            other => other.literal_text(),
         }
     }
 
-    /// Returns the value for other programs, see [`plain`].
-    pub fn to_text(&self, number_format: Option<&str>, origin: Origin) -> String {
+    /// Returns the value in machine-readable form; see [`plain`].
+    pub fn to_text(&self, number_format: Option<&str>, origin: NumberOrigin) -> String {
         match self {
-            Value::Number(number) => plain::text(*number, number_format, origin),
-            other => other.word(),
+            CalcValue::Number(number) => plain::text(*number, number_format, origin),
+            other => other.literal_text(),
         }
     }
 
-    /// Returns the value as JSON. An error becomes its text.
+    /// Returns the value as JSON. Errors become strings.
     pub fn to_json(&self, number_format: Option<&str>) -> serde_json::Value {
         match self {
-            Value::Nothing => serde_json::Value::Null,
-            Value::Number(number) => plain::json(*number, number_format, Origin::Computed),
-            Value::Text(text) | Value::Error(text) => text.clone().into(),
-            Value::Bool(value) => (*value).into(),
+            CalcValue::Nothing => serde_json::Value::Null,
+            CalcValue::Number(number) => plain::json(*number, number_format, NumberOrigin::Computed),
+            CalcValue::Text(text) | CalcValue::Error(text) => text.clone().into(),
+            CalcValue::Bool(value) => (*value).into(),
         }
     }
 
-    fn word(&self) -> String {
+    fn literal_text(&self) -> String {
         match self {
-            Value::Nothing => String::new(),
-            Value::Number(number) => number.to_string(),
-            Value::Text(text) | Value::Error(text) => text.clone(),
-            Value::Bool(true) => "TRUE".to_owned(),
-            Value::Bool(false) => "FALSE".to_owned(),
+            CalcValue::Nothing => String::new(),
+            CalcValue::Number(number) => number.to_string(),
+            CalcValue::Text(text) | CalcValue::Error(text) => text.clone(),
+            CalcValue::Bool(true) => "TRUE".to_owned(),
+            CalcValue::Bool(false) => "FALSE".to_owned(),
         }
     }
 }
 
-/// Values of all formulas of a workbook. They are stored by cell, so they stay valid if cells move.
+/// All formula values in a workbook, keyed by cell so that they stay valid when cells move.
 #[derive(Debug, Clone, Default)]
 pub struct Values {
-    pub(super) sheets: HashMap<SheetId, CellMap<Value>, FixedState>,
+    pub(super) sheets: HashMap<SheetId, CellMap<CalcValue>, FixedState>,
     /// Number of workbooks and edits that these values include.
     pub(super) generation: u64,
 }
 
 impl Values {
-    /// Returns the value of a formula, or of a cell into which a formula spilled. Returns `None` if it is not
-    /// computed yet.
-    pub fn of_formula(&self, sheet: &str, cell: CellKey) -> Option<&Value> {
+    /// Returns the value of a formula or spill cell, or `None` if not yet computed.
+    pub fn formula_value(&self, sheet: &str, cell: CellKey) -> Option<&CalcValue> {
         self.sheets.get(sheet)?.get(&cell)
     }
 
@@ -85,34 +84,34 @@ impl Values {
         self.sheets.get(sheet).into_iter().flat_map(CellMap::keys)
     }
 
-    /// Returns the cells of a sheet whose computed values are not as they were in `before`.
+    /// Returns a sheet's cells whose computed values differ from `before`.
     pub fn changed_since(&self, before: &Values, sheet: &str) -> Vec<CellKey> {
         let none = CellMap::default();
         self.sheets.get(sheet).unwrap_or(&none).differences(before.sheets.get(sheet).unwrap_or(&none))
     }
 
-    /// Returns true if cells of a sheet may look different than with the values `before`, although their own
-    /// values are the same. Conditional formats depend on other cells.
-    pub fn restyles(&self, before: &Values, sheet: &Sheet) -> bool {
+    /// Returns true if cells with unchanged values may look different than with `before`, because conditional
+    /// formats depend on other cells.
+    pub fn needs_restyle(&self, before: &Values, sheet: &Sheet) -> bool {
         let is_changed = |id: &str| !self.changed_since(before, id).is_empty();
         sheet.compares_cells() && is_changed(sheet.id())
             || sheet.rules().iter().any(|rule| is_changed(&rule_formulas::id(sheet.id(), &rule.id)))
     }
 
-    /// Returns the value of a cell. A formula that is not computed yet counts as empty.
-    pub fn of(&self, sheet: &Sheet, cell: CellKey) -> Value {
+    /// Returns a cell's value. A formula not yet computed counts as empty.
+    pub fn cell_value(&self, sheet: &Sheet, cell: CellKey) -> CalcValue {
         match sheet.cell(cell) {
-            Some(Cell::Number(number)) => Value::Number(*number),
-            Some(Cell::Text(text)) => Value::Text(text.to_string()),
-            Some(Cell::Bool(value)) => Value::Bool(*value),
+            Some(Cell::Number(number)) => CalcValue::Number(*number),
+            Some(Cell::Text(text)) => CalcValue::Text(text.to_string()),
+            Some(Cell::Bool(value)) => CalcValue::Bool(*value),
             Some(Cell::Formula(_)) | None => {
-                self.of_formula(sheet.id(), cell).cloned().unwrap_or(Value::Nothing)
+                self.formula_value(sheet.id(), cell).cloned().unwrap_or(CalcValue::Nothing)
             }
         }
     }
 
-    /// Returns the text that a cell shows, in its number format.
-    pub fn shown(&self, sheet: &Sheet, cell: CellKey) -> String {
-        self.of(sheet, cell).show(sheet.shown_format(cell).as_deref(), sheet.locale())
+    /// Returns a cell's displayed text, in its number format.
+    pub fn display_text(&self, sheet: &Sheet, cell: CellKey) -> String {
+        self.cell_value(sheet, cell).show(sheet.effective_format(cell).as_deref(), sheet.locale())
     }
 }

@@ -1,16 +1,16 @@
 //! Encodes batches and values for the pipe between an evaluator and its engine process. Both are the same
-//! program, so there are no versions. Numbers and texts have lib0's encoding.
+//! binary, so the format is unversioned. Numbers and strings use lib0 encoding.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 
-use super::evaluator::{Batch, Computed, Outcome};
-use super::input::{CellInput, Input, SheetInput, WorkbookInput};
-use super::subtotals::Skipped;
-use super::value::Value;
+use super::evaluator::{CalcBatch, ComputedCell, CalcOutcome};
+use super::input::{CellInput, InputValue, SheetInput, WorkbookInput};
+use super::subtotals::SkippedRows;
+use super::value::CalcValue;
 
 const NOTHING: u8 = 0;
 const NUMBER: u8 = 1;
@@ -22,8 +22,8 @@ const REFUSED: u8 = 6;
 const ERROR: u8 = 7;
 const OVER_LIMIT: u8 = 8;
 
-/// Encodes a batch. Ids of sheets, rows and columns are left out, because an engine works with positions.
-pub fn encode_batch(batch: &Batch) -> Vec<u8> {
+/// Encodes a batch. Sheet, row and column ids are omitted, because the engine works with positions.
+pub fn encode_batch(batch: &CalcBatch) -> Vec<u8> {
     let mut out = Vec::new();
     out.push(u8::from(batch.load.is_some()));
     if let Some(workbook) = &batch.load {
@@ -67,35 +67,35 @@ pub fn encode_batch(batch: &Batch) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`BadEncoding`] if the bytes end too early, or hold an unknown tag, too large a number or invalid UTF-8.
-pub fn decode_batch(bytes: &[u8]) -> Result<Batch, BadEncoding> {
-    let mut reader = Reader::new(bytes);
+/// [`Lib0Error`] on truncated input, an unknown tag, an out-of-range number or invalid UTF-8.
+pub fn decode_batch(bytes: &[u8]) -> Result<CalcBatch, Lib0Error> {
+    let mut reader = Lib0Reader::new(bytes);
     let load = if reader.byte()? == 1 { Some(Arc::new(read_workbook(&mut reader)?)) } else { None };
     let edits = (0..reader.count(4)?).map(|_| {
         let sheet = read_size(&mut reader)?;
         let (row, col) = (read_size(&mut reader)?, read_size(&mut reader)?);
         Ok((sheet, CellInput { row, col, input: read_input(&mut reader)? }))
     });
-    let edits = edits.collect::<Result<_, BadEncoding>>()?;
+    let edits = edits.collect::<Result<_, Lib0Error>>()?;
     let is_alone = reader.byte()? == 1;
     let mut part = || read_size(&mut reader);
-    Ok(Batch { load, edits, alone: if is_alone { Some((part()?, part()?, part()?)) } else { None } })
+    Ok(CalcBatch { load, edits, alone: if is_alone { Some((part()?, part()?, part()?)) } else { None } })
 }
 
 /// Encodes values.
-pub fn encode_values(Outcome { values, is_partial }: &Outcome) -> Vec<u8> {
+pub fn encode_values(CalcOutcome { values, is_partial }: &CalcOutcome) -> Vec<u8> {
     let mut out = vec![u8::from(*is_partial)];
     write_size(&mut out, values.len());
-    for Computed { sheet, row, col, value } in values {
+    for ComputedCell { sheet, row, col, value } in values {
         write_size(&mut out, *sheet);
         write_size(&mut out, *row);
         write_size(&mut out, *col);
         match value {
-            Value::Nothing => out.push(NOTHING),
-            Value::Number(number) => write_double(&mut out, *number),
-            Value::Text(text) => write_text(&mut out, TEXT, text),
-            Value::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
-            Value::Error(error) => write_text(&mut out, ERROR, error),
+            CalcValue::Nothing => out.push(NOTHING),
+            CalcValue::Number(number) => write_double(&mut out, *number),
+            CalcValue::Text(text) => write_text(&mut out, TEXT, text),
+            CalcValue::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
+            CalcValue::Error(error) => write_text(&mut out, ERROR, error),
         }
     }
     out
@@ -105,72 +105,72 @@ pub fn encode_values(Outcome { values, is_partial }: &Outcome) -> Vec<u8> {
 ///
 /// # Errors
 ///
-/// [`BadEncoding`] if the bytes end too early, or hold an unknown tag, too large a number or invalid UTF-8.
-pub fn decode_values(bytes: &[u8]) -> Result<Outcome, BadEncoding> {
-    let mut reader = Reader::new(bytes);
+/// [`Lib0Error`] on truncated input, an unknown tag, an out-of-range number or invalid UTF-8.
+pub fn decode_values(bytes: &[u8]) -> Result<CalcOutcome, Lib0Error> {
+    let mut reader = Lib0Reader::new(bytes);
     let is_partial = reader.byte()? == 1;
     let values = (0..reader.count(4)?).map(|_| {
         let sheet = read_size(&mut reader)?;
         let (row, col) = (read_size(&mut reader)?, read_size(&mut reader)?);
         let value = match reader.byte()? {
-            NOTHING => Value::Nothing,
-            NUMBER => Value::Number(read_double(&mut reader)?),
-            TEXT => Value::Text(reader.text()?.to_owned()),
-            TRUE => Value::Bool(true),
-            FALSE => Value::Bool(false),
-            ERROR => Value::Error(reader.text()?.to_owned()),
-            _ => return Err(BadEncoding::Number),
+            NOTHING => CalcValue::Nothing,
+            NUMBER => CalcValue::Number(read_double(&mut reader)?),
+            TEXT => CalcValue::Text(reader.text()?.to_owned()),
+            TRUE => CalcValue::Bool(true),
+            FALSE => CalcValue::Bool(false),
+            ERROR => CalcValue::Error(reader.text()?.to_owned()),
+            _ => return Err(Lib0Error::Number),
         };
-        Ok(Computed { sheet, row, col, value })
+        Ok(ComputedCell { sheet, row, col, value })
     });
-    Ok(Outcome { values: values.collect::<Result<_, _>>()?, is_partial })
+    Ok(CalcOutcome { values: values.collect::<Result<_, _>>()?, is_partial })
 }
 
-fn read_workbook(reader: &mut Reader<'_>) -> Result<WorkbookInput, BadEncoding> {
+fn read_workbook(reader: &mut Lib0Reader<'_>) -> Result<WorkbookInput, Lib0Error> {
     let iterates = reader.byte()? == 1;
     let names = (0..reader.count(2)?).map(|_| Ok((reader.text()?.to_owned(), reader.text()?.to_owned())));
-    let names = names.collect::<Result<_, BadEncoding>>()?;
+    let names = names.collect::<Result<_, Lib0Error>>()?;
     let sheets = (0..reader.count(2)?).map(|_| {
         let name = reader.text()?.into();
         let cells = (0..reader.count(3)?).map(|_| {
             let (row, col) = (reader.number_u32()?, reader.number_u32()?);
             Ok(((row, col), read_input(reader)?))
         });
-        let cells = cells.collect::<Result<BTreeMap<_, _>, BadEncoding>>()?;
-        let skipped = Skipped { filtered: read_runs(reader)?, hidden: read_runs(reader)? };
+        let cells = cells.collect::<Result<BTreeMap<_, _>, Lib0Error>>()?;
+        let skipped = SkippedRows { filtered: read_runs(reader)?, hidden: read_runs(reader)? };
         Ok(SheetInput { id: Arc::from(""), name, cells, skipped, rows: Arc::default(), cols: Arc::default() })
     });
-    let sheets = sheets.collect::<Result<_, BadEncoding>>()?;
+    let sheets = sheets.collect::<Result<_, Lib0Error>>()?;
     Ok(WorkbookInput { sheets, names, iterates })
 }
 
-fn read_runs(reader: &mut Reader<'_>) -> Result<Vec<Range<u32>>, BadEncoding> {
+fn read_runs(reader: &mut Lib0Reader<'_>) -> Result<Vec<Range<u32>>, Lib0Error> {
     (0..reader.count(2)?).map(|_| Ok(reader.number_u32()?..reader.number_u32()?)).collect()
 }
 
-fn write_input(out: &mut Vec<u8>, input: &Input) {
+fn write_input(out: &mut Vec<u8>, input: &InputValue) {
     match input {
-        Input::Nothing => out.push(NOTHING),
-        Input::Number(number) => write_double(out, *number),
-        Input::Text(text) => write_text(out, TEXT, text),
-        Input::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
-        Input::Formula(formula) => write_text(out, FORMULA, formula),
-        Input::Refused => out.push(REFUSED),
-        Input::OverLimit => out.push(OVER_LIMIT),
+        InputValue::Nothing => out.push(NOTHING),
+        InputValue::Number(number) => write_double(out, *number),
+        InputValue::Text(text) => write_text(out, TEXT, text),
+        InputValue::Bool(value) => out.push(if *value { TRUE } else { FALSE }),
+        InputValue::Formula(formula) => write_text(out, FORMULA, formula),
+        InputValue::Refused => out.push(REFUSED),
+        InputValue::OverLimit => out.push(OVER_LIMIT),
     }
 }
 
-fn read_input(reader: &mut Reader<'_>) -> Result<Input, BadEncoding> {
+fn read_input(reader: &mut Lib0Reader<'_>) -> Result<InputValue, Lib0Error> {
     Ok(match reader.byte()? {
-        NOTHING => Input::Nothing,
-        NUMBER => Input::Number(read_double(reader)?),
-        TEXT => Input::Text(reader.text()?.into()),
-        TRUE => Input::Bool(true),
-        FALSE => Input::Bool(false),
-        FORMULA => Input::Formula(reader.text()?.into()),
-        REFUSED => Input::Refused,
-        OVER_LIMIT => Input::OverLimit,
-        _ => return Err(BadEncoding::Number),
+        NOTHING => InputValue::Nothing,
+        NUMBER => InputValue::Number(read_double(reader)?),
+        TEXT => InputValue::Text(reader.text()?.into()),
+        TRUE => InputValue::Bool(true),
+        FALSE => InputValue::Bool(false),
+        FORMULA => InputValue::Formula(reader.text()?.into()),
+        REFUSED => InputValue::Refused,
+        OVER_LIMIT => InputValue::OverLimit,
+        _ => return Err(Lib0Error::Number),
     })
 }
 
@@ -178,8 +178,8 @@ fn write_size(out: &mut Vec<u8>, size: usize) {
     write_number(out, size as u64);
 }
 
-fn read_size(reader: &mut Reader<'_>) -> Result<usize, BadEncoding> {
-    usize::try_from(reader.number()?).map_err(|_| BadEncoding::Number)
+fn read_size(reader: &mut Lib0Reader<'_>) -> Result<usize, Lib0Error> {
+    usize::try_from(reader.number()?).map_err(|_| Lib0Error::Number)
 }
 
 fn write_double(out: &mut Vec<u8>, number: f64) {
@@ -187,8 +187,8 @@ fn write_double(out: &mut Vec<u8>, number: f64) {
     out.extend_from_slice(&number.to_le_bytes());
 }
 
-fn read_double(reader: &mut Reader<'_>) -> Result<f64, BadEncoding> {
-    let bytes = reader.take(8)?.try_into().map_err(|_| BadEncoding::End)?;
+fn read_double(reader: &mut Lib0Reader<'_>) -> Result<f64, Lib0Error> {
+    let bytes = reader.take(8)?.try_into().map_err(|_| Lib0Error::End)?;
     Ok(f64::from_le_bytes(bytes))
 }
 
@@ -203,14 +203,14 @@ mod tests {
 
     use super::*;
 
-    fn input() -> impl Strategy<Value = Input> {
+    fn input() -> impl Strategy<Value = InputValue> {
         prop_oneof![
-            Just(Input::Nothing),
-            any::<f64>().prop_filter("equal to itself", |number| !number.is_nan()).prop_map(Input::Number),
-            ".{0,9}".prop_map(|text| Input::Text(text.into())),
-            any::<bool>().prop_map(Input::Bool),
-            "=.{0,9}".prop_map(|text| Input::Formula(text.into())),
-            Just(Input::Refused),
+            Just(InputValue::Nothing),
+            any::<f64>().prop_filter("equal to itself", |number| !number.is_nan()).prop_map(InputValue::Number),
+            ".{0,9}".prop_map(|text| InputValue::Text(text.into())),
+            any::<bool>().prop_map(InputValue::Bool),
+            "=.{0,9}".prop_map(|text| InputValue::Formula(text.into())),
+            Just(InputValue::Refused),
         ]
     }
 
@@ -222,7 +222,7 @@ mod tests {
                 id: "".into(),
                 name: name.into(),
                 cells,
-                skipped: Skipped { filtered, hidden },
+                skipped: SkippedRows { filtered, hidden },
                 rows: Arc::default(),
                 cols: Arc::default(),
             });
@@ -236,30 +236,30 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_batch_is_read_as_it_was_written(
+        fn batch_round_trips(
             load in proptest::option::of(workbook()),
             edits in proptest::collection::vec((0..3usize, 0..300_000usize, 0..5_000usize, input()), 0..5),
         ) {
             let edits = edits.into_iter().map(|(sheet, row, col, input)| (sheet, CellInput { row, col, input }));
-            let batch = Batch { load: load.map(Arc::new), edits: edits.collect(), alone: Some((1, 2, 3)) };
+            let batch = CalcBatch { load: load.map(Arc::new), edits: edits.collect(), alone: Some((1, 2, 3)) };
             prop_assert_eq!(decode_batch(&encode_batch(&batch)), Ok(batch));
         }
 
         #[test]
-        fn values_are_read_as_they_were_written(number in any::<f64>(), text in ".{0,9}", row in 0..300_000usize) {
+        fn values_round_trip(number in any::<f64>(), text in ".{0,9}", row in 0..300_000usize) {
             prop_assume!(!number.is_nan());
             let values = [
-                Value::Nothing, Value::Number(number), Value::Bool(true), Value::Bool(false),
-                Value::Text(text.clone()), Value::Error(text),
+                CalcValue::Nothing, CalcValue::Number(number), CalcValue::Bool(true), CalcValue::Bool(false),
+                CalcValue::Text(text.clone()), CalcValue::Error(text),
             ];
-            let values: Vec<Computed> =
-                values.into_iter().map(|value| Computed { sheet: 1, row, col: 700, value }).collect();
-            let outcome = Outcome { values, is_partial: row % 2 == 0 };
+            let values: Vec<ComputedCell> =
+                values.into_iter().map(|value| ComputedCell { sheet: 1, row, col: 700, value }).collect();
+            let outcome = CalcOutcome { values, is_partial: row % 2 == 0 };
             prop_assert_eq!(decode_values(&encode_values(&outcome)), Ok(outcome));
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn decoding_arbitrary_bytes_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = (decode_batch(&bytes), decode_values(&bytes));
         }
     }

@@ -1,18 +1,18 @@
 //! Changes that are waiting to be calculated.
 //!
-//! Changes are merged: a new workbook replaces all earlier changes, and only the last edit of a cell counts.
-//! They are kept apart only at a checkpoint that a caller still holds.
+//! Changes are coalesced: a new workbook replaces all earlier changes, and the last edit to a cell wins. They
+//! are kept separate only at a checkpoint that a caller still holds.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, OnceLock, Weak};
 
 use rustidocs_sheet::{SheetId, Workbook};
 
-use super::input::Input;
+use super::input::InputValue;
 use super::value::Values;
 
 /// Edits by sheet, row and column.
-pub(crate) type Edits = BTreeMap<(SheetId, usize, usize), Input>;
+pub(crate) type Edits = BTreeMap<(SheetId, usize, usize), InputValue>;
 
 /// Receives the values of a checkpoint.
 pub(crate) type Slot = OnceLock<Arc<Values>>;
@@ -84,7 +84,7 @@ mod tests {
     fn edits_merge_except_across_live_checkpoints() {
         let (mut queue, mut slots) = (WorkQueue::default(), Vec::new());
         for row in 1..=5 {
-            let (edits, slot) = ([(("s0".into(), row, 0), Input::Nothing)].into(), Arc::default());
+            let (edits, slot) = ([(("s0".into(), row, 0), InputValue::Nothing)].into(), Arc::default());
             queue.push(Work { load: None, edits, generation: row as u64, checkpoint: Arc::downgrade(&slot) });
             slots.push(slot);
         }

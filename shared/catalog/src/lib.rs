@@ -3,48 +3,46 @@
 
 pub mod notifications;
 
-use notifications::Topic;
+use notifications::ChangeTopic;
 use rustidocs_document::catalog::meta::LAST_FIELD;
-use rustidocs_document::catalog::{Found, Meta, Search, Sharing};
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_document::catalog::{MetaLookup, Meta, Search, Sharing};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::time::{Duration, now_ms};
 use shared::limits::DOCUMENTS_LISTED_MAX;
 use shared::names::{DocumentId, workspace_key};
 use shared::resp::Value;
 
-/// Time for which the deletion of a document is remembered. A client that was away for a shorter time does
-/// not bring the document back.
+/// How long a deletion is remembered. A client offline for less than this cannot resurrect the document.
 const TOMBSTONE: Duration = Duration::from_secs(7 * 24 * 3_600);
 
-/// Attempts to create a document. One fails if another client writes meanwhile, or its slot moves.
+/// Maximum attempts to create a document. An attempt fails on a concurrent write or slot migration.
 const CREATE_TRIES: usize = 8;
 
-/// Returns the keys of a document's comments: the hash of its threads, and the sorted set of the commands
-/// that were carried out.
+/// Returns a document's comment keys: the hash of threads and the sorted set of executed commands.
 pub fn comment_keys(id: &DocumentId) -> [String; 2] {
     ["comments", "comments:done"].map(|name| format!("{}:{name}", id.snapshot_key()))
 }
 
-/// The documents of a cluster. The caller checks the lengths of titles and names.
+/// A cluster's documents. The caller validates title and name lengths.
 #[derive(Debug, Clone)]
 pub struct Catalog {
     client: Client,
 }
 
 impl Catalog {
-    /// The documents of the cluster that this client is connected to.
+    /// Creates a catalog for this client's cluster.
     pub fn new(client: Client) -> Catalog {
         Catalog { client }
     }
 
-    /// Creates a document and lists it. Returns false if the id is in use. The id of a deleted document can
-    /// be used again. The commands of `content` run in the same transaction, and then the document must not
-    /// have any edits yet.
+    /// Creates and lists a document. Returns false if the id is in use. A deleted document's id can be
+    /// reused. Any `content` commands run in the same transaction and require that the document has no edits
+    /// yet.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
-    /// the cluster cannot be reached or refuses a command.
+    /// [`ClientError::Unsafe`] if a primary's settings could lose the write. Another [`ClientError`] if the
+    /// cluster is unreachable or rejects a command.
     pub async fn create(&self, meta: &Meta, content: Vec<Command>) -> Result<bool, ClientError> {
         let (id, key, has_content) = (&meta.id, meta.id.meta_key(), !content.is_empty());
         self.client.check_settings(&key).await?;
@@ -58,47 +56,47 @@ impl Catalog {
         reads.extend(keys[1..].iter().map(|key| Command::new("EXISTS").key(key)));
         for _ in 0..CREATE_TRIES {
             let is_free = |found: &[Value]| found.iter().all(|count| count.as_int() == Some(0));
-            match self.client.watched(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
+            match self.client.watched_transaction(keys, reads.clone(), |it| is_free(it).then(|| commands.clone())).await?
             {
-                Watched::Done(_) => {
-                    self.list_as(id, &meta.workspace, meta.modified).await?;
+                WatchOutcome::Done(_) => {
+                    self.upsert_listing(id, &meta.workspace, meta.modified).await?;
                     self.notify(id, &meta.workspace);
                     return Ok(true);
                 }
-                Watched::NotWanted => return Ok(false),
-                Watched::Changed => {}
+                WatchOutcome::NotWanted => return Ok(false),
+                WatchOutcome::Changed => {}
             }
         }
-        Err(ClientError::Deadline("others write this document all the time".into()))
+        Err(ClientError::Deadline("too many concurrent writes to this document".into()))
     }
 
-    /// Reads the metadata of a document.
+    /// Reads a document's metadata.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn find(&self, id: &DocumentId) -> Result<Found, ClientError> {
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn find(&self, id: &DocumentId) -> Result<MetaLookup, ClientError> {
         let answer = self.client.call(Command::new("HGETALL").key(id.meta_key())).await?;
-        Ok(Found::read(id, answer))
+        Ok(MetaLookup::read(id, answer))
     }
 
-    /// Lists at most `limit` documents of a workspace from `offset` on, the last changed first.
+    /// Lists up to `limit` documents in a workspace, starting at `offset`, most recently modified first.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
     pub async fn list(&self, workspace: &str, offset: usize, limit: usize) -> Result<Vec<Meta>, ClientError> {
         let Some(last) = limit.checked_sub(1).map(|further| offset.saturating_add(further)) else {
             return Ok(Vec::new());
         };
-        self.existing(&self.ids(workspace, offset, last).await?).await
+        self.find_existing(&self.ids(workspace, offset, last).await?).await
     }
 
-    /// Lists like [`Catalog::list`], but only the documents that a search finds. It reads every title of the
-    /// workspace until it has enough.
+    /// Like [`Catalog::list`], but only documents that match a search. Scans the workspace's titles until it
+    /// has enough.
     ///
     /// # Errors
-    /// The cluster cannot be asked.
+    /// Fails if the cluster request fails.
     pub async fn search(
         &self,
         workspace: &str,
@@ -109,11 +107,11 @@ impl Catalog {
         if search.is_empty() {
             return self.list(workspace, offset, limit).await;
         }
-        // All ids come in one answer. Between two answers, an edit could move a document past the search.
+        // Fetch all ids at once. Between two requests, an edit could move a document past the scan.
         let ids = self.ids(workspace, 0, usize::MAX).await?;
         let (mut documents, mut skipped) = (Vec::new(), 0);
         for ids in ids.chunks(DOCUMENTS_LISTED_MAX) {
-            for meta in self.existing(ids).await?.into_iter().filter(|meta| search.finds(&meta.title)) {
+            for meta in self.find_existing(ids).await?.into_iter().filter(|meta| search.matches(&meta.title)) {
                 if skipped < offset {
                     skipped += 1;
                 } else if documents.len() < limit {
@@ -127,11 +125,11 @@ impl Catalog {
         Ok(documents)
     }
 
-    /// Returns the ids from one place in the list to another, both included.
+    /// Returns the ids between two list positions, inclusive.
     ///
     /// # Errors
     ///
-    /// The cluster cannot be asked.
+    /// Fails if the cluster request fails.
     pub async fn ids(
         &self,
         workspace: &str,
@@ -146,20 +144,20 @@ impl Catalog {
         Ok(ids.iter().filter_map(|id| id.as_str()?.parse().ok()).collect())
     }
 
-    /// Reads the metadata of those of these documents that exist, or are [damaged](Meta::damaged).
+    /// Reads the metadata of any of these documents that exist or are [damaged](Meta::damaged).
     ///
     /// # Errors
     ///
-    /// The cluster cannot be asked.
-    pub async fn existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
-        // Each document has its own slot. The client pipelines the commands for one node.
+    /// Fails if the cluster request fails.
+    pub async fn find_existing(&self, ids: &[DocumentId]) -> Result<Vec<Meta>, ClientError> {
+        // Each document has its own slot. The client pipelines commands per node.
         let found = futures_util::future::join_all(ids.iter().map(|id| self.find(id))).await;
         let mut documents = Vec::with_capacity(found.len());
         for (id, found) in ids.iter().zip(found) {
             match found {
-                Ok(Found::Document(meta)) => documents.push(meta),
-                Err(error) if error.is_damage() => {
-                    documents.push(Meta { damaged: true, ..Meta::of_unknown(id, 0) })
+                Ok(MetaLookup::Document(meta)) => documents.push(meta),
+                Err(error) if error.is_corruption() => {
+                    documents.push(Meta { damaged: true, ..Meta::default_for(id, 0) })
                 }
                 other => other.map(drop)?,
             }
@@ -171,8 +169,8 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Unsafe`] if the settings of a primary may lose the write. Another [`ClientError`] if
-    /// the cluster cannot be reached or refuses a command.
+    /// [`ClientError::Unsafe`] if a primary's settings could lose the write. Another [`ClientError`] if the
+    /// cluster is unreachable or rejects a command.
     pub async fn set(&self, id: &DocumentId, fields: &[(&str, &str)]) -> Result<bool, ClientError> {
         let key = id.meta_key();
         self.client.check_settings(&key).await?;
@@ -181,44 +179,44 @@ impl Catalog {
         let exists = |found: &[Value]| found.first().and_then(Value::as_int) == Some(1);
         for _ in 0..CREATE_TRIES {
             let read = vec![Command::new("HEXISTS").key(&key).arg("created")];
-            match self.client.watched(&[&key], read, |found| exists(found).then(|| vec![set.clone()])).await?
+            match self.client.watched_transaction(&[&key], read, |found| exists(found).then(|| vec![set.clone()])).await?
             {
-                Watched::Changed => {}
-                watched => return Ok(watched != Watched::NotWanted),
+                WatchOutcome::Changed => {}
+                watched => return Ok(watched != WatchOutcome::NotWanted),
             }
         }
-        Err(ClientError::Deadline("others write this document all the time".into()))
+        Err(ClientError::Deadline("too many concurrent writes to this document".into()))
     }
 
-    /// Gives a document a new title. That is a change, so it moves to the top of its list.
+    /// Renames a document. This counts as a change, so it moves to the top of its list.
     ///
     /// # Errors
     ///
-    /// The same as for [`Catalog::set`].
+    /// Same as [`Catalog::set`].
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), ClientError> {
         let now = now_ms();
-        if let Found::Document(meta) = self.find(id).await?
+        if let MetaLookup::Document(meta) = self.find(id).await?
             && self.set(id, &[("title", title), ("modified", &now.to_string())]).await?
         {
-            self.list_as(id, &meta.workspace, now).await?;
+            self.upsert_listing(id, &meta.workspace, now).await?;
             self.notify(id, &meta.workspace);
         }
         Ok(())
     }
 
-    /// Deletes a document, and remembers this for a while. So clients that still have the document open do
-    /// not bring it back. Open rooms are not closed. It also works when the memory of the server is full.
+    /// Deletes a document and leaves a temporary tombstone, so that clients that still have it open cannot
+    /// resurrect it. Open rooms are not closed. Works even when the server is out of memory.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses a command. The document may then be
-    /// deleted but still in the list of its workspace.
+    /// [`ClientError`] if the cluster is unreachable or rejects a command. The document may then be deleted
+    /// but still listed in its workspace.
     pub async fn delete(&self, id: &DocumentId, workspace: &str) -> Result<(), ClientError> {
         let content = [
             id.snapshot_key(),
             id.copy_key(),
             id.changes_key(),
-            id.refused_key(),
+            id.rejected_key(),
             id.state_key(),
             id.log_key(),
             id.history_key(),
@@ -235,7 +233,7 @@ impl Catalog {
         let bury = Command::new("HSET").key(&meta).arg("deleted").arg(now_ms().to_string());
         let forget = Command::new("PEXPIRE").key(&meta).arg(TOMBSTONE.as_millis().to_string());
         match self.client.transaction(&meta, vec![delete.clone().key(&meta), bury, forget.clone()]).await {
-            // Such a server takes only commands that add nothing, and Redis 7.0 takes no transaction.
+            // A full server accepts only commands that add nothing, and Redis 7.0 rejects transactions.
             Err(error) if error.is_out_of_memory() => {
                 self.client.call(delete.idempotent()).await?;
                 self.strip(&meta).await?;
@@ -251,8 +249,8 @@ impl Catalog {
 
     /// Notifies apps that the metadata or the comments of a document have changed. Lists depend on both.
     pub fn notify(&self, id: &DocumentId, workspace: &str) {
-        Topic::Document(id).publish(&self.client);
-        Topic::List(workspace).publish(&self.client);
+        ChangeTopic::Document(id).publish(&self.client);
+        ChangeTopic::List(workspace).publish(&self.client);
     }
 
     /// Marks a document as deleted without needing memory: removes all its fields but [`LAST_FIELD`].
@@ -260,17 +258,17 @@ impl Catalog {
         let fields = self.client.call(Command::new("HKEYS").key(meta).idempotent()).await?;
         let fields = fields.elements().unwrap_or_default().iter().filter_map(Value::as_bytes);
         let others = fields.filter(|field| *field != LAST_FIELD.as_bytes());
-        // `HDEL` needs a field, also if no other is left.
+        // `HDEL` needs a field even if no others remain.
         let remove = others.fold(Command::new("HDEL").key(meta).arg("title"), Command::arg);
         self.client.call(remove.idempotent()).await.map(drop)
     }
 
-    /// Adds a document to the list of its workspace, or updates its time there.
+    /// Adds a document to its workspace's list, or updates its timestamp there.
     ///
     /// # Errors
     ///
-    /// [`ClientError`] if the cluster cannot be reached or refuses the command.
-    pub async fn list_as(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn upsert_listing(&self, id: &DocumentId, workspace: &str, time_ms: u64) -> Result<(), ClientError> {
         let list = Command::new("ZADD")
             .key(workspace_key(workspace))
             .arg(time_ms.to_string())

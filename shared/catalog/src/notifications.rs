@@ -4,24 +4,24 @@ use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::task;
 use shared::names::DocumentId;
 
-/// The cluster-wide channel. Each message is the [name](Topic::name) of a topic that has changed.
+/// The cluster-wide channel. Each message is the [name](ChangeTopic::name) of a topic that has changed.
 pub const CHANNEL: &str = "docs:changes";
 
 /// Something that apps display and others can change.
 #[derive(Debug, Clone, Copy)]
-pub enum Topic<'a> {
+pub enum ChangeTopic<'a> {
     /// The document list of this workspace.
     List(&'a str),
     /// The metadata and comments of a document.
     Document(&'a DocumentId),
 }
 
-impl Topic<'_> {
+impl ChangeTopic<'_> {
     /// Returns `list:WORKSPACE` or `document:ID`.
     pub fn name(self) -> String {
         match self {
-            Topic::List(workspace) => format!("list:{workspace}"),
-            Topic::Document(id) => format!("document:{id}"),
+            ChangeTopic::List(workspace) => format!("list:{workspace}"),
+            ChangeTopic::Document(id) => format!("document:{id}"),
         }
     }
 

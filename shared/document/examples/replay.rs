@@ -1,29 +1,29 @@
-//! Measures the cost of a document by replaying a text that people really typed.
+//! Benchmarks a document by replaying a real editing trace.
 //!
 //!     gzip -dc TRACE.json.gz | cargo run -p rustidocs-document --example replay -- STEP [TIMES]
 //!
-//! A trace is JSON from <https://github.com/josephg/editing-traces>. It is typed TIMES times, so a short
-//! trace makes a long document. Without a trace (`< /dev/null`), one is made from a seed, which is printed.
-//! Set SEED in the environment to repeat it.
+//! A trace is JSON from <https://github.com/josephg/editing-traces>. It is replayed TIMES times, so a short
+//! trace yields a long document. Without a trace (`< /dev/null`), one is generated from a seed, which is
+//! printed. Set SEED in the environment to reproduce it.
 //!
 //! STEP selects the operation. Each edit is one update.
 //!
 //! - `bare`: yrs alone.
 //! - `live`: the guarded document.
-//! - `news`: the guarded document, and the new part as an update.
-//! - `window`: a text with its visible characters.
-//! - `load`: a window from a snapshot.
+//! - `news`: the guarded document, plus the delta as an update.
+//! - `window`: a text document with its visible characters.
+//! - `load`: the same, loaded from a snapshot.
 //! - `loadbare`: yrs alone from a snapshot.
 //! - `snapshot`: takes snapshots.
 //! - `crowd`: the most expensive update that the guard accepts.
 //!
-//! It prints times. On a busy machine, the difference between two steps under `perf stat -e instructions:u`
-//! is more exact.
+//! It prints timings. On a busy machine, comparing two steps under `perf stat -e instructions:u` is more
+//! accurate.
 
 use std::io::Read as _;
 use std::time::Instant;
 
-use rustidocs_document::{Document, Kind, TextDocument};
+use rustidocs_document::{Document, DocumentKind, TextDocument};
 use yrs::updates::decoder::Decode;
 use yrs::{Text, Transact};
 
@@ -32,11 +32,11 @@ const ROUNDS: usize = 20;
 
 #[derive(serde::Deserialize)]
 struct Trace {
-    txns: Vec<Typed>,
+    txns: Vec<TraceTransaction>,
 }
 
 #[derive(serde::Deserialize)]
-struct Typed {
+struct TraceTransaction {
     patches: Vec<(u32, u32, String)>,
 }
 
@@ -47,9 +47,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut json = String::new();
     std::io::stdin().read_to_string(&mut json)?;
     if step == "crowd" {
-        return crowd();
+        return bench_concurrent_inserts();
     }
-    let trace = if json.is_empty() { made_up() } else { serde_json::from_str(&json)? };
+    let trace = if json.is_empty() { synthetic_trace() } else { serde_json::from_str(&json)? };
     let updates = edits(&trace, times);
     println!("{} edits, {} bytes", updates.len(), updates.iter().map(Vec::len).sum::<usize>());
     let before = resident_kib();
@@ -57,12 +57,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let calls = run(&step, &updates)?;
     let took = started.elapsed();
     println!("{step}: {} calls, {:.2} µs each", calls, took.as_secs_f64() * 1e6 / calls.max(1) as f64);
-    println!("memory: {before} KiB before, {} KiB at most", peak_kib());
+    println!("memory: {before} KiB before, {} KiB peak", peak_kib());
     Ok(())
 }
 
-/// Makes a trace of a person who types words, sometimes moves to another place, and deletes letters.
-fn made_up() -> Trace {
+/// Generates a trace of a user who types words, occasionally moves the caret, and deletes characters.
+fn synthetic_trace() -> Trace {
     let clock = std::time::UNIX_EPOCH.elapsed().map_or(1, |since| since.as_nanos() as u64);
     let seed = std::env::var("SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(clock);
     println!("SEED={seed}");
@@ -78,18 +78,18 @@ fn made_up() -> Trace {
         }
         if random(10) == 0 && at > 0 {
             (at, length) = (at - 1, length - 1);
-            return Typed { patches: vec![(at, 1, String::new())] };
+            return TraceTransaction { patches: vec![(at, 1, String::new())] };
         }
         (at, length) = (at + 1, length + 1);
         let letter = char::from(b'a' + random(26) as u8);
-        Typed { patches: vec![(at - 1, 0, letter.to_string())] }
+        TraceTransaction { patches: vec![(at - 1, 0, letter.to_string())] }
     });
     Trace { txns: typed.collect() }
 }
 
-/// Two people insert at the start of a text again and again without seeing each other's edits. Prints the
-/// time for the edits of the second one, and the number of edits that the guard still accepts in one update.
-fn crowd() -> Result<(), Box<dyn std::error::Error>> {
+/// Two users repeatedly insert at the start of a document without seeing each other's edits. Prints the time
+/// to apply the second user's edits, and how many the guard accepts in one update.
+fn bench_concurrent_inserts() -> Result<(), Box<dyn std::error::Error>> {
     for edits in [500, 1_000, 2_000, 3_000, 4_000] {
         let [ana, ben] = [1, 2].map(|client| {
             let doc = yrs::Doc::with_client_id(client);
@@ -100,7 +100,7 @@ fn crowd() -> Result<(), Box<dyn std::error::Error>> {
             let all = yrs::StateVector::default();
             yrs::ReadTxn::encode_state_as_update_v1(&doc.transact(), &all)
         });
-        let mut document = Document::new(Kind::Text, 3);
+        let mut document = Document::new(DocumentKind::Text, 3);
         document.apply(&ana)?;
         let started = Instant::now();
         let taken = document.apply(&ben);
@@ -146,7 +146,7 @@ fn edits(trace: &Trace, times: usize) -> Vec<Vec<u8>> {
 }
 
 fn run(step: &str, updates: &[Vec<u8>]) -> Result<usize, Box<dyn std::error::Error>> {
-    let mut document = Document::new(Kind::Text, 2);
+    let mut document = Document::new(DocumentKind::Text, 2);
     match step {
         "none" => return Ok(0),
         "bare" => {
@@ -158,12 +158,12 @@ fn run(step: &str, updates: &[Vec<u8>]) -> Result<usize, Box<dyn std::error::Err
         }
         "news" => {
             for update in updates {
-                document.apply_for_news(update)?;
+                document.apply_with_delta(update)?;
             }
             return Ok(updates.len());
         }
         "window" => {
-            let mut text = TextDocument::of(document)?;
+            let mut text = TextDocument::from_document(document)?;
             for update in updates {
                 text.apply(&[update]);
             }
@@ -186,9 +186,12 @@ fn run(step: &str, updates: &[Vec<u8>]) -> Result<usize, Box<dyn std::error::Err
                 doc.transact_mut().apply_update(yrs::Update::decode_v1(&snapshot)?)?;
             }
             "snapshot" => drop(document.snapshot()?),
-            other => return Err(format!("no such step: {other}").into()),
+            other => return Err(format!("unknown step: {other}").into()),
         }
     }
-    println!("{:.2} ms each of {ROUNDS}", started.elapsed().as_secs_f64() * 1e3 / ROUNDS as f64);
+    println!(
+        "{:.2} ms per round over {ROUNDS} rounds",
+        started.elapsed().as_secs_f64() * 1e3 / ROUNDS as f64
+    );
     Ok(ROUNDS)
 }

@@ -1,4 +1,4 @@
-//! The machines that keep the documents, as administrators see them (`GET /cluster`).
+//! The administrator's view of the servers that store the documents (`GET /cluster`).
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -6,32 +6,32 @@ use utoipa::ToSchema;
 /// The state of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterReport {
-    /// The machines, in the order of their names.
-    pub machines: Vec<Machine>,
-    /// The reason why the death of a machine would stop the work. `None` if any one machine may die.
+    /// The machines, sorted by name.
+    pub machines: Vec<MachineReport>,
+    /// Why losing a machine would cause an outage. `None` if the cluster survives losing any one.
     pub risk: Option<String>,
-    /// Time of the last complete backup, Unix milliseconds.
+    /// Time of the last complete backup in Unix milliseconds.
     pub last_backup: Option<u64>,
 }
 
-/// The nodes with one hostname or, if they announce none, with one IP.
+/// The nodes that share a hostname, or an IP address if they announce none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Machine {
-    /// That name.
+pub struct MachineReport {
+    /// The hostname or IP address.
     pub name: String,
-    /// True if all its nodes answer.
+    /// True if all its nodes respond.
     pub is_up: bool,
-    /// Number of the slots of its primaries, of 16,384.
+    /// Number of slots owned by its primaries, out of 16,384.
     pub slots: usize,
-    /// Its replicas of primaries with slots.
-    pub replicas: Vec<Replica>,
+    /// Its replicas of primaries that own slots.
+    pub replicas: Vec<ReplicaReport>,
 }
 
 /// A replica on a machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Replica {
-    /// The machine of its primary.
+pub struct ReplicaReport {
+    /// The machine that hosts its primary.
     pub of: String,
-    /// Bytes of the log that it lacks. `None` if it does not follow now.
+    /// Replication lag in bytes. `None` if it is not currently replicating.
     pub lag_bytes: Option<u64>,
 }

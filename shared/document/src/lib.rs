@@ -1,9 +1,8 @@
-//! A document that many people edit at the same time: a text or a sheet. It uses yrs, and checks every update
-//! first.
+//! Collaborative text documents and spreadsheets. Built on yrs, with every update validated first.
 //!
 //! # Examples
 //!
-//! An edit is an update, which the other replicas apply.
+//! Each edit produces an update for the other replicas to apply.
 //!
 //! ```
 //! use rustidocs_document::TextDocument;
@@ -17,91 +16,90 @@
 //!
 //! # Layout
 //!
-//! - [`update`]: an update as bytes, parsed without trust. [`validate`] checks one.
-//! - [`guard`]: checks between an update and the merge engine: [`Document`], [`rebuild`].
-//! - [`text`]: a text with its visible characters, undo, and anchors that move with the characters around
-//!   them.
-//! - [`rich`]: documents of Tiptap, BlockNote and Lexical as ProseMirror JSON, HTML and Markdown.
-//! - [`people`]: names, colours, carets and rights of people. [`catalog`]: the list of documents.
+//! - [`update`]: parsing of untrusted update bytes. [`validate`] checks an update.
+//! - [`guard`]: validation in front of the merge engine: [`Document`], [`rebuild`].
+//! - [`text`]: text documents, with visible text, undo, and anchors that follow the surrounding characters.
+//! - [`rich`]: Tiptap, BlockNote and Lexical documents as ProseMirror JSON, HTML and Markdown.
+//! - [`users`]: user names, colors, carets and permissions. [`catalog`]: the document list.
 //!   [`cluster`]: the machines that keep them.
-//! - [`undo`]: undo of an author's own edits only. [`history`]: who wrote what, and the way back.
-//! - [`roots`]: names of the root types. [`other_roots`]: data beside the text or the sheets.
+//! - [`undo`]: per-author undo. [`history`]: attribution, restore and revert.
+//! - [`roots`]: root type names. [`other_roots`]: data outside the text or sheets.
 //!
 //! # The way of an edit
 //!
-//! The bytes of an edit are parsed by [`update::Update::walk`], which checks that they are valid.
-//! `guard::structure` checks that the edit fits to the known edits, and if it must wait for others. Then yrs
-//! applies it under `catch_unwind`, and the window gets the changes as deltas.
+//! [`update::Update::parse`] parses and validates the edit's bytes. `guard::structure` checks that it is
+//! consistent with the known edits and whether it must wait for others. yrs then applies it under
+//! `catch_unwind`, and the desktop app receives the changes as deltas.
 
 pub mod catalog;
 pub mod cluster;
 pub mod guard;
 pub mod history;
 pub mod other_roots;
-pub mod people;
+pub mod users;
 pub mod rich;
 pub mod roots;
 pub mod text;
 pub mod undo;
 pub mod update;
 
-pub use guard::{Applied, Document, rebuild};
+pub use guard::{ApplyOutcome, Document, rebuild};
 pub use roots::META;
 use shared::protocol::state_vector::ClientId;
 pub use text::TextDocument;
-pub use update::{BadUpdate, ClockRange, UpdateFacts, validate};
+pub use update::{BadUpdate, ClockRange, UpdateSummary, validate};
 
-/// Yjs client id of documents that are only merged and read. They make no edits of their own.
+/// Yjs client id for documents that are only merged and read, never edited locally.
 pub const READ_ONLY_CLIENT: ClientId = 0;
 
-/// Kind of a document.
+/// The type of a document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum Kind {
-    /// A text: root `content` (Y.Text), root `meta` (Y.Map).
+pub enum DocumentKind {
+    /// A text document: root `content` (Y.Text), root `meta` (Y.Map).
     Text,
-    /// A sheet: root `sheets` (Y.Map).
+    /// A spreadsheet: root `sheets` (Y.Map).
     Sheet,
 }
 
-/// The properties that a document gets when it is created, and that every replica in a service must know.
+/// Properties set at document creation, which every replica in a service must know.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DocumentOptions {
-    /// Its kind.
-    pub kind: Kind,
-    /// True if deleted content stays in the document, as `Y.snapshot` needs it (Yjs: `gc: false`).
+    /// The document kind.
+    pub kind: DocumentKind,
+    /// True if deleted content is retained, as `Y.snapshot` requires (Yjs: `gc: false`).
     pub keep_deleted: bool,
 }
 
-impl From<Kind> for DocumentOptions {
-    fn from(kind: Kind) -> DocumentOptions {
+impl From<DocumentKind> for DocumentOptions {
+    fn from(kind: DocumentKind) -> DocumentOptions {
         DocumentOptions { kind, keep_deleted: false }
     }
 }
 
-impl Kind {
-    /// Word for the kind in `doc:{ID}:meta` and in HTTP.
+impl DocumentKind {
+    /// The kind's name in `doc:{ID}:meta` and the HTTP API.
     pub fn as_str(self) -> &'static str {
         match self {
-            Kind::Text => "text",
-            Kind::Sheet => "sheet",
+            DocumentKind::Text => "text",
+            DocumentKind::Sheet => "sheet",
         }
     }
 }
 
-impl std::str::FromStr for Kind {
+impl std::str::FromStr for DocumentKind {
     type Err = UnknownKind;
 
-    fn from_str(word: &str) -> Result<Kind, UnknownKind> {
+    fn from_str(word: &str) -> Result<DocumentKind, UnknownKind> {
         match word {
-            "text" => Ok(Kind::Text),
-            "sheet" => Ok(Kind::Sheet),
+            "text" => Ok(DocumentKind::Text),
+            "sheet" => Ok(DocumentKind::Sheet),
             _ => Err(UnknownKind),
         }
     }
 }
 
-/// The word names no kind of document.
+/// The string is not a known document kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a document is a text or a sheet")]
+#[error("the document kind must be text or sheet")]
 pub struct UnknownKind;

@@ -1,4 +1,4 @@
-//! Tests the list of other roots, their removal, and their refusal in sheets.
+//! Tests listing and removing other roots, and rejecting them in spreadsheets.
 
 use yrs::{
     Any, Array, ArrayPrelim, Doc, Map, MapPrelim, ReadTxn, Text, TextPrelim, Transact, TransactionMut,
@@ -7,44 +7,44 @@ use yrs::{
 
 use super::*;
 use crate::roots::{NAMES, SHEETS};
-use crate::{Applied, Document, text};
+use crate::{ApplyOutcome, Document, text};
 
-fn written(client: u64, write: impl FnOnce(&mut TransactionMut<'_>)) -> Vec<u8> {
+fn build_update(client: u64, write: impl FnOnce(&mut TransactionMut<'_>)) -> Vec<u8> {
     let doc = Doc::with_client_id(client);
     let mut txn = doc.transact_mut();
     write(&mut txn);
     txn.encode_update_v1()
 }
 
-fn merged(kind: Kind, updates: &[Vec<u8>]) -> Document {
+fn merge_updates(kind: DocumentKind, updates: &[Vec<u8>]) -> Document {
     let mut document = Document::new(kind, 99);
-    updates.iter().for_each(|update| assert_eq!(document.apply(update), Ok(Applied::New)));
+    updates.iter().for_each(|update| assert_eq!(document.apply(update), Ok(ApplyOutcome::New)));
     document
 }
 
-fn letters() -> Vec<u8> {
-    written(1, |txn| txn.get_or_insert_text(CONTENT).push(txn, "mine"))
+fn text_update() -> Vec<u8> {
+    build_update(1, |txn| txn.get_or_insert_text(CONTENT).push(txn, "mine"))
 }
 
-fn listed(document: &Document) -> OtherRoots {
+fn list_roots(document: &Document) -> OtherRoots {
     list(document.kind(), &document.snapshot().unwrap()).unwrap()
 }
 
 fn names(document: &Document) -> Vec<String> {
-    listed(document).roots.into_iter().map(|root| root.name).collect()
+    list_roots(document).roots.into_iter().map(|root| root.name).collect()
 }
 
 fn remove(document: &mut Document, name: Option<&str>) {
-    for update in removal(document.kind(), &document.snapshot().unwrap(), name).unwrap() {
+    for update in removal_updates(document.kind(), &document.snapshot().unwrap(), name).unwrap() {
         document.accept(&update).unwrap();
     }
 }
 
 #[test]
-fn data_of_every_type_and_at_every_place_of_a_text_is_listed_and_removed() {
+fn lists_and_removes_data_of_any_type_anywhere_in_a_text_document() {
     const BYTES: usize = 10_000;
-    type Hide = fn(&mut TransactionMut<'_>, &str);
-    let places: [(&str, Hide); 9] = [
+    type HiddenDataWriter = fn(&mut TransactionMut<'_>, &str);
+    let places: [(&str, HiddenDataWriter); 9] = [
         ("a", |txn, junk| txn.get_or_insert_text("a").push(txn, junk)),
         ("", |txn, junk| _ = txn.get_or_insert_array("").push_back(txn, junk)),
         ("xml", |txn, junk| {
@@ -66,81 +66,81 @@ fn data_of_every_type_and_at_every_place_of_a_text_is_listed_and_removed() {
         }),
     ];
     for (name, hide) in places {
-        let mut document = merged(Kind::Text, &[letters()]);
+        let mut document = merge_updates(DocumentKind::Text, &[text_update()]);
         assert_eq!(document.extra_blocks(), 0);
-        document.accept(&written(2, |txn| hide(txn, &"x".repeat(BYTES)))).unwrap();
-        let found = listed(&document);
+        document.accept(&build_update(2, |txn| hide(txn, &"x".repeat(BYTES)))).unwrap();
+        let found = list_roots(&document);
         assert_eq!(names(&document), [name]);
         assert!(found.has_own_content && (BYTES..BYTES + 200).contains(&found.bytes), "{found:?}");
         assert_ne!(document.extra_blocks(), 0, "{name}");
 
         remove(&mut document, None);
-        assert_eq!((listed(&document).count, text::plain(&document).unwrap()), (0, "mine".into()), "{name}");
+        assert_eq!((list_roots(&document).count, text::plain_text(&document).unwrap()), (0, "mine".into()), "{name}");
         assert!(document.snapshot().unwrap().len() < 200, "{name}: the bytes are gone");
         assert!(text::contents::Contents::read(&document).unwrap().is_plain_text());
     }
 }
 
 #[test]
-fn a_title_and_a_few_formats_are_not_listed_and_stay() {
-    let usual = written(2, |txn| {
+fn title_and_light_formatting_are_neither_listed_nor_removed() {
+    let usual = build_update(2, |txn| {
         txn.get_or_insert_map(META).insert(txn, "title", "Plan");
         let content = txn.get_or_insert_text(CONTENT);
         content.insert_with_attributes(txn, 0, "bold", [("bold".into(), true.into())].into());
     });
-    let document = merged(Kind::Text, &[usual]);
-    assert_eq!(listed(&document).count, 0);
-    assert!(removal(Kind::Text, &document.snapshot().unwrap(), None).unwrap().is_empty());
+    let document = merge_updates(DocumentKind::Text, &[usual]);
+    assert_eq!(list_roots(&document).count, 0);
+    assert!(removal_updates(DocumentKind::Text, &document.snapshot().unwrap(), None).unwrap().is_empty());
 }
 
 #[test]
-fn the_list_and_its_names_are_bounded_and_all_roots_are_removed() {
+fn listing_is_truncated_but_all_roots_are_removed() {
     let long = format!("\u{202E}a\n{}", "n".repeat(1_000));
-    let many = written(2, |txn| {
+    let many = build_update(2, |txn| {
         txn.get_or_insert_text(long.as_str()).push(txn, "x");
         (0..ROOTS_LISTED_MAX).for_each(|at| txn.get_or_insert_text(at.to_string()).push(txn, "x"));
     });
-    let mut document = merged(Kind::Text, &[letters(), many]);
-    let found = listed(&document);
+    let mut document = merge_updates(DocumentKind::Text, &[text_update(), many]);
+    let found = list_roots(&document);
     assert_eq!((found.roots.len(), found.count), (ROOTS_LISTED_MAX, ROOTS_LISTED_MAX + 1));
     assert_eq!(found.roots[0].name, format!("a{}…", "n".repeat(ROOT_NAME_CHARS_MAX - 1)));
     remove(&mut document, None);
-    assert_eq!(listed(&document).count, 0);
+    assert_eq!(list_roots(&document).count, 0);
 }
 
 #[test]
-fn one_root_is_removed_from_the_document_of_another_program() {
-    let page = written(2, |txn| {
+fn removes_one_root_from_third_party_document() {
+    let page = build_update(2, |txn| {
         txn.get_or_insert_array(CONTENT).push_back(txn, "a card");
         txn.get_or_insert_text("junk").push(txn, "x");
     });
-    let mut document = merged(Kind::Text, &[page]);
-    assert!(!listed(&document).has_own_content);
+    let mut document = merge_updates(DocumentKind::Text, &[page]);
+    assert!(!list_roots(&document).has_own_content);
     remove(&mut document, Some("junk"));
     assert_eq!(names(&document), [CONTENT]);
 }
 
 #[test]
-fn a_sheet_refuses_other_roots_and_those_that_were_published_are_removed() {
+fn spreadsheet_rejects_other_roots_and_removes_published_ones() {
     let updates = [
-        ("junk", written(2, |txn| _ = txn.get_or_insert_map("junk").insert(txn, "key", 1))),
-        (SHEETS, written(3, |txn| _ = txn.get_or_insert_array(SHEETS).push_back(txn, 1))),
-        (CONTENT, letters()),
+        ("junk", build_update(2, |txn| _ = txn.get_or_insert_map("junk").insert(txn, "key", 1))),
+        (SHEETS, build_update(3, |txn| _ = txn.get_or_insert_array(SHEETS).push_back(txn, 1))),
+        (CONTENT, text_update()),
     ];
-    let name = written(4, |txn| _ = txn.get_or_insert_map(NAMES).insert(txn, "one", "1"));
-    let sheet = written(5, |txn| _ = txn.get_or_insert_map(SHEETS).insert(txn, "s0", MapPrelim::default()));
+    let name = build_update(4, |txn| _ = txn.get_or_insert_map(NAMES).insert(txn, "one", "1"));
+    let sheet = build_update(5, |txn| _ = txn.get_or_insert_map(SHEETS).insert(txn, "s0", MapPrelim::default()));
     for (root, update) in updates {
-        let mut document = merged(Kind::Sheet, std::slice::from_ref(&sheet));
-        assert_eq!((document.accept(&name), document.extra_blocks()), (Ok(Applied::New), 0));
+        let mut document = merge_updates(DocumentKind::Sheet, std::slice::from_ref(&sheet));
+        assert_eq!((document.accept(&name), document.extra_blocks()), (Ok(ApplyOutcome::New), 0));
         let before = document.snapshot().unwrap();
         assert_eq!(document.accept(&update), Err(BadUpdate::OutsideSheets), "{root}");
         assert_eq!(document.snapshot().unwrap(), before);
 
-        assert_eq!(document.apply(&update), Ok(Applied::New));
-        assert_eq!(document.accept(&update), Ok(Applied::Known), "clients may bring it back");
+        assert_eq!(document.apply(&update), Ok(ApplyOutcome::New));
+        assert_eq!(document.accept(&update), Ok(ApplyOutcome::Known), "clients may bring it back");
         assert_eq!(names(&document), [root]);
         remove(&mut document, None);
         let len = |root| document.read(|txn| txn.get_map(root).unwrap().len(txn)).unwrap();
-        assert_eq!((listed(&document).count, len(SHEETS), len(NAMES)), (0, 1, 1));
+        assert_eq!((list_roots(&document).count, len(SHEETS), len(NAMES)), (0, 1, 1));
     }
 }

@@ -1,20 +1,20 @@
-//! Names of the root types of a document. All Yjs programs see them.
+//! Names of a document's root types, visible to all Yjs clients.
 
-/// Metadata of a document.
+/// Document metadata.
 pub const META: &str = "meta";
-/// The text of a text document.
+/// The body of a text document.
 pub const CONTENT: &str = "content";
-/// The sheets of a sheet document.
+/// A spreadsheet's sheets.
 pub const SHEETS: &str = "sheets";
-/// Names for formulas, in a sheet document.
+/// A spreadsheet's defined names, for use in formulas.
 pub const NAMES: &str = "names";
-/// Notes on cells, in a sheet document.
+/// A spreadsheet's cell notes.
 pub const NOTES: &str = "notes";
-/// Lists from which people choose the content of cells, in a sheet document.
+/// A spreadsheet's drop-down lists of allowed cell values.
 pub const VALIDATIONS: &str = "choices";
-/// Who entered which value, in a sheet document. Conflicts are derived from it.
+/// Records who entered each value in a spreadsheet. Conflicts are derived from it.
 pub const CELL_WRITES: &str = "cellWrites";
-/// The conflicts that users have resolved, in a sheet document.
+/// Spreadsheet conflicts that users have resolved.
 pub const RESOLVED_CONFLICTS: &str = "resolvedConflicts";
-/// All root types of a sheet document. They are maps.
+/// All spreadsheet root types. Each is a map.
 pub const OF_SHEET: [&str; 6] = [SHEETS, NAMES, NOTES, VALIDATIONS, CELL_WRITES, RESOLVED_CONFLICTS];

@@ -1,5 +1,5 @@
-//! Undo and redo in lists, by the merge engine: the letters of a text, and the order of lines in a sheet. The
-//! edits of others stay.
+//! Undo and redo for lists, backed by the merge engine: a document's characters, and a sheet's row and column
+//! order. Remote edits are preserved.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use shared::limits::UNDO_STEPS_MAX;
 use yrs::branch::Branch;
 use yrs::undo::{Options, StackItem, UndoManager};
 
-use super::guard::{Broken, Document, LOCAL};
+use super::guard::{EnginePanic, Document, LOCAL};
 
-/// Edits with a shorter pause between them are one step of undo, milliseconds (Yjs `captureTimeout`).
+/// Edits less than this many milliseconds apart form one undo step (Yjs `captureTimeout`).
 const STEP_MS: u64 = 500;
 
 /// Origin of an edit that corrects the previous one. Undo tracks it, and observers see it.
@@ -23,11 +23,11 @@ const OBSERVER: &str = "undo";
 /// The undo and redo stacks of one list.
 pub struct Undo {
     manager: UndoManager<()>,
-    /// Time for the undo manager, milliseconds. It never goes back.
+    /// The undo manager's monotonic clock, in milliseconds.
     now_ms: Arc<AtomicU64>,
 }
 
-/// One step of undo or redo, with the ids of the edits that it has inserted and deleted.
+/// One undo or redo step, with the ids of the edits it inserted and deleted.
 pub struct ListUndoEntry(StackItem<()>);
 
 /// Direction of a step.
@@ -40,20 +40,20 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// The direction that takes back a step in this one.
+    /// The direction that reverses this one.
     pub fn opposite(self) -> Direction {
         if self == Direction::Undo { Direction::Redo } else { Direction::Undo }
     }
 }
 
 impl Undo {
-    /// Undo of the local edits of a list. It may start with steps that an earlier one has made.
+    /// Tracks local edits to a list for undo, optionally starting with steps from a previous instance.
     pub fn new(
         document: &Document,
         scope: &impl AsRef<Branch>,
         steps: impl IntoIterator<Item = ListUndoEntry>,
     ) -> Undo {
-        // Starts at 1, because 0 means "never" for the manager.
+        // Starts at 1, because the manager treats 0 as "never".
         let now_ms = Arc::new(AtomicU64::new(1));
         let clock = now_ms.clone();
         let mut manager = UndoManager::with_options(Options {
@@ -72,12 +72,13 @@ impl Undo {
         self.now_ms.fetch_max(now_ms.max(1), Ordering::Relaxed);
     }
 
-    /// Ends the current step, so that the next edit starts a new one. With too many steps, the older half is
-    /// forgotten.
+    /// Ends the current step, so the next edit starts a new one. If there are too many steps, the older half
+    /// is dropped.
     pub(crate) fn end_step(&mut self, document: &Document, scope: &impl AsRef<Branch>) {
         let steps = self.manager.undo_stack();
         if steps.len() >= UNDO_STEPS_MAX {
-            // The manager can only forget all steps. That lets the engine free what they have deleted.
+            // The manager can only clear all steps at once. Doing so lets the engine free the content they
+            // deleted.
             let (older, newer) = steps.split_at(UNDO_STEPS_MAX / 2);
             let of = |steps: &[StackItem<()>]| {
                 Undo::new(document, scope, steps.iter().cloned().map(ListUndoEntry))
@@ -109,13 +110,13 @@ impl Undo {
         }
     }
 
-    /// Returns true if the next step in this direction had inserted something.
+    /// Returns true if the next step in this direction inserted anything.
     pub(crate) fn has_insertions(&self, direction: Direction) -> bool {
         self.stack(direction).last().is_some_and(|step| !step.insertions().diff(step.deletions()).is_empty())
     }
 
     /// Returns true if there is a step in this direction.
-    pub(crate) fn can(&self, direction: Direction) -> bool {
+    pub(crate) fn has_step(&self, direction: Direction) -> bool {
         !self.stack(direction).is_empty()
     }
 
@@ -123,15 +124,15 @@ impl Undo {
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the merge engine fails or panics, or a transaction on the document is still open.
-    pub fn go(&mut self, direction: Direction, document: &mut Document) -> Result<Option<Vec<u8>>, Broken> {
+    /// [`EnginePanic`] if the merge engine fails or panics, or a transaction on the document is still open.
+    pub fn apply_step(&mut self, direction: Direction, document: &mut Document) -> Result<Option<Vec<u8>>, EnginePanic> {
         let updates: Arc<Mutex<Vec<Vec<u8>>>> = Arc::default();
         let sink = updates.clone();
         let before = document.state_vector();
         let observed = document
             .doc()
             .observe_update_v1(OBSERVER, move |_, event| sink.lock().push(event.update.clone()));
-        observed.map_err(|_| Broken)?;
+        observed.map_err(|_| EnginePanic)?;
         let manager = &mut self.manager;
         let went = catch_unwind(AssertUnwindSafe(|| match direction {
             Direction::Undo => manager.undo_blocking(),
@@ -139,11 +140,11 @@ impl Undo {
         }));
         if went.is_err() || document.doc().unobserve_update_v1(OBSERVER).is_err() {
             self.abandon();
-            return Err(Broken);
+            return Err(EnginePanic);
         }
         let updates = std::mem::take(&mut *updates.lock());
         let updates: Vec<_> =
-            updates.into_iter().map(|update| document.note(update)).collect::<Result<_, _>>()?;
+            updates.into_iter().map(|update| document.record_local_change(update)).collect::<Result<_, _>>()?;
         Ok(match updates.len() {
             0 => None,
             1 => updates.into_iter().next(),
@@ -151,8 +152,7 @@ impl Undo {
         })
     }
 
-    /// Gives up the manager of a broken document without dropping it. Dropping would wait for the document's
-    /// lock.
+    /// Leaks the manager of a broken document, since dropping it would block on the document's lock.
     pub fn abandon(&mut self) {
         std::mem::forget(std::mem::replace(&mut self.manager, UndoManager::new()));
     }

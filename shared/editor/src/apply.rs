@@ -1,13 +1,13 @@
-//! Carries out a command: finds its cells, checks the user's right and the bounds, and makes the edit.
+//! Executes a command: resolves its cells, checks permissions and limits, and makes the edit.
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::clipboard::Copied;
-use rustidocs_calc::view::validation::Fit;
-use rustidocs_document::people::person::is_color;
-use rustidocs_sheet::action::{Action, FontStyle};
+use rustidocs_calc::view::clipboard::ClipboardCells;
+use rustidocs_calc::view::validation::ValidationResult;
+use rustidocs_document::users::collaborator::is_color;
+use rustidocs_sheet::action::{SheetAction, FontStyle};
 use rustidocs_sheet::data::search::Replacement;
 use rustidocs_sheet::style::rules::Rule;
-use rustidocs_sheet::style::typed_link;
+use rustidocs_sheet::style::parse_link;
 use rustidocs_sheet::{
     Axis, CellRange, ChartAction, ChartChange, EditError, Position, SheetChange, SheetDocument, SheetId,
     StyleChange,
@@ -15,31 +15,31 @@ use rustidocs_sheet::{
 use shared::limits::{CHART_SERIES_MAX, FROZEN_LINES_MAX};
 
 use crate::command::{ChartUpdate, Command, Operation};
-use crate::outcome::{ClipboardContent, Notice, Outcome, Refusal};
-use crate::reference::Scope;
+use crate::outcome::{ClipboardContent, CommandNotice, CommandOutcome, CommandRejection};
+use crate::reference::SheetScope;
 use crate::tables;
-use crate::user::User;
+use crate::user::EditorUser;
 
-/// Carries out a command of a user. `values` are those of the document's formulas. They must include every
-/// edit if [`Operation::needs_values`] says so.
+/// Executes a user's command. `values` holds the document's formula results, which must be up to date if
+/// [`Operation::needs_values`] is true.
 ///
 /// # Errors
 ///
-/// A [`Refusal`] says why the command is not possible. Then the document is as it was, unless the reason is
+/// A [`CommandRejection`] explains why the command was rejected. The document is unchanged unless the reason is
 /// [`EditError::Broken`].
 pub fn apply(
     document: &mut SheetDocument,
     values: &Values,
-    user: &mut User,
+    user: &mut EditorUser,
     command: Command,
-) -> Result<Outcome, Refusal> {
+) -> Result<CommandOutcome, CommandRejection> {
     // For a script, one command is one undo step.
     let is_script = matches!(command.operation, Operation::SetValues { .. } | Operation::AppendRows { .. });
     let mut outcome = dispatch(document, values, user, command)?;
-    // A peer must not build on half of a command, such as a new row that has not joined its table yet.
+    // Peers must not build on a partial command, such as a new row that is not yet part of its table.
     outcome.edit.merge_updates(0).map_err(EditError::from)?;
     if !is_script && !outcome.edit.extended_totals.is_empty() {
-        document.separate_extension();
+        document.split_totals_undo_step();
     }
     Ok(outcome)
 }
@@ -47,23 +47,23 @@ pub fn apply(
 fn dispatch(
     document: &mut SheetDocument,
     values: &Values,
-    user: &mut User,
+    user: &mut EditorUser,
     command: Command,
-) -> Result<Outcome, Refusal> {
+) -> Result<CommandOutcome, CommandRejection> {
     let Command { sheet, operation } = command;
-    if operation.is_edit() && !user.may_write() {
-        return Err(Refusal::ReadOnly);
+    if operation.is_edit() && !user.can_write() {
+        return Err(CommandRejection::ReadOnly);
     }
     document.set_input_context(user.context);
-    document.set_own_filters(&user.own_filters);
-    document.act_for(user.id);
+    document.set_personal_filters(&user.own_filters);
+    document.set_author(user.id);
     document.set_writer(&user.name, user.seen.clone());
-    // These do not depend on their sheet, which somebody may have deleted.
+    // These do not depend on their sheet, which may have been deleted.
     let is_anywhere = matches!(
         operation,
         Operation::Undo | Operation::Redo | Operation::AddSheet | Operation::ResolveConflicts { .. }
     );
-    let scope = Scope::new(document.workbook(), if is_anywhere { "" } else { &sheet })?;
+    let scope = SheetScope::new(document.workbook(), if is_anywhere { "" } else { &sheet })?;
     let sheet = scope.sheet.id().clone();
     let mut notices = Vec::new();
     let action = match operation {
@@ -83,18 +83,18 @@ fn dispatch(
         Operation::Copy { range, cut } => {
             let range = scope.range(&range)?;
             user.bounds.check_copy(scope.sheet, values, range)?;
-            let (copied, html) = Copied::take(document, values, &sheet, range, cut && user.may_write())?;
+            let (copied, html) = ClipboardCells::capture(document, values, &sheet, range, cut && user.can_write())?;
             let content = ClipboardContent { text: copied.text().to_owned(), html };
-            // A reader pastes elsewhere, and needs only the forms for other programs.
-            user.clipboard = user.may_write().then_some(copied);
-            return Ok(Outcome { copied: Some(content), ..Outcome::default() });
+            // A read-only user can only paste elsewhere, so the external formats suffice.
+            user.clipboard = user.can_write().then_some(copied);
+            return Ok(CommandOutcome { copied: Some(content), ..CommandOutcome::default() });
         }
         Operation::Print => {
-            let used = values.used(scope.sheet);
+            let used = values.used_extent(scope.sheet);
             user.bounds.check_copy(scope.sheet, values, CellRange::between(Position::default(), used))?;
-            return Ok(Outcome {
+            return Ok(CommandOutcome {
                 pages: Some(values.pages(scope.workbook, scope.sheet)?),
-                ..Outcome::default()
+                ..CommandOutcome::default()
             });
         }
         Operation::FreezePanes { at } => {
@@ -106,134 +106,134 @@ fn dispatch(
                 return Err(EditError::TooLarge.into());
             }
             return Ok(document
-                .act_all(&sheet, &[Action::Freeze(Axis::Row, rows), Action::Freeze(Axis::Col, cols)])?
+                .apply_actions(&sheet, &[SheetAction::Freeze(Axis::Row, rows), SheetAction::Freeze(Axis::Col, cols)])?
                 .into());
         }
         Operation::Paste { range, text, html } => {
             let (into, html) = (scope.range(&range)?, html.as_deref());
             user.bounds.check_paste(into, &text, html)?;
-            return Ok(Copied::paste(&mut user.clipboard, document, &sheet, into, &text, html)?.into());
+            return Ok(ClipboardCells::paste(&mut user.clipboard, document, &sheet, into, &text, html)?.into());
         }
         Operation::Replace { query, with, at } => {
             let only = at.map(|at| scope.cell(&at)).transpose()?;
             let replacement = Replacement { query, with, only, cells_max: user.bounds.cells_max() };
-            let hidden = scope.workbook.left_out(&sheet, &replacement);
-            let mut outcome = act(document, user, &sheet, &Action::Replace(replacement))?;
-            outcome.notices.push(Notice::Replaced { cells: outcome.edit.changed_cells(), hidden });
+            let hidden = scope.workbook.hidden_match_count(&sheet, &replacement);
+            let mut outcome = perform_action(document, user, &sheet, &SheetAction::Replace(replacement))?;
+            outcome.notices.push(CommandNotice::Replaced { cells: outcome.edit.changed_cells(), hidden });
             return Ok(outcome);
         }
         Operation::Type { at, text } => {
             // A script gets an error, but a user may have typed this hours ago.
             if let Some(key) = scope.deleted_cell(&at).filter(|_| user.seen.is_some()) {
-                return Ok(document.type_into_deleted(&sheet, key, &text)?.ok_or(Refusal::Gone)?.into());
+                return Ok(document.type_into_deleted(&sheet, key, &text)?.ok_or(CommandRejection::Gone)?.into());
             }
             let at = scope.cell(&at)?;
-            match values.fit(scope.workbook, &sheet, at, &text) {
-                Fit::Refused => return Err(Refusal::NotListed),
-                Fit::Unlisted => notices.push(Notice::Unlisted),
-                Fit::Listed => {}
+            match values.validate(scope.workbook, &sheet, at, &text) {
+                ValidationResult::Refused => return Err(CommandRejection::NotListed),
+                ValidationResult::Unlisted => notices.push(CommandNotice::Unlisted),
+                ValidationResult::Listed => {}
             }
-            Action::Type(at, text)
+            SheetAction::Type(at, text)
         }
         Operation::Merge { range } => {
-            let merge = Action::Merge(scope.range(&range)?);
+            let merge = SheetAction::Merge(scope.range(&range)?);
             user.bounds.check(scope.sheet, &merge)?;
-            notices.extend(Some(merge.empties(scope.sheet)).filter(|cells| *cells > 0).map(Notice::Emptied));
+            notices.extend(Some(merge.discarded_cell_count(scope.sheet)).filter(|cells| *cells > 0).map(CommandNotice::Emptied));
             merge
         }
         Operation::NameCells { range, name } => {
-            // Formulas that use the name must not get other cells by accident.
-            if scope.workbook.known_name(&name).is_some() {
+            // Do not accidentally redirect formulas that already use the name.
+            if scope.workbook.canonical_name(&name).is_some() {
                 return Err(EditError::Name.into());
             }
-            Action::NameCells(scope.range(&range)?, name)
+            SheetAction::NameCells(scope.range(&range)?, name)
         }
         Operation::AddRule { range, test, values, style } => {
             check_color(style.color.as_deref()).and(check_color(style.fill.as_deref()))?;
             let values: Vec<&str> = values.iter().map(String::as_str).collect();
-            let rule = Rule::typed(test, &values, *style, &user.context).ok_or(EditError::Condition)?;
-            Action::AddRule(scope.range(&range)?, Box::new(rule))
+            let rule = Rule::from_input(test, &values, *style, &user.context).ok_or(EditError::Condition)?;
+            SheetAction::AddRule(scope.range(&range)?, Box::new(rule))
         }
-        Operation::Clear { range } => Action::Clear(scope.range(&range)?),
-        Operation::Bold { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Bold),
-        Operation::Italic { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Italic),
-        Operation::Underline { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Underline),
-        Operation::Strike { range } => Action::Toggle(scope.selection(&range)?, FontStyle::Strike),
+        Operation::Clear { range } => SheetAction::Clear(scope.range(&range)?),
+        Operation::Bold { range } => SheetAction::Toggle(scope.selection(&range)?, FontStyle::Bold),
+        Operation::Italic { range } => SheetAction::Toggle(scope.selection(&range)?, FontStyle::Italic),
+        Operation::Underline { range } => SheetAction::Toggle(scope.selection(&range)?, FontStyle::Underline),
+        Operation::Strike { range } => SheetAction::Toggle(scope.selection(&range)?, FontStyle::Strike),
         Operation::Format { range, mut change } => {
             match &mut change {
                 StyleChange::Color(color) | StyleChange::Fill(color) => check_color(color.as_deref())?,
                 StyleChange::Borders(_, Some(border)) => check_color(border.color.as_deref())?,
-                StyleChange::Link(Some(target)) => *target = typed_link(target).ok_or(Refusal::NoLink)?,
+                StyleChange::Link(Some(target)) => *target = parse_link(target).ok_or(CommandRejection::NoLink)?,
                 _ => {}
             }
-            Action::Format(scope.range(&range)?, change)
+            SheetAction::Format(scope.range(&range)?, change)
         }
-        Operation::Unmerge { range } => Action::Unmerge(scope.range(&range)?),
-        Operation::RemoveRule { rule } => Action::RemoveRule(rule),
-        Operation::Fill { range, axis } => Action::Fill(scope.range(&range)?, axis),
-        Operation::Insert { range, axis } => Action::Insert(scope.lines(&range, axis)?),
-        Operation::Delete { range, axis } => Action::Delete(scope.lines(&range, axis)?),
-        Operation::Hide { range, axis } => Action::Hide(scope.lines(&range, axis)?),
-        Operation::Show { range, axis } => Action::Show(scope.lines(&range, axis)?),
-        Operation::Resize { range, axis, pixels } => Action::Resize(scope.lines(&range, axis)?, pixels),
-        Operation::Note { at, text } => Action::Note(scope.cell(&at)?, user.name.clone(), text),
-        Operation::DeleteNotes { range } => Action::DeleteNotes(scope.range(&range)?),
+        Operation::Unmerge { range } => SheetAction::Unmerge(scope.range(&range)?),
+        Operation::RemoveRule { rule } => SheetAction::RemoveRule(rule),
+        Operation::Fill { range, axis } => SheetAction::Fill(scope.range(&range)?, axis),
+        Operation::Insert { range, axis } => SheetAction::Insert(scope.dimension_range(&range, axis)?),
+        Operation::Delete { range, axis } => SheetAction::Delete(scope.dimension_range(&range, axis)?),
+        Operation::Hide { range, axis } => SheetAction::Hide(scope.dimension_range(&range, axis)?),
+        Operation::Show { range, axis } => SheetAction::Show(scope.dimension_range(&range, axis)?),
+        Operation::Resize { range, axis, pixels } => SheetAction::Resize(scope.dimension_range(&range, axis)?, pixels),
+        Operation::Note { at, text } => SheetAction::Note(scope.cell(&at)?, user.name.clone(), text),
+        Operation::DeleteNotes { range } => SheetAction::DeleteNotes(scope.range(&range)?),
         Operation::Validate { range, source, strict } => {
-            Action::Validate { range: scope.range(&range)?, source, strict }
+            SheetAction::Validate { range: scope.range(&range)?, source, strict }
         }
-        Operation::DefineName { name, formula } => Action::DefineName(name, formula),
-        Operation::AddSheet => Action::AddSheet,
-        Operation::RenameSheet { name } => Action::RenameSheet(name),
-        Operation::DeleteSheet => Action::DeleteSheet,
+        Operation::DefineName { name, formula } => SheetAction::DefineName(name, formula),
+        Operation::AddSheet => SheetAction::AddSheet,
+        Operation::RenameSheet { name } => SheetAction::RenameSheet(name),
+        Operation::DeleteSheet => SheetAction::DeleteSheet,
         Operation::ChangeSheet { change } => {
             if let SheetChange::TabColor(color) = &change {
                 check_color(color.as_deref())?;
             }
-            Action::ChangeSheet(change)
+            SheetAction::ChangeSheet(change)
         }
         Operation::MakeTable { range } => {
             let selection = scope.selection(&range)?;
             let around = values.region(scope.sheet, &selection).filter(|_| selection.is_single());
-            Action::MakeTable(around.map_or(selection.range(), |region| region.range))
+            SheetAction::MakeTable(around.map_or(selection.range(), |region| region.range))
         }
         Operation::InsertChart { range, more } if more.is_empty() => {
-            Action::Chart(ChartAction::Insert(scope.range(&range)?))
+            SheetAction::Chart(ChartAction::Insert(scope.range(&range)?))
         }
         Operation::InsertChart { range, more } => {
             let all = more.iter().chain([&range]).take(CHART_SERIES_MAX + 1).map(|range| scope.range(range));
-            Action::Chart(ChartAction::InsertApart(all.collect::<Result<_, _>>()?))
+            SheetAction::Chart(ChartAction::InsertApart(all.collect::<Result<_, _>>()?))
         }
         Operation::ChangeChart { chart, change } => {
-            Action::Chart(ChartAction::Change(chart, Box::new(chart_change(&scope, change)?)))
+            SheetAction::Chart(ChartAction::Change(chart, Box::new(chart_change(&scope, change)?)))
         }
-        Operation::DeleteChart { chart } => Action::Chart(ChartAction::Delete(chart)),
+        Operation::DeleteChart { chart } => SheetAction::Chart(ChartAction::Delete(chart)),
     };
-    let mut outcome = act(document, user, &sheet, &action)?;
+    let mut outcome = perform_action(document, user, &sheet, &action)?;
     outcome.notices.extend(notices);
     Ok(outcome)
 }
 
-/// Makes the edit of an action, if the user may.
-pub(crate) fn act(
+/// Performs an action if the user has permission.
+pub(crate) fn perform_action(
     document: &mut SheetDocument,
-    user: &User,
+    user: &EditorUser,
     sheet: &SheetId,
-    action: &Action,
-) -> Result<Outcome, Refusal> {
-    if !user.may_write() {
-        return Err(Refusal::ReadOnly);
+    action: &SheetAction,
+) -> Result<CommandOutcome, CommandRejection> {
+    if !user.can_write() {
+        return Err(CommandRejection::ReadOnly);
     }
-    user.bounds.check(Scope::new(document.workbook(), sheet)?.sheet, action)?;
-    Ok(document.act(sheet, action)?.into())
+    user.bounds.check(SheetScope::new(document.workbook(), sheet)?.sheet, action)?;
+    Ok(document.apply_action(sheet, action)?.into())
 }
 
-fn chart_change(scope: &Scope<'_>, update: ChartUpdate) -> Result<ChartChange, Refusal> {
+fn chart_change(scope: &SheetScope<'_>, update: ChartUpdate) -> Result<ChartChange, CommandRejection> {
     let ChartUpdate { kind, title, range, layout, at, size, stacking } = update;
     let data = range.map(|range| scope.range(&range)).transpose()?;
     let at = at.map(|at| scope.cell(&at)).transpose()?;
     Ok(ChartChange { kind, title, data, layout, at, size, stacking, ..ChartChange::default() })
 }
 
-fn check_color(color: Option<&str>) -> Result<(), Refusal> {
-    if color.is_none_or(is_color) { Ok(()) } else { Err(Refusal::NoColor) }
+fn check_color(color: Option<&str>) -> Result<(), CommandRejection> {
+    if color.is_none_or(is_color) { Ok(()) } else { Err(CommandRejection::NoColor) }
 }

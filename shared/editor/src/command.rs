@@ -1,8 +1,8 @@
-//! All that a user can ask of the editor. As JSON, a command is one object, and `do` names its operation:
-//! `{"do": "type", "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
+//! Editor commands. In JSON, a command is an object whose `do` field selects the operation: `{"do": "type",
+//! "sheet": "Prices", "at": "B7", "text": "=B6*2"}`.
 
 use rustidocs_sheet::conflict::ConflictSide;
-use rustidocs_sheet::data::search::Query;
+use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::style::rules::Test;
 use rustidocs_sheet::{Axis, ChartKind, DataLayout, SheetChange, Stacking, Style, StyleChange, Workbook};
 use serde::{Deserialize, Serialize};
@@ -10,14 +10,14 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::draft::Draft;
-use crate::reference::{CellRef, RangeRef, Scope};
+use crate::reference::{CellRef, RangeRef, SheetScope};
 use crate::table_command::TableOperation;
 use crate::values::CellValue;
 
 /// One request to the editor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct Command {
-    /// Id or name of the sheet. Without it, the first sheet is meant.
+    /// Sheet id or name. Defaults to the first sheet.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub sheet: String,
     /// The operation.
@@ -30,60 +30,60 @@ pub struct Command {
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Operation {
-    /// Types a text into a cell. It may become a number, a date or a formula.
+    /// Enters text in a cell. It may be parsed as a number, date or formula.
     Type { at: CellRef, text: String },
-    /// Enters rows of values, from the first cell of a range on. A range of several cells must have room for
-    /// them. Texts are read as if they were typed, unless `raw` is true.
+    /// Enters rows of values, starting at the first cell of a range. A multi-cell range must be large enough
+    /// to hold them. Strings are parsed as if typed, unless `raw` is true.
     SetValues {
         range: RangeRef,
         values: Vec<Vec<CellValue>>,
         #[serde(default)]
         raw: bool,
     },
-    /// Adds such rows after the last row with content, from column A on.
+    /// Appends rows of values after the last non-empty row, starting in column A.
     AppendRows {
         values: Vec<Vec<CellValue>>,
         #[serde(default)]
         raw: bool,
     },
-    /// Empties cells.
+    /// Clears cells.
     Clear { range: RangeRef },
-    /// Turns bold letters on, or off if the active cell has them.
+    /// Turns bold on, or off if the active cell is already bold.
     Bold { range: RangeRef },
-    /// The same for italic letters.
+    /// Toggles italic.
     Italic { range: RangeRef },
-    /// The same for underlined letters.
+    /// Toggles underline.
     Underline { range: RangeRef },
-    /// The same for letters that are struck through.
+    /// Toggles strikethrough.
     Strike { range: RangeRef },
-    /// Changes the style of cells, such as `{"fill": "#fbd3d3"}`.
+    /// Changes cell formatting, for example `{"fill": "#fbd3d3"}`.
     Format { range: RangeRef, change: StyleChange },
-    /// Merges cells into one, which keeps the first content.
+    /// Merges cells, keeping the first value.
     Merge { range: RangeRef },
-    /// Splits the merged cells that touch a range.
+    /// Unmerges all merged cells that overlap a range.
     Unmerge { range: RangeRef },
-    /// Adds a conditional format. `values` are the limits of its test, as they are typed.
+    /// Adds a conditional format. `values` are the test's thresholds, as typed.
     AddRule { range: RangeRef, test: Test, values: Vec<String>, style: Box<Style> },
     /// Removes the conditional format with this id.
     RemoveRule { rule: String },
-    /// Copies the first row or column of a range into its others.
+    /// Copies the first row or column of a range to the rest of it.
     Fill { range: RangeRef, axis: Axis },
-    /// Inserts as many rows or columns before a range as it has.
+    /// Inserts as many rows or columns as the range spans, before it.
     Insert { range: RangeRef, axis: Axis },
     /// Deletes the rows or columns of a range.
     Delete { range: RangeRef, axis: Axis },
-    /// Hides them.
+    /// Hides rows or columns.
     Hide { range: RangeRef, axis: Axis },
-    /// Shows them again.
+    /// Unhides rows or columns.
     Show { range: RangeRef, axis: Axis },
-    /// Sets their height or width.
+    /// Sets row height or column width.
     Resize { range: RangeRef, axis: Axis, pixels: f64 },
-    /// Writes the user's own part of the note on a cell. An empty text removes it.
+    /// Sets the user's own part of a cell's note. An empty string removes it.
     Note { at: CellRef, text: String },
-    /// Deletes the notes of cells.
+    /// Deletes the notes in a range.
     DeleteNotes { range: RangeRef },
-    /// Gives cells a drop-down list. `source` has words with commas, or a range as in `=A1:A9`, and is empty
-    /// to remove the list. With `strict`, other content is refused.
+    /// Adds a drop-down list to cells. `source` is a comma-separated list, a range such as `=A1:A9`, or empty
+    /// to remove the list. With `strict`, other values are rejected.
     #[serde(rename = "choices")]
     Validate {
         range: RangeRef,
@@ -91,35 +91,35 @@ pub enum Operation {
         #[serde(default)]
         strict: bool,
     },
-    /// Gives a new name to a range.
+    /// Defines a new name for a range.
     NameCells { range: RangeRef, name: String },
     /// Defines a name as a formula. An empty formula removes the name.
     DefineName { name: String, formula: String },
-    /// Replaces a text in all visible cells, or only in the cell `at`.
+    /// Replaces text in all visible cells, or only in the cell `at`.
     Replace {
         #[serde(flatten)]
-        query: Query,
+        query: SearchQuery,
         with: String,
         #[ts(optional)]
         at: Option<CellRef>,
     },
-    /// Adds a sheet after all others.
+    /// Adds a sheet at the end.
     AddSheet,
     /// Renames the sheet.
     RenameSheet { name: String },
     /// Deletes the sheet.
     DeleteSheet,
-    /// Changes a setting of the sheet, such as `{"hidden": true}`.
+    /// Changes a sheet setting, for example `{"hidden": true}`.
     ChangeSheet { change: SheetChange },
-    /// Makes a table of a range, or of the cells around a single one. Its first row has the headings.
+    /// Creates a table from a range, or from the region around a single cell. The first row is the header.
     MakeTable { range: RangeRef },
-    /// Freezes the rows above a cell and the columns before it, or the first row at A1. If any are frozen, it
-    /// unfreezes all.
+    /// Freezes the rows above a cell and the columns before it (at A1, the first row). If any are already
+    /// frozen, unfreezes them all.
     FreezePanes { at: CellRef },
-    /// Makes the pages of the sheet for a printer.
+    /// Lays out the sheet's pages for printing.
     Print,
-    /// Inserts a chart of a range, or of the table around a single cell. `more` has further ranges that lie
-    /// apart.
+    /// Inserts a chart for a range, or for the table around a single cell. `more` lists additional,
+    /// non-adjacent ranges.
     InsertChart {
         range: RangeRef,
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -134,56 +134,57 @@ pub enum Operation {
     },
     /// Deletes the chart with this id.
     DeleteChart { chart: String },
-    /// Resolves the conflicts with these ids by keeping one of their sides.
+    /// Resolves the conflicts with these ids by keeping one side.
     ResolveConflicts { conflicts: Vec<String>, keep: ConflictSide },
-    /// Takes back the user's own last command.
+    /// Undoes the user's last command.
     Undo,
-    /// Repeats the command that undo took back last.
+    /// Redoes the last undone command.
     Redo,
-    /// Copies cells. With `cut`, they leave their place when they are pasted.
+    /// Copies cells. With `cut`, pasting moves them.
     Copy {
         range: RangeRef,
         #[serde(default)]
         cut: bool,
     },
-    /// Pastes the user's copied cells if `text` is theirs, else the tables in `html`, else `text`.
+    /// Pastes the user's copied cells if `text` matches them, otherwise the tables in `html`, otherwise
+    /// `text`.
     Paste {
         range: RangeRef,
         text: String,
         #[ts(optional)]
         html: Option<String>,
     },
-    /// An operation on a table, or on whole rows and columns. `what` names it.
+    /// An operation on a table or on entire rows and columns, selected by `what`.
     Table(TableOperation),
 }
 
-/// Changes of a chart. Missing fields stay as they are.
+/// Changes to a chart. Omitted fields are left unchanged.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct ChartUpdate {
-    /// Another kind.
+    /// New chart type.
     pub kind: Option<ChartKind>,
-    /// Another title.
+    /// New title.
     pub title: Option<String>,
-    /// Other cells to draw.
+    /// New data range.
     pub range: Option<RangeRef>,
-    /// Another meaning of the cells.
+    /// New data layout.
     pub layout: Option<DataLayout>,
-    /// Another cell for the upper left corner.
+    /// New cell for the top-left corner.
     pub at: Option<CellRef>,
-    /// Another width and height, pixels.
+    /// New width and height in pixels.
     pub size: Option<[u32; 2]>,
-    /// Another way in which the series lie on each other.
+    /// New series stacking mode.
     pub stacking: Option<Stacking>,
 }
 
 impl Operation {
-    /// Returns the command that does this on the sheet with an id or a name.
+    /// Returns a command that runs this operation on the sheet with the given id or name.
     pub fn on(self, sheet: &str) -> Command {
         Command { sheet: sheet.to_owned(), operation: self }
     }
 
-    /// Returns true if only writers may ask for it. Readers may copy, and have filters of their own.
+    /// Returns true if it requires write access. Read-only users can copy and use personal filters.
     pub fn is_edit(&self) -> bool {
         match self {
             Operation::Copy { .. } | Operation::Print => false,
@@ -192,12 +193,12 @@ impl Operation {
         }
     }
 
-    /// Returns true if the outcome depends on the values of formulas. The caller waits for them first.
+    /// Returns true if the outcome depends on formula results, which the caller must wait for.
     pub fn needs_values(&self) -> bool {
         !self.is_edit() || matches!(self, Operation::Table(TableOperation::Sort { .. }))
     }
 
-    /// Returns the formula in the operation, if it has one. Its addresses depend on where cells stand.
+    /// Returns the operation's formula, if any. Its references depend on the cell layout.
     pub fn formula(&mut self) -> Option<&mut String> {
         match self {
             Operation::Type { text, .. }
@@ -212,13 +213,13 @@ impl Operation {
 }
 
 impl Command {
-    /// Rewrites the addresses in the command's formula. The user wrote them with the cells standing as in
-    /// `seen`, and others may have moved cells since.
-    pub fn follow(&mut self, seen: &Workbook, now: &Workbook) {
-        if let Ok(scope) = Scope::new(seen, &self.sheet)
+    /// Adjusts the references in the command's formula. The user wrote them against the layout in `seen`, and
+    /// others may have moved cells since.
+    pub fn rebase(&mut self, seen: &Workbook, now: &Workbook) {
+        if let Ok(scope) = SheetScope::new(seen, &self.sheet)
             && let Some(formula) = self.operation.formula()
             && let Some(draft) = Draft::new(formula, &[], seen, scope.sheet.id())
-            && let Some((text, _)) = draft.follow(now)
+            && let Some((text, _)) = draft.rebase(now)
         {
             *formula = text;
         }

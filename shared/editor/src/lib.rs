@@ -1,5 +1,6 @@
-//! The editor of workbooks. Window, page and API turn their input into a [`Command`], call [`apply`], and
-//! draw the [`Outcome`]. They change a workbook in no other way. The editor has no widget, socket or thread.
+//! The workbook editor. The desktop app, web app and API all turn input into a [`Command`], call [`apply`]
+//! and render the [`CommandOutcome`]; they never modify a workbook any other way. The editor has no widgets, sockets
+//! or threads.
 //!
 //! # Examples
 //!
@@ -22,17 +23,17 @@
 //!
 //! # Layout
 //!
-//! - [`command`], [`table_command`]: what a user can ask for. [`reference`]: how commands name cells.
-//! - [`user`]: who asks. [`outcome`]: the result, or the reason for a refusal.
-//! - `apply`: carries out a command. `tables`: sorts, filters, fills and moves.
-//! - [`values`]: rows of values, as programs write them. [`text`]: commands for texts.
-//! - [`bounds`]: the size of one command in a process that others share.
-//! - [`comments`]: threads on words and on cells, and suggestions.
-//! - [`draft`]: keeps the addresses in an unfinished formula right while others move cells.
-//! - `oracle` (feature `testing`): what concurrent users of a price list meant.
+//! - [`command`], [`table_command`]: the available commands. [`reference`]: how commands refer to cells.
+//! - [`user`]: the requesting user. [`outcome`]: the result, or the reason for rejection.
+//! - `apply`: executes a command. `tables`: sort, filter, fill and move.
+//! - [`values`]: rows of values from API clients. [`text`]: text document commands.
+//! - [`limits`]: command size limits in a shared process.
+//! - [`comments`]: threads on text and cells, and suggestions.
+//! - [`draft`]: keeps an unfinished formula's references correct while others move cells.
+//! - `oracle` (feature `testing`): models the intent of users concurrently editing a price list.
 
 mod apply;
-pub mod bounds;
+pub mod limits;
 pub mod command;
 pub mod comments;
 pub mod draft;
@@ -47,13 +48,13 @@ pub mod user;
 pub mod values;
 
 pub use apply::apply;
-pub use bounds::Bounds;
+pub use limits::CommandLimits;
 pub use command::{ChartUpdate, Command, Operation};
 pub use draft::Draft;
-pub use outcome::{Notice, Outcome, Refusal};
+pub use outcome::{CommandNotice, CommandOutcome, CommandRejection};
 pub use reference::{CellRef, Index, RangeRef};
 pub use table_command::TableOperation;
-pub use user::User;
+pub use user::EditorUser;
 
 #[cfg(test)]
 mod tests;

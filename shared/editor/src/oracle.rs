@@ -1,10 +1,10 @@
-//! An intent oracle for tests and the simulation: users edit a price list, and a plain model knows the
-//! records and totals that they meant. Its functions panic when something is wrong.
+//! An intent oracle for tests and the simulation: users edit a price list while a simple model tracks the
+//! records and totals they intended. Its functions panic on failure.
 //!
-//! Users never write the same cell, nor into a row that another one deletes. Rows are only moved within the
-//! list; the sheet crate tests other moves.
+//! Users never write to the same cell, or to a row that another user deletes. Rows only move within the list;
+//! the sheet crate tests other moves.
 
-#![allow(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "it is test code")]
+#![allow(clippy::unwrap_used, clippy::panic, clippy::missing_panics_doc, reason = "test-only code")]
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +12,13 @@ use rustidocs_calc::Values;
 use rustidocs_sheet::{Cell, CellRange, Sheet, SheetDocument, formula};
 use serde_json::{Value, json};
 
-use crate::{Outcome, Refusal, User, apply};
+use crate::{CommandOutcome, CommandRejection, EditorUser, apply};
 
 /// The number of users who share a list.
 pub const USERS: usize = 3;
 const RECORDS: usize = 6;
 
-/// Columns of the list, and those of the labels and the total beside it.
+/// Columns of the list, and of the adjacent labels and total.
 const NAME: usize = 0;
 const PRICE: usize = 1;
 const SHARE: usize = 2;
@@ -35,13 +35,13 @@ pub const STRUCTURAL: [&str; 9] =
 enum Intent {
     Nothing,
     Price(String, f64),
-    /// Deletes a record, and the label beside it.
+    /// Deletes a record and its adjacent label.
     Delete(String, String),
 }
 
 /// The kind of price list. Each has a name, a chart and a conditional format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum List {
+pub enum PriceListKind {
     /// Plain cells with a total below them.
     Plain,
     /// A table with shares and running totals, and a total beside it.
@@ -50,7 +50,7 @@ pub enum List {
     TableWithoutFormulas,
 }
 
-/// A user who edits the list on a replica of their own.
+/// A user editing the list on their own replica.
 pub struct ListEditor {
     /// The replica.
     pub document: SheetDocument,
@@ -58,9 +58,9 @@ pub struct ListEditor {
     pub outbox: Vec<Vec<u8>>,
     /// The requests so far, for a failure report.
     pub trace: Vec<String>,
-    list: List,
+    list: PriceListKind,
     index: usize,
-    user: User,
+    user: EditorUser,
     random: Box<dyn FnMut(u64) -> u64>,
     added: usize,
     /// The user's commands, each with its number of undo steps.
@@ -68,9 +68,9 @@ pub struct ListEditor {
 }
 
 impl ListEditor {
-    /// Creates the user with an `index` below [`USERS`]. `random` returns a number below its argument.
+    /// Creates a user. `index` must be less than [`USERS`]. `random` returns a number less than its argument.
     pub fn new(
-        list: List,
+        list: PriceListKind,
         index: usize,
         document: SheetDocument,
         random: impl FnMut(u64) -> u64 + 'static,
@@ -82,7 +82,7 @@ impl ListEditor {
             trace,
             list,
             index,
-            user: User::writer("Ana"),
+            user: EditorUser::writer("Ana"),
             random: Box::new(random),
             added,
             history,
@@ -94,17 +94,17 @@ impl ListEditor {
         let list = self.list;
         let rows = initial_records().zip(2..).map(|((name, price), row)| {
             let formulas = format!("=B{row}/SUM($B$2:$B$7)\t=SUM(B$1:B{row})");
-            format!("{name}\t{price}\t{}\t\tlabel{row}\n", if list == List::Table { &formulas } else { "\t" })
+            format!("{name}\t{price}\t{}\t\tlabel{row}\n", if list == PriceListKind::Table { &formulas } else { "\t" })
         });
         let text = format!("name\tprice\tshare\trunning\n{}", String::from_iter(rows));
-        let total = if list == List::TableWithoutFormulas { "" } else { "=SUM(B2:B7)" };
+        let total = if list == PriceListKind::TableWithoutFormulas { "" } else { "=SUM(B2:B7)" };
         let requests = [
             json!({"do": "paste", "range": "A1", "text": text}),
-            json!({"do": "type", "at": if list == List::Plain { "B8" } else { "G1" }, "text": total}),
+            json!({"do": "type", "at": if list == PriceListKind::Plain { "B8" } else { "G1" }, "text": total}),
             json!({"do": "name_cells", "range": "B2:B7", "name": "Prices"}),
             json!({"do": "insert_chart", "range": "A1:B7"}),
             json!({"do": "add_rule", "range": "B2:B7", "test": "greater", "values": ["3"], "style": {}}),
-            if list != List::Plain {
+            if list != PriceListKind::Plain {
                 json!({"do": "make_table", "range": "A1:D7"})
             } else {
                 json!({"do": "clear", "range": "C1:D7"})
@@ -119,14 +119,14 @@ impl ListEditor {
         self.document.workbook().sheets().len() > 1
     }
 
-    /// Applies the updates of other users.
+    /// Applies updates from other users.
     pub fn receive(&mut self, updates: &[impl AsRef<[u8]>]) {
         let (_, results) = self.document.apply(&Vec::from_iter(updates.iter().map(AsRef::as_ref)));
         assert!(results.iter().all(Result::is_ok), "{results:?}");
     }
 
-    /// Uses the command with this name at a random place.
-    pub fn act(&mut self, name: &str) {
+    /// Runs the named command at a random location.
+    pub fn perform(&mut self, name: &str) {
         let ((requests, intent), mut steps) = (self.example(name), 0);
         for request in requests {
             match self.run(request) {
@@ -147,7 +147,7 @@ impl ListEditor {
         }
     }
 
-    fn run(&mut self, request: Value) -> Result<Outcome, Refusal> {
+    fn run(&mut self, request: Value) -> Result<CommandOutcome, CommandRejection> {
         self.trace.push(request.to_string());
         let command = serde_json::from_value(request).unwrap();
         let outcome = apply(&mut self.document, &Values::default(), &mut self.user, command)?;
@@ -159,9 +159,9 @@ impl ListEditor {
         from[(self.random)(from.len() as u64) as usize].clone()
     }
 
-    /// Returns the requests with which a user would use a command, and what the user means by them.
+    /// Returns the requests a user would send for a command, and their intended effect.
     fn example(&mut self, name: &str) -> (Vec<Value>, Intent) {
-        let (view, user, is_table) = (View(&self.document), self.index, self.list != List::Plain);
+        let (view, user, is_table) = (View(&self.document), self.index, self.list != PriceListKind::Plain);
         let rows = view.record_rows();
         let own = rows.iter().map(|row| (*row + 1, view.text(*row, NAME), view.text(*row, LABEL)));
         let own: Vec<_> = own.filter(|(_, name, _)| name.ends_with(&user.to_string())).collect();
@@ -192,7 +192,7 @@ impl ListEditor {
             }
             "append_rows" => return adds(vec![insert(last + 1), enter(last + 1)]),
             "insert" => {
-                // Above a plain list, a row is outside of its total.
+                // A row above a plain list falls outside its total.
                 let row = any.max(first + usize::from(!is_table));
                 return adds(vec![insert(row), enter(row)]);
             }
@@ -253,10 +253,11 @@ impl ListEditor {
     }
 }
 
-/// Compares a replica that has all edits with what the users meant.
+/// Checks a fully synced replica against the users' intent.
 ///
-/// A user who reorders rows and then deletes one, both during another user's edit, can delete another label
-/// than the one beside the record. That must be listed as a conflict. Without that, it `is_conflict_free`.
+/// A user who reorders rows and then deletes one, both concurrently with another user's edit, can delete a
+/// label other than the one next to the record. That must be listed as a conflict. Otherwise the run
+/// `is_conflict_free`.
 pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free: bool) {
     let (view, list, conflicts) =
         (View(document), editors[0].list, document.conflicts(&Default::default()).conflicts);
@@ -275,7 +276,7 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
     found.sort_by(|one, other| one.0.cmp(&other.0));
     let total: f64 = records.values().sum();
     assert_eq!(found, Vec::from_iter(records), "records");
-    let beside = (0..sheet.used().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
+    let beside = (0..sheet.used_extent().0).map(|row| view.text(row, LABEL)).filter(|label| !label.is_empty());
     let mut beside: Vec<_> = beside.collect();
     beside.sort();
     if is_conflict_free {
@@ -292,21 +293,21 @@ pub fn check(document: &SheetDocument, editors: &[&ListEditor], is_conflict_free
     };
     let summed = |formula: &str| {
         let address = formula.split(['(', ')']).nth(1).unwrap_or_else(|| panic!("no sum: {formula:?}"));
-        covers(workbook.place(address, sheet.id()).unwrap().1, formula);
+        covers(workbook.resolve_location(address, sheet.id()).unwrap().1, formula);
     };
-    if list == List::Plain {
-        return summed(&view.text(sheet.used().0 - 1, PRICE));
+    if list == PriceListKind::Plain {
+        return summed(&view.text(sheet.used_extent().0 - 1, PRICE));
     }
-    (list == List::Table).then(|| summed(&view.text(0, TOTAL)));
+    (list == PriceListKind::Table).then(|| summed(&view.text(0, TOTAL)));
     covers(sheet.tables()[0].range, "the table");
-    for row in rows.into_iter().filter(|_| list == List::Table) {
+    for row in rows.into_iter().filter(|_| list == PriceListKind::Table) {
         let share = view.text(row, SHARE);
         assert!(share.starts_with(&format!("=B{}/", row + 1)), "row {}: {share:?}", row + 1);
         summed(&share);
         assert_eq!(view.text(row, RUNNING), format!("=SUM(B$1:B{})", row + 1), "running total");
     }
     for (name, stored) in workbook.stored_names().filter(|(name, _)| name.starts_with("Prices")) {
-        covers(formula::referred(stored, workbook).unwrap().1, name);
+        covers(formula::resolve_range(stored, workbook).unwrap().1, name);
     }
     sheet.charts().for_each(|(_, chart)| covers(chart.range(sheet).unwrap(), "a chart"));
     sheet.rules().iter().for_each(|rule| covers(rule.range, "a conditional format"));
@@ -324,11 +325,11 @@ impl View<'_> {
     }
 
     fn text(&self, row: usize, col: usize) -> String {
-        self.0.workbook().typed(self.sheet(), self.sheet().key_at(row, col).unwrap())
+        self.0.workbook().input_text(self.sheet(), self.sheet().key_at(row, col).unwrap())
     }
 
-    /// Returns the positions of the rows that have a record.
+    /// Returns the indexes of rows that contain a record.
     fn record_rows(&self) -> Vec<usize> {
-        (0..self.sheet().used().0).filter(|row| self.text(*row, NAME).starts_with("item")).collect()
+        (0..self.sheet().used_extent().0).filter(|row| self.text(*row, NAME).starts_with("item")).collect()
     }
 }

@@ -1,156 +1,157 @@
-//! The result of a command, or the reason why it was refused.
+//! The result of a command, or the reason it was rejected.
 
-use rustidocs_sheet::{Edit, EditError, Position, Selection};
+use rustidocs_sheet::{SheetEdit, EditError, Position, Selection};
 
-/// The result of a command that was carried out.
+/// The result of a successful command.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct Outcome {
-    /// The updates to publish, and the parts to draw again. It is empty if nothing has changed.
-    pub edit: Edit,
-    /// The cells to select next, in the sheet of the command.
+pub struct CommandOutcome {
+    /// The updates to publish and the regions to redraw. Empty if nothing changed.
+    pub edit: SheetEdit,
+    /// The cells to select next, in the command's sheet.
     pub selection: Option<Selection>,
-    /// What the user should know. Front ends choose the words.
-    pub notices: Vec<Notice>,
-    /// After a copy: the cells for the clipboard of the system.
+    /// Notices for the user. Front ends supply the wording.
+    pub notices: Vec<CommandNotice>,
+    /// After a copy, the content for the system clipboard.
     pub copied: Option<ClipboardContent>,
-    /// The pages for a printer, if they were asked for.
-    pub pages: Option<Vec<rustidocs_calc::view::paper::Page>>,
-    /// True if the user's own filters may have changed, so that other rows are visible.
+    /// The pages to print, if requested.
+    pub pages: Option<Vec<rustidocs_calc::view::print::PrintedPage>>,
+    /// True if the user's personal filters may have changed which rows are visible.
     pub is_filtered_anew: bool,
 }
 
-/// Copied cells in the forms that other programs read.
+/// Copied cells in formats other applications can read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClipboardContent {
-    /// Text with tabs.
+    /// Tab-separated text.
     pub text: String,
-    /// A table.
+    /// An HTML table.
     pub html: String,
 }
 
-/// Something that a command did, and that the user may not expect.
+/// A side effect of a command that the user may not expect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Notice {
-    /// Undo or redo left a part as it is, because others have worked on it since.
+pub enum CommandNotice {
+    /// Undo or redo skipped a part that others have since edited.
     Partial,
-    /// A merge emptied this number of cells.
+    /// A merge cleared this many cells.
     Emptied(usize),
-    /// The text is not in the cell's drop-down list, but was entered.
+    /// The value was entered even though it is not in the cell's drop-down list.
     Unlisted,
-    /// The total in this cell was extended to include a new value. Of several totals, it is the first.
+    /// The total in this cell was extended to include a new value. If several were, this is the first.
     Extended(Position),
-    /// A text was replaced.
+    /// Text was replaced.
     Replaced {
         /// Number of changed cells.
         cells: usize,
-        /// Number of cells that keep the text, because the user does not see them.
+        /// Number of matching cells skipped because they are hidden from the user.
         hidden: usize,
     },
 }
 
-/// The reason why a command is refused. Nothing was changed.
+/// The reason a command was rejected. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum CommandRejection {
     /// The edit is not possible.
     #[error(transparent)]
     Edit(#[from] EditError),
-    /// Somebody deleted the row or column.
-    #[error("somebody deleted this cell")]
+    /// The row or column was deleted.
+    #[error("someone deleted this cell")]
     Gone,
-    /// A text is neither an address nor a defined name in the sheet.
-    #[error("there is no such cell")]
+    /// The string is neither an address nor a defined name in the sheet.
+    #[error("the cell does not exist")]
     NoCell,
-    /// The cell takes only what is in its drop-down list.
-    #[error("this cell takes only what is in its list")]
+    /// The cell only accepts values from its drop-down list.
+    #[error("choose a value from the list")]
     NotListed,
-    /// The user may only read.
-    #[error("this document is read-only for you")]
+    /// The user has read-only access.
+    #[error("you do not have permission to edit this document")]
     ReadOnly,
     /// There is no table around the selected cells.
-    #[error("there are no filled cells here")]
+    #[error("the range contains no data")]
     NoTable,
-    /// The limit of a condition is neither a number nor a date.
-    #[error("this is neither a number nor a date")]
+    /// A condition's threshold is neither a number nor a date.
+    #[error("the value must be a number or a date")]
     NoNumber,
-    /// There are more rows or columns of values than their range has.
-    #[error("the values do not fit into the range")]
+    /// The values have more rows or columns than the target range.
+    #[error("the values do not fit in the range")]
     Overflow,
-    /// One of several values is refused.
+    /// One of several values was rejected.
     #[error("{reason}")]
     Value {
-        /// Its row and column among the values, from 0.
+        /// Its zero-based row and column within the values.
         at: Position,
         /// The reason.
-        reason: Box<Refusal>,
+        reason: Box<CommandRejection>,
     },
-    /// A position lies beyond the end of a text, which has this number of characters.
+    /// A position is past the end of the text, which has this many characters.
     #[error("the text has only {0} characters")]
     BeyondText(usize),
-    /// A text is not in the document.
+    /// The search text was not found.
     #[error("the text was not found")]
     NotFound,
-    /// A text is in the document this number of times, and the command does not say that all are meant.
-    #[error("the text was found {0} times: search for a longer one, or say \"all\": true")]
+    /// The search text occurs this many times, and the command does not target all matches.
+    #[error("the text was found {0} times: use a more specific search, or set \"all\": true")]
     Ambiguous(usize),
-    /// A command names no place in a text, or more than one.
-    #[error("name one place: {0}")]
+    /// The command specifies no text location, or more than one.
+    #[error("specify exactly one location: {0}")]
     NoPlace(&'static str),
-    /// The text belongs to a rich-text editor or another program, and plain text would stand beside it.
+    /// The document belongs to a rich-text editor or another application, and plain text would end up outside
+    /// its content.
     #[error("this document is not plain text")]
     NotPlainText,
-    /// A colour is malformed.
-    #[error("write a colour as #rrggbb")]
+    /// A color is malformed.
+    #[error("colors must be in #rrggbb format")]
     NoColor,
-    /// A link has another target than a web address, a mail address or a cell.
-    #[error("a link begins with https://, http://, mailto: or #")]
+    /// A link target is not a URL, email address or cell.
+    #[error("links must start with https://, http://, mailto: or #")]
     NoLink,
-    /// Content cannot be appended to a rich text.
+    /// The content cannot be appended to the rich text.
     #[error(transparent)]
     Rich(#[from] rustidocs_document::rich::RichTextError),
 }
 
-impl Refusal {
-    /// Returns a word for the reason, by which programs tell reasons apart.
+impl CommandRejection {
+    /// Returns a machine-readable code for the reason.
     pub fn code(&self) -> &'static str {
         match self {
-            Refusal::Edit(EditError::NoSheet) | Refusal::Gone => "gone",
-            Refusal::Edit(EditError::Moved) => "moved",
-            Refusal::Edit(EditError::NoChart) => "no_chart",
-            Refusal::Edit(EditError::NoConflict) => "no_conflict",
-            Refusal::Edit(EditError::Beyond) => "beyond",
-            Refusal::Edit(EditError::Last) => "last",
-            Refusal::Edit(EditError::Name) => "name",
-            Refusal::Edit(EditError::TooLarge) => "too_large",
-            Refusal::Edit(EditError::Merged) => "merged",
-            Refusal::Edit(EditError::Filtered) => "filtered",
-            Refusal::Edit(EditError::CopyAgain) => "copy_again",
-            Refusal::Edit(EditError::Formula(_)) => "formula",
-            Refusal::Edit(EditError::Condition) => "condition",
-            Refusal::Edit(EditError::Broken(_)) => "broken",
-            Refusal::NoCell => "no_cell",
-            Refusal::NotListed => "not_listed",
-            Refusal::NoTable => "no_table",
-            Refusal::NoNumber => "no_number",
-            Refusal::Overflow => "overflow",
-            Refusal::Value { reason, .. } => reason.code(),
-            Refusal::BeyondText(_) => "beyond",
-            Refusal::NotFound => "not_found",
-            Refusal::Ambiguous(_) => "ambiguous",
-            Refusal::NoPlace(_) => "no_place",
-            Refusal::NotPlainText => "not_plain_text",
-            Refusal::Rich(_) => "rich_text",
-            Refusal::NoLink => "no_link",
-            Refusal::Edit(EditError::Table) => "table",
-            Refusal::NoColor => "no_color",
-            Refusal::ReadOnly => "read_only",
+            CommandRejection::Edit(EditError::NoSheet) | CommandRejection::Gone => "gone",
+            CommandRejection::Edit(EditError::Moved) => "moved",
+            CommandRejection::Edit(EditError::NoChart) => "no_chart",
+            CommandRejection::Edit(EditError::NoConflict) => "no_conflict",
+            CommandRejection::Edit(EditError::Beyond) => "beyond",
+            CommandRejection::Edit(EditError::Last) => "last",
+            CommandRejection::Edit(EditError::Name) => "name",
+            CommandRejection::Edit(EditError::TooLarge) => "too_large",
+            CommandRejection::Edit(EditError::Merged) => "merged",
+            CommandRejection::Edit(EditError::Filtered) => "filtered",
+            CommandRejection::Edit(EditError::CopyAgain) => "copy_again",
+            CommandRejection::Edit(EditError::Formula(_)) => "formula",
+            CommandRejection::Edit(EditError::Condition) => "condition",
+            CommandRejection::Edit(EditError::Broken(_)) => "broken",
+            CommandRejection::NoCell => "no_cell",
+            CommandRejection::NotListed => "not_listed",
+            CommandRejection::NoTable => "no_table",
+            CommandRejection::NoNumber => "no_number",
+            CommandRejection::Overflow => "overflow",
+            CommandRejection::Value { reason, .. } => reason.code(),
+            CommandRejection::BeyondText(_) => "beyond",
+            CommandRejection::NotFound => "not_found",
+            CommandRejection::Ambiguous(_) => "ambiguous",
+            CommandRejection::NoPlace(_) => "no_place",
+            CommandRejection::NotPlainText => "not_plain_text",
+            CommandRejection::Rich(_) => "rich_text",
+            CommandRejection::NoLink => "no_link",
+            CommandRejection::Edit(EditError::Table) => "table",
+            CommandRejection::NoColor => "no_color",
+            CommandRejection::ReadOnly => "read_only",
         }
     }
 }
 
-impl From<Edit> for Outcome {
-    fn from(edit: Edit) -> Outcome {
-        let extended = edit.extended_totals.first().copied().map(Notice::Extended);
-        let notices = edit.is_partial.then_some(Notice::Partial).into_iter().chain(extended).collect();
-        Outcome { edit, notices, ..Outcome::default() }
+impl From<SheetEdit> for CommandOutcome {
+    fn from(edit: SheetEdit) -> CommandOutcome {
+        let extended = edit.extended_totals.first().copied().map(CommandNotice::Extended);
+        let notices = edit.is_partial.then_some(CommandNotice::Partial).into_iter().chain(extended).collect();
+        CommandOutcome { edit, notices, ..CommandOutcome::default() }
     }
 }

@@ -1,7 +1,7 @@
-//! The ways in which a command names rows, columns and cells.
+//! Row, column and cell references in commands.
 //!
-//! An id stays the same when somebody inserts a row above. A position or an address means the cell that is
-//! there when the command is carried out.
+//! Ids are stable when someone inserts a row above. A position or address refers to whichever cell is there
+//! when the command runs.
 
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::{Axis, CellKey, CellRange, EditError, Position, Selection, Sheet, Workbook};
@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::Refusal;
+use crate::outcome::CommandRejection;
 
 /// A row or a column.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(untagged, expecting = "expected a position from 0, or the id of a row or column")]
+#[serde(untagged, expecting = "expected a zero-based index, or a row or column id")]
 pub enum Index {
-    /// Its id, or the capital letters of a column.
+    /// An id, or uppercase column letters.
     Id(String),
-    /// Its position, from 0.
+    /// A zero-based position.
     At(usize),
 }
 
@@ -25,9 +25,9 @@ pub enum Index {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(untagged, expecting = "expected a cell, such as \"B7\" or [6, 1]")]
 pub enum CellRef {
-    /// Its row and its column.
+    /// Row and column.
     Indices([Index; 2]),
-    /// Its address, such as `B7`.
+    /// An address, such as `B7`.
     Address(String),
 }
 
@@ -37,64 +37,64 @@ pub enum CellRef {
 pub enum RangeRef {
     /// Two opposite corners, the active one first.
     Corners([CellRef; 2]),
-    /// Its address, such as `A1:B7`, `C:C` or `2:5`, or a defined name.
+    /// An address, such as `A1:B7`, `C:C` or `2:5`, or a defined name.
     Address(String),
 }
 
-/// One sheet of a workbook, in which references are looked up.
+/// The workbook and sheet that references are resolved against.
 #[derive(Debug, Clone, Copy)]
-pub struct Scope<'w> {
+pub struct SheetScope<'w> {
     /// The workbook.
     pub workbook: &'w Workbook,
     /// The sheet.
     pub sheet: &'w Sheet,
 }
 
-impl<'w> Scope<'w> {
-    /// Finds a sheet by its id or its name. An empty text means the first sheet.
+impl<'w> SheetScope<'w> {
+    /// Finds a sheet by id or name. An empty string selects the first sheet.
     ///
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if there is none.
-    pub fn new(workbook: &'w Workbook, sheet: &str) -> Result<Scope<'w>, Refusal> {
+    pub fn new(workbook: &'w Workbook, sheet: &str) -> Result<SheetScope<'w>, CommandRejection> {
         let found = match sheet {
             "" => workbook.sheets().first(),
             _ => workbook.sheet(sheet).or_else(|| workbook.sheet_named(sheet)),
         };
-        Ok(Scope { workbook, sheet: found.ok_or(EditError::NoSheet)? })
+        Ok(SheetScope { workbook, sheet: found.ok_or(EditError::NoSheet)? })
     }
 
     /// Returns the current position of a row or column.
     ///
     /// # Errors
     ///
-    /// [`Refusal::Gone`] if it was deleted, or lies beyond the sheet.
-    pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, Refusal> {
+    /// [`CommandRejection::Gone`] if it was deleted or is out of bounds.
+    pub fn index(&self, axis: Axis, index: &Index) -> Result<usize, CommandRejection> {
         let lines = self.sheet.dimension(axis);
         let position = match index {
-            Index::Id(id) => match lines.line(id) {
+            Index::Id(id) => match lines.key_for_id(id) {
                 Some(line) => lines.position(line),
                 None if axis == Axis::Col && id.bytes().all(|letter| letter.is_ascii_uppercase()) => {
-                    Position::named(&format!("{id}1")).map(|at| at.col)
+                    Position::from_a1(&format!("{id}1")).map(|at| at.col)
                 }
                 None => None,
             },
             Index::At(position) => (*position < lines.len()).then_some(*position),
         };
-        position.ok_or(Refusal::Gone)
+        position.ok_or(CommandRejection::Gone)
     }
 
     /// Returns the current position of a cell.
     ///
     /// # Errors
     ///
-    /// [`Refusal::Gone`] if it was deleted, and [`Refusal::NoCell`] for a text that is no address.
-    pub fn cell(&self, cell: &CellRef) -> Result<Position, Refusal> {
+    /// [`CommandRejection::Gone`] if it was deleted, or [`CommandRejection::NoCell`] if the address is invalid.
+    pub fn cell(&self, cell: &CellRef) -> Result<Position, CommandRejection> {
         match cell {
             CellRef::Indices([row, col]) => {
                 Ok(Position { row: self.index(Axis::Row, row)?, col: self.index(Axis::Col, col)? })
             }
-            CellRef::Address(address) => Position::named(address).ok_or(Refusal::NoCell),
+            CellRef::Address(address) => Position::from_a1(address).ok_or(CommandRejection::NoCell),
         }
     }
 
@@ -102,17 +102,17 @@ impl<'w> Scope<'w> {
     ///
     /// # Errors
     ///
-    /// [`Refusal::Gone`] if a corner was deleted, and [`Refusal::NoCell`] for a text that names no cells of
-    /// this sheet.
-    pub fn selection(&self, reference: &RangeRef) -> Result<Selection, Refusal> {
+    /// [`CommandRejection::Gone`] if a corner was deleted, or [`CommandRejection::NoCell`] if the string does not refer to
+    /// cells in this sheet.
+    pub fn selection(&self, reference: &RangeRef) -> Result<Selection, CommandRejection> {
         match reference {
             RangeRef::Corners([active, extent]) => {
                 Ok(Selection { active: self.cell(active)?, extent: self.cell(extent)? })
             }
             RangeRef::Address(address) => {
-                let place = self.workbook.place(address, self.sheet.id());
+                let place = self.workbook.resolve_location(address, self.sheet.id());
                 let (_, range) =
-                    place.filter(|(sheet, _)| sheet == self.sheet.id()).ok_or(Refusal::NoCell)?;
+                    place.filter(|(sheet, _)| sheet == self.sheet.id()).ok_or(CommandRejection::NoCell)?;
                 Ok(range.into())
             }
         }
@@ -121,16 +121,16 @@ impl<'w> Scope<'w> {
     /// Returns the key of a cell whose row or column was deleted.
     pub(crate) fn deleted_cell(&self, cell: &CellRef) -> Option<CellKey> {
         let CellRef::Indices([Index::Id(row), Index::Id(col)]) = cell else { return None };
-        let key = CellKey { row: self.sheet.rows().line(row)?, col: self.sheet.cols().line(col)? };
+        let key = CellKey { row: self.sheet.rows().key_for_id(row)?, col: self.sheet.cols().key_for_id(col)? };
         self.sheet.position(key).is_none().then_some(key)
     }
 
-    pub(crate) fn range(&self, reference: &RangeRef) -> Result<CellRange, Refusal> {
+    pub(crate) fn range(&self, reference: &RangeRef) -> Result<CellRange, CommandRejection> {
         Ok(self.selection(reference)?.range())
     }
 
-    pub(crate) fn lines(&self, reference: &RangeRef, axis: Axis) -> Result<DimensionRange, Refusal> {
-        Ok(DimensionRange::selected(axis, &self.selection(reference)?))
+    pub(crate) fn dimension_range(&self, reference: &RangeRef, axis: Axis) -> Result<DimensionRange, CommandRejection> {
+        Ok(DimensionRange::from_selection(axis, &self.selection(reference)?))
     }
 }
 

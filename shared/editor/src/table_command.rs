@@ -1,47 +1,48 @@
-//! Operations on tables, and on whole rows and columns. As JSON they have `"do": "table"`, and `what` names
-//! them.
+//! Operations on tables and on entire rows and columns. In JSON they have `"do": "table"`, and `what` selects
+//! the operation.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rustidocs_calc::view::filter::read_limit;
-use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, OwnFilter, Sheet};
+use rustidocs_calc::view::filter::parse_limit;
+use rustidocs_sheet::{Axis, Condition, DimensionKey, Filter, InputContext, PersonalFilter, Sheet};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::Refusal;
+use crate::outcome::CommandRejection;
 use crate::reference::{Index, RangeRef};
 
-/// An operation on a table. A range of one cell stands for the table around it.
+/// An operation on a table. A single-cell range refers to the surrounding table.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(tag = "what", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TableOperation {
-    /// Sorts the rows of a table. With `header`, its first row stays. Without the field, the editor guesses.
+    /// Sorts a table's rows. With `header`, the first row stays in place. If the field is omitted, the editor
+    /// guesses.
     Sort {
         range: RangeRef,
         by: Vec<SortBy>,
         #[ts(optional)]
         header: Option<bool>,
     },
-    /// Starts a filter of a table, or ends the current filter.
+    /// Adds a filter to a table, or removes the current filter.
     Filter { range: RangeRef },
-    /// Sets or removes the condition of a column in the filter, for the user or for everybody.
+    /// Sets or removes a column's filter condition, for this user or for everyone.
     Condition {
         col: Index,
         condition: Option<TypedCondition>,
         #[serde(default)]
         everybody: bool,
     },
-    /// Applies the filter again, also to new and changed rows.
+    /// Reapplies the filter, including to new and changed rows.
     Again,
-    /// Removes all conditions of the filter.
+    /// Clears all filter conditions.
     ShowAll,
-    /// Gives the user a filter of their own back, as in a new connection.
+    /// Restores the user's personal filter, for example after reconnecting.
     Restore(StoredFilter),
-    /// Autofill: continues the series in `from` through `into`, or only `copies` it. Without `into`, it goes
-    /// down as far as the column beside it.
+    /// Extends the series in `from` across `into`, or just `copies` it. Without `into`, fills down to the end
+    /// of the adjacent column.
     #[serde(rename = "continue")]
     Autofill {
         from: RangeRef,
@@ -50,9 +51,9 @@ pub enum TableOperation {
         #[serde(default)]
         copies: bool,
     },
-    /// Inserts as many rows or columns after a range as it has.
+    /// Inserts as many rows or columns as the range spans, after it.
     InsertAfter { range: RangeRef, axis: Axis },
-    /// Moves the rows or columns of a range before `to`. Without it, they move on by one, or `back`.
+    /// Moves a range's rows or columns to before `to`. If omitted, moves them one step forward, or `back`.
     Move {
         range: RangeRef,
         axis: Axis,
@@ -61,29 +62,29 @@ pub enum TableOperation {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         back: bool,
     },
-    /// Freezes the first rows or columns. With 0, none are frozen.
+    /// Freezes the first rows or columns. 0 unfreezes them.
     Freeze { axis: Axis, count: usize },
-    /// Changes the groups of the rows or columns of a range.
+    /// Changes the grouping of a range's rows or columns.
     Outline { range: RangeRef, axis: Axis, change: OutlineChange },
-    /// Makes columns as wide as their texts. Only the front end knows its font, so it measures them: each
-    /// column comes with the width of its longest text in pixels, or 0 if it is empty.
+    /// Fits columns to their content. Only the front end knows its font, so it supplies the width of each
+    /// column's longest text in pixels, or 0 for an empty column.
     Fit { widths: Vec<(Index, f64)> },
 }
 
-/// A column by which rows are sorted.
+/// A column to sort by.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct SortBy {
     /// The column.
     pub col: Index,
-    /// True if the greatest value comes first.
+    /// True for descending order.
     #[serde(default)]
     pub down: bool,
 }
 
-/// A condition of a filter, with its limits as they are typed.
+/// A filter condition, with its thresholds as typed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "they are those of `Condition`")]
+#[expect(missing_docs, reason = "the variants mirror `Condition`")]
 pub enum TypedCondition {
     Values(BTreeSet<String>),
     Except(BTreeSet<String>),
@@ -95,33 +96,33 @@ pub enum TypedCondition {
     Filled,
 }
 
-/// A change of the groups of rows or columns.
+/// A change to row or column grouping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OutlineChange {
-    /// Makes a group.
+    /// Creates a group.
     Group,
-    /// Takes them out of their innermost groups.
+    /// Removes the innermost level of grouping.
     Ungroup,
-    /// Collapses their group.
+    /// Collapses the group.
     Collapse,
-    /// Expands it.
+    /// Expands the group.
     Expand,
 }
 
-/// A user's own filter by the ids of its rows and columns, so that it can be kept outside of the editor.
+/// A personal filter expressed in row and column ids, so it can be stored outside the editor.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 pub struct StoredFilter {
-    /// Id of its header row.
+    /// Header row id.
     pub header: String,
-    /// Ids of its first and last column.
+    /// Ids of the first and last columns.
     pub cols: [String; 2],
-    /// Its conditions, each with the id of the column.
+    /// The conditions, each with its column id.
     pub conditions: Vec<(String, Condition)>,
 }
 
 impl TableOperation {
-    /// Returns true if it changes a filter, which may be the user's own.
+    /// Returns true if it changes a filter, possibly a personal one.
     pub(crate) fn is_filter(&self) -> bool {
         use TableOperation::{Again, Condition, Filter, Restore, ShowAll};
         matches!(self, Filter { .. } | Condition { .. } | Again | ShowAll | Restore(_))
@@ -129,13 +130,13 @@ impl TableOperation {
 }
 
 impl TypedCondition {
-    /// Reads the limits as this user writes numbers and dates.
+    /// Parses the thresholds using this user's number and date formats.
     ///
     /// # Errors
     ///
-    /// [`Refusal::NoNumber`] if a limit is neither.
-    pub fn read(self, context: &InputContext) -> Result<Condition, Refusal> {
-        let read = |text: &str| read_limit(text, context).ok_or(Refusal::NoNumber);
+    /// [`CommandRejection::NoNumber`] if a threshold is neither a number nor a date.
+    pub fn read(self, context: &InputContext) -> Result<Condition, CommandRejection> {
+        let read = |text: &str| parse_limit(text, context).ok_or(CommandRejection::NoNumber);
         Ok(match self {
             TypedCondition::Values(values) => Condition::Values(values),
             TypedCondition::Except(values) => Condition::Except(values),
@@ -151,7 +152,7 @@ impl TypedCondition {
 
 impl StoredFilter {
     /// Returns the stored form of a filter in this sheet.
-    pub fn of(sheet: &Sheet, Filter { header, cols, conditions }: &Filter) -> StoredFilter {
+    pub fn from_filter(sheet: &Sheet, Filter { header, cols, conditions }: &Filter) -> StoredFilter {
         let col = |line: DimensionKey| sheet.cols().id(line).into_owned();
         StoredFilter {
             header: sheet.rows().id(*header).into_owned(),
@@ -160,15 +161,15 @@ impl StoredFilter {
         }
     }
 
-    /// Returns the filter, which hides no rows yet. `None` if the sheet does not have its rows and columns.
-    pub(crate) fn restored(self, sheet: &Sheet) -> Option<OwnFilter> {
-        let col = |id: &String| sheet.cols().line(id);
+    /// Returns the filter with no rows hidden yet, or `None` if the sheet lacks its rows or columns.
+    pub(crate) fn restore(self, sheet: &Sheet) -> Option<PersonalFilter> {
+        let col = |id: &String| sheet.cols().key_for_id(id);
         let conditions = self.conditions.into_iter().filter_map(|(id, one)| Some((col(&id)?, one)));
         let filter = Filter {
-            header: sheet.rows().line(&self.header)?,
+            header: sheet.rows().key_for_id(&self.header)?,
             cols: (col(&self.cols[0])?, col(&self.cols[1])?),
             conditions: conditions.collect(),
         };
-        Some(OwnFilter { filter, hidden: Arc::default() })
+        Some(PersonalFilter { filter, hidden: Arc::default() })
     }
 }

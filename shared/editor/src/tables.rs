@@ -3,33 +3,33 @@
 use std::sync::Arc;
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::filter::{FilterChange, Refiltered};
+use rustidocs_calc::view::filter::{FilterChange, FilterUpdate};
 use rustidocs_calc::view::region::Region;
 use rustidocs_calc::view::sort::SortKey;
-use rustidocs_sheet::action::{Action, DimensionRange};
+use rustidocs_sheet::action::{SheetAction, DimensionRange};
 use rustidocs_sheet::{
-    Axis, CellRange, EditError, OwnFilter, OwnFilters, Position, Selection, Sheet, SheetDocument, SheetId,
+    Axis, CellRange, EditError, PersonalFilter, PersonalFilters, Position, Selection, Sheet, SheetDocument, SheetId,
 };
 use shared::limits::{FITTED_COLS_MAX, SORT_KEYS_MAX};
 
-use crate::apply::act;
-use crate::outcome::{Outcome, Refusal};
-use crate::reference::{Index, Scope};
+use crate::apply::perform_action;
+use crate::outcome::{CommandOutcome, CommandRejection};
+use crate::reference::{Index, SheetScope};
 use crate::table_command::{OutlineChange, SortBy, TableOperation};
-use crate::user::User;
+use crate::user::EditorUser;
 
-/// Widths that fitting gives a column, pixels.
+/// Column width range for autofit, in pixels.
 const FITTED_WIDTH_MIN: f64 = 24.0;
 const FITTED_WIDTH_MAX: f64 = 1_000.0;
 
 pub(crate) fn apply(
     document: &mut SheetDocument,
     values: &Values,
-    user: &mut User,
+    user: &mut EditorUser,
     sheet: &SheetId,
     operation: TableOperation,
-) -> Result<Outcome, Refusal> {
-    let scope = Scope::new(document.workbook(), sheet)?;
+) -> Result<CommandOutcome, CommandRejection> {
+    let scope = SheetScope::new(document.workbook(), sheet)?;
     let mut own = user.own_filters.clone();
     let change = match operation {
         TableOperation::Filter { range } => FilterChange::Toggle(scope.selection(&range)?),
@@ -40,73 +40,73 @@ pub(crate) fn apply(
         TableOperation::Again => FilterChange::Again,
         TableOperation::ShowAll => FilterChange::ShowAll,
         TableOperation::Restore(stored) => {
-            own.insert(sheet.clone(), Arc::new(stored.restored(scope.sheet).ok_or(Refusal::Gone)?));
+            own.insert(sheet.clone(), Arc::new(stored.restore(scope.sheet).ok_or(CommandRejection::Gone)?));
             user.bounds.check_filters(scope.sheet, &own)?;
-            document.set_own_filters(&own);
+            document.set_personal_filters(&own);
             FilterChange::Again
         }
         TableOperation::Sort { range, by, header } => {
             let selection = scope.selection(&range)?;
-            let mut region = values.region(scope.sheet, &selection).ok_or(Refusal::NoTable)?;
+            let mut region = values.region(scope.sheet, &selection).ok_or(CommandRejection::NoTable)?;
             region.header = header.unwrap_or(region.header);
-            // A person who has selected the rows means all of them.
+            // If the user selected the rows explicitly, include all of them.
             if [1, scope.sheet.rows().len()].contains(&selection.range().rows()) {
                 let range = document.workbook().section(scope.sheet, region.range, selection.active.row);
                 region = Region { range, header: region.header && range.first_row == region.range.first_row };
             }
             let sort = sort(&scope, values, user, region, &by)?;
-            return act(document, user, sheet, &sort);
+            return perform_action(document, user, sheet, &sort);
         }
         TableOperation::Autofill { from, into, copies } => {
-            // What is filled begins after merged cells, not in them.
-            let from = scope.sheet.merged().around(scope.range(&from)?);
+            // The fill starts after merged cells, not inside them.
+            let from = scope.sheet.merged().expand_range(scope.range(&from)?);
             let into = match (into, scope.sheet.fill_end(from)) {
                 (Some(into), _) => scope.selection(&into)?,
                 (None, Some(last_row)) => CellRange { last_row, ..from }.into(),
-                (None, None) => return Ok(Outcome::default()),
+                (None, None) => return Ok(CommandOutcome::default()),
             };
-            let outcome = act(document, user, sheet, &Action::Autofill(from, into.range(), copies))?;
-            return Ok(Outcome { selection: Some(into), ..outcome });
+            let outcome = perform_action(document, user, sheet, &SheetAction::Autofill(from, into.range(), copies))?;
+            return Ok(CommandOutcome { selection: Some(into), ..outcome });
         }
         TableOperation::InsertAfter { range, axis } => {
-            let insert = Action::Insert(scope.lines(&range, axis)?.after());
-            return act(document, user, sheet, &insert);
+            let insert = SheetAction::Insert(scope.dimension_range(&range, axis)?.after());
+            return perform_action(document, user, sheet, &insert);
         }
         TableOperation::Move { range, axis, to, back } => {
-            let (selection, lines) = (scope.selection(&range)?, scope.lines(&range, axis)?);
+            let (selection, lines) = (scope.selection(&range)?, scope.dimension_range(&range, axis)?);
             let to = to.map(|to| scope.index(lines.axis, &to)).transpose()?;
-            let to = to.or_else(|| lines.step(scope.sheet, !back));
+            let to = to.or_else(|| lines.step_destination(scope.sheet, !back));
             let Some(to) = to.filter(|to| !(lines.at..=lines.at + lines.count).contains(to)) else {
-                return Ok(Outcome::default());
+                return Ok(CommandOutcome::default());
             };
-            let outcome = act(document, user, sheet, &Action::Move(lines, to))?;
-            return Ok(Outcome { selection: Some(moved(selection, lines, to)), ..outcome });
+            let outcome = perform_action(document, user, sheet, &SheetAction::Move(lines, to))?;
+            return Ok(CommandOutcome { selection: Some(selection_after_move(selection, lines, to)), ..outcome });
         }
         TableOperation::Freeze { axis, count } => {
-            return act(document, user, sheet, &Action::Freeze(axis, count));
+            return perform_action(document, user, sheet, &SheetAction::Freeze(axis, count));
         }
         TableOperation::Outline { range, axis, change } => {
-            let lines = scope.lines(&range, axis)?;
+            let lines = scope.dimension_range(&range, axis)?;
             return outline(document, user, sheet, lines, change);
         }
         TableOperation::Fit { widths } => {
             let resizes = fit(&scope, &widths)?;
-            return Ok(document.act_all(sheet, &resizes)?.into());
+            return Ok(document.apply_actions(sheet, &resizes)?.into());
         }
     };
     let filtered = filter(document, values, user, sheet, change, own);
-    document.set_own_filters(&user.own_filters);
+    document.set_personal_filters(&user.own_filters);
     filtered
 }
 
 fn sort(
-    scope: &Scope<'_>,
+    scope: &SheetScope<'_>,
     values: &Values,
-    user: &User,
+    user: &EditorUser,
     table: Region,
     by: &[SortBy],
-) -> Result<Action, Refusal> {
-    let data = table.data().ok_or(Refusal::NoTable)?;
+) -> Result<SheetAction, CommandRejection> {
+    let data = table.data().ok_or(CommandRejection::NoTable)?;
     if by.len() > SORT_KEYS_MAX {
         return Err(EditError::TooLarge.into());
     }
@@ -115,37 +115,37 @@ fn sort(
         let col = scope.index(Axis::Col, &by.col)?;
         Ok(SortKey { col: col.clamp(data.first_col, data.last_col), descending: by.down })
     };
-    let keys = by.iter().map(key).collect::<Result<Vec<_>, Refusal>>()?;
-    Ok(Action::Sort(data, values.sorted_rows(scope.sheet, data, &keys)))
+    let keys = by.iter().map(key).collect::<Result<Vec<_>, CommandRejection>>()?;
+    Ok(SheetAction::Sort(data, values.sorted_rows(scope.sheet, data, &keys)))
 }
 
-/// Changes the filter that the user sees. `own` are the user's own filters so far.
+/// Changes the filter the user sees. `own` holds their current personal filters.
 fn filter(
     document: &mut SheetDocument,
     values: &Values,
-    user: &mut User,
+    user: &mut EditorUser,
     id: &SheetId,
     change: FilterChange,
-    mut own: OwnFilters,
-) -> Result<Outcome, Refusal> {
-    let sheet = Scope::new(document.workbook(), id)?.sheet;
-    let next = match values.refilter(sheet, change).ok_or(Refusal::NoTable)? {
-        // A reader goes on with a filter of their own.
-        Refiltered::Shared(Action::Filter(Some(filter), hidden)) if !user.may_write() => {
-            Refiltered::Own(Some(Arc::new(OwnFilter { filter, hidden: hidden.into() })))
+    mut own: PersonalFilters,
+) -> Result<CommandOutcome, CommandRejection> {
+    let sheet = SheetScope::new(document.workbook(), id)?.sheet;
+    let next = match values.refilter(sheet, change).ok_or(CommandRejection::NoTable)? {
+        // A read-only user falls back to a personal filter.
+        FilterUpdate::Shared(SheetAction::Filter(Some(filter), hidden)) if !user.can_write() => {
+            FilterUpdate::Own(Some(Arc::new(PersonalFilter { filter, hidden: hidden.into() })))
         }
         other => other,
     };
-    let for_everybody = next.settle(sheet, &mut own);
+    let for_everybody = next.apply(sheet, &mut own);
     user.bounds.check_filters(sheet, &own)?;
-    let outcome = for_everybody.map(|action| act(document, user, id, &action)).transpose()?;
+    let outcome = for_everybody.map(|action| perform_action(document, user, id, &action)).transpose()?;
     user.own_filters = own;
-    Ok(Outcome { is_filtered_anew: true, ..outcome.unwrap_or_default() })
+    Ok(CommandOutcome { is_filtered_anew: true, ..outcome.unwrap_or_default() })
 }
 
-/// Returns the place of selected cells after their rows or columns have moved before `to`.
-fn moved(selection: Selection, lines: DimensionRange, to: usize) -> Selection {
-    let place = |at: usize| at - lines.at + lines.moved(to);
+/// Returns the selection after its rows or columns have moved to before `to`.
+fn selection_after_move(selection: Selection, lines: DimensionRange, to: usize) -> Selection {
+    let place = |at: usize| at - lines.at + lines.start_after_move(to);
     let place = |at: Position| match lines.axis {
         Axis::Row => Position { row: place(at.row), ..at },
         Axis::Col => Position { col: place(at.col), ..at },
@@ -155,37 +155,37 @@ fn moved(selection: Selection, lines: DimensionRange, to: usize) -> Selection {
 
 fn outline(
     document: &mut SheetDocument,
-    user: &User,
+    user: &EditorUser,
     id: &SheetId,
     lines: DimensionRange,
     change: OutlineChange,
-) -> Result<Outcome, Refusal> {
+) -> Result<CommandOutcome, CommandRejection> {
     let action = match change {
-        OutlineChange::Group | OutlineChange::Ungroup => Action::Group(lines, change == OutlineChange::Group),
-        _ => Action::Collapse(lines, change == OutlineChange::Collapse),
+        OutlineChange::Group | OutlineChange::Ungroup => SheetAction::Group(lines, change == OutlineChange::Group),
+        _ => SheetAction::Collapse(lines, change == OutlineChange::Collapse),
     };
-    let outcome = act(document, user, id, &action)?;
-    let sheet = Scope::new(document.workbook(), id)?.sheet;
+    let outcome = perform_action(document, user, id, &action)?;
+    let sheet = SheetScope::new(document.workbook(), id)?.sheet;
     let selection = visible_cell(sheet, user, lines.axis).filter(|_| change == OutlineChange::Collapse);
-    Ok(Outcome { selection, ..outcome })
+    Ok(CommandOutcome { selection, ..outcome })
 }
 
-/// Returns the next visible cell if the user's active cell is hidden. Nobody should type into a cell unseen.
-fn visible_cell(sheet: &Sheet, user: &User, axis: Axis) -> Option<Selection> {
+/// Returns the next visible cell if the active cell is hidden, so the user never types into a hidden cell.
+fn visible_cell(sheet: &Sheet, user: &EditorUser, axis: Axis) -> Option<Selection> {
     let selected = user.selected.as_ref().filter(|selected| selected.sheet == *sheet.id())?;
     let active = selected.positions(sheet)?.active;
-    Some(sheet.next_seen(axis, active)).filter(|visible| *visible != active).map(Selection::cell)
+    Some(sheet.next_visible(axis, active)).filter(|visible| *visible != active).map(Selection::cell)
 }
 
-fn fit(scope: &Scope<'_>, widths: &[(Index, f64)]) -> Result<Vec<Action>, Refusal> {
+fn fit(scope: &SheetScope<'_>, widths: &[(Index, f64)]) -> Result<Vec<SheetAction>, CommandRejection> {
     if widths.len() > FITTED_COLS_MAX {
         return Err(EditError::TooLarge.into());
     }
     let resize = |(col, text): &(Index, f64)| {
         let width =
-            if *text > 0.0 { text.clamp(FITTED_WIDTH_MIN, FITTED_WIDTH_MAX) } else { Axis::Col.usual_size() };
+            if *text > 0.0 { text.clamp(FITTED_WIDTH_MIN, FITTED_WIDTH_MAX) } else { Axis::Col.default_size() };
         let at = scope.index(Axis::Col, col)?;
-        Ok(Action::Resize(DimensionRange { axis: Axis::Col, at, count: 1 }, width.ceil()))
+        Ok(SheetAction::Resize(DimensionRange { axis: Axis::Col, at, count: 1 }, width.ceil()))
     };
     widths.iter().map(resize).collect()
 }

@@ -1,20 +1,20 @@
-//! Commands for texts. Positions count Unicode characters, from 0.
+//! Text document commands. Positions are zero-based Unicode character offsets.
 
 use rustidocs_document::TextDocument;
-use rustidocs_document::rich::Node;
-use rustidocs_document::text::with_lf;
+use rustidocs_document::rich::RichTextNode;
+use rustidocs_document::text::normalize_newlines;
 use rustidocs_sheet::EditError;
 use serde::{Deserialize, Serialize};
 use shared::limits::{LONG_MESSAGE_BYTES_MAX, TEXT_MATCHES_MAX};
 
-use crate::outcome::Refusal;
+use crate::outcome::CommandRejection;
 
-/// One request to change a text. A searched text must be there exactly once, unless `all` is true.
+/// A request to edit a text document. Search text must occur exactly once, unless `all` is true.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum TextCommand {
-    /// Inserts a text `at` a position, or `before` or `after` a searched text.
+    /// Inserts text `at` a position, or `before` or `after` a search match.
     Insert {
         text: String,
         at: Option<usize>,
@@ -23,53 +23,53 @@ pub enum TextCommand {
         #[serde(default)]
         all: bool,
     },
-    /// Adds a text at the end.
+    /// Appends text.
     Append { text: String },
-    /// Adds a block, or the blocks of a `doc`, at the end of a rich text. They are ProseMirror JSON.
-    AppendRich { content: Node },
-    /// Deletes a part.
+    /// Appends a block, or the blocks of a `doc`, to a rich text document. The content is ProseMirror JSON.
+    AppendRich { content: RichTextNode },
+    /// Deletes text.
     Delete {
         #[serde(flatten)]
-        part: TextPart,
+        part: TextTarget,
     },
-    /// Replaces a part `with` another text.
+    /// Replaces text `with` new text.
     Replace {
         #[serde(flatten)]
-        part: TextPart,
+        part: TextTarget,
         with: String,
     },
 }
 
-/// A part of a text: `at` and `length`, or `find`.
+/// The text to edit: either `at` and `length`, or `find`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct TextPart {
-    /// Its position.
+pub struct TextTarget {
+    /// Start position.
     pub at: Option<usize>,
-    /// Its number of characters.
+    /// Length in characters.
     pub length: Option<usize>,
-    /// Its text.
+    /// Text to search for.
     pub find: Option<String>,
-    /// True for every place with that text.
+    /// True to target every match.
     #[serde(default)]
     pub all: bool,
 }
 
-/// The result of a command for a text.
+/// The result of a text command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TextOutcome {
     /// The updates to publish, in order.
     pub updates: Vec<Vec<u8>>,
-    /// Number of places that the command meant.
+    /// Number of locations the command matched.
     pub places: usize,
 }
 
-/// Carries out a command. The caller has checked the user's right.
+/// Executes a command. The caller must have checked the user's permissions.
 ///
 /// # Errors
 ///
-/// The command is for another kind of text, the place is not there or not clear, or the result would be too
-/// long. Then nothing was changed.
-pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Result<TextOutcome, Refusal> {
+/// The command is for a different kind of text, the target is missing or ambiguous, or the result would be
+/// too long. Nothing is changed.
+pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Result<TextOutcome, CommandRejection> {
     if !matches!(command, TextCommand::AppendRich { .. }) {
         check_plain(document)?;
     }
@@ -90,60 +90,60 @@ pub fn apply_to_text(document: &mut TextDocument, command: TextCommand) -> Resul
             (None, None, Some(last)) => {
                 (find(document, &last, all)?.iter().map(|(at, length)| (at + length, 0)).collect(), text)
             }
-            _ => return Err(Refusal::NoPlace("at, before or after")),
+            _ => return Err(CommandRejection::NoPlace("at, before or after")),
         },
-        TextCommand::Delete { part } => (part.places(document)?, String::new()),
-        TextCommand::Replace { part, with } => (part.places(document)?, with),
+        TextCommand::Delete { part } => (part.resolve(document)?, String::new()),
+        TextCommand::Replace { part, with } => (part.resolve(document)?, with),
     };
     if places.iter().any(|(at, length)| at.saturating_add(*length) > end) {
-        return Err(Refusal::BeyondText(end));
+        return Err(CommandRejection::BeyondText(end));
     }
     if places.len().saturating_mul(text.len()) > LONG_MESSAGE_BYTES_MAX {
         return Err(EditError::TooLarge.into());
     }
     let mut outcome = TextOutcome { updates: Vec::new(), places: places.len() };
-    // From the end, so that the other positions stay right.
+    // Work backward so that earlier positions stay valid.
     for (at, length) in places.into_iter().rev() {
         outcome.updates.extend(document.splice(at, length, &text, 0).map_err(EditError::from)?);
     }
     Ok(outcome)
 }
 
-/// Checks that letters can be written into a text.
+/// Checks that a document accepts plain text edits.
 ///
 /// # Errors
 ///
-/// The text belongs to a rich-text editor or another program, or is broken.
-pub fn check_plain(document: &TextDocument) -> Result<(), Refusal> {
-    match document.elsewhere().map_err(EditError::from)? {
-        Some(_) => Err(Refusal::NotPlainText),
+/// The document belongs to a rich-text editor or another application, or is broken.
+pub fn check_plain(document: &TextDocument) -> Result<(), CommandRejection> {
+    match document.text_outside_content().map_err(EditError::from)? {
+        Some(_) => Err(CommandRejection::NotPlainText),
         None => Ok(()),
     }
 }
 
-impl TextPart {
-    fn places(self, document: &TextDocument) -> Result<Vec<(usize, usize)>, Refusal> {
+impl TextTarget {
+    fn resolve(self, document: &TextDocument) -> Result<Vec<(usize, usize)>, CommandRejection> {
         match (self.at, self.length, self.find) {
             (Some(at), Some(length), None) => Ok(vec![(at, length)]),
             (None, None, Some(text)) => find(document, &text, self.all),
-            _ => Err(Refusal::NoPlace("at and length, or find")),
+            _ => Err(CommandRejection::NoPlace("at and length, or find")),
         }
     }
 }
 
-/// Returns the position and the length of each place with a text.
+/// Returns the position and length of each match.
 ///
 /// # Errors
 ///
-/// The text is empty or not there, or it is there several times and `all` is false.
-pub fn find(document: &TextDocument, wanted: &str, all: bool) -> Result<Vec<(usize, usize)>, Refusal> {
-    let (text, wanted) = (document.visible().to_string(), with_lf(wanted));
+/// The search text is empty or not found, or it occurs more than once and `all` is false.
+pub fn find(document: &TextDocument, wanted: &str, all: bool) -> Result<Vec<(usize, usize)>, CommandRejection> {
+    let (text, wanted) = (document.visible().to_string(), normalize_newlines(wanted));
     if wanted.is_empty() {
-        return Err(Refusal::NoPlace("the searched text is empty"));
+        return Err(CommandRejection::NoPlace("the search text is empty"));
     }
     match text.matches(&*wanted).count() {
-        0 => return Err(Refusal::NotFound),
-        count @ 2.. if !all => return Err(Refusal::Ambiguous(count)),
+        0 => return Err(CommandRejection::NotFound),
+        count @ 2.. if !all => return Err(CommandRejection::Ambiguous(count)),
         count if count > TEXT_MATCHES_MAX => return Err(EditError::TooLarge.into()),
         _ => {}
     }
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_a_position_in_characters_or_a_text_that_is_there_once() {
+    fn target_is_a_character_offset_or_a_unique_match() {
         for (command, due) in [
             (json!({"do": "append", "text": "!\r\n"}), Ok("😀 té, té!\n")),
             (json!({"do": "insert", "at": 1, "text": "x"}), Ok("😀x té, té")),

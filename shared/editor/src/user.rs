@@ -1,39 +1,39 @@
-//! The person or program that gives commands.
+//! The user or API client that issues commands.
 
-use rustidocs_calc::view::clipboard::Copied;
-use rustidocs_document::people::Role;
-use rustidocs_sheet::conflict::Seen;
-use rustidocs_sheet::{AuthorId, CellKey, InputContext, OwnFilters, Position, Selection, Sheet, SheetId};
+use rustidocs_calc::view::clipboard::ClipboardCells;
+use rustidocs_document::users::AccessRole;
+use rustidocs_sheet::conflict::SeenToken;
+use rustidocs_sheet::{AuthorId, CellKey, InputContext, PersonalFilters, Position, Selection, Sheet, SheetId};
 
-use crate::bounds::Bounds;
+use crate::limits::CommandLimits;
 
-/// All that the editor knows about a user. None of it is part of the document.
+/// Per-user editor state. None of it is part of the document.
 #[derive(Debug, Clone)]
-pub struct User {
-    /// Owner of an undo stack. Users of one replica must have different ones.
+pub struct EditorUser {
+    /// Identifies the user's undo stack. Must be unique among a replica's users.
     pub id: AuthorId,
-    /// The name under which notes and values are written.
+    /// The name that notes and values are attributed to.
     pub name: String,
-    /// What the user had seen when they began the command. `None` for the current document.
-    pub seen: Option<Seen>,
-    /// Readers can only copy, and filter for themselves.
-    pub role: Role,
-    /// The way in which the user writes numbers and dates.
+    /// The state the user had seen when they started the command. `None` for the current document.
+    pub seen: Option<SeenToken>,
+    /// Read-only users can only copy and use personal filters.
+    pub role: AccessRole,
+    /// The user's number and date input conventions.
     pub context: InputContext,
-    /// Limits of one command.
-    pub bounds: Bounds,
+    /// Per-command limits.
+    pub bounds: CommandLimits,
     /// The selected cells. The editor moves the selection out of rows that it hides.
     pub selected: Option<SelectedCells>,
-    /// The user's own filters. The others see all rows.
-    pub own_filters: OwnFilters,
-    /// The cells that the user copied last.
-    pub clipboard: Option<Copied>,
+    /// The user's personal filters. Other users see all rows.
+    pub own_filters: PersonalFilters,
+    /// The most recently copied cells.
+    pub clipboard: Option<ClipboardCells>,
 }
 
-/// A selection by the ids of its cells, so that it stays on them when others insert rows.
+/// A selection stored as cell ids, so it follows its cells when others insert rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SelectedCells {
-    /// Their sheet.
+    /// The containing sheet.
     pub sheet: SheetId,
     /// The active cell.
     pub active: CellKey,
@@ -41,31 +41,31 @@ pub struct SelectedCells {
     pub extent: CellKey,
 }
 
-impl User {
-    /// Makes a user who may edit, and has the process alone.
-    pub fn writer(name: &str) -> User {
-        User {
+impl EditorUser {
+    /// Creates a user with write access and single-user limits.
+    pub fn writer(name: &str) -> EditorUser {
+        EditorUser {
             id: AuthorId::default(),
             name: name.to_owned(),
             seen: None,
-            role: Role::Write,
+            role: AccessRole::Write,
             context: InputContext::default(),
-            bounds: Bounds::Alone,
+            bounds: CommandLimits::Alone,
             selected: None,
-            own_filters: OwnFilters::new(),
+            own_filters: PersonalFilters::new(),
             clipboard: None,
         }
     }
 
-    /// Returns true if the user may change the document.
-    pub fn may_write(&self) -> bool {
-        self.role >= Role::Write
+    /// Returns true if the user can edit the document.
+    pub fn can_write(&self) -> bool {
+        self.role >= AccessRole::Write
     }
 }
 
 impl SelectedCells {
-    /// Returns the cells of a selection. `None` if a corner lies beyond the sheet.
-    pub fn of(sheet: &Sheet, selection: Selection) -> Option<SelectedCells> {
+    /// Converts a selection to cell ids. Returns `None` if a corner is outside the sheet.
+    pub fn from_selection(sheet: &Sheet, selection: Selection) -> Option<SelectedCells> {
         let key = |at: Position| sheet.key_at(at.row, at.col);
         Some(SelectedCells {
             sheet: sheet.id().clone(),
@@ -74,7 +74,7 @@ impl SelectedCells {
         })
     }
 
-    /// Returns their current positions. `None` if somebody deleted a corner.
+    /// Returns the current positions, or `None` if a corner was deleted.
     pub fn positions(&self, sheet: &Sheet) -> Option<Selection> {
         let at = |key| sheet.position(key).map(|(row, col)| Position { row, col });
         Some(Selection { active: at(self.active)?, extent: at(self.extent)? })

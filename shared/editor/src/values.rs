@@ -1,54 +1,54 @@
-//! Enters rows of values, as programs write them.
+//! Enters rows of values from API clients.
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::validation::Fit;
+use rustidocs_calc::view::validation::ValidationResult;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument, SheetId, Typed, formula};
+use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument, SheetId, CellInput, formula};
 use serde::{Deserialize, Serialize};
 use shared::limits::CELL_TEXT_BYTES_MAX;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-use crate::outcome::{Notice, Outcome, Refusal};
-use crate::reference::Scope;
-use crate::user::User;
+use crate::outcome::{CommandNotice, CommandOutcome, CommandRejection};
+use crate::reference::SheetScope;
+use crate::user::EditorUser;
 
-/// The content of a cell, as a value of JSON.
+/// Cell content as a JSON value.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(untagged, expecting = "a value is a text, a number, true, false or null")]
+#[serde(untagged, expecting = "a value must be a string, a number, true, false or null")]
 pub enum CellValue {
-    /// `null` empties the cell.
+    /// `null` clears the cell.
     Empty,
     /// TRUE or FALSE.
     Bool(bool),
     /// A number. The cell keeps its format.
     Number(f64),
-    /// A text, or what a person would type.
+    /// Text, or any input a user would type.
     Text(String),
 }
 
-/// Enters values into a range. Without one, they go into new rows after the last one with content.
+/// Enters values into a range or, if none is given, into new rows after the last non-empty one.
 pub(crate) fn enter(
     document: &mut SheetDocument,
     values: &Values,
-    user: &User,
+    user: &EditorUser,
     sheet: &SheetId,
     into: Option<CellRange>,
     rows: &[Vec<CellValue>],
     raw: bool,
-) -> Result<Outcome, Refusal> {
-    let scope = Scope::new(document.workbook(), sheet)?;
+) -> Result<CommandOutcome, CommandRejection> {
+    let scope = SheetScope::new(document.workbook(), sheet)?;
     let cols = rows.iter().map(Vec::len).max().unwrap_or(0);
     if cols == 0 {
-        return Ok(Outcome::default());
+        return Ok(CommandOutcome::default());
     }
     user.bounds.check_cells(rows.iter().map(Vec::len).sum())?;
     let first = match into {
         Some(into) if into.cells() > 1 && (rows.len() > into.rows() || cols > into.cols()) => {
-            return Err(Refusal::Overflow);
+            return Err(CommandRejection::Overflow);
         }
         Some(into) => Position { row: into.first_row, col: into.first_col },
-        None => Position { row: scope.sheet.used().0, col: 0 },
+        None => Position { row: scope.sheet.used_extent().0, col: 0 },
     };
     let last = Position { row: first.row + rows.len() - 1, col: first.col + cols - 1 };
     scope.sheet.key_at(last.row, last.col).ok_or(EditError::Beyond)?;
@@ -56,17 +56,17 @@ pub(crate) fn enter(
     for (row, cells) in rows.iter().enumerate() {
         for (col, value) in cells.iter().enumerate() {
             let at = Position { row: first.row + row, col: first.col + col };
-            let refused = |reason| Refusal::Value { at: Position { row, col }, reason: Box::new(reason) };
-            if check(&scope, values, at, value, raw).map_err(refused)? == Fit::Unlisted && notices.is_empty()
+            let refused = |reason| CommandRejection::Value { at: Position { row, col }, reason: Box::new(reason) };
+            if check(&scope, values, at, value, raw).map_err(refused)? == ValidationResult::Unlisted && notices.is_empty()
             {
-                notices.push(Notice::Unlisted);
+                notices.push(CommandNotice::Unlisted);
             }
             match value {
                 CellValue::Text(text) if !raw => typed.push((at, text.as_str())),
-                CellValue::Text(text) if !text.is_empty() => exact.push((at, Typed::Text(text.clone()))),
-                CellValue::Text(_) | CellValue::Empty => exact.push((at, Typed::Nothing)),
-                CellValue::Number(number) => exact.push((at, Typed::Number(*number, None))),
-                CellValue::Bool(value) => exact.push((at, Typed::Bool(*value))),
+                CellValue::Text(text) if !text.is_empty() => exact.push((at, CellInput::Text(text.clone()))),
+                CellValue::Text(_) | CellValue::Empty => exact.push((at, CellInput::Nothing)),
+                CellValue::Number(number) => exact.push((at, CellInput::Number(*number, None))),
+                CellValue::Bool(value) => exact.push((at, CellInput::Bool(*value))),
             }
         }
     }
@@ -75,36 +75,36 @@ pub(crate) fn enter(
         Some(_) => document.enter_values(sheet, &typed, exact)?,
         None => document.add_rows(sheet, new_rows, &typed, exact)?,
     };
-    let mut outcome = Outcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
+    let mut outcome = CommandOutcome { selection: Some(CellRange::between(first, last).into()), ..edit.into() };
     outcome.notices.extend(notices);
     Ok(outcome)
 }
 
 /// Checks a value before anything is changed.
 fn check(
-    scope: &Scope<'_>,
+    scope: &SheetScope<'_>,
     values: &Values,
     at: Position,
     value: &CellValue,
     raw: bool,
-) -> Result<Fit, Refusal> {
+) -> Result<ValidationResult, CommandRejection> {
     let (workbook, sheet) = (scope.workbook, scope.sheet.id());
     let typed = match value {
         CellValue::Text(text) if text.len() > CELL_TEXT_BYTES_MAX => return Err(EditError::TooLarge.into()),
         CellValue::Text(text) if !raw && text.trim_start().starts_with(['=', '+', '-']) => {
-            if let Typed::Formula(formula) = Typed::parse(text, workbook.input_context()) {
-                formula::store(&formula, workbook, sheet).map_err(EditError::from)?;
+            if let CellInput::Formula(formula) = CellInput::parse(text, workbook.input_context()) {
+                formula::to_stored(&formula, workbook, sheet).map_err(EditError::from)?;
             }
             text.clone()
         }
-        _ if workbook.validation_at(sheet, at).is_none() => return Ok(Fit::Listed),
+        _ if workbook.validation_at(sheet, at).is_none() => return Ok(ValidationResult::Listed),
         CellValue::Text(text) if raw && !text.is_empty() => format!("'{text}"),
         CellValue::Text(text) => text.clone(),
-        CellValue::Number(number) => rustidocs_sheet::format::show(*number, None, scope.sheet.locale()),
+        CellValue::Number(number) => rustidocs_sheet::format::format_value(*number, None, scope.sheet.locale()),
         CellValue::Bool(value) => value.to_string(),
         CellValue::Empty => String::new(),
     };
-    Some(values.fit(workbook, sheet, at, &typed)).filter(|fit| *fit != Fit::Refused).ok_or(Refusal::NotListed)
+    Some(values.validate(workbook, sheet, at, &typed)).filter(|fit| *fit != ValidationResult::Refused).ok_or(CommandRejection::NotListed)
 }
 
 #[cfg(test)]
@@ -115,11 +115,11 @@ mod tests {
     use super::*;
     use crate::apply;
 
-    fn run(document: &mut SheetDocument, command: Value) -> Result<Outcome, Refusal> {
+    fn run(document: &mut SheetDocument, command: Value) -> Result<CommandOutcome, CommandRejection> {
         apply(
             document,
             &Values::default(),
-            &mut User::writer("Ana"),
+            &mut EditorUser::writer("Ana"),
             serde_json::from_value(command).unwrap(),
         )
     }
@@ -129,18 +129,18 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_typed_unless_they_are_raw_and_a_number_keeps_the_format_of_its_cell() {
+    fn strings_are_parsed_unless_raw_and_numbers_keep_cell_format() {
         let mut document = SheetDocument::new(7).unwrap();
         let set = |values, raw| json!({"do": "set_values", "range": "A1", "values": [values], "raw": raw});
         run(&mut document, set(json!(["50%", "007", true]), false)).unwrap();
         run(&mut document, set(json!([2, "007", null]), true)).unwrap();
         assert_eq!(row(&document, 0), [Some(Cell::Number(2.0)), Some(Cell::Text("007".into())), None]);
         let sheet = &document.workbook().sheets()[0];
-        assert_eq!(Values::default().shown(sheet, sheet.key_at(0, 0).unwrap()), "200%");
+        assert_eq!(Values::default().display_text(sheet, sheet.key_at(0, 0).unwrap()), "200%");
     }
 
     #[test]
-    fn a_refused_value_is_named_and_nothing_is_entered() {
+    fn rejected_value_is_identified_and_nothing_is_entered() {
         let mut document = SheetDocument::new(7).unwrap();
         run(&mut document, json!({"do": "choices", "range": "C1:C9", "source": "1, 2", "strict": true}))
             .unwrap();
@@ -151,20 +151,20 @@ mod tests {
             let refusal =
                 run(&mut document, json!({"do": "append_rows", "values": [["x"], values]})).unwrap_err();
             assert!(
-                matches!(refusal, Refusal::Value { at, .. } if at == Position { row: 1, col }),
+                matches!(refusal, CommandRejection::Value { at, .. } if at == Position { row: 1, col }),
                 "{refusal:?}"
             );
             assert_eq!(refusal.code(), code);
         }
         let too_wide = json!({"do": "set_values", "range": "A1:B1", "values": [[1, 2, 1]]});
-        assert_eq!(run(&mut document, too_wide), Err(Refusal::Overflow));
+        assert_eq!(run(&mut document, too_wide), Err(CommandRejection::Overflow));
         assert_eq!(document.document().revision(), before);
     }
 
     #[test]
-    fn replicas_that_append_at_the_same_time_keep_all_rows_and_agree() {
+    fn concurrent_appends_keep_all_rows_and_converge() {
         let mut replicas = [7, 8].map(|client| SheetDocument::new(client).unwrap());
-        // The rows go beyond those that a new sheet has in its array.
+        // Append more rows than a new sheet's array initially holds.
         for round in 0..150 {
             let append = |at: usize| json!({"do": "append_rows", "values": [[round, at]]});
             let edits = [0, 1].map(|at| run(&mut replicas[at], append(at)).unwrap().edit.updates);

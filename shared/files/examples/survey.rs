@@ -1,4 +1,4 @@
-//! Opens a workbook, and prints what is lost and which formulas have other values than in the file.
+//! Opens a workbook and prints what is lost and which formulas differ from the file's cached values.
 //!
 //! ```text
 //! cargo run --release -p rustidocs-files --example survey -- FILE
@@ -6,14 +6,14 @@
 
 use std::error::Error;
 
-use rustidocs_files::{Options, import::import, values};
+use rustidocs_files::{ImportOptions, import::import, values};
 use rustidocs_sheet::data::notes;
 use rustidocs_sheet::grid::address::cell_name;
 use rustidocs_sheet::{Axis, CellRange, Position, SheetDocument};
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let file = std::fs::read(std::env::args().nth(1).ok_or("which file?")?)?;
-    let imported = import(&file, &Options::default(), 1)?;
+    let file = std::fs::read(std::env::args().nth(1).ok_or("expected a file path")?)?;
+    let imported = import(&file, &ImportOptions::default(), 1)?;
     println!("{}", serde_json::to_string(&imported.losses)?);
     let mut document = SheetDocument::new(2)?;
     document.apply(&imported.updates.iter().map(Vec::as_slice).collect::<Vec<_>>());
@@ -27,12 +27,12 @@ fn main() -> Result<(), Box<dyn Error>> {
                 None => computed.insert(values(workbook)?),
             };
             let key = sheet.key_at(at.row, at.col).ok_or("a note without a cell")?;
-            let (cell, typed) = (cell_name(at.row, at.col), workbook.typed(sheet, key));
+            let (cell, typed) = (cell_name(at.row, at.col), workbook.input_text(sheet, key));
             println!(
                 "{}!{cell}\t{typed:?}\t{:?}\t{:?}",
                 sheet.name(),
-                computed.of(sheet, key),
-                notes::words(note)
+                computed.cell_value(sheet, key),
+                notes::format_note(note)
             );
         }
     }

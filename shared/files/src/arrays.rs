@@ -1,50 +1,50 @@
-//! Array formulas of files. A file has the values of all cells that such a formula fills. Here these cells
-//! are empty, and the formula spills into them.
+//! Imported array formulas. A file stores a value for every cell such a formula fills. We leave those cells
+//! empty and let the formula spill into them.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
-use rustidocs_sheet::{CellRange, Position, Typed};
+use rustidocs_sheet::{CellRange, Position, CellInput};
 use shared::limits::{SHEET_CELLS_MAX, SPILL_CELLS_MAX};
 
 use super::FileError;
-use super::kept_values::keep;
+use super::cached_values::replace_with_value;
 use super::losses::Losses;
 
-/// Most cells of a constant array that is added to a formula.
+/// Maximum number of cells in an array constant added to a formula.
 const CONSTANT_CELLS_MAX: usize = 100;
 
 /// The array formulas of one sheet.
 #[derive(Default)]
-pub(super) struct Arrays {
-    /// Their ranges by their cells, and true for those of a fixed size (Ctrl+Shift+Enter).
+pub(super) struct ArrayFormulas {
+    /// Each formula's range, by anchor cell, and whether it is fixed-size (Ctrl+Shift+Enter).
     ranges: BTreeMap<Position, (CellRange, bool)>,
     /// Number of cells in all ranges.
     cells: usize,
 }
 
-impl Arrays {
-    /// Adds the range that the formula in its first cell fills.
+impl ArrayFormulas {
+    /// Adds a range filled by the formula in its first cell.
     pub(super) fn add(&mut self, range: CellRange, is_fixed: bool) -> Result<(), FileError> {
         self.cells = self.cells.saturating_add(range.cells());
         self.ranges.insert(Position { row: range.first_row, col: range.first_col }, (range, is_fixed));
         if self.cells > SHEET_CELLS_MAX {
-            return Err(FileError::TooLarge("it has too many cells of array formulas".to_owned()));
+            return Err(FileError::TooLarge("it has too many array formula cells".to_owned()));
         }
         Ok(())
     }
 
     /// Returns true if the formula in this cell is an array formula.
-    pub(super) fn has(&self, at: Position) -> bool {
+    pub(super) fn contains(&self, at: Position) -> bool {
         self.ranges.contains_key(&at)
     }
 
-    /// Returns the cells whose formulas spill as far as their results reach.
+    /// Returns the cells whose formulas spill to the size of their results.
     pub(super) fn dynamic(&self) -> Vec<Position> {
         self.ranges.iter().filter(|(_, (_, is_fixed))| !is_fixed).map(|(at, _)| *at).collect()
     }
 
-    /// Makes room for the formulas in a sheet. The values of one that could not be kept stay.
+    /// Clears the formulas' spill ranges in a sheet. A formula that could not be imported keeps its values.
     pub(super) fn spill(&self, sheet: &mut ImportedSheet, losses: &mut Losses) {
         if self.ranges.is_empty() {
             return;
@@ -57,7 +57,7 @@ impl Arrays {
             let is_repeated = *is_fixed && may_be_repeated(*range, value);
             let Some(cell) = places.get(first).map(|place| &mut cells[*place]) else { continue };
             if let Some(formula) = cell.formula.take_if(|_| range.cells() > SPILL_CELLS_MAX) {
-                keep(cell, &formula, &mut sheet.notes, losses);
+                replace_with_value(cell, &formula, &mut sheet.notes, losses);
                 continue;
             }
             let Some(formula) = &mut cell.formula else { continue };
@@ -72,19 +72,19 @@ impl Arrays {
     }
 }
 
-/// Returns a condition that has the size of a range, and holds everywhere.
+/// Returns an all-true condition with the dimensions of a range.
 fn all_true(range: CellRange) -> String {
-    // LibreOffice knows `SEQUENCE` only since 24.8.
+    // LibreOffice only supports `SEQUENCE` since 24.8.
     if range.cells() > CONSTANT_CELLS_MAX {
         return format!("SEQUENCE({},{})", range.rows(), range.cols());
     }
     format!("{{{}}}", vec![vec!["1"; range.cols()].join(","); range.rows()].join(";"))
 }
 
-/// Returns true if all rows or all columns of a range have the same values, as far as the file says. A
-/// formula of a fixed size repeats a result of one row or column until its range is full.
-fn may_be_repeated<'v>(range: CellRange, value: impl Fn(Position) -> Option<&'v Typed>) -> bool {
-    let known = |at| value(at).filter(|value| **value != Typed::Nothing);
+/// Returns true if, according to the file, all rows or all columns of a range hold the same values. A
+/// fixed-size formula repeats a single-row or single-column result to fill its range.
+fn may_be_repeated<'v>(range: CellRange, value: impl Fn(Position) -> Option<&'v CellInput>) -> bool {
+    let known = |at| value(at).filter(|value| **value != CellInput::Nothing);
     let same = |one, other| known(one).zip(known(other)).is_none_or(|(one, other)| one == other);
     range.rows() > 1 && range.positions().all(|at| same(at, Position { row: range.first_row, ..at }))
         || range.cols() > 1 && range.positions().all(|at| same(at, Position { col: range.first_col, ..at }))
@@ -98,11 +98,11 @@ mod tests {
     use crate::losses::Lost;
 
     #[test]
-    fn a_formula_that_fills_too_many_cells_leaves_its_values_and_is_told_as_lost() {
+    fn oversized_array_formula_keeps_values_and_is_reported_lost() {
         let cell =
-            |row, formula| ImportedCell { at: Position { row, col: 0 }, value: Typed::Bool(true), formula };
+            |row, formula| ImportedCell { at: Position { row, col: 0 }, value: CellInput::Bool(true), formula };
         let cells = vec![cell(0, Some("=B:B>0".to_owned())), cell(SPILL_CELLS_MAX, None)];
-        let (mut arrays, mut losses) = (Arrays::default(), Losses::default());
+        let (mut arrays, mut losses) = (ArrayFormulas::default(), Losses::default());
         arrays.add(CellRange::between(cells[0].at, cells[1].at), false).unwrap();
         let mut sheet = ImportedSheet { cells, ..ImportedSheet::default() };
         arrays.spill(&mut sheet, &mut losses);

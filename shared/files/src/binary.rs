@@ -1,4 +1,4 @@
-//! Binary files of Excel: xlsb, and xls from before 1997. Their values, formulas and names are read.
+//! Reads values, formulas and names from binary Excel files: xlsb, and pre-1997 xls.
 
 use std::collections::BTreeMap;
 use std::io::Cursor;
@@ -8,20 +8,20 @@ use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, 
 use rustidocs_sheet::{Locale, Position, SheetProperties, Style};
 use shared::limits::SHEETS_MAX;
 
-use super::kept_values::mark;
+use super::cached_values::mark;
 use super::losses::{Losses, Lost};
 use super::package::damaged;
-use super::xlsx::scope::Scope;
+use super::xlsx::scope::WorkbookScope;
 use super::{FileError, xlsx};
 
-type Read = Result<(ImportedWorkbook, Losses), FileError>;
+type ReadResult = Result<(ImportedWorkbook, Losses), FileError>;
 
-/// The text that calamine gives for a formula that it cannot decode.
+/// calamine's placeholder for a formula it cannot decode.
 const UNDECODED: &str = "Unrecognised formula";
 
-/// Opens a file of Excel 5 to 2003.
+/// Opens an Excel 5 to 2003 file.
 pub(super) fn open_xls(file: &[u8]) -> Result<Xls<Cursor<&[u8]>>, FileError> {
-    // An encrypted xlsx is a compound file too, with a stream of this name.
+    // An encrypted xlsx is also a compound file, containing a stream with this name.
     let encrypted: Vec<u8> = "EncryptedPackage".encode_utf16().flat_map(u16::to_le_bytes).collect();
     Xls::new(Cursor::new(file)).map_err(|error| match error {
         XlsError::Password => FileError::Locked,
@@ -30,22 +30,22 @@ pub(super) fn open_xls(file: &[u8]) -> Result<Xls<Cursor<&[u8]>>, FileError> {
     })
 }
 
-/// Reads a file of Excel 5 or 95.
-pub(super) fn read_xls(file: &[u8], locale: &Locale) -> Read {
+/// Reads an Excel 5 or 95 file.
+pub(super) fn read_xls(file: &[u8], locale: &Locale) -> ReadResult {
     let workbook = open_xls(file)?;
     let is_1904 = workbook.has_1904_epoch();
     read(workbook, is_1904, locale)
 }
 
-/// Reads a binary workbook of Excel 2007 or later.
-pub(super) fn read_xlsb(file: &[u8], locale: &Locale) -> Read {
+/// Reads a binary workbook from Excel 2007 or later.
+pub(super) fn read_xlsb(file: &[u8], locale: &Locale) -> ReadResult {
     let refused = |error| if let XlsbError::Password = error { FileError::Locked } else { damaged(error) };
     let workbook = Xlsb::new(Cursor::new(file)).map_err(refused)?;
     let is_1904 = workbook.has_1904_epoch();
     read(workbook, is_1904, locale)
 }
 
-fn read<'f, R>(mut workbook: R, is_1904: bool, locale: &Locale) -> Read
+fn read<'f, R>(mut workbook: R, is_1904: bool, locale: &Locale) -> ReadResult
 where
     R: Reader<Cursor<&'f [u8]>, Error: std::fmt::Display>,
 {
@@ -55,12 +55,12 @@ where
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
     }
-    let mut scope = Scope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
-    // Calamine does not tell to which sheet a name belongs. So one with several meanings cannot be used.
+    let mut scope = WorkbookScope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
+    // calamine does not report which sheet a name belongs to, so names with several definitions are unusable.
     let all = workbook.defined_names();
     let mut meanings: BTreeMap<&str, usize> = BTreeMap::new();
     all.iter().for_each(|(name, _)| *meanings.entry(name).or_default() += 1);
-    // Names of filters and of paper are one control character.
+    // Filter and print names are a single control character.
     meanings.retain(|name, _| name.starts_with(|first: char| !first.is_control()));
     let plain = all.iter().filter(|(name, _)| meanings.get(name.as_str()) == Some(&1));
     let (names, others) =
@@ -84,21 +84,21 @@ where
                 let is_length = time.is_duration() || time.as_f64() < 1.0;
                 styles.push((at, if is_length { 2 } else { usize::from(time.as_f64().fract() != 0.0) }));
             }
-            let mut cell = xlsx::cell(at, borrowed(value), None, is_1904);
+            let mut cell = xlsx::cell(at, as_data_ref(value), None, is_1904);
             cell.formula = cell.formula.map(|error| format!("={error}"));
             cells.insert(at, cell);
         }
-        // If calamine cannot decode one formula of an xlsb sheet, it gives none.
+        // If calamine cannot decode one formula in an xlsb sheet, it returns none at all.
         let formulas =
             workbook.worksheet_formula(&sheet.name).inspect_err(|_| losses.add(Lost::SheetFormulas, 1));
         let formulas = formulas.unwrap_or_default();
         for (row, col, stored) in formulas.used_cells() {
             let at = position(formulas.start(), row, col);
             let typed = scope
-                .typed(&with_function_names(stored), (Some(place), Some(at)))
+                .to_input_syntax(&with_function_names(stored), (Some(place), Some(at)))
                 .filter(|_| !stored.starts_with(UNDECODED));
             if typed.is_none() {
-                mark(at, "Its formula cannot be read.", &mut notes, &mut losses);
+                mark(at, "Its formula could not be read.", &mut notes, &mut losses);
             }
             let cell: &mut ImportedCell =
                 cells.entry(at).or_insert_with(|| xlsx::cell(at, DataRef::Empty, None, false));
@@ -119,7 +119,7 @@ where
     Ok((book, losses))
 }
 
-/// Replaces `User(SUMIFS,…)`, which is how a file calls functions that are newer than its format.
+/// Rewrites `User(SUMIFS,…)`, which is how a file calls functions newer than its format.
 fn with_function_names(formula: &str) -> String {
     let named = |code: &str| {
         let mut calls = code.split("User(");
@@ -131,7 +131,7 @@ fn with_function_names(formula: &str) -> String {
             }
         })
     };
-    // Every second part is a text in quotes.
+    // Every other part is a quoted string.
     let parts = formula
         .split('"')
         .enumerate()
@@ -139,7 +139,7 @@ fn with_function_names(formula: &str) -> String {
     parts.collect::<Vec<_>>().join("\"")
 }
 
-fn borrowed(value: &Data) -> DataRef<'_> {
+fn as_data_ref(value: &Data) -> DataRef<'_> {
     match value {
         Data::Int(number) => DataRef::Int(*number),
         Data::Float(number) => DataRef::Float(*number),

@@ -1,4 +1,4 @@
-//! Makes a file from another one.
+//! Converts between file formats.
 
 use std::time::Duration;
 
@@ -6,25 +6,25 @@ use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_sheet::{SheetDocument, Workbook};
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 
-use super::export::{Exported, export};
-use super::{FileError, Format, Imported, Losses, Options, process};
+use super::export::{ExportedFile, export};
+use super::{FileError, Format, ImportedSpreadsheet, Losses, ImportOptions, process};
 
-/// Client id of the document between both files. Nobody else gets this document.
+/// Client id of the intermediate document, which is never shared.
 const CLIENT: u64 = 1;
 
-/// Converts a file. Returns the new one with its losses, and those of reading the old one.
+/// Converts a file. Returns the new file with its export losses, plus the import losses.
 ///
 /// # Errors
 ///
-/// The errors of [`process::read`], [`values`] and [`export()`]. [`FileError::Damaged`] if the imported
+/// Any error from [`process::read`], [`values`] or [`export()`]. [`FileError::Damaged`] if the imported
 /// document cannot be loaded.
 pub fn convert(
     file: &[u8],
-    options: &Options,
+    options: &ImportOptions,
     format: Format,
     sheet: Option<&str>,
-) -> Result<(Exported, Losses), FileError> {
-    let Imported { updates, losses } = process::read(file, options, CLIENT)?;
+) -> Result<(ExportedFile, Losses), FileError> {
+    let ImportedSpreadsheet { updates, losses } = process::read(file, options, CLIENT)?;
     let damaged = |error: &dyn std::error::Error| FileError::Damaged(error.to_string());
     let mut document = SheetDocument::new(CLIENT + 1).map_err(|bad| damaged(&bad))?;
     let updates: Vec<&[u8]> = updates.iter().map(Vec::as_slice).collect();
@@ -35,11 +35,11 @@ pub fn convert(
     Ok((exported, losses))
 }
 
-/// Computes all formulas, and waits for their values.
+/// Calculates all formulas and waits for the results.
 ///
 /// # Errors
 ///
-/// [`FileError::Limit`] if the evaluator cannot start, or the values do not come in time.
+/// [`FileError::Limit`] if the evaluator cannot start or times out.
 pub fn values(workbook: &Workbook) -> Result<std::sync::Arc<Values>, FileError> {
     let mut evaluator = EvaluatorClient::spawn(|| {}).map_err(|_| FileError::Limit)?;
     evaluator.load(workbook);

@@ -1,22 +1,22 @@
-//! Dates, times and durations in ISO 8601, as files have them.
+//! ISO 8601 dates, times and durations, as stored in files.
 
-use rustidocs_sheet::{InputContext, Typed};
+use rustidocs_sheet::{InputContext, CellInput};
 
-/// Reads `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S`. The number has a format with all its parts.
-/// Anything else stays a text.
-pub(super) fn read(text: String) -> Typed {
+/// Parses `2026-02-14`, `2026-02-14T12:30:00` or `PT02H30M00S` into a number, formatted to show every
+/// component. Anything else stays text.
+pub(super) fn read(text: String) -> CellInput {
     let (sign, length) = text.strip_prefix('-').map_or((1.0, &*text), |length| (-1.0, length));
     if let Some(days) = length.strip_prefix("PT").and_then(duration) {
-        return Typed::Number(sign * days, Some("[hh]:mm:ss".to_owned()));
+        return CellInput::Number(sign * days, Some("[hh]:mm:ss".to_owned()));
     }
     let plain = text.trim_end_matches('Z').replace('T', " ");
-    match Typed::parse(&plain, &InputContext::default()) {
-        Typed::Number(number, format) => Typed::Number(number, format),
-        _ => Typed::Text(text),
+    match CellInput::parse(&plain, &InputContext::default()) {
+        CellInput::Number(number, format) => CellInput::Number(number, format),
+        _ => CellInput::Text(text),
     }
 }
 
-/// Reads hours, minutes and seconds, such as `02H30M00.5S`. Returns days.
+/// Parses hours, minutes and seconds, such as `02H30M00.5S`, into days.
 fn duration(text: &str) -> Option<f64> {
     let (mut seconds, mut rest) = (0.0, text);
     for (unit, length) in [('H', 3_600.0), ('M', 60.0), ('S', 1.0)] {
@@ -33,15 +33,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_numbers_of_days() {
+    fn dates_and_times_parse_to_serial_numbers() {
         let number = |text: &str| match read(text.to_owned()) {
-            Typed::Number(number, _) => number,
+            CellInput::Number(number, _) => number,
             other => panic!("{text}: {other:?}"),
         };
         assert_eq!(number("2026-02-14"), 46_067.0);
         assert_eq!(number("2026-02-14T12:00:00"), 46_067.5);
         assert_eq!(number("PT30H00M00S"), 1.25);
         assert_eq!(number("-PT06H00M00S"), -0.25);
-        assert_eq!(read("PTA".into()), Typed::Text("PTA".into()));
+        assert_eq!(read("PTA".into()), CellInput::Text("PTA".into()));
     }
 }

@@ -1,4 +1,4 @@
-//! Small pieces of XML as trees. Names have no namespaces.
+//! Small XML fragments as trees. Namespaces are stripped from names.
 
 use quick_xml::escape::{resolve_predefined_entity, unescape};
 use quick_xml::events::{BytesStart, Event};
@@ -7,11 +7,11 @@ use shared::limits::FILE_NESTING_MAX;
 use super::FileError;
 use super::package::{Package, attribute, damaged};
 
-/// An element with everything in it.
+/// An element and its descendants.
 pub(super) struct Element {
     pub(super) start: BytesStart<'static>,
     pub(super) children: Vec<Element>,
-    /// Its own text, without that of its children.
+    /// Its own text, excluding its children's.
     pub(super) text: String,
 }
 
@@ -28,36 +28,36 @@ impl Element {
         self.children.iter().find(|child| child.name() == name)
     }
 
-    /// Returns the attribute `val` of a child. Files have most settings in this form.
+    /// Returns a child's `val` attribute, which is how files store most settings.
     pub(super) fn setting(&self, name: &str) -> Option<String> {
         self.child(name)?.attribute("val")
     }
 
     /// Returns the outermost elements with this name, at any depth.
-    pub(super) fn all(&self, name: &str) -> Vec<&Element> {
+    pub(super) fn find_all(&self, name: &str) -> Vec<&Element> {
         let children = self.children.iter();
-        children.flat_map(|child| if child.name() == name { vec![child] } else { child.all(name) }).collect()
+        children.flat_map(|child| if child.name() == name { vec![child] } else { child.find_all(name) }).collect()
     }
 
-    /// Returns the texts of these elements, joined.
-    pub(super) fn texts(&self, name: &str) -> String {
-        self.all(name).into_iter().map(|element| &*element.text).collect()
+    /// Returns the concatenated text of these elements.
+    pub(super) fn joined_text(&self, name: &str) -> String {
+        self.find_all(name).into_iter().map(|element| &*element.text).collect()
     }
 }
 
 impl Package<'_> {
-    /// Visits the outermost elements of a part that have one of these names. A missing part has none.
-    pub(super) fn trees(
+    /// Visits a part's outermost elements with any of these names. A missing part is treated as empty.
+    pub(super) fn visit_trees(
         &mut self,
         part: &str,
         names: &[&str],
         visit: impl FnMut(Element),
     ) -> Result<(), FileError> {
-        self.trees_within(part, "", names, visit)
+        self.visit_trees_within(part, "", names, visit)
     }
 
-    /// Does the same, and also visits each element with the name `outer` at its start, without children.
-    pub(super) fn trees_within(
+    /// Like the above, but also visits each `outer` element at its start tag, without children.
+    pub(super) fn visit_trees_within(
         &mut self,
         part: &str,
         outer: &str,
@@ -65,13 +65,13 @@ impl Package<'_> {
         mut visit: impl FnMut(Element),
     ) -> Result<(), FileError> {
         let mut open: Vec<Element> = Vec::new();
-        self.events(part, |event| {
+        self.visit_events(part, |event| {
             match (event, open.last_mut()) {
                 (Event::Start(start), parent)
                     if parent.is_some() || names.contains(&start.local_name().as_ref()) =>
                 {
                     if open.len() >= FILE_NESTING_MAX {
-                        return Err(damaged("its XML is nested too deep"));
+                        return Err(damaged("its XML is nested too deeply"));
                     }
                     open.push(Element {
                         start: start.into_owned(),

@@ -1,34 +1,32 @@
-//! The error of this crate.
+//! The crate's error type.
 
 use serde::{Deserialize, Serialize};
 
-/// Reasons why a file cannot be read or written.
+/// An error reading or writing a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum FileError {
-    /// It is neither a spreadsheet nor a text.
-    #[error(
-        "this file cannot be read: use xlsx, xls, ods, csv or tsv, or md, txt, html, docx or a zip of notes"
-    )]
+    /// The file is neither a spreadsheet nor a text document.
+    #[error("unsupported file type: use xlsx, xls, ods, csv, tsv, md, txt, html, docx, or a zip of notes")]
     Unknown,
     /// The workbook is encrypted.
-    #[error("this file is locked: save it without a password")]
+    #[error("this file is password-protected: save it without a password")]
     Locked,
-    /// The text has the form of Office 97, or is encrypted, which looks the same.
-    #[error("this file has a password, or is older than 2007: save it as docx without a password")]
+    /// The document is in Office 97 format or encrypted; the two look the same.
+    #[error("this file is password-protected or predates Word 2007: save it as .docx without a password")]
     LockedOrOld,
-    /// It cannot be understood. The text says what is wrong.
+    /// The file cannot be parsed. The message gives the reason.
     #[error("the file is damaged: {0}")]
     Damaged(String),
-    /// It has too much of something.
+    /// The file exceeds a limit.
     #[error("the file is too large: {0}")]
     TooLarge(String),
-    /// The process that read it ended.
-    #[error("the file is damaged, or needs too much memory or time")]
+    /// The reader process terminated.
+    #[error("the file is damaged or too complex to process")]
     Limit,
     /// There is no such sheet.
-    #[error("there is no sheet {0}")]
+    #[error("sheet {0} does not exist")]
     NoSheet(String),
     /// The format is for another kind of document.
-    #[error("this kind of document cannot be exported in that format")]
+    #[error("this type of document cannot be exported in that format")]
     WrongFormat,
 }

@@ -1,10 +1,10 @@
-//! Makes a file from a document.
+//! Exports a document to a file.
 
 use std::sync::Arc;
 use std::thread;
 
-use rustidocs_calc::evaluator::{Batch, Computed, Evaluator, Outcome};
-use rustidocs_calc::input::{Input, WorkbookInput};
+use rustidocs_calc::evaluator::{CalcBatch, ComputedCell, Evaluator, CalcOutcome};
+use rustidocs_calc::input::{InputValue, WorkbookInput};
 use rustidocs_calc::process::EngineProcess;
 use rustidocs_calc::view::export::{to_csv, to_json};
 use rustidocs_calc::{Program, STACK_BYTES, Values};
@@ -14,37 +14,37 @@ use shared::limits::CALCULATION_SECONDS_MAX;
 use super::losses::{Losses, Lost};
 use super::{FileError, Format, xlsx};
 
-/// A file, and the parts of the document that it does not keep.
+/// An exported file, and the document features it does not preserve.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Exported {
-    /// The bytes of the file.
+pub struct ExportedFile {
+    /// The file contents.
     pub bytes: Vec<u8>,
-    /// Parts that are not kept.
+    /// Features that were not preserved.
     pub losses: Losses,
 }
 
-/// Makes a file. `values` are those of all formulas. A csv or tsv file has one sheet: the one with the name
-/// `sheet`, or the first one.
+/// Exports a file. `values` holds all formula results. A csv or tsv file contains one sheet: the one named
+/// `sheet`, or else the first.
 ///
 /// # Errors
 ///
 /// [`FileError::WrongFormat`] for Yjs and the text formats. For csv and tsv, [`FileError::NoSheet`] if the
-/// sheet does not exist, and [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may
-/// refuse the workbook, or the spilled ranges cannot be computed ([`FileError::Limit`]).
+/// sheet does not exist, or [`FileError::TooLarge`] if its cells are too far apart. For xlsx, the writer may
+/// reject the workbook, or computing the spill ranges may fail ([`FileError::Limit`]).
 pub fn export(
     workbook: &Workbook,
     values: &Values,
     format: Format,
     sheet: Option<&str>,
-) -> Result<Exported, FileError> {
+) -> Result<ExportedFile, FileError> {
     let (bytes, losses) = match format {
-        Format::Xlsx => xlsx::write(workbook, values, arrays(workbook, values)?)?,
+        Format::Xlsx => xlsx::write(workbook, values, spill_ranges(workbook, values)?)?,
         Format::Csv => csv(workbook, values, sheet, ',')?,
         Format::Tsv => csv(workbook, values, sheet, '\t')?,
         Format::Json | Format::Raw => (to_json(workbook, values).into_bytes(), Losses::default()),
         _ => return Err(FileError::WrongFormat),
     };
-    Ok(Exported { bytes, losses })
+    Ok(ExportedFile { bytes, losses })
 }
 
 fn csv(
@@ -61,26 +61,26 @@ fn csv(
             workbook.sheets().first().ok_or_else(|| FileError::NoSheet("1".to_owned()))?
         }
     };
-    let csv =
-        to_csv(sheet, values, separator).map_err(|why| FileError::TooLarge(format!("{why}: choose xlsx")))?;
+    let csv = to_csv(sheet, values, separator)
+        .map_err(|why| FileError::TooLarge(format!("{why}: use xlsx instead")))?;
     Ok((csv.into_bytes(), losses))
 }
 
-/// Returns the ranges of several cells that formulas fill, for each sheet. Only the engine knows them, so it
-/// computes again if there are any.
-fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, FileError> {
+/// Returns each sheet's multi-cell spill ranges. Only the engine knows them, so this recalculates if there
+/// are any.
+fn spill_ranges(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, FileError> {
     let spills = |sheet: &Sheet| values.cells(sheet.id()).any(|key| sheet.cell(key).is_none());
     let mut ranges: Vec<Vec<CellRange>> = vec![Vec::new(); workbook.sheets().len()];
     if !workbook.sheets().iter().any(spills) {
         return Ok(ranges);
     }
-    let input = Arc::new(WorkbookInput::of(workbook));
+    let input = Arc::new(WorkbookInput::from_workbook(workbook));
     let outcome = compute(&input, CALCULATION_SECONDS_MAX).ok_or(FileError::Limit)?;
-    for Computed { sheet, row, col, .. } in outcome.values {
+    for ComputedCell { sheet, row, col, .. } in outcome.values {
         let Some((cells, ranges)) = input.sheets.get(sheet).zip(ranges.get_mut(sheet)) else { continue };
-        // The cells of a range come one after the other. The first one has the formula.
+        // A range's cells are consecutive, and the first holds the formula.
         match ranges.last_mut() {
-            Some(range) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(Input::is_formula) => {
+            Some(range) if !cells.cells.get(&(row as u32, col as u32)).is_some_and(InputValue::is_formula) => {
                 (range.last_row, range.last_col) = (range.last_row.max(row), range.last_col.max(col));
             }
             _ => ranges.push(CellRange::cell(Position { row, col })),
@@ -90,10 +90,10 @@ fn arrays(workbook: &Workbook, values: &Values) -> Result<Vec<Vec<CellRange>>, F
     Ok(ranges)
 }
 
-/// Computes all formulas once, in at most so many seconds.
-pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<Outcome> {
-    let batch = Batch { load: Some(workbook.clone()), ..Batch::default() };
-    if let Some(program) = Program::own() {
+/// Calculates all formulas once, with a timeout in seconds.
+pub(super) fn compute(workbook: &Arc<WorkbookInput>, seconds: u64) -> Option<CalcOutcome> {
+    let batch = CalcBatch { load: Some(workbook.clone()), ..CalcBatch::default() };
+    if let Some(program) = Program::current() {
         let program = Program { seconds, ..program };
         return EngineProcess::start(&program).ok()?.compute(&batch).ok();
     }

@@ -1,10 +1,10 @@
-//! The formats in which documents are exported.
+//! Export formats.
 
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// A format of a whole document.
+/// A format for a whole document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
@@ -40,14 +40,14 @@ impl Format {
     };
 
     /// Returns the format with this [name](Format::name).
-    pub fn named(name: &str) -> Option<Format> {
+    pub fn from_name(name: &str) -> Option<Format> {
         Format::ALL.into_iter().find(|format| format.name() == name)
     }
 
-    /// Returns the spreadsheet format that the extension of a file name stands for.
-    pub fn of_name(file_name: &str) -> Option<Format> {
-        let format = Format::named(&file_name.rsplit_once('.')?.1.to_ascii_lowercase())?;
-        (!format.supports(Kind::Text)).then_some(format)
+    /// Returns the spreadsheet format for a file name's extension.
+    pub fn from_file_name(file_name: &str) -> Option<Format> {
+        let format = Format::from_name(&file_name.rsplit_once('.')?.1.to_ascii_lowercase())?;
+        (!format.supports(DocumentKind::Text)).then_some(format)
     }
 
     /// Returns its name in URLs.
@@ -66,7 +66,7 @@ impl Format {
     }
 
     /// Returns whether this kind of document can be exported in it.
-    pub fn supports(self, kind: Kind) -> bool {
+    pub fn supports(self, kind: DocumentKind) -> bool {
         self.properties().2.is_none_or(|only| only == kind)
     }
 
@@ -75,8 +75,8 @@ impl Format {
         matches!(self, Format::Csv | Format::Tsv)
     }
 
-    fn properties(self) -> (&'static str, &'static str, Option<Kind>) {
-        let (text, sheet) = (Some(Kind::Text), Some(Kind::Sheet));
+    fn properties(self) -> (&'static str, &'static str, Option<DocumentKind>) {
+        let (text, sheet) = (Some(DocumentKind::Text), Some(DocumentKind::Sheet));
         match self {
             Format::Text => ("text", "text/plain; charset=utf-8", text),
             Format::Markdown => ("markdown", "text/markdown; charset=utf-8", text),

@@ -1,4 +1,4 @@
-//! Makes a new document from a file.
+//! Imports a file as a new document.
 
 use std::time::Instant;
 
@@ -8,55 +8,55 @@ use serde::{Deserialize, Serialize};
 use shared::limits::FILE_SECONDS_MAX;
 use shared::protocol::state_vector::ClientId;
 
-use super::comparison::{Comparison, Remedy, compare};
+use super::comparison::{Comparison, RepairStrategy, compare};
 use super::losses::{Losses, Lost};
 use super::package::{Package, damaged};
-use super::text::{self, TextForm};
+use super::text::{self, CsvDialect};
 use super::{FileError, binary, ods, xls, xlsx};
 
-/// First bytes of a zip file.
+/// Zip file signature.
 const ZIP: &[u8] = b"PK";
 
-/// First bytes of a compound file: an old or encrypted document.
+/// Compound file signature, used by legacy and encrypted documents.
 pub(super) const COMPOUND: &[u8] = &[0xd0, 0xcf, 0x11, 0xe0];
 
-/// Wishes of the person who opens a file.
+/// Import options chosen by the user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Options {
-    /// Country of the person, such as `de_DE`. It decides how dates without a format of their own look.
+pub struct ImportOptions {
+    /// The user's locale, such as `de_DE`. Determines how dates with no explicit format are displayed.
     pub locale: String,
-    /// The form of a csv or tsv file. It is guessed if it is missing.
-    pub text: Option<TextForm>,
+    /// The csv or tsv dialect. Detected if omitted.
+    pub text: Option<CsvDialect>,
 }
 
-/// A document that was made from a file.
+/// A document imported from a file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Imported {
-    /// Updates of a new sheet document, in order.
+pub struct ImportedSpreadsheet {
+    /// The updates that build the new spreadsheet, in order.
     pub updates: Vec<Vec<u8>>,
-    /// Parts that are not kept.
+    /// Features that were not preserved.
     pub losses: Losses,
 }
 
-/// Reads a file on this thread. A foreign file belongs to a process of its own: [`super::process::read`].
+/// Reads a file on this thread. Read untrusted files in a separate process with [`super::process::read`].
 ///
 /// # Errors
 ///
 /// [`FileError::Unknown`] if it is not a spreadsheet, [`FileError::Locked`] if it is encrypted,
 /// [`FileError::Damaged`] if it cannot be parsed, [`FileError::TooLarge`] if it exceeds a limit.
-pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Imported, FileError> {
-    let locale = Locale::named(&options.locale);
-    let (kind, began) = (kind_of(file)?, Instant::now());
+pub fn import(file: &[u8], options: &ImportOptions, client: ClientId) -> Result<ImportedSpreadsheet, FileError> {
+    let locale = Locale::from_name(&options.locale);
+    let (kind, began) = (detect_kind(file)?, Instant::now());
     let (mut book, mut losses) = match kind {
-        Kind::Xlsx => xlsx::read(file, &locale)?,
-        Kind::Xls => xls::read(file, &locale)?,
-        Kind::OldXls => binary::read_xls(file, &locale)?,
-        Kind::Xlsb => binary::read_xlsb(file, &locale)?,
-        Kind::Ods => ods::read(file, &locale)?,
-        Kind::Text => text::read(file, options.text.as_ref(), &locale)?,
+        FileKind::Xlsx => xlsx::read(file, &locale)?,
+        FileKind::Xls => xls::read(file, &locale)?,
+        FileKind::OldXls => binary::read_xls(file, &locale)?,
+        FileKind::Xlsb => binary::read_xlsb(file, &locale)?,
+        FileKind::Ods => ods::read(file, &locale)?,
+        FileKind::Text => text::read(file, options.text.as_ref(), &locale)?,
     };
     if book.sheets.is_empty() {
-        return Err(FileError::Damaged("it has no sheet".to_owned()));
+        return Err(FileError::Damaged("it has no sheets".to_owned()));
     }
     let make = |book: &ImportedWorkbook| {
         let (mut comparison, document) =
@@ -65,27 +65,27 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
         Ok::<_, FileError>((made, comparison))
     };
     let (mut made, mut comparison) = make(&book)?;
-    // Each try takes as long as the first one. A large file must still open in time.
+    // Each attempt takes as long as the first, and a large file must still open in time.
     let has_time = || began.elapsed().as_secs() < FILE_SECONDS_MAX / 3;
-    // In Excel, iteration is a setting of the program. Models that need it are often saved without it.
-    if comparison.has_circle() && !book.sheets[0].properties.iterates && has_time() {
+    // In Excel, iteration is an application setting, so models that need it are often saved without it.
+    if comparison.has_cycle() && !book.sheets[0].properties.iterates && has_time() {
         book.sheets[0].properties.iterates = true;
         match make(&book)? {
             iterated if iterated.1.is_better_than(&comparison) => (made, comparison) = iterated,
             _ => book.sheets[0].properties.iterates = false,
         }
     }
-    let remedies: &[Remedy] = match kind {
-        Kind::OldXls | Kind::Xlsb => &[Remedy::Intersect, Remedy::KeepValues],
-        Kind::Xlsx | Kind::Xls | Kind::Ods | Kind::Text => &[Remedy::Cut, Remedy::KeepForErrors],
+    let remedies: &[RepairStrategy] = match kind {
+        FileKind::OldXls | FileKind::Xlsb => &[RepairStrategy::Intersect, RepairStrategy::KeepValues],
+        FileKind::Xlsx | FileKind::Xls | FileKind::Ods | FileKind::Text => &[RepairStrategy::Cut, RepairStrategy::KeepForErrors],
     };
     for remedy in remedies {
-        if has_time() && comparison.mend(&mut book, *remedy, &mut losses) {
+        if has_time() && comparison.repair(&mut book, *remedy, &mut losses) {
             (made, comparison) = make(&book)?;
         }
     }
     let (updates, not_taken) = made;
-    comparison.count(&mut losses);
+    comparison.record_losses(&mut losses);
     losses.add(Lost::Formulas, not_taken.formulas);
     losses.add(Lost::Names, not_taken.names);
     losses.add(Lost::Notes, not_taken.notes);
@@ -93,12 +93,12 @@ pub fn import(file: &[u8], options: &Options, client: ClientId) -> Result<Import
     losses.add(Lost::ConditionalFormats, not_taken.rules);
     losses.add(Lost::InputRules, not_taken.lists);
     losses.add(Lost::Filters, not_taken.filters);
-    Ok(Imported { updates, losses })
+    Ok(ImportedSpreadsheet { updates, losses })
 }
 
-/// A kind of file that can be read.
+/// A supported file type.
 #[derive(Clone, Copy)]
-enum Kind {
+enum FileKind {
     Xlsx,
     Xls,
     OldXls,
@@ -107,24 +107,24 @@ enum Kind {
     Text,
 }
 
-/// Finds the kind of a file from its content, because names may lie.
-fn kind_of(file: &[u8]) -> Result<Kind, FileError> {
+/// Detects the file type from its content, since file names are unreliable.
+fn detect_kind(file: &[u8]) -> Result<FileKind, FileError> {
     if file.starts_with(COMPOUND) {
-        return Ok(if xls::is_biff8(file) { Kind::Xls } else { Kind::OldXls });
+        return Ok(if xls::is_biff8(file) { FileKind::Xls } else { FileKind::OldXls });
     }
     if file.starts_with(ZIP) {
         let package = Package::open(file)?;
-        let kinds = [("content.xml", Kind::Ods), ("xl/workbook.bin", Kind::Xlsb), ("xl/", Kind::Xlsx)];
+        let kinds = [("content.xml", FileKind::Ods), ("xl/workbook.bin", FileKind::Xlsb), ("xl/", FileKind::Xlsx)];
         return kinds
             .iter()
-            .find(|(part, _)| package.has(part))
+            .find(|(part, _)| package.contains(part))
             .map(|(_, kind)| *kind)
             .ok_or(FileError::Unknown);
     }
-    if is_binary(file) { Err(FileError::Unknown) } else { Ok(Kind::Text) }
+    if is_binary(file) { Err(FileError::Unknown) } else { Ok(FileKind::Text) }
 }
 
-/// Binary files have zeros soon. UTF-16 has them too, and begins with a mark.
+/// Binary files have NUL bytes near the start. So does UTF-16, but it begins with a BOM.
 pub(super) fn is_binary(file: &[u8]) -> bool {
     file.iter().take(1024).any(|byte| *byte == 0)
         && !file.starts_with(&[0xff, 0xfe])
@@ -135,7 +135,7 @@ impl From<EditError> for FileError {
     fn from(error: EditError) -> FileError {
         match error {
             EditError::TooLarge | EditError::Beyond => {
-                FileError::TooLarge("it has more than a document can hold".to_owned())
+                FileError::TooLarge("it exceeds the document size limit".to_owned())
             }
             error => FileError::Damaged(error.to_string()),
         }

@@ -1,12 +1,12 @@
-//! Files of other programs: xlsx, xls, xlsb, ods, csv and tsv for sheets, and in [`prose`] Markdown, HTML and
-//! docx for texts.
+//! Import and export: xlsx, xls, xlsb, ods, csv and tsv for spreadsheets, and Markdown, HTML and docx for
+//! text documents (in [`prose`]).
 //!
-//! A file may be damaged or hostile. So a service or a window calls [`process::read`], which reads it in a
-//! separate process with limited memory and time.
+//! Files can be corrupt or malicious, so the service and desktop app call [`process::read`], which reads them
+//! in a separate process with memory and time limits.
 //!
 //! # Examples
 //!
-//! The format of a file is found from its bytes.
+//! The file format is detected from the content.
 //!
 //! ```
 //! use rustidocs_files::{Format, Options, convert};
@@ -19,20 +19,19 @@
 //!
 //! # Layout
 //!
-//! - [`import`]: makes the updates of a new document from a file. [`process`]: the same in a process of its
-//!   own.
-//! - [`export`]: makes a file from a document. [`convert`]: makes a file from another one.
-//! - [`losses`]: parts of a file or document that the other one cannot keep. `error`: the error.
-//! - `package`: files inside a zip file. `xlsx`: reads and writes them. `ods`: reads OpenDocument sheets.
-//!   `xls`: reads the files of Excel 97 to 2003. `binary`: reads xlsb, and older xls files.
-//! - `date_time`: dates and times in ISO 8601, as files have them. `element`: pieces of XML as trees.
-//! - `arrays`: array formulas of files. `comparison`: finds formulas with other values than in the file.
-//!   `kept_values`: cells whose formulas cannot be computed.
-//! - [`text`]: reads csv and tsv, and guesses how they are written.
+//! - [`import`]: turns a file into a new document's updates. [`process`]: the same, in a separate process.
+//! - [`export`]: writes a document to a file. [`convert`]: converts between file formats.
+//! - [`losses`]: features lost on import or export. `error`: the error type.
+//! - `package`: zip containers. `xlsx`: reads and writes xlsx. `ods`: reads OpenDocument spreadsheets. `xls`:
+//!   reads Excel 97 to 2003 files. `binary`: reads xlsb and older xls files.
+//! - `date_time`: ISO 8601 dates and times. `element`: XML fragments as trees.
+//! - `arrays`: imported array formulas. `comparison`: finds formulas that differ from their cached values.
+//!   `kept_values`: cells whose formulas cannot be calculated.
+//! - [`text`]: reads csv and tsv, and detects their dialect.
 //! - [`extensions`]: the file extensions that can be imported.
 //!
-//! [`ImportedWorkbook`](rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook) is the form between a
-//! document and all of these.
+//! [`ImportedWorkbook`](rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook) is the intermediate
+//! representation between a document and all of these.
 
 mod arrays;
 mod binary;
@@ -45,7 +44,7 @@ pub mod export;
 pub mod extensions;
 mod format;
 pub mod import;
-mod kept_values;
+mod cached_values;
 pub mod losses;
 mod ods;
 mod package;
@@ -59,14 +58,14 @@ pub use convert::{convert, values};
 pub use error::FileError;
 pub use export::export;
 pub use format::Format;
-pub use import::{Imported, Options};
+pub use import::{ImportedSpreadsheet, ImportOptions};
 pub use losses::Losses;
-pub use process::serve_if_asked;
+pub use process::serve_if_requested;
 #[cfg(any(test, feature = "testing"))]
 pub use xls::fuzz::read_xls_records;
 
 #[cfg(test)]
-mod look_tests;
+mod formatting_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

@@ -1,120 +1,122 @@
-//! Parts of a file or document that the other one cannot keep. The person is told about them.
+//! Features lost on import or export, which are reported to the user.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use shared::messages::{msgid, msgid_plural};
 
-/// Number of lost parts of each kind. A part that is lost as a whole counts as 1.
+/// Number of lost items of each kind. A feature lost as a whole counts as 1.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(transparent)]
 pub struct Losses(BTreeMap<Lost, usize>);
 
-/// A kind of part. Its name in JSON is a code for other programs.
+/// A kind of lost feature. Its JSON name is a machine-readable code.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, utoipa::ToSchema,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum Lost {
-    /// Diagrams.
+    /// Charts.
     Charts,
-    /// Labels and scales of charts that are kept.
+    /// Labels and scales of otherwise preserved charts.
     ChartDetails,
-    /// Pictures.
+    /// Images.
     Pictures,
-    /// Notes on cells.
+    /// Cell notes.
     Notes,
-    /// Formats that depend on values.
+    /// Conditional formats.
     ConditionalFormats,
-    /// Parts of conditional formats and lists that are kept: borders, messages, several formats on one cell.
+    /// Details of otherwise preserved conditional formats and lists: borders, messages, multiple formats on
+    /// one cell.
     RuleDetails,
-    /// Lists of values from which people choose, and other rules for input.
+    /// Drop-down lists and other data validation rules.
     InputRules,
-    /// Rows and columns that stay visible.
+    /// Frozen rows and columns.
     FrozenPanes,
     /// Filters, or some of their conditions. Their rows stay hidden.
     Filters,
-    /// Groups of rows and columns.
+    /// Row and column groups.
     Groups,
-    /// Links of cells.
+    /// Cell hyperlinks.
     Links,
-    /// Pivot tables. Their values stay.
+    /// Pivot tables. Their values are kept.
     PivotTables,
-    /// Turned texts, patterns, gradients and slanted borders of cells.
+    /// Rotated text, patterns, gradients and diagonal borders in cells.
     CellDetails,
-    /// Small charts inside cells.
+    /// Sparklines.
     Sparklines,
-    /// Page breaks, and other details of printing.
+    /// Page breaks and other print settings.
     PageDetails,
-    /// Sheets from right to left, and hidden zeros.
+    /// Right-to-left sheets and hidden zeros.
     SheetDetails,
     /// Arrows, buttons, slicers and other shapes.
     Shapes,
-    /// Tables without headings, or that a file cannot have. Their cells stay.
+    /// Tables with no header row, or that the file cannot represent. Their cells are kept.
     Tables,
-    /// Stripes and marked columns of tables that are kept.
+    /// Banding and highlighted columns of otherwise preserved tables.
     TableDetails,
     /// Macros.
     Macros,
-    /// Protection of cells.
+    /// Cell protection.
     Protection,
-    /// Texts of which only a part has a format.
+    /// Partially formatted text.
     RichTexts,
-    /// Everything but values, formulas and names, in a file of which nothing else can be read.
+    /// Everything except values, formulas and names, for files where only those can be read.
     AllButCells,
-    /// Sheets of which no formula can be read. Their cells have the values.
+    /// Sheets whose formulas cannot be read. Their values are kept.
     SheetFormulas,
-    /// Formulas that cannot be kept. Their cells have the values.
+    /// Formulas that cannot be preserved. Their values are kept.
     Formulas,
-    /// Values of formulas that give others here. The first cells have a note with that of the file.
+    /// Cached values of formulas that evaluate differently here. The first such cells get a note with the
+    /// original value.
     Values,
-    /// Values of formulas that take too long to compare.
+    /// Cached formula values that took too long to compare.
     UncomparedValues,
-    /// Names for formulas.
+    /// Defined names.
     Names,
-    /// Other sheets, in a format for one sheet.
+    /// Additional sheets, in a single-sheet format.
     Sheets,
-    /// Names of sheets that are too long. They are shortened.
+    /// Sheet names that were too long and were shortened.
     SheetNames,
-    /// Texts that are too long. They are cut.
+    /// Text that was too long and was truncated.
     LongTexts,
     /// Merged ranges that are too large.
     Merges,
-    /// Letters of a text file that are not in its encoding.
+    /// Characters that are invalid in a text file's encoding.
     Letters,
-    /// Fonts, colours, underlining and alignment in a text.
+    /// Fonts, colors, underlining and alignment in a text document.
     TextLooks,
-    /// Headers and footers of pages.
+    /// Page headers and footers.
     Headers,
-    /// Comments on a text.
+    /// Comments in a text document.
     Comments,
-    /// Tracked changes. They are accepted.
+    /// Tracked changes, which are accepted.
     TrackedChanges,
-    /// The layout of equations. Their letters stay.
+    /// Equation layout. The text is kept.
     Equations,
-    /// Videos, sounds, frames and other embedded objects.
+    /// Video, audio, frames and other embedded objects.
     Objects,
-    /// Ranges of sheets that stand in a text, and cannot be read or become a table.
+    /// Spreadsheet ranges embedded in a document that cannot be read or converted to a table.
     Ranges,
-    /// The rows and columns of large ranges that a text does not show.
+    /// Rows and columns omitted from large ranges embedded in a document.
     CutRanges,
-    /// Links from one note to another. Their source stays.
+    /// Links between notes. Their source text is kept.
     NoteLinks,
-    /// Cells of a table in a text for which its head has no column.
+    /// Table cells in a document that have no matching header column.
     Cells,
-    /// Files in an archive that are hidden, or neither notes nor their pictures.
+    /// Archive files that are hidden, or are neither notes nor their images.
     Files,
 }
 
 impl Losses {
-    /// Adds lost parts.
+    /// Records lost items.
     pub fn add(&mut self, what: Lost, count: usize) {
         if count > 0 {
             *self.0.entry(what).or_default() += count;
         }
     }
 
-    /// Adds the parts that another step has lost.
+    /// Adds the losses from another step.
     pub fn extend(&mut self, other: Losses) {
         other.0.into_iter().for_each(|(what, count)| self.add(what, count));
     }
@@ -124,21 +126,21 @@ impl Losses {
         self.0.is_empty()
     }
 
-    /// Returns the number of lost parts of a kind.
+    /// Returns the number of lost items of a kind.
     pub fn count(&self, what: Lost) -> usize {
         self.0.get(&what).copied().unwrap_or(0)
     }
 
     /// Returns a description of each kind, such as `2 charts`.
-    pub fn words(&self) -> Vec<String> {
-        self.words_in(|one, many, count| if count == 1 { one } else { many }.to_owned())
+    pub fn descriptions(&self) -> Vec<String> {
+        self.localized_descriptions(|one, many, count| if count == 1 { one } else { many }.to_owned())
     }
 
-    /// Returns the descriptions in another language. `translate` gets the singular and the plural in English,
-    /// and a number. `{count}` in its answer stands for that number.
-    pub fn words_in(&self, translate: impl Fn(&str, &str, usize) -> String) -> Vec<String> {
+    /// Returns translated descriptions. `translate` receives the English singular and plural, and a number
+    /// that replaces `{count}` in its result.
+    pub fn localized_descriptions(&self, translate: impl Fn(&str, &str, usize) -> String) -> Vec<String> {
         let words = |(what, count): (&Lost, &usize)| {
-            let (one, many) = what.forms();
+            let (one, many) = what.plural_forms();
             translate(one, many, *count).replace("{count}", &count.to_string())
         };
         self.0.iter().map(words).collect()
@@ -146,90 +148,92 @@ impl Losses {
 }
 
 impl Lost {
-    fn forms(self) -> (&'static str, &'static str) {
+    fn plural_forms(self) -> (&'static str, &'static str) {
         let uncounted = |words| (words, words);
         match self {
             Lost::Cells => msgid_plural(
-                "{count} cell beyond the head of its table",
-                "{count} cells beyond the head of their table",
+                "{count} table cell with no column header",
+                "{count} table cells with no column header",
             ),
             Lost::Charts => msgid_plural("{count} chart", "{count} charts"),
-            Lost::Pictures => msgid_plural("{count} picture", "{count} pictures"),
+            Lost::Pictures => msgid_plural("{count} image", "{count} images"),
             Lost::Notes => msgid_plural("{count} note", "{count} notes"),
             Lost::ConditionalFormats => {
-                msgid_plural("{count} conditional format", "{count} conditional formats")
+                msgid_plural("{count} conditional formatting rule", "{count} conditional formatting rules")
             }
-            Lost::InputRules => msgid_plural("{count} rule for input", "{count} rules for input"),
-            Lost::Groups => {
-                msgid_plural("{count} group of rows or columns", "{count} groups of rows and columns")
-            }
+            Lost::InputRules => msgid_plural("{count} data validation rule", "{count} data validation rules"),
+            Lost::Groups => msgid_plural("{count} row or column group", "{count} row or column groups"),
             Lost::Links => msgid_plural("{count} link", "{count} links"),
             Lost::PivotTables => msgid_plural(
-                "{count} pivot table (its values stay)",
-                "{count} pivot tables (their values stay)",
+                "{count} pivot table (converted to values)",
+                "{count} pivot tables (converted to values)",
             ),
-            Lost::Tables => msgid_plural(
-                "{count} table (it is a plain range here)",
-                "{count} tables (they are plain ranges here)",
-            ),
+            Lost::Tables => {
+                msgid_plural("{count} table (converted to a range)", "{count} tables (converted to ranges)")
+            }
             Lost::RichTexts => {
-                msgid_plural("{count} text with formats inside it", "{count} texts with formats inside them")
+                msgid_plural("rich text formatting in {count} cell", "rich text formatting in {count} cells")
             }
-            Lost::Formulas => {
-                msgid_plural("{count} formula (its value stays)", "{count} formulas (their values stay)")
-            }
+            Lost::Formulas => msgid_plural(
+                "{count} formula (converted to a value)",
+                "{count} formulas (converted to values)",
+            ),
             Lost::Values => msgid_plural(
-                "{count} value of a formula (it gives another one here: see the note on its cell)",
-                "{count} values of formulas (they give others here: see the notes on their cells)",
+                "{count} formula result (differs after recalculation; see the cell note)",
+                "{count} formula results (differ after recalculation; see the cell notes)",
             ),
             Lost::UncomparedValues => {
-                uncounted(msgid("values of formulas (they are computed anew, and could not be compared)"))
+                uncounted(msgid("formula results (recalculated, but not checked against the originals)"))
             }
-            Lost::Names => msgid_plural("{count} name for a formula", "{count} names for formulas"),
+            Lost::Names => msgid_plural("{count} named formula", "{count} named formulas"),
             Lost::Sheets => msgid_plural("{count} other sheet", "{count} other sheets"),
             Lost::SheetNames => {
-                msgid_plural("{count} name of a sheet is shortened", "{count} names of sheets are shortened")
+                msgid_plural("{count} long sheet name (shortened)", "{count} long sheet names (shortened)")
             }
-            Lost::LongTexts => msgid_plural("{count} text is cut", "{count} texts are cut"),
-            Lost::Merges => msgid_plural("{count} merged area", "{count} merged areas"),
+            Lost::LongTexts => {
+                msgid_plural("{count} long text value (truncated)", "{count} long text values (truncated)")
+            }
+            Lost::Merges => msgid_plural("{count} merged range", "{count} merged ranges"),
             Lost::Letters => msgid_plural(
-                "{count} letter that cannot be read (it may be another encoding)",
-                "{count} letters that cannot be read (it may be another encoding)",
+                "{count} unreadable character (check the encoding)",
+                "{count} unreadable characters (check the encoding)",
             ),
             Lost::FrozenPanes => uncounted(msgid("frozen rows and columns")),
             Lost::Filters => uncounted(msgid("filters (hidden rows stay hidden)")),
-            Lost::ChartDetails => uncounted(msgid("labels and scales of charts")),
-            Lost::RuleDetails => uncounted(msgid("details of conditional formats and lists")),
-            Lost::TextLooks => uncounted(msgid("fonts, colours, underlining and alignment")),
+            Lost::ChartDetails => uncounted(msgid("chart labels and axis scales")),
+            Lost::RuleDetails => uncounted(msgid("some conditional formatting and dropdown settings")),
+            Lost::TextLooks => uncounted(msgid("fonts, colors, underlining, and alignment")),
             Lost::Headers => uncounted(msgid("headers and footers")),
             Lost::Comments => msgid_plural("{count} comment", "{count} comments"),
             Lost::TrackedChanges => msgid_plural(
-                "{count} tracked change (it is accepted)",
-                "{count} tracked changes (they are accepted)",
+                "{count} tracked change (accepted automatically)",
+                "{count} tracked changes (accepted automatically)",
             ),
             Lost::Equations => {
-                msgid_plural("{count} equation (its letters stay)", "{count} equations (their letters stay)")
+                msgid_plural("{count} equation (converted to text)", "{count} equations (converted to text)")
             }
             Lost::Objects => msgid_plural("{count} embedded object", "{count} embedded objects"),
-            Lost::Ranges => msgid_plural("{count} range of a sheet", "{count} ranges of sheets"),
-            Lost::CutRanges => msgid_plural("{count} large range is cut", "{count} large ranges are cut"),
+            Lost::Ranges => msgid_plural("{count} linked range", "{count} linked ranges"),
+            Lost::CutRanges => {
+                msgid_plural("{count} large range (truncated)", "{count} large ranges (truncated)")
+            }
             Lost::NoteLinks => msgid_plural("{count} link between notes", "{count} links between notes"),
             Lost::Files => msgid_plural("{count} other file", "{count} other files"),
             Lost::SheetFormulas => msgid_plural(
-                "the formulas of {count} sheet (their values stay)",
-                "the formulas of {count} sheets (their values stay)",
+                "formulas on {count} sheet (converted to values)",
+                "formulas on {count} sheets (converted to values)",
             ),
             Lost::AllButCells => uncounted(msgid(
-                "formats, widths, charts, pictures and notes (save the file as xlsx to keep them)",
+                "formatting, column widths, charts, images, and notes (save as .xlsx to keep them)",
             )),
-            Lost::CellDetails => uncounted(msgid("turned texts, patterns and slanted borders")),
+            Lost::CellDetails => uncounted(msgid("rotated text, fill patterns, and diagonal borders")),
             Lost::Sparklines => msgid_plural("{count} sparkline", "{count} sparklines"),
-            Lost::PageDetails => uncounted(msgid("page breaks and details of printing")),
-            Lost::SheetDetails => uncounted(msgid("hidden zeros, or sheets from right to left")),
+            Lost::PageDetails => uncounted(msgid("page breaks and some print settings")),
+            Lost::SheetDetails => uncounted(msgid("hidden zeros and right-to-left sheet layout")),
             Lost::Shapes => msgid_plural("{count} shape or control", "{count} shapes and controls"),
-            Lost::TableDetails => uncounted(msgid("choices of stripes and marked columns in tables")),
+            Lost::TableDetails => uncounted(msgid("table banding and highlighted columns")),
             Lost::Macros => uncounted(msgid("macros")),
-            Lost::Protection => uncounted(msgid("protection of cells")),
+            Lost::Protection => uncounted(msgid("cell protection")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The parts of a zip file with XML: an xlsx, docx or ods file (Open Packaging Conventions, ECMA-376 part 2).
+//! Zip containers of XML parts: xlsx, docx and ods (Open Packaging Conventions, ECMA-376 part 2).
 
 use std::borrow::Cow;
 use std::io::{BufReader, Cursor, Read};
@@ -9,23 +9,23 @@ use zip::ZipArchive;
 
 use super::FileError;
 
-/// An open file.
+/// An open package.
 pub(super) struct Package<'f>(ZipArchive<Cursor<&'f [u8]>>);
 
 /// A relationship from one part to another.
-pub(super) struct Relation {
+pub(super) struct Relationship {
     pub(super) id: String,
-    /// Last word of its type, such as `worksheet`.
+    /// Last segment of its type, such as `worksheet`.
     pub(super) kind: String,
-    /// Path of the other part.
+    /// Path of the target part.
     pub(super) target: String,
-    /// The target as it is written, which is the address of a link.
+    /// The raw target, which for a link is its URL.
     pub(super) address: String,
 }
 
 impl<'f> Package<'f> {
-    /// Opens a file, if it does not unpack to more than [`FILE_UNPACKED_BYTES_MAX`]. A file may lie about
-    /// that, so its reader also needs limits of its own.
+    /// Opens a package unless it unpacks to more than [`FILE_UNPACKED_BYTES_MAX`]. The declared size can be
+    /// false, so readers need their own limits too.
     pub(super) fn open(file: &'f [u8]) -> Result<Package<'f>, FileError> {
         let mut zip = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
         let mut bytes = 0u64;
@@ -34,28 +34,28 @@ impl<'f> Package<'f> {
         }
         if bytes > FILE_UNPACKED_BYTES_MAX {
             let most = FILE_UNPACKED_BYTES_MAX >> 20;
-            return Err(FileError::TooLarge(format!("it unpacks to more than {most} MB")));
+            return Err(FileError::TooLarge(format!("it exceeds {most} MB when decompressed")));
         }
         Ok(Package(zip))
     }
 
-    /// Returns true if a part has this path, or lies in a folder with this path.
-    pub(super) fn has(&self, path: &str) -> bool {
+    /// Returns true if a part exists at or under this path.
+    pub(super) fn contains(&self, path: &str) -> bool {
         self.count(path) > 0
     }
 
-    /// Returns the number of parts whose paths start with this text.
+    /// Returns the number of parts with this path prefix.
     pub(super) fn count(&self, start: &str) -> usize {
         self.0.file_names().filter(|name| name.as_ref().is_ok_and(|name| name.starts_with(start))).count()
     }
 
-    /// Returns the paths of the parts that start with this text.
+    /// Returns the part paths with this prefix.
     pub(super) fn paths(&self, start: &str) -> Vec<String> {
         let names = self.0.file_names().filter_map(|name| Some(name.ok()?.into_owned()));
         names.filter(|name| name.starts_with(start)).collect()
     }
 
-    /// Returns the bytes of a part, or `None` if it is missing or has more than `bytes_max`.
+    /// Returns a part's bytes, or `None` if it is missing or larger than `bytes_max`.
     pub(super) fn bytes(&mut self, part: &str, bytes_max: usize) -> Result<Option<Vec<u8>>, FileError> {
         let Some(at) = self.0.index_for_name(part) else { return Ok(None) };
         let mut bytes = Vec::new();
@@ -68,17 +68,17 @@ impl<'f> Package<'f> {
         Ok((bytes.len() <= bytes_max).then_some(bytes))
     }
 
-    /// Visits all elements of a part in the order of their starts. A missing part has none.
-    pub(super) fn elements(
+    /// Visits a part's elements in document order. A missing part is treated as empty.
+    pub(super) fn visit_elements(
         &mut self,
         part: &str,
         mut visit: impl FnMut(&BytesStart<'_>) -> Result<(), FileError>,
     ) -> Result<(), FileError> {
-        self.events(part, |event| if let Event::Start(element) = event { visit(&element) } else { Ok(()) })
+        self.visit_events(part, |event| if let Event::Start(element) = event { visit(&element) } else { Ok(()) })
     }
 
-    /// Visits all starts, ends and texts of a part in their order. A missing part has none.
-    pub(super) fn events(
+    /// Visits a part's start tags, end tags and text in order. A missing part is treated as empty.
+    pub(super) fn visit_events(
         &mut self,
         part: &str,
         mut visit: impl FnMut(Event<'_>) -> Result<(), FileError>,
@@ -97,16 +97,16 @@ impl<'f> Package<'f> {
         }
     }
 
-    /// Returns the relationships of a part. Those of the whole file belong to the empty path.
-    pub(super) fn relations(&mut self, part: &str) -> Result<Vec<Relation>, FileError> {
+    /// Returns a part's relationships. Use the empty path for the package-level ones.
+    pub(super) fn relationships(&mut self, part: &str) -> Result<Vec<Relationship>, FileError> {
         let (folder, name) = part.rsplit_once('/').map_or(("", part), |(folder, name)| (folder, name));
-        let (mut found, place) = (Vec::new(), path(folder, &format!("_rels/{name}.rels")));
-        self.elements(&place, |element| {
+        let (mut found, place) = (Vec::new(), resolve_path(folder, &format!("_rels/{name}.rels")));
+        self.visit_elements(&place, |element| {
             if element.local_name().as_ref() == "Relationship" {
                 let text = |name| attribute(element, name).unwrap_or_default().into_owned();
                 let kind = text("Type").rsplit('/').next().unwrap_or_default().to_owned();
                 let address = quick_xml::escape::unescape(&text("Target")).unwrap_or_default().into_owned();
-                found.push(Relation { id: text("Id"), kind, target: path(folder, &text("Target")), address });
+                found.push(Relationship { id: text("Id"), kind, target: resolve_path(folder, &text("Target")), address });
             }
             Ok(())
         })?;
@@ -114,8 +114,8 @@ impl<'f> Package<'f> {
     }
 }
 
-/// Returns the path of a part that is named in a folder.
-pub(super) fn path(folder: &str, target: &str) -> String {
+/// Resolves a part path relative to a directory.
+pub(super) fn resolve_path(folder: &str, target: &str) -> String {
     if let Some(whole) = target.strip_prefix('/') {
         return whole.to_owned();
     }
@@ -130,7 +130,7 @@ pub(super) fn path(folder: &str, target: &str) -> String {
     steps.join("/")
 }
 
-/// Returns an attribute of an element, by its name without a namespace.
+/// Returns an element's attribute by local name.
 pub(super) fn attribute<'a>(element: &'a BytesStart<'_>, name: &str) -> Option<Cow<'a, str>> {
     let mut all = element.attributes();
     let mut found = all.with_checks(false).flatten();

@@ -1,129 +1,127 @@
-//! Reads files in a separate process, with limited memory and time. A file may unpack to much more than its
-//! own size, and a defect of a reader ends only that process.
+//! Reads files in a separate process with memory and time limits. A file can unpack to many times its size,
+//! and a parser bug only kills that process.
 
 use rustidocs_calc::process::{EngineProcess, Program, serve_as};
 use serde::{Deserialize, Serialize};
 use shared::limits::{FILE_BYTES_MAX, FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX};
-use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use shared::protocol::state_vector::ClientId;
 
 use super::FileError;
-use super::import::{Imported, Options, import};
+use super::import::{ImportedSpreadsheet, ImportOptions, import};
 use super::losses::Losses;
 use super::prose::{self, Notes};
 
-/// Argument that starts a program as a reader of files. Its limits follow.
+/// The flag that starts a binary as a file reader. Followed by its limits.
 const FLAG: &str = "--file-reader";
 
-/// The first number of a request: what its bytes are.
+/// A request's leading number, which identifies the payload type.
 const SHEET: u64 = 0;
 const TEXTS: u64 = 1;
 const CLIPBOARD: u64 = 2;
 
-/// The answer before the updates.
+/// The response header that precedes the updates.
 #[derive(Serialize, Deserialize)]
-struct Head(Result<Losses, FileError>);
+struct ResponseHeader(Result<Losses, FileError>);
 
-/// Runs this process as a reader of files if it was started as one, and returns its exit code. Every program
-/// that imports files must call this first in its main function.
-pub fn serve_if_asked() -> Option<std::process::ExitCode> {
-    serve_as(FLAG, || Box::new(|request| answer(&request).ok()))
+/// If this process was started as a file reader, runs it and returns its exit code. Every binary that imports
+/// files must call this first thing in main.
+pub fn serve_if_requested() -> Option<std::process::ExitCode> {
+    serve_as(FLAG, || Box::new(|request| handle_request(&request).ok()))
 }
 
-/// Reads a file in a separate process, and waits for it. A program that never called the `serve_if_asked` of
-/// the engine, such as a test, reads it on this thread.
+/// Reads a file in a separate process and waits for the result. A binary that never called the engine's
+/// `serve_if_asked`, such as a test, reads it on this thread.
 ///
 /// # Errors
 ///
-/// [`FileError::TooLarge`] if the file has more than [`FILE_BYTES_MAX`] bytes, and the errors of
-/// [`read_with`].
-pub fn read(file: &[u8], options: &Options, client: ClientId) -> Result<Imported, FileError> {
+/// [`FileError::TooLarge`] if the file exceeds [`FILE_BYTES_MAX`] bytes, or any error from [`read_with`].
+pub fn read(file: &[u8], options: &ImportOptions, client: ClientId) -> Result<ImportedSpreadsheet, FileError> {
     match reader_for(file)? {
         Some(program) => read_with(&program, file, options, client),
         None => import(file, options, client),
     }
 }
 
-/// Reads the texts in a file with this name, as [`read`] does for a sheet.
+/// Like [`read`], but reads the text documents in a file with this name.
 ///
 /// # Errors
 ///
-/// The file is too large, has no text, is damaged, or its process ends.
-pub fn read_texts(file: &[u8], name: &str) -> Result<Notes, FileError> {
+/// The file is too large, has no text or is corrupt, or the reader process terminated.
+pub fn read_documents(file: &[u8], name: &str) -> Result<Notes, FileError> {
     match reader_for(file)? {
-        Some(program) => ask_for_notes(&program, TEXTS, name, file),
+        Some(program) => request_notes(&program, TEXTS, name, file),
         None => prose::read(file, name),
     }
 }
 
-/// Reads the HTML of a clipboard in the same way. The answer has one note, or none if the plain text of the
-/// clipboard says as much.
+/// Reads clipboard HTML the same way. Returns one note, or none if the clipboard's plain text is equivalent.
 ///
 /// # Errors
 ///
-/// The HTML is too large or too deep, or its process ends.
+/// The HTML is too large or too deeply nested, or the reader process terminated.
 pub fn read_clipboard(html: &[u8]) -> Result<Notes, FileError> {
     match reader_for(html)? {
-        Some(program) => ask_for_notes(&program, CLIPBOARD, "", html),
+        Some(program) => request_notes(&program, CLIPBOARD, "", html),
         None => prose::read_clipboard(html),
     }
 }
 
-/// Returns this program with the limits of a reader, if it can be one.
+/// Returns the current binary with reader limits applied, if it can act as a reader.
 fn reader_for(file: &[u8]) -> Result<Option<Program>, FileError> {
     if file.len() > FILE_BYTES_MAX {
-        return Err(FileError::TooLarge(format!("at most {} MB", FILE_BYTES_MAX >> 20)));
+        return Err(FileError::TooLarge(format!("the limit is {} MB", FILE_BYTES_MAX >> 20)));
     }
     let (memory_bytes, seconds) = (FILE_MEMORY_BYTES_MAX, FILE_SECONDS_MAX);
-    Ok(Program::own().map(|Program { path, .. }| Program { path, memory_bytes, seconds }))
+    Ok(Program::current().map(|Program { path, .. }| Program { path, memory_bytes, seconds }))
 }
 
-/// Reads a file in a process of this program, with the limits of the program.
+/// Reads a file in a child process running the given program, under its limits.
 ///
 /// # Errors
 ///
-/// [`FileError::Limit`] if the process cannot start, or ends without a valid answer. Otherwise the reason why
-/// it refused the file, as for [`import()`].
+/// [`FileError::Limit`] if the process cannot start or exits without a valid response. Otherwise the reason
+/// it rejected the file, as for [`import()`].
 pub fn read_with(
     program: &Program,
     file: &[u8],
-    options: &Options,
+    options: &ImportOptions,
     client: ClientId,
-) -> Result<Imported, FileError> {
+) -> Result<ImportedSpreadsheet, FileError> {
     let mut request = Vec::with_capacity(file.len() + 100);
     write_number(&mut request, SHEET);
     write_number(&mut request, client);
     write_byte_string(&mut request, &serde_json::to_vec(options).unwrap_or_default());
     write_byte_string(&mut request, file);
-    imported(&ask(program, &request)?).map_err(|_| FileError::Limit)?
+    decode_import_response(&send_request(program, &request)?).map_err(|_| FileError::Limit)?
 }
 
-fn ask(program: &Program, request: &[u8]) -> Result<Vec<u8>, FileError> {
+fn send_request(program: &Program, request: &[u8]) -> Result<Vec<u8>, FileError> {
     EngineProcess::start_as(FLAG, program)
-        .and_then(|mut process| process.ask(request))
+        .and_then(|mut process| process.call(request))
         .map_err(|_| FileError::Limit)
 }
 
-fn ask_for_notes(program: &Program, kind: u64, name: &str, file: &[u8]) -> Result<Notes, FileError> {
+fn request_notes(program: &Program, kind: u64, name: &str, file: &[u8]) -> Result<Notes, FileError> {
     let mut request = Vec::with_capacity(file.len() + 100);
     write_number(&mut request, kind);
     write_byte_string(&mut request, name.as_bytes());
     write_byte_string(&mut request, file);
-    let answer = ask(program, &request)?;
-    let (mut reader, ended) = (Reader::new(&answer), |_: BadEncoding| FileError::Limit);
+    let answer = send_request(program, &request)?;
+    let (mut reader, ended) = (Lib0Reader::new(&answer), |_: Lib0Error| FileError::Limit);
     let mut notes: Notes =
         serde_json::from_slice(reader.byte_string().map_err(ended)?).unwrap_or(Err(FileError::Limit))?;
     for _ in 0..reader.count(1).map_err(ended)? {
-        notes.keep(reader.byte_string().map_err(ended)?.to_vec()).ok_or(FileError::Limit)?;
+        notes.store_image(reader.byte_string().map_err(ended)?.to_vec()).ok_or(FileError::Limit)?;
     }
     Ok(notes)
 }
 
-fn answer(request: &[u8]) -> Result<Vec<u8>, BadEncoding> {
-    let mut reader = Reader::new(request);
+fn handle_request(request: &[u8]) -> Result<Vec<u8>, Lib0Error> {
+    let mut reader = Lib0Reader::new(request);
     let kind = reader.number()?;
     if kind == SHEET {
-        return answer_with_sheet(reader);
+        return handle_sheet_request(reader);
     }
     let (name, file) = (String::from_utf8_lossy(reader.byte_string()?), reader.byte_string()?);
     let notes = if kind == TEXTS { prose::read(file, &name) } else { prose::read_clipboard(file) };
@@ -135,12 +133,12 @@ fn answer(request: &[u8]) -> Result<Vec<u8>, BadEncoding> {
     Ok(out)
 }
 
-fn answer_with_sheet(mut reader: Reader<'_>) -> Result<Vec<u8>, BadEncoding> {
+fn handle_sheet_request(mut reader: Lib0Reader<'_>) -> Result<Vec<u8>, Lib0Error> {
     let client = reader.number()?;
     let options = serde_json::from_slice(reader.byte_string()?).unwrap_or_default();
     let (head, updates) = match import(reader.byte_string()?, &options, client) {
-        Ok(Imported { updates, losses }) => (Head(Ok(losses)), updates),
-        Err(error) => (Head(Err(error)), Vec::new()),
+        Ok(ImportedSpreadsheet { updates, losses }) => (ResponseHeader(Ok(losses)), updates),
+        Err(error) => (ResponseHeader(Err(error)), Vec::new()),
     };
     let mut out = Vec::new();
     write_byte_string(&mut out, &serde_json::to_vec(&head).unwrap_or_default());
@@ -149,12 +147,12 @@ fn answer_with_sheet(mut reader: Reader<'_>) -> Result<Vec<u8>, BadEncoding> {
     Ok(out)
 }
 
-fn imported(answer: &[u8]) -> Result<Result<Imported, FileError>, BadEncoding> {
-    let mut reader = Reader::new(answer);
-    let Ok(Head(head)) = serde_json::from_slice(reader.byte_string()?) else {
+fn decode_import_response(answer: &[u8]) -> Result<Result<ImportedSpreadsheet, FileError>, Lib0Error> {
+    let mut reader = Lib0Reader::new(answer);
+    let Ok(ResponseHeader(head)) = serde_json::from_slice(reader.byte_string()?) else {
         return Ok(Err(FileError::Limit));
     };
     let updates = (0..reader.count(1)?).map(|_| Ok(reader.byte_string()?.to_vec()));
-    let updates = updates.collect::<Result<_, BadEncoding>>()?;
-    Ok(head.map(|losses| Imported { updates, losses }))
+    let updates = updates.collect::<Result<_, Lib0Error>>()?;
+    Ok(head.map(|losses| ImportedSpreadsheet { updates, losses }))
 }

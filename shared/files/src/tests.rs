@@ -1,4 +1,4 @@
-//! Documents go through files and come back.
+//! Export and import round-trip tests.
 
 use rustidocs_calc::view::export::to_json;
 use rustidocs_calc::{EvaluatorClient, Values};
@@ -10,17 +10,17 @@ use rustidocs_sheet::document::genesis::{FIRST_SHEET, genesis};
 use rustidocs_sheet::style::rules::{Rule, Test};
 use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style};
 use rustidocs_sheet::{
-    Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
+    SheetAction, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, InputContext, Position, Sheet,
     SheetDocument, Workbook,
 };
 
 use super::*;
 
 pub(super) fn at(name: &str) -> Position {
-    Position::named(name).unwrap()
+    Position::from_a1(name).unwrap()
 }
 
-pub(super) fn file(document: &SheetDocument, format: Format) -> export::Exported {
+pub(super) fn file(document: &SheetDocument, format: Format) -> export::ExportedFile {
     let mut evaluator = EvaluatorClient::spawn_with(None, || {}).unwrap();
     evaluator.load(document.workbook());
     let values = evaluator.wait(wait::TIMEOUT).unwrap();
@@ -28,7 +28,7 @@ pub(super) fn file(document: &SheetDocument, format: Format) -> export::Exported
 }
 
 pub(super) fn document(file: &[u8]) -> (SheetDocument, Losses) {
-    let Imported { updates, losses } = import::import(file, &Options::default(), 5).unwrap();
+    let ImportedSpreadsheet { updates, losses } = import::import(file, &ImportOptions::default(), 5).unwrap();
     let mut document = SheetDocument::new(6).unwrap();
     let updates: Vec<&[u8]> = updates.iter().map(Vec::as_slice).collect();
     assert!(document.apply(&updates).1.iter().all(Result::is_ok));
@@ -36,22 +36,22 @@ pub(super) fn document(file: &[u8]) -> (SheetDocument, Losses) {
     let state = entries::join([&genesis()[..]].into_iter().chain(updates)).unwrap();
     assert_eq!(SheetDocument::load(7, &state).unwrap().document().revision(), document.document().revision());
     let [read, merged] =
-        [&Workbook::of_state(&state).unwrap(), document.workbook()].map(|it| to_json(it, &Values::default()));
+        [&Workbook::from_state(&state).unwrap(), document.workbook()].map(|it| to_json(it, &Values::default()));
     assert_eq!(read, merged);
     (document, losses)
 }
 
-fn typed(document: &SheetDocument, sheet: &Sheet, name: &str) -> String {
-    document.workbook().typed(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
+fn input_text(document: &SheetDocument, sheet: &Sheet, name: &str) -> String {
+    document.workbook().input_text(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
 }
 
 #[test]
-fn a_document_comes_back_from_xlsx_as_it_was() {
+fn document_round_trips_through_xlsx() {
     let mut ours = SheetDocument::new(7).unwrap();
     let long_name = "A name that is longer than 31 letters";
     let (other, _) = ours.add_sheet(Some(long_name)).unwrap();
     ours.type_into(&other, at("B2"), "'007").unwrap();
-    // Files count each of these letters twice.
+    // File formats count each of these characters as two.
     ours.type_into(&other, at("B3"), &"😀".repeat(20_000)).unwrap();
     let cells = [
         ("A1", "1.5"),
@@ -87,21 +87,21 @@ fn a_document_comes_back_from_xlsx_as_it_was() {
     ours.write_note(FIRST_SHEET, at("A1"), "Ana", "Is this < 2?\nYes").unwrap();
 
     let exported = file(&ours, Format::Xlsx);
-    let lost = ["1 name of a sheet is shortened", "1 text is cut"];
-    assert_eq!(exported.losses.words(), lost);
+    let lost = ["1 long sheet name (shortened)", "1 long text value (truncated)"];
+    assert_eq!(exported.losses.descriptions(), lost);
     let (back, losses) = document(&exported.bytes);
     assert!(losses.is_empty(), "{losses:?}");
     let [sheet, second] = back.workbook().sheets() else { panic!("two sheets") };
     assert_eq!((sheet.name(), second.name()), ("Sheet1", &long_name[..31]));
     for (name, text) in cells.iter().filter(|(name, _)| *name != "A4") {
-        assert_eq!(typed(&back, sheet, name), *text, "{name}");
+        assert_eq!(input_text(&back, sheet, name), *text, "{name}");
     }
-    assert_eq!(typed(&back, sheet, "A4"), format!("='{}'!B2&\"!\"", &long_name[..31]));
-    assert_eq!((typed(&back, sheet, "C2"), typed(&back, second, "B2")), (String::new(), "007".to_owned()));
+    assert_eq!(input_text(&back, sheet, "A4"), format!("='{}'!B2&\"!\"", &long_name[..31]));
+    assert_eq!((input_text(&back, sheet, "C2"), input_text(&back, second, "B2")), (String::new(), "007".to_owned()));
     assert_eq!(sheet.style(sheet.key_at(0, 0).unwrap()), Some(&style));
     assert_eq!(sheet.merges().collect::<Vec<_>>(), [CellRange::between(at("E1"), at("F2"))]);
     assert_eq!((sheet.rows().frozen(), sheet.cols().frozen()), (1, 0));
-    let note = sheet.note(sheet.key_at(0, 0).unwrap()).map(notes::words);
+    let note = sheet.note(sheet.key_at(0, 0).unwrap()).map(notes::format_note);
     assert_eq!(note.as_deref(), Some("Ana: Is this < 2?\nYes"));
     assert_eq!(sheet.cols().sizes().collect::<Vec<_>>(), [(1, 170.0)]);
     let hidden: Vec<usize> = sheet.rows().sizes().map(|(row, _)| row).collect();
@@ -118,15 +118,15 @@ pub(super) fn range(from: &str, to: &str) -> CellRange {
     CellRange::between(at(from), at(to))
 }
 
-/// Writes a document as xlsx and reads it again. The file must keep everything.
-pub(super) fn through_xlsx(ours: &SheetDocument) -> SheetDocument {
+/// Exports a document as xlsx and imports it again, asserting that nothing is lost.
+pub(super) fn xlsx_round_trip(ours: &SheetDocument) -> SheetDocument {
     let exported = file(ours, Format::Xlsx);
     assert!(exported.losses.is_empty(), "{:?}", exported.losses);
     document(&exported.bytes).0
 }
 
 #[test]
-fn charts_of_every_kind_come_back_from_xlsx() {
+fn all_chart_types_round_trip_through_xlsx() {
     for (kind, series_in_rows) in ChartKind::ALL.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let mut ours = SheetDocument::new(7).unwrap();
         ours.rename_sheet(FIRST_SHEET, "Ana's & Ben's").unwrap();
@@ -136,7 +136,7 @@ fn charts_of_every_kind_come_back_from_xlsx() {
             (ChartKind::Pie, true) => "D3",
             _ => "D4",
         };
-        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(range("B2", last)))).unwrap();
+        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Insert(range("B2", last)))).unwrap();
         let change = ChartChange {
             kind: Some(kind),
             title: Some("Sold!Q1".into()),
@@ -145,22 +145,22 @@ fn charts_of_every_kind_come_back_from_xlsx() {
             ..ChartChange::default()
         };
         let id = ours.workbook().sheets()[0].charts().next().unwrap().0.to_owned();
-        ours.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
+        ours.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
         let charts =
             |of: &SheetDocument| Vec::from_iter(of.workbook().sheets()[0].charts().map(|it| it.1.clone()));
-        assert_eq!(charts(&through_xlsx(&ours)), charts(&ours));
+        assert_eq!(charts(&xlsx_round_trip(&ours)), charts(&ours));
     }
 }
 
 #[test]
-fn conditional_formats_and_lists_come_back_from_xlsx() {
+fn conditional_formats_and_lists_round_trip_through_xlsx() {
     let mut ours = SheetDocument::new(7).unwrap();
     let style =
         Style { bold: true, color: Some("#9c0006".into()), fill: Some("#ffc7ce".into()), ..Style::default() };
     for test in Test::ALL {
         for (cells, value) in [(range("B2", "C9"), "-1.5"), (range("A1", "A1048576"), "5\" & <more>")] {
             let value = if test == Test::Formula { "=$A2>LEN(\"5 & <more>\")" } else { value };
-            if let Some(rule) = Rule::typed(test, &[value, "7"], style.clone(), &InputContext::default()) {
+            if let Some(rule) = Rule::from_input(test, &[value, "7"], style.clone(), &InputContext::default()) {
                 ours.add_rule(FIRST_SHEET, cells, &rule).unwrap();
             }
         }
@@ -175,11 +175,11 @@ fn conditional_formats_and_lists_come_back_from_xlsx() {
         let lists = range("A1", "G7").positions().map(|at| {
             workbook
                 .validation_at(FIRST_SHEET, at)
-                .map(|list| (workbook.typed_validation(FIRST_SHEET, list), list.strict))
+                .map(|list| (workbook.validation_input(FIRST_SHEET, list), list.strict))
         });
         (rules.collect::<Vec<_>>(), lists.collect::<Vec<_>>())
     };
-    assert_eq!(seen(&through_xlsx(&ours)), seen(&ours));
+    assert_eq!(seen(&xlsx_round_trip(&ours)), seen(&ours));
 }
 
 /// Returns a file whose first sheet has this XML.
@@ -199,7 +199,7 @@ fn with_sheet(xml: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_shared_formula_is_shifted_from_the_cell_that_holds_its_text() {
+fn shared_formula_is_shifted_from_its_defining_cell() {
     let text =
         |cells: &str, index: u8, text: &str| format!("<f t='shared' ref='{cells}' si='{index}'>{text}</f>");
     let same = |index: u8| format!("<f t='shared' si='{index}'/>");
@@ -207,14 +207,14 @@ fn a_shared_formula_is_shifted_from_the_cell_that_holds_its_text() {
         ("B1", "<v>1</v>".to_owned(), "1"),
         ("C1", text("C1:D2", 1, "'Q1'!A1+LOG10($A1)&amp;\"A1\""), "='Q1'!A1+LOG10($A1)&\"A1\""),
         ("D1", same(1), "='Q1'!B1+LOG10($A1)&\"A1\""),
-        // Its text comes later.
+        // Its definition comes later.
         ("E1", same(2), "=SUM(A:A,$A$1:A1)"),
         ("B2", text("B1:B4", 0, "A2*2"), "=A2*2"),
         ("C2", same(1), "='Q1'!A2+LOG10($A2)&\"A1\""),
         ("F2", text("E1:F2", 2, "SUM(B:B,$A$1:B2)"), "=SUM(B:B,$A$1:B2)"),
         ("B3", same(0), "=A3*2"),
         ("B4", same(0), "=A4*2"),
-        // Its text is missing.
+        // Its definition is missing.
         ("C4", same(9) + "<v>5</v>", "5"),
     ];
     let xml =
@@ -222,16 +222,16 @@ fn a_shared_formula_is_shifted_from_the_cell_that_holds_its_text() {
     let (ours, losses) =
         document(&with_sheet(&format!("<sheetData>{}</sheetData>", xml.collect::<String>())));
     for (name, _, formula) in cells {
-        assert_eq!(typed(&ours, &ours.workbook().sheets()[0], name), formula, "{name}");
+        assert_eq!(input_text(&ours, &ours.workbook().sheets()[0], name), formula, "{name}");
     }
     assert_eq!(losses.count(losses::Lost::Formulas), 1);
 }
 
 #[test]
-fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_as_they_were() {
+fn formula_like_text_round_trips_unevaluated_through_libreoffice() {
     use rustidocs_calc::view::export::workbook_to_csv;
     use rustidocs_runtime::fs;
-    use rustidocs_runtime::testing::{TempFolder, office};
+    use rustidocs_runtime::testing::{TestDir, office};
     use rustidocs_sheet::Cell;
     let texts = [
         "=1+1",
@@ -268,7 +268,7 @@ fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_a
 
     ours.add_sheet(Some("a,=1+1")).unwrap();
     let snapshot = workbook_to_csv(ours.workbook(), &Default::default()).into_bytes();
-    let folder = TempFolder::new("csv");
+    let folder = TestDir::new("csv");
     let files = [("a.csv", csv), ("b.tsv", tsv), ("c.csv", snapshot), ("plain.csv", b"=1+1\n".to_vec())];
     let paths = files.map(|(name, bytes)| {
         fs::write(folder.path().join(name), bytes).unwrap();
@@ -281,24 +281,24 @@ fn texts_that_look_like_formulas_are_not_computed_by_libreoffice_and_come_back_a
 }
 
 #[test]
-fn a_sheet_with_too_many_merged_cells_or_too_deep_xml_is_refused() {
+fn rejects_too_many_merged_cells_or_deeply_nested_xml() {
     use shared::limits::{FILE_MERGES_MAX, FILE_NESTING_MAX};
     let refusal = |xml: String| {
         let file = with_sheet(&format!("<sheetData/>{xml}"));
-        import::import(&file, &Options::default(), 5).unwrap_err().to_string()
+        import::import(&file, &ImportOptions::default(), 5).unwrap_err().to_string()
     };
     let merges = (1..=FILE_MERGES_MAX + 1).map(|row| format!("<mergeCell ref='A{row}:B{row}'/>"));
     assert_eq!(refusal(merges.collect()), "the file is too large: it has too many merged cells");
     let deep = "<a>".repeat(FILE_NESTING_MAX) + &"</a>".repeat(FILE_NESTING_MAX);
     assert_eq!(
         refusal(format!("<dataValidation>{deep}</dataValidation>")),
-        "the file is damaged: its XML is nested too deep"
+        "the file is damaged: its XML is nested too deeply"
     );
 }
 
 #[test]
-fn damaged_and_huge_files_are_refused_in_words() {
-    let refused = |file: &[u8]| import::import(file, &Options::default(), 5).unwrap_err();
+fn corrupt_and_huge_files_are_rejected_with_a_message() {
+    let refused = |file: &[u8]| import::import(file, &ImportOptions::default(), 5).unwrap_err();
     assert_eq!(refused(&[0; 100]), FileError::Unknown);
     let stream = "EncryptedPackage".encode_utf16().flat_map(u16::to_le_bytes);
     assert_eq!(
@@ -307,7 +307,7 @@ fn damaged_and_huge_files_are_refused_in_words() {
     );
     assert!(matches!(refused(import::COMPOUND), FileError::Damaged(_)));
     assert!(matches!(refused(b"PK\x03\x04 cut off"), FileError::Damaged(_)));
-    // Zeros, which are merely more than a file may have.
+    // Just zeros, but more than the size limit allows.
     let empty = || zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     let mut part = empty();
     part.start_file("0", zip::write::SimpleFileOptions::default()).unwrap();
@@ -322,7 +322,7 @@ fn damaged_and_huge_files_are_refused_in_words() {
 }
 
 #[test]
-fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
+fn formulas_differing_from_cached_values_are_counted_and_annotated() {
     let mut book = rust_xlsxwriter::Workbook::new();
     let sheet = book.add_worksheet();
     sheet.write_column(0, 0, [10, 20, 30]).unwrap();
@@ -332,7 +332,7 @@ fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
         ("=B2+1", "45001"),
         ("=1/0", "#NUM!"),
         ("=A1>1", "1"),
-        // The file has the value of a program in another language.
+        // The cached value comes from an application in another language.
         ("=TEXT(A1,\"mmmm\")", "enero"),
     ];
     for (row, (formula, value)) in (0..).zip(formulas) {
@@ -341,13 +341,10 @@ fn formulas_with_another_value_than_in_the_file_are_counted_and_get_a_note() {
     let spilling = rust_xlsxwriter::Formula::new("=A1:A3*2").set_result("20");
     sheet.write_dynamic_formula(6, 1, spilling).unwrap();
     let (ours, losses) = document(&book.save_to_buffer().unwrap());
-    assert_eq!(
-        losses.words(),
-        ["2 values of formulas (they give others here: see the notes on their cells)"]
-    );
+    assert_eq!(losses.descriptions(), ["2 formula results (differ after recalculation; see the cell notes)"]);
     let noted = ours.workbook().sheets()[0].notes_in(range("A1", "C9"));
     let noted: Vec<String> =
-        noted.iter().map(|(at, note)| format!("{} {}", at.name(), notes::words(note))).collect();
+        noted.iter().map(|(at, note)| format!("{} {}", at.name(), notes::format_note(note))).collect();
     let (value, size) = ("had the value “enero”", "filled 1 cell");
     assert_eq!(
         noted,

@@ -1,5 +1,5 @@
-//! Files with separators between the values: csv (RFC 4180) and tsv. They do not say how they are written, so
-//! it is guessed. The person sees a preview and can correct it.
+//! Delimited text files: csv (RFC 4180) and tsv. They do not declare their dialect, so it is detected, and
+//! the user can correct it in a preview.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, UTF_8};
 use rustidocs_sheet::document::genesis::FIRST_NAME;
-use rustidocs_sheet::exchange::csv::unescaped;
+use rustidocs_sheet::exchange::csv::unescape_formula;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::exchange::pasted::piece;
-use rustidocs_sheet::format::show;
-use rustidocs_sheet::{InputContext, Locale, Position, Style, Typed};
+use rustidocs_sheet::exchange::pasted::split_field;
+use rustidocs_sheet::format::format_value;
+use rustidocs_sheet::{InputContext, Locale, Position, Style, CellInput};
 use serde::{Deserialize, Serialize};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
@@ -22,69 +22,69 @@ use super::losses::{Losses, Lost};
 pub const ENCODINGS: [&str; 7] =
     ["UTF-8", "windows-1252", "windows-1250", "windows-1251", "UTF-16LE", "Shift_JIS", "GBK"];
 
-/// Separators, those first that seldom stand in texts and numbers.
+/// Candidate separators, ordered from least likely to appear in text and numbers.
 const SEPARATORS: [char; 4] = ['\t', ';', '|', ','];
 
-/// Bytes of a file from which its form is guessed, and which a preview shows.
+/// Number of leading bytes used for dialect detection and the preview.
 const SAMPLE_BYTES: usize = 64 * 1024;
 
-/// Most rows and columns of a preview.
+/// Maximum number of rows and columns in a preview.
 const PREVIEW_LINES: usize = 12;
 
-/// How a text file is written.
+/// The dialect of a delimited text file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
-pub struct TextForm {
-    /// Name of its encoding, such as `UTF-8` (Encoding Standard).
+pub struct CsvDialect {
+    /// Encoding name, such as `UTF-8` (Encoding Standard).
     pub encoding: String,
-    /// Sign between the values.
+    /// Field separator.
     pub separator: char,
-    /// Sign between whole and decimal digits.
+    /// Decimal separator.
     pub decimal: char,
 }
 
-impl TextForm {
-    /// Checks a form that a person has named.
+impl CsvDialect {
+    /// Validates a user-supplied dialect.
     ///
     /// # Errors
-    /// No file can be read in this form. The text gives the reason.
+    /// The dialect is unusable. The message gives the reason.
     pub fn check(&self) -> Result<(), String> {
         if Encoding::for_label_no_replacement(self.encoding.as_bytes()).is_none() {
-            Err(format!("there is no encoding {:?}", self.encoding))
+            Err(format!("unknown encoding {:?}", self.encoding))
         } else if matches!(self.separator, '"' | '\r' | '\n') {
-            Err(format!("{:?} cannot be the separator", self.separator))
+            Err(format!("{:?} is not a valid separator", self.separator))
         } else if !matches!(self.decimal, '.' | ',' | '\u{66b}') {
-            Err("the decimal sign is a point or a comma".to_owned())
+            Err("the decimal separator must be a period or a comma".to_owned())
         } else {
             Ok(())
         }
     }
 }
 
-/// The first rows of a text file as they would be read.
+/// The first rows of a text file, as they would be imported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, utoipa::ToSchema)]
 pub struct Preview {
-    /// The form in which the file was read.
-    pub form: TextForm,
-    /// The texts that cells would show.
+    /// The dialect used to read the file.
+    pub form: CsvDialect,
+    /// The text each cell would display.
     pub rows: Vec<Vec<String>>,
 }
 
-/// Guesses how a file is written.
-pub fn guess(file: &[u8], locale: &Locale) -> TextForm {
-    let encoding = Encoding::for_bom(file).map_or_else(|| encoding_of(file), |(encoding, _)| encoding);
+/// Detects a file's dialect.
+pub fn guess(file: &[u8], locale: &Locale) -> CsvDialect {
+    let encoding = Encoding::for_bom(file).map_or_else(|| detect_encoding(file), |(encoding, _)| encoding);
     let text = encoding.decode(sample(file)).0;
-    let (named, text) = named_separator(&text);
-    let separator = named.unwrap_or_else(|| separator_of(text));
-    let decimal = decimal_of(text, separator, locale);
-    TextForm { encoding: encoding.name().to_owned(), separator, decimal }
+    let (named, text) = declared_separator(&text);
+    let separator = named.unwrap_or_else(|| detect_separator(text));
+    let decimal = detect_decimal(text, separator, locale);
+    CsvDialect { encoding: encoding.name().to_owned(), separator, decimal }
 }
 
-/// Reads the beginning of a file, in the given form or a guessed one.
+/// Reads the start of a file using the given or detected dialect.
 ///
 /// # Errors
 ///
-/// [`FileError::TooLarge`] if even the beginning exceeds the limits of a sheet.
-pub fn preview(file: &[u8], form: Option<&TextForm>, locale: &Locale) -> Result<Preview, FileError> {
+/// [`FileError::TooLarge`] if even that part exceeds the sheet limits.
+pub fn preview(file: &[u8], form: Option<&CsvDialect>, locale: &Locale) -> Result<Preview, FileError> {
     let form = form.cloned().unwrap_or_else(|| guess(file, locale));
     let (book, _) = read(sample(file), Some(&form), locale)?;
     let mut rows = vec![Vec::new(); PREVIEW_LINES];
@@ -92,20 +92,20 @@ pub fn preview(file: &[u8], form: Option<&TextForm>, locale: &Locale) -> Result<
         let Some(row) = rows.get_mut(at.row).filter(|_| at.col < PREVIEW_LINES) else { continue };
         row.resize(row.len().max(at.col + 1), String::new());
         row[at.col] = match value {
-            Typed::Nothing => String::new(),
-            Typed::Number(number, format) => show(number, format.as_deref(), locale),
-            Typed::Bool(value) => value.to_string().to_uppercase(),
-            Typed::Text(text) | Typed::Formula(text) => text,
+            CellInput::Nothing => String::new(),
+            CellInput::Number(number, format) => format_value(number, format.as_deref(), locale),
+            CellInput::Bool(value) => value.to_string().to_uppercase(),
+            CellInput::Text(text) | CellInput::Formula(text) => text,
         };
     }
     rows.truncate(rows.iter().rposition(|row| !row.is_empty()).map_or(0, |last| last + 1));
     Ok(Preview { form, rows })
 }
 
-/// Reads a file. Each value is read as if it were typed. A formula stays a text.
+/// Reads a file, parsing each value as if typed. Formulas stay text.
 pub(super) fn read(
     file: &[u8],
-    form: Option<&TextForm>,
+    form: Option<&CsvDialect>,
     locale: &Locale,
 ) -> Result<(ImportedWorkbook, Losses), FileError> {
     let form = form.cloned().unwrap_or_else(|| guess(file, locale));
@@ -115,15 +115,15 @@ pub(super) fn read(
     if has_errors {
         losses.add(Lost::Letters, decoded.matches(char::REPLACEMENT_CHARACTER).count());
     }
-    let (_, text) = named_separator(&decoded);
+    let (_, text) = declared_separator(&decoded);
     let fields = fields(text, form.separator)?;
     let context = InputContext { locale: locale.with_decimal(form.decimal), year: None };
     let texts: Vec<&str> = fields.iter().map(|(_, field)| &**field).collect();
-    let typed = Typed::parse_all(&texts, &context);
+    let typed = CellInput::parse_all(&texts, &context);
     let (mut styles, mut places) = (Vec::new(), HashMap::new());
     let (mut cells, mut looks) = (Vec::with_capacity(typed.len()), Vec::new());
     for ((at, field), typed) in fields.iter().zip(typed) {
-        if let Typed::Number(_, Some(format)) = &typed {
+        if let CellInput::Number(_, Some(format)) = &typed {
             let place = *places.entry(format.clone()).or_insert_with(|| {
                 styles.push(Style { number_format: Some(format.clone()), ..Style::default() });
                 styles.len() - 1
@@ -131,8 +131,8 @@ pub(super) fn read(
             looks.push((*at, place));
         }
         let value = match typed {
-            // Foreign formulas are not computed, and most apostrophes belong to the text.
-            Typed::Formula(_) | Typed::Text(_) => Typed::Text(unescaped(field).to_owned()),
+            // Untrusted formulas are not evaluated, and most apostrophes are literal text.
+            CellInput::Formula(_) | CellInput::Text(_) => CellInput::Text(unescape_formula(field).to_owned()),
             typed => typed,
         };
         cells.push(ImportedCell { at: *at, value, formula: None });
@@ -142,15 +142,15 @@ pub(super) fn read(
     Ok((ImportedWorkbook { sheets: vec![sheet], names: Vec::new(), styles }, losses))
 }
 
-/// Returns the fields with content, with their positions.
+/// Returns the non-empty fields and their positions.
 fn fields(text: &str, separator: char) -> Result<Vec<(Position, Cow<'_, str>)>, FileError> {
     let mut fields = Vec::new();
     let (mut at, mut rest) = (Position::default(), text);
     while !rest.is_empty() {
-        let (field, after) = piece(rest, separator);
+        let (field, after) = split_field(rest, separator);
         if !field.is_empty() {
             if at.row >= SHEET_ROWS_MAX || at.col >= SHEET_COLS_MAX || fields.len() >= SHEET_CELLS_MAX {
-                return Err(FileError::TooLarge("it has more cells than a sheet".to_owned()));
+                return Err(FileError::TooLarge("it has more cells than a sheet can hold".to_owned()));
             }
             fields.push((at, field));
         }
@@ -171,10 +171,10 @@ fn sample(file: &[u8]) -> &[u8] {
     }
     let start = &file[..SAMPLE_BYTES];
     match start.iter().rposition(|byte| *byte == b'\n') {
-        // In UTF-16, a zero may belong to the sign.
+        // In UTF-16, a zero byte can be part of the character.
         Some(end) if end % 2 == 1 && start[end - 1] == 0 => &start[..end - 1],
         Some(end) => &start[..end],
-        // Half a letter in UTF-8 would look like another encoding.
+        // A truncated UTF-8 character would look like another encoding.
         None => match std::str::from_utf8(start) {
             Err(cut) if cut.error_len().is_none() => &start[..cut.valid_up_to()],
             _ => start,
@@ -182,8 +182,8 @@ fn sample(file: &[u8]) -> &[u8] {
     }
 }
 
-fn encoding_of(file: &[u8]) -> &'static Encoding {
-    // ASCII is the same in all encodings, so the sample must have the first letters that are not.
+fn detect_encoding(file: &[u8]) -> &'static Encoding {
+    // ASCII is the same in every encoding, so the sample must include the first non-ASCII characters.
     let start = Encoding::ascii_valid_up_to(file).saturating_sub(SAMPLE_BYTES / 2);
     let sample = sample(&file[start..]);
     if std::str::from_utf8(sample).is_ok() {
@@ -194,8 +194,8 @@ fn encoding_of(file: &[u8]) -> &'static Encoding {
     detector.guess(None, Utf8Detection::Allow)
 }
 
-/// Reads the line `sep=;`, with which Excel names the separator. Returns the rest of the text too.
-fn named_separator(text: &str) -> (Option<char>, &str) {
+/// Parses Excel's `sep=;` line, which declares the separator. Also returns the remaining text.
+fn declared_separator(text: &str) -> (Option<char>, &str) {
     let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
     let mut named = first.strip_prefix("sep=").map(|sign| sign.trim_end_matches('\r').chars());
     match named.as_mut().map(|sign| (sign.next(), sign.next())) {
@@ -204,13 +204,13 @@ fn named_separator(text: &str) -> (Option<char>, &str) {
     }
 }
 
-/// Finds the sign that splits most lines into equally many values.
-fn separator_of(text: &str) -> char {
+/// Finds the separator that splits the most lines into the same number of fields.
+fn detect_separator(text: &str) -> char {
     let equal = |separator: &char| {
         let mut counts: HashMap<usize, usize> = HashMap::new();
         let (mut fields, mut rest) = (1, text);
         while !rest.is_empty() {
-            let (_, after) = piece(rest, *separator);
+            let (_, after) = split_field(rest, *separator);
             let Some(sign) = after.chars().next() else { break };
             if sign == *separator {
                 fields += 1;
@@ -225,7 +225,7 @@ fn separator_of(text: &str) -> char {
         }
         counts.into_iter().filter(|(fields, _)| *fields > 1).map(|(_, lines)| lines).max().unwrap_or(0)
     };
-    // Of equally good signs, the first one counts.
+    // Ties go to the first candidate.
     SEPARATORS
         .iter()
         .rev()
@@ -235,14 +235,14 @@ fn separator_of(text: &str) -> char {
         .unwrap_or(',')
 }
 
-/// Finds the decimal sign from the numbers in a text. If there are none, it is that of the person, unless it
-/// separates the values.
-fn decimal_of(text: &str, separator: char, locale: &Locale) -> char {
+/// Detects the decimal separator from the numbers in the text. If there are none, uses the user's, unless
+/// that is the field separator.
+fn detect_decimal(text: &str, separator: char, locale: &Locale) -> char {
     let count = |sign: char| {
         let is_number = |field: &str| {
             let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
             let parts = field.trim().trim_start_matches(['-', '+']).split_once(sign);
-            // Three digits may be a group of thousands.
+            // Three digits could be a thousands group.
             parts.is_some_and(|(whole, places)| digits(whole) && digits(places) && places.len() != 3)
         };
         text.split(['\n', separator]).filter(|field| is_number(field.trim_matches(['"', '\r']))).count()
@@ -260,13 +260,13 @@ fn decimal_of(text: &str, separator: char, locale: &Locale) -> char {
 mod tests {
     use super::*;
 
-    fn guessed(file: &[u8]) -> (String, char, char) {
+    fn detect_dialect(file: &[u8]) -> (String, char, char) {
         let form = guess(file, &Locale::default());
         (form.encoding, form.separator, form.decimal)
     }
 
     #[test]
-    fn encoding_separator_and_decimal_sign_are_guessed() {
+    fn detects_encoding_and_field_and_decimal_separators() {
         for (file, encoding, separator, decimal) in [
             (&b"name,price\nTea,1.5\n"[..], "UTF-8", ',', '.'),
             (b"name;price\nTea;1,5\nMilk, fresh;2,25", "UTF-8", ';', ','),
@@ -276,31 +276,31 @@ mod tests {
             (b"sep=|\na|b", "UTF-8", '|', '.'),
             (b"one column\nof words", "UTF-8", ',', '.'),
         ] {
-            assert_eq!(guessed(file), (encoding.to_owned(), separator, decimal), "{file:?}");
+            assert_eq!(detect_dialect(file), (encoding.to_owned(), separator, decimal), "{file:?}");
         }
     }
 
     #[test]
-    fn a_long_file_is_cut_between_letters() {
+    fn long_file_is_sampled_at_a_character_boundary() {
         for line in ["aé\n", "é\n"] {
             let lines = line.repeat(SAMPLE_BYTES);
-            assert_eq!(guessed(lines.as_bytes()).0, "UTF-8");
+            assert_eq!(detect_dialect(lines.as_bytes()).0, "UTF-8");
         }
-        assert_eq!(guessed(format!("a{}", "é".repeat(SAMPLE_BYTES)).as_bytes()).0, "UTF-8");
+        assert_eq!(detect_dialect(format!("a{}", "é".repeat(SAMPLE_BYTES)).as_bytes()).0, "UTF-8");
         let letters = b"Stra\xdfe;M\xfcller;1,5\nGr\xfc\xdfe;K\xf6ln;2,5\n";
         let late = [&b"a;b\n".repeat(SAMPLE_BYTES)[..], &letters[..]].concat();
-        assert_eq!(guessed(&late).0, "windows-1252");
+        assert_eq!(detect_dialect(&late).0, "windows-1252");
     }
 
     #[test]
-    fn a_preview_shows_what_will_be_in_the_cells() {
+    fn preview_matches_imported_cells() {
         let file = b"day;price\n14.02.2026;1.234,50\n\n\"a\nb\";=1+1";
-        let shown = preview(file, None, &Locale::named("de_DE")).unwrap();
+        let shown = preview(file, None, &Locale::from_name("de_DE")).unwrap();
         assert_eq!(
             shown.rows,
             [vec!["day", "price"], vec!["14.02.2026", "1.234,50"], vec![], vec!["a\nb", "=1+1"]]
         );
-        let form = TextForm { separator: ',', ..shown.form };
-        assert_eq!(preview(file, Some(&form), &Locale::named("de_DE")).unwrap().rows[0], ["day;price"]);
+        let form = CsvDialect { separator: ',', ..shown.form };
+        assert_eq!(preview(file, Some(&form), &Locale::from_name("de_DE")).unwrap().rows[0], ["day;price"]);
     }
 }

@@ -1,11 +1,11 @@
-//! Workbooks as Excel writes them open with the values that they have there.
+//! Tests that Excel workbooks open with the same values as in Excel.
 
-use rustidocs_calc::Value;
+use rustidocs_calc::CalcValue;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{CellRange, Position, SheetDocument};
 
 use super::losses::Lost;
-use super::tests::{at, document, file, range, through_xlsx};
+use super::tests::{at, document, file, range, xlsx_round_trip};
 use super::{Format, Losses};
 
 const MAIN: &str = "xmlns='http://schemas.openxmlformats.org/spreadsheetml/2006/main'";
@@ -14,7 +14,7 @@ const RELATIONS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/r
 /// Cells that most cases read.
 const TENS: &str = "A1 10 | A2 20 | A3 30 | A4 40";
 
-/// Makes a file. A sheet is a name and cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
+/// Builds a file. Each sheet is a name plus cells: `A1 10 | B1 tea | B2 =A1*2 → 20 | C1:C2 {=A1:A2} → 10`.
 /// The first sheet has the table Costs in K1:L4. `names` is XML.
 fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
     let relation = |id: usize, kind: &str, target: &str| {
@@ -49,11 +49,11 @@ fn xlsx(sheets: &[(&str, &str)], names: &str) -> Vec<u8> {
         ("xl/worksheets/_rels/0.xml.rels".to_owned(), all(&relation(0, "table", "../table.xml"))),
         ("xl/table.xml".to_owned(), format!("<table displayName='Costs' ref='K1:L4'>{columns}</table>")),
     ]);
-    zipped(parts)
+    build_zip(parts)
 }
 
-pub(super) fn zipped(parts: Vec<(String, String)>) -> Vec<u8> {
-    super::xls::parts::zipped(parts).unwrap()
+pub(super) fn build_zip(parts: Vec<(String, String)>) -> Vec<u8> {
+    super::xls::parts::build_zip(parts).unwrap()
 }
 
 fn cell(written: &str) -> (Position, String) {
@@ -67,14 +67,14 @@ fn cell(written: &str) -> (Position, String) {
         _ => String::new(),
     };
     let kind = if value.parse::<f64>().is_ok() { "n" } else { "str" };
-    (Position::named(name).unwrap(), format!("<c r='{name}' t='{kind}'>{formula}<v>{value}</v></c>"))
+    (Position::from_a1(name).unwrap(), format!("<c r='{name}' t='{kind}'>{formula}<v>{value}</v></c>"))
 }
 
-/// Opens a file, and checks that each formula is kept and has the value of the file.
+/// Opens a file and checks that every formula is preserved and matches its cached value.
 #[track_caller]
-fn right(sheets: &[(&str, &str)], names: &str) -> SheetDocument {
+fn open_and_verify(sheets: &[(&str, &str)], names: &str) -> SheetDocument {
     let (document, losses) = document(&xlsx(sheets, names));
-    assert_eq!(of_formulas(&losses), [0; 4], "{sheets:?}: {}", notes(&document));
+    assert_eq!(formula_losses(&losses), [0; 4], "{sheets:?}: {}", notes(&document));
     document
 }
 
@@ -84,20 +84,20 @@ fn notes(document: &SheetDocument) -> String {
     format!("{:?}", document.workbook().sheets()[0].notes_in(range))
 }
 
-fn of_formulas(losses: &Losses) -> [usize; 4] {
+fn formula_losses(losses: &Losses) -> [usize; 4] {
     [Lost::Formulas, Lost::Values, Lost::UncomparedValues, Lost::Names].map(|what| losses.count(what))
 }
 
-/// Returns a cell of the first sheet as it is typed, and its value.
-pub(super) fn shown(document: &SheetDocument, name: &str) -> (String, Value) {
-    let (workbook, at) = (document.workbook(), Position::named(name).unwrap());
+/// Returns the input text and value of a cell on the first sheet.
+pub(super) fn input_and_value(document: &SheetDocument, name: &str) -> (String, CalcValue) {
+    let (workbook, at) = (document.workbook(), Position::from_a1(name).unwrap());
     let (sheet, values) = (&workbook.sheets()[0], super::values(workbook).unwrap());
     let key = sheet.key_at(at.row, at.col).unwrap();
-    (workbook.typed(sheet, key), values.of(sheet, key))
+    (workbook.input_text(sheet, key), values.cell_value(sheet, key))
 }
 
 #[test]
-fn formulas_have_the_values_that_excel_stored() {
+fn formulas_match_excel_cached_values() {
     for cells in [
         // Whole columns
         "B1 a | B2 b | B3 a | D1 {=MAX(IF(B:B=\"a\",A:A))} → 30 | D2 =MAX(A:A) → 40 | D3 =COUNTA(A:B) → 7",
@@ -112,7 +112,7 @@ fn formulas_have_the_values_that_excel_stored() {
         "K2 a | K3 b | L2 1 | L3 2 | L4 4 | D1 =SUM(Costs[Price '['#']]) → 7 | D2 =VLOOKUP(\"b\",Costs,2,0) → 2",
         "K1 Item | K3 b | D3 =Costs[[#This Row],[Item]] → b | D4 =ROWS(Costs[#All])&Costs[[#Headers],[Item]] → 4Item",
         "D1 =SUM(Costs[Price '['#']]) → 0 | D2 =COUNT(Costs) → 0",
-        // A range in the place of one value
+        // A range used as a single value
         "B2 =A1:A4*2 → 40 | F1 =MAX(IF(A1:A4>15,A1:A4)) → 0 | F2 =SUM(IF(A1,A1:A4)) → 100 | F3 =SUM(A1:A4*2) → 60",
         "F1 =SUMPRODUCT(LEN(A1:A4)) → 8 | F2 =LOOKUP(2,1/(A1:A4<35),A1:A4) → 30",
         // References
@@ -141,21 +141,21 @@ fn formulas_have_the_values_that_excel_stored() {
         "F1 45000 | F2 45100 | D1 =SUMPRODUCT((MONTH(F1:F3)=3)*A1:A3) → 10 | D2 =RIGHT(\"report.csv\",\"4\") → .csv",
         "D1 =_xlfn.AGGREGATE(9,3,A1:A4) → 100 | D2 =_xlfn.TEXTJOIN(\"-\",,A3:A6) → 30-40 | D3 =MATCH(10,A1,0) → 1",
     ] {
-        right(&[("S", &format!("{TENS} | {cells}"))], "");
+        open_and_verify(&[("S", &format!("{TENS} | {cells}"))], "");
     }
     let name = "D1 =MID(CELL(\"filename\",A1),FIND(\"]\",CELL(\"filename\",A1))+1,31) → S";
-    assert_eq!(shown(&right(&[("S", name)], ""), "D1").1, Value::Text("S".into()));
+    assert_eq!(input_and_value(&open_and_verify(&[("S", name)], ""), "D1").1, CalcValue::Text("S".into()));
 }
 
 #[test]
-fn references_to_sheets_with_odd_names_and_to_several_sheets_are_right() {
+fn resolves_unusual_sheet_names_and_multi_sheet_references() {
     let first = "B1 =' Cash'!A1 → 5 | B2 =SUM(Jan:Mar!A1) → 7 | B3 =SUM(' Cash:Jan'!A1) → 6 | C1 Feb!A1 | B4 =INDIRECT(C1) → 2";
-    right(&[("S", "B1 =T!A1:C1 → 2 | C2 =T!A1:C3*2 → 6"), ("T", "B1 2 | C2 3")], "");
-    right(&[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")], "");
+    open_and_verify(&[("S", "B1 =T!A1:C1 → 2 | C2 =T!A1:C3*2 → 6"), ("T", "B1 2 | C2 3")], "");
+    open_and_verify(&[("S", first), (" Cash", "A1 5"), ("Jan", "A1 1"), ("Feb", "A1 2"), ("Mar", "A1 4")], "");
 }
 
 #[test]
-fn names_may_be_constants_or_formulas_and_may_belong_to_one_sheet() {
+fn names_can_be_constants_formulas_or_sheet_scoped() {
     let names = [
         "name='Vat'>0.19",
         "name='Grown'>OFFSET(S!$A$1,0,0,COUNT(S!$A$1:$A$99),1)",
@@ -168,39 +168,39 @@ fn names_may_be_constants_or_formulas_and_may_belong_to_one_sheet() {
     let first = "C1 =Vat*100 → 19 | C2 =SUM(Grown) → 100 | C3 =Rate*10 → 100 | C4 =T!Rate+Large → 73 \
                  | C5 =SUM(INDIRECT(\"Block\")) → 30 | H2 =Block+1 → 21 | C6 =_xlfn.LET(_xlpm.vat,2,_xlpm.vat) → 2";
     let mut document =
-        right(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
+        open_and_verify(&[("S", &format!("{TENS} | {first}")), ("T", "A1 3 | B1 =Rate*10 → 30")], &names);
     document.name_formula("Vat", "=0.25").unwrap();
-    assert_eq!(shown(&document, "C1").1, Value::Number(25.0));
+    assert_eq!(input_and_value(&document, "C1").1, CalcValue::Number(25.0));
     document.name_formula("Vat", "=Vat+Vat").unwrap();
-    assert!(matches!(shown(&document, "C1").1, Value::Error(_)));
+    assert!(matches!(input_and_value(&document, "C1").1, CalcValue::Error(_)));
 }
 
 #[test]
-fn what_cannot_be_computed_keeps_its_value_and_is_told() {
+fn unsupported_formula_keeps_its_value_and_is_reported() {
     let cells = "A1 5 | B1 =_xll.FETCHPRICE(\"X\") → 12.5 | B2 =B1*A1 → 62.5 | B3:B4 what-if → 1 | B4 2";
     let (document, losses) = document(&xlsx(&[("S", cells)], ""));
-    assert_eq!(of_formulas(&losses), [3, 0, 0, 0]);
-    assert_eq!(shown(&document, "B2"), ("=B1*A1".to_owned(), Value::Number(62.5)));
+    assert_eq!(formula_losses(&losses), [3, 0, 0, 0]);
+    assert_eq!(input_and_value(&document, "B2"), ("=B1*A1".to_owned(), CalcValue::Number(62.5)));
     assert!(notes(&document).contains("FETCHPRICE"));
-    assert_eq!(notes(&document).matches("what-if table").count(), 2);
+    assert_eq!(notes(&document).matches("what-if data table").count(), 2);
 }
 
 #[test]
-fn an_array_that_cannot_be_computed_keeps_all_its_values() {
+fn unsupported_array_formula_keeps_all_values() {
     let cells = "A1:A2 {=_xlfn.STOCKHISTORY(\"X\",1)} → 5 | A2 6 | B1 =1/A2*12 → 2";
     let (document, losses) = document(&xlsx(&[("S", cells)], ""));
-    assert_eq!(of_formulas(&losses), [1, 0, 0, 0]);
-    assert_eq!(shown(&document, "B1"), ("=1/A2*12".to_owned(), Value::Number(2.0)));
+    assert_eq!(formula_losses(&losses), [1, 0, 0, 0]);
+    assert_eq!(input_and_value(&document, "B1"), ("=1/A2*12".to_owned(), CalcValue::Number(2.0)));
 }
 
 #[test]
-fn each_value_of_an_array_is_compared_unless_it_changes_by_itself() {
+fn every_array_value_is_compared_unless_volatile() {
     let (document, losses) =
         document(&xlsx(&[("S", &format!("{TENS} | B1:B2 {{=A1:A2}} → 10 | B2 21"))], ""));
-    assert_eq!(of_formulas(&losses), [0, 1, 0, 0]);
+    assert_eq!(formula_losses(&losses), [0, 1, 0, 0]);
     assert!(notes(&document).contains("had the value 21 in B2"));
     let names = "<definedName name='Age'>Now-1</definedName><definedName name='Now'>TODAY()</definedName>";
-    right(
+    open_and_verify(
         &[(
             "S",
             "A1:A2 {=_xlfn.RANDARRAY(2)-1} → -0.5 | A2 -0.25 | B1 =SUM(_xlfn.ANCHORARRAY(A1)) → -0.75 | C1 =Age → 45000",
@@ -210,66 +210,66 @@ fn each_value_of_an_array_is_compared_unless_it_changes_by_itself() {
 }
 
 #[test]
-fn a_name_without_dollars_means_other_cells_in_each_formula() {
+fn relative_name_resolves_per_formula() {
     let names = ["name='More'>Above+1", "name='Above'>S!$A1048576", "name='Endless'>Endless+S!A1"];
     let names = names.map(|name| format!("<definedName {name}</definedName>")).concat();
     let cells = format!("{TENS} | B2 =Above → 10 | C4 =More*2 → 62 | D1 =Endless → 1");
     let (document, losses) = document(&xlsx(&[("S", &cells)], &names));
-    assert_eq!(of_formulas(&losses), [1, 0, 0, 3]);
-    assert_eq!(shown(&document, "C4"), ("=($A3+1)*2".to_owned(), Value::Number(62.0)));
+    assert_eq!(formula_losses(&losses), [1, 0, 0, 3]);
+    assert_eq!(input_and_value(&document, "C4"), ("=($A3+1)*2".to_owned(), CalcValue::Number(62.0)));
 }
 
 #[test]
-fn a_circle_may_lead_through_a_formula_that_catches_errors() {
-    right(&[("S", "A1 =IF(A2>=0,100+A3/2,0) → 200 | A2 =A1 → 200 | A3 =IFERROR(A2,0) → 200")], "");
+fn cycle_can_pass_through_error_handling_formula() {
+    open_and_verify(&[("S", "A1 =IF(A2>=0,100+A3/2,0) → 200 | A2 =A1 → 200 | A3 =IFERROR(A2,0) → 200")], "");
 }
 
 #[test]
-fn intersections_and_spilled_ranges_go_through_a_file_again() {
+fn intersections_and_spill_ranges_round_trip() {
     let cells = "B2 =A1:A4*2 → 40 | C1:C3 {=_xlfn.SEQUENCE(3)} → 1 | D1 =SUM(_xlfn.ANCHORARRAY(C1)) → 6";
-    let exported = file(&right(&[("S", &format!("{TENS} | {cells}"))], ""), Format::Xlsx);
+    let exported = file(&open_and_verify(&[("S", &format!("{TENS} | {cells}"))], ""), Format::Xlsx);
     let (document, losses) = document(&exported.bytes);
-    assert_eq!([of_formulas(&exported.losses), of_formulas(&losses)], [[0; 4]; 2]);
-    assert_eq!(["B2", "D1"].map(|name| shown(&document, name).0), ["=@A1:A4*2", "=SUM(C1#)"]);
+    assert_eq!([formula_losses(&exported.losses), formula_losses(&losses)], [[0; 4]; 2]);
+    assert_eq!(["B2", "D1"].map(|name| input_and_value(&document, name).0), ["=@A1:A4*2", "=SUM(C1#)"]);
 }
 
 #[test]
-fn formulas_in_a_circle_settle_if_they_had_settled_in_the_file() {
+fn circular_formulas_converge_if_they_did_in_the_file() {
     let cells = "A1 1000 | A2 =0.1*(A1+A3)/2 → 105.263157894737 | A3 =A1+A2 → 1105.26315789474 | B1 =ROUND(A2,0) → 105";
-    let mut document = through_xlsx(&right(&[("S", cells)], ""));
+    let mut document = xlsx_round_trip(&open_and_verify(&[("S", cells)], ""));
     let sheet = document.workbook().sheets()[0].id().clone();
     document.type_into(&sheet, at("A1"), "1900").unwrap();
-    assert_eq!(shown(&document, "B1").1, Value::Number(200.0));
+    assert_eq!(input_and_value(&document, "B1").1, CalcValue::Number(200.0));
     document.type_into(&sheet, at("A2"), "=A3+1").unwrap();
-    assert!(matches!(shown(&document, "B1").1, Value::Error(_)), "this circle never settles");
+    assert!(matches!(input_and_value(&document, "B1").1, CalcValue::Error(_)), "this circle never settles");
 }
 
 #[test]
-fn a_table_grows_with_its_rows_and_goes_through_a_file() {
+fn table_grows_with_new_rows_and_round_trips() {
     let mut document = SheetDocument::new(7).unwrap();
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Item\tPrice\tDouble\na\t1\nb\t2").unwrap();
-    document.make_table(FIRST_SHEET, range("A1", "C3")).unwrap();
+    document.create_table(FIRST_SHEET, range("A1", "C3")).unwrap();
     document.type_into(FIRST_SHEET, at("C2"), "=[@Price]*2").unwrap();
     document.type_into(FIRST_SHEET, at("E1"), "=SUM(Table1[Double])").unwrap();
-    let mut document = through_xlsx(&document);
-    assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Double])".to_owned(), Value::Number(6.0)));
+    let mut document = xlsx_round_trip(&document);
+    assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Double])".to_owned(), CalcValue::Number(6.0)));
     let sheet = document.workbook().sheets()[0].id().clone();
     document.type_into(&sheet, at("B4"), "4").unwrap();
-    assert_eq!(shown(&document, "E1").1, Value::Number(14.0), "the new row has the formula of its column");
+    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "the new row has the formula of its column");
     document.type_into(&sheet, at("C5"), "=SUM(C2:C4)").unwrap();
-    assert_eq!(shown(&document, "E1").1, Value::Number(14.0), "a total is no row of the table");
+    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(14.0), "a total is no row of the table");
     document.type_into(&sheet, at("C1"), "Twice").unwrap();
-    assert_eq!(shown(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), Value::Number(14.0)));
+    assert_eq!(input_and_value(&document, "E1"), ("=SUM(Table1[Twice])".to_owned(), CalcValue::Number(14.0)));
     document.insert_dimension(&sheet, rustidocs_sheet::Axis::Row, 2, 1).unwrap();
     document.type_into(&sheet, at("B3"), "10").unwrap();
-    assert_eq!(shown(&document, "E1").1, Value::Number(34.0), "an inserted row has the formula too");
+    assert_eq!(input_and_value(&document, "E1").1, CalcValue::Number(34.0), "an inserted row has the formula too");
 }
 
 #[test]
-fn a_formula_that_fails_only_here_keeps_its_value_for_those_that_read_it() {
+fn newly_failing_formula_keeps_cached_value_for_dependents() {
     let cells = "A1 31/12/2020 15:00 | B1 =INT(A1) → 44196 | C1 =B1+1 → 44197 | D1 =[1]Other!A1 → #REF! | E1 =MAX(D1) → #REF!";
     let (document, losses) = document(&xlsx(&[("S", cells)], ""));
-    assert_eq!(of_formulas(&losses), [2, 0, 0, 0]);
-    assert_eq!(shown(&document, "C1"), ("=B1+1".to_owned(), Value::Number(44197.0)));
+    assert_eq!(formula_losses(&losses), [2, 0, 0, 0]);
+    assert_eq!(input_and_value(&document, "C1"), ("=B1+1".to_owned(), CalcValue::Number(44197.0)));
     assert!(notes(&document).contains("=INT(A1)") && notes(&document).contains("=[1]Other!A1"));
 }

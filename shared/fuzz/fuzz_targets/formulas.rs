@@ -1,7 +1,7 @@
-//! Formulas: refused, or the same when what is shown is typed again. Pieces are repeated, so nesting goes
-//! deep.
+//! Formulas are either rejected or unchanged when their displayed form is re-entered. Fragments are repeated
+//! to produce deep nesting.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|pieces: Vec<(String, u16)>| {
-    rustidocs_sheet::laws::formulas_mean_the_same_when_typed_again(&pieces);
+    rustidocs_sheet::invariants::formulas_round_trip(&pieces);
 });

@@ -1,10 +1,10 @@
-//! Messages of y-protocols: whatever comes, documents stay whole and honest edits go on.
+//! y-protocols messages: for any input, documents stay intact and honest edits still apply.
 #![no_main]
 
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 
 libfuzzer_sys::fuzz_target!(|input: (bool, Vec<Vec<u8>>)| {
     let (sheet, frames) = input;
-    let kind = if sheet { Kind::Sheet } else { Kind::Text };
-    rustidocs_sheet::laws::messages_leave_a_document_whole(kind, &frames);
+    let kind = if sheet { DocumentKind::Sheet } else { DocumentKind::Text };
+    rustidocs_sheet::invariants::messages_leave_document_intact(kind, &frames);
 });

@@ -1,4 +1,4 @@
-//! Replies: no bytes panic, no cut changes what is read.
+//! Replies: no input panics, and splitting the input never changes the result.
 #![no_main]
 
 use shared::resp::Protocol;
@@ -6,5 +6,5 @@ use shared::resp::Protocol;
 libfuzzer_sys::fuzz_target!(|input: (Vec<usize>, bool, &[u8])| {
     let (cuts, three, bytes) = input;
     let protocol = if three { Protocol::Resp3 } else { Protocol::Resp2 };
-    rustidocs_runtime::testing::laws::replies_are_the_same_in_pieces(bytes, &cuts, protocol);
+    rustidocs_runtime::testing::resp_properties::check_chunked_replies(bytes, &cuts, protocol);
 });

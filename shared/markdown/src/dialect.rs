@@ -1,38 +1,38 @@
-//! The Markdown dialect of the editors and the exports (docs/decisions/markdown-dialect.md).
+//! The Markdown dialect used by the editors and exports (docs/decisions/markdown-dialect.md).
 
 use std::ops::Range;
 
 use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 
-/// The extensions of GitHub Flavored Markdown, plus footnotes and mathematics.
+/// GitHub Flavored Markdown extensions, plus footnotes and math.
 pub const OPTIONS: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_STRIKETHROUGH)
     .union(Options::ENABLE_TASKLISTS)
     .union(Options::ENABLE_FOOTNOTES)
     .union(Options::ENABLE_MATH);
 
-/// Longest bare URL that becomes a link, in bytes.
+/// Maximum length of an autolinked bare URL, in bytes.
 pub(crate) const URL_BYTES_MAX: usize = 2_048;
 
-/// Longest part of an email address before the `@` (RFC 5321, 4.5.3.1.1).
+/// Maximum length of an email address before the `@` (RFC 5321, 4.5.3.1.1).
 const MAILBOX_BYTES_MAX: usize = 64;
 
 const URL_PREFIXES: [&str; 3] = ["https://", "http://", "www."];
 
 /// A parser event with its byte range in the source.
-type Located<'a> = (Event<'a>, Range<usize>);
+type SpannedEvent<'a> = (Event<'a>, Range<usize>);
 
 /// Parses a document into events with their byte ranges.
 ///
 /// Unlike pulldown-cmark's own events, every line break is hard, bare URLs and email addresses are
 /// autolinks, and `~one~` and `$5-$6` are plain text.
-pub fn parse(source: &str) -> Vec<Located<'_>> {
+pub fn parse(source: &str) -> Vec<SpannedEvent<'_>> {
     adapt(source, Parser::new_ext(source, OPTIONS).into_offset_iter())
 }
 
 /// Applies the dialect to pulldown-cmark's events.
-pub(crate) fn adapt<'a>(source: &'a str, mut events: impl Iterator<Item = Located<'a>>) -> Vec<Located<'a>> {
-    // The parser splits text at punctuation, so it is joined again before it is searched for links.
+pub(crate) fn adapt<'a>(source: &'a str, mut events: impl Iterator<Item = SpannedEvent<'a>>) -> Vec<SpannedEvent<'a>> {
+    // The parser splits text at punctuation, so rejoin it before searching for links.
     let (mut out, mut plain, mut verbatim_depth) = (Vec::new(), 0..0, 0);
     while let Some((event, range)) = events.next() {
         let written = &source[range.clone()];
@@ -85,11 +85,11 @@ pub(crate) fn adapt<'a>(source: &'a str, mut events: impl Iterator<Item = Locate
     out
 }
 
-fn text_event(source: &str, range: Range<usize>) -> Located<'_> {
+fn text_event(source: &str, range: Range<usize>) -> SpannedEvent<'_> {
     (Event::Text(source[range.clone()].into()), range)
 }
 
-fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<Located<'a>>) {
+fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<SpannedEvent<'a>>) {
     let (mut done, mut searched) = (plain.start, plain.start);
     for (offset, _) in source[plain.clone()].match_indices(|it: char| it.is_ascii_alphanumeric()) {
         let start = plain.start + offset;
@@ -116,7 +116,7 @@ fn push_with_links<'a>(source: &'a str, plain: Range<usize>, out: &mut Vec<Locat
     out.extend((done < plain.end).then(|| text_event(source, done..plain.end)));
 }
 
-/// Returns true if a link that started after this text would be the tail of a longer address.
+/// Returns true if a link starting after this text would be the tail of a longer address.
 fn is_inside_word(before: &str) -> bool {
     let before = before.strip_suffix(['.', '_', '+', '-', '\'']).unwrap_or(before);
     // East Asian scripts put no space before a URL.
@@ -136,7 +136,7 @@ fn ends_in_url(text: &str) -> bool {
 fn url_at<'a>(text: &'a str, following: &str) -> Option<&'a str> {
     URL_PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix))?.strip_prefix(char::is_alphanumeric)?;
     let mut url = text[..text.ceil_char_boundary(URL_BYTES_MAX + 1)].split(ends_url).next()?;
-    // Part of a URL would lead to the wrong page.
+    // A partial URL would link to the wrong page.
     let is_cut_by_escape = url == text && following.starts_with('\\') && !following.starts_with("\\\n");
     if url.len() > URL_BYTES_MAX || is_cut_by_escape {
         return None;

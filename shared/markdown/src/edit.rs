@@ -1,31 +1,31 @@
-//! Commands, and the changes that they make.
+//! Editing commands and the changes they produce.
 
 use std::ops::Range;
 
 use crate::tables::Align;
 
-/// A button or a key. A format is taken away where it is already.
+/// A toolbar or keyboard command. Formatting commands toggle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Command {
+pub enum MarkdownCommand {
     /// `**Bold**`.
     Bold,
     /// `*Italic*`.
     Italic,
-    /// `~~Struck through~~`.
+    /// `~~Strikethrough~~`.
     Strike,
-    /// Code inside a line, or a block of several lines.
+    /// Inline code, or a code block for multiple lines.
     Code,
-    /// Makes a link, and selects the place for its address.
+    /// Inserts a link and selects its URL placeholder.
     Link,
-    /// Makes a heading, then a smaller one, then text again.
+    /// Cycles from a heading to smaller headings and back to body text.
     NextHeading,
-    /// A heading of this level, from 1.
+    /// A heading of this one-based level.
     Heading(u8),
-    /// A list with bullets.
+    /// A bulleted list.
     List,
-    /// A list with numbers.
+    /// A numbered list.
     NumberedList,
-    /// A list with boxes.
+    /// A task list.
     TaskList,
     /// A quote.
     Quote,
@@ -57,18 +57,18 @@ pub enum Command {
     Backspace,
     /// Stops Delete at the end of a table cell.
     Delete,
-    /// Continues or ends a list or a quote. In a table, goes to the cell below.
+    /// Continues or ends a list or quote. In a table, moves to the cell below.
     Enter,
-    /// Indents items of a list. In a table, goes to the next cell.
+    /// Indents list items. In a table, moves to the next cell.
     Tab,
-    /// Outdents items of a list. In a table, goes to the previous cell.
+    /// Outdents list items. In a table, moves to the previous cell.
     BackTab,
 }
 
-/// A selection. It is a caret if both ends are equal.
+/// A selection, or a caret if both ends are equal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Selection {
-    /// The end at which the person began to select.
+    /// The end where the selection started.
     pub anchor: usize,
     /// The end with the caret.
     pub head: usize,
@@ -82,27 +82,27 @@ impl Selection {
 
 /// The result of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Edit {
+pub struct MarkdownEdit {
     /// The new text.
     pub text: String,
     /// The selection in the new text.
     pub selection: Selection,
-    /// The changes, to apply one after the other. They touch only marks, so that the words stay in place for
-    /// others who edit them at the same time.
+    /// The changes to apply, in order. They only touch markup, so the text stays in place for concurrent
+    /// editors.
     pub splices: Vec<Splice>,
 }
 
-/// One change. It counts characters, as documents do.
+/// A single change, in character offsets as documents use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Splice {
     /// The characters to delete.
     pub chars: Range<usize>,
-    /// The text in their place.
+    /// The replacement text.
     pub text: String,
 }
 
-impl Edit {
-    /// Replaces a range. A caret in it or at its ends goes behind the new text.
+impl MarkdownEdit {
+    /// Replaces a range. A caret inside it or at either end moves after the new text.
     pub(crate) fn replace(&mut self, range: Range<usize>, text: &str) {
         if self.text[range.clone()] == *text {
             return;
@@ -136,7 +136,7 @@ impl Edit {
         self.selection = Selection { anchor: range.start, head: range.end };
     }
 
-    /// The selected lines. A line at whose very start the selection ends is not among them.
+    /// The selected lines, excluding the last if the selection ends at its very start.
     pub(crate) fn selected_lines(&self) -> Vec<Range<usize>> {
         let Range { start, end } = self.selection.range();
         let lines = crate::lines::from(&self.text, start);

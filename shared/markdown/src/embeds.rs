@@ -1,41 +1,41 @@
-//! The things that `![words](address)` shows. Nothing is loaded from other servers: an author could see who
-//! reads the text.
+//! Content embedded with `![words](url)`. Nothing is loaded from other servers, since that would let an
+//! author track readers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, percent_decode_str, utf8_percent_encode};
 
-use crate::pictures::Picture;
+use crate::images::DocumentImage;
 
-/// The characters that are encoded in a part of an address. The others keep a range readable.
+/// Characters to percent-encode in a URL segment. The rest are left as is to keep ranges readable.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'!').remove(b':');
 
-/// Something of this service that stands in a text.
+/// A resource from this service, embedded in a document.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Embed {
-    /// `pictures/NAME`: a picture of this text, by its [name](Picture::name).
+    /// `pictures/NAME`: one of this document's images, by [name](DocumentImage::name).
     Picture(String),
-    /// `/documents/ID/values/RANGE`: cells of a sheet.
+    /// `/documents/ID/values/RANGE`: spreadsheet cells.
     Range {
-        /// The id of the workbook.
+        /// Workbook id.
         document: String,
-        /// An address such as `Prices!A1:C9`, a defined name, or the name of a sheet.
+        /// An address such as `Prices!A1:C9`, a defined name, or a sheet name.
         range: String,
     },
-    /// `/documents/ID/charts/CHART`: a chart of a sheet.
+    /// `/documents/ID/charts/CHART`: a spreadsheet chart.
     Chart {
-        /// The id of the workbook.
+        /// Workbook id.
         document: String,
-        /// The id of the chart.
+        /// Chart id.
         chart: String,
     },
 }
 
 impl Embed {
-    /// Reads an address. Returns `None` for one that is not shown.
-    pub fn of(address: &str) -> Option<Embed> {
+    /// Parses a URL. Returns `None` if it cannot be embedded.
+    pub fn parse(address: &str) -> Option<Embed> {
         if let Some(name) = address.strip_prefix("pictures/") {
-            return Picture::media_type_of(name).map(|_| Embed::Picture(name.to_owned()));
+            return DocumentImage::media_type_of(name).map(|_| Embed::Picture(name.to_owned()));
         }
-        // A browser would resolve dots, and ask for another address with the reader's rights.
+        // A browser would resolve dot segments and request a different URL with the reader's permissions.
         let decoded = |part: &str| {
             let part = percent_decode_str(part).decode_utf8().ok()?;
             (!matches!(&*part, "" | "." | "..")).then(|| part.into_owned())
@@ -48,37 +48,37 @@ impl Embed {
         }
     }
 
-    /// Returns its address in a text.
-    pub fn address(&self) -> String {
+    /// Returns its URL as written in a document.
+    pub fn url(&self) -> String {
         match self {
             Embed::Picture(name) => format!("pictures/{name}"),
             Embed::Range { document, range } => {
-                format!("/documents/{}/values/{}", encoded(document), encoded(range))
+                format!("/documents/{}/values/{}", encode_segment(document), encode_segment(range))
             }
             Embed::Chart { document, chart } => {
-                format!("/documents/{}/charts/{}", encoded(document), encoded(chart))
+                format!("/documents/{}/charts/{}", encode_segment(document), encode_segment(chart))
             }
         }
     }
 
-    /// Returns the path at which the service has what is shown. `text` is the id of the text.
+    /// Returns the service path for the embedded content. `text` is the containing document's id.
     pub fn path(&self, text: &str) -> String {
         match self {
-            Embed::Picture(name) => format!("/documents/{}/pictures/{name}", encoded(text)),
+            Embed::Picture(name) => format!("/documents/{}/pictures/{name}", encode_segment(text)),
             Embed::Range { document, range } => {
-                format!("/documents/{}/excerpts/{}", encoded(document), encoded(range))
+                format!("/documents/{}/excerpts/{}", encode_segment(document), encode_segment(range))
             }
-            Embed::Chart { .. } => self.address(),
+            Embed::Chart { .. } => self.url(),
         }
     }
 
-    /// Returns it as Markdown. `words` describe it for those who cannot see it.
+    /// Formats it as Markdown, with `words` as the alt text.
     pub fn markdown(&self, words: &str) -> String {
         let plain = words.replace(['[', ']', '\\', '`', '<', '$', '\n', '\r'], " ");
-        format!("![{}]({})", plain.trim(), self.address())
+        format!("![{}]({})", plain.trim(), self.url())
     }
 }
 
-fn encoded(part: &str) -> PercentEncode<'_> {
+fn encode_segment(part: &str) -> PercentEncode<'_> {
     utf8_percent_encode(part, ENCODED)
 }

@@ -1,10 +1,10 @@
-//! Bold, italic, strikethrough and inline code, which work as switches.
+//! Toggles for bold, italic, strikethrough and inline code.
 
 use std::ops::Range;
 
-use crate::edit::{Edit, Selection};
-use crate::formats::line_mark;
-use crate::lines::{self, Prefix, run};
+use crate::edit::{MarkdownEdit, Selection};
+use crate::formats::line_marker;
+use crate::lines::{self, Prefix, leading_run_len};
 use crate::tables;
 
 const DELIMITERS: &str = "*~`";
@@ -12,7 +12,7 @@ const DELIMITERS: &str = "*~`";
 type Changes<'a> = Vec<(Range<usize>, &'a str)>;
 
 /// Turns a format off if the whole selection has it, and on otherwise.
-pub(crate) fn toggle(edit: &mut Edit, mark: &str) {
+pub(crate) fn toggle(edit: &mut MarkdownEdit, mark: &str) {
     let (text, selected) = (&edit.text, edit.selection.range());
     if selected.is_empty() {
         return toggle_at_caret(edit, mark);
@@ -21,27 +21,27 @@ pub(crate) fn toggle(edit: &mut Edit, mark: &str) {
     let parts: Vec<_> = (edit.selected_lines().into_iter().flat_map(|line| scopes(text, line)))
         .map(|scope| (trim(text, scope.start.max(selected.start)..scope.end.min(selected.end)), scope))
         .filter(|(part, _)| !is_blank(&text[part.clone()]))
-        .map(|(part, scope)| (part, formatted(text, scope, mark, None)))
+        .map(|(part, scope)| (part, formatted_spans(text, scope, mark, None)))
         .collect();
-    let is_on = parts.iter().all(|(part, spans)| covering(spans, part).is_some());
+    let is_on = parts.iter().all(|(part, spans)| covering_span(spans, part).is_some());
     let (Some((first, _)), Some((last, _))) = (parts.first(), parts.last()) else { return };
     let changes: Changes = (parts.iter())
-        .flat_map(|(part, spans)| match covering(spans, part) {
+        .flat_map(|(part, spans)| match covering_span(spans, part) {
             Some(span) if is_on => turn_off(text, span, part, mark),
             _ => turn_on(spans, part, mark),
         })
         .collect();
-    let (start, end) = (mapped(&changes, first.start, true), mapped(&changes, last.end, false));
+    let (start, end) = (map_position(&changes, first.start, true), map_position(&changes, last.end, false));
     let (anchor, head) =
         if edit.selection.anchor < edit.selection.head { (start, end) } else { (end, start) };
     edit.replace_all(changes);
     edit.selection = Selection { anchor, head };
 }
 
-fn toggle_at_caret(edit: &mut Edit, mark: &str) {
+fn toggle_at_caret(edit: &mut MarkdownEdit, mark: &str) {
     let (text, at, length) = (&edit.text, edit.selection.head, mark.len());
-    let spans = formatted_near(text, at, mark);
-    let caret = match covering(&spans, &(at..at)).cloned() {
+    let spans = formatted_spans_near(text, at, mark);
+    let caret = match covering_span(&spans, &(at..at)).cloned() {
         None => {
             edit.insert(at, &mark.repeat(2));
             at + length
@@ -61,7 +61,7 @@ fn toggle_at_caret(edit: &mut Edit, mark: &str) {
         Some(span) => {
             let changes = turn_off(text, &span, &(at..at), mark);
             let reopens_here = changes.last() == Some(&(at..at, mark));
-            let caret = mapped(&changes, at, true) - if reopens_here { length } else { 0 };
+            let caret = map_position(&changes, at, true) - if reopens_here { length } else { 0 };
             edit.replace_all(changes);
             caret
         }
@@ -71,23 +71,23 @@ fn toggle_at_caret(edit: &mut Edit, mark: &str) {
 
 /// Moves a caret at the end of formatted text past the closing delimiters, so that Enter does not split them
 /// off. Returns false if there are none.
-pub(crate) fn leave(edit: &mut Edit) -> bool {
+pub(crate) fn exit_formatting(edit: &mut MarkdownEdit) -> bool {
     let (text, at) = (&edit.text, edit.selection.head);
     let ends_here = |span: &Range<usize>| {
         span.contains(&at)
-            && span.end <= at + run(&text[at..], DELIMITERS)
+            && span.end <= at + leading_run_len(&text[at..], DELIMITERS)
             && !is_blank(&text[span.start..at])
     };
-    let spans = ["**", "*", "~~", "`"].into_iter().flat_map(|mark| formatted_near(text, at, mark));
+    let spans = ["**", "*", "~~", "`"].into_iter().flat_map(|mark| formatted_spans_near(text, at, mark));
     let is_at_end = edit.selection.anchor == at && spans.into_iter().any(|span| ends_here(&span));
     if is_at_end {
-        step_out(edit, at + run(&text[at..], DELIMITERS));
+        step_out(edit, at + leading_run_len(&text[at..], DELIMITERS));
     }
     is_at_end
 }
 
 /// Moves the caret to `end`, along with the spaces before it: `**word **` would not be bold.
-fn step_out(edit: &mut Edit, end: usize) {
+fn step_out(edit: &mut MarkdownEdit, end: usize) {
     let at = edit.selection.head;
     let spaces = edit.text[..at].trim_end_matches(' ').len()..at;
     edit.replace_all(vec![(end..end, &" ".repeat(spaces.len())), (spaces, "")]);
@@ -133,18 +133,18 @@ fn scopes(text: &str, line: Range<usize>) -> Vec<Range<usize>> {
     if tables::is_row(source) {
         return tables::cells(text, line);
     }
-    let start = line_mark(text, line.start + Prefix::of(source).lead.len()..line.end).end;
+    let start = line_marker(text, line.start + Prefix::parse(source).lead.len()..line.end).end;
     std::iter::once(start..line.end).collect()
 }
 
-fn formatted_near(text: &str, caret: usize, mark: &str) -> Vec<Range<usize>> {
+fn formatted_spans_near(text: &str, caret: usize, mark: &str) -> Vec<Range<usize>> {
     let scopes = scopes(text, lines::at(text, caret));
-    scopes.into_iter().flat_map(|scope| formatted(text, scope, mark, Some(caret))).collect()
+    scopes.into_iter().flat_map(|scope| formatted_spans(text, scope, mark, Some(caret))).collect()
 }
 
 /// Finds the spans that `mark` encloses, delimiters included. The parser cannot do this, because a span that
 /// is being typed at the caret may still be empty or end with a space.
-fn formatted(text: &str, scope: Range<usize>, mark: &str, caret: Option<usize>) -> Vec<Range<usize>> {
+fn formatted_spans(text: &str, scope: Range<usize>, mark: &str, caret: Option<usize>) -> Vec<Range<usize>> {
     let (mut spans, mut opened, mut end) = (Vec::new(), None, scope.start);
     while let Some(offset) = text[end..scope.end].find(&mark[..1]) {
         let start = end + offset;
@@ -152,9 +152,9 @@ fn formatted(text: &str, scope: Range<usize>, mark: &str, caret: Option<usize>) 
             end = start + 1;
             continue;
         }
-        end = start + run(&text[start..scope.end], mark);
+        end = start + leading_run_len(&text[start..scope.end], mark);
         end = caret.filter(|caret| start < *caret).map_or(end, |caret| caret.min(end));
-        // Two stars are bold and not italic, and three are both.
+        // Two asterisks mean bold but not italic; three mean both.
         let has_mark = if mark.len() == 1 { (end - start) % 2 == 1 } else { end - start >= mark.len() };
         let is_visible = |character: char| !character.is_whitespace();
         match opened {
@@ -170,7 +170,7 @@ fn formatted(text: &str, scope: Range<usize>, mark: &str, caret: Option<usize>) 
     spans
 }
 
-fn covering<'a>(spans: &'a [Range<usize>], part: &Range<usize>) -> Option<&'a Range<usize>> {
+fn covering_span<'a>(spans: &'a [Range<usize>], part: &Range<usize>) -> Option<&'a Range<usize>> {
     spans.iter().find(|span| span.start <= part.start && part.end <= span.end)
 }
 
@@ -184,7 +184,7 @@ fn trim(text: &str, range: Range<usize>) -> Range<usize> {
 }
 
 /// Maps a position through changes. `is_after` puts it after text that is inserted exactly there.
-fn mapped(changes: &Changes, at: usize, is_after: bool) -> usize {
+fn map_position(changes: &Changes, at: usize, is_after: bool) -> usize {
     let earlier = changes.iter().filter(|(range, _)| range.start < at + usize::from(is_after));
     earlier.fold(at, |moved, (range, text)| moved + text.len() - (range.end.min(at) - range.start))
 }

@@ -1,13 +1,13 @@
 //! Enter and Tab in lists and quotes.
 
-use crate::edit::Edit;
+use crate::edit::MarkdownEdit;
 use crate::lines::{self, Prefix};
 
-/// Begins the next item, or the next line of a quote. An empty one goes one level out.
-pub(crate) fn go_on(edit: &mut Edit) -> Option<()> {
+/// Starts the next item or quote line. An empty one is outdented instead.
+pub(crate) fn continue_block(edit: &mut MarkdownEdit) -> Option<()> {
     let (text, selected) = (&edit.text, edit.selection.range());
     let line = lines::at(text, selected.start);
-    let prefix = Prefix::of(&text[line.clone()]);
+    let prefix = Prefix::parse(&text[line.clone()]);
     let content = line.start + prefix.len();
     let quote = prefix.lead.rfind('>');
     if !selected.is_empty() || selected.start < content || (!prefix.is_item() && quote.is_none()) {
@@ -21,7 +21,7 @@ pub(crate) fn go_on(edit: &mut Edit) -> Option<()> {
         indent(edit, false)?;
     } else {
         let kept = &prefix.lead[..quote.filter(|_| !prefix.is_item()).unwrap_or(prefix.lead.len())];
-        // Without an empty line, the next words would belong to the item above.
+        // Without a blank line, the following text would join the item above.
         let follows = lines::above(text, line.start).next().is_some_and(|above| !above.is_empty());
         let gap = if follows { format!("\n{kept}") } else { String::new() };
         edit.replace(line.start + kept.len()..line.end, &gap);
@@ -29,20 +29,20 @@ pub(crate) fn go_on(edit: &mut Edit) -> Option<()> {
     Some(())
 }
 
-/// Moves the selected items one level in or out, together with all that belongs to them.
-pub(crate) fn indent(edit: &mut Edit, inwards: bool) -> Option<()> {
+/// Indents or outdents the selected items by one level, along with their contents.
+pub(crate) fn indent(edit: &mut MarkdownEdit, inwards: bool) -> Option<()> {
     let (text, selected) = (&edit.text, edit.selection.range());
     let first = lines::at(text, selected.start);
-    let depth = Some(Prefix::of(&text[first.clone()])).filter(|prefix| prefix.is_item())?.lead.len();
+    let depth = Some(Prefix::parse(&text[first.clone()])).filter(|prefix| prefix.is_item())?.lead.len();
     let above = item_above(text, first.start, |lead| lead < depth + usize::from(inwards));
-    // A child begins below the words of its parent. The first item of a list can have no parent.
+    // A child aligns with its parent's text. A list's first item cannot have a parent.
     let wanted = match above {
         Some(sibling) if inwards && sibling.lead.len() == depth => depth + sibling.marker.len(),
         Some(parent) if !inwards => parent.lead.len(),
         _ => return Some(()),
     };
     let moved: Vec<_> = lines::from(text, first.start)
-        .map(|line| (line.start, Prefix::of(&text[line]).lead.len()))
+        .map(|line| (line.start, Prefix::parse(&text[line]).lead.len()))
         .take_while(|(start, lead)| *start == first.start || *start < selected.end || *lead > depth)
         .filter(|(_, lead)| *lead >= depth)
         .collect();
@@ -53,24 +53,24 @@ pub(crate) fn indent(edit: &mut Edit, inwards: bool) -> Option<()> {
     Some(())
 }
 
-/// The nearest item above in the same list whose indentation passes a test.
+/// The nearest preceding item in the same list whose indentation matches a predicate.
 fn item_above(text: &str, at: usize, test: impl Fn(usize) -> bool) -> Option<Prefix<'_>> {
     lines::above(text, at)
         .filter(|line| !line.is_empty())
-        .map(|line| Prefix::of(&text[line]))
+        .map(|line| Prefix::parse(&text[line]))
         .take_while(|prefix| prefix.is_item() || !prefix.lead.is_empty())
         .find(|prefix| prefix.is_item() && test(prefix.lead.len()))
 }
 
-/// Numbers `count` lines from the start of the selection. The other items are numbered when they are
-/// rendered, because concurrent rewrites of a number would add up.
-fn renumber(edit: &mut Edit, count: usize) {
+/// Renumbers `count` lines from the start of the selection. Other items are numbered at render time, because
+/// concurrent rewrites of a number would accumulate.
+fn renumber(edit: &mut MarkdownEdit, count: usize) {
     let own: Vec<_> = lines::from(&edit.text, edit.selection.range().start).take(count + 1).collect();
     // The indentation and the last number of each open list.
     let mut open: Vec<(usize, Option<u64>)> = Vec::new();
     let mut changes = Vec::new();
     for line in lines::block(&edit.text, edit.selection.head, |line| !line.trim().is_empty()) {
-        let prefix = Prefix::of(&edit.text[line.clone()]);
+        let prefix = Prefix::parse(&edit.text[line.clone()]);
         let depth = prefix.lead.len();
         let last = open.iter().find(|list| list.0 == depth).and_then(|list| list.1);
         open.retain(|list| list.0 < depth);

@@ -1,24 +1,24 @@
-//! The headings of a text.
+//! A document's headings.
 
 use pulldown_cmark::{Event, Tag, TagEnd};
 
 use crate::dialect::parse;
 
-/// Most headings in an outline. Nobody finds one in a longer list.
+/// Maximum number of headings in an outline. A longer list would be unusable.
 const HEADINGS_MAX: usize = 500;
 
-/// An entry of the outline.
+/// An outline entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heading {
     /// The start of the heading.
     pub at: usize,
-    /// Its level, from 1.
+    /// Its one-based level.
     pub level: u8,
-    /// Its words without marks.
+    /// Its text, without markup.
     pub words: String,
 }
 
-/// Returns the first headings that have words.
+/// Returns the first non-empty headings.
 pub fn outline(text: &str) -> Vec<Heading> {
     let (mut headings, mut open) = (Vec::new(), None);
     for (event, range) in parse(text) {

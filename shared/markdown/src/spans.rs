@@ -1,4 +1,4 @@
-//! The live preview: the parts of a source with their looks. Marks show only where a caret is.
+//! The live preview, as styled source ranges. Markup is only shown at the caret.
 
 use std::ops::Range;
 
@@ -6,78 +6,79 @@ use pulldown_cmark::{BrokenLink, CodeBlockKind, Event, LinkType, Parser, Tag, Ta
 
 use crate::dialect::{OPTIONS, adapt};
 use crate::embeds::Embed;
-use crate::lines::{self, Prefix, run};
+use crate::lines::{self, Prefix, leading_run_len};
 use crate::tables::{Align, cell_around, cells, content};
 
-/// Longest label of a footnote, characters.
+/// Maximum footnote label length in characters.
 const LABEL_CHARS_MAX: usize = 100;
 
-/// Most text that is parsed before and behind the wanted part. Only a block of code can be longer.
+/// Maximum context parsed before and after the requested range. Only a code block can be longer.
 const CONTEXT_BYTES_MAX: usize = 8 * 1024;
 
-/// Longest numbered list that is parsed from its first item, which determines all its numbers.
+/// Maximum size of a numbered list that is parsed from its first item, which determines all its numbers.
 const LIST_BYTES_MAX: usize = 256 * 1024;
 
-/// Deepest element that gets a look. Each quote reads all its lines, so endless ones would stop the window.
+/// Maximum depth of a styled element. Each quote scans all its lines, so unlimited nesting would freeze the
+/// desktop app.
 const DEPTH_MAX: usize = 32;
 
-/// A part of the source. Spans overlap: a bold word in a heading is in two.
+/// A styled source range. Spans can overlap: a bold word in a heading is in two.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Span {
-    /// The bytes of the part.
+    /// Its byte range.
     pub range: Range<usize>,
-    /// Its look.
-    pub kind: Kind,
+    /// Its style.
+    pub kind: SpanKind,
 }
 
-/// The look of a part.
+/// The style of a span.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Kind {
-    /// A heading of this level, from 1.
+pub enum SpanKind {
+    /// A heading of this one-based level.
     Heading(u8),
-    /// Italic words.
+    /// Italic text.
     Emphasis,
-    /// Bold words.
+    /// Bold text.
     Strong,
-    /// Words that are struck through.
+    /// Strikethrough text.
     Strike,
-    /// Code inside a line.
+    /// Inline code.
     Code,
-    /// A link with its address. The address is empty if its definition is far away.
+    /// A link and its URL, which is empty if the definition is outside the parsed range.
     Link(String),
-    /// The source of a picture, a range or a chart, which is drawn below it.
+    /// The source of an image, range or chart, which is rendered below it.
     Embed(Embed),
-    /// The paragraph `[TOC]`. The table of contents is drawn below it.
+    /// A `[TOC]` paragraph. The table of contents is rendered below it.
     Contents,
-    /// The label of a footnote, which is raised.
+    /// A footnote label, shown as superscript.
     Footnote,
-    /// Mathematics in TeX, with its dollar signs.
+    /// TeX math, including the dollar signs.
     Math,
     /// A quote.
     Quote,
-    /// A block of code, with its fences.
+    /// A code block, including its fences.
     CodeBlock,
-    /// A table that shows its source.
+    /// A table shown as source.
     Table,
-    /// A table that is drawn.
+    /// A table rendered as a grid.
     Grid(Grid),
-    /// The start of an item or a quoted line. A wrapped line goes on below its end.
+    /// The prefix of a list item or quoted line. Wrapped lines align with its end.
     Prefix,
-    /// A mark that is shown.
+    /// Visible markup.
     Mark,
-    /// A mark that takes no room.
+    /// Hidden markup that takes up no space.
     Hidden,
-    /// A mark that leaves its room empty.
+    /// Hidden markup that still takes up space.
     Blank,
-    /// A mark that is drawn as a bullet.
+    /// Markup rendered as a bullet.
     Bullet,
-    /// The digits of a list item that is drawn with this number instead.
+    /// A list item's digits, rendered as this number instead.
     Number(u64),
-    /// A mark that is drawn as the box of a task: true if the task is done.
+    /// Markup rendered as a task checkbox; true if checked.
     Task(bool),
-    /// A mark that is drawn as the bar beside a quote.
+    /// Markup rendered as a quote bar.
     Bar,
-    /// A mark that is drawn as a horizontal line.
+    /// Markup rendered as a horizontal rule.
     Rule,
 }
 
@@ -86,33 +87,33 @@ pub enum Kind {
 pub struct Grid {
     /// The alignment of each column.
     pub aligns: Vec<Align>,
-    /// The rows, the head first. Each cell is the place of its opening pipe, and its content.
+    /// The rows, header first. Each cell is the position of its opening pipe and its content range.
     pub rows: Vec<Vec<(usize, Range<usize>)>>,
 }
 
-/// Returns the spans in and near the `wanted` part of a text. Only that part is parsed.
+/// Returns the spans in and around the `wanted` range. Only that part of the text is parsed.
 ///
-/// `carets` are the ends of the selection. Without them, all marks are shown: that is the source view.
+/// `carets` are the ends of the selection. If absent, all markup is shown, as in the source view.
 pub fn spans(text: &str, wanted: Range<usize>, carets: Option<[usize; 2]>) -> Vec<Span> {
-    let start = restart(text, text.floor_char_boundary(wanted.start));
+    let start = find_parse_start(text, text.floor_char_boundary(wanted.start));
     let end = text.floor_char_boundary(wanted.end.max(start).saturating_add(CONTEXT_BYTES_MAX));
-    // Half a row would spoil its table.
+    // A partial row would break its table.
     let end = if end < text.len() { text[start..end].rfind('\n').map_or(end, |at| start + at) } else { end };
-    // The definition of a link may be outside the parsed part.
+    // A link's definition may be outside the parsed range.
     let far_link = |link: BrokenLink| (link.link_type == LinkType::Reference).then(|| ("".into(), "".into()));
     let parser = Parser::new_with_broken_link_callback(&text[start..end], OPTIONS, Some(far_link));
-    let mut walk = Walk { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
+    let mut walk = SpanBuilder { text: &text[..end], carets, spans: Vec::new(), open: Vec::new(), read: start };
     for (event, range) in adapt(&text[start..end], parser.into_offset_iter()) {
-        walk.take(event, start + range.start..start + range.end);
+        walk.handle_event(event, start + range.start..start + range.end);
     }
     walk.spans
 }
 
-/// Finds a line at or before a position from which a parser needs nothing that is above it. Returns its
-/// first byte.
-pub fn restart(text: &str, position: usize) -> usize {
+/// Finds a line at or before a position where parsing can start with no earlier context. Returns its byte
+/// offset.
+pub fn find_parse_start(text: &str, position: usize) -> usize {
     let (mut found, mut at, mut follows_gap, mut is_in_list) = (0, 0, true, false);
-    // The indentation and the marks of the open fence.
+    // The open fence's indentation and delimiter.
     let mut fence: Option<(usize, &str)> = None;
     for line in text.split_inclusive('\n') {
         if at > position {
@@ -125,14 +126,14 @@ pub fn restart(text: &str, position: usize) -> usize {
         let is_far = position - found > CONTEXT_BYTES_MAX;
         let was_in_list = is_in_list;
         if depth == 0 {
-            is_in_list = !Prefix::of(line).digits().is_empty() || (is_in_list && !follows_gap);
+            is_in_list = !Prefix::parse(line).digits().is_empty() || (is_in_list && !follows_gap);
         }
         let continues_list = was_in_list && is_in_list && position - found <= LIST_BYTES_MAX;
         if fence.is_none() && !rest.is_empty() && depth == 0 && (follows_gap || is_far) && !continues_list {
             found = at;
         }
         if rest.starts_with("```") || rest.starts_with("~~~") {
-            let (marks, info) = rest.split_at(run(rest, &rest[..1]));
+            let (marks, info) = rest.split_at(leading_run_len(rest, &rest[..1]));
             fence = match fence {
                 None => (marks.starts_with('~') || !info.contains('`')).then_some((depth, marks)),
                 Some((opened, open)) if marks.starts_with(open) && info.trim().is_empty() => {
@@ -147,18 +148,18 @@ pub fn restart(text: &str, position: usize) -> usize {
     found
 }
 
-/// Turns the events of the parser into spans.
-struct Walk<'a> {
+/// Converts parser events to spans.
+struct SpanBuilder<'a> {
     text: &'a str,
     carets: Option<[usize; 2]>,
     spans: Vec<Span>,
     open: Vec<Tag<'a>>,
-    /// The end of the last content. Closing marks begin behind it.
+    /// End of the most recent content. Closing markup starts here.
     read: usize,
 }
 
-impl<'a> Walk<'a> {
-    fn take(&mut self, event: Event<'a>, range: Range<usize>) {
+impl<'a> SpanBuilder<'a> {
+    fn handle_event(&mut self, event: Event<'a>, range: Range<usize>) {
         let whole = self.trimmed(range.clone());
         match event {
             Event::Start(tag) => return self.open.push(tag),
@@ -167,31 +168,31 @@ impl<'a> Walk<'a> {
                     self.element(tag, whole);
                 }
             }
-            Event::Code(_) => self.enclosed(whole.clone(), Kind::Code, run(&self.text[whole], "`")),
-            Event::Rule => self.mark(whole.clone(), Kind::Rule, &whole),
-            Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, Kind::Math),
+            Event::Code(_) => self.add_delimited(whole.clone(), SpanKind::Code, leading_run_len(&self.text[whole], "`")),
+            Event::Rule => self.add_markup(whole.clone(), SpanKind::Rule, &whole),
+            Event::InlineMath(_) | Event::DisplayMath(_) => self.add(whole, SpanKind::Math),
             Event::FootnoteReference(_) => self.footnote(range.start, "]"),
             Event::Text(_) if !matches!(self.open.last(), Some(Tag::CodeBlock(_))) => {
-                self.words(range.clone())
+                self.add_text(range.clone())
             }
             _ => {}
         }
         self.read = range.end;
     }
 
-    /// Adds the spans of an element whose content was read.
+    /// Adds an element's spans once its content has been read.
     fn element(&mut self, tag: Tag<'a>, whole: Range<usize>) {
         let source = &self.text[whole.clone()];
         match tag {
-            Tag::Emphasis => self.enclosed(whole, Kind::Emphasis, 1),
-            Tag::Strong => self.enclosed(whole, Kind::Strong, 2),
-            Tag::Strikethrough => self.enclosed(whole, Kind::Strike, 2),
+            Tag::Emphasis => self.add_delimited(whole, SpanKind::Emphasis, 1),
+            Tag::Strong => self.add_delimited(whole, SpanKind::Strong, 2),
+            Tag::Strikethrough => self.add_delimited(whole, SpanKind::Strike, 2),
             Tag::Link { link_type: LinkType::Shortcut, .. } => {}
             Tag::Link { link_type: LinkType::Autolink, dest_url, .. } if !source.starts_with('<') => {
-                self.add(whole, Kind::Link(dest_url.into_string()));
+                self.add(whole, SpanKind::Link(dest_url.into_string()));
             }
             Tag::Link { link_type: LinkType::Email, dest_url, .. } => {
-                self.enclosed(whole, Kind::Link(format!("mailto:{dest_url}")), 1);
+                self.add_delimited(whole, SpanKind::Link(format!("mailto:{dest_url}")), 1);
             }
             // The parser leaves out the empty brackets of `[words][]`.
             Tag::Link { link_type: LinkType::Collapsed, dest_url, .. }
@@ -201,13 +202,13 @@ impl<'a> Walk<'a> {
             }
             Tag::Link { dest_url, .. } => self.link(whole, dest_url.into_string()),
             Tag::Image { link_type: LinkType::Inline, dest_url, .. } => {
-                // Hidden marks would move the pipes of a table.
-                if let Some(embed) = Embed::of(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell)) {
-                    self.figure(whole, Kind::Embed(embed));
+                // Hiding markup would misalign a table's pipes.
+                if let Some(embed) = Embed::parse(&dest_url).filter(|_| !self.open.contains(&Tag::TableCell)) {
+                    self.figure(whole, SpanKind::Embed(embed));
                 }
             }
             Tag::Paragraph if self.open.is_empty() && source.eq_ignore_ascii_case("[toc]") => {
-                self.figure(whole, Kind::Contents);
+                self.figure(whole, SpanKind::Contents);
             }
             Tag::FootnoteDefinition(_) => self.footnote(whole.start, "]:"),
             Tag::Heading { level, .. } => self.heading(whole, level as u8),
@@ -219,20 +220,20 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn enclosed(&mut self, whole: Range<usize>, kind: Kind, mark_length: usize) {
-        self.mark(whole.start..whole.start + mark_length, Kind::Hidden, &whole);
-        self.mark(whole.end - mark_length..whole.end, Kind::Hidden, &whole);
+    fn add_delimited(&mut self, whole: Range<usize>, kind: SpanKind, mark_length: usize) {
+        self.add_markup(whole.start..whole.start + mark_length, SpanKind::Hidden, &whole);
+        self.add_markup(whole.end - mark_length..whole.end, SpanKind::Hidden, &whole);
         self.add(whole, kind);
     }
 
-    /// Adds something that is drawn in the place of its source.
-    fn figure(&mut self, whole: Range<usize>, kind: Kind) {
+    /// Adds an element that is rendered in place of its source.
+    fn figure(&mut self, whole: Range<usize>, kind: SpanKind) {
         while self.spans.pop_if(|span| span.range.start >= whole.start).is_some() {}
-        self.mark(whole.clone(), Kind::Hidden, &whole);
+        self.add_markup(whole.clone(), SpanKind::Hidden, &whole);
         self.add(whole, kind);
     }
 
-    /// Adds the label of a footnote, if `[^label` and the closing mark stand at this position.
+    /// Adds a footnote label if `[^label` and the closing delimiter are at this position.
     fn footnote(&mut self, start: usize, closing: &str) {
         let Some(rest) = self.text[start..].strip_prefix("[^") else { return };
         let is_end = |(_, letter): &(usize, char)| letter.is_whitespace() || "[]\\".contains(*letter);
@@ -240,26 +241,26 @@ impl<'a> Walk<'a> {
         if length > 0 && rest[length..].starts_with(closing) {
             let label = start + 2..start + 2 + length;
             let whole = start..label.end + closing.len();
-            self.mark(start..label.start, Kind::Hidden, &whole);
-            self.mark(label.end..whole.end, Kind::Hidden, &whole);
-            self.add(label, Kind::Footnote);
+            self.add_markup(start..label.start, SpanKind::Hidden, &whole);
+            self.add_markup(label.end..whole.end, SpanKind::Hidden, &whole);
+            self.add(label, SpanKind::Footnote);
         }
     }
 
     fn link(&mut self, whole: Range<usize>, address: String) {
-        // A link without words would vanish.
+        // A link with no text would be invisible.
         if self.read > whole.start {
-            self.mark(whole.start..whole.start + 1, Kind::Hidden, &whole);
-            self.mark(self.read..whole.end, Kind::Hidden, &whole);
+            self.add_markup(whole.start..whole.start + 1, SpanKind::Hidden, &whole);
+            self.add_markup(self.read..whole.end, SpanKind::Hidden, &whole);
         }
-        self.add(whole, Kind::Link(address));
+        self.add(whole, SpanKind::Link(address));
     }
 
-    fn words(&mut self, words: Range<usize>) {
+    fn add_text(&mut self, words: Range<usize>) {
         // The parser omits the backslash of an escape.
         let is_escaped = self.read < words.start && self.text[..words.start].ends_with('\\');
         if is_escaped {
-            self.mark(words.start - 1..words.start, Kind::Hidden, &(words.start - 1..words.start + 1));
+            self.add_markup(words.start - 1..words.start, SpanKind::Hidden, &(words.start - 1..words.start + 1));
         }
         // A footnote's definition may be outside the parsed part.
         for (at, _) in self.text[words.clone()].match_indices("[^").filter(|(at, _)| *at > 0 || !is_escaped) {
@@ -271,18 +272,18 @@ impl<'a> Walk<'a> {
         let last = lines::at(self.text, whole.end);
         if last.start > whole.start {
             let underline =
-                self.trimmed(last.start + Prefix::of(&self.text[last.clone()]).lead.len()..last.end);
-            // One dash below words is an item that the person has just begun.
+                self.trimmed(last.start + Prefix::parse(&self.text[last.clone()]).lead.len()..last.end);
+            // A single dash below text is a list item the user has just started.
             if &self.text[underline.clone()] == "-" {
                 return self.item(underline.start);
             }
-            self.mark(underline, Kind::Blank, &whole);
+            self.add_markup(underline, SpanKind::Blank, &whole);
         } else if self.read > whole.start {
             let words = self.trimmed(whole.start + usize::from(level)..whole.end).start;
-            self.mark(whole.start..words, Kind::Hidden, &(whole.start..last.end));
-            self.mark(self.read..whole.end, Kind::Hidden, &(whole.start..last.end));
+            self.add_markup(whole.start..words, SpanKind::Hidden, &(whole.start..last.end));
+            self.add_markup(self.read..whole.end, SpanKind::Hidden, &(whole.start..last.end));
         }
-        self.add(whole, Kind::Heading(level));
+        self.add(whole, SpanKind::Heading(level));
     }
 
     fn item(&mut self, start: usize) {
@@ -291,27 +292,27 @@ impl<'a> Walk<'a> {
             _ => None,
         };
         let line = lines::at(self.text, start);
-        let prefix = Prefix::of(&self.text[start..line.end]);
+        let prefix = Prefix::parse(&self.text[start..line.end]);
         if !prefix.is_item() {
             return;
         }
         let marker = start + prefix.lead.len()..start + prefix.lead.len() + prefix.marker.len();
         let (sign, is_numbered) = (marker.start..marker.end - 1, !prefix.digits().is_empty());
-        self.add(line.start..start + prefix.len(), Kind::Prefix);
+        self.add(line.start..start + prefix.len(), SpanKind::Prefix);
         if is_numbered {
-            self.add(sign.clone(), Kind::Mark);
+            self.add(sign.clone(), SpanKind::Mark);
         }
         if let Some(number) = number.filter(|number| prefix.digits().parse() != Ok(*number)) {
-            self.mark(sign.start..sign.end - 1, Kind::Number(number), &sign);
+            self.add_markup(sign.start..sign.end - 1, SpanKind::Number(number), &sign);
         }
         if !prefix.task.is_empty() {
             let both = marker.start..marker.end + "[ ]".len();
-            self.mark(marker.end..both.end, Kind::Task(prefix.task != "[ ] "), &both);
+            self.add_markup(marker.end..both.end, SpanKind::Task(prefix.task != "[ ] "), &both);
             if !is_numbered {
-                self.mark(marker, Kind::Hidden, &both);
+                self.add_markup(marker, SpanKind::Hidden, &both);
             }
         } else if !is_numbered {
-            self.mark(sign.clone(), Kind::Bullet, &sign);
+            self.add_markup(sign.clone(), SpanKind::Bullet, &sign);
         }
     }
 
@@ -319,28 +320,28 @@ impl<'a> Walk<'a> {
         let text = self.text;
         let outer = self.open.iter().filter(|tag| matches!(tag.to_end(), TagEnd::BlockQuote(_))).count();
         for line in lines::from(text, whole.start).take_while(|line| line.start < whole.end) {
-            let lead = Prefix::of(&text[line.clone()]).lead;
-            // A quote may begin behind the mark of an item.
+            let lead = Prefix::parse(&text[line.clone()]).lead;
+            // A quote can start after a list marker.
             let first = whole.start.checked_sub(line.start);
             if let Some(at) = first.or_else(|| Some(lead.match_indices('>').nth(outer)?.0)) {
                 let sign = line.start + at..line.start + at + 1;
-                self.mark(sign.clone(), Kind::Bar, &sign);
-                self.add(line.start..line.start + lead.len(), Kind::Prefix);
+                self.add_markup(sign.clone(), SpanKind::Bar, &sign);
+                self.add(line.start..line.start + lead.len(), SpanKind::Prefix);
             }
         }
-        self.add(whole, Kind::Quote);
+        self.add(whole, SpanKind::Quote);
     }
 
     fn code_block(&mut self, whole: Range<usize>, is_fenced: bool) {
         if is_fenced {
             let (first, last) = (lines::at(self.text, whole.start), lines::at(self.text, whole.end));
-            self.mark(whole.start..first.end, Kind::Blank, &whole);
+            self.add_markup(whole.start..first.end, SpanKind::Blank, &whole);
             if last != first && self.read < whole.end {
-                let lead = Prefix::of(&self.text[last.clone()]).lead;
-                self.mark(last.start + lead.len()..whole.end, Kind::Blank, &whole);
+                let lead = Prefix::parse(&self.text[last.clone()]).lead;
+                self.add_markup(last.start + lead.len()..whole.end, SpanKind::Blank, &whole);
             }
         }
-        self.add(whole, Kind::CodeBlock);
+        self.add(whole, SpanKind::CodeBlock);
     }
 
     fn table(&mut self, whole: Range<usize>) {
@@ -370,12 +371,12 @@ impl<'a> Walk<'a> {
             || !is_plain
             || rows.get(1).is_none_or(|row| row.len() < columns)
         {
-            // Hidden marks would move the pipes.
+            // Hiding markup would misalign the pipes.
             let inside = self.spans.iter_mut().rev().take_while(|span| span.range.start >= whole.start);
-            inside.filter(|span| span.kind == Kind::Hidden).for_each(|span| span.kind = Kind::Mark);
-            return self.add(whole, Kind::Table);
+            inside.filter(|span| span.kind == SpanKind::Hidden).for_each(|span| span.kind = SpanKind::Mark);
+            return self.add(whole, SpanKind::Table);
         }
-        let aligns = rows.remove(1).into_iter().map(|dashes| Align::of(&text[dashes])).collect();
+        let aligns = rows.remove(1).into_iter().map(|dashes| Align::from_delimiter(&text[dashes])).collect();
         let carets = self.carets.unwrap_or_default();
         let visible = |cell: &Range<usize>| {
             // A space that was just typed must move the caret.
@@ -383,21 +384,21 @@ impl<'a> Walk<'a> {
             (cell.start - 1, content.start..inside.fold(content.end, usize::max))
         };
         let row = |cells: &Vec<Range<usize>>| cells.iter().map(visible).collect();
-        self.add(whole, Kind::Grid(Grid { aligns, rows: rows.iter().map(row).collect() }));
+        self.add(whole, SpanKind::Grid(Grid { aligns, rows: rows.iter().map(row).collect() }));
     }
 
-    /// Adds a mark. It is shown as it was written while a caret touches its owner.
-    fn mark(&mut self, range: Range<usize>, kind: Kind, owner: &Range<usize>) {
+    /// Adds markup, which is shown as source while a caret touches its element.
+    fn add_markup(&mut self, range: Range<usize>, kind: SpanKind, owner: &Range<usize>) {
         let is_shown =
             self.is_shown(owner) || self.text.get(range.clone()).is_none_or(|it| it.contains('\n'));
-        self.add(range, if is_shown { Kind::Mark } else { kind });
+        self.add(range, if is_shown { SpanKind::Mark } else { kind });
     }
 
     fn is_shown(&self, owner: &Range<usize>) -> bool {
         self.carets.is_none_or(|carets| carets.iter().any(|at| owner.start <= *at && *at <= owner.end))
     }
 
-    fn add(&mut self, range: Range<usize>, kind: Kind) {
+    fn add(&mut self, range: Range<usize>, kind: SpanKind) {
         if !range.is_empty() {
             self.spans.push(Span { range, kind });
         }

@@ -1,18 +1,17 @@
-//! Table commands. They never pad cells to align the pipes, because concurrent rewrites would add up.
+//! Table commands. They never pad cells to align the pipes, because concurrent rewrites would accumulate.
 
 use std::ops::Range;
 
-use crate::edit::Edit;
-use crate::lines::{self, run};
-use crate::spans::{Kind, Span, spans};
+use crate::edit::MarkdownEdit;
+use crate::lines::{self, leading_run_len};
+use crate::spans::{SpanKind, Span, spans};
 
 const EMPTY_TABLE: &str = "|  |  |  |\n| --- | --- | --- |\n|  |  |  |";
 
 /// An empty cell with its closing pipe.
 const EMPTY_CELL: &str = "  |";
 
-/// The cell of a new column. It brings its leading pipe, so that no command touches the closing pipe of a
-/// row.
+/// A new column's cell. It includes its leading pipe, so no command touches a row's closing pipe.
 pub(crate) const NEW_CELL: &str = "|  ";
 
 /// The index of the delimiter row, which is never shown.
@@ -30,7 +29,7 @@ pub enum Align {
 }
 
 impl Align {
-    pub(crate) fn of(dashes: &str) -> Align {
+    pub(crate) fn from_delimiter(dashes: &str) -> Align {
         match (dashes.trim().starts_with(':'), dashes.trim().ends_with(':')) {
             (true, true) => Align::Center,
             (false, true) => Align::Right,
@@ -38,8 +37,8 @@ impl Align {
         }
     }
 
-    /// The part of a cell's free room that is in front of its content.
-    pub fn room_before(self, free: usize) -> usize {
+    /// The share of a cell's spare width that goes before its content.
+    pub fn left_padding(self, free: usize) -> usize {
         match self {
             Align::Left => 0,
             Align::Center => free / 2,
@@ -48,7 +47,7 @@ impl Align {
     }
 }
 
-/// The cells of a row that begins with a pipe: all between two pipes, and words behind the last one.
+/// The cells of a row that starts with a pipe: everything between pipes, plus any text after the last.
 pub(crate) fn cells(text: &str, row: Range<usize>) -> Vec<Range<usize>> {
     let pipes = text[row.clone()].match_indices('|').map(|(at, _)| row.start + at);
     let mut ends: Vec<usize> = pipes.filter(|at| !text[..*at].ends_with('\\')).collect();
@@ -58,10 +57,10 @@ pub(crate) fn cells(text: &str, row: Range<usize>) -> Vec<Range<usize>> {
     ends.windows(2).map(|ends| ends[0] + 1..ends[1]).collect()
 }
 
-/// A cell without the spaces around its content. In an empty cell, this is the place behind the first space.
+/// A cell's trimmed content range. For an empty cell, the position after the first space.
 pub(crate) fn content(text: &str, cell: &Range<usize>) -> Range<usize> {
     let words = text[cell.clone()].trim_matches(' ');
-    let start = cell.start + if words.is_empty() { cell.len().min(1) } else { run(&text[cell.clone()], " ") };
+    let start = cell.start + if words.is_empty() { cell.len().min(1) } else { leading_run_len(&text[cell.clone()], " ") };
     start..start + words.len()
 }
 
@@ -70,7 +69,7 @@ pub(crate) fn is_row(line: &str) -> bool {
 }
 
 pub(crate) fn is_delimiter_row(line: &str) -> bool {
-    is_row(line) && line.contains('-') && run(line, "|-: ") == line.len()
+    is_row(line) && line.contains('-') && leading_run_len(line, "|-: ") == line.len()
 }
 
 /// Returns the end of the line at a position, or of its whole table.
@@ -79,8 +78,8 @@ pub(crate) fn end_of_block(text: &str, at: usize) -> usize {
     rows.last().unwrap_or_else(|| lines::at(text, at)).end
 }
 
-/// Inserts a table below the caret. It brings its own line breaks, so that concurrent insertions stay apart.
-pub(crate) fn insert(edit: &mut Edit) -> Option<()> {
+/// Inserts a table below the caret. It includes its own line breaks, so concurrent insertions stay separate.
+pub(crate) fn insert(edit: &mut MarkdownEdit) -> Option<()> {
     Table::at(&edit.text, edit.selection.head).is_none().then_some(())?;
     let end = end_of_block(&edit.text, edit.selection.head);
     let at = end + usize::from(edit.text[end..].starts_with("\n\n"));
@@ -94,82 +93,82 @@ pub(crate) fn insert(edit: &mut Edit) -> Option<()> {
 }
 
 /// Selects the next or the previous cell. After the last cell, adds a row.
-pub(crate) fn walk(edit: &mut Edit, forward: bool) -> Option<()> {
+pub(crate) fn select_adjacent_cell(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
-    table.select(edit, table.neighbour(forward).unwrap_or_default())
+    table.select(edit, table.neighbor(forward).unwrap_or_default())
 }
 
 /// Selects the cell below. An empty last row ends the table.
-pub(crate) fn down(edit: &mut Edit) -> Option<()> {
+pub(crate) fn select_cell_below(edit: &mut MarkdownEdit) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let line = table.rows[table.row].clone();
     if edit.selection.head == line.start || edit.selection.head == line.end {
         return None;
     }
-    if table.row + 1 == table.rows.len() && run(&edit.text[line.clone()], "| ") == line.len() {
+    if table.row + 1 == table.rows.len() && leading_run_len(&edit.text[line.clone()], "| ") == line.len() {
         edit.replace(line, "\n");
         return Some(());
     }
     table.select(edit, (table.row.max(DELIMITER) + 1, table.column))
 }
 
-pub(crate) fn insert_row(edit: &mut Edit, is_below: bool) -> Option<()> {
+pub(crate) fn insert_row(edit: &mut MarkdownEdit, is_below: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let row = (table.row + usize::from(is_below)).max(DELIMITER + 1);
     table.add_row(edit, row);
     select_cell(edit, table.rows[0].start, (row, table.column))
 }
 
-pub(crate) fn insert_column(edit: &mut Edit, is_right: bool) -> Option<()> {
+pub(crate) fn insert_column(edit: &mut MarkdownEdit, is_right: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let column = table.column + usize::from(is_right);
     for (index, row) in table.rows.iter().enumerate().rev() {
-        let at = *table.complete(edit, row.start).get(column)?;
+        let at = *table.complete_row(edit, row.start).get(column)?;
         edit.insert(at, if index == DELIMITER { "| --- " } else { NEW_CELL });
     }
     select_cell(edit, table.rows[0].start, (table.row, column))
 }
 
-/// Swaps a row with its neighbour. It is always the lower one that is copied, so two users who make the same
-/// swap insert the same text at the same place.
-pub(crate) fn move_row(edit: &mut Edit, is_down: bool) -> Option<()> {
+/// Swaps a row with its neighbor. The lower row is always the one copied, so two users making the same swap
+/// insert the same text at the same position.
+pub(crate) fn move_row(edit: &mut MarkdownEdit, is_down: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let lower = Some(table.row + usize::from(is_down)).filter(|row| *row > DELIMITER + 1)?;
-    pull_back(edit, [table.rows[lower - 2].end, table.rows[lower - 1].end, table.rows.get(lower)?.end]);
+    move_text_back(edit, [table.rows[lower - 2].end, table.rows[lower - 1].end, table.rows.get(lower)?.end]);
     table.place_caret(edit, (lower - usize::from(!is_down), table.column))
 }
 
-pub(crate) fn move_column(edit: &mut Edit, is_right: bool) -> Option<()> {
+pub(crate) fn move_column(edit: &mut MarkdownEdit, is_right: bool) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let right = Some(table.column + usize::from(is_right)).filter(|it| (1..table.columns).contains(it))?;
     for row in table.rows.iter().rev() {
-        let pipes = table.complete(edit, row.start);
-        pull_back(edit, *pipes.get(right - 1..)?.first_chunk()?);
+        let pipes = table.complete_row(edit, row.start);
+        move_text_back(edit, *pipes.get(right - 1..)?.first_chunk()?);
     }
     table.place_caret(edit, (table.row, right - usize::from(!is_right)))
 }
 
 /// Moves the text from `start` to `end` to an earlier position.
-fn pull_back(edit: &mut Edit, [to, start, end]: [usize; 3]) {
+fn move_text_back(edit: &mut MarkdownEdit, [to, start, end]: [usize; 3]) {
     let text = edit.text[start..end].to_owned();
     edit.replace_all(vec![(to..to, &text), (start..end, "")]);
 }
 
-pub(crate) fn delete_row(edit: &mut Edit) -> Option<()> {
+pub(crate) fn delete_row(edit: &mut MarkdownEdit) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head).filter(|table| table.row > DELIMITER)?;
     edit.replace(table.rows[table.row - 1].end..table.rows[table.row].end, "");
     let row = table.row.min(table.rows.len() - 2);
     table.place_caret(edit, (if row == DELIMITER { 0 } else { row }, table.column))
 }
 
-pub(crate) fn delete_column(edit: &mut Edit) -> Option<()> {
+pub(crate) fn delete_column(edit: &mut MarkdownEdit) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     if table.columns == 1 {
         edit.replace(table.rows[0].start..table.rows.last()?.end, "");
         return Some(());
     }
     for row in table.rows.iter().rev() {
-        let [start, end] = *table.complete(edit, row.start).get(table.column..)?.first_chunk()?;
+        let [start, end] = *table.complete_row(edit, row.start).get(table.column..)?.first_chunk()?;
         edit.replace(start..end, "");
     }
     table.place_caret(edit, (table.row, table.column.min(table.columns - 2)))
@@ -193,7 +192,7 @@ pub fn follow_cell(before: &str, from: usize, text: &str, to: usize) -> Option<u
     carets.min_by_key(|at| at.abs_diff(to)).or_else(|| caret_in_cell(text, None, to))
 }
 
-pub(crate) fn align(edit: &mut Edit, align: Align) -> Option<()> {
+pub(crate) fn align(edit: &mut MarkdownEdit, align: Align) -> Option<()> {
     let table = Table::at(&edit.text, edit.selection.head)?;
     let cell = table.content(&edit.text, (DELIMITER, table.column))?;
     let (first, last) = edit.text[cell.clone()].find('-').zip(edit.text[cell.clone()].rfind('-'))?;
@@ -203,7 +202,7 @@ pub(crate) fn align(edit: &mut Edit, align: Align) -> Option<()> {
 }
 
 /// Handles Backspace, or Delete if `forward`, where it would remove the border of a cell.
-pub(crate) fn guard_border(edit: &mut Edit, forward: bool) -> Option<()> {
+pub(crate) fn guard_border(edit: &mut MarkdownEdit, forward: bool) -> Option<()> {
     let at = Some(edit.selection.head).filter(|at| *at == edit.selection.anchor)?;
     let table = Table::at(&edit.text, at).filter(|table| table.row != DELIMITER)?;
     let (content, row) = (table.content(&edit.text, (table.row, table.column))?, &table.rows[table.row]);
@@ -220,7 +219,7 @@ pub fn fit_to_table(text: &str, at: usize, inserted: &str) -> Option<String> {
     let is_near = |span: &Span| span.range.start < at && at <= span.range.end + 1;
     let grid = spans(text, at - 1..at, Some([at; 2]))
         .into_iter()
-        .find(|it| matches!(it.kind, Kind::Grid(_)) && is_near(it))?;
+        .find(|it| matches!(it.kind, SpanKind::Grid(_)) && is_near(it))?;
     if at >= grid.range.end {
         let gap = if previous == '\n' { "\n" } else { "\n\n" };
         return (!inserted.starts_with(['|', '\n', ' '])).then(|| format!("{gap}{inserted}"));
@@ -262,7 +261,7 @@ pub fn caret_in_cell(text: &str, from: Option<usize>, to: usize) -> Option<usize
         return clamp((row, old.column)).or_else(|| clamp((row, table.column))).or(Some(below));
     }
     let content = old.content(text, (old.row, old.column))?;
-    let next = |forward| old.neighbour(forward).and_then(|cell| old.content(text, cell));
+    let next = |forward| old.neighbor(forward).and_then(|cell| old.content(text, cell));
     if to > from && from >= content.end && (to == from + 1 || to < table.rows[old.row].end) {
         return Some(next(true).map_or(below, |next| next.start));
     }
@@ -296,7 +295,7 @@ impl Table {
     }
 
     /// Returns the row and column of the next or previous cell. The row may not exist yet.
-    fn neighbour(&self, forward: bool) -> Option<(usize, usize)> {
+    fn neighbor(&self, forward: bool) -> Option<(usize, usize)> {
         let Table { row, column, columns, .. } = *self;
         match forward {
             true if row != DELIMITER && column + 1 < columns => Some((row, column + 1)),
@@ -307,28 +306,28 @@ impl Table {
     }
 
     /// Selects a cell, and creates it if necessary.
-    fn select(&self, edit: &mut Edit, (row, column): (usize, usize)) -> Option<()> {
+    fn select(&self, edit: &mut MarkdownEdit, (row, column): (usize, usize)) -> Option<()> {
         match self.rows.get(row) {
-            Some(line) => drop(self.complete(edit, line.start)),
+            Some(line) => drop(self.complete_row(edit, line.start)),
             None => self.add_row(edit, row),
         }
         select_cell(edit, self.rows[0].start, (row, column))
     }
 
     /// Puts the caret at the end of a cell of the changed table, if that cell exists.
-    fn place_caret(&self, edit: &mut Edit, cell: (usize, usize)) -> Option<()> {
+    fn place_caret(&self, edit: &mut MarkdownEdit, cell: (usize, usize)) -> Option<()> {
         select_cell(edit, self.rows[0].start, cell);
         edit.selection.anchor = edit.selection.head;
         Some(())
     }
 
-    fn add_row(&self, edit: &mut Edit, row: usize) {
-        let indentation = " ".repeat(run(&edit.text[self.rows[0].clone()], " "));
+    fn add_row(&self, edit: &mut MarkdownEdit, row: usize) {
+        let indentation = " ".repeat(leading_run_len(&edit.text[self.rows[0].clone()], " "));
         edit.insert(self.rows[row - 1].end, &format!("\n{indentation}|{}", EMPTY_CELL.repeat(self.columns)));
     }
 
     /// Adds the missing cells to the row at a position, and returns the positions of its pipes.
-    fn complete(&self, edit: &mut Edit, at: usize) -> Vec<usize> {
+    fn complete_row(&self, edit: &mut MarkdownEdit, at: usize) -> Vec<usize> {
         let line = lines::at(&edit.text, at);
         let closed = cells(&edit.text, line.clone()).iter().filter(|cell| cell.end < line.end).count();
         edit.insert(line.end, &EMPTY_CELL.repeat(self.columns.saturating_sub(closed)));
@@ -337,7 +336,7 @@ impl Table {
     }
 }
 
-fn select_cell(edit: &mut Edit, table_start: usize, cell: (usize, usize)) -> Option<()> {
+fn select_cell(edit: &mut MarkdownEdit, table_start: usize, cell: (usize, usize)) -> Option<()> {
     edit.select(Table::at(&edit.text, table_start)?.content(&edit.text, cell)?);
     Some(())
 }

@@ -1,4 +1,4 @@
-//! The cases that the page passes too, and what only a parser of parts must show.
+//! Test cases shared with the web app, plus tests specific to partial parsing.
 
 use std::io::Write;
 use std::path::Path;
@@ -13,11 +13,11 @@ mod dialect_test;
 mod intent_test;
 mod specification_test;
 
-/// Lists the commands with the web app's names for them. It does not compile if one is missing.
+/// Lists the commands with their web app names. Fails to compile if one is missing.
 macro_rules! commands {
     ($($name:literal $variant:ident $(($($argument:tt)*))?,)*) => {
-        const COMMANDS: [(&str, Command); [$($name),*].len()] = [$(($name, Command::$variant $(($($argument)*))?)),*];
-        const _: () = match Command::Bold { $(Command::$variant $(($($argument)*))? |)* Command::Heading(_) => () };
+        const COMMANDS: [(&str, MarkdownCommand); [$($name),*].len()] = [$(($name, Command::$variant $(($($argument)*))?)),*];
+        const _: () = match MarkdownCommand::Bold { $(Command::$variant $(($($argument)*))? |)* MarkdownCommand::Heading(_) => () };
     };
 }
 
@@ -81,35 +81,35 @@ fn both_apps_have_the_same_commands() {
     assert_eq!(in_web_app("commands", [()])[0], json!(COMMANDS.map(|(name, _)| name).to_vec()));
 }
 
-/// Reads a text with `‸` for a caret, or `«` and `»` for anchor and head.
+/// Parses text with `‸` for a caret, or `«` and `»` for anchor and head.
 fn read(written: &str) -> (String, Selection) {
     let written = written.replace('¶', "\n").replace('‸', "«»");
     let place = |sign, other| written.replace(other, "").find(sign).unwrap();
     (written.replace(['«', '»'], ""), Selection { anchor: place('«', '»'), head: place('»', '«') })
 }
 
-/// The text as a person sees it, with signs for what is drawn.
-fn seen(text: &str, selection: Selection) -> String {
+/// The text as the user sees it, with symbols for rendered widgets.
+fn render_preview(text: &str, selection: Selection) -> String {
     let spans = spans(text, 0..text.len(), Some([selection.anchor, selection.head]));
     let is_in_grid = |span: &Span| {
         spans
             .iter()
-            .any(|it| matches!(it.kind, Kind::Grid(_)) && it != span && it.range.contains(&span.range.start))
+            .any(|it| matches!(it.kind, SpanKind::Grid(_)) && it != span && it.range.contains(&span.range.start))
     };
     let mut signs = Vec::new();
     for Span { range, kind } in spans.iter().filter(|span| !is_in_grid(span)).cloned() {
         let (range, sign) = match kind {
-            Kind::Hidden | Kind::Blank => (range, ""),
-            Kind::Bullet => (range, "•"),
-            Kind::Number(number) => (range, &*number.to_string()),
-            Kind::Task(is_done) => (range, if is_done { "☑" } else { "☐" }),
-            Kind::Bar => (range, "┃"),
-            Kind::Rule => (range, "―"),
-            Kind::Grid(_) => (range, "▦"),
-            Kind::Embed(_) => (range.end..range.end, "▣"),
-            Kind::Contents => (range.end..range.end, "☰"),
-            Kind::Footnote => (range.end..range.end, "ⁿ"),
-            Kind::Math => (range.end..range.end, "∑"),
+            SpanKind::Hidden | SpanKind::Blank => (range, ""),
+            SpanKind::Bullet => (range, "•"),
+            SpanKind::Number(number) => (range, &*number.to_string()),
+            SpanKind::Task(is_done) => (range, if is_done { "☑" } else { "☐" }),
+            SpanKind::Bar => (range, "┃"),
+            SpanKind::Rule => (range, "―"),
+            SpanKind::Grid(_) => (range, "▦"),
+            SpanKind::Embed(_) => (range.end..range.end, "▣"),
+            SpanKind::Contents => (range.end..range.end, "☰"),
+            SpanKind::Footnote => (range.end..range.end, "ⁿ"),
+            SpanKind::Math => (range.end..range.end, "∑"),
             _ => continue,
         };
         signs.push((range, sign.to_owned()));
@@ -126,7 +126,7 @@ fn seen(text: &str, selection: Selection) -> String {
 }
 
 #[test]
-fn the_cases_of_window_and_page_hold() {
+fn shared_desktop_and_web_cases_pass() {
     let cases =
         include_str!("../cases.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     for case in cases {
@@ -136,7 +136,7 @@ fn the_cases_of_window_and_page_hold() {
             continue;
         }
         if name == "embed" {
-            assert_eq!(Embed::of(before).map_or("no rule".into(), |it| it.path("a/b")), after, "{case}");
+            assert_eq!(Embed::parse(before).map_or("no rule".into(), |it| it.path("a/b")), after, "{case}");
             continue;
         }
         let (text, selection) = read(before);
@@ -162,7 +162,7 @@ fn the_cases_of_window_and_page_hold() {
             continue;
         }
         if name == "see" {
-            assert_eq!(seen(&text, selection), after, "{case}");
+            assert_eq!(render_preview(&text, selection), after, "{case}");
             continue;
         }
         let command = COMMANDS.iter().find(|(known, _)| *known == name).unwrap().1;
@@ -172,7 +172,7 @@ fn the_cases_of_window_and_page_hold() {
 }
 
 #[test]
-fn a_part_of_a_long_text_looks_as_in_the_whole_and_the_rest_is_not_parsed() {
+fn partial_parse_matches_full_parse_and_skips_the_rest() {
     let piece =
         "# A\n\n````\n```\n\n# code\n````\n\n- ```\n  a\n\n  ```\n\n  *b*\n\n~~~\n\n*c*\n~~~\n> é\n\n";
     let text = piece.repeat(1_000);
@@ -186,27 +186,27 @@ fn a_part_of_a_long_text_looks_as_in_the_whole_and_the_rest_is_not_parsed() {
 }
 
 #[test]
-fn an_address_without_marks_is_a_link_without_the_signs_behind_it() {
+fn bare_url_is_linked_without_trailing_punctuation() {
     let text = "(https://a.org/b_(c)), `http://d` [http://e](f) http://g.org/h_i_j.";
     let links = spans(text, 0..0, None).into_iter().filter_map(|span| match span.kind {
-        Kind::Link(address) => Some(address),
+        SpanKind::Link(address) => Some(address),
         _ => None,
     });
     assert_eq!(links.collect::<Vec<_>>(), ["https://a.org/b_(c)", "f", "http://g.org/h_i_j"]);
 }
 
 #[test]
-fn a_long_loose_list_is_numbered_from_its_first_item() {
+fn long_loose_list_is_numbered_from_its_first_item() {
     let text = "1. item\n\n".repeat(2_000);
     let spans = spans(&text, text.len() - 4..text.len(), Some([0, 0]));
-    assert_eq!(spans.last().unwrap().kind, Kind::Number(2_000));
+    assert_eq!(spans.last().unwrap().kind, SpanKind::Number(2_000));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(256, 20_000)))]
 
     #[test]
-    fn any_text_has_spans_at_its_characters_and_splices_that_lead_to_the_new_text(
+    fn spans_and_splices_are_valid_for_any_text(
         text in r"(\n|\n|[ \t\r]|[-*>#|`~\\<]|[aé日\u{a0}]|- |1\. |\[ \] |\[|\]\(a\)|```|\n\|-\|\n\||===|\[\^|\]:?|\$|!\[|\*\*a?|~~|www\.a){0,24}",
         ends in any::<[prop::sample::Index; 2]>(),
     ) {

@@ -1,6 +1,6 @@
-//! `cargo bench -p rustidocs-runtime --bench client`: measures the operations per second of one client with
-//! one redis-server.
-// A measurement stops at the first error.
+//! `cargo bench -p rustidocs-runtime --bench client`: measures one client's operations per second against one
+//! redis-server.
+// Benchmarks abort on the first error.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::time::Instant;
@@ -9,15 +9,15 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::{self, FuturesUnordered};
 use rustidocs_runtime::client::document::DocumentClient;
-use rustidocs_runtime::client::{Client, ClientConfig, Command, Event};
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::client::{Client, ClientConfig, Command, SubscriptionEvent};
+use rustidocs_runtime::testing::{TestNode, TestDir};
 
-/// Number of calls that wait for replies at the same time.
+/// Number of concurrent in-flight calls.
 const AT_ONCE: usize = 512;
 
 fn main() {
-    let folder = TempFolder::new("bench");
-    let node = Node::redis(folder.path(), &[]);
+    let folder = TestDir::new("bench");
+    let node = TestNode::redis(folder.path(), &[]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let client = Client::connect(ClientConfig::new(vec![node.address().parse().unwrap()])).await.unwrap();
@@ -50,7 +50,7 @@ async fn edits(client: &Client) {
         .buffer_unordered(AT_ONCE)
         .for_each(|id| async move { assert!(id.is_ok()) })
         .await;
-    document_client.saved().await;
+    document_client.wait_until_saved().await;
     report("edits of 20 bytes, published and saved", EDITS, started, cpu);
 
     let started = Instant::now();
@@ -58,7 +58,7 @@ async fn edits(client: &Client) {
     for _ in 0..SINGLE {
         document_client.publish(update.clone()).await.unwrap();
     }
-    println!("one edit after the other: {:.0} µs each", started.elapsed().as_micros() as f64 / SINGLE as f64);
+    println!("sequential edits: {:.0} µs each", started.elapsed().as_micros() as f64 / SINGLE as f64);
 }
 
 async fn messages(client: &Client) {
@@ -76,7 +76,7 @@ async fn messages(client: &Client) {
         tokio::select! {
             Some(answer) = publishing.next() => drop(answer.unwrap()),
             events = subscription.batch(AT_ONCE) => {
-                assert!(events.iter().all(|event| matches!(event, Event::Message { .. })));
+                assert!(events.iter().all(|event| matches!(event, SubscriptionEvent::Message { .. })));
                 received += events.len();
             }
         }
@@ -88,13 +88,13 @@ fn report(what: &str, count: usize, started: Instant, cpu: f64) {
     let seconds = started.elapsed().as_secs_f64();
     let used = cpu_seconds() - cpu;
     println!(
-        "{what}: {:.0} a second, {:.2} µs of the client's CPU each",
+        "{what}: {:.0} per second, {:.2} µs of client CPU time each",
         count as f64 / seconds,
         used * 1e6 / count as f64
     );
 }
 
-/// Returns the CPU time of this process, seconds.
+/// Returns this process's CPU time in seconds.
 fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
     let fields: Vec<&str> = stat.rsplit_once(')').unwrap().1.split_whitespace().collect();

@@ -1,20 +1,20 @@
-//! Measures the time for which writes fail after a primary was killed, and the cost of a write at QUORUM. Our
-//! nodes and redis-server take turns.
+//! Measures write downtime after a primary is killed, and the cost of a QUORUM write. Alternates between our
+//! nodes and redis-server.
 //!
-//! Prints JSON. `cargo xtask bench failover` runs it.
+//! Prints JSON. Run with `cargo xtask bench failover`.
 
-// A measurement that cannot continue ends.
+// Benchmarks abort if they cannot continue.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 
-/// Number of kills for each server.
+/// Number of kills per server.
 const KILLS: usize = 10;
 /// Number of throughput rounds, each at ONE and at QUORUM.
 const ROUNDS: usize = 15;
@@ -25,8 +25,8 @@ const PIPELINE: usize = 16;
 fn main() {
     let mut failover_ms = (Vec::new(), Vec::new());
     for _ in 0..KILLS {
-        failover_ms.0.push(failover(Program::Ours));
-        failover_ms.1.push(failover(Program::Redis));
+        failover_ms.0.push(failover(ServerBinary::Ours));
+        failover_ms.1.push(failover(ServerBinary::Redis));
     }
     let (one, quorum) = throughput();
     let (ours, redis) = (median(&mut failover_ms.0), median(&mut failover_ms.1));
@@ -40,19 +40,19 @@ fn median(figures: &mut [f64]) -> f64 {
     figures[figures.len() / 2]
 }
 
-/// Returns `count` keys in slots of the first primary.
+/// Returns `count` keys in the first primary's slots.
 fn keys(cluster: &Cluster, count: usize) -> Vec<String> {
     let keys = (0..).map(|number| format!("key:{number}"));
     keys.filter(|key| cluster.owner_of(key) == 0).take(count).collect()
 }
 
-/// Starts a cluster with a node timeout of 1 s. It has three primaries with one replica each, all in sync.
-fn cluster(program: Program) -> Cluster {
+/// Starts a cluster of three primaries, each with one synced replica, and a node timeout of 1 s.
+fn cluster(program: ServerBinary) -> Cluster {
     let cluster = match program {
-        Program::Ours => Cluster::ours(3, 1),
-        Program::Redis => Cluster::redis(3, 1),
+        ServerBinary::Ours => Cluster::ours(3, 1),
+        ServerBinary::Redis => Cluster::redis(3, 1),
     };
-    if program == Program::Ours {
+    if program == ServerBinary::Ours {
         for primary in 0..3 {
             let mut wire = cluster.node(primary).wire();
             wait::until("its replica is in sync", || {
@@ -64,8 +64,8 @@ fn cluster(program: Program) -> Cluster {
     cluster
 }
 
-/// Kills a primary under load, and returns the time until its replica accepts a write, milliseconds.
-fn failover(program: Program) -> f64 {
+/// Kills a primary under load and returns the milliseconds until its replica accepts a write.
+fn failover(program: ServerBinary) -> f64 {
     let mut cluster = cluster(program);
     let keys = keys(&cluster, 4);
     let stop = AtomicBool::new(false);
@@ -74,15 +74,15 @@ fn failover(program: Program) -> f64 {
         for key in &keys {
             let stop = &stop;
             scope.spawn(move || {
-                let mut wire = Wire::connect(port);
+                let mut wire = BlockingConnection::connect(port);
                 while !stop.load(Ordering::Relaxed) && wire.try_call(&["SET", key, "load"]).is_some() {}
             });
         }
-        // The kill times vary, because failure detectors work in regular intervals.
+        // Vary the kill time, because failure detectors run at fixed intervals.
         thread::sleep(Duration::from_millis(1_500 + u64::from(std::process::id() + port as u32) % 700));
         cluster.node_mut(0).kill();
         let killed = Instant::now();
-        let mut wire = Wire::connect(replica);
+        let mut wire = BlockingConnection::connect(replica);
         while !wire.call(&["SET", &keys[0], "after"]).is_ok() {
             thread::sleep(Duration::from_millis(2));
         }
@@ -91,9 +91,9 @@ fn failover(program: Program) -> f64 {
     })
 }
 
-/// Returns the SETs per second at ONE and at QUORUM, with 50 clients at pipeline 16 on one shard.
+/// Returns SETs per second at ONE and at QUORUM, using 50 clients at pipeline depth 16 on one shard.
 fn throughput() -> (f64, f64) {
-    let cluster = cluster(Program::Ours);
+    let cluster = cluster(ServerBinary::Ours);
     let keys = keys(&cluster, 256);
     let port = cluster.node(0).port();
     let (mut one, mut quorum) = (Vec::new(), Vec::new());
@@ -110,7 +110,7 @@ fn sets(port: u16, keys: &[String], consistency: &str) -> f64 {
         for client in 0..CLIENTS {
             let (stop, done) = (&stop, &done);
             scope.spawn(move || {
-                let mut wire = Wire::connect(port);
+                let mut wire = BlockingConnection::connect(port);
                 assert!(wire.call(&["CLIENT", "CONSISTENCY", consistency]).is_ok());
                 let value = "x".repeat(100);
                 let set = |at: usize| {

@@ -1,59 +1,59 @@
-//! Counts acknowledged writes that are lost in two cases: a replica stalls before its primary is killed, and
-//! a primary is stopped and continues later. redis-server, our nodes at ONE and our nodes at QUORUM take
-//! turns.
+//! Counts lost acknowledged writes in two scenarios: a replica stalls before its primary is killed, and a
+//! primary is paused and later resumed. Alternates between redis-server, our nodes at ONE and our nodes at
+//! QUORUM.
 //!
-//! All servers get the same number of writes per second, even if they do not answer.
+//! All servers get the same write rate, even when they do not reply.
 //!
-//! Prints JSON. `cargo xtask bench losses` runs it.
+//! Prints JSON. Run with `cargo xtask bench losses`.
 
-// A measurement that cannot continue ends.
+// Benchmarks abort if they cannot continue.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::env;
 use std::thread;
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 
-/// Default number of rounds for each case.
+/// Default number of rounds per scenario.
 const ROUNDS: usize = 5;
 const CLIENTS: usize = 8;
-/// Number of writes per second from all clients together. Each of the servers can handle more.
+/// Total writes per second across all clients. Every server can handle more.
 const WRITES_PER_SECOND: u32 = 40_000;
 /// Interval at which a client sends writes.
 const TICK: Duration = Duration::from_millis(5);
 const WRITES_PER_TICK: usize = WRITES_PER_SECOND as usize / CLIENTS / 200;
-/// Time for which a replica is stopped before its primary is killed.
+/// How long a replica is paused before its primary is killed.
 const STALL: Duration = Duration::from_millis(500);
-/// Time for which a primary is stopped: twice the node timeout.
+/// How long a primary is paused: twice the node timeout.
 const STOP: Duration = Duration::from_secs(2);
-/// Time for which clients write before the fault.
+/// How long clients write before the fault is injected.
 const LOAD: Duration = Duration::from_secs(1);
-/// Time limit for the election of a replica. After that, the old primary is restarted.
+/// Election timeout, after which the old primary is restarted.
 const ELECTION: Duration = Duration::from_secs(8);
 
 /// Servers and their consistency levels.
-const SERVERS: [(&str, Program, Option<&str>); 3] = [
-    ("redis", Program::Redis, None),
-    ("one", Program::Ours, Some("ONE")),
-    ("quorum", Program::Ours, Some("QUORUM")),
+const SERVERS: [(&str, ServerBinary, Option<&str>); 3] = [
+    ("redis", ServerBinary::Redis, None),
+    ("one", ServerBinary::Ours, Some("ONE")),
+    ("quorum", ServerBinary::Ours, Some("QUORUM")),
 ];
 
-/// Kind of fault.
+/// The fault to inject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Case {
+enum Scenario {
     /// The replica stalls, and then the primary is killed.
     Stalled,
-    /// The primary is stopped and continues later.
+    /// The primary is paused and later resumed.
     Stopped,
 }
 
 fn main() {
     let rounds = env::args().nth(1).map_or(ROUNDS, |rounds| rounds.parse().expect("a number of rounds"));
     let mut figures = Vec::new();
-    for (case, name) in [(Case::Stalled, "stalled"), (Case::Stopped, "stopped")] {
+    for (case, name) in [(Scenario::Stalled, "stalled"), (Scenario::Stopped, "stopped")] {
         let mut lost = [const { Vec::new() }; SERVERS.len()];
         for _ in 0..rounds {
             for (server, lost) in SERVERS.iter().zip(&mut lost) {
@@ -62,7 +62,7 @@ fn main() {
         }
         for ((server, ..), mut lost) in SERVERS.iter().zip(lost) {
             lost.sort_unstable();
-            // For our nodes the worst round counts, and for redis-server the median.
+            // Report the worst round for our nodes, and the median for redis-server.
             let figure = if *server == "redis" { lost[rounds / 2] } else { lost[rounds - 1] };
             figures.push(format!("\"{name}_{server}\":{figure}"));
         }
@@ -71,12 +71,12 @@ fn main() {
 }
 
 /// Returns the number of acknowledged writes that were lost.
-fn measure(case: Case, (name, program, consistency): (&str, Program, Option<&'static str>)) -> i64 {
+fn measure(case: Scenario, (name, program, consistency): (&str, ServerBinary, Option<&'static str>)) -> i64 {
     let mut cluster = match program {
-        Program::Ours => Cluster::ours(3, 1),
-        Program::Redis => Cluster::redis(3, 1),
+        ServerBinary::Ours => Cluster::ours(3, 1),
+        ServerBinary::Redis => Cluster::redis(3, 1),
     };
-    let in_sync = if program == Program::Ours { "in_sync_copies:2" } else { "state=online" };
+    let in_sync = if program == ServerBinary::Ours { "in_sync_copies:2" } else { "state=online" };
     wait::until("the replica is in sync", || replication(&cluster, 0).contains(in_sync));
     let keys: Vec<String> =
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(CLIENTS).collect();
@@ -85,17 +85,17 @@ fn measure(case: Case, (name, program, consistency): (&str, Program, Option<&'st
         .iter()
         .map(|key| {
             let key = key.clone();
-            thread::spawn(move || count_up(port, &key, consistency))
+            thread::spawn(move || increment_until_error(port, &key, consistency))
         })
         .collect();
     thread::sleep(LOAD);
     let mut elected = true;
     match case {
-        Case::Stalled => {
-            cluster.node(3).process().expect("it runs").pause();
+        Scenario::Stalled => {
+            cluster.node(3).process().expect("the node should be running").pause();
             thread::sleep(STALL);
             cluster.node_mut(0).kill();
-            cluster.node(3).process().expect("it runs").resume();
+            cluster.node(3).process().expect("the node should be running").resume();
             let deadline = Instant::now() + ELECTION;
             while !is_primary(&cluster, 3) && Instant::now() < deadline {
                 thread::sleep(Duration::from_millis(20));
@@ -105,20 +105,20 @@ fn measure(case: Case, (name, program, consistency): (&str, Program, Option<&'st
                 cluster.node_mut(0).start();
             }
         }
-        Case::Stopped => {
-            let process = cluster.node(0).process().expect("it runs");
+        Scenario::Stopped => {
+            let process = cluster.node(0).process().expect("the node should be running");
             process.pause();
             thread::sleep(STOP);
             process.resume();
             wait::until("the replica is primary", || is_primary(&cluster, 3));
-            wait::until("the old primary follows", || !is_primary(&cluster, 0));
+            wait::until("the old primary is a replica", || !is_primary(&cluster, 0));
         }
     }
     let answered: Vec<i64> = clients.into_iter().map(|client| client.join().expect("a client")).collect();
     let mut wire = cluster.node(if elected { 3 } else { 0 }).wire();
     let there = keys.iter().map(|key| {
         let mut value = wire.call(&["GET", key]);
-        wait::until("it serves", || {
+        wait::until("the cluster should be serving requests", || {
             value = wire.call(&["GET", key]);
             value.as_error().is_none()
         });
@@ -126,7 +126,7 @@ fn measure(case: Case, (name, program, consistency): (&str, Program, Option<&'st
     });
     let lost: i64 = answered.iter().zip(there).map(|(answered, there)| (answered - there).max(0)).sum();
     let of: i64 = answered.iter().sum();
-    eprintln!("{case:?} {name}: {lost} lost of {of} answered, replica elected: {elected}");
+    eprintln!("{case:?} {name}: {lost} lost of {of} acknowledged, replica elected: {elected}");
     lost
 }
 
@@ -138,13 +138,14 @@ fn is_primary(cluster: &Cluster, node: usize) -> bool {
     replication(cluster, node).contains("role:master")
 }
 
-/// Increments a key at a fixed rate until the server refuses or is gone. Returns the highest reply.
-fn count_up(port: u16, key: &str, consistency: Option<&str>) -> i64 {
-    let mut wire = Wire::connect(port);
+/// Increments a key at a fixed rate until the server returns an error or disconnects. Returns the highest
+/// reply.
+fn increment_until_error(port: u16, key: &str, consistency: Option<&str>) -> i64 {
+    let mut wire = BlockingConnection::connect(port);
     if let Some(consistency) = consistency {
         assert!(wire.call(&["CLIENT", "CONSISTENCY", consistency]).is_ok());
     }
-    let mut sending = wire.again();
+    let mut sending = wire.duplicate();
     let requests = format!("*2\r\n$4\r\nINCR\r\n${}\r\n{key}\r\n", key.len()).repeat(WRITES_PER_TICK);
     let sender = thread::spawn(move || {
         let mut due = Instant::now();
@@ -157,7 +158,7 @@ fn count_up(port: u16, key: &str, consistency: Option<&str>) -> i64 {
     while let Some(value) = wire.try_read().and_then(|value| value.as_int()) {
         answered = value;
     }
-    wire.hang_up();
+    wire.shutdown();
     sender.join().expect("a sender");
     answered
 }

@@ -1,9 +1,9 @@
-//! Measures the migration of 4,096 slots with 200,000 keys under load, and its effects on clients. It
-//! compares CLUSTER MIGRATESLOTS with redis-cli, which runs on our nodes and on redis-server.
+//! Measures migrating 4,096 slots with 200,000 keys under load, and the impact on clients. Compares CLUSTER
+//! MIGRATESLOTS with redis-cli, which is run against both our nodes and redis-server.
 //!
-//! Prints JSON. `cargo xtask bench moving` runs it.
+//! Prints JSON. Run with `cargo xtask bench moving`.
 
-// A measurement that cannot continue ends.
+// Benchmarks abort if they cannot continue.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::process::Command as Process;
@@ -12,32 +12,32 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::task;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{self, Duration, Instant, MissedTickBehavior};
 use shared::slot::Slot;
 
-/// Number of rounds. Each one has a migration of each kind.
+/// Number of rounds. Each runs one migration per method.
 const ROUNDS: usize = 3;
 const SLOTS: u16 = 4_096;
 const KEYS: usize = 200_000;
-/// Number of clients. Each increments a key every [`EVERY`], which is 5,000 operations a second together.
+/// Number of clients. Each increments a key every [`EVERY`], for a total of 5,000 operations per second.
 const CLIENTS: usize = 50;
 const EVERY: Duration = Duration::from_millis(10);
-/// Number of keys of each client. All of them are in moving slots.
+/// Number of keys per client, all in migrating slots.
 const COUNTERS: usize = 8;
 
-/// Ways to move slots.
+/// A slot migration method.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum MigrationMethod {
     Stream,
-    RedisCli(Program),
+    RedisCli(ServerBinary),
 }
 
 /// Results of one migration.
 #[derive(Default)]
-struct Seen {
+struct MigrationResult {
     took_s: f64,
     slowest_ms: f64,
     errors: u64,
@@ -46,8 +46,8 @@ struct Seen {
 
 fn main() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
-    let ways = [Way::Stream, Way::RedisCli(Program::Ours), Way::RedisCli(Program::Redis)];
-    let mut seen: [Vec<Seen>; 3] = Default::default();
+    let ways = [MigrationMethod::Stream, MigrationMethod::RedisCli(ServerBinary::Ours), MigrationMethod::RedisCli(ServerBinary::Redis)];
+    let mut seen: [Vec<MigrationResult>; 3] = Default::default();
     for round in 0..ROUNDS {
         for (way, seen) in ways.into_iter().zip(&mut seen) {
             let one = runtime.block_on(measure(way));
@@ -58,7 +58,7 @@ fn main() {
             seen.push(one);
         }
     }
-    let median = |of: fn(&Seen) -> f64, seen: &[Seen]| {
+    let median = |of: fn(&MigrationResult) -> f64, seen: &[MigrationResult]| {
         let mut figures: Vec<f64> = seen.iter().map(of).collect();
         figures.sort_by(f64::total_cmp);
         figures[figures.len() / 2]
@@ -71,15 +71,15 @@ fn main() {
     );
 }
 
-/// Returns key names whose slots move.
-fn moving(name: &str) -> impl Iterator<Item = String> {
+/// Returns key names in the migrating slots.
+fn migrating_keys(name: &str) -> impl Iterator<Item = String> {
     let names = (0..).map(move |number| format!("{name}:{number}"));
-    names.filter(|key| Slot::of_key(key.as_bytes()).number() < SLOTS)
+    names.filter(|key| Slot::for_key(key.as_bytes()).number() < SLOTS)
 }
 
-fn fill(wire: &mut Wire) {
+fn fill(wire: &mut BlockingConnection) {
     let value = "x".repeat(100);
-    let keys: Vec<String> = moving("key").take(KEYS).collect();
+    let keys: Vec<String> = migrating_keys("key").take(KEYS).collect();
     for some in keys.chunks(1_000) {
         let requests: String = some
             .iter()
@@ -94,10 +94,10 @@ fn id(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).wire().call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
 }
 
-async fn measure(way: Way) -> Seen {
+async fn measure(way: MigrationMethod) -> MigrationResult {
     let cluster = match way {
-        Way::Stream | Way::RedisCli(Program::Ours) => Cluster::ours(3, 0),
-        Way::RedisCli(Program::Redis) => Cluster::redis(3, 0),
+        MigrationMethod::Stream | MigrationMethod::RedisCli(ServerBinary::Ours) => Cluster::ours(3, 0),
+        MigrationMethod::RedisCli(ServerBinary::Redis) => Cluster::redis(3, 0),
     };
     fill(&mut cluster.node(0).wire());
     let client = Client::connect_url(&cluster.url()).await.expect("a client");
@@ -106,10 +106,10 @@ async fn measure(way: Way) -> Seen {
     let counters: Vec<_> = (0..CLIENTS)
         .map(|number| {
             let (client, stop, slowest) = (client.clone(), Arc::clone(&stop), Arc::clone(&slowest_us));
-            task::spawn(async move { count(client, number, &stop, &slowest).await })
+            task::spawn(async move { increment_keys(client, number, &stop, &slowest).await })
         })
         .collect();
-    // The load starts before the migration. The time for connecting is not measured.
+    // Start the load before the migration, so connection setup is not measured.
     time::sleep(Duration::from_millis(500)).await;
     slowest_us.store(0, Ordering::Relaxed);
     let began = Instant::now();
@@ -118,7 +118,7 @@ async fn measure(way: Way) -> Seen {
     let mut control = cluster.node(0).wire();
     let moved = task::spawn(async move {
         tokio::task::spawn_blocking(move || match way {
-            Way::Stream => {
+            MigrationMethod::Stream => {
                 let last = (SLOTS - 1).to_string();
                 let words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", &last, "NODE", &target];
                 assert!(control.call(&words).is_ok());
@@ -126,7 +126,7 @@ async fn measure(way: Way) -> Seen {
                     format!("{:?}", control.call(&["CLUSTER", "GETSLOTMIGRATIONS"])).contains("success")
                 });
             }
-            Way::RedisCli(_) => {
+            MigrationMethod::RedisCli(_) => {
                 let slots = SLOTS.to_string();
                 let args =
                     ["--cluster", "reshard", &address, "--cluster-from", &source, "--cluster-to", &target];
@@ -143,7 +143,7 @@ async fn measure(way: Way) -> Seen {
     time::sleep(Duration::from_millis(200)).await;
     stop.store(true, Ordering::Relaxed);
     let mut seen =
-        Seen { took_s, slowest_ms: slowest_us.load(Ordering::Relaxed) as f64 / 1_000.0, ..Seen::default() };
+        MigrationResult { took_s, slowest_ms: slowest_us.load(Ordering::Relaxed) as f64 / 1_000.0, ..MigrationResult::default() };
     for (number, counter) in counters.into_iter().enumerate() {
         let (counted, errors) = counter.await.expect("counted");
         seen.errors += errors;
@@ -157,11 +157,11 @@ async fn measure(way: Way) -> Seen {
 }
 
 fn names(client: usize) -> Vec<String> {
-    moving(&format!("counter:{client}")).take(COUNTERS).collect()
+    migrating_keys(&format!("counter:{client}")).take(COUNTERS).collect()
 }
 
-/// Increments keys until it is stopped. Returns the final count of each key, and the number of errors.
-async fn count(client: Client, number: usize, stop: &AtomicBool, slowest_us: &AtomicU64) -> (Vec<u64>, u64) {
+/// Increments keys until stopped. Returns each key's final count and the number of errors.
+async fn increment_keys(client: Client, number: usize, stop: &AtomicBool, slowest_us: &AtomicU64) -> (Vec<u64>, u64) {
     let names = names(number);
     let (mut counted, mut errors) = (vec![0; COUNTERS], 0);
     let mut ticks = time::interval(EVERY);

@@ -1,35 +1,35 @@
-//! Measures the cost of one published message for all nodes of a cluster. Six of our nodes and six
-//! redis-servers take turns.
+//! Measures the cluster-wide cost of publishing one message. Alternates between six of our nodes and six
+//! redis-servers.
 //!
-//! There is one subscriber on one node, and one publisher on another. Prints JSON.
-//! `cargo xtask bench publish` runs it.
+//! Uses one subscriber on one node and one publisher on another. Prints JSON. Run with `cargo xtask bench
+//! publish`.
 
-// A measurement that cannot continue ends.
+// Benchmarks abort if they cannot continue.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::thread;
 
 use rustidocs_runtime::fs::read_to_string;
 use rustidocs_runtime::testing::Cluster;
-use rustidocs_runtime::testing::node::{Node, Program};
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use shared::resp::write;
 
 /// Number of rounds, each with both clusters.
 const ROUNDS: usize = 9;
-/// Length of a message, bytes.
+/// Message size in bytes.
 const MESSAGE_BYTES: usize = 100;
 /// Number of requests in flight, and number of messages per round.
 const LOADS: [(usize, usize); 2] = [(1, 20_000), (16, 200_000)];
-/// The node timeout is Redis's default. With a short timeout, redis-server resets the links to peers that are
-/// busy with messages, and loses these messages.
+/// Use Redis's default node timeout. With a short one, redis-server resets links to peers that are busy with
+/// messages, and loses those messages.
 const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "15000"];
-/// Clock ticks per second in `/proc/PID/stat`. For programs this is always 100, whatever the kernel uses.
+/// Clock ticks per second in `/proc/PID/stat`. Always 100 in user space, whatever the kernel uses.
 const TICKS_PER_SECOND: f64 = 100.0;
 
 fn main() {
     let clusters =
-        [Program::Ours, Program::Redis].map(|program| Cluster::with_options(program, 3, 1, &OPTIONS));
+        [ServerBinary::Ours, ServerBinary::Redis].map(|program| Cluster::with_options(program, 3, 1, &OPTIONS));
     let mut figures = Vec::new();
     for (pipeline, messages) in LOADS {
         let mut rounds = [Vec::new(), Vec::new()];
@@ -52,7 +52,7 @@ fn median(figures: &mut [f64]) -> f64 {
     figures[figures.len() / 2]
 }
 
-/// Returns the processor time of all nodes for one message, microseconds.
+/// Returns the CPU time per message across all nodes, in microseconds.
 fn round(cluster: &Cluster, pipeline: usize, messages: usize) -> f64 {
     let mut subscriber = cluster.node(1).wire();
     subscriber.call(&["SUBSCRIBE", "channel"]);
@@ -60,30 +60,29 @@ fn round(cluster: &Cluster, pipeline: usize, messages: usize) -> f64 {
     let payload = "x".repeat(MESSAGE_BYTES);
     let mut requests = Vec::new();
     (0..pipeline).for_each(|_| write::request(&mut requests, &["PUBLISH", "channel", &payload]));
-    let before = processor_seconds(cluster.nodes());
+    let before = cpu_seconds(cluster.nodes());
     thread::scope(|scope| {
-        let heard = scope.spawn(|| hear(&mut subscriber, messages));
+        let heard = scope.spawn(|| receive_messages(&mut subscriber, messages));
         for _ in 0..messages / pipeline {
             publisher.send_raw(&requests);
-            (0..pipeline)
-                .for_each(|_| assert_eq!(publisher.read().as_int(), Some(0), "nobody listens there"));
+            (0..pipeline).for_each(|_| assert_eq!(publisher.read().as_int(), Some(0), "failed to connect"));
         }
-        heard.join().expect("every message is heard");
+        heard.join().expect("every message should be received");
     });
-    (processor_seconds(cluster.nodes()) - before) * 1e6 / messages as f64
+    (cpu_seconds(cluster.nodes()) - before) * 1e6 / messages as f64
 }
 
-fn hear(subscriber: &mut Wire, messages: usize) {
+fn receive_messages(subscriber: &mut BlockingConnection, messages: usize) {
     for heard in 0..messages {
-        assert!(subscriber.try_read().is_some(), "of {messages} messages only {heard} came");
+        assert!(subscriber.try_read().is_some(), "sent {messages} messages, but received only {heard}");
     }
 }
 
-/// Returns the user and system time of all nodes, seconds.
-fn processor_seconds(nodes: &[Node]) -> f64 {
+/// Returns the user plus system time of all nodes, in seconds.
+fn cpu_seconds(nodes: &[TestNode]) -> f64 {
     let ticks = nodes.iter().map(|node| {
         let id = node.process().expect("a running node").id();
-        let stat = read_to_string(format!("/proc/{id}/stat")).expect("its times");
+        let stat = read_to_string(format!("/proc/{id}/stat")).expect("the node's CPU times");
         // The name in parentheses may contain any character. After it, utime and stime are the 12th and 13th
         // fields.
         let (_, behind) = stat.rsplit_once(") ").expect("its name");

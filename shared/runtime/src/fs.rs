@@ -1,4 +1,4 @@
-//! Files and folders. All functions block, so call them on a thread that may wait.
+//! Files and directories. All functions block, so only call them where blocking is allowed.
 
 use std::io::{self, Write};
 use std::num::NonZeroU64;
@@ -15,20 +15,19 @@ pub use std::fs::{
 };
 pub use std::os::unix::fs::FileExt;
 
-/// Makes the names in a folder durable, with an fsync of the folder. It covers names that were created,
-/// renamed or removed.
+/// Fsyncs a directory, making created, renamed and removed entries durable.
 ///
 /// # Errors
 ///
-/// The folder cannot be opened, or the fsync fails.
+/// The directory cannot be opened, or the fsync fails.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
-/// Makes a file that only its owner may read, and writes it durably.
+/// Creates a file readable only by its owner, and writes it durably.
 ///
 /// # Errors
-/// [`io::ErrorKind::AlreadyExists`] if there is such a file, besides errors of the disk.
+/// [`io::ErrorKind::AlreadyExists`] if the file exists, or any other I/O error.
 pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
     file.write_all(bytes)?;
@@ -37,18 +36,19 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_dir(folder.unwrap_or(Path::new(".")))
 }
 
-/// Makes a folder and its missing parents, for their owner only. Folders that exist stay as they are.
+/// Creates a directory and any missing parents with owner-only permissions. Existing directories are left
+/// unchanged.
 ///
 /// # Errors
-/// Those of the disk.
+/// Any I/O error.
 pub fn create_private_dir(path: &Path) -> io::Result<()> {
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-/// Takes all rights to a file or folder from everybody but its owner.
+/// Restricts a file's or directory's permissions to its owner.
 ///
 /// # Errors
-/// It is missing, or belongs to somebody else.
+/// The path does not exist or is owned by another user.
 pub fn make_private(path: &Path) -> io::Result<()> {
     let mode = metadata(path)?.permissions().mode();
     if mode & 0o077 == 0 {
@@ -57,28 +57,27 @@ pub fn make_private(path: &Path) -> io::Result<()> {
     std::fs::set_permissions(path, PermissionsExt::from_mode(mode & !0o077))
 }
 
-/// Reserves space on the disk for these bytes of a file. The length of the file does not change.
+/// Preallocates disk space for a byte range without changing the file's length.
 ///
 /// # Errors
 ///
-/// The disk is full or fails. A file system that cannot reserve space is not an error.
+/// The disk is full or failing. Lack of file system support is not an error.
 pub fn reserve(file: &File, bytes: Range<u64>) -> io::Result<()> {
     match fallocate(file, FallocateFlags::KEEP_SIZE, bytes.start, bytes.end - bytes.start) {
-        // Some file systems cannot reserve space. Then a later write reports a full disk.
+        // Some file systems cannot preallocate. A later write will report a full disk instead.
         Err(Errno::OPNOTSUPP) => Ok(()),
         reserved => Ok(reserved?),
     }
 }
 
-/// Makes the system begin to write these bytes of a file to the disk, without waiting. A later fsync then has
-/// less left to do.
+/// Starts asynchronous writeback of a byte range, so a later fsync has less to do.
 ///
 /// # Errors
 ///
-/// The system refuses the hint for this file.
+/// The OS rejects the hint for this file.
 pub fn begin_writeback(file: &File, bytes: Range<u64>) -> io::Result<()> {
-    // This is the safe way to `sync_file_range`: Linux begins to write the dirty pages, and would then drop
-    // the clean ones, but there are none.
+    // A safe substitute for `sync_file_range`: Linux starts writing the dirty pages and would then drop the
+    // clean ones, but there are none.
     match NonZeroU64::new(bytes.end.saturating_sub(bytes.start)) {
         Some(length) => Ok(fadvise(file, bytes.start, Some(length), Advice::DontNeed)?),
         None => Ok(()),

@@ -1,22 +1,22 @@
-//! The only access to sockets, files, clocks and random numbers. A simulation replaces them here and nowhere
-//! else.
+//! The single point of access to sockets, files, clocks and randomness. The simulation replaces them here and
+//! nowhere else.
 //!
 //! # Layout
 //!
-//! - [`fs`]: files and folders, blocking.
-//! - [`mod@net`]: connections and listeners. [`ready`]: reads and writes without waiting.
-//! - [`tcp`]: plain sockets. [`tls`]: what encrypts them. [`unix`]: Unix sockets.
-//! - [`task`]: starts tasks and threads.
+//! - [`fs`]: blocking file and directory operations.
+//! - [`mod@net`]: connections and listeners. [`nonblocking`]: non-blocking reads and writes.
+//! - [`tcp`]: plain sockets. [`tls`]: encryption. [`unix`]: Unix sockets.
+//! - [`task`]: spawns tasks and threads.
 //! - [`time`]: clocks, sleeping, deadlines.
-//! - [`rng`]: random bits.
+//! - [`rng`]: random numbers.
 //! - [`client`]: the cluster client. `testing` (feature `testing`): real servers for tests.
-//! - `sim` (feature `sim`): the same on simulated machines, which depend only on a seed.
+//! - `sim` (feature `sim`): the same APIs on deterministic, seeded simulated machines.
 
 pub mod client;
 #[cfg_attr(feature = "sim", path = "sim/fs.rs")]
 pub mod fs;
 pub mod net;
-pub mod ready;
+pub mod nonblocking;
 pub mod rng;
 #[cfg(feature = "sim")]
 pub mod sim;
@@ -31,5 +31,5 @@ pub mod time;
 pub mod tls;
 pub mod unix;
 
-/// True in a simulation. Then everything runs on one thread, and nothing may spin or block.
+/// True in a simulation, where everything runs on one thread and nothing may spin or block.
 pub const SIMULATED: bool = cfg!(feature = "sim");

@@ -1,18 +1,18 @@
-//! Random bits from the system. Engines do not call this module: they get an [`Rng`].
+//! OS randomness. Engines do not call this module; they are given an [`Rng`].
 
-/// A source of random bits for engines (xorshift64*). It is small and has a seed. Do not use it for secrets.
+/// A small, seedable random number generator for engines (xorshift64*). Do not use it for secrets.
 #[derive(Debug, Clone)]
 pub struct Rng {
     state: u64,
 }
 
 impl Rng {
-    /// A source with this seed. The same seed gives the same bits.
+    /// Creates a generator from a seed. The same seed produces the same sequence.
     pub fn from_seed(seed: u64) -> Rng {
         Rng { state: splitmix(seed).max(1) }
     }
 
-    /// A source seeded by the system.
+    /// Creates a generator seeded by the OS.
     pub fn from_system() -> Rng {
         Rng::from_seed(random_u64())
     }
@@ -25,37 +25,37 @@ impl Rng {
         self.state.wrapping_mul(0x2545_F491_4F6C_DD1D)
     }
 
-    /// A number below `bound`; 0 if `bound` is 0.
+    /// Returns a number less than `bound`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 }
 
-/// Fills a buffer with random bits from the system, good enough for ids and seeds.
+/// Fills a buffer with OS randomness, good enough for ids and seeds.
 #[cfg(not(feature = "sim"))]
 pub fn fill(buffer: &mut [u8]) {
     if getrandom::fill(buffer).is_err() {
-        // The system has no source of random bits. (This was never seen since Linux 3.17.) The clock and the
-        // address of the buffer differ between processes, and this is enough for ids and seeds.
+        // The OS has no randomness source (never observed since Linux 3.17). The clock and buffer address
+        // differ between processes, which is enough for ids and seeds.
         let mut rng = Rng::from_seed(super::time::now_us() ^ buffer.as_ptr().addr() as u64);
         buffer.iter_mut().for_each(|byte| *byte = rng.next_u64() as u8);
     }
 }
 
-/// Fills a buffer with random bits for ids and seeds. They depend on the seed of the simulation.
+/// Fills a buffer with random bytes for ids and seeds, derived from the simulation seed.
 #[cfg(feature = "sim")]
 pub use super::sim::fill;
 
-/// Fills a buffer with random bits that nobody can guess.
+/// Fills a buffer with cryptographically secure random bytes.
 ///
 /// # Errors
-/// The system has no source of such bits.
+/// The OS has no secure randomness source.
 #[cfg(not(feature = "sim"))]
 pub fn fill_secret(buffer: &mut [u8]) -> std::io::Result<()> {
     getrandom::fill(buffer).map_err(|error| std::io::Error::other(error.to_string()))
 }
 
-/// Fills a buffer with random bits, which everybody can guess from the seed of the simulation.
+/// Fills a buffer with random bytes that are predictable from the simulation seed.
 ///
 /// # Errors
 ///
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_repeats_its_bits_and_below_stays_below() {
+    fn seed_is_reproducible_and_below_respects_its_bound() {
         let (mut a, mut b) = (Rng::from_seed(7), Rng::from_seed(7));
         assert!((0..1_000).all(|_| a.next_u64() == b.next_u64()));
         assert!((0..1_000).all(|_| a.below(10) < 10));

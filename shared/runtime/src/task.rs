@@ -1,4 +1,4 @@
-//! Starts tasks and threads.
+//! Spawns tasks and threads.
 
 use std::io;
 use std::thread;
@@ -9,7 +9,7 @@ use tokio::runtime::Builder;
 pub use tokio::runtime::Handle;
 pub use tokio::task::{JoinError, JoinHandle, JoinSet, yield_now};
 
-/// Starts a task. The future is boxed so that tokio's task code is compiled once per output type, not once
+/// Spawns a task. The future is boxed so that tokio's task code is compiled once per output type, not once
 /// per call site.
 pub fn spawn<T: Send + 'static>(future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     tokio::spawn(future.boxed())
@@ -20,32 +20,32 @@ pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     tokio::task::spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
 }
 
-/// A machine on which a future can run. There is only one.
+/// A machine that futures can run on. There is only one.
 #[derive(Debug, Clone)]
-pub struct Machine;
+pub struct MachineHandle;
 
-impl Machine {
-    /// The machine of the caller.
-    pub fn current() -> Machine {
-        Machine
+impl MachineHandle {
+    /// Returns the caller's machine.
+    pub fn current() -> MachineHandle {
+        MachineHandle
     }
 
-    /// Makes a future run on this machine, whichever task polls it.
+    /// Binds a future to this machine, regardless of which task polls it.
     pub fn run<F: Future>(&self, future: F) -> F {
         future
     }
 }
 
-/// A thread with a runtime of its own.
+/// A thread with its own runtime.
 #[derive(Debug)]
 pub struct Thread(thread::JoinHandle<()>);
 
 impl Thread {
-    /// Starts a thread with its own runtime. It runs `until`, and the tasks that are spawned on the handle,
-    /// until `until` ends.
+    /// Starts a thread with its own runtime. It drives `until` to completion, along with any tasks spawned on
+    /// the handle in the meantime.
     ///
     /// # Errors
-    /// The system cannot start a thread or a runtime.
+    /// The thread or runtime cannot be created.
     pub fn start(
         name: &str,
         until: impl Future<Output = ()> + Send + 'static,
@@ -56,7 +56,7 @@ impl Thread {
         Ok((handle, Thread(thread)))
     }
 
-    /// Waits until the thread has ended, unless it is the calling thread.
+    /// Waits for the thread to finish, unless it is the calling thread.
     ///
     /// # Errors
     /// The thread panicked.
@@ -65,7 +65,7 @@ impl Thread {
     }
 }
 
-/// Useful number of threads: one for each processor.
+/// Recommended number of threads: one per CPU.
 pub fn parallelism() -> usize {
     thread::available_parallelism().map_or(1, usize::from)
 }

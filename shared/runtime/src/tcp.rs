@@ -1,4 +1,4 @@
-//! Plain TCP sockets, under [`super::net`].
+//! The plain TCP sockets underlying [`super::net`].
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -10,12 +10,12 @@ use tokio::net::TcpSocket;
 pub use tokio::net::tcp::{ReadHalf, WriteHalf};
 pub use tokio::net::{TcpListener, TcpStream, ToSocketAddrs};
 
-/// Listens on an address, on the current runtime. A listener on an IPv6 address takes no IPv4 connections.
-/// They need a listener of their own.
+/// Listens on an address, on the current runtime. An IPv6 listener does not accept IPv4 connections, which
+/// need their own.
 ///
 /// # Errors
 ///
-/// The address is in use, does not belong to this machine, or needs privileges.
+/// The address is in use, is not local, or requires privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     if address.is_ipv6() {
@@ -26,12 +26,12 @@ pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     socket.listen(backlog)
 }
 
-/// Makes the system check that a silent peer still exists, as in redis-server. The first probe comes after
-/// this time. Three more follow, each after a third of it. Then the connection breaks.
+/// Enables TCP keepalive as redis-server does. The first probe is sent after this idle time, and three more
+/// at a third of that interval, before the connection is dropped.
 ///
 /// # Errors
 ///
-/// The system refuses a socket option, for example because `after` is zero or too long.
+/// The OS rejects a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, after)?;
@@ -40,22 +40,22 @@ pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection without a runtime. It is on its way from the runtime that accepted it to the one that serves
-/// it.
+/// A connection in transit from the runtime that accepted it to the one that will serve it, registered with
+/// neither.
 #[derive(Debug)]
-pub struct Detached(std::net::TcpStream);
+pub struct DetachedStream(std::net::TcpStream);
 
-impl Detached {
-    /// Takes a connection from the runtime of this thread.
+impl DetachedStream {
+    /// Detaches a connection from the current runtime.
     ///
     /// # Errors
     ///
     /// The runtime cannot deregister the socket.
-    pub fn from(stream: TcpStream) -> io::Result<Detached> {
-        stream.into_std().map(Detached)
+    pub fn from(stream: TcpStream) -> io::Result<DetachedStream> {
+        stream.into_std().map(DetachedStream)
     }
 
-    /// Gives the connection to the runtime of this thread.
+    /// Attaches the connection to the current runtime.
     ///
     /// # Errors
     ///
@@ -65,11 +65,11 @@ impl Detached {
     }
 }
 
-/// Returns the addresses of a host.
+/// Resolves a host name.
 ///
 /// # Errors
 ///
-/// The name is not known, or nobody answers.
+/// The name is unknown, or the resolver does not respond.
 pub async fn resolve(host: &str) -> io::Result<Vec<IpAddr>> {
     Ok(tokio::net::lookup_host((host, 0)).await?.map(|address| address.ip()).collect())
 }

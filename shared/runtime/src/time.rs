@@ -7,19 +7,19 @@ pub use tokio::time::{
     Instant, Interval, MissedTickBehavior, Sleep, interval, sleep, sleep_until, timeout, timeout_at,
 };
 
-/// The wall clock, Unix milliseconds. Use it for expiry and stream ids, but never to measure a duration.
+/// Wall-clock time in Unix milliseconds. Use it for expiry and stream ids, never for measuring durations.
 pub fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
-/// The wall clock, Unix microseconds.
+/// Wall-clock time in Unix microseconds.
 pub fn now_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// Time since the machine was started, including the time in suspension. An [`Instant`] does not include
-/// that. Use it where other machines go on meanwhile.
+/// Time since boot, including time suspended, which an [`Instant`] excludes. Use it where it matters that
+/// other machines kept running.
 pub fn uptime() -> Duration {
     let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
     let seconds = u64::try_from(now.tv_sec).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Unix sockets. A simulated machine has none.
+//! Unix sockets. Not available in the simulation.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -16,18 +16,18 @@ pub struct UnixListener {
 }
 
 impl UnixListener {
-    /// Listens at a path, on the current runtime. It replaces a socket that a dead process left there. The
-    /// socket gets the permission bits of `mode`, or else those that the umask leaves.
+    /// Listens at a path on the current runtime, replacing any stale socket left by a dead process.
+    /// Permissions come from `mode`, or else from the umask.
     ///
     /// # Errors
     ///
-    /// `AddrInUse` if another process listens there, or the path is another kind of file. `Unsupported` in a
-    /// simulation. Also if the folder is missing or closed, or the path is too long.
+    /// `AddrInUse` if another process is listening there or the path is not a socket. `Unsupported` in a
+    /// simulation. Also fails if the directory is missing or inaccessible, or the path is too long.
     pub fn bind(path: &Path, mode: Option<u32>) -> io::Result<UnixListener> {
         if super::SIMULATED {
             return Err(io::ErrorKind::Unsupported.into());
         }
-        if is_abandoned(path) {
+        if is_stale(path) {
             fs::remove_file(path)?;
         }
         let bound = UnixListener { listener: tokio::net::UnixListener::bind(path)?, path: path.to_owned() };
@@ -41,31 +41,31 @@ impl UnixListener {
     ///
     /// # Errors
     ///
-    /// The system cannot accept the connection, for example because the process has too many open files.
-    pub async fn accept(&self) -> io::Result<Detached> {
-        self.listener.accept().await?.0.into_std().map(Detached)
+    /// The OS cannot accept the connection, for example because the process has too many open files.
+    pub async fn accept(&self) -> io::Result<DetachedUnixStream> {
+        self.listener.accept().await?.0.into_std().map(DetachedUnixStream)
     }
 }
 
 impl Drop for UnixListener {
     fn drop(&mut self) {
-        // The next start replaces a socket that stays.
+        // A leftover socket is replaced on the next start.
         let _removed = fs::remove_file(&self.path);
     }
 }
 
-/// True if the path is a socket at which nobody listens.
-fn is_abandoned(path: &Path) -> bool {
+/// True if the path is a socket with no listener.
+fn is_stale(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket())
         && net::UnixStream::connect(path).is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
 }
 
-/// A connection without a runtime. It is on its way to the one that serves it.
+/// An unregistered connection in transit to the runtime that will serve it.
 #[derive(Debug)]
-pub struct Detached(net::UnixStream);
+pub struct DetachedUnixStream(net::UnixStream);
 
-impl Detached {
-    /// Gives the connection to the runtime of this thread.
+impl DetachedUnixStream {
+    /// Attaches the connection to the current runtime.
     ///
     /// # Errors
     ///

@@ -1,34 +1,33 @@
-//! A sheet document: root `sheets`, Y.Map of sheet id → Y.Map.
+//! A spreadsheet document. The root `sheets` is a Y.Map of sheet id → Y.Map.
 //!
-//! | key of a sheet | content |
+//! | sheet key | content |
 //! |---|---|
-//! | `name`, `ord` | its name, and a number that orders the sheets |
+//! | `name`, `ord` | the sheet's name and sort key |
 //! | `d` | true if the sheet was deleted |
-//! | `moving` | true between the first and the last update of a sort or a move |
+//! | `moving` | true between the first and last update of a sort or move |
 //! | `rows`, `cols` | Y.Array of stable ids, in order |
 //! | `rowp`, `colp` | Y.Map of attributes: `"<id>/d"` deleted, `/h` size in pixels, `/x` hidden |
 //! | `cells` | Y.Map of `"<rowId>:<colId>"` → number, string, boolean or `{f: formula}` |
-//! | `fmt` | Y.Map of cells → style as JSON, and of `if/<id>` → rule of conditional formats |
+//! | `fmt` | Y.Map of cell → style as JSON, and `if/<id>` → conditional formatting rule |
 //! | `merges` | Y.Map of id → `"<rowId>:<colId>,<rowId>:<colId>"`, two corners |
-//! | `chart/…` | properties of charts, pictures and text boxes, see [`chart`] |
-//! | `set/…` | its settings, see [`properties`] |
+//! | `chart/…` | properties of charts, images and text boxes, see [`chart`] |
+//! | `set/…` | sheet settings, see [`properties`] |
 //!
-//! If an id is in `rows` or `cols` twice, its first position counts. The ids `r0`, `r1`… (`c0`, `c1`…) that
-//! are missing there come after all others. The attribute `/z` marks the last frozen line. `/f` and `/q`
-//! belong to filters, see [`data::filter`], and `/g` to groups, see [`grid::outline`].
-//! The array `rows` lists *slots*. Which row is in which slot follows from the attributes `/s` and `/k`, see
-//! [`grid::sort_log`]. The attribute `/e` extends ranges, and `/m` describes a recent move.
+//! If an id appears twice in `rows` or `cols`, its first position wins. Unlisted ids `r0`, `r1`… (`c0`,
+//! `c1`…) follow all others. The attribute `/z` marks the last frozen row or column. `/f` and `/q` are for
+//! filters (see [`data::filter`]), and `/g` for groups (see [`grid::outline`]). The `rows` array lists
+//! *slots*; the attributes `/s` and `/k` determine which row is in which slot (see [`grid::sort_log`]). The
+//! attribute `/e` extends ranges, and `/m` describes a recent move.
 //!
-//! In `fmt`, the keys `"<rowId>:*"`, `"*:<colId>"` and `"*:*"` are the styles of a row, of a column and of
-//! the whole sheet.
+//! In `fmt`, the keys `"<rowId>:*"`, `"*:<colId>"` and `"*:*"` hold row, column and sheet-wide styles.
 //!
-//! The root `names` maps names to formulas. Formulas refer to ids, see [`crate::formula`]. Each cell is one
-//! register in which the last write wins, and [`conflict`] preserves the values that lose. The values of
-//! formulas are computed by every peer and are never sent.
+//! The root `names` maps names to formulas. Formulas refer to ids; see [`crate::formula`]. Each cell is a
+//! last-write-wins register, and [`conflict`] preserves the losing values. Formula results are computed by
+//! each peer and never sent.
 //!
 //! # Examples
 //!
-//! An edit has the updates for the other replicas.
+//! An edit carries the updates to send to other replicas.
 //!
 //! ```
 //! use rustidocs_sheet::document::genesis::FIRST_SHEET;
@@ -45,10 +44,10 @@
 //!
 //! # Layout
 //!
-//! - [`document`]: [`SheetDocument`], which keeps a [`workbook`] in step with the Yjs document.
+//! - [`document`]: [`SheetDocument`], which keeps a [`workbook`] in sync with the Yjs document.
 //! - [`action`]: user actions. `edit`: the edits that implement them.
 //! - [`conflict`]: values that concurrent edits replaced or deleted.
-//! - [`grid`]: cells, rows and columns. [`properties`]: settings of a whole sheet.
+//! - [`grid`]: cells, rows and columns. [`properties`]: sheet-level settings.
 //! - [`entry`]: parses typed text. [`formula`]: formulas as typed (`A1`) and as stored (ids).
 //! - [`style`]: cell styles and conditional formats. [`mod@format`], [`locale`]: number and date formats.
 //! - [`data`]: tables, filters, names, notes and validation. [`chart`]: charts.
@@ -67,21 +66,21 @@ pub mod format;
 pub mod formula;
 pub mod grid;
 #[cfg(feature = "testing")]
-pub mod laws;
+pub mod invariants;
 pub mod locale;
 pub mod properties;
 pub mod style;
 pub mod workbook;
 
-pub use action::Action;
+pub use action::SheetAction;
 pub use chart::{Chart, ChartAction, ChartChange, ChartKind, DataLayout, Stacking};
-pub use data::filter::{Condition, Filter, OwnFilter, OwnFilters};
-pub use data::table::Table;
+pub use data::filter::{Condition, Filter, PersonalFilter, PersonalFilters};
+pub use data::table::SheetTable;
 pub use document::SheetDocument;
-pub use document::changes::{Change, Edit};
+pub use document::changes::{WorkbookChange, SheetEdit};
 pub use document::undo_stacks::AuthorId;
-pub use edit::{Clipboard, EditError, NotTaken, Sides, StyleChange, cell_origin};
-pub use entry::{InputContext, Typed};
+pub use edit::{Clipboard, EditError, SkippedItems, Sides, StyleChange, cell_origin};
+pub use entry::{InputContext, CellInput};
 pub use formula::known_moves::KnownMoves;
 pub use grid::cell::Cell;
 pub use grid::cell_map::CellKey;
@@ -96,7 +95,7 @@ pub use rustidocs_document::roots::{NAMES, NOTES, SHEETS, VALIDATIONS};
 pub use style::Style;
 pub use workbook::{Sheet, SheetId, Workbook};
 
-/// Keys of a sheet.
+/// Keys in a sheet's map.
 mod key {
     pub(super) const NAME: &str = "name";
     pub(super) const ORDER: &str = "ord";

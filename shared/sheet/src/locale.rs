@@ -1,36 +1,36 @@
-//! Formats of numbers, dates and amounts in a country. They are used to read typed text and to show cells,
-//! and are not part of a document.
+//! Locale conventions for numbers, dates and currency. Used to parse input and display cells; not part of a
+//! document.
 
 use pure_rust_locales::{Locale as Country, locale_match};
 
-/// Formats of numbers, dates and amounts.
+/// Number, date and currency conventions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Locale {
-    /// Sign between whole and decimal digits.
+    /// Decimal separator.
     pub decimal: char,
-    /// Sign between thousands.
+    /// Thousands separator.
     pub thousands: char,
-    /// Number of digits in the groups left of the last three: 2 in India, otherwise 3.
+    /// Digit group size before the last three digits: 2 in India, otherwise 3.
     pub group: usize,
     /// Order of day, month and year in a numeric date.
     pub order: DateOrder,
-    /// Sign between day, month and year.
+    /// Separator between day, month and year.
     pub date_separator: char,
-    /// Symbol of the currency.
+    /// Currency symbol.
     pub currency: &'static str,
-    /// True if the symbol stands before the amount.
+    /// Whether the symbol precedes the amount.
     pub currency_first: bool,
-    /// True if there is a space between them.
+    /// Whether a space separates symbol and amount.
     pub currency_spaced: bool,
-    /// Names of the months, January first.
+    /// Month names, starting with January.
     pub months: &'static [&'static str],
-    /// Short names of the months.
+    /// Abbreviated month names.
     pub months_short: &'static [&'static str],
-    /// Names of the days, Sunday first.
+    /// Day names, starting with Sunday.
     pub days: &'static [&'static str],
-    /// Short names of the days.
+    /// Abbreviated day names.
     pub days_short: &'static [&'static str],
-    /// Country whose alphabet orders texts.
+    /// Locale used for collation.
     pub(super) alphabet: Country,
 }
 
@@ -46,39 +46,39 @@ pub enum DateOrder {
 }
 
 impl Default for Locale {
-    /// English of the United States, as in formulas.
+    /// US English, as used in formulas.
     fn default() -> Locale {
-        Locale::of(Country::en_US, Country::en_US, Country::en_US)
+        Locale::from_categories(Country::en_US, Country::en_US, Country::en_US)
     }
 }
 
 impl Locale {
-    /// Returns the locale that the environment variables name: `LC_ALL`, otherwise `LC_NUMERIC`, `LC_TIME`
-    /// and `LC_MONETARY`, otherwise `LANG` (POSIX, Environment Variables). Unknown names mean English.
+    /// Reads the locale from the environment: `LC_ALL`, then `LC_NUMERIC`, `LC_TIME` and `LC_MONETARY`, then
+    /// `LANG` (POSIX, Environment Variables). Unknown names fall back to English.
     pub fn from_environment(variable: impl Fn(&str) -> Option<String>) -> Locale {
         let country = |category: &str| {
             let named = ["LC_ALL", category, "LANG"].into_iter().filter_map(&variable);
             country(&named.into_iter().find(|name| !name.is_empty()).unwrap_or_default())
         };
-        Locale::of(country("LC_NUMERIC"), country("LC_TIME"), country("LC_MONETARY"))
+        Locale::from_categories(country("LC_NUMERIC"), country("LC_TIME"), country("LC_MONETARY"))
     }
 
-    /// Returns the locale with a name such as `de_DE`, or English if it is unknown.
-    pub fn named(name: &str) -> Locale {
+    /// Looks up a locale such as `de_DE`, falling back to English.
+    pub fn from_name(name: &str) -> Locale {
         Locale::from_environment(|variable| (variable == "LANG").then(|| name.to_owned()))
     }
 
-    /// Returns the locale with a name such as `de_DE` or `de-DE`, or `None` if its language is unknown.
-    pub fn known(name: &str) -> Option<Locale> {
-        known_country(&name.replace('-', "_")).map(|country| Locale::of(country, country, country))
+    /// Looks up a locale such as `de_DE` or `de-DE`. Returns `None` for an unknown language.
+    pub fn try_from_name(name: &str) -> Option<Locale> {
+        find_country(&name.replace('-', "_")).map(|country| Locale::from_categories(country, country, country))
     }
 
-    /// Returns its name, such as `de_DE`. Of a locale that was mixed from several, it is that of the texts.
+    /// Returns the name, such as `de_DE`. For a mixed locale, this is the collation locale.
     pub fn name(&self) -> String {
         self.alphabet.to_string()
     }
 
-    fn of(numeric: Country, time: Country, monetary: Country) -> Locale {
+    fn from_categories(numeric: Country, time: Country, monetary: Country) -> Locale {
         let decimal = locale_match!(numeric => LC_NUMERIC::DECIMAL_POINT).chars().next().unwrap_or('.');
         let thousands = locale_match!(numeric => LC_NUMERIC::THOUSANDS_SEP).chars().next();
         let grouping = locale_match!(numeric => LC_NUMERIC::GROUPING);
@@ -101,12 +101,12 @@ impl Locale {
         }
     }
 
-    /// Returns the name of the language whose alphabet orders texts, such as `sv-SE`.
-    pub fn alphabet(&self) -> String {
+    /// Returns the collation language tag, such as `sv-SE`.
+    pub fn collation_tag(&self) -> String {
         self.alphabet.to_string().split('@').next().unwrap_or_default().replace('_', "-")
     }
 
-    /// Returns the number format of a date with all its digits.
+    /// Returns the full numeric date format.
     pub fn date_format(&self) -> String {
         match self.order {
             DateOrder::YearMonthDay => "yyyy-mm-dd".to_owned(),
@@ -115,21 +115,21 @@ impl Locale {
         }
     }
 
-    /// Returns the same locale with another decimal sign, which is a point or a comma. The other one
-    /// separates thousands.
+    /// Returns this locale with the given decimal separator, a period or a comma. The other becomes the
+    /// thousands separator.
     pub fn with_decimal(self, decimal: char) -> Locale {
         Locale { decimal, thousands: if decimal == '.' { ',' } else { '.' }, ..self }
     }
 }
 
 fn country(name: &str) -> Country {
-    known_country(name).unwrap_or(Country::en_US)
+    find_country(name).unwrap_or(Country::en_US)
 }
 
-fn known_country(name: &str) -> Option<Country> {
+fn find_country(name: &str) -> Option<Country> {
     let name = name.split('.').next().unwrap_or_default();
     let plain = name.split('@').next().unwrap_or_default();
-    // A language alone, or with a country that has no data, stands for its own country: `de` for `de_DE`.
+    // A bare language, or one with an unsupported region, uses its default region: `de` means `de_DE`.
     let language = plain.split('_').next().unwrap_or_default();
     let home =
         if language == "en" { "en_US".to_owned() } else { format!("{language}_{}", language.to_uppercase()) };
@@ -162,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn countries_write_numbers_and_dates_in_their_way() {
+    fn locales_have_their_own_number_and_date_formats() {
         use DateOrder::{DayMonthYear, MonthDayYear, YearMonthDay};
         for (name, decimal, thousands, order, separator, currency) in [
             ("en_US.UTF-8", '.', ',', MonthDayYear, '/', "$"),
@@ -179,23 +179,23 @@ mod tests {
             ("", '.', ',', MonthDayYear, '/', "$"),
             ("tlh_QO", '.', ',', MonthDayYear, '/', "$"),
         ] {
-            let locale = Locale::named(name);
+            let locale = Locale::from_name(name);
             assert_eq!((locale.decimal, locale.thousands), (decimal, thousands), "{name}");
             assert_eq!((locale.order, locale.date_separator), (order, separator), "{name}");
             assert_eq!(locale.currency, currency, "{name}");
             assert_eq!((locale.months.len(), locale.days.len()), (12, 7), "{name}");
         }
-        assert_eq!(Locale::named("en_IN").group, 2);
+        assert_eq!(Locale::from_name("en_IN").group, 2);
     }
 
     #[test]
-    fn lc_all_goes_before_a_category_and_that_before_lang() {
+    fn lc_all_overrides_categories_which_override_lang() {
         let of = |variables: &[(&str, &str)]| {
             let find = |name: &str| variables.iter().find(|(known, _)| *known == name);
             Locale::from_environment(|name| find(name).map(|(_, value)| (*value).to_owned()))
         };
         let mixed = of(&[("LANG", "en_US.UTF-8"), ("LC_NUMERIC", "de_DE.UTF-8"), ("LC_ALL", "")]);
         assert_eq!((mixed.decimal, mixed.order), (',', DateOrder::MonthDayYear));
-        assert_eq!(of(&[("LANG", "en_US.UTF-8"), ("LC_ALL", "de_DE.UTF-8")]), Locale::named("de_DE"));
+        assert_eq!(of(&[("LANG", "en_US.UTF-8"), ("LC_ALL", "de_DE.UTF-8")]), Locale::from_name("de_DE"));
     }
 }

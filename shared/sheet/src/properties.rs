@@ -1,5 +1,5 @@
-//! Settings of a whole sheet. Each is a JSON text in the shared map of the sheet, under `set/<name>`, with
-//! the names of [`SheetChange`]. So two people can change different settings at the same time.
+//! Sheet-level settings. Each is a JSON string in the sheet's shared map under `set/<name>`, using the names
+//! in [`SheetChange`], so two users can change different settings concurrently.
 
 use serde::{Deserialize, Serialize};
 use shared::limits::STYLE_BYTES_MAX;
@@ -9,7 +9,7 @@ use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
 use super::style::rgb;
 
-/// Beginning of their keys.
+/// Prefix of setting keys.
 pub(super) const PREFIX: &str = "set/";
 
 const NAMES: [&str; 5] = ["hidden", "tab_color", "hides_grid", "iterates", "page"];
@@ -17,48 +17,48 @@ const NAMES: [&str; 5] = ["hidden", "tab_color", "hides_grid", "iterates", "page
 /// The settings of a sheet.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, TS)]
 pub struct SheetProperties {
-    /// True if it has no tab. Formulas still read it.
+    /// Whether the tab is hidden. Formulas can still read the sheet.
     pub hidden: bool,
-    /// Colour of its tab, `#rrggbb`.
+    /// Tab color, as `#rrggbb`.
     pub tab_color: Option<String>,
-    /// True if the lines between cells are not drawn.
+    /// Whether gridlines are hidden.
     pub hides_grid: bool,
-    /// True if formulas in a circle are computed until they settle. It counts for all sheets.
+    /// Whether circular references are iterated until they converge. Applies to all sheets.
     pub iterates: bool,
-    /// How it is printed.
+    /// Print settings.
     pub page: PageSetup,
 }
 
-/// How a sheet is printed. A name that begins with `Print_Area` chooses its cells, and one that begins with
-/// `Print_Titles` the rows at the top of each page.
+/// A sheet's print settings. A defined name starting with `Print_Area` selects the cells to print, and one
+/// starting with `Print_Titles` the rows repeated on each page.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(default)]
 pub struct PageSetup {
-    /// True if the long side of the paper is at the top.
+    /// Whether to use landscape orientation.
     pub landscape: bool,
-    /// Size of the paper, by its number in ECMA-376: 1 is Letter, 8 is A3. 0 and 9 are A4.
+    /// ECMA-376 paper size code: 1 is Letter, 8 is A3, and 0 and 9 are A4.
     pub paper: u8,
-    /// Most pages across and down. The sheet is made smaller until it fits. 0 allows any number.
+    /// Maximum pages wide and tall. The sheet is scaled down to fit. 0 means unlimited.
     pub fit: Option<[u16; 2]>,
-    /// Size in percent, without `fit`.
+    /// Scale in percent, if `fit` is not set.
     pub scale: Option<u16>,
-    /// Margins at the left, right, top and bottom, inches.
+    /// Left, right, top and bottom margins, in inches.
     pub margins: Option<[f64; 4]>,
 }
 
-/// A change of one setting, such as `{"hidden": true}`.
+/// A change to one setting, such as `{"hidden": true}`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SheetChange {
-    /// Hides the sheet, or shows it.
+    /// Hides or unhides the sheet.
     Hidden(bool),
-    /// Colour of the tab, `#rrggbb`.
+    /// Tab color, as `#rrggbb`.
     TabColor(Option<String>),
-    /// Hides the lines between cells, or shows them.
+    /// Hides or shows gridlines.
     HidesGrid(bool),
-    /// Computes formulas in a circle until they settle, or not.
+    /// Turns iterative calculation on or off.
     Iterates(bool),
-    /// How the sheet is printed.
+    /// Print settings.
     Page(PageSetup),
 }
 
@@ -100,7 +100,7 @@ impl SheetProperties {
 }
 
 impl SheetChange {
-    /// Returns the key and the text in the shared map.
+    /// Returns the shared map key and value.
     pub(super) fn entry(&self) -> Option<(String, String)> {
         let serde_json::Value::Object(object) = serde_json::to_value(self).ok()? else { return None };
         object.into_iter().next().map(|(name, value)| (format!("{PREFIX}{name}"), value.to_string()))

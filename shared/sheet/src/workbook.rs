@@ -1,4 +1,4 @@
-//! The data of a sheet document: sheets, lines, cells, styles. It can be read without the merge engine.
+//! The spreadsheet data model: sheets, rows, columns, cells and styles. Readable without the merge engine.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use shared::limits::SHEET_RULES_MAX;
 
-use super::edit::TakenFormats;
+use super::edit::InheritedFormatCache;
 use super::entry::InputContext;
 use super::locale::Locale;
 use super::style::Style;
-use crate::data::filter::OwnFilter;
+use crate::data::filter::PersonalFilter;
 use crate::data::notes::Note;
 use crate::data::validation::DataValidation;
 use crate::formula;
@@ -22,22 +22,22 @@ use crate::grid::dimension::{Axis, Dimension, DimensionKey};
 use crate::grid::merged::Merges;
 use crate::grid::permutation::Arrangement;
 use crate::grid::range::{CellRange, Position};
-use crate::style::cache::ParsedStyles;
-use crate::style::rules::{Kept, RepeatedValues, StoredRule};
+use crate::style::cache::StyleCache;
+use crate::style::rules::{AnchoredRule, RangeValuesCache, StoredRule};
 
-/// Id of a sheet. It never changes.
+/// A sheet's immutable id.
 pub type SheetId = Arc<str>;
 
 /// All sheets of a document.
 #[derive(Debug, Clone, Default)]
 pub struct Workbook {
-    /// Sheets in the order in which they are shown, without deleted ones.
+    /// Non-deleted sheets, in display order.
     sheets: Vec<Sheet>,
-    /// Names for formulas, sorted by name, with formulas in stored form.
+    /// Defined names, sorted, with formulas in stored form.
     pub(super) names: BTreeMap<String, String>,
-    /// Lists from which people choose the content of cells, by their ids.
+    /// Drop-down lists, by id.
     pub(super) validations: BTreeMap<String, DataValidation>,
-    /// Input context of this window. It is not part of the document.
+    /// The local input context. Not part of the document.
     input_context: InputContext,
 }
 
@@ -46,63 +46,63 @@ pub struct Workbook {
 pub struct Sheet {
     pub(super) id: SheetId,
     pub(super) given_name: String,
-    /// `given_name`, changed if an earlier sheet has the same name.
+    /// `given_name`, disambiguated if an earlier sheet has the same name.
     name: String,
     pub(super) order: f64,
-    /// Formats of numbers and dates for the person who types.
+    /// The current user's locale.
     locale: Locale,
     pub(super) rows: Dimension,
     pub(super) cols: Dimension,
     pub(super) cells: CellMap<Cell>,
     pub(super) styles: CellMap<Arc<Style>>,
-    pub(super) parsed_styles: ParsedStyles,
+    pub(super) parsed_styles: StyleCache,
     pub(super) row_styles: BTreeMap<DimensionKey, Style>,
     pub(super) col_styles: BTreeMap<DimensionKey, Style>,
-    /// Style of the whole sheet.
+    /// Sheet-wide style.
     pub(super) whole_style: Option<Style>,
-    /// Two corners of each merged range, by the id of the merge.
+    /// Two corners of each merged range, by merge id.
     pub(super) merges: BTreeMap<String, (CellKey, CellKey)>,
     /// All merged ranges at their current positions.
     placed_merges: Merges,
-    /// Those that are shown: they hide nothing.
+    /// The displayed merges: those that hide no content.
     merged: Merges,
-    /// Rules of conditional formats by their ids.
-    pub(super) kept_rules: BTreeMap<Arc<str>, Kept>,
-    /// The same at their current positions, in order.
+    /// Conditional formatting rules, by id.
+    pub(super) kept_rules: BTreeMap<Arc<str>, AnchoredRule>,
+    /// The same rules at their current positions, in order.
     rules: Vec<StoredRule>,
-    repeated: RepeatedValues,
-    pub(super) taken_formats: TakenFormats,
+    repeated: RangeValuesCache,
+    pub(super) taken_formats: InheritedFormatCache,
     pub(super) notes: BTreeMap<CellKey, Note>,
-    /// The filter of the person who acts. It is not part of the document.
-    pub(super) own_filter: Option<Arc<OwnFilter>>,
-    /// Charts by their ids.
+    /// The current user's personal filter. Not part of the document.
+    pub(super) own_filter: Option<Arc<PersonalFilter>>,
+    /// Charts, by id.
     pub(super) charts: BTreeMap<String, super::Chart>,
-    /// The tables at their current positions. They are stored among the names.
-    pub(super) tables: Vec<super::Table>,
-    /// The growth tags that are stored with the tables, by table name.
+    /// Tables at their current positions. Stored as defined names.
+    pub(super) tables: Vec<super::SheetTable>,
+    /// The tables' growth tags, by table name.
     pub(super) table_tags: BTreeMap<String, String>,
     pub(super) properties: super::SheetProperties,
 }
 
 impl Workbook {
-    /// Returns the sheets in the order in which they are shown.
+    /// Returns the sheets in display order.
     pub fn sheets(&self) -> &[Sheet] {
         &self.sheets
     }
 
-    /// Returns the first sheet that is not hidden. If people have hidden all at once, it is the first one.
-    pub fn first_shown(&self) -> Option<&Sheet> {
+    /// Returns the first visible sheet, or the first sheet if concurrent edits have hidden them all.
+    pub fn first_visible(&self) -> Option<&Sheet> {
         self.sheets.iter().find(|sheet| !sheet.properties.hidden).or(self.sheets.first())
     }
 
-    /// Returns true if the sheet with this id exists, and has a tab.
-    pub fn is_shown(&self, id: &str) -> bool {
+    /// Returns true if the sheet exists and is visible.
+    pub fn is_visible(&self, id: &str) -> bool {
         self.sheet(id).is_some_and(|sheet| !sheet.properties.hidden)
-            || self.first_shown().is_some_and(|first| *first.id == *id)
+            || self.first_visible().is_some_and(|first| *first.id == *id)
     }
 
-    /// Returns true if formulas in a circle are computed until they settle.
-    pub fn iterates(&self) -> bool {
+    /// Returns true if iterative calculation is enabled.
+    pub fn is_iteration_enabled(&self) -> bool {
         self.sheets.iter().any(|sheet| sheet.properties.iterates)
     }
 
@@ -111,24 +111,24 @@ impl Workbook {
         self.sheets.iter().find(|sheet| *sheet.id == *id)
     }
 
-    /// Returns the sheet with this shown name, ignoring upper and lower case.
+    /// Looks up a sheet by display name, ignoring case.
     pub fn sheet_named(&self, name: &str) -> Option<&Sheet> {
         let name = name.to_lowercase();
         self.sheets.iter().find(|sheet| sheet.name.to_lowercase() == name)
     }
 
-    /// Returns the names for formulas, with formulas as they are shown.
+    /// Returns the defined names, with formulas in display form.
     pub fn names(&self) -> impl Iterator<Item = (&str, String)> {
-        self.names.iter().map(|(name, formula)| (&name[..], formula::show(formula, self, None)))
+        self.names.iter().map(|(name, formula)| (&name[..], formula::to_display(formula, self, None)))
     }
 
-    /// Returns the names for formulas, with formulas in stored form.
+    /// Returns the defined names, with formulas in stored form.
     pub fn stored_names(&self) -> impl Iterator<Item = (&str, &str)> {
         self.names.iter().map(|(name, formula)| (&name[..], &formula[..]))
     }
 
-    /// Returns the layout: a copy that has only the names of the sheets, and their rows and columns. It tells
-    /// which cells the addresses in a formula meant at this moment.
+    /// Returns the layout: a copy with only sheet names, rows and columns. It records which cells a formula's
+    /// addresses refer to at this point.
     pub fn layout(&self) -> Workbook {
         let bare = |sheet: &Sheet| Sheet {
             name: sheet.name.clone(),
@@ -139,8 +139,8 @@ impl Workbook {
         Workbook { sheets: self.sheets.iter().map(bare).collect(), ..Workbook::default() }
     }
 
-    /// Returns a hash of the [layout](Workbook::layout), which is the same in every replica. It has 53 bits,
-    /// so that JavaScript can hold it.
+    /// Returns a hash of the [layout](Workbook::layout) that is the same on every replica. It has 53 bits to
+    /// fit in a JavaScript number.
     pub fn layout_id(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         for sheet in &self.sheets {
@@ -151,26 +151,26 @@ impl Workbook {
         hasher.finish() >> 11
     }
 
-    /// Returns the input context of this window.
+    /// Returns the local input context.
     pub fn input_context(&self) -> &InputContext {
         &self.input_context
     }
 
-    /// Returns the text that must be typed to get the content of a cell. It is empty for an empty cell.
-    pub fn typed(&self, sheet: &Sheet, cell: CellKey) -> String {
+    /// Returns the input that reproduces a cell's content, or an empty string for an empty cell.
+    pub fn input_text(&self, sheet: &Sheet, cell: CellKey) -> String {
         match sheet.cells.get(&cell) {
-            Some(Cell::Formula(stored)) => formula::show(stored, self, Some(&sheet.id)),
-            Some(other) => other.typed(sheet.number_format(cell), &self.input_context.locale),
+            Some(Cell::Formula(stored)) => formula::to_display(stored, self, Some(&sheet.id)),
+            Some(other) => other.input_text(sheet.number_format(cell), &self.input_context.locale),
             None => String::new(),
         }
     }
 
-    /// Returns a copy for another user: with their input context, and without private filters. The copy
-    /// shares its cells with the original, so it is cheap.
+    /// Returns a copy for another user, with their input context and no personal filters. Cheap, because it
+    /// shares its cells with the original.
     pub fn for_reader(&self, context: InputContext) -> Workbook {
         let mut copy = self.clone();
         copy.set_input_context(context);
-        copy.set_own_filters(&Default::default());
+        copy.set_personal_filters(&Default::default());
         copy
     }
 
@@ -191,7 +191,7 @@ impl Workbook {
         std::mem::take(&mut self.sheets)
     }
 
-    /// Sorts the sheets, and distinguishes equal names that two people gave at the same time.
+    /// Sorts the sheets and disambiguates duplicate names from concurrent edits.
     pub(super) fn set_sheets(&mut self, mut sheets: Vec<Sheet>) {
         sheets.sort_by(|a, b| a.order.total_cmp(&b.order).then_with(|| a.id.cmp(&b.id)));
         let mut taken = std::collections::HashSet::new();
@@ -221,7 +221,7 @@ impl Sheet {
             cols: Dimension::new(Axis::Col),
             cells: CellMap::default(),
             styles: CellMap::default(),
-            parsed_styles: ParsedStyles::default(),
+            parsed_styles: StyleCache::default(),
             row_styles: BTreeMap::new(),
             col_styles: BTreeMap::new(),
             whole_style: None,
@@ -230,8 +230,8 @@ impl Sheet {
             merged: Merges::default(),
             kept_rules: BTreeMap::new(),
             rules: Vec::new(),
-            repeated: RepeatedValues::default(),
-            taken_formats: TakenFormats::default(),
+            repeated: RangeValuesCache::default(),
+            taken_formats: InheritedFormatCache::default(),
             notes: BTreeMap::new(),
             own_filter: None,
             charts: BTreeMap::new(),
@@ -241,37 +241,37 @@ impl Sheet {
         }
     }
 
-    /// Its id.
+    /// Returns the sheet id.
     pub fn id(&self) -> &SheetId {
         &self.id
     }
 
-    /// Returns the shown name. No other sheet has it.
+    /// Returns the unique display name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Returns the formats of numbers and dates.
+    /// Returns the locale for numbers and dates.
     pub fn locale(&self) -> &Locale {
         &self.locale
     }
 
-    /// Its settings.
+    /// Returns the sheet settings.
     pub fn properties(&self) -> &super::SheetProperties {
         &self.properties
     }
 
-    /// Its rows.
+    /// Returns the rows.
     pub fn rows(&self) -> &Dimension {
         &self.rows
     }
 
-    /// Its columns.
+    /// Returns the columns.
     pub fn cols(&self) -> &Dimension {
         &self.cols
     }
 
-    /// Returns its rows or its columns.
+    /// Returns the rows or columns.
     pub fn dimension(&self, axis: Axis) -> &Dimension {
         match axis {
             Axis::Row => &self.rows,
@@ -279,12 +279,12 @@ impl Sheet {
         }
     }
 
-    /// Returns the cell at a position, from 0.
+    /// Returns the cell key at a zero-based position.
     pub fn key_at(&self, row: usize, col: usize) -> Option<CellKey> {
         Some(CellKey { row: self.rows.at(row)?, col: self.cols.at(col)? })
     }
 
-    /// Returns the position of a cell, from 0, or `None` if its row or column is deleted.
+    /// Returns a cell's zero-based position, or `None` if its row or column is deleted.
     pub fn position(&self, cell: CellKey) -> Option<(usize, usize)> {
         Some((self.rows.position(cell.row)?, self.cols.position(cell.col)?))
     }
@@ -299,17 +299,17 @@ impl Sheet {
         self.cells.get(&self.key_at(row, col)?)
     }
 
-    /// Returns all cells with content in no particular order, including those of deleted lines.
+    /// Returns all non-empty cells in arbitrary order, including those in deleted rows and columns.
     pub fn cells(&self) -> impl Iterator<Item = (CellKey, &Cell)> {
         self.cells.iter()
     }
 
-    /// Returns the number of these cells.
+    /// Returns the number of non-empty cells.
     pub fn filled_cells(&self) -> usize {
         self.cells.len()
     }
 
-    /// Returns the style of a cell: its own, or that of its row, its column or the sheet.
+    /// Returns a cell's style, falling back to its row, column or sheet style.
     pub fn style(&self, cell: CellKey) -> Option<&Style> {
         let own = self.styles.get(&cell).map(|style| &**style).or_else(|| self.row_styles.get(&cell.row));
         own.or_else(|| self.col_styles.get(&cell.col)).or(self.whole_style.as_ref())
@@ -320,31 +320,30 @@ impl Sheet {
         self.style(cell)?.number_format.as_deref()
     }
 
-    /// Returns the merged ranges. Ranges that no longer have several cells are left out.
+    /// Returns the merged ranges that still span several cells.
     pub fn merges(&self) -> impl Iterator<Item = CellRange> {
         self.merged.iter()
     }
 
-    /// Returns the merged ranges at their current positions. A range is left out while another cell than its
-    /// first one has content. This happens if somebody sorts rows or fills cells while another person merges
-    /// them.
+    /// Returns the merged ranges at their current positions. A range is omitted while any cell but its first
+    /// has content, which happens if one user sorts or fills cells while another merges them.
     pub fn merged(&self) -> &Merges {
         &self.merged
     }
 
-    /// Finds the current positions of merged ranges, after merges or lines have changed.
-    pub(super) fn place_merges(&mut self) {
+    /// Recomputes merge positions after merges, rows or columns change.
+    pub(super) fn update_merge_positions(&mut self) {
         self.placed_merges = Merges::new(self.merges.values().filter_map(|corners| self.range_of(*corners)));
-        self.show_merges();
+        self.update_visible_merges();
     }
 
-    /// Returns the merged ranges, also those that are not shown.
-    pub(super) fn placed_merges(&self) -> &Merges {
+    /// Returns all merged ranges, including suppressed ones.
+    pub(super) fn all_merges(&self) -> &Merges {
         &self.placed_merges
     }
 
-    /// Returns true if merged ranges have some of these cells. `None` stands for any cells.
-    pub(super) fn cover_any(&self, cells: Option<&[CellKey]>) -> bool {
+    /// Returns true if a merge covers any of these cells. `None` means any cell.
+    pub(super) fn merges_cover_any(&self, cells: Option<&[CellKey]>) -> bool {
         let is_covered = |key: &CellKey| {
             let at = self.position(*key).map(|(row, col)| Position { row, col });
             at.is_some_and(|at| self.placed_merges.at(at).is_some())
@@ -352,9 +351,8 @@ impl Sheet {
         !self.placed_merges.is_empty() && cells.is_none_or(|cells| cells.iter().any(is_covered))
     }
 
-    /// Finds the merged ranges that hide nothing, after cells have changed. Returns true if they are others
-    /// than before.
-    pub(super) fn show_merges(&mut self) -> bool {
+    /// Recomputes which merges hide no content after cells change. Returns true if that set changed.
+    pub(super) fn update_visible_merges(&mut self) -> bool {
         let merges = &self.placed_merges;
         let size = merges.iter().map(|range| range.cells()).fold(0, usize::saturating_add);
         let mut filled: Vec<Position> = if size <= self.cells.len() {
@@ -365,55 +363,55 @@ impl Sheet {
             places.map(|(row, col)| Position { row, col }).collect()
         };
         filled.sort_unstable();
-        let shown = merges.hiding_nothing(&filled);
+        let shown = merges.without_hidden_content(&filled);
         let is_new = shown != self.merged;
         self.merged = shown;
         is_new
     }
 
-    /// Returns the rules of conditional formats. The strongest comes first.
+    /// Returns the conditional formatting rules, highest priority first.
     pub fn rules(&self) -> &[StoredRule] {
         &self.rules
     }
 
-    /// Returns the values that several cells have, as far as they are known.
-    pub fn repeated(&self) -> &RepeatedValues {
+    /// Returns the cache of duplicate values.
+    pub fn range_values_cache(&self) -> &RangeValuesCache {
         &self.repeated
     }
 
-    /// Returns true if a change of one cell may change the look of others.
+    /// Returns true if changing one cell can affect the formatting of others.
     pub fn compares_cells(&self) -> bool {
         self.rules.iter().any(|stored| stored.rule.test.compares_cells())
     }
 
-    /// Forgets what was found out about cells, after some have changed. `None` stands for any cells. Returns
-    /// true if formulas may look different, because they take number formats from others.
-    pub(super) fn forget_found(&mut self, changed: Option<&[CellKey]>) -> bool {
-        self.repeated = RepeatedValues::default();
+    /// Invalidates cached data after cells change. `None` means any cell. Returns true if formulas may
+    /// display differently because of inherited number formats.
+    pub(super) fn invalidate_caches(&mut self, changed: Option<&[CellKey]>) -> bool {
+        self.repeated = RangeValuesCache::default();
         match changed {
-            Some(changed) => self.update_taken_formats(changed),
+            Some(changed) => self.update_inherited_formats(changed),
             None => !std::mem::take(&mut self.taken_formats).is_empty(),
         }
     }
 
-    /// Finds the current ranges of the rules, after rules or lines have changed.
-    pub(super) fn place_rules(&mut self) {
+    /// Recomputes rule ranges after rules, rows or columns change.
+    pub(super) fn update_rule_ranges(&mut self) {
         let mut rules: Vec<(f64, StoredRule)> = Vec::new();
         for (id, kept) in &self.kept_rules {
             if let Some(range) = self.range_of(kept.corners) {
                 rules.push((kept.order, StoredRule { id: id.clone(), range, rule: kept.rule.clone() }));
             }
         }
-        // Rules with the same order are sorted by their ids already.
+        // Rules with the same order are already sorted by id.
         rules.sort_by(|one, other| one.0.total_cmp(&other.0));
         self.rules = rules.into_iter().map(|(_, rule)| rule).take(SHEET_RULES_MAX).collect();
-        self.forget_found(None);
+        self.invalidate_caches(None);
     }
 
     /// Returns the cell that is stored under these ids.
     pub(super) fn intern_cell(&mut self, row: &str, col: &str) -> CellKey {
         let stored = self.rows.intern(row);
-        CellKey { row: self.rows.arrangement().shown_row(stored, col), col: self.cols.intern(col) }
+        CellKey { row: self.rows.arrangement().display_row(stored, col), col: self.cols.intern(col) }
     }
 
     /// Returns the id of the row under which a cell is stored. Beside a sorted range, this is not the row
@@ -423,16 +421,16 @@ impl Sheet {
     }
 
     /// Reassigns the cells beside sorted ranges to the rows that are now in their slots.
-    pub(super) fn follow_sorts(&mut self, before: &Arrangement) {
+    pub(super) fn rekey_after_sort(&mut self, before: &Arrangement) {
         let now = self.rows.arrangement();
         let ids = before.columns.keys().chain(now.columns.keys());
-        let columns: BTreeMap<_, _> = ids.filter_map(|id| Some((self.cols.line(id)?, id))).collect();
+        let columns: BTreeMap<_, _> = ids.filter_map(|id| Some((self.cols.key_for_id(id)?, id))).collect();
         if columns.is_empty() || before == now {
             return;
         }
         let moved = |key: CellKey| {
             let id = columns.get(&key.col)?;
-            Some(CellKey { row: now.shown_row(before.stored_row(key.row, id), id), ..key })
+            Some(CellKey { row: now.display_row(before.stored_row(key.row, id), id), ..key })
         };
         self.cells.rekey(moved);
         self.styles.rekey(moved);
@@ -448,15 +446,15 @@ impl Sheet {
         Some(format!("{top}:{left},{bottom}:{right}"))
     }
 
-    /// Returns the range between two stored corners. Deleted rows and columns do not count.
+    /// Returns the range between two stored corners, ignoring deleted rows and columns.
     pub(super) fn range_of(&self, (one, other): (CellKey, CellKey)) -> Option<CellRange> {
         let (first_row, last_row) = self.rows.anchored_span((one.row, other.row), &self.cols.id(one.col))?;
         let (first_col, last_col) = self.cols.span(one.col, other.col)?;
         Some(CellRange { first_row, first_col, last_row, last_col })
     }
 
-    /// Returns the positions whose content or style may be another than in an earlier copy of this sheet, in
-    /// no particular order. Some may be there twice.
+    /// Returns the positions whose content or style may differ from an earlier copy of this sheet, unordered
+    /// and possibly with duplicates.
     pub fn differences(&self, before: &Sheet) -> Vec<Position> {
         let is_alike = self.cols.order() == before.cols.order()
             && (&self.row_styles, &self.col_styles, &self.whole_style)
@@ -475,17 +473,17 @@ impl Sheet {
         found.into_iter().map(|(row, col)| Position { row, col }).collect()
     }
 
-    /// Returns the numbers of rows and columns up to the last shown cell with content.
-    pub fn used(&self) -> (usize, usize) {
-        self.cells.reach(&self.rows, &self.cols)
+    /// Returns the row and column counts up to the last non-deleted cell with content.
+    pub fn used_extent(&self) -> (usize, usize) {
+        self.cells.extent(&self.rows, &self.cols)
     }
 
-    /// Returns the numbers of rows and columns up to the last one with content, styles, notes or attributes.
-    /// After them, nothing is lost when lines are inserted or removed.
-    pub(super) fn touched(&self) -> (usize, usize) {
+    /// Returns the row and column counts up to the last with content, styles, notes or attributes. Inserting
+    /// or deleting beyond that loses nothing.
+    pub(super) fn touched_extent(&self) -> (usize, usize) {
         let corners = self.merges.values().flat_map(|(one, other)| [*one, *other]);
-        let beside = self.reach(self.notes.keys().copied().chain(corners));
-        let ends = [beside, self.used(), self.styles.reach(&self.rows, &self.cols)];
+        let beside = self.extent_of(self.notes.keys().copied().chain(corners));
+        let ends = [beside, self.used_extent(), self.styles.extent(&self.rows, &self.cols)];
         let (rows, cols) =
             ends.into_iter().fold((0, 0), |(rows, cols), (row, col)| (rows.max(row), cols.max(col)));
         let end = |lines: &Dimension, styles: &BTreeMap<DimensionKey, Style>| {
@@ -497,7 +495,7 @@ impl Sheet {
         (rows.max(end(&self.rows, &self.row_styles)), cols.max(end(&self.cols, &self.col_styles)))
     }
 
-    pub(super) fn reach(&self, keys: impl Iterator<Item = CellKey>) -> (usize, usize) {
+    pub(super) fn extent_of(&self, keys: impl Iterator<Item = CellKey>) -> (usize, usize) {
         keys.filter_map(|key| self.position(key))
             .fold((0, 0), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)))
     }

@@ -1,291 +1,288 @@
-//! Bounds of spreadsheets: their documents, their calculation, their files, and browsers that show them.
+//! Spreadsheet limits: documents, calculation, files and browser views.
 
-/// Most sheets of a document.
+/// Maximum sheets per document.
 pub const SHEETS_MAX: usize = 256;
 
-/// Rows of a sheet. Other spreadsheets and the formula engine have the same number.
+/// Rows per sheet, matching other spreadsheets and the formula engine.
 pub const SHEET_ROWS_MAX: usize = 1 << 20;
 
-/// Columns of a sheet.
+/// Columns per sheet.
 pub const SHEET_COLS_MAX: usize = 1 << 14;
 
-/// Most rows or columns that are inserted, deleted or hidden at once. Each takes about 20 bytes in the
+/// Maximum rows or columns inserted, deleted or hidden in one edit. Each takes about 20 bytes in the
 /// document.
 pub const SHEET_LINES_AT_ONCE_MAX: usize = 1 << 18;
 
-/// Maximum number of sorts that a sheet replays. Editors write a checkpoint long before.
+/// Maximum number of sorts that a sheet replays. Editors write a checkpoint well before this.
 pub const SORT_LOG_ENTRIES_MAX: usize = 256;
 
-/// Maximum number of rows that the replay of a sheet's sorts visits.
+/// Maximum number of rows visited when replaying a sheet's sorts.
 pub const SORT_LOG_WORK_MAX: usize = 1 << 24;
 
-/// Maximum size of one sort in a document, bytes. It must fit into one message.
+/// Maximum size of one stored sort, in bytes. It must fit in one message.
 pub const SORT_ENTRY_BYTES_MAX: usize = super::MESSAGE_BYTES_MAX - 1024;
 
 /// Maximum number of growth marks for one range. Each user who extends it concurrently adds one, until the
 /// next extension replaces them all.
 pub const RANGE_MARKS_MAX: usize = 1_024;
 
-/// Number of moves that a sheet remembers on each axis, to detect the ranges that they tore.
+/// Number of moves that a sheet keeps per axis to detect torn ranges.
 pub const MOVE_LOG_ENTRIES_MAX: usize = 128;
 
-/// Most rows, and most columns, that are frozen. More would fill every screen.
+/// Maximum frozen rows or columns. More would fill any screen.
 pub const FROZEN_LINES_MAX: usize = 50;
 
-/// Most groups of rows, and most of columns, in a sheet. Browsers are told of all.
+/// Maximum row groups, and column groups, per sheet. All are sent to browsers.
 pub const SHEET_GROUPS_MAX: usize = 2_000;
 
-/// Most groups around one line. Files have no more.
+/// Maximum group nesting depth. File formats allow no more.
 pub const SHEET_GROUP_LEVELS_MAX: usize = 7;
 
-/// Longest condition of a filter, bytes of JSON.
+/// Maximum filter condition size, in bytes of JSON.
 pub const FILTER_BYTES_MAX: usize = 64 * 1024;
 
-/// Most values of a column that a filter offers for choice. Others are found by a condition.
+/// Maximum column values listed in a filter menu. Others can be matched with a condition.
 pub const FILTER_CHOICES_MAX: usize = 1_000;
 
-/// Most rows that the filters of one person in a browser leave out. The service keeps them for each browser.
+/// Maximum rows hidden by a browser user's personal filters. The service stores them per browser.
 pub const VIEWER_FILTERED_ROWS_MAX: usize = 100_000;
 
-/// Most columns that one command fits to their texts.
+/// Maximum columns autofitted by one command.
 pub const FITTED_COLS_MAX: usize = 50;
 
-/// Most cells of a column that are measured to fit it: those with the longest texts.
+/// Maximum cells measured to autofit a column: those with the longest text.
 pub const FITTED_CELLS_MAX: usize = 50;
 
-/// Most layouts of a sheet that the service keeps for the formulas that people in browsers are typing.
+/// Maximum layouts per spreadsheet that the service keeps for formulas being typed in browsers.
 pub const SHEET_LAYOUTS_MAX: usize = 32;
 
-/// Most columns by which rows are sorted at once.
+/// Maximum sort keys per sort.
 pub const SORT_KEYS_MAX: usize = 16;
 
-/// Most cells of a sheet that are not empty. A million numbers are loaded in 36 ms.
+/// Maximum non-empty cells per sheet. A million numbers load in 36 ms.
 pub const SHEET_CELLS_MAX: usize = 1 << 20;
 
-/// Most commas and line ends in the csv of a document, all sheets together, bytes. A sheet of a million rows
-/// with one cell in the last one takes 3 MB.
+/// Maximum bytes of commas and newlines in a document's CSV, across all sheets. A sheet with a single cell in
+/// its millionth row takes 3 MB.
 pub const CSV_SEPARATOR_BYTES_MAX: usize = 8 * SHEET_CELLS_MAX;
 
-/// Most rules of conditional formats in a sheet. Others have no effect.
+/// Maximum conditional formatting rules per sheet. Any more are ignored.
 pub const SHEET_RULES_MAX: usize = 200;
 
-/// Most cells in which the rules of a sheet search for values that repeat, all rules together. Others have no
-/// effect, and are refused when somebody adds them.
+/// Maximum total cells that a sheet's rules scan for duplicates. Rules beyond this are ignored, and rejected
+/// when added.
 pub const SHEET_REPEATED_CELLS_MAX: usize = 4 * SHEET_CELLS_MAX;
 
-/// Longest rule of conditional formats, bytes of JSON.
+/// Maximum conditional formatting rule size, in bytes of JSON.
 pub const RULE_BYTES_MAX: usize = 2_048;
 
-/// Most cells of a sheet in which formulas take number formats from other cells while they are shown.
+/// Maximum sheet size, in cells, at which formulas inherit number formats on display.
 pub const SHEET_TAKEN_FORMATS_MAX: usize = 20_000;
 
-/// Most merged ranges of a sheet. Others are shown as single cells.
+/// Maximum merged ranges per sheet. Any more are shown unmerged.
 pub const SHEET_MERGES_MAX: usize = 10_000;
 
-/// Most cells that are merged into one. Each of them gets a style when the merged cell is formatted.
+/// Maximum cells per merge. Formatting a merged cell styles each of them.
 pub const MERGED_CELLS_MAX: usize = 100_000;
 
-/// Most cells whose rows get as high as their texts when these are wrapped.
+/// Maximum cells whose rows are autofitted to wrapped text.
 pub const SHEET_FITTED_CELLS_MAX: usize = 10_000;
 
-/// Longest text of a cell, bytes. Other spreadsheets allow 32,767 characters.
+/// Maximum cell text length, in bytes. Other spreadsheets allow 32,767 characters.
 pub const CELL_TEXT_BYTES_MAX: usize = 128 * 1024;
 
-/// Longest style of a cell, bytes of JSON.
+/// Maximum cell style size, in bytes of JSON.
 pub const STYLE_BYTES_MAX: usize = 1_024;
 
-/// Longest name of a sheet, characters. Other spreadsheets allow 31.
+/// Maximum sheet name length, in characters. Other spreadsheets allow 31.
 pub const SHEET_NAME_CHARS_MAX: usize = 100;
 
-/// Most names for cells and formulas that people give in a document.
+/// Maximum user-defined names per document.
 pub const SHEET_NAMES_MAX: usize = 10_000;
 
-/// Longest part of a person in the note of a cell, bytes.
+/// Maximum size of one user's part of a cell note, in bytes.
 pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 
-/// Most parts of notes in a document.
+/// Maximum note parts per document.
 pub const NOTES_MAX: usize = 20_000;
 
-/// Longest list from which people choose the content of a cell, bytes of JSON.
+/// Maximum drop-down list size, in bytes of JSON.
 pub const VALIDATION_BYTES_MAX: usize = 16 * 1024;
 
-/// Most such lists in a document.
+/// Maximum drop-down lists per document.
 pub const VALIDATIONS_MAX: usize = 500;
 
-/// Most charts of a sheet.
+/// Maximum charts per sheet.
 pub const SHEET_CHARTS_MAX: usize = 100;
 
-/// Longest title of a chart, characters.
+/// Maximum chart title length, in characters.
 pub const CHART_TITLE_CHARS_MAX: usize = 200;
 
-/// Smallest width and height of a chart, pixels. A legend and two axes still fit.
+/// Minimum chart width and height, in pixels. Still fits a legend and two axes.
 pub const CHART_PIXELS_MIN: u32 = 160;
 
-/// Largest width and height of a chart, pixels.
+/// Maximum chart width and height, in pixels.
 pub const CHART_PIXELS_MAX: u32 = 2_000;
 
-/// Most cells whose values a chart draws. They are read in a few milliseconds.
+/// Maximum cells plotted per chart. Reading them takes a few milliseconds.
 pub const CHART_CELLS_MAX: usize = 100_000;
 
-/// Most series of a chart, and most slices of a pie. Each has a colour of its own.
+/// Maximum series per chart, or slices per pie. Each has its own color.
 pub const CHART_SERIES_MAX: usize = 30;
 
-/// Length of the pictures of charts in one message to a browser, bytes. The last picture may exceed this. The
-/// others come in the next message.
+/// Target size of chart images per browser message, in bytes. The last image may exceed this. The rest follow
+/// in the next message.
 pub const CHART_FRAME_BYTES_TARGET: usize = 1024 * 1024;
 
-/// Most bytes of pictures of charts that the service keeps for other browsers with the same document.
+/// Maximum bytes of chart images that the service caches for other browsers on the same document.
 pub const CHART_KEPT_BYTES_MAX: usize = 4 * CHART_FRAME_BYTES_TARGET;
 
-/// Most such pictures: all of a sheet, light and dark.
+/// Maximum cached chart images: a full sheet's worth, light and dark.
 pub const CHART_KEPT_MAX: usize = 2 * SHEET_CHARTS_MAX;
 
-/// Most steps that one person can undo in a document. With more, the oldest are forgotten.
+/// Maximum undo steps per user and document. The oldest are dropped.
 pub const UNDO_STEPS_MAX: usize = 10_000;
 
-/// Most cells, styles and other entries in these steps together. The last step is always kept.
+/// Maximum total cells, styles and other entries in those steps. The last step is always kept.
 pub const UNDO_ENTRIES_MAX: usize = 2 * SHEET_CELLS_MAX;
 
-/// Most people in browsers who look at one sheet document.
+/// Maximum browser users per spreadsheet.
 pub const SHEET_VIEWERS_MAX: usize = 500;
 
-/// Longest message of a browser about a sheet, bytes. A paste of 100,000 cells fits.
+/// Maximum spreadsheet message size from a browser, in bytes. Fits a 100,000-cell paste.
 pub const SHEET_MESSAGE_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Most messages of one browser about a sheet, in one second on average.
+/// Maximum sustained messages per second, per browser and spreadsheet.
 pub const SHEET_MESSAGES_PER_SECOND_MAX: u32 = 100;
 
-/// Most messages of one browser about a sheet in one burst.
+/// Maximum message burst per browser and spreadsheet.
 pub const SHEET_MESSAGES_BURST_MAX: u32 = 400;
 
-/// Most messages of all browsers that wait for one sheet. When it is reached, the service stops reading from
-/// them.
+/// Maximum browser messages queued per spreadsheet. At the limit, the service stops reading from its
+/// browsers.
 pub const SHEET_INBOX_MESSAGES_MAX: usize = 256;
 
-/// Most rows, and most columns, that a browser sees at the same time.
+/// Maximum rows or columns in a browser viewport.
 pub const SHEET_VIEW_LINES_MAX: usize = 500;
 
-/// Most cells that a browser sees at the same time.
+/// Maximum cells in a browser viewport.
 pub const SHEET_VIEW_CELLS_MAX: usize = 20_000;
 
-/// Longest text that a cell shows in a browser, characters. No screen is wider.
+/// Maximum characters displayed per cell in a browser. No screen is wider.
 pub const SHEET_SHOWN_CHARS_MAX: usize = 500;
 
-/// Most cells of a merged range that each add so many characters.
+/// Maximum cells in a merged range that each add that many characters.
 pub const SHEET_SHOWN_MERGED_MAX: usize = 4;
 
-/// Most names for cells and formulas that a browser is told about.
+/// Maximum defined names sent to a browser.
 pub const SHEET_SHOWN_NAMES_MAX: usize = 500;
 
-/// Most runs of rows or columns with a size of their own that a browser is told about. The others have the
-/// usual size there.
+/// Maximum runs of custom-sized rows or columns sent to a browser. The rest appear at the default size.
 pub const SHEET_SIZE_RUNS_MAX: usize = 10_000;
 
-/// Most cells that one action of a browser fills, moves or copies. Others wait for a fraction of a second
-/// meanwhile.
+/// Maximum cells that one browser action fills, moves or copies. This blocks other users for a fraction of a
+/// second.
 pub const SHEET_ACTION_CELLS_MAX: usize = 100_000;
 
-/// Most rows or columns that one action of a browser inserts or deletes.
+/// Maximum rows or columns that one browser action inserts or deletes.
 pub const SHEET_ACTION_LINES_MAX: usize = 10_000;
 
-/// Most edits of one sheet that wait for its room. When it is reached, the service stops reading from the
-/// browsers.
+/// Maximum edits queued for a spreadsheet's room. At the limit, the service stops reading from browsers.
 pub const SHEET_OUTGOING_MAX: usize = 256;
 
-/// Most notes, such as reasons of refusals, that wait for one browser. The oldest are dropped.
+/// Maximum notices, such as rejection reasons, queued per browser. The oldest are dropped.
 pub const SHEET_NOTES_MAX: usize = 16;
 
-/// Deepest nesting of a formula.
+/// Maximum formula nesting depth.
 pub const FORMULA_NESTING_MAX: usize = 256;
 
-/// Address space of the process that computes formulas, bytes. It includes the program and the stack of the
-/// engine.
+/// Address space limit of the formula process, in bytes. Includes the binary and the engine's stack.
 pub const CALCULATION_MEMORY_BYTES_MAX: u64 = 2 * 1024 * 1024 * 1024;
 
-/// Most different formulas of a workbook that are left out because each passes a limit. With more of them,
-/// no formula has a value.
+/// Maximum distinct formulas per workbook skipped for exceeding a limit. Beyond this, no formula gets a
+/// value.
 pub const FORMULAS_OVER_LIMIT_MAX: usize = 4;
 
-/// Most cells of a workbook for which the formula of a conditional format is computed.
+/// Maximum cells per workbook for which conditional format formulas are evaluated.
 pub const RULE_FORMULAS_MAX: usize = 100_000;
 
-/// Longest processor time for one calculation of a workbook, seconds. 100,000 formulas take 31 ms.
+/// Maximum CPU time per workbook calculation, in seconds. 100,000 formulas take 31 ms.
 pub const CALCULATION_SECONDS_MAX: u64 = 10;
 
-/// Longest time for which an action waits for values, seconds: the running calculation, and the next one.
+/// Maximum time an action waits for values, in seconds: the current calculation plus the next.
 pub const VALUES_WAIT_SECONDS_MAX: u64 = 2 * CALCULATION_SECONDS_MAX;
 
-/// Most processes for formulas that a program keeps while they have no work. Each takes about 3 MB.
+/// Maximum idle formula processes kept by one parent process. Each uses about 3 MB.
 pub const ENGINES_KEPT_MAX: usize = 32;
 
-/// Most processes that compute formulas at the same time.
+/// Maximum concurrent formula processes.
 pub const ENGINES_MAX: usize = 256;
 
-/// Most sheets that the document service computes for saves and exports at the same time. Others wait.
+/// Maximum spreadsheets that the document service calculates concurrently for saves and exports. Others wait.
 pub const CALCULATIONS_MAX: usize = 4;
 
-/// Most cells of a workbook that formulas fill.
+/// Maximum formula-filled cells per workbook.
 pub const CALCULATED_CELLS_MAX: usize = 2 * SHEET_CELLS_MAX;
 
-/// Most bytes of text in the results of all formulas of a workbook.
+/// Maximum bytes of text in a workbook's formula results.
 pub const CALCULATED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Most cells that one formula may spill into.
+/// Maximum cells that one formula can spill into.
 pub const SPILL_CELLS_MAX: usize = 100_000;
 
-/// Largest spreadsheet file that is imported, bytes. A million cells take about 10 MB.
+/// Maximum imported spreadsheet file size, in bytes. A million cells take about 10 MB.
 pub const FILE_BYTES_MAX: usize = 32 * 1024 * 1024;
 
-/// Most spreadsheet files that the document service has in memory at the same time. Others wait.
+/// Maximum spreadsheet files that the document service holds in memory. Others wait.
 pub const FILES_HELD_MAX: usize = 16;
 
-/// Most of those that come from one person.
+/// Maximum in-memory files per user.
 pub const PERSON_FILES_HELD_MAX: usize = 4;
 
-/// Most bytes to which a spreadsheet file unpacks.
+/// Maximum decompressed spreadsheet file size, in bytes.
 pub const FILE_UNPACKED_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
-/// Address space of the process that reads a spreadsheet file, bytes.
+/// Address space limit of the spreadsheet file reader process, in bytes.
 pub const FILE_MEMORY_BYTES_MAX: u64 = 3 * 1024 * 1024 * 1024;
 
-/// Longest time to read a spreadsheet file, seconds.
+/// Timeout for reading a spreadsheet file, in seconds.
 pub const FILE_SECONDS_MAX: u64 = 20;
 
-/// Longest part of that time in which formulas are computed to compare their values, seconds.
+/// Maximum part of that time spent recalculating formulas to compare values, in seconds.
 pub const FILE_COMPARISON_SECONDS_MAX: u64 = 5;
 
-/// Most formulas that get a note because they have another value than in their file.
+/// Maximum formulas annotated because their value differs from the file's.
 pub const FILE_NOTED_FORMULAS_MAX: usize = 100;
 
-/// Most cells that get a note because they keep only the value of their file.
+/// Maximum cells annotated because only the file's cached value was kept.
 pub const FILE_NOTED_VALUES_MAX: usize = NOTES_MAX / 10;
 
-/// Most merged ranges in one sheet of a file.
+/// Maximum merged ranges per sheet in a file.
 pub const FILE_MERGES_MAX: usize = 10_000;
 
-/// Most levels of XML in a chart, a note or a rule of a file.
+/// Maximum XML depth in a file's charts, notes and rules.
 pub const FILE_NESTING_MAX: usize = 64;
 
-/// Longest picture in a sheet, bytes. It is a part of the document, in one update.
+/// Maximum sheet image size, in bytes. An image is stored in the document as one update.
 pub const SHEET_PICTURE_BYTES_MAX: usize = 2 * 1024 * 1024;
 
-/// Most pixels of a picture in a sheet. A small file can unpack to more than the memory of its readers.
+/// Maximum pixels per sheet image. A small file can decompress to more than a reader's memory.
 pub const SHEET_PICTURE_PIXELS_MAX: usize = 25_000_000;
 
-/// Least width and height of a picture or a text box, pixels.
+/// Minimum width and height of an image or text box, in pixels.
 pub const SHEET_PICTURE_SIDE_MIN: u32 = 8;
 
-/// Longest text of a text box, characters.
+/// Maximum text box length, in characters.
 pub const TEXT_BOX_CHARS_MAX: usize = 4_000;
 
-/// Most pages that are printed of a sheet.
+/// Maximum printed pages per sheet.
 pub const PRINTED_PAGES_MAX: usize = 200;
 
-/// Most bytes of the pictures of charts in all printed pages of a sheet.
+/// Maximum bytes of chart images across a sheet's printed pages.
 pub const PRINTED_PICTURES_BYTES_MAX: usize = 8 * 1024 * 1024;
 
-/// Most tables of a workbook. Each edit of a cell reads their headings.
+/// Maximum tables per workbook. Every cell edit reads their headers.
 pub const TABLES_MAX: usize = 250;
 
-/// Most columns of a table that have names.
+/// Maximum named columns per table.
 pub const TABLE_COLS_MAX: usize = 1_000;

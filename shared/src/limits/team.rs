@@ -1,50 +1,49 @@
-//! Bounds of members, the audit log, and finding documents: `docs/MEMBERS.md`.
+//! Limits for members, the audit log and document search: `docs/MEMBERS.md`.
 
-/// Most members of a service, with programs and those who were removed.
+/// Maximum members per service, including API clients and removed members.
 pub const MEMBERS_MAX: usize = 5_000;
 
-/// Most sessions and invitations of one member. The one that ends first makes room.
+/// Maximum sessions and invitations per member. The one expiring soonest is evicted.
 pub const MEMBER_PASSES_MAX: usize = 20;
 
-/// Days after which a person must sign in again.
+/// Days until a user must sign in again.
 pub const SESSION_DAYS: u64 = 90;
 
-/// Days for which an invitation is valid.
+/// Days until an invitation expires.
 pub const INVITATION_DAYS: u64 = 7;
 
-/// Most members that one document is shared with by name.
+/// Maximum members that a document is shared with individually.
 pub const DOCUMENT_PEOPLE_MAX: usize = 200;
 
-/// Most links in a row of which each was made with the one before.
+/// Maximum length of a chain of links, each created using the previous one.
 pub const LINK_CHAIN_MAX: usize = 8;
 
-/// Most sign-ins that wait for the identity provider at the same time.
+/// Maximum concurrent sign-ins waiting on the identity provider.
 pub const SIGN_INS_MAX: usize = 32;
 
-/// Entries that the audit log keeps. It keeps as many failed sign-ins beside them.
+/// Audit log capacity. The same number of failed sign-ins is kept separately.
 pub const AUDIT_ENTRIES_MAX: usize = 100_000;
 
-/// Most entries of the audit log in one answer.
+/// Maximum audit log entries per response.
 pub const AUDIT_LISTED_MAX: usize = 200;
 
-/// Most stars of one person.
+/// Maximum stars per user.
 pub const STARS_MAX: usize = 1_000;
 
-/// Number of documents that are remembered as recently opened.
+/// Length of the recent documents list.
 pub const RECENT_MAX: usize = 50;
 
-/// Longest name of a folder, with the folders above it, bytes.
+/// Maximum folder path length, in bytes.
 pub const FOLDER_BYTES_MAX: usize = 200;
 
-/// Only this much of the start of a document is searched, bytes.
+/// Number of leading bytes searched in each document.
 pub const SEARCH_TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Longest search, bytes.
+/// Maximum search query length, in bytes.
 pub const SEARCH_BYTES_MAX: usize = 256;
 
-/// Most documents in an answer that get an excerpt.
+/// Maximum results with an excerpt per response.
 pub const SEARCH_EXCERPTS_MAX: usize = 30;
 
-/// Most workspaces of which a service keeps the metadata and the words. The one used least recently makes
-/// room.
+/// Maximum workspaces whose metadata and search terms a service caches. The least recently used is evicted.
 pub const WORKSPACES_KEPT_MAX: usize = 64;

@@ -2,90 +2,89 @@
 //! and a caret. The state with the highest clock wins. The state `null` removes a client, and so do 30 s of
 //! silence.
 //!
-//! Awareness is not a part of the document, and is never saved. [`AWARENESS_CLIENTS_MAX`] and
+//! Awareness is not part of the document and is never saved. [`AWARENESS_CLIENTS_MAX`] and
 //! [`AWARENESS_BYTES_MAX`] limit its size.
 
 use std::collections::BTreeMap;
 
-use super::lib0::{BadEncoding, NUMBER_MAX, Reader, write_byte_string, write_number};
+use super::lib0::{Lib0Error, NUMBER_MAX, Lib0Reader, write_byte_string, write_number};
 use super::state_vector::ClientId;
 use crate::limits::{AWARENESS_BYTES_MAX, AWARENESS_CLIENTS_MAX, AWARENESS_STATE_BYTES_MAX};
 
-/// Time of silence after which a client counts as gone, milliseconds (y-protocols `outdatedTimeout`).
+/// Inactivity timeout for a client, in milliseconds (y-protocols `outdatedTimeout`).
 pub const OUTDATED_MS: u64 = 30_000;
 
-/// Time of silence after which a client repeats its own state, milliseconds. As in y-protocols, it is half of
-/// the timeout.
+/// Idle time before a client resends its state, in milliseconds. Half the timeout, as in y-protocols.
 pub const RENEW_MS: u64 = OUTDATED_MS / 2;
 
-/// The state of a removed client in a message.
+/// The wire state of a removed client.
 const NULL: &str = "null";
 
-/// The states of all clients of one document that a peer knows.
+/// A peer's view of all client states for one document.
 #[derive(Debug, Clone, Default)]
 pub struct Awareness {
-    clients: BTreeMap<ClientId, Entry>,
+    clients: BTreeMap<ClientId, ClientState>,
 }
 
 #[derive(Debug, Clone)]
-struct Entry {
+struct ClientState {
     clock: u64,
-    /// JSON. `None` for a client that has left: its clock is kept, so that an old message does not bring it
-    /// back.
+    /// JSON, or `None` once the client has left. Its clock is kept so that a stale message cannot resurrect
+    /// it.
     state: Option<String>,
     last_seen_ms: u64,
 }
 
-/// Changes by an awareness update or a timeout.
+/// Changes caused by an awareness update or a timeout.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Changes {
+pub struct AwarenessChanges {
     /// New clients.
     pub added: Vec<ClientId>,
-    /// Clients with a new state. A repeated state does not count.
+    /// Clients whose state changed, excluding renewals.
     pub updated: Vec<ClientId>,
     /// Clients that have left.
     pub removed: Vec<ClientId>,
 }
 
-/// The reason why an awareness update is refused. No part of it was applied.
+/// The reason an awareness update was rejected. None of it was applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadAwareness {
+pub enum AwarenessError {
     /// The bytes are not valid lib0 encoding.
     #[error("malformed awareness update: {0}")]
-    Encoding(#[from] BadEncoding),
-    /// The update has more clients than a document may have.
-    #[error("an awareness update can name at most {AWARENESS_CLIENTS_MAX} clients")]
+    Encoding(#[from] Lib0Error),
+    /// The update exceeds the per-document client limit.
+    #[error("an awareness update can contain at most {AWARENESS_CLIENTS_MAX} clients")]
     TooManyClients,
-    /// There are more bytes after the end of the update.
-    #[error("{0} bytes follow after the awareness update")]
+    /// The update has trailing bytes.
+    #[error("{0} trailing bytes after the awareness update")]
     Trailing(usize),
 }
 
-/// The part of an awareness update that is about one client.
+/// One client's entry in an awareness update.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Report<'a> {
+pub struct AwarenessEntry<'a> {
     /// The client.
     pub client: ClientId,
     /// Its clock.
     pub clock: u64,
-    /// JSON, or `null` for a client that leaves.
+    /// JSON, or `null` if the client is leaving.
     pub state: &'a str,
 }
 
-impl Report<'_> {
-    /// Returns true if the client leaves.
-    pub fn leaves(&self) -> bool {
+impl AwarenessEntry<'_> {
+    /// Returns true if the client is leaving.
+    pub fn is_leaving(&self) -> bool {
         self.state == NULL
     }
 
-    /// Returns true if the state is longer than [`AWARENESS_STATE_BYTES_MAX`]. Such a state is ignored, but
-    /// not the rest of its update.
+    /// Returns true if the state exceeds [`AWARENESS_STATE_BYTES_MAX`]. It is then ignored, but the rest of
+    /// the update still applies.
     pub fn is_too_long(&self) -> bool {
         self.state.len() > AWARENESS_STATE_BYTES_MAX
     }
 }
 
-impl Changes {
+impl AwarenessChanges {
     /// Returns true if nothing changed.
     pub fn is_empty(&self) -> bool {
         self.added.is_empty() && self.updated.is_empty() && self.removed.is_empty()
@@ -103,54 +102,52 @@ impl Awareness {
         Awareness::default()
     }
 
-    /// Applies an update of a peer that came at `now_ms`. States that are too long are ignored. `own` is the
-    /// local client, if there is one. A peer cannot change its state: the local client raises its clock
-    /// instead. If it is in `updated`, send its state again. (In y-protocols, a peer cannot remove the state,
-    /// but can replace it.)
+    /// Applies a peer's update received at `now_ms`. Oversized states are ignored. `own` is the local client,
+    /// if any. A peer cannot change its state; the local client bumps its clock instead. If it appears in
+    /// `updated`, resend its state. (In y-protocols, a peer can replace the state but not remove it.)
     ///
     /// # Errors
     ///
-    /// The same as for [`decode`]. Nothing is applied then.
+    /// Same as [`decode`]. On error, nothing is applied.
     pub fn apply(
         &mut self,
         update: &[u8],
         own: Option<ClientId>,
         now_ms: u64,
-    ) -> Result<Changes, BadAwareness> {
-        let mut changes = Changes::default();
+    ) -> Result<AwarenessChanges, AwarenessError> {
+        let mut changes = AwarenessChanges::default();
         for report in decode(update)? {
-            self.apply_report(&report, own, now_ms, &mut changes);
+            self.apply_entry(&report, own, now_ms, &mut changes);
         }
         Ok(changes)
     }
 
-    /// Sets the state (JSON) of the local client, or `None` when it leaves. Returns the update to send.
+    /// Sets the local client's JSON state, or `None` when it leaves. Returns the update to send.
     pub fn set(&mut self, own: ClientId, state: Option<String>, now_ms: u64) -> Vec<u8> {
-        // Not 0: for y-protocols, an unknown client has the clock 0, so a state with this clock would not be
-        // new.
+        // Start at 1: y-protocols gives unknown clients clock 0, so a state with that clock would not be new.
         let clock = self.clients.get(&own).map_or(1, |entry| next(entry.clock));
-        self.clients.insert(own, Entry { clock, state, last_seen_ms: now_ms });
+        self.clients.insert(own, ClientState { clock, state, last_seen_ms: now_ms });
         self.encode(&[own])
     }
 
-    /// Returns true if the local client should repeat its state, so that it does not count as gone.
+    /// Returns true if the local client should resend its state to avoid timing out.
     pub fn needs_renewal(&self, own: ClientId, now_ms: u64) -> bool {
         self.clients.get(&own).is_some_and(|entry| {
             entry.state.is_some() && now_ms.saturating_sub(entry.last_seen_ms) >= RENEW_MS
         })
     }
 
-    /// Repeats the state with a higher clock. Returns the update to send.
+    /// Renews the state with a higher clock. Returns the update to send.
     pub fn renew(&mut self, own: ClientId, now_ms: u64) -> Vec<u8> {
         let state = self.state(own).map(str::to_owned);
         self.set(own, state, now_ms)
     }
 
-    /// Removes all clients except `own` that were silent for [`OUTDATED_MS`]. Forgets those that left long
-    /// ago.
-    pub fn expire(&mut self, own: Option<ClientId>, now_ms: u64) -> Changes {
-        let silent = |entry: &Entry| now_ms.saturating_sub(entry.last_seen_ms) >= OUTDATED_MS;
-        let gone = |(client, entry): (&ClientId, &Entry)| {
+    /// Removes all clients except `own` that have been inactive for [`OUTDATED_MS`], and purges those that
+    /// left long ago.
+    pub fn expire(&mut self, own: Option<ClientId>, now_ms: u64) -> AwarenessChanges {
+        let silent = |entry: &ClientState| now_ms.saturating_sub(entry.last_seen_ms) >= OUTDATED_MS;
+        let gone = |(client, entry): (&ClientId, &ClientState)| {
             (Some(*client) != own && entry.state.is_some() && silent(entry)).then_some(*client)
         };
         let removed: Vec<ClientId> = self.clients.iter().filter_map(gone).collect();
@@ -161,32 +158,32 @@ impl Awareness {
             }
         }
         self.clients.retain(|_, entry| entry.state.is_some() || !silent(entry));
-        Changes { removed, ..Changes::default() }
+        AwarenessChanges { removed, ..AwarenessChanges::default() }
     }
 
-    /// The state of a present client, JSON.
+    /// An active client's JSON state.
     pub fn state(&self, client: ClientId) -> Option<&str> {
         self.clients.get(&client)?.state.as_deref()
     }
 
-    /// The last known clock of a client, present or not.
+    /// A client's last known clock, even if it has left.
     pub fn clock(&self, client: ClientId) -> Option<u64> {
         self.clients.get(&client).map(|entry| entry.clock)
     }
 
-    /// All present clients with their JSON states, in the order of client ids.
+    /// All active clients and their JSON states, ordered by client id.
     pub fn states(&self) -> impl Iterator<Item = (ClientId, &str)> {
         self.clients.iter().filter_map(|(client, entry)| Some((*client, entry.state.as_deref()?)))
     }
 
-    /// Encodes an update about these clients, including those that have left.
+    /// Encodes an update for these clients, including any that have left.
     pub fn encode(&self, clients: &[ClientId]) -> Vec<u8> {
         let known: Vec<_> =
             clients.iter().filter_map(|client| Some((*client, self.clients.get(client)?))).collect();
         encode_entries(&known)
     }
 
-    /// Encodes an update about all present clients.
+    /// Encodes an update for all active clients.
     pub fn encode_all(&self) -> Vec<u8> {
         let here: Vec<_> = self
             .clients
@@ -197,25 +194,25 @@ impl Awareness {
         encode_entries(&here)
     }
 
-    /// Returns true if the report is newer than the known state of its client.
-    pub fn is_news(&self, report: &Report<'_>) -> bool {
+    /// Returns true if the entry is newer than its client's known state.
+    pub fn is_newer(&self, report: &AwarenessEntry<'_>) -> bool {
         self.clients.get(&report.client).is_none_or(|entry| {
-            let removes = entry.clock == report.clock && report.leaves() && entry.state.is_some();
+            let removes = entry.clock == report.clock && report.is_leaving() && entry.state.is_some();
             entry.clock < report.clock || removes
         })
     }
 
-    fn apply_report(
+    fn apply_entry(
         &mut self,
-        report: &Report<'_>,
+        report: &AwarenessEntry<'_>,
         own: Option<ClientId>,
         now_ms: u64,
-        changes: &mut Changes,
+        changes: &mut AwarenessChanges,
     ) {
-        if report.is_too_long() || !self.is_news(report) {
+        if report.is_too_long() || !self.is_newer(report) {
             return;
         }
-        let Report { client, clock, state } = *report;
+        let AwarenessEntry { client, clock, state } = *report;
         if Some(client) == own
             && let Some(entry) = self.clients.get_mut(&client)
             && entry.state.is_some()
@@ -229,7 +226,7 @@ impl Awareness {
         }
         let known = self.clients.get(&client);
         let is_here = known.is_some_and(|entry| entry.state.is_some());
-        let state = (!report.leaves()).then(|| state.to_owned());
+        let state = (!report.is_leaving()).then(|| state.to_owned());
         match (is_here, &state) {
             (false, Some(_)) => changes.added.push(client),
             (true, None) => changes.removed.push(client),
@@ -238,11 +235,11 @@ impl Awareness {
             }
             _ => {}
         }
-        self.clients.insert(client, Entry { clock, state, last_seen_ms: now_ms });
+        self.clients.insert(client, ClientState { clock, state, last_seen_ms: now_ms });
     }
 
-    /// Returns true if there is room for a state. A small state needs only a place for its client. Large
-    /// states must also stay within a common bound.
+    /// Returns true if a state fits. A small state needs only a client slot. Large states must also fit in a
+    /// shared budget.
     fn has_room(&self, client: ClientId, state: &str) -> bool {
         let is_large = |state: &str| state.len() > AWARENESS_BYTES_MAX / AWARENESS_CLIENTS_MAX / 2;
         if is_large(state) {
@@ -260,30 +257,30 @@ impl Awareness {
 ///
 /// # Errors
 ///
-/// [`BadAwareness`] if the update is malformed, has bytes after its end, or names more than
+/// [`AwarenessError`] if the update is malformed, has trailing bytes, or lists more than
 /// [`AWARENESS_CLIENTS_MAX`] clients.
-pub fn decode(update: &[u8]) -> Result<Vec<Report<'_>>, BadAwareness> {
-    let mut reader = Reader::new(update);
+pub fn decode(update: &[u8]) -> Result<Vec<AwarenessEntry<'_>>, AwarenessError> {
+    let mut reader = Lib0Reader::new(update);
     let count = reader.count(3)?;
     if count > AWARENESS_CLIENTS_MAX {
-        return Err(BadAwareness::TooManyClients);
+        return Err(AwarenessError::TooManyClients);
     }
     let mut reports = Vec::with_capacity(count);
     for _ in 0..count {
         let (client, clock, state) = (reader.number()?, reader.number()?, reader.text()?);
-        reports.push(Report { client, clock, state });
+        reports.push(AwarenessEntry { client, clock, state });
     }
     match reader.remaining() {
         0 => Ok(reports),
-        bytes => Err(BadAwareness::Trailing(bytes)),
+        bytes => Err(AwarenessError::Trailing(bytes)),
     }
 }
 
-/// Encodes an awareness update with these reports.
-pub fn encode(reports: &[Report<'_>]) -> Vec<u8> {
+/// Encodes an awareness update with these entries.
+pub fn encode(reports: &[AwarenessEntry<'_>]) -> Vec<u8> {
     let mut out = Vec::new();
     write_number(&mut out, reports.len() as u64);
-    for Report { client, clock, state } in reports {
+    for AwarenessEntry { client, clock, state } in reports {
         write_number(&mut out, *client);
         write_number(&mut out, *clock);
         write_byte_string(&mut out, state.as_bytes());
@@ -291,10 +288,10 @@ pub fn encode(reports: &[Report<'_>]) -> Vec<u8> {
     out
 }
 
-fn encode_entries(entries: &[(ClientId, &Entry)]) -> Vec<u8> {
-    let reports: Vec<Report<'_>> = entries
+fn encode_entries(entries: &[(ClientId, &ClientState)]) -> Vec<u8> {
+    let reports: Vec<AwarenessEntry<'_>> = entries
         .iter()
-        .map(|(client, entry)| Report {
+        .map(|(client, entry)| AwarenessEntry {
             client: *client,
             clock: entry.clock,
             state: entry.state.as_deref().unwrap_or(NULL),
@@ -303,7 +300,7 @@ fn encode_entries(entries: &[(ClientId, &Entry)]) -> Vec<u8> {
     encode(&reports)
 }
 
-/// The next clock. The highest clock stays the same, because nobody could read a higher one.
+/// The next clock. Saturates at the maximum, because no peer could decode a higher one.
 fn next(clock: u64) -> u64 {
     (clock + 1).min(NUMBER_MAX)
 }

@@ -1,35 +1,34 @@
-//! The encoding of lib0, as Yjs and y-protocols use it. Numbers have a variable length, with 7 bits in each
-//! byte. Byte strings and texts begin with their length. The reader borrows its input, allocates nothing, and
-//! returns an error instead of wrapping numbers.
+//! The lib0 encoding used by Yjs and y-protocols. Numbers are varints with 7 bits per byte. Byte strings and
+//! text are length-prefixed. The reader borrows its input, never allocates, and returns an error on overflow.
 
-/// Largest number that Yjs can hold exactly, 2⁵³ − 1. So it is also the largest client id.
+/// Largest integer that Yjs represents exactly, 2⁵³ − 1, and thus the largest client id.
 pub const NUMBER_MAX: u64 = (1 << 53) - 1;
 
-/// The reason why bytes are not valid lib0 encoding.
+/// A lib0 decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadEncoding {
-    /// The bytes end inside a value.
-    #[error("the bytes end too early")]
+pub enum Lib0Error {
+    /// The input ends in the middle of a value.
+    #[error("unexpected end of input")]
     End,
-    /// A number is above [`NUMBER_MAX`], or above the limit for its field.
+    /// A number exceeds [`NUMBER_MAX`] or its field's limit.
     #[error("a number is too large")]
     Number,
-    /// A text is not UTF-8.
-    #[error("a text is not valid UTF-8")]
+    /// A string is not valid UTF-8.
+    #[error("a string is not valid UTF-8")]
     Utf8,
 }
 
-/// Reads values from the beginning of a byte slice.
+/// Reads values sequentially from a byte slice.
 #[derive(Debug, Clone)]
-pub struct Reader<'a> {
+pub struct Lib0Reader<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Lib0Reader<'a> {
     /// A reader for these bytes.
-    pub fn new(bytes: &'a [u8]) -> Reader<'a> {
-        Reader { bytes, at: 0 }
+    pub fn new(bytes: &'a [u8]) -> Lib0Reader<'a> {
+        Lib0Reader { bytes, at: 0 }
     }
 
     /// Number of bytes read so far.
@@ -46,10 +45,10 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if no byte is left.
+    /// [`Lib0Error::End`] if no byte is left.
     #[inline]
-    pub fn byte(&mut self) -> Result<u8, BadEncoding> {
-        let byte = *self.bytes.get(self.at).ok_or(BadEncoding::End)?;
+    pub fn byte(&mut self) -> Result<u8, Lib0Error> {
+        let byte = *self.bytes.get(self.at).ok_or(Lib0Error::End)?;
         self.at += 1;
         Ok(byte)
     }
@@ -58,81 +57,81 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if the bytes end within the number, [`BadEncoding::Number`] if it is too large.
+    /// [`Lib0Error::End`] if the number is truncated, [`Lib0Error::Number`] if it is too large.
     #[inline]
-    pub fn number(&mut self) -> Result<u64, BadEncoding> {
+    pub fn number(&mut self) -> Result<u64, Lib0Error> {
         let first = self.byte()?;
         if first < 0x80 {
             return Ok(u64::from(first));
         }
-        self.long_number(u64::from(first & 0x7f))
+        self.multibyte_number(u64::from(first & 0x7f))
     }
 
     /// Reads an unsigned number of at most 32 bits.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if the bytes end within the number, [`BadEncoding::Number`] if it is too large.
+    /// [`Lib0Error::End`] if the number is truncated, [`Lib0Error::Number`] if it is too large.
     #[inline]
-    pub fn number_u32(&mut self) -> Result<u32, BadEncoding> {
-        u32::try_from(self.number()?).map_err(|_| BadEncoding::Number)
+    pub fn number_u32(&mut self) -> Result<u32, Lib0Error> {
+        u32::try_from(self.number()?).map_err(|_| Lib0Error::Number)
     }
 
-    /// Reads the number of values that follow. Each has at least `size` bytes.
+    /// Reads an element count, where each element takes at least `size` bytes.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if the remaining bytes cannot hold them, [`BadEncoding::Number`] if the count is
+    /// [`Lib0Error::End`] if the remaining bytes cannot hold them, [`Lib0Error::Number`] if the count is
     /// too large.
     #[inline]
-    pub fn count(&mut self, size: usize) -> Result<usize, BadEncoding> {
-        let count = usize::try_from(self.number()?).map_err(|_| BadEncoding::Number)?;
-        if count > self.remaining() / size.max(1) { Err(BadEncoding::End) } else { Ok(count) }
+    pub fn count(&mut self, size: usize) -> Result<usize, Lib0Error> {
+        let count = usize::try_from(self.number()?).map_err(|_| Lib0Error::Number)?;
+        if count > self.remaining() / size.max(1) { Err(Lib0Error::End) } else { Ok(count) }
     }
 
     /// Reads `len` bytes.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if fewer bytes are left.
+    /// [`Lib0Error::End`] if fewer bytes are left.
     #[inline]
-    pub fn take(&mut self, len: usize) -> Result<&'a [u8], BadEncoding> {
-        let rest = self.bytes.get(self.at..).ok_or(BadEncoding::End)?;
-        let taken = rest.get(..len).ok_or(BadEncoding::End)?;
+    pub fn take(&mut self, len: usize) -> Result<&'a [u8], Lib0Error> {
+        let rest = self.bytes.get(self.at..).ok_or(Lib0Error::End)?;
+        let taken = rest.get(..len).ok_or(Lib0Error::End)?;
         self.at += len;
         Ok(taken)
     }
 
-    /// Reads a byte string, which begins with its length.
+    /// Reads a length-prefixed byte string.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if the bytes end too early, [`BadEncoding::Number`] if the length is too large.
+    /// [`Lib0Error::End`] if the input is truncated, [`Lib0Error::Number`] if the length is too large.
     #[inline]
-    pub fn byte_string(&mut self) -> Result<&'a [u8], BadEncoding> {
+    pub fn byte_string(&mut self) -> Result<&'a [u8], Lib0Error> {
         let len = self.count(1)?;
         self.take(len)
     }
 
-    /// Reads a text, which begins with its length in bytes.
+    /// Reads a string prefixed with its length in bytes.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::Utf8`] if the text is not valid UTF-8, and the errors of [`Self::byte_string`].
+    /// [`Lib0Error::Utf8`] if the text is not valid UTF-8, and the errors of [`Self::byte_string`].
     #[inline]
-    pub fn text(&mut self) -> Result<&'a str, BadEncoding> {
-        std::str::from_utf8(self.byte_string()?).map_err(|_| BadEncoding::Utf8)
+    pub fn text(&mut self) -> Result<&'a str, Lib0Error> {
+        std::str::from_utf8(self.byte_string()?).map_err(|_| Lib0Error::Utf8)
     }
 
-    fn long_number(&mut self, mut number: u64) -> Result<u64, BadEncoding> {
+    fn multibyte_number(&mut self, mut number: u64) -> Result<u64, Lib0Error> {
         for shift in (7..=49).step_by(7) {
             let byte = self.byte()?;
             number |= u64::from(byte & 0x7f) << shift;
             if byte < 0x80 {
-                return if number <= NUMBER_MAX { Ok(number) } else { Err(BadEncoding::Number) };
+                return if number <= NUMBER_MAX { Ok(number) } else { Err(Lib0Error::Number) };
             }
         }
-        Err(BadEncoding::Number)
+        Err(Lib0Error::Number)
     }
 }
 
@@ -145,7 +144,7 @@ pub fn write_number(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
-/// Appends a byte string and its length, the length first.
+/// Appends a length-prefixed byte string.
 pub fn write_byte_string(out: &mut Vec<u8>, bytes: &[u8]) {
     write_number(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
@@ -157,7 +156,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn numbers_are_written_as_lib0_writes_them() {
+    fn number_encoding_matches_lib0() {
         for (number, bytes) in
             [(0, &[0][..]), (127, &[127]), (128, &[128, 1]), (691_529_286, &[0xC6, 0xCC, 0xDF, 0xC9, 2])]
         {
@@ -168,30 +167,30 @@ mod tests {
     }
 
     #[test]
-    fn a_number_of_more_than_53_bits_and_one_that_never_ends_are_refused() {
+    fn rejects_unterminated_numbers_and_those_over_53_bits() {
         let mut out = Vec::new();
         write_number(&mut out, NUMBER_MAX + 1);
-        assert_eq!(Reader::new(&out).number(), Err(BadEncoding::Number));
-        assert_eq!(Reader::new(&[0xff; 100]).number(), Err(BadEncoding::Number));
-        assert_eq!(Reader::new(&[0x80]).number(), Err(BadEncoding::End));
+        assert_eq!(Lib0Reader::new(&out).number(), Err(Lib0Error::Number));
+        assert_eq!(Lib0Reader::new(&[0xff; 100]).number(), Err(Lib0Error::Number));
+        assert_eq!(Lib0Reader::new(&[0x80]).number(), Err(Lib0Error::End));
     }
 
     #[test]
-    fn a_count_is_bounded_by_the_bytes_that_are_left() {
+    fn count_is_bounded_by_remaining_bytes() {
         let mut out = Vec::new();
         write_number(&mut out, 1_000_000);
         out.extend_from_slice(&[0; 10]);
-        assert_eq!(Reader::new(&out).count(1), Err(BadEncoding::End));
-        assert_eq!(Reader::new(&out).byte_string(), Err(BadEncoding::End));
+        assert_eq!(Lib0Reader::new(&out).count(1), Err(Lib0Error::End));
+        assert_eq!(Lib0Reader::new(&out).byte_string(), Err(Lib0Error::End));
     }
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(number in 0..=NUMBER_MAX, bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
+        fn values_round_trip(number in 0..=NUMBER_MAX, bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
             let mut out = Vec::new();
             write_number(&mut out, number);
             write_byte_string(&mut out, &bytes);
-            let mut reader = Reader::new(&out);
+            let mut reader = Lib0Reader::new(&out);
             prop_assert_eq!(reader.number(), Ok(number));
             prop_assert_eq!(reader.byte_string(), Ok(&bytes[..]));
             prop_assert_eq!(reader.remaining(), 0);

@@ -1,7 +1,7 @@
-//! The messages of y-protocols (`sync`, `awareness`, `auth`) in the frames of y-websocket, and our own
-//! messages `Saved`, `Access` and `Stateless`.
+//! The y-protocols messages (`sync`, `awareness`, `auth`) in y-websocket framing, plus our own `Saved`,
+//! `Access` and `Stateless`.
 
-use super::lib0::{BadEncoding, Reader, write_byte_string, write_number};
+use super::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 use super::state_vector::StateVector;
 use crate::limits::{AUTHOR_BYTES_MAX, MESSAGE_BYTES_MAX};
 
@@ -9,8 +9,8 @@ const SYNC: u64 = 0;
 const AWARENESS: u64 = 1;
 const AUTH: u64 = 2;
 const QUERY_AWARENESS: u64 = 3;
-/// Above all numbers that y-websocket and its relatives use. A client that does not know this message ignores
-/// it, and logs a line on its console.
+/// Higher than any type used by y-websocket and related libraries. Clients that do not recognize it ignore it
+/// and log a console message.
 const SAVED: u64 = 101;
 const ACCESS: u64 = 102;
 const STATELESS: u64 = 103;
@@ -21,10 +21,10 @@ const UPDATE: u64 = 2;
 
 const PERMISSION_DENIED: u64 = 0;
 
-/// One message. It borrows the frame that it was decoded from.
+/// A message that borrows from the frame it was decoded from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Message<'a> {
-    /// A request for all edits that the sender lacks. It has the sender's state vector as Yjs v1 bytes.
+    /// A request for all edits that the sender lacks. Carries the sender's state vector as Yjs v1 bytes.
     SyncStep1(&'a [u8]),
     /// The reply to [`Message::SyncStep1`]: one Yjs v1 update.
     SyncStep2(&'a [u8]),
@@ -34,46 +34,44 @@ pub enum Message<'a> {
     Awareness(&'a [u8]),
     /// A request for the awareness states of all clients.
     QueryAwareness,
-    /// The server refuses access. The text gives the reason.
+    /// The server denied access, with the reason.
     PermissionDenied(&'a str),
-    /// The edits of this connection that are *saved*, on disk and on a replica. Only clients that asked for
-    /// this message get it (`?saved=1`).
+    /// This connection's edits that are *saved*, on disk and on a replica. Sent only to clients that opt in
+    /// (`?saved=1`).
     Saved {
-        /// The saved edits, by their clocks. Deletions have no clock in Yjs, so the vector does not include
-        /// them.
+        /// The clocks of the saved edits. Yjs deletions have no clock, so the vector does not cover them.
         vector: StateVector,
-        /// Number of saved [`Message::Update`]s of this connection, counted from its first. They are saved in
-        /// the order in which they were sent, so this number includes deletions.
+        /// Total number of this connection's [`Message::Update`]s that are saved. They are saved in send
+        /// order, so this covers deletions too.
         edits: u64,
     },
-    /// The right of the client to the document: the JSON of `people::Access` in `rustidocs-document`. The
-    /// service sends it before all other messages, and again when it changes. Only clients that asked for it
-    /// get it (`?access=1`).
+    /// The client's document permissions: `people::Access` from `rustidocs-document`, as JSON. The service
+    /// sends it first, and again on every change, but only to clients that opt in (`?access=1`).
     Access(&'a str),
-    /// A stateless message of HocuspocusProvider, on the channel of its document. It is never logged, and
-    /// only other clients with that provider get it.
+    /// A HocuspocusProvider stateless message on a document's channel. It is never logged and reaches only
+    /// other clients using that provider.
     Stateless {
-        /// A random number of the connection that sent it, at most [`NUMBER_MAX`](super::lib0::NUMBER_MAX).
+        /// Random id of the sending connection, at most [`NUMBER_MAX`](super::lib0::NUMBER_MAX).
         sender: u64,
-        /// Any text of the application.
+        /// Application-defined text.
         payload: &'a str,
     },
 }
 
-/// The reason why bytes are not a message.
+/// A message decoding error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum BadMessage {
-    /// The message has more than [`MESSAGE_BYTES_MAX`] bytes.
-    #[error("a message has at most {MESSAGE_BYTES_MAX} bytes")]
+pub enum InvalidMessage {
+    /// The message exceeds [`MESSAGE_BYTES_MAX`] bytes.
+    #[error("the message exceeds the limit of {MESSAGE_BYTES_MAX} bytes")]
     TooLong,
-    /// The kind of the message is unknown.
-    #[error("unknown kind of message: {0}")]
+    /// The message type is unknown.
+    #[error("unknown message type: {0}")]
     Kind(u64),
     /// The bytes are not valid lib0 encoding.
     #[error("malformed message: {0}")]
-    Encoding(#[from] BadEncoding),
-    /// There are more bytes after the end of the message.
-    #[error("{0} bytes follow after the message")]
+    Encoding(#[from] Lib0Error),
+    /// The message has trailing bytes.
+    #[error("{0} trailing bytes after the message")]
     Trailing(usize),
 }
 
@@ -82,12 +80,12 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// [`BadMessage::TooLong`] if it has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
+    /// [`InvalidMessage::TooLong`] if it has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
     /// [`Self::decode_long`].
-    pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, BadMessage> {
+    pub fn decode(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
         let (frame, _) = split_author(frame);
         if frame.len() > MESSAGE_BYTES_MAX {
-            return Err(BadMessage::TooLong);
+            return Err(InvalidMessage::TooLong);
         }
         Message::decode_long(frame)
     }
@@ -96,21 +94,21 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// [`BadMessage::Kind`] for an unknown kind, [`BadMessage::Encoding`] if the message is malformed,
-    /// [`BadMessage::Trailing`] if bytes follow it.
-    pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, BadMessage> {
-        let mut reader = Reader::new(frame);
+    /// [`InvalidMessage::Kind`] for an unknown kind, [`InvalidMessage::Encoding`] if the message is malformed,
+    /// [`InvalidMessage::Trailing`] if bytes follow it.
+    pub fn decode_long(frame: &'a [u8]) -> Result<Message<'a>, InvalidMessage> {
+        let mut reader = Lib0Reader::new(frame);
         let message = match reader.number()? {
             SYNC => match reader.number()? {
                 STEP_1 => Message::SyncStep1(reader.byte_string()?),
                 STEP_2 => Message::SyncStep2(reader.byte_string()?),
                 UPDATE => Message::Update(reader.byte_string()?),
-                kind => return Err(BadMessage::Kind(kind)),
+                kind => return Err(InvalidMessage::Kind(kind)),
             },
             AWARENESS => Message::Awareness(reader.byte_string()?),
             AUTH => match reader.number()? {
                 PERMISSION_DENIED => Message::PermissionDenied(reader.text()?),
-                kind => return Err(BadMessage::Kind(kind)),
+                kind => return Err(InvalidMessage::Kind(kind)),
             },
             QUERY_AWARENESS => Message::QueryAwareness,
             SAVED => Message::Saved {
@@ -119,11 +117,11 @@ impl<'a> Message<'a> {
             },
             ACCESS => Message::Access(reader.text()?),
             STATELESS => Message::Stateless { sender: reader.number()?, payload: reader.text()? },
-            kind => return Err(BadMessage::Kind(kind)),
+            kind => return Err(InvalidMessage::Kind(kind)),
         };
         match reader.remaining() {
             0 => Ok(message),
-            bytes => Err(BadMessage::Trailing(bytes)),
+            bytes => Err(InvalidMessage::Trailing(bytes)),
         }
     }
 
@@ -186,8 +184,8 @@ impl<'a> Message<'a> {
     }
 }
 
-/// Encodes an edit for the channel of its document: a [`Message::Update`], and then its author as an object
-/// of JSON. Readers of y-protocols stop at the end of the message. `author` is empty if it is not known.
+/// Encodes an edit for its document's channel: a [`Message::Update`] followed by the author as a JSON object.
+/// y-protocols readers stop at the end of the message. `author` is empty if unknown.
 pub fn with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(update.len() + author.len() + 12);
     Message::Update(update).encode_into(&mut out);
@@ -195,9 +193,9 @@ pub fn with_author(update: &[u8], author: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Splits the bytes of [`with_author`] into message and author. Other bytes have an empty author.
+/// Splits the output of [`with_author`] into message and author. Any other input yields an empty author.
 pub fn split_author(payload: &[u8]) -> (&[u8], &[u8]) {
-    let mut reader = Reader::new(payload);
+    let mut reader = Lib0Reader::new(payload);
     let is_edit =
         reader.number() == Ok(SYNC) && reader.number() == Ok(UPDATE) && reader.byte_string().is_ok();
     match payload.split_at(reader.position()) {
@@ -206,7 +204,7 @@ pub fn split_author(payload: &[u8]) -> (&[u8], &[u8]) {
     }
 }
 
-/// Returns true if bytes may stand for an author behind an edit.
+/// Returns true if the bytes are a valid author suffix for an edit.
 pub fn is_author(bytes: &[u8]) -> bool {
     bytes.len() <= AUTHOR_BYTES_MAX && bytes.starts_with(b"{")
 }
@@ -218,9 +216,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_equal_those_of_y_protocols() {
-        // Bytes from y-protocols in Node.js: `writeSyncStep1` and `writeUpdate`, after the message kinds of
-        // y-websocket.
+    fn encoding_matches_y_protocols() {
+        // Output of y-protocols' `writeSyncStep1` and `writeUpdate` in Node.js, prefixed with the y-websocket
+        // message type.
         assert_eq!(Message::SyncStep1(&[0]).encode(), [0, 0, 1, 0]);
         assert_eq!(Message::SyncStep2(&[0, 0]).encode(), [0, 1, 2, 0, 0]);
         assert_eq!(Message::Update(&[0, 0]).encode(), [0, 2, 2, 0, 0]);
@@ -230,31 +228,31 @@ mod tests {
     }
 
     #[test]
-    fn unknown_kinds_cut_frames_and_trailing_bytes_are_refused() {
-        assert_eq!(Message::decode(&[9]), Err(BadMessage::Kind(9)));
-        assert_eq!(Message::decode(&[0, 7, 0]), Err(BadMessage::Kind(7)));
-        assert_eq!(Message::decode(&[]), Err(BadMessage::Encoding(BadEncoding::End)));
-        assert_eq!(Message::decode(&[0, 2, 5, 1]), Err(BadMessage::Encoding(BadEncoding::End)));
-        assert_eq!(Message::decode(&[3, 0, 0]), Err(BadMessage::Trailing(2)));
-        assert_eq!(Message::decode(&vec![0; MESSAGE_BYTES_MAX + 1]), Err(BadMessage::TooLong));
+    fn rejects_unknown_kinds_truncation_and_trailing_bytes() {
+        assert_eq!(Message::decode(&[9]), Err(InvalidMessage::Kind(9)));
+        assert_eq!(Message::decode(&[0, 7, 0]), Err(InvalidMessage::Kind(7)));
+        assert_eq!(Message::decode(&[]), Err(InvalidMessage::Encoding(Lib0Error::End)));
+        assert_eq!(Message::decode(&[0, 2, 5, 1]), Err(InvalidMessage::Encoding(Lib0Error::End)));
+        assert_eq!(Message::decode(&[3, 0, 0]), Err(InvalidMessage::Trailing(2)));
+        assert_eq!(Message::decode(&vec![0; MESSAGE_BYTES_MAX + 1]), Err(InvalidMessage::TooLong));
     }
 
     #[test]
-    fn an_author_follows_an_edit_only_on_the_channel() {
+    fn author_suffix_is_allowed_only_on_the_channel() {
         let payload = with_author(&[0, 0], br#"{"name":"Ana"}"#);
         assert_eq!(split_author(&payload), (&[0, 2, 2, 0, 0][..], &br#"{"name":"Ana"}"#[..]));
         assert_eq!(Message::decode(&payload), Ok(Message::Update(&[0, 0])));
         assert_eq!(
             Message::decode_long(&payload),
-            Err(BadMessage::Trailing(14)),
+            Err(InvalidMessage::Trailing(14)),
             "no client names an author"
         );
-        assert_eq!(Message::decode(&[1, 1, 0, b'{', b'}']), Err(BadMessage::Trailing(2)));
+        assert_eq!(Message::decode(&[1, 1, 0, b'{', b'}']), Err(InvalidMessage::Trailing(2)));
     }
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(body in proptest::collection::vec(any::<u8>(), 0..200), clock in 1..1000u32) {
+        fn messages_round_trip(body in proptest::collection::vec(any::<u8>(), 0..200), clock in 1..1000u32) {
             let saved: StateVector = [(7, clock), (u64::from(clock) << 20, 3)].into_iter().collect();
             for message in [
                 Message::SyncStep1(&body), Message::SyncStep2(&body), Message::Update(&body),
@@ -267,7 +265,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = Message::decode(&bytes);
         }
     }

@@ -3,21 +3,21 @@
 
 use std::collections::BTreeMap;
 
-use super::lib0::{BadEncoding, Reader, write_number};
+use super::lib0::{Lib0Error, Lib0Reader, write_number};
 
-/// The id of one author of edits. It is random and has at most 53 bits (Yjs: client id).
+/// A Yjs client id: a random number of at most 53 bits that identifies an author.
 pub type ClientId = u64;
 
-/// The first reserved id. No author has this id or a higher one. They belong to edits that every program
-/// makes in the same way, such as the rows of a growing sheet.
+/// The first reserved id. No author uses this or a higher one. They are for edits that every client generates
+/// identically, such as the rows of a growing sheet.
 pub const FIRST_RESERVED_CLIENT: ClientId = (1 << 53) - (1 << 32);
 
-/// The clock of the next unknown edit for each client. Clients that are not in the vector have the clock 0.
+/// The next expected clock for each client. Clients not in the vector are at clock 0.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StateVector(BTreeMap<ClientId, u32>);
 
 impl StateVector {
-    /// The empty vector, which knows no edit.
+    /// Creates an empty vector.
     pub fn new() -> StateVector {
         StateVector::default()
     }
@@ -42,17 +42,17 @@ impl StateVector {
         }
     }
 
-    /// Returns true if this vector knows every edit that `other` knows.
+    /// Returns true if this vector includes every edit in `other`.
     pub fn covers(&self, other: &StateVector) -> bool {
         other.iter().all(|(client, clock)| self.clock(client) >= clock)
     }
 
-    /// Clients and their clocks, in the order of client ids.
+    /// Clients and their clocks, ordered by client id.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (ClientId, u32)> + '_ {
         self.0.iter().map(|(&client, &clock)| (client, clock))
     }
 
-    /// Returns true if the vector knows no edit.
+    /// Returns true if the vector includes no edits.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -62,7 +62,7 @@ impl StateVector {
         self.0.len()
     }
 
-    /// Encodes the vector as Yjs v1 bytes. Like Yjs, it begins with the highest client id.
+    /// Encodes the vector as Yjs v1 bytes, highest client id first, as Yjs does.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(1 + self.0.len() * 8);
         write_number(&mut out, self.0.len() as u64);
@@ -73,13 +73,13 @@ impl StateVector {
         out
     }
 
-    /// Decodes Yjs v1 bytes. If a client is there twice, its highest clock counts.
+    /// Decodes Yjs v1 bytes. For a duplicate client, the highest clock wins.
     ///
     /// # Errors
     ///
-    /// [`BadEncoding::End`] if the bytes end too early, [`BadEncoding::Number`] if a number is too large.
-    pub fn decode(bytes: &[u8]) -> Result<StateVector, BadEncoding> {
-        let mut reader = Reader::new(bytes);
+    /// [`Lib0Error::End`] if the input is truncated, [`Lib0Error::Number`] if a number is too large.
+    pub fn decode(bytes: &[u8]) -> Result<StateVector, Lib0Error> {
+        let mut reader = Lib0Reader::new(bytes);
         let mut vector = StateVector::new();
         for _ in 0..reader.count(2)? {
             let client = reader.number()?;
@@ -111,13 +111,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(clocks in proptest::collection::btree_map(0..(1u64 << 53), 1..u32::MAX, 0..20)) {
+        fn state_vectors_round_trip(clocks in proptest::collection::btree_map(0..(1u64 << 53), 1..u32::MAX, 0..20)) {
             let vector: StateVector = clocks.into_iter().collect();
             prop_assert_eq!(StateVector::decode(&vector.encode()), Ok(vector));
         }
 
         #[test]
-        fn no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn arbitrary_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = StateVector::decode(&bytes);
         }
     }

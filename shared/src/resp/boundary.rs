@@ -1,53 +1,50 @@
-//! Finds the end of a reply without recursion. It continues where it stopped when more bytes arrive.
+//! Finds the end of a reply without recursion, resuming where it left off as more bytes arrive.
 //!
-//! It runs before the decoder of redis-protocol. That decoder recurses at every level, and begins from the
-//! first byte whenever bytes are missing. It would read a log of 100,000 edits 1,000 times if it arrives in
-//! 1,000 pieces.
+//! This runs before the redis-protocol decoder, which recurses at every level and restarts from the first
+//! byte on incomplete input. That would parse a 100,000-edit log 1,000 times if it arrived in 1,000 chunks.
 
 use super::Protocol;
 use super::error::ProtocolError;
 use crate::limits::{BULK_BYTES_MAX, INLINE_BYTES_MAX, REPLY_BYTES_MAX, REPLY_NESTING_MAX};
 
-/// A search for the end of one reply. It remembers its progress.
+/// A resumable scan for the end of one reply.
 #[derive(Debug, Clone)]
-pub struct Boundary {
-    /// Length of the complete elements found so far, bytes.
+pub struct BoundaryScanner {
+    /// Length of the complete elements found so far, in bytes.
     at: usize,
-    /// Number of missing elements in each open aggregate, outermost first. The first number counts the reply
-    /// itself.
+    /// Remaining element count of each open aggregate, outermost first. The first is for the reply itself.
     due: Vec<usize>,
 }
 
-/// Result of a search.
+/// The result of a scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Found {
+pub enum BoundaryStatus {
     /// The reply is complete and has this many bytes.
     End(usize),
-    /// The reply is incomplete. Search again when the buffer holds this many bytes. This number comes from
-    /// the sender.
+    /// The reply is incomplete. Retry when the buffer holds this many bytes. The sender controls this number.
     Needs(usize),
 }
 
-impl Boundary {
-    /// A search at the beginning of a reply.
-    pub fn new() -> Boundary {
-        Boundary { at: 0, due: vec![1] }
+impl BoundaryScanner {
+    /// Creates a scanner at the start of a reply.
+    pub fn new() -> BoundaryScanner {
+        BoundaryScanner { at: 0, due: vec![1] }
     }
 
-    /// Continues the search. The buffer must hold everything from the last call, and the bytes that arrived
-    /// since. After [`Found::End`] the caller removes this reply from the buffer, and the next call begins
-    /// with the next reply.
+    /// Resumes the scan. The buffer must hold everything from the last call plus any new bytes. After
+    /// [`BoundaryStatus::End`], the caller removes the reply from the buffer, and the next call starts on the next
+    /// reply.
     ///
     /// # Errors
     ///
     /// [`ProtocolError`] if the reply is malformed, too long or nested too deeply.
-    pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<Found, ProtocolError> {
+    pub fn find(&mut self, buf: &[u8], protocol: Protocol) -> Result<BoundaryStatus, ProtocolError> {
         while let Some(due) = self.due.last_mut() {
             let (next, inside) = match element(buf, self.at, protocol)? {
                 Element::Incomplete { needed } if needed > REPLY_BYTES_MAX => {
                     return Err(ProtocolError::ReplyTooLong);
                 }
-                Element::Incomplete { needed } => return Ok(Found::Needs(needed)),
+                Element::Incomplete { needed } => return Ok(BoundaryStatus::Needs(needed)),
                 Element::Scalar { next } => {
                     *due -= 1;
                     (next, 0)
@@ -56,7 +53,7 @@ impl Boundary {
                     *due -= 1;
                     (next, count)
                 }
-                // The value that an attribute describes follows it, and is still missing.
+                // The value that the attribute describes is still to come.
                 Element::Attribute { count, next } => (next, count),
             };
             if next > REPLY_BYTES_MAX || inside > REPLY_BYTES_MAX / ELEMENT_BYTES_MIN {
@@ -74,14 +71,14 @@ impl Boundary {
             }
         }
         let end = self.at;
-        *self = Boundary::new();
-        Ok(Found::End(end))
+        *self = BoundaryScanner::new();
+        Ok(BoundaryStatus::End(end))
     }
 }
 
-impl Default for Boundary {
-    fn default() -> Boundary {
-        Boundary::new()
+impl Default for BoundaryScanner {
+    fn default() -> BoundaryScanner {
+        BoundaryScanner::new()
     }
 }
 
@@ -95,7 +92,7 @@ enum Element {
     Attribute { count: usize, next: usize },
 }
 
-/// The element that begins at `at`: a whole scalar, or the head of an aggregate.
+/// Parses the element at `at`: a complete scalar or an aggregate header.
 #[inline]
 fn element(buf: &[u8], at: usize, protocol: Protocol) -> Result<Element, ProtocolError> {
     let Some(&kind) = buf.get(at) else { return Ok(Element::Incomplete { needed: at + 1 }) };
@@ -147,7 +144,7 @@ fn line(buf: &[u8], from: usize) -> Result<Option<(&[u8], usize)>, ProtocolError
     }
 }
 
-/// A length: only digits, no sign.
+/// Parses a length: digits only, no sign.
 #[inline]
 fn number(line: &[u8]) -> Result<usize, ProtocolError> {
     if line.is_empty() {
@@ -163,8 +160,8 @@ fn number(line: &[u8]) -> Result<usize, ProtocolError> {
 mod tests {
     use super::*;
 
-    fn end(bytes: &[u8]) -> Result<Found, ProtocolError> {
-        Boundary::new().find(bytes, Protocol::Resp3)
+    fn end(bytes: &[u8]) -> Result<BoundaryStatus, ProtocolError> {
+        BoundaryScanner::new().find(bytes, Protocol::Resp3)
     }
 
     #[test]
@@ -180,34 +177,34 @@ mod tests {
         ] {
             let mut more = reply.to_vec();
             more.extend_from_slice(b"+next\r\n");
-            assert_eq!(end(&more), Ok(Found::End(reply.len())), "{}", reply.escape_ascii());
+            assert_eq!(end(&more), Ok(BoundaryStatus::End(reply.len())), "{}", reply.escape_ascii());
             for cut in 0..reply.len() {
                 assert!(
-                    matches!(end(&reply[..cut]), Ok(Found::Needs(needed)) if needed > cut && needed <= reply.len())
+                    matches!(end(&reply[..cut]), Ok(BoundaryStatus::Needs(needed)) if needed > cut && needed <= reply.len())
                 );
             }
         }
     }
 
     #[test]
-    fn a_walk_goes_on_where_it_stopped() {
+    fn scan_resumes_where_it_stopped() {
         let reply = b"*3\r\n$3\r\nabc\r\n:1\r\n+x\r\n";
-        let mut boundary = Boundary::new();
+        let mut boundary = BoundaryScanner::new();
         for cut in 0..reply.len() {
-            assert!(matches!(boundary.find(&reply[..cut], Protocol::Resp2), Ok(Found::Needs(_))));
+            assert!(matches!(boundary.find(&reply[..cut], Protocol::Resp2), Ok(BoundaryStatus::Needs(_))));
         }
-        assert_eq!(boundary.find(reply, Protocol::Resp2), Ok(Found::End(reply.len())));
-        assert_eq!(boundary.find(b":1\r\n", Protocol::Resp2), Ok(Found::End(4)));
+        assert_eq!(boundary.find(reply, Protocol::Resp2), Ok(BoundaryStatus::End(reply.len())));
+        assert_eq!(boundary.find(b":1\r\n", Protocol::Resp2), Ok(BoundaryStatus::End(4)));
     }
 
     #[test]
-    fn hostile_replies_are_refused() {
+    fn rejects_hostile_replies() {
         assert_eq!(end(&b"*1\r\n".repeat(100_000)), Err(ProtocolError::ReplyTooDeep));
         assert_eq!(end(b"*9999999999999999999\r\n"), Err(ProtocolError::ReplyTooLong));
         assert_eq!(end(b"$999999999999\r\n"), Err(ProtocolError::BulkLength));
         assert_eq!(end(b"$x\r\n"), Err(ProtocolError::ReplyLine));
         assert_eq!(end(b"?\r\n"), Err(ProtocolError::ReplyType(b'?')));
         assert_eq!(end(&[b'+'; INLINE_BYTES_MAX + 1]), Err(ProtocolError::ReplyLine));
-        assert_eq!(Boundary::new().find(b"%1\r\n", Protocol::Resp2), Err(ProtocolError::ReplyType(b'%')));
+        assert_eq!(BoundaryScanner::new().find(b"%1\r\n", Protocol::Resp2), Err(ProtocolError::ReplyType(b'%')));
     }
 }

@@ -1,11 +1,10 @@
-//! The text of a floating-point number. It is the shortest text that gives the same number when it is read.
-//! The layout is that of redis-server 7.2.
+//! Formats a floating-point number as the shortest string that round-trips, in redis-server 7.2 style.
 //!
 //! redis-server 7.0 prints 17 digits instead: `3.1400000000000001`, not `3.14`.
 
 use std::fmt::Write as _;
 
-/// The text of `number`: `3.14`, `1e+21`, `inf`, `-inf`, `nan`.
+/// Formats `number`: `3.14`, `1e+21`, `inf`, `-inf`, `nan`.
 pub fn text(number: f64) -> String {
     if number.is_nan() {
         return "nan".to_owned();
@@ -33,7 +32,7 @@ pub fn text(number: f64) -> String {
         return format!("{number}");
     }
     let mut text = mantissa.to_owned();
-    // Writing into a String does not fail.
+    // Writing to a String cannot fail.
     let _ = write!(text, "e{exponent:+}");
     text
 }
@@ -43,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_look_as_redis_prints_them() {
+    fn formatting_matches_redis() {
         for (number, expected) in [
             (0.0, "0"),
             (-0.0, "-0"),
@@ -67,7 +66,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn every_number_reads_back_the_same(bits: u64) {
+        fn every_number_round_trips(bits: u64) {
             let number = f64::from_bits(bits);
             let back: f64 = text(number).parse().unwrap();
             assert!(back.to_bits() == bits || (number.is_nan() && back.is_nan()));

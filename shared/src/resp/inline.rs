@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use super::error::ProtocolError;
 
-/// Splits a line into words. Appends the words to `scratch`, with escapes resolved, and their positions there
-/// to `args`. Clears both first. An empty line has no words.
+/// Splits a line into words, writing the unescaped words to `scratch` and their ranges to `args`. Clears both
+/// first. An empty line has no words.
 ///
 /// # Errors
 ///
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_split_as_redis_server_splits_them() {
+    fn splitting_matches_redis_server() {
         for (line, expected) in [
             (&b""[..], &[][..]),
             (b"   ", &[]),
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn unbalanced_quotes_are_refused() {
+    fn rejects_unbalanced_quotes() {
         for line in [&b"SET k \"a"[..], b"SET k 'a", b"SET k \"a\"b", b"SET k 'a'b", b"\"\\"] {
             assert_eq!(words(line), Err(ProtocolError::UnbalancedQuotes), "{}", line.escape_ascii());
         }

@@ -1,15 +1,15 @@
-//! RESP, the protocol between clients and nodes, in both versions.
+//! RESP2 and RESP3, the protocol between clients and nodes.
 //!
 //! This module does no I/O. It turns bytes into values, and values into bytes.
 //!
 //! # Layout
 //!
-//! - [`request`]: reads the requests of clients, as ranges into the read buffer. [`inline`]: splits requests
-//!   that people type into `nc`.
+//! - [`request`]: parses client requests as ranges into the read buffer. [`inline`]: splits requests typed
+//!   into `nc`.
 //! - [`write`]: writes replies and requests into a buffer. [`double`]: writes floating-point numbers.
 //! - [`value`]: a reply as a tree. [`reply`]: reads replies from the read buffer. [`boundary`]: finds their
 //!   ends.
-//! - [`error`]: errors for bytes that are not RESP.
+//! - [`error`]: protocol errors.
 
 pub mod boundary;
 pub mod double;
@@ -30,6 +30,6 @@ pub enum Protocol {
     /// RESP2: simple strings, errors, integers, bulk strings and arrays.
     #[default]
     Resp2,
-    /// RESP3: also has maps, sets, pushes, doubles, booleans and its own null.
+    /// RESP3: adds maps, sets, pushes, doubles, booleans and a dedicated null.
     Resp3,
 }

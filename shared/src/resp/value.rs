@@ -4,35 +4,35 @@ use std::fmt;
 
 use bytes::Bytes;
 
-/// A reply of a server. Strings are slices of the read buffer, not copies. So a value that is kept for long
-/// keeps the buffer in memory.
+/// A server reply. Strings are zero-copy slices of the read buffer, so a long-lived value keeps the buffer
+/// alive.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
     /// The null value: `_`, `$-1` or `*-1`.
     Null,
     /// `+OK`.
     Simple(Bytes),
-    /// A string of bytes.
+    /// A byte string.
     Bulk(Bytes),
     /// An error reply.
     Error(ServerError),
     /// An integer.
     Int(i64),
-    /// A floating-point number. RESP2 sends its text.
+    /// A floating-point number. RESP2 sends a string.
     Double(f64),
     /// A boolean. RESP2 sends 1 or 0.
     Bool(bool),
-    /// The digits of an integer of any size (only in RESP3).
+    /// The digits of an arbitrary-size integer (RESP3 only).
     BigNumber(Bytes),
-    /// Text for people, with its format of three letters (only in RESP3).
+    /// Human-readable text with a three-letter format (RESP3 only).
     Verbatim([u8; 3], Bytes),
     /// An array.
     Array(Vec<Value>),
-    /// A map, in the order of the server. RESP2 sends a flat array.
+    /// A map, in server order. RESP2 sends a flat array.
     Map(Vec<(Value, Value)>),
-    /// A set, in the order of the server. RESP2 sends an array.
+    /// A set, in server order. RESP2 sends an array.
     Set(Vec<Value>),
-    /// A push: data without a request, such as messages of subscriptions. RESP2 sends an array.
+    /// A push: unsolicited data, such as pub/sub messages. RESP2 sends an array.
     Push(Vec<Value>),
 }
 
@@ -44,7 +44,7 @@ pub struct ServerError {
 }
 
 impl ServerError {
-    /// The error with this line. Invalid UTF-8 is replaced.
+    /// Creates an error from a reply line. Invalid UTF-8 is replaced.
     pub fn new(line: &[u8]) -> ServerError {
         ServerError { text: String::from_utf8_lossy(line).into() }
     }
@@ -76,7 +76,7 @@ impl Value {
         matches!(self, Value::Null)
     }
 
-    /// The bytes of a string of any kind.
+    /// The bytes of any string type.
     pub fn as_bytes(&self) -> Option<&[u8]> {
         match self {
             Value::Simple(bytes)
@@ -87,7 +87,7 @@ impl Value {
         }
     }
 
-    /// The bytes of a string of any kind, without copying them.
+    /// The bytes of any string type, without copying.
     pub fn into_bytes(self) -> Option<Bytes> {
         match self {
             Value::Simple(bytes)
@@ -98,12 +98,12 @@ impl Value {
         }
     }
 
-    /// The text of a string, if it is UTF-8.
+    /// The string, if it is valid UTF-8.
     pub fn as_str(&self) -> Option<&str> {
         std::str::from_utf8(self.as_bytes()?).ok()
     }
 
-    /// The value of an integer, of a boolean, or of the decimal text of an integer.
+    /// The value of an integer, a boolean or a decimal integer string.
     pub fn as_int(&self) -> Option<i64> {
         match self {
             Value::Int(number) => Some(*number),
@@ -112,7 +112,7 @@ impl Value {
         }
     }
 
-    /// The value of a number or of its text.
+    /// The value of a number or a numeric string.
     pub fn as_double(&self) -> Option<f64> {
         match self {
             Value::Double(number) => Some(*number),
@@ -157,7 +157,7 @@ impl Value {
         }
     }
 
-    /// The pairs of a map, or of a flat array of keys and values as RESP2 has it.
+    /// The pairs of a map, or of a flat RESP2 key-value array.
     pub fn into_pairs(self) -> Option<Vec<(Value, Value)>> {
         let values = match self {
             Value::Map(pairs) => return Some(pairs),
@@ -174,7 +174,7 @@ impl Value {
         Some(pairs)
     }
 
-    /// The value with this key in a map, or in a flat array of keys and values.
+    /// Looks up a key in a map or a flat key-value array.
     pub fn field(&self, name: &str) -> Option<&Value> {
         match self {
             Value::Map(pairs) => {
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_map_reads_the_same_in_both_versions() {
+    fn map_reads_the_same_in_resp2_and_resp3() {
         let three = Value::Map(vec![(text("a"), Value::Int(1)), (text("b"), Value::Null)]);
         let two = Value::Array(vec![text("a"), Value::Int(1), text("b"), Value::Null]);
         for map in [three.clone(), two.clone()] {
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_read_from_text_too() {
+    fn numeric_strings_convert_to_numbers() {
         assert_eq!(
             (text("-12").as_int(), text("x").as_int(), Value::Bool(true).as_int()),
             (Some(-12), None, Some(1))
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_has_a_code_and_a_detail() {
+    fn server_error_has_code_and_detail() {
         let error = ServerError::new(b"MOVED 3999 127.0.0.1:6381");
         assert_eq!((error.code(), error.detail()), ("MOVED", "3999 127.0.0.1:6381"));
         assert_eq!((ServerError::new(b"ERR").code(), ServerError::new(b"ERR").detail()), ("ERR", ""));

@@ -1,6 +1,6 @@
-//! Writes replies and requests to the end of a buffer (`Vec<u8>` or `BytesMut`).
+//! Appends replies and requests to a buffer (`Vec<u8>` or `BytesMut`).
 //!
-//! RESP2 lacks some types. They are written as redis-server does:
+//! Types that RESP2 lacks are encoded as in redis-server:
 //!
 //! - a map as an array of keys and values
 //! - a set or a push as an array
@@ -11,7 +11,7 @@ use bytes::BufMut;
 
 use super::{Protocol, double as numbers};
 
-/// Writes `+text`. The text must not have a line end.
+/// Writes `+text`. The text must not contain a newline.
 pub fn simple<B: BufMut>(out: &mut B, text: &str) {
     debug_assert!(!text.contains(['\r', '\n']));
     out.put_u8(b'+');
@@ -19,8 +19,8 @@ pub fn simple<B: BufMut>(out: &mut B, text: &str) {
     out.put_slice(b"\r\n");
 }
 
-/// Writes `-text`. The text begins with its code, such as `ERR` or `WRONGTYPE`. Its line ends become spaces,
-/// because an error is one line.
+/// Writes `-text`. The text starts with its code, such as `ERR` or `WRONGTYPE`. Newlines become spaces,
+/// because an error is a single line.
 pub fn error<B: BufMut>(out: &mut B, text: &str) {
     out.put_u8(b'-');
     if text.contains(['\r', '\n']) {
@@ -49,7 +49,7 @@ pub fn bulk<B: BufMut>(out: &mut B, bytes: &[u8]) {
 
 /// Writes a number as a bulk string: `$2`, `42`.
 pub fn bulk_integer<B: BufMut>(out: &mut B, number: i64) {
-    bulk(out, Digits::of(number).as_ref());
+    bulk(out, Digits::new(number).as_ref());
 }
 
 /// Writes a null: `_` in RESP3, `$-1` in RESP2.
@@ -61,8 +61,8 @@ pub fn null<B: BufMut>(out: &mut B, protocol: Protocol) {
     });
 }
 
-/// Writes a null in the place of an array, after a refused transaction or a blocking read that found nothing.
-/// RESP2 has `*-1` for it.
+/// Writes a null array, as for an aborted transaction or a blocking read that found nothing. In RESP2 this is
+/// `*-1`.
 pub fn null_array<B: BufMut>(out: &mut B, protocol: Protocol) {
     out.put_slice(match protocol {
         Protocol::Resp2 => b"*-1\r\n",
@@ -70,13 +70,13 @@ pub fn null_array<B: BufMut>(out: &mut B, protocol: Protocol) {
     });
 }
 
-/// Writes the head of an array of `count` values.
+/// Writes an array header for `count` values.
 #[inline]
 pub fn array<B: BufMut>(out: &mut B, count: usize) {
     header(out, b'*', count);
 }
 
-/// Writes the head of a map of `pairs` keys and values.
+/// Writes a map header for `pairs` key-value pairs.
 pub fn map<B: BufMut>(out: &mut B, protocol: Protocol, pairs: usize) {
     match protocol {
         Protocol::Resp2 => header(out, b'*', pairs * 2),
@@ -84,17 +84,17 @@ pub fn map<B: BufMut>(out: &mut B, protocol: Protocol, pairs: usize) {
     }
 }
 
-/// Writes the head of a set of `count` values.
+/// Writes a set header for `count` values.
 pub fn set<B: BufMut>(out: &mut B, protocol: Protocol, count: usize) {
     header(out, if protocol == Protocol::Resp3 { b'~' } else { b'*' }, count);
 }
 
-/// Writes the head of a push of `count` values, such as a message of a subscription.
+/// Writes a push header for `count` values, as for a pub/sub message.
 pub fn push<B: BufMut>(out: &mut B, protocol: Protocol, count: usize) {
     header(out, if protocol == Protocol::Resp3 { b'>' } else { b'*' }, count);
 }
 
-/// Writes a floating-point number, in the form of [`numbers::text`].
+/// Writes a floating-point number, formatted by [`numbers::text`].
 pub fn double<B: BufMut>(out: &mut B, protocol: Protocol, number: f64) {
     let text = numbers::text(number);
     match protocol {
@@ -113,7 +113,7 @@ pub fn boolean<B: BufMut>(out: &mut B, protocol: Protocol, value: bool) {
     });
 }
 
-/// Writes text for people, with its format of three letters (`txt`, `mkd`).
+/// Writes human-readable text with a three-letter format (`txt`, `mkd`).
 pub fn verbatim<B: BufMut>(out: &mut B, protocol: Protocol, format: [u8; 3], text: &[u8]) {
     match protocol {
         Protocol::Resp2 => bulk(out, text),
@@ -127,7 +127,7 @@ pub fn verbatim<B: BufMut>(out: &mut B, protocol: Protocol, format: [u8; 3], tex
     }
 }
 
-/// Writes an integer of any size. `digits` is its text.
+/// Writes an arbitrary-size integer from its `digits`.
 pub fn big_number<B: BufMut>(out: &mut B, protocol: Protocol, digits: &str) {
     match protocol {
         Protocol::Resp2 => bulk(out, digits.as_bytes()),
@@ -165,21 +165,21 @@ fn header<B: BufMut>(out: &mut B, kind: u8, count: usize) {
 }
 
 fn decimal<B: BufMut>(out: &mut B, number: i64) {
-    out.put_slice(Digits::of(number).as_ref());
+    out.put_slice(Digits::new(number).as_ref());
 }
 
-/// The decimal text of an integer.
+/// An integer formatted in decimal.
 #[derive(Debug, Clone, Copy)]
 pub struct Digits {
-    /// The text is at the end of this array.
+    /// The digits are right-aligned in this array.
     bytes: [u8; 20],
     start: usize,
 }
 
 impl Digits {
-    /// The text of this number.
+    /// Formats a number.
     #[inline]
-    pub fn of(number: i64) -> Digits {
+    pub fn new(number: i64) -> Digits {
         let mut bytes = [0; 20];
         let mut start = bytes.len();
         let mut rest = number.unsigned_abs();
@@ -210,7 +210,7 @@ impl AsRef<[u8]> for Digits {
 mod tests {
     use super::*;
 
-    fn written(write: impl Fn(&mut Vec<u8>, Protocol)) -> [String; 2] {
+    fn encode_both_versions(write: impl Fn(&mut Vec<u8>, Protocol)) -> [String; 2] {
         [Protocol::Resp2, Protocol::Resp3].map(|protocol| {
             let mut out = Vec::new();
             write(&mut out, protocol);
@@ -219,20 +219,20 @@ mod tests {
     }
 
     #[test]
-    fn both_versions_are_written_as_redis_server_writes_them() {
+    fn resp2_and_resp3_output_matches_redis_server() {
         let cases: [([String; 2], [&str; 2]); 12] = [
-            (written(|out, _| simple(out, "OK")), ["+OK\r\n"; 2]),
-            (written(|out, _| error(out, "ERR a\r\nb")), ["-ERR a  b\r\n"; 2]),
-            (written(|out, _| integer(out, i64::MIN)), [":-9223372036854775808\r\n"; 2]),
-            (written(|out, _| bulk_integer(out, -42)), ["$3\r\n-42\r\n"; 2]),
-            (written(null), ["$-1\r\n", "_\r\n"]),
-            (written(null_array), ["*-1\r\n", "_\r\n"]),
-            (written(|out, p| map(out, p, 10)), ["*20\r\n", "%10\r\n"]),
-            (written(|out, p| set(out, p, 2)), ["*2\r\n", "~2\r\n"]),
-            (written(|out, p| push(out, p, 3)), ["*3\r\n", ">3\r\n"]),
-            (written(|out, p| double(out, p, 1.5)), ["$3\r\n1.5\r\n", ",1.5\r\n"]),
-            (written(|out, p| boolean(out, p, true)), [":1\r\n", "#t\r\n"]),
-            (written(|out, p| verbatim(out, p, *b"txt", b"hi")), ["$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n"]),
+            (encode_both_versions(|out, _| simple(out, "OK")), ["+OK\r\n"; 2]),
+            (encode_both_versions(|out, _| error(out, "ERR a\r\nb")), ["-ERR a  b\r\n"; 2]),
+            (encode_both_versions(|out, _| integer(out, i64::MIN)), [":-9223372036854775808\r\n"; 2]),
+            (encode_both_versions(|out, _| bulk_integer(out, -42)), ["$3\r\n-42\r\n"; 2]),
+            (encode_both_versions(null), ["$-1\r\n", "_\r\n"]),
+            (encode_both_versions(null_array), ["*-1\r\n", "_\r\n"]),
+            (encode_both_versions(|out, p| map(out, p, 10)), ["*20\r\n", "%10\r\n"]),
+            (encode_both_versions(|out, p| set(out, p, 2)), ["*2\r\n", "~2\r\n"]),
+            (encode_both_versions(|out, p| push(out, p, 3)), ["*3\r\n", ">3\r\n"]),
+            (encode_both_versions(|out, p| double(out, p, 1.5)), ["$3\r\n1.5\r\n", ",1.5\r\n"]),
+            (encode_both_versions(|out, p| boolean(out, p, true)), [":1\r\n", "#t\r\n"]),
+            (encode_both_versions(|out, p| verbatim(out, p, *b"txt", b"hi")), ["$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n"]),
         ];
         for (is, expected) in cases {
             assert_eq!(is, expected);
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_of_a_bulk_is_known_before_it_is_written() {
+    fn bulk_bytes_predicts_the_encoded_size() {
         for length in [0, 1, 9, 10, 99, 100, 12_345] {
             let mut out = Vec::new();
             bulk(&mut out, &vec![b'x'; length]);

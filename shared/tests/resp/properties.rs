@@ -2,10 +2,10 @@
 
 use proptest::collection::vec;
 use proptest::prelude::*;
-use rustidocs_runtime::testing::laws;
+use rustidocs_runtime::testing::resp_properties;
 use shared::resp::{Protocol, write};
 
-/// Makes bytes that often look enough like RESP to get past the first line.
+/// Generates bytes that often look enough like RESP to get past the first line.
 fn resp_like() -> impl Strategy<Value = Vec<u8>> {
     const TOKENS: &[&[u8]] = &[
         b"*",
@@ -51,7 +51,7 @@ fn resp_like() -> impl Strategy<Value = Vec<u8>> {
     vec(token, 0..40).prop_map(|tokens| tokens.concat())
 }
 
-/// Makes a pipeline of requests, sometimes with one changed byte.
+/// Generates a request pipeline, sometimes with one corrupted byte.
 fn requests() -> impl Strategy<Value = Vec<u8>> {
     let arg = vec(any::<u8>(), 0..20);
     let request = vec(arg, 0..6);
@@ -68,7 +68,7 @@ fn requests() -> impl Strategy<Value = Vec<u8>> {
     )
 }
 
-/// Makes trees of replies, with both protocol versions mixed.
+/// Generates reply trees that mix both protocol versions.
 fn replies() -> impl Strategy<Value = Vec<u8>> {
     let scalar = prop_oneof![
         Just(b"+OK\r\n".to_vec()),
@@ -99,7 +99,7 @@ fn replies() -> impl Strategy<Value = Vec<u8>> {
     vec(tree, 0..4).prop_map(|replies| replies.concat())
 }
 
-fn cuts() -> impl Strategy<Value = Vec<usize>> {
+fn split_points() -> impl Strategy<Value = Vec<usize>> {
     vec(any::<usize>(), 0..12)
 }
 
@@ -107,28 +107,28 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(3_000))]
 
     #[test]
-    fn requests_do_not_depend_on_how_their_bytes_arrive(bytes in prop_oneof![resp_like(), requests()], cuts in cuts()) {
-        laws::requests_are_the_same_in_pieces(&bytes, &cuts);
+    fn request_decoding_is_independent_of_chunking(bytes in prop_oneof![resp_like(), requests()], cuts in split_points()) {
+        resp_properties::check_chunked_requests(&bytes, &cuts);
     }
 
     #[test]
-    fn requests_are_read_as_redis_protocol_reads_them(bytes in prop_oneof![resp_like(), requests()]) {
-        laws::requests_agree_with_redis_protocol(&bytes);
+    fn request_decoding_matches_redis_protocol(bytes in prop_oneof![resp_like(), requests()]) {
+        resp_properties::requests_agree_with_redis_protocol(&bytes);
     }
 
     #[test]
-    fn replies_do_not_depend_on_how_their_bytes_arrive(
+    fn reply_decoding_is_independent_of_chunking(
         bytes in prop_oneof![resp_like(), replies()],
-        cuts in cuts(),
+        cuts in split_points(),
         three: bool,
     ) {
         let protocol = if three { Protocol::Resp3 } else { Protocol::Resp2 };
-        laws::replies_are_the_same_in_pieces(&bytes, &cuts, protocol);
+        resp_properties::check_chunked_replies(&bytes, &cuts, protocol);
     }
 
     #[test]
-    fn random_bytes_are_requests_or_refused(bytes in vec(any::<u8>(), 0..200), cuts in cuts()) {
-        laws::requests_are_the_same_in_pieces(&bytes, &cuts);
-        laws::replies_are_the_same_in_pieces(&bytes, &cuts, Protocol::Resp3);
+    fn random_bytes_are_decoded_or_rejected(bytes in vec(any::<u8>(), 0..200), cuts in split_points()) {
+        resp_properties::check_chunked_requests(&bytes, &cuts);
+        resp_properties::check_chunked_replies(&bytes, &cuts, Protocol::Resp3);
     }
 }

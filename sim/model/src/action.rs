@@ -6,22 +6,22 @@ use crate::log::Epoch;
 
 /// One step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum ModelAction {
     /// The primary adds a client's write to its log and streams it.
     Write(CopyId),
     /// The primary's log is synced.
     Sync(CopyId),
-    /// A copy receives the stream of an epoch up to an offset, syncs it, and acknowledges.
+    /// A copy receives an epoch's stream up to an offset, syncs it, and acknowledges it.
     Receive(CopyId, Epoch, usize),
-    /// A copy learns from gossip who is the primary of a higher epoch.
+    /// A copy learns of a higher epoch's primary through gossip.
     Learn(CopyId, Epoch),
     /// The primary replies *saved* for everything that is safe.
     AnswerSaved(CopyId),
     /// The primary sends a new in-sync set to the voters.
     Propose(CopyId, Isr),
-    /// A voter records the in-sync set of an epoch with this version, and the primary learns it.
+    /// A voter records this version of an epoch's in-sync set, and the primary is notified.
     Record(VoterId, Epoch, u8),
-    /// A copy raises its epoch and asks for votes.
+    /// A copy bumps its epoch and requests votes.
     BecomeCandidate(CopyId),
     /// A candidate becomes a replica again.
     GiveUp(CopyId),
@@ -33,15 +33,15 @@ pub enum Action {
     Win(CopyId),
     /// A voter replies to a ping, and the primary gets its lease.
     Promise(VoterId, CopyId),
-    /// The promise of a voter ends.
+    /// A voter's promise expires.
     RunOut(VoterId),
-    /// The primary is stopped.
+    /// The primary is paused.
     Freeze(CopyId),
-    /// The stopped primary goes on.
+    /// The paused primary resumes.
     Wake(CopyId),
     /// A copy crashes and restarts.
     Crash(CopyId),
-    /// A copy crashes and restarts with an empty data folder.
+    /// A copy crashes and restarts with an empty data directory.
     LoseData(CopyId),
     /// A voter crashes and restarts.
     CrashVoter(VoterId),

@@ -1,13 +1,13 @@
 //! Elections: a copy becomes a candidate, and then primary.
 
-use crate::config::{Config, Fault};
+use crate::config::{Config, ProtocolFault};
 use crate::ids::{CopyId, VOTERS};
-use crate::sent::Request;
-use crate::state::{State, place, voter_ids};
+use crate::messages::VoteRequest;
+use crate::state::{ModelState, epoch_index, voter_ids};
 
 /// Returns true if a copy may become a candidate. The model has no failure detection: a copy may start an
 /// election at any time. This covers every FAIL, right or wrong.
-pub(crate) fn can_become_candidate(config: &Config, state: &State, copy: CopyId) -> bool {
+pub(crate) fn can_become_candidate(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
     !node.is_primary
         && !node.is_candidate
@@ -16,38 +16,38 @@ pub(crate) fn can_become_candidate(config: &Config, state: &State, copy: CopyId)
         && state.spent.candidacies < config.candidacies
 }
 
-/// Raises `currentEpoch` on the disk, and asks for votes.
-pub(crate) fn become_candidate(config: &Config, state: &mut State, copy: CopyId) {
+/// Bumps `currentEpoch` on disk and requests votes.
+pub(crate) fn become_candidate(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.candidacies += 1;
     let node = state.copy_mut(copy);
     node.current_epoch = config.next_epoch(node.current_epoch);
     node.is_candidate = true;
     let epoch = node.current_epoch;
-    let request = Request { config_epoch: node.config_epoch, generation: node.generation };
+    let request = VoteRequest { config_epoch: node.config_epoch, generation: node.generation };
     state.sent_mut(epoch).requests[copy.index()] = Some(request);
 }
 
-/// Makes a candidate a replica again. Votes for it in that epoch do not count any more, because only the
-/// candidate counts them.
-pub(crate) fn give_up(state: &mut State, copy: CopyId) {
+/// Reverts a candidate to a replica. Its votes in that epoch become void, because only the candidate counts
+/// them.
+pub(crate) fn give_up(state: &mut ModelState, copy: CopyId) {
     state.copy_mut(copy).is_candidate = false;
 }
 
 /// Returns true if a candidate has a majority of the votes. There are three shards with a vote each. Two
 /// votes are a majority, and the candidate's own shard does not vote.
-pub(crate) fn can_win(config: &Config, state: &State, copy: CopyId) -> bool {
+pub(crate) fn can_win(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
     if !node.is_candidate || node.frozen {
         return false;
     }
-    let epoch = place(node.current_epoch);
+    let epoch = epoch_index(node.current_epoch);
     let votes = voter_ids().filter(|&voter| state.voter(voter).votes[epoch] & copy.bit() != 0).count();
-    let second = config.has(Fault::ShardVotesTwice) && state.epochs[epoch].second_votes & copy.bit() != 0;
+    let second = config.has_fault(ProtocolFault::ShardVotesTwice) && state.epochs[epoch].second_votes & copy.bit() != 0;
     votes + usize::from(second) >= VOTERS
 }
 
-/// Makes the candidate primary. The epoch begins with the log that it has now.
-pub(crate) fn win(state: &mut State, copy: CopyId) {
+/// Promotes the candidate to primary. The epoch starts with its current log.
+pub(crate) fn win(state: &mut ModelState, copy: CopyId) {
     let node = state.copy_mut(copy);
     node.step_down();
     node.is_primary = true;
@@ -59,7 +59,7 @@ pub(crate) fn win(state: &mut State, copy: CopyId) {
     sent.elected |= copy.bit();
     sent.stream = log;
     sent.inherited = log.len() as u8;
-    // Votes may be counted late. If another primary has a newer epoch by then, this one cannot answer
+    // Votes may be counted late. If another primary has a newer epoch by then, this one cannot serve
     // anything.
     if epoch == state.newest_epoch() && !log.starts_with(&state.saved) {
         state.broken.elected_without_saved = true;

@@ -1,46 +1,45 @@
-//! Restarts: the data that a copy has on its disk.
+//! Restarts, and the data that survives on a copy's disk.
 
-use crate::config::{Config, Fault, Restart};
+use crate::config::{Config, ProtocolFault, RestartPolicy};
 use crate::ids::{COPIES_MAX, CopyId};
-use crate::lease::drop_belief;
+use crate::lease::drop_lease;
 use crate::log::{Epoch, Log};
-use crate::state::{Spent, State};
+use crate::state::{EventCounts, ModelState};
 
-pub(crate) fn can_crash(config: &Config, spent: &Spent) -> bool {
+pub(crate) fn can_crash(config: &Config, spent: &EventCounts) -> bool {
     spent.crashes < config.crashes
 }
 
-/// Crashes and restarts a copy. It loses everything that was not synced, and is neither primary nor candidate
-/// any more. A restarted primary serves nothing in its old history, because it may have streamed more than it
-/// has now.
-pub(crate) fn crash(config: &Config, state: &mut State, copy: CopyId) {
+/// Crashes and restarts a copy. It loses all unsynced data and is no longer a primary or candidate. A
+/// restarted primary serves nothing in its old history, because it may have streamed more than it now has.
+pub(crate) fn crash(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.crashes += 1;
     let node = state.copy_mut(copy);
-    node.log = node.log.first(usize::from(node.synced));
-    restart(config, state, copy, Fault::RestartedPrimaryGoesOn);
+    node.log = node.log.prefix(usize::from(node.synced));
+    restart(config, state, copy, ProtocolFault::RestartedPrimaryGoesOn);
 }
 
-pub(crate) fn can_lose_data(config: &Config, state: &State, copy: CopyId) -> bool {
+pub(crate) fn can_lose_data(config: &Config, state: &ModelState, copy: CopyId) -> bool {
     state.spent.empties < config.empties && state.copy(copy).generation == 0
 }
 
-/// Crashes a copy, which restarts with an empty data folder. Its `nodes.conf` still exists. Without this
-/// file, the node would have another name and belong to no shard.
-pub(crate) fn lose_data(config: &Config, state: &mut State, copy: CopyId) {
+/// Crashes a copy and restarts it with an empty data directory. Its `nodes.conf` survives; without it, the
+/// node would get a new name and belong to no shard.
+pub(crate) fn lose_data(config: &Config, state: &mut ModelState, copy: CopyId) {
     state.spent.empties += 1;
     let node = state.copy_mut(copy);
     node.log = Log::default();
     node.generation += 1;
     let goes_on = match config.fault {
-        Some(Fault::EmptyPrimaryWipesReplica) => Fault::EmptyPrimaryWipesReplica,
-        _ => Fault::EmptyPrimaryServes,
+        Some(ProtocolFault::EmptyPrimaryWipesReplica) => ProtocolFault::EmptyPrimaryWipesReplica,
+        _ => ProtocolFault::EmptyPrimaryServes,
     };
     restart(config, state, copy, goes_on);
 }
 
-/// Restarts a copy, which loses its memory. A primary goes on with the log that it has if [`Config::restart`]
-/// allows this, or with the fault `goes_on`.
-fn restart(config: &Config, state: &mut State, copy: CopyId, goes_on: Fault) {
+/// Restarts a copy, clearing its in-memory state. A primary resumes with its current log if
+/// [`Config::restart`] allows it, or under the fault `goes_on`.
+fn restart(config: &Config, state: &mut ModelState, copy: CopyId, goes_on: ProtocolFault) {
     let node = state.copy_mut(copy);
     let (was_primary, epoch) = (node.is_primary, node.config_epoch);
     node.step_down();
@@ -48,20 +47,20 @@ fn restart(config: &Config, state: &mut State, copy: CopyId, goes_on: Fault) {
     if !was_primary {
         return;
     }
-    drop_belief(state, epoch);
-    let may_go_on = state.copy(copy).generation == 0 || config.has(goes_on);
+    drop_lease(state, epoch);
+    let may_go_on = state.copy(copy).generation == 0 || config.has_fault(goes_on);
     match config.restart {
-        Restart::ElectedAgain if config.has(goes_on) => go_on(state, copy, epoch),
-        Restart::NewHistory if may_go_on && epoch == config.voted_epoch(epoch) && epoch < config.epochs => {
-            go_on(state, copy, epoch + 1);
+        RestartPolicy::ElectedAgain if config.has_fault(goes_on) => resume_as_primary(state, copy, epoch),
+        RestartPolicy::NewHistory if may_go_on && epoch == config.voted_epoch(epoch) && epoch < config.epochs => {
+            resume_as_primary(state, copy, epoch + 1);
         }
-        Restart::ElectedAgain | Restart::NewHistory => {}
+        RestartPolicy::ElectedAgain | RestartPolicy::NewHistory => {}
     }
 }
 
-/// Makes a restarted primary serve again with its log. `epoch` is its old one (a fault), or that of its new
-/// history. All connections are new, so no copy has acknowledged anything yet.
-fn go_on(state: &mut State, copy: CopyId, epoch: Epoch) {
+/// Resumes a restarted primary with its log. `epoch` is its old epoch (a fault) or that of its new history.
+/// All connections are new, so no copy has acknowledged anything yet.
+fn resume_as_primary(state: &mut ModelState, copy: CopyId, epoch: Epoch) {
     let node = state.copy_mut(copy);
     node.is_primary = true;
     node.config_epoch = epoch;

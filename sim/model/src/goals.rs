@@ -1,79 +1,79 @@
-//! Goals: states that must be possible. Without them, a model in which nothing happens would pass.
+//! Goals: states that must be reachable. Without them, a model in which nothing happens would pass.
 
 use stateright::Property;
 
 use crate::config::Config;
 use crate::ids::{CopyId, P1};
 use crate::lease;
-use crate::state::{State, epochs};
+use crate::state::{ModelState, epochs};
 
-/// After a failover, a saved write still exists.
+/// A saved write survives a failover.
 pub const FAILOVER: &str = "a failover keeps a saved write";
 /// After a failover, the new primary replies *saved* too.
 pub const SAVED_AFTER_FAILOVER: &str = "the new primary answers saved";
-/// The in-sync set became smaller, and *saved* did not wait for the copy that left.
+/// The in-sync set shrank, and *saved* did not wait for the copy that left.
 pub const SHRINK: &str = "saved without the one that left the in-sync set";
-/// A copy left the in-sync set, and came back with everything that was saved.
+/// A copy left the in-sync set and rejoined with all saved writes.
 pub const REENTRY: &str = "a copy enters the in-sync set again";
 /// The old primary follows the new one as a replica.
 pub const REJOIN: &str = "the old primary rejoins as a replica";
 /// A restarted primary is elected again.
 pub const REELECTION: &str = "a restarted primary is elected again";
-/// The primary came back empty, its replica was elected, and the empty copy got everything back.
+/// The primary restarted empty, its replica was elected, and the empty copy recovered all data.
 pub const EMPTY_PRIMARY: &str = "the empty primary's replica is elected";
-/// The second primary answered a QUORUM read.
+/// The second primary served a QUORUM read.
 pub const READ_AFTER_FAILOVER: &str = "a QUORUM read after a failover";
-/// A primary that was frozen can answer alone again.
+/// A previously frozen primary can reply on its own again.
 pub const LEASE_AFTER_WAKING: &str = "a lease after waking";
 
 /// All goals, by name.
 pub fn all() -> Vec<Property<Config>> {
     vec![
-        Property::sometimes(FAILOVER, |_, state: &State| {
+        Property::sometimes(FAILOVER, |_, state: &ModelState| {
             new_primary(state).is_some_and(|id| has_saved(state, id) && saved_in(state, 1))
         }),
-        Property::sometimes(SAVED_AFTER_FAILOVER, |_, state: &State| {
+        Property::sometimes(SAVED_AFTER_FAILOVER, |_, state: &ModelState| {
             new_primary(state).is_some() && saved_in(state, 2)
         }),
-        Property::sometimes(SHRINK, |config, state: &State| {
+        Property::sometimes(SHRINK, |config, state: &ModelState| {
             let quiet = state.spent.candidacies == 0 && state.spent.empties == 0;
             quiet && !state.saved.is_empty() && config.copy_ids().any(|id| !has_saved(state, id))
         }),
-        Property::sometimes(REENTRY, |config, state: &State| {
+        Property::sometimes(REENTRY, |config, state: &ModelState| {
             let sent = state.sent(1);
             let [_, shrunk, grown, ..] = sent.sets;
-            let back = |id: CopyId| !shrunk.names(id) && grown.names(id) && has_saved(state, id);
+            let back = |id: CopyId| !shrunk.contains_copy(id) && grown.contains_copy(id) && has_saved(state, id);
             state.recorded_version(1) == 2 && !state.saved.is_empty() && config.copy_ids().any(back)
         }),
-        Property::sometimes(REJOIN, |_, state: &State| {
+        Property::sometimes(REJOIN, |_, state: &ModelState| {
             new_primary(state).is_some() && epochs().skip(1).any(|epoch| state.sent(epoch).acked(P1) > 0)
         }),
-        Property::sometimes(REELECTION, |_, state: &State| {
+        Property::sometimes(REELECTION, |_, state: &ModelState| {
             epochs().skip(1).any(|epoch| state.sent(epoch).primary == Some(P1)) && has_saved(state, P1)
         }),
-        Property::sometimes(EMPTY_PRIMARY, |_, state: &State| {
+        Property::sometimes(EMPTY_PRIMARY, |_, state: &ModelState| {
             let back = state.copy(P1).generation == 1 && has_saved(state, P1);
             new_primary(state).is_some() && back && saved_in(state, 1)
         }),
-        Property::sometimes(READ_AFTER_FAILOVER, |_, state: &State| {
+        Property::sometimes(READ_AFTER_FAILOVER, |_, state: &ModelState| {
             state.read.is_some_and(|read| read.answered && read.epoch > 1 && !read.must_show.is_empty())
         }),
-        Property::sometimes(LEASE_AFTER_WAKING, |config, state: &State| {
-            state.spent.freezes > 0 && config.copy_ids().any(|id| lease::answers_alone(config, state, id))
+        Property::sometimes(LEASE_AFTER_WAKING, |config, state: &ModelState| {
+            state.spent.freezes > 0 && config.copy_ids().any(|id| lease::can_serve_alone(config, state, id))
         }),
     ]
 }
 
 /// The serving primary of the highest epoch, if it is not P1.
-fn new_primary(state: &State) -> Option<CopyId> {
-    state.sent(state.newest_epoch()).primary.filter(|&id| id != P1 && state.copy(id).serves())
+fn new_primary(state: &ModelState) -> Option<CopyId> {
+    state.sent(state.newest_epoch()).primary.filter(|&id| id != P1 && state.copy(id).is_serving())
 }
 
-fn has_saved(state: &State, id: CopyId) -> bool {
+fn has_saved(state: &ModelState, id: CopyId) -> bool {
     state.copy(id).log.starts_with(&state.saved) && !state.saved.is_empty()
 }
 
 /// Returns true if a saved entry has this epoch.
-fn saved_in(state: &State, epoch: u8) -> bool {
+fn saved_in(state: &ModelState, epoch: u8) -> bool {
     state.saved.entries().iter().any(|entry| entry.epoch == epoch)
 }

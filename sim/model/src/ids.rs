@@ -1,10 +1,10 @@
-//! Names of the nodes.
+//! Node identifiers.
 
 use std::fmt;
 
-/// Most copies in a model.
+/// Maximum number of copies in a model.
 pub const COPIES_MAX: usize = 3;
-/// Number of voters, without the shard's own primary. They are P2 and P3.
+/// Number of voters, excluding the shard's own primary. They are P2 and P3.
 pub const VOTERS: usize = 2;
 
 /// A copy of the shard.
@@ -32,8 +32,8 @@ impl fmt::Debug for CopyId {
     }
 }
 
-/// A primary of another shard. The two behave in the same way, and can change places between steps. So a
-/// trace names them only by place.
+/// A primary of another shard. The two are symmetric and can be swapped between steps, so a trace identifies
+/// them only by index.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct VoterId(pub u8);
 

@@ -1,11 +1,11 @@
-//! The in-sync set: *saved* needs the acknowledgement of these copies, and only they may be elected.
+//! The in-sync set: the copies that must acknowledge a *saved* write, and the only ones that can be elected.
 
 use std::fmt;
 
 use crate::ids::{COPIES_MAX, CopyId};
 
-/// A set of logs. Each has a copy and the generation of its data folder. A copy that comes back empty has a
-/// new generation, so it is in no set that was recorded before.
+/// A set of logs, each identified by copy and data directory generation. A copy that restarts empty gets a
+/// new generation, so it is in no previously recorded set.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Isr(u8);
 
@@ -21,24 +21,24 @@ impl Isr {
     }
 
     /// Returns true if this log is in the set.
-    pub fn holds(self, copy: CopyId, generation: u8) -> bool {
+    pub fn contains(self, copy: CopyId, generation: u8) -> bool {
         self.0 & bit(copy, generation) != 0
     }
 
     /// Returns true if any log of this copy is in the set.
-    pub fn names(self, copy: CopyId) -> bool {
-        self.holds(copy, 0) || self.holds(copy, 1)
+    pub fn contains_copy(self, copy: CopyId) -> bool {
+        self.contains(copy, 0) || self.contains(copy, 1)
     }
 
-    /// The logs in at least one of the two sets.
-    pub fn or(self, other: Isr) -> Isr {
+    /// The union of two sets.
+    pub fn union(self, other: Isr) -> Isr {
         Isr(self.0 | other.0)
     }
 
     /// The logs in the set: copy and generation.
     pub fn logs(self) -> impl Iterator<Item = (CopyId, u8)> {
         let all = (0..COPIES_MAX as u8).flat_map(|copy| [(CopyId(copy), 0), (CopyId(copy), 1)]);
-        all.filter(move |&(copy, generation)| self.holds(copy, generation))
+        all.filter(move |&(copy, generation)| self.contains(copy, generation))
     }
 }
 

@@ -1,18 +1,18 @@
-//! A model of replication and failover in one shard, and of elections in three. The checker tries every order
-//! of steps.
+//! A model of replication and failover in one shard, and of elections across three. The checker explores
+//! every interleaving.
 //!
 //! The shard has the copies P1 (the first primary), R1, and in some checks R2. The primaries of two other
-//! shards vote. The bounds of a [`Config`] limit the number of steps. The [`invariants`] must hold after each
-//! step. `sim/README.md` has the rules in words, with their reasons.
+//! shards vote. A [`Config`] bounds the number of steps. The [`invariants`] must hold after each step.
+//! `sim/README.md` explains the rules and their rationale.
 //!
 //! # Layout
 //!
-//! - [`config`]: bounds of a check, and the faults that it must find.
-//! - [`state`], [`log`], [`isr`], [`ids`]: the state of the nodes. [`sent`]: the messages.
+//! - [`config`]: a check's bounds, and the faults it must detect.
+//! - [`state`], [`log`], [`isr`], [`ids`]: the state of the nodes. [`messages`]: the messages.
 //! - `primary`, `replica`, `candidate`, `voter`, `lease`, `read`, `disk`: the rules. Each step has a
 //!   condition and an effect.
 //! - [`action`], `model`: the steps, for the checker.
-//! - [`invariants`]: rules that must always hold. [`goals`]: states that must be possible.
+//! - [`invariants`]: rules that must always hold. [`goals`]: states that must be reachable.
 //! - [`shard_votes`]: a second model, in which the voters are elected too.
 
 pub mod action;
@@ -29,9 +29,9 @@ mod model;
 mod primary;
 mod read;
 mod replica;
-pub mod sent;
+pub mod messages;
 pub mod shard_votes;
 pub mod state;
 mod voter;
 
-pub use config::{Config, Fault, Relaxed};
+pub use config::{Config, ProtocolFault, RelaxedRule};

@@ -2,34 +2,34 @@
 
 use std::hash::{Hash, Hasher};
 
-/// An epoch of the cluster: `currentEpoch`, `configEpoch` or `lastVoteEpoch`. 0 means none.
+/// A cluster epoch: `currentEpoch`, `configEpoch` or `lastVoteEpoch`. 0 means none.
 pub type Epoch = u8;
 
-/// Most entries in a log. This also limits the number of client writes.
+/// Maximum entries per log. Also limits the number of client writes.
 pub const ENTRIES_MAX: usize = 3;
 
 /// One write in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Entry {
-    /// Config epoch of the primary that took the write.
+pub struct LogEntry {
+    /// Config epoch of the primary that accepted the write.
     pub epoch: Epoch,
-    /// Number of the client write. An engine cannot see it. For an engine, two entries are equal if they have
-    /// the same position and epoch.
+    /// The client write's number. Invisible to an engine, which considers entries equal if their position and
+    /// epoch match.
     pub write: u8,
 }
 
 /// The log of a copy. Its length is the replication offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Log {
-    entries: [Entry; ENTRIES_MAX],
+    entries: [LogEntry; ENTRIES_MAX],
     len: u8,
 }
 
-/// Combines everything into one number, because hashing takes a third of the time of a check.
+/// Packs everything into one number, because hashing takes a third of a check's run time.
 impl Hash for Log {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         let start = u64::from(self.len);
-        let join = |sum: u64, entry: &Entry| sum << 16 | u64::from(entry.epoch) << 8 | u64::from(entry.write);
+        let join = |sum: u64, entry: &LogEntry| sum << 16 | u64::from(entry.epoch) << 8 | u64::from(entry.write);
         hasher.write_u64(self.entries.iter().fold(start, join));
     }
 }
@@ -46,29 +46,29 @@ impl Log {
     }
 
     /// The entries in order.
-    pub fn entries(&self) -> &[Entry] {
+    pub fn entries(&self) -> &[LogEntry] {
         &self.entries[..self.len()]
     }
 
-    /// Appends an entry. A full log stays as it is, but the bound on writes prevents this.
-    pub fn push(&mut self, entry: Entry) {
+    /// Appends an entry. Does nothing if the log is full, which the write bound prevents.
+    pub fn push(&mut self, entry: LogEntry) {
         if let Some(place) = self.entries.get_mut(usize::from(self.len)) {
             *place = entry;
             self.len += 1;
         }
     }
 
-    /// The first `len` entries. The rest is set to zero, because equal logs must be equal states.
-    pub fn first(mut self, len: usize) -> Log {
+    /// The first `len` entries. The rest are zeroed, because equal logs must be equal states.
+    pub fn prefix(mut self, len: usize) -> Log {
         for entry in self.entries.iter_mut().skip(len) {
-            *entry = Entry::default();
+            *entry = LogEntry::default();
         }
         self.len = self.len.min(u8::try_from(len).unwrap_or(u8::MAX));
         self
     }
 
-    /// Number of first entries that two logs share. Like an engine, it compares only epochs and positions.
-    pub fn shared_with(&self, other: &Log) -> usize {
+    /// Length of the common prefix of two logs. Like an engine, it compares only epochs and positions.
+    pub fn common_prefix_len(&self, other: &Log) -> usize {
         self.entries().iter().zip(other.entries()).take_while(|(a, b)| a.epoch == b.epoch).count()
     }
 

@@ -1,45 +1,45 @@
-//! A serving primary: it takes writes, syncs them, keeps the in-sync set, and replies *saved*.
+//! A serving primary: accepts and syncs writes, maintains the in-sync set, and replies *saved*.
 
-use crate::config::{Config, Fault};
+use crate::config::{Config, ProtocolFault};
 use crate::ids::CopyId;
 use crate::isr::Isr;
-use crate::log::{Entry, Epoch};
-use crate::sent::SETS_MAX;
-use crate::state::{State, place};
+use crate::log::{LogEntry, Epoch};
+use crate::messages::SETS_MAX;
+use crate::state::{ModelState, epoch_index};
 use crate::voter;
 
-pub(crate) fn can_write(config: &Config, state: &State, primary: CopyId) -> bool {
-    state.copy(primary).serves() && state.spent.writes < config.writes
+pub(crate) fn can_write(config: &Config, state: &ModelState, primary: CopyId) -> bool {
+    state.copy(primary).is_serving() && state.spent.writes < config.writes
 }
 
-/// Takes a client's write and streams it, before it is on the disk.
-pub(crate) fn write(state: &mut State, primary: CopyId) {
+/// Accepts a client write and streams it before it reaches disk.
+pub(crate) fn write(state: &mut ModelState, primary: CopyId) {
     state.spent.writes += 1;
     let write = state.spent.writes;
     let node = state.copy_mut(primary);
     let epoch = node.config_epoch;
-    node.log.push(Entry { epoch, write });
+    node.log.push(LogEntry { epoch, write });
     state.sent_mut(epoch).stream = state.copy(primary).log;
 }
 
-pub(crate) fn can_sync(state: &State, primary: CopyId) -> bool {
+pub(crate) fn can_sync(state: &ModelState, primary: CopyId) -> bool {
     let node = state.copy(primary);
-    node.serves() && usize::from(node.synced) < node.log.len()
+    node.is_serving() && usize::from(node.synced) < node.log.len()
 }
 
-pub(crate) fn sync(state: &mut State, primary: CopyId) {
+pub(crate) fn sync(state: &mut ModelState, primary: CopyId) {
     let node = state.copy_mut(primary);
     node.synced = node.log.len() as u8;
 }
 
 /// The in-sync sets that a primary may propose now.
 ///
-/// Only one proposal is possible at a time: a majority must record it before the next one. A set has the
-/// primary, and copies that have acknowledged two things in this epoch: everything that the primary
-/// inherited, and everything that it answered.
-pub(crate) fn proposals(config: &Config, state: &State, primary: CopyId) -> Vec<Isr> {
+/// Only one proposal can be pending: a majority must record it before the next. A set contains the primary,
+/// plus copies that have acknowledged, in this epoch, everything the primary inherited and everything it
+/// replied to.
+pub(crate) fn proposals(config: &Config, state: &ModelState, primary: CopyId) -> Vec<Isr> {
     let node = state.copy(primary);
-    if !node.serves() || state.spent.isr_changes >= config.isr_changes {
+    if !node.is_serving() || state.spent.isr_changes >= config.isr_changes {
         return Vec::new();
     }
     let sent = state.sent(node.config_epoch);
@@ -51,7 +51,7 @@ pub(crate) fn proposals(config: &Config, state: &State, primary: CopyId) -> Vec<
     for copy in config.copy_ids().filter(|&copy| copy != primary) {
         let generation = state.copy(copy).generation;
         let caught_up = sent.acked_with(copy, generation) >= usize::from(node.floor);
-        if caught_up || config.has(Fault::RecordedBeforeCaughtUp) {
+        if caught_up || config.has_fault(ProtocolFault::RecordedBeforeCaughtUp) {
             sets.extend(sets.clone().into_iter().map(|set| set.with(copy, generation)));
         }
     }
@@ -60,93 +60,92 @@ pub(crate) fn proposals(config: &Config, state: &State, primary: CopyId) -> Vec<
 }
 
 /// Sends an in-sync set to the voters. From now on, the primary waits for its copies.
-pub(crate) fn propose(state: &mut State, primary: CopyId, set: Isr) {
+pub(crate) fn propose(state: &mut ModelState, primary: CopyId, set: Isr) {
     state.spent.isr_changes += 1;
     let sent = state.sent_mut(state.copy(primary).config_epoch);
     let version = sent.newest_set() + 1;
     sent.sets[version] = set;
 }
 
-/// The in-sync set of an epoch: the newest one that a majority has recorded. Before the first of these, it is
-/// the one from [`first_set`].
-pub(crate) fn committed(config: &Config, state: &State, epoch: Epoch) -> Isr {
+/// An epoch's in-sync set: the newest one recorded by a majority, or [`first_set`] until there is one.
+pub(crate) fn committed(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let recorded = state.sent(epoch).sets[state.recorded_version(epoch)];
     if recorded.is_empty() { first_set(config, state, epoch) } else { recorded }
 }
 
-/// The copies whose acknowledgement the primary of an epoch needs, with the offset of each. They are all
-/// copies that could be elected with a set that voters may have recorded.
+/// The copies whose acknowledgment an epoch's primary needs, with their offsets: every copy that could be
+/// elected under a set that voters may have recorded.
 ///
-/// These are the copies in the committed and in the pending set. Only acknowledgements for the log that the
-/// set names count.
-pub(crate) fn waited_for(
+/// These are the members of the committed and pending sets. Only acknowledgments for the log listed in the
+/// set count.
+pub(crate) fn required_acks(
     config: &Config,
-    state: &State,
+    state: &ModelState,
     primary: CopyId,
     epoch: Epoch,
 ) -> Vec<(CopyId, usize)> {
     let sent = state.sent(epoch);
     let (committed, pending) = (committed(config, state, epoch), sent.sets[sent.newest_set()]);
     let named = match config.fault {
-        Some(Fault::SavedBeforeShrinkIsRecorded) if !pending.is_empty() => pending,
-        Some(Fault::EnteredButNotWaitedFor) => committed,
-        _ => committed.or(pending),
+        Some(ProtocolFault::SavedBeforeShrinkIsRecorded) if !pending.is_empty() => pending,
+        Some(ProtocolFault::EnteredButNotWaitedFor) => committed,
+        _ => committed.union(pending),
     };
     let acked = |copy, generation| match config.fault {
-        Some(Fault::AckOfAnOlderLog) => sent.acked(copy),
+        Some(ProtocolFault::AckOfAnOlderLog) => sent.acked(copy),
         _ => sent.acked_with(copy, generation),
     };
     let logs = named.logs().filter(|&(copy, _)| copy != primary);
     logs.map(|(copy, generation)| (copy, acked(copy, generation))).collect()
 }
 
-/// The copies that a new primary waits for until a majority has recorded a set of its own. A vote names the
-/// in-sync set that the voter has recorded. These sets are combined.
+/// The copies that a new primary waits for until a majority records its own set. Each vote carries the
+/// voter's recorded in-sync set, and this is their union.
 ///
-/// Another copy could only be elected with older sets. It would need one of the same voters, and they record
-/// nothing more for older epochs. A new history of an epoch continues with all sets of that epoch. All of
-/// them are on the primary's own disk, including the first one.
-fn first_set(config: &Config, state: &State, epoch: Epoch) -> Isr {
+/// Any other copy could only be elected under older sets. It would need one of the same voters, who no longer
+/// record anything for older epochs. A new history inherits all of its epoch's sets, which are on the
+/// primary's own disk, including the first.
+fn first_set(config: &Config, state: &ModelState, epoch: Epoch) -> Isr {
     let voted = config.voted_epoch(epoch);
     if voted != epoch {
-        return state.sent(voted).sets.into_iter().fold(first_set(config, state, voted), Isr::or);
+        return state.sent(voted).sets.into_iter().fold(first_set(config, state, voted), Isr::union);
     }
     let primary = state.sent(epoch).primary.map_or(0, CopyId::bit);
-    let voters = state.voters.iter().filter(|voter| voter.votes[place(epoch)] & primary != 0);
-    voters.map(|voter| voter::recorded_before(state, voter, epoch)).fold(Isr::default(), Isr::or)
+    let voters = state.voters.iter().filter(|voter| voter.votes[epoch_index(epoch)] & primary != 0);
+    voters.map(|voter| voter::recorded_before(state, voter, epoch)).fold(Isr::default(), Isr::union)
 }
 
-/// Length of the log that the primary may call saved: synced on its own disk, and acknowledged as synced by
-/// every copy that it waits for.
-pub(crate) fn safe_offset(config: &Config, state: &State, primary: CopyId) -> usize {
+/// The log length that the primary can report as saved: synced locally and acknowledged as synced by every
+/// required copy.
+pub(crate) fn safe_offset(config: &Config, state: &ModelState, primary: CopyId) -> usize {
     let node = state.copy(primary);
-    if config.has(Fault::SavedByMajorityOfCopies) {
+    if config.has_fault(ProtocolFault::SavedByMajorityOfCopies) {
         let sent = state.sent(node.config_epoch);
         let mut offsets: Vec<_> =
             config.copy_ids().filter(|&copy| copy != primary).map(|copy| sent.acked(copy)).collect();
         offsets.sort_unstable();
         return offsets[offsets.len() - config.copies / 2].min(usize::from(node.synced));
     }
-    let offsets = waited_for(config, state, primary, node.config_epoch).into_iter().map(|(_, offset)| offset);
+    let offsets = required_acks(config, state, primary, node.config_epoch).into_iter().map(|(_, offset)| offset);
     offsets.fold(usize::from(node.synced), usize::min)
 }
 
-/// Returns true if there is anything to reply. The primary always replies for everything that is safe. A
-/// reply for less equals an earlier reply.
-pub(crate) fn can_answer(config: &Config, state: &State, primary: CopyId) -> bool {
+/// Returns true if there is anything to reply to. The primary always replies for everything that is safe; a
+/// shorter reply is equivalent to an earlier one.
+pub(crate) fn can_reply(config: &Config, state: &ModelState, primary: CopyId) -> bool {
     let node = state.copy(primary);
-    if !node.serves() {
+    if !node.is_serving() {
         return false;
     }
     let safe = safe_offset(config, state, primary);
-    safe > 0 && (safe > usize::from(node.floor) || !state.saved.starts_with(&node.log.first(safe)))
+    safe > 0 && (safe > usize::from(node.floor) || !state.saved.starts_with(&node.log.prefix(safe)))
 }
 
-/// Tells clients that their writes are saved.
-pub(crate) fn answer(config: &Config, state: &mut State, primary: CopyId) {
+/// Notifies clients that their writes are saved.
+pub(crate) fn reply(config: &Config, state: &mut ModelState, primary: CopyId) {
     let safe = safe_offset(config, state, primary);
     let node = state.copy_mut(primary);
     node.floor = node.floor.max(safe as u8);
-    let told = node.log.first(safe);
-    state.tell_saved(told);
+    let told = node.log.prefix(safe);
+    state.report_saved(told);
 }

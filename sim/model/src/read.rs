@@ -1,21 +1,21 @@
 //! A QUORUM read.
 
-use crate::config::{Config, Fault};
+use crate::config::{Config, ProtocolFault};
 use crate::ids::CopyId;
-use crate::primary::{safe_offset, waited_for};
-use crate::state::{Read, State};
+use crate::primary::{safe_offset, required_acks};
+use crate::state::{QuorumRead, ModelState};
 
-pub(crate) fn can_ask(config: &Config, state: &State, primary: CopyId) -> bool {
-    config.read && state.read.is_none() && state.copy(primary).serves()
+pub(crate) fn can_request(config: &Config, state: &ModelState, primary: CopyId) -> bool {
+    config.read && state.read.is_none() && state.copy(primary).is_serving()
 }
 
-pub(crate) fn ask(state: &mut State, primary: CopyId) {
+pub(crate) fn request(state: &mut ModelState, primary: CopyId) {
     let epoch = state.copy(primary).config_epoch;
-    state.read = Some(Read { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
+    state.read = Some(QuorumRead { copy: primary, epoch, must_show: state.saved, confirmed: 0, answered: false });
 }
 
-/// Returns true if a copy can confirm that the node with the read is still its primary.
-pub(crate) fn can_confirm(state: &State, copy: CopyId) -> bool {
+/// Returns true if a copy can confirm that the node handling the read is still its primary.
+pub(crate) fn can_confirm(state: &ModelState, copy: CopyId) -> bool {
     let node = state.copy(copy);
     state.read.is_some_and(|read| {
         !read.answered
@@ -27,42 +27,42 @@ pub(crate) fn can_confirm(state: &State, copy: CopyId) -> bool {
     })
 }
 
-pub(crate) fn confirm(state: &mut State, copy: CopyId) {
+pub(crate) fn confirm(state: &mut ModelState, copy: CopyId) {
     if let Some(read) = &mut state.read {
         read.confirmed |= copy.bit();
     }
 }
 
-/// Returns true if the read can be answered. Every copy that *saved* waits for must have confirmed since the
-/// read began, and must have everything that the primary inherited.
-pub(crate) fn can_answer(config: &Config, state: &State) -> bool {
+/// Returns true if the read can be served. Every copy required for *saved* must have confirmed since the read
+/// began, and must have everything the primary inherited.
+pub(crate) fn can_reply(config: &Config, state: &ModelState) -> bool {
     let Some(read) = state.read else { return false };
     let node = state.copy(read.copy);
-    if read.answered || !node.serves() || node.config_epoch != read.epoch {
+    if read.answered || !node.is_serving() || node.config_epoch != read.epoch {
         return false;
     }
-    if config.has(Fault::ReadByMajorityOfCopies) {
+    if config.has_fault(ProtocolFault::ReadByMajorityOfCopies) {
         return 1 + read.confirmed.count_ones() as usize > config.copies / 2;
     }
-    let waited_for = waited_for(config, state, read.copy, read.epoch);
+    let waited_for = required_acks(config, state, read.copy, read.epoch);
     waited_for.iter().all(|(copy, _)| read.confirmed & copy.bit() != 0)
         && safe_offset(config, state, read.copy) >= usize::from(node.floor)
 }
 
 /// Replies with everything that is safe. A value that a client has seen must not be lost, so it counts as
 /// saved from now on.
-pub(crate) fn answer(config: &Config, state: &mut State) {
+pub(crate) fn reply(config: &Config, state: &mut ModelState) {
     let Some(read) = &mut state.read else { return };
     read.answered = true;
-    let Read { copy, must_show, .. } = *read;
-    if config.has(Fault::ReadByMajorityOfCopies) {
+    let QuorumRead { copy, must_show, .. } = *read;
+    if config.has_fault(ProtocolFault::ReadByMajorityOfCopies) {
         state.broken.read_missed |= !state.copy(copy).log.starts_with(&must_show);
         return;
     }
     let safe = safe_offset(config, state, copy);
     let node = state.copy_mut(copy);
     node.floor = node.floor.max(safe as u8);
-    let shown = if config.has(Fault::ReadShowsUnsaved) { node.log } else { node.log.first(safe) };
+    let shown = if config.has_fault(ProtocolFault::ReadShowsUnsaved) { node.log } else { node.log.prefix(safe) };
     state.broken.read_missed |= !shown.starts_with(&must_show);
-    state.tell_saved(shown);
+    state.report_saved(shown);
 }

@@ -1,30 +1,28 @@
-//! The state of the model: disks, memories, messages, and the clients' knowledge.
+//! Model state: disks, memory, messages, and what clients know.
 
 use crate::config::Config;
 use crate::ids::{COPIES_MAX, CopyId, P1, VOTERS, VoterId};
 use crate::isr::Isr;
 use crate::log::{Epoch, Log};
-use crate::sent::{EPOCHS_MAX, Sent};
+use crate::messages::{EPOCHS_MAX, EpochMessages};
 
 /// One state of the model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct State {
+pub struct ModelState {
     /// The copies P1, R1 and R2.
     pub copies: [CopyState; COPIES_MAX],
-    /// The voters P2 and P3, sorted by their values. They behave in the same way, so this halves the number
-    /// of states.
+    /// The voters P2 and P3, sorted by value. They are symmetric, so this halves the state space.
     pub voters: [Voter; VOTERS],
     /// The messages of each epoch, from epoch 1 on.
-    pub epochs: [Sent; EPOCHS_MAX],
-    /// The log that clients know to be saved. A client that was told about an entry also relies on everything
-    /// before it.
+    pub epochs: [EpochMessages; EPOCHS_MAX],
+    /// The log that clients know is saved. A client notified of an entry also relies on everything before it.
     pub saved: Log,
     /// The QUORUM read, if there was one.
-    pub read: Option<Read>,
-    /// Number of events so far, to compare with the bounds.
-    pub spent: Spent,
-    /// Broken rules on the way to this state that the state itself does not show.
-    pub broken: Broken,
+    pub read: Option<QuorumRead>,
+    /// Event counts so far, checked against the bounds.
+    pub spent: EventCounts,
+    /// Violations on the path to this state that are not visible in the state itself.
+    pub broken: Violations,
 }
 
 /// One copy of the shard.
@@ -32,10 +30,10 @@ pub struct State {
 pub struct CopyState {
     /// The log, on disk and in memory.
     pub log: Log,
-    /// Length of the synced part of the log. A replica syncs in the same step in which it receives. It does
-    /// not acknowledge other data, so that data counts as not received.
+    /// Length of the synced log prefix. A replica receives and syncs in one step. It never acknowledges
+    /// unsynced data, so that data counts as not received.
     pub synced: u8,
-    /// Number of the data folder, on disk. A new folder has a new number. In an engine, this is a random id.
+    /// Data directory number, on disk. Each new directory gets a new one. In an engine, this is a random id.
     pub generation: u8,
     /// `currentEpoch`, on disk.
     pub current_epoch: Epoch,
@@ -45,8 +43,8 @@ pub struct CopyState {
     pub is_candidate: bool,
     /// True for the primary of `config_epoch`. In memory only.
     pub is_primary: bool,
-    /// The offset that a copy must have before the primary can name it in an in-sync set. It covers
-    /// everything inherited and everything answered. In memory only.
+    /// The offset that a copy must reach before the primary can add it to an in-sync set. Covers everything
+    /// inherited or replied to. In memory only.
     pub floor: u8,
     /// True if the process is stopped (SIGSTOP). It does nothing, and all messages wait.
     pub frozen: bool,
@@ -57,7 +55,7 @@ pub struct CopyState {
 pub struct Voter {
     /// `lastVoteEpoch` of this shard.
     pub last_vote: Epoch,
-    /// The highest config epoch of the shard that it has heard of.
+    /// The highest config epoch it has seen for the shard.
     pub config_epoch: Epoch,
     /// Its votes in each epoch, one bit for each copy.
     pub votes: [u8; EPOCHS_MAX],
@@ -65,15 +63,15 @@ pub struct Voter {
     pub recorded: [u8; EPOCHS_MAX],
     /// The epoch whose primary has its promise not to vote for others. 0 means none.
     pub promised: Epoch,
-    /// The epoch whose primary relies on this voter's promise. It is stored here and not with the primary,
-    /// because voters change places.
+    /// The epoch whose primary relies on this voter's promise. Stored here rather than in the primary because
+    /// voters get reordered.
     pub believed: Epoch,
 }
 
 /// A QUORUM read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Read {
-    /// The copy that got the read.
+pub struct QuorumRead {
+    /// The copy that received the read.
     pub copy: CopyId,
     /// The epoch in which this copy was primary.
     pub epoch: Epoch,
@@ -85,57 +83,56 @@ pub struct Read {
     pub answered: bool,
 }
 
-/// Number of events so far, to compare with the bounds.
+/// Event counts so far, checked against the bounds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Spent {
+pub struct EventCounts {
     /// Client writes.
     pub writes: u8,
     /// Crashes.
     pub crashes: u8,
-    /// Data folders lost.
+    /// Data directories lost.
     pub empties: u8,
     /// Freezes.
     pub freezes: u8,
     /// In-sync sets proposed.
     pub isr_changes: u8,
-    /// Elections that copies started.
+    /// Elections started.
     pub candidacies: u8,
 }
 
-/// Broken rules that were found.
+/// Detected invariant violations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Broken {
-    /// An epoch on a disk decreased.
+pub struct Violations {
+    /// A persisted epoch decreased.
     pub epoch_went_back: bool,
-    /// Two different writes were answered *saved* at one position.
+    /// Two different writes at one position were reported as *saved*.
     pub saved_twice: bool,
     /// A copy in the in-sync set removed a saved entry from its log.
     pub saved_cut: bool,
-    /// A copy was elected in the highest epoch without everything that was saved.
+    /// A copy was elected in the highest epoch while missing saved writes.
     pub elected_without_saved: bool,
-    /// A QUORUM read lacked a write that was saved before the read began.
+    /// A QUORUM read missed a write that was saved before the read began.
     pub read_missed: bool,
 }
 
-impl State {
-    /// The first state: P1 is primary of epoch 1, all other copies follow it in sync, and there are no
-    /// writes.
-    pub fn first(config: &Config) -> State {
+impl ModelState {
+    /// The initial state: P1 is primary in epoch 1, all other copies are in sync, and there are no writes.
+    pub fn initial(config: &Config) -> ModelState {
         let follower = CopyState { current_epoch: 1, config_epoch: 1, ..CopyState::default() };
-        let mut epochs = [Sent::default(); EPOCHS_MAX];
+        let mut epochs = [EpochMessages::default(); EPOCHS_MAX];
         epochs[0].primary = Some(P1);
         epochs[0].elected = P1.bit();
         epochs[0].sets[0] = config.copy_ids().fold(Isr::default(), |isr, copy| isr.with(copy, 0));
         let mut copies = [follower; COPIES_MAX];
         copies[P1.index()].is_primary = true;
-        State {
+        ModelState {
             copies,
             voters: [Voter { config_epoch: 1, ..Voter::default() }; VOTERS],
             epochs,
             saved: Log::default(),
             read: None,
-            spent: Spent::default(),
-            broken: Broken::default(),
+            spent: EventCounts::default(),
+            broken: Violations::default(),
         }
     }
 
@@ -144,7 +141,7 @@ impl State {
         &self.copies[id.index()]
     }
 
-    /// A copy, for changes.
+    /// Mutable access to a copy.
     pub fn copy_mut(&mut self, id: CopyId) -> &mut CopyState {
         &mut self.copies[id.index()]
     }
@@ -154,19 +151,19 @@ impl State {
         &self.voters[id.index()]
     }
 
-    /// A voter, for changes.
+    /// Mutable access to a voter.
     pub fn voter_mut(&mut self, id: VoterId) -> &mut Voter {
         &mut self.voters[id.index()]
     }
 
     /// The messages of an epoch.
-    pub fn sent(&self, epoch: Epoch) -> &Sent {
-        &self.epochs[place(epoch)]
+    pub fn sent(&self, epoch: Epoch) -> &EpochMessages {
+        &self.epochs[epoch_index(epoch)]
     }
 
-    /// The messages of an epoch, for changes.
-    pub fn sent_mut(&mut self, epoch: Epoch) -> &mut Sent {
-        &mut self.epochs[place(epoch)]
+    /// Mutable access to an epoch's messages.
+    pub fn sent_mut(&mut self, epoch: Epoch) -> &mut EpochMessages {
+        &mut self.epochs[epoch_index(epoch)]
     }
 
     /// The highest epoch that has a primary.
@@ -174,14 +171,14 @@ impl State {
         epochs().rev().find(|&epoch| self.sent(epoch).elected != 0).unwrap_or(0)
     }
 
-    /// Version of the newest in-sync set of an epoch that a majority has recorded. The primary counts itself,
-    /// so one voter is enough.
+    /// Version of an epoch's newest majority-recorded in-sync set. The primary counts itself, so one voter is
+    /// enough.
     pub fn recorded_version(&self, epoch: Epoch) -> usize {
-        self.voters.iter().map(|voter| usize::from(voter.recorded[place(epoch)])).max().unwrap_or(0)
+        self.voters.iter().map(|voter| usize::from(voter.recorded[epoch_index(epoch)])).max().unwrap_or(0)
     }
 
-    /// Records that clients know all these entries to be saved.
-    pub fn tell_saved(&mut self, told: Log) {
+    /// Records that clients know these entries are saved.
+    pub fn report_saved(&mut self, told: Log) {
         if told.starts_with(&self.saved) {
             self.saved = told;
         } else if !self.saved.starts_with(&told) {
@@ -191,8 +188,8 @@ impl State {
 }
 
 impl CopyState {
-    /// Makes a copy a replica that is neither primary nor candidate. Its log counts as synced now: it is on
-    /// its way to the disk, and a crash before that equals a crash before this step.
+    /// Demotes a copy to a plain replica. Its log now counts as synced: it is being flushed, and a crash
+    /// before that is equivalent to a crash before this step.
     pub fn step_down(&mut self) {
         self.is_primary = false;
         self.is_candidate = false;
@@ -201,7 +198,7 @@ impl CopyState {
     }
 
     /// Returns true if this is the primary of `config_epoch` and is not frozen.
-    pub fn serves(&self) -> bool {
+    pub fn is_serving(&self) -> bool {
         self.is_primary && !self.frozen
     }
 }
@@ -224,6 +221,6 @@ pub fn epochs() -> impl DoubleEndedIterator<Item = Epoch> {
 }
 
 /// Index of an epoch in tables.
-pub(crate) fn place(epoch: Epoch) -> usize {
+pub(crate) fn epoch_index(epoch: Epoch) -> usize {
     usize::from(epoch) - 1
 }

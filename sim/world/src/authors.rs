@@ -1,22 +1,21 @@
-//! The words that people type, and what their windows reported about them: typed, kept or saved.
+//! The words that users type, and the status their desktop apps reported: typed, journaled or saved.
 //!
-//! A word is `<author.number>`. Numbers begin at 1, and each window is an author of its own. So every word of
-//! a document shows who typed it and when.
+//! A word is `<author.number>`. Numbers start at 1, and each app instance is a separate author, so every word
+//! shows who typed it and when.
 
 use std::time::Duration;
 
-/// Longest time that a session needs to put an edit into its journal, and to count it as not saved.
+/// Maximum time for a session to journal an edit and count it as unsaved.
 const TAKEN_AFTER: Duration = Duration::from_millis(100);
 
-/// One window.
+/// One desktop app instance.
 #[derive(Debug, Default)]
 pub(crate) struct Author {
     /// Time at which each word was typed.
     typed: Vec<Duration>,
-    /// Number of first words that are in the journal. They must not be lost, because the disk of the machine
-    /// works.
+    /// Number of leading words in the journal. They must not be lost, because the machine's disk is healthy.
     pub(crate) kept: usize,
-    /// Number of first words that the window reported as saved.
+    /// Number of leading words that the app reported as saved.
     pub(crate) saved: usize,
 }
 
@@ -26,52 +25,52 @@ impl Author {
         self.typed.len()
     }
 
-    /// Number of first words that the session had certainly taken at this time.
-    fn taken(&self, at: Duration) -> usize {
+    /// Number of leading words that the session had definitely accepted by this time.
+    fn accepted_by(&self, at: Duration) -> usize {
         self.typed.partition_point(|typed| *typed + TAKEN_AFTER <= at)
     }
 }
 
-/// All windows that were ever opened.
+/// All app instances ever started.
 #[derive(Debug, Default)]
 pub(crate) struct Authors {
     pub(crate) authors: Vec<Author>,
 }
 
 impl Authors {
-    /// Adds a new window, and returns its number as an author.
-    pub(crate) fn arrive(&mut self) -> usize {
+    /// Registers a new app instance and returns its author number.
+    pub(crate) fn register(&mut self) -> usize {
         self.authors.push(Author::default());
         self.authors.len() - 1
     }
 
-    /// The next word of an author.
-    pub(crate) fn types(&mut self, author: usize, now: Duration) -> String {
+    /// Generates an author's next word.
+    pub(crate) fn next_word(&mut self, author: usize, now: Duration) -> String {
         let typed = &mut self.authors[author].typed;
         typed.push(now);
         format!("<{author}.{}>", typed.len())
     }
 
-    /// Records that the window is running. So every word typed some time ago is in its journal.
-    pub(crate) fn looks(&mut self, author: usize, now: Duration) {
+    /// Records that the app is running, so every word typed long enough ago is in its journal.
+    pub(crate) fn record_alive(&mut self, author: usize, now: Duration) {
         let author = &mut self.authors[author];
-        author.kept = author.taken(now);
+        author.kept = author.accepted_by(now);
     }
 
-    /// Records a window's number of unsaved edits, from a status that is not older than `since`. Returns the
-    /// number of saved words, of all that the window has typed.
-    pub(crate) fn saw_unsaved(&mut self, author: usize, unsaved: u64, since: Duration) -> usize {
+    /// Records an app's unsaved edit count from a status no older than `since`. Returns how many of its words
+    /// are saved.
+    pub(crate) fn record_unsaved(&mut self, author: usize, unsaved: u64, since: Duration) -> usize {
         let author = &mut self.authors[author];
-        let saved = author.taken(since).saturating_sub(usize::try_from(unsaved).unwrap_or(usize::MAX));
+        let saved = author.accepted_by(since).saturating_sub(usize::try_from(unsaved).unwrap_or(usize::MAX));
         author.saved = author.saved.max(saved);
         author.saved
     }
 
-    /// The words of a document, each as author and number.
+    /// Parses a document into (author, number) pairs.
     ///
     /// # Errors
-    /// The document has other text too.
-    pub(crate) fn words(text: &str) -> Result<Vec<(usize, usize)>, String> {
+    /// Fails if the document contains any other text.
+    pub(crate) fn parse_words(text: &str) -> Result<Vec<(usize, usize)>, String> {
         let mut words = Vec::new();
         for word in text.split_inclusive('>') {
             let parts = word.strip_prefix('<').and_then(|word| word.strip_suffix('>'));

@@ -1,4 +1,4 @@
-//! A client that adds users and libraries of functions. They belong to a shard, and to none of its slots.
+//! A client that adds users and function libraries, which belong to a shard rather than a slot.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -7,23 +7,23 @@ use rustidocs_runtime::rng::Rng;
 use shared::resp::value::Value;
 use tokio::time::sleep;
 
-use crate::form::ask;
-use crate::link::Link;
+use crate::bootstrap::query;
+use crate::link::NodeConnection;
 use crate::trace;
-use crate::world::{NODES, PRIMARIES, Stage, World};
+use crate::world::{NODES, PRIMARIES, SimStage, World};
 
 const TIMEOUT: Duration = Duration::from_millis(1_500);
-/// Longest pause between two changes, milliseconds.
+/// Maximum pause between changes, in milliseconds.
 const PAUSE_MS_MAX: u64 = 600;
 
-/// Adds users and libraries on any node until the load ends. Replicas refuse them.
+/// Adds users and libraries on any node until the workload ends. Replicas reject them.
 pub(crate) async fn run(world: Rc<World>) {
     let mut rng = Rng::from_seed(world.seed.rotate_left(32));
-    while world.stage.get() < Stage::Load {
+    while world.stage.get() < SimStage::Load {
         sleep(Duration::from_millis(20)).await;
     }
     let mut sent = 0;
-    while world.stage.get() == Stage::Load {
+    while world.stage.get() == SimStage::Load {
         sent += 1;
         let (node, name) = (rng.below(NODES as u64) as usize, format!("global{sent}"));
         let is_saved = add(&world.machines[node].name, &name).await == Some(true);
@@ -42,11 +42,11 @@ async fn add(host: &str, name: &str) -> Option<bool> {
         "#!lua name={name}\nredis.register_function{{function_name = '{name}', \
          callback = function() return 'OK' end, flags = {{'no-writes'}}}}"
     );
-    let mut link = Link::open(host, TIMEOUT).await.ok()?;
+    let mut link = NodeConnection::open(host, TIMEOUT).await.ok()?;
     for words in [&["ACL", "SETUSER", name, "on", ">secret"][..], &["FUNCTION", "LOAD", &library]] {
-        link.ask(words, TIMEOUT).await.ok()?.into_result().ok()?;
+        link.request(words, TIMEOUT).await.ok()?.into_result().ok()?;
     }
-    let counts = link.ask(&["WAITAOF", "1", "1", "1000"], TIMEOUT).await.ok()?;
+    let counts = link.request(&["WAITAOF", "1", "1", "1000"], TIMEOUT).await.ok()?;
     Some(counts.elements()?.first()?.as_int()? == 1)
 }
 
@@ -56,9 +56,9 @@ pub(crate) async fn check(world: &Rc<World>) {
     for (node, machine) in world.machines.iter().enumerate() {
         for (_, name) in saved.iter().filter(|(shard, _)| *shard == node % PRIMARIES) {
             for words in [["AUTH", name, "secret"], ["FCALL_RO", name, "0"]] {
-                let answer = ask(&machine.name, &words).await;
+                let answer = query(&machine.name, &words).await;
                 if answer.as_ref().and_then(Value::as_str) != Some("OK") {
-                    world.fault(format!("{}: {name} was saved, but {words:?} gets {answer:?}", machine.name));
+                    world.report_failure(format!("{}: {name} was saved, but {words:?} gets {answer:?}", machine.name));
                 }
             }
         }

@@ -1,17 +1,17 @@
-//! A script that writes to five keys at once, with the commands of several families. The first key is a
-//! stream that tells which runs of the script count. The others must agree with it, or a run was torn.
+//! A script that writes five keys atomically, using several command families. The first key is a stream that
+//! records which runs took effect. If the others disagree with it, a run was torn.
 
 use std::time::Duration;
 
 use shared::resp::value::Value;
 
-use crate::link::Link;
+use crate::link::NodeConnection;
 use crate::load::number;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The script. Entries with odd numbers stay pending. Brief fields expire during the run: the digests check
-/// that replicas lose them too.
+/// The script. Odd-numbered entries stay pending. Short-lived fields expire during the run, and the digests
+/// verify that replicas drop them too.
 const SOURCE: &str = "
     local stream, hash, counter, places, sorted = unpack(KEYS)
     local n = tonumber(ARGV[1])
@@ -28,12 +28,12 @@ const SOURCE: &str = "
     redis.call('GEOADD', places, n % 180, n % 80, n)
     return redis.call('SORT', places, 'STORE', sorted)";
 
-/// The keys beside a stream, in its slot.
+/// The stream's companion keys, in the same slot.
 fn companions(stream: &str) -> [String; 4] {
     ["hash", "counter", "places", "sorted"].map(|name| format!("{{{stream}}}{name}"))
 }
 
-/// The request that runs the script for the write with this number.
+/// Builds the request that runs the script for a given write number.
 pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
     let first = ["EVAL", SOURCE, "5", stream].map(str::to_owned);
     first.into_iter().chain(companions(stream)).chain([write.to_owned()]).collect()
@@ -42,11 +42,11 @@ pub(crate) fn request(stream: &str, write: &str) -> Vec<String> {
 /// Checks that a node has all effects of these writes, and no others.
 ///
 /// # Errors
-/// The first key that disagrees.
-pub(crate) async fn check(link: &mut Link, stream: &str, mut writes: Vec<u64>) -> Result<(), String> {
+/// Reports the first inconsistent key.
+pub(crate) async fn check(link: &mut NodeConnection, stream: &str, mut writes: Vec<u64>) -> Result<(), String> {
     writes.sort_unstable();
     let [hash, counter, places, sorted] = companions(stream);
-    let mut ask = async |words: &[&str]| match link.ask(words, TIMEOUT).await {
+    let mut ask = async |words: &[&str]| match link.request(words, TIMEOUT).await {
         Ok(Value::Error(error)) => Err(format!("{words:?} is refused: {error}")),
         answer => answer.map_err(|_| format!("{words:?} is not answered")),
     };
@@ -59,7 +59,7 @@ pub(crate) async fn check(link: &mut Link, stream: &str, mut writes: Vec<u64>) -
             return Err(format!("{} has {held:?}, but its stream has {writes:?}", words[1]));
         }
     }
-    // A HyperLogLog only estimates.
+    // A HyperLogLog count is approximate.
     let (count, counted) = (writes.len() as u64, number(&ask(&["PFCOUNT", &counter]).await?));
     if counted.is_none_or(|counted| counted.abs_diff(count) > count.div_ceil(10)) {
         return Err(format!("{counter} counts {counted:?}, but its stream has {count} entries"));
@@ -77,7 +77,7 @@ pub(crate) async fn check(link: &mut Link, stream: &str, mut writes: Vec<u64>) -
     Ok(())
 }
 
-/// The elements of a reply that are numbers from 0 on.
+/// The non-negative numbers in a reply.
 fn numbers(value: &Value) -> Vec<u64> {
     value.elements().unwrap_or_default().iter().filter_map(number).collect()
 }

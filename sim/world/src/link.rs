@@ -15,38 +15,38 @@ use crate::world::PORT;
 
 /// There was no reply, so the command may have been executed.
 #[derive(Debug)]
-pub(crate) struct NoAnswer;
+pub(crate) struct NoReply;
 
-/// A connection. It cannot be used any more after a missing reply.
-pub(crate) struct Link {
+/// A connection. Unusable after a missed reply.
+pub(crate) struct NodeConnection {
     stream: TcpStream,
     input: BytesMut,
     decoder: ReplyDecoder,
 }
 
-impl Link {
-    /// Connects. Returns an error after this time.
-    pub(crate) async fn open(host: &str, time_max: Duration) -> io::Result<Link> {
+impl NodeConnection {
+    /// Connects with a timeout.
+    pub(crate) async fn open(host: &str, time_max: Duration) -> io::Result<NodeConnection> {
         let stream = timeout(time_max, TcpStream::connect((host, PORT))).await;
         let stream = stream.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
-        Ok(Link { stream, input: BytesMut::new(), decoder: ReplyDecoder::new(Protocol::Resp2) })
+        Ok(NodeConnection { stream, input: BytesMut::new(), decoder: ReplyDecoder::new(Protocol::Resp2) })
     }
 
-    /// Sends a command, and waits for its reply at most for this time.
-    pub(crate) async fn ask(&mut self, words: &[&str], time_max: Duration) -> Result<Value, NoAnswer> {
-        timeout(time_max, self.exchange(words)).await.map_err(|_| NoAnswer)?
+    /// Sends a command and waits for the reply, with a timeout.
+    pub(crate) async fn request(&mut self, words: &[&str], time_max: Duration) -> Result<Value, NoReply> {
+        timeout(time_max, self.exchange(words)).await.map_err(|_| NoReply)?
     }
 
-    async fn exchange(&mut self, words: &[&str]) -> Result<Value, NoAnswer> {
+    async fn exchange(&mut self, words: &[&str]) -> Result<Value, NoReply> {
         let mut request = BytesMut::new();
         write::request(&mut request, words);
-        self.stream.write_all(&request).await.map_err(|_| NoAnswer)?;
+        self.stream.write_all(&request).await.map_err(|_| NoReply)?;
         loop {
-            if let Some(value) = self.decoder.next(&mut self.input).map_err(|_| NoAnswer)? {
+            if let Some(value) = self.decoder.next(&mut self.input).map_err(|_| NoReply)? {
                 return Ok(value);
             }
             match self.stream.read_buf(&mut self.input).await {
-                Ok(0) | Err(_) => return Err(NoAnswer),
+                Ok(0) | Err(_) => return Err(NoReply),
                 Ok(_) => {}
             }
         }

@@ -1,4 +1,4 @@
-//! Clients: they write short bursts to one of their keys, and then ask if the writes are saved.
+//! Workload clients, which write short bursts to one of their keys and then check that the writes are saved.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -8,97 +8,96 @@ use rustidocs_runtime::rng::Rng;
 use shared::resp::value::Value;
 use tokio::time::sleep;
 
-use crate::oracle::{Key, Kind};
-use crate::router::{Outcome, Router};
-use crate::world::{DATABASES, Stage, World};
+use crate::oracle::{Key, KeyKind};
+use crate::router::{RequestOutcome, Router};
+use crate::world::{DATABASES, SimStage, World};
 use crate::{job, trace};
 
-/// Number of clients with a computer of their own.
+/// Number of clients with their own machine.
 pub(crate) const CLIENTS: u64 = 4;
-/// Number of further clients. They share a computer, and ask very late.
+/// Number of additional clients that share a machine and check very late.
 pub(crate) const LATE_CLIENTS: u64 = 24;
-/// The client that uses another database than 0.
+/// The client that uses a database other than 0.
 const SELECTS: u64 = 2;
 /// The keys of a client.
-const KEYS: [Kind; 6] =
-    [Kind::Register, Kind::Counter, Kind::Stream, Kind::Register, Kind::Job, Kind::Stream];
-/// Longest pause of a client between two bursts, milliseconds.
+const KEYS: [KeyKind; 6] =
+    [KeyKind::Register, KeyKind::Counter, KeyKind::Stream, KeyKind::Register, KeyKind::Job, KeyKind::Stream];
+/// Maximum pause between a client's bursts, in milliseconds.
 const PAUSE_MS_MAX: u64 = 60;
-/// The same, while slots of its keys move to another node. A few milliseconds matter then.
+/// Maximum pause while its slots are migrating, when a few milliseconds matter.
 const HURRY_MS_MAX: u64 = 3;
-/// One of this many bursts is followed by a late `WAITAOF`.
+/// One in this many bursts is followed by a late `WAITAOF`.
 const LATE_OF: u64 = 3;
-/// Longest delay of a late `WAITAOF`, milliseconds.
+/// Maximum delay of a late `WAITAOF`, in milliseconds.
 const LATE_MS_MAX: u64 = 5_000;
-/// Delay of clients that always ask late, milliseconds. Meanwhile, another node may have been primary, and
-/// then the old one again.
+/// Delay for the always-late clients, in milliseconds. Long enough for a failover and a failback.
 const VERY_LATE_MS: Range<u64> = 3_000..6_000;
-/// Longest time for which a server waits until a write is saved, milliseconds.
+/// Server-side timeout for a write to be saved, in milliseconds.
 const SAVED_MS: &str = "1000";
 
 /// The guarantee that a client relies on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Relies {
+pub(crate) enum Guarantee {
     /// The reply to `WAITAOF`.
     Waitaof,
     /// Every reply, after `CLIENT CONSISTENCY QUORUM`.
     Replies,
-    /// The reply to a `WAITAOF` that comes seconds later. The connection has no other commands in between.
+    /// The reply to a `WAITAOF` sent seconds later, with no other commands on the connection in between.
     LateWaitaof,
 }
 
-/// A client. It runs until the load ends.
-pub(crate) struct Client {
+/// A client that runs until the workload ends.
+pub(crate) struct LoadClient {
     world: Rc<World>,
     name: String,
-    relies: Relies,
+    relies: Guarantee,
     router: Router,
     keys: Vec<String>,
     rng: Rng,
 }
 
-impl Client {
-    pub(crate) fn new(world: Rc<World>, number: u64) -> Client {
+impl LoadClient {
+    pub(crate) fn new(world: Rc<World>, number: u64) -> LoadClient {
         let mut rng = Rng::from_seed(world.seed.wrapping_mul(1_000).wrapping_add(number));
         let relies = match number {
-            CLIENTS.. => Relies::LateWaitaof,
-            _ if number.is_multiple_of(2) => Relies::Waitaof,
-            _ => Relies::Replies,
+            CLIENTS.. => Guarantee::LateWaitaof,
+            _ if number.is_multiple_of(2) => Guarantee::Waitaof,
+            _ => Guarantee::Replies,
         };
         let hosts = world.machines.iter().map(|machine| machine.name.clone()).collect();
         let database = DATABASES[usize::from(number == SELECTS)];
         let greeting = match relies {
-            Relies::Waitaof if number == SELECTS => vec!["SELECT", database],
-            Relies::Waitaof | Relies::LateWaitaof => vec![],
-            Relies::Replies => vec!["CLIENT", "CONSISTENCY", "QUORUM"],
+            Guarantee::Waitaof if number == SELECTS => vec!["SELECT", database],
+            Guarantee::Waitaof | Guarantee::LateWaitaof => vec![],
+            Guarantee::Replies => vec!["CLIENT", "CONSISTENCY", "QUORUM"],
         };
         let mut keys = Vec::new();
-        // A stream shows each lost entry, whatever is written later.
-        let kinds = if relies == Relies::LateWaitaof { &[Kind::Stream][..] } else { &KEYS };
+        // A stream reveals every lost entry, regardless of later writes.
+        let kinds = if relies == Guarantee::LateWaitaof { &[KeyKind::Stream][..] } else { &KEYS };
         for (index, &kind) in kinds.iter().enumerate() {
             let name = format!("{kind:?}-{number}-{index}-{}", rng.below(1_000)).to_lowercase();
             let key = Key::new(name, database, kind);
             keys.push(key.name.clone());
             world.oracle.borrow_mut().keys.insert(key.name.clone(), key);
         }
-        Client { world, name: format!("c{number}"), relies, router: Router::new(hosts, greeting), keys, rng }
+        LoadClient { world, name: format!("c{number}"), relies, router: Router::new(hosts, greeting), keys, rng }
     }
 
     pub(crate) async fn run(mut self) {
-        while self.world.stage.get() < Stage::Load {
+        while self.world.stage.get() < SimStage::Load {
             sleep(Duration::from_millis(20)).await;
         }
-        while self.world.stage.get() == Stage::Load {
+        while self.world.stage.get() == SimStage::Load {
             self.burst().await;
-            let pause = if self.leaving().is_empty() { PAUSE_MS_MAX } else { HURRY_MS_MAX };
+            let pause = if self.migrating_keys().is_empty() { PAUSE_MS_MAX } else { HURRY_MS_MAX };
             sleep(Duration::from_millis(self.rng.below(pause))).await;
         }
     }
 
-    /// The client's keys in slots that are about to move to another node.
-    fn leaving(&self) -> Vec<&String> {
+    /// The client's keys in slots that are about to migrate.
+    fn migrating_keys(&self) -> Vec<&String> {
         let (first, count, until) = self.world.leaving.get();
-        if trace::now() >= until || self.relies == Relies::LateWaitaof {
+        if trace::now() >= until || self.relies == Guarantee::LateWaitaof {
             return Vec::new();
         }
         let oracle = self.world.oracle.borrow();
@@ -113,7 +112,7 @@ impl Client {
 
     async fn burst(&mut self) {
         let at = self.rng.below(self.keys.len() as u64) as usize;
-        let leaving = self.leaving();
+        let leaving = self.migrating_keys();
         let name =
             if leaving.is_empty() { self.keys[at].clone() } else { leaving[at % leaving.len()].clone() };
         let Some(key) = self.world.oracle.borrow().keys.get(&name).map(|key| (key.slot, key.kind)) else {
@@ -128,28 +127,28 @@ impl Client {
             connection = Some(on);
             written.push(write);
         }
-        if self.relies == Relies::Replies || self.router.connection(key.0) != connection {
+        if self.relies == Guarantee::Replies || self.router.connection(key.0) != connection {
             return;
         }
-        if self.relies == Relies::LateWaitaof {
+        if self.relies == Guarantee::LateWaitaof {
             let late = VERY_LATE_MS.start + self.rng.below(VERY_LATE_MS.end - VERY_LATE_MS.start);
             sleep(Duration::from_millis(late)).await;
         } else if self.rng.below(LATE_OF) == 0 {
             sleep(Duration::from_millis(self.rng.below(LATE_MS_MAX))).await;
         }
-        let saved = self.router.ask(key.0, &["WAITAOF", "1", "1", SAVED_MS]).await;
-        let Outcome::Answered(Value::Array(counts), on) = saved else { return };
+        let saved = self.router.request(key.0, &["WAITAOF", "1", "1", SAVED_MS]).await;
+        let RequestOutcome::Answered(Value::Array(counts), on) = saved else { return };
         let is_saved = counts.first().and_then(Value::as_int) == Some(1);
         if is_saved && Some(on) == connection {
-            self.with(&name, |key| key.save(&written));
-            self.world.count(if self.relies == Relies::LateWaitaof { "saved late" } else { "saved" });
+            self.with_key(&name, |key| key.save(&written));
+            self.world.count(if self.relies == Guarantee::LateWaitaof { "saved late" } else { "saved" });
         }
         trace::line(&self.name, format_args!("{name} {written:?} saved: {is_saved}"));
     }
 
-    /// Writes once. Returns the number of the write, and that of the connection with the reply.
-    async fn write(&mut self, name: &str, kind: Kind) -> Option<(u64, u64)> {
-        let (write, slot) = self.with(name, |key| {
+    /// Performs one write. Returns the write number and the id of the connection that replied.
+    async fn write(&mut self, name: &str, kind: KeyKind) -> Option<(u64, u64)> {
+        let (write, slot) = self.with_key(name, |key| {
             key.sent += 1;
             key.unknown.insert(key.sent);
             (key.sent, key.slot)
@@ -157,19 +156,19 @@ impl Client {
         let number = write.to_string();
         let script;
         let words = match kind {
-            Kind::Register => vec!["SET", name, &number],
-            Kind::Counter => vec!["INCR", name],
-            Kind::Stream => vec!["XADD", name, "*", "n", &number],
-            Kind::Job => {
+            KeyKind::Register => vec!["SET", name, &number],
+            KeyKind::Counter => vec!["INCR", name],
+            KeyKind::Stream => vec!["XADD", name, "*", "n", &number],
+            KeyKind::Job => {
                 script = job::request(name, &number);
                 script.iter().map(String::as_str).collect()
             }
         };
         self.world.count("sent");
-        match self.router.ask(slot, &words).await {
-            Outcome::Answered(value, on) => {
-                let saved = self.relies == Relies::Replies;
-                self.with(name, |key| {
+        match self.router.request(slot, &words).await {
+            RequestOutcome::Answered(value, on) => {
+                let saved = self.relies == Guarantee::Replies;
+                self.with_key(name, |key| {
                     key.unknown.remove(&write);
                     key.answered.insert(write);
                     if saved {
@@ -180,13 +179,13 @@ impl Client {
                 trace::line(&self.name, format_args!("{name} {write} answered {value:?}"));
                 Some((write, on))
             }
-            Outcome::Refused => {
-                self.with(name, |key| key.unknown.remove(&write));
+            RequestOutcome::Refused => {
+                self.with_key(name, |key| key.unknown.remove(&write));
                 self.world.count("refused");
                 trace::line(&self.name, format_args!("{name} {write} refused"));
                 None
             }
-            Outcome::Unknown => {
+            RequestOutcome::Unknown => {
                 self.world.count("unknown");
                 trace::line(&self.name, format_args!("{name} {write} unknown"));
                 None
@@ -194,7 +193,7 @@ impl Client {
         }
     }
 
-    fn with<T>(&self, name: &str, change: impl FnOnce(&mut Key) -> T) -> Option<T> {
+    fn with_key<T>(&self, name: &str, change: impl FnOnce(&mut Key) -> T) -> Option<T> {
         self.world.oracle.borrow_mut().keys.get_mut(name).map(change)
     }
 }

@@ -1,5 +1,5 @@
-//! A node on a simulated machine. It starts whenever its machine is up, and again when it has ended. The run
-//! checks it all the time.
+//! A node on a simulated machine. It starts whenever the machine is up, restarts after exiting, and is
+//! checked continuously.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use cluster::bus::Bus;
-use cluster::config::Settings;
+use cluster::config::RawSettings;
 use cluster::node::Node;
 use cluster::start::RunningNode;
 use rustidocs_runtime::fs::{self, FileExt};
@@ -18,42 +18,42 @@ use tokio::time::sleep;
 
 use crate::invariants::digests;
 use crate::trace;
-use crate::world::{Machine, PORT, ShownLog, Stage, World};
+use crate::world::{NodeMachine, PORT, LogDump, SimStage, World};
 
-/// Folder with the log of a node.
+/// A node's log directory.
 const LOG: &str = "/data/appendonlydir";
-/// Time between two checks of a node.
+/// Interval between node checks.
 const LOOK: Duration = Duration::from_millis(20);
-/// Time until a node that has ended starts again.
+/// Delay before an exited node restarts.
 const AGAIN: Duration = Duration::from_millis(500);
-/// Longest time that writes wait for the disk.
+/// Maximum disk write latency.
 const DISK: Duration = Duration::from_millis(3);
-/// The node timeout, milliseconds.
+/// The node timeout, in milliseconds.
 const NODE_TIMEOUT_MS: &str = "1000";
-/// Longest silence on a link to a replica, seconds. Data that a partition has dropped never arrives.
+/// Replication link timeout, in seconds. Data dropped by a partition never arrives.
 const REPL_TIMEOUT_S: &str = "3";
 
-/// Shortest time in which a replica compares all slots with its primary, seconds.
+/// Minimum period for a replica to compare all slots with its primary, in seconds.
 const DIGEST_PERIOD_S: &str = "2";
 
-/// Runs everything on a machine after it is switched on. It never ends by itself.
+/// Runs a machine from power-on. Never returns.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let machine = &world.machines[number];
     let host = machine.host.clone();
-    host.booted();
+    host.mark_booted();
     host.set_disk_delay(DISK);
-    host.set_written_back(world.plan.written_back);
-    host.run(live(&world, machine)).await;
+    host.set_writeback_percent(world.plan.written_back);
+    host.run(run_node(&world, machine)).await;
 }
 
-async fn live(world: &World, machine: &Machine) {
+async fn run_node(world: &World, machine: &NodeMachine) {
     while trace::now() < machine.down_until.get() {
         sleep(Duration::from_millis(1)).await;
     }
     while machine.wipe.get() {
         match wipe(Path::new(LOG)) {
-            // A log that is only partly gone is damaged, and a node rightly refuses to start with it. The
-            // disk must be repaired first.
+            // A partly deleted log is corrupt, and a node rightly refuses to start with it. The disk must be
+            // repaired first.
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 trace::line(&machine.name, format_args!("its log cannot be removed: {error}"));
                 sleep(AGAIN).await;
@@ -62,7 +62,7 @@ async fn live(world: &World, machine: &Machine) {
         }
     }
     if let Some(choice) = machine.flip.take() {
-        trace::line(&machine.name, format_args!("a bit flips in {:?}", flip(choice)));
+        trace::line(&machine.name, format_args!("a bit flips in {:?}", flip_bit(choice)));
     }
     loop {
         machine.boots.set(machine.boots.get() + 1);
@@ -70,14 +70,14 @@ async fn live(world: &World, machine: &Machine) {
         match settings().map(RunningNode::start) {
             Ok(Ok(running)) => watch(world, machine, running.node()).await,
             Ok(Err(error)) => trace::line(&machine.name, format_args!("does not start: {error}")),
-            Err(why) => world.fault(why),
+            Err(why) => world.report_failure(why),
         }
         sleep(AGAIN).await;
     }
 }
 
-fn settings() -> Result<Settings, String> {
-    let mut settings = Settings::default();
+fn settings() -> Result<RawSettings, String> {
+    let mut settings = RawSettings::default();
     let port = PORT.to_string();
     let pairs = [
         ("port", &*port),
@@ -98,8 +98,8 @@ fn settings() -> Result<Settings, String> {
     Ok(settings)
 }
 
-/// Removes all files below a folder, but not the folders. turmoil confuses things that are removed and made
-/// again with the same name.
+/// Removes all files under a directory, but keeps the directories. turmoil mishandles paths that are removed
+/// and recreated.
 fn wipe(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -108,8 +108,8 @@ fn wipe(folder: &Path) -> io::Result<()> {
     fs::sync_dir(folder)
 }
 
-/// Flips a bit in a file of the log. Each kind of file is as likely as the others.
-fn flip(choice: u64) -> io::Result<PathBuf> {
+/// Flips a bit in a log file. Every kind of file is equally likely.
+fn flip_bit(choice: u64) -> io::Result<PathBuf> {
     let mut rng = Rng::from_seed(choice);
     let kind = ["format", "id", "history", "journal", "manifest", "base", "log"][rng.below(7) as usize];
     let mut files = Vec::new();
@@ -123,7 +123,7 @@ fn flip(choice: u64) -> io::Result<PathBuf> {
     files.sort();
     let path = files.get(rng.below(files.len().max(1) as u64) as usize).ok_or(io::ErrorKind::NotFound)?;
     let bytes = fs::read(path)?;
-    // A flipped bit in the last record of a journal cannot be told from a power failure.
+    // A flipped bit in a journal's last record is indistinguishable from a power failure.
     let used = bytes.iter().rposition(|byte| *byte != 0).unwrap_or(0);
     let end = if kind == "journal" { (used / 4_096).saturating_sub(1) * 4_096 } else { used };
     let at = rng.below(end.max(1) as u64);
@@ -132,38 +132,38 @@ fn flip(choice: u64) -> io::Result<PathBuf> {
     file.sync_all().map(|()| path.clone())
 }
 
-/// Checks a node until it wants to stop.
-async fn watch(world: &World, machine: &Machine, node: &Node) {
-    let stopping = node.workers.stopping();
-    let mut compared = digests::Seen::default();
+/// Monitors a node until it requests shutdown.
+async fn watch(world: &World, machine: &NodeMachine, node: &Node) {
+    let stopping = node.workers.shutdown_signal();
+    let mut compared = digests::DigestChecker::default();
     while !*stopping.borrow() {
         sleep(LOOK).await;
-        compared.look(world, &machine.name, node);
+        compared.observe(world, &machine.name, node);
         if machine.host.disk() != Disk::Healthy {
-            // The node could not write its state to the disk, so it has not told it to any other node.
+            // The node failed to persist its state, so it has not sent it to any other node.
             continue;
         }
         if let Some(bus) = &node.bus {
             bus.read(|engine| {
-                world.epochs.borrow_mut().look(world, &machine.name, engine);
+                world.epochs.borrow_mut().observe(world, &machine.name, engine);
                 let leased = node.view.is_leased();
-                world.writers.borrow_mut().look(world, &machine.name, engine, leased);
-                machine.in_sync.set(engine.in_sync_to_show().map_or(0, |(_, copies)| copies));
-                engine.held().into_iter().for_each(|(what, count)| machine.host.holds(what, count));
+                world.writers.borrow_mut().observe(world, &machine.name, engine, leased);
+                machine.in_sync.set(engine.in_sync_summary().map_or(0, |(_, copies)| copies));
+                engine.collection_sizes().into_iter().for_each(|(what, count)| machine.host.report_gauge(what, count));
             });
-            tell_held(machine, node, bus);
+            report_usage(machine, node, bus);
         }
-        if world.stage.get() == Stage::Showing && machine.shown.borrow().is_none() {
-            match shown(node) {
+        if world.stage.get() == SimStage::Showing && machine.shown.borrow().is_none() {
+            match dump_log(node) {
                 Ok(log) => *machine.shown.borrow_mut() = Some(log),
-                Err(error) => world.fault(format!("{} cannot show its log: {error}", machine.name)),
+                Err(error) => world.report_failure(format!("{} cannot show its log: {error}", machine.name)),
             }
         }
     }
 }
 
-/// Reports how much a node keeps for its clients and peers.
-fn tell_held(machine: &Machine, node: &Node, bus: &Bus) {
+/// Reports how much data a node holds for its clients and peers.
+fn report_usage(machine: &NodeMachine, node: &Node, bus: &Bus) {
     let clients = node.clients.all();
     let unsent = clients.iter().map(|client| client.outbox.bytes());
     let links = bus.links.all();
@@ -171,7 +171,7 @@ fn tell_held(machine: &Machine, node: &Node, bus: &Bus) {
     let pending = node.log.store().map_or(0, |store| store.status().pending_bytes);
     for (what, count) in [
         ("clients", clients.len()),
-        ("blocked clients", clients.iter().filter(|client| client.blocked()).count()),
+        ("blocked clients", clients.iter().filter(|client| client.is_blocked()).count()),
         ("bytes to a subscriber", unsent.max().unwrap_or(0)),
         ("links", links.len()),
         ("bytes to a node", unsaid.max().unwrap_or(0)),
@@ -179,12 +179,12 @@ fn tell_held(machine: &Machine, node: &Node, bus: &Bus) {
         ("slot migrations", node.slot_migrations.all().len()),
         ("bytes not written", usize::try_from(pending).unwrap_or(usize::MAX)),
     ] {
-        machine.host.holds(what, count);
+        machine.host.report_gauge(what, count);
     }
 }
 
-/// The log of a node: each range whose log exists from the beginning.
-fn shown(node: &Node) -> Result<ShownLog, Box<dyn std::error::Error>> {
+/// Dumps a node's log for each range that has it from the beginning.
+fn dump_log(node: &Node) -> Result<LogDump, Box<dyn std::error::Error>> {
     let Some(store) = node.log.store() else { return Ok(vec![None; RANGES]) };
     let ends = store.written_ends();
     let mut log = Vec::new();

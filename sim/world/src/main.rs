@@ -1,4 +1,4 @@
-//! `sim`: runs a whole cluster with clients and faults in one process. Everything depends on one seed.
+//! `sim`: runs an entire cluster with clients and faults in one process, deterministically from a seed.
 //!
 //! ```text
 //! sim run --seed S [--plant NAME] [--trace FILE]
@@ -11,33 +11,32 @@
 //!
 //! # Layout
 //!
-//! - [`run`]: one run. It forms the cluster, lets clients write while faults happen, repairs everything, and
-//!   checks it.
-//! - [`plan`]: the faults and their times. [`faults`]: starts them. [`network`]: blocked connections.
-//! - [`machine`]: a node on a simulated machine, and its checks. [`world`]: state that all parts of a run
-//!   share.
-//! - [`form`]: forms a cluster of six nodes, and waits until it is whole again.
-//! - [`link`]: a client's connection. [`router`]: finds the right node. [`moving`]: moves a slot key by key.
-//! - [`load`]: the clients. [`oracle`]: their knowledge of each write.
+//! - [`run`]: one run. Forms the cluster, runs clients while injecting faults, repairs everything, and checks
+//!   the result.
+//! - [`plan`]: the fault schedule. [`faults`]: fault injection. [`network`]: blocked connections.
+//! - [`machine`]: a node on a simulated machine, and its checks. [`world`]: a run's shared state.
+//! - [`bootstrap`]: forms a six-node cluster and waits for it to recover.
+//! - [`link`]: a client connection. [`router`]: request routing. [`reshard`]: migrates a slot key by key.
+//! - [`load`]: the clients. [`oracle`]: what they know about each write.
 //! - [`job`]: their Lua script. [`globals`]: a client that adds users and functions.
-//! - [`service`]: the document service. [`desk`]: a person at a window. [`authors`]: the words that people
-//!   type. [`script`]: a program that edits their text with `SET`.
-//! - [`spreadsheet`]: users who edit a table, and the check of what they meant.
+//! - [`service`]: the document service. [`desktop`]: a desktop user. [`authors`]: the words that users type.
+//!   [`script`]: a script that edits their text with `SET`.
+//! - [`spreadsheet`]: users editing a table, and the intent check.
 //! - [`invariants`]: rules that must hold, each in its own file.
-//! - [`trace`]: the record of a run. [`meta`]: compares two runs of one seed.
+//! - [`trace`]: a run's event trace. [`determinism`]: compares two runs of one seed.
 
 mod authors;
-mod desk;
+mod desktop;
 mod faults;
-mod form;
+mod bootstrap;
 mod globals;
 mod invariants;
 mod job;
 mod link;
 mod load;
 mod machine;
-mod meta;
-mod moving;
+mod determinism;
+mod reshard;
 mod network;
 mod oracle;
 mod plan;
@@ -54,12 +53,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    match Arguments::of(std::env::args().skip(1)) {
+    match Arguments::parse(std::env::args().skip(1)) {
         Ok(Arguments { command: Command::Run, seed, plant, trace }) => {
-            rustidocs_runtime::sim::plant(plant);
+            rustidocs_runtime::sim::inject_bug(plant);
             run::run(seed, trace.as_deref())
         }
-        Ok(Arguments { command: Command::Meta, seed, .. }) => meta::compare(seed),
+        Ok(Arguments { command: Command::Meta, seed, .. }) => determinism::compare(seed),
         Ok(Arguments { command: Command::Plants, .. }) => {
             PLANTS.iter().for_each(|plant| println!("{plant}"));
             ExitCode::SUCCESS
@@ -86,7 +85,7 @@ struct Arguments {
     trace: Option<PathBuf>,
 }
 
-/// Faults that can be planted in the product.
+/// Bugs that can be injected into the product.
 const PLANTS: [&str; 16] = [
     "answer-before-append",
     "skipped-fsync",
@@ -107,7 +106,7 @@ const PLANTS: [&str; 16] = [
 ];
 
 impl Arguments {
-    fn of(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
+    fn parse(mut words: impl Iterator<Item = String>) -> Result<Arguments, String> {
         let command = match words.next().as_deref() {
             Some("run") => Command::Run,
             Some("meta") => Command::Meta,

@@ -1,7 +1,6 @@
-//! The clients' knowledge: which writes to a key were sent, answered and saved, and which have an unknown
-//! result.
+//! Tracks which writes to a key were sent, acknowledged or saved, and which have an unknown outcome.
 //!
-//! Each key has only one client, which waits for each reply. So the order of its writes is known.
+//! Each key has a single client that waits for every reply, so its write order is known.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,12 +8,12 @@ use shared::slot::Slot;
 
 /// The type of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
-    /// `SET key n`, with rising numbers.
+pub(crate) enum KeyKind {
+    /// `SET key n`, with increasing numbers.
     Register,
     /// `INCR key`.
     Counter,
-    /// `XADD key * n n`, with rising numbers.
+    /// `XADD key * n n`, with increasing numbers.
     Stream,
     /// A stream that a script writes, together with other keys ([`crate::job`]).
     Job,
@@ -26,20 +25,20 @@ pub(crate) struct Key {
     pub(crate) name: String,
     pub(crate) database: &'static str,
     pub(crate) slot: Slot,
-    pub(crate) kind: Kind,
+    pub(crate) kind: KeyKind,
     /// Number of the last write that was sent.
     pub(crate) sent: u64,
-    /// Writes that were answered, but may be lost.
+    /// Writes that were acknowledged but may be lost.
     pub(crate) answered: BTreeSet<u64>,
     /// Writes that must never be lost.
     pub(crate) saved: BTreeSet<u64>,
-    /// Writes that may have been done, or be done later.
+    /// Writes that may have been applied, or may be applied later.
     pub(crate) unknown: BTreeSet<u64>,
 }
 
 impl Key {
-    pub(crate) fn new(name: String, database: &'static str, kind: Kind) -> Key {
-        let slot = Slot::of_key(name.as_bytes());
+    pub(crate) fn new(name: String, database: &'static str, kind: KeyKind) -> Key {
+        let slot = Slot::for_key(name.as_bytes());
         let (answered, saved, unknown) = Default::default();
         Key { name, database, slot, kind, sent: 0, answered, saved, unknown }
     }
@@ -58,10 +57,10 @@ impl Key {
     }
 }
 
-/// The knowledge of all clients.
+/// The combined knowledge of all clients.
 #[derive(Debug, Default)]
 pub(crate) struct Oracle {
     pub(crate) keys: BTreeMap<String, Key>,
-    /// The shard and the name of each user and function that must never be lost.
+    /// Shard and name of each user and function that must never be lost.
     pub(crate) globals: Vec<(usize, String)>,
 }

@@ -1,5 +1,4 @@
-//! The plan of a run: all faults and their times. It depends only on the seed, and is made before the run
-//! begins.
+//! A run's fault schedule, generated up front from the seed alone.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,66 +9,65 @@ use shared::limits::SLOTS;
 
 use crate::world::{DESKS, NODES, PRIMARIES, SERVICES};
 
-/// Length of the load, milliseconds. Clients write and faults happen during this time.
+/// Workload duration, in milliseconds. Clients write and faults occur during this time.
 pub(crate) const LOAD_MS: u64 = 12_000;
-/// Time without new faults at the beginning and at the end of the load, milliseconds.
+/// Period without new faults at the start and end of the workload, in milliseconds.
 const QUIET_MS: u64 = 500;
 
-/// A fault, or a command of an administrator.
+/// A fault or an admin command.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Fault {
-    /// SIGKILL. Everything that was written to files still exists.
+pub(crate) enum SimFault {
+    /// SIGKILL. All data written to files survives.
     Kill(usize),
-    /// A power failure. Everything that was not synced is lost, and no other machine is notified.
+    /// A power failure. Unsynced data is lost, and no other machine is notified.
     Power(usize),
-    /// A power failure of all nodes.
+    /// A power failure on all nodes.
     Blackout,
-    /// A power failure of a primary, which comes back without its log. It happens only if the primary's
-    /// replica has everything.
+    /// A primary loses power and restarts without its log. Only happens if its replica has all data.
     Wipe(usize),
-    /// The same, but only one bit of one file is wrong afterwards. The number chooses it.
+    /// The same, but with just one bit flipped in one file. The number selects it.
     Flip(usize, u64),
-    /// Writing and syncing fail (EIO) until the node starts again.
+    /// Writes and syncs fail (EIO) until the node restarts.
     BrokenDisk(usize),
-    /// Writing fails (ENOSPC) until the node starts again.
+    /// Writes fail (ENOSPC) until the node restarts.
     FullDisk(usize),
     /// SIGSTOP.
     Freeze(usize),
-    /// A partition between a group and all other machines. Clients are on the side of the larger part.
+    /// A partition between a group and all other machines. Clients are on the larger side.
     Partition(BTreeSet<usize>),
-    /// A partition in one direction: messages from a group (`out`) or to it are lost.
+    /// A one-way partition: messages from (`out`) or to a group are dropped.
     OneWay { group: BTreeSet<usize>, out: bool },
-    /// Delay of messages, up to this many milliseconds.
+    /// Message latency of up to this many milliseconds.
     Latency(u64),
-    /// A jump of a wall clock, milliseconds.
+    /// A wall clock jump, in milliseconds.
     Clock(usize, i64),
     /// `CLUSTER FAILOVER` on a node, if it is a replica at that time.
     Failover(usize, &'static str),
-    /// `CLUSTER MIGRATESLOTS`: moves `count` slots from `first` on to a node, if it is a primary at that
+    /// `CLUSTER MIGRATESLOTS`: moves `count` slots, starting at `first`, to a node if it is a primary at that
     /// time.
     Migrate { first: u16, count: u16, to: usize },
-    /// Moves the slot of a key to a node with the commands of `redis-cli --cluster reshard`, if the node is a
-    /// primary at that time.
+    /// Migrates a key's slot to a node as `redis-cli --cluster reshard` does, if the node is a primary at
+    /// that time.
     MoveByHand { key: usize, to: usize },
     /// SIGKILL of a document service.
     KillService(usize),
     /// SIGSTOP of a document service.
     FreezeService(usize),
-    /// SIGKILL of a window.
+    /// SIGKILL of a desktop app.
     KillDesk(usize),
 }
 
-/// A fault and its time.
+/// A scheduled fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Planned {
-    /// Time since the load began.
+pub(crate) struct ScheduledFault {
+    /// Offset from the start of the workload.
     pub(crate) at: Duration,
     /// Time until the repair.
     pub(crate) lasts: Duration,
-    pub(crate) fault: Fault,
+    pub(crate) fault: SimFault,
 }
 
-impl fmt::Display for Planned {
+impl fmt::Display for ScheduledFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:>6} for {:>5} {:?}", self.at.as_millis(), self.lasts.as_millis(), self.fault)
     }
@@ -78,142 +76,142 @@ impl fmt::Display for Planned {
 /// All faults of a run, in order.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Plan {
-    pub(crate) faults: Vec<Planned>,
-    /// Percentage of writes of which a part survives a power failure without a sync.
+    pub(crate) faults: Vec<ScheduledFault>,
+    /// Percentage of unsynced writes that partly survive a power failure.
     pub(crate) written_back: u64,
 }
 
 impl Plan {
-    /// The plan of a seed. It has one to six faults, which may overlap, and sometimes some special ones.
-    pub(crate) fn of(seed: u64) -> Plan {
+    /// Generates the plan for a seed: one to six possibly overlapping faults, and sometimes special
+    /// scenarios.
+    pub(crate) fn from_seed(seed: u64) -> Plan {
         let mut rng = Rng::from_seed(seed ^ 0x5EED_0F1A);
         let count = 1 + rng.below(6);
-        // Repeated faults in one shard find other defects than faults anywhere.
+        // Repeated faults in one shard find different bugs than scattered faults.
         let shard = (rng.below(3) == 0).then(|| rng.below(PRIMARIES as u64) as usize);
-        let mut faults: Vec<Planned> = (0..count).map(|_| planned(&mut rng, shard)).collect();
+        let mut faults: Vec<ScheduledFault> = (0..count).map(|_| random_fault(&mut rng, shard)).collect();
         if rng.below(5) == 0 {
-            faults.extend(there_and_back(&mut rng));
+            faults.extend(failover_and_failback(&mut rng));
         }
         let written_back = [0, 5, 40][rng.below(3) as usize];
-        // These faults have their own random bits. So the faults of nodes stay the same when this code
-        // changes.
+        // These faults use a separate RNG, so node faults stay the same when this code changes.
         let mut rng = Rng::from_seed(seed ^ 0x0DE5_C0DE);
-        faults.extend((0..rng.below(4)).map(|_| killed(&mut rng)));
+        faults.extend((0..rng.below(4)).map(|_| random_process_fault(&mut rng)));
         if rng.below(3) == 0 {
-            faults.extend(cut_and_back(&mut rng));
+            faults.extend(isolate_and_failback(&mut rng));
         }
         let mut rng = Rng::from_seed(seed ^ 0x0B4A_4D5E);
         for _ in 0..rng.below(4) {
-            faults.extend(moved(&mut rng));
+            faults.extend(manual_migration(&mut rng));
         }
         faults.sort_by_key(|fault| fault.at);
         Plan { faults, written_back }
     }
 }
 
-/// A random fault. If `shard` is given, it concerns one of the first nodes of this shard.
-fn planned(rng: &mut Rng, shard: Option<usize>) -> Planned {
+/// A random fault. If `shard` is given, it targets one of that shard's initial nodes.
+fn random_fault(rng: &mut Rng, shard: Option<usize>) -> ScheduledFault {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
-    // One half is about as long as the node timeout, and the other half much longer.
+    // Half last about as long as the node timeout, and half much longer.
     let lasts = if rng.below(2) == 0 { 100 + rng.below(1_400) } else { 1_500 + rng.below(4_000) };
     let node = match shard {
         None => rng.below(NODES as u64) as usize,
         Some(shard) => shard + PRIMARIES * rng.below((NODES / PRIMARIES) as u64) as usize,
     };
     let fault = match rng.below(26) {
-        0..=2 => Fault::Kill(node),
-        3..=5 => Fault::Power(node),
-        6 => Fault::Blackout,
-        7 => Fault::Wipe(node),
-        8 => Fault::Flip(node, Rng::from_seed(at << 16 | lasts).next_u64()),
-        9 => Fault::BrokenDisk(node),
-        10 => Fault::FullDisk(node),
-        11..=13 => Fault::Freeze(node),
-        14..=15 => Fault::Partition(group(rng)),
-        16..=17 => Fault::OneWay { group: group(rng), out: rng.below(2) == 0 },
-        18 => Fault::Latency(20 + rng.below(400)),
-        19 => Fault::Clock(node, rng.below(20_000) as i64 - 10_000),
+        0..=2 => SimFault::Kill(node),
+        3..=5 => SimFault::Power(node),
+        6 => SimFault::Blackout,
+        7 => SimFault::Wipe(node),
+        8 => SimFault::Flip(node, Rng::from_seed(at << 16 | lasts).next_u64()),
+        9 => SimFault::BrokenDisk(node),
+        10 => SimFault::FullDisk(node),
+        11..=13 => SimFault::Freeze(node),
+        14..=15 => SimFault::Partition(group(rng)),
+        16..=17 => SimFault::OneWay { group: group(rng), out: rng.below(2) == 0 },
+        18 => SimFault::Latency(20 + rng.below(400)),
+        19 => SimFault::Clock(node, rng.below(20_000) as i64 - 10_000),
         20..=22 => migrate(rng),
-        _ => Fault::Failover(node, ["", "FORCE"][rng.below(2) as usize]),
+        _ => SimFault::Failover(node, ["", "FORCE"][rng.below(2) as usize]),
     };
-    Planned { at: Duration::from_millis(at), lasts: Duration::from_millis(lasts), fault }
+    ScheduledFault { at: Duration::from_millis(at), lasts: Duration::from_millis(lasts), fault }
 }
 
-/// Kills a service or a window, which starts again after some time. Or stops a service for this time.
-fn killed(rng: &mut Rng) -> Planned {
+/// Kills a service or desktop app and restarts it later, or pauses a service for that long.
+fn random_process_fault(rng: &mut Rng) -> ScheduledFault {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
     let fault = match rng.below(3) {
-        0 => Fault::KillService(rng.below(SERVICES as u64) as usize),
-        1 => Fault::FreezeService(rng.below(SERVICES as u64) as usize),
-        _ => Fault::KillDesk(rng.below(DESKS as u64) as usize),
+        0 => SimFault::KillService(rng.below(SERVICES as u64) as usize),
+        1 => SimFault::FreezeService(rng.below(SERVICES as u64) as usize),
+        _ => SimFault::KillDesk(rng.below(DESKS as u64) as usize),
     };
-    Planned { at: Duration::from_millis(at), lasts: Duration::from_millis(rng.below(3_000)), fault }
+    ScheduledFault { at: Duration::from_millis(at), lasts: Duration::from_millis(rng.below(3_000)), fault }
 }
 
-/// Moves slots from one of the first primaries to another one.
-fn migrate(rng: &mut Rng) -> Fault {
+/// Migrates slots between two of the initial primaries.
+fn migrate(rng: &mut Rng) -> SimFault {
     let share = (SLOTS / PRIMARIES) as u64;
     let (from, way) = (rng.below(PRIMARIES as u64), 1 + rng.below(PRIMARIES as u64 - 1));
     let first = rng.below(share);
     let count = 1 + rng.below((share - first).min(3_000));
     let to = (from + way) as usize % PRIMARIES;
-    Fault::Migrate { first: (from * share + first) as u16, count: count as u16, to }
+    SimFault::Migrate { first: (from * share + first) as u16, count: count as u16, to }
 }
 
-/// Moves the slot of a key to another primary by hand. A killed node interrupts half of these moves.
-fn moved(rng: &mut Rng) -> Vec<Planned> {
+/// Manually migrates a key's slot to another primary. Half of these are interrupted by a node kill.
+fn manual_migration(rng: &mut Rng) -> Vec<ScheduledFault> {
     let at = QUIET_MS + rng.below(LOAD_MS - 2 * QUIET_MS);
-    let planned = |after: u64, lasts: u64, fault| Planned {
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
         at: Duration::from_millis(at + after),
         lasts: Duration::from_millis(lasts),
         fault,
     };
     let (key, to) = (rng.below(1_000) as usize, rng.below(PRIMARIES as u64) as usize);
-    let mut faults = vec![planned(0, 0, Fault::MoveByHand { key, to })];
+    let mut faults = vec![planned(0, 0, SimFault::MoveByHand { key, to })];
     if rng.below(2) == 0 {
         let node = if rng.below(2) == 0 { to } else { rng.below(PRIMARIES as u64) as usize };
-        faults.push(planned(rng.below(500), 100 + rng.below(2_500), Fault::Kill(node)));
+        faults.push(planned(rng.below(500), 100 + rng.below(2_500), SimFault::Kill(node)));
     }
     faults
 }
 
-/// Makes the replica of a shard its primary, and then the old primary again, while messages are slow. The
-/// latest writes may be lost, and their clients are connected to the same node again.
-fn there_and_back(rng: &mut Rng) -> [Planned; 3] {
+/// Fails a shard over to its replica and back under high latency. Recent writes may be lost, while their
+/// clients end up on the same node again.
+fn failover_and_failback(rng: &mut Rng) -> [ScheduledFault; 3] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
-    let planned = |after: u64, lasts: u64, fault| Planned {
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
         at: Duration::from_millis(at + after),
         lasts: Duration::from_millis(lasts),
         fault,
     };
     [
-        planned(0, 3_000, Fault::Latency(500 + rng.below(400))),
-        planned(200, 0, Fault::Failover(node + PRIMARIES, "FORCE")),
-        planned(1_500 + rng.below(1_500), 0, Fault::Failover(node, "FORCE")),
+        planned(0, 3_000, SimFault::Latency(500 + rng.below(400))),
+        planned(200, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
+        planned(1_500 + rng.below(1_500), 0, SimFault::Failover(node, "FORCE")),
     ]
 }
 
-/// Cuts a primary off from all nodes, but not from its clients. So it answers writes that no replica has. Its
-/// replica is elected. Then the old primary takes over again, while the clients of these writes are waiting.
-fn cut_and_back(rng: &mut Rng) -> [Planned; 7] {
+/// Isolates a primary from all nodes but not its clients, so it acknowledges writes that no replica has. Its
+/// replica is elected, then the old primary takes over again while those clients are still waiting.
+fn isolate_and_failback(rng: &mut Rng) -> [ScheduledFault; 7] {
     let node = rng.below(PRIMARIES as u64) as usize;
     let at = QUIET_MS + rng.below(LOAD_MS / 2);
     let cut = 600 + rng.below(700);
-    let planned = |after: u64, lasts: u64, fault| Planned {
+    let planned = |after: u64, lasts: u64, fault| ScheduledFault {
         at: Duration::from_millis(at + after),
         lasts: Duration::from_millis(lasts),
         fault,
     };
-    let alone = |out: bool| Fault::OneWay { group: BTreeSet::from([node]), out };
-    let back = || Fault::Failover(node, "FORCE");
+    let alone = |out: bool| SimFault::OneWay { group: BTreeSet::from([node]), out };
+    let back = || SimFault::Failover(node, "FORCE");
     [
         planned(0, cut, alone(true)),
         planned(0, cut, alone(false)),
-        planned(20, 0, Fault::Failover(node + PRIMARIES, "FORCE")),
-        planned(700, 0, Fault::Failover(node + PRIMARIES, "FORCE")),
-        // The old primary becomes a replica when it learns of its successor. It refuses commands that come
-        // earlier, so they are repeated.
+        planned(20, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
+        planned(700, 0, SimFault::Failover(node + PRIMARIES, "FORCE")),
+        // The old primary becomes a replica once it learns of its successor. It rejects earlier commands, so
+        // they are retried.
         planned(2_200, 0, back()),
         planned(2_900, 0, back()),
         planned(3_600, 0, back()),

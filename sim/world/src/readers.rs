@@ -1,5 +1,5 @@
-//! Clients that read at QUORUM the writes of others. If one of them has seen a write, no later reader may
-//! miss it, whatever the writer relies on.
+//! Clients that read other clients' writes at QUORUM. Once one has seen a write, no later reader may miss it,
+//! whatever guarantee the writer uses.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,42 +9,42 @@ use tokio::time::sleep;
 
 use crate::invariants::saved::check_register;
 use crate::load::number;
-use crate::oracle::{Key, Kind};
-use crate::router::{Outcome, Router};
+use crate::oracle::{Key, KeyKind};
+use crate::router::{RequestOutcome, Router};
 use crate::trace;
-use crate::world::{DATABASES, Stage, World};
+use crate::world::{DATABASES, SimStage, World};
 
-/// Number of readers. They share a computer.
+/// Number of readers. They share a machine.
 pub(crate) const READERS: u64 = 3;
-/// Longest pause of a reader between two reads, milliseconds.
+/// Maximum pause between reads, in milliseconds.
 const PAUSE_MS_MAX: u64 = 40;
 
-/// A reader. It runs until the load ends.
-pub(crate) struct Reader {
+/// A reader that runs until the workload ends.
+pub(crate) struct QuorumReader {
     world: Rc<World>,
     name: String,
     router: Router,
     rng: Rng,
 }
 
-impl Reader {
-    pub(crate) fn new(world: Rc<World>, number: u64) -> Reader {
+impl QuorumReader {
+    pub(crate) fn new(world: Rc<World>, number: u64) -> QuorumReader {
         let rng = Rng::from_seed(!world.seed.wrapping_mul(1_000).wrapping_add(number));
         let hosts = world.machines.iter().map(|machine| machine.name.clone()).collect();
         let router = Router::new(hosts, vec!["CLIENT", "CONSISTENCY", "QUORUM"]);
-        Reader { world, name: format!("r{number}"), router, rng }
+        QuorumReader { world, name: format!("r{number}"), router, rng }
     }
 
     pub(crate) async fn run(mut self) {
-        while self.world.stage.get() < Stage::Load {
+        while self.world.stage.get() < SimStage::Load {
             sleep(Duration::from_millis(20)).await;
         }
         let registers: Vec<Key> = {
             let oracle = self.world.oracle.borrow();
             let keys = oracle.keys.values().filter(|key| key.database == DATABASES[0]);
-            keys.filter(|key| key.kind == Kind::Register).cloned().collect()
+            keys.filter(|key| key.kind == KeyKind::Register).cloned().collect()
         };
-        while self.world.stage.get() == Stage::Load {
+        while self.world.stage.get() == SimStage::Load {
             let register = &registers[self.rng.below(registers.len() as u64) as usize];
             self.read(register).await;
             sleep(Duration::from_millis(self.rng.below(PAUSE_MS_MAX))).await;
@@ -53,17 +53,17 @@ impl Reader {
 
     async fn read(&mut self, register: &Key) {
         let before = self.world.oracle.borrow().keys.get(&register.name).map_or(0, Key::last_saved);
-        let read = self.router.ask(register.slot, &["GET", &register.name]).await;
-        let Outcome::Answered(value, _) = read else { return };
+        let read = self.router.request(register.slot, &["GET", &register.name]).await;
+        let RequestOutcome::Answered(value, _) = read else { return };
         self.world.count("read");
         let value = number(&value);
         trace::line(&self.name, format_args!("{} read {value:?}, saved was {before}", register.name));
         let mut oracle = self.world.oracle.borrow_mut();
         let Some(key) = oracle.keys.get_mut(&register.name) else { return };
         if let Err(why) = check_register(key, before, value) {
-            self.world.fault(format!("a read at QUORUM: {why}"));
+            self.world.report_failure(format!("a read at QUORUM: {why}"));
         }
-        // The write was on every disk that counts before it was shown.
+        // The write was on every required disk before it became visible.
         if let Some(seen @ 1..) = value {
             key.save(&[seen]);
         }

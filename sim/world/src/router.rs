@@ -1,4 +1,4 @@
-//! Sends the commands for a slot to the node that serves it, like a cluster client.
+//! Routes commands to the node that serves their slot, like a cluster client.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,21 +7,21 @@ use shared::resp::value::Value;
 use shared::slot::Slot;
 use tokio::time::sleep;
 
-use crate::link::{Link, NoAnswer};
+use crate::link::{NodeConnection, NoReply};
 
 /// Timeout for a reply.
 const TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Timeout for connecting.
 const CONNECT: Duration = Duration::from_millis(300);
-/// Pause of a client that cannot go on.
+/// Backoff for a client that cannot make progress.
 const REST: Duration = Duration::from_millis(30);
 
 /// Result of a request.
 #[derive(Debug)]
-pub(crate) enum Outcome {
-    /// The reply, and the number of its connection.
+pub(crate) enum RequestOutcome {
+    /// The reply and its connection id.
     Answered(Value, u64),
-    /// The node refused the request, so it was not executed.
+    /// The node rejected the request without executing it.
     Refused,
     /// There was no reply, so the result is unknown.
     Unknown,
@@ -29,10 +29,10 @@ pub(crate) enum Outcome {
 
 /// A cluster client with at most one connection to each node.
 pub(crate) struct Router {
-    /// Known nodes: names of machines, or addresses from `MOVED`.
+    /// Known nodes: hostnames, or addresses from `MOVED`.
     hosts: Vec<String>,
     owners: BTreeMap<u16, String>,
-    links: BTreeMap<String, (Link, u64)>,
+    links: BTreeMap<String, (NodeConnection, u64)>,
     opened: u64,
     /// First command on each connection.
     greeting: Vec<&'static str>,
@@ -45,7 +45,7 @@ impl Router {
         Router { hosts, owners, links, opened: 0, greeting, next: 0 }
     }
 
-    /// Number of the connection to the owner of a slot, if it exists.
+    /// Id of the connection to a slot's owner, if any.
     pub(crate) fn connection(&self, slot: Slot) -> Option<u64> {
         let owner = self.owners.get(&slot.number())?;
         self.links.get(owner).map(|(_, number)| *number)
@@ -53,7 +53,7 @@ impl Router {
 
     /// Sends a command to the owner of the slot. Follows redirects, because a redirected command was not
     /// executed.
-    pub(crate) async fn ask(&mut self, slot: Slot, words: &[&str]) -> Outcome {
+    pub(crate) async fn request(&mut self, slot: Slot, words: &[&str]) -> RequestOutcome {
         for _ in 0..4 {
             let host = self.owner(slot);
             let Some((link, number)) = self.link(&host).await else {
@@ -61,12 +61,12 @@ impl Router {
                 sleep(REST).await;
                 continue;
             };
-            let answer = link.ask(words, TIMEOUT).await;
+            let answer = link.request(words, TIMEOUT).await;
             match answer {
-                Err(NoAnswer) => {
+                Err(NoReply) => {
                     self.links.remove(&host);
                     self.owners.remove(&slot.number());
-                    return Outcome::Unknown;
+                    return RequestOutcome::Unknown;
                 }
                 Ok(Value::Error(error)) if error.code() == "MOVED" => {
                     let to = error.detail().split(' ').nth(1).and_then(|to| to.rsplit_once(':'));
@@ -77,40 +77,40 @@ impl Router {
                 }
                 Ok(Value::Error(error)) if error.code() == "ASK" => {
                     let to = error.detail().split(' ').nth(1).and_then(|to| to.rsplit_once(':'));
-                    let Some((ip, _)) = to else { return Outcome::Refused };
-                    return self.ask_once(ip, words).await;
+                    let Some((ip, _)) = to else { return RequestOutcome::Refused };
+                    return self.request_asking(ip, words).await;
                 }
                 Ok(Value::Error(_)) => {
                     self.owners.remove(&slot.number());
                     sleep(REST).await;
-                    return Outcome::Refused;
+                    return RequestOutcome::Refused;
                 }
-                Ok(value) => return Outcome::Answered(value, number),
+                Ok(value) => return RequestOutcome::Answered(value, number),
             }
         }
-        Outcome::Refused
+        RequestOutcome::Refused
     }
 
     /// Sends one command to a node that is importing the slot.
-    async fn ask_once(&mut self, host: &str, words: &[&str]) -> Outcome {
-        let Some((link, number)) = self.link(host).await else { return Outcome::Refused };
-        let asking = link.ask(&["ASKING"], TIMEOUT).await;
+    async fn request_asking(&mut self, host: &str, words: &[&str]) -> RequestOutcome {
+        let Some((link, number)) = self.link(host).await else { return RequestOutcome::Refused };
+        let asking = link.request(&["ASKING"], TIMEOUT).await;
         let answer = match asking {
-            Ok(Value::Error(_)) => return Outcome::Refused,
-            Ok(_) => link.ask(words, TIMEOUT).await,
+            Ok(Value::Error(_)) => return RequestOutcome::Refused,
+            Ok(_) => link.request(words, TIMEOUT).await,
             // The command was not sent.
-            Err(NoAnswer) => {
+            Err(NoReply) => {
                 self.links.remove(host);
-                return Outcome::Refused;
+                return RequestOutcome::Refused;
             }
         };
         match answer {
-            Err(NoAnswer) => {
+            Err(NoReply) => {
                 self.links.remove(host);
-                Outcome::Unknown
+                RequestOutcome::Unknown
             }
-            Ok(Value::Error(_)) => Outcome::Refused,
-            Ok(value) => Outcome::Answered(value, number),
+            Ok(Value::Error(_)) => RequestOutcome::Refused,
+            Ok(value) => RequestOutcome::Answered(value, number),
         }
     }
 
@@ -125,11 +125,11 @@ impl Router {
         host
     }
 
-    async fn link(&mut self, host: &str) -> Option<(&mut Link, u64)> {
+    async fn link(&mut self, host: &str) -> Option<(&mut NodeConnection, u64)> {
         if !self.links.contains_key(host) {
-            let mut link = Link::open(host, CONNECT).await.ok()?;
+            let mut link = NodeConnection::open(host, CONNECT).await.ok()?;
             if !self.greeting.is_empty() {
-                let answer = link.ask(&self.greeting, TIMEOUT).await.ok()?;
+                let answer = link.request(&self.greeting, TIMEOUT).await.ok()?;
                 if matches!(answer, Value::Error(_)) {
                     return None;
                 }

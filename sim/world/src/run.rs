@@ -1,4 +1,4 @@
-//! One run, from beginning to end.
+//! One simulation run, end to end.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -6,33 +6,33 @@ use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
-use rustidocs_runtime::sim::Host;
+use rustidocs_runtime::sim::SimHost;
 use tokio::task::spawn_local;
 use tokio::time::sleep;
 use turmoil::{Builder, Sim};
 
 use crate::faults::{Faults, LATENCY_MS_MAX};
-use crate::load::{CLIENTS, Client, LATE_CLIENTS};
+use crate::load::{CLIENTS, LoadClient, LATE_CLIENTS};
 use crate::plan::{LOAD_MS, Plan};
-use crate::readers::{READERS, Reader};
+use crate::readers::{READERS, QuorumReader};
 use crate::script::Script;
-use crate::world::{NODES, Stage, World};
-use crate::{desk, form, globals, invariants, machine, moving, service, spreadsheet, trace};
+use crate::world::{NODES, SimStage, World};
+use crate::{desktop, bootstrap, globals, invariants, machine, reshard, service, spreadsheet, trace};
 
-/// The wall clock at the start of a run, Unix seconds.
+/// Wall clock time at the start of a run, in Unix seconds.
 const EPOCH_S: u64 = 1_700_000_000;
 /// Timeout for forming the cluster.
 const FORMING: Duration = Duration::from_secs(60);
-/// Longest time until the cluster is whole after all repairs.
+/// Timeout for the cluster to recover after all repairs.
 const HEALING: Duration = Duration::from_secs(60);
-/// Number of lines that are shown after a failed run.
+/// Number of trace lines printed after a failed run.
 const LAST_LINES: usize = 40;
 
-/// Runs a seed and prints the result. Writes the record to a file if `record` is given.
+/// Runs a seed and prints the result. Writes the trace to a file if `record` is given.
 pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
     trace::start();
     rustidocs_runtime::sim::seed(seed);
-    let plan = Plan::of(seed);
+    let plan = Plan::from_seed(seed);
     trace::line("plan", format_args!("{} of 100 writes are written back", plan.written_back));
     for planned in &plan.faults {
         trace::line("plan", format_args!("{planned}"));
@@ -44,14 +44,14 @@ pub(crate) fn run(seed: u64, record: Option<&Path>) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    watch_panics();
+    install_panic_hook();
     let began = std::time::Instant::now();
     let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| simulate(&world)));
     if let Err(why) = outcome.unwrap_or_else(|_| Err("a check panicked".into())) {
-        world.fault(why);
+        world.report_failure(why);
     }
     let (took, simulated) = (began.elapsed(), trace::now());
-    let struck = rustidocs_runtime::sim::struck();
+    let struck = rustidocs_runtime::sim::bug_trigger_count();
     if struck > 0 {
         world.counts.borrow_mut().insert("struck", struck);
     }
@@ -92,8 +92,8 @@ thread_local! {
     static PANICS: Cell<u32> = const { Cell::new(0) };
 }
 
-/// Counts every panic of a task as a fault, even if it is caught.
-fn watch_panics() {
+/// Treats every task panic as a failure, even if it is caught.
+fn install_panic_hook() {
     std::panic::set_hook(Box::new(|panic| {
         PANICS.set(PANICS.get() + 1);
         trace::line("PANIC", format_args!("{panic}"));
@@ -117,26 +117,26 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
         &mut sim,
         world,
         world.desks.iter().map(|it| (&it.computer.name, &it.computer.host)),
-        desk::run,
+        desktop::run,
     );
     let users = world.sheet_users.iter().map(|it| (&it.computer.name, &it.computer.host));
     add_hosts(&mut sim, world, users, spreadsheet::run);
     for number in 0..CLIENTS {
-        let client = Client::new(Rc::clone(world), number);
+        let client = LoadClient::new(Rc::clone(world), number);
         sim.client(format!("c{number}"), async move {
             client.run().await;
             Ok(())
         });
     }
-    let late: Vec<Client> =
-        (CLIENTS..CLIENTS + LATE_CLIENTS).map(|number| Client::new(Rc::clone(world), number)).collect();
-    at_one_computer(&mut sim, "late", late.into_iter().map(Client::run).collect());
-    let readers: Vec<Reader> = (0..READERS).map(|number| Reader::new(Rc::clone(world), number)).collect();
-    at_one_computer(&mut sim, "readers", readers.into_iter().map(Reader::run).collect());
-    at_one_computer(&mut sim, "script", vec![Script::new(Rc::clone(world)).run()]);
-    at_one_computer(&mut sim, "globals", vec![globals::run(Rc::clone(world))]);
+    let late: Vec<LoadClient> =
+        (CLIENTS..CLIENTS + LATE_CLIENTS).map(|number| LoadClient::new(Rc::clone(world), number)).collect();
+    add_shared_host(&mut sim, "late", late.into_iter().map(LoadClient::run).collect());
+    let readers: Vec<QuorumReader> = (0..READERS).map(|number| QuorumReader::new(Rc::clone(world), number)).collect();
+    add_shared_host(&mut sim, "readers", readers.into_iter().map(QuorumReader::run).collect());
+    add_shared_host(&mut sim, "script", vec![Script::new(Rc::clone(world)).run()]);
+    add_shared_host(&mut sim, "globals", vec![globals::run(Rc::clone(world))]);
     let whole = Rc::clone(world);
-    sim.client("admin", async move { administrate(whole).await.map_err(Into::into) });
+    sim.client("admin", async move { orchestrate(whole).await.map_err(Into::into) });
     drive(world, &mut sim)
 }
 
@@ -144,7 +144,7 @@ fn simulate(world: &Rc<World>) -> Result<(), String> {
 fn add_hosts<'a, F: Future<Output = ()> + 'static>(
     sim: &mut Sim<'_>,
     world: &Rc<World>,
-    hosts: impl Iterator<Item = (&'a String, &'a Host)>,
+    hosts: impl Iterator<Item = (&'a String, &'a SimHost)>,
     boot: fn(Rc<World>, usize) -> F,
 ) {
     for (number, (name, host)) in hosts.enumerate() {
@@ -160,8 +160,8 @@ fn add_hosts<'a, F: Future<Output = ()> + 'static>(
     }
 }
 
-/// Runs several clients on one computer.
-fn at_one_computer<F: Future<Output = ()> + 'static>(sim: &mut Sim<'_>, name: &str, clients: Vec<F>) {
+/// Runs several clients on one machine.
+fn add_shared_host<F: Future<Output = ()> + 'static>(sim: &mut Sim<'_>, name: &str, clients: Vec<F>) {
     sim.client(name, async move {
         let running: Vec<_> = clients.into_iter().map(spawn_local).collect();
         for client in running {
@@ -184,9 +184,9 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
         let now = sim.elapsed();
         trace::set_now(now);
         match (world.stage.get(), &mut faults) {
-            (Stage::Load, None) => faults = Some(Faults::new(Rc::clone(world), names.clone(), now)),
-            (Stage::Load, Some(faults)) => faults.step(sim, now),
-            (_, Some(faults)) => faults.mend_all(sim),
+            (SimStage::Load, None) => faults = Some(Faults::new(Rc::clone(world), names.clone(), now)),
+            (SimStage::Load, Some(faults)) => faults.step(sim, now),
+            (_, Some(faults)) => faults.repair_all(sim),
             _ => {}
         }
         let finished = sim.step().map_err(|error| error.to_string())?;
@@ -199,33 +199,33 @@ fn drive(world: &Rc<World>, sim: &mut Sim<'_>) -> Result<(), String> {
     }
 }
 
-/// Leads the run, as one of its clients.
-async fn administrate(world: Rc<World>) -> Result<(), String> {
-    let formed = tokio::time::timeout(FORMING, form::form(&world)).await;
+/// Orchestrates the run as one of its clients.
+async fn orchestrate(world: Rc<World>) -> Result<(), String> {
+    let formed = tokio::time::timeout(FORMING, bootstrap::form_cluster(&world)).await;
     formed.map_err(|_| "the cluster was not formed in time")??;
-    world.enter(Stage::Load);
+    world.enter(SimStage::Load);
     let end = trace::now() + Duration::from_millis(LOAD_MS);
     while trace::now() < end {
         let orders = std::mem::take(&mut *world.orders.borrow_mut());
         for order in orders {
-            form::say(&world, &order).await;
+            bootstrap::run_admin_command(&world, &order).await;
         }
         sleep(Duration::from_millis(10)).await;
     }
-    world.enter(Stage::Healing);
-    // Time for the last replies to clients.
+    world.enter(SimStage::Healing);
+    // Allow time for the last replies to reach clients.
     sleep(Duration::from_secs(4)).await;
-    form::heal(&world, HEALING).await?;
-    moving::finish(&world).await;
-    invariants::equal::check(&world).await;
-    if invariants::lag::check(&world).await && invariants::equal::check(&world).await.is_some() {
-        invariants::equal::check_set(&world).await;
+    bootstrap::wait_for_recovery(&world, HEALING).await?;
+    reshard::finish(&world).await;
+    invariants::convergence::check(&world).await;
+    if invariants::lag::check(&world).await && invariants::convergence::check(&world).await.is_some() {
+        invariants::convergence::check_set(&world).await;
     }
     spreadsheet::check(&world).await.map_err(|error| error.to_string())?;
     invariants::memory::check(&world).await;
     // Documents may have been saved in the meantime.
-    form::heal(&world, HEALING).await?;
-    world.enter(Stage::Showing);
+    bootstrap::wait_for_recovery(&world, HEALING).await?;
+    world.enter(SimStage::Showing);
     while world.machines.iter().any(|machine| machine.shown.borrow().is_none()) {
         sleep(Duration::from_millis(20)).await;
     }

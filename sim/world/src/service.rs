@@ -1,10 +1,10 @@
-//! The document service on a simulated machine. It starts whenever its machine is up, and again when it has
-//! ended.
+//! The document service on a simulated machine. It starts whenever the machine is up, and restarts after
+//! exiting.
 
 use std::rc::Rc;
 use std::time::Duration;
 
-use doc_service::config::{AuthSettings, Settings};
+use doc_service::config::{AuthSettings, ServerSettings};
 use doc_service::start;
 use rustidocs_runtime::client::{Address, ClientConfig};
 use tokio::time::sleep;
@@ -12,19 +12,19 @@ use tokio::time::sleep;
 use crate::trace;
 use crate::world::{PORT, World};
 
-/// Port of the services.
+/// Service port.
 pub(crate) const SERVICE_PORT: u16 = 8_080;
-/// Time until a service that has ended starts again.
+/// Delay before an exited service restarts.
 const AGAIN: Duration = Duration::from_millis(500);
-/// Time between a change of a document and its snapshot. It is short, because a run is short.
+/// Delay from a document change to its snapshot. Kept short because runs are short.
 const SAVE_EVERY: Duration = Duration::from_millis(700);
-/// Time after which a service closes a document without clients and changes.
+/// Time before a service closes a document with no clients or changes.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// Runs everything on the machine of a service after it is switched on.
+/// Runs a service machine from power-on.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let computer = &world.services[number];
-    computer.host.booted();
+    computer.host.mark_booted();
     let serving = async {
         computer.wait_until_up().await;
         loop {
@@ -37,8 +37,8 @@ pub(crate) async fn run(world: Rc<World>, number: usize) {
     computer.host.run(serving).await;
 }
 
-fn settings(world: &World) -> Settings {
-    Settings {
+fn settings(world: &World) -> ServerSettings {
+    ServerSettings {
         objects: None,
         tls: None,
         listen: ([0, 0, 0, 0], SERVICE_PORT).into(),
@@ -49,12 +49,12 @@ fn settings(world: &World) -> Settings {
         idle_after: IDLE_AFTER,
         memory: 1 << 30,
         log: String::new(),
-        // Everybody on the simulated network may do everything.
+        // All clients on the simulated network have full access.
         auth: AuthSettings::default(),
     }
 }
 
-/// The configuration of a cluster client for the nodes.
+/// The cluster client configuration for the nodes.
 pub(crate) fn cluster(world: &World) -> ClientConfig {
     ClientConfig::new(world.machines.iter().map(|machine| Address::new(&machine.name, PORT)).collect())
 }

@@ -6,24 +6,24 @@ use std::error::Error;
 use std::rc::Rc;
 use std::time::Duration;
 
-use desktop_client::session::status::Connection;
+use desktop_client::session::status::ConnectionStatus;
 use doc_service::room::save::load;
-use rustidocs_document::Kind;
-use rustidocs_editor::oracle::{self, List, ListEditor, STRUCTURAL, USERS};
+use rustidocs_document::DocumentKind;
+use rustidocs_editor::oracle::{self, PriceListKind, ListEditor, STRUCTURAL, USERS};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::client::document::DocumentClient;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_sheet::SheetDocument;
 use tokio::time::{sleep, timeout};
 
-use crate::world::{Computer, Stage, World};
-use crate::{desk, service, trace};
+use crate::world::{Computer, SimStage, World};
+use crate::{desktop, service, trace};
 
 /// Only one seed in this many has a spreadsheet, which keeps the daily run short.
 const SEED_INTERVAL: u64 = 4;
 const DOCUMENT: &str = "prices";
-/// The service calculates formulas on real threads, which a seed cannot repeat.
-const LIST: List = List::TableWithoutFormulas;
+/// The service calculates formulas on real threads, which a seed cannot reproduce.
+const LIST: PriceListKind = PriceListKind::TableWithoutFormulas;
 const STEP: Duration = Duration::from_millis(250);
 const TIMEOUT: Duration = Duration::from_secs(40);
 
@@ -42,22 +42,22 @@ pub(crate) fn users(seed: u64, computer: impl Fn(usize) -> Computer) -> Vec<Shee
 /// Runs a user's desktop session until the simulation ends.
 pub(crate) async fn run(world: Rc<World>, number: usize) {
     let Computer { name, host, .. } = &world.sheet_users[number].computer;
-    host.booted();
+    host.mark_booted();
     host.run(async {
         if let Err(error) = edit(&world, number).await {
-            world.fault(format!("{name}: {error}"));
+            world.report_failure(format!("{name}: {error}"));
         }
     })
     .await;
 }
 
 async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
-    while world.stage.get() < Stage::Load {
+    while world.stage.get() < SimStage::Load {
         sleep(STEP).await;
     }
     let (user, mut random) = (&world.sheet_users[number], Rng::from_seed(world.seed + number as u64));
-    let mut session = desk::start_session(world, &user.computer.name, number)?;
-    let handle = session.open(DOCUMENT.parse()?, Kind::Sheet, true)?;
+    let mut session = desktop::start_session(world, &user.computer.name, number)?;
+    let handle = session.open(DOCUMENT.parse()?, DocumentKind::Sheet, true)?;
     let mut own = Rng::from_seed(random.next_u64());
     let editor =
         ListEditor::new(LIST, number, SheetDocument::new(handle.client)?, move |bound| own.below(bound));
@@ -67,11 +67,11 @@ async fn edit(world: &World, number: usize) -> Result<(), Box<dyn Error>> {
         let (news, mut editor) = (session.take().document.unwrap_or_default(), user.editor.borrow_mut());
         let editor = editor.as_mut().filter(|_| news.closed.is_none()).ok_or("the spreadsheet was closed")?;
         editor.receive(&news.updates);
-        news.status.inspect(|it| user.is_saved.set(it.connection == Connection::Online && it.unsaved == 0));
+        news.status.inspect(|it| user.is_saved.set(it.connection == ConnectionStatus::Online && it.unsaved == 0));
         if !editor.has_list() && number == 0 && news.ready {
             editor.create_list();
-        } else if editor.has_list() && world.stage.get() == Stage::Load && random.below(3) == 0 {
-            editor.act(STRUCTURAL[random.below(STRUCTURAL.len() as u64) as usize]);
+        } else if editor.has_list() && world.stage.get() == SimStage::Load && random.below(3) == 0 {
+            editor.perform(STRUCTURAL[random.below(STRUCTURAL.len() as u64) as usize]);
             world.count("sheet commands");
         }
         editor.trace.drain(..).for_each(|line| trace::line(&user.computer.name, format_args!("{line}")));
@@ -92,7 +92,7 @@ pub(crate) async fn check(world: &World) -> Result<(), Box<dyn Error>> {
         loop {
             let content = DocumentClient::new(&client, &id).load().await.ok();
             let stored =
-                content.and_then(|it| SheetDocument::of(load::merge(Kind::Sheet, it).ok()?.document).ok());
+                content.and_then(|it| SheetDocument::from_document(load::merge(DocumentKind::Sheet, it).ok()?.document).ok());
             let has = |user: &SheetUser, stored: &SheetDocument| {
                 let is_equal = |it: &ListEditor| {
                     it.has_list() && it.document.document().state_vector() == stored.document().state_vector()

@@ -1,4 +1,4 @@
-//! The record of a run: all events in order. The same seed must write the same bytes.
+//! A run's trace: all events in order. The same seed must produce the same bytes.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use rustidocs_runtime::sim::Host;
+use rustidocs_runtime::sim::SimHost;
 use tracing_subscriber::filter::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
@@ -17,7 +17,7 @@ thread_local! {
     static NOW: Cell<Duration> = const { Cell::new(Duration::ZERO) };
 }
 
-/// Records the log messages of all nodes from now on.
+/// Starts capturing log messages from all nodes.
 pub(crate) fn start() {
     // At level `info`, turmoil opens a span for every host and tick, which takes a third of the run time.
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| {
@@ -30,35 +30,35 @@ pub(crate) fn start() {
         .with_target(false)
         .with_timer(Prefix)
         .with_env_filter(filter)
-        .with_writer(Record);
-    // This fails only if there is a subscriber already. That one is used then.
+        .with_writer(TraceWriter);
+    // This fails only if a subscriber is already set, in which case that one is used.
     let _ = subscriber.try_init();
 }
 
-/// Sets the time of the simulation.
+/// Sets the simulation time.
 pub(crate) fn set_now(now: Duration) {
     NOW.set(now);
 }
 
-/// The time of the simulation, to the millisecond.
+/// The simulation time, to the millisecond.
 pub(crate) fn now() -> Duration {
     NOW.get()
 }
 
-/// Records an event, or an observation.
+/// Records an event or observation.
 pub(crate) fn line(who: &str, what: fmt::Arguments<'_>) {
     LINES.with_borrow_mut(|lines| {
-        // Writing to a vector does not fail.
+        // Writing to a vector cannot fail.
         let _ = writeln!(lines, "{:>6} {who}: {what}", NOW.get().as_millis());
     });
 }
 
-/// Writes the record to a file.
+/// Writes the trace to a file.
 pub(crate) fn save(path: &Path) -> io::Result<()> {
     LINES.with_borrow(|lines| std::fs::write(path, lines))
 }
 
-/// A hash of the whole record. If two runs have different hashes, their records differ.
+/// A hash of the entire trace. Runs with different hashes have different traces.
 pub(crate) fn digest() -> u64 {
     LINES.with_borrow(|lines| {
         lines.iter().fold(0xCBF2_9CE4_8422_2325, |hash: u64, byte| {
@@ -81,22 +81,22 @@ struct Prefix;
 
 impl FormatTime for Prefix {
     fn format_time(&self, to: &mut Writer<'_>) -> fmt::Result {
-        let host = Host::current();
-        write!(to, "{:>6} {}:", NOW.get().as_millis(), host.as_ref().and_then(Host::name).unwrap_or("-"))
+        let host = SimHost::current();
+        write!(to, "{:>6} {}:", NOW.get().as_millis(), host.as_ref().and_then(SimHost::name).unwrap_or("-"))
     }
 }
 
-struct Record;
+struct TraceWriter;
 
-impl<'a> MakeWriter<'a> for Record {
-    type Writer = Record;
+impl<'a> MakeWriter<'a> for TraceWriter {
+    type Writer = TraceWriter;
 
-    fn make_writer(&'a self) -> Record {
-        Record
+    fn make_writer(&'a self) -> TraceWriter {
+        TraceWriter
     }
 }
 
-impl Write for Record {
+impl Write for TraceWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         LINES.with_borrow_mut(|lines| lines.extend_from_slice(bytes));
         Ok(bytes.len())

@@ -1,4 +1,4 @@
-//! State that all parts of a run share. They all run on one thread.
+//! State shared by all parts of a run, which all execute on one thread.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::sim::Host;
+use rustidocs_runtime::sim::SimHost;
 use shared::names::DocumentId;
 use tokio::time::sleep;
 
@@ -14,15 +14,15 @@ use crate::authors::Authors;
 use crate::invariants::epochs::Epochs;
 use crate::invariants::one_writer::Writers;
 use crate::oracle::Oracle;
-use crate::plan::{Fault, Plan};
+use crate::plan::{SimFault, Plan};
 use crate::spreadsheet::{self, SheetUser};
 use crate::trace;
 
-/// Number of nodes. The first half of them are the first primaries.
+/// Number of nodes. The first half are the initial primaries.
 pub(crate) const NODES: usize = 6;
 /// Number of primaries.
 pub(crate) const PRIMARIES: usize = 3;
-/// Port of the nodes.
+/// Node port.
 pub(crate) const PORT: u16 = 6379;
 
 /// The databases that have keys.
@@ -30,42 +30,42 @@ pub(crate) const DATABASES: [&str; 2] = ["0", "1"];
 
 /// Number of document services.
 pub(crate) const SERVICES: usize = 2;
-/// Number of people who edit.
+/// Number of editing users.
 pub(crate) const DESKS: usize = 3;
 
-/// Most faults that are reported.
+/// Maximum number of reported failures.
 const FAULTS_MAX: usize = 12;
 
 /// The stage of the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Stage {
+pub(crate) enum SimStage {
     /// The cluster is being formed.
     Forming,
-    /// Clients write, faults happen.
+    /// Clients write while faults are injected.
     Load,
     /// No more faults, no more writes.
     Healing,
-    /// Nodes show their logs.
+    /// Nodes dump their logs.
     Showing,
 }
 
-/// The log of a node. For each range, it has the bytes, if the log exists from its beginning.
-pub(crate) type ShownLog = Vec<Option<Vec<u8>>>;
+/// A node's log: the bytes of each range whose log exists from the beginning.
+pub(crate) type LogDump = Vec<Option<Vec<u8>>>;
 
-/// A node, as the run sees it.
+/// The simulation's view of a node.
 #[derive(Debug, Default)]
-pub(crate) struct Machine {
+pub(crate) struct NodeMachine {
     pub(crate) name: String,
-    pub(crate) host: Host,
+    pub(crate) host: SimHost,
     /// The node does not start before this time.
     pub(crate) down_until: Cell<Duration>,
-    /// Its log, once the run asks for it.
-    pub(crate) shown: RefCell<Option<ShownLog>>,
+    /// Its log, once requested.
+    pub(crate) shown: RefCell<Option<LogDump>>,
     /// True if its log must be removed before it starts.
     pub(crate) wipe: Cell<bool>,
-    /// Chooses a file and a bit in it, which is flipped before the next start.
+    /// Selects a file and bit to flip before the next start.
     pub(crate) flip: Cell<Option<u64>>,
-    /// Number of copies in sync when it was last seen as primary. 0 if it is not a primary.
+    /// In-sync copy count when last observed as primary, or 0 if it is not a primary.
     pub(crate) in_sync: Cell<usize>,
     /// Number of times that its process has started.
     pub(crate) boots: Cell<u32>,
@@ -75,13 +75,13 @@ pub(crate) struct Machine {
 #[derive(Debug, Default)]
 pub(crate) struct Computer {
     pub(crate) name: String,
-    pub(crate) host: Host,
+    pub(crate) host: SimHost,
     /// The computer does not start before this time.
     pub(crate) down_until: Cell<Duration>,
 }
 
 impl Computer {
-    /// Waits until the computer may start.
+    /// Waits until the computer can start.
     pub(crate) async fn wait_until_up(&self) {
         while trace::now() < self.down_until.get() {
             sleep(Duration::from_millis(1)).await;
@@ -89,17 +89,17 @@ impl Computer {
     }
 }
 
-/// A computer with a person at a window.
+/// A computer with a user running the desktop app.
 #[derive(Debug, Default)]
-pub(crate) struct Desk {
+pub(crate) struct Desktop {
     pub(crate) computer: Computer,
-    /// The document as the window shows it.
+    /// The document as the app displays it.
     pub(crate) shown: RefCell<String>,
-    /// The last word that was typed in the window.
+    /// The last word typed in the app.
     pub(crate) last_word: RefCell<String>,
     /// The last round in which a word was typed.
     pub(crate) round: Cell<u32>,
-    /// True if the window shows that it is connected and that everything is saved.
+    /// True if the app reports that it is connected and fully saved.
     pub(crate) settled: Cell<bool>,
 }
 
@@ -107,54 +107,54 @@ pub(crate) struct Desk {
 pub(crate) struct World {
     pub(crate) seed: u64,
     pub(crate) plan: Plan,
-    pub(crate) stage: Cell<Stage>,
-    pub(crate) machines: Vec<Machine>,
+    pub(crate) stage: Cell<SimStage>,
+    pub(crate) machines: Vec<NodeMachine>,
     pub(crate) services: Vec<Computer>,
-    pub(crate) desks: Vec<Desk>,
+    pub(crate) desks: Vec<Desktop>,
     pub(crate) sheet_users: Vec<SheetUser>,
-    /// The document that people edit.
+    /// The document that users edit.
     pub(crate) document: DocumentId,
-    /// The current round. After all repairs, people type one word in each round. Before that, it is 0.
+    /// The current round. After all repairs, users type one word per round. Until then, it is 0.
     pub(crate) round: Cell<u32>,
     pub(crate) authors: RefCell<Authors>,
     pub(crate) oracle: RefCell<Oracle>,
     pub(crate) epochs: RefCell<Epochs>,
     pub(crate) writers: RefCell<Writers>,
-    /// The first and the number of slots that are about to move to another node, and the time until which
-    /// this is likely. Clients write more often to these slots.
+    /// The start and count of the slots about to migrate, and the time until which that is likely. Clients
+    /// write to these slots more often.
     pub(crate) leaving: Cell<(u16, u16, Duration)>,
-    /// All faults that were found, in order.
+    /// All detected failures, in order.
     pub(crate) faults: RefCell<Vec<String>>,
-    /// Number of times that something happened, by its name.
+    /// Event counts, by name.
     pub(crate) counts: RefCell<BTreeMap<&'static str, u64>>,
-    /// One key for each slot that was moved by hand.
+    /// One key for each manually migrated slot.
     pub(crate) moved: RefCell<Vec<String>>,
-    /// Commands that an administrator must send to nodes.
-    pub(crate) orders: RefCell<Vec<Fault>>,
+    /// Pending admin commands for nodes.
+    pub(crate) orders: RefCell<Vec<SimFault>>,
 }
 
 impl World {
-    /// The shared state of a run with this seed and plan.
+    /// Creates the shared state for a seed and plan.
     ///
     /// # Errors
-    /// The name of the document is invalid. This would be a defect in the simulation.
+    /// Fails if the document name is invalid, which would be a simulator bug.
     pub(crate) fn new(seed: u64, plan: Plan) -> Result<Rc<World>, String> {
-        let machine = |number| Machine { name: format!("n{}", number + 1), ..Machine::default() };
+        let machine = |number| NodeMachine { name: format!("n{}", number + 1), ..NodeMachine::default() };
         let computer = |letter: char, number: usize| Computer {
             name: format!("{letter}{}", number + 1),
             ..Computer::default()
         };
-        // The shard of the document depends on its name.
+        // The document's name determines its shard.
         let document = format!("notes-{}", Rng::from_seed(seed).below(1_000));
         Ok(Rc::new(World {
             seed,
             plan,
-            stage: Cell::new(Stage::Forming),
+            stage: Cell::new(SimStage::Forming),
             machines: (0..NODES).map(machine).collect(),
             services: (0..SERVICES).map(|number| computer('s', number)).collect(),
             sheet_users: spreadsheet::users(seed, |number| computer('u', number)),
             desks: (0..DESKS)
-                .map(|number| Desk { computer: computer('d', number), ..Desk::default() })
+                .map(|number| Desktop { computer: computer('d', number), ..Desktop::default() })
                 .collect(),
             document: document.parse().map_err(|bad| format!("{document}: {bad}"))?,
             round: Cell::default(),
@@ -171,13 +171,13 @@ impl World {
     }
 
     /// Begins the next stage.
-    pub(crate) fn enter(&self, stage: Stage) {
+    pub(crate) fn enter(&self, stage: SimStage) {
         trace::line("run", format_args!("{stage:?}"));
         self.stage.set(stage);
     }
 
-    /// Reports a fault.
-    pub(crate) fn fault(&self, what: String) {
+    /// Reports a failure.
+    pub(crate) fn report_failure(&self, what: String) {
         trace::line("FAULT", format_args!("{what}"));
         let mut faults = self.faults.borrow_mut();
         if faults.len() < FAULTS_MAX {
@@ -187,11 +187,11 @@ impl World {
 
     /// Counts an event.
     pub(crate) fn count(&self, what: &'static str) {
-        self.count_more(what, 1);
+        self.count_by(what, 1);
     }
 
-    /// Counts an event that happened several times.
-    pub(crate) fn count_more(&self, what: &'static str, times: u64) {
+    /// Counts several occurrences of an event.
+    pub(crate) fn count_by(&self, what: &'static str, times: u64) {
         *self.counts.borrow_mut().entry(what).or_default() += times;
     }
 }

@@ -1,6 +1,6 @@
-//! Generates a program's man pages and shell completions for `cargo xtask package`.
+//! Generates a binary's man pages and shell completions for `cargo xtask package`.
 //!
-//! This is a separate crate so that neither xtask nor the programs have to compile the generators.
+//! This is a separate crate so that neither xtask nor the binaries have to compile the generators.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -25,8 +25,8 @@ fn main() -> io::Result<()> {
     let Flags { program, share, date } = Flags::parse();
     let name = program.file_name().unwrap_or_default().to_string_lossy();
     let command = match &*name {
-        "rustidocs" => desktop_client::command_line::Flags::command(),
-        "rustidocs-server" => doc_service::config::Flags::command(),
+        "rustidocs" => desktop_client::command_line::DesktopArgs::command(),
+        "rustidocs-server" => doc_service::config::ServerFlags::command(),
         "rustidocs-node" => node::command(&program)?,
         _ => return Err(io::Error::other(format!("unknown program: {name}"))),
     };

@@ -8,10 +8,10 @@ use clap::{Arg, ArgAction, Command, ValueHint};
 
 pub(crate) fn command(program: &Path) -> io::Result<Command> {
     let path = |name| Arg::new(name).value_hint(ValueHint::AnyPath);
-    let config = path("FILE.conf").help("Configuration file in the format of redis.conf");
+    let config = path("FILE.conf").help("Configuration file in redis.conf format");
     let directory = path("DIR").required(true).help("Data directory");
     let mut node = Command::new("rustidocs-node")
-        .about("Run a node of a Redis-compatible cluster")
+        .about("Run a Redis-compatible cluster node")
         .long_about("Runs a node until SIGTERM. Settings have the same names as in redis-server and are given as \
              --NAME VALUE. The most common ones are listed here with their defaults. CONFIG GET '*' lists them all.")
         .arg(&config)
@@ -19,8 +19,8 @@ pub(crate) fn command(program: &Path) -> io::Result<Command> {
         .arg(Arg::new("version").long("version").action(ArgAction::SetTrue).help("Print version"));
     for subcommand in [
         Command::new("local").about("Run several nodes that form a cluster"),
-        Command::new("machine").about("Run the two nodes of rustidocs-server --machine").arg(&config),
-        Command::new("rebalance").about("Spread the slots of a cluster evenly"),
+        Command::new("machine").about("Run the two nodes used by rustidocs-server --machine").arg(&config),
+        Command::new("rebalance").about("Distribute slots evenly across the cluster"),
         Command::new("check").about("Report damaged files").arg(&directory),
         Command::new("repair").about("Repair damaged files").arg(&directory),
     ] {

@@ -1,47 +1,50 @@
-//! Measures the failover after a primary was killed, and the cost of writes at QUORUM.
+//! Measures failover after a primary is killed, and the cost of QUORUM writes.
 
 use std::process::{Command, Stdio};
 
-use super::report::{Goal, Row, Section, figure};
-use crate::child::{cargo_command, finish};
-use crate::repository::built;
+use super::report::{Goal, ReportRow, ReportSection, json_metric};
+use crate::child::{cargo_command, run_to_completion};
+use crate::repository::profile_dir;
 
-/// The table of this part.
-pub(super) fn measure() -> Result<Vec<Section>, String> {
-    let json = example("failover", &["-p", "rustidocs-runtime", "--features", "testing"])?;
-    let saved = example("saved_again", &["-p", "doc-service", "--bins"])?;
-    let (saved_ms, most_ms) = (figure(&saved, "saved_again_ms")?, figure(&saved, "saved_again_max_ms")?);
-    let (ours, redis) = (figure(&json, "ours_ms")?, figure(&json, "redis_ms")?);
-    let (one, quorum) = (figure(&json, "one_per_second")?, figure(&json, "quorum_per_second")?);
+/// Runs this benchmark and returns its table.
+pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
+    let json = run_example("failover", &["-p", "rustidocs-runtime", "--features", "testing"])?;
+    let saved = run_example("failover_save_latency", &["-p", "doc-service", "--bins"])?;
+    let (saved_ms, most_ms) = (json_metric(&saved, "failover_save_latency_ms")?, json_metric(&saved, "saved_again_max_ms")?);
+    let (ours, redis) = (json_metric(&json, "ours_ms")?, json_metric(&json, "redis_ms")?);
+    let (one, quorum) = (json_metric(&json, "one_per_second")?, json_metric(&json, "quorum_per_second")?);
     let rows = vec![
-        Row {
-            what: "from the kill of a primary until its slots take a write, ms".into(),
+        ReportRow {
+            what: "time from killing a primary until its slots accept a write, ms".into(),
             ours: format!("{ours:.0}"),
             peer: format!("{redis:.0}"),
             figure: ours,
             goal: Goal::AtMost(1_600.0),
         },
-        Row {
-            what: "from that write until everything typed by then is saved, ms".into(),
-            ours: format!("{saved_ms:.0} (at most {most_ms:.0})"),
+        ReportRow {
+            what: "time from that write until all pending edits are saved, ms".into(),
+            ours: format!("{saved_ms:.0} (max {most_ms:.0})"),
             peer: String::new(),
             figure: saved_ms,
             goal: Goal::AtMost(1_000.0),
         },
-        Row {
-            what: "SET at pipeline 16: throughput with QUORUM, divided by that with ONE".into(),
-            ours: format!("{quorum:.0}/s of {one:.0}/s"),
+        ReportRow {
+            what: "SET at pipeline 16: throughput, QUORUM vs. ONE".into(),
+            ours: format!("{quorum:.0}/s vs. {one:.0}/s"),
             peer: String::new(),
             figure: quorum / one,
             goal: Goal::AtLeast(0.5),
         },
     ];
-    let how = "Three primaries have a replica each. Every node is a process. The node timeout is 1 s, and \
-         the log is synced every second.\n\n- **Killed primary:** 10 kills each, in turn with \
-         redis-server, while four clients write.\n- **Saved again:** 10 kills of the primary of a \
-         document, while somebody types 20 letters a second.\n- **QUORUM:** 50 clients write values \
-         of 100 bytes to one shard, five rounds in turn. They share the cores with the nodes.";
-    Ok(vec![Section {
+    let how = "The cluster has three primaries with one replica each, and every node runs in its own \
+               process. The node timeout is 1 s, and the log is synced every second.\n\n\
+               - **Failover:** a primary is killed 10 times while four clients write, alternating with \
+               redis-server.\n\
+               - **Save recovery:** a document's primary is killed 10 times while a user types 20 \
+               characters per second.\n\
+               - **QUORUM:** 50 clients write 100-byte values to one shard for five alternating rounds. \
+               The clients share CPU cores with the nodes.";
+    Ok(vec![ReportSection {
         title: "Failover and consistency".into(),
         peer: "redis-server",
         how: how.into(),
@@ -49,12 +52,12 @@ pub(super) fn measure() -> Result<Vec<Section>, String> {
     }])
 }
 
-/// Builds an example and runs it. Returns everything that it prints.
-fn example(name: &str, words: &[&str]) -> Result<String, String> {
+/// Builds and runs an example, and returns its output.
+fn run_example(name: &str, words: &[&str]) -> Result<String, String> {
     let mut build = cargo_command();
     build.args(["build", "--release", "--example", name]).args(words);
-    finish(build)?;
-    let output = Command::new(built("release").join("examples").join(name))
+    run_to_completion(build)?;
+    let output = Command::new(profile_dir("release").join("examples").join(name))
         .stderr(Stdio::inherit())
         .output()
         .map_err(|error| format!("{name}: {error}"))?;

@@ -1,13 +1,13 @@
-//! Counts answered writes that are lost when a process is stopped.
+//! Counts acknowledged writes that are lost when a process is stopped.
 
 use std::process::{Command, Stdio};
 
-use super::report::{Goal, Row, Section, figure};
-use crate::child::{cargo_command, finish};
-use crate::repository::built;
+use super::report::{Goal, ReportRow, ReportSection, json_metric};
+use crate::child::{cargo_command, run_to_completion};
+use crate::repository::profile_dir;
 
-/// The table of this part.
-pub(super) fn measure() -> Result<Vec<Section>, String> {
+/// Runs this benchmark and returns its table.
+pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
     let mut build = cargo_command();
     build.args([
         "build",
@@ -19,16 +19,16 @@ pub(super) fn measure() -> Result<Vec<Section>, String> {
         "--features",
         "testing",
     ]);
-    finish(build)?;
-    let output = Command::new(built("release").join("examples/losses"))
+    run_to_completion(build)?;
+    let output = Command::new(profile_dir("release").join("examples/losses"))
         .stderr(Stdio::inherit())
         .output()
         .map_err(|error| format!("losses: {error}"))?;
     let json = String::from_utf8_lossy(&output.stdout).into_owned();
     let row = |case: &str, level: &str, what: &str, most: Option<f64>| {
         let (lost, redis) =
-            (figure(&json, &format!("{case}_{level}"))?, figure(&json, &format!("{case}_redis"))?);
-        Ok::<Row, String>(Row {
+            (json_metric(&json, &format!("{case}_{level}"))?, json_metric(&json, &format!("{case}_redis"))?);
+        Ok::<ReportRow, String>(ReportRow {
             what: format!("{what}, {}: writes lost", level.to_uppercase()),
             ours: format!("{lost:.0}"),
             peer: format!("{redis:.0}"),
@@ -36,18 +36,19 @@ pub(super) fn measure() -> Result<Vec<Section>, String> {
             goal: Goal::AtMost(most.unwrap_or(redis)),
         })
     };
-    let stalled = "a replica stalls 0.5 s before its primary is killed";
-    let stopped = "a primary is stopped for two node timeouts and wakes";
+    let stalled = "a replica stalls for 0.5 s before its primary is killed";
+    let stopped = "a primary is paused for two node timeouts and then resumes";
     let rows = vec![
         row("stalled", "one", stalled, None)?,
         row("stalled", "quorum", stalled, Some(0.0))?,
         row("stopped", "one", stopped, Some(0.0))?,
         row("stopped", "quorum", stopped, Some(0.0))?,
     ];
-    let how = "Three primaries have a replica each. Every node is a process. The node timeout is 1 s, and \
-         the log is synced every second. Eight clients send 40,000 INCR a second together.\n\nA write \
-         is lost if it was answered and is not there after the failover. Of five rounds in turn, the \
-         table has our worst, and the median of redis-server. redis-server has no QUORUM, so both rows have \
-         the same figure.";
-    Ok(vec![Section { title: "Lost writes".into(), peer: "redis-server", how: how.into(), rows }])
+    let how = "The cluster has three primaries with one replica each, and every node runs in its own \
+               process. The node timeout is 1 s, and the log is synced every second. Eight clients send a \
+               total of 40,000 INCR commands per second.\n\n\
+               A write counts as lost if it was acknowledged but is missing after the failover. The table \
+               shows our worst result and redis-server's median over five alternating rounds. \
+               redis-server has no QUORUM mode, so both rows show the same value for it.";
+    Ok(vec![ReportSection { title: "Lost writes".into(), peer: "redis-server", how: how.into(), rows }])
 }

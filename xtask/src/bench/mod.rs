@@ -1,45 +1,45 @@
 //! Measures speed and size, and writes the results to `docs/BENCHMARKS.md`.
 //!
-//! Absolute times mean little on a shared machine. So figures are compared with those of another program, if
-//! there is one. Both are measured in turn, round by round. The result is the median of the rounds' ratios.
+//! Absolute timings mean little on a shared machine, so results are compared with a baseline where one
+//! exists. The two alternate in each round, and the result is the median of the per-round ratios.
 //!
 //! # Layout
 //!
-//! - [`node`]: our node, Valkey and Redis: throughput, CPU time for an operation, memory for a key.
-//! - [`encryption`]: the cost of TLS for a node.
+//! - [`node`]: our node, Valkey and Redis: throughput, CPU time per operation, memory per key.
+//! - [`encryption`]: a node's TLS overhead.
 //! - [`service`]: our document service and Hocuspocus.
-//! - [`sheets`]: the cost of a large sheet, and of many sheets, for the service.
-//! - [`documents`]: the time of a keystroke, and the number of edits that the service applies in a second.
-//! - [`window`]: the frames of a sheet, and opening a long document.
-//! - [`failover`]: the failover after a primary was killed, and the cost of QUORUM.
-//! - [`losses`]: answered writes that are lost when processes are stopped.
-//! - [`jobs`]: accepted jobs that queues lose at a failover.
-//! - [`moving`]: slots that move under load.
-//! - [`publish`]: the cost of a published message for all nodes of a cluster.
-//! - [`report`]: tables of figures and their goals, as Markdown.
+//! - [`sheets`]: the service's cost for one large spreadsheet, and for many.
+//! - [`documents`]: keystroke latency and the service's edit throughput.
+//! - [`desktop`]: spreadsheet frame times, and opening a long document.
+//! - [`failover`]: failover after a primary is killed, and the cost of QUORUM.
+//! - [`losses`]: acknowledged writes lost when processes are stopped.
+//! - [`jobs`]: accepted jobs that queues lose in a failover.
+//! - [`migration`]: slot migration under load.
+//! - [`publish`]: the cluster-wide cost of a published message.
+//! - [`report`]: Markdown tables of results and goals.
 
 mod documents;
 mod encryption;
 mod failover;
 mod jobs;
 mod losses;
-mod moving;
+mod migration;
 mod node;
 mod publish;
 mod report;
 mod server;
 mod service;
 mod sheets;
-mod window;
+mod desktop;
 
 pub(crate) use server::free_port;
 
-use crate::Outcome;
-use crate::child::{cargo_command, finish};
+use crate::TaskResult;
+use crate::child::{cargo_command, run_to_completion};
 use crate::repository::root;
 use crate::setup;
 
-/// All parts, in the order in which they run.
+/// All benchmarks, in run order.
 const PARTS: [&str; 11] = [
     "node",
     "encryption",
@@ -54,21 +54,21 @@ const PARTS: [&str; 11] = [
     "publish",
 ];
 
-/// Number of rounds of the parts that compare programs in turn.
+/// Number of rounds for comparative benchmarks.
 const ROUNDS: usize = 5;
 
-/// Runs the named parts, or all [`PARTS`], and writes the report. With `--short`, there is one round, and the
-/// report is only printed.
-pub(crate) fn bench(arguments: &[String]) -> Outcome {
+/// Runs the named benchmarks, or all [`PARTS`], and writes the report. `--short` runs one round and only
+/// prints the report.
+pub(crate) fn bench(arguments: &[String]) -> TaskResult {
     let (options, parts): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|word| word.starts_with("--"));
     if let Some(unknown) = parts.iter().find(|part| !PARTS.contains(part)) {
-        return Err(format!("no such benchmark: {unknown} (there are: {})", PARTS.join(", ")));
+        return Err(format!("unknown benchmark: {unknown} (available: {})", PARTS.join(", ")));
     }
     let rounds = match options[..] {
         [] => ROUNDS,
         ["--short"] => 1,
-        _ => return Err(format!("no such option: {} (there is: --short)", options.join(" "))),
+        _ => return Err(format!("unknown option: {} (available: --short)", options.join(" "))),
     };
     let parts = if parts.is_empty() { PARTS.to_vec() } else { parts };
     setup::packages(setup::Purpose::Test)?;
@@ -83,7 +83,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     } else {
         build.args(["--example", "load", "-p", "cluster", "-p", "doc-service"]);
     }
-    finish(build)?;
+    run_to_completion(build)?;
     let mut sections = Vec::new();
     for part in PARTS.into_iter().filter(|part| parts.contains(part)) {
         sections.extend(match part {
@@ -95,9 +95,9 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
             "failover" => failover::measure()?,
             "losses" => losses::measure()?,
             "jobs" => jobs::measure(rounds)?,
-            "moving" => moving::measure()?,
+            "moving" => migration::measure()?,
             "publish" => publish::measure()?,
-            _ => window::measure()?,
+            _ => desktop::measure()?,
         });
     }
     report::publish(&sections, rounds == ROUNDS)

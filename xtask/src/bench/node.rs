@@ -1,86 +1,86 @@
-//! Compares our node with Valkey and Redis: throughput, CPU time for an operation, memory for a key.
+//! Compares our node with Valkey and Redis: throughput, CPU time per operation, memory per key.
 
 use std::process::Command;
 
-use super::report::{Goal, Row, Section, figure, median};
-use super::server::{Kind, Server};
+use super::report::{Goal, ReportRow, ReportSection, json_metric, median};
+use super::server::{ServerKind, BenchServer};
 use crate::child::output;
 use crate::repository::root;
 
 /// Number of keys in each server.
 const KEYS: usize = 1_000_000;
 
-/// Number of jobs in a round of BullMQ.
+/// Number of jobs per BullMQ round.
 const JOBS: u32 = 10_000;
 
-const VALKEY: Kind = Kind::Other("valkey-server", "9.1");
+const VALKEY: ServerKind = ServerKind::Other("valkey-server", "9.1");
 
 /// Our node, then the others.
-const SERVERS: [(&str, Kind); 3] =
-    [("RustiDocs", Kind::Ours), ("Valkey", VALKEY), ("Redis", Kind::Other("redis-server", "8.8"))];
+const SERVERS: [(&str, ServerKind); 3] =
+    [("RustiDocs", ServerKind::Ours), ("Valkey", VALKEY), ("Redis", ServerKind::Other("redis-server", "8.8"))];
 
 /// A rate limiter, which calls three commands.
 const SCRIPT: &str = "local count = redis.call('incr', KEYS[1]) redis.call('pexpire', KEYS[1], ARGV[1]) \
                       return {count, redis.call('pttl', KEYS[1])}";
 
-/// Commands for each server, and the goal for our node.
-pub(super) struct Load {
+/// A workload for each server, and our node's goal.
+pub(super) struct Workload {
     /// Name of the command, as in `redis-benchmark -t`; or `evalsha`, or `bullmq`.
     command: &'static str,
     value_bytes: u32,
     pipeline: u32,
-    /// Number of requests in a round.
+    /// Number of requests per round.
     requests: u32,
-    /// The least throughput or the most CPU time, as a ratio to the better of the others.
+    /// Minimum throughput or maximum CPU time, relative to the best other server.
     goal: Goal,
 }
 
-impl Load {
-    pub(super) const fn new(command: &'static str, value_bytes: u32, pipeline: u32, goal: Goal) -> Load {
-        Load { command, value_bytes, pipeline, requests: if pipeline == 1 { 100_000 } else { 500_000 }, goal }
+impl Workload {
+    pub(super) const fn new(command: &'static str, value_bytes: u32, pipeline: u32, goal: Goal) -> Workload {
+        Workload { command, value_bytes, pipeline, requests: if pipeline == 1 { 100_000 } else { 500_000 }, goal }
     }
 }
 
-const GET: Load = Load::new("get", 100, 1, Goal::AtMost(0.85));
-const SET: Load = Load::new("set", 100, 1, Goal::AtMost(0.85));
-const PIPELINED_SET: Load = Load::new("set", 100, 16, Goal::AtLeast(1.8));
-const BULLMQ: Load = Load { requests: JOBS, ..Load::new("bullmq", 0, 1, Goal::AtLeast(1.1)) };
+const GET: Workload = Workload::new("get", 100, 1, Goal::AtMost(0.85));
+const SET: Workload = Workload::new("set", 100, 1, Goal::AtMost(0.85));
+const PIPELINED_SET: Workload = Workload::new("set", 100, 16, Goal::AtLeast(1.8));
+const BULLMQ: Workload = Workload { requests: JOBS, ..Workload::new("bullmq", 0, 1, Goal::AtLeast(1.1)) };
 
-/// A load with the length of the values that the servers have for it, bytes.
-const WITHOUT_LOG: [(usize, &[Load]); 2] = [
-    (100, &[GET, SET, Load::new("get", 100, 16, Goal::AtLeast(1.6)), PIPELINED_SET]),
+/// Workloads, with the size of the servers' values in bytes.
+const WITHOUT_LOG: [(usize, &[Workload]); 2] = [
+    (100, &[GET, SET, Workload::new("get", 100, 16, Goal::AtLeast(1.6)), PIPELINED_SET]),
     (
         3,
         &[
-            Load::new("get", 3, 16, Goal::AtLeast(1.3)),
-            Load::new("set", 3, 16, Goal::AtLeast(1.3)),
-            Load::new("incr", 0, 16, Goal::AtLeast(1.3)),
-            Load::new("hset", 3, 16, Goal::AtLeast(1.3)),
-            Load::new("evalsha", 0, 1, Goal::AtLeast(1.1)),
-            Load { requests: 200_000, ..Load::new("evalsha", 0, 16, Goal::AtLeast(1.1)) },
+            Workload::new("get", 3, 16, Goal::AtLeast(1.3)),
+            Workload::new("set", 3, 16, Goal::AtLeast(1.3)),
+            Workload::new("incr", 0, 16, Goal::AtLeast(1.3)),
+            Workload::new("hset", 3, 16, Goal::AtLeast(1.3)),
+            Workload::new("evalsha", 0, 1, Goal::AtLeast(1.1)),
+            Workload { requests: 200_000, ..Workload::new("evalsha", 0, 16, Goal::AtLeast(1.1)) },
             BULLMQ,
         ],
     ),
 ];
 
-/// All tables of this part. Each round measures all servers in turn.
-pub(super) fn measure(rounds: usize) -> Result<Vec<Section>, String> {
+/// Runs this benchmark. Each round measures all servers in turn.
+pub(super) fn measure(rounds: usize) -> Result<Vec<ReportSection>, String> {
     let with_log = throughput(true, &[(100, &[SET, PIPELINED_SET])], rounds)?;
     Ok(vec![throughput(false, &WITHOUT_LOG, rounds)?, with_log, memory()?])
 }
 
-pub(super) struct Measured {
+pub(super) struct Measurement {
     per_second: f64,
-    /// Processor time of the server for an operation, microseconds.
+    /// Server CPU time per operation, in microseconds.
     pub(super) cpu_us: f64,
 }
 
-fn throughput(appendonly: bool, groups: &[(usize, &[Load])], rounds: usize) -> Result<Section, String> {
+fn throughput(appendonly: bool, groups: &[(usize, &[Workload])], rounds: usize) -> Result<ReportSection, String> {
     let mut rows = Vec::new();
     for (value_bytes, loads) in groups {
         let mut servers = Vec::new();
         for (_, kind) in SERVERS {
-            let server = Server::start(kind, appendonly)?;
+            let server = BenchServer::start(kind, appendonly)?;
             server.fill(KEYS, "SET", &"x".repeat(*value_bytes))?;
             servers.push(server);
         }
@@ -89,24 +89,24 @@ fn throughput(appendonly: bool, groups: &[(usize, &[Load])], rounds: usize) -> R
             rows.push(load.row(&(0..rounds).map(round).collect::<Result<Vec<_>, _>>()?));
         }
     }
-    let with = if appendonly { "with appendfsync everysec" } else { "without a log" };
-    Ok(Section {
-        title: format!("Node against Valkey and Redis, {with}"),
+    let with = if appendonly { "with appendfsync everysec" } else { "without persistence" };
+    Ok(ReportSection {
+        title: format!("Node vs. Valkey and Redis, {with}"),
         peer: "the better of Valkey 9.1 and Redis 8.8",
         how: format!(
-            "`redis-benchmark -c 50 -r {KEYS}` runs against three servers, which have {KEYS} keys. There are \
-             {rounds} rounds in turn. The processor time is the user and system time of the server for one \
-             operation. The result compares throughput if its goal is a least value, and otherwise processor time."
+            "`redis-benchmark -c 50 -r {KEYS}` runs against three servers, each holding {KEYS} keys, for \
+             {rounds} alternating rounds. CPU time is the server's user and system time per operation. \
+             The result compares throughput where the goal is a minimum (≥), and CPU time otherwise."
         ),
         rows,
     })
 }
 
-impl Load {
-    /// Compares our node with the better of the others. Each round has the figures of all [`SERVERS`].
-    fn row(&self, rounds: &[Vec<Measured>]) -> Row {
+impl Workload {
+    /// Compares our node with the best other server. Each round has results for all [`SERVERS`].
+    fn row(&self, rounds: &[Vec<Measurement>]) -> ReportRow {
         let middle =
-            |figure: &dyn Fn(&[Measured]) -> f64| median(rounds.iter().map(|round| figure(round)).collect());
+            |figure: &dyn Fn(&[Measurement]) -> f64| median(rounds.iter().map(|round| figure(round)).collect());
         let ratio = |other: usize| match self.goal {
             Goal::AtLeast(_) => middle(&|round| round[0].per_second / round[other].per_second),
             Goal::AtMost(_) => middle(&|round| round[0].cpu_us / round[other].cpu_us),
@@ -120,7 +120,7 @@ impl Load {
             )
         };
         let what = match (self.command, self.value_bytes) {
-            ("bullmq", _) => "jobs through BullMQ, added and done".to_owned(),
+            ("bullmq", _) => "BullMQ jobs enqueued and completed".to_owned(),
             ("evalsha", _) => format!("EVALSHA with three calls, pipeline {}", self.pipeline),
             (command, 0) => format!("{}, pipeline {}", command.to_uppercase(), self.pipeline),
             (command, bytes) => {
@@ -128,26 +128,26 @@ impl Load {
             }
         };
         let peer = format!("{} ({})", words(better), SERVERS[better].0);
-        Row { what, ours: words(0), peer, figure: ratio(better), goal: self.goal }
+        ReportRow { what, ours: words(0), peer, figure: ratio(better), goal: self.goal }
     }
 
-    fn run(&self, server: &Server) -> Result<Measured, String> {
+    fn run(&self, server: &BenchServer) -> Result<Measurement, String> {
         self.run_with(server, &["-p", &server.port.to_string()])
     }
 
-    /// Runs the load with these options of redis-benchmark for the connection.
-    pub(super) fn run_with(&self, server: &Server, connection: &[&str]) -> Result<Measured, String> {
+    /// Runs the workload with these redis-benchmark connection options.
+    pub(super) fn run_with(&self, server: &BenchServer, connection: &[&str]) -> Result<Measurement, String> {
         let before = server.cpu_seconds();
         let per_second =
             if self.command == "bullmq" { self.jobs(server)? } else { self.commands(connection)? };
-        Ok(Measured { per_second, cpu_us: (server.cpu_seconds() - before) / f64::from(self.requests) * 1e6 })
+        Ok(Measurement { per_second, cpu_us: (server.cpu_seconds() - before) / f64::from(self.requests) * 1e6 })
     }
 
-    fn jobs(&self, server: &Server) -> Result<f64, String> {
+    fn jobs(&self, server: &BenchServer) -> Result<f64, String> {
         let mut node = Command::new("node");
         node.arg(root().join("cluster/tests/programs/js/bullmq-speed.mjs"));
         node.args([&server.port.to_string(), "node", &self.requests.to_string()]);
-        figure(&output(node)?, "per_second")
+        json_metric(&output(node)?, "per_second")
     }
 
     fn commands(&self, connection: &[&str]) -> Result<f64, String> {
@@ -162,39 +162,44 @@ impl Load {
             benchmark.args(["-t", self.command, "-d", &self.value_bytes.max(1).to_string()]);
         }
         let text = output(benchmark)?;
-        // The line is `"SET","120481.93",…`. It follows a line of headings.
+        // The line is `"SET","120481.93",…` and follows a header line.
         text.lines()
             .find(|line| line.to_ascii_lowercase().starts_with(&format!("\"{}", self.command)))
             .and_then(|line| line.split(',').nth(1))
             .and_then(|field| field.trim_matches('"').parse().ok())
-            .ok_or_else(|| format!("redis-benchmark printed no figure: {text}"))
+            .ok_or_else(|| format!("no result in redis-benchmark output: {text}"))
     }
 }
 
-fn memory() -> Result<Section, String> {
+fn memory() -> Result<ReportSection, String> {
     let words = |count: u32, pair: fn(u32) -> String| (0..count).map(pair).collect::<Vec<_>>().join(" ");
     let mut rows = Vec::new();
     for (what, keys, command, rest) in [
-        ("a string of 100 bytes", KEYS, "SET", "x".repeat(100)),
-        ("a hash of 10 fields", KEYS / 5, "HSET", words(10, |at| format!("field:{at} value:{at:010}"))),
-        ("a sorted set of 100", KEYS / 50, "ZADD", words(100, |at| format!("{} member:{at:04}", at * 1_009))),
+        ("100-byte string", KEYS, "SET", "x".repeat(100)),
+        ("hash with 10 fields", KEYS / 5, "HSET", words(10, |at| format!("field:{at} value:{at:010}"))),
+        (
+            "sorted set with 100 members",
+            KEYS / 50,
+            "ZADD",
+            words(100, |at| format!("{} member:{at:04}", at * 1_009)),
+        ),
     ] {
         let bytes = |kind| {
-            let server = Server::start(kind, false)?;
+            let server = BenchServer::start(kind, false)?;
             let empty = server.resident_bytes();
             server.fill(keys, command, &rest)?;
             Ok::<f64, String>((server.resident_bytes() - empty) / keys as f64)
         };
-        let (ours, valkey) = (bytes(Kind::Ours)?, bytes(VALKEY)?);
-        rows.push(Row {
-            what: format!("{what}, in each of {keys} keys"),
+        let (ours, valkey) = (bytes(ServerKind::Ours)?, bytes(VALKEY)?);
+        rows.push(ReportRow {
+            what: format!("{what}, {keys} keys"),
             ours: format!("{ours:.0} bytes"),
             peer: format!("{valkey:.0} bytes"),
             figure: ours / valkey,
             goal: Goal::AtMost(0.9),
         });
     }
-    let how = "The resident memory, less that of the empty server. Keys and the values of fields have 16 bytes, \
-               names of fields 7, and members 11. Scores are integers.";
-    Ok(Section { title: "Memory per key".into(), peer: "Valkey 9.1", how: how.into(), rows })
+    let how = "Resident memory, minus the baseline of an empty server. Keys and field values are 16 \
+               bytes, field names 7 bytes, and members 11 bytes. Scores are integers.";
+    Ok(ReportSection { title: "Memory per key".into(), peer: "Valkey 9.1", how: how.into(), rows })
 }

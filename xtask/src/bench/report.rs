@@ -1,33 +1,32 @@
-//! The report: tables of figures and their goals, as Markdown.
+//! The report: Markdown tables of results and goals.
 
 use std::fmt::Write as _;
 use std::fs;
 
-use crate::Outcome;
+use crate::TaskResult;
 use crate::repository::root;
 
-/// Width of the text of the page, characters.
+/// The report's line width, in characters.
 const COLUMNS: usize = 100;
 
-/// The beginning of the page.
+/// The report's introduction.
 const INTRODUCTION: &str = "\
 # Benchmarks
 
-This page tells how fast RustiDocs is. Where another program does the same, both are measured in
-turn on one machine, with release builds.
+This page shows how RustiDocs performs. Where a comparable product exists, release builds of both
+are measured in alternating rounds on the same machine.
 
-- *Result* is what the goal is about. Each round gives a ratio, ours divided by that of the other
-  program, and the result is the median of these ratios. It can differ a little from the ratio of
-  the two columns. Where there is no ratio, the result is our figure.
-- All figures are medians, unless the text says otherwise.
+- *Result* is the value that is checked against the goal. It is the median of the per-round ratios
+  of RustiDocs to the other product, so it can differ slightly from the ratio of the two columns.
+  Where no ratio applies, it is the RustiDocs measurement itself.
+- All measurements are medians unless noted otherwise.
 
-`cargo xtask bench` measures everything again and writes this page. With the names of parts it
-writes only their tables: `node`, `encryption`, `documents`, `service`, `sheets`, `window`,
-`failover`, `losses`, `jobs`, `moving`, `publish`. With `--short` there is one round, and the page
-stays as it is.
+`cargo xtask bench` reruns every benchmark and regenerates this page. To update only some tables,
+pass their names: `node`, `encryption`, `documents`, `service`, `sheets`, `window`, `failover`,
+`losses`, `jobs`, `moving`, `publish`. `--short` runs a single round and leaves this page unchanged.
 ";
 
-/// The goal for a figure.
+/// The goal for a measurement.
 #[derive(Clone, Copy)]
 pub(super) enum Goal {
     AtLeast(f64),
@@ -35,14 +34,14 @@ pub(super) enum Goal {
 }
 
 impl Goal {
-    fn reached(self, figure: f64) -> bool {
+    fn is_met(self, figure: f64) -> bool {
         match self {
             Goal::AtLeast(bound) => figure >= bound,
             Goal::AtMost(bound) => figure <= bound,
         }
     }
 
-    fn words(self) -> String {
+    fn describe(self) -> String {
         match self {
             Goal::AtLeast(bound) => format!("≥ {bound}"),
             Goal::AtMost(bound) => format!("≤ {bound}"),
@@ -50,34 +49,33 @@ impl Goal {
     }
 }
 
-/// One measured figure.
-pub(super) struct Row {
+/// One measurement.
+pub(super) struct ReportRow {
     /// Name of the measurement.
     pub(super) what: String,
     /// Our result, with its unit.
     pub(super) ours: String,
-    /// The result of the other program, with its unit. Empty if there is none.
+    /// The baseline result, with its unit. Empty if there is none.
     pub(super) peer: String,
-    /// The figure for the goal. It is the ratio of both results, or our result alone.
+    /// The value compared with the goal: the ratio of the two results, or ours alone.
     pub(super) figure: f64,
-    /// The goal for the figure.
+    /// The goal for that value.
     pub(super) goal: Goal,
 }
 
 /// A table, with its heading and a description of the measurement.
-pub(super) struct Section {
+pub(super) struct ReportSection {
     pub(super) title: String,
-    /// Name of the program that ours is compared with.
+    /// Name of the baseline.
     pub(super) peer: &'static str,
     pub(super) how: String,
-    pub(super) rows: Vec<Row>,
+    pub(super) rows: Vec<ReportRow>,
 }
 
-/// Prints the sections. If `writes`, they also replace the sections with the same titles in
-/// `docs/BENCHMARKS.md`.
-pub(super) fn publish(sections: &[Section], writes: bool) -> Outcome {
+/// Prints the sections. If `writes` is set, also replaces the matching sections in `docs/BENCHMARKS.md`.
+pub(super) fn publish(sections: &[ReportSection], writes: bool) -> TaskResult {
     let path = root().join("docs/BENCHMARKS.md");
-    let mut parts = read_parts(&fs::read_to_string(&path).unwrap_or_default());
+    let mut parts = parse_sections(&fs::read_to_string(&path).unwrap_or_default());
     for section in sections {
         let text = markdown(section);
         println!("{text}");
@@ -96,7 +94,7 @@ pub(super) fn publish(sections: &[Section], writes: bool) -> Outcome {
     fs::write(&path, page).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-fn read_parts(page: &str) -> Vec<(String, String)> {
+fn parse_sections(page: &str) -> Vec<(String, String)> {
     page.split("\n## ")
         .skip(1)
         .map(|part| {
@@ -106,16 +104,20 @@ fn read_parts(page: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-fn markdown(section: &Section) -> String {
+fn markdown(section: &ReportSection) -> String {
     let mut text = format!(
-        "## {}\n\n{}\n\nMachine: {}.\n\n| measured | RustiDocs | {} | result | goal | reached |\n|---|---|---|---|---|---|\n",
+        "## {}\n\n\
+         {}\n\n\
+         Machine: {}.\n\n\
+         | benchmark | RustiDocs | {} | result | goal | met |\n\
+         |---|---|---|---|---|---|\n",
         section.title,
         section.how.lines().map(wrap).collect::<Vec<_>>().join("\n"),
-        machine(),
+        describe_machine(),
         section.peer
     );
     for row in &section.rows {
-        let reached = if row.goal.reached(row.figure) { "yes" } else { "**no**" };
+        let reached = if row.goal.is_met(row.figure) { "yes" } else { "**no**" };
         let figure =
             if row.figure >= 100.0 { format!("{:.0}", row.figure) } else { format!("{:.2}", row.figure) };
         let _ = writeln!(
@@ -124,13 +126,13 @@ fn markdown(section: &Section) -> String {
             row.what,
             row.ours,
             row.peer,
-            row.goal.words()
+            row.goal.describe()
         );
     }
     text
 }
 
-/// Breaks a paragraph or a point of a list into lines of at most [`COLUMNS`] characters.
+/// Wraps a paragraph or list item to at most [`COLUMNS`] characters per line.
 fn wrap(paragraph: &str) -> String {
     let indent = if paragraph.starts_with("- ") { "  " } else { "" };
     let (mut text, mut column) = (String::new(), 0);
@@ -149,24 +151,23 @@ fn wrap(paragraph: &str) -> String {
     text
 }
 
-fn machine() -> String {
+fn describe_machine() -> String {
     let information = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let model =
-        information.lines().find_map(|line| line.strip_prefix("model name")).unwrap_or("unknown processor");
+    let model = information.lines().find_map(|line| line.strip_prefix("model name")).unwrap_or("unknown CPU");
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     format!("{} cores of {}, Linux {}", cores, model.trim_start_matches([' ', '\t', ':']), kernel.trim())
 }
 
-/// Finds the number with this name in the JSON of a load generator.
-pub(super) fn figure(json: &str, name: &str) -> Result<f64, String> {
-    let missing = || format!("no figure {name:?} in: {json}");
+/// Extracts a named number from a load generator's JSON.
+pub(super) fn json_metric(json: &str, name: &str) -> Result<f64, String> {
+    let missing = || format!("measurement {name:?} not found in: {json}");
     let (_, rest) = json.split_once(&format!("\"{name}\":")).ok_or_else(missing)?;
     let end = rest.find([',', '}', '\n']).unwrap_or(rest.len());
     rest[..end].trim().parse().map_err(|_| missing())
 }
 
-/// The median of some figures.
+/// The median of the measurements.
 pub(super) fn median(mut figures: Vec<f64>) -> f64 {
     figures.sort_by(f64::total_cmp);
     figures.get(figures.len() / 2).copied().unwrap_or(f64::NAN)
@@ -177,23 +178,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_figure_is_found_by_its_name() {
+    fn finds_metric_by_name() {
         let json = r#"{"clients":50,"latency_ms":{"p50": 1.25,"p99":7}}"#;
-        assert_eq!((figure(json, "p50"), figure(json, "p99")), (Ok(1.25), Ok(7.0)));
-        assert!(figure(json, "p95").is_err());
+        assert_eq!((json_metric(json, "p50"), json_metric(json, "p99")), (Ok(1.25), Ok(7.0)));
+        assert!(json_metric(json, "p95").is_err());
     }
 
     #[test]
-    fn a_long_point_of_a_list_continues_below_its_first_word() {
+    fn long_list_item_wraps_with_hanging_indent() {
         let long = format!("- {} last", "x".repeat(COLUMNS - 4));
         assert_eq!(wrap(&long), format!("- {}\n  last", "x".repeat(COLUMNS - 4)));
         assert_eq!(wrap("a short one"), "a short one");
     }
 
     #[test]
-    fn a_section_measured_again_replaces_the_old_one() {
+    fn remeasured_section_replaces_the_old_one() {
         let page = "# Benchmarks\n\nhow\n\n## A\n\nold a\n\n## B\n\nold b\n";
-        let parts = read_parts(page);
+        let parts = parse_sections(page);
         assert_eq!(parts.len(), 2);
         assert_eq!(parts[0], ("A".into(), "## A\n\nold a\n".into()));
     }

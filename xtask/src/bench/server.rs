@@ -1,4 +1,4 @@
-//! A server for measurements: our node or another one. The kernel gives its CPU time and memory.
+//! A server under benchmark, ours or a third party's. CPU time and memory come from the kernel.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -8,43 +8,43 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::repository::built;
+use crate::repository::profile_dir;
 use crate::test::from_conda_forge;
 
 const START_DEADLINE: Duration = Duration::from_secs(20);
 
-/// The program of the server.
+/// The server implementation.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum ServerKind {
     Ours,
     /// Debian's redis-server.
     Redis,
-    /// A server from conda-forge: its package, and its version.
+    /// A server from conda-forge, by package and version.
     Other(&'static str, &'static str),
 }
 
-/// A running server with its own folder. When it is dropped, the server ends and the folder is removed.
-pub(super) struct Server {
+/// A running server with its own directory. Dropping it stops the server and removes the directory.
+pub(super) struct BenchServer {
     pub(super) port: u16,
     child: Child,
     folder: PathBuf,
 }
 
-impl Server {
+impl BenchServer {
     /// Starts a standalone server, which owns every key.
-    pub(super) fn start(kind: Kind, appendonly: bool) -> Result<Server, String> {
-        Server::start_with(kind, appendonly, &[])
+    pub(super) fn start(kind: ServerKind, appendonly: bool) -> Result<BenchServer, String> {
+        BenchServer::start_with(kind, appendonly, &[])
     }
 
-    /// Does the same with more options, `--NAME VALUE`.
-    pub(super) fn start_with(kind: Kind, appendonly: bool, options: &[&str]) -> Result<Server, String> {
+    /// Starts a server with extra `--NAME VALUE` options.
+    pub(super) fn start_with(kind: ServerKind, appendonly: bool, options: &[&str]) -> Result<BenchServer, String> {
         let port = free_port()?;
         let folder = std::env::temp_dir().join(format!("rustidocs-bench-{}-{port}", std::process::id()));
         fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let program = match kind {
-            Kind::Ours => built("release").join("rustidocs-node"),
-            Kind::Redis => PathBuf::from("redis-server"),
-            Kind::Other(package, version) => from_conda_forge(package, version)?.join(package),
+            ServerKind::Ours => profile_dir("release").join("rustidocs-node"),
+            ServerKind::Redis => PathBuf::from("redis-server"),
+            ServerKind::Other(package, version) => from_conda_forge(package, version)?.join(package),
         };
         let child = Command::new(&program)
             .args([
@@ -64,11 +64,11 @@ impl Server {
             .stdout(Stdio::null())
             .spawn()
             .map_err(|error| format!("{}: {error}", program.display()))?;
-        let server = Server { port, child, folder };
+        let server = BenchServer { port, child, folder };
         let deadline = Instant::now() + START_DEADLINE;
         while TcpStream::connect(server.address()).is_err() {
             if Instant::now() > deadline {
-                return Err(format!("{} does not listen on port {port}", program.display()));
+                return Err(format!("{} is not listening on port {port}", program.display()));
             }
             thread::sleep(Duration::from_millis(20));
         }
@@ -79,16 +79,16 @@ impl Server {
         SocketAddr::from(([127, 0, 0, 1], self.port))
     }
 
-    /// CPU time used so far, user and system, seconds.
+    /// User and system CPU time so far, in seconds.
     pub(super) fn cpu_seconds(&self) -> f64 {
         let stat = fs::read_to_string(format!("/proc/{}/stat", self.child.id())).unwrap_or_default();
-        // The values are fields 14 and 15 (proc(5)). The name in field 2 may have spaces.
+        // The values are fields 14 and 15 (proc(5)). The name in field 2 may contain spaces.
         let fields: Vec<&str> = stat.rsplit(')').next().unwrap_or_default().split_whitespace().collect();
         let ticks: f64 = fields.iter().skip(11).take(2).filter_map(|field| field.parse::<f64>().ok()).sum();
         ticks / rustix::param::clock_ticks_per_second() as f64
     }
 
-    /// Resident memory, bytes.
+    /// Resident memory, in bytes.
     pub(super) fn resident_bytes(&self) -> f64 {
         let statm = fs::read_to_string(format!("/proc/{}/statm", self.child.id())).unwrap_or_default();
         let pages: f64 = statm.split_whitespace().nth(1).and_then(|field| field.parse().ok()).unwrap_or(0.0);
@@ -96,10 +96,11 @@ impl Server {
     }
 
     /// Runs a command on each of the keys `key:000000000000`, `key:000000000001` and so on (16 bytes each).
-    /// `rest` is what follows the key, as words with spaces between them.
+    /// `rest` holds the space-separated arguments after the key.
     pub(super) fn fill(&self, keys: usize, command: &str, rest: &str) -> Result<(), String> {
         const BATCH: usize = 1_000;
-        let failed = |error: std::io::Error| format!("filling port {}: {error}", self.port);
+        let failed =
+            |error: std::io::Error| format!("failed to populate the server on port {}: {error}", self.port);
         let stream = TcpStream::connect(self.address()).map_err(failed)?;
         let mut replies = BufReader::new(stream.try_clone().map_err(failed)?).lines();
         let mut writer = stream;
@@ -113,7 +114,7 @@ impl Server {
             writer.write_all(requests.as_bytes()).map_err(failed)?;
             for reply in replies.by_ref().take(batch.len()) {
                 if reply.map_err(failed)?.starts_with('-') {
-                    return Err(format!("port {} refused a {command}", self.port));
+                    return Err(format!("the server on port {} rejected {command}", self.port));
                 }
             }
         }
@@ -121,7 +122,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for BenchServer {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

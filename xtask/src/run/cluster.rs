@@ -1,7 +1,7 @@
-//! Starts six nodes, and forms a cluster of three primaries with a replica each.
+//! Starts six nodes and forms a cluster of three primaries with one replica each.
 //!
-//! Every step first checks the current state. So a stopped cluster starts again with its data, and an
-//! interrupted start can go on.
+//! Every step checks the current state first, so a stopped cluster restarts with its data and an interrupted
+//! startup can resume.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -9,19 +9,19 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{START_DEADLINE, local, reachable};
-use crate::Outcome;
+use super::{START_DEADLINE, local, wait_until_listening};
+use crate::TaskResult;
 use crate::child::Service;
 
-/// Port of the first node. The others have the next ports.
+/// Port of the first node. The others use consecutive ports.
 pub(super) const PORT: u16 = 7000;
-/// Distance from the port of a node to the port of its cluster bus.
+/// Offset from a node's port to its cluster bus port.
 pub(super) const BUS_OFFSET: u16 = 10_000;
 const PRIMARIES: u16 = 3;
 const NODES: u16 = 6;
 const SLOTS: u16 = 16_384;
 
-/// Timeout for a reply of a node.
+/// Timeout for a node's reply.
 const ANSWER_DEADLINE: Duration = Duration::from_secs(5);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
@@ -30,7 +30,7 @@ pub(super) fn ports() -> impl DoubleEndedIterator<Item = u16> + Clone {
     PORT..PORT + NODES
 }
 
-/// Starts the nodes, and forms the cluster. Each node has its files in a folder inside `data`.
+/// Starts the nodes and forms the cluster. Each node uses a subdirectory of `data`.
 pub(super) fn start(program: &Path, data: &Path) -> Result<Vec<Service>, String> {
     let mut nodes = Vec::new();
     for port in ports() {
@@ -40,49 +40,50 @@ pub(super) fn start(program: &Path, data: &Path) -> Result<Vec<Service>, String>
         let log = log.to_string_lossy();
         let arguments = ["--port", &port, "--dir", &dir, "--logfile", &log];
         let fixed = ["--cluster-enabled", "yes", "--appendonly", "yes", "--cluster-node-timeout", "2000"];
-        nodes.push(Service::start("a node of the cluster", program, &[&arguments[..], &fixed].concat())?);
+        nodes.push(Service::start("a cluster node", program, &[&arguments[..], &fixed].concat())?);
     }
     for (node, port) in nodes.iter_mut().zip(ports()) {
-        reachable(node, port)
-            .map_err(|why| format!("{why}; {} says more", data.join(format!("{port}/log")).display()))?;
+        wait_until_listening(node, port).map_err(|why| {
+            format!("{why}; see {} for details", data.join(format!("{port}/log")).display())
+        })?;
     }
-    form()?;
+    form_cluster()?;
     Ok(nodes)
 }
 
-fn form() -> Outcome {
+fn form_cluster() -> TaskResult {
     if info(PORT, "CLUSTER INFO", "cluster_slots_assigned")? == "0" {
         for number in 0..PRIMARIES {
             let (first, last) = (SLOTS / PRIMARIES * number, SLOTS / PRIMARIES * (number + 1) - 1);
             let last = if number + 1 == PRIMARIES { SLOTS - 1 } else { last };
-            ask(PORT + number, &format!("CLUSTER ADDSLOTSRANGE {first} {last}"))?;
+            request(PORT + number, &format!("CLUSTER ADDSLOTSRANGE {first} {last}"))?;
         }
     }
     let all = NODES.to_string();
-    until("the nodes know each other", || {
+    wait_until("the nodes have discovered each other", || {
         for port in ports().skip(1) {
             if info(port, "CLUSTER INFO", "cluster_known_nodes")? != all {
-                ask(PORT, &format!("CLUSTER MEET 127.0.0.1 {port}"))?;
+                request(PORT, &format!("CLUSTER MEET 127.0.0.1 {port}"))?;
                 thread::sleep(LOOK_EVERY);
             }
         }
-        every(|port| Ok(info(port, "CLUSTER INFO", "cluster_known_nodes")? == all))
+        all_nodes(|port| Ok(info(port, "CLUSTER INFO", "cluster_known_nodes")? == all))
     })?;
     for number in PRIMARIES..NODES {
-        let id = ask(PORT + number - PRIMARIES, "CLUSTER MYID")?;
+        let id = request(PORT + number - PRIMARIES, "CLUSTER MYID")?;
         // A replica that owns slots has replaced its primary, and stays primary.
-        let owns_slots = ask(PORT + number, "CLUSTER NODES")?
+        let owns_slots = request(PORT + number, "CLUSTER NODES")?
             .lines()
             .any(|line| line.contains("myself") && line.split(' ').count() > 8);
         if !owns_slots {
-            until("a replica has its primary", || {
+            wait_until("the replica is attached to its primary", || {
                 let is_replica = info(PORT + number, "INFO replication", "role")? == "slave";
-                Ok(is_replica || ask(PORT + number, &format!("CLUSTER REPLICATE {id}")).is_ok())
+                Ok(is_replica || request(PORT + number, &format!("CLUSTER REPLICATE {id}")).is_ok())
             })?;
         }
     }
-    until("all slots are served and every replica follows", || {
-        every(|port| {
+    wait_until("all slots are served and all replicas are connected", || {
+        all_nodes(|port| {
             let up = info(port, "CLUSTER INFO", "cluster_state")? == "ok";
             let follows = info(port, "INFO replication", "role")? == "master"
                 || info(port, "INFO replication", "master_link_status")? == "up";
@@ -91,15 +92,15 @@ fn form() -> Outcome {
     })
 }
 
-fn every(is_so: impl Fn(u16) -> Result<bool, String>) -> Result<bool, String> {
+fn all_nodes(is_so: impl Fn(u16) -> Result<bool, String>) -> Result<bool, String> {
     ports().try_fold(true, |all, port| Ok(all && is_so(port)?))
 }
 
-fn until(what: &str, mut is_so: impl FnMut() -> Result<bool, String>) -> Outcome {
+fn wait_until(what: &str, mut is_so: impl FnMut() -> Result<bool, String>) -> TaskResult {
     let deadline = Instant::now() + START_DEADLINE;
     while !is_so()? {
         if Instant::now() > deadline {
-            return Err(format!("after {} s it is still not so that {what}", START_DEADLINE.as_secs()));
+            return Err(format!("timed out after {} s waiting until {what}", START_DEADLINE.as_secs()));
         }
         thread::sleep(LOOK_EVERY);
     }
@@ -108,13 +109,13 @@ fn until(what: &str, mut is_so: impl FnMut() -> Result<bool, String>) -> Outcome
 
 /// The value of the line `name:value` in a reply.
 fn info(port: u16, question: &str, name: &str) -> Result<String, String> {
-    let text = ask(port, question)?;
+    let text = request(port, question)?;
     let value = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
-    value.map(str::to_owned).ok_or_else(|| format!("the node on port {port} does not tell its {name}"))
+    value.map(str::to_owned).ok_or_else(|| format!("the node on port {port} did not report its {name}"))
 }
 
-/// Sends one line, and reads one reply. The reply must be a simple or a bulk string.
-fn ask(port: u16, line: &str) -> Result<String, String> {
+/// Sends one line and reads one reply, which must be a simple or bulk string.
+fn request(port: u16, line: &str) -> Result<String, String> {
     let failed = |error: std::io::Error| format!("the node on port {port}: {error}");
     let mut stream = TcpStream::connect(local(port)).map_err(failed)?;
     stream.set_read_timeout(Some(ANSWER_DEADLINE)).map_err(failed)?;
@@ -126,11 +127,11 @@ fn ask(port: u16, line: &str) -> Result<String, String> {
     match (head.chars().next(), head.get(1..)) {
         (Some('+'), Some(text)) => Ok(text.to_owned()),
         (Some('$'), Some(length)) => {
-            let length = length.parse().map_err(|_| format!("the node on port {port} said {head}"))?;
+            let length = length.parse().map_err(|_| format!("the node on port {port} returned {head}"))?;
             let mut text = String::new();
             reader.take(length).read_to_string(&mut text).map_err(failed)?;
             Ok(text)
         }
-        _ => Err(format!("the node on port {port} answered {line} with {head}")),
+        _ => Err(format!("the node on port {port} replied to {line} with {head}")),
     }
 }

@@ -1,4 +1,4 @@
-//! The documents that a new cluster begins with: a welcome text and a budget.
+//! Sample documents for a new cluster: a welcome document and a budget.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
@@ -19,9 +19,9 @@ const BUDGET: &str = r#"{"values": [
 
 const BUDGET_LOOKS: &str = r#"[{"do": "bold", "range": "A1:D1"}, {"do": "bold", "range": "A7:D7"}]"#;
 
-/// Makes the samples, and a text with this name, so that its page opens at once. Documents that exist stay as
-/// they are.
-pub(super) fn make(document: &str) -> io::Result<()> {
+/// Creates the samples, plus a text document with this name so it opens immediately. Existing documents are
+/// left unchanged.
+pub(super) fn create_samples(document: &str) -> io::Result<()> {
     let create = |kind: &str, id: &str, title: &str| {
         let body = format!(r#"{{"kind": "{kind}", "id": "{id}", "title": "{title}"}}"#);
         send("POST /documents", "application/json", &body)
@@ -33,7 +33,7 @@ pub(super) fn make(document: &str) -> io::Result<()> {
     if create("text", FIRST_DOCUMENT, "Welcome")? {
         send(&format!("PUT /documents/{FIRST_DOCUMENT}/content"), "text/markdown", WELCOME)?;
     }
-    // The page says what is wrong with a name.
+    // The web app reports invalid names.
     create("text", document, document).map(drop)
 }
 

@@ -2,9 +2,9 @@
 
 use std::process::Command;
 
-use crate::child::{finish, output};
+use crate::child::{run_to_completion, output};
 use crate::repository::root;
-use crate::{Outcome, setup};
+use crate::{TaskResult, setup};
 
 const CARGO_FUZZ: &str = "0.13.2";
 
@@ -15,7 +15,7 @@ const CRATES: [&str; 3] = ["shared", "persistence", "cluster"];
 const OPTIONS: [&str; 4] = ["-max_total_time=60", "-timeout=30", "-len_control=0", "-verbosity=0"];
 
 /// Runs the named targets, or all of them, for a minute each. A failure does not stop the remaining ones.
-pub(super) fn test(names: &[String]) -> Outcome {
+pub(super) fn test(names: &[String]) -> TaskResult {
     let program = setup::cargo_tool("cargo-fuzz", CARGO_FUZZ)?;
     let cargo_fuzz = |directory: &str, arguments: &[&str]| {
         let mut command = Command::new(&program);
@@ -29,7 +29,7 @@ pub(super) fn test(names: &[String]) -> Outcome {
         targets.extend(list.lines().map(|target| (directory, target.to_owned())));
     }
     if let Some(name) = names.iter().find(|name| targets.iter().all(|(_, target)| target != *name)) {
-        return Err(format!("no such fuzz target: {name}"));
+        return Err(format!("unknown fuzz target: {name}"));
     }
     let mut failed = Vec::new();
     for (directory, target) in targets.iter().filter(|(_, target)| names.is_empty() || names.contains(target))
@@ -37,7 +37,7 @@ pub(super) fn test(names: &[String]) -> Outcome {
         println!("xtask: fuzzing {target} in {directory}/fuzz");
         let mut run = cargo_fuzz(directory, &["run", "--sanitizer", "none", target, "--"]);
         run.args(OPTIONS);
-        if finish(run).is_err() {
+        if run_to_completion(run).is_err() {
             failed.push(target.as_str());
         }
     }

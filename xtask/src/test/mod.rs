@@ -14,35 +14,35 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use crate::bench::free_port;
-use crate::child::{Service, finish};
-use crate::repository::{built, root};
-use crate::{Outcome, build, openapi, package, programs, redis_suite, setup, sim, translations, web};
+use crate::child::{Service, run_to_completion};
+use crate::repository::{profile_dir, root};
+use crate::{TaskResult, build, openapi, package, ecosystem, redis_suite, setup, sim, translations, web};
 
-/// Makes random tests try more cases than they do every day: [`rustidocs_runtime::testing::cases`].
+/// Makes randomized tests try more cases than usual: [`rustidocs_runtime::testing::cases`].
 const DEEP: (&str, &str) = ("RUSTIDOCS_DEEP", "yes");
 
-/// Number of tests that run at the same time on each processor. Many tests start servers and wait for them.
+/// Concurrent tests per CPU core. Many tests start servers and wait for them.
 const TESTS_PER_CORE: usize = 2;
 
-/// Servers of others on which a deep run tests the service: the package of conda-forge, and its version.
-/// Debian 12 has no Valkey, and its Redis 7.0 has no `WAITAOF`.
+/// Third-party servers that a deep run tests the service against, by conda-forge package and version. Debian
+/// 12 has no Valkey, and its Redis 7.0 lacks `WAITAOF`.
 const OTHER_SERVERS: [(&str, &str); 2] = [("valkey-server", "9.1"), ("redis-server", "8.8")];
 
-/// The tests of the service whose outcome depends on the server, and those of commands that Redis 7.0 lacks.
+/// Service tests whose outcome depends on the server, and tests for commands that Redis 7.0 lacks.
 const ON_OTHER_SERVERS: &str = "binary(node) & test(::other_server_) \
-    | binary(node) & test(/^interop::(following_redis|from_redis|rdb_payloads)::/) \
-    | binary(node) & test(/^commands::(consumer_groups::the_append|hyperloglogs::bytes)/) | binary(service) \
+    | binary(node) & test(/^interop::(replica_of_redis|from_redis|rdb_payloads)::/) \
+    | binary(node) & test(/^commands::(consumer_groups::foreign_aof|hyperloglogs::bytes)/) | binary(service) \
     & test(/::(outage|control|disk|foreign|health|http|lease|race|permissions|saving|two_services|yjs)::/)";
 
-/// The version of SeaweedFS, and the tests that run on its S3.
+/// The SeaweedFS version, and the tests that run against its S3 API.
 const SEAWEEDFS: &str = "4.18";
 const ON_S3: &str = "binary(service) & test(/::(versions|backup)::/)";
 
-/// Installs everything that tests need. Then runs all tests, the models, and the first seeds of the
-/// simulation. With arguments it runs only the tests of a crate (`-p NAME`), or those that match.
-pub(crate) fn test(arguments: &[String]) -> Outcome {
+/// Installs test dependencies, then runs all tests, the models, and the first simulation seeds. Arguments
+/// limit it to one crate (`-p NAME`) or to matching tests.
+pub(crate) fn test(arguments: &[String]) -> TaskResult {
     if let Some((_, rest)) =
-        arguments.split_first().filter(|(first, rest)| *first == "--package" && names_no_crate(rest))
+        arguments.split_first().filter(|(first, rest)| *first == "--package" && has_no_crate_argument(rest))
     {
         return package::test(rest);
     }
@@ -56,7 +56,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     setup::nextest()?;
     setup::node_packages()?;
     web::build()?;
-    translations::compile(&built("debug"))?;
+    translations::compile(&profile_dir("debug"))?;
     if arguments == ["--other-servers"] {
         return on_other_servers();
     }
@@ -64,15 +64,15 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
         return openapi::test();
     }
     if arguments == ["--programs"] {
-        return programs::test();
+        return ecosystem::test();
     }
     if arguments == ["--s3"] {
         return on_s3();
     }
     if arguments == ["--doc"] {
-        return examples();
+        return doctests();
     }
-    // Always all crates: with a part of them, cargo would build their dependencies again.
+    // Always build all crates: for a subset, cargo would rebuild their dependencies.
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
     let mut words = arguments.iter();
     let (mut deep, mut selected) = (false, Vec::new());
@@ -80,18 +80,18 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
         match word.as_str() {
             "--all" => deep = true,
             "-p" | "--package" => {
-                let name = words.next().ok_or_else(|| format!("{word} takes the name of a crate"))?;
+                let name = words.next().ok_or_else(|| format!("{word} requires a crate name"))?;
                 selected.push(format!("package({name})"));
             }
-            "-E" | "--filterset" => selected.push(words.next().ok_or("-E takes a filterset")?.clone()),
+            "-E" | "--filterset" => selected.push(words.next().ok_or("-E requires a filterset")?.clone()),
             _ => _ = nextest.arg(word),
         }
     }
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-    // The option `--test-threads` is stronger.
+    // `--test-threads` overrides this.
     nextest.env("NEXTEST_TEST_THREADS", (TESTS_PER_CORE * cores).to_string());
     if deep {
-        programs::install()?;
+        ecosystem::install()?;
         nextest.env(DEEP.0, DEEP.1).args(["--ignore-default-filter", "--features", "failover-model/deep"]);
     }
     let skips = requirements::skips(cores)?;
@@ -110,7 +110,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     web::run("test")?;
     sim::test(deep)?;
     let parts = [
-        examples,
+        doctests,
         openapi::test,
         || package::test(&[]),
         on_s3,
@@ -121,32 +121,32 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     parts.iter().filter(|_| deep).try_for_each(|test| test())
 }
 
-/// Tells our `--package` from cargo's `--package CRATE`, by the arguments behind it.
-fn names_no_crate(arguments: &[String]) -> bool {
+/// Distinguishes our `--package` from cargo's `--package CRATE` by the arguments that follow.
+fn has_no_crate_argument(arguments: &[String]) -> bool {
     arguments.first().is_none_or(|word| word.starts_with('-'))
 }
 
-/// Runs the examples in the documentation. nextest cannot.
-fn examples() -> Outcome {
-    finish(build::cargo(&["test", "--doc"]))
+/// Runs the doctests, which nextest does not support.
+fn doctests() -> TaskResult {
+    run_to_completion(build::cargo(&["test", "--doc"]))
 }
 
-/// Runs tests of the service on Valkey and on a new Redis.
-fn on_other_servers() -> Outcome {
+/// Runs service tests against Valkey and a recent Redis.
+fn on_other_servers() -> TaskResult {
     for (server, version) in OTHER_SERVERS {
         let program = from_conda_forge(server, version)?.join(server);
-        println!("xtask: the service on {server} {version}");
+        println!("xtask: testing the service against {server} {version}");
         let excluded = if server == "valkey-server" { "none()" } else { "test(::other_server_valkey_)" };
         let mut nextest = build::cargo(&["nextest", "run", "--tests", "--ignore-default-filter"]);
         nextest.args(["-E", &format!("({ON_OTHER_SERVERS}) - {excluded}")]);
         nextest.env("RUSTIDOCS_OTHER_SERVER", program);
-        finish(nextest)?;
+        run_to_completion(nextest)?;
     }
     Ok(())
 }
 
-/// Runs the tests of versions and backups with SeaweedFS as their object store. It checks signatures.
-fn on_s3() -> Outcome {
+/// Runs the version and backup tests with SeaweedFS, which verifies signatures, as the object store.
+fn on_s3() -> TaskResult {
     let (weed, folder) = (from_conda_forge("seaweedfs", SEAWEEDFS)?.join("weed"), root().join("target/s3"));
     let _ = std::fs::remove_dir_all(&folder);
     std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
@@ -185,24 +185,24 @@ fn on_s3() -> Outcome {
         "tests:secret",
         &format!("{endpoint}/docs"),
     ]);
-    finish(bucket)?;
+    run_to_completion(bucket)?;
     let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests", "-E", ON_S3]);
     nextest.envs(keys.iter().filter_map(|key| key.split_once('=')));
     nextest.envs([("AWS_ENDPOINT", &endpoint[..]), ("RUSTIDOCS_TEST_BUCKET", "s3://docs")]);
-    finish(nextest)
+    run_to_completion(nextest)
 }
 
-/// Installs a package into `target/` with micromamba. Returns the folder of its programs.
+/// Installs a package into `target/` with micromamba. Returns its binary directory.
 pub(crate) fn from_conda_forge(package: &str, version: &str) -> Result<PathBuf, String> {
     let folder = root().join(format!("target/servers/{package}-{version}"));
     if !folder.join("bin").exists() {
         if !setup::on_path("micromamba") {
-            return Err(format!("{package} comes from conda-forge: please install micromamba"));
+            return Err(format!("micromamba is required to install {package} from conda-forge"));
         }
         let mut install = Command::new("micromamba");
         install.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(&folder);
         install.arg(format!("{package}={version}"));
-        finish(install)?;
+        run_to_completion(install)?;
     }
     Ok(folder.join("bin"))
 }

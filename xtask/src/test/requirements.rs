@@ -3,14 +3,14 @@
 
 use std::process::Command;
 
-use crate::Outcome;
+use crate::TaskResult;
 use crate::repository::root;
 
 /// Tests that use `rustidocs_runtime::testing::machines::isolated`.
 const NEED_NAMESPACES: &str =
-    "test(/^(clustering::partition|hosting|operations::machines|processes::split)::/)";
+    "test(/^(clustering::partition|hosting|operations::machines|processes::partition)::/)";
 
-const NEED_TWO_CPUS: &str = "test(ranges_are_recovered_at_the_same_time)";
+const NEED_TWO_CPUS: &str = "test(ranges_are_recovered_in_parallel)";
 
 /// Tests that cannot run here.
 pub(super) struct Skip {
@@ -37,7 +37,7 @@ pub(super) fn skips(cpus: usize) -> Result<Vec<Skip>, String> {
     }
 }
 
-fn probe_namespaces() -> Outcome {
+fn probe_namespaces() -> TaskResult {
     let probe = "ip netns add probe; ip netns exec probe ip link add type bridge; ip link add type veth";
     let output = Command::new("sh")
         .arg(root().join("shared/runtime/src/testing/isolate.sh"))

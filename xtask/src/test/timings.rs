@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::Outcome;
-use crate::child::finish;
+use crate::TaskResult;
+use crate::child::run_to_completion;
 use crate::repository::root;
 
 /// Path of the report. nextest ignores `CARGO_TARGET_DIR` for it.
@@ -14,11 +14,11 @@ const REPORT: &str = "target/nextest/default/junit.xml";
 const LISTED: usize = 20;
 
 /// Runs nextest, then prints the slowest tests.
-pub(super) fn run_and_report(nextest: Command) -> Outcome {
+pub(super) fn run_and_report(nextest: Command) -> TaskResult {
     // If the build fails, the previous report must not be printed.
     let report = root().join(REPORT);
     let _ = fs::remove_file(&report);
-    let outcome = finish(nextest);
+    let outcome = run_to_completion(nextest);
     if let Ok(xml) = fs::read_to_string(report) {
         println!("xtask: slowest tests (all times are in {REPORT})");
         for (seconds, name) in slowest_first(&xml).iter().take(LISTED) {

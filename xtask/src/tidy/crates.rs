@@ -1,10 +1,10 @@
-//! Checks the dependencies between our crates, and that the versions of all others are in one list.
+//! Checks the dependencies between our crates, and that all third-party versions are declared in one list.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// The dependencies of each of our crates that are allowed, as in the table of ARCHITECTURE.md.
+/// Each crate's allowed dependencies, as in the table in ARCHITECTURE.md.
 const MAY_IMPORT: &[(&str, &[&str])] = &[
     ("shared", &[]),
     (RUNTIME, &["shared"]),
@@ -40,13 +40,13 @@ const MARKDOWN: &str = "rustidocs-markdown";
 const OIDC: &str = "rustidocs-oidc";
 const SEARCH: &str = "rustidocs-search";
 
-/// Crates that must also build on a machine without a window system, with all that they import.
+/// Crates that must build on a headless machine, including all their dependencies.
 const WINDOWLESS: [&str; 2] = ["cluster", "doc-service"];
 
-/// Beginnings of the names of crates that need the libraries of a window system.
+/// Name prefixes of crates that need GUI libraries.
 const WINDOW_LIBRARIES: [&str; 6] = ["adw", "gdk", "gtk", "libadwaita", "relm4", "sourceview"];
 
-/// Checks the manifest of every crate, and its dependencies.
+/// Checks every crate's manifest and dependencies.
 pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String> {
     for (name, allowed) in MAY_IMPORT {
         let parent = match *name {
@@ -64,7 +64,7 @@ pub(super) fn check(root: &Path, faults: &mut Vec<String>) -> Result<(), String>
     Ok(())
 }
 
-/// All dependencies of one of our crates, one on each line.
+/// All dependencies of a workspace crate, one per line.
 fn tree(root: &Path, name: &str) -> Result<String, String> {
     let mut cargo = Command::new("cargo");
     cargo.args(["tree", "--locked", "--package", name, "--edges", "normal,build", "--prefix", "none"]);
@@ -79,7 +79,7 @@ fn check_tree(name: &str, tree: &str, faults: &mut Vec<String>) {
     let needs_window = |line: &&str| WINDOW_LIBRARIES.iter().any(|library| line.starts_with(library));
     if let Some(library) = tree.lines().find(needs_window) {
         faults.push(format!(
-            "{name}/Cargo.toml: {name} is built without a window system, but pulls in {library}"
+            "{name}/Cargo.toml: {name} must build without GUI libraries, but pulls in {library}"
         ));
     }
 }
@@ -101,10 +101,10 @@ fn check_manifest(name: &str, allowed: &[&str], manifest: &str, faults: &mut Vec
         let ours = MAY_IMPORT.iter().any(|(known, _)| *known == dependency);
         let is_test_helper = dependency == RUNTIME && section == "[dev-dependencies]";
         if ours && !is_test_helper && dependency != name && !allowed.contains(&dependency) {
-            faults.push(format!("{place}: {name} may not import {dependency}"));
+            faults.push(format!("{place}: {name} must not depend on {dependency}"));
         }
         if !line.contains(".workspace") && !value.contains("workspace = true") {
-            faults.push(format!("{place}: the version of {dependency} belongs in the workspace's list"));
+            faults.push(format!("{place}: declare the version of {dependency} in [workspace.dependencies]"));
         }
     }
 }
@@ -113,14 +113,14 @@ fn check_manifest(name: &str, allowed: &[&str], manifest: &str, faults: &mut Vec
 mod tests {
     use super::*;
 
-    fn faults(name: &str, allowed: &[&str], manifest: &str) -> Vec<String> {
+    fn violations(name: &str, allowed: &[&str], manifest: &str) -> Vec<String> {
         let mut faults = Vec::new();
         check_manifest(name, allowed, manifest, &mut faults);
         faults
     }
 
     #[test]
-    fn a_window_library_in_a_server_is_a_fault_wherever_it_comes_from() {
+    fn rejects_direct_or_transitive_gui_dependency_in_server() {
         let mut faults = Vec::new();
         check_tree("cluster", "cluster v0.1.0\nbytes v1.10.0\n", &mut faults);
         assert_eq!(faults.len(), 0);
@@ -130,14 +130,14 @@ mod tests {
 
     #[test]
     fn document_crates_can_use_the_runtime_only_in_tests() {
-        assert_eq!(faults(CALC, &[], "[dependencies]\nrustidocs-runtime.workspace = true\n").len(), 1);
-        assert_eq!(faults(CALC, &[], "[dev-dependencies]\nrustidocs-runtime.workspace = true\n").len(), 0);
+        assert_eq!(violations(CALC, &[], "[dependencies]\nrustidocs-runtime.workspace = true\n").len(), 1);
+        assert_eq!(violations(CALC, &[], "[dev-dependencies]\nrustidocs-runtime.workspace = true\n").len(), 0);
     }
 
     #[test]
-    fn a_forbidden_import_and_a_version_of_its_own_are_faults() {
-        assert!(faults("cluster", &["shared"], "[dependencies]\nshared = { workspace = true }\n").is_empty());
-        assert_eq!(faults("doc-service", &["shared"], "[dependencies]\ncluster.workspace = true\n").len(), 1);
-        assert_eq!(faults("shared", &[], "[dev-dependencies]\nbytes = \"1\"\n").len(), 1);
+    fn rejects_forbidden_import_and_non_workspace_version() {
+        assert!(violations("cluster", &["shared"], "[dependencies]\nshared = { workspace = true }\n").is_empty());
+        assert_eq!(violations("doc-service", &["shared"], "[dependencies]\ncluster.workspace = true\n").len(), 1);
+        assert_eq!(violations("shared", &[], "[dev-dependencies]\nbytes = \"1\"\n").len(), 1);
     }
 }

@@ -1,21 +1,21 @@
-//! Checks imports between the files of a crate: no large circles, and none from a floor above.
+//! Checks imports between a crate's files: no large cycles, and none from a higher layer.
 //!
-//! A file imports a name from the file that defines it. The name can stand in a `use` or in a path. A file
-//! that only passes a name on (`pub use`) does not import it. Tests do not count.
+//! A file imports a name from the file that defines it, through a `use` or a path. A re-export (`pub use`) is
+//! not an import. Tests are ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Peekable;
 
-/// Most files in a circle. In a larger one, nobody can read one file without all others.
+/// Maximum files in a cycle. In a larger one, no file can be understood without all the others.
 const CIRCLE_FILES_MAX: usize = 10;
 
-/// The modules of a crate, floor by floor from the ground up. No module imports from a floor above its own.
-type Floors = &'static [&'static [&'static str]];
+/// A crate's modules by layer, from the bottom up. No module imports from a higher layer.
+type Layers = &'static [&'static [&'static str]];
 
-/// The crates with floors.
-const FLOORS: &[(&str, Floors)] = &[("cluster", NODE_FLOORS), ("doc-service", SERVICE_FLOORS)];
+/// The layered crates.
+const FLOORS: &[(&str, Layers)] = &[("cluster", NODE_FLOORS), ("doc-service", SERVICE_FLOORS)];
 
-const NODE_FLOORS: Floors = &[
+const NODE_FLOORS: Layers = &[
     &["config", "glob", "keyspace", "peer", "rdb", "system", "tls", "topology"],
     &["engine"],
     &["acl", "command", "pubsub"],
@@ -27,7 +27,7 @@ const NODE_FLOORS: Floors = &[
     &["machine", "process", "rebalance", "repair"],
 ];
 
-const SERVICE_FLOORS: Floors = &[
+const SERVICE_FLOORS: Layers = &[
     &["runtime"],
     &["auth"],
     &["store"],
@@ -40,14 +40,14 @@ const SERVICE_FLOORS: Floors = &[
     &["start"],
 ];
 
-/// The names of a path.
+/// The segments of a path.
 type Path<'t> = Vec<&'t str>;
 
-/// A file of a crate.
+/// A source file in a crate.
 struct File<'t> {
     name: &'t str,
     module: Path<'t>,
-    /// Paths from `use`, by their names in this file.
+    /// Imported paths, by local name.
     uses: BTreeMap<&'t str, Path<'t>>,
     /// Names from `pub use`.
     hands_on: BTreeSet<&'t str>,
@@ -62,9 +62,9 @@ struct Crate<'t> {
 }
 
 /// Imports from one file to another, with the imported names.
-type Arrows<'t> = BTreeMap<(usize, usize), BTreeSet<&'t str>>;
+type ImportEdges<'t> = BTreeMap<(usize, usize), BTreeSet<&'t str>>;
 
-/// Checks all crates. Each file has its path in the repository, and its text.
+/// Checks all crates. Each file is a repository path and its contents.
 pub(super) fn check(files: &[(String, String)], faults: &mut Vec<String>) {
     let mut crates: BTreeMap<&str, Vec<(&str, &str)>> = BTreeMap::new();
     for (name, text) in files {
@@ -73,11 +73,11 @@ pub(super) fn check(files: &[(String, String)], faults: &mut Vec<String>) {
         }
     }
     for (root, files) in crates {
-        let all = Crate::of(&files);
-        let arrows = all.arrows();
-        all.check_circles(&arrows, faults);
+        let all = Crate::from_files(&files);
+        let arrows = all.import_edges();
+        all.check_cycles(&arrows, faults);
         if let Some((_, floors)) = FLOORS.iter().find(|(name, _)| *name == root) {
-            all.check_floors(floors, &arrows, faults);
+            all.check_layers(floors, &arrows, faults);
         }
     }
 }
@@ -88,14 +88,14 @@ fn is_test(name: &str) -> bool {
 }
 
 impl<'t> Crate<'t> {
-    fn of(files: &[(&'t str, &'t str)]) -> Crate<'t> {
-        let files: Vec<File<'t>> = files.iter().map(|&(name, text)| File::of(name, text)).collect();
+    fn from_files(files: &[(&'t str, &'t str)]) -> Crate<'t> {
+        let files: Vec<File<'t>> = files.iter().map(|&(name, text)| File::parse(name, text)).collect();
         let by_module = files.iter().enumerate().map(|(at, file)| (file.module.clone(), at)).collect();
         Crate { files, by_module }
     }
 
-    fn arrows(&self) -> Arrows<'t> {
-        let mut arrows = Arrows::new();
+    fn import_edges(&self) -> ImportEdges<'t> {
+        let mut arrows = ImportEdges::new();
         for (from, file) in self.files.iter().enumerate() {
             let named = |name: &str| file.paths.iter().any(|path| path.as_slice() == [name]);
             let uses = file.uses.iter().filter(|(name, _)| !file.hands_on.contains(*name) || named(name));
@@ -106,7 +106,7 @@ impl<'t> Crate<'t> {
                 self.absolute(file, &whole)
             });
             for path in uses.chain(paths) {
-                if let Some((to, name)) = self.definer(path)
+                if let Some((to, name)) = self.find_definition(path)
                     && to != from
                 {
                     arrows.entry((from, to)).or_default().insert(name);
@@ -116,7 +116,7 @@ impl<'t> Crate<'t> {
         arrows
     }
 
-    /// The path from the root of the crate. `None` if it leads to another crate.
+    /// Resolves a path from the crate root. `None` if it points to another crate.
     fn absolute(&self, file: &File<'t>, path: &[&'t str]) -> Option<Path<'t>> {
         let mut module = file.module.clone();
         let mut rest = path;
@@ -134,8 +134,8 @@ impl<'t> Crate<'t> {
         (rest.len() < path.len() || is_child).then_some(whole)
     }
 
-    /// The file that defines the name of a path, and that name. `None` for a module.
-    fn definer(&self, mut path: Path<'t>) -> Option<(usize, &'t str)> {
+    /// The file that defines a path's item, and the item's name. `None` for a module.
+    fn find_definition(&self, mut path: Path<'t>) -> Option<(usize, &'t str)> {
         loop {
             let depth = (0..=path.len()).rev().find(|&depth| self.by_module.contains_key(&path[..depth]))?;
             let (file, name) = (self.by_module[&path[..depth]], *path.get(depth)?);
@@ -148,8 +148,8 @@ impl<'t> Crate<'t> {
         }
     }
 
-    fn check_circles(&self, arrows: &Arrows<'t>, faults: &mut Vec<String>) {
-        let reached: Vec<BTreeSet<usize>> = (0..self.files.len()).map(|from| reach(arrows, from)).collect();
+    fn check_cycles(&self, arrows: &ImportEdges<'t>, faults: &mut Vec<String>) {
+        let reached: Vec<BTreeSet<usize>> = (0..self.files.len()).map(|from| reachable_files(arrows, from)).collect();
         let mut told = BTreeSet::new();
         for from in 0..self.files.len() {
             let circle: BTreeSet<usize> =
@@ -158,38 +158,41 @@ impl<'t> Crate<'t> {
                 continue;
             }
             let inside = arrows.iter().filter(|((from, to), _)| circle.contains(from) && circle.contains(to));
-            let lines: Vec<String> = inside.map(|(&arrow, names)| self.told(arrow, names)).collect();
+            let lines: Vec<String> = inside.map(|(&arrow, names)| self.describe_edge(arrow, names)).collect();
             faults.push(format!(
-                "{} files import each other in a circle; {CIRCLE_FILES_MAX} are the most:\n{}",
+                "{} files form an import cycle (the limit is {CIRCLE_FILES_MAX}):\n{}",
                 circle.len(),
                 lines.join("\n")
             ));
         }
     }
 
-    fn check_floors(&self, floors: Floors, arrows: &Arrows<'t>, faults: &mut Vec<String>) {
+    fn check_layers(&self, floors: Layers, arrows: &ImportEdges<'t>, faults: &mut Vec<String>) {
         let floor = |file: &File<'t>| {
             let Some(module) = file.module.first() else { return Some(floors.len()) };
             floors.iter().position(|floor| floor.contains(module))
         };
         for file in self.files.iter().filter(|file| floor(file).is_none()) {
-            faults.push(format!("{}: stands on no floor (FLOORS in xtask/src/tidy/imports.rs)", file.name));
+            faults.push(format!(
+                "{}: not assigned to a layer (see FLOORS in xtask/src/tidy/imports.rs)",
+                file.name
+            ));
         }
         for (&(from, to), names) in arrows {
             if floor(&self.files[from]) < floor(&self.files[to]) {
-                faults.push(format!("an import from a floor above:{}", self.told((from, to), names)));
+                faults.push(format!("import from a higher layer:{}", self.describe_edge((from, to), names)));
             }
         }
     }
 
-    fn told(&self, (from, to): (usize, usize), names: &BTreeSet<&str>) -> String {
+    fn describe_edge(&self, (from, to): (usize, usize), names: &BTreeSet<&str>) -> String {
         let names: Vec<&str> = names.iter().copied().collect();
-        format!("  {} takes {} from {}", self.files[from].name, names.join(", "), self.files[to].name)
+        format!("  {} imports {} from {}", self.files[from].name, names.join(", "), self.files[to].name)
     }
 }
 
-/// All files from which a file imports, directly or not.
-fn reach(arrows: &Arrows<'_>, from: usize) -> BTreeSet<usize> {
+/// All files that a file imports from, directly or transitively.
+fn reachable_files(arrows: &ImportEdges<'_>, from: usize) -> BTreeSet<usize> {
     let (mut reached, mut next) = (BTreeSet::new(), vec![from]);
     while let Some(file) = next.pop() {
         let new = arrows.range((file, 0)..=(file, usize::MAX)).map(|((_, to), _)| *to);
@@ -199,7 +202,7 @@ fn reach(arrows: &Arrows<'_>, from: usize) -> BTreeSet<usize> {
 }
 
 impl<'t> File<'t> {
-    fn of(name: &'t str, text: &'t str) -> File<'t> {
+    fn parse(name: &'t str, text: &'t str) -> File<'t> {
         let inside = name.split_once("/src/").map_or(name, |(_, inside)| inside).trim_end_matches(".rs");
         let mut module: Path<'t> = inside.split('/').collect();
         module.pop_if(|last| matches!(*last, "mod" | "lib" | "main"));
@@ -210,7 +213,7 @@ impl<'t> File<'t> {
     }
 
     fn read(&mut self, text: &'t str) {
-        let words = words(product(text));
+        let words = tokenize(strip_tests(text));
         let mut words = words.iter().copied().peekable();
         let mut is_pub = false;
         while let Some(word) = words.next() {
@@ -227,22 +230,22 @@ impl<'t> File<'t> {
                     }
                 }
                 "." => drop(words.next()),
-                _ if is_name(word) => {
+                _ if is_identifier(word) => {
                     let mut path = vec![word];
                     while words.next_if_eq(&"::").is_some() {
-                        path.extend(words.next_if(|word| is_name(word)));
+                        path.extend(words.next_if(|word| is_identifier(word)));
                     }
                     self.paths.insert(path);
                 }
                 _ => {}
             }
-            // `pub(crate) use` is read as `pub`, `(`, `crate`, `)`, `use`.
+            // `pub(crate) use` is tokenized as `pub`, `(`, `crate`, `)`, `use`.
             is_pub = word == "pub" || is_pub && matches!(word, "(" | "crate" | "super" | "in" | ")");
         }
     }
 }
 
-/// Reads one tree of a `use`, up to the sign behind it.
+/// Parses one `use` tree, up to the delimiter that follows it.
 fn read_use<'t>(
     words: &mut Peekable<impl Iterator<Item = &'t str>>,
     path: &mut Path<'t>,
@@ -273,18 +276,18 @@ fn read_use<'t>(
 }
 
 /// The part of a file before its tests.
-fn product(text: &str) -> &str {
+fn strip_tests(text: &str) -> &str {
     let is_test = |line: &str| line.starts_with("#[cfg(") && line.contains("test");
     let lines = text.split_inclusive('\n').take_while(|line| !is_test(line));
     &text[..lines.map(str::len).sum()]
 }
 
-fn is_name(word: &str) -> bool {
+fn is_identifier(word: &str) -> bool {
     word.starts_with(|first: char| first.is_alphabetic() || first == '_')
 }
 
-/// The words and signs of a program, without comments and strings.
-fn words(mut text: &str) -> Vec<&str> {
+/// Tokenizes source code, skipping comments and strings.
+fn tokenize(mut text: &str) -> Vec<&str> {
     let mut words = Vec::new();
     while let Some(first) = text.chars().next() {
         let behind = |end: &str| text[1..].find(end).map_or(text.len(), |at| 1 + at + end.len());
@@ -294,8 +297,8 @@ fn words(mut text: &str) -> Vec<&str> {
         let (len, is_word) = match first {
             '/' if text.starts_with("//") => (behind("\n"), false),
             '/' if text.starts_with("/*") => (behind("*/"), false),
-            '"' => (text_len(text), false),
-            '\'' => (letter_len(text), false),
+            '"' => (string_literal_len(text), false),
+            '\'' => (char_literal_len(text), false),
             _ if raw.is_some_and(|begin| begin.contains('#')) => (behind("\"#"), false),
             'r' if raw.is_some() => (2 + text[2..].find('"').map_or(0, |at| at + 1), false),
             _ if letters > 0 => (letters, true),
@@ -309,8 +312,8 @@ fn words(mut text: &str) -> Vec<&str> {
     words
 }
 
-/// Length of a string with its quotes.
-fn text_len(text: &str) -> usize {
+/// Length of a string literal, including quotes.
+fn string_literal_len(text: &str) -> usize {
     let mut escaped = false;
     let end = text.char_indices().skip(1).find(|(_, letter)| {
         let ends = *letter == '"' && !escaped;
@@ -320,8 +323,8 @@ fn text_len(text: &str) -> usize {
     end.map_or(text.len(), |(at, _)| at + 1)
 }
 
-/// Length of a character with its quotes, or of the quote before a lifetime.
-fn letter_len(text: &str) -> usize {
+/// Length of a character literal including quotes, or of a lifetime's leading quote.
+fn char_literal_len(text: &str) -> usize {
     let mut letters = text.char_indices().skip(1);
     match (letters.next(), letters.next()) {
         (Some((_, '\\')), Some((at, escaped))) => {
@@ -337,7 +340,7 @@ fn letter_len(text: &str) -> usize {
 mod tests {
     use super::*;
 
-    fn faults(files: &[(&str, &str)]) -> Vec<String> {
+    fn violations(files: &[(&str, &str)]) -> Vec<String> {
         let files: Vec<_> =
             files.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
         let mut faults = Vec::new();
@@ -345,17 +348,17 @@ mod tests {
         faults
     }
 
-    /// Files of a crate of which each imports from the next, and the last from the first.
-    fn circle(count: usize) -> Vec<(String, String)> {
+    /// Generates files that each import from the next, with the last importing from the first.
+    fn import_cycle(count: usize) -> Vec<(String, String)> {
         let name = |number| format!("shared/src/f{number}.rs");
         (0..count).map(|at| (name(at), format!("use crate::f{}::Name;", (at + 1) % count))).collect()
     }
 
     #[test]
-    fn a_circle_of_too_many_files_is_told_with_what_ties_it() {
+    fn oversized_cycle_is_reported_with_its_imports() {
         for (count, is_fault) in [(CIRCLE_FILES_MAX, false), (CIRCLE_FILES_MAX + 1, true)] {
             let mut faults = Vec::new();
-            check(&circle(count), &mut faults);
+            check(&import_cycle(count), &mut faults);
             assert_eq!(faults.len(), usize::from(is_fault), "{faults:?}");
             assert!(
                 faults
@@ -366,39 +369,39 @@ mod tests {
     }
 
     #[test]
-    fn commands_on_keys_do_not_know_the_node() {
+    fn key_commands_cannot_import_the_node() {
         let node = ("cluster/src/node/mod.rs", "pub struct Node;");
-        let above = |text| faults(&[node, ("cluster/src/command/list.rs", text)]).len();
+        let above = |text| violations(&[node, ("cluster/src/command/list.rs", text)]).len();
         assert_eq!(above("use crate::node::Node;"), 1);
         assert_eq!(above("use crate::{keyspace, node::{self, Other}};\nfn f(node: &node::Node) {}"), 1);
         assert_eq!(above("fn f(node: &crate::node::Node) {}"), 1);
         assert_eq!(above("fn f(node: &super::super::node::Node) {}"), 1);
         assert_eq!(above("//! [`crate::node::Node`]\nconst A: &str = \"crate::node::Node\";"), 0);
         assert_eq!(above("#[cfg(test)]\nmod tests { use crate::node::Node; }"), 0);
-        assert_eq!(faults(&[("cluster/src/attic.rs", "")]).len(), 1, "it stands on no floor");
+        assert_eq!(violations(&[("cluster/src/attic.rs", "")]).len(), 1, "it stands on no floor");
     }
 
     #[test]
-    fn a_room_does_not_know_the_service() {
+    fn rooms_cannot_import_the_service() {
         let service = ("doc-service/src/service.rs", "pub struct Service;");
         assert_eq!(
-            faults(&[service, ("doc-service/src/room/state.rs", "use crate::service::Service;")]).len(),
+            violations(&[service, ("doc-service/src/room/state.rs", "use crate::service::Service;")]).len(),
             1
         );
         assert!(
-            faults(&[service, ("doc-service/src/api/http/mod.rs", "use crate::service::Service;")])
+            violations(&[service, ("doc-service/src/api/http/mod.rs", "use crate::service::Service;")])
                 .is_empty()
         );
     }
 
     #[test]
-    fn a_name_that_is_handed_on_comes_from_who_defines_it() {
+    fn reexport_resolves_to_the_defining_file() {
         let files = [
             ("cluster/src/server/mod.rs", "pub use self::blocked::BlockedOn;"),
             ("cluster/src/server/blocked.rs", "pub struct BlockedOn;"),
             ("cluster/src/config.rs", "use crate::server::BlockedOn;"),
         ];
-        let faults = faults(&files);
+        let faults = violations(&files);
         assert_eq!(faults.len(), 1);
         assert!(
             faults[0].ends_with("cluster/src/config.rs takes BlockedOn from cluster/src/server/blocked.rs"),
@@ -407,8 +410,8 @@ mod tests {
     }
 
     #[test]
-    fn words_are_read_without_texts_letters_and_comments() {
+    fn tokenizer_skips_strings_chars_and_comments() {
         let text = "a::b /* c */ \"d \\\" e\" 'f' '\\'' &'g r#\"h \" i\"# b\"j\" // k\nl";
-        assert_eq!(words(text), ["a", "::", "b", "&", "g", "b", "l"]);
+        assert_eq!(tokenize(text), ["a", "::", "b", "&", "g", "b", "l"]);
     }
 }

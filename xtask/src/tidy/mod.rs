@@ -1,29 +1,29 @@
-//! Checks rules that neither the compiler nor clippy knows.
+//! Checks rules that neither the compiler nor clippy enforces.
 //!
 //! # Layout
 //!
 //! - [`crates`]: dependencies between our crates, and one list of versions.
-//! - [`imports`]: circles of imports, and the floors of the node and the service.
+//! - [`imports`]: import cycles, and layering in the node and the service.
 //! - [`sources`]: module docs, file sizes, and names that only the runtime façade may use.
-//! - [`widths`]: the width of comments and of the prose in Markdown.
+//! - [`widths`]: line width of comments and Markdown prose.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::repository::root;
-use crate::{Outcome, translations};
+use crate::{TaskResult, translations};
 
 mod crates;
 mod imports;
 mod sources;
 mod widths;
 
-/// Checks all rules, and prints every place that breaks one.
-pub(crate) fn tidy() -> Outcome {
+/// Checks all rules and prints every violation.
+pub(crate) fn tidy() -> TaskResult {
     let mut faults = Vec::new();
     crates::check(&root(), &mut faults)?;
     let mut files = Vec::new();
-    for path in texts(&root())? {
+    for path in source_files(&root())? {
         let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         files.push((path.strip_prefix(root()).unwrap_or(&path).to_string_lossy().into_owned(), text));
     }
@@ -34,18 +34,18 @@ pub(crate) fn tidy() -> Outcome {
     faults.extend(translations::check().err());
     match faults.len() {
         0 => {
-            println!("tidy: every rule holds");
+            println!("tidy: all checks passed");
             Ok(())
         }
         count => {
             faults.iter().for_each(|fault| eprintln!("{fault}"));
-            Err(format!("{count} places break a rule of tidy"))
+            Err(format!("tidy found {count} violations"))
         }
     }
 }
 
-/// All files of Rust and Markdown in a folder.
-pub(crate) fn texts(folder: &Path) -> Result<Vec<PathBuf>, String> {
+/// All Rust and Markdown files in a directory.
+pub(crate) fn source_files(folder: &Path) -> Result<Vec<PathBuf>, String> {
     let mut files = Vec::new();
     let mut folders = vec![folder.to_path_buf()];
     while let Some(folder) = folders.pop() {

@@ -1,6 +1,6 @@
 //! Checks module docs, file sizes, and names that only the runtime façade may use.
 
-/// Most lines of a file. A longer file has two jobs.
+/// Maximum lines per file. A longer file is doing two jobs.
 const FILE_LINES_MAX: usize = 600;
 
 /// Names that only `rustidocs_runtime` may use. Otherwise a simulation could not replace them.
@@ -15,22 +15,21 @@ const FACADE_ONLY: &[&str] = &[
     "getrandom::",
 ];
 
-/// Folders in whose `src` this rule holds.
+/// Directories whose `src` this rule applies to.
 const UNDER_FACADE: &[&str] =
     &["shared/", "persistence/src/", "cluster/src/", "doc-service/src/", "desktop-client/src/session/"];
 
 /// Files that put time limits on child processes, which the simulation never starts.
 const NOT_SIMULATED: &[&str] = &["shared/calc/src/evaluator_client.rs", "shared/files/src/import.rs"];
 
-/// Files in which a program starts. Only they may read the environment, because no other behaviour may depend
-/// on it.
+/// Entry-point files. Only these may read the environment, because no other behavior may depend on it.
 const STARTS: &[&str] = &["/src/main.rs", "/src/process.rs"];
 
-/// Names that always mean a defect, with the reason.
+/// Names that always indicate a bug, with the reason.
 const NOWHERE: &[(&str, &str)] = &[
-    ("#[ignore", "a test that does not run is no test"),
-    ("unbounded_channel", "every queue has a bound"),
-    ("mpsc::channel::<()>()", "every queue has a bound"),
+    ("#[ignore", "tests must not be ignored"),
+    ("unbounded_channel", "queues must be bounded"),
+    ("mpsc::channel::<()>()", "queues must be bounded"),
 ];
 
 /// Checks one file. `name` is its path in the repository.
@@ -39,13 +38,13 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         return; // the rules name what they forbid
     }
     if !text.starts_with("//!") {
-        faults.push(format!("{name}:1: a file opens with what it is for (`//!`)"));
+        faults.push(format!("{name}:1: missing module doc comment (`//!`)"));
     }
     let lines = text.lines().count();
     if lines > FILE_LINES_MAX {
-        faults.push(format!("{name}: {lines} lines; a file of more than {FILE_LINES_MAX} has two jobs"));
+        faults.push(format!("{name}: {lines} lines; split files longer than {FILE_LINES_MAX} lines"));
     }
-    let product = product_lines(text);
+    let product = non_test_lines(text);
     for (number, line) in text.lines().enumerate() {
         let place = format!("{name}:{}", number + 1);
         if line.trim_start().starts_with("//") {
@@ -58,15 +57,15 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         }
         if number < product && under_facade(name) {
             for word in FACADE_ONLY.iter().filter(|word| line.contains(**word)) {
-                faults.push(format!("{place}: only rustidocs_runtime names {word}"));
+                faults.push(format!("{place}: only rustidocs_runtime can use {word}"));
             }
             if line.contains("env::var") && !STARTS.iter().any(|start| name.ends_with(start)) {
-                faults.push(format!("{place}: only where a program starts is the environment read"));
+                faults.push(format!("{place}: read environment variables only in a program's entry point"));
             }
         }
         let gtk = ["gtk::", "relm4", "sourceview5", "adw::"].iter().any(|word| line.contains(word));
         if name.starts_with("desktop-client/src/session/") && gtk {
-            faults.push(format!("{place}: session knows no gtk"));
+            faults.push(format!("{place}: session must not depend on gtk"));
         }
     }
 }
@@ -78,8 +77,8 @@ fn under_facade(name: &str) -> bool {
     is_product && UNDER_FACADE.iter().any(|folder| name.starts_with(folder))
 }
 
-/// Number of lines before the tests of a file.
-fn product_lines(text: &str) -> usize {
+/// Number of lines before a file's tests.
+fn non_test_lines(text: &str) -> usize {
     text.lines().position(|line| line.starts_with("#[cfg(test)]")).unwrap_or(usize::MAX)
 }
 
@@ -87,31 +86,31 @@ fn product_lines(text: &str) -> usize {
 mod tests {
     use super::*;
 
-    fn faults(name: &str, text: &str) -> usize {
+    fn violation_count(name: &str, text: &str) -> usize {
         let mut faults = Vec::new();
         check(name, text, &mut faults);
         faults.len()
     }
 
     #[test]
-    fn a_file_without_docs_or_with_two_jobs_is_a_fault() {
-        assert_eq!(faults("cluster/src/a.rs", "//! What it is for.\n"), 0);
-        assert_eq!(faults("cluster/src/a.rs", "fn main() {}\n"), 1);
-        assert_eq!(faults("cluster/src/a.rs", &"//! x\n".repeat(FILE_LINES_MAX + 1)), 1);
+    fn rejects_undocumented_or_oversized_file() {
+        assert_eq!(violation_count("cluster/src/a.rs", "//! What it is for.\n"), 0);
+        assert_eq!(violation_count("cluster/src/a.rs", "fn main() {}\n"), 1);
+        assert_eq!(violation_count("cluster/src/a.rs", &"//! x\n".repeat(FILE_LINES_MAX + 1)), 1);
     }
 
     #[test]
-    fn where_a_program_starts_alone_the_environment_is_read() {
+    fn only_entry_points_can_read_the_environment() {
         let text = "//! x\nlet is_off = std::env::var(\"OFF\").is_ok();\n";
-        assert_eq!(faults("cluster/src/engine/failover/voter.rs", text), 1);
-        assert_eq!(faults("cluster/src/process.rs", text), 0);
+        assert_eq!(violation_count("cluster/src/engine/failover/voter.rs", text), 1);
+        assert_eq!(violation_count("cluster/src/process.rs", text), 0);
     }
 
     #[test]
-    fn the_facade_alone_names_sockets_and_files_outside_of_tests() {
-        assert_eq!(faults("cluster/src/a.rs", "//! x\nuse std::fs::File;\n"), 1);
-        assert_eq!(faults("shared/runtime/src/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
-        assert_eq!(faults("cluster/src/a.rs", "//! x\n#[cfg(test)]\nmod tests { use std::fs; }\n"), 0);
-        assert_eq!(faults("desktop-client/src/session/a.rs", "//! x\nuse relm4::gtk;\n"), 1);
+    fn only_the_facade_uses_sockets_and_files_outside_tests() {
+        assert_eq!(violation_count("cluster/src/a.rs", "//! x\nuse std::fs::File;\n"), 1);
+        assert_eq!(violation_count("shared/runtime/src/fs.rs", "//! x\nuse std::fs::File;\n"), 0);
+        assert_eq!(violation_count("cluster/src/a.rs", "//! x\n#[cfg(test)]\nmod tests { use std::fs; }\n"), 0);
+        assert_eq!(violation_count("desktop-client/src/session/a.rs", "//! x\nuse relm4::gtk;\n"), 1);
     }
 }

@@ -1,9 +1,9 @@
-//! Checks the width of comments and of the prose in Markdown.
+//! Checks the line width of comments and Markdown prose.
 
-/// Most characters of a line with a comment. This is the width of the code, as in `rustfmt.toml`.
+/// Maximum comment line width, in characters. Matches the code width in `rustfmt.toml`.
 const COMMENT_COLUMNS: usize = 110;
 
-/// Most characters of a line of prose.
+/// Maximum prose line width, in characters.
 const PROSE_COLUMNS: usize = 100;
 
 /// Checks one file. `name` is its path in the repository.
@@ -16,12 +16,12 @@ pub(super) fn check(name: &str, text: &str, faults: &mut Vec<String>) {
         let is_text = if markdown { !is_code && is_prose(line) } else { line.trim_start().starts_with("//") };
         let length = line.chars().count();
         if is_text && length > columns {
-            faults.push(format!("{name}:{}: {length} characters; text has at most {columns}", number + 1));
+            faults.push(format!("{name}:{}: {length} characters; the limit is {columns}", number + 1));
         }
     }
 }
 
-/// Returns false for tables, pictures and examples of code, which cannot be broken.
+/// Returns false for tables, images and code samples, which cannot be wrapped.
 fn is_prose(line: &str) -> bool {
     !["|", "![", "    "].iter().any(|start| line.starts_with(start))
 }
@@ -30,18 +30,18 @@ fn is_prose(line: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn faults(name: &str, text: &str) -> usize {
+    fn violation_count(name: &str, text: &str) -> usize {
         let mut faults = Vec::new();
         check(name, text, &mut faults);
         faults.len()
     }
 
     #[test]
-    fn long_comments_and_prose_are_faults_and_long_tables_and_code_are_not() {
+    fn rejects_long_comments_and_prose_but_not_tables_or_code() {
         let long = "x ".repeat(60);
-        assert_eq!(faults("a.rs", &format!("/// {long}")), 1);
-        assert_eq!(faults("a.rs", &long), 0);
-        assert_eq!(faults("a.md", &long), 1);
-        assert_eq!(faults("a.md", &format!("| {long}\n```\n{long}\n```\n    {long}")), 0);
+        assert_eq!(violation_count("a.rs", &format!("/// {long}")), 1);
+        assert_eq!(violation_count("a.rs", &long), 0);
+        assert_eq!(violation_count("a.md", &long), 1);
+        assert_eq!(violation_count("a.md", &format!("| {long}\n```\n{long}\n```\n    {long}")), 0);
     }
 }

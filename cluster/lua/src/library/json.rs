@@ -1,8 +1,9 @@
-//! `cjson`, like Lua CJSON 2.1, with some of its settings. Strings are bytes here, and need not be UTF-8.
+//! `cjson`, compatible with Lua CJSON 2.1 and some of its settings. Strings are raw bytes and need not be
+//! UTF-8.
 
 use crate::heap;
 use crate::scope::{self, JsonSettings};
-use crate::values::{Functions, Result, State, Table, Val, Values, fail, number};
+use crate::values::{Functions, Result, State, LuaTable, Val, Values, fail, number};
 
 pub(super) const FUNCTIONS: Functions = &[
     ("encode", encode),
@@ -18,10 +19,10 @@ pub(super) const FUNCTIONS: Functions = &[
 /// `cjson.null`.
 pub(super) const NULL: Val = Val::LightUserdata(0);
 
-/// Deepest nesting of arrays and objects.
+/// Maximum nesting depth of arrays and objects.
 const DEPTH_MAX: usize = 1_000;
 
-/// The settings with which each script begins.
+/// Initial settings for each script.
 pub(crate) const DEFAULTS: JsonSettings = JsonSettings {
     encode_depth: DEPTH_MAX,
     decode_depth: DEPTH_MAX,
@@ -33,7 +34,7 @@ fn settings() -> JsonSettings {
     scope::with(|scope| scope.run.json)
 }
 
-/// Sets a depth if there is an argument, and returns it. The stack has no room for more than [`DEPTH_MAX`].
+/// Returns a depth limit, setting it first if given an argument. The stack allows at most [`DEPTH_MAX`].
 fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) -> Result<u32> {
     if !matches!(state.argument(1), Val::Nil) {
         let depth = state.text(state.argument(1)).and_then(|text| text.parse().ok());
@@ -42,10 +43,10 @@ fn set_depth(state: &mut State, setting: fn(&mut JsonSettings) -> &mut usize) ->
         };
         scope::with(|scope| *setting(&mut scope.run.json) = depth);
     }
-    state.give(number(*setting(&mut settings())))
+    state.return_value(number(*setting(&mut settings())))
 }
 
-/// Sets one of some choices if there is an argument, and returns it. Booleans stand for `on` and `off`.
+/// Returns an enumerated option, setting it first if given an argument. Booleans map to `on` and `off`.
 fn set_choice(
     state: &mut State,
     choices: &[&'static str],
@@ -59,8 +60,8 @@ fn set_choice(
     let Some(choice) = choice else { return Err(state.arg_error(1, "invalid option")) };
     scope::with(|scope| *setting(&mut scope.run.json) = choice);
     match choice {
-        "on" | "off" => state.give(Val::Bool(choice == "on")),
-        _ => state.give_string(choice),
+        "on" | "off" => state.return_value(Val::Bool(choice == "on")),
+        _ => state.return_string(choice),
     }
 }
 
@@ -71,7 +72,7 @@ fn encode(state: &mut State) -> Result<u32> {
     heap::reserve(state, 0)?;
     let mut out = Vec::new();
     write(state, state.argument(1), 0, &mut out)?;
-    state.give_string(out)
+    state.return_string(out)
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
@@ -89,10 +90,10 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
         Val::Table(table) => write_table(state, table, depth + 1, out)?,
         _ => return fail(format!("Cannot serialise {}: type not supported", value.type_name())),
     }
-    heap::fits(state, out.len())
+    heap::check_capacity(state, out.len())
 }
 
-fn write_table(state: &mut State, table: Table, depth: usize, out: &mut Vec<u8>) -> Result<()> {
+fn write_table(state: &mut State, table: LuaTable, depth: usize, out: &mut Vec<u8>) -> Result<()> {
     if depth > settings().encode_depth {
         return fail(format!("Cannot serialise, excessive nesting ({depth})"));
     }
@@ -111,8 +112,8 @@ fn write_table(state: &mut State, table: Table, depth: usize, out: &mut Vec<u8>)
         out.push(b']');
         return Ok(());
     }
-    // A large table that contains itself is listed once for each level.
-    heap::fits(state, size_of_val(&entries[..]) * depth)?;
+    // A large self-referencing table is enumerated once per level.
+    heap::check_capacity(state, size_of_val(&entries[..]) * depth)?;
     out.push(b'{');
     for (index, (key, value)) in entries.into_iter().enumerate() {
         out.extend((index > 0).then_some(b','));
@@ -133,7 +134,7 @@ fn write_table(state: &mut State, table: Table, depth: usize, out: &mut Vec<u8>)
     Ok(())
 }
 
-/// Returns the largest key, if all keys are whole numbers from 1.
+/// Returns the largest key if all keys are positive integers.
 pub(super) fn array_length(entries: &[(Val, Val)]) -> Option<usize> {
     entries.iter().try_fold(0, |length, (key, _)| {
         let index = key.as_number().filter(|index| *index >= 1.0 && index.fract() == 0.0)?;
@@ -159,18 +160,18 @@ fn decode(state: &mut State) -> Result<u32> {
     }
     let text = state.check_string(1)?;
     heap::reserve(state, text.len())?;
-    let mut reader = Reader { text: &text, at: 0 };
+    let mut reader = JsonParser { text: &text, at: 0 };
     let value = reader.value(state, 1)?;
-    if reader.peek().is_some() { reader.expected("the end") } else { state.give(value) }
+    if reader.peek().is_some() { reader.expected("the end") } else { state.return_value(value) }
 }
 
-struct Reader<'r> {
+struct JsonParser<'r> {
     text: &'r [u8],
     at: usize,
 }
 
-impl Reader<'_> {
-    /// Returns the next byte that is no space.
+impl JsonParser<'_> {
+    /// Returns the next non-whitespace byte.
     fn peek(&mut self) -> Option<u8> {
         self.at += self.text[self.at..].iter().take_while(|byte| b" \t\r\n".contains(byte)).count();
         self.text.get(self.at).copied()
@@ -195,10 +196,10 @@ impl Reader<'_> {
             Some(b'0'..=b'9') => "T_NUMBER",
             Some(_) => "invalid token",
         };
-        self.refuse(what, found)
+        self.syntax_error(what, found)
     }
 
-    fn refuse<T>(&self, what: &str, found: &str) -> Result<T> {
+    fn syntax_error<T>(&self, what: &str, found: &str) -> Result<T> {
         fail(format!("Expected {what} but found {found} at character {}", self.at + 1))
     }
 
@@ -207,7 +208,7 @@ impl Reader<'_> {
         match self.peek() {
             Some(b'"') => self.string().map(|string| state.string(string)),
             Some(open @ (b'[' | b'{')) => self.table(state, open == b'{', depth),
-            _ => self.word(),
+            _ => self.literal(),
         }
     }
 
@@ -238,8 +239,8 @@ impl Reader<'_> {
         if self.skip(b':') { Ok(key) } else { self.expected("colon") }
     }
 
-    /// Reads a number or a fixed word. Like CJSON, it takes `nan`, `inf` and hexadecimal numbers too.
-    fn word(&mut self) -> Result<Val> {
+    /// Parses a number or keyword. Like CJSON, also accepts `nan`, `inf` and hexadecimal numbers.
+    fn literal(&mut self) -> Result<Val> {
         let rest = &self.text[self.at..];
         let length =
             rest.iter().take_while(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(byte)).count();
@@ -262,22 +263,22 @@ impl Reader<'_> {
         self.at += 1;
         loop {
             match self.text[self.at..] {
-                [] | [0, ..] => return self.refuse("value", "unexpected end of string"),
+                [] | [0, ..] => return self.syntax_error("value", "unexpected end of string"),
                 [b'"', ..] => {
                     self.at += 1;
                     return Ok(string);
                 }
                 [b'\\', b'u', ..] => {
-                    let units = [self.at, self.at + 6].into_iter().map_while(|at| self.unit(at));
+                    let units = [self.at, self.at + 6].into_iter().map_while(|at| self.code_unit(at));
                     let Some(Ok(character)) = char::decode_utf16(units).next() else {
-                        return self.refuse("value", "invalid unicode escape code");
+                        return self.syntax_error("value", "invalid unicode escape code");
                     };
                     string.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
                     self.at += 6 * character.len_utf16();
                 }
                 [b'\\', ref rest @ ..] => {
                     let known = b"\"\\/bfnrt".iter().position(|letter| rest.first() == Some(letter));
-                    let Some(known) = known else { return self.refuse("value", "invalid escape code") };
+                    let Some(known) = known else { return self.syntax_error("value", "invalid escape code") };
                     string.push(b"\"\\/\x08\x0c\n\r\t"[known]);
                     self.at += 2;
                 }
@@ -289,8 +290,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Returns the UTF-16 unit of an escape `\uXXXX`.
-    fn unit(&self, at: usize) -> Option<u16> {
+    /// Returns the UTF-16 code unit of a `\uXXXX` escape.
+    fn code_unit(&self, at: usize) -> Option<u16> {
         let digits = self.text.get(at..at + 6)?.strip_prefix(b"\\u")?;
         digits.iter().try_fold(0, |unit, digit| Some(unit << 4 | char::from(*digit).to_digit(16)? as u16))
     }

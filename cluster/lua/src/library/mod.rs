@@ -1,8 +1,8 @@
-//! The globals of scripts. Only what is named here can be reached.
+//! Script globals. Only those listed here are accessible.
 //!
-//! - [`redis`]: the API of the server.
-//! - [`standard`]: Lua's own functions, with bounds where rilua has none. [`patterns`]: `string.find` and its
-//!   relatives.
+//! - [`redis`]: the server API.
+//! - [`standard`]: Lua's built-ins, with limits where rilua has none. [`patterns`]: `string.find` and related
+//!   functions.
 //! - [`json`], [`msgpack`], [`bit`], [`packing`]: `cjson`, `cmsgpack`, `bit` and `struct`.
 
 mod bit;
@@ -16,19 +16,19 @@ mod standard;
 use rilua::StdLib;
 
 use crate::sandbox;
-use crate::values::{Functions, Result, State, Table, Val, Values, add};
+use crate::values::{Functions, Result, State, LuaTable, Val, Values, add_functions};
 
-/// The globals of rilua that scripts get as they are.
+/// rilua globals that are exposed to scripts unchanged.
 const TAKEN: &str = "_VERSION assert error gcinfo getmetatable ipairs rawequal select tonumber tostring type";
 
-/// The tables of globals.
+/// The global tables.
 pub(crate) struct Globals {
-    /// The read-only table that scripts have as `_G`.
-    pub(crate) proxy: Table,
-    /// The globals behind it while a script or function runs.
-    pub(crate) running: Table,
-    /// The globals behind it while a library is loaded.
-    pub(crate) loading: Table,
+    /// The read-only table that scripts see as `_G`.
+    pub(crate) proxy: LuaTable,
+    /// The backing table while a script or function is running.
+    pub(crate) running: LuaTable,
+    /// The backing table while a library is loading.
+    pub(crate) loading: LuaTable,
     /// The strings `KEYS` and `ARGV`.
     argument_names: [Val; 2],
 }
@@ -53,7 +53,7 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
         let value = state.field(original, name);
         state.set_field(running, name, value)?;
     }
-    add(state, running, standard::BASE)?;
+    add_functions(state, running, standard::BASE)?;
     let next = state.field(running, "next");
     let pairs = state.function(standard::pairs, &[next]);
     state.set_field(running, "pairs", pairs)?;
@@ -74,14 +74,14 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
             Val::Table(table) if name != "os" => table,
             _ => state.table(0),
         };
-        add(state, table, functions)?;
+        add_functions(state, table, functions)?;
         state.set_field(table, "dump", Val::Nil)?;
         if name == "cjson" {
             state.set_field(table, "null", json::NULL)?;
         }
-        publish(state, running, &[name], table)?;
+        expose_global(state, running, &[name], table)?;
     }
-    // A script must not reach the real table `string` through the metatable of strings.
+    // Scripts must not reach the real `string` table through the string metatable.
     if let Some(strings) = state.gc.type_metatables.into_iter().flatten().next() {
         let shown = sandbox::read_only(state, strings)?;
         let string = state.field(running, "string");
@@ -90,9 +90,9 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
     }
     let (loading, proxy) = (state.table(0), sandbox::read_only(state, running)?);
     for (globals, is_loading) in [(running, false), (loading, true)] {
-        let api = redis::api(state, is_loading)?;
-        publish(state, globals, &["redis", "server"], api)?;
-        sandbox::strict(state, globals)?;
+        let api = redis::create_api(state, is_loading)?;
+        expose_global(state, globals, &["redis", "server"], api)?;
+        sandbox::make_strict(state, globals)?;
     }
     state.set_field(running, "_G", Val::Table(proxy))?;
     let argument_names = [state.string("KEYS"), state.string("ARGV")];
@@ -103,8 +103,8 @@ pub(crate) fn open(state: &mut State) -> Result<Globals> {
     Ok(Globals { proxy, running, loading, argument_names })
 }
 
-/// Makes a table a read-only global.
-fn publish(state: &mut State, globals: Table, names: &[&str], table: Table) -> Result<()> {
+/// Exposes a table as a read-only global.
+fn expose_global(state: &mut State, globals: LuaTable, names: &[&str], table: LuaTable) -> Result<()> {
     let proxy = Val::Table(sandbox::read_only(state, table)?);
     names.iter().try_for_each(|name| state.set_field(globals, name, proxy))
 }

@@ -1,4 +1,4 @@
-//! `cmsgpack`: MessagePack, with the types that Lua has. As in Redis, `bin` and `ext` are refused.
+//! `cmsgpack`: MessagePack for Lua's types. As in Redis, `bin` and `ext` are rejected.
 
 use super::json::array_length;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
@@ -11,10 +11,10 @@ pub(super) const FUNCTIONS: Functions = &[
     ("unpack_limit", |state| unpack(state, Some(state.check_integer(2)?), state.opt_integer(3, 0)?)),
 ];
 
-/// Deepest nesting that is packed. Deeper tables become nil, as in Redis, so a table may contain itself.
+/// Maximum depth when packing. As in Redis, deeper tables become nil, so cycles are allowed.
 const PACKED_DEPTH_MAX: usize = 16;
 
-/// Deepest nesting that is unpacked.
+/// Maximum depth when unpacking.
 const UNPACKED_DEPTH_MAX: usize = 1_000;
 
 const NIL: u8 = 0xc0;
@@ -26,7 +26,7 @@ fn pack(state: &mut State) -> Result<u32> {
     heap::reserve(state, 0)?;
     let mut out = Vec::new();
     (1..=state.count()).try_for_each(|index| write(state, state.argument(index), 0, &mut out))?;
-    state.give_string(out)
+    state.return_string(out)
 }
 
 fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Result<()> {
@@ -57,10 +57,11 @@ fn write(state: &mut State, value: Val, depth: usize, out: &mut Vec<u8>) -> Resu
         }
         _ => out.push(NIL),
     }
-    heap::fits(state, out.len())
+    heap::check_capacity(state, out.len())
 }
 
-/// Writes a length into the tag `short` if it is below `bound`, else after the tag `long` or the next one.
+/// Encodes a length in the `short` tag if it is below `bound`, otherwise after the `long` tag or the next
+/// one.
 fn write_length(length: usize, (short, bound): (u8, usize), long: u8, out: &mut Vec<u8>) {
     match length {
         _ if length < bound => out.push(short | length as u8),
@@ -91,7 +92,7 @@ fn write_number(value: f64, out: &mut Vec<u8>) {
     }
 }
 
-/// Returns all values, or else the next offset and up to `limit` values.
+/// Returns either all values, or the next offset and up to `limit` values.
 fn unpack(state: &mut State, limit: Option<i64>, offset: i64) -> Result<u32> {
     let packed = state.check_string(1)?;
     heap::reserve(state, packed.len())?;
@@ -125,7 +126,7 @@ fn take<'i>(input: &mut &'i [u8], length: usize) -> Result<&'i [u8]> {
     input.split_off(..length).map_or_else(|| fail("Missing bytes in input."), Ok)
 }
 
-fn unsigned(input: &mut &[u8], bytes: usize) -> Result<u64> {
+fn read_unsigned(input: &mut &[u8], bytes: usize) -> Result<u64> {
     Ok(take(input, bytes)?.iter().fold(0, |bits, byte| bits << 8 | u64::from(*byte)))
 }
 
@@ -134,14 +135,14 @@ fn read(state: &mut State, input: &mut &[u8], depth: usize) -> Result<Val> {
     if depth > UNPACKED_DEPTH_MAX {
         return fail("stack overflow (too many nested tables)");
     }
-    let tag = unsigned(input, 1)? as u8;
+    let tag = read_unsigned(input, 1)? as u8;
     let length = match tag {
         0x80..=0x9f => u64::from(tag & 0xf),
         0xa0..=0xbf => u64::from(tag & 0x1f),
-        0xd9 => unsigned(input, 1)?,
-        0xda | 0xdc | 0xde => unsigned(input, 2)?,
-        0xdb | 0xdd | 0xdf => unsigned(input, 4)?,
-        _ => return scalar(tag, input),
+        0xd9 => read_unsigned(input, 1)?,
+        0xda | 0xdc | 0xde => read_unsigned(input, 2)?,
+        0xdb | 0xdd | 0xdf => read_unsigned(input, 4)?,
+        _ => return read_scalar(tag, input),
     } as usize;
     if matches!(tag, 0xa0..=0xbf | 0xd9..=0xdb) {
         return Ok(state.string(take(input, length)?));
@@ -159,17 +160,17 @@ fn read(state: &mut State, input: &mut &[u8], depth: usize) -> Result<Val> {
     Ok(Val::Table(table))
 }
 
-fn scalar(tag: u8, input: &mut &[u8]) -> Result<Val> {
+fn read_scalar(tag: u8, input: &mut &[u8]) -> Result<Val> {
     Ok(Val::Num(match tag {
         NIL => return Ok(Val::Nil),
         0xc2 | 0xc3 => return Ok(Val::Bool(tag == 0xc3)),
         0x00..=0x7f | 0xe0.. => tag.cast_signed().into(),
-        0xca => f32::from_bits(unsigned(input, 4)? as u32).into(),
-        0xcb => f64::from_bits(unsigned(input, 8)?),
-        0xcc..=0xcf => unsigned(input, 1 << (tag & 3))? as f64,
+        0xca => f32::from_bits(read_unsigned(input, 4)? as u32).into(),
+        0xcb => f64::from_bits(read_unsigned(input, 8)?),
+        0xcc..=0xcf => read_unsigned(input, 1 << (tag & 3))? as f64,
         0xd0..=0xd3 => {
             let unused = 64 - (8 << (tag & 3));
-            (unsigned(input, 1 << (tag & 3))?.cast_signed() << unused >> unused) as f64
+            (read_unsigned(input, 1 << (tag & 3))?.cast_signed() << unused >> unused) as f64
         }
         _ => return fail("Bad data format in input."),
     }))

@@ -1,26 +1,26 @@
-//! `struct`: values as C structures, and back (Redis Lua API reference, the struct library).
+//! `struct`: packs and unpacks C structs (Redis Lua API reference, the struct library).
 
 use crate::heap;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
 
 pub(super) const FUNCTIONS: Functions = &[("pack", pack), ("unpack", unpack), ("size", size)];
 
-/// Widest integer, bytes.
+/// Maximum integer width in bytes.
 const INTEGER_BYTES_MAX: usize = 32;
 
-/// The unread rest of a format, and the options that it has set so far.
+/// The unparsed part of a format string, and the options set so far.
 struct Format<'f> {
     rest: &'f [u8],
     is_big_endian: bool,
     alignment: usize,
 }
 
-/// One item of a format.
-struct Item {
+/// An item in a format string.
+struct FormatItem {
     letter: u8,
-    /// Its length; 0 for `s` and `c0`.
+    /// Length; 0 for `s` and `c0`.
     bytes: usize,
-    /// Bytes before it that align it.
+    /// Leading alignment padding.
     padding: usize,
 }
 
@@ -29,8 +29,8 @@ impl Format<'_> {
         Format { rest, is_big_endian: false, alignment: 1 }
     }
 
-    /// Returns the next item, which begins at `offset` or after it.
-    fn next(&mut self, offset: usize) -> Result<Option<Item>> {
+    /// Returns the next item, which starts at or after `offset`.
+    fn next(&mut self, offset: usize) -> Result<Option<FormatItem>> {
         while let Some(&letter) = self.rest.split_off_first() {
             let bytes = match letter {
                 b'b' | b'B' | b'x' => 1,
@@ -48,18 +48,18 @@ impl Format<'_> {
                     }
                 },
                 _ => {
-                    self.option(letter)?;
+                    self.apply_option(letter)?;
                     continue;
                 }
             };
             let alignment = if letter == b'c' { 1 } else { bytes.clamp(1, self.alignment) };
             let padding = (alignment - (offset & (alignment - 1))) & (alignment - 1);
-            return Ok(Some(Item { letter, bytes, padding }));
+            return Ok(Some(FormatItem { letter, bytes, padding }));
         }
         Ok(None)
     }
 
-    fn option(&mut self, letter: u8) -> Result<()> {
+    fn apply_option(&mut self, letter: u8) -> Result<()> {
         match letter {
             b' ' => {}
             b'<' | b'>' => self.is_big_endian = letter == b'>',
@@ -83,8 +83,8 @@ impl Format<'_> {
         }
     }
 
-    /// Turns little-endian bytes into those of the format, or back.
-    fn ordered(&self, mut bytes: Vec<u8>) -> Vec<u8> {
+    /// Converts between little-endian and the format's byte order.
+    fn convert_byte_order(&self, mut bytes: Vec<u8>) -> Vec<u8> {
         if self.is_big_endian {
             bytes.reverse();
         }
@@ -95,7 +95,7 @@ impl Format<'_> {
 fn pack(state: &mut State) -> Result<u32> {
     let format = state.check_string(1)?;
     let (mut format, mut out, mut argument) = (Format::new(&format), Vec::new(), 1);
-    while let Some(Item { letter, bytes, padding }) = format.next(out.len())? {
+    while let Some(FormatItem { letter, bytes, padding }) = format.next(out.len())? {
         out.resize(out.len() + padding, 0);
         argument += usize::from(letter != b'x');
         match letter {
@@ -116,12 +116,12 @@ fn pack(state: &mut State) -> Result<u32> {
                 };
                 let mut little = bits.to_le_bytes().to_vec();
                 little.resize(bytes, 0);
-                out.extend(format.ordered(little));
+                out.extend(format.convert_byte_order(little));
             }
         }
-        heap::fits(state, out.len())?;
+        heap::check_capacity(state, out.len())?;
     }
-    state.give_string(out)
+    state.return_string(out)
 }
 
 fn unpack(state: &mut State) -> Result<u32> {
@@ -131,7 +131,7 @@ fn unpack(state: &mut State) -> Result<u32> {
     };
     heap::reserve(state, data.len())?;
     let (mut format, mut values) = (Format::new(&format), Vec::new());
-    while let Some(Item { letter, mut bytes, padding }) = format.next(at)? {
+    while let Some(FormatItem { letter, mut bytes, padding }) = format.next(at)? {
         at += padding;
         if letter == b'c' && bytes == 0 {
             let Some(Val::Num(length)) = values.pop() else {
@@ -148,7 +148,7 @@ fn unpack(state: &mut State) -> Result<u32> {
         match letter {
             b'x' => {}
             b'c' | b's' => values.push(state.string(field)),
-            _ => values.push(Val::Num(numeric(letter, &format.ordered(field.to_vec())))),
+            _ => values.push(Val::Num(decode_number(letter, &format.convert_byte_order(field.to_vec())))),
         }
         if values.len() >= RESULTS_MAX {
             return fail("stack overflow (too many results)");
@@ -159,8 +159,8 @@ fn unpack(state: &mut State) -> Result<u32> {
     Ok(values.len() as u32)
 }
 
-/// Returns the number in little-endian bytes.
-fn numeric(letter: u8, little: &[u8]) -> f64 {
+/// Decodes a number from little-endian bytes.
+fn decode_number(letter: u8, little: &[u8]) -> f64 {
     let bits = little.iter().rev().fold(0, |bits, byte| bits << 8 | u64::from(*byte));
     let unused = 64 - 8 * little.len().clamp(1, 8);
     match letter {
@@ -180,5 +180,5 @@ fn size(state: &mut State) -> Result<u32> {
         }
         size += item.padding + item.bytes;
     }
-    state.give(number(size))
+    state.return_value(number(size))
 }

@@ -1,6 +1,6 @@
 //! `string.find`, `match`, `gmatch` and `gsub` (Lua 5.1 manual, section 5.4.1).
 //!
-//! A match can take longer than any time limit, and rilua's cannot be ended. This one asks the host.
+//! Matching can outlast any time limit, and rilua's matcher cannot be interrupted. This one polls the host.
 
 use std::ops::Range;
 
@@ -15,32 +15,32 @@ pub(super) const FUNCTIONS: Functions = &[
     ("gsub", substitute),
 ];
 
-/// Most captures of a pattern.
+/// Maximum number of captures per pattern.
 const CAPTURES_MAX: usize = 32;
 
-/// Most items of a pattern that may be taken back at the same time.
+/// Maximum backtracking depth, in pattern items.
 const DEPTH_MAX: usize = 200;
 
-/// Bytes that are looked at between two questions to the host.
+/// Bytes examined between host checks.
 const STEPS_PER_CHECK: usize = 10_000;
 
 #[derive(Clone)]
 enum Capture {
-    /// `(` was matched here, and `)` not yet.
+    /// `(` matched here; `)` has not matched yet.
     Open(usize),
     Text(Range<usize>),
     /// `()` was matched here.
     Position(usize),
 }
 
-/// A match: the whole of it, and its captures.
+/// A full match and its captures.
 struct Match {
     whole: Range<usize>,
     captures: Vec<Capture>,
 }
 
 impl Match {
-    /// Returns the captures. The whole match stands in for them if there are none.
+    /// Returns the captures, or the full match if there are none.
     fn results(&self) -> Vec<Capture> {
         if self.captures.is_empty() { vec![Capture::Text(self.whole.clone())] } else { self.captures.clone() }
     }
@@ -53,11 +53,11 @@ struct Matcher<'m> {
     steps: usize,
 }
 
-/// Returns the first match that begins at `from`, or later unless it is anchored.
+/// Returns the first match at or after `from` (only at `from` if anchored).
 fn first_match(subject: &[u8], pattern: &[u8], from: usize, is_anchored: bool) -> Result<Option<Match>> {
     let mut matcher = Matcher { subject, captures: Vec::new(), depth: 0, steps: 0 };
     for start in from..=if is_anchored { from } else { subject.len() } {
-        if let Some(end) = matcher.attempt(start, pattern)? {
+        if let Some(end) = matcher.match_at(start, pattern)? {
             return Ok(Some(Match { whole: start..end, captures: matcher.captures }));
         }
     }
@@ -65,18 +65,18 @@ fn first_match(subject: &[u8], pattern: &[u8], from: usize, is_anchored: bool) -
 }
 
 impl Matcher<'_> {
-    /// Returns the end of a match of the pattern at `at`.
-    fn attempt(&mut self, at: usize, pattern: &[u8]) -> Result<Option<usize>> {
+    /// Matches the pattern at `at` and returns the end position.
+    fn match_at(&mut self, at: usize, pattern: &[u8]) -> Result<Option<usize>> {
         if self.depth >= DEPTH_MAX {
             return fail("pattern too complex");
         }
         self.depth += 1;
-        let end = self.items(at, pattern);
+        let end = self.match_items(at, pattern);
         self.depth -= 1;
         end
     }
 
-    fn spend(&mut self, steps: usize) -> Result<()> {
+    fn charge_steps(&mut self, steps: usize) -> Result<()> {
         self.steps += steps;
         if self.steps > STEPS_PER_CHECK {
             self.steps = 0;
@@ -85,19 +85,19 @@ impl Matcher<'_> {
         Ok(())
     }
 
-    fn items(&mut self, mut at: usize, mut pattern: &[u8]) -> Result<Option<usize>> {
+    fn match_items(&mut self, mut at: usize, mut pattern: &[u8]) -> Result<Option<usize>> {
         loop {
-            self.spend(1)?;
+            self.charge_steps(1)?;
             let ahead = &self.subject[at..];
             let (length, rest) = match pattern {
                 [] => return Ok(Some(at)),
                 [b'$'] => return Ok(ahead.is_empty().then_some(at)),
                 [b'(', b')', rest @ ..] => return self.open(Capture::Position(at), at, rest),
                 [b'(', rest @ ..] => return self.open(Capture::Open(at), at, rest),
-                [b')', rest @ ..] => return self.close(at, rest),
+                [b')', rest @ ..] => return self.close_capture(at, rest),
                 [b'%', b'b', open, close, rest @ ..] => {
-                    let length = balanced(ahead, *open, *close);
-                    self.spend(length.unwrap_or(ahead.len()))?;
+                    let length = balanced_len(ahead, *open, *close);
+                    self.charge_steps(length.unwrap_or(ahead.len()))?;
                     (length, rest)
                 }
                 [b'%', b'b', ..] => return fail("unbalanced pattern"),
@@ -108,7 +108,7 @@ impl Matcher<'_> {
                     let (set, rest) = split_class(rest)?;
                     let before = at.checked_sub(1).map_or(0, |before| self.subject[before]);
                     (
-                        (!is_in(set, before) && is_in(set, ahead.first().copied().unwrap_or(0))).then_some(0),
+                        (!matches_class(set, before) && matches_class(set, ahead.first().copied().unwrap_or(0))).then_some(0),
                         rest,
                     )
                 }
@@ -117,17 +117,17 @@ impl Matcher<'_> {
                     let Some(Capture::Text(earlier)) = self.captures.get(index).cloned() else {
                         return fail("invalid capture index");
                     };
-                    self.spend(earlier.len())?;
+                    self.charge_steps(earlier.len())?;
                     (ahead.starts_with(&self.subject[earlier.clone()]).then_some(earlier.len()), rest)
                 }
                 _ => {
                     let (class, rest) = split_class(pattern)?;
-                    self.spend(class.len())?;
+                    self.charge_steps(class.len())?;
                     match rest {
                         [kind @ (b'?' | b'*' | b'+' | b'-'), rest @ ..] => {
                             return self.repeat(at, class, *kind, rest);
                         }
-                        _ => (ahead.first().filter(|byte| is_in(class, **byte)).map(|_| 1), rest),
+                        _ => (ahead.first().filter(|byte| matches_class(class, **byte)).map(|_| 1), rest),
                     }
                 }
             };
@@ -141,18 +141,18 @@ impl Matcher<'_> {
         let mut end = at;
         loop {
             if kind == b'-'
-                && let found @ Some(_) = self.attempt(end, rest)?
+                && let found @ Some(_) = self.match_at(end, rest)?
             {
                 return Ok(found);
             }
-            self.spend(class.len())?;
-            if kind == b'?' && end > at || !self.subject.get(end).is_some_and(|byte| is_in(class, *byte)) {
+            self.charge_steps(class.len())?;
+            if kind == b'?' && end > at || !self.subject.get(end).is_some_and(|byte| matches_class(class, *byte)) {
                 break;
             }
             end += 1;
         }
         for end in (at + usize::from(kind == b'+')..=end).rev().take_while(|_| kind != b'-') {
-            if let found @ Some(_) = self.attempt(end, rest)? {
+            if let found @ Some(_) = self.match_at(end, rest)? {
                 return Ok(found);
             }
         }
@@ -164,19 +164,19 @@ impl Matcher<'_> {
             return fail("too many captures");
         }
         self.captures.push(capture);
-        let end = self.attempt(at, rest)?;
+        let end = self.match_at(at, rest)?;
         self.captures.truncate(self.captures.len() - usize::from(end.is_none()));
         Ok(end)
     }
 
-    fn close(&mut self, at: usize, rest: &[u8]) -> Result<Option<usize>> {
+    fn close_capture(&mut self, at: usize, rest: &[u8]) -> Result<Option<usize>> {
         let open = self.captures.iter().enumerate().rev().find_map(|(index, capture)| match capture {
             Capture::Open(start) => Some((index, *start)),
             _ => None,
         });
         let Some((index, start)) = open else { return fail("invalid pattern capture") };
         self.captures[index] = Capture::Text(start..at);
-        let end = self.attempt(at, rest)?;
+        let end = self.match_at(at, rest)?;
         if end.is_none() {
             self.captures[index] = Capture::Open(start);
         }
@@ -184,8 +184,8 @@ impl Matcher<'_> {
     }
 }
 
-/// Returns the length of a text from `open` to the `close` that belongs to it.
-fn balanced(text: &[u8], open: u8, close: u8) -> Option<usize> {
+/// Returns the length from `open` to its matching `close`.
+fn balanced_len(text: &[u8], open: u8, close: u8) -> Option<usize> {
     let mut depth = 1_usize;
     let closes = |byte: &u8| {
         depth = if *byte == close { depth - 1 } else { depth + usize::from(*byte == open) };
@@ -215,21 +215,21 @@ fn split_class(pattern: &[u8]) -> Result<(&[u8], &[u8])> {
     Ok(pattern.split_at(length.min(pattern.len())))
 }
 
-fn is_in(class: &[u8], byte: u8) -> bool {
+fn matches_class(class: &[u8], byte: u8) -> bool {
     match class {
         [b'.'] => true,
-        [b'%', letter] => is_of_kind(*letter, byte),
-        [b'[', b'^', members @ .., b']'] => !is_member(members, byte),
-        [b'[', members @ .., b']'] => is_member(members, byte),
+        [b'%', letter] => matches_named_class(*letter, byte),
+        [b'[', b'^', members @ .., b']'] => !matches_set(members, byte),
+        [b'[', members @ .., b']'] => matches_set(members, byte),
         _ => class == [byte],
     }
 }
 
-fn is_member(mut members: &[u8], byte: u8) -> bool {
+fn matches_set(mut members: &[u8], byte: u8) -> bool {
     loop {
         let (found, rest) = match members {
             [] => return false,
-            [b'%', letter, rest @ ..] => (is_of_kind(*letter, byte), rest),
+            [b'%', letter, rest @ ..] => (matches_named_class(*letter, byte), rest),
             [low, b'-', high, rest @ ..] => ((*low..=*high).contains(&byte), rest),
             [member, rest @ ..] => (*member == byte, rest),
         };
@@ -240,7 +240,7 @@ fn is_member(mut members: &[u8], byte: u8) -> bool {
     }
 }
 
-fn is_of_kind(letter: u8, byte: u8) -> bool {
+fn matches_named_class(letter: u8, byte: u8) -> bool {
     let is = match letter.to_ascii_lowercase() {
         b'a' => byte.is_ascii_alphabetic(),
         b'c' => byte.is_ascii_control(),
@@ -263,7 +263,7 @@ fn value(state: &mut State, subject: Val, capture: &Capture) -> Result<Val> {
         Capture::Open(_) => fail("unfinished capture"),
         Capture::Position(at) => Ok(number(at + 1)),
         Capture::Text(range) => {
-            heap::fits(state, range.len())?;
+            heap::check_capacity(state, range.len())?;
             let text = state.bytes(subject)[range.clone()].to_vec();
             Ok(state.string(text))
         }
@@ -278,11 +278,11 @@ fn push_all(state: &mut State, subject: Val, captures: &[Capture]) -> Result<u32
     Ok(captures.len() as u32)
 }
 
-fn without_anchor(pattern: &[u8]) -> (&[u8], bool) {
+fn strip_anchor(pattern: &[u8]) -> (&[u8], bool) {
     pattern.strip_prefix(b"^").map_or((pattern, false), |rest| (rest, true))
 }
 
-/// `find`, which returns positions before the captures, or `match`.
+/// Implements `match` and `find`, which returns positions before the captures.
 fn search(state: &mut State, is_find: bool) -> Result<u32> {
     let (subject, pattern) = (state.string_argument(1)?, state.string_argument(2)?);
     let (text, from) = (state.bytes(subject), state.opt_integer(3, 1)?);
@@ -292,11 +292,11 @@ fn search(state: &mut State, is_find: bool) -> Result<u32> {
         let escaped = |byte: &u8| [b'%', *byte].into_iter().skip(byte.is_ascii_alphanumeric().into());
         first_match(text, &state.bytes(pattern).iter().flat_map(escaped).collect::<Vec<_>>(), from, false)?
     } else {
-        let (pattern, is_anchored) = without_anchor(state.bytes(pattern));
+        let (pattern, is_anchored) = strip_anchor(state.bytes(pattern));
         first_match(text, pattern, from, is_anchored)?
     };
     match found {
-        None => state.give(Val::Nil),
+        None => state.return_value(Val::Nil),
         Some(found) if is_find => {
             state.push(number(found.whole.start + 1));
             state.push(number(found.whole.end));
@@ -316,7 +316,7 @@ fn all_matches(state: &mut State) -> Result<u32> {
     };
     let upvalues = [state.string_argument(1)?, state.string_argument(2)?, number(0)];
     let next = state.function(next, &upvalues);
-    state.give(next)
+    state.return_value(next)
 }
 
 fn substitute(state: &mut State) -> Result<u32> {
@@ -330,7 +330,7 @@ fn substitute(state: &mut State) -> Result<u32> {
     let (mut out, mut copied, mut from, mut count) = (Vec::new(), 0, 0, 0);
     while count < most && from <= length {
         heap::tick(state)?;
-        let (pattern, is_anchored) = without_anchor(state.bytes(pattern));
+        let (pattern, is_anchored) = strip_anchor(state.bytes(pattern));
         let Some(found) = first_match(state.bytes(subject), pattern, from, is_anchored)? else { break };
         out.extend_from_slice(&state.bytes(subject)[copied..found.whole.start]);
         replace(state, subject, &found, with, &mut out)?;
@@ -341,12 +341,12 @@ fn substitute(state: &mut State) -> Result<u32> {
         }
     }
     out.extend_from_slice(&state.bytes(subject)[copied..]);
-    state.give_string(out)?;
+    state.return_string(out)?;
     state.push(Val::Num(count as f64));
     Ok(2)
 }
 
-/// Appends the replacement of one match.
+/// Appends the replacement for one match.
 fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut Vec<u8>) -> Result<()> {
     let (captures, whole) = (found.results(), Capture::Text(found.whole.clone()));
     let append = |state: &mut State, out: &mut Vec<u8>, piece: Val| {
@@ -356,7 +356,7 @@ fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut 
             Val::Num(_) => out.extend_from_slice(piece.to_string().as_bytes()),
             _ => return fail(format!("invalid replacement value (a {})", piece.type_name())),
         }
-        heap::fits(state, out.len())
+        heap::check_capacity(state, out.len())
     };
     if let Val::Str(_) = with {
         let mut template = state.bytes(with).to_vec().into_iter();
@@ -373,7 +373,7 @@ fn replace(state: &mut State, subject: Val, found: &Match, with: Val, out: &mut 
                 escaped => out.push(escaped.unwrap_or(byte)),
             }
         }
-        return heap::fits(state, out.len());
+        return heap::check_capacity(state, out.len());
     }
     let values = captures.iter().map(|capture| value(state, subject, capture)).collect::<Result<Vec<_>>>()?;
     let piece = match (with, values.first()) {

@@ -1,21 +1,21 @@
-//! `redis`, also named `server`: the API of the server (Redis Lua API reference).
+//! `redis` (alias `server`): the server API (Redis Lua API reference).
 
 use sha1::{Digest, Sha1};
 use shared::resp::Protocol;
 use shared::resp::write::{self, Digits};
 
-use crate::header::{self, Flags};
-use crate::scope::{self, Command, Function, Registered, Scope};
-use crate::values::{Functions, Result, State, Table, Val, Values, add, number};
+use crate::header::{self, ScriptFlags};
+use crate::scope::{self, ScriptCommand, Function, RegisteredFunction, ScriptScope};
+use crate::values::{Functions, Result, State, LuaTable, Val, Values, add_functions, number};
 use crate::{heap, resp, sandbox};
 
-/// The version of Redis whose scripts run here.
+/// The Redis version that scripting is compatible with.
 const VERSION: (&str, usize) = ("7.2.0", 0x07_02_00);
 
-/// The argument of `set_repl` that sends effects to the log and to replicas.
+/// The `set_repl` argument that propagates effects to the log and replicas.
 const REPL_ALL: usize = 3;
 
-/// Longest message of `redis.log`, characters.
+/// Maximum `redis.log` message length in characters.
 const LOGGED_MAX: usize = 1_024;
 
 const RUNNING: Functions = &[
@@ -24,7 +24,7 @@ const RUNNING: Functions = &[
     ("acl_check_cmd", check_command),
     ("error_reply", error_reply),
     ("log", log),
-    ("replicate_commands", |state| state.give(Val::Bool(true))),
+    ("replicate_commands", |state| state.return_value(Val::Bool(true))),
     ("set_repl", set_replication),
     ("setresp", set_protocol),
     ("sha1hex", sha1),
@@ -46,20 +46,20 @@ const CONSTANTS: [(&str, usize); 10] = [
     ("REPL_ALL", REPL_ALL),
 ];
 
-/// Returns the SHA-1 of some bytes, in lower-case hexadecimal digits.
+/// Returns the SHA-1 of `bytes` as lowercase hex.
 pub fn sha1_hex(bytes: &[u8]) -> [u8; 40] {
     let digest = Sha1::digest(bytes);
     std::array::from_fn(|at| b"0123456789abcdef"[usize::from(digest[at / 2] >> (4 - at % 2 * 4) & 0xf)])
 }
 
-/// Creates the table `redis` for running scripts, or for libraries while they are loaded.
-pub(super) fn api(state: &mut State, is_loading: bool) -> Result<Table> {
+/// Creates the `redis` table for running scripts or for loading libraries.
+pub(super) fn create_api(state: &mut State, is_loading: bool) -> Result<LuaTable> {
     let (api, version) = (state.table(0), state.string(VERSION.0));
-    add(state, api, if is_loading { LOADING } else { RUNNING })?;
+    add_functions(state, api, if is_loading { LOADING } else { RUNNING })?;
     CONSTANTS.iter().try_for_each(|(name, value)| state.set_field(api, name, number(*value)))?;
     state.set_field(api, "REDIS_VERSION", version)?;
     if is_loading {
-        sandbox::strict(state, api)?;
+        sandbox::make_strict(state, api)?;
     }
     Ok(api)
 }
@@ -69,14 +69,14 @@ fn error_table(state: &mut State, text: &str) -> Result<Val> {
     state.record("err", text)
 }
 
-/// Fails with an error reply that has the code `ERR`.
-fn refuse<T>(state: &mut State, message: &str) -> Result<T> {
+/// Raises an `ERR` error reply.
+fn raise_error<T>(state: &mut State, message: &str) -> Result<T> {
     let error = error_table(state, &format!("ERR {message}"))?;
     Err(state.raise(error))
 }
 
 /// Encodes the arguments of the running function as a command.
-fn encode(state: &State, Command { request, words }: &mut Command) -> std::result::Result<(), &'static str> {
+fn encode(state: &State, ScriptCommand { request, words }: &mut ScriptCommand) -> std::result::Result<(), &'static str> {
     if state.count() == 0 {
         return Err("Please specify at least one argument for this redis lib call");
     }
@@ -91,9 +91,9 @@ fn encode(state: &State, Command { request, words }: &mut Command) -> std::resul
         match state.argument(index) {
             word @ Val::Str(_) => append(state.bytes(word)),
             Val::Num(value) if value.fract() == 0.0 && value.abs() < 9e18 => {
-                append(Digits::of(value as i64).as_ref())
+                append(Digits::new(value as i64).as_ref())
             }
-            // These are the fewest digits that give the same number again, as in Valkey.
+            // The shortest representation that round-trips, as in Valkey.
             Val::Num(value) if (1e-7..1e21).contains(&value.abs()) => append(value.to_string().as_bytes()),
             Val::Num(value) => {
                 append(format!("{value:e}").to_lowercase().replace('e', "e+").replace("+-", "-").as_bytes());
@@ -101,7 +101,7 @@ fn encode(state: &State, Command { request, words }: &mut Command) -> std::resul
             _ => return Err("Lua redis lib command arguments must be strings or integers"),
         }
         if request.len() > heap::HEAP_BYTES_MAX {
-            return Err("The command of the script is too long");
+            return Err("The command called by the script is too long");
         }
     }
     Ok(())
@@ -109,7 +109,7 @@ fn encode(state: &State, Command { request, words }: &mut Command) -> std::resul
 
 fn call(state: &mut State, raises: bool) -> Result<u32> {
     heap::reserve(state, 0)?;
-    let (reply, has_failed) = scope::with(|Scope { host, run }| {
+    let (reply, has_failed) = scope::with(|ScriptScope { host, run }| {
         run.reply.clear();
         match encode(state, &mut run.command) {
             Ok(()) => host.call(&run.command, run.protocol, &mut run.reply),
@@ -117,68 +117,68 @@ fn call(state: &mut State, raises: bool) -> Result<u32> {
         }
         (resp::read(state, &mut &run.reply[..]), run.reply.starts_with(b"-"))
     });
-    if has_failed && raises { Err(state.raise(reply?)) } else { state.give(reply?) }
+    if has_failed && raises { Err(state.raise(reply?)) } else { state.return_value(reply?) }
 }
 
 fn check_command(state: &mut State) -> Result<u32> {
-    match scope::with(|Scope { host, run }| {
+    match scope::with(|ScriptScope { host, run }| {
         encode(state, &mut run.command).map(|()| host.is_allowed(&run.command))
     }) {
-        Ok(Some(is_allowed)) => state.give(Val::Bool(is_allowed)),
-        Ok(None) => refuse(state, "Invalid command passed to redis.acl_check_cmd()"),
-        Err(message) => refuse(state, message),
+        Ok(Some(is_allowed)) => state.return_value(Val::Bool(is_allowed)),
+        Ok(None) => raise_error(state, "Invalid command passed to redis.acl_check_cmd()"),
+        Err(message) => raise_error(state, message),
     }
 }
 
 /// Returns the only argument, if it is a string.
-fn only_text(state: &State) -> Option<String> {
+fn single_string_argument(state: &State) -> Option<String> {
     state.text(state.argument(1)).filter(|_| state.count() == 1 && matches!(state.argument(1), Val::Str(_)))
 }
 
 fn error_reply(state: &mut State) -> Result<u32> {
-    let text = only_text(state).unwrap_or_else(|| "ERR wrong number or type of arguments".into());
+    let text = single_string_argument(state).unwrap_or_else(|| "ERR wrong number or type of arguments".into());
     let text = text.strip_prefix('-').unwrap_or(&text);
     let (code, message) = text.split_once(' ').unwrap_or(("ERR", text));
     let error = error_table(state, &format!("{code} {}", message.trim_matches(['\r', '\n'])))?;
-    state.give(error)
+    state.return_value(error)
 }
 
 fn status_reply(state: &mut State) -> Result<u32> {
-    let reply = match only_text(state) {
+    let reply = match single_string_argument(state) {
         Some(_) => state.record("ok", state.argument(1))?,
         None => error_table(state, "ERR wrong number or type of arguments")?,
     };
-    state.give(reply)
+    state.return_value(reply)
 }
 
 fn sha1(state: &mut State) -> Result<u32> {
     if state.count() != 1 {
-        return refuse(state, "wrong number of arguments");
+        return raise_error(state, "wrong number of arguments");
     }
     let text = state.string_argument(1).unwrap_or(Val::Nil);
-    state.give_string(sha1_hex(state.bytes(text)))
+    state.return_string(sha1_hex(state.bytes(text)))
 }
 
 fn set_protocol(state: &mut State) -> Result<u32> {
     let protocol = match state.check_integer(1) {
-        _ if state.count() != 1 => return refuse(state, "redis.setresp() requires one argument."),
+        _ if state.count() != 1 => return raise_error(state, "redis.setresp() requires one argument."),
         Ok(2) => Protocol::Resp2,
         Ok(3) => Protocol::Resp3,
-        _ => return refuse(state, "RESP version must be 2 or 3."),
+        _ => return raise_error(state, "RESP version must be 2 or 3."),
     };
     scope::with(|scope| scope.run.protocol = protocol);
     Ok(0)
 }
 
-/// `set_repl`. Replicas read the log, and are compared with their primary. So no write may stay out of it.
+/// `set_repl`. Replicas read the log and are compared with their primary, so every write must be logged.
 fn set_replication(state: &mut State) -> Result<u32> {
     match state.check_integer(1).map(usize::try_from) {
-        _ if state.count() != 1 => refuse(state, "redis.set_repl() requires one argument."),
+        _ if state.count() != 1 => raise_error(state, "redis.set_repl() requires one argument."),
         Ok(Ok(REPL_ALL)) => Ok(0),
         Ok(Ok(0..REPL_ALL)) => {
-            refuse(state, "Only REPL_ALL is supported: every write reaches the log and the replicas.")
+            raise_error(state, "Only REPL_ALL is supported: every write reaches the log and the replicas.")
         }
-        _ => refuse(state, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE."),
+        _ => raise_error(state, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE."),
     }
 }
 
@@ -187,13 +187,13 @@ fn log(state: &mut State) -> Result<u32> {
     let words = words.map(|word| word.chars().take(LOGGED_MAX).collect::<String>());
     let text = words.collect::<Vec<_>>().join(" ").chars().take(LOGGED_MAX).collect::<String>();
     match state.check_integer(1) {
-        _ if state.count() < 2 => return refuse(state, "redis.log() requires two arguments or more."),
-        Ok(0) => tracing::trace!(?text, "a script logs"),
-        Ok(1) => tracing::debug!(?text, "a script logs"),
-        Ok(2) => tracing::info!(?text, "a script logs"),
-        Ok(3) => tracing::warn!(?text, "a script logs"),
-        Ok(_) => return refuse(state, "Invalid debug level."),
-        Err(_) => return refuse(state, "First argument must be a number (log level)."),
+        _ if state.count() < 2 => return raise_error(state, "redis.log() requires two arguments or more."),
+        Ok(0) => tracing::trace!(?text, "script log message"),
+        Ok(1) => tracing::debug!(?text, "script log message"),
+        Ok(2) => tracing::info!(?text, "script log message"),
+        Ok(3) => tracing::warn!(?text, "script log message"),
+        Ok(_) => return raise_error(state, "Invalid debug level."),
+        Err(_) => return raise_error(state, "First argument must be a number (log level)."),
     }
     Ok(0)
 }
@@ -202,21 +202,21 @@ fn register(state: &mut State) -> Result<u32> {
     let registration = Registration::read(state).and_then(|registration| {
         let name = registration.name.ok_or("redis.register_function must get a function name argument")?;
         let callback = registration.callback.ok_or("redis.register_function must get a callback argument")?;
-        Ok((header::checked_name(name.as_bytes())?, callback, registration.description, registration.flags))
+        Ok((header::validate_name(name.as_bytes())?, callback, registration.description, registration.flags))
     });
-    let (name, callback, description, flags) = registration.or_else(|message| refuse(state, message))?;
-    let function = Function::keep(state, callback, false)?;
+    let (name, callback, description, flags) = registration.or_else(|message| raise_error(state, message))?;
+    let function = Function::anchor(state, callback, false)?;
     let added = scope::with(|scope| match &mut scope.run.registered {
         None => Err("redis.register_function can only be called on FUNCTION LOAD command"),
         Some(all) if all.iter().any(|other| other.name.eq_ignore_ascii_case(&name)) => {
             Err("Function already exists in the library")
         }
         Some(all) => {
-            all.push(Registered { name, description, flags, function });
+            all.push(RegisteredFunction { name, description, flags, function });
             Ok(0)
         }
     });
-    added.or_else(|message| refuse(state, message))
+    added.or_else(|message| raise_error(state, message))
 }
 
 /// The arguments of `register_function`.
@@ -225,13 +225,13 @@ struct Registration {
     name: Option<String>,
     description: Option<String>,
     callback: Option<Val>,
-    flags: Flags,
+    flags: ScriptFlags,
 }
 
 impl Registration {
     fn read(state: &State) -> std::result::Result<Registration, &'static str> {
         match (state.count(), state.argument(1), state.argument(2)) {
-            (1, Val::Table(named), _) => Registration::named(state, named),
+            (1, Val::Table(named), _) => Registration::from_table(state, named),
             (1, ..) => {
                 Err("calling redis.register_function with a single argument is only applicable to Lua table \
                             (representing named arguments).")
@@ -248,7 +248,7 @@ impl Registration {
         }
     }
 
-    fn named(state: &State, table: Table) -> std::result::Result<Registration, &'static str> {
+    fn from_table(state: &State, table: LuaTable) -> std::result::Result<Registration, &'static str> {
         let mut found = Registration::default();
         for (key, value) in state.entries(table).unwrap_or_default() {
             let key = state

@@ -1,5 +1,5 @@
-//! Functions of Lua's standard library that need a guard: they could change a read-only table, or use time or
-//! memory beyond the bounds.
+//! Wrappers for Lua standard library functions that could modify a read-only table or exceed the time or
+//! memory limits.
 
 use rilua::RustFn;
 use rilua::stdlib::{base, coroutine, string, table};
@@ -8,33 +8,33 @@ use crate::compile::compile;
 use crate::values::{Functions, RESULTS_MAX, Result, State, Val, Values, fail, number};
 use crate::{heap, sandbox, scope};
 
-/// Most source text that one script may compile with `loadstring`, bytes. The heap does not count code.
+/// Maximum source a script can compile with `loadstring`, in bytes. Code does not count toward the heap.
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
-/// Most coroutines that run inside each other.
+/// Maximum coroutine nesting depth.
 const COROUTINES_NESTED_MAX: usize = 32;
 
 pub(super) const BASE: Functions = &[
     ("collectgarbage", collect_garbage),
     ("load", load),
     ("loadstring", load_string),
-    ("next", |state| reading(state, base::lua_next)),
+    ("next", |state| call_unproxied(state, base::lua_next)),
     ("pcall", protected_call),
-    ("rawget", |state| reading(state, base::lua_rawget)),
+    ("rawget", |state| call_unproxied(state, base::lua_rawget)),
     ("rawset", raw_set),
-    ("setmetatable", |state| sandbox::writable(state).and_then(|_| base::lua_setmetatable(state))),
+    ("setmetatable", |state| sandbox::writable_table(state).and_then(|_| base::lua_setmetatable(state))),
     ("unpack", unpack),
-    ("xpcall", |state| measured(state, base::lua_xpcall)),
+    ("xpcall", |state| call_with_heap_check(state, base::lua_xpcall)),
 ];
 
 pub(super) const STRING: Functions = &[
     ("byte", byte),
     ("format", format),
-    ("lower", |state| measured(state, string::str_lower)),
+    ("lower", |state| call_with_heap_check(state, string::str_lower)),
     ("rep", repeat),
-    ("reverse", |state| measured(state, string::str_reverse)),
+    ("reverse", |state| call_with_heap_check(state, string::str_reverse)),
     ("sub", sub),
-    ("upper", |state| measured(state, string::str_upper)),
+    ("upper", |state| call_with_heap_check(state, string::str_upper)),
 ];
 
 pub(super) const TABLE: Functions = &[("concat", concat), ("insert", insert)];
@@ -42,14 +42,14 @@ pub(super) const TABLE: Functions = &[("concat", concat), ("insert", insert)];
 pub(super) const COROUTINE: Functions = &[("resume", resume), ("wrap", wrap)];
 
 /// Runs a function that may copy a string, if the heap has room.
-fn measured(state: &mut State, function: RustFn) -> Result<u32> {
+fn call_with_heap_check(state: &mut State, function: RustFn) -> Result<u32> {
     heap::reserve(state, 0)?;
     function(state)
 }
 
-/// Runs a function that reads a table without metamethods, on the table behind a proxy.
-fn reading(state: &mut State, function: RustFn) -> Result<u32> {
-    if let Some(real) = sandbox::real(state, state.argument(1)) {
+/// Calls a raw table accessor (no metamethods) on the table behind a proxy.
+fn call_unproxied(state: &mut State, function: RustFn) -> Result<u32> {
+    if let Some(real) = sandbox::proxy_target(state, state.argument(1)) {
         state.stack_set(state.base, Val::Table(real));
     }
     function(state)
@@ -63,14 +63,14 @@ pub(super) fn pairs(state: &mut State) -> Result<u32> {
 }
 
 fn raw_set(state: &mut State) -> Result<u32> {
-    let table = sandbox::writable(state)?;
+    let table = sandbox::writable_table(state)?;
     state.set(table, state.argument(2), state.argument(3))?;
-    state.give(Val::Table(table))
+    state.return_value(Val::Table(table))
 }
 
-/// `pcall`. As in Redis, the error of a command is caught as its text.
+/// `pcall`. As in Redis, a command error is caught as a string.
 fn protected_call(state: &mut State) -> Result<u32> {
-    let results = measured(state, base::lua_pcall)?;
+    let results = call_with_heap_check(state, base::lua_pcall)?;
     if let (2, Val::Bool(false), Val::Table(error)) = (results, state.argument(1), state.argument(2))
         && let text @ Val::Str(_) = state.field(error, "err")
     {
@@ -88,7 +88,7 @@ fn collect_garbage(state: &mut State) -> Result<u32> {
         b"stop" | b"restart" | b"setpause" | b"setstepmul" => number(0),
         _ => return Err(state.arg_error(1, "invalid option")),
     };
-    state.give(result)
+    state.return_value(result)
 }
 
 fn load_string(state: &mut State) -> Result<u32> {
@@ -119,13 +119,13 @@ fn load_source(state: &mut State, source: &[u8]) -> Result<u32> {
     }
     let name = state.opt_string(2)?;
     let name = name.as_deref().unwrap_or(source);
-    // Each function of the chunk keeps a copy of the name, and messages show only its beginning.
+    // Every function in the chunk stores a copy of the name, and messages show only a prefix.
     let name = String::from_utf8_lossy(&name[..name.len().min(80)]).into_owned();
     match compile(state, source, &name, state.global) {
-        Ok(function) => state.give(function),
+        Ok(function) => state.return_value(function),
         Err(error) => {
             state.push(Val::Nil);
-            state.give_string(error.to_string()).map(|_| 2)
+            state.return_string(error.to_string()).map(|_| 2)
         }
     }
 }
@@ -140,20 +140,20 @@ fn unpack(state: &mut State) -> Result<u32> {
     Ok((first..=last).count() as u32)
 }
 
-/// Returns the part of a string between two positions of Lua, which count from 1, or from the end.
+/// Returns the range between two Lua string positions, which are 1-based or relative to the end.
 fn span(length: usize, first: i64, last: i64) -> std::ops::Range<usize> {
     let absolute = |position: i64| if position < 0 { position + length as i64 + 1 } else { position };
     let end = absolute(last).clamp(0, length as i64) as usize;
     (absolute(first).max(1) as usize - 1).min(end)..end
 }
 
-/// `string.sub`. rilua's copies the whole string, which makes a walk over a long one slow.
+/// `string.sub`. rilua's version copies the entire string, which makes scanning a long one slow.
 fn sub(state: &mut State) -> Result<u32> {
     let text = state.string_argument(1)?;
     let span = span(state.bytes(text).len(), state.check_integer(2)?, state.opt_integer(3, -1)?);
     heap::reserve(state, span.len())?;
     let part = state.bytes(text)[span].to_vec();
-    state.give_string(part)
+    state.return_string(part)
 }
 
 fn byte(state: &mut State) -> Result<u32> {
@@ -170,10 +170,10 @@ fn repeat(state: &mut State) -> Result<u32> {
     let (text, times) = (state.string_argument(1)?, state.check_integer(2)?.max(0) as usize);
     heap::reserve(state, state.bytes(text).len().saturating_mul(times))?;
     let repeated = state.bytes(text).repeat(times);
-    state.give_string(repeated)
+    state.return_string(repeated)
 }
 
-/// `string.format`. rilua's gets integers as finished strings, because it loses their signs and precisions.
+/// `string.format`. Integers are preformatted, because rilua's version loses their sign and precision.
 fn format(state: &mut State) -> Result<u32> {
     let format = state.check_string(1)?;
     let (mut rest, mut number) = (&format[..], 1);
@@ -196,7 +196,7 @@ fn format(state: &mut State) -> Result<u32> {
                 return Err(state.type_error(number, "string"));
             }
             Some(&kind @ (b'd' | b'i' | b'o' | b'u' | b'x' | b'X')) => {
-                let text = integer_text(state.check_number(number)?, options, kind);
+                let text = format_integer(state.check_number(number)?, options, kind);
                 let text = state.string(text);
                 state.stack_set(state.base + number - 1, text);
                 passed.push(b's');
@@ -212,8 +212,8 @@ fn format(state: &mut State) -> Result<u32> {
     string::str_format(state)
 }
 
-/// Formats a number as `printf` of C formats a 64-bit integer. `options` stand between the `%` and `kind`.
-fn integer_text(value: f64, options: &[u8], kind: u8) -> String {
+/// Formats a number as a 64-bit integer, like C's `printf`. `options` is the part between `%` and `kind`.
+fn format_integer(value: f64, options: &[u8], kind: u8) -> String {
     let (flags, sizes) = options.split_at(options.iter().take_while(|byte| b"-+ #0".contains(byte)).count());
     let size = |digits: &[u8]| {
         digits
@@ -267,13 +267,13 @@ fn concat(state: &mut State) -> Result<u32> {
             }
         }
         joined.extend_from_slice(if index < last { &separator } else { &[] });
-        heap::fits(state, joined.len())?;
+        heap::check_capacity(state, joined.len())?;
     }
-    state.give_string(joined)
+    state.return_string(joined)
 }
 
 fn insert(state: &mut State) -> Result<u32> {
-    let list = sandbox::writable(state)?;
+    let list = sandbox::writable_table(state)?;
     if state.count() == 2 {
         return state.set(list, number(state.length(list) + 1), state.argument(2)).map(|()| 0);
     }
@@ -285,8 +285,7 @@ fn insert(state: &mut State) -> Result<u32> {
     table::tab_insert(state)
 }
 
-/// `coroutine.resume`. The coroutine gets the hook and the depth of its caller, so that the bounds hold
-/// there.
+/// `coroutine.resume`. The coroutine inherits its caller's hook and depth, so the limits still apply.
 fn resume(state: &mut State) -> Result<u32> {
     heap::tick(state)?;
     if state.saved_threads.len() >= COROUTINES_NESTED_MAX {
@@ -313,5 +312,5 @@ fn wrap(state: &mut State) -> Result<u32> {
     };
     coroutine::co_create(state)?;
     let wrapped = state.function(resume_it, &[state.stack_get(state.top - 1)]);
-    state.give(wrapped)
+    state.return_value(wrapped)
 }

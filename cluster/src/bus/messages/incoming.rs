@@ -1,11 +1,11 @@
-//! Incoming message links: a peer opened them, to publish on this node.
+//! Incoming message links, opened by peers to publish to this node.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
-use rustidocs_runtime::net::{Detached, ReadHalf, TcpStream, WriteHalf};
+use rustidocs_runtime::net::{DetachedStream, ReadHalf, TcpStream, WriteHalf};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time;
 use shared::limits::BUS_PACKET_BYTES_MAX;
@@ -14,22 +14,22 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::watch;
 
 use super::super::bus::Bus;
-use super::super::connection::{Ended, READ_BYTES, WriteBuffer, make_room, write_timeout};
-use super::super::packet::{self, BadPacket, Kind};
+use super::super::connection::{LinkCloseReason, READ_BYTES, WriteBuffer, reserve_read_space, write_timeout};
+use super::super::packet::{self, BadPacket, PacketKind};
 use super::link_packet::{self, LinkPacket};
 
-/// A link over which a peer publishes on this node.
+/// A link over which a peer publishes to this node.
 #[derive(Debug)]
 pub struct IncomingLink {
     /// The peer.
     pub peer: NodeId,
-    /// Time at which it was made, Unix milliseconds.
+    /// Creation time in Unix milliseconds.
     pub since_unix_ms: u64,
-    /// The version of this node's interests that the peer knows; 0 for none.
+    /// The interest version the peer has acknowledged; 0 for none.
     heard: AtomicU64,
-    /// True if no more messages are handed over. Locked while some are.
+    /// True once delivery has stopped. Locked during delivery.
     closed: Mutex<bool>,
-    /// Becomes true together with `closed`, for tasks that wait.
+    /// Set together with `closed`, to wake waiting tasks.
     ended: watch::Sender<bool>,
 }
 
@@ -44,59 +44,60 @@ impl IncomingLink {
         }
     }
 
-    /// Asks the link to end soon.
-    pub(super) fn end(&self) {
+    /// Signals the link to close.
+    pub(super) fn request_close(&self) {
         self.ended.send_replace(true);
     }
 
-    /// Ends the link. After this returns, it delivers no more messages. So the messages of the next link come
-    /// after all of this one.
+    /// Closes the link. It delivers nothing after this returns, so its messages all precede those of the next
+    /// link.
     pub(super) fn close(&self) {
         *self.closed.lock() = true;
-        self.end();
+        self.request_close();
     }
 
-    /// The guard to hold while messages are handed over. `None` if the link has ended.
+    /// The guard to hold while delivering messages. `None` if the link is closed.
     pub(super) fn open(&self) -> Option<impl Drop + '_> {
         let closed = self.closed.lock();
         (!*closed).then_some(closed)
     }
 
-    pub(super) fn heard(&self) -> u64 {
+    pub(super) fn acked_version(&self) -> u64 {
         self.heard.load(Ordering::Acquire)
     }
 
-    pub(super) fn has_heard(&self, version: u64) {
+    pub(super) fn record_ack(&self, version: u64) {
         self.heard.fetch_max(version, Ordering::AcqRel);
     }
 }
 
-/// Takes over a connection whose first packet, at the front of `buffer`, says that it is a message link.
-pub(in super::super) fn take_over(bus: &Arc<Bus>, stream: TcpStream, buffer: BytesMut) -> Result<(), Ended> {
-    let peer = greeted(bus, &buffer)?;
-    bus.counters.received(Kind::Publisher);
-    let stream = Detached::from(stream)?;
-    let host = bus.host().ok_or(Ended::Here)?;
+/// Takes over a connection whose first packet, at the front of `buffer`, identifies it as a message link.
+pub(in super::super) fn take_over(bus: &Arc<Bus>, stream: TcpStream, buffer: BytesMut) -> Result<(), LinkCloseReason> {
+    let peer = validate_handshake(bus, &buffer)?;
+    bus.counters.record_received(PacketKind::Publisher);
+    let stream = DetachedStream::from(stream)?;
+    let host = bus.host().ok_or(LinkCloseReason::Here)?;
     host.spawn(Box::pin(serve(Arc::clone(bus), peer, stream, buffer)));
     Ok(())
 }
 
-/// Checks the first packet. Returns the name of the peer, which must be a member and must mean this node.
-fn greeted(bus: &Bus, buffer: &[u8]) -> Result<NodeId, Ended> {
-    let Some(frame) = packet::frame(buffer)? else { return Err(Ended::Here) };
+/// Validates the first packet and returns the peer's ID. The peer must be a member and must address this
+/// node.
+fn validate_handshake(bus: &Bus, buffer: &[u8]) -> Result<NodeId, LinkCloseReason> {
+    let Some(frame) = packet::frame(buffer)? else { return Err(LinkCloseReason::Here) };
     let LinkPacket::Publisher(meant) = link_packet::read(frame)? else {
         return Err(BadPacket::Link(frame.kind).into());
     };
-    if meant != bus.my_id() || !bus.knows(frame.sender) {
-        return Err(Ended::Stranger(frame.sender));
+    if meant != bus.my_id() || !bus.is_member(frame.sender) {
+        return Err(LinkCloseReason::Stranger(frame.sender));
     }
     Ok(frame.sender)
 }
 
-async fn serve(bus: Arc<Bus>, peer: NodeId, stream: Detached, mut buffer: BytesMut) {
+async fn serve(bus: Arc<Bus>, peer: NodeId, stream: DetachedStream, mut buffer: BytesMut) {
     let mut stream = match stream.attach() {
         Ok(stream) => stream,
-        Err(error) => return tracing::warn!(%error, "a message link could not be taken over"),
+        Err(error) => return tracing::warn!(%error, "cannot register a message link"),
     };
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "no TCP_NODELAY");
@@ -105,25 +106,25 @@ async fn serve(bus: Arc<Bus>, peer: NodeId, stream: Detached, mut buffer: BytesM
         buffer.advance(greeting);
     }
     let link = Arc::new(IncomingLink::new(peer, time::now_ms()));
-    // This comes before the peer is told the interests. So new subscriptions wait for it from now on.
+    // Register before sending the interests, so that new subscriptions wait for this peer.
     bus.messages.incoming.add(&link);
     let (reader, writer) = stream.split();
     let mut closed = link.ended.subscribe();
     let ended = tokio::select! {
         biased;
-        _ = closed.wait_for(|closed| *closed) => Ended::Here,
+        _ = closed.wait_for(|closed| *closed) => LinkCloseReason::Here,
         ended = write(&bus, writer) => ended,
         ended = read(&bus, &link, reader, buffer) => ended,
     };
     bus.messages.incoming.remove(&link);
     match ended {
-        Ended::Packet(error) => tracing::warn!(%peer, %error, "message link ended"),
-        ended => tracing::debug!(%peer, %ended, "message link ended"),
+        LinkCloseReason::Packet(error) => tracing::warn!(%peer, %error, "message link closed"),
+        ended => tracing::debug!(%peer, %ended, "message link closed"),
     }
 }
 
-/// Sends the interests of this node, and each change.
-async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> Ended {
+/// Sends this node's interests, then every change to them.
+async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> LinkCloseReason {
     let interest = &bus.pubsub().interest;
     let mut versions = interest.versions();
     let mut told = None;
@@ -131,7 +132,7 @@ async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> Ended {
     loop {
         if let Some((version, update)) = interest.since(told) {
             told = Some(version);
-            bus.counters.sent(link_packet::kind(&update), 1);
+            bus.counters.record_sent(link_packet::kind(&update), 1);
             packets.push(link_packet::interest(bus.my_id(), version, &update));
             let timeout = bus.messages.timeout();
             if let Err(ended) = write_timeout(&mut writer, &mut packets, &mut buffer, timeout).await {
@@ -139,38 +140,38 @@ async fn write(bus: &Bus, mut writer: WriteHalf<'_>) -> Ended {
             }
         }
         if versions.changed().await.is_err() {
-            return Ended::Here;
+            return LinkCloseReason::Here;
         }
     }
 }
 
-/// Hands over published messages.
-async fn read(bus: &Bus, link: &IncomingLink, mut reader: ReadHalf<'_>, mut buffer: BytesMut) -> Ended {
+/// Delivers published messages.
+async fn read(bus: &Bus, link: &IncomingLink, mut reader: ReadHalf<'_>, mut buffer: BytesMut) -> LinkCloseReason {
     loop {
         let before = buffer.len();
-        match take(bus, link, &buffer) {
+        match handle_packets(bus, link, &buffer) {
             Ok(bytes) => buffer.advance(bytes),
             Err(ended) => return ended,
         }
         if before >= READ_BYTES / 2 {
-            // This worker also serves subscribers. They take the present messages before more are read.
+            // This worker also serves subscribers. Let them drain these messages before reading more.
             task::yield_now().await;
         }
-        make_room(&mut buffer);
+        reserve_read_space(&mut buffer);
         match reader.read_buf(&mut buffer).await {
-            Ok(0) => return Ended::ByPeer,
+            Ok(0) => return LinkCloseReason::ByPeer,
             Ok(_) => {}
             Err(error) => return error.into(),
         }
     }
 }
 
-/// Handles the complete packets at the front. Returns their length, bytes.
-fn take(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize, Ended> {
-    let Some(_open) = link.open() else { return Err(Ended::Here) };
+/// Handles all complete packets in the buffer. Returns the bytes consumed.
+fn handle_packets(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize, LinkCloseReason> {
+    let Some(_open) = link.open() else { return Err(LinkCloseReason::Here) };
     let mut taken = 0;
     loop {
-        let Some(frame) = packet::frame_within(BUS_PACKET_BYTES_MAX, &buffer[taken..])? else {
+        let Some(frame) = packet::frame_with_limit(BUS_PACKET_BYTES_MAX, &buffer[taken..])? else {
             return Ok(taken);
         };
         if frame.sender != link.peer {
@@ -178,12 +179,12 @@ fn take(bus: &Bus, link: &IncomingLink, buffer: &[u8]) -> Result<usize, Ended> {
         }
         match link_packet::read(frame)? {
             LinkPacket::Publish { channel, payload } => {
-                bus.counters.received(frame.kind);
+                bus.counters.record_received(frame.kind);
                 bus.pubsub().deliver(channel, payload);
             }
             LinkPacket::Heard(version) => {
-                bus.counters.received(frame.kind);
-                bus.messages.incoming.heard(link, version);
+                bus.counters.record_received(frame.kind);
+                bus.messages.incoming.record_ack(link, version);
             }
             LinkPacket::Publisher(_) | LinkPacket::Interest(..) => {
                 return Err(BadPacket::Link(frame.kind).into());

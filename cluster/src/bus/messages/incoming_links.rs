@@ -1,4 +1,4 @@
-//! All message links over which peers publish on this node.
+//! All message links over which peers publish to this node.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -10,17 +10,17 @@ use tokio::sync::Notify;
 
 use super::incoming::IncomingLink;
 
-/// The links by peer. Each peer has one.
+/// Incoming links, one per peer.
 #[derive(Debug, Default)]
 pub struct IncomingLinks {
     links: Mutex<BTreeMap<NodeId, Arc<IncomingLink>>>,
-    /// Notified when a peer knows a new version, or a link is gone.
+    /// Notified when a peer acknowledges a version or a link is removed.
     changed: Notify,
 }
 
 impl IncomingLinks {
-    /// Adds a new link of a peer. An earlier link of this peer has ended, and delivers nothing more when this
-    /// returns.
+    /// Adds a peer's new link. By the time this returns, its previous link is closed and delivers nothing
+    /// more.
     pub(super) fn add(&self, link: &Arc<IncomingLink>) {
         let before = self.links.lock().insert(link.peer, Arc::clone(link));
         if let Some(before) = before {
@@ -28,7 +28,7 @@ impl IncomingLinks {
         }
     }
 
-    /// Removes a link that has ended.
+    /// Removes a closed link.
     pub(super) fn remove(&self, link: &Arc<IncomingLink>) {
         let mut links = self.links.lock();
         if links.get(&link.peer).is_some_and(|there| Arc::ptr_eq(there, link)) {
@@ -38,49 +38,49 @@ impl IncomingLinks {
         self.changed.notify_waiters();
     }
 
-    /// Ends the links of peers that must not publish here any more.
-    pub(in super::super) fn keep(&self, may: impl Fn(NodeId) -> bool) {
+    /// Closes links from peers that are no longer allowed to publish here.
+    pub(in super::super) fn retain(&self, may: impl Fn(NodeId) -> bool) {
         let gone: Vec<_> = self.links.lock().extract_if(.., |&peer, _| !may(peer)).collect();
         for (_, link) in gone {
-            link.end();
+            link.request_close();
             self.changed.notify_waiters();
         }
     }
 
-    /// Records that a peer knows a version.
-    pub(super) fn heard(&self, link: &IncomingLink, version: u64) {
-        link.has_heard(version);
+    /// Records that a peer acknowledged a version.
+    pub(super) fn record_ack(&self, link: &IncomingLink, version: u64) {
+        link.record_ack(version);
         self.changed.notify_waiters();
     }
 
-    /// True if all peers know a version.
-    pub fn have_heard(&self, version: u64) -> bool {
-        self.links.lock().values().all(|link| link.heard() >= version)
+    /// True if all peers have acknowledged `version`.
+    pub fn all_acked(&self, version: u64) -> bool {
+        self.links.lock().values().all(|link| link.acked_version() >= version)
     }
 
-    /// Waits until all peers know a version.
-    pub(super) async fn until_interest_known(&self, version: u64) {
+    /// Waits for all peers to acknowledge `version`.
+    pub(super) async fn wait_for_interest_ack(&self, version: u64) {
         loop {
             let mut changed = pin!(self.changed.notified());
-            // From now on, no change is missed.
+            // No change can be missed after this point.
             changed.as_mut().enable();
-            if self.have_heard(version) {
+            if self.all_acked(version) {
                 return;
             }
             changed.await;
         }
     }
 
-    /// Ends the links of peers that do not know a version.
-    pub(super) fn cut_off(&self, version: u64) {
-        let late: Vec<_> = self.links.lock().extract_if(.., |_, link| link.heard() < version).collect();
+    /// Disconnects peers that have not acknowledged `version`.
+    pub(super) fn disconnect_unacked(&self, version: u64) {
+        let late: Vec<_> = self.links.lock().extract_if(.., |_, link| link.acked_version() < version).collect();
         for (peer, link) in late {
-            tracing::warn!(%peer, "a peer does not hear who listens here: its link is reset");
-            link.end();
+            tracing::warn!(%peer, "peer is not reading subscription updates; resetting its link");
+            link.request_close();
         }
     }
 
-    /// All links in the order of their peers.
+    /// All links, ordered by peer.
     pub fn all(&self) -> Vec<Arc<IncomingLink>> {
         self.links.lock().values().map(Arc::clone).collect()
     }

@@ -1,12 +1,11 @@
-//! The packets on a message link. Their bodies are:
+//! Message link packets. Body layouts:
 //!
-//! - `Publisher`: the name of the receiving node.
-//! - `Publish`: 4 bytes for the length of the channel; the channel; the message.
-//! - `Interest`: 8 bytes for the version; 1 byte that is 1 if there are patterns; 2,048 bytes for the slots
-//!   of channels.
-//! - `InterestChanges`: 8 bytes for the version; 2 for the number of changes. Each change has 2 bytes for a
-//!   slot, or 16,384 for patterns, and 1 byte that is 1 if it is wanted now.
-//! - `InterestHeard`: 8 bytes for the version.
+//! - `Publisher`: the receiving node's ID.
+//! - `Publish`: 4-byte channel length; channel; message.
+//! - `Interest`: 8-byte version; 1 byte, set to 1 if there are patterns; 2,048 bytes of channel slots.
+//! - `InterestChanges`: 8-byte version; 2-byte change count. Each change is a 2-byte slot (16,384 for
+//!   patterns) and 1 byte, set to 1 if now subscribed.
+//! - `InterestHeard`: 8-byte version.
 
 use bytes::Bytes;
 use shared::limits::{BUS_PACKET_BYTES_MAX, INTEREST_CHANGES_MAX, SLOTS};
@@ -14,14 +13,14 @@ use shared::node_id::NodeId;
 use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
-use super::super::packet::{BadPacket, Frame, Kind, PACKET_BYTES_MIN, begin, end};
-use super::super::wire::Reader;
-use crate::pubsub::interest::{InterestUpdate, Topic, Topics};
+use super::super::packet::{BadPacket, PacketFrame, PacketKind, PACKET_BYTES_MIN, begin, finish};
+use super::super::wire::PacketReader;
+use crate::pubsub::interest::{InterestUpdate, InterestTopic, Topics};
 
-/// Longest published message, with its channel, bytes.
+/// Maximum size of a published message plus its channel, in bytes.
 pub const PUBLISHED_BYTES_MAX: usize = BUS_PACKET_BYTES_MAX - PACKET_BYTES_MIN - 4;
 
-/// The number that stands for patterns instead of a slot.
+/// Sentinel slot number for patterns.
 const PATTERNS: u16 = SLOTS as u16;
 
 /// The contents of one packet.
@@ -29,58 +28,57 @@ const PATTERNS: u16 = SLOTS as u16;
 pub enum LinkPacket<'p> {
     /// The first packet: the sender publishes over this link, to this node only.
     Publisher(NodeId),
-    /// A message for the subscribers of a channel.
+    /// A message for a channel's subscribers.
     Publish {
         /// The channel.
         channel: &'p [u8],
         /// The message.
         payload: &'p [u8],
     },
-    /// The interests of the sender, or changes of them, with their version.
+    /// A versioned full or incremental update of the sender's interests.
     Interest(u64, InterestUpdate),
-    /// Confirms that the sender knows this version of the interests. It sends all messages accordingly from
-    /// now on.
+    /// Acknowledges an interest version. The sender applies it to all subsequent messages.
     Heard(u64),
 }
 
-/// Decodes the body of a packet.
+/// Decodes a packet body.
 ///
 /// # Errors
-/// It is not a valid packet of a message link.
-pub fn read(frame: Frame<'_>) -> Result<LinkPacket<'_>, BadPacket> {
-    let mut reader = Reader::new(frame.body);
+/// The frame is not a valid message link packet.
+pub fn read(frame: PacketFrame<'_>) -> Result<LinkPacket<'_>, BadPacket> {
+    let mut reader = PacketReader::new(frame.body);
     let packet = match frame.kind {
-        Kind::Publisher => LinkPacket::Publisher(reader.node_id()?),
-        Kind::Publish => {
+        PacketKind::Publisher => LinkPacket::Publisher(reader.node_id()?),
+        PacketKind::Publish => {
             let channel = usize::try_from(reader.u32()?).unwrap_or(usize::MAX);
             let channel = reader.take(channel)?;
             return Ok(LinkPacket::Publish { channel, payload: reader.rest() });
         }
-        Kind::Interest => {
+        PacketKind::Interest => {
             let version = reader.u64()?;
             let topics = Topics { patterns: reader.flag()?, slots: reader.slots()? };
             LinkPacket::Interest(version, InterestUpdate::Full(topics))
         }
-        Kind::InterestChanges => {
+        PacketKind::InterestChanges => {
             LinkPacket::Interest(reader.u64()?, InterestUpdate::Changes(read_changes(&mut reader)?))
         }
-        Kind::InterestHeard => LinkPacket::Heard(reader.u64()?),
+        PacketKind::InterestHeard => LinkPacket::Heard(reader.u64()?),
         other => return Err(BadPacket::Link(other)),
     };
-    reader.end()?;
+    reader.finish()?;
     Ok(packet)
 }
 
-fn read_changes(reader: &mut Reader<'_>) -> Result<Vec<(Topic, bool)>, BadPacket> {
+fn read_changes(reader: &mut PacketReader<'_>) -> Result<Vec<(InterestTopic, bool)>, BadPacket> {
     let count = usize::from(reader.u16()?);
     if count > INTEREST_CHANGES_MAX {
-        return Err(BadPacket::Value("more changes than are told at once"));
+        return Err(BadPacket::Value("too many changes"));
     }
     let mut changes = Vec::with_capacity(count);
     for _ in 0..count {
         let topic = match reader.u16()? {
-            PATTERNS => Topic::Patterns,
-            slot => Topic::Slot(Slot::new(slot).ok_or(BadPacket::Value("no slot"))?),
+            PATTERNS => InterestTopic::Patterns,
+            slot => InterestTopic::Slot(Slot::new(slot).ok_or(BadPacket::Value("an invalid slot"))?),
         };
         changes.push((topic, reader.flag()?));
     }
@@ -89,9 +87,9 @@ fn read_changes(reader: &mut Reader<'_>) -> Result<Vec<(Topic, bool)>, BadPacket
 
 /// Encodes the first packet of a link to `peer`.
 pub fn publisher(sender: NodeId, peer: NodeId) -> Bytes {
-    let mut out = begin(sender, Kind::Publisher, NodeId::BYTES);
+    let mut out = begin(sender, PacketKind::Publisher, NodeId::BYTES);
     out.extend_from_slice(peer.as_bytes());
-    end(out)
+    finish(out)
 }
 
 /// Encodes a published message. Returns `None` if it is longer than [`PUBLISHED_BYTES_MAX`].
@@ -99,22 +97,22 @@ pub fn publish(sender: NodeId, channel: &[u8], payload: &[u8]) -> Option<Bytes> 
     if channel.len() + payload.len() > PUBLISHED_BYTES_MAX {
         return None;
     }
-    let mut out = begin(sender, Kind::Publish, 4 + channel.len() + payload.len());
+    let mut out = begin(sender, PacketKind::Publish, 4 + channel.len() + payload.len());
     out.extend_from_slice(&u32::try_from(channel.len()).ok()?.to_be_bytes());
     out.extend_from_slice(channel);
     out.extend_from_slice(payload);
-    Some(end(out))
+    Some(finish(out))
 }
 
-/// The kind of packet for these interests.
-pub fn kind(update: &InterestUpdate) -> Kind {
+/// The packet kind for this update.
+pub fn kind(update: &InterestUpdate) -> PacketKind {
     match update {
-        InterestUpdate::Full(_) => Kind::Interest,
-        InterestUpdate::Changes(_) => Kind::InterestChanges,
+        InterestUpdate::Full(_) => PacketKind::Interest,
+        InterestUpdate::Changes(_) => PacketKind::InterestChanges,
     }
 }
 
-/// Encodes the interests of this node, or changes of them, with their version.
+/// Encodes a versioned full or incremental update of this node's interests.
 pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes {
     let out = match update {
         InterestUpdate::Full(topics) => {
@@ -127,13 +125,13 @@ pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes 
         InterestUpdate::Changes(changes) => {
             let mut out = begin(sender, kind(update), 10 + 3 * changes.len());
             out.extend_from_slice(&version.to_be_bytes());
-            // The caller sends no more changes at once than fit.
+            // The caller never passes more changes than fit.
             let count = u16::try_from(changes.len()).unwrap_or(u16::MAX);
             out.extend_from_slice(&count.to_be_bytes());
             for &(topic, on) in changes {
                 let number = match topic {
-                    Topic::Slot(slot) => slot.number(),
-                    Topic::Patterns => PATTERNS,
+                    InterestTopic::Slot(slot) => slot.number(),
+                    InterestTopic::Patterns => PATTERNS,
                 };
                 out.extend_from_slice(&number.to_be_bytes());
                 out.push(u8::from(on));
@@ -141,12 +139,12 @@ pub fn interest(sender: NodeId, version: u64, update: &InterestUpdate) -> Bytes 
             out
         }
     };
-    end(out)
+    finish(out)
 }
 
-/// Encodes the confirmation that this version of the interests is known.
-pub fn heard(sender: NodeId, version: u64) -> Bytes {
-    let mut out = begin(sender, Kind::InterestHeard, 8);
+/// Encodes an acknowledgment of an interest version.
+pub fn interest_ack(sender: NodeId, version: u64) -> Bytes {
+    let mut out = begin(sender, PacketKind::InterestHeard, 8);
     out.extend_from_slice(&version.to_be_bytes());
-    end(out)
+    finish(out)
 }

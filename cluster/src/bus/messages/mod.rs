@@ -1,22 +1,21 @@
-//! Message links: they carry published messages to the nodes that have subscribers for them.
+//! Message links carry published messages to the nodes that have subscribers for them.
 //!
-//! Each node opens a link to each member that it reaches, on the bus port, and publishes over it. The other
-//! node sends its interests over the same link ([`crate::pubsub::interest`]): first all of them, then each
-//! change. The publishing node confirms what it knows. Until it has the first list, it sends every message,
-//! so that no subscriber misses one.
+//! Each node opens a link to the bus port of every reachable member and publishes over it. The peer sends its
+//! interests back on the same link ([`crate::pubsub::interest`]): first the full set, then each change. The
+//! publisher acknowledges them. Until the full set arrives, it sends every message, so that no subscriber
+//! misses one.
 //!
-//! When a SUBSCRIBE adds a new interest, its reply waits until every node that publishes here knows it, for
-//! at most [`INTEREST_HEARD_MS_MAX`]. So every message that is published afterwards, on any node, reaches the
-//! subscriber. If a node does not know the interest by then, its link is ended. A new link begins by sending
-//! every message.
+//! When a SUBSCRIBE adds an interest, its reply is held until every publishing peer has acknowledged it, for
+//! at most [`INTEREST_HEARD_MS_MAX`]. Any message published afterward, on any node, therefore reaches the
+//! subscriber. A peer that misses the deadline is disconnected, and its new link starts out sending every
+//! message.
 //!
-//! The workers serve these links, like clients. They never wait for the engine or the thread of the bus.
+//! These links run on the workers, like clients. They never block on the engine or the bus thread.
 //!
 //! # Layout
 //!
 //! - [`link_packet`]: the packets on these links.
-//! - [`outgoing`]: a link that this node opened, to publish. [`peer_interests`]: the interests of the other
-//!   end.
+//! - [`outgoing`]: a link this node opened for publishing. [`peer_interests`]: the peer's interests.
 //! - [`incoming`]: a link that a peer opened. [`incoming_links`]: all of them.
 
 pub mod incoming;
@@ -39,36 +38,36 @@ use shared::slot::Slot;
 use self::incoming_links::IncomingLinks;
 use self::outgoing::OutgoingLink;
 use super::counters::Counters;
-use super::packet::Kind;
+use super::packet::PacketKind;
 use crate::topology::{Health, Member};
 
-/// The published message is too long for a packet of the bus.
+/// The published message is too long for a bus packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("message too long for the cluster bus")]
-pub struct TooLong;
+pub struct MessageTooLong;
 
-/// The message links of a node.
+/// A node's message links.
 #[derive(Debug, Default)]
 pub struct MessageLinks {
-    /// Links over which this node publishes, in the order of their peers.
+    /// Links this node publishes over, ordered by peer.
     outgoing: RwLock<Vec<Arc<OutgoingLink>>>,
     /// Links over which peers publish here.
     pub incoming: IncomingLinks,
-    /// The timeout for a peer to accept a connection or to read, milliseconds.
+    /// Timeout for a peer to accept a connection or read, in milliseconds.
     timeout_ms: AtomicU64,
 }
 
-/// The name and address of a member to connect to. `None` if it is not known to be alive.
-pub(super) fn dialled(member: &Member) -> Option<(NodeId, SocketAddr)> {
+/// The ID and address of a member to connect to. `None` unless it is known to be alive.
+pub(super) fn dial_target(member: &Member) -> Option<(NodeId, SocketAddr)> {
     let failed = matches!(member.health, Health::Failed { .. });
-    let heard = member.reachable() || member.contact.open_link().is_some();
+    let heard = member.is_reachable() || member.contact.open_link().is_some();
     let address = member.address.and_then(|address| address.bus())?;
-    (member.joined() && heard && !failed).then_some((member.id, address))
+    (member.has_joined() && heard && !failed).then_some((member.id, address))
 }
 
 impl MessageLinks {
-    /// Sets the peers that get a link, in the order of their names. Links to others are ended. Returns the
-    /// new links, which the caller must run.
+    /// Sets the peers to connect to, ordered by ID, and closes all other links. Returns the new links, which
+    /// the caller must run.
     pub(super) fn dial(&self, peers: &[(NodeId, SocketAddr)], now_unix_ms: u64) -> Vec<Arc<OutgoingLink>> {
         let same =
             |links: &[Arc<OutgoingLink>]| links.iter().map(|o| (o.peer, o.address)).eq(peers.iter().copied());
@@ -93,56 +92,55 @@ impl MessageLinks {
         new
     }
 
-    /// Sends a published message to every node that has subscribers for it, or may have some.
+    /// Sends a published message to every node that may have subscribers for it.
     pub(super) fn publish(
         &self,
         me: NodeId,
         channel: &[u8],
         payload: &[u8],
         counters: &Counters,
-    ) -> Result<(), TooLong> {
+    ) -> Result<(), MessageTooLong> {
         if channel.len() + payload.len() > link_packet::PUBLISHED_BYTES_MAX {
-            return Err(TooLong);
+            return Err(MessageTooLong);
         }
-        let slot = Slot::of_key(channel);
+        let slot = Slot::for_key(channel);
         let mut packet: Option<Bytes> = None;
         let mut sent = 0;
         for link in self.outgoing.read().iter().filter(|link| link.interests.has(slot)) {
             let packet = match &packet {
                 Some(packet) => packet.clone(),
-                None => packet.insert(link_packet::publish(me, channel, payload).ok_or(TooLong)?).clone(),
+                None => packet.insert(link_packet::publish(me, channel, payload).ok_or(MessageTooLong)?).clone(),
             };
             match link.queue.push(packet) {
                 true => sent += 1,
                 false => {
-                    tracing::warn!(peer = %link.peer, "a peer does not read what is published: its link is reset");
-                    counters.overflowed();
+                    tracing::warn!(peer = %link.peer, "peer is not reading published messages; resetting its link");
+                    counters.record_overflow();
                     link.reset();
                 }
             }
         }
         if sent > 0 {
-            counters.sent(Kind::Publish, sent);
+            counters.record_sent(PacketKind::Publish, sent);
         }
         Ok(())
     }
 
-    /// Waits until all peers that publish here know this version of the interests. Links of peers that do not
-    /// know it in time are ended.
-    pub async fn until_interest_known(&self, version: u64) {
+    /// Waits for all publishing peers to acknowledge this interest version. Disconnects those that time out.
+    pub async fn wait_for_interest_ack(&self, version: u64) {
         let deadline = Duration::from_millis(INTEREST_HEARD_MS_MAX);
-        if time::timeout(deadline, self.incoming.until_interest_known(version)).await.is_err() {
-            self.incoming.cut_off(version);
+        if time::timeout(deadline, self.incoming.wait_for_interest_ack(version)).await.is_err() {
+            self.incoming.disconnect_unacked(version);
         }
     }
 
-    /// Number of open links over which this node publishes and knows the interests of the other end.
+    /// Number of open outgoing links whose peer's interests are known.
     pub fn open_count(&self) -> usize {
         self.outgoing.read().iter().filter(|link| link.interests.is_known()).count()
     }
 
-    /// Number of bytes that wait to be sent on these links.
-    pub fn waiting_bytes(&self) -> usize {
+    /// Number of bytes queued on these links.
+    pub fn queued_bytes(&self) -> usize {
         self.outgoing.read().iter().map(|link| link.queue.bytes()).sum()
     }
 
@@ -151,12 +149,12 @@ impl MessageLinks {
         self.outgoing.read().clone()
     }
 
-    /// The timeout for a peer.
+    /// The peer timeout.
     fn timeout(&self) -> Duration {
         Duration::from_millis(self.timeout_ms.load(Ordering::Relaxed))
     }
 
-    /// Changes the timeout for a peer.
+    /// Sets the peer timeout.
     pub(super) fn set_timeout(&self, ms: u64) {
         self.timeout_ms.store(ms, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! Outgoing message links: this node opened them, to publish over them.
+//! Outgoing message links, opened by this node for publishing.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -11,36 +11,37 @@ use tokio::io::AsyncReadExt as _;
 use tokio::sync::{Notify, watch};
 
 use super::super::bus::Bus;
-use super::super::connection::{Ended, WriteBuffer, write_timeout};
-use super::super::packet::{self, BadPacket, Kind};
+use super::super::connection::{LinkCloseReason, WriteBuffer, write_timeout};
+use super::super::packet::{self, BadPacket, PacketKind};
 use super::super::queue::SendQueue;
 use super::link_packet::{self, LinkPacket};
 use super::peer_interests::PeerInterests;
 
-/// First delay after a link broke or could not be opened, milliseconds. It doubles up to [`BACKOFF_MS_MAX`].
+/// Initial reconnect delay after a link breaks or fails to open, in milliseconds. Doubles up to
+/// [`BACKOFF_MS_MAX`].
 const BACKOFF_MS_MIN: u64 = 50;
-/// Longest delay, milliseconds. Messages wait in the queue meanwhile.
+/// Maximum reconnect delay in milliseconds. Messages stay queued.
 const BACKOFF_MS_MAX: u64 = 800;
-/// Number of bytes read at once. The full list of a peer's interests has 2 KiB.
+/// Bytes per read. A peer's full interest set is 2 KiB.
 const READ_BYTES: usize = 4 * 1024;
 
-/// The way of messages to one peer: a queue, and a connection that is opened again when it breaks. Messages
-/// wait meanwhile, as long as the peer accepts connections.
+/// A message queue and auto-reconnecting connection to one peer. Messages stay queued across reconnects, as
+/// long as the peer accepts connections.
 #[derive(Debug)]
 pub struct OutgoingLink {
     /// The peer.
     pub peer: NodeId,
-    /// Address of its cluster bus.
+    /// The peer's cluster bus address.
     pub address: SocketAddr,
-    /// Time at which it was made, Unix milliseconds.
+    /// Creation time in Unix milliseconds.
     pub since_unix_ms: u64,
-    /// Messages that wait to be sent.
+    /// Messages waiting to be sent.
     pub queue: SendQueue,
-    /// The interests of the peer.
+    /// The peer's interests.
     pub interests: PeerInterests,
-    /// Ends the present connection. A new one will be opened.
+    /// Drops the current connection, forcing a reconnect.
     reset: Notify,
-    /// Becomes true when the peer gets no more connections.
+    /// Set when the link is permanently closed.
     closed: watch::Sender<bool>,
 }
 
@@ -57,31 +58,31 @@ impl OutgoingLink {
         }
     }
 
-    /// Drops all waiting messages and opens a new connection, because the peer does not read.
+    /// Drops all queued messages and reconnects. Used when the peer is not reading.
     pub(super) fn reset(&self) {
         self.queue.clear();
         self.reset.notify_waiters();
     }
 
-    /// Ends the connection for good.
+    /// Closes the link permanently.
     pub(super) fn close(&self) {
         self.queue.close();
         self.closed.send_replace(true);
     }
 }
 
-/// Keeps a connection to the peer until the link is closed.
+/// Maintains a connection to the peer until the link is closed.
 pub async fn run(bus: Arc<Bus>, link: Arc<OutgoingLink>) {
     let mut closed = link.closed.subscribe();
     let kept = async {
         let mut backoff_ms = BACKOFF_MS_MIN;
         loop {
             let ended = connect(&bus, &link).await;
-            tracing::debug!(peer = %link.peer, %ended, "message link ended");
+            tracing::debug!(peer = %link.peer, %ended, "message link closed");
             if link.interests.is_known() {
                 backoff_ms = BACKOFF_MS_MIN;
             }
-            link.interests.forget();
+            link.interests.invalidate();
             time::sleep(Duration::from_millis(backoff_ms)).await;
             backoff_ms = (2 * backoff_ms).min(BACKOFF_MS_MAX);
         }
@@ -93,7 +94,7 @@ pub async fn run(bus: Arc<Bus>, link: Arc<OutgoingLink>) {
     }
 }
 
-async fn connect(bus: &Bus, link: &OutgoingLink) -> Ended {
+async fn connect(bus: &Bus, link: &OutgoingLink) -> LinkCloseReason {
     let connected = time::timeout(bus.messages.timeout(), bus.dial(link.address)).await;
     let connected = connected.unwrap_or_else(|_| Err(std::io::ErrorKind::TimedOut.into()));
     match connected {
@@ -101,19 +102,19 @@ async fn connect(bus: &Bus, link: &OutgoingLink) -> Ended {
             let is_encrypted = stream.is_encrypted();
             let ended = serve(bus, link, stream).await;
             if !link.interests.is_known() {
-                bus.encryption.was_refused(link.address, is_encrypted);
+                bus.encryption.record_rejection(link.address, is_encrypted);
             }
             ended
         }
         Err(error) => {
-            // The peer is not there, so it has no subscribers.
+            // The peer is down, so it has no subscribers.
             link.queue.clear();
             error.into()
         }
     }
 }
 
-async fn serve(bus: &Bus, link: &OutgoingLink, mut stream: TcpStream) -> Ended {
+async fn serve(bus: &Bus, link: &OutgoingLink, mut stream: TcpStream) -> LinkCloseReason {
     if let Err(error) = stream.set_nodelay(true) {
         tracing::debug!(%error, "no TCP_NODELAY");
     }
@@ -121,27 +122,27 @@ async fn serve(bus: &Bus, link: &OutgoingLink, mut stream: TcpStream) -> Ended {
     let (heard, hearing) = watch::channel(None);
     let ended = tokio::select! {
         biased;
-        () = link.reset.notified() => Ended::Stuck,
+        () = link.reset.notified() => LinkCloseReason::Stuck,
         ended = write(bus, link, writer, hearing) => ended,
         ended = read(bus, link, reader, heard) => ended,
     };
-    if let Ended::Packet(error) = &ended {
-        tracing::warn!(peer = %link.peer, %error, "message link ended");
+    if let LinkCloseReason::Packet(error) = &ended {
+        tracing::warn!(peer = %link.peer, %error, "message link closed");
     }
     ended
 }
 
-/// Writes published messages, and confirms the versions that this node knows. The confirmations go first,
-/// because a SUBSCRIBE waits for them.
+/// Writes published messages and interest acknowledgments. Acknowledgments go first, because a SUBSCRIBE is
+/// waiting for them.
 async fn write(
     bus: &Bus,
     link: &OutgoingLink,
     mut writer: WriteHalf<'_>,
     mut heard: watch::Receiver<Option<u64>>,
-) -> Ended {
+) -> LinkCloseReason {
     let mut buffer = WriteBuffer::default();
     let mut packets: Vec<Bytes> = vec![link_packet::publisher(bus.my_id(), link.peer)];
-    bus.counters.sent(Kind::Publisher, 1);
+    bus.counters.record_sent(PacketKind::Publisher, 1);
     loop {
         if let Err(ended) =
             write_timeout(&mut writer, &mut packets, &mut buffer, bus.messages.timeout()).await
@@ -152,35 +153,35 @@ async fn write(
             biased;
             changed = heard.changed() => {
                 let version = *heard.borrow_and_update();
-                let (Ok(()), Some(version)) = (changed, version) else { return Ended::Here };
-                bus.counters.sent(Kind::InterestHeard, 1);
-                packets.push(link_packet::heard(bus.my_id(), version));
+                let (Ok(()), Some(version)) = (changed, version) else { return LinkCloseReason::Here };
+                bus.counters.record_sent(PacketKind::InterestHeard, 1);
+                packets.push(link_packet::interest_ack(bus.my_id(), version));
             }
             open = link.queue.take(&mut packets) => {
                 if !open {
-                    return Ended::Here;
+                    return LinkCloseReason::Here;
                 }
             }
         }
     }
 }
 
-/// Reads the interests of the peer.
+/// Reads the peer's interests.
 async fn read(
     bus: &Bus,
     link: &OutgoingLink,
     mut reader: ReadHalf<'_>,
     heard: watch::Sender<Option<u64>>,
-) -> Ended {
+) -> LinkCloseReason {
     let mut buffer = BytesMut::with_capacity(READ_BYTES);
     loop {
         match reader.read_buf(&mut buffer).await {
-            Ok(0) => return Ended::ByPeer,
+            Ok(0) => return LinkCloseReason::ByPeer,
             Ok(_) => {}
             Err(error) => return error.into(),
         }
         loop {
-            match take(bus, link, &buffer) {
+            match handle_packet(bus, link, &buffer) {
                 Ok(Some((version, bytes))) => {
                     heard.send_replace(Some(version));
                     buffer.advance(bytes);
@@ -192,8 +193,8 @@ async fn read(
     }
 }
 
-/// Handles the packet at the front. Returns its version and its length.
-fn take(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, usize)>, BadPacket> {
+/// Handles the next packet. Returns its version and length.
+fn handle_packet(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, usize)>, BadPacket> {
     let Some(frame) = packet::frame(buffer)? else { return Ok(None) };
     if frame.sender != link.peer {
         return Err(BadPacket::Sender(frame.sender));
@@ -201,7 +202,7 @@ fn take(bus: &Bus, link: &OutgoingLink, buffer: &[u8]) -> Result<Option<(u64, us
     let LinkPacket::Interest(version, update) = link_packet::read(frame)? else {
         return Err(BadPacket::Link(frame.kind));
     };
-    bus.counters.received(frame.kind);
-    link.interests.hear(&update)?;
+    bus.counters.record_received(frame.kind);
+    link.interests.apply_update(&update)?;
     Ok(Some((version, frame.len())))
 }

@@ -6,17 +6,16 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::super::packet::BadPacket;
-use crate::pubsub::interest::{InterestUpdate, Topic, Topics};
+use crate::pubsub::interest::{InterestUpdate, InterestTopic, Topics};
 
-/// The interests of a peer. They are checked for every published message, with one or two loads and no lock.
-/// 2 KiB.
+/// A peer's interests (2 KiB). Checked for every published message, with one or two loads and no lock.
 #[derive(Debug)]
 pub struct PeerInterests {
-    /// True if the peer has sent its interests over the present connection.
+    /// True if the peer has sent its interests on the current connection.
     known: AtomicBool,
-    /// True if it has subscriptions to patterns.
+    /// True if the peer has pattern subscriptions.
     patterns: AtomicBool,
-    /// Bit `n % 64` of word `n / 64` is set if it has subscriptions to channels of slot `n`.
+    /// Bit `n % 64` of word `n / 64` is set if the peer subscribes to a channel in slot `n`.
     slots: [AtomicU64; SLOTS / 64],
 }
 
@@ -31,8 +30,8 @@ impl Default for PeerInterests {
 }
 
 impl PeerInterests {
-    /// True if messages of this slot's channels must be sent. This is so if they are wanted, or if the
-    /// interests are not known.
+    /// True if messages for channels in this slot must be sent: the peer is interested, or its interests are
+    /// unknown.
     #[inline]
     pub fn has(&self, slot: Slot) -> bool {
         let word = self.slots[slot.index() / 64].load(Ordering::Acquire);
@@ -46,20 +45,20 @@ impl PeerInterests {
         self.known.load(Ordering::Acquire)
     }
 
-    /// Forgets the interests, because the connection is gone.
-    pub(super) fn forget(&self) {
+    /// Invalidates the interests after a disconnect.
+    pub(super) fn invalidate(&self) {
         self.known.store(false, Ordering::Release);
     }
 
-    /// Handles interests that the peer sent.
+    /// Applies an interest update from the peer.
     ///
     /// # Errors
-    /// They are changes, but the full list has not come yet.
-    pub(super) fn hear(&self, update: &InterestUpdate) -> Result<(), BadPacket> {
+    /// An incremental update arrived before the full set.
+    pub(super) fn apply_update(&self, update: &InterestUpdate) -> Result<(), BadPacket> {
         match update {
             InterestUpdate::Full(topics) => self.replace(topics),
             InterestUpdate::Changes(_) if !self.is_known() => {
-                return Err(BadPacket::Value("changes of what was not told"));
+                return Err(BadPacket::Value("changes to unannounced subscriptions"));
             }
             InterestUpdate::Changes(changes) => {
                 changes.iter().for_each(|&(topic, wanted)| self.change(topic, wanted))
@@ -75,14 +74,14 @@ impl PeerInterests {
             word.store(bits, Ordering::Release);
         }
         self.patterns.store(topics.patterns, Ordering::Release);
-        // This comes last. Until then, every message is sent.
+        // Set this last. Until then, every message is sent.
         self.known.store(true, Ordering::Release);
     }
 
-    fn change(&self, topic: Topic, wanted: bool) {
+    fn change(&self, topic: InterestTopic, wanted: bool) {
         match topic {
-            Topic::Patterns => self.patterns.store(wanted, Ordering::Release),
-            Topic::Slot(slot) => {
+            InterestTopic::Patterns => self.patterns.store(wanted, Ordering::Release),
+            InterestTopic::Slot(slot) => {
                 let (word, bit) = (&self.slots[slot.index() / 64], 1 << (slot.index() % 64));
                 match wanted {
                     true => word.fetch_or(bit, Ordering::AcqRel),
@@ -102,40 +101,40 @@ mod tests {
     }
 
     #[test]
-    fn everything_is_sent_to_who_has_not_told_and_then_only_what_is_wanted() {
+    fn sends_everything_until_peer_reports_interests() {
         let interests = PeerInterests::default();
         assert!(interests.has(slot(1)) && !interests.is_known());
         let slots = [slot(0), slot(9), slot(16_383)];
         interests
-            .hear(&InterestUpdate::Full(Topics { slots: slots.into_iter().collect(), patterns: false }))
+            .apply_update(&InterestUpdate::Full(Topics { slots: slots.into_iter().collect(), patterns: false }))
             .unwrap();
         assert!(Slot::all().all(|slot| interests.has(slot) == slots.contains(&slot)));
         interests
-            .hear(&InterestUpdate::Changes(vec![
-                (Topic::Slot(slot(9)), false),
-                (Topic::Slot(slot(10)), true),
+            .apply_update(&InterestUpdate::Changes(vec![
+                (InterestTopic::Slot(slot(9)), false),
+                (InterestTopic::Slot(slot(10)), true),
             ]))
             .unwrap();
         assert!(!interests.has(slot(9)) && interests.has(slot(10)) && interests.has(slot(0)));
-        interests.forget();
+        interests.invalidate();
         assert!(interests.has(slot(9)));
     }
 
     #[test]
-    fn who_listens_to_a_pattern_wants_everything() {
+    fn pattern_subscriber_receives_everything() {
         let interests = PeerInterests::default();
-        interests.hear(&InterestUpdate::Full(Topics::default())).unwrap();
+        interests.apply_update(&InterestUpdate::Full(Topics::default())).unwrap();
         assert!(!interests.has(slot(5)));
-        interests.hear(&InterestUpdate::Changes(vec![(Topic::Patterns, true)])).unwrap();
+        interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).unwrap();
         assert!(interests.has(slot(5)));
-        interests.hear(&InterestUpdate::Changes(vec![(Topic::Patterns, false)])).unwrap();
+        interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, false)])).unwrap();
         assert!(!interests.has(slot(5)));
     }
 
     #[test]
-    fn changes_of_what_was_not_told_are_refused() {
+    fn rejects_incremental_update_before_full_set() {
         let interests = PeerInterests::default();
-        assert!(interests.hear(&InterestUpdate::Changes(vec![(Topic::Patterns, true)])).is_err());
+        assert!(interests.apply_update(&InterestUpdate::Changes(vec![(InterestTopic::Patterns, true)])).is_err());
         assert!(!interests.is_known());
     }
 }

@@ -1,47 +1,46 @@
-//! The area of a search, and the ranges of scores that cover it.
+//! Search areas and the score ranges that cover them.
 //!
-//! A range of scores is a cell of a grid. The cells come from the exact bounds of the area, so no place is
-//! missed. Their size and order are those of Redis, because a search without `ASC` or `DESC` shows that
-//! order.
+//! Each score range is a grid cell. Cells are derived from the area's exact bounds, so no point is missed.
+//! Their size and order match Redis, because a search without `ASC` or `DESC` exposes that order.
 
 use std::f64::consts::FRAC_PI_2;
 use std::ops::{Range, RangeInclusive};
 
 use super::point::{BITS_MAX, EARTH_RADIUS_M, LATITUDE, LONGITUDE, Point, degrees, interleave};
 
-/// Half of the equator in the Mercator projection, metres.
+/// Half the equator in the Mercator projection, in meters.
 const HALF_EQUATOR_M: f64 = 20_037_726.37;
 
-/// Most cells of one search. If there would be more, they become larger.
+/// Maximum cells per search. Beyond this, larger cells are used.
 const CELLS_MAX: usize = 64;
 
-/// Room for errors of rounding around the bounds, degrees. It is about a centimetre.
+/// Margin around the bounds for rounding errors, in degrees (about a centimeter).
 const MARGIN: f64 = 1e-7;
 
-/// The order of the cells, as steps to the east and the north from the cell of the centre.
+/// Cell order, as east and north offsets from the center cell.
 const CELL_ORDER: [(i32, i32); 9] =
     [(0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (-1, -1)];
 
-/// The shape of an area. Lengths are in metres.
-pub(super) enum Shape {
-    /// Places within a distance of the centre.
+/// The shape of an area. Lengths are in meters.
+pub(super) enum GeoShape {
+    /// Points within a radius of the center.
     Circle { radius: f64 },
-    /// Places within distances of the centre's meridian and parallel.
+    /// Points within given distances of the center's meridian and parallel.
     Box { half_width: f64, half_height: f64 },
-    /// Places between these corners. The edges are straight lines in degrees, and never cross longitude 180.
+    /// Points enclosed by these vertices. Edges are straight lines in degrees, and never cross longitude 180.
     Polygon(Vec<Point>),
 }
 
-/// The area of a search.
+/// A search area.
 pub(super) struct Area {
-    /// The place from which distances are measured.
+    /// The point from which distances are measured.
     pub(super) centre: Point,
-    pub(super) shape: Shape,
+    pub(super) shape: GeoShape,
 }
 
-/// Bounds of an area, degrees. They may lie beyond the limits of the coordinates.
+/// An area's bounding box, in degrees. May exceed the valid coordinate range.
 #[derive(Clone, Copy)]
-struct Bounds {
+struct BoundingBox {
     west: f64,
     east: f64,
     south: f64,
@@ -49,21 +48,21 @@ struct Bounds {
 }
 
 impl Area {
-    /// Returns the distance of a place from the centre, metres, if the place is in the area.
+    /// Returns a point's distance from the center in meters, if it is inside the area.
     pub(super) fn distance_if_inside(&self, point: Point) -> Option<f64> {
         let is_inside = match &self.shape {
-            Shape::Circle { radius } => return Some(self.centre.distance(point)).filter(|far| far <= radius),
-            Shape::Box { half_width, half_height } => {
+            GeoShape::Circle { radius } => return Some(self.centre.distance(point)).filter(|far| far <= radius),
+            GeoShape::Box { half_width, half_height } => {
                 let on_meridian = Point { longitude: self.centre.longitude, ..point };
                 on_meridian.distance(self.centre) <= *half_height
                     && point.distance(on_meridian) <= *half_width
             }
-            Shape::Polygon(corners) => encloses(corners, point),
+            GeoShape::Polygon(corners) => encloses(corners, point),
         };
         is_inside.then(|| self.centre.distance(point))
     }
 
-    /// Returns ranges of scores that do not overlap, and contain all places of the area.
+    /// Returns disjoint score ranges that cover the area.
     pub(super) fn score_ranges(&self) -> Vec<Range<u64>> {
         let (bounds, mut bits) = (self.bounds(), self.grid_bits());
         let (columns, rows) = loop {
@@ -77,7 +76,7 @@ impl Area {
         let columns = columns.into_iter().flatten();
         let mut cells: Vec<_> =
             columns.flat_map(|column| rows.clone().map(move |row| (column, row))).collect();
-        let (column, row) = self.centre_cell(bits);
+        let (column, row) = self.center_cell(bits);
         let step = |index: u32, step| index.wrapping_add_signed(step) % (1 << bits);
         let order = CELL_ORDER.map(|(east, north)| (step(column, east), step(row, north)));
         cells.sort_by_key(|cell| (order.iter().position(|known| known == cell).unwrap_or(usize::MAX), *cell));
@@ -87,26 +86,26 @@ impl Area {
         numbers.map(|number| number << shift..(number + 1) << shift).collect()
     }
 
-    fn centre_cell(&self, bits: u32) -> (u32, u32) {
+    fn center_cell(&self, bits: u32) -> (u32, u32) {
         (LONGITUDE.index(self.centre.longitude, bits), LATITUDE.index(self.centre.latitude, bits))
     }
 
-    fn bounds(&self) -> Bounds {
-        // A sine of 1 or more means that the area goes around the earth.
+    fn bounds(&self) -> BoundingBox {
+        // A sine of 1 or more means the area wraps around the globe.
         let angle = |sine: f64| if sine < 1.0 { degrees(sine.asin()) } else { LONGITUDE.limit };
         let sine = |metres: f64| (metres / EARTH_RADIUS_M).min(FRAC_PI_2).sin();
         let latitude = self.centre.latitude.abs();
         match &self.shape {
-            Shape::Circle { radius } => {
-                self.around(angle(sine(*radius) / latitude.to_radians().cos()), *radius)
+            GeoShape::Circle { radius } => {
+                self.bounds_around_center(angle(sine(*radius) / latitude.to_radians().cos()), *radius)
             }
-            Shape::Box { half_width, half_height } => {
+            GeoShape::Box { half_width, half_height } => {
                 let polemost = (latitude + degrees(half_height / EARTH_RADIUS_M)).min(LATITUDE.limit);
-                self.around(2.0 * angle(sine(half_width / 2.0) / polemost.to_radians().cos()), *half_height)
+                self.bounds_around_center(2.0 * angle(sine(half_width / 2.0) / polemost.to_radians().cos()), *half_height)
             }
-            Shape::Polygon(corners) => {
-                let none = Bounds { west: f64::MAX, east: f64::MIN, south: f64::MAX, north: f64::MIN };
-                corners.iter().fold(none, |bounds, corner| Bounds {
+            GeoShape::Polygon(corners) => {
+                let none = BoundingBox { west: f64::MAX, east: f64::MIN, south: f64::MAX, north: f64::MIN };
+                corners.iter().fold(none, |bounds, corner| BoundingBox {
                     west: bounds.west.min(corner.longitude),
                     east: bounds.east.max(corner.longitude),
                     south: bounds.south.min(corner.latitude),
@@ -116,11 +115,10 @@ impl Area {
         }
     }
 
-    /// Returns the bounds that reach this many degrees to the east and west, and metres to the north and
-    /// south.
-    fn around(&self, sideways: f64, upwards_m: f64) -> Bounds {
+    /// Returns bounds extending the given degrees east and west, and meters north and south.
+    fn bounds_around_center(&self, sideways: f64, upwards_m: f64) -> BoundingBox {
         let (Point { longitude, latitude }, upwards) = (self.centre, degrees(upwards_m / EARTH_RADIUS_M));
-        Bounds {
+        BoundingBox {
             west: longitude - sideways,
             east: longitude + sideways,
             south: latitude - upwards,
@@ -128,20 +126,20 @@ impl Area {
         }
     }
 
-    /// Returns the bits of each coordinate for a grid in which about three by three cells cover the area.
+    /// Returns the bits per coordinate at which roughly 3×3 cells cover the area.
     fn grid_bits(&self) -> u32 {
         let latitude = self.centre.latitude.abs();
         let rough = |half_width: f64, half_height: f64| {
             let polemost = (latitude + degrees(half_height / EARTH_RADIUS_M)).to_radians();
-            self.around(degrees(half_width / EARTH_RADIUS_M / polemost.cos()), half_height)
+            self.bounds_around_center(degrees(half_width / EARTH_RADIUS_M / polemost.cos()), half_height)
         };
         let (reach_m, bounds) = match self.shape {
-            Shape::Circle { radius } => (radius, rough(radius, radius)),
-            Shape::Box { half_width, half_height } => {
+            GeoShape::Circle { radius } => (radius, rough(radius, radius)),
+            GeoShape::Box { half_width, half_height } => {
                 (half_width.hypot(half_height), rough(half_width, half_height))
             }
-            Shape::Polygon(_) => {
-                let bounds @ Bounds { west, east, south, north } = self.bounds();
+            GeoShape::Polygon(_) => {
+                let bounds @ BoundingBox { west, east, south, north } = self.bounds();
                 let corners = [(west, south), (west, north), (east, south), (east, north)];
                 let far =
                     corners.map(|(longitude, latitude)| self.centre.distance(Point { longitude, latitude }));
@@ -153,7 +151,7 @@ impl Area {
         // Cells are narrower near the poles.
         let coarser = 1 + u32::from(latitude > 66.0) + u32::from(latitude > 80.0);
         let bits = doublings.saturating_sub(coarser).clamp(1, BITS_MAX);
-        let (column, row) = self.centre_cell(bits);
+        let (column, row) = self.center_cell(bits);
         let neighbour = |index: u32, step| index.wrapping_add_signed(step) % (1 << bits);
         let covers = LONGITUDE.start(neighbour(column, -1), bits) <= bounds.west
             && LONGITUDE.start(neighbour(column, 1) + 1, bits) >= bounds.east
@@ -163,8 +161,8 @@ impl Area {
     }
 }
 
-impl Bounds {
-    /// Returns the columns of a grid that the bounds touch, on both sides of longitude 180.
+impl BoundingBox {
+    /// Returns the grid columns that the bounds intersect, on both sides of longitude 180.
     fn columns(self, bits: u32) -> Vec<RangeInclusive<u32>> {
         let turned = [-360.0, 0.0, 360.0].map(|turn| (self.west + turn - MARGIN, self.east + turn + MARGIN));
         let real =
@@ -177,8 +175,8 @@ impl Bounds {
     }
 }
 
-/// Returns the centre of a polygon: the place above the mean of its corners in space.
-pub(super) fn centre_of(corners: &[Point]) -> Point {
+/// Returns a polygon's center: the 3D mean of its vertices, projected onto the surface.
+pub(super) fn polygon_center(corners: &[Point]) -> Point {
     let sum = corners.iter().fold([0.0; 3], |[x, y, z], corner| {
         let (longitude, latitude) = (corner.longitude.to_radians(), corner.latitude.to_radians());
         [x + latitude.cos() * longitude.cos(), y + latitude.cos() * longitude.sin(), z + latitude.sin()]
@@ -187,7 +185,7 @@ pub(super) fn centre_of(corners: &[Point]) -> Point {
     Point { longitude: degrees(y.atan2(x)), latitude: degrees(z.atan2((x * x + y * y).sqrt())) }
 }
 
-/// Returns true if a ray from the point to the east crosses an odd number of edges.
+/// Returns true if a ray cast east from the point crosses an odd number of edges.
 fn encloses(corners: &[Point], point: Point) -> bool {
     let edges = corners.iter().cycle().skip(1).zip(corners);
     let crossed = edges.filter(|(from, to)| {

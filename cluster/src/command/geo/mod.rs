@@ -1,12 +1,11 @@
-//! Commands on places. A place is a member of a sorted set, and its score is its geohash.
+//! Geospatial commands. A location is a sorted set member whose score is its geohash.
 //!
-//! Sines may differ in their last bit between machines. So the log gets scores, never coordinates or
-//! searches.
+//! Sines can differ in the last bit across machines, so we log scores, never coordinates or searches.
 //!
 //! # Layout
 //!
-//! - `point`: places, distances and scores.
-//! - `area`: circles, boxes and polygons, and the scores in them.
+//! - `point`: points, distances and scores.
+//! - `area`: circles, boxes and polygons, and their score ranges.
 //! - `search`: GEOSEARCH and the older GEORADIUS commands.
 
 mod area;
@@ -16,10 +15,10 @@ mod search;
 use self::point::{LATITUDE, LONGITUDE, Point};
 use super::flag::{DENY_OOM, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply, Request, sorted_set};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply, OwnedRequest, sorted_set};
 use crate::keyspace::value::SortedSet;
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const AROUND_POINT: KeySpec = KeySpec::Found { find: |args, found| search::keys(args, 6, found), shown: 1 };
@@ -27,25 +26,25 @@ const AROUND_MEMBER: KeySpec = KeySpec::Found { find: |args, found| search::keys
 const STORES: u32 = WRITE | DENY_OOM;
 const MAY_STORE: u32 = STORES | MOVABLE_KEYS;
 
-const GEO: Group = Group::Geo;
+const GEO: CommandGroup = CommandGroup::Geo;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    GEO.row("geoadd", -5, STORES, ONE_KEY, "3.2.0", "Sets the places of members.", geoadd),
+    GEO.row("geoadd", -5, STORES, ONE_KEY, "3.2.0", "Sets the coordinates of members.", geoadd),
     GEO.row("geopos", -2, READ, ONE_KEY, "3.2.0", "Returns the longitude and latitude of members.", geopos),
     GEO.row("geohash", -2, READ, ONE_KEY, "3.2.0", "Returns the geohashes of members.", geohash),
     GEO.row("geodist", -4, READ, ONE_KEY, "3.2.0", "Returns the distance between two members.", geodist),
     GEO.row("geosearch", -7, READ, ONE_KEY, "6.2.0", "Returns the members in a circle, box or polygon.", search::geosearch),
     GEO.row("geosearchstore", -8, STORES, TWO_KEYS, "6.2.0", "Stores the members in a circle, box or polygon.", search::geosearchstore),
-    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "3.2.0", "Returns or stores the members near a place.", search::georadius),
-    GEO.row("georadius_ro", -6, READ, ONE_KEY, "3.2.10", "Returns the members near a place.", search::georadius_ro),
+    GEO.row("georadius", -6, MAY_STORE, AROUND_POINT, "3.2.0", "Returns or stores the members near a location.", search::georadius),
+    GEO.row("georadius_ro", -6, READ, ONE_KEY, "3.2.10", "Returns the members near a location.", search::georadius_ro),
     GEO.row("georadiusbymember", -5, MAY_STORE, AROUND_MEMBER, "3.2.0", "Returns or stores the members near a member.", search::georadiusbymember),
     GEO.row("georadiusbymember_ro", -5, READ, ONE_KEY, "3.2.10", "Returns the members near a member.", search::georadiusbymember_ro),
 ];
 
-/// `GEOADD key [NX | XX] [CH] longitude latitude member…`: runs, and is logged, as ZADD.
-fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `GEOADD key [NX | XX] [CH] longitude latitude member…`: executed and logged as ZADD.
+fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let is_option = |at: &usize| ["nx", "xx", "ch"].iter().any(|option| args.is(*at, option));
     let first = 2 + (2..args.len()).take_while(is_option).count();
     let has = |option| (2..first).any(|at| args.is(at, option));
@@ -53,24 +52,24 @@ fn geoadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         return Err(CommandError::Syntax);
     }
     let places = (first..args.len()).step_by(3);
-    let scores = places.clone().map(|at| Ok(point(&args, at)?.score().to_string()));
+    let scores = places.clone().map(|at| Ok(parse_point(&args, at)?.score().to_string()));
     let scores = scores.collect::<Result<Vec<_>, CommandError>>()?;
     let mut words: Vec<&[u8]> = vec![b"ZADD"];
     words.extend((1..first).map(|at| args.at(at)));
     words.extend(scores.iter().zip(places).flat_map(|(score, at)| [score.as_bytes(), args.at(at + 2)]));
-    sorted_set::add::zadd(context, Request::of(words.iter().copied()).args(), reply)?;
+    sorted_set::add::zadd(context, OwnedRequest::from_words(words.iter().copied()).args(), reply)?;
     if context.has_changed() {
-        context.effect(&words);
+        context.log_effect(&words);
     }
     Ok(())
 }
 
 /// `GEOPOS key member…`
-fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
-        match place(set, member) {
+        match member_position(set, member) {
             Some(point) => reply_point(point, reply),
             None => reply.null_array(),
         }
@@ -79,36 +78,36 @@ fn geopos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
 }
 
 /// `GEOHASH key member…`
-fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn geohash(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     for member in args.from(2) {
-        reply.bulk_or_null(place(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]));
+        reply.bulk_or_null(member_position(set, member).map(Point::geohash).as_ref().map(|letters| &letters[..]));
     }
     Ok(())
 }
 
 /// `GEODIST key member member [M | KM | FT | MI]`
-fn geodist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn geodist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let unit_m = match args.len() {
         4 => 1.0,
-        5 => unit(&args, 4)?,
+        5 => parse_unit(&args, 4)?,
         _ => return Err(CommandError::Syntax),
     };
     let set = context.find(args.at(1))?;
-    match place(set, args.at(2)).zip(place(set, args.at(3))) {
+    match member_position(set, args.at(2)).zip(member_position(set, args.at(3))) {
         Some((from, to)) => reply_distance(from.distance(to) / unit_m, reply),
         None => reply.null(),
     }
     Ok(())
 }
 
-fn place(set: Option<&SortedSet>, member: &[u8]) -> Option<Point> {
-    set?.score(member).map(Point::of_score)
+fn member_position(set: Option<&SortedSet>, member: &[u8]) -> Option<Point> {
+    set?.score(member).map(Point::from_score)
 }
 
 /// Parses the longitude at `at`, and the latitude after it.
-fn point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
+fn parse_point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
     let (longitude, latitude) = (args.float(at)?, args.float(at + 1)?);
     if longitude.abs() > LONGITUDE.limit || latitude.abs() > LATITUDE.limit {
         let text = format!("ERR invalid longitude,latitude pair {longitude:.6},{latitude:.6}");
@@ -117,14 +116,14 @@ fn point(args: &Args<'_>, at: usize) -> Result<Point, CommandError> {
     Ok(Point { longitude, latitude })
 }
 
-/// Parses a unit. Returns its length, metres.
-fn unit(args: &Args<'_>, at: usize) -> Result<f64, CommandError> {
+/// Parses a unit and returns its length in meters.
+fn parse_unit(args: &Args<'_>, at: usize) -> Result<f64, CommandError> {
     let units = [("m", 1.0), ("km", 1_000.0), ("ft", 0.3048), ("mi", 1_609.34)];
     let found = units.into_iter().find_map(|(name, metres)| args.is(at, name).then_some(metres));
     found.ok_or(CommandError::text("ERR unsupported unit provided. please use M, KM, FT, MI"))
 }
 
-/// Appends a distance with four decimals. It is a string in RESP3 too.
+/// Appends a distance with four decimal places, as a string even in RESP3.
 fn reply_distance(distance: f64, reply: &mut Reply<'_>) {
     let parts = (distance * 10_000.0).round_ties_even() as u64;
     reply.bulk(format!("{}.{:04}", parts / 10_000, parts % 10_000).as_bytes());

@@ -1,48 +1,48 @@
-//! Places on the earth, their distances, and their geohashes.
+//! Geographic points, distances and geohashes.
 //!
-//! The score of a place has 26 bits of its longitude and 26 of its latitude, in turn. Clients see scores and
-//! distances, so the constants and the order of the operations give the digits that Redis gives.
+//! A score interleaves 26 bits of longitude with 26 bits of latitude. Clients see scores and distances, so
+//! the constants and order of operations reproduce Redis's results exactly.
 
 use std::f64::consts::PI;
 
-/// Radius of the earth as a sphere, metres.
+/// Radius of a spherical Earth, in meters.
 pub(super) const EARTH_RADIUS_M: f64 = 6_372_797.560_856;
 
-/// Bits of each coordinate in a score.
+/// Bits per coordinate in a score.
 pub(super) const BITS_MAX: u32 = 26;
 
-/// Longitudes.
+/// The longitude axis.
 pub(super) const LONGITUDE: Axis = Axis { limit: 180.0 };
 
-/// Latitudes of the Web Mercator projection (EPSG:3857). It leaves out the poles.
+/// The Web Mercator (EPSG:3857) latitude axis, which excludes the poles.
 pub(super) const LATITUDE: Axis = Axis { limit: 85.051_128_78 };
 
-/// A coordinate that is divided into equal intervals.
+/// A coordinate axis divided into equal intervals.
 #[derive(Clone, Copy)]
 pub(super) struct Axis {
-    /// Largest value, degrees. The smallest one is its negative.
+    /// Maximum absolute value, in degrees.
     pub(super) limit: f64,
 }
 
 impl Axis {
-    /// Returns the interval of a value, among 2^`bits`. The limit itself has one more interval of its own.
+    /// Returns which of 2^`bits` intervals contains a value. The limit itself gets an extra interval.
     pub(super) fn index(self, degrees: f64, bits: u32) -> u32 {
         let share = (degrees.clamp(-self.limit, self.limit) + self.limit) / (2.0 * self.limit);
         (share * f64::from(1_u32 << bits)) as u32
     }
 
-    /// Returns the value at which an interval begins, degrees.
+    /// Returns the start of an interval, in degrees.
     pub(super) fn start(self, index: u32, bits: u32) -> f64 {
         -self.limit + f64::from(index) / f64::from(1_u32 << bits) * (2.0 * self.limit)
     }
 
-    fn middle(self, index: u32) -> f64 {
+    fn midpoint(self, index: u32) -> f64 {
         let sum = self.start(index, BITS_MAX) + self.start(index.wrapping_add(1), BITS_MAX);
         (sum / 2.0).clamp(-self.limit, self.limit)
     }
 }
 
-/// A place.
+/// A geographic point.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Point {
     /// Degrees east.
@@ -52,12 +52,12 @@ pub(super) struct Point {
 }
 
 impl Point {
-    /// Returns the middle of the cell that a score names.
-    pub(super) fn of_score(score: f64) -> Point {
+    /// Returns the center of the cell encoded by a score.
+    pub(super) fn from_score(score: f64) -> Point {
         let bits = score as i64 as u64;
         Point {
-            longitude: LONGITUDE.middle(even_bits(bits >> 1)),
-            latitude: LATITUDE.middle(even_bits(bits)),
+            longitude: LONGITUDE.midpoint(even_bits(bits >> 1)),
+            latitude: LATITUDE.midpoint(even_bits(bits)),
         }
     }
 
@@ -66,14 +66,15 @@ impl Point {
         self.bits(LATITUDE)
     }
 
-    /// Returns the usual geohash, whose latitudes reach the poles. The last of its 11 letters is always `0`.
+    /// Returns the standard geohash, whose latitudes extend to the poles. The last of its 11 characters is
+    /// always `0`.
     pub(super) fn geohash(self) -> [u8; 11] {
         const LETTERS: &[u8; 32] = b"0123456789bcdefghjkmnpqrstuvwxyz";
         let bits = self.bits(Axis { limit: 90.0 });
         std::array::from_fn(|at| if at < 10 { LETTERS[(bits >> (47 - 5 * at) & 31) as usize] } else { b'0' })
     }
 
-    /// Returns the distance on a great circle, metres (haversine formula).
+    /// Returns the great-circle distance in meters (haversine formula).
     pub(super) fn distance(self, other: Point) -> f64 {
         let (from, to) = (self.latitude.to_radians(), other.latitude.to_radians());
         let east = ((other.longitude.to_radians() - self.longitude.to_radians()) / 2.0).sin();
@@ -90,18 +91,18 @@ impl Point {
     }
 }
 
-/// Converts radians. `f64::to_degrees` multiplies, which may give another last digit.
+/// Converts radians to degrees. `f64::to_degrees` multiplies, which can change the last digit.
 pub(super) fn degrees(radians: f64) -> f64 {
     radians / (PI / 180.0)
 }
 
-/// Returns the number of a cell: the bits of its column at the odd places, and of its row at the even ones.
+/// Returns a cell number, with the column in the odd bits and the row in the even bits.
 pub(super) fn interleave(column: u32, row: u32) -> u64 {
     let spread = |number: u32| (0..32).fold(0, |bits, at| bits | u64::from(number >> at & 1) << (2 * at));
     spread(column) << 1 | spread(row)
 }
 
-/// Gathers the bits at the even places. Each step joins neighbouring groups.
+/// Extracts the even bits. Each step merges adjacent groups.
 fn even_bits(bits: u64) -> u32 {
     const GROUPS: [(u32, u64); 5] = [
         (1, 0x3333_3333_3333_3333),

@@ -1,27 +1,27 @@
-//! Searches for places: GEOSEARCH, GEOSEARCHSTORE, and the older GEORADIUS commands.
+//! Geospatial search: GEOSEARCH, GEOSEARCHSTORE, and the older GEORADIUS commands.
 
 use shared::resp::double;
 
-use super::area::{Area, Shape, centre_of};
+use super::area::{Area, GeoShape, polygon_center};
 use super::point::Point;
-use super::{Done, place, point, reply_distance, reply_point, unit};
+use super::{CommandResult, member_position, parse_point, reply_distance, reply_point, parse_unit};
 use crate::command::{Args, CommandError, KeyContext, Reply, sorted_set};
 use crate::keyspace::value::SortedSet;
-use crate::keyspace::value::sorted_set::Entry;
+use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::ScoreRange;
 
-/// Most members in one `ZADD` of the log. A request may not have any number of arguments.
+/// Maximum members per logged `ZADD`, since requests have an argument limit.
 const MEMBERS_PER_EFFECT: usize = 512;
 
-/// The form of a command, which decides about its arguments.
+/// The command variant, which determines its arguments.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum SearchVariant {
     Search,
     SearchStore,
     Radius { by_member: bool, may_store: bool },
 }
 
-/// The option that gave the centre.
+/// The option that specified the center.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Origin {
     Member,
@@ -34,13 +34,13 @@ enum Origin {
 struct Query<'a> {
     origin: Option<Origin>,
     centre: Point,
-    shape: Option<Shape>,
-    /// Length of the unit of distances, metres.
+    shape: Option<GeoShape>,
+    /// The distance unit, in meters.
     unit_m: f64,
     /// True for `DESC`, false for `ASC`.
     descending: Option<bool>,
     count: Option<usize>,
-    /// True if the search ends when it has found `count` members, which need not be the nearest ones.
+    /// True to stop after finding `count` members, even if they are not the nearest.
     any: bool,
     with_distance: bool,
     with_hash: bool,
@@ -50,35 +50,35 @@ struct Query<'a> {
     stores_distances: bool,
 }
 
-pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    search(context, args, reply, Form::Search)
+pub(super) fn geosearch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    search(context, args, reply, SearchVariant::Search)
 }
 
-pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    search(context, args, reply, Form::SearchStore)
+pub(super) fn geosearchstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    search(context, args, reply, SearchVariant::SearchStore)
 }
 
-pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    search(context, args, reply, Form::Radius { by_member: false, may_store: true })
+pub(super) fn georadius(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: true })
 }
 
-pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    search(context, args, reply, Form::Radius { by_member: false, may_store: false })
+pub(super) fn georadius_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    search(context, args, reply, SearchVariant::Radius { by_member: false, may_store: false })
 }
 
-pub(super) fn georadiusbymember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    search(context, args, reply, Form::Radius { by_member: true, may_store: true })
+pub(super) fn georadiusbymember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: true })
 }
 
 pub(super) fn georadiusbymember_ro(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> Done {
-    search(context, args, reply, Form::Radius { by_member: true, may_store: false })
+) -> CommandResult {
+    search(context, args, reply, SearchVariant::Radius { by_member: true, may_store: false })
 }
 
-/// Finds the keys of a GEORADIUS command whose options begin at `first`. Only the last destination counts.
+/// Finds the keys of a GEORADIUS command whose options start at `first`. The last destination wins.
 pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) {
     found(1);
     let (mut indices, mut destination) = (first..args.len(), None);
@@ -90,86 +90,86 @@ pub(super) fn keys(args: &Args<'_>, first: usize, found: &mut dyn FnMut(usize)) 
     destination.into_iter().for_each(found);
 }
 
-fn search(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, form: Form) -> Done {
-    context.reads(true);
-    let set = context.find::<SortedSet>(args.at(if form == Form::SearchStore { 2 } else { 1 }))?;
+fn search(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, form: SearchVariant) -> CommandResult {
+    context.count_lookups(true);
+    let set = context.find::<SortedSet>(args.at(if form == SearchVariant::SearchStore { 2 } else { 1 }))?;
     let mut query = Query::parse(&args, form, set)?;
     let area = query.shape.take().map(|shape| Area { centre: query.centre, shape });
     let found = set.zip(area).map(|(set, area)| query.run(set, &area)).unwrap_or_default();
     let Some(key) = query.destination else {
-        query.answer(&found, reply);
+        query.write_reply(&found, reply);
         return Ok(());
     };
     let mut members = SortedSet::new();
     for (entry, distance) in found {
         members.insert(entry.member, if query.stores_distances { distance } else { entry.score });
     }
-    context.reads(false);
+    context.count_lookups(false);
     if !members.is_empty() || context.peek(key).is_some() {
-        log(context, key, &members);
+        log_members(context, key, &members);
     }
     sorted_set::range::store(context, key, members, reply);
     Ok(())
 }
 
-/// Logs that a key has exactly these members.
-fn log(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
-    context.effect(&[b"DEL", key]);
+/// Logs the replacement of a key with these members.
+fn log_members(context: &mut KeyContext<'_>, key: &[u8], members: &SortedSet) {
+    context.log_effect(&[b"DEL", key]);
     let scored: Vec<_> = members.iter().map(|entry| (double::text(entry.score), entry.member)).collect();
     for some in scored.chunks(MEMBERS_PER_EFFECT) {
         let mut words: Vec<&[u8]> = vec![b"ZADD", key];
         words.extend(some.iter().flat_map(|(score, member)| [score.as_bytes(), *member]));
-        context.effect(&words);
+        context.log_effect(&words);
     }
 }
 
 impl<'a> Query<'a> {
-    /// Parses a request. `set` has the member that may be the centre.
-    fn parse(args: &Args<'a>, form: Form, set: Option<&SortedSet>) -> Result<Query<'a>, CommandError> {
+    /// Parses a request. `set` is used when the center is a member.
+    fn parse(args: &Args<'a>, form: SearchVariant, set: Option<&SortedSet>) -> Result<Query<'a>, CommandError> {
         let mut query = Query { unit_m: 1.0, ..Query::default() };
         let mut at = match form {
-            Form::Search => 2,
-            Form::SearchStore => {
+            SearchVariant::Search => 2,
+            SearchVariant::SearchStore => {
                 query.destination = Some(args.at(1));
                 3
             }
-            // Without the key, the member and the radius are not checked.
-            Form::Radius { by_member: true, .. } if set.is_none() => 5,
-            Form::Radius { by_member: true, .. } => {
-                query.centre = member(set, args.at(2))?;
-                query.circle(args, 3)?;
+            // If the key is missing, the member and radius are not validated.
+            SearchVariant::Radius { by_member: true, .. } if set.is_none() => 5,
+            SearchVariant::Radius { by_member: true, .. } => {
+                query.centre = center_from_member(set, args.at(2))?;
+                query.parse_circle(args, 3)?;
                 5
             }
-            Form::Radius { by_member: false, .. } => {
-                query.centre = point(args, 2)?;
-                query.circle(args, 4)?;
+            SearchVariant::Radius { by_member: false, .. } => {
+                query.centre = parse_point(args, 2)?;
+                query.parse_circle(args, 4)?;
                 6
             }
         };
         while at < args.len() {
-            at += 1 + query.option(args, at, form, set)?;
+            at += 1 + query.parse_option(args, at, form, set)?;
         }
         query.check(args, form)?;
         Ok(query)
     }
 
-    /// Parses the option at `at`. Returns the number of its arguments.
-    fn option(
+    /// Parses the option at `at`. Returns its argument count.
+    fn parse_option(
         &mut self,
         args: &Args<'a>,
         at: usize,
-        form: Form,
+        form: SearchVariant,
         set: Option<&SortedSet>,
     ) -> Result<usize, CommandError> {
         let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
-        let may_store = matches!(form, Form::Radius { may_store: true, .. });
+        let may_store = matches!(form, SearchVariant::Radius { may_store: true, .. });
         match () {
             () if is("withdist", 0) => self.with_distance = true,
             () if is("withhash", 0) => self.with_hash = true,
             () if is("withcoord", 0) => self.with_point = true,
             () if is("any", 0) => self.any = true,
             () if is("asc", 0) || is("desc", 0) => self.descending = Some(is("desc", 0)),
-            () if is("storedist", 0) && form == Form::SearchStore => self.stores_distances = true,
+            () if is("storedist", 0) && form == SearchVariant::SearchStore => self.stores_distances = true,
             () if is("count", 1) => {
                 let count = usize::try_from(args.int(at + 1)?).ok().filter(|count| *count > 0);
                 self.count = Some(count.ok_or(CommandError::text("ERR COUNT must be > 0"))?);
@@ -179,14 +179,14 @@ impl<'a> Query<'a> {
                 (self.destination, self.stores_distances) = (Some(args.at(at + 1)), is("storedist", 1));
                 return Ok(1);
             }
-            () if matches!(form, Form::Radius { .. }) => return Err(CommandError::Syntax),
-            () => return self.area_option(args, at, set),
+            () if matches!(form, SearchVariant::Radius { .. }) => return Err(CommandError::Syntax),
+            () => return self.parse_area_option(args, at, set),
         }
         Ok(0)
     }
 
-    /// Parses an option that gives the centre or the shape. It may replace only one of its own kind.
-    fn area_option(
+    /// Parses a center or shape option. It can only override an option of the same kind.
+    fn parse_area_option(
         &mut self,
         args: &Args<'_>,
         at: usize,
@@ -195,65 +195,65 @@ impl<'a> Query<'a> {
         let is = |word, arguments: usize| args.is(at, word) && at + arguments < args.len();
         match (self.origin, &self.shape) {
             (None | Some(Origin::Member), _) if is("frommember", 1) => {
-                (self.origin, self.centre) = (Some(Origin::Member), member(set, args.at(at + 1))?);
+                (self.origin, self.centre) = (Some(Origin::Member), center_from_member(set, args.at(at + 1))?);
                 Ok(1)
             }
             (None | Some(Origin::Point), _) if is("fromlonlat", 2) => {
-                (self.origin, self.centre) = (Some(Origin::Point), point(args, at + 1)?);
+                (self.origin, self.centre) = (Some(Origin::Point), parse_point(args, at + 1)?);
                 Ok(2)
             }
-            (_, None | Some(Shape::Circle { .. })) if is("byradius", 2) => {
-                self.circle(args, at + 1).map(|()| 2)
+            (_, None | Some(GeoShape::Circle { .. })) if is("byradius", 2) => {
+                self.parse_circle(args, at + 1).map(|()| 2)
             }
-            (_, None | Some(Shape::Box { .. })) if is("bybox", 3) => self.rectangle(args, at + 1).map(|()| 3),
-            (None, None) | (Some(Origin::Polygon), _) if is("bypolygon", 2) => self.polygon(args, at + 1),
+            (_, None | Some(GeoShape::Box { .. })) if is("bybox", 3) => self.parse_box(args, at + 1).map(|()| 3),
+            (None, None) | (Some(Origin::Polygon), _) if is("bypolygon", 2) => self.parse_polygon(args, at + 1),
             _ => Err(CommandError::Syntax),
         }
     }
 
     /// Parses `radius unit`.
-    fn circle(&mut self, args: &Args<'_>, at: usize) -> Done {
+    fn parse_circle(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
         let radius = args.float(at).map_err(|_| CommandError::text("ERR need numeric radius"))?;
         if radius < 0.0 {
             return Err(CommandError::text("ERR radius cannot be negative"));
         }
-        self.unit_m = unit(args, at + 1)?;
-        self.shape = Some(Shape::Circle { radius: radius * self.unit_m });
+        self.unit_m = parse_unit(args, at + 1)?;
+        self.shape = Some(GeoShape::Circle { radius: radius * self.unit_m });
         Ok(())
     }
 
     /// Parses `width height unit`.
-    fn rectangle(&mut self, args: &Args<'_>, at: usize) -> Done {
+    fn parse_box(&mut self, args: &Args<'_>, at: usize) -> CommandResult {
         let width = args.float(at).map_err(|_| CommandError::text("ERR need numeric width"))?;
         let height = args.float(at + 1).map_err(|_| CommandError::text("ERR need numeric height"))?;
         if width < 0.0 || height < 0.0 {
             return Err(CommandError::text("ERR height or width cannot be negative"));
         }
-        self.unit_m = unit(args, at + 2)?;
+        self.unit_m = parse_unit(args, at + 2)?;
         let [half_width, half_height] = [width, height].map(|length| length * self.unit_m / 2.0);
-        self.shape = Some(Shape::Box { half_width, half_height });
+        self.shape = Some(GeoShape::Box { half_width, half_height });
         Ok(())
     }
 
-    /// Parses `count longitude latitude…`. Returns the number of these arguments.
-    fn polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize, CommandError> {
+    /// Parses `count longitude latitude…`. Returns the number of arguments consumed.
+    fn parse_polygon(&mut self, args: &Args<'_>, at: usize) -> Result<usize, CommandError> {
         let count = args.int(at).map_err(|_| CommandError::text("ERR invalid number of vertices"))?;
         let count =
             usize::try_from(count).ok().filter(|count| (3..=(args.len() - at - 1) / 2).contains(count));
         let count =
             count.ok_or(CommandError::text("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices"))?;
         let corners =
-            (0..count).map(|corner| point(args, at + 1 + 2 * corner)).collect::<Result<Vec<_>, _>>()?;
-        (self.origin, self.centre) = (Some(Origin::Polygon), centre_of(&corners));
-        self.shape = Some(Shape::Polygon(corners));
+            (0..count).map(|corner| parse_point(args, at + 1 + 2 * corner)).collect::<Result<Vec<_>, _>>()?;
+        (self.origin, self.centre) = (Some(Origin::Polygon), polygon_center(&corners));
+        self.shape = Some(GeoShape::Polygon(corners));
         Ok(1 + 2 * count)
     }
 
-    fn check(&self, args: &Args<'_>, form: Form) -> Done {
-        let is_radius = matches!(form, Form::Radius { .. });
+    fn check(&self, args: &Args<'_>, form: SearchVariant) -> CommandResult {
+        let is_radius = matches!(form, SearchVariant::Radius { .. });
         let name = String::from_utf8_lossy(args.at(0));
         Err(CommandError::owned(match () {
-            () if self.destination.is_some() && self.details() > 0 => {
+            () if self.destination.is_some() && self.detail_count() > 0 => {
                 let what = if is_radius { "STORE option in GEORADIUS" } else { "GEOSEARCHSTORE" };
                 format!("ERR {what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
             }
@@ -268,23 +268,23 @@ impl<'a> Query<'a> {
         }))
     }
 
-    /// Returns the number of things that the reply tells about each member.
-    fn details(&self) -> usize {
+    /// Returns the number of details reported per member.
+    fn detail_count(&self) -> usize {
         usize::from(self.with_distance) + usize::from(self.with_hash) + usize::from(self.with_point)
     }
 
-    /// Returns the wanted members in the area, with their distances in the unit of the query.
-    fn run<'s>(&self, set: &'s SortedSet, area: &Area) -> Vec<(Entry<'s>, f64)> {
+    /// Returns the matching members in the area, with distances in the query's unit.
+    fn run<'s>(&self, set: &'s SortedSet, area: &Area) -> Vec<(SortedSetEntry<'s>, f64)> {
         let candidates = area.score_ranges().into_iter().flat_map(|scores| {
             let (min, max) = (scores.start as f64, scores.end as f64);
             set.ranks(ScoreRange { min, min_exclusive: false, max, max_exclusive: true }.ranks(set))
         });
         let inside = candidates.filter_map(|entry| {
-            Some((entry, area.distance_if_inside(Point::of_score(entry.score))? / self.unit_m))
+            Some((entry, area.distance_if_inside(Point::from_score(entry.score))? / self.unit_m))
         });
         let count = self.count.unwrap_or(usize::MAX);
         let mut found: Vec<_> = inside.take(if self.any { count } else { usize::MAX }).collect();
-        // COUNT alone asks for the nearest members.
+        // COUNT on its own implies nearest first.
         match self.descending.or((self.count.is_some() && !self.any).then_some(false)) {
             Some(false) => found.sort_by(|a, b| a.1.total_cmp(&b.1)),
             Some(true) => found.sort_by(|a, b| b.1.total_cmp(&a.1)),
@@ -294,11 +294,11 @@ impl<'a> Query<'a> {
         found
     }
 
-    fn answer(&self, found: &[(Entry<'_>, f64)], reply: &mut Reply<'_>) {
+    fn write_reply(&self, found: &[(SortedSetEntry<'_>, f64)], reply: &mut Reply<'_>) {
         reply.array(found.len());
         for (entry, distance) in found {
-            if self.details() > 0 {
-                reply.array(1 + self.details());
+            if self.detail_count() > 0 {
+                reply.array(1 + self.detail_count());
             }
             reply.bulk(entry.member);
             if self.with_distance {
@@ -308,14 +308,14 @@ impl<'a> Query<'a> {
                 reply.int(entry.score as i64);
             }
             if self.with_point {
-                reply_point(Point::of_score(entry.score), reply);
+                reply_point(Point::from_score(entry.score), reply);
             }
         }
     }
 }
 
-/// Returns the place of the member that is the centre. Without the key, any place will do.
-fn member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
-    let found = if set.is_some() { place(set, member) } else { Some(Point::default()) };
+/// Returns the position of the center member, or an arbitrary point if the key is missing.
+fn center_from_member(set: Option<&SortedSet>, member: &[u8]) -> Result<Point, CommandError> {
+    let found = if set.is_some() { member_position(set, member) } else { Some(Point::default()) };
     found.ok_or(CommandError::text("ERR could not decode requested zset member"))
 }

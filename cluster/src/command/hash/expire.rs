@@ -1,14 +1,14 @@
-//! Deadlines of fields, as in Valkey 9: HEXPIRE, HTTL and similar commands, HGETEX and HSETEX.
+//! Hash field expiration, as in Valkey 9: the HEXPIRE and HTTL families, HGETEX and HSETEX.
 //!
-//! The log gets what happened to each field, with absolute times and without conditions.
+//! The log records the outcome for each field, with absolute times and no conditions.
 
-use super::Done;
+use super::CommandResult;
 use super::field_list::{self, WRONG_COUNT};
-use crate::command::collection::room;
-use crate::command::deadline::TimeForm;
+use crate::command::collection::check_capacity;
+use crate::command::expiry_format::ExpiryFormat;
 use crate::command::expiry_options::{Expiry, ExpiryOptions};
 use crate::command::keys::expire::Conditions;
-use crate::command::notify::Event;
+use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::value::Hash;
@@ -16,160 +16,160 @@ use crate::keyspace::value::Hash;
 /// The reply for a field that does not exist.
 const NO_FIELD: i64 = -2;
 
-/// The reply for a field without a deadline.
+/// The reply for a field with no expiry.
 const NO_DEADLINE: i64 = -1;
 
-/// A change to the deadlines of fields.
+/// A change to field expiry.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Change {
-    /// The fields get this deadline, Unix milliseconds.
+enum ExpiryChange {
+    /// Set this expiry, in Unix milliseconds.
     Until(u64),
-    /// The fields lose their deadlines.
+    /// Clear the expiry.
     Persist,
-    /// The fields are removed, because the deadline has passed already.
+    /// Remove the fields, because the expiry is in the past.
     Remove,
 }
 
-impl Change {
-    fn at(deadline: u64, now_ms: u64) -> Change {
-        if deadline > now_ms { Change::Until(deadline) } else { Change::Remove }
+impl ExpiryChange {
+    fn at(deadline: u64, now_ms: u64) -> ExpiryChange {
+        if deadline > now_ms { ExpiryChange::Until(deadline) } else { ExpiryChange::Remove }
     }
 
-    /// Changes a field. Returns false if it is missing, or has no deadline to lose.
+    /// Updates a field. Returns false if it is missing or has no expiry to clear.
     fn apply(self, hash: &mut Hash, name: &[u8]) -> bool {
         match self {
-            Change::Until(deadline) => hash.set_deadline(name, deadline),
-            Change::Persist => hash.deadline(name) != NEVER && hash.set_deadline(name, NEVER),
-            Change::Remove => hash.remove(name),
+            ExpiryChange::Until(deadline) => hash.set_expiry(name, deadline),
+            ExpiryChange::Persist => hash.expiry(name) != NEVER && hash.set_expiry(name, NEVER),
+            ExpiryChange::Remove => hash.remove(name),
         }
     }
 
-    /// Logs and reports that these fields were changed.
-    fn report(self, context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) {
+    /// Logs the change to these fields and sends notifications.
+    fn log_and_notify(self, context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) {
         if names.is_empty() {
             return;
         }
         let count = names.len().to_string();
         let mut log = |head: &[&[u8]], event| {
-            context.effect(&[head, names].concat());
-            context.event(key, event);
-            context.changed(key);
+            context.log_effect(&[head, names].concat());
+            context.add_event(key, event);
+            context.mark_changed(key);
         };
         match self {
-            Change::Until(deadline) => log(
+            ExpiryChange::Until(deadline) => log(
                 &[b"HPEXPIREAT", key, deadline.to_string().as_bytes(), b"FIELDS", count.as_bytes()],
-                Event::FIELD_DEADLINE,
+                KeyspaceEvent::FIELD_DEADLINE,
             ),
-            Change::Persist => log(&[b"HPERSIST", key, b"FIELDS", count.as_bytes()], Event::FIELDS_PERSIST),
-            Change::Remove => log(&[b"HDEL", key], Event::FIELDS_TOO_LATE),
+            ExpiryChange::Persist => log(&[b"HPERSIST", key, b"FIELDS", count.as_bytes()], KeyspaceEvent::FIELDS_PERSIST),
+            ExpiryChange::Remove => log(&[b"HDEL", key], KeyspaceEvent::FIELDS_TOO_LATE),
         }
     }
 }
 
-/// Converts the time at `index` to Unix milliseconds. Unlike the time of a key, it may be 0 and not negative.
-fn deadline(
-    (form, index): (TimeForm, usize),
+/// Converts the time at `index` to Unix milliseconds. Unlike a key's expiry, it can be 0 but not negative.
+fn parse_expiry(
+    (form, index): (ExpiryFormat, usize),
     args: &Args<'_>,
     now_ms: u64,
     command: &'static str,
 ) -> Result<u64, CommandError> {
     match args.int(index)? {
         ..0 => Err(CommandError::InvalidExpire(command)),
-        number => Ok(form.moment(number, now_ms, command)?.unsigned_abs()),
+        number => Ok(form.to_unix_ms(number, now_ms, command)?.unsigned_abs()),
     }
 }
 
-pub(super) fn hexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    expire(context, args, reply, TimeForm::Seconds, "hexpire")
+pub(super) fn hexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    expire(context, args, reply, ExpiryFormat::Seconds, "hexpire")
 }
 
-pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    expire(context, args, reply, TimeForm::Millis, "hpexpire")
+pub(super) fn hpexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    expire(context, args, reply, ExpiryFormat::Millis, "hpexpire")
 }
 
-pub(super) fn hexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    expire(context, args, reply, TimeForm::UnixSeconds, "hexpireat")
+pub(super) fn hexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    expire(context, args, reply, ExpiryFormat::UnixSeconds, "hexpireat")
 }
 
-pub(super) fn hpexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    expire(context, args, reply, TimeForm::UnixMillis, "hpexpireat")
+pub(super) fn hpexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    expire(context, args, reply, ExpiryFormat::UnixMillis, "hpexpireat")
 }
 
-/// `HEXPIRE key time [NX | XX | GT | LT] FIELDS count field…`. For each field it answers 0 if the condition
-/// fails, 1 if the deadline is set, and 2 if the field is removed.
+/// `HEXPIRE key time [NX | XX | GT | LT] FIELDS count field…`. For each field, replies 0 if the condition
+/// fails, 1 if the expiry is set, and 2 if the field is removed.
 fn expire(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-    form: TimeForm,
+    form: ExpiryFormat,
     command: &'static str,
-) -> Done {
+) -> CommandResult {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut conditions = Conditions::default();
     let fields = field_list::with_options(&args, 3, 1, |indices| conditions.add(&args, indices))?;
-    let deadline = deadline((form, 2), &args, now_ms, command)?;
-    let change = Change::at(deadline, now_ms);
+    let deadline = parse_expiry((form, 2), &args, now_ms, command)?;
+    let change = ExpiryChange::at(deadline, now_ms);
     let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         match hash.as_deref_mut().filter(|hash| hash.get(name).is_some()) {
             None => reply.int(NO_FIELD),
-            Some(hash) if !conditions.hold(hash.deadline(name), deadline) => reply.int(0),
+            Some(hash) if !conditions.are_met(hash.expiry(name), deadline) => reply.int(0),
             Some(hash) => {
                 change.apply(hash, name);
                 changed.push(name);
-                reply.int(if change == Change::Remove { 2 } else { 1 });
+                reply.int(if change == ExpiryChange::Remove { 2 } else { 1 });
             }
         }
     }
-    change.report(context, key, &changed);
+    change.log_and_notify(context, key, &changed);
     Ok(())
 }
 
 /// `HPERSIST key FIELDS count field…`
-pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let fields = field_list::plain(&args, WRONG_COUNT)?;
+pub(super) fn hpersist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let fields = field_list::without_options(&args, WRONG_COUNT)?;
     let (mut hash, mut changed) = (context.find_mut::<Hash>(args.at(1))?, Vec::new());
     reply.array(fields.len());
     for name in fields.map(|at| args.at(at)) {
         let found = hash.as_deref_mut().filter(|hash| hash.get(name).is_some());
-        let persisted = found.map(|hash| Change::Persist.apply(hash, name));
+        let persisted = found.map(|hash| ExpiryChange::Persist.apply(hash, name));
         reply.int(persisted.map_or(NO_FIELD, |persisted| if persisted { 1 } else { NO_DEADLINE }));
         changed.extend((persisted == Some(true)).then_some(name));
     }
-    Change::Persist.report(context, args.at(1), &changed);
+    ExpiryChange::Persist.log_and_notify(context, args.at(1), &changed);
     Ok(())
 }
 
-pub(super) fn httl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    tell(context, args, reply, |at, now_ms| (at - now_ms + 500) / 1_000)
+pub(super) fn httl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_expiries(context, args, reply, |at, now_ms| (at - now_ms + 500) / 1_000)
 }
 
-pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    tell(context, args, reply, |at, now_ms| at - now_ms)
+pub(super) fn hpttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_expiries(context, args, reply, |at, now_ms| at - now_ms)
 }
 
-pub(super) fn hexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    tell(context, args, reply, |at, _| at.saturating_add(500) / 1_000)
+pub(super) fn hexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_expiries(context, args, reply, |at, _| at.saturating_add(500) / 1_000)
 }
 
-pub(super) fn hpexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    tell(context, args, reply, |at, _| at)
+pub(super) fn hpexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_expiries(context, args, reply, |at, _| at)
 }
 
-/// Answers with the deadlines of fields. `form` gets each deadline and the present time, which is not later.
-fn tell(
+/// Replies with field expiries. `form` receives each expiry and the current time, which is never later.
+fn reply_expiries(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
     form: fn(u64, u64) -> u64,
-) -> Done {
-    let fields = field_list::plain(&args, CommandError::Syntax)?;
+) -> CommandResult {
+    let fields = field_list::without_options(&args, CommandError::Syntax)?;
     let now_ms = context.now_ms();
     let hash = context.hash(args.at(1))?;
     reply.array(fields.len());
     for at in fields {
-        reply.int(match hash.and_then(|hash| hash.deadline(args.at(at))) {
+        reply.int(match hash.and_then(|hash| hash.expiry(args.at(at))) {
             None => NO_FIELD,
             Some(NEVER) => NO_DEADLINE,
             Some(deadline) => i64::try_from(form(deadline, now_ms)).unwrap_or(i64::MAX),
@@ -179,17 +179,17 @@ fn tell(
 }
 
 /// `HGETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST] FIELDS count field…`
-pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
     let fields = field_list::with_options(&args, 2, 1, |indices| options.add(&args, indices, &["persist"]))?;
-    context.reads(true);
+    context.count_lookups(true);
     context.hash(key)?;
     let change = match options.expiry {
         Some(Expiry::Time(form, at)) => {
-            Some(Change::at(deadline((form, at), &args, now_ms, "hgetex")?, now_ms))
+            Some(ExpiryChange::at(parse_expiry((form, at), &args, now_ms, "hgetex")?, now_ms))
         }
-        Some(Expiry::Persist) => Some(Change::Persist),
+        Some(Expiry::Persist) => Some(ExpiryChange::Persist),
         Some(Expiry::Keep) | None => None,
     };
     let (mut hash, mut changed) = (context.find_mut::<Hash>(key)?, Vec::new());
@@ -201,14 +201,14 @@ pub(super) fn hgetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         }
     }
     if let Some(change) = change {
-        change.report(context, key, &changed);
+        change.log_and_notify(context, key, &changed);
     }
     Ok(())
 }
 
 /// `HSETEX key [NX | XX] [FNX | FXX] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL] FIELDS count field value…`:
 /// sets all fields, or none.
-pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     const FLAGS: &[&str] = &["nx", "xx", "fnx", "fxx", "keepttl"];
     let (key, now_ms) = (args.at(1), context.now_ms());
     let mut options = ExpiryOptions::default();
@@ -222,7 +222,7 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         return Ok(());
     }
     let deadline = match options.expiry {
-        Some(Expiry::Time(form, at)) => deadline((form, at), &args, now_ms, "hsetex")?,
+        Some(Expiry::Time(form, at)) => parse_expiry((form, at), &args, now_ms, "hsetex")?,
         _ => NEVER,
     };
     let exists = |name: &[u8]| old.is_some_and(|hash| hash.get(name).is_some());
@@ -232,50 +232,50 @@ pub(super) fn hsetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     }
     if deadline <= now_ms {
         let names: Vec<&[u8]> = pairs.iter().map(|[name, _]| *name).collect();
-        set_too_late(context, key, &names)?;
+        set_already_expired(context, key, &names)?;
         reply.int(1);
         return Ok(());
     }
     let keeps = options.expiry == Some(Expiry::Keep);
     let hash: &mut Hash = context.find_or_create(key)?;
-    room(hash.len(), pairs.len())?;
+    check_capacity(hash.len(), pairs.len())?;
     for [name, value] in pairs {
-        let deadline = if keeps { hash.deadline(name) } else { deadline };
+        let deadline = if keeps { hash.expiry(name) } else { deadline };
         hash.set(name, value);
-        hash.set_deadline(name, deadline);
+        hash.set_expiry(name, deadline);
     }
     let (time, count) = (deadline.to_string(), pairs.len().to_string());
     let mut effect: Vec<&[u8]> = vec![b"HSETEX", key];
-    context.changed(key);
-    context.event(key, Event::FIELDS_SET);
+    context.mark_changed(key);
+    context.add_event(key, KeyspaceEvent::FIELDS_SET);
     if keeps {
         effect.push(b"KEEPTTL");
     } else if deadline != NEVER {
         effect.extend([b"PXAT", time.as_bytes()]);
-        context.event(key, Event::FIELD_DEADLINE);
+        context.add_event(key, KeyspaceEvent::FIELD_DEADLINE);
     }
     effect.extend([b"FIELDS", count.as_bytes()]);
     effect.extend(words);
-    context.effect(&effect);
+    context.log_effect(&effect);
     reply.int(1);
     Ok(())
 }
 
-/// Sets fields with a deadline that has passed, which removes them. Subscribers hear their whole life.
-fn set_too_late(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> Done {
+/// Sets fields with an expiry in the past, which removes them. Subscribers get every lifecycle event.
+fn set_already_expired(context: &mut KeyContext<'_>, key: &[u8], names: &[&[u8]]) -> CommandResult {
     let Some(hash) = context.find_mut::<Hash>(key)? else {
         for event in
-            [Event::NEW, Event::FIELDS_SET, Event::FIELD_DEADLINE, Event::FIELDS_TOO_LATE, Event::DELETED]
+            [KeyspaceEvent::NEW, KeyspaceEvent::FIELDS_SET, KeyspaceEvent::FIELD_DEADLINE, KeyspaceEvent::FIELDS_TOO_LATE, KeyspaceEvent::DELETED]
         {
-            context.event(key, event);
+            context.add_event(key, event);
         }
         return Ok(());
     };
     for name in names {
         hash.remove(name);
     }
-    context.event(key, Event::FIELDS_SET);
-    context.event(key, Event::FIELD_DEADLINE);
-    Change::Remove.report(context, key, names);
+    context.add_event(key, KeyspaceEvent::FIELDS_SET);
+    context.add_event(key, KeyspaceEvent::FIELD_DEADLINE);
+    ExpiryChange::Remove.log_and_notify(context, key, names);
     Ok(())
 }

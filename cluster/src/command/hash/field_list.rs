@@ -4,22 +4,22 @@ use std::ops::Range;
 
 use crate::command::{Args, CommandError};
 
-/// The error for a count that is not the number of fields.
+/// Error for a count that does not match the number of fields.
 pub(super) const WRONG_COUNT: CommandError =
     CommandError::text("ERR numfields should be greater than 0 and match the provided number of fields");
 
 /// Parses `key FIELDS count field…`. Returns the indices of the fields.
-pub(super) fn plain(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>, CommandError> {
+pub(super) fn without_options(args: &Args<'_>, wrong_count: CommandError) -> Result<Range<usize>, CommandError> {
     if usize::try_from(args.int(3)?) != Ok(args.len() - 4) {
         return Err(wrong_count);
     }
     if args.is(2, "fields") { Ok(4..args.len()) } else { Err(CommandError::Syntax) }
 }
 
-/// Parses `[option…] FIELDS count field… [option…]` from `first` on. Each field has `width` words. Returns
-/// their indices, and calls `options` for the indices before and behind them.
+/// Parses `[option…] FIELDS count field… [option…]` starting at `first`. Each field takes `width` arguments.
+/// Returns their indices, and calls `options` with those before and after.
 ///
-/// Valkey has no options behind the fields. Redis 8.8 has, and sends them to its replicas.
+/// Valkey has no options after the fields. Redis 8.8 does, and sends them to its replicas.
 pub(super) fn with_options(
     args: &Args<'_>,
     first: usize,

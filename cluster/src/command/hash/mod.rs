@@ -1,52 +1,52 @@
-//! Commands on hashes.
+//! Hash commands.
 //!
 //! # Layout
 //!
-//! - `expire`: deadlines of fields; `field_list`: the argument `FIELDS`.
+//! - `expire`: field expiration; `field_list`: the `FIELDS` argument.
 
 mod expire;
 mod field_list;
 
-use super::collection::{Sample, ScanOptions, cursor, random_index, room, scan_nothing, scan_reply};
+use super::collection::{Sample, ScanOptions, cursor, random_index, check_capacity, empty_scan_reply, scan_reply};
 use super::flag::{DENY_OOM, FAST, READ, WRITE};
 use super::long_double::LongDouble;
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, Group, KeyContext, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeysCommand, Reply};
 use crate::keyspace::entry::NEVER;
 use crate::keyspace::value::packed::Packed;
 use crate::keyspace::value::{Hash, LiveHash};
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
-const HASH: Group = Group::Hash;
+const HASH: CommandGroup = CommandGroup::Hash;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
     HASH.row("hset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets fields of a hash.", hset),
-    HASH.row("hmset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets fields of a hash (older form of HSET).", hmset),
-    HASH.row("hsetnx", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets a field of a hash if it is not there.", hsetnx),
+    HASH.row("hmset", -4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets fields of a hash (deprecated; use HSET).", hmset),
+    HASH.row("hsetnx", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Sets a field of a hash if it does not exist.", hsetnx),
     HASH.row("hget", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns the value of a field of a hash.", hget),
     HASH.row("hmget", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the values of fields of a hash.", hmget),
     HASH.row("hgetall", 2, READ, ONE_KEY, "2.0.0", "Returns all fields and values of a hash.", hgetall),
     HASH.row("hkeys", 2, READ, ONE_KEY, "2.0.0", "Returns all fields of a hash.", hkeys),
     HASH.row("hvals", 2, READ, ONE_KEY, "2.0.0", "Returns all values of a hash.", hvals),
-    HASH.row("hdel", -3, WRITE | FAST, ONE_KEY, "2.0.0", "Removes fields of a hash.", hdel),
-    HASH.row("hlen", 2, READ | FAST, ONE_KEY, "2.0.0", "Returns the number of fields of a hash.", hlen),
+    HASH.row("hdel", -3, WRITE | FAST, ONE_KEY, "2.0.0", "Removes fields from a hash.", hdel),
+    HASH.row("hlen", 2, READ | FAST, ONE_KEY, "2.0.0", "Returns the number of fields in a hash.", hlen),
     HASH.row("hstrlen", 3, READ | FAST, ONE_KEY, "3.2.0", "Returns the length of a field's value.", hstrlen),
-    HASH.row("hexists", 3, READ | FAST, ONE_KEY, "2.0.0", "Tells whether a field is in a hash.", hexists),
+    HASH.row("hexists", 3, READ | FAST, ONE_KEY, "2.0.0", "Returns whether a field is in a hash.", hexists),
     HASH.row("hincrby", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.0.0", "Adds an integer to a field's value.", hincrby),
     HASH.row("hincrbyfloat", 4, WRITE | DENY_OOM | FAST, ONE_KEY, "2.6.0", "Adds a float to a field's value.", hincrbyfloat),
-    HASH.row("hscan", -3, READ, ONE_KEY, "2.8.0", "Walks over the fields of a hash.", hscan),
-    HASH.row("hrandfield", -2, READ, ONE_KEY, "6.2.0", "Returns random fields of a hash.", hrandfield),
-    HASH.row("hgetdel", -5, WRITE | FAST, ONE_KEY, "9.1.0", "Removes fields of a hash and returns their values.", hgetdel),
+    HASH.row("hscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over the fields of a hash.", hscan),
+    HASH.row("hrandfield", -2, READ, ONE_KEY, "6.2.0", "Returns random fields from a hash.", hrandfield),
+    HASH.row("hgetdel", -5, WRITE | FAST, ONE_KEY, "9.1.0", "Removes fields from a hash and returns their values.", hgetdel),
     HASH.row("hgetex", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Returns the values of fields and sets when they expire.", expire::hgetex),
     HASH.row("hsetex", -6, WRITE | DENY_OOM | FAST, ONE_KEY, "9.0.0", "Sets fields of a hash, and when they expire.", expire::hsetex),
-    HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire after so many seconds.", expire::hexpire),
-    HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire after so many milliseconds.", expire::hpexpire),
-    HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire at a Unix time in seconds.", expire::hexpireat),
-    HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire at a Unix time in milliseconds.", expire::hpexpireat),
-    HASH.row("hpersist", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Has fields expire no more.", expire::hpersist),
+    HASH.row("hexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of seconds.", expire::hexpire),
+    HASH.row("hpexpire", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire after a number of milliseconds.", expire::hpexpire),
+    HASH.row("hexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in seconds.", expire::hexpireat),
+    HASH.row("hpexpireat", -6, WRITE | FAST, ONE_KEY, "9.0.0", "Sets fields to expire at a Unix time in milliseconds.", expire::hpexpireat),
+    HASH.row("hpersist", -5, WRITE | FAST, ONE_KEY, "9.0.0", "Removes the expiration time of fields.", expire::hpersist),
     HASH.row("httl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the seconds until fields expire.", expire::httl),
     HASH.row("hpttl", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns the milliseconds until fields expire.", expire::hpttl),
     HASH.row("hexpiretime", -5, READ | FAST, ONE_KEY, "9.0.0", "Returns when fields expire, as Unix times in seconds.", expire::hexpiretime),
@@ -58,49 +58,49 @@ fn set_fields(context: &mut KeyContext<'_>, args: Args<'_>, name: &str) -> Resul
         return Err(CommandError::Arity(name.to_owned()));
     }
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
-    room(hash.len(), args.len() / 2)?;
+    check_capacity(hash.len(), args.len() / 2)?;
     let new = (2..args.len()).step_by(2).filter(|&at| hash.set(args.at(at), args.at(at + 1))).count();
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     Ok(new)
 }
 
-fn hset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(set_fields(context, args, "hset")?);
     Ok(())
 }
 
-fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hmset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     set_fields(context, args, "hmset")?;
     reply.ok();
     Ok(())
 }
 
-fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hsetnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
     let new = hash.get(args.at(2)).is_none();
     if new {
-        room(hash.len(), 1)?;
+        check_capacity(hash.len(), 1)?;
         hash.set(args.at(2), args.at(3));
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.flag(new);
     Ok(())
 }
 
-fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.bulk_or_null(hash.and_then(|hash| hash.get(args.at(2))));
     Ok(())
 }
 
-fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hmget(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|name| reply.bulk_or_null(hash.and_then(|hash| hash.get(name))));
     Ok(())
 }
 
-fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.map(hash.map_or(0, LiveHash::len));
     for (name, value) in hash.iter().flat_map(|hash| hash.iter()) {
@@ -110,35 +110,35 @@ fn hgetall(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn hkeys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hkeys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(name, _)| reply.bulk(name));
     Ok(())
 }
 
-fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hvals(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.array(hash.map_or(0, LiveHash::len));
     hash.iter().flat_map(|hash| hash.iter()).for_each(|(_, value)| reply.bulk(value));
     Ok(())
 }
 
-fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<Hash>(args.at(1))? {
         Some(hash) => args.from(2).filter(|name| hash.remove(name)).count(),
         None => 0,
     };
     if removed > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(removed);
     Ok(())
 }
 
 /// `HGETDEL key FIELDS count field…`
-fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let fields = field_list::plain(&args, field_list::WRONG_COUNT)?;
+fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let fields = field_list::without_options(&args, field_list::WRONG_COUNT)?;
     let mut hash = context.find_mut::<Hash>(args.at(1))?;
     let mut removed = false;
     reply.array(fields.len());
@@ -147,29 +147,29 @@ fn hgetdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         removed |= hash.as_deref_mut().is_some_and(|hash| hash.remove(name));
     }
     if removed {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     Ok(())
 }
 
-fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.hash(args.at(1))?.map_or(0, LiveHash::len));
     Ok(())
 }
 
-fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hstrlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.count(hash.and_then(|hash| hash.get(args.at(2))).map_or(0, <[u8]>::len));
     Ok(())
 }
 
-fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hexists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let hash = context.hash(args.at(1))?;
     reply.flag(hash.is_some_and(|hash| hash.get(args.at(2)).is_some()));
     Ok(())
 }
 
-fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let increment = args.int(3)?;
     let hash = context.hash(args.at(1))?;
     let old = match hash.and_then(|hash| hash.get(args.at(2))) {
@@ -185,7 +185,7 @@ fn hincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let increment = LongDouble::parse(args.at(3)).ok_or(CommandError::NotAFloat)?;
     if !increment.is_finite() {
         return Err(CommandError::text("ERR value is NaN or Infinity"));
@@ -195,37 +195,37 @@ fn hincrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     let old = old.ok_or(CommandError::text("ERR hash value is not a float"))?;
     let new = old.sum(increment).ok_or(CommandError::text("ERR increment would produce NaN or Infinity"))?;
     if set_one(context, args, new.as_bytes())? == NEVER {
-        context.effect(&[b"HSET", args.at(1), args.at(2), new.as_bytes()]);
+        context.log_effect(&[b"HSET", args.at(1), args.at(2), new.as_bytes()]);
     } else {
-        context.effect(&[b"HSETEX", args.at(1), b"KEEPTTL", b"FIELDS", b"1", args.at(2), new.as_bytes()]);
+        context.log_effect(&[b"HSETEX", args.at(1), b"KEEPTTL", b"FIELDS", b"1", args.at(2), new.as_bytes()]);
     }
     reply.bulk(new.as_bytes());
     Ok(())
 }
 
-/// Sets the field that argument 2 names. It keeps its deadline, which is returned.
+/// Sets the field named by argument 2. Preserves and returns its expiry.
 fn set_one(context: &mut KeyContext<'_>, args: Args<'_>, value: &[u8]) -> Result<u64, CommandError> {
     let hash: &mut Hash = context.find_or_create(args.at(1))?;
-    room(hash.len(), 1)?;
-    let deadline = hash.deadline(args.at(2));
+    check_capacity(hash.len(), 1)?;
+    let deadline = hash.expiry(args.at(2));
     hash.set(args.at(2), value);
     if deadline != NEVER {
-        hash.set_deadline(args.at(2), deadline);
+        hash.set_expiry(args.at(2), deadline);
     }
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     Ok(deadline)
 }
 
-fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let cursor = cursor(args, 2)?;
     let Some(hash) = context.hash(args.at(1))? else {
-        scan_nothing(reply);
+        empty_scan_reply(reply);
         return Ok(());
     };
     let options = ScanOptions::parse(args, 3, Some("novalues"))?;
     let mut found = Packed::new();
     let next = hash.scan(cursor, options.count, |name, value| {
-        if options.takes(name) {
+        if options.matches(name) {
             found.push_back(name);
             if !options.only_names {
                 found.push_back(value);
@@ -236,7 +236,7 @@ fn hscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     Ok(())
 }
 
-fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn hrandfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() == 2 {
         let hash = context.hash(args.at(1))?;
         let index = hash.and_then(|hash| random_index(hash.len()));

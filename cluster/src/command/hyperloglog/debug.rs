@@ -1,14 +1,14 @@
 //! PFDEBUG and PFSELFTEST.
 
-use super::estimator::{estimate, observe};
-use super::{Done, find, format, sparse};
+use super::estimator::{estimate, register_and_rank};
+use super::{CommandResult, find, format, sparse};
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::Deadline;
+use crate::keyspace::entry::KeyExpiry;
 
-/// The numbers of elements at which PFSELFTEST compares. They are few, because other clients wait meanwhile.
+/// Cardinalities checked by PFSELFTEST. Kept few, because it blocks other clients.
 const CHECKPOINTS: [i64; 6] = [1, 10, 100, 1_000, 10_000, 100_000];
 
-pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let value =
         find(context, args.at(2))?.ok_or(CommandError::text("ERR The specified key does not exist"))?;
     let dense = format::is_dense(value);
@@ -24,7 +24,7 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
         let ranks = format::ranks(&value)?;
         if !dense {
             format::make_dense(&mut value)?;
-            context.set_string(args.at(2), &value, Deadline::Keep);
+            context.set_string(args.at(2), &value, KeyExpiry::Keep);
         }
         if args.is(1, "todense") {
             reply.flag(!dense);
@@ -42,7 +42,7 @@ pub(super) fn pfdebug(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut 
 /// Lists the runs of a sparse value.
 fn describe(value: &[u8]) -> Result<String, CommandError> {
     let mut runs = Vec::new();
-    sparse::each_run(value, |_, run| {
+    sparse::for_each_run(value, |_, run| {
         runs.push(match (run.rank, run.bytes) {
             (0, 1) => format!("z:{}", run.registers),
             (0, _) => format!("Z:{}", run.registers),
@@ -52,15 +52,15 @@ fn describe(value: &[u8]) -> Result<String, CommandError> {
     Ok(runs.join(" "))
 }
 
-/// Adds the same elements to a sparse and a dense value. Both must have the same registers, and an estimate
-/// within 5 %.
-pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// Adds the same elements to a sparse and a dense value. Both must have the same registers and an estimate
+/// within 5%.
+pub(super) fn pfselftest(_: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (mut sparse, mut dense) = (format::empty(), format::empty());
     format::make_dense(&mut dense)?;
     let mut added = 0_i64;
     for checkpoint in CHECKPOINTS {
         for element in added..checkpoint {
-            let (register, rank) = observe(&element.to_le_bytes());
+            let (register, rank) = register_and_rank(&element.to_le_bytes());
             format::raise(&mut sparse, register, rank)?;
             format::raise(&mut dense, register, rank)?;
         }

@@ -1,34 +1,34 @@
-//! The mathematics of a HyperLogLog. Each element has a register and a rank, and a register keeps the highest
-//! rank that it has seen.
+//! HyperLogLog math. Each element maps to a register and a rank, and each register keeps the highest rank
+//! seen.
 //!
-//! The estimate is the improved estimator of Otmar Ertl, "New cardinality estimation algorithms for
-//! HyperLogLog sketches" (2017), algorithm 6. Its standard error is 0.81 %.
+//! Uses the improved estimator from Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
+//! sketches" (2017), algorithm 6. Its standard error is 0.81%.
 
 use std::f64::consts::LN_2;
 
 use super::CORRUPT;
 use crate::command::CommandError;
 
-/// Bits of a hash that choose the register.
+/// Number of hash bits that select the register.
 const REGISTER_BITS: u32 = 14;
 
 /// Number of registers.
 pub(super) const REGISTERS: usize = 1 << REGISTER_BITS;
 
-/// Rank of a hash whose other bits are all 0.
+/// Rank of a hash whose remaining bits are all 0.
 const RANK_MAX: usize = (u64::BITS - REGISTER_BITS + 1) as usize;
 
-/// The seed with which Redis hashes elements.
+/// The hash seed used by Redis.
 const SEED: u64 = 0xadc8_3b19;
 
-/// Returns the register of an element, and its rank: the position of the lowest 1 in the rest of its hash.
-pub(super) fn observe(element: &[u8]) -> (usize, u8) {
+/// Returns an element's register and rank (the position of the lowest set bit in the rest of its hash).
+pub(super) fn register_and_rank(element: &[u8]) -> (usize, u8) {
     let hash = murmur_64a(element);
     let rank = (hash >> REGISTER_BITS).trailing_zeros() as usize + 1;
     (hash as usize % REGISTERS, rank.min(RANK_MAX) as u8)
 }
 
-/// Austin Appleby's MurmurHash64A, as it runs on a little-endian machine.
+/// Austin Appleby's MurmurHash64A, little-endian variant.
 fn murmur_64a(bytes: &[u8]) -> u64 {
     const FACTOR: u64 = 0xc6a4_a793_5bd1_e995;
     let fold = |word: u64| word ^ word >> 47;
@@ -45,11 +45,11 @@ fn murmur_64a(bytes: &[u8]) -> u64 {
     fold(fold(hash).wrapping_mul(FACTOR))
 }
 
-/// Estimates the number of elements from the ranks of all registers.
+/// Estimates the cardinality from the register ranks.
 ///
 /// # Errors
 ///
-/// No element has one of these ranks, or the estimate does not fit into a reply.
+/// A rank is invalid, or the estimate does not fit in a reply.
 pub(super) fn estimate(ranks: &[u8]) -> Result<i64, CommandError> {
     let mut histogram = [0_u32; 256];
     for rank in ranks {
@@ -64,7 +64,7 @@ pub(super) fn estimate(ranks: &[u8]) -> Result<i64, CommandError> {
     if possible { Ok(estimate.round() as i64) } else { Err(CORRUPT) }
 }
 
-/// The correction for the share of registers that are 0.
+/// Correction for the fraction of registers that are 0.
 fn sigma(share: f64) -> f64 {
     if share == 1.0 {
         return f64::INFINITY;
@@ -80,7 +80,7 @@ fn sigma(share: f64) -> f64 {
     }
 }
 
-/// The correction for the share of registers that are below the highest rank.
+/// Correction for the fraction of registers below the maximum rank.
 fn tau(share: f64) -> f64 {
     if share == 0.0 || share == 1.0 {
         return 0.0;

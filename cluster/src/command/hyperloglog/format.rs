@@ -1,14 +1,14 @@
-//! A HyperLogLog as a string.
+//! The HyperLogLog string encoding.
 //!
-//! The header is `HYLL`, a byte for the form, three unused bytes, and the cached estimate in eight bytes,
-//! little-endian. The highest bit of the estimate says that it is out of date. The registers follow, in the
-//! [`sparse`] form or the dense one. That has six bits for each register, lowest bits first.
+//! The header is `HYLL`, an encoding byte, three unused bytes, and the cached estimate as eight little-endian
+//! bytes. The estimate's top bit marks it as stale. The registers follow, in either the [`sparse`] or the
+//! dense encoding. The latter uses six bits per register, least significant first.
 //!
-//! All functions here need a value for which [`is_valid`] is true.
+//! All functions here require a value that passes [`is_valid`].
 
 use super::HEADER_BYTES;
 use super::estimator::REGISTERS;
-use super::sparse::{self, Raised};
+use super::sparse::{self, RaiseOutcome};
 use crate::command::CommandError;
 
 const MAGIC: &[u8] = b"HYLL";
@@ -20,7 +20,7 @@ const RANK_BITS: usize = 6;
 const RANK_MASK: u8 = (1 << RANK_BITS) - 1;
 const DENSE_BYTES: usize = HEADER_BYTES + REGISTERS * RANK_BITS / 8;
 
-/// Returns a value without elements.
+/// Returns an empty HyperLogLog.
 pub(super) fn empty() -> Vec<u8> {
     let mut value = MAGIC.to_vec();
     value.resize(HEADER_BYTES, 0);
@@ -30,7 +30,7 @@ pub(super) fn empty() -> Vec<u8> {
     value
 }
 
-/// Returns true if a string has the header of a HyperLogLog, and a length that fits its form.
+/// Returns true if a string has a HyperLogLog header and a valid length for its encoding.
 pub(super) fn is_valid(value: &[u8]) -> bool {
     value.len() >= HEADER_BYTES
         && value.starts_with(MAGIC)
@@ -41,27 +41,27 @@ pub(super) fn is_dense(value: &[u8]) -> bool {
     value[FORM_AT] == DENSE
 }
 
-/// Returns the cached estimate, unless it is out of date.
-pub(super) fn cached(value: &[u8]) -> Option<i64> {
+/// Returns the cached estimate, unless it is stale.
+pub(super) fn cached_estimate(value: &[u8]) -> Option<i64> {
     Some(i64::from_le_bytes(*value[CACHE_AT..].first_chunk()?)).filter(|count| *count >= 0)
 }
 
-pub(super) fn cache(value: &mut [u8], count: i64) {
+pub(super) fn set_cached_estimate(value: &mut [u8], count: i64) {
     value[CACHE_AT..HEADER_BYTES].copy_from_slice(&count.to_le_bytes());
 }
 
-/// Marks the cached estimate as out of date.
+/// Marks the cached estimate as stale.
 pub(super) fn invalidate(value: &mut [u8]) {
     value[HEADER_BYTES - 1] |= 0x80;
 }
 
-/// Returns the ranks of all registers, or an error for a damaged value.
+/// Returns all register ranks. Fails if the value is corrupt.
 pub(super) fn ranks(value: &[u8]) -> Result<Vec<u8>, CommandError> {
     let mut ranks = vec![0; REGISTERS];
     merge_into(value, &mut ranks).map(|()| ranks)
 }
 
-/// Raises the ranks of all registers to those of a value. Returns an error for a damaged value.
+/// Merges a value into `ranks`, keeping each register's maximum. Fails if the value is corrupt.
 pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandError> {
     if !is_dense(value) {
         return sparse::merge_into(value, ranks);
@@ -79,31 +79,31 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
     Ok(())
 }
 
-/// Raises a register to a rank. Returns true if it was lower, and an error for a damaged value.
+/// Raises a register to `rank`. Returns true if it was lower. Fails if the value is corrupt.
 pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<bool, CommandError> {
     if !is_dense(value) {
         match sparse::raise(value, register, rank)? {
-            Raised::Not => return Ok(false),
-            Raised::Done => {
+            RaiseOutcome::Not => return Ok(false),
+            RaiseOutcome::Done => {
                 invalidate(value);
                 return Ok(true);
             }
-            Raised::NeedsDense => make_dense(value)?,
+            RaiseOutcome::NeedsDense => make_dense(value)?,
         }
     }
     Ok(raise_dense(value, register, rank))
 }
 
-/// Raises a register of a dense value to a rank. Returns true if it was lower.
+/// Raises a dense register to `rank`. Returns true if it was lower.
 pub(super) fn raise_dense(value: &mut [u8], register: usize, rank: u8) -> bool {
-    let lower = put_higher(&mut value[HEADER_BYTES..], register, rank);
+    let lower = set_if_higher(&mut value[HEADER_BYTES..], register, rank);
     if lower {
         invalidate(value);
     }
     lower
 }
 
-fn put_higher(dense: &mut [u8], register: usize, rank: u8) -> bool {
+fn set_if_higher(dense: &mut [u8], register: usize, rank: u8) -> bool {
     let (at, shift) = (register / 4 * 3, register % 4 * RANK_BITS);
     let four = u32::from_le_bytes([dense[at], dense[at + 1], dense[at + 2], 0]);
     let old = (four >> shift) as u8 & RANK_MASK;
@@ -113,7 +113,7 @@ fn put_higher(dense: &mut [u8], register: usize, rank: u8) -> bool {
     old < rank
 }
 
-/// Gives a value the dense form. Returns an error for a damaged value.
+/// Converts a value to the dense encoding. Fails if it is corrupt.
 pub(super) fn make_dense(value: &mut Vec<u8>) -> Result<(), CommandError> {
     if is_dense(value) {
         return Ok(());
@@ -123,7 +123,7 @@ pub(super) fn make_dense(value: &mut Vec<u8>) -> Result<(), CommandError> {
     value.resize(DENSE_BYTES, 0);
     value[FORM_AT] = DENSE;
     for (register, rank) in ranks.into_iter().enumerate().filter(|(_, rank)| *rank > 0) {
-        put_higher(&mut value[HEADER_BYTES..], register, rank);
+        set_if_higher(&mut value[HEADER_BYTES..], register, rank);
     }
     Ok(())
 }

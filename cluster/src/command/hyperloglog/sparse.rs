@@ -1,4 +1,4 @@
-//! The sparse form of a HyperLogLog: runs of registers with one rank.
+//! The sparse HyperLogLog encoding: runs of registers with equal rank.
 //!
 //! | bits | run |
 //! |---|---|
@@ -6,47 +6,47 @@
 //! | `01llllll llllllll` | 1 to 16,384 registers that are 0 |
 //! | `1rrrrrll` | 1 to 4 registers with a rank from 1 to 32 |
 //!
-//! Lengths and ranks are stored less 1.
+//! Lengths and ranks are stored minus 1.
 
 use super::estimator::REGISTERS;
 use super::{CORRUPT, HEADER_BYTES};
 use crate::command::CommandError;
 
-/// Length up to which a value stays sparse, bytes: the default of Redis's `hll-sparse-max-bytes`. It is no
-/// setting, because the log must give the same bytes on every node.
+/// Maximum sparse size in bytes: Redis's default `hll-sparse-max-bytes`. Not configurable, because the log
+/// must produce identical bytes on every node.
 const SPARSE_BYTES_MAX: usize = 3_000;
 
 const RANK_MAX: u8 = 32;
 const RANKED_RUN_MAX: usize = 4;
 const SHORT_RUN_MAX: usize = 64;
 
-/// Steps in which runs are joined after a change. With another number, the bytes would not be those of Redis.
+/// Number of run-merging steps after a change. Any other number would produce different bytes than Redis.
 const JOINING_STEPS: usize = 5;
 
-/// Neighbouring registers with one rank.
+/// Adjacent registers with the same rank.
 #[derive(Clone, Copy)]
-pub(super) struct Run {
+pub(super) struct RegisterRun {
     pub(super) rank: u8,
     pub(super) registers: usize,
-    /// Length of its code, bytes.
+    /// Encoded size in bytes.
     pub(super) bytes: usize,
 }
 
-/// Reads the run at an offset. Returns `None` at the end, and if the run is cut short.
-fn run_at(value: &[u8], at: usize) -> Option<Run> {
+/// Reads the run at an offset. Returns `None` at the end or if the run is truncated.
+fn run_at(value: &[u8], at: usize) -> Option<RegisterRun> {
     if at >= value.len() {
         return None;
     }
     let code = value[at];
     let low = usize::from(code & 0x3f);
     Some(match code >> 6 {
-        0 => Run { rank: 0, registers: low + 1, bytes: 1 },
-        1 => Run { rank: 0, registers: (low << 8 | usize::from(*value.get(at + 1)?)) + 1, bytes: 2 },
-        _ => Run { rank: (code >> 2 & 0x1f) + 1, registers: (low & 3) + 1, bytes: 1 },
+        0 => RegisterRun { rank: 0, registers: low + 1, bytes: 1 },
+        1 => RegisterRun { rank: 0, registers: (low << 8 | usize::from(*value.get(at + 1)?)) + 1, bytes: 2 },
+        _ => RegisterRun { rank: (code >> 2 & 0x1f) + 1, registers: (low & 3) + 1, bytes: 1 },
     })
 }
 
-/// Appends a run, unless it has no registers.
+/// Appends a run, unless it is empty.
 pub(super) fn put(out: &mut Vec<u8>, rank: u8, registers: usize) {
     let Some(less) = registers.checked_sub(1) else { return };
     match rank {
@@ -56,9 +56,8 @@ pub(super) fn put(out: &mut Vec<u8>, rank: u8, registers: usize) {
     }
 }
 
-/// Calls back with each run and its first register. Returns an error unless the runs cover exactly all
-/// registers.
-pub(super) fn each_run(value: &[u8], mut each: impl FnMut(usize, Run)) -> Result<(), CommandError> {
+/// Visits each run with its first register. Fails unless the runs cover all registers exactly.
+pub(super) fn for_each_run(value: &[u8], mut each: impl FnMut(usize, RegisterRun)) -> Result<(), CommandError> {
     let (mut at, mut first) = (HEADER_BYTES, 0);
     while let Some(run) = run_at(value, at) {
         if first + run.registers > REGISTERS {
@@ -70,9 +69,9 @@ pub(super) fn each_run(value: &[u8], mut each: impl FnMut(usize, Run)) -> Result
     if at == value.len() && first == REGISTERS { Ok(()) } else { Err(CORRUPT) }
 }
 
-/// Raises the ranks of all registers to those of a value. Returns an error for a damaged value.
+/// Merges a value into `ranks`, keeping each register's maximum. Fails if the value is corrupt.
 pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandError> {
-    each_run(value, |first, run| {
+    for_each_run(value, |first, run| {
         if run.rank > 0 {
             ranks[first..first + run.registers].iter_mut().for_each(|rank| *rank = run.rank.max(*rank));
         }
@@ -80,19 +79,19 @@ pub(super) fn merge_into(value: &[u8], ranks: &mut [u8]) -> Result<(), CommandEr
 }
 
 /// Outcome of [`raise`].
-pub(super) enum Raised {
-    /// The register has the rank now.
+pub(super) enum RaiseOutcome {
+    /// The register was updated.
     Done,
     /// The register was not lower.
     Not,
-    /// Nothing has changed, because the rank is too high for this form, or the value would be too long.
+    /// Unchanged, because the rank is too high for this encoding or the value would be too long.
     NeedsDense,
 }
 
-/// Raises a register to a rank, by splitting its run. Returns an error if the runs end before the register.
-pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<Raised, CommandError> {
+/// Raises a register to `rank` by splitting its run. Fails if the runs end before the register.
+pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<RaiseOutcome, CommandError> {
     if rank > RANK_MAX {
-        return Ok(Raised::NeedsDense);
+        return Ok(RaiseOutcome::NeedsDense);
     }
     let (mut before, mut at, mut first) = (HEADER_BYTES, HEADER_BYTES, 0);
     let run = loop {
@@ -103,28 +102,28 @@ pub(super) fn raise(value: &mut Vec<u8>, register: usize, rank: u8) -> Result<Ra
         (before, at, first) = (at, at + run.bytes, first + run.registers);
     };
     if run.rank >= rank {
-        return Ok(Raised::Not);
+        return Ok(RaiseOutcome::Not);
     }
     let mut split = Vec::new();
     put(&mut split, run.rank, register - first);
     put(&mut split, rank, 1);
     put(&mut split, run.rank, first + run.registers - register - 1);
     if split.len() > run.bytes && value.len() + split.len() - run.bytes > SPARSE_BYTES_MAX {
-        return Ok(Raised::NeedsDense);
+        return Ok(RaiseOutcome::NeedsDense);
     }
     value.splice(at..at + run.bytes, split);
-    join(value, before);
-    Ok(Raised::Done)
+    merge_runs(value, before);
+    Ok(RaiseOutcome::Done)
 }
 
-/// Joins neighbouring runs of one rank, from an offset on.
-fn join(value: &mut Vec<u8>, mut at: usize) {
+/// Merges adjacent runs of equal rank, starting at an offset.
+fn merge_runs(value: &mut Vec<u8>, mut at: usize) {
     for _ in 0..JOINING_STEPS {
         let Some(run) = run_at(value, at) else { return };
         let next = run_at(value, at + run.bytes).filter(|next| run.rank > 0 && next.rank == run.rank);
         match next.filter(|next| run.registers + next.registers <= RANKED_RUN_MAX) {
             Some(next) => {
-                // The lowest bits of the code are the length.
+                // The opcode's low bits hold the length.
                 value[at] += next.registers as u8;
                 value.remove(at + 1);
             }

@@ -1,4 +1,4 @@
-//! Numbered databases as a command sees them.
+//! A command's view of numbered databases.
 
 use shared::limits::PARTITIONS;
 use shared::slot::Slot;
@@ -8,13 +8,13 @@ use crate::command::{Args, CommandError};
 use crate::keyspace::database::Database;
 
 impl KeyContext<'_> {
-    /// Returns the database of the client. The keys in the arguments have its prefix already. A command that
-    /// is logged as it came must take the database from them, because the log does not know the client.
+    /// Returns the client's database. Key arguments already carry its prefix. A command that is logged
+    /// verbatim must derive the database from them, because the log does not record the client.
     pub fn database(&self) -> Database {
         self.clock.database
     }
 
-    /// Parses the argument with this index as the number of a database.
+    /// Parses the argument at `index` as a database number.
     ///
     /// # Errors
     ///
@@ -28,24 +28,24 @@ impl KeyContext<'_> {
         self.clock.is_cluster
     }
 
-    /// Removes the keys of one database, or of all. Each client with a cache gets one message for that.
+    /// Flushes one database or all of them. Each caching client gets a single message.
     pub(crate) fn flush(&mut self, database: Option<Database>) {
         for index in 0..PARTITIONS {
-            self.partitions.partition(index).tracked.forget();
+            self.partitions.partition(index).tracked.clear();
             match database {
                 Some(database) => self.flush_database(index, database),
                 None => self.flush_partition(index),
             }
-            // This drops the removed keys from the broadcasts.
-            self.partitions.partition(index).tracked.forget();
+            // Drop the removed keys from the broadcasts.
+            self.partitions.partition(index).tracked.clear();
         }
         self.effects.voids_caches = true;
     }
 
-    /// Removes the keys of a database from a partition.
+    /// Removes a database's keys from a partition.
     fn flush_database(&mut self, index: usize, database: Database) {
         let partition = self.partitions.partition(index);
-        match partition.len_of(database) {
+        match partition.database_len(database) {
             0 => return,
             len if len == partition.len() => return self.flush_partition(index),
             _ => {}
@@ -61,23 +61,22 @@ impl KeyContext<'_> {
         }
     }
 
-    /// Exchanges the keys of two different databases in a partition, and wakes the clients that wait for
-    /// them.
+    /// Swaps the keys of two distinct databases in a partition, and wakes clients blocked on them.
     pub(crate) fn swap_databases(&mut self, index: usize, one: Database, other: Database) {
         let partition = self.partitions.partition(index);
-        if partition.len_of(one) + partition.len_of(other) == 0 {
+        if partition.database_len(one) + partition.database_len(other) == 0 {
             return;
         }
         let mut awaited: Vec<(Slot, &[u8])> = Vec::new();
         for key in partition.blocked.keys() {
-            let (slot, (database, name)) = (Slot::of_key(key), Database::split(key));
-            let exists = |database: &Database| partition.find(slot, &database.stored(name)).is_some();
+            let (slot, (database, name)) = (Slot::for_key(key), Database::split(key));
+            let exists = |database: &Database| partition.find(slot, &database.stored_key(name)).is_some();
             if [one, other].contains(&database) && [one, other].iter().any(exists) {
                 awaited.push((slot, key));
             }
         }
         awaited.sort_unstable();
-        awaited.into_iter().for_each(|(slot, key)| self.effects.ready(slot, key));
+        awaited.into_iter().for_each(|(slot, key)| self.effects.mark_ready(slot, key));
         let [first, second] = [one, other].map(|database| database.number().to_string());
         for slot in partition.slots_in_use(index) {
             if partition.swap_databases(slot, one, other) {

@@ -1,7 +1,7 @@
-//! Existence and type of keys, and their removal.
+//! Key existence, type and deletion.
 
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -25,13 +25,13 @@ pub fn exists(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// `TOUCH key…`: counts as use, also after CLIENT NO-TOUCH.
+/// `TOUCH key…`: counts as an access, even under CLIENT NO-TOUCH.
 ///
 /// # Errors
 ///
 /// Never fails.
 pub fn touch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.touches();
+    context.force_touch();
     reply.count(args.from(1).filter(|key| context.exists(key)).count());
     Ok(())
 }
@@ -42,6 +42,6 @@ pub fn touch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 ///
 /// Never fails.
 pub fn type_of(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.simple(context.peek(args.at(1)).map_or("none", Entry::type_name));
+    reply.simple(context.peek(args.at(1)).map_or("none", KeyEntry::type_name));
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Commands between databases: MOVE and SWAPDB.
+//! Cross-database commands: MOVE and SWAPDB.
 
 use shared::limits::PARTITIONS;
 
@@ -11,10 +11,10 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// There is no such database, or the key is in it already.
+/// The database does not exist, or the key is already in it.
 pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let from = args.at(1);
-    let to = context.database_at(&args, 2)?.stored(Database::split(from).1);
+    let to = context.database_at(&args, 2)?.stored_key(Database::split(from).1);
     if from == &*to {
         return Err(CommandError::text("ERR source and destination objects are the same"));
     }
@@ -27,7 +27,7 @@ pub fn move_key(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     Ok(())
 }
 
-/// `SWAPDB database database`: it holds all partitions while it renames the keys of both.
+/// `SWAPDB database database`: locks all partitions while renaming the keys of both.
 ///
 /// # Errors
 ///

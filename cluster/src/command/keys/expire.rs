@@ -1,10 +1,10 @@
-//! Deadlines of keys.
+//! Key expiration.
 
 use std::ops::Range;
 
-use crate::command::deadline::TimeForm;
+use crate::command::expiry_format::ExpiryFormat;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::{Entry, NEVER};
+use crate::keyspace::entry::{KeyEntry, NEVER};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -12,39 +12,39 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or contradict each other.
+/// The time is not an integer or overflows, or the options are unknown or conflicting.
 pub fn expire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, TimeForm::Seconds, "expire")
+    set(context, &args, reply, ExpiryFormat::Seconds, "expire")
 }
 
 /// `PEXPIRE key milliseconds [NX | XX | GT | LT]`
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or contradict each other.
+/// The time is not an integer or overflows, or the options are unknown or conflicting.
 pub fn pexpire(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, TimeForm::Millis, "pexpire")
+    set(context, &args, reply, ExpiryFormat::Millis, "pexpire")
 }
 
 /// `EXPIREAT key unix-seconds [NX | XX | GT | LT]`
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or contradict each other.
+/// The time is not an integer or overflows, or the options are unknown or conflicting.
 pub fn expireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, TimeForm::UnixSeconds, "expireat")
+    set(context, &args, reply, ExpiryFormat::UnixSeconds, "expireat")
 }
 
 /// `PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]`
 ///
 /// # Errors
 ///
-/// The time is not an integer or overflows, or the options are unknown or contradict each other.
+/// The time is not an integer or overflows, or the options are unknown or conflicting.
 pub fn pexpireat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set(context, &args, reply, TimeForm::UnixMillis, "pexpireat")
+    set(context, &args, reply, ExpiryFormat::UnixMillis, "pexpireat")
 }
 
-/// Conditions of the EXPIRE and HEXPIRE families.
+/// Conditions for the EXPIRE and HEXPIRE families.
 #[derive(Default)]
 pub(crate) struct Conditions {
     none_yet: bool,
@@ -79,8 +79,8 @@ impl Conditions {
         Ok(())
     }
 
-    /// Returns true if a new deadline may replace the old one. No deadline counts as later than any other.
-    pub(crate) fn hold(&self, old: u64, new: u64) -> bool {
+    /// Returns true if the new expiry can replace the old one. A missing expiry is treated as infinite.
+    pub(crate) fn are_met(&self, old: u64, new: u64) -> bool {
         !(self.none_yet && old != NEVER
             || self.one_already && old == NEVER
             || self.later && new <= old
@@ -92,31 +92,31 @@ fn set(
     context: &mut KeyContext<'_>,
     args: &Args<'_>,
     reply: &mut Reply<'_>,
-    form: TimeForm,
+    form: ExpiryFormat,
     name: &'static str,
 ) -> Result {
     let key = args.at(1);
     let mut conditions = Conditions::default();
     conditions.add(args, 3..args.len())?;
     let now = context.now_ms();
-    let at = form.moment(args.int(2)?, now, name)?;
-    // This look-up counts as use of the key. Reading a deadline does not.
-    let Some(old) = context.entry(key).map(Entry::deadline) else {
+    let at = form.to_unix_ms(args.int(2)?, now, name)?;
+    // This lookup counts as an access. Reading an expiry does not.
+    let Some(old) = context.entry(key).map(KeyEntry::expiry) else {
         reply.int(0);
         return Ok(());
     };
-    if !conditions.hold(old, u64::try_from(at).unwrap_or(0)) {
+    if !conditions.are_met(old, u64::try_from(at).unwrap_or(0)) {
         reply.int(0);
         return Ok(());
     }
     match u64::try_from(at) {
         Ok(at) if at > now => {
-            context.set_deadline(key, at);
-            context.effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
+            context.set_expiry(key, at);
+            context.log_effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
         }
         _ => {
             context.remove(key);
-            context.effect(&[b"DEL", key]);
+            context.log_effect(&[b"DEL", key]);
         }
     }
     reply.int(1);
@@ -129,9 +129,9 @@ fn set(
 ///
 /// Never fails.
 pub fn persist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let persisted = context.entry(args.at(1)).is_some_and(|entry| entry.deadline() != NEVER);
+    let persisted = context.entry(args.at(1)).is_some_and(|entry| entry.expiry() != NEVER);
     if persisted {
-        context.set_deadline(args.at(1), NEVER);
+        context.set_expiry(args.at(1), NEVER);
     }
     reply.flag(persisted);
     Ok(())
@@ -144,7 +144,7 @@ pub fn persist(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 /// Never fails.
 pub fn ttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = context.now_ms();
-    tell(context, &args, reply, |at| at.saturating_sub(now).saturating_add(500) / 1_000)
+    reply_expiry(context, &args, reply, |at| at.saturating_sub(now).saturating_add(500) / 1_000)
 }
 
 /// `PTTL key`
@@ -154,7 +154,7 @@ pub fn ttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 /// Never fails.
 pub fn pttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let now = context.now_ms();
-    tell(context, &args, reply, |at| at.saturating_sub(now))
+    reply_expiry(context, &args, reply, |at| at.saturating_sub(now))
 }
 
 /// `EXPIRETIME key`
@@ -163,7 +163,7 @@ pub fn pttl(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// Never fails.
 pub fn expiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    tell(context, &args, reply, |at| at.saturating_add(500) / 1_000)
+    reply_expiry(context, &args, reply, |at| at.saturating_add(500) / 1_000)
 }
 
 /// `PEXPIRETIME key`
@@ -172,16 +172,16 @@ pub fn expiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// Never fails.
 pub fn pexpiretime(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    tell(context, &args, reply, |at| at)
+    reply_expiry(context, &args, reply, |at| at)
 }
 
-fn tell(
+fn reply_expiry(
     context: &mut KeyContext<'_>,
     args: &Args<'_>,
     reply: &mut Reply<'_>,
     form: impl FnOnce(u64) -> u64,
 ) -> Result {
-    reply.int(match context.deadline(args.at(1)) {
+    reply.int(match context.expiry(args.at(1)) {
         None => -2,
         Some(NEVER) => -1,
         Some(at) => i64::try_from(form(at)).unwrap_or(i64::MAX),

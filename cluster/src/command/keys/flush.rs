@@ -1,5 +1,5 @@
-//! FLUSHALL and FLUSHDB. They lock all partitions at once, so that they have one position in the order of
-//! every slot. Both forms of them free the memory after the locks are released.
+//! FLUSHALL and FLUSHDB. They lock all partitions together, so they take effect at a single point in every
+//! slot's order. In both modes, memory is freed after the locks are released.
 
 use crate::command::{Args, CommandError, KeyContext, Reply};
 

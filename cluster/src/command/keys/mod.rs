@@ -1,8 +1,8 @@
-//! Commands on keys of any type.
+//! Generic key commands.
 //!
 //! # Layout
 //!
-//! - [`basic`]: DEL, EXISTS, TOUCH, TYPE; [`moving`]: RENAME, COPY, DUMP, RESTORE; [`object`]: OBJECT.
+//! - [`basic`]: DEL, EXISTS, TOUCH, TYPE; [`transfer`]: RENAME, COPY, DUMP, RESTORE; [`object`]: OBJECT.
 //! - [`expire`]: EXPIRE, TTL and similar; [`scan`]: SCAN, KEYS, RANDOMKEY, DELMATCH; [`flush`]: FLUSHALL.
 //! - [`databases`]: MOVE, SWAPDB; [`sort`]: SORT.
 
@@ -10,7 +10,7 @@ pub mod basic;
 pub mod databases;
 pub mod expire;
 pub mod flush;
-pub mod moving;
+pub mod transfer;
 pub mod object;
 pub mod scan;
 pub mod sort;
@@ -20,61 +20,61 @@ use super::flag::{
     WRITE,
 };
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandSpec, Group, KeySpec, KeysCommand};
+use super::{Args, CommandSpec, CommandGroup, KeySpec, KeysCommand};
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
 
-const GENERIC: Group = Group::Generic;
+const GENERIC: CommandGroup = CommandGroup::Generic;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
     GENERIC.row("del", -2, WRITE, ALL_KEYS, "1.0.0", "Removes keys.", basic::del),
     GENERIC.row("unlink", -2, WRITE | FAST, ALL_KEYS, "4.0.0", "Removes keys.", basic::del),
-    GENERIC.row("exists", -2, READ | FAST, ALL_KEYS, "1.0.0", "Counts which of several keys exist.", basic::exists),
-    GENERIC.row("touch", -2, READ | FAST, ALL_KEYS, "3.2.1", "Counts which of several keys exist, and counts that as use.", basic::touch),
-    GENERIC.row("type", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the type of what a key holds.", basic::type_of),
-    GENERIC.row("rename", 3, WRITE, TWO_KEYS, "1.0.0", "Gives a key another name.", moving::rename),
-    GENERIC.row("renamenx", 3, WRITE | FAST, TWO_KEYS, "1.0.0", "Gives a key another name that no key has.", moving::renamenx),
-    GENERIC.row("copy", -3, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Copies what a key holds to another key.", moving::copy),
-    GENERIC.row("dump", 2, READ, ONE_KEY, "2.6.0", "Returns what a key holds as bytes for RESTORE.", moving::dump),
-    GENERIC.row("restore", -4, WRITE | DENY_OOM, ONE_KEY, "2.6.0", "Makes a key of the bytes of DUMP.", moving::restore),
-    Group::Server.row("restore-asking", -4, WRITE | DENY_OOM | ASKING, ONE_KEY, "3.0.0", "Makes a key of the bytes of DUMP, in a slot that is coming.", moving::restore),
-    GENERIC.row("sort", -2, WRITE | DENY_OOM | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::keys, shown: 1 }, "1.0.0", "Sorts the elements of a list, set or sorted set, and may store them.", sort::sort),
+    GENERIC.row("exists", -2, READ | FAST, ALL_KEYS, "1.0.0", "Counts how many of the given keys exist.", basic::exists),
+    GENERIC.row("touch", -2, READ | FAST, ALL_KEYS, "3.2.1", "Updates the last access time of keys and returns how many exist.", basic::touch),
+    GENERIC.row("type", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the type of a key's value.", basic::type_of),
+    GENERIC.row("rename", 3, WRITE, TWO_KEYS, "1.0.0", "Renames a key.", transfer::rename),
+    GENERIC.row("renamenx", 3, WRITE | FAST, TWO_KEYS, "1.0.0", "Renames a key if the new name does not exist.", transfer::renamenx),
+    GENERIC.row("copy", -3, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Copies a key's value to another key.", transfer::copy),
+    GENERIC.row("dump", 2, READ, ONE_KEY, "2.6.0", "Serializes a key's value for RESTORE.", transfer::dump),
+    GENERIC.row("restore", -4, WRITE | DENY_OOM, ONE_KEY, "2.6.0", "Creates a key from a DUMP payload.", transfer::restore),
+    CommandGroup::Server.row("restore-asking", -4, WRITE | DENY_OOM | ASKING, ONE_KEY, "3.0.0", "Creates a key from a DUMP payload in a slot being imported.", transfer::restore),
+    GENERIC.row("sort", -2, WRITE | DENY_OOM | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::keys, shown: 1 }, "1.0.0", "Sorts the elements of a list, set or sorted set, optionally storing them.", sort::sort),
     GENERIC.row("sort_ro", -2, READ | MOVABLE_KEYS | KEY_PATTERNS, KeySpec::Found { find: sort::key, shown: 1 }, "7.0.0", "Sorts the elements of a list, set or sorted set.", sort::sort_ro),
-    GENERIC.row("object", -2, READ, SECOND, "2.2.3", "Tells how a value is held.", object::object),
-    GENERIC.row("expire", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Has a key expire after so many seconds.", expire::expire),
-    GENERIC.row("pexpire", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Has a key expire after so many milliseconds.", expire::pexpire),
-    GENERIC.row("expireat", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Has a key expire at a Unix time in seconds.", expire::expireat),
-    GENERIC.row("pexpireat", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Has a key expire at a Unix time in milliseconds.", expire::pexpireat),
+    GENERIC.row("object", -2, READ, SECOND, "2.2.3", "Inspects the internals of a value.", object::object),
+    GENERIC.row("expire", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Sets a key to expire after a number of seconds.", expire::expire),
+    GENERIC.row("pexpire", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire after a number of milliseconds.", expire::pexpire),
+    GENERIC.row("expireat", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Sets a key to expire at a Unix time in seconds.", expire::expireat),
+    GENERIC.row("pexpireat", -3, WRITE | FAST, ONE_KEY, "2.6.0", "Sets a key to expire at a Unix time in milliseconds.", expire::pexpireat),
     GENERIC.row("ttl", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the seconds until a key expires.", expire::ttl),
     GENERIC.row("pttl", 2, READ | FAST, ONE_KEY, "2.6.0", "Returns the milliseconds until a key expires.", expire::pttl),
     GENERIC.row("expiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns when a key expires, as a Unix time in seconds.", expire::expiretime),
     GENERIC.row("pexpiretime", 2, READ | FAST, ONE_KEY, "7.0.0", "Returns when a key expires, as a Unix time in milliseconds.", expire::pexpiretime),
-    GENERIC.row("persist", 2, WRITE | FAST, ONE_KEY, "2.2.0", "Has a key expire no more.", expire::persist),
-    GENERIC.row("scan", -2, READ | WALKS, KeySpec::None, "2.8.0", "Walks over all keys, some at a time.", scan::scan),
-    GENERIC.row("delmatch", 4, WRITE | NO_MULTI | WHOLE_SLOT, ONE_KEY, "7.0.0", "Removes some keys of one slot that match a pattern: a step of INVALIDATE.", scan::delmatch),
+    GENERIC.row("persist", 2, WRITE | FAST, ONE_KEY, "2.2.0", "Removes the expiration time of a key.", expire::persist),
+    GENERIC.row("scan", -2, READ | WALKS, KeySpec::None, "2.8.0", "Iterates over all keys.", scan::scan),
+    GENERIC.row("delmatch", 4, WRITE | NO_MULTI | WHOLE_SLOT, ONE_KEY, "7.0.0", "Removes a batch of matching keys from one slot (used by INVALIDATE).", scan::delmatch),
     GENERIC.row("keys", 2, READ | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Returns all keys whose names match a pattern.", scan::keys),
-    GENERIC.row("randomkey", 1, READ | WALKS, KeySpec::None, "1.0.0", "Returns the name of any key.", scan::randomkey),
-    Group::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
-    Group::Server.row("flushall", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
-    Group::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys of the database.", flush::flushdb),
-    Group::Server.row("swapdb", 3, WRITE | FAST | WHOLE, KeySpec::None, "4.0.0", "Exchanges the keys of two databases.", databases::swapdb),
+    GENERIC.row("randomkey", 1, READ | WALKS, KeySpec::None, "1.0.0", "Returns a random key name.", scan::randomkey),
+    CommandGroup::Server.row("dbsize", 1, READ | FAST | WALKS | SURVEYS, KeySpec::None, "1.0.0", "Counts the keys.", scan::dbsize),
+    CommandGroup::Server.row("flushall", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys.", flush::flushall),
+    CommandGroup::Server.row("flushdb", -1, WRITE | WHOLE, KeySpec::None, "1.0.0", "Removes all keys from the database.", flush::flushdb),
+    CommandGroup::Server.row("swapdb", 3, WRITE | FAST | WHOLE, KeySpec::None, "4.0.0", "Swaps two databases.", databases::swapdb),
     GENERIC.row("move", 3, WRITE | FAST, ONE_KEY, "1.0.0", "Moves a key to another database.", databases::move_key),
 ];
 
-/// Returns true if a request uses keys of its slot that its arguments do not name. It cannot run while the
-/// keys of the slot are on two nodes.
+/// Returns true if a request accesses keys in its slot beyond those in its arguments. It cannot run while the
+/// slot is split across two nodes.
 pub fn needs_whole_slot(spec: &CommandSpec, args: &Args<'_>) -> bool {
     match spec.name {
         "move" => true,
-        "copy" => moving::leaves_database(args),
+        "copy" => transfer::is_cross_database(args),
         _ => spec.has(WHOLE_SLOT) || reads_by_pattern(spec, args),
     }
 }
 
-/// Returns true if a request reads keys by a pattern. Without cluster mode they may lie in any slot.
+/// Returns true if a request reads keys by pattern. In standalone mode, they can be in any slot.
 #[inline]
 pub fn reads_by_pattern(spec: &CommandSpec, args: &Args<'_>) -> bool {
     spec.has(KEY_PATTERNS) && sort::pattern_option(args).is_some()

@@ -2,14 +2,14 @@
 
 use crate::command::args::parse_int;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Longest string that Redis stores together with its header, bytes. OBJECT ENCODING calls it `embstr`.
+/// Maximum size in bytes of a string that Redis embeds in its header (`embstr` in OBJECT ENCODING).
 const EMBEDDED_BYTES_MAX: usize = 44;
 
-/// Longest text of an integer, bytes.
+/// Maximum length of an integer string, in bytes.
 const INTEGER_BYTES_MAX: usize = 20;
 
 const HELP: &[&str] = &[
@@ -34,8 +34,8 @@ const HELP: &[&str] = &[
 ///
 /// # Errors
 ///
-/// The subcommand or its number of arguments is wrong. `FREQ` fails without an LFU policy, and `IDLETIME`
-/// with one or with SIEVE.
+/// Unknown subcommand or wrong number of arguments. `FREQ` requires an LFU policy; `IDLETIME` fails under LFU
+/// or SIEVE.
 pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.is(1, "help") && args.len() == 2 {
         reply.array(HELP.len());
@@ -81,16 +81,16 @@ pub fn object(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 /// Returns the name for OBJECT ENCODING.
-pub fn encoding(entry: &Entry) -> &'static str {
+pub fn encoding(entry: &KeyEntry) -> &'static str {
     match entry {
-        Entry::Str(string) if string.is_edited() => "raw",
-        Entry::Str(string)
+        KeyEntry::Str(string) if string.is_edited() => "raw",
+        KeyEntry::Str(string)
             if string.value_len() <= INTEGER_BYTES_MAX && parse_int(&string.value()).is_some() =>
         {
             "int"
         }
-        Entry::Str(string) if string.value_len() <= EMBEDDED_BYTES_MAX => "embstr",
-        Entry::Str(_) => "raw",
-        Entry::Object(object) => object.value.encoding(),
+        KeyEntry::Str(string) if string.value_len() <= EMBEDDED_BYTES_MAX => "embstr",
+        KeyEntry::Str(_) => "raw",
+        KeyEntry::Object(object) => object.value.encoding(),
     }
 }

@@ -1,12 +1,12 @@
-//! Commands that go through all keys. They lock one partition after another. Without cluster mode, KEYS and
-//! DBSIZE lock all of them at once.
+//! Commands that iterate over all keys, locking one partition at a time. In standalone mode, KEYS and DBSIZE
+//! lock them all together.
 //!
-//! SCAN goes through the slots in order, and through each slot in the order of the hashes, which growth does
-//! not change. So it returns every key that exists from the first call to the last, however the tables grow
-//! or shrink meanwhile. It returns no key twice.
+//! SCAN visits slots in order, and each slot in hash order, which is stable across resizes. It therefore
+//! returns every key that exists for the entire scan, however the tables grow or shrink, and never returns a
+//! key twice.
 //!
-//! The cursor is the slot (14 bits) and the position in that order (39 bits). JavaScript, which has only
-//! floats, can store it exactly.
+//! The cursor holds the slot (14 bits) and the position in that order (39 bits), so a JavaScript float can
+//! represent it exactly.
 
 use shared::limits::{INVALIDATION_KEYS_PER_STEP, PARTITIONS, SLOTS};
 use shared::slot::Slot;
@@ -15,22 +15,22 @@ use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::glob;
 use crate::keyspace::Partition;
 use crate::keyspace::database::Database;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::slot_table::ORDER_BITS;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Keys that SCAN looks at if there is no COUNT.
+/// Default COUNT for SCAN.
 const COUNT_DEFAULT: usize = 10;
 
-/// Expired keys, and keys of other databases, that RANDOMKEY may draw before it looks at all keys.
+/// Number of expired or other-database keys RANDOMKEY can draw before falling back to a full scan.
 const RANDOM_TRIES: usize = 64;
 
-/// Keys of other databases that count as one for COUNT. A small database beside a large one then needs few
-/// calls, and each call stays short.
+/// Number of keys from other databases that count as one toward COUNT. Scanning a small database alongside a
+/// large one then takes few calls, each of them short.
 const FOREIGN_KEYS_PER_COUNT: usize = 64;
 
-/// Conditions for the keys that SCAN and KEYS return.
+/// Key filter for SCAN and KEYS.
 struct Filter<'a> {
     database: Database,
     pattern: Option<&'a [u8]>,
@@ -39,7 +39,7 @@ struct Filter<'a> {
 }
 
 impl Filter<'_> {
-    fn wants(&self, entry: &Entry) -> bool {
+    fn matches(&self, entry: &KeyEntry) -> bool {
         let Some(name) = self.database.name_of(entry.key()) else { return false };
         entry.is_alive(self.now_ms)
             && self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
@@ -76,7 +76,7 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     }
     let mut found = Vec::new();
     let next = walk(context, cursor, count, &mut |entry| {
-        if filter.wants(entry) {
+        if filter.matches(entry) {
             found.push(entry.key().to_vec());
         }
     });
@@ -87,25 +87,25 @@ pub fn scan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     Ok(())
 }
 
-/// Calls `visit` for about `count` entries from the cursor on, if there are so many. Returns the next
-/// cursor, or 0 at the end.
-fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn FnMut(&Entry)) -> u64 {
+/// Calls `visit` on up to roughly `count` entries starting at the cursor. Returns the next cursor, or 0 at
+/// the end.
+fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn FnMut(&KeyEntry)) -> u64 {
     let mut from = cursor & ((1 << ORDER_BITS) - 1);
     let mut number = cursor >> ORDER_BITS;
     let (database, mut left) = (context.database(), count.saturating_mul(FOREIGN_KEYS_PER_COUNT));
-    let visit = &mut |entry: &Entry| {
+    let visit = &mut |entry: &KeyEntry| {
         visit(entry);
         if database.name_of(entry.key()).is_some() { FOREIGN_KEYS_PER_COUNT } else { 1 }
     };
     while let Some(slot) = u16::try_from(number).ok().and_then(Slot::new) {
         let partition = context.partitions().partition(slot.partition());
-        if partition.len_of(database) == 0 {
+        if partition.database_len(database) == 0 {
             // The first slot of the next partition.
             number = ((slot.partition() + 1) * (SLOTS / PARTITIONS)) as u64;
             from = 0;
             continue;
         }
-        match step(partition, slot, from, &mut left, visit) {
+        match scan_leaf(partition, slot, from, &mut left, visit) {
             Some(next) => from = next,
             None => {
                 number += 1;
@@ -119,14 +119,14 @@ fn walk(context: &mut KeyContext<'_>, cursor: u64, count: usize, visit: &mut dyn
     0
 }
 
-/// Calls `visit` for entries of one leaf of a slot. It takes what `visit` returns from `left`, and stops at
-/// 0, but not between entries with the same position in the order. Returns the next position in this slot.
-fn step(
+/// Calls `visit` on entries in one leaf of a slot, subtracting its result from `left`. Stops at 0, but never
+/// between entries with the same scan position. Returns the next position in the slot.
+fn scan_leaf(
     partition: &Partition,
     slot: Slot,
     from: u64,
     left: &mut usize,
-    visit: &mut dyn FnMut(&Entry) -> usize,
+    visit: &mut dyn FnMut(&KeyEntry) -> usize,
 ) -> Option<u64> {
     let (found, next_leaf) = partition.table(slot).scan(from, partition.hasher());
     let mut last = None;
@@ -140,11 +140,11 @@ fn step(
     next_leaf
 }
 
-/// `DELMATCH slotkey cursor pattern`: looks at some keys in the slot of `slotkey`, and removes those that
-/// match. The reply is the next cursor, the number of keys looked at, and the number of removed ones. The
-/// first and the last cursor are 0.
+/// `DELMATCH slotkey cursor pattern`: scans a batch of keys in the slot of `slotkey` and removes those that
+/// match. Replies with the next cursor and the numbers of keys scanned and removed. Iteration starts and ends
+/// at cursor 0.
 ///
-/// Each process has its own order of keys. A cursor names its order, so a new owner of the slot starts over.
+/// Key order differs per process. A cursor identifies its order, so a new slot owner starts over.
 ///
 /// # Errors
 ///
@@ -158,7 +158,7 @@ pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
     let (mut next, mut left) = (Some(position.unwrap_or(0)), INVALIDATION_KEYS_PER_STEP);
     let (mut seen, mut matching) = (0, Vec::new());
     while let Some(from) = next.filter(|_| left > 0) {
-        next = step(partition, slot, from, &mut left, &mut |entry| {
+        next = scan_leaf(partition, slot, from, &mut left, &mut |entry| {
             if let Some(name) = database.name_of(entry.key()) {
                 seen += 1;
                 if glob::matches(args.at(3), name) {
@@ -169,7 +169,7 @@ pub fn delmatch(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         });
     }
     matching.retain(|key| context.remove(key));
-    matching.iter().for_each(|key| context.effect(&[b"DEL", key]));
+    matching.iter().for_each(|key| context.log_effect(&[b"DEL", key]));
     reply.array(3);
     reply.bulk(next.map_or("0".to_owned(), |position| format!("{order}{position}")).as_bytes());
     reply.count(seen);
@@ -188,9 +188,9 @@ pub fn keys(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let mut found = Vec::new();
     for index in 0..PARTITIONS {
         let partition = context.partitions().partition(index);
-        if partition.len_of(database) > 0 {
+        if partition.database_len(database) > 0 {
             found.extend(
-                partition.iter().filter(|entry| filter.wants(entry)).map(|entry| entry.key().to_vec()),
+                partition.iter().filter(|entry| filter.matches(entry)).map(|entry| entry.key().to_vec()),
             );
         }
     }
@@ -208,11 +208,11 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
     let database = context.database();
     let filter = Filter { database, pattern: None, type_name: None, now_ms: context.now_ms() };
     let lens: Vec<_> =
-        (0..PARTITIONS).map(|index| context.partitions().partition(index).len_of(database)).collect();
+        (0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database)).collect();
     let total: usize = lens.iter().sum();
     let mut index = 0;
     for _ in 0..RANDOM_TRIES.min(total) {
-        // A partition is drawn in proportion to its keys, then any of its keys.
+        // Pick a partition weighted by key count, then a random key in it.
         let mut place = context.random_below(total as u64) as usize;
         let drawn = lens.iter().position(|&len| {
             let here = place < len;
@@ -222,14 +222,14 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
         index = drawn.unwrap_or_default();
         let random = context.random_below(u64::MAX);
         let partition = context.partitions().partition(index);
-        if let Some(entry) = partition.sample(random).filter(|entry| filter.wants(entry)) {
+        if let Some(entry) = partition.sample(random).filter(|entry| filter.matches(entry)) {
             reply.key(entry.key());
             return Ok(());
         }
     }
     for index in (index..PARTITIONS).chain(0..index).filter(|index| lens[*index] > 0) {
         let nth = context.random_below(lens[index] as u64) as usize;
-        let wanted = context.partitions().partition(index).iter().filter(|entry| filter.wants(entry));
+        let wanted = context.partitions().partition(index).iter().filter(|entry| filter.matches(entry));
         if let Some(entry) = wanted.take(nth + 1).last() {
             reply.key(entry.key());
             return Ok(());
@@ -246,6 +246,6 @@ pub fn randomkey(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_
 /// Never fails.
 pub fn dbsize(context: &mut KeyContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let database = context.database();
-    reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).len_of(database)).sum());
+    reply.count((0..PARTITIONS).map(|index| context.partitions().partition(index).database_len(database)).sum());
     Ok(())
 }

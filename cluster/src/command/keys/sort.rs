@@ -1,7 +1,7 @@
 //! SORT and SORT_RO.
 //!
-//! The patterns of BY and GET name keys that are known only while the command runs. Without cluster mode it
-//! then holds all partitions. In a cluster a pattern must have the hash tag of the sorted key, as in Valkey.
+//! BY and GET patterns refer to keys that are only known at run time. In standalone mode, the command then
+//! locks all partitions. In a cluster, a pattern must share the sorted key's hash tag, as in Valkey.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -10,26 +10,26 @@ use shared::slot::Slot;
 
 use crate::command::{Args, CommandError, KeyContext, Reply, float};
 use crate::keyspace::database::Database;
-use crate::keyspace::value::list::End;
+use crate::keyspace::value::list::ListEnd;
 use crate::keyspace::value::{Collection, Hash, List, Set, SortedSet};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Elements in one effect of STORE. A request in the log cannot have any number of words.
+/// Elements per STORE effect, since logged requests have an argument limit.
 const ELEMENTS_PER_EFFECT: usize = 1_024;
 
-/// Most memory for the weights of a request, and for its result, bytes. Patterns can name one long value
-/// again and again.
+/// Memory limit in bytes for a request's weights, and for its result. Patterns can refer to one large value
+/// many times.
 const VALUES_BYTES_MAX: usize = 1024 * 1024 * 1024;
 
-/// The pattern of GET for the element itself.
+/// The GET pattern for the element itself.
 const ITSELF: &[u8] = b"#";
 
-/// A weight, or a part of the result. It is `None` if a pattern names no value.
+/// A weight or result item. `None` if the pattern resolves to no value.
 type Value<'a> = Option<Cow<'a, [u8]>>;
 
-/// An option of a request.
-enum Word<'a> {
+/// A SORT option.
+enum SortOption<'a> {
     Descending(bool),
     Alpha,
     /// LIMIT, with the index of its first number.
@@ -41,30 +41,30 @@ enum Word<'a> {
     Unknown,
 }
 
-/// Returns the options of a request, in order.
-fn words<'a>(args: &Args<'a>) -> impl Iterator<Item = Word<'a>> + use<'a> {
+/// Returns the request's options, in order.
+fn parse_options<'a>(args: &Args<'a>) -> impl Iterator<Item = SortOption<'a>> + use<'a> {
     let (args, mut at) = (*args, 2);
     std::iter::from_fn(move || {
         let behind = args.len().checked_sub(at + 1)?;
         let (word, len) = match () {
-            () if args.is(at, "asc") => (Word::Descending(false), 1),
-            () if args.is(at, "desc") => (Word::Descending(true), 1),
-            () if args.is(at, "alpha") => (Word::Alpha, 1),
-            () if args.is(at, "limit") && behind >= 2 => (Word::Limit(at + 1), 3),
-            () if args.is(at, "by") && behind >= 1 => (Word::By(args.at(at + 1)), 2),
-            () if args.is(at, "get") && behind >= 1 => (Word::Get(args.at(at + 1)), 2),
-            () if args.is(at, "store") && behind >= 1 => (Word::Store(at + 1), 2),
-            () => (Word::Unknown, 1),
+            () if args.is(at, "asc") => (SortOption::Descending(false), 1),
+            () if args.is(at, "desc") => (SortOption::Descending(true), 1),
+            () if args.is(at, "alpha") => (SortOption::Alpha, 1),
+            () if args.is(at, "limit") && behind >= 2 => (SortOption::Limit(at + 1), 3),
+            () if args.is(at, "by") && behind >= 1 => (SortOption::By(args.at(at + 1)), 2),
+            () if args.is(at, "get") && behind >= 1 => (SortOption::Get(args.at(at + 1)), 2),
+            () if args.is(at, "store") && behind >= 1 => (SortOption::Store(at + 1), 2),
+            () => (SortOption::Unknown, 1),
         };
         at += len;
         Some(word)
     })
 }
 
-/// Finds the keys of SORT: the sorted one, and that of the last STORE.
+/// Finds SORT's keys: the source and the last STORE destination.
 pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     found(1);
-    let stores = words(args).filter_map(|word| if let Word::Store(at) = word { Some(at) } else { None });
+    let stores = parse_options(args).filter_map(|word| if let SortOption::Store(at) = word { Some(at) } else { None });
     stores.last().into_iter().for_each(found);
 }
 
@@ -73,16 +73,16 @@ pub(super) fn key(_: &Args<'_>, found: &mut dyn FnMut(usize)) {
     found(1);
 }
 
-/// Returns the first option that reads keys by a pattern, `BY` or `GET`, if the request has one.
+/// Returns the first option that reads keys by pattern (`BY` or `GET`), if any.
 pub fn pattern_option(args: &Args<'_>) -> Option<&'static str> {
-    words(args).find_map(|word| match word {
-        Word::By(pattern) if pattern.contains(&b'*') => Some("BY"),
-        Word::Get(pattern) if pattern.contains(&b'*') => Some("GET"),
+    parse_options(args).find_map(|word| match word {
+        SortOption::By(pattern) if pattern.contains(&b'*') => Some("BY"),
+        SortOption::Get(pattern) if pattern.contains(&b'*') => Some("GET"),
         _ => None,
     })
 }
 
-/// The options of a request.
+/// Parsed SORT options.
 #[derive(Default)]
 struct Query<'a> {
     descending: bool,
@@ -90,7 +90,7 @@ struct Query<'a> {
     offset: usize,
     count: Option<usize>,
     by: Option<&'a [u8]>,
-    /// True if a BY has no `*`, so that the elements keep their order.
+    /// True if a BY pattern has no `*`, which skips sorting.
     keeps_order: bool,
     gets: Vec<&'a [u8]>,
     store: Option<&'a [u8]>,
@@ -106,59 +106,59 @@ impl<'a> Query<'a> {
             _ => Ok(()),
         };
         let mut query = Query::default();
-        for word in words(args) {
+        for word in parse_options(args) {
             match word {
-                Word::Descending(descending) => query.descending = descending,
-                Word::Alpha => query.alpha = true,
-                Word::Limit(at) => {
+                SortOption::Descending(descending) => query.descending = descending,
+                SortOption::Alpha => query.alpha = true,
+                SortOption::Limit(at) => {
                     query.offset = usize::try_from(args.int(at)?).unwrap_or(0);
                     query.count = usize::try_from(args.int(at + 1)?).ok();
                 }
-                Word::By(pattern) if pattern.contains(&b'*') => {
+                SortOption::By(pattern) if pattern.contains(&b'*') => {
                     check("BY", pattern)?;
                     query.by = Some(pattern);
                 }
-                Word::By(_) => query.keeps_order = true,
-                Word::Get(ITSELF) => query.gets.push(ITSELF),
-                Word::Get(pattern) => {
+                SortOption::By(_) => query.keeps_order = true,
+                SortOption::Get(ITSELF) => query.gets.push(ITSELF),
+                SortOption::Get(pattern) => {
                     check("GET", pattern)?;
                     query.gets.push(pattern);
                 }
-                Word::Store(at) if may_store => query.store = Some(args.at(at)),
-                Word::Store(_) | Word::Unknown => return Err(CommandError::Syntax),
+                SortOption::Store(at) if may_store => query.store = Some(args.at(at)),
+                SortOption::Store(_) | SortOption::Unknown => return Err(CommandError::Syntax),
             }
         }
         Ok(query)
     }
 
-    /// Copies the elements of LIMIT.
-    fn limited<E: AsRef<[u8]>>(&self, elements: impl Iterator<Item = E>) -> Vec<Vec<u8>> {
+    /// Copies the elements selected by LIMIT.
+    fn apply_limit<E: AsRef<[u8]>>(&self, elements: impl Iterator<Item = E>) -> Vec<Vec<u8>> {
         let wanted = elements.skip(self.offset).take(self.count.unwrap_or(usize::MAX));
         wanted.map(|element| element.as_ref().to_vec()).collect()
     }
 
-    /// Returns the elements of a key in the order and within the limit of the request.
+    /// Returns a key's elements, sorted and limited as requested.
     fn elements(&mut self, context: &mut KeyContext<'_>, key: &[u8]) -> Result<Vec<Vec<u8>>> {
         let Some(entry) = context.entry(key) else { return Ok(Vec::new()) };
         let value = entry.as_object().ok_or(CommandError::WrongType)?;
         let all: Vec<Vec<u8>> = if let Some(list) = List::of(value) {
             match (self.keeps_order, self.descending) {
-                (true, false) => return Ok(self.limited(list.iter_from(0))),
-                (true, true) => return Ok(self.limited(list.iter_back())),
+                (true, false) => return Ok(self.apply_limit(list.iter_from(0))),
+                (true, true) => return Ok(self.apply_limit(list.iter_back())),
                 (false, _) => list.iter_from(0).map(<[u8]>::to_vec).collect(),
             }
         } else if let Some(set) = SortedSet::of(value) {
             let members = set.iter().map(|entry| entry.member);
-            let backwards = set.ranks_back(0..set.len()).map(|entry| entry.member);
+            let backwards = set.ranks_rev(0..set.len()).map(|entry| entry.member);
             match (self.keeps_order, self.descending) {
-                (true, false) => return Ok(self.limited(members)),
-                (true, true) => return Ok(self.limited(backwards)),
+                (true, false) => return Ok(self.apply_limit(members)),
+                (true, true) => return Ok(self.apply_limit(backwards)),
                 (false, _) => members.map(<[u8]>::to_vec).collect(),
             }
         } else {
             let set = Set::of(value).ok_or(CommandError::WrongType)?;
             if self.keeps_order {
-                // A set has no order to keep. This one is the same on every node.
+                // Sets are unordered, so use an order that is the same on every node.
                 (self.alpha, self.by) = (true, None);
             }
             set.iter().map(|member| member.to_vec()).collect()
@@ -167,19 +167,19 @@ impl<'a> Query<'a> {
             Some(pattern) => look_up(context, Database::split(key).0, pattern, element).map(Cow::Owned),
             None => Some(Cow::Borrowed(&element[..])),
         });
-        let weights = bounded(weights)?.into_iter();
+        let weights = collect_within_limit(weights)?.into_iter();
         let directed = |order: Ordering| if self.descending { order.reverse() } else { order };
         if self.alpha {
             let mut sorted: Vec<_> = weights.zip(&all).collect();
             sorted.sort_by(|one, other| directed(one.0.cmp(&other.0)));
-            return Ok(self.limited(sorted.into_iter().map(|(_, element)| element)));
+            return Ok(self.apply_limit(sorted.into_iter().map(|(_, element)| element)));
         }
         let scores = weights.map(|weight| score(weight.as_deref().unwrap_or_default()));
         let mut sorted =
             scores.zip(&all).map(|(score, element)| Ok((score?, element))).collect::<Result<Vec<_>>>()?;
-        // No score is NaN. Equal ones are ordered by their elements.
+        // Scores are never NaN. Ties are broken by element.
         sorted.sort_by(|one, other| directed(one.partial_cmp(other).unwrap_or(Ordering::Equal)));
-        Ok(self.limited(sorted.into_iter().map(|(_, element)| element)))
+        Ok(self.apply_limit(sorted.into_iter().map(|(_, element)| element)))
     }
 }
 
@@ -187,8 +187,8 @@ impl<'a> Query<'a> {
 ///
 /// # Errors
 ///
-/// An option is unknown, the key holds no list, set or sorted set, a weight is not a number, or the result
-/// is too large. In a cluster also if a pattern may name keys of another slot.
+/// An option is unknown, the key is not a list, set or sorted set, a weight is not a number, or the result is
+/// too large. In a cluster, also if a pattern could refer to another slot.
 pub fn sort(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     run(context, &args, true, reply)
 }
@@ -197,15 +197,15 @@ pub fn sort(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// The same as for [`sort`].
+/// Same as [`sort`].
 pub fn sort_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     run(context, &args, false, reply)
 }
 
 fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
-    let mut query = Query::parse(args, may_store, context.is_cluster().then(|| Slot::of_key(key)))?;
-    context.reads(true);
+    let mut query = Query::parse(args, may_store, context.is_cluster().then(|| Slot::for_key(key)))?;
+    context.count_lookups(true);
     let elements = query.elements(context, key)?;
     if query.gets.is_empty() {
         query.gets.push(ITSELF);
@@ -215,7 +215,7 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
         ITSELF => Some(Cow::Borrowed(&element[..])),
         _ => look_up(context, Database::split(key).0, pattern, element).map(Cow::Owned),
     });
-    let values = bounded(values)?;
+    let values = collect_within_limit(values)?;
     let Some(destination) = query.store else {
         reply.array(values.len());
         values.iter().for_each(|value| reply.bulk_or_null(value.as_deref()));
@@ -227,8 +227,8 @@ fn run(context: &mut KeyContext<'_>, args: &Args<'_>, may_store: bool, reply: &m
     Ok(())
 }
 
-/// Collects values, unless they take more than [`VALUES_BYTES_MAX`].
-fn bounded<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<Vec<Value<'a>>> {
+/// Collects values, failing if they exceed [`VALUES_BYTES_MAX`].
+fn collect_within_limit<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<Vec<Value<'a>>> {
     const TOO_LARGE: &str = "ERR the weights or the result of SORT would take more than 1 GiB";
     let mut bytes = 0;
     let counted = values.map(|value| {
@@ -238,27 +238,26 @@ fn bounded<'a>(values: impl Iterator<Item = Value<'a>>) -> Result<Vec<Value<'a>>
     counted.collect()
 }
 
-/// Replaces a key by a list. The log gets the values, because the keys that they came from may lie in other
-/// slots.
+/// Overwrites a key with a list. The values are logged, because their source keys may be in other slots.
 fn store(context: &mut KeyContext<'_>, key: &[u8], values: &[Cow<'_, [u8]>]) {
     if !values.is_empty() {
         let mut list = List::default();
-        values.iter().for_each(|value| list.push(End::Right, value));
+        values.iter().for_each(|value| list.push(ListEnd::Right, value));
         context.set_collection(key, list);
         context.signal_ready(key);
     } else if !context.remove(key) {
         return;
     }
-    context.effect(&[b"DEL", key]);
+    context.log_effect(&[b"DEL", key]);
     for some in values.chunks(ELEMENTS_PER_EFFECT) {
         let words: Vec<&[u8]> =
             [b"RPUSH", key].into_iter().chain(some.iter().map(|value| &**value)).collect();
-        context.effect(&words);
+        context.log_effect(&words);
     }
 }
 
-/// Returns the string that a pattern names for an element. The element takes the place of the first `*`, and
-/// `->field` after that names a field of a hash.
+/// Resolves a pattern for an element. The element replaces the first `*`, and a following `->field` selects a
+/// hash field.
 fn look_up(
     context: &mut KeyContext<'_>,
     database: Database,
@@ -269,7 +268,7 @@ fn look_up(
     let (before, after) = (&pattern[..star], &pattern[star + 1..]);
     let arrow = after.windows(2).position(|two| two == b"->").filter(|at| at + 2 < after.len());
     let name = [before, element, &after[..arrow.unwrap_or(after.len())]].concat();
-    let key = database.stored(&name);
+    let key = database.stored_key(&name);
     let value = match arrow {
         Some(at) => context.find::<Hash>(&key).ok()??.get(&after[at + 2..]),
         None => context.string(&key).ok()?,
@@ -277,18 +276,18 @@ fn look_up(
     value.map(<[u8]>::to_vec)
 }
 
-/// Parses a weight. An empty one is 0.
+/// Parses a weight. An empty string is 0.
 fn score(weight: &[u8]) -> Result<f64> {
     let score = if weight.is_empty() { Some(0.0) } else { float::parse(weight.trim_ascii_start()) };
     score.ok_or(CommandError::text("ERR One or more scores can't be converted into double"))
 }
 
-/// Returns the slot of all keys that a pattern can name, if they share one.
+/// Returns the slot shared by all keys a pattern can refer to, if any.
 fn slot_of_pattern(pattern: &[u8]) -> Option<Slot> {
     let Some(wild) = pattern.iter().position(|byte| b"*?[\\".contains(byte)) else {
-        return Some(Slot::of_key(pattern));
+        return Some(Slot::for_key(pattern));
     };
     let fixed = &pattern[..wild];
     let tag = &fixed[fixed.iter().position(|byte| *byte == b'{')? + 1..];
-    (tag.iter().position(|byte| *byte == b'}')? > 0).then(|| Slot::of_key(fixed))
+    (tag.iter().position(|byte| *byte == b'}')? > 0).then(|| Slot::for_key(fixed))
 }

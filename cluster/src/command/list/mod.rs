@@ -1,19 +1,19 @@
-//! Commands on lists.
+//! List commands.
 //!
-//! [`moving`] has the commands that take elements from a list and give them to another list or the client.
-//! Some of them wait for elements.
+//! [`transfer`] has the commands that pop elements to another list or to the client, including the blocking
+//! ones.
 
-mod moving;
+mod transfer;
 
-use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, not_negative};
+use super::collection::{MUST_BE_POSITIVE, absolute_index, index_range, non_negative};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
 use crate::keyspace::value::List;
-use crate::keyspace::value::list::End;
-use moving::{blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush};
+use crate::keyspace::value::list::ListEnd;
+use transfer::{blmove, blmpop, blpop, brpop, brpoplpush, lmove, lmpop, rpoplpush};
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const ALL_BUT_LAST: KeySpec = KeySpec::Span { first: 1, last: -2, step: 1 };
@@ -22,53 +22,53 @@ const COUNTED_SECOND: KeySpec = KeySpec::Counted { count: 2, destination: 0 };
 const PUSH: u32 = WRITE | DENY_OOM | FAST;
 const WAITS: u32 = WRITE | BLOCKING;
 
-const LIST: Group = Group::List;
+const LIST: CommandGroup = CommandGroup::List;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
-    LIST.row("lpush", -3, PUSH, ONE_KEY, "1.0.0", "Puts elements at the head of a list.", lpush),
-    LIST.row("rpush", -3, PUSH, ONE_KEY, "1.0.0", "Puts elements at the tail of a list.", rpush),
-    LIST.row("lpushx", -3, PUSH, ONE_KEY, "2.2.0", "Puts elements at the head of a list that exists.", lpushx),
-    LIST.row("rpushx", -3, PUSH, ONE_KEY, "2.2.0", "Puts elements at the tail of a list that exists.", rpushx),
-    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Takes elements from the head of a list.", lpop),
-    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Takes elements from the tail of a list.", rpop),
+    LIST.row("lpush", -3, PUSH, ONE_KEY, "1.0.0", "Prepends elements to a list.", lpush),
+    LIST.row("rpush", -3, PUSH, ONE_KEY, "1.0.0", "Appends elements to a list.", rpush),
+    LIST.row("lpushx", -3, PUSH, ONE_KEY, "2.2.0", "Prepends elements to an existing list.", lpushx),
+    LIST.row("rpushx", -3, PUSH, ONE_KEY, "2.2.0", "Appends elements to an existing list.", rpushx),
+    LIST.row("lpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the head of a list.", lpop),
+    LIST.row("rpop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops elements from the tail of a list.", rpop),
     LIST.row("llen", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the length of a list.", llen),
     LIST.row("lindex", 3, READ, ONE_KEY, "1.0.0", "Returns the element at an index of a list.", lindex),
     LIST.row("lrange", 4, READ, ONE_KEY, "1.0.0", "Returns a range of elements of a list.", lrange),
     LIST.row("lset", 4, WRITE | DENY_OOM, ONE_KEY, "1.0.0", "Replaces the element at an index of a list.", lset),
-    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Puts an element before or after another.", linsert),
-    LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes equal elements of a list.", lrem),
+    LIST.row("linsert", 5, WRITE | DENY_OOM, ONE_KEY, "2.2.0", "Inserts an element before or after another.", linsert),
+    LIST.row("lrem", 4, WRITE, ONE_KEY, "1.0.0", "Removes matching elements from a list.", lrem),
     LIST.row("ltrim", 4, WRITE, ONE_KEY, "1.0.0", "Keeps a range of a list and removes the rest.", ltrim),
-    LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of equal elements of a list.", lpos),
-    LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element from a list to another.", lmove),
-    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves a list's tail to another's head.", rpoplpush),
-    LIST.row("lmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Takes elements from the first list that has any.", lmpop),
-    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Takes the head of a list, waiting for one.", blpop),
-    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Takes the tail of a list, waiting for one.", brpop),
-    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element between lists, waiting for one.", blmove),
-    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "2.2.0", "Moves a tail to a head, waiting for one.", brpoplpush),
-    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Takes elements from a list, waiting for some.", blmpop),
+    LIST.row("lpos", -3, READ, ONE_KEY, "6.0.6", "Returns the indices of matching elements in a list.", lpos),
+    LIST.row("lmove", 5, WRITE | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element from one list to another.", lmove),
+    LIST.row("rpoplpush", 3, WRITE | DENY_OOM, TWO_KEYS, "1.2.0", "Moves the tail of one list to the head of another.", rpoplpush),
+    LIST.row("lmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Pops elements from the first non-empty list.", lmpop),
+    LIST.row("blpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the head of a list, blocking if empty.", blpop),
+    LIST.row("brpop", -3, WAITS, ALL_BUT_LAST, "2.0.0", "Pops the tail of a list, blocking if empty.", brpop),
+    LIST.row("blmove", 6, WAITS | DENY_OOM, TWO_KEYS, "6.2.0", "Moves an element between lists, blocking if empty.", blmove),
+    LIST.row("brpoplpush", 4, WAITS | DENY_OOM, TWO_KEYS, "2.2.0", "Blocking version of RPOPLPUSH.", brpoplpush),
+    LIST.row("blmpop", -5, WAITS | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Pops elements from a list, blocking if empty.", blmpop),
 ];
 
-fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: End, reply: &mut Reply<'_>) -> Done {
+fn push(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> CommandResult {
     let list: &mut List = context.find_or_create(args.at(1))?;
     args.from(2).for_each(|element| list.push(end, element));
     reply.count(list.len());
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     context.signal_ready(args.at(1));
     Ok(())
 }
 
-fn lpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    push(context, args, End::Left, reply)
+fn lpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    push(context, args, ListEnd::Left, reply)
 }
 
-fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    push(context, args, End::Right, reply)
+fn rpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    push(context, args, ListEnd::Right, reply)
 }
 
-fn push_if_there(context: &mut KeyContext<'_>, args: Args<'_>, end: End, reply: &mut Reply<'_>) -> Done {
+fn push_if_exists(context: &mut KeyContext<'_>, args: Args<'_>, end: ListEnd, reply: &mut Reply<'_>) -> CommandResult {
     if context.find::<List>(args.at(1))?.is_some() {
         return push(context, args, end, reply);
     }
@@ -76,26 +76,26 @@ fn push_if_there(context: &mut KeyContext<'_>, args: Args<'_>, end: End, reply: 
     Ok(())
 }
 
-fn lpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    push_if_there(context, args, End::Left, reply)
+fn lpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    push_if_exists(context, args, ListEnd::Left, reply)
 }
 
-fn rpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    push_if_there(context, args, End::Right, reply)
+fn rpushx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    push_if_exists(context, args, ListEnd::Right, reply)
 }
 
 fn pop(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    (name, end): (&str, End),
+    (name, end): (&str, ListEnd),
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     if args.len() > 3 {
         return Err(CommandError::Arity(name.to_owned()));
     }
     let count = match args.get(2) {
         None => None,
-        Some(_) => Some(not_negative(args, 2, MUST_BE_POSITIVE)?),
+        Some(_) => Some(non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
     let Some(list) = context.find_mut::<List>(args.at(1))? else {
         if count.is_some() {
@@ -114,37 +114,37 @@ fn pop(
             reply.array(0);
             return Ok(());
         }
-        Some(count) => pop_some(list, end, count, reply),
+        Some(count) => pop_many(list, end, count, reply),
     }
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     Ok(())
 }
 
 /// Removes up to `count` elements and replies with them as an array.
-fn pop_some(list: &mut List, end: End, count: usize, reply: &mut Reply<'_>) {
+fn pop_many(list: &mut List, end: ListEnd, count: usize, reply: &mut Reply<'_>) {
     let count = count.min(list.len());
     reply.array(count);
     match end {
-        End::Left => list.iter_from(0).take(count).for_each(|element| reply.bulk(element)),
-        End::Right => list.iter_back().take(count).for_each(|element| reply.bulk(element)),
+        ListEnd::Left => list.iter_from(0).take(count).for_each(|element| reply.bulk(element)),
+        ListEnd::Right => list.iter_back().take(count).for_each(|element| reply.bulk(element)),
     }
     list.drop_at(end, count);
 }
 
-fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    pop(context, args, ("lpop", End::Left), reply)
+fn lpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    pop(context, args, ("lpop", ListEnd::Left), reply)
 }
 
-fn rpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    pop(context, args, ("rpop", End::Right), reply)
+fn rpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    pop(context, args, ("rpop", ListEnd::Right), reply)
 }
 
-fn llen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn llen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.find(args.at(1))?.map_or(0, List::len));
     Ok(())
 }
 
-fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let Some(list) = context.find::<List>(args.at(1))? else {
         reply.null();
         return Ok(());
@@ -154,7 +154,7 @@ fn lindex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let Some(list) = context.find::<List>(args.at(1))? else {
         reply.array(0);
@@ -166,18 +166,18 @@ fn lrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
     Ok(())
 }
 
-fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn lset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let list: &mut List = context.find_mut(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
     let index = absolute_index(args.int(2)?, list.len());
     if !index.is_some_and(|index| list.set(index, args.at(3))) {
         return Err(CommandError::IndexOutOfRange);
     }
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     reply.ok();
     Ok(())
 }
 
-fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let behind = match () {
         () if args.is(2, "after") => 1,
         () if args.is(2, "before") => 0,
@@ -193,13 +193,13 @@ fn linsert(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     };
     list.insert(pivot + behind, args.at(4));
     reply.count(list.len());
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     Ok(())
 }
 
-fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let count = args.int(2)?;
-    let from = if count < 0 { End::Right } else { End::Left };
+    let from = if count < 0 { ListEnd::Right } else { ListEnd::Left };
     let limit = match count {
         0 => usize::MAX,
         _ => usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX),
@@ -207,38 +207,38 @@ fn lrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
     let list: Option<&mut List> = context.find_mut(args.at(1))?;
     let removed = list.map_or(0, |list| list.remove_equal(args.at(3), limit, from));
     if removed > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(removed);
     Ok(())
 }
 
-fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn ltrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (start, end) = (args.int(2)?, args.int(3)?);
     if let Some(list) = context.find_mut::<List>(args.at(1))? {
         let range = index_range(start, end, list.len());
-        list.drop_at(End::Right, list.len() - range.end);
-        list.drop_at(End::Left, range.start);
-        context.changed(args.at(1));
+        list.drop_at(ListEnd::Right, list.len() - range.end);
+        list.drop_at(ListEnd::Left, range.start);
+        context.mark_changed(args.at(1));
     }
     reply.ok();
     Ok(())
 }
 
-/// Options of LPOS.
-struct Search {
+/// LPOS options.
+struct LposOptions {
     /// Matches to skip.
     skip: u64,
-    from: End,
+    from: ListEnd,
     /// Number of indices in the reply. `None` means a single index instead of an array.
     count: Option<usize>,
     /// Number of elements to compare.
     most: usize,
 }
 
-impl Search {
-    fn parse(args: Args<'_>) -> Result<Search, CommandError> {
-        let mut search = Search { skip: 0, from: End::Left, count: None, most: usize::MAX };
+impl LposOptions {
+    fn parse(args: Args<'_>) -> Result<LposOptions, CommandError> {
+        let mut search = LposOptions { skip: 0, from: ListEnd::Left, count: None, most: usize::MAX };
         let mut at = 3;
         while at < args.len() {
             if args.get(at + 1).is_none() {
@@ -246,9 +246,9 @@ impl Search {
             }
             // 0 means no limit.
             let size =
-                |text| not_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size });
+                |text| non_negative(args, at + 1, text).map(|size| if size == 0 { usize::MAX } else { size });
             if args.is(at, "rank") {
-                search.rank(args.int(at + 1)?)?;
+                search.set_rank(args.int(at + 1)?)?;
             } else if args.is(at, "count") {
                 search.count = Some(size("ERR COUNT can't be negative")?);
             } else if args.is(at, "maxlen") {
@@ -261,7 +261,7 @@ impl Search {
         Ok(search)
     }
 
-    fn rank(&mut self, rank: i64) -> Done {
+    fn set_rank(&mut self, rank: i64) -> CommandResult {
         if rank == i64::MIN {
             return Err(CommandError::text(
                 "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
@@ -274,7 +274,7 @@ impl Search {
             ));
         }
         self.skip = rank.unsigned_abs() - 1;
-        self.from = if rank < 0 { End::Right } else { End::Left };
+        self.from = if rank < 0 { ListEnd::Right } else { ListEnd::Left };
         Ok(())
     }
 
@@ -298,11 +298,11 @@ impl Search {
     }
 }
 
-fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let search = Search::parse(args)?;
+fn lpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let search = LposOptions::parse(args)?;
     let mut found = match context.find::<List>(args.at(1))? {
         None => vec![],
-        Some(list) if search.from == End::Left => search.matches(list.iter_from(0), args.at(2)),
+        Some(list) if search.from == ListEnd::Left => search.matches(list.iter_from(0), args.at(2)),
         Some(list) => {
             let last = list.len() - 1;
             search.matches(list.iter_back(), args.at(2)).into_iter().map(|index| last - index).collect()

@@ -1,46 +1,46 @@
-//! The names of keyspace events for each command, as in redis-server 7.0.
+//! Keyspace event names for each command, as in redis-server 7.0.
 
 use crate::command::Args;
 use crate::config::notify::Class;
 use crate::keyspace::entry::NEVER;
 
-/// An event: its class and its name.
+/// A keyspace event's class and name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Event {
+pub struct KeyspaceEvent {
     /// The class that enables it.
     pub class: Class,
-    /// The name that subscribers get.
+    /// The name sent to subscribers.
     pub name: &'static str,
 }
 
-const fn event(class: Class, name: &'static str) -> Event {
-    Event { class, name }
+const fn event(class: Class, name: &'static str) -> KeyspaceEvent {
+    KeyspaceEvent { class, name }
 }
 
-impl Event {
-    pub(crate) const NEW: Event = event(Class::New, "new");
-    pub(crate) const MISSED: Event = event(Class::Missed, "keymiss");
-    pub(crate) const EXPIRED: Event = event(Class::Expired, "expired");
-    pub(crate) const EVICTED: Event = event(Class::Evicted, "evicted");
-    pub(crate) const DELETED: Event = event(Class::Generic, "del");
-    pub(crate) const DEADLINE: Event = event(Class::Generic, "expire");
-    pub(crate) const TRIMMED: Event = event(Class::Stream, "xtrim");
-    pub(crate) const FIELDS_SET: Event = event(Class::Hash, "hset");
-    pub(crate) const FIELD_DEADLINE: Event = event(Class::Hash, "hexpire");
-    pub(crate) const FIELDS_PERSIST: Event = event(Class::Hash, "hpersist");
-    pub(crate) const FIELDS_EXPIRED: Event = event(Class::Expired, "hexpired");
-    /// A command gave fields a deadline that had passed.
-    pub(crate) const FIELDS_TOO_LATE: Event = event(Class::Hash, "hexpired");
+impl KeyspaceEvent {
+    pub(crate) const NEW: KeyspaceEvent = event(Class::New, "new");
+    pub(crate) const MISSED: KeyspaceEvent = event(Class::Missed, "keymiss");
+    pub(crate) const EXPIRED: KeyspaceEvent = event(Class::Expired, "expired");
+    pub(crate) const EVICTED: KeyspaceEvent = event(Class::Evicted, "evicted");
+    pub(crate) const DELETED: KeyspaceEvent = event(Class::Generic, "del");
+    pub(crate) const DEADLINE: KeyspaceEvent = event(Class::Generic, "expire");
+    pub(crate) const TRIMMED: KeyspaceEvent = event(Class::Stream, "xtrim");
+    pub(crate) const FIELDS_SET: KeyspaceEvent = event(Class::Hash, "hset");
+    pub(crate) const FIELD_DEADLINE: KeyspaceEvent = event(Class::Hash, "hexpire");
+    pub(crate) const FIELDS_PERSIST: KeyspaceEvent = event(Class::Hash, "hpersist");
+    pub(crate) const FIELDS_EXPIRED: KeyspaceEvent = event(Class::Expired, "hexpired");
+    /// A command set a field expiry in the past.
+    pub(crate) const FIELDS_TOO_LATE: KeyspaceEvent = event(Class::Hash, "hexpired");
 
-    /// Creates an event of the class of streams.
-    pub(crate) const fn stream(name: &'static str) -> Event {
+    /// Creates a stream event.
+    pub(crate) const fn stream(name: &'static str) -> KeyspaceEvent {
         event(Class::Stream, name)
     }
 }
 
-/// Commands that change a value, with their events. `del` follows if nothing of the value is left.
+/// Commands that modify a value, with their events. `del` follows if the value becomes empty.
 #[rustfmt::skip]
-const CHANGES: &[(&str, Event)] = &[
+const CHANGES: &[(&str, KeyspaceEvent)] = &[
     ("append", event(Class::String, "append")),
     ("bitfield", event(Class::String, "setbit")),
     ("blpop", event(Class::List, "lpop")),
@@ -105,7 +105,7 @@ const CHANGES: &[(&str, Event)] = &[
 /// Commands that store a new value in a key, with their events. If there is nothing to store, the only event
 /// is `del`.
 #[rustfmt::skip]
-const STORES: &[(&str, Event)] = &[
+const STORES: &[(&str, KeyspaceEvent)] = &[
     ("bitop", event(Class::String, "set")),
     ("georadius", event(Class::SortedSet, "georadiusstore")),
     ("georadiusbymember", event(Class::SortedSet, "georadiusstore")),
@@ -120,12 +120,12 @@ const STORES: &[(&str, Event)] = &[
     ("zunionstore", event(Class::SortedSet, "zunionstore")),
 ];
 
-/// Returns the events of a command for a key that it changed. `left` is the deadline of the key, or `None` if
-/// the key does not exist any more.
-pub(super) fn of(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<Event> {
+/// Returns a command's events for a key it changed. `left` is the key's expiry, or `None` if the key no
+/// longer exists.
+pub(super) fn for_command(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<KeyspaceEvent> {
     let name = args.at(0).to_ascii_lowercase();
     let name = std::str::from_utf8(&name).unwrap_or_default();
-    let find = |table: &[(&str, Event)]| {
+    let find = |table: &[(&str, KeyspaceEvent)]| {
         table.binary_search_by(|(known, _)| (*known).cmp(name)).ok().map(|at| table[at].1)
     };
     if left.is_some()
@@ -133,16 +133,16 @@ pub(super) fn of(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<Event> {
     {
         return vec![event];
     }
-    let mut events: Vec<Event> = find(CHANGES).into_iter().collect();
+    let mut events: Vec<KeyspaceEvent> = find(CHANGES).into_iter().collect();
     let from_first = args.get(1) == Some(key);
     match name {
         "set" if left.is_some_and(|deadline| deadline != NEVER) && !has_word(args, 3, "keepttl") => {
-            events.push(Event::DEADLINE);
+            events.push(KeyspaceEvent::DEADLINE);
         }
-        "setex" | "psetex" => events.push(Event::DEADLINE),
+        "setex" | "psetex" => events.push(KeyspaceEvent::DEADLINE),
         "getex" if left == Some(NEVER) => events.push(event(Class::Generic, "persist")),
         "getex" | "expire" | "pexpire" | "expireat" | "pexpireat" if left.is_some() => {
-            events.push(Event::DEADLINE);
+            events.push(KeyspaceEvent::DEADLINE);
         }
         "rename" | "renamenx" if from_first => return vec![event(Class::Generic, "rename_from")],
         "rename" | "renamenx" => events.push(event(Class::Generic, "rename_to")),
@@ -159,16 +159,16 @@ pub(super) fn of(args: &Args<'_>, key: &[u8], left: Option<u64>) -> Vec<Event> {
             events
                 .push(event(Class::SortedSet, if has_word(args, 2, "min") { "zpopmin" } else { "zpopmax" }));
         }
-        "lmove" | "blmove" | "rpoplpush" | "brpoplpush" => moved(args, key, &mut events),
+        "lmove" | "blmove" | "rpoplpush" | "brpoplpush" => add_move_events(args, key, &mut events),
         _ => {}
     }
     if left.is_none() {
-        events.push(Event::DELETED);
+        events.push(KeyspaceEvent::DELETED);
     }
     events
 }
 
-/// Returns the changed key whose events redis-server publishes first, whatever the order of the changes.
+/// Returns the key whose events redis-server publishes first, regardless of modification order.
 pub(super) fn published_first<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
     let moves = ["lmove", "blmove", "rpoplpush", "brpoplpush"];
     args.get(2).filter(|_| moves.iter().any(|name| args.is(0, name)))
@@ -179,7 +179,7 @@ pub(super) fn created_first<'a>(args: &Args<'a>) -> Option<&'a [u8]> {
     args.get(2).filter(|_| args.is(0, "rename") || args.is(0, "renamenx"))
 }
 
-/// Returns true if a command replaces the whole value of a key, so that the key is new again.
+/// Returns true if a command overwrites a key's entire value, so that the key counts as new.
 pub(super) fn replaces_value(args: &Args<'_>) -> bool {
     ["copy", "restore", "restore-asking"].iter().any(|name| args.is(0, name))
 }
@@ -189,8 +189,8 @@ pub(super) fn publishes_each_time(args: &Args<'_>) -> bool {
     args.is(0, "mset") || args.is(0, "msetex") || args.is(0, "msetnx")
 }
 
-/// Adds the events of an element that moved to another list, or to the other end of the same list.
-fn moved(args: &Args<'_>, key: &[u8], events: &mut Vec<Event>) {
+/// Adds the events for an element moved to another list, or to the other end of the same list.
+fn add_move_events(args: &Args<'_>, key: &[u8], events: &mut Vec<KeyspaceEvent>) {
     let older = args.is(0, "rpoplpush") || args.is(0, "brpoplpush");
     let (from_left, to_left) = if older { (false, true) } else { (args.is(3, "left"), args.is(4, "left")) };
     if args.get(2) == Some(key) {

@@ -1,10 +1,10 @@
-//! Keyspace notifications, as in redis-server. Subscribers of `__keyspace@0__:KEY` and `__keyevent@0__:EVENT`
-//! learn of changes to keys. The 0 is the number of their database.
+//! Keyspace notifications, as in redis-server. Subscribers to `__keyspace@0__:KEY` and `__keyevent@0__:EVENT`
+//! are notified of key changes, where 0 is the database number.
 //!
-//! While a command runs, [`Touched`] records the keys that it changed, created or missed. [`events`] turns
-//! that into the names of events. The node publishes them when the change is in the log. It still holds the
-//! lock of the keys, so the messages have the order of the changes. As with redis-server, only subscribers of
-//! this node get them. A replica publishes the changes that it gets from its primary.
+//! While a command runs, [`TouchedKeys`] records the keys it changed, created or missed, and [`events`] maps them
+//! to event names. The node publishes them once the change is logged, while still holding the key lock, so
+//! messages arrive in change order. As in redis-server, only this node's subscribers receive them. A replica
+//! publishes the changes it receives from its primary.
 
 mod events;
 
@@ -12,35 +12,35 @@ use std::collections::HashSet;
 
 use shared::slot::Slot;
 
-pub use self::events::Event;
+pub use self::events::KeyspaceEvent;
 
 use crate::command::Args;
 use crate::command::pending_effects::PendingEffects;
 use crate::config::notify::Classes;
 use crate::keyspace::database::Database;
-use crate::keyspace::{Partitions, entry::Entry};
+use crate::keyspace::{Partitions, entry::KeyEntry};
 use crate::pubsub::PubSub;
 
-/// Effect of a command on a key.
+/// A command's effect on a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Touch {
+pub(crate) enum KeyEffect {
     /// The command changed or removed the key.
     Changed,
     /// The command created the key.
     Created,
-    /// The command looked up the key, and it does not exist.
+    /// The command looked up a missing key.
     Missed,
-    /// An event with a name of its own.
-    Event(Event),
+    /// An explicitly named event.
+    Event(KeyspaceEvent),
 }
 
-/// Effects of a command on keys, in order.
+/// A command's effects on keys, in order.
 #[derive(Default)]
-pub(crate) struct Touched(Vec<(Slot, Box<[u8]>, Touch)>);
+pub(crate) struct TouchedKeys(Vec<(Slot, Box<[u8]>, KeyEffect)>);
 
-impl Touched {
+impl TouchedKeys {
     #[cold]
-    pub(crate) fn add(&mut self, slot: Slot, key: &[u8], touch: Touch) {
+    pub(crate) fn add(&mut self, slot: Slot, key: &[u8], touch: KeyEffect) {
         self.0.push((slot, key.into(), touch));
     }
 
@@ -49,14 +49,14 @@ impl Touched {
     }
 }
 
-/// Events that are published when the changes behind them are in the log.
+/// Events to publish once the underlying changes are logged.
 #[derive(Default)]
-pub(crate) struct KeyspaceEvents(Vec<(Event, Box<[u8]>)>);
+pub(crate) struct KeyspaceEvents(Vec<(KeyspaceEvent, Box<[u8]>)>);
 
 impl KeyspaceEvents {
     /// Adds an event if its class is enabled.
-    pub(crate) fn add(&mut self, classes: Classes, event: Event, key: &[u8]) {
-        if classes.include(event.class) {
+    pub(crate) fn add(&mut self, classes: Classes, event: KeyspaceEvent, key: &[u8]) {
+        if classes.includes(event.class) {
             self.0.push((event, key.into()));
         }
     }
@@ -88,10 +88,10 @@ impl KeyspaceEvents {
     }
 }
 
-/// Turns the effects of a command into events. Called when the command has ended and the values that it
-/// emptied are removed.
+/// Converts a command's effects to events. Called after the command finishes and any emptied values are
+/// removed.
 #[cold]
-pub(crate) fn note(
+pub(crate) fn record_events(
     locks: &mut (dyn Partitions + '_),
     effects: &mut PendingEffects,
     classes: Classes,
@@ -102,31 +102,31 @@ pub(crate) fn note(
         touched.sort_by_key(|(_, key, _)| **key != *first);
     }
     let created_first =
-        events::created_first(args).filter(|_| touched.iter().any(|(_, _, touch)| *touch == Touch::Changed));
+        events::created_first(args).filter(|_| touched.iter().any(|(_, _, touch)| *touch == KeyEffect::Changed));
     if let Some(key) = created_first {
-        effects.keyspace_events.add(classes, Event::NEW, key);
+        effects.keyspace_events.add(classes, KeyspaceEvent::NEW, key);
     }
     // Sets are used because a command may have a million keys.
-    let created = touched.iter().filter(|(_, _, touch)| *touch == Touch::Created);
+    let created = touched.iter().filter(|(_, _, touch)| *touch == KeyEffect::Created);
     let created: HashSet<&[u8]> = created.map(|(_, key, _)| &**key).collect();
     let mut published: HashSet<&[u8]> = HashSet::new();
     for (slot, key, touch) in &touched {
         match touch {
             // `new` is published with the first change.
-            Touch::Created => {}
-            Touch::Missed => effects.keyspace_events.add(classes, Event::MISSED, key),
-            Touch::Event(event) => effects.keyspace_events.add(classes, *event, key),
-            Touch::Changed if published.contains(&**key) && !events::publishes_each_time(args) => {}
-            Touch::Changed => {
+            KeyEffect::Created => {}
+            KeyEffect::Missed => effects.keyspace_events.add(classes, KeyspaceEvent::MISSED, key),
+            KeyEffect::Event(event) => effects.keyspace_events.add(classes, *event, key),
+            KeyEffect::Changed if published.contains(&**key) && !events::publishes_each_time(args) => {}
+            KeyEffect::Changed => {
                 let is_new = events::replaces_value(args) || created.contains(&**key);
                 if is_new && created_first.is_none() && !published.contains(&**key) {
-                    effects.keyspace_events.add(classes, Event::NEW, key);
+                    effects.keyspace_events.add(classes, KeyspaceEvent::NEW, key);
                 }
                 published.insert(key);
                 let partition = locks.partition(slot.partition());
                 let entry = partition.find(*slot, key).and_then(|position| partition.at(*slot, position));
-                let has_deadline = entry.map(Entry::deadline);
-                for event in events::of(args, key, has_deadline) {
+                let has_deadline = entry.map(KeyEntry::expiry);
+                for event in events::for_command(args, key, has_deadline) {
                     effects.keyspace_events.add(classes, event, key);
                 }
             }

@@ -1,17 +1,17 @@
-//! Intersection, union and difference of several sets, as a reply or stored in a key.
+//! Set intersection, union and difference, either returned or stored in a key.
 //!
-//! The sets are read one after another. So the lock of one slot is enough, and no set is borrowed twice.
+//! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
 
-use crate::command::collection::{counted_keys, not_negative};
+use crate::command::collection::{counted_keys, non_negative};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
-/// Returns up to `limit` members that all sets have. It begins with the smallest set, and removes the members
-/// that another one does not have.
+/// Returns up to `limit` members common to all sets. Starts with the smallest set and removes members missing
+/// from the others.
 fn intersection(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
@@ -20,13 +20,13 @@ fn intersection(
 ) -> Result<Packed, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
     let mut missing = false;
-    context.reads(true);
+    context.count_lookups(true);
     for at in keys {
         let size = context.find(args.at(at))?.map_or(0, Set::len);
         missing |= size == 0;
         sizes.push((size, at));
     }
-    context.reads(false);
+    context.count_lookups(false);
     if missing {
         return Ok(Packed::new());
     }
@@ -51,7 +51,7 @@ fn intersection(
 
 fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut all = Set::new();
-    context.reads(true);
+    context.count_lookups(true);
     for at in keys {
         for member in context.find::<Set>(args.at(at))?.iter().flat_map(|set| set.iter()) {
             all.add(&member);
@@ -60,16 +60,15 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Re
     Ok(all)
 }
 
-/// Returns the members of the first set that no other set has. There are two methods, and the expected work
-/// decides between them. Both and the choice are those of Redis, because they also decide the encoding of the
-/// result.
+/// Returns the members of the first set that are in no other. Picks one of two algorithms by estimated cost.
+/// The algorithms and the choice match Redis, because they also determine the result's encoding.
 fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) -> Result<Set, CommandError> {
     let mut sizes = Vec::with_capacity(keys.len());
-    context.reads(true);
+    context.count_lookups(true);
     for at in keys.clone() {
         sizes.extend(context.find(args.at(at))?.map(Set::len));
     }
-    context.reads(false);
+    context.count_lookups(false);
     let Some(first) = context.find::<Set>(args.at(keys.start))? else { return Ok(Set::new()) };
     let by_members = first.len() * sizes.len() / 2 <= sizes.iter().sum();
     let mut left = Packed::new();
@@ -81,9 +80,9 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) 
             rest.extend(left.iter().filter(|member| !other.contains(member)));
             left = rest;
         }
-        return Ok(collected(&left));
+        return Ok(collect_set(&left));
     }
-    let mut left = collected(&left);
+    let mut left = collect_set(&left);
     for at in keys.skip(1) {
         for member in context.find::<Set>(args.at(at))?.iter().flat_map(|set| set.iter()) {
             left.remove(&member);
@@ -92,12 +91,12 @@ fn difference(context: &mut KeyContext<'_>, args: Args<'_>, keys: Range<usize>) 
     Ok(left)
 }
 
-fn answer(members: &Set, reply: &mut Reply<'_>) {
+fn reply_members(members: &Set, reply: &mut Reply<'_>) {
     reply.set(members.len());
     members.iter().for_each(|member| reply.bulk(&member));
 }
 
-/// Stores the members in a key, or removes the key if there are none. Replies with their number.
+/// Stores the members in a key, or removes the key if there are none. Replies with the count.
 fn store(context: &mut KeyContext<'_>, key: &[u8], members: Set, reply: &mut Reply<'_>) {
     reply.count(members.len());
     if members.is_empty() {
@@ -107,7 +106,7 @@ fn store(context: &mut KeyContext<'_>, key: &[u8], members: Set, reply: &mut Rep
     }
 }
 
-fn collected(members: &Packed) -> Set {
+fn collect_set(members: &Packed) -> Set {
     let mut set = Set::new();
     members.iter().for_each(|member| {
         set.add(member);
@@ -115,22 +114,22 @@ fn collected(members: &Packed) -> Set {
     set
 }
 
-pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn smembers(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     match context.find::<Set>(args.at(1))? {
-        Some(set) => answer(set, reply),
+        Some(set) => reply_members(set, reply),
         None => reply.set(0),
     }
     Ok(())
 }
 
-pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn sinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let members = intersection(context, args, 1..args.len(), usize::MAX)?;
     reply.set(members.len());
     members.iter().for_each(|member| reply.bulk(member));
     Ok(())
 }
 
-pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let too_many = CommandError::text("ERR Number of keys can't be greater than number of args");
     let keys = counted_keys(args, 1, too_many)?;
     let limit = limit(args, keys.end)?;
@@ -138,14 +137,14 @@ pub(super) fn sintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
     Ok(())
 }
 
-/// Parses `[LIMIT limit]` from the argument at `at` on. 0 means no limit.
+/// Parses `[LIMIT limit]` starting at argument `at`. 0 means no limit.
 pub(in crate::command) fn limit(args: Args<'_>, mut at: usize) -> Result<usize, CommandError> {
     let mut limit = usize::MAX;
     while at < args.len() {
         if !args.is(at, "limit") || at + 1 >= args.len() {
             return Err(CommandError::Syntax);
         }
-        limit = match not_negative(args, at + 1, "ERR LIMIT can't be negative")? {
+        limit = match non_negative(args, at + 1, "ERR LIMIT can't be negative")? {
             0 => usize::MAX,
             limit => limit,
         };
@@ -154,29 +153,29 @@ pub(in crate::command) fn limit(args: Args<'_>, mut at: usize) -> Result<usize, 
     Ok(limit)
 }
 
-pub(super) fn sunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer(&union(context, args, 1..args.len())?, reply);
+pub(super) fn sunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_members(&union(context, args, 1..args.len())?, reply);
     Ok(())
 }
 
-pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer(&difference(context, args, 1..args.len())?, reply);
+pub(super) fn sdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_members(&difference(context, args, 1..args.len())?, reply);
     Ok(())
 }
 
-pub(super) fn sinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let members = collected(&intersection(context, args, 2..args.len(), usize::MAX)?);
+pub(super) fn sinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let members = collect_set(&intersection(context, args, 2..args.len(), usize::MAX)?);
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn sunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let members = union(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())
 }
 
-pub(super) fn sdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn sdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let members = difference(context, args, 2..args.len())?;
     store(context, args.at(1), members, reply);
     Ok(())

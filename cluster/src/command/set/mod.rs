@@ -1,97 +1,97 @@
-//! Commands on sets.
+//! Set commands.
 //!
-//! [`algebra`] has the commands on several sets.
+//! [`algebra`] has the commands that combine sets.
 
 pub(super) mod algebra;
 
 use super::collection::{
-    MUST_BE_POSITIVE, Sample, ScanOptions, cursor, not_negative, random_index, room, scan_nothing, scan_reply,
+    MUST_BE_POSITIVE, Sample, ScanOptions, cursor, non_negative, random_index, check_capacity, empty_scan_reply, scan_reply,
 };
 use super::flag::{DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::{ALL_KEYS, ONE_KEY};
-use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
 use crate::keyspace::value::Set;
 use crate::keyspace::value::packed::Packed;
 use algebra::{sdiff, sdiffstore, sinter, sintercard, sinterstore, smembers, sunion, sunionstore};
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const COUNTED: KeySpec = KeySpec::Counted { count: 1, destination: 0 };
 const STORE: u32 = WRITE | DENY_OOM;
 
-const SET: Group = Group::Set;
+const SET: CommandGroup = CommandGroup::Set;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
     SET.row("sadd", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "1.0.0", "Adds members to a set.", sadd),
-    SET.row("srem", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Removes members of a set.", srem),
+    SET.row("srem", -3, WRITE | FAST, ONE_KEY, "1.0.0", "Removes members from a set.", srem),
     SET.row("smembers", 2, READ, ONE_KEY, "1.0.0", "Returns all members of a set.", smembers),
-    SET.row("sismember", 3, READ | FAST, ONE_KEY, "1.0.0", "Tells whether a member is in a set.", sismember),
-    SET.row("smismember", -3, READ | FAST, ONE_KEY, "6.2.0", "Tells whether members are in a set.", smismember),
-    SET.row("scard", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the number of members of a set.", scard),
-    SET.row("spop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Takes random members out of a set.", spop),
-    SET.row("srandmember", -2, READ, ONE_KEY, "1.0.0", "Returns random members of a set.", srandmember),
-    SET.row("smove", 4, WRITE | FAST, TWO_KEYS, "1.0.0", "Moves a member from a set to another.", smove),
-    SET.row("sinter", -2, READ, ALL_KEYS, "1.0.0", "Returns what is in all of several sets.", sinter),
-    SET.row("sintercard", -3, READ | MOVABLE_KEYS, COUNTED, "7.0.0", "Returns how much is in all of several sets.", sintercard),
-    SET.row("sunion", -2, READ, ALL_KEYS, "1.0.0", "Returns what is in any of several sets.", sunion),
-    SET.row("sdiff", -2, READ, ALL_KEYS, "1.0.0", "Returns what is in the first set and no other.", sdiff),
-    SET.row("sinterstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores what is in all of several sets.", sinterstore),
-    SET.row("sunionstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores what is in any of several sets.", sunionstore),
-    SET.row("sdiffstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores what is in the first set and no other.", sdiffstore),
-    SET.row("sscan", -3, READ, ONE_KEY, "2.8.0", "Walks over the members of a set.", sscan),
+    SET.row("sismember", 3, READ | FAST, ONE_KEY, "1.0.0", "Returns whether a member is in a set.", sismember),
+    SET.row("smismember", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns whether members are in a set.", smismember),
+    SET.row("scard", 2, READ | FAST, ONE_KEY, "1.0.0", "Returns the number of members in a set.", scard),
+    SET.row("spop", -2, WRITE | FAST, ONE_KEY, "1.0.0", "Pops random members from a set.", spop),
+    SET.row("srandmember", -2, READ, ONE_KEY, "1.0.0", "Returns random members from a set.", srandmember),
+    SET.row("smove", 4, WRITE | FAST, TWO_KEYS, "1.0.0", "Moves a member from one set to another.", smove),
+    SET.row("sinter", -2, READ, ALL_KEYS, "1.0.0", "Returns the intersection of sets.", sinter),
+    SET.row("sintercard", -3, READ | MOVABLE_KEYS, COUNTED, "7.0.0", "Returns the size of the intersection of sets.", sintercard),
+    SET.row("sunion", -2, READ, ALL_KEYS, "1.0.0", "Returns the union of sets.", sunion),
+    SET.row("sdiff", -2, READ, ALL_KEYS, "1.0.0", "Returns the difference of sets.", sdiff),
+    SET.row("sinterstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores the intersection of sets.", sinterstore),
+    SET.row("sunionstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores the union of sets.", sunionstore),
+    SET.row("sdiffstore", -3, STORE, ALL_KEYS, "1.0.0", "Stores the difference of sets.", sdiffstore),
+    SET.row("sscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over the members of a set.", sscan),
 ];
 
-fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn sadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: &mut Set = context.find_or_create(args.at(1))?;
-    room(set.len(), args.len())?;
+    check_capacity(set.len(), args.len())?;
     let new = args.from(2).filter(|member| set.add(member)).count();
     if new > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(new);
     Ok(())
 }
 
-fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn srem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<Set>(args.at(1))? {
         Some(set) => args.from(2).filter(|member| set.remove(member)).count(),
         None => 0,
     };
     if removed > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(removed);
     Ok(())
 }
 
-fn sismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn sismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&Set> = context.find(args.at(1))?;
     reply.flag(set.is_some_and(|set| set.contains(args.at(2))));
     Ok(())
 }
 
-fn smismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn smismember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&Set> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|member| reply.flag(set.is_some_and(|set| set.contains(member))));
     Ok(())
 }
 
-fn scard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn scard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.find(args.at(1))?.map_or(0, Set::len));
     Ok(())
 }
 
-fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
     let count = match args.get(2) {
         None => None,
-        Some(_) => Some(not_negative(args, 2, MUST_BE_POSITIVE)?),
+        Some(_) => Some(non_negative(args, 2, MUST_BE_POSITIVE)?),
     };
     let set: Option<&mut Set> = context.find_mut(args.at(1))?;
     let Some(set) = set.filter(|_| count != Some(0)) else {
@@ -114,17 +114,17 @@ fn spop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         reply.set(taken.len());
     }
     taken.iter().for_each(|member| reply.bulk(member));
-    context.changed(args.at(1));
+    context.mark_changed(args.at(1));
     if all {
-        context.effect(&[b"DEL", args.at(1)]);
+        context.log_effect(&[b"DEL", args.at(1)]);
     } else {
         let words: Vec<&[u8]> = [&b"SREM"[..], args.at(1)].into_iter().chain(taken.iter()).collect();
-        context.effect(&words);
+        context.log_effect(&words);
     }
     Ok(())
 }
 
-fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
@@ -145,9 +145,9 @@ fn srandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (source, destination, member) = (args.at(1), args.at(2), args.at(3));
-    // Both keys are looked up before either type is refused, because both look-ups count as use.
+    // Look up both keys before reporting a type error, because both lookups count as accesses.
     let there = context.find::<Set>(source).map(|set| set.map(|set| set.contains(member)));
     let destined = context.find::<Set>(destination).map(drop);
     let there = there?;
@@ -158,27 +158,27 @@ fn smove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     if moves && source != destination {
         context.find_mut::<Set>(source)?.map(|set| set.remove(member));
         let new = context.find_or_create::<Set>(destination)?.add(member);
-        context.changed(source);
-        context.effect(&[b"SREM", source, member]);
+        context.mark_changed(source);
+        context.log_effect(&[b"SREM", source, member]);
         if new {
-            context.changed(destination);
-            context.effect(&[b"SADD", destination, member]);
+            context.mark_changed(destination);
+            context.log_effect(&[b"SADD", destination, member]);
         }
     }
     reply.flag(moves);
     Ok(())
 }
 
-fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn sscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let cursor = cursor(args, 2)?;
     let Some(set) = context.find::<Set>(args.at(1))? else {
-        scan_nothing(reply);
+        empty_scan_reply(reply);
         return Ok(());
     };
     let options = ScanOptions::parse(args, 3, None)?;
     let mut found = Packed::new();
     let next = set.scan(cursor, options.count, |member| {
-        if options.takes(member) {
+        if options.matches(member) {
             found.push_back(member);
         }
     });

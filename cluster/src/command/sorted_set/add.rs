@@ -1,15 +1,15 @@
 //! ZADD and ZINCRBY.
 
-use super::{Done, score_or_null};
-use crate::command::collection::room;
+use super::{CommandResult, score_or_null};
+use crate::command::collection::check_capacity;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::SortedSet;
-use crate::keyspace::value::sorted_set::Change;
+use crate::keyspace::value::sorted_set::InsertOutcome;
 use shared::resp::double;
 
 const NOT_A_NUMBER: CommandError = CommandError::text("ERR resulting score is not a number (NaN)");
 
-/// Options of ZADD.
+/// ZADD options.
 #[derive(Debug, Clone, Copy, Default)]
 struct Options {
     only_new: bool,
@@ -42,7 +42,7 @@ impl Options {
         Ok((options, at))
     }
 
-    fn check(&self, words: usize) -> Done {
+    fn check(&self, words: usize) -> CommandResult {
         let fault = match () {
             () if words == 0 || !words.is_multiple_of(2) => return Err(CommandError::Syntax),
             () if self.only_new && self.only_there => {
@@ -60,7 +60,7 @@ impl Options {
     }
 
     /// Returns the new score of a member, or `None` if the options leave it unchanged.
-    fn decide(&self, old: Option<f64>, given: f64) -> Result<Option<f64>, CommandError> {
+    fn resolve_score(&self, old: Option<f64>, given: f64) -> Result<Option<f64>, CommandError> {
         let Some(old) = old else { return Ok((!self.only_there).then_some(given)) };
         if self.only_new {
             return Ok(None);
@@ -74,14 +74,14 @@ impl Options {
     }
 }
 
-pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (options, first) = Options::parse(args)?;
     if options.increment {
-        let score = increase(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;
+        let score = increment_score(context, options, (args.at(1), args.float(first)?, args.at(first + 1)))?;
         score_or_null(score, reply);
         return Ok(());
     }
-    // All scores are checked before the first one is set.
+    // Validate all scores before setting any.
     for at in (first..args.len()).step_by(2) {
         args.float(at)?;
     }
@@ -90,7 +90,7 @@ pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, rep
         return Ok(());
     }
     let set: &mut SortedSet = context.find_or_create(args.at(1))?;
-    room(set.len(), args.len() / 2)?;
+    check_capacity(set.len(), args.len() / 2)?;
     let (mut added, mut moved) = (0, 0);
     for at in (first..args.len()).step_by(2) {
         let member = args.at(at + 1);
@@ -100,42 +100,42 @@ pub(in crate::command) fn zadd(context: &mut KeyContext<'_>, args: Args<'_>, rep
         } else {
             None
         };
-        let Some(score) = options.decide(old, args.float(at)?)? else { continue };
+        let Some(score) = options.resolve_score(old, args.float(at)?)? else { continue };
         match set.insert(member, score) {
-            Change::Added => added += 1,
-            Change::Moved => moved += 1,
-            Change::None => {}
+            InsertOutcome::Added => added += 1,
+            InsertOutcome::Moved => moved += 1,
+            InsertOutcome::None => {}
         }
     }
     if added + moved > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
         context.signal_ready(args.at(1));
     }
     reply.count(if options.count_changed { added + moved } else { added });
     Ok(())
 }
 
-pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zincrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let options = Options { increment: true, ..Options::default() };
-    let score = increase(context, options, (args.at(1), args.float(2)?, args.at(3)))?;
+    let score = increment_score(context, options, (args.at(1), args.float(2)?, args.at(3)))?;
     score_or_null(score, reply);
     Ok(())
 }
 
-/// Adds to the score of a member. Returns the new score, or `None` if the options leave it unchanged.
-fn increase(
+/// Increments a member's score. Returns the new score, or `None` if the options leave it unchanged.
+fn increment_score(
     context: &mut KeyContext<'_>,
     options: Options,
     (key, increment, member): (&[u8], f64, &[u8]),
 ) -> Result<Option<f64>, CommandError> {
     let old = context.find::<SortedSet>(key)?.and_then(|set| set.score(member));
-    let Some(score) = options.decide(old, increment)? else { return Ok(None) };
+    let Some(score) = options.resolve_score(old, increment)? else { return Ok(None) };
     let set: &mut SortedSet = context.find_or_create(key)?;
-    room(set.len(), 1)?;
-    if set.insert(member, score) != Change::None {
-        context.changed(key);
+    check_capacity(set.len(), 1)?;
+    if set.insert(member, score) != InsertOutcome::None {
+        context.mark_changed(key);
         context.signal_ready(key);
-        context.effect(&[b"ZADD", key, double::text(score).as_bytes(), member]);
+        context.log_effect(&[b"ZADD", key, double::text(score).as_bytes(), member]);
     }
     Ok(Some(score))
 }

@@ -1,17 +1,16 @@
-//! Union, intersection and difference of several sorted sets. Plain sets are allowed too, with the score 1
-//! for each member.
+//! Sorted set union, intersection and difference. Plain sets are also accepted, with every score equal to 1.
 //!
-//! The sets are read one after another. So the lock of one slot is enough, and no set is borrowed twice.
+//! Sets are read one at a time, so a single slot lock suffices and no set is borrowed twice.
 
 use super::range::store;
-use super::{Done, answer};
+use super::{CommandResult, reply_members};
 use crate::command::set::algebra::limit;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::value::sorted_set::Entry;
+use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::{Set, SortedSet, Value};
 use std::ops::Range;
 
-/// Function that combines the scores of a member in several sets.
+/// Function that combines a member's scores across sets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Aggregate {
     Sum,
@@ -20,13 +19,13 @@ enum Aggregate {
 }
 
 impl Aggregate {
-    fn of(self, a: f64, b: f64) -> f64 {
+    fn combine(self, a: f64, b: f64) -> f64 {
         match self {
-            // Infinities with different signs give 0.
+            // Opposite infinities sum to 0.
             Aggregate::Sum if (a + b).is_nan() => 0.0,
             Aggregate::Sum => a + b,
-            // `min` and `max` would differ from Redis: the first score must stay if the two are 0 and -0, or
-            // if one is NaN.
+            // `min` and `max` would differ from Redis, where the first score wins for 0 vs. -0, or if either
+            // is NaN.
             Aggregate::Lowest => {
                 if b < a {
                     b
@@ -52,7 +51,7 @@ enum Operation {
     Difference,
 }
 
-/// Arguments of ZUNION, ZINTER, ZDIFF and of the commands that store their results.
+/// Arguments to ZUNION, ZINTER, ZDIFF and their STORE variants.
 struct Query {
     keys: Range<usize>,
     weights: Option<Vec<f64>>,
@@ -61,7 +60,7 @@ struct Query {
 }
 
 impl Query {
-    /// Parses `numkeys key [key …] [options]` from the argument at `count` on.
+    /// Parses `numkeys key [key …] [options]` starting at argument `count`.
     fn parse(
         context: &mut KeyContext<'_>,
         args: Args<'_>,
@@ -102,7 +101,7 @@ impl Query {
     }
 }
 
-/// Returns the indices of the keys. A key with a wrong type is refused before the options are parsed.
+/// Returns the key indices. Type errors are reported before options are parsed.
 fn input_keys(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
@@ -118,11 +117,11 @@ fn input_keys(
     if number > args.len() - first {
         return Err(CommandError::Syntax);
     }
-    context.reads(true);
+    context.count_lookups(true);
     for at in first..first + number {
         Input::find(context, args.at(at))?;
     }
-    context.reads(false);
+    context.count_lookups(false);
     Ok(first..first + number)
 }
 
@@ -169,7 +168,7 @@ impl<'c> Input<'c> {
 }
 
 /// Multiplies a score by its weight. Zero times infinity gives zero.
-fn weighed(weight: f64, score: f64) -> f64 {
+fn apply_weight(weight: f64, score: f64) -> f64 {
     let product = weight * score;
     if product.is_nan() { 0.0 } else { product }
 }
@@ -191,8 +190,8 @@ fn union(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query) -> Result<
     let mut all = SortedSet::new();
     for (nth, at) in query.keys.clone().enumerate() {
         Input::find(context, args.at(at))?.for_each(|member, score| {
-            let score = weighed(query.weight(nth), score);
-            let score = all.score(member).map_or(score, |before| query.aggregate.of(before, score));
+            let score = apply_weight(query.weight(nth), score);
+            let score = all.score(member).map_or(score, |before| query.aggregate.combine(before, score));
             all.insert(member, score);
         });
     }
@@ -212,15 +211,15 @@ fn intersection(
     let mut found = SortedSet::new();
     let Some(((_, nth, at), rest)) = order.split_first() else { return Ok(found) };
     Input::find(context, args.at(*at))?.for_each(|member, score| {
-        found.insert(member, weighed(query.weight(*nth), score));
+        found.insert(member, apply_weight(query.weight(*nth), score));
     });
     for (_, nth, at) in rest {
         let input = Input::find(context, args.at(*at))?;
         let mut both = SortedSet::new();
-        for Entry { member, score } in found.iter() {
+        for SortedSetEntry { member, score } in found.iter() {
             if let Some(other) = input.score(member) {
                 // As in Redis, zero times infinity gives 0 only in the first set, and NaN in the others.
-                both.insert(member, query.aggregate.of(score, query.weight(*nth) * other));
+                both.insert(member, query.aggregate.combine(score, query.weight(*nth) * other));
             }
         }
         found = both;
@@ -239,8 +238,8 @@ fn difference(
     });
     for at in query.keys.clone().skip(1) {
         let other = Input::find(context, args.at(at))?;
-        // A new set gets the encoding for its remaining members. The removed ones may have needed a larger
-        // one.
+        // Rebuild the set so its encoding suits the remaining members. The removed ones may have needed a
+        // larger one.
         let mut rest = SortedSet::new();
         for entry in left.iter().filter(|entry| other.score(entry.member).is_none()) {
             rest.insert(entry.member, entry.score);
@@ -250,50 +249,50 @@ fn difference(
     Ok(left)
 }
 
-fn answered(
+fn compute_and_reply(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     operation: Operation,
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     let query = Query::parse(context, args, 1, (operation, false))?;
     let found = compute(context, args, operation, &query)?;
-    answer(found.iter(), found.len(), query.with_scores, reply);
+    reply_members(found.iter(), found.len(), query.with_scores, reply);
     Ok(())
 }
 
-fn stored(context: &mut KeyContext<'_>, args: Args<'_>, operation: Operation, reply: &mut Reply<'_>) -> Done {
+fn compute_and_store(context: &mut KeyContext<'_>, args: Args<'_>, operation: Operation, reply: &mut Reply<'_>) -> CommandResult {
     let query = Query::parse(context, args, 2, (operation, true))?;
     let found = compute(context, args, operation, &query)?;
     store(context, args.at(1), found, reply);
     Ok(())
 }
 
-pub(super) fn zunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answered(context, args, Operation::Union, reply)
+pub(super) fn zunion(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_reply(context, args, Operation::Union, reply)
 }
 
-pub(super) fn zinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answered(context, args, Operation::Intersection, reply)
+pub(super) fn zinter(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_reply(context, args, Operation::Intersection, reply)
 }
 
-pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answered(context, args, Operation::Difference, reply)
+pub(super) fn zdiff(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_reply(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    stored(context, args, Operation::Union, reply)
+pub(super) fn zunionstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_store(context, args, Operation::Union, reply)
 }
 
-pub(super) fn zinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    stored(context, args, Operation::Intersection, reply)
+pub(super) fn zinterstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_store(context, args, Operation::Intersection, reply)
 }
 
-pub(super) fn zdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    stored(context, args, Operation::Difference, reply)
+pub(super) fn zdiffstore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    compute_and_store(context, args, Operation::Difference, reply)
 }
 
-pub(super) fn zintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zintercard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let keys = input_keys(context, args, 1)?;
     let limit = limit(args, keys.end)?;
     let query = Query { keys, weights: None, aggregate: Aggregate::Sum, with_scores: false };

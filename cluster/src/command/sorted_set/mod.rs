@@ -1,10 +1,10 @@
-//! Commands on sorted sets.
+//! Sorted set commands.
 //!
 //! # Layout
 //!
 //! - [`add`]: ZADD and ZINCRBY.
-//! - [`range`]: ranges by rank, score and member, which are returned, counted, stored or removed.
-//! - [`pop`]: commands that remove the lowest or highest members, and may wait for some.
+//! - [`range`]: reading, counting, storing and removing ranges by rank, score or member.
+//! - [`pop`]: blocking and non-blocking pops of the lowest or highest members.
 //! - [`algebra`]: union, intersection and difference.
 
 pub(super) mod add;
@@ -12,16 +12,16 @@ mod algebra;
 mod pop;
 pub(super) mod range;
 
-use super::collection::{Sample, ScanOptions, cursor, random_index, scan_nothing, scan_reply};
+use super::collection::{Sample, ScanOptions, cursor, random_index, empty_scan_reply, scan_reply};
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
-use crate::keyspace::value::sorted_set::Entry;
+use crate::keyspace::value::sorted_set::SortedSetEntry;
 use shared::resp::double;
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
 const TWO_KEYS: KeySpec = KeySpec::Span { first: 1, last: 2, step: 1 };
 const ALL_BUT_LAST: KeySpec = KeySpec::Span { first: 1, last: -2, step: 1 };
@@ -33,13 +33,13 @@ const STORE: u32 = WRITE | DENY_OOM;
 const SEVERAL: u32 = READ | MOVABLE_KEYS;
 const STORE_SEVERAL: u32 = WRITE | DENY_OOM | MOVABLE_KEYS;
 
-const SORTED_SET: Group = Group::SortedSet;
+const SORTED_SET: CommandGroup = CommandGroup::SortedSet;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zadd", -4, ADD, ONE_KEY, "1.2.0", "Sets the scores of members.", add::zadd),
-    SORTED_SET.row("zincrby", 4, ADD, ONE_KEY, "1.2.0", "Adds to the score of a member.", add::zincrby),
+    SORTED_SET.row("zincrby", 4, ADD, ONE_KEY, "1.2.0", "Increments the score of a member.", add::zincrby),
     SORTED_SET.row("zrem", -3, WRITE | FAST, ONE_KEY, "1.2.0", "Removes members.", zrem),
     SORTED_SET.row("zscore", 3, READ | FAST, ONE_KEY, "1.2.0", "Returns the score of a member.", zscore),
     SORTED_SET.row("zmscore", -3, READ | FAST, ONE_KEY, "6.2.0", "Returns the scores of members.", zmscore),
@@ -47,38 +47,37 @@ pub const COMMANDS: &[KeysCommand] = &[
     SORTED_SET.row("zrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, lowest first.", zrank),
     SORTED_SET.row("zrevrank", -3, READ | FAST, ONE_KEY, "2.0.0", "Returns the rank of a member, highest first.", zrevrank),
     SORTED_SET.row("zcount", 4, READ | FAST, ONE_KEY, "2.0.0", "Counts members in a range of scores.", range::zcount),
-    SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a range of members.", range::zlexcount),
+    SORTED_SET.row("zlexcount", 4, READ | FAST, ONE_KEY, "2.8.9", "Counts members in a lexicographical range.", range::zlexcount),
     SORTED_SET.row("zrange", -4, READ, ONE_KEY, "1.2.0", "Returns members in a range.", range::zrange),
     SORTED_SET.row("zrangestore", -5, STORE, TWO_KEYS, "6.2.0", "Stores members in a range.", range::zrangestore),
     SORTED_SET.row("zrevrange", -4, READ, ONE_KEY, "1.2.0", "Returns members by rank, highest first.", range::zrevrange),
     SORTED_SET.row("zrangebyscore", -4, READ, ONE_KEY, "1.0.5", "Returns members by score.", range::zrangebyscore),
     SORTED_SET.row("zrevrangebyscore", -4, READ, ONE_KEY, "2.2.0", "Returns members by score, highest first.", range::zrevrangebyscore),
-    SORTED_SET.row("zrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by member.", range::zrangebylex),
-    SORTED_SET.row("zrevrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by member, highest first.", range::zrevrangebylex),
+    SORTED_SET.row("zrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range.", range::zrangebylex),
+    SORTED_SET.row("zrevrangebylex", -4, READ, ONE_KEY, "2.8.9", "Returns members by lexicographical range, highest first.", range::zrevrangebylex),
     SORTED_SET.row("zremrangebyrank", 4, WRITE, ONE_KEY, "2.0.0", "Removes members by rank.", range::zremrangebyrank),
     SORTED_SET.row("zremrangebyscore", 4, WRITE, ONE_KEY, "1.2.0", "Removes members by score.", range::zremrangebyscore),
-    SORTED_SET.row("zremrangebylex", 4, WRITE, ONE_KEY, "2.8.9", "Removes members by member.", range::zremrangebylex),
-    SORTED_SET.row("zpopmin", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Takes the lowest members.", pop::zpopmin),
-    SORTED_SET.row("zpopmax", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Takes the highest members.", pop::zpopmax),
-    SORTED_SET.row("zmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Takes members of the first that has any.", pop::zmpop),
-    SORTED_SET.row("bzpopmin", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Takes the lowest, waiting for one.", pop::bzpopmin),
-    SORTED_SET.row("bzpopmax", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Takes the highest, waiting for one.", pop::bzpopmax),
-    SORTED_SET.row("bzmpop", -5, WRITE | BLOCKING | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Takes members, waiting for some.", pop::bzmpop),
-    SORTED_SET.row("zunion", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns what is in any of several.", algebra::zunion),
-    SORTED_SET.row("zinter", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns what is in all of several.", algebra::zinter),
-    SORTED_SET.row("zdiff", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns what is in the first and no other.", algebra::zdiff),
-    SORTED_SET.row("zintercard", -3, SEVERAL, COUNTED_FIRST, "7.0.0", "Returns how much is in all of several.", algebra::zintercard),
-    SORTED_SET.row("zunionstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores what is in any of several.", algebra::zunionstore),
-    SORTED_SET.row("zinterstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores what is in all of several.", algebra::zinterstore),
-    SORTED_SET.row("zdiffstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "6.2.0", "Stores what is in the first and no other.", algebra::zdiffstore),
+    SORTED_SET.row("zremrangebylex", 4, WRITE, ONE_KEY, "2.8.9", "Removes members by lexicographical range.", range::zremrangebylex),
+    SORTED_SET.row("zpopmin", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the lowest-scoring members.", pop::zpopmin),
+    SORTED_SET.row("zpopmax", -2, WRITE | FAST, ONE_KEY, "5.0.0", "Pops the highest-scoring members.", pop::zpopmax),
+    SORTED_SET.row("zmpop", -4, WRITE | MOVABLE_KEYS, COUNTED_FIRST, "7.0.0", "Pops members from the first non-empty sorted set.", pop::zmpop),
+    SORTED_SET.row("bzpopmin", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMIN.", pop::bzpopmin),
+    SORTED_SET.row("bzpopmax", -3, WRITE | FAST | BLOCKING, ALL_BUT_LAST, "5.0.0", "Blocking version of ZPOPMAX.", pop::bzpopmax),
+    SORTED_SET.row("bzmpop", -5, WRITE | BLOCKING | MOVABLE_KEYS, COUNTED_SECOND, "7.0.0", "Blocking version of ZMPOP.", pop::bzmpop),
+    SORTED_SET.row("zunion", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the union of sorted sets.", algebra::zunion),
+    SORTED_SET.row("zinter", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the intersection of sorted sets.", algebra::zinter),
+    SORTED_SET.row("zdiff", -3, SEVERAL, COUNTED_FIRST, "6.2.0", "Returns the difference of sorted sets.", algebra::zdiff),
+    SORTED_SET.row("zintercard", -3, SEVERAL, COUNTED_FIRST, "7.0.0", "Returns the size of the intersection of sorted sets.", algebra::zintercard),
+    SORTED_SET.row("zunionstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the union of sorted sets.", algebra::zunionstore),
+    SORTED_SET.row("zinterstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "2.0.0", "Stores the intersection of sorted sets.", algebra::zinterstore),
+    SORTED_SET.row("zdiffstore", -4, STORE_SEVERAL, COUNTED_AND_STORED, "6.2.0", "Stores the difference of sorted sets.", algebra::zdiffstore),
     SORTED_SET.row("zrandmember", -2, READ, ONE_KEY, "6.2.0", "Returns random members.", zrandmember),
-    SORTED_SET.row("zscan", -3, READ, ONE_KEY, "2.8.0", "Walks over members and scores.", zscan),
+    SORTED_SET.row("zscan", -3, READ, ONE_KEY, "2.8.0", "Iterates over members and scores.", zscan),
 ];
 
-/// Replies with members, and with their scores if `with_scores` is true. The scores are in pairs in RESP3,
-/// and flat in RESP2.
-fn answer<'s>(
-    entries: impl Iterator<Item = Entry<'s>>,
+/// Replies with members, plus scores if `with_scores` is set: as pairs in RESP3, and flattened in RESP2.
+fn reply_members<'s>(
+    entries: impl Iterator<Item = SortedSetEntry<'s>>,
     len: usize,
     with_scores: bool,
     reply: &mut Reply<'_>,
@@ -96,13 +95,13 @@ fn answer<'s>(
     }
 }
 
-fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zrem(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<SortedSet>(args.at(1))? {
         Some(set) => args.from(2).filter(|member| set.remove(member).is_some()).count(),
         None => 0,
     };
     if removed > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(removed);
     Ok(())
@@ -115,26 +114,26 @@ fn score_or_null(score: Option<f64>, reply: &mut Reply<'_>) {
     }
 }
 
-fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     score_or_null(set.and_then(|set| set.score(args.at(2))), reply);
     Ok(())
 }
 
-fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zmscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&SortedSet> = context.find(args.at(1))?;
     reply.array(args.len() - 2);
     args.from(2).for_each(|member| score_or_null(set.and_then(|set| set.score(member)), reply));
     Ok(())
 }
 
-fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zcard(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.find(args.at(1))?.map_or(0, SortedSet::len));
     Ok(())
 }
 
 /// `ZRANK key member [WITHSCORE]`
-fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Done {
+fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
     let with_score = args.is(3, "withscore");
     if args.len() != 3 + usize::from(with_score) {
         return Err(CommandError::Arity(if reverse { "zrevrank" } else { "zrank" }.into()));
@@ -155,15 +154,15 @@ fn rank(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut
     Ok(())
 }
 
-fn zrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     rank(context, args, false, reply)
 }
 
-fn zrevrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zrevrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     rank(context, args, true, reply)
 }
 
-fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() == 2 {
         let set: Option<&SortedSet> = context.find(args.at(1))?;
         let index = set.and_then(|set| random_index(set.len()));
@@ -182,20 +181,20 @@ fn zrandmember(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
     };
     let indices = sample.indices(set.len())?;
     let count = indices.len();
-    answer(indices.into_iter().filter_map(|index| set.at(index)), count, with_scores, reply);
+    reply_members(indices.into_iter().filter_map(|index| set.at(index)), count, with_scores, reply);
     Ok(())
 }
 
-fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn zscan(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let cursor = cursor(args, 2)?;
     let Some(set) = context.find::<SortedSet>(args.at(1))? else {
-        scan_nothing(reply);
+        empty_scan_reply(reply);
         return Ok(());
     };
     let options = ScanOptions::parse(args, 3, Some("noscores"))?;
     let mut found = Packed::new();
     let next = set.scan(cursor, options.count, |entry| {
-        if options.takes(entry.member) {
+        if options.matches(entry.member) {
             found.push_back(entry.member);
             if !options.only_names {
                 found.push_back(double::text(entry.score).as_bytes());

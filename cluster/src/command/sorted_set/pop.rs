@@ -1,55 +1,55 @@
-//! Commands that remove the lowest or highest members of a sorted set. Some of them wait for members.
+//! Blocking and non-blocking commands that pop a sorted set's lowest or highest members.
 
-use super::{Done, answer};
-use crate::command::collection::{MUST_BE_POSITIVE, counted_keys, not_negative, positive, timeout_ms};
+use super::{CommandResult, reply_members};
+use crate::command::collection::{MUST_BE_POSITIVE, counted_keys, non_negative, positive, timeout_ms};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::SortedSet;
 use crate::keyspace::value::packed::Packed;
 use std::ops::Range;
 
-/// The two ends of the order.
+/// The end to pop from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Extreme {
+enum PopEnd {
     Lowest,
     Highest,
 }
 
-/// Format of a reply with removed members.
+/// Reply format for popped members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum ReplyFormat {
     /// Member and score: ZPOPMIN without a count.
     Flat,
     /// All members with their scores, in pairs in RESP3: ZPOPMIN with a count.
     Many,
     /// Key, member and score: BZPOPMIN.
     WithKey,
-    /// Key and pairs of member and score: ZMPOP.
+    /// Key and member-score pairs: ZMPOP.
     KeyAndPairs,
 }
 
-/// Removes up to `count` members of a key, and replies with them. Does nothing if the key does not exist.
-fn take(
+/// Pops up to `count` members from a key and replies with them. Does nothing if the key is missing.
+fn pop_members(
     context: &mut KeyContext<'_>,
     key: &[u8],
-    (extreme, count): (Extreme, usize),
-    form: Form,
+    (extreme, count): (PopEnd, usize),
+    form: ReplyFormat,
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     let Some(set) = context.find_mut::<SortedSet>(key)? else { return Ok(()) };
     let len = set.len();
     let count = count.min(len);
-    let ranks = if extreme == Extreme::Lowest { 0..count } else { len - count..len };
+    let ranks = if extreme == PopEnd::Lowest { 0..count } else { len - count..len };
     let mut effect = Packed::new();
     effect.extend(set.ranks(ranks.clone()).map(|entry| entry.member));
     let mut entries: Vec<_> = set.ranks(ranks.clone()).collect();
-    if extreme == Extreme::Highest {
+    if extreme == PopEnd::Highest {
         entries.reverse();
     }
     match form {
-        Form::Many => answer(entries.into_iter(), count, true, reply),
-        Form::Flat | Form::WithKey => {
-            reply.array(count * 2 + usize::from(form == Form::WithKey));
-            if form == Form::WithKey {
+        ReplyFormat::Many => reply_members(entries.into_iter(), count, true, reply),
+        ReplyFormat::Flat | ReplyFormat::WithKey => {
+            reply.array(count * 2 + usize::from(form == ReplyFormat::WithKey));
+            if form == ReplyFormat::WithKey {
                 reply.key(key);
             }
             for entry in entries {
@@ -57,7 +57,7 @@ fn take(
                 reply.double(entry.score);
             }
         }
-        Form::KeyAndPairs => {
+        ReplyFormat::KeyAndPairs => {
             reply.array(2);
             reply.key(key);
             reply.array(count);
@@ -69,62 +69,62 @@ fn take(
         }
     }
     set.remove_ranks(ranks);
-    context.changed(key);
+    context.mark_changed(key);
     let words: Vec<&[u8]> = [&b"ZREM"[..], key].into_iter().chain(effect.iter()).collect();
-    context.effect(&words);
+    context.log_effect(&words);
     Ok(())
 }
 
-fn pop(context: &mut KeyContext<'_>, args: Args<'_>, extreme: Extreme, reply: &mut Reply<'_>) -> Done {
+fn pop(context: &mut KeyContext<'_>, args: Args<'_>, extreme: PopEnd, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() > 3 {
         return Err(CommandError::Syntax);
     }
     let (count, form) = match args.get(2) {
-        None => (1, Form::Flat),
-        Some(_) => (not_negative(args, 2, MUST_BE_POSITIVE)?, Form::Many),
+        None => (1, ReplyFormat::Flat),
+        Some(_) => (non_negative(args, 2, MUST_BE_POSITIVE)?, ReplyFormat::Many),
     };
     if context.find::<SortedSet>(args.at(1))?.is_none() || count == 0 {
         reply.array(0);
         return Ok(());
     }
-    take(context, args.at(1), (extreme, count), form, reply)
+    pop_members(context, args.at(1), (extreme, count), form, reply)
 }
 
-pub(super) fn zpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    pop(context, args, Extreme::Lowest, reply)
+pub(super) fn zpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    pop(context, args, PopEnd::Lowest, reply)
 }
 
-pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    pop(context, args, Extreme::Highest, reply)
+pub(super) fn zpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    pop(context, args, PopEnd::Highest, reply)
 }
 
-/// Removes members from the first of these keys that has any. Returns false if none has.
+/// Pops members from the first non-empty key. Returns false if all are empty.
 fn pop_first(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     keys: Range<usize>,
-    what: (Extreme, usize),
-    form: Form,
+    what: (PopEnd, usize),
+    form: ReplyFormat,
     reply: &mut Reply<'_>,
 ) -> Result<bool, CommandError> {
     for key in keys.map(|at| args.at(at)) {
         let there = context.find::<SortedSet>(key).map(|set| set.map(SortedSet::len));
-        if context.or_pass_over(there)?.is_some() {
-            take(context, key, what, form, reply)?;
+        if context.skip_wrong_type_if_unblocked(there)?.is_some() {
+            pop_members(context, key, what, form, reply)?;
             return Ok(true);
         }
     }
     Ok(false)
 }
 
-fn pop_or_wait(
+fn pop_or_block(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     keys: Range<usize>,
-    what: (Extreme, usize),
-    (form, timeout): (Form, Option<u64>),
+    what: (PopEnd, usize),
+    (form, timeout): (ReplyFormat, Option<u64>),
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     if pop_first(context, args, keys.clone(), what, form, reply)? {
         return Ok(());
     }
@@ -139,28 +139,28 @@ fn pop_or_wait(
 fn blocking_pop(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
-    extreme: Extreme,
+    extreme: PopEnd,
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     let last = args.len() - 1;
     let timeout = timeout_ms(args, last)?;
-    pop_or_wait(context, args, 1..last, (extreme, 1), (Form::WithKey, timeout), reply)
+    pop_or_block(context, args, 1..last, (extreme, 1), (ReplyFormat::WithKey, timeout), reply)
 }
 
-pub(super) fn bzpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    blocking_pop(context, args, Extreme::Lowest, reply)
+pub(super) fn bzpopmin(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    blocking_pop(context, args, PopEnd::Lowest, reply)
 }
 
-pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    blocking_pop(context, args, Extreme::Highest, reply)
+pub(super) fn bzpopmax(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    blocking_pop(context, args, PopEnd::Highest, reply)
 }
 
-/// Parses `numkeys key [key …] MIN|MAX [COUNT count]` from the argument at `at` on.
-fn multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (Extreme, usize)), CommandError> {
+/// Parses `numkeys key [key …] MIN|MAX [COUNT count]` starting at argument `at`.
+fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (PopEnd, usize)), CommandError> {
     let keys = counted_keys(args, at, CommandError::Syntax)?;
     let extreme = match () {
-        () if args.is(keys.end, "min") => Extreme::Lowest,
-        () if args.is(keys.end, "max") => Extreme::Highest,
+        () if args.is(keys.end, "min") => PopEnd::Lowest,
+        () if args.is(keys.end, "max") => PopEnd::Highest,
         () => return Err(CommandError::Syntax),
     };
     let mut count = None;
@@ -175,15 +175,15 @@ fn multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, (Extreme, usize
     Ok((keys, (extreme, count.unwrap_or(1))))
 }
 
-pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let (keys, what) = multi_pop(args, 1)?;
-    if !pop_first(context, args, keys, what, Form::KeyAndPairs, reply)? {
+pub(super) fn zmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let (keys, what) = parse_multi_pop(args, 1)?;
+    if !pop_first(context, args, keys, what, ReplyFormat::KeyAndPairs, reply)? {
         reply.null_array();
     }
     Ok(())
 }
 
-pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let (keys, what) = multi_pop(args, 2)?;
-    pop_or_wait(context, args, keys, what, (Form::KeyAndPairs, timeout_ms(args, 1)?), reply)
+pub(super) fn bzmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let (keys, what) = parse_multi_pop(args, 2)?;
+    pop_or_block(context, args, keys, what, (ReplyFormat::KeyAndPairs, timeout_ms(args, 1)?), reply)
 }

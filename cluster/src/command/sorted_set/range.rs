@@ -1,28 +1,28 @@
-//! Ranges of a sorted set by rank, score and member, which are returned, counted, stored or removed.
+//! Commands that read, count, store or remove sorted set ranges by rank, score or member.
 
-use super::{Done, answer};
+use super::{CommandResult, reply_members};
 use crate::command::collection::index_range;
 use crate::command::{Args, CommandError, KeyContext, Reply, float};
 use crate::keyspace::value::SortedSet;
-use crate::keyspace::value::sorted_set::Entry;
+use crate::keyspace::value::sorted_set::SortedSetEntry;
 use crate::keyspace::value::sorted_set::range::{LexBound, LexRange, ScoreRange};
 use std::ops::Range;
 
-/// Kind of the two bounds of a range.
+/// The type of a range's bounds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum By {
+enum RangeKind {
     Rank,
     Score,
     Member,
 }
 
-/// A range, as in ZRANGE and the older commands for ranges.
+/// A query for ZRANGE or one of the older range commands.
 #[derive(Debug, Clone, Copy)]
 struct Query<'a> {
     bounds: Bounds<'a>,
     reverse: bool,
     with_scores: bool,
-    /// Number of members to skip (negative: all), and most members in the reply (negative: no limit).
+    /// Members to skip (negative: all) and maximum members to return (negative: no limit).
     limit: Option<(i64, i64)>,
 }
 
@@ -47,12 +47,12 @@ impl Bounds<'_> {
 }
 
 impl<'a> Query<'a> {
-    /// Parses `start stop [options]` from the argument at `first` on. The names of the older commands fix
-    /// `by` and `reverse`.
+    /// Parses `start stop [options]` starting at argument `first`. For older commands, the name implies `by`
+    /// and `reverse`.
     fn parse(
         args: Args<'a>,
         first: usize,
-        (by, reverse): (Option<By>, Option<bool>),
+        (by, reverse): (Option<RangeKind>, Option<bool>),
         stores: bool,
     ) -> Result<Query<'a>, CommandError> {
         let (mut by, mut reverse, mut with_scores, mut limit) = (by, reverse, false, None);
@@ -66,35 +66,35 @@ impl<'a> Query<'a> {
             } else if reverse.is_none() && args.is(at, "rev") {
                 reverse = Some(true);
             } else if by.is_none() && args.is(at, "bylex") {
-                by = Some(By::Member);
+                by = Some(RangeKind::Member);
             } else if by.is_none() && args.is(at, "byscore") {
-                by = Some(By::Score);
+                by = Some(RangeKind::Score);
             } else {
                 return Err(CommandError::Syntax);
             }
             at += 1;
         }
-        let (by, reverse) = (by.unwrap_or(By::Rank), reverse.unwrap_or(false));
-        if by == By::Rank && limit.is_some_and(|(_, count)| count != -1) {
+        let (by, reverse) = (by.unwrap_or(RangeKind::Rank), reverse.unwrap_or(false));
+        if by == RangeKind::Rank && limit.is_some_and(|(_, count)| count != -1) {
             return Err(CommandError::text(
                 "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX",
             ));
         }
-        if by == By::Member && with_scores {
+        if by == RangeKind::Member && with_scores {
             return Err(CommandError::text(
                 "ERR syntax error, WITHSCORES not supported in combination with BYLEX",
             ));
         }
-        let (low, high) = if reverse && by != By::Rank { (first + 1, first) } else { (first, first + 1) };
+        let (low, high) = if reverse && by != RangeKind::Rank { (first + 1, first) } else { (first, first + 1) };
         let bounds = match by {
-            By::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
-            By::Score => Bounds::Score(score_range(args.at(low), args.at(high))?),
-            By::Member => Bounds::Member(lex_range(args.at(low), args.at(high))?),
+            RangeKind::Rank => Bounds::Rank(args.int(low)?, args.int(high)?),
+            RangeKind::Score => Bounds::Score(score_range(args.at(low), args.at(high))?),
+            RangeKind::Member => Bounds::Member(lex_range(args.at(low), args.at(high))?),
         };
-        Ok(Query { bounds, reverse, with_scores, limit: limit.filter(|_| by != By::Rank) })
+        Ok(Query { bounds, reverse, with_scores, limit: limit.filter(|_| by != RangeKind::Rank) })
     }
 
-    /// Returns the ranks in the range, from the lowest on.
+    /// Returns the ranks in the range, in ascending order.
     fn ranks(&self, set: &SortedSet) -> Range<usize> {
         let all = self.bounds.ranks(set, self.reverse);
         let Some((offset, count)) = self.limit else { return all };
@@ -108,7 +108,7 @@ impl<'a> Query<'a> {
     }
 }
 
-/// Parses two bounds of scores. `(` before a bound excludes it.
+/// Parses two score bounds. A leading `(` makes a bound exclusive.
 fn score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
     let bound = |text: &[u8]| {
         let (text, exclusive) = text.strip_prefix(b"(").map_or((text, false), |rest| (rest, true));
@@ -119,7 +119,7 @@ fn score_range(min: &[u8], max: &[u8]) -> Result<ScoreRange, CommandError> {
     Ok(ScoreRange { min, min_exclusive, max, max_exclusive })
 }
 
-/// Parses two bounds of members: `-`, `+`, `[member` or `(member`.
+/// Parses two lexicographic bounds: `-`, `+`, `[member` or `(member`.
 fn lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandError> {
     let bound = |text: &'a [u8]| match text {
         b"-" => Some(LexBound::Lowest),
@@ -133,7 +133,7 @@ fn lex_range<'a>(min: &'a [u8], max: &'a [u8]) -> Result<LexRange<'a>, CommandEr
     Ok(LexRange { min, max })
 }
 
-fn answer_query(context: &mut KeyContext<'_>, key: &[u8], query: Query<'_>, reply: &mut Reply<'_>) -> Done {
+fn reply_range(context: &mut KeyContext<'_>, key: &[u8], query: Query<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let Some(set) = context.find::<SortedSet>(key)? else {
         reply.array(0);
         return Ok(());
@@ -141,43 +141,43 @@ fn answer_query(context: &mut KeyContext<'_>, key: &[u8], query: Query<'_>, repl
     let ranks = query.ranks(set);
     let len = ranks.len();
     if query.reverse {
-        answer(set.ranks_back(ranks), len, query.with_scores, reply);
+        reply_members(set.ranks_rev(ranks), len, query.with_scores, reply);
     } else {
-        answer(set.ranks(ranks), len, query.with_scores, reply);
+        reply_members(set.ranks(ranks), len, query.with_scores, reply);
     }
     Ok(())
 }
 
-pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (None, None), false)?, reply)
+pub(super) fn zrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (None, None), false)?, reply)
 }
 
-pub(super) fn zrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (Some(By::Rank), Some(true)), false)?, reply)
+pub(super) fn zrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Rank), Some(true)), false)?, reply)
 }
 
-pub(super) fn zrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (Some(By::Score), Some(false)), false)?, reply)
+pub(super) fn zrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Score), Some(false)), false)?, reply)
 }
 
-pub(super) fn zrevrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (Some(By::Score), Some(true)), false)?, reply)
+pub(super) fn zrevrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Score), Some(true)), false)?, reply)
 }
 
-pub(super) fn zrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (Some(By::Member), Some(false)), false)?, reply)
+pub(super) fn zrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Member), Some(false)), false)?, reply)
 }
 
-pub(super) fn zrevrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_query(context, args.at(1), Query::parse(args, 2, (Some(By::Member), Some(true)), false)?, reply)
+pub(super) fn zrevrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_range(context, args.at(1), Query::parse(args, 2, (Some(RangeKind::Member), Some(true)), false)?, reply)
 }
 
-pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let query = Query::parse(args, 3, (None, None), true)?;
     let mut found = SortedSet::new();
-    context.reads(true);
+    context.count_lookups(true);
     if let Some(set) = context.find::<SortedSet>(args.at(2))? {
-        for Entry { member, score } in set.ranks(query.ranks(set)) {
+        for SortedSetEntry { member, score } in set.ranks(query.ranks(set)) {
             found.insert(member, score);
         }
     }
@@ -185,7 +185,7 @@ pub(super) fn zrangestore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &
     Ok(())
 }
 
-/// Stores the members in a key, or removes the key if there are none. Replies with their number.
+/// Stores the members in a key, or removes the key if there are none. Replies with the count.
 pub(in crate::command) fn store(
     context: &mut KeyContext<'_>,
     key: &[u8],
@@ -201,40 +201,40 @@ pub(in crate::command) fn store(
     }
 }
 
-fn count(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Done {
+fn count(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let set: Option<&SortedSet> = context.find(key)?;
     reply.count(set.map_or(0, |set| bounds.ranks(set, false).len()));
     Ok(())
 }
 
-pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     count(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zlexcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zlexcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     count(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
 }
 
-fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> Done {
+fn remove(context: &mut KeyContext<'_>, key: &[u8], bounds: Bounds<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let removed = match context.find_mut::<SortedSet>(key)? {
         Some(set) => set.remove_ranks(bounds.ranks(set, false)),
         None => 0,
     };
     if removed > 0 {
-        context.changed(key);
+        context.mark_changed(key);
     }
     reply.count(removed);
     Ok(())
 }
 
-pub(super) fn zremrangebyrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zremrangebyrank(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     remove(context, args.at(1), Bounds::Rank(args.int(2)?, args.int(3)?), reply)
 }
 
-pub(super) fn zremrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zremrangebyscore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     remove(context, args.at(1), Bounds::Score(score_range(args.at(2), args.at(3))?), reply)
 }
 
-pub(super) fn zremrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn zremrangebylex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     remove(context, args.at(1), Bounds::Member(lex_range(args.at(2), args.at(3))?), reply)
 }

@@ -1,25 +1,24 @@
 //! XADD and XTRIM.
 //!
-//! The log gets the results of `*`, `~` and the clock: the id of the new entry, and the length after
-//! trimming.
+//! `*`, `~` and the clock are resolved before logging, to the new entry's ID and the length after trimming.
 
-use super::{Done, INVALID_ID, answer_id, id};
-use crate::command::notify::Event;
+use super::{CommandResult, INVALID_ID, reply_id, id};
+use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::id::decimal;
-use crate::keyspace::value::stream::{Keep, StreamId};
+use crate::keyspace::value::stream::id::parse_decimal;
+use crate::keyspace::value::stream::{TrimStrategy, StreamId};
 use shared::limits::{STREAM_BLOCK_ENTRIES_MAX, STREAM_ENTRY_BYTES_MAX};
 
-/// Most entries that an approximate trim without LIMIT removes at once: one hundred blocks, as in Redis.
+/// Maximum entries removed by an approximate trim without LIMIT: 100 blocks, as in Redis.
 const APPROXIMATE_LIMIT: u64 = 100 * STREAM_BLOCK_ENTRIES_MAX as u64;
 
 /// Options for trimming a stream.
 #[derive(Debug, Clone, Copy)]
 struct Trim {
-    keep: Keep,
+    keep: TrimStrategy,
     approximate: bool,
-    /// Most entries to remove; 0 means no limit.
+    /// Maximum entries to remove; 0 means no limit.
     limit: u64,
 }
 
@@ -29,9 +28,9 @@ impl Trim {
     }
 }
 
-/// The id argument of XADD.
+/// XADD's ID argument.
 #[derive(Debug, Clone, Copy)]
-enum Wanted {
+enum RequestedId {
     /// `*`.
     Next,
     /// `ms-*`.
@@ -40,14 +39,14 @@ enum Wanted {
     This(StreamId),
 }
 
-/// Options of XADD and XTRIM.
+/// XADD and XTRIM options.
 #[derive(Debug)]
 struct Options {
     trim: Option<Trim>,
     only_there: bool,
     /// `None` in XTRIM.
-    id: Option<Wanted>,
-    /// Index of the first argument after the options and the id.
+    id: Option<RequestedId>,
+    /// Index of the first argument after the options and the ID.
     rest: usize,
 }
 
@@ -59,7 +58,7 @@ impl Options {
         while at < args.len() {
             let more = args.len() - 1 - at;
             if adds && args.at(at) == b"*" {
-                options.id = Some(Wanted::Next);
+                options.id = Some(RequestedId::Next);
             } else if more > 0 && (args.is(at, "maxlen") || args.is(at, "minid")) {
                 if options.trim.is_some() {
                     return Err(CommandError::text(
@@ -68,7 +67,7 @@ impl Options {
                 }
                 let sign = if more > 1 { args.at(at + 1) } else { b"" };
                 let signed = matches!(sign, b"~" | b"=");
-                let keep = keep(args, at, at + 1 + usize::from(signed))?;
+                let keep = parse_threshold(args, at, at + 1 + usize::from(signed))?;
                 options.trim = Some(Trim { keep, approximate: sign == b"~", limit: 0 });
                 at += 1 + usize::from(signed);
             } else if more > 0 && args.is(at, "limit") {
@@ -78,7 +77,7 @@ impl Options {
             } else if adds && args.is(at, "nomkstream") {
                 options.only_there = true;
             } else if adds {
-                options.id = Some(wanted(args.at(at))?);
+                options.id = Some(parse_requested_id(args.at(at))?);
             } else {
                 return Err(CommandError::Syntax);
             }
@@ -88,11 +87,11 @@ impl Options {
                 break;
             }
         }
-        options.limit(limit, adds)?;
+        options.set_limit(limit, adds)?;
         Ok(options)
     }
 
-    fn limit(&mut self, limit: Option<u64>, adds: bool) -> Done {
+    fn set_limit(&mut self, limit: Option<u64>, adds: bool) -> CommandResult {
         let fault = match &mut self.trim {
             None if limit.is_some_and(|limit| limit > 0) => {
                 "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
@@ -111,31 +110,31 @@ impl Options {
     }
 }
 
-fn keep(args: Args<'_>, option: usize, at: usize) -> Result<Keep, CommandError> {
+fn parse_threshold(args: Args<'_>, option: usize, at: usize) -> Result<TrimStrategy, CommandError> {
     if args.is(option, "minid") {
-        return id(args, at, 0).map(Keep::From);
+        return id(args, at, 0).map(TrimStrategy::From);
     }
     let count = u64::try_from(args.int(at)?);
-    count.map(Keep::Last).map_err(|_| CommandError::text("ERR The MAXLEN argument must be >= 0."))
+    count.map(TrimStrategy::Last).map_err(|_| CommandError::text("ERR The MAXLEN argument must be >= 0."))
 }
 
-fn wanted(text: &[u8]) -> Result<Wanted, CommandError> {
+fn parse_requested_id(text: &[u8]) -> Result<RequestedId, CommandError> {
     let wanted = match text.strip_suffix(b"-*") {
-        Some(ms) => decimal(ms).map(Wanted::NextOf),
-        None => StreamId::parse(text, 0).map(Wanted::This),
+        Some(ms) => parse_decimal(ms).map(RequestedId::NextOf),
+        None => StreamId::parse(text, 0).map(RequestedId::This),
     };
     wanted.ok_or(INVALID_ID)
 }
 
-/// Result of XADD: the id of the new entry, the number of trimmed entries, and the new length.
-struct Added {
+/// Result of XADD: the new entry's ID, the number of entries trimmed, and the new length.
+struct AddResult {
     id: StreamId,
     trimmed: u64,
     len: u64,
 }
 
 impl Options {
-    fn append(&self, stream: &mut Stream, args: Args<'_>, now_ms: u64) -> Result<Added, CommandError> {
+    fn append(&self, stream: &mut Stream, args: Args<'_>, now_ms: u64) -> Result<AddResult, CommandError> {
         let not_above = CommandError::text(
             "ERR The ID specified in XADD is equal or smaller than the target stream top item",
         );
@@ -146,28 +145,28 @@ impl Options {
             ));
         }
         let id = match self.id {
-            Some(Wanted::This(id)) => Some(id),
-            Some(Wanted::NextOf(ms)) if ms == last.ms => {
+            Some(RequestedId::This(id)) => Some(id),
+            Some(RequestedId::NextOf(ms)) if ms == last.ms => {
                 last.seq.checked_add(1).map(|seq| StreamId::new(ms, seq))
             }
-            Some(Wanted::NextOf(ms)) => Some(StreamId::new(ms, 0)),
-            Some(Wanted::Next) | None => stream.next_id(now_ms),
+            Some(RequestedId::NextOf(ms)) => Some(StreamId::new(ms, 0)),
+            Some(RequestedId::Next) | None => stream.next_id(now_ms),
         };
         let id = id.filter(|id| *id > last).ok_or(not_above)?;
         let pairs = (self.rest..args.len()).step_by(2).map(|at| (args.at(at), args.at(at + 1)));
         stream.append(id, pairs);
         let trimmed = self.trim.map_or(0, |trim| trim.run(stream));
-        Ok(Added { id, trimmed, len: stream.len() })
+        Ok(AddResult { id, trimmed, len: stream.len() })
     }
 }
 
-pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let options = Options::parse(args, true)?;
     let words = args.len() - options.rest;
     if words < 2 || !words.is_multiple_of(2) {
         return Err(CommandError::Arity("xadd".to_owned()));
     }
-    if matches!(options.id, Some(Wanted::This(StreamId::MIN))) {
+    if matches!(options.id, Some(RequestedId::This(StreamId::MIN))) {
         return Err(CommandError::text("ERR The ID specified in XADD must be greater than 0-0"));
     }
     if args.from(options.rest).map(<[u8]>::len).sum::<usize>() > STREAM_ENTRY_BYTES_MAX {
@@ -177,7 +176,7 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     let added = match context.find_mut::<Stream>(key)? {
         Some(stream) => {
             let added = options.append(stream, args, now_ms)?;
-            context.changed(key);
+            context.mark_changed(key);
             added
         }
         None if options.only_there => {
@@ -193,18 +192,18 @@ pub(super) fn xadd(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     };
     context.signal_ready(key);
     log(context, args, &options, &added);
-    answer_id(added.id, reply);
+    reply_id(added.id, reply);
     Ok(())
 }
 
-/// Logs the id of the new entry and the length after trimming. Logs the original request if it already
-/// contains both.
-fn log(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &Added) {
-    if options.trim.is_none() && matches!(options.id, Some(Wanted::This(_))) {
+/// Logs the new entry's ID and the length after trimming, or the original request if it already contains
+/// both.
+fn log(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &AddResult) {
+    if options.trim.is_none() && matches!(options.id, Some(RequestedId::This(_))) {
         return;
     }
     if added.trimmed > 0 {
-        context.event(args.at(1), Event::TRIMMED);
+        context.add_event(args.at(1), KeyspaceEvent::TRIMMED);
     }
     let mut text = [0; StreamId::TEXT_BYTES_MAX];
     let len = added.len.to_string();
@@ -213,20 +212,20 @@ fn log(context: &mut KeyContext<'_>, args: Args<'_>, options: &Options, added: &
     if added.trimmed > 0 {
         words.extend([&b"MAXLEN"[..], b"=", len.as_bytes()]);
     }
-    words.push(added.id.text(&mut text));
+    words.push(added.id.format_into(&mut text));
     words.extend(args.from(options.rest));
-    context.effect(&words);
+    context.log_effect(&words);
 }
 
-pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xtrim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let options = Options::parse(args, false)?;
     let mut removed = 0;
     if let (Some(stream), Some(trim)) = (context.find_mut::<Stream>(args.at(1))?, options.trim) {
         removed = trim.run(stream);
         let len = stream.len().to_string();
         if removed > 0 {
-            context.changed(args.at(1));
-            context.effect(&[b"XTRIM", args.at(1), b"MAXLEN", b"=", len.as_bytes()]);
+            context.mark_changed(args.at(1));
+            context.log_effect(&[b"XTRIM", args.at(1), b"MAXLEN", b"=", len.as_bytes()]);
         }
     }
     reply.int(i64::try_from(removed).unwrap_or(i64::MAX));

@@ -2,31 +2,31 @@
 
 use super::delivery::Delivery;
 use super::read::interval;
-use super::{Done, answer_entries, answer_id, find_group, id};
+use super::{CommandResult, reply_entries, reply_id, find_group, id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
-/// Entries that XAUTOCLAIM returns at most if there is no COUNT.
+/// Default COUNT for XAUTOCLAIM.
 const AUTOCLAIM_ENTRIES: usize = 100;
 
-/// Pending entries that XAUTOCLAIM looks at for each one that it may return.
+/// Pending entries that XAUTOCLAIM scans per entry requested.
 const ATTEMPTS_PER_ENTRY: usize = 10;
 
-/// Highest COUNT of XAUTOCLAIM, as in Redis.
+/// Maximum COUNT for XAUTOCLAIM, as in Redis.
 const AUTOCLAIM_ENTRIES_MAX: i64 = i64::MAX / 16;
 
-/// Options of XCLAIM.
+/// XCLAIM options.
 struct Options {
-    /// FORCE: entries of the stream are claimed although they are not pending.
+    /// FORCE: claim stream entries even if they are not pending.
     forces: bool,
-    /// JUSTID: the reply has no fields, and the claim is no delivery.
+    /// JUSTID: omit fields from the reply, and do not count a delivery.
     only_ids: bool,
-    /// IDLE or TIME: the time of the delivery, Unix milliseconds.
+    /// IDLE or TIME: the delivery time in Unix milliseconds.
     delivered_ms: u64,
     /// RETRYCOUNT.
     deliveries: Option<u64>,
-    /// LASTID: the group has read at least up to here.
+    /// LASTID: advance the group to at least this ID.
     last_id: StreamId,
 }
 
@@ -46,7 +46,7 @@ impl Options {
                     |_| CommandError::owned(format!("ERR Invalid {name} option argument for XCLAIM"));
                 args.int(at + 1).map(|number| u64::try_from(number).ok()).map_err(invalid)
             };
-            // A time that cannot be is no error, because the clock of the client may differ.
+            // An impossible time is not an error, because the client's clock may be skewed.
             if args.is(at, "force") {
                 options.forces = true;
             } else if args.is(at, "justid") {
@@ -76,13 +76,13 @@ impl Options {
     }
 }
 
-/// Parses the time for which an entry must have been pending, milliseconds.
+/// Parses the minimum idle time in milliseconds.
 fn idle_ms(args: Args<'_>, command: &str) -> Result<u64, CommandError> {
     let invalid = |_| CommandError::owned(format!("ERR Invalid min-idle-time argument for {command}"));
     Ok(u64::try_from(args.int(4).map_err(invalid)?).unwrap_or(0))
 }
 
-pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let now_ms = context.now_ms();
     let (stream, group) = find_group(context, args.at(1), args.at(2), "")?;
     let idle_ms = idle_ms(args, "XCLAIM")?;
@@ -99,7 +99,7 @@ pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
             delivery.lost.extend(pending.map(|_| id));
             continue;
         }
-        // A request may name an entry twice.
+        // A request may list an entry twice.
         let again = delivery.pending.get(&id).map(|deliveries| (options.delivered_ms, *deliveries));
         let before = match again.or(pending) {
             Some((delivered_ms, deliveries)) if now_ms.saturating_sub(delivered_ms) >= idle_ms => deliveries,
@@ -111,11 +111,11 @@ pub(super) fn xclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         delivery.active_ms = Some(seen_ms);
         claimed.push(id);
     }
-    answer_claimed(stream, &claimed, options.only_ids, reply);
+    reply_claimed(stream, &claimed, options.only_ids, reply);
     delivery.commit(context)
 }
 
-pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let idle_ms = idle_ms(args, "XAUTOCLAIM")?;
     let (start, _) = interval(args.at(5), b"+")?;
     let (most, only_ids) = autoclaim_options(args)?;
@@ -135,9 +135,9 @@ pub(super) fn xautoclaim(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
         }
     }
     reply.array(3);
-    answer_id(rest.next().map_or(StreamId::MIN, |(id, _)| *id), reply);
-    answer_claimed(stream, &delivery.pending.keys().copied().collect::<Vec<_>>(), only_ids, reply);
-    answer_claimed(stream, &delivery.lost, true, reply);
+    reply_id(rest.next().map_or(StreamId::MIN, |(id, _)| *id), reply);
+    reply_claimed(stream, &delivery.pending.keys().copied().collect::<Vec<_>>(), only_ids, reply);
+    reply_claimed(stream, &delivery.lost, true, reply);
     delivery.commit(context)
 }
 
@@ -161,11 +161,11 @@ fn autoclaim_options(args: Args<'_>) -> Result<(usize, bool), CommandError> {
     Ok((most, only_ids))
 }
 
-fn answer_claimed(stream: &Stream, ids: &[StreamId], only_ids: bool, reply: &mut Reply<'_>) {
+fn reply_claimed(stream: &Stream, ids: &[StreamId], only_ids: bool, reply: &mut Reply<'_>) {
     if only_ids {
         reply.array(ids.len());
-        ids.iter().for_each(|id| answer_id(*id, reply));
+        ids.iter().for_each(|id| reply_id(*id, reply));
     } else {
-        answer_entries(ids.iter().filter_map(|id| stream.entry(*id)), reply);
+        reply_entries(ids.iter().filter_map(|id| stream.entry(*id)), reply);
     }
 }

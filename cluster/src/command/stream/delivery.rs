@@ -1,7 +1,7 @@
-//! Deliveries: what XREADGROUP, XCLAIM and XAUTOCLAIM do to a group.
+//! Deliveries: the effects of XREADGROUP, XCLAIM and XAUTOCLAIM on a group.
 //!
-//! These commands depend on the clock. So each one first works out its result, which is then applied and
-//! logged. The log gets it as `XDELIVERED`, which clients cannot call:
+//! These commands depend on the clock, so each computes its result first, then applies and logs it. It is
+//! logged as `XDELIVERED`, which clients cannot call:
 //!
 //! ```text
 //! XDELIVERED key group consumer seen-ms active-ms last-id entries-read delivered-ms [id deliveries]…
@@ -11,20 +11,20 @@
 
 use std::collections::BTreeMap;
 
-use super::{Done, id};
-use crate::command::notify::Event;
+use super::{CommandResult, id};
+use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::id::decimal;
-use crate::keyspace::value::stream::{Group, StreamId};
+use crate::keyspace::value::stream::id::parse_decimal;
+use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
-/// Most entries in one request of the log. Replay bounds the words of a request, as it does for clients.
+/// Maximum entries per logged request. Replay enforces the same argument limit as for clients.
 const LOGGED_ENTRIES_MAX: usize = 1_000;
 
-/// Words of `XDELIVERED` before its entries.
+/// Number of `XDELIVERED` arguments before the entries.
 const HEAD_WORDS: usize = 9;
 
-/// The result of one attempt of a consumer to read or claim.
+/// The result of a consumer's read or claim attempt.
 pub(super) struct Delivery<'a> {
     key: &'a [u8],
     group: &'a [u8],
@@ -32,21 +32,21 @@ pub(super) struct Delivery<'a> {
     seen_ms: u64,
     /// The new [`Consumer::active_ms`](crate::keyspace::value::stream::Consumer::active_ms).
     pub(super) active_ms: Option<u64>,
-    /// The new [`Group::last_id`].
+    /// The new [`ConsumerGroup::last_id`].
     pub(super) last_id: StreamId,
-    /// The new [`Group::entries_read`].
+    /// The new [`ConsumerGroup::entries_read`].
     pub(super) entries_read: Option<u64>,
-    /// Time of the delivery of all `pending` entries, Unix milliseconds.
+    /// Delivery time of all `pending` entries, in Unix milliseconds.
     pub(super) delivered_ms: u64,
-    /// Entries that are pending for the consumer now, each with its number of deliveries.
+    /// Entries now pending for the consumer, with their delivery counts.
     pub(super) pending: BTreeMap<StreamId, u64>,
-    /// Entries that are pending no more, because the stream has lost them.
+    /// Entries no longer pending because they were deleted from the stream.
     pub(super) lost: Vec<StreamId>,
 }
 
 impl<'a> Delivery<'a> {
-    /// Begins the result of an attempt that gets nothing. `names` are those of key, group and consumer.
-    pub(super) fn new(names: [&'a [u8]; 3], before: &Group, now_ms: u64) -> Delivery<'a> {
+    /// Creates an empty delivery. `names` holds the key, group and consumer.
+    pub(super) fn new(names: [&'a [u8]; 3], before: &ConsumerGroup, now_ms: u64) -> Delivery<'a> {
         let [key, group, consumer] = names;
         Delivery {
             key,
@@ -62,13 +62,13 @@ impl<'a> Delivery<'a> {
         }
     }
 
-    /// Applies the result and logs it. An attempt that only shows that the consumer is alive is not logged,
-    /// so that polling costs no disk write.
-    pub(super) fn commit(&self, context: &mut KeyContext<'_>) -> Done {
+    /// Applies and logs the result. An attempt that only shows the consumer is alive is not logged, so
+    /// polling causes no disk writes.
+    pub(super) fn commit(&self, context: &mut KeyContext<'_>) -> CommandResult {
         if !self.apply(context)? {
             return Ok(());
         }
-        context.changed_unwatched(self.key);
+        context.mark_changed_unwatched(self.key);
         let text = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         let head = [
             self.seen_ms.to_string(),
@@ -94,9 +94,9 @@ impl<'a> Delivery<'a> {
         Ok(())
     }
 
-    /// Changes the group. Returns true if more has changed than the time at which the consumer was seen.
+    /// Updates the group. Returns true if anything other than the consumer's seen time changed.
     fn apply(&self, context: &mut KeyContext<'_>) -> Result<bool, CommandError> {
-        let change = |group: &mut Group| {
+        let change = |group: &mut ConsumerGroup| {
             let moved = group.last_id != self.last_id;
             (group.last_id, group.entries_read) = (self.last_id, self.entries_read);
             let created = group.set_consumer(self.consumer, self.seen_ms, self.active_ms);
@@ -109,10 +109,10 @@ impl<'a> Delivery<'a> {
             (moved, created)
         };
         let stream = context.find_mut::<Stream>(self.key)?;
-        let changed = stream.and_then(|stream| stream.change_group(self.group, change));
+        let changed = stream.and_then(|stream| stream.modify_group(self.group, change));
         let (moved, created) = changed.ok_or_else(|| super::no_key_or_group(self.key, self.group, ""))?;
         if created {
-            context.event(self.key, Event::stream("xgroup-createconsumer"));
+            context.add_event(self.key, KeyspaceEvent::stream("xgroup-createconsumer"));
         }
         Ok(moved || created || !self.pending.is_empty() || !self.lost.is_empty())
     }
@@ -120,21 +120,21 @@ impl<'a> Delivery<'a> {
 
 fn log(context: &mut KeyContext<'_>, names: &[&[u8]], texts: &[String]) {
     let words: Vec<&[u8]> = names.iter().copied().chain(texts.iter().map(String::as_bytes)).collect();
-    context.effect(&words);
+    context.log_effect(&words);
 }
 
 /// Applies a delivery from the log.
-pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let number = |at: usize| args.get(at).and_then(decimal).ok_or(CommandError::NotAnInteger);
+pub(super) fn xdelivered(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let number = |at: usize| args.get(at).and_then(parse_decimal).ok_or(CommandError::NotAnInteger);
     let entries = (HEAD_WORDS..args.len()).step_by(2).map(|at| Ok((id(args, at, 0)?, number(at + 1)?)));
     let delivery = Delivery {
         key: args.at(1),
         group: args.at(2),
         consumer: args.at(3),
         seen_ms: number(4)?,
-        active_ms: decimal(args.at(5)),
+        active_ms: parse_decimal(args.at(5)),
         last_id: id(args, 6, 0)?,
-        entries_read: decimal(args.at(7)),
+        entries_read: parse_decimal(args.at(7)),
         delivered_ms: number(8)?,
         pending: entries.collect::<Result<_, CommandError>>()?,
         lost: Vec::new(),

@@ -2,11 +2,11 @@
 
 use super::delivery::Delivery;
 use super::read::bound;
-use super::{Done, answer_help, id, no_group, wrong_options};
-use crate::command::notify::Event;
+use super::{CommandResult, reply_help, id, no_group, wrong_options};
+use crate::command::notify::KeyspaceEvent;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{Group, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
 const HELP: &[&str] = &[
     "XGROUP <subcommand> [<arg> [value] [opt] ...]. Subcommands are:",
@@ -19,7 +19,7 @@ const HELP: &[&str] = &[
     "DESTROY <key> <groupname>",
     "    Remove a group.",
     "SETID <key> <groupname> <id|$> [ENTRIESREAD <count>]",
-    "    Let a group go on after <id>.",
+    "    Set the group's last delivered ID.",
     "HELP",
     "    Print this help.",
 ];
@@ -29,7 +29,7 @@ const NO_KEY: CommandError = CommandError::text(
      MKSTREAM option to create an empty stream automatically.",
 );
 
-pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let name = String::from_utf8_lossy(args.at(1)).to_ascii_lowercase();
     match (name.as_str(), args.len()) {
         ("create", 5..) => create(context, args, reply),
@@ -37,7 +37,7 @@ pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
         ("destroy", 4) => destroy(context, args, reply),
         ("createconsumer", 5) => create_consumer(context, args, reply),
         ("delconsumer", 5) => delete_consumer(context, args, reply),
-        ("help", 2) => answer_help(HELP, reply),
+        ("help", 2) => reply_help(HELP, reply),
         ("create" | "setid" | "destroy" | "createconsumer" | "delconsumer" | "help", _) => {
             Err(CommandError::Arity(format!("xgroup|{name}")))
         }
@@ -45,7 +45,7 @@ pub(super) fn xgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut R
     }
 }
 
-/// Parses the options after the id. Returns true for MKSTREAM, and the number after ENTRIESREAD.
+/// Parses the options after the ID. Returns whether MKSTREAM is set, and the ENTRIESREAD value.
 fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), CommandError> {
     let (mut makes_stream, mut entries_read) = (false, None);
     let mut at = 5;
@@ -66,19 +66,19 @@ fn options(args: Args<'_>, creates: bool) -> Result<(bool, Option<u64>), Command
     Ok((makes_stream, entries_read))
 }
 
-/// Returns the stream of a request, if it has the group.
-fn with_group<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c mut Stream, CommandError> {
+/// Returns the request's stream, provided it has the group.
+fn stream_with_group<'c>(context: &'c mut KeyContext<'_>, args: Args<'_>) -> Result<&'c mut Stream, CommandError> {
     let stream = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?;
     if stream.groups().contains_key(args.at(3)) { Ok(stream) } else { Err(no_group(args.at(2), args.at(3))) }
 }
 
-/// Reports a change that the log gets as the request came.
-fn changed(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
-    context.changed_unwatched(args.at(2));
-    context.event(args.at(2), Event::stream(event));
+/// Reports a change for which the request is logged verbatim.
+fn report_change(context: &mut KeyContext<'_>, args: Args<'_>, event: &'static str) {
+    context.mark_changed_unwatched(args.at(2));
+    context.add_event(args.at(2), KeyspaceEvent::stream(event));
 }
 
-fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (makes_stream, entries_read) = options(args, true)?;
     let key = args.at(2);
     let last_id = context.find::<Stream>(key)?.map(Stream::last_id);
@@ -89,20 +89,20 @@ fn create(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         return Err(wrong_options("XGROUP", args));
     }
     let after = if args.at(4) == b"$" { last_id.unwrap_or(StreamId::MIN) } else { id(args, 4, 0)? };
-    if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), Group::new(after, entries_read)) {
+    if !context.find_or_create::<Stream>(key)?.add_group(args.at(3), ConsumerGroup::new(after, entries_read)) {
         return Err(CommandError::text("BUSYGROUP Consumer Group name already exists"));
     }
     if last_id.is_none() {
-        context.changed(key);
+        context.mark_changed(key);
     }
-    changed(context, args, "xgroup-create");
+    report_change(context, args, "xgroup-create");
     reply.ok();
     Ok(())
 }
 
-fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (_, entries_read) = options(args, false)?;
-    let stream = with_group(context, args)?;
+    let stream = stream_with_group(context, args)?;
     if args.len() > 7 {
         return Err(wrong_options("XGROUP", args));
     }
@@ -111,26 +111,26 @@ fn set_id(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         end @ (b"-" | b"+") => bound(end, 0)?.0,
         _ => id(args, 4, 0)?,
     };
-    stream.change_group(args.at(3), |group| (group.last_id, group.entries_read) = (after, entries_read));
-    changed(context, args, "xgroup-setid");
+    stream.modify_group(args.at(3), |group| (group.last_id, group.entries_read) = (after, entries_read));
+    report_change(context, args, "xgroup-setid");
     reply.ok();
     Ok(())
 }
 
-fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn destroy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let existed = context.find_mut::<Stream>(args.at(2))?.ok_or(NO_KEY)?.remove_group(args.at(3));
     if existed {
-        changed(context, args, "xgroup-destroy");
-        // Consumers that wait get their error.
+        report_change(context, args, "xgroup-destroy");
+        // Wake blocked consumers so they get an error.
         context.signal_ready(args.at(2));
     }
     reply.flag(existed);
     Ok(())
 }
 
-fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (names, now_ms) = ([args.at(2), args.at(3), args.at(4)], context.now_ms());
-    let group = with_group(context, args)?.groups().get(args.at(3));
+    let group = stream_with_group(context, args)?.groups().get(args.at(3));
     let without = group.filter(|group| !group.consumers().contains_key(args.at(4)));
     let delivery = without.map(|group| Delivery::new(names, group, now_ms));
     if let Some(delivery) = &delivery {
@@ -140,11 +140,11 @@ fn create_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let stream = with_group(context, args)?;
-    let pending = stream.change_group(args.at(3), |group| group.remove_consumer(args.at(4))).flatten();
+fn delete_consumer(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let stream = stream_with_group(context, args)?;
+    let pending = stream.modify_group(args.at(3), |group| group.remove_consumer(args.at(4))).flatten();
     if pending.is_some() {
-        changed(context, args, "xgroup-delconsumer");
+        report_change(context, args, "xgroup-delconsumer");
     }
     reply.count(pending.unwrap_or(0));
     Ok(())

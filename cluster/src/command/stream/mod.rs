@@ -1,10 +1,10 @@
-//! Commands on streams.
+//! Stream commands.
 //!
 //! # Layout
 //!
 //! - [`add`]: XADD and XTRIM.
 //! - [`read`]: XRANGE, XREVRANGE and XREAD.
-//! - [`info`]: the command XINFO.
+//! - [`info`]: XINFO.
 //! - Consumer groups. [`group`]: XGROUP. [`read_group`]: XREADGROUP. [`pending`]: XACK and XPENDING.
 //!   [`claim`]: XCLAIM and XAUTOCLAIM. [`delivery`]: the results of reads and claims, as the log gets them.
 
@@ -19,67 +19,66 @@ mod read_group;
 
 use super::flag::{BLOCKING, DENY_OOM, FAST, MOVABLE_KEYS, READ, WRITE};
 use super::spec::ONE_KEY;
-use super::{Args, CommandError, Group, KeyContext, KeySpec, KeysCommand, Reply};
+use super::{Args, CommandError, CommandGroup, KeyContext, KeySpec, KeysCommand, Reply};
 use crate::keyspace::database::Database;
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{self, Entry, StreamId};
+use crate::keyspace::value::stream::{self, StreamEntry, StreamId};
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
 const SECOND: KeySpec = KeySpec::Span { first: 2, last: 2, step: 1 };
 const ADD: u32 = WRITE | DENY_OOM | FAST;
 const WAITS: u32 = BLOCKING | MOVABLE_KEYS;
 const AFTER_STREAMS: KeySpec = KeySpec::Found { find: read::keys, shown: 0 };
 
-const STREAM: Group = Group::Stream;
+const STREAM: CommandGroup = CommandGroup::Stream;
 
-/// The commands of this module.
+/// Commands defined in this module.
 #[rustfmt::skip]
 pub const COMMANDS: &[KeysCommand] = &[
     STREAM.row("xadd", -5, ADD, ONE_KEY, "5.0.0", "Appends an entry to a stream.", add::xadd),
     STREAM.row("xtrim", -4, WRITE, ONE_KEY, "5.0.0", "Removes the oldest entries of a stream.", add::xtrim),
-    STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "5.0.0", "Removes entries of a stream.", xdel),
-    STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries of a stream.", xlen),
+    STREAM.row("xdel", -3, WRITE | FAST, ONE_KEY, "5.0.0", "Removes entries from a stream.", xdel),
+    STREAM.row("xlen", 2, READ | FAST, ONE_KEY, "5.0.0", "Returns the number of entries in a stream.", xlen),
     STREAM.row("xrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids.", read::xrange),
     STREAM.row("xrevrange", -4, READ, ONE_KEY, "5.0.0", "Returns entries in a range of ids, last first.", read::xrevrange),
-    STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries behind an id, waiting for some.", read::xread),
-    STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Tells about a stream.", info::xinfo),
+    STREAM.row("xread", -4, READ | WAITS, AFTER_STREAMS, "5.0.0", "Returns entries after an ID, optionally blocking.", read::xread),
+    STREAM.row("xinfo", -2, READ, SECOND, "5.0.0", "Returns information about a stream.", info::xinfo),
     STREAM.row("xsetid", -3, WRITE | DENY_OOM | FAST, ONE_KEY, "5.0.0", "Sets the last id of a stream.", xsetid),
     STREAM.row("xgroup", -2, WRITE | DENY_OOM, SECOND, "5.0.0", "Creates and removes consumer groups and their consumers.", group::xgroup),
-    STREAM.row("xreadgroup", -7, WRITE | WAITS, AFTER_STREAMS, "5.0.0", "Delivers entries to a consumer of a group, waiting for some.", read_group::xreadgroup),
+    STREAM.row("xreadgroup", -7, WRITE | WAITS, AFTER_STREAMS, "5.0.0", "Reads entries for a consumer in a group, optionally blocking.", read_group::xreadgroup),
     STREAM.row("xack", -4, WRITE | FAST, ONE_KEY, "5.0.0", "Acknowledges entries that a group has read.", pending::xack),
     STREAM.row("xpending", -3, READ, ONE_KEY, "5.0.0", "Returns the entries that a group has not acknowledged.", pending::xpending),
-    STREAM.row("xclaim", -6, WRITE | FAST, ONE_KEY, "5.0.0", "Gives pending entries to another consumer.", claim::xclaim),
-    STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "6.2.0", "Gives entries that have long been pending to another consumer.", claim::xautoclaim),
+    STREAM.row("xclaim", -6, WRITE | FAST, ONE_KEY, "5.0.0", "Transfers pending entries to another consumer.", claim::xclaim),
+    STREAM.row("xautoclaim", -6, WRITE | FAST, ONE_KEY, "6.2.0", "Transfers idle pending entries to another consumer.", claim::xautoclaim),
 ];
 
-/// A command that only the log has.
+/// A log-only command.
 #[rustfmt::skip]
 pub(super) static DELIVERED: KeysCommand =
     STREAM.row("xdelivered", -9, WRITE, ONE_KEY, "", "Applies the result of a read or claim.", delivery::xdelivered);
 
-/// Returns true if a request may run without free memory although its row has [`DENY_OOM`]. The subcommands
-/// of XGROUP share one row.
+/// Returns true if a request is exempt from its row's [`DENY_OOM`]. XGROUP subcommands share one row.
 #[cold]
-pub fn needs_no_memory(args: &Args<'_>) -> bool {
+pub fn is_oom_exempt(args: &Args<'_>) -> bool {
     args.is(0, "xgroup") && !args.is(1, "create") && !args.is(1, "createconsumer")
 }
 
 const INVALID_ID: CommandError =
     CommandError::text("ERR Invalid stream ID specified as stream command argument");
 
-/// Parses the argument at `at` as an id. `missing` is its sequence number if there is none.
+/// Parses the argument at `at` as an ID. `missing` is the default sequence number.
 fn id(args: Args<'_>, at: usize, missing: u64) -> Result<StreamId, CommandError> {
     args.get(at).and_then(|text| StreamId::parse(text, missing)).ok_or(INVALID_ID)
 }
 
-/// Returns a stream and one of its groups. `ending` is the end of the error if either is missing.
+/// Returns a stream and one of its groups. `ending` is the error suffix if either is missing.
 fn find_group<'c>(
     context: &'c mut KeyContext<'_>,
     key: &[u8],
     name: &[u8],
     ending: &str,
-) -> Result<(&'c Stream, &'c stream::Group), CommandError> {
+) -> Result<(&'c Stream, &'c stream::ConsumerGroup), CommandError> {
     let found = context.find::<Stream>(key)?.and_then(|stream| Some((stream, stream.groups().get(name)?)));
     found.ok_or_else(|| no_key_or_group(key, name, ending))
 }
@@ -94,7 +93,7 @@ fn no_group(key: &[u8], group: &[u8]) -> CommandError {
     CommandError::owned(format!("NOGROUP No such consumer group '{group}' for key name '{key}'"))
 }
 
-/// Returns the error for options that a subcommand does not take.
+/// Returns the error for unsupported subcommand options.
 fn wrong_options(container: &str, args: Args<'_>) -> CommandError {
     let name = String::from_utf8_lossy(args.at(1));
     CommandError::owned(format!(
@@ -102,19 +101,19 @@ fn wrong_options(container: &str, args: Args<'_>) -> CommandError {
     ))
 }
 
-fn answer_help(lines: &[&str], reply: &mut Reply<'_>) -> Done {
+fn reply_help(lines: &[&str], reply: &mut Reply<'_>) -> CommandResult {
     reply.array(lines.len());
     lines.iter().for_each(|line| reply.simple(line));
     Ok(())
 }
 
-fn answer_number(number: u64, reply: &mut Reply<'_>) {
+fn reply_number(number: u64, reply: &mut Reply<'_>) {
     reply.int(i64::try_from(number).unwrap_or(i64::MAX));
 }
 
-fn answer_entry(entry: Entry<'_>, reply: &mut Reply<'_>) {
+fn reply_entry(entry: StreamEntry<'_>, reply: &mut Reply<'_>) {
     reply.array(2);
-    answer_id(entry.id, reply);
+    reply_id(entry.id, reply);
     reply.array(entry.fields.len() * 2);
     for (name, value) in entry.fields {
         reply.bulk(name);
@@ -122,27 +121,27 @@ fn answer_entry(entry: Entry<'_>, reply: &mut Reply<'_>) {
     }
 }
 
-fn answer_id(id: StreamId, reply: &mut Reply<'_>) {
+fn reply_id(id: StreamId, reply: &mut Reply<'_>) {
     let mut text = [0; StreamId::TEXT_BYTES_MAX];
-    reply.bulk(id.text(&mut text));
+    reply.bulk(id.format_into(&mut text));
 }
 
-/// Replies with entries. Their number is known only after all of them were read.
-fn answer_entries<'s>(entries: impl Iterator<Item = Entry<'s>>, reply: &mut Reply<'_>) {
-    let entries: Vec<Entry<'s>> = entries.collect();
+/// Replies with entries whose count is unknown until all have been read.
+fn reply_entries<'s>(entries: impl Iterator<Item = StreamEntry<'s>>, reply: &mut Reply<'_>) {
+    let entries: Vec<StreamEntry<'s>> = entries.collect();
     reply.array(entries.len());
-    entries.into_iter().for_each(|entry| answer_entry(entry, reply));
+    entries.into_iter().for_each(|entry| reply_entry(entry, reply));
 }
 
-fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    answer_number(context.find(args.at(1))?.map_or(0, Stream::len), reply);
+fn xlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    reply_number(context.find(args.at(1))?.map_or(0, Stream::len), reply);
     Ok(())
 }
 
-fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let mut removed = 0;
     if let Some(stream) = context.find_mut::<Stream>(args.at(1))? {
-        // All ids are checked before the first entry is removed.
+        // Validate all IDs before removing any entries.
         for at in 2..args.len() {
             id(args, at, 0)?;
         }
@@ -151,13 +150,13 @@ fn xdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> 
         }
     }
     if removed > 0 {
-        context.changed(args.at(1));
+        context.mark_changed(args.at(1));
     }
     reply.count(removed);
     Ok(())
 }
 
-fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let last_id = id(args, 2, 0)?;
     let (mut entries_added, mut max_deleted) = (None, None);
     let mut at = 3;
@@ -181,15 +180,15 @@ fn xsetid(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -
         at += 2;
     }
     let stream: &mut Stream = context.find_mut(args.at(1))?.ok_or(CommandError::NoSuchKey)?;
-    check_past(stream, last_id, entries_added)?;
-    stream.set_past(last_id, entries_added, max_deleted);
-    context.changed(args.at(1));
+    validate_metadata(stream, last_id, entries_added)?;
+    stream.set_metadata(last_id, entries_added, max_deleted);
+    context.mark_changed(args.at(1));
     reply.ok();
     Ok(())
 }
 
-/// Checks the new past of a stream (XSETID) against its entries.
-fn check_past(stream: &Stream, last_id: StreamId, entries_added: Option<u64>) -> Done {
+/// Validates XSETID's new metadata against the stream's entries.
+fn validate_metadata(stream: &Stream, last_id: StreamId, entries_added: Option<u64>) -> CommandResult {
     let top = stream.last().map(|entry| entry.id);
     let fault = match () {
         () if top.is_some_and(|top| last_id < top) => {

@@ -1,27 +1,27 @@
-//! XACK and XPENDING: entries that were delivered and are not acknowledged.
+//! XACK and XPENDING: delivered but unacknowledged entries.
 
 use super::read::interval;
-use super::{Done, answer_id, answer_number, find_group, id};
+use super::{CommandResult, reply_id, reply_number, find_group, id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{Group, Pending, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, PendingEntry, StreamId};
 
-pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let acknowledge = |group: &mut Group| -> Result<usize, CommandError> {
-        // All ids are checked before the first entry is acknowledged.
+pub(super) fn xack(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let acknowledge = |group: &mut ConsumerGroup| -> Result<usize, CommandError> {
+        // Validate all IDs before acknowledging any entries.
         let ids = (3..args.len()).map(|at| id(args, at, 0)).collect::<Result<Vec<_>, _>>()?;
         Ok(ids.into_iter().filter(|id| group.acknowledge(*id)).count())
     };
     let stream = context.find_mut::<Stream>(args.at(1))?;
-    let count = stream.and_then(|stream| stream.change_group(args.at(2), acknowledge)).unwrap_or(Ok(0))?;
+    let count = stream.and_then(|stream| stream.modify_group(args.at(2), acknowledge)).unwrap_or(Ok(0))?;
     if count > 0 {
-        context.changed_unwatched(args.at(1));
+        context.mark_changed_unwatched(args.at(1));
     }
     reply.count(count);
     Ok(())
 }
 
-pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() == 3 {
         summary(find_group(context, args.at(1), args.at(2), "")?.1, reply);
         return Ok(());
@@ -37,8 +37,8 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     let (start, end) = interval(args.at(at), args.at(at + 1))?;
     let (now_ms, idle_ms) = (context.now_ms(), u64::try_from(idle_ms).unwrap_or(0));
     let (_, group) = find_group(context, args.at(1), args.at(2), "")?;
-    let idle = |pending: &Pending| now_ms.saturating_sub(pending.delivered_ms);
-    let from_start: Box<dyn Iterator<Item = (&StreamId, &Pending)>> = match args.get(at + 3) {
+    let idle = |pending: &PendingEntry| now_ms.saturating_sub(pending.delivered_ms);
+    let from_start: Box<dyn Iterator<Item = (&StreamId, &PendingEntry)>> = match args.get(at + 3) {
         None => Box::new(group.pending().range(start..)),
         Some(name) => {
             let consumer = group.consumers().get(name).into_iter();
@@ -51,21 +51,21 @@ pub(super) fn xpending(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut
     reply.array(found.len());
     for (id, pending) in found {
         reply.array(4);
-        answer_id(*id, reply);
+        reply_id(*id, reply);
         reply.bulk(&pending.consumer);
-        answer_number(idle(pending), reply);
-        answer_number(pending.deliveries, reply);
+        reply_number(idle(pending), reply);
+        reply_number(pending.deliveries, reply);
     }
     Ok(())
 }
 
-/// Replies with the number of pending entries, their lowest and highest id, and the number for each consumer.
-fn summary(group: &Group, reply: &mut Reply<'_>) {
+/// Replies with the pending count, the lowest and highest IDs, and per-consumer counts.
+fn summary(group: &ConsumerGroup, reply: &mut Reply<'_>) {
     reply.array(4);
     reply.count(group.pending().len());
     for end in [group.pending().first_key_value(), group.pending().last_key_value()] {
         match end {
-            Some((id, _)) => answer_id(*id, reply),
+            Some((id, _)) => reply_id(*id, reply),
             None => reply.null(),
         }
     }

@@ -2,12 +2,12 @@
 
 use std::ops::Range;
 
-use super::{Done, INVALID_ID, answer_entries, id};
-use crate::command::{Args, CommandError, KeyContext, Reply, Request};
+use super::{CommandResult, INVALID_ID, reply_entries, id};
+use crate::command::{Args, CommandError, KeyContext, Reply, OwnedRequest};
 use crate::keyspace::value::Stream;
 use crate::keyspace::value::stream::StreamId;
 
-/// Parses one end of a range: an id, `-` or `+`. `(` before an id excludes it, which the second result says.
+/// Parses a range bound: an ID, `-` or `+`. Also returns whether a leading `(` makes it exclusive.
 pub(super) fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), CommandError> {
     match text {
         b"-" => Ok((StreamId::MIN, false)),
@@ -19,7 +19,7 @@ pub(super) fn bound(text: &[u8], missing: u64) -> Result<(StreamId, bool), Comma
     }
 }
 
-/// Parses both ends of a range. Returns the first and the last id that belong to it.
+/// Parses both range bounds. Returns the first and last IDs, inclusive.
 pub(super) fn interval(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId), CommandError> {
     let (start, start_exclusive) = bound(start, 0)?;
     let start = if start_exclusive { start.next() } else { Some(start) };
@@ -30,7 +30,7 @@ pub(super) fn interval(start: &[u8], end: &[u8]) -> Result<(StreamId, StreamId),
     Ok((start, end))
 }
 
-fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> Done {
+fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mut Reply<'_>) -> CommandResult {
     let (low, high) = if reverse { (3, 2) } else { (2, 3) };
     let (start, end) = interval(args.at(low), args.at(high))?;
     let mut count = None;
@@ -49,41 +49,41 @@ fn range(context: &mut KeyContext<'_>, args: Args<'_>, reverse: bool, reply: &mu
     let most = count.unwrap_or(usize::MAX);
     match () {
         () if most == 0 => reply.null_array(),
-        () if reverse => answer_entries(stream.range_back(start, end).take(most), reply),
-        () => answer_entries(stream.range(start, end).take(most), reply),
+        () if reverse => reply_entries(stream.range_rev(start, end).take(most), reply),
+        () => reply_entries(stream.range(start, end).take(most), reply),
     }
     Ok(())
 }
 
-pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     range(context, args, false, reply)
 }
 
-pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn xrevrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     range(context, args, true, reply)
 }
 
 /// Arguments of XREAD and XREADGROUP.
-pub(super) struct Query {
-    /// Most entries of each stream; 0 means no limit.
+pub(super) struct StreamReadQuery {
+    /// Maximum entries per stream; 0 means no limit.
     count: usize,
-    /// `None` if the command must not wait. Otherwise the timeout, milliseconds, where `None` means forever.
+    /// `None` if non-blocking. Otherwise the timeout in milliseconds, where `None` means forever.
     pub(super) block: Option<Option<u64>>,
-    /// Index of the first key. The ids follow after the keys.
+    /// Index of the first key. The IDs follow the keys.
     first: usize,
     /// Number of keys.
     pub(super) streams: usize,
-    /// Index of the name of the group. That of the consumer follows.
+    /// Index of the group name. The consumer name follows.
     pub(super) group: Option<usize>,
     /// False with NOACK.
     pub(super) acknowledges: bool,
 }
 
-impl Query {
+impl StreamReadQuery {
     /// Parses the arguments. `in_group` is true for XREADGROUP.
-    pub(super) fn parse(args: Args<'_>, in_group: bool) -> Result<Query, CommandError> {
+    pub(super) fn parse(args: Args<'_>, in_group: bool) -> Result<StreamReadQuery, CommandError> {
         let mut query =
-            Query { count: 0, block: None, first: 0, streams: 0, group: None, acknowledges: true };
+            StreamReadQuery { count: 0, block: None, first: 0, streams: 0, group: None, acknowledges: true };
         let mut at = 1;
         while at < args.len() {
             let more = args.len() - 1 - at;
@@ -128,19 +128,18 @@ impl Query {
         self.first..self.first + self.streams
     }
 
-    /// Returns the most entries of each stream.
-    pub(super) fn most(&self) -> usize {
+    /// Returns the maximum entries per stream.
+    pub(super) fn max_entries(&self) -> usize {
         if self.count == 0 { usize::MAX } else { self.count }
     }
 
-    /// Returns the ids after which entries are wanted. `$` is the last id of the stream now, and `+` the id
-    /// before it.
+    /// Returns the IDs to read after. `$` is the stream's current last ID, and `+` is the one before it.
     fn ids(&self, context: &mut KeyContext<'_>, args: Args<'_>) -> Result<Vec<StreamId>, CommandError> {
         let mut ids = Vec::with_capacity(self.streams);
         for key in self.keys() {
             let at = key + self.streams;
             let last = context.find::<Stream>(args.at(key)).map(|stream| stream.map(Stream::last_id));
-            let last = context.or_pass_over(last)?;
+            let last = context.skip_wrong_type_if_unblocked(last)?;
             ids.push(match args.at(at) {
                 b"$" => last.unwrap_or(StreamId::MIN),
                 b"+" => last.and_then(StreamId::previous).unwrap_or(StreamId::MIN),
@@ -170,7 +169,7 @@ pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
             let streams = (args.len() - at - 1) / 2;
             return (at + 1..=at + streams).for_each(found);
         }
-        // The argument of an option may be any word, even STREAMS.
+        // An option's value can be anything, even STREAMS.
         at += match () {
             () if args.is(at, "group") => 3,
             () if args.is(at, "block") || args.is(at, "count") => 2,
@@ -179,8 +178,8 @@ pub(super) fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     }
 }
 
-pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let query = Query::parse(args, false)?;
+pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let query = StreamReadQuery::parse(args, false)?;
     let ids = query.ids(context, args)?;
     let mut ready = Vec::with_capacity(query.streams);
     for (key, id) in query.keys().zip(&ids) {
@@ -189,7 +188,7 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
             let start = id.next()?;
             stream?.range(start, StreamId::MAX).next().map(|_| (key, start))
         });
-        ready.extend(context.or_pass_over(start)?);
+        ready.extend(context.skip_wrong_type_if_unblocked(start)?);
     }
     if ready.is_empty() {
         match query.block {
@@ -198,36 +197,36 @@ pub(super) fn xread(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Re
         }
         return Ok(());
     }
-    context.reads(false);
-    answer_streams(ready.len(), reply);
+    context.count_lookups(false);
+    begin_streams_reply(ready.len(), reply);
     for (key, start) in ready {
-        answer_key(args.at(key), reply);
+        reply_stream_key(args.at(key), reply);
         if let Some(stream) = context.find::<Stream>(args.at(key))? {
-            answer_entries(stream.range(start, StreamId::MAX).take(query.most()), reply);
+            reply_entries(stream.range(start, StreamId::MAX).take(query.max_entries()), reply);
         }
     }
     Ok(())
 }
 
-/// Begins the reply of XREAD or XREADGROUP. [`answer_key`] and entries must follow for this many streams.
-pub(super) fn answer_streams(streams: usize, reply: &mut Reply<'_>) {
+/// Starts an XREAD or XREADGROUP reply. Must be followed by [`reply_stream_key`] and entries for each stream.
+pub(super) fn begin_streams_reply(streams: usize, reply: &mut Reply<'_>) {
     if reply.resp3() { reply.map(streams) } else { reply.array(streams) }
 }
 
-/// Begins the part of one stream in such a reply.
-pub(super) fn answer_key(key: &[u8], reply: &mut Reply<'_>) {
+/// Starts one stream's section of the reply.
+pub(super) fn reply_stream_key(key: &[u8], reply: &mut Reply<'_>) {
     if !reply.resp3() {
         reply.array(2);
     }
     reply.key(key);
 }
 
-/// Waits for new entries. The waiting request contains an id for each `$`, because `$` means the last id when
-/// the command came.
-fn wait(context: &mut KeyContext<'_>, args: Args<'_>, query: &Query, ids: &[StreamId], timeout: Option<u64>) {
+/// Blocks for new entries. Each `$` is replaced with a concrete ID, because it means the last ID when the
+/// command arrived.
+fn wait(context: &mut KeyContext<'_>, args: Args<'_>, query: &StreamReadQuery, ids: &[StreamId], timeout: Option<u64>) {
     let ids: Vec<String> = ids.iter().map(StreamId::to_string).collect();
     let words: Vec<&[u8]> =
         args.from(0).take(query.first + query.streams).chain(ids.iter().map(String::as_bytes)).collect();
-    let again = Request::of(words.into_iter());
+    let again = OwnedRequest::from_words(words.into_iter());
     context.block_on_keys(query.keys().map(|at| args.at(at)), timeout, Some(again));
 }

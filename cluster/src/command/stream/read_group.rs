@@ -1,63 +1,63 @@
-//! XREADGROUP: a consumer reads new entries, or its pending ones again.
+//! XREADGROUP: a consumer reads new entries or rereads its pending ones.
 
 use std::ops::Bound;
 
 use super::delivery::Delivery;
-use super::read::{Query, answer_key, answer_streams};
-use super::{Done, answer_entries, answer_entry, answer_id, find_group, id};
+use super::read::{StreamReadQuery, reply_stream_key, begin_streams_reply};
+use super::{CommandResult, reply_entries, reply_entry, reply_id, find_group, id};
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::value::Stream;
-use crate::keyspace::value::stream::{Group, StreamId};
+use crate::keyspace::value::stream::{ConsumerGroup, StreamId};
 
-/// End of the error for a missing key or group.
+/// Error suffix for a missing key or group.
 const IN_XREADGROUP: &str = " in XREADGROUP with GROUP option";
 
-/// The entries that a consumer wants of one stream.
+/// The entries a consumer requests from one stream.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Wanted {
-    /// `>`: those that the group has not read.
+enum ReadMode {
+    /// `>`: entries the group has not read.
     New,
-    /// Its own pending entries after this id.
+    /// The consumer's pending entries after this ID.
     History(StreamId),
 }
 
-impl Wanted {
-    fn parse(args: Args<'_>, at: usize) -> Result<Wanted, CommandError> {
+impl ReadMode {
+    fn parse(args: Args<'_>, at: usize) -> Result<ReadMode, CommandError> {
         match args.at(at) {
-            b">" => Ok(Wanted::New),
+            b">" => Ok(ReadMode::New),
             &[sign @ (b'$' | b'+')] => Err(CommandError::owned(format!(
                 "ERR The {0} ID is meaningless in the context of XREADGROUP: you want to read the history of \
                  this consumer by specifying a proper ID, or use the > ID to get new messages. The {0} ID \
                  would just return an empty result set.",
                 char::from(sign)
             ))),
-            _ => id(args, at, 0).map(Wanted::History),
+            _ => id(args, at, 0).map(ReadMode::History),
         }
     }
 }
 
-pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let query = Query::parse(args, true)?;
+pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let query = StreamReadQuery::parse(args, true)?;
     let at = query.group.ok_or(CommandError::text("ERR Missing GROUP option for XREADGROUP"))?;
     let (name, consumer, now_ms) = (args.at(at), args.at(at + 1), context.now_ms());
-    // All streams are checked before the first one changes.
+    // Validate all streams before modifying any.
     let mut wishes = Vec::with_capacity(query.streams);
-    context.reads(true);
+    context.count_lookups(true);
     for key in query.keys() {
         find_group(context, args.at(key), name, IN_XREADGROUP)?;
-        wishes.push((args.at(key), Wanted::parse(args, key + query.streams)?));
+        wishes.push((args.at(key), ReadMode::parse(args, key + query.streams)?));
     }
-    context.reads(false);
+    context.count_lookups(false);
     let mut found = Vec::new();
     for (key, wanted) in wishes {
         let (stream, group) = find_group(context, key, name, IN_XREADGROUP)?;
         let mut delivery = Delivery::new([key, name, consumer], group, now_ms);
         let ids = match wanted {
-            Wanted::New => new_entries(stream, group, &query, &mut delivery),
-            Wanted::History(after) => history(stream, group, (consumer, after), query.most(), &mut delivery),
+            ReadMode::New => deliver_new(stream, group, &query, &mut delivery),
+            ReadMode::History(after) => redeliver_pending(stream, group, (consumer, after), query.max_entries(), &mut delivery),
         };
         delivery.commit(context)?;
-        if wanted != Wanted::New || !ids.is_empty() {
+        if wanted != ReadMode::New || !ids.is_empty() {
             found.push((key, wanted, ids));
         }
     }
@@ -70,24 +70,24 @@ pub(super) fn xreadgroup(context: &mut KeyContext<'_>, args: Args<'_>, reply: &m
         }
         return Ok(());
     }
-    answer_streams(found.len(), reply);
+    begin_streams_reply(found.len(), reply);
     for (key, wanted, ids) in found {
-        answer_key(key, reply);
+        reply_stream_key(key, reply);
         let (stream, _) = find_group(context, key, name, IN_XREADGROUP)?;
         match (wanted, ids.first()) {
-            (Wanted::New, Some(first)) => {
-                answer_entries(stream.range(*first, StreamId::MAX).take(ids.len()), reply);
+            (ReadMode::New, Some(first)) => {
+                reply_entries(stream.range(*first, StreamId::MAX).take(ids.len()), reply);
             }
-            _ => answer_history(stream, &ids, reply),
+            _ => reply_history(stream, &ids, reply),
         }
     }
     Ok(())
 }
 
-/// Delivers entries that the group has not read. Returns their ids.
-fn new_entries(stream: &Stream, group: &Group, query: &Query, delivery: &mut Delivery<'_>) -> Vec<StreamId> {
+/// Delivers entries that the group has not read. Returns their IDs.
+fn deliver_new(stream: &Stream, group: &ConsumerGroup, query: &StreamReadQuery, delivery: &mut Delivery<'_>) -> Vec<StreamId> {
     let entries = group.last_id.next().into_iter().flat_map(|start| stream.range(start, StreamId::MAX));
-    let ids: Vec<StreamId> = entries.take(query.most()).map(|entry| entry.id).collect();
+    let ids: Vec<StreamId> = entries.take(query.max_entries()).map(|entry| entry.id).collect();
     if let Some(last) = ids.last() {
         delivery.last_id = *last;
         delivery.entries_read = stream.entries_read_after(group, &ids);
@@ -99,11 +99,10 @@ fn new_entries(stream: &Stream, group: &Group, query: &Query, delivery: &mut Del
     ids
 }
 
-/// Delivers the pending entries of a consumer again. Returns their ids, also of those that the stream has
-/// lost.
-fn history(
+/// Redelivers a consumer's pending entries. Returns their IDs, including those deleted from the stream.
+fn redeliver_pending(
     stream: &Stream,
-    group: &Group,
+    group: &ConsumerGroup,
     (consumer, after): (&[u8], StreamId),
     most: usize,
     delivery: &mut Delivery<'_>,
@@ -117,15 +116,15 @@ fn history(
     ids
 }
 
-/// Replies with pending entries. One that the stream has lost has null in place of its fields.
-fn answer_history(stream: &Stream, ids: &[StreamId], reply: &mut Reply<'_>) {
+/// Replies with pending entries. Deleted entries have null instead of fields.
+fn reply_history(stream: &Stream, ids: &[StreamId], reply: &mut Reply<'_>) {
     reply.array(ids.len());
     for id in ids {
         match stream.entry(*id) {
-            Some(entry) => answer_entry(entry, reply),
+            Some(entry) => reply_entry(entry, reply),
             None => {
                 reply.array(2);
-                answer_id(*id, reply);
+                reply_id(*id, reply);
                 reply.null_array();
             }
         }

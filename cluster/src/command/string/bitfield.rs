@@ -1,21 +1,21 @@
-//! BITFIELD: integers of any width inside a string.
+//! BITFIELD: arbitrary-width integers within a string.
 
 use std::ops::RangeInclusive;
 
-use super::bits::place_of_bit;
+use super::bits::parse_bit_offset;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Width of an integer, and true if it has a sign.
+/// An integer's width and signedness.
 #[derive(Clone, Copy)]
 struct Width {
     signed: bool,
-    /// Bits, 1 to 64, or 63 without a sign.
+    /// Width in bits: 1 to 64, or up to 63 if unsigned.
     bits: usize,
 }
 
-/// Handling of a number that does not fit.
+/// Overflow behavior.
 #[derive(Clone, Copy)]
 enum Overflow {
     Wrap,
@@ -29,10 +29,10 @@ enum Change {
     Add(i64),
 }
 
-/// One operation. It only reads if `change` is `None`.
+/// A single operation. Read-only if `change` is `None`.
 struct Operation {
     width: Width,
-    /// Offset of its highest bit in the string.
+    /// Offset of the most significant bit in the string.
     offset: usize,
     change: Option<Change>,
     overflow: Overflow,
@@ -43,8 +43,8 @@ struct Operation {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if an operation is malformed or out of
-/// range.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a malformed or out-of-range
+/// operation.
 pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     let changes = operations.iter().filter(|operation| operation.change.is_some());
@@ -69,8 +69,7 @@ pub fn bitfield(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if an operation is malformed, or would
-/// write.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a malformed or write operation.
 pub fn bitfield_ro(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let operations = parse(&args)?;
     if operations.iter().any(|operation| operation.change.is_some()) {
@@ -115,8 +114,8 @@ fn parse(args: &Args<'_>) -> Result<Vec<Operation>> {
         let width = Width::parse(args.at(at + 1))?;
         let offset = match args.at(at + 2) {
             // The offset is a multiple of this width.
-            [b'#', index @ ..] => place_of_bit(index, width.bits)?,
-            offset => place_of_bit(offset, 1)?,
+            [b'#', index @ ..] => parse_bit_offset(index, width.bits)?,
+            offset => parse_bit_offset(offset, 1)?,
         };
         let change = match change {
             None => None,
@@ -144,7 +143,7 @@ impl Width {
         ))
     }
 
-    /// Returns the range of numbers that fit.
+    /// Returns the representable range.
     fn range(self) -> RangeInclusive<i128> {
         if self.signed {
             let half = 1_i128 << (self.bits - 1);
@@ -154,19 +153,19 @@ impl Width {
         }
     }
 
-    /// Returns the number with the lowest bits of `number`.
-    fn wrapped(self, number: i128) -> i128 {
+    /// Wraps `number` to this width.
+    fn wrap(self, number: i128) -> i128 {
         let low = number & ((1_i128 << self.bits) - 1);
         if self.signed && low >> (self.bits - 1) == 1 { low - (1_i128 << self.bits) } else { low }
     }
 
-    /// Reads the number at this bit of a string. Bits beyond the end are zero.
+    /// Reads the integer at a bit offset. Bits past the end are zero.
     fn load(self, bytes: &[u8], offset: usize) -> i128 {
         let bit = |at: usize| bytes.get(at >> 3).map_or(0, |byte| i128::from(byte >> (7 - (at & 7)) & 1));
-        self.wrapped((offset..offset + self.bits).fold(0, |number, at| number << 1 | bit(at)))
+        self.wrap((offset..offset + self.bits).fold(0, |number, at| number << 1 | bit(at)))
     }
 
-    /// Writes a number at this bit of a string, which must be long enough.
+    /// Writes an integer at a bit offset. The string must be long enough.
     fn store(self, bytes: &mut [u8], offset: usize, number: i128) {
         for (place, at) in (offset..offset + self.bits).enumerate() {
             let (bit, shift) = ((number >> (self.bits - 1 - place) & 1) as u8, 7 - (at & 7));
@@ -176,13 +175,12 @@ impl Width {
 }
 
 impl Operation {
-    /// Runs the operation and returns its result. Returns `None`, and changes nothing, if the number does not
-    /// fit.
+    /// Runs the operation and returns its result. On overflow, returns `None` and changes nothing.
     fn run(&self, bytes: &mut [u8]) -> Option<i64> {
         let old = self.width.load(bytes, self.offset);
         let Some(change) = self.change else { return Some(old as i64) };
         let wanted = match change {
-            // As in Redis, a negative number becomes a very large one if the integer has no sign.
+            // As in Redis, a negative value becomes a very large one for unsigned types.
             Change::Set(number) if !self.width.signed => i128::from(number as u64),
             Change::Set(number) => i128::from(number),
             Change::Add(more) => old + i128::from(more),
@@ -190,7 +188,7 @@ impl Operation {
         let range = self.width.range();
         let new = match self.overflow {
             _ if range.contains(&wanted) => wanted,
-            Overflow::Wrap => self.width.wrapped(wanted),
+            Overflow::Wrap => self.width.wrap(wanted),
             Overflow::Saturate => wanted.clamp(*range.start(), *range.end()),
             Overflow::Fail => return None,
         };

@@ -1,20 +1,20 @@
-//! Bits of a string. Bit 0 is the highest one of the first byte.
+//! Bit operations on strings. Bit 0 is the first byte's most significant bit.
 
 use shared::limits::BULK_BYTES_MAX;
 
-use super::range::{clamped, is_backwards};
+use super::range::{clamped_span, is_backwards};
 use crate::command::args::parse_int;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::{Deadline, NEVER};
+use crate::keyspace::entry::{KeyExpiry, NEVER};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
 fn offset(args: &Args<'_>) -> Result<usize> {
-    place_of_bit(args.at(2), 1)
+    parse_bit_offset(args.at(2), 1)
 }
 
 /// Parses a bit offset, in units of `unit` bits.
-pub(super) fn place_of_bit(word: &[u8], unit: usize) -> Result<usize> {
+pub(super) fn parse_bit_offset(word: &[u8], unit: usize) -> Result<usize> {
     let number = parse_int(word).and_then(|number| usize::try_from(number).ok());
     let fits = number.and_then(|number| number.checked_mul(unit)).filter(|bit| bit >> 3 < BULK_BYTES_MAX);
     fits.ok_or(CommandError::text("ERR bit offset is not an integer or out of range"))
@@ -24,7 +24,7 @@ pub(super) fn place_of_bit(word: &[u8], unit: usize) -> Result<usize> {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the offset is out of range, or the
+/// [`CommandError::WrongType`] if the key holds another type. Also fails if the offset is out of range or the
 /// value is not 0 or 1.
 pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
@@ -46,8 +46,8 @@ pub fn setbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the offset is not an integer or out of
-/// range.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer or out-of-range
+/// offset.
 pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let offset = offset(&args)?;
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -55,7 +55,7 @@ pub fn getbit(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// `BITOP AND | OR | XOR | NOT destination key…`: shorter strings are filled up with zeros.
+/// `BITOP AND | OR | XOR | NOT destination key…`: shorter strings are zero-padded.
 ///
 /// # Errors
 ///
@@ -71,7 +71,7 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
         }
         () => return Err(CommandError::Syntax),
     };
-    context.reads(true);
+    context.count_lookups(true);
     let mut sources = Vec::with_capacity(args.len() - 3);
     for key in args.from(3) {
         sources.push(context.string(key)?.unwrap_or_default().to_vec());
@@ -86,15 +86,15 @@ pub fn bitop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     if combined.is_empty() {
         context.remove(args.at(2));
     } else {
-        context.set_string(args.at(2), &combined, Deadline::At(NEVER));
-        // As in Redis, the encoding is `raw`, also for short results.
+        context.set_string(args.at(2), &combined, KeyExpiry::At(NEVER));
+        // As in Redis, the encoding is `raw` even for short results.
         context.edit_string(args.at(2), 0, |_| ((), false))?;
     }
     reply.count(len);
     Ok(())
 }
 
-/// Returns true if the argument with this index says BIT, and false for BYTE or if it is missing.
+/// Returns true if the argument at `index` is BIT, and false if it is BYTE or missing.
 fn by_bit(args: &Args<'_>, index: usize) -> Result<bool> {
     match args.get(index) {
         None => Ok(false),
@@ -104,19 +104,19 @@ fn by_bit(args: &Args<'_>, index: usize) -> Result<bool> {
     }
 }
 
-/// Returns the bits from `start` to `end`, both included, of a string of `len` bytes.
-fn bits(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops::Range<usize>> {
+/// Returns the bit range from `start` to `end`, inclusive, in a string of `len` bytes.
+fn bit_range(start: i64, end: i64, by_bit: bool, len: usize) -> Option<std::ops::Range<usize>> {
     if by_bit {
-        return clamped(start, end, len * 8);
+        return clamped_span(start, end, len * 8);
     }
-    clamped(start, end, len).map(|bytes| bytes.start * 8..bytes.end * 8)
+    clamped_span(start, end, len).map(|bytes| bytes.start * 8..bytes.end * 8)
 }
 
 /// `BITCOUNT key [start [end [BYTE | BIT]]]`
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the key exists and the range is
+/// [`CommandError::WrongType`] if the key holds another type. Also fails if the key exists and the range is
 /// malformed.
 pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     // As in Redis, a missing key gives 0 before the other arguments are checked.
@@ -128,7 +128,7 @@ pub fn bitcount(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
         2 => Some(0..value.len() * 8),
         3..=5 => {
             let (start, end) = (args.int(2)?, if args.len() > 3 { args.int(3)? } else { -1 });
-            if is_backwards(start, end) { None } else { bits(start, end, by_bit(&args, 4)?, value.len()) }
+            if is_backwards(start, end) { None } else { bit_range(start, end, by_bit(&args, 4)?, value.len()) }
         }
         _ => return Err(CommandError::Syntax),
     };
@@ -149,7 +149,7 @@ fn count(value: &[u8], range: std::ops::Range<usize>) -> usize {
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the bit is not 0 or 1, or the key
+/// [`CommandError::WrongType`] if the key holds another type. Also fails if the bit is not 0 or 1, or the key
 /// exists and the range is malformed.
 pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let bit = match args.int(2)? {
@@ -164,24 +164,24 @@ pub fn bitpos(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
         return Err(CommandError::Syntax);
     }
     let range = if args.len() == 3 {
-        bits(0, -1, false, value.len())
+        bit_range(0, -1, false, value.len())
     } else {
         let (start, by_bit) = (args.int(3)?, by_bit(&args, 5)?);
-        bits(start, if args.len() > 4 { args.int(4)? } else { -1 }, by_bit, value.len())
+        bit_range(start, if args.len() > 4 { args.int(4)? } else { -1 }, by_bit, value.len())
     };
     let Some(range) = range else {
         reply.int(-1);
         return Ok(());
     };
     let end_given = args.len() > 4;
-    let found = first(value, range.clone(), bit);
-    // Without an end, zeros follow the string forever.
+    let found = find_first_bit(value, range.clone(), bit);
+    // With no explicit end, the string is treated as zero-padded.
     let beyond = if !bit && !end_given { value.len() as i64 * 8 } else { -1 };
     reply.int(found.map_or(beyond, |at| at as i64));
     Ok(())
 }
 
-fn first(value: &[u8], range: std::ops::Range<usize>, bit: bool) -> Option<usize> {
+fn find_first_bit(value: &[u8], range: std::ops::Range<usize>, bit: bool) -> Option<usize> {
     let mut at = range.start;
     while at < range.end {
         let byte = if bit { value[at >> 3] } else { !value[at >> 3] };
@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counting_and_finding_agree_with_bit_by_bit() {
+    fn count_and_search_match_naive_implementation() {
         let value = [0b1010_0101, 0x00, 0xFF, 0b0000_0001];
         let bit = |at: usize| value[at >> 3] >> (7 - (at & 7)) & 1 == 1;
         for start in 0..32 {
@@ -215,7 +215,7 @@ mod tests {
                 );
                 for wanted in [true, false] {
                     let slow = range.clone().find(|&at| bit(at) == wanted);
-                    assert_eq!(first(&value, range.clone(), wanted), slow, "{range:?}");
+                    assert_eq!(find_first_bit(&value, range.clone(), wanted), slow, "{range:?}");
                 }
             }
         }

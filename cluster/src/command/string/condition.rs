@@ -1,6 +1,6 @@
-//! Conditions on the value of a string, for optimistic locking: `SET … IFEQ`, DELIFEQ, DELEX and DIGEST.
+//! Conditions on string values, for optimistic locking: `SET … IFEQ`, DELIFEQ, DELEX and DIGEST.
 //!
-//! The log gets a plain SET or DEL, so a replica never decides a condition again.
+//! Logged as a plain SET or DEL, so replicas never reevaluate the condition.
 
 use twox_hash::XxHash3_64;
 
@@ -8,21 +8,21 @@ use crate::command::{Args, CommandError, KeyContext, Reply};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Length of a digest, hexadecimal digits.
+/// Digest length in hex digits.
 const DIGEST_DIGITS: usize = 16;
 
-/// A comparison with the present value of a key.
+/// A comparison against a key's current value.
 #[derive(Clone, Copy)]
 pub(super) struct Condition<'a> {
-    /// A value, or the digest of one.
+    /// A value or its digest.
     operand: &'a [u8],
     by_digest: bool,
-    /// True if the condition holds for equal values, false if it holds for different ones.
+    /// True to test for equality, false for inequality.
     wants_equal: bool,
 }
 
 impl<'a> Condition<'a> {
-    /// Parses `IFEQ`, `IFNE`, `IFDEQ` or `IFDNE` at this index, with the argument after it.
+    /// Parses `IFEQ`, `IFNE`, `IFDEQ` or `IFDNE` at `at`, along with its operand.
     pub(super) fn parse(args: &Args<'a>, at: usize) -> Option<Condition<'a>> {
         let (by_digest, wants_equal) = match () {
             () if args.is(at, "ifeq") => (false, true),
@@ -48,12 +48,12 @@ impl<'a> Condition<'a> {
     }
 }
 
-/// Returns the digest of a value as in Redis 8.4: its XXH3 hash of 64 bits, in hexadecimal.
+/// Returns a value's digest as in Redis 8.4: its 64-bit XXH3 hash, in hex.
 pub fn digest_of(value: &[u8]) -> String {
     format!("{:0DIGEST_DIGITS$x}", XxHash3_64::oneshot(value))
 }
 
-/// Returns true if a text has the form of a digest.
+/// Returns true if `text` is a well-formed digest.
 pub fn is_digest(text: &[u8]) -> bool {
     text.len() == DIGEST_DIGITS && text.iter().all(u8::is_ascii_hexdigit)
 }
@@ -84,7 +84,7 @@ pub fn delifeq(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'
 ///
 /// # Errors
 ///
-/// The condition is malformed, or there is one and the key holds another type.
+/// The condition is malformed, or a condition is given and the key holds another type.
 pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     const INVALID: CommandError =
         CommandError::text("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
@@ -103,7 +103,7 @@ pub fn delex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 fn remove(context: &mut KeyContext<'_>, key: &[u8]) -> bool {
     let existed = context.remove(key);
     if existed {
-        context.effect(&[b"DEL", key]);
+        context.log_effect(&[b"DEL", key]);
     }
     existed
 }

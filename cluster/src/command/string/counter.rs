@@ -1,11 +1,11 @@
-//! Commands on strings that contain numbers.
+//! Numeric string commands.
 
 use shared::resp::write::Digits;
 
 use crate::command::args::parse_int;
 use crate::command::long_double::LongDouble;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::Deadline;
+use crate::keyspace::entry::KeyExpiry;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -13,8 +13,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the value is not an integer, or would
-/// overflow.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or overflow.
 pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, 1)
 }
@@ -23,8 +22,7 @@ pub fn incr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the value is not an integer, or would
-/// overflow.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or overflow.
 pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, -1)
 }
@@ -33,8 +31,8 @@ pub fn decr(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the argument is not an
-/// integer, or the result would overflow.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or argument,
+/// or on overflow.
 pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     add(context, args, reply, args.int(2)?)
 }
@@ -43,8 +41,8 @@ pub fn incrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the argument is not an
-/// integer, or the result would overflow.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on a non-integer value or argument,
+/// or on overflow.
 pub fn decrby(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let decrement = args.int(2)?;
     let negated = decrement.checked_neg().ok_or(CommandError::text("ERR decrement would overflow"))?;
@@ -55,7 +53,7 @@ fn add(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: 
     let new = context.replace_string(args.at(1), |old| {
         let old = old.map_or(Some(0), parse_int).ok_or(CommandError::NotAnInteger)?;
         let new = old.checked_add(by);
-        new.map(Digits::of).ok_or(CommandError::text("ERR increment or decrement would overflow"))
+        new.map(Digits::new).ok_or(CommandError::text("ERR increment or decrement would overflow"))
     })?;
     reply.digits(&new);
     Ok(())
@@ -65,7 +63,7 @@ fn add(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>, by: 
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the value or the increment is not a
+/// [`CommandError::WrongType`] if the key holds another type. Also fails if the value or increment is not a
 /// float, or the sum is not finite.
 pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
@@ -73,8 +71,8 @@ pub fn incrbyfloat(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Rep
     let (old, more) = old.zip(LongDouble::parse(args.at(2))).ok_or(CommandError::NotAFloat)?;
     let infinite = CommandError::text("ERR increment would produce NaN or Infinity");
     let new = old.sum(more).ok_or(infinite)?;
-    context.set_string(key, new.as_bytes(), Deadline::Keep);
-    context.effect(&[b"SET", key, new.as_bytes(), b"KEEPTTL"]);
+    context.set_string(key, new.as_bytes(), KeyExpiry::Keep);
+    context.log_effect(&[b"SET", key, new.as_bytes(), b"KEEPTTL"]);
     reply.bulk(new.as_bytes());
     Ok(())
 }

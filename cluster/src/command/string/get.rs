@@ -1,6 +1,6 @@
-//! Commands that return a string. Some of them also remove the key or change its deadline.
+//! Commands that return a string, optionally removing the key or changing its expiry.
 
-use crate::command::deadline::TimeForm;
+use crate::command::expiry_format::ExpiryFormat;
 use crate::command::{Args, CommandError, KeyContext, Reply};
 use crate::keyspace::entry::NEVER;
 
@@ -22,10 +22,10 @@ pub fn get(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 ///
 /// [`CommandError::WrongType`] if the key holds another type.
 pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.reads(true);
+    context.count_lookups(true);
     reply.bulk_or_null(context.string(args.at(1))?);
     if context.remove(args.at(1)) {
-        context.effect(&[b"DEL", args.at(1)]);
+        context.log_effect(&[b"DEL", args.at(1)]);
     }
     Ok(())
 }
@@ -34,42 +34,42 @@ pub fn getdel(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type. Also if the options or the time are invalid.
+/// [`CommandError::WrongType`] if the key holds another type. Also fails on an invalid option or time.
 pub fn getex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let key = args.at(1);
     let now = context.now_ms();
-    let (form, persists) = match (args.len(), TimeForm::of_option(&args, 2)) {
+    let (form, persists) = match (args.len(), ExpiryFormat::from_option(&args, 2)) {
         (2, _) => (None, false),
         (4, Some(form)) => (Some(form), false),
         _ if (2..args.len()).all(|index| args.is(index, "persist")) => (None, true),
         _ => return Err(CommandError::Syntax),
     };
     // The time is not checked if the key does not exist.
-    context.reads(true);
+    context.count_lookups(true);
     let Some(value) = context.string(key)? else {
         reply.null();
         return Ok(());
     };
     let at = match form {
-        Some(form) => Some(form.positive(&args, 3, now, "getex")?),
+        Some(form) => Some(form.parse_positive(&args, 3, now, "getex")?),
         None => persists.then_some(NEVER),
     };
     reply.bulk(value);
-    context.reads(false);
-    let before = context.deadline(key);
+    context.count_lookups(false);
+    let before = context.expiry(key);
     match (at, before) {
         (None, _) | (_, None) | (Some(NEVER), Some(NEVER)) => {}
         (Some(NEVER), _) => {
-            context.set_deadline(key, NEVER);
-            context.effect(&[b"PERSIST", key]);
+            context.set_expiry(key, NEVER);
+            context.log_effect(&[b"PERSIST", key]);
         }
         (Some(at), _) if at <= now => {
             context.remove(key);
-            context.effect(&[b"DEL", key]);
+            context.log_effect(&[b"DEL", key]);
         }
         (Some(at), _) => {
-            context.set_deadline(key, at);
-            context.effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
+            context.set_expiry(key, at);
+            context.log_effect(&[b"PEXPIREAT", key, at.to_string().as_bytes()]);
         }
     }
     Ok(())

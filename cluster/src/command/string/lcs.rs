@@ -4,12 +4,11 @@ use crate::command::{Args, CommandError, KeyContext, Reply};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Largest table of the algorithm, cells. The command is refused beyond this, because it would hold its lock
-/// for seconds.
+/// Maximum table size in cells. Larger inputs are rejected, because they would hold the lock for seconds.
 const CELLS_MAX: usize = 32 * 1024 * 1024;
 
-/// A common run, as ranges in both strings, ends included.
-struct Run {
+/// A common run, as inclusive ranges in both strings.
+struct CommonRun {
     a: (usize, usize),
     b: (usize, usize),
 }
@@ -46,7 +45,7 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     if (a.len() + 1).saturating_mul(b.len() + 1) > CELLS_MAX {
         return Err(CommandError::text("ERR String too long for LCS"));
     }
-    let (text, runs) = common(&a, b);
+    let (text, runs) = longest_common_subsequence(&a, b);
     if index {
         let runs: Vec<_> = runs.iter().filter(|run| run.a.1 - run.a.0 + 1 >= min).collect();
         reply.map(2);
@@ -73,8 +72,8 @@ pub fn lcs(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Returns the subsequence, and its runs from the last to the first.
-fn common(a: &[u8], b: &[u8]) -> (Vec<u8>, Vec<Run>) {
+/// Returns the subsequence and its runs, last to first.
+fn longest_common_subsequence(a: &[u8], b: &[u8]) -> (Vec<u8>, Vec<CommonRun>) {
     let width = b.len() + 1;
     let mut table = vec![0_u32; (a.len() + 1) * width];
     for i in 1..=a.len() {
@@ -86,14 +85,14 @@ fn common(a: &[u8], b: &[u8]) -> (Vec<u8>, Vec<Run>) {
             };
         }
     }
-    let (mut text, mut runs) = (Vec::new(), Vec::<Run>::new());
+    let (mut text, mut runs) = (Vec::new(), Vec::<CommonRun>::new());
     let (mut i, mut j) = (a.len(), b.len());
     while i > 0 && j > 0 {
         if a[i - 1] == b[j - 1] {
             text.push(a[i - 1]);
             match runs.last_mut() {
                 Some(run) if run.a.0 == i && run.b.0 == j => (run.a.0, run.b.0) = (i - 1, j - 1),
-                _ => runs.push(Run { a: (i - 1, i - 1), b: (j - 1, j - 1) }),
+                _ => runs.push(CommonRun { a: (i - 1, i - 1), b: (j - 1, j - 1) }),
             }
             (i, j) = (i - 1, j - 1);
         } else if table[(i - 1) * width + j] > table[i * width + j - 1] {

@@ -1,9 +1,9 @@
-//! Commands on parts of a string.
+//! Substring commands.
 
 use shared::limits::BULK_BYTES_MAX;
 
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::{Deadline, NEVER};
+use crate::keyspace::entry::{KeyExpiry, NEVER};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -16,7 +16,7 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 pub fn append(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, tail) = (args.at(1), args.at(2));
     let Some(old) = context.string_len(key)? else {
-        context.set_string(key, tail, Deadline::At(NEVER));
+        context.set_string(key, tail, KeyExpiry::At(NEVER));
         reply.count(tail.len());
         return Ok(());
     };
@@ -36,12 +36,12 @@ pub fn strlen(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     Ok(())
 }
 
-/// `GETRANGE key start end`: both ends are included, and negative ones count from the end.
+/// `GETRANGE key start end`: offsets are inclusive, and negative ones count from the end.
 ///
 /// # Errors
 ///
-/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::NotAnInteger`] if an end is not
-/// an integer.
+/// [`CommandError::WrongType`] if the key holds another type, [`CommandError::NotAnInteger`] if an offset is
+/// not an integer.
 pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (start, end) = (args.int(2)?, args.int(3)?);
     let value = context.string(args.at(1))?.unwrap_or_default();
@@ -54,7 +54,7 @@ pub fn getrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// # Errors
 ///
 /// [`CommandError::WrongType`] if the key holds another type, [`CommandError::StringTooLong`] if the result
-/// is too long. Also if the offset is negative or not an integer.
+/// is too long. Also fails on a negative or non-integer offset.
 pub fn setrange(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(3));
     let offset =
@@ -74,20 +74,20 @@ fn checked_len(old: usize, more: usize) -> Result<usize> {
     old.checked_add(more).filter(|&len| len <= BULK_BYTES_MAX).ok_or(CommandError::StringTooLong)
 }
 
-/// Returns the bytes from `start` to `end`, both included. Negative numbers count from the end. Returns
-/// `None` if there are no such bytes.
+/// Returns the byte range from `start` to `end`, inclusive, or `None` if it is empty. Negative offsets count
+/// from the end.
 pub(super) fn span(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
-    if is_backwards(start, end) { None } else { clamped(start, end, len) }
+    if is_backwards(start, end) { None } else { clamped_span(start, end, len) }
 }
 
-/// Returns true if both ends count from the end of the string and the first one is behind the second. Such a
-/// range is empty, also if both are before the beginning.
+/// Returns true if both offsets are negative and `start` is after `end`. Such a range is empty, even if both
+/// precede the start of the string.
 pub(super) fn is_backwards(start: i64, end: i64) -> bool {
     start < 0 && end < 0 && start > end
 }
 
-/// Does the same as [`span`], but positions before the beginning become the first byte, as in BITPOS.
-pub(super) fn clamped(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
+/// Like [`span`], but clamps offsets before the start to the first byte, as in BITPOS.
+pub(super) fn clamped_span(start: i64, end: i64, len: usize) -> Option<std::ops::Range<usize>> {
     let size = i64::try_from(len).unwrap_or(i64::MAX);
     let absolute = |index: i64| if index < 0 { index.saturating_add(size).max(0) } else { index };
     let (start, end) = (absolute(start), absolute(end).min(size - 1));
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_span_is_within_what_is_there() {
+    fn span_stays_in_bounds() {
         for (start, end, len, expected) in [
             (0, 16, 0, None),
             (0, -1, 0, None),

@@ -1,13 +1,13 @@
 //! SET and similar commands.
 
 use super::condition::Condition;
-use crate::command::deadline::TimeForm;
+use crate::command::expiry_format::ExpiryFormat;
 use crate::command::{Args, CommandError, KeyContext, Reply};
-use crate::keyspace::entry::{Deadline, NEVER};
+use crate::keyspace::entry::{KeyExpiry, NEVER};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// The options of SET.
+/// SET options.
 #[derive(Default)]
 struct Options<'a> {
     only_new: bool,
@@ -15,7 +15,7 @@ struct Options<'a> {
     condition: Option<Condition<'a>>,
     get: bool,
     keep: bool,
-    time: Option<(TimeForm, usize)>,
+    time: Option<(ExpiryFormat, usize)>,
 }
 
 impl<'a> Options<'a> {
@@ -31,7 +31,7 @@ impl<'a> Options<'a> {
                 options.get = true;
             } else if args.is(at, "keepttl") && options.time.is_none() {
                 options.keep = true;
-            } else if let Some(form) = TimeForm::of_option(args, at)
+            } else if let Some(form) = ExpiryFormat::from_option(args, at)
                 && !options.keep
                 && options.time.is_none()
                 && at + 1 < args.len()
@@ -60,22 +60,22 @@ impl<'a> Options<'a> {
 ///
 /// # Errors
 ///
-/// The options contradict each other or are unknown, or the time or the digest is invalid. With `GET` or a
-/// comparison, [`CommandError::WrongType`] if the key holds another type.
+/// The options are conflicting or unknown, or the time or digest is invalid. With `GET` or a comparison,
+/// [`CommandError::WrongType`] if the key holds another type.
 pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (key, value) = (args.at(1), args.at(2));
     if args.len() == 3 {
-        context.set_string(key, value, Deadline::At(NEVER));
+        context.set_string(key, value, KeyExpiry::At(NEVER));
         reply.ok();
         return Ok(());
     }
     let options = Options::parse(&args)?;
     let now = context.now_ms();
-    let at = options.time.map(|(form, index)| form.positive(&args, index, now, "set")).transpose()?;
+    let at = options.time.map(|(form, index)| form.parse_positive(&args, index, now, "set")).transpose()?;
     if options.get {
-        context.reads(true);
+        context.count_lookups(true);
         reply.bulk_or_null(context.string(key)?);
-        context.reads(false);
+        context.count_lookups(false);
     }
     let wanted = match options.condition {
         Some(condition) => condition.holds(context.string(key)?)?,
@@ -87,20 +87,20 @@ pub fn set(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         }
         return Ok(());
     }
-    store(context, key, value, if options.keep { Deadline::Keep } else { Deadline::At(at.unwrap_or(NEVER)) });
+    store(context, key, value, if options.keep { KeyExpiry::Keep } else { KeyExpiry::At(at.unwrap_or(NEVER)) });
     if !options.get {
         reply.ok();
     }
     Ok(())
 }
 
-/// Sets a key, and logs it with an absolute deadline.
-pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: Deadline) {
+/// Sets a key and logs it with an absolute expiry.
+pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], deadline: KeyExpiry) {
     context.set_string(key, value, deadline);
     match deadline {
-        Deadline::Keep => context.effect(&[b"SET", key, value, b"KEEPTTL"]),
-        Deadline::At(NEVER) => context.effect(&[b"SET", key, value]),
-        Deadline::At(at) => context.effect(&[b"SET", key, value, b"PXAT", at.to_string().as_bytes()]),
+        KeyExpiry::Keep => context.log_effect(&[b"SET", key, value, b"KEEPTTL"]),
+        KeyExpiry::At(NEVER) => context.log_effect(&[b"SET", key, value]),
+        KeyExpiry::At(at) => context.log_effect(&[b"SET", key, value, b"PXAT", at.to_string().as_bytes()]),
     }
 }
 
@@ -112,7 +112,7 @@ pub(super) fn store(context: &mut KeyContext<'_>, key: &[u8], value: &[u8], dead
 pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let new = !context.exists(args.at(1));
     if new {
-        context.set_string(args.at(1), args.at(2), Deadline::At(NEVER));
+        context.set_string(args.at(1), args.at(2), KeyExpiry::At(NEVER));
     }
     reply.flag(new);
     Ok(())
@@ -125,7 +125,7 @@ pub fn setnx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 /// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
 /// positive or overflows.
 pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_for(context, args, reply, TimeForm::Seconds, "setex")
+    set_with_ttl(context, args, reply, ExpiryFormat::Seconds, "setex")
 }
 
 /// `PSETEX key milliseconds value`
@@ -135,18 +135,18 @@ pub fn setex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 /// [`CommandError::NotAnInteger`] if the time is not an integer, [`CommandError::InvalidExpire`] if it is not
 /// positive or overflows.
 pub fn psetex(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    set_for(context, args, reply, TimeForm::Millis, "psetex")
+    set_with_ttl(context, args, reply, ExpiryFormat::Millis, "psetex")
 }
 
-fn set_for(
+fn set_with_ttl(
     context: &mut KeyContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-    form: TimeForm,
+    form: ExpiryFormat,
     name: &'static str,
 ) -> Result {
-    let at = form.positive(&args, 2, context.now_ms(), name)?;
-    store(context, args.at(1), args.at(3), Deadline::At(at));
+    let at = form.parse_positive(&args, 2, context.now_ms(), name)?;
+    store(context, args.at(1), args.at(3), KeyExpiry::At(at));
     reply.ok();
     Ok(())
 }
@@ -157,8 +157,8 @@ fn set_for(
 ///
 /// [`CommandError::WrongType`] if the key holds another type.
 pub fn getset(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.reads(true);
+    context.count_lookups(true);
     reply.bulk_or_null(context.string(args.at(1))?);
-    store(context, args.at(1), args.at(2), Deadline::At(NEVER));
+    store(context, args.at(1), args.at(2), KeyExpiry::At(NEVER));
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! Candidates: a copy becomes a candidate, asks for votes, and becomes primary when a majority has voted for
-//! it.
+//! Candidacy: a copy requests votes, and becomes primary once it has a majority.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,18 +10,17 @@ use shared::node_id::NodeId;
 use super::shard_votes;
 use crate::engine::message::{Message, Vote, VoteRequest};
 use crate::engine::{Effect, Engine};
-use crate::topology::{CopyId, Health, InSync, Member, Moment, PrimaryState, Terms};
+use crate::topology::{CopyId, Health, InSyncSet, Member, Moment, PrimaryState, Terms};
 
-/// For each copy that has more of the log, or a better priority, a candidate waits a node timeout divided by
-/// this.
+/// A candidate waits the node timeout divided by this for each copy with a longer log or better priority.
 const HEAD_STARTS: u64 = 5;
-/// The delay also has a random part: at most a node timeout divided by this. It keeps equal copies from
-/// asking at once.
+/// Random jitter of up to the node timeout divided by this keeps equally ranked copies from starting
+/// simultaneously.
 const JITTERS: u64 = 10;
-/// Duration of an election in node timeouts. After that the candidate gives up and tries again.
+/// Election timeout, in node timeouts. The candidate then gives up and retries.
 const VOTE_TIMEOUTS: u64 = 2;
 
-/// Time until a candidate asks the voters again, milliseconds.
+/// Vote request retry interval in milliseconds.
 const ASK_AGAIN_MS: u64 = 50;
 
 /// The state of a candidate.
@@ -36,8 +34,8 @@ pub(super) struct Candidacy {
 }
 
 impl Engine {
-    /// The member whose slots this copy would own, if it should become a candidate: its primary has failed,
-    /// or says that it is not serving.
+    /// The member whose slots this copy would take over, if an election is due because its primary has failed
+    /// or reports that it is not serving.
     fn member_to_replace(&self, now: Moment) -> Option<&Member> {
         let me = self.topology.me();
         let timeout = self.settings.node_timeout_ms;
@@ -56,9 +54,8 @@ impl Engine {
         vacant.then_some(primary)
     }
 
-    /// True if this copy has everything that was saved, as far as it knows. Otherwise no voter would vote for
-    /// it.
-    pub(super) fn may_be_elected(&self) -> bool {
+    /// True if this copy has all saved writes, as far as it knows. Otherwise it would get no votes.
+    pub(super) fn is_electable(&self) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let held = |copy: CopyId| {
             recorded.is_some_and(|recorded| recorded.copies.contains(&copy))
@@ -74,43 +71,43 @@ impl Engine {
             && self.my_copy().is_some_and(held)
     }
 
-    /// Becomes a candidate when the time has come, asks the voters again, and gives up after a while.
+    /// Starts an election when due, retries vote requests, and gives up on timeout.
     pub(crate) fn update_candidacy(&mut self, now: Moment, rng: &mut Rng) {
         let before = self.candidate_epoch();
         self.start_or_end_candidacy(now, rng);
         if before > self.candidate_epoch() {
-            // The voters that voted for it promise nothing to its primary until they know that it gave up.
+            // Our voters make no promises to the primary until they learn that we gave up.
             self.send_heartbeat_to_voters(now, rng);
         }
     }
 
-    /// The epoch in which this copy is a candidate; 0 if it is none.
+    /// The epoch in which this copy is a candidate, or 0 if it is not one.
     pub(crate) fn candidate_epoch(&self) -> Epoch {
         self.failover.candidacy.as_ref().map(|candidacy| candidacy.epoch).unwrap_or_default()
     }
 
     fn start_or_end_candidacy(&mut self, now: Moment, rng: &mut Rng) {
         let is_vacant = self.member_to_replace(now).is_some();
-        if !is_vacant || !self.may_be_elected() {
+        if !is_vacant || !self.is_electable() {
             self.failover.candidate_at = None;
             self.failover.candidacy = None;
             if is_vacant {
-                self.ask_who_is_in_sync(now);
+                self.query_in_sync_set(now);
             }
             return;
         }
         let timeout = VOTE_TIMEOUTS * self.settings.node_timeout_ms;
         if self.failover.candidacy.as_ref().is_some_and(|candidacy| now.since(candidacy.since) > timeout) {
-            tracing::warn!("not elected in time: another epoch is tried");
+            tracing::warn!("election timed out; retrying with a new epoch");
             self.failover.candidacy = None;
-            // Candidates of two shards may block each other: a voter that voted for both cannot be counted
-            // together with the primary of either.
+            // Candidates from two shards can block each other: a voter that voted for both cannot be counted
+            // together with either shard's primary.
             self.failover.candidate_at = Some(now.after(rng.below(self.settings.node_timeout_ms)));
         }
         if let Some(candidacy) = &mut self.failover.candidacy {
             if now.since(candidacy.asked) >= ASK_AGAIN_MS {
                 candidacy.asked = now;
-                self.ask_for_votes();
+                self.send_vote_requests();
             }
             return;
         }
@@ -118,22 +115,22 @@ impl Engine {
         let candidate_at = self
             .failover
             .candidate_at
-            .unwrap_or_else(|| if is_manual { now } else { self.head_start(now, rng) });
+            .unwrap_or_else(|| if is_manual { now } else { self.election_start_time(now, rng) });
         self.failover.candidate_at = Some(candidate_at);
         if now >= candidate_at {
             self.become_candidate(now);
         }
     }
 
-    /// The time at which this copy becomes a candidate. Copies with more of the log go first, then those with
-    /// a lower priority number.
-    fn head_start(&self, now: Moment, rng: &mut Rng) -> Moment {
+    /// When this copy should start an election. Copies with longer logs go first, then those with a lower
+    /// priority number.
+    fn election_start_time(&self, now: Moment, rng: &mut Rng) -> Moment {
         let me = self.topology.me();
         let recorded = self.topology.shard(me.shard).and_then(|shard| shard.recorded.as_ref());
         let electable = |member: &&Member| {
             member.shard == me.shard
                 && member.primary.is_some()
-                && member.reachable()
+                && member.is_reachable()
                 && member.serving
                 && member.priority > 0
                 && recorded.is_some_and(|recorded| recorded.copies.iter().any(|copy| copy.node == member.id))
@@ -149,22 +146,22 @@ impl Engine {
     fn become_candidate(&mut self, now: Moment) {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
         self.topology.current_epoch = epoch;
-        self.changed();
-        tracing::info!(%epoch, "becomes a candidate");
+        self.mark_changed();
+        tracing::info!(%epoch, "starting an election");
         self.failover.candidacy = Some(Candidacy { epoch, since: now, asked: now, votes: BTreeMap::new() });
-        self.ask_for_votes();
+        self.send_vote_requests();
         self.count_votes(now);
     }
 
-    fn ask_for_votes(&mut self) {
+    fn send_vote_requests(&mut self) {
         let Some(candidacy) = &self.failover.candidacy else { return };
         self.request_votes(candidacy.epoch);
     }
 
-    /// Asks the voters for the in-sync set. The shard needs a primary, but this copy does not know that it is
-    /// in sync. The voters may know better: they refuse a request in an old epoch, and answer with the set
-    /// that they have recorded.
-    fn ask_who_is_in_sync(&mut self, now: Moment) {
+    /// Queries the voters for the in-sync set, when the shard needs a primary but this copy does not know it
+    /// is in sync. Voters may have newer information: they reject a request in an old epoch and reply with
+    /// their recorded set.
+    fn query_in_sync_set(&mut self, now: Moment) {
         if now.since(self.failover.asked_in_sync) >= self.settings.node_timeout_ms {
             self.failover.asked_in_sync = now;
             self.request_votes(Epoch::default());
@@ -181,7 +178,7 @@ impl Engine {
             store,
             slots: self.topology.claimed_by(primary),
             config_epoch: primary.config_epoch,
-            in_sync: self.newest_set().cloned(),
+            in_sync: self.latest_in_sync_set().cloned(),
             manual: manual.is_some(),
             resigned: manual.and_then(|manual| manual.resigned()).or(self.resigned_term()),
         };
@@ -190,9 +187,9 @@ impl Engine {
         }
     }
 
-    /// The newest in-sync set that this copy knows. A primary that has resigned takes it from its own state.
-    /// A newly elected voter may not know it yet, and must not be told an older one.
-    pub(super) fn newest_set(&self) -> Option<&InSync> {
+    /// The latest in-sync set known to this copy. A resigned primary takes it from its own state. A newly
+    /// elected voter may not have it yet, and must not be sent an older one.
+    pub(super) fn latest_in_sync_set(&self) -> Option<&InSyncSet> {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let state = self.topology.primary_state.as_ref();
         let own = state.map(|state| state.pending.as_ref().unwrap_or(&state.committed));
@@ -205,7 +202,7 @@ impl Engine {
     }
 
     /// Handles a vote for this copy.
-    pub(crate) fn heard_vote(&mut self, sender: NodeId, vote: Vote, now: Moment, rng: &mut Rng) {
+    pub(crate) fn handle_vote(&mut self, sender: NodeId, vote: Vote, now: Moment, rng: &mut Rng) {
         if vote.shard != self.my_shard() || !self.voters().contains(&sender) {
             return;
         }
@@ -222,27 +219,27 @@ impl Engine {
     fn count_votes(&mut self, now: Moment) -> bool {
         let (needed, voters) = (self.topology.majority(), self.voters());
         let Some(Candidacy { epoch, votes, .. }) = &self.failover.candidacy else { return false };
-        // Votes of nodes that are no voters any more do not count. Their successors may vote too, and are not
-        // bound by their promises.
+        // Ignore votes from former voters. Their successors may also vote, and are not bound by their
+        // promises.
         let votes_of_voters = votes.iter().filter(|(voter, _)| voters.contains(voter));
         let terms = |vote: &Vote| shard_votes::terms(vote.others.iter().map(|(id, shard)| (*id, shard)));
         let known: Vec<(NodeId, Terms)> =
             votes_of_voters.map(|(voter, vote)| (*voter, terms(vote))).collect();
-        if self.agreeing(known.iter().map(|(voter, terms)| (*voter, terms))).len() < needed {
+        if self.compatible_voters(known.iter().map(|(voter, terms)| (*voter, terms))).len() < needed {
             return false;
         }
         let (epoch, votes) = (*epoch, votes.clone());
         let voted = votes.values().flat_map(|vote| vote.recorded.copies.iter().copied()).collect();
-        tracing::warn!(%epoch, "elected: takes over");
-        self.take_shard_vote(&votes);
+        tracing::warn!(%epoch, "election won; taking over");
+        self.inherit_shard_vote(&votes);
         self.become_primary(epoch, voted, now);
         true
     }
 
-    /// Becomes the primary of a term, with the log that it has, and the owner of the old primary's slots.
+    /// Becomes primary for a term, keeping the current log and taking over the old primary's slots.
     pub(super) fn become_primary(&mut self, epoch: Epoch, voted: BTreeSet<CopyId>, now: Moment) {
         let (id, store, shard) = (self.topology.my_id(), self.failover.log.store, self.my_shard());
-        let slots = self.topology.my_primary().map(|primary| self.topology.owned_for_certain(primary));
+        let slots = self.topology.my_primary().map(|primary| self.topology.confirmed_slots(primary));
         self.topology.primary_state = Some(PrimaryState::new(epoch, id, store, voted));
         self.topology.log_term = Some(epoch);
         self.topology.current_epoch = self.topology.current_epoch.max(epoch);
@@ -254,16 +251,16 @@ impl Engine {
         moves.let_go.retain(|slot| moves.migrating.contains_key(slot));
         self.topology.moves.migrating.append(&mut moves.migrating);
         self.topology.moves.let_go.append(&mut moves.let_go);
-        self.topology.shard_mut(shard).heard(epoch);
+        self.topology.shard_mut(shard).observe_term(epoch);
         self.failover.old_promises_until = now.after(self.settings.node_timeout_ms);
         self.end_candidacy();
         self.drop_lease();
         self.failover.owns_log = slots.is_none();
         self.failover.recorded_by.clear();
         self.failover.absent.clear();
-        self.changed();
+        self.mark_changed();
         if slots.is_some() {
-            self.effect(Effect::Promote);
+            self.push_effect(Effect::Promote);
         }
     }
 
@@ -272,7 +269,7 @@ impl Engine {
         self.failover.candidate_at = None;
         self.failover.manual = None;
         if self.failover.handing.take().is_some() {
-            self.effect(Effect::Pause(false));
+            self.push_effect(Effect::Pause(false));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! `CLUSTER FAILOVER`. A primary hands over to a replica that has everything, and no write is lost. Or a
-//! replica takes over by force.
+//! `CLUSTER FAILOVER`: either a primary hands over to a caught-up replica without losing writes, or a replica
+//! takes over by force.
 
 use std::collections::BTreeSet;
 
@@ -12,35 +12,35 @@ use crate::engine::message::Message;
 use crate::engine::{Effect, Engine};
 use crate::topology::{CopyId, Member, Moment, PrimaryState};
 
-/// Longest duration of a handover, milliseconds (Redis, `CLUSTER_MF_TIMEOUT`).
+/// Handover timeout in milliseconds (Redis's `CLUSTER_MF_TIMEOUT`).
 pub const HANDOVER_MS: u64 = 5_000;
 
-/// A manual failover that this replica was told to do.
+/// A manual failover in progress on this replica.
 #[derive(Debug)]
 pub(super) struct ManualFailover {
     until: Moment,
-    step: Step,
+    step: HandoverPhase,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
-    /// The replica asks this primary to hand over.
+enum HandoverPhase {
+    /// The replica is requesting a handover from this primary.
     Asks(NodeId),
     /// The primary has resigned from this term.
     Resigned(Epoch),
-    /// The replica does not ask the primary.
+    /// The replica bypasses the primary.
     Forced,
 }
 
 impl ManualFailover {
     /// True if the replica may become a candidate now.
     pub(super) fn may_start_election(&self) -> bool {
-        !matches!(self.step, Step::Asks(_))
+        !matches!(self.step, HandoverPhase::Asks(_))
     }
 
     /// The term from which the primary has resigned.
     pub(super) fn resigned(&self) -> Option<Epoch> {
-        if let Step::Resigned(term) = self.step { Some(term) } else { None }
+        if let HandoverPhase::Resigned(term) = self.step { Some(term) } else { None }
     }
 }
 
@@ -49,33 +49,34 @@ impl ManualFailover {
 pub enum FailoverMode {
     /// The primary hands over. No write is lost.
     HandOver,
-    /// A majority votes, whether or not the primary answers. No saved write is lost.
+    /// A majority votes, whether or not the primary responds. No saved write is lost.
     Force,
-    /// The replica asks nobody. Saved writes may be lost.
+    /// The replica takes over unilaterally. Saved writes may be lost.
     TakeOver,
 }
 
-/// The reason why a failover is refused, in the words of Redis where it has any.
+/// Failover errors, worded as in Redis where it has an equivalent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum FailoverError {
-    /// This node is a serving primary.
+    /// This node is an active primary.
     #[error("You should send CLUSTER FAILOVER to a replica")]
     NotAReplica,
     /// This replica does not know its primary.
     #[error("I'm a replica but my master is unknown to me")]
     NoPrimary,
-    /// The primary does not answer, so it cannot hand over.
+    /// The primary is unreachable, so it cannot hand over.
     #[error("Master is down or failed, please use CLUSTER FAILOVER FORCE")]
     PrimaryDown,
-    /// Too few voters answer. The primary would resign for nothing.
+    /// Too few voters are reachable, so resigning would be pointless.
     #[error(
-        "too few other primaries can be reached to elect this replica. CLUSTER FAILOVER TAKEOVER has it take over without a vote"
+        "too few other primaries are reachable to elect this replica. Use CLUSTER FAILOVER TAKEOVER to \
+         promote it without a vote"
     )]
     NoMajority,
-    /// This replica lacks saved writes, or may lack some.
+    /// This replica is or may be missing saved writes.
     #[error(
-        "this replica is not in sync: it may lack what was saved, and nobody would vote for it. CLUSTER FAILOVER TAKEOVER has \
-         it take over without what it lacks"
+        "this replica is not in sync: it may be missing saved writes and cannot win an election. Use \
+         CLUSTER FAILOVER TAKEOVER to promote it and accept the data loss"
     )]
     NotInSync,
 }
@@ -103,45 +104,45 @@ impl Engine {
             self.take_over(now, rng);
             return Ok(());
         }
-        if !self.may_be_elected() {
+        if !self.is_electable() {
             return Err(FailoverError::NotInSync);
         }
-        if mode == FailoverMode::HandOver && !self.majority_is_there() {
+        if mode == FailoverMode::HandOver && !self.is_majority_reachable() {
             return Err(FailoverError::NoMajority);
         }
-        let step = if mode == FailoverMode::HandOver { Step::Asks(primary.id) } else { Step::Forced };
+        let step = if mode == FailoverMode::HandOver { HandoverPhase::Asks(primary.id) } else { HandoverPhase::Forced };
         self.failover.candidacy = None;
         self.failover.candidate_at = None;
         self.failover.manual = Some(ManualFailover {
             until: now.after(HANDOVER_MS.max(4 * self.settings.node_timeout_ms)),
             step,
         });
-        self.keep_manual_failover(now);
+        self.tick_manual_failover(now);
         self.update_candidacy(now, rng);
         Ok(())
     }
 
-    /// Becomes a candidate, although no node has failed. The primary with the same term as this replica's log
-    /// has less than the replica, so the primary has lost data.
-    pub fn primary_has_less(&mut self, now: Moment, rng: &mut Rng) {
-        if self.failover.manual.is_none() && self.may_be_elected() && self.settings.replica_priority > 0 {
-            tracing::warn!("the primary has lost what this replica holds: becomes a candidate");
+    /// Starts an election even though no node has failed. The primary is behind this replica in the same
+    /// term, so it has lost data.
+    pub fn handle_primary_behind(&mut self, now: Moment, rng: &mut Rng) {
+        if self.failover.manual.is_none() && self.is_electable() && self.settings.replica_priority > 0 {
+            tracing::warn!("the primary lost data that this replica has; starting an election");
             let until = now.after(HANDOVER_MS.max(4 * self.settings.node_timeout_ms));
-            self.failover.manual = Some(ManualFailover { until, step: Step::Forced });
+            self.failover.manual = Some(ManualFailover { until, step: HandoverPhase::Forced });
             self.update_candidacy(now, rng);
         }
     }
 
-    /// Resigns, so that a replica can take over. That replica was in sync with this primary in its own term
-    /// and has more than this node, so the log here has lost data.
-    pub fn replica_has_more(&mut self, copy: CopyId, log_term: Epoch, now: Moment) {
+    /// Resigns so that a replica can take over. The replica was in sync in this primary's term and is ahead
+    /// of it, so the local log has lost data.
+    pub fn handle_replica_ahead(&mut self, copy: CopyId, log_term: Epoch, now: Moment) {
         let me = self.topology.my_id();
         let counts = |state: &PrimaryState| {
             state.term == log_term
-                && (state.committed.copies.contains(&copy) || state.waits_for(me).contains(&copy))
+                && (state.committed.copies.contains(&copy) || state.required_copies(me).contains(&copy))
         };
         if self.is_active_primary() && self.topology.primary_state.as_ref().is_some_and(counts) {
-            tracing::warn!(replica = %copy.node, "this log has lost what a replica has: resigns");
+            tracing::warn!(replica = %copy.node, "the log is missing data that a replica has; stepping down");
             self.resign(now);
         }
     }
@@ -152,37 +153,37 @@ impl Engine {
         state.resigned = true;
         self.failover.resigned_at = now;
         self.drop_lease();
-        self.wait_for(None);
-        self.changed();
+        self.set_required_copies(None);
+        self.mark_changed();
     }
 
     /// Becomes primary in a new epoch without a vote.
     fn take_over(&mut self, now: Moment, rng: &mut Rng) {
         let epoch = Epoch(self.topology.highest_epoch().next().0.min(EPOCH_MAX));
-        tracing::warn!(%epoch, "CLUSTER FAILOVER TAKEOVER: takes over without a vote");
+        tracing::warn!(%epoch, "CLUSTER FAILOVER TAKEOVER: taking over without a vote");
         self.become_primary(epoch, BTreeSet::new(), now);
         self.send_heartbeat_to_all(now, rng);
     }
 
-    /// Asks the primary again, and gives up a manual failover that took too long.
-    pub(super) fn keep_manual_failover(&mut self, now: Moment) {
+    /// Retries the handover request, and aborts the manual failover on timeout.
+    pub(super) fn tick_manual_failover(&mut self, now: Moment) {
         let Some(manual) = &self.failover.manual else { return };
         if now >= manual.until {
-            tracing::warn!("CLUSTER FAILOVER did not come about in time");
+            tracing::warn!("CLUSTER FAILOVER timed out");
             return self.end_candidacy();
         }
-        if let Step::Asks(primary) = manual.step {
+        if let HandoverPhase::Asks(primary) = manual.step {
             self.send_to(primary, Message::Handover);
         }
     }
 
-    /// Handles a replica's request that this primary hands over. From now on, writes wait.
-    pub(crate) fn asked_to_hand_over(&mut self, sender: NodeId, now: Moment) {
+    /// Handles a replica's handover request and pauses writes.
+    pub(crate) fn handle_handover_request(&mut self, sender: NodeId, now: Moment) {
         if let Some(term) =
             self.topology.primary_state.as_ref().filter(|state| state.resigned).map(|state| state.term)
         {
-            // The replica may have missed the first answer.
-            if self.failover.handing.is_some_and(|(to, _)| to == sender) && self.holds_everything(sender) {
+            // The replica may have missed the first reply.
+            if self.failover.handing.is_some_and(|(to, _)| to == sender) && self.is_replica_caught_up(sender) {
                 self.send_to(sender, Message::Resigned(term));
             }
             return;
@@ -194,43 +195,43 @@ impl Engine {
             && self.failover.handing.is_none()
             && self.topology.primary_state.as_ref().is_some_and(in_sync)
         {
-            tracing::info!(to = %sender, "hands over: writes wait");
+            tracing::info!(to = %sender, "handing over; writes are paused");
             self.failover.handing = Some((sender, now.after(HANDOVER_MS)));
-            self.effect(Effect::Pause(true));
+            self.push_effect(Effect::Pause(true));
         }
     }
 
     /// True if enough voters can be reached to elect a new primary.
-    pub(super) fn majority_is_there(&self) -> bool {
+    pub(super) fn is_majority_reachable(&self) -> bool {
         let reachable = |voter: &NodeId| self.topology.member(*voter).is_some_and(Member::is_linked);
         self.voters().into_iter().filter(reachable).count() >= self.topology.majority()
     }
 
-    fn holds_everything(&self, node: NodeId) -> bool {
+    fn is_replica_caught_up(&self, node: NodeId) -> bool {
         self.failover.log.followers.iter().any(|follower| follower.copy.node == node && follower.caught_up)
     }
 
-    /// Resigns when the replica has everything. Once the replica also has the last writes, tells it so. No
-    /// write comes in between: the request path stops taking writes before the offsets are compared again.
-    pub(super) fn keep_handing_over(&mut self, now: Moment) {
+    /// Resigns once the replica has caught up, and notifies it once it also has the final writes. No write
+    /// can slip in: the request path stops accepting writes before the offsets are compared again.
+    pub(super) fn tick_handover(&mut self, now: Moment) {
         let Some((to, until)) = self.failover.handing else { return };
         let resigned = self.topology.primary_state.as_ref().is_some_and(|state| state.resigned);
         if now >= until {
-            tracing::warn!(%to, resigned, "the handover was not finished in time");
+            tracing::warn!(%to, resigned, "handover timed out");
             self.failover.handing = None;
-            self.effect(Effect::Pause(false));
+            self.push_effect(Effect::Pause(false));
         } else if resigned {
-            self.asked_to_hand_over(to, now);
-        } else if self.holds_everything(to) {
+            self.handle_handover_request(to, now);
+        } else if self.is_replica_caught_up(to) {
             self.resign(now);
         }
     }
 
-    /// Handles the message that the primary has resigned in favour of this replica.
-    pub(crate) fn told_of_resignation(&mut self, sender: NodeId, term: Epoch, now: Moment, rng: &mut Rng) {
+    /// Handles the primary's resignation in favor of this replica.
+    pub(crate) fn handle_resignation(&mut self, sender: NodeId, term: Epoch, now: Moment, rng: &mut Rng) {
         let Some(manual) = &mut self.failover.manual else { return };
-        if manual.step == Step::Asks(sender) {
-            manual.step = Step::Resigned(term);
+        if manual.step == HandoverPhase::Asks(sender) {
+            manual.step = HandoverPhase::Resigned(term);
             self.update_candidacy(now, rng);
         }
     }

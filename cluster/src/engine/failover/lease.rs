@@ -1,8 +1,8 @@
-//! Leases: a primary may answer alone while a majority has promised not to vote against it.
+//! Leases: a primary can serve on its own while a majority has promised not to vote against it.
 //!
-//! A voter promises this in its answer to a ping, for the time that the ping asks for, which is at most a
-//! node timeout. The primary counts a shorter time, from the moment at which it sent the ping. So its lease
-//! ends before the promise, unless the clocks differ by more than an eighth.
+//! A voter makes this promise in its reply to a ping, for the requested duration (at most one node timeout).
+//! The primary counts a shorter duration, starting when it sent the ping. Its lease therefore expires before
+//! the promise, unless the clocks drift by more than one eighth.
 
 use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
@@ -12,30 +12,30 @@ use crate::engine::message::Heartbeat;
 use crate::engine::{Engine, Message};
 use crate::topology::{Moment, ShardId, Terms};
 
-/// A primary asks for a lease this many times in a node timeout.
+/// Lease requests per node timeout.
 const ASKS: u64 = 4;
-/// The part of a promise that the primary does not use: one in this many. Clocks may differ by that much.
+/// The primary leaves 1/N of each promise unused, to allow for clock drift.
 const MARGIN: u64 = 8;
 
-/// A promise that this voter gave.
+/// A promise made by this voter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Promise {
-    /// The primary that got the promise.
+    /// The primary that received the promise.
     pub(crate) to: NodeId,
     /// Its term.
     pub(crate) term: Epoch,
-    /// End of the promise not to vote for another node in its shard.
+    /// Expiry of the promise not to vote for another node in its shard.
     pub(crate) until: Moment,
-    /// No new promise is given before this time, because somebody has ordered a failover.
+    /// New promises are withheld until this time because of a manual failover.
     pub(crate) withheld_until: Moment,
 }
 
-/// A promise that this primary got from a voter.
+/// A promise this primary received from a voter.
 #[derive(Debug, Default)]
-pub(crate) struct Promised {
-    /// End of the promise, as this primary counts it.
+pub(crate) struct LeaseGrant {
+    /// Expiry of the promise, as counted by this primary.
     until: Moment,
-    /// The terms that the voter knew.
+    /// The terms known to the voter.
     terms: Terms,
 }
 
@@ -47,15 +47,15 @@ impl Promise {
 }
 
 impl Engine {
-    /// Duration of the lease that a ping of this node asks for, milliseconds.
-    pub(crate) fn lease_to_ask(&self) -> u64 {
-        if self.topology.me().votes() && self.is_active_primary() { self.settings.node_timeout_ms } else { 0 }
+    /// Lease duration to request in pings, in milliseconds.
+    pub(crate) fn requested_lease_ms(&self) -> u64 {
+        if self.topology.me().is_voter() && self.is_active_primary() { self.settings.node_timeout_ms } else { 0 }
     }
 
-    /// Asks the voters again before the lease ends.
-    pub(super) fn ask_for_lease(&mut self, now: Moment, rng: &mut Rng) {
+    /// Renews the lease before it expires.
+    pub(super) fn renew_lease(&mut self, now: Moment, rng: &mut Rng) {
         let due = now.since(self.failover.lease_asked) >= self.settings.node_timeout_ms / ASKS;
-        if self.lease_to_ask() == 0 || !(due || self.failover.lease_asked == Moment::default()) {
+        if self.requested_lease_ms() == 0 || !(due || self.failover.lease_asked == Moment::default()) {
             return;
         }
         self.failover.lease_asked = now;
@@ -68,9 +68,9 @@ impl Engine {
         }
     }
 
-    /// Handles a voter's answer to a ping of this node.
-    pub(crate) fn lease_granted(&mut self, voter: NodeId, pong: &Heartbeat, now: Moment) {
-        if self.lease_to_ask() == 0 {
+    /// Handles a voter's reply to our ping.
+    pub(crate) fn handle_lease_grant(&mut self, voter: NodeId, pong: &Heartbeat, now: Moment) {
+        if self.requested_lease_ms() == 0 {
             return;
         }
         match pong.overruled {
@@ -84,46 +84,46 @@ impl Engine {
         let until = Moment::from_ms(pong.stamp).after(asked - asked / MARGIN);
         let believed = self.failover.lease.entry(voter).or_default();
         if until >= believed.until {
-            *believed = Promised { until, terms: pong.terms.clone() };
+            *believed = LeaseGrant { until, terms: pong.terms.clone() };
         }
     }
 
-    /// True if this primary can get no more leases and recorded sets, because too many voters have voted for
-    /// another node since, or know of such a vote. If none of those candidates was elected, the shard needs
-    /// an election.
+    /// True if this primary can no longer obtain leases or record sets, because too many voters have since
+    /// voted for another node or know of such a vote. If none of those candidates won, the shard needs an
+    /// election.
     pub(super) fn is_overruled(&self) -> bool {
         let (voters, needed) = (self.voters(), self.topology.size() / 2);
         let left = voters.iter().filter(|voter| !self.failover.overruled_by.contains(voter)).count();
-        self.topology.me().votes() && left < needed
+        self.topology.me().is_voter() && left < needed
     }
 
-    /// End of the time in which this node may answer alone, as the primary of its slots. `None`: no end,
-    /// because there are no voters.
+    /// The time until which this primary can serve its slots on its own. `None` means indefinitely, because
+    /// there are no voters.
     pub fn leased_until(&self) -> Option<Moment> {
         let needed = self.topology.size() / 2;
-        if !self.topology.me().votes() || needed == 0 {
+        if !self.topology.me().is_voter() || needed == 0 {
             return None;
         }
         let lease = &self.failover.lease;
-        let mut promised: Vec<(NodeId, &Promised)> =
+        let mut promised: Vec<(NodeId, &LeaseGrant)> =
             self.voters().into_iter().filter_map(|voter| Some((voter, lease.get(&voter)?))).collect();
         promised.sort_by_key(|(_, promised)| std::cmp::Reverse(promised.until));
-        let counted = self.agreeing(promised.iter().map(|(voter, promised)| (*voter, &promised.terms)));
+        let counted = self.compatible_voters(promised.iter().map(|(voter, promised)| (*voter, &promised.terms)));
         Some(counted.get(needed - 1).map(|voter| lease[voter].until).unwrap_or_default())
     }
 
-    /// True if the primary that sent this ping asks for a promise in a term that is over for this voter.
+    /// True if this ping requests a promise for a term that this voter considers over.
     pub(crate) fn has_overruled(&self, ping: &Heartbeat) -> bool {
-        let least = self.topology.shard(ping.shard).map(|shard| shard.least_term()).unwrap_or_default();
+        let least = self.topology.shard(ping.shard).map(|shard| shard.min_term()).unwrap_or_default();
         ping.lease_ms > 0 && ping.term < least
     }
 
-    /// Decides about a promise to the primary that sent this ping. Returns its duration, milliseconds; 0 for
-    /// no promise.
-    pub(crate) fn promise(&mut self, sender: NodeId, ping: &Heartbeat, now: Moment) -> u64 {
+    /// Decides whether to grant a promise to the primary that sent this ping. Returns its duration in
+    /// milliseconds, or 0 for none.
+    pub(crate) fn grant_promise(&mut self, sender: NodeId, ping: &Heartbeat, now: Moment) -> u64 {
         let asked = ping.lease_ms.min(self.settings.node_timeout_ms);
         let is_primary = ping.primary.is_none() && ping.serving;
-        if asked == 0 || !is_primary || !self.topology.me().votes() || ping.shard == self.my_shard() {
+        if asked == 0 || !is_primary || !self.topology.me().is_voter() || ping.shard == self.my_shard() {
             return 0;
         }
         if self.has_overruled(ping) {
@@ -138,8 +138,7 @@ impl Engine {
         asked
     }
 
-    /// True if a vote for this candidate would break a promise. A promise to a primary that has resigned does
-    /// not count.
+    /// True if voting for this candidate would break a promise. Promises to a resigned primary do not count.
     pub(super) fn has_promised_another(
         &self,
         shard: ShardId,
@@ -152,35 +151,35 @@ impl Engine {
         })
     }
 
-    /// True if this node has a running promise to this primary.
+    /// True if this node has an unexpired promise to this primary.
     pub(crate) fn has_promised(&self, primary: NodeId, now: Moment) -> bool {
         self.failover.promises.values().any(|promise| promise.to == primary && promise.until > now)
     }
 
-    /// Stops new promises in a shard for a while, because somebody has ordered a failover there.
+    /// Temporarily withholds promises for a shard during a manual failover.
     pub(super) fn withhold_promises(&mut self, shard: ShardId, now: Moment) {
         let until = now.after(2 * self.settings.node_timeout_ms);
         let promise = self.failover.promises.entry(shard).or_insert_with(|| Promise::none(shard));
         promise.withheld_until = until;
     }
 
-    /// Forgets promises about shards without members.
-    pub(super) fn forget_promises(&mut self) {
+    /// Removes promises for shards with no members.
+    pub(super) fn prune_promises(&mut self) {
         let topology = &self.topology;
         self.failover.promises.retain(|shard, _| topology.members().any(|member| member.shard == *shard));
     }
 
-    /// Drops all promises that this primary got.
+    /// Drops all promises this primary has received.
     pub(crate) fn drop_lease(&mut self) {
         self.failover.lease.clear();
         self.failover.overruled_by.clear();
         self.failover.lease_asked = Moment::default();
     }
 
-    /// Sends a message to all peers at once, so that promises come with their answers.
+    /// Sends a heartbeat to all peers immediately, to collect promises from their replies.
     pub(super) fn send_heartbeat_to_all(&mut self, now: Moment, rng: &mut Rng) {
         self.failover.lease_asked = now;
-        for peer in self.peers_where(crate::topology::Member::joined) {
+        for peer in self.peers_where(crate::topology::Member::has_joined) {
             self.send_heartbeat(peer, now, rng);
         }
     }

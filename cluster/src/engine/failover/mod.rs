@@ -1,22 +1,22 @@
-//! Failover: decides which copy is primary of a shard, so that no saved write is lost. The rules and their
-//! reasons are in `sim/README.md`. A model checker has tried every order of steps against them.
+//! Failover: chooses each shard's primary so that no saved write is lost. See `sim/README.md` for the rules
+//! and their rationale. A model checker has verified them against every interleaving.
 //!
-//! Pure, and part of the state of the gossip engine ([`crate::engine::Engine`]): no IO and no clock. The
-//! driver reports the state of the log as [`LogStatus`], and performs the effects that the engine returns.
+//! This is a pure part of the gossip engine's state ([`crate::engine::Engine`]), with no I/O or clock. The
+//! driver reports the log state as [`LogStatus`] and performs the effects the engine returns.
 //!
-//! A **term** is the epoch in which a primary was elected. Only elections raise it, while a config epoch also
-//! rises when slots move. Inside a shard, the primary with the higher term is right.
+//! A **term** is the epoch in which a primary was elected. Only elections advance it, whereas a config epoch
+//! also advances when slots move. Within a shard, the primary with the higher term wins.
 //!
 //! # Layout
 //!
-//! - [`primary`]: the tasks of a primary: the in-sync set, and the copies that it waits for before a write is
-//!   saved (rules 1, 3, 6, 8).
+//! - [`primary`]: maintains the in-sync set and the copies a write must reach to be saved (rules 1, 3, 6, 8).
 //! - [`voter`]: records in-sync sets, and votes (rules 4, 5).
-//! - [`lease`]: the time for which a primary may answer alone (rule 9).
-//! - [`shard_votes`]: decides which voters can be counted together, as they are elected too (rules 11, 12).
-//! - [`candidate`]: the way from copy to primary (rules 5, 6).
+//! - [`lease`]: how long a primary can serve on its own (rule 9).
+//! - [`shard_votes`]: decides which voters can be counted together, since voters are themselves elected
+//!   (rules 11, 12).
+//! - [`candidate`]: election of a copy as primary (rules 5, 6).
 //! - [`succession`]: follows another copy that became primary (rules 2, 7).
-//! - [`handover`]: `CLUSTER FAILOVER`. [`stopping`]: the same before a process ends.
+//! - [`handover`]: `CLUSTER FAILOVER`. [`shutdown`]: handover at shutdown.
 //! - [`replica_migration`]: moves replicas to primaries that have none.
 
 mod candidate;
@@ -25,7 +25,7 @@ mod lease;
 mod primary;
 mod replica_migration;
 mod shard_votes;
-mod stopping;
+mod shutdown;
 mod succession;
 mod voter;
 
@@ -40,83 +40,82 @@ use shared::node_id::NodeId;
 
 use self::candidate::Candidacy;
 use self::handover::ManualFailover;
-use self::lease::{Promise, Promised};
+use self::lease::{Promise, LeaseGrant};
 use super::Engine;
-use super::message::Recorded;
+use super::message::InSyncAck;
 use crate::topology::{CopyId, Moment, ShardId};
 
-/// The state of this node's log, as the driver sees it.
+/// This node's log state, as reported by the driver.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LogStatus {
-    /// The store that holds it; `None` keeps nothing on disk.
+    /// The backing store; `None` if nothing is persisted.
     pub store: Option<StoreId>,
     /// End of the log: the replication offset.
     pub offset: u64,
-    /// True if no range of the log is incomplete.
+    /// True if every log range is complete.
     pub whole: bool,
-    /// True if the log takes no more writes, because its disk has failed.
+    /// True if the log rejects writes because its disk has failed.
     pub failed: bool,
-    /// The replicas that are connected.
-    pub followers: Vec<Follower>,
+    /// Connected replicas.
+    pub followers: Vec<ConnectedReplica>,
 }
 
-/// A replica that is connected to this primary.
+/// A replica connected to this primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Follower {
-    /// Its copy.
+pub struct ConnectedReplica {
+    /// The replica's copy ID.
     pub copy: CopyId,
-    /// True if it has everything that the log held when it connected, and gets each new write.
+    /// True if it has the log as of when it connected, and is streaming new writes.
     pub follows: bool,
-    /// True if it has two things on disk: the log as it was when this node became primary, and all that was
-    /// saved since.
+    /// True if it has persisted both the log as of this node's promotion and everything saved since.
     pub level: bool,
-    /// Time for which a client has waited until this replica has something on disk, milliseconds.
+    /// Time a client has been waiting for this replica to persist a write, in milliseconds.
     pub behind_ms: u64,
-    /// True if it holds everything that this node's log holds.
+    /// True if it has this node's entire log.
     pub caught_up: bool,
 }
 
-/// The failover state of an engine, without what is in the topology and on disk.
+/// The engine's failover state, excluding what is in the topology or on disk.
 #[derive(Debug)]
 pub(crate) struct Failover {
     log: LogStatus,
     /// True once the log is open. Before that, this node does not know its own state.
     opened: bool,
-    /// True if the log is that of a primary: writes of this process are recorded as its own.
+    /// True if this is a primary's log, which records this process's writes as its own.
     owns_log: bool,
-    /// Start of voting after a restart. Promises from before the restart have ended by then.
+    /// Earliest time to vote after a restart, once all earlier promises have expired.
     votes_from: Moment,
-    /// The promises of this voter, by shard.
+    /// This voter's promises, by shard.
     promises: BTreeMap<ShardId, Promise>,
-    /// This voter's last vote since it started: the candidate and the epoch.
+    /// Candidate and epoch of this voter's last vote since startup.
     voted: Option<(NodeId, Epoch)>,
-    /// End of the promises that the former primary of this shard may have given as a voter.
+    /// Expiry of any promises this shard's former primary may have made as a voter.
     old_promises_until: Moment,
-    /// The promises that this primary got, by voter.
-    lease: BTreeMap<NodeId, Promised>,
+    /// Promises this primary has received, by voter.
+    lease: BTreeMap<NodeId, LeaseGrant>,
     lease_asked: Moment,
-    /// Voters that promise nothing more in this primary's term.
+    /// Voters that will make no more promises in this primary's term.
     overruled_by: BTreeSet<NodeId>,
-    /// The newest in-sync set of this primary that each node has recorded.
-    recorded_by: BTreeMap<NodeId, Recorded>,
-    /// Replicas that this primary already waits for, before a set names them.
+    /// The latest of this primary's in-sync sets that each node has recorded.
+    recorded_by: BTreeMap<NodeId, InSyncAck>,
+    /// Replicas this primary already waits for, though they are not yet in a set.
     joining: BTreeSet<CopyId>,
-    /// Copies of the committed set without a link, and the time at which each link was lost.
+    /// Disconnected copies in the committed set, and when each lost its link.
     absent: BTreeMap<CopyId, Moment>,
-    /// The copies that the driver was told to wait for. `None`: no set of copies is enough.
+    /// The copies the driver is waiting for. `None` if no set of copies is sufficient.
     waited_for: Option<BTreeSet<CopyId>>,
-    /// The time at which this copy becomes a candidate, if it should.
+    /// When this copy will start an election, if one is due.
     candidate_at: Option<Moment>,
     candidacy: Option<Candidacy>,
-    /// The time at which this copy last asked the voters for the in-sync set.
+    /// When this copy last queried the voters for the in-sync set.
     asked_in_sync: Moment,
     manual: Option<ManualFailover>,
-    /// The replica that this primary hands over to, and the time at which it gives up.
+    /// The target replica and deadline of the current handover.
     handing: Option<(NodeId, Moment)>,
     resigned_at: Moment,
-    /// True if this process is about to end. Then it takes nothing over.
+    /// True if this process is shutting down, in which case it never takes over.
     is_stopping: bool,
-    /// Primaries without replicas, and the time since which each has none.
+    /// Primaries without replicas, and when each was orphaned.
     orphans: BTreeMap<NodeId, Moment>,
 }
 
@@ -151,8 +150,8 @@ impl Failover {
 
 #[cfg(feature = "sim")]
 impl Failover {
-    /// Number of entries held about other nodes, for each collection.
-    pub(crate) fn held(&self) -> [(&'static str, usize); 7] {
+    /// Size of each per-peer collection.
+    pub(crate) fn collection_sizes(&self) -> [(&'static str, usize); 7] {
         [
             ("promises", self.promises.len()),
             ("promises heard", self.lease.len()),
@@ -166,65 +165,65 @@ impl Failover {
 }
 
 impl Engine {
-    /// Does the periodic work of failover.
+    /// Runs periodic failover work.
     pub(crate) fn tick_failover(&mut self, now: Moment, rng: &mut rustidocs_runtime::rng::Rng) {
-        // Members that name new shards again and again must not use more memory than others.
+        // A member that keeps reporting new shards must not cause memory growth.
         if self.topology.shards().count().max(self.failover.promises.len()) > self.topology.len() {
-            self.topology.forget_memberless_shards();
-            self.forget_promises();
+            self.topology.prune_empty_shards();
+            self.prune_promises();
         }
-        self.ask_for_lease(now, rng);
-        self.keep_in_sync_set(now);
-        self.keep_handing_over(now);
-        self.keep_manual_failover(now);
+        self.renew_lease(now, rng);
+        self.maintain_in_sync_set(now);
+        self.tick_handover(now);
+        self.tick_manual_failover(now);
         self.update_candidacy(now, rng);
         self.migrate_replica(now);
     }
 
-    /// True if this node keeps a log, as far as it is known. Until the log is opened, it may.
+    /// True if this node keeps a log. Assumed true until the log is opened.
     pub(crate) fn keeps_log(&self) -> bool {
         !self.failover.opened || self.failover.log.store.is_some()
     }
 
-    /// Handles the opening of the log. From now on, this node knows whether it may still be primary.
-    pub fn opened(&mut self, log: LogStatus) {
+    /// Called once the log is open, when this node can tell whether it may remain primary.
+    pub fn on_log_opened(&mut self, log: LogStatus) {
         self.failover.log = log;
         self.failover.opened = true;
         self.check_primary_state();
-        self.state_changed();
+        self.mark_state_changed();
     }
 
-    /// Updates the state of the log.
+    /// Updates the log status.
     pub fn set_log(&mut self, log: LogStatus) {
         self.failover.log = log;
     }
 
-    /// True if the driver should tick more often, because a handover or a joining replica waits for the log.
-    pub fn is_hurried(&self) -> bool {
+    /// True if the driver should tick faster, because a handover or joining replica is waiting on the log.
+    pub fn needs_fast_ticks(&self) -> bool {
         self.failover.handing.is_some() || !self.failover.joining.is_empty()
     }
 
-    /// Records that the log is that of a primary from now on: new writes follow what is there.
-    pub fn promoted(&mut self) {
+    /// Records that the log now belongs to a primary, so new writes extend it.
+    pub fn mark_promoted(&mut self) {
         self.failover.owns_log = self.topology.me().primary.is_none();
-        self.state_changed();
+        self.mark_state_changed();
     }
 
-    /// The other copies that must have a write on disk before it is called saved. `None`: nothing can be
-    /// saved now.
-    pub fn waits_for(&self) -> Option<&BTreeSet<CopyId>> {
+    /// The other copies that must persist a write for it to count as saved. `None` if nothing can be saved
+    /// right now.
+    pub fn required_copies(&self) -> Option<&BTreeSet<CopyId>> {
         self.failover.waited_for.as_ref()
     }
 
-    /// The term of this primary and the number of copies in sync, its own included. The number is 0 while the
-    /// set changes.
-    pub fn in_sync_to_show(&self) -> Option<(Epoch, usize)> {
+    /// This primary's term and the number of in-sync copies, including itself. The number is 0 while the set
+    /// is changing.
+    pub fn in_sync_summary(&self) -> Option<(Epoch, usize)> {
         let state = self.topology.primary_state.as_ref().filter(|_| self.is_active_primary())?;
         let settled = state.pending.is_none() && state.inherited.is_empty();
         Some((state.term, if settled { state.committed.copies.len() } else { 0 }))
     }
 
-    /// The name and term of this node, if it is an active primary that serves.
+    /// This node's ID and term, if it is an active, serving primary.
     pub fn active_primary(&self) -> Option<(NodeId, Epoch)> {
         self.may_serve().then(|| (self.topology.my_id(), self.topology.me().term))
     }
@@ -240,22 +239,21 @@ impl Engine {
         self.is_active_primary() && self.failover.owns_log
     }
 
-    /// End of a member's log, as far as it is known.
+    /// A member's last known log offset.
     pub fn offset_of(&self, member: &crate::topology::Member) -> u64 {
         if member.id == self.topology.my_id() { self.failover.log.offset } else { member.offset }
     }
 
-    /// True if this replica follows a primary with this name and term. If it acknowledged writes to others,
-    /// they could be counted twice.
+    /// True if this replica follows the primary with this ID and term. Acknowledging writes to any other
+    /// could get them counted twice.
     pub fn follows(&self, primary: NodeId, term: Epoch) -> bool {
         let me = self.topology.me();
         me.primary == Some(primary) && term >= self.newest_term(me.shard)
     }
 
-    /// True if a primary of this term may replace this replica's data with less. There are two such cases:
-    /// that primary was elected after the one that this log was last in sync with, or this copy is not in
-    /// sync, so its data does not count. A primary of the same term that has less than a copy in sync has
-    /// lost data.
+    /// True if a primary in this term can replace this replica's data with a shorter log. Either it was
+    /// elected after the primary this log was last in sync with, or this copy is out of sync and its data
+    /// does not count. A same-term primary that is behind an in-sync copy has lost data.
     pub fn may_replace(&self, term: Epoch) -> bool {
         let recorded = self.topology.shard(self.my_shard()).and_then(|shard| shard.recorded.as_ref());
         let in_sync =
@@ -268,15 +266,15 @@ impl Engine {
         self.topology.log_term
     }
 
-    /// Records that the log is a prefix of the log of this term's primary.
-    pub fn in_sync_with(&mut self, term: Epoch) {
+    /// Records that the log is a prefix of this term's primary's log.
+    pub fn mark_in_sync(&mut self, term: Epoch) {
         if self.topology.log_term != Some(term) && self.topology.me().primary.is_some() {
             self.topology.log_term = Some(term);
-            self.changed();
+            self.mark_changed();
         }
     }
 
-    /// This node as a copy of its shard.
+    /// This node's copy ID within its shard.
     fn my_copy(&self) -> Option<CopyId> {
         self.failover.log.store.map(|store| CopyId { node: self.topology.my_id(), store })
     }
@@ -286,9 +284,9 @@ impl Engine {
     }
 
     /// The voters for this node's shard: the primaries of other shards that own slots. Each shard has one
-    /// vote, which its newest primary has.
+    /// vote, held by its latest primary.
     fn voters(&self) -> Vec<NodeId> {
         let shard = self.my_shard();
-        self.peers_where(|peer| peer.votes() && peer.shard != shard && !self.is_overtaken(peer))
+        self.peers_where(|peer| peer.is_voter() && peer.shard != shard && !self.is_superseded(peer))
     }
 }

@@ -1,18 +1,18 @@
-//! The tasks of a primary: it keeps the in-sync set, and decides which copies must have a write before it is
-//! called saved.
+//! Primary duties: maintaining the in-sync set, and deciding which copies must have a write for it to count
+//! as saved.
 
 use std::collections::BTreeSet;
 
 use shared::limits::IN_SYNC_COPIES_MAX;
 use shared::node_id::NodeId;
 
-use super::Follower;
-use crate::engine::message::{Message, Recorded};
+use super::ConnectedReplica;
+use crate::engine::message::{Message, InSyncAck};
 use crate::engine::{Effect, Engine};
-use crate::topology::{CopyId, InSync, Moment, PrimaryState, ShardId};
+use crate::topology::{CopyId, InSyncSet, Moment, PrimaryState, ShardId};
 
-/// Longest time that a replica in the in-sync set may keep a client waiting, milliseconds. Then it leaves the
-/// set. With a short node timeout, the limit is half of that.
+/// Maximum time an in-sync replica can keep a client waiting before it is dropped from the set, in
+/// milliseconds. Capped at half the node timeout.
 const SYNC_TIMEOUT_MS_MAX: u64 = 1_000;
 
 impl Engine {
@@ -28,9 +28,8 @@ impl Engine {
                 .is_some_and(|state| !state.resigned && state.store == failover.log.store)
     }
 
-    /// Decides after a restart whether this node is still a primary. A primary that has lost its log is none
-    /// any more if there are other copies: they could be elected, and would have to drop their data to follow
-    /// it.
+    /// Decides whether this node is still primary after a restart. A primary that lost its log steps down if
+    /// there are other copies: they could be elected, and would have to drop their data to follow it.
     pub(crate) fn check_primary_state(&mut self) {
         if self.topology.me().primary.is_some() {
             return;
@@ -39,7 +38,7 @@ impl Engine {
         #[cfg(feature = "sim")]
         if let Some(state) = &mut self.topology.primary_state
             && state.store != store
-            && rustidocs_runtime::sim::strikes("empty-primary-wipes")
+            && rustidocs_runtime::sim::trigger_bug("empty-primary-wipes")
         {
             state.store = store;
             return;
@@ -52,7 +51,7 @@ impl Engine {
                     Some(PrimaryState::new(self.topology.me().term, me, store, BTreeSet::new()))
             }
             Some(state) if state.store == store => return,
-            Some(state) if is_alone && state.waits_for(me).is_empty() => {
+            Some(state) if is_alone && state.required_copies(me).is_empty() => {
                 let mut next = PrimaryState::new(state.term, me, store, BTreeSet::new());
                 // No other node can be elected with the old sets. The next version replaces them.
                 let last = state.pending.as_ref().unwrap_or(&state.committed);
@@ -61,37 +60,37 @@ impl Engine {
             }
             Some(_) => {
                 tracing::warn!(
-                    "the log is not the one that this primary was elected with: it does not serve before a replica that has \
-                     more was elected, or CLUSTER FAILOVER TAKEOVER is said"
+                    "the log differs from the one this primary was elected with; not serving until a more \
+                     up-to-date replica is elected or you run CLUSTER FAILOVER TAKEOVER"
                 );
                 return;
             }
         }
-        self.changed();
+        self.mark_changed();
     }
 
-    /// Proposes an in-sync set, sends it until all have recorded it, and tells the driver which copies to
-    /// wait for.
-    pub(super) fn keep_in_sync_set(&mut self, now: Moment) {
+    /// Proposes an in-sync set, resends it until all nodes have recorded it, and tells the driver which
+    /// copies to wait for.
+    pub(super) fn maintain_in_sync_set(&mut self, now: Moment) {
         if !self.is_active_primary() {
             self.failover.joining.clear();
             self.failover.absent.clear();
-            self.wait_for(None);
+            self.set_required_copies(None);
             return;
         }
         if self.failover.log.failed
             && self.topology.primary_state.as_ref().is_some_and(|state| state.committed.copies.len() > 1)
         {
-            tracing::warn!("the disk has failed: a replica is to take over");
+            tracing::warn!("disk failure; waiting for a replica to take over");
             return self.resign(now);
         }
         if self.is_overruled() && self.leased_until().is_some_and(|until| until <= now) {
-            tracing::warn!("a majority grants this term nothing any more: an election decides anew");
+            tracing::warn!("this term has lost its majority; a new election is required");
             return self.resign(now);
         }
         let waited_for = self.failover.waited_for.clone().unwrap_or_default();
-        self.take_in();
-        self.tell_wait();
+        self.admit_replicas();
+        self.update_required_copies();
         self.propose(&waited_for, now);
         self.send_in_sync_set();
     }
@@ -100,57 +99,56 @@ impl Engine {
         (self.settings.node_timeout_ms / 2).min(SYNC_TIMEOUT_MS_MAX)
     }
 
-    /// Begins to wait for the replicas that follow. So they come to have everything that is called saved, and
-    /// stay in sync.
-    fn take_in(&mut self) {
+    /// Starts waiting for streaming replicas, so that they acquire all saved writes and stay in sync.
+    fn admit_replicas(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
         let follows =
-            |copy: &CopyId| !state.committed.copies.contains(copy) && self.keeps_up(*copy).is_some();
+            |copy: &CopyId| !state.committed.copies.contains(copy) && self.healthy_replica(*copy).is_some();
         let joining = self.failover.log.followers.iter().map(|follower| follower.copy).filter(follows);
         let room = IN_SYNC_COPIES_MAX.saturating_sub(state.committed.copies.len());
         self.failover.joining = joining.take(room).collect();
     }
 
-    /// The connection of a copy, if it is a replica of this shard that follows and is fast enough.
-    fn keeps_up(&self, copy: CopyId) -> Option<&Follower> {
+    /// A copy's connection, if it is a replica of this shard that is streaming and keeping up.
+    fn healthy_replica(&self, copy: CopyId) -> Option<&ConnectedReplica> {
         let member = self.topology.member(copy.node)?;
         let follower = self.failover.log.followers.iter().find(|follower| follower.copy == copy)?;
-        let keeps_up = member.shard == self.my_shard() && member.reachable() && follower.follows;
+        let keeps_up = member.shard == self.my_shard() && member.is_reachable() && follower.follows;
         (keeps_up && follower.behind_ms <= self.sync_timeout_ms()).then_some(follower)
     }
 
-    /// True if a copy stays in the committed set. A broken link may come back in a moment.
-    fn stays(&mut self, copy: CopyId, now: Moment) -> bool {
-        if self.keeps_up(copy).is_some() {
+    /// True if a copy should stay in the committed set. A broken link may recover shortly.
+    fn should_stay_in_set(&mut self, copy: CopyId, now: Moment) -> bool {
+        if self.healthy_replica(copy).is_some() {
             self.failover.absent.remove(&copy);
             return true;
         }
         let linked =
             self.failover.log.followers.iter().any(|follower| follower.copy == copy && follower.follows);
-        let reachable = self.topology.member(copy.node).is_some_and(|member| member.reachable());
+        let reachable = self.topology.member(copy.node).is_some_and(|member| member.is_reachable());
         let since = *self.failover.absent.entry(copy).or_insert(now);
         !linked && reachable && now.since(since) < self.sync_timeout_ms()
     }
 
-    fn tell_wait(&mut self) {
+    fn update_required_copies(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
-        let mut waited_for = state.waits_for(self.topology.my_id());
+        let mut waited_for = state.required_copies(self.topology.my_id());
         waited_for.extend(&self.failover.joining);
-        self.wait_for(Some(waited_for));
+        self.set_required_copies(Some(waited_for));
     }
 
-    pub(super) fn wait_for(&mut self, copies: Option<BTreeSet<CopyId>>) {
+    pub(super) fn set_required_copies(&mut self, copies: Option<BTreeSet<CopyId>>) {
         if self.failover.waited_for != copies {
             self.failover.waited_for.clone_from(&copies);
-            self.effect(Effect::WaitFor(copies));
+            self.push_effect(Effect::WaitFor(copies));
         }
     }
 
-    /// Proposes the right set: this copy, those of the committed set that keep up, and those that got
-    /// everything while this primary waited for them.
+    /// Proposes a set of this copy, committed members that are keeping up, and copies that caught up while
+    /// this primary was waiting for them.
     ///
-    /// `waited_for` are the copies that the primary waited for when it looked at the log. For other copies
-    /// this is not enough: a write may have been called saved without them since.
+    /// `waited_for` lists the copies the primary was waiting for when it read the log status. Others do not
+    /// qualify, since a write may have been saved without them since then.
     fn propose(&mut self, waited_for: &BTreeSet<CopyId>, now: Moment) {
         let (Some(state), Some(me)) = (self.topology.primary_state.clone(), self.my_copy()) else { return };
         if state.pending.is_some() {
@@ -158,30 +156,30 @@ impl Engine {
         }
         let mut copies = BTreeSet::from([me]);
         let others = state.committed.copies.iter().copied().filter(|copy| copy.node != me.node);
-        copies.extend(others.filter(|copy| self.stays(*copy, now)));
+        copies.extend(others.filter(|copy| self.should_stay_in_set(*copy, now)));
         let coming = self.failover.joining.iter().copied().chain(state.inherited.iter().copied());
         let level = |copy: &CopyId| {
-            waited_for.contains(copy) && self.keeps_up(*copy).is_some_and(|follower| follower.level)
+            waited_for.contains(copy) && self.healthy_replica(*copy).is_some_and(|follower| follower.level)
         };
         let level: Vec<CopyId> = coming.filter(level).collect();
         copies.extend(level.into_iter().take(IN_SYNC_COPIES_MAX.saturating_sub(copies.len())));
         if copies == state.committed.copies && state.inherited.is_empty() {
             return;
         }
-        let set = InSync { term: state.term, version: state.committed.version + 1, copies };
-        tracing::info!(term = %set.term, version = set.version, copies = set.copies.len(), "proposes an in-sync set");
+        let set = InSyncSet { term: state.term, version: state.committed.version + 1, copies };
+        tracing::info!(term = %set.term, version = set.version, copies = set.copies.len(), "proposing an in-sync set");
         self.failover.recorded_by.clear();
         if let Some(state) = &mut self.topology.primary_state {
             state.pending = Some(set);
         }
-        self.changed();
-        self.tell_wait();
+        self.mark_changed();
+        self.update_required_copies();
         self.commit_pending();
     }
 
-    /// Sends the newest set to the nodes that have not recorded it: to the voters, who use it in elections,
-    /// and to the replicas, who may become candidates. A pending set goes to all. Voters that have recorded
-    /// it may know more terms by now, which decides who can be counted together.
+    /// Sends the latest set to nodes that have not recorded it: voters, which use it in elections, and
+    /// replicas, which may become candidates. A pending set goes to all of them, because voters that recorded
+    /// it may have learned new terms, which affects who can be counted together.
     fn send_in_sync_set(&mut self) {
         let Some(state) = &self.topology.primary_state else { return };
         let (newest, settles) =
@@ -191,7 +189,7 @@ impl Engine {
         }
         let (shard, me) = (self.my_shard(), self.topology.my_id());
         let hears = self.peers_where(|peer| {
-            (peer.votes() && peer.shard != shard) || (peer.shard == shard && peer.primary == Some(me))
+            (peer.is_voter() && peer.shard != shard) || (peer.shard == shard && peer.primary == Some(me))
         });
         for peer in hears {
             let has_recorded = self
@@ -205,8 +203,8 @@ impl Engine {
         }
     }
 
-    /// Handles the message that a node has recorded a set.
-    pub(crate) fn heard_recorded(&mut self, sender: NodeId, shard: ShardId, recorded: Recorded) {
+    /// Handles a node's acknowledgment that it recorded a set.
+    pub(crate) fn handle_in_sync_ack(&mut self, sender: NodeId, shard: ShardId, recorded: InSyncAck) {
         let is_mine = shard == self.my_shard();
         let Some(state) =
             self.topology.primary_state.as_ref().filter(|state| is_mine && state.term == recorded.term)
@@ -220,7 +218,7 @@ impl Engine {
         self.commit_pending();
     }
 
-    /// Commits the pending set, if a majority with this primary has recorded it.
+    /// Commits the pending set once a majority, counting this primary, has recorded it.
     fn commit_pending(&mut self) {
         let needed = self.topology.size() / 2;
         let Some(pending) = self.topology.primary_state.as_ref().and_then(|state| state.pending.as_ref())
@@ -231,7 +229,7 @@ impl Engine {
         let voters = self.voters();
         let recorded = voters.iter().filter_map(|voter| Some((*voter, recorded_by.get(voter)?)));
         let recorded = recorded.filter(|(_, recorded)| recorded.version >= pending.version);
-        if self.agreeing(recorded.map(|(voter, recorded)| (voter, &recorded.terms))).len() < needed {
+        if self.compatible_voters(recorded.map(|(voter, recorded)| (voter, &recorded.terms))).len() < needed {
             return;
         }
         let Some(state) = &mut self.topology.primary_state else { return };
@@ -240,7 +238,7 @@ impl Engine {
         }
         state.inherited.clear();
         // Until this is on disk, a restarted primary waits for more copies than necessary.
-        self.heard_change();
-        self.tell_wait();
+        self.mark_gossip_change();
+        self.update_required_copies();
     }
 }

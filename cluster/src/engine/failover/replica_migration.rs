@@ -1,31 +1,30 @@
-//! Replica migration (Redis Cluster specification): a primary without replicas gets one from a shard that has
-//! more than it needs. This holds for a primary that lost its replicas, and for one that was added without
-//! any. Redis does nothing for the second if no primary had replicas when it got its first slot.
+//! Replica migration (Redis Cluster specification): a primary with no replicas gets one from a shard with
+//! spares. This applies whether it lost its replicas or was added without any. Redis skips the latter case if
+//! no primary had replicas when it got its first slot.
 
 use crate::engine::{Effect, Engine};
 use crate::topology::{Member, Moment};
 
-/// Time without replicas, in node timeouts, before a primary gets one from another shard. Its own may come
-/// back before.
+/// Node timeouts before an orphaned primary gets a replica from another shard. Gives its own time to return.
 const ORPHAN_TIMEOUTS: u64 = 5;
 
 impl Engine {
-    fn good_replicas(&self, primary: &Member) -> impl Iterator<Item = &Member> {
-        self.topology.replicas(primary.id).filter(|replica| replica.reachable())
+    fn healthy_replicas(&self, primary: &Member) -> impl Iterator<Item = &Member> {
+        self.topology.replicas(primary.id).filter(|replica| replica.is_reachable())
     }
 
-    /// Follows a primary without replicas, if this replica is the right one. Of the primaries with the most
-    /// replicas, the replica with the lowest name goes.
+    /// Migrates to an orphaned primary if this replica has the lowest ID among the shards with the most
+    /// replicas.
     pub(super) fn migrate_replica(&mut self, now: Moment) {
         self.record_orphans(now);
         let (me, barrier) = (self.topology.me(), self.settings.migration_barrier);
         let Some(primary) = self.topology.my_primary() else { return };
-        let allowed = self.settings.allow_replica_migration && self.up() && primary.reachable();
-        let count = |primary: &Member| self.good_replicas(primary).count();
+        let allowed = self.settings.allow_replica_migration && self.is_up() && primary.is_reachable();
+        let count = |primary: &Member| self.healthy_replicas(primary).count();
         let primaries = || self.topology.members().filter(|member| member.is_primary());
         let most = primaries().map(count).max().unwrap_or(0);
         let movable =
-            primaries().filter(|primary| count(primary) == most).flat_map(|p| self.good_replicas(p));
+            primaries().filter(|primary| count(primary) == most).flat_map(|p| self.healthy_replicas(p));
         let is_first = movable.map(|replica| replica.id).min() == Some(me.id);
         if !allowed || most <= barrier || !is_first {
             return;
@@ -33,16 +32,16 @@ impl Engine {
         let timeout = ORPHAN_TIMEOUTS * self.settings.node_timeout_ms;
         let orphan = self.failover.orphans.iter().find(|(_, since)| now.since(**since) > timeout);
         if let Some((&orphan, _)) = orphan {
-            tracing::warn!(primary = %orphan, "goes to a primary that has no replica");
+            tracing::warn!(primary = %orphan, "migrating to a primary that has no replica");
             self.become_replica(orphan);
-            self.effect(Effect::Follow);
+            self.push_effect(Effect::Follow);
         }
     }
 
-    /// Records since when each primary has been without replicas.
+    /// Tracks when each primary was orphaned.
     fn record_orphans(&mut self, now: Moment) {
         let is_orphan = |primary: &&Member| {
-            primary.votes() && primary.reachable() && self.good_replicas(primary).next().is_none()
+            primary.is_voter() && primary.is_reachable() && self.healthy_replicas(primary).next().is_none()
         };
         let orphans: Vec<_> = self.topology.members().filter(is_orphan).map(|primary| primary.id).collect();
         self.failover.orphans.retain(|id, _| orphans.contains(id));

@@ -1,27 +1,26 @@
-//! Succession: another copy became primary. The old primary becomes its replica, and the other replicas
-//! follow it too.
+//! Succession: when another copy becomes primary, the old primary and the other replicas follow it.
 
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
 
 use crate::engine::{Effect, Engine};
-use crate::topology::{Member, Moves, ShardId};
+use crate::topology::{Member, SlotMoves, ShardId};
 
 impl Engine {
-    /// The term of the newest primary of a shard that this node knows of.
+    /// The term of a shard's latest known primary.
     pub(crate) fn newest_term(&self, shard: ShardId) -> Epoch {
         let kept = self.topology.shard(shard).map(|shard| shard.term).unwrap_or_default();
         kept.max(self.topology.primary_of(shard).map(|primary| primary.term).unwrap_or_default())
     }
 
-    /// Handles a member's message that it was elected in this term. The term is recorded for its shard. If it
-    /// is this node's own shard, this node follows the member.
-    pub(crate) fn heard_primary(&mut self, sender: NodeId, shard: ShardId, term: Epoch) {
+    /// Handles a member's announcement that it was elected in this term. Records the term for its shard, and
+    /// follows the member if the shard is ours.
+    pub(crate) fn handle_new_primary(&mut self, sender: NodeId, shard: ShardId, term: Epoch) {
         if term < self.newest_term(shard) {
             return;
         }
-        if term > Epoch::default() && self.topology.shard_mut(shard).heard(term) {
-            self.heard_change();
+        if term > Epoch::default() && self.topology.shard_mut(shard).observe_term(term) {
+            self.mark_gossip_change();
         }
         let me = self.topology.me();
         if shard != me.shard || me.primary == Some(sender) {
@@ -32,36 +31,36 @@ impl Engine {
             Some(primary) => self.topology.member(primary).map(|primary| primary.term),
         };
         if known.is_none_or(|known| term > known) {
-            tracing::warn!(primary = %sender, %term, "another copy of this shard was elected: follows it");
+            tracing::warn!(primary = %sender, %term, "another node in this shard was elected; following it");
             self.follow(sender);
         }
     }
 
-    /// Becomes a replica of another copy, or of another one than before. Writes that only this node has are
-    /// dropped. They were never called saved.
+    /// Becomes a replica, or switches primaries. Writes that exist only on this node are dropped; they were
+    /// never reported as saved.
     fn follow(&mut self, primary: NodeId) {
         let owned = self.topology.me().slots().clone();
         for slot in owned.iter() {
             self.topology.unassign(slot);
         }
-        self.slots_lost(owned);
-        // The new primary will send these later. A replica that is elected before that continues with them.
+        self.notify_slots_lost(owned);
+        // The new primary will send these later. A replica elected before then resumes them.
         self.topology.primary_moves = self.topology.moves.only_migrating();
-        self.topology.moves = Moves::default();
+        self.topology.moves = SlotMoves::default();
         self.become_replica(primary);
-        self.effect(Effect::Follow);
+        self.push_effect(Effect::Follow);
     }
 
-    /// Records that this node follows a primary from now on.
+    /// Records that this node now follows a primary.
     pub(crate) fn become_replica(&mut self, primary: NodeId) {
         let shard = self.topology.member(primary).map(|member| member.shard);
         let state = self.topology.primary_state.take();
-        self.forget_transfers(shard.is_some_and(|shard| shard != self.my_shard()));
+        self.clear_transfers(shard.is_some_and(|shard| shard != self.my_shard()));
         if shard.is_some_and(|shard| shard != self.my_shard()) {
             // Its log does not belong to the new shard.
             self.topology.log_term = None;
         } else if let Some(state) = state {
-            // It was in sync with itself. With this set it can become a candidate, until it hears of a newer
+            // A primary is in sync with itself. This set lets it run for election until it learns of a newer
             // one.
             let shard = self.my_shard();
             let recorded = &mut self.topology.shard_mut(shard).recorded;
@@ -73,17 +72,17 @@ impl Engine {
         me.primary = Some(primary);
         me.term = Epoch::default();
         me.shard = shard.unwrap_or(me.shard);
-        // The new primary of the shard has its vote, and knows of these.
-        self.topology.forget_votes(None);
+        // The shard's new primary holds the vote and knows about these.
+        self.topology.clear_votes(None);
         self.end_candidacy();
         self.drop_lease();
         self.failover.owns_log = false;
-        self.wait_for(None);
-        self.changed();
+        self.set_required_copies(None);
+        self.mark_changed();
     }
 
-    /// True if there is a newer primary in the shard of this member.
-    pub(crate) fn is_overtaken(&self, member: &Member) -> bool {
+    /// True if this member's shard has a newer primary.
+    pub(crate) fn is_superseded(&self, member: &Member) -> bool {
         member.term < self.newest_term(member.shard)
     }
 }

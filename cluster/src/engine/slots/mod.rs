@@ -1,7 +1,7 @@
-//! Transfers and claims: two shards agree on the owner of a slot, whatever fails meanwhile.
+//! Transfers and claims: fault-tolerant agreement between two shards on who owns a slot.
 //!
-//! - [`transfer`]: slots that move as a stream (`CLUSTER MIGRATESLOTS`).
-//! - [`claim`]: slots whose keys moved one by one (`CLUSTER SETSLOT`, `MIGRATE`).
+//! - [`transfer`]: streamed slot migration (`CLUSTER MIGRATESLOTS`).
+//! - [`claim`]: key-by-key migration (`CLUSTER SETSLOT`, `MIGRATE`).
 
 mod claim;
 pub mod transfer;

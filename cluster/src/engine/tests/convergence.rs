@@ -1,4 +1,4 @@
-//! Convergence: after any network faults, all nodes agree once the network works again.
+//! Convergence: after any network faults, all nodes agree once the network recovers.
 
 use super::network::{Network, TIMEOUT_MS};
 use proptest::prelude::*;
@@ -7,21 +7,21 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 12, ..ProptestConfig::default() })]
 
     #[test]
-    fn all_nodes_agree_after_loss_delay_restarts_and_silence(
+    fn converges_after_loss_delay_restarts_and_outages(
         seed: u64,
         nodes in 2_usize..8,
         loss in 0_u64..40,
         delay_ms_max in 0_u64..200,
         trouble in prop::collection::vec((0_usize..8, 0_u8..3, 0_u64..2_000), 0..10),
     ) {
-        let mut network = Network::formed(nodes, seed);
+        let mut network = Network::with_cluster(nodes, seed);
         network.loss = loss;
         network.delay_ms_max = delay_ms_max;
         for (node, kind, ms) in trouble {
             let node = node % nodes;
             match kind {
                 0 => network.restart(node),
-                1 => network.cut(node),
+                1 => network.cut_links(node),
                 _ => network.silent[node] = !network.silent[node],
             }
             network.run(ms);
@@ -30,20 +30,20 @@ proptest! {
         network.delay_ms_max = 2;
         network.silent.fill(false);
         let agreed = network.run_until(30 * TIMEOUT_MS, |n| n.all_up() && n.all_agree());
-        prop_assert!(agreed, "{:#?}", (0..nodes).map(|n| network.picture(n)).collect::<Vec<_>>());
+        prop_assert!(agreed, "{:#?}", (0..nodes).map(|n| network.ownership_view(n)).collect::<Vec<_>>());
         for node in 0..nodes {
             prop_assert_eq!(network.engines[node].topology().len(), nodes);
-            prop_assert_eq!(network.engines[node].topology().assigned(), 16_384);
+            prop_assert_eq!(network.engines[node].topology().assigned_count(), 16_384);
         }
     }
 
     #[test]
-    fn nodes_that_meet_through_a_bad_network_find_each_other(seed: u64, nodes in 2_usize..7, loss in 0_u64..30) {
+    fn nodes_discover_each_other_on_lossy_network(seed: u64, nodes in 2_usize..7, loss in 0_u64..30) {
         let mut network = Network::new(nodes, seed);
-        network.share_slots();
+        network.distribute_slots();
         network.loss = loss;
         network.delay_ms_max = 50;
-        // A lost handshake is given up, and an administrator sends MEET again.
+        // A lost handshake times out, and an administrator sends MEET again.
         for _ in 0..10 {
             network.meet_all();
             network.run(2 * TIMEOUT_MS);
@@ -57,9 +57,9 @@ proptest! {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_run() {
+fn same_seed_produces_same_run() {
     let run = |seed| {
-        let mut network = Network::formed(5, seed);
+        let mut network = Network::with_cluster(5, seed);
         network.loss = 20;
         network.run(5_000);
         (network.now, (0..5).map(|n| format!("{:?}", network.engines[n])).collect::<Vec<_>>())

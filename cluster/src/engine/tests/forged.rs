@@ -1,4 +1,4 @@
-//! Forged messages: they have a valid form, but false contents.
+//! Forged messages: well-formed, but with false contents.
 
 use std::net::IpAddr;
 
@@ -14,21 +14,20 @@ use shared::slot_set::SlotSet;
 
 use super::network::Network;
 use crate::engine::{
-    Claim, ClaimRequest, Event, Heartbeat, LinkId, Message, Recorded, Rumor, RumoredHealth, TransferQuery,
+    Claim, ClaimRequest, EngineEvent, Heartbeat, LinkId, Message, InSyncAck, Rumor, RumoredHealth, TransferQuery,
     Vote, VoteRequest,
 };
 use crate::topology::describe::WallClock;
-use crate::topology::{Address, CopyId, InSync, RunId, Shard, ShardId, Terms, TransferId, nodes_conf};
+use crate::topology::{Address, CopyId, InSyncSet, RunId, Shard, ShardId, Terms, TransferId, nodes_conf};
 
-/// Makes messages with known names, the receiver's own name and unknown ones, and with any epochs, slots and
-/// health.
-struct Liar {
+/// Generates messages with known, unknown and the receiver's own IDs, and arbitrary epochs, slots and health.
+struct MessageForger {
     rng: Rng,
     names: Vec<NodeId>,
 }
 
-impl Liar {
-    fn name(&mut self) -> NodeId {
+impl MessageForger {
+    fn node_id(&mut self) -> NodeId {
         let known = self.rng.below(self.names.len() as u64 + 1) as usize;
         self.names.get(known).copied().unwrap_or_else(|| NodeId::from_bytes([self.rng.next_u64() as u8; 20]))
     }
@@ -50,14 +49,14 @@ impl Liar {
     fn rumor(&mut self) -> Rumor {
         let health = [RumoredHealth::Reachable, RumoredHealth::Suspected, RumoredHealth::Failed];
         let address = (self.rng.below(4) > 0).then(|| self.address());
-        Rumor { node: self.name(), address, health: health[self.rng.below(3) as usize] }
+        Rumor { node: self.node_id(), address, health: health[self.rng.below(3) as usize] }
     }
 
     fn heartbeat(&mut self) -> Heartbeat {
         Heartbeat {
             current_epoch: self.epoch(),
             config_epoch: self.epoch(),
-            primary: (self.rng.below(3) == 0).then(|| self.name()),
+            primary: (self.rng.below(3) == 0).then(|| self.node_id()),
             shard: self.shard(),
             term: self.epoch(),
             candidate_epoch: self.epoch(),
@@ -79,7 +78,7 @@ impl Liar {
     }
 
     fn shard(&mut self) -> ShardId {
-        ShardId(self.name())
+        ShardId(self.node_id())
     }
 
     fn terms(&mut self) -> Terms {
@@ -89,18 +88,18 @@ impl Liar {
     fn known_shard(&mut self) -> Shard {
         Shard {
             term: self.epoch(),
-            votes: [(self.name(), self.epoch())].into(),
+            votes: [(self.node_id(), self.epoch())].into(),
             recorded: Some(self.in_sync()),
         }
     }
 
-    fn in_sync(&mut self) -> InSync {
-        let copy = |liar: &mut Liar| CopyId {
-            node: liar.name(),
+    fn in_sync(&mut self) -> InSyncSet {
+        let copy = |liar: &mut MessageForger| CopyId {
+            node: liar.node_id(),
             store: StoreId::from_bytes([liar.rng.next_u64() as u8; 20]),
         };
         let copies = (0..self.rng.below(IN_SYNC_COPIES_MAX as u64 + 1)).map(|_| copy(self)).collect();
-        InSync { term: self.epoch(), version: self.rng.below(4), copies }
+        InSyncSet { term: self.epoch(), version: self.rng.below(4), copies }
     }
 
     fn vote_request(&mut self) -> VoteRequest {
@@ -116,16 +115,16 @@ impl Liar {
         }
     }
 
-    fn event(&mut self) -> Event {
+    fn event(&mut self) -> EngineEvent {
         let message = match self.rng.below(15) {
             0 => Message::Ping(self.heartbeat()),
             1 => Message::Pong(self.heartbeat()),
             2 => Message::Meet(self.heartbeat()),
-            3 => Message::Fail(self.name()),
+            3 => Message::Fail(self.node_id()),
             4 => Message::InSync(self.shard(), self.in_sync()),
             5 => {
                 let (term, version, terms) = (self.epoch(), self.rng.below(3), self.terms());
-                Message::Recorded(self.shard(), Recorded { term, version, terms })
+                Message::Recorded(self.shard(), InSyncAck { term, version, terms })
             }
             6 => Message::VoteRequest(Box::new(self.vote_request())),
             7 => Message::Vote(Vote {
@@ -136,15 +135,15 @@ impl Liar {
             }),
             8 => Message::Handover,
             9 => Message::Resigned(self.epoch()),
-            10 => Message::TransferQuery(TransferQuery { id: TransferId(self.name()), slots: self.slots() }),
-            11 => Message::TransferRefused(TransferId(self.name())),
+            10 => Message::TransferQuery(TransferQuery { id: TransferId(self.node_id()), slots: self.slots() }),
+            11 => Message::TransferRefused(TransferId(self.node_id())),
             12 => {
                 let slot = Slot::new(self.rng.below(16_384) as u16).unwrap();
-                Message::ClaimRequest(ClaimRequest { id: TransferId(self.name()), slot })
+                Message::ClaimRequest(ClaimRequest { id: TransferId(self.node_id()), slot })
             }
-            13 => Message::ClaimAnswer(TransferId(self.name()), self.rng.below(2) == 0),
+            13 => Message::ClaimAnswer(TransferId(self.node_id()), self.rng.below(2) == 0),
             _ => Message::Update(Claim {
-                node: self.name(),
+                node: self.node_id(),
                 config_epoch: self.epoch(),
                 shard: self.shard(),
                 term: self.epoch(),
@@ -154,7 +153,7 @@ impl Liar {
         let number = self.rng.below(20);
         let link = if self.rng.below(2) == 0 { LinkId::Out(number) } else { LinkId::In(number) };
         let (local, remote) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
-        Event::Received { link, local, remote, sender: self.name(), message }
+        EngineEvent::Received { link, local, remote, sender: self.node_id(), message }
     }
 }
 
@@ -162,37 +161,37 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 40), ..ProptestConfig::default() })]
 
     #[test]
-    fn what_a_stranger_says_changes_nothing(seed: u64) {
-        let mut network = Network::formed(3, seed);
+    fn messages_from_unknown_nodes_change_nothing(seed: u64) {
+        let mut network = Network::with_cluster(3, seed);
         let written = |network: &Network| {
             nodes_conf::render(network.engines[0].topology(), WallClock { started_unix_ms: 0 })
         };
         // No time passes here, so no other node sends anything.
         let before = written(&network);
-        let mut liar = Liar { rng: Rng::from_seed(seed), names: (0..3).map(|n| network.id(n)).collect() };
+        let mut liar = MessageForger { rng: Rng::from_seed(seed), names: (0..3).map(|n| network.id(n)).collect() };
         for _ in 0..60 {
             let event = liar.event();
-            let Event::Received { local, remote, message, .. } = event else { continue };
-            // A MEET asks to join. The node records a handshake for it, without a name.
+            let EngineEvent::Received { local, remote, message, .. } = event else { continue };
+            // A MEET is a join request, so the node records an anonymous handshake.
             if matches!(message, Message::Meet(_)) {
                 continue;
             }
             let (link, sender) = (LinkId::In(1_000), NodeId::from_bytes([9; NodeId::BYTES]));
-            network.give(0, Event::Received { link, local, remote, sender, message });
+            network.dispatch(0, EngineEvent::Received { link, local, remote, sender, message });
             prop_assert_eq!(&written(&network), &before);
         }
     }
 
     #[test]
-    fn no_lie_breaks_what_a_node_knows(seed: u64) {
-        let mut network = Network::formed(3, seed);
+    fn forged_messages_preserve_topology_invariants(seed: u64) {
+        let mut network = Network::with_cluster(3, seed);
         let me = network.id(0);
-        let mut liar = Liar { rng: Rng::from_seed(seed), names: (0..3).map(|n| network.id(n)).collect() };
+        let mut liar = MessageForger { rng: Rng::from_seed(seed), names: (0..3).map(|n| network.id(n)).collect() };
         for _ in 0..60 {
             let event = liar.event();
-            network.give(0, event);
+            network.dispatch(0, event);
             if liar.rng.below(10) == 0 {
-                network.give(0, Event::Tick);
+                network.dispatch(0, EngineEvent::Tick);
                 let topology = network.engines[0].topology();
                 prop_assert!(topology.shards().count() <= topology.len(), "nobody makes up shards without end");
             }

@@ -1,12 +1,11 @@
-//! Tests of the engine in a simulated network without sockets and clocks. Each run can be repeated with its
-//! seed.
+//! Engine tests on a simulated network, with no sockets or clocks. Each run is reproducible from its seed.
 
 mod convergence;
 mod duplicate_id;
-mod failing;
+mod failure_detection;
 mod forged;
-mod joining;
-mod moving;
+mod discovery;
+mod migration;
 pub(crate) mod network;
-mod owning;
+mod ownership;
 pub(crate) mod traffic;

@@ -1,4 +1,4 @@
-//! A simulated network. Links break, and messages are lost or overtake each other, as the seed decides.
+//! A simulated network, with seed-determined link failures, message loss and reordering.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -12,7 +12,7 @@ use shared::slot_set::SlotSet;
 use super::traffic::Traffic;
 use crate::engine::engine::TICK_MS;
 use crate::engine::failover::LogStatus;
-use crate::engine::{Effect, Engine, Event, LinkId, Message, Settings};
+use crate::engine::{Effect, Engine, EngineEvent, LinkId, Message, EngineSettings};
 use crate::topology::{Address, Health, Member, Moment, RunId, Topology};
 
 pub(crate) const TIMEOUT_MS: u64 = 1_000;
@@ -30,23 +30,23 @@ pub(crate) struct Network {
     pub(crate) now: u64,
     /// Percentage of messages that are lost.
     pub(crate) loss: u64,
-    /// Longest delay of a message, milliseconds.
+    /// Maximum message delay in milliseconds.
     pub(crate) delay_ms_max: u64,
     /// Nodes that neither receive nor send.
     pub(crate) silent: Vec<bool>,
-    /// Slots that each node was told it lost.
+    /// Slots reported as lost to each node.
     pub(crate) lost: Vec<SlotSet>,
     /// The `nodes.conf` of each node.
     pub(crate) saved: Vec<Topology>,
-    /// The state of each node's log, which every tick reports.
+    /// Each node's log status, reported on every tick.
     pub(crate) logs: Vec<LogStatus>,
-    /// Effects that concern slots that move, with their node, oldest first.
+    /// Slot migration effects and their nodes, oldest first.
     pub(crate) moves: Vec<(usize, Effect)>,
-    /// Pairs of sender and receiver between which nothing arrives.
+    /// Sender-receiver pairs whose messages are dropped.
     pub(crate) blocked: BTreeSet<(usize, usize)>,
-    /// Counts messages and saves, if a test asks for it.
+    /// Message and save counters, if enabled by the test.
     pub(crate) traffic: Option<Traffic>,
-    /// Links that are open, but lose everything sent from this end.
+    /// Links that stay open but drop everything sent from this end.
     dead: BTreeSet<(usize, LinkId)>,
     rng: Rng,
     due: BTreeMap<(u64, u64), (usize, Delivery)>,
@@ -56,8 +56,8 @@ pub(crate) struct Network {
     next_incoming: u64,
 }
 
-pub(crate) fn settings() -> Settings {
-    Settings {
+pub(crate) fn settings() -> EngineSettings {
+    EngineSettings {
         node_timeout_ms: TIMEOUT_MS,
         require_full_coverage: true,
         announce_ip: None,
@@ -68,11 +68,11 @@ pub(crate) fn settings() -> Settings {
     }
 }
 
-/// The engine of a node that starts with this topology and log on its disk.
+/// Creates the engine for a node starting with this topology and log on disk.
 fn engine(topology: Topology, log: LogStatus, run: RunId, now: Moment) -> Engine {
     let mut engine = Engine::new(topology, settings(), run, now);
-    engine.opened(log);
-    engine.promoted();
+    engine.on_log_opened(log);
+    engine.mark_promoted();
     engine
 }
 
@@ -81,7 +81,7 @@ fn ip(node: usize) -> IpAddr {
 }
 
 impl Network {
-    /// Nodes that know no other node, and not even their own IP.
+    /// Creates nodes that know neither each other nor their own IP.
     pub(crate) fn new(nodes: usize, seed: u64) -> Network {
         let mut network = Network {
             engines: Vec::new(),
@@ -110,15 +110,15 @@ impl Network {
             network.saved.push(topology.clone());
             let run = RunId(network.rng.next_u64());
             network.engines.push(engine(topology, LogStatus::default(), run, Moment::default()));
-            network.post(node, network.rng.clone().below(TICK_MS), Delivery::Tick);
+            network.schedule(node, network.rng.clone().below(TICK_MS), Delivery::Tick);
         }
         network
     }
 
-    /// A cluster whose nodes have met, with the slots shared evenly.
-    pub(crate) fn formed(nodes: usize, seed: u64) -> Network {
+    /// Creates a connected cluster with evenly distributed slots.
+    pub(crate) fn with_cluster(nodes: usize, seed: u64) -> Network {
         let mut network = Network::new(nodes, seed);
-        network.share_slots();
+        network.distribute_slots();
         network.meet_all();
         assert!(network.run_until(20_000, Network::all_up), "seed {seed}: the cluster did not form");
         network
@@ -128,39 +128,39 @@ impl Network {
         self.engines[node].topology().my_id()
     }
 
-    pub(crate) fn share_slots(&mut self) {
-        self.share_slots_of(self.engines.len());
+    pub(crate) fn distribute_slots(&mut self) {
+        self.distribute_slots_among(self.engines.len());
     }
 
-    /// Shares all slots between the first nodes.
-    pub(crate) fn share_slots_of(&mut self, nodes: usize) {
+    /// Distributes all slots among the first `nodes` nodes.
+    pub(crate) fn distribute_slots_among(&mut self, nodes: usize) {
         for node in 0..nodes {
             let share: SlotSet = Slot::all().filter(|s| s.index() * nodes / 16_384 == node).collect();
-            self.order(node, |engine, _, _| engine.add_slots(&share).unwrap());
-            self.order(node, |engine, _, _| engine.set_config_epoch(node as i64 + 1).unwrap());
+            self.execute(node, |engine, _, _| engine.add_slots(&share).unwrap());
+            self.execute(node, |engine, _, _| engine.set_config_epoch(node as i64 + 1).unwrap());
         }
     }
 
     pub(crate) fn meet_all(&mut self) {
         for other in 1..self.engines.len() {
-            self.order(0, |engine, now, rng| engine.meet(ip(other), 7000, 17000, now, rng));
+            self.execute(0, |engine, now, rng| engine.meet(ip(other), 7000, 17000, now, rng));
         }
     }
 
     pub(crate) fn meet(&mut self, node: usize, other: usize) {
-        self.order(node, |engine, now, rng| engine.meet(ip(other), 7000, 17000, now, rng));
+        self.execute(node, |engine, now, rng| engine.meet(ip(other), 7000, 17000, now, rng));
     }
 
     /// Changes the settings of one node.
-    pub(crate) fn configure(&mut self, node: usize, change: impl FnOnce(&mut Settings)) {
+    pub(crate) fn configure(&mut self, node: usize, change: impl FnOnce(&mut EngineSettings)) {
         let mut settings = self.engines[node].settings();
         change(&mut settings);
         let address = self.engines[node].topology().me().address.unwrap();
         self.engines[node].configure(settings, address, Default::default());
     }
 
-    /// Gives an administrator's order to one node.
-    pub(crate) fn order<T>(
+    /// Runs an admin command on one node.
+    pub(crate) fn execute<T>(
         &mut self,
         node: usize,
         order: impl FnOnce(&mut Engine, Moment, &mut Rng) -> T,
@@ -173,18 +173,18 @@ impl Network {
     }
 
     /// Passes an event to an engine, and performs its effects.
-    pub(crate) fn give(&mut self, node: usize, event: Event) {
-        let before = Durable::of(&self.engines[node]);
+    pub(crate) fn dispatch(&mut self, node: usize, event: EngineEvent) {
+        let before = DurableState::from_engine(&self.engines[node]);
         let effects = self.engines[node].handle(event, Moment::from_ms(self.now), &mut self.rng);
-        if !Durable::of(&self.engines[node]).is_covered_by(&before) {
+        if !DurableState::from_engine(&self.engines[node]).is_covered_by(&before) {
             assert_eq!(effects.first(), Some(&Effect::Save), "what changed is on disk before it is said");
         }
         self.perform(node, effects);
     }
 
-    /// Restarts the process of a node with its `nodes.conf`. Its links break.
+    /// Restarts a node from its `nodes.conf`, breaking its links.
     pub(crate) fn restart(&mut self, node: usize) {
-        self.cut(node);
+        self.cut_links(node);
         self.copy(node, node);
     }
 
@@ -198,22 +198,21 @@ impl Network {
         self.perform(to, effects);
     }
 
-    /// Breaks every link of a node.
-    pub(crate) fn cut(&mut self, node: usize) {
+    /// Breaks all of a node's links.
+    pub(crate) fn cut_links(&mut self, node: usize) {
         let ends: Vec<_> = self.ends.keys().copied().filter(|&(at, _)| at == node).collect();
         for end in ends {
             self.close(end.0, end.1);
         }
     }
 
-    /// Makes the outgoing links of a node lose everything that it sends. They stay open.
-    pub(crate) fn deaden(&mut self, node: usize) {
+    /// Makes a node's outgoing links drop all traffic while staying open.
+    pub(crate) fn blackhole(&mut self, node: usize) {
         let asks = |&(at, link): &(usize, LinkId)| at == node && matches!(link, LinkId::Out(_));
         self.dead.extend(self.ends.keys().copied().filter(asks));
     }
 
-    /// Runs until the condition is true, or this many milliseconds have passed. Returns true if it became
-    /// true.
+    /// Runs until the condition holds or `ms` elapses. Returns true if it holds.
     pub(crate) fn run_until(&mut self, ms: u64, mut done: impl FnMut(&Network) -> bool) -> bool {
         let end = self.now + ms;
         while !done(self) {
@@ -235,35 +234,35 @@ impl Network {
     }
 
     pub(crate) fn all_up(&self) -> bool {
-        (0..self.engines.len()).all(|n| self.silent[n] || self.engines[n].up())
+        (0..self.engines.len()).all(|n| self.silent[n] || self.engines[n].is_up())
     }
 
     pub(crate) fn health(&self, at: usize, of: usize) -> Health {
         self.engines[at].topology().member(self.id(of)).map_or(Health::Reachable, |m| m.health)
     }
 
-    pub(crate) fn failed(&self, at: usize, of: usize) -> bool {
+    pub(crate) fn is_failed(&self, at: usize, of: usize) -> bool {
         matches!(self.health(at, of), Health::Failed { .. })
     }
 
-    /// The owners of slots and their epochs, as one node sees them.
-    pub(crate) fn picture(&self, node: usize) -> Vec<(NodeId, Option<Address>, Epoch, SlotSet)> {
+    /// One node's view of slot owners and their epochs.
+    pub(crate) fn ownership_view(&self, node: usize) -> Vec<(NodeId, Option<Address>, Epoch, SlotSet)> {
         self.owners(node).map(|(id, address, epoch, slots)| (id, address, epoch, slots.clone())).collect()
     }
 
     fn owners(&self, node: usize) -> impl Iterator<Item = (NodeId, Option<Address>, Epoch, &SlotSet)> {
-        let members = self.engines[node].topology().members().filter(|m| m.joined());
+        let members = self.engines[node].topology().members().filter(|m| m.has_joined());
         members.map(|m| (m.id, m.address, m.config_epoch, m.slots()))
     }
 
-    /// True if all nodes that are not silent have the same picture.
+    /// True if all non-silent nodes have the same view.
     pub(crate) fn all_agree(&self) -> bool {
         let mut speaking = (0..self.engines.len()).filter(|&n| !self.silent[n]);
         let Some(first) = speaking.next() else { return true };
         speaking.all(|n| self.owners(n).eq(self.owners(first)))
     }
 
-    fn post(&mut self, node: usize, after_ms: u64, delivery: Delivery) {
+    fn schedule(&mut self, node: usize, after_ms: u64, delivery: Delivery) {
         self.sequence += 1;
         self.due.insert((self.now + after_ms, self.sequence), (node, delivery));
     }
@@ -271,28 +270,28 @@ impl Network {
     fn deliver(&mut self, node: usize, delivery: Delivery) {
         match delivery {
             Delivery::Tick => {
-                self.post(node, TICK_MS, Delivery::Tick);
+                self.schedule(node, TICK_MS, Delivery::Tick);
                 if !self.silent[node] {
                     let log = self.logs[node].clone();
                     self.engines[node].set_log(log);
-                    self.give(node, Event::Tick);
+                    self.dispatch(node, EngineEvent::Tick);
                 }
             }
             Delivery::Connect { link, to } => {
                 if self.silent[node] || to >= self.engines.len() || self.silent[to] {
-                    return self.give(node, Event::Closed(link));
+                    return self.dispatch(node, EngineEvent::Closed(link));
                 }
                 self.next_incoming += 1;
                 let incoming = LinkId::In(self.next_incoming);
                 self.ends.insert((node, LinkId::Out(link)), (to, incoming));
                 self.ends.insert((to, incoming), (node, LinkId::Out(link)));
-                self.give(node, Event::Connected(link));
+                self.dispatch(node, EngineEvent::Connected(link));
             }
-            Delivery::Closed { link } => self.give(node, Event::Closed(link)),
+            Delivery::Closed { link } => self.dispatch(node, EngineEvent::Closed(link)),
             Delivery::Message { link, remote, sender, message } => {
                 if self.ends.contains_key(&(node, link)) && !self.silent[node] {
                     let (local, remote) = (ip(node), ip(remote));
-                    self.give(node, Event::Received { link, local, remote, sender, message: *message });
+                    self.dispatch(node, EngineEvent::Received { link, local, remote, sender, message: *message });
                 }
             }
         }
@@ -305,14 +304,14 @@ impl Network {
             }
             match effect {
                 Effect::Save => self.saved[node] = self.engines[node].topology().clone(),
-                // A crash loses this text, unless a later one was synced.
+                // A crash loses this revision unless a later one was synced.
                 Effect::Write => {}
                 Effect::Show | Effect::TellCopies | Effect::ClaimAnswered => {}
                 // The nodes have no keys.
                 Effect::AskedToClaim(to, request) => {
-                    self.order(node, |engine, _, _| {
-                        engine.let_go(request.slot, to, crate::keyspace::SlotKeys::None).unwrap();
-                        engine.answer_claim(to, request, true);
+                    self.execute(node, |engine, _, _| {
+                        engine.release_slot(request.slot, to, crate::keyspace::SlotKeys::None).unwrap();
+                        engine.send_claim_reply(to, request, true);
                     });
                 }
                 Effect::Forget(_)
@@ -327,10 +326,10 @@ impl Network {
                 }),
                 Effect::Connect { link, to } => {
                     let IpAddr::V4(v4) = to.ip() else { continue };
-                    // No address ends in 0. The index is past the end, where no node answers.
+                    // No address ends in 0. The index is out of range, so no node responds.
                     let to = usize::from(v4.octets()[3]).checked_sub(1).unwrap_or(usize::MAX);
                     let delay = self.rng.below(self.delay_ms_max + 1);
-                    self.post(node, delay, Delivery::Connect { link, to });
+                    self.schedule(node, delay, Delivery::Connect { link, to });
                 }
                 Effect::Close(link) => self.close(node, link),
                 Effect::Send { link, message } => self.send(node, link, message),
@@ -349,7 +348,7 @@ impl Network {
         let delay = self.rng.below(self.delay_ms_max + 1);
         let sender = self.id(node);
         let message = Box::new(message);
-        self.post(to, delay, Delivery::Message { link: at_peer, remote: node, sender, message });
+        self.schedule(to, delay, Delivery::Message { link: at_peer, remote: node, sender, message });
     }
 
     fn close(&mut self, node: usize, link: LinkId) {
@@ -357,36 +356,36 @@ impl Network {
         self.ends.remove(&(peer, at_peer));
         for (node, link) in [(node, link), (peer, at_peer)] {
             if let LinkId::Out(link) = link {
-                self.post(node, 0, Delivery::Closed { link });
+                self.schedule(node, 0, Delivery::Closed { link });
             }
         }
     }
 }
 
-/// The facts that no other node could tell again: the members, this node's claims, and its votes.
-struct Durable {
-    /// Name, address, and whether it has failed.
+/// State that cannot be recovered from peers: the members, and this node's claims and votes.
+struct DurableState {
+    /// ID, address, and whether it has failed.
     members: Vec<(NodeId, Option<Address>, bool)>,
     epochs: (Epoch, Epoch),
     slots: SlotSet,
 }
 
-impl Durable {
-    fn of(engine: &Engine) -> Durable {
+impl DurableState {
+    fn from_engine(engine: &Engine) -> DurableState {
         let topology = engine.topology();
         let fact = |m: &Member| (m.id, m.address, matches!(m.health, Health::Failed { .. }));
         let me = topology.me();
-        Durable {
-            members: topology.members().filter(|m| m.joined()).map(fact).collect(),
+        DurableState {
+            members: topology.members().filter(|m| m.has_joined()).map(fact).collect(),
             epochs: (me.config_epoch, topology.last_vote_epoch),
             slots: me.slots().clone(),
         }
     }
 
-    /// True if a disk with the earlier facts is enough. Slots that this node no longer has do not matter.
-    fn is_covered_by(&self, earlier: &Durable) -> bool {
+    /// True if having `earlier` on disk is sufficient. Slots this node no longer owns are ignored.
+    fn is_covered_by(&self, earlier: &DurableState) -> bool {
         self.members == earlier.members
             && self.epochs == earlier.epochs
-            && self.slots.minus(&earlier.slots).is_empty()
+            && self.slots.difference(&earlier.slots).is_empty()
     }
 }

@@ -1,4 +1,4 @@
-//! Counters for the messages and saves of all engines in a simulated network.
+//! Message and save counters for a simulated network.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use shared::node_id::NodeId;
 use crate::bus::packet;
 use crate::engine::Effect;
 
-/// The work of all nodes since the counting began.
+/// Totals across all nodes since counting began.
 #[derive(Debug, Default)]
 pub(crate) struct Traffic {
     /// Number of messages sent.
     pub(crate) messages: u64,
-    /// Length of their packets, bytes. TCP and TLS add to it.
+    /// Total packet size in bytes, excluding TCP and TLS overhead.
     pub(crate) bytes: u64,
-    /// Number of times that a `nodes.conf` was written.
+    /// Number of `nodes.conf` writes.
     pub(crate) saves: u64,
     /// Number of messages in each tenth of a second.
     by_tenth: BTreeMap<u64, u64>,

@@ -1,33 +1,33 @@
-//! Encoding of values: varints, strings, and a reader that trusts no length.
+//! Value encoding: varints, strings, and a reader that validates every length.
 //!
-//! Every value begins with a version byte ([`VERSION`]), so that later layouts can be recognised.
+//! Every value starts with a version byte ([`VERSION`]) so future layouts can be recognized.
 
 use thiserror::Error;
 
-/// The version that [`Reader::open`] takes and that every `encode` writes.
+/// The version written by every `encode` and accepted by [`ValueReader::open`].
 pub const VERSION: u8 = 1;
 
-/// Longest varint of a `u64`, bytes.
+/// Maximum size of a `u64` varint, in bytes.
 pub const VARINT_BYTES_MAX: usize = 10;
 
-/// Errors of encoded values.
+/// An error decoding a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum DecodeError {
-    /// The bytes end inside a field.
-    #[error("encoded value is cut short")]
+    /// The input ends in the middle of a field.
+    #[error("encoded value is truncated")]
     Truncated,
-    /// A version that this program does not know wrote the bytes.
+    /// The encoding version is not supported.
     #[error("encoded value has unknown version {0}")]
     Version(u8),
-    /// A rule of the structure is broken (order, duplicates, counts).
+    /// A structural invariant is violated (order, duplicates, counts).
     #[error("encoded value is damaged: {0}")]
     Damaged(&'static str),
-    /// Bytes are left over after the value's end.
-    #[error("encoded value has bytes after its end")]
+    /// Extra bytes follow the value.
+    #[error("encoded value has trailing bytes")]
     Trailing,
 }
 
-/// Appends `number` as LEB128: seven bits in each byte, lowest first.
+/// Appends `number` as LEB128: seven bits per byte, low bits first.
 pub fn put_varint(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
@@ -57,8 +57,7 @@ pub const fn unzigzag(number: u64) -> i64 {
     (number >> 1) as i64 ^ -((number & 1) as i64)
 }
 
-/// Reads the varint at `*at` and moves `*at` behind it. If there is none, returns `None` and leaves `*at`
-/// unspecified.
+/// Reads the varint at `*at` and advances past it. On failure, returns `None` and leaves `*at` unspecified.
 pub fn varint_at(bytes: &[u8], at: &mut usize) -> Option<u64> {
     let first = *bytes.get(*at)?;
     *at += 1;
@@ -84,7 +83,7 @@ pub fn varint_at(bytes: &[u8], at: &mut usize) -> Option<u64> {
     }
 }
 
-/// Reads the string (varint length, then bytes) at `*at` and moves `*at` behind it.
+/// Reads the varint-length-prefixed string at `*at` and advances past it.
 pub fn bytes_at<'a>(bytes: &'a [u8], at: &mut usize) -> Option<&'a [u8]> {
     let length = usize::try_from(varint_at(bytes, at)?).ok()?;
     let end = at.checked_add(length)?;
@@ -93,24 +92,23 @@ pub fn bytes_at<'a>(bytes: &'a [u8], at: &mut usize) -> Option<&'a [u8]> {
     Some(found)
 }
 
-/// Reads an encoded value from front to back. It compares every length with the bytes that are left before it
-/// allocates anything.
+/// A sequential reader for encoded values. Checks every length against the remaining input before allocating.
 #[derive(Debug, Clone)]
-pub struct Reader<'a> {
+pub struct ValueReader<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ValueReader<'a> {
     /// Opens a value. Its first byte must be [`VERSION`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if there are no bytes, [`DecodeError::Version`] for another first byte.
-    pub fn open(bytes: &'a [u8]) -> Result<Reader<'a>, DecodeError> {
+    /// [`DecodeError::Truncated`] if the input is empty, [`DecodeError::Version`] on a version mismatch.
+    pub fn open(bytes: &'a [u8]) -> Result<ValueReader<'a>, DecodeError> {
         match bytes.first() {
             None => Err(DecodeError::Truncated),
-            Some(&VERSION) => Ok(Reader { bytes, at: 1 }),
+            Some(&VERSION) => Ok(ValueReader { bytes, at: 1 }),
             Some(&other) => Err(DecodeError::Version(other)),
         }
     }
@@ -130,14 +128,14 @@ impl<'a> Reader<'a> {
     ///
     /// [`DecodeError::Truncated`] if no complete varint follows, [`DecodeError::Damaged`] if it is too large.
     pub fn varint_u32(&mut self) -> Result<u32, DecodeError> {
-        u32::try_from(self.varint()?).map_err(|_| DecodeError::Damaged("number above 32 bits"))
+        u32::try_from(self.varint()?).map_err(|_| DecodeError::Damaged("number exceeds 32 bits"))
     }
 
-    /// Reads the number of items that take at least `bytes_each` each.
+    /// Reads an item count, where each item takes at least `bytes_each` bytes.
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Truncated`] if the rest of the value is too short for the number or the items.
+    /// [`DecodeError::Truncated`] if the remaining input is too short for the count or the items.
     pub fn count(&mut self, bytes_each: usize) -> Result<usize, DecodeError> {
         let count = usize::try_from(self.varint()?).map_err(|_| DecodeError::Truncated)?;
         let room = (self.bytes.len() - self.at) / bytes_each.max(1);
@@ -153,7 +151,7 @@ impl<'a> Reader<'a> {
         bytes_at(self.bytes, &mut self.at).ok_or(DecodeError::Truncated)
     }
 
-    /// Reads eight bytes, little-endian, as a double.
+    /// Reads an eight-byte little-endian double.
     ///
     /// # Errors
     ///
@@ -165,11 +163,11 @@ impl<'a> Reader<'a> {
         bytes.map(f64::from_le_bytes).ok_or(DecodeError::Truncated)
     }
 
-    /// Checks that no bytes are left.
+    /// Checks that all input was consumed.
     ///
     /// # Errors
     ///
-    /// [`DecodeError::Trailing`] if there are some.
+    /// [`DecodeError::Trailing`] if any bytes remain.
     pub fn finish(self) -> Result<(), DecodeError> {
         if self.at == self.bytes.len() { Ok(()) } else { Err(DecodeError::Trailing) }
     }
@@ -182,7 +180,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_varint_comes_back_and_its_length_is_foretold(number: u64, shift in 0u32..64) {
+        fn varint_round_trips_with_predicted_length(number: u64, shift in 0u32..64) {
             let number = number >> shift;
             let mut out = vec![];
             put_varint(&mut out, number);
@@ -194,28 +192,28 @@ mod tests {
         }
 
         #[test]
-        fn zigzag_is_undone(number: i64) {
+        fn zigzag_round_trips(number: i64) {
             prop_assert_eq!(unzigzag(zigzag(number)), number);
         }
 
         #[test]
-        fn hostile_bytes_never_panic(bytes: Vec<u8>) {
+        fn arbitrary_input_never_panics(bytes: Vec<u8>) {
             let mut at = 0;
             while bytes_at(&bytes, &mut at).is_some() {}
         }
     }
 
     #[test]
-    fn a_count_larger_than_the_rest_is_refused_before_anything_is_allocated() {
+    fn rejects_oversized_count_before_allocating() {
         let mut bytes = vec![VERSION];
         put_varint(&mut bytes, u64::MAX);
-        let mut reader = Reader::open(&bytes).unwrap();
+        let mut reader = ValueReader::open(&bytes).unwrap();
         assert_eq!(reader.count(1), Err(DecodeError::Truncated));
     }
 
     #[test]
-    fn an_unknown_version_is_named() {
-        assert_eq!(Reader::open(&[9]).unwrap_err(), DecodeError::Version(9));
-        assert_eq!(Reader::open(&[]).unwrap_err(), DecodeError::Truncated);
+    fn reports_unknown_version() {
+        assert_eq!(ValueReader::open(&[9]).unwrap_err(), DecodeError::Version(9));
+        assert_eq!(ValueReader::open(&[]).unwrap_err(), DecodeError::Truncated);
     }
 }

@@ -1,29 +1,29 @@
-//! A large hash, set or sorted set: a vector of records, with a hash table that finds a record by its key.
+//! Storage for large hashes, sets and sorted sets: a vector of records, indexed by key with a hash table.
 //!
-//! The records are in the order of insertion. Only removal changes it: the last record takes the position of
-//! the removed one. This has three advantages:
+//! Records stay in insertion order, except that a removal swaps the last record into the vacated position.
+//! This has three advantages:
 //!
 //! - The order does not depend on hash bits, so it is the same on every node.
-//! - A random element needs only a random index.
-//! - A scan from the last record to the first sees every record that stays, whatever is added and removed
-//!   meanwhile. Records move only towards the front, which the scan has not reached yet.
+//! - Picking a random element only takes a random index.
+//! - A back-to-front scan visits every record that is present throughout, regardless of insertions and
+//!   removals. Records only move toward the front, which the scan has not reached yet.
 //!
-//! The table stores 32 bits of each hash, so it grows without reading a record.
+//! The table stores 32 bits of each hash, so it can grow without reading records.
 
-use super::heap::allocated_for;
+use super::heap::vec_allocation_size;
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use std::hash::{BuildHasher, Hasher};
 
-/// Smallest capacity that may shrink, records.
+/// Minimum capacity worth shrinking, in records.
 const SHRINK_MIN: usize = 64;
 
-/// An element of a [`Dense`], with its key.
+/// A keyed element of a [`Dense`].
 pub trait Record {
     /// Returns the key, which is unique in its collection.
     fn key(&self) -> &[u8];
 
-    /// Returns the bytes of the allocations behind this record.
+    /// Returns the record's heap usage in bytes.
     fn heap_bytes(&self) -> usize;
 }
 
@@ -33,11 +33,11 @@ impl Record for Box<[u8]> {
     }
 
     fn heap_bytes(&self) -> usize {
-        super::heap::allocated(self.len())
+        super::heap::allocation_size(self.len())
     }
 }
 
-/// Records in a vector, found by key.
+/// A vector of records, indexed by key.
 #[derive(Debug, Clone)]
 pub struct Dense<R> {
     records: Vec<R>,
@@ -58,7 +58,7 @@ struct IndexEntry {
 pub struct Removed<R> {
     /// The removed record.
     pub record: R,
-    /// The position of the removed record. The last record, if there is one, is there now.
+    /// The removed record's position, now occupied by the former last record, if any.
     pub at: usize,
 }
 
@@ -83,9 +83,9 @@ impl<R: Record> Dense<R> {
         self.records.is_empty()
     }
 
-    /// Returns the bytes of the vector, the table and all records.
+    /// Returns the combined size of the vector, table and records in bytes.
     pub fn memory_bytes(&self) -> usize {
-        allocated_for::<R>(self.records.capacity()) + self.index.allocation_size() + self.heap_bytes
+        vec_allocation_size::<R>(self.records.capacity()) + self.index.allocation_size() + self.heap_bytes
     }
 
     /// Returns the position of the record with this key.
@@ -113,7 +113,7 @@ impl<R: Record> Dense<R> {
         &self.records
     }
 
-    /// Adds a record at the end. Its key must not be in the collection.
+    /// Appends a record. Its key must not already be present.
     ///
     /// There can be at most 2³² records. The caller checks `limits::COLLECTION_ENTRIES_MAX`.
     pub fn push(&mut self, record: R) {
@@ -124,15 +124,15 @@ impl<R: Record> Dense<R> {
         self.index.insert_unique(widen(hash), IndexEntry { hash, at }, |entry| widen(entry.hash));
     }
 
-    /// Replaces a record by another one with the same key. Returns the old one.
+    /// Replaces a record with one that has the same key. Returns the old one.
     pub fn replace(&mut self, at: usize, record: R) -> Option<R> {
         let old = self.records.get_mut(at)?;
         self.heap_bytes = self.heap_bytes + record.heap_bytes() - old.heap_bytes();
         Some(std::mem::replace(old, record))
     }
 
-    /// Changes a record. Its key and its `heap_bytes` must stay the same.
-    pub fn change(&mut self, at: usize, change: impl FnOnce(&mut R)) {
+    /// Modifies a record in place. Its key and `heap_bytes` must not change.
+    pub fn modify(&mut self, at: usize, change: impl FnOnce(&mut R)) {
         if let Some(record) = self.records.get_mut(at) {
             change(record);
         }
@@ -160,8 +160,8 @@ impl<R: Record> Dense<R> {
         Some(Removed { record, at })
     }
 
-    /// Calls `visit` for up to `count` records, from `cursor` towards the front. Cursor 0 begins a scan.
-    /// Returns the next cursor, or 0 at the end.
+    /// Calls `visit` for up to `count` records, from `cursor` toward the front. Cursor 0 starts a scan.
+    /// Returns the next cursor, or 0 when done.
     pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(&R)) -> u64 {
         let len = self.records.len();
         let end = if cursor == 0 { len } else { usize::try_from(cursor).unwrap_or(len).min(len) };
@@ -186,8 +186,8 @@ impl<R: Record> Dense<R> {
     }
 }
 
-/// The table takes the position from the low bits and the tag from the high ones, so both need bits of the
-/// hash.
+/// The table derives the bucket from the low bits and the tag from the high bits, so the hash must cover
+/// both.
 const fn widen(hash: u32) -> u64 {
     (hash as u64) << 32 | hash as u64
 }
@@ -204,7 +204,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn dense_behaves_as_a_set(steps in proptest::collection::vec((any::<bool>(), 0u16..200), 0..600)) {
+        fn matches_set_model(steps in proptest::collection::vec((any::<bool>(), 0u16..200), 0..600)) {
             let mut dense = Dense::with_capacity(0);
             let mut model = BTreeSet::new();
             for (add, number) in steps {
@@ -228,7 +228,7 @@ mod tests {
         }
 
         #[test]
-        fn a_scan_sees_all_that_stays(
+        fn scan_visits_every_retained_record(
             count in 1usize..20,
             changes in proptest::collection::vec((any::<bool>(), 0u16..300), 0..200),
         ) {
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_given_back_when_most_records_are_removed() {
+    fn releases_memory_when_most_records_are_removed() {
         let mut dense = Dense::with_capacity(0);
         (0..10_000).for_each(|number| dense.push(boxed(number)));
         let full = dense.memory_bytes();

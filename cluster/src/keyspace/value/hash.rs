@@ -1,22 +1,22 @@
-//! A hash: fields with values. Small hashes are packed in one allocation, large ones have an index.
+//! The hash type. Small hashes are packed into one allocation; large ones are indexed.
 //!
-//! Fields may have deadlines. Such a hash has a form of its own, so other hashes pay nothing for that.
+//! Hashes with expiring fields use a separate representation, so other hashes have no overhead.
 
-use super::codec::{self, DecodeError, Reader, bytes_at, put_bytes, put_varint, varint_len};
+use super::codec::{self, DecodeError, ValueReader, bytes_at, put_bytes, put_varint, varint_len};
 use super::dense::{Dense, Record};
-use super::field_deadlines::FieldDeadlines;
-use super::heap::allocated;
-use super::packed::OneWay;
+use super::field_expiries::FieldExpiries;
+use super::heap::allocation_size;
+use super::packed::ForwardPacked;
 use crate::keyspace::entry::NEVER;
 use shared::limits::{HASH_PACKED_BYTES_MAX, HASH_PACKED_ENTRIES_MAX};
 
-/// The first byte of an encoded hash with deadlines. The plain encoding follows. Then each field has a
-/// varint: its deadline plus one, or 0 for none.
+/// Prefix byte for an encoded hash with expiring fields. It is followed by the plain encoding, then one
+/// varint per field: its expiry plus one, or 0 for none.
 const WITH_DEADLINES: u8 = 0x81;
 
-const _: () = assert!(size_of::<Hash>() == size_of::<OneWay>(), "the other forms take no room");
+const _: () = assert!(size_of::<Hash>() == size_of::<ForwardPacked>(), "the other forms take no room");
 
-/// Fields with values.
+/// A map of fields to values.
 #[derive(Debug, Clone)]
 pub struct Hash {
     repr: Repr,
@@ -24,22 +24,22 @@ pub struct Hash {
 
 #[derive(Debug, Clone)]
 enum Repr {
-    /// Names and values in turn, in the order of insertion.
-    Packed(OneWay),
+    /// Alternating names and values, in insertion order.
+    Packed(ForwardPacked),
     Indexed(Box<Dense<Field>>),
-    Expiring(Box<Expiring>),
+    Expiring(Box<ExpiringHash>),
 }
 
-/// A hash with deadlines.
+/// A hash with expiring fields.
 #[derive(Debug, Clone)]
-struct Expiring {
+struct ExpiringHash {
     fields: Dense<Field>,
-    deadlines: FieldDeadlines,
-    /// The time under which the partition has listed the hash, Unix milliseconds or [`NEVER`].
+    deadlines: FieldExpiries,
+    /// The hash's time in the partition's expiry schedule, in Unix milliseconds, or [`NEVER`].
     scheduled: u64,
 }
 
-/// The length of the name, the name and the value, in one allocation.
+/// Name length, name and value in a single allocation.
 #[derive(Debug, Clone)]
 struct Field(Box<[u8]>);
 
@@ -64,7 +64,7 @@ impl Record for Field {
     }
 
     fn heap_bytes(&self) -> usize {
-        allocated(self.0.len())
+        allocation_size(self.0.len())
     }
 }
 
@@ -75,9 +75,9 @@ impl Default for Hash {
 }
 
 impl Hash {
-    /// Creates a hash without fields.
+    /// Creates an empty hash.
     pub const fn new() -> Hash {
-        Hash { repr: Repr::Packed(OneWay::new()) }
+        Hash { repr: Repr::Packed(ForwardPacked::new()) }
     }
 
     /// Returns the number of fields.
@@ -89,17 +89,17 @@ impl Hash {
         }
     }
 
-    /// Returns true if there are no fields. The key is then removed.
+    /// Returns true if the hash is empty, in which case its key is removed.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Returns true if the hash is small and packed. Then [`Hash::at`] goes through its fields.
+    /// Returns true if the hash is small and packed, making [`Hash::at`] a linear scan.
     pub const fn is_packed(&self) -> bool {
         matches!(self.repr, Repr::Packed(_))
     }
 
-    /// Returns the name for OBJECT ENCODING.
+    /// Returns the OBJECT ENCODING name.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Packed(_) => "listpack",
@@ -107,13 +107,13 @@ impl Hash {
         }
     }
 
-    /// Returns the bytes of the allocations behind this structure.
+    /// Returns the heap usage in bytes.
     pub fn memory_bytes(&self) -> usize {
         match &self.repr {
             Repr::Packed(packed) => packed.memory_bytes(),
             Repr::Indexed(dense) => size_of::<Dense<Field>>() + dense.memory_bytes(),
             Repr::Expiring(expiring) => {
-                size_of::<Expiring>() + expiring.fields.memory_bytes() + expiring.deadlines.memory_bytes()
+                size_of::<ExpiringHash>() + expiring.fields.memory_bytes() + expiring.deadlines.memory_bytes()
             }
         }
     }
@@ -130,11 +130,11 @@ impl Hash {
         }
     }
 
-    /// Sets a field, which loses its deadline. Returns true if it is new.
+    /// Sets a field and clears its expiry. Returns true if it is new.
     pub fn set(&mut self, name: &[u8], value: &[u8]) -> bool {
         if let Repr::Packed(packed) = &mut self.repr {
             if name.len() > HASH_PACKED_BYTES_MAX || value.len() > HASH_PACKED_BYTES_MAX {
-                self.index();
+                self.convert_to_indexed();
             } else {
                 if let Some((_, at)) = packed.find(name, 2).and_then(|at| packed.entry(at)) {
                     packed.replace(at, value);
@@ -145,7 +145,7 @@ impl Hash {
                     packed.push_back(value);
                     return true;
                 }
-                self.index();
+                self.convert_to_indexed();
             }
         }
         let (dense, deadlines) = match &mut self.repr {
@@ -188,89 +188,88 @@ impl Hash {
         }
     }
 
-    /// Returns the deadline of a field, Unix milliseconds. It is [`NEVER`] for a field without one, and for a
-    /// missing field.
-    pub fn deadline(&self, name: &[u8]) -> u64 {
+    /// Returns a field's expiry in Unix milliseconds, or [`NEVER`] if it has none or does not exist.
+    pub fn expiry(&self, name: &[u8]) -> u64 {
         let Repr::Expiring(expiring) = &self.repr else { return NEVER };
         expiring.fields.find(name).map_or(NEVER, |at| expiring.deadlines.get(at))
     }
 
-    /// Sets the deadline of a field; [`NEVER`] removes it. Returns false if the field does not exist.
-    pub fn set_deadline(&mut self, name: &[u8], deadline: u64) -> bool {
+    /// Sets a field's expiry; [`NEVER`] clears it. Returns false if the field does not exist.
+    pub fn set_expiry(&mut self, name: &[u8], deadline: u64) -> bool {
         if !matches!(self.repr, Repr::Expiring(_)) {
             let exists = self.get(name).is_some();
             if !exists || deadline == NEVER {
                 return exists;
             }
-            let (fields, deadlines) = (self.take_fields(), FieldDeadlines::default());
-            self.repr = Repr::Expiring(Box::new(Expiring { fields, deadlines, scheduled: NEVER }));
+            let (fields, deadlines) = (self.take_fields(), FieldExpiries::default());
+            self.repr = Repr::Expiring(Box::new(ExpiringHash { fields, deadlines, scheduled: NEVER }));
         }
         let Repr::Expiring(expiring) = &mut self.repr else { return false };
         expiring.fields.find(name).map(|at| expiring.deadlines.set(at, deadline)).is_some()
     }
 
-    /// Returns the earliest deadline of a field, or [`NEVER`] if no field has one.
+    /// Returns the earliest field expiry, or [`NEVER`] if no field has one.
     #[inline]
-    pub fn earliest_deadline(&self) -> u64 {
+    pub fn earliest_expiry(&self) -> u64 {
         if let Repr::Expiring(expiring) = &self.repr { expiring.deadlines.earliest() } else { NEVER }
     }
 
-    /// Returns the latest deadline of a field, or [`NEVER`] if some field has none.
-    pub fn latest_deadline(&self) -> u64 {
+    /// Returns the latest field expiry, or [`NEVER`] if any field lacks one.
+    pub fn latest_expiry(&self) -> u64 {
         match &self.repr {
             Repr::Expiring(expiring) if expiring.deadlines.len() == self.len() => expiring.deadlines.latest(),
             _ => NEVER,
         }
     }
 
-    /// Returns the indices of the fields whose deadline is before `now_ms`, the earliest first.
-    pub fn overdue(&self, now_ms: u64) -> impl Iterator<Item = usize> {
+    /// Returns the indices of fields that expired before `now_ms`, earliest first.
+    pub fn expired(&self, now_ms: u64) -> impl Iterator<Item = usize> {
         let deadlines =
             if let Repr::Expiring(expiring) = &self.repr { Some(&expiring.deadlines) } else { None };
-        deadlines.into_iter().flat_map(move |deadlines| deadlines.overdue(now_ms))
+        deadlines.into_iter().flat_map(move |deadlines| deadlines.expired(now_ms))
     }
 
-    /// Removes up to `limit` fields whose deadline is before `now_ms`. Returns their names.
-    pub fn remove_overdue(&mut self, now_ms: u64, limit: usize) -> Vec<Vec<u8>> {
-        let fields = self.overdue(now_ms).take(limit).filter_map(|index| self.at(index));
+    /// Removes up to `limit` fields that expired before `now_ms` and returns their names.
+    pub fn remove_expired(&mut self, now_ms: u64, limit: usize) -> Vec<Vec<u8>> {
+        let fields = self.expired(now_ms).take(limit).filter_map(|index| self.at(index));
         let mut names: Vec<_> = fields.map(|(name, _)| name.to_vec()).collect();
         names.retain(|name| self.remove(name));
         names
     }
 
-    /// Returns the time under which the partition has listed the hash, or [`NEVER`].
+    /// Returns the hash's time in the partition's expiry schedule, or [`NEVER`].
     #[inline]
-    pub(in crate::keyspace) fn scheduled(&self) -> u64 {
+    pub(in crate::keyspace) fn scheduled_at(&self) -> u64 {
         if let Repr::Expiring(expiring) = &self.repr { expiring.scheduled } else { NEVER }
     }
 
-    /// Sets [`Hash::scheduled`] to the earliest deadline, but at least to `not_before`. Returns the old and
-    /// the new time if the hash has deadlines, or has just lost the last one. Then it takes the plain form
-    /// again.
+    /// Sets [`Hash::scheduled_at`] to the earliest expiry, but no earlier than `not_before`. Returns the old and
+    /// new times if the hash has expiries or just lost its last one, in which case it reverts to the plain
+    /// form.
     #[inline]
     pub(in crate::keyspace) fn reschedule(&mut self, not_before: u64) -> Option<(u64, u64)> {
         let Repr::Expiring(expiring) = &mut self.repr else { return None };
         let new = expiring.deadlines.earliest().max(not_before);
         let old = std::mem::replace(&mut expiring.scheduled, new);
         if new == NEVER {
-            self.index();
+            self.convert_to_indexed();
         }
         Some((old, new))
     }
 
     /// Returns fields and values, in the same order on every node.
-    pub fn iter(&self) -> Iter<'_> {
-        Iter {
+    pub fn iter(&self) -> HashIter<'_> {
+        HashIter {
             source: match &self.repr {
-                Repr::Packed(packed) => Source::Packed(packed.iter()),
-                Repr::Indexed(dense) => Source::Indexed(dense.as_slice().iter()),
-                Repr::Expiring(expiring) => Source::Indexed(expiring.fields.as_slice().iter()),
+                Repr::Packed(packed) => IterInner::Packed(packed.iter()),
+                Repr::Indexed(dense) => IterInner::Indexed(dense.as_slice().iter()),
+                Repr::Expiring(expiring) => IterInner::Indexed(expiring.fields.as_slice().iter()),
             },
         }
     }
 
-    /// Returns the field with this index of [`Hash::iter`]. This takes O(1) for a large hash. For a small one
-    /// it goes through at most `HASH_PACKED_ENTRIES_MAX` fields.
+    /// Returns the field at `index` in [`Hash::iter`] order. O(1) for a large hash; for a small one, scans at
+    /// most `HASH_PACKED_ENTRIES_MAX` fields.
     pub fn at(&self, index: usize) -> Option<(&[u8], &[u8])> {
         match &self.repr {
             Repr::Packed(packed) => {
@@ -282,8 +281,8 @@ impl Hash {
         }
     }
 
-    /// Calls `visit` for some fields, from `cursor` on. Cursor 0 begins a scan. Returns the next cursor, or 0
-    /// at the end. A small hash is visited in one call.
+    /// Calls `visit` for a batch of fields starting at `cursor` (0 for a new scan). Returns the next cursor,
+    /// or 0 when done. Small hashes are scanned in one call.
     pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(&[u8], &[u8])) -> u64 {
         let dense = match &self.repr {
             Repr::Packed(_) => {
@@ -299,10 +298,10 @@ impl Hash {
         })
     }
 
-    /// Appends the encoded hash: version, count, then name and value of each field. A hash with deadlines has
-    /// a byte before this, and its deadlines behind it.
+    /// Appends the encoded hash: version, count, then each field's name and value. A hash with expiring
+    /// fields adds a prefix byte and trailing expiry times.
     pub fn encode(&self, out: &mut Vec<u8>) {
-        let has_deadlines = self.earliest_deadline() != NEVER;
+        let has_deadlines = self.earliest_expiry() != NEVER;
         if has_deadlines {
             out.push(WITH_DEADLINES);
         }
@@ -317,15 +316,14 @@ impl Hash {
         }
     }
 
-    /// Reads a hash that [`Hash::encode`] wrote.
+    /// Decodes a hash written by [`Hash::encode`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value, or if a
-    /// field is repeated.
+    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate field.
     pub fn decode(bytes: &[u8]) -> Result<Hash, DecodeError> {
         let with_deadlines = bytes.strip_prefix(&[WITH_DEADLINES]);
-        let mut reader = Reader::open(with_deadlines.unwrap_or(bytes))?;
+        let mut reader = ValueReader::open(with_deadlines.unwrap_or(bytes))?;
         let count = reader.count(2)?;
         let mut hash = Hash::new();
         if count > HASH_PACKED_ENTRIES_MAX {
@@ -333,26 +331,26 @@ impl Hash {
         }
         for _ in 0..count {
             if !hash.set(reader.bytes()?, reader.bytes()?) {
-                return Err(DecodeError::Damaged("a field of a hash stands twice"));
+                return Err(DecodeError::Damaged("duplicate hash field"));
             }
         }
         if with_deadlines.is_some() {
-            let mut deadlines = FieldDeadlines::default();
+            let mut deadlines = FieldExpiries::default();
             for at in 0..count {
                 deadlines.set(at, reader.varint()?.wrapping_sub(1));
             }
             let fields = hash.take_fields();
-            hash.repr = Repr::Expiring(Box::new(Expiring { fields, deadlines, scheduled: NEVER }));
+            hash.repr = Repr::Expiring(Box::new(ExpiringHash { fields, deadlines, scheduled: NEVER }));
         }
         reader.finish()?;
         Ok(hash)
     }
 
-    fn index(&mut self) {
+    fn convert_to_indexed(&mut self) {
         self.repr = Repr::Indexed(Box::new(self.take_fields()));
     }
 
-    /// Takes all fields, with an index and without their deadlines.
+    /// Takes all fields in indexed form, without their expiries.
     fn take_fields(&mut self) -> Dense<Field> {
         let old = std::mem::take(self);
         match old.repr {
@@ -367,25 +365,25 @@ impl Hash {
     }
 }
 
-/// Fields and values of a [`Hash`].
+/// An iterator over a [`Hash`]'s fields and values.
 #[derive(Debug, Clone)]
-pub struct Iter<'a> {
-    source: Source<'a>,
+pub struct HashIter<'a> {
+    source: IterInner<'a>,
 }
 
 #[derive(Debug, Clone)]
-enum Source<'a> {
-    Packed(super::packed::Iter<'a, false>),
+enum IterInner<'a> {
+    Packed(super::packed::PackedIter<'a, false>),
     Indexed(std::slice::Iter<'a, Field>),
 }
 
-impl<'a> Iterator for Iter<'a> {
+impl<'a> Iterator for HashIter<'a> {
     type Item = (&'a [u8], &'a [u8]);
 
     fn next(&mut self) -> Option<Self::Item> {
         match &mut self.source {
-            Source::Packed(packed) => Some((packed.next()?, packed.next()?)),
-            Source::Indexed(fields) => fields.next().map(Field::parts),
+            IterInner::Packed(packed) => Some((packed.next()?, packed.next()?)),
+            IterInner::Indexed(fields) => fields.next().map(Field::parts),
         }
     }
 }
@@ -418,7 +416,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
-        fn a_hash_behaves_as_a_map(steps in proptest::collection::vec(step(), 0..1500)) {
+        fn hash_matches_map_model(steps in proptest::collection::vec(step(), 0..1500)) {
             let mut hash = Hash::new();
             let mut model = BTreeMap::new();
             for step in steps {
@@ -450,7 +448,7 @@ mod tests {
         }
 
         #[test]
-        fn deadlines_stay_with_their_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
+        fn expiries_stay_with_their_fields(steps in proptest::collection::vec((0..6, 0u16..30, 0u64..20), 0..200)) {
             let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
             for (step, n, time) in steps {
                 match step {
@@ -458,17 +456,17 @@ mod tests {
                     2 => prop_assert_eq!(hash.remove(&name(n)), model.remove(&name(n)).is_some()),
                     3 | 4 => {
                         let exists = model.get_mut(&name(n)).map(|deadline| *deadline = time).is_some();
-                        prop_assert_eq!(hash.set_deadline(&name(n), time), exists);
+                        prop_assert_eq!(hash.set_expiry(&name(n), time), exists);
                     }
                     _ => {
                         let mut bytes = vec![];
                         hash.encode(&mut bytes);
                         hash = Hash::decode(&bytes).unwrap();
-                        hash.remove_overdue(time / 4, usize::MAX);
+                        hash.remove_expired(time / 4, usize::MAX);
                         model.retain(|_, deadline| *deadline >= time / 4);
                     }
                 }
-                let found: BTreeMap<_, _> = hash.iter().map(|(name, _)| (name.to_vec(), hash.deadline(name))).collect();
+                let found: BTreeMap<_, _> = hash.iter().map(|(name, _)| (name.to_vec(), hash.expiry(name))).collect();
                 prop_assert_eq!(&found, &model);
                 let live = super::super::LiveHash::new(&hash, time);
                 prop_assert_eq!(live.len(), model.values().filter(|deadline| **deadline >= time).count());
@@ -477,7 +475,7 @@ mod tests {
         }
 
         #[test]
-        fn hostile_bytes_are_refused_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn decoding_arbitrary_input_never_panics(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = Hash::decode(&bytes);
             for first in [codec::VERSION, WITH_DEADLINES] {
                 bytes.insert(0, first);
@@ -487,7 +485,7 @@ mod tests {
     }
 
     #[test]
-    fn the_encoding_changes_where_redis_changes_it() {
+    fn encoding_thresholds_match_redis() {
         let mut hash = Hash::new();
         (0..512).for_each(|n| assert!(hash.set(&name(n), b"1")));
         assert_eq!(hash.encoding(), "listpack");
@@ -501,7 +499,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_refused() {
+    fn rejects_corrupt_input() {
         let mut hash = Hash::new();
         hash.set(b"a", b"1");
         let mut bytes = vec![];
@@ -510,7 +508,7 @@ mod tests {
             assert!(Hash::decode(&bytes[..cut]).is_err(), "cut at {cut}");
         }
         let twice = [codec::VERSION, 2, 1, b'a', 0, 1, b'a', 0];
-        assert_eq!(Hash::decode(&twice).unwrap_err(), DecodeError::Damaged("a field of a hash stands twice"));
+        assert_eq!(Hash::decode(&twice).unwrap_err(), DecodeError::Damaged("duplicate hash field"));
         bytes.push(0);
         assert_eq!(Hash::decode(&bytes).unwrap_err(), DecodeError::Trailing);
     }

@@ -1,9 +1,8 @@
-//! Real sizes of allocations. The `memory_bytes` of a value counts the size classes of jemalloc, not the
-//! requested bytes.
+//! Actual allocation sizes. A value's `memory_bytes` counts jemalloc size classes, not requested bytes.
 
-/// Returns the bytes that jemalloc reserves for an allocation of `bytes`: multiples of 16 up to 128, then
-/// four classes for each doubling.
-pub const fn allocated(bytes: usize) -> usize {
+/// Returns the size jemalloc reserves for an allocation of `bytes`: multiples of 16 up to 128, then four
+/// classes per doubling.
+pub const fn allocation_size(bytes: usize) -> usize {
     match bytes {
         0 => 0,
         1..=8 => 8,
@@ -14,22 +13,22 @@ pub const fn allocated(bytes: usize) -> usize {
     }
 }
 
-/// Makes room for `more` bytes. The allocation grows to the next size class and does not double, because
-/// small collections are mostly read, and every key would pay for the free space.
+/// Reserves `more` bytes. Grows to the next size class instead of doubling, because small collections are
+/// read-mostly and every key would pay for the spare capacity.
 pub fn reserve(bytes: &mut Vec<u8>, more: usize) {
     if bytes.capacity() - bytes.len() < more {
-        bytes.reserve_exact(allocated(bytes.len() + more) - bytes.len());
+        bytes.reserve_exact(allocation_size(bytes.len() + more) - bytes.len());
     }
 }
 
-/// Returns the bytes behind a `Vec` with a capacity of `capacity` items of `T`.
-pub const fn allocated_for<T>(capacity: usize) -> usize {
-    allocated(capacity.saturating_mul(size_of::<T>()))
+/// Returns the allocation size of a `Vec` with room for `capacity` items of `T`.
+pub const fn vec_allocation_size<T>(capacity: usize) -> usize {
+    allocation_size(capacity.saturating_mul(size_of::<T>()))
 }
 
-/// Returns the bytes of the allocation if `Holder` is a box of `T`, or 0 if it contains `T` itself.
+/// Returns the allocation size if `Holder` boxes `T`, or 0 if it stores `T` inline.
 pub const fn boxed<T, Holder>() -> usize {
-    if size_of::<Holder>() < size_of::<T>() { allocated(size_of::<T>()) } else { 0 }
+    if size_of::<Holder>() < size_of::<T>() { allocation_size(size_of::<T>()) } else { 0 }
 }
 
 #[cfg(test)]
@@ -37,12 +36,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_the_classes_of_jemalloc() {
+    fn sizes_match_jemalloc_size_classes() {
         let classes =
             [(0, 0), (1, 8), (9, 16), (17, 32), (113, 128), (129, 160), (161, 192), (257, 320), (4097, 5120)];
         for (asked, given) in classes {
-            assert_eq!(allocated(asked), given, "{asked}");
+            assert_eq!(allocation_size(asked), given, "{asked}");
         }
-        assert_eq!(allocated_for::<u64>(3), 32);
+        assert_eq!(vec_allocation_size::<u64>(3), 32);
     }
 }

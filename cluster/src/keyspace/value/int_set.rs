@@ -1,18 +1,17 @@
-//! A small set of integers. They are sorted and take two, four or eight bytes each, as many as the largest
-//! one needs.
+//! A small sorted set of integers. Each takes two, four or eight bytes, depending on the largest.
 
-use super::heap::allocated;
+use super::heap::allocation_size;
 
-/// Integers in ascending order, packed.
+/// Packed integers in ascending order.
 #[derive(Debug, Clone, Default)]
 pub struct IntSet {
     bytes: Vec<u8>,
-    /// Bytes for each integer: 2, 4 or 8 (0 in a new set).
+    /// Bytes per integer: 2, 4 or 8 (0 in a new set).
     width: u8,
 }
 
 impl IntSet {
-    /// Creates an empty set without an allocation.
+    /// Creates an empty set without allocating.
     pub const fn new() -> IntSet {
         IntSet { bytes: Vec::new(), width: 0 }
     }
@@ -27,12 +26,12 @@ impl IntSet {
         self.bytes.is_empty()
     }
 
-    /// Returns the bytes of the allocation.
+    /// Returns the allocation size in bytes.
     pub fn memory_bytes(&self) -> usize {
-        allocated(self.bytes.capacity())
+        allocation_size(self.bytes.capacity())
     }
 
-    /// Returns the integer with this index, in ascending order.
+    /// Returns the integer at `index`, in ascending order.
     pub fn at(&self, index: usize) -> Option<i64> {
         let width = usize::from(self.width);
         let bytes = self.bytes.get(index * width..(index + 1) * width)?;
@@ -121,7 +120,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_int_set_behaves_as_a_sorted_set(steps in proptest::collection::vec((any::<bool>(), number()), 0..200)) {
+        fn int_set_matches_sorted_set_model(steps in proptest::collection::vec((any::<bool>(), number()), 0..200)) {
             let mut set = IntSet::new();
             let mut model = BTreeSet::new();
             for (add, number) in steps {

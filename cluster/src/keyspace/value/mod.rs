@@ -1,19 +1,19 @@
-//! The types of values that are not strings.
+//! Non-string value types.
 //!
-//! To add a type, write a module with a struct that has the methods of the others, and add a line to `types!`
+//! To add a type, create a module whose struct has the same methods as the others, and add a line to `types!`
 //! below.
 //!
 //! # Layout
 //!
 //! - [`hash`], [`list`], [`set`], [`sorted_set`], [`stream`]: the types.
 //! - [`packed`], [`int_set`]: small values, in one allocation.
-//! - [`dense`]: large values, found by key.
-//! - `field_deadlines`: when fields of a hash expire; [`live_hash`]: a hash without its overdue fields.
-//! - [`codec`]: encoding in base files; [`heap`]: real sizes of allocations.
+//! - [`dense`]: large values, indexed by key.
+//! - `field_expiries`: hash field expiry; [`live_hash`]: a hash view that hides expired fields.
+//! - [`codec`]: base file encoding; [`heap`]: actual allocation sizes.
 
 pub mod codec;
 pub mod dense;
-mod field_deadlines;
+mod field_expiries;
 pub mod hash;
 pub mod heap;
 pub mod int_set;
@@ -33,50 +33,50 @@ pub use stream::Stream;
 
 use std::borrow::{Borrow, BorrowMut};
 
-/// A type of value, as the keyspace uses it.
+/// The keyspace's interface to a value type.
 pub trait Collection: Default + Into<Value> {
     /// Returns the value if it has this type.
     fn of(value: &Value) -> Option<&Self>;
 
-    /// Returns the value, for changes, if it has this type.
+    /// Returns the value mutably if it has this type.
     fn of_mut(value: &mut Value) -> Option<&mut Self>;
 }
 
-/// Each line has these parts:
+/// Each line specifies:
 ///
 /// - the type
-/// - the form in the enum (boxed if the type is much larger than the others)
-/// - the tag in dumps, which is part of the file format and never changes; 0 is the string
-/// - the name for the command TYPE
-/// - true if a key stays when its value is empty
+/// - the enum payload (boxed if the type is much larger than the others)
+/// - the dump tag, which is part of the file format and never changes; 0 means string
+/// - the name reported by TYPE
+/// - whether the key is kept when its value is empty
 macro_rules! types {
     ($($(#[$doc:meta])* $type:ident in $holder:ty, $tag:literal, $name:literal, $stays_empty:literal;)*) => {
-        /// The value of a key that is not a string.
+        /// A non-string value.
         #[derive(Debug, Clone)]
         pub enum Value {
             $($(#[$doc])* $type($holder),)*
         }
 
         impl Value {
-            /// Returns the name of the type for the command TYPE.
+            /// Returns the name reported by TYPE.
             pub fn type_name(&self) -> &'static str {
                 match self { $(Value::$type(_) => $name,)* }
             }
 
-            /// Returns the tag of the type in dumps.
+            /// Returns the type's dump tag.
             pub fn tag(&self) -> u8 {
                 match self { $(Value::$type(_) => $tag,)* }
             }
 
-            /// Decodes a value of the type with this tag.
+            /// Decodes a value of the type identified by `tag`.
             ///
             /// # Errors
             ///
-            /// The tag is unknown, or the value is damaged or has no entries. The text says which.
+            /// The tag is unknown, or the value is corrupt or empty. The message indicates which.
             pub fn decode(tag: u8, bytes: &[u8]) -> Result<Value, String> {
                 let value: Value = match tag {
                     $($tag => $type::decode(bytes).map_err(|error| format!("{}: {error}", $name))?.into(),)*
-                    _ => return Err(format!("no type of value has the tag {tag}")),
+                    _ => return Err(format!("unknown value type tag {tag}")),
                 };
                 if value.is_empty() { Err(format!("a {} without entries", value.type_name())) } else { Ok(value) }
             }
@@ -87,17 +87,17 @@ macro_rules! types {
                 match self { $(Value::$type(value) => !$stays_empty && value.is_empty(),)* }
             }
 
-            /// Returns the memory of the value without the enum itself, bytes. Takes constant time.
+            /// Returns the memory usage in bytes, excluding the enum itself. O(1).
             pub fn memory_bytes(&self) -> usize {
                 match self { $(Value::$type(value) => heap::boxed::<$type, $holder>() + value.memory_bytes(),)* }
             }
 
-            /// Returns the name of the representation for OBJECT ENCODING.
+            /// Returns the OBJECT ENCODING name.
             pub fn encoding(&self) -> &'static str {
                 match self { $(Value::$type(value) => value.encoding(),)* }
             }
 
-            /// Appends the encoded value, for base files, DUMP and COPY. [`Value::decode`] reads it.
+            /// Appends the encoded value for base files, DUMP and COPY. The inverse of [`Value::decode`].
             pub fn encode(&self, out: &mut Vec<u8>) {
                 match self { $(Value::$type(value) => value.encode(out),)* }
             }
@@ -124,15 +124,15 @@ macro_rules! types {
 }
 
 types! {
-    /// Fields with values.
+    /// A map of fields to values.
     Hash in Hash, 1, "hash", false;
-    /// Strings in order.
+    /// A sequence of strings.
     List in List, 2, "list", false;
-    /// Distinct strings.
+    /// A set of unique strings.
     Set in Set, 3, "set", false;
-    /// Distinct strings ordered by score.
+    /// Unique strings ordered by score.
     SortedSet in SortedSet, 4, "zset", false;
-    /// Entries with ascending ids.
+    /// Entries in ascending ID order.
     Stream in Box<Stream>, 5, "stream", true;
 }
 
@@ -141,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_value_comes_back_by_its_tag() {
+    fn values_round_trip_by_tag() {
         let mut hash = Hash::new();
         hash.set(b"f", b"v");
         let value = Value::from(hash);
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_stream_is_restored_empty() {
+    fn only_streams_can_be_restored_empty() {
         for empty in
             [Value::from(Hash::new()), List::new().into(), Set::new().into(), SortedSet::new().into()]
         {

@@ -1,14 +1,14 @@
-//! Strings packed in one allocation: a whole small collection, or one node of a long list.
+//! Strings packed into one allocation: an entire small collection, or one node of a long list.
 //!
-//! An entry is the length, the bytes, and the length backwards. So both directions are possible. Up to 127
-//! bytes, a string needs only two bytes more. A gap at the front makes it cheap to add entries there too.
+//! Each entry is a length, the bytes, and a back length, allowing traversal in both directions. Strings up to
+//! 127 bytes have just two bytes of overhead. A gap at the front makes prepending cheap too.
 
 use super::codec::{VARINT_BYTES_MAX, put_varint, varint_at, varint_len};
-use super::heap::{allocated, reserve};
+use super::heap::{allocation_size, reserve};
 
-/// Strings in order, in one allocation. A [`Position`] identifies an entry until something changes.
+/// A sequence of strings in one allocation. A [`Position`] is valid until the next mutation.
 #[derive(Debug, Clone, Default)]
-pub struct Strings<const TWO_WAY: bool> {
+pub struct PackedStrings<const TWO_WAY: bool> {
     /// The front gap, then the entries.
     bytes: Vec<u8>,
     /// Length of the gap, which is the offset of the first entry.
@@ -17,19 +17,19 @@ pub struct Strings<const TWO_WAY: bool> {
 }
 
 /// Strings that can be read from both ends.
-pub type Packed = Strings<true>;
+pub type Packed = PackedStrings<true>;
 
-/// Strings without the backwards lengths. They are read only from the front, as in hashes and sets.
-pub type OneWay = Strings<false>;
+/// Forward-only strings without back lengths, used by hashes and sets.
+pub type ForwardPacked = PackedStrings<false>;
 
 /// Offset of an entry, or the end of the last one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position(usize);
 
-impl<const TWO_WAY: bool> Strings<TWO_WAY> {
-    /// Creates a collection without entries and without an allocation.
+impl<const TWO_WAY: bool> PackedStrings<TWO_WAY> {
+    /// Creates an empty collection without allocating.
     pub const fn new() -> Self {
-        Strings { bytes: Vec::new(), start: 0, len: 0 }
+        PackedStrings { bytes: Vec::new(), start: 0, len: 0 }
     }
 
     /// Returns the number of entries.
@@ -42,22 +42,22 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         self.len == 0
     }
 
-    /// Returns the bytes of all entries with their lengths, without the gap and free space.
+    /// Returns the encoded size of all entries, excluding the gap and spare capacity.
     pub fn entry_bytes(&self) -> usize {
         self.bytes.len() - self.start
     }
 
-    /// Returns the bytes of an entry for a string of this length.
+    /// Returns the encoded size of a string of `length` bytes.
     pub const fn entry_bytes_of(length: usize) -> usize {
         varint_len(length as u64) + length + Self::back_bytes(length)
     }
 
-    /// Returns the bytes of the allocation.
+    /// Returns the allocation size in bytes.
     pub fn memory_bytes(&self) -> usize {
-        allocated(self.bytes.capacity())
+        allocation_size(self.bytes.capacity())
     }
 
-    /// Adds an entry at the end.
+    /// Appends an entry.
     pub fn push_back(&mut self, entry: &[u8]) {
         reserve(&mut self.bytes, Self::entry_bytes_of(entry.len()));
         Self::put_entry(&mut self.bytes, entry);
@@ -69,7 +69,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         Position(self.start)
     }
 
-    /// Returns the position behind the last entry.
+    /// Returns the position just past the last entry.
     pub fn end(&self) -> Position {
         Position(self.bytes.len())
     }
@@ -83,7 +83,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         Some((self.bytes.get(begin..end)?, Position(next)))
     }
 
-    /// Returns the entry before a position and its position, or `None` at the first entry.
+    /// Returns the entry before `at` and its position, or `None` at the first entry.
     fn entry_before(&self, at: Position) -> Option<(&[u8], Position)> {
         if at.0 <= self.start {
             return None;
@@ -95,8 +95,8 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         Some((self.bytes.get(begin..end)?, Position(own)))
     }
 
-    /// Returns the position of the entry with this index, or the end if there is none. The search begins at
-    /// the nearer end, if both directions are possible.
+    /// Returns the position of entry `index`, or the end if out of range. Two-way collections are searched
+    /// from the nearer end.
     pub fn position(&self, index: usize) -> Position {
         if index >= self.len {
             return self.end();
@@ -112,7 +112,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         at
     }
 
-    /// Returns the position `count` entries further on, or the end.
+    /// Returns the position `count` entries ahead, or the end.
     pub fn advance(&self, mut at: Position, count: usize) -> Position {
         for _ in 0..count {
             let Some((_, next)) = self.entry(at) else { break };
@@ -121,13 +121,13 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         at
     }
 
-    /// Returns the entry with this index.
+    /// Returns the entry at `index`.
     pub fn get(&self, index: usize) -> Option<&[u8]> {
         self.entry(self.position(index)).map(|(entry, _)| entry)
     }
 
-    /// Returns the position of the first entry equal to `wanted`. Only every `stride`-th entry is compared,
-    /// beginning with the first.
+    /// Returns the position of the first entry equal to `wanted`. Compares only every `stride`-th entry,
+    /// starting with the first.
     pub fn find(&self, wanted: &[u8], stride: usize) -> Option<Position> {
         let mut at = self.first();
         while let Some((entry, next)) = self.entry(at) {
@@ -139,7 +139,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         None
     }
 
-    /// Replaces an entry by another string.
+    /// Replaces the entry at `at`.
     pub fn replace(&mut self, at: Position, entry: &[u8]) {
         let Some((old, next)) = self.entry(at) else { return };
         if old.len() == entry.len() {
@@ -159,7 +159,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         self.len += 1;
     }
 
-    /// Removes up to `count` entries from a position on. Returns the position of the entry behind them.
+    /// Removes up to `count` entries starting at `at`. Returns the position of the following entry.
     pub fn remove(&mut self, at: Position, count: usize) -> Position {
         let mut end = at;
         let mut removed = 0;
@@ -172,17 +172,17 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
         self.len -= removed;
         if at.0 == self.start {
             self.start = end.0;
-            self.tighten();
+            self.maybe_shrink();
             return self.first();
         }
         let before = at.0 - self.start;
         self.bytes.drain(at.0..end.0);
-        // `tighten` may remove the front gap, so the position is counted from the first entry.
-        self.tighten();
+        // `tighten` may remove the front gap, so the position is relative to the first entry.
+        self.maybe_shrink();
         Position(self.start + before)
     }
 
-    /// Frees the gap and the free space.
+    /// Releases the gap and spare capacity.
     pub fn shrink(&mut self) {
         if self.start > 0 {
             self.bytes.drain(..self.start);
@@ -192,11 +192,11 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
     }
 
     /// Returns the entries in order.
-    pub fn iter(&self) -> Iter<'_, TWO_WAY> {
-        Iter { packed: self, front: self.first(), back: self.end() }
+    pub fn iter(&self) -> PackedIter<'_, TWO_WAY> {
+        PackedIter { packed: self, front: self.first(), back: self.end() }
     }
 
-    /// Returns the bytes of the backwards length behind a string of this length.
+    /// Returns the size of the back length for a string of `length` bytes.
     const fn back_bytes(length: usize) -> usize {
         if TWO_WAY { varint_len(length as u64) } else { 0 }
     }
@@ -219,7 +219,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
     }
 
     /// Frees memory after a removal if the allocation is more than four times too large.
-    fn tighten(&mut self) {
+    fn maybe_shrink(&mut self) {
         let live = self.entry_bytes();
         if self.len == 0 {
             *self = Self::new();
@@ -230,7 +230,7 @@ impl<const TWO_WAY: bool> Strings<TWO_WAY> {
 }
 
 impl Packed {
-    /// Adds an entry at the front.
+    /// Prepends an entry.
     pub fn push_front(&mut self, entry: &[u8]) {
         let size = Self::entry_bytes_of(entry.len());
         if self.start < size {
@@ -265,10 +265,10 @@ impl Packed {
         let at = self.position(keep);
         self.bytes.truncate(at.0);
         self.len = keep;
-        self.tighten();
+        self.maybe_shrink();
     }
 
-    /// Moves the entries from this index on to a new collection.
+    /// Moves the entries from `index` onward into a new collection.
     pub fn split_off(&mut self, index: usize) -> Packed {
         let at = self.position(index);
         let tail =
@@ -279,7 +279,7 @@ impl Packed {
         tail
     }
 
-    /// Appends all entries of another.
+    /// Appends all entries of `other`.
     pub fn append(&mut self, other: &Packed) {
         reserve(&mut self.bytes, other.entry_bytes());
         self.bytes.extend_from_slice(&other.bytes[other.start..]);
@@ -297,7 +297,7 @@ impl Packed {
     }
 }
 
-impl<M: std::ops::Deref<Target = [u8]>, const TWO_WAY: bool> Extend<M> for Strings<TWO_WAY> {
+impl<M: std::ops::Deref<Target = [u8]>, const TWO_WAY: bool> Extend<M> for PackedStrings<TWO_WAY> {
     fn extend<I: IntoIterator<Item = M>>(&mut self, entries: I) {
         entries.into_iter().for_each(|entry| self.push_back(&entry));
     }
@@ -309,15 +309,15 @@ impl PartialEq for Packed {
     }
 }
 
-/// The entries of [`Strings`].
+/// An iterator over [`PackedStrings`].
 #[derive(Debug, Clone)]
-pub struct Iter<'a, const TWO_WAY: bool = true> {
-    packed: &'a Strings<TWO_WAY>,
+pub struct PackedIter<'a, const TWO_WAY: bool = true> {
+    packed: &'a PackedStrings<TWO_WAY>,
     front: Position,
     back: Position,
 }
 
-impl<'a, const TWO_WAY: bool> Iterator for Iter<'a, TWO_WAY> {
+impl<'a, const TWO_WAY: bool> Iterator for PackedIter<'a, TWO_WAY> {
     type Item = &'a [u8];
 
     fn next(&mut self) -> Option<&'a [u8]> {
@@ -330,7 +330,7 @@ impl<'a, const TWO_WAY: bool> Iterator for Iter<'a, TWO_WAY> {
     }
 }
 
-impl DoubleEndedIterator for Iter<'_> {
+impl DoubleEndedIterator for PackedIter<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
         if self.front >= self.back {
             return None;
@@ -341,7 +341,7 @@ impl DoubleEndedIterator for Iter<'_> {
     }
 }
 
-/// Returns the backwards length at the end of `bytes`.
+/// Decodes the back length at the end of `bytes`.
 fn back_length(bytes: &[u8]) -> Option<usize> {
     let mut reversed = [0; VARINT_BYTES_MAX];
     let mut count = 0;
@@ -392,7 +392,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packed_behaves_as_a_deque_of_strings(steps in proptest::collection::vec(step(), 0..80)) {
+        fn packed_matches_deque_model(steps in proptest::collection::vec(step(), 0..80)) {
             let mut packed = Packed::new();
             let mut model: VecDeque<Vec<u8>> = VecDeque::new();
             for step in steps {
@@ -436,7 +436,7 @@ mod tests {
     }
 
     #[test]
-    fn find_looks_at_every_stride_th_entry_only() {
+    fn find_honors_stride() {
         let mut packed = Packed::new();
         for entry in [b"a", b"b", b"b", b"x"] {
             packed.push_back(entry);

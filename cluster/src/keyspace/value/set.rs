@@ -1,14 +1,14 @@
-//! A set: distinct strings. A few integers are sorted and packed, a few short strings are packed, and other
-//! sets have an index.
+//! The set type. Small integer sets are sorted and packed, small sets of short strings are packed, and all
+//! others are indexed.
 
-use super::codec::{self, DecodeError, Reader, put_bytes, put_varint};
+use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
 use super::dense::Dense;
 use super::int_set::IntSet;
-use super::packed::OneWay;
+use super::packed::ForwardPacked;
 use shared::limits::{SET_INTEGERS_MAX, SET_PACKED_BYTES_MAX, SET_PACKED_ENTRIES_MAX};
 use std::ops::Deref;
 
-/// Distinct strings.
+/// A set of unique strings.
 #[derive(Debug, Clone)]
 pub struct Set {
     repr: Repr,
@@ -17,7 +17,7 @@ pub struct Set {
 #[derive(Debug, Clone)]
 enum Repr {
     Integers(IntSet),
-    Packed(OneWay),
+    Packed(ForwardPacked),
     Indexed(Box<Dense<Box<[u8]>>>),
 }
 
@@ -28,7 +28,7 @@ impl Default for Set {
 }
 
 impl Set {
-    /// Creates a set without members.
+    /// Creates an empty set.
     pub const fn new() -> Set {
         Set { repr: Repr::Integers(IntSet::new()) }
     }
@@ -42,13 +42,13 @@ impl Set {
         }
     }
 
-    /// Returns true if there are no members. The key is then removed.
+    /// Returns true if the set is empty, in which case its key is removed.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Returns the name for OBJECT ENCODING. Redis 7.0 has no packed sets of strings, so ours have the name
-    /// of its hash table.
+    /// Returns the OBJECT ENCODING name. Redis 7.0 has no packed string sets, so ours are reported as hash
+    /// tables.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Integers(_) => "intset",
@@ -56,7 +56,7 @@ impl Set {
         }
     }
 
-    /// Returns the bytes of the allocations behind this structure.
+    /// Returns the heap usage in bytes.
     pub fn memory_bytes(&self) -> usize {
         match &self.repr {
             Repr::Integers(integers) => integers.memory_bytes(),
@@ -68,7 +68,7 @@ impl Set {
     /// Returns true if the string is a member.
     pub fn contains(&self, member: &[u8]) -> bool {
         match &self.repr {
-            Repr::Integers(integers) => integer(member).is_some_and(|number| integers.contains(number)),
+            Repr::Integers(integers) => parse_canonical_integer(member).is_some_and(|number| integers.contains(number)),
             Repr::Packed(packed) => packed.find(member, 1).is_some(),
             Repr::Indexed(dense) => dense.find(member).is_some(),
         }
@@ -77,10 +77,10 @@ impl Set {
     /// Adds a member. Returns true if it is new.
     pub fn add(&mut self, member: &[u8]) -> bool {
         if let Repr::Integers(integers) = &mut self.repr {
-            match integer(member) {
+            match parse_canonical_integer(member) {
                 Some(number) if integers.len() < SET_INTEGERS_MAX => return integers.add(number),
                 Some(number) if integers.contains(number) => return false,
-                _ => self.leave_integers(),
+                _ => self.convert_from_int_set(),
             }
         }
         if let Repr::Packed(packed) = &mut self.repr {
@@ -91,7 +91,7 @@ impl Set {
                 packed.push_back(member);
                 return true;
             }
-            self.index();
+            self.convert_to_indexed();
         }
         let Repr::Indexed(dense) = &mut self.repr else { return false };
         let new = dense.find(member).is_none();
@@ -104,7 +104,7 @@ impl Set {
     /// Removes a member. Returns true if it was in the set.
     pub fn remove(&mut self, member: &[u8]) -> bool {
         match &mut self.repr {
-            Repr::Integers(integers) => integer(member).is_some_and(|number| integers.remove(number)),
+            Repr::Integers(integers) => parse_canonical_integer(member).is_some_and(|number| integers.remove(number)),
             Repr::Packed(packed) => match packed.find(member, 1) {
                 Some(at) => {
                     packed.remove(at, 1);
@@ -117,25 +117,25 @@ impl Set {
     }
 
     /// Returns the members, in the same order on every node.
-    pub fn iter(&self) -> Iter<'_> {
+    pub fn iter(&self) -> SetIter<'_> {
         match &self.repr {
-            Repr::Integers(integers) => Iter { source: Source::Integers(integers, 0) },
-            Repr::Packed(packed) => Iter { source: Source::Packed(packed.iter()) },
-            Repr::Indexed(dense) => Iter { source: Source::Indexed(dense.as_slice().iter()) },
+            Repr::Integers(integers) => SetIter { source: IterInner::Integers(integers, 0) },
+            Repr::Packed(packed) => SetIter { source: IterInner::Packed(packed.iter()) },
+            Repr::Indexed(dense) => SetIter { source: IterInner::Indexed(dense.as_slice().iter()) },
         }
     }
 
-    /// Returns the member with this index of [`Set::iter`].
-    pub fn at(&self, index: usize) -> Option<Member<'_>> {
+    /// Returns the member at `index` in [`Set::iter`] order.
+    pub fn at(&self, index: usize) -> Option<SetMember<'_>> {
         match &self.repr {
-            Repr::Integers(integers) => integers.at(index).map(Member::integer),
-            Repr::Packed(packed) => packed.get(index).map(Member::string),
-            Repr::Indexed(dense) => dense.at(index).map(|member| Member::string(member)),
+            Repr::Integers(integers) => integers.at(index).map(SetMember::integer),
+            Repr::Packed(packed) => packed.get(index).map(SetMember::string),
+            Repr::Indexed(dense) => dense.at(index).map(|member| SetMember::string(member)),
         }
     }
 
-    /// Calls `visit` for some members, from `cursor` on. Cursor 0 begins a scan. Returns the next cursor, or
-    /// 0 at the end. A small set is visited in one call.
+    /// Calls `visit` for a batch of members starting at `cursor` (0 for a new scan). Returns the next cursor,
+    /// or 0 when done. Small sets are scanned in one call.
     pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(&[u8])) -> u64 {
         match &self.repr {
             Repr::Indexed(dense) => dense.scan(cursor, count, |member| visit(member)),
@@ -153,14 +153,13 @@ impl Set {
         self.iter().for_each(|member| put_bytes(out, &member));
     }
 
-    /// Reads a set that [`Set::encode`] wrote.
+    /// Decodes a set written by [`Set::encode`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value, or if a
-    /// member is repeated.
+    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes or a duplicate member.
     pub fn decode(bytes: &[u8]) -> Result<Set, DecodeError> {
-        let mut reader = Reader::open(bytes)?;
+        let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(1)?;
         let mut set = Set::new();
         if count > SET_INTEGERS_MAX.max(SET_PACKED_ENTRIES_MAX) {
@@ -168,24 +167,24 @@ impl Set {
         }
         for _ in 0..count {
             if !set.add(reader.bytes()?) {
-                return Err(DecodeError::Damaged("a member of a set stands twice"));
+                return Err(DecodeError::Damaged("duplicate set member"));
             }
         }
         reader.finish()?;
         Ok(set)
     }
 
-    fn leave_integers(&mut self) {
+    fn convert_from_int_set(&mut self) {
         let fits = self.len() <= SET_PACKED_ENTRIES_MAX;
         if !fits {
-            return self.index();
+            return self.convert_to_indexed();
         }
-        let mut packed = OneWay::new();
+        let mut packed = ForwardPacked::new();
         self.iter().for_each(|member| packed.push_back(&member));
         self.repr = Repr::Packed(packed);
     }
 
-    fn index(&mut self) {
+    fn convert_to_indexed(&mut self) {
         let mut dense = Dense::with_capacity(self.len() + 1);
         self.iter().for_each(|member| dense.push(Box::from(&*member)));
         self.repr = Repr::Indexed(Box::new(dense));
@@ -194,22 +193,22 @@ impl Set {
 
 /// A member as bytes: borrowed from the set, or the digits of an integer.
 #[derive(Debug, Clone, Copy)]
-pub struct Member<'a> {
-    form: Form<'a>,
+pub struct SetMember<'a> {
+    form: MemberRepr<'a>,
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Form<'a> {
+enum MemberRepr<'a> {
     String(&'a [u8]),
     Integer { digits: [u8; 20], begin: u8 },
 }
 
-impl<'a> Member<'a> {
-    const fn string(bytes: &'a [u8]) -> Member<'a> {
-        Member { form: Form::String(bytes) }
+impl<'a> SetMember<'a> {
+    const fn string(bytes: &'a [u8]) -> SetMember<'a> {
+        SetMember { form: MemberRepr::String(bytes) }
     }
 
-    fn integer(number: i64) -> Member<'a> {
+    fn integer(number: i64) -> SetMember<'a> {
         let mut digits = [0; 20];
         let mut begin = digits.len();
         let mut rest = number.unsigned_abs();
@@ -225,57 +224,57 @@ impl<'a> Member<'a> {
             begin -= 1;
             digits[begin] = b'-';
         }
-        Member { form: Form::Integer { digits, begin: begin as u8 } }
+        SetMember { form: MemberRepr::Integer { digits, begin: begin as u8 } }
     }
 }
 
-impl Deref for Member<'_> {
+impl Deref for SetMember<'_> {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
         match &self.form {
-            Form::String(bytes) => bytes,
-            Form::Integer { digits, begin } => &digits[usize::from(*begin)..],
+            MemberRepr::String(bytes) => bytes,
+            MemberRepr::Integer { digits, begin } => &digits[usize::from(*begin)..],
         }
     }
 }
 
-/// The members of a [`Set`].
+/// An iterator over a [`Set`].
 #[derive(Debug, Clone)]
-pub struct Iter<'a> {
-    source: Source<'a>,
+pub struct SetIter<'a> {
+    source: IterInner<'a>,
 }
 
 #[derive(Debug, Clone)]
-enum Source<'a> {
+enum IterInner<'a> {
     Integers(&'a IntSet, usize),
-    Packed(super::packed::Iter<'a, false>),
+    Packed(super::packed::PackedIter<'a, false>),
     Indexed(std::slice::Iter<'a, Box<[u8]>>),
 }
 
-impl<'a> Iterator for Iter<'a> {
-    type Item = Member<'a>;
+impl<'a> Iterator for SetIter<'a> {
+    type Item = SetMember<'a>;
 
-    fn next(&mut self) -> Option<Member<'a>> {
+    fn next(&mut self) -> Option<SetMember<'a>> {
         match &mut self.source {
-            Source::Integers(integers, index) => {
+            IterInner::Integers(integers, index) => {
                 let number = integers.at(*index)?;
                 *index += 1;
-                Some(Member::integer(number))
+                Some(SetMember::integer(number))
             }
-            Source::Packed(packed) => packed.next().map(Member::string),
-            Source::Indexed(members) => members.next().map(|member| Member::string(member)),
+            IterInner::Packed(packed) => packed.next().map(SetMember::string),
+            IterInner::Indexed(members) => members.next().map(|member| SetMember::string(member)),
         }
     }
 }
 
-/// Returns the integer if these bytes are its canonical text.
-fn integer(bytes: &[u8]) -> Option<i64> {
+/// Parses an integer, accepting only its canonical form.
+fn parse_canonical_integer(bytes: &[u8]) -> Option<i64> {
     if bytes.is_empty() || bytes.len() > 20 {
         return None;
     }
     let number: i64 = std::str::from_utf8(bytes).ok()?.parse().ok()?;
-    (*Member::integer(number) == *bytes).then_some(number)
+    (*SetMember::integer(number) == *bytes).then_some(number)
 }
 
 #[cfg(test)]
@@ -295,7 +294,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(64))]
         #[test]
-        fn a_set_behaves_as_a_set(
+        fn set_matches_model(
             integers_only: bool,
             steps in proptest::collection::vec((0u8..8, member()), 0..1200),
         ) {
@@ -325,14 +324,14 @@ mod tests {
         }
 
         #[test]
-        fn every_integer_is_written_as_its_decimal(number: i64) {
+        fn integers_are_formatted_as_decimal(number: i64) {
             let text = number.to_string();
-            prop_assert_eq!(&*Member::integer(number), text.as_bytes());
-            prop_assert_eq!(integer(text.as_bytes()), Some(number));
+            prop_assert_eq!(&*SetMember::integer(number), text.as_bytes());
+            prop_assert_eq!(parse_canonical_integer(text.as_bytes()), Some(number));
         }
 
         #[test]
-        fn hostile_bytes_are_refused_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+        fn decoding_arbitrary_input_never_panics(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
             let _ = Set::decode(&bytes);
             bytes.insert(0, codec::VERSION);
             let _ = Set::decode(&bytes);
@@ -340,14 +339,14 @@ mod tests {
     }
 
     #[test]
-    fn only_the_canonical_spelling_is_an_integer() {
+    fn only_canonical_form_parses_as_integer() {
         for other in ["", "-", "+1", "01", "-0", " 1", "1 ", "9223372036854775808", "1.0"] {
-            assert_eq!(integer(other.as_bytes()), None, "{other}");
+            assert_eq!(parse_canonical_integer(other.as_bytes()), None, "{other}");
         }
     }
 
     #[test]
-    fn the_encoding_changes_where_redis_changes_it() {
+    fn encoding_thresholds_match_redis() {
         let mut set = Set::new();
         (0..512).for_each(|n: i32| assert!(set.add(n.to_string().as_bytes())));
         assert_eq!(set.encoding(), "intset");

@@ -1,73 +1,75 @@
-//! Access control: logs clients in, and checks their requests against the rights of their users.
+//! Access control: authenticates clients and checks requests against user permissions.
 //!
-//! A session keeps its user's rights, and reads them anew before a batch if any user has changed. A session
-//! with all rights keeps none, so its requests cost one branch. [`needs`]: the rights that a request needs.
+//! A session caches its user's permissions and reloads them before a batch if any user has changed.
+//! Unrestricted sessions cache nothing, so the check costs one branch. [`requirements`]: the permissions a request
+//! requires.
 
-pub mod needs;
+pub mod requirements;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use rustidocs_runtime::time;
 
-use self::needs::Denial;
-use super::command::Found;
+use self::requirements::Denial;
+use super::command::ResolvedCommand;
 use super::command::connection::list;
 use super::session::Session;
-use crate::acl::lines::UserTable;
-use crate::acl::log::{Denied, Refusal};
-use crate::acl::user::{DEFAULT, User};
-use crate::command::{Args, CommandError, CommandSpec, Group, Request};
+use crate::acl::acl_file::UserTable;
+use crate::acl::log::{DenialReason, DeniedAttempt};
+use crate::acl::user::{DEFAULT, AclUser};
+use crate::command::{Args, CommandError, CommandSpec, CommandGroup, OwnedRequest};
 use crate::node::Node;
-use crate::node::clients::Client;
-use crate::pubsub::Scope;
+use crate::node::clients::ClientInfo;
+use crate::pubsub::SubscriptionKind;
 
-/// The place where a request runs.
+/// The context a request runs in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Context {
-    /// The client sent it now. It may be queued after MULTI.
+    /// Sent directly by the client. May be queued after MULTI.
     TopLevel,
-    /// EXEC runs it.
+    /// Run by EXEC.
     Multi,
-    /// A script runs it.
+    /// Run by a script.
     Lua,
 }
 
-/// Checks a request against the rights of the session's user. `args` has the right number of arguments, and
-/// the names that the client gave. A refusal goes to `ACL LOG`.
+/// Checks a request against the session user's permissions. `args` has the correct arity and the names as
+/// sent by the client. Denials are recorded in `ACL LOG`.
 ///
 /// # Errors
 ///
-/// The user may not use the command, or one of its keys, channels or databases.
+/// The user lacks access to the command or one of its keys, channels or databases.
 #[inline]
 pub fn check(
     node: &Node,
     session: &Session,
-    found: Found,
+    found: ResolvedCommand,
     args: &Args<'_>,
     context: Context,
 ) -> Result<(), CommandError> {
     let Some(user) = &session.rights else { return Ok(()) };
-    needs::check(user, found, args, session.next_database())
-        .map_err(|denial| refuse(node, session, user, denial, context))
+    requirements::check(user, found, args, session.next_database())
+        .map_err(|denial| deny(node, session, user, denial, context))
 }
 
-/// Checks that a request may run on another node, where it has the rights of `masteruser`.
+/// Checks that a request can be forwarded to another node, where it runs as `masteruser`.
 ///
 /// # Errors
 ///
-/// It is a script of a user with limited rights. Only this node could check the commands that it calls.
+/// The request is a script from a restricted user. Only this node could check the commands it calls.
 pub(super) fn check_forwarded(session: &Session, spec: &CommandSpec) -> Result<(), CommandError> {
-    if session.rights.is_some() && spec.group == Group::Scripting {
+    if session.rights.is_some() && spec.group == CommandGroup::Scripting {
         return Err(CommandError::text(
-            "NOPERM cluster-proxy: scripts of a user with limited rights are not forwarded. Send it to the owner of its keys",
+            "NOPERM cluster-proxy: scripts from users with restricted permissions are not forwarded. Send \
+             the script to the owner of its keys",
         ));
     }
     Ok(())
 }
 
 #[cold]
-fn refuse(node: &Node, session: &Session, user: &User, denial: Denial, context: Context) -> CommandError {
+fn deny(node: &Node, session: &Session, user: &AclUser, denial: Denial, context: Context) -> CommandError {
     let error = error(&denial, context);
     let context = match context {
         Context::TopLevel if session.transaction.is_none() => "toplevel",
@@ -75,12 +77,12 @@ fn refuse(node: &Node, session: &Session, user: &User, denial: Denial, context: 
         Context::Lua => "lua",
     };
     let refusal =
-        Refusal { denied: denial.denied, context, object: denial.object, user: user.name().to_vec() };
-    record(node, list::line(node, &session.client, time::now_ms()), refusal);
+        DeniedAttempt { denied: denial.denied, context, object: denial.object, user: user.name().to_vec() };
+    record(node, list::format_line(node, &session.client, time::now_ms()), refusal);
     error
 }
 
-/// Returns the error for a refusal, in the words of Redis 7.0.
+/// Returns the error for a denial, worded as in Redis 7.0.
 fn error(denial: &Denial, context: Context) -> CommandError {
     if let Some(option) = denial.sort_option {
         return CommandError::owned(format!(
@@ -89,16 +91,16 @@ fn error(denial: &Denial, context: Context) -> CommandError {
     }
     let command = format!("run the '{}' command", denial.object.escape_ascii());
     let (top_level, multi, lua) = match denial.denied {
-        Denied::Auth | Denied::Command => {
+        DenialReason::Auth | DenialReason::Command => {
             (&*command, "execute the command or subcommand", "run this command or subcommand")
         }
-        Denied::Database => ("access the database", "access the database", "access the database"),
-        Denied::Key => (
+        DenialReason::Database => ("access the database", "access the database", "access the database"),
+        DenialReason::Key => (
             "access one of the keys used as arguments",
             "touch the specified keys",
             "access at least one of the keys mentioned in the command arguments",
         ),
-        Denied::Channel => (
+        DenialReason::Channel => (
             "access one of the channels used as arguments",
             "access one of the channels used as arguments",
             "publish to the channel mentioned in the command",
@@ -114,79 +116,79 @@ fn error(denial: &Denial, context: Context) -> CommandError {
     })
 }
 
-/// Adds a refusal to `ACL LOG`. `client` describes the connection.
-pub(super) fn record(node: &Node, client: String, refusal: Refusal) {
+/// Records a denial in `ACL LOG`. `client` describes the connection.
+pub(super) fn record(node: &Node, client: String, refusal: DeniedAttempt) {
     node.users.log.add(refusal, client.trim_end().to_owned(), time::now_ms(), node.config().acllog_len_max);
 }
 
-/// Returns the user with this name.
-pub fn user(node: &Node, name: &[u8]) -> Option<Arc<User>> {
+/// Looks up a user by name.
+pub fn user(node: &Node, name: &[u8]) -> Option<Arc<AclUser>> {
     node.users.get(&node.keyspace.globals, name)
 }
 
 /// Returns true if a new connection needs no password.
-pub fn is_open(node: &Node) -> bool {
-    user(node, DEFAULT).is_some_and(|user| user.is_open())
+pub fn is_passwordless(node: &Node) -> bool {
+    user(node, DEFAULT).is_some_and(|user| user.allows_passwordless_login())
 }
 
-/// Makes a session that of a user.
+/// Authenticates a session as the given user.
 pub fn log_in(node: &Node, session: &mut Session, name: &[u8]) {
     refresh(node, session);
     name.clone_into(&mut session.client.user.lock());
     session.authenticated = true;
-    read_rights(node, session);
+    load_permissions(node, session);
 }
 
-/// Gives a session the user and the rights of a new connection.
+/// Resets a session to a new connection's user and permissions.
 pub fn log_out(node: &Node, session: &mut Session) {
     log_in(node, session, DEFAULT);
-    session.authenticated = is_open(node);
+    session.authenticated = is_passwordless(node);
 }
 
-/// Reads the rights of a session anew, if a user has changed. Call it before and after a batch: the batch may
-/// have subscribed with old rights, after [`close_revoked`] had looked.
+/// Reloads a session's permissions if a user has changed. Call before and after a batch, since it may have
+/// subscribed with stale permissions after [`close_revoked`] ran.
 #[inline]
 pub fn refresh(node: &Node, session: &mut Session) {
     if session.users_version != node.users.version(&node.keyspace.globals) {
-        follow_change(node, session);
+        apply_user_change(node, session);
     }
 }
 
 #[cold]
-fn follow_change(node: &Node, session: &mut Session) {
-    read_rights(node, session);
+fn apply_user_change(node: &Node, session: &mut Session) {
+    load_permissions(node, session);
     if is_revoked(&node.users.all(&node.keyspace.globals), &session.client) {
         session.client.outbox.close();
     }
 }
 
-fn read_rights(node: &Node, session: &mut Session) {
+fn load_permissions(node: &Node, session: &mut Session) {
     session.users_version = node.users.version(&node.keyspace.globals);
     if !session.is_internal {
         let name = session.client.user.lock().clone();
-        let user = user(node, &name).unwrap_or_else(|| node.users.nobody(&name));
-        session.rights = (!user.may_do_all()).then_some(user);
+        let user = user(node, &name).unwrap_or_else(|| node.users.unprivileged_user(&name));
+        session.rights = (!user.is_unrestricted()).then_some(user);
     }
 }
 
-/// Records the request with which a session begins to wait, so that [`close_revoked`] can check it.
-pub(super) fn note_waiting(session: &Session, found: Found, args: &Args<'_>) {
-    let (request, database) = (Request::copy(args), session.database);
-    let is_allowed = move |user: &User| needs::check(user, found, &request.args(), database).is_ok();
+/// Records the request a session is blocking on, so [`close_revoked`] can check it.
+pub(super) fn record_blocked_request(session: &Session, found: ResolvedCommand, args: &Args<'_>) {
+    let (request, database) = (OwnedRequest::copy(args), session.database);
+    let is_allowed = move |user: &AclUser| requirements::check(user, found, &request.args(), database).is_ok();
     if !session.is_internal {
         *session.client.may_wait.lock() = Some(Box::new(is_allowed));
     }
 }
 
-/// Applies a change that this session has made to all connections. Returns true if its own must end. That is
-/// left to the caller, so that it still gets its reply.
+/// Applies this session's change to all connections. Returns true if its own must close, which is left to the
+/// caller so the reply is still sent.
 pub fn enforce(node: &Node, session: &mut Session) -> bool {
-    read_rights(node, session);
+    load_permissions(node, session);
     close_revoked(node, Some(session.client.id));
     is_revoked(&node.users.all(&node.keyspace.globals), &session.client)
 }
 
-/// Closes the connections that use a right which they have lost, except the one with the id `spared`.
+/// Closes connections that rely on a revoked permission, except client `spared`.
 pub(super) fn close_revoked(node: &Node, spared: Option<u64>) {
     let users = node.users.all(&node.keyspace.globals);
     for client in node.clients.all() {
@@ -196,26 +198,26 @@ pub(super) fn close_revoked(node: &Node, spared: Option<u64>) {
     }
 }
 
-/// Returns true if a client's user is gone, or has lost the right to something that goes on: a subscription,
-/// MONITOR, or a request that waits.
-fn is_revoked(users: &UserTable, client: &Client) -> bool {
+/// Returns true if a client's user was deleted or lost permission for something ongoing: a subscription,
+/// MONITOR, or a blocked request.
+fn is_revoked(users: &UserTable, client: &ClientInfo) -> bool {
     let Some(user) = users.get(&*client.user.lock()) else { return true };
     let may_listen = |scope, name: &[u8]| {
-        user.selectors().iter().any(|selector| selector.allows_channel(name, scope == Scope::Pattern))
+        user.selectors().iter().any(|selector| selector.allows_channel(name, scope == SubscriptionKind::Pattern))
     };
     let subscriber = client.subscriber.lock().upgrade();
     let keeps_all = subscriber.is_none_or(|subscriber| subscriber.all(may_listen))
-        && (!client.monitors.load(Ordering::Relaxed) || needs::has_command(user, "monitor"))
+        && (!client.monitors.load(Ordering::Relaxed) || requirements::has_command(user, "monitor"))
         && client.may_wait.lock().as_ref().is_none_or(|may_wait| may_wait(user));
     !keeps_all
 }
 
-/// Warns of each user that a stored change overrides, if the configuration names it or there is a file of
-/// users. Somebody may have edited these, and expect that to count.
+/// Warns about each user overridden by a stored change, if the config defines it or a users file exists. An
+/// operator may have edited those and expect the edit to apply.
 pub fn warn_of_overrides(node: &Node) {
     let is_expected = |name: &&Vec<u8>| node.config().aclfile.is_some() || node.users.is_configured(name);
-    for name in node.users.changed(&node.keyspace.globals).iter().filter(is_expected) {
+    for name in node.users.overridden_names(&node.keyspace.globals).iter().filter(is_expected) {
         let user = name.escape_ascii();
-        tracing::warn!(%user, "this user is as ACL SETUSER or DELUSER left it, not as the configuration says");
+        tracing::warn!(%user, "changes made with ACL SETUSER or DELUSER override the configuration for this user");
     }
 }

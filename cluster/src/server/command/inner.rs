@@ -2,21 +2,21 @@
 
 use rustidocs_runtime::time::Instant;
 
-use super::{Found, Handler, SessionContext};
-use crate::command::{Args, CommandError, Reply, Request};
+use super::{ResolvedCommand, Handler, SessionContext};
+use crate::command::{Args, CommandError, Reply, OwnedRequest};
 use crate::commit::Transaction;
 use crate::server::monitor::{self, Caller};
 use crate::server::timing;
 
-/// Runs the handler of a command.
+/// Runs a command's handler.
 ///
 /// # Errors
 ///
-/// The error of the handler.
+/// Any error from the handler.
 pub fn run(
     context: &mut SessionContext<'_>,
     running: &mut Transaction<'_>,
-    (found, args): (Found, Args<'_>),
+    (found, args): (ResolvedCommand, Args<'_>),
     reply: &mut Reply<'_>,
 ) -> Result<(), CommandError> {
     match found.handler {
@@ -24,9 +24,9 @@ pub fn run(
             let stored = context.session.database.stored_request(found.spec, &args);
             running.select(context.session.database);
             let result =
-                running.run((found.spec, handler, stored.as_ref().map_or(args, Request::args)), reply);
+                running.run((found.spec, handler, stored.as_ref().map_or(args, OwnedRequest::args)), reply);
             if let Some(tracking) = &context.session.tracking {
-                tracking.within(running, found.spec, &args);
+                tracking.track_in_transaction(running, found.spec, &args);
             }
             result
         }
@@ -38,29 +38,29 @@ pub fn run(
     }
 }
 
-/// Shows a command to monitors, has `run` run it, and counts it. Its error becomes its reply.
-pub fn counted<'c>(
+/// Feeds a command to monitors, executes it with `run`, and records stats. An error becomes the reply.
+pub fn run_instrumented<'c>(
     context: &mut SessionContext<'c>,
-    (found, args): (Found, Args<'_>),
+    (found, args): (ResolvedCommand, Args<'_>),
     caller: Caller,
     reply: &mut Reply<'_>,
     run: impl FnOnce(&mut SessionContext<'c>, &mut Reply<'_>) -> Result<(), CommandError>,
 ) {
     let (node, began) = (context.node, Instant::now());
-    let is_shown_late = node.monitors.any() && monitor::is_shown_late(found);
+    let is_shown_late = node.monitors.any() && monitor::is_reported_after_run(found);
     if !is_shown_late {
         monitor::feed(node, context.session, found, &args, caller);
     }
     if let Err(error) = run(context, reply) {
-        reply.cut();
+        reply.discard();
         reply.error(&error);
-        node.stats.failed(&error);
-        node.stats.command_failed(found.row(&args));
+        node.stats.record_error(&error);
+        node.stats.record_failed_call(found.row(&args));
     }
     if is_shown_late {
         monitor::feed(node, context.session, found, &args, caller);
     }
-    timing::count_inner(
+    timing::record_nested(
         node,
         context.config,
         &context.session.client,

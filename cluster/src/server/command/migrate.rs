@@ -7,22 +7,22 @@ use rustidocs_runtime::time::Duration;
 use shared::resp::write;
 use tokio::sync::oneshot;
 
-use super::{Command, Handler, SessionContext};
+use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{ASKING, MOVABLE_KEYS, NO_MULTI, SECRET, WRITE};
-use crate::command::{Args, CommandError, Group, KeySpec, Reply};
-use crate::peer::Target;
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply};
+use crate::peer::MigrationTarget;
 use crate::server::blocked::BlockedOn;
 use crate::slot_migration::migrate_keys::{Migration, migrate as run};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Default timeout of each step, milliseconds.
+/// Default per-step timeout, in milliseconds.
 const TIMEOUT_MS: i64 = 1_000;
 
-/// The row of this module.
-pub const COMMANDS: &[Command] = &[Command {
+/// This module's command.
+pub const COMMANDS: &[CommandEntry] = &[CommandEntry {
     // It waits for another node, so it cannot run while EXEC holds locks.
-    spec: Group::Generic.spec(
+    spec: CommandGroup::Generic.spec(
         "migrate",
         -6,
         WRITE | MOVABLE_KEYS | NO_MULTI | ASKING | SECRET,
@@ -37,20 +37,18 @@ pub const COMMANDS: &[Command] = &[Command {
 fn keys(args: &Args<'_>, found: &mut dyn FnMut(usize)) {
     let mut at = 6;
     while at < args.len() && !args.is(at, "keys") {
-        // A user or password may be the word KEYS.
+        // The username or password could itself be KEYS.
         at += 1 + usize::from(args.is(at, "auth")) + 2 * usize::from(args.is(at, "auth2"));
     }
     if at < args.len() && args.at(3).is_empty() { (at + 1..args.len()).for_each(found) } else { found(3) }
 }
 
-/// Replies `OK` when the keys are on the disk of the other node and removed here. In a migrating slot the
-/// reply comes earlier: when the keys are on the other node and on their way to its disk. The reply is
-/// `NOKEY` if none of the keys exists.
+/// Replies `OK` once the keys are on the target's disk and deleted locally. For a migrating slot it replies
+/// earlier, once the target has the keys and is persisting them. Replies `NOKEY` if none of the keys exist.
 fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     let migration = parse(context, &args)?;
     let (node, (done, migrated)) = (Arc::clone(context.node), oneshot::channel());
-    // This task goes on if the client disconnects. Otherwise keys that were already sent would stay on both
-    // nodes.
+    // This task continues if the client disconnects; otherwise keys already sent would remain on both nodes.
     context.node.workers.spawn(async move {
         run(&node, migration, done).await;
     });
@@ -69,7 +67,7 @@ fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) 
 
 fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
     let text = |index: usize| String::from_utf8_lossy(args.at(index)).into_owned();
-    let stored = |name| Box::from(context.session.database.stored(name));
+    let stored = |name| Box::from(context.session.database.stored_key(name));
     let (mut copy, mut replace, mut auth, mut listed) = (false, false, None, None);
     let mut at = 6;
     while at < args.len() {
@@ -100,7 +98,7 @@ fn parse(context: &SessionContext<'_>, args: &Args<'_>) -> Result<Migration> {
     let (database, timeout) = (args.int(4)?, args.int(5)?);
     let timeout = u64::try_from(if timeout <= 0 { TIMEOUT_MS } else { timeout }).unwrap_or_default();
     Ok(Migration {
-        target: Target { host: text(1), port: text(2), auth: auth.unwrap_or_default(), database },
+        target: MigrationTarget { host: text(1), port: text(2), auth: auth.unwrap_or_default(), database },
         keys: listed.unwrap_or_else(|| vec![stored(args.at(3))]),
         timeout: Duration::from_millis(timeout),
         copy,

@@ -1,17 +1,16 @@
-//! Commands about connections, the node and its cluster, and the table of all commands.
+//! Connection, server and cluster commands, and the command table.
 //!
 //! # Layout
 //!
-//! - [`table`]: every command by name. [`facts`]: further metadata for clients.
-//! - [`session_context`]: the connection and the node as a handler sees them. [`subcommand`]: commands with
+//! - [`table`]: command lookup by name. [`metadata`]: additional metadata for clients.
+//! - [`session_context`]: a handler's view of the connection and node. [`subcommand`]: commands with
 //!   subcommands.
 //! - [`inner`]: commands inside a transaction or a script.
-//! - One module for each group of commands, with its rows in `COMMANDS`. Commands on keys are in
-//!   [`crate::command`].
+//! - One module per command group, with its entries in `COMMANDS`. Key commands are in [`crate::command`].
 
 pub mod cluster;
 pub mod connection;
-pub mod facts;
+pub mod metadata;
 pub mod inner;
 pub mod migrate;
 pub mod pubsub;
@@ -23,24 +22,24 @@ pub mod transaction;
 
 pub use self::session_context::SessionContext;
 use crate::command::spec::KeysHandler;
-use crate::command::{Args, CommandError, CommandSpec, Group, KeySpec, Reply, flag};
+use crate::command::{Args, CommandError, CommandSpec, CommandGroup, KeySpec, Reply, flag};
 
-/// Handler of a command on the connection or the node. It may run inside EXEC, where partitions are locked.
-/// So it must not use keys, unless its row has [`flag::NO_MULTI`].
+/// A handler for a connection or server command. It may run inside EXEC with partitions locked, so it must
+/// not access keys unless its spec has [`flag::NO_MULTI`].
 pub type SessionHandler = fn(&mut SessionContext<'_>, Args<'_>, &mut Reply<'_>) -> Result<(), CommandError>;
 
-/// The handler of a command.
+/// A command handler.
 #[derive(Clone, Copy)]
 pub enum Handler {
-    /// A command on keys.
+    /// A key command.
     Keys(KeysHandler),
-    /// A command on the connection or the node.
+    /// A connection or server command.
     Session(SessionHandler),
 }
 
 /// A command with its handler.
-pub struct Command {
-    /// The row of the command.
+pub struct CommandEntry {
+    /// The command spec.
     pub spec: CommandSpec,
     /// The handler.
     pub handler: Handler,
@@ -48,31 +47,30 @@ pub struct Command {
 
 /// A command with its index in the table.
 #[derive(Clone, Copy)]
-pub struct Found {
-    /// The row of the command.
+pub struct ResolvedCommand {
+    /// The command spec.
     pub spec: &'static CommandSpec,
     /// The handler.
     pub handler: Handler,
-    /// Index among all commands.
+    /// Index in the command table.
     pub index: usize,
-    /// The row of its first subcommand, if it has any. The others follow it.
+    /// Row of the first subcommand, if any. The rest follow it.
     first_member: Option<u16>,
 }
 
-impl Found {
-    /// Returns the row under which a request is counted: that of its subcommand, or else [`Found::index`].
+impl ResolvedCommand {
+    /// Returns a request's stats row: its subcommand's, or else [`ResolvedCommand::index`].
     #[inline]
     pub fn row(&self, args: &Args<'_>) -> usize {
         let member = self
             .first_member
-            .and_then(|first| Some(usize::from(first) + facts::member(self.spec.name, args)?.0));
+            .and_then(|first| Some(usize::from(first) + metadata::find_subcommand(self.spec.name, args)?.0));
         member.unwrap_or(self.index)
     }
 }
 
-impl Group {
-    /// Creates a row of this group for a command on the connection or the node. The command runs in any state
-    /// of the node.
+impl CommandGroup {
+    /// Creates an entry in this group for a connection or server command that runs in any node state.
     pub const fn session_row(
         self,
         name: &'static str,
@@ -81,9 +79,9 @@ impl Group {
         since: &'static str,
         summary: &'static str,
         handler: SessionHandler,
-    ) -> Command {
+    ) -> CommandEntry {
         let flags = flags | flag::LOADING | flag::STALE;
-        Command {
+        CommandEntry {
             spec: self.spec(name, arity, flags, KeySpec::None, since, summary),
             handler: Handler::Session(handler),
         }

@@ -6,12 +6,12 @@ use bytes::Bytes;
 use shared::slot::Slot;
 
 use super::subcommand::{self, Subcommand};
-use super::{Command, Handler, SessionContext};
+use super::{CommandEntry, Handler, SessionContext};
 use crate::command::flag::{CHANNEL_KEYS, FAST, LOADING, PUBSUB, STALE, WHILE_SUBSCRIBED};
 use crate::command::spec::{ALL_KEYS, ONE_KEY};
-use crate::command::{Args, CommandError, Group, KeyContext, KeySpec, Reply};
+use crate::command::{Args, CommandError, CommandGroup, KeyContext, KeySpec, Reply};
 use crate::commit::route::{self, ClientFlags};
-use crate::pubsub::{Scope, Subscription};
+use crate::pubsub::{SubscriptionKind, Subscription};
 
 const fn row(
     name: &'static str,
@@ -21,23 +21,23 @@ const fn row(
     since: &'static str,
     summary: &'static str,
     handler: Handler,
-) -> Command {
+) -> CommandEntry {
     let flags = flags | PUBSUB | LOADING | STALE;
-    Command { spec: Group::PubSub.spec(name, arity, flags, keys, since, summary), handler }
+    CommandEntry { spec: CommandGroup::PubSub.spec(name, arity, flags, keys, since, summary), handler }
 }
 
 const LISTEN: u32 = WHILE_SUBSCRIBED;
 
-/// The commands of this module.
-pub const COMMANDS: &[Command] = &[
-    row("subscribe", -2, LISTEN, KeySpec::None, "2.0.0", "Listens to channels.", Handler::Session(subscribe)),
+/// This module's commands.
+pub const COMMANDS: &[CommandEntry] = &[
+    row("subscribe", -2, LISTEN, KeySpec::None, "2.0.0", "Subscribes to channels.", Handler::Session(subscribe)),
     row(
         "unsubscribe",
         -1,
         LISTEN,
         KeySpec::None,
         "2.0.0",
-        "Listens to channels no more.",
+        "Unsubscribes from channels.",
         Handler::Session(unsubscribe),
     ),
     row(
@@ -46,7 +46,7 @@ pub const COMMANDS: &[Command] = &[
         LISTEN,
         KeySpec::None,
         "2.0.0",
-        "Listens to channels whose names match patterns.",
+        "Subscribes to channels whose names match patterns.",
         Handler::Session(psubscribe),
     ),
     row(
@@ -55,7 +55,7 @@ pub const COMMANDS: &[Command] = &[
         LISTEN,
         KeySpec::None,
         "2.0.0",
-        "Listens to patterns no more.",
+        "Unsubscribes from patterns.",
         Handler::Session(punsubscribe),
     ),
     row(
@@ -64,7 +64,7 @@ pub const COMMANDS: &[Command] = &[
         LISTEN | CHANNEL_KEYS,
         ALL_KEYS,
         "7.0.0",
-        "Listens to sharded channels.",
+        "Subscribes to sharded channels.",
         Handler::Session(ssubscribe),
     ),
     row(
@@ -73,7 +73,7 @@ pub const COMMANDS: &[Command] = &[
         LISTEN | CHANNEL_KEYS,
         ALL_KEYS,
         "7.0.0",
-        "Listens to sharded channels no more.",
+        "Unsubscribes from sharded channels.",
         Handler::Session(sunsubscribe),
     ),
     row(
@@ -100,7 +100,7 @@ pub const COMMANDS: &[Command] = &[
         0,
         KeySpec::None,
         "2.8.0",
-        "Commands on channels and their subscribers.",
+        "Inspects channels and their subscribers.",
         Handler::Session(pubsub),
     ),
 ];
@@ -151,39 +151,39 @@ const MEMBERS: &[Subcommand] = &[
     },
 ];
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
-fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    listen(context, Scope::Channel, "subscribe", args, reply);
+fn subscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    subscribe_generic(context, SubscriptionKind::Channel, "subscribe", args, reply);
     Ok(())
 }
 
-fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    listen(context, Scope::Pattern, "psubscribe", args, reply);
+fn psubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    subscribe_generic(context, SubscriptionKind::Pattern, "psubscribe", args, reply);
     Ok(())
 }
 
-fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    listen(context, Scope::Shard, "ssubscribe", args, reply);
-    // The slot may have moved between the check and the subscription. Then nothing has ended this
-    // subscription.
-    let moved = route::serves(
+fn ssubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    subscribe_generic(context, SubscriptionKind::Shard, "ssubscribe", args, reply);
+    // The slot may have moved between the check and the subscription, which would then not have been
+    // canceled.
+    let moved = route::check_slot(
         context.config,
         &context.node.view,
-        Slot::of_key(args.at(1)),
+        Slot::for_key(args.at(1)),
         CHANNEL_KEYS,
         ClientFlags::default(),
     );
     if let (Err(error), Some(subscription)) = (moved, &context.session.subscription) {
         for name in args.from(1) {
-            subscription.unsubscribe(Scope::Shard, name);
+            subscription.unsubscribe(SubscriptionKind::Shard, name);
         }
         return Err(error);
     }
     Ok(())
 }
 
-fn listen(context: &mut SessionContext<'_>, scope: Scope, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
+fn subscribe_generic(context: &mut SessionContext<'_>, scope: SubscriptionKind, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
     let session = &mut *context.session;
     let subscription = session.subscription.get_or_insert_with(|| {
         let outbox = Arc::clone(&session.client.outbox);
@@ -196,29 +196,28 @@ fn listen(context: &mut SessionContext<'_>, scope: Scope, kind: &str, args: Args
         let count = subscription.subscribe(scope, name);
         confirm(reply, kind, Some(name), count);
     }
-    // Messages for sharded channels are published on this node, so other nodes need not know of the
-    // subscription.
-    if let (Some(bus), Scope::Channel | Scope::Pattern) = (&context.node.bus, scope) {
+    // Sharded messages are published on this node, so other nodes need not know about the subscription.
+    if let (Some(bus), SubscriptionKind::Channel | SubscriptionKind::Pattern) = (&context.node.bus, scope) {
         session.new_subscriptions = bus.unconfirmed_interest();
     }
 }
 
-fn unsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    end(context, Scope::Channel, "unsubscribe", args, reply);
+fn unsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    unsubscribe_generic(context, SubscriptionKind::Channel, "unsubscribe", args, reply);
     Ok(())
 }
 
-fn punsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    end(context, Scope::Pattern, "punsubscribe", args, reply);
+fn punsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    unsubscribe_generic(context, SubscriptionKind::Pattern, "punsubscribe", args, reply);
     Ok(())
 }
 
-fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    end(context, Scope::Shard, "sunsubscribe", args, reply);
+fn sunsubscribe(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    unsubscribe_generic(context, SubscriptionKind::Shard, "sunsubscribe", args, reply);
     Ok(())
 }
 
-fn end(context: &mut SessionContext<'_>, scope: Scope, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
+fn unsubscribe_generic(context: &mut SessionContext<'_>, scope: SubscriptionKind, kind: &str, args: Args<'_>, reply: &mut Reply<'_>) {
     let names: Vec<Bytes> = match &context.session.subscription {
         Some(subscription) if args.len() == 1 => subscription.names(scope),
         _ => args.from(1).map(Bytes::copy_from_slice).collect(),
@@ -228,8 +227,8 @@ fn end(context: &mut SessionContext<'_>, scope: Scope, kind: &str, args: Args<'_
         let count = context.session.subscription.as_ref().map_or(0, |s| s.unsubscribe(scope, &name));
         confirmed.push((name, count));
     }
-    // No message of the channel may follow the confirmation, so waiting messages are sent first. Inside EXEC
-    // they would be among the replies, so they stay.
+    // No message on the channel may follow the confirmation, so flush pending ones first. Inside EXEC they
+    // would mix with the replies, so they stay queued.
     if context.effects.is_some() {
         context.session.client.outbox.take().iter().for_each(|message| reply.encoded(message));
     }
@@ -249,7 +248,7 @@ fn confirm(reply: &mut Reply<'_>, kind: &str, name: Option<&[u8]>, count: usize)
     reply.count(count);
 }
 
-fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let (channel, message) = (args.at(1), args.at(2));
     if let Some(bus) = &context.node.bus {
         bus.publish(channel, message).map_err(|error| CommandError::owned(format!("ERR {error}")))?;
@@ -258,26 +257,26 @@ fn publish(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-fn spublish(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn spublish(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.publish(args.at(1), args.at(2)));
     Ok(())
 }
 
-fn pubsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn pubsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     subcommand::run("pubsub", MEMBERS, context, args, reply)
 }
 
-fn channels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    active(context, Scope::Channel, args, reply)
+fn channels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    write_active_channels(context, SubscriptionKind::Channel, args, reply)
 }
 
-fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    active(context, Scope::Shard, args, reply)
+fn shardchannels(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    write_active_channels(context, SubscriptionKind::Shard, args, reply)
 }
 
-fn active(context: &SessionContext<'_>, scope: Scope, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn write_active_channels(context: &SessionContext<'_>, scope: SubscriptionKind, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     if args.len() > 3 {
-        return Err(subcommand::wrong("pubsub", args.at(1)));
+        return Err(subcommand::syntax_error("pubsub", args.at(1)));
     }
     let names = context.node.pubsub.active(scope, args.get(2));
     reply.array(names.len());
@@ -285,17 +284,17 @@ fn active(context: &SessionContext<'_>, scope: Scope, args: Args<'_>, reply: &mu
     Ok(())
 }
 
-fn numsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    listeners(context, Scope::Channel, args, reply);
+fn numsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    write_subscriber_counts(context, SubscriptionKind::Channel, args, reply);
     Ok(())
 }
 
-fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    listeners(context, Scope::Shard, args, reply);
+fn shardnumsub(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    write_subscriber_counts(context, SubscriptionKind::Shard, args, reply);
     Ok(())
 }
 
-fn listeners(context: &SessionContext<'_>, scope: Scope, args: Args<'_>, reply: &mut Reply<'_>) {
+fn write_subscriber_counts(context: &SessionContext<'_>, scope: SubscriptionKind, args: Args<'_>, reply: &mut Reply<'_>) {
     // The reply is flat in both protocol versions, as in Redis.
     reply.array(2 * (args.len() - 2));
     for name in args.from(2) {
@@ -304,7 +303,7 @@ fn listeners(context: &SessionContext<'_>, scope: Scope, args: Args<'_>, reply: 
     }
 }
 
-fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn numpat(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     reply.count(context.node.pubsub.patterns());
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The connection and the node as a command sees them.
+//! A command's view of the connection and node.
 
 use std::sync::Arc;
 
@@ -11,24 +11,24 @@ use crate::node::Node;
 use crate::server::blocked::BlockedOn;
 use crate::server::session::Session;
 
-/// The connection and the node as a command sees them.
+/// A command's view of the connection and node.
 pub struct SessionContext<'c> {
     /// The node.
     pub node: &'c Arc<Node>,
-    /// Settings at the arrival of the request.
+    /// The configuration when the request arrived.
     pub config: &'c Config,
-    /// State of the connection.
+    /// Connection state.
     pub session: &'c mut Session,
-    /// Clock of this request.
+    /// The request's clock.
     pub clock: Clock,
-    /// Buffers of the connection's commands. `None` inside EXEC, which uses them itself.
+    /// The connection's command buffers. `None` inside EXEC, which is already using them.
     pub(crate) effects: Option<&'c mut PendingEffects>,
     close: bool,
     blocked_on: Option<BlockedOn>,
 }
 
 impl<'c> SessionContext<'c> {
-    /// Creates the context of one request.
+    /// Creates the context for a request.
     pub(crate) fn new(
         node: &'c Arc<Node>,
         config: &'c Config,
@@ -39,22 +39,22 @@ impl<'c> SessionContext<'c> {
         SessionContext { node, config, session, clock, effects, close: false, blocked_on: None }
     }
 
-    /// Returns true if the command runs inside EXEC. Then it must not wait, and partitions are locked.
+    /// Returns true inside EXEC, where partitions are locked and the command must not block.
     pub fn in_transaction(&self) -> bool {
         self.effects.is_none()
     }
 
-    /// Evicts keys if memory is full. Returns false if it stays full. Inside EXEC this was done before.
-    pub fn make_room(&mut self) -> bool {
+    /// Evicts keys if memory is full. Returns false if it is still full. EXEC does this beforehand.
+    pub fn evict_if_needed(&mut self) -> bool {
         let effects = self.effects.as_deref_mut().filter(|_| self.config.maxmemory != 0);
-        effects.is_none_or(|effects| eviction::make_room(self.node, self.config, effects, self.clock.now_ms))
+        effects.is_none_or(|effects| eviction::evict_until_under_limit(self.node, self.config, effects, self.clock.now_ms))
     }
 
-    /// Changes a global, also inside EXEC.
+    /// Modifies a global. Also works inside EXEC.
     ///
     /// # Errors
     ///
-    /// Those of [`commit::change_global`].
+    /// See [`commit::change_global`].
     pub fn change_global(
         &mut self,
         global: Global,
@@ -63,22 +63,22 @@ impl<'c> SessionContext<'c> {
         let mut own = PendingEffects::default();
         commit::change_global(self.node, self.effects.as_deref_mut().unwrap_or(&mut own), global, change)?;
         if let Some(appended) = own.appended {
-            self.session.wrote(appended.generation, self.node.replication.promotions());
+            self.session.record_write(appended.generation, self.node.replication.promotions());
         }
         Ok(())
     }
 
-    /// Ends the connection after the reply.
+    /// Closes the connection after the reply.
     pub fn close(&mut self) {
         self.close = true;
     }
 
-    /// Blocks the client until an event. The event produces the reply.
+    /// Blocks the client on an event, which produces the reply.
     pub fn block_on(&mut self, event: BlockedOn) {
         self.blocked_on = Some(event);
     }
 
-    /// Returns true if the connection must end, and the event that blocks the client, if there is one.
+    /// Returns whether to close the connection, and the blocking event, if any.
     pub(crate) fn finish(self) -> (bool, Option<BlockedOn>) {
         (self.close, self.blocked_on)
     }

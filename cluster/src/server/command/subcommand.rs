@@ -3,19 +3,19 @@
 use super::{SessionContext, SessionHandler};
 use crate::command::{Args, CommandError, Reply};
 
-/// One subcommand.
+/// A subcommand.
 pub struct Subcommand {
-    /// Name in lower case.
+    /// Lowercase name.
     pub name: &'static str,
-    /// Number of arguments with both names. A negative number is a minimum.
+    /// Argument count, including both names. A negative value is a minimum.
     pub arity: i16,
     /// The handler.
     pub handler: SessionHandler,
-    /// Lines for HELP: the arguments, and a description.
+    /// HELP lines: the arguments and a description.
     pub help: &'static [&'static str],
 }
 
-/// Runs the subcommand that argument 1 names.
+/// Runs the subcommand given by argument 1.
 ///
 /// # Errors
 /// The subcommand is unknown, the number of arguments is wrong, or the subcommand itself returns an error.
@@ -43,8 +43,8 @@ pub fn run(
     (member.handler)(context, args, reply)
 }
 
-/// Returns the error for a subcommand with wrong arguments that its arity allows.
-pub fn wrong(family: &str, member: &[u8]) -> CommandError {
+/// Returns the error for invalid subcommand arguments that pass the arity check.
+pub fn syntax_error(family: &str, member: &[u8]) -> CommandError {
     CommandError::owned(format!(
         "ERR unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
         String::from_utf8_lossy(member),

@@ -1,13 +1,13 @@
-//! All commands by name. Routing, COMMAND, ACL, statistics and documentation use this table.
+//! The command table, used by routing, COMMAND, ACL, statistics and documentation.
 
 use std::sync::LazyLock;
 
-use super::{Command, Found, Handler, facts};
+use super::{CommandEntry, ResolvedCommand, Handler, metadata};
 use crate::command::CommandSpec;
-use crate::command::table::{self, Table};
+use crate::command::table::{self, NameTable};
 
-/// The groups of commands that [`crate::command::table`] does not have. A new group is one more line here.
-static GROUPS: &[&[Command]] = &[
+/// Command groups not in [`crate::command::table`]. Add a line here for each new group.
+static GROUPS: &[&[CommandEntry]] = &[
     super::connection::COMMANDS,
     super::transaction::COMMANDS,
     super::server::COMMANDS,
@@ -19,19 +19,19 @@ static GROUPS: &[&[Command]] = &[
     crate::server::tests::COMMANDS,
 ];
 
-static TABLE: LazyLock<Table<Found>> = LazyLock::new(|| {
-    Table::new(commands().enumerate().map(|(index, (spec, handler))| {
-        let first = facts::members(spec.name).next();
+static TABLE: LazyLock<NameTable<ResolvedCommand>> = LazyLock::new(|| {
+    NameTable::new(commands().enumerate().map(|(index, (spec, handler))| {
+        let first = metadata::subcommands(spec.name).next();
         let row = first.and_then(|first| ROW_NAMES.iter().position(|name| *name == first.name));
         let first_member = row.and_then(|row| u16::try_from(row).ok());
-        (spec.name, Found { spec, handler, index, first_member })
+        (spec.name, ResolvedCommand { spec, handler, index, first_member })
     }))
 });
 
-/// The rows of statistics: all commands by their index, then their subcommands (`config|get`).
+/// Statistics rows: all commands by index, then their subcommands (`config|get`).
 static ROW_NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
     let names = || commands().map(|(spec, _)| spec.name);
-    names().chain(names().flat_map(facts::members).map(|member| member.name)).collect()
+    names().chain(names().flat_map(metadata::subcommands).map(|member| member.name)).collect()
 });
 
 fn commands() -> impl Iterator<Item = (&'static CommandSpec, Handler)> {
@@ -39,18 +39,18 @@ fn commands() -> impl Iterator<Item = (&'static CommandSpec, Handler)> {
     on_keys.chain(GROUPS.iter().copied().flatten().map(|command| (&command.spec, command.handler)))
 }
 
-/// Returns the names of all commands and subcommands, in the order of [`Found::row`].
+/// Returns all command and subcommand names, in [`ResolvedCommand::row`] order.
 pub fn row_names() -> impl ExactSizeIterator<Item = &'static str> {
     ROW_NAMES.iter().copied()
 }
 
-/// Returns the command with this name, in upper or lower case.
+/// Looks up a command by name, ignoring case.
 #[inline]
-pub fn find(name: &[u8]) -> Option<Found> {
+pub fn find(name: &[u8]) -> Option<ResolvedCommand> {
     TABLE.find(name).copied()
 }
 
-/// Returns all commands, in the order of the table.
+/// Returns all commands in table order.
 pub fn all() -> impl ExactSizeIterator<Item = &'static CommandSpec> {
     TABLE.rows().map(|found| found.spec)
 }
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_is_found_in_any_case_and_only_once() {
+    fn command_names_are_unique_and_case_insensitive() {
         for (index, spec) in all().enumerate() {
             assert_eq!(spec.name, spec.name.to_ascii_lowercase());
             let found = find(spec.name.to_ascii_uppercase().as_bytes()).unwrap();

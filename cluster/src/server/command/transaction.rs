@@ -4,10 +4,10 @@ use std::sync::atomic::Ordering;
 
 use shared::slot::Slot;
 
-use super::{Command, Found, Handler, SessionContext, SessionHandler, inner};
+use super::{CommandEntry, ResolvedCommand, Handler, SessionContext, SessionHandler, inner};
 use crate::command::flag::{self, FAST, LOADING, NOT_QUEUED, STALE};
 use crate::command::spec::ALL_KEYS;
-use crate::command::{Args, CommandError, Group, KeySpec, Reply, Request};
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply, OwnedRequest};
 use crate::commit;
 use crate::commit::route::{self, Route};
 use crate::config::Config;
@@ -15,7 +15,7 @@ use crate::keyspace::database::Database;
 use crate::server::access::{self, Context};
 use crate::server::blocked::BlockedOn;
 use crate::server::monitor::Caller;
-use crate::server::scripting::eval::{self, Place};
+use crate::server::scripting::eval::{self, ScriptEnv};
 use crate::server::session::{Transaction, Watch};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
@@ -28,22 +28,22 @@ const fn row(
     since: &'static str,
     summary: &'static str,
     handler: SessionHandler,
-) -> Command {
+) -> CommandEntry {
     let flags = flags | LOADING | STALE | NOT_QUEUED;
-    Command {
-        spec: Group::Transactions.spec(name, arity, flags, keys, since, summary),
+    CommandEntry {
+        spec: CommandGroup::Transactions.spec(name, arity, flags, keys, since, summary),
         handler: Handler::Session(handler),
     }
 }
 
-/// The commands of this module.
+/// This module's commands.
 #[rustfmt::skip]
-pub const COMMANDS: &[Command] = &[
+pub const COMMANDS: &[CommandEntry] = &[
     row("multi", 1, FAST, KeySpec::None, "1.2.0", "Begins a transaction.", multi),
     row("exec", 1, 0, KeySpec::None, "1.2.0", "Runs a transaction.", exec),
-    row("discard", 1, FAST, KeySpec::None, "2.0.0", "Drops a transaction.", discard),
-    row("watch", -2, FAST, ALL_KEYS, "2.2.0", "Has the next transaction run only if keys do not change.", watch),
-    row("unwatch", 1, FAST, KeySpec::None, "2.2.0", "Forgets the keys that were watched.", unwatch),
+    row("discard", 1, FAST, KeySpec::None, "2.0.0", "Discards a transaction.", discard),
+    row("watch", -2, FAST, ALL_KEYS, "2.2.0", "Watches keys and aborts the next transaction if they change.", watch),
+    row("unwatch", 1, FAST, KeySpec::None, "2.2.0", "Stops watching all keys.", unwatch),
 ];
 
 fn multi(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
@@ -59,7 +59,7 @@ fn discard(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
     if context.session.transaction.take().is_none() {
         return Err(CommandError::text("ERR DISCARD without MULTI"));
     }
-    context.session.watch.end(&context.node.keyspace);
+    context.session.watch.clear(&context.node.keyspace);
     reply.ok();
     Ok(())
 }
@@ -70,12 +70,12 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     }
     let Watch { flag, keys, .. } = &mut context.session.watch;
     for name in args.from(1) {
-        let key = &*context.session.database.stored(name);
-        // An expired key is removed first. Its removal after WATCH would otherwise count as a change.
+        let key = &*context.session.database.stored_key(name);
+        // Remove an expired key first, or its removal after WATCH would count as a change.
         if let Some(effects) = &mut context.effects {
             commit::expire_key(context.node, effects, key, context.clock.now_ms);
         }
-        context.node.keyspace.lock(Slot::of_key(key).partition()).watched.watch(key, flag);
+        context.node.keyspace.lock(Slot::for_key(key).partition()).watched.watch(key, flag);
         keys.push(key.into());
     }
     reply.ok();
@@ -83,7 +83,7 @@ fn watch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 fn unwatch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.session.watch.end(&context.node.keyspace);
+    context.session.watch.clear(&context.node.keyspace);
     reply.ok();
     Ok(())
 }
@@ -94,11 +94,11 @@ fn exec(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) ->
     let mut watch = std::mem::take(&mut context.session.watch);
     let result = run(context, &transaction, &watch, reply);
     if let Err(CommandError::InTransfer(_)) = result {
-        // Nothing was done. EXEC runs again when the slot has its new owner.
+        // Nothing was executed. EXEC is retried once the slot has its new owner.
         (context.session.transaction, context.session.watch) = (Some(transaction), watch);
         return result;
     }
-    watch.end(&context.node.keyspace);
+    watch.clear(&context.node.keyspace);
     if let Some(duration) = context.session.sleep_after_exec.take() {
         context.block_on(BlockedOn::Reply(Box::pin(async move {
             rustidocs_runtime::time::sleep(duration).await;
@@ -118,7 +118,7 @@ fn run(
         return Err(CommandError::text("EXECABORT Transaction discarded because of previous errors."));
     }
     let route = route(context, transaction, watch)?;
-    let has_room = check_state(context, transaction).map_err(aborted)?;
+    let has_room = check_state(context, transaction).map_err(abort_error)?;
     if let Some((found, _)) = transaction.queue.iter().find(|(found, _)| found.spec.has(flag::LOCKS))
         && route != Route::NoKeys
     {
@@ -146,17 +146,17 @@ fn run(
             let (found, args, mut one) = (*found, request.args(), reply.nested(context.session.protocol));
             if let Err(error) = access::check(context.node, context.session, found, &args, Context::Multi) {
                 one.error(&error);
-                context.node.stats.failed(&error);
-                context.node.stats.command_rejected(found.row(&args));
+                context.node.stats.record_error(&error);
+                context.node.stats.record_rejected_call(found.row(&args));
                 continue;
             }
-            inner::counted(context, (found, args), Caller::Client, &mut one, |context, one| {
+            inner::run_instrumented(context, (found, args), Caller::Client, &mut one, |context, one| {
                 if found.spec.has(flag::SCRIPT) {
                     eval::run(
                         context,
                         running,
                         (found, args),
-                        Place { has_room, is_whole_request: false },
+                        ScriptEnv { has_room, is_whole_request: false },
                         one,
                     )
                 } else {
@@ -165,47 +165,47 @@ fn run(
             });
         }
     })
-    .map_err(|error| if error == CommandError::ReadOnly { aborted(error) } else { error })?;
+    .map_err(|error| if error == CommandError::ReadOnly { abort_error(error) } else { error })?;
     if changed {
         reply.null_array();
     }
     Ok(())
 }
 
-/// Returns the database that a request selects, if it is a SELECT that succeeds.
-pub fn selected(found: Found, args: &Args<'_>, config: &Config) -> Option<Database> {
+/// Returns the selected database if the request is a valid SELECT.
+pub fn selected_database(found: ResolvedCommand, args: &Args<'_>, config: &Config) -> Option<Database> {
     (found.spec.name == "select").then(|| Database::parse(args, 1, config.databases).ok()).flatten()
 }
 
-/// Returns the requests with stored keys, where these differ. Only a slot that moves needs them before they
-/// run, so there are none without cluster mode.
-fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> Vec<Option<Request>> {
+/// Returns the requests with their keys in stored form, where that differs. Only migrating slots need these
+/// before execution, so there are none outside cluster mode.
+fn stored_requests(context: &SessionContext<'_>, transaction: &Transaction) -> Vec<Option<OwnedRequest>> {
     if !context.config.cluster_enabled {
         return Vec::new();
     }
     let mut database = context.session.database;
     let stored = transaction.queue.iter().map(|(found, request)| {
-        database = selected(*found, &request.args(), context.config).unwrap_or(database);
+        database = selected_database(*found, &request.args(), context.config).unwrap_or(database);
         database.stored_request(found.spec, &request.args())
     });
     stored.collect()
 }
 
-/// Returns an error if the state of the node now forbids a command of the transaction. It may have changed
-/// since the command was queued. Otherwise returns false if its scripts will find no memory.
+/// Fails if the node's state, which may have changed since queuing, forbids any command in the transaction.
+/// Otherwise returns false if its scripts will be out of memory.
 fn check_state(context: &mut SessionContext<'_>, transaction: &Transaction) -> Result<bool> {
     let specs = || transaction.queue.iter().map(|(found, _)| found.spec);
     specs().try_for_each(|spec| context.node.check_state(spec, context.config))?;
     let has_room =
-        specs().all(|spec| spec.flags & (flag::DENY_OOM | flag::SCRIPT) == 0) || context.make_room();
+        specs().all(|spec| spec.flags & (flag::DENY_OOM | flag::SCRIPT) == 0) || context.evict_if_needed();
     if !has_room && specs().any(|spec| spec.has(flag::DENY_OOM)) {
         return Err(CommandError::OutOfMemory);
     }
     Ok(has_room)
 }
 
-/// Returns the error reply of EXEC if nothing of the transaction was run for this reason.
-pub fn aborted(error: CommandError) -> CommandError {
+/// Returns the EXEC reply for a transaction aborted by `error` before anything ran.
+pub fn abort_error(error: CommandError) -> CommandError {
     let reason = error.to_string();
     let reason = reason.strip_prefix("ERR ").unwrap_or(&reason);
     CommandError::owned(format!("EXECABORT Transaction discarded because of: {reason}"))
@@ -213,7 +213,7 @@ pub fn aborted(error: CommandError) -> CommandError {
 
 /// Returns the locks for all commands and watched keys.
 fn route(context: &SessionContext<'_>, transaction: &Transaction, watch: &Watch) -> Result<Route> {
-    let mut slots: Vec<Slot> = watch.keys.iter().map(|key| Slot::of_key(key)).collect();
+    let mut slots: Vec<Slot> = watch.keys.iter().map(|key| Slot::for_key(key)).collect();
     let (mut whole, mut common) = (false, None);
     for (found, request) in &transaction.queue {
         let args = request.args();
@@ -231,7 +231,7 @@ fn route(context: &SessionContext<'_>, transaction: &Transaction, watch: &Watch)
                 slots.push(slot);
             }
             Route::Several(_) | Route::Growing(_) => {
-                found.spec.keys.each(&args, &mut |index| slots.push(Slot::of_key(args.at(index))))
+                found.spec.keys.for_each_key(&args, &mut |index| slots.push(Slot::for_key(args.at(index))))
             }
         }
     }

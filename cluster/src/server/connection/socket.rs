@@ -1,4 +1,4 @@
-//! The kinds of ends that a connection can have.
+//! Connection transport types.
 
 use std::io;
 use std::pin::Pin;
@@ -10,16 +10,16 @@ use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 
 /// The node's end of a connection.
 pub(super) enum Socket {
-    /// A client on the network.
+    /// A network client.
     Tcp(TcpStream),
-    /// A client on the Unix socket.
+    /// A Unix socket client.
     Unix(UnixStream),
-    /// A client inside this process.
+    /// An in-process client.
     Local(DuplexStream),
 }
 
 impl Socket {
-    /// Returns the TCP stream. Replication and the import of slots need one.
+    /// Returns the TCP stream, which replication and slot import require.
     pub(super) fn tcp(&mut self) -> Option<&mut TcpStream> {
         match self {
             Socket::Tcp(stream) => Some(stream),
@@ -27,7 +27,7 @@ impl Socket {
         }
     }
 
-    /// Writes the bytes that the other end takes now, and returns their number.
+    /// Writes as much as possible without blocking and returns the byte count.
     #[inline]
     pub(super) fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self {

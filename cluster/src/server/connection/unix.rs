@@ -1,26 +1,26 @@
-//! Clients on the Unix socket.
+//! Unix socket clients.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
 use rustidocs_runtime::time::{self, Duration};
-use rustidocs_runtime::unix::Detached;
+use rustidocs_runtime::unix::DetachedUnixStream;
 use tokio::io::AsyncWriteExt;
 
-use super::{Connection, REFUSAL_MS, Socket, new_session, refusal};
+use super::{Connection, REFUSAL_MS, Socket, new_session, rejection_reason};
 use crate::node::Node;
 
-/// The address that stands for such a client. It is on this machine, so protected mode lets it in.
+/// Placeholder address for these clients. It is local, so protected mode allows it.
 const PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
-/// Serves a connection until it ends. `local` is an address at which the node can forward requests to itself.
-pub(in crate::server) async fn serve(node: Arc<Node>, stream: Detached, path: String, local: SocketAddr) {
+/// Serves a connection until it closes. `local` is an address the node can use to forward requests to itself.
+pub(in crate::server) async fn serve(node: Arc<Node>, stream: DetachedUnixStream, path: String, local: SocketAddr) {
     let mut stream = match stream.attach() {
         Ok(stream) => stream,
-        Err(error) => return tracing::warn!(%error, "a connection could not be taken over"),
+        Err(error) => return tracing::warn!(%error, "cannot register a connection"),
     };
-    if let Some(refusal) = refusal(&node, PEER) {
-        node.stats.rejected();
+    if let Some(refusal) = rejection_reason(&node, PEER) {
+        node.stats.record_rejected_connection();
         let _written = time::timeout(Duration::from_millis(REFUSAL_MS), stream.write_all(refusal)).await;
         return;
     }

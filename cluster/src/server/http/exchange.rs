@@ -1,4 +1,4 @@
-//! One HTTP request: its parameters, its way to the commands, and its response or failure.
+//! An HTTP request: its parameters, command execution, and response or error.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,72 +15,72 @@ use crate::config::Consistency;
 use crate::node::Node;
 use crate::server::local_client::{CallError, LocalClient};
 
-/// A response with its whole body.
+/// A response with a fully buffered body.
 pub(super) type Response = hyper::Response<Full<Bytes>>;
 
-pub(super) type Result<T = Response> = std::result::Result<T, Failure>;
+pub(super) type Result<T = Response> = std::result::Result<T, HttpError>;
 
-/// The media type of messages.
+/// The media type for messages.
 pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 
-/// A request without its body, and the addresses of its connection.
-pub(super) struct Exchange {
+/// A request's head and its connection's addresses.
+pub(super) struct RequestContext {
     pub(super) node: Arc<Node>,
     pub(super) head: Parts,
     pub(super) peer: SocketAddr,
     pub(super) local: SocketAddr,
-    /// The user whose rights its commands have.
+    /// The user its commands run as.
     pub(super) user: Vec<u8>,
-    /// True if the request has a password of that user.
+    /// True if the request supplied that user's password.
     pub(super) has_password: bool,
 }
 
-impl Exchange {
-    /// Parses the query. A parameter that is not `known` is refused: a misspelled `ttl` would otherwise keep
-    /// a key forever.
-    pub(super) fn query(&self, known: &[&'static str]) -> Result<Query> {
-        let mut query = Query(Vec::new());
+impl RequestContext {
+    /// Parses the query. Rejects parameters not in `known`, since a misspelled `ttl` would otherwise keep a
+    /// key forever.
+    pub(super) fn query(&self, known: &[&'static str]) -> Result<QueryParams> {
+        let mut query = QueryParams(Vec::new());
         for pair in self.head.uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let Some(name) = known.iter().find(|known| **known == name) else {
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-                return Err(Failure::bad(format!(
-                    "Unknown parameter '{name}'. This request takes: {known}."
+                return Err(HttpError::bad_request(format!(
+                    "Unknown parameter '{name}'. Supported parameters: {known}."
                 )));
             };
             if query.get(name).is_some() {
-                return Err(Failure::bad(format!("The parameter '{name}' is given twice.")));
+                return Err(HttpError::bad_request(format!("The parameter '{name}' was specified more than once.")));
             }
             query.0.push((name, percent_decode_str(&value.replace('+', " ")).collect()));
         }
         Ok(query)
     }
 
-    /// Runs a command, with the consistency that the query names.
-    pub(super) async fn run(&self, query: &Query, words: &[&[u8]]) -> Result<Value> {
+    /// Runs a command at the consistency level given in the query.
+    pub(super) async fn run(&self, query: &QueryParams, words: &[&[u8]]) -> Result<Value> {
         let mut client = LocalClient::open(&self.node, self.peer, self.local, Some(&self.user))?;
         if let Some(name) = query.get("consistency") {
-            let unknown = || Failure::bad("The consistency must be one, quorum or all.");
-            client.ask_for(Consistency::parse(name).ok_or_else(unknown)?).await?;
+            let unknown = || HttpError::bad_request("The consistency must be one, quorum or all.");
+            client.set_consistency(Consistency::parse(name).ok_or_else(unknown)?).await?;
         }
         Ok(client.call(words).await?)
     }
 }
 
-/// The decoded parameters of a request.
-pub(super) struct Query(Vec<(&'static str, Vec<u8>)>);
+/// A request's decoded query parameters.
+pub(super) struct QueryParams(Vec<(&'static str, Vec<u8>)>);
 
-impl Query {
+impl QueryParams {
     pub(super) fn get(&self, name: &str) -> Option<&[u8]> {
         self.0.iter().find(|(known, _)| *known == name).map(|(_, value)| &value[..])
     }
 
     pub(super) fn required(&self, name: &str) -> Result<&[u8]> {
-        self.get(name).ok_or_else(|| Failure::bad(format!("The parameter '{name}' is missing.")))
+        self.get(name).ok_or_else(|| HttpError::bad_request(format!("The parameter '{name}' is missing.")))
     }
 }
 
-/// Creates a response with a body of this media type.
+/// Creates a response with the given body and media type.
 pub(super) fn response(status: StatusCode, media_type: &'static str, body: impl Into<Bytes>) -> Response {
     let mut response = Response::new(Full::new(body.into()));
     *response.status_mut() = status;
@@ -95,24 +95,24 @@ pub(super) fn empty(status: StatusCode) -> Response {
     response
 }
 
-/// A response that refuses a request, with the reason in words.
-pub(super) struct Failure {
+/// An error response with a human-readable message.
+pub(super) struct HttpError {
     status: StatusCode,
     message: String,
     header: Option<(HeaderName, &'static str)>,
 }
 
-impl Failure {
-    pub(super) fn new(status: StatusCode, message: impl Into<String>) -> Failure {
-        Failure { status, message: message.into(), header: None }
+impl HttpError {
+    pub(super) fn new(status: StatusCode, message: impl Into<String>) -> HttpError {
+        HttpError { status, message: message.into(), header: None }
     }
 
-    pub(super) fn bad(message: impl Into<String>) -> Failure {
-        Failure::new(StatusCode::BAD_REQUEST, message)
+    pub(super) fn bad_request(message: impl Into<String>) -> HttpError {
+        HttpError::new(StatusCode::BAD_REQUEST, message)
     }
 
-    pub(super) fn with(self, name: HeaderName, value: &'static str) -> Failure {
-        Failure { header: Some((name, value)), ..self }
+    pub(super) fn with_header(self, name: HeaderName, value: &'static str) -> HttpError {
+        HttpError { header: Some((name, value)), ..self }
     }
 
     pub(super) fn into_response(self) -> Response {
@@ -124,8 +124,8 @@ impl Failure {
     }
 }
 
-impl From<CallError> for Failure {
-    fn from(error: CallError) -> Failure {
+impl From<CallError> for HttpError {
+    fn from(error: CallError) -> HttpError {
         let status = match &error {
             CallError::Refused(refusal) if !error.may_have_run() => match refusal.code() {
                 "WRONGTYPE" => StatusCode::CONFLICT,
@@ -139,6 +139,6 @@ impl From<CallError> for Failure {
             },
             _ => StatusCode::GATEWAY_TIMEOUT,
         };
-        Failure::new(status, error.to_string())
+        HttpError::new(status, error.to_string())
     }
 }

@@ -4,10 +4,10 @@ use hyper::StatusCode;
 use hyper::header::{HeaderValue, LOCATION};
 use shared::resp::Value;
 
-use super::exchange::{Exchange, Response, Result, response};
+use super::exchange::{RequestContext, Response, Result, response};
 
 /// Starts an invalidation.
-pub(super) async fn start(exchange: &Exchange) -> Result {
+pub(super) async fn start(exchange: &RequestContext) -> Result {
     let query = exchange.query(&["pattern"])?;
     let id = exchange.run(&query, &[b"INVALIDATE", b"START", query.required("pattern")?]).await?;
     let id = id.as_str().unwrap_or_default();
@@ -18,14 +18,14 @@ pub(super) async fn start(exchange: &Exchange) -> Result {
     Ok(response)
 }
 
-/// Stops an invalidation, and returns its progress.
-pub(super) async fn cancel(exchange: &Exchange, id: &str) -> Result {
+/// Cancels an invalidation and returns its progress.
+pub(super) async fn cancel(exchange: &RequestContext, id: &str) -> Result {
     exchange.run(&exchange.query(&[])?, &[b"INVALIDATE", b"CANCEL", id.as_bytes()]).await?;
     status(exchange, id).await
 }
 
-/// Returns the progress of an invalidation.
-pub(super) async fn status(exchange: &Exchange, id: &str) -> Result {
+/// Returns an invalidation's progress.
+pub(super) async fn status(exchange: &RequestContext, id: &str) -> Result {
     let reply = exchange.run(&exchange.query(&[])?, &[b"INVALIDATE", b"STATUS", id.as_bytes()]).await?;
     let fields = if let Value::Array(fields) = &reply { fields.as_chunks().0 } else { &[] };
     let text = |value: &Value| value.as_bytes().map(|bytes| String::from_utf8_lossy(bytes).into_owned());

@@ -1,7 +1,7 @@
-//! Reads and writes of keys over HTTP, with the preconditions of RFC 9110, section 13.
+//! Key reads and writes over HTTP, with RFC 9110 section 13 preconditions.
 //!
-//! The ETag of a key is its DIGEST. A precondition of a write becomes a condition of SET or DELEX, so the
-//! owner of the key decides it under its lock.
+//! A key's ETag is its DIGEST. Write preconditions map to SET or DELEX conditions, so the key's owner
+//! evaluates them under its lock.
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
@@ -10,20 +10,20 @@ use hyper::body::{Body, Incoming};
 use hyper::header::{ETAG, HeaderName, HeaderValue, IF_MATCH, IF_NONE_MATCH};
 use shared::limits::NODE_HTTP_VALUE_BYTES_MAX;
 
-use super::exchange::{Exchange, Failure, Query, Response, Result, empty, response};
+use super::exchange::{RequestContext, HttpError, QueryParams, Response, Result, empty, response};
 use crate::command::string::condition::{digest_of, is_digest};
 
 /// The value of `If-Match` or `If-None-Match`.
 enum Tags<'h> {
     /// `*`: any value.
     Any,
-    /// The digests of its ETags. Those that no value can have are left out.
+    /// The digests in its ETags, excluding any that could never match.
     Digests(Vec<&'h str>),
 }
 
 impl<'h> Tags<'h> {
-    fn of(exchange: &'h Exchange, name: &HeaderName) -> Result<Option<Tags<'h>>> {
-        let malformed = || Failure::bad(format!("{name} takes * or ETags, each in double quotes."));
+    fn from_header(exchange: &'h RequestContext, name: &HeaderName) -> Result<Option<Tags<'h>>> {
+        let malformed = || HttpError::bad_request(format!("{name} must be * or ETags, each in double quotes."));
         let mut tags = Vec::new();
         for line in exchange.head.headers.get_all(name) {
             tags.extend(line.to_str().map_err(|_| malformed())?.split(',').map(str::trim));
@@ -37,7 +37,7 @@ impl<'h> Tags<'h> {
         for tag in tags {
             let (is_weak, tag) = tag.strip_prefix("W/").map_or((false, tag), |tag| (true, tag));
             let digest = tag.strip_prefix('"').and_then(|tag| tag.strip_suffix('"')).ok_or_else(malformed)?;
-            // `If-Match` compares strongly: a weak tag never matches.
+            // `If-Match` uses strong comparison, so weak tags never match.
             if is_digest(digest.as_bytes()) && !(is_weak && name == IF_MATCH) {
                 digests.push(digest);
             }
@@ -45,7 +45,7 @@ impl<'h> Tags<'h> {
         Ok(Some(Tags::Digests(digests)))
     }
 
-    fn include(&self, digest: &str) -> bool {
+    fn matches(&self, digest: &str) -> bool {
         match self {
             Tags::Any => true,
             Tags::Digests(digests) => digests.iter().any(|other| other.eq_ignore_ascii_case(digest)),
@@ -54,63 +54,63 @@ impl<'h> Tags<'h> {
 }
 
 /// Returns the value of a key.
-pub(super) async fn get(exchange: &Exchange, query: &Query, key: &[u8]) -> Result {
-    let (wanted, known) = (Tags::of(exchange, &IF_MATCH)?, Tags::of(exchange, &IF_NONE_MATCH)?);
-    let value = exchange.run(query, &[b"GET", key]).await?.into_bytes().ok_or_else(missing)?;
+pub(super) async fn get(exchange: &RequestContext, query: &QueryParams, key: &[u8]) -> Result {
+    let (wanted, known) = (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?);
+    let value = exchange.run(query, &[b"GET", key]).await?.into_bytes().ok_or_else(not_found)?;
     let digest = digest_of(&value);
-    if wanted.is_some_and(|wanted| !wanted.include(&digest)) {
-        return Err(unmet());
+    if wanted.is_some_and(|wanted| !wanted.matches(&digest)) {
+        return Err(precondition_failed());
     }
-    if known.is_some_and(|known| known.include(&digest)) {
-        return Ok(tagged(empty(StatusCode::NOT_MODIFIED), &digest));
+    if known.is_some_and(|known| known.matches(&digest)) {
+        return Ok(with_etag(empty(StatusCode::NOT_MODIFIED), &digest));
     }
-    Ok(tagged(response(StatusCode::OK, "application/octet-stream", value), &digest))
+    Ok(with_etag(response(StatusCode::OK, "application/octet-stream", value), &digest))
 }
 
-/// Sets a key. Like SET, it removes an old deadline.
-pub(super) async fn put(exchange: &Exchange, query: &Query, key: &[u8], value: &[u8]) -> Result {
+/// Sets a key. Like SET, clears any existing expiry.
+pub(super) async fn put(exchange: &RequestContext, query: &QueryParams, key: &[u8], value: &[u8]) -> Result {
     let mut words = vec![b"SET", key, value];
-    match (Tags::of(exchange, &IF_MATCH)?, Tags::of(exchange, &IF_NONE_MATCH)?) {
+    match (Tags::from_header(exchange, &IF_MATCH)?, Tags::from_header(exchange, &IF_NONE_MATCH)?) {
         (None, None) => {}
         (Some(Tags::Any), None) => words.push(b"XX"),
         (None, Some(Tags::Any)) => words.push(b"NX"),
         (Some(Tags::Digests(digests)), None) => {
-            words.extend([b"IFDEQ", single(&digests)?.ok_or_else(unmet)?])
+            words.extend([b"IFDEQ", single_digest(&digests)?.ok_or_else(precondition_failed)?])
         }
         (None, Some(Tags::Digests(digests))) => {
-            words.extend(single(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
+            words.extend(single_digest(&digests)?.into_iter().flat_map(|digest| [b"IFDNE", digest]));
         }
-        (Some(_), Some(_)) => return Err(Failure::bad("A write takes If-Match or If-None-Match, not both.")),
+        (Some(_), Some(_)) => return Err(HttpError::bad_request("A write accepts If-Match or If-None-Match, not both.")),
     }
     words.extend(query.get("ttl").into_iter().flat_map(|seconds| [b"EX", seconds]));
     if exchange.run(query, &words).await?.is_null() {
-        return Err(unmet());
+        return Err(precondition_failed());
     }
-    Ok(tagged(empty(StatusCode::NO_CONTENT), &digest_of(value)))
+    Ok(with_etag(empty(StatusCode::NO_CONTENT), &digest_of(value)))
 }
 
-/// Removes a key.
-pub(super) async fn delete(exchange: &Exchange, query: &Query, key: &[u8]) -> Result {
+/// Deletes a key.
+pub(super) async fn delete(exchange: &RequestContext, query: &QueryParams, key: &[u8]) -> Result {
     if exchange.head.headers.contains_key(IF_NONE_MATCH) {
-        return Err(Failure::bad("DELETE takes If-Match, but not If-None-Match."));
+        return Err(HttpError::bad_request("DELETE accepts If-Match, but not If-None-Match."));
     }
-    let wanted = Tags::of(exchange, &IF_MATCH)?;
+    let wanted = Tags::from_header(exchange, &IF_MATCH)?;
     let mut words = vec![b"DELEX", key];
     if let Some(Tags::Digests(digests)) = &wanted {
-        words.extend([b"IFDEQ", single(digests)?.ok_or_else(unmet)?]);
+        words.extend([b"IFDEQ", single_digest(digests)?.ok_or_else(precondition_failed)?]);
     }
     match exchange.run(query, &words).await?.as_int() {
         Some(1) => Ok(empty(StatusCode::NO_CONTENT)),
-        _ if wanted.is_some() => Err(unmet()),
-        _ => Err(missing()),
+        _ if wanted.is_some() => Err(precondition_failed()),
+        _ => Err(not_found()),
     }
 }
 
-/// Reads the body of a request.
-pub(super) async fn read_value(exchange: &Exchange, body: Incoming) -> Result<Bytes> {
+/// Reads the request body.
+pub(super) async fn read_value(exchange: &RequestContext, body: Incoming) -> Result<Bytes> {
     let bytes_max = NODE_HTTP_VALUE_BYTES_MAX.min(exchange.node.config().bulk_bytes_max);
     let too_long = || {
-        Failure::new(StatusCode::PAYLOAD_TOO_LARGE, format!("A value has at most {bytes_max} bytes here."))
+        HttpError::new(StatusCode::PAYLOAD_TOO_LARGE, format!("The value must be at most {bytes_max} bytes."))
     };
     if body.size_hint().lower() > bytes_max as u64 {
         return Err(too_long());
@@ -118,29 +118,29 @@ pub(super) async fn read_value(exchange: &Exchange, body: Incoming) -> Result<By
     match Limited::new(body, bytes_max).collect().await {
         Ok(body) => Ok(body.to_bytes()),
         Err(error) if error.is::<LengthLimitError>() => Err(too_long()),
-        Err(error) => Err(Failure::bad(format!("The body is incomplete: {error}."))),
+        Err(error) => Err(HttpError::bad_request(format!("The body is incomplete: {error}."))),
     }
 }
 
-/// Returns the digest of a write's precondition. A command compares with only one.
-fn single<'h>(digests: &[&'h str]) -> Result<Option<&'h [u8]>> {
+/// Returns the digest for a write precondition. Commands can only compare against one.
+fn single_digest<'h>(digests: &[&'h str]) -> Result<Option<&'h [u8]>> {
     if digests.len() > 1 {
-        return Err(Failure::bad("A write takes one ETag, not a list."));
+        return Err(HttpError::bad_request("A write accepts one ETag, not a list."));
     }
     Ok(digests.first().map(|digest| digest.as_bytes()))
 }
 
-fn tagged(mut response: Response, digest: &str) -> Response {
+fn with_etag(mut response: Response, digest: &str) -> Response {
     if let Ok(tag) = HeaderValue::try_from(format!("\"{digest}\"")) {
         response.headers_mut().insert(ETAG, tag);
     }
     response
 }
 
-fn missing() -> Failure {
-    Failure::new(StatusCode::NOT_FOUND, "There is no such key.")
+fn not_found() -> HttpError {
+    HttpError::new(StatusCode::NOT_FOUND, "There is no such key.")
 }
 
-fn unmet() -> Failure {
-    Failure::new(StatusCode::PRECONDITION_FAILED, "The key does not meet the precondition.")
+fn precondition_failed() -> HttpError {
+    HttpError::new(StatusCode::PRECONDITION_FAILED, "The key does not meet the precondition.")
 }

@@ -1,4 +1,4 @@
-//! `/metrics`: the counters of the node in the OpenMetrics format. They are read at the time of the request.
+//! `/metrics`: node counters in OpenMetrics format, read at request time.
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,8 +18,8 @@ use crate::node::histogram::Histogram;
 use crate::node::role::LinkState;
 use crate::system;
 
-/// Returns all metrics.
-pub(super) fn text(node: Arc<Node>) -> Result<String, fmt::Error> {
+/// Renders all metrics.
+pub(super) fn render(node: Arc<Node>) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("rustidocs_node");
     registry.register_collector(Box::new(NodeMetrics(node)));
     let mut out = String::new();
@@ -37,62 +37,62 @@ impl fmt::Debug for NodeMetrics {
 
 impl Collector for NodeMetrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let mut out = Output(encoder);
+        let mut out = MetricWriter(encoder);
         [process, keys, disk, requests, replication].iter().try_for_each(|part| part(&self.0, &mut out))
     }
 }
 
-fn process(node: &Node, out: &mut Output<'_>) -> fmt::Result {
+fn process(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (user_s, system_s) = system::cpu_seconds();
-    out.gauge("start_time_seconds", "Time of the start, in Unix seconds.", node.started_ms / 1_000)?;
-    out.one("cpu_seconds", "Processor time of the process.", &ConstCounter::new(user_s + system_s))?;
+    out.gauge("start_time_seconds", "Process start time, in Unix seconds.", node.started_ms / 1_000)?;
+    out.write_metric("cpu_seconds", "CPU time used by the process.", &ConstCounter::new(user_s + system_s))?;
     out.gauge("memory_resident_bytes", "Resident memory of the process.", system::resident_bytes() as u64)?;
     if let Some(files) = system::open_files() {
         out.gauge("open_files", "Open files and sockets.", files)?;
     }
     if let Some(files) = system::open_files_max() {
-        out.gauge("open_files_max", "Most files and sockets that may be open.", files)?;
+        out.gauge("open_files_max", "Maximum number of open files and sockets.", files)?;
     }
     Ok(())
 }
 
-fn keys(node: &Node, out: &mut Output<'_>) -> fmt::Result {
+fn keys(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let expiring: usize = node.keyspace.stats().map(|stats| stats.volatile()).sum();
     let (lookups, [.., evicted]) = (node.stats.lookups(&node.keyspace), node.stats.totals());
-    out.gauge("memory_used_bytes", "Memory of the data, as maxmemory counts it.", eviction::used(node))?;
-    out.gauge("memory_max_bytes", "The setting maxmemory; 0 means no limit.", node.config().maxmemory)?;
+    out.gauge("memory_used_bytes", "Memory used by data, as counted toward maxmemory.", eviction::used_memory(node))?;
+    out.gauge("memory_max_bytes", "The maxmemory setting; 0 means no limit.", node.config().maxmemory)?;
     out.gauge("keys", "Keys on this node.", node.keyspace.len() as u64)?;
-    out.gauge("expiring_keys", "Keys with a deadline.", expiring as u64)?;
+    out.gauge("expiring_keys", "Keys with an expiration time.", expiring as u64)?;
     out.counter("hits", "Reads that found their key.", lookups.hits)?;
     out.counter("misses", "Reads that did not find their key.", lookups.misses)?;
-    out.counter("expired_keys", "Keys removed at their deadline.", lookups.expired)?;
+    out.counter("expired_keys", "Keys removed because they expired.", lookups.expired)?;
     out.counter("evicted_keys", "Keys removed because of maxmemory.", evicted)
 }
 
-fn disk(node: &Node, out: &mut Output<'_>) -> fmt::Result {
+fn disk(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     if let Some((free, size)) = system::disk_space(&node.config().dir) {
-        out.gauge("disk_free_bytes", "Free space of the file system with the node's folder.", free)?;
-        out.gauge("disk_size_bytes", "Size of that file system.", size)?;
+        out.gauge("disk_free_bytes", "Free space on the data directory's file system.", free)?;
+        out.gauge("disk_size_bytes", "Size of the data directory's file system.", size)?;
     }
     let Some(status) = node.log.store().map(persistence::Store::status) else { return Ok(()) };
     let bytes = status.ranges.iter().map(|range| range.base_bytes + range.log_bytes).sum();
     let failed = status.poisoned.is_some() || node.log.is_damaged();
-    out.gauge("log_bytes", "Size of the log and its bases.", bytes)?;
+    out.gauge("log_bytes", "Size of the log and its base files.", bytes)?;
     out.gauge("log_pending_bytes", "Writes that are only in memory so far.", status.pending_bytes)?;
     out.gauge("log_failed", "1 if the log is damaged or cannot be written.", failed.into())
 }
 
-fn requests(node: &Node, out: &mut Output<'_>) -> fmt::Result {
+fn requests(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let (stats, [_, refused, ..]) = (&node.stats, node.stats.totals());
     out.gauge("clients", "Connected clients.", node.clients.len() as u64)?;
-    out.gauge("clients_max", "The setting maxclients.", node.config().maxclients as u64)?;
+    out.gauge("clients_max", "The maxclients setting.", node.config().maxclients as u64)?;
     out.counter("refused_connections", "Connections refused by a limit or by protected mode.", refused)?;
     let calls = stats.by_command().filter(|command| command.calls > 0);
     let calls = calls.map(|command| (command.name.to_owned(), ConstCounter::new(command.calls)));
     out.family("commands", "Commands that ran or were forwarded.", "command", calls)?;
     let errors = stats.errors().into_iter().map(|(code, count)| (code, ConstCounter::new(count)));
     out.family("errors", "Error replies, such as OOM and NOAUTH.", "code", errors)?;
-    let help = "Time that commands ran, without waits for the disk or replicas.";
+    let help = "Command execution time, excluding waits for the disk or replicas.";
     out.histogram("command_duration_seconds", help, &stats.command_durations)?;
     let forwarded = node.proxy.forwarded.load(Ordering::Relaxed);
     out.counter("forwarded_requests", "Requests forwarded to the owner of their key.", forwarded)?;
@@ -104,20 +104,20 @@ fn requests(node: &Node, out: &mut Output<'_>) -> fmt::Result {
     out.family("http_responses", "HTTP responses.", "status", responses)?;
     out.histogram(
         "http_duration_seconds",
-        "Time until an HTTP response, with all waits.",
+        "HTTP response time, including all waits.",
         &stats.http.durations,
     )
 }
 
-fn replication(node: &Node, out: &mut Output<'_>) -> fmt::Result {
+fn replication(node: &Node, out: &mut MetricWriter<'_>) -> fmt::Result {
     let replication = &node.replication;
     out.gauge("primary", "1 on a primary, 0 on a replica.", (!replication.is_replica()).into())?;
     if let Some(bus) = &node.bus {
-        out.gauge("cluster_up", "1 while this node sees the cluster as up.", node.view.up().into())?;
-        if let Some((_, copies)) = bus.read(|engine| engine.in_sync_to_show()) {
+        out.gauge("cluster_up", "1 while this node sees the cluster as up.", node.view.is_up().into())?;
+        if let Some((_, copies)) = bus.read(|engine| engine.in_sync_summary()) {
             out.gauge(
                 "in_sync_copies",
-                "Copies in sync, with this one; 0 while they change.",
+                "In-sync copies, including this one; 0 while the set is changing.",
                 copies as u64,
             )?;
         }
@@ -127,10 +127,10 @@ fn replication(node: &Node, out: &mut Output<'_>) -> fmt::Result {
         let silent_s = time::now_ms().saturating_sub(link.heard_ms.max(node.started_ms)) / 1_000;
         let follows = link.state == LinkState::Connected;
         out.gauge("primary_link_up", "1 while this replica follows its primary.", follows.into())?;
-        return out.gauge("primary_silent_seconds", "Time since the last message of the primary.", silent_s);
+        return out.gauge("primary_silent_seconds", "Time since the last message from the primary.", silent_s);
     }
     let mut feeds = replication.feeds.all();
-    // A replica that connects again can have two links for a moment. Its labels must not appear twice.
+    // A reconnecting replica may briefly have two links. Avoid duplicate labels.
     feeds.sort_by_key(|feed| (feed.address, feed.lag_s()));
     feeds.dedup_by_key(|feed| feed.address);
     let offset: u64 = node.log.store().map_or(0, |store| store.ends().iter().sum());
@@ -139,30 +139,30 @@ fn replication(node: &Node, out: &mut Output<'_>) -> fmt::Result {
         feeds.iter().map(|feed| (feed.address.to_string(), gauge(offset.saturating_sub(feed.offset()))));
     out.family("replica_lag_bytes", "Bytes of the log that a replica has not confirmed.", "replica", lags)?;
     let silences = feeds.iter().map(|feed| (feed.address.to_string(), gauge(feed.lag_s())));
-    out.family("replica_silent_seconds", "Time since the last message of a replica.", "replica", silences)
+    out.family("replica_silent_seconds", "Time since the last message from a replica.", "replica", silences)
 }
 
 fn gauge(value: u64) -> ConstGauge {
     ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX))
 }
 
-/// Writes metrics, each with its name and help.
-struct Output<'e>(DescriptorEncoder<'e>);
+/// Writes metrics with their names and help text.
+struct MetricWriter<'e>(DescriptorEncoder<'e>);
 
-impl Output<'_> {
-    fn one(&mut self, name: &str, help: &str, metric: &impl EncodeMetric) -> fmt::Result {
+impl MetricWriter<'_> {
+    fn write_metric(&mut self, name: &str, help: &str, metric: &impl EncodeMetric) -> fmt::Result {
         metric.encode(self.0.encode_descriptor(name, help, None, metric.metric_type())?)
     }
 
     fn gauge(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
-        self.one(name, help, &gauge(value))
+        self.write_metric(name, help, &gauge(value))
     }
 
     fn counter(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
-        self.one(name, help, &ConstCounter::new(value))
+        self.write_metric(name, help, &ConstCounter::new(value))
     }
 
-    /// Writes one metric for each value of a label.
+    /// Writes one metric per label value.
     fn family<M: EncodeMetric>(
         &mut self,
         name: &str,

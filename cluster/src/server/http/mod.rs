@@ -1,14 +1,14 @@
-//! The HTTP port (`http-port`): keys, health and metrics for programs without a Redis client.
+//! The HTTP port (`http-port`): keys, health and metrics for applications without a Redis client.
 //!
-//! A request for a key becomes a command of a [`LocalClient`](super::local_client::LocalClient). So no rule
-//! about keys is written here a second time. The routes are a plain `match` on hyper, because keys are bytes
-//! and the extractors of axum take only UTF-8.
+//! Key requests run as commands through a [`LocalClient`](super::local_client::LocalClient), so no key logic
+//! is duplicated here. Routing is a plain `match` on top of hyper, because keys are bytes and axum's
+//! extractors require UTF-8.
 //!
 //! # Layout
 //!
-//! - [`routes`]: paths and methods. [`access`]: passwords, protected mode, and web pages.
-//! - [`exchange`]: one request, its parameters and its failure. [`keys`]: reads and writes, with ETags.
-//! - [`invalidations`]: removals by pattern. [`metrics`]: `/metrics`. `profiles`: `/debug/pprof/`.
+//! - [`routes`]: paths and methods. [`access`]: passwords, protected mode, and cross-site requests.
+//! - [`exchange`]: a request, its parameters and errors. [`keys`]: reads and writes, with ETags.
+//! - [`invalidations`]: deletion by pattern. [`metrics`]: `/metrics`. `profiles`: `/debug/pprof/`.
 
 mod access;
 mod exchange;
@@ -30,39 +30,39 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use rustidocs_runtime::net::Detached;
+use rustidocs_runtime::net::DetachedStream;
 use rustidocs_runtime::time::{self, Duration, Instant};
 use shared::limits::{
     HTTP_HEAD_BYTES_MAX, NODE_HTTP_CONNECTIONS_MAX, NODE_HTTP_HEAD_MS_MAX, NODE_HTTP_REQUEST_MS_MAX,
 };
 use tokio::sync::Notify;
 
-use self::exchange::{Exchange, Failure, Response};
+use self::exchange::{RequestContext, HttpError, Response};
 use crate::acl::user::DEFAULT;
 use crate::node::Node;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(NODE_HTTP_REQUEST_MS_MAX);
 
 /// Counts a connection while it is open.
-struct Counted<'n>(&'n Node);
+struct ConnectionGuard<'n>(&'n Node);
 
-impl Drop for Counted<'_> {
+impl Drop for ConnectionGuard<'_> {
     fn drop(&mut self) {
         self.0.stats.http.connections.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-/// Serves a connection until it ends.
-pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, local: SocketAddr) {
+/// Serves a connection until it closes.
+pub(super) async fn serve(node: Arc<Node>, stream: DetachedStream, peer: SocketAddr, local: SocketAddr) {
     let others = node.stats.http.connections.fetch_add(1, Ordering::Relaxed);
-    let _counted = Counted(&node);
+    let _counted = ConnectionGuard(&node);
     if others >= NODE_HTTP_CONNECTIONS_MAX {
-        node.stats.rejected();
-        return tracing::debug!(%peer, "closing an HTTP connection: there are too many");
+        node.stats.record_rejected_connection();
+        return tracing::debug!(%peer, "closing an HTTP connection: connection limit reached");
     }
     let stream = match stream.attach() {
         Ok(stream) => stream,
-        Err(error) => return tracing::warn!(%error, "a connection could not be taken over"),
+        Err(error) => return tracing::warn!(%error, "cannot register a connection"),
     };
     let requested = Arc::new(Notify::new());
     let service = service_fn(|request| {
@@ -74,12 +74,12 @@ pub(super) async fn serve(node: Arc<Node>, stream: Detached, peer: SocketAddr, l
         .header_read_timeout(Duration::from_millis(NODE_HTTP_HEAD_MS_MAX))
         .max_buf_size(HTTP_HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
-    // hyper has no deadline for a client that does not read its response.
+    // hyper has no timeout for a client that does not read its response.
     let stalled = async { while time::timeout(2 * REQUEST_TIMEOUT, requested.notified()).await.is_ok() {} };
     tokio::select! {
         biased;
         ended = served => tracing::trace!(?ended, "an HTTP connection ended"),
-        () = stalled => tracing::debug!(%peer, "closing an HTTP client that takes no response"),
+        () = stalled => tracing::debug!(%peer, "closing an HTTP client that is not reading its response"),
     }
 }
 
@@ -91,16 +91,16 @@ async fn respond(
 ) -> Result<Response, Infallible> {
     let began = Instant::now();
     let (head, body) = request.into_parts();
-    let shown = access::user_shown(&node, &head.headers, peer);
+    let shown = access::authenticated_user(&node, &head.headers, peer);
     let (has_password, user) = (shown.is_some(), shown.unwrap_or_else(|| DEFAULT.to_vec()));
-    let exchange = Exchange { node: Arc::clone(&node), head, peer, local, user, has_password };
+    let exchange = RequestContext { node: Arc::clone(&node), head, peer, local, user, has_password };
     let late =
-        |_| Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, "The outcome is not known: it took too long."));
-    let answered = time::timeout(REQUEST_TIMEOUT, routes::answer(&exchange, body)).await.unwrap_or_else(late);
-    let mut response = answered.unwrap_or_else(Failure::into_response);
+        |_| Err(HttpError::new(StatusCode::GATEWAY_TIMEOUT, "The outcome is unknown: the request timed out."));
+    let answered = time::timeout(REQUEST_TIMEOUT, routes::handle(&exchange, body)).await.unwrap_or_else(late);
+    let mut response = answered.unwrap_or_else(HttpError::into_response);
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
-    // A browser must not run a stored value as a script, or show it inside another site.
+    // Browsers must not run a stored value as a script or embed it in another site.
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert("cross-origin-resource-policy", HeaderValue::from_static("same-origin"));
     *node.stats.http.responses.lock().entry(response.status().as_u16()).or_default() += 1;

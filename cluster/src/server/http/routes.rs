@@ -1,4 +1,4 @@
-//! The paths and methods of the HTTP port.
+//! HTTP routing.
 
 use std::sync::Arc;
 
@@ -8,40 +8,40 @@ use hyper::header::ALLOW;
 use percent_encoding::percent_decode_str;
 use rustidocs_runtime::task;
 
-use super::access::{self, Needs};
-use super::exchange::{Exchange, Failure, Result, TEXT, response};
+use super::access::{self, RequiredCredential};
+use super::exchange::{RequestContext, HttpError, Result, TEXT, response};
 #[cfg(feature = "profiling")]
-use super::profiles::answer as profile;
+use super::profiles::handle as profile;
 use super::{invalidations, keys, metrics};
 use crate::node::Node;
 
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Answers a request. Its body is read only after its password is checked.
-pub(super) async fn answer(exchange: &Exchange, body: Incoming) -> Result {
+/// Handles a request. The body is read only after authentication.
+pub(super) async fn handle(exchange: &RequestContext, body: Incoming) -> Result {
     let (path, method) = (exchange.head.uri.path(), exchange.head.method.as_str());
     let needs = match path {
-        "/livez" | "/healthz" => Needs::Nothing,
-        "/metrics" => Needs::MetricsToken,
-        _ => Needs::Password,
+        "/livez" | "/healthz" => RequiredCredential::Nothing,
+        "/metrics" => RequiredCredential::MetricsToken,
+        _ => RequiredCredential::Password,
     };
     access::check(exchange, needs)?;
     if let Some(key) = path.strip_prefix("/keys/") {
-        return of_key(exchange, &percent_decode_str(key).collect::<Vec<u8>>(), body).await;
+        return handle_key(exchange, &percent_decode_str(key).collect::<Vec<u8>>(), body).await;
     }
     if let Some(id) = path.strip_prefix("/invalidations/") {
         return match method {
             "GET" | "HEAD" => invalidations::status(exchange, id).await,
             "DELETE" => invalidations::cancel(exchange, id).await,
-            _ => Err(only("GET, HEAD, DELETE")),
+            _ => Err(method_not_allowed("GET, HEAD, DELETE")),
         };
     }
     if let Some(name) = path.strip_prefix("/debug/pprof/") {
         access::check_command(exchange, "debug")?;
-        return if method == "GET" { profile(exchange, name).await } else { Err(only("GET")) };
+        return if method == "GET" { profile(exchange, name).await } else { Err(method_not_allowed("GET")) };
     }
-    // An image in a web page is a GET that may have no header that shows its origin. Only a password tells it
-    // from the GET of a program.
+    // An image on a web page triggers a GET that may have no header revealing its origin. Only a password
+    // distinguishes it from an API client's GET.
     let may_write = method == "POST" || method == "GET" && exchange.has_password;
     match (path, method) {
         ("/livez", "GET" | "HEAD") => Ok(response(StatusCode::OK, TEXT, "ok\n")),
@@ -54,18 +54,18 @@ pub(super) async fn answer(exchange: &Exchange, body: Incoming) -> Result {
         ("/invalidations", "POST") => invalidations::start(exchange).await,
         ("/set", _) if may_write => set(exchange, body).await,
         ("/join", _) if may_write => join(exchange).await,
-        ("/livez" | "/healthz" | "/metrics" | "/get", _) => Err(only("GET, HEAD")),
-        ("/set" | "/join" | "/invalidations", _) => Err(only("POST")),
-        _ => Err(Failure::new(StatusCode::NOT_FOUND, "There is no such path. Keys are at /keys/KEY.")),
+        ("/livez" | "/healthz" | "/metrics" | "/get", _) => Err(method_not_allowed("GET, HEAD")),
+        ("/set" | "/join" | "/invalidations", _) => Err(method_not_allowed("POST")),
+        _ => Err(HttpError::new(StatusCode::NOT_FOUND, "There is no such path. Keys are at /keys/KEY.")),
     }
 }
 
-fn only(methods: &'static str) -> Failure {
-    Failure::new(StatusCode::METHOD_NOT_ALLOWED, format!("This path takes {methods}.")).with(ALLOW, methods)
+fn method_not_allowed(methods: &'static str) -> HttpError {
+    HttpError::new(StatusCode::METHOD_NOT_ALLOWED, format!("This path only supports {methods}.")).with_header(ALLOW, methods)
 }
 
 /// `/keys/{key}`
-async fn of_key(exchange: &Exchange, key: &[u8], body: Incoming) -> Result {
+async fn handle_key(exchange: &RequestContext, key: &[u8], body: Incoming) -> Result {
     match exchange.head.method.as_str() {
         "GET" | "HEAD" => keys::get(exchange, &exchange.query(&["consistency"])?, key).await,
         "PUT" => {
@@ -73,59 +73,59 @@ async fn of_key(exchange: &Exchange, key: &[u8], body: Incoming) -> Result {
             keys::put(exchange, &query, key, &keys::read_value(exchange, body).await?).await
         }
         "DELETE" => keys::delete(exchange, &exchange.query(&["consistency"])?, key).await,
-        _ => Err(only("GET, HEAD, PUT, DELETE")),
+        _ => Err(method_not_allowed("GET, HEAD, PUT, DELETE")),
     }
 }
 
-/// `/set?key=…&value=…`. The value may also be the body.
-async fn set(exchange: &Exchange, body: Incoming) -> Result {
+/// `/set?key=…&value=…`. The value can also be sent as the body.
+async fn set(exchange: &RequestContext, body: Incoming) -> Result {
     let query = exchange.query(&["key", "value", "ttl", "consistency"])?;
     let (key, body) = (query.required("key")?, keys::read_value(exchange, body).await?);
     match (query.get("value"), body.is_empty()) {
         (Some(value), true) => keys::put(exchange, &query, key, value).await,
         (None, false) => keys::put(exchange, &query, key, &body).await,
-        _ => Err(Failure::bad("Send the value either as the parameter 'value' or as the body.")),
+        _ => Err(HttpError::bad_request("Send the value either as the parameter 'value' or as the body.")),
     }
 }
 
 /// `/join?addr=host:port`: CLUSTER MEET.
-async fn join(exchange: &Exchange) -> Result {
+async fn join(exchange: &RequestContext) -> Result {
     let query = exchange.query(&["addr"])?;
     let address = String::from_utf8_lossy(query.required("addr")?);
     let (host, port) =
-        address.rsplit_once(':').ok_or_else(|| Failure::bad("The address must be IP:PORT."))?;
+        address.rsplit_once(':').ok_or_else(|| HttpError::bad_request("The address must be IP:PORT."))?;
     let host = host.trim_matches(['[', ']']);
     exchange.run(&query, &[b"CLUSTER", b"MEET", host.as_bytes(), port.as_bytes()]).await?;
     Ok(response(
         StatusCode::ACCEPTED,
         TEXT,
-        "The node is trying to meet it. CLUSTER NODES shows the result.\n",
+        "Handshake started. CLUSTER NODES shows the result.\n",
     ))
 }
 
-/// `/healthz`. It needs no password, so it tells no details.
+/// `/healthz`. Unauthenticated, so it reveals no details.
 fn health(node: &Node) -> Result {
     let trouble = match () {
         () if node.replication.is_partial() => "The node is still receiving its data.",
         () if node.log.check().is_err() => "The log cannot be written.",
-        () if node.log.is_damaged() => "A file of the log is damaged.",
-        () if !node.view.up() => "The cluster is down.",
+        () if node.log.is_damaged() => "A log file is damaged.",
+        () if !node.view.is_up() => "The cluster is down.",
         () => return Ok(response(StatusCode::OK, TEXT, "ok\n")),
     };
-    Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, trouble))
+    Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, trouble))
 }
 
 /// `/metrics`
 async fn scrape(node: &Arc<Node>) -> Result {
     let node = Arc::clone(node);
-    // The question for free space may wait for the disk.
-    match task::spawn_blocking(move || metrics::text(node)).await {
+    // Querying free space may block on the disk.
+    match task::spawn_blocking(move || metrics::render(node)).await {
         Ok(Ok(text)) => Ok(response(StatusCode::OK, OPEN_METRICS, text)),
-        _ => Err(Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "The metrics could not be collected.")),
+        _ => Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, "The metrics could not be collected.")),
     }
 }
 
 #[cfg(not(feature = "profiling"))]
-async fn profile(_: &Exchange, _: &str) -> Result {
-    Err(Failure::new(StatusCode::NOT_IMPLEMENTED, "This node was built without the feature 'profiling'."))
+async fn profile(_: &RequestContext, _: &str) -> Result {
+    Err(HttpError::new(StatusCode::NOT_IMPLEMENTED, "This node was built without the feature 'profiling'."))
 }

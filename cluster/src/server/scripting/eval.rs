@@ -1,72 +1,72 @@
-//! EVAL, EVALSHA, FCALL, and their forms that only read.
+//! EVAL, EVALSHA, FCALL, and their read-only variants.
 
 use std::sync::Arc;
 
-use rustidocs_lua::header::{self, Flags};
-use rustidocs_lua::{Call, Function, Interpreter, sha1_hex};
+use rustidocs_lua::header::{self, ScriptFlags};
+use rustidocs_lua::{ScriptCall, Function, Interpreter, sha1_hex};
 use shared::slot::Slot;
 
-use super::host::Host;
+use super::host::ScriptHost;
 use super::interpreters::{error, with_libraries, with_script};
 use super::slow::Timer;
-use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, Request, flag};
+use crate::command::{Args, Clock, CommandError, CommandSpec, Reply, OwnedRequest, flag};
 use crate::commit::route::Route;
 use crate::commit::{self, Transaction};
 use crate::node::Node;
 use crate::node::scripts::Script;
 use crate::server::blocked::BlockedOn;
-use crate::server::command::{Found, SessionContext, table};
+use crate::server::command::{ResolvedCommand, SessionContext, table};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// The reply to a SHA-1 that the node does not know.
+/// The error for an unknown SHA-1.
 pub(super) const NO_SCRIPT: CommandError =
     CommandError::text("NOSCRIPT No matching script. Please use EVAL.");
 
-/// Runs a script or function as a transaction of its own.
+/// Runs a script or function in its own transaction.
 pub(super) fn eval(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let found = table::find(args.at(0)).ok_or(CommandError::Syntax)?;
     let (node, config, spec) = (context.node, context.config, found.spec);
-    let has_room = spec.has(flag::READ) || context.make_room();
+    let has_room = spec.has(flag::READ) || context.evict_if_needed();
     let effects = context.effects.take().ok_or(CommandError::text("ERR A script cannot run here"))?;
     let is_alone = context.session.slow_script.is_some();
     let route = match declared_slot(context, spec, &args) {
         Some(slot) if !is_alone => Route::Slot(slot),
         _ => Route::Growing(Vec::new()),
     };
-    // Only a slot that moves needs the stored keys before the script runs.
+    // Only a migrating slot needs the stored keys before the script runs.
     let stored =
         config.cluster_enabled.then(|| context.session.database.stored_request(spec, &args)).flatten();
-    let declared = std::iter::once((spec, stored.as_ref().map_or(args, Request::args)));
-    // The removal of a key is an effect, for which a script would have to keep its locks.
-    let keeps_expired = is_alone || node.clients.paused().is_some();
+    let declared = std::iter::once((spec, stored.as_ref().map_or(args, OwnedRequest::args)));
+    // Removing a key is an effect, which would force the script to hold its locks.
+    let keeps_expired = is_alone || node.clients.current_pause().is_some();
     let mut result = Ok(());
     commit::run_all(node, effects, declared, &route, Clock { keeps_expired, ..context.clock }, |running| {
-        result = run(context, running, (found, args), Place { has_room, is_whole_request: true }, reply);
+        result = run(context, running, (found, args), ScriptEnv { has_room, is_whole_request: true }, reply);
     })?;
     result
 }
 
-/// The circumstances in which a script runs.
+/// The conditions a script runs under.
 #[derive(Clone, Copy)]
-pub struct Place {
+pub struct ScriptEnv {
     /// False if the node is out of memory.
     pub has_room: bool,
     /// False inside EXEC.
     pub is_whole_request: bool,
 }
 
-/// Runs a script or function in a transaction. Its own errors are replies, because they must not be taken for
-/// a refusal after which the request may run again.
+/// Runs a script or function in a transaction. Script errors are written as replies, so they are not mistaken
+/// for retryable rejections.
 ///
 /// # Errors
 ///
-/// It has not begun: it is unknown or malformed, or the node does not allow what its flags declare.
+/// The script did not start: it is unknown or malformed, or the node does not allow what its flags declare.
 pub fn run(
     context: &mut SessionContext<'_>,
     running: &mut Transaction<'_>,
-    (found, args): (Found, Args<'_>),
-    place: Place,
+    (found, args): (ResolvedCommand, Args<'_>),
+    place: ScriptEnv,
     reply: &mut Reply<'_>,
 ) -> Result {
     let (node, now_ms) = (context.node, context.clock.now_ms);
@@ -94,14 +94,15 @@ pub fn run(
     })
 }
 
-/// Returns the script with this text. The node keeps it: with `stays` until SCRIPT FLUSH.
+/// Returns the script for `source` and caches it, until SCRIPT FLUSH if `stays` is set.
 ///
 /// # Errors
 ///
-/// It cannot be compiled, or there is no room for it.
+/// Compilation fails or the cache is full.
 pub(super) fn load(node: &Node, source: &[u8], stays: bool, now_ms: u64) -> Result<Arc<Script>> {
     let sha = sha1_hex(source);
-    // Two texts can have one SHA-1. Somebody who made such a pair must not run one in place of the other.
+    // SHA-1 can collide. An attacker with a colliding pair must not be able to substitute one script for the
+    // other.
     let script = match node.scripts.get(&sha, now_ms) {
         Some(script) if *script.source != *source => {
             return Err(error("Another script has the same SHA-1".into()));
@@ -111,16 +112,16 @@ pub(super) fn load(node: &Node, source: &[u8], stays: bool, now_ms: u64) -> Resu
         None => Arc::new(Script::new(
             sha.escape_ascii().to_string(),
             source,
-            header::of_script(source).map_err(error)?,
+            header::script_flags(source).map_err(error)?,
             now_ms,
         )),
     };
-    with_script(&script, |_, _| node.scripts.keep(&script, stays))?;
+    with_script(&script, |_, _| node.scripts.insert(&script, stays))?;
     Ok(script)
 }
 
-/// Returns an EVALSHA as an EVAL, if this node knows the script. The node to which it is forwarded may not.
-pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> Option<Request> {
+/// Rewrites EVALSHA as EVAL if the script is cached here, since the forwarding target may not have it.
+pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> Option<OwnedRequest> {
     let name: &[u8] = match spec.name {
         "evalsha" => b"EVAL",
         "evalsha_ro" => b"EVAL_RO",
@@ -128,27 +129,27 @@ pub fn with_source(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64
     };
     let script = node.scripts.get(args.at(1), now_ms)?;
     let words: Vec<_> = [name, &script.source].into_iter().chain(args.from(2)).collect();
-    Some(Request::of(words.into_iter()))
+    Some(OwnedRequest::from_words(words.into_iter()))
 }
 
-/// Returns true if a request runs a script or function that cannot write: by its command, or by its flags.
-pub fn only_reads(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> bool {
+/// Returns true if a request's script or function is read-only, by command or by flags.
+pub fn is_read_only(node: &Node, spec: &CommandSpec, args: &Args<'_>, now_ms: u64) -> bool {
     let flags = match spec.name {
-        "eval" => header::of_script(args.at(1)).ok().flatten(),
+        "eval" => header::script_flags(args.at(1)).ok().flatten(),
         "evalsha" => node.scripts.get(args.at(1), now_ms).and_then(|script| script.flags),
         "fcall" => {
             with_libraries(node, |all| Ok(all.find(args.at(1)).map(|found| found.flags))).ok().flatten()
         }
         _ => return spec.has(flag::READ),
     };
-    flags.is_some_and(|flags| flags.has(Flags::NO_WRITES))
+    flags.is_some_and(|flags| flags.has(ScriptFlags::NO_WRITES))
 }
 
-/// A compiled script or function, with the number of keys of its request.
+/// A compiled script or function and its request's key count.
 struct Code<'c> {
     function: Function,
     name: &'c str,
-    flags: Option<Flags>,
+    flags: Option<ScriptFlags>,
     keys: usize,
 }
 
@@ -160,26 +161,26 @@ fn key_count(args: &Args<'_>, malformed: CommandError) -> Result<usize> {
     }
 }
 
-/// Returns the slot of the declared keys, in a cluster. The request was routed, so they have only one.
+/// Returns the declared keys' slot in cluster mode. Routing guarantees there is only one.
 fn declared_slot(context: &SessionContext<'_>, spec: &CommandSpec, args: &Args<'_>) -> Option<Slot> {
-    let has_keys = context.config.cluster_enabled && spec.keys.has_all(args);
-    has_keys.then(|| Slot::of_key(args.at(3)))
+    let has_keys = context.config.cluster_enabled && spec.keys.has_all_keys(args);
+    has_keys.then(|| Slot::for_key(args.at(3)))
 }
 
-/// Refuses code whose flags ask for more than the node allows now.
-fn check_flags(context: &SessionContext<'_>, spec: &CommandSpec, flags: Flags, has_room: bool) -> Result {
+/// Rejects code whose flags require more than the node currently allows.
+fn check_flags(context: &SessionContext<'_>, spec: &CommandSpec, flags: ScriptFlags, has_room: bool) -> Result {
     let SessionContext { node, config, .. } = context;
-    if flags.has(Flags::NO_CLUSTER) && config.cluster_enabled {
+    if flags.has(ScriptFlags::NO_CLUSTER) && config.cluster_enabled {
         return Err(CommandError::text("ERR Can not run script on cluster, 'no-cluster' flag is set."));
     }
-    if flags.has(Flags::NO_WRITES) {
+    if flags.has(ScriptFlags::NO_WRITES) {
         return Ok(());
     }
     if spec.has(flag::READ) {
         return Err(CommandError::text("ERR Can not execute a script with write flag using *_ro command."));
     }
     node.check_write(config)?;
-    if !has_room && !flags.has(Flags::ALLOW_OOM) {
+    if !has_room && !flags.has(ScriptFlags::ALLOW_OOM) {
         return Err(CommandError::OutOfMemory);
     }
     Ok(())
@@ -188,9 +189,9 @@ fn check_flags(context: &SessionContext<'_>, spec: &CommandSpec, flags: Flags, h
 fn call(
     context: &mut SessionContext<'_>,
     running: &mut Transaction<'_>,
-    (found, args): (Found, Args<'_>),
+    (found, args): (ResolvedCommand, Args<'_>),
     (interpreter, code): (&mut Interpreter, Code<'_>),
-    place: Place,
+    place: ScriptEnv,
     reply: &mut Reply<'_>,
 ) -> Result {
     let (Code { function, name, flags, keys }, spec) = (code, found.spec);
@@ -198,34 +199,34 @@ fn call(
     let has = |flag| flags.is_some_and(|flags| flags.has(flag));
     let (slow, database) = (context.session.slow_script.take(), context.session.database);
     context.clock.database = database;
-    let mut host = Host {
+    let mut host = ScriptHost {
         slot: declared_slot(context, spec, &args)
             .or(running.only_slot().filter(|_| context.config.cluster_enabled)),
         is_alone: slow.is_some(),
         timer: Timer::new(name, spec.name.starts_with("fcall").then_some(args), slow, place.is_whole_request),
         request: (spec, args),
-        is_read_only: spec.has(flag::READ) || has(Flags::NO_WRITES),
-        has_room: place.has_room || has(Flags::ALLOW_OOM),
+        is_read_only: spec.has(flag::READ) || has(ScriptFlags::NO_WRITES),
+        has_room: place.has_room || has(ScriptFlags::ALLOW_OOM),
         context,
         running,
     };
     let (keys, arguments) = (args.from(3).take(keys), args.from(3 + keys).take(args.len()));
-    let call = Call { function, name, keys, arguments, protocol: reply.protocol() };
+    let call = ScriptCall { function, name, keys, arguments, protocol: reply.protocol() };
     let result = interpreter.run(call, &mut host, reply.output());
     let restart = host.timer.into_restart();
-    // SELECT holds only inside the script.
+    // SELECT only applies within the script.
     if context.session.database != database {
         context.session.select(database);
     }
     if let Some(slow) = restart {
-        reply.cut();
+        reply.discard();
         context.block_on(BlockedOn::OwnThread(slow));
     } else if let Err(failure) = result {
         let (error, stats) = (CommandError::owned(failure.text), &context.node.stats);
         reply.error(&error);
-        stats.command_failed(found.row(&args));
+        stats.record_failed_call(found.row(&args));
         if !failure.is_of_command {
-            stats.failed(&error);
+            stats.record_error(&error);
         }
     }
     Ok(())

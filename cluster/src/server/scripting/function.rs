@@ -1,5 +1,4 @@
-//! FUNCTION: libraries of functions. Their texts are a global of the shard, so they are stored and
-//! replicated.
+//! FUNCTION: function libraries. Their sources are a shard global, so they are persisted and replicated.
 
 use std::collections::BTreeSet;
 
@@ -18,51 +17,51 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "delete", arity: 3, handler: delete, help: &["DELETE <library>", "    Removes a library."] },
-    Subcommand { name: "dump", arity: 2, handler: dump, help: &["DUMP", "    Returns all libraries, for RESTORE."] },
-    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Removes all libraries."] },
-    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Ends a slow function that has not written."] },
-    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describes libraries and their functions."] },
-    Subcommand { name: "load", arity: -3, handler: load, help: &["LOAD [REPLACE] <code>", "    Adds a library, and returns its name."] },
-    Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Adds the libraries of a DUMP."] },
-    Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Describes a slow function, and counts all."] },
+    Subcommand { name: "delete", arity: 3, handler: delete, help: &["DELETE <library>", "    Remove a library."] },
+    Subcommand { name: "dump", arity: 2, handler: dump, help: &["DUMP", "    Return all libraries, for RESTORE."] },
+    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Remove all libraries."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow function that has not written any data."] },
+    Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "    Describe libraries and their functions."] },
+    Subcommand { name: "load", arity: -3, handler: load, help: &["LOAD [REPLACE] <code>", "    Add a library and return its name."] },
+    Subcommand { name: "restore", arity: -3, handler: restore, help: &["RESTORE <payload> [FLUSH|APPEND|REPLACE]", "    Add the libraries of a DUMP."] },
+    Subcommand { name: "stats", arity: 2, handler: stats, help: &["STATS", "    Show the running slow function and function counts."] },
 ];
 
 pub(super) fn function(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("function", MEMBERS, context, args, reply)
 }
 
-/// The fate of stored libraries when new ones are added.
+/// The policy for existing libraries when adding new ones.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Policy {
-    /// They stay, and no name may be used again.
+    /// Keep them and reject duplicate names.
     Append,
-    /// Those with the name of a new one are removed.
+    /// Replace those with the same name.
     Replace,
-    /// All are removed.
+    /// Remove them all.
     Flush,
 }
 
-/// Adds libraries, all or none. `exists` is the error for a name that is taken.
+/// Adds libraries atomically. `exists` is the error for a duplicate name.
 fn add(
     context: &mut SessionContext<'_>,
     new: &[&[u8]],
     policy: Policy,
     exists: fn(&str) -> String,
 ) -> Result {
-    if !context.make_room() {
+    if !context.evict_if_needed() {
         return Err(CommandError::OutOfMemory);
     }
     let mut names = BTreeSet::new();
     for source in new {
-        if let Some(twice) = names.replace(header::of_library(source).map_err(error)?) {
+        if let Some(twice) = names.replace(header::library_name(source).map_err(error)?) {
             return Err(error(exists(&twice)));
         }
     }
     context.change_global(Global::Functions, |stored| {
         let mut kept = Vec::new();
         for source in libraries::split(stored).filter(|_| policy != Policy::Flush) {
-            match header::of_library(source).ok().filter(|name| names.contains(name)) {
+            match header::library_name(source).ok().filter(|name| names.contains(name)) {
                 Some(name) if policy == Policy::Append => return Err(error(exists(&name))),
                 Some(_) => {}
                 None => kept.push(source),
@@ -82,13 +81,13 @@ fn load(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     }
     let policy = if last > 2 { Policy::Replace } else { Policy::Append };
     add(context, &[source], policy, |name| format!("Library '{name}' already exists"))?;
-    reply.bulk(header::of_library(source).map_err(error)?.as_bytes());
+    reply.bulk(header::library_name(source).map_err(error)?.as_bytes());
     Ok(())
 }
 
 fn restore(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let policy = match args.len() {
-        5.. => return Err(subcommand::wrong("function", args.at(1))),
+        5.. => return Err(subcommand::syntax_error("function", args.at(1))),
         3 => Policy::Append,
         _ if args.is(3, "append") => Policy::Append,
         _ if args.is(3, "replace") => Policy::Replace,
@@ -124,7 +123,7 @@ fn delete(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 
 fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 3 {
-        return Err(subcommand::wrong("function", args.at(1)));
+        return Err(subcommand::syntax_error("function", args.at(1)));
     }
     if args.len() == 3 && !args.is(2, "sync") && !args.is(2, "async") {
         return Err(error("FUNCTION FLUSH only supports SYNC|ASYNC option".into()));

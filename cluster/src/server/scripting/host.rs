@@ -1,17 +1,17 @@
-//! The commands that a script calls. Each is checked as that of a client is.
+//! Commands called from scripts, checked the same way as client commands.
 
 use std::sync::atomic::Ordering;
 
-use rustidocs_lua::Command;
+use rustidocs_lua::ScriptCommand;
 use shared::resp::Protocol;
 use shared::slot::Slot;
 
 use super::slow::Timer;
-use crate::command::{Args, CommandError, CommandSpec, Reply, Request, flag, stream};
+use crate::command::{Args, CommandError, CommandSpec, Reply, OwnedRequest, flag, stream};
 use crate::commit::Transaction;
 use crate::commit::route::{self, Route};
-use crate::server::access::{self, Context, needs};
-use crate::server::command::{Found, Handler, SessionContext, facts, inner, table};
+use crate::server::access::{self, Context, requirements};
+use crate::server::command::{ResolvedCommand, Handler, SessionContext, metadata, inner, table};
 use crate::server::monitor::Caller;
 
 const NOT_LOCAL: CommandError =
@@ -20,24 +20,24 @@ const NOT_LOCAL: CommandError =
 const OTHER_SLOT: CommandError =
     CommandError::text("ERR Script attempted to access keys that do not hash to the same slot");
 
-/// The node, as a running script sees it.
-pub(super) struct Host<'h, 'c, 't> {
+/// A running script's view of the node.
+pub(super) struct ScriptHost<'h, 'c, 't> {
     pub(super) context: &'h mut SessionContext<'c>,
     pub(super) running: &'h mut Transaction<'t>,
     pub(super) timer: Timer<'h>,
     /// The request that runs the script.
     pub(super) request: (&'static CommandSpec, Args<'h>),
-    /// In a cluster, the slot of all its keys. Without declared keys, the first command decides it.
+    /// In a cluster, the slot for all its keys. If none are declared, the first command determines it.
     pub(super) slot: Option<Slot>,
     pub(super) is_read_only: bool,
     /// False if the node was out of memory when the script began.
     pub(super) has_room: bool,
-    /// True if it runs on a thread of its own, while nothing else changes keys.
+    /// True if it runs on a dedicated thread while nothing else modifies keys.
     pub(super) is_alone: bool,
 }
 
-impl rustidocs_lua::Host for Host<'_, '_, '_> {
-    fn call(&mut self, command: &Command, protocol: Protocol, out: &mut Vec<u8>) {
+impl rustidocs_lua::ScriptHost for ScriptHost<'_, '_, '_> {
+    fn call(&mut self, command: &ScriptCommand, protocol: Protocol, out: &mut Vec<u8>) {
         let args = Args::new(&command.request, &command.words, &command.request);
         let (node, mut reply) = (self.context.node, Reply::new(out, protocol));
         let found =
@@ -45,31 +45,31 @@ impl rustidocs_lua::Host for Host<'_, '_, '_> {
         let admitted = found.and_then(|found| {
             self.admit(found, &args)
                 .map(|()| found)
-                .inspect_err(|_| node.stats.command_rejected(found.row(&args)))
+                .inspect_err(|_| node.stats.record_rejected_call(found.row(&args)))
         });
         match admitted {
             Ok(found) => {
-                inner::counted(self.context, (found, args), Caller::Script, &mut reply, |context, reply| {
+                inner::run_instrumented(self.context, (found, args), Caller::Script, &mut reply, |context, reply| {
                     inner::run(context, self.running, (found, args), reply)
                 })
             }
             Err(error) => {
-                node.stats.failed(&error);
+                node.stats.record_error(&error);
                 reply.error(&error);
             }
         }
-        // Tasks of the workers must not wait for these locks. On a replica only they keep the primary's
-        // writes away.
+        // Worker tasks must not block on these locks. On a replica, they are all that holds off the primary's
+        // writes.
         if self.is_alone && !self.timer.has_written() && !node.replication.is_replica() {
             self.running.release();
         }
     }
 
-    fn is_allowed(&mut self, command: &Command) -> Option<bool> {
+    fn is_allowed(&mut self, command: &ScriptCommand) -> Option<bool> {
         let args = Args::new(&command.request, &command.words, &command.request);
         let (found, session) = (table::find(args.at(0))?, &self.context.session);
-        let allows = |user| needs::check(user, found, &args, session.database).is_ok();
-        Some(session.rights.as_deref().is_none_or(|user| found.spec.takes(args.len()) && allows(user)))
+        let allows = |user| requirements::check(user, found, &args, session.database).is_ok();
+        Some(session.rights.as_deref().is_none_or(|user| found.spec.accepts_arity(args.len()) && allows(user)))
     }
 
     fn check(&mut self) -> Result<(), String> {
@@ -77,15 +77,15 @@ impl rustidocs_lua::Host for Host<'_, '_, '_> {
     }
 }
 
-impl Host<'_, '_, '_> {
+impl ScriptHost<'_, '_, '_> {
     /// Checks that the script may run a command, and takes a lock for it.
-    fn admit(&mut self, found: Found, args: &Args<'_>) -> Result<(), CommandError> {
+    fn admit(&mut self, found: ResolvedCommand, args: &Args<'_>) -> Result<(), CommandError> {
         let (node, config, spec) = (self.context.node, self.context.config, found.spec);
-        if !spec.takes(args.len()) {
+        if !spec.accepts_arity(args.len()) {
             return Err(CommandError::text("ERR Wrong number of args calling Redis command from script"));
         }
         let is_session = matches!(found.handler, Handler::Session(_));
-        if self.timer.has_ended() || is_session && !self.may_call(spec, args) {
+        if self.timer.is_aborted() || is_session && !self.may_call(spec, args) {
             return Err(CommandError::text("ERR This Redis command is not allowed from script"));
         }
         access::check(node, self.context.session, found, args, Context::Lua)?;
@@ -95,11 +95,11 @@ impl Host<'_, '_, '_> {
             return Err(CommandError::text("ERR Write commands are not allowed from read-only scripts."));
         }
         let route = self.route(spec, args)?;
-        self.running.enter(&route);
+        self.running.lock_route(&route);
         // After its first write, a script is not stopped halfway.
         if !self.timer.has_written() {
             node.check_state(spec, config)?;
-            if !self.has_room && spec.has(flag::DENY_OOM) && !stream::needs_no_memory(args) {
+            if !self.has_room && spec.has(flag::DENY_OOM) && !stream::is_oom_exempt(args) {
                 return Err(CommandError::OutOfMemory);
             }
         }
@@ -107,22 +107,22 @@ impl Host<'_, '_, '_> {
             node.log.check_damage(spec, args)?;
         }
         if let (Route::Slot(slot), true) = (route, config.cluster_enabled) {
-            self.check_here(slot, spec, args)?;
+            self.check_keys_local(slot, spec, args)?;
         }
         if writes {
             if self.is_alone {
-                // It may have been killed a moment ago.
+                // It may have just been killed.
                 self.timer.check(node, config).map_err(CommandError::owned)?;
             }
-            self.timer.writes();
+            self.timer.mark_write();
             self.running.remove_expired();
         } else if acts {
-            self.timer.acts();
+            self.timer.mark_side_effect();
         }
         Ok(())
     }
 
-    /// Returns true if a command on the connection or the node may run inside a script.
+    /// Returns true if a connection or server command is allowed in scripts.
     fn may_call(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
         if spec.name == "debug" && args.is(1, "protocol") {
             return self.context.node.scripts.may_debug.load(Ordering::Relaxed);
@@ -130,23 +130,23 @@ impl Host<'_, '_, '_> {
         let is_barred = spec.flags & (flag::NO_MULTI | flag::SCRIPT | flag::ADMIN) != 0
             || spec.group == self.request.0.group
             || spec.has(flag::LOCKS) && self.running.holds_locks();
-        !is_barred && !facts::has_flag(spec.name, args, "noscript")
+        !is_barred && !metadata::has_flag(spec.name, args, "noscript")
     }
 
-    /// Returns the route of a command, if the locks of the script can cover it.
+    /// Returns a command's route, if the script's locks can cover it.
     fn route(&mut self, spec: &CommandSpec, args: &Args<'_>) -> Result<Route, CommandError> {
         let SessionContext { node, config, session, .. } = &*self.context;
-        // The script may hold the lock of its slot since before that began to leave.
+        // The script may have locked its slot before the migration started.
         let mut is_in_slot = None;
         if let Some(slot) = self.slot {
-            spec.keys.each(args, &mut |index| {
-                is_in_slot = Some(is_in_slot != Some(false) && Slot::of_key(args.at(index)) == slot);
+            spec.keys.for_each_key(args, &mut |index| {
+                is_in_slot = Some(is_in_slot != Some(false) && Slot::for_key(args.at(index)) == slot);
             });
         }
         let route = match self.slot.zip(is_in_slot) {
             Some((slot, true)) => return Ok(Route::Slot(slot)),
             Some((_, false)) => return Err(OTHER_SLOT),
-            None => route::route(spec, args, config, &node.view, session.flags).map_err(not_local)?,
+            None => route::route(spec, args, config, &node.view, session.flags).map_err(non_local_error)?,
         };
         match route {
             Route::Slot(slot) if config.cluster_enabled => self.slot = Some(slot),
@@ -164,30 +164,31 @@ impl Host<'_, '_, '_> {
         Ok(route)
     }
 
-    /// Checks that the keys of a command are on this node. Their slot may be moving key by key.
-    fn check_here(&mut self, slot: Slot, spec: &CommandSpec, args: &Args<'_>) -> Result<(), CommandError> {
+    /// Checks that a command's keys are local. Their slot may be migrating key by key.
+    fn check_keys_local(&mut self, slot: Slot, spec: &CommandSpec, args: &Args<'_>) -> Result<(), CommandError> {
         if !self.context.node.view.is_mine(slot) && !self.is_alone && self.are_declared(spec, args) {
             return Ok(());
         }
         let stored = self.context.session.database.stored_request(spec, args);
         self.running
-            .check_here(slot, (spec, stored.as_ref().map(Request::args).as_ref().unwrap_or(args)))
-            .map_err(not_local)
+            .check_keys_local(slot, (spec, stored.as_ref().map(OwnedRequest::args).as_ref().unwrap_or(args)))
+            .map_err(non_local_error)
     }
 
-    /// Returns true if the request named all keys of a command. They were checked before the script began.
+    /// Returns true if the request declared all of a command's keys, which were checked before the script
+    /// started.
     #[cold]
     fn are_declared(&self, spec: &CommandSpec, args: &Args<'_>) -> bool {
         let ((script, request), mut declared) = (self.request, Vec::new());
-        script.keys.each(&request, &mut |index| declared.push(request.at(index)));
+        script.keys.for_each_key(&request, &mut |index| declared.push(request.at(index)));
         let mut are_declared = self.context.session.database == self.context.clock.database;
-        spec.keys.each(args, &mut |index| are_declared &= declared.contains(&args.at(index)));
+        spec.keys.for_each_key(args, &mut |index| are_declared &= declared.contains(&args.at(index)));
         are_declared
     }
 }
 
-/// Turns a redirection into a plain error. A client would send the whole script again.
-fn not_local(error: CommandError) -> CommandError {
+/// Converts a redirect into a plain error, since a client would otherwise resend the whole script.
+fn non_local_error(error: CommandError) -> CommandError {
     match error {
         CommandError::CrossSlot => OTHER_SLOT,
         CommandError::Text(text) if text.starts_with("CLUSTERDOWN") => {

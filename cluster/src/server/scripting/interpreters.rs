@@ -1,11 +1,11 @@
-//! The interpreters of a thread: one for scripts and one for functions. Each compiles what it needs, so no
-//! lock is held while Lua runs.
+//! Per-thread interpreters, one for scripts and one for functions. Each compiles on demand, so no lock is
+//! held while Lua runs.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustidocs_lua::{Command, Function, Host, Interpreter, Registered, header};
+use rustidocs_lua::{ScriptCommand, Function, ScriptHost, Interpreter, RegisteredFunction, header};
 use rustidocs_runtime::rng;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Protocol;
@@ -16,24 +16,25 @@ use crate::node::Node;
 use crate::node::scripts::Script;
 use crate::rdb::libraries;
 
-/// Most scripts in an interpreter. It cannot drop single ones, so it is replaced then.
+/// Maximum scripts per interpreter. Scripts cannot be unloaded individually, so a full interpreter is
+/// replaced.
 const COMPILED_MAX: usize = 2_000;
 
-/// Most source text of the scripts in an interpreter, bytes.
+/// Maximum total script source per interpreter, in bytes.
 const COMPILED_BYTES_MAX: usize = 8 << 20;
 
-/// Longest time for which a new library may run to register its functions. It is that of Redis.
+/// Time limit for a new library to register its functions, as in Redis.
 const LOAD_TIME_MAX: Duration = Duration::from_millis(500);
 
-/// The same for a library that was accepted before. A busy machine must not lose it.
+/// Time limit for a previously accepted library, which must not be lost on a busy machine.
 const RELOAD_TIME_MAX: Duration = Duration::from_secs(5);
 
 thread_local! {
-    static SCRIPTS: RefCell<Option<Compiled>> = const { RefCell::new(None) };
+    static SCRIPTS: RefCell<Option<CompiledScripts>> = const { RefCell::new(None) };
     static LIBRARIES: RefCell<Option<Libraries>> = const { RefCell::new(None) };
 }
 
-/// Gives an error of the interpreter its code.
+/// Adds an error code to an interpreter error.
 pub(super) fn error(text: String) -> CommandError {
     CommandError::owned(format!("ERR {text}"))
 }
@@ -42,15 +43,15 @@ fn interpreter() -> Result<Interpreter, CommandError> {
     Interpreter::new(rng::random_u64()).map_err(error)
 }
 
-/// The host of code that is being loaded, which has no commands. It ends the code at this time.
-struct Loading(Instant);
+/// The host used while loading code. Provides no commands and aborts at this deadline.
+struct LoadHost(Instant);
 
-impl Host for Loading {
-    fn call(&mut self, _: &Command, _: Protocol, reply: &mut Vec<u8>) {
-        reply.extend_from_slice(b"-ERR commands cannot be called while a library is loaded\r\n");
+impl ScriptHost for LoadHost {
+    fn call(&mut self, _: &ScriptCommand, _: Protocol, reply: &mut Vec<u8>) {
+        reply.extend_from_slice(b"-ERR commands cannot be called while a library is loading\r\n");
     }
 
-    fn is_allowed(&mut self, _: &Command) -> Option<bool> {
+    fn is_allowed(&mut self, _: &ScriptCommand) -> Option<bool> {
         Some(false)
     }
 
@@ -59,14 +60,14 @@ impl Host for Loading {
     }
 }
 
-/// An interpreter with its scripts, by SHA-1.
-struct Compiled {
+/// An interpreter and its scripts, keyed by SHA-1.
+struct CompiledScripts {
     interpreter: Interpreter,
     scripts: BTreeMap<String, Function>,
     bytes: usize,
 }
 
-/// Lends the interpreter for scripts, with this script compiled.
+/// Runs `work` on the script interpreter with the given script compiled.
 ///
 /// # Errors
 ///
@@ -76,26 +77,26 @@ pub(super) fn with_script<T>(
     work: impl FnOnce(&mut Interpreter, Function) -> Result<T, CommandError>,
 ) -> Result<T, CommandError> {
     SCRIPTS.with_borrow_mut(|kept| {
-        if let Some(Compiled { interpreter, scripts, .. }) = kept
+        if let Some(CompiledScripts { interpreter, scripts, .. }) = kept
             && let Some(function) = scripts.get(&script.sha)
         {
             let result = work(interpreter, *function);
-            kept.take_if(|kept| kept.interpreter.is_spent());
+            kept.take_if(|kept| kept.interpreter.needs_replacement());
             return result;
         }
-        let has_room = |kept: &Compiled| kept.scripts.len() < COMPILED_MAX && kept.bytes < COMPILED_BYTES_MAX;
+        let has_room = |kept: &CompiledScripts| kept.scripts.len() < COMPILED_MAX && kept.bytes < COMPILED_BYTES_MAX;
         let mut compiled = match kept.take().filter(has_room) {
             Some(compiled) => compiled,
-            None => Compiled { interpreter: interpreter()?, scripts: BTreeMap::new(), bytes: 0 },
+            None => CompiledScripts { interpreter: interpreter()?, scripts: BTreeMap::new(), bytes: 0 },
         };
         let function =
-            compiled.interpreter.compile(&script.source, &mut Loading(Instant::now() + RELOAD_TIME_MAX));
+            compiled.interpreter.compile(&script.source, &mut LoadHost(Instant::now() + RELOAD_TIME_MAX));
         let result = function.map_err(error).and_then(|function| {
             compiled.scripts.insert(script.sha.clone(), function);
             compiled.bytes += script.source.len();
             work(&mut compiled.interpreter, function)
         });
-        *kept = Some(compiled).filter(|compiled| !compiled.interpreter.is_spent());
+        *kept = Some(compiled).filter(|compiled| !compiled.interpreter.needs_replacement());
         result
     })
 }
@@ -104,27 +105,27 @@ pub(super) fn with_script<T>(
 pub(super) struct Library {
     pub(super) name: String,
     pub(super) source: Box<[u8]>,
-    pub(super) functions: Vec<Registered>,
+    pub(super) functions: Vec<RegisteredFunction>,
 }
 
-/// An interpreter with all libraries of a shard.
+/// An interpreter with all of a shard's libraries.
 pub(super) struct Libraries {
     /// The value of [`Global::Functions`] that was loaded.
     stored: Arc<[u8]>,
     pub(super) interpreter: Interpreter,
     pub(super) loaded: Vec<Library>,
-    /// The place of each function in `loaded`, by its name in lower case.
+    /// Each function's position in `loaded`, keyed by lowercase name.
     places: BTreeMap<Vec<u8>, (usize, usize)>,
-    /// Set if a stored library could not be loaded. An import may have brought it.
+    /// Set if a stored library failed to load. It may have come from an import.
     pub(super) failure: Option<CommandError>,
 }
 
 impl Libraries {
-    /// Loads stored libraries. Those that fail are left out.
+    /// Loads stored libraries, skipping any that fail.
     ///
     /// # Errors
     ///
-    /// There is no interpreter.
+    /// No interpreter is available.
     pub(super) fn load(stored: Arc<[u8]>) -> Result<Libraries, CommandError> {
         let (loaded, places) = Default::default();
         let mut all = Libraries {
@@ -135,7 +136,7 @@ impl Libraries {
             failure: None,
         };
         for source in libraries::split(&stored) {
-            if let Err(why) = all.add_within(source, RELOAD_TIME_MAX) {
+            if let Err(why) = all.add_with_timeout(source, RELOAD_TIME_MAX) {
                 let name = libraries::name(source).unwrap_or_default().escape_ascii();
                 all.failure = Some(error(format!("The library '{name}' cannot be loaded: {why}")));
             }
@@ -143,18 +144,18 @@ impl Libraries {
         Ok(all)
     }
 
-    /// Loads one more library.
+    /// Loads an additional library.
     ///
     /// # Errors
     ///
-    /// It is malformed, fails, or has the name of a function that exists.
+    /// The library is malformed, fails, or reuses an existing function name.
     pub(super) fn add(&mut self, source: &[u8]) -> Result<(), CommandError> {
-        self.add_within(source, LOAD_TIME_MAX).map_err(error)
+        self.add_with_timeout(source, LOAD_TIME_MAX).map_err(error)
     }
 
-    fn add_within(&mut self, source: &[u8], time: Duration) -> Result<(), String> {
-        let name = header::of_library(source)?;
-        let functions = self.interpreter.load(source, &mut Loading(Instant::now() + time))?;
+    fn add_with_timeout(&mut self, source: &[u8], time: Duration) -> Result<(), String> {
+        let name = header::library_name(source)?;
+        let functions = self.interpreter.load(source, &mut LoadHost(Instant::now() + time))?;
         if let Some(known) = functions.iter().find(|function| self.find(function.name.as_bytes()).is_some()) {
             return Err(format!("Function {} already exists", known.name));
         }
@@ -165,18 +166,18 @@ impl Libraries {
         Ok(())
     }
 
-    /// Returns the function with this name, in upper or lower case.
-    pub(super) fn find(&self, name: &[u8]) -> Option<&Registered> {
+    /// Looks up a function by name, ignoring case.
+    pub(super) fn find(&self, name: &[u8]) -> Option<&RegisteredFunction> {
         let &(library, function) = self.places.get(&name.to_ascii_lowercase())?;
         self.loaded.get(library)?.functions.get(function)
     }
 }
 
-/// Lends the libraries of a node.
+/// Runs `work` with the node's libraries.
 ///
 /// # Errors
 ///
-/// There is no interpreter, or `work` fails.
+/// No interpreter is available, or `work` fails.
 pub(super) fn with_libraries<T>(
     node: &Node,
     work: impl FnOnce(&mut Libraries) -> Result<T, CommandError>,
@@ -189,7 +190,7 @@ pub(super) fn with_libraries<T>(
             None => kept.insert(Libraries::load(stored)?),
         };
         let result = work(libraries);
-        kept.take_if(|kept| kept.interpreter.is_spent());
+        kept.take_if(|kept| kept.interpreter.needs_replacement());
         result
     })
 }

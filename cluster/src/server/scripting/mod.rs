@@ -1,11 +1,11 @@
-//! Lua scripts and functions. A script is a transaction: it holds the locks of the keys that it has used, and
-//! its effects are one write to the log. The language is in the crate `rustidocs-lua`.
+//! Lua scripts and functions. A script is a transaction: it holds locks on the keys it has accessed, and its
+//! effects are logged as one write. The language is implemented in the `rustidocs-lua` crate.
 //!
 //! # Layout
 //!
 //! - [`eval`]: EVAL and FCALL. [`script`]: SCRIPT. [`function`]: FUNCTION.
-//! - [`host`]: the commands that a script calls. [`interpreters`]: the compiled code of each thread.
-//! - [`slow`]: scripts that run for long.
+//! - [`host`]: commands called from scripts. [`interpreters`]: per-thread compiled code.
+//! - [`slow`]: long-running scripts.
 
 pub mod eval;
 mod function;
@@ -14,39 +14,39 @@ mod interpreters;
 mod script;
 pub mod slow;
 
-use super::command::{Command, Handler, SessionHandler};
+use super::command::{CommandEntry, Handler, SessionHandler};
 use crate::command::flag::{READ, SCRIPT, STALE};
-use crate::command::{Group, KeySpec};
+use crate::command::{CommandGroup, KeySpec};
 
-const fn call(name: &'static str, flags: u32, since: &'static str, summary: &'static str) -> Command {
+const fn call(name: &'static str, flags: u32, since: &'static str, summary: &'static str) -> CommandEntry {
     const KEYS: KeySpec = KeySpec::Counted { count: 2, destination: 0 };
-    Command {
-        spec: Group::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary),
+    CommandEntry {
+        spec: CommandGroup::Scripting.spec(name, -3, flags | SCRIPT, KEYS, since, summary),
         handler: Handler::Session(eval::eval),
     }
 }
 
-const fn family(
+const fn container_command(
     name: &'static str,
     since: &'static str,
     summary: &'static str,
     run: SessionHandler,
-) -> Command {
-    Command {
-        spec: Group::Scripting.spec(name, -2, STALE, KeySpec::None, since, summary),
+) -> CommandEntry {
+    CommandEntry {
+        spec: CommandGroup::Scripting.spec(name, -2, STALE, KeySpec::None, since, summary),
         handler: Handler::Session(run),
     }
 }
 
-/// The commands of this module.
+/// This module's commands.
 #[rustfmt::skip]
-pub const COMMANDS: &[Command] = &[
+pub const COMMANDS: &[CommandEntry] = &[
     call("eval", 0, "2.6.0", "Runs a Lua script."),
-    call("eval_ro", READ, "7.0.0", "Runs a Lua script that only reads."),
-    call("evalsha", 0, "2.6.0", "Runs a known script by its SHA-1."),
-    call("evalsha_ro", READ, "7.0.0", "Runs a known script that only reads, by its SHA-1."),
+    call("eval_ro", READ, "7.0.0", "Runs a read-only Lua script."),
+    call("evalsha", 0, "2.6.0", "Runs a cached script by its SHA-1."),
+    call("evalsha_ro", READ, "7.0.0", "Runs a cached read-only script by its SHA-1."),
     call("fcall", 0, "7.0.0", "Calls a function."),
-    call("fcall_ro", READ, "7.0.0", "Calls a function that only reads."),
-    family("script", "2.6.0", "Commands about scripts.", script::script),
-    family("function", "7.0.0", "Commands about libraries of functions.", function::function),
+    call("fcall_ro", READ, "7.0.0", "Calls a read-only function."),
+    container_command("script", "2.6.0", "Manages scripts.", script::script),
+    container_command("function", "7.0.0", "Manages function libraries.", function::function),
 ];

@@ -1,5 +1,4 @@
-//! SCRIPT: the scripts that a node knows. They are not stored or replicated: clients send them again after
-//! NOSCRIPT.
+//! SCRIPT: the node's script cache. It is not persisted or replicated; clients resend scripts after NOSCRIPT.
 
 use super::eval::{self, NO_SCRIPT};
 use super::slow;
@@ -11,11 +10,11 @@ type Result = std::result::Result<(), CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "exists", arity: -3, handler: exists, help: &["EXISTS <sha1> [<sha1> ...]", "    Says which scripts are known."] },
-    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Forgets all scripts."] },
-    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Ends a slow script that has not written."] },
-    Subcommand { name: "load", arity: 3, handler: load, help: &["LOAD <script>", "    Keeps a script, and returns its SHA-1."] },
-    Subcommand { name: "show", arity: 3, handler: show, help: &["SHOW <sha1>", "    Returns the text of a script."] },
+    Subcommand { name: "exists", arity: -3, handler: exists, help: &["EXISTS <sha1> [<sha1> ...]", "    Check which scripts are cached."] },
+    Subcommand { name: "flush", arity: -2, handler: flush, help: &["FLUSH [ASYNC|SYNC]", "    Clear the script cache."] },
+    Subcommand { name: "kill", arity: 2, handler: kill, help: &["KILL", "    Kill a slow script that has not written any data."] },
+    Subcommand { name: "load", arity: 3, handler: load, help: &["LOAD <script>", "    Cache a script and return its SHA-1."] },
+    Subcommand { name: "show", arity: 3, handler: show, help: &["SHOW <sha1>", "    Return the source of a script."] },
 ];
 
 pub(super) fn script(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {

@@ -1,48 +1,47 @@
-//! The arguments of `local`: as typed, and as settings for each node.
+//! Parses `local` arguments into per-node settings.
 
 use std::path::Path;
 
 use shared::limits::CLUSTER_NODES_MAX;
 
-use crate::config::{Settings, directives};
+use crate::config::{RawSettings, directives};
 
-/// Port of the first node if none is given, as is usual for Redis Cluster.
+/// Default port for the first node, following Redis Cluster convention.
 const PORT_DEFAULT: u16 = 7_000;
-/// Number of nodes if none is given. It is the smallest cluster whose majority survives the loss of one node.
+/// Default node count: the smallest cluster that keeps a majority after losing one node.
 const NODES_DEFAULT: u16 = 3;
 
-/// From this number of nodes, half of them are replicas. Then there are at least three primaries, and each
-/// has a replica.
+/// With at least this many nodes, half are replicas, giving three or more primaries with a replica each.
 const NODES_WITH_REPLICAS: usize = 6;
 
 /// The output of `local --help`.
 pub const USAGE: &str = "\
 usage: rustidocs-node local [--nodes 3] [--port 7000] [--dir .] [--NAME VALUE…]…
 
-Runs several nodes in one process that form a cluster by themselves. Node number i has port P + i and the folder DIR/PORT, and finds its data
-there again. From six nodes on half of them are replicas. Other settings hold for every node.";
+Runs a cluster in one process. Node i listens on --port + i and stores its data in DIR/PORT.
+With six or more nodes, half are replicas. Other settings apply to every node.";
 
 /// The parsed arguments of `local`.
-pub struct Arguments {
-    /// The settings of each node, primaries first.
-    pub settings: Vec<Settings>,
+pub struct LocalArgs {
+    /// Per-node settings, primaries first.
+    pub settings: Vec<RawSettings>,
     /// Number of primaries.
     pub primaries: usize,
 }
 
-impl Arguments {
-    /// Parses the words after `local`.
+impl LocalArgs {
+    /// Parses the arguments after `local`.
     ///
     /// # Errors
-    /// The fault, as a text for the user.
-    pub fn of(words: impl Iterator<Item = String>) -> Result<Arguments, String> {
+    /// A user-facing error message.
+    pub fn parse(words: impl Iterator<Item = String>) -> Result<LocalArgs, String> {
         let (mut nodes, mut port, mut dir) = (NODES_DEFAULT, PORT_DEFAULT, ".".to_owned());
         let mut common = Vec::new();
         let mut words = words.peekable();
         while let Some(word) = words.next() {
-            let mut value = || words.next().ok_or_else(|| format!("{word} takes a value"));
+            let mut value = || words.next().ok_or_else(|| format!("{word} requires a value"));
             let number =
-                |value: String| value.parse().map_err(|_| format!("{word} takes a number, not '{value}'"));
+                |value: String| value.parse().map_err(|_| format!("{word} requires a number, not '{value}'"));
             match word.as_str() {
                 "--nodes" => nodes = number(value()?)?,
                 "--port" => port = number(value()?)?,
@@ -57,21 +56,22 @@ impl Arguments {
             }
         }
         let last = port.checked_add(nodes).filter(|_| nodes > 0 && usize::from(nodes) <= CLUSTER_NODES_MAX);
-        let last = last.ok_or_else(|| format!("--nodes is 1 to {CLUSTER_NODES_MAX}"))?;
+        let last = last.ok_or_else(|| format!("--nodes must be 1 to {CLUSTER_NODES_MAX}"))?;
         let nodes = usize::from(nodes);
         let primaries = if nodes < NODES_WITH_REPLICAS { nodes } else { nodes.div_ceil(2) };
-        let settings: Vec<Settings> =
-            (port..last).map(|port| node(&common, port, Path::new(&dir))).collect::<Result<_, _>>()?;
+        let settings: Vec<RawSettings> =
+            (port..last).map(|port| node_settings(&common, port, Path::new(&dir))).collect::<Result<_, _>>()?;
         if primaries < nodes && settings.iter().any(|settings| settings.get("appendonly") != Some("yes")) {
             return Err(format!(
-                "from --nodes {NODES_WITH_REPLICAS} on half are replicas, which keep a log: not with --appendonly no"
+                "--appendonly no cannot be used with --nodes {NODES_WITH_REPLICAS} or more: half of the \
+                 nodes are replicas, which require a log"
             ));
         }
-        Ok(Arguments { settings, primaries })
+        Ok(LocalArgs { settings, primaries })
     }
 }
 
-fn node(common: &[String], port: u16, dir: &Path) -> Result<Settings, String> {
+fn node_settings(common: &[String], port: u16, dir: &Path) -> Result<RawSettings, String> {
     let dir = dir.join(port.to_string());
     let dir = dir.to_str().ok_or("--dir is not UTF-8")?;
     let port = port.to_string();
@@ -83,13 +83,13 @@ fn node(common: &[String], port: u16, dir: &Path) -> Result<Settings, String> {
 mod tests {
     use super::*;
 
-    fn of(line: &str) -> Result<Arguments, String> {
-        Arguments::of(line.split_whitespace().map(str::to_owned))
+    fn parse_line(line: &str) -> Result<LocalArgs, String> {
+        LocalArgs::parse(line.split_whitespace().map(str::to_owned))
     }
 
     #[test]
-    fn each_node_has_its_port_and_folder_and_all_have_the_rest() {
-        let arguments = of("--nodes 2 --port 7100 --dir d --appendfsync always").unwrap();
+    fn nodes_share_settings_except_port_and_directory() {
+        let arguments = parse_line("--nodes 2 --port 7100 --dir d --appendfsync always").unwrap();
         let told: Vec<_> = arguments
             .settings
             .iter()
@@ -99,29 +99,30 @@ mod tests {
     }
 
     #[test]
-    fn from_six_nodes_on_half_are_replicas_and_keep_a_log() {
-        let arguments = of("--nodes 6").unwrap();
+    fn with_six_or_more_nodes_half_are_replicas_with_logs() {
+        let arguments = parse_line("--nodes 6").unwrap();
         assert_eq!((arguments.primaries, arguments.settings.len()), (3, 6));
         assert!(arguments.settings.iter().all(|settings| settings.get("appendonly") == Some("yes")));
-        assert_eq!(of("--nodes 7").unwrap().primaries, 4);
-        let three = of("--nodes 3").unwrap();
+        assert_eq!(parse_line("--nodes 7").unwrap().primaries, 4);
+        let three = parse_line("--nodes 3").unwrap();
         assert_eq!((three.primaries, three.settings[0].get("appendonly")), (3, Some("yes")));
     }
 
     #[test]
-    fn what_does_not_fit_is_refused() {
+    fn rejects_invalid_arguments() {
         for (line, why) in [
-            ("--nodes 0", "--nodes is 1 to 1000"),
-            ("--nodes many", "--nodes takes a number, not 'many'"),
+            ("--nodes 0", "--nodes must be 1 to 1000"),
+            ("--nodes many", "--nodes requires a number, not 'many'"),
             (
                 "--nodes 6 --appendonly no",
-                "from --nodes 6 on half are replicas, which keep a log: not with --appendonly no",
+                "--appendonly no cannot be used with --nodes 6 or more: half of the nodes are replicas, \
+                 which require a log",
             ),
-            ("--port", "--port takes a value"),
+            ("--port", "--port requires a value"),
             ("--cluster-port 9", "--cluster-port cannot be the same for all nodes of a local cluster"),
         ] {
-            assert_eq!(of(line).err().as_deref(), Some(why));
+            assert_eq!(parse_line(line).err().as_deref(), Some(why));
         }
-        assert!(of("--nosuch 1").is_err());
+        assert!(parse_line("--nosuch 1").is_err());
     }
 }

@@ -1,7 +1,6 @@
-//! Forms a cluster from the nodes of one process, with the same orders as `redis-cli --cluster create`.
+//! Forms a cluster from in-process nodes, using the same commands as `redis-cli --cluster create`.
 //!
-//! Each step first checks what is already done. So after a restart, even in the middle of forming, only the
-//! missing steps are taken.
+//! Each step first checks what is already done, so a restart, even midway, only runs the remaining steps.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -16,21 +15,21 @@ use crate::node::Node;
 use crate::start::RunningNode;
 use crate::topology::Member;
 
-/// Time between two checks while the cluster forms, milliseconds.
+/// Polling interval while the cluster forms, in milliseconds.
 const LOOK_MS: u64 = 50;
-/// Time after which an unsuccessful handshake begins again, milliseconds.
+/// Delay before retrying a failed handshake, in milliseconds.
 const MEET_AGAIN_MS: u64 = 2_000;
 
-/// Forms the cluster, waits until every node sees it in state ok, and reports it. The nodes after the
-/// primaries become their replicas in turn.
+/// Forms the cluster and reports once every node sees state ok. Nodes after the primaries become their
+/// replicas, round-robin.
 pub async fn form(nodes: &[RunningNode], primaries: usize) {
     let buses: Vec<Arc<Bus>> = nodes.iter().filter_map(|running| running.node().bus.clone()).collect();
-    if let Err(why) = share_slots(&buses[..primaries.min(buses.len())]) {
+    if let Err(why) = assign_slots(&buses[..primaries.min(buses.len())]) {
         return tracing::error!(why, "the cluster cannot be formed: nodes.conf cannot be written");
     }
     let ip = nodes.first().map_or(IpAddr::V4(Ipv4Addr::LOCALHOST), ip_of);
     let mut meet_at = Instant::now();
-    while !formed(&buses) {
+    while !is_formed(&buses) {
         if Instant::now() >= meet_at {
             meet_at = Instant::now() + Duration::from_millis(MEET_AGAIN_MS);
             meet(&buses, ip);
@@ -46,8 +45,8 @@ pub async fn form(nodes: &[RunningNode], primaries: usize) {
     tracing::info!(nodes = buses.len(), primaries, "The cluster is formed: all slots are served");
 }
 
-/// Makes a new node a replica. A node that owns slots or follows another one was part of the cluster before,
-/// and stays as it is.
+/// Makes a new node a replica. A node that owns slots or already has a primary is an existing member and is
+/// left unchanged.
 fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
     let Some(bus) = &node.bus else { return Ok(()) };
     let is_new = |member: &Member| member.primary.is_none() && member.slots().is_empty();
@@ -55,7 +54,7 @@ fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
         return Ok(());
     }
     let is_empty = node.keyspace.is_empty();
-    bus.order(|engine, now, rng| engine.replicate(primary, is_empty, now, rng))?
+    bus.execute(|engine, now, rng| engine.replicate(primary, is_empty, now, rng))?
         .map_err(|error| error.to_string())?;
     if let Some(source) = node.my_primary() {
         node.replication.follow(&node.keyspace, source);
@@ -63,8 +62,8 @@ fn replicate(node: &Node, primary: NodeId) -> Result<(), String> {
     Ok(())
 }
 
-/// Gives each node its even share of the slots that have no owner on any node.
-fn share_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
+/// Distributes slots that are unassigned on every node evenly.
+fn assign_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
     let free = buses.iter().map(|bus| bus.read(|engine| engine.topology().unassigned()));
     let free = free.reduce(|a, b| a.iter().filter(|&slot| b.contains(slot)).collect()).unwrap_or_default();
     for (index, bus) in buses.iter().enumerate() {
@@ -72,26 +71,26 @@ fn share_slots(buses: &[Arc<Bus>]) -> Result<(), String> {
         if share.is_empty() {
             continue;
         }
-        bus.order(|engine, _, _| {
-            // This cannot be refused, because the slots are free. The epoch only avoids a collision.
+        bus.execute(|engine, _, _| {
+            // This cannot be rejected, since the slots are unassigned. The epoch only avoids a collision.
             let epoch = i64::try_from(index).unwrap_or_default() + 1;
             let added = engine.add_slots(&share).and_then(|()| engine.set_config_epoch(epoch));
             if let Err(error) = added {
-                tracing::debug!(%error, "a step of forming was done before");
+                tracing::debug!(%error, "cluster setup step was already done");
             }
         })?;
     }
     Ok(())
 }
 
-/// Makes the first node meet all nodes that it does not know.
+/// Introduces the first node to every node it does not know.
 fn meet(buses: &[Arc<Bus>], ip: IpAddr) {
     let Some((first, others)) = buses.split_first() else { return };
     for other in others {
         let (id, address) = other.read(|engine| (engine.topology().my_id(), engine.topology().me().address));
         let Some(address) = address else { continue };
-        let met = first.order(|engine, now, rng| {
-            if !engine.topology().member(id).is_some_and(Member::joined) {
+        let met = first.execute(|engine, now, rng| {
+            if !engine.topology().member(id).is_some_and(Member::has_joined) {
                 engine.meet(ip, address.port, address.bus_port, now, rng);
             }
         });
@@ -102,17 +101,17 @@ fn meet(buses: &[Arc<Bus>], ip: IpAddr) {
 }
 
 /// Returns true if every node knows all others and sees the cluster in state ok.
-fn formed(buses: &[Arc<Bus>]) -> bool {
+fn is_formed(buses: &[Arc<Bus>]) -> bool {
     let ids: Vec<_> = buses.iter().map(|bus| bus.read(|engine| engine.topology().my_id())).collect();
     let knows_all = |bus: &Arc<Bus>| {
         bus.read(|engine| {
-            engine.up() && ids.iter().all(|&id| engine.topology().member(id).is_some_and(Member::joined))
+            engine.is_up() && ids.iter().all(|&id| engine.topology().member(id).is_some_and(Member::has_joined))
         })
     };
     buses.iter().all(knows_all)
 }
 
-/// The IP at which the nodes of this machine reach each other: the first one that they listen on.
+/// The IP that local nodes use to reach each other: their first listen address.
 fn ip_of(running: &RunningNode) -> IpAddr {
     let config = running.node().config();
     let listened = config.bind.iter().find_map(|host| host.trim_start_matches('-').parse::<IpAddr>().ok());

@@ -1,21 +1,21 @@
-//! `rustidocs-node local --nodes 3 --port 7000 --dir D [--NAME VALUE]…`: runs several nodes in one process,
-//! which form a cluster by themselves. Node number `i` listens on port `P + i` and keeps its files in
-//! `D/PORT`. With six nodes or more, half of them are replicas.
+//! `rustidocs-node local --nodes 3 --port 7000 --dir D [--NAME VALUE]…`: runs several nodes in one process
+//! and forms a cluster automatically. Node `i` listens on port `P + i` and stores its files in `D/PORT`. With
+//! six or more nodes, half are replicas.
 //!
-//! - [`arguments`]: the arguments. [`form`]: forms the cluster.
+//! - [`arguments`]: argument parsing. [`form`]: forms the cluster.
 
 pub mod arguments;
 pub mod form;
 
 use super::{NodeError, RunningNode};
-use crate::config::Settings;
+use crate::config::RawSettings;
 
-pub use self::arguments::Arguments;
+pub use self::arguments::LocalArgs;
 
-/// Starts all nodes. If one does not start, the others are stopped.
+/// Starts all nodes. If one fails to start, stops the others.
 ///
 /// # Errors
-/// The error of the first node that failed.
-pub fn start(settings: &[Settings]) -> Result<Vec<RunningNode>, NodeError> {
+/// The error from the first node that failed.
+pub fn start(settings: &[RawSettings]) -> Result<Vec<RunningNode>, NodeError> {
     settings.iter().cloned().map(RunningNode::start).collect()
 }

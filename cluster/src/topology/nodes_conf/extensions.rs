@@ -1,5 +1,4 @@
-//! Our own lines of `nodes.conf`: the records of a voter about shards, slot transfers, and the state of a
-//! primary.
+//! Our extensions to `nodes.conf`: a voter's shard records, slot transfers, and primary state.
 //!
 //! ```text
 //! shard ID term N [votes NODE:EPOCH,...] [inSync TERM VERSION COPIES]
@@ -9,11 +8,11 @@
 //! office term N store ID|- inForce VERSION COPIES [proposed VERSION COPIES] [inherited COPIES] [resigned]
 //! ```
 //!
-//! - `moves`: the moving slots of this replica's primary, as the primary last said. `->>-` marks slots that
-//!   it has let go of.
+//! - `moves`: the slot migrations last reported by this replica's primary. `->>-` marks slots it has
+//!   released.
 //! - `inForce`: the committed in-sync set. `proposed`: the pending one.
-//! - COPIES: `node:store` of each copy, with commas between, or `-` for none.
-//! - SLOTS: `first-last`, with commas between.
+//! - COPIES: comma-separated `node:store` pairs, one per copy, or `-` for none.
+//! - SLOTS: comma-separated `first-last` ranges.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -26,35 +25,35 @@ use shared::node_id::NodeId;
 use super::parse::parse_epoch;
 use crate::topology::transfer::{describe_slots, parse_slots};
 use crate::topology::{
-    CopyId, InSync, Moves, PrimaryState, Shard, ShardId, Side, Topology, Transfer, TransferId, Transfers,
+    CopyId, InSyncSet, SlotMoves, PrimaryState, Shard, ShardId, TransferRole, Topology, Transfer, TransferId, Transfers,
 };
 
 pub(super) fn render(topology: &Topology) -> String {
     let mut text = String::new();
-    // Writing to a String does not fail.
+    // Writing to a String cannot fail.
     for (id, shard) in topology.shards() {
         let _ = write!(text, "shard {id} term {}", shard.term);
         for (at, (candidate, epoch)) in shard.votes.iter().enumerate() {
             let _ = write!(text, "{}{candidate}:{epoch}", if at == 0 { " votes " } else { "," });
         }
-        if let Some(InSync { term, version, copies }) = &shard.recorded {
-            let _ = write!(text, " inSync {term} {version} {}", list(copies));
+        if let Some(InSyncSet { term, version, copies }) = &shard.recorded {
+            let _ = write!(text, " inSync {term} {version} {}", render_copies(copies));
         }
         text.push('\n');
     }
     if let Some(term) = topology.log_term {
         let _ = writeln!(text, "log term {term}");
     }
-    text.push_str(&transfers(&topology.transfers, &topology.primary_moves));
+    text.push_str(&render_transfers(&topology.transfers, &topology.primary_moves));
     if let Some(state) = &topology.primary_state {
         let store = state.store.map_or_else(|| "-".to_owned(), |store| store.to_string());
-        let InSync { version, copies, .. } = &state.committed;
-        let _ = write!(text, "office term {} store {store} inForce {version} {}", state.term, list(copies));
-        if let Some(InSync { version, copies, .. }) = &state.pending {
-            let _ = write!(text, " proposed {version} {}", list(copies));
+        let InSyncSet { version, copies, .. } = &state.committed;
+        let _ = write!(text, "office term {} store {store} inForce {version} {}", state.term, render_copies(copies));
+        if let Some(InSyncSet { version, copies, .. }) = &state.pending {
+            let _ = write!(text, " proposed {version} {}", render_copies(copies));
         }
         if !state.inherited.is_empty() {
-            let _ = write!(text, " inherited {}", list(&state.inherited));
+            let _ = write!(text, " inherited {}", render_copies(&state.inherited));
         }
         if state.resigned {
             text.push_str(" resigned");
@@ -64,90 +63,90 @@ pub(super) fn render(topology: &Topology) -> String {
     text
 }
 
-fn list(copies: &BTreeSet<CopyId>) -> String {
+fn render_copies(copies: &BTreeSet<CopyId>) -> String {
     if copies.is_empty() {
         return "-".to_owned();
     }
     copies.iter().map(CopyId::to_string).collect::<Vec<_>>().join(",")
 }
 
-/// Writes one line for each transfer and one for the migrating slots, as in the `nodes.conf` of a replica.
-pub fn transfers(transfers: &Transfers, moves: &Moves) -> String {
+/// Renders one line per transfer and one for the migrating slots, as in a replica's `nodes.conf`.
+pub fn render_transfers(transfers: &Transfers, moves: &SlotMoves) -> String {
     let mut text = String::new();
     for (id, Transfer { side, shard, epoch, slots }) in transfers {
-        let (side, slots) = (side.word(), describe_slots(slots, ","));
-        // Writing to a String does not fail.
+        let (side, slots) = (side.keyword(), describe_slots(slots, ","));
+        // Writing to a String cannot fail.
         let _ = writeln!(text, "{side} {id} shard {shard} epoch {epoch} slots {slots}");
     }
-    if *moves != Moves::default() {
+    if *moves != SlotMoves::default() {
         let _ = writeln!(text, "moves{}", moves.encode());
     }
     text
 }
 
-/// Reads the words after `moves`.
+/// Parses the tokens after `moves`.
 ///
 /// # Errors
-/// The words do not have the form that [`transfers`] writes.
-pub fn moves(words: &[&str]) -> Result<Moves, &'static str> {
-    let mut moves = Moves::default();
+/// The tokens are not in the format written by [`render_transfers`].
+pub fn parse_moves(words: &[&str]) -> Result<SlotMoves, &'static str> {
+    let mut moves = SlotMoves::default();
     words.iter().try_for_each(|word| moves.read(word))?;
-    if moves.importing.is_empty() { Ok(moves) } else { Err("replicas hear of slots that are migrating only") }
+    if moves.importing.is_empty() { Ok(moves) } else { Err("only migrating slots can be reported to replicas") }
 }
 
-/// Reads the words of one line that [`transfers`] wrote.
+/// Parses the tokens of one line written by [`render_transfers`].
 ///
 /// # Errors
-/// The words do not have that form.
-pub fn transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static str> {
+/// The tokens are not in that format.
+pub fn parse_transfer(words: &[&str]) -> Result<(TransferId, Transfer), &'static str> {
     let [side, id, "shard", shard, "epoch", epoch, "slots", slots] = words else {
-        return Err("a transfer has a side, a name, a shard, an epoch and slots");
+        return Err("a transfer must have a side, a name, a shard, an epoch and slots");
     };
-    let sides = [Side::Giving, Side::Taking, Side::Claiming, Side::Taken];
-    let side = sides.into_iter().find(|known| known.word() == *side);
+    let sides = [TransferRole::Giving, TransferRole::Taking, TransferRole::Claiming, TransferRole::Taken];
+    let side = sides.into_iter().find(|known| known.keyword() == *side);
     let transfer = Transfer {
-        side: side.ok_or("a transfer is giving, taking, claiming or taken")?,
+        side: side.ok_or("a transfer state must be giving, taking, claiming or taken")?,
         epoch: parse_epoch(epoch)?,
-        shard: shard.parse().map_err(|_| "a shard's name is 40 hexadecimal digits")?,
+        shard: shard.parse().map_err(|_| "a shard's name must be 40 hexadecimal digits")?,
         slots: parse_slots(slots)?,
     };
-    Ok((id.parse().map_err(|_| "a transfer's name is 40 hexadecimal digits")?, transfer))
+    Ok((id.parse().map_err(|_| "a transfer's name must be 40 hexadecimal digits")?, transfer))
 }
 
-/// Reads the words after `shard`.
-pub(super) fn shard(words: &[&str]) -> Result<(ShardId, Shard), &'static str> {
+/// Parses the tokens after `shard`.
+pub(super) fn parse_shard(words: &[&str]) -> Result<(ShardId, Shard), &'static str> {
     let [id, "term", term, rest @ ..] = words else {
-        return Err("a shard has a name and its term");
+        return Err("a shard must have a name and a term");
     };
     let (votes, rest) = match rest {
-        ["votes", votes, rest @ ..] => (votes.split(',').map(vote).collect::<Result<_, _>>()?, rest),
+        ["votes", votes, rest @ ..] => (votes.split(',').map(parse_vote).collect::<Result<_, _>>()?, rest),
         _ => (BTreeMap::new(), rest),
     };
     let recorded = match rest {
         [] => None,
-        ["inSync", term, version, copies] => Some(set(parse_epoch(term)?, version, copies)?),
-        _ => return Err("unknown words about a shard"),
+        ["inSync", term, version, copies] => Some(parse_in_sync_set(parse_epoch(term)?, version, copies)?),
+        _ => return Err("unknown shard fields"),
     };
-    let id = id.parse().map_err(|_| "a shard's name is 40 hexadecimal digits")?;
+    let id = id.parse().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
     Ok((id, Shard { term: parse_epoch(term)?, votes, recorded }))
 }
 
-fn vote(word: &str) -> Result<(NodeId, Epoch), &'static str> {
-    let (candidate, epoch) = word.split_once(':').ok_or("a vote is node:epoch")?;
-    Ok((candidate.parse().map_err(|_| "a node's name is 40 hexadecimal digits")?, parse_epoch(epoch)?))
+fn parse_vote(word: &str) -> Result<(NodeId, Epoch), &'static str> {
+    let (candidate, epoch) = word.split_once(':').ok_or("a vote must be node:epoch")?;
+    Ok((candidate.parse().map_err(|_| "a node's name must be 40 hexadecimal digits")?, parse_epoch(epoch)?))
 }
 
-/// Reads the words after `office`.
-pub(super) fn primary_state(words: &[&str]) -> Result<PrimaryState, &'static str> {
+/// Parses the tokens after `office`.
+pub(super) fn parse_primary_state(words: &[&str]) -> Result<PrimaryState, &'static str> {
     let ["term", term, "store", store, "inForce", version, copies, rest @ ..] = words else {
-        return Err("a primary state has its term, a store and an in-sync set");
+        return Err("a primary state must have a term, a store and an in-sync set");
     };
     let term = parse_epoch(term)?;
     let store = match *store {
         "-" => None,
-        store => Some(store.parse().map_err(|_| "a store's name is 40 hexadecimal digits")?),
+        store => Some(store.parse().map_err(|_| "a store's name must be 40 hexadecimal digits")?),
     };
-    let committed = set(term, version, copies)?;
+    let committed = parse_in_sync_set(term, version, copies)?;
     let mut state =
         PrimaryState { term, store, committed, pending: None, inherited: BTreeSet::new(), resigned: false };
     let mut rest = rest;
@@ -155,7 +154,7 @@ pub(super) fn primary_state(words: &[&str]) -> Result<PrimaryState, &'static str
         rest = match rest {
             [] => return Ok(state),
             ["proposed", version, copies, rest @ ..] => {
-                state.pending = Some(set(term, version, copies)?);
+                state.pending = Some(parse_in_sync_set(term, version, copies)?);
                 rest
             }
             ["inherited", copies, rest @ ..] => {
@@ -166,14 +165,14 @@ pub(super) fn primary_state(words: &[&str]) -> Result<PrimaryState, &'static str
                 state.resigned = true;
                 rest
             }
-            _ => return Err("unknown words about a primary state"),
+            _ => return Err("unknown primary state fields"),
         };
     }
 }
 
-fn set(term: Epoch, version: &str, copies: &str) -> Result<InSync, &'static str> {
-    let version = version.parse().map_err(|_| "not a version of an in-sync set")?;
-    Ok(InSync { term, version, copies: parse_list(copies)? })
+fn parse_in_sync_set(term: Epoch, version: &str, copies: &str) -> Result<InSyncSet, &'static str> {
+    let version = version.parse().map_err(|_| "invalid in-sync set version")?;
+    Ok(InSyncSet { term, version, copies: parse_list(copies)? })
 }
 
 fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
@@ -181,10 +180,10 @@ fn parse_list(words: &str) -> Result<BTreeSet<CopyId>, &'static str> {
         return Ok(BTreeSet::new());
     }
     let copies: Result<BTreeSet<CopyId>, _> = words.split(',').map(CopyId::from_str).collect();
-    let copies = copies.map_err(|_| "a copy is node:store")?;
+    let copies = copies.map_err(|_| "a copy must be node:store")?;
     if copies.len() > COPIES_LISTED_MAX { Err("more copies than a shard can have") } else { Ok(copies) }
 }
 
-/// Largest number of copies in a list. The votes for one primary can name more copies than a single set
-/// holds.
+/// Maximum number of copies in a list. The votes for one primary can name more copies than fit in a single
+/// set.
 const COPIES_LISTED_MAX: usize = 4 * IN_SYNC_COPIES_MAX;

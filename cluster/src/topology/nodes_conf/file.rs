@@ -1,5 +1,5 @@
-//! `nodes.conf` on disk, with its [`journal`]. A change is appended to the journal as a record. Now and then
-//! the file is replaced.
+//! `nodes.conf` on disk, with its [`journal`]. Changes are appended to the journal as records, and the file
+//! is replaced periodically.
 
 use std::io;
 use std::io::{Read as _, Write as _};
@@ -11,77 +11,77 @@ use rustidocs_runtime::fs::{self, File, FileExt as _, OpenOptions};
 use rustidocs_runtime::rng;
 use shared::limits::NODES_CONF_JOURNAL_BYTES;
 
-use super::journal::{self, Damaged, RecordPosition};
-use super::{BadNodesConf, parse};
+use super::journal::{self, CorruptRecord, RecordPosition};
+use super::{ParseNodesConfError, parse};
 use crate::topology::Topology;
 
-/// The reason why `nodes.conf` cannot be loaded.
+/// An error loading `nodes.conf`.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error("cannot read {path}: {source}")]
     Read {
         /// The file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The OS error.
         source: io::Error,
     },
-    /// The file is damaged.
+    /// The file is corrupt.
     #[error("{path} is damaged: {source}")]
     Damaged {
         /// The file.
         path: PathBuf,
-        /// The place and the kind of the damage.
-        source: BadNodesConf,
+        /// The location and kind of corruption.
+        source: ParseNodesConfError,
     },
-    /// The journal of the file is damaged.
-    #[error("{path} is damaged at byte {offset}, and what is behind it is newer")]
+    /// The journal is corrupt.
+    #[error("{path} is damaged at byte {offset}, and newer records follow")]
     Journal {
         /// The journal.
         path: PathBuf,
-        /// Byte at which the unreadable record begins.
+        /// Byte offset of the unreadable record.
         offset: usize,
     },
 }
 
-/// The first word of the last line of the file. The number after it names the journal: records of the journal
-/// repeat it. The number is random, because a person may remove the file and leave the journal.
+/// The first token on the file's last line. The number after it identifies the journal and is repeated in
+/// each record. It is random because an operator may delete the file but leave the journal.
 const BASE: &str = "journal";
 
 /// `nodes.conf` and its journal, for the one process that writes them.
 #[derive(Debug)]
 pub struct NodesConf {
     path: PathBuf,
-    /// The end of the journal, where the next record goes. `None`: the file must be replaced first.
-    end: Option<End>,
-    /// Number of texts that were handed over so far.
+    /// The journal's tail, where the next record goes. `None` if the file must be replaced first.
+    end: Option<JournalTail>,
+    /// Number of versions submitted so far.
     texts: u64,
-    /// Number of texts that are durable: each one, or a later one in its place, was synced.
+    /// Number of durable versions: those synced, or superseded by one that was.
     durable: u64,
 }
 
-/// The end of an undamaged journal.
+/// The tail of an intact journal.
 #[derive(Debug)]
-struct End {
+struct JournalTail {
     journal: Arc<Journal>,
     position: RecordPosition,
     offset: usize,
-    /// The number of the text in its last record; 0 without records.
+    /// The version number of the last record, or 0 if there is none.
     last: u64,
 }
 
-/// The file of a journal. Two callers may want to sync it at once, and a failed fsync reports its error to
-/// only one of them.
+/// A journal file. Two callers may sync it concurrently, and a failed fsync reports its error to only one of
+/// them.
 #[derive(Debug)]
 struct Journal {
     file: File,
-    synced: Mutex<Synced>,
+    synced: Mutex<SyncState>,
 }
 
 /// The sync state of a journal.
 #[derive(Debug)]
-enum Synced {
-    /// Everything up to this text is synced.
+enum SyncState {
+    /// Everything up to this version is synced.
     UpTo(u64),
     /// An fsync failed, so the contents on disk are unknown.
     Failed,
@@ -89,17 +89,16 @@ enum Synced {
 
 /// The last record of a journal, which may not be on disk yet. It can be synced without the `NodesConf`.
 #[derive(Debug)]
-pub struct Unsynced {
+pub struct UnsyncedRecord {
     journal: Arc<Journal>,
     text: u64,
 }
 
-impl Unsynced {
+impl UnsyncedRecord {
     /// Syncs the record.
     ///
     /// # Errors
-    /// The error of the operating system. The text must then be written again, with
-    /// [`NodesConf::checkpoint`].
+    /// An OS error. The text must then be rewritten with [`NodesConf::checkpoint`].
     pub fn sync(&self) -> io::Result<()> {
         self.journal.sync(self.text)
     }
@@ -107,68 +106,68 @@ impl Unsynced {
 
 impl Journal {
     fn has_failed(&self) -> bool {
-        matches!(*self.synced.lock(), Synced::Failed)
+        matches!(*self.synced.lock(), SyncState::Failed)
     }
 
     fn sync(&self, text: u64) -> io::Result<()> {
         let mut synced = self.synced.lock();
         match *synced {
-            Synced::UpTo(before) if before >= text => return Ok(()),
-            Synced::UpTo(_) => {}
-            Synced::Failed => return Err(io::Error::other("an earlier fsync has failed")),
+            SyncState::UpTo(before) if before >= text => return Ok(()),
+            SyncState::UpTo(_) => {}
+            SyncState::Failed => return Err(io::Error::other("an earlier fsync has failed")),
         }
         let result = self.file.sync_data();
-        *synced = if result.is_ok() { Synced::UpTo(text) } else { Synced::Failed };
+        *synced = if result.is_ok() { SyncState::UpTo(text) } else { SyncState::Failed };
         result
     }
 }
 
 impl NodesConf {
-    /// A file with this name. It need not exist.
+    /// Creates a handle for `path`, which need not exist.
     pub fn new(path: PathBuf) -> NodesConf {
         NodesConf { path, end: None, texts: 0, durable: 0 }
     }
 
-    /// The name of the file.
+    /// The file's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Writes this text and syncs it. A crash before the return leaves the old text or the new one.
+    /// Writes and syncs `text`. A crash during the call leaves either the old or the new contents.
     ///
     /// # Errors
-    /// The error of the operating system. The old text is then still valid.
+    /// An OS error. The old contents remain valid.
     pub fn save(&mut self, text: &str) -> io::Result<()> {
         self.append(text, true)
     }
 
-    /// Writes this text without syncing it. It survives a crash of the process. It survives a crash of the
-    /// machine once [`NodesConf::unsynced`] is synced.
+    /// Writes `text` without syncing. It survives a process crash, and also a machine crash once
+    /// [`NodesConf::unsynced`] has been synced.
     ///
     /// # Errors
-    /// The error of the operating system. The old text is then still valid.
+    /// An OS error. The old contents remain valid.
     pub fn write(&mut self, text: &str) -> io::Result<()> {
         self.append(text, false)
     }
 
     /// The last record, if it is not known to be synced.
-    pub fn unsynced(&self) -> Option<Unsynced> {
+    pub fn unsynced(&self) -> Option<UnsyncedRecord> {
         let end = self.end.as_ref().filter(|_| self.durable < self.texts)?;
-        Some(Unsynced { journal: Arc::clone(&end.journal), text: self.texts })
+        Some(UnsyncedRecord { journal: Arc::clone(&end.journal), text: self.texts })
     }
 
-    /// Records that this was synced.
-    pub fn synced(&mut self, unsynced: &Unsynced) {
+    /// Marks the record as synced.
+    pub fn mark_synced(&mut self, unsynced: &UnsyncedRecord) {
         self.durable = self.durable.max(unsynced.text);
     }
 
-    /// Number of texts that were handed over so far.
-    pub fn texts(&self) -> u64 {
+    /// Number of versions submitted so far.
+    pub fn written_versions(&self) -> u64 {
         self.texts
     }
 
-    /// Number of texts that were synced, each one or a later one in its place.
-    pub fn durable(&self) -> u64 {
+    /// Number of versions synced, or superseded by one that was.
+    pub fn durable_versions(&self) -> u64 {
         self.durable
     }
 
@@ -179,9 +178,9 @@ impl NodesConf {
                     self.end = Some(end);
                     return Ok(());
                 }
-                // The next journal uses the space of this one again.
+                // The next journal reuses this one's space.
                 Ok(false) => self.end = Some(end),
-                // After a failed fsync nothing is added to this journal. The next one is a new file.
+                // Never append to a journal after a failed fsync. The next one gets a new file.
                 Err(error) => tracing::warn!(%error, "cannot write the journal of nodes.conf"),
             }
         }
@@ -189,12 +188,12 @@ impl NodesConf {
     }
 
     /// Adds a record. Returns `false` if there is no room for it.
-    fn append_to(&mut self, end: &mut End, text: &str, sync: bool) -> io::Result<bool> {
+    fn append_to(&mut self, end: &mut JournalTail, text: &str, sync: bool) -> io::Result<bool> {
         let Some(record) = journal::encode(end.position, text) else { return Ok(false) };
         if end.offset + record.len() > NODES_CONF_JOURNAL_BYTES {
             return Ok(false);
         }
-        // An incomplete record must be the last one, so the one before is synced first.
+        // Only the last record may be incomplete, so sync the previous one first.
         end.journal.sync(end.last)?;
         end.journal.file.write_all_at(&record, end.offset as u64)?;
         self.texts += 1;
@@ -208,15 +207,15 @@ impl NodesConf {
         Ok(true)
     }
 
-    /// True if the file itself has the last text.
+    /// True if the main file has the latest version.
     pub fn is_checkpointed(&self) -> bool {
         self.end.as_ref().is_none_or(|end| end.position.number == 0)
     }
 
-    /// Writes this text into the file itself (a checkpoint).
+    /// Writes `text` to the main file (a checkpoint).
     ///
     /// # Errors
-    /// The error of the operating system. The old text is then still valid.
+    /// An OS error. The old contents remain valid.
     pub fn checkpoint(&mut self, text: &str) -> io::Result<()> {
         let usable = self.end.take().map(|end| end.journal).filter(|journal| !journal.has_failed());
         let base = rng::random_u64();
@@ -225,11 +224,11 @@ impl NodesConf {
         self.durable = self.texts;
         let journal = match usable {
             Some(journal) => Ok(journal),
-            None => make(&journal_path(&self.path), self.texts).map(Arc::new),
+            None => create_journal(&journal_path(&self.path), self.texts).map(Arc::new),
         };
         self.end = match journal {
             Ok(journal) => {
-                Some(End { journal, position: RecordPosition { base, number: 0 }, offset: 0, last: 0 })
+                Some(JournalTail { journal, position: RecordPosition { base, number: 0 }, offset: 0, last: 0 })
             }
             Err(error) => {
                 // The text itself is saved. Only the journal is missing.
@@ -242,22 +241,22 @@ impl NodesConf {
 }
 
 fn journal_path(nodes_conf: &Path) -> PathBuf {
-    beside(nodes_conf, ".journal")
+    append_extension(nodes_conf, ".journal")
 }
 
-/// The path with an extension added to its name.
-fn beside(path: &Path, extension: &str) -> PathBuf {
+/// Appends an extension to the path's file name.
+fn append_extension(path: &Path, extension: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(extension);
     PathBuf::from(name)
 }
 
-/// Reads the file and its journal. Returns `None` if there is no file, or an empty one, which an interrupted
-/// first start of Redis leaves. A journal without its file is ignored.
+/// Loads the file and its journal. Returns `None` if the file is missing or empty, as Redis leaves it when
+/// its first start is interrupted. An orphaned journal is ignored.
 ///
 /// # Errors
-/// The file exists, but is unreadable or damaged. A node that forgot its name and its slots must not join
-/// under another name.
+/// The file exists but is unreadable or corrupt. A node that has lost its id and slots must not rejoin under
+/// a new id.
 pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
     let text = match fs::read_to_string(path) {
         Ok(text) => text,
@@ -273,14 +272,14 @@ pub fn load(path: &Path) -> Result<Option<Topology>, LoadError> {
         None => Vec::new(),
     };
     let newest = journal::last(&bytes, base.unwrap_or_default())
-        .map_err(|Damaged(offset)| LoadError::Journal { path: journal_path(path), offset })?;
+        .map_err(|CorruptRecord(offset)| LoadError::Journal { path: journal_path(path), offset })?;
     parse(newest.unwrap_or(text))
         .map(Some)
         .map_err(|source| LoadError::Damaged { path: path.to_owned(), source })
 }
 
-/// Splits the text into the part before its last line and the journal's number in that line. Files of Redis
-/// have no number, and neither has a file whose end was cut off.
+/// Splits off the last line, returning the preceding text and the journal number. Redis files and truncated
+/// files have no number.
 fn split_base(text: &str) -> (&str, Option<u64>) {
     let begin = text.trim_end_matches('\n').rfind('\n').map_or(0, |end| end + 1);
     let number = text[begin..].trim_end().strip_prefix(BASE).and_then(|word| word.strip_prefix(' '));
@@ -290,7 +289,7 @@ fn split_base(text: &str) -> (&str, Option<u64>) {
     }
 }
 
-/// The bytes of the journal; none if there is no journal.
+/// Reads the journal. A missing one reads as empty.
 fn read_journal(path: &Path) -> Result<Vec<u8>, LoadError> {
     let file = match File::open(path) {
         Ok(file) => file,
@@ -304,27 +303,26 @@ fn read_journal(path: &Path) -> Result<Vec<u8>, LoadError> {
     }
 }
 
-/// Creates a journal without records, at its full length. A write into space that is already allocated syncs
-/// faster.
-fn make(path: &Path, text: u64) -> io::Result<Journal> {
+/// Creates an empty journal, preallocated to its full size because writes to allocated space sync faster.
+fn create_journal(path: &Path, text: u64) -> io::Result<Journal> {
     let journal = OpenOptions::new().write(true).create(true).truncate(true).open(path)?;
     journal.write_all_at(&vec![0; NODES_CONF_JOURNAL_BYTES], 0)?;
     journal.sync_all()?;
-    fs::sync_dir(folder_of(path))?;
-    Ok(Journal { file: journal, synced: Mutex::new(Synced::UpTo(text)) })
+    fs::sync_dir(parent_dir(path))?;
+    Ok(Journal { file: journal, synced: Mutex::new(SyncState::UpTo(text)) })
 }
 
 /// Replaces the file with this text.
 fn replace(path: &Path, text: &str) -> io::Result<()> {
-    let new = beside(path, ".new");
+    let new = append_extension(path, ".new");
     let mut file = File::create(&new)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
     fs::rename(&new, path)?;
-    fs::sync_dir(folder_of(path))
+    fs::sync_dir(parent_dir(path))
 }
 
-fn folder_of(path: &Path) -> &Path {
+fn parent_dir(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
@@ -336,14 +334,14 @@ mod tests {
     use crate::topology::tests::three_nodes;
     use shared::epoch::Epoch;
 
-    /// A folder for one test, removed when dropped.
-    struct Folder(PathBuf);
+    /// A per-test directory, removed on drop.
+    struct TestDir(PathBuf);
 
-    impl Folder {
-        fn new(name: &str) -> Folder {
+    impl TestDir {
+        fn new(name: &str) -> TestDir {
             let folder = std::env::temp_dir().join(format!("nodes-conf-{name}-{}", std::process::id()));
             fs::create_dir_all(&folder).unwrap();
-            Folder(folder)
+            TestDir(folder)
         }
 
         fn file(&self) -> PathBuf {
@@ -354,19 +352,19 @@ mod tests {
             journal_path(&self.file())
         }
 
-        /// The epoch that a start would load.
+        /// The epoch that would be loaded at startup.
         fn epoch(&self) -> u64 {
             load(&self.file()).unwrap().unwrap().current_epoch.0
         }
     }
 
-    impl Drop for Folder {
+    impl Drop for TestDir {
         fn drop(&mut self) {
             let _ = fs::remove_dir_all(&self.0);
         }
     }
 
-    /// A text with this epoch, which is far above the epochs of the three nodes.
+    /// File contents with the given epoch, which is far above those of the three nodes.
     fn text(epoch: u64) -> String {
         let mut topology = three_nodes();
         topology.current_epoch = Epoch(epoch);
@@ -374,8 +372,8 @@ mod tests {
     }
 
     #[test]
-    fn what_was_saved_last_is_loaded_and_a_missing_file_is_none() {
-        let folder = Folder::new("saved");
+    fn loads_last_save_and_missing_file_is_none() {
+        let folder = TestDir::new("saved");
         assert!(load(&folder.file()).unwrap().is_none());
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..400 {
@@ -387,8 +385,8 @@ mod tests {
     }
 
     #[test]
-    fn after_a_checkpoint_the_file_itself_has_the_text() {
-        let folder = Folder::new("checkpoint");
+    fn checkpoint_writes_main_file() {
+        let folder = TestDir::new("checkpoint");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&text(100)).unwrap();
         assert!(conf.is_checkpointed());
@@ -401,39 +399,39 @@ mod tests {
     }
 
     #[test]
-    fn a_text_survives_a_crash_of_the_process_at_once_and_of_the_machine_when_it_is_synced() {
-        let folder = Folder::new("unsynced");
+    fn write_survives_process_crash_and_sync_survives_machine_crash() {
+        let folder = TestDir::new("unsynced");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&text(100)).unwrap();
         assert!(conf.unsynced().is_none());
         conf.write(&text(101)).unwrap();
-        assert_eq!((folder.epoch(), conf.texts() - conf.durable()), (101, 1));
+        assert_eq!((folder.epoch(), conf.written_versions() - conf.durable_versions()), (101, 1));
         let unsynced = conf.unsynced().unwrap();
         unsynced.sync().unwrap();
-        conf.synced(&unsynced);
-        assert!(conf.unsynced().is_none() && conf.durable() == conf.texts());
-        // A save also syncs everything that was written before.
+        conf.mark_synced(&unsynced);
+        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
+        // A save also syncs all earlier writes.
         conf.write(&text(102)).unwrap();
         conf.save(&text(103)).unwrap();
-        assert!(conf.unsynced().is_none() && conf.durable() == conf.texts());
-        // A replacement does the same, and an older sync does not undo it.
+        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
+        // So does replacing the file, and a stale sync does not undo that.
         conf.write(&text(104)).unwrap();
         let unsynced = conf.unsynced().unwrap();
         conf.checkpoint(&text(104)).unwrap();
-        conf.synced(&unsynced);
-        assert!(conf.unsynced().is_none() && conf.durable() == conf.texts());
+        conf.mark_synced(&unsynced);
+        assert!(conf.unsynced().is_none() && conf.durable_versions() == conf.written_versions());
     }
 
     #[test]
-    fn no_record_is_written_behind_one_that_may_not_be_on_the_disk() {
-        let folder = Folder::new("behind");
+    fn never_appends_after_unsynced_record() {
+        let folder = TestDir::new("behind");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&text(100)).unwrap();
         for way in [NodesConf::save, NodesConf::write] {
             conf.write(&text(101)).unwrap();
             let before = fs::read(folder.journal()).unwrap();
-            // An fsync that another caller began fails.
-            *conf.unsynced().unwrap().journal.synced.lock() = Synced::Failed;
+            // Another caller's fsync fails.
+            *conf.unsynced().unwrap().journal.synced.lock() = SyncState::Failed;
             way(&mut conf, &text(102)).unwrap();
             assert!(fs::read_to_string(folder.file()).unwrap().contains("currentEpoch 102 "));
             assert_ne!(fs::read(folder.journal()).unwrap(), before, "the journal is a new one");
@@ -442,8 +440,8 @@ mod tests {
     }
 
     #[test]
-    fn records_of_before_a_replacement_do_not_come_back() {
-        let folder = Folder::new("replaced");
+    fn records_from_before_checkpoint_are_ignored() {
+        let folder = TestDir::new("replaced");
         let mut conf = NodesConf::new(folder.file());
         conf.save(&text(100)).unwrap();
         conf.save(&text(200)).unwrap();
@@ -452,7 +450,7 @@ mod tests {
         conf.checkpoint(&text(150)).unwrap();
         assert_eq!(fs::read(folder.journal()).unwrap(), old);
         assert_eq!(folder.epoch(), 150);
-        // A person removes the file to get a new node, and leaves the journal.
+        // An operator deletes the file to reset the node, but leaves the journal.
         fs::remove_file(folder.file()).unwrap();
         assert!(load(&folder.file()).unwrap().is_none());
         NodesConf::new(folder.file()).save(&text(101)).unwrap();
@@ -461,8 +459,8 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_end_is_dropped_and_damage_before_it_is_named() {
-        let folder = Folder::new("torn");
+    fn torn_tail_is_dropped_and_earlier_corruption_is_reported() {
+        let folder = TestDir::new("torn");
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..104 {
             conf.save(&text(epoch)).unwrap();
@@ -481,8 +479,8 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_that_cannot_be_made_is_done_without() {
-        let folder = Folder::new("without");
+    fn saves_even_if_journal_cannot_be_created() {
+        let folder = TestDir::new("without");
         fs::create_dir(folder.journal()).unwrap();
         let mut conf = NodesConf::new(folder.file());
         for epoch in 100..103 {
@@ -492,15 +490,15 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_a_number_is_loaded_as_redis_writes_it() {
-        let folder = Folder::new("redis");
+    fn loads_redis_file_without_journal_number() {
+        let folder = TestDir::new("redis");
         fs::write(folder.file(), text(100)).unwrap();
         assert_eq!(folder.epoch(), 100);
     }
 
     #[test]
-    fn a_damaged_file_is_named() {
-        let folder = Folder::new("damaged");
+    fn error_names_corrupt_file() {
+        let folder = TestDir::new("damaged");
         fs::write(folder.file(), "nonsense").unwrap();
         let error = load(&folder.file()).unwrap_err().to_string();
         assert!(error.contains("nodes.conf is damaged: line 1"), "{error}");

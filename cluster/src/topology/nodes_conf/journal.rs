@@ -1,9 +1,9 @@
-//! `nodes.conf.journal`: the changes since `nodes.conf` was last replaced. Writing one sector in place and
-//! syncing it costs a fifth of replacing a file.
+//! `nodes.conf.journal`: changes since `nodes.conf` was last replaced. Overwriting and syncing one sector
+//! costs a fifth as much as replacing a file.
 //!
-//! The file has a fixed length, and is written from its beginning again after each replacement. Each record
-//! holds the whole text, so only the last one is needed. Each record begins at a sector of its own, so a torn
-//! write never damages an older record:
+//! The file has a fixed size and is rewritten from the start after each replacement. Each record holds the
+//! full text, so only the last one matters. Records are sector-aligned, so a torn write never corrupts an
+//! older one:
 //!
 //! ```text
 //! "nodeconf"  8 bytes
@@ -15,12 +15,12 @@
 //! zeros up to the next sector
 //! ```
 //!
-//! Records with another base are old, and are ignored. The last record may be torn, because nobody was told
-//! that it was saved. A damaged record before a good one is an error.
+//! Records with a different base are stale and ignored. The last record may be torn, since it was never
+//! acknowledged. A corrupt record followed by a valid one is an error.
 
 use std::ops::Range;
 
-/// Length of a sector, bytes. The disk writes a sector completely or not at all.
+/// Sector size in bytes. The disk writes a sector atomically.
 const SECTOR_BYTES: usize = 512;
 
 const MAGIC: &[u8; 8] = b"nodeconf";
@@ -30,7 +30,7 @@ const LENGTH: Range<usize> = 20..24;
 const CRC: Range<usize> = 24..28;
 const HEAD_BYTES: usize = CRC.end;
 
-/// The position of a record: the base that it follows, and its number.
+/// A record's position: its base and sequence number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordPosition {
     /// The base: the number in the last line of its `nodes.conf`.
@@ -39,9 +39,9 @@ pub struct RecordPosition {
     pub number: u32,
 }
 
-/// Damage at this byte: an incomplete record with later ones behind it.
+/// Corruption at this byte offset: an incomplete record followed by later ones.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Damaged(pub usize);
+pub struct CorruptRecord(pub usize);
 
 /// Encodes one record. Returns `None` if the text is too long.
 pub fn encode(position: RecordPosition, text: &str) -> Option<Vec<u8>> {
@@ -57,11 +57,11 @@ pub fn encode(position: RecordPosition, text: &str) -> Option<Vec<u8>> {
     Some(record)
 }
 
-/// The text of the last record that follows this base; `None` if there is none.
+/// Returns the text of the last record for this base, if any.
 ///
 /// # Errors
-/// The byte at which a damaged record begins that is not the last one.
-pub fn last(journal: &[u8], base: u64) -> Result<Option<&str>, Damaged> {
+/// The byte offset of a corrupt record other than the last.
+pub fn last(journal: &[u8], base: u64) -> Result<Option<&str>, CorruptRecord> {
     let (mut last, mut at, mut number) = (None, 0, 0);
     while let Some((text, bytes)) =
         decode(&journal[at..], |position| position == RecordPosition { base, number })
@@ -72,13 +72,13 @@ pub fn last(journal: &[u8], base: u64) -> Result<Option<&str>, Damaged> {
     let later = |position: RecordPosition| position.base == base && position.number >= number;
     let behind = (at..journal.len()).step_by(SECTOR_BYTES);
     if behind.into_iter().any(|sector| decode(&journal[sector..], later).is_some()) {
-        return Err(Damaged(at));
+        return Err(CorruptRecord(at));
     }
     Ok(last)
 }
 
-/// Decodes the record that begins here, if it is complete and its position is wanted. Returns its text and
-/// its length in the file, bytes.
+/// Decodes the leading record if it is complete and `wanted` accepts its position. Returns its text and
+/// on-disk size in bytes.
 fn decode(bytes: &[u8], wanted: impl Fn(RecordPosition) -> bool) -> Option<(&str, usize)> {
     let (head, rest) = bytes.split_at_checked(HEAD_BYTES)?;
     let number = |at: Range<usize>| head[at].try_into().map(u32::from_le_bytes).ok();
@@ -118,7 +118,7 @@ mod tests {
         records.chain([0; 4 * SECTOR_BYTES]).collect()
     }
 
-    /// Some texts of up to 1,500 letters. Each repeats a few letters, which is quick to make.
+    /// Strings of up to 1,500 characters. Each repeats a short pattern, which is fast to generate.
     fn texts(least: usize) -> impl Strategy<Value = Vec<String>> {
         let text = ("[a-z\n]{1,9}", 0..1_500_usize)
             .prop_map(|(letters, length)| letters.chars().cycle().take(length).collect());
@@ -126,13 +126,13 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_journal_says_nothing() {
+    fn empty_journal_has_no_records() {
         assert_eq!(last(&[], BASE_NUMBER), Ok(None));
         assert_eq!(last(&[0; 3 * SECTOR_BYTES], BASE_NUMBER), Ok(None));
     }
 
     #[test]
-    fn records_of_another_base_count_for_nothing() {
+    fn records_with_different_base_are_ignored() {
         let mut bytes = journal(&["old".into(), "older".into(), "oldest".into()]);
         assert_eq!(last(&bytes, BASE_NUMBER + 1), Ok(None));
         let new = encode(RecordPosition { base: BASE_NUMBER + 1, number: 0 }, "new").unwrap();
@@ -141,24 +141,24 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_record_in_front_of_a_whole_one_is_damage() {
+    fn missing_record_before_intact_one_is_corruption() {
         let mut bytes = journal(&["one".into(), "two".into(), "three".into()]);
         bytes[SECTOR_BYTES..2 * SECTOR_BYTES].fill(0);
-        assert_eq!(last(&bytes, BASE_NUMBER), Err(Damaged(SECTOR_BYTES)));
+        assert_eq!(last(&bytes, BASE_NUMBER), Err(CorruptRecord(SECTOR_BYTES)));
     }
 
     proptest! {
         #[test]
-        fn the_last_record_is_what_counts(texts in texts(1)) {
+        fn last_record_wins(texts in texts(1)) {
             let bytes = journal(&texts);
             prop_assert_eq!(last(&bytes, BASE_NUMBER), Ok(texts.last().map(String::as_str)));
         }
 
         #[test]
-        fn a_torn_last_record_is_dropped(texts in texts(1), torn in any::<prop::sample::Index>()) {
+        fn torn_last_record_is_dropped(texts in texts(1), torn in any::<prop::sample::Index>()) {
             let whole = journal(&texts[..texts.len() - 1]).len() - 4 * SECTOR_BYTES;
             let mut bytes = journal(&texts);
-            // The rest of the record is not written yet. There are zeros, or bytes of an older record.
+            // The rest of the record is still unwritten: zeros, or leftovers from an older record.
             let end = whole + HEAD_BYTES + texts[texts.len() - 1].len();
             let cut = whole + torn.index(end - whole);
             bytes[cut..end].iter_mut().for_each(|byte| *byte = !*byte);
@@ -167,7 +167,7 @@ mod tests {
         }
 
         #[test]
-        fn a_flipped_bit_before_the_last_record_is_damage(
+        fn bit_flip_before_last_record_is_corruption(
             texts in texts(2),
             place in any::<prop::sample::Index>(),
             bit in 0..8_u8,
@@ -181,11 +181,11 @@ mod tests {
             let hit = place.index(texts.len() - 1);
             let at = ends[hit] + place.index(HEAD_BYTES + texts[hit].len());
             bytes[at] ^= 1_u8 << bit;
-            prop_assert_eq!(last(&bytes, BASE_NUMBER), Err(Damaged(ends[hit])));
+            prop_assert_eq!(last(&bytes, BASE_NUMBER), Err(CorruptRecord(ends[hit])));
         }
 
         #[test]
-        fn garbage_is_read_without_panic(
+        fn garbage_input_does_not_panic(
             mut bytes in proptest::collection::vec(any::<u8>(), 0..4096),
             heads in proptest::collection::vec((0..8_usize, any::<u32>(), any::<u32>()), 0..8),
         ) {

@@ -1,13 +1,13 @@
-//! `nodes.conf`: the facts that a node must not forget, in the text format of Redis.
+//! `nodes.conf`: a node's persistent state, in Redis's text format.
 //!
-//! Each node has one line in the form of `CLUSTER NODES`. Then comes `vars currentEpoch N lastVoteEpoch N`.
-//! Our own lines follow: one for each shard with records, one for each unfinished transfer of slots, and one
-//! for the state of a primary. Nodes in handshake are left out, because their names are temporary.
+//! There is one line per node in `CLUSTER NODES` format, then `vars currentEpoch N lastVoteEpoch N`. Our
+//! extensions follow: one line per shard with records, one per unfinished slot transfer, and one for the
+//! primary state. Nodes in handshake are omitted because their ids are temporary.
 //!
-//! - [`parse`]: reads the text. It is strict: a damaged file stops the start.
-//! - [`extensions`]: our own lines about shards and transfers.
-//! - [`file`]: the file on disk. It is synced before the node says anything that depends on it. Its last
-//!   line, `journal NUMBER`, names its journal.
+//! - [`parse`]: the parser. It is strict: a corrupt file aborts startup.
+//! - [`extensions`]: our extra lines for shards and transfers.
+//! - [`file`]: the file on disk, synced before the node sends anything that depends on it. Its last line,
+//!   `journal NUMBER`, identifies its journal.
 //! - [`journal`]: the changes since the file was replaced. The file is replaced when the journal is a second
 //!   old.
 
@@ -19,27 +19,27 @@ pub mod parse;
 use super::Topology;
 use super::describe::{self, WallClock};
 
-pub use parse::{BadNodesConf, parse};
+pub use parse::{ParseNodesConfError, parse};
 
-/// Writes the text of the file.
+/// Renders the file contents.
 pub fn render(topology: &Topology, clock: WallClock) -> String {
     #[cfg(feature = "sim")]
-    if rustidocs_runtime::sim::strikes("vote-not-persisted") {
-        return rendered(&forgetful(topology), clock);
+    if rustidocs_runtime::sim::trigger_bug("vote-not-persisted") {
+        return render_lines(&without_votes(topology), clock);
     }
-    rendered(topology, clock)
+    render_lines(topology, clock)
 }
 
-/// A planted fault: the votes are missing in the file.
+/// An injected bug: votes are omitted from the file.
 #[cfg(feature = "sim")]
-fn forgetful(topology: &Topology) -> Topology {
+fn without_votes(topology: &Topology) -> Topology {
     let mut topology = topology.clone();
     topology.last_vote_epoch = shared::epoch::Epoch::default();
-    topology.forget_votes(None);
+    topology.clear_votes(None);
     topology
 }
 
-fn rendered(topology: &Topology, clock: WallClock) -> String {
+fn render_lines(topology: &Topology, clock: WallClock) -> String {
     let mut text = describe::nodes_with_shards(topology, clock);
     text.push_str(&format!(
         "vars currentEpoch {} lastVoteEpoch {}\n",

@@ -1,4 +1,4 @@
-//! Parser of `nodes.conf`.
+//! The `nodes.conf` parser.
 
 use std::collections::BTreeMap;
 
@@ -10,18 +10,18 @@ use shared::slot_set::SlotSet;
 
 use super::extensions;
 use crate::topology::{
-    Address, Health, Hostname, Member, Moment, Moves, PrimaryState, ShardId, Stage, Topology, Transfers,
+    Address, Health, Hostname, Member, Moment, SlotMoves, PrimaryState, ShardId, JoinStage, Topology, Transfers,
 };
 
-/// The reason why a text is not a valid `nodes.conf`.
+/// An error parsing `nodes.conf`.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum BadNodesConf {
-    /// A line has no valid form.
+pub enum ParseNodesConfError {
+    /// A line is malformed.
     #[error("line {line}: {what}")]
     Line {
-        /// Its number, from 1.
+        /// The 1-based line number.
         line: usize,
-        /// The fault.
+        /// The problem.
         what: &'static str,
     },
     /// The lines contradict each other.
@@ -29,60 +29,60 @@ pub enum BadNodesConf {
     Whole(&'static str),
 }
 
-/// One parsed line, not yet compared with the others.
-struct Parsed {
+/// A parsed line, not yet checked against the others.
+struct ParsedNode {
     member: Member,
     slots: SlotSet,
-    moves: Moves,
+    moves: SlotMoves,
     myself: bool,
 }
 
-/// Reads the text of a `nodes.conf`.
+/// Parses the contents of `nodes.conf`.
 ///
 /// # Errors
 /// - A line that neither Redis 7.0 nor this node would write.
-/// - Two nodes with the same name or the same slot.
+/// - Two nodes with the same id or the same slot.
 /// - No `myself`, or more than one.
 /// - A replica with slots.
-pub fn parse(text: &str) -> Result<Topology, BadNodesConf> {
-    let mut nodes: Vec<Parsed> = Vec::new();
+pub fn parse(text: &str) -> Result<Topology, ParseNodesConfError> {
+    let mut nodes: Vec<ParsedNode> = Vec::new();
     let (mut shards, mut state, mut epochs, mut log_term) = (BTreeMap::new(), None, None, None);
-    let (mut transfers, mut moves) = (Transfers::new(), Moves::default());
+    let (mut transfers, mut moves) = (Transfers::new(), SlotMoves::default());
     for (index, line) in text.lines().enumerate() {
-        let at_line = |what| BadNodesConf::Line { line: index + 1, what };
+        let at_line = |what| ParseNodesConfError::Line { line: index + 1, what };
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
         match words.as_slice() {
             [] => {}
             ["shard", words @ ..] => {
-                let (id, shard) = extensions::shard(words).map_err(at_line)?;
+                let (id, shard) = extensions::parse_shard(words).map_err(at_line)?;
                 if shards.insert(id, shard).is_some() {
-                    return Err(at_line("a shard twice"));
+                    return Err(at_line("duplicate shard"));
                 }
             }
             ["log", "term", term] => log_term = Some(parse_epoch(term).map_err(at_line)?),
             ["giving" | "taking" | "claiming" | "taken", ..] => {
-                let (id, transfer) = extensions::transfer(&words).map_err(at_line)?;
+                let (id, transfer) = extensions::parse_transfer(&words).map_err(at_line)?;
                 if transfers.len() >= TRANSFERS_RECORDED_MAX || transfers.insert(id, transfer).is_some() {
-                    return Err(at_line("a transfer twice, or too many"));
+                    return Err(at_line("duplicate transfer, or too many transfers"));
                 }
             }
-            ["moves", words @ ..] => moves = extensions::moves(words).map_err(at_line)?,
+            ["moves", words @ ..] => moves = extensions::parse_moves(words).map_err(at_line)?,
             ["office", words @ ..] => {
-                if state.replace(extensions::primary_state(words).map_err(at_line)?).is_some() {
-                    return Err(at_line("a second line about the primary state"));
+                if state.replace(extensions::parse_primary_state(words).map_err(at_line)?).is_some() {
+                    return Err(at_line("duplicate primary state line"));
                 }
             }
             ["vars", vars @ ..] => epochs = Some(parse_vars(vars).map_err(at_line)?),
             words => nodes.push(parse_node(words).map_err(at_line)?),
         }
     }
-    let (current_epoch, last_vote_epoch) = epochs.ok_or(BadNodesConf::Whole("there is no line vars"))?;
+    let (current_epoch, last_vote_epoch) = epochs.ok_or(ParseNodesConfError::Whole("missing vars line"))?;
     let mut topology = assemble(nodes)?;
     topology.last_vote_epoch = last_vote_epoch;
     topology.current_epoch = current_epoch;
     topology.current_epoch = topology.highest_epoch();
     if topology.me().primary.is_some() && state.is_some() {
-        return Err(BadNodesConf::Whole("a replica has no primary state"));
+        return Err(ParseNodesConfError::Whole("a replica cannot have a primary state"));
     }
     topology.me_mut().term = state.as_ref().map_or(Epoch::default(), |state: &PrimaryState| state.term);
     topology.primary_state = state;
@@ -93,41 +93,41 @@ pub fn parse(text: &str) -> Result<Topology, BadNodesConf> {
     Ok(topology)
 }
 
-fn assemble(nodes: Vec<Parsed>) -> Result<Topology, BadNodesConf> {
+fn assemble(nodes: Vec<ParsedNode>) -> Result<Topology, ParseNodesConfError> {
     if nodes.len() > CLUSTER_NODES_MAX {
-        return Err(BadNodesConf::Whole("more nodes than a cluster can have"));
+        return Err(ParseNodesConfError::Whole("more nodes than a cluster can have"));
     }
     let mut mine = nodes.iter().filter(|n| n.myself);
     let (Some(me), None) = (mine.next(), mine.next()) else {
-        return Err(BadNodesConf::Whole("exactly one node is myself"));
+        return Err(ParseNodesConfError::Whole("exactly one node must be flagged myself"));
     };
-    let address = me.member.address.ok_or(BadNodesConf::Whole("myself has no address"))?;
+    let address = me.member.address.ok_or(ParseNodesConfError::Whole("the node flagged myself has no address"))?;
     let mut topology = Topology::new(me.member.id, address);
     topology.me_mut().config_epoch = me.member.config_epoch;
     topology.me_mut().shard = me.member.shard;
     topology.me_mut().primary = me.member.primary;
     let my_id = me.member.id;
-    for Parsed { member, slots, moves, myself } in nodes {
+    for ParsedNode { member, slots, moves, myself } in nodes {
         let id = member.id;
         if myself {
             topology.moves = moves;
         }
         if !myself {
             if topology.member(id).is_some() {
-                return Err(BadNodesConf::Whole("two nodes with one name"));
+                return Err(ParseNodesConfError::Whole("duplicate node name"));
             }
             topology.insert(member);
         }
         for slot in slots.iter() {
             if topology.owner(slot).is_some() {
-                return Err(BadNodesConf::Whole("two nodes own one slot"));
+                return Err(ParseNodesConfError::Whole("two nodes own the same slot"));
             }
             topology.assign(slot, if myself { my_id } else { id });
         }
     }
     let is_mine = |slot: &Slot| topology.me().slots().contains(*slot);
     if !topology.moves.migrating.keys().all(is_mine) || topology.moves.importing.keys().any(is_mine) {
-        return Err(BadNodesConf::Whole("a slot migrates from where it is not, or is imported where it is"));
+        return Err(ParseNodesConfError::Whole("a migrating slot is not owned by this node, or an importing slot already is"));
     }
     Ok(topology)
 }
@@ -138,7 +138,7 @@ fn parse_vars(words: &[&str]) -> Result<(Epoch, Epoch), &'static str> {
         match pair {
             ["currentEpoch", value] => epochs.0 = parse_epoch(value)?,
             ["lastVoteEpoch", value] => epochs.1 = parse_epoch(value)?,
-            _ => return Err("vars are currentEpoch and lastVoteEpoch"),
+            _ => return Err("vars must be currentEpoch and lastVoteEpoch"),
         }
     }
     Ok(epochs)
@@ -147,23 +147,23 @@ fn parse_vars(words: &[&str]) -> Result<(Epoch, Epoch), &'static str> {
 pub(super) fn parse_epoch(word: &str) -> Result<Epoch, &'static str> {
     match word.parse() {
         Ok(number) if number <= EPOCH_MAX => Ok(Epoch(number)),
-        _ => Err("not an epoch"),
+        _ => Err("invalid epoch"),
     }
 }
 
-fn parse_node(words: &[&str]) -> Result<Parsed, &'static str> {
+fn parse_node(words: &[&str]) -> Result<ParsedNode, &'static str> {
     let [id, address, flags, primary, _ping, _pong, epoch, _link, slots @ ..] = words else {
-        return Err("a node has at least eight words");
+        return Err("a node line must have at least eight fields");
     };
-    let id: NodeId = id.parse().map_err(|_| "a node's name is 40 hexadecimal digits")?;
+    let id: NodeId = id.parse().map_err(|_| "a node's name must be 40 hexadecimal digits")?;
     let (address, hostname, shard) = parse_address(address)?;
-    let mut member = Member::new(id, Some(address), Stage::Joined);
+    let mut member = Member::new(id, Some(address), JoinStage::Joined);
     member.hostname = hostname;
     member.primary = match *primary {
         "-" => None,
-        primary => Some(primary.parse().map_err(|_| "a primary's name is 40 hexadecimal digits")?),
+        primary => Some(primary.parse().map_err(|_| "a primary's name must be 40 hexadecimal digits")?),
     };
-    // A file without shard names comes from Redis 7.0 or older.
+    // Files without shard ids come from Redis 7.0 or older.
     member.shard = shard.unwrap_or(ShardId(member.primary.unwrap_or(id)));
     member.config_epoch = parse_epoch(epoch)?;
     let mut myself = false;
@@ -172,26 +172,26 @@ fn parse_node(words: &[&str]) -> Result<Parsed, &'static str> {
             "myself" => myself = true,
             "noflags" | "nofailover" => {}
             "master" | "slave" if (flag == "slave") != member.primary.is_some() => {
-                return Err("a replica names its primary, and a primary names none");
+                return Err("a replica must specify a primary, and a primary must not");
             }
             "master" | "slave" => {}
             "fail?" => member.health = Health::Suspected,
             "fail" => member.health = Health::Failed { since: Moment::default() },
             "noaddr" => member.address = None,
-            _ => return Err("an unknown flag"),
+            _ => return Err("unknown flag"),
         }
     }
     let (moves, slots): (Vec<&str>, Vec<&str>) = slots.iter().partition(|word| word.starts_with('['));
-    let mut moving = Moves::default();
+    let mut moving = SlotMoves::default();
     if !myself && !moves.is_empty() {
-        return Err("slots on the move are told of myself only");
+        return Err("only the node flagged myself can list migrating slots");
     }
     moves.into_iter().try_for_each(|word| moving.read(word))?;
     let slots = parse_slots(&slots)?;
     if member.primary.is_some() && !slots.is_empty() {
-        return Err("a replica owns no slots");
+        return Err("a replica cannot own slots");
     }
-    Ok(Parsed { member, slots, moves: moving, myself })
+    Ok(ParsedNode { member, slots, moves: moving, myself })
 }
 
 /// Parses `ip:port@bus-port`, then optionally `,hostname`, `,shard-id=ID` and `,tls-port=PORT`. The IP is
@@ -204,7 +204,7 @@ fn parse_address(word: &str) -> Result<(Address, Hostname, Option<ShardId>), &'s
     let hostname = hostname.parse().map_err(|_| "not a hostname")?;
     let field = |name: &str| parts.clone().find_map(|part| part.strip_prefix(name));
     let (shard, tls_port) = (field("shard-id="), field("tls-port=").unwrap_or("0"));
-    let shard = shard.map(str::parse).transpose().map_err(|_| "a shard's name is 40 hexadecimal digits")?;
+    let shard = shard.map(str::parse).transpose().map_err(|_| "a shard's name must be 40 hexadecimal digits")?;
     let (client, bus_port) = word.split_once('@').ok_or(WHAT)?;
     let (ip, client_port) = client.rsplit_once(':').ok_or(WHAT)?;
     let ip = if ip.is_empty() { None } else { Some(ip.parse().map_err(|_| WHAT)?) };
@@ -222,7 +222,7 @@ fn parse_slots(words: &[&str]) -> Result<SlotSet, &'static str> {
         let (first, last) = (number(first)?, number(last)?);
         for slot in (first.number()..=last.number()).filter_map(Slot::new) {
             if !slots.insert(slot) {
-                return Err("a slot twice in one line");
+                return Err("duplicate slot on one line");
             }
         }
     }
@@ -234,7 +234,7 @@ mod tests {
     use super::*;
     use crate::topology::describe::WallClock;
     use crate::topology::nodes_conf::render;
-    use crate::topology::{ShardId, Side, Transfer, TransferId};
+    use crate::topology::{ShardId, TransferRole, Transfer, TransferId};
     use proptest::prelude::*;
 
     /// Written by redis-server 7.0.15.
@@ -247,7 +247,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     const CLOCK: WallClock = WallClock { started_unix_ms: 0 };
 
     #[test]
-    fn a_file_of_redis_is_read() {
+    fn parses_redis_file() {
         let topology = parse(OF_REDIS).unwrap();
         assert_eq!(topology.me().slots().ranges(), vec![0..=5460]);
         assert_eq!((topology.len(), topology.size(), topology.current_epoch), (3, 3, Epoch(3)));
@@ -257,14 +257,14 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn topology_round_trips() {
         let topology = parse(OF_REDIS).unwrap();
         let text = render(&topology, CLOCK);
         assert_eq!(render(&parse(&text).unwrap(), CLOCK), text);
     }
 
     #[test]
-    fn hostnames_are_read_back() {
+    fn hostnames_round_trip() {
         let topology = parse(&OF_REDIS.replacen("@51003", "@51003,b.example", 1)).unwrap();
         let names = |topology: &Topology| {
             topology.members().filter_map(|m| m.hostname.get().map(str::to_owned)).collect::<Vec<_>>()
@@ -276,7 +276,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn ports_for_tls_are_read_back() {
+    fn tls_ports_round_trip() {
         let mut topology = parse(OF_REDIS).unwrap();
         topology.me_mut().address.as_mut().unwrap().tls_port = 6_380;
         let text = render(&topology, CLOCK);
@@ -285,7 +285,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn replicas_are_read_back_with_their_primaries() {
+    fn replicas_round_trip_with_their_primaries() {
         let line = "07c37dfeb235213a872192d90877d0cd55635b91 127.0.0.1:41004@51004 slave 35937b1015e794f960f6be191a41f5e16e4ef87a 0 1795253401523 1 connected\nvars";
         let topology = parse(&OF_REDIS.replacen("vars", line, 1)).unwrap();
         let replicas: Vec<_> = topology.replicas(topology.my_id()).map(|m| m.id.to_string()).collect();
@@ -297,7 +297,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn slots_on_the_move_are_read_back() {
+    fn slot_migrations_round_trip() {
         let id = "0ca2f6862794e4fba984bd4d84a6c598d0af49a4";
         let with_moves = format!("0-5460 [93->-{id}] [10923-<-{id}]");
         let topology = parse(&OF_REDIS.replacen("0-5460", &with_moves, 1)).unwrap();
@@ -310,9 +310,9 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn transfers_of_slots_are_read_back() {
+    fn slot_transfers_round_trip() {
         let mut topology = parse(OF_REDIS).unwrap();
-        let sides = [Side::Giving, Side::Taking, Side::Claiming, Side::Taken];
+        let sides = [TransferRole::Giving, TransferRole::Taking, TransferRole::Claiming, TransferRole::Taken];
         for (number, side) in (1_u8..).zip(sides) {
             let slots = [Slot::new(number.into()).unwrap()].into_iter().collect();
             let transfer =
@@ -323,7 +323,7 @@ vars currentEpoch 3 lastVoteEpoch 0
     }
 
     #[test]
-    fn what_a_replica_was_told_of_slots_on_the_move_is_read_back() {
+    fn primary_migrations_round_trip_on_replica() {
         let line = "moves [93->>-0ca2f6862794e4fba984bd4d84a6c598d0af49a4] [94->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]\n";
         let topology = parse(&format!("{OF_REDIS}{line}")).unwrap();
         assert_eq!(topology.primary_moves.migrating.len(), 2);
@@ -333,38 +333,38 @@ vars currentEpoch 3 lastVoteEpoch 0
         assert_eq!(parse(&text).unwrap().primary_moves, topology.primary_moves);
         let importing = format!("{OF_REDIS}{}", line.replace("94->-", "94-<-"));
         let refused = parse(&importing).unwrap_err().to_string();
-        assert_eq!(refused, "line 5: replicas hear of slots that are migrating only");
+        assert_eq!(refused, "line 5: only migrating slots can be reported to replicas");
     }
 
     #[test]
-    fn damage_is_refused_with_the_line() {
+    fn corruption_is_rejected_with_line_number() {
         let broken = |from: &str, to: &str| parse(&OF_REDIS.replacen(from, to, 1)).unwrap_err().to_string();
-        assert_eq!(broken("myself,", ""), "exactly one node is myself");
+        assert_eq!(broken("myself,", ""), "exactly one node must be flagged myself");
         assert_eq!(broken("0-5460", "0-16384"), "line 1: not a slot");
-        assert_eq!(broken("10923-", "[10923->-"), "line 2: slots on the move are told of myself only");
-        let what = "line 1: a slot on the move is [slot->-node], [slot->>-node] or [slot-<-node]";
+        assert_eq!(broken("10923-", "[10923->-"), "line 2: only the node flagged myself can list migrating slots");
+        let what = "line 1: a migrating slot must be [slot->-node], [slot->>-node] or [slot-<-node]";
         let stray = broken("0-5460", "0-5460 [9000->-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]");
-        assert_eq!(stray, "a slot migrates from where it is not, or is imported where it is");
+        assert_eq!(stray, "a migrating slot is not owned by this node, or an importing slot already is");
         for bad in ["[7]", "[7->-x]", "[16384-<-0ca2f6862794e4fba984bd4d84a6c598d0af49a4]", "[7->-"] {
             assert_eq!(broken("0-5460", &format!("0-5460 {bad}")), what);
         }
-        assert_eq!(broken("10923-16383", "5000-16383"), "two nodes own one slot");
-        let what = "line 3: a replica names its primary, and a primary names none";
+        assert_eq!(broken("10923-16383", "5000-16383"), "two nodes own the same slot");
+        let what = "line 3: a replica must specify a primary, and a primary must not";
         assert_eq!(broken("master,fail?", "slave,fail?"), what);
         let named = "slave,fail?,noaddr 35937b1015e794f960f6be191a41f5e16e4ef87a";
-        assert_eq!(broken("master,fail?,noaddr -", named), "line 3: a replica owns no slots");
-        assert_eq!(broken("vars", "#vars"), "line 4: a node has at least eight words");
-        assert_eq!(broken("currentEpoch 3", "currentEpoch -3"), "line 4: not an epoch");
+        assert_eq!(broken("master,fail?,noaddr -", named), "line 3: a replica cannot own slots");
+        assert_eq!(broken("vars", "#vars"), "line 4: a node line must have at least eight fields");
+        assert_eq!(broken("currentEpoch 3", "currentEpoch -3"), "line 4: invalid epoch");
         assert_eq!(
             broken("127.0.0.1:41003", "localhost:41003"),
             "line 2: not an address of the form ip:port@bus-port"
         );
-        assert_eq!(parse("").unwrap_err(), BadNodesConf::Whole("there is no line vars"));
+        assert_eq!(parse("").unwrap_err(), ParseNodesConfError::Whole("missing vars line"));
     }
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(cut in 0..OF_REDIS.len(), with in ".{0,20}") {
+        fn arbitrary_input_does_not_panic(cut in 0..OF_REDIS.len(), with in ".{0,20}") {
             let mut text = OF_REDIS.to_owned();
             text.replace_range(cut..(cut + with.len()).min(text.len()), &with);
             if let Ok(topology) = parse(&text) {

@@ -3,8 +3,8 @@
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::wait;
 
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
 const ON: [&str; 4] = ["--compression-threshold", "200", "--appendonly", "yes"];
 
@@ -15,18 +15,18 @@ const COMMANDS: &str = "SET K V|SET K V|SET K V GET|SET K V KEEPTTL|SET K V EXAT
     |LCS K K LEN|DIGEST K|SET K V IFEQ V|DELIFEQ K V|DUMP K|COPY K K REPLACE|RENAME K K|PERSIST K\
     |EXPIREAT K 4000000000|OBJECT ENCODING K|DEBUG DIGEST";
 
-fn usage(client: &mut Raw, key: &str) -> usize {
-    client.say(&format!("MEMORY USAGE {key}"))[1..].parse().unwrap()
+fn usage(client: &mut RawClient, key: &str) -> usize {
+    client.cmd(&format!("MEMORY USAGE {key}"))[1..].parse().unwrap()
 }
 
 #[test]
-fn random_commands_have_the_same_replies_with_and_without_it() {
+fn compression_does_not_change_replies_to_random_commands() {
     let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let noise: String = (0..300).map(|_| char::from(b'!' + rng.below(90) as u8)).collect();
     let mut values = vec!["12".to_owned(), "abc".repeat(100), "xy".repeat(200), noise];
-    // One of these is as long as a compressed value, and is written over it in place.
+    // One of these has the same length as a compressed value and overwrites it in place.
     values.extend((18..26).map(|length| "z".repeat(length)));
     let commands: Vec<_> = COMMANDS.split('|').collect();
     let request = |_| {
@@ -40,7 +40,7 @@ fn random_commands_have_the_same_replies_with_and_without_it() {
         command.split(' ').map(word).collect::<Vec<_>>()
     };
     let requests: Vec<_> = (0..4_000).map(request).collect();
-    let servers = [Server::start(&ON), Server::start(&[])];
+    let servers = [TestServer::start(&ON), TestServer::start(&[])];
     let [with, without] = servers.each_ref().map(|server| server.connect().call_all(&requests));
     for ((request, with), without) in requests.iter().zip(with).zip(without) {
         assert_eq!(with, without, "{request:?}");
@@ -48,19 +48,19 @@ fn random_commands_have_the_same_replies_with_and_without_it() {
 }
 
 #[test]
-fn long_values_take_less_memory_also_after_a_start_and_a_replica_may_differ() {
-    let mut server = Server::start(&ON);
+fn long_values_stay_compressed_after_restart_and_replica_may_differ() {
+    let mut server = TestServer::start(&ON);
     let primary = server.node.port().to_string();
-    let replica = Server::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &primary]);
+    let replica = TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &primary]);
     let (mut client, long) = (server.connect(), "flight ".repeat(10_000));
     client.call_all(&[["SET", "base", &long], ["SET", "short", &long[..199]]]);
     assert!(usage(&mut client, "base") < 1_000 && usage(&mut client, "short") > 199);
-    // `used_memory` also counts what the log has not written yet.
+    // `used_memory` includes log data that is not yet written.
     assert!(server.number("memory", "used_memory_dataset") < 2_000);
     wait::until("the replica has it", || replica.connect().call(&["GET", "base"]).text == long.as_bytes());
     assert!(usage(&mut replica.connect(), "base") >= long.len());
 
-    client.say("BGREWRITEAOF");
+    client.cmd("BGREWRITEAOF");
     wait::until("it is in a base", || server.number("persistence", "aof_base_size") >= long.len() as u64);
     client.call_all(&[&["SET", "log", &long][..], &["WAITAOF", "1", "0", "0"]]);
     server.node.kill();

@@ -1,42 +1,40 @@
-//! `maxmemory`: the commands that each policy refuses, and the keys that it evicts.
+//! `maxmemory`: which commands each policy rejects and which keys it evicts.
 
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Enough memory for some thousand keys of this test.
+/// Enough memory for a few thousand test keys.
 const MAXMEMORY: &str = "2mb";
 
 /// Number of keys that easily fit.
 const KEPT: usize = 500;
 
-fn start(policy: &str) -> Server {
-    Server::start(&["--maxmemory", MAXMEMORY, "--maxmemory-policy", policy, "--maxmemory-samples", "10"])
+fn start(policy: &str) -> TestServer {
+    TestServer::start(&["--maxmemory", MAXMEMORY, "--maxmemory-policy", policy, "--maxmemory-samples", "10"])
 }
 
-/// Writes this many keys `NAMEnumber`, several with one write to the socket. Returns the number of refused
-/// writes.
-fn fill(client: &mut Raw, name: &str, count: usize, more: &[&str]) -> usize {
+/// Writes `count` keys named `NAMEnumber` in pipelined batches. Returns the number of rejected writes.
+fn fill(client: &mut RawClient, name: &str, count: usize, more: &[&str]) -> usize {
     let value = "x".repeat(200);
     let keys: Vec<String> = (0..count).map(|number| format!("{name}{number}")).collect();
     let requests: Vec<_> = keys.iter().map(|key| [&["SET", key, &value], more].concat()).collect();
     requests.chunks(100).flat_map(|batch| client.call_all(batch)).filter(|reply| reply.kind == '-').count()
 }
 
-/// Number of these keys that exist. The check does not count as use.
-fn there(client: &mut Raw, name: &str, count: usize) -> usize {
+/// Counts how many of these keys exist, without touching them.
+fn count_existing(client: &mut RawClient, name: &str, count: usize) -> usize {
     (0..count).for_each(|number| client.send_line(&format!("TTL {name}{number}")));
     (0..count).filter(|_| format!("{:?}", client.read()) != ":-2").count()
 }
 
-/// Reads all these keys in one pipeline. So even on a slow machine, this use is later than the earlier
-/// writes.
-fn touch(client: &mut Raw, name: &str, count: usize) {
+/// Reads all these keys in one pipeline, so they are more recent than earlier writes even on a slow machine.
+fn touch(client: &mut RawClient, name: &str, count: usize) {
     (0..count).for_each(|number| client.send_line(&format!("GET {name}{number}")));
     (0..count).for_each(|_| drop(client.read()));
 }
 
 #[test]
-fn noeviction_refuses_writes_and_keeps_everything() {
+fn noeviction_rejects_writes_and_keeps_all_keys() {
     let server = start("noeviction");
     let mut client = server.connect();
     let refused = fill(&mut client, "k", 20_000, &[]);
@@ -46,22 +44,22 @@ fn noeviction_refuses_writes_and_keeps_everything() {
     for line in
         ["SET other v", "APPEND k0 v", "LPUSH l v", "SETRANGE k0 5 v", "INCR n", "MSET a 1 b 2", "COPY k0 l"]
     {
-        assert_eq!(client.say(line), oom, "{line}");
+        assert_eq!(client.cmd(line), oom, "{line}");
     }
-    assert_eq!(client.say("DBSIZE"), format!(":{kept}"));
-    assert_eq!(client.say("STRLEN k0"), ":200");
-    assert_eq!(client.say("MULTI"), "+OK");
-    assert_eq!(client.say("SET other v"), oom);
-    assert_eq!(client.say("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
+    assert_eq!(client.cmd("DBSIZE"), format!(":{kept}"));
+    assert_eq!(client.cmd("STRLEN k0"), ":200");
+    assert_eq!(client.cmd("MULTI"), "+OK");
+    assert_eq!(client.cmd("SET other v"), oom);
+    assert_eq!(client.cmd("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
     assert_eq!(server.number("stats", "evicted_keys"), 0);
     for number in 0..2_000 {
-        assert_eq!(client.say(&format!("DEL k{number}")), ":1");
+        assert_eq!(client.cmd(&format!("DEL k{number}")), ":1");
     }
-    assert_eq!(client.say("SET other v"), "+OK", "there is room again");
+    assert_eq!(client.cmd("SET other v"), "+OK", "there is room again");
 }
 
 #[test]
-fn each_policy_stays_near_the_bound_and_refuses_nothing() {
+fn eviction_policies_stay_near_limit_without_rejecting_writes() {
     for policy in [
         "allkeys-lru",
         "allkeys-lfu",
@@ -77,51 +75,51 @@ fn each_policy_stays_near_the_bound_and_refuses_nothing() {
         assert_eq!(fill(&mut client, "k", 20_000, more), 0, "{policy}");
         let used = server.number("memory", "used_memory");
         assert!((1_000_000..2_300_000).contains(&used), "{policy}: {used} bytes");
-        let (size, evicted) = (client.say("DBSIZE"), server.number("stats", "evicted_keys"));
+        let (size, evicted) = (client.cmd("DBSIZE"), server.number("stats", "evicted_keys"));
         assert_eq!(size, format!(":{}", 20_000 - evicted), "{policy}");
         assert!(evicted > 8_000, "{policy}: {evicted}");
     }
 }
 
 #[test]
-fn volatile_policies_spare_keys_without_a_deadline_and_refuse_when_only_such_are_left() {
+fn volatile_policies_reject_writes_rather_than_evict_persistent_keys() {
     let server = start("volatile-random");
     let mut client = server.connect();
     assert_eq!(fill(&mut client, "keep", KEPT, &[]), 0);
     assert_eq!(fill(&mut client, "k", 10_000, &["EX", "10000"]), 0);
-    assert_eq!(there(&mut client, "keep", KEPT), KEPT);
+    assert_eq!(count_existing(&mut client, "keep", KEPT), KEPT);
     assert!(fill(&mut client, "more", 10_000, &[]) > 0, "writes without a deadline fill it up in the end");
-    assert_eq!(there(&mut client, "keep", KEPT), KEPT);
+    assert_eq!(count_existing(&mut client, "keep", KEPT), KEPT);
 }
 
 #[test]
-fn lru_gives_up_what_was_not_used_for_long() {
+fn lru_evicts_least_recently_used_keys() {
     let server = start("allkeys-lru");
     let mut client = server.connect();
     fill(&mut client, "old", KEPT, &[]);
     fill(&mut client, "used", KEPT, &[]);
-    // The clock of a key counts seconds. In each round, the used keys are younger than all others.
-    let idle = |client: &mut Raw, key: &str, seconds: u64| {
+    // A key's clock ticks in seconds. In each round, the touched keys are more recent than all others.
+    let idle = |client: &mut RawClient, key: &str, seconds: u64| {
         rustidocs_runtime::testing::wait::until("the other keys have been idle", || {
             touch(client, "used", KEPT);
-            let said = client.say(&format!("OBJECT IDLETIME {key}"));
+            let said = client.cmd(&format!("OBJECT IDLETIME {key}"));
             said.trim_start_matches(':').parse::<u64>().is_ok_and(|found| found >= seconds)
         });
     };
     idle(&mut client, "old0", 3);
     let mut number = 0;
-    while there(&mut client, "old", KEPT) > KEPT / 5 {
+    while count_existing(&mut client, "old", KEPT) > KEPT / 5 {
         assert_eq!(fill(&mut client, &format!("new{number}-"), 1_500, &[]), 0);
         idle(&mut client, &format!("new{number}-1499"), 1);
         number += 1;
         assert!(number < 200);
     }
-    let used = there(&mut client, "used", KEPT);
+    let used = count_existing(&mut client, "used", KEPT);
     assert!(used > KEPT * 9 / 10, "{used} of {KEPT} that were used are left");
 }
 
 #[test]
-fn lfu_gives_up_what_was_seldom_used() {
+fn lfu_evicts_least_frequently_used_keys() {
     let server = start("allkeys-lfu");
     let mut client = server.connect();
     fill(&mut client, "often", KEPT, &[]);
@@ -129,13 +127,13 @@ fn lfu_gives_up_what_was_seldom_used() {
         touch(&mut client, "often", KEPT);
     }
     fill(&mut client, "seldom", 20_000, &[]);
-    let (often, seldom) = (there(&mut client, "often", KEPT), there(&mut client, "seldom", KEPT));
+    let (often, seldom) = (count_existing(&mut client, "often", KEPT), count_existing(&mut client, "seldom", KEPT));
     assert!(often > KEPT * 9 / 10, "{often} of {KEPT} that were used often are left");
     assert!(seldom < KEPT / 2, "{seldom} of the first {KEPT} that were used once are left");
 }
 
 #[test]
-fn sieve_keeps_keys_that_were_read_once_through_a_long_scan_also_if_they_share_a_slot() {
+fn sieve_keeps_read_keys_through_long_scan_even_in_one_slot() {
     let server = start("allkeys-sieve");
     let mut client = server.connect();
     for name in ["used", "{used}"] {
@@ -144,27 +142,27 @@ fn sieve_keeps_keys_that_were_read_once_through_a_long_scan_also_if_they_share_a
     }
     assert_eq!(fill(&mut client, "scan", 30_000, &[]), 0);
     for name in ["used", "{used}"] {
-        let left = there(&mut client, name, KEPT);
+        let left = count_existing(&mut client, name, KEPT);
         assert!(left > KEPT * 9 / 10, "{left} of {KEPT} keys {name} are left");
     }
-    client.say("SET last v");
-    assert!(client.say("OBJECT IDLETIME last").contains("idle time not tracked"));
+    client.cmd("SET last v");
+    assert!(client.cmd("OBJECT IDLETIME last").contains("idle time not tracked"));
 }
 
 #[test]
-fn volatile_ttl_gives_up_the_nearest_deadline() {
+fn volatile_ttl_evicts_soonest_expiry() {
     let server = start("volatile-ttl");
     let mut client = server.connect();
     fill(&mut client, "far", KEPT, &["EX", "100000"]);
     fill(&mut client, "near", KEPT, &["EX", "1000"]);
     fill(&mut client, "k", 14_000, &["EX", "50000"]);
-    let (far, near) = (there(&mut client, "far", KEPT), there(&mut client, "near", KEPT));
+    let (far, near) = (count_existing(&mut client, "far", KEPT), count_existing(&mut client, "near", KEPT));
     assert!(far > KEPT * 9 / 10 && near < KEPT / 5, "{far} far and {near} near of {KEPT} are left");
 }
 
 #[test]
-fn volatile_ttl_compares_keys_of_the_whole_node_also_where_each_partition_has_few() {
-    // With a few large values, hardly any partition has two keys with a deadline.
+fn volatile_ttl_compares_keys_across_sparse_partitions() {
+    // With a few large values, hardly any partition has two keys with a TTL.
     let server = start("volatile-ttl");
     let mut client = server.connect();
     let value = "x".repeat(10_000);
@@ -175,31 +173,31 @@ fn volatile_ttl_compares_keys_of_the_whole_node_also_where_each_partition_has_fe
     for number in 0..70 {
         assert_eq!(client.call(&["SET", &format!("k{number}"), &value]).kind, '+', "k{number}");
     }
-    let (far, near) = (there(&mut client, "far", 100), there(&mut client, "near", 100));
+    let (far, near) = (count_existing(&mut client, "far", 100), count_existing(&mut client, "near", 100));
     assert!(far >= 95 && near < 70, "{far} far and {near} near of 100 are left");
 }
 
 #[test]
-fn an_eviction_is_logged_and_a_lower_bound_takes_effect_at_once() {
+fn eviction_is_logged_and_lowered_limit_applies_immediately() {
     let options = ["--appendonly", "yes", "--maxmemory-policy", "allkeys-random"];
-    let mut server = Server::start(&options);
+    let mut server = TestServer::start(&options);
     let mut client = server.connect();
     fill(&mut client, "k", 5_000, &[]);
-    assert_eq!(client.say("CONFIG SET maxmemory 500000"), "+OK");
+    assert_eq!(client.cmd("CONFIG SET maxmemory 500000"), "+OK");
     assert!(server.number("stats", "evicted_keys") > 0);
     rustidocs_runtime::testing::wait::until("there is room", || {
-        client.say("SET k0 v");
+        client.cmd("SET k0 v");
         server.number("memory", "used_memory") < 600_000
     });
-    let size = client.say("DBSIZE");
-    assert_eq!(client.say("WAITAOF 1 0 0"), "*[:1, :0]");
+    let size = client.cmd("DBSIZE");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
     server.node.kill();
     server.node.start();
-    assert_eq!(server.connect().say("DBSIZE"), size);
+    assert_eq!(server.connect().cmd("DBSIZE"), size);
 }
 
 #[test]
-fn with_full_memory_everything_that_deletes_works_also_in_a_transaction() {
+fn deletes_work_when_memory_is_full_even_in_transaction() {
     let deleting = [
         "LPOP l",
         "BRPOP l none 0",
@@ -227,14 +225,14 @@ fn with_full_memory_everything_that_deletes_works_also_in_a_transaction() {
         let keys =
             ["RPUSH l a b c d e f", "SADD s a b", "HSET h f v", "ZADD z 1 a 2 b 3 c", "XADD x 1-1 f v"];
         for line in keys.into_iter().chain(["MSET a 1 b 1 c 1 d 1", "CONFIG SET maxmemory 1"]) {
-            client.say(line);
+            client.cmd(line);
         }
-        assert!(client.say("SET k v").starts_with("-OOM"));
+        assert!(client.cmd("SET k v").starts_with("-OOM"));
         let (begin, end) = if in_transaction { ("MULTI", "EXEC") } else { ("PING", "PING") };
         for line in [begin].into_iter().chain(deleting).chain([end]) {
-            let said = client.say(line);
+            let said = client.cmd(line);
             assert!(!said.starts_with('-') && !said.contains("OOM"), "{line}: {said}");
         }
-        assert_eq!(client.say("DBSIZE"), ":0");
+        assert_eq!(client.cmd("DBSIZE"), ":0");
     }
 }

@@ -1,23 +1,23 @@
-//! HOTKEYS LIST and the setting `hotkeys-sample-ratio`.
+//! HOTKEYS LIST and the `hotkeys-sample-ratio` setting.
 
-use crate::support::server::Server;
+use crate::support::server::TestServer;
 
 #[test]
-fn reads_writes_and_misses_count_also_in_a_transaction() {
-    let server = Server::start(&[]);
+fn counts_reads_writes_and_misses_even_in_transaction() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
-    assert!(client.say("HOTKEYS LIST").starts_with("-ERR hot keys are not counted"));
-    assert_eq!(client.say("CONFIG SET hotkeys-sample-ratio 1"), "+OK");
+    assert!(client.cmd("HOTKEYS LIST").starts_with("-ERR hot key tracking is disabled"));
+    assert_eq!(client.cmd("CONFIG SET hotkeys-sample-ratio 1"), "+OK");
     for line in ["SET b 1", "MGET missing b once", "MULTI", "INCR b", "GET missing", "EXEC"] {
-        client.say(line);
+        client.cmd(line);
     }
-    assert_eq!(client.say("HOTKEYS LIST"), "*[*[$b, :3], *[$missing, :2]]");
-    assert_eq!(client.say("HOTKEYS LIST 1"), "*[*[$b, :3]]");
+    assert_eq!(client.cmd("HOTKEYS LIST"), "*[*[$b, :3], *[$missing, :2]]");
+    assert_eq!(client.cmd("HOTKEYS LIST 1"), "*[*[$b, :3]]");
 }
 
 #[test]
-fn samples_find_the_hot_key_in_a_loop_of_their_own_length() {
-    let server = Server::start(&["--hotkeys-sample-ratio", "10"]);
+fn sampling_finds_hot_key_when_loop_period_equals_ratio() {
+    let server = TestServer::start(&["--hotkeys-sample-ratio", "10"]);
     let mut client = server.connect();
     let key = |number: usize| if number % 10 == 3 { "hot".to_owned() } else { format!("cold{number}") };
     client.call_all(&(0..30_000).map(|number| ["GET".to_owned(), key(number)]).collect::<Vec<_>>());

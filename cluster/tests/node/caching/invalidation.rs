@@ -1,45 +1,45 @@
-//! INVALIDATE: all keys of the cluster that match a pattern are removed, and no others.
+//! INVALIDATE removes exactly the keys that match a pattern, cluster-wide.
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{raw, tag_at, with_replicas};
 use crate::connections::http::Http;
 use crate::resharding::manual::id;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-fn fill(client: &mut Raw, prefix: &str, count: usize) {
+fn fill(client: &mut RawClient, prefix: &str, count: usize) {
     let requests: Vec<_> = (0..count).map(|n| ["SET".into(), format!("{prefix}{n}"), "v".into()]).collect();
     assert!(client.call_all(&requests).iter().all(|reply| reply.kind == '+'));
 }
 
 /// Starts an invalidation, and returns its id.
-fn start(client: &mut Raw, pattern: &str) -> String {
-    client.say(&format!("INVALIDATE START {pattern}")).strip_prefix('$').unwrap().to_owned()
+fn start(client: &mut RawClient, pattern: &str) -> String {
+    client.cmd(&format!("INVALIDATE START {pattern}")).strip_prefix('$').unwrap().to_owned()
 }
 
 /// Waits until the status contains this text, and returns it.
-fn until(client: &mut Raw, id: &str, text: &str) -> String {
+fn wait_for_status(client: &mut RawClient, id: &str, text: &str) -> String {
     wait::until_some(text, || {
-        Some(client.say(&format!("INVALIDATE STATUS {id}"))).filter(|it| it.contains(text))
+        Some(client.cmd(&format!("INVALIDATE STATUS {id}"))).filter(|it| it.contains(text))
     })
 }
 
 #[test]
-fn only_matching_keys_go_and_they_stay_away_after_a_kill() {
+fn only_matching_keys_are_deleted_and_stay_deleted_after_kill() {
     let (mut server, http) = Http::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
-    // The keys with a tag need many steps in one slot.
+    // The hash-tagged keys take many steps within one slot.
     for prefix in ["old:", "old:{one}", "new:", "new:{one}"] {
         fill(&mut client, prefix, 1_000);
     }
-    client.say("RPUSH old:list a");
+    client.cmd("RPUSH old:list a");
     let started = http.expect(202, "POST /invalidations?pattern=old:*", &[]).body;
     let id = started.split('"').nth(3).unwrap();
-    until(&mut client, id, "$done");
+    wait_for_status(&mut client, id, "$done");
     let status = http.expect(200, &format!("GET /invalidations/{id}"), &[]).body;
     for field in [r#""deleted":2001"#, r#""scanned":4001"#, r#""slots_done":16384"#, r#""error":null"#] {
         assert!(status.contains(field), "{status}");
@@ -48,54 +48,54 @@ fn only_matching_keys_go_and_they_stay_away_after_a_kill() {
     server.node.kill();
     server.node.start();
     let mut client = server.connect();
-    assert_eq!((client.say("KEYS old*"), client.say("DBSIZE")), ("*[]".into(), ":2000".into()));
+    assert_eq!((client.cmd("KEYS old*"), client.cmd("DBSIZE")), ("*[]".into(), ":2000".into()));
     http.expect(404, &format!("GET /invalidations/{id}"), &[]);
 }
 
 #[test]
-fn a_replica_invalidates_the_whole_cluster_while_a_primary_dies() {
+fn replica_invalidates_whole_cluster_despite_primary_crash() {
     let mut cluster = with_replicas();
     let mut client = raw(cluster.node(3));
     fill(&mut client, "old:", 1_000);
     fill(&mut client, "new:", 10);
-    assert_eq!(client.say("WAITAOF 1 1 0"), "*[:1, :1]");
-    // Without the pause, the second shard could be finished before its primary dies.
-    assert_eq!(raw(cluster.node(1)).say("CLIENT PAUSE 60000 WRITE"), "+OK");
+    assert_eq!(client.cmd("WAITAOF 1 1 0"), "*[:1, :1]");
+    // Without the pause, the second shard could finish before its primary is killed.
+    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
     let id = start(&mut client, "old:*");
-    until(&mut client, &id, "$running");
+    wait_for_status(&mut client, &id, "$running");
     cluster.node_mut(1).kill();
-    assert!(until(&mut client, &id, "$done").contains("$deleted, :1000"));
+    assert!(wait_for_status(&mut client, &id, "$done").contains("$deleted, :1000"));
     let exists =
         |prefix, count| (0..count).fold("EXISTS".to_owned(), |line, n| format!("{line} {prefix}{n}"));
-    assert_eq!(client.say(&exists("old:", 1_000)), ":0");
-    assert_eq!(client.say(&exists("new:", 10)), ":10");
+    assert_eq!(client.cmd(&exists("old:", 1_000)), ":0");
+    assert_eq!(client.cmd(&exists("new:", 10)), ":10");
 }
 
 #[test]
-fn no_key_escapes_in_a_slot_that_is_moving() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &["--appendonly", "no"]);
+fn invalidates_every_key_in_migrating_slot() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "no"]);
     let tag = tag_at(&cluster, 2);
-    let (slot, port) = (Slot::of_key(tag.as_bytes()), cluster.node(0).port());
+    let (slot, port) = (Slot::for_key(tag.as_bytes()), cluster.node(0).port());
     let [source_id, target_id] = [2, 0].map(|node| id(&mut cluster.node(node).wire()));
     let [mut source, mut target, mut client] = [2, 0, 1].map(|node| raw(cluster.node(node)));
     fill(&mut source, &format!("{{{tag}}}"), 2);
-    assert_eq!(target.say(&format!("CLUSTER SETSLOT {slot} IMPORTING {source_id}")), "+OK");
-    assert_eq!(source.say(&format!("CLUSTER SETSLOT {slot} MIGRATING {target_id}")), "+OK");
-    assert_eq!(source.say(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}0 0 5000")), "+OK");
+    assert_eq!(target.cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {source_id}")), "+OK");
+    assert_eq!(source.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {target_id}")), "+OK");
+    assert_eq!(source.cmd(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}0 0 5000")), "+OK");
     let id = start(&mut client, "*");
-    wait::until("the slot has refused a step", || source.say("INFO errorstats").contains("TRYAGAIN"));
-    assert_eq!(source.say(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}1 0 5000")), "+OK");
+    wait::until("the slot has refused a step", || source.cmd("INFO errorstats").contains("TRYAGAIN"));
+    assert_eq!(source.cmd(&format!("MIGRATE 127.0.0.1 {port} {{{tag}}}1 0 5000")), "+OK");
     for node in [&mut target, &mut source] {
-        assert_eq!(node.say(&format!("CLUSTER SETSLOT {slot} NODE {target_id}")), "+OK");
+        assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} NODE {target_id}")), "+OK");
     }
-    assert!(until(&mut client, &id, "$done").contains("$deleted, :2"));
-    assert_eq!(target.say("DBSIZE"), ":0");
+    assert!(wait_for_status(&mut client, &id, "$done").contains("$deleted, :2"));
+    assert_eq!(target.cmd("DBSIZE"), ":0");
 }
 
 #[test]
-fn the_cursor_of_another_process_starts_a_slot_over() {
-    let servers = [Server::start(&[]), Server::start(&[])];
-    let [mut first, mut second] = servers.each_ref().map(Server::connect);
+fn cursor_from_another_process_restarts_slot() {
+    let servers = [TestServer::start(&[]), TestServer::start(&[])];
+    let [mut first, mut second] = servers.each_ref().map(TestServer::connect);
     fill(&mut first, "{t}", 100);
     fill(&mut second, "{t}", 50);
     let cursor = first.call(&["DELMATCH", "t", "0", "*"]).items.remove(0).text;
@@ -104,21 +104,21 @@ fn the_cursor_of_another_process_starts_a_slot_over() {
 }
 
 #[test]
-fn an_invalidation_that_is_cancelled_or_refused_says_so() {
-    let server = Server::start(&["--appendonly", "yes"]);
+fn reports_canceled_or_rejected_invalidation() {
+    let server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     fill(&mut client, "k", 100);
-    assert_eq!(client.say("CLIENT PAUSE 60000 WRITE"), "+OK");
+    assert_eq!(client.cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
     let ids = [start(&mut client, "*"), start(&mut client, "*")];
-    until(&mut client, &ids[0], "$running");
-    until(&mut client, &ids[1], "$waiting");
+    wait_for_status(&mut client, &ids[0], "$running");
+    wait_for_status(&mut client, &ids[1], "$waiting");
     for id in &ids {
-        assert_eq!(client.say(&format!("INVALIDATE CANCEL {id}")), ":1");
+        assert_eq!(client.cmd(&format!("INVALIDATE CANCEL {id}")), ":1");
     }
-    assert_eq!(client.say("REPLICAOF 127.0.0.1 1"), "+OK");
-    assert_eq!(client.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(client.cmd("REPLICAOF 127.0.0.1 1"), "+OK");
+    assert_eq!(client.cmd("CLIENT UNPAUSE"), "+OK");
     let id = start(&mut client, "*");
-    assert!(until(&mut client, &id, "$failed").contains("READONLY"));
-    until(&mut client, &ids[0], "$cancelled");
-    assert_eq!(client.say("DBSIZE"), ":100");
+    assert!(wait_for_status(&mut client, &id, "$failed").contains("READONLY"));
+    wait_for_status(&mut client, &ids[0], "$cancelled");
+    assert_eq!(client.cmd("DBSIZE"), ":100");
 }

@@ -2,7 +2,7 @@
 
 mod compression;
 mod eviction;
-mod expiring;
+mod expiry;
 mod hot_keys;
 mod invalidation;
 mod near_cache;

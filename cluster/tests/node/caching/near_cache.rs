@@ -1,11 +1,11 @@
 //! The near cache of `rustidocs_runtime::client`, on our nodes and on redis-server.
 
 use rustidocs_runtime::client::{Client, Command, NearCache};
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 use rustidocs_runtime::time::{Duration, timeout};
 
 use crate::clustering::proxy::tag_at;
-use crate::support::server::Server;
+use crate::support::server::TestServer;
 
 fn run(url: &str, test: impl AsyncFnOnce(Client, NearCache)) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -23,7 +23,7 @@ async fn get(cache: &NearCache, key: &str) -> String {
     cache.get(key).await.unwrap().map_or("missing".into(), |value| String::from_utf8_lossy(&value).into())
 }
 
-/// Reads a key until it comes from memory.
+/// Reads a key until it is served from memory.
 async fn warm(cache: &NearCache, key: &str) {
     let before = cache.hits();
     wait::until_async("the key is cached", || async {
@@ -33,9 +33,9 @@ async fn warm(cache: &NearCache, key: &str) {
 }
 
 #[test]
-fn values_come_from_memory_and_none_is_stale_after_a_sync() {
-    let (folder, ours) = (TempFolder::new("near"), Server::start(&["--io-threads", "2"]));
-    let redis = Node::redis(folder.path(), &[]);
+fn serves_from_memory_and_is_never_stale_after_sync() {
+    let (folder, ours) = (TestDir::new("near"), TestServer::start(&["--io-threads", "2"]));
+    let redis = TestNode::redis(folder.path(), &[]);
     for node in [&ours.node, &redis] {
         run(&node.url(), async |client, cache| {
             assert_eq!(get(&cache, "k").await, "missing");
@@ -57,8 +57,8 @@ fn values_come_from_memory_and_none_is_stale_after_a_sync() {
 }
 
 #[test]
-fn nothing_is_served_from_a_node_that_is_silent_or_has_hung_up() {
-    let server = Server::start(&[]);
+fn serves_nothing_from_unresponsive_or_disconnected_node() {
+    let server = TestServer::start(&[]);
     run(&server.node.url(), async |client, cache| {
         set(&client, "k", "old").await;
         warm(&cache, "k").await;
@@ -71,8 +71,8 @@ fn nothing_is_served_from_a_node_that_is_silent_or_has_hung_up() {
 
         warm(&cache, "k").await;
         let mut other = server.connect();
-        other.say("CLIENT KILL TYPE normal");
-        other.say("SET k new");
+        other.cmd("CLIENT KILL TYPE normal");
+        other.cmd("SET k new");
         cache.sync().await;
         assert_eq!(get(&cache, "k").await, "new");
         warm(&cache, "k").await;
@@ -80,7 +80,7 @@ fn nothing_is_served_from_a_node_that_is_silent_or_has_hung_up() {
 }
 
 #[test]
-fn the_cache_follows_a_failover() {
+fn cache_follows_failover() {
     let mut cluster = crate::clustering::proxy::with_replicas();
     let key = tag_at(&cluster, 1);
     run(&cluster.url(), async |client, cache| {

@@ -1,32 +1,32 @@
-//! CLIENT TRACKING: a client learns of the next change of each key that it has read.
+//! CLIENT TRACKING: a client is notified of the next change to each key it has read.
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{OPTIONS, raw, tag_at};
 use crate::commands::databases::check;
-use crate::conformance::scripts::alike;
-use crate::replication::{in_sync, primary, replica_of};
+use crate::conformance::scripts::assert_matches_redis;
+use crate::replication::{wait_in_sync, primary, replica_of};
 use crate::resharding::manual::id;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-fn tracking(port: u16) -> Raw {
-    let mut client = Raw::connect(port, true);
-    assert_eq!(client.say("CLIENT TRACKING ON"), "+OK");
+fn tracking_client(port: u16) -> RawClient {
+    let mut client = RawClient::connect(port, true);
+    assert_eq!(client.cmd("CLIENT TRACKING ON"), "+OK");
     client
 }
 
 #[track_caller]
-fn is_told(client: &mut Raw, key: &str) {
+fn assert_invalidated(client: &mut RawClient, key: &str) {
     assert_eq!(format!("{:?}", client.read()), format!(">[$invalidate, *[${key}]]"));
 }
 
 #[test]
-fn pushes_are_those_of_redis() {
-    alike(
+fn pushes_match_redis() {
+    assert_matches_redis(
         &[],
         "a ? HELLO 3
          a CLIENT TRACKING ON
@@ -53,26 +53,26 @@ fn pushes_are_those_of_redis() {
 }
 
 #[test]
-fn expiry_eviction_and_an_own_write_are_changes() {
-    let server = Server::start(&["--maxmemory-policy", "allkeys-random"]);
-    let (mut client, mut other) = (tracking(server.node.port()), server.connect());
+fn expiry_eviction_and_own_writes_invalidate() {
+    let server = TestServer::start(&["--maxmemory-policy", "allkeys-random"]);
+    let (mut client, mut other) = (tracking_client(server.node.port()), server.connect());
     assert_eq!(server.number("clients", "tracking_clients"), 1);
     client.call_all(&[&["SET", "k", "v", "PX", "200"][..], &["GET", "k"]]);
-    is_told(&mut client, "k");
-    client.say("GET k");
-    assert_eq!(client.say("SET k v"), "+OK");
-    is_told(&mut client, "k");
+    assert_invalidated(&mut client, "k");
+    client.cmd("GET k");
+    assert_eq!(client.cmd("SET k v"), "+OK");
+    assert_invalidated(&mut client, "k");
     for change in [&["SWAPDB 0 1"][..], &["CONFIG SET maxmemory 1", "SET other v"]] {
-        other.say("SET k v");
-        assert_eq!(client.say("GET k"), "$v");
-        change.iter().for_each(|line| drop(other.say(line)));
-        is_told(&mut client, "k");
+        other.cmd("SET k v");
+        assert_eq!(client.cmd("GET k"), "$v");
+        change.iter().for_each(|line| drop(other.cmd(line)));
+        assert_invalidated(&mut client, "k");
     }
 }
 
 #[test]
-fn options_and_their_errors_are_those_of_redis() {
-    alike(
+fn options_and_errors_match_redis() {
+    assert_matches_redis(
         &[],
         "a ? HELLO 3
          a CLIENT CACHING YES
@@ -131,78 +131,78 @@ fn options_and_their_errors_are_those_of_redis() {
 }
 
 #[test]
-fn noloop_hides_only_the_own_changes() {
-    let server = Server::start(&[]);
-    let (mut client, mut other) = (tracking(server.node.port()), server.connect());
+fn noloop_suppresses_only_own_changes() {
+    let server = TestServer::start(&[]);
+    let (mut client, mut other) = (tracking_client(server.node.port()), server.connect());
     check(&mut client, "CLIENT TRACKING ON NOLOOP → +OK\nMULTI → +OK\nSET k v → +QUEUED\nGET k → +QUEUED");
     check(&mut client, "EXEC → *[+OK, $v]\nLLEN to → :0\nPING → +PONG");
-    other.say("SET k w");
-    is_told(&mut client, "k");
+    other.cmd("SET k w");
+    assert_invalidated(&mut client, "k");
     other.send_line("BLMOVE from to LEFT LEFT 0");
     wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
-    assert_eq!(client.say("LPUSH from x"), ":1");
-    is_told(&mut client, "to");
+    assert_eq!(client.cmd("LPUSH from x"), ":1");
+    assert_invalidated(&mut client, "to");
 }
 
 #[test]
-fn a_subscriber_gets_the_messages_for_another_client() {
-    let server = Server::start(&["--tracking-table-max-keys", "2"]);
-    let (mut client, mut subscriber) = (Raw::connect(server.node.port(), true), server.connect());
-    let id = subscriber.say("CLIENT ID");
-    subscriber.say("SUBSCRIBE __redis__:invalidate");
-    assert_eq!(client.say(&format!("CLIENT TRACKING ON REDIRECT {}", &id[1..])), "+OK");
-    assert_eq!(client.say("CLIENT GETREDIR"), id);
+fn subscriber_receives_redirected_invalidations() {
+    let server = TestServer::start(&["--tracking-table-max-keys", "2"]);
+    let (mut client, mut subscriber) = (RawClient::connect(server.node.port(), true), server.connect());
+    let id = subscriber.cmd("CLIENT ID");
+    subscriber.cmd("SUBSCRIBE __redis__:invalidate");
+    assert_eq!(client.cmd(&format!("CLIENT TRACKING ON REDIRECT {}", &id[1..])), "+OK");
+    assert_eq!(client.cmd("CLIENT GETREDIR"), id);
     for (lines, keys) in [
         (["GET k", "SET k v"], "*[$k]"),
         (["GET k", "FLUSHALL"], "$null"),
         (["GET {t}a", "MGET {t}b {t}c"], "*[${t}a]"),
     ] {
-        lines.iter().for_each(|line| drop(client.say(line)));
+        lines.iter().for_each(|line| drop(client.cmd(line)));
         assert_eq!(format!("{:?}", subscriber.read()), format!("*[$message, $__redis__:invalidate, {keys}]"));
     }
     wait::until("the table has shrunk", || server.number("stats", "tracking_total_keys") == 2);
-    assert_eq!(client.say(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
+    assert_eq!(client.cmd(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
     wait::until("the subscriber is gone", || server.number("clients", "pubsub_clients") == 0);
-    client.say("SET {t}b v");
+    client.cmd("SET {t}b v");
     assert_eq!(format!("{:?}", client.read()), format!(">[$tracking-redir-broken, {id}]"));
-    assert!(client.say("CLIENT TRACKINGINFO").contains("broken_redirect"));
-    let line = client.say("CLIENT INFO");
+    assert!(client.cmd("CLIENT TRACKINGINFO").contains("broken_redirect"));
+    let line = client.cmd("CLIENT INFO");
     assert!(line.contains(" flags=tR ") && line.contains(&format!(" redir={} ", &id[1..])), "{line}");
 }
 
 #[test]
-fn a_replica_broadcasts_what_its_primary_changes() {
+fn replica_broadcasts_changes_from_primary() {
     let server = primary();
     let replica = replica_of(&server);
-    in_sync(&server, &replica);
-    let mut client = Raw::connect(replica.node.port(), true);
-    assert_eq!(client.say("CLIENT TRACKING ON BCAST"), "+OK");
+    wait_in_sync(&server, &replica);
+    let mut client = RawClient::connect(replica.node.port(), true);
+    assert_eq!(client.cmd("CLIENT TRACKING ON BCAST"), "+OK");
     for change in ["SET k v", "FLUSHALL"] {
-        server.connect().say(change);
-        is_told(&mut client, "k");
+        server.connect().cmd(change);
+        assert_invalidated(&mut client, "k");
     }
 }
 
 #[test]
-fn reset_ends_the_tracking() {
-    let server = Server::start(&[]);
-    let mut client = tracking(server.node.port());
-    client.say("GET k");
-    assert_eq!(client.say("RESET"), "+RESET");
-    server.connect().say("SET k v");
-    assert_eq!(client.say("PING"), "+PONG");
+fn reset_disables_tracking() {
+    let server = TestServer::start(&[]);
+    let mut client = tracking_client(server.node.port());
+    client.cmd("GET k");
+    assert_eq!(client.cmd("RESET"), "+RESET");
+    server.connect().cmd("SET k v");
+    assert_eq!(client.cmd("PING"), "+PONG");
 }
 
 #[test]
-fn a_slot_that_leaves_voids_its_keys_and_reads_are_not_forwarded() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+fn losing_slot_invalidates_its_keys_and_reads_are_not_forwarded() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let key = tag_at(&cluster, 0);
-    let mut client = tracking(cluster.node(0).port());
-    assert_eq!(client.say(&format!("GET {key}")), "_");
-    let (slot, target) = (Slot::of_key(key.as_bytes()), id(&mut cluster.node(1).wire()));
+    let mut client = tracking_client(cluster.node(0).port());
+    assert_eq!(client.cmd(&format!("GET {key}")), "_");
+    let (slot, target) = (Slot::for_key(key.as_bytes()), id(&mut cluster.node(1).wire()));
     for node in [1, 0] {
-        assert_eq!(raw(cluster.node(node)).say(&format!("CLUSTER SETSLOT {slot} NODE {target}")), "+OK");
+        assert_eq!(raw(cluster.node(node)).cmd(&format!("CLUSTER SETSLOT {slot} NODE {target}")), "+OK");
     }
-    is_told(&mut client, &key);
-    assert!(client.say(&format!("GET {key}")).starts_with("-MOVED"));
+    assert_invalidated(&mut client, &key);
+    assert!(client.cmd(&format!("GET {key}")).starts_with("-MOVED"));
 }

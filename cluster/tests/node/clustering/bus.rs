@@ -1,4 +1,4 @@
-//! Bytes on the cluster bus that no node has sent.
+//! Cluster bus traffic that does not come from a node.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -8,12 +8,12 @@ use cluster::bus::packet;
 use cluster::engine::Message;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::ports::BUS_OFFSET;
 use shared::node_id::NodeId;
 
 /// Sends bytes to a node's bus, and reads until the node closes the connection.
-fn throw(port: u16, bytes: &[u8]) {
+fn send_to_bus(port: u16, bytes: &[u8]) {
     let mut stream = TcpStream::connect(("127.0.0.1", port + BUS_OFFSET)).unwrap();
     // The node may close the connection before it has read everything.
     let _ = stream.write_all(bytes);
@@ -34,28 +34,28 @@ fn without_times(nodes: &str) -> Vec<String> {
 }
 
 #[test]
-fn garbage_on_the_bus_changes_nothing_and_harms_nobody() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+fn garbage_on_bus_has_no_effect() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let mut wire = cluster.node(0).wire();
-    let picture = |wire: &mut rustidocs_runtime::testing::wire::Wire| {
+    let picture = |wire: &mut rustidocs_runtime::testing::wire::BlockingConnection| {
         without_times(wire.call(&["CLUSTER", "NODES"]).as_str().unwrap())
     };
     let before = picture(&mut wire);
     let port = cluster.node(0).port();
-    throw(port, b"GET / HTTP/1.1\r\n\r\n");
-    // These are Redis's own bus, another version, a packet of 4 GB, and an incomplete packet.
-    throw(port, b"RCmb\0\0\x08\xbc\0\x01");
-    throw(port, b"RDcb\0\x63\0\x01\0\0\x10\0\0\0\0\0");
-    // The present version, so that the node reads the rest.
+    send_to_bus(port, b"GET / HTTP/1.1\r\n\r\n");
+    // Redis's own bus protocol, a different version, a 4 GB packet, and a truncated packet.
+    send_to_bus(port, b"RCmb\0\0\x08\xbc\0\x01");
+    send_to_bus(port, b"RDcb\0\x63\0\x01\0\0\x10\0\0\0\0\0");
+    // Use the current version, so the node reads the rest.
     let begin = packet::encode(id(&cluster, 0), &Message::Handover)[..6].to_vec();
-    throw(port, &[&begin[..], b"\0\x01\xff\xff\xff\xff\0\0\0\0"].concat());
-    throw(port, &[&begin[..], b"\0\x01\0\0\x08\0\0\0\0\0"].concat());
+    send_to_bus(port, &[&begin[..], b"\0\x01\xff\xff\xff\xff\0\0\0\0"].concat());
+    send_to_bus(port, &[&begin[..], b"\0\x01\0\0\x08\0\0\0\0\0"].concat());
     let mut rng = Rng::from_seed(1);
     for _ in 0..200 {
         let mut bytes = begin.clone();
         bytes.extend((0..rng.below(3_000)).map(|_| rng.next_u64() as u8));
         bytes.splice(6..8, [0, 1 + rng.below(18) as u8]);
-        throw(port, &bytes);
+        send_to_bus(port, &bytes);
     }
     assert_eq!(picture(&mut wire), before);
     cluster.wait_ok();
@@ -67,30 +67,30 @@ fn id(cluster: &Cluster, node: usize) -> NodeId {
 }
 
 #[test]
-fn what_begins_with_wrong_words_publishes_nothing() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+fn link_with_invalid_greeting_publishes_nothing() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(0).port();
-    let mut listener = crate::support::raw::Raw::connect(port, false);
-    assert_eq!(listener.say("SUBSCRIBE c"), "*[$subscribe, $c, :1]");
+    let mut listener = crate::support::raw::RawClient::connect(port, false);
+    assert_eq!(listener.cmd("SUBSCRIBE c"), "*[$subscribe, $c, :1]");
     let [me, member, stranger] = [id(&cluster, 0), id(&cluster, 1), NodeId::from_bytes([7; NodeId::BYTES])];
     let publish = |sender| link_packet::publish(sender, b"c", b"forged").unwrap();
     let fail = packet::encode(member, &Message::Fail(id(&cluster, 2)));
     let mut broken = link_packet::publisher(member, me).to_vec();
     broken[12] ^= 1;
     for packets in [
-        // No greeting; an unknown node; a member that means another node; damaged bytes.
+        // No greeting; an unknown node; a member addressing a different node; corrupt bytes.
         vec![publish(member)],
         vec![link_packet::publisher(stranger, me), publish(stranger)],
         vec![link_packet::publisher(member, stranger), publish(member)],
         vec![broken.into(), publish(member)],
-        // A member on whose link another node speaks; members that send a packet that is not allowed there.
+        // Another node sending on a member's link; members sending a packet that is not allowed there.
         vec![link_packet::publisher(member, me), publish(stranger)],
         vec![link_packet::publisher(member, me), fail.clone(), publish(member)],
         vec![link_packet::publisher(member, me), link_packet::publisher(member, me), publish(member)],
         // Gossip first, and then messages.
         vec![fail.clone(), publish(member)],
     ] {
-        throw(port, &packets.concat());
+        send_to_bus(port, &packets.concat());
     }
     cluster.node(1).wire().call(&["PUBLISH", "c", "true"]);
     assert_eq!(format!("{:?}", listener.read()), "*[$message, $c, $true]");

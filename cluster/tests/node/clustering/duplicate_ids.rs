@@ -1,4 +1,4 @@
-//! Duplicate node ids: somebody copied the folder of a running node, and started a second process on it.
+//! Duplicate node ids: a second process is started on a copy of a running node's directory.
 
 use std::time::{Duration, Instant};
 
@@ -6,13 +6,13 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-/// Time for which the test checks that nothing changes: several node timeouts.
+/// How long the test checks that nothing changes: several node timeouts.
 const WATCHED: Duration = Duration::from_secs(4);
 
-/// Time between two checks.
+/// Interval between checks.
 const BETWEEN: Duration = Duration::from_millis(20);
 
-/// The line of `CLUSTER NODES` about a node, as another one sees it, without the times of pings.
+/// A node's `CLUSTER NODES` line as seen by another node, without ping times.
 fn line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
     let nodes = cluster.node(at).wire().call(&["CLUSTER", "NODES"]);
     let nodes = nodes.as_str().expect("CLUSTER NODES");
@@ -21,7 +21,7 @@ fn line(cluster: &Cluster, at: usize, id: &str) -> Vec<String> {
     told.map(|(_, word)| word.trim_start_matches("myself,").to_owned()).collect()
 }
 
-fn logged(cluster: &Cluster, node: usize, what: &str) -> bool {
+fn log_contains(cluster: &Cluster, node: usize, what: &str) -> bool {
     cluster.node(node).process().expect("it runs").log().contains(what)
 }
 
@@ -30,10 +30,10 @@ fn my_id(cluster: &Cluster, node: usize) -> String {
 }
 
 #[test]
-fn a_node_on_a_copy_of_a_primarys_folder_answers_nothing_and_changes_nothing() {
+fn clone_of_primary_serves_nothing_and_changes_nothing() {
     let mut cluster = Cluster::ours(3, 1);
     let id = my_id(&cluster, 0);
-    let key = (0..).map(|n| format!("key{n}")).find(|key| Slot::of_key(key.as_bytes()).index() < 5_000);
+    let key = (0..).map(|n| format!("key{n}")).find(|key| Slot::for_key(key.as_bytes()).index() < 5_000);
     let key = key.expect("a key of the first node");
     assert!(cluster.node(0).wire().call(&["SET", &key, "before"]).is_ok());
     let before: Vec<_> = (1..6).map(|at| line(&cluster, at, &id)).collect();
@@ -50,16 +50,16 @@ fn a_node_on_a_copy_of_a_primarys_folder_answers_nothing_and_changes_nothing() {
         std::thread::sleep(BETWEEN);
     }
     assert_eq!((1..6).map(|at| line(&cluster, at, &id)).collect::<Vec<_>>(), before);
-    assert!((1..6).all(|at| logged(&cluster, at, "two nodes have one id")));
+    assert!((1..6).all(|at| log_contains(&cluster, at, "duplicate node ID")));
 }
 
 #[test]
-fn a_node_on_a_copy_of_a_replicas_folder_is_no_copy_that_counts() {
+fn clone_of_replica_does_not_count_as_copy() {
     let mut cluster = Cluster::ours(3, 1);
     let id = my_id(&cluster, 3);
     let before: Vec<_> = (0..3).map(|at| line(&cluster, at, &id)).collect();
     let duplicate = cluster.add_copy(3);
-    wait::until("its link is refused", || logged(&cluster, duplicate, "another node has this id"));
+    wait::until("its link is refused", || log_contains(&cluster, duplicate, "another node has this id"));
     let link = |node: usize| {
         let info = cluster.node(node).wire().call(&["INFO", "replication"]);
         info.as_str().is_some_and(|info| info.contains("master_link_status:up"))

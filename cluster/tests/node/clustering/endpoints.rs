@@ -1,34 +1,34 @@
-//! The addresses of nodes that clients are told, compared with redis-server.
+//! The node addresses advertised to clients, compared with redis-server.
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 
-/// All replies of a node that contain addresses. Ports and names of nodes are replaced.
-fn told(cluster: &Cluster) -> Vec<String> {
-    let mut client = Raw::connect(cluster.node(0).port(), true);
+/// All of a node's replies that contain addresses, with ports and node ids masked.
+fn address_replies(cluster: &Cluster) -> Vec<String> {
+    let mut client = RawClient::connect(cluster.node(0).port(), true);
     let mut told = vec![];
     for preferred in ["ip", "hostname", "unknown-endpoint"] {
-        assert_eq!(client.say(&format!("CONFIG SET cluster-preferred-endpoint-type {preferred}")), "+OK");
+        assert_eq!(client.cmd(&format!("CONFIG SET cluster-preferred-endpoint-type {preferred}")), "+OK");
         let slots = client.call(&["CLUSTER", "SLOTS"]).items;
         told.extend(slots.iter().map(|range| format!("{:?}", &range.items[2])));
         for mut shard in client.call(&["CLUSTER", "SHARDS"]).items {
-            let mut node: Frame = shard.items.remove(3).items.remove(0);
+            let mut node: RawFrame = shard.items.remove(3).items.remove(0);
             let offset = node.items.iter().position(|item| item.text == b"replication-offset").unwrap();
             node.items.drain(offset..offset + 2);
             told.push(format!("{node:?}"));
         }
-        // These keys are in slots of the second and the third node.
-        told.push(client.say("GET c"));
-        told.push(client.say("GET foo"));
+        // These keys belong to the second and third nodes.
+        told.push(client.cmd("GET c"));
+        told.push(client.cmd("GET foo"));
     }
     let nodes = client.call(&["CLUSTER", "NODES"]).text;
     let nodes = String::from_utf8_lossy(&nodes).into_owned();
     told.extend(nodes.lines().map(|line| line.split(' ').nth(1).unwrap().to_owned()));
     for text in &mut told {
-        // All names go first, because a name may contain the digits of a port.
+        // Replace ids first, because an id may contain a port's digits.
         for node in cluster.nodes() {
             let id = node.wire().call(&["CLUSTER", "MYID"]);
             *text = text.replace(id.as_str().unwrap(), "ID");
@@ -43,27 +43,27 @@ fn told(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
-fn hostnames_and_preferred_endpoints_are_told_as_by_redis() {
+fn hostnames_and_preferred_endpoints_match_redis() {
     let options = ["--cluster-announce-hostname", "node.example"];
-    let [ours, redis] = [Program::Ours, Program::Redis].map(|program| {
+    let [ours, redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| {
         let cluster = Cluster::with_options(program, 3, 0, &options);
         // One node has no host name.
-        let mut client = Raw::connect(cluster.node(2).port(), false);
+        let mut client = RawClient::connect(cluster.node(2).port(), false);
         assert_eq!(client.call(&["CONFIG", "SET", "cluster-announce-hostname", ""]).text, b"OK");
         wait::until("the first one has heard that", || {
             let nodes = cluster.node(0).wire().call(&["CLUSTER", "NODES"]);
             nodes.as_str().is_some_and(|nodes| nodes.matches("node.example").count() == 2)
         });
-        told(&cluster)
+        address_replies(&cluster)
     });
     assert_eq!(ours, redis);
     assert!(ours.iter().any(|text| text.contains("MOVED") && text.contains("node.example:PORT")), "{ours:?}");
 }
 
 #[test]
-fn an_address_is_announced_until_that_is_taken_back() {
+fn address_is_announced_until_setting_is_cleared() {
     let mut cluster = Cluster::ours(2, 0);
-    let mut first = Raw::connect(cluster.node(0).port(), false);
+    let mut first = RawClient::connect(cluster.node(0).port(), false);
     let shown = |cluster: &Cluster, index: usize, address: &str| {
         let port = cluster.node(0).port();
         wait::until(address, || {
@@ -71,12 +71,12 @@ fn an_address_is_announced_until_that_is_taken_back() {
             nodes.as_str().is_some_and(|nodes| nodes.contains(&format!(" {address}:{port}@")))
         });
     };
-    let refused = first.say("CONFIG SET cluster-announce-ip node.example");
-    assert!(refused.ends_with("a name is announced with cluster-announce-hostname"), "{refused}");
+    let refused = first.cmd("CONFIG SET cluster-announce-ip node.example");
+    assert!(refused.ends_with("use cluster-announce-hostname"), "{refused}");
     for restarts in [false, true] {
-        // This is another address of this machine.
+        // Another local address.
         assert_eq!(
-            Raw::connect(cluster.node(0).port(), false).say("CONFIG SET cluster-announce-ip 127.0.0.9"),
+            RawClient::connect(cluster.node(0).port(), false).cmd("CONFIG SET cluster-announce-ip 127.0.0.9"),
             "+OK"
         );
         shown(&cluster, 0, "127.0.0.9");
@@ -93,11 +93,11 @@ fn an_address_is_announced_until_that_is_taken_back() {
 }
 
 #[test]
-fn the_port_of_the_bus_is_announced() {
+fn bus_port_is_announced() {
     let cluster = Cluster::ours(2, 0);
     let port = cluster.node(0).port() + 10_000;
-    let mut client = Raw::connect(cluster.node(0).port(), false);
-    assert_eq!(client.say("CONFIG SET cluster-announce-bus-port 1"), "+OK");
+    let mut client = RawClient::connect(cluster.node(0).port(), false);
+    assert_eq!(client.cmd("CONFIG SET cluster-announce-bus-port 1"), "+OK");
     let nodes = client.call(&["CLUSTER", "NODES"]).text;
     let nodes = String::from_utf8_lossy(&nodes).into_owned();
     assert!(nodes.lines().any(|line| line.contains("myself") && line.contains("@1 ")), "{nodes}");

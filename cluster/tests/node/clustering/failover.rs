@@ -1,5 +1,4 @@
-//! A primary fails and a replica takes over, with all saved writes. The old primary follows when it comes
-//! back.
+//! A primary fails and a replica takes over with all saved writes. The old primary rejoins as a replica.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -9,55 +8,55 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Node;
+use rustidocs_runtime::testing::node::TestNode;
 use rustidocs_runtime::testing::wait;
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::wire::BlockingConnection;
 
-use crate::clustering::troubles::patient_cluster;
+use crate::clustering::failure_modes::long_timeout_cluster;
 use crate::support::contents::contents;
-use crate::support::load::Stops;
-use crate::support::raw::Raw;
+use crate::support::load::StopGuard;
+use crate::support::raw::RawClient;
 
-/// The node timeout of the clusters in tests.
+/// The node timeout for test clusters.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Number of unanswered writes of a client.
+/// Number of in-flight writes per client.
 const PIPELINE: usize = 64;
 
-fn raw(node: &Node) -> Raw {
-    Raw::connect(node.port(), false)
+fn raw(node: &TestNode) -> RawClient {
+    RawClient::connect(node.port(), false)
 }
 
-fn replication(node: &Node, name: &str) -> String {
+fn replication_field(node: &TestNode, name: &str) -> String {
     let info = String::from_utf8(raw(node).call(&["INFO", "replication"]).text).unwrap();
     info.lines().find_map(|line| line.strip_prefix(name).map(str::to_owned)).unwrap_or_default()
 }
 
 /// A cluster of three shards, each with two copies in sync.
-fn in_sync() -> Cluster {
+fn synced_cluster() -> Cluster {
     let cluster = Cluster::ours(3, 1);
     for primary in 0..3 {
         wait::until("its replica is in sync", || {
-            replication(cluster.node(primary), "in_sync_copies:") == "2"
+            replication_field(cluster.node(primary), "in_sync_copies:") == "2"
         });
     }
     cluster
 }
 
 /// Sets a key on its owner, and waits until it is saved.
-fn save(client: &mut Raw, key: &str, value: &str) {
+fn save(client: &mut RawClient, key: &str, value: &str) {
     assert_eq!(client.call(&["SET", key, value]).text, b"OK");
-    assert_eq!(client.say("WAITAOF 1 0 5000").split(',').next(), Some("*[:1"));
+    assert_eq!(client.cmd("WAITAOF 1 0 5000").split(',').next(), Some("*[:1"));
 }
 
-/// A key of the shard with this primary.
+/// A key in this primary's shard.
 fn key_at(cluster: &Cluster, owner: usize) -> String {
     (0..).map(|number| format!("key:{number}")).find(|key| cluster.owner_of(key) == owner).unwrap()
 }
 
 #[test]
-fn a_replica_takes_over_from_a_primary_that_is_killed_and_loses_nothing_that_was_saved() {
-    let mut cluster = in_sync();
+fn replica_replaces_killed_primary_without_losing_saved_writes() {
+    let mut cluster = synced_cluster();
     let key = key_at(&cluster, 0);
     save(&mut raw(cluster.node(0)), &format!("{{{key}}}:saved"), "saved");
     cluster.node_mut(0).kill();
@@ -65,72 +64,72 @@ fn a_replica_takes_over_from_a_primary_that_is_killed_and_loses_nothing_that_was
     let mut replica = raw(cluster.node(3));
     wait::until("it takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     println!("writes again after {:?}", killed.elapsed());
-    assert_eq!(replication(cluster.node(3), "role:"), "master");
-    assert_eq!(replica.say("WAITAOF 1 0 5000"), "*[:1, :0]");
-    // The old primary comes back as the replica of the new one, and is in sync again.
+    assert_eq!(replication_field(cluster.node(3), "role:"), "master");
+    assert_eq!(replica.cmd("WAITAOF 1 0 5000"), "*[:1, :0]");
+    // The old primary rejoins as a replica of the new one and catches up.
     cluster.node_mut(0).start();
-    wait::until("the old primary follows", || replication(cluster.node(0), "role:") == "slave");
-    wait::until("it is in sync", || replication(cluster.node(3), "in_sync_copies:") == "2");
+    wait::until("the old primary follows", || replication_field(cluster.node(0), "role:") == "slave");
+    wait::until("it is in sync", || replication_field(cluster.node(3), "in_sync_copies:") == "2");
     cluster.wait_ok();
     let mut old = raw(cluster.node(0));
-    assert_eq!(old.say("READONLY"), "+OK");
+    assert_eq!(old.cmd("READONLY"), "+OK");
     wait::until("both are the same", || contents(&mut old) == contents(&mut replica));
-    assert_eq!(old.say(&format!("GET {{{key}}}:saved")), "$saved");
-    // Then they change roles again.
+    assert_eq!(old.cmd(&format!("GET {{{key}}}:saved")), "$saved");
+    // Then they swap roles again.
     cluster.node_mut(3).kill();
     wait::until("it takes over again", || old.call(&["SET", &key, "back"]).text == b"OK");
 }
 
 #[test]
-fn a_primary_that_was_stopped_answers_no_write_before_it_has_heard_a_majority() {
-    let cluster = in_sync();
+fn resumed_primary_acks_no_write_until_it_reaches_majority() {
+    let cluster = synced_cluster();
     let key = key_at(&cluster, 1);
     let mut client = raw(cluster.node(1));
     save(&mut client, &key, "before");
     let process = cluster.node(1).process().unwrap();
     let mut reader = raw(cluster.node(1));
-    assert_eq!(reader.say("CLIENT CONSISTENCY QUORUM"), "+OK");
-    assert_eq!(reader.say(&format!("GET {key}")), "$before");
+    assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
+    assert_eq!(reader.cmd(&format!("GET {key}")), "$before");
     process.pause();
-    // These requests wait in its socket.
+    // These requests queue up in its socket.
     client.send(&["SET", &key, "while it slept"]);
     reader.send(&["GET", &key]);
     let mut replica = raw(cluster.node(4));
     wait::until("the replica takes over", || replica.call(&["SET", &key, "after"]).text == b"OK");
     process.resume();
-    // It may hear of the new primary before it reads these requests, and refuse them.
+    // It may learn of the new primary before reading these requests, and reject them.
     let told = [client.try_read(), reader.try_read()];
     assert!(
         told.iter().flatten().all(|told| told.kind == '-'),
         "what it did when it woke is not answered: {told:?}"
     );
-    wait::until("it follows", || replication(cluster.node(1), "role:") == "slave");
+    wait::until("it follows", || replication_field(cluster.node(1), "role:") == "slave");
     let mut old = raw(cluster.node(1));
-    assert_eq!(old.say("READONLY"), "+OK");
-    wait::until("what it did is given up", || old.say(&format!("GET {key}")) == "$after");
+    assert_eq!(old.cmd("READONLY"), "+OK");
+    wait::until("what it did is given up", || old.cmd(&format!("GET {key}")) == "$after");
 }
 
-/// The moment at which a client counts a write as done.
+/// The point at which a client considers a write complete.
 #[derive(Debug, Clone, Copy)]
-enum Level {
+enum AckLevel {
     /// After the reply.
     One,
     /// After the reply with CLIENT CONSISTENCY QUORUM.
     Quorum,
-    /// After a WAITAOF that says that it is on disk. The document service does the same before it calls an
-    /// edit saved.
+    /// After WAITAOF confirms it is on disk. The document service does the same before reporting an edit as
+    /// saved.
     Saved,
 }
 
-/// Counts up a key in a pipeline, until the server refuses or is gone. `done` gets the highest number that
-/// counts as done.
-fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64, stop: &AtomicBool) {
-    let mut wire = Wire::connect(port);
-    if matches!(level, Level::Quorum) {
+/// Pipelines increments of a key until the server rejects one or disconnects. `done` receives the highest
+/// completed value.
+fn increment_loop(port: u16, key: &str, level: AckLevel, done: &AtomicU64, stop: &AtomicBool) {
+    let mut wire = BlockingConnection::connect(port);
+    if matches!(level, AckLevel::Quorum) {
         assert!(wire.call(&["CLIENT", "CONSISTENCY", "QUORUM"]).is_ok());
     }
     let mut requests = format!("INCR {key}\r\n").repeat(PIPELINE);
-    if matches!(level, Level::Saved) {
+    if matches!(level, AckLevel::Saved) {
         requests += "WAITAOF 1 0 10000\r\n";
     }
     while !stop.load(Ordering::Relaxed) && wire.try_send_raw(requests.as_bytes()).is_some() {
@@ -138,11 +137,11 @@ fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64, stop: &AtomicB
         for _ in 0..PIPELINE {
             let Some(value) = wire.try_read().and_then(|value| value.as_int()) else { return };
             answered = u64::try_from(value).unwrap();
-            if !matches!(level, Level::Saved) {
+            if !matches!(level, AckLevel::Saved) {
                 done.store(answered, Ordering::Relaxed);
             }
         }
-        if matches!(level, Level::Saved) {
+        if matches!(level, AckLevel::Saved) {
             let Some(said) = wire.try_read().and_then(|said| said.into_elements()) else { return };
             if said[0].as_int() == Some(1) {
                 done.store(answered, Ordering::Relaxed);
@@ -152,30 +151,30 @@ fn count_up(port: u16, key: &str, level: Level, done: &AtomicU64, stop: &AtomicB
 }
 
 #[test]
-fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another_was_elected() {
-    // A replica that lags behind the writers leaves the in-sync set, and then rightly is not elected. With
-    // this node timeout, it may lag by a second.
-    let (cluster, node_timeout) = (patient_cluster(), Duration::from_secs(3));
+fn acked_or_saved_writes_survive_failover_of_paused_primary() {
+    // A lagging replica drops out of the in-sync set and is then, correctly, not elected. This node timeout
+    // allows one second of lag.
+    let (cluster, node_timeout) = (long_timeout_cluster(), Duration::from_secs(3));
     let (old, new) = (cluster.node(0), cluster.node(3));
     let keys: Vec<String> =
         (0..).map(|n| format!("key:{n}")).filter(|key| cluster.owner_of(key) == 0).take(9).collect();
     // Clients at ONE never wait for the replica. They start last, so that they cannot get far ahead of it.
-    let levels = [Level::Saved, Level::Quorum, Level::One];
+    let levels = [AckLevel::Saved, AckLevel::Quorum, AckLevel::One];
     let answers: Vec<AtomicU64> = keys.iter().map(|_| AtomicU64::new(0)).collect();
     let stop = &AtomicBool::new(false);
     thread::scope(|scope| {
-        let _stops = Stops(stop);
+        let _stops = StopGuard(stop);
         let busy = |answers: &AtomicU64| answers.load(Ordering::Relaxed) > 20 * PIPELINE as u64;
         let mut clients = Vec::new();
         for ((keys, answers), level) in keys.chunks(3).zip(answers.chunks(3)).zip(levels) {
             for (key, answers) in keys.iter().zip(answers) {
-                clients.push(scope.spawn(move || count_up(old.port(), key, level, answers, stop)));
+                clients.push(scope.spawn(move || increment_loop(old.port(), key, level, answers, stop)));
             }
             wait::until("every client has had answers", || answers.iter().all(busy));
         }
         old.process().unwrap().pause();
         let stopped = Instant::now();
-        wait::until("the replica takes over", || replication(new, "role:") == "master");
+        wait::until("the replica takes over", || replication_field(new, "role:") == "master");
         wait::until("two node timeouts are over", || stopped.elapsed() > 2 * node_timeout);
         old.process().unwrap().resume();
         wait::until("the connections of its clients end", || {
@@ -192,36 +191,36 @@ fn what_a_primary_answered_or_saved_before_it_was_stopped_is_there_after_another
 }
 
 #[test]
-fn a_replica_that_takes_nothing_keeps_no_reply_back_and_has_everything_later() {
-    let cluster = in_sync();
+fn stalled_replica_delays_no_reply_and_catches_up_later() {
+    let cluster = synced_cluster();
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
     save(&mut client, &key, "before");
     let replica = cluster.node(3).process().unwrap();
     replica.pause();
-    // This is more than the sockets of a link can hold.
+    // More than the link's socket buffers can hold.
     let value = "x".repeat(1 << 20);
     for number in 0..24 {
         assert_eq!(client.call(&["SET", &format!("{{{key}}}:{number}"), &value]).text, b"OK");
     }
     replica.resume();
-    assert_eq!(client.say("WAIT 1 20000"), ":1");
+    assert_eq!(client.cmd("WAIT 1 20000"), ":1");
     cluster.wait_ok();
 }
 
 #[test]
-fn a_primary_hands_over_without_a_lost_write_or_an_error() {
-    let cluster = in_sync();
+fn primary_hands_over_without_lost_writes_or_errors() {
+    let cluster = synced_cluster();
     let key = key_at(&cluster, 2);
     let ports = [cluster.node(2).port(), cluster.node(5).port()];
     let (stop, counter) = (AtomicBool::new(false), key.clone());
     let written = std::thread::scope(|scope| {
-        let stops = Stops(&stop);
+        let stops = StopGuard(&stop);
         let writer = scope.spawn(|| {
-            let (mut client, mut written) = (Raw::connect(ports[0], false), 0);
+            let (mut client, mut written) = (RawClient::connect(ports[0], false), 0);
             while !stop.load(Ordering::Relaxed) {
-                match client.say(&format!("INCR {counter}")).as_str() {
-                    moved if moved.starts_with("-MOVED") => client = Raw::connect(ports[1], false),
+                match client.cmd(&format!("INCR {counter}")).as_str() {
+                    moved if moved.starts_with("-MOVED") => client = RawClient::connect(ports[1], false),
                     answer => {
                         written += 1;
                         assert_eq!(answer, format!(":{written}"));
@@ -230,33 +229,33 @@ fn a_primary_hands_over_without_a_lost_write_or_an_error() {
             }
             written
         });
-        wait::until("it writes", || raw(cluster.node(2)).say(&format!("EXISTS {key}")) == ":1");
+        wait::until("it writes", || raw(cluster.node(2)).cmd(&format!("EXISTS {key}")) == ":1");
         let began = Instant::now();
-        assert_eq!(raw(cluster.node(5)).say("CLUSTER FAILOVER"), "+OK");
-        wait::until("the replica is primary", || replication(cluster.node(5), "role:") == "master");
+        assert_eq!(raw(cluster.node(5)).cmd("CLUSTER FAILOVER"), "+OK");
+        wait::until("the replica is primary", || replication_field(cluster.node(5), "role:") == "master");
         println!("handed over in {:?}", began.elapsed());
         assert!(began.elapsed() < Duration::from_secs(4));
-        wait::until("the old one follows", || replication(cluster.node(5), "in_sync_copies:") == "2");
+        wait::until("the old one follows", || replication_field(cluster.node(5), "in_sync_copies:") == "2");
         drop(stops);
         writer.join().unwrap()
     });
-    assert_eq!(raw(cluster.node(5)).say(&format!("GET {key}")), format!("${written}"));
+    assert_eq!(raw(cluster.node(5)).cmd(&format!("GET {key}")), format!("${written}"));
 }
 
 #[test]
-fn a_primary_that_is_told_to_end_hands_over_first() {
-    let mut cluster = patient_cluster();
+fn primary_hands_over_before_shutdown() {
+    let mut cluster = long_timeout_cluster();
     let key = key_at(&cluster, 0);
     let ports = [cluster.node(0).port(), cluster.node(3).port()];
     let writer = thread::spawn({
         let key = key.clone();
         move || {
-            let (mut client, mut last, mut pause) = (Raw::connect(ports[0], false), None, Duration::ZERO);
+            let (mut client, mut last, mut pause) = (RawClient::connect(ports[0], false), None, Duration::ZERO);
             let (mut written, mut since_move) = (0, None::<u32>);
             while since_move.is_none_or(|count| count < 200) {
-                let answer = client.say(&format!("INCR {key}"));
+                let answer = client.cmd(&format!("INCR {key}"));
                 if answer.starts_with("-MOVED") {
-                    (client, since_move) = (Raw::connect(ports[1], false), Some(0));
+                    (client, since_move) = (RawClient::connect(ports[1], false), Some(0));
                     continue;
                 }
                 written += 1;
@@ -267,27 +266,27 @@ fn a_primary_that_is_told_to_end_hands_over_first() {
             pause
         }
     });
-    wait::until("it writes", || raw(cluster.node(0)).say(&format!("EXISTS {key}")) == ":1");
+    wait::until("it writes", || raw(cluster.node(0)).cmd(&format!("EXISTS {key}")) == ":1");
     cluster.node_mut(0).terminate();
-    assert_eq!(replication(cluster.node(3), "role:"), "master");
-    // This includes the first node timeout of the voters, in which they give no vote.
+    assert_eq!(replication_field(cluster.node(3), "role:"), "master");
+    // Includes the voters' first node timeout, during which they do not vote.
     println!("writes paused for {:?}", writer.join().unwrap());
     let ended = Instant::now();
-    wait::until("it counts as failed", || raw(cluster.node(3)).say("CLUSTER NODES").contains("slave,fail "));
+    wait::until("it counts as failed", || raw(cluster.node(3)).cmd("CLUSTER NODES").contains("slave,fail "));
     assert!(ended.elapsed() < 2 * NODE_TIMEOUT, "that took the node timeout of this cluster");
     save(&mut raw(cluster.node(3)), &key, "after");
 }
 
 #[test]
-fn a_client_sets_how_many_copies_hold_what_its_replies_tell() {
-    let cluster = patient_cluster();
+fn client_consistency_sets_copies_required_before_reply() {
+    let cluster = long_timeout_cluster();
     let key = key_at(&cluster, 0);
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say("CLIENT CONSISTENCY SOME"), "-ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL");
+    assert_eq!(client.cmd("CLIENT CONSISTENCY SOME"), "-ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL");
     // The only replica is stopped. Nothing is confirmed until it has left the in-sync set.
     let process = cluster.node(3).process().unwrap();
     for (level, held) in [("ONE", false), ("QUORUM", true)] {
-        assert_eq!(client.say(&format!("CLIENT CONSISTENCY {level}")), "+OK");
+        assert_eq!(client.cmd(&format!("CLIENT CONSISTENCY {level}")), "+OK");
         for words in
             [["SET", &key, level].as_slice(), &["GET", &key], &["LPUSH", &format!("list:{{{key}}}"), "x"]]
         {
@@ -296,34 +295,35 @@ fn a_client_sets_how_many_copies_hold_what_its_replies_tell() {
             if held {
                 assert!(client.is_silent_for(Duration::from_millis(250)), "{level} {words:?}");
             } else {
-                // A reply that was held would come only after the replica has left the set.
+                // A held reply would arrive only after the replica had left the set.
                 wait::until("the reply comes", || !client.is_silent_for(Duration::from_millis(250)));
-                assert_eq!(replication(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
+                assert_eq!(replication_field(cluster.node(0), "in_sync_copies:"), "2", "{level} {words:?}");
             }
             process.resume();
             let reply = client.read();
             assert_ne!(reply.kind, '-', "{reply:?}");
-            wait::until("it is in sync again", || replication(cluster.node(0), "in_sync_copies:") == "2");
+            wait::until("it is in sync again", || replication_field(cluster.node(0), "in_sync_copies:") == "2");
         }
     }
-    // Everything that was answered at QUORUM is on the replica's disk. But it does not serve it alone.
-    assert_eq!(client.say("MULTI"), "+OK");
+    // Every write acknowledged at QUORUM is on the replica's disk, but the replica does not serve it on its
+    // own.
+    assert_eq!(client.cmd("MULTI"), "+OK");
     client.send(&["SET", &key, "all"]);
     assert_eq!(format!("{:?}", client.read()), "+QUEUED");
-    assert_eq!(client.say("EXEC"), "*[+OK]");
+    assert_eq!(client.cmd("EXEC"), "*[+OK]");
     let mut reader = raw(cluster.node(3));
-    assert_eq!(reader.say("READONLY"), "+OK");
-    assert_eq!(reader.say(&format!("GET {key}")), "$all");
-    assert_eq!(reader.say("CLIENT CONSISTENCY QUORUM"), "+OK");
-    assert!(reader.say(&format!("GET {key}")).starts_with("-MOVED"), "a replica confirms nothing alone");
+    assert_eq!(reader.cmd("READONLY"), "+OK");
+    assert_eq!(reader.cmd(&format!("GET {key}")), "$all");
+    assert_eq!(reader.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
+    assert!(reader.cmd(&format!("GET {key}")).starts_with("-MOVED"), "a replica confirms nothing alone");
     // ALL also waits for a replica that has left the set. After the timeout, the connection is closed.
-    assert_eq!(client.say("CLIENT CONSISTENCY ALL"), "+OK");
+    assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
     process.pause();
     wait::until("the set is the primary alone", || {
         let mut other = raw(cluster.node(0));
-        other.say(&format!("SET {key} other"));
-        other.say("WAITAOF 1 0 100");
-        replication(cluster.node(0), "in_sync_copies:") == "1"
+        other.cmd(&format!("SET {key} other"));
+        other.cmd("WAITAOF 1 0 100");
+        replication_field(cluster.node(0), "in_sync_copies:") == "1"
     });
     client.send(&["SET", &key, "in vain"]);
     assert_eq!(client.try_read(), None);
@@ -331,7 +331,7 @@ fn a_client_sets_how_many_copies_hold_what_its_replies_tell() {
 }
 
 /// Forwards connections to a port, and counts the messages in each direction.
-fn counting(to: u16) -> (u16, Arc<[AtomicU64; 2]>) {
+fn counting_proxy(to: u16) -> (u16, Arc<[AtomicU64; 2]>) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).unwrap();
     let (port, counts) = (listener.local_addr().unwrap().port(), Arc::new([const { AtomicU64::new(0) }; 2]));
     let counted = Arc::clone(&counts);
@@ -360,12 +360,12 @@ fn counting(to: u16) -> (u16, Arc<[AtomicU64; 2]>) {
 }
 
 #[test]
-fn a_write_at_quorum_is_one_message_to_the_replica_and_one_back() {
+fn quorum_write_takes_one_round_trip_to_replica() {
     const WRITES: u64 = 300;
-    let mut cluster = in_sync();
+    let mut cluster = synced_cluster();
     let key = key_at(&cluster, 0);
-    let (port, counts) = counting(cluster.node(0).port());
-    assert_eq!(raw(cluster.node(0)).say(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
+    let (port, counts) = counting_proxy(cluster.node(0).port());
+    assert_eq!(raw(cluster.node(0)).cmd(&format!("CONFIG SET cluster-announce-port {port}")), "+OK");
     wait::until("it is known where it is", || {
         let nodes = raw(cluster.node(3)).call(&["CLUSTER", "NODES"]).text;
         String::from_utf8(nodes).unwrap().contains(&format!("127.0.0.1:{port}@"))
@@ -374,21 +374,21 @@ fn a_write_at_quorum_is_one_message_to_the_replica_and_one_back() {
     cluster.node_mut(3).start();
     let said = || [&counts[0], &counts[1]].map(|count| count.load(Ordering::Relaxed));
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say("CLIENT CONSISTENCY QUORUM"), "+OK");
+    assert_eq!(client.cmd("CLIENT CONSISTENCY QUORUM"), "+OK");
     wait::until("it is linked and in sync", || {
-        said()[0] > 0 && replication(cluster.node(0), "in_sync_copies:") == "2"
+        said()[0] > 0 && replication_field(cluster.node(0), "in_sync_copies:") == "2"
     });
-    assert_eq!(client.say(&format!("SET {key} warm")), "+OK");
+    assert_eq!(client.cmd(&format!("SET {key} warm")), "+OK");
     let (before, mut slow) = (said(), 0);
     for number in 0..WRITES {
         let start = Instant::now();
-        assert_eq!(client.say(&format!("SET {key} {number}")), "+OK");
+        assert_eq!(client.cmd(&format!("SET {key} {number}")), "+OK");
         slow += u64::from(start.elapsed() >= Duration::from_millis(5));
     }
     let after = said();
     let [from_replica, from_primary] = [after[0] - before[0], after[1] - before[1]];
     println!("{WRITES} writes: {from_primary} times from the primary, {from_replica} times from its replica");
-    // Heartbeats add a few messages, and so does the replica's 5 ms acknowledgement timer on a busy machine.
+    // Heartbeats add a few messages, as does the replica's 5 ms ack timer on a busy machine.
     let bounds = WRITES..=WRITES + WRITES / 5 + slow / 2;
     assert!(
         bounds.contains(&from_primary) && bounds.contains(&from_replica),
@@ -397,56 +397,56 @@ fn a_write_at_quorum_is_one_message_to_the_replica_and_one_back() {
 }
 
 #[test]
-fn what_is_answered_at_all_is_on_every_replica_also_on_one_that_has_left_the_set() {
+fn write_acked_at_all_reaches_even_out_of_sync_replica() {
     let cluster = Cluster::ours(3, 2);
-    let in_sync = |copies: &str| replication(cluster.node(0), "in_sync_copies:") == copies;
+    let in_sync = |copies: &str| replication_field(cluster.node(0), "in_sync_copies:") == copies;
     wait::until("all three are in sync", || in_sync("3"));
     let key = key_at(&cluster, 0);
-    let text = |node: &Node, words: &[&str]| String::from_utf8(raw(node).call(words).text).unwrap();
+    let text = |node: &TestNode, words: &[&str]| String::from_utf8(raw(node).call(words).text).unwrap();
     let id = text(cluster.node(0), &["CLUSTER", "MYID"]);
-    let follows = |node: &&Node| {
+    let follows = |node: &&TestNode| {
         let nodes = text(node, &["CLUSTER", "NODES"]);
         nodes.lines().any(|line| line.contains("myself,slave") && line.contains(&id))
     };
-    let replicas: Vec<&Node> = cluster.nodes()[3..].iter().filter(follows).collect();
+    let replicas: Vec<&TestNode> = cluster.nodes()[3..].iter().filter(follows).collect();
     assert_eq!(replicas.len(), 2);
     let level = |level: &str| {
         let mut client = raw(cluster.node(0));
-        assert_eq!(client.say(&format!("CLIENT CONSISTENCY {level}")), "+OK");
+        assert_eq!(client.cmd(&format!("CLIENT CONSISTENCY {level}")), "+OK");
         client
     };
     let on_all = |value: &str| {
         for replica in &replicas {
             let mut reader = raw(replica);
-            assert_eq!(reader.say("READONLY"), "+OK");
-            assert_eq!(reader.say(&format!("GET {key}")), format!("${value}"), "as soon as it was answered");
+            assert_eq!(reader.cmd("READONLY"), "+OK");
+            assert_eq!(reader.cmd(&format!("GET {key}")), format!("${value}"), "as soon as it was answered");
         }
     };
     let mut all = level("ALL");
     for number in 0..20 {
-        assert_eq!(all.say(&format!("SET {key} {number}")), "+OK");
+        assert_eq!(all.cmd(&format!("SET {key} {number}")), "+OK");
         on_all(&number.to_string());
     }
     let stopped = replicas[1].process().unwrap();
     stopped.pause();
     let mut quorum = level("QUORUM");
-    wait::until("it has left the set", || quorum.say(&format!("SET {key} quorum")) == "+OK" && in_sync("2"));
+    wait::until("it has left the set", || quorum.cmd(&format!("SET {key} quorum")) == "+OK" && in_sync("2"));
     let mut reader = level("ALL");
     all.send(&["SET", &key, "waits"]);
     reader.send(&["GET", &key]);
     assert!(all.is_silent_for(Duration::from_millis(300)) && reader.is_silent_for(Duration::from_millis(1)));
-    wait::until("two of three have it", || quorum.say(&format!("GET {key}")) == "$waits");
+    wait::until("two of three have it", || quorum.cmd(&format!("GET {key}")) == "$waits");
     stopped.resume();
     wait::until("it is in the set again", || in_sync("3"));
     let mut all = level("ALL");
-    assert_eq!(all.say(&format!("SET {key} again")), "+OK");
+    assert_eq!(all.cmd(&format!("SET {key} again")), "+OK");
     on_all("again");
-    assert_eq!(all.say(&format!("GET {key}")), "$again");
+    assert_eq!(all.cmd(&format!("GET {key}")), "$again");
 }
 
 #[test]
-fn a_primary_with_a_flipped_bit_gets_its_range_back_from_its_replica() {
-    let mut cluster = in_sync();
+fn primary_restores_corrupt_range_from_replica() {
+    let mut cluster = synced_cluster();
     let primary = cluster.owner_of("{t}");
     let mut client = raw(cluster.node(primary));
     (0..5).for_each(|number| save(&mut client, &format!("{{t}}{number}"), "a saved value"));
@@ -458,10 +458,10 @@ fn a_primary_with_a_flipped_bit_gets_its_range_back_from_its_replica() {
     std::fs::write(manifest, bytes).unwrap();
     cluster.node_mut(primary).start();
     wait::until("it follows its replica", || {
-        replication(cluster.node(primary), "master_link_status:") == "up"
+        replication_field(cluster.node(primary), "master_link_status:") == "up"
     });
     let mut client = raw(cluster.node(primary));
-    client.say("READONLY");
-    wait::until("it has all again", || client.say("DBSIZE") == ":5");
+    client.cmd("READONLY");
+    wait::until("it has all again", || client.cmd("DBSIZE") == ":5");
     assert_eq!(contents(&mut client), wanted);
 }

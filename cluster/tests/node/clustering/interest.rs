@@ -1,46 +1,46 @@
-//! Published messages are sent only to the nodes that have subscribers for them. No subscriber misses a
-//! message because of that.
+//! Published messages are sent only to nodes with matching subscribers, and no subscriber misses one as a
+//! result.
 
 use cluster::start::local::{self, form};
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::folder::TempFolder;
-use rustidocs_runtime::testing::node::{Node, Program};
-use rustidocs_runtime::testing::wire::Wire;
+use rustidocs_runtime::testing::test_dir::TestDir;
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::wire::BlockingConnection;
 use rustidocs_runtime::testing::{ports, wait};
 
-fn three() -> Cluster {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+fn three_nodes() -> Cluster {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     cluster.nodes().iter().for_each(wait_linked);
     cluster
 }
 
 /// A number from INFO or CLUSTER INFO; 0 if it is missing.
-fn figure(wire: &mut Wire, asked: &[&str], name: &str) -> u64 {
+fn info_number(wire: &mut BlockingConnection, asked: &[&str], name: &str) -> u64 {
     let info = wire.call(asked);
     let line = info.as_str().unwrap().lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     line.map_or(0, |value| value.parse().unwrap())
 }
 
-/// Waits until a node in a cluster of three knows the interests of the others, and they know its own.
-fn wait_linked(node: &Node) {
+/// Waits until a node in a three-node cluster has exchanged interests with both peers.
+fn wait_linked(node: &TestNode) {
     let mut wire = node.wire();
     for name in ["cluster_message_links_to", "cluster_message_links_from"] {
-        wait::until("message links stand", || figure(&mut wire, &["INFO", "cluster"], name) == 2);
+        wait::until("message links stand", || info_number(&mut wire, &["INFO", "cluster"], name) == 2);
     }
 }
 
-fn published(node: &Node, way: &str) -> u64 {
-    figure(&mut node.wire(), &["CLUSTER", "INFO"], &format!("cluster_stats_messages_publish_{way}"))
+fn publish_count(node: &TestNode, way: &str) -> u64 {
+    info_number(&mut node.wire(), &["CLUSTER", "INFO"], &format!("cluster_stats_messages_publish_{way}"))
 }
 
-fn words(wire: &mut Wire) -> Vec<String> {
+fn read_strings(wire: &mut BlockingConnection) -> Vec<String> {
     let words = wire.read().into_elements().expect("an array");
     words.iter().map(|word| word.as_str().map_or_else(|| word.to_string(), str::to_owned)).collect()
 }
 
 #[test]
 fn nodes_without_subscribers_are_sent_nothing() {
-    let cluster = three();
+    let cluster = three_nodes();
     let mut listener = cluster.node(1).wire();
     listener.call(&["SUBSCRIBE", "c"]);
     let mut publisher = cluster.node(0).wire();
@@ -49,36 +49,36 @@ fn nodes_without_subscribers_are_sent_nothing() {
         publisher.call(&["PUBLISH", "nobody", "listens"]);
     }
     for number in 0..100 {
-        assert_eq!(words(&mut listener), ["message", "c", &number.to_string()]);
+        assert_eq!(read_strings(&mut listener), ["message", "c", &number.to_string()]);
     }
-    assert_eq!(published(cluster.node(0), "sent"), 100);
-    assert_eq!(published(cluster.node(1), "received"), 100);
-    assert_eq!(published(cluster.node(2), "received"), 0);
+    assert_eq!(publish_count(cluster.node(0), "sent"), 100);
+    assert_eq!(publish_count(cluster.node(1), "received"), 100);
+    assert_eq!(publish_count(cluster.node(2), "received"), 0);
 }
 
 #[test]
-fn who_listens_to_a_pattern_hears_every_channel_and_nothing_is_sent_for_who_left() {
-    let cluster = three();
+fn pattern_subscriber_gets_all_channels_until_it_leaves() {
+    let cluster = three_nodes();
     let mut publisher = cluster.node(0).wire();
     let mut listener = cluster.node(2).wire();
     listener.call(&["PSUBSCRIBE", "n?ws"]);
     publisher.call(&["PUBLISH", "news", "m"]);
-    assert_eq!(words(&mut listener), ["pmessage", "n?ws", "news", "m"]);
-    assert_eq!(published(cluster.node(1), "received"), 0);
+    assert_eq!(read_strings(&mut listener), ["pmessage", "n?ws", "news", "m"]);
+    assert_eq!(publish_count(cluster.node(1), "received"), 0);
     listener.call(&["SUBSCRIBE", "c"]);
     drop(listener);
     wait::until("nobody is sent anything", || {
-        let before = published(cluster.node(0), "sent");
+        let before = publish_count(cluster.node(0), "sent");
         publisher.call(&["PUBLISH", "c", "m"]);
-        published(cluster.node(0), "sent") == before
+        publish_count(cluster.node(0), "sent") == before
     });
 }
 
 #[test]
-fn what_is_published_anywhere_after_a_confirmation_is_heard() {
-    let cluster = three();
-    let mut publishers: Vec<Wire> = cluster.nodes().iter().map(|node| node.wire()).collect();
-    let mut listeners: Vec<Wire> = cluster.nodes().iter().map(|node| node.wire()).collect();
+fn confirmed_subscriber_receives_messages_from_any_node() {
+    let cluster = three_nodes();
+    let mut publishers: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
+    let mut listeners: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
     for round in 0..600 {
         let channel = format!("channel {round}");
         let (listener, publisher) = (round % 3, (round + 1 + round / 3 % 2) % 3);
@@ -86,13 +86,13 @@ fn what_is_published_anywhere_after_a_confirmation_is_heard() {
         let asked = if round % 100 == 0 { ["PSUBSCRIBE", &pattern] } else { ["SUBSCRIBE", &channel] };
         listeners[listener].call(&asked);
         publishers[publisher].send(&["PUBLISH", &channel, "m"]);
-        assert!(words(&mut listeners[listener]).ends_with(&[channel, "m".to_owned()]), "round {round}");
+        assert!(read_strings(&mut listeners[listener]).ends_with(&[channel, "m".to_owned()]), "round {round}");
     }
 }
 
 #[test]
-fn a_second_subscriber_is_not_told_before_the_first_one_can_be() {
-    let cluster = three();
+fn second_subscriber_is_not_confirmed_before_first() {
+    let cluster = three_nodes();
     let mut publisher = cluster.node(1).wire();
     for round in 0..300 {
         let channel = format!("channel {round}");
@@ -100,14 +100,14 @@ fn a_second_subscriber_is_not_told_before_the_first_one_can_be() {
         first.send(&["SUBSCRIBE", &channel]);
         second.call(&["SUBSCRIBE", &channel]);
         publisher.send(&["PUBLISH", &channel, "m"]);
-        assert_eq!(words(&mut second)[2], "m", "round {round}");
+        assert_eq!(read_strings(&mut second)[2], "m", "round {round}");
     }
 }
 
 #[test]
-fn a_node_that_was_killed_and_started_again_hears_and_is_heard_at_once() {
-    // The node is back before any other suspects it.
-    let mut cluster = Cluster::with_options(Program::Ours, 3, 0, &["--cluster-node-timeout", "20000"]);
+fn restarted_node_sends_and_receives_messages_immediately() {
+    // The node is back before any peer suspects it.
+    let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--cluster-node-timeout", "20000"]);
     cluster.nodes().iter().for_each(wait_linked);
     for _ in 0..3 {
         cluster.node_mut(1).kill();
@@ -116,31 +116,31 @@ fn a_node_that_was_killed_and_started_again_hears_and_is_heard_at_once() {
             let mut listener = cluster.node(listening).wire();
             listener.call(&["SUBSCRIBE", "c"]);
             cluster.node(publishing).wire().call(&["PUBLISH", "c", "m"]);
-            assert_eq!(words(&mut listener), ["message", "c", "m"], "from {publishing} to {listening}");
+            assert_eq!(read_strings(&mut listener), ["message", "c", "m"], "from {publishing} to {listening}");
         }
         cluster.nodes().iter().for_each(wait_linked);
     }
 }
 
 #[test]
-fn a_frozen_node_is_not_waited_for_long_and_sends_again_when_it_wakes() {
-    let cluster = three();
+fn frozen_node_delays_only_briefly_and_sends_again_on_resume() {
+    let cluster = three_nodes();
     cluster.node(2).process().unwrap().pause();
     let mut listener = cluster.node(0).wire();
     listener.call(&["SUBSCRIBE", "c"]);
     cluster.node(1).wire().call(&["PUBLISH", "c", "m"]);
-    assert_eq!(words(&mut listener), ["message", "c", "m"]);
+    assert_eq!(read_strings(&mut listener), ["message", "c", "m"]);
     cluster.node(2).process().unwrap().resume();
     wait_linked(cluster.node(2));
     let mut publisher = cluster.node(2).wire();
     publisher.call(&["PUBLISH", "c", "awake"]);
-    assert_eq!(words(&mut listener), ["message", "c", "awake"]);
+    assert_eq!(read_strings(&mut listener), ["message", "c", "awake"]);
 }
 
 #[test]
-fn nodes_are_not_suspected_while_one_does_not_read_what_is_published() {
-    let folder = TempFolder::new("cluster-interest");
-    let (port, dir) = (ports::free_ports_in_a_row(3), folder.path().display().to_string());
+fn unread_published_messages_do_not_cause_pfail() {
+    let folder = TestDir::new("cluster-interest");
+    let (port, dir) = (ports::consecutive_free_ports(3), folder.path().display().to_string());
     let port_text = port.to_string();
     let args = [
         "--port",
@@ -155,25 +155,25 @@ fn nodes_are_not_suspected_while_one_does_not_read_what_is_published() {
         "1",
     ];
     let nodes =
-        local::start(&local::Arguments::of(args.map(str::to_owned).into_iter()).unwrap().settings).unwrap();
+        local::start(&local::LocalArgs::parse(args.map(str::to_owned).into_iter()).unwrap().settings).unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(form::form(&nodes, 3));
-    let mut listener = Wire::connect(port + 1);
+    let mut listener = BlockingConnection::connect(port + 1);
     listener.call(&["SUBSCRIBE", "c"]);
 
-    // The worker of node 1 is busy. It reads no messages, and serves no clients.
+    // Node 1's worker is busy, so it neither reads messages nor serves clients.
     let (busy, until) = std::sync::mpsc::sync_channel::<()>(0);
     nodes[1].node().workers.spawn_on(0, async move {
         until.recv().unwrap_err();
     });
-    let mut publisher = Wire::connect(port);
+    let mut publisher = BlockingConnection::connect(port);
     let message = "x".repeat(4 << 20);
     wait::until("more waits than may", || {
         publisher.call(&["PUBLISH", "c", &message]);
-        figure(&mut publisher, &["CLUSTER", "INFO"], "total_cluster_links_buffer_limit_exceeded") > 0
+        info_number(&mut publisher, &["CLUSTER", "INFO"], "total_cluster_links_buffer_limit_exceeded") > 0
     });
-    // The pings that were answered meanwhile show that two more node timeouts have passed.
-    let pongs = |wire: &mut Wire| figure(wire, &["CLUSTER", "INFO"], "cluster_stats_messages_pong_received");
+    // The pongs received since then show that two more node timeouts have passed.
+    let pongs = |wire: &mut BlockingConnection| info_number(wire, &["CLUSTER", "INFO"], "cluster_stats_messages_pong_received");
     let enough = pongs(&mut publisher) + 10;
     wait::until("pings are answered", || {
         publisher.call(&["PUBLISH", "c", "m"]);
@@ -184,7 +184,7 @@ fn nodes_are_not_suspected_while_one_does_not_read_what_is_published() {
     drop(busy);
     wait::until("it reads again", || {
         publisher.call(&["PUBLISH", "c", "short"]);
-        words(&mut listener)[2] == "short"
+        read_strings(&mut listener)[2] == "short"
     });
     drop(nodes);
 }

@@ -1,4 +1,4 @@
-//! The keys of slots: CLUSTERSCAN, CLUSTER SLOT-STATS and CLUSTER FLUSHSLOT.
+//! Per-slot key commands: CLUSTERSCAN, CLUSTER SLOT-STATS and CLUSTER FLUSHSLOT.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use rustidocs_runtime::testing::cluster::Cluster;
 use rustidocs_runtime::testing::wait;
 
 use crate::clustering::proxy::raw;
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 
 /// Scans from a cursor to the end, and follows MOVED like a cluster client.
 fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
@@ -16,7 +16,7 @@ fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
         let reply =
             client.call(&format!("CLUSTERSCAN {cursor} {options}").split_whitespace().collect::<Vec<_>>());
         if reply.text.starts_with(b"MOVED") {
-            client = Raw::connect(text(&reply.text).rsplit(':').next().unwrap().parse().unwrap(), false);
+            client = RawClient::connect(text(&reply.text).rsplit(':').next().unwrap().parse().unwrap(), false);
             continue;
         }
         assert_eq!(reply.kind, '*', "{reply:?}");
@@ -30,9 +30,9 @@ fn scan(cluster: &Cluster, cursor: &str, options: &str) -> Vec<String> {
 }
 
 #[test]
-fn keys_are_walked_counted_and_removed_by_slot() {
+fn keys_are_scanned_counted_and_flushed_by_slot() {
     let mut cluster = Cluster::ours(2, 1);
-    // The slot of `{b}` is 3300, on the first node.
+    // `{b}` hashes to slot 3300, on the first node.
     let keys: BTreeSet<_> = (0..300).flat_map(|n| [format!("key{n}"), format!("{{b}}{n}")]).collect();
     let requests: Vec<_> = keys.iter().map(|key| ["SET", key, "v"]).collect();
     (0..2).for_each(|node| drop(raw(cluster.node(node)).call_all(&requests)));
@@ -53,15 +53,15 @@ fn keys_are_walked_counted_and_removed_by_slot() {
         ("CLUSTER SLOT-STATS SLOTSRANGE 3300 3300", "*[*[:3300, *[$key-count, :0]]]"),
         ("WAITAOF 1 1 0", "*[:1, :1]"),
     ] {
-        let said = client.say(line);
+        let said = client.cmd(line);
         assert!(said.starts_with(due), "{line}: {said}");
     }
     assert_eq!(scan(&cluster, "0", "").len(), 300);
-    let left = client.say("DBSIZE");
+    let left = client.cmd("DBSIZE");
     let mut replica = raw(cluster.node(2));
-    wait::until("the replica has it", || replica.say("DBSIZE") == left);
-    assert!(replica.say("CLUSTER FLUSHSLOT 1").starts_with("-READONLY"));
+    wait::until("the replica has it", || replica.cmd("DBSIZE") == left);
+    assert!(replica.cmd("CLUSTER FLUSHSLOT 1").starts_with("-READONLY"));
     cluster.node_mut(0).kill();
     cluster.node_mut(0).start();
-    wait::until("it has its keys", || raw(cluster.node(0)).say("DBSIZE") == left);
+    wait::until("it has its keys", || raw(cluster.node(0)).cmd("DBSIZE") == left);
 }

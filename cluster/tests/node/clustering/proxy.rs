@@ -1,27 +1,26 @@
-//! `cluster-proxy yes`: a client that does not know Redis Cluster can use any node like a single large
-//! server.
+//! `cluster-proxy yes`: a cluster-unaware client can use any node as if it were one large server.
 
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{Node, Program};
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 use rustidocs_runtime::testing::wait;
 
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 
 pub(crate) const OPTIONS: [&str; 4] = ["--appendonly", "yes", "--cluster-proxy", "yes"];
 
-pub(crate) fn raw(node: &Node) -> Raw {
-    Raw::connect(node.port(), false)
+pub(crate) fn raw(node: &TestNode) -> RawClient {
+    RawClient::connect(node.port(), false)
 }
 
-/// A hash tag of the shard with this primary.
+/// A hash tag in this primary's shard.
 pub(crate) fn tag_at(cluster: &Cluster, owner: usize) -> String {
     (0..).map(|number| format!("t{number}")).find(|tag| cluster.owner_of(tag) == owner).unwrap()
 }
 
 /// The value of an INFO field; empty if it is missing.
-pub(crate) fn info(node: &Node, name: &str) -> String {
+pub(crate) fn info(node: &TestNode, name: &str) -> String {
     let info = String::from_utf8(raw(node).call(&["INFO", "everything"]).text).unwrap();
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned));
     value.unwrap_or_default()
@@ -29,7 +28,7 @@ pub(crate) fn info(node: &Node, name: &str) -> String {
 
 /// Three primaries, each with a replica in sync.
 pub(crate) fn with_replicas() -> Cluster {
-    let cluster = Cluster::with_options(Program::Ours, 3, 1, &OPTIONS);
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &OPTIONS);
     for primary in 0..3 {
         wait::until("its replica is in sync", || info(cluster.node(primary), "in_sync_copies") == "2");
     }
@@ -37,17 +36,17 @@ pub(crate) fn with_replicas() -> Cluster {
 }
 
 fn primaries() -> Cluster {
-    Cluster::with_options(Program::Ours, 3, 0, &OPTIONS)
+    Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS)
 }
 
-/// The replies to the lines of a script. `{t}` stands for this tag.
-fn answers(client: &mut Raw, tag: &str, script: &[&str]) -> Vec<Frame> {
+/// Runs each line of a script and returns the replies. `{t}` is replaced with `tag`.
+fn run_script(client: &mut RawClient, tag: &str, script: &[&str]) -> Vec<RawFrame> {
     let words = |line: &&str| line.replace("{t}", &format!("{{{tag}}}"));
     script.iter().map(|line| client.call(&words(line).split(' ').collect::<Vec<_>>())).collect()
 }
 
 #[test]
-fn commands_on_one_slot_are_answered_through_any_node_as_by_their_owner() {
+fn single_slot_commands_get_same_reply_through_any_node() {
     let cluster = with_replicas();
     let tag = tag_at(&cluster, 1);
     let script = [
@@ -113,11 +112,11 @@ fn commands_on_one_slot_are_answered_through_any_node_as_by_their_owner() {
         "UNLINK {t}a {t}h {t}l {t}m {t}s {t}z {t}x {t}n",
     ];
     for resp3 in [false, true] {
-        let expected = answers(&mut Raw::connect(cluster.node(1).port(), resp3), &tag, &script);
+        let expected = run_script(&mut RawClient::connect(cluster.node(1).port(), resp3), &tag, &script);
         // The requests go through another primary, a replica of another shard, and the owner's own replica.
         for index in [0, 3, 4] {
-            let mut client = Raw::connect(cluster.node(index).port(), resp3);
-            let forwarded = answers(&mut client, &tag, &script);
+            let mut client = RawClient::connect(cluster.node(index).port(), resp3);
+            let forwarded = run_script(&mut client, &tag, &script);
             for ((line, forwarded), expected) in script.iter().zip(&forwarded).zip(&expected) {
                 assert_eq!(forwarded, expected, "{line} through node {index}");
             }
@@ -126,7 +125,7 @@ fn commands_on_one_slot_are_answered_through_any_node_as_by_their_owner() {
 }
 
 #[test]
-fn commands_on_many_slots_are_split_and_joined() {
+fn multi_slot_commands_are_split_and_merged() {
     let cluster = with_replicas();
     for index in [0, 2, 5] {
         let mut client = raw(cluster.node(index));
@@ -143,51 +142,50 @@ fn commands_on_many_slots_are_split_and_joined() {
             ("MSETNX a 1 b 2", "-CROSSSLOT Keys in request don't hash to the same slot"),
             ("SINTER a b", "-CROSSSLOT Keys in request don't hash to the same slot"),
         ] {
-            assert_eq!(client.say(line), answer, "{line} through node {index}");
+            assert_eq!(client.cmd(line), answer, "{line} through node {index}");
         }
     }
-    // If one part fails, its error is the reply. The other parts were executed.
+    // If one part fails, its error is returned. The other parts still run.
     let mut client = raw(cluster.node(0));
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
-    assert_eq!(client.say(&format!("SET {{{there}}}full 1")), "+OK");
-    assert_eq!(raw(cluster.node(1)).say("CONFIG SET maxmemory 1"), "+OK");
-    let answer = client.say(&format!("MSET {there} 1 {here} 1"));
+    assert_eq!(client.cmd(&format!("SET {{{there}}}full 1")), "+OK");
+    assert_eq!(raw(cluster.node(1)).cmd("CONFIG SET maxmemory 1"), "+OK");
+    let answer = client.cmd(&format!("MSET {there} 1 {here} 1"));
     assert!(answer.starts_with("-OOM"), "{answer}");
-    assert_eq!(client.say(&format!("MGET {there} {here}")), "*[$null, $1]");
+    assert_eq!(client.cmd(&format!("MGET {there} {here}")), "*[$null, $1]");
 }
 
 #[test]
-fn without_it_clients_are_sent_to_the_owner() {
+fn clients_are_redirected_when_proxy_is_off() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say(&format!("SET {tag} 1")), "+OK");
-    assert_eq!(client.say("CONFIG SET cluster-proxy no"), "+OK");
-    assert!(client.say(&format!("GET {tag}")).starts_with("-MOVED "));
-    assert_eq!(client.say("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
-    assert_eq!(client.say("MULTI"), "+OK");
-    assert!(client.say(&format!("GET {tag}")).starts_with("-MOVED "));
-    assert!(client.say("EXEC").starts_with("-EXECABORT "));
-    assert_eq!(client.say("CONFIG SET cluster-proxy yes"), "+OK");
-    assert_eq!(client.say(&format!("GET {tag}")), "$1");
+    assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
+    assert_eq!(client.cmd("CONFIG SET cluster-proxy no"), "+OK");
+    assert!(client.cmd(&format!("GET {tag}")).starts_with("-MOVED "));
+    assert_eq!(client.cmd("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
+    assert_eq!(client.cmd("MULTI"), "+OK");
+    assert!(client.cmd(&format!("GET {tag}")).starts_with("-MOVED "));
+    assert!(client.cmd("EXEC").starts_with("-EXECABORT "));
+    assert_eq!(client.cmd("CONFIG SET cluster-proxy yes"), "+OK");
+    assert_eq!(client.cmd(&format!("GET {tag}")), "$1");
 }
 
 #[test]
-fn what_was_forwarded_is_not_forwarded_again() {
+fn forwarded_requests_are_not_forwarded_again() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let mut client = raw(cluster.node(0));
     assert_eq!(client.call(&["CLIENT", "PROXY", "SHARED"]).kind, '$');
-    assert!(client.say(&format!("SET {tag} 1")).starts_with("-MOVED "));
-    assert_eq!(client.say("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
-    assert_eq!(client.say("CLIENT PROXY CLAIM 0-0").split(' ').next(), Some("-ERR"));
-    // Two nodes may each wrongly believe that the other owns a slot. Requests must not go round in circles
-    // then.
+    assert!(client.cmd(&format!("SET {tag} 1")).starts_with("-MOVED "));
+    assert_eq!(client.cmd("MGET a b"), "-CROSSSLOT Keys in request don't hash to the same slot");
+    assert_eq!(client.cmd("CLIENT PROXY CLAIM 0-0").split(' ').next(), Some("-ERR"));
+    // Two nodes may each wrongly believe that the other owns a slot. This must not cause a forwarding loop.
     assert_eq!(info(cluster.node(1), "proxy_forwarded_requests"), "0");
 }
 
 #[test]
-fn behind_a_refused_request_none_on_its_slot_is_run_until_it_was_heard_of() {
+fn rejected_request_blocks_its_slot_until_acknowledged() {
     let cluster = primaries();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     let slot = raw(cluster.node(0)).call(&["CLUSTER", "KEYSLOT", &here]).text;
@@ -195,17 +193,17 @@ fn behind_a_refused_request_none_on_its_slot_is_run_until_it_was_heard_of() {
     let id = String::from_utf8(raw(cluster.node(1)).call(&["CLUSTER", "MYID"]).text).unwrap();
     let (mut node, mut link) = (raw(cluster.node(0)), raw(cluster.node(0)));
     assert_eq!(link.call(&["CLIENT", "PROXY", "SHARED"]).kind, '$');
-    assert_eq!(node.say(&format!("CLUSTER SETSLOT {slot} MIGRATING {id}")), "+OK");
-    assert!(link.say(&format!("SET {here} 1")).starts_with("-ASK "));
-    assert_eq!(node.say(&format!("CLUSTER SETSLOT {slot} STABLE")), "+OK");
-    assert!(link.say(&format!("SET {here} 2")).starts_with("-TRYAGAIN An earlier request"));
-    assert!(link.say(&format!("SET {there} 2")).starts_with("-MOVED "));
-    assert_eq!(link.say("CLIENT PROXY RESUME"), "+OK");
-    assert_eq!(link.say(&format!("SET {here} 3")), "+OK");
+    assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {id}")), "+OK");
+    assert!(link.cmd(&format!("SET {here} 1")).starts_with("-ASK "));
+    assert_eq!(node.cmd(&format!("CLUSTER SETSLOT {slot} STABLE")), "+OK");
+    assert!(link.cmd(&format!("SET {here} 2")).starts_with("-TRYAGAIN An earlier request"));
+    assert!(link.cmd(&format!("SET {there} 2")).starts_with("-MOVED "));
+    assert_eq!(link.cmd("CLIENT PROXY RESUME"), "+OK");
+    assert_eq!(link.cmd(&format!("SET {here} 3")), "+OK");
 }
 
 #[test]
-fn a_client_that_waits_holds_up_nobody_and_can_be_unblocked() {
+fn blocked_client_does_not_stall_others_and_can_be_unblocked() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let (mut waits, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
@@ -214,127 +212,127 @@ fn a_client_that_waits_holds_up_nobody_and_can_be_unblocked() {
     {
         waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
         wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
-        assert_eq!(other.say(&format!("INCR {tag}")).chars().next(), Some(':'));
-        assert_eq!(other.say(&format!("CLIENT UNBLOCK {id} {how}")), ":1");
+        assert_eq!(other.cmd(&format!("INCR {tag}")).chars().next(), Some(':'));
+        assert_eq!(other.cmd(&format!("CLIENT UNBLOCK {id} {how}")), ":1");
         assert_eq!(format!("{:?}", waits.read()), answer);
     }
     waits.send_line(&format!("BLMOVE {{{tag}}}queue {{{tag}}}done LEFT RIGHT 0"));
     wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
-    assert_eq!(raw(cluster.node(2)).say(&format!("RPUSH {{{tag}}}queue x")), ":1");
+    assert_eq!(raw(cluster.node(2)).cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
     assert_eq!(format!("{:?}", waits.read()), "$x");
     // If the client closes its connection, the owner also stops waiting.
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
     wait::until("it waits at the owner", || info(cluster.node(1), "blocked_clients") == "1");
     drop(waits);
     wait::until("it waits no longer", || info(cluster.node(1), "blocked_clients") == "0");
-    assert_eq!(other.say(&format!("RPUSH {{{tag}}}queue x")), ":1");
-    assert_eq!(other.say(&format!("LRANGE {{{tag}}}queue 0 -1")), "*[$x]");
+    assert_eq!(other.cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
+    assert_eq!(other.cmd(&format!("LRANGE {{{tag}}}queue 0 -1")), "*[$x]");
 }
 
 #[test]
-fn watched_keys_lie_in_one_slot_wherever_it_is() {
+fn watched_keys_must_share_one_slot_on_any_node() {
     let cluster = primaries();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     let (mut client, mut other) = (raw(cluster.node(0)), raw(cluster.node(2)));
     let crosses = "-CROSSSLOT Keys in request don't hash to the same slot";
-    assert_eq!(client.say(&format!("WATCH {there}")), "+OK");
-    assert_eq!(client.say(&format!("WATCH {here}")), crosses);
-    assert_eq!(client.say(&format!("WATCH {{{there}}}x")), "+OK");
-    // A change by another client through a third node is noticed.
-    assert_eq!(other.say(&format!("SET {{{there}}}x 1")), "+OK");
+    assert_eq!(client.cmd(&format!("WATCH {there}")), "+OK");
+    assert_eq!(client.cmd(&format!("WATCH {here}")), crosses);
+    assert_eq!(client.cmd(&format!("WATCH {{{there}}}x")), "+OK");
+    // A change by another client through a third node is detected.
+    assert_eq!(other.cmd(&format!("SET {{{there}}}x 1")), "+OK");
     for (line, answer) in [("MULTI", "+OK"), (&*format!("SET {there} 1"), "+QUEUED"), ("EXEC", "*null[]")] {
-        assert_eq!(client.say(line), answer);
+        assert_eq!(client.cmd(line), answer);
     }
-    // The transaction is in another slot than the watched key.
-    assert_eq!(client.say(&format!("WATCH {there}")), "+OK");
+    // The transaction and the watched key are in different slots.
+    assert_eq!(client.cmd(&format!("WATCH {there}")), "+OK");
     for (line, answer) in [("MULTI", "+OK"), (&*format!("SET {here} 1"), "+QUEUED"), ("EXEC", crosses)] {
-        assert_eq!(client.say(line), answer);
+        assert_eq!(client.cmd(line), answer);
     }
-    assert_eq!(client.say(&format!("WATCH {here}")), "+OK");
-    assert_eq!(client.say(&format!("WATCH {there}")), crosses);
-    assert_eq!(client.say(&format!("MGET {here} {there}")), "*[$null, $null]");
-    assert_eq!(client.say("RESET"), "+RESET");
-    assert_eq!(client.say(&format!("WATCH {there}")), "+OK");
+    assert_eq!(client.cmd(&format!("WATCH {here}")), "+OK");
+    assert_eq!(client.cmd(&format!("WATCH {there}")), crosses);
+    assert_eq!(client.cmd(&format!("MGET {here} {there}")), "*[$null, $null]");
+    assert_eq!(client.cmd("RESET"), "+RESET");
+    assert_eq!(client.cmd(&format!("WATCH {there}")), "+OK");
 }
 
 #[test]
-fn a_transaction_that_goes_to_another_node_changes_no_connection_there() {
+fn forwarded_transaction_cannot_change_remote_connection_state() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let (mut client, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
     for line in ["CLIENT REPLY OFF", "HELLO 3", "SUBSCRIBE c", "CLIENT PROXY RESUME", "READONLY", "WAIT 0 0"]
     {
         for (line, answer) in [("MULTI", "+OK"), (&*format!("INCR {tag}"), "+QUEUED"), (line, "+QUEUED")] {
-            assert_eq!(client.say(line), answer);
+            assert_eq!(client.cmd(line), answer);
         }
-        let answer = client.say("EXEC");
+        let answer = client.cmd("EXEC");
         assert!(answer.starts_with("-EXECABORT "), "{line}: {answer}");
-        assert_eq!(other.say(&format!("GET {tag}")), "$null", "{line}");
+        assert_eq!(other.cmd(&format!("GET {tag}")), "$null", "{line}");
     }
     for (line, answer) in [("MULTI", "+OK"), ("PING", "+QUEUED"), (&*format!("INCR {tag}"), "+QUEUED")] {
-        assert_eq!(client.say(line), answer);
+        assert_eq!(client.cmd(line), answer);
     }
-    assert_eq!(client.say("EXEC"), "*[+PONG, :1]");
+    assert_eq!(client.cmd("EXEC"), "*[+PONG, :1]");
 }
 
 #[test]
-fn a_paused_owner_holds_up_writes_and_no_reads() {
+fn paused_owner_blocks_writes_but_not_reads() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let (mut writer, mut reader) = (raw(cluster.node(0)), raw(cluster.node(0)));
-    assert_eq!(writer.say(&format!("SET {tag} 1")), "+OK");
-    assert_eq!(raw(cluster.node(1)).say("CLIENT PAUSE 20000 WRITE"), "+OK");
+    assert_eq!(writer.cmd(&format!("SET {tag} 1")), "+OK");
+    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
     writer.send_line(&format!("SET {tag} 2"));
     for _ in 0..2 {
-        // Both another client and one that shares the first client's connection can read.
-        assert_eq!(reader.say(&format!("GET {tag}")), "$1");
+        // Other clients can read, including one that shares the first client's connection.
+        assert_eq!(reader.cmd(&format!("GET {tag}")), "$1");
         reader = raw(cluster.node(0));
     }
     assert!(writer.is_silent_for(Duration::from_millis(50)));
-    assert_eq!(raw(cluster.node(1)).say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(raw(cluster.node(1)).cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", writer.read()), "+OK");
 }
 
 #[test]
-fn wait_and_waitaof_ask_the_owners_of_what_was_written() {
+fn wait_and_waitaof_query_owners_of_written_keys() {
     let cluster = with_replicas();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     for index in [0, 3, 5] {
         let mut client = raw(cluster.node(index));
-        assert_eq!(client.say(&format!("SET {there} 1")), "+OK");
-        assert_eq!(client.say("WAITAOF 1 1 10000"), "*[:1, :1]", "through node {index}");
-        assert_eq!(client.say(&format!("SET {here} 1")), "+OK");
-        assert_eq!(client.say("WAIT 1 10000"), ":1", "through node {index}");
-        assert_eq!(client.say("WAITAOF 1 1 10000"), "*[:1, :1]", "through node {index}");
+        assert_eq!(client.cmd(&format!("SET {there} 1")), "+OK");
+        assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]", "through node {index}");
+        assert_eq!(client.cmd(&format!("SET {here} 1")), "+OK");
+        assert_eq!(client.cmd("WAIT 1 10000"), ":1", "through node {index}");
+        assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]", "through node {index}");
     }
-    // WAIT and WAITAOF do not count a replica that does not follow.
+    // WAIT and WAITAOF do not count a stalled replica.
     cluster.node(4).process().unwrap().pause();
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say(&format!("MSET {there} 2 {here} 2")), "+OK");
-    assert_eq!(client.say("WAITAOF 0 1 100"), "*[:0, :0]");
-    assert_eq!(client.say("WAIT 1 100"), ":0");
+    assert_eq!(client.cmd(&format!("MSET {there} 2 {here} 2")), "+OK");
+    assert_eq!(client.cmd("WAITAOF 0 1 100"), "*[:0, :0]");
+    assert_eq!(client.cmd("WAIT 1 100"), ":0");
     cluster.node(4).process().unwrap().resume();
 }
 
 #[test]
-fn an_owner_that_was_started_anew_is_not_believed_about_what_was_written_before() {
-    let mut cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+fn restarted_owner_is_not_trusted_about_earlier_writes() {
+    let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tag = tag_at(&cluster, 1);
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say(&format!("SET {tag} 1")), "+OK");
+    assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
     cluster.node_mut(1).kill();
     cluster.node_mut(1).start();
     cluster.wait_ok();
-    wait::until("it is reached again", || client.say(&format!("GET {tag}")).starts_with('$'));
-    let answer = client.say("WAITAOF 1 0 1000");
-    assert!(answer.starts_with("-ERR ") && answer.contains("is not known"), "{answer}");
+    wait::until("it is reached again", || client.cmd(&format!("GET {tag}")).starts_with('$'));
+    let answer = client.cmd("WAITAOF 1 0 1000");
+    assert!(answer.starts_with("-ERR ") && answer.contains("is unknown"), "{answer}");
     // The client gets this error once. Then only later writes count.
-    assert_eq!(client.say(&format!("SET {tag} 2")), "+OK");
-    assert_eq!(client.say("WAITAOF 1 0 5000"), "*[:1, :0]");
+    assert_eq!(client.cmd(&format!("SET {tag} 2")), "+OK");
+    assert_eq!(client.cmd("WAITAOF 1 0 5000"), "*[:1, :0]");
 }
 
 #[test]
-fn replies_come_or_not_as_the_client_asked() {
+fn honors_client_reply_mode() {
     let cluster = primaries();
     let (here, there) = (tag_at(&cluster, 0), tag_at(&cluster, 1));
     let mut client = raw(cluster.node(0));
@@ -351,70 +349,70 @@ fn replies_come_or_not_as_the_client_asked() {
 }
 
 #[test]
-fn consistency_holds_for_what_is_forwarded() {
+fn consistency_level_applies_to_forwarded_requests() {
     let cluster = with_replicas();
     let tag = tag_at(&cluster, 1);
     let mut client = raw(cluster.node(0));
-    assert_eq!(client.say("CLIENT CONSISTENCY ALL"), "+OK");
-    assert_eq!(client.say(&format!("SET {tag} 1")), "+OK");
+    assert_eq!(client.cmd("CLIENT CONSISTENCY ALL"), "+OK");
+    assert_eq!(client.cmd(&format!("SET {tag} 1")), "+OK");
     // The replica has the write, and a new connection can see that, because nothing else was written there.
-    assert_eq!(client.say(&format!("GET {tag}")), "$1");
+    assert_eq!(client.cmd(&format!("GET {tag}")), "$1");
     cluster.node(4).process().unwrap().pause();
     client.send_line(&format!("SET {tag} 2"));
     assert!(client.is_silent_for(Duration::from_millis(300)), "the replica cannot hold it");
     // Other clients do not wait, because they use another connection.
-    wait::until("another client reads it", || raw(cluster.node(0)).say(&format!("GET {tag}")) == "$2");
+    wait::until("another client reads it", || raw(cluster.node(0)).cmd(&format!("GET {tag}")) == "$2");
     cluster.node(4).process().unwrap().resume();
     assert_eq!(format!("{:?}", client.read()), "+OK");
 }
 
 #[test]
-fn who_subscribes_is_sent_to_the_owner_and_who_publishes_is_not() {
+fn subscribers_are_redirected_but_publishers_are_not() {
     let cluster = primaries();
     let tag = tag_at(&cluster, 1);
     let (mut client, mut listener) = (raw(cluster.node(0)), raw(cluster.node(1)));
-    assert!(client.say(&format!("SSUBSCRIBE {tag}")).starts_with("-MOVED "));
-    assert_eq!(listener.say(&format!("SSUBSCRIBE {tag}")), format!("*[$ssubscribe, ${tag}, :1]"));
-    assert_eq!(client.say(&format!("SPUBLISH {tag} hello")), ":1");
+    assert!(client.cmd(&format!("SSUBSCRIBE {tag}")).starts_with("-MOVED "));
+    assert_eq!(listener.cmd(&format!("SSUBSCRIBE {tag}")), format!("*[$ssubscribe, ${tag}, :1]"));
+    assert_eq!(client.cmd(&format!("SPUBLISH {tag} hello")), ":1");
     assert_eq!(format!("{:?}", listener.read()), format!("*[$smessage, ${tag}, $hello]"));
 }
 
 #[test]
-fn nodes_say_their_password_to_each_other() {
+fn nodes_authenticate_to_each_other() {
     let password = ["--requirepass", "secret", "--cluster-proxy", "yes"];
     let without = ["--masterauth", "secret"];
-    let folder = rustidocs_runtime::testing::TempFolder::new("proxy-password");
+    let folder = rustidocs_runtime::testing::TestDir::new("proxy-password");
     let enabled = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
     let start = |more: &[&str]| {
-        Node::start_in(Program::Ours, folder.path(), &[&enabled[..], &password, more].concat())
+        TestNode::start_in(ServerBinary::Ours, folder.path(), &[&enabled[..], &password, more].concat())
     };
     let nodes = [start(&without), start(&[])];
     let mut clients = [0, 1].map(|index: usize| {
         let mut client = raw(&nodes[index]);
-        assert_eq!(client.say("AUTH secret"), "+OK");
+        assert_eq!(client.cmd("AUTH secret"), "+OK");
         client
     });
     for (index, client) in clients.iter_mut().enumerate() {
         let range = ["0 8191", "8192 16383"][index];
-        assert_eq!(client.say(&format!("CLUSTER ADDSLOTSRANGE {range}")), "+OK");
-        assert_eq!(client.say(&format!("CLUSTER MEET 127.0.0.1 {}", nodes[0].port())), "+OK");
+        assert_eq!(client.cmd(&format!("CLUSTER ADDSLOTSRANGE {range}")), "+OK");
+        assert_eq!(client.cmd(&format!("CLUSTER MEET 127.0.0.1 {}", nodes[0].port())), "+OK");
     }
     for client in &mut clients {
         wait::until("the cluster is ok", || {
             String::from_utf8(client.call(&["CLUSTER", "INFO"]).text).unwrap().contains("cluster_state:ok")
         });
     }
-    // The slot of `foo` is 12182, and that of `bar` is 5061.
-    assert_eq!(clients[0].say("SET foo 1"), "+OK");
-    let refused = clients[1].say("SET bar 1");
+    // `foo` hashes to slot 12182, and `bar` to 5061.
+    assert_eq!(clients[0].cmd("SET foo 1"), "+OK");
+    let refused = clients[1].cmd("SET bar 1");
     assert!(refused.contains("masterauth must be set"), "{refused}");
     let mut stranger = raw(&nodes[0]);
-    assert_eq!(stranger.say("GET foo"), "-NOAUTH Authentication required.");
-    assert_eq!(stranger.say("MGET foo bar"), "-NOAUTH Authentication required.");
+    assert_eq!(stranger.cmd("GET foo"), "-NOAUTH Authentication required.");
+    assert_eq!(stranger.cmd("MGET foo bar"), "-NOAUTH Authentication required.");
 }
 
 #[test]
-fn long_replies_and_long_pipelines_are_joined_whole() {
+fn long_replies_and_pipelines_are_merged_intact() {
     let cluster = primaries();
     let mut client = raw(cluster.node(0));
     let value = "x".repeat(300_000);
@@ -438,47 +436,47 @@ fn long_replies_and_long_pipelines_are_joined_whole() {
 }
 
 #[test]
-fn a_frozen_owner_holds_up_only_who_asks_it() {
+fn frozen_owner_stalls_only_its_own_requests() {
     let cluster = primaries();
     let tags = [0, 1, 2].map(|owner| tag_at(&cluster, owner));
     let (mut stuck, mut other) = (raw(cluster.node(0)), raw(cluster.node(0)));
-    assert_eq!(stuck.say(&format!("SET {} 1", tags[1])), "+OK");
+    assert_eq!(stuck.cmd(&format!("SET {} 1", tags[1])), "+OK");
     cluster.node(1).process().unwrap().pause();
     stuck.send_line(&format!("SET {} 2", tags[1]));
     let since = Instant::now();
     let slowest = (0..50).map(|number| {
         let asked = Instant::now();
-        let answer = other.say(&format!("MSET {} {number} {} {number}", tags[0], tags[2]));
-        // No replica is elected here, so the cluster is down in the end.
+        let answer = other.cmd(&format!("MSET {} {number} {} {number}", tags[0], tags[2]));
+        // No replica is elected here, so the cluster eventually goes down.
         assert!(answer == "+OK" || answer.starts_with("-CLUSTERDOWN"), "{answer}");
         asked.elapsed()
     });
     let slowest = slowest.max().unwrap();
     assert!(slowest < Duration::from_secs(1), "{slowest:?}");
     let answer = format!("{:?}", stuck.read());
-    assert!(answer.starts_with("-ERR cluster-proxy: the outcome is not known"), "{answer}");
+    assert!(answer.starts_with("-ERR cluster-proxy: the outcome is unknown"), "{answer}");
     assert!(since.elapsed() < Duration::from_secs(15), "{:?}", since.elapsed());
     cluster.node(1).process().unwrap().resume();
     cluster.wait_ok();
-    wait::until("it is reached again", || stuck.say(&format!("INCR {}", tags[1])).starts_with(':'));
+    wait::until("it is reached again", || stuck.cmd(&format!("INCR {}", tags[1])).starts_with(':'));
 }
 
 #[test]
-fn commands_on_all_keys_are_refused_unless_they_cover_the_cluster() {
+fn keyspace_commands_are_rejected_unless_cluster_wide() {
     let lines = ["DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY", "FLUSHDB", "FLUSHALL ASYNC"];
     let cluster = primaries();
     let mut client = raw(cluster.node(0));
-    client.say(&format!("MSET {} 1 {} 1", tag_at(&cluster, 0), tag_at(&cluster, 1)));
+    client.cmd(&format!("MSET {} 1 {} 1", tag_at(&cluster, 0), tag_at(&cluster, 1)));
     for line in lines {
-        assert!(client.say(line).contains("would cover only this node"), "{line}");
-        client.say("MULTI");
-        assert!(client.say(line).starts_with("-ERR cluster-proxy: "), "{line}");
-        assert!(client.say("EXEC").starts_with("-EXECABORT"), "{line}");
+        assert!(client.cmd(line).contains("would cover only this node"), "{line}");
+        client.cmd("MULTI");
+        assert!(client.cmd(line).starts_with("-ERR cluster-proxy: "), "{line}");
+        assert!(client.cmd("EXEC").starts_with("-EXECABORT"), "{line}");
     }
-    client.say("CLIENT PROXY ON");
-    assert_eq!(client.say("DBSIZE"), ":1");
-    let alone = Cluster::with_options(Program::Ours, 1, 0, &OPTIONS);
+    client.cmd("CLIENT PROXY ON");
+    assert_eq!(client.cmd("DBSIZE"), ":1");
+    let alone = Cluster::with_options(ServerBinary::Ours, 1, 0, &OPTIONS);
     for line in lines {
-        assert!(!raw(alone.node(0)).say(line).starts_with('-'), "{line}");
+        assert!(!raw(alone.node(0)).cmd(line).starts_with('-'), "{line}");
     }
 }

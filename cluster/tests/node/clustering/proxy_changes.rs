@@ -7,15 +7,15 @@ use std::time::{Duration, Instant};
 
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{OPTIONS, raw, tag_at, with_replicas};
-use crate::support::load::Stops;
-use crate::support::raw::Raw;
+use crate::support::load::StopGuard;
+use crate::support::raw::RawClient;
 
-/// The expected replies of a store of integers, in the form in which frames are printed.
+/// A model of an integer store that yields the expected replies, formatted like frames.
 #[derive(Default)]
 struct Model(BTreeMap<String, i64>);
 
@@ -24,7 +24,7 @@ impl Model {
         self.0.get(key).map_or("$null".to_owned(), |value| format!("${value}"))
     }
 
-    fn answer(&mut self, words: &[String]) -> String {
+    fn reply(&mut self, words: &[String]) -> String {
         let keys = &words[1..];
         match &*words[0] {
             "GET" => self.get(&keys[0]),
@@ -75,13 +75,13 @@ fn command(rng: &mut Rng, tags: &[String]) -> Vec<String> {
     words
 }
 
-/// Sends a pipeline of random commands through a random node. Every reply must be that of the model.
-fn pipeline(rng: &mut Rng, clients: &mut [Raw], tags: &[String], model: &mut Model) {
+/// Sends a pipeline of random commands through a random node. Every reply must match the model.
+fn pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], model: &mut Model) {
     let client = rng.below(clients.len() as u64) as usize;
     let client = &mut clients[client];
     let commands: Vec<Vec<String>> = (0..1 + rng.below(60)).map(|_| command(rng, tags)).collect();
     for (place, (words, reply)) in commands.iter().zip(client.call_all(&commands)).enumerate() {
-        let expected = model.answer(words);
+        let expected = model.reply(words);
         assert_eq!(format!("{reply:?}"), expected, "{words:?}, the {place}. of its pipeline");
     }
 }
@@ -93,11 +93,11 @@ fn seed() -> u64 {
 }
 
 #[test]
-fn random_pipelines_through_random_nodes_are_answered_in_order_as_by_one_node() {
+fn random_pipelines_through_random_nodes_match_single_node() {
     let cluster = with_replicas();
     let mut rng = Rng::from_seed(seed());
     let tags: Vec<String> = (0..9).map(|number| format!("tag{number}")).collect();
-    let mut clients: Vec<Raw> = cluster.nodes().iter().map(raw).collect();
+    let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
     let mut model = Model::default();
     for _ in 0..300 {
         pipeline(&mut rng, &mut clients, &tags, &mut model);
@@ -106,32 +106,32 @@ fn random_pipelines_through_random_nodes_are_answered_in_order_as_by_one_node() 
 
 /// Moves a slot from one node to another, key by key, as redis-cli does.
 fn move_slot(cluster: &Cluster, slot: Slot, from: usize, to: usize) {
-    let mut nodes: Vec<Raw> = cluster.nodes().iter().map(raw).collect();
-    let id = |node: &mut Raw| String::from_utf8(node.call(&["CLUSTER", "MYID"]).text).unwrap();
+    let mut nodes: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
+    let id = |node: &mut RawClient| String::from_utf8(node.call(&["CLUSTER", "MYID"]).text).unwrap();
     let (from_id, to_id) = (id(&mut nodes[from]), id(&mut nodes[to]));
     let port = cluster.node(to).port().to_string();
-    assert_eq!(nodes[to].say(&format!("CLUSTER SETSLOT {slot} IMPORTING {from_id}")), "+OK");
-    assert_eq!(nodes[from].say(&format!("CLUSTER SETSLOT {slot} MIGRATING {to_id}")), "+OK");
+    assert_eq!(nodes[to].cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {from_id}")), "+OK");
+    assert_eq!(nodes[from].cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {to_id}")), "+OK");
     loop {
-        let keys = nodes[from].say(&format!("CLUSTER GETKEYSINSLOT {slot} 1"));
+        let keys = nodes[from].cmd(&format!("CLUSTER GETKEYSINSLOT {slot} 1"));
         let Some(key) = keys.strip_prefix("*[$").and_then(|keys| keys.strip_suffix(']')) else { break };
         let moved = nodes[from].call(&["MIGRATE", "127.0.0.1", &port, key, "0", "5000"]);
         assert!(matches!(&*format!("{moved:?}"), "+OK" | "+NOKEY"), "{moved:?}");
     }
     for node in [to, from].into_iter().chain((0..3).filter(|node| ![to, from].contains(node))) {
-        assert_eq!(nodes[node].say(&format!("CLUSTER SETSLOT {slot} NODE {to_id}")), "+OK");
+        assert_eq!(nodes[node].cmd(&format!("CLUSTER SETSLOT {slot} NODE {to_id}")), "+OK");
     }
 }
 
 #[test]
-fn a_slot_that_moves_under_load_costs_no_error_no_order_and_no_write() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+fn slot_migration_under_load_causes_no_errors_reordering_or_loss() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
     under_load(&cluster, &tags, |more_load| {
         for round in 0..4 {
             // All tags but one are in slots that move.
             for (first, tag) in tags.iter().enumerate().take(2) {
-                let slot = Slot::of_key(tag.as_bytes());
+                let slot = Slot::for_key(tag.as_bytes());
                 more_load();
                 move_slot(&cluster, slot, (first + round) % 3, (first + round + 1) % 3);
             }
@@ -139,8 +139,8 @@ fn a_slot_that_moves_under_load_costs_no_error_no_order_and_no_write() {
     });
 }
 
-/// Runs `work` while clients send pipelines through random nodes. Each client has keys of its own with these
-/// tags, and every reply must be that of a model.
+/// Runs `work` while clients send pipelines through random nodes. Each client has its own keys with these
+/// tags, and every reply must match a model.
 fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) {
     let seed = seed();
     let pipelines: [AtomicU64; 3] = Default::default();
@@ -151,16 +151,16 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
             let over = &over;
             scope.spawn(move || {
                 let mut rng = Rng::from_seed(seed + client);
-                let mut clients: Vec<Raw> = cluster.nodes().iter().map(raw).collect();
+                let mut clients: Vec<RawClient> = cluster.nodes().iter().map(raw).collect();
                 let mut model = Model::default();
                 while !over.load(Ordering::Relaxed) {
-                    own_pipeline(&mut rng, &mut clients, tags, client, &mut model);
+                    isolated_pipeline(&mut rng, &mut clients, tags, client, &mut model);
                     count.fetch_add(1, Ordering::Relaxed);
                 }
             });
         }
-        let _stops = Stops(&over);
-        // The work waits for the load, so that both run at the same time.
+        let _stops = StopGuard(&over);
+        // Wait for the load, so that it overlaps with the work.
         work(&|| {
             let before = all();
             wait::until("all clients send more", || {
@@ -172,7 +172,7 @@ fn under_load(cluster: &Cluster, tags: &[String], work: impl FnOnce(&dyn Fn())) 
 }
 
 /// Like [`pipeline`], but with keys that no other client uses.
-fn own_pipeline(rng: &mut Rng, clients: &mut [Raw], tags: &[String], client: u64, model: &mut Model) {
+fn isolated_pipeline(rng: &mut Rng, clients: &mut [RawClient], tags: &[String], client: u64, model: &mut Model) {
     let node = rng.below(clients.len() as u64) as usize;
     let commands: Vec<Vec<String>> = (0..1 + rng.below(20))
         .map(|_| {
@@ -185,7 +185,7 @@ fn own_pipeline(rng: &mut Rng, clients: &mut [Raw], tags: &[String], client: u64
         .collect();
     commands.iter().for_each(|words| clients[node].send(words));
     for words in &commands {
-        let expected = model.answer(words);
+        let expected = model.reply(words);
         assert_eq!(
             format!("{:?}", clients[node].read()),
             expected,
@@ -195,10 +195,10 @@ fn own_pipeline(rng: &mut Rng, clients: &mut [Raw], tags: &[String], client: u64
 }
 
 #[test]
-fn slots_that_move_as_a_stream_under_load_cost_no_error_no_order_and_no_write() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+fn slot_transfer_under_load_causes_no_errors_reordering_or_loss() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tags: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
-    let slots: Vec<Slot> = tags.iter().map(|tag| Slot::of_key(tag.as_bytes())).collect();
+    let slots: Vec<Slot> = tags.iter().map(|tag| Slot::for_key(tag.as_bytes())).collect();
     under_load(&cluster, &tags, |more_load| {
         for round in 0..4 {
             for (first, slot) in slots.iter().enumerate().take(2) {
@@ -207,7 +207,7 @@ fn slots_that_move_as_a_stream_under_load_cost_no_error_no_order_and_no_write() 
                 let mut node = raw(cluster.node(from));
                 more_load();
                 let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {id}");
-                wait::until("the slot may move", || node.say(&order) == "+OK");
+                wait::until("the slot may move", || node.cmd(&order) == "+OK");
                 wait::until("everybody knows its new node", || {
                     (0..3).all(|asked| owner(&cluster, asked, *slot) == cluster.node(to).port())
                 });
@@ -216,11 +216,11 @@ fn slots_that_move_as_a_stream_under_load_cost_no_error_no_order_and_no_write() 
     });
 }
 
-/// The port of a slot's owner, as a node knows it.
+/// The port of a slot's owner, according to one node.
 fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
     let slots = raw(cluster.node(asked)).call(&["CLUSTER", "SLOTS"]);
     let number =
-        |frame: &crate::support::raw::Frame| -> u16 { String::from_utf8_lossy(&frame.text).parse().unwrap() };
+        |frame: &crate::support::raw::RawFrame| -> u16 { String::from_utf8_lossy(&frame.text).parse().unwrap() };
     let mut ranges = slots.items.iter();
     let found =
         ranges.find(|range| (number(&range.items[0])..=number(&range.items[1])).contains(&slot.number()));
@@ -228,63 +228,62 @@ fn owner(cluster: &Cluster, asked: usize, slot: Slot) -> u16 {
 }
 
 #[test]
-fn a_blocked_client_and_a_watched_key_follow_their_slot() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &OPTIONS);
+fn blocked_client_and_watched_key_follow_their_slot() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &OPTIONS);
     let tag = tag_at(&cluster, 1);
-    let slot = Slot::of_key(tag.as_bytes());
+    let slot = Slot::for_key(tag.as_bytes());
     let (mut waits, mut watches, mut other) =
         (raw(cluster.node(0)), raw(cluster.node(0)), raw(cluster.node(2)));
     waits.send_line(&format!("BLPOP {{{tag}}}queue 0"));
     wait::until("it waits at the owner", || {
         crate::clustering::proxy::info(cluster.node(1), "blocked_clients") == "1"
     });
-    assert_eq!(watches.say(&format!("WATCH {tag}")), "+OK");
+    assert_eq!(watches.cmd(&format!("WATCH {tag}")), "+OK");
     move_slot(&cluster, slot, 1, 2);
     wait::until("it waits at the new owner", || {
         crate::clustering::proxy::info(cluster.node(2), "blocked_clients") == "1"
     });
-    assert_eq!(other.say(&format!("RPUSH {{{tag}}}queue x")), ":1");
+    assert_eq!(other.cmd(&format!("RPUSH {{{tag}}}queue x")), ":1");
     assert_eq!(format!("{:?}", waits.read()), format!("*[${{{tag}}}queue, $x]"));
     // The keys were watched on the old owner. EXEC fails, as if a key had changed.
     let queued = format!("SET {tag} 1");
     for (line, answer) in [("MULTI", "+OK"), (&*queued, "+QUEUED"), ("EXEC", "*null[]")] {
-        assert_eq!(watches.say(line), answer);
+        assert_eq!(watches.cmd(line), answer);
     }
-    assert_eq!(watches.say(&format!("WATCH {tag}")), "+OK");
+    assert_eq!(watches.cmd(&format!("WATCH {tag}")), "+OK");
     for (line, answer) in [("MULTI", "+OK"), (&*queued, "+QUEUED"), ("EXEC", "*[+OK]")] {
-        assert_eq!(watches.say(line), answer);
+        assert_eq!(watches.cmd(line), answer);
     }
-    // Now the slot moves to this node itself. The key was watched before that.
-    assert_eq!(watches.say(&format!("WATCH {tag}")), "+OK");
+    // Now the slot moves to this node, after the key was watched.
+    assert_eq!(watches.cmd(&format!("WATCH {tag}")), "+OK");
     move_slot(&cluster, slot, 2, 0);
     for (line, answer) in [("MULTI", "+OK"), (&*queued, "+QUEUED"), ("EXEC", "*null[]")] {
-        assert_eq!(watches.say(line), answer);
+        assert_eq!(watches.cmd(line), answer);
     }
-    assert_eq!(watches.say(&format!("WATCH {tag}")), "+OK");
+    assert_eq!(watches.cmd(&format!("WATCH {tag}")), "+OK");
     move_slot(&cluster, slot, 0, 1);
     for (line, answer) in [("MULTI", "+OK"), (&*queued, "+QUEUED"), ("EXEC", "*null[]")] {
-        assert_eq!(watches.say(line), answer);
+        assert_eq!(watches.cmd(line), answer);
     }
 }
 
-/// The replies to a client that counts up: the number of successful ones, and of those with an unknown
-/// outcome.
+/// The number of a client's increments that succeeded, and the number with an unknown outcome.
 #[derive(Default)]
-struct Counted {
+struct IncrementCounts {
     done: i64,
     unknown: i64,
     slowest: Duration,
 }
 
-fn count_up(client: &mut Raw, key: &str, over: &AtomicBool) -> Counted {
-    let mut counted = Counted::default();
+fn increment_loop(client: &mut RawClient, key: &str, over: &AtomicBool) -> IncrementCounts {
+    let mut counted = IncrementCounts::default();
     while !over.load(Ordering::Relaxed) {
         let asked = Instant::now();
-        let answer = client.say(&format!("INCR {key}"));
+        let answer = client.cmd(&format!("INCR {key}"));
         counted.slowest = counted.slowest.max(asked.elapsed());
         match &*answer {
             answer if answer.starts_with(':') => counted.done += 1,
-            answer if answer.contains("outcome is not known") => counted.unknown += 1,
+            answer if answer.contains("outcome is unknown") => counted.unknown += 1,
             // This lasts until a replica is elected.
             answer if answer.starts_with("-CLUSTERDOWN") => {}
             answer => panic!("{answer}"),
@@ -294,32 +293,32 @@ fn count_up(client: &mut Raw, key: &str, over: &AtomicBool) -> Counted {
 }
 
 #[test]
-fn when_an_owner_is_killed_writes_go_on_through_other_nodes_and_none_is_done_twice() {
+fn writes_continue_without_duplicates_when_owner_is_killed() {
     let mut cluster = with_replicas();
     let keys: Vec<String> = (0..3).map(|owner| tag_at(&cluster, owner)).collect();
-    let mut clients: Vec<Raw> = (0..3).map(|_| raw(cluster.node(0))).collect();
+    let mut clients: Vec<RawClient> = (0..3).map(|_| raw(cluster.node(0))).collect();
     let over = AtomicBool::new(false);
-    let counted: Vec<Counted> = thread::scope(|scope| {
+    let counted: Vec<IncrementCounts> = thread::scope(|scope| {
         let counting: Vec<_> = clients
             .iter_mut()
             .zip(&keys)
-            .map(|(client, key)| scope.spawn(|| count_up(client, key, &over)))
+            .map(|(client, key)| scope.spawn(|| increment_loop(client, key, &over)))
             .collect();
-        let _stops = Stops(&over);
+        let _stops = StopGuard(&over);
         let mut watcher = raw(cluster.node(2));
         wait::until("it counts", || {
-            watcher.say(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)
+            watcher.cmd(&format!("GET {}", keys[1]))[1..].parse::<u64>().is_ok_and(|count| count > 50)
         });
         cluster.node_mut(1).kill();
         let killed = Instant::now();
-        wait::until("writes go on", || watcher.say(&format!("SET {{{}}}other 1", keys[1])) == "+OK");
+        wait::until("writes go on", || watcher.cmd(&format!("SET {{{}}}other 1", keys[1])) == "+OK");
         println!("writes go on after {:?}", killed.elapsed());
         over.store(true, Ordering::Relaxed);
         counting.into_iter().map(|counting| counting.join().unwrap()).collect()
     });
     cluster.wait_ok();
-    for (key, Counted { done, unknown, slowest }) in keys.iter().zip(counted) {
-        let answer = raw(cluster.node(2)).say(&format!("GET {key}"));
+    for (key, IncrementCounts { done, unknown, slowest }) in keys.iter().zip(counted) {
+        let answer = raw(cluster.node(2)).cmd(&format!("GET {key}"));
         let value: i64 = answer[1..].parse().unwrap();
         println!("{key}: {done} done, {unknown} unknown, {value} in the end, slowest {slowest:?}");
         assert!(value <= done + unknown, "done twice: {value} of {done} and {unknown}");

@@ -1,24 +1,24 @@
-//! Replicas in a cluster: their names, their replies, and their data.
+//! Replicas in a cluster: their ids, replies and data.
 
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::{Node, Program};
-use rustidocs_runtime::testing::{TempFolder, binary, wait};
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
+use rustidocs_runtime::testing::{TestDir, binary, wait};
 use shared::slot::Slot;
 
 use crate::support::contents::contents;
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 
-fn raw(node: &Node) -> Raw {
-    Raw::connect(node.port(), false)
+fn raw(node: &TestNode) -> RawClient {
+    RawClient::connect(node.port(), false)
 }
 
-fn id(node: &Node) -> String {
+fn id(node: &TestNode) -> String {
     String::from_utf8(raw(node).call(&["CLUSTER", "MYID"]).text).unwrap()
 }
 
-/// Sets this many keys in the whole cluster, each on the primary of its slot.
+/// Sets `count` keys across the cluster, each on its slot's primary.
 fn fill(cluster: &Cluster, name: &str, count: usize) {
     for number in 0..count {
         let key = format!("{name}:{number}");
@@ -27,12 +27,11 @@ fn fill(cluster: &Cluster, name: &str, count: usize) {
     }
 }
 
-/// Checks that each replica has the data of its primary. The replicas come after the primaries, in the same
-/// order.
-fn same(cluster: &Cluster, primaries: usize) {
+/// Checks that each replica matches its primary. Replicas are listed after the primaries, in the same order.
+fn assert_replicas_match(cluster: &Cluster, primaries: usize) {
     for index in 0..primaries {
         let (mut primary, mut replica) = (raw(cluster.node(index)), raw(cluster.node(primaries + index)));
-        assert_eq!(replica.say("READONLY"), "+OK");
+        assert_eq!(replica.cmd("READONLY"), "+OK");
         let mut held = None;
         wait::until("the replica has everything", || {
             held = Some((contents(&mut primary), contents(&mut replica)));
@@ -43,37 +42,37 @@ fn same(cluster: &Cluster, primaries: usize) {
 }
 
 #[test]
-fn replicas_hold_what_their_primaries_hold_and_answer_who_asks_for_that() {
+fn replicas_mirror_primaries_and_serve_readonly_clients() {
     let cluster = Cluster::ours(3, 1);
     fill(&cluster, "key", 60);
-    same(&cluster, 3);
+    assert_replicas_match(&cluster, 3);
     let owner = cluster.owner_of("key:1");
-    let (port, slot) = (cluster.node(owner).port(), Slot::of_key(b"key:1"));
+    let (port, slot) = (cluster.node(owner).port(), Slot::for_key(b"key:1"));
     let mut reader = raw(cluster.node(3 + owner));
     let moved = format!("-MOVED {slot} 127.0.0.1:{port}");
-    assert_eq!(reader.say("GET key:1"), moved);
-    assert_eq!(reader.say("READONLY"), "+OK");
-    assert_eq!(reader.say("GET key:1"), "$key");
-    assert_eq!(reader.say("SET key:1 x"), moved, "writes go to the primary");
+    assert_eq!(reader.cmd("GET key:1"), moved);
+    assert_eq!(reader.cmd("READONLY"), "+OK");
+    assert_eq!(reader.cmd("GET key:1"), "$key");
+    assert_eq!(reader.cmd("SET key:1 x"), moved, "writes go to the primary");
     let other = (0..60).map(|number| format!("key:{number}")).find(|key| cluster.owner_of(key) != owner);
-    let answer = reader.say(&format!("GET {}", other.unwrap()));
+    let answer = reader.cmd(&format!("GET {}", other.unwrap()));
     assert!(answer.starts_with("-MOVED "), "{answer}: a slot of another primary");
-    assert_eq!(reader.say("READWRITE"), "+OK");
-    assert_eq!(reader.say("GET key:1"), moved);
+    assert_eq!(reader.cmd("READWRITE"), "+OK");
+    assert_eq!(reader.cmd("GET key:1"), moved);
     // WAIT and WAITAOF count the replicas.
     let mut writer = raw(cluster.node(owner));
-    writer.say("SET key:1 y");
-    assert_eq!(writer.say("WAITAOF 1 1 10000"), "*[:1, :1]");
+    writer.cmd("SET key:1 y");
+    assert_eq!(writer.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
 }
 
 #[test]
-fn who_follows_whom_is_told_to_all_and_survives_restarts() {
+fn replica_assignments_propagate_and_survive_restarts() {
     let mut cluster = Cluster::ours(2, 2);
     let [first, second] = [id(cluster.node(0)), id(cluster.node(1))];
     for node in cluster.nodes() {
         let mut client = raw(node);
         wait::until("all know who follows whom", || {
-            let replicas = |of: &str, client: &mut Raw| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
+            let replicas = |of: &str, client: &mut RawClient| client.call(&["CLUSTER", "REPLICAS", of]).items.len();
             replicas(&first, &mut client) == 2 && replicas(&second, &mut client) == 2
         });
         let nodes = String::from_utf8(client.call(&["CLUSTER", "NODES"]).text).unwrap();
@@ -99,26 +98,26 @@ fn who_follows_whom_is_told_to_all_and_survives_restarts() {
             let info = String::from_utf8(info).unwrap();
             info.contains("role:slave") && info.contains("master_link_status:up")
         });
-        // The restarted node also names its primary.
+        // The restarted node also reports its primary.
         let port = cluster.node(replica % 2).port();
         let mut client = raw(cluster.node(replica));
         let info = String::from_utf8(client.call(&["INFO", "replication"]).text).unwrap();
         assert!(info.contains(&format!("master_host:127.0.0.1\r\nmaster_port:{port}\r\n")), "{info}");
-        assert!(client.say("ROLE").starts_with(&format!("*[$slave, $127.0.0.1, :{port}, ")));
+        assert!(client.cmd("ROLE").starts_with(&format!("*[$slave, $127.0.0.1, :{port}, ")));
     }
-    same(&cluster, 2);
+    assert_replicas_match(&cluster, 2);
 }
 
 #[test]
-fn what_is_no_primary_to_follow_is_refused_and_changes_nothing() {
+fn replicating_invalid_primary_is_rejected_without_effect() {
     let cluster = Cluster::ours(2, 1);
     let ids: Vec<String> = cluster.nodes().iter().map(id).collect();
     let unknown = "0".repeat(40);
     let refused = |node: usize, words: &[&str]| {
-        let before = raw(cluster.node(node)).say("ROLE");
+        let before = raw(cluster.node(node)).cmd("ROLE");
         let answer = format!("{:?}", raw(cluster.node(node)).call(words));
         let role = |role: &str| role.split(',').take(3).collect::<Vec<_>>().join(",");
-        assert_eq!(role(&raw(cluster.node(node)).say("ROLE")), role(&before));
+        assert_eq!(role(&raw(cluster.node(node)).cmd("ROLE")), role(&before));
         answer
     };
     let replicate = |id| ["CLUSTER", "REPLICATE", id];
@@ -136,8 +135,7 @@ fn what_is_no_primary_to_follow_is_refused_and_changes_nothing() {
     });
     let setslot = ["CLUSTER", "SETSLOT", "1", "NODE", &ids[2]];
     assert_eq!(refused(0, &setslot), "-ERR Target node is not a master");
-    // A node may follow another primary, and a replica may leave. It then forgets the data of its old
-    // primary.
+    // A node can switch primaries, and a replica can leave. It then discards its old primary's data.
     fill(&cluster, "key", 20);
     let mut client = raw(cluster.node(2));
     assert_eq!(client.call(&replicate(&ids[1])).text, b"OK");
@@ -151,20 +149,20 @@ fn what_is_no_primary_to_follow_is_refused_and_changes_nothing() {
             && field(2, "master_link_status:") == "up"
             && field(2, "slave_repl_offset:") == field(1, "master_repl_offset:")
     });
-    client.say("READONLY");
-    // It shows the keys when it knows which slots its new primary owns.
+    client.cmd("READONLY");
+    // The keys become visible once it knows which slots its new primary owns.
     wait::until("it shows the same keys", || contents(&mut client) == contents(&mut raw(cluster.node(1))));
-    assert_eq!(client.say("CLUSTER RESET"), "+OK");
-    assert_eq!((client.say("DBSIZE"), client.say("KEYS *")), (":0".into(), "*[]".into()));
-    assert!(client.say("ROLE").starts_with("*[$master, "));
+    assert_eq!(client.cmd("CLUSTER RESET"), "+OK");
+    assert_eq!((client.cmd("DBSIZE"), client.cmd("KEYS *")), (":0".into(), "*[]".into()));
+    assert!(client.cmd("ROLE").starts_with("*[$master, "));
 }
 
 #[test]
-fn redis_cli_makes_a_cluster_with_replicas_of_nodes_with_default_settings() {
-    let folder = TempFolder::new("redis-cli");
+fn redis_cli_creates_replicated_cluster_with_default_settings() {
+    let folder = TestDir::new("redis-cli");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
-    let nodes: Vec<Node> = (0..6).map(|_| Node::start_in(Program::Ours, folder.path(), &options)).collect();
-    let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
+    let nodes: Vec<TestNode> = (0..6).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
+    let addresses: Vec<String> = nodes.iter().map(TestNode::address).collect();
     let cli = |args: &[&str]| {
         let ran = Command::new(binary::installed("redis-cli")).args(args).output().unwrap();
         let text = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
@@ -190,12 +188,12 @@ fn redis_cli_makes_a_cluster_with_replicas_of_nodes_with_default_settings() {
 }
 
 #[test]
-fn whoever_makes_a_cluster_of_nodes_without_a_log_is_told_that_nobody_can_follow_them() {
-    let folder = TempFolder::new("no-log");
-    let nodes: Vec<Node> = ["no", "yes"]
+fn reports_that_nodes_without_log_cannot_have_replicas() {
+    let folder = TestDir::new("no-log");
+    let nodes: Vec<TestNode> = ["no", "yes"]
         .map(|log| {
             let options = ["--cluster-enabled", "yes", "--appendonly", log];
-            Node::start_in(Program::Ours, folder.path(), &options)
+            TestNode::start_in(ServerBinary::Ours, folder.path(), &options)
         })
         .into();
     let [without, with] = [0, 1].map(|index| nodes[index].wire().call(&["CLUSTER", "MYID"]));
@@ -207,6 +205,6 @@ fn whoever_makes_a_cluster_of_nodes_without_a_log_is_told_that_nobody_can_follow
             answer.as_error().is_some_and(|error| error.to_string().contains(why))
         });
     };
-    refused(0, with.as_str().unwrap(), "a replica keeps a log: appendonly must be yes");
-    refused(1, without.as_str().unwrap(), "A primary that is followed keeps a log: appendonly must be yes");
+    refused(0, with.as_str().unwrap(), "a replica requires a log: appendonly must be yes");
+    refused(1, without.as_str().unwrap(), "A primary with replicas requires a log: appendonly must be yes");
 }

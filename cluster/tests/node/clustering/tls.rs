@@ -1,36 +1,36 @@
-//! A cluster whose nodes speak to each other over TLS, and the ports that its clients are told.
+//! A cluster with TLS between nodes, and the ports it advertises to clients.
 
 use std::fs;
 use std::process::Command;
 
-use rustidocs_runtime::testing::node::{Program, TLS_PORT};
-use rustidocs_runtime::testing::{Certificates, Cluster, Node, TempFolder, Wire, binary, wait};
+use rustidocs_runtime::testing::node::{ServerBinary, TLS_PORT};
+use rustidocs_runtime::testing::{Certificates, Cluster, TestNode, TestDir, BlockingConnection, binary, wait};
 
-fn ask(node: &Node, line: &str) -> String {
+fn query(node: &TestNode, line: &str) -> String {
     let words: Vec<&str> = line.split(' ').collect();
     let answer = node.wire().call(&words);
     answer.as_str().map_or_else(|| answer.to_string(), str::to_owned)
 }
 
-/// Everything that a client prints.
-fn said(client: &mut Command) -> String {
+/// A client's complete output.
+fn output_of(client: &mut Command) -> String {
     let ran = client.output().unwrap();
     String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr)
 }
 
-/// Runs redis-cli over TLS, with a certificate of the authority.
+/// Runs redis-cli over TLS, with a certificate issued by the CA.
 fn redis_cli(certificates: &Certificates, args: &[&str]) -> String {
     let ([certificate, key], authority) = (certificates.issue("client"), certificates.authority());
     let files = ["--tls", "--cacert", &authority, "--cert", &certificate, "--key", &key];
-    said(Command::new(binary::installed("redis-cli")).args(files).args(args))
+    output_of(Command::new(binary::installed("redis-cli")).args(files).args(args))
 }
 
 #[test]
-fn an_encrypted_cluster_fails_over_and_keeps_what_was_saved() {
-    let folder = TempFolder::new("authority");
+fn tls_cluster_fails_over_and_keeps_saved_writes() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let mut cluster = Cluster::encrypted(3, 1, &certificates);
-    let in_sync = |node: &Node| ask(node, "INFO replication").contains("in_sync_copies:2");
+    let in_sync = |node: &TestNode| query(node, "INFO replication").contains("in_sync_copies:2");
     wait::until("its replica is in sync", || in_sync(cluster.node(0)));
     let key = (0..).map(|n| format!("key:{n}")).find(|key| cluster.owner_of(key) == 0).unwrap();
     let mut owner = cluster.node(0).wire();
@@ -46,7 +46,7 @@ fn an_encrypted_cluster_fails_over_and_keeps_what_was_saved() {
     assert_eq!(reader.read().elements().unwrap()[2].as_bytes(), Some(&news[..]));
 
     cluster.node_mut(0).kill();
-    let set = |wire: &mut Wire| wire.call(&["SET", &format!("{{{key}}}:after"), "after"]).is_ok();
+    let set = |wire: &mut BlockingConnection| wire.call(&["SET", &format!("{{{key}}}:after"), "after"]).is_ok();
     let mut replica = cluster.node(3).wire();
     wait::until("the replica takes over", || set(&mut replica));
     assert_eq!(replica.call(&["GET", &key]).as_str(), Some("saved"));
@@ -55,14 +55,14 @@ fn an_encrypted_cluster_fails_over_and_keeps_what_was_saved() {
     cluster.wait_ok();
 
     // Slots move over encrypted connections, too.
-    let to = ask(cluster.node(1), "CLUSTER MYID");
-    assert_eq!(ask(cluster.node(3), &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 99 NODE {to}")), "OK");
-    wait::until("the slots have moved", || ask(cluster.node(1), "CLUSTER NODES").contains(" 0-99 5461-"));
+    let to = query(cluster.node(1), "CLUSTER MYID");
+    assert_eq!(query(cluster.node(3), &format!("CLUSTER MIGRATESLOTS SLOTSRANGE 0 99 NODE {to}")), "OK");
+    wait::until("the slots have moved", || query(cluster.node(1), "CLUSTER NODES").contains(" 0-99 5461-"));
 }
 
 #[test]
-fn a_node_of_another_authority_does_not_get_in() {
-    let folder = TempFolder::new("authority");
+fn node_from_different_ca_cannot_join() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let cluster = Cluster::encrypted(1, 0, &certificates);
     let others = Certificates::new(folder.path(), "others");
@@ -78,14 +78,14 @@ fn a_node_of_another_authority_does_not_get_in() {
         ([&options[..], &files, &shown].concat(), "invalid peer certificate: UnknownIssuer"),
         (plain.to_vec(), "tls-cluster is on, and the link is not encrypted"),
     ] {
-        let stranger = Node::start_in(Program::Ours, folder.path(), &options);
-        ask(&stranger, &format!("CLUSTER MEET 127.0.0.1 {}", member.tls_port()));
+        let stranger = TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
+        query(&stranger, &format!("CLUSTER MEET 127.0.0.1 {}", member.tls_port()));
         wait::until(why, || log().contains(why));
-        assert!(ask(member, "CLUSTER INFO").contains("cluster_known_nodes:1\r\n"));
+        assert!(query(member, "CLUSTER INFO").contains("cluster_known_nodes:1\r\n"));
     }
 }
 
-/// A node that starts again with further options.
+/// Restarts a node with extra options.
 fn restart_with(cluster: &mut Cluster, index: usize, options: &[&str]) {
     let node = cluster.node_mut(index);
     node.terminate();
@@ -93,7 +93,7 @@ fn restart_with(cluster: &mut Cluster, index: usize, options: &[&str]) {
     node.start();
 }
 
-/// Keys in every slot range, and a check that they are there.
+/// Runs `command` on keys in every slot range and checks that they exist.
 fn check_keys(cluster: &Cluster, command: &str) {
     for key in (0..50).map(|number| format!("key:{number}")) {
         let mut owner = cluster.node(cluster.owner_of(&key)).wire();
@@ -105,10 +105,10 @@ fn check_keys(cluster: &Cluster, command: &str) {
 }
 
 #[test]
-fn a_running_cluster_changes_to_tls_one_node_after_the_other() {
-    let folder = TempFolder::new("authority");
+fn running_cluster_switches_to_tls_node_by_node() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue_nameless("node"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
     let mut cluster = Cluster::ours(2, 1);
     check_keys(&cluster, "SET");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
@@ -117,8 +117,8 @@ fn a_running_cluster_changes_to_tls_one_node_after_the_other() {
         for index in 0..cluster.nodes().len() {
             restart_with(&mut cluster, index, options);
             cluster.wait_ok();
-            let replicates = |node: &Node| {
-                let info = ask(node, "INFO replication");
+            let replicates = |node: &TestNode| {
+                let info = query(node, "INFO replication");
                 info.contains("role:master") || info.contains("master_link_status:up")
             };
             wait::until("every replica follows", || cluster.nodes().iter().all(replicates));
@@ -127,15 +127,15 @@ fn a_running_cluster_changes_to_tls_one_node_after_the_other() {
     check_keys(&cluster, "GET");
     for node in cluster.nodes() {
         let log = fs::read_to_string(node.log_path()).unwrap();
-        assert!(!log.contains("two nodes have one id"), "{log}");
+        assert!(!log.contains("duplicate node ID"), "{log}");
     }
 }
 
 #[test]
-fn certificates_for_clients_alone_leave_the_cluster_whole() {
-    let folder = TempFolder::new("authority");
+fn client_facing_certificates_leave_cluster_intact() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    // Nodes cannot use it among themselves: the one that connects is a client.
+    // Nodes cannot use it with each other, because the connecting node is a client.
     let ([certificate, key], authority) = (certificates.issue_for_servers("node"), certificates.authority());
     let mut cluster = Cluster::ours(3, 0);
     check_keys(&cluster, "SET");
@@ -148,17 +148,17 @@ fn certificates_for_clients_alone_leave_the_cluster_whole() {
 }
 
 #[test]
-fn nodes_that_all_change_to_tls_at_once_find_each_other() {
-    let folder = TempFolder::new("authority");
+fn nodes_reconnect_after_switching_to_tls_simultaneously() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
-    let ([certificate, key], authority) = (certificates.issue_nameless("node"), certificates.authority());
+    let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
     let mut cluster = Cluster::ours(3, 0);
     check_keys(&cluster, "SET");
     let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
     let options = [&["--tls-port", TLS_PORT, "--tls-cluster", "yes"][..], &files].concat();
     (0..3).for_each(|index| cluster.node_mut(index).terminate());
     (0..3).for_each(|index| restart_with(&mut cluster, index, &options));
-    // Whoever starts again before it has heard the others still finds them.
+    // A node that restarts before reaching its peers still finds them.
     (0..3).for_each(|index| restart_with(&mut cluster, index, &[]));
     cluster.wait_ok();
     check_keys(&cluster, "GET");
@@ -178,8 +178,8 @@ print("all well")
 "#;
 
 #[test]
-fn clients_are_told_the_ports_that_fit_their_connection() {
-    let folder = TempFolder::new("authority");
+fn advertised_ports_match_client_connection_type() {
+    let folder = TestDir::new("authority");
     let certificates = Certificates::new(folder.path(), "ours");
     let cluster = Cluster::encrypted(3, 0, &certificates);
     let port = cluster.node(0).tls_port().to_string();
@@ -188,16 +188,16 @@ fn clients_are_told_the_ports_that_fit_their_connection() {
     }
     let [certificate, key] = certificates.issue("python");
     let files = [&certificates.authority(), &certificate, &key];
-    let python = said(Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).args(files));
+    let python = output_of(Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).args(files));
     assert!(python.contains("all well"), "{python}");
     for command in [&["CLUSTER", "SLOTS"][..], &["CLUSTER", "NODES"], &["GET", "foo"]] {
         let encrypted = redis_cli(&certificates, &[&["-p", &port], command].concat());
         let plain_port = cluster.node(0).port().to_string();
         let mut cli = Command::new(binary::installed("redis-cli"));
-        let plain = said(cli.args(["-p", &plain_port]).args(command));
+        let plain = output_of(cli.args(["-p", &plain_port]).args(command));
         let owner = cluster.node(cluster.owner_of("foo"));
         let (port, tls_port) = (owner.port().to_string(), owner.tls_port().to_string());
-        // The name of a node or the time of a ping may contain the digits of a port.
+        // A node id or ping time may contain a port's digits.
         let has =
             |text: &str, port: &str| text.split(|c: char| !c.is_alphanumeric()).any(|word| word == port);
         assert!(has(&encrypted, &tls_port) && !has(&encrypted, &port), "{tls_port}: {encrypted}");

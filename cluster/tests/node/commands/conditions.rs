@@ -1,13 +1,13 @@
-//! Writes that depend on the present value: `SET … IFEQ` and its relatives, DELIFEQ, DELEX, DIGEST.
+//! Writes conditional on the current value: `SET … IFEQ` and its variants, DELIFEQ, DELEX, DIGEST.
 
-use rustidocs_runtime::testing::{Node, TempFolder, binary};
+use rustidocs_runtime::testing::{TestNode, TestDir, binary};
 
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Requests with their replies. Each runs when `k` is the string `a`, `l` is a list, and `no` is missing. The
-/// first column names who replies the same: Redis 8.8, Valkey 9.1, or neither. The last is the reply of MGET
-/// for `k` and `no` afterwards.
+/// Requests and their replies. Each runs with `k` set to the string `a`, `l` a list, and `no` missing. The
+/// first column says which server agrees: Redis 8.8, Valkey 9.1, or neither. The last is the subsequent MGET
+/// reply for `k` and `no`.
 const REPLIES: &str = "
 RV | SET k b IFEQ a                     | +OK        | $b, $null
 RV | SET k b ifeq x                     | $null      | $a, $null
@@ -57,24 +57,24 @@ R  | DELEX k IF a                       | -ERR Invalid condition | $a, $null
 -  | DELEX no IF a                      | -ERR Invalid condition | $a, $null
 ";
 
-/// Checks the rows whose first column has this text.
-fn check(client: &mut Raw, who: &str) {
+/// Checks the rows whose first column contains `who`.
+fn check(client: &mut RawClient, who: &str) {
     for row in REPLIES.trim().lines() {
         let [same, request, reply, after] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
         if same.contains(who) {
             client.call_all(&[&["FLUSHALL"][..], &["SET", "k", "a"], &["RPUSH", "l", "a"]]);
-            let said = client.say(request);
+            let said = client.cmd(request);
             assert!(said == reply || reply.starts_with('-') && said.starts_with(reply), "{request}: {said}");
-            assert_eq!(client.say("MGET k no"), format!("*[{after}]"), "{request}");
+            assert_eq!(client.cmd("MGET k no"), format!("*[{after}]"), "{request}");
         }
     }
 }
 
 #[test]
-fn replies_match_the_recorded_ones() {
-    let server = Server::start(&[]);
+fn replies_match_recordings() {
+    let server = TestServer::start(&[]);
     check(&mut server.connect(), "");
 }
 
@@ -82,15 +82,15 @@ fn replies_match_the_recorded_ones() {
 #[test]
 fn other_server_gives_the_same_replies() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
-    let server = Server::start(&[]);
-    let folder = TempFolder::new("conditions");
-    let other = Node::redis(folder.path(), &[]);
-    let (mut ours, mut other) = (server.connect(), Raw::connect(other.port(), false));
+    let server = TestServer::start(&[]);
+    let folder = TestDir::new("conditions");
+    let other = TestNode::redis(folder.path(), &[]);
+    let (mut ours, mut other) = (server.connect(), RawClient::connect(other.port(), false));
     if program.ends_with("valkey-server") {
         return check(&mut other, "V");
     }
     check(&mut other, "R");
-    // XXH3 has several algorithms, by the length.
+    // XXH3 picks its algorithm by input length.
     for length in (0..300).chain([5_000, 100_000]) {
         let value = "0123456789".repeat(length / 10 + 1);
         let requests = [&["SET", "k", &value[..length]][..], &["DIGEST", "k"]];
@@ -99,33 +99,33 @@ fn other_server_gives_the_same_replies() {
 }
 
 #[test]
-fn clients_that_race_lose_no_update() {
-    let server = Server::start(&["--io-threads", "2"]);
-    server.connect().say("SET n 0");
+fn racing_clients_lose_no_updates() {
+    let server = TestServer::start(&["--io-threads", "2"]);
+    server.connect().cmd("SET n 0");
     std::thread::scope(|scope| {
         for _ in 0..4 {
             scope.spawn(|| {
                 let (mut client, mut added) = (server.connect(), 0);
                 while added < 100 {
-                    let old: u32 = client.say("GET n")[1..].parse().unwrap();
-                    added += u32::from(client.say(&format!("SET n {} IFEQ {old}", old + 1)) == "+OK");
+                    let old: u32 = client.cmd("GET n")[1..].parse().unwrap();
+                    added += u32::from(client.cmd(&format!("SET n {} IFEQ {old}", old + 1)) == "+OK");
                 }
             });
         }
     });
-    assert_eq!(server.connect().say("GET n"), "$400");
+    assert_eq!(server.connect().cmd("GET n"), "$400");
 }
 
 #[test]
-fn the_outcome_of_a_condition_survives_a_kill() {
-    let mut server = Server::start(&["--appendonly", "yes"]);
+fn conditional_write_survives_kill() {
+    let mut server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     for line in ["MSET a 1 b 1 c 1 d 1", "SET a 2 IFEQ 1", "DELIFEQ b 1", "DELEX c IFNE 2", "DELEX d IFEQ 2"]
     {
-        client.say(line);
+        client.cmd(line);
     }
-    assert_eq!(client.say("WAITAOF 1 0 0"), "*[:1, :0]");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
     server.node.kill();
     server.node.start();
-    assert_eq!(server.connect().say("MGET a b c d"), "*[$2, $null, $null, $1]");
+    assert_eq!(server.connect().cmd("MGET a b c d"), "*[$2, $null, $null, $1]");
 }

@@ -1,25 +1,25 @@
-//! Consumer groups of streams: their replies, consumers that wait, and their state on other nodes and disks.
+//! Stream consumer groups: replies, blocked consumers, replication and persistence.
 
 use std::collections::BTreeMap;
 use std::fs;
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, binary, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, binary, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, info, raw, tag_at};
 use crate::commands::databases::check;
-use crate::conformance::scripts::alike;
+use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, groups};
 use crate::durability::recovery::{SAVED, kill_and_start};
-use crate::replication::{in_sync, primary, replica_of, rewrite};
-use crate::support::raw::{Frame, Raw};
+use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
+use crate::support::raw::{RawFrame, RawClient};
 use crate::support::redis_data::is_valkey;
-use crate::support::server::Server;
+use crate::support::server::TestServer;
 
-/// The streams of the templates. They lie in different slots.
+/// The streams used by the templates. They are in different slots.
 const STREAMS: [&str; 2] = ["j0", "j1"];
 
 fn seed() -> u64 {
@@ -28,18 +28,18 @@ fn seed() -> u64 {
     seed
 }
 
-/// Removes the fields with these names, and their values, from a reply.
-fn without(mut frame: Frame, names: &[&str]) -> Frame {
-    let named = |item: &Frame| names.iter().any(|name| item.text == name.as_bytes());
+/// Removes the named fields and their values from a reply.
+fn without_fields(mut frame: RawFrame, names: &[&str]) -> RawFrame {
+    let named = |item: &RawFrame| names.iter().any(|name| item.text == name.as_bytes());
     while let Some(at) = frame.items.iter().step_by(2).position(named) {
         frame.items.drain(2 * at..2 * at + 2);
     }
-    frame.items = frame.items.into_iter().map(|item| without(item, names)).collect();
+    frame.items = frame.items.into_iter().map(|item| without_fields(item, names)).collect();
     frame
 }
 
-/// Clears the times in a reply. That of a pending entry is the last number but one.
-fn timeless(frame: &mut Frame) {
+/// Clears the times in a reply. A pending entry's time is its second-to-last number.
+fn clear_times(frame: &mut RawFrame) {
     if let [id, .., time, deliveries] = &mut frame.items[..]
         && [id.kind, time.kind, deliveries.kind] == ['$', ':', ':']
     {
@@ -71,11 +71,11 @@ fn other_server_valkey_gives_the_same_replies() {
 fn compare_random_commands(valkey: bool) {
     let mut left_out = vec!["radix-tree-keys", "radix-tree-nodes"];
     left_out.extend(["entries-read", "lag", "inactive", "active-time"].iter().filter(|_| !valkey));
-    let (folder, seed) = (TempFolder::new("groups"), seed());
-    let (server, other) = (Server::start(&[]), Node::redis(folder.path(), &[]));
+    let (folder, seed) = (TestDir::new("groups"), seed());
+    let (server, other) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
     let (mut generator, mut differences) = (Generator::new(seed, groups::TEMPLATES), BTreeMap::new());
     for round in 0..if valkey { 60 } else { 10 } {
-        let mut clients = [&server.node, &other].map(|node| Raw::connect(node.port(), round % 2 == 1));
+        let mut clients = [&server.node, &other].map(|node| RawClient::connect(node.port(), round % 2 == 1));
         for client in &mut clients {
             client.call_all(&[&["FLUSHALL"][..], &["RPUSH", "list", "a"]]);
         }
@@ -85,10 +85,10 @@ fn compare_random_commands(valkey: bool) {
                 for key in STREAMS.iter().filter(|_| delivers && !valkey) {
                     client.call(&[b"XGROUP", &b"CREATECONSUMER"[..], key.as_bytes(), &words[2], &words[3]]);
                 }
-                let mut reply = without(client.call(&words), &left_out);
-                timeless(&mut reply);
+                let mut reply = without_fields(client.call(&words), &left_out);
+                clear_times(&mut reply);
                 if valkey && reply.kind == '-' {
-                    // Our errors have the words of Redis 7.0.
+                    // Our errors use Redis 7.0's wording.
                     reply.text.truncate(4);
                 }
                 reply
@@ -105,36 +105,36 @@ fn compare_random_commands(valkey: bool) {
     assert!(differences.is_empty(), "{}", differences.into_values().collect::<Vec<_>>().join("\n"));
 }
 
-/// Everything about a stream that the log must keep.
-fn state(client: &mut Raw, key: &str) -> String {
+/// All stream state that the log must preserve.
+fn state(client: &mut RawClient, key: &str) -> String {
     let full = client.call(&["XINFO", "STREAM", key, "FULL", "COUNT", "0"]);
-    format!("{:?}", without(full, &["seen-time", "radix-tree-keys", "radix-tree-nodes"]))
+    format!("{:?}", without_fields(full, &["seen-time", "radix-tree-keys", "radix-tree-nodes"]))
 }
 
-fn states(server: &Server) -> [String; 2] {
+fn states(server: &TestServer) -> [String; 2] {
     STREAMS.map(|key| state(&mut server.connect(), key))
 }
 
 #[test]
-fn groups_reach_a_replica_and_survive_a_kill_with_their_times() {
+fn groups_replicate_and_survive_kill_with_timestamps() {
     let mut generator = Generator::new(seed(), groups::TEMPLATES);
     let mut primary = primary();
-    let mut write = |server: &Server| {
+    let mut write = |server: &TestServer| {
         let mut client = server.connect();
         client.call_all(&std::iter::repeat_with(|| generator.command()).take(700).collect::<Vec<_>>());
-        // This transaction has two slots.
+        // This transaction spans two slots.
         for line in ["MULTI", "XGROUP CREATE j1 last 0", "XREADGROUP GROUP g0 c0 STREAMS j0 j1 > 0", "EXEC"] {
-            client.say(line);
+            client.cmd(line);
         }
-        assert_eq!(client.say("WAITAOF 1 0 0").get(..4), SAVED.get(..4));
+        assert_eq!(client.cmd("WAITAOF 1 0 0").get(..4), SAVED.get(..4));
     };
     write(&primary);
     rewrite(&primary);
     let replica = replica_of(&primary);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     assert_eq!(states(&replica), states(&primary), "from a base");
     write(&primary);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     let before = states(&primary);
     assert_eq!(states(&replica), before, "from the log");
     kill_and_start(&mut primary);
@@ -142,37 +142,37 @@ fn groups_reach_a_replica_and_survive_a_kill_with_their_times() {
 }
 
 #[test]
-fn a_large_delivery_is_logged_and_counted_and_an_empty_poll_is_not_logged() {
+fn large_delivery_is_logged_and_counted_but_empty_poll_is_not() {
     let mut server = primary();
     let mut client = server.connect();
     client.call_all(&vec![["XADD", "s", "*", "u", "v"]; 2_500]);
-    client.say("XGROUP CREATE s g 0");
-    let memory = |client: &mut Raw| client.say("MEMORY USAGE s")[1..].parse::<u64>().unwrap();
+    client.cmd("XGROUP CREATE s g 0");
+    let memory = |client: &mut RawClient| client.cmd("MEMORY USAGE s")[1..].parse::<u64>().unwrap();
     let empty = memory(&mut client);
-    client.say("XREADGROUP GROUP g c STREAMS s >");
+    client.cmd("XREADGROUP GROUP g c STREAMS s >");
     assert!(memory(&mut client) > empty + 2_500 * 64);
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let logged = server.number("replication", "master_repl_offset");
-    assert_eq!(client.say("XREADGROUP GROUP g c STREAMS s >"), "*null[]");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("XREADGROUP GROUP g c STREAMS s >"), "*null[]");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     assert_eq!(server.number("replication", "master_repl_offset"), logged);
     let before = state(&mut client, "s");
     client = kill_and_start(&mut server);
     assert_eq!(state(&mut client, "s"), before);
-    assert!(client.say("XDELIVERED s g c 1 1 0-0 0 1").starts_with("-ERR unknown command"));
-    assert_eq!(client.say("XGROUP DELCONSUMER s g c"), ":2500");
+    assert!(client.cmd("XDELIVERED s g c 1 1 0-0 0 1").starts_with("-ERR unknown command"));
+    assert_eq!(client.cmd("XGROUP DELCONSUMER s g c"), ":2500");
     assert!(memory(&mut client) <= empty);
-    client.say("CONFIG SET maxmemory 1");
-    assert!(client.say("XGROUP CREATE s other 0").starts_with("-OOM"));
-    assert_eq!(client.say("XGROUP DESTROY s g"), ":1");
+    client.cmd("CONFIG SET maxmemory 1");
+    assert!(client.cmd("XGROUP CREATE s other 0").starts_with("-OOM"));
+    assert_eq!(client.cmd("XGROUP DESTROY s g"), ":1");
 }
 
 #[test]
-fn lag_and_the_last_entry_are_told_and_what_another_primary_sends_is_taken() {
-    let server = Server::start(&[]);
+fn reports_lag_and_last_entry_and_accepts_foreign_replication() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call_all(&["1", "2", "3", "4", "5"].map(|id| ["XADD", "s", id, "u", "v"]));
-    assert_eq!(client.say("XREAD COUNT 3 STREAMS s no + +"), "*[*[$s, *[*[$5-0, *[$u, $v]]]]]");
+    assert_eq!(client.cmd("XREAD COUNT 3 STREAMS s no + +"), "*[*[$s, *[*[$5-0, *[$u, $v]]]]]");
     for (line, read_and_lag) in [
         ("XGROUP CREATE s g 0", "$null, $lag, :5"),
         ("XCLAIM s g c 0 1-0 TIME 1000 RETRYCOUNT 7 FORCE JUSTID LASTID 1-0", "$null, $lag, :4"),
@@ -184,8 +184,8 @@ fn lag_and_the_last_entry_are_told_and_what_another_primary_sends_is_taken() {
         ("XGROUP SETID s g 2", "$null, $lag, $null"),
         ("XGROUP SETID s g 3", "$null, $lag, :2"),
     ] {
-        client.say(line);
-        let groups = client.say("XINFO GROUPS s");
+        client.cmd(line);
+        let groups = client.cmd("XINFO GROUPS s");
         assert!(groups.ends_with(&format!("$entries-read, {read_and_lag}]]")), "{line}: {groups}");
     }
     assert!(state(&mut client, "s").contains("$pending, *[*[$1-0, $c, :1000, :7]]"));
@@ -193,28 +193,28 @@ fn lag_and_the_last_entry_are_told_and_what_another_primary_sends_is_taken() {
 
 /// A replica of the other server gets the same commands as its file.
 #[test]
-fn the_append_only_file_of_another_server_gives_the_groups_that_it_loads_itself() {
-    let folder = TempFolder::new("groups-file");
+fn foreign_aof_yields_same_groups_as_on_its_own_server() {
+    let folder = TestDir::new("groups-file");
     let options = "--appendonly yes --aof-use-rdb-preamble no --enable-debug-command yes";
-    let other = Node::redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
-    let (server, mut generator) = (Server::start(&[]), Generator::new(seed(), groups::TEMPLATES));
+    let other = TestNode::redis(folder.path(), &options.split(' ').collect::<Vec<_>>());
+    let (server, mut generator) = (TestServer::start(&[]), Generator::new(seed(), groups::TEMPLATES));
     let (mut ours, mut theirs) = (server.connect(), raw(&other));
     let files = String::from_utf8(theirs.call(&["CONFIG", "GET", "dir"]).items.remove(1).text).unwrap();
     for rewrites in [false, true] {
         theirs.call_all(&std::iter::repeat_with(|| generator.command()).take(600).collect::<Vec<_>>());
         if rewrites {
-            theirs.say("BGREWRITEAOF");
+            theirs.cmd("BGREWRITEAOF");
             wait::until("the file is rewritten", || {
                 info(&other, "aof_rewrites") != "0" && info(&other, "aof_rewrite_in_progress") == "0"
             });
         }
-        assert_eq!(theirs.say("DEBUG LOADAOF"), "+OK");
-        ours.say("FLUSHALL");
+        assert_eq!(theirs.cmd("DEBUG LOADAOF"), "+OK");
+        ours.cmd("FLUSHALL");
         let manifest = fs::read_to_string(format!("{files}/appendonlydir/appendonly.aof.manifest")).unwrap();
         for line in manifest.lines().filter(|line| !line.ends_with("type h")) {
             let file =
                 fs::read_to_string(format!("{files}/appendonlydir/{}", line.split(' ').nth(1).unwrap()));
-            // Redis 8 adds an option to XADD and XTRIM that changes nothing. No word has a line break.
+            // Redis 8 adds a no-op option to XADD and XTRIM. No argument contains a line break.
             for request in file.unwrap().split("\r\n*") {
                 let words: Vec<_> =
                     request.lines().skip(2).step_by(2).filter(|it| *it != "KEEPREF").collect();
@@ -228,12 +228,12 @@ fn the_append_only_file_of_another_server_gives_the_groups_that_it_loads_itself(
             let [ours, theirs] = [&mut ours, &mut theirs].map(|client| {
                 let full = client.call(&["XINFO", "STREAM", key, "FULL", "COUNT", "0"]);
                 let mut groups = full.items.into_iter().last().unwrap();
-                // Redis 7.0 creates no consumer for the claim of a deleted entry.
+                // Redis 7.0 does not create a consumer when a deleted entry is claimed.
                 for group in groups.items.iter_mut().filter(|_| binary::other_server().is_none()) {
-                    let has_entries = |consumer: &Frame| !consumer.items.last().unwrap().items.is_empty();
+                    let has_entries = |consumer: &RawFrame| !consumer.items.last().unwrap().items.is_empty();
                     group.items.last_mut().unwrap().items.retain(has_entries);
                 }
-                format!("{:?}", without(groups, &["seen-time", "active-time", "lag", "nacked-count"]))
+                format!("{:?}", without_fields(groups, &["seen-time", "active-time", "lag", "nacked-count"]))
             });
             assert_eq!(ours, theirs, "{key}, rewritten: {rewrites}");
         }
@@ -241,7 +241,7 @@ fn the_append_only_file_of_another_server_gives_the_groups_that_it_loads_itself(
 }
 
 #[test]
-fn groups_belong_to_their_database_and_replies_name_keys_as_the_client_does() {
+fn groups_are_per_database_and_replies_use_client_key_names() {
     let mut server = primary();
     let (mut client, mut consumer) = (server.connect(), server.connect());
     check(
@@ -255,16 +255,16 @@ fn groups_belong_to_their_database_and_replies_name_keys_as_the_client_does() {
          PFMERGE all count → +OK
          PFCOUNT all → :2",
     );
-    consumer.say("SELECT 3");
+    consumer.cmd("SELECT 3");
     let mut waits = |line: &str| {
         consumer.send_line("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
         wait::until("the consumer waits", || info(&server.node, "blocked_clients") == "1");
-        client.say(line);
+        client.cmd(line);
         format!("{:?}", consumer.read())
     };
     assert_eq!(waits("XADD s 1 u v"), "*[*[$s, *[*[$1-0, *[$u, $v]]]]]");
     assert_eq!(waits("SWAPDB 3 4"), "-UNBLOCKED the stream key no longer exists");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     check(
         &mut kill_and_start(&mut server),
         "XPENDING s g → -NOGROUP
@@ -274,8 +274,8 @@ fn groups_belong_to_their_database_and_replies_name_keys_as_the_client_does() {
     );
 }
 
-/// A client that waits with this request, as the last of `count`.
-fn waiting(node: &Node, count: usize, line: &str) -> Raw {
+/// Returns a client blocked on this request, the last of `count`.
+fn blocked_client(node: &TestNode, count: usize, line: &str) -> RawClient {
     let mut client = raw(node);
     client.send_line(line);
     wait::until("the client waits", || info(node, "blocked_clients") == count.to_string());
@@ -283,30 +283,30 @@ fn waiting(node: &Node, count: usize, line: &str) -> Raw {
 }
 
 #[test]
-fn each_entry_goes_to_one_waiting_consumer_of_each_group_and_stays_pending_after_a_kill() {
+fn entry_wakes_one_consumer_per_group_and_stays_pending_after_kill() {
     let mut server = primary();
     let mut client = server.connect();
     for line in ["XGROUP CREATE s g $ MKSTREAM", "XGROUP CREATE s h $", "XGROUP CREATE t h $ MKSTREAM"] {
-        client.say(line);
+        client.cmd(line);
     }
-    let mut first = waiting(&server.node, 1, "XREADGROUP GROUP g first BLOCK 0 STREAMS s >");
-    let mut second = waiting(&server.node, 2, "XREADGROUP GROUP g second BLOCK 0 STREAMS s >");
-    let mut other = waiting(&server.node, 3, "XREADGROUP GROUP h other BLOCK 0 STREAMS t s > >");
+    let mut first = blocked_client(&server.node, 1, "XREADGROUP GROUP g first BLOCK 0 STREAMS s >");
+    let mut second = blocked_client(&server.node, 2, "XREADGROUP GROUP g second BLOCK 0 STREAMS s >");
+    let mut other = blocked_client(&server.node, 3, "XREADGROUP GROUP h other BLOCK 0 STREAMS t s > >");
     let entry = |id: &str| format!("*[*[$s, *[*[${id}, *[$u, $v]]]]]");
-    client.say("XADD s 1 u v");
+    client.cmd("XADD s 1 u v");
     assert_eq!([first.read(), other.read()].map(|reply| format!("{reply:?}")), [entry("1-0"), entry("1-0")]);
-    client.say("XADD s 2 u v");
+    client.cmd("XADD s 2 u v");
     assert_eq!(format!("{:?}", second.read()), entry("2-0"));
-    assert_eq!(second.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(second.cmd("WAITAOF 1 0 0"), SAVED);
     let before = state(&mut client, "s");
     client = kill_and_start(&mut server);
     assert_eq!(state(&mut client, "s"), before);
-    assert_eq!(client.say("XPENDING s g"), "*[:2, $1-0, $2-0, *[*[$first, $1], *[$second, $1]]]");
+    assert_eq!(client.cmd("XPENDING s g"), "*[:2, $1-0, $2-0, *[*[$first, $1], *[$second, $1]]]");
 }
 
 #[test]
-fn a_waiting_consumer_learns_that_its_stream_or_group_is_gone() {
-    let server = Server::start(&[]);
+fn blocked_consumer_is_notified_of_deleted_stream_or_group() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     let gone = "-UNBLOCKED the stream key no longer exists";
     for (line, reply) in [
@@ -321,32 +321,32 @@ fn a_waiting_consumer_learns_that_its_stream_or_group_is_gone() {
         ("RENAME full s", "*[*[$s, *[*[$1-0"),
     ] {
         let setup = "FLUSHALL|XGROUP CREATE s g $ MKSTREAM|SADD set m|XADD plain 1 u v|COPY plain full|XGROUP CREATE full g 0";
-        setup.split('|').for_each(|line| drop(client.say(line)));
-        let mut consumer = waiting(&server.node, 1, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
-        client.say(line);
+        setup.split('|').for_each(|line| drop(client.cmd(line)));
+        let mut consumer = blocked_client(&server.node, 1, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+        client.cmd(line);
         let said = format!("{:?}", consumer.read());
         assert!(said.starts_with(reply), "{line}: {said}");
     }
 }
 
 #[test]
-fn a_consumer_that_is_woken_in_vain_keeps_its_timeout() {
-    let server = Server::start(&[]);
+fn spurious_wakeup_preserves_consumer_timeout() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call_all(&STREAMS.map(|key| ["XGROUP", "CREATE", key, "g", "$", "MKSTREAM"]));
     let mut consumer = server.connect();
     consumer.send_line("XREADGROUP GROUP g c BLOCK 500 STREAMS j0 j1 > >");
     wait::until("the timeout passes", || {
-        client.say("XADD j0 MAXLEN 0 * u v");
+        client.cmd("XADD j0 MAXLEN 0 * u v");
         !consumer.is_silent_for(std::time::Duration::from_millis(5))
     });
     assert_eq!(consumer.read().text, b"null");
 }
 
 #[test]
-fn changes_of_groups_are_events_and_fail_no_transaction_as_in_redis() {
+fn group_changes_emit_events_without_aborting_transactions() {
     let events = "b <\n".repeat(8);
-    alike(
+    assert_matches_redis(
         &["--notify-keyspace-events", "KAn"],
         &format!(
             "b SUBSCRIBE __keyspace@0__:s
@@ -368,28 +368,28 @@ fn changes_of_groups_are_events_and_fail_no_transaction_as_in_redis() {
 }
 
 #[test]
-fn a_consumer_waits_through_the_proxy_while_its_slot_moves() {
-    let cluster = Cluster::with_options(Program::Ours, 2, 0, &proxy::OPTIONS);
+fn proxied_consumer_stays_blocked_while_slot_moves() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &proxy::OPTIONS);
     let (key, from, to) = (tag_at(&cluster, 0), cluster.node(0), cluster.node(1));
     let mut client = raw(to);
     for line in
         ["XGROUP CREATE K streams $ MKSTREAM", "XADD K 1 u v", "XREADGROUP GROUP streams c STREAMS K >"]
     {
-        let reply = client.say(&line.replace(" K ", &format!(" {key} ")));
+        let reply = client.cmd(&line.replace(" K ", &format!(" {key} ")));
         assert!(!reply.starts_with('-'), "{line}: {reply}");
     }
     let mut consumer = raw(to);
     consumer.send_line(&format!("XREADGROUP GROUP streams c BLOCK 0 STREAMS {key} >"));
     wait::until("the owner has the consumer", || info(from, "blocked_clients") == "1");
     let before = state(&mut client, &key);
-    let (slot, id) = (Slot::of_key(key.as_bytes()), client.say("CLUSTER MYID"));
+    let (slot, id) = (Slot::for_key(key.as_bytes()), client.cmd("CLUSTER MYID"));
     assert_eq!(
-        raw(from).say(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {}", &id[1..])),
+        raw(from).cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {}", &id[1..])),
         "+OK"
     );
     wait::until("the slot has moved", || info(from, "blocked_clients") == "0");
     assert_eq!(state(&mut client, &key), before);
-    client.say(&format!("XADD {key} 2 u v"));
+    client.cmd(&format!("XADD {key} 2 u v"));
     assert_eq!(format!("{:?}", consumer.read()), format!("*[*[${key}, *[*[$2-0, *[$u, $v]]]]]"));
-    assert_eq!(client.say(&format!("XACK {key} streams 1 2")), ":2");
+    assert_eq!(client.cmd(&format!("XACK {key} streams 1 2")), ":2");
 }

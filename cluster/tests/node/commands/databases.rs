@@ -1,33 +1,34 @@
-//! Numbered databases: they stay apart, also in the log, on replicas, behind the proxy and in moving slots.
+//! Numbered databases stay isolated, including in the log, on replicas, behind the proxy and in migrating
+//! slots.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{raw, tag_at};
-use crate::conformance::scripts::alike;
+use crate::conformance::scripts::assert_matches_redis;
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::{in_sync, primary, replica_of, rewrite};
+use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
 use crate::resharding::manual::id;
 use crate::support::contents::contents;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Checks lines of the form `request → beginning of the reply`.
+/// Checks lines of the form `request → reply prefix`.
 #[track_caller]
-pub(crate) fn check(client: &mut Raw, script: &str) {
+pub(crate) fn check(client: &mut RawClient, script: &str) {
     for line in script.lines() {
         let (request, reply) = line.trim().split_once(" → ").unwrap();
-        let said = client.say(request);
+        let said = client.cmd(request);
         assert!(said.starts_with(reply), "{request}: {said}");
     }
 }
 
 #[test]
-fn replies_are_those_of_redis() {
-    alike(
+fn replies_match_redis() {
+    assert_matches_redis(
         &[],
         "a SET k zero
          a SELECT 16
@@ -77,8 +78,8 @@ fn replies_are_those_of_redis() {
 }
 
 #[test]
-fn watchers_waiters_and_subscribers_know_their_database() {
-    alike(
+fn watch_blocking_and_subscriptions_respect_database() {
+    assert_matches_redis(
         &["--notify-keyspace-events", "KEg"],
         "a SELECT 1
          a WATCH k
@@ -112,24 +113,24 @@ fn watchers_waiters_and_subscribers_know_their_database() {
          b XADD x 1-1 f v
          a XREAD STREAMS x 0",
     );
-    let server = Server::start(&[]);
+    let server = TestServer::start(&[]);
     let (mut waiter, mut other) = (server.connect(), server.connect());
-    waiter.say("SELECT 1");
+    waiter.cmd("SELECT 1");
     for request in ["BLPOP l 0", "BLPOP other l 0"] {
         for change in ["MOVE l 1", "COPY l l DB 1", "SWAPDB 0 1"] {
-            other.say("FLUSHALL");
+            other.cmd("FLUSHALL");
             waiter.send_line(request);
             wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
-            other.say("RPUSH l x");
-            other.say(change);
+            other.cmd("RPUSH l x");
+            other.cmd(change);
             assert_eq!(format!("{:?}", waiter.read()), "*[$l, $x]", "{request}, {change}");
         }
     }
 }
 
 #[test]
-fn clients_see_names_and_no_name_reaches_another_database() {
-    let server = Server::start(&["--slowlog-log-slower-than", "0", "--hotkeys-sample-ratio", "1"]);
+fn clients_see_plain_key_names_and_cannot_escape_database() {
+    let server = TestServer::start(&["--slowlog-log-slower-than", "0", "--hotkeys-sample-ratio", "1"]);
     let (mut first, mut third) = (server.connect(), server.connect());
     check(
         &mut third,
@@ -139,29 +140,29 @@ fn clients_see_names_and_no_name_reaches_another_database() {
          HOTKEYS LIST → *[*[$k, :2]]
          DEBUG OBJECT k → +Value",
     );
-    assert!(third.say("CLIENT INFO").contains(" db=3 ") && third.say("SLOWLOG GET").contains("*[$GET, $k]"));
+    assert!(third.cmd("CLIENT INFO").contains(" db=3 ") && third.cmd("SLOWLOG GET").contains("*[$GET, $k]"));
     check(&mut first, "HOTKEYS LIST → *[]\nDEBUG OBJECT k → -ERR no such key");
-    let stored = cluster::keyspace::database::Database::new(3).unwrap().stored(b"k");
+    let stored = cluster::keyspace::database::Database::new(3).unwrap().stored_key(b"k");
     assert_eq!(format!("{:?}", first.call(&[&b"GET"[..], &stored])), "$null");
     first.call(&[&b"SET"[..], &stored, b"zero"]);
     assert_eq!(first.call(&["KEYS", "*"]).items[0].text, *stored);
     assert_eq!(["db0", "db3"].map(|name| server.info("keyspace", name).contains("keys=1,")), [true; 2]);
     assert!(server.info("keyspace", "db3").contains("expires=1"));
-    assert_eq!(third.say("GET k"), "$three");
-    let id = third.say("INVALIDATE START *");
-    wait::until("it is done", || third.say(&format!("INVALIDATE STATUS {}", &id[1..])).contains("$done"));
-    assert_eq!((third.say("DBSIZE"), first.say("DBSIZE")), (":0".into(), ":1".into()));
+    assert_eq!(third.cmd("GET k"), "$three");
+    let id = third.cmd("INVALIDATE START *");
+    wait::until("it is done", || third.cmd(&format!("INVALIDATE STATUS {}", &id[1..])).contains("$done"));
+    assert_eq!((third.cmd("DBSIZE"), first.cmd("DBSIZE")), (":0".into(), ":1".into()));
 }
 
 #[test]
-fn replicas_and_restarts_have_the_same_databases() {
+fn databases_replicate_and_survive_restart() {
     let (mut server, seed) = (primary(), random_u64());
     println!("seed {seed}");
     let replica = replica_of(&server);
     let mut client = server.connect();
     let mut generators = [strings::TEMPLATES, collections::TEMPLATES].map(|all| Generator::new(seed, all));
     for round in 0..12 {
-        client.say(&format!("SELECT {}", round % 3));
+        client.cmd(&format!("SELECT {}", round % 3));
         for generator in &mut generators {
             let commands = std::iter::repeat_with(|| generator.command()).take(100);
             client.call_all(
@@ -169,19 +170,19 @@ fn replicas_and_restarts_have_the_same_databases() {
             );
         }
         let between = ["SWAPDB 0 2", "MOVE k 3", "COPY k other DB 3 REPLACE", "FLUSHDB", "COPY k k DB 3"];
-        client.say(&format!("SET k {round}"));
-        client.say(between[round % between.len()]);
+        client.cmd(&format!("SET k {round}"));
+        client.cmd(between[round % between.len()]);
         if round == 5 {
             rewrite(&server);
         }
     }
-    let all = |server: &Server| {
+    let all = |server: &TestServer| {
         let mut client = server.connect();
         ["0", "1", "2", "3"].map(|number| (client.call(&["SELECT", number]), contents(&mut client)))
     };
-    in_sync(&server, &replica);
-    client.say("WAITAOF 1 0 0");
-    let (before, sizes) = (all(&server), client.say("INFO keyspace"));
+    wait_in_sync(&server, &replica);
+    client.cmd("WAITAOF 1 0 0");
+    let (before, sizes) = (all(&server), client.cmd("INFO keyspace"));
     assert!(sizes.contains(&format!("db3:keys={},", before[3].1.len())), "{sizes}");
     assert_eq!(all(&replica), before);
     server.node.kill();
@@ -190,18 +191,18 @@ fn replicas_and_restarts_have_the_same_databases() {
 }
 
 #[test]
-fn a_cluster_has_as_many_databases_as_it_is_told() {
-    let server = Server::start(&["--cluster-enabled", "yes", "--databases", "4"]);
+fn cluster_has_configured_number_of_databases() {
+    let server = TestServer::start(&["--cluster-enabled", "yes", "--databases", "4"]);
     check(&mut server.connect(), "SELECT 0 → +OK\nSELECT 1 → -ERR DB index is out of range");
-    check(&mut Server::start(&["--databases", "2"]).connect(), "SELECT 1 → +OK\nSELECT 2 → -ERR");
+    check(&mut TestServer::start(&["--databases", "2"]).connect(), "SELECT 1 → +OK\nSELECT 2 → -ERR");
 }
 
 #[test]
-fn the_proxy_and_moving_slots_keep_the_database() {
+fn proxy_and_slot_migration_preserve_database() {
     let options = ["--appendonly", "yes", "--cluster-proxy", "yes", "--cluster-databases", "3"];
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &options);
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &options);
     let key = tag_at(&cluster, 1);
-    let slot = Slot::of_key(key.as_bytes());
+    let slot = Slot::for_key(key.as_bytes());
     let [mut proxy, mut owner, mut target] = [0, 1, 2].map(|node| raw(cluster.node(node)));
     let [owner_id, target_id] = [1, 2].map(|node| id(&mut cluster.node(node).wire()));
     check(
@@ -254,6 +255,6 @@ fn the_proxy_and_moving_slots_keep_the_database() {
     );
     check(&mut target, &all);
     check(&mut target, &format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {owner_id} → +OK"));
-    wait::until("the slot is back", || target.say("CLUSTER GETSLOTMIGRATIONS").contains("$success"));
+    wait::until("the slot is back", || target.cmd("CLUSTER GETSLOTMIGRATIONS").contains("$success"));
     check(&mut proxy, &all);
 }

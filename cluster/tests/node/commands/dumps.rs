@@ -1,9 +1,9 @@
-//! DUMP and RESTORE: a value becomes bytes, and then the same value again, on this node or another one.
+//! DUMP and RESTORE: values round-trip through their serialized form, on the same node or another.
 
-use rustidocs_runtime::testing::folder::TempFolder;
-use rustidocs_runtime::testing::node::{Node, Program};
+use rustidocs_runtime::testing::test_dir::TestDir;
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 
 /// Commands that create a key of every type, small and large, each with a command that reads it.
 fn samples() -> Vec<(Vec<String>, &'static str)> {
@@ -32,11 +32,11 @@ fn samples() -> Vec<(Vec<String>, &'static str)> {
     ]
 }
 
-fn raw(node: &Node) -> Raw {
-    Raw::connect(node.port(), false)
+fn raw(node: &TestNode) -> RawClient {
+    RawClient::connect(node.port(), false)
 }
 
-fn items(answer: Frame) -> Vec<String> {
+fn items(answer: RawFrame) -> Vec<String> {
     let mut items: Vec<String> = answer.items.iter().map(|item| format!("{item:?}")).collect();
     items.push(String::from_utf8_lossy(&answer.text).into_owned());
     items.sort_unstable();
@@ -44,14 +44,14 @@ fn items(answer: Frame) -> Vec<String> {
 }
 
 #[test]
-fn a_value_of_every_type_comes_back_from_its_dump_here_and_elsewhere() {
-    let folder = TempFolder::new("dumps");
-    let nodes = [0, 1].map(|_| Node::start_in(Program::Ours, folder.path(), &["--appendonly", "yes"]));
+fn every_type_restores_from_dump_on_any_node() {
+    let folder = TestDir::new("dumps");
+    let nodes = [0, 1].map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "yes"]));
     let [mut here, mut there] = [raw(&nodes[0]), raw(&nodes[1])];
     for (makes, reads) in samples() {
-        here.say("DEL key");
+        here.cmd("DEL key");
         for line in &makes {
-            let made = here.say(line);
+            let made = here.cmd(line);
             assert!(!made.starts_with('-'), "{line}: {made}");
         }
         let before = items(here.call(&reads.split(' ').collect::<Vec<_>>()));
@@ -60,9 +60,9 @@ fn a_value_of_every_type_comes_back_from_its_dump_here_and_elsewhere() {
             assert_eq!(node.call(&[b"RESTORE".as_slice(), b"key", b"0", &dump, b"REPLACE"]).text, b"OK");
             assert_eq!(items(node.call(&reads.split(' ').collect::<Vec<_>>())), before, "{reads}");
             assert_eq!(node.call(&["DUMP", "key"]).text, dump, "{reads}");
-            assert_eq!(node.say("TTL key"), ":-1");
+            assert_eq!(node.cmd("TTL key"), ":-1");
         }
-        // If any byte changes, the value is refused, and the existing one stays.
+        // If any byte changes, the payload is rejected and the existing value is kept.
         for at in [0, dump.len() / 2, dump.len() - 1] {
             let mut damaged = dump.clone();
             damaged[at] ^= 1;
@@ -74,13 +74,13 @@ fn a_value_of_every_type_comes_back_from_its_dump_here_and_elsewhere() {
 }
 
 #[test]
-fn a_key_is_restored_with_its_time_and_not_over_another_one() {
-    let folder = TempFolder::new("dumps");
-    let node = Node::start_in(Program::Ours, folder.path(), &[]);
+fn restore_sets_ttl_and_does_not_overwrite() {
+    let folder = TestDir::new("dumps");
+    let node = TestNode::start_in(ServerBinary::Ours, folder.path(), &[]);
     let mut client = raw(&node);
-    client.say("SET key value");
+    client.cmd("SET key value");
     let dump = client.call(&["DUMP", "key"]).text;
-    assert_eq!(client.say("DUMP nobody"), "$null");
+    assert_eq!(client.cmd("DUMP nobody"), "$null");
     let mut restore = |key: &str, time: &str, words: &[&str]| {
         let mut all = vec![b"RESTORE".as_slice(), key.as_bytes(), time.as_bytes(), &dump];
         all.extend(words.iter().map(|word| word.as_bytes()));
@@ -93,10 +93,10 @@ fn a_key_is_restored_with_its_time_and_not_over_another_one() {
     assert_eq!(restore("then", "4102444800000", &["ABSTTL"]), "+OK");
     assert_eq!(restore("gone", "1000", &["ABSTTL"]), "+OK");
     assert_eq!(restore("key", "0", &["REPLACE", "IDLETIME", "5"]), "+OK");
-    let left = client.say("PTTL soon");
+    let left = client.cmd("PTTL soon");
     let left: u64 = left.trim_start_matches(':').parse().unwrap();
     assert!((90_000..=100_000).contains(&left), "{left}");
-    assert_eq!(client.say("PEXPIRETIME then"), ":4102444800000");
-    assert_eq!(client.say("EXISTS gone"), ":0");
-    assert_eq!(client.say("TTL key"), ":-1");
+    assert_eq!(client.cmd("PEXPIRETIME then"), ":4102444800000");
+    assert_eq!(client.cmd("EXISTS gone"), ":0");
+    assert_eq!(client.cmd("TTL key"), ":-1");
 }

@@ -1,26 +1,26 @@
-//! Hash fields that expire, and the other commands on keys that are newer than Redis 7.0.
+//! Hash field expiry, and other key commands newer than Redis 7.0.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::{Node, TempFolder, binary, wait};
+use rustidocs_runtime::testing::{TestNode, TestDir, binary, wait};
 
 use crate::conformance::templates::{Generator, geo, valkey};
 use crate::durability::recovery::kill_and_start;
-use crate::replication::{in_sync, primary, replica_of, rewrite};
+use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
 use crate::resharding::manual::{id, tag_below};
 use crate::support::contents::contents;
-use crate::support::raw::{Frame, Raw};
-use crate::support::server::Server;
+use crate::support::raw::{RawFrame, RawClient};
+use crate::support::server::TestServer;
 
-/// The keys before each row of [`REPLIES`].
+/// Sets up the keys for each row of [`REPLIES`].
 const BEFORE: &str = "FLUSHALL; HSET h a 1 b 2; HPEXPIREAT h 4000000000400 FIELDS 1 b; SET s xy; ZADD z 1.5 m; \
     GEOADD g 5 5 p 4 1 q 9 9 r";
 
-/// Requests with the reply to the last one. The first column names who replies the same: Redis 8.8, Valkey
-/// 9.1, or neither.
+/// Requests, and the reply to the last one. The first column says which server agrees: Redis 8.8, Valkey 9.1,
+/// or neither.
 const REPLIES: &str = "
 RV | HEXPIRE h 100 FIELDS 2 a no                          | *[:1, :-2]
 V  | MULTI; HEXPIRE h 1000 FIELDS 1 a; HTTL h FIELDS 2 a no; EXEC | *[*[:1], *[:1000, :-2]]
@@ -68,27 +68,27 @@ V  | GEOSEARCH g FROMMEMBER p BYPOLYGON 3 0 0 10 0 5 10   | -ERR syntax error
 -  | GEOADD e 180 0 east -179.9 0 west; GEORADIUS e 179.9 0 50 km ASC | *[$east, $west]
 ";
 
-/// Sends requests that are separated by `;`. Returns the last reply.
-fn say_all(client: &mut Raw, lines: &str) -> String {
+/// Sends `;`-separated requests and returns the last reply.
+fn send_all(client: &mut RawClient, lines: &str) -> String {
     let requests: Vec<Vec<_>> = lines.split(';').map(|line| line.split_whitespace().collect()).collect();
     format!("{:?}", client.call_all(&requests).pop().unwrap())
 }
 
-/// Checks the rows whose first column has this text.
-fn check(client: &mut Raw, who: &str) {
+/// Checks the rows whose first column contains `who`.
+fn check(client: &mut RawClient, who: &str) {
     for row in REPLIES.trim().lines() {
         let [same, requests, reply] = row.split('|').map(str::trim).collect::<Vec<_>>()[..] else {
             panic!("{row}")
         };
         if same.contains(who) {
-            let said = say_all(client, &format!("{BEFORE}; {requests}"));
+            let said = send_all(client, &format!("{BEFORE}; {requests}"));
             assert!(said == reply || reply.starts_with('-') && said.starts_with(reply), "{requests}: {said}");
         }
     }
 }
 
-/// Everything about all keys, and the deadline of each field.
-fn with_deadlines(client: &mut Raw) -> BTreeMap<Vec<u8>, Vec<Frame>> {
+/// The contents of all keys, with each field's expiry.
+fn contents_with_expiry(client: &mut RawClient) -> BTreeMap<Vec<u8>, Vec<RawFrame>> {
     let mut all = contents(client);
     for (key, told) in all.iter_mut().filter(|(_, told)| told[0].text == b"hash") {
         let names: Vec<_> = told[2].items.iter().step_by(2).map(|name| name.text.clone()).collect();
@@ -99,17 +99,17 @@ fn with_deadlines(client: &mut Raw) -> BTreeMap<Vec<u8>, Vec<Frame>> {
     all
 }
 
-/// Subscribes to the events of all keys.
-fn listen(port: u16) -> Raw {
-    let mut listener = Raw::connect(port, false);
-    listener.say("CONFIG SET notify-keyspace-events KAn");
-    listener.say("PSUBSCRIBE __key*");
+/// Subscribes to events for all keys.
+fn listen(port: u16) -> RawClient {
+    let mut listener = RawClient::connect(port, false);
+    listener.cmd("CONFIG SET notify-keyspace-events KAn");
+    listener.cmd("PSUBSCRIBE __key*");
     listener
 }
 
-/// Returns the events up to now, each as `key event`.
-fn events(client: &mut Raw, listener: &mut Raw) -> Vec<String> {
-    client.say("PUBLISH __keyend__ end");
+/// Returns the events so far, each as `key event`.
+fn events(client: &mut RawClient, listener: &mut RawClient) -> Vec<String> {
+    client.cmd("PUBLISH __keyend__ end");
     let messages =
         std::iter::repeat_with(|| listener.read().items).take_while(|items| items[3].text != b"end");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace("__keyspace@0__:", "");
@@ -117,8 +117,8 @@ fn events(client: &mut Raw, listener: &mut Raw) -> Vec<String> {
 }
 
 #[test]
-fn replies_match_the_recorded_ones() {
-    let server = Server::start(&[]);
+fn replies_match_recordings() {
+    let server = TestServer::start(&[]);
     check(&mut server.connect(), "");
 }
 
@@ -126,32 +126,32 @@ fn replies_match_the_recorded_ones() {
 #[test]
 fn other_server_gives_the_same_replies() {
     let program = binary::other_server().expect("run this with `cargo xtask test --other-servers`");
-    let server = Server::start(&[]);
-    let folder = TempFolder::new("fields");
-    let other = Node::redis(folder.path(), &[]);
+    let server = TestServer::start(&[]);
+    let folder = TestDir::new("fields");
+    let other = TestNode::redis(folder.path(), &[]);
     if !program.ends_with("valkey-server") {
-        return check(&mut Raw::connect(other.port(), false), "R");
+        return check(&mut RawClient::connect(other.port(), false), "R");
     }
-    check(&mut Raw::connect(other.port(), false), "V");
+    check(&mut RawClient::connect(other.port(), false), "V");
     let mut sides = [server.node.port(), other.port()].map(|port| {
-        let mut client = Raw::connect(port, false);
-        client.say("FLUSHALL");
+        let mut client = RawClient::connect(port, false);
+        client.cmd("FLUSHALL");
         (client, listen(port))
     });
     let seed = random_u64();
     let (mut generator, mut differences) = (Generator::new(seed, valkey::TEMPLATES), BTreeMap::new());
     for number in 0..6_000 {
-        // For some mangled commands, Valkey has other errors than Redis 7.0.
+        // Valkey and Redis 7.0 return different errors for some mangled commands.
         let words = generator.unmangled();
         let [ours, theirs] = sides.each_mut().map(|(client, listener)| {
             let reply = client.call(&words);
-            (reply, events(client, listener), (number % 200 == 0).then(|| with_deadlines(client)))
+            (reply, events(client, listener), (number % 200 == 0).then(|| contents_with_expiry(client)))
         });
         if ours != theirs {
             let line = words.join(&b' ').escape_ascii().to_string();
             let [ours, theirs] = [ours, theirs].map(|side| format!("{side:?}"));
             differences.entry(words[0].clone()).or_insert(format!("{line:.200}\n{ours:.300}\n{theirs:.300}"));
-            sides.iter_mut().for_each(|(client, _)| drop(client.say("FLUSHALL")));
+            sides.iter_mut().for_each(|(client, _)| drop(client.cmd("FLUSHALL")));
         }
     }
     assert!(
@@ -162,11 +162,11 @@ fn other_server_gives_the_same_replies() {
 }
 
 #[test]
-fn fields_go_by_themselves_however_the_hash_came_by_its_deadlines() {
-    let server = Server::start(&[]);
+fn fields_expire_actively_however_expiry_was_set() {
+    let server = TestServer::start(&[]);
     let (mut client, mut listener) = (server.connect(), listen(server.node.port()));
-    // All commands of a transaction have the same clock, so nothing expires in between.
-    say_all(
+    // All commands in a transaction see the same time, so nothing expires in between.
+    send_all(
         &mut client,
         "MULTI; HSETEX one PX 20 FIELDS 2 a 1 b 2; COPY one copied; COPY one old; RENAME old renamed;
          COPY one replaced; SET replaced text; HSET stays a 1 b 2 c 3 d 4 e 5; HPEXPIRE stays 20 FIELDS 5 a b c d e;
@@ -174,17 +174,17 @@ fn fields_go_by_themselves_however_the_hash_came_by_its_deadlines() {
          HSETEX moved EX 1000 FIELDS 1 a 1; HPEXPIRE moved 20 FIELDS 1 a; EXEC",
     );
     let many: String = (0..3_000).map(|number| format!(" f{number} v")).collect();
-    client.say(&format!("HSETEX large PX 20 FIELDS 3000 {many}"));
+    client.cmd(&format!("HSETEX large PX 20 FIELDS 3000 {many}"));
     wait::until("the fields are given back", || server.number("stats", "expired_fields") == 3_009);
-    assert_eq!(client.say("DBSIZE"), ":2");
-    assert_eq!(client.say("HMGET stays a b c d e"), "*[$1, $9, $3, $null, $null]");
+    assert_eq!(client.cmd("DBSIZE"), ":2");
+    assert_eq!(client.cmd("HMGET stays a b c d e"), "*[$1, $9, $3, $null, $null]");
     let mut heard = events(&mut client, &mut listener);
     heard.retain(|event| event.starts_with("one "));
     assert_eq!(heard, ["one new", "one hset", "one hexpire", "one hexpired", "one del"]);
 }
 
 /// Checks that `h` has only the field `stays`, and that `gone` does not exist.
-fn shows_nothing_overdue(client: &mut Raw, question: usize) {
+fn assert_expired_fields_hidden(client: &mut RawClient, question: usize) {
     const QUESTIONS: [(&str, &str); 10] = [
         ("HMGET h a stays", "*[$null, $1]"),
         ("HLEN h", ":1"),
@@ -198,88 +198,88 @@ fn shows_nothing_overdue(client: &mut Raw, question: usize) {
         ("KEYS *", "*[$h]"),
     ];
     let (request, reply) = QUESTIONS[question % QUESTIONS.len()];
-    assert_eq!(client.say(request), reply, "{request}");
+    assert_eq!(client.cmd(request), reply, "{request}");
 }
 
 #[test]
-fn an_overdue_field_is_never_told_even_before_it_is_given_back() {
-    let server = Server::start(&[]);
+fn expired_field_is_never_returned_even_before_reclaim() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     for question in 0..50 {
-        say_all(&mut client, "HSET h stays 1; HSETEX h PX 1 FIELDS 2 a 1 b 2; HSETEX gone PX 1 FIELDS 1 a 1");
+        send_all(&mut client, "HSET h stays 1; HSETEX h PX 1 FIELDS 2 a 1 b 2; HSETEX gone PX 1 FIELDS 1 a 1");
         let set = Instant::now();
         while set.elapsed() < Duration::from_millis(3) {
             std::hint::spin_loop();
         }
-        shows_nothing_overdue(&mut client, question);
-        assert_eq!(client.say("HINCRBY h a 5"), ":5");
+        assert_expired_fields_hidden(&mut client, question);
+        assert_eq!(client.cmd("HINCRBY h a 5"), ":5");
     }
 }
 
 #[test]
-fn a_replica_hides_overdue_fields_and_removes_them_only_as_a_primary() {
+fn replica_hides_expired_fields_and_deletes_them_once_promoted() {
     let mut primary = primary();
     let replica = replica_of(&primary);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     // The pause keeps the primary from removing anything, however late it is killed.
     let lines = "MULTI; HSETEX gone PX 300 FIELDS 1 a 1; HSETEX h PX 300 FIELDS 1 a 1; HSET h stays 1;
         HSETEX h PX 300 FIELDS 1 b 2; CLIENT PAUSE 600000 WRITE; EXEC; WAIT 1 0";
-    assert_eq!(say_all(&mut primary.connect(), lines), ":1");
+    assert_eq!(send_all(&mut primary.connect(), lines), ":1");
     primary.node.kill();
     let mut client = replica.connect();
-    wait::until("the last field is overdue", || client.say("HGET h b") == "$null");
-    (0..10).for_each(|question| shows_nothing_overdue(&mut client, question));
-    assert_eq!((client.say("DBSIZE"), replica.number("stats", "expired_fields")), (":2".into(), 0));
-    assert_eq!(client.say("REPLICAOF NO ONE"), "+OK");
+    wait::until("the last field is overdue", || client.cmd("HGET h b") == "$null");
+    (0..10).for_each(|question| assert_expired_fields_hidden(&mut client, question));
+    assert_eq!((client.cmd("DBSIZE"), replica.number("stats", "expired_fields")), (":2".into(), 0));
+    assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
     wait::until("the fields are given back", || replica.number("stats", "expired_fields") == 3);
-    assert_eq!(client.say("DBSIZE"), ":1");
+    assert_eq!(client.cmd("DBSIZE"), ":1");
 }
 
 #[test]
-fn random_commands_give_the_same_keys_after_a_kill_and_on_a_replica() {
+fn random_commands_replicate_and_survive_kill() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut primary = primary();
     let mut client = primary.connect();
-    // Fields with a short life expire between the commands.
+    // Short-lived fields expire between commands.
     let brief = "hsetex @h px 1 fields 3 @fv*3 | hpexpire @h 2 fields 4 @f*4";
     let mut generators =
         [valkey::TEMPLATES, geo::TEMPLATES, brief].map(|templates| Generator::new(seed, templates));
-    let mut run = |client: &mut Raw| {
+    let mut run = |client: &mut RawClient| {
         let commands = (0..2_000).map(|number| generators[[0, 0, 1, 0, 0, 0, 2, 0][number % 8]].command());
         client.call_all(&commands.collect::<Vec<_>>());
-        client.say("SET last 1 PX 200");
-        wait::until("the brief fields are gone", || client.say("EXISTS last") == ":0");
+        client.cmd("SET last 1 PX 200");
+        wait::until("the brief fields are gone", || client.cmd("EXISTS last") == ":0");
     };
     run(&mut client);
     rewrite(&primary);
     let replica = replica_of(&primary);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     run(&mut client);
-    let before = with_deadlines(&mut client);
-    assert_eq!(say_all(&mut client, "SET last 1; DEL last; WAITAOF 1 1 0"), "*[:1, :1]");
-    assert_eq!(with_deadlines(&mut replica.connect()), before);
-    assert_eq!(with_deadlines(&mut kill_and_start(&mut primary)), before);
+    let before = contents_with_expiry(&mut client);
+    assert_eq!(send_all(&mut client, "SET last 1; DEL last; WAITAOF 1 1 0"), "*[:1, :1]");
+    assert_eq!(contents_with_expiry(&mut replica.connect()), before);
+    assert_eq!(contents_with_expiry(&mut kill_and_start(&mut primary)), before);
 }
 
 #[test]
-fn deadlines_of_fields_move_with_their_slot_and_with_their_key() {
+fn field_expiry_moves_with_slot_and_key() {
     let cluster = Cluster::ours(2, 0);
-    let [mut from, mut to] = [0, 1].map(|index| Raw::connect(cluster.node(index).port(), false));
+    let [mut from, mut to] = [0, 1].map(|index| RawClient::connect(cluster.node(index).port(), false));
     let [from_id, to_id] = [0, 1].map(|index| id(&mut cluster.node(index).wire()));
     let (tag, slot) = tag_below(5_000);
     let told = format!("HPEXPIRETIME {tag} FIELDS 2 a b");
-    say_all(&mut from, &format!("HSET {tag} a 1; HSETEX {tag} PXAT 4000000000400 FIELDS 1 b 2"));
-    from.say(&format!("HSETEX {{{tag}}}soon PX 300 FIELDS 1 a 1"));
-    assert_eq!(from.say(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to_id}")), "+OK");
-    wait::until("the slot has moved", || to.say(&told) == "*[:-1, :4000000000400]");
-    wait::until("what is due goes off there", || to.say("DBSIZE") == ":1");
+    send_all(&mut from, &format!("HSET {tag} a 1; HSETEX {tag} PXAT 4000000000400 FIELDS 1 b 2"));
+    from.cmd(&format!("HSETEX {{{tag}}}soon PX 300 FIELDS 1 a 1"));
+    assert_eq!(from.cmd(&format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to_id}")), "+OK");
+    wait::until("the slot has moved", || to.cmd(&told) == "*[:-1, :4000000000400]");
+    wait::until("what is due goes off there", || to.cmd("DBSIZE") == ":1");
     wait::until("the slot may come back", || {
-        from.say(&format!("CLUSTER SETSLOT {slot} IMPORTING {to_id}")) == "+OK"
+        from.cmd(&format!("CLUSTER SETSLOT {slot} IMPORTING {to_id}")) == "+OK"
     });
     wait::until("the slot may leave", || {
-        to.say(&format!("CLUSTER SETSLOT {slot} MIGRATING {from_id}")) == "+OK"
+        to.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {from_id}")) == "+OK"
     });
-    assert_eq!(to.say(&format!("MIGRATE 127.0.0.1 {} {tag} 0 10000", cluster.node(0).port())), "+OK");
-    assert_eq!(say_all(&mut from, &format!("ASKING; {told}")), "*[:-1, :4000000000400]");
+    assert_eq!(to.cmd(&format!("MIGRATE 127.0.0.1 {} {tag} 0 10000", cluster.node(0).port())), "+OK");
+    assert_eq!(send_all(&mut from, &format!("ASKING; {told}")), "*[:-1, :4000000000400]");
 }

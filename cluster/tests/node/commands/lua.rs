@@ -1,19 +1,19 @@
-//! Lua scripts and functions: their replies, their locks, their effects in the log, and slow ones.
+//! Lua scripts and functions: replies, locking, logged effects, and slow scripts.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 use shared::slot::Slot;
 
 use crate::clustering::proxy::{self, raw, tag_at};
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::{in_sync, primary, replica_of, rewrite, same};
+use crate::replication::{wait_in_sync, primary, replica_of, rewrite, assert_same_data};
 use crate::support::contents::contents;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Runs the command in its arguments.
+/// Runs its arguments as a command.
 const CALL: &str = "return redis.call(unpack(ARGV))";
 
 const LIBRARY: &str = "#!lua name=counters
@@ -22,7 +22,7 @@ redis.register_function{function_name='read', flags={'no-writes'},
   callback=function(keys) return redis.call('get', keys[1]) end}";
 
 /// Runs a script, and returns its reply. `words` are the number of keys, the keys and the arguments.
-fn eval(client: &mut Raw, script: &str, words: &str) -> String {
+fn eval(client: &mut RawClient, script: &str, words: &str) -> String {
     format!("{:?}", client.call(&["EVAL", script].into_iter().chain(words.split(' ')).collect::<Vec<_>>()))
 }
 
@@ -31,7 +31,7 @@ fn assert_starts(reply: &str, start: &str) {
     assert!(reply.starts_with(start), "{reply}");
 }
 
-/// Scripts whose replies are those of redis-server. Each has the keys `k` and `l`, and the arguments 1.5 and
+/// Scripts whose replies must match redis-server. Each gets the keys `k` and `l`, and the arguments 1.5 and
 /// `x`.
 const SCRIPTS: &str = r#"
 return {KEYS[1], KEYS[2], ARGV[1], ARGV[2], #KEYS}
@@ -70,11 +70,11 @@ return {bit.tohex(bit.bxor(255, 15)), redis.sha1hex(''), string.format('%5.2f', 
 "#;
 
 #[test]
-fn replies_are_those_of_redis() {
-    let folder = TempFolder::new("lua");
-    let (server, redis) = (Server::start(&[]), Node::redis(folder.path(), &[]));
+fn replies_match_redis() {
+    let folder = TestDir::new("lua");
+    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
     for resp3 in [false, true] {
-        let mut clients = [server.node.port(), redis.port()].map(|port| Raw::connect(port, resp3));
+        let mut clients = [server.node.port(), redis.port()].map(|port| RawClient::connect(port, resp3));
         let mut compare = |words: &[&str]| {
             let [ours, redis] = clients.each_mut().map(|client| format!("{:?}", client.call(words)));
             assert_eq!(ours, redis, "{words:?}");
@@ -126,8 +126,8 @@ fn replies_are_those_of_redis() {
 }
 
 #[test]
-fn settings_of_cjson_end_with_their_script() {
-    let server = Server::start(&[]);
+fn cjson_settings_do_not_outlive_script() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     for _ in 0..2 {
         assert_eq!(
@@ -138,15 +138,15 @@ fn settings_of_cjson_end_with_their_script() {
 }
 
 #[test]
-fn samples_of_the_protocol_are_those_of_redis_also_in_scripts() {
-    let (folder, options) = (TempFolder::new("lua-samples"), ["--enable-debug-command", "yes"]);
-    let (server, redis) = (Server::start(&options), Node::redis(folder.path(), &options));
+fn protocol_samples_match_redis_even_in_scripts() {
+    let (folder, options) = (TestDir::new("lua-samples"), ["--enable-debug-command", "yes"]);
+    let (server, redis) = (TestServer::start(&options), TestNode::redis(folder.path(), &options));
     let script = "redis.setresp(3) return redis.call('debug', 'protocol', ARGV[1])";
     assert_starts(&eval(&mut server.connect(), script, "0 null"), "-ERR This Redis command is not allowed");
     for resp3 in [false, true] {
-        let mut clients = [server.node.port(), redis.port()].map(|port| Raw::connect(port, resp3));
+        let mut clients = [server.node.port(), redis.port()].map(|port| RawClient::connect(port, resp3));
         for client in &mut clients {
-            assert_eq!(client.say("DEBUG SET-DISABLE-DENY-SCRIPTS 1"), "+OK");
+            assert_eq!(client.cmd("DEBUG SET-DISABLE-DENY-SCRIPTS 1"), "+OK");
         }
         for kind in "string integer double bignum null array attrib verbatim true false".split(' ') {
             let [ours, redis] = clients.each_mut().map(|client| eval(client, script, &format!("0 {kind}")));
@@ -156,26 +156,26 @@ fn samples_of_the_protocol_are_those_of_redis_also_in_scripts() {
 }
 
 #[test]
-fn a_pause_of_writes_holds_back_only_scripts_that_may_write() {
-    let server = Server::start(&[]);
+fn write_pause_blocks_only_scripts_that_may_write() {
+    let server = TestServer::start(&[]);
     let (mut reader, mut writer) = (server.connect(), server.connect());
     reader.call(&["FUNCTION", "LOAD", LIBRARY]);
-    assert_eq!(reader.say("CLIENT PAUSE 600000 WRITE"), "+OK");
+    assert_eq!(reader.cmd("CLIENT PAUSE 600000 WRITE"), "+OK");
     writer.send_line("FCALL add 1 n 1");
     wait::until("the writer waits", || server.number("clients", "blocked_clients") == 1);
     let script = "#!lua flags=no-writes\nreturn redis.call('exists', 'n')";
     assert_eq!(eval(&mut reader, script, "0"), ":0");
     assert_eq!(
-        reader.say(&format!("EVALSHA {} 0", rustidocs_lua::sha1_hex(script.as_bytes()).escape_ascii())),
+        reader.cmd(&format!("EVALSHA {} 0", rustidocs_lua::sha1_hex(script.as_bytes()).escape_ascii())),
         ":0"
     );
-    assert_eq!(reader.say("FCALL read 1 n"), reader.say("GET n"));
-    assert_eq!(reader.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(reader.cmd("FCALL read 1 n"), reader.cmd("GET n"));
+    assert_eq!(reader.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", writer.read()), ":1");
 }
 
 #[test]
-fn random_commands_in_scripts_reach_a_replica_and_survive_a_kill_with_the_functions() {
+fn script_effects_and_functions_replicate_and_survive_kill() {
     let (mut server, seed) = (primary(), random_u64());
     println!("seed {seed}");
     let replica = replica_of(&server);
@@ -198,46 +198,46 @@ fn random_commands_in_scripts_reach_a_replica_and_survive_a_kill_with_the_functi
             rewrite(&server);
         }
     }
-    assert_eq!(client.say("FCALL add 1 counter 5"), ":5");
-    in_sync(&server, &replica);
-    same(&server, &replica);
-    assert_eq!(replica.connect().say("FCALL_RO read 1 counter"), "$5");
-    assert_starts(&replica.connect().say("FCALL add 1 counter 1"), "-READONLY");
+    assert_eq!(client.cmd("FCALL add 1 counter 5"), ":5");
+    wait_in_sync(&server, &replica);
+    assert_same_data(&server, &replica);
+    assert_eq!(replica.connect().cmd("FCALL_RO read 1 counter"), "$5");
+    assert_starts(&replica.connect().cmd("FCALL add 1 counter 1"), "-READONLY");
     assert_starts(&eval(&mut replica.connect(), CALL, "0 del counter"), "-READONLY");
-    client.say("WAITAOF 1 0 0");
+    client.cmd("WAITAOF 1 0 0");
     let before = contents(&mut client);
     server.node.kill();
     server.node.start();
     assert_eq!(contents(&mut server.connect()), before);
-    assert_eq!(server.connect().say("FCALL add 1 counter 1"), ":6");
+    assert_eq!(server.connect().cmd("FCALL add 1 counter 1"), ":6");
 }
 
 #[test]
-fn scripts_that_name_keys_in_any_order_are_atomic_and_do_not_deadlock() {
-    let server = Server::start(&["--io-threads", "3"]);
+fn scripts_are_atomic_and_deadlock_free_in_any_key_order() {
+    let server = TestServer::start(&["--io-threads", "3"]);
     let transfer = "redis.call('decr', ARGV[1]) redis.call('incr', ARGV[2])";
-    server.connect().say("MSET a 0 b 0 c 0");
+    server.connect().cmd("MSET a 0 b 0 c 0");
     std::thread::scope(|scope| {
         for words in ["0 a b", "0 b c", "0 c a", "0 b a"] {
             scope.spawn(|| {
                 let mut client = server.connect();
                 for _ in 0..300 {
                     assert_eq!(eval(&mut client, transfer, words), "$null");
-                    let values = client.say("MGET a b c");
+                    let values = client.cmd("MGET a b c");
                     let numbers = values.split(['$', ',', ']']).filter_map(|word| word.parse::<i64>().ok());
                     assert_eq!(numbers.sum::<i64>(), 0, "{values}");
                 }
             });
         }
     });
-    assert_eq!(server.connect().say("MGET a b c"), "*[$300, $-300, $0]");
+    assert_eq!(server.connect().cmd("MGET a b c"), "*[$300, $-300, $0]");
 }
 
 #[test]
-fn one_worker_hears_the_kill_of_a_script_that_never_ends() {
-    let server = Server::start(&["--io-threads", "1", "--busy-reply-threshold", "10"]);
+fn endless_script_can_be_killed_with_single_worker() {
+    let server = TestServer::start(&["--io-threads", "1", "--busy-reply-threshold", "10"]);
     let (mut runner, mut other) = (server.connect(), server.connect());
-    other.say("SET k v PX 3600000");
+    other.cmd("SET k v PX 3600000");
     let endless = "while true do pcall(function() redis.call('get', 'k') while true do end end) end";
     other.call(&[
         "FUNCTION",
@@ -248,19 +248,19 @@ fn one_worker_hears_the_kill_of_a_script_that_never_ends() {
         [(["EVAL", endless], "SCRIPT", "FUNCTION"), (["FCALL", "f"], "FUNCTION", "SCRIPT")]
     {
         runner.send(&[words[0], words[1], "1", "k"]);
-        wait::until("the node is busy", || other.say("GET k").starts_with("-BUSY"));
-        assert_starts(&server.connect().say(&format!("{wrong} KILL")), "-BUSY");
-        assert_eq!(other.say(&format!("{kill} KILL")), "+OK");
+        wait::until("the node is busy", || other.cmd("GET k").starts_with("-BUSY"));
+        assert_starts(&server.connect().cmd(&format!("{wrong} KILL")), "-BUSY");
+        assert_eq!(other.cmd(&format!("{kill} KILL")), "+OK");
         assert_starts(&format!("{:?}", runner.read()), "-ERR Script killed by user");
-        assert_eq!([runner.say("GET k"), other.say("GET k")], ["$v", "$v"]);
+        assert_eq!([runner.cmd("GET k"), other.cmd("GET k")], ["$v", "$v"]);
     }
 }
 
 #[test]
-fn a_slow_script_writes_once_and_sees_no_other_writer() {
+fn slow_script_writes_once_and_sees_no_other_writer() {
     let server = primary();
     let (mut runner, mut other) = (server.connect(), server.connect());
-    other.say("CONFIG SET busy-reply-threshold 0");
+    other.cmd("CONFIG SET busy-reply-threshold 0");
     let slow = "local function now() local time = redis.call('time') return time[1] + time[2] / 1e6 end
         local before, began = redis.call('get', 'n'), now()
         while now() < began + 0.3 do assert(redis.call('get', 'n') == before) end
@@ -268,25 +268,25 @@ fn a_slow_script_writes_once_and_sees_no_other_writer() {
     runner.send(&["EVAL", slow, "0"]);
     runner.send(&["GET", "runs"]);
     wait::until("the script has written", || {
-        other.say("INCR n").starts_with(':') && other.say("GET runs") == "$1"
+        other.cmd("INCR n").starts_with(':') && other.cmd("GET runs") == "$1"
     });
     assert_eq!([runner.read(), runner.read()].map(|reply| format!("{reply:?}")), [":1", "$1"]);
-    same(&server, &replica_of(&server));
+    assert_same_data(&server, &replica_of(&server));
 }
 
 #[test]
-fn a_slow_script_that_has_written_or_published_does_not_run_again() {
-    let server = Server::start(&["--busy-reply-threshold", "1"]);
+fn slow_script_is_not_rerun_after_write_or_publish() {
+    let server = TestServer::start(&["--busy-reply-threshold", "1"]);
     let (mut runner, mut listener) = (server.connect(), server.connect());
-    listener.say("SUBSCRIBE channel");
+    listener.cmd("SUBSCRIBE channel");
     let slow = "redis.call(unpack(ARGV))
         local function now() local time = redis.call('time') return time[1] + time[2] / 1e6 end
         local began = now()
         while now() < began + 0.05 do end";
     eval(&mut runner, slow, "0 incr runs");
     eval(&mut runner, slow, "0 publish channel first");
-    runner.say("PUBLISH channel last");
-    assert_eq!(runner.say("GET runs"), "$1");
+    runner.cmd("PUBLISH channel last");
+    assert_eq!(runner.cmd("GET runs"), "$1");
     assert_eq!(
         [listener.read(), listener.read()].map(|mut push| push.items.remove(2).text),
         [&b"first"[..], b"last"]
@@ -294,32 +294,32 @@ fn a_slow_script_that_has_written_or_published_does_not_run_again() {
 }
 
 #[test]
-fn a_script_has_only_the_rights_and_the_cache_of_its_client() {
-    let server = Server::start(&[]);
-    let (mut admin, mut guest) = (server.connect(), Raw::connect(server.node.port(), true));
-    admin.say("ACL SETUSER guest on >secret ~mine:* +@all -del");
-    guest.say("AUTH guest secret");
-    guest.say("CLIENT TRACKING ON");
+fn script_uses_only_its_clients_permissions_and_cache() {
+    let server = TestServer::start(&[]);
+    let (mut admin, mut guest) = (server.connect(), RawClient::connect(server.node.port(), true));
+    admin.cmd("ACL SETUSER guest on >secret ~mine:* +@all -del");
+    guest.cmd("AUTH guest secret");
+    guest.cmd("CLIENT TRACKING ON");
     for refused in ["0 get other", "0 del mine:a", "0 publish channel m"] {
         assert_starts(&eval(&mut guest, CALL, refused), "-ERR The user executing the script");
     }
     let asks = "return {redis.acl_check_cmd('get', 'mine:a'), redis.acl_check_cmd('get', 'other') or 0}";
     assert_eq!(eval(&mut guest, asks, "0"), "*[:1, :0]");
     eval(&mut guest, CALL, "0 get mine:a");
-    admin.say("SET mine:a 1");
+    admin.cmd("SET mine:a 1");
     assert!(format!("{:?}", guest.read()).contains("$invalidate, *[$mine:a]"));
 }
 
 #[test]
-fn in_a_cluster_a_script_stays_in_one_slot_and_the_proxy_brings_it_there() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &proxy::OPTIONS);
+fn cluster_script_is_confined_to_one_slot_and_proxied_there() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &proxy::OPTIONS);
     let (here, there) = (tag_at(&cluster, 1), tag_at(&cluster, 2));
     let [mut proxy, mut owner] = [0, 1].map(|node| raw(cluster.node(node)));
     let sha = String::from_utf8(proxy.call(&["SCRIPT", "LOAD", CALL]).text).unwrap();
-    assert_eq!(proxy.say(&format!("EVALSHA {sha} 1 {here} incr {{{here}}}undeclared")), ":1");
-    owner.say("SCRIPT FLUSH");
+    assert_eq!(proxy.cmd(&format!("EVALSHA {sha} 1 {here} incr {{{here}}}undeclared")), ":1");
+    owner.cmd("SCRIPT FLUSH");
     let transaction =
-        ["MULTI", &format!("EVALSHA {sha} 1 {here} incr {here}"), "EXEC"].map(|line| proxy.say(line));
+        ["MULTI", &format!("EVALSHA {sha} 1 {here} incr {here}"), "EXEC"].map(|line| proxy.cmd(line));
     assert_eq!(transaction[2], "*[:1]");
     assert_eq!(eval(&mut owner, CALL, &format!("0 get {{{here}}}undeclared")), "$1");
     let neighbour = (0..).map(|n| format!("n{n}")).find(|key| cluster.owner_of(key) == 1).unwrap();
@@ -331,9 +331,9 @@ fn in_a_cluster_a_script_stays_in_one_slot_and_the_proxy_brings_it_there() {
     ] {
         assert_starts(&eval(&mut owner, CALL, &words), error);
     }
-    // The slot moves key by key: what is not here may be there.
-    let (slot, target) = (Slot::of_key(here.as_bytes()), raw(cluster.node(2)).say("CLUSTER MYID"));
-    assert_eq!(owner.say(&format!("CLUSTER SETSLOT {slot} MIGRATING {}", &target[1..])), "+OK");
+    // The slot migrates key by key, so a missing key may be on the target.
+    let (slot, target) = (Slot::for_key(here.as_bytes()), raw(cluster.node(2)).cmd("CLUSTER MYID"));
+    assert_eq!(owner.cmd(&format!("CLUSTER SETSLOT {slot} MIGRATING {}", &target[1..])), "+OK");
     let moved = eval(&mut owner, CALL, &format!("1 {here} set {{{here}}}new x"));
     assert_starts(&moved, "-ERR Script attempted to access a non local key");
     let again = "redis.call('del', KEYS[1]) return redis.call('incr', KEYS[1])";

@@ -4,41 +4,41 @@
 use std::collections::BTreeMap;
 
 use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 
 use crate::conformance::templates::{Generator, collections, geo, strings};
 use crate::replication;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Number of commands in one run.
+/// Number of commands per run.
 const COMMANDS: usize = 6_000;
 
-/// The channel of a message that the test publishes after each command, to find the end of the notifications.
+/// The channel for a sentinel message, published after each command to mark the end of its notifications.
 const END: &str = "__keyend__";
 
-/// Commands that choose keys or members at random, so that the data differs afterwards.
+/// Commands that pick random keys or members, which makes the data diverge.
 const RANDOM: &[&str] = &["spop", "randomkey"];
 
 /// A server, with a client that receives all its notifications.
-struct Told {
-    client: Raw,
-    listener: Raw,
-    _node: Node,
+struct ObservedServer {
+    client: RawClient,
+    listener: RawClient,
+    _node: TestNode,
 }
 
-impl Told {
-    fn start(program: Program, folder: &TempFolder, classes: &str) -> Told {
-        let node = Node::start_in(program, folder.path(), &["--notify-keyspace-events", classes]);
-        let (client, mut listener) = (Raw::connect(node.port(), false), Raw::connect(node.port(), false));
-        listener.say("PSUBSCRIBE __key*");
-        Told { client, listener, _node: node }
+impl ObservedServer {
+    fn start(program: ServerBinary, folder: &TestDir, classes: &str) -> ObservedServer {
+        let node = TestNode::start_in(program, folder.path(), &["--notify-keyspace-events", classes]);
+        let (client, mut listener) = (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
+        listener.cmd("PSUBSCRIBE __key*");
+        ObservedServer { client, listener, _node: node }
     }
 
-    /// Runs a command. Returns the kind of its reply, and its notifications.
+    /// Runs a command. Returns its reply type and notifications.
     fn call(&mut self, words: &[Vec<u8>]) -> (char, Vec<String>) {
-        // Redis stores a key that SET gives a past deadline. Until it is looked up or collected, BITOP
+        // Redis stores a key even if SET gives it a past expiry. Until it is looked up or collected, BITOP
         // reports deleting it.
         let expire = [b"EXISTS".to_vec(), words.get(1).cloned().unwrap_or_default()];
         let kind = self.client.call_all(&[words, &expire, &["PUBLISH", END, ""].map(Vec::from)])[0].kind;
@@ -49,7 +49,7 @@ impl Told {
             if channel.text == END.as_bytes() {
                 return (kind, told);
             }
-            // Each server finds expired keys at its own time.
+            // The servers detect expired keys at different times.
             if text.text != b"expired" && !channel.text.ends_with(b":expired") {
                 told.push(format!("{channel:?} {text:?}"));
             }
@@ -57,10 +57,10 @@ impl Told {
     }
 }
 
-fn alike(templates: &'static str, classes: &str) {
-    let folder = TempFolder::new("notifications");
+fn assert_events_match(templates: &'static str, classes: &str) {
+    let folder = TestDir::new("notifications");
     let [mut ours, mut redis] =
-        [Program::Ours, Program::Redis].map(|program| Told::start(program, &folder, classes));
+        [ServerBinary::Ours, ServerBinary::Redis].map(|program| ObservedServer::start(program, &folder, classes));
     let seed = random_u64();
     println!("seed {seed}");
     let mut generator = Generator::new(seed, templates);
@@ -78,8 +78,8 @@ fn alike(templates: &'static str, classes: &str) {
             differences
                 .entry(name)
                 .or_insert(format!("{:.200}\n  ours:  {here:?}\n  redis: {there:?}", words.join(" ")));
-            ours.client.say("FLUSHALL");
-            redis.client.say("FLUSHALL");
+            ours.client.cmd("FLUSHALL");
+            redis.client.cmd("FLUSHALL");
         }
     }
     assert!(events > COMMANDS / 4, "{events}");
@@ -88,31 +88,31 @@ fn alike(templates: &'static str, classes: &str) {
 }
 
 #[test]
-fn changes_of_strings_and_keys_are_told_as_by_redis() {
-    alike(strings::TEMPLATES, "KEAn");
+fn string_and_key_events_match_redis() {
+    assert_events_match(strings::TEMPLATES, "KEAn");
 }
 
 #[test]
-fn changes_of_collections_are_told_as_by_redis() {
-    alike(collections::TEMPLATES, "KEAn");
+fn collection_events_match_redis() {
+    assert_events_match(collections::TEMPLATES, "KEAn");
 }
 
 #[test]
-fn changes_of_places_are_told_as_by_redis() {
-    alike(geo::TEMPLATES, "KEAn");
+fn geo_events_match_redis() {
+    assert_events_match(geo::TEMPLATES, "KEAn");
 }
 
 #[test]
-fn keys_that_go_by_themselves_and_keys_that_are_missed_are_told() {
-    let server = Server::start(&["--notify-keyspace-events", "Exem"]);
+fn automatic_removals_and_key_misses_emit_events() {
+    let server = TestServer::start(&["--notify-keyspace-events", "Exem"]);
     let (mut client, mut listener) = (server.connect(), server.connect());
-    listener.say("PSUBSCRIBE __key*");
-    client.say("SET gone v PX 5");
+    listener.cmd("PSUBSCRIBE __key*");
+    client.cmd("SET gone v PX 5");
     let expired = listener.read();
     assert_eq!(format!("{expired:?}"), "*[$pmessage, $__key*, $__keyevent@0__:expired, $gone]");
-    assert_eq!(client.say("GET gone"), "$null");
+    assert_eq!(client.cmd("GET gone"), "$null");
     assert!(format!("{:?}", listener.read()).ends_with("$__keyevent@0__:keymiss, $gone]"));
-    client.say("CONFIG SET maxmemory-policy allkeys-random maxmemory 100kb");
+    client.cmd("CONFIG SET maxmemory-policy allkeys-random maxmemory 100kb");
     for number in 0..500 {
         client.call(&["SET", &format!("k{number}"), &"x".repeat(1_000)]);
     }
@@ -120,34 +120,34 @@ fn keys_that_go_by_themselves_and_keys_that_are_missed_are_told() {
 }
 
 #[test]
-fn who_waits_for_a_key_is_told_of_and_classes_change_while_the_node_runs() {
-    let server = Server::start(&[]);
+fn blocking_commands_emit_events_and_classes_change_at_runtime() {
+    let server = TestServer::start(&[]);
     let (mut client, mut waiter, mut listener) = (server.connect(), server.connect(), server.connect());
-    listener.say("SUBSCRIBE __keyspace@0__:l");
-    client.say("RPUSH l untold");
-    client.say("DEL l");
-    assert_eq!(client.say("CONFIG SET notify-keyspace-events Klg"), "+OK");
+    listener.cmd("SUBSCRIBE __keyspace@0__:l");
+    client.cmd("RPUSH l untold");
+    client.cmd("DEL l");
+    assert_eq!(client.cmd("CONFIG SET notify-keyspace-events Klg"), "+OK");
     waiter.send_line("BLPOP l 0");
     wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
-    client.say("RPUSH l a");
+    client.cmd("RPUSH l a");
     let heard: Vec<_> = (0..3).map(|_| format!("{:?}", listener.read().items[2])).collect();
     assert_eq!(heard, ["$rpush", "$lpop", "$del"]);
 }
 
 #[test]
-fn a_transaction_is_told_of_when_it_is_done_and_a_replica_tells_of_what_it_is_sent() {
+fn events_fire_after_exec_and_on_replicas() {
     let primary = replication::primary();
     let replica = replication::replica_of(&primary);
-    replication::in_sync(&primary, &replica);
+    replication::wait_in_sync(&primary, &replica);
     let mut client = primary.connect();
-    client.say("CONFIG SET notify-keyspace-events KA");
-    replica.connect().say("CONFIG SET notify-keyspace-events KA");
+    client.cmd("CONFIG SET notify-keyspace-events KA");
+    replica.connect().cmd("CONFIG SET notify-keyspace-events KA");
     let mut listeners = [primary.connect(), replica.connect()];
     for listener in &mut listeners {
-        listener.say("SUBSCRIBE __keyspace@0__:k");
+        listener.cmd("SUBSCRIBE __keyspace@0__:k");
     }
     for line in ["MULTI", "SET k 1", "INCR k", "EXEC"] {
-        client.say(line);
+        client.cmd(line);
     }
     for listener in &mut listeners {
         let heard: Vec<_> = (0..2).map(|_| format!("{:?}", listener.read().items[2])).collect();

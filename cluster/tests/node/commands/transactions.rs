@@ -3,12 +3,12 @@
 use rustidocs_runtime::testing::wait;
 use std::time::{Duration, Instant};
 
-use crate::conformance::scripts::{alike, alike_each};
-use crate::support::server::Server;
+use crate::conformance::scripts::{assert_matches_redis, assert_each_matches_redis};
+use crate::support::server::TestServer;
 
 #[test]
-fn what_is_queued_runs_at_exec_and_an_error_stops_nothing() {
-    alike(
+fn exec_runs_all_queued_commands_despite_errors() {
+    assert_matches_redis(
         &[],
         "a MULTI
          a SET k 1
@@ -47,9 +47,9 @@ fn what_is_queued_runs_at_exec_and_an_error_stops_nothing() {
 }
 
 #[test]
-fn a_refused_request_has_exec_refuse_all() {
+fn rejected_command_aborts_exec() {
     let refused = ["NOSUCH", "GET", "SET k", "SUBSCRIBE", "HSET h f", "NOSUCH very many words"];
-    alike_each(
+    assert_each_matches_redis(
         &[],
         &refused.map(|refused| {
             format!(
@@ -67,7 +67,7 @@ fn a_refused_request_has_exec_refuse_all() {
 }
 
 #[test]
-fn a_watched_key_that_anybody_changed_has_exec_run_nothing() {
+fn modified_watched_key_aborts_exec() {
     let changes = [
         "b SET k 2",
         "a SET k 2",
@@ -103,7 +103,7 @@ fn a_watched_key_that_anybody_changed_has_exec_run_nothing() {
         "b XADD x 2-0 f v",
         "b XTRIM x MAXLEN 100",
     ];
-    alike_each(
+    assert_each_matches_redis(
         &[],
         &changes.map(|change| {
             format!(
@@ -129,7 +129,7 @@ fn a_watched_key_that_anybody_changed_has_exec_run_nothing() {
 }
 
 #[test]
-fn exec_is_refused_when_the_state_forbids_by_now_what_was_queued() {
+fn exec_is_rejected_if_queued_command_is_no_longer_allowed() {
     let states = [
         ("CONFIG SET min-replicas-to-write 1", "CONFIG SET min-replicas-to-write 0"),
         ("CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0"),
@@ -155,13 +155,13 @@ fn exec_is_refused_when_the_state_forbids_by_now_what_was_queued() {
             )
         })
     });
-    alike_each(&["--appendonly", "yes"], &scripts.collect::<Vec<_>>());
+    assert_each_matches_redis(&["--appendonly", "yes"], &scripts.collect::<Vec<_>>());
 }
 
 #[test]
-fn watching_ends_with_unwatch_discard_and_exec() {
+fn unwatch_discard_and_exec_clear_watches() {
     let ends = ["a UNWATCH", "a MULTI\na DISCARD", "a MULTI\na EXEC", "a RESET"];
-    alike_each(
+    assert_each_matches_redis(
         &[],
         &ends.map(|end| {
             format!(
@@ -177,9 +177,9 @@ fn watching_ends_with_unwatch_discard_and_exec() {
 }
 
 #[test]
-fn a_watched_key_that_expires_is_a_change_even_if_nobody_asked_for_it() {
-    // The key must still live at WATCH, also on a busy machine.
-    alike(
+fn watched_key_expiry_aborts_exec_even_without_access() {
+    // The key must still exist at WATCH, even on a busy machine.
+    assert_matches_redis(
         &[],
         "a SET k 1 PX 2500
          a WATCH k
@@ -188,39 +188,39 @@ fn a_watched_key_that_expires_is_a_change_even_if_nobody_asked_for_it() {
          a PING
          a EXEC",
     );
-    let server = Server::start(&[]);
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
-    assert_eq!(client.say("SET k 1 PX 2500"), "+OK");
-    assert_eq!(client.say("WATCH k"), "+OK");
+    assert_eq!(client.cmd("SET k 1 PX 2500"), "+OK");
+    assert_eq!(client.cmd("WATCH k"), "+OK");
     wait::until("the key is given back", || server.number("stats", "expired_keys") == 1);
-    assert_eq!([client.say("MULTI"), client.say("PING"), client.say("EXEC")], ["+OK", "+QUEUED", "*null[]"]);
+    assert_eq!([client.cmd("MULTI"), client.cmd("PING"), client.cmd("EXEC")], ["+OK", "+QUEUED", "*null[]"]);
 }
 
 #[test]
-fn a_key_that_was_dead_when_it_was_watched_is_no_change_but_its_return_is() {
-    let server = Server::start(&[]);
+fn already_expired_watched_key_aborts_exec_only_if_recreated() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
-    // The node removes the expired key soon. The key is watched before that or after.
+    // The node soon removes the expired key. WATCH may come before or after that.
     for round in 0..40 {
-        client.say("SET k 1 PX 5");
+        client.cmd("SET k 1 PX 5");
         let dead = Instant::now() + Duration::from_millis(7);
         while Instant::now() < dead {}
-        assert_eq!(client.say("WATCH k"), "+OK");
-        assert_eq!(client.say("MULTI"), "+OK");
-        assert_eq!(client.say("PING"), "+QUEUED");
-        assert_eq!(client.say("EXEC"), "*[+PONG]", "round {round}");
+        assert_eq!(client.cmd("WATCH k"), "+OK");
+        assert_eq!(client.cmd("MULTI"), "+OK");
+        assert_eq!(client.cmd("PING"), "+QUEUED");
+        assert_eq!(client.cmd("EXEC"), "*[+PONG]", "round {round}");
     }
-    client.say("SET k 1 PX 5");
+    client.cmd("SET k 1 PX 5");
     let dead = Instant::now() + Duration::from_millis(7);
     while Instant::now() < dead {}
-    client.say("WATCH k");
-    server.connect().say("SET k 2");
-    assert_eq!([client.say("MULTI"), client.say("PING"), client.say("EXEC")], ["+OK", "+QUEUED", "*null[]"]);
+    client.cmd("WATCH k");
+    server.connect().cmd("SET k 2");
+    assert_eq!([client.cmd("MULTI"), client.cmd("PING"), client.cmd("EXEC")], ["+OK", "+QUEUED", "*null[]"]);
 }
 
 #[test]
-fn a_transaction_of_a_cluster_stays_in_one_slot() {
-    alike(
+fn cluster_transaction_is_confined_to_one_slot() {
+    assert_matches_redis(
         &["--cluster-enabled", "yes"],
         "a CLUSTER ADDSLOTSRANGE 0 16383
          a ! SET {t}a 1 +OK

@@ -1,35 +1,35 @@
-//! The replies of COMMAND, and the errors for a wrong number of arguments.
+//! COMMAND replies and arity errors.
 
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::{TestNode, TestDir};
 use std::collections::BTreeMap;
 
-use crate::conformance::scripts::alike;
-use crate::support::raw::{Frame, Raw};
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::raw::{RawFrame, RawClient};
+use crate::support::server::TestServer;
 
-/// Fields with texts. Ours have texts of their own.
+/// Prose fields, for which we have our own wording.
 const TEXTS: &[&str] = &["summary", "complexity", "history", "replaced_by", "notes"];
 
 /// Commands with options that Redis 7.0 lacks.
 const NEWER: &[&str] = &["bitcount", "geosearch", "geosearchstore", "hscan", "zrank", "zrevrank", "zscan"];
 
 /// The arity of each command without subcommands, by name.
-fn arities(client: &mut Raw) -> BTreeMap<String, i64> {
+fn arities(client: &mut RawClient) -> BTreeMap<String, i64> {
     let rows = client.call(&["COMMAND"]).items.into_iter();
     let plain = rows.filter(|row| row.items[9].items.is_empty());
     plain.map(|row| (text(&row.items[0]), text(&row.items[1]).parse().unwrap())).collect()
 }
 
-fn text(frame: &Frame) -> String {
+fn text(frame: &RawFrame) -> String {
     String::from_utf8_lossy(&frame.text).into_owned()
 }
 
-/// A reply without texts. Sets and maps are sorted.
-fn normal(frame: &Frame) -> String {
+/// Strips prose fields from a reply and sorts its sets and maps.
+fn normalize(frame: &RawFrame) -> String {
     let mut items: Vec<String> = match frame.kind {
         '%' => {
             let told = frame.items.chunks(2).filter(|pair| !TEXTS.contains(&&*text(&pair[0])));
-            told.map(|pair| format!("{} {}", text(&pair[0]), normal(&pair[1]))).collect()
+            told.map(|pair| format!("{} {}", text(&pair[0]), normalize(&pair[1]))).collect()
         }
         _ => frame.items.iter().map(normal).collect(),
     };
@@ -39,9 +39,9 @@ fn normal(frame: &Frame) -> String {
     format!("{}{}{items:?}", frame.kind, text(frame))
 }
 
-/// The replies of COMMAND and COMMAND DOCS for each command and subcommand, by name. Subcommands are listed
-/// only by themselves.
-fn told(client: &mut Raw) -> BTreeMap<String, (String, String)> {
+/// The COMMAND and COMMAND DOCS replies for each command and subcommand, by name. Subcommands appear only as
+/// their own entries.
+fn command_metadata(client: &mut RawClient) -> BTreeMap<String, (String, String)> {
     let names: Vec<_> = client.call(&["COMMAND", "LIST"]).items.iter().map(text).collect();
     let mut told = BTreeMap::new();
     for name in names {
@@ -50,17 +50,17 @@ fn told(client: &mut Raw) -> BTreeMap<String, (String, String)> {
         let mut docs = client.call(&["COMMAND", "DOCS", &name]).items.remove(1);
         let members = docs.items.iter().position(|item| item.text == b"subcommands");
         docs.items.truncate(members.unwrap_or(docs.items.len()));
-        told.insert(name, (normal(&row), normal(&docs)));
+        told.insert(name, (normalize(&row), normalize(&docs)));
     }
     told
 }
 
 #[test]
-fn all_that_is_told_of_commands_is_told_by_redis_too() {
-    let folder = TempFolder::new("table");
-    let (server, redis) = (Server::start(&[]), Node::redis(folder.path(), &[]));
-    let ours = told(&mut Raw::connect(server.node.port(), true));
-    let redis = told(&mut Raw::connect(redis.port(), true));
+fn command_metadata_matches_redis() {
+    let folder = TestDir::new("table");
+    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let ours = command_metadata(&mut RawClient::connect(server.node.port(), true));
+    let redis = command_metadata(&mut RawClient::connect(redis.port(), true));
     let both = ours.iter().filter_map(|(name, ours)| Some((name, ours, redis.get(name)?)));
     let (equal, different): (Vec<_>, Vec<_>) =
         both.partition(|(name, ours, redis)| ours == redis || NEWER.contains(&name.as_str()));
@@ -73,11 +73,11 @@ fn all_that_is_told_of_commands_is_told_by_redis_too() {
 }
 
 #[test]
-fn containers_tell_of_exactly_the_subcommands_that_they_have() {
-    let server = Server::start(&["--cluster-enabled", "yes"]);
+fn containers_list_exactly_their_subcommands() {
+    let server = TestServer::start(&["--cluster-enabled", "yes"]);
     let mut client = server.connect();
     let mut members: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for name in told(&mut Raw::connect(server.node.port(), true)).into_keys() {
+    for name in command_metadata(&mut RawClient::connect(server.node.port(), true)).into_keys() {
         if let Some((container, member)) = name.split_once('|') {
             members.entry(container.to_owned()).or_default().push(member.to_owned());
         }
@@ -88,7 +88,7 @@ fn containers_tell_of_exactly_the_subcommands_that_they_have() {
         let lines = help.iter().skip(1).map(text).filter(|line| !line.starts_with(' '));
         let mut known: Vec<_> =
             lines.map(|line| line.split(' ').next().unwrap_or_default().to_lowercase()).collect();
-        // This is an older name of another subcommand.
+        // A legacy alias of another subcommand.
         told.retain(|name| name != "slaves");
         known.sort();
         known.dedup();
@@ -97,8 +97,8 @@ fn containers_tell_of_exactly_the_subcommands_that_they_have() {
 }
 
 #[test]
-fn keys_of_a_request_are_told_as_by_redis() {
-    alike(
+fn extracted_keys_match_redis() {
+    assert_matches_redis(
         &[],
         "a COMMAND GETKEYS MSET a b c d
          a COMMAND GETKEYS ZUNIONSTORE d 2 a b
@@ -113,8 +113,8 @@ fn keys_of_a_request_are_told_as_by_redis() {
 }
 
 #[test]
-fn what_a_request_does_with_its_keys_is_told_as_by_redis() {
-    alike(
+fn key_access_flags_match_redis() {
+    assert_matches_redis(
         &[],
         "a COMMAND GETKEYSANDFLAGS SET k v
          a COMMAND GETKEYSANDFLAGS SET k v EX 5 GET
@@ -135,10 +135,10 @@ fn what_a_request_does_with_its_keys_is_told_as_by_redis() {
 }
 
 #[test]
-fn a_wrong_number_of_words_is_refused_in_the_same_words() {
-    let folder = TempFolder::new("arity");
-    let (server, redis) = (Server::start(&[]), Node::redis(folder.path(), &[]));
-    let (mut ours, mut redis) = (server.connect(), Raw::connect(redis.port(), false));
+fn arity_errors_match_redis() {
+    let folder = TestDir::new("arity");
+    let (server, redis) = (TestServer::start(&[]), TestNode::redis(folder.path(), &[]));
+    let (mut ours, mut redis) = (server.connect(), RawClient::connect(redis.port(), false));
     let known = arities(&mut redis);
     for (name, arity) in arities(&mut ours) {
         if !known.contains_key(&name) || arity == -1 {

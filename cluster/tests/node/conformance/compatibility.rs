@@ -1,22 +1,22 @@
-//! Writes the second part of `docs/COMPATIBILITY.md` from the tables of commands and settings.
+//! Generates the second part of `docs/COMPATIBILITY.md` from the command and setting tables.
 //!
-//! `valkey.txt` has the names in Valkey 9.1, and the reason for each that may be missing here. A name leaves
-//! the page as soon as the node has it.
+//! `valkey.txt` lists the names in Valkey 9.1, with a reason for each one we may lack. A name drops off the
+//! page once the node supports it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use cluster::config::names::{self, Meaning, ROWS};
+use cluster::config::names::{self, SupportLevel, ROWS};
 use cluster::server::command::table;
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::{TestNode, TestDir};
 
 use crate::replication::primary;
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 use crate::support::redis_data::is_valkey;
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/COMPATIBILITY.md");
 
-/// The line after which the page is generated.
+/// The line that precedes the generated part of the page.
 const MARK: &str =
     "<!-- The rest is written by cluster/tests/node/conformance/compatibility.rs. Do not edit it. -->\n";
 
@@ -24,7 +24,7 @@ const MARK: &str =
 type Names = BTreeMap<&'static str, &'static str>;
 
 /// Reads a section of `valkey.txt`.
-fn of_valkey(section: &str) -> Names {
+fn valkey_section(section: &str) -> Names {
     let lines =
         include_str!("../valkey.txt").lines().skip_while(|line| *line != format!("[{section}]")).skip(1);
     let rows =
@@ -32,15 +32,15 @@ fn of_valkey(section: &str) -> Names {
     rows.flat_map(|(names, reason)| names.split_whitespace().map(move |name| (name, reason))).collect()
 }
 
-/// The commands and subcommands among these names. HELP and mere containers do not count.
-fn counted(names: &[String]) -> BTreeSet<String> {
+/// The commands and subcommands among these names, excluding HELP and pure containers.
+fn countable_commands(names: &[String]) -> BTreeSet<String> {
     let is_container = |name: &str| names.contains(&format!("{name}|help"));
     names.iter().filter(|name| !name.ends_with("|help") && !is_container(name)).cloned().collect()
 }
 
-/// The fields of INFO, without those that are lists of things.
+/// The INFO fields, excluding list entries.
 fn info_fields(port: u16) -> BTreeSet<String> {
-    let text = String::from_utf8(Raw::connect(port, false).call(&["INFO"]).text).unwrap();
+    let text = String::from_utf8(RawClient::connect(port, false).call(&["INFO"]).text).unwrap();
     let fields =
         text.lines().filter_map(|line| line.split_once(':')).filter(|(_, value)| !value.contains('='));
     fields.map(|(field, _)| field.to_owned()).collect()
@@ -56,7 +56,7 @@ fn by_reason<'n>(heads: [&str; 2], names: impl Iterator<Item = (String, &'n str)
     format!("| {} | {} |\n|---|---|\n{}", heads[0], heads[1], rows.concat())
 }
 
-/// Those of Valkey's names that the node lacks.
+/// The Valkey names that the node lacks.
 fn missing(valkey: &Names, has: impl Fn(&str) -> bool) -> Vec<(String, &'static str)> {
     let missing = valkey.iter().filter(|(name, _)| !has(name));
     missing
@@ -66,7 +66,7 @@ fn missing(valkey: &Names, has: impl Fn(&str) -> bool) -> Vec<(String, &'static 
 
 fn commands() -> String {
     let (valkey, ours) =
-        (of_valkey("commands"), counted(&table::row_names().map(str::to_owned).collect::<Vec<_>>()));
+        (valkey_section("commands"), countable_commands(&table::row_names().map(str::to_owned).collect::<Vec<_>>()));
     let shown = |name: &str| name.replace('|', " ").to_uppercase();
     let missing = missing(&valkey, |name| ours.contains(name));
     let groups = ours.iter().map(|name| {
@@ -83,9 +83,9 @@ fn commands() -> String {
 }
 
 fn settings() -> String {
-    let unknown = missing(&of_valkey("settings"), |name| names::index(name).is_some());
+    let unknown = missing(&valkey_section("settings"), |name| names::index(name).is_some());
     assert!(unknown.is_empty(), "{unknown:?}");
-    let table = |head: &str, reason: fn(Meaning) -> Option<&'static str>| {
+    let table = |head: &str, reason: fn(SupportLevel) -> Option<&'static str>| {
         by_reason([head, "reason"], ROWS.iter().filter_map(|row| Some((row.0.to_owned(), reason(row.4)?))))
     };
     format!(
@@ -93,26 +93,26 @@ fn settings() -> String {
         table(
             "only the default is taken; with another value the node does not start",
             |meaning| match meaning {
-                Meaning::Missing(reason) => Some(reason),
+                SupportLevel::Missing(reason) => Some(reason),
                 _ => None,
             }
         ),
         table(
             "the default holds; the start warns of another value, and `CONFIG SET` refuses it",
             |meaning| match meaning {
-                Meaning::Idle(reason) => Some(reason),
+                SupportLevel::Idle(reason) => Some(reason),
                 _ => None,
             }
         ),
         table("any value is taken and has no effect; the log says so", |meaning| match meaning {
-            Meaning::Tuning(reason) => Some(reason),
+            SupportLevel::Tuning(reason) => Some(reason),
             _ => None,
         }),
     )
 }
 
 fn info() -> String {
-    let (valkey, server) = (of_valkey("info"), primary());
+    let (valkey, server) = (valkey_section("info"), primary());
     let ours = info_fields(server.node.port());
     let missing = missing(&valkey, |name| ours.contains(name));
     format!(
@@ -124,7 +124,7 @@ fn info() -> String {
 }
 
 #[test]
-fn the_page_names_everything_of_valkey_that_is_missing() {
+fn page_lists_every_missing_valkey_feature() {
     let page = fs::read_to_string(PAGE).unwrap();
     let due = [page.split_once(MARK).unwrap().0, MARK, &commands(), &settings(), &info()].concat();
     if page != due {
@@ -136,18 +136,18 @@ fn the_page_names_everything_of_valkey_that_is_missing() {
 #[test]
 fn other_server_valkey_has_the_listed_names() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
-    let folder = TempFolder::new("compatibility");
-    let valkey = Node::redis(folder.path(), &[]);
+    let folder = TestDir::new("compatibility");
+    let valkey = TestNode::redis(folder.path(), &[]);
     let words = |request: &[&str], step: usize| {
-        let items = Raw::connect(valkey.port(), false).call(request).items;
+        let items = RawClient::connect(valkey.port(), false).call(request).items;
         items.into_iter().step_by(step).map(|item| String::from_utf8(item.text).unwrap()).collect::<Vec<_>>()
     };
     for (section, names) in [
-        ("commands", counted(&words(&["COMMAND", "LIST"], 1))),
+        ("commands", countable_commands(&words(&["COMMAND", "LIST"], 1))),
         ("settings", words(&["CONFIG", "GET", "*"], 2).into_iter().collect()),
         ("info", info_fields(valkey.port())),
     ] {
-        let listed: BTreeSet<_> = of_valkey(section).into_keys().map(str::to_owned).collect();
+        let listed: BTreeSet<_> = valkey_section(section).into_keys().map(str::to_owned).collect();
         let different: Vec<_> = names.symmetric_difference(&listed).collect();
         assert!(different.is_empty(), "{section}: {different:?}");
     }

@@ -1,35 +1,35 @@
 //! Differential test: random commands must have the same replies on our node and on redis-server 7.0, and
 //! leave the same values.
 //!
-//! The seed is printed, and `DIFFERENTIAL_SEED` runs it again. `DIFFERENTIAL_COMMANDS` sets the number of
+//! The seed is printed; set `DIFFERENTIAL_SEED` to replay it. `DIFFERENTIAL_COMMANDS` sets the number of
 //! commands. `DIFFERENTIAL_KEY` prints the commands on one key.
 
 use crate::conformance::templates::{Generator, collections, geo, sorting, strings};
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 use rustidocs_runtime::rng::random_u64;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir};
 use std::collections::BTreeMap;
 use std::thread;
 use std::time::Duration;
 
-/// Number of commands in one run.
+/// Number of commands per run.
 const COMMANDS: usize = 12_000;
 
-/// Number of commands between two comparisons of all values.
+/// Number of commands between full comparisons.
 const COMPARE_EVERY: usize = 500;
 
-/// Replies without an order.
+/// Unordered replies.
 const UNORDERED: &[&str] = &["smembers", "sinter", "sunion", "sdiff", "hkeys", "hvals", "keys"];
 
-/// Replies of pairs without an order.
+/// Replies made of unordered pairs.
 const UNORDERED_PAIRS: &[&str] = &["hgetall"];
 
-/// Replies that depend on chance. Only their form is compared.
+/// Random replies. Only their shape is compared.
 const RANDOM: &[&str] = &["srandmember", "hrandfield", "zrandmember"];
 
-/// Replies that are times, and the largest difference allowed between the two servers. The machine may be
-/// busy between both calls.
+/// Time-valued replies, with the maximum difference allowed between the servers. The machine may be busy
+/// between the two calls.
 const TIMES: &[(&str, i64)] = &[("ttl", 9), ("pttl", 9_000), ("expiretime", 9), ("pexpiretime", 9_000)];
 
 /// A family of commands, and the keys that they use.
@@ -59,14 +59,14 @@ const GEO: Suite = Suite {
     keys: || (0..4).map(|number| format!("places{number}")).chain(["distances".into()]).collect(),
 };
 
-struct Pair {
-    ours: Raw,
-    redis: Raw,
+struct ClientPair {
+    ours: RawClient,
+    redis: RawClient,
 }
 
-impl Pair {
-    fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> (Frame, Frame) {
-        // Both servers work at the same time.
+impl ClientPair {
+    fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> (RawFrame, RawFrame) {
+        // Let both servers run concurrently.
         self.ours.send(words);
         self.redis.send(words);
         (self.ours.read(), self.redis.read())
@@ -84,11 +84,11 @@ impl Pair {
         let (ours, redis) = self.call(words);
         if name.ends_with("incrbyfloat") {
             // Both servers add long doubles, and print them in the same way.
-            return if ours == redis { Ok(()) } else { Err(told(words, &ours, &redis)) };
+            return if ours == redis { Ok(()) } else { Err(describe_mismatch(words, &ours, &redis)) };
         }
         let (ours, redis) = match () {
             () if RANDOM.contains(&name.as_str()) => (shape(&ours), shape(&redis)),
-            () => (normal(&name, ours), normal(&name, redis)),
+            () => (normalize(&name, ours), normalize(&name, redis)),
         };
         if name == "scan"
             && !words.contains(&b"10000".to_vec())
@@ -99,13 +99,13 @@ impl Pair {
             return Ok(());
         }
         let slack = TIMES.iter().find(|(time, _)| *time == name).map_or(0, |(_, slack)| *slack);
-        if alike(&ours, &redis) || near(&ours, &redis, slack) {
+        if equivalent(&ours, &redis) || within_slack(&ours, &redis, slack) {
             return Ok(());
         }
-        Err(told(words, &ours, &redis))
+        Err(describe_mismatch(words, &ours, &redis))
     }
 
-    /// Removes the members that our node took at random from the other server by name.
+    /// Removes the members our node popped at random from the other server, by name.
     fn compare_spop(&mut self, words: &[Vec<u8>]) -> Result<(), String> {
         let ours = self.ours.call(words);
         let mut srem = vec![b"SREM".to_vec(), words.get(1).cloned().unwrap_or_default()];
@@ -126,7 +126,7 @@ impl Pair {
         Ok(())
     }
 
-    /// Checks that a random key of our node exists on the other server.
+    /// Checks that a random key from our node exists on the other server.
     fn compare_randomkey(&mut self) -> Result<(), String> {
         let (ours, redis) = self.call(&["RANDOMKEY"]);
         let there = self.redis.call(&["EXISTS".as_bytes(), &ours.text]).text == b"1";
@@ -134,7 +134,7 @@ impl Pair {
         if known { Ok(()) } else { Err(format!("randomkey\n  ours:  {ours:?}\n  redis: {redis:?}")) }
     }
 
-    /// Compares the numbers of keys. Redis counts a key that was created past its deadline until it finds it.
+    /// Compares key counts. Redis counts a key created with a past expiry until it next encounters it.
     fn compare_dbsize(&mut self) -> Result<(), String> {
         let equal = (0..500).any(|_| {
             let (ours, redis) = self.call(&["DBSIZE"]);
@@ -146,7 +146,7 @@ impl Pair {
         if equal { Ok(()) } else { Err(format!("dbsize {:?}", self.call(&["DBSIZE"]))) }
     }
 
-    /// Compares every key: its type, encoding, deadline and contents.
+    /// Compares every key's type, encoding, expiry and contents.
     fn compare_all(&mut self, keys: &[String]) -> Result<(), String> {
         for key in keys {
             let (ours, redis) = self.call(&["TYPE", key]);
@@ -172,16 +172,16 @@ impl Pair {
     }
 }
 
-fn told(words: &[Vec<u8>], ours: &Frame, redis: &Frame) -> String {
+fn describe_mismatch(words: &[Vec<u8>], ours: &RawFrame, redis: &RawFrame) -> String {
     let words: Vec<_> = words.iter().take(20).map(|word| format!("'{}'", word.escape_ascii())).collect();
     format!("{}\n  ours:  {ours:?}\n  redis: {redis:?}", words.join(" "))
 }
 
-/// Sorts a reply without an order, and clears the parts that depend on the implementation.
-fn normal(name: &str, mut frame: Frame) -> Frame {
-    let sort = |items: &mut Vec<Frame>| items.sort_by(|a, b| a.text.cmp(&b.text));
-    let sort_pairs = |items: &mut Vec<Frame>| {
-        let mut pairs: Vec<Vec<Frame>> = items.chunks(2).map(<[Frame]>::to_vec).collect();
+/// Sorts unordered replies and clears implementation-specific parts.
+fn normalize(name: &str, mut frame: RawFrame) -> RawFrame {
+    let sort = |items: &mut Vec<RawFrame>| items.sort_by(|a, b| a.text.cmp(&b.text));
+    let sort_pairs = |items: &mut Vec<RawFrame>| {
+        let mut pairs: Vec<Vec<RawFrame>> = items.chunks(2).map(<[RawFrame]>::to_vec).collect();
         pairs.sort_by(|a, b| a[0].text.cmp(&b[0].text));
         *items = pairs.concat();
     };
@@ -202,25 +202,25 @@ fn normal(name: &str, mut frame: Frame) -> Frame {
     frame
 }
 
-/// Keeps only the kinds and the number of items.
-fn shape(frame: &Frame) -> Frame {
+/// Keeps only the types and item counts.
+fn shape(frame: &RawFrame) -> RawFrame {
     let text = if frame.kind == '-' || frame.text == b"null" { frame.text.clone() } else { vec![] };
-    Frame { kind: frame.kind, text, items: frame.items.iter().map(shape).collect() }
+    RawFrame { kind: frame.kind, text, items: frame.items.iter().map(shape).collect() }
 }
 
-/// Returns true if two replies are equal, apart from the digits of floats. Redis 7.0 prints 17 digits, and
-/// 7.2 only as many as necessary.
-fn alike(a: &Frame, b: &Frame) -> bool {
+/// Returns true if two replies are equal except for float formatting. Redis 7.0 prints 17 digits, and 7.2
+/// only as many as necessary.
+fn equivalent(a: &RawFrame, b: &RawFrame) -> bool {
     let text = a.text == b.text || (matches!(a.kind, '$' | ',') && same_number(&a.text, &b.text));
     a.kind == b.kind
         && text
         && a.items.len() == b.items.len()
-        && a.items.iter().zip(&b.items).all(|(a, b)| alike(a, b))
+        && a.items.iter().zip(&b.items).all(|(a, b)| equivalent(a, b))
 }
 
 /// Returns true if both are times or durations, and differ by at most `slack`.
-fn near(a: &Frame, b: &Frame, slack: i64) -> bool {
-    let number = |frame: &Frame| std::str::from_utf8(&frame.text).ok()?.parse::<i64>().ok();
+fn within_slack(a: &RawFrame, b: &RawFrame, slack: i64) -> bool {
+    let number = |frame: &RawFrame| std::str::from_utf8(&frame.text).ok()?.parse::<i64>().ok();
     let Some((first, second)) = number(a).zip(number(b)) else { return false };
     a.kind == ':' && b.kind == ':' && first.min(second) > 0 && first.abs_diff(second) <= slack.unsigned_abs()
 }
@@ -231,13 +231,13 @@ fn same_number(a: &[u8], b: &[u8]) -> bool {
     a == b
 }
 
-fn variable(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().expect("a number"))
 }
 
 #[test]
-fn a_difference_is_stored_as_what_remains_asks_for() {
-    let folder = TempFolder::new("differential");
+fn stored_difference_is_encoded_by_remaining_members() {
+    let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, false);
     let long = "m".repeat(65);
     for line in [
@@ -252,18 +252,18 @@ fn a_difference_is_stored_as_what_remains_asks_for() {
     }
 }
 
-fn pair(folder: &TempFolder, resp3: bool) -> (Node, Node, Pair) {
-    let ours = Node::start_in(Program::Ours, folder.path(), &["--appendonly", "no"]);
-    let redis = Node::redis(folder.path(), &[]);
-    let pair = Pair { ours: Raw::connect(ours.port(), resp3), redis: Raw::connect(redis.port(), resp3) };
+fn pair(folder: &TestDir, resp3: bool) -> (TestNode, TestNode, ClientPair) {
+    let ours = TestNode::start_in(ServerBinary::Ours, folder.path(), &["--appendonly", "no"]);
+    let redis = TestNode::redis(folder.path(), &[]);
+    let pair = ClientPair { ours: RawClient::connect(ours.port(), resp3), redis: RawClient::connect(redis.port(), resp3) };
     (ours, redis, pair)
 }
 
 fn run(suite: &Suite, resp3: bool) {
-    let folder = TempFolder::new("differential");
+    let folder = TestDir::new("differential");
     let (_ours, _redis, mut pair) = pair(&folder, resp3);
-    let seed = variable("DIFFERENTIAL_SEED").unwrap_or_else(random_u64);
-    let commands = variable("DIFFERENTIAL_COMMANDS").map_or(COMMANDS, |count| count as usize);
+    let seed = env_number("DIFFERENTIAL_SEED").unwrap_or_else(random_u64);
+    let commands = env_number("DIFFERENTIAL_COMMANDS").map_or(COMMANDS, |count| count as usize);
     println!("DIFFERENTIAL_SEED={seed}");
     let traced = std::env::var("DIFFERENTIAL_KEY").unwrap_or_default();
     let mut generator = Generator::new(seed, suite.templates);
@@ -279,7 +279,7 @@ fn run(suite: &Suite, resp3: bool) {
         let outcome =
             outcome.and_then(|()| if number % COMPARE_EVERY == 0 { pair.compare_all(&keys) } else { Ok(()) });
         if let Err(difference) = outcome {
-            // Both servers begin again from equal states, so each difference is reported once.
+            // Reset both servers to the same state, so each difference is reported once.
             pair.call(&["FLUSHALL"]);
             differences
                 .entry(words[0].to_ascii_lowercase())
@@ -291,33 +291,33 @@ fn run(suite: &Suite, resp3: bool) {
 }
 
 #[test]
-fn random_commands_on_collections_are_answered_as_by_redis_in_resp2() {
+fn random_collection_commands_match_redis_in_resp2() {
     run(&COLLECTIONS, false);
 }
 
 #[test]
-fn random_commands_on_collections_are_answered_as_by_redis_in_resp3() {
+fn random_collection_commands_match_redis_in_resp3() {
     run(&COLLECTIONS, true);
 }
 
 #[test]
-fn random_commands_on_places_are_answered_as_by_redis() {
-    let resp3 = variable("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
+fn random_geo_commands_match_redis() {
+    let resp3 = env_number("DIFFERENTIAL_RESP").map_or(random_u64().is_multiple_of(2), |version| version == 3);
     println!("DIFFERENTIAL_RESP={}", 2 + u8::from(resp3));
     run(&GEO, resp3);
 }
 
 #[test]
-fn random_sorts_are_answered_as_by_redis() {
+fn random_sorts_match_redis() {
     run(&Suite { templates: sorting::TEMPLATES, keys: Vec::new }, false);
 }
 
 #[test]
-fn random_commands_on_strings_and_keys_are_answered_as_by_redis_in_resp2() {
+fn random_string_and_key_commands_match_redis_in_resp2() {
     run(&STRINGS, false);
 }
 
 #[test]
-fn random_commands_on_strings_and_keys_are_answered_as_by_redis_in_resp3() {
+fn random_string_and_key_commands_match_redis_in_resp3() {
     run(&STRINGS, true);
 }

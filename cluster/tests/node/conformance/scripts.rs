@@ -1,33 +1,34 @@
-//! Scripts with several clients, whose replies must be the same on our node and on redis-server.
+//! Multi-client scripts that must get the same replies from our node and from redis-server.
 //!
-//! A line has the letter of a client and its request. The reply is compared. There may be a sign between
+//! Each line is a client's letter and a request, whose reply is compared. An optional modifier goes between
 //! them:
 //!
-//! - `?`: compare only the kind of the reply.
-//! - `~`: the pairs of the reply may have any order.
-//! - `+`: send, and read nothing yet.
-//! - `!`: send again, until the reply is the last word of the line.
+//! - `?`: compare only the reply type.
+//! - `~`: the reply's pairs may be in any order.
+//! - `+`: send without reading the reply yet.
+//! - `!`: resend until the reply equals the line's last word.
 //!
-//! `a <` reads a reply without sending. `a gone` waits for the end of the connection. `''` is an empty word.
+//! `a <` reads a reply without sending. `a gone` waits for the connection to close. `''` is an empty
+//! argument.
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 use std::collections::BTreeMap;
 
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 
 /// Runs a script on both servers with these options, and compares every reply.
 #[track_caller]
-pub(crate) fn alike(options: &[&str], script: &str) {
-    alike_each(options, &[script.to_owned()]);
+pub(crate) fn assert_matches_redis(options: &[&str], script: &str) {
+    assert_each_matches_redis(options, &[script.to_owned()]);
 }
 
-/// Does the same for several scripts. Each begins without keys, and with new clients.
+/// Does the same for several scripts. Each starts with no keys and fresh clients.
 #[track_caller]
-pub(crate) fn alike_each(options: &[&str], scripts: &[String]) {
-    let folder = TempFolder::new("script");
-    let [ours, redis] = [Program::Ours, Program::Redis].map(|program| {
-        let node = Node::start_in(program, folder.path(), options);
+pub(crate) fn assert_each_matches_redis(options: &[&str], scripts: &[String]) {
+    let folder = TestDir::new("script");
+    let [ours, redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| {
+        let node = TestNode::start_in(program, folder.path(), options);
         scripts.iter().flat_map(|script| replies(&node, script)).collect::<Vec<_>>()
     });
     assert!(ours.len() == redis.len() && !ours.is_empty());
@@ -37,7 +38,7 @@ pub(crate) fn alike_each(options: &[&str], scripts: &[String]) {
 }
 
 /// Every line with its reply.
-fn replies(node: &Node, script: &str) -> Vec<String> {
+fn replies(node: &TestNode, script: &str) -> Vec<String> {
     node.wire().call(&["FLUSHALL"]);
     let mut clients = BTreeMap::new();
     let lines = script.lines().map(str::trim).filter(|line| !line.is_empty());
@@ -45,14 +46,14 @@ fn replies(node: &Node, script: &str) -> Vec<String> {
         .map(|line| {
             let mut words: Vec<_> =
                 line.split_whitespace().map(|word| if word == "''" { "" } else { word }).collect();
-            let client = clients.entry(words.remove(0)).or_insert_with(|| Raw::connect(node.port(), false));
+            let client = clients.entry(words.remove(0)).or_insert_with(|| RawClient::connect(node.port(), false));
             format!("{line} → {}", step(client, &words))
         })
         .collect()
 }
 
-fn step(client: &mut Raw, words: &[&str]) -> String {
-    let told = |client: &mut Raw| client.try_read().map_or("closed".to_owned(), |frame| format!("{frame:?}"));
+fn step(client: &mut RawClient, words: &[&str]) -> String {
+    let told = |client: &mut RawClient| client.try_read().map_or("closed".to_owned(), |frame| format!("{frame:?}"));
     match words {
         ["<"] => told(client),
         ["gone"] => {

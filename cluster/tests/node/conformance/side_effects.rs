@@ -1,25 +1,24 @@
-//! Side effects of random commands must be the same as on redis-server 7.0: the failure of transactions that
-//! watch their keys, and the access times of keys.
+//! Random commands must have the same side effects as on redis-server 7.0: aborting transactions that watch
+//! their keys, and updating access times.
 //!
-//! Before each command, its keys are created again with an old access time, or removed. `DIFFERENTIAL_SEED`
-//! runs a seed again.
+//! Before each command, its keys are either recreated with an old access time or deleted. `DIFFERENTIAL_SEED`
+//! replays a seed.
 
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir};
 use rustidocs_runtime::time::now_ms;
 use std::collections::BTreeMap;
 
-/// Number of commands in one run.
+/// Number of commands per run.
 const COMMANDS: usize = 6_000;
 
-/// Time since the last access of a new key, seconds.
+/// Initial idle time of a key, in seconds.
 const IDLE_S: i64 = 5_000;
 
-/// The keys of the templates: the beginning of their names, their number, and the command that creates them.
-/// The last ones never exist.
+/// The template keys: name prefix, count, and the command that creates them. The last ones never exist.
 const KEYS: &[(&str, usize, &str)] = &[
     ("{tag}h", 4, "HSET K f0 v0 f1 1 f2 2.5"),
     ("{tag}l", 4, "RPUSH K v0 v1 v2 v1"),
@@ -39,33 +38,33 @@ const KEYS: &[(&str, usize, &str)] = &[
 ];
 
 /// A server, with the DUMP of each key.
-struct Side {
-    _node: Node,
-    client: Raw,
-    watcher: Raw,
+struct Fixture {
+    _node: TestNode,
+    client: RawClient,
+    watcher: RawClient,
     dumps: BTreeMap<String, Vec<u8>>,
 }
 
-impl Side {
-    fn start(program: Program, folder: &TempFolder) -> Side {
-        // With this policy, keys in Redis do not share small numbers, and so have their own access times.
+impl Fixture {
+    fn start(program: ServerBinary, folder: &TestDir) -> Fixture {
+        // Under this policy Redis does not share small integer objects, so each key has its own access time.
         let options = ["--appendonly", "no", "--maxmemory", "1gb", "--maxmemory-policy", "allkeys-lru"];
-        let node = Node::start_in(program, folder.path(), &options);
-        let [mut client, watcher] = [(); 2].map(|()| Raw::connect(node.port(), false));
+        let node = TestNode::start_in(program, folder.path(), &options);
+        let [mut client, watcher] = [(); 2].map(|()| RawClient::connect(node.port(), false));
         let mut dumps = BTreeMap::new();
         for (name, count, command) in KEYS {
             for key in (0..*count).map(|number| format!("{name}{number}")) {
                 if !command.is_empty() {
-                    client.say(&command.replace('K', &key));
+                    client.cmd(&command.replace('K', &key));
                 }
                 dumps.insert(key.clone(), client.call(&["DUMP", &key]).text);
             }
         }
-        Side { _node: node, client, watcher, dumps }
+        Fixture { _node: node, client, watcher, dumps }
     }
 
-    /// Creates or removes these keys, and runs a command. Returns the result of a transaction that watches
-    /// them, and the keys that count as used.
+    /// Creates or deletes these keys and runs a command. Returns the result of a transaction watching them,
+    /// and which keys were touched.
     fn effects(&mut self, keys: &[(String, bool)], command: &[Vec<u8>]) -> String {
         let idle = IDLE_S.to_string();
         let names = || keys.iter().map(|(key, _)| key.as_bytes());
@@ -86,7 +85,7 @@ impl Side {
         checks.extend(names().map(|key| vec![&b"OBJECT"[..], b"IDLETIME", key]));
         let mut replies = self.watcher.call_all(&checks).into_iter();
         let ran = replies.nth(1).unwrap();
-        let used = |frame: Frame| match String::from_utf8_lossy(&frame.text).parse::<i64>() {
+        let used = |frame: RawFrame| match String::from_utf8_lossy(&frame.text).parse::<i64>() {
             Ok(idle) if idle >= IDLE_S => "not used",
             Ok(_) => "used",
             Err(_) => "not there",
@@ -97,8 +96,8 @@ impl Side {
 }
 
 fn run(templates: &'static str) {
-    let folder = TempFolder::new("side-effects");
-    let [mut ours, mut redis] = [Program::Ours, Program::Redis].map(|program| Side::start(program, &folder));
+    let folder = TestDir::new("side-effects");
+    let [mut ours, mut redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| Fixture::start(program, &folder));
     let seed = std::env::var("DIFFERENTIAL_SEED").map_or_else(|_| random_u64(), |text| text.parse().unwrap());
     println!("DIFFERENTIAL_SEED={seed}");
     let (mut generator, mut rng) = (Generator::new(seed, templates), Rng::from_seed(seed));
@@ -129,18 +128,18 @@ fn run(templates: &'static str) {
 }
 
 #[test]
-fn commands_on_collections_change_and_use_what_they_do_in_redis() {
+fn collection_command_side_effects_match_redis() {
     run(collections::TEMPLATES);
 }
 
 #[test]
-fn commands_on_strings_and_keys_change_and_use_what_they_do_in_redis() {
+fn string_and_key_command_side_effects_match_redis() {
     run(strings::TEMPLATES);
 }
 
-/// The clock by which a server counts idle times, seconds. That of Redis lags behind the wall clock.
-fn clock_s(program: Program, client: &mut Raw) -> u64 {
-    if program == Program::Ours {
+/// The server's idle-time clock, in seconds. Redis's lags behind the wall clock.
+fn clock_s(program: ServerBinary, client: &mut RawClient) -> u64 {
+    if program == ServerBinary::Ours {
         return now_ms() / 1_000;
     }
     let info = String::from_utf8(client.call(&["INFO", "server"]).text).unwrap();
@@ -148,18 +147,18 @@ fn clock_s(program: Program, client: &mut Raw) -> u64 {
 }
 
 #[test]
-fn restore_sets_when_or_how_often_a_key_was_used() {
-    let folder = TempFolder::new("side-effects");
+fn restore_sets_idle_time_or_frequency() {
+    let folder = TestDir::new("side-effects");
     let options = ["--lfu-decay-time", "0"];
-    let [ours, redis] = [Program::Ours, Program::Redis].map(|program| {
-        let node = Node::start_in(program, folder.path(), &options);
-        let mut client = Raw::connect(node.port(), false);
+    let [ours, redis] = [ServerBinary::Ours, ServerBinary::Redis].map(|program| {
+        let node = TestNode::start_in(program, folder.path(), &options);
+        let mut client = RawClient::connect(node.port(), false);
         let began_s = clock_s(program, &mut client);
-        client.say("SET k v");
+        client.cmd("SET k v");
         let dump = client.call(&["DUMP", "k"]).text;
         let mut told = vec![];
         for policy in ["noeviction", "allkeys-lfu"] {
-            client.say(&format!("CONFIG SET maxmemory-policy {policy}"));
+            client.cmd(&format!("CONFIG SET maxmemory-policy {policy}"));
             for options in [
                 "IDLETIME 100",
                 "FREQ 77",
@@ -176,9 +175,9 @@ fn restore_sets_when_or_how_often_a_key_was_used() {
                 let words: Vec<_> = words.chain(options.split(' ').map(str::as_bytes)).collect();
                 let restored = client.call(&words);
                 let what = if policy == "allkeys-lfu" { "FREQ" } else { "IDLETIME" };
-                let used = client.say(&format!("OBJECT {what} k"));
+                let used = client.cmd(&format!("OBJECT {what} k"));
                 let used: u64 = used.strip_prefix(':').expect(&used).parse().unwrap();
-                // An idle time has grown by at most the seconds that have ticked. Mostly there are none.
+                // Idle time grows by at most the number of elapsed clock seconds, usually zero.
                 let ticked = if what == "FREQ" { 0 } else { clock_s(program, &mut client) - began_s };
                 told.push((format!("{policy} {options}: {restored:?}"), used.saturating_sub(ticked)..=used));
             }

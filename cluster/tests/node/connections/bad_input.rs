@@ -1,71 +1,69 @@
-//! Invalid input: the client gets a clear error and is refused. Another client of the same node is not
-//! disturbed.
+//! Invalid input is rejected with a clear error, without affecting other clients of the node.
 
 use rustidocs_runtime::testing::wait;
 use shared::limits::UNSENT_BYTES_MAX;
 
-use crate::conformance::scripts::alike;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// A node, and a second client that must not notice anything.
-struct Disturbed {
-    server: Server,
-    bystander: Raw,
+/// A node, and a bystander client that must be unaffected.
+struct Fixture {
+    server: TestServer,
+    bystander: RawClient,
     asked: usize,
 }
 
-impl Disturbed {
-    fn start(options: &[&str]) -> Disturbed {
+impl Fixture {
+    fn start(options: &[&str]) -> Fixture {
         // With one worker, both clients share a thread.
-        let server = Server::start(&[&["--io-threads", "1"], options].concat());
+        let server = TestServer::start(&[&["--io-threads", "1"], options].concat());
         let bystander = server.connect();
-        Disturbed { server, bystander, asked: 0 }
+        Fixture { server, bystander, asked: 0 }
     }
 
-    /// Sends bytes on a new connection. Returns all replies until the connection ends.
-    fn answers(&mut self, bytes: &[u8]) -> Vec<String> {
+    /// Sends bytes on a new connection and returns all replies until it closes.
+    fn replies_to(&mut self, bytes: &[u8]) -> Vec<String> {
         let mut client = self.server.connect();
         client.send_bytes(bytes);
-        self.undisturbed();
+        self.assert_bystander_unaffected();
         let mut told = vec![];
         while let Some(reply) = client.try_read() {
             told.push(format!("{reply:?}"));
         }
-        self.undisturbed();
+        self.assert_bystander_unaffected();
         told
     }
 
-    fn undisturbed(&mut self) {
+    fn assert_bystander_unaffected(&mut self) {
         self.asked += 1;
-        assert_eq!(self.bystander.say("INCR asked"), format!(":{}", self.asked));
+        assert_eq!(self.bystander.cmd("INCR asked"), format!(":{}", self.asked));
     }
 }
 
 #[test]
-fn a_browser_runs_no_commands_by_the_body_of_a_request() {
-    let mut node = Disturbed::start(&[]);
+fn browser_cannot_run_commands_through_request_body() {
+    let mut node = Fixture::start(&[]);
     for request in
         ["POST / HTTP/1.1\r\nContent-Length: 9\r\n\r\nSET k v\r\n", "Host: localhost\r\nSET k v\r\n"]
     {
-        assert!(node.answers(request.as_bytes()).is_empty());
+        assert!(node.replies_to(request.as_bytes()).is_empty());
     }
-    assert_eq!(node.bystander.say("EXISTS k"), ":0");
+    assert_eq!(node.bystander.cmd("EXISTS k"), ":0");
     assert!(node.server.node.process().unwrap().log().contains("Possible SECURITY ATTACK"));
 }
 
 #[test]
-fn who_asks_for_more_than_it_reads_takes_neither_the_memory_nor_the_turns_of_others() {
-    let mut node = Disturbed::start(&[]);
+fn slow_reader_neither_exhausts_memory_nor_starves_others() {
+    let mut node = Fixture::start(&[]);
     let value = vec![b'v'; 2 * 1024 * 1024];
     assert_eq!(node.bystander.call(&[&b"SET"[..], b"big", &value]).text, b"OK");
     let mut greedy = node.server.connect();
     greedy.send_bytes("GET big\r\n".repeat(400).as_bytes());
-    // The node stops serving it when enough replies wait that the client does not read. There are 800 MiB of
-    // them.
+    // The node stops serving the client once enough unread replies pile up. They total 800 MiB.
     let mut before = 0;
     wait::until("it waits", || {
-        node.undisturbed();
+        node.assert_bystander_unaffected();
         let resident = node.server.number("memory", "used_memory_rss");
         let grows = resident > before;
         before = resident;
@@ -75,12 +73,12 @@ fn who_asks_for_more_than_it_reads_takes_neither_the_memory_nor_the_turns_of_oth
     for _ in 0..400 {
         assert_eq!(greedy.read().text.len(), value.len());
     }
-    node.undisturbed();
+    node.assert_bystander_unaffected();
 }
 
 #[test]
-fn what_is_no_resp_is_refused_in_redis_words_and_the_connection_ends() {
-    let mut node = Disturbed::start(&[]);
+fn invalid_resp_gets_redis_error_and_closes_connection() {
+    let mut node = Fixture::start(&[]);
     for (bytes, said) in [
         (&b"*x\r\n"[..], "invalid multibulk length"),
         (b"*1048577\r\n", "invalid multibulk length"),
@@ -94,50 +92,50 @@ fn what_is_no_resp_is_refused_in_redis_words_and_the_connection_ends() {
         (b"GET \"unbalanced\r\n", "unbalanced quotes in request"),
         (b"GET 'a'b\r\n", "unbalanced quotes in request"),
     ] {
-        assert_eq!(node.answers(bytes), [format!("-ERR Protocol error: {said}")], "{}", bytes.escape_ascii());
+        assert_eq!(node.replies_to(bytes), [format!("-ERR Protocol error: {said}")], "{}", bytes.escape_ascii());
     }
     let long = "x".repeat(70_000);
-    assert_eq!(node.answers(long.as_bytes()), ["-ERR Protocol error: too big inline request"]);
+    assert_eq!(node.replies_to(long.as_bytes()), ["-ERR Protocol error: too big inline request"]);
     let nested = "*1\r\n".repeat(100_000);
-    assert_eq!(node.answers(nested.as_bytes()), ["-ERR Protocol error: expected '$', got '*'"]);
+    assert_eq!(node.replies_to(nested.as_bytes()), ["-ERR Protocol error: expected '$', got '*'"]);
 }
 
 #[test]
-fn what_came_before_the_error_is_answered() {
-    let mut node = Disturbed::start(&[]);
+fn requests_before_protocol_error_get_replies() {
+    let mut node = Fixture::start(&[]);
     let answers =
-        node.answers(b"PING\r\n*1\r\n$4\r\nPING\r\n\r\n*0\r\nSET k \"a b\"\r\nGET k\r\n*1\r\n+\r\nGET k\r\n");
+        node.replies_to(b"PING\r\n*1\r\n$4\r\nPING\r\n\r\n*0\r\nSET k \"a b\"\r\nGET k\r\n*1\r\n+\r\nGET k\r\n");
     assert_eq!(answers, ["+PONG", "+PONG", "+OK", "$a b", "-ERR Protocol error: expected '$', got '+'"]);
 }
 
 #[test]
-fn what_ends_in_the_middle_changes_nothing() {
-    let mut node = Disturbed::start(&[]);
+fn truncated_request_has_no_effect() {
+    let mut node = Fixture::start(&[]);
     let mut client = node.server.connect();
     client.send_bytes(b"*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$1000000\r\nxxx");
     drop(client);
-    node.undisturbed();
-    assert_eq!(node.bystander.say("EXISTS half"), ":0");
+    node.assert_bystander_unaffected();
+    assert_eq!(node.bystander.cmd("EXISTS half"), ":0");
     // One byte at a time is slow, but valid.
     let mut client = node.server.connect();
     for byte in b"*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\n" {
         client.send_bytes(&[*byte]);
-        node.undisturbed();
+        node.assert_bystander_unaffected();
     }
     assert_eq!(format!("{:?}", client.read()), "$hi");
 }
 
 #[test]
-fn bounds_that_the_configuration_sets_are_kept() {
-    let mut node = Disturbed::start(&["--proto-max-bulk-len", "1mb", "--client-query-buffer-limit", "1mb"]);
-    let said = node.answers(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n");
+fn configured_limits_are_enforced() {
+    let mut node = Fixture::start(&["--proto-max-bulk-len", "1mb", "--client-query-buffer-limit", "1mb"]);
+    let said = node.replies_to(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1048577\r\n");
     assert_eq!(said, ["-ERR Protocol error: invalid bulk length"]);
     // A pipeline of complete requests may be longer than the limit, but a single request may not.
     let mut client = node.server.connect();
     let pipeline = format!("ECHO {}\r\n", "x".repeat(1_000)).repeat(3_000);
     client.send_bytes(pipeline.as_bytes());
     (0..3_000).for_each(|_| assert_eq!(client.read().text.len(), 1_000));
-    node.undisturbed();
+    node.assert_bystander_unaffected();
     let mut words = vec!["RPUSH".to_owned(), "l".to_owned()];
     words.extend((0..3).map(|_| "x".repeat(700_000)));
     let mut client = node.server.connect();
@@ -146,22 +144,22 @@ fn bounds_that_the_configuration_sets_are_kept() {
     shared::resp::write::request(&mut request, &words);
     client.send_bytes(&request);
     assert!(client.try_read().is_none(), "a request beyond client-query-buffer-limit");
-    node.undisturbed();
-    assert_eq!(node.bystander.say("EXISTS l"), ":0");
+    node.assert_bystander_unaffected();
+    assert_eq!(node.bystander.cmd("EXISTS l"), ":0");
     let mut client = node.server.connect();
-    client.say("MULTI");
+    client.cmd("MULTI");
     for _ in 0..2_000 {
         if !client.send_bytes(format!("SET k {}\r\n", "x".repeat(1_000)).as_bytes()) {
             break;
         }
     }
     while client.try_read().is_some() {}
-    node.undisturbed();
+    node.assert_bystander_unaffected();
 }
 
 #[test]
-fn a_score_that_is_too_large_for_a_float_is_none_but_a_bound_may_be() {
-    alike(
+fn overflowing_float_is_invalid_as_score_but_valid_as_bound() {
+    assert_matches_redis(
         &[],
         "a ZADD z 1e400 m
          a ZADD z 1 m
@@ -173,8 +171,8 @@ fn a_score_that_is_too_large_for_a_float_is_none_but_a_bound_may_be() {
 }
 
 #[test]
-fn too_many_words_or_none_are_errors_of_the_command_only() {
-    alike(
+fn too_many_or_no_arguments_fail_only_that_command() {
+    assert_matches_redis(
         &[],
         "a GET
          a GET a b
@@ -207,8 +205,8 @@ fn too_many_words_or_none_are_errors_of_the_command_only() {
 }
 
 #[test]
-fn keys_and_values_are_bytes() {
-    let server = Server::start(&["--appendonly", "yes"]);
+fn keys_and_values_are_binary_safe() {
+    let server = TestServer::start(&["--appendonly", "yes"]);
     let mut server = server;
     let all: Vec<u8> = (0..=255).collect();
     let keys: [&[u8]; 5] = [b"\xff\xfe", b"\0", b"a\r\nb", b"", &all];
@@ -217,7 +215,7 @@ fn keys_and_values_are_bytes() {
         assert_eq!(format!("{:?}", client.call::<&[u8]>(&[b"SET", key, &all])), "+OK");
         assert_eq!(format!("{:?}", client.call::<&[u8]>(&[b"HSET", &[key, b"h"].concat(), key, &all])), ":1");
     }
-    assert_eq!(client.say("WAITAOF 1 0 0"), "*[:1, :0]");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
     server.node.kill();
     server.node.start();
     let mut client = server.connect();

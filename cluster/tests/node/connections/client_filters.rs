@@ -1,12 +1,12 @@
-//! What Valkey has added to CLIENT: filters of LIST and KILL, and CAPA.
+//! Valkey's additions to CLIENT: LIST and KILL filters, and CAPA.
 
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 
 use crate::replication::{primary, replica_of};
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 use crate::support::redis_data::is_valkey;
 
-/// Filters, with the names of the clients that pass, or the beginning of the error. The client `me` asks.
+/// Filters, with the names of the matching clients or the error prefix. Sent by the client `me`.
 const FILTERS: &str = "
 NAME ana                        | ana
 NOT-NAME ana                    | bo me
@@ -43,13 +43,13 @@ fn check_filters(port: u16) {
         "SETNAME bo,SETINFO LIB-NAME lib",
     ]
     .map(|lines| {
-        let mut client = Raw::connect(port, false);
-        lines.split(',').for_each(|line| assert_eq!(client.say(&format!("CLIENT {line}")), "+OK"));
+        let mut client = RawClient::connect(port, false);
+        lines.split(',').for_each(|line| assert_eq!(client.cmd(&format!("CLIENT {line}")), "+OK"));
         client
     });
-    bo.say("SUBSCRIBE c");
+    bo.cmd("SUBSCRIBE c");
     for (filter, due) in FILTERS.lines().filter_map(|row| row.split_once('|')) {
-        let (said, due) = (me.say(&format!("CLIENT LIST {filter}")), due.trim());
+        let (said, due) = (me.cmd(&format!("CLIENT LIST {filter}")), due.trim());
         let mut names: Vec<_> = said.split(' ').filter_map(|field| field.strip_prefix("name=")).collect();
         names.sort_unstable();
         let is_due = if said.starts_with('-') {
@@ -59,15 +59,15 @@ fn check_filters(port: u16) {
         };
         assert!(is_due, "{filter}: {said}");
     }
-    assert_eq!(me.say("CLIENT KILL LIB-NAME lib NOT-NAME ana"), ":1");
+    assert_eq!(me.cmd("CLIENT KILL LIB-NAME lib NOT-NAME ana"), ":1");
     assert!(bo.try_read().is_none());
 }
 
 fn check_redirects(primary_port: u16, replica_port: u16) {
     let (mut client, redirect) =
-        (Raw::connect(replica_port, false), format!("-REDIRECT 127.0.0.1:{primary_port}"));
-    wait::until("it serves", || client.say("GET k") == "$null");
-    assert!(client.say("SET k v").starts_with("-READONLY"));
+        (RawClient::connect(replica_port, false), format!("-REDIRECT 127.0.0.1:{primary_port}"));
+    wait::until("it serves", || client.cmd("GET k") == "$null");
+    assert!(client.cmd("SET k v").starts_with("-READONLY"));
     for (line, due) in [
         ("CLIENT CAPA redirect", "+OK"),
         ("SET k v", &redirect),
@@ -83,12 +83,12 @@ fn check_redirects(primary_port: u16, replica_port: u16) {
         ("REPLICAOF NO ONE", "+OK"),
         ("SET k v", "+OK"),
     ] {
-        assert_eq!(client.say(line), due, "{line}");
+        assert_eq!(client.cmd(line), due, "{line}");
     }
 }
 
 #[test]
-fn replies_match_the_recorded_ones() {
+fn replies_match_recordings() {
     let primary = primary();
     let replica = replica_of(&primary);
     check_filters(primary.node.port());
@@ -99,9 +99,9 @@ fn replies_match_the_recorded_ones() {
 #[test]
 fn other_server_valkey_gives_the_same_replies() {
     assert!(is_valkey(), "run this with `cargo xtask test --other-servers`");
-    let folder = TempFolder::new("filters");
-    let primary = Node::redis(folder.path(), &[]);
+    let folder = TestDir::new("filters");
+    let primary = TestNode::redis(folder.path(), &[]);
     check_filters(primary.port());
-    let replica = Node::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
+    let replica = TestNode::redis(folder.path(), &["--replicaof", "127.0.0.1", &primary.port().to_string()]);
     check_redirects(primary.port(), replica.port());
 }

@@ -1,15 +1,15 @@
 //! CLIENT and related commands: the list of clients, and the effects of one client on another.
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, wait};
 use std::time::{Duration, Instant};
 
-use crate::conformance::scripts::alike;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// A field in the line of CLIENT LIST for the client with this name.
-fn field(client: &mut Raw, name: &str, field: &str) -> Option<String> {
+/// A field from the named client's CLIENT LIST line.
+fn field(client: &mut RawClient, name: &str, field: &str) -> Option<String> {
     let list = client.call(&["CLIENT", "LIST"]);
     let text = String::from_utf8_lossy(&list.text).into_owned();
     let line = text.lines().find(|line| line.contains(&format!(" name={name} ")))?;
@@ -17,8 +17,8 @@ fn field(client: &mut Raw, name: &str, field: &str) -> Option<String> {
 }
 
 #[test]
-fn names_ids_and_errors_are_those_of_redis() {
-    alike(
+fn names_ids_and_errors_match_redis() {
+    assert_matches_redis(
         &[],
         "a CLIENT GETNAME
          a CLIENT SETNAME ana
@@ -63,8 +63,8 @@ fn names_ids_and_errors_are_those_of_redis() {
 }
 
 #[test]
-fn replies_are_kept_back_as_asked() {
-    alike(
+fn client_reply_suppresses_replies() {
+    assert_matches_redis(
         &[],
         "a + CLIENT REPLY OFF
          a + SET k 1
@@ -88,7 +88,7 @@ fn replies_are_kept_back_as_asked() {
 }
 
 #[test]
-fn replies_are_left_out_in_every_order_of_on_off_and_skip() {
+fn reply_on_off_and_skip_work_in_any_order() {
     let steps: &[&[&str]] = &[
         &["CLIENT REPLY ON"],
         &["CLIENT REPLY OFF"],
@@ -99,10 +99,10 @@ fn replies_are_left_out_in_every_order_of_on_off_and_skip() {
         &["MULTI", "PING", "PING", "EXEC"],
         &["SUBSCRIBE c", "UNSUBSCRIBE c"],
     ];
-    let folder = TempFolder::new("replies");
-    let nodes = [Program::Ours, Program::Redis].map(|program| Node::start_in(program, folder.path(), &[]));
+    let folder = TestDir::new("replies");
+    let nodes = [ServerBinary::Ours, ServerBinary::Redis].map(|program| TestNode::start_in(program, folder.path(), &[]));
     for resp3 in [false, true] {
-        let mut clients = nodes.each_ref().map(|node| Raw::connect(node.port(), resp3));
+        let mut clients = nodes.each_ref().map(|node| RawClient::connect(node.port(), resp3));
         for number in 0..steps.len().pow(3) {
             let order =
                 [number % steps.len(), number / steps.len() % steps.len(), number / steps.len().pow(2)];
@@ -110,7 +110,7 @@ fn replies_are_left_out_in_every_order_of_on_off_and_skip() {
             let lines: Vec<&str> =
                 chosen.copied().chain(["PING", "PING", "CLIENT REPLY ON", "ECHO end"]).collect();
             let [ours, redis] = clients.each_mut().map(|client| {
-                // One write makes them one pipeline.
+                // A single write sends them as one pipeline.
                 let request = |line: &&str| -> String {
                     let words = line.split(' ').map(|word| format!("${}\r\n{word}\r\n", word.len()));
                     format!("*{}\r\n{}", line.split(' ').count(), words.collect::<String>())
@@ -128,46 +128,46 @@ fn replies_are_left_out_in_every_order_of_on_off_and_skip() {
 }
 
 #[test]
-fn exec_answers_each_command_also_one_that_would_have_replies_left_out() {
-    let server = Server::start(&[]);
+fn exec_replies_to_every_command_including_client_reply() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     for mode in ["OFF", "SKIP"] {
-        client.say("MULTI");
-        client.say(&format!("CLIENT REPLY {mode}"));
-        client.say("PING");
+        client.cmd("MULTI");
+        client.cmd(&format!("CLIENT REPLY {mode}"));
+        client.cmd("PING");
         let refused = "-ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC answers each command";
-        assert_eq!(client.say("EXEC"), format!("*[{refused}, +PONG]"));
-        assert_eq!(client.say("ECHO next"), "$next");
+        assert_eq!(client.cmd("EXEC"), format!("*[{refused}, +PONG]"));
+        assert_eq!(client.cmd("ECHO next"), "$next");
     }
 }
 
 #[test]
-fn list_tells_what_a_client_does() {
-    let server = Server::start(&[]);
+fn list_reports_client_state() {
+    let server = TestServer::start(&[]);
     let (mut one, mut other) = (server.connect(), server.connect());
-    one.say("CLIENT SETNAME one");
-    other.say("CLIENT SETNAME other");
+    one.cmd("CLIENT SETNAME one");
+    other.cmd("CLIENT SETNAME other");
     let mut told = |name: &str| field(&mut other, "one", name).unwrap();
     assert_eq!(
         [told("flags"), told("multi"), told("sub"), told("resp"), told("db")],
         ["N", "-1", "0", "2", "0"]
     );
     assert_eq!(told("addr"), one.address());
-    let id = one.say("CLIENT ID");
+    let id = one.cmd("CLIENT ID");
     assert_eq!(format!(":{}", told("id")), id);
-    one.say("MULTI");
-    one.say("SET k v");
+    one.cmd("MULTI");
+    one.cmd("SET k v");
     assert_eq!([told("flags"), told("multi")], ["x", "1"]);
-    one.say("DISCARD");
+    one.cmd("DISCARD");
     one.call(&["HELLO", "3"]);
-    one.say("CLIENT NO-EVICT on");
+    one.cmd("CLIENT NO-EVICT on");
     assert_eq!([told("flags"), told("resp")], ["e", "3"]);
     one.send_line("SUBSCRIBE a b");
     (0..2).for_each(|_| drop(one.read()));
-    one.say("PSUBSCRIBE p*");
+    one.cmd("PSUBSCRIBE p*");
     assert_eq!([told("flags"), told("sub"), told("psub")], ["Pe", "2", "1"]);
-    one.say("RESET");
-    one.say("CLIENT SETNAME one");
+    one.cmd("RESET");
+    one.cmd("CLIENT SETNAME one");
     one.send_line("BLPOP nothing 0");
     wait::until("it waits", || field(&mut other, "one", "flags").as_deref() == Some("b"));
     drop(one);
@@ -175,70 +175,70 @@ fn list_tells_what_a_client_does() {
 }
 
 #[test]
-fn a_killed_client_ends_and_the_others_do_not() {
-    let server = Server::start(&[]);
+fn kill_disconnects_only_target_client() {
+    let server = TestServer::start(&[]);
     let mut killer = server.connect();
     let mut client = server.connect();
-    let id = client.say("CLIENT ID");
-    assert_eq!(killer.say(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
+    let id = client.cmd("CLIENT ID");
+    assert_eq!(killer.cmd(&format!("CLIENT KILL ID {}", &id[1..])), ":1");
     assert!(client.try_read().is_none());
     let mut client = server.connect();
-    client.say("PING");
-    assert_eq!(killer.say(&format!("CLIENT KILL {}", client.address())), "+OK");
+    client.cmd("PING");
+    assert_eq!(killer.cmd(&format!("CLIENT KILL {}", client.address())), "+OK");
     assert!(client.try_read().is_none());
     let mut waiting = server.connect();
     waiting.send_line("BLPOP nothing 0");
     let mut listening = server.connect();
-    listening.say("SUBSCRIBE c");
+    listening.cmd("SUBSCRIBE c");
     wait::until("one waits", || server.number("clients", "blocked_clients") == 1);
-    assert_eq!(killer.say("CLIENT KILL TYPE pubsub"), ":1");
+    assert_eq!(killer.cmd("CLIENT KILL TYPE pubsub"), ":1");
     assert!(listening.try_read().is_none());
-    assert_eq!(killer.say("CLIENT KILL ADDR 1.2.3.4:5 SKIPME no"), ":0");
-    assert_eq!(killer.say(&format!("CLIENT KILL ADDR {} TYPE normal", waiting.address())), ":1");
+    assert_eq!(killer.cmd("CLIENT KILL ADDR 1.2.3.4:5 SKIPME no"), ":0");
+    assert_eq!(killer.cmd(&format!("CLIENT KILL ADDR {} TYPE normal", waiting.address())), ":1");
     assert!(waiting.try_read().is_none());
     wait::until("none waits", || server.number("clients", "blocked_clients") == 0);
-    assert_eq!(killer.say("PING"), "+PONG");
-    assert_eq!(killer.say(&format!("CLIENT KILL {}", killer.address())), "+OK");
+    assert_eq!(killer.cmd("PING"), "+PONG");
+    assert_eq!(killer.cmd(&format!("CLIENT KILL {}", killer.address())), "+OK");
     assert!(killer.try_read().is_none(), "who kills itself is answered first");
     wait::until("only who asks is there", || server.number("clients", "connected_clients") == 1);
 }
 
 #[test]
-fn a_pause_holds_writes_or_everything_back_until_it_ends() {
-    let server = Server::start(&[]);
+fn pause_blocks_writes_or_all_commands_until_it_ends() {
+    let server = TestServer::start(&[]);
     let (mut operator, mut client) = (server.connect(), server.connect());
-    operator.say("SET k 1");
-    assert_eq!(operator.say("CLIENT PAUSE 100000 WRITE"), "+OK");
-    assert_eq!(client.say("GET k"), "$1", "reads go on");
+    operator.cmd("SET k 1");
+    assert_eq!(operator.cmd("CLIENT PAUSE 100000 WRITE"), "+OK");
+    assert_eq!(client.cmd("GET k"), "$1", "reads go on");
     client.send_line("SET k 2");
     assert!(client.is_silent_for(Duration::from_millis(100)));
-    assert_eq!(operator.say("GET k"), "$1");
-    assert_eq!(operator.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(operator.cmd("GET k"), "$1");
+    assert_eq!(operator.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", client.read()), "+OK");
 
-    assert_eq!(operator.say("CLIENT PAUSE 100000"), "+OK");
+    assert_eq!(operator.cmd("CLIENT PAUSE 100000"), "+OK");
     client.send_line("GET k");
     assert!(client.is_silent_for(Duration::from_millis(100)));
-    assert_eq!(operator.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(operator.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", client.read()), "$2");
 
     let begin = Instant::now();
-    assert_eq!(operator.say("CLIENT PAUSE 150 ALL"), "+OK");
-    assert_eq!(client.say("GET k"), "$2", "it ends by itself");
+    assert_eq!(operator.cmd("CLIENT PAUSE 150 ALL"), "+OK");
+    assert_eq!(client.cmd("GET k"), "$2", "it ends by itself");
     assert!(begin.elapsed() >= Duration::from_millis(149), "{:?}", begin.elapsed());
 
-    client.say("MULTI");
-    client.say("SET k 3");
-    assert_eq!(operator.say("CLIENT PAUSE 100000 WRITE"), "+OK");
+    client.cmd("MULTI");
+    client.cmd("SET k 3");
+    assert_eq!(operator.cmd("CLIENT PAUSE 100000 WRITE"), "+OK");
     client.send_line("EXEC");
     assert!(client.is_silent_for(Duration::from_millis(100)));
-    assert_eq!(operator.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(operator.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", client.read()), "*[+OK]");
 }
 
 #[test]
-fn a_waiting_client_is_released_by_its_deadline_or_with_an_error() {
-    let server = Server::start(&[]);
+fn blocked_client_is_unblocked_with_timeout_or_error() {
+    let server = TestServer::start(&[]);
     let mut operator = server.connect();
     for (how, said) in [
         ("", "*null[]"),
@@ -246,76 +246,76 @@ fn a_waiting_client_is_released_by_its_deadline_or_with_an_error() {
         (" ERROR", "-UNBLOCKED client unblocked via CLIENT UNBLOCK"),
     ] {
         let mut client = server.connect();
-        let id = client.say("CLIENT ID")[1..].to_owned();
-        assert_eq!(operator.say(&format!("CLIENT UNBLOCK {id}{how}")), ":0", "it does not wait yet");
+        let id = client.cmd("CLIENT ID")[1..].to_owned();
+        assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":0", "it does not wait yet");
         client.send_line("BLPOP nothing 0");
         wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
-        assert_eq!(operator.say(&format!("CLIENT UNBLOCK {id}{how}")), ":1");
+        assert_eq!(operator.cmd(&format!("CLIENT UNBLOCK {id}{how}")), ":1");
         assert_eq!(format!("{:?}", client.read()), said);
-        assert_eq!(client.say("PING"), "+PONG");
+        assert_eq!(client.cmd("PING"), "+PONG");
     }
 }
 
 #[test]
-fn beyond_maxclients_who_comes_is_told_so_and_turned_away() {
-    let server = Server::start(&["--maxclients", "5"]);
-    // One of the five asks. Another connection would still count for a moment after it is closed.
+fn connections_beyond_maxclients_are_rejected_with_error() {
+    let server = TestServer::start(&["--maxclients", "5"]);
+    // Query through one of the five. An extra connection would still count briefly after closing.
     let mut clients = vec![server.connect()];
-    wait::until("the test's own are gone", || clients[0].say("INFO clients").contains("connected_clients:1"));
+    wait::until("the test's own are gone", || clients[0].cmd("INFO clients").contains("connected_clients:1"));
     clients.extend((1..5).map(|_| server.connect()));
-    clients.iter_mut().for_each(|client| assert_eq!(client.say("PING"), "+PONG"));
+    clients.iter_mut().for_each(|client| assert_eq!(client.cmd("PING"), "+PONG"));
     let mut refused = server.connect();
     assert_eq!(format!("{:?}", refused.read()), "-ERR max number of clients reached");
     assert!(refused.try_read().is_none());
-    assert!(clients[0].say("INFO stats").contains("rejected_connections:1"));
+    assert!(clients[0].cmd("INFO stats").contains("rejected_connections:1"));
     clients.pop();
     wait::until("there is room for another", || {
         let mut client = server.connect();
         client.send_line("PING");
         client.try_read().is_some_and(|reply| format!("{reply:?}") == "+PONG")
     });
-    clients.iter_mut().for_each(|client| assert_eq!(client.say("PING"), "+PONG"));
+    clients.iter_mut().for_each(|client| assert_eq!(client.cmd("PING"), "+PONG"));
 }
 
 #[test]
-fn an_idle_client_is_disconnected_after_its_time_and_who_listens_or_waits_is_not() {
-    let server = Server::start(&["--timeout", "1"]);
+fn idle_timeout_spares_subscribed_and_blocked_clients() {
+    let server = TestServer::start(&["--timeout", "1"]);
     let [mut waiting, mut listener, mut idle] = [server.connect(), server.connect(), server.connect()];
     waiting.send_line("BLPOP l 0");
-    listener.say("SUBSCRIBE c");
-    // The node counts from the request, not from the moment at which its reply is read.
+    listener.cmd("SUBSCRIBE c");
+    // The node measures from the request, not from when the reply is read.
     let begin = Instant::now();
-    idle.say("PING");
+    idle.cmd("PING");
     assert!(idle.try_read().is_none());
     assert!(begin.elapsed() >= Duration::from_millis(900));
-    assert_eq!(server.connect().say("PUBLISH c hello"), ":1");
+    assert_eq!(server.connect().cmd("PUBLISH c hello"), ":1");
     assert_eq!(format!("{:?}", listener.read()), "*[$message, $c, $hello]");
-    assert_eq!(server.connect().say("RPUSH l v"), ":1");
+    assert_eq!(server.connect().cmd("RPUSH l v"), ":1");
     assert_eq!(format!("{:?}", waiting.read()), "*[$l, $v]");
 }
 
 #[test]
-fn of_two_pauses_the_longer_holds() {
-    let server = Server::start(&[]);
+fn longer_of_two_pauses_wins() {
+    let server = TestServer::start(&[]);
     let (mut client, mut writer) = (server.connect(), server.connect());
-    assert_eq!(client.say("CLIENT PAUSE 60000 WRITE"), "+OK");
-    assert_eq!(client.say("CLIENT PAUSE 1 WRITE"), "+OK");
+    assert_eq!(client.cmd("CLIENT PAUSE 60000 WRITE"), "+OK");
+    assert_eq!(client.cmd("CLIENT PAUSE 1 WRITE"), "+OK");
     writer.send_line("SET k v");
     assert!(writer.is_silent_for(Duration::from_millis(200)), "the first pause goes on");
-    assert_eq!(client.say("CLIENT UNPAUSE"), "+OK");
+    assert_eq!(client.cmd("CLIENT UNPAUSE"), "+OK");
     assert_eq!(format!("{:?}", writer.read()), "+OK");
 }
 
 #[test]
-fn a_client_that_takes_no_replies_is_disconnected_at_its_bound_and_the_others_are_served() {
+fn output_buffer_limit_disconnects_only_offending_client() {
     let limit = "normal 4mb 0 0";
-    let server = Server::start(&["--client-output-buffer-limit", limit]);
+    let server = TestServer::start(&["--client-output-buffer-limit", limit]);
     let mut other = server.connect();
     assert_eq!(other.call(&["SET", "k", &"x".repeat(1 << 20)]).kind, '+');
     let mut greedy = server.connect();
-    greedy.say("CLIENT SETNAME greedy");
-    // The buffers of the operating system take some of the 64 MB, but not all.
+    greedy.cmd("CLIENT SETNAME greedy");
+    // The kernel buffers absorb some of the 64 MB, but not all.
     greedy.send_bytes(&b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n".repeat(64));
-    wait::until("it is disconnected", || !other.say("CLIENT LIST").contains("name=greedy"));
-    assert_eq!(other.say("STRLEN k"), ":1048576");
+    wait::until("it is disconnected", || !other.cmd("CLIENT LIST").contains("name=greedy"));
+    assert_eq!(other.cmd("STRLEN k"), ":1048576");
 }

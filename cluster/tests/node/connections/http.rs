@@ -1,13 +1,13 @@
-//! The HTTP port (`http-port`), as curl sees it.
+//! The HTTP port (`http-port`), tested with curl.
 
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Certificates, Node, TempFolder, ports, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{Certificates, TestNode, TestDir, ports, wait};
 
 use crate::clustering::proxy::{info, raw, tag_at};
-use crate::support::server::Server;
+use crate::support::server::TestServer;
 
 /// The ETag of the value `a`.
 const TAG_OF_A: &str = "\"e6c632b61e964e1f\"";
@@ -17,7 +17,7 @@ pub(crate) struct Http(String);
 
 /// A response. The status is 0 if there was none.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct HttpResponse {
     pub(crate) status: u16,
     etag: String,
     pub(crate) body: String,
@@ -25,16 +25,16 @@ pub(crate) struct Answer {
 
 impl Http {
     /// Starts a node without cluster mode.
-    pub(crate) fn start(options: &[&str]) -> (Server, Http) {
+    pub(crate) fn start(options: &[&str]) -> (TestServer, Http) {
         let port = ports::free_port().to_string();
         (
-            Server::start(&[&["--http-port", &port], options].concat()),
+            TestServer::start(&[&["--http-port", &port], options].concat()),
             Http(format!("http://127.0.0.1:{port}")),
         )
     }
 
-    /// Starts a node again, with an HTTP port.
-    fn add_to(node: &mut Node) -> Http {
+    /// Restarts a node with an HTTP port.
+    fn add_to(node: &mut TestNode) -> Http {
         let port = ports::free_port().to_string();
         node.terminate();
         node.add_options(&["--http-port", &port]);
@@ -42,8 +42,8 @@ impl Http {
         Http(format!("http://127.0.0.1:{port}"))
     }
 
-    /// Sends `METHOD PATH`, with further arguments for curl.
-    pub(crate) fn ask(&self, request: &str, arguments: &[&str]) -> Answer {
+    /// Sends `METHOD PATH`, with extra curl arguments.
+    pub(crate) fn request(&self, request: &str, arguments: &[&str]) -> HttpResponse {
         let (method, path) = request.split_once(' ').unwrap();
         let mut curl = Command::new("curl");
         curl.args(["-s", "--noproxy", "*", "-m", "20", "-X", method, "-w", "\n%{http_code} %header{etag}"]);
@@ -51,17 +51,17 @@ impl Http {
         let text = String::from_utf8_lossy(&output.stdout);
         let (body, last) = text.rsplit_once('\n').unwrap();
         let (status, etag) = last.split_once(' ').unwrap();
-        Answer { status: status.parse().unwrap(), etag: etag.to_owned(), body: body.to_owned() }
+        HttpResponse { status: status.parse().unwrap(), etag: etag.to_owned(), body: body.to_owned() }
     }
 
     #[track_caller]
-    pub(crate) fn expect(&self, status: u16, request: &str, arguments: &[&str]) -> Answer {
-        let answer = self.ask(request, arguments);
+    pub(crate) fn expect(&self, status: u16, request: &str, arguments: &[&str]) -> HttpResponse {
+        let answer = self.request(request, arguments);
         assert_eq!(answer.status, status, "{request} {arguments:?}: {answer:?}");
         answer
     }
 
-    /// The value of the first metric that begins like this, after the common prefix.
+    /// The value of the first metric that starts with `name` after the common prefix.
     #[track_caller]
     fn metric(&self, name: &str) -> f64 {
         let text = self.expect(200, "GET /metrics", &[]).body;
@@ -76,8 +76,8 @@ fn keys_are_the_same_over_http_and_resp() {
     let mut client = server.connect();
     http.expect(404, "GET /keys/k", &[]);
     assert_eq!(http.expect(204, "PUT /keys/k?ttl=1000", &["-d", "a"]).etag, TAG_OF_A);
-    assert_eq!(client.say("GET k"), "$a");
-    assert!((900..=1_000).contains(&client.say("TTL k")[1..].parse().unwrap()));
+    assert_eq!(client.cmd("GET k"), "$a");
+    assert!((900..=1_000).contains(&client.cmd("TTL k")[1..].parse().unwrap()));
     let read = http.expect(200, "GET /keys/k", &[]);
     assert_eq!((&*read.body, &*read.etag), ("a", TAG_OF_A));
     http.expect(204, "DELETE /keys/k", &[]);
@@ -96,13 +96,13 @@ fn keys_are_the_same_over_http_and_resp() {
 }
 
 #[test]
-fn a_refused_request_says_why_and_changes_nothing() {
+fn rejected_request_gives_reason_and_has_no_effect() {
     let (server, http) = Http::start(&["--proto-max-bulk-len", "1000"]);
     let (mut client, long) = (server.connect(), "x".repeat(1_001));
-    client.say("RPUSH list a");
+    client.cmd("RPUSH list a");
     for (status, request, arguments, words) in [
         (400, "PUT /keys/k?tll=5", &[][..], "Unknown parameter 'tll'"),
-        (400, "PUT /keys/k?ttl=5&ttl=6", &[], "twice"),
+        (400, "PUT /keys/k?ttl=5&ttl=6", &[], "more than once"),
         (400, "PUT /keys/k?ttl=0", &[], "invalid expire time"),
         (400, "PUT /keys/k?consistency=most", &[], "one, quorum or all"),
         (400, "PUT /keys/k?consistency=all", &[], "appendonly must be yes"),
@@ -117,15 +117,15 @@ fn a_refused_request_says_why_and_changes_nothing() {
         let answer = http.expect(status, request, arguments);
         assert!(answer.body.contains(words), "{request}: {answer:?}");
     }
-    client.say("CONFIG SET maxmemory 1");
+    client.cmd("CONFIG SET maxmemory 1");
     http.expect(507, "PUT /keys/k", &[]);
-    client.say("CONFIG SET maxmemory 0 maxclients 1");
+    client.cmd("CONFIG SET maxmemory 0 maxclients 1");
     http.expect(503, "PUT /keys/k", &[]);
-    assert_eq!(client.say("EXISTS k"), ":0");
+    assert_eq!(client.cmd("EXISTS k"), ":0");
 }
 
 #[test]
-fn preconditions_compare_with_the_etag() {
+fn preconditions_check_etag() {
     let (server, http) = Http::start(&[]);
     let mut client = server.connect();
     let other = "\"0000000000000000\"";
@@ -147,12 +147,12 @@ fn preconditions_compare_with_the_etag() {
     ] {
         client.call_all(&[&["FLUSHALL"][..], &["SET", "k", "a"]]);
         http.expect(status, request, &["-H", &header, "-d", "b"]);
-        assert_eq!(client.say("MGET k new"), format!("*[{after}]"), "{request} {header}");
+        assert_eq!(client.cmd("MGET k new"), format!("*[{after}]"), "{request} {header}");
     }
 }
 
 #[test]
-fn the_password_opens_everything_and_the_token_only_the_metrics() {
+fn password_grants_full_access_and_token_only_metrics() {
     let (server, http) = Http::start(&["--requirepass", "secret", "--metrics-token", "token"]);
     let [password, token, wrong] = ["secret", "token", "secre"].map(|word| ["--oauth2-bearer", word]);
     for request in ["GET /keys/k", "PUT /keys/k", "GET /set?key=k&value=v", "POST /join?addr=127.0.0.1:1"] {
@@ -166,7 +166,7 @@ fn the_password_opens_everything_and_the_token_only_the_metrics() {
     http.expect(200, "GET /metrics", &password);
     http.expect(200, "GET /healthz", &[]);
     http.expect(204, "GET /set?key=k&value=v", &password);
-    assert!(server.connect().say("AUTH token").starts_with("-WRONGPASS"));
+    assert!(server.connect().cmd("AUTH token").starts_with("-WRONGPASS"));
 }
 
 #[test]
@@ -177,15 +177,15 @@ fn web_pages_cannot_use_a_node_without_a_password() {
         http.expect(403, "GET /keys/k", &["-H", header]);
     }
     http.expect(405, "GET /set?key=k&value=v", &[]);
-    assert_eq!(server.connect().say("DBSIZE"), ":0");
+    assert_eq!(server.connect().cmd("DBSIZE"), ":0");
     for header in ["Sec-Fetch-Site: none", "Host: localhost:80", "Host: [::1]:80"] {
         http.expect(404, "GET /keys/k", &["-H", header]);
     }
 }
 
 #[test]
-fn a_node_with_tls_speaks_only_https_and_asks_for_the_same_certificates() {
-    let folder = TempFolder::new("https");
+fn tls_node_requires_https_and_same_client_certificates() {
+    let folder = TestDir::new("https");
     let certificates = Certificates::new(folder.path(), "ours");
     let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
     let port = ports::free_port().to_string();
@@ -198,24 +198,24 @@ fn a_node_with_tls_speaks_only_https_and_asks_for_the_same_certificates() {
 }
 
 #[test]
-fn a_node_that_has_joined_serves_the_keys_of_all_others_with_the_consistency_of_the_request() {
-    let mut cluster = crate::replication::consistency::patient_cluster(&[]);
+fn joined_node_serves_all_keys_at_requested_consistency() {
+    let mut cluster = crate::replication::consistency::long_timeout_cluster(&[]);
     let keys = [0, 1, 2].map(|owner| tag_at(&cluster, owner));
-    let new = cluster.add_stranger(Program::Ours);
+    let new = cluster.add_unjoined_node(ServerBinary::Ours);
     let http = Http::add_to(cluster.node_mut(new));
     assert_eq!(http.expect(503, "GET /healthz", &[]).body, "The cluster is down.\n");
     http.expect(200, "GET /livez", &[]);
     http.expect(503, "GET /keys/k", &[]);
     http.expect(202, &format!("POST /join?addr={}", cluster.node(0).address()), &[]);
-    wait::until("it has joined", || http.ask("GET /healthz", &[]).status == 200);
+    wait::until("it has joined", || http.request("GET /healthz", &[]).status == 200);
     for (owner, key) in keys.iter().enumerate() {
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "a"]);
         http.expect(204, &format!("PUT /keys/{key}"), &["-d", "b", "-H", &format!("If-Match: {TAG_OF_A}")]);
-        assert_eq!(raw(cluster.node(owner)).say(&format!("GET {key}")), "$b");
+        assert_eq!(raw(cluster.node(owner)).cmd(&format!("GET {key}")), "$b");
         assert_eq!(http.expect(200, &format!("GET /keys/{key}"), &[]).body, "b");
     }
-    // Clients of RESP are still sent to the owner.
-    assert!(raw(cluster.node(new)).say("GET k").starts_with("-MOVED"));
+    // RESP clients are still redirected to the owner.
+    assert!(raw(cluster.node(new)).cmd("GET k").starts_with("-MOVED"));
 
     let (key, replica) = (&keys[0], cluster.node(3).process().unwrap());
     replica.pause();
@@ -226,15 +226,15 @@ fn a_node_that_has_joined_serves_the_keys_of_all_others_with_the_consistency_of_
 }
 
 #[test]
-fn a_write_whose_owner_died_is_not_called_done() {
-    let mut cluster = Cluster::with_options(Program::Ours, 3, 0, &["--appendonly", "yes"]);
+fn write_to_crashed_owner_is_not_acknowledged() {
+    let mut cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &["--appendonly", "yes"]);
     let key = tag_at(&cluster, 1);
     let http = Http::add_to(cluster.node_mut(0));
-    wait::until("it forwards", || http.ask(&format!("PUT /keys/{key}"), &[]).status == 204);
-    assert_eq!(raw(cluster.node(1)).say("CLIENT PAUSE 20000 WRITE"), "+OK");
+    wait::until("it forwards", || http.request(&format!("PUT /keys/{key}"), &[]).status == 204);
+    assert_eq!(raw(cluster.node(1)).cmd("CLIENT PAUSE 20000 WRITE"), "+OK");
     let forwarded = info(cluster.node(0), "proxy_forwarded_requests");
     std::thread::scope(|scope| {
-        let request = scope.spawn(|| http.ask(&format!("PUT /keys/{key}"), &[]));
+        let request = scope.spawn(|| http.request(&format!("PUT /keys/{key}"), &[]));
         wait::until("it is forwarded", || info(cluster.node(0), "proxy_forwarded_requests") != forwarded);
         cluster.node_mut(1).kill();
         let answer = request.join().unwrap();
@@ -243,7 +243,7 @@ fn a_write_whose_owner_died_is_not_called_done() {
 }
 
 #[test]
-fn profiles_need_the_password_and_a_build_with_them() {
+fn profiles_require_password_and_profiling_build() {
     let (server, http) = Http::start(&["--requirepass", "secret", "--metrics-token", "token"]);
     let (request, password) = ("GET /debug/pprof/profile?seconds=1", ["--oauth2-bearer", "secret"]);
     http.expect(401, request, &["--oauth2-bearer", "token"]);
@@ -257,18 +257,18 @@ fn profiles_need_the_password_and_a_build_with_them() {
     std::thread::scope(|scope| {
         let profile = scope.spawn(|| http.expect(200, request, &password).body);
         while !profile.is_finished() {
-            client.say("LCS k k LEN");
+            client.cmd("LCS k k LEN");
         }
         assert!(profile.join().unwrap().contains("string::lcs"));
     });
 }
 
 #[test]
-fn metrics_count_what_happened() {
+fn metrics_reflect_activity() {
     let (server, http) = Http::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     for line in ["SET k v", "GET k", "GET k", "GET none", "LPUSH k v", "DEBUG SLEEP 0"] {
-        client.say(line);
+        client.cmd(line);
     }
     http.expect(404, "GET /nothing", &[]);
     for (name, value) in [

@@ -8,4 +8,4 @@ mod passwords;
 mod tls;
 mod unix_socket;
 mod users;
-mod users_kept;
+mod user_persistence;

@@ -1,11 +1,11 @@
-//! `requirepass`: the commands that clients may run before they give the password.
+//! `requirepass`: which commands clients can run before authenticating.
 
-use crate::conformance::scripts::alike;
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::server::TestServer;
 
 #[test]
-fn before_the_password_nothing_is_told() {
-    alike(
+fn reveals_nothing_before_auth() {
+    assert_matches_redis(
         &["--requirepass", "secret"],
         "a GET k
          a PING
@@ -42,13 +42,13 @@ fn before_the_password_nothing_is_told() {
 }
 
 #[test]
-fn without_a_password_auth_says_so() {
-    alike(&[], "a AUTH secret\na AUTH default anything\na GET k\na HELLO 4\na HELLO x\na HELLO 2 NOSUCH");
+fn auth_reports_when_no_password_is_set() {
+    assert_matches_redis(&[], "a AUTH secret\na AUTH default anything\na GET k\na HELLO 4\na HELLO x\na HELLO 2 NOSUCH");
 }
 
 #[test]
-fn a_new_password_is_asked_of_new_clients() {
-    alike(
+fn new_password_applies_to_new_clients() {
+    assert_matches_redis(
         &[],
         "a PING
          a CONFIG SET requirepass secret
@@ -62,8 +62,8 @@ fn a_new_password_is_asked_of_new_clients() {
 }
 
 #[test]
-fn before_the_password_requests_are_short() {
-    let server = Server::start(&["--requirepass", "secret"]);
+fn request_size_is_limited_before_auth() {
+    let server = TestServer::start(&["--requirepass", "secret"]);
     for (bytes, said) in [
         (&b"*11\r\n"[..], "-ERR Protocol error: unauthenticated multibulk length"),
         (b"*2\r\n$4\r\nAUTH\r\n$16385\r\n", "-ERR Protocol error: unauthenticated bulk length"),
@@ -76,23 +76,23 @@ fn before_the_password_requests_are_short() {
 }
 
 #[test]
-fn who_owes_the_password_and_reads_nothing_is_closed_before_it_takes_memory() {
-    let server = Server::start(&["--requirepass", "secret"]);
+fn closes_unauthenticated_client_that_never_reads() {
+    let server = TestServer::start(&["--requirepass", "secret"]);
     let before = server_memory(&server);
     let mut clients: Vec<_> = (0..8).map(|_| server.connect()).collect();
     let requests = "PING\r\n".repeat(16 * 1024);
     for client in &mut clients {
-        // The buffers of the operating system do not count as memory of the node.
+        // Kernel buffers do not count toward the node's memory.
         let closed = (0..1_000).any(|_| !client.send_bytes(requests.as_bytes()));
         assert!(closed, "100 MB of requests were taken");
     }
     let grown = server_memory(&server).saturating_sub(before);
     assert!(grown < 8 * 1024 * 1024, "{grown} bytes");
-    assert_eq!(server.connect().say("AUTH secret"), "+OK");
+    assert_eq!(server.connect().cmd("AUTH secret"), "+OK");
 }
 
-/// Resident memory of the node's process, bytes.
-fn server_memory(server: &Server) -> u64 {
+/// The node's resident memory, in bytes.
+fn server_memory(server: &TestServer) -> u64 {
     let pid = server.node.process().unwrap().id();
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();

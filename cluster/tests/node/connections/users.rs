@@ -1,34 +1,34 @@
-//! ACL: the rights of users, on the port for clients, over HTTP and through the proxy.
+//! ACL: user permissions on the client port, over HTTP and through the proxy.
 
 use std::fs;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{TempFolder, cases, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestDir, cases, wait};
 
 use crate::clustering::proxy::{OPTIONS, raw, tag_at};
-use crate::conformance::scripts::alike;
+use crate::conformance::scripts::assert_matches_redis;
 use crate::connections::http::Http;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
 #[path = "../../../fuzz/acl_body.rs"]
 mod fuzz;
 
-/// Sends each line, and checks that its reply has the text after ` → `, or else is `+OK`.
+/// Sends each line and checks that the reply contains the text after ` → `, or is `+OK` by default.
 #[track_caller]
-pub(crate) fn expect(client: &mut Raw, script: &str) {
+pub(crate) fn expect(client: &mut RawClient, script: &str) {
     for line in script.lines() {
         let (request, part) = line.split_once(" → ").unwrap_or((line, "+OK"));
-        let reply = client.say(request);
+        let reply = client.cmd(request);
         assert!(reply.contains(part), "{}: {reply}", line.trim());
     }
 }
 
 #[test]
-fn rules_and_their_errors_are_those_of_redis() {
-    alike(
+fn rules_and_errors_match_redis() {
+    assert_matches_redis(
         &[],
         "a ACL SETUSER ana on >one >two <one ~a* %R~b %W~c %R~c &news +get (+set ~z &*)
          a ACL LIST
@@ -64,8 +64,8 @@ fn rules_and_their_errors_are_those_of_redis() {
 }
 
 #[test]
-fn rights_are_checked_again_at_exec_and_revoked_clients_are_closed() {
-    alike(
+fn permissions_are_rechecked_at_exec_and_revoked_clients_closed() {
+    assert_matches_redis(
         &[],
         "a ACL SETUSER ana on nopass +@all ~a* &news:*
          b AUTH ana any
@@ -100,7 +100,7 @@ fn rights_are_checked_again_at_exec_and_revoked_clients_are_closed() {
     );
 }
 
-/// Rules that Redis 7.0 knows too.
+/// Rules that Redis 7.0 also supports.
 const RULES: &str = "+@all|-@all|+@read|+@write|-@string|-@dangerous|+@pubsub|+set|-get|+copy|+config|+@fast|~a*|%R~b*|\
     %W~b*|%W~c|~?|resetkeys|&a*|&b|resetchannels|clearselectors|(+@write ~b*)|(+@all %R~* &c)";
 
@@ -110,7 +110,7 @@ const REQUESTS: &str = "GET _|SET _ v|SET _ v GET|STRLEN _|MGET _ _|COPY _ _|REN
     MIGRATE h 1 _ 0 1";
 
 #[test]
-fn random_users_may_make_the_same_requests_as_in_redis() {
+fn random_users_have_same_permissions_as_in_redis() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
@@ -128,11 +128,11 @@ fn random_users_may_make_the_same_requests_as_in_redis() {
             script += &format!("a ACL DRYRUN ana {}\n", words.collect::<Vec<_>>().join(" "));
         }
     }
-    alike(&[], &script);
+    assert_matches_redis(&[], &script);
 }
 
 #[test]
-fn any_rules_make_a_user_that_can_be_written_and_read() {
+fn user_with_arbitrary_rules_round_trips() {
     let seed = random_u64();
     println!("seed {seed}");
     let more = "+select|0 +select|1 -select +@connection +client -client|id +client|id %RW~* %R~* %W~* >p <p nopass \
@@ -150,14 +150,14 @@ fn any_rules_make_a_user_that_can_be_written_and_read() {
                     .iter(),
             );
         }
-        accepted += fuzz::rules(&bytes);
+        accepted += fuzz::fuzz_rules(&bytes);
     }
     assert!(accepted > 500, "{accepted}");
 }
 
 #[test]
-fn patterns_and_databases_reach_no_further_than_the_rules() {
-    let server = Server::start(&[]);
+fn patterns_and_databases_cannot_bypass_rules() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     expect(
         &mut client,
@@ -184,12 +184,12 @@ fn patterns_and_databases_reach_no_further_than_the_rules() {
     );
     let migrate = client.call(&["MIGRATE", "127.0.0.1", "1", "", "0", "1", "AUTH", "KEYS"]);
     assert!(migrate.text.starts_with(b"NOPERM"), "{migrate:?}");
-    wait::until("only her key is gone", || server.connect().say("MGET mine:1 theirs:1") == "*[$null, $1]");
+    wait::until("only her key is gone", || server.connect().cmd("MGET mine:1 theirs:1") == "*[$null, $1]");
 }
 
 #[test]
-fn a_client_that_waits_or_monitors_is_closed_only_when_it_loses_that_right() {
-    let server = Server::start(&[]);
+fn blocked_or_monitoring_client_is_closed_only_on_revocation() {
+    let server = TestServer::start(&[]);
     let [mut admin, mut keeps, mut loses, mut monitor] = [(); 4].map(|()| server.connect());
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a ~b");
     for (client, key) in [(&mut keeps, "a"), (&mut loses, "b")] {
@@ -200,14 +200,14 @@ fn a_client_that_waits_or_monitors_is_closed_only_when_it_loses_that_right() {
     expect(&mut monitor, "AUTH ana any\nMONITOR");
     expect(&mut admin, "ACL SETUSER ana resetkeys ~a -monitor");
     assert!(loses.try_read().is_none());
-    wait::until("both are gone", || admin.say("CLIENT LIST").matches("user=ana").count() == 1);
+    wait::until("both are gone", || admin.cmd("CLIENT LIST").matches("user=ana").count() == 1);
     expect(&mut admin, "RPUSH a 1 → :1\nRPUSH b 1 → :1\nLLEN b → :1");
     assert_eq!(keeps.try_read().unwrap().items.len(), 2);
 }
 
 #[test]
-fn a_user_who_may_only_read_a_key_cannot_change_it() {
-    let server = Server::start(&[]);
+fn read_only_user_cannot_modify_key() {
+    let server = TestServer::start(&[]);
     expect(
         &mut server.connect(),
         "HSET h f 1 → :1
@@ -224,8 +224,8 @@ fn a_user_who_may_only_read_a_key_cannot_change_it() {
 }
 
 #[test]
-fn the_log_groups_equal_refusals_and_has_a_bound() {
-    let server = Server::start(&["--acllog-max-len", "2", "--acl-pubsub-default", "allchannels"]);
+fn log_groups_identical_denials_and_is_capped() {
+    let server = TestServer::start(&["--acllog-max-len", "2", "--acl-pubsub-default", "allchannels"]);
     expect(
         &mut server.connect(),
         "ACL SETUSER ana on >secret +acl +get +publish +client
@@ -244,12 +244,12 @@ fn the_log_groups_equal_refusals_and_has_a_bound() {
 }
 
 #[test]
-fn users_come_from_a_file_and_a_wrong_file_changes_nothing() {
-    let folder = TempFolder::new("users");
+fn users_load_from_file_and_invalid_file_has_no_effect() {
+    let folder = TestDir::new("users");
     let file = folder.path().join("users.acl");
     fs::write(&file, "# The team\nuser ana on >one ~a* +@all (+get ~b)\nuser ben on nopass\n").unwrap();
     let options = ["--aclfile", file.to_str().unwrap(), "--requirepass", "secret", "--appendonly", "yes"];
-    let mut server = Server::start(&options);
+    let mut server = TestServer::start(&options);
     let mut client = server.connect();
     expect(
         &mut client,
@@ -259,7 +259,7 @@ fn users_come_from_a_file_and_a_wrong_file_changes_nothing() {
     server.node.start();
     let mut client = server.connect();
     expect(&mut client, "AUTH ana one\nACL USERS → *[$ana, $cleo, $default]");
-    assert!(fs::read_to_string(server.node.log_path()).unwrap().contains("not as the configuration says"));
+    assert!(fs::read_to_string(server.node.log_path()).unwrap().contains("override the configuration for this user"));
     expect(
         &mut client,
         "ACL LOAD\nACL USERS → *[$ana, $ben, $default]\nACL SETUSER cleo &x\nACL SAVE\nACL LOAD",
@@ -274,9 +274,9 @@ fn users_come_from_a_file_and_a_wrong_file_changes_nothing() {
 }
 
 #[test]
-fn requirepass_changes_only_the_password_of_the_default_user() {
+fn requirepass_changes_only_default_user_password() {
     let mut server =
-        Server::start(&["--appendonly", "yes", "--requirepass", "one", "--user", "ana", "on", ">a", "+ping"]);
+        TestServer::start(&["--appendonly", "yes", "--requirepass", "one", "--user", "ana", "on", ">a", "+ping"]);
     expect(
         &mut server.connect(),
         "AUTH ana a
@@ -299,7 +299,7 @@ fn requirepass_changes_only_the_password_of_the_default_user() {
 }
 
 #[test]
-fn http_requests_have_the_rights_of_their_user() {
+fn http_requests_run_with_user_permissions() {
     let (server, http) = Http::start(&[]);
     let mut admin = server.connect();
     expect(
@@ -320,8 +320,8 @@ fn http_requests_have_the_rights_of_their_user() {
 }
 
 #[test]
-fn a_forwarded_request_gains_no_rights() {
-    let cluster = Cluster::with_options(Program::Ours, 2, 0, &OPTIONS);
+fn forwarded_request_gains_no_permissions() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &OPTIONS);
     let (mut admin, mut ana) = (raw(cluster.node(0)), raw(cluster.node(0)));
     let there = |script: &str| script.replace('_', &format!("{{{}}}", tag_at(&cluster, 1)));
     expect(&mut admin, "ACL SETUSER ana on nopass +@all ~a*");
@@ -334,10 +334,10 @@ fn a_forwarded_request_gains_no_rights() {
 }
 
 #[test]
-fn nodes_log_in_as_their_own_user_when_the_default_user_is_off() {
+fn nodes_use_their_own_user_when_default_user_is_off() {
     let login = ["--masteruser", "node", "--masterauth", "secret"];
     let user = ["--user", "node", "on", ">secret", "~*", "&*", "+@all"];
-    let cluster = Cluster::with_options(Program::Ours, 2, 0, &[&OPTIONS[..], &login, &user].concat());
+    let cluster = Cluster::with_options(ServerBinary::Ours, 2, 0, &[&OPTIONS[..], &login, &user].concat());
     let key = format!("a{{{}}}", tag_at(&cluster, 1));
     for node in cluster.nodes() {
         expect(&mut raw(node), "ACL SETUSER ana on >a +@string ~a*\nACL SETUSER default off");

@@ -1,28 +1,27 @@
 //! A node with a full disk.
 //!
-//! While the node runs, the test sets a limit for the length of files (RLIMIT_FSIZE). Writing then fails as
-//! on a full disk.
+//! The test sets a file size limit (RLIMIT_FSIZE) on the running node, so writes fail as on a full disk.
 
-use rustidocs_runtime::testing::{Process, TempFolder, Wire, binary, ports, wait};
+use rustidocs_runtime::testing::{Process, TestDir, BlockingConnection, binary, ports, wait};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use std::path::Path;
 
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 
-/// Longest file once the disk is full, bytes.
+/// Maximum file size in bytes once the disk is full.
 const FULL_BYTES: u64 = 256 * 1024;
 
 const SAVED: &str = "*[:1, :0]";
 
-/// Starts a node that gets an error, and no signal, when a file would become too long.
+/// Starts a node that gets an error instead of a signal when a file exceeds the limit.
 fn start(folder: &Path, port: u16, fsync: &str) -> Process {
     let (port_text, dir) = (port.to_string(), folder.display().to_string());
-    let node = binary::ours(binary::NODE).display().to_string();
+    let node = binary::workspace_binary(binary::NODE).display().to_string();
     let mut args =
         vec!["-c", "trap '' XFSZ; exec \"$@\"", "sh", &node, "--port", &port_text, "--bind", "127.0.0.1"];
     args.extend(["--dir", &dir, "--appendonly", "yes", "--appendfsync", fsync]);
     let mut process = Process::spawn(Path::new("/bin/sh"), &args, &folder.join("log"));
-    process.wait_ready(|| Wire::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"])).is_some());
+    process.wait_ready(|| BlockingConnection::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"])).is_some());
     process
 }
 
@@ -32,23 +31,23 @@ fn fill_disk(process: &Process) {
 }
 
 #[test]
-fn writes_are_refused_reads_go_on_and_nothing_saved_is_lost() {
-    let folder = TempFolder::new("full");
+fn rejects_writes_serves_reads_and_keeps_saved_data() {
+    let folder = TestDir::new("full");
     let port = ports::free_port();
     let mut process = start(folder.path(), port, "everysec");
-    let (mut client, mut other) = (Raw::connect(port, false), Raw::connect(port, false));
+    let (mut client, mut other) = (RawClient::connect(port, false), RawClient::connect(port, false));
     let value = "x".repeat(1_000);
-    // All keys are in one slot, so in one file.
+    // All keys share one slot, and thus one file.
     let mut saved = 0;
     let refused = loop {
         if saved == 100 {
             fill_disk(&process);
         }
-        let written = client.say(&format!("SET {{t}}{saved} {value}"));
+        let written = client.cmd(&format!("SET {{t}}{saved} {value}"));
         if written != "+OK" {
             break written;
         }
-        match client.say("WAITAOF 1 0 0") {
+        match client.cmd("WAITAOF 1 0 0") {
             said if said == SAVED => saved += 1,
             said => break said,
         }
@@ -61,43 +60,43 @@ fn writes_are_refused_reads_go_on_and_nothing_saved_is_lost() {
     );
     assert!(saved > 150, "{saved} keys were saved");
     for line in ["SET {t}more v", "SET elsewhere v", "DEL {t}0", "FLUSHALL", "EXPIRE {t}0 1"] {
-        let said = other.say(line);
+        let said = other.cmd(line);
         assert!(said.starts_with("-MISCONF "), "{line}: {said}");
     }
-    assert!(other.say("WAITAOF 1 0 0").starts_with("-MISCONF "), "nothing is called saved");
-    assert_eq!(client.say("MULTI"), "+OK");
-    assert!(client.say("SET {t}more v").starts_with("-MISCONF "));
-    assert_eq!(client.say("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
+    assert!(other.cmd("WAITAOF 1 0 0").starts_with("-MISCONF "), "nothing is called saved");
+    assert_eq!(client.cmd("MULTI"), "+OK");
+    assert!(client.cmd("SET {t}more v").starts_with("-MISCONF "));
+    assert_eq!(client.cmd("EXEC"), "-EXECABORT Transaction discarded because of previous errors.");
     for number in 0..saved {
-        assert_eq!(other.say(&format!("STRLEN {{t}}{number}")), ":1000");
+        assert_eq!(other.cmd(&format!("STRLEN {{t}}{number}")), ":1000");
     }
-    let info = other.say("INFO persistence");
+    let info = other.cmd("INFO persistence");
     assert!(info.contains("aof_last_write_status:err") && info.contains("aof_last_write_error:"), "{info}");
     assert!(process.is_running());
     process.kill();
     let mut process = start(folder.path(), port, "everysec");
-    let mut client = Raw::connect(port, false);
+    let mut client = RawClient::connect(port, false);
     for number in 0..saved {
-        assert_eq!(client.say(&format!("GET {{t}}{number}")), format!("${value}"));
+        assert_eq!(client.cmd(&format!("GET {{t}}{number}")), format!("${value}"));
     }
-    assert_eq!(client.say("SET {t}more v"), "+OK");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("SET {t}more v"), "+OK");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     assert!(!process.log().contains("panicked"));
     assert!(process.terminate().success());
 }
 
 #[test]
-fn with_appendfsync_always_no_write_is_answered_that_is_not_on_the_disk() {
-    let folder = TempFolder::new("full");
+fn appendfsync_always_acks_only_writes_on_disk() {
+    let folder = TestDir::new("full");
     let port = ports::free_port();
     let mut process = start(folder.path(), port, "always");
-    let (mut client, mut reader) = (Raw::connect(port, false), Raw::connect(port, false));
+    let (mut client, mut reader) = (RawClient::connect(port, false), RawClient::connect(port, false));
     let value = "x".repeat(1_000);
     fill_disk(&process);
     let mut answered = 0;
     loop {
         client.send_line(&format!("SET {{t}}{answered} {value}"));
-        // The write that did not fit is never answered, and its connection ends.
+        // The write that did not fit gets no reply, and its connection is closed.
         match client.try_read() {
             Some(reply) if reply.kind == '+' => answered += 1,
             Some(reply) => break assert!(format!("{reply:?}").starts_with("-MISCONF "), "{reply:?}"),
@@ -106,23 +105,23 @@ fn with_appendfsync_always_no_write_is_answered_that_is_not_on_the_disk() {
         assert!(answered < 2_000, "the disk is never full");
     }
     assert!(answered > 150, "{answered} were answered");
-    assert!(reader.say("SET k v").starts_with("-MISCONF "));
-    assert_eq!(reader.say("STRLEN {t}0"), ":1000");
+    assert!(reader.cmd("SET k v").starts_with("-MISCONF "));
+    assert_eq!(reader.cmd("STRLEN {t}0"), ":1000");
     process.kill();
     let _process = start(folder.path(), port, "always");
-    wait::until("it answers", || Raw::connect(port, false).say("PING") == "+PONG");
-    let size: usize = Raw::connect(port, false).say("DBSIZE")[1..].parse().unwrap();
+    wait::until("it answers", || RawClient::connect(port, false).cmd("PING") == "+PONG");
+    let size: usize = RawClient::connect(port, false).cmd("DBSIZE")[1..].parse().unwrap();
     assert!(size >= answered, "{answered} were answered, {size} are there");
 }
 
 #[test]
-fn a_first_start_on_a_full_disk_leaves_nothing_that_hinders_the_next() {
-    let folder = TempFolder::new("full");
+fn first_start_on_full_disk_does_not_break_next_start() {
+    let folder = TestDir::new("full");
     let mut command = std::process::Command::new("/bin/sh");
-    command.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"]).arg(binary::ours(binary::NODE));
+    command.args(["-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"]).arg(binary::workspace_binary(binary::NODE));
     let ended = command.args(["--port", "0", "--dir"]).arg(folder.path()).output().unwrap();
     assert!(String::from_utf8_lossy(&ended.stderr).contains("File too large"), "{ended:?}");
     let port = ports::free_port();
     let _process = start(folder.path(), port, "always");
-    assert_eq!(Raw::connect(port, false).say("SET k v"), "+OK");
+    assert_eq!(RawClient::connect(port, false).cmd("SET k v"), "+OK");
 }

@@ -3,4 +3,4 @@
 mod broken_disk;
 mod full_disk;
 pub(crate) mod recovery;
-mod several_slots;
+mod multi_slot;

@@ -1,4 +1,4 @@
-//! Recovery: the data after a kill, and the errors for damaged files.
+//! Recovery: data after a kill, and errors for corrupt files.
 
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::testing::{Process, binary, wait};
@@ -11,27 +11,27 @@ use std::thread;
 
 use crate::conformance::templates::{Generator, collections, strings};
 use crate::support::contents::contents;
-use crate::support::load::Stops;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::load::StopGuard;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Number of random commands of each family before a kill.
+/// Number of random commands per family before a kill.
 const COMMANDS: usize = 6_000;
 
 pub(crate) const SAVED: &str = "*[:1, :0]";
 
-fn start() -> Server {
-    Server::start(&["--appendonly", "yes"])
+fn start() -> TestServer {
+    TestServer::start(&["--appendonly", "yes"])
 }
 
-pub(crate) fn kill_and_start(server: &mut Server) -> Raw {
+pub(crate) fn kill_and_start(server: &mut TestServer) -> RawClient {
     server.node.kill();
     server.node.start();
     server.connect()
 }
 
 #[test]
-fn every_kind_of_effect_comes_back_after_a_kill_also_through_a_rewritten_log() {
+fn all_effects_survive_kill_and_log_rewrite() {
     let mut server = start();
     let seed = std::env::var("RECOVERY_SEED").map_or_else(|_| random_u64(), |seed| seed.parse().unwrap());
     println!("RECOVERY_SEED={seed}");
@@ -45,7 +45,7 @@ fn every_kind_of_effect_comes_back_after_a_kill_also_through_a_rewritten_log() {
             |number, words: &[Vec<u8>]| number == COMMANDS / 2 || !words[0].eq_ignore_ascii_case(b"flushall");
         let commands = commands.filter(|(number, words)| wanted(*number, words)).map(|(_, words)| words);
         client.call_all(&commands.collect::<Vec<_>>());
-        // There are only about 15 keys of strings, and the last commands may have removed many of them.
+        // There are only about 15 string keys, and the last commands may have deleted many of them.
         wait::until("there are keys to compare", || {
             let enough = client.call(&["KEYS", "*"]).items.len() > 10;
             if !enough {
@@ -56,12 +56,12 @@ fn every_kind_of_effect_comes_back_after_a_kill_also_through_a_rewritten_log() {
             enough
         });
         if round == 1 {
-            assert_eq!(client.say("BGREWRITEAOF"), "+Background append only file rewriting started");
+            assert_eq!(client.cmd("BGREWRITEAOF"), "+Background append only file rewriting started");
             wait::until("the log is rewritten", || {
                 server.info("persistence", "aof_rewrite_in_progress") == "0"
             });
         }
-        assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+        assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
         let before = contents(&mut client);
         assert!(before.len() > 10, "{} keys", before.len());
         client = kill_and_start(&mut server);
@@ -74,7 +74,7 @@ fn every_kind_of_effect_comes_back_after_a_kill_also_through_a_rewritten_log() {
 }
 
 #[test]
-fn transactions_and_commands_over_several_slots_come_back() {
+fn transactions_and_multi_slot_commands_are_recovered() {
     let mut server = start();
     let mut client = server.connect();
     for line in [
@@ -96,70 +96,70 @@ fn transactions_and_commands_over_several_slots_come_back() {
         "MSETNX new1 x new2 y",
         "DEL c nosuch",
     ] {
-        client.say(line);
+        client.cmd(line);
     }
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let before = contents(&mut client);
     assert_eq!(before.len(), 10);
     let mut client = kill_and_start(&mut server);
     assert_eq!(contents(&mut client), before);
-    assert_eq!(client.say("FLUSHALL"), "+OK");
-    client.say("SET after 1");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("FLUSHALL"), "+OK");
+    client.cmd("SET after 1");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let mut client = kill_and_start(&mut server);
-    assert_eq!(client.say("KEYS *"), "*[$after]");
+    assert_eq!(client.cmd("KEYS *"), "*[$after]");
 }
 
 #[test]
-fn deadlines_hold_over_a_kill() {
+fn expiry_survives_kill() {
     let mut server = start();
     let mut client = server.connect();
-    client.say("SET far v EX 5000");
-    client.say("SET near v PX 400");
-    client.say("RPUSH list x");
-    client.say("PEXPIRE list 400");
-    client.say("SET gone v PX 1");
-    // These two must still live at the next command, also on a busy machine.
-    client.say("SET kept v PX 3000");
-    client.say("PERSIST kept");
-    client.say("SET again v PX 3000");
-    client.say("SET again v2 KEEPTTL");
-    let far = client.say("PEXPIRETIME far");
-    wait::until("it has expired", || client.say("EXISTS gone") == ":0");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    client.cmd("SET far v EX 5000");
+    client.cmd("SET near v PX 400");
+    client.cmd("RPUSH list x");
+    client.cmd("PEXPIRE list 400");
+    client.cmd("SET gone v PX 1");
+    // These two must still exist at the next command, even on a busy machine.
+    client.cmd("SET kept v PX 3000");
+    client.cmd("PERSIST kept");
+    client.cmd("SET again v PX 3000");
+    client.cmd("SET again v2 KEEPTTL");
+    let far = client.cmd("PEXPIRETIME far");
+    wait::until("it has expired", || client.cmd("EXISTS gone") == ":0");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let mut client = kill_and_start(&mut server);
-    assert_eq!(client.say("PEXPIRETIME far"), far);
-    assert_eq!(client.say("TTL kept"), ":-1");
-    wait::until("the others expire", || client.say("EXISTS near list again gone") == ":0");
-    wait::until("and are given back", || client.say("DBSIZE") == ":2");
+    assert_eq!(client.cmd("PEXPIRETIME far"), far);
+    assert_eq!(client.cmd("TTL kept"), ":-1");
+    wait::until("the others expire", || client.cmd("EXISTS near list again gone") == ":0");
+    wait::until("and are given back", || client.cmd("DBSIZE") == ":2");
     let mut client = kill_and_start(&mut server);
-    // No client waited for their removal, so the kill may have come before it was in the log. Then they
-    // expire again.
-    wait::until("they stay away", || client.say("DBSIZE") == ":2");
+    // No client waited for their deletion, so it may not have been logged before the kill. If so, they expire
+    // again.
+    wait::until("they stay away", || client.cmd("DBSIZE") == ":2");
 }
 
 #[test]
-fn with_appendfsync_always_every_answered_write_survives_sigkill() {
-    let mut server = Server::start(&["--appendonly", "yes", "--appendfsync", "always"]);
+fn acked_writes_survive_sigkill_with_appendfsync_always() {
+    let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "always"]);
     let mut answered = [0_u64; 3];
     for _ in 0..4 {
         let killed = AtomicBool::new(false);
         let port = server.node.port();
         thread::scope(|scope| {
-            let stops = Stops(&killed);
+            let stops = StopGuard(&killed);
             let writers: Vec<_> = answered
                 .iter()
                 .enumerate()
                 .map(|(writer, first)| {
                     let (first, killed) = (*first, &killed);
-                    scope.spawn(move || write_until_it_ends(port, writer, first, killed))
+                    scope.spawn(move || write_until_disconnected(port, writer, first, killed))
                 })
                 .collect();
             let mut client = server.connect();
             let enough: u64 = answered.iter().sum::<u64>() + 60;
             wait::until("something is written", || {
                 let count = (0..3)
-                    .map(|writer| client.say(&format!("LLEN {{{writer}}}l"))[1..].parse::<u64>().unwrap());
+                    .map(|writer| client.cmd(&format!("LLEN {{{writer}}}l"))[1..].parse::<u64>().unwrap());
                 count.sum::<u64>() > enough
             });
             server.node.kill();
@@ -171,18 +171,18 @@ fn with_appendfsync_always_every_answered_write_survives_sigkill() {
         server.node.start();
         let mut client = server.connect();
         for (writer, answered) in answered.iter_mut().enumerate() {
-            let len: u64 = client.say(&format!("LLEN {{{writer}}}l"))[1..].parse().unwrap();
-            // The last write may have been logged but not answered.
+            let len: u64 = client.cmd(&format!("LLEN {{{writer}}}l"))[1..].parse().unwrap();
+            // The last write may have been logged but not acknowledged.
             assert!(len == *answered || len == *answered + 1, "{answered} were answered, {len} are there");
             *answered = len;
-            assert_eq!(client.say(&format!("GET {{{writer}}}k")), format!("${}", len - 1));
+            assert_eq!(client.cmd(&format!("GET {{{writer}}}k")), format!("${}", len - 1));
         }
     }
 }
 
-/// Writes numbers one after another until the connection ends. Returns the number of answered writes.
-fn write_until_it_ends(port: u16, writer: usize, first: u64, killed: &AtomicBool) -> u64 {
-    let mut client = Raw::connect(port, false);
+/// Writes consecutive numbers until the connection closes. Returns the number of acknowledged writes.
+fn write_until_disconnected(port: u16, writer: usize, first: u64, killed: &AtomicBool) -> u64 {
+    let mut client = RawClient::connect(port, false);
     for number in first.. {
         if killed.load(Ordering::Acquire) {
             return number;
@@ -204,8 +204,8 @@ fn write_until_it_ends(port: u16, writer: usize, first: u64, killed: &AtomicBool
 }
 
 /// The log file of the range that holds a key.
-pub(crate) fn log_of(server: &Server, key: &str) -> PathBuf {
-    let range = Slot::of_key(key.as_bytes()).range();
+pub(crate) fn log_of(server: &TestServer, key: &str) -> PathBuf {
+    let range = Slot::for_key(key.as_bytes()).range();
     let folder = server.node.dir().join(format!("appendonlydir/range-{range:02}"));
     let logs = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
     logs.filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("log.")))
@@ -213,220 +213,219 @@ pub(crate) fn log_of(server: &Server, key: &str) -> PathBuf {
         .unwrap()
 }
 
-/// Starts the node on its files again, and expects that it ends by itself. Returns its output.
-fn refused(server: &Server) -> String {
-    refused_with(server, &["--appendonly", "yes"])
+/// Restarts the node on its files, expecting it to exit. Returns its output.
+fn startup_error(server: &TestServer) -> String {
+    startup_error_with(server, &["--appendonly", "yes"])
 }
 
-fn refused_with(server: &Server, options: &[&str]) -> String {
+fn startup_error_with(server: &TestServer, options: &[&str]) -> String {
     let dir = server.node.dir();
     let log = dir.join("refused");
     let dir = dir.display().to_string();
     let args = [&["--port", "0", "--bind", "127.0.0.1", "--dir", &dir], options].concat();
-    let mut process = Process::spawn(&binary::ours(binary::NODE), &args, &log);
+    let mut process = Process::spawn(&binary::workspace_binary(binary::NODE), &args, &log);
     assert!(!process.wait().success());
     process.log()
 }
 
-/// A node that was killed after records were written to the log of `{t}` one by one. Its journal could repair
+/// A node that was killed after writing records one by one to the log for `{t}`. Its journal could repair
 /// that log.
-fn with_records() -> (Server, PathBuf) {
-    // The log is not synced before a client waits, and then only the journal is.
-    let mut server = Server::start(&["--appendonly", "yes", "--appendfsync", "no"]);
+fn with_records() -> (TestServer, PathBuf) {
+    // Nothing is synced until a client waits, and then only the journal is.
+    let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no"]);
     let mut client = server.connect();
     let log = log_of(&server, "{t}0");
     for number in 0..20 {
         let value = format!("value-{number}-of-twenty");
-        client.say(&format!("SET {{t}}{number} {value}"));
+        client.cmd(&format!("SET {{t}}{number} {value}"));
         wait::until("it is in the log", || {
             fs::read(&log).unwrap().windows(value.len()).any(|window| window == value.as_bytes())
         });
     }
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     server.node.kill();
     (server, log)
 }
 
-fn place_of(bytes: &[u8], text: &str) -> usize {
+fn offset_of(bytes: &[u8], text: &str) -> usize {
     bytes.windows(text.len()).position(|window| window == text.as_bytes()).unwrap()
 }
 
-/// Starts the node on damaged files of `{t}`, and kills it again. Returns its output.
-fn damaged(server: &mut Server) -> String {
+/// Starts the node with corrupt files for `{t}`, then kills it. Returns its output.
+fn start_corrupted(server: &mut TestServer) -> String {
     server.node.start();
     let mut client = server.connect();
     for refused in ["GET {t}0", "SET {t}0 x", "MGET other {t}0", "DBSIZE", "SCAN 0", "FLUSHALL", "REPLSYNC 1"]
     {
         assert_eq!(
-            client.say(refused),
-            "-DAMAGED The files of the slots 15360-16383 need a repair",
+            client.cmd(refused),
+            "-DAMAGED The files for slots 15360-16383 need repair",
             "{refused}"
         );
     }
-    assert_eq!((client.say("SET other v"), client.say("WAITAOF 1 0 0")), ("+OK".into(), SAVED.into()));
+    assert_eq!((client.cmd("SET other v"), client.cmd("WAITAOF 1 0 0")), ("+OK".into(), SAVED.into()));
     assert_eq!(server.info("persistence", "aof_damaged_slots"), "15360-16383");
     let said = server.node.process().unwrap().log();
     server.node.kill();
     said
 }
 
-/// Runs `check` or `repair` on the files of the node. Returns true if it succeeds, and its output.
-fn offline(task: &str, server: &Server) -> (bool, String) {
-    let ran = Command::new(binary::ours(binary::NODE)).arg(task).arg(server.node.dir()).output().unwrap();
+/// Runs `check` or `repair` on the node's files. Returns whether it succeeded, and its output.
+fn run_offline(task: &str, server: &TestServer) -> (bool, String) {
+    let ran = Command::new(binary::workspace_binary(binary::NODE)).arg(task).arg(server.node.dir()).output().unwrap();
     (ran.status.success(), String::from_utf8(ran.stdout).unwrap())
 }
 
 #[test]
-fn with_damage_in_one_range_the_others_are_served_until_the_repair() {
+fn healthy_ranges_are_served_while_corrupt_one_awaits_repair() {
     let (mut server, log) = with_records();
     let mut bytes = fs::read(&log).unwrap();
-    let (before, at) = (place_of(&bytes, "value-8-of-twenty"), place_of(&bytes, "value-9-of-twenty"));
+    let (before, at) = (offset_of(&bytes, "value-8-of-twenty"), offset_of(&bytes, "value-9-of-twenty"));
     bytes[at] ^= 1;
     fs::write(&log, &bytes).unwrap();
     // The journal has the right bytes.
     server.node.start();
-    assert_eq!(server.connect().say("DBSIZE"), ":20");
+    assert_eq!(server.connect().cmd("DBSIZE"), ":20");
     server.node.kill();
     fs::write(&log, &bytes).unwrap();
     let start = format!("slots 15360-16383: {}: damaged at byte ", log.display());
-    assert!(damaged(&mut server).contains(&start));
-    let (is_sound, said) = offline("check", &server);
+    assert!(start_corrupted(&mut server).contains(&start));
+    let (is_sound, said) = run_offline("check", &server);
     let place: usize = said.strip_prefix(&start).unwrap().split(':').next().unwrap().parse().unwrap();
     assert!(!is_sound && place > before && place <= at, "{said}");
     assert_eq!(fs::read(&log).unwrap(), bytes);
-    let (is_sound, said) = offline("repair", &server);
+    let (is_sound, said) = run_offline("repair", &server);
     assert!(is_sound && said.contains(&format!("Lost: the last {} bytes", bytes.len() - place)), "{said}");
     server.node.start();
-    assert_eq!(server.connect().say("GET {t}8"), "$value-8-of-twenty");
-    assert_eq!(server.connect().say("DBSIZE"), ":10");
+    assert_eq!(server.connect().cmd("GET {t}8"), "$value-8-of-twenty");
+    assert_eq!(server.connect().cmd("DBSIZE"), ":10");
 }
 
-/// Removes the journal. The disk is then as after a power failure, if no client had waited for it.
-fn without_journal(server: &Server) {
+/// Deletes the journal, simulating a power failure when no client had waited for a sync.
+fn remove_journal(server: &TestServer) {
     fs::remove_file(server.node.dir().join("appendonlydir/journal")).unwrap();
 }
 
 #[test]
-fn what_the_power_took_from_a_log_is_in_the_journal() {
+fn journal_restores_log_data_lost_in_power_failure() {
     let none: fn(&[u8]) -> Vec<u8> = |_| Vec::new();
-    let before_the_last = |whole: &[u8]| whole[..place_of(whole, "value-19-of-twenty")].to_vec();
-    let and_zeros = |whole: &[u8]| [&whole[..place_of(whole, "value-9-of-twenty")], &[0; 7]].concat();
+    let before_the_last = |whole: &[u8]| whole[..offset_of(whole, "value-19-of-twenty")].to_vec();
+    let and_zeros = |whole: &[u8]| [&whole[..offset_of(whole, "value-9-of-twenty")], &[0; 7]].concat();
     for left in [none, before_the_last, and_zeros] {
         let (mut server, log) = with_records();
         let whole = fs::read(&log).unwrap();
         fs::write(&log, left(&whole)).unwrap();
         server.node.start();
-        assert_eq!(server.connect().say("DBSIZE"), ":20");
+        assert_eq!(server.connect().cmd("DBSIZE"), ":20");
         assert_eq!(fs::read(&log).unwrap(), whole);
         assert!(!server.node.dir().join("appendonlydir/journal").exists(), "it is in the logs now");
     }
 }
 
 #[test]
-fn a_torn_end_is_cut_off_and_told() {
+fn torn_tail_is_truncated_and_reported() {
     let (mut server, log) = with_records();
-    without_journal(&server);
+    remove_journal(&server);
     let whole = fs::read(&log).unwrap();
-    // Only a part of this record reached the disk.
-    let last = place_of(&whole, "value-19-of-twenty");
+    // Only part of this record reached the disk.
+    let last = offset_of(&whole, "value-19-of-twenty");
     fs::write(&log, &whole[..last + 5]).unwrap();
     server.node.start();
     let said = server.node.process().unwrap().log();
     assert!(said.contains("torn") && said.contains(&log.display().to_string()), "{said}");
     let mut client = server.connect();
-    assert_eq!(client.say("DBSIZE"), ":19");
-    client.say("SET {t}more v");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("DBSIZE"), ":19");
+    client.cmd("SET {t}more v");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let mut client = kill_and_start(&mut server);
-    assert_eq!(client.say("DBSIZE"), ":20");
+    assert_eq!(client.cmd("DBSIZE"), ":20");
 }
 
 #[test]
-fn a_foreign_file_in_the_place_of_a_log_is_refused_and_left_as_it_is() {
+fn foreign_log_file_is_rejected_and_left_untouched() {
     let (mut server, log) = with_records();
-    without_journal(&server);
+    remove_journal(&server);
     let whole = fs::read(&log).unwrap();
     let letter = b"This is fifty-five bytes of a letter to somebody else.\n";
     for foreign in [&letter[..], &[&whole[..], letter].concat()] {
         fs::write(&log, foreign).unwrap();
         let at = foreign.len() - letter.len();
-        let said = damaged(&mut server);
+        let said = start_corrupted(&mut server);
         assert!(said.contains(&format!("{}: damaged at byte {at}: ", log.display())), "{said}");
         assert_eq!(fs::read(&log).unwrap(), foreign);
     }
     fs::write(&log, &whole).unwrap();
     server.node.start();
-    assert_eq!(server.connect().say("DBSIZE"), ":21");
-    // After the start, the node knows the length of its log. So it also notices that an empty file lacks
-    // everything.
+    assert_eq!(server.connect().cmd("DBSIZE"), ":21");
+    // Once started, the node knows its log's length, so it also detects an emptied file.
     server.node.kill();
     fs::write(&log, b"").unwrap();
-    let said = damaged(&mut server);
+    let said = start_corrupted(&mut server);
     assert!(said.contains(&log.display().to_string()) && said.contains("durable up to"), "{said}");
 }
 
 #[test]
-fn a_missing_file_and_a_damaged_manifest_are_told_by_name() {
+fn errors_name_missing_file_and_corrupt_manifest() {
     let (mut server, log) = with_records();
     let whole = fs::read(&log).unwrap();
-    without_journal(&server);
+    remove_journal(&server);
     fs::remove_file(&log).unwrap();
-    assert!(damaged(&mut server).contains(&log.display().to_string()));
+    assert!(start_corrupted(&mut server).contains(&log.display().to_string()));
     fs::write(&log, whole).unwrap();
     let manifest = log.with_file_name("manifest");
     fs::write(&manifest, "rustidocs range manifest 1\nrange 99\n").unwrap();
-    assert!(damaged(&mut server).contains(&manifest.display().to_string()));
-    assert!(offline("repair", &server).1.contains("Nothing is lost."));
+    assert!(start_corrupted(&mut server).contains(&manifest.display().to_string()));
+    assert!(run_offline("repair", &server).1.contains("Nothing is lost."));
     server.node.start();
-    assert_eq!(server.connect().say("DBSIZE"), ":21");
+    assert_eq!(server.connect().cmd("DBSIZE"), ":21");
 }
 
 #[test]
-fn two_processes_do_not_share_a_folder() {
+fn two_processes_cannot_share_directory() {
     let server = start();
-    server.connect().say("SET k v");
-    assert!(refused(&server).contains("in use by another process"));
-    assert_eq!(server.connect().say("GET k"), "$v");
+    server.connect().cmd("SET k v");
+    assert!(startup_error(&server).contains("in use by another process"));
+    assert_eq!(server.connect().cmd("GET k"), "$v");
 }
 
 #[test]
-fn two_processes_are_not_one_node_of_a_cluster() {
+fn two_processes_cannot_run_as_same_cluster_node() {
     for appendonly in ["yes", "no"] {
         let options = ["--cluster-enabled", "yes", "--appendonly", appendonly];
-        let server = Server::start(&options);
+        let server = TestServer::start(&options);
         let nodes_conf = server.node.dir().join("nodes.conf");
-        // This writes all pending changes of the node.
-        assert_eq!(server.connect().say("CLUSTER SAVECONFIG"), "+OK");
+        // Flushes all of the node's pending changes.
+        assert_eq!(server.connect().cmd("CLUSTER SAVECONFIG"), "+OK");
         let before = fs::read(&nodes_conf).unwrap();
-        // The second process gets a free port from a test node. A port that the system chooses might leave no
-        // room for a bus port.
+        // The second process gets a free port from a test node. An OS-assigned port might leave no room for a
+        // bus port.
         let port = server.node.port().to_string();
-        let other = Server::start(&["--cluster-enabled", "no"]);
+        let other = TestServer::start(&["--cluster-enabled", "no"]);
         let free = other.node.port().to_string();
         drop(other);
         assert_ne!(port, free);
-        let said = refused_with(&server, &[&options[..], &["--port", &free]].concat());
+        let said = startup_error_with(&server, &[&options[..], &["--port", &free]].concat());
         assert!(said.contains("nodes.conf is already used by a different cluster node"), "{said}");
         assert_eq!(fs::read(&nodes_conf).unwrap(), before);
-        assert_eq!(server.connect().say("PING"), "+PONG");
+        assert_eq!(server.connect().cmd("PING"), "+PONG");
     }
 }
 
 #[test]
-fn a_torn_end_is_not_cut_off_where_that_is_not_wished() {
+fn torn_tail_is_kept_when_truncation_is_disabled() {
     let (server, log) = with_records();
-    without_journal(&server);
+    remove_journal(&server);
     let whole = fs::read(&log).unwrap();
     let torn = &whole[..whole.len() - 3];
     fs::write(&log, torn).unwrap();
-    let said = refused_with(&server, &["--appendonly", "yes", "--aof-load-truncated", "no"]);
-    assert!(said.contains(&log.display().to_string()) && said.contains("not to be cut"), "{said}");
+    let said = startup_error_with(&server, &["--appendonly", "yes", "--aof-load-truncated", "no"]);
+    assert!(said.contains(&log.display().to_string()) && said.contains("truncation is disabled"), "{said}");
     assert_eq!(fs::read(&log).unwrap(), torn);
 }
 
 #[test]
-fn sigterm_and_shutdown_write_everything_and_end_in_order() {
-    let mut server = Server::start(&["--appendonly", "yes", "--appendfsync", "no", "--pidfile", "node.pid"]);
+fn sigterm_and_shutdown_flush_everything_and_exit_cleanly() {
+    let mut server = TestServer::start(&["--appendonly", "yes", "--appendfsync", "no", "--pidfile", "node.pid"]);
     let pidfile = server.node.dir().join("node.pid");
     for (round, by_command) in [false, true].into_iter().enumerate() {
         assert!(pidfile.exists());
@@ -447,25 +446,25 @@ fn sigterm_and_shutdown_write_everything_and_end_in_order() {
         assert!(log.contains("bye bye...") && !log.contains("panicked"), "{log}");
         assert!(!Path::new(&pidfile).exists());
         server.node.start();
-        assert_eq!(server.connect().say("DBSIZE"), format!(":{}", 2_000 * (round + 1)));
+        assert_eq!(server.connect().cmd("DBSIZE"), format!(":{}", 2_000 * (round + 1)));
     }
 }
 
 #[test]
-fn what_a_waiting_client_was_served_is_gone_after_a_kill_too() {
+fn element_popped_by_blocked_client_stays_gone_after_kill() {
     let mut server = start();
     let (mut client, mut waiting) = (server.connect(), server.connect());
     waiting.send_line("BLPOP l 0");
-    wait::until("it waits", || client.say("INFO clients").contains("blocked_clients:1"));
-    assert_eq!(client.say("RPUSH l a b"), ":2");
+    wait::until("it waits", || client.cmd("INFO clients").contains("blocked_clients:1"));
+    assert_eq!(client.cmd("RPUSH l a b"), ":2");
     assert_eq!(format!("{:?}", waiting.read()), "*[$l, $a]");
     waiting.send_line("BLMOVE other moved LEFT LEFT 0");
-    wait::until("it waits", || client.say("INFO clients").contains("blocked_clients:1"));
-    assert_eq!(client.say("RPUSH other c"), ":1");
+    wait::until("it waits", || client.cmd("INFO clients").contains("blocked_clients:1"));
+    assert_eq!(client.cmd("RPUSH other c"), ":1");
     assert_eq!(format!("{:?}", waiting.read()), "$c");
-    assert_eq!(client.say("WAITAOF 1 0 0"), SAVED);
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), SAVED);
     let mut client = kill_and_start(&mut server);
-    assert_eq!(client.say("LRANGE l 0 -1"), "*[$b]");
-    assert_eq!(client.say("EXISTS other"), ":0");
-    assert_eq!(client.say("LRANGE moved 0 -1"), "*[$c]");
+    assert_eq!(client.cmd("LRANGE l 0 -1"), "*[$b]");
+    assert_eq!(client.cmd("EXISTS other"), ":0");
+    assert_eq!(client.cmd("LRANGE moved 0 -1"), "*[$c]");
 }

@@ -1,17 +1,17 @@
-//! The unmodified ioredis from npm, in cluster mode.
+//! Unmodified ioredis from npm, in cluster mode.
 
 use std::path::Path;
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::npm;
 
 /// Runs a script with the port of a cluster node. Returns its output.
 fn run(script: &str) -> String {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ioredis");
     npm::install(&folder);
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(1).port().to_string();
     let ran = Command::new("node").args([script, &port]).current_dir(&folder).output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
@@ -20,12 +20,12 @@ fn run(script: &str) -> String {
 }
 
 #[test]
-fn it_does_a_round_of_everything() {
+fn passes_smoke_test() {
     let said = run("round.mjs");
     assert!(said.contains("all well"), "{said}");
 }
 
 #[test]
-fn it_misses_no_key_although_it_holds_cursors_as_floats() {
+fn scan_misses_no_keys_despite_float_cursors() {
     assert_eq!(run("scan.mjs"), "found 50000 keys\n");
 }

@@ -1,6 +1,6 @@
 //! Unmodified Redis clients, and migration to and from Redis.
 
-mod following_redis;
+mod replica_of_redis;
 mod from_redis;
 mod ioredis;
 mod rdb_payloads;

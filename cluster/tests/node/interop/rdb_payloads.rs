@@ -2,16 +2,16 @@
 
 use crc::{CRC_64_REDIS, Crc};
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::{TestNode, TestDir};
 
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 use crate::support::redis_data::{
-    EXPIRING_FIELDS, assert_same, everything, fill, has_expiring_fields, is_valkey, run,
+    EXPIRING_FIELDS, assert_same, describe_keys, fill, has_expiring_fields, is_valkey, run,
 };
-use crate::support::server::Server;
+use crate::support::server::TestServer;
 
-/// Values in forms that Debian's redis-server does not write: version, bytes, a request, and its reply. The
-/// versions up to 9 have forms that it reads.
+/// Values in encodings that Debian's redis-server does not write: version, bytes, a request, and its reply.
+/// It can read those up to version 9.
 const FORMS: &str = "
  9 | 0a 1d 1d000000170000000500 00026162 04f8 02fe9c 03c0e803 04f0c0bdf0 ff | LRANGE k 0 -1 | *[$ab, $7, $-100, $1000, $-1000000]
  9 | 0e 01 1b 1b000000100000000200 00d000000080 06e00000000001000000 ff | LRANGE k 0 -1 | *[$-2147483648, $4294967296]
@@ -29,7 +29,7 @@ const FORMS: &str = "
 14 | 19 05d8c32cbb030000 1d 1d0000000600 816102 0101 f405d8c32cbb03000009 816302 0301 0001 ff | HPEXPIRETIME k FIELDS 2 a c | *[:4102444800005, :-1]
 ";
 
-/// Values that are refused: version, bytes, and a part of the error.
+/// Rejected values: version, bytes, and part of the error.
 const REFUSED: &str = "
 15 | 00 0161 | version or checksum
 14 | 1c 00 | cannot hold an array
@@ -54,17 +54,17 @@ fn rows(table: &str) -> impl Iterator<Item = (u16, Vec<u8>, Vec<&str>)> {
     })
 }
 
-fn sealed(version: u16, body: &[u8]) -> Vec<u8> {
+fn with_footer(version: u16, body: &[u8]) -> Vec<u8> {
     let summed = [body, &version.to_le_bytes()].concat();
     [&summed[..], &Crc::<u64>::new(&CRC_64_REDIS).checksum(&summed).to_le_bytes()].concat()
 }
 
-fn restore(client: &mut Raw, key: &[u8], payload: &[u8]) -> String {
+fn restore(client: &mut RawClient, key: &[u8], payload: &[u8]) -> String {
     format!("{:?}", client.call(&[b"RESTORE", key, b"0", payload, b"REPLACE"]))
 }
 
-/// Moves all keys of one server to the server at a port, with MIGRATE.
-fn migrate(from: &mut Raw, port: u16) {
+/// Uses MIGRATE to move all of a server's keys to the server on `port`.
+fn migrate(from: &mut RawClient, port: u16) {
     for database in ["3", "0"] {
         from.call(&["SELECT", database]);
         let keys =
@@ -72,119 +72,119 @@ fn migrate(from: &mut Raw, port: u16) {
         let words =
             ["MIGRATE", "127.0.0.1", &port.to_string(), "", database, "20000", "KEYS"].map(str::to_owned);
         assert_eq!(format!("{:?}", from.call(&words.into_iter().chain(keys).collect::<Vec<_>>())), "+OK");
-        assert_eq!(from.say("DBSIZE"), ":0");
+        assert_eq!(from.cmd("DBSIZE"), ":0");
     }
 }
 
 #[test]
 fn keys_migrate_from_redis_survive_a_kill_and_migrate_back() {
-    let folder = TempFolder::new("payloads");
-    let redis = Node::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
+    let folder = TestDir::new("payloads");
+    let redis = TestNode::redis(folder.path(), &["--list-compress-depth", "1", "--sanitize-dump-payload", "yes"]);
     let (mut server, mut theirs) =
-        (Server::start(&["--appendonly", "yes"]), Raw::connect(redis.port(), false));
+        (TestServer::start(&["--appendonly", "yes"]), RawClient::connect(redis.port(), false));
     fill(&mut theirs);
     run(&mut theirs, "PERSIST short");
-    // MIGRATE sends the time that is left, so a deadline moves a little.
-    let everything = |client: &mut Raw| {
-        let mut all = everything(client);
+    // MIGRATE sends the remaining TTL, so expiry times shift slightly.
+    let everything = |client: &mut RawClient| {
+        let mut all = describe_keys(client);
         assert!(all.remove("0 later").unwrap().contains(":410244"));
         all
     };
     let before = everything(&mut theirs);
     migrate(&mut theirs, server.node.port());
-    assert_eq!(server.connect().say("SAVE"), "+OK");
+    assert_eq!(server.connect().cmd("SAVE"), "+OK");
     server.node.kill();
     server.node.start();
     assert_same(&everything(&mut server.connect()), &before);
     migrate(&mut server.connect(), redis.port());
     assert_same(&everything(&mut theirs), &before);
-    // The other server can also read our listpacks backwards, and add to them.
+    // The other server can also read our listpacks backward and append to them.
     assert_eq!(theirs.call(&["XREVRANGE", "long", "+", "-"]).items.len(), 8);
     run(&mut theirs, "XADD stream 999-1 n 1 | XDEL stream 2-1 | XTRIM stream MAXLEN 10");
 }
 
 #[test]
-fn fields_keep_their_times_or_stay_where_they_are() {
-    let folder = TempFolder::new("payloads");
-    let (redis, server) = (Node::redis(folder.path(), &[]), Server::start(&[]));
-    let (mut ours, mut theirs) = (server.connect(), Raw::connect(redis.port(), false));
+fn fields_keep_their_expiry_or_are_not_migrated() {
+    let folder = TestDir::new("payloads");
+    let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
+    let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
     let source = if has_expiring_fields(&mut theirs) { &mut theirs } else { &mut ours };
     run(source, &format!("HSET hash field7 {} field9 1 stays 1 | {EXPIRING_FIELDS}", "x".repeat(100)));
-    let before = everything(source);
+    let before = describe_keys(source);
     for key in ["few", "hash"] {
         let payload = source.call(&["DUMP", key]).text;
         assert_eq!(restore(&mut server.connect(), key.as_bytes(), &payload), "+OK");
     }
-    assert_same(&everything(&mut ours), &before);
-    theirs.say("FLUSHALL");
-    let said = ours.say(&format!("MIGRATE 127.0.0.1 {} few 0 20000", redis.port()));
+    assert_same(&describe_keys(&mut ours), &before);
+    theirs.cmd("FLUSHALL");
+    let said = ours.cmd(&format!("MIGRATE 127.0.0.1 {} few 0 20000", redis.port()));
     if is_valkey() {
-        assert_eq!((&*said, &everything(&mut theirs)["0 few"]), ("+OK", &before["0 few"]));
+        assert_eq!((&*said, &describe_keys(&mut theirs)["0 few"]), ("+OK", &before["0 few"]));
     } else {
         assert!(said.contains("payload version"), "{said}");
-        assert_same(&everything(&mut ours), &before);
+        assert_same(&describe_keys(&mut ours), &before);
     }
 }
 
 #[test]
-fn a_stream_without_a_common_form_is_read_from_all_and_written_for_valkey() {
-    let folder = TempFolder::new("payloads");
-    let (redis, server) = (Node::redis(folder.path(), &[]), Server::start(&[]));
-    let (mut ours, mut theirs) = (server.connect(), Raw::connect(redis.port(), false));
+fn nonportable_stream_is_read_from_all_and_written_for_valkey() {
+    let folder = TestDir::new("payloads");
+    let (redis, server) = (TestNode::redis(folder.path(), &[]), TestServer::start(&[]));
+    let (mut ours, mut theirs) = (server.connect(), RawClient::connect(redis.port(), false));
     run(&mut theirs, &format!("XADD odd 1-1 f {} g 1", "y".repeat(16_378)));
-    let before = everything(&mut theirs);
+    let before = describe_keys(&mut theirs);
     assert_eq!(restore(&mut ours, b"odd", &theirs.call(&["DUMP", "odd"]).text), "+OK");
-    assert_same(&everything(&mut ours), &before);
+    assert_same(&describe_keys(&mut ours), &before);
     let said = restore(&mut theirs, b"odd", &ours.call(&["DUMP", "odd"]).text);
     assert!(said.contains(if is_valkey() { "+OK" } else { "payload version" }), "{said}");
-    assert_same(&everything(&mut theirs), &before);
+    assert_same(&describe_keys(&mut theirs), &before);
 }
 
 #[test]
-fn older_and_newer_forms_are_read_and_others_are_refused_in_words() {
-    let folder = TempFolder::new("payloads");
+fn reads_older_and_newer_encodings_and_clearly_rejects_others() {
+    let folder = TestDir::new("payloads");
     let (redis, server) =
-        (Node::redis(folder.path(), &["--sanitize-dump-payload", "yes"]), Server::start(&[]));
-    let mut clients = [server.connect(), Raw::connect(redis.port(), false)];
+        (TestNode::redis(folder.path(), &["--sanitize-dump-payload", "yes"]), TestServer::start(&[]));
+    let mut clients = [server.connect(), RawClient::connect(redis.port(), false)];
     for (version, body, columns) in rows(FORMS) {
         for client in &mut clients[..if version <= 10 { 2 } else { 1 }] {
-            assert_eq!(restore(client, b"k", &sealed(version, &body)), "+OK", "{columns:?}");
-            assert_eq!(client.say(columns[0]), columns[1]);
+            assert_eq!(restore(client, b"k", &with_footer(version, &body)), "+OK", "{columns:?}");
+            assert_eq!(client.cmd(columns[0]), columns[1]);
         }
     }
     for (version, body, columns) in rows(REFUSED) {
-        let said = restore(&mut clients[0], b"k", &sealed(version, &body));
+        let said = restore(&mut clients[0], b"k", &with_footer(version, &body));
         assert!(said.starts_with("-ERR") && said.contains(columns[0]), "{columns:?}: {said}");
     }
 }
 
 #[test]
-fn the_format_of_the_log_is_read_and_never_taken_for_the_other_one() {
+fn log_format_is_read_and_never_mistaken_for_rdb() {
     let own = |body: &[u8]| [body, &shared::slot::crc16(body).to_le_bytes()].concat();
-    let mut server = Server::start(&["--appendonly", "yes"]);
+    let mut server = TestServer::start(&["--appendonly", "yes"]);
     let mut client = server.connect();
     assert_eq!(
-        (restore(&mut client, b"old", &own(b"\0text")), client.say("GET old")),
+        (restore(&mut client, b"old", &own(b"\0text")), client.cmd("GET old")),
         ("+OK".into(), "$text".into())
     );
-    // This is a payload with a wrong CRC-64, whose last bytes happen to be the right CRC-16.
-    let payload = sealed(10, b"\0\x01a");
+    // A payload with a bad CRC-64 whose last bytes happen to be a valid CRC-16.
+    let payload = with_footer(10, b"\0\x01a");
     assert!(restore(&mut client, b"k", &own(&payload[..payload.len() - 2])).contains("checksum"));
-    // In the log, this list has the version of a payload in the right place.
+    // In log format, this list has a payload version at the expected offset.
     client.call(&[&b"RPUSH"[..], b"k", b"x\x0a\x00123456"]);
     run(&mut client, "RENAME k moved | SAVE");
-    let before = everything(&mut client);
+    let before = describe_keys(&mut client);
     server.node.kill();
     server.node.start();
-    assert_same(&everything(&mut server.connect()), &before);
+    assert_same(&describe_keys(&mut server.connect()), &before);
 }
 
-/// The body of the fuzz target `rdb`.
+/// The body of the `rdb` fuzz target.
 #[test]
-fn changed_payloads_are_refused_or_give_values_that_come_back() {
-    let folder = TempFolder::new("payloads");
-    let redis = Node::redis(folder.path(), &[]);
-    let mut theirs = Raw::connect(redis.port(), false);
+fn mutated_payloads_are_rejected_or_round_trip() {
+    let folder = TestDir::new("payloads");
+    let redis = TestNode::redis(folder.path(), &[]);
+    let mut theirs = RawClient::connect(redis.port(), false);
     fill(&mut theirs);
     let keys = theirs.call(&["KEYS", "*"]).items;
     let dumps =
@@ -202,12 +202,12 @@ fn changed_payloads_are_refused_or_give_values_that_come_back() {
             match below(5) {
                 0 => body.insert(at, below(256) as u8),
                 1 => body[at] = [0, 0x7f, 0x80, 0x81, 0xc3, 0xf4, 0xff][below(7)],
-                // With a key after its type, a value is a record of a snapshot.
+                // Inserting a key after the type turns a value into a snapshot record.
                 2 => body.insert(1, 0),
                 _ => body[at] ^= 1 << below(8),
             }
         }
-        accepted += cluster::rdb::laws::any_bytes(&body);
+        accepted += cluster::rdb::invariants::check_input(&body);
     }
     assert!(accepted > 500, "{accepted}");
 }

@@ -1,10 +1,10 @@
-//! The unmodified redis-cli of the Debian package.
+//! Unmodified redis-cli from Debian.
 
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::folder::TempFolder;
-use rustidocs_runtime::testing::node::{Node, Program};
+use rustidocs_runtime::testing::test_dir::TestDir;
+use rustidocs_runtime::testing::node::{TestNode, ServerBinary};
 use rustidocs_runtime::testing::{binary, wait};
 
 /// Runs redis-cli, which must succeed. Returns its output.
@@ -16,11 +16,11 @@ fn redis_cli(args: &[&str]) -> String {
 }
 
 #[test]
-fn it_creates_checks_and_asks_a_cluster() {
-    let folder = TempFolder::new("redis-cli");
+fn creates_checks_and_queries_cluster() {
+    let folder = TestDir::new("redis-cli");
     let options = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
-    let nodes: Vec<Node> = (0..3).map(|_| Node::start_in(Program::Ours, folder.path(), &options)).collect();
-    let addresses: Vec<String> = nodes.iter().map(Node::address).collect();
+    let nodes: Vec<TestNode> = (0..3).map(|_| TestNode::start_in(ServerBinary::Ours, folder.path(), &options)).collect();
+    let addresses: Vec<String> = nodes.iter().map(TestNode::address).collect();
     let [a, b, c] = [&*addresses[0], &*addresses[1], &*addresses[2]];
     let created = redis_cli(&["--cluster", "create", a, b, c, "--cluster-yes"]);
     assert!(created.contains("[OK] All 16384 slots covered."), "{created}");
@@ -39,8 +39,8 @@ fn it_creates_checks_and_asks_a_cluster() {
 }
 
 #[test]
-fn with_c_it_follows_to_the_owner() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+fn follows_redirects_with_c_flag() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     for key in ["foo", "bar", "hello", "doc:{notes}"] {
         for node in cluster.nodes() {
             let port = node.port().to_string();
@@ -51,7 +51,7 @@ fn with_c_it_follows_to_the_owner() {
 }
 
 #[test]
-fn without_c_it_finds_every_key_where_nodes_forward() {
+fn finds_every_key_through_proxy_without_c_flag() {
     let cluster = crate::clustering::proxy::with_replicas();
     for index in [0, 1, 5] {
         let port = cluster.node(index).port().to_string();

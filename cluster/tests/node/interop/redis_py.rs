@@ -1,9 +1,9 @@
-//! The unmodified redis-py of the Debian package, in cluster mode and, through `cluster-proxy`, without it.
+//! Unmodified redis-py from Debian, in cluster mode and, through `cluster-proxy`, without it.
 
 use std::process::Command;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 
 const ROUND: &str = r#"
 import sys
@@ -39,8 +39,8 @@ print("all well")
 "#;
 
 #[test]
-fn it_does_a_round_of_everything() {
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &[]);
+fn passes_smoke_test() {
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &[]);
     let port = cluster.node(1).port().to_string();
     let ran = Command::new("/usr/bin/python3").args(["-c", ROUND, &port]).output().unwrap();
     let said = String::from_utf8_lossy(&ran.stdout).into_owned() + &String::from_utf8_lossy(&ran.stderr);
@@ -86,7 +86,7 @@ print("all well")
 "#;
 
 #[test]
-fn without_cluster_mode_it_does_a_round_of_everything() {
+fn passes_smoke_test_without_cluster_mode() {
     let cluster = crate::clustering::proxy::with_replicas();
     for (first, other) in [(0, 1), (3, 2)] {
         let ports = [first, other].map(|index: usize| cluster.node(index).port().to_string());

@@ -1,23 +1,23 @@
-//! Settings: given at the start, read, changed, and written back to the file.
+//! Settings: passed at startup, read, changed, and written back to the file.
 
-use rustidocs_runtime::testing::{TempFolder, binary, ports};
+use rustidocs_runtime::testing::{TestDir, binary, ports};
 use std::fs;
 use std::process::{Command, Output};
 
-use crate::conformance::scripts::alike;
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Runs a node that does not start. Returns its output and exit code.
-fn ended(options: &[&str]) -> Output {
-    let folder = TempFolder::new("refused");
-    let mut command = Command::new(binary::ours(binary::NODE));
+/// Runs a node that exits without starting. Returns its output and exit code.
+fn run_to_exit(options: &[&str]) -> Output {
+    let folder = TestDir::new("refused");
+    let mut command = Command::new(binary::workspace_binary(binary::NODE));
     command.args(["--port", "0", "--dir"]).arg(folder.path()).args(options);
     command.output().expect("a program that ends")
 }
 
-/// Names and values, as CONFIG GET answers them in RESP2.
-fn get(client: &mut Raw, patterns: &[&str]) -> Vec<(String, String)> {
+/// Names and values, as returned by CONFIG GET in RESP2.
+fn get(client: &mut RawClient, patterns: &[&str]) -> Vec<(String, String)> {
     let reply = client.call(&[&["CONFIG", "GET"], patterns].concat());
     let texts: Vec<_> =
         reply.items.iter().map(|item| String::from_utf8_lossy(&item.text).into_owned()).collect();
@@ -25,8 +25,8 @@ fn get(client: &mut Raw, patterns: &[&str]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn settings_are_asked_and_changed_as_in_redis() {
-    alike(
+fn config_get_and_set_match_redis() {
+    assert_matches_redis(
         &["--maxmemory", "100mb", "--timeout", "7", "--slave-priority", "9", "--appendfsync", "no"],
         "a CONFIG GET maxmemory
          a CONFIG GET MAXMEMORY
@@ -67,8 +67,8 @@ fn settings_are_asked_and_changed_as_in_redis() {
 }
 
 #[test]
-fn what_cannot_change_while_it_runs_is_refused_by_name() {
-    let server = Server::start(&[]);
+fn changing_immutable_setting_is_rejected_by_name() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     for name in
         ["appendonly", "dir", "port", "bind", "io-threads", "cluster-enabled", "appenddirname", "logfile"]
@@ -76,55 +76,55 @@ fn what_cannot_change_while_it_runs_is_refused_by_name() {
         let refused = format!(
             "-ERR CONFIG SET failed (possibly related to argument '{name}') - can't set immutable config"
         );
-        assert_eq!(client.say(&format!("CONFIG SET {name} yes")), refused);
+        assert_eq!(client.cmd(&format!("CONFIG SET {name} yes")), refused);
     }
     assert_eq!(get(&mut client, &["appendonly"]), [("appendonly".to_owned(), "no".to_owned())]);
 }
 
 #[test]
-fn what_was_told_to_a_node_without_settings_is_there_after_sigkill() {
-    let folder = TempFolder::new("defaults");
-    let mut node = rustidocs_runtime::testing::Node::start_in(
-        rustidocs_runtime::testing::node::Program::Ours,
+fn writes_survive_sigkill_with_default_settings() {
+    let folder = TestDir::new("defaults");
+    let mut node = rustidocs_runtime::testing::TestNode::start_in(
+        rustidocs_runtime::testing::node::ServerBinary::Ours,
         folder.path(),
         &[],
     );
-    let mut client = Raw::connect(node.port(), false);
-    assert_eq!(client.say("SET k kept"), "+OK");
-    assert_eq!(client.say("WAITAOF 1 0 0"), "*[:1, :0]");
+    let mut client = RawClient::connect(node.port(), false);
+    assert_eq!(client.cmd("SET k kept"), "+OK");
+    assert_eq!(client.cmd("WAITAOF 1 0 0"), "*[:1, :0]");
     node.kill();
     node.start();
-    assert_eq!(Raw::connect(node.port(), false).say("GET k"), "$kept");
+    assert_eq!(RawClient::connect(node.port(), false).cmd("GET k"), "$kept");
 }
 
 #[test]
-fn a_node_that_keeps_nothing_says_so_to_who_wants_it_saved() {
-    let server = Server::start(&["--appendonly", "no"]);
+fn node_without_persistence_reports_that_it_cannot_save() {
+    let server = TestServer::start(&["--appendonly", "no"]);
     let mut client = server.connect();
-    client.say("SET k v");
+    client.cmd("SET k v");
     for line in ["SAVE", "BGSAVE", "BGREWRITEAOF", "LASTSAVE", "SHUTDOWN SAVE"] {
-        assert_eq!(client.say(line), "-ERR nothing is kept on disk: appendonly is no", "{line}");
+        assert_eq!(client.cmd(line), "-ERR persistence is disabled: appendonly is no", "{line}");
     }
-    let info = client.say("INFO persistence");
+    let info = client.cmd("INFO persistence");
     assert!(info.contains("aof_rewrite_in_progress:0") && !info.contains("last_save"), "{info}");
 }
 
 #[test]
-fn every_name_of_redis_is_taken_and_answered() {
-    let folder = TempFolder::new("names");
-    let redis = rustidocs_runtime::testing::Node::redis(folder.path(), &[]);
+fn every_redis_setting_is_accepted_and_readable() {
+    let folder = TestDir::new("names");
+    let redis = rustidocs_runtime::testing::TestNode::redis(folder.path(), &[]);
     let mut names: Vec<_> =
-        get(&mut Raw::connect(redis.port(), false), &["*"]).into_iter().map(|(name, _)| name).collect();
+        get(&mut RawClient::connect(redis.port(), false), &["*"]).into_iter().map(|(name, _)| name).collect();
     names.sort();
     assert!(names.len() > 150);
-    let server = Server::start(&[]);
+    let server = TestServer::start(&[]);
     let all = get(&mut server.connect(), &["*"]);
     let missing: Vec<_> = names.iter().filter(|name| !all.iter().any(|(ours, _)| ours == *name)).collect();
     assert!(missing.is_empty(), "{missing:?}");
 }
 
 #[test]
-fn a_wrong_start_is_refused_with_the_place_and_the_reason() {
+fn invalid_config_fails_startup_with_location_and_reason() {
     for (options, said) in [
         (&["--nosuch", "1"][..], ">>> 'nosuch \"1\"': Bad directive or wrong number of arguments"),
         (&["--maxmemory", "lots"], ">>> 'maxmemory \"lots\"': argument must be a memory value"),
@@ -133,26 +133,26 @@ fn a_wrong_start_is_refused_with_the_place_and_the_reason() {
         (&["--maxclients", "1", "2"], "Bad directive or wrong number of arguments"),
         (&["--loadmodule", "json.so"], ">>> 'loadmodule \"json.so\"': this server cannot load modules"),
         (&["--tls-port", "6380"], "'tls-cert-file': TLS needs a certificate and its key"),
-        (&["--tls-cert-file", "a.crt"], "'tls-key-file': tls-cert-file needs its key"),
+        (&["--tls-cert-file", "a.crt"], "'tls-key-file': tls-cert-file requires a matching key"),
         (&["--cluster-enabled", "yes", "--tls-cluster", "yes"], "'tls-cert-file': TLS needs a certificate"),
         (&["--tls-replication", "yes"], "'tls-cert-file': TLS needs a certificate"),
         (&["--tls-protocols", "SSLv3"], "'tls-protocols': SSLv3 is not spoken here"),
-        (&["--save", "60", "1", "--appendonly", "no"], "'save': there are no snapshots"),
+        (&["--save", "60", "1", "--appendonly", "no"], "'save': snapshots are not supported"),
         (&["--bind", "203.0.113.1"], "Could not create server TCP listening socket 203.0.113.1:"),
     ] {
-        let output = ended(options);
+        let output = run_to_exit(options);
         let text = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(!output.status.success() && text.contains(said), "{options:?}: {text}");
         assert!(!text.contains("panicked"), "{text}");
     }
-    let folder = TempFolder::new("file");
+    let folder = TestDir::new("file");
     let file = folder.path().join("node.conf");
     fs::write(&file, "port 0\n# a comment\nmaxmemory 1x\n").unwrap();
-    let output = Command::new(binary::ours(binary::NODE)).arg(&file).output().unwrap();
+    let output = Command::new(binary::workspace_binary(binary::NODE)).arg(&file).output().unwrap();
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && text.contains("node.conf:3: >>> 'maxmemory \"1x\"'"), "{text}");
     let output =
-        Command::new(binary::ours(binary::NODE)).arg(folder.path().join("none.conf")).output().unwrap();
+        Command::new(binary::workspace_binary(binary::NODE)).arg(folder.path().join("none.conf")).output().unwrap();
     assert!(String::from_utf8_lossy(&output.stderr).contains("can't open config file"));
 }
 
@@ -164,15 +164,15 @@ fn help_and_version_are_printed() {
         (&["rebalance", "--help"], "usage: rustidocs-node rebalance"),
         (&["--version"], "rustidocs-node "),
     ] {
-        let output = Command::new(binary::ours(binary::NODE)).args(words).output().unwrap();
+        let output = Command::new(binary::workspace_binary(binary::NODE)).args(words).output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(output.status.success() && text.starts_with(begin) && output.stderr.is_empty(), "{text}");
     }
 }
 
 #[test]
-fn rewrite_brings_the_file_up_to_date_and_the_next_start_reads_it() {
-    let folder = TempFolder::new("rewrite");
+fn rewrite_updates_file_for_next_start() {
+    let folder = TestDir::new("rewrite");
     let file = folder.path().join("node.conf");
     let port = ports::free_port();
     let dir = folder.path().display();
@@ -180,14 +180,14 @@ fn rewrite_brings_the_file_up_to_date_and_the_next_start_reads_it() {
     let start = || {
         let log = folder.path().join("log");
         let mut process =
-            rustidocs_runtime::testing::Process::spawn(&binary::ours(binary::NODE), &[&file], &log);
-        process.wait_ready(|| rustidocs_runtime::testing::Wire::try_connect(port).is_some());
+            rustidocs_runtime::testing::Process::spawn(&binary::workspace_binary(binary::NODE), &[&file], &log);
+        process.wait_ready(|| rustidocs_runtime::testing::BlockingConnection::try_connect(port).is_some());
         process
     };
     let mut process = start();
-    let mut client = Raw::connect(port, false);
-    assert_eq!(client.say("CONFIG SET timeout 0 maxmemory 64mb requirepass a\"b"), "+OK");
-    assert_eq!(client.say("CONFIG REWRITE"), "+OK");
+    let mut client = RawClient::connect(port, false);
+    assert_eq!(client.cmd("CONFIG SET timeout 0 maxmemory 64mb requirepass a\"b"), "+OK");
+    assert_eq!(client.cmd("CONFIG REWRITE"), "+OK");
     let text = fs::read_to_string(&file).unwrap();
     assert!(
         text.starts_with(&format!("# ours\nport {port}\ndir \"{dir}\"\n\nmaxclients 100\ntimeout 0\n")),
@@ -196,8 +196,8 @@ fn rewrite_brings_the_file_up_to_date_and_the_next_start_reads_it() {
     assert!(text.contains("\nmaxmemory 67108864\n") && text.contains("\nrequirepass \"a\\\"b\"\n"), "{text}");
     assert!(process.terminate().success());
     let _process = start();
-    let mut client = Raw::connect(port, false);
-    assert_eq!(client.say("PING"), "-NOAUTH Authentication required.");
-    assert_eq!(client.say("AUTH a\"b"), "+OK");
+    let mut client = RawClient::connect(port, false);
+    assert_eq!(client.cmd("PING"), "-NOAUTH Authentication required.");
+    assert_eq!(client.cmd("AUTH a\"b"), "+OK");
     assert_eq!(get(&mut client, &["maxmemory"])[0].1, "67108864");
 }

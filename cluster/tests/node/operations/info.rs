@@ -1,22 +1,22 @@
-//! The fields of INFO that tools draw: each follows what it measures.
+//! The INFO fields that monitoring tools graph: each tracks what it measures.
 
 use rustidocs_runtime::testing::wait;
 
-use crate::replication::{in_sync, primary, replica_of, rewrite};
-use crate::support::server::Server;
+use crate::replication::{wait_in_sync, primary, replica_of, rewrite};
+use crate::support::server::TestServer;
 
 #[test]
-fn traffic_is_counted_to_the_byte_also_after_its_client_has_left() {
-    let server = Server::start(&["--availability-zone", "north"]);
+fn traffic_is_counted_exactly_even_after_disconnect() {
+    let server = TestServer::start(&["--availability-zone", "north"]);
     assert_eq!(server.info("server", "availability_zone"), "north");
     let mut client = server.connect();
-    wait::until("the test's own are gone", || client.say("INFO clients").contains("connected_clients:1\\r"));
-    client.say("CONFIG RESETSTAT");
+    wait::until("the test's own are gone", || client.cmd("INFO clients").contains("connected_clients:1\\r"));
+    client.cmd("CONFIG RESETSTAT");
     let mut other = server.connect();
     other.send_bytes(b"PING\r\nQUIT\r\n");
     while other.try_read().is_some() {}
-    let stats = client.say("INFO stats");
-    // The reset itself ends after it has reset, with `+OK`.
+    let stats = client.cmd("INFO stats");
+    // The reset command itself completes after the reset, with `+OK`.
     for field in ["total_commands_processed:3", "total_net_input_bytes:37", "total_net_output_bytes:17"] {
         assert!(stats.contains(&format!("{field}\\r")), "{field} in {stats}");
     }
@@ -24,23 +24,23 @@ fn traffic_is_counted_to_the_byte_also_after_its_client_has_left() {
 }
 
 #[test]
-fn memory_has_a_peak_and_counts_the_buffers_of_clients() {
-    let server = Server::start(&[]);
+fn memory_tracks_peak_and_includes_client_buffers() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     let value = "v".repeat(100_000);
     client.call_all(&[&["WATCH", "a", "b"][..], &["MULTI"], &["SET", "k", &value]]);
     assert!(server.number("memory", "mem_clients_normal") > 100_000);
     assert_eq!(["watching_clients", "total_watched_keys"].map(|it| server.number("clients", it)), [1, 2]);
-    client.say("EXEC");
+    client.cmd("EXEC");
     assert!(server.number("memory", "used_memory_dataset") > 100_000);
-    client.say("DEL k");
+    client.cmd("DEL k");
     assert!(server.number("memory", "used_memory") < 1_000);
     assert!(server.number("memory", "used_memory_peak") > 100_000);
 }
 
 #[test]
-fn a_pause_shows_and_keeps_expired_keys() {
-    let server = Server::start(&[]);
+fn pause_is_reported_and_retains_expired_keys() {
+    let server = TestServer::start(&[]);
     let (mut client, mut writer) = (server.connect(), server.connect());
     client.call_all(&[
         &["MULTI"][..],
@@ -50,29 +50,29 @@ fn a_pause_shows_and_keeps_expired_keys() {
     ]);
     writer.send_line("SET other v");
     wait::until("it waits", || server.number("clients", "blocked_clients") == 1);
-    wait::until("the key is hidden", || client.say("GET k") == "$null");
+    wait::until("the key is hidden", || client.cmd("GET k") == "$null");
     assert_eq!(server.info("clients", "paused_actions"), "write");
     assert_eq!(server.number("stats", "expired_keys"), 0);
-    client.say("CLIENT UNPAUSE");
+    client.cmd("CLIENT UNPAUSE");
     assert_eq!(writer.read().text, b"OK");
     wait::until("the key is removed", || server.number("stats", "expired_keys") == 1);
 }
 
 #[test]
-fn replication_counts_its_syncs_and_bytes_and_its_link_is_no_ordinary_client() {
+fn replication_syncs_bytes_and_link_are_counted_separately() {
     let primary = primary();
     let mut client = primary.connect();
-    client.say("SET k v");
+    client.cmd("SET k v");
     rewrite(&primary);
     assert!(primary.number("persistence", "aof_rewrites") > 0);
     let replica = replica_of(&primary);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     client.call(&["SET", "k", &"v".repeat(10_000)]);
-    in_sync(&primary, &replica);
+    wait_in_sync(&primary, &replica);
     assert_eq!(primary.number("stats", "sync_full") + primary.number("stats", "sync_partial_ok"), 1);
     assert!(primary.number("stats", "total_net_repl_output_bytes") > 10_000);
     assert!(replica.number("stats", "total_net_repl_input_bytes") > 10_000);
     assert_ne!(primary.info("server", "run_id"), replica.info("server", "run_id"));
-    assert!(client.say("CLIENT LIST TYPE replica").contains(" flags=S "));
-    assert!(!client.say("CLIENT LIST TYPE normal").contains(" flags=S "));
+    assert!(client.cmd("CLIENT LIST TYPE replica").contains(" flags=S "));
+    assert!(!client.cmd("CLIENT LIST TYPE normal").contains(" flags=S "));
 }

@@ -1,16 +1,16 @@
 //! LATENCY, INFO latencystats and COMMANDLOG.
 
-use crate::conformance::scripts::alike;
-use crate::support::raw::Frame;
-use crate::support::server::Server;
+use crate::conformance::scripts::assert_matches_redis;
+use crate::support::raw::RawFrame;
+use crate::support::server::TestServer;
 
-fn number(frame: &Frame) -> u64 {
+fn number(frame: &RawFrame) -> u64 {
     String::from_utf8_lossy(&frame.text).parse().unwrap()
 }
 
 #[test]
-fn replies_without_samples_are_those_of_redis() {
-    alike(
+fn replies_without_samples_match_redis() {
+    assert_matches_redis(
         &[],
         "a LATENCY LATEST
          a LATENCY HISTORY command
@@ -26,14 +26,14 @@ fn replies_without_samples_are_those_of_redis() {
 }
 
 #[test]
-fn each_call_is_in_the_histogram_of_its_command_or_subcommand() {
-    let server = Server::start(&[]);
+fn histograms_record_each_command_and_subcommand_call() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     client.call_all(&[["SET", "k", "v"]; 100]);
     client.call_all(&[&["MULTI"][..], &["SET", "k", "v"], &["CLIENT", "ID"], &["EXEC"]]);
-    client.say("CONFIG SET latency-tracking no");
-    client.say("SET k v");
-    client.say("CONFIG SET latency-tracking yes");
+    client.cmd("CONFIG SET latency-tracking no");
+    client.cmd("SET k v");
+    client.cmd("CONFIG SET latency-tracking yes");
     let histograms = client.call(&["LATENCY", "HISTOGRAM", "SET", "client"]).items;
     assert_eq!(format!("{:?} {:?} {}", histograms[0], histograms[2], histograms.len()), "$set $client|id 4");
     let (calls, buckets) = (&histograms[1].items[1], &histograms[1].items[3].items);
@@ -48,54 +48,54 @@ fn each_call_is_in_the_histogram_of_its_command_or_subcommand() {
         0.0 < least && least <= most && most < number(&buckets[buckets.len() - 2]) as f64 + 1.0,
         "{line}"
     );
-    client.say("CONFIG RESETSTAT");
-    assert_eq!(client.say("LATENCY HISTOGRAM set"), "*[]");
+    client.cmd("CONFIG RESETSTAT");
+    assert_eq!(client.cmd("LATENCY HISTOGRAM set"), "*[]");
 }
 
 #[test]
-fn the_latency_monitor_keeps_spikes_until_they_are_reset() {
-    let server = Server::start(&[]);
+fn latency_monitor_keeps_spikes_until_reset() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     let text = "ab".repeat(700);
     client.call(&["MSET", "a", &text, "b", &text]);
-    client.say("LCS a b LEN");
-    assert_eq!(client.say("LATENCY LATEST"), "*[]", "it is off");
-    client.say("CONFIG SET latency-monitor-threshold 1");
-    client.say("LCS a b LEN");
-    client.say("CONFIG SET latency-monitor-threshold 0");
+    client.cmd("LCS a b LEN");
+    assert_eq!(client.cmd("LATENCY LATEST"), "*[]", "it is off");
+    client.cmd("CONFIG SET latency-monitor-threshold 1");
+    client.cmd("LCS a b LEN");
+    client.cmd("CONFIG SET latency-monitor-threshold 0");
     let spikes = client.call(&["LATENCY", "HISTORY", "command"]).items;
     assert!(number(&spikes[0].items[1]) >= 1);
-    assert!(client.say("LATENCY LATEST").starts_with("*[*[$command, :"));
-    assert!(client.say("LATENCY GRAPH command").contains("##"));
-    assert!(client.say("LATENCY DOCTOR").contains("SLOWLOG GET"));
-    assert_eq!([client.say("LATENCY RESET nosuch"), client.say("LATENCY RESET command")], [":0", ":1"]);
-    assert_eq!(client.say("LATENCY HISTORY command"), "*[]");
+    assert!(client.cmd("LATENCY LATEST").starts_with("*[*[$command, :"));
+    assert!(client.cmd("LATENCY GRAPH command").contains("##"));
+    assert!(client.cmd("LATENCY DOCTOR").contains("SLOWLOG GET"));
+    assert_eq!([client.cmd("LATENCY RESET nosuch"), client.cmd("LATENCY RESET command")], [":0", ":1"]);
+    assert_eq!(client.cmd("LATENCY HISTORY command"), "*[]");
 }
 
 #[test]
-fn large_requests_and_replies_have_logs_of_their_own() {
+fn large_requests_and_replies_have_separate_logs() {
     let server =
-        Server::start(&["--commandlog-request-larger-than", "200", "--commandlog-reply-larger-than", "200"]);
+        TestServer::start(&["--commandlog-request-larger-than", "200", "--commandlog-reply-larger-than", "200"]);
     let mut client = server.connect();
-    client.say("CONFIG SET commandlog-large-request-max-len 1 commandlog-large-reply-max-len 2");
+    client.cmd("CONFIG SET commandlog-large-request-max-len 1 commandlog-large-reply-max-len 2");
     let value = "v".repeat(300);
     // They are in the middle of runs of short commands.
     client.call_all(&[["SET", "a", &value], ["SET", "b", &value], ["SET", "c", "v"]]);
     client.call_all(&[["GET", "c"], ["GET", "a"], ["GET", "c"]]);
     let [requests, replies] = ["large-request", "large-reply"].map(|log| {
         let entries = client.call(&["COMMANDLOG", "GET", "-1", log]).items;
-        let shown = |entry: &Frame| format!("{:?} {:?}", entry.items[2], entry.items[3].items[1]);
+        let shown = |entry: &RawFrame| format!("{:?} {:?}", entry.items[2], entry.items[3].items[1]);
         entries.iter().map(shown).collect::<Vec<_>>()
     });
     assert_eq!((requests, &*replies[replies.len() - 1]), (vec![":328 $b".to_owned()], ":308 $a"));
-    assert_eq!(client.say("COMMANDLOG RESET large-request"), "+OK");
-    assert_eq!(client.say("COMMANDLOG LEN large-request"), ":0");
-    assert!(client.say("COMMANDLOG LEN other").starts_with("-ERR type should be"));
+    assert_eq!(client.cmd("COMMANDLOG RESET large-request"), "+OK");
+    assert_eq!(client.cmd("COMMANDLOG LEN large-request"), ":0");
+    assert!(client.cmd("COMMANDLOG LEN other").starts_with("-ERR type should be"));
 }
 
 #[test]
-fn the_slow_log_shows_commands_with_passwords_but_not_the_passwords() {
-    let server = Server::start(&["--slowlog-log-slower-than", "0"]);
+fn slow_log_redacts_passwords() {
+    let server = TestServer::start(&["--slowlog-log-slower-than", "0"]);
     let mut client = server.connect();
     for line in [
         "AUTH secret",
@@ -104,8 +104,8 @@ fn the_slow_log_shows_commands_with_passwords_but_not_the_passwords() {
         "CONFIG SET timeout 0 PRIMARYAUTH secret metrics-token secret",
         "ACL SETUSER ana >secret",
     ] {
-        client.say(line);
-        let entry = client.say("COMMANDLOG GET 1 slow");
+        client.cmd(line);
+        let entry = client.cmd("COMMANDLOG GET 1 slow");
         assert!(entry.contains("(redacted)") && !entry.contains("secret"), "{entry}");
     }
 }

@@ -4,5 +4,5 @@ mod configuration;
 mod info;
 mod latency;
 mod monitor;
-mod observing;
+mod command_stats;
 mod settings;

@@ -1,17 +1,17 @@
 //! MONITOR.
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir};
 
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// Runs requests while another client monitors. Returns its lines, without their times and the address.
-fn seen(node: &Node, requests: &[Vec<&[u8]>]) -> Vec<String> {
-    let (mut monitor, mut client) = (Raw::connect(node.port(), false), Raw::connect(node.port(), false));
-    assert_eq!(monitor.say("MONITOR"), "+OK");
+/// Runs requests while another client monitors. Returns its output without timestamps or addresses.
+fn monitor_output(node: &TestNode, requests: &[Vec<&[u8]>]) -> Vec<String> {
+    let (mut monitor, mut client) = (RawClient::connect(node.port(), false), RawClient::connect(node.port(), false));
+    assert_eq!(monitor.cmd("MONITOR"), "+OK");
     requests.iter().for_each(|words| drop(client.call(words)));
-    client.say("ECHO end");
+    client.cmd("ECHO end");
     let lines = std::iter::repeat_with(|| String::from_utf8(monitor.read().text).unwrap());
     let lines = lines.take_while(|line| !line.ends_with("\"end\"")).map(|line| {
         let (time, rest) = line.split_once(' ').unwrap();
@@ -26,7 +26,7 @@ fn requests(lines: &str) -> Vec<Vec<&[u8]>> {
 }
 
 #[test]
-fn a_monitor_sees_what_one_of_redis_sees() {
+fn monitor_output_matches_redis() {
     let mut requests = requests(
         "SET k v|get k|INCR k|GET|NOSUCH|CONFIG GET port|CLIENT LIST|CLIENT ID|MULTI|INCR n|PING|EXEC|MULTI|INCR n
          |DISCARD|AUTH secret|AUTH ana secret|HELLO 2 AUTH ana secret|MIGRATE localhost 1 no 0 9 AUTH2 ana secret
@@ -34,37 +34,37 @@ fn a_monitor_sees_what_one_of_redis_sees() {
     );
     let bytes: Vec<u8> = (0..=255).collect();
     requests.push(vec![b"SET", b"", &bytes]);
-    let folder = TempFolder::new("monitor");
+    let folder = TestDir::new("monitor");
     let [ours, redis] =
-        [Program::Ours, Program::Redis].map(|it| seen(&Node::start_in(it, folder.path(), &[]), &requests));
+        [ServerBinary::Ours, ServerBinary::Redis].map(|it| monitor_output(&TestNode::start_in(it, folder.path(), &[]), &requests));
     assert_eq!(ours, redis);
     assert_eq!(ours[0], r#"[0 client] "SET" "k" "v""#);
     assert!(ours.len() > 15 && !ours.concat().contains("secret"), "{ours:?}");
 }
 
 #[test]
-fn reset_ends_the_lines() {
-    let server = Server::start(&[]);
+fn reset_stops_monitoring() {
+    let server = TestServer::start(&[]);
     let mut monitor = server.connect();
     monitor.send_bytes(b"MONITOR\r\nPING\r\nRESET\r\nECHO a\r\n");
     let replies: Vec<_> = (0..5).map(|_| format!("{:?}", monitor.read())).collect();
     assert!(replies[2].ends_with("\"PING\""), "{replies:?}");
     assert_eq!(replies[3..], ["+RESET", "$a"]);
-    server.connect().say("PING");
-    assert_eq!(monitor.say("ECHO b"), "$b");
+    server.connect().cmd("PING");
+    assert_eq!(monitor.cmd("ECHO b"), "$b");
 }
 
 #[test]
-fn a_long_request_is_cut_and_a_monitor_that_does_not_read_is_disconnected() {
-    let server = Server::start(&[]);
+fn long_request_is_truncated_and_stalled_monitor_is_disconnected() {
+    let server = TestServer::start(&[]);
     let (mut monitor, mut client) = (server.connect(), server.connect());
-    monitor.say("MONITOR");
+    monitor.cmd("MONITOR");
     let value = vec![0; 1_100_000];
     client.call(&[&b"MSET"[..], b"k", &value, b"l", b"w"]);
     assert!(monitor.read().text.ends_with(br#"\x00... (51431 more bytes)" "... (2 more arguments)""#));
     for _ in 0..100 {
         assert_eq!(client.call(&[&b"SET"[..], b"k", &value]).text, b"OK");
-        if client.say("CLIENT LIST FLAGS O") == "$" {
+        if client.cmd("CLIENT LIST FLAGS O") == "$" {
             return assert_eq!(server.number("stats", "client_output_buffer_limit_disconnections"), 1);
         }
     }

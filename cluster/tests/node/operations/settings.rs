@@ -1,20 +1,20 @@
 //! Every setting works, or the node reports that it does not support the value.
 //!
-//! The tests for a setting are here, or in the file that is named for it.
+//! Each setting is tested here or in the file listed for it.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use cluster::config::kind::Kind;
-use cluster::config::names::{Change, Meaning, ROWS, Row};
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder, Wire, binary, ports, wait};
+use cluster::config::kind::SettingKind;
+use cluster::config::names::{Mutability, SupportLevel, ROWS, SettingSpec};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir, BlockingConnection, binary, ports, wait};
 
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
-/// The file with the test that shows that a setting works. The file must name the setting.
+/// The file that tests each setting. The file must mention the setting.
 #[rustfmt::skip]
 const SHOWN: &[(&str, &str)] = &[
     ("acl-pubsub-default", "tests/node/connections/users.rs"),
@@ -35,7 +35,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("client-query-buffer-limit", "tests/node/connections/bad_input.rs"),
     ("cluster-allow-pubsubshard-when-down", "src/commit/route.rs"),
     ("cluster-allow-reads-when-down", "src/commit/route.rs"),
-    ("cluster-allow-replica-migration", "src/engine/failover/tests/scenes.rs"),
+    ("cluster-allow-replica-migration", "src/engine/failover/tests/scenarios.rs"),
     ("cluster-announce-bus-port", "tests/node/clustering/endpoints.rs"),
     ("cluster-announce-hostname", "tests/node/clustering/endpoints.rs"),
     ("cluster-announce-ip", "tests/node/clustering/endpoints.rs"),
@@ -43,14 +43,14 @@ const SHOWN: &[(&str, &str)] = &[
     ("cluster-announce-tls-port", "tests/node/clustering/tls.rs"),
     ("cluster-config-file", "tests/node/operations/settings.rs"),
     ("cluster-databases", "tests/node/commands/databases.rs"),
-    ("cluster-enabled", "tests/node/clustering/owning.rs"),
-    ("cluster-migration-barrier", "src/engine/failover/tests/scenes.rs"),
-    ("cluster-node-timeout", "tests/node/clustering/owning.rs"),
+    ("cluster-enabled", "tests/node/clustering/ownership.rs"),
+    ("cluster-migration-barrier", "src/engine/failover/tests/scenarios.rs"),
+    ("cluster-node-timeout", "tests/node/clustering/ownership.rs"),
     ("cluster-port", "tests/node/operations/settings.rs"),
     ("cluster-preferred-endpoint-type", "tests/node/clustering/endpoints.rs"),
     ("cluster-proxy", "tests/node/clustering/proxy.rs"),
     ("cluster-replica-no-failover", "src/engine/failover/candidate.rs"),
-    ("cluster-require-full-coverage", "tests/node/clustering/failing.rs"),
+    ("cluster-require-full-coverage", "tests/node/clustering/failure_detection.rs"),
     ("commandlog-large-reply-max-len", "tests/node/operations/latency.rs"),
     ("commandlog-large-request-max-len", "tests/node/operations/latency.rs"),
     ("commandlog-reply-larger-than", "tests/node/operations/latency.rs"),
@@ -73,7 +73,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("logfile", "tests/node/operations/settings.rs"),
     ("loglevel", "tests/node/operations/settings.rs"),
     ("masterauth", "tests/node/clustering/proxy.rs"),
-    ("masteruser", "src/replication/greeting.rs"),
+    ("masteruser", "src/replication/handshake.rs"),
     ("maxclients", "tests/node/connections/clients.rs"),
     ("maxmemory", "tests/node/caching/eviction.rs"),
     ("maxmemory-policy", "tests/node/caching/eviction.rs"),
@@ -92,8 +92,8 @@ const SHOWN: &[(&str, &str)] = &[
     ("replicaof", "tests/node/replication/mod.rs"),
     ("requirepass", "tests/node/connections/passwords.rs"),
     ("save", "tests/node/operations/configuration.rs"),
-    ("slowlog-log-slower-than", "tests/node/operations/observing.rs"),
-    ("slowlog-max-len", "tests/node/operations/observing.rs"),
+    ("slowlog-log-slower-than", "tests/node/operations/command_stats.rs"),
+    ("slowlog-max-len", "tests/node/operations/command_stats.rs"),
     ("supervised", "tests/node/operations/settings.rs"),
     ("tcp-backlog", "src/server/listener.rs"),
     ("tcp-keepalive", "src/server/listener.rs"),
@@ -113,7 +113,7 @@ const SHOWN: &[(&str, &str)] = &[
     ("unixsocketperm", "tests/node/connections/unix_socket.rs"),
 ];
 
-/// The active settings in the redis.conf of Debian 12, without its folder, port and files.
+/// The active settings in Debian 12's redis.conf, minus its directory, port and files.
 const OF_DEBIAN: &str = r#"
 bind 127.0.0.1 -::1
 protected-mode yes
@@ -184,22 +184,22 @@ rdb-save-incremental-fsync yes
 jemalloc-bg-thread yes
 "#;
 
-/// An allowed value of a setting that is not its default.
-fn other(Row(name, kind, default, ..): &Row) -> Vec<&'static str> {
+/// A valid non-default value for a setting.
+fn non_default_value(SettingSpec(name, kind, default, ..): &SettingSpec) -> Vec<&'static str> {
     match kind {
-        Kind::Bool if *default == "yes" => vec!["no"],
-        Kind::Bool => vec!["yes"],
-        Kind::Int(..) | Kind::Memory(_) if *default == "7" => vec!["8"],
-        Kind::Int(..) | Kind::Memory(_) => vec!["7"],
-        Kind::OneOf(words) => words.iter().copied().filter(|word| word != default).take(1).collect(),
-        Kind::Words(_) if *name == "oom-score-adj-values" => vec!["1", "2", "3"],
+        SettingKind::Bool if *default == "yes" => vec!["no"],
+        SettingKind::Bool => vec!["yes"],
+        SettingKind::Int(..) | SettingKind::Memory(_) if *default == "7" => vec!["8"],
+        SettingKind::Int(..) | SettingKind::Memory(_) => vec!["7"],
+        SettingKind::OneOf(words) => words.iter().copied().filter(|word| word != default).take(1).collect(),
+        SettingKind::Words(_) if *name == "oom-score-adj-values" => vec!["1", "2", "3"],
         _ => vec!["other"],
     }
 }
 
 #[test]
-fn what_works_is_shown() {
-    let works = ROWS.iter().filter(|row| row.4 == Meaning::Works).map(|row| row.0);
+fn every_supported_setting_has_test() {
+    let works = ROWS.iter().filter(|row| row.4 == SupportLevel::Works).map(|row| row.0);
     assert_eq!(works.collect::<Vec<_>>(), SHOWN.iter().map(|(name, _)| *name).collect::<Vec<_>>());
     for (name, file) in SHOWN {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(file)).unwrap();
@@ -210,43 +210,43 @@ fn what_works_is_shown() {
 }
 
 #[test]
-fn what_harms_nobody_is_told_at_the_start_and_refused_later() {
+fn harmless_unsupported_values_warn_at_startup_and_fail_later() {
     let mut options = vec![];
-    let idle: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, Meaning::Idle(_))).collect();
+    let idle: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Idle(_))).collect();
     for row in &idle {
         options.extend([format!("--{}", row.0)]);
-        options.extend(other(row).into_iter().map(str::to_owned));
+        options.extend(non_default_value(row).into_iter().map(str::to_owned));
     }
-    let server = Server::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
+    let server = TestServer::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
     let log = fs::read_to_string(server.node.log_path()).unwrap();
     let mut client = server.connect();
     for row in idle {
-        let Row(name, _, default, change, Meaning::Idle(reason)) = row else { continue };
-        assert!(log.contains(&format!("'{name}' stays as it is: {reason}")), "{name}: {log}");
+        let SettingSpec(name, _, default, change, SupportLevel::Idle(reason)) = row else { continue };
+        assert!(log.contains(&format!("'{name}' is left unchanged: {reason}")), "{name}: {log}");
         assert_eq!(format!("{:?}", client.call(&["CONFIG", "GET", name]).items[1]), format!("${default}"));
-        let refused = format!("{:?}", client.call(&["CONFIG", "SET", name, &other(row).join(" ")]));
-        let why = if *change == Change::Live { reason } else { "can't set immutable config" };
+        let refused = format!("{:?}", client.call(&["CONFIG", "SET", name, &non_default_value(row).join(" ")]));
+        let why = if *change == Mutability::Live { reason } else { "can't set immutable config" };
         assert!(refused.ends_with(&format!("'{name}') - {why}")), "{refused}");
-        if *change == Change::Live {
+        if *change == Mutability::Live {
             assert_eq!(format!("{:?}", client.call(&["CONFIG", "SET", name, default])), "+OK", "{name}");
         }
     }
 }
 
 #[test]
-fn tuning_knobs_are_taken_and_given_back() {
-    let knobs: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, Meaning::Tuning(_))).collect();
+fn tuning_knobs_are_accepted_and_read_back() {
+    let knobs: Vec<_> = ROWS.iter().filter(|row| matches!(row.4, SupportLevel::Tuning(_))).collect();
     let option =
-        |row: &&Row| [vec![format!("--{}", row.0)], other(row).into_iter().map(str::to_owned).collect()];
+        |row: &&SettingSpec| [vec![format!("--{}", row.0)], non_default_value(row).into_iter().map(str::to_owned).collect()];
     let options: Vec<String> = knobs.iter().flat_map(option).flatten().collect();
-    let started = Server::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
-    let changed = Server::start(&[]);
+    let started = TestServer::start(&options.iter().map(String::as_str).collect::<Vec<_>>());
+    let changed = TestServer::start(&[]);
     let get =
-        |server: &Server, name| format!("{:?}", server.connect().call(&["CONFIG", "GET", name]).items[1]);
+        |server: &TestServer, name| format!("{:?}", server.connect().call(&["CONFIG", "GET", name]).items[1]);
     for row in knobs {
-        let (name, value) = (row.0, other(row).join(" "));
+        let (name, value) = (row.0, non_default_value(row).join(" "));
         assert_eq!(get(&started, name), format!("${value}"), "{name}");
-        if row.3 == Change::Live {
+        if row.3 == Mutability::Live {
             assert_eq!(
                 format!("{:?}", changed.connect().call(&["CONFIG", "SET", name, &value])),
                 "+OK",
@@ -257,49 +257,49 @@ fn tuning_knobs_are_taken_and_given_back() {
     }
     let line =
         "CONFIG SET hz 50 lazyfree-lazy-expire yes hash-max-ziplist-entries 9 set-max-listpack-value 9";
-    assert_eq!(changed.connect().say(line), "+OK");
+    assert_eq!(changed.connect().cmd(line), "+OK");
 }
 
 #[test]
-fn what_would_be_missed_is_refused() {
-    let server = Server::start(&[]);
+fn unsupported_values_that_matter_are_rejected() {
+    let server = TestServer::start(&[]);
     let mut client = server.connect();
     for row in ROWS {
-        let Row(name, _, _, change, Meaning::Missing(reason)) = row else { continue };
-        let mut command = Command::new(binary::ours(binary::NODE));
-        let ended = command.args(["--port", "0", &format!("--{name}")]).args(other(row)).output().unwrap();
+        let SettingSpec(name, _, _, change, SupportLevel::Missing(reason)) = row else { continue };
+        let mut command = Command::new(binary::workspace_binary(binary::NODE));
+        let ended = command.args(["--port", "0", &format!("--{name}")]).args(non_default_value(row)).output().unwrap();
         let text = String::from_utf8_lossy(&ended.stderr).into_owned();
         assert!(!ended.status.success() && text.contains(*reason), "{name}: {text}");
-        if *change == Change::Live {
-            let refused = format!("{:?}", client.call(&["CONFIG", "SET", name, other(row)[0]]));
+        if *change == Mutability::Live {
+            let refused = format!("{:?}", client.call(&["CONFIG", "SET", name, non_default_value(row)[0]]));
             assert!(refused.ends_with(&format!("'{name}') - {reason}")), "{refused}");
         }
     }
 }
 
 #[test]
-fn the_configuration_of_debian_starts_a_node_in_the_background_that_keeps_its_data() {
-    let folder = TempFolder::new("debian");
+fn debian_config_starts_persistent_daemon() {
+    let folder = TestDir::new("debian");
     let (file, port, dir) = (folder.path().join("redis.conf"), ports::free_port(), folder.path().display());
     let own = format!("port {port}\ndir {dir}\npidfile {dir}/pid\nlogfile {dir}/log\n");
     fs::write(&file, own + OF_DEBIAN).unwrap();
-    let started = Command::new(binary::ours(binary::NODE)).arg(&file).output().unwrap();
+    let started = Command::new(binary::workspace_binary(binary::NODE)).arg(&file).output().unwrap();
     assert!(started.status.success(), "{started:?}");
-    let mut client = Raw::connect(port, false);
-    assert_eq!(client.say("SET k v"), "+OK");
+    let mut client = RawClient::connect(port, false);
+    assert_eq!(client.cmd("SET k v"), "+OK");
     let pid = fs::read_to_string(folder.path().join("pid")).unwrap();
     let process = format!("/proc/{}/stat", pid.trim());
-    // The process has its own session, so it survives the end of the terminal.
+    // The process has its own session, so it outlives the terminal.
     let stat = fs::read_to_string(&process).unwrap();
     let fields: Vec<_> = stat.rsplit(')').next().unwrap().split_whitespace().collect();
     assert_eq!(fields[3], pid.trim());
     let log = fs::read_to_string(folder.path().join("log")).unwrap();
-    assert!(log.contains("'appendonly' is yes all the same"), "{log}");
+    assert!(log.contains("'appendonly' is forced to yes"), "{log}");
     client.send(&["SHUTDOWN"]);
     wait::until("it ends", || !Path::new(&process).exists());
     for (options, kept) in [(&[][..], ":1"), (&["--save", ""], ":0")] {
         assert!(
-            Command::new(binary::ours(binary::NODE))
+            Command::new(binary::workspace_binary(binary::NODE))
                 .arg(&file)
                 .args(options)
                 .output()
@@ -307,38 +307,38 @@ fn the_configuration_of_debian_starts_a_node_in_the_background_that_keeps_its_da
                 .status
                 .success()
         );
-        let mut client = Raw::connect(port, false);
-        let exists = client.say("EXISTS k");
+        let mut client = RawClient::connect(port, false);
+        let exists = client.cmd("EXISTS k");
         client.send(&["SHUTDOWN"]);
         assert_eq!(exists, kept);
         wait::until("it ends", || !folder.path().join("pid").exists());
     }
     fs::write(&file, "daemonize yes\nport 0\nmaxmemory 1mb\ndir /dev/null\n").unwrap();
-    let refused = Command::new(binary::ours(binary::NODE)).arg(&file).output().unwrap();
+    let refused = Command::new(binary::workspace_binary(binary::NODE)).arg(&file).output().unwrap();
     assert!(!refused.status.success() && !refused.stderr.is_empty(), "{refused:?}");
 }
 
-/// The stock files of Redis 8.8 and Valkey 9.1 have these names too.
+/// The stock Redis 8.8 and Valkey 9.1 files also have these settings.
 #[test]
-fn newer_configuration_files_start_a_node_also_if_their_pid_file_cannot_be_written() {
+fn newer_configs_start_node_despite_unwritable_pid_file() {
     let options = "--pidfile /proc/nosuch/pid --array-slice-size 4096 --array-sparse-kmax 10 --array-sparse-kmin 5 \
         --hide-user-data-from-log yes --commandlog-execution-slower-than 7 --commandlog-slow-execution-max-len 128 \
         --commandlog-reply-larger-than 1048576 --rdb-version-check strict --primaryauth secret";
-    let server = Server::start(&options.split(' ').collect::<Vec<_>>());
+    let server = TestServer::start(&options.split(' ').collect::<Vec<_>>());
     let mut client = server.connect();
-    assert_eq!(client.say("CONFIG GET slowlog-log-slower-than"), "*[$slowlog-log-slower-than, $7]");
-    assert_eq!(client.say("CONFIG SET appendonly no hz 50"), "+OK", "the first is no change");
+    assert_eq!(client.cmd("CONFIG GET slowlog-log-slower-than"), "*[$slowlog-log-slower-than, $7]");
+    assert_eq!(client.cmd("CONFIG SET appendonly no hz 50"), "+OK", "the first is no change");
     let log = fs::read_to_string(server.node.log_path()).unwrap();
     assert!(log.contains("Failed to write PID file") && log.contains("'hz' has no effect here"), "{log}");
 }
 
 #[test]
-fn the_service_manager_is_told_when_the_node_is_ready() {
-    let folder = TempFolder::new("manager");
+fn notifies_service_manager_when_ready() {
+    let folder = TestDir::new("manager");
     let (socket, port) = (folder.path().join("notify"), ports::free_port().to_string());
     let manager = std::os::unix::net::UnixDatagram::bind(&socket).unwrap();
     manager.set_read_timeout(Some(std::time::Duration::from_secs(20))).unwrap();
-    let mut command = Command::new(binary::ours(binary::NODE));
+    let mut command = Command::new(binary::workspace_binary(binary::NODE));
     command.env("NOTIFY_SOCKET", &socket).args(["--supervised", "systemd", "--port", &port, "--dir"]);
     let mut node = command.arg(folder.path()).stdout(std::process::Stdio::null()).spawn().unwrap();
     let told = || {
@@ -347,14 +347,14 @@ fn the_service_manager_is_told_when_the_node_is_ready() {
         String::from_utf8_lossy(&bytes[..length]).into_owned()
     };
     assert_eq!(told(), "READY=1");
-    Raw::connect(port.parse().unwrap(), false).send(&["SHUTDOWN"]);
+    RawClient::connect(port.parse().unwrap(), false).send(&["SHUTDOWN"]);
     assert_eq!(told(), "STOPPING=1");
     assert!(node.wait().unwrap().success());
 }
 
 #[test]
-fn files_and_threads_are_named_and_counted_by_settings() {
-    let folder = TempFolder::new("files");
+fn settings_control_file_names_and_thread_count() {
+    let folder = TestDir::new("files");
     let bus = ports::free_port().to_string();
     let options = [
         ["--appendonly", "yes"],
@@ -366,12 +366,12 @@ fn files_and_threads_are_named_and_counted_by_settings() {
         ["--loglevel", "warning"],
         ["--io-threads", "3"],
     ];
-    let node = Node::start_in(Program::Ours, folder.path(), options.as_flattened());
+    let node = TestNode::start_in(ServerBinary::Ours, folder.path(), options.as_flattened());
     for file in ["kept", "known.conf", "events"] {
         assert!(node.dir().join(file).exists(), "{file}");
     }
-    assert!(Wire::try_connect(bus.parse().unwrap()).is_some(), "the bus listens there");
-    let mut client = Raw::connect(node.port(), false);
+    assert!(BlockingConnection::try_connect(bus.parse().unwrap()).is_some(), "the bus listens there");
+    let mut client = RawClient::connect(node.port(), false);
     let info = client.call(&["INFO", "server"]);
     assert!(String::from_utf8_lossy(&info.text).contains("io_threads_active:3\r\n"));
     let log = || fs::read_to_string(node.dir().join("events")).unwrap();
@@ -379,51 +379,51 @@ fn files_and_threads_are_named_and_counted_by_settings() {
 }
 
 #[test]
-fn debug_is_for_whom_it_is_enabled() {
+fn debug_is_available_only_where_enabled() {
     for (value, begin) in [("no", "-ERR DEBUG command not allowed"), ("local", "+OK"), ("yes", "+OK")] {
-        let server = Server::start(&["--enable-debug-command", value]);
-        let said = server.connect().say("DEBUG SLEEP 0");
+        let server = TestServer::start(&["--enable-debug-command", value]);
+        let said = server.connect().cmd("DEBUG SLEEP 0");
         assert!(said.starts_with(begin), "{value}: {said}");
     }
 }
 
 #[test]
-fn a_small_node_is_not_fragmented_unless_every_byte_counts() {
-    let server = Server::start(&[]);
+fn small_node_is_not_fragmented_unless_every_byte_counts() {
+    let server = TestServer::start(&[]);
     let ratio = || server.info("memory", "mem_fragmentation_ratio").parse::<f64>().unwrap();
     assert_eq!(ratio(), 1.0);
-    server.connect().say("CONFIG SET active-defrag-ignore-bytes 0");
+    server.connect().cmd("CONFIG SET active-defrag-ignore-bytes 0");
     assert!(ratio() > 1.5, "{}", ratio());
 }
 
 #[test]
-fn use_is_counted_as_slowly_as_settings_say() {
+fn lfu_counter_rate_follows_settings() {
     let frequency = |factor: &str| {
-        // With the default, the frequency falls whenever a minute of the clock ends.
+        // By default, the frequency decays at each minute boundary.
         let options =
             ["--maxmemory-policy", "allkeys-lfu", "--lfu-log-factor", factor, "--lfu-decay-time", "60"];
-        let server = Server::start(&options);
+        let server = TestServer::start(&options);
         let mut client = server.connect();
-        client.say("SET k v");
-        (0..200).for_each(|_| drop(client.say("GET k")));
-        let told = client.say("OBJECT FREQ k");
-        // The frequency falls by one each hour or never, but not within a test.
-        assert_eq!(client.say("CONFIG SET lfu-decay-time 0"), "+OK");
-        assert_eq!(client.say("OBJECT FREQ k"), told);
+        client.cmd("SET k v");
+        (0..200).for_each(|_| drop(client.cmd("GET k")));
+        let told = client.cmd("OBJECT FREQ k");
+        // The frequency decays once an hour or never, so not during a test.
+        assert_eq!(client.cmd("CONFIG SET lfu-decay-time 0"), "+OK");
+        assert_eq!(client.cmd("OBJECT FREQ k"), told);
         told[1..].parse::<u64>().unwrap()
     };
     assert!(frequency("0") > 2 * frequency("100"));
 }
 
 #[test]
-fn a_log_is_rewritten_when_it_has_grown_as_far_as_settings_say() {
+fn log_is_rewritten_at_configured_growth() {
     let grown = |percentage: &str| {
         let options = [
             ["--appendonly", "yes"],
             ["--auto-aof-rewrite-min-size", "10kb"],
             ["--auto-aof-rewrite-percentage", percentage],
         ];
-        let server = Server::start(options.as_flattened());
+        let server = TestServer::start(options.as_flattened());
         let mut client = server.connect();
         client.call_all(&vec![["SET", "k", &"x".repeat(100)]; 3_000]);
         server

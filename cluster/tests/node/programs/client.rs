@@ -1,28 +1,28 @@
-//! A program of `tests/programs`, in a process of its own.
+//! Runs a client from `tests/programs` in its own process.
 
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
-use rustidocs_runtime::testing::{Process, TempFolder, npm};
+use rustidocs_runtime::testing::{Process, TestDir, npm};
 
-/// Time limit of a program. `timeout` then ends it together with its workers.
+/// Time limit for a client, after which `timeout` kills it and its workers.
 const LIFE_SECONDS_MAX: &str = "200";
 
-/// Programs that refuse the newest redis-py.
+/// Clients that do not support the latest redis-py.
 const ON_REDIS_PY_5: [&str; 2] = ["with_arq.py", "with_limits.py"];
 
-/// A running program. It is ended with its workers when this is dropped.
-pub(super) struct Client {
+/// A running client. Killed along with its workers on drop.
+pub(super) struct ClientProcess {
     process: Process,
-    /// Its working folder.
-    pub(super) folder: TempFolder,
+    /// Its working directory.
+    pub(super) folder: TestDir,
 }
 
-impl Client {
-    /// Starts a program. `job` is its file, and maybe a variant behind a space. `mode` is `node` or
+impl ClientProcess {
+    /// Starts a client. `job` is its file, optionally followed by a space and a variant. `mode` is `node` or
     /// `cluster`.
-    pub(super) fn start(job: &str, port: u16, mode: &str) -> Client {
+    pub(super) fn start(job: &str, port: u16, mode: &str) -> ClientProcess {
         let (file, variant) = job.split_once(' ').map_or((job, None), |(file, rest)| (file, Some(rest)));
         let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs");
         let (interpreter, source) = if Path::new(file).extension().is_some_and(|end| end == "py") {
@@ -34,15 +34,15 @@ impl Client {
         let mut args: Vec<PathBuf> =
             vec![LIFE_SECONDS_MAX.into(), interpreter, source, port.to_string().into(), mode.into()];
         args.extend(variant.map(PathBuf::from));
-        let folder = TempFolder::new("program");
+        let folder = TestDir::new("program");
         let process =
             Process::spawn_with(Path::new("timeout"), &args, &folder.path().join("log"), |command| {
                 command.current_dir(folder.path())
             });
-        Client { process, folder }
+        ClientProcess { process, folder }
     }
 
-    /// Waits until the program has printed these words.
+    /// Waits until the client prints this text.
     pub(super) fn wait_for(&mut self, words: &str) {
         loop {
             let is_running = self.process.is_running();
@@ -54,20 +54,20 @@ impl Client {
         }
     }
 
-    /// Waits until the program has done its job. Returns everything that it has printed.
+    /// Waits for the client to finish and returns all its output.
     pub(super) fn finish(mut self) -> String {
         self.wait_for("all well\n");
         self.process.log()
     }
 }
 
-impl Drop for Client {
+impl Drop for ClientProcess {
     fn drop(&mut self) {
         self.process.terminate();
     }
 }
 
-/// The Python that has the packages for a file.
+/// The Python interpreter with the packages a file needs.
 fn python(file: &str) -> PathBuf {
     let name = if ON_REDIS_PY_5.contains(&file) { "redis-5" } else { "redis-8" };
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../target/programs/{name}/bin/python"));

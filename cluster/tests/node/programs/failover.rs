@@ -1,77 +1,77 @@
 //! A job queue on six nodes: its replica stalls, and then its primary is killed. `examples/lost_jobs.rs` runs
 //! BullMQ on Valkey too.
 //!
-//! The program adds jobs faster than its worker does them, and says `under load`. When the file `recovered`
-//! appears, it adds 100 more and lets the worker empty the queue. Then it prints its counts.
+//! The client adds jobs faster than its worker runs them, and prints `under load`. When the file `recovered`
+//! appears, it adds 100 more, lets the worker drain the queue, and prints its counts.
 
 use std::time::{Duration, Instant};
 use std::{fmt, fs, thread};
 
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{Cluster, wait};
 
-use super::client::Client;
+use super::client::ClientProcess;
 
 /// A stall after which the replica is still in the in-sync set, unless the machine is very busy.
 pub(super) const SHORT_STALL: Duration = Duration::from_millis(500);
 
-/// A stall in which the replica leaves the in-sync set. Our nodes do not elect it then.
+/// A stall that drops the replica from the in-sync set, so our nodes will not elect it.
 pub(super) const LONG_STALL: Duration = Duration::from_secs(2);
 
 const NODE_TIMEOUT_MS: &str = "5000";
 
-/// Time for the election of the replica. Without one, the killed primary is then started again.
+/// Time allowed for the replica's election. If none happens, the killed primary is restarted.
 const ELECTION: Duration = Duration::from_secs(15);
 
-/// The nodes that hold the queue at the start. Its keys have the hash tag `{b}`.
+/// The nodes that initially hold the queue. Its keys have the hash tag `{b}`.
 const PRIMARY: usize = 0;
 const REPLICA: usize = 3;
 
-/// The program.
+/// The job queue under test.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Queue {
+pub(super) enum JobQueue {
     BullMq,
-    /// It knows no cluster, so it needs our nodes, which forward its commands.
+    /// Not cluster-aware, so it relies on our nodes to forward its commands.
     Celery,
 }
 
-/// Numbers of jobs, and the way in which the shard came back.
-pub(super) struct Counts {
-    /// The call that added them returned without an error.
+/// Job counts, and how the shard recovered.
+pub(super) struct JobCounts {
+    /// Jobs enqueued without an error.
     pub(super) accepted: u64,
-    /// Accepted, and never done.
+    /// Jobs accepted but never run.
     pub(super) lost: u64,
-    /// Runs of jobs that had been done before.
+    /// Duplicate runs of completed jobs.
     pub(super) repeated: u64,
     /// True if the replica took over, and false if the old primary came back.
     pub(super) elected: bool,
 }
 
-impl fmt::Display for Counts {
+impl fmt::Display for JobCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Counts { accepted, lost, repeated, elected } = self;
+        let JobCounts { accepted, lost, repeated, elected } = self;
         write!(f, "{accepted} jobs accepted, {lost} lost, {repeated} done again; replica elected: {elected}")
     }
 }
 
-/// Runs a queue through the faults. Our nodes answer at QUORUM.
-pub(super) fn run(queue: Queue, server: Program, stall: Duration) -> Counts {
+/// Runs a queue through the failure scenario. Our nodes reply at QUORUM.
+pub(super) fn run(queue: JobQueue, server: ServerBinary, stall: Duration) -> JobCounts {
     let mut options = vec!["--appendonly", "yes", "--cluster-node-timeout", NODE_TIMEOUT_MS];
-    if server == Program::Ours {
+    if server == ServerBinary::Ours {
         options.extend(["--consistency", "quorum"]);
     }
-    if matches!(queue, Queue::Celery) {
+    if matches!(queue, JobQueue::Celery) {
         options.extend(["--cluster-proxy", "yes"]);
     }
     let mut cluster = Cluster::with_options(server, 3, 1, &options);
     assert_eq!(cluster.owner_of("{b}"), PRIMARY);
-    let in_sync = if server == Program::Ours { "in_sync_copies:2" } else { "state=online" };
-    wait::until("the replica is in sync", || replication(&cluster, PRIMARY).contains(in_sync));
+    let in_sync = if server == ServerBinary::Ours { "in_sync_copies:2" } else { "state=online" };
+    wait::until("the replica is in sync", || replication_info(&cluster, PRIMARY).contains(in_sync));
     let job = match queue {
-        Queue::BullMq => "bullmq-failover.mjs".to_owned(),
-        Queue::Celery => format!("celery_failover.py {}", cluster.node(REPLICA).port()),
+        JobQueue::BullMq => "bullmq-failover.mjs".to_owned(),
+        JobQueue::Celery => format!("celery_failover.py {}", cluster.node(REPLICA).port()),
     };
-    let mut client = Client::start(&job, cluster.node(PRIMARY).port(), "cluster");
+    let mut client = ClientProcess::start(&job, cluster.node(PRIMARY).port(), "cluster");
     client.wait_for("under load\n");
 
     cluster.node(REPLICA).process().expect("it runs").pause();
@@ -79,7 +79,7 @@ pub(super) fn run(queue: Queue, server: Program, stall: Duration) -> Counts {
     cluster.node_mut(PRIMARY).kill();
     cluster.node(REPLICA).process().expect("it runs").resume();
     let killed = Instant::now();
-    let is_elected = || replication(&cluster, REPLICA).contains("role:master");
+    let is_elected = || replication_info(&cluster, REPLICA).contains("role:master");
     wait::until("the time for an election is over", || is_elected() || killed.elapsed() > ELECTION);
     let elected = is_elected();
     if !elected {
@@ -90,9 +90,9 @@ pub(super) fn run(queue: Queue, server: Program, stall: Duration) -> Counts {
     let log = client.finish();
     let line = log.lines().find_map(|line| line.strip_prefix("counts: ")).expect("the counts");
     let counts: Vec<u64> = line.split(' ').map(|count| count.parse().expect("a count")).collect();
-    Counts { accepted: counts[0], lost: counts[1], repeated: counts[2], elected }
+    JobCounts { accepted: counts[0], lost: counts[1], repeated: counts[2], elected }
 }
 
-fn replication(cluster: &Cluster, node: usize) -> String {
+fn replication_info(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).wire().call(&["INFO", "replication"]).as_str().unwrap_or_default().to_owned()
 }

@@ -1,29 +1,29 @@
-//! The setting `consistency`: QUORUM and ALL for programs that cannot ask for them.
+//! The `consistency` setting: QUORUM and ALL for clients that cannot request them.
 
 use std::time::Duration;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::wait;
 
 use crate::clustering::proxy::{info, raw, tag_at};
-use crate::support::raw::Raw;
-use crate::support::server::Server;
+use crate::support::raw::RawClient;
+use crate::support::server::TestServer;
 
 /// Three primaries with replicas. A stopped replica stays in the in-sync set for longer than a test takes.
-pub(crate) fn patient_cluster(options: &[&str]) -> Cluster {
+pub(crate) fn long_timeout_cluster(options: &[&str]) -> Cluster {
     let options = [&["--appendonly", "yes"], options].concat();
-    let cluster = Cluster::with_options(Program::Ours, 3, 1, &options);
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 1, &options);
     wait::until("the replica is in sync", || info(cluster.node(0), "in_sync_copies") == "2");
     for node in cluster.nodes() {
-        assert_eq!(raw(node).say("CONFIG SET cluster-node-timeout 60000"), "+OK");
+        assert_eq!(raw(node).cmd("CONFIG SET cluster-node-timeout 60000"), "+OK");
     }
     cluster
 }
 
-/// Checks if the reply to a write on the first shard waits for its replica.
+/// Checks whether the reply to a write on the first shard waits for its replica.
 #[track_caller]
-fn check(cluster: &Cluster, client: &mut Raw, waits: bool) {
+fn check(cluster: &Cluster, client: &mut RawClient, waits: bool) {
     let (key, replica) = (tag_at(cluster, 0), cluster.node(3).process().unwrap());
     replica.pause();
     client.send(&["SET", &key, "v"]);
@@ -36,28 +36,28 @@ fn check(cluster: &Cluster, client: &mut Raw, waits: bool) {
 }
 
 #[test]
-fn the_setting_holds_for_every_client_that_asks_for_nothing_else() {
-    let cluster = patient_cluster(&["--cluster-proxy", "yes"]);
+fn setting_applies_unless_client_overrides_it() {
+    let cluster = long_timeout_cluster(&["--cluster-proxy", "yes"]);
     let mut client = raw(cluster.node(0));
     check(&cluster, &mut client, false);
     for level in ["all", "quorum"] {
-        assert_eq!(raw(cluster.node(0)).say(&format!("CONFIG SET consistency {level}")), "+OK");
+        assert_eq!(raw(cluster.node(0)).cmd(&format!("CONFIG SET consistency {level}")), "+OK");
         check(&cluster, &mut client, true);
     }
-    assert_eq!(client.say("CLIENT CONSISTENCY ONE"), "+OK");
+    assert_eq!(client.cmd("CLIENT CONSISTENCY ONE"), "+OK");
     check(&cluster, &mut client, false);
-    assert_eq!(client.say("RESET"), "+RESET");
+    assert_eq!(client.cmd("RESET"), "+RESET");
     check(&cluster, &mut client, true);
 
-    // The node that the client talks to decides, not the owner of the key.
+    // The node the client is connected to decides, not the key's owner.
     let mut client = raw(cluster.node(1));
     check(&cluster, &mut client, false);
-    assert_eq!(client.say("CONFIG SET consistency quorum"), "+OK");
+    assert_eq!(client.cmd("CONFIG SET consistency quorum"), "+OK");
     check(&cluster, &mut client, true);
 }
 
 #[test]
-fn a_node_without_a_log_promises_no_copies_on_disk() {
-    let refused = Server::start(&[]).connect().say("CONFIG SET consistency quorum");
+fn node_without_log_does_not_promise_durable_copies() {
+    let refused = TestServer::start(&[]).connect().cmd("CONFIG SET consistency quorum");
     assert!(refused.ends_with("appendonly must be yes"), "{refused}");
 }

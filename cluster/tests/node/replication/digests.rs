@@ -1,5 +1,4 @@
-//! A replica with other data than its primary is detected and repaired. A replica with the same data is never
-//! reported.
+//! A replica that diverges from its primary is detected and repaired, with no false positives.
 
 use std::fs;
 use std::path::Path;
@@ -12,30 +11,30 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use crate::conformance::templates::{Generator, collections, strings};
-use crate::replication::same;
+use crate::replication::assert_same_data;
 use crate::support::contents::contents;
-use crate::support::load::Stops;
-use crate::support::server::Server;
+use crate::support::load::StopGuard;
+use crate::support::server::TestServer;
 
-fn primary(more: &[&str]) -> Server {
+fn primary(more: &[&str]) -> TestServer {
     let options = ["--appendonly", "yes", "--auto-aof-rewrite-percentage", "0", "--repl-digest-period", "1"];
-    Server::start(&[&options, more].concat())
+    TestServer::start(&[&options, more].concat())
 }
 
-fn replica_of(primary: &Server) -> Server {
+fn replica_of(primary: &TestServer) -> TestServer {
     let port = primary.node.port().to_string();
-    Server::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &port])
+    TestServer::start(&["--appendonly", "yes", "--replicaof", "127.0.0.1", &port])
 }
 
-fn number(server: &Server, field: &str) -> u64 {
+fn number(server: &TestServer, field: &str) -> u64 {
     server.number("replication", field)
 }
 
 /// Waits until the replica has compared all slots this many more times.
 ///
-/// After each step, the primary rests a hundred times as long as the step took. So a busy machine makes a
-/// round much longer, and each quarter of it has a deadline of its own.
-fn rounds(replica: &Server, rounds: u64) {
+/// After each step, the primary sleeps 100 times as long as the step took. A busy machine thus makes a round
+/// much longer, so each quarter gets its own timeout.
+fn wait_for_rounds(replica: &TestServer, rounds: u64) {
     let checked = || number(replica, "range_digests_checked");
     let before = checked();
     for slots in (1..=4 * rounds).map(|quarters| quarters * SLOTS as u64 / 4) {
@@ -43,8 +42,8 @@ fn rounds(replica: &Server, rounds: u64) {
     }
 }
 
-/// Fills the memory until more keys are evicted. With so few round trips, a FLUSHALL seldom comes between.
-fn fill_until_evicted(primary: &Server) {
+/// Fills memory until more keys are evicted. With so few round trips, a FLUSHALL rarely intervenes.
+fn fill_until_evicted(primary: &TestServer) {
     let evicted = || primary.number("stats", "evicted_keys");
     let (before, value) = (evicted(), "x".repeat(4_000));
     let (mut client, mut keys) = (primary.connect(), 0..);
@@ -55,10 +54,10 @@ fn fill_until_evicted(primary: &Server) {
     });
 }
 
-/// Replaces bytes in the log of a range by others of the same length. The record stays valid.
+/// Overwrites bytes in a range's log with others of the same length, keeping the record valid.
 fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
     assert_eq!(old.len(), new.len());
-    let range = node.join(format!("appendonlydir/range-{:02}", Slot::of_key(key).range()));
+    let range = node.join(format!("appendonlydir/range-{:02}", Slot::for_key(key).range()));
     let logs = fs::read_dir(&range).unwrap().map(|entry| entry.unwrap().path());
     let is_log = |path: &Path| path.file_name().unwrap().to_str().unwrap().starts_with("log.");
     let mut altered = 0;
@@ -81,41 +80,41 @@ fn alter(node: &Path, key: &[u8], old: &[u8], new: &[u8]) {
     assert_eq!(altered, 1, "the log holds it once");
 }
 
-/// Changes the log of a replica that is equal to its primary, and waits until it is equal again.
-fn alter_until_repaired(primary: &Server, replica: &mut Server, key: &[u8], old: &[u8], new: &[u8]) {
-    same(primary, replica);
-    rounds(replica, 1);
+/// Tampers with an in-sync replica's log and waits until it matches its primary again.
+fn alter_until_repaired(primary: &TestServer, replica: &mut TestServer, key: &[u8], old: &[u8], new: &[u8]) {
+    assert_same_data(primary, replica);
+    wait_for_rounds(replica, 1);
     assert_eq!(number(replica, "range_digests_differed"), 0);
     replica.node.terminate();
     alter(replica.node.dir(), key, old, new);
     replica.node.start();
     wait::until("the range is repaired", || number(replica, "ranges_repaired") == 1);
-    same(primary, replica);
+    assert_same_data(primary, replica);
 }
 
 #[test]
-fn a_value_that_differs_on_a_replica_is_found_and_its_range_received_anew() {
+fn divergent_value_is_detected_and_its_range_resynced() {
     let primary = primary(&[]);
     let mut replica = replica_of(&primary);
     let mut client = primary.connect();
     for number in 0..300 {
-        client.say(&format!("SET key:{number} value:{number}"));
-        client.say(&format!("HSET hash:{number} f {number}"));
+        client.cmd(&format!("SET key:{number} value:{number}"));
+        client.cmd(&format!("HSET hash:{number} f {number}"));
     }
-    client.say("SET altered right");
+    client.cmd("SET altered right");
     alter_until_repaired(&primary, &mut replica, b"altered", b"right", b"wrong");
-    assert_eq!(replica.connect().say("GET altered"), "$right");
+    assert_eq!(replica.connect().cmd("GET altered"), "$right");
     // Only this range was received, and there are no more differences.
     let (differed, received) =
         (number(&replica, "range_digests_differed"), number(&replica, "ranges_received"));
     assert_eq!((differed, received), (1, 1));
-    rounds(&replica, 2);
+    wait_for_rounds(&replica, 2);
     assert_eq!((number(&replica, "range_digests_differed"), number(&replica, "ranges_repaired")), (1, 1));
     assert!(number(&primary, "range_digests_sent") > 2 * SLOTS as u64);
     assert_eq!(number(&primary, "range_digests_checked"), 0);
     // The repair is also on its disk.
-    assert_eq!(client.say("SET last 1"), "+OK");
-    assert_eq!(client.say("WAITAOF 1 1 10000"), "*[:1, :1]");
+    assert_eq!(client.cmd("SET last 1"), "+OK");
+    assert_eq!(client.cmd("WAITAOF 1 1 10000"), "*[:1, :1]");
     let before = contents(&mut client);
     replica.node.kill();
     primary.node.process().unwrap().pause();
@@ -125,37 +124,37 @@ fn a_value_that_differs_on_a_replica_is_found_and_its_range_received_anew() {
 }
 
 #[test]
-fn in_a_slot_of_many_keys_a_key_of_another_name_is_found() {
+fn renamed_key_is_detected_in_large_slot() {
     let primary = primary(&[]);
     let mut replica = replica_of(&primary);
     let mut client = primary.connect();
-    client.say(&format!("SET {{many}}long {}", "x".repeat(3_000_000)));
+    client.cmd(&format!("SET {{many}}long {}", "x".repeat(3_000_000)));
     for number in 0..6_000 {
         client.send_line(&format!("SET {{many}}{number} value"));
     }
     for _ in 0..6_000 {
         client.read();
     }
-    client.say("SET {many}right value");
+    client.cmd("SET {many}right value");
     alter_until_repaired(&primary, &mut replica, b"{many}", b"{many}right", b"{many}wrong");
-    rounds(&replica, 1);
+    wait_for_rounds(&replica, 1);
     assert_eq!((number(&replica, "range_digests_differed"), number(&replica, "ranges_received")), (1, 1));
 }
 
 #[test]
-fn without_a_period_nothing_is_compared_and_it_can_be_set_meanwhile() {
+fn comparison_is_off_until_period_is_set_at_runtime() {
     let primary = primary(&["--repl-digest-period", "0"]);
     let replica = replica_of(&primary);
-    primary.connect().say("SET a 1");
-    same(&primary, &replica);
+    primary.connect().cmd("SET a 1");
+    assert_same_data(&primary, &replica);
     assert_eq!(number(&primary, "range_digests_sent"), 0);
-    assert_eq!(primary.connect().say("CONFIG SET repl-digest-period 1"), "+OK");
-    rounds(&replica, 1);
+    assert_eq!(primary.connect().cmd("CONFIG SET repl-digest-period 1"), "+OK");
+    wait_for_rounds(&replica, 1);
     assert_eq!(number(&replica, "range_digests_differed"), 0);
 }
 
 #[test]
-fn nothing_differs_under_a_load_of_every_kind() {
+fn no_false_positives_under_mixed_load() {
     let seed = random_u64();
     println!("seed {seed}");
     let primary =
@@ -164,7 +163,7 @@ fn nothing_differs_under_a_load_of_every_kind() {
     let stop = AtomicBool::new(false);
     let filled = "x".repeat(200);
     thread::scope(|scope| {
-        let _stops = Stops(&stop);
+        let _stops = StopGuard(&stop);
         for (number, templates) in
             [strings::TEMPLATES, collections::TEMPLATES, strings::TEMPLATES].into_iter().enumerate()
         {
@@ -188,36 +187,36 @@ fn nothing_differs_under_a_load_of_every_kind() {
             let mut number = 0_u64;
             while !stop.load(Ordering::Relaxed) {
                 number += 1;
-                client.say(&format!("SET fill:{} {filled}", number % 50_000));
-                client.say(&format!("SET short:{} {number} PX 5", number % 500));
-                client.say(&format!("HSET {{t}}hash:{} field:{} {number}", number % 9, number % 900));
-                client.say(&format!("HDEL {{t}}hash:{} field:{}", number % 9, (number + 450) % 900));
+                client.cmd(&format!("SET fill:{} {filled}", number % 50_000));
+                client.cmd(&format!("SET short:{} {number} PX 5", number % 500));
+                client.cmd(&format!("HSET {{t}}hash:{} field:{} {number}", number % 9, number % 900));
+                client.cmd(&format!("HDEL {{t}}hash:{} field:{}", number % 9, (number + 450) % 900));
                 for line in
                     ["MULTI", "INCR {t}a", "RENAME {t}a {t}b", "LPUSH {t}l x", "LMOVE {t}l {t}m LEFT RIGHT"]
                 {
-                    client.say(line);
+                    client.cmd(line);
                 }
-                client.say(&format!("SPOP {{t}}set {}", number % 3));
-                client.say(&format!("SADD {{t}}set {number} m{number}"));
-                client.say("EXEC");
-                client.say("LTRIM {t}m -100 -1");
-                client.say("COPY {t}m copied:1 REPLACE");
+                client.cmd(&format!("SPOP {{t}}set {}", number % 3));
+                client.cmd(&format!("SADD {{t}}set {number} m{number}"));
+                client.cmd("EXEC");
+                client.cmd("LTRIM {t}m -100 -1");
+                client.cmd("COPY {t}m copied:1 REPLACE");
                 if number.is_multiple_of(2_000) {
-                    client.say("BGREWRITEAOF");
+                    client.cmd("BGREWRITEAOF");
                 }
             }
         });
-        // The threads alone fill the memory only by luck: mostly a FLUSHALL comes first.
+        // The threads rarely fill memory on their own: a FLUSHALL usually comes first.
         for _ in 0..4 {
             fill_until_evicted(&primary);
-            rounds(&replica, 1);
+            wait_for_rounds(&replica, 1);
         }
         wait::until("keys have expired", || primary.number("stats", "expired_keys") > 0);
     });
     // A key that expires between the two comparisons would be missing on one node.
-    wait::until("what was to die soon is gone", || primary.connect().say("KEYS short:*") == "*[]");
-    same(&primary, &replica);
-    rounds(&replica, 1);
+    wait::until("what was to die soon is gone", || primary.connect().cmd("KEYS short:*") == "*[]");
+    assert_same_data(&primary, &replica);
+    wait_for_rounds(&replica, 1);
     let differed = number(&replica, "range_digests_differed");
     assert_eq!((differed, number(&replica, "ranges_repaired")), (0, 0), "seed {seed}");
 }

@@ -1,52 +1,53 @@
-//! Primaries and replicas that break the protocol of replication: nothing is lost, and nobody else notices.
+//! Primaries and replicas that violate the replication protocol: no data is lost, and no one else is
+//! affected.
 
 use rustidocs_runtime::testing::wait;
 use shared::slot::Slot;
 
-use crate::replication::{in_sync, primary, replica_of, same};
-use crate::support::server::Server;
+use crate::replication::{wait_in_sync, primary, replica_of, assert_same_data};
+use crate::support::server::TestServer;
 
-/// A frame of the link: kind, length, contents.
+/// A replication frame: type, length, payload.
 fn frame(kind: u8, bytes: &[u8]) -> Vec<u8> {
     [&[kind][..], &(bytes.len() as u32).to_le_bytes(), bytes].concat()
 }
 
-/// Makes a node follow the test, and returns its link.
-fn link_of(replica: &Server) -> (std::net::TcpStream, std::net::TcpListener) {
+/// Makes a node replicate from the test, and returns its link.
+fn link_of(replica: &TestServer) -> (std::net::TcpStream, std::net::TcpListener) {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut client = replica.connect();
     client.send_line(&format!("REPLICAOF 127.0.0.1 {}", listener.local_addr().unwrap().port()));
-    // The first connection only asks what kind of server this is.
+    // The first connection only probes the server type.
     drop(listener.accept().unwrap());
     assert_eq!(client.read().text, b"OK");
     (listener.accept().unwrap().0, listener)
 }
 
 #[test]
-fn a_primary_that_talks_nonsense_changes_nothing() {
+fn garbage_from_primary_has_no_effect() {
     let plan = |way: u8, history: &[u8]| frame(1, &[&[0; 128][..], &[way; 16], history].concat());
     let nonsense = [
         (b"-ERR go away\r\n".to_vec(), "the primary answered: ERR go away"),
-        (b"+SYNC\r\n\x07\x00\x00\x00\x00".to_vec(), "no frame"),
-        ([&b"+SYNC\r\n\x02"[..], &[0xff; 4]].concat(), "no frame"),
-        ([&b"+SYNC\r\n"[..], &frame(2, b"\x00records")].concat(), "something before its plan"),
-        ([&b"+SYNC\r\n"[..], &plan(1, b"no history")].concat(), "wrong title"),
-        ([&b"+SYNC\r\n"[..], &plan(2, b"")].concat(), "no frame"),
-        ([&b"+SYNC\r\n"[..], &plan(0, b"rustidocs history 1\ncrc 00000000\n")].concat(), "CRC is wrong"),
+        (b"+SYNC\r\n\x07\x00\x00\x00\x00".to_vec(), "an invalid frame"),
+        ([&b"+SYNC\r\n\x02"[..], &[0xff; 4]].concat(), "an invalid frame"),
+        ([&b"+SYNC\r\n"[..], &frame(2, b"\x00records")].concat(), "data before the sync plan"),
+        ([&b"+SYNC\r\n"[..], &plan(1, b"no history")].concat(), "invalid header line"),
+        ([&b"+SYNC\r\n"[..], &plan(2, b"")].concat(), "an invalid frame"),
+        ([&b"+SYNC\r\n"[..], &plan(0, b"rustidocs history 1\ncrc 00000000\n")].concat(), "CRC mismatch"),
     ];
     let server = primary();
     let mut client = server.connect();
-    client.say("SET kept 1");
+    client.cmd("SET kept 1");
     for (said, trouble) in nonsense {
         let (mut link, _listener) = link_of(&server);
         std::io::Write::write_all(&mut link, &said).unwrap();
         wait::until("it says what is wrong", || {
             server.info("replication", "master_link_trouble").contains(trouble)
         });
-        assert_eq!(client.say("GET kept"), "$1", "{trouble}");
-        assert_eq!(client.say("REPLICAOF NO ONE"), "+OK");
+        assert_eq!(client.cmd("GET kept"), "$1", "{trouble}");
+        assert_eq!(client.cmd("REPLICAOF NO ONE"), "+OK");
         wait::until("it takes writes", || {
-            // A write during the change of roles may get no answer, and its connection ends.
+            // A write during the role change may get no reply and lose its connection.
             client = server.connect();
             client.send(&["SET", "kept", "1"]);
             client.try_read().is_some_and(|reply| reply.text == b"OK")
@@ -54,10 +55,10 @@ fn a_primary_that_talks_nonsense_changes_nothing() {
     }
 }
 
-/// A record in the log of a range. It begins at `offset` and sets a key.
+/// A range log record that starts at `offset` and sets a key.
 fn record(offset: u64, key: &str) -> Vec<u8> {
     let effect = format!("*3\r\n$3\r\nSET\r\n${}\r\n{key}\r\n$1\r\n1\r\n", key.len());
-    let slot = Slot::of_key(key.as_bytes()).number().to_le_bytes();
+    let slot = Slot::for_key(key.as_bytes()).number().to_le_bytes();
     let payload = [&slot[..], &(effect.len() as u32).to_le_bytes(), effect.as_bytes()].concat();
     let (length, offset) = ((payload.len() as u32).to_le_bytes(), offset.to_le_bytes());
     let crc = crc32fast::hash(&[&length[..], &offset, &payload].concat());
@@ -65,10 +66,10 @@ fn record(offset: u64, key: &str) -> Vec<u8> {
 }
 
 #[test]
-fn what_came_before_records_that_do_not_fit_is_in_the_log_and_among_the_keys() {
+fn records_before_mismatched_ones_are_logged_and_applied() {
     let of_range = |range| {
         let keys = (0..).map(|at| format!("key:{at}"));
-        keys.filter(move |key| Slot::of_key(key.as_bytes()).range() == range)
+        keys.filter(move |key| Slot::for_key(key.as_bytes()).range() == range)
     };
     let (first, third) = of_range(0).zip(of_range(0).skip(1)).next().unwrap();
     let second = of_range(1).next().unwrap();
@@ -79,7 +80,7 @@ fn what_came_before_records_that_do_not_fit_is_in_the_log_and_among_the_keys() {
     let said = [
         b"+SYNC\r\n".to_vec(),
         frame(1, &[&[0; 128][..], &[0; 16], history.as_bytes()].concat()),
-        // These are sent with one write, so that all arrive together.
+        // Sent in one write so they all arrive together.
         records(0, &record_1),
         records(1, &record(0, &second)),
         records(0, &record_3),
@@ -93,23 +94,23 @@ fn what_came_before_records_that_do_not_fit_is_in_the_log_and_among_the_keys() {
         server.info("replication", "master_link_trouble").contains("range 2")
     });
     drop((link, listener));
-    let there = |server: &Server| {
+    let there = |server: &TestServer| {
         let mut client = server.connect();
-        [&first, &second, &third].map(|key| client.say(&format!("GET {key}")))
+        [&first, &second, &third].map(|key| client.cmd(&format!("GET {key}")))
     };
     assert_eq!(there(&server), ["$1", "$1", "$1"], "among the keys");
-    assert_eq!(server.connect().say("REPLICAOF NO ONE"), "+OK");
-    // An orderly end, because a SIGKILL could lose writes that no client has waited for.
+    assert_eq!(server.connect().cmd("REPLICAOF NO ONE"), "+OK");
+    // Shut down cleanly, because SIGKILL could lose writes that no client has waited for.
     server.node.terminate();
     server.node.start();
     assert_eq!(there(&server), ["$1", "$1", "$1"], "in the log");
 }
 
 #[test]
-fn a_replica_that_talks_nonsense_is_hung_up_on_and_nobody_else_notices() {
+fn misbehaving_replica_is_disconnected_without_affecting_others() {
     let primary = primary();
     let good = replica_of(&primary);
-    in_sync(&primary, &good);
+    wait_in_sync(&primary, &good);
     let history = format!("rustidocs history 1\ncrc {:08x}\n", crc32fast::hash(b"rustidocs history 1\n"));
     let zeros = ["0"; 16].join(" ");
     let nonsense: [&[u8]; 4] =
@@ -124,6 +125,6 @@ fn a_replica_that_talks_nonsense_is_hung_up_on_and_nobody_else_notices() {
         bad.send_bytes(said);
         wait::until("it is hung up on", || primary.number("replication", "connected_slaves") == 1);
     }
-    primary.connect().say("SET a 1");
-    same(&primary, &good);
+    primary.connect().cmd("SET a 1");
+    assert_same_data(&primary, &good);
 }

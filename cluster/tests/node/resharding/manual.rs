@@ -1,55 +1,55 @@
-//! A slot moves from one node to another by hand.
+//! Manual slot migration between two nodes.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpListener;
 use std::sync::mpsc;
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Wire, wait};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{BlockingConnection, wait};
 use shared::slot::Slot;
 
-/// A hash tag whose slot is below this number. Also returns the slot.
+/// Returns a hash tag whose slot is below `bound`, and that slot.
 pub(crate) fn tag_below(bound: u16) -> (String, u16) {
     let tags = (0..).map(|number| format!("t{number}"));
-    let mut found = tags.map(|tag| (Slot::of_key(tag.as_bytes()).number(), tag));
+    let mut found = tags.map(|tag| (Slot::for_key(tag.as_bytes()).number(), tag));
     let (slot, tag) = found.find(|(slot, _)| *slot < bound).expect("a tag of every slot");
     (tag, slot)
 }
 
-/// Options for tests that stop a node which must not fail meanwhile.
+/// Options for tests that pause a node without it being marked as failed.
 const PATIENT: [&str; 4] = ["--appendonly", "yes", "--cluster-node-timeout", "10000"];
 
-/// The name of a node.
-pub(crate) fn id(wire: &mut Wire) -> String {
+/// A node's id.
+pub(crate) fn id(wire: &mut BlockingConnection) -> String {
     wire.call(&["CLUSTER", "MYID"]).as_str().expect("its name").to_owned()
 }
 
-/// The commands of several people on a cluster, and their replies. Names and ports of nodes are replaced by
-/// the numbers of the nodes.
-struct Talk<'c> {
+/// Commands from several clients of a cluster, and their replies. Node ids and ports are replaced with node
+/// indexes.
+struct Transcript<'c> {
     cluster: &'c Cluster,
-    wires: Vec<Wire>,
+    wires: Vec<BlockingConnection>,
     ids: Vec<String>,
     said: Vec<String>,
 }
 
-impl<'c> Talk<'c> {
-    fn begin(cluster: &'c Cluster) -> Talk<'c> {
-        let mut wires: Vec<Wire> = cluster.nodes().iter().map(|node| node.wire()).collect();
+impl<'c> Transcript<'c> {
+    fn begin(cluster: &'c Cluster) -> Transcript<'c> {
+        let mut wires: Vec<BlockingConnection> = cluster.nodes().iter().map(|node| node.wire()).collect();
         let ids = wires.iter_mut().map(id).collect();
-        Talk { cluster, wires, ids, said: Vec::new() }
+        Transcript { cluster, wires, ids, said: Vec::new() }
     }
 
-    /// Sends a command to a node. `ID0` and `PORT0` stand for the name and the port of the first node.
-    fn ask(&mut self, node: usize, line: &str) {
-        let words: Vec<String> = line.split(' ').map(|word| self.filled(word)).collect();
+    /// Sends a command to a node. `ID0` and `PORT0` expand to the first node's id and port.
+    fn send(&mut self, node: usize, line: &str) {
+        let words: Vec<String> = line.split(' ').map(|word| self.expand(word)).collect();
         let answer = format!("{:?}", self.wires[node].call(&words));
-        let answer = self.told(&answer);
+        let answer = self.normalize(&answer);
         self.said.push(format!("{node}> {line}: {answer}"));
     }
 
-    fn filled(&self, word: &str) -> String {
+    fn expand(&self, word: &str) -> String {
         let mut word = if word == "''" { String::new() } else { word.to_owned() };
         for (number, node) in self.cluster.nodes().iter().enumerate() {
             word = word.replace(&format!("ID{number}"), &self.ids[number]);
@@ -58,7 +58,7 @@ impl<'c> Talk<'c> {
         word
     }
 
-    fn told(&self, answer: &str) -> String {
+    fn normalize(&self, answer: &str) -> String {
         let mut answer = answer.to_owned();
         for (number, node) in self.cluster.nodes().iter().enumerate() {
             answer = answer.replace(&self.ids[number], &format!("ID{number}"));
@@ -68,16 +68,16 @@ impl<'c> Talk<'c> {
     }
 }
 
-/// Moves a slot of the first node to the second, key by key, while clients ask for the keys.
-fn a_slot_moves_by_hand(program: Program) -> Vec<String> {
+/// Migrates a slot from the first node to the second, key by key, while clients access the keys.
+fn migrate_slot_manually(program: ServerBinary) -> Vec<String> {
     let cluster = Cluster::with_options(program, 3, 0, &["--appendonly", "yes"]);
-    let mut talk = Talk::begin(&cluster);
+    let mut talk = Transcript::begin(&cluster);
     let (tag, slot) = tag_below(5_000);
     let line = |line: &str| line.replace("{t}", &format!("{{{tag}}}")).replace('#', &slot.to_string());
     let mut waiting = cluster.node(0).wire();
     waiting.send(&["BLPOP", &line("{t}queue"), "0"]);
     for (node, words) in [
-        // These orders are invalid.
+        // These commands are invalid.
         (1, "CLUSTER SETSLOT # MIGRATING ID2"),
         (0, "CLUSTER SETSLOT # IMPORTING ID1"),
         (0, "CLUSTER SETSLOT # MIGRATING 0123456789012345678901234567890123456789"),
@@ -150,9 +150,9 @@ fn a_slot_moves_by_hand(program: Program) -> Vec<String> {
         (0, "ASKING"),
         (0, "GET {t}a"),
     ] {
-        talk.ask(node, &line(words));
+        talk.send(node, &line(words));
         if (node, words) == (0, "CLUSTER SETSLOT # NODE ID1") && talk.said.last().unwrap().contains("OK") {
-            // The old owner sends clients after the keys until it hears the claim.
+            // The old owner keeps redirecting per key until it receives the claim.
             wait::until("the claim is heard", || {
                 talk.wires[0].call(&["GET", &line("{t}a")]).to_string().contains("MOVED")
             });
@@ -162,17 +162,17 @@ fn a_slot_moves_by_hand(program: Program) -> Vec<String> {
     let left = talk.wires[1].call(&["PTTL", &soon]).as_int().unwrap_or_default();
     talk.said.push(format!("a deadline moves along: {}", (90_000..=100_000).contains(&left)));
     let sent_away = waiting.read().to_string();
-    talk.said.push(talk.told(&format!("BLPOP: {sent_away}")));
+    talk.said.push(talk.normalize(&format!("BLPOP: {sent_away}")));
     wait::until("the third node knows", || {
         let answer = talk.wires[2].call(&["GET", &soon]).to_string();
-        talk.told(&answer).contains("NODE1")
+        talk.normalize(&answer).contains("NODE1")
     });
     talk.said
 }
 
 #[test]
-fn a_slot_that_moves_is_answered_for_as_by_redis() {
-    let (redis, ours) = (a_slot_moves_by_hand(Program::Redis), a_slot_moves_by_hand(Program::Ours));
+fn migrating_slot_replies_match_redis() {
+    let (redis, ours) = (migrate_slot_manually(ServerBinary::Redis), migrate_slot_manually(ServerBinary::Ours));
     let differences: Vec<String> = redis
         .iter()
         .zip(&ours)
@@ -183,14 +183,14 @@ fn a_slot_that_moves_is_answered_for_as_by_redis() {
 }
 
 #[test]
-fn a_slot_on_the_move_is_so_after_a_crash() {
+fn migration_state_survives_crash() {
     let mut cluster = Cluster::ours(3, 0);
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
     let (tag, slot) = tag_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
     for (node, state, other) in [(1, "IMPORTING", &ids[0]), (0, "MIGRATING", &ids[1])] {
         assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
-        // The node is killed at once. The order that it has answered must not be lost.
+        // Kill the node immediately. The command it acknowledged must not be lost.
         cluster.node_mut(node).kill();
         cluster.node_mut(node).start();
     }
@@ -202,7 +202,7 @@ fn a_slot_on_the_move_is_so_after_a_crash() {
 }
 
 #[test]
-fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_its_old_owner() {
+fn unsynced_migration_leaves_slot_with_old_owner_after_power_loss() {
     const FILES: [&str; 2] = ["nodes.conf", "nodes.conf.journal"];
     let mut cluster = Cluster::ours(3, 0);
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
@@ -210,8 +210,8 @@ fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_it
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
     let mut source = cluster.node(0).wire();
     assert!(source.call(&["SET", &key, "1"]).is_ok());
-    // A node without replicas may lose its last replies before a SIGKILL. This test is not about that, so the
-    // key is saved first.
+    // A node without replicas may lose the last writes acknowledged before a SIGKILL. That is not under test,
+    // so save the key first.
     let kept = source.call(&["WAITAOF", "1", "0", "5000"]);
     assert_eq!(kept.elements().and_then(|counts| counts.first()?.as_int()), Some(1), "{kept}");
     let begin = |cluster: &Cluster| {
@@ -219,7 +219,7 @@ fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_it
             assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, other]).is_ok());
         }
     };
-    // The disks before the orders. After the crash, only this is left.
+    // The disk state before the commands. Only this survives the crash.
     let old: Vec<_> = [0, 1]
         .map(|node| {
             assert!(cluster.node(node).wire().call(&["CLUSTER", "SAVECONFIG"]).is_ok());
@@ -243,7 +243,7 @@ fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_it
     assert!(source.call(&["GET", &format!("{{{tag}}}none")]).is_null(), "nobody is sent after it");
     let moved = target.call(&["GET", &key]).to_string();
     assert!(moved.contains(&format!("MOVED {slot} {}", cluster.node(0).address())), "{moved}");
-    // The move begins again.
+    // Restart the migration.
     begin(&cluster);
     let port = cluster.node(1).port().to_string();
     assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
@@ -251,8 +251,8 @@ fn a_move_that_was_not_on_the_disk_when_the_power_failed_leaves_the_slot_with_it
     assert_eq!(target.call(&["GET", &key]).as_str(), Some("1"));
 }
 
-/// A slot of the first node that is moving to the second, with one key.
-fn moving(cluster: Cluster) -> (Cluster, String) {
+/// Starts migrating a one-key slot from the first node to the second.
+fn start_migration(cluster: Cluster) -> (Cluster, String) {
     let ids: Vec<String> = cluster.nodes().iter().map(|node| id(&mut node.wire())).collect();
     let (tag, slot) = tag_below(5_000);
     let (key, slot) = (format!("{{{tag}}}a"), slot.to_string());
@@ -264,15 +264,15 @@ fn moving(cluster: Cluster) -> (Cluster, String) {
 }
 
 #[test]
-fn who_wants_a_key_that_is_on_its_way_waits_and_gets_it_where_it_is_then() {
-    let (cluster, key) = moving(Cluster::with_options(Program::Ours, 3, 0, &PATIENT));
+fn request_for_in_flight_key_waits_and_finds_it() {
+    let (cluster, key) = start_migration(Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT));
     let port = cluster.node(1).port().to_string();
     let target = cluster.node(1).process().expect("it runs");
     target.pause();
     let (mut migrating, mut wanting) = (cluster.node(0).wire(), cluster.node(0).wire());
     // The next steps must all happen before this timeout.
     migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "3000"]);
-    let slot = Slot::of_key(key.as_bytes()).to_string();
+    let slot = Slot::for_key(key.as_bytes()).to_string();
     wait::until("the key is on its way", || {
         cluster.node(0).wire().call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int() == Some(0)
     });
@@ -290,7 +290,7 @@ fn who_wants_a_key_that_is_on_its_way_waits_and_gets_it_where_it_is_then() {
     assert_eq!(queueing.call(&["EXEC"]).elements().and_then(|answers| answers[0].as_int()), Some(2));
     target.resume();
 
-    // The other node may have the key that was sent while it was stopped. It is then replaced.
+    // The other node may have received the key sent while it was paused. If so, it is replaced.
     migrating.send(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000", "REPLACE"]);
     let moved = migrating.read();
     assert!(moved.is_ok(), "{moved}");
@@ -302,8 +302,8 @@ fn who_wants_a_key_that_is_on_its_way_waits_and_gets_it_where_it_is_then() {
 }
 
 #[test]
-fn a_key_that_has_moved_survives_a_crash_of_either_node() {
-    let (mut cluster, key) = moving(Cluster::ours(3, 0));
+fn migrated_key_survives_crash_of_either_node() {
+    let (mut cluster, key) = start_migration(Cluster::ours(3, 0));
     let port = cluster.node(1).port().to_string();
     assert!(cluster.node(0).wire().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
     for node in [1, 0] {
@@ -312,7 +312,7 @@ fn a_key_that_has_moved_survives_a_crash_of_either_node() {
     }
     cluster.wait_ok();
     let (mut here, mut there) = (cluster.node(0).wire(), cluster.node(1).wire());
-    // The key may still have been on its way.
+    // The key may still have been in flight.
     let asked = here.call(&["GET", &key]);
     if asked.as_error().is_some_and(|error| error.code() == "ASK") {
         assert!(there.call(&["ASKING"]).is_ok());
@@ -322,9 +322,9 @@ fn a_key_that_has_moved_survives_a_crash_of_either_node() {
     }
 }
 
-/// A stand-in for the other node. It takes a key. When it is asked whether the key is on disk, it waits for
-/// `allowed` and answers `kept`.
-fn stand_in(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
+/// A fake target node that accepts a key. When asked whether the key is on disk, it waits for `allowed` and
+/// replies with `kept`.
+fn fake_target(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
     let (mut connection, _) = listener.accept().unwrap();
     let mut heard = Vec::new();
     while !heard.windows(7).any(|word| word == b"WAITAOF") {
@@ -339,26 +339,26 @@ fn stand_in(listener: &TcpListener, kept: &str, allowed: impl FnOnce()) {
 }
 
 #[test]
-fn a_key_of_a_migrating_slot_is_on_its_way_until_the_other_node_says_that_it_keeps_it() {
-    let (cluster, key) = moving(Cluster::ours(3, 0));
+fn key_stays_in_flight_until_target_confirms_durability() {
+    let (cluster, key) = start_migration(Cluster::ours(3, 0));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
-    let slot = Slot::of_key(key.as_bytes()).to_string();
+    let slot = Slot::for_key(key.as_bytes()).to_string();
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let to_id = id(&mut target);
-    for (kept, goes) in [("-ERR the store takes no more writes", false), ("*2\r\n:1\r\n:0", true)] {
+    for (kept, goes) in [("-ERR the store no longer accepts writes", false), ("*2\r\n:1\r\n:0", true)] {
         std::thread::scope(|scope| {
-            // A panic drops the sender, so the scope does not wait for the stand-in for ever.
+            // A panic drops the sender, so the scope does not wait forever for the fake target.
             let (allow, allowed) = mpsc::channel();
-            scope.spawn(|| stand_in(&listener, kept, move || allowed.recv().unwrap()));
+            scope.spawn(|| fake_target(&listener, kept, move || allowed.recv().unwrap()));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]);
             assert!(answer.is_ok(), "{answer}");
-            // For the administrator, the key and its slot have gone. A client that wants the key waits for
+            // To the administrator, the key and its slot are gone. A client that accesses the key waits for
             // the outcome.
             assert_eq!(source.call(&["CLUSTER", "COUNTKEYSINSLOT", &slot]).as_int(), Some(0));
             let left = source.call(&["CLUSTER", "GETKEYSINSLOT", &slot, "10"]);
             assert_eq!(left.elements().map(<[_]>::len), Some(0), "{left}");
-            // The new owner claims the slot only after the old one has let go of it.
+            // The new owner claims the slot only after the old one has released it.
             assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
             assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
             let mut wanting = cluster.node(0).wire();
@@ -379,7 +379,7 @@ fn a_key_of_a_migrating_slot_is_on_its_way_until_the_other_node_says_that_it_kee
 }
 
 #[test]
-fn a_key_stays_where_it_is_when_the_other_node_took_it_but_cannot_say_that_it_keeps_it() {
+fn key_stays_on_source_if_target_cannot_confirm_durability() {
     let cluster = Cluster::ours(3, 0);
     let (tag, _) = tag_below(5_000);
     let mut source = cluster.node(0).wire();
@@ -387,13 +387,13 @@ fn a_key_stays_where_it_is_when_the_other_node_took_it_but_cannot_say_that_it_ke
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port().to_string();
     for (said, goes) in [
-        ("-ERR the store takes no more writes", false),
-        ("-ERR this node was not the primary all the time since this connection wrote", false),
+        ("-ERR the store no longer accepts writes", false),
+        ("-ERR this node lost the primary role after this connection's write", false),
         ("*2\r\n:0\r\n:0", false),
         ("-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.", true),
     ] {
         std::thread::scope(|scope| {
-            scope.spawn(|| stand_in(&listener, said, || {}));
+            scope.spawn(|| fake_target(&listener, said, || {}));
             let answer = source.call(&["MIGRATE", "127.0.0.1", &port, &tag, "0", "5000"]);
             assert_eq!(answer.is_ok(), goes, "{said}: {answer}");
         });
@@ -402,10 +402,10 @@ fn a_key_stays_where_it_is_when_the_other_node_took_it_but_cannot_say_that_it_ke
 }
 
 #[test]
-fn who_has_so_many_claims_to_make_that_their_owner_answers_slowly_lets_the_next_order_wait() {
-    // The largest number of claims at the same time (slot_migration/claims), and one more.
+fn too_many_pending_claims_block_next_command() {
+    // One more than the maximum number of concurrent claims (slot_migration/claims).
     let slots: Vec<String> = (0..33).map(|slot: u16| slot.to_string()).collect();
-    let cluster = Cluster::with_options(Program::Ours, 3, 0, &PATIENT);
+    let cluster = Cluster::with_options(ServerBinary::Ours, 3, 0, &PATIENT);
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
     for slot in &slots {
@@ -417,9 +417,9 @@ fn who_has_so_many_claims_to_make_that_their_owner_answers_slowly_lets_the_next_
     let mut ordering = cluster.node(1).wire();
     slots.iter().for_each(|slot| ordering.send(&["CLUSTER", "SETSLOT", slot, "NODE", &to_id]));
     slots.iter().skip(1).for_each(|_| assert!(ordering.read().is_ok()));
-    // Clients do not have to wait for the last slot yet, as they do for slots that will be claimed.
+    // Unlike the slots about to be claimed, the last slot does not block clients yet.
     let keys = (0..).map(|number| format!("t{number}"));
-    let key = keys.into_iter().find(|key| Slot::of_key(key.as_bytes()).number() == 32).expect("a key of it");
+    let key = keys.into_iter().find(|key| Slot::for_key(key.as_bytes()).number() == 32).expect("a key of it");
     let answer = target.call(&["GET", &key]);
     assert!(answer.as_error().is_some_and(|error| error.code() == "MOVED"), "{answer}");
     owner.resume();

@@ -1,4 +1,4 @@
-//! Slots move with `redis-cli --cluster`, also while clients write.
+//! Resharding with `redis-cli --cluster`, including under write load.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -8,14 +8,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::node::Program;
+use rustidocs_runtime::testing::node::ServerBinary;
 use rustidocs_runtime::testing::{binary, cases, wait};
 use shared::slot::Slot;
 
-use crate::clustering::troubles::in_sync;
+use crate::clustering::failure_modes::wait_in_sync;
 use crate::resharding::manual::id;
 
-/// Runs `redis-cli --cluster …`. Returns true if it succeeded, and its output.
+/// Runs `redis-cli --cluster …`. Returns whether it succeeded, and its output.
 fn redis_cli(words: &[&str]) -> (bool, String) {
     let ran = Process::new(binary::installed("redis-cli")).arg("--cluster").args(words).output().unwrap();
     let text = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
@@ -28,33 +28,33 @@ fn run(words: &[&str]) -> String {
     text
 }
 
-fn wait_agreed(address: &str) {
+fn wait_for_agreement(address: &str) {
     wait::until("all agree", || redis_cli(&["check", address]).0);
 }
 
 #[test]
-fn redis_cli_gives_a_node_slots_mends_what_was_left_open_and_removes_the_node() {
+fn redis_cli_reshards_fixes_open_slots_and_removes_node() {
     const SLOTS_MOVED: &str = "40";
     let mut cluster = Cluster::ours(3, 0);
     let keys: Vec<String> = (0..4_000).map(|number| format!("key:{number}")).collect();
-    let keys = keys.iter().filter(|key| Slot::of_key(key.as_bytes()).number() < 100);
+    let keys = keys.iter().filter(|key| Slot::for_key(key.as_bytes()).number() < 100);
     for key in keys.clone() {
         assert!(cluster.node(0).wire().call(&["SET", key, key]).is_ok());
     }
-    let new = cluster.add_primary(Program::Ours);
+    let new = cluster.add_primary(ServerBinary::Ours);
     let (address, home_id) = (cluster.node(1).address(), id(&mut cluster.node(0).wire()));
     let new_id = id(&mut cluster.node(new).wire());
     let reshard = |from: &str, to: &str| {
         let sides = ["--cluster-from", from, "--cluster-to", to, "--cluster-slots", SLOTS_MOVED];
         run(&[&["reshard", &address, "--cluster-yes"][..], &sides].concat());
-        wait_agreed(&address);
+        wait_for_agreement(&address);
     };
     reshard(&home_id, &new_id);
     let moved = cluster.node(new).wire().call(&["DBSIZE"]).as_int().unwrap_or_default();
     assert!(moved > 0 && moved < keys.clone().count() as i64, "{moved}");
 
-    // Somebody began to move a slot, and did not finish.
-    let slot = Slot::of_key(b"key:7");
+    // A slot migration was started but never finished.
+    let slot = Slot::for_key(b"key:7");
     let (from, to) = (cluster.owner_of("key:7"), 1);
     let (from_id, to_id) = (id(&mut cluster.node(from).wire()), id(&mut cluster.node(to).wire()));
     let slot = slot.to_string();
@@ -62,21 +62,21 @@ fn redis_cli_gives_a_node_slots_mends_what_was_left_open_and_removes_the_node() 
     assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "MIGRATING", &to_id]).is_ok());
     assert!(!redis_cli(&["check", &address]).0, "a slot is open");
     run(&["fix", &address]);
-    wait_agreed(&address);
+    wait_for_agreement(&address);
 
     // The new node gives back its slots, and leaves.
     reshard(&new_id, &home_id);
     assert_eq!(cluster.node(new).wire().call(&["DBSIZE"]).as_int(), Some(0));
     run(&["del-node", &address, &new_id]);
-    wait_agreed(&address);
+    wait_for_agreement(&address);
     for key in keys {
         let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
         assert_eq!(value.as_str(), Some(key.as_str()));
     }
 }
 
-/// A slot with three keys. Two of them had moved to another node when the move was interrupted.
-struct BrokenOff {
+/// A slot with three keys, two of which had moved when the migration was interrupted.
+struct InterruptedMigration {
     cluster: Cluster,
     slot: String,
     keys: [String; 3],
@@ -84,10 +84,10 @@ struct BrokenOff {
     to: usize,
 }
 
-impl BrokenOff {
-    fn new(replicas: usize) -> BrokenOff {
+impl InterruptedMigration {
+    fn new(replicas: usize) -> InterruptedMigration {
         let cluster = Cluster::ours(3, replicas);
-        let slot = Slot::of_key(b"key:7").to_string();
+        let slot = Slot::for_key(b"key:7").to_string();
         let keys = ["{key:7}gone", "{key:7}gone too", "{key:7}here"].map(str::to_owned);
         let from = cluster.owner_of(&keys[0]);
         let to = (from + 1) % 3;
@@ -100,26 +100,26 @@ impl BrokenOff {
         for gone in &keys[..2] {
             assert!(source.call(&["MIGRATE", "127.0.0.1", &port, gone, "0", "5000"]).is_ok());
         }
-        BrokenOff { cluster, slot, keys, from, to }
+        InterruptedMigration { cluster, slot, keys, from, to }
     }
 }
 
-/// Repairs the cluster with redis-cli, until every slot and its keys are on a single node. This may need
-/// several attempts, because a node may not have heard yet that a slot has an owner again.
+/// Repairs the cluster with redis-cli until every slot and its keys are on a single node. This may take
+/// several attempts, because a node may not yet know that a slot has an owner again.
 fn fix(cluster: &Cluster, keys: &[String]) {
     let address = cluster.node(0).address();
     wait::until("redis-cli has mended it", || {
         let mut fixing = Process::new(binary::installed("redis-cli"));
         fixing.args(["--cluster", "fix", &address]).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut fixing = fixing.spawn().unwrap();
-        // redis-cli asks before it gives an owner to slots without one. It asks for slots without keys, with
-        // keys on one node, and with keys on several.
+        // redis-cli prompts before assigning uncovered slots: once each for slots with no keys, keys on one
+        // node, and keys on several.
         fixing.stdin.take().unwrap().write_all(b"yes\nyes\nyes\n").unwrap();
         let fixed = fixing.wait_with_output().unwrap();
         println!("{}", String::from_utf8_lossy(&fixed.stdout));
         fixed.status.success()
     });
-    wait_agreed(&address);
+    wait_for_agreement(&address);
     for key in keys {
         let value = cluster.node(cluster.owner_of(key)).wire().call(&["GET", key]);
         assert_eq!(value.as_str(), Some(key.as_str()));
@@ -127,15 +127,15 @@ fn fix(cluster: &Cluster, keys: &[String]) {
 }
 
 #[test]
-fn redis_cli_ends_a_move_that_broke_off_between_two_keys() {
-    let BrokenOff { cluster, keys, to, .. } = BrokenOff::new(0);
+fn redis_cli_fixes_migration_interrupted_between_keys() {
+    let InterruptedMigration { cluster, keys, to, .. } = InterruptedMigration::new(0);
     fix(&cluster, &keys);
     assert_eq!(cluster.owner_of(&keys[0]), to);
 }
 
 #[test]
-fn redis_cli_ends_a_move_that_left_a_key_on_both_nodes() {
-    let BrokenOff { cluster, keys, from, to, .. } = BrokenOff::new(0);
+fn redis_cli_fixes_migration_that_left_key_on_both_nodes() {
+    let InterruptedMigration { cluster, keys, from, to, .. } = InterruptedMigration::new(0);
     let (mut source, port) = (cluster.node(from).wire(), cluster.node(to).port().to_string());
     assert_eq!(source.call(&["PEXPIRE", &keys[2], "1000000"]).as_int(), Some(1));
     assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &keys[2], "0", "5000", "COPY"]).is_ok());
@@ -144,17 +144,17 @@ fn redis_cli_ends_a_move_that_left_a_key_on_both_nodes() {
 }
 
 #[test]
-fn redis_cli_brings_back_what_has_gone_of_a_slot_that_somebody_had_stay() {
-    let BrokenOff { cluster, slot, keys, from, .. } = BrokenOff::new(0);
+fn redis_cli_moves_keys_back_after_aborted_migration() {
+    let InterruptedMigration { cluster, slot, keys, from, .. } = InterruptedMigration::new(0);
     assert!(cluster.node(from).wire().call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).is_ok());
     fix(&cluster, &keys);
     assert_eq!(cluster.owner_of(&keys[0]), from);
 }
 
 #[test]
-fn redis_cli_ends_a_move_whose_target_failed_and_has_a_successor() {
-    let BrokenOff { mut cluster, keys, to, .. } = BrokenOff::new(1);
-    in_sync(cluster.node(to));
+fn redis_cli_fixes_migration_after_target_failover() {
+    let InterruptedMigration { mut cluster, keys, to, .. } = InterruptedMigration::new(1);
+    wait_in_sync(cluster.node(to));
     cluster.node_mut(to).kill();
     wait::until("its replica is elected", || {
         let role = cluster.node(to + 3).wire().call(&["ROLE"]);
@@ -166,9 +166,9 @@ fn redis_cli_ends_a_move_whose_target_failed_and_has_a_successor() {
 }
 
 #[test]
-fn redis_cli_gives_slots_that_nobody_owns_to_who_has_their_keys() {
-    let BrokenOff { cluster, slot, keys, .. } = BrokenOff::new(0);
-    let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::of_key(key).to_string());
+fn redis_cli_assigns_uncovered_slots_to_nodes_with_their_keys() {
+    let InterruptedMigration { cluster, slot, keys, .. } = InterruptedMigration::new(0);
+    let [free, held] = [b"key:8", b"key:9"].map(|key| Slot::for_key(key).to_string());
     let owner = cluster.owner_of("key:9");
     assert!(cluster.node(owner).wire().call(&["SET", "key:9", "key:9"]).is_ok());
     for node in cluster.nodes() {
@@ -186,22 +186,22 @@ fn redis_cli_adds_a_primary_and_its_replica_and_rebalances_onto_them() {
     const LESS: (&str, i64) = ("0.05", 271);
     let (weight, share) = cases(LESS, ("1", 4_096));
     let mut cluster = Cluster::ours(3, 0);
-    // Each primary gives its first slots. These are keys there.
-    let early = |key: &String| Slot::of_key(key.as_bytes()).index() % 5_461 < 60;
+    // Each primary gives up its first slots. These keys are in them.
+    let early = |key: &String| Slot::for_key(key.as_bytes()).index() % 5_461 < 60;
     let keys: Vec<String> = (0..).map(|number| format!("key:{number}")).filter(early).take(100).collect();
     for key in &keys {
         assert!(cluster.node(cluster.owner_of(key)).wire().call(&["SET", key, key]).is_ok());
     }
-    let (new, replica) = (cluster.add_stranger(Program::Ours), cluster.add_stranger(Program::Ours));
+    let (new, replica) = (cluster.add_unjoined_node(ServerBinary::Ours), cluster.add_unjoined_node(ServerBinary::Ours));
     let [first, added, follower] = [0, new, replica].map(|node| cluster.node(node).address());
     run(&["add-node", &added, &first]);
-    wait_agreed(&first);
+    wait_for_agreement(&first);
     let new_id = id(&mut cluster.node(new).wire());
     run(&["add-node", &follower, &first, "--cluster-slave", "--cluster-master-id", &new_id]);
     cluster.wait_ok();
     let weight = format!("{new_id}={weight}");
     run(&["rebalance", &first, "--cluster-use-empty-masters", "--cluster-weight", &weight]);
-    wait_agreed(&first);
+    wait_for_agreement(&first);
     let slots = |node: usize| {
         let all = cluster.node(0).wire().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap();
         let port = i64::from(cluster.node(node).port());
@@ -227,14 +227,14 @@ fn redis_cli_adds_a_primary_and_its_replica_and_rebalances_onto_them() {
     });
 }
 
-/// Clients that write keys of moving slots all the time. Each value is written once.
+/// Clients that continuously write to keys in migrating slots. Each value is written once.
 struct Writers {
     stop: Arc<AtomicBool>,
     writing: Vec<tokio::task::JoinHandle<BTreeMap<String, u64>>>,
 }
 
 impl Writers {
-    fn begin(client: &Client, keys: &[String], count: usize) -> Writers {
+    fn start(client: &Client, keys: &[String], count: usize) -> Writers {
         let stop = Arc::new(AtomicBool::new(false));
         let share = keys.len().div_ceil(count);
         let writing = keys.chunks(share).map(|keys| {
@@ -255,7 +255,7 @@ impl Writers {
         Writers { stop: Arc::clone(&stop), writing: writing.collect() }
     }
 
-    async fn end(self) -> BTreeMap<String, u64> {
+    async fn stop(self) -> BTreeMap<String, u64> {
         self.stop.store(true, Ordering::Relaxed);
         let mut all = BTreeMap::new();
         for writing in self.writing {
@@ -266,17 +266,17 @@ impl Writers {
 }
 
 #[tokio::test]
-async fn redis_cli_moves_slots_while_clients_write_and_no_write_is_lost_or_done_twice() {
+async fn redis_cli_reshards_without_losing_or_duplicating_writes() {
     const SLOTS_MOVED: u16 = 60;
     let mut cluster = Cluster::ours(3, 0);
-    let new = cluster.add_primary(Program::Ours);
+    let new = cluster.add_primary(ServerBinary::Ours);
     let keys: Vec<String> = (0..)
         .map(|number| format!("key:{number}"))
-        .filter(|key| Slot::of_key(key.as_bytes()).number() < SLOTS_MOVED)
+        .filter(|key| Slot::for_key(key.as_bytes()).number() < SLOTS_MOVED)
         .take(200)
         .collect();
     let client = Client::connect_url(&cluster.url()).await.expect("a client");
-    let writers = Writers::begin(&client, &keys, 8);
+    let writers = Writers::start(&client, &keys, 8);
     let (from, to) = (id(&mut cluster.node(0).wire()), id(&mut cluster.node(new).wire()));
     let address = cluster.node(1).address();
     let moved = tokio::task::spawn_blocking(move || {
@@ -288,7 +288,7 @@ async fn redis_cli_moves_slots_while_clients_write_and_no_write_is_lost_or_done_
     let moved = moved.await.expect("it ran").expect("redis-cli");
     let text = String::from_utf8_lossy(&moved.stdout) + String::from_utf8_lossy(&moved.stderr);
     assert!(moved.status.success(), "{text}");
-    let written = writers.end().await;
+    let written = writers.stop().await;
     assert!(written.values().all(|count| *count > 1), "they wrote all the time: {written:?}");
     let mut owner = cluster.node(new).wire();
     for (key, count) in &written {

@@ -1,20 +1,20 @@
-//! A slot moves by hand, while replicas of both shards know less than their primaries, or take over.
+//! Manual slot migration while either shard's replicas lag behind their primaries or take over.
 
 use rustidocs_runtime::testing::cluster::Cluster;
-use rustidocs_runtime::testing::{Wire, wait};
+use rustidocs_runtime::testing::{BlockingConnection, wait};
 
-use crate::clustering::troubles::patient_cluster;
+use crate::clustering::failure_modes::long_timeout_cluster;
 use crate::resharding::manual::{id, tag_below};
 
-/// Returns true if this many copies of a primary's shard are in sync.
+/// Returns true if the primary's shard has this many copies in sync.
 fn in_sync(cluster: &Cluster, node: usize, copies: usize) -> bool {
     let info = cluster.node(node).wire().call(&["INFO", "replication"]);
     info.as_str().is_some_and(|info| info.contains(&format!("in_sync_copies:{copies}\r\n")))
 }
 
-/// A cluster of three primaries with a replica each. A slot of the first one begins to move to the second.
-/// Also returns its number, and a key in it.
-fn moving() -> (Cluster, String, String) {
+/// Starts three primaries with one replica each, and begins migrating a slot from the first to the second.
+/// Also returns the slot and a key in it.
+fn migrating_cluster() -> (Cluster, String, String) {
     let cluster = Cluster::ours(3, 1);
     wait::until("all are in sync", || (0..3).all(|node| in_sync(&cluster, node, 2)));
     let (tag, slot) = tag_below(5_000);
@@ -28,14 +28,14 @@ fn moving() -> (Cluster, String, String) {
 }
 
 /// The same cluster after the key has moved.
-fn moved() -> (Cluster, String) {
-    let (cluster, slot, key) = moving();
+fn migrated_cluster() -> (Cluster, String) {
+    let (cluster, slot, key) = migrating_cluster();
     let port = cluster.node(1).port().to_string();
     assert!(cluster.node(0).wire().call(&["MIGRATE", "127.0.0.1", &port, &key, "0", "5000"]).is_ok());
     (cluster, slot)
 }
 
-/// Returns true if a node knows another one as the owner of a slot.
+/// Returns true if node `at` sees `owner` as the slot's owner.
 fn owns(cluster: &Cluster, at: usize, owner: &str, slot: &str) -> bool {
     let nodes = cluster.node(at).wire().call(&["CLUSTER", "NODES"]);
     let owns = |line: &str| line.starts_with(owner) && line.split(' ').any(|word| word == slot);
@@ -53,8 +53,8 @@ fn wait_for_promotion(cluster: &Cluster, observer: usize, promoted: usize) {
 }
 
 #[test]
-fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_they_have_gone() {
-    let mut cluster = patient_cluster();
+fn promoted_source_replica_redirects_for_migrated_keys() {
+    let mut cluster = long_timeout_cluster();
     let (tag, slot) = tag_below(5_000);
     let (slot, gone, stays) = (slot.to_string(), format!("{{{tag}}}gone"), format!("{{{tag}}}stays"));
     let (from, to) = (cluster.owner_of(&gone), 1);
@@ -67,7 +67,7 @@ fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_t
     let port = cluster.node(to).port().to_string();
     assert!(source.call(&["MIGRATE", "127.0.0.1", &port, &gone, "0", "5000"]).is_ok());
     let asks = format!("ASK {slot} 127.0.0.1:{port}");
-    let is_sent_on = |node: &mut Wire| {
+    let is_sent_on = |node: &mut BlockingConnection| {
         let answer = node.call(&["SET", &gone, "never was"]);
         assert!(answer.as_error().is_some_and(|error| error.to_string() == asks), "{answer}");
     };
@@ -78,7 +78,7 @@ fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_t
     let mut elected = cluster.node(replica).wire();
     wait::until("its replica takes over", || elected.call(&["SET", &stays, "2"]).is_ok());
     is_sent_on(&mut elected);
-    // The same holds after a restart: first for an elected node, and then for a replica that was told.
+    // The same holds after a restart: first for a promoted node, then for a replica that was notified.
     cluster.node_mut(from).start();
     wait::until("the old primary follows", || in_sync(&cluster, replica, 2));
     cluster.node_mut(replica).kill();
@@ -93,14 +93,14 @@ fn who_is_elected_in_the_place_of_a_node_that_gives_a_slot_asks_for_keys_where_t
 }
 
 #[test]
-fn nobody_is_sent_after_a_key_that_a_client_removed_before_who_may_be_elected_knows() {
-    let (cluster, slot, key) = moving();
+fn no_redirect_for_deleted_key_until_electable_replicas_know() {
+    let (cluster, slot, key) = migrating_cluster();
     let mut source = cluster.node(0).wire();
     let asks = |answer: shared::resp::Value| answer.as_error().is_some_and(|error| error.code() == "ASK");
     assert!(asks(source.call(&["GET", &format!("{{{key}}}none")])), "all copies know what there is to know");
     let replica = cluster.node(3).process().expect("it runs");
     replica.pause();
-    // The reply is at ONE. So a failover may bring the key back, but only if no client has written it on the
+    // The reply is at ONE, so a failover may resurrect the key, but only if no client has written it on the
     // other node.
     assert_eq!(source.call(&["DEL", &key]).as_int(), Some(1), "slot {slot}");
     assert!(asks(source.call(&["RPUSH", &key, "new"])));
@@ -109,13 +109,13 @@ fn nobody_is_sent_after_a_key_that_a_client_removed_before_who_may_be_elected_kn
 }
 
 #[test]
-fn a_node_claims_a_slot_when_who_may_be_elected_on_either_side_knows() {
-    // These are the replicas of the new owner and of the old one.
+fn slot_claim_waits_for_electable_replicas_on_both_sides() {
+    // The replicas of the new and old owners.
     for (primary, replica) in [(1, 4), (0, 3)] {
-        let (cluster, slot) = moved();
+        let (cluster, slot) = migrated_cluster();
         let mut target = cluster.node(1).wire();
         let to_id = id(&mut target);
-        // All copies know that the keys have gone. The next messages are about the claim.
+        // All copies know that the keys have moved. The next messages concern the claim.
         let asked = cluster.node(0).wire().call(&["GET", &tag_below(5_000).0]);
         assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
         let paused = cluster.node(replica).process().expect("it runs");
@@ -129,12 +129,12 @@ fn a_node_claims_a_slot_when_who_may_be_elected_on_either_side_knows() {
 }
 
 #[test]
-fn a_slot_of_which_keys_are_left_is_not_claimed() {
-    let (cluster, slot, key) = moving();
+fn slot_with_remaining_keys_is_not_claimed() {
+    let (cluster, slot, key) = migrating_cluster();
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let to_id = id(&mut target);
     assert!(target.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-    // This command is answered after the old owner was asked.
+    // This command returns after the old owner has been queried.
     let moved = target.call(&["GET", &key]);
     assert!(moved.as_error().is_some_and(|error| error.code() == "MOVED"), "{moved}");
     let holds = source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).to_string();
@@ -147,18 +147,18 @@ fn a_slot_of_which_keys_are_left_is_not_claimed() {
 }
 
 #[test]
-fn a_slot_that_was_let_go_is_so_after_a_crash_and_for_who_is_elected() {
-    let (mut cluster, slot) = moved();
+fn released_slot_stays_released_after_crash_or_failover() {
+    let (mut cluster, slot) = migrated_cluster();
     let to_id = id(&mut cluster.node(1).wire());
     let mut source = cluster.node(0).wire();
-    // This command is answered when the key has arrived.
+    // This command returns once the key has arrived.
     let asked = source.call(&["GET", &tag_below(5_000).0]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     assert!(source.call(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]).is_ok());
-    let stays = |node: &mut Wire| node.call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).to_string();
+    let stays = |node: &mut BlockingConnection| node.call(&["CLUSTER", "SETSLOT", &slot, "STABLE"]).to_string();
     let refused = stays(&mut source);
-    assert!(refused.starts_with(&format!("ERR Slot {slot} has gone to node {to_id}")), "{refused}");
-    // This command is answered when the copies know which key has gone.
+    assert!(refused.starts_with(&format!("ERR Slot {slot} was handed over to node {to_id}")), "{refused}");
+    // This command returns once the copies know which key has moved.
     let asked = source.call(&["GET", &format!("{{{}}}none", tag_below(5_000).0)]);
     assert!(asked.as_error().is_some_and(|error| error.code() == "ASK"), "{asked}");
     wait::until("it is in nodes.conf", || {
@@ -175,12 +175,12 @@ fn a_slot_that_was_let_go_is_so_after_a_crash_and_for_who_is_elected() {
 }
 
 #[test]
-fn a_node_that_fails_before_it_claims_a_slot_has_told_who_takes_its_place() {
-    let (mut cluster, slot) = moved();
+fn successor_inherits_pending_slot_claim() {
+    let (mut cluster, slot) = migrated_cluster();
     let mut target = cluster.node(1).wire();
     let to_id = id(&mut target);
     target.send(&["CLUSTER", "SETSLOT", &slot, "NODE", &to_id]);
-    // The test waits until the old owner knows that it does not own the slot any more.
+    // Wait until the old owner knows it no longer owns the slot.
     wait::until("the old owner hears of it", || owns(&cluster, 0, &to_id, &slot));
     cluster.node_mut(1).kill();
     let successor = id(&mut cluster.node(4).wire());
@@ -190,17 +190,17 @@ fn a_node_that_fails_before_it_claims_a_slot_has_told_who_takes_its_place() {
 }
 
 #[test]
-fn a_slot_that_moves_as_a_stream_does_not_move_by_hand() {
+fn streaming_slot_cannot_be_migrated_manually() {
     let cluster = Cluster::ours(2, 0);
     let (mut source, mut target) = (cluster.node(0).wire(), cluster.node(1).wire());
     let (from_id, to_id) = (id(&mut source), id(&mut target));
-    // The new owner does not answer, so the migration stays unfinished.
+    // The new owner is unresponsive, so the migration stays unfinished.
     cluster.node(1).process().expect("it runs").pause();
     assert!(source.call(&["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "9", "NODE", &to_id]).is_ok());
     for words in [["MIGRATING", &to_id], ["NODE", &to_id]] {
         let answer = source.call(&["CLUSTER", "SETSLOT", "5", words[0], words[1]]);
         let error = answer.as_error().map(ToString::to_string);
-        assert_eq!(error.as_deref(), Some("ERR Slot 5 is being migrated already"));
+        assert_eq!(error.as_deref(), Some("ERR Slot 5 is already being migrated"));
     }
     assert!(source.call(&["CLUSTER", "SETSLOT", "10", "MIGRATING", &to_id]).is_ok());
     cluster.node(1).process().expect("it runs").resume();

@@ -1,14 +1,14 @@
-//! The end of a load that threads make beside a test.
+//! Stops a test's background load threads.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Sets the flag that stops the threads when it is dropped, also by a panic.
+/// Sets the threads' stop flag on drop, including during a panic.
 ///
-/// It must live inside the closure of `thread::scope`. A scope waits for its threads before it passes a panic
-/// on. So without this, a test that fails there hangs until its time limit.
-pub(crate) struct Stops<'s>(pub(crate) &'s AtomicBool);
+/// It must live inside the `thread::scope` closure. A scope joins its threads before propagating a panic, so
+/// without this a failing test would hang until it times out.
+pub(crate) struct StopGuard<'s>(pub(crate) &'s AtomicBool);
 
-impl Drop for Stops<'_> {
+impl Drop for StopGuard<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Release);
     }

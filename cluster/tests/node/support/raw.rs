@@ -1,4 +1,4 @@
-//! A connection that shows replies exactly as they came: the kinds of nulls, arrays, maps and strings.
+//! A connection that exposes replies verbatim, preserving the wire types of nulls, arrays, maps and strings.
 
 use std::fmt;
 use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
@@ -8,24 +8,24 @@ use std::time::Duration;
 use rustidocs_runtime::testing::transcript::RecordedStream;
 use shared::resp::write;
 
-/// Longest time for a reply.
+/// Reply timeout.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// Number of requests that [`Raw::call_all`] sends before it reads.
+/// Number of requests that [`RawClient::call_all`] sends before it reads.
 const TOGETHER: usize = 200;
 
-/// A reply, exactly as it came.
+/// A reply, exactly as received.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Frame {
+pub(crate) struct RawFrame {
     /// Its first byte: `+ - : $ * _ , # % ~ = ( >`.
     pub(crate) kind: char,
-    /// Its text; empty for aggregates, `null` for the nulls of RESP2.
+    /// Its text; empty for aggregates, `null` for RESP2 nulls.
     pub(crate) text: Vec<u8>,
     /// The items of an aggregate. In a map, keys and values alternate.
-    pub(crate) items: Vec<Frame>,
+    pub(crate) items: Vec<RawFrame>,
 }
 
-impl fmt::Debug for Frame {
+impl fmt::Debug for RawFrame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = self.text.escape_ascii().to_string().replace("\\'", "'").replace("\\\"", "\"");
         write!(f, "{}{text}", self.kind)?;
@@ -37,14 +37,14 @@ impl fmt::Debug for Frame {
 }
 
 /// A blocking connection.
-pub(crate) struct Raw {
+pub(crate) struct RawClient {
     stream: BufReader<RecordedStream>,
 }
 
-impl Raw {
-    /// Connects, with RESP3 if wanted.
-    pub(crate) fn connect(port: u16, resp3: bool) -> Raw {
-        let mut raw = Raw::connect_to(SocketAddr::from(([127, 0, 0, 1], port)));
+impl RawClient {
+    /// Connects, optionally with RESP3.
+    pub(crate) fn connect(port: u16, resp3: bool) -> RawClient {
+        let mut raw = RawClient::connect_to(SocketAddr::from(([127, 0, 0, 1], port)));
         if resp3 {
             let hello = raw.call(&["HELLO", "3"]);
             assert_eq!(hello.kind, '%', "{hello:?}");
@@ -53,37 +53,37 @@ impl Raw {
     }
 
     /// Connects to a server on another machine, with RESP2.
-    pub(crate) fn connect_to(address: SocketAddr) -> Raw {
+    pub(crate) fn connect_to(address: SocketAddr) -> RawClient {
         let stream = TcpStream::connect(address).expect("a listening server");
         stream.set_nodelay(true).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
-        Raw { stream: BufReader::new(RecordedStream::new(stream, address)) }
+        RawClient { stream: BufReader::new(RecordedStream::new(stream, address)) }
     }
 
     /// Sends a request and reads its reply.
-    pub(crate) fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> Frame {
+    pub(crate) fn call<A: AsRef<[u8]>>(&mut self, words: &[A]) -> RawFrame {
         self.send(words);
         self.read()
     }
 
-    /// Like [`Raw::call`], with the words of a line. Returns the reply as text: `+OK`, `:1`, `$text`,
+    /// Like [`RawClient::call`], but splits a line into arguments. Returns the reply as text: `+OK`, `:1`, `$text`,
     /// `*[$a, $b]`.
-    pub(crate) fn say(&mut self, line: &str) -> String {
+    pub(crate) fn cmd(&mut self, line: &str) -> String {
         format!("{:?}", self.call(&line.split_whitespace().collect::<Vec<_>>()))
     }
 
-    /// Like [`Raw::send`], with the words of a line.
+    /// Like [`RawClient::send`], but splits a line into arguments.
     pub(crate) fn send_line(&mut self, line: &str) {
         self.send(&line.split_whitespace().collect::<Vec<_>>());
     }
 
-    /// Sends these bytes. Returns false if the connection has ended.
+    /// Sends raw bytes. Returns false if the connection is closed.
     pub(crate) fn send_bytes(&mut self, bytes: &[u8]) -> bool {
         self.stream.get_mut().write_all(bytes).is_ok()
     }
 
     /// Reads this many bytes.
-    pub(crate) fn take_bytes(&mut self, count: usize) -> Vec<u8> {
+    pub(crate) fn read_bytes(&mut self, count: usize) -> Vec<u8> {
         let mut bytes = vec![0; count];
         self.stream.read_exact(&mut bytes).expect("bytes in time");
         bytes
@@ -94,7 +94,7 @@ impl Raw {
         self.stream.get_ref().local_addr().expect("an address").to_string()
     }
 
-    /// Returns true if nothing comes for this time.
+    /// Returns true if nothing arrives within `time`.
     pub(crate) fn is_silent_for(&mut self, time: Duration) -> bool {
         self.stream.get_ref().set_read_timeout(Some(time)).unwrap();
         let silent = matches!(self.stream.fill_buf(), Err(error) if error.kind() == ErrorKind::WouldBlock);
@@ -102,8 +102,8 @@ impl Raw {
         silent
     }
 
-    /// Sends requests, some hundreds at a time, and reads their replies.
-    pub(crate) fn call_all<W: AsRef<[A]>, A: AsRef<[u8]>>(&mut self, requests: &[W]) -> Vec<Frame> {
+    /// Sends requests in batches of a few hundred and reads their replies.
+    pub(crate) fn call_all<W: AsRef<[A]>, A: AsRef<[u8]>>(&mut self, requests: &[W]) -> Vec<RawFrame> {
         let mut replies = vec![];
         for some in requests.chunks(TOGETHER) {
             let mut out = vec![];
@@ -122,12 +122,12 @@ impl Raw {
     }
 
     /// Reads a reply.
-    pub(crate) fn read(&mut self) -> Frame {
+    pub(crate) fn read(&mut self) -> RawFrame {
         self.try_read().expect("a reply")
     }
 
-    /// Reads a reply. Returns `None` if the connection has ended.
-    pub(crate) fn try_read(&mut self) -> Option<Frame> {
+    /// Reads a reply. Returns `None` if the connection is closed.
+    pub(crate) fn try_read(&mut self) -> Option<RawFrame> {
         let mut line = vec![];
         match self.stream.read_until(b'\n', &mut line) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => panic!("no reply within {DEADLINE:?}"),
@@ -137,7 +137,7 @@ impl Raw {
         }
         line.truncate(line.len() - 2);
         let kind = char::from(line.remove(0));
-        let mut frame = Frame { kind, text: line, items: vec![] };
+        let mut frame = RawFrame { kind, text: line, items: vec![] };
         let count = || String::from_utf8_lossy(&frame.text).parse::<i64>().expect("a length");
         match kind {
             '$' | '*' if count() < 0 => frame.text = b"null".to_vec(),

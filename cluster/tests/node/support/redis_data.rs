@@ -1,16 +1,16 @@
-//! Data of every type and encoding, for the tests of moving between Redis and a node.
+//! Data of every type and encoding, for tests of migration to and from Redis.
 
 use std::collections::BTreeMap;
 
 use rustidocs_runtime::testing::binary;
 
 use crate::support::contents::contents;
-use crate::support::raw::{Frame, Raw};
+use crate::support::raw::{RawFrame, RawClient};
 
 /// The databases that tests use.
 const DATABASES: [&str; 2] = ["0", "3"];
 
-/// Requests that only servers after Redis 7.0 know.
+/// Requests that need a server newer than Redis 7.0.
 pub(crate) const EXPIRING_FIELDS: &str = "HSET few a 1 b 2 c 3 | HPEXPIREAT few 4102444800000 FIELDS 1 b
     HPEXPIREAT few 4102444800005 FIELDS 1 a | HPEXPIREAT hash 4102444800007 FIELDS 2 field7 field9";
 
@@ -23,8 +23,8 @@ const SMALL: &str = "SET int -12345 | SET wide 123456789012 | SET padded 007 | S
     XREADGROUP GROUP g ana COUNT 2 STREAMS jobs > | XREADGROUP GROUP g bo COUNT 1 STREAMS jobs >
     XCLAIM jobs g bo 0 1-9 | XDEL jobs 2-0 | SELECT 3 | SET int other | RPUSH elsewhere a | SELECT 0";
 
-/// Runs requests that are separated by `|` or by lines. None may fail.
-pub(crate) fn run(client: &mut Raw, requests: &str) {
+/// Runs requests separated by `|` or newlines. All must succeed.
+pub(crate) fn run(client: &mut RawClient, requests: &str) {
     let requests: Vec<Vec<_>> =
         requests.split(['|', '\n']).map(|it| it.split_whitespace().collect()).collect();
     for (request, reply) in requests.iter().zip(client.call_all(&requests)) {
@@ -33,7 +33,7 @@ pub(crate) fn run(client: &mut Raw, requests: &str) {
 }
 
 /// Creates keys of all types, small and large.
-pub(crate) fn fill(client: &mut Raw) {
+pub(crate) fn fill(client: &mut RawClient) {
     let many = |item: &dyn Fn(usize) -> String| (0..600).map(item).collect::<Vec<_>>().join(" ");
     run(client, SMALL);
     run(client, &format!("RPUSH list a {} b", "y".repeat(16_378)));
@@ -46,24 +46,24 @@ pub(crate) fn fill(client: &mut Raw) {
         client,
         &(many(&|number| format!("XADD stream {}-{} n {number} |", number + 1, number % 3)) + "PING"),
     );
-    // At these lengths, the elements of a listpack change their form.
+    // Listpack elements change encoding at these lengths.
     for (id, bytes) in [63, 64, 125, 126, 4_095, 4_096, 16_377, 16_379].into_iter().enumerate() {
         run(client, &format!("XADD long 1-{id} f {0} g 1 | RPUSH list {0}", "y".repeat(bytes)));
     }
 }
 
-/// Returns true if the other server of the tests is Valkey.
+/// Returns true if the reference server is Valkey.
 pub(crate) fn is_valkey() -> bool {
     binary::other_server().is_some_and(|program| program.ends_with("valkey-server"))
 }
 
-/// Returns true if a server has fields that expire.
-pub(crate) fn has_expiring_fields(client: &mut Raw) -> bool {
+/// Returns true if a server supports field expiry.
+pub(crate) fn has_expiring_fields(client: &mut RawClient) -> bool {
     client.call(&["HPEXPIRETIME", "none", "FIELDS", "1", "f"]).kind != '-'
 }
 
-/// Returns all that can be known of each key, in a form that is the same for all servers.
-pub(crate) fn everything(client: &mut Raw) -> BTreeMap<String, String> {
+/// Returns each key's full observable state, in a server-independent format.
+pub(crate) fn describe_keys(client: &mut RawClient) -> BTreeMap<String, String> {
     let (mut all, has_expiring_fields) = (BTreeMap::new(), has_expiring_fields(client));
     for database in DATABASES {
         // A cluster has only the first one.
@@ -73,7 +73,7 @@ pub(crate) fn everything(client: &mut Raw) -> BTreeMap<String, String> {
         for (key, replies) in contents(client) {
             let mut told = format!("{:?}", &replies[..2]);
             match &replies[0].text[..] {
-                // Servers write scores with different digits.
+                // Servers format scores differently.
                 b"zset" => replies[2].items.chunks(2).for_each(|pair| {
                     let score: f64 = String::from_utf8_lossy(&pair[1].text).parse().unwrap();
                     told += &format!("{:?} {}", pair[0], score + 0.0);
@@ -91,22 +91,22 @@ pub(crate) fn everything(client: &mut Raw) -> BTreeMap<String, String> {
             all.insert(format!("{database} {}", key.escape_ascii()), told);
         }
     }
-    client.say("SELECT 0");
+    client.cmd("SELECT 0");
     all
 }
 
-/// Describes the groups of a stream: their positions, consumers and pending entries.
-fn groups(client: &mut Raw, key: &[u8]) -> String {
+/// Describes a stream's groups: their positions, consumers and pending entries.
+fn groups(client: &mut RawClient, key: &[u8]) -> String {
     let mut told = String::new();
     for group in client.call(&[b"XINFO", &b"GROUPS"[..], key]).items {
         let pending = client.call(&[&b"XPENDING"[..], key, &group.items[1].text, b"-", b"+", b"10000"]).items;
-        let without_time = |entry: &Frame| format!("{:?}", [0, 1, 3].map(|index| &entry.items[index]));
+        let without_time = |entry: &RawFrame| format!("{:?}", [0, 1, 3].map(|index| &entry.items[index]));
         told += &format!("{:?} {}", &group.items[..8], pending.iter().map(without_time).collect::<String>());
     }
     told
 }
 
-/// Checks that two results of [`everything`] are equal, and tells the first key that differs.
+/// Asserts that two results of [`describe_keys`] are equal, reporting the first key that differs.
 #[track_caller]
 pub(crate) fn assert_same(left: &BTreeMap<String, String>, right: &BTreeMap<String, String>) {
     assert_eq!(left.keys().collect::<Vec<_>>(), right.keys().collect::<Vec<_>>());

@@ -1,28 +1,28 @@
-//! A node without cluster mode, with its own folder.
+//! A standalone node with its own directory.
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Node, TempFolder};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{TestNode, TestDir};
 
-use crate::support::raw::Raw;
+use crate::support::raw::RawClient;
 
-/// A node without cluster mode, with its own folder.
-pub(crate) struct Server {
-    pub(crate) node: Node,
-    _folder: TempFolder,
+/// A standalone node with its own directory.
+pub(crate) struct TestServer {
+    pub(crate) node: TestNode,
+    _folder: TestDir,
 }
 
-impl Server {
-    /// Starts a node. It keeps nothing on disk, unless the options say so.
-    pub(crate) fn start(options: &[&str]) -> Server {
-        let folder = TempFolder::new("server");
+impl TestServer {
+    /// Starts a node. Persistence is off unless the options enable it.
+    pub(crate) fn start(options: &[&str]) -> TestServer {
+        let folder = TestDir::new("server");
         let options = [&["--appendonly", "no"], options].concat();
-        let node = Node::start_in(Program::Ours, folder.path(), &options);
-        Server { node, _folder: folder }
+        let node = TestNode::start_in(ServerBinary::Ours, folder.path(), &options);
+        TestServer { node, _folder: folder }
     }
 
-    /// Opens a connection with RESP2.
-    pub(crate) fn connect(&self) -> Raw {
-        Raw::connect(self.node.port(), false)
+    /// Opens a RESP2 connection.
+    pub(crate) fn connect(&self) -> RawClient {
+        RawClient::connect(self.node.port(), false)
     }
 
     /// The value of an INFO field.
@@ -34,7 +34,7 @@ impl Server {
         value.unwrap_or_else(|| panic!("{field} in {text}"))
     }
 
-    /// The value of an INFO field that is a number.
+    /// The value of a numeric INFO field.
     pub(crate) fn number(&self, section: &str, field: &str) -> u64 {
         self.info(section, field).parse().expect("a number")
     }

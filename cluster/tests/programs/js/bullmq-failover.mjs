@@ -1,4 +1,5 @@
-// BullMQ while its primary is killed. `tests/node/programs/failover.rs` makes the faults, and tells the rules.
+// BullMQ while its primary is killed. `tests/node/programs/failover.rs` injects the faults and documents the
+// rules.
 
 import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

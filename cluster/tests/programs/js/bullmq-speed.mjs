@@ -1,4 +1,4 @@
-// BullMQ as a benchmark: 50 producers add jobs one by one, and a worker does 50 at a time.
+// A BullMQ benchmark: 50 producers add jobs one by one, and a worker runs 50 at a time.
 
 import { Queue, Worker } from 'bullmq'
 import { fail, ioredis, variant } from './common.mjs'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { Queue, QueueEvents, Worker } from 'bullmq'
 import { fail, finish, ioredis, isCluster, until } from './common.mjs'
 
-// In a cluster, all keys of a queue need one slot. On one node they are in many.
+// In a cluster, a queue's keys must share a slot. On a standalone node they span many.
 const name = isCluster ? '{mail}' : 'mail'
 const connection = await ioredis({ maxRetriesPerRequest: null })
 const queue = new Queue(name, { connection }).on('error', fail)

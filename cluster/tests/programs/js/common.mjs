@@ -1,4 +1,4 @@
-// What all programs share. Their arguments: the port of a node, `node` or `cluster`, and maybe a variant.
+// Helpers shared by all clients. Arguments: a node's port, `node` or `cluster`, and an optional variant.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -7,10 +7,10 @@ export const port = Number(process.argv[2])
 export const isCluster = process.argv[3] === 'cluster'
 export const variant = process.argv[4]
 
-// The clients' own time limits are a few seconds. A busy machine needs more.
+// The clients' default timeouts of a few seconds are too short for a busy machine.
 const PATIENCE_MS = 60_000
 
-/** A client of ioredis. */
+/** Creates an ioredis client. */
 export async function ioredis(options = {}) {
   const { Cluster, Redis } = await import('ioredis')
   const redisOptions = { connectTimeout: PATIENCE_MS, ...options }
@@ -18,7 +18,7 @@ export async function ioredis(options = {}) {
   return new Cluster([{ host, port }], { redisOptions, slotsRefreshTimeout: PATIENCE_MS })
 }
 
-/** A connected client of node-redis. */
+/** Creates a connected node-redis client. */
 export async function nodeRedis(options = {}) {
   const { createClient, createCluster } = await import('redis')
   const url = `redis://${host}:${port}`
@@ -31,7 +31,7 @@ export async function nodeRedis(options = {}) {
   return client
 }
 
-/** Waits until `find` gives something true, and returns that. */
+/** Waits until `find` returns a truthy value, and returns it. */
 export async function until(what, find, seconds = 60) {
   const deadline = Date.now() + seconds * 1000
   for (;;) {

@@ -1,4 +1,4 @@
-// Debian's Prometheus exporter for Redis: a scrape has no error, and its figures are those of the node.
+// Debian's Prometheus exporter for Redis: a scrape succeeds and its metrics match the node's.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

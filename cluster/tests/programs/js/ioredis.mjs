@@ -1,4 +1,4 @@
-// ioredis on database 2: its keys are its own, in scripts and after a lost connection too.
+// ioredis on database 2: its keys stay isolated, including in scripts and after a reconnect.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

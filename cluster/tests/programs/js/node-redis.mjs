@@ -1,4 +1,4 @@
-// node-redis with its client-side cache: a second read stays in the client, until another client writes.
+// node-redis with client-side caching: repeat reads are served locally until another client writes.
 
 import assert from 'node:assert/strict'
 import { finish, nodeRedis, until } from './common.mjs'

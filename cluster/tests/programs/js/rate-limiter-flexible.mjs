@@ -1,4 +1,4 @@
-// rate-limiter-flexible: of ten requests at once, three pass for each person.
+// rate-limiter-flexible: three of ten concurrent requests are allowed per user.
 
 import assert from 'node:assert/strict'
 import limiters from 'rate-limiter-flexible'

@@ -1,4 +1,4 @@
-// redlock: a lock has one holder, can be extended, and is free after its release or its time.
+// redlock: a lock has one holder, can be extended, and is freed on release or expiry.
 
 import assert from 'node:assert/strict'
 import Redlock from 'redlock'

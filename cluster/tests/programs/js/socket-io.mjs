@@ -15,7 +15,7 @@ const adapters = {
   streams: async () => createStreamsAdapter(await nodeRedis()),
 }
 
-/** Starts a server with one visitor in a room. */
+/** Starts a server with one client in a room. */
 async function serve(room) {
   const http = createServer().listen(0, host)
   await once(http, 'listening')
@@ -29,7 +29,7 @@ async function serve(room) {
 }
 
 const [kitchen, garden] = [await serve('kitchen'), await serve('garden')]
-// An adapter does not tell when it has subscribed.
+// Adapters do not signal when they have subscribed.
 await until('a message reaches the room on the other server', () => {
   kitchen.server.to('garden').emit('news', 'hello')
   return garden.heard.includes('hello')

@@ -53,7 +53,7 @@ if __name__ == "__main__":
     numbers, accepted = itertools.count(), set()
     producers = [threading.Thread(target=produce, args=(numbers, accepted), daemon=True) for _ in range(4)]
     worker = "celery -A celery_failover worker --concurrency 1 --without-mingle --without-gossip"
-    # A worker can end with an error of its own when its node is gone.
+    # A worker can exit with its own error when its node goes down.
     with running(worker, restarts=True):
         job.delay(-1, "")
         until("the worker is ready", DONE.read_text)

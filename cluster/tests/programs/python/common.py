@@ -36,7 +36,7 @@ def running(command, restarts=False):
     """Runs the command line of a library's own worker. It may end by itself only with `restarts`."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     supervisor = ["sh", "-c", 'while :; do "$@"; done', "sh"] if restarts else []
-    # Workers have children, and some outlive their parent. So all get a process group, and end together.
+    # Some worker children outlive their parent, so use a process group to kill them all together.
     worker = subprocess.Popen([*supervisor, sys.executable, "-m", *command.split()], start_new_session=True)
     try:
         yield

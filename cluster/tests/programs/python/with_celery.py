@@ -5,7 +5,7 @@ from common import IS_CLUSTER, PATIENCE_SECONDS, URL, finish, running, until
 
 app = Celery("with_celery", broker=URL, backend=URL)
 if IS_CLUSTER:
-    # Celery knows no cluster. The node forwards its commands, and the prefix keeps them in one slot.
+    # Celery is not cluster-aware. The node forwards its commands, and the prefix keeps them in one slot.
     app.conf.broker_transport_options = {"global_keyprefix": "{celery}"}
     app.conf.result_backend_transport_options = {"global_keyprefix": "{celery}"}
 

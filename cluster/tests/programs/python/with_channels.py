@@ -15,7 +15,7 @@ async def main():
     ada, bob = await here.new_channel(), await there.new_channel()
     await here.group_add("chat", ada)
     await there.group_add("chat", bob)
-    # The layer does not wait for the replies to its subscriptions.
+    # The layer does not wait for subscription confirmations.
     while VARIANT == "pubsub" and (await Redis.from_url(URL).pubsub_numsub("asgi__group__chat"))[0][1] < 2:
         await asyncio.sleep(0.05)
     hello, private = {"type": "chat", "text": "ü€😀"}, {"type": "chat", "bytes": b"\0\xff"}

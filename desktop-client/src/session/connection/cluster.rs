@@ -1,5 +1,4 @@
-//! The connection to the cluster itself, by RESP. With it, editing goes on while the document service is
-//! down.
+//! A direct RESP connection to the cluster, which keeps editing working while the document service is down.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -8,11 +7,11 @@ use std::pin::Pin;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
-use rustidocs_document::people::Access;
-use rustidocs_document::update::{Bounds, Pieces};
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT};
-use rustidocs_runtime::client::document::{CatchUp, DocumentClient, Opened};
-use rustidocs_runtime::client::{Client, ClientConfig, ClientError, Event, Subscription};
+use rustidocs_document::users::Access;
+use rustidocs_document::update::{UpdateLimits, UpdateChunks};
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, OpenedDocument};
+use rustidocs_runtime::client::{Client, ClientConfig, ClientError, SubscriptionEvent, Subscription};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::limits::MESSAGE_BYTES_MAX;
@@ -21,35 +20,35 @@ use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 
 use super::control::hold_until_deleted;
-use super::{CONNECTION_QUEUE_MAX, Connection, ConnectionError};
+use super::{CONNECTION_QUEUE_MAX, DocumentConnection, ConnectionError};
 use crate::session::limits::{CONNECT_DEADLINE, PING_WAIT, RESUME_DEADLINE, SYNC_DEADLINE};
-use crate::session::notice::sentence;
+use crate::session::notice::to_sentence;
 use crate::session::room::{FromServer, ToServer};
 
-/// Most edits that are published at the same time. Later ones wait in the connection's queue.
+/// Maximum number of edits being published concurrently. Later ones wait in the connection's queue.
 const PUBLISHING_MAX: usize = 256;
 
-/// Most events of the channel in one turn.
+/// Maximum number of channel events per iteration.
 const EVENTS_MAX: usize = 256;
 
-type Publishing = Pin<Box<dyn Future<Output = Result<u64, ClientError>> + Send>>;
-type Saving = Pin<Box<dyn Future<Output = u64> + Send>>;
+type PublishFuture = Pin<Box<dyn Future<Output = Result<u64, ClientError>> + Send>>;
+type SaveFuture = Pin<Box<dyn Future<Output = u64> + Send>>;
 
 /// Connects a document through the cluster at `url`.
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Refused`] if the address or the login is refused, [`ConnectionError::Unreachable`] if
-/// the cluster does not answer or the document cannot be read.
-pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Connection, ConnectionError> {
+/// [`ConnectionError::Refused`] if the address or login is rejected, [`ConnectionError::Unreachable`] if the
+/// cluster does not respond or the document cannot be read.
+pub async fn connect(url: &str, document: &DocumentId, kind: DocumentKind) -> Result<DocumentConnection, ConnectionError> {
     let unreachable = |error: ClientError| match error {
-        ClientError::Auth { .. } => ConnectionError::Refused(sentence(&error.to_string())),
+        ClientError::Auth { .. } => ConnectionError::Refused(to_sentence(&error.to_string())),
         _ => ConnectionError::Unreachable(error.to_string()),
     };
     let client = Client::connect(config(url)?).await.map_err(unreachable)?;
     let opened = timeout(SYNC_DEADLINE, DocumentClient::open(&client, document)).await;
-    let opened = opened.map_err(|_| ConnectionError::Unreachable("the cluster does not answer".into()))?;
-    let Opened { document_client, subscription, content } = opened.map_err(unreachable)?;
+    let opened = opened.map_err(|_| ConnectionError::Unreachable("the cluster is not responding".into()))?;
+    let OpenedDocument { document_client, subscription, content } = opened.map_err(unreachable)?;
     let (to_server, from_room) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let (to_room, from_server) = mpsc::channel(CONNECTION_QUEUE_MAX);
     let document = document.clone();
@@ -72,13 +71,12 @@ pub async fn connect(url: &str, document: &DocumentId, kind: Kind) -> Result<Con
                 "the document was deleted"
             }
         };
-        tracing::info!(why, "the connection is gone");
+        tracing::info!(why, "the connection was lost");
     });
-    Ok(Connection { to_server, from_server, access: Access::of_everybody(), task })
+    Ok(DocumentConnection { to_server, from_server, access: Access::without_auth(), task })
 }
 
-/// The configuration of the cluster client. Its deadlines are shorter than in a service, because a person
-/// waits.
+/// The cluster client's configuration. Timeouts are shorter than in a service, because a user is waiting.
 pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionError> {
     let mut config: ClientConfig =
         url.parse().map_err(|error| ConnectionError::Refused(format!("{url}: {error}")))?;
@@ -92,34 +90,34 @@ pub(in crate::session) fn config(url: &str) -> Result<ClientConfig, ConnectionEr
 
 struct ClusterLink {
     document_client: DocumentClient,
-    kind: Kind,
+    kind: DocumentKind,
     to_room: mpsc::Sender<FromServer>,
-    publishing: FuturesOrdered<Publishing>,
-    /// Number of the last edit that is in the log.
+    publishing: FuturesOrdered<PublishFuture>,
+    /// Sequence number of the last edit in the log.
     published: u64,
-    saving: Option<Saving>,
-    /// Number of the last edit that is *saved*.
+    saving: Option<SaveFuture>,
+    /// Sequence number of the last *saved* edit.
     saved: u64,
-    /// Updates of this window that will come back on the channel.
+    /// Local updates that will be echoed on the channel.
     echoes: VecDeque<Bytes>,
 }
 
 impl ClusterLink {
-    /// Runs until the connection is gone. Returns the reason.
+    /// Runs until the connection is lost, and returns the reason.
     async fn run(
         &mut self,
         content: CatchUp,
         mut channel: Subscription,
         mut from_room: mpsc::Receiver<ToServer>,
     ) -> &'static str {
-        if let Err(why) = self.begin(content).await {
+        if let Err(why) = self.start_sync(content).await {
             return why;
         }
         loop {
             if self.saving.is_none() && self.published > self.saved {
                 let (document_client, number) = (self.document_client.clone(), self.published);
                 self.saving = Some(Box::pin(async move {
-                    document_client.saved().await;
+                    document_client.wait_until_saved().await;
                     number
                 }));
             }
@@ -131,16 +129,16 @@ impl ClusterLink {
                         Ok(())
                     }
                     Err(error) => {
-                        tracing::info!(%error, "an edit was not published");
+                        tracing::info!(%error, "failed to publish an edit");
                         Err("an edit could not be published")
                     }
                 },
-                number = some(&mut self.saving) => {
+                number = wait_for_save(&mut self.saving) => {
                     self.saving = None;
                     self.saved = number;
                     self.forward(FromServer::Saved(number)).await
                 }
-                events = channel.batch(EVENTS_MAX) => self.events(events, &mut channel).await,
+                events = channel.batch(EVENTS_MAX) => self.handle_events(events, &mut channel).await,
                 message = from_room.recv(), if self.publishing.len() < PUBLISHING_MAX => match message {
                     Some(message) => self.handle(message).await,
                     None => Err("the document was closed"),
@@ -152,39 +150,39 @@ impl ClusterLink {
         }
     }
 
-    /// Gives state and log to the room, and asks it for everything that the cluster lacks.
-    async fn begin(&mut self, content: CatchUp) -> Result<(), &'static str> {
-        let known = self.hand_over(content).await?;
+    /// Passes the state and log to the room, and requests everything the cluster lacks.
+    async fn start_sync(&mut self, content: CatchUp) -> Result<(), &'static str> {
+        let known = self.deliver_content(content).await?;
         self.forward(FromServer::Asked(known)).await?;
         if self.document_client.publish_message(&Message::QueryAwareness).await.is_err() {
-            return Err("nothing can be published");
+            return Err("failed to publish to the cluster");
         }
         Ok(())
     }
 
-    async fn hand_over(&mut self, content: CatchUp) -> Result<StateVector, &'static str> {
+    async fn deliver_content(&mut self, content: CatchUp) -> Result<StateVector, &'static str> {
         let CatchUp { state, entries, .. } = content;
         let mut document = match &state {
             Some(state) => Document::load(self.kind, READ_ONLY_CLIENT, &state.update)
-                .map_err(|_| "the document's state cannot be read")?,
+                .map_err(|_| "failed to read the document state")?,
             None => Document::new(self.kind, READ_ONLY_CLIENT),
         };
         let updates: Vec<&[u8]> = entries.iter().map(|entry| &entry.update[..]).collect();
         document.apply_log(&updates);
         match document.snapshot() {
             Ok(snapshot) => {
-                for piece in pieces(snapshot.into()) {
+                for piece in split_into_messages(snapshot.into()) {
                     self.forward(FromServer::Update(piece)).await?;
                 }
             }
-            // An update of somebody else damaged the document. The room refuses such an update itself.
+            // A remote update corrupted the document. The room rejects such updates itself.
             Err(_) => {
                 if let Some(state) = state {
                     self.forward(FromServer::Update(state.update)).await?;
                 }
             }
         }
-        let waiting: Vec<Bytes> = document.waiting().map(Bytes::copy_from_slice).collect();
+        let waiting: Vec<Bytes> = document.pending_updates().map(Bytes::copy_from_slice).collect();
         for update in waiting {
             self.forward(FromServer::Update(update)).await?;
         }
@@ -193,44 +191,45 @@ impl ClusterLink {
         Ok(known)
     }
 
-    async fn events(&mut self, events: Vec<Event>, channel: &mut Subscription) -> Result<(), &'static str> {
+    async fn handle_events(&mut self, events: Vec<SubscriptionEvent>, channel: &mut Subscription) -> Result<(), &'static str> {
         if events.is_empty() {
-            return Err("the channel was taken away");
+            return Err("the subscription was closed");
         }
         for event in events {
             match event {
-                Event::Message { payload, .. } => self.message(payload).await?,
-                Event::Lost => self.resume(channel).await?,
-                Event::Resumed => self.read_again().await?,
+                SubscriptionEvent::Message { payload, .. } => self.handle_payload(payload).await?,
+                SubscriptionEvent::Lost => self.resume(channel).await?,
+                SubscriptionEvent::Resumed => self.reload().await?,
             }
         }
         Ok(())
     }
 
-    /// Waits for the channel to come back. A slot that moves is back soon. A cluster that is gone is not.
+    /// Waits for the channel to recover, which is quick after a slot migration but not if the cluster is
+    /// down.
     async fn resume(&mut self, channel: &mut Subscription) -> Result<(), &'static str> {
         let resumed = async {
             loop {
                 match channel.next().await {
-                    Some(Event::Message { payload, .. }) => self.message(payload).await?,
-                    Some(Event::Lost) => {}
-                    Some(Event::Resumed) => return Ok(()),
-                    None => return Err("the channel was taken away"),
+                    Some(SubscriptionEvent::Message { payload, .. }) => self.handle_payload(payload).await?,
+                    Some(SubscriptionEvent::Lost) => {}
+                    Some(SubscriptionEvent::Resumed) => return Ok(()),
+                    None => return Err("the subscription was closed"),
                 }
             }
         };
-        timeout(RESUME_DEADLINE, resumed).await.unwrap_or(Err("the cluster is silent"))?;
-        self.read_again().await
+        timeout(RESUME_DEADLINE, resumed).await.unwrap_or(Err("the cluster stopped responding"))?;
+        self.reload().await
     }
 
-    async fn read_again(&mut self) -> Result<(), &'static str> {
+    async fn reload(&mut self) -> Result<(), &'static str> {
         match timeout(SYNC_DEADLINE, self.document_client.load()).await {
-            Ok(Ok(content)) => self.hand_over(content).await.map(drop),
-            _ => Err("the log cannot be read"),
+            Ok(Ok(content)) => self.deliver_content(content).await.map(drop),
+            _ => Err("failed to read the log"),
         }
     }
 
-    async fn message(&mut self, payload: Bytes) -> Result<(), &'static str> {
+    async fn handle_payload(&mut self, payload: Bytes) -> Result<(), &'static str> {
         let owned = |part: &[u8]| payload.slice_ref(part);
         let message = match Message::decode(&payload) {
             Ok(Message::Update(update) | Message::SyncStep2(update)) => {
@@ -243,8 +242,8 @@ impl ClusterLink {
             Ok(Message::Awareness(update)) => FromServer::Presence(owned(update)),
             Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
             // A service has saved a state with edits that are not in the log.
-            Ok(Message::SyncStep1(_)) => return self.read_again().await,
-            // Other messages on a channel are no reason to leave it.
+            Ok(Message::SyncStep1(_)) => return self.reload().await,
+            // Other messages on the channel are no reason to unsubscribe.
             Ok(_) | Err(_) => return Ok(()),
         };
         self.forward(message).await
@@ -252,19 +251,19 @@ impl ClusterLink {
 
     async fn handle(&mut self, message: ToServer) -> Result<(), &'static str> {
         match message {
-            ToServer::Ask(_) => self.read_again().await,
+            ToServer::Ask(_) => self.reload().await,
             ToServer::Update { number, update } => {
                 self.publish(number, update);
                 Ok(())
             }
             ToServer::Answer(update) => {
                 let number = self.published;
-                pieces(update).for_each(|piece| self.publish(number, piece));
+                split_into_messages(update).for_each(|piece| self.publish(number, piece));
                 Ok(())
             }
             ToServer::Presence(update) => match self.document_client.publish_awareness(&update).await {
                 Ok(()) => Ok(()),
-                Err(_) => Err("nothing can be published"),
+                Err(_) => Err("failed to publish to the cluster"),
             },
         }
     }
@@ -286,14 +285,14 @@ impl ClusterLink {
     }
 }
 
-/// Cuts a long update into messages. An update that cannot be cut stays whole, and is refused later.
-fn pieces(update: Bytes) -> impl Iterator<Item = Bytes> {
-    let cut = Pieces::of(update.clone(), Bounds::DOCUMENT, MESSAGE_BYTES_MAX / 2);
+/// Splits a large update into messages. One that cannot be split is left intact and rejected later.
+fn split_into_messages(update: Bytes) -> impl Iterator<Item = Bytes> {
+    let cut = UpdateChunks::new(update.clone(), UpdateLimits::DOCUMENT, MESSAGE_BYTES_MAX / 2);
     let whole = cut.is_err().then_some(update);
     cut.into_iter().flatten().chain(whole)
 }
 
-async fn some(saving: &mut Option<Saving>) -> u64 {
+async fn wait_for_save(saving: &mut Option<SaveFuture>) -> u64 {
     match saving {
         Some(saving) => saving.await,
         None => std::future::pending().await,

@@ -1,9 +1,10 @@
-//! The part of a window on the cluster itself in the channel `docs:control` (`doc-service/CONTROL.md`).
+//! How a desktop app connected directly to the cluster uses the `docs:control` channel
+//! (`doc-service/CONTROL.md`).
 //!
-//! The window asks a document service, if one runs, to hold the document open. Only then are edits by RESP
-//! saved for everybody. On the same channel the window learns that the document was deleted.
+//! The app asks a document service, if one is running, to hold the document open. Only then are RESP edits
+//! saved for everyone. The same channel notifies the app when the document is deleted.
 
-use rustidocs_runtime::client::{Client, Command, Event, Subscription};
+use rustidocs_runtime::client::{Client, Command, SubscriptionEvent, Subscription};
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::time::{MissedTickBehavior, interval};
 use serde_json::{Value, json};
@@ -11,8 +12,8 @@ use shared::names::{CONTROL_CHANNEL, DocumentId};
 
 use crate::session::limits::HOLD_REPEAT;
 
-/// Asks a service to hold the document open. The request is repeated for services that started later. Returns
-/// when the document was deleted.
+/// Asks a service to hold the document open, repeating the request for services that start later. Returns
+/// when the document is deleted.
 pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
     let mut repeats = interval(HOLD_REPEAT);
     repeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -23,19 +24,19 @@ pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
                 if control.is_none() {
                     control = client.subscribe(CONTROL_CHANNEL).await.ok();
                 }
-                // A deletion is announced only once. It may have come before the subscription, or while that
-                // was broken.
+                // A deletion is announced only once, possibly before we subscribed or while the subscription
+                // was down.
                 let deleted = Command::new("HEXISTS").key(document.meta_key()).arg("deleted");
                 if client.call(deleted).await.is_ok_and(|answer| answer.as_int() == Some(1)) {
                     return;
                 }
                 let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(request(document, random_u64()));
                 if let Err(error) = client.call(publish).await {
-                    tracing::info!(%error, "no service was asked to save the document");
+                    tracing::info!(%error, "failed to send the save request");
                 }
             }
             event = next(&mut control) => match event {
-                Some(Event::Message { payload, .. }) if tells_deletion(&payload, document) => return,
+                Some(SubscriptionEvent::Message { payload, .. }) if is_deletion_of(&payload, document) => return,
                 Some(_) => {}
                 None => control = None,
             },
@@ -44,25 +45,24 @@ pub(super) async fn hold_until_deleted(client: &Client, document: &DocumentId) {
 }
 
 /// The next event. Without a subscription this waits forever.
-async fn next(control: &mut Option<Subscription>) -> Option<Event> {
+async fn next(control: &mut Option<Subscription>) -> Option<SubscriptionEvent> {
     match control {
         Some(control) => control.next().await,
         None => std::future::pending().await,
     }
 }
 
-/// The message that announces the deletion of a document.
-pub(in crate::session) fn deletion(document: &DocumentId) -> String {
+/// The message announcing a document's deletion.
+pub(in crate::session) fn deletion_message(document: &DocumentId) -> String {
     json!({ "event": "deleted", "document": document.as_str() }).to_string()
 }
 
-fn tells_deletion(payload: &[u8], document: &DocumentId) -> bool {
+fn is_deletion_of(payload: &[u8], document: &DocumentId) -> bool {
     serde_json::from_slice::<Value>(payload)
         .is_ok_and(|message| message["event"] == "deleted" && message["document"] == document.as_str())
 }
 
-/// The request to hold the document open. Nobody reads the answer, because editing goes on without a service
-/// too.
+/// The request to hold the document open. The reply is ignored, because editing works without a service too.
 fn request(document: &DocumentId, number: u64) -> String {
     let id = format!("{number:016x}");
     json!({ "reply": format!("{CONTROL_CHANNEL}:answer:{id}"), "id": id, "op": "open", "document": document.as_str() })
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_as_the_protocol_says_whatever_the_name_of_the_document() {
+    fn request_follows_protocol_for_any_document_name() {
         let document: DocumentId = "Ana's\"plan\"".parse().unwrap();
         let request: Value = serde_json::from_str(&request(&document, 7)).unwrap();
         assert_eq!(request["op"], "open");
@@ -84,11 +84,11 @@ mod tests {
     }
 
     #[test]
-    fn of_all_that_is_said_only_the_deletion_of_this_document_counts() {
+    fn ignores_everything_but_deletion_of_this_document() {
         let [plan, other]: [DocumentId; 2] = ["Ana's\"plan\"", "other"].map(|id| id.parse().unwrap());
-        assert!(tells_deletion(deletion(&plan).as_bytes(), &plan));
-        assert!(!tells_deletion(deletion(&other).as_bytes(), &plan));
-        assert!(!tells_deletion(request(&plan, 7).as_bytes(), &plan));
-        assert!(!tells_deletion(b"deleted", &plan));
+        assert!(is_deletion_of(deletion_message(&plan).as_bytes(), &plan));
+        assert!(!is_deletion_of(deletion_message(&other).as_bytes(), &plan));
+        assert!(!is_deletion_of(request(&plan, 7).as_bytes(), &plan));
+        assert!(!is_deletion_of(b"deleted", &plan));
     }
 }

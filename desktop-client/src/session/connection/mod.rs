@@ -1,13 +1,13 @@
-//! The connection of one document.
+//! A single document's connection.
 //!
 //! # Layout
 //!
-//! - [`websocket`]: to a document service, in the y-websocket protocol.
-//! - [`cluster`]: to the cluster itself, by RESP.
-//! - [`control`]: requests to save edits made by RESP, and news of a deletion.
+//! - [`websocket`]: to a document service, over the y-websocket protocol.
+//! - [`cluster`]: directly to the cluster, over RESP.
+//! - [`control`]: requests to save RESP edits, and deletion notices.
 
-use rustidocs_document::Kind;
-use rustidocs_document::people::Access;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::Access;
 use rustidocs_runtime::task::JoinHandle;
 use rustidocs_runtime::time::timeout;
 use shared::names::DocumentId;
@@ -15,50 +15,49 @@ use tokio::sync::mpsc;
 
 use super::limits::LINK_CLOSE_DEADLINE;
 use super::room::{FromServer, ToServer};
-use super::server::Server;
+use super::server::ServerAddress;
 
 pub mod cluster;
 pub(super) mod control;
 pub mod websocket;
 
-/// Most messages that wait for the connection, or for the room. A full queue makes the sender wait.
+/// Maximum number of messages queued for the connection or the room. A full queue blocks the sender.
 pub(super) const CONNECTION_QUEUE_MAX: usize = 256;
 
-/// An open connection. Its task ends when the connection is gone, or when both channels are closed.
+/// An open connection. Its task exits when the connection is lost or both channels are closed.
 #[derive(Debug)]
-pub struct Connection {
+pub struct DocumentConnection {
     /// Messages to the connection.
     pub to_server: mpsc::Sender<ToServer>,
-    /// Messages from the connection. The channel ends when the connection is gone.
+    /// Messages from the connection. The channel closes when the connection is lost.
     pub from_server: mpsc::Receiver<FromServer>,
-    /// The person's right to the document, when the connection began.
+    /// The user's access to the document at connect time.
     pub access: Access,
     task: JoinHandle<()>,
 }
 
-/// Reasons why a connection could not be made.
+/// An error establishing a connection.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectionError {
-    /// The server cannot be reached, or does not answer. The room tries again later.
+    /// The server is unreachable or not responding. The room retries later.
     #[error("{0}")]
     Unreachable(String),
-    /// The server refuses the connection, or is not trusted. The text is a sentence for the person, who may
-    /// go on writing. The room tries again later.
+    /// The server rejected the connection or is not trusted. Holds a message for the user, who can keep
+    /// editing. The room retries later.
     #[error("{0}")]
     Refused(String),
-    /// The person has no right to the document. The text is a sentence for them.
+    /// The user has no access to the document. Holds a user-facing message.
     #[error("{0}")]
     Barred(String),
-    /// The document exists already, and has this other kind.
+    /// The document already exists with a different kind.
     #[error("the document is a {}", .0.as_str())]
-    OtherKind(Kind),
+    OtherKind(DocumentKind),
 }
 
-impl Connection {
-    /// Sends the waiting messages, and closes the connection. A connection that is only dropped does the same
-    /// in the background.
+impl DocumentConnection {
+    /// Flushes queued messages and closes the connection. Dropping it does the same in the background.
     pub async fn close(self) {
-        let Connection { to_server, from_server, task, .. } = self;
+        let DocumentConnection { to_server, from_server, task, .. } = self;
         drop((to_server, from_server));
         let _ = timeout(LINK_CLOSE_DEADLINE, task).await;
     }
@@ -68,18 +67,18 @@ impl Connection {
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Unreachable`] if the server does not answer, [`ConnectionError::Refused`] if it is not
-/// trusted or refuses the connection, [`ConnectionError::Barred`] if the token gives no right to the
+/// [`ConnectionError::Unreachable`] if the server does not respond, [`ConnectionError::Refused`] if it is not
+/// trusted or rejects the connection, [`ConnectionError::Barred`] if the token grants no access to the
 /// document.
 pub async fn connect(
-    server: Server,
+    server: ServerAddress,
     document: DocumentId,
-    kind: Kind,
-) -> Result<Connection, ConnectionError> {
+    kind: DocumentKind,
+) -> Result<DocumentConnection, ConnectionError> {
     match server {
-        Server::Service { authority, prefix, encryption, token } => {
+        ServerAddress::Service { authority, prefix, encryption, token } => {
             websocket::connect(&authority, &prefix, encryption.as_ref(), token.as_ref(), &document).await
         }
-        Server::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
+        ServerAddress::Cluster { url, .. } => cluster::connect(&url, &document, kind).await,
     }
 }

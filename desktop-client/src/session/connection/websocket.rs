@@ -1,12 +1,11 @@
-//! The connection to a document service: WebSocket frames of the y-websocket protocol, with
-//! `?saved=1&access=1&pulse=1`.
+//! The connection to a document service: the y-websocket protocol, with `?saved=1&access=1&pulse=1`.
 
 use std::collections::VecDeque;
 
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
 use parking_lot::Mutex;
-use rustidocs_document::people::Access;
+use rustidocs_document::users::Access;
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
@@ -14,7 +13,7 @@ use rustidocs_runtime::time::timeout;
 use serde_json::Value;
 use shared::limits::MESSAGE_BYTES_MAX;
 use shared::names::DocumentId;
-use shared::protocol::pulse::{Parts, SILENCE_MAX};
+use shared::protocol::heartbeat::{MessageAssembler, SILENCE_MAX};
 use shared::protocol::{Message, StateVector};
 use tokio::sync::mpsc;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
@@ -24,25 +23,24 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error as WebSocketError, Message as Frame};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::{CONNECTION_QUEUE_MAX, Connection, ConnectionError};
+use super::{CONNECTION_QUEUE_MAX, DocumentConnection, ConnectionError};
 use crate::i18n::tr;
-use crate::session::connect::{self, NoConnection};
+use crate::session::connect::{self, ConnectError};
 use crate::session::limits::{CONNECT_DEADLINE, LINK_CLOSE_DEADLINE, SEND_DEADLINE};
-use crate::session::notice::sentence;
+use crate::session::notice::to_sentence;
 use crate::session::room::{FromServer, ToServer};
 use crate::session::server::Token;
 use crate::session::url::path_segment;
 
-/// The close code of the document service for a deleted document.
+/// The service's close code for a deleted document.
 const CLOSED_AS_DELETED: u16 = 4410;
 
-/// The close codes of the document service for a person without a right. The right may have ended just now.
+/// The service's close codes for a user without access, including access that was just lost.
 const CLOSED_WITHOUT_RIGHT: [u16; 2] = [4401, 4403];
 
-/// Returns true if the server closes because it refuses a message. Then connecting again does not help. Such
-/// a code means a broken rule or a message that is too big (RFC 6455, 7.4.1), or a reason like those of
-/// HTTP's 4xx.
-fn is_refusal(code: u16) -> bool {
+/// Returns true if the close code means the server rejected a message, so reconnecting will not help: a
+/// policy violation, an oversized message (RFC 6455, 7.4.1), or the equivalent of an HTTP 4xx.
+fn is_rejection(code: u16) -> bool {
     matches!(code, 1008 | 1009 | 4400..=4499)
 }
 
@@ -52,31 +50,32 @@ type Socket = WebSocketStream<TcpStream>;
 ///
 /// # Errors
 ///
-/// [`ConnectionError::Unreachable`] if the service does not answer or closes the connection,
-/// [`ConnectionError::Refused`] if it is not trusted or refuses the handshake, [`ConnectionError::Barred`] if
-/// the token gives no right to the document.
+/// [`ConnectionError::Unreachable`] if the service does not respond or closes the connection,
+/// [`ConnectionError::Refused`] if it is not trusted or rejects the handshake, [`ConnectionError::Barred`] if
+/// the token grants no access to the document.
 pub async fn connect(
     authority: &str,
     prefix: &str,
     encryption: Option<&Encryption>,
     token: Option<&Token>,
     document: &DocumentId,
-) -> Result<Connection, ConnectionError> {
-    let silent = |_| ConnectionError::Unreachable("the server does not answer".into());
+) -> Result<DocumentConnection, ConnectionError> {
+    let silent = |_| ConnectionError::Unreachable("the server is not responding".into());
     let path = format!("/ws/{}?saved=1&access=1&pulse=1", path_segment(document.as_str()));
     let attempt = timeout(CONNECT_DEADLINE, handshake(authority, prefix, encryption, token, &path)).await;
     let mut socket = attempt.map_err(silent)??;
-    // The service begins with the right of the person, or closes because there is none.
+    // The service first sends the user's access level, or closes if they have none.
     let first = timeout(CONNECT_DEADLINE, socket.next()).await.map_err(silent)?;
-    let first = first.and_then(Result::ok).ok_or(ConnectionError::Unreachable("it was closed".into()))?;
+    let first =
+        first.and_then(Result::ok).ok_or(ConnectionError::Unreachable("the connection was closed".into()))?;
     let access = match &first {
         Frame::Close(Some(frame)) if CLOSED_WITHOUT_RIGHT.contains(&frame.code.into()) => {
-            return Err(ConnectionError::Barred(sentence(&frame.reason)));
+            return Err(ConnectionError::Barred(to_sentence(&frame.reason)));
         }
-        Frame::Close(frame) if frame.as_ref().is_none_or(|frame| !is_refusal(frame.code.into())) => {
-            return Err(ConnectionError::Unreachable("it closes connections".into()));
+        Frame::Close(frame) if frame.as_ref().is_none_or(|frame| !is_rejection(frame.code.into())) => {
+            return Err(ConnectionError::Unreachable("the server is rejecting connections".into()));
         }
-        Frame::Binary(bytes) => right_in(bytes),
+        Frame::Binary(bytes) => parse_access(bytes),
         _ => None,
     };
     let (to_server, from_room) = mpsc::channel(CONNECTION_QUEUE_MAX);
@@ -84,27 +83,27 @@ pub async fn connect(
     let (sink, stream) = socket.split();
     let task = task::spawn(async move {
         let sent = Mutex::default();
-        let mut reader = Reader { to_room, sent: &sent, parts: Parts::default() };
-        // A long paste on a slow line must not keep the signs of life from being read.
+        let mut reader = Reader { to_room, sent: &sent, parts: MessageAssembler::default() };
+        // A large paste on a slow connection must not block reading heartbeats.
         let why = tokio::select! {
             biased;
             why = reader.run(first, stream) => why,
             why = write(sink, from_room, &sent) => why,
         };
-        tracing::info!(why, "the connection is gone");
+        tracing::info!(why, "the connection was lost");
     });
-    Ok(Connection { to_server, from_server, access: access.unwrap_or_else(Access::of_everybody), task })
+    Ok(DocumentConnection { to_server, from_server, access: access.unwrap_or_else(Access::without_auth), task })
 }
 
-/// The right in a message, if the message is about it.
-fn right_in(message: &[u8]) -> Option<Access> {
+/// Extracts the access level, if this is an access message.
+fn parse_access(message: &[u8]) -> Option<Access> {
     match Message::decode(message) {
         Ok(Message::Access(json)) => Access::from_json(json),
         _ => None,
     }
 }
 
-/// Opens a WebSocket to a path of the service.
+/// Opens a WebSocket to a path on the service.
 pub(crate) async fn handshake(
     authority: &str,
     prefix: &str,
@@ -113,60 +112,62 @@ pub(crate) async fn handshake(
     path: &str,
 ) -> Result<Socket, ConnectionError> {
     let stream = connect::connect(authority, encryption).await.map_err(|error| match error {
-        NoConnection::Away(error) => ConnectionError::Unreachable(error.to_string()),
-        NoConnection::Distrusted(words) => ConnectionError::Refused(words),
+        ConnectError::Away(error) => ConnectionError::Unreachable(error.to_string()),
+        ConnectError::Distrusted(words) => ConnectionError::Refused(words),
     })?;
     let address = format!("ws://{authority}{prefix}{path}");
-    let mut request = address.into_client_request().map_err(no_handshake)?;
+    let mut request = address.into_client_request().map_err(handshake_error)?;
     if let Some(value) = token.and_then(|token| HeaderValue::from_str(&token.authorization()).ok()) {
         request.headers_mut().insert(AUTHORIZATION, value);
     }
     let config = WebSocketConfig::default()
         .max_message_size(Some(MESSAGE_BYTES_MAX))
         .max_frame_size(Some(MESSAGE_BYTES_MAX));
-    let (socket, _) = client_async_with_config(request, stream, Some(config)).await.map_err(no_handshake)?;
+    let (socket, _) = client_async_with_config(request, stream, Some(config)).await.map_err(handshake_error)?;
     Ok(socket)
 }
 
-/// Only an HTTP answer is a refusal. A connection that breaks during the handshake is not.
-fn no_handshake(error: WebSocketError) -> ConnectionError {
+/// Only an HTTP response counts as a rejection, not a connection that drops during the handshake.
+fn handshake_error(error: WebSocketError) -> ConnectionError {
     match error {
-        WebSocketError::Http(answer) => refused(&answer),
+        WebSocketError::Http(answer) => rejection_error(&answer),
         _ => ConnectionError::Unreachable(error.to_string()),
     }
 }
 
-fn refused(answer: &Response<Option<Vec<u8>>>) -> ConnectionError {
+fn rejection_error(answer: &Response<Option<Vec<u8>>>) -> ConnectionError {
     let status = answer.status();
     let body: Value =
         serde_json::from_slice(answer.body().as_deref().unwrap_or_default()).unwrap_or_default();
     match status {
-        // A proxy says so while the service starts again.
+        // A proxy returns this while the service restarts.
         _ if status.is_server_error() => ConnectionError::Unreachable(status.to_string()),
         StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ConnectionError::Barred(
-            body["error"].as_str().map_or(tr("You may not open this.").to_owned(), sentence),
+            body["error"]
+                .as_str()
+                .map_or(tr("You don’t have permission to open this document.").to_owned(), to_sentence),
         ),
         _ => {
-            ConnectionError::Refused(tr!("There is no document service at this address ({status}).", status))
+            ConnectionError::Refused(tr!("No RustiDocs server was found at this address ({status}).", status))
         }
     }
 }
 
-/// Numbers of the edits that went out on this connection and are not saved yet, in order.
+/// Sequence numbers of edits sent on this connection but not yet saved, in order.
 #[derive(Debug, Default)]
-struct Sent {
+struct SentEdits {
     numbers: VecDeque<u64>,
     saved: u64,
 }
 
-impl Sent {
+impl SentEdits {
     fn push(&mut self, number: u64) {
         self.numbers.push_back(number);
     }
 
-    /// Records that the service saved `count` edits of this connection in all. Returns the number of the last
-    /// one, if that is new.
-    fn saved(&mut self, count: u64) -> Option<u64> {
+    /// Records that the service has saved a total of `count` edits from this connection. Returns the last
+    /// one's number if it has advanced.
+    fn mark_saved(&mut self, count: u64) -> Option<u64> {
         let mut last = None;
         while self.saved < count {
             last = Some(self.numbers.pop_front()?);
@@ -176,15 +177,15 @@ impl Sent {
     }
 }
 
-/// The half of a connection that reads.
+/// The read half of a connection.
 struct Reader<'a> {
     to_room: mpsc::Sender<FromServer>,
-    sent: &'a Mutex<Sent>,
-    parts: Parts,
+    sent: &'a Mutex<SentEdits>,
+    parts: MessageAssembler,
 }
 
 impl Reader<'_> {
-    /// Runs until the connection is gone. Returns the reason. `frame` is the first frame of the service.
+    /// Runs until the connection is lost, and returns the reason. `frame` is the service's first frame.
     async fn run(&mut self, mut frame: Frame, mut stream: SplitStream<Socket>) -> &'static str {
         loop {
             if let Err(why) = self.receive(frame).await {
@@ -192,31 +193,33 @@ impl Reader<'_> {
             }
             frame = match timeout(SILENCE_MAX, stream.next()).await {
                 Ok(Some(Ok(frame))) => frame,
-                Ok(Some(Err(_)) | None) => return "it was closed",
-                Err(_) => return "the server is silent",
+                Ok(Some(Err(_)) | None) => return "the connection was closed",
+                Err(_) => return "the server stopped responding",
             };
         }
     }
 
     async fn receive(&mut self, frame: Frame) -> Result<(), &'static str> {
         let bytes = match frame {
-            Frame::Binary(frame) => match self.parts.take(frame) {
+            Frame::Binary(frame) => match self.parts.push_frame(frame) {
                 Ok(Some(bytes)) => bytes,
                 Ok(None) => return Ok(()),
-                Err(_) => return Err("the server sent what cannot be read"),
+                Err(_) => return Err("the server sent a malformed message"),
             },
             Frame::Close(reason) => {
-                let Some(CloseFrame { code, reason }) = reason else { return Err("the server closed it") };
+                let Some(CloseFrame { code, reason }) = reason else {
+                    return Err("the server closed the connection");
+                };
                 let code = u16::from(code);
-                tracing::info!(code, %reason, "the server closes the connection");
+                tracing::info!(code, %reason, "connection closed by the server");
                 if code == CLOSED_AS_DELETED {
                     self.forward(FromServer::Deleted).await;
                 } else if CLOSED_WITHOUT_RIGHT.contains(&code) {
                     self.forward(FromServer::Barred(reason.as_str().to_owned())).await;
-                } else if is_refusal(code) {
+                } else if is_rejection(code) {
                     self.forward(FromServer::Refused(reason.as_str().to_owned())).await;
                 }
-                return Err("the server closed it");
+                return Err("the server closed the connection");
             }
             _ => return Ok(()),
         };
@@ -224,7 +227,7 @@ impl Reader<'_> {
         let message = match Message::decode(&bytes) {
             Ok(Message::SyncStep1(known)) => match StateVector::decode(known) {
                 Ok(known) => FromServer::Asked(known),
-                Err(_) => return Err("the server sent what cannot be read"),
+                Err(_) => return Err("the server sent a malformed message"),
             },
             Ok(Message::SyncStep2(update)) => {
                 self.forward(FromServer::Update(owned(update))).await;
@@ -234,37 +237,37 @@ impl Reader<'_> {
             Ok(Message::Awareness(update)) => FromServer::Presence(owned(update)),
             Ok(Message::QueryAwareness) => FromServer::PresenceAsked,
             Ok(Message::PermissionDenied(why)) => {
-                tracing::warn!(why, "the server did not take a message");
+                tracing::warn!(why, "the server rejected a message");
                 return Ok(());
             }
             Ok(Message::Saved { edits, .. }) => {
-                let Some(number) = self.sent.lock().saved(edits) else { return Ok(()) };
+                let Some(number) = self.sent.lock().mark_saved(edits) else { return Ok(()) };
                 FromServer::Saved(number)
             }
             Ok(Message::Access(json)) => match Access::from_json(json) {
                 Some(access) => FromServer::Access(access),
-                None => return Err("the server sent what cannot be read"),
+                None => return Err("the server sent a malformed message"),
             },
-            // It is for clients with HocuspocusProvider.
+            // Only relevant to HocuspocusProvider clients.
             Ok(Message::Stateless { .. }) => return Ok(()),
-            Err(_) => return Err("the server sent what cannot be read"),
+            Err(_) => return Err("the server sent a malformed message"),
         };
         self.forward(message).await;
         Ok(())
     }
 
-    /// A closed document takes no messages. The writer then still sends its last ones, and ends the
+    /// A closed document accepts no messages. The writer still sends its remaining ones, then closes the
     /// connection.
     async fn forward(&mut self, message: FromServer) {
         let _ = self.to_room.send(message).await;
     }
 }
 
-/// Sends the messages of the room until the connection is gone. Returns the reason.
+/// Sends the room's messages until the connection is lost, and returns the reason.
 async fn write(
     mut sink: SplitSink<Socket, Frame>,
     mut from_room: mpsc::Receiver<ToServer>,
-    sent: &Mutex<Sent>,
+    sent: &Mutex<SentEdits>,
 ) -> &'static str {
     while let Some(message) = from_room.recv().await {
         let message = match &message {
@@ -278,8 +281,8 @@ async fn write(
         };
         match timeout(SEND_DEADLINE, sink.send(Frame::Binary(message.into()))).await {
             Ok(Ok(())) => {}
-            Ok(Err(_)) => return "it was closed",
-            Err(_) => return "the server takes nothing",
+            Ok(Err(_)) => return "the connection was closed",
+            Err(_) => return "timed out sending to the server",
         }
     }
     let _ = timeout(LINK_CLOSE_DEADLINE, sink.close()).await;
@@ -290,9 +293,9 @@ async fn write(
 mod tests {
     use std::path::PathBuf;
 
-    use rustidocs_document::people::Role;
+    use rustidocs_document::users::AccessRole;
     use rustidocs_runtime::net::TcpListener;
-    use rustidocs_runtime::testing::{Certificates, TempFolder};
+    use rustidocs_runtime::testing::{Certificates, TestDir};
     use rustidocs_runtime::tls::pem::Identity;
     use rustidocs_runtime::tls::{ClientCertificates, ServerTls, Versions};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -300,9 +303,9 @@ mod tests {
     use super::*;
 
     /// Connects to a server that handles the connection with `serve`.
-    fn connected<F: Future<Output = ()>>(
+    fn connect_to_mock<F: Future<Output = ()>>(
         serve: impl FnOnce(TcpStream) -> F,
-    ) -> (tokio::runtime::Runtime, Result<Connection, ConnectionError>) {
+    ) -> (tokio::runtime::Runtime, Result<DocumentConnection, ConnectionError>) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let connection = runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -315,11 +318,11 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_refuses_a_message_is_heard_with_its_reason() {
+    fn reports_reason_when_server_rejects_message() {
         for (code, reason) in
-            [(4400, "message refused"), (4413, "the document is too big"), (1009, "too big")]
+            [(4400, "message rejected"), (4413, "the document is too big"), (1009, "too big")]
         {
-            let (runtime, connection) = connected(async |stream| {
+            let (runtime, connection) = connect_to_mock(async |stream| {
                 let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
                 let frame = CloseFrame { code: code.into(), reason: reason.into() };
                 socket.close(Some(frame)).await.unwrap();
@@ -329,16 +332,16 @@ mod tests {
         }
     }
 
-    /// The first message of a service.
-    fn greeting(role: Role) -> Frame {
-        let access = Access { role, ..Access::of_everybody() };
+    /// A service's first message.
+    fn greeting(role: AccessRole) -> Frame {
+        let access = Access { role, ..Access::without_auth() };
         Frame::Binary(Message::Access(&access.to_json()).encode().into())
     }
 
     #[test]
-    fn a_person_is_told_their_right_first_and_why_they_have_none() {
+    fn access_level_or_denial_reason_arrives_first() {
         let revoked = || CloseFrame { code: 4401.into(), reason: "this link was revoked".into() };
-        let (_, connection) = connected(async |stream| {
+        let (_, connection) = connect_to_mock(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
             socket.close(Some(revoked())).await.unwrap();
         });
@@ -347,21 +350,21 @@ mod tests {
             "{connection:?}"
         );
 
-        let (runtime, connection) = connected(async |stream| {
+        let (runtime, connection) = connect_to_mock(async |stream| {
             let mut socket = tokio_tungstenite::accept_async(stream).await.unwrap();
-            socket.send(greeting(Role::Read)).await.unwrap();
+            socket.send(greeting(AccessRole::Read)).await.unwrap();
             socket.close(Some(revoked())).await.unwrap();
         });
         let mut connection = connection.unwrap();
-        assert_eq!(connection.access.role, Role::Read);
+        assert_eq!(connection.access.role, AccessRole::Read);
         let mut received = || runtime.block_on(connection.from_server.recv());
         assert!(matches!(received(), Some(FromServer::Access(_))));
         assert_eq!(received(), Some(FromServer::Barred("this link was revoked".into())));
     }
 
     #[test]
-    fn an_encrypted_service_is_believed_if_its_authority_is() {
-        let folder = TempFolder::new("wss");
+    fn tls_service_is_trusted_if_its_ca_is() {
+        let folder = TestDir::new("wss");
         let certificates = Certificates::new(folder.path(), "ours");
         let [certificate, key] = certificates.issue("service").map(PathBuf::from);
         let identity = Identity::read(&certificate, &key).unwrap();
@@ -378,7 +381,7 @@ mod tests {
                     let stream = listener.accept().await.unwrap().0.with_server_tls(&tls).unwrap();
                     let socket = tokio_tungstenite::accept_async(stream).await;
                     match socket {
-                        Ok(mut socket) => socket.send(greeting(Role::Write)).await.is_ok(),
+                        Ok(mut socket) => socket.send(greeting(AccessRole::Write)).await.is_ok(),
                         Err(_) => false,
                     }
                 };
@@ -386,7 +389,7 @@ mod tests {
             });
             assert!(connection.0.is_ok() == is_believed && connection.1 == is_believed, "{connection:?}");
             if let Err(ConnectionError::Refused(why)) = connection.0 {
-                assert!(why.contains("an authority that this computer does not know"), "{why}");
+                assert!(why.contains("an unknown authority"), "{why}");
             } else {
                 assert!(is_believed, "{connection:?}");
             }
@@ -394,11 +397,11 @@ mod tests {
     }
 
     #[test]
-    fn only_an_answer_is_a_refusal_and_its_words_are_told() {
-        let (_, connection) = connected(async |stream| drop(stream));
+    fn only_http_response_is_rejection_and_its_message_is_reported() {
+        let (_, connection) = connect_to_mock(async |stream| drop(stream));
         assert!(matches!(connection, Err(ConnectionError::Unreachable(_))), "{connection:?}");
         let answered = |answer: &'static str| {
-            let (_, connection) = connected(async |mut stream| {
+            let (_, connection) = connect_to_mock(async |mut stream| {
                 assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
                 stream.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.unwrap();
             });
@@ -412,7 +415,7 @@ mod tests {
         );
         let other = answered("404 Not Found\r\ncontent-length: 0\r\n\r\n");
         assert!(
-            matches!(&other, ConnectionError::Refused(why) if why.contains("no document service")),
+            matches!(&other, ConnectionError::Refused(why) if why.contains("No RustiDocs server")),
             "{other:?}"
         );
         let starting = answered("502 Bad Gateway\r\ncontent-length: 0\r\n\r\n");
@@ -420,13 +423,13 @@ mod tests {
     }
 
     #[test]
-    fn saved_counts_edits_of_this_connection() {
-        let mut sent = Sent::default();
+    fn saved_count_is_per_connection() {
+        let mut sent = SentEdits::default();
         [3, 4, 9].into_iter().for_each(|number| sent.push(number));
-        assert_eq!(sent.saved(0), None);
-        assert_eq!(sent.saved(2), Some(4));
-        assert_eq!(sent.saved(2), None, "a repeated word is no news");
-        assert_eq!(sent.saved(3), Some(9));
-        assert_eq!(sent.saved(7), None, "more than was sent is nobody's");
+        assert_eq!(sent.mark_saved(0), None);
+        assert_eq!(sent.mark_saved(2), Some(4));
+        assert_eq!(sent.mark_saved(2), None, "a repeated word is no news");
+        assert_eq!(sent.mark_saved(3), Some(9));
+        assert_eq!(sent.mark_saved(7), None, "more than was sent is nobody's");
     }
 }

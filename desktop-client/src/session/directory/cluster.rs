@@ -1,22 +1,22 @@
-//! The list of documents, by RESP from the cluster's own keys. The document service uses the same keys.
+//! The document list, read over RESP from the same cluster keys that the document service uses.
 
 use rustidocs_catalog::Catalog;
-use rustidocs_document::Kind;
-use rustidocs_document::catalog::{Found, Meta, Search};
-use rustidocs_document::people::Role;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::catalog::{MetaLookup, Meta, Search};
+use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng::random_u64;
 use rustidocs_runtime::time::{Duration, now_ms, timeout};
 use shared::names::{CONTROL_CHANNEL, DEFAULT_WORKSPACE, DocumentId};
 use tokio::sync::OnceCell;
 
-use super::{DirectoryError, Entry, Listing};
+use super::{DirectoryError, DocumentEntry, Listing};
 use crate::i18n::tr;
 use crate::session::connection::cluster::config;
-use crate::session::connection::control::deletion;
+use crate::session::connection::control::deletion_message;
 use crate::session::limits::{DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX};
 
-/// The list in the cluster at `url`.
+/// The document list in the cluster at `url`.
 #[derive(Debug)]
 pub struct ClusterDirectory {
     url: String,
@@ -24,17 +24,17 @@ pub struct ClusterDirectory {
 }
 
 impl ClusterDirectory {
-    /// The list of this cluster.
+    /// Creates a directory for this cluster.
     pub fn new(url: String) -> ClusterDirectory {
         ClusterDirectory { url, client: OnceCell::new() }
     }
 
     pub(super) async fn list(&self, search: &str, deadline: Duration) -> Result<Listing, DirectoryError> {
-        until(deadline, async {
+        with_timeout(deadline, async {
             let (catalog, search) = (self.catalog().await?, Search::new(search));
             let documents = catalog.search(DEFAULT_WORKSPACE, &search, 0, DIRECTORY_DOCUMENTS_MAX).await?;
             let entries = documents.into_iter().map(entry).collect();
-            Ok(Listing { entries, role: Role::Admin, may_create: true })
+            Ok(Listing { entries, role: AccessRole::Admin, may_create: true })
         })
         .await
     }
@@ -42,53 +42,54 @@ impl ClusterDirectory {
     pub(super) async fn create(
         &self,
         id: Option<DocumentId>,
-        kind: Kind,
+        kind: DocumentKind,
         title: &str,
-    ) -> Result<(DocumentId, Kind), DirectoryError> {
+    ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
         let id = match id {
             Some(id) => id,
             None => format!("{:016x}", random_u64())
                 .parse()
-                .map_err(|_| DirectoryError::Refused(tr("The document could not be made.").into()))?,
+                .map_err(|_| DirectoryError::Refused(tr("Couldn’t create the document.").into()))?,
         };
-        self.within(async {
+        self.with_default_timeout(async {
             let catalog = self.catalog().await?;
-            let meta = Meta { kind, title: title.to_owned(), ..Meta::of_unknown(&id, now_ms()) };
+            let meta = Meta { kind, title: title.to_owned(), ..Meta::default_for(&id, now_ms()) };
             if catalog.create(&meta, Vec::new()).await? {
                 return Ok((id.clone(), kind));
             }
             let there = catalog.find(&id).await?;
-            Ok((id.clone(), if let Found::Document(meta) = there { meta.kind } else { kind }))
+            Ok((id.clone(), if let MetaLookup::Document(meta) = there { meta.kind } else { kind }))
         })
         .await
     }
 
-    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<Kind>, DirectoryError> {
-        self.within(async {
+    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
+        self.with_default_timeout(async {
             match self.catalog().await?.find(id).await? {
-                Found::Document(meta) => Ok(Some(meta.kind)),
-                Found::Nothing | Found::Deleted => Ok(None),
+                MetaLookup::Document(meta) => Ok(Some(meta.kind)),
+                MetaLookup::Nothing | MetaLookup::Deleted => Ok(None),
             }
         })
         .await
     }
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
-        self.within(async { self.catalog().await?.rename(id, title).await }).await
+        self.with_default_timeout(async { self.catalog().await?.rename(id, title).await }).await
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
-        self.within(async {
+        self.with_default_timeout(async {
             let catalog = self.catalog().await?;
             let workspace = match catalog.find(id).await? {
-                Found::Document(meta) => meta.workspace,
-                Found::Nothing | Found::Deleted => DEFAULT_WORKSPACE.to_owned(),
+                MetaLookup::Document(meta) => meta.workspace,
+                MetaLookup::Nothing | MetaLookup::Deleted => DEFAULT_WORKSPACE.to_owned(),
             };
             catalog.delete(id, &workspace).await?;
-            // This message closes the document in document services and in other windows on the cluster.
-            let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(deletion(id));
+            // This message closes the document in document services and in other apps connected to the
+            // cluster.
+            let publish = Command::new("PUBLISH").arg(CONTROL_CHANNEL).arg(deletion_message(id));
             if let Err(error) = self.client().await?.call(publish).await {
-                tracing::warn!(%error, "nobody was told of the deletion");
+                tracing::warn!(%error, "failed to broadcast the deletion");
             }
             Ok(())
         })
@@ -107,33 +108,33 @@ impl ClusterDirectory {
         self.client.get_or_try_init(connect).await
     }
 
-    async fn within<T>(
+    async fn with_default_timeout<T>(
         &self,
         work: impl Future<Output = Result<T, ClientError>>,
     ) -> Result<T, DirectoryError> {
-        until(DIRECTORY_DEADLINE, work).await
+        with_timeout(DIRECTORY_DEADLINE, work).await
     }
 }
 
-async fn until<T>(
+async fn with_timeout<T>(
     deadline: Duration,
     work: impl Future<Output = Result<T, ClientError>>,
 ) -> Result<T, DirectoryError> {
     match timeout(deadline, work).await {
         Ok(Ok(done)) => Ok(done),
         Ok(Err(ClientError::Server(error))) => {
-            tracing::info!(%error, "the directory refused");
-            Err(DirectoryError::Refused(tr("The server did not accept this.").into()))
+            tracing::info!(%error, "directory request rejected");
+            Err(DirectoryError::Refused(tr("The server rejected the request.").into()))
         }
         Ok(Err(error)) => {
-            tracing::info!(%error, "no directory");
+            tracing::info!(%error, "directory is unreachable");
             Err(DirectoryError::Unreachable)
         }
         Err(_) => Err(DirectoryError::Unreachable),
     }
 }
 
-fn entry(meta: Meta) -> Entry {
-    let facts = super::Facts { modified: meta.modified, ..super::Facts::default() };
-    Entry { id: meta.id, kind: meta.kind, title: meta.title, facts }
+fn entry(meta: Meta) -> DocumentEntry {
+    let facts = super::DocumentDetails { modified: meta.modified, ..super::DocumentDetails::default() };
+    DocumentEntry { id: meta.id, kind: meta.kind, title: meta.title, facts }
 }

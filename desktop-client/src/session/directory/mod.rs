@@ -1,188 +1,189 @@
-//! The list of documents: read, create, rename, delete.
+//! The document list: read, create, rename, delete.
 //!
 //! # Layout
 //!
-//! - [`service`]: by HTTP from the document service.
-//! - [`cluster`]: by RESP from the cluster's own keys.
+//! - [`service`]: over HTTP from the document service.
+//! - [`cluster`]: over RESP, directly from the cluster's keys.
 
 use bytes::Bytes;
 use hyper::Method;
-use rustidocs_document::Kind;
-use rustidocs_document::catalog::View;
-use rustidocs_document::people::Role;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::catalog::DocumentListView;
+use rustidocs_document::users::AccessRole;
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 
 use super::Body;
 use super::limits::{DIRECTORY_DEADLINE, SEARCH_DEADLINE};
-use super::server::Server;
+use super::server::ServerAddress;
 use crate::i18n::tr;
 
 pub mod cluster;
 pub mod service;
 
-/// One document of the list.
+/// An entry in the document list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Entry {
+pub struct DocumentEntry {
     /// Its id.
     pub id: DocumentId,
-    /// Text or sheet.
-    pub kind: Kind,
-    /// Its title. A document without a title has its id here.
+    /// Text document or spreadsheet.
+    pub kind: DocumentKind,
+    /// Its title, or its id if it has none.
     pub title: String,
-    /// What else a service tells of it.
-    pub facts: Facts,
+    /// Additional metadata from the service.
+    pub facts: DocumentDetails,
 }
 
-/// The facts about a document for one person. A cluster without a service tells only the time.
+/// A document's metadata for one user. A cluster without a service provides only the time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Facts {
-    /// Time of its last change, Unix milliseconds.
+pub struct DocumentDetails {
+    /// Last modification time, in Unix milliseconds.
     pub modified: u64,
-    /// The person's role in it.
-    pub role: Option<Role>,
-    /// Its folder, or nothing.
+    /// The user's role in it.
+    pub role: Option<AccessRole>,
+    /// Its folder, or empty.
     pub folder: String,
-    /// The name of the person who changed it last, or nothing.
+    /// The name of the last editor, or empty.
     pub changed_by: String,
-    /// True if the person has given it a star.
+    /// True if the user has starred it.
     pub starred: bool,
-    /// Some words of it around one that was searched.
+    /// An excerpt around a search match.
     pub excerpt: Option<String>,
     /// True if the cluster cannot read it.
     pub damaged: bool,
 }
 
-/// A part of the list. The default is all of it.
+/// A filter on the list. The default matches everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Wanted {
-    /// Words that title or content have. A cluster without a service looks only at these, and only in titles.
+pub struct ListFilter {
+    /// Words to find in the title or content. A cluster without a service supports only this filter, and only
+    /// on titles.
     pub search: String,
     /// The view.
-    pub view: View,
+    pub view: DocumentListView,
     /// The folder.
     pub folder: Option<String>,
 }
 
-/// Documents of the list, and what the person may do there.
+/// The listed documents and the user's permissions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listing {
-    /// The documents, the last changed first. There may be older ones, which only a search finds.
-    pub entries: Vec<Entry>,
-    /// The person's role in them.
-    pub role: Role,
-    /// True if the person may create documents.
+    /// The documents, most recently modified first. Older ones may be reachable only through search.
+    pub entries: Vec<DocumentEntry>,
+    /// The user's role in them.
+    pub role: AccessRole,
+    /// True if the user can create documents.
     pub may_create: bool,
 }
 
-/// Requests of the window about the list of documents.
+/// Document list requests from the UI.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DirectoryRequest {
-    /// Creates a document. A document that already has this id stays as it is.
+    /// Creates a document. An existing document with this id is left unchanged.
     Create {
-        /// Its id. Without one the document gets a random id.
+        /// Its id. Defaults to a random one.
         id: Option<DocumentId>,
-        /// Text or sheet.
-        kind: Kind,
+        /// Text document or spreadsheet.
+        kind: DocumentKind,
         /// Its title.
         title: String,
     },
-    /// Gives a document another title.
+    /// Renames a document.
     Rename(DocumentId, String),
-    /// Deletes a document for everybody.
+    /// Deletes a document for everyone.
     Delete(DocumentId),
 }
 
-/// Reasons why a request failed, as sentences for the person.
+/// Request errors, with user-facing messages.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
-    /// The server cannot be reached, or does not answer.
-    #[error("{}", tr("The server cannot be reached."))]
+    /// The server is unreachable or not responding.
+    #[error("{}", tr("Can’t connect to the server."))]
     Unreachable,
-    /// The server refused the request, or is not trusted.
+    /// The server rejected the request or is not trusted.
     #[error("{0}")]
     Refused(String),
-    /// The server cannot do this now. The same request may succeed later.
+    /// The server cannot handle the request right now. A retry may succeed.
     #[error("{0}")]
     Unavailable(String),
-    /// The person has no right to this.
+    /// The user lacks permission.
     #[error("{0}")]
     Barred(String),
 }
 
-/// Access to the list of documents.
+/// Access to the document list.
 #[derive(Debug)]
 pub enum Directory {
     /// Through a document service.
     Service(service::ServiceDirectory),
-    /// Through the cluster's own keys.
+    /// Directly through the cluster's keys.
     Cluster(cluster::ClusterDirectory),
 }
 
 impl Directory {
-    /// The list of this server.
-    pub fn new(server: &Server) -> Directory {
+    /// Creates a directory for this server.
+    pub fn new(server: &ServerAddress) -> Directory {
         match server {
-            Server::Service { authority, prefix, encryption, token } => {
+            ServerAddress::Service { authority, prefix, encryption, token } => {
                 let (authority, prefix) = (authority.clone(), prefix.clone());
                 let (encryption, token) = (encryption.clone(), token.clone());
                 Directory::Service(service::ServiceDirectory::new(authority, prefix, encryption, token))
             }
-            Server::Cluster { url, .. } => Directory::Cluster(cluster::ClusterDirectory::new(url.clone())),
+            ServerAddress::Cluster { url, .. } => Directory::Cluster(cluster::ClusterDirectory::new(url.clone())),
         }
     }
 
-    /// The documents that are wanted.
+    /// Lists the documents that match the filter.
     ///
     /// # Errors
-    /// The server cannot be reached, or refuses.
-    pub async fn list(&self, wanted: &Wanted) -> Result<Listing, DirectoryError> {
-        let deadline = if *wanted == Wanted::default() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
+    /// The server is unreachable or rejects the request.
+    pub async fn list(&self, wanted: &ListFilter) -> Result<Listing, DirectoryError> {
+        let deadline = if *wanted == ListFilter::default() { DIRECTORY_DEADLINE } else { SEARCH_DEADLINE };
         match self {
             Directory::Service(service) => service.list(wanted, deadline).await,
             Directory::Cluster(cluster) => cluster.list(&wanted.search, deadline).await,
         }
     }
 
-    /// Creates a document, and returns its id and kind. A document that exists already stays as it is. Then
-    /// the result has the kind of that document.
+    /// Creates a document and returns its id and kind. If it already exists, it is left unchanged and its
+    /// actual kind is returned.
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
-    /// was refused, such as a missing right.
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
+    /// rejection, such as a missing permission.
     pub async fn create(
         &self,
         id: Option<DocumentId>,
-        kind: Kind,
+        kind: DocumentKind,
         title: &str,
-    ) -> Result<(DocumentId, Kind), DirectoryError> {
+    ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
         match self {
             Directory::Service(service) => service.create(id, kind, title).await,
             Directory::Cluster(cluster) => cluster.create(id, kind, title).await,
         }
     }
 
-    /// The kind of a document. `None` if the document does not exist.
+    /// A document's kind, or `None` if it does not exist.
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
-    /// was refused, such as a missing right.
-    pub async fn kind(&self, id: &DocumentId) -> Result<Option<Kind>, DirectoryError> {
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
+    /// rejection, such as a missing permission.
+    pub async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
         match self {
             Directory::Service(service) => service.kind(id).await,
             Directory::Cluster(cluster) => cluster.kind(id).await,
         }
     }
 
-    /// Gives a document another title.
+    /// Renames a document.
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
-    /// was refused, such as a missing right.
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
+    /// rejection, such as a missing permission.
     pub async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.rename(id, title).await,
@@ -190,27 +191,27 @@ impl Directory {
         }
     }
 
-    /// Sends any request to the service. Returns the JSON of its answer.
+    /// Sends an arbitrary request to the service and returns the JSON response.
     ///
     /// # Errors
     ///
     /// [`DirectoryError::Refused`] without a document service. [`DirectoryError::Unreachable`] if the server
-    /// cannot be reached. Otherwise the reason why the request was refused, such as a missing right.
+    /// cannot be reached. Otherwise the reason for the rejection, such as a missing permission.
     pub async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         match self {
             Directory::Service(service) => service.call(method, path, body).await,
             Directory::Cluster(_) => {
-                Err(DirectoryError::Refused(tr("This needs a document service.").to_owned()))
+                Err(DirectoryError::Refused(tr("This feature requires a RustiDocs server.").to_owned()))
             }
         }
     }
 
-    /// Deletes a document for everybody.
+    /// Deletes a document for everyone.
     ///
     /// # Errors
     ///
-    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason why the request
-    /// was refused, such as a missing right.
+    /// [`DirectoryError::Unreachable`] if the server cannot be reached. Otherwise the reason for the
+    /// rejection, such as a missing permission.
     pub async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
         match self {
             Directory::Service(service) => service.delete(id).await,
@@ -219,7 +220,7 @@ impl Directory {
     }
 }
 
-/// A document as JSON. Fields of other versions are ignored.
+/// A document as JSON. Fields from other versions are ignored.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Meta {
     id: String,
@@ -227,19 +228,19 @@ pub(super) struct Meta {
     #[serde(default)]
     title: String,
     #[serde(flatten)]
-    facts: Facts,
+    facts: DocumentDetails,
 }
 
 impl Meta {
-    pub(super) fn of(Entry { id, kind, title, facts }: Entry) -> Meta {
+    pub(super) fn from_entry(DocumentEntry { id, kind, title, facts }: DocumentEntry) -> Meta {
         Meta { id: id.to_string(), kind: kind.as_str().to_owned(), title, facts }
     }
 
     /// Returns `None` if this version cannot open the document.
-    pub(super) fn entry(self) -> Option<Entry> {
+    pub(super) fn into_entry(self) -> Option<DocumentEntry> {
         let id: DocumentId = self.id.parse().ok()?;
         let kind = self.kind.parse().ok()?;
         let title = if self.title.trim().is_empty() { id.to_string() } else { self.title };
-        Some(Entry { id, kind, title, facts: self.facts })
+        Some(DocumentEntry { id, kind, title, facts: self.facts })
     }
 }

@@ -1,12 +1,12 @@
-//! The list of documents by HTTP from the document service.
+//! The document list, fetched over HTTP from the document service.
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
-use rustidocs_document::Kind;
-use rustidocs_document::people::Role;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::AccessRole;
 use rustidocs_runtime::client::Encryption;
 use rustidocs_runtime::net::TcpStream;
 use rustidocs_runtime::task;
@@ -15,15 +15,15 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use shared::names::DocumentId;
 
-use super::{DirectoryError, Entry, Listing, Meta, Wanted};
+use super::{DirectoryError, DocumentEntry, Listing, Meta, ListFilter};
 use crate::i18n::tr;
 use crate::session::Body;
-use crate::session::connect::{NoConnection, connect};
+use crate::session::connect::{ConnectError, connect};
 use crate::session::limits::{
     CONNECT_DEADLINE, DIRECTORY_ANSWER_BYTES_MAX, DIRECTORY_DEADLINE, DIRECTORY_DOCUMENTS_MAX, FILE_DEADLINE,
     SEARCH_DEADLINE,
 };
-use crate::session::notice::sentence;
+use crate::session::notice::to_sentence;
 use crate::session::server::Token;
 use crate::session::url::path_segment;
 
@@ -38,19 +38,19 @@ pub struct ServiceDirectory {
     token: Option<Token>,
 }
 
-/// Status and JSON of an answer. The JSON is `Null` if there is none.
-type Answer = (StatusCode, Value);
+/// A response's status and JSON body, which is `Null` if absent.
+type JsonResponse = (StatusCode, Value);
 
-/// The answer about the list of documents. Fields of other versions are ignored.
+/// The document list response. Fields from other versions are ignored.
 #[derive(Debug, Deserialize)]
-struct Listed {
+struct ListResponse {
     documents: Vec<Value>,
-    role: Role,
+    role: AccessRole,
     may_create: bool,
 }
 
 impl ServiceDirectory {
-    /// The list of this service, which a proxy may serve under `prefix`.
+    /// Creates a directory for this service, which a proxy may serve under `prefix`.
     pub fn new(
         authority: String,
         prefix: String,
@@ -60,7 +60,7 @@ impl ServiceDirectory {
         ServiceDirectory { authority, prefix, encryption, token }
     }
 
-    /// The service says in words what is wrong with such a request.
+    /// The service returns a readable error message for these requests.
     pub(super) async fn call(&self, method: Method, path: &str, body: Body) -> Result<Bytes, DirectoryError> {
         let deadline = if matches!(body, Body::File(_)) { FILE_DEADLINE } else { SEARCH_DEADLINE };
         let (status, bytes) = self.transfer(method, path, body, deadline).await?;
@@ -70,41 +70,41 @@ impl ServiceDirectory {
         let value: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         match value["error"].as_str() {
             words if matches!(status.as_u16(), 408 | 502..=504) => {
-                Err(words.map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(sentence(it))))
+                Err(words.map_or(DirectoryError::Unreachable, |it| DirectoryError::Unavailable(to_sentence(it))))
             }
-            Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(refused(&sentence(words))),
-            _ => done((status, value)).map(|_| bytes),
+            Some(words) if !matches!(status.as_u16(), 401 | 403) => Err(rejection(&to_sentence(words))),
+            _ => check_status((status, value)).map(|_| bytes),
         }
     }
 
-    pub(super) async fn list(&self, wanted: &Wanted, deadline: Duration) -> Result<Listing, DirectoryError> {
+    pub(super) async fn list(&self, wanted: &ListFilter, deadline: Duration) -> Result<Listing, DirectoryError> {
         let (search, view) = (path_segment(&wanted.search), json!(wanted.view));
         let mut path = format!("{DOCUMENTS}?search={search}&view={}", view.as_str().unwrap_or_default());
         path.extend(wanted.folder.as_deref().map(|folder| format!("&folder={}", path_segment(folder))));
         let answer = self.exchange(Method::GET, &path, None, deadline).await?;
         if answer.0 == StatusCode::NOT_FOUND {
-            return Err(refused(tr("There is no document service at this address.")));
+            return Err(rejection(tr("No RustiDocs server was found at this address.")));
         }
-        let Listed { documents, role, may_create } = serde_json::from_value(done(answer)?)
-            .map_err(|_| refused(tr("The server’s list of documents cannot be read.")))?;
+        let ListResponse { documents, role, may_create } = serde_json::from_value(check_status(answer)?)
+            .map_err(|_| rejection(tr("Couldn’t load the document list.")))?;
         let metas = documents.into_iter().filter_map(|value| serde_json::from_value::<Meta>(value).ok());
-        let entries = metas.filter_map(Meta::entry).take(DIRECTORY_DOCUMENTS_MAX).collect();
+        let entries = metas.filter_map(Meta::into_entry).take(DIRECTORY_DOCUMENTS_MAX).collect();
         Ok(Listing { entries, role, may_create })
     }
 
     pub(super) async fn create(
         &self,
         id: Option<DocumentId>,
-        kind: Kind,
+        kind: DocumentKind,
         title: &str,
-    ) -> Result<(DocumentId, Kind), DirectoryError> {
+    ) -> Result<(DocumentId, DocumentKind), DirectoryError> {
         let mut wanted = json!({ "kind": kind.as_str(), "title": title });
         if let Some(id) = &id {
             wanted["id"] = json!(id.as_str());
         }
         let answer = self.request(Method::POST, DOCUMENTS, Some(&wanted)).await?;
         if let (StatusCode::CONFLICT | StatusCode::FORBIDDEN, Some(id)) = (answer.0, id) {
-            // A reader makes no documents, but may open one that exists.
+            // A viewer cannot create documents, but can open an existing one.
             match self.kind(&id).await? {
                 Some(kind) => return Ok((id, kind)),
                 None if answer.0 == StatusCode::FORBIDDEN => {}
@@ -113,24 +113,24 @@ impl ServiceDirectory {
                 None => return Err(DirectoryError::Unreachable),
             }
         }
-        entry(answer).map(|entry| (entry.id, entry.kind))
+        parse_entry(answer).map(|entry| (entry.id, entry.kind))
     }
 
     pub(super) async fn rename(&self, id: &DocumentId, title: &str) -> Result<(), DirectoryError> {
         let wanted = json!({ "title": title });
-        done(self.request(Method::PATCH, &path(id), Some(&wanted)).await?).map(drop)
+        check_status(self.request(Method::PATCH, &path(id), Some(&wanted)).await?).map(drop)
     }
 
     pub(super) async fn delete(&self, id: &DocumentId) -> Result<(), DirectoryError> {
         let answer = self.exchange(Method::DELETE, &path(id), None, SEARCH_DEADLINE).await?;
-        if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { done(answer).map(drop) }
+        if answer.0 == StatusCode::NOT_FOUND { Ok(()) } else { check_status(answer).map(drop) }
     }
 
-    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<Kind>, DirectoryError> {
+    pub(super) async fn kind(&self, id: &DocumentId) -> Result<Option<DocumentKind>, DirectoryError> {
         match self.request(Method::GET, &format!("{}?format=info", path(id)), None).await? {
             (StatusCode::NOT_FOUND | StatusCode::FORBIDDEN, _) => Ok(None),
             (status, _) if status.is_server_error() => Err(DirectoryError::Unreachable),
-            answer => Ok(Some(entry(answer)?.kind)),
+            answer => Ok(Some(parse_entry(answer)?.kind)),
         }
     }
 
@@ -139,7 +139,7 @@ impl ServiceDirectory {
         method: Method,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<Answer, DirectoryError> {
+    ) -> Result<JsonResponse, DirectoryError> {
         self.exchange(method, path, body, DIRECTORY_DEADLINE).await
     }
 
@@ -149,13 +149,14 @@ impl ServiceDirectory {
         path: &str,
         body: Option<&Value>,
         deadline: Duration,
-    ) -> Result<Answer, DirectoryError> {
+    ) -> Result<JsonResponse, DirectoryError> {
         let body = body.cloned().map(Body::Json).unwrap_or_default();
         let (status, bytes) = self.transfer(method, path, body, deadline).await?;
         Ok((status, serde_json::from_slice(&bytes).unwrap_or_default()))
     }
 
-    /// Waits at most `deadline` until the answer begins. Then it may take as long as bytes keep coming.
+    /// Waits at most `deadline` for the response to start. After that there is no limit as long as data keeps
+    /// arriving.
     async fn transfer(
         &self,
         method: Method,
@@ -165,10 +166,10 @@ impl ServiceDirectory {
     ) -> Result<(StatusCode, Bytes), DirectoryError> {
         let stream = timeout(CONNECT_DEADLINE, connect(&self.authority, self.encryption.as_ref())).await;
         let stream = stream.map_err(|_| DirectoryError::Unreachable)??;
-        self.ask(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
+        self.send_request(stream, method, path, body, deadline).await.ok_or(DirectoryError::Unreachable)
     }
 
-    async fn ask(
+    async fn send_request(
         &self,
         stream: TcpStream,
         method: Method,
@@ -209,47 +210,50 @@ impl ServiceDirectory {
     }
 }
 
-impl From<NoConnection> for DirectoryError {
-    fn from(error: NoConnection) -> DirectoryError {
+impl From<ConnectError> for DirectoryError {
+    fn from(error: ConnectError) -> DirectoryError {
         match error {
-            NoConnection::Away(_) => DirectoryError::Unreachable,
-            NoConnection::Distrusted(words) => DirectoryError::Refused(words),
+            ConnectError::Away(_) => DirectoryError::Unreachable,
+            ConnectError::Distrusted(words) => DirectoryError::Refused(words),
         }
     }
 }
 
-/// Reads the answer about one document.
-fn entry(answer: Answer) -> Result<Entry, DirectoryError> {
-    let meta: Option<Meta> = serde_json::from_value(done(answer)?).ok();
-    meta.and_then(Meta::entry).ok_or_else(|| refused(tr("This version cannot open this document.")))
+/// Parses a single-document response.
+fn parse_entry(answer: JsonResponse) -> Result<DocumentEntry, DirectoryError> {
+    let meta: Option<Meta> = serde_json::from_value(check_status(answer)?).ok();
+    meta.and_then(Meta::into_entry)
+        .ok_or_else(|| rejection(tr("This document can’t be opened in this version of RustiDocs.")))
 }
 
 fn path(id: &DocumentId) -> String {
     format!("{DOCUMENTS}/{}", path_segment(id.as_str()))
 }
 
-fn refused(words: &str) -> DirectoryError {
+fn rejection(words: &str) -> DirectoryError {
     DirectoryError::Refused(words.to_owned())
 }
 
-/// Returns the JSON of a successful answer.
-fn done((status, value): Answer) -> Result<Value, DirectoryError> {
+/// Returns the JSON body of a successful response.
+fn check_status((status, value): JsonResponse) -> Result<Value, DirectoryError> {
     if status.is_success() {
         return Ok(value);
     }
-    tracing::info!(%status, answer = %value, "the directory refused");
+    tracing::info!(%status, answer = %value, "directory request rejected");
     Err(match status {
-        // The service says what is wrong with a token, an address or a right.
+        // The service explains what is wrong with the token, address or permissions.
         StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
             let words = value["error"].as_str();
-            DirectoryError::Barred(words.map_or(tr("You may not do this here.").to_owned(), sentence))
+            DirectoryError::Barred(
+                words.map_or(tr("You don’t have permission to do this.").to_owned(), to_sentence),
+            )
         }
-        StatusCode::NOT_FOUND => refused(tr("This document does not exist any more.")),
-        StatusCode::CONFLICT => refused(tr("There is a document of this name already.")),
+        StatusCode::NOT_FOUND => rejection(tr("This document no longer exists.")),
+        StatusCode::CONFLICT => rejection(tr("A document with this name already exists.")),
         StatusCode::SERVICE_UNAVAILABLE | StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT => {
-            refused(tr("The server cannot reach its store right now. Try again in a moment."))
+            rejection(tr("Server storage is temporarily unavailable. Try again in a moment."))
         }
-        _ => refused(tr("The server did not accept this.")),
+        _ => rejection(tr("The server rejected the request.")),
     })
 }
 
@@ -260,9 +264,9 @@ mod tests {
 
     use super::*;
 
-    /// Creates a sheet at a service that answers 409 first, and then `status` with `info`.
-    /// Returns the kind that the directory found.
-    fn made_where_the_service_says(status: &str, info: &str) -> Result<Kind, DirectoryError> {
+    /// Creates a spreadsheet on a service that responds with 409, then with `status` and `info`. Returns the
+    /// kind that the directory found.
+    fn create_with_conflict(status: &str, info: &str) -> Result<DocumentKind, DirectoryError> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -276,25 +280,25 @@ mod tests {
                     assert!(stream.read(&mut request).await.unwrap() > 0);
                     let answer = format!("HTTP/1.1 {status}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
                     stream.write_all(answer.as_bytes()).await.unwrap();
-                    // A connection that closes with unread input may lose its answer. So it stays open.
+                    // Keep the connection open, since closing it with unread input could lose the response.
                     streams.push(stream);
                 }
                 std::future::pending().await
             };
             let id = "plan".parse().unwrap();
             tokio::select! {
-                made = directory.create(Some(id), Kind::Sheet, "plan") => made.map(|(_, kind)| kind),
+                made = directory.create(Some(id), DocumentKind::Sheet, "plan") => made.map(|(_, kind)| kind),
                 () = answers => unreachable!("it waits for ever"),
             }
         })
     }
 
     #[test]
-    fn a_document_that_is_there_already_is_what_the_service_says_and_nothing_if_it_says_nothing() {
+    fn existing_document_kind_comes_from_service_or_create_fails() {
         let info = r#"{"id":"plan","kind":"text","title":"Plan","created":1,"modified":1}"#;
-        assert_eq!(made_where_the_service_says("200 OK", info), Ok(Kind::Text));
+        assert_eq!(create_with_conflict("200 OK", info), Ok(DocumentKind::Text));
         for status in ["404 Not Found", "503 Service Unavailable"] {
-            assert_eq!(made_where_the_service_says(status, ""), Err(DirectoryError::Unreachable));
+            assert_eq!(create_with_conflict(status, ""), Err(DirectoryError::Unreachable));
         }
     }
 }

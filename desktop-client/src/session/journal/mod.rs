@@ -1,15 +1,15 @@
-//! The journal: a file that keeps edits of this window until they are *saved*.
+//! The journal: a file that holds local edits until they are *saved*.
 //!
-//! A journal belongs to one window and one document. Its window holds the lock of the file. The session
-//! writes an edit (write(2)) as soon as it gets it, so the edit survives a SIGKILL of the window. An fsync
-//! follows in the background within [`JOURNAL_SYNC_WAIT`](super::limits::JOURNAL_SYNC_WAIT), so the edit
-//! survives the loss of power. When everything is saved, the file shrinks to its header. [`Folder`] finds the
-//! journals of windows that have ended, and the next window takes over their edits.
+//! A journal belongs to one window and one document, and the window holds its file lock. The session writes
+//! each edit immediately (write(2)), so it survives a SIGKILL of the app. A background fsync follows within
+//! [`JOURNAL_SYNC_WAIT`](super::limits::JOURNAL_SYNC_WAIT), so it also survives power loss. Once everything
+//! is saved, the file is truncated to its header. [`StateDir`] finds the journals of windows that have exited,
+//! and the next window adopts their edits.
 //!
 //! # Layout
 //!
-//! - [`record`]: the format of the file.
-//! - [`folder`]: the folders of journals, and the search for journals that no window holds.
+//! - [`record`]: the file format.
+//! - [`state_dir`]: journal directories, and finding orphaned journals.
 
 use std::io::{self, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -17,12 +17,12 @@ use std::path::{Path, PathBuf};
 use rustidocs_runtime::fs::{self, File};
 
 use super::limits::JOURNAL_REWRITE_BYTES;
-use super::pending::{Edit, Pending};
+use super::pending::{LocalEdit, PendingEdits};
 
-pub mod folder;
+pub mod state_dir;
 pub mod record;
 
-pub use folder::{Folder, Leftover};
+pub use state_dir::{StateDir, OrphanedJournal};
 pub use record::{Contents, Header};
 
 /// An open journal. Its file is locked.
@@ -55,18 +55,18 @@ impl Journal {
     /// # Errors
     ///
     /// The write fails, for example because the disk is full.
-    pub fn append(&mut self, edit: &Edit) -> io::Result<()> {
+    pub fn append(&mut self, edit: &LocalEdit) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(edit.update.len() + 32);
         record::write_edit(edit, &mut buffer);
         self.write(&buffer)
     }
 
-    /// Records that everything except `pending` is *saved*. `number` is that of the last saved edit.
+    /// Records that everything except `pending` is *saved*. `number` identifies the last saved edit.
     ///
     /// # Errors
     ///
     /// The file cannot be truncated, appended to or rewritten.
-    pub fn saved(&mut self, number: u64, pending: &Pending) -> io::Result<()> {
+    pub fn mark_saved(&mut self, number: u64, pending: &PendingEdits) -> io::Result<()> {
         if pending.is_empty() {
             self.file.set_len(self.header_bytes)?;
             self.file.seek(SeekFrom::End(0))?;
@@ -81,13 +81,12 @@ impl Journal {
         self.write(&buffer)
     }
 
-    /// Writes the file again with only the pending edits. The old file stays whole until the new one is on
-    /// disk.
+    /// Rewrites the file with only the pending edits. The old file stays intact until the new one is on disk.
     ///
     /// # Errors
     ///
-    /// The new file cannot be written, synced or renamed, or its folder cannot be synced.
-    pub fn rewrite(&mut self, pending: &Pending) -> io::Result<()> {
+    /// The new file cannot be written, synced or renamed, or its directory cannot be synced.
+    pub fn rewrite(&mut self, pending: &PendingEdits) -> io::Result<()> {
         let mut buffer = Vec::with_capacity(pending.bytes() + 1024);
         record::write_header(&self.header, &mut buffer)?;
         self.header_bytes = buffer.len() as u64;
@@ -109,7 +108,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// The system cannot duplicate the file handle.
+    /// The file handle cannot be duplicated.
     pub fn take_unsynced(&mut self) -> io::Result<Option<File>> {
         if !std::mem::take(&mut self.unsynced) || self.bytes == self.header_bytes {
             return Ok(None);
@@ -117,17 +116,17 @@ impl Journal {
         self.file.try_clone().map(Some)
     }
 
-    /// Syncs everything written to the disk, and waits for it.
+    /// Blocks until all writes are synced to disk.
     ///
     /// # Errors
     ///
-    /// The fsync fails. The edits may then not be on disk.
+    /// The fsync fails, so the edits may not be on disk.
     pub fn sync(&mut self) -> io::Result<()> {
         self.unsynced = false;
         self.file.sync_data()
     }
 
-    /// Ends the journal. The file stays if it still holds edits.
+    /// Closes the journal, keeping the file if it still holds edits.
     ///
     /// # Errors
     ///
@@ -138,7 +137,7 @@ impl Journal {
 
     fn write(&mut self, buffer: &[u8]) -> io::Result<()> {
         if let Err(error) = self.file.write_all(buffer) {
-            // A record that is written by half would hide all later ones from the reader.
+            // A partially written record would hide all later ones from the reader.
             let _ = self.file.set_len(self.bytes);
             let _ = self.file.seek(SeekFrom::End(0));
             return Err(error);
@@ -164,7 +163,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::session::testing::TempFolder;
+    use crate::session::testing::TempDir;
 
     fn header() -> Header {
         Header { server: "ws://a".into(), document: "notes".into(), kind: "text".into() }
@@ -175,21 +174,21 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_holds_what_is_pending_and_shrinks_when_all_is_saved() {
-        let folder = TempFolder::new();
+    fn holds_pending_edits_and_shrinks_once_saved() {
+        let folder = TempDir::new();
         let path = folder.path().join("a.journal");
         let mut journal = Journal::create(&path, header()).unwrap();
-        let mut pending = Pending::default();
+        let mut pending = PendingEdits::default();
         for _ in 0..3 {
             journal.append(pending.push(Bytes::from_static(b"update"))).unwrap();
         }
         assert!(journal.take_unsynced().unwrap().is_some());
         assert!(journal.take_unsynced().unwrap().is_none());
-        pending.saved_through(2);
-        journal.saved(2, &pending).unwrap();
+        pending.mark_saved_through(2);
+        journal.mark_saved(2, &pending).unwrap();
         assert_eq!(contents(&path).edits.iter().map(|edit| edit.last).collect::<Vec<_>>(), [3]);
-        pending.saved_through(3);
-        journal.saved(3, &pending).unwrap();
+        pending.mark_saved_through(3);
+        journal.mark_saved(3, &pending).unwrap();
         assert_eq!(contents(&path), Contents { header: Some(header()), edits: Vec::new() });
         journal.append(pending.push(Bytes::from_static(b"later"))).unwrap();
         assert_eq!(contents(&path).edits.len(), 1, "appending goes on after the file shrank");
@@ -198,20 +197,20 @@ mod tests {
     }
 
     #[test]
-    fn rewriting_keeps_what_is_pending_and_the_lock() {
-        let folder = TempFolder::new();
+    fn rewrite_preserves_pending_edits_and_lock() {
+        let folder = TempDir::new();
         let path = folder.path().join("a.journal");
         let mut journal = Journal::create(&path, header()).unwrap();
-        let mut pending = Pending::default();
+        let mut pending = PendingEdits::default();
         for _ in 0..5 {
             journal.append(pending.push(Bytes::from_static(b"update"))).unwrap();
         }
-        pending.saved_through(3);
+        pending.mark_saved_through(3);
         journal.rewrite(&pending).unwrap();
         assert_eq!(contents(&path).edits.iter().map(|edit| edit.last).collect::<Vec<_>>(), [4, 5]);
         assert!(File::open(&path).unwrap().try_lock().is_err(), "its window is alive");
-        pending.saved_through(5);
-        journal.saved(5, &pending).unwrap();
+        pending.mark_saved_through(5);
+        journal.mark_saved(5, &pending).unwrap();
         journal.close().unwrap();
         assert!(!path.exists());
     }

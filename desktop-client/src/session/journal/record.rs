@@ -1,33 +1,33 @@
-//! The format of a journal.
+//! The journal file format.
 //!
-//! A file is a sequence of records. A record begins with `length: u32 LE` and `crc32: u32 LE`. Both are about
-//! the bytes after them: `kind: u8`, and then one of these:
+//! A file is a sequence of records. Each starts with `length: u32 LE` and `crc32: u32 LE`, which cover the
+//! bytes that follow: `kind: u8`, then one of:
 //!
-//! - [`HEADER`]: JSON of [`Header`]. Only the first record of a file has this kind.
+//! - [`HEADER`]: [`Header`] as JSON. Only used for a file's first record.
 //! - [`EDIT`]: `first: u64 LE`, `last: u64 LE`, one Yjs v1 update.
 //! - [`SAVED`]: `last: u64 LE`. The edits up to this number are *saved*.
 //!
-//! Reading stops at the first record that is torn or fails its checksum. Records are only appended, so after
-//! a crash only the end of a file can be damaged.
+//! Reading stops at the first record that is torn or fails its checksum. The file is append-only, so a crash
+//! can only corrupt its tail.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use shared::limits::MESSAGE_BYTES_MAX;
 
-use crate::session::pending::Edit;
+use crate::session::pending::LocalEdit;
 
 const HEADER: u8 = 0;
 const EDIT: u8 = 1;
 const SAVED: u8 = 2;
 
-/// Size of length and checksum in front of a record, bytes.
+/// Size of a record's length and checksum prefix, in bytes.
 const PREFIX: usize = 8;
 
-/// Longest record, bytes: the longest message with its numbers.
+/// Maximum record size in bytes: the largest message plus its sequence numbers.
 const RECORD_BYTES_MAX: usize = MESSAGE_BYTES_MAX + 64;
 
-/// The server and the document of a journal.
+/// Identifies a journal's server and document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
     /// The server's address, without a password.
@@ -41,10 +41,10 @@ pub struct Header {
 /// The contents of a journal.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Contents {
-    /// The header. `None` if the window ended before it was written.
+    /// The header. `None` if the app exited before writing it.
     pub header: Option<Header>,
     /// The edits that are not *saved*, oldest first.
-    pub edits: Vec<Edit>,
+    pub edits: Vec<LocalEdit>,
 }
 
 /// Appends the header.
@@ -55,11 +55,11 @@ pub(super) fn write_header(header: &Header, out: &mut Vec<u8>) -> Result<(), ser
 }
 
 /// Appends an edit.
-pub(super) fn write_edit(edit: &Edit, out: &mut Vec<u8>) {
+pub(super) fn write_edit(edit: &LocalEdit, out: &mut Vec<u8>) {
     write(EDIT, &[&edit.first.to_le_bytes(), &edit.last.to_le_bytes(), &edit.update], out);
 }
 
-/// Appends a record that edits up to `last` are *saved*.
+/// Appends a record marking edits up to `last` as *saved*.
 pub(super) fn write_saved(last: u64, out: &mut Vec<u8>) {
     write(SAVED, &[&last.to_le_bytes()], out);
 }
@@ -76,7 +76,7 @@ fn write(kind: u8, parts: &[&[u8]], out: &mut Vec<u8>) {
     out[start + 4..body].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Reads the whole records of a journal, up to the first damaged one.
+/// Reads a journal's intact records, up to the first corrupt one.
 pub fn read(mut bytes: &[u8]) -> Contents {
     let mut contents = Contents::default();
     while let Some((body, rest)) = next_body(bytes) {
@@ -107,7 +107,7 @@ fn read_body(body: &[u8], contents: &mut Contents) -> Option<()> {
             let (first, body) = body.split_first_chunk::<8>()?;
             let (last, update) = body.split_first_chunk::<8>()?;
             let (first, last) = (u64::from_le_bytes(*first), u64::from_le_bytes(*last));
-            contents.edits.push(Edit { first, last, update: Bytes::copy_from_slice(update) });
+            contents.edits.push(LocalEdit { first, last, update: Bytes::copy_from_slice(update) });
         }
         SAVED => {
             let (last, _) = body.split_first_chunk::<8>()?;
@@ -129,16 +129,16 @@ mod tests {
         Header { server: "ws://127.0.0.1:8080".into(), document: "notes".into(), kind: "text".into() }
     }
 
-    fn edit(number: u64, update: &[u8]) -> Edit {
-        Edit { first: number, last: number, update: Bytes::copy_from_slice(update) }
+    fn edit(number: u64, update: &[u8]) -> LocalEdit {
+        LocalEdit { first: number, last: number, update: Bytes::copy_from_slice(update) }
     }
 
     #[test]
-    fn a_file_cut_at_any_byte_gives_every_whole_record_and_nothing_else() {
+    fn truncated_file_yields_exactly_its_complete_records() {
         let mut bytes = Vec::new();
         write_header(&header(), &mut bytes).unwrap();
         let mut ends = vec![bytes.len()];
-        let edits: Vec<Edit> = (1..=6).map(|n| edit(n, &vec![n as u8; n as usize * 3])).collect();
+        let edits: Vec<LocalEdit> = (1..=6).map(|n| edit(n, &vec![n as u8; n as usize * 3])).collect();
         for edit in &edits {
             write_edit(edit, &mut bytes);
             ends.push(bytes.len());
@@ -152,10 +152,10 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_hides_its_record_and_what_follows_and_never_makes_an_edit_up() {
+    fn bit_flip_ends_reading_and_never_fabricates_edits() {
         let mut bytes = Vec::new();
         write_header(&header(), &mut bytes).unwrap();
-        let edits: Vec<Edit> = (1..=3).map(|n| edit(n, b"update")).collect();
+        let edits: Vec<LocalEdit> = (1..=3).map(|n| edit(n, b"update")).collect();
         edits.iter().for_each(|edit| write_edit(edit, &mut bytes));
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();
@@ -168,7 +168,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn saved_records_take_away_exactly_what_they_name(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
+        fn saved_records_remove_exactly_the_edits_they_cover(steps in prop::collection::vec(prop_oneof![3 => Just(None), 1 => (0u64..40).prop_map(Some)], 0..60)) {
             let mut bytes = Vec::new();
             write_header(&header(), &mut bytes).unwrap();
             let (mut model, mut number) = (Vec::new(), 0);
@@ -191,7 +191,7 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_make_reading_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
+        fn arbitrary_input_does_not_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
             read(&bytes);
         }
     }

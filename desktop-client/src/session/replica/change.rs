@@ -1,10 +1,10 @@
-//! Changes that a page makes to its view.
+//! Changes that a page applies to its view.
 
 use rustidocs_document::text::Delta;
 
-/// One change. Positions are Unicode scalars. They are valid if the changes are made in order.
+/// One change. Positions are in Unicode scalar values and assume the changes are applied in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Change {
+pub enum ViewChange {
     /// Inserts text.
     Insert {
         /// Position of the first new character.
@@ -21,18 +21,18 @@ pub enum Change {
     },
 }
 
-impl Change {
+impl ViewChange {
     /// Turns a delta into changes with positions.
-    pub fn of_walk(steps: Vec<Delta>) -> Vec<Change> {
+    pub fn from_delta(steps: Vec<Delta>) -> Vec<ViewChange> {
         let mut at = 0;
         let mut changes = Vec::new();
         for step in steps {
             match step {
                 Delta::Retain(chars) => at += chars,
-                Delta::Delete(chars) => changes.push(Change::Delete { at, chars }),
+                Delta::Delete(chars) => changes.push(ViewChange::Delete { at, chars }),
                 Delta::Insert(text) => {
                     let chars = text.chars().count();
-                    changes.push(Change::Insert { at, text });
+                    changes.push(ViewChange::Insert { at, text });
                     at += chars;
                 }
             }
@@ -40,12 +40,11 @@ impl Change {
         changes
     }
 
-    /// The position after this change. If text comes in exactly at the position, the position stays in front
-    /// of it.
+    /// Maps a position through this change. A position exactly at an insertion stays before it.
     pub fn map(&self, position: usize) -> usize {
         match self {
-            Change::Insert { at, text } if *at < position => position + text.chars().count(),
-            Change::Delete { at, chars } if *at < position => position - (position - at).min(*chars),
+            ViewChange::Insert { at, text } if *at < position => position + text.chars().count(),
+            ViewChange::Delete { at, chars } if *at < position => position - (position - at).min(*chars),
             _ => position,
         }
     }
@@ -56,17 +55,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_caret_stays_at_its_letters() {
-        let insert = Change::Insert { at: 3, text: "ab".into() };
+    fn caret_stays_with_its_text() {
+        let insert = ViewChange::Insert { at: 3, text: "ab".into() };
         assert_eq!([2, 3, 4].map(|p| insert.map(p)), [2, 3, 6]);
-        let delete = Change::Delete { at: 3, chars: 4 };
+        let delete = ViewChange::Delete { at: 3, chars: 4 };
         assert_eq!([2, 3, 5, 7, 9].map(|p| delete.map(p)), [2, 3, 3, 3, 5]);
     }
 
     #[test]
-    fn a_walk_becomes_steps_with_places() {
+    fn delta_converts_to_positioned_changes() {
         let walk = vec![Delta::Retain(2), Delta::Insert("é😀".into()), Delta::Retain(1), Delta::Delete(3)];
-        let changes = [Change::Insert { at: 2, text: "é😀".into() }, Change::Delete { at: 5, chars: 3 }];
-        assert_eq!(Change::of_walk(walk), changes);
+        let changes = [ViewChange::Insert { at: 2, text: "é😀".into() }, ViewChange::Delete { at: 5, chars: 3 }];
+        assert_eq!(ViewChange::from_delta(walk), changes);
     }
 }

@@ -1,13 +1,13 @@
-//! A sheet document that this window edits. Undo is only for the edits of this window.
+//! The local replica of a spreadsheet. Undo covers only local edits.
 
 use bytes::Bytes;
-use rustidocs_sheet::{Change, InputContext, SheetDocument, Workbook};
+use rustidocs_sheet::{WorkbookChange, InputContext, SheetDocument, Workbook};
 use shared::protocol::state_vector::ClientId;
 
-use super::text::Broken;
+use super::text::BrokenReplica;
 
-/// A sheet document in a window. Another thread can borrow it for long work. The window shows the workbook
-/// from before that meanwhile.
+/// A spreadsheet replica. Another thread can borrow it for long-running work, during which the UI shows the
+/// previous workbook.
 pub struct SheetReplica {
     /// `None` while another thread has it.
     document: Option<SheetDocument>,
@@ -19,14 +19,14 @@ pub struct SheetReplica {
 }
 
 impl SheetReplica {
-    /// A document with an empty sheet. `client` must be random: two windows must never have the same id, even
-    /// one after the other.
+    /// Creates a document with an empty sheet. `client` must be random: no two windows may ever share an id,
+    /// even at different times.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<SheetReplica, Broken> {
-        let document = SheetDocument::new(client).map_err(|_| Broken)?;
+    /// [`BrokenReplica`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<SheetReplica, BrokenReplica> {
+        let document = SheetDocument::new(client).map_err(|_| BrokenReplica)?;
         let (shown, undo_state) = Default::default();
         Ok(SheetReplica { document: Some(document), shown, undo_state, untouched: true })
     }
@@ -36,12 +36,12 @@ impl SheetReplica {
         self.document.as_ref().map_or(&self.shown, SheetDocument::workbook)
     }
 
-    /// The document, for an edit. `None` while it is lent.
+    /// The document, for editing. `None` while it is lent out.
     pub fn document(&mut self) -> Option<&mut SheetDocument> {
         self.document.as_mut()
     }
 
-    /// Lends the document to another thread. `None` if it is lent already.
+    /// Lends the document to another thread. `None` if it is already lent out.
     pub fn lend(&mut self) -> Option<SheetDocument> {
         let document = self.document.take()?;
         self.shown = document.workbook().clone();
@@ -49,51 +49,51 @@ impl SheetReplica {
         Some(document)
     }
 
-    /// Takes the document back. Returns the workbook that was shown meanwhile.
-    pub fn take_back(&mut self, document: SheetDocument) -> Workbook {
+    /// Reclaims the lent document. Returns the workbook shown in the meantime.
+    pub fn reclaim(&mut self, document: SheetDocument) -> Workbook {
         self.document = Some(document);
         std::mem::take(&mut self.shown)
     }
 
-    /// Gives up the document for good.
+    /// Releases the document permanently.
     pub fn close(&mut self) -> Option<SheetDocument> {
         self.document.take()
     }
 
-    /// Returns true if nobody has edited the document, and nothing was received.
+    /// Returns true if the document has had no local edits or remote updates.
     pub fn is_untouched(&self) -> bool {
         self.untouched
     }
 
-    /// Records that somebody has edited the document.
+    /// Marks the document as edited.
     pub fn touch(&mut self) {
         self.untouched = false;
     }
 
-    /// Sets the way in which this person writes numbers and dates.
+    /// Sets the user's number and date input conventions.
     pub fn set_input_context(&mut self, context: InputContext) {
         if let Some(document) = &mut self.document {
             document.set_input_context(context);
         }
     }
 
-    /// Returns two flags: undo is possible, redo is possible.
+    /// Returns whether undo and redo are available.
     pub fn undo_state(&self) -> (bool, bool) {
         self.document.as_ref().map_or(self.undo_state, |document| (document.can_undo(), document.can_redo()))
     }
 }
 
-/// Applies updates of others in one transaction. Returns the parts to draw and to compute again. The first
-/// update of an untouched document is the whole document.
+/// Applies remote updates in one transaction. Returns the parts to redraw and recalculate. An untouched
+/// document's first update is its full state.
 ///
 /// # Errors
 ///
-/// [`Broken`] if the document is broken afterwards. An update that is only refused is logged and skipped.
+/// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and skipped.
 pub fn apply(
     document: &mut SheetDocument,
     is_untouched: bool,
     updates: &[Bytes],
-) -> Result<Vec<Change>, Broken> {
+) -> Result<Vec<WorkbookChange>, BrokenReplica> {
     let mut updates = updates;
     let mut changes = Vec::new();
     if let Some((first, rest)) = updates.split_first()
@@ -101,18 +101,18 @@ pub fn apply(
         && let Ok(mut loaded) = SheetDocument::load(document.document().client(), first)
     {
         loaded.set_input_context(*document.workbook().input_context());
-        // This is a whole document, so it may be longer than a message.
+        // This is a full document, so it may exceed the message size limit.
         *document = loaded;
         updates = rest;
-        changes.push(Change::Sheets);
+        changes.push(WorkbookChange::Sheets);
     }
     if !updates.is_empty() {
         let updates: Vec<&[u8]> = updates.iter().map(|update| &update[..]).collect();
         let (more, outcomes) = document.apply(&updates);
         for error in outcomes.into_iter().filter_map(Result::err) {
-            tracing::warn!(%error, "an update was refused");
+            tracing::warn!(%error, "rejected an update");
         }
         changes.extend(more);
     }
-    if document.document().is_broken() { Err(Broken) } else { Ok(changes) }
+    if document.document().is_broken() { Err(BrokenReplica) } else { Ok(changes) }
 }

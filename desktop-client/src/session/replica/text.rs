@@ -1,61 +1,61 @@
-//! A text that this window edits. Undo is only for the edits of this window.
+//! The local replica of a text document. Undo covers only local edits.
 
 use bytes::Bytes;
 use rustidocs_document::TextDocument;
-use rustidocs_document::text::anchor::Side;
+use rustidocs_document::text::anchor::AnchorSide;
 use rustidocs_document::text::{Anchor, Delta, TextChange, VisibleText, delta};
-use rustidocs_markdown::{Cause, Splice, TableMemory, repair};
+use rustidocs_markdown::{Cause, Splice, TableRepairState, repair};
 use rustidocs_runtime::time::Instant;
 use serde_json::Value;
 use shared::protocol::state_vector::ClientId;
 
-use super::change::Change;
-use crate::session::person::Caret;
+use super::change::ViewChange;
+use crate::session::collaborator::Caret;
 
-/// The document cannot be used any more. The person has to open it again.
+/// The document is no longer usable. The user has to reopen it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the document cannot go on")]
-pub struct Broken;
+#[error("the document can no longer be edited")]
+pub struct BrokenReplica;
 
 /// Result of undo, redo or a repair.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Undone {
+pub struct UndoOutcome {
     /// Changes for the view.
-    pub changes: Vec<Change>,
-    /// The update for the others. `None` if there was nothing to undo or redo.
+    pub changes: Vec<ViewChange>,
+    /// The update to send to peers. `None` if there was nothing to undo or redo.
     pub update: Option<Bytes>,
 }
 
-/// A text in a window.
+/// A text document replica.
 pub struct TextReplica {
     document: TextDocument,
     started: Instant,
-    /// The shown text of a document that another program keeps in a form of its own. It replaces the letters
-    /// in `content`.
+    /// The displayed text of a document stored in another editor's format. Shown instead of the text in
+    /// `content`.
     elsewhere: Option<VisibleText>,
-    /// Value of `Document::others` at the last check.
+    /// Value of `Document::non_text_blocks` at the last check.
     others: usize,
     /// The latest remote change or undo: the text before it, its steps and its cause.
     unrepaired: Option<(VisibleText, Vec<Delta>, Cause)>,
-    memory: TableMemory,
+    memory: TableRepairState,
 }
 
 impl TextReplica {
-    /// An empty text. `client` must be random: two windows must never have the same id, even one after the
-    /// other.
+    /// Creates an empty document. `client` must be random: no two windows may ever share an id, even at
+    /// different times.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the merge engine fails to set up the empty document.
-    pub fn new(client: ClientId) -> Result<TextReplica, Broken> {
-        let document = TextDocument::new(client).map_err(|_| Broken)?;
+    /// [`BrokenReplica`] if the merge engine fails to set up the empty document.
+    pub fn new(client: ClientId) -> Result<TextReplica, BrokenReplica> {
+        let document = TextDocument::new(client).map_err(|_| BrokenReplica)?;
         Ok(TextReplica {
             document,
             started: Instant::now(),
             elsewhere: None,
             others: 0,
             unrepaired: None,
-            memory: TableMemory::default(),
+            memory: TableRepairState::default(),
         })
     }
 
@@ -64,49 +64,49 @@ impl TextReplica {
         self.elsewhere.as_ref().unwrap_or(self.document.visible())
     }
 
-    /// The document, unless another program keeps it in a form of its own.
+    /// The document, unless it is stored in another editor's format.
     pub fn document(&self) -> Option<&TextDocument> {
         self.elsewhere.is_none().then_some(&self.document)
     }
 
-    /// Returns true if another program keeps the document in a form of its own, such as rich text. Then the
-    /// text is shown, but cannot be edited here.
+    /// Returns true if the document is stored in another editor's format, such as rich text. It can then be
+    /// viewed here but not edited.
     pub fn is_read_only(&self) -> bool {
         self.elsewhere.is_some()
     }
 
-    /// Replaces characters. Returns the update for the others, or `None` if nothing changed.
+    /// Replaces characters. Returns the update to send to peers, or `None` if nothing changed.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn splice(&mut self, at: usize, deleted: usize, inserted: &str) -> Result<Option<Bytes>, Broken> {
+    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    pub fn splice(&mut self, at: usize, deleted: usize, inserted: &str) -> Result<Option<Bytes>, BrokenReplica> {
         if self.is_read_only() {
             return Ok(None);
         }
         let now = self.now_ms();
         #[cfg(feature = "sim")]
-        let at = if rustidocs_runtime::sim::is_planted("typed-elsewhere")
+        let at = if rustidocs_runtime::sim::is_bug_injected("typed-elsewhere")
             && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
-            && rustidocs_runtime::sim::strikes("typed-elsewhere")
+            && rustidocs_runtime::sim::trigger_bug("typed-elsewhere")
         {
             0
         } else {
             at
         };
-        let update = self.document.splice(at, deleted, inserted, now).map_err(|_| Broken)?;
+        let update = self.document.splice(at, deleted, inserted, now).map_err(|_| BrokenReplica)?;
         Ok(update.map(Bytes::from))
     }
 
-    /// Makes the changes of a command in one update.
+    /// Applies a command's changes as one update.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, Broken> {
+    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    pub fn splice_all(&mut self, splices: &[Splice]) -> Result<Option<Bytes>, BrokenReplica> {
         self.memory.record(&self.document, splices);
         let splices = splices.iter().map(|splice| (splice.chars.clone(), &splice.text[..]));
-        Ok(self.document.splice_all(splices).map_err(|_| Broken)?.map(Bytes::from))
+        Ok(self.document.splice_all(splices).map_err(|_| BrokenReplica)?.map(Bytes::from))
     }
 
     /// Repairs Markdown markup that collided in the latest [`apply`](Self::apply), undo or redo. Call it
@@ -114,33 +114,33 @@ impl TextReplica {
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn repair(&mut self, is_reconnect: bool) -> Result<Undone, Broken> {
+    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    pub fn repair(&mut self, is_reconnect: bool) -> Result<UndoOutcome, BrokenReplica> {
         let Some((before, steps, cause)) = self.unrepaired.take().filter(|_| !self.is_read_only()) else {
-            return Ok(Undone::default());
+            return Ok(UndoOutcome::default());
         };
         let cause = if is_reconnect { Cause::Reconnect } else { cause };
-        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undone).map_err(|_| Broken)
+        repair(&mut self.document, &before, &steps, cause, &mut self.memory).map(undo_outcome).map_err(|_| BrokenReplica)
     }
 
-    /// Applies updates of others in one transaction. Returns the changes for the view.
+    /// Applies remote updates in one transaction. Returns the changes for the view.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken afterwards. An update that is only refused is logged and skipped.
-    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<Change>, Broken> {
+    /// [`BrokenReplica`] if the document ends up corrupt. An update that is merely rejected is logged and skipped.
+    pub fn apply(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, BrokenReplica> {
         let before = self.elsewhere.is_some().then(|| self.text().clone());
         let letters = self.document.visible().clone();
-        let steps = self.apply_to_letters(updates)?;
-        self.look_elsewhere()?;
+        let steps = self.apply_to_content(updates)?;
+        self.detect_foreign_format()?;
         if before.is_none() && self.elsewhere.is_none() {
             return Ok(steps);
         }
         let shown = before.unwrap_or(letters);
-        Ok(Change::of_walk(delta::between(&shown, &self.text().to_string())))
+        Ok(ViewChange::from_delta(delta::between(&shown, &self.text().to_string())))
     }
 
-    fn apply_to_letters(&mut self, updates: &[Bytes]) -> Result<Vec<Change>, Broken> {
+    fn apply_to_content(&mut self, updates: &[Bytes]) -> Result<Vec<ViewChange>, BrokenReplica> {
         self.unrepaired = None;
         let mut updates = updates;
         let mut steps = Vec::new();
@@ -148,12 +148,13 @@ impl TextReplica {
             && self.is_untouched()
             && let Ok(loaded) = TextDocument::load(self.document.document().client(), first)
         {
-            // This is a whole document, so it may be longer than a message. It also needs no single steps.
+            // This is a full document, so it may exceed the message size limit. It needs no individual steps
+            // either.
             let text = loaded.visible().to_string();
             self.document = loaded;
             updates = rest;
             if !text.is_empty() {
-                steps.push(Change::Insert { at: 0, text });
+                steps.push(ViewChange::Insert { at: 0, text });
             }
         }
         if updates.is_empty() {
@@ -164,58 +165,58 @@ impl TextReplica {
         let (walk, outcomes) = self.document.apply(&updates);
         self.unrepaired = Some((before, walk.clone(), Cause::Remote));
         for error in outcomes.into_iter().filter_map(Result::err) {
-            tracing::warn!(%error, "an update was refused");
+            tracing::warn!(%error, "rejected an update");
         }
         if self.document.document().is_broken() {
-            return Err(Broken);
+            return Err(BrokenReplica);
         }
-        steps.extend(Change::of_walk(walk));
+        steps.extend(ViewChange::from_delta(walk));
         Ok(steps)
     }
 
-    /// Checks if another program keeps the document in a form of its own. This is necessary only after edits
-    /// outside `content`, and for a text that is already read-only.
-    fn look_elsewhere(&mut self) -> Result<(), Broken> {
-        let others = self.document.document().others();
+    /// Checks whether the document is stored in another editor's format. Only needed after edits outside
+    /// `content`, or if it is already read-only.
+    fn detect_foreign_format(&mut self) -> Result<(), BrokenReplica> {
+        let others = self.document.document().non_text_blocks();
         if self.is_read_only() || others != self.others {
             self.others = others;
             self.elsewhere =
-                self.document.elsewhere().map_err(|_| Broken)?.map(|text| VisibleText::new(&text));
+                self.document.text_outside_content().map_err(|_| BrokenReplica)?.map(|text| VisibleText::new(&text));
         }
         Ok(())
     }
 
-    /// Undoes the last edits of this window.
+    /// Undoes the latest local edits.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn undo(&mut self) -> Result<Undone, Broken> {
+    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    pub fn undo(&mut self) -> Result<UndoOutcome, BrokenReplica> {
         self.revert(TextDocument::undo)
     }
 
-    /// Redoes the edits that undo took back.
+    /// Redoes the edits that were undone.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn redo(&mut self) -> Result<Undone, Broken> {
+    /// [`BrokenReplica`] if the document is already corrupt, or this change corrupts it.
+    pub fn redo(&mut self) -> Result<UndoOutcome, BrokenReplica> {
         self.revert(TextDocument::redo)
     }
 
     fn revert<E>(
         &mut self,
         step: fn(&mut TextDocument) -> Result<Option<TextChange>, E>,
-    ) -> Result<Undone, Broken> {
+    ) -> Result<UndoOutcome, BrokenReplica> {
         if self.is_read_only() {
-            return Ok(Undone::default());
+            return Ok(UndoOutcome::default());
         }
         let before = self.document.visible().clone();
-        let change = step(&mut self.document).map_err(|_| Broken)?;
+        let change = step(&mut self.document).map_err(|_| BrokenReplica)?;
         self.unrepaired = change.as_ref().map(|change| {
             (before, change.steps.clone(), Cause::Undo { had_insertions: change.had_insertions })
         });
-        Ok(undone(change))
+        Ok(undo_outcome(change))
     }
 
     /// Returns true if there is something to undo.
@@ -233,19 +234,19 @@ impl TextReplica {
         self.document.end_undo_step();
     }
 
-    /// Encodes a selection (characters), so that others can follow it through their own edits.
+    /// Encodes a selection, given in characters, so that peers can track it through their own edits.
     pub fn caret(&self, anchor: usize, head: usize) -> Option<Caret> {
         if self.is_read_only() {
             return None;
         }
         let json = |at: usize| {
-            let anchor = self.document.anchor(at, Side::After).ok()?;
+            let anchor = self.document.anchor(at, AnchorSide::After).ok()?;
             serde_json::to_value(anchor).ok()
         };
         Some(Caret { anchor: json(anchor)?, head: json(head)? })
     }
 
-    /// The current selection of a peer: anchor and head, characters.
+    /// A peer's current selection: anchor and head, in characters.
     pub fn resolve(&self, caret: &Caret) -> Option<(usize, usize)> {
         if self.is_read_only() {
             return None;
@@ -259,7 +260,7 @@ impl TextReplica {
 
     fn is_untouched(&self) -> bool {
         let document = self.document.document();
-        document.state_vector().is_empty() && document.waiting().next().is_none()
+        document.state_vector().is_empty() && document.pending_updates().next().is_none()
     }
 
     fn now_ms(&self) -> u64 {
@@ -267,12 +268,12 @@ impl TextReplica {
     }
 }
 
-fn undone(change: Option<TextChange>) -> Undone {
+fn undo_outcome(change: Option<TextChange>) -> UndoOutcome {
     match change {
         Some(TextChange { update, steps, .. }) => {
-            Undone { changes: Change::of_walk(steps), update: Some(update.into()) }
+            UndoOutcome { changes: ViewChange::from_delta(steps), update: Some(update.into()) }
         }
-        None => Undone::default(),
+        None => UndoOutcome::default(),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Texts that several replicas edit. Each has a view that makes only the changes it gets.
+//! Text documents edited by several replicas. Each has a view that applies only the changes it receives.
 
 use proptest::prelude::*;
 use ropey::Rope;
@@ -44,11 +44,11 @@ impl Window {
         self.sent.extend(undone.update);
     }
 
-    fn show(&mut self, changes: &[Change]) {
+    fn show(&mut self, changes: &[ViewChange]) {
         for change in changes {
             match change {
-                Change::Insert { at, text } => self.shown.insert(*at, text),
-                Change::Delete { at, chars } => self.shown.remove(*at..at + chars),
+                ViewChange::Insert { at, text } => self.shown.insert(*at, text),
+                ViewChange::Delete { at, chars } => self.shown.remove(*at..at + chars),
             }
         }
         assert_eq!(self.text(), self.replica.text().to_string());
@@ -60,7 +60,7 @@ impl Window {
 }
 
 #[test]
-fn undo_takes_back_only_ones_own_edits() {
+fn undo_reverts_only_local_edits() {
     let (mut ana, mut ben) = (Window::new(1), Window::new(2));
     ana.insert(0, "Hello");
     ben.receive(&ana.sent);
@@ -83,7 +83,7 @@ fn undo_takes_back_only_ones_own_edits() {
 }
 
 #[test]
-fn a_caret_follows_its_letter_through_the_edits_of_others_also_between_emoji() {
+fn caret_tracks_remote_edits_even_between_emoji() {
     let (mut ana, mut ben) = (Window::new(1), Window::new(2));
     ana.insert(0, "one 😀 two");
     ben.receive(&ana.sent);
@@ -94,7 +94,7 @@ fn a_caret_follows_its_letter_through_the_edits_of_others_also_between_emoji() {
 }
 
 #[test]
-fn a_strangers_position_is_never_trusted() {
+fn remote_positions_are_never_trusted() {
     let mut ana = Window::new(1);
     ana.insert(0, "text");
     for hostile in [
@@ -117,7 +117,7 @@ fn a_strangers_position_is_never_trusted() {
 }
 
 #[test]
-fn bytes_that_are_no_update_leave_the_text_as_it_is() {
+fn invalid_update_leaves_text_unchanged() {
     let mut ana = Window::new(1);
     ana.insert(0, "text");
     ana.receive(&[Bytes::from_static(b"\xff\xff\xff")]);
@@ -125,7 +125,7 @@ fn bytes_that_are_no_update_leave_the_text_as_it_is() {
 }
 
 #[test]
-fn an_update_that_waits_for_the_first_one_is_not_lost() {
+fn update_received_before_first_one_is_not_lost() {
     let (mut ana, mut ben, mut carla) = (Window::new(1), Window::new(2), Window::new(3));
     ana.insert(0, "a");
     ben.receive(&ana.sent);
@@ -161,7 +161,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(128))]
 
     #[test]
-    fn all_windows_show_the_same_whatever_the_order(steps in prop::collection::vec(step(), 1..80)) {
+    fn windows_converge_in_any_order(steps in prop::collection::vec(step(), 1..80)) {
         let mut windows = [Window::new(1), Window::new(2), Window::new(3)];
         let mut heard = [[0usize; 3]; 3];
         let receive = |windows: &mut [Window; 3], heard: &mut [[usize; 3]; 3], me: usize| {
@@ -194,8 +194,8 @@ proptest! {
     }
 }
 
-/// `Y.encodeStateAsUpdate` of a page that Tiptap 3 made with yjs 13.6. The page has a heading, a list with
-/// bold letters, a paragraph, and a map `config`.
+/// `Y.encodeStateAsUpdate` of a document created by Tiptap 3 with yjs 13.6. It has a heading, a list with
+/// bold text, a paragraph, and a `config` map.
 const TIPTAP: &str = "0111070007010764656661756c74030768656164696e6707000700060400070104506c616e28000700056c6576656c017d0287\
                       0700030a62756c6c65744c6973740700070703086c6973744974656d070007080309706172616772617068070007090604\
                       00070a044275792087070a060600070f04626f6c64027b7d840710046d696c6b86071404626f6c64046e756c6c87070703\
@@ -203,7 +203,7 @@ const TIPTAP: &str = "0111070007010764656661756c74030768656164696e67070007000604
                       4c6f61646564017800";
 
 #[test]
-fn a_page_of_another_editor_is_shown_and_not_edited() {
+fn document_from_another_editor_is_read_only() {
     let digits: Vec<char> = TIPTAP.chars().collect();
     let byte = |pair: &[char]| u8::from_str_radix(&pair.iter().collect::<String>(), 16).unwrap();
     let page: Bytes = digits.chunks(2).map(byte).collect::<Vec<u8>>().into();
@@ -214,7 +214,7 @@ fn a_page_of_another_editor_is_shown_and_not_edited() {
     assert_eq!(ana.replica.splice(0, 0, "typed"), Ok(None), "nothing is put beside it");
     assert!(ana.replica.caret(0, 1).is_none() && !ana.replica.can_undo());
 
-    // The page of another editor arrives while somebody writes letters here. Both are shown.
+    // Another editor's content arrives while a user is typing here. Both are shown.
     let mut ben = Window::new(2);
     ben.insert(0, "letters");
     ben.receive(&[page]);

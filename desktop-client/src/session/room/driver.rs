@@ -1,4 +1,4 @@
-//! The driver of a room: its sockets, files and clocks.
+//! A room's driver: its sockets, files and clocks.
 
 use std::future::Future;
 use std::ops::ControlFlow;
@@ -6,8 +6,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::Kind;
-use rustidocs_document::people::{Access, Role};
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_runtime::rng::{Rng, random_u64};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, sleep_until};
@@ -16,76 +16,76 @@ use shared::names::DocumentId;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 use tokio::sync::mpsc;
 
-use super::{EditRefused, FromServer, Room, ToServer};
+use super::{EditRejection, FromServer, Room, ToServer};
 use crate::i18n::tr;
 use crate::session::backoff::Backoff;
-use crate::session::connection::{self, Connection, ConnectionError};
+use crate::session::connection::{self, DocumentConnection, ConnectionError};
 use crate::session::directory::{Directory, DirectoryError};
-use crate::session::journal::{Folder, Journal};
+use crate::session::journal::{StateDir, Journal};
 use crate::session::limits::{COPY_WAIT, JOURNAL_SYNC_WAIT, REFUSED_WAIT};
 use crate::session::mailbox::{Mailbox, OpeningId};
-use crate::session::notice::Notice;
-use crate::session::person::Person;
-use crate::session::server::Server;
+use crate::session::notice::UserNotice;
+use crate::session::collaborator::Collaborator;
+use crate::session::server::ServerAddress;
 
-/// Longest time between two ticks of a room.
+/// Maximum interval between room ticks.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Most messages of a connection in one step.
+/// Maximum number of incoming messages handled per step.
 const MESSAGES_MAX: usize = 256;
 
-/// Commands of the window to a room.
+/// Commands from the UI to a room.
 #[derive(Debug)]
 pub enum RoomCommand {
-    /// An edit of the page.
+    /// An edit from the page.
     Edit(Bytes),
-    /// A field of the window's awareness state, such as the caret.
+    /// A field of the local awareness state, such as the caret.
     Presence(&'static str, Value),
-    /// Empties the document's other roots.
+    /// Clears the document's other roots.
     RemoveOtherRoots,
-    /// The page is closed. The room stays until everything is saved.
+    /// The page was closed. The room stays open until everything is saved.
     Drain,
     /// The window deleted the document.
     Deleted,
-    /// Ends the room now. The journal keeps the edits that are not saved.
+    /// Stops the room immediately. Unsaved edits stay in the journal.
     Stop,
 }
 
-/// Settings of a new room.
+/// Options for a new room.
 #[derive(Debug, Clone)]
-pub struct Opening {
+pub struct RoomOptions {
     /// The document's id.
     pub document: DocumentId,
-    /// Text or sheet.
-    pub kind: Kind,
-    /// The Yjs client id of the page.
+    /// Text document or spreadsheet.
+    pub kind: DocumentKind,
+    /// The page's Yjs client id.
     pub client: ClientId,
-    /// The opening id. It is 0 for a room without a page, which only delivers edits of an earlier window.
+    /// The opening id, or 0 for a room without a page, which only delivers edits from an earlier run.
     pub id: OpeningId,
-    /// True if a missing document must be created.
+    /// Whether to create the document if it is missing.
     pub make: bool,
 }
 
-/// Values that all rooms share.
+/// State shared by all rooms.
 #[derive(Debug, Clone)]
 pub struct RoomContext {
     /// The server that holds the documents.
-    pub server: Server,
+    pub server: ServerAddress,
     /// The list of documents.
     pub directory: Arc<Directory>,
-    /// The files of the documents on this computer.
-    pub folder: Folder,
-    /// News for the window.
+    /// The documents' local files.
+    pub folder: StateDir,
+    /// Events for the UI.
     pub mailbox: Mailbox,
-    /// The person at this window.
-    pub person: Person,
-    /// Zero of the rooms' clock.
+    /// The local user.
+    pub person: Collaborator,
+    /// The origin of the rooms' clock.
     pub started: Instant,
 }
 
 impl RoomContext {
     /// Replaces the local copy of a document. Returns false, and logs why, if that fails.
-    pub(in crate::session) fn store_copy(&self, document: &DocumentId, kind: Kind, state: &[u8]) -> bool {
+    pub(in crate::session) fn store_copy(&self, document: &DocumentId, kind: DocumentKind, state: &[u8]) -> bool {
         let is_new = !self.folder.has_copy(document, kind);
         if let Err(error) = self.folder.write_copy(document, kind, state) {
             tracing::warn!(%error, "failed to store a local copy of the document");
@@ -98,24 +98,24 @@ impl RoomContext {
     }
 }
 
-type Attempt = Pin<Box<dyn Future<Output = Result<Connection, ConnectionError>> + Send>>;
+type Attempt = Pin<Box<dyn Future<Output = Result<DocumentConnection, ConnectionError>> + Send>>;
 
 /// The driver of one room.
 pub struct Driver {
-    opening: Opening,
+    opening: RoomOptions,
     context: RoomContext,
     room: Room,
     journal: Option<Journal>,
     commands: mpsc::Receiver<RoomCommand>,
     to_server: Option<mpsc::Sender<ToServer>>,
-    connection: Option<Connection>,
+    connection: Option<DocumentConnection>,
     link_since: Option<Instant>,
     attempt: Option<Attempt>,
     attempt_at: Instant,
     backoff: Backoff,
     sync_at: Option<Instant>,
     copy_at: Option<Instant>,
-    /// True if edits of others no longer go into the copy.
+    /// True if remote edits are no longer written to the copy.
     is_copy_final: bool,
     draining: bool,
     gone: bool,
@@ -126,32 +126,32 @@ pub struct Driver {
 enum Event {
     Command(RoomCommand),
     Received(Vec<FromServer>),
-    /// True if the connection takes another message, false if it is gone.
+    /// True if the connection can accept another message, false if it is closed.
     LinkTakes(bool),
-    Attempted(Result<Connection, ConnectionError>),
+    Attempted(Result<DocumentConnection, ConnectionError>),
     Nothing,
 }
 
 impl Driver {
-    /// Opens the room with the files of the document on this computer.
-    pub fn new(opening: Opening, context: RoomContext, commands: mpsc::Receiver<RoomCommand>) -> Driver {
+    /// Opens the room from the document's local files.
+    pub fn new(opening: RoomOptions, context: RoomContext, commands: mpsc::Receiver<RoomCommand>) -> Driver {
         let mut room = Room::new(opening.kind, opening.client, random_client(), &context.person);
-        let copy = context.folder.copy(&opening.document, opening.kind);
+        let copy = context.folder.read_copy(&opening.document, opening.kind);
         let opened = context.folder.open(&opening.document, opening.kind.as_str(), room.pending_mut());
         let (journal, left) = match opened {
             Ok((journal, left)) => (Some(journal), left),
             Err(error) => {
-                tracing::error!(%error, "no journal can be kept");
+                tracing::error!(%error, "failed to open the journal");
                 (None, Vec::new())
             }
         };
         room.restore(copy.as_deref(), &left);
-        if let Server::Service { token: Some(token), .. } = &context.server
-            && token.is_for_reading()
+        if let ServerAddress::Service { token: Some(token), .. } = &context.server
+            && token.is_read_only()
         {
-            room.set_access(Access { role: Role::Read, ..Access::of_everybody() });
+            room.set_access(Access { role: AccessRole::Read, ..Access::without_auth() });
         }
-        room.set_kept(journal.is_some());
+        room.set_journaled(journal.is_some());
         let now = Instant::now();
         Driver {
             draining: false,
@@ -167,7 +167,7 @@ impl Driver {
             attempt_at: now,
             backoff: Backoff::new(Rng::from_system()),
             sync_at: None,
-            // The copy may lack the edits of the journal.
+            // The copy may lack the journal's edits.
             copy_at: (copy.is_some() && !left.is_empty()).then_some(now),
             is_copy_final: false,
             gone: false,
@@ -175,18 +175,17 @@ impl Driver {
         }
     }
 
-    /// Runs until the page is closed and everything is saved. Also ends after a command to stop, or a
-    /// deletion.
+    /// Runs until the page is closed and everything is saved, or until a stop command or deletion.
     pub async fn run(mut self) {
         if self.opening.id == 0 {
             self.drain();
         }
-        self.tell_window();
+        self.notify_ui();
         while let ControlFlow::Continue(()) = self.step().await {
-            self.tell_window();
-            // Without the right to write, edits stay in the journal.
+            self.notify_ui();
+            // Without write permission, edits stay in the journal.
             let has_sent =
-                self.room.pending().is_empty() || self.connection.is_some() && !self.room.may_write();
+                self.room.pending().is_empty() || self.connection.is_some() && !self.room.can_write();
             if self.gone || self.draining && has_sent {
                 break;
             }
@@ -197,15 +196,15 @@ impl Driver {
     async fn step(&mut self) -> ControlFlow<()> {
         if self.connection.is_none() && self.attempt.is_none() && Instant::now() >= self.attempt_at {
             let (server, directory) = (self.context.server.clone(), Arc::clone(&self.context.directory));
-            self.attempt = Some(Box::pin(attempt(server, directory, self.opening.clone())));
+            self.attempt = Some(Box::pin(try_connect(server, directory, self.opening.clone())));
         }
         let (wake, has_message) = (self.wake_at(), self.has_message());
         let occurred = tokio::select! {
             biased;
             command = self.commands.recv() => Event::Command(command.unwrap_or(RoomCommand::Stop)),
-            messages = next_received(&mut self.connection) => Event::Received(messages),
-            takes = takes_more(&self.to_server), if has_message => Event::LinkTakes(takes),
-            made = attempted(&mut self.attempt) => Event::Attempted(made),
+            messages = next_messages(&mut self.connection) => Event::Received(messages),
+            takes = wait_for_capacity(&self.to_server), if has_message => Event::LinkTakes(takes),
+            made = wait_for_attempt(&mut self.attempt) => Event::Attempted(made),
             () = sleep_until(wake) => Event::Nothing,
         };
         match occurred {
@@ -214,13 +213,13 @@ impl Driver {
                     return ControlFlow::Break(());
                 }
             }
-            Event::Received(messages) => self.received(messages),
+            Event::Received(messages) => self.on_messages(messages),
             Event::LinkTakes(true) => self.send_next(),
             Event::LinkTakes(false) => self.to_server = None,
-            Event::Attempted(made) => self.attempted(made),
+            Event::Attempted(made) => self.on_connect_result(made),
             Event::Nothing => {}
         }
-        self.passed();
+        self.on_timer();
         ControlFlow::Continue(())
     }
 
@@ -237,21 +236,21 @@ impl Driver {
     fn execute(&mut self, command: RoomCommand) -> ControlFlow<()> {
         match command {
             RoomCommand::Edit(update) => self.edit(update),
-            RoomCommand::Presence(field, value) => self.room.presence_set(field, value),
+            RoomCommand::Presence(field, value) => self.room.set_presence(field, value),
             RoomCommand::RemoveOtherRoots => {
                 for update in self.room.remove_other_roots() {
                     self.edit(update);
                 }
             }
             RoomCommand::Drain => self.drain(),
-            RoomCommand::Deleted => self.deleted(),
+            RoomCommand::Deleted => self.on_deleted(),
             RoomCommand::Stop => return ControlFlow::Break(()),
         }
         ControlFlow::Continue(())
     }
 
-    /// Goes on without a page. The copy stays as the person left it. So the next page gets what others did
-    /// meanwhile as news, and can repair markup that collided with offline edits.
+    /// Continues without a page. The copy stays as the user left it, so the next page receives later remote
+    /// edits as new updates and can repair markup that collided with offline edits.
     fn drain(&mut self) {
         self.draining = true;
         self.is_copy_final = self.room.is_ready();
@@ -262,115 +261,115 @@ impl Driver {
 
     fn edit(&mut self, update: Bytes) {
         let now = self.now_ms();
-        match self.room.edited(update, now) {
+        match self.room.apply_local_edit(update, now) {
             Ok(edits) => {
                 if let Some(journal) = &mut self.journal
                     && let Err(error) = edits.iter().try_for_each(|edit| journal.append(edit))
                 {
-                    tracing::error!(%error, "the journal cannot be written");
-                    self.room.set_kept(false);
+                    tracing::error!(%error, "failed to write the journal");
+                    self.room.set_journaled(false);
                 }
                 self.sync_at.get_or_insert_with(|| Instant::now() + JOURNAL_SYNC_WAIT);
                 self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
             }
-            Err(EditRefused::Full) => {
-                self.close_page(tr("Too many changes could not be saved. Connect again before writing on."))
+            Err(EditRejection::Full) => {
+                self.close_page(tr("Too many unsaved changes. Reconnect to continue editing."))
             }
-            Err(EditRefused::Bad(error)) => {
-                tracing::error!(%error, "the page and the session disagree");
-                self.close_page(tr("This document could not be edited any further. Open it again."));
+            Err(EditRejection::Bad(error)) => {
+                tracing::error!(%error, "the editor and the session are out of sync");
+                self.close_page(tr("Something went wrong. Reopen the document to continue editing."));
             }
         }
     }
 
-    fn received(&mut self, messages: Vec<FromServer>) {
+    fn on_messages(&mut self, messages: Vec<FromServer>) {
         if messages.is_empty() {
-            self.link_lost();
+            self.on_disconnect();
             return;
         }
         let now = self.now_ms();
         for message in messages {
             match message {
-                FromServer::Deleted => self.deleted(),
-                FromServer::Refused(ref why) => self.change_refused(why),
-                // The document is available offline from its first download on.
+                FromServer::Deleted => self.on_deleted(),
+                FromServer::Refused(ref why) => self.on_change_rejected(why),
+                // The document is available offline once it has first been downloaded.
                 FromServer::Synced if !self.room.is_ready() => self.copy_at = Some(Instant::now()),
                 FromServer::Update(_) if !self.is_copy_final => {
                     self.copy_at.get_or_insert_with(|| Instant::now() + COPY_WAIT);
                 }
                 _ => {}
             }
-            if let Some(number) = self.room.received(message, now) {
-                self.saved(number);
+            if let Some(number) = self.room.on_message(message, now) {
+                self.on_saved(number);
             }
         }
     }
 
-    fn link_lost(&mut self) {
+    fn on_disconnect(&mut self) {
         self.connection = None;
         self.to_server = None;
         // Offline edits build on everything so far. After a crash, an older copy could not show them.
         self.copy_at = self.copy_at.map(|_| Instant::now());
-        // A server that refuses edits still accepts each new connection at first. So only a connection that
-        // held is a good sign.
-        if self.link_since.take().is_some_and(|since| self.backoff.held(since.elapsed())) {
+        // A server that rejects edits still accepts new connections at first, so only a stable connection
+        // counts as success.
+        if self.link_since.take().is_some_and(|since| self.backoff.reset_if_stable(since.elapsed())) {
             self.refused = None;
         }
-        let wait = if self.room.is_refused() { REFUSED_WAIT } else { self.backoff.next_wait() };
+        let wait = if self.room.is_rejected() { REFUSED_WAIT } else { self.backoff.next_delay() };
         self.attempt_at = Instant::now() + wait;
-        self.room.link_down(self.now_ms());
+        self.room.on_disconnect(self.now_ms());
     }
 
-    fn saved(&mut self, number: u64) {
+    fn on_saved(&mut self, number: u64) {
         let Some(journal) = &mut self.journal else { return };
-        match journal.saved(number, self.room.pending()) {
-            Ok(()) if self.room.pending().is_empty() => self.room.set_kept(true),
+        match journal.mark_saved(number, self.room.pending()) {
+            Ok(()) if self.room.pending().is_empty() => self.room.set_journaled(true),
             Ok(()) => {}
-            Err(error) => tracing::warn!(%error, "the journal cannot be trimmed"),
+            Err(error) => tracing::warn!(%error, "failed to trim the journal"),
         }
     }
 
-    fn attempted(&mut self, made: Result<Connection, ConnectionError>) {
+    fn on_connect_result(&mut self, made: Result<DocumentConnection, ConnectionError>) {
         self.attempt = None;
         match made {
             Ok(connection) => {
                 self.opening.make = false;
-                self.room.link_up(connection.access.clone());
+                self.room.on_connect(connection.access.clone());
                 self.to_server = Some(connection.to_server.clone());
                 self.connection = Some(connection);
                 self.link_since = Some(Instant::now());
             }
             Err(error) => {
-                tracing::info!(%error, "no connection");
-                // An attempt that got no answer has waited long enough.
-                self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_wait());
-                self.room.link_down(self.now_ms());
+                tracing::info!(%error, "failed to connect");
+                // An attempt that timed out has already waited long enough.
+                self.attempt_at = Instant::now().max(self.attempt_at + self.backoff.next_delay());
+                self.room.on_disconnect(self.now_ms());
                 match error {
-                    ConnectionError::Unreachable(_) => self.room.set_trouble(None),
-                    ConnectionError::Refused(why) => self.room.set_trouble(Some(why)),
+                    ConnectionError::Unreachable(_) => self.room.set_connection_error(None),
+                    ConnectionError::Refused(why) => self.room.set_connection_error(Some(why)),
                     ConnectionError::Barred(why) => {
-                        self.room.barred(why);
+                        self.room.on_access_denied(why);
                         self.attempt_at = Instant::now() + REFUSED_WAIT;
                     }
-                    ConnectionError::OtherKind(kind) => self.other_kind(kind),
+                    ConnectionError::OtherKind(kind) => self.on_kind_mismatch(kind),
                 }
             }
         }
     }
 
-    /// Handles a document that has another kind than the page. The edits in the journal cannot be delivered,
-    /// so they stay there. A window that still shows the page opens the document again, with its real kind.
-    fn other_kind(&mut self, kind: Kind) {
+    /// Handles a document whose kind differs from the page's. The journal's edits cannot be delivered, so
+    /// they stay there. If the page is still shown, the window reopens the document with its real kind.
+    fn on_kind_mismatch(&mut self, kind: DocumentKind) {
         if !self.room.pending().is_empty() {
             let kept = if self.room.status(self.now_ms()).kept {
-                tr("What you typed is kept on this computer.")
+                tr("Your changes are saved on this computer.")
             } else {
-                tr("What you typed could not be kept.")
+                tr("Your changes couldn’t be saved.")
             };
             let name = &self.opening.document;
             let words = match kind {
-                Kind::Text => tr!("“{name}” is a text. {kept}", name, kept),
-                Kind::Sheet => tr!("“{name}” is a sheet. {kept}", name, kept),
+                DocumentKind::Text => tr!("“{name}” is a text document. {kept}", name, kept),
+                DocumentKind::Sheet => tr!("“{name}” is a spreadsheet. {kept}", name, kept),
             };
             self.notify_once(words.clone(), words);
         }
@@ -382,23 +381,23 @@ impl Driver {
         self.context.mailbox.post(|batch| batch.created = Some(created));
     }
 
-    /// Tells the person that the server closed the connection because it refuses a message. Without unsaved
-    /// changes the message was not about the person's edits, so nothing is shown.
-    fn change_refused(&mut self, why: &str) {
+    /// Notifies the user that the server rejected a message and closed the connection. If there are no
+    /// unsaved changes, the message was not an edit, so nothing is shown.
+    fn on_change_rejected(&mut self, why: &str) {
         if !self.room.pending().is_empty() {
-            self.notify_once(why.to_owned(), tr!("The server refuses this change: {why}", why));
+            self.notify_once(why.to_owned(), tr!("The server rejected this change: {why}", why));
         }
     }
 
-    /// Tells the person about a refusal once, not at every attempt.
+    /// Notifies the user of a rejection once, not on every attempt.
     fn notify_once(&mut self, why: String, words: String) {
         if self.refused.as_ref() != Some(&why) && self.opening.id != 0 {
-            self.context.mailbox.notify(Notice::new(words));
+            self.context.mailbox.notify(UserNotice::new(words));
             self.refused = Some(why);
         }
     }
 
-    fn passed(&mut self) {
+    fn on_timer(&mut self) {
         let now = Instant::now();
         self.room.tick(self.now_ms());
         if self.sync_at.is_some_and(|at| at <= now) {
@@ -430,15 +429,15 @@ impl Driver {
             wake = wake.min(self.attempt_at);
         }
         if let Some(at) = self.room.next_message_at_ms().filter(|_| self.to_server.is_some()) {
-            wake = wake.min(self.at(at.max(self.now_ms())));
+            wake = wake.min(self.instant_at(at.max(self.now_ms())));
         }
         if let Some(at) = self.room.status_at_ms(self.now_ms()) {
-            wake = wake.min(self.at(at));
+            wake = wake.min(self.instant_at(at));
         }
         [self.sync_at, self.copy_at].into_iter().flatten().fold(wake, Instant::min)
     }
 
-    fn at(&self, ms: u64) -> Instant {
+    fn instant_at(&self, ms: u64) -> Instant {
         self.context.started + Duration::from_millis(ms)
     }
 
@@ -446,8 +445,8 @@ impl Driver {
         u64::try_from(self.context.started.elapsed().as_millis()).unwrap_or(u64::MAX)
     }
 
-    fn tell_window(&mut self) {
-        let (foreign, peers) = (self.room.take_foreign(), self.room.take_peers());
+    fn notify_ui(&mut self) {
+        let (foreign, peers) = (self.room.take_remote_updates(), self.room.take_peers());
         let (status, ready) = (self.room.status(self.now_ms()), self.room.is_ready());
         if self.opening.id == 0 {
             return;
@@ -464,28 +463,28 @@ impl Driver {
         });
     }
 
-    fn deleted(&mut self) {
-        self.close_page(tr("Somebody deleted this document."));
-        self.forget();
+    fn on_deleted(&mut self) {
+        self.close_page(tr("This document was deleted."));
+        self.remove_local_files();
     }
 
-    /// Removes the copy and the edits of a deleted document from this computer.
-    fn forget(&mut self) {
+    /// Removes a deleted document's local copy and edits.
+    fn remove_local_files(&mut self) {
         self.gone = true;
         self.copy_at = None;
-        self.room.pending_mut().saved_through(u64::MAX);
-        self.saved(u64::MAX);
-        if let Err(error) = self.context.folder.forget(&self.opening.document) {
-            tracing::warn!(%error, "what is kept of a deleted document cannot be removed");
+        self.room.pending_mut().mark_saved_through(u64::MAX);
+        self.on_saved(u64::MAX);
+        if let Err(error) = self.context.folder.remove_document(&self.opening.document) {
+            tracing::warn!(%error, "failed to remove local data for a deleted document");
         }
     }
 
     fn close_page(&self, words: &str) {
-        self.context.mailbox.post_document(self.opening.id, |news| news.closed = Some(Notice::new(words)));
+        self.context.mailbox.post_document(self.opening.id, |news| news.closed = Some(UserNotice::new(words)));
     }
 
     async fn leave(mut self) {
-        let farewell = self.room.farewell(self.now_ms());
+        let farewell = self.room.leave_message(self.now_ms());
         if let Some(to_server) = self.to_server.take() {
             let _ = to_server.try_send(farewell);
         }
@@ -498,18 +497,18 @@ impl Driver {
         if let Some(journal) = self.journal.take()
             && let Err(error) = journal.close()
         {
-            tracing::error!(%error, "the journal cannot be closed");
+            tracing::error!(%error, "failed to close the journal");
         }
     }
 }
 
-/// Creates the document if that is wanted, and connects it.
-async fn attempt(
-    server: Server,
+/// Creates the document if requested, and connects it.
+async fn try_connect(
+    server: ServerAddress,
     directory: Arc<Directory>,
-    opening: Opening,
-) -> Result<Connection, ConnectionError> {
-    let Opening { document, kind, make, id, .. } = opening;
+    opening: RoomOptions,
+) -> Result<DocumentConnection, ConnectionError> {
+    let RoomOptions { document, kind, make, id, .. } = opening;
     if id == 0 {
         // The journal only has the kind that its window expected. The server knows the real one.
         match directory.kind(&document).await {
@@ -524,7 +523,7 @@ async fn attempt(
             Ok((_, found)) if found != kind => return Err(ConnectionError::OtherKind(found)),
             Ok(_) => {}
             Err(DirectoryError::Unreachable | DirectoryError::Unavailable(_)) => {
-                return Err(ConnectionError::Unreachable("the server does not answer".into()));
+                return Err(ConnectionError::Unreachable("the server is not responding".into()));
             }
             Err(DirectoryError::Refused(why)) => return Err(ConnectionError::Refused(why)),
             Err(DirectoryError::Barred(why)) => return Err(ConnectionError::Barred(why)),
@@ -533,29 +532,29 @@ async fn attempt(
     connection::connect(server, document, kind).await
 }
 
-/// A new Yjs client id. It is random with 53 bits, so nobody had it before.
+/// Generates a Yjs client id. With 53 random bits, it will not have been used before.
 pub fn random_client() -> ClientId {
     random_u64() % FIRST_RESERVED_CLIENT
 }
 
-/// The next messages of the connection. The list is empty if the connection is gone. Without a connection
-/// this waits forever.
-async fn next_received(connection: &mut Option<Connection>) -> Vec<FromServer> {
+/// Receives the next messages, or an empty list if the connection is closed. Without a connection this waits
+/// forever.
+async fn next_messages(connection: &mut Option<DocumentConnection>) -> Vec<FromServer> {
     let Some(connection) = connection else { return std::future::pending().await };
     let mut messages = Vec::new();
     connection.from_server.recv_many(&mut messages, MESSAGES_MAX).await;
     messages
 }
 
-/// Waits until the connection takes another message. Returns false if the connection is gone.
-async fn takes_more(to_server: &Option<mpsc::Sender<ToServer>>) -> bool {
+/// Waits until the connection can accept another message. Returns false if it is closed.
+async fn wait_for_capacity(to_server: &Option<mpsc::Sender<ToServer>>) -> bool {
     match to_server {
         Some(to_server) => to_server.reserve().await.is_ok(),
         None => std::future::pending().await,
     }
 }
 
-async fn attempted(attempt: &mut Option<Attempt>) -> Result<Connection, ConnectionError> {
+async fn wait_for_attempt(attempt: &mut Option<Attempt>) -> Result<DocumentConnection, ConnectionError> {
     match attempt {
         Some(attempt) => attempt.await,
         None => std::future::pending().await,

@@ -1,35 +1,34 @@
-//! One open document between its page and its connection. A room is a state machine without sockets, files
-//! and clocks.
+//! One open document, sitting between its page and its connection. A room is a state machine with no sockets,
+//! files or clocks.
 //!
-//! The page hands its edits to the room. The room numbers them, keeps them until they are *saved*, and sends
-//! them to the connection. Edits of others are first applied to the room's own copy of the document, which
-//! refuses hostile updates. Only then does the page get them. Times are milliseconds of one clock that never
-//! goes back.
+//! The page submits its edits to the room, which numbers them, holds them until they are *saved*, and sends
+//! them to the connection. Remote edits reach the page only after being applied to the room's own copy of the
+//! document, which rejects malicious updates. Times are in milliseconds on a monotonic clock.
 //!
 //! # Layout
 //!
 //! - [`message`]: messages between a room and its connection.
 //! - [`driver`]: the room's sockets, files and clocks.
-//! - `other_roots`: data beside the text or the sheets.
+//! - `other_roots`: data other than the text or sheets.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use rustidocs_document::other_roots::OtherRoots;
-use rustidocs_document::people::{Access, Role};
-use rustidocs_document::update::{Bounds, Pieces};
-use rustidocs_document::{Applied, BadUpdate, Document, Kind, validate};
+use rustidocs_document::users::{Access, AccessRole};
+use rustidocs_document::update::{UpdateLimits, UpdateChunks};
+use rustidocs_document::{ApplyOutcome, BadUpdate, Document, DocumentKind, validate};
 use serde_json::Value;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 
 use super::limits::{PENDING_BYTES_MAX, PENDING_MERGE_BYTES_MAX};
-use super::notice::sentence;
-use super::pending::{Edit, Pending};
-use super::person::{Peer, Person};
-use super::presence::Presence;
-use super::saving::Saving;
-use super::status::{Connection, Status};
+use super::notice::to_sentence;
+use super::pending::{LocalEdit, PendingEdits};
+use super::collaborator::{Peer, Collaborator};
+use super::presence::RoomPresence;
+use super::saving::SaveTracker;
+use super::status::{ConnectionStatus, DocumentStatus};
 
 pub mod driver;
 pub mod message;
@@ -37,77 +36,77 @@ mod other_roots;
 
 pub use message::{FromServer, ToServer};
 
-/// Most answers that wait for the connection. Further questions of peers are dropped.
+/// Maximum number of replies queued for the connection. Further peer requests are dropped.
 const ANSWERS_MAX: usize = 4;
 
 /// The state machine of one document.
 #[derive(Debug)]
 pub struct Room {
     document: Document,
-    pending: Pending,
-    presence: Presence,
-    saving: Saving,
-    connection: Connection,
+    pending: PendingEdits,
+    presence: RoomPresence,
+    saving: SaveTracker,
+    connection: ConnectionStatus,
     access: Access,
-    /// The reason why the last attempt to connect was refused.
+    /// Why the last connection attempt was rejected.
     trouble: Option<String>,
-    connected: Option<Connected>,
-    /// True if the server refuses the pending edits.
+    connected: Option<ActiveConnection>,
+    /// True if the server rejects the pending edits.
     refused: bool,
     kept: bool,
     foreign: Vec<Bytes>,
-    other_roots: other_roots::Watch,
+    other_roots: other_roots::OtherRootsTracker,
     ready: bool,
 }
 
 /// State of the current connection.
 #[derive(Debug, Default)]
-struct Connected {
+struct ActiveConnection {
     asked: bool,
-    /// True if the server has already asked for what it lacks.
+    /// True if the server has already requested its missing updates.
     questioned: bool,
-    /// Number of the last pending edit that was sent.
+    /// Sequence number of the last pending edit sent.
     sent: u64,
     synced: bool,
     answers: VecDeque<Bytes>,
 }
 
-/// Reasons why the room refuses an edit.
+/// Why the room rejected an edit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum EditRefused {
-    /// Too many edits are not saved yet.
-    #[error("too much is unsaved")]
+pub enum EditRejection {
+    /// There are too many unsaved edits.
+    #[error("too many unsaved changes")]
     Full,
-    /// The document refuses the update of the page. This is a defect of this program.
-    #[error("an edit of this window is refused: {0}")]
+    /// The document rejected the page's update, which indicates a bug.
+    #[error("a local edit was rejected: {0}")]
     Bad(#[from] BadUpdate),
 }
 
 impl Room {
-    /// A room for a document that has no local copy yet. `client` is the Yjs client id of the page,
-    /// `observer` that of the room's copy.
-    pub fn new(kind: Kind, client: ClientId, observer: ClientId, person: &Person) -> Room {
+    /// Creates a room for a document with no local copy yet. `client` is the page's Yjs client id, and
+    /// `observer` is the id for the room's copy.
+    pub fn new(kind: DocumentKind, client: ClientId, observer: ClientId, person: &Collaborator) -> Room {
         Room {
             document: Document::new(kind, observer),
-            pending: Pending::default(),
-            presence: Presence::new(client, person),
-            saving: Saving::default(),
-            connection: Connection::Connecting,
-            access: Access::of_everybody(),
+            pending: PendingEdits::default(),
+            presence: RoomPresence::new(client, person),
+            saving: SaveTracker::default(),
+            connection: ConnectionStatus::Connecting,
+            access: Access::without_auth(),
             trouble: None,
             connected: None,
             refused: false,
             kept: true,
             foreign: Vec::new(),
-            other_roots: other_roots::Watch::default(),
+            other_roots: other_roots::OtherRootsTracker::default(),
             ready: false,
         }
     }
 
-    /// Adds what this computer kept: the copy of the document, and the edits of earlier windows. These edits
-    /// are in `pending` already.
-    pub fn restore(&mut self, copy: Option<&[u8]>, left: &[Edit]) {
-        // A whole document may be longer than a message.
+    /// Restores local state: the document's copy and the edits from earlier runs, which are already in
+    /// `pending`.
+    pub fn restore(&mut self, copy: Option<&[u8]>, left: &[LocalEdit]) {
+        // A full document may exceed the message size limit.
         if let Some(copy) = copy
             && let Ok(document) = Document::load(self.document.kind(), self.document.client(), copy)
         {
@@ -122,116 +121,116 @@ impl Room {
         }
     }
 
-    /// The edits that are not saved.
-    pub fn pending(&self) -> &Pending {
+    /// The unsaved edits.
+    pub fn pending(&self) -> &PendingEdits {
         &self.pending
     }
 
-    /// The same queue, for changes by the driver.
-    pub fn pending_mut(&mut self) -> &mut Pending {
+    /// Mutable access to the same queue, for the driver.
+    pub fn pending_mut(&mut self) -> &mut PendingEdits {
         &mut self.pending
     }
 
-    /// Takes an edit of the page. Returns the edits for the journal. A long edit, such as a big paste,
-    /// becomes several.
+    /// Applies an edit from the page and returns the edits to journal. A large edit, such as a big paste, is
+    /// split into several.
     ///
     /// # Errors
     ///
-    /// [`EditRefused::Full`] if too much is unsaved, [`EditRefused::Bad`] if the document refuses the update.
-    pub fn edited(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<Edit>, EditRefused> {
+    /// [`EditRejection::Full`] if too much is unsaved, [`EditRejection::Bad`] if the document rejects the update.
+    pub fn apply_local_edit(&mut self, update: Bytes, now_ms: u64) -> Result<Vec<LocalEdit>, EditRejection> {
         if self.is_full() {
-            return Err(EditRefused::Full);
+            return Err(EditRejection::Full);
         }
         let mut edits = Vec::with_capacity(1);
-        for piece in Pieces::of(update, Bounds::DOCUMENT, PENDING_MERGE_BYTES_MAX)? {
+        for piece in UpdateChunks::new(update, UpdateLimits::DOCUMENT, PENDING_MERGE_BYTES_MAX)? {
             self.document.apply(&piece)?;
             edits.push(self.pending.push(piece).clone());
         }
-        self.saving.edited(now_ms);
-        self.other_roots.edited();
+        self.saving.record_edit(now_ms);
+        self.other_roots.mark_changed();
         Ok(edits)
     }
 
-    /// Returns true if too many edits are not saved yet. Then the room takes no more.
+    /// Returns true if there are too many unsaved edits to accept more.
     pub fn is_full(&self) -> bool {
         self.pending.bytes() >= PENDING_BYTES_MAX
     }
 
-    /// Sets a field of the window's awareness state, such as the caret.
-    pub fn presence_set(&mut self, field: &str, value: Value) {
+    /// Sets a field of the local awareness state, such as the caret.
+    pub fn set_presence(&mut self, field: &str, value: Value) {
         self.presence.set(field, value);
     }
 
-    /// Records if a file on this computer has the unsaved edits.
-    pub fn set_kept(&mut self, kept: bool) {
+    /// Records whether the unsaved edits are stored on the local disk.
+    pub fn set_journaled(&mut self, kept: bool) {
         self.kept = kept;
     }
 
-    /// Takes the person's right to the document. Without the right to write, unsaved edits stay here.
+    /// Sets the user's access to the document. Without write permission, unsaved edits are held back.
     pub fn set_access(&mut self, access: Access) {
         self.access = access;
-        if !self.may_write()
+        if !self.can_write()
             && let Some(connected) = &mut self.connected
         {
             connected.answers.clear();
         }
     }
 
-    /// Begins to use a new connection. All unsaved edits are sent again on it, in a few messages.
-    pub fn link_up(&mut self, access: Access) {
+    /// Starts using a new connection, resending all unsaved edits in a few messages.
+    pub fn on_connect(&mut self, access: Access) {
         self.pending.merge();
-        self.presence.asked();
+        self.presence.on_query();
         self.trouble = None;
-        self.connected = Some(Connected::default());
+        self.connected = Some(ActiveConnection::default());
         self.set_access(access);
     }
 
-    /// Records that the server does not let the person in. `why` is a sentence.
-    pub fn barred(&mut self, why: String) {
+    /// Records that the server denied the user access. `why` is a full sentence.
+    pub fn on_access_denied(&mut self, why: String) {
         self.trouble = Some(why);
-        self.set_access(Access { role: Role::Read, links: false, ..self.access.clone() });
+        self.set_access(Access { role: AccessRole::Read, links: false, ..self.access.clone() });
     }
 
-    /// Records the reason why there is no connection, as a sentence. `None` means that the server is away.
-    pub fn set_trouble(&mut self, why: Option<String>) {
-        // Who has no right has none while the server is away, too.
-        if why.is_some() || self.may_write() {
+    /// Records why there is no connection, as a sentence. `None` means the server is unavailable.
+    pub fn set_connection_error(&mut self, why: Option<String>) {
+        // Denied access stays denied while the server is unavailable.
+        if why.is_some() || self.can_write() {
             self.trouble = why;
         }
     }
 
-    /// Records that the connection is gone, or could not be made.
-    pub fn link_down(&mut self, now_ms: u64) {
+    /// Records that the connection was lost or could not be established.
+    pub fn on_disconnect(&mut self, now_ms: u64) {
         self.connected = None;
-        self.connection = Connection::Offline;
-        self.presence.lost(now_ms);
+        self.connection = ConnectionStatus::Offline;
+        self.presence.on_disconnect(now_ms);
     }
 
-    /// Takes a message of the connection. Returns the number up to which edits are saved, if that is new.
-    pub fn received(&mut self, message: FromServer, now_ms: u64) -> Option<u64> {
+    /// Handles a message from the connection. Returns the last saved edit number, if it advanced.
+    pub fn on_message(&mut self, message: FromServer, now_ms: u64) -> Option<u64> {
         match message {
-            FromServer::Update(update) => self.foreign_update(update),
+            FromServer::Update(update) => self.apply_remote_update(update),
             FromServer::Synced => {
                 if let Some(connected) = &mut self.connected {
                     connected.synced = true;
-                    self.connection = Connection::Online;
+                    self.connection = ConnectionStatus::Online;
                     self.ready = true;
-                    self.saving.answered(!self.pending.is_empty(), now_ms);
+                    self.saving.record_ack(!self.pending.is_empty(), now_ms);
                 }
             }
-            FromServer::Asked(known) => self.answer(&known),
+            FromServer::Asked(known) => self.reply_to_sync(&known),
             FromServer::Presence(update) => self.presence.receive(&update, now_ms),
-            FromServer::PresenceAsked => self.presence.asked(),
+            FromServer::PresenceAsked => self.presence.on_query(),
             FromServer::Access(access) => self.set_access(access),
-            FromServer::Barred(why) => self.barred(sentence(&why)),
-            // The driver closes the room, or tells the person.
+            FromServer::Barred(why) => self.on_access_denied(to_sentence(&why)),
+            // The driver closes the room or notifies the user.
             FromServer::Deleted => {}
             FromServer::Refused(_) => self.refused = !self.pending.is_empty(),
             FromServer::Saved(number) => {
                 self.refused = false;
-                let news = self.pending.saved_through(number);
+                let news = self.pending.mark_saved_through(number);
                 if news {
-                    self.saving.answered(!self.pending.is_empty(), now_ms);
+                    self.saving.record_ack(!self.pending.is_empty(), now_ms);
                 }
                 return news.then_some(number);
             }
@@ -239,31 +238,29 @@ impl Room {
         None
     }
 
-    /// Runs periodic work: removes peers that were silent for too long, and repeats the window's awareness
-    /// state.
+    /// Runs periodic work: removes timed-out peers and resends the local awareness state.
     pub fn tick(&mut self, now_ms: u64) {
         #[cfg(feature = "sim")]
         {
-            rustidocs_runtime::sim::holds("bytes not saved", self.pending.bytes());
-            rustidocs_runtime::sim::holds("edits for the page", self.foreign.len());
+            rustidocs_runtime::sim::report_gauge("bytes not saved", self.pending.bytes());
+            rustidocs_runtime::sim::report_gauge("edits for the page", self.foreign.len());
         }
         self.presence.tick(now_ms);
     }
 
-    /// Time of the next message to the connection: 0 means at once, `None` means that there is nothing to
-    /// send.
+    /// When the next outgoing message is due: 0 for immediately, `None` if there is nothing to send.
     pub fn next_message_at_ms(&self) -> Option<u64> {
         let connected = self.connected.as_ref()?;
-        let has_edit = self.may_write() && self.pending.after(connected.sent).next().is_some();
+        let has_edit = self.can_write() && self.pending.after(connected.sent).next().is_some();
         if !connected.asked || !connected.answers.is_empty() || has_edit {
             return Some(0);
         }
         self.presence.due_ms()
     }
 
-    /// The next message to the connection.
+    /// The next outgoing message.
     pub fn next_message(&mut self, now_ms: u64) -> Option<ToServer> {
-        let may_write = self.may_write();
+        let may_write = self.can_write();
         let connected = self.connected.as_mut()?;
         if !connected.asked {
             connected.asked = true;
@@ -280,13 +277,13 @@ impl Room {
         Some(ToServer::Update { number: edit.last, update: edit.update.clone() })
     }
 
-    /// The last message of a page that closes. It removes the window's awareness state for the others.
-    pub fn farewell(&mut self, now_ms: u64) -> ToServer {
-        ToServer::Presence(self.presence.farewell(now_ms).into())
+    /// A closing page's final message, which tells peers to remove its awareness state.
+    pub fn leave_message(&mut self, now_ms: u64) -> ToServer {
+        ToServer::Presence(self.presence.leave_message(now_ms).into())
     }
 
     /// Takes the updates for the page since the last call.
-    pub fn take_foreign(&mut self) -> Vec<Bytes> {
+    pub fn take_remote_updates(&mut self) -> Vec<Bytes> {
         std::mem::take(&mut self.foreign)
     }
 
@@ -295,28 +292,28 @@ impl Room {
         self.other_roots.take(&self.document, now_ms)
     }
 
-    /// Returns the edits that empty the document's other roots, for [`Room::edited`]. The page gets them like
-    /// edits of others.
+    /// Returns the edits that clear the document's other roots, for [`Room::apply_local_edit`]. The page receives them
+    /// like remote edits.
     pub fn remove_other_roots(&mut self) -> Vec<Bytes> {
-        let updates = other_roots::removal(&self.document).into_iter().flatten();
+        let updates = other_roots::removal_updates(&self.document).into_iter().flatten();
         let updates: Vec<Bytes> = updates.map(Bytes::from).collect();
         self.foreign.extend_from_slice(&updates);
         updates
     }
 
-    /// The other windows, if anything about them changed since the last call.
+    /// The peers, if anything about them changed since the last call.
     pub fn take_peers(&mut self) -> Option<Vec<Peer>> {
         self.presence.take_peers()
     }
 
-    /// Returns true if the server refuses the pending edits. Then it does not help to connect again soon.
-    pub fn is_refused(&self) -> bool {
+    /// Returns true if the server rejects the pending edits, so reconnecting soon will not help.
+    pub fn is_rejected(&self) -> bool {
         self.refused
     }
 
-    /// Returns true if the person may edit the document.
-    pub fn may_write(&self) -> bool {
-        self.access.role >= Role::Write
+    /// Returns true if the user can edit the document.
+    pub fn can_write(&self) -> bool {
+        self.access.role >= AccessRole::Write
     }
 
     /// Returns true if there is something to show.
@@ -324,15 +321,15 @@ impl Room {
         self.ready
     }
 
-    /// The state of connection and saving.
-    pub fn status(&self, now_ms: u64) -> Status {
-        Status {
+    /// The connection and save status.
+    pub fn status(&self, now_ms: u64) -> DocumentStatus {
+        DocumentStatus {
             connection: self.connection,
-            unsaved: self.pending.changes(),
+            unsaved: self.pending.edit_count(),
             progress: self.saving.progress(!self.pending.is_empty(), now_ms),
             refused: self.refused,
             kept: self.kept,
-            is_unavailable: !self.ready && self.connection == Connection::Offline,
+            is_unavailable: !self.ready && self.connection == ConnectionStatus::Offline,
             access: self.access.clone(),
             trouble: self.trouble.clone(),
         }
@@ -343,43 +340,42 @@ impl Room {
         self.saving.changes_at_ms(!self.pending.is_empty(), now_ms)
     }
 
-    /// The whole document, for the copy on this computer; `None` if it is incomplete or broken.
+    /// The full document state, for the local copy; `None` if it is incomplete or corrupt.
     pub fn state(&self) -> Option<Vec<u8>> {
         self.ready.then(|| self.document.snapshot().ok())?
     }
 
-    fn foreign_update(&mut self, update: Bytes) {
-        self.other_roots.edited();
+    fn apply_remote_update(&mut self, update: Bytes) {
+        self.other_roots.mark_changed();
         match self.document.apply(&update) {
-            Ok(Applied::New | Applied::Cleaned(_) | Applied::Known) => self.foreign.push(update),
-            Ok(Applied::Waits) => {
-                // The update builds on one that is missing here. So the room asks again for everything that
-                // it lacks.
+            Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known) => self.foreign.push(update),
+            Ok(ApplyOutcome::Waits) => {
+                // The update depends on one we do not have, so request everything missing again.
                 self.foreign.push(update);
                 if let Some(connected) = &mut self.connected {
                     connected.asked = false;
                 }
             }
-            Err(error) => tracing::warn!(%error, "an update of somebody else was refused"),
+            Err(error) => tracing::warn!(%error, "rejected a remote update"),
         }
     }
 
-    /// Answers a peer that has everything in `known`.
-    fn answer(&mut self, known: &StateVector) {
-        // An answer repeats all deletions of the document. From a reader, the service takes no edit.
-        if !self.may_write() {
+    /// Replies to a peer that has everything in `known`.
+    fn reply_to_sync(&mut self, known: &StateVector) {
+        // A reply repeats all of the document's deletions, and the service accepts no edits from a viewer.
+        if !self.can_write() {
             return;
         }
         let Some(connected) = &mut self.connected else { return };
-        // The server asks for the first time when the connection begins. Then the pending edits are on their
-        // way already. It asks again if an update did not fit and was not taken.
+        // The server's first request comes on connect, when the pending edits are already in flight. It sends
+        // another if an update could not be applied.
         let is_first = !std::mem::replace(&mut connected.questioned, true);
         if is_first && !self.lacks_more_than_pending(known) {
             return;
         }
-        // The peer takes an answer as complete. That would be wrong while this copy itself has updates that
-        // wait for others. The peer will ask again.
-        if !is_first && self.document.waiting().next().is_some() {
+        // The peer treats a reply as complete, which would be wrong while this copy has updates with missing
+        // dependencies. The peer will ask again.
+        if !is_first && self.document.pending_updates().next().is_some() {
             return;
         }
         let Ok(answer) = self.document.encode_since(known) else { return };

@@ -1,5 +1,5 @@
-//! Keeps the list of a document's other roots up to date. Making it reads the whole document, so that is
-//! done only when it may have changed, and not often.
+//! Keeps the list of a document's other roots up to date. Building it reads the whole document, so it is
+//! throttled and only done when it may have changed.
 
 use rustidocs_document::Document;
 use rustidocs_document::other_roots::{self, OtherRoots};
@@ -7,21 +7,21 @@ use shared::protocol::StateVector;
 
 use crate::session::limits::OTHER_ROOTS_WAIT_MS;
 
-/// The state of the list of one document.
+/// The list's state for one document.
 #[derive(Debug, Default)]
-pub(super) struct Watch {
-    /// Value of [`Document::extra_blocks`] when the list was made.
+pub(super) struct OtherRootsTracker {
+    /// Value of [`Document::extra_blocks`] when the list was built.
     extra_blocks: usize,
-    /// True if the list had roots. Then any edit may have removed them.
+    /// True if the list had roots, in which case any edit may have removed them.
     has_roots: bool,
     is_edited: bool,
-    /// Earliest time of the next list.
+    /// Earliest time for the next rebuild.
     next_ms: u64,
 }
 
-impl Watch {
+impl OtherRootsTracker {
     /// Records that the document has changed.
-    pub(super) fn edited(&mut self) {
+    pub(super) fn mark_changed(&mut self) {
         self.is_edited = true;
     }
 
@@ -32,20 +32,20 @@ impl Watch {
             return None;
         }
         let (extra_blocks, next_ms) = (document.extra_blocks(), now_ms + OTHER_ROOTS_WAIT_MS);
-        *self = Watch { extra_blocks, has_roots: false, is_edited: false, next_ms };
-        let list = other_roots::list(document.kind(), &whole(document)?).ok()?;
+        *self = OtherRootsTracker { extra_blocks, has_roots: false, is_edited: false, next_ms };
+        let list = other_roots::list(document.kind(), &full_state(document)?).ok()?;
         self.has_roots = list.count > 0;
         Some(list)
     }
 }
 
-/// Returns the edits that empty all other roots. There are none for the document of another program.
-pub(super) fn removal(document: &Document) -> Option<Vec<Vec<u8>>> {
-    let (kind, whole) = (document.kind(), whole(document)?);
+/// Returns the edits that clear all other roots. There are none for another editor's document.
+pub(super) fn removal_updates(document: &Document) -> Option<Vec<Vec<u8>>> {
+    let (kind, whole) = (document.kind(), full_state(document)?);
     other_roots::list(kind, &whole).ok().filter(|list| list.has_own_content)?;
-    other_roots::removal(kind, &whole, None).ok()
+    other_roots::removal_updates(kind, &whole, None).ok()
 }
 
-fn whole(document: &Document) -> Option<Vec<u8>> {
+fn full_state(document: &Document) -> Option<Vec<u8>> {
     document.encode_since(&StateVector::new()).ok()
 }

@@ -1,4 +1,4 @@
-//! The menu of cells and headers.
+//! The context menu for cells and headers.
 
 use std::rc::Rc;
 
@@ -11,14 +11,14 @@ use rustidocs_sheet::Axis;
 use super::Binding;
 use super::data::{outline, tables};
 use crate::i18n::tr;
-use crate::sheet::grid::Part;
+use crate::sheet::grid::GridPart;
 
 /// Name of the action group in the grid.
 const GROUP: &str = "sheet";
 
 impl Binding {
-    /// Opens the menu of a part, at a position in the grid.
-    pub(super) fn open_menu(self: &Rc<Self>, part: Part, x: f64, y: f64) {
+    /// Opens the context menu for a part of the grid at this position.
+    pub(super) fn open_menu(self: &Rc<Self>, part: GridPart, x: f64, y: f64) {
         let grid = &self.parts.grid;
         grid.insert_action_group(GROUP, Some(&self.actions()));
         let model = model(part);
@@ -54,7 +54,7 @@ impl Binding {
         add("paste", |binding| binding.paste());
         add("clear", |binding| binding.run_on_all(|range| Operation::Clear { range }));
         add("insert-chart", |binding| binding.insert_chart());
-        add("go-to-chart", |binding| binding.go_to_chart());
+        add("go-to-chart", |binding| binding.focus_first_chart());
         add("insert-rows", |binding| binding.insert(Axis::Row));
         add("insert-cols", |binding| binding.insert(Axis::Col));
         add("delete-rows", |binding| binding.delete(Axis::Row));
@@ -66,7 +66,7 @@ impl Binding {
         add("comment", |binding| _ = binding.parts.grid.activate_action("win.comment", None));
         add("note", |binding| binding.open_note());
         add("delete-notes", |binding| binding.run(Operation::DeleteNotes { range: binding.range_ref() }));
-        add("choices", |binding| binding.ask_choices());
+        add("choices", |binding| binding.prompt_choices());
         outline::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
         tables::ACTIONS.iter().for_each(|(name, _, act)| add(name, *act));
         group
@@ -86,7 +86,7 @@ impl Binding {
     }
 }
 
-fn model(part: Part) -> gio::Menu {
+fn model(part: GridPart) -> gio::Menu {
     let menu = gio::Menu::new();
     let section = |items: &[(&str, &str)]| {
         let section = gio::Menu::new();
@@ -97,27 +97,27 @@ fn model(part: Part) -> gio::Menu {
     };
     section(&[(tr("Cu_t"), "cut"), (tr("_Copy"), "copy"), (tr("_Paste"), "paste"), (tr("C_lear"), "clear")]);
     let mut lines = Vec::new();
-    if !matches!(part, Part::Column(_) | Part::ColumnBorder(_)) {
-        lines.extend([(tr("Insert _Rows Above"), "insert-rows"), (tr("_Delete Rows"), "delete-rows")]);
+    if !matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_)) {
+        lines.extend([(tr("Insert _rows above"), "insert-rows"), (tr("_Delete rows"), "delete-rows")]);
     }
-    if !matches!(part, Part::Row(_) | Part::RowBorder(_)) {
-        lines.extend([(tr("Insert C_olumns Before"), "insert-cols"), (tr("D_elete Columns"), "delete-cols")]);
+    if !matches!(part, GridPart::Row(_) | GridPart::RowBorder(_)) {
+        lines.extend([(tr("Insert c_olumns left"), "insert-cols"), (tr("D_elete columns"), "delete-cols")]);
     }
     section(&lines);
     section(&[
         (tr("Co_mment…"), "comment"),
         (tr("_Note…"), "note"),
-        (tr("Dele_te Notes"), "delete-notes"),
-        (tr("Drop-Down L_ist…"), "choices"),
+        (tr("Dele_te notes"), "delete-notes"),
+        (tr("Dropdown l_ist…"), "choices"),
     ]);
     match part {
-        Part::Row(_) | Part::RowBorder(_) => {
-            section(&[(tr("_Hide Rows"), "hide-rows"), (tr("_Show Hidden Rows"), "show-rows")])
+        GridPart::Row(_) | GridPart::RowBorder(_) => {
+            section(&[(tr("_Hide rows"), "hide-rows"), (tr("Unhide row_s"), "show-rows")])
         }
-        Part::Column(_) | Part::ColumnBorder(_) => {
-            section(&[(tr("_Hide Columns"), "hide-cols"), (tr("_Show Hidden Columns"), "show-cols")]);
+        GridPart::Column(_) | GridPart::ColumnBorder(_) => {
+            section(&[(tr("_Hide columns"), "hide-cols"), (tr("Unhide column_s"), "show-cols")]);
         }
-        Part::Cell(_) | Part::Corner => {}
+        GridPart::Cell(_) | GridPart::Corner => {}
     }
     tables::add_menus(&menu, GROUP, part);
     outline::add_menu(&menu, GROUP);

@@ -1,13 +1,13 @@
-//! The bridge between the widgets and the replica of a sheet document.
+//! The bridge between the widgets and a spreadsheet replica.
 //!
-//! An action of the person becomes an edit at once, inside the widget's own signal. Only long work goes on
-//! after it. An edited cell is remembered by its stable id. So a row that somebody else inserts meanwhile
-//! does no harm.
+//! User actions become edits immediately, inside the widget's signal handler; only long-running work
+//! continues afterward. The edited cell is tracked by its stable id, so a concurrently inserted row does no
+//! harm.
 //!
 //! # Layout
 //!
 //! - [`display`]: presents the workbook. [`editing`]: turns user input into edits.
-//! - [`formulas`]: assistance with formulas. [`data`]: tables, charts, names, notes and search.
+//! - [`formulas`]: formula editing aids. [`data`]: tables, charts, names, notes and search.
 //! - [`menu`]: the context menu. [`tools`]: the toolbar. [`saving`]: the document as a file.
 
 use std::cell::{Cell, RefCell};
@@ -16,12 +16,12 @@ use std::sync::Arc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_calc::view::clipboard::Copied;
+use rustidocs_calc::view::clipboard::ClipboardCells;
 use rustidocs_calc::{EvaluatorClient, Values};
 use rustidocs_editor::Operation;
 use rustidocs_editor::comments::CellAnchor;
-use rustidocs_sheet::conflict::Seen;
-use rustidocs_sheet::{CellKey, Change, OwnFilters, Sheet, SheetId, Workbook};
+use rustidocs_sheet::conflict::SeenToken;
+use rustidocs_sheet::{CellKey, WorkbookChange, PersonalFilters, Sheet, SheetId, Workbook};
 
 use super::cell_editor::CellEditor;
 use super::conflict_bar::ConflictBar;
@@ -32,11 +32,11 @@ use super::grid::Grid;
 use super::tabs::Tabs;
 use super::tools::Toolbar;
 use crate::i18n::tr;
-use crate::session::outgoing::Outgoing;
-use crate::session::person::Peer;
+use crate::session::outgoing::OutgoingEdits;
+use crate::session::collaborator::Peer;
 use crate::session::replica::sheet::apply;
-use crate::session::replica::{Broken, SheetReplica};
-use crate::ui::named::named;
+use crate::session::replica::{BrokenReplica, SheetReplica};
+use crate::ui::accessible::named;
 
 mod data;
 mod display;
@@ -47,33 +47,33 @@ mod saving;
 mod tools;
 
 use data::charts::Charts;
-use data::find::Finding;
-use display::show::Filled;
+use data::find::SearchState;
+use display::show::LoadedRegion;
 use editing::background::BackgroundJobs;
 use editing::typing::NO_RIGHT;
-use formulas::helping::Offered;
-use formulas::pointing::Pointed;
+use formulas::assist::Suggestions;
+use formulas::pointing::PointedReference;
 pub(crate) use saving::SheetContent;
 
-/// Messages of the binding to its page.
+/// Messages from the binding to its page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BindingEvent {
-    /// The document, the selection or the shown values have changed.
+    /// The document, selection or displayed values have changed.
     Changed,
-    /// A message for the person, such as the reason of a refusal.
+    /// A message for the user, such as the reason for a rejection.
     Message(String),
-    /// Asks the person for another name of this sheet.
+    /// Prompts the user to rename this sheet.
     AskName(SheetId, String),
-    /// The document was lent for long work, or is back.
+    /// The document was lent to a background job, or returned.
     Busy(bool),
-    /// The document cannot be used any more.
+    /// The document is no longer usable.
     Failed,
-    /// The session has ended and takes no more edits.
+    /// The session has exited and accepts no more edits.
     Ended,
 }
 
-/// The widgets of a sheet page.
-pub(super) struct Parts {
+/// A spreadsheet page's widgets.
+pub(super) struct SheetWidgets {
     pub(super) grid: Grid,
     pub(super) bar: FormulaBar,
     pub(super) editor: CellEditor,
@@ -86,13 +86,13 @@ pub(super) struct Parts {
     pub(super) text: gtk::EntryBuffer,
 }
 
-impl Parts {
-    /// The widgets of an empty sheet.
-    pub(super) fn new() -> Parts {
+impl SheetWidgets {
+    /// Creates the widgets for an empty sheet.
+    pub(super) fn new() -> SheetWidgets {
         let text = gtk::EntryBuffer::new(None::<&str>);
         let bar = FormulaBar::new(&text);
         let editor = CellEditor::new(&text, bar.content());
-        Parts {
+        SheetWidgets {
             grid: named(tr("Sheet")),
             bar,
             editor,
@@ -106,46 +106,46 @@ impl Parts {
     }
 }
 
-/// The widgets and the replica, which always show the same document.
+/// Keeps the widgets in sync with the replica.
 pub(super) struct Binding {
-    parts: Parts,
+    parts: SheetWidgets,
     replica: RefCell<SheetReplica>,
     background: BackgroundJobs,
-    outgoing: Outgoing,
-    /// `None` if the system gave no thread. Then formulas show nothing.
+    outgoing: OutgoingEdits,
+    /// `None` if the thread could not be spawned, in which case formulas display nothing.
     evaluator: RefCell<Option<EvaluatorClient>>,
-    /// The values of formulas that are computed already.
+    /// The formula values calculated so far.
     values: RefCell<Arc<Values>>,
-    /// The shown sheet.
+    /// The current sheet.
     shown: RefCell<SheetId>,
-    /// The part of the shown sheet whose cells the grid has.
-    filled: RefCell<Filled>,
+    /// The region of the current sheet that is loaded into the grid.
+    filled: RefCell<LoadedRegion>,
     /// The cell in the formula bar, with its sheet. An edit changes this cell, even if another sheet is shown
     /// while a formula is typed.
     target: RefCell<Option<(SheetId, CellKey)>>,
-    /// The content that the person got to edit. `None` after the person typed over it.
+    /// The content the edit started from. `None` if the user typed over it.
     offered: RefCell<Option<String>>,
     /// What the user had seen before the cell editor covered the cell.
-    seen: RefCell<Option<Seen>>,
+    seen: RefCell<Option<SeenToken>>,
     /// The workbook whose addresses the open formula uses, if that is not the current one.
     formula_layout: RefCell<Option<Workbook>>,
-    pointed: RefCell<Option<Pointed>>,
+    pointed: RefCell<Option<PointedReference>>,
     peers: RefCell<Vec<Peer>>,
-    /// The cells of open threads, with the ids of these.
+    /// The cells with open threads, and the thread ids.
     commented: RefCell<Vec<(String, CellAnchor)>>,
-    copied: RefCell<Option<Copied>>,
-    /// The person's own filters. The others see all rows.
-    own_filters: RefCell<OwnFilters>,
-    finding: RefCell<Finding>,
-    helping: RefCell<Offered>,
-    /// Name of the person at this window.
+    copied: RefCell<Option<ClipboardCells>>,
+    /// The user's private filters. Other users see all rows.
+    own_filters: RefCell<PersonalFilters>,
+    finding: RefCell<SearchState>,
+    helping: RefCell<Suggestions>,
+    /// The local user's name.
     person: RefCell<String>,
     charts: Charts,
-    /// True if the person may edit, and sees the document.
+    /// True if the user can edit and the document is displayed.
     editable: Cell<bool>,
-    /// True if the person may edit.
+    /// True if the user has permission to edit.
     may_edit: Cell<bool>,
-    /// True while the first content is read. An empty sheet is shown until then.
+    /// True while the initial content is loading. An empty sheet is shown until then.
     is_opening: Cell<bool>,
     report: Box<dyn Fn(BindingEvent)>,
 }
@@ -153,9 +153,9 @@ pub(super) struct Binding {
 impl Binding {
     /// Binds the widgets to a document.
     pub(super) fn new(
-        parts: Parts,
+        parts: SheetWidgets,
         replica: SheetReplica,
-        outgoing: Outgoing,
+        outgoing: OutgoingEdits,
         evaluator: Option<EvaluatorClient>,
         report: impl Fn(BindingEvent) + 'static,
     ) -> Rc<Binding> {
@@ -189,29 +189,29 @@ impl Binding {
             report: Box::new(report),
         });
         binding.attach();
-        binding.show(&[Change::Sheets]);
+        binding.show(&[WorkbookChange::Sheets]);
         binding
     }
 
-    /// Applies updates of others, and shows them.
+    /// Applies and displays remote updates.
     pub(super) fn receive(self: &Rc<Self>, updates: &[bytes::Bytes]) {
-        if self.keep(updates) {
+        if self.defer_updates(updates) {
             return;
         }
         let (updates, is_untouched) = (updates.to_vec(), self.replica.borrow().is_untouched());
         self.replica.borrow_mut().touch();
         self.is_opening.set(is_untouched);
-        let selected = self.selected_so_far().filter(|_| !is_untouched);
-        self.work(
+        let selected = self.anchor_selection().filter(|_| !is_untouched);
+        self.run_job(
             move |document| apply(document, is_untouched, &updates),
             move |binding, applied| {
-                let followed = selected.and_then(|selected| binding.followed(&selected));
+                let followed = selected.and_then(|selected| binding.moved_selection(&selected));
                 if binding.is_opening.replace(false) {
                     binding.update_editable();
                 }
                 match applied {
                     Ok(changes) => binding.show(&changes),
-                    Err(Broken) => (binding.report)(BindingEvent::Failed),
+                    Err(BrokenReplica) => (binding.report)(BindingEvent::Failed),
                 }
                 if let Some(selection) = followed {
                     binding.move_selection(selection);
@@ -223,20 +223,20 @@ impl Binding {
         }
     }
 
-    /// Shows the new values of formulas.
-    pub(super) fn computed(self: &Rc<Self>) {
+    /// Shows newly calculated formula values.
+    pub(super) fn show_computed_values(self: &Rc<Self>) {
         if let Some(evaluator) = &*self.evaluator.borrow() {
             self.values.replace(evaluator.values());
         }
-        self.forget_found();
+        self.clear_matches();
         self.fill(true);
         self.show_charts();
         self.describe();
-        self.show_tools();
+        self.update_toolbar();
         (self.report)(BindingEvent::Changed);
     }
 
-    /// Lets the person edit, or not.
+    /// Enables or disables editing.
     pub(super) fn set_editable(self: &Rc<Self>, editable: bool) {
         self.may_edit.set(editable);
         self.update_editable();
@@ -250,41 +250,41 @@ impl Binding {
         self.parts.bar.content().set_editable(editable);
         self.parts.tools.widget().set_sensitive(editable);
         self.show_target();
-        self.show_choosable();
+        self.show_dropdown_indicator();
         self.parts.conflicts.set_editable(editable);
     }
 
-    /// Hands over the edits that the session was too busy to take.
+    /// Resubmits edits that the session was too busy to accept.
     pub(super) fn retry(&self) {
         self.outgoing.retry();
     }
 
-    /// Undoes the last edit of this window.
+    /// Undoes the last local edit.
     pub(super) fn undo(self: &Rc<Self>) {
         self.run(Operation::Undo);
     }
 
-    /// Redoes the last edit that undo took back.
+    /// Redoes the last undone edit.
     pub(super) fn redo(self: &Rc<Self>) {
         self.run(Operation::Redo);
     }
 
-    /// Returns two flags: undo is possible, redo is possible.
+    /// Returns whether undo and redo are available.
     pub(super) fn undo_state(&self) -> (bool, bool) {
         if self.editable.get() { self.replica.borrow().undo_state() } else { (false, false) }
     }
 
-    /// Returns true while the first content is read.
+    /// Returns true while the initial content is loading.
     pub(super) fn is_opening(&self) -> bool {
         self.is_opening.get()
     }
 
-    /// Gives the keyboard focus to the grid.
+    /// Focuses the grid.
     pub(super) fn focus(&self) {
         self.parts.grid.grab_focus();
     }
 
-    /// Calls `read` with the shown sheet. Returns `None` if the sheet does not exist any more.
+    /// Calls `read` with the current sheet. Returns `None` if it no longer exists.
     fn with_sheet<T>(&self, read: impl FnOnce(&Workbook, &Sheet) -> T) -> Option<T> {
         let replica = self.replica.borrow();
         let workbook = replica.workbook();

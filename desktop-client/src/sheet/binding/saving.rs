@@ -6,18 +6,18 @@ use rustidocs_sheet::Workbook;
 
 use super::Binding;
 
-/// A document at one moment.
+/// A snapshot of the document.
 pub(crate) struct SheetContent {
     /// The document.
     pub(crate) workbook: Workbook,
-    /// Name of the shown sheet.
+    /// The current sheet's name.
     pub(crate) sheet: String,
 }
 
 impl Binding {
-    /// Returns the document with all edits of the person. If it is away, the window waits for it.
+    /// Returns the document with all of the user's edits, blocking if it is in a background job.
     pub(in crate::sheet) fn content(self: &Rc<Self>) -> SheetContent {
-        self.wait();
+        self.wait_until_idle();
         let sheet = self.with_sheet(|_, sheet| sheet.name().to_owned()).unwrap_or_default();
         let workbook = self.replica.borrow().workbook().clone();
         SheetContent { workbook, sheet }

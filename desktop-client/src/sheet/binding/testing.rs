@@ -1,4 +1,4 @@
-//! Ana at the widgets of a sheet page, and Ben, who edits the same document elsewhere.
+//! Test fixture: Ana uses a spreadsheet page's widgets while Ben edits the same document remotely.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -8,41 +8,41 @@ use bytes::Bytes;
 use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_calc::EvaluatorClient;
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_runtime::testing::wait::TIMEOUT;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Change, Edit, EditError, InputContext, Locale, SheetDocument};
+use rustidocs_sheet::{WorkbookChange, SheetEdit, EditError, InputContext, Locale, SheetDocument};
 use serde_json::Value;
 
-use super::{Binding, BindingEvent, Parts};
-use crate::session::outgoing::Outgoing;
+use super::{Binding, BindingEvent, SheetWidgets};
+use crate::session::outgoing::OutgoingEdits;
 use crate::session::replica::SheetReplica;
 use crate::session::testing::{SentCommands, handle};
-use crate::sheet::cell_editor::Outcome;
-use crate::sheet::grid::{GridEvent, Shown};
+use crate::sheet::cell_editor::CellEditOutcome;
+use crate::sheet::grid::{GridEvent, DisplayCell};
 use crate::sheet::selection::{Position, Selection};
 use crate::ui::testing::wait_for;
 
-/// Yjs client id of Ana.
+/// Ana's Yjs client id.
 const ANA: u64 = 1;
-/// Yjs client id of Ben.
+/// Ben's Yjs client id.
 const BEN: u64 = 2;
 
 /// Ana's widgets, and Ben's copy of the document.
-pub(super) struct Fixture {
+pub(super) struct SheetFixture {
     pub(super) binding: Rc<Binding>,
     /// Ben's copy of the document.
     pub(super) ben: SheetDocument,
-    /// Edits of Ben that Ana has not received yet.
+    /// Ben's edits that Ana has not received yet.
     unheard: Vec<Bytes>,
     sent: SentCommands,
     notes: Rc<RefCell<Vec<BindingEvent>>>,
     window: gtk::Window,
 }
 
-/// A cell by its name, such as `B2`.
+/// Parses a cell address such as `B2`.
 pub(super) fn at(name: &str) -> Position {
-    Position::named(name).expect("a cell")
+    Position::from_a1(name).expect("a cell")
 }
 
 /// The range between two cells.
@@ -50,11 +50,11 @@ pub(super) fn range(from: &str, to: &str) -> Selection {
     Selection { active: at(from), extent: at(to) }
 }
 
-impl Fixture {
+impl SheetFixture {
     /// An empty sheet in a visible window.
-    pub(super) fn new() -> Fixture {
-        let (handle, sent) = handle(Kind::Sheet, ANA);
-        let parts = Parts::new();
+    pub(super) fn new() -> SheetFixture {
+        let (handle, sent) = handle(DocumentKind::Sheet, ANA);
+        let parts = SheetWidgets::new();
         let (column, overlay) = (gtk::Box::new(gtk::Orientation::Vertical, 0), gtk::Overlay::new());
         overlay.set_child(Some(&gtk::ScrolledWindow::builder().child(&parts.grid).vexpand(true).build()));
         overlay.add_overlay(parts.editor.widget());
@@ -67,63 +67,63 @@ impl Fixture {
         let noted = Rc::clone(&notes);
         let replica = SheetReplica::new(ANA).expect("a replica");
         let evaluator = EvaluatorClient::spawn(|| {}).expect("a thread");
-        let outgoing = Outgoing::new(handle);
+        let outgoing = OutgoingEdits::new(handle);
         let binding = Binding::new(parts, replica, outgoing, Some(evaluator), move |note| {
             noted.borrow_mut().push(note);
         });
         binding.background.timeout.set(TIMEOUT);
         binding.set_editable(true);
-        binding.lay_charts_on(&overlay);
+        binding.attach_charts(&overlay);
         let ben = SheetDocument::new(BEN).expect("a document");
-        let fixture = Fixture { binding, ben, unheard: Vec::new(), sent, notes, window };
+        let fixture = SheetFixture { binding, ben, unheard: Vec::new(), sent, notes, window };
         wait_for("the grid is seen", || fixture.binding.parts.grid.viewport().0.len() > 5);
         fixture
     }
 
-    /// Ana writes numbers and dates as in this country.
-    pub(super) fn lives_in(&self, country: &str) {
-        let context = InputContext { locale: Locale::named(country), year: None };
+    /// Sets Ana's locale for numbers and dates.
+    pub(super) fn set_locale(&self, country: &str) {
+        let context = InputContext { locale: Locale::from_name(country), year: None };
         self.binding.replica.borrow_mut().set_input_context(context);
-        self.binding.show(&[Change::Sheets]);
+        self.binding.show(&[WorkbookChange::Sheets]);
     }
 
-    /// Ana does something in the grid.
-    pub(super) fn does(&self, event: GridEvent) {
+    /// Sends a grid event as Ana.
+    pub(super) fn emit(&self, event: GridEvent) {
         self.binding.grid_event(event);
     }
 
     /// Ana selects cells.
-    pub(super) fn selects(&self, selection: Selection) {
+    pub(super) fn select(&self, selection: Selection) {
         self.binding.parts.grid.select(selection);
     }
 
-    /// Ana goes to a cell, types over it and ends with Return.
-    pub(super) fn types(&self, cell: &str, text: &str) {
-        self.selects(Selection::cell(at(cell)));
-        self.begins(text);
-        self.ends(Outcome::Commit(None));
+    /// Ana selects a cell, types over it and presses Enter.
+    pub(super) fn type_into(&self, cell: &str, text: &str) {
+        self.select(Selection::cell(at(cell)));
+        self.begin_edit(text);
+        self.end_edit(CellEditOutcome::Commit(None));
     }
 
     /// Ana types over the active cell, but does not end the edit.
-    pub(super) fn begins(&self, text: &str) {
+    pub(super) fn begin_edit(&self, text: &str) {
         let first: String = text.chars().take(1).collect();
-        self.does(GridEvent::Edit(Some(first)));
-        self.rewrites(text);
+        self.emit(GridEvent::Edit(Some(first)));
+        self.replace_text(text);
     }
 
     /// Ana replaces the text in the editor.
-    pub(super) fn rewrites(&self, text: &str) {
+    pub(super) fn replace_text(&self, text: &str) {
         self.binding.parts.editor.entry().set_text(text);
         self.binding.parts.editor.entry().set_position(-1);
     }
 
-    /// Ana types on at the caret.
-    pub(super) fn types_on(&self, text: &str) {
+    /// Ana continues typing at the caret.
+    pub(super) fn type_more(&self, text: &str) {
         if !self.binding.parts.editor.is_editing() {
-            self.does(GridEvent::Edit(Some(String::new())));
+            self.emit(GridEvent::Edit(Some(String::new())));
         }
         self.binding.focus_typing();
-        let entry = self.binding.typed_into();
+        let entry = self.binding.focused_entry();
         for letter in text.chars() {
             let mut caret = entry.position();
             entry.insert_text(letter.encode_utf8(&mut [0; 4]), &mut caret);
@@ -131,13 +131,13 @@ impl Fixture {
         }
     }
 
-    /// Ana clicks at cells. Returns true if they went into the formula that she types.
-    pub(super) fn points(&self, from: &str, to: &str) -> bool {
+    /// Ana clicks on cells. Returns true if they were inserted into her formula.
+    pub(super) fn point_at(&self, from: &str, to: &str) -> bool {
         self.binding.point(range(from, to))
     }
 
-    /// Clicks a button of the only conflict.
-    pub(super) fn resolves(&self, label: &str) {
+    /// Clicks a button on the only conflict.
+    pub(super) fn resolve_conflict(&self, label: &str) {
         let bar = self.binding.parts.conflicts.widget();
         assert!(bar.get_visible());
         let mut widgets: Vec<gtk::Widget> = vec![bar.clone().upcast()];
@@ -150,34 +150,34 @@ impl Fixture {
         assert!(!bar.get_visible(), "{label} did not resolve the conflict");
     }
 
-    /// Ana ends the edit of a cell.
-    pub(super) fn ends(&self, outcome: Outcome) {
-        self.binding.typed(outcome);
+    /// Ana finishes editing a cell.
+    pub(super) fn end_edit(&self, outcome: CellEditOutcome) {
+        self.binding.handle_edit_outcome(outcome);
     }
 
     /// Ben makes an edit. Ana does not receive it yet.
-    pub(super) fn ben_does(
+    pub(super) fn remote_edit(
         &mut self,
-        edit: impl FnOnce(&mut SheetDocument, &str) -> Result<Edit, EditError>,
+        edit: impl FnOnce(&mut SheetDocument, &str) -> Result<SheetEdit, EditError>,
     ) {
         let edit = edit(&mut self.ben, FIRST_SHEET).expect("Ben's edit");
         self.unheard.extend(edit.updates.into_iter().map(Bytes::from));
     }
 
     /// Ben types into a cell.
-    pub(super) fn ben_types(&mut self, cell: &str, text: &str) {
-        self.ben_does(|document, sheet| document.type_into(sheet, at(cell), text));
+    pub(super) fn remote_type_into(&mut self, cell: &str, text: &str) {
+        self.remote_edit(|document, sheet| document.type_into(sheet, at(cell), text));
     }
 
     /// Ana receives Ben's edits.
-    pub(super) fn hears(&mut self) {
+    pub(super) fn sync_from_ben(&mut self) {
         let updates = std::mem::take(&mut self.unheard);
         self.binding.receive(&updates);
     }
 
     /// Ben receives Ana's edits. Returns the number of updates, and the latest fields of Ana's awareness
     /// state.
-    pub(super) fn tells(&mut self) -> (usize, BTreeMap<&'static str, Value>) {
+    pub(super) fn sync_to_ben(&mut self) -> (usize, BTreeMap<&'static str, Value>) {
         let (edits, presence) = self.sent.take();
         let updates: Vec<&[u8]> = edits.iter().map(|update| &update[..]).collect();
         let (_, outcomes) = self.ben.apply(&updates);
@@ -186,20 +186,20 @@ impl Fixture {
     }
 
     /// Waits until the formulas are computed, and shows them.
-    pub(super) fn computes(&self) {
+    pub(super) fn recalculate(&self) {
         let waited = self.binding.evaluator.borrow().as_ref().map(|evaluator| evaluator.wait(TIMEOUT));
         assert!(waited.flatten().is_some(), "formulas are computed");
-        self.binding.computed();
+        self.binding.show_computed_values();
     }
 
-    /// Drawn appearance of a cell.
-    pub(super) fn drawn(&self, cell: &str) -> Option<Shown> {
+    /// A cell as rendered.
+    pub(super) fn rendered_cell(&self, cell: &str) -> Option<DisplayCell> {
         self.binding.parts.grid.read(|model| model.cells.get(&at(cell)).cloned())
     }
 
-    /// Drawn text of a cell.
+    /// A cell's rendered text.
     pub(super) fn text(&self, cell: &str) -> String {
-        self.drawn(cell).map(|shown| shown.text.to_string()).unwrap_or_default()
+        self.rendered_cell(cell).map(|shown| shown.text.to_string()).unwrap_or_default()
     }
 
     /// The text in the formula bar.
@@ -207,16 +207,16 @@ impl Fixture {
         self.binding.parts.text.text().into()
     }
 
-    /// The content of a cell in Ben's copy, as a person would type it.
-    pub(super) fn bens(&self, cell: &str) -> String {
+    /// A cell's content in Ben's copy, as a user would type it.
+    pub(super) fn remote_input(&self, cell: &str) -> String {
         let Position { row, col } = at(cell);
         let workbook = self.ben.workbook();
         let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet");
-        sheet.key_at(row, col).map(|key| workbook.typed(sheet, key)).unwrap_or_default()
+        sheet.key_at(row, col).map(|key| workbook.input_text(sheet, key)).unwrap_or_default()
     }
 
-    /// Messages that Ana got since the last call, such as reasons of refusals.
-    pub(super) fn told(&self) -> Vec<String> {
+    /// Messages shown to Ana since the last call, such as rejection reasons.
+    pub(super) fn take_messages(&self) -> Vec<String> {
         let notes = std::mem::take(&mut *self.notes.borrow_mut());
         let words = |note| if let BindingEvent::Message(words) = note { Some(words) } else { None };
         notes.into_iter().filter_map(words).collect()
@@ -227,18 +227,18 @@ impl Fixture {
         self.binding.selection().active
     }
 
-    /// The frame around the cells that were cut.
-    pub(super) fn framed(&self) -> Option<Selection> {
+    /// The outline around the cut cells.
+    pub(super) fn cut_outline(&self) -> Option<Selection> {
         self.binding.parts.grid.read(|model| model.cut)
     }
 
-    /// The description of the grid for assistive technologies.
-    pub(super) fn described(&self) -> String {
+    /// The grid's accessible description.
+    pub(super) fn description(&self) -> String {
         self.binding.parts.grid.tooltip_text().unwrap_or_default().into()
     }
 }
 
-impl Drop for Fixture {
+impl Drop for SheetFixture {
     fn drop(&mut self) {
         self.window.destroy();
     }

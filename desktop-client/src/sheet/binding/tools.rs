@@ -1,19 +1,19 @@
-//! The toolbar, and the keys that do the same.
+//! The toolbar and its keyboard shortcuts.
 
 use std::rc::Rc;
 
 use gtk::prelude::*;
 use relm4::gtk;
-use rustidocs_calc::Value;
-use rustidocs_editor::{Operation, RangeRef, Refusal};
+use rustidocs_calc::CalcValue;
+use rustidocs_editor::{Operation, RangeRef, CommandRejection};
 use rustidocs_sheet::action::FontStyle;
 use rustidocs_sheet::properties::PageSetup;
 use rustidocs_sheet::{EditError, SheetChange, StyleChange};
 
 use super::{Binding, BindingEvent};
 use crate::i18n::tr;
-use crate::sheet::tools::conditions::{self, Asked};
-use crate::sheet::tools::{ToolEvent, custom};
+use crate::sheet::tools::conditions::{self, RuleRequest};
+use crate::sheet::tools::{ToolEvent, custom_format};
 use crate::ui::dialogs;
 
 impl Binding {
@@ -26,101 +26,103 @@ impl Binding {
         self.parts.tools.connect_event(move |event| {
             if let Some(binding) = binding.upgrade() {
                 binding.focus();
-                binding.use_tool(event);
+                binding.tool_event(event);
             }
         });
     }
 
-    /// Shows in the toolbar how the active cell looks.
-    pub(super) fn show_tools(&self) {
+    /// Reflects the active cell's formatting in the toolbar.
+    pub(super) fn update_toolbar(&self) {
         let active = self.selection().active;
         let state = self.with_sheet(|workbook, sheet| {
-            (self.values.borrow().tools(sheet, active), workbook.input_context().locale)
+            (self.values.borrow().toolbar_state(sheet, active), workbook.input_context().locale)
         });
         if let Some((tools, locale)) = state {
             self.parts.tools.show(tools, locale);
         }
     }
 
-    /// Carries out an operation on each of the selected ranges.
+    /// Runs an operation on each selected range.
     pub(super) fn run_on_all(self: &Rc<Self>, operation: impl Fn(RangeRef) -> Operation) {
-        for range in self.more_ranges().into_iter().chain([self.range_ref()]) {
+        for range in self.extra_ranges().into_iter().chain([self.range_ref()]) {
             self.run(operation(range));
         }
     }
 
     /// The ranges that were selected with Ctrl before the last one.
-    pub(super) fn more_ranges(&self) -> Vec<RangeRef> {
-        self.parts.grid.read(|model| model.more().iter().map(|selection| (*selection).into()).collect())
+    pub(super) fn extra_ranges(&self) -> Vec<RangeRef> {
+        self.parts.grid.read(|model| model.extra_ranges().iter().map(|selection| (*selection).into()).collect())
     }
 
-    /// Opens a web address, or goes to a cell.
+    /// Opens a URL or goes to a cell.
     pub(super) fn follow_link(self: &Rc<Self>, link: &str) {
         let Some(name) = link.strip_prefix('#') else {
             return gtk::show_uri(gtk::Window::NONE, link, gtk::gdk::CURRENT_TIME);
         };
-        let place = self.replica.borrow().workbook().place(name, &self.shown.borrow());
+        let place = self.replica.borrow().workbook().resolve_location(name, &self.shown.borrow());
         match place {
             Some((sheet, range)) => self.go_to(&sheet, range),
-            None => (self.report)(BindingEvent::Message(tr!("There is no cell “{name}”.", name))),
+            None => {
+                (self.report)(BindingEvent::Message(tr!("Couldn’t find the cell or range “{name}”.", name)))
+            }
         }
     }
 
-    fn ask_link(self: &Rc<Self>) {
+    fn prompt_link(self: &Rc<Self>) {
         let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
         let link = self
-            .with_sheet(|_, sheet| self.values.borrow().tools(sheet, self.selection().active).link)
+            .with_sheet(|_, sheet| self.values.borrow().toolbar_state(sheet, self.selection().active).link)
             .flatten();
         let words = [
             tr("Link"),
-            tr("A web address, or # and a cell. Ctrl with a click opens it."),
-            tr("Address"),
+            tr("Enter a URL, or # followed by a cell reference. Ctrl+click opens the link."),
+            tr("URL"),
             tr("_Apply"),
         ];
         let (binding, answer) =
-            (Rc::clone(self), dialogs::ask(&window, words, link.as_deref().unwrap_or("https://")));
+            (Rc::clone(self), dialogs::prompt(&window, words, link.as_deref().unwrap_or("https://")));
         relm4::spawn_local(async move {
             if let Some(link) = answer.await {
-                binding.use_tool(ToolEvent::Format(StyleChange::Link(
+                binding.tool_event(ToolEvent::Format(StyleChange::Link(
                     Some(link).filter(|link| !link.is_empty()),
                 )));
             }
         });
     }
 
-    /// Returns the entries of the menu for the sheet's settings: words, and what they do.
+    /// Returns the sheet settings menu items as labels and actions.
     fn settings(&self) -> Vec<(String, ToolEvent)> {
         let entries = self.with_sheet(|workbook, sheet| {
             let (own, fill) =
-                (sheet.properties(), self.values.borrow().tools(sheet, self.selection().active).fill);
+                (sheet.properties(), self.values.borrow().toolbar_state(sheet, self.selection().active).fill);
             let entry =
                 |words: &str, change| (words.to_owned(), ToolEvent::Sheet(sheet.id().clone(), change));
             let page = own.page;
             let mut entries = vec![
                 entry(
-                    if own.hides_grid { tr("Show Grid Lines") } else { tr("Hide Grid Lines") },
+                    if own.hides_grid { tr("Show gridlines") } else { tr("Hide gridlines") },
                     SheetChange::HidesGrid(!own.hides_grid),
                 ),
-                entry(tr("Colour the Tab Like This Cell"), SheetChange::TabColor(fill)),
+                entry(tr("Use cell color for tab"), SheetChange::TabColor(fill)),
                 entry(
-                    if page.landscape { tr("Print in Portrait") } else { tr("Print in Landscape") },
+                    if page.landscape { tr("Print in portrait") } else { tr("Print in landscape") },
                     SheetChange::Page(PageSetup { landscape: !page.landscape, ..page }),
                 ),
                 entry(
-                    if page.fit.is_some() { tr("Print at Full Size") } else { tr("Print One Page Wide") },
+                    if page.fit.is_some() { tr("Print at actual size") } else { tr("Fit to page width") },
                     SheetChange::Page(PageSetup { fit: page.fit.xor(Some([1, 0])), scale: None, ..page }),
                 ),
                 entry(
-                    if workbook.iterates() {
-                        tr("Stop Iterating Circular Formulas")
+                    if workbook.is_iteration_enabled() {
+                        tr("Turn off iterative calculation")
                     } else {
-                        tr("Iterate Circular Formulas")
+                        tr("Turn on iterative calculation")
                     },
-                    SheetChange::Iterates(!workbook.iterates()),
+                    SheetChange::Iterates(!workbook.is_iteration_enabled()),
                 ),
-                entry(tr("Hide This Sheet"), SheetChange::Hidden(true)),
+                entry(tr("Hide sheet"), SheetChange::Hidden(true)),
             ];
-            let hidden = workbook.sheets().iter().filter(|other| !workbook.is_shown(other.id()));
+            let hidden = workbook.sheets().iter().filter(|other| !workbook.is_visible(other.id()));
             entries.extend(hidden.map(|it| {
                 (
                     tr!("Show “{name}”", name = it.name()),
@@ -132,7 +134,7 @@ impl Binding {
         entries.unwrap_or_default()
     }
 
-    pub(super) fn use_tool(self: &Rc<Self>, event: ToolEvent) {
+    pub(super) fn tool_event(self: &Rc<Self>, event: ToolEvent) {
         self.end_typing();
         match event {
             ToolEvent::Toggle(FontStyle::Bold) => self.run_on_all(|range| Operation::Bold { range }),
@@ -149,66 +151,66 @@ impl Binding {
             ToolEvent::Freeze => self.run(Operation::FreezePanes { at: self.selection().active.into() }),
             ToolEvent::Chart => self.insert_chart(),
             ToolEvent::Table => self.run(Operation::MakeTable { range: self.range_ref() }),
-            ToolEvent::AskLink => self.ask_link(),
+            ToolEvent::AskLink => self.prompt_link(),
             ToolEvent::Sheet(sheet, change) => {
                 self.run_then(&sheet, Operation::ChangeSheet { change }, |_| {})
             }
             ToolEvent::Merge => self.merge(),
-            ToolEvent::AskFormat => self.ask_format(),
+            ToolEvent::AskFormat => self.prompt_format(),
             ToolEvent::Conditions => self.open_conditions(),
         }
-        // A refused action must not leave its button pressed.
-        self.show_tools();
+        // A rejected action must not leave its button pressed.
+        self.update_toolbar();
     }
 
-    /// Merges the selected cells, or splits the active one.
+    /// Merges the selected cells, or unmerges the active one.
     fn merge(self: &Rc<Self>) {
         let (range, active) = (self.range(), self.selection().active);
         if self.with_sheet(|_, sheet| sheet.merged().at(active).is_some()) == Some(true) {
             return self.run(Operation::Unmerge { range: range.into() });
         }
         if range.cells() < 2 {
-            return (self.report)(BindingEvent::Message(tr("Select the cells that become one.").into()));
+            return (self.report)(BindingEvent::Message(tr("Select the cells you want to merge.").into()));
         }
         self.run(Operation::Merge { range: range.into() });
     }
 
     fn open_conditions(self: &Rc<Self>) {
         let Some(window) = self.parts.grid.root().and_downcast::<gtk::Window>() else { return };
-        let rules = self.with_sheet(conditions::listed).unwrap_or_default();
+        let rules = self.with_sheet(conditions::rule_items).unwrap_or_default();
         let binding = Rc::downgrade(self);
         let (range, sheet) = (self.range(), self.shown.borrow().clone());
         conditions::open(&window, range, rules, move |asked| {
             let binding = binding.upgrade()?;
             let operation = match asked {
-                Asked::Remove(rule) => Operation::RemoveRule { rule },
-                Asked::Add { test, values, shade } => {
+                RuleRequest::Remove(rule) => Operation::RemoveRule { rule },
+                RuleRequest::Add { test, values, shade } => {
                     Operation::AddRule { range: range.into(), test, values, style: shade.style().into() }
                 }
             };
             match binding.run_now(&sheet, operation) {
                 Ok(outcome) => binding.show_outcome(outcome),
-                // The dialog marks its fields.
-                Err(Refusal::Edit(EditError::Condition)) => return None,
-                Err(refusal) => binding.refuse(&refusal),
+                // The dialog highlights the invalid fields.
+                Err(CommandRejection::Edit(EditError::Condition)) => return None,
+                Err(refusal) => binding.show_rejection(&refusal),
             }
             let replica = binding.replica.borrow();
-            replica.workbook().sheet(&sheet).map(|sheet| conditions::listed(replica.workbook(), sheet))
+            replica.workbook().sheet(&sheet).map(|sheet| conditions::rule_items(replica.workbook(), sheet))
         });
     }
 
-    fn ask_format(self: &Rc<Self>) {
+    fn prompt_format(self: &Rc<Self>) {
         let active = self.selection().active;
         let shown = self.with_sheet(|_, sheet| {
             let key = sheet.key_at(active.row, active.col)?;
             let code = sheet.number_format(key).unwrap_or("#,##0.00").to_owned();
-            let value = self.values.borrow().of(sheet, key);
-            Some((code, if let Value::Number(number) = value { number } else { 1234.5 }, *sheet.locale()))
+            let value = self.values.borrow().cell_value(sheet, key);
+            Some((code, if let CalcValue::Number(number) = value { number } else { 1234.5 }, *sheet.locale()))
         });
         let window = self.parts.grid.root().and_downcast::<gtk::Window>();
         if let (Some((code, number, locale)), Some(window)) = (shown.flatten(), window) {
             let binding = Rc::clone(self);
-            custom::ask(&window, &code, number, locale, move |code| {
+            custom_format::show_dialog(&window, &code, number, locale, move |code| {
                 let code = Some(code).filter(|code| !code.is_empty());
                 binding
                     .run(Operation::Format { range: binding.range_ref(), change: StyleChange::Number(code) });

@@ -1,4 +1,4 @@
-//! Merged cells, and the lines that people draw around cells.
+//! Merged cells and cell borders.
 
 use std::ops::Range;
 
@@ -7,14 +7,14 @@ use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
 use rustidocs_sheet::CellRange;
 
-use super::draw::{Colors, Frame, data_bar, fill, letters};
+use super::draw::{Colors, GridFrame, data_bar, fill, text_color};
 use super::model::BorderLine;
 use crate::sheet::selection::Position;
 use crate::sheet::strokes::stroke;
 
-impl Frame<'_> {
-    /// Draws the merged cells over the lines and cells that they cover.
-    pub(super) fn merged(
+impl GridFrame<'_> {
+    /// Draws merged cells over the gridlines and cells they cover.
+    pub(super) fn draw_merged_cells(
         &mut self,
         widget: &gtk::Widget,
         snapshot: &gtk::Snapshot,
@@ -25,7 +25,7 @@ impl Frame<'_> {
         let context = widget.pango_context();
         let model = self.model;
         for range in self.merges(rows, cols) {
-            let (x, y, width, height) = self.pixels(range);
+            let (x, y, width, height) = self.range_rect(range);
             let shown = model.cells.get(&Position { row: range.first_row, col: range.first_col });
             let color = shown.and_then(|shown| shown.fill).unwrap_or(colors.base);
             let line = if shown.is_some_and(|shown| shown.fill.is_some()) { 0.0 } else { 1.0 };
@@ -34,13 +34,13 @@ impl Frame<'_> {
                 let (x, y) = (self.x(range.first_col), self.y(range.first_row));
                 let (width, height) = (self.x(range.last_col + 1) - x, self.y(range.last_row + 1) - y);
                 data_bar(snapshot, shown, (x, y, width, height));
-                self.text(&context, snapshot, shown, &letters(shown, colors), (x, y, width, height));
+                self.draw_text(&context, snapshot, shown, &text_color(shown, colors), (x, y, width, height));
             }
         }
     }
 
-    /// Draws the lines around cells.
-    pub(super) fn borders(
+    /// Draws cell borders.
+    pub(super) fn draw_borders(
         &self,
         snapshot: &gtk::Snapshot,
         colors: &Colors,
@@ -49,7 +49,7 @@ impl Frame<'_> {
     ) {
         let merges = self.merges(rows, cols);
         let first = |range: &CellRange| Position { row: range.first_row, col: range.first_col };
-        let seen = self.model.rows.seen(rows.clone());
+        let seen = self.model.rows.unhidden(rows.clone());
         let single = seen.flat_map(|row| cols.clone().map(move |col| Position { row, col }));
         let single = single
             .map(CellRange::cell)
@@ -59,10 +59,10 @@ impl Frame<'_> {
             if shown.borders == [None; 4] {
                 continue;
             }
-            let (x, y, width, height) = self.pixels(range);
+            let (x, y, width, height) = self.range_rect(range);
             let [top, right, bottom, left] =
                 shown.borders.map(|border| border.map(|(line, color)| (line, color.unwrap_or(colors.text))));
-            // Each line lies on the line of the grid between two cells.
+            // Each border sits on the gridline between two cells.
             let across = |at: f64, border: Option<(BorderLine, gdk::RGBA)>| {
                 if let Some((line, color)) = border {
                     stroke(line, (x - 1.0, x + width), |from, to, before, thick| {
@@ -84,12 +84,12 @@ impl Frame<'_> {
         }
     }
 
-    /// The merged ranges among these lines.
+    /// The merged ranges in these rows and columns.
     pub(super) fn merges(&self, rows: &Range<usize>, cols: &Range<usize>) -> Vec<CellRange> {
         let (Some(last_row), Some(last_col)) = (rows.end.checked_sub(1), cols.end.checked_sub(1)) else {
             return Vec::new();
         };
         let seen = CellRange { first_row: rows.start, first_col: cols.start, last_row, last_col };
-        self.model.merges.touching(seen).collect()
+        self.model.merges.overlapping(seen).collect()
     }
 }

@@ -1,4 +1,4 @@
-//! One frame of the grid.
+//! Draws one frame of the grid.
 
 use std::ops::Range;
 
@@ -10,38 +10,38 @@ use rustidocs_sheet as sheet;
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{CellRange, format};
 
-use super::layouts::{Layouts, NATURAL, header};
-use super::marks::BUTTON;
-use super::model::{Align, HEADER_HEIGHT, Model, Number, ROW_HEIGHT, Shown, VerticalAlign};
+use super::layouts::{LayoutCache, NATURAL, header};
+use super::overlays::BUTTON;
+use super::model::{Align, HEADER_HEIGHT, Model, Number, ROW_HEIGHT, DisplayCell, VerticalAlign};
 use super::panes::Pane;
 use crate::sheet::selection::{Position, Selection};
-use crate::ui::contrast::{letters_on, mixed, readable};
+use crate::ui::contrast::{text_color_on, blend, ensure_contrast};
 
 mod groups;
-mod marks;
+mod overlays;
 
-/// Space between a cell's border and its text, pixels.
+/// Padding between a cell's border and its text, in pixels.
 const PADDING: f64 = 5.0;
-/// Most columns outside a pane from which a text runs into it.
+/// Maximum number of columns outside a pane from which text can overflow into it.
 const RUN_COLS: usize = 20;
-/// Length of the dashes around cut cells, and of the gaps between them, pixels.
+/// Length of the dashes and gaps around cut cells, in pixels.
 const DASH: f64 = 4.0;
-/// Smallest height of the flag with a person's name, pixels.
+/// Minimum height of a user's name label, in pixels.
 const FLAG_HEIGHT: f64 = 16.0;
 
 /// The data for one frame.
-pub(super) struct Frame<'a> {
+pub(super) struct GridFrame<'a> {
     pub(super) model: &'a Model,
-    pub(super) layouts: &'a mut Layouts,
-    /// Scroll position, pixels across and down.
+    pub(super) layouts: &'a mut LayoutCache,
+    /// Scroll position (x, y) in pixels.
     pub(super) scroll: (f64, f64),
     pub(super) width: f64,
     pub(super) height: f64,
-    /// Start of the part that is drawn now, pixels down.
+    /// Top of the region being drawn, in pixels.
     pub(super) top: f64,
 }
 
-/// Colours of the theme.
+/// Theme colors.
 pub(super) struct Colors {
     pub(super) base: gdk::RGBA,
     pub(super) text: gdk::RGBA,
@@ -53,7 +53,7 @@ pub(super) struct Colors {
 }
 
 impl Colors {
-    fn of(widget: &gtk::Widget) -> Colors {
+    fn for_widget(widget: &gtk::Widget) -> Colors {
         let style = widget.style_context();
         let named = |name: &str, fallback: (f32, f32, f32)| {
             style
@@ -65,19 +65,19 @@ impl Colors {
         Colors {
             base,
             text,
-            line: mixed(&base, &text, 0.14),
-            header: mixed(&base, &text, 0.055),
-            header_text: mixed(&base, &text, 0.75),
+            line: blend(&base, &text, 0.14),
+            header: blend(&base, &text, 0.055),
+            header_text: blend(&base, &text, 0.75),
             accent: named("accent_bg_color", (0.21, 0.52, 0.89)),
             error: named("error_color", (0.75, 0.11, 0.16)),
         }
     }
 }
 
-impl Frame<'_> {
+impl GridFrame<'_> {
     /// Draws the cells, then the selections, and then the headers on top.
     pub(super) fn draw(mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
-        let colors = Colors::of(widget);
+        let colors = Colors::for_widget(widget);
         let left = self.model.header_width();
         fill(snapshot, &colors.base, 0.0, 0.0, self.width, self.height);
         let scroll = self.scroll;
@@ -87,19 +87,19 @@ impl Frame<'_> {
         for (rows, cols) in rows.iter().flat_map(|rows| cols.iter().map(move |cols| (rows, cols))) {
             (self.scroll, self.top) = ((cols.scroll, rows.scroll), rows.start);
             snapshot.push_clip(&rectangle(cols.start, rows.start, cols.length, rows.length));
-            self.cells(widget, snapshot, &colors, &rows.lines, &cols.lines);
+            self.draw_cells(widget, snapshot, &colors, &rows.lines, &cols.lines);
             snapshot.pop();
         }
         for (n, pane) in cols.iter().enumerate() {
             self.scroll.0 = pane.scroll;
-            self.col_headers(widget, snapshot, &colors, pane);
+            self.draw_col_headers(widget, snapshot, &colors, pane);
             if n > 0 {
                 fill(snapshot, &colors.header_text, pane.start + pane.length - 1.0, 0.0, 1.0, self.height);
             }
         }
         for (n, pane) in rows.iter().enumerate() {
             self.scroll.1 = pane.scroll;
-            self.row_headers(widget, snapshot, &colors, pane);
+            self.draw_row_headers(widget, snapshot, &colors, pane);
             if n > 0 {
                 fill(snapshot, &colors.header_text, 0.0, pane.start + pane.length - 1.0, self.width, 1.0);
             }
@@ -107,11 +107,11 @@ impl Frame<'_> {
         fill(snapshot, &colors.header, 0.0, 0.0, left, HEADER_HEIGHT);
         fill(snapshot, &colors.line, left - 1.0, 0.0, 1.0, self.height);
         fill(snapshot, &colors.line, 0.0, HEADER_HEIGHT - 1.0, self.width, 1.0);
-        self.open_note(widget, snapshot, &colors, scroll);
+        self.draw_open_note(widget, snapshot, &colors, scroll);
     }
 
-    /// Draws some cells, with everything that lies over them.
-    fn cells(
+    /// Draws a block of cells and everything that overlays them.
+    fn draw_cells(
         &mut self,
         widget: &gtk::Widget,
         snapshot: &gtk::Snapshot,
@@ -121,25 +121,25 @@ impl Frame<'_> {
     ) {
         fill(snapshot, &colors.base, 0.0, 0.0, self.width, self.height);
         if !self.model.hides_grid {
-            self.lines(snapshot, colors, rows, cols);
+            self.draw_gridlines(snapshot, colors, rows, cols);
         }
-        self.fills(snapshot, rows, cols);
-        self.texts(widget, snapshot, colors, rows, cols);
-        self.merged(widget, snapshot, colors, rows, cols);
-        self.borders(snapshot, colors, rows, cols);
-        self.buttons(widget, snapshot, colors, cols);
-        self.selection(snapshot, colors);
-        self.handles(snapshot, colors);
-        self.references(widget, snapshot);
+        self.draw_fills(snapshot, rows, cols);
+        self.draw_cell_texts(widget, snapshot, colors, rows, cols);
+        self.draw_merged_cells(widget, snapshot, colors, rows, cols);
+        self.draw_borders(snapshot, colors, rows, cols);
+        self.draw_filter_buttons(widget, snapshot, colors, cols);
+        self.draw_selection(snapshot, colors);
+        self.draw_handles(snapshot, colors);
+        self.draw_references(widget, snapshot);
         if let Some(cut) = &self.model.cut {
-            self.dashes(snapshot, &colors.text, cut);
+            self.draw_dashed_outline(snapshot, &colors.text, cut);
         }
-        self.peers(widget, snapshot);
-        self.notes(snapshot, colors, rows, cols);
+        self.draw_peers(widget, snapshot);
+        self.draw_indicators(snapshot, colors, rows, cols);
     }
 
-    /// Draws the buttons in the header row of a filter. Those with a condition are filled.
-    fn buttons(
+    /// Draws the buttons in a filter's header row. Those with a condition are filled.
+    fn draw_filter_buttons(
         &mut self,
         widget: &gtk::Widget,
         snapshot: &gtk::Snapshot,
@@ -168,18 +168,18 @@ impl Frame<'_> {
         }
     }
 
-    /// Draws the fill handle, the cells that it fills, and the place to which lines move.
-    fn handles(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
+    /// Draws the fill handle, the fill preview, and the drop position for dragged rows or columns.
+    fn draw_handles(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
         const SIZE: f64 = 7.0;
         let model = self.model;
         if !model.is_whole(sheet::Axis::Row) && !model.is_whole(sheet::Axis::Col) {
-            let (x, y, width, height) = self.range(&model.selection);
+            let (x, y, width, height) = self.selection_rect(&model.selection);
             let (right, bottom) = (x + width - 5.0, y + height - 5.0);
             fill(snapshot, &colors.base, right - 1.0, bottom - 1.0, SIZE + 2.0, SIZE + 2.0);
             fill(snapshot, &colors.accent, right, bottom, SIZE, SIZE);
         }
         if let Some(filling) = &model.marks.filling {
-            let (x, y, width, height) = self.range(filling);
+            let (x, y, width, height) = self.selection_rect(filling);
             outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
         match model.marks.dropping {
@@ -201,8 +201,8 @@ impl Frame<'_> {
         HEADER_HEIGHT + self.model.rows.offset(row) - self.scroll.1
     }
 
-    fn fills(&self, snapshot: &gtk::Snapshot, rows: &Range<usize>, cols: &Range<usize>) {
-        for row in self.model.rows.seen(rows.clone()) {
+    fn draw_fills(&self, snapshot: &gtk::Snapshot, rows: &Range<usize>, cols: &Range<usize>) {
+        for row in self.model.rows.unhidden(rows.clone()) {
             for col in cols.clone() {
                 let shown = self.model.cells.get(&Position { row, col });
                 let (x, width, height) = (self.x(col), self.model.cols.size(col), self.model.rows.size(row));
@@ -216,7 +216,7 @@ impl Frame<'_> {
         }
     }
 
-    fn texts(
+    fn draw_cell_texts(
         &mut self,
         widget: &gtk::Widget,
         snapshot: &gtk::Snapshot,
@@ -230,9 +230,9 @@ impl Frame<'_> {
             (cols, &(cols.start.saturating_sub(RUN_COLS)..(cols.end + RUN_COLS).min(model.cols.count())));
         let merges = self.merges(rows, cols);
         let is_merged = |at: Position| merges.iter().any(|range| range.contains((at.row, at.col)));
-        for row in model.rows.seen(rows.clone()) {
+        for row in model.rows.unhidden(rows.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
-            // The nearest text at each side of the pane may run into it.
+            // The nearest text on either side of the pane may overflow into it.
             let has_text = |col: &usize| {
                 model.cells.get(&Position { row, col: *col }).is_some_and(|it| !it.text.is_empty())
             };
@@ -242,7 +242,7 @@ impl Frame<'_> {
                 if is_merged(Position { row, col }) {
                     continue;
                 }
-                // Texts run on over empty neighbours. Numbers do not: `fitted` makes them shorter.
+                // Text overflows into empty neighbors. Numbers do not: `fitted` shortens them.
                 let runs = shown.number.is_none() && !shown.wrap && !shown.text.is_empty();
                 let is_free = |col: &usize| {
                     let at = Position { row, col: *col };
@@ -270,7 +270,7 @@ impl Frame<'_> {
                         _ => (left.min(lacking), right.min(lacking)),
                     };
                     (x, width) = (x - left, width + left + right);
-                    // No line goes through words.
+                    // Gridlines never cross text.
                     let is_bare = |col: &usize| {
                         model.cells.get(&Position { row, col: col - 1 }).is_none_or(|it| it.fill.is_none())
                     };
@@ -280,16 +280,16 @@ impl Frame<'_> {
                         }
                     }
                 }
-                self.text(&context, snapshot, shown, &letters(shown, colors), (x, y, width, height));
+                self.draw_text(&context, snapshot, shown, &text_color(shown, colors), (x, y, width, height));
             }
         }
     }
 
-    pub(super) fn text(
+    pub(super) fn draw_text(
         &mut self,
         context: &gtk::pango::Context,
         snapshot: &gtk::Snapshot,
-        shown: &Shown,
+        shown: &DisplayCell,
         color: &gdk::RGBA,
         (x, y, width, height): (f64, f64, f64, f64),
     ) {
@@ -301,7 +301,7 @@ impl Frame<'_> {
         }
         let (mut layout, mut text_height) = self.layouts.layout(context, shown, room);
         if let Some(number) = shown.number.filter(|_| layout.is_ellipsized()) {
-            let fitted = self.fitted(context, shown, number, room);
+            let fitted = self.fit_number(context, shown, number, room);
             (layout, text_height) = self.layouts.layout(context, &fitted, room);
         }
         let text_height = f64::from(text_height);
@@ -311,7 +311,7 @@ impl Frame<'_> {
             VerticalAlign::Middle => (height - text_height) / 2.0,
             VerticalAlign::Bottom => height - text_height - space,
         };
-        // Of a text that is too high, the first lines are seen.
+        // If the text is too tall, show its first lines.
         let is_cut = shown.wrap && text_height > height;
         let above = if shown.wrap { above.max(0.0) } else { above };
         if is_cut {
@@ -326,41 +326,40 @@ impl Frame<'_> {
         }
     }
 
-    /// Shortens a number that is wider than its cell: to fewer decimal places, to smaller digits, or to a row
-    /// of `#`. A number
-    /// that is only cut would look like another number.
-    fn fitted(&mut self, context: &gtk::pango::Context, shown: &Shown, number: Number, room: i32) -> Shown {
+    /// Fits a number that is wider than its cell by dropping decimal places, shrinking the digits, or showing
+    /// a row of `#`. A clipped number would read as a different one.
+    fn fit_number(&mut self, context: &gtk::pango::Context, shown: &DisplayCell, number: Number, room: i32) -> DisplayCell {
         let natural = self.layouts.layout(context, shown, NATURAL).0.pixel_size().0;
         let letters = shown.text.chars().count() * room as usize / natural.max(1) as usize;
         let shorter = match number {
-            Number::Plain(number) => format::fitted(number, letters, &self.model.locale),
+            Number::Plain(number) => format::fit_to_width(number, letters, &self.model.locale),
             Number::Formatted => None,
         };
         let share = f64::from(room - 2) / f64::from(natural.max(1)) * 0.96;
         if shorter.as_ref().is_none_or(|text| text.contains('E')) && share >= SHRINK_MAX * 0.96 {
-            return Shown { scale: Some(shown.scale.unwrap_or(1.0) * share), ..shown.clone() };
+            return DisplayCell { scale: Some(shown.scale.unwrap_or(1.0) * share), ..shown.clone() };
         }
-        Shown { text: shorter.unwrap_or_else(|| "#".repeat(letters.max(1))).into(), ..shown.clone() }
+        DisplayCell { text: shorter.unwrap_or_else(|| "#".repeat(letters.max(1))).into(), ..shown.clone() }
     }
 
-    fn lines(&self, snapshot: &gtk::Snapshot, colors: &Colors, rows: &Range<usize>, cols: &Range<usize>) {
+    fn draw_gridlines(&self, snapshot: &gtk::Snapshot, colors: &Colors, rows: &Range<usize>, cols: &Range<usize>) {
         let (right, bottom) = (self.x(cols.end).min(self.width), self.y(rows.end).min(self.height));
         for col in cols.clone() {
             fill(snapshot, &colors.line, self.x(col + 1) - 1.0, 0.0, 1.0, bottom);
         }
-        for row in self.model.rows.seen(rows.clone()) {
+        for row in self.model.rows.unhidden(rows.clone()) {
             fill(snapshot, &colors.line, 0.0, self.y(row + 1) - 1.0, right, 1.0);
         }
     }
 
-    /// The rectangle of a selection in pixels: x, y, width, height. Merged cells are inside it as a whole.
-    fn range(&self, selection: &Selection) -> (f64, f64, f64, f64) {
-        self.pixels(self.model.merges.around(selection.range()))
+    /// A selection's rectangle in pixels (x, y, width, height), expanded to cover merged cells.
+    fn selection_rect(&self, selection: &Selection) -> (f64, f64, f64, f64) {
+        self.range_rect(self.model.merges.expand_range(selection.range()))
     }
 
-    /// The rectangle of a range in pixels. Parts far outside the widget are cut off, because a column is
-    /// longer than renderers can count.
-    pub(super) fn pixels(&self, range: CellRange) -> (f64, f64, f64, f64) {
+    /// A range's rectangle in pixels. Parts far outside the widget are clipped, because a full column exceeds
+    /// the renderers' coordinate range.
+    pub(super) fn range_rect(&self, range: CellRange) -> (f64, f64, f64, f64) {
         const OUTSIDE: f64 = 8.0;
         let across = |pixels: f64| pixels.clamp(-OUTSIDE, self.width + OUTSIDE);
         let down = |pixels: f64| pixels.clamp(-OUTSIDE, self.height + OUTSIDE);
@@ -369,18 +368,18 @@ impl Frame<'_> {
         (x, y, across(end.0) - x, down(end.1) - y)
     }
 
-    fn selection(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
-        for other in self.model.more() {
-            let (x, y, width, height) = self.range(&other.clamped(self.model.size()));
+    fn draw_selection(&self, snapshot: &gtk::Snapshot, colors: &Colors) {
+        for other in self.model.extra_ranges() {
+            let (x, y, width, height) = self.selection_rect(&other.clamped(self.model.size()));
             fill(snapshot, &with_alpha(&colors.accent, 0.14), x, y, width, height);
             outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 1.0);
         }
         let selection = &self.model.selection;
-        let (x, y, width, height) = self.range(selection);
+        let (x, y, width, height) = self.selection_rect(selection);
         if !selection.is_single() {
-            let (ax, ay, awidth, aheight) = self.range(&Selection::cell(selection.active));
+            let (ax, ay, awidth, aheight) = self.selection_rect(&Selection::cell(selection.active));
             let veil = with_alpha(&colors.accent, 0.14);
-            // The active cell stays clear. So four parts are filled: above, below, left and right of it.
+            // The active cell stays clear, so fill the four areas above, below, left and right of it.
             fill(snapshot, &veil, x, y, width, ay - y);
             fill(snapshot, &veil, x, ay + aheight, width, y + height - ay - aheight);
             fill(snapshot, &veil, x, ay, ax - x, aheight);
@@ -389,9 +388,9 @@ impl Frame<'_> {
         outline(snapshot, &colors.accent, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
     }
 
-    /// Draws the visible part of a dashed frame.
-    fn dashes(&self, snapshot: &gtk::Snapshot, color: &gdk::RGBA, cells: &Selection) {
-        let (x, y, width, height) = self.range(&cells.clamped(self.model.size()));
+    /// Draws the visible part of a dashed outline.
+    fn draw_dashed_outline(&self, snapshot: &gtk::Snapshot, color: &gdk::RGBA, cells: &Selection) {
+        let (x, y, width, height) = self.selection_rect(&cells.clamped(self.model.size()));
         let along = |from: f64, length: f64, seen: f64| {
             let end = (from + length).min(seen);
             std::iter::successors(Some(from.max(0.0)), |at| Some(at + 2.0 * DASH))
@@ -407,16 +406,16 @@ impl Frame<'_> {
         }
     }
 
-    fn peers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
+    fn draw_peers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot) {
         let context = widget.pango_context();
         let model = self.model;
         for peer in &model.peers {
-            let (x, y, width, height) = self.range(&peer.selection.clamped(model.size()));
+            let (x, y, width, height) = self.selection_rect(&peer.selection.clamped(model.size()));
             if !peer.selection.is_single() {
                 fill(snapshot, &with_alpha(&peer.color, 0.10), x, y, width, height);
             }
             outline(snapshot, &peer.color, (x - 1.0, y - 1.0, width + 1.0, height + 1.0), 2.0);
-            // The name belongs to the pane of its cell. Another one may show other rows there.
+            // Draw the name only in its cell's pane. Another pane may show different rows there.
             let first = model.pane_start(peer.selection.top_left()).1;
             if !peer.named || first != self.top {
                 continue;
@@ -430,15 +429,15 @@ impl Frame<'_> {
             fill(snapshot, &peer.color, x - 1.0, top, flag_width, flag_height);
             snapshot.save();
             snapshot.translate(&graphene::Point::new((x - 1.0 + PADDING) as f32, top as f32));
-            snapshot.append_layout(&layout, &letters_on(&peer.color));
+            snapshot.append_layout(&layout, &text_color_on(&peer.color));
             snapshot.restore();
         }
     }
 
-    fn col_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
+    fn draw_col_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
         let context = widget.pango_context();
-        let selected = self.model.merges.around(self.model.selection.range());
-        let chosen = mixed(&colors.header, &colors.accent, 0.25);
+        let selected = self.model.merges.expand_range(self.model.selection.range());
+        let chosen = blend(&colors.header, &colors.accent, 0.25);
 
         snapshot.push_clip(&rectangle(pane.start, 0.0, pane.length, HEADER_HEIGHT));
         fill(snapshot, &colors.header, pane.start, 0.0, pane.length, HEADER_HEIGHT);
@@ -450,20 +449,20 @@ impl Frame<'_> {
             }
             fill(snapshot, &colors.line, x + width - 1.0, 0.0, 1.0, HEADER_HEIGHT);
             let text = header(&column_name(col), inside);
-            self.text(&context, snapshot, &text, &colors.header_text, (x, 0.0, width, HEADER_HEIGHT));
+            self.draw_text(&context, snapshot, &text, &colors.header_text, (x, 0.0, width, HEADER_HEIGHT));
         }
-        self.groups(snapshot, colors, sheet::Axis::Col, pane);
+        self.draw_groups(snapshot, colors, sheet::Axis::Col, pane);
         snapshot.pop();
     }
 
-    fn row_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
+    fn draw_row_headers(&mut self, widget: &gtk::Widget, snapshot: &gtk::Snapshot, colors: &Colors, pane: &Pane) {
         let (context, model) = (widget.pango_context(), self.model);
         let (left, start) = (model.header_width(), model.marks.groups_width());
-        let selected = model.merges.around(model.selection.range());
-        let chosen = mixed(&colors.header, &colors.accent, 0.25);
+        let selected = model.merges.expand_range(model.selection.range());
+        let chosen = blend(&colors.header, &colors.accent, 0.25);
         snapshot.push_clip(&rectangle(0.0, pane.start, left, pane.length));
         fill(snapshot, &colors.header, 0.0, pane.start, left, pane.length);
-        for row in model.rows.seen(pane.lines.clone()) {
+        for row in model.rows.unhidden(pane.lines.clone()) {
             let (y, height) = (self.y(row), model.rows.size(row));
             let inside = (selected.first_row..=selected.last_row).contains(&row);
             if inside {
@@ -471,23 +470,23 @@ impl Frame<'_> {
             }
             fill(snapshot, &colors.line, 0.0, y + height - 1.0, left, 1.0);
             let text = header(&(row + 1).to_string(), inside);
-            self.text(&context, snapshot, &text, &colors.header_text, (start, y, left - start, height));
+            self.draw_text(&context, snapshot, &text, &colors.header_text, (start, y, left - start, height));
         }
-        self.groups(snapshot, colors, sheet::Axis::Row, pane);
+        self.draw_groups(snapshot, colors, sheet::Axis::Row, pane);
         snapshot.pop();
     }
 }
 
-/// The colour of the letters in a cell. Chosen colours stay, as in other programs. Only the dark window is a
-/// background that nobody has chosen.
-pub(super) fn letters(shown: &Shown, colors: &Colors) -> gdk::RGBA {
+/// A cell's text color. Explicit colors are kept, as in other apps. The dark theme is the only background
+/// that the author did not choose.
+pub(super) fn text_color(shown: &DisplayCell, colors: &Colors) -> gdk::RGBA {
     let chosen = shown.color.as_ref().or(shown.error.then_some(&colors.error));
-    let is_light = letters_on(&colors.base) == gdk::RGBA::BLACK;
+    let is_light = text_color_on(&colors.base) == gdk::RGBA::BLACK;
     match (chosen, &shown.fill) {
         (None, None) => colors.text,
-        (None, Some(fill)) => letters_on(fill),
+        (None, Some(fill)) => text_color_on(fill),
         (Some(color), fill) if shown.color.is_some() && (fill.is_some() || is_light) => *color,
-        (Some(color), fill) => readable(color, fill.as_ref().unwrap_or(&colors.base)),
+        (Some(color), fill) => ensure_contrast(color, fill.as_ref().unwrap_or(&colors.base)),
     }
 }
 
@@ -495,8 +494,8 @@ pub(super) fn rectangle(x: f64, y: f64, width: f64, height: f64) -> graphene::Re
     graphene::Rect::new(x as f32, y as f32, width as f32, height as f32)
 }
 
-/// Draws the bar of a conditional format into the rectangle of its cell.
-pub(super) fn data_bar(snapshot: &gtk::Snapshot, shown: &Shown, (x, y, width, height): (f64, f64, f64, f64)) {
+/// Draws a conditional format's data bar in its cell's rectangle.
+pub(super) fn data_bar(snapshot: &gtk::Snapshot, shown: &DisplayCell, (x, y, width, height): (f64, f64, f64, f64)) {
     if let Some((from, to, color)) = shown.bar {
         let length = (to - from) * width - 1.0;
         fill(snapshot, &with_alpha(&color, 0.7), x + from * width, y + 2.0, length, height - 5.0);

@@ -5,48 +5,48 @@ use rustidocs_sheet as sheet;
 use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::selection::Position;
 
-/// Largest distance from a border at which a drag changes the size, pixels.
+/// Maximum distance from a border at which dragging resizes, in pixels.
 const BORDER_GRIP: f64 = 4.0;
 
 /// A part of the grid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part {
+pub enum GridPart {
     /// A cell.
     Cell(Position),
-    /// The header of a column.
+    /// A column header.
     Column(usize),
-    /// The header of a row.
+    /// A row header.
     Row(usize),
     /// The right border of a column's header.
     ColumnBorder(usize),
-    /// The lower border of a row's header.
+    /// The bottom border of a row's header.
     RowBorder(usize),
     /// The corner between the headers.
     Corner,
 }
 
 /// The part at a position in the widget. `scroll` is the scroll position in pixels. `None` if the sheet has
-/// no lines.
-pub(super) fn part_at(model: &Model, x: f64, y: f64, scroll: (f64, f64)) -> Option<Part> {
+/// no rows or columns.
+pub(super) fn part_at(model: &Model, x: f64, y: f64, scroll: (f64, f64)) -> Option<GridPart> {
     let header = model.header_width();
-    let (inside_x, inside_y) = model.inside(x, y, scroll);
+    let (inside_x, inside_y) = model.to_sheet_coords(x, y, scroll);
     match (x < header, y < HEADER_HEIGHT) {
-        (true, true) => Some(Part::Corner),
+        (true, true) => Some(GridPart::Corner),
         (false, true) => {
             let border =
-                border_at(inside_x, |pixels| model.cols.line_at(pixels), |index| model.cols.offset(index));
-            let border = border.map(|col| model.seen_border(sheet::Axis::Col, col, scroll.0));
-            border.map(Part::ColumnBorder).or_else(|| model.cols.line_at(inside_x).map(Part::Column))
+                border_at(inside_x, |pixels| model.cols.index_at(pixels), |index| model.cols.offset(index));
+            let border = border.map(|col| model.visible_border(sheet::Axis::Col, col, scroll.0));
+            border.map(GridPart::ColumnBorder).or_else(|| model.cols.index_at(inside_x).map(GridPart::Column))
         }
         (true, false) => {
             let border =
-                border_at(inside_y, |pixels| model.rows.line_at(pixels), |index| model.rows.offset(index));
-            let border = border.map(|row| model.seen_border(sheet::Axis::Row, row, scroll.1));
-            border.map(Part::RowBorder).or_else(|| model.rows.line_at(inside_y).map(Part::Row))
+                border_at(inside_y, |pixels| model.rows.index_at(pixels), |index| model.rows.offset(index));
+            let border = border.map(|row| model.visible_border(sheet::Axis::Row, row, scroll.1));
+            border.map(GridPart::RowBorder).or_else(|| model.rows.index_at(inside_y).map(GridPart::Row))
         }
         (false, false) => {
-            let (row, col) = (model.rows.line_at(inside_y)?, model.cols.line_at(inside_x)?);
-            Some(Part::Cell(Position { row, col }))
+            let (row, col) = (model.rows.index_at(inside_y)?, model.cols.index_at(inside_x)?);
+            Some(GridPart::Cell(Position { row, col }))
         }
     }
 }
@@ -73,21 +73,21 @@ mod tests {
     use crate::sheet::axis::Axis;
 
     #[test]
-    fn parts_lie_where_they_are_drawn() {
+    fn hit_test_matches_drawn_positions() {
         let model =
             Model { rows: Axis::new(9, ROW_HEIGHT, []), cols: Axis::new(5, 100.0, []), ..Model::default() };
         let header = model.header_width();
         let part = |x: f64, y: f64| part_at(&model, x, y, (0.0, 0.0));
-        assert_eq!(part(1.0, 1.0), Some(Part::Corner));
-        assert_eq!(part(header + 50.0, 1.0), Some(Part::Column(0)));
-        assert_eq!(part(header + 98.0, 1.0), Some(Part::ColumnBorder(0)));
-        assert_eq!(part(header + 102.0, 1.0), Some(Part::ColumnBorder(0)));
-        assert_eq!(part(1.0, HEADER_HEIGHT + 10.0), Some(Part::Row(0)));
+        assert_eq!(part(1.0, 1.0), Some(GridPart::Corner));
+        assert_eq!(part(header + 50.0, 1.0), Some(GridPart::Column(0)));
+        assert_eq!(part(header + 98.0, 1.0), Some(GridPart::ColumnBorder(0)));
+        assert_eq!(part(header + 102.0, 1.0), Some(GridPart::ColumnBorder(0)));
+        assert_eq!(part(1.0, HEADER_HEIGHT + 10.0), Some(GridPart::Row(0)));
         assert_eq!(
             part(header + 150.0, HEADER_HEIGHT + ROW_HEIGHT + 1.0),
-            Some(Part::Cell(Position { row: 1, col: 1 }))
+            Some(GridPart::Cell(Position { row: 1, col: 1 }))
         );
         let scrolled = part_at(&model, header + 50.0, HEADER_HEIGHT + 1.0, (100.0, ROW_HEIGHT));
-        assert_eq!(scrolled, Some(Part::Cell(Position { row: 1, col: 1 })));
+        assert_eq!(scrolled, Some(GridPart::Cell(Position { row: 1, col: 1 })));
     }
 }

@@ -1,4 +1,4 @@
-//! The GObject of the grid: scrolling, sizes, viewport.
+//! The grid's GObject: scrolling, sizing, viewport.
 
 use std::cell::{Cell, RefCell};
 use std::ops::Range;
@@ -10,17 +10,17 @@ use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet as sheet;
 use rustidocs_sheet::CellRange;
 
-use super::draw::Frame;
-use super::layouts::Layouts;
+use super::draw::GridFrame;
+use super::layouts::LayoutCache;
 use super::model::{HEADER_HEIGHT, Model};
 use super::{GridEvent, input};
 use crate::sheet::axis::Axis;
 use crate::sheet::selection::{Position, Selection};
 
 type OnEvent = Box<dyn Fn(&super::Grid, GridEvent)>;
-type Point = Box<dyn Fn(Selection) -> bool>;
+type OnPoint = Box<dyn Fn(Selection) -> bool>;
 
-/// Fewest rows and columns that the scroll bars span.
+/// Minimum number of rows and columns that the scrollbars span.
 const SPANNED_MIN: Position = Position { row: 100, col: 26 };
 
 /// State of the widget.
@@ -28,12 +28,12 @@ const SPANNED_MIN: Position = Position { row: 100, col: 26 };
 #[properties(wrapper_type = super::Grid)]
 pub struct Grid {
     pub(super) model: RefCell<Model>,
-    pub(super) layouts: RefCell<Layouts>,
+    pub(super) layouts: RefCell<LayoutCache>,
     pub(super) on_event: RefCell<Option<OnEvent>>,
-    pub(super) point: RefCell<Option<Point>>,
+    pub(super) point: RefCell<Option<OnPoint>>,
     pub(super) drag: RefCell<input::Drag>,
-    /// Farthest point that was visible since the last selection, pixels across and down. The scroll bars span
-    /// the sheet up to this point, because a sheet is far longer than its used part.
+    /// The farthest point (x, y) visible since the last selection, in pixels. The scrollbars extend only this
+    /// far, because a sheet is much larger than its used range.
     reached: Cell<(f64, f64)>,
     seen: RefCell<(Range<usize>, Range<usize>)>,
     #[property(name = "hadjustment", get, set = Self::set_horizontal, override_interface = gtk::Scrollable)]
@@ -99,19 +99,19 @@ impl WidgetImpl for Grid {
     }
 
     fn size_allocate(&self, _width: i32, _height: i32, _baseline: i32) {
-        self.adjust();
-        // The parent of a menu has to give it its size.
+        self.update_adjustments();
+        // A menu must be sized by its parent.
         for menu in std::iter::successors(self.obj().first_child(), gtk::Widget::next_sibling) {
             if let Some(menu) = menu.downcast_ref::<gtk::Popover>() {
                 menu.present();
             }
         }
-        // The handler gives the grid new cells. A widget must not get them while it is allocated, so the
-        // event comes later.
+        // The handler loads new cells into the grid, which must not happen during allocation, so defer the
+        // event.
         let grid = self.obj().downgrade();
         glib::idle_add_local_full(glib::Priority::HIGH_IDLE, move || {
             if let Some(grid) = grid.upgrade() {
-                grid.imp().tell_viewport();
+                grid.imp().report_viewport();
             }
             glib::ControlFlow::Break
         });
@@ -119,7 +119,7 @@ impl WidgetImpl for Grid {
 
     fn snapshot(&self, snapshot: &gtk::Snapshot) {
         let grid = self.obj();
-        let frame = Frame {
+        let frame = GridFrame {
             model: &self.model.borrow(),
             layouts: &mut self.layouts.borrow_mut(),
             scroll: self.scroll(),
@@ -140,13 +140,13 @@ impl Grid {
     fn set_horizontal(&self, adjustment: Option<gtk::Adjustment>) {
         self.watch(&adjustment);
         self.horizontal.replace(adjustment);
-        self.adjust();
+        self.update_adjustments();
     }
 
     fn set_vertical(&self, adjustment: Option<gtk::Adjustment>) {
         self.watch(&adjustment);
         self.vertical.replace(adjustment);
-        self.adjust();
+        self.update_adjustments();
     }
 
     fn watch(&self, adjustment: &Option<gtk::Adjustment>) {
@@ -154,9 +154,9 @@ impl Grid {
         let grid = self.obj().downgrade();
         adjustment.connect_value_changed(move |_| {
             if let Some(grid) = grid.upgrade() {
-                grid.imp().adjust();
+                grid.imp().update_adjustments();
                 grid.queue_draw();
-                grid.imp().tell_viewport();
+                grid.imp().report_viewport();
             }
         });
     }
@@ -168,8 +168,8 @@ impl Grid {
         (value(&self.horizontal), value(&self.vertical))
     }
 
-    /// Sets the range of the scroll bars: the used or reached part of the sheet, and one page more.
-    fn adjust(&self) {
+    /// Sets the scrollbar range: the used or visited part of the sheet, plus one page.
+    fn update_adjustments(&self) {
         let grid = self.obj();
         let (scrolled, mut reached) = (self.scroll(), self.reached.get());
         let page = |header: f64| {
@@ -179,14 +179,14 @@ impl Grid {
         let spans = {
             let mut model = self.model.borrow_mut();
             let pages = page(model.header_width());
-            model.settle_frozen(pages);
+            model.fit_frozen(pages);
             reached = (reached.0.max(scrolled.0 + pages.0), reached.1.max(scrolled.1 + pages.1));
             let used = |lines: &Axis, used: usize, min: usize| lines.offset(used.max(min).min(lines.count()));
             let width = reached.0.max(used(&model.cols, model.used.col, SPANNED_MIN.col));
             let height = reached.1.max(used(&model.rows, model.used.row, SPANNED_MIN.row));
             let width = (width + pages.0).min(model.cols.length());
             let height = (height + pages.1).min(model.rows.length());
-            model.spanned_rows = model.rows.line_at(height).map_or(0, |last| last + 1);
+            model.spanned_rows = model.rows.index_at(height).map_or(0, |last| last + 1);
             let pages = page(model.header_width());
             [(&self.horizontal, width, pages.0), (&self.vertical, height, pages.1)]
         };
@@ -202,11 +202,11 @@ impl Grid {
         {
             let mut model = self.model.borrow_mut();
             let size = model.size();
-            model.selection = model.merges.selected(model.selection.clamped(size));
+            model.selection = model.merges.snap_selection(model.selection.clamped(size));
         }
-        self.adjust();
+        self.update_adjustments();
         self.obj().queue_draw();
-        self.tell_viewport();
+        self.report_viewport();
     }
 
     pub(super) fn viewport(&self) -> (Range<usize>, Range<usize>) {
@@ -215,10 +215,10 @@ impl Grid {
         let grid = self.obj();
         let width = f64::from(grid.width()) - model.header_width();
         let height = f64::from(grid.height()) - HEADER_HEIGHT;
-        (model.scrolled(sheet::Axis::Row, y, height), model.scrolled(sheet::Axis::Col, x, width))
+        (model.scrolled_range(sheet::Axis::Row, y, height), model.scrolled_range(sheet::Axis::Col, x, width))
     }
 
-    fn tell_viewport(&self) {
+    fn report_viewport(&self) {
         let now = self.viewport();
         if *self.seen.borrow() != now {
             self.seen.replace(now);
@@ -235,9 +235,9 @@ impl Grid {
     pub(super) fn select(&self, selection: Selection) {
         let changed = {
             let mut model = self.model.borrow_mut();
-            let selection = model.merges.selected(selection.clamped(model.size()));
+            let selection = model.merges.snap_selection(selection.clamped(model.size()));
             if model.selection.active != selection.active {
-                model.forget_more();
+                model.clear_extra_ranges();
             }
             if model.selection != selection {
                 model.tabbed = None;
@@ -266,7 +266,7 @@ impl Grid {
         };
         let reached = self.reached.get();
         self.reached.set((reached.0.max(x.1), reached.1.max(y.1)));
-        self.adjust();
+        self.update_adjustments();
         let axes = [(&self.horizontal, x, fixed.0, is_fixed.0), (&self.vertical, y, fixed.1, is_fixed.1)];
         for (adjustment, (start, end), fixed, _) in axes.into_iter().filter(|(.., is_fixed)| !is_fixed) {
             let Some(adjustment) = adjustment.borrow().clone() else { continue };
@@ -274,7 +274,7 @@ impl Grid {
             if end > value + page {
                 adjustment.set_value(end - page);
             }
-            // Frozen lines hide what is below them.
+            // Frozen rows and columns cover whatever scrolls under them.
             if start < adjustment.value() + fixed {
                 adjustment.set_value(start - fixed);
             }

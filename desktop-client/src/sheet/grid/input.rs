@@ -1,4 +1,4 @@
-//! Keys, clicks and drags as events.
+//! Turns keys, clicks and drags into events.
 
 use relm4::gtk;
 use relm4::gtk::gdk::{Key, ModifierType};
@@ -7,38 +7,38 @@ use relm4::gtk::prelude::*;
 use relm4::gtk::subclass::prelude::*;
 use rustidocs_sheet::{Axis, CellRange};
 
-use super::hit::{Part, part_at};
+use super::hit::{GridPart, part_at};
 use super::model::{Model, ROW_HEIGHT};
-use super::{DimensionEvent, Grid, GridEvent, marks};
+use super::{DimensionEvent, Grid, GridEvent, decorations};
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::sheet::tools::ToolEvent;
-use crate::ui::keys::types;
+use crate::ui::keys::is_text_input;
 
 /// Purpose of the current drag.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
 pub(super) enum Drag {
-    /// There is no drag.
+    /// No drag is in progress.
     #[default]
     None,
-    /// Selects cells, from the pressed one on.
+    /// Selects cells, starting at the pressed one.
     Select,
-    /// Points at cells for a formula, from this one on.
+    /// Points at cells for a formula, starting at this one.
     Point(Position),
     /// Drags the fill handle.
     Fill,
-    /// Moves the selected lines. It began at this header.
-    Move(Part),
-    /// Selects lines, from the header of this one on.
-    Dimension(Part),
-    /// Changes the size of a row or column. The number is its size before the drag, pixels.
-    Resize(Part, f64),
+    /// Moves the selected rows or columns. The drag began at this header.
+    Move(GridPart),
+    /// Selects rows or columns, starting at this header.
+    Dimension(GridPart),
+    /// Resizes a row or column. The number is its original size in pixels.
+    Resize(GridPart, f64),
 }
 
-/// Most ranges that are selected beside the last one.
+/// Maximum number of selected ranges besides the last one.
 const RANGES_MAX: usize = shared::limits::CHART_SERIES_MAX;
-/// Smallest size that a drag gives a line, pixels.
+/// Minimum row or column size when resizing by drag, in pixels.
 const LINE_MIN: f64 = 8.0;
-/// Shortest way of a drag that moves lines, pixels. A shorter one is a click.
+/// Minimum drag distance that moves rows or columns, in pixels. Anything shorter is a click.
 const DRAG_MIN: f64 = 5.0;
 
 /// Adds the event controllers to the grid.
@@ -49,9 +49,9 @@ pub(super) fn attach(grid: &Grid) {
         grid,
         #[upgrade_or]
         glib::Propagation::Proceed,
-        move |keys, key, code, modifiers| if formats(&grid, key, code, modifiers)
-            || pressed(&grid, key, modifiers)
-            || types(key, modifiers) && pass_to_editor(&grid, keys)
+        move |keys, key, code, modifiers| if handle_format_key(&grid, key, code, modifiers)
+            || handle_key(&grid, key, modifiers)
+            || is_text_input(key, modifiers) && pass_to_editor(&grid, keys)
         {
             glib::Propagation::Stop
         } else {
@@ -69,8 +69,8 @@ pub(super) fn attach(grid: &Grid) {
             let shift = gesture.current_event_state().contains(ModifierType::SHIFT_MASK);
             let adds = gesture.current_event_state().contains(ModifierType::CONTROL_MASK);
             let (before, button) =
-                (grid.read(|model| (model.more().to_vec(), model.selection)), gesture.current_button());
-            clicked(&grid, button, count, shift, x, y);
+                (grid.read(|model| (model.extra_ranges().to_vec(), model.selection)), gesture.current_button());
+            on_click(&grid, button, count, shift, x, y);
             if button == gtk::gdk::BUTTON_PRIMARY
                 && !shift
                 && !matches!(*grid.imp().drag.borrow(), Drag::Point(_) | Drag::Fill)
@@ -92,7 +92,7 @@ pub(super) fn attach(grid: &Grid) {
         grid,
         move |gesture, dx, dy| {
             if let Some((x, y)) = gesture.start_point() {
-                dragged(&grid, x + dx, y + dy, dx, dy);
+                on_drag(&grid, x + dx, y + dy, dx, dy);
             }
         }
     ));
@@ -112,14 +112,14 @@ pub(super) fn attach(grid: &Grid) {
         grid,
         move |_, x, y| {
             let cursor = match part(&grid, x, y) {
-                Some(Part::ColumnBorder(_)) => Some("col-resize"),
-                Some(Part::RowBorder(_)) => Some("row-resize"),
-                Some(Part::Cell(_)) => Some("cell"),
+                Some(GridPart::ColumnBorder(_)) => Some("col-resize"),
+                Some(GridPart::RowBorder(_)) => Some("row-resize"),
+                Some(GridPart::Cell(_)) => Some("cell"),
                 _ => None,
             };
-            grid.set_cursor_from_name(marks::cursor(&grid, x, y).or(cursor));
+            grid.set_cursor_from_name(decorations::cursor(&grid, x, y).or(cursor));
             let at =
-                part(&grid, x, y).and_then(|part| if let Part::Cell(at) = part { Some(at) } else { None });
+                part(&grid, x, y).and_then(|part| if let GridPart::Cell(at) = part { Some(at) } else { None });
             hover(&grid, at);
         }
     ));
@@ -134,7 +134,7 @@ pub(super) fn attach(grid: &Grid) {
 /// Shows the note of the cell under the pointer.
 fn hover(grid: &Grid, at: Option<Position>) {
     let hovered = grid.read(|model| {
-        let at = at.filter(|_| !model.notes.is_empty()).map(|at| model.merges.shown(at));
+        let at = at.filter(|_| !model.notes.is_empty()).map(|at| model.merges.anchor_cell(at));
         at.filter(|at| model.notes.contains_key(at))
     });
     if grid.read(|model| model.hovered != hovered) {
@@ -142,28 +142,28 @@ fn hover(grid: &Grid, at: Option<Position>) {
     }
 }
 
-fn part(grid: &Grid, x: f64, y: f64) -> Option<Part> {
+fn part(grid: &Grid, x: f64, y: f64) -> Option<GridPart> {
     let scroll = grid.imp().scroll();
     grid.read(|model| part_at(model, x, y, scroll))
 }
 
 /// The selection after a click on a part: a cell, or whole rows or columns.
-fn selection_of(model: &Model, part: Part) -> Option<Selection> {
+fn selection_of(model: &Model, part: GridPart) -> Option<Selection> {
     let last = Position { row: model.rows.count().checked_sub(1)?, col: model.cols.count().checked_sub(1)? };
     Some(match part {
-        Part::Cell(at) => Selection::cell(model.merges.shown(at)),
-        Part::Column(col) => {
+        GridPart::Cell(at) => Selection::cell(model.merges.anchor_cell(at)),
+        GridPart::Column(col) => {
             Selection { active: Position { row: 0, col }, extent: Position { row: last.row, col } }
         }
-        Part::Row(row) => {
+        GridPart::Row(row) => {
             Selection { active: Position { row, col: 0 }, extent: Position { row, col: last.col } }
         }
-        Part::Corner => Selection { active: Position::default(), extent: last },
-        Part::ColumnBorder(_) | Part::RowBorder(_) => return None,
+        GridPart::Corner => Selection { active: Position::default(), extent: last },
+        GridPart::ColumnBorder(_) | GridPart::RowBorder(_) => return None,
     })
 }
 
-fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
+fn on_click(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
     let part = part(grid, x, y);
     let chosen = part.and_then(|part| grid.read(|model| selection_of(model, part)));
     let current = grid.read(|model| model.selection);
@@ -172,7 +172,7 @@ fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
             .read(|model| model.pointed)
             .filter(|_| shift)
             .map_or(chosen.active, |pointed| pointed.active);
-        if points(grid, Selection { active: from, extent: chosen.extent }) {
+        if try_point(grid, Selection { active: from, extent: chosen.extent }) {
             grid.imp().drag.replace(Drag::Point(from));
             return;
         }
@@ -187,31 +187,31 @@ fn clicked(grid: &Grid, button: u32, count: i32, shift: bool, x: f64, y: f64) {
         grid.imp().drag.replace(Drag::None);
         return grid.imp().report(GridEvent::Dimension(event));
     }
-    if button == gtk::gdk::BUTTON_PRIMARY && took_handle(grid, part, count, shift, x, y) {
+    if button == gtk::gdk::BUTTON_PRIMARY && try_grab_handle(grid, part, count, shift, x, y) {
         return;
     }
     let (Some(part), Some(chosen)) = (part, chosen) else { return };
     if button == gtk::gdk::BUTTON_SECONDARY {
         if !current.contains(chosen.active) {
-            select_still(grid, chosen);
+            select_without_scrolling(grid, chosen);
         }
         grid.imp().report(GridEvent::Menu(part, x, y));
     } else if button == gtk::gdk::BUTTON_PRIMARY {
-        if count == 2 && matches!(part, Part::Cell(_)) {
+        if count == 2 && matches!(part, GridPart::Cell(_)) {
             grid.imp().report(GridEvent::Edit(None));
         } else if shift {
-            select_still(grid, Selection { active: current.active, extent: chosen.extent });
+            select_without_scrolling(grid, Selection { active: current.active, extent: chosen.extent });
         } else {
-            select_still(grid, chosen);
+            select_without_scrolling(grid, chosen);
         }
     }
 }
 
-/// After a click with Ctrl, the ranges that were selected `before` stay so. On a link, it opens that instead.
-fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<Part>) {
+/// On Ctrl+click, keeps the ranges selected `before`, or opens the link if the cell has one.
+fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part: Option<GridPart>) {
     let link = grid.read(|model| {
-        if let Some(Part::Cell(at)) = part {
-            model.cells.get(&model.merges.shown(at))?.link.clone()
+        if let Some(GridPart::Cell(at)) = part {
+            model.cells.get(&model.merges.anchor_cell(at))?.link.clone()
         } else {
             None
         }
@@ -226,24 +226,24 @@ fn keep_selected(grid: &Grid, before: Option<(Vec<Selection>, Selection)>, part:
     }
 }
 
-/// Begins what a press at a handle means. Returns false if there is none.
-fn took_handle(grid: &Grid, part: Option<Part>, count: i32, shift: bool, x: f64, y: f64) -> bool {
+/// Starts the action for a press on a handle. Returns false if there is no handle.
+fn try_grab_handle(grid: &Grid, part: Option<GridPart>, count: i32, shift: bool, x: f64, y: f64) -> bool {
     let scroll = grid.imp().scroll();
     let event = match part {
-        Some(border @ (Part::ColumnBorder(_) | Part::RowBorder(_))) if count == 2 => {
+        Some(border @ (GridPart::ColumnBorder(_) | GridPart::RowBorder(_))) if count == 2 => {
             DimensionEvent::Fit(border)
         }
-        Some(header @ (Part::Column(_) | Part::Row(_))) if count == 1 && !shift => {
+        Some(header @ (GridPart::Column(_) | GridPart::Row(_))) if count == 1 && !shift => {
             let is_selected = grid.read(|model| match header {
                 _ if model.is_whole(Axis::Col) == model.is_whole(Axis::Row) => false,
-                Part::Column(col) => model.is_whole(Axis::Col) && model.selection.cols().contains(&col),
-                Part::Row(row) => model.is_whole(Axis::Row) && model.selection.rows().contains(&row),
+                GridPart::Column(col) => model.is_whole(Axis::Col) && model.selection.cols().contains(&col),
+                GridPart::Row(row) => model.is_whole(Axis::Row) && model.selection.rows().contains(&row),
                 _ => false,
             });
             grid.imp().drag.replace(if is_selected { Drag::Move(header) } else { Drag::Dimension(header) });
             return is_selected;
         }
-        Some(Part::Cell(_)) => match grid.read(|model| model.button_at(x, y, scroll)) {
+        Some(GridPart::Cell(_)) => match grid.read(|model| model.button_at(x, y, scroll)) {
             Some(col) => DimensionEvent::OpenFilter(col),
             None if !grid.read(|model| model.handle_at(x, y, scroll)) => return false,
             None if count == 2 => DimensionEvent::FillDown,
@@ -259,7 +259,7 @@ fn took_handle(grid: &Grid, part: Option<Part>, count: i32, shift: bool, x: f64,
     true
 }
 
-/// Ends a drag, and does what it was for.
+/// Ends a drag and applies its action.
 fn end_drag(grid: &Grid, copies: bool) {
     let drag = grid.imp().drag.replace(Drag::None);
     let (filling, dropping) = grid.read(|model| (model.marks.filling, model.marks.dropping));
@@ -270,7 +270,7 @@ fn end_drag(grid: &Grid, copies: bool) {
         (Drag::Move(header), _, None) => {
             // It was a click.
             if let Some(selection) = grid.read(|model| selection_of(model, header)) {
-                select_still(grid, selection);
+                select_without_scrolling(grid, selection);
             }
             return;
         }
@@ -279,15 +279,15 @@ fn end_drag(grid: &Grid, copies: bool) {
     grid.imp().report(GridEvent::Dimension(event));
 }
 
-/// Returns true if a formula that is being typed takes these cells.
-fn points(grid: &Grid, at: Selection) -> bool {
+/// Returns true if the formula being typed accepts these cells.
+fn try_point(grid: &Grid, at: Selection) -> bool {
     grid.imp().point.borrow().as_ref().is_some_and(|take| take(at))
 }
 
-/// Selects without scrolling. The clicked part is visible already, and the end of a whole column must stay
-/// out of view.
-fn select_still(grid: &Grid, selection: Selection) {
-    let selection = grid.read(|model| model.merges.selected(selection));
+/// Selects without scrolling. The clicked part is already visible, and selecting a column must not scroll to
+/// its end.
+fn select_without_scrolling(grid: &Grid, selection: Selection) {
+    let selection = grid.read(|model| model.merges.snap_selection(selection));
     let changed = grid.read(|model| model.selection != selection);
     if changed {
         grid.update(|model| (model.selection, model.tabbed) = (selection, None));
@@ -298,31 +298,31 @@ fn select_still(grid: &Grid, selection: Selection) {
 fn begin_drag(grid: &Grid, x: f64, y: f64) {
     let began = *grid.imp().drag.borrow();
     let drag = match part(grid, x, y) {
-        Some(border @ Part::ColumnBorder(col)) => {
+        Some(border @ GridPart::ColumnBorder(col)) => {
             Drag::Resize(border, grid.read(|model| model.cols.size(col)))
         }
-        Some(border @ Part::RowBorder(row)) => Drag::Resize(border, grid.read(|model| model.rows.size(row))),
+        Some(border @ GridPart::RowBorder(row)) => Drag::Resize(border, grid.read(|model| model.rows.size(row))),
         _ if matches!(began, Drag::Point(_) | Drag::Fill | Drag::Move(_) | Drag::Dimension(_)) => began,
-        Some(Part::Cell(_)) => Drag::Select,
+        Some(GridPart::Cell(_)) => Drag::Select,
         _ => Drag::None,
     };
     grid.imp().drag.replace(drag);
 }
 
-fn dragged(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
+fn on_drag(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
     let drag = *grid.imp().drag.borrow();
     match drag {
         Drag::None => {}
         Drag::Fill => {
-            if let Some(Part::Cell(to)) = part(grid, x, y) {
-                let into = grid.read(|model| model.filled_to(to));
+            if let Some(GridPart::Cell(to)) = part(grid, x, y) {
+                let into = grid.read(|model| model.fill_target(to));
                 grid.preview(Some(into).filter(|into| *into != grid.read(|model| model.selection)), None);
             }
         }
         Drag::Move(header) => {
-            let axis = if matches!(header, Part::Row(_)) { Axis::Row } else { Axis::Col };
+            let axis = if matches!(header, GridPart::Row(_)) { Axis::Row } else { Axis::Col };
             let scroll = grid.imp().scroll();
-            let to = grid.read(|model| model.drop_at(axis, model.inside(x, y, scroll)));
+            let to = grid.read(|model| model.drop_at(axis, model.to_sheet_coords(x, y, scroll)));
             if dx.abs().max(dy.abs()) > DRAG_MIN {
                 grid.preview(None, to.map(|to| (axis, to)));
             }
@@ -330,49 +330,49 @@ fn dragged(grid: &Grid, x: f64, y: f64, dx: f64, dy: f64) {
         Drag::Dimension(header) => {
             let (from, to) = grid.read(|model| {
                 let to = match (header, part_at(model, x, y, grid.imp().scroll())) {
-                    (Part::Column(_), Some(Part::Column(col) | Part::ColumnBorder(col))) => Part::Column(col),
-                    (Part::Row(_), Some(Part::Row(row) | Part::RowBorder(row))) => Part::Row(row),
+                    (GridPart::Column(_), Some(GridPart::Column(col) | GridPart::ColumnBorder(col))) => GridPart::Column(col),
+                    (GridPart::Row(_), Some(GridPart::Row(row) | GridPart::RowBorder(row))) => GridPart::Row(row),
                     _ => header,
                 };
                 (selection_of(model, header), selection_of(model, to))
             });
             if let (Some(from), Some(to)) = (from, to) {
-                select_still(grid, Selection { active: from.active, extent: to.extent });
+                select_without_scrolling(grid, Selection { active: from.active, extent: to.extent });
             }
         }
         Drag::Select => {
-            if let Some(Part::Cell(extent)) = part(grid, x, y) {
+            if let Some(GridPart::Cell(extent)) = part(grid, x, y) {
                 let active = grid.read(|model| model.selection.active);
                 grid.select(Selection { active, extent });
             }
         }
         Drag::Point(active) => {
             let pointed = grid.read(|model| model.pointed);
-            if let Some(Part::Cell(extent)) = part(grid, x, y)
+            if let Some(GridPart::Cell(extent)) = part(grid, x, y)
                 && pointed != Some(Selection { active, extent })
             {
-                points(grid, Selection { active, extent });
+                try_point(grid, Selection { active, extent });
             }
         }
         Drag::Resize(border, size) => {
-            let by = if matches!(border, Part::ColumnBorder(_)) { dx } else { dy };
+            let by = if matches!(border, GridPart::ColumnBorder(_)) { dx } else { dy };
             grid.imp().report(GridEvent::Resize(border, (size + by).max(LINE_MIN)));
         }
     }
 }
 
-/// Acts on the keys of the tools. Returns false if the key is another one.
-fn formats(grid: &Grid, key: Key, code: u32, modifiers: ModifierType) -> bool {
+/// Handles toolbar shortcuts. Returns false for other keys.
+fn handle_format_key(grid: &Grid, key: Key, code: u32, modifiers: ModifierType) -> bool {
     let locale = grid.read(|model| model.locale);
-    let event = ToolEvent::of_key(key, code, modifiers, &locale);
+    let event = ToolEvent::from_key(key, code, modifiers, &locale);
     event.map(|event| grid.imp().report(GridEvent::Tool(event))).is_some()
 }
 
-/// Acts on a key. Returns false if the key has no meaning here.
-fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
+/// Handles a key. Returns false if it has no meaning here.
+fn handle_key(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     let control = modifiers.contains(ModifierType::CONTROL_MASK);
     let shift = modifiers.contains(ModifierType::SHIFT_MASK);
-    if let Some(event) = marks::key(grid, key, modifiers) {
+    if let Some(event) = decorations::event_for_key(grid, key, modifiers) {
         grid.imp().report(event);
         return true;
     }
@@ -391,7 +391,7 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         grid.step(way);
         return true;
     }
-    if let Some(selection) = moved(grid, key, control, shift) {
+    if let Some(selection) = selection_after_key(grid, key, control, shift) {
         grid.select(selection);
         return true;
     }
@@ -416,7 +416,7 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
         (Key::Page_Down, true) => GridEvent::OtherSheet(1),
         (Key::Page_Up, true) => GridEvent::OtherSheet(-1),
         (Key::a | Key::A | Key::space, _) if control || key == Key::space && shift => {
-            select_still(grid, grid.read(|model| whole(model, key, control)));
+            select_without_scrolling(grid, grid.read(|model| expand_selection(model, key, control)));
             return true;
         }
         _ => return false,
@@ -425,7 +425,7 @@ fn pressed(grid: &Grid, key: Key, modifiers: ModifierType) -> bool {
     true
 }
 
-/// Opens the editor of the cell, and gives it the current key. Only an entry knows input methods.
+/// Opens the cell editor and forwards the current key to it, since only an entry supports input methods.
 fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
     grid.imp().report(GridEvent::Edit(Some(String::new())));
     if let Some(entry) = grid.root().and_then(|root| root.focus()).filter(|focus| focus.is::<gtk::Text>()) {
@@ -434,8 +434,8 @@ fn pass_to_editor(grid: &Grid, keys: &gtk::EventControllerKey) -> bool {
     true
 }
 
-/// All cells, or with the space bar all of the selected rows (Shift) or columns (Ctrl).
-fn whole(model: &Model, key: Key, control: bool) -> Selection {
+/// Selects all cells or, with Space, the entire selected rows (Shift) or columns (Ctrl).
+fn expand_selection(model: &Model, key: Key, control: bool) -> Selection {
     let (rows, cols) = (model.selection.rows(), model.selection.cols());
     let last = (model.rows.count().saturating_sub(1), model.cols.count().saturating_sub(1));
     let (from, to) = match (key, control) {
@@ -447,10 +447,10 @@ fn whole(model: &Model, key: Key, control: bool) -> Selection {
     Selection { active: at(from), extent: at(to) }
 }
 
-/// Opens the menu of the active cell, at its lower corner, or that of the selected lines.
+/// Opens the menu for the active cell, at its bottom corner, or for the selected rows or columns.
 fn menu(grid: &Grid) -> GridEvent {
-    let (at, part) = (grid.read(|model| model.selection.active), marks::menu_part(grid));
-    if part == Part::Cell(at) {
+    let (at, part) = (grid.read(|model| model.selection.active), decorations::menu_part(grid));
+    if part == GridPart::Cell(at) {
         grid.reveal(at);
     }
     let (x, y, _, height) = grid.cell_area(at);
@@ -469,7 +469,7 @@ fn arrow(key: Key) -> Option<Direction> {
     }
 }
 
-/// The direction of Return and Tab.
+/// The direction for Enter and Tab.
 fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
     match key {
         Key::Return | Key::KP_Enter if shift => Some(Direction::Up),
@@ -480,43 +480,42 @@ fn step(key: Key, control: bool, shift: bool) -> Option<Direction> {
     }
 }
 
-/// Number of rows to the one that is a page away. A filter may hide many between them. `way` is 1 for down,
-/// and -1 for up.
-fn page(grid: &Grid, extend: bool, way: f64) -> usize {
+/// Number of rows to move by one page, including any hidden by a filter. `way` is 1 for down and -1 for up.
+fn page_rows(grid: &Grid, extend: bool, way: f64) -> usize {
     let seen = grid.viewport().0;
     grid.read(|model| {
         let Selection { active, extent } = model.selection;
         let from = if extend { extent.row } else { active.row };
         let length = model.rows.offset(seen.end) - model.rows.offset(seen.start) - 2.0 * ROW_HEIGHT;
-        let to = model.rows.line_at(model.rows.offset(from) + way * length.max(0.0));
+        let to = model.rows.index_at(model.rows.offset(from) + way * length.max(0.0));
         to.map_or(1, |to| to.abs_diff(from).max(1))
     })
 }
 
 /// The selection after a key. `None` if the key does not move it.
-fn moved(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection> {
+fn selection_after_key(grid: &Grid, key: Key, control: bool, shift: bool) -> Option<Selection> {
     if key == Key::Home {
         return Some(grid.read(|model| {
             let Selection { active, extent } = model.selection;
             let from = if shift { extent } else { active };
-            let row = if control { model.rows.line_at(0.0).unwrap_or(0) } else { from.row };
-            let home = Position { row, col: model.cols.line_at(0.0).unwrap_or(0) };
+            let row = if control { model.rows.index_at(0.0).unwrap_or(0) } else { from.row };
+            let home = Position { row, col: model.cols.index_at(0.0).unwrap_or(0) };
             Selection { active: if shift { active } else { home }, extent: home }
         }));
     }
     let (direction, distance, extend) = match key {
-        Key::Page_Up if !control => (Direction::Up, page(grid, shift, -1.0), shift),
-        Key::Page_Down if !control => (Direction::Down, page(grid, shift, 1.0), shift),
+        Key::Page_Up if !control => (Direction::Up, page_rows(grid, shift, -1.0), shift),
+        Key::Page_Down if !control => (Direction::Down, page_rows(grid, shift, 1.0), shift),
         key => (arrow(key)?, 1, shift),
     };
     Some(grid.read(|model| {
-        let moved = model.merges.moved(model.selection, direction, distance, extend, model.size());
-        past_hidden(model, moved, direction, extend)
+        let moved = model.merges.move_selection(model.selection, direction, distance, extend, model.size());
+        skip_hidden(model, moved, direction, extend)
     }))
 }
 
-/// Moves a selection on if its cell is in a hidden line. It stays if all further lines are hidden.
-pub(super) fn past_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
+/// Moves a selection past hidden rows or columns. It stays put if all remaining ones are hidden.
+pub(super) fn skip_hidden(model: &Model, moved: Selection, direction: Direction, extend: bool) -> Selection {
     let is_hidden = |selection: &Selection| {
         let at = if extend { selection.extent } else { selection.active };
         let cell = model.merges.at(at).unwrap_or(CellRange::cell(at));
@@ -531,7 +530,7 @@ pub(super) fn past_hidden(model: &Model, moved: Selection, direction: Direction,
     };
     let mut next = moved;
     while is_hidden(&next) {
-        let further = next.moved(direction, 1, extend, model.size());
+        let further = next.move_by(direction, 1, extend, model.size());
         if further == next {
             return model.selection;
         }

@@ -1,4 +1,4 @@
-//! The meaning of keys in the grid.
+//! Keyboard handling in the grid.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use super::*;
 use crate::sheet::axis::Axis;
 use crate::ui::testing::on_display;
 
-/// A grid of 50 × 10 cells, and a list that gets its events.
+/// A grid of 50 × 10 cells, and a list that collects its events.
 fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
     let grid = Grid::default();
     grid.update(|model| {
@@ -23,7 +23,7 @@ fn grid() -> (Grid, Rc<RefCell<Vec<GridEvent>>>) {
 }
 
 #[test]
-fn keys_mean_what_they_mean_in_every_spreadsheet() {
+fn keys_follow_spreadsheet_conventions() {
     on_display(|| {
         let (grid, said) = grid();
         let (none, control, shift) =
@@ -48,15 +48,15 @@ fn keys_mean_what_they_mean_in_every_spreadsheet() {
             (Key::Page_Down, control, GridEvent::OtherSheet(1)),
             (Key::L, control | shift, GridEvent::Dimension(DimensionEvent::Filter)),
         ] {
-            assert!(!formats(&grid, key, 0, modifiers) && pressed(&grid, key, modifiers), "{key:?}");
+            assert!(!handle_format_key(&grid, key, 0, modifiers) && handle_key(&grid, key, modifiers), "{key:?}");
             assert_eq!(said.borrow_mut().pop(), Some(event), "{key:?}");
         }
-        assert!(!pressed(&grid, Key::Down, ModifierType::ALT_MASK), "the cell has no list");
+        assert!(!handle_key(&grid, Key::Down, ModifierType::ALT_MASK), "the cell has no list");
         grid.update(|model| model.choosable = true);
-        assert!(pressed(&grid, Key::Down, ModifierType::ALT_MASK));
+        assert!(handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
         assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Choose));
         let selection = grid.read(|model| model.selection);
-        assert!(pressed(&grid, Key::space, shift) && pressed(&grid, Key::Down, ModifierType::ALT_MASK));
+        assert!(handle_key(&grid, Key::space, shift) && handle_key(&grid, Key::Down, ModifierType::ALT_MASK));
         let step = GridEvent::Dimension(DimensionEvent::Step { axis: sheet::Axis::Row, forward: true });
         assert_eq!(said.borrow_mut().pop(), Some(step));
         grid.select(selection);
@@ -64,7 +64,7 @@ fn keys_mean_what_they_mean_in_every_spreadsheet() {
         for (key, modifiers) in
             [(Key::f, control), (Key::Escape, none), (Key::a, ModifierType::ALT_MASK), (Key::Shift_L, none)]
         {
-            assert!(!pressed(&grid, key, modifiers), "{key:?} belongs to the window");
+            assert!(!handle_key(&grid, key, modifiers), "{key:?} belongs to the window");
         }
         assert_eq!(*said.borrow(), []);
         press(&grid, "Ctrl+a");
@@ -81,7 +81,7 @@ fn navigation_matches_the_shared_cases() {
             let [merged, hidden, start, keys, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
                 panic!("{line}")
             };
-            let at = |name| Position::named(name).unwrap();
+            let at = |name| Position::from_a1(name).unwrap();
             let axis = |count, name: fn(usize) -> String| {
                 let is_hidden = |index: &usize| hidden.split(' ').any(|it| it == name(*index));
                 Axis::new(count, ROW_HEIGHT, (0..count).filter(is_hidden).map(|index| (index, 0.0)))
@@ -102,7 +102,7 @@ fn navigation_matches_the_shared_cases() {
                 }
             }
             let selection = grid.read(|model| model.selection);
-            let range = Selection::from(grid.read(|model| model.merges.around(selection.range())));
+            let range = Selection::from(grid.read(|model| model.merges.expand_range(selection.range())));
             let [active, first, last] = [selection.active, range.active, range.extent].map(|at| at.name());
             assert_eq!(format!("{active} {first}:{last}"), expected, "{line}");
         }
@@ -119,36 +119,36 @@ fn press(grid: &Grid, chord: &str) {
         "Enter" => Key::Return,
         name => Key::from_name(name.replace("Page", "Page_")).unwrap(),
     };
-    assert!(pressed(grid, key, modifiers), "{chord}");
+    assert!(handle_key(grid, key, modifiers), "{chord}");
 }
 
 #[test]
-fn clicks_select_cells_and_lines_and_borders_are_dragged() {
+fn clicks_select_and_dragging_borders_resizes() {
     on_display(|| {
         let (grid, said) = grid();
         let header = grid.read(Model::header_width);
         let (x, y) = (header + 96.0 + 10.0, HEADER_HEIGHT + 2.0 * 26.0 + 5.0);
         let at = |row, col| Position { row, col };
-        clicked(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, y);
+        on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, y);
         assert_eq!(grid.read(|model| model.selection), Selection::cell(at(2, 1)));
-        clicked(&grid, gtk::gdk::BUTTON_PRIMARY, 1, true, x + 96.0, y + 26.0);
+        on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, true, x + 96.0, y + 26.0);
         assert_eq!(grid.read(|model| model.selection), Selection { active: at(2, 1), extent: at(3, 2) });
-        clicked(&grid, gtk::gdk::BUTTON_SECONDARY, 1, false, x, y);
+        on_click(&grid, gtk::gdk::BUTTON_SECONDARY, 1, false, x, y);
         assert!(
-            matches!(said.borrow_mut().pop(), Some(GridEvent::Menu(Part::Cell(cell), ..)) if cell == at(2, 1))
+            matches!(said.borrow_mut().pop(), Some(GridEvent::Menu(GridPart::Cell(cell), ..)) if cell == at(2, 1))
         );
         assert!(!grid.read(|model| model.selection.is_single()), "the menu is about what is selected");
-        clicked(&grid, gtk::gdk::BUTTON_PRIMARY, 2, false, x, y);
+        on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 2, false, x, y);
         assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Edit(None)));
-        clicked(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, 4.0);
+        on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, x, 4.0);
         assert_eq!(grid.read(|model| model.selection), Selection { active: at(0, 1), extent: at(49, 1) });
-        clicked(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, 4.0, y);
+        on_click(&grid, gtk::gdk::BUTTON_PRIMARY, 1, false, 4.0, y);
         assert_eq!(grid.read(|model| model.selection), Selection { active: at(2, 0), extent: at(2, 9) });
 
         begin_drag(&grid, header + 96.0, 4.0);
-        dragged(&grid, header + 126.0, 4.0, 30.0, 0.0);
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(Part::ColumnBorder(0), 126.0)));
-        dragged(&grid, header, 4.0, -300.0, 0.0);
-        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(Part::ColumnBorder(0), LINE_MIN)));
+        on_drag(&grid, header + 126.0, 4.0, 30.0, 0.0);
+        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), 126.0)));
+        on_drag(&grid, header, 4.0, -300.0, 0.0);
+        assert_eq!(said.borrow_mut().pop(), Some(GridEvent::Resize(GridPart::ColumnBorder(0), LINE_MIN)));
     });
 }

@@ -1,16 +1,16 @@
-//! Text layouts, kept between frames. To lay out the text is most of the cost of drawing a cell.
+//! Text layouts, cached across frames. Layout accounts for most of the cost of drawing a cell.
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
 use relm4::gtk::pango;
 
-use super::model::{Align, Shown, VerticalAlign};
+use super::model::{Align, DisplayCell, VerticalAlign};
 
-/// Most layouts that are kept: some screens full of cells. At this number all are dropped.
+/// Maximum number of cached layouts: a few screenfuls of cells. The cache is cleared when it fills up.
 const LAYOUTS_MAX: usize = 16_384;
 
-/// A width without a bound.
+/// Unconstrained width.
 pub(super) const NATURAL: i32 = -1;
 
 #[derive(PartialEq, Eq, Hash)]
@@ -20,29 +20,29 @@ struct Key {
     align: Align,
     /// Bold, italic, underline, strike, wrapped.
     looks: [bool; 5],
-    /// Size of the letters, thousandths of the usual one.
+    /// Font size, in thousandths of the default.
     size: Option<u32>,
     font: Option<Rc<str>>,
 }
 
 /// Layouts by text, width and style.
 #[derive(Default)]
-pub(super) struct Layouts {
+pub(super) struct LayoutCache {
     kept: HashMap<Key, (pango::Layout, i32)>,
 }
 
-impl Layouts {
-    /// Drops all layouts, as the font or the scale has changed.
+impl LayoutCache {
+    /// Clears the cache after a font or scale change.
     pub(super) fn clear(&mut self) {
         self.kept.clear();
     }
 
-    /// The layout of a cell's text, and its height in pixels. A text that is wider than `width` pixels is
-    /// wrapped, or ends in an ellipsis. With [`NATURAL`] the layout is as wide as the text.
+    /// A cell's text layout and its height in pixels. Text wider than `width` pixels is wrapped or
+    /// ellipsized. With [`NATURAL`] the layout is as wide as the text.
     pub(super) fn layout(
         &mut self,
         context: &pango::Context,
-        shown: &Shown,
+        shown: &DisplayCell,
         width: i32,
     ) -> (pango::Layout, i32) {
         if self.kept.len() >= LAYOUTS_MAX {
@@ -65,7 +65,7 @@ impl Layouts {
     }
 }
 
-fn lay_out(context: &pango::Context, shown: &Shown, width: i32) -> pango::Layout {
+fn lay_out(context: &pango::Context, shown: &DisplayCell, width: i32) -> pango::Layout {
     let layout = pango::Layout::new(context);
     layout.set_single_paragraph_mode(!shown.wrap);
     layout.set_text(&shown.text);
@@ -81,12 +81,12 @@ fn lay_out(context: &pango::Context, shown: &Shown, width: i32) -> pango::Layout
         Align::Center => pango::Alignment::Center,
         Align::Right => pango::Alignment::Right,
     });
-    layout.set_attributes(Some(&letters(shown)));
+    layout.set_attributes(Some(&text_attributes(shown)));
     layout
 }
 
-/// The font, the size and the style of a cell's letters.
-pub(in crate::sheet) fn letters(shown: &Shown) -> pango::AttrList {
+/// A cell's font, size and style.
+pub(in crate::sheet) fn text_attributes(shown: &DisplayCell) -> pango::AttrList {
     let attributes = pango::AttrList::new();
     if let Some(scale) = shown.scale {
         attributes.insert(pango::AttrFloat::new_scale(scale));
@@ -109,8 +109,8 @@ pub(in crate::sheet) fn letters(shown: &Shown) -> pango::AttrList {
     attributes
 }
 
-/// The text of a header, centred.
-pub(super) fn header(text: &str, bold: bool) -> Shown {
+/// Centered header text.
+pub(super) fn header(text: &str, bold: bool) -> DisplayCell {
     let vertical = VerticalAlign::Middle;
-    Shown { text: text.into(), align: Align::Center, vertical, bold, ..Shown::default() }
+    DisplayCell { text: text.into(), align: Align::Center, vertical, bold, ..DisplayCell::default() }
 }

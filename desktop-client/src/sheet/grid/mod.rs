@@ -1,13 +1,13 @@
-//! The drawn grid: a widget that shows cells, headers and selections, and reports the actions of the person.
+//! The grid: a custom-drawn widget that shows cells, headers and selections, and reports user actions.
 //!
-//! The grid does not know the document. Its owner gives it [`Shown`] cells, and acts on [`GridEvent`]s.
+//! The grid knows nothing about the document. Its owner supplies [`DisplayCell`] cells and handles [`GridEvent`]s.
 //!
 //! # Layout
 //!
 //! - [`model`]: the content of the grid, as plain data.
 //! - [`hit`]: finds the part of the grid at a pixel. [`panes`]: frozen rows and columns.
-//! - [`marks`]: filter buttons, the fill handle, moved lines, and their events.
-//! - [`layouts`]: text layouts, kept between frames.
+//! - [`decorations`]: filter buttons, the fill handle, row and column moves, and their events.
+//! - [`layouts`]: text layouts, cached across frames.
 //! - [`draw`]: one frame. [`borders`]: its merged cells and borders.
 //! - [`input`]: keys, clicks and drags as events.
 //! - [`imp`]: the GObject.
@@ -23,28 +23,28 @@ mod hit;
 mod imp;
 mod input;
 mod layouts;
-pub mod marks;
+pub mod decorations;
 pub mod model;
 mod panes;
 
-pub use hit::Part;
-pub(super) use layouts::letters;
-pub use marks::DimensionEvent;
+pub use hit::GridPart;
+pub(super) use layouts::text_attributes;
+pub use decorations::DimensionEvent;
 use model::ARROW_WIDTH;
-pub use model::{Align, Model, Number, Peer, Shown};
+pub use model::{Align, Model, Number, PeerSelection, DisplayCell};
 
 use super::selection::{Direction, Position, Selection};
 use super::tools::ToolEvent;
 
-/// Actions of the person in the grid.
+/// User actions in the grid.
 #[derive(Debug, Clone, PartialEq)]
 pub enum GridEvent {
-    /// Other cells were selected.
+    /// The selection changed.
     Selected(Selection),
-    /// Begins to edit the active cell. The text replaces its content; with `None` the person edits the
-    /// content.
+    /// Starts editing the active cell. The text replaces its content; with `None` the existing content is
+    /// edited.
     Edit(Option<String>),
-    /// Moves to the edge of the filled block, like Ctrl with an arrow in every spreadsheet.
+    /// Jumps to the edge of the data block, like Ctrl+arrow in other spreadsheets.
     Jump {
         /// Direction of the arrow key.
         direction: Direction,
@@ -58,51 +58,51 @@ pub enum GridEvent {
         /// True if the selection is extended.
         extend: bool,
     },
-    /// Empties the selected cells.
+    /// Clears the selected cells.
     Clear,
-    /// Turns bold letters on or off.
+    /// Toggles bold.
     Bold,
-    /// Turns italic letters on or off.
+    /// Toggles italic.
     Italic,
-    /// Changes the look of the selected cells in another way.
+    /// Applies other formatting to the selected cells.
     Tool(ToolEvent),
     /// Copies the selected cells to the clipboard.
     Copy {
-        /// True if the cells leave their place when they are pasted.
+        /// True if pasting moves the cells.
         cut: bool,
     },
     /// Pastes the clipboard into the selected cells.
     Paste,
-    /// Undoes the person's own last edit.
+    /// Undoes the user's own last edit.
     Undo,
-    /// Redoes the edit that undo took back.
+    /// Redoes the last undone edit.
     Redo,
-    /// Gives a column or row this size, pixels, by a drag of its border.
-    Resize(Part, f64),
-    /// Opens the menu of this part, at this position (x, y) in the widget.
-    Menu(Part, f64, f64),
-    /// Other rows or columns became visible.
+    /// Resizes a column or row to this many pixels, from dragging its border.
+    Resize(GridPart, f64),
+    /// Opens this part's context menu at (x, y) in the widget.
+    Menu(GridPart, f64, f64),
+    /// The visible rows or columns changed.
     Viewport,
-    /// Types the date of today, or the time if the flag is true.
+    /// Enters today's date, or the current time if the flag is true.
     Now(bool),
-    /// Opens the target of a link.
+    /// Follows a link.
     Follow(String),
-    /// Opens the note of the active cell.
+    /// Opens the active cell's note.
     Note,
-    /// Opens the list of the active cell.
+    /// Opens the active cell's drop-down.
     Choose,
-    /// Asks for the name of a cell to go to.
+    /// Prompts for a cell to go to.
     AskCell,
     /// Adds a sheet.
     NewSheet,
-    /// Shows another sheet: the next (`1`) or the previous (`-1`).
+    /// Switches to the next (`1`) or previous (`-1`) sheet.
     OtherSheet(i32),
     /// Acts on rows and columns, or fills cells.
     Dimension(DimensionEvent),
 }
 
 glib::wrapper! {
-    /// The drawn grid of a sheet. Put it into a `gtk::ScrolledWindow`.
+    /// A sheet's grid widget. Place it in a `gtk::ScrolledWindow`.
     pub struct Grid(ObjectSubclass<imp::Grid>)
         @extends gtk::Widget,
         @implements gtk::Buildable, gtk::ConstraintTarget, gtk::Scrollable;
@@ -115,13 +115,13 @@ impl Default for Grid {
 }
 
 impl Grid {
-    /// Calls `on_event` for every action of the person.
+    /// Calls `on_event` for every user action.
     pub fn connect_event(&self, on_event: impl Fn(&Grid, GridEvent) + 'static) {
         self.imp().on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Calls `take` first for every click or drag on cells. It returns true if a formula that is being typed
-    /// takes them. Then the click or drag has no other effect.
+    /// Offers every click or drag on cells to `take` first. If it returns true, the formula being typed
+    /// consumed it and it has no other effect.
     pub fn connect_point(&self, take: impl Fn(Selection) -> bool + 'static) {
         self.imp().point.replace(Some(Box::new(take)));
     }
@@ -135,7 +135,7 @@ impl Grid {
         self.select(Selection { active: if extend { selection.active } else { extent }, extent });
     }
 
-    /// Changes the model, and draws it.
+    /// Updates the model and redraws.
     pub fn update(&self, change: impl FnOnce(&mut Model)) {
         change(&mut self.imp().model.borrow_mut());
         self.imp().model_changed();
@@ -146,24 +146,24 @@ impl Grid {
         read(&self.imp().model.borrow())
     }
 
-    /// Scrolls until the whole cell is visible, and no further.
+    /// Scrolls just enough to make the whole cell visible.
     pub fn reveal(&self, at: Position) {
         self.imp().reveal(at);
     }
 
-    /// Selects cells, and scrolls until the corner that moves is visible.
+    /// Selects cells and scrolls the moving corner into view.
     pub fn select(&self, selection: Selection) {
         self.imp().select(selection);
     }
 
-    /// Moves the selection by one cell, after Tab or Return. After a row of Tabs, Return goes back to the
-    /// column where they began.
+    /// Moves the selection one cell for Tab or Enter. After a run of Tabs, Enter returns to the starting
+    /// column.
     pub fn step(&self, way: Direction) {
         let (moved, tabbed) = self.read(|model| {
             let from = model.selection.active;
             let began = model.tabbed.filter(|(_, at)| *at == from).map(|(col, _)| col);
-            let moved = model.merges.moved(model.selection, way, 1, false, model.size());
-            let moved = input::past_hidden(model, moved, way, false);
+            let moved = model.merges.move_selection(model.selection, way, 1, false, model.size());
+            let moved = input::skip_hidden(model, moved, way, false);
             match way {
                 Direction::Left | Direction::Right => {
                     (moved, Some((began.unwrap_or(from.col), moved.active)))
@@ -178,19 +178,19 @@ impl Grid {
         self.imp().model.borrow_mut().tabbed = tabbed;
     }
 
-    /// Returns true if this point is on the arrow that opens the list of the active cell.
+    /// Returns true if this point is on the active cell's drop-down arrow.
     fn is_at_arrow(&self, x: f64, y: f64) -> bool {
         let active = self.read(|model| model.selection.active);
         let (left, top, width, height) = self.cell_area(active);
         let (from, to) = (left + width - ARROW_WIDTH, left + width);
-        // Headers and frozen lines may hide it.
+        // Headers and frozen panes may cover it.
         let first = self.pane_start(active);
         self.read(|model| model.choosable)
             && (from.max(first.0)..to).contains(&x)
             && (top.max(first.1)..top + height).contains(&y)
     }
 
-    /// Sets the description of the grid for assistive technologies, which cannot see drawn cells.
+    /// Sets the grid's description for assistive technologies, which cannot see custom-drawn cells.
     pub fn describe(&self, words: &str) {
         if self.tooltip_text().as_deref() == Some(words) {
             return;
@@ -201,9 +201,9 @@ impl Grid {
         self.set_has_tooltip(false);
     }
 
-    /// Moves a selection on if its cell is in a hidden line.
+    /// Moves a selection past hidden rows or columns.
     pub fn visible_from(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
-        self.read(|model| input::past_hidden(model, selection, direction, extend))
+        self.read(|model| input::skip_hidden(model, selection, direction, extend))
     }
 
     /// The rows and columns that are at least partly visible.
@@ -211,12 +211,13 @@ impl Grid {
         self.imp().viewport()
     }
 
-    /// The point in this widget before which headers and frozen lines hide what lies at a cell, pixels.
+    /// The origin of a cell's pane in widget pixels. Anything before it is covered by headers and frozen
+    /// panes.
     pub fn pane_start(&self, at: Position) -> (f64, f64) {
         self.read(|model| model.pane_start(at))
     }
 
-    /// The rectangle of a cell in this widget, pixels: x, y, width, height.
+    /// A cell's bounds in this widget, in pixels: x, y, width, height.
     pub fn cell_area(&self, at: Position) -> (f64, f64, f64, f64) {
         self.imp().cell_area(at)
     }

@@ -10,66 +10,66 @@ pub use rustidocs_sheet::style::{Align, BorderLine, VerticalAlign};
 use rustidocs_sheet::style::{Border, Borders};
 use rustidocs_sheet::{self as sheet, Locale, Merges};
 
-use super::marks::Marks;
+use super::decorations::Decorations;
 use crate::sheet::axis::Axis;
 use crate::sheet::selection::{Position, Selection};
 
-/// Default width of a column, pixels.
-pub const COLUMN_WIDTH: f64 = sheet::Axis::Col.usual_size();
-/// Default height of a row, pixels.
-pub const ROW_HEIGHT: f64 = sheet::Axis::Row.usual_size();
-/// Width of the arrow that opens the list of a cell, pixels.
+/// Default column width in pixels.
+pub const COLUMN_WIDTH: f64 = sheet::Axis::Col.default_size();
+/// Default row height in pixels.
+pub const ROW_HEIGHT: f64 = sheet::Axis::Row.default_size();
+/// Width of a cell's drop-down arrow, in pixels.
 pub(super) const ARROW_WIDTH: f64 = 20.0;
-/// Height of the column headers, pixels.
+/// Column header height in pixels.
 pub const HEADER_HEIGHT: f64 = 26.0;
 
 /// Appearance of one cell.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct Shown {
+pub struct DisplayCell {
     /// The formatted text.
     pub text: Rc<str>,
-    /// Alignment of the text.
+    /// Text alignment.
     pub align: Align,
-    /// The number behind the text. If it does not fit, it gets shorter and is not cut.
+    /// The underlying number. If it does not fit, it is shortened rather than clipped.
     pub number: Option<Number>,
     /// True if the text is an error such as `#DIV/0!`.
     pub error: bool,
-    /// Bold letters.
+    /// Bold.
     pub bold: bool,
-    /// Italic letters.
+    /// Italic.
     pub italic: bool,
-    /// A line below the letters.
+    /// Underline.
     pub underline: bool,
-    /// A line through the letters.
+    /// Strikethrough.
     pub strike: bool,
-    /// Colour of the letters. `None` for the default colour.
+    /// Text color. `None` for the default.
     pub color: Option<gdk::RGBA>,
-    /// Colour behind the text.
+    /// Background color.
     pub fill: Option<gdk::RGBA>,
-    /// Vertical position of the text.
+    /// Vertical alignment.
     pub vertical: VerticalAlign,
-    /// True if a long text is shown in several lines.
+    /// True if long text wraps.
     pub wrap: bool,
-    /// Lines above, right of, below and left of the cell. `None` instead of a colour is that of texts.
+    /// Top, right, bottom and left borders. A color of `None` means the text color.
     pub borders: [Option<(BorderLine, Option<gdk::RGBA>)>; 4],
-    /// Size of the letters as a multiple of the usual one. `None` for 1.
+    /// Font size as a multiple of the default. `None` for 1.
     pub scale: Option<f64>,
-    /// Fonts in the order in which they are tried.
+    /// Font families in fallback order.
     pub font: Option<Rc<str>>,
-    /// Distance of the text from its side, pixels.
+    /// Text indent in pixels.
     pub indent: f64,
-    /// Target of its link.
+    /// Link target.
     pub link: Option<String>,
-    /// The bar behind the text: both ends as shares of the cell's width, and its colour.
+    /// The data bar: both ends as fractions of the cell's width, and its color.
     pub bar: Option<(f64, f64, gdk::RGBA)>,
 }
 
-impl From<RenderedCell> for Shown {
-    fn from(look: RenderedCell) -> Shown {
+impl From<RenderedCell> for DisplayCell {
+    fn from(look: RenderedCell) -> DisplayCell {
         let color = |text: Option<String>| text.and_then(|text| gdk::RGBA::parse(text).ok());
         let line = |border: Option<Border>| border.map(|border| (border.line, color(border.color)));
         let Borders { top, right, bottom, left } = look.borders;
-        Shown {
+        DisplayCell {
             text: look.text.into(),
             align: look.align,
             number: look.number,
@@ -92,18 +92,18 @@ impl From<RenderedCell> for Shown {
     }
 }
 
-/// The cells that another person has selected.
+/// Another user's selection.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Peer {
-    /// Yjs client id of the person.
+pub struct PeerSelection {
+    /// The user's Yjs client id.
     pub client: u64,
-    /// Name of the person.
+    /// The user's name.
     pub name: Rc<str>,
-    /// True while the name is drawn. It hides cells, so it disappears after a time.
+    /// True while the name is shown. It covers cells, so it disappears after a delay.
     pub named: bool,
-    /// Colour of the person.
+    /// The user's color.
     pub color: gdk::RGBA,
-    /// The selection, in the shown sheet.
+    /// The selection on the current sheet.
     pub selection: Selection,
 }
 
@@ -114,42 +114,42 @@ pub struct Model {
     pub rows: Axis,
     /// Positions and sizes of the columns.
     pub cols: Axis,
-    /// The cells that are not empty, at least those of the viewport.
-    pub cells: HashMap<Position, Shown>,
-    /// The merged ranges. The first cell of each is as large as the range.
+    /// The non-empty cells, covering at least the viewport.
+    pub cells: HashMap<Position, DisplayCell>,
+    /// The merged ranges. The first cell of each spans the whole range.
     pub merges: Merges,
     /// Number of rows and columns up to the last filled cell. The scroll bars span these and a little more.
     pub used: Position,
-    /// Number of rows that the scroll bar spans now. The row headers are wide enough for their numbers.
+    /// Number of rows the scrollbar currently spans. The row headers are wide enough for their numbers.
     pub(super) spanned_rows: usize,
     /// The selected cells.
     pub selection: Selection,
-    /// The ranges that were selected with Ctrl before it. They count as long as its active cell is the one
-    /// beside them.
+    /// Ranges selected earlier with Ctrl. Valid as long as the active cell matches the position stored with
+    /// them.
     pub(super) more: (Vec<Selection>, Position),
-    /// True if the lines between cells are not drawn.
+    /// True if gridlines are hidden.
     pub hides_grid: bool,
     /// The cells that were last put into a formula by pointing.
     pub pointed: Option<Selection>,
-    /// The cells to which the open formula refers, each with the number of its colour.
+    /// The cells the open formula references, each with its color index.
     pub referred: Vec<(Selection, usize)>,
-    /// The column where a row of Tabs began, and the cell that the last one reached.
+    /// The column where a run of Tabs began, and the cell the last one reached.
     pub tabbed: Option<(usize, Position)>,
-    /// The notes of the sheet, as they are read.
+    /// The sheet's notes, as displayed.
     pub notes: BTreeMap<Position, Rc<str>>,
-    /// The cells with open threads of comments.
+    /// The cells with open comment threads.
     pub commented: BTreeSet<Position>,
     /// The cell under the pointer, if it has a note.
     pub hovered: Option<Position>,
-    /// True if the active cell has a list to choose from.
+    /// True if the active cell has a drop-down.
     pub choosable: bool,
-    /// Cells that were cut, and leave their place when they are pasted.
+    /// Cells that were cut and will move when pasted.
     pub cut: Option<Selection>,
-    /// The selections of others.
-    pub peers: Vec<Peer>,
-    /// Frozen lines, filter buttons and other marks.
-    pub marks: Marks,
-    /// The way to write numbers.
+    /// Other users' selections.
+    pub peers: Vec<PeerSelection>,
+    /// Frozen panes, filter buttons and other decorations.
+    pub marks: Decorations,
+    /// The locale for formatting numbers.
     pub locale: Locale,
 }
 
@@ -174,7 +174,7 @@ impl Default for Model {
             choosable: false,
             cut: None,
             peers: Vec::new(),
-            marks: Marks::default(),
+            marks: Decorations::default(),
             locale: Locale::default(),
         }
     }
@@ -186,17 +186,17 @@ impl Model {
         Position { row: self.rows.count(), col: self.cols.count() }
     }
 
-    /// Returns the ranges that are selected beside [`Model::selection`].
-    pub fn more(&self) -> &[Selection] {
+    /// Returns the ranges selected in addition to [`Model::selection`].
+    pub fn extra_ranges(&self) -> &[Selection] {
         if self.more.1 == self.selection.active { &self.more.0 } else { &[] }
     }
 
     /// Leaves only [`Model::selection`] selected.
-    pub fn forget_more(&mut self) {
+    pub fn clear_extra_ranges(&mut self) {
         self.more.0.clear();
     }
 
-    /// Width of the row headers, pixels. The largest row number that scrolling can reach fits.
+    /// Row header width in pixels, enough for the largest row number reachable by scrolling.
     pub fn header_width(&self) -> f64 {
         let digits = self.spanned_rows.max(1).ilog10() + 1;
         28.0 + 9.0 * f64::from(digits) + self.marks.groups_width()

@@ -1,5 +1,5 @@
-//! Frozen rows and columns. They stay in view, so the grid has up to four parts. Only one of them scrolls in
-//! both directions.
+//! Frozen rows and columns. They stay in view, splitting the grid into up to four panes, only one of which
+//! scrolls in both directions.
 
 use std::ops::Range;
 
@@ -9,18 +9,18 @@ use super::model::{HEADER_HEIGHT, Model};
 use crate::sheet::axis::Axis;
 use crate::sheet::selection::Position;
 
-/// Largest share of the grid that frozen lines may take. In a smaller window they scroll.
+/// Maximum fraction of the grid that frozen rows or columns can occupy. In a smaller window they scroll.
 const FROZEN_SHARE_MAX: f64 = 0.75;
 
-/// Some visible rows or columns, frozen or not.
+/// A span of visible rows or columns, frozen or not.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Pane {
     pub(super) lines: Range<usize>,
-    /// Scroll position of the lines, pixels.
+    /// Scroll position in pixels.
     pub(super) scroll: f64,
-    /// Start of the pane in the widget, pixels.
+    /// Start of the pane in the widget, in pixels.
     pub(super) start: f64,
-    /// Length of the pane, pixels.
+    /// Length of the pane, in pixels.
     pub(super) length: f64,
 }
 
@@ -30,8 +30,8 @@ impl Model {
         if axis == sheet::Axis::Row { &self.rows } else { &self.cols }
     }
 
-    /// Decides if frozen lines fit into a grid with this room for cells, pixels across and down.
-    pub(super) fn settle_frozen(&mut self, (width, height): (f64, f64)) {
+    /// Determines whether the frozen rows and columns fit in a cell area of this size, in pixels.
+    pub(super) fn fit_frozen(&mut self, (width, height): (f64, f64)) {
         let Position { row, col } = self.marks.frozen;
         let fits = |axis: &Axis, count: usize, room: f64| {
             if axis.offset(count) <= room * FROZEN_SHARE_MAX { count } else { 0 }
@@ -43,12 +43,12 @@ impl Model {
         if axis == sheet::Axis::Row { self.marks.fixed.row } else { self.marks.fixed.col }
     }
 
-    /// Size of the frozen columns and rows, pixels across and down.
+    /// Width of the frozen columns and height of the frozen rows, in pixels.
     pub(super) fn fixed_size(&self) -> (f64, f64) {
         (self.cols.offset(self.marks.fixed.col), self.rows.offset(self.marks.fixed.row))
     }
 
-    /// The first visible point of the pane of a cell, pixels across and down.
+    /// The first visible point (x, y) of a cell's pane, in pixels.
     pub(super) fn pane_start(&self, at: Position) -> (f64, f64) {
         let (fixed, size) = (self.marks.fixed, self.fixed_size());
         let left = if at.col < fixed.col { 0.0 } else { size.0 };
@@ -56,27 +56,27 @@ impl Model {
         (self.header_width() + left, HEADER_HEIGHT + top)
     }
 
-    /// The scroll position that counts for a line.
+    /// The scroll position that applies to a row or column.
     pub(super) fn scroll_of(&self, axis: sheet::Axis, line: usize, scroll: f64) -> f64 {
         if line < self.fixed(axis) { 0.0 } else { scroll }
     }
 
-    /// Converts a point in the widget to a distance from the first cell, pixels across and down.
-    pub(super) fn inside(&self, x: f64, y: f64, scroll: (f64, f64)) -> (f64, f64) {
+    /// Converts a widget point to an (x, y) offset from the first cell, in pixels.
+    pub(super) fn to_sheet_coords(&self, x: f64, y: f64, scroll: (f64, f64)) -> (f64, f64) {
         let (x, y) = (x - self.header_width(), y - HEADER_HEIGHT);
         let fixed = self.fixed_size();
         (if x < fixed.0 { x } else { x + scroll.0 }, if y < fixed.1 { y } else { y + scroll.1 })
     }
 
-    /// The line whose border is seen at that of `line`. Frozen lines hide the ones below them.
-    pub(super) fn seen_border(&self, axis: sheet::Axis, line: usize, scroll: f64) -> usize {
+    /// The row or column whose border is visible at `line`'s border. Frozen ones cover those under them.
+    pub(super) fn visible_border(&self, axis: sheet::Axis, line: usize, scroll: f64) -> usize {
         let (fixed, lines) = (self.fixed(axis), self.axis(axis));
         let is_hidden = fixed > 0 && line >= fixed && lines.offset(line + 1) <= lines.offset(fixed) + scroll;
         if is_hidden { fixed - 1 } else { line }
     }
 
-    /// The lines that scroll and are visible in a grid with this room for cells.
-    pub(super) fn scrolled(&self, axis: sheet::Axis, scroll: f64, room: f64) -> Range<usize> {
+    /// The unfrozen rows or columns visible in a cell area of this length.
+    pub(super) fn scrolled_range(&self, axis: sheet::Axis, scroll: f64, room: f64) -> Range<usize> {
         let fixed = self.axis(axis).offset(self.fixed(axis));
         self.axis(axis).visible(scroll + fixed, (room - fixed).max(0.0))
     }
@@ -85,7 +85,7 @@ impl Model {
     pub(super) fn panes(&self, axis: sheet::Axis, scroll: f64, start: f64, room: f64) -> Vec<Pane> {
         let count = self.fixed(axis);
         let fixed = self.axis(axis).offset(count).min(room);
-        let lines = self.scrolled(axis, scroll, room);
+        let lines = self.scrolled_range(axis, scroll, room);
         let mut panes = vec![Pane { lines, scroll, start: start + fixed, length: room - fixed }];
         if count > 0 {
             panes.push(Pane { lines: 0..count, scroll: 0.0, start, length: fixed });
@@ -96,33 +96,33 @@ impl Model {
 
 #[cfg(test)]
 mod tests {
-    use super::super::hit::{Part, part_at};
-    use super::super::marks::Marks;
+    use super::super::hit::{GridPart, part_at};
+    use super::super::decorations::Decorations;
     use super::*;
 
     #[test]
-    fn frozen_lines_stay_while_the_others_scroll_below_them() {
+    fn frozen_panes_stay_while_the_rest_scrolls_under_them() {
         let frozen = Position { row: 1, col: 2 };
         let mut model = Model {
             rows: Axis::new(100, 20.0, []),
             cols: Axis::new(30, 50.0, []),
-            marks: Marks { frozen, ..Marks::default() },
+            marks: Decorations { frozen, ..Decorations::default() },
             ..Model::default()
         };
-        model.settle_frozen((400.0, 200.0));
+        model.fit_frozen((400.0, 200.0));
         let (left, scroll) = (model.header_width(), (150.0, 400.0));
         let cell = |x: f64, y: f64| match part_at(&model, left + x, HEADER_HEIGHT + y, scroll) {
-            Some(Part::Cell(Position { row, col })) => (row, col),
+            Some(GridPart::Cell(Position { row, col })) => (row, col),
             other => panic!("{other:?}"),
         };
         assert_eq!([cell(10.0, 5.0), cell(110.0, 5.0), cell(10.0, 25.0)], [(0, 0), (0, 5), (21, 0)]);
         let border = part_at(&model, left + 102.0, 1.0, scroll);
-        assert_eq!(border, Some(Part::ColumnBorder(1)), "the border that is seen there");
-        assert_eq!(model.scrolled(sheet::Axis::Row, scroll.1, 200.0), 21..31);
+        assert_eq!(border, Some(GridPart::ColumnBorder(1)), "the border that is seen there");
+        assert_eq!(model.scrolled_range(sheet::Axis::Row, scroll.1, 200.0), 21..31);
         let panes = model.panes(sheet::Axis::Col, scroll.0, left, 400.0);
         let seen: Vec<_> = panes.iter().map(|pane| (pane.lines.clone(), pane.start - left)).collect();
         assert_eq!(seen, [(5..12, 100.0), (0..2, 0.0)]);
-        model.settle_frozen((120.0, 200.0));
+        model.fit_frozen((120.0, 200.0));
         assert_eq!(model.fixed_size(), (0.0, 20.0), "the window is too narrow");
     }
 }

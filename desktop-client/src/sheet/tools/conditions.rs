@@ -1,11 +1,11 @@
-//! The dialog of conditional formats: the rules of the sheet, and a form for a new one.
+//! The conditional formatting dialog: the sheet's rules and a form for adding one.
 
 use std::cell::Cell;
 use std::rc::Rc;
 
 use adw::prelude::*;
 use relm4::{adw, gtk};
-use rustidocs_sheet::style::palette::{Shade, palette};
+use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{CellRange, Position, Sheet, Workbook};
 
@@ -13,31 +13,31 @@ use super::icons::swatch;
 use super::menus::color;
 use super::toggle;
 use crate::i18n::tr;
-use crate::ui::named::{icon_button, named};
-use crate::ui::narrow::cut_choice;
+use crate::ui::accessible::{icon_button, named};
+use crate::ui::adaptive::ellipsize_dropdown;
 
-/// Colours side by side. More would not fit into a narrow window.
+/// Colors per row. More would not fit in a narrow window.
 const COLORS_IN_ROW: i32 = 5;
 
 /// A rule in the list.
-pub struct Listed {
+pub struct RuleItem {
     id: String,
     words: String,
     fill: Option<String>,
 }
 
-/// What the person asks for.
-pub enum Asked {
+/// A change requested by the user.
+pub enum RuleRequest {
     /// Removes the rule with this id.
     Remove(String),
-    /// Adds a rule. The values are as the person typed them.
+    /// Adds a rule, with its values as the user typed them.
     Add {
         /// The condition.
         test: Test,
         /// Its values.
         values: Vec<String>,
-        /// The colour of the cells.
-        shade: Shade,
+        /// The cell color.
+        shade: PaletteColor,
     },
 }
 
@@ -45,30 +45,30 @@ pub enum Asked {
 struct Dialog {
     list: gtk::ListBox,
     error: gtk::Label,
-    ask: Box<dyn Fn(Asked) -> Option<Vec<Listed>>>,
+    ask: Box<dyn Fn(RuleRequest) -> Option<Vec<RuleItem>>>,
 }
 
-/// Returns the rules of a sheet in words.
-pub fn listed(workbook: &Workbook, sheet: &Sheet) -> Vec<Listed> {
-    let words = |stored: &StoredRule| Listed {
+/// Returns descriptions of a sheet's rules.
+pub fn rule_items(workbook: &Workbook, sheet: &Sheet) -> Vec<RuleItem> {
+    let words = |stored: &StoredRule| RuleItem {
         id: stored.id.to_string(),
         words: format!(
             "{}: {} {}",
             span(stored.range),
             name(stored.rule.test).to_lowercase(),
-            stored.shown_values(workbook, sheet).join(" and ")
+            stored.display_values(workbook, sheet).join(" and ")
         ),
         fill: stored.rule.swatch(),
     };
     sheet.rules().iter().map(words).collect()
 }
 
-/// Opens the dialog. `ask` returns the new list, or `None` if a value of the condition is missing or wrong.
+/// Opens the dialog. `ask` returns the new list, or `None` if a condition value is missing or invalid.
 pub fn open(
     window: &gtk::Window,
     range: CellRange,
-    rules: Vec<Listed>,
-    ask: impl Fn(Asked) -> Option<Vec<Listed>> + 'static,
+    rules: Vec<RuleItem>,
+    ask: impl Fn(RuleRequest) -> Option<Vec<RuleItem>> + 'static,
 ) {
     let content = gtk::Box::new(gtk::Orientation::Vertical, 12);
     let list =
@@ -82,13 +82,13 @@ pub fn open(
     let message = adw::MessageDialog::builder()
         .transient_for(window)
         .modal(true)
-        .heading(tr("Conditional Formats"))
-        .body(tr!("A new rule is for the selected cells: {cells}.", cells = span(range)))
+        .heading(tr("Conditional formatting"))
+        .body(tr!("New rules apply to the selected range: {cells}.", cells = span(range)))
         .extra_child(&content)
         .close_response("close")
         .build();
     message.add_response("close", tr("_Close"));
-    // The message keeps the dialog as long as it is open.
+    // The message window keeps the dialog state alive while it is open.
     message.connect_response(None, move |_, _| dialog.error.set_visible(false));
     message.present();
 }
@@ -97,7 +97,7 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     let tests = gtk::StringList::new(&Test::ALL.map(name));
     let test: gtk::DropDown = named(tr("Condition"));
     test.set_model(Some(&tests));
-    cut_choice(&test);
+    ellipsize_dropdown(&test);
     let values = [tr("Value"), tr("Second value")].map(|name| {
         let entry: gtk::Entry = named(name);
         entry.set_placeholder_text(Some(name));
@@ -113,13 +113,13 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     let shown = values.clone();
     let show_values = move |test: &gtk::DropDown| {
         for (place, entry) in shown.iter().enumerate() {
-            entry.set_visible(place < chosen(test).values());
+            entry.set_visible(place < chosen(test).operand_count());
         }
     };
     show_values(&test);
     test.connect_selected_notify(show_values);
 
-    let shades: Vec<Shade> = palette().collect();
+    let shades: Vec<PaletteColor> = palette().collect();
     let shade = Rc::new(Cell::new(shades.first().copied()));
     let colors = gtk::Grid::builder().css_classes(["sheet-tools"]).build();
     let mut first: Option<gtk::ToggleButton> = None;
@@ -144,11 +144,11 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
         let Some(dialog) = weak.upgrade() else { return };
         let Some(shade) = shade.get() else { return };
         let values = values.iter().map(|entry| entry.text().into()).collect();
-        let asked = Asked::Add { test: chosen(&test), values, shade };
+        let asked = RuleRequest::Add { test: chosen(&test), values, shade };
         match (dialog.ask)(asked) {
             Some(rules) => show(&dialog, rules),
             None => {
-                dialog.error.set_label(tr("The condition needs a number, or another value."));
+                dialog.error.set_label(tr("Enter a valid value for this condition, such as a number."));
                 dialog.error.set_visible(true);
             }
         }
@@ -159,13 +159,13 @@ fn form(dialog: &Rc<Dialog>) -> gtk::Box {
     form
 }
 
-fn show(dialog: &Rc<Dialog>, rules: Vec<Listed>) {
+fn show(dialog: &Rc<Dialog>, rules: Vec<RuleItem>) {
     while let Some(row) = dialog.list.first_child() {
         dialog.list.remove(&row);
     }
     dialog.error.set_visible(false);
     dialog.list.set_visible(!rules.is_empty());
-    for Listed { id, words, fill } in rules {
+    for RuleItem { id, words, fill } in rules {
         let row = gtk::Box::builder().spacing(8).build();
         if let Some(fill) = fill {
             row.append(&swatch(color(&fill)));
@@ -177,7 +177,7 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<Listed>) {
         let weak = Rc::downgrade(dialog);
         remove.connect_clicked(move |_| {
             if let Some(dialog) = weak.upgrade()
-                && let Some(rules) = (dialog.ask)(Asked::Remove(id.clone()))
+                && let Some(rules) = (dialog.ask)(RuleRequest::Remove(id.clone()))
             {
                 show(&dialog, rules);
             }
@@ -190,17 +190,17 @@ fn show(dialog: &Rc<Dialog>, rules: Vec<Listed>) {
 fn name(test: Test) -> &'static str {
     match test {
         Test::Greater => tr("Greater than"),
-        Test::AtLeast => tr("At least"),
+        Test::AtLeast => tr("Greater than or equal to"),
         Test::Less => tr("Less than"),
-        Test::AtMost => tr("At most"),
+        Test::AtMost => tr("Less than or equal to"),
         Test::Between => tr("Between"),
         Test::Equal => tr("Equal to"),
         Test::Other => tr("Not equal to"),
         Test::Contains => tr("Text contains"),
-        Test::Empty => tr("Empty"),
+        Test::Empty => tr("Is empty"),
         Test::Duplicate => tr("Duplicate values"),
-        Test::Formula => tr("Formula is true"),
-        Test::Scale => tr("Colour scale"),
+        Test::Formula => tr("Custom formula"),
+        Test::Scale => tr("Color scale"),
         Test::Bar => tr("Data bars"),
     }
 }

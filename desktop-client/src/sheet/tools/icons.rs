@@ -1,5 +1,4 @@
-//! Icons that the theme of the desktop does not have: lines in a square of 16 units, in the colour of
-//! texts.
+//! Icons missing from the desktop theme, drawn as lines in a 16-unit square in the text color.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -11,9 +10,9 @@ use relm4::gtk::{cairo, gdk};
 /// An icon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Icon {
-    /// The letter A, with a colour below it.
+    /// The letter A with a color bar under it.
     Letters,
-    /// A bucket, with a colour below it.
+    /// A paint bucket with a color bar under it.
     Fill,
     Wrap,
     Merge,
@@ -22,7 +21,7 @@ pub(super) enum Icon {
     Freeze,
     Chart,
     Table,
-    /// Borders: those that a button sets are strong.
+    /// Borders, with the ones the button sets emphasized.
     All,
     Outer,
     Inner,
@@ -31,25 +30,25 @@ pub(super) enum Icon {
     Right,
     Bottom,
     Left,
-    /// Vertical positions of a text.
+    /// Vertical alignment.
     AtTop,
     InMiddle,
     AtBottom,
 }
 
-type Line = &'static [(f64, f64)];
+type Polyline = &'static [(f64, f64)];
 
-const TOP: Line = &[(2.0, 2.5), (14.0, 2.5)];
-const MIDDLE: Line = &[(2.0, 8.0), (14.0, 8.0)];
-const BOTTOM: Line = &[(2.0, 13.5), (14.0, 13.5)];
-const LEFT: Line = &[(2.5, 2.0), (2.5, 14.0)];
-const CENTER: Line = &[(8.0, 2.0), (8.0, 14.0)];
-const RIGHT: Line = &[(13.5, 2.0), (13.5, 14.0)];
-/// The lines of a cell with four neighbours.
-const GRID: [Line; 6] = [TOP, MIDDLE, BOTTOM, LEFT, CENTER, RIGHT];
+const TOP: Polyline = &[(2.0, 2.5), (14.0, 2.5)];
+const MIDDLE: Polyline = &[(2.0, 8.0), (14.0, 8.0)];
+const BOTTOM: Polyline = &[(2.0, 13.5), (14.0, 13.5)];
+const LEFT: Polyline = &[(2.5, 2.0), (2.5, 14.0)];
+const CENTER: Polyline = &[(8.0, 2.0), (8.0, 14.0)];
+const RIGHT: Polyline = &[(13.5, 2.0), (13.5, 14.0)];
+/// The gridlines of the border icons.
+const GRID: [Polyline; 6] = [TOP, MIDDLE, BOTTOM, LEFT, CENTER, RIGHT];
 
 impl Icon {
-    fn lines(self) -> &'static [Line] {
+    fn lines(self) -> &'static [Polyline] {
         match self {
             Icon::Letters => &[&[(4.0, 11.0), (8.0, 1.5), (12.0, 11.0)], &[(5.5, 8.0), (10.5, 8.0)]],
             Icon::Fill => &[
@@ -124,12 +123,12 @@ impl Icon {
     }
 
     fn draw(self, context: &cairo::Context, color: &gdk::RGBA) {
-        let strokes = |lines: &[Line], alpha: f64| {
+        let strokes = |lines: &[Polyline], alpha: f64| {
             let (red, green, blue) = (color.red(), color.green(), color.blue());
             context.set_source_rgba(red.into(), green.into(), blue.into(), alpha * f64::from(color.alpha()));
             for line in lines {
                 line.iter().for_each(|(x, y)| context.line_to(*x, *y));
-                // A surface that cannot be drawn to has no icon.
+                // If drawing fails, the icon is simply blank.
                 let _ = context.stroke();
             }
         };
@@ -141,26 +140,26 @@ impl Icon {
     }
 }
 
-/// Makes the widget of an icon.
+/// Creates an icon widget.
 pub(super) fn icon(icon: Icon) -> gtk::DrawingArea {
-    drawn(16, 16, move |context, color| icon.draw(context, color))
+    drawing_area(16, 16, move |context, color| icon.draw(context, color))
 }
 
-/// An icon with the colour of the active cell.
-pub(super) struct Colored {
+/// An icon that shows the active cell's color.
+pub(super) struct ColorIcon {
     area: gtk::DrawingArea,
     color: Rc<Cell<Option<gdk::RGBA>>>,
 }
 
-impl Colored {
-    pub(super) fn new(icon: Icon) -> Colored {
+impl ColorIcon {
+    pub(super) fn new(icon: Icon) -> ColorIcon {
         let color: Rc<Cell<Option<gdk::RGBA>>> = Rc::default();
         let shown = Rc::clone(&color);
-        let area = drawn(16, 16, move |context, text| {
+        let area = drawing_area(16, 16, move |context, text| {
             icon.draw(context, text);
             paint(context, &shown.get().unwrap_or(*text), (2.0, 12.5, 12.0, 3.0));
         });
-        Colored { area, color }
+        ColorIcon { area, color }
     }
 
     pub(super) fn widget(&self) -> &gtk::DrawingArea {
@@ -173,16 +172,16 @@ impl Colored {
     }
 }
 
-/// Makes a field of a colour to choose.
+/// Creates a color swatch.
 pub(super) fn swatch(color: gdk::RGBA) -> gtk::DrawingArea {
-    drawn(22, 22, move |context, text| {
+    drawing_area(22, 22, move |context, text| {
         paint(context, text, (0.0, 0.0, 22.0, 22.0));
         paint(context, &color, (1.0, 1.0, 20.0, 20.0));
     })
 }
 
-/// Makes a widget of this size, in pixels. `draw` gets the colour of texts.
-pub(crate) fn drawn(
+/// Creates a widget of this size in pixels. `draw` receives the text color.
+pub(crate) fn drawing_area(
     width: i32,
     height: i32,
     draw: impl Fn(&cairo::Context, &gdk::RGBA) + 'static,

@@ -1,23 +1,23 @@
-//! The menus of the toolbar.
+//! The toolbar menus.
 
 use relm4::gtk;
 use relm4::gtk::gdk;
 use relm4::gtk::prelude::*;
-use rustidocs_sheet::format::choices::Choice;
-use rustidocs_sheet::style::palette::{Shade, palette};
+use rustidocs_sheet::format::presets::Choice;
+use rustidocs_sheet::style::palette::{PaletteColor, palette};
 use rustidocs_sheet::style::{Align, Border, BorderLine, VerticalAlign};
 use rustidocs_sheet::{Sides, StyleChange};
 
-use super::icons::{Icon, drawn, icon, paint, swatch};
+use super::icons::{Icon, drawing_area, icon, paint, swatch};
 use super::{ToolEvent, Toolbar, toggle};
 use crate::i18n::tr;
 use crate::sheet::strokes::stroke;
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 
-/// Columns of the colours.
+/// Colors per row.
 const COLORS_IN_ROW: i32 = 5;
 
-/// The name of a number format in the menu.
+/// A number format's menu label.
 pub(super) fn name(choice: Choice) -> &'static str {
     match choice {
         Choice::General => tr("General"),
@@ -41,7 +41,7 @@ impl Toolbar {
             let button: gtk::Button = named(&words);
             button.set_child(Some(&gtk::Label::builder().label(words).xalign(0.0).build()));
             button.add_css_class("flat");
-            self.choose(&button, event);
+            self.connect_choice(&button, event);
             list.append(&button);
         }
         gtk::ScrolledWindow::builder()
@@ -52,8 +52,8 @@ impl Toolbar {
             .build()
     }
 
-    /// The sizes of letters, and some fonts that most computers have.
-    pub(super) fn fonts(&self) -> gtk::Widget {
+    /// Font sizes and some widely available fonts.
+    pub(super) fn font_menu(&self) -> gtk::Widget {
         let entry = |words: &str, change| (words.to_owned(), ToolEvent::Format(change));
         let sizes = [8, 9, 10, 11, 12, 14, 18, 24, 36]
             .map(|points: u16| entry(&points.to_string(), StyleChange::Size(Some(2 * points))));
@@ -61,12 +61,12 @@ impl Toolbar {
             .map(|name| entry(name, StyleChange::Font(Some(name.to_owned()))));
         let both = gtk::Box::new(gtk::Orientation::Horizontal, 6);
         both.append(&self.list(sizes));
-        both.append(&self.list([entry(tr("Usual font"), StyleChange::Font(None))].into_iter().chain(fonts)));
+        both.append(&self.list([entry(tr("Default"), StyleChange::Font(None))].into_iter().chain(fonts)));
         both.upcast()
     }
 
     /// The number formats, with examples.
-    pub(super) fn numbers(&self) -> gtk::Widget {
+    pub(super) fn number_format_menu(&self) -> gtk::Widget {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 0);
         let (chosen, locale) = (self.0.shown.borrow().choice, self.0.locale.get());
         let add = |label: &str, example: &str, event: ToolEvent| {
@@ -76,7 +76,7 @@ impl Toolbar {
             row.append(&gtk::Label::builder().label(example).css_classes(["dim-label", "numeric"]).build());
             button.set_child(Some(&row));
             button.add_css_class("flat");
-            self.choose(&button, event);
+            self.connect_choice(&button, event);
             list.append(&button);
             button
         };
@@ -91,43 +91,43 @@ impl Toolbar {
         list.upcast()
     }
 
-    /// The colours for letters or for cells.
-    pub(super) fn colors(
+    /// The text or fill colors.
+    pub(super) fn color_menu(
         &self,
         none: &str,
-        of: fn(&Shade) -> &'static str,
+        of: fn(&PaletteColor) -> &'static str,
         change: fn(Option<String>) -> StyleChange,
     ) -> gtk::Widget {
         let grid = gtk::Grid::new();
         let usual: gtk::Button = named(none);
         usual.set_label(none);
         usual.add_css_class("flat");
-        self.choose(&usual, ToolEvent::Format(change(None)));
+        self.connect_choice(&usual, ToolEvent::Format(change(None)));
         grid.attach(&usual, 0, 0, COLORS_IN_ROW, 1);
         for (place, shade) in (0..).zip(palette()) {
             let button: gtk::Button = named(tr(shade.name));
             button.set_tooltip_text(Some(tr(shade.name)));
             button.set_child(Some(&swatch(color(of(&shade)))));
             button.add_css_class("flat");
-            self.choose(&button, ToolEvent::Format(change(Some(of(&shade).to_owned()))));
+            self.connect_choice(&button, ToolEvent::Format(change(Some(of(&shade).to_owned()))));
             grid.attach(&button, place % COLORS_IN_ROW, 1 + place / COLORS_IN_ROW, 1, 1);
         }
         grid.upcast()
     }
 
-    /// The sides that get a border, and the line for it.
-    pub(super) fn borders(&self) -> gtk::Widget {
+    /// The border sides and line style.
+    pub(super) fn border_menu(&self) -> gtk::Widget {
         let list = gtk::Box::new(gtk::Orientation::Vertical, 6);
         let grid = gtk::Grid::new();
         let sides = [
             (tr("All borders"), Icon::All, Sides::All),
             (tr("Outer borders"), Icon::Outer, Sides::Outer),
             (tr("Inner borders"), Icon::Inner, Sides::Inner),
-            (tr("No borders"), Icon::NoBorders, Sides::All),
-            (tr("Border above"), Icon::Top, Sides::Top),
-            (tr("Border below"), Icon::Bottom, Sides::Bottom),
-            (tr("Border at the left"), Icon::Left, Sides::Left),
-            (tr("Border at the right"), Icon::Right, Sides::Right),
+            (tr("Clear borders"), Icon::NoBorders, Sides::All),
+            (tr("Top border"), Icon::Top, Sides::Top),
+            (tr("Bottom border"), Icon::Bottom, Sides::Bottom),
+            (tr("Left border"), Icon::Left, Sides::Left),
+            (tr("Right border"), Icon::Right, Sides::Right),
         ];
         for (place, (name, sign, sides)) in (0..).zip(sides) {
             let button: gtk::Button = named(name);
@@ -138,7 +138,7 @@ impl Toolbar {
                 let line = (sign != Icon::NoBorders).then(|| parts.border.borrow().clone());
                 Some(ToolEvent::Format(StyleChange::Borders(sides, line)))
             });
-            close_after(&button);
+            close_on_click(&button);
             grid.attach(&button, place % 4, place / 4, 1, 1);
         }
         list.append(&grid);
@@ -160,8 +160,8 @@ impl Toolbar {
         ));
         let shades =
             palette().map(|shade| (tr(shade.name), color(shade.letters), Some(shade.letters.to_owned())));
-        let colors = std::iter::once((tr("colour of the text"), gdk::RGBA::new(0.5, 0.5, 0.5, 1.0), None))
-            .chain(shades);
+        let colors =
+            std::iter::once((tr("Text color"), gdk::RGBA::new(0.5, 0.5, 0.5, 1.0), None)).chain(shades);
         let colors =
             colors.map(|(name, shown, color)| (name, swatch(shown), Border { color, ..Border::default() }));
         list.append(&self.line_choices(
@@ -173,7 +173,7 @@ impl Toolbar {
         list.upcast()
     }
 
-    /// Buttons for one property of the next border. One of them is pressed.
+    /// Radio buttons for one property of the next border.
     fn line_choices(
         &self,
         columns: i32,
@@ -199,19 +199,19 @@ impl Toolbar {
         grid
     }
 
-    /// The positions of a text in its cell.
-    pub(super) fn positions(&self) -> gtk::Widget {
+    /// The text alignment options.
+    pub(super) fn alignment_menu(&self) -> gtk::Widget {
         let grid = gtk::Grid::new();
         let shown = self.0.shown.borrow();
         let across = [
             ("format-justify-left-symbolic", tr("Left"), Align::Left),
-            ("format-justify-center-symbolic", tr("Centre (Ctrl+Shift+E)"), Align::Center),
+            ("format-justify-center-symbolic", tr("Center (Ctrl+Shift+E)"), Align::Center),
             ("format-justify-right-symbolic", tr("Right (Ctrl+Shift+R)"), Align::Right),
         ];
         for (place, (sign, name, align)) in (0..).zip(across) {
             let button = toggle(name);
             button.set_icon_name(sign);
-            self.position(&grid, (place, 0), &button, shown.align == Some(align), |is_on| {
+            self.alignment_button(&grid, (place, 0), &button, shown.align == Some(align), |is_on| {
                 StyleChange::Align((!is_on).then_some(align))
             });
         }
@@ -223,23 +223,23 @@ impl Toolbar {
         for (place, (sign, name, vertical)) in (0..).zip(down) {
             let button = toggle(name);
             button.set_child(Some(&icon(sign)));
-            self.position(&grid, (place, 1), &button, shown.vertical == Some(vertical), |is_on| {
+            self.alignment_button(&grid, (place, 1), &button, shown.vertical == Some(vertical), |is_on| {
                 StyleChange::Vertical((!is_on).then_some(vertical))
             });
         }
         let indents = [
-            ("format-indent-less-symbolic", tr("Less indent")),
-            ("format-indent-more-symbolic", tr("More indent")),
+            ("format-indent-less-symbolic", tr("Decrease indent")),
+            ("format-indent-more-symbolic", tr("Increase indent")),
         ];
         for (place, (sign, name)) in (0..).zip(indents) {
             let button = toggle(name);
             button.set_icon_name(sign);
-            self.position(&grid, (place, 2), &button, false, |_| StyleChange::Indent(place == 1));
+            self.alignment_button(&grid, (place, 2), &button, false, |_| StyleChange::Indent(place == 1));
         }
         grid.upcast()
     }
 
-    fn position(
+    fn alignment_button(
         &self,
         grid: &gtk::Grid,
         (col, row): (i32, i32),
@@ -249,18 +249,18 @@ impl Toolbar {
     ) {
         button.add_css_class("flat");
         button.set_active(is_on);
-        self.choose(button, ToolEvent::Format(change(is_on)));
+        self.connect_choice(button, ToolEvent::Format(change(is_on)));
         grid.attach(button, col, row, 1, 1);
     }
 
-    /// Reports an event after a click, and closes the menu.
-    fn choose(&self, button: &impl IsA<gtk::Button>, event: ToolEvent) {
-        close_after(button);
+    /// On click, reports an event and closes the menu.
+    fn connect_choice(&self, button: &impl IsA<gtk::Button>, event: ToolEvent) {
+        close_on_click(button);
         self.connect(button, move |_| Some(event.clone()));
     }
 }
 
-fn close_after(button: &impl IsA<gtk::Button>) {
+fn close_on_click(button: &impl IsA<gtk::Button>) {
     button.connect_clicked(|button| {
         let button = button.upcast_ref::<gtk::Button>();
         if let Some(menu) = button.ancestor(gtk::Popover::static_type()).and_downcast::<gtk::Popover>() {
@@ -273,9 +273,9 @@ pub(super) fn color(text: &str) -> gdk::RGBA {
     gdk::RGBA::parse(text).unwrap_or(gdk::RGBA::BLACK)
 }
 
-/// A piece of a line.
+/// A line style sample.
 fn sample(line: BorderLine) -> gtk::DrawingArea {
-    drawn(36, 12, move |context, color| {
+    drawing_area(36, 12, move |context, color| {
         stroke(line, (0.0, 36.0), |from, to, before, thick| {
             paint(context, color, (from, 6.0 - before, to - from, thick));
         });

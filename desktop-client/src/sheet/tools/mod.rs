@@ -1,10 +1,10 @@
-//! The toolbar of a sheet. Its buttons show how the active cell looks.
+//! The spreadsheet toolbar. Its buttons reflect the active cell's formatting.
 //!
 //! # Layout
 //!
-//! - [`icons`]: icons that the theme of the desktop does not have.
-//! - [`menus`]: the menus of the buttons. [`custom`]: asks for a number format.
-//! - [`conditions`]: the dialog of conditional formats.
+//! - [`icons`]: icons missing from the desktop theme.
+//! - [`menus`]: the buttons' menus. [`custom_format`]: the custom number format dialog.
+//! - [`conditions`]: the conditional formatting dialog.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -12,59 +12,59 @@ use std::rc::Rc;
 use relm4::gtk;
 use relm4::gtk::gdk::{self, Key, ModifierType};
 use relm4::gtk::prelude::*;
-use rustidocs_calc::view::tools::Tools;
+use rustidocs_calc::view::toolbar::ToolbarState;
 use rustidocs_sheet::action::FontStyle;
-use rustidocs_sheet::format::choices::Choice;
+use rustidocs_sheet::format::presets::Choice;
 use rustidocs_sheet::style::{Align, Border, USUAL_SIZE};
 use rustidocs_sheet::{Locale, SheetChange, SheetId, StyleChange};
 
 use crate::i18n::tr;
-use crate::ui::named::{icon_button, menu_button, named};
+use crate::ui::accessible::{icon_button, menu_button, named};
 
 pub mod conditions;
-pub mod custom;
+pub mod custom_format;
 pub(crate) mod icons;
 mod menus;
 
-use icons::{Colored, Icon, icon};
+use icons::{ColorIcon, Icon, icon};
 
-/// What the person does with the tools.
+/// User actions on the toolbar.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ToolEvent {
-    /// Turns a style of letters on or off.
+    /// Toggles a font style.
     Toggle(FontStyle),
-    /// Changes the look of the selected cells.
+    /// Formats the selected cells.
     Format(StyleChange),
-    /// Merges the selected cells, or splits a merged one.
+    /// Merges the selected cells, or unmerges a merged one.
     Merge,
-    /// Asks for the code of a number format.
+    /// Prompts for a number format code.
     AskFormat,
-    /// Opens the conditional formats.
+    /// Opens conditional formatting.
     Conditions,
     /// Sorts by the active column, descending if the flag is true.
     Sort(bool),
-    /// Turns the filter on or off.
+    /// Toggles the filter.
     Filter,
-    /// Freezes what is above and before the active cell, or unfreezes all.
+    /// Freezes everything above and left of the active cell, or unfreezes all.
     Freeze,
     /// Inserts a chart.
     Chart,
-    /// Makes a table.
+    /// Creates a table.
     Table,
-    /// Asks for the target of a link.
+    /// Prompts for a link target.
     AskLink,
-    /// Changes a setting of a sheet.
+    /// Changes a sheet setting.
     Sheet(SheetId, SheetChange),
 }
 
 /// The toolbar.
 #[derive(Clone)]
-pub struct Toolbar(Rc<Parts>);
+pub struct Toolbar(Rc<ToolbarInner>);
 
 type OnEvent = Box<dyn Fn(ToolEvent)>;
-type IsOn = fn(&Tools) -> bool;
+type IsOn = fn(&ToolbarState) -> bool;
 
-struct Parts {
+struct ToolbarInner {
     root: gtk::ScrolledWindow,
     data_row: gtk::ScrolledWindow,
     number: gtk::MenuButton,
@@ -75,21 +75,21 @@ struct Parts {
     more: gtk::Button,
     /// Buttons that are pressed while the active cell has a style.
     toggles: Vec<(gtk::ToggleButton, IsOn)>,
-    letters: Colored,
-    fill: Colored,
+    letters: ColorIcon,
+    fill: ColorIcon,
     /// The state that the buttons show.
-    shown: RefCell<Tools>,
+    shown: RefCell<ToolbarState>,
     locale: Cell<Locale>,
-    /// The line that the next border gets.
+    /// The line style for the next border.
     border: RefCell<Border>,
     on_event: RefCell<Option<OnEvent>>,
 }
 
 impl ToolEvent {
-    /// The meaning of a key in the grid. `code` is the hardware code of the key: with Shift, the digits are
-    /// other characters on each keyboard. The keys are those on which LibreOffice and Google Sheets agree.
-    pub fn of_key(key: Key, code: u32, modifiers: ModifierType, locale: &Locale) -> Option<ToolEvent> {
-        /// Hardware code of the key `1`. The other digits follow.
+    /// The event for a key pressed in the grid. `code` is its hardware keycode, since shifted digits vary by
+    /// keyboard layout. The shortcuts are those shared by LibreOffice and Google Sheets.
+    pub fn from_key(key: Key, code: u32, modifiers: ModifierType, locale: &Locale) -> Option<ToolEvent> {
+        /// Hardware keycode for `1`. The other digits follow.
         const DIGIT_1: u32 = 10;
         if !modifiers.contains(ModifierType::CONTROL_MASK) || modifiers.contains(ModifierType::ALT_MASK) {
             return None;
@@ -136,8 +136,8 @@ impl Toolbar {
         let [currency, percent, fewer, more] = [
             ("$", tr("Currency (Ctrl+Shift+4)")),
             ("%", tr("Percent (Ctrl+Shift+5)")),
-            (".0", tr("Fewer decimals")),
-            (".00", tr("More decimals")),
+            (".0", tr("Decrease decimal places")),
+            (".00", tr("Increase decimal places")),
         ]
         .map(|(label, name)| {
             let button: gtk::Button = named(name);
@@ -171,24 +171,23 @@ impl Toolbar {
         size.set_label("11");
         row.append(&size);
 
-        let (letters, fill) = (Colored::new(Icon::Letters), Colored::new(Icon::Fill));
+        let (letters, fill) = (ColorIcon::new(Icon::Letters), ColorIcon::new(Icon::Fill));
         let [color_button, fill_button, borders, position] =
-            [tr("Text colour"), tr("Cell colour"), tr("Borders"), tr("Position of the text")]
-                .map(menu_button);
+            [tr("Text color"), tr("Fill color"), tr("Borders"), tr("Alignment")].map(menu_button);
         color_button.set_child(Some(letters.widget()));
         fill_button.set_child(Some(fill.widget()));
         borders.set_child(Some(&icon(Icon::All)));
         position.set_icon_name("format-justify-left-symbolic");
         group(&[color_button.upcast_ref(), fill_button.upcast_ref(), borders.upcast_ref()]);
 
-        let (wrap, merge) = (toggle(tr("Several lines for long texts")), toggle(tr("Merge cells")));
+        let (wrap, merge) = (toggle(tr("Wrap text")), toggle(tr("Merge cells")));
         wrap.set_child(Some(&icon(Icon::Wrap)));
         merge.set_child(Some(&icon(Icon::Merge)));
         group(&[position.upcast_ref(), wrap.upcast_ref(), merge.upcast_ref()]);
-        let clear = icon_button("edit-clear-symbolic", tr("Clear formats (Ctrl+\\)"));
+        let clear = icon_button("edit-clear-symbolic", tr("Clear formatting (Ctrl+\\)"));
         row.append(&clear);
-        let conditions: gtk::Button = named(tr("Conditional formats"));
-        conditions.set_tooltip_text(Some(tr("Conditional formats")));
+        let conditions: gtk::Button = named(tr("Conditional formatting"));
+        conditions.set_tooltip_text(Some(tr("Conditional formatting")));
         conditions.set_focus_on_click(false);
         conditions.set_child(Some(&icon(Icon::Conditions)));
         row.append(&conditions);
@@ -200,24 +199,24 @@ impl Toolbar {
         let data = [
             (icon_button("view-sort-ascending-symbolic", tr("Sort A to Z")), ToolEvent::Sort(false)),
             (icon_button("view-sort-descending-symbolic", tr("Sort Z to A")), ToolEvent::Sort(true)),
-            (drawn(Icon::Filter, tr("Filter on or off")), ToolEvent::Filter),
-            (drawn(Icon::Freeze, tr("Freeze up to this cell, or unfreeze")), ToolEvent::Freeze),
-            (drawn(Icon::Chart, tr("Insert a chart")), ToolEvent::Chart),
-            (drawn(Icon::Table, tr("Make a table")), ToolEvent::Table),
+            (drawn(Icon::Filter, tr("Toggle filter")), ToolEvent::Filter),
+            (drawn(Icon::Freeze, tr("Freeze or unfreeze panes")), ToolEvent::Freeze),
+            (drawn(Icon::Chart, tr("Insert chart")), ToolEvent::Chart),
+            (drawn(Icon::Table, tr("Convert to table")), ToolEvent::Table),
             (icon_button("insert-link-symbolic", tr("Link (Ctrl+Shift+K)")), ToolEvent::AskLink),
         ];
         data.iter().for_each(|(button, _)| button.set_focus_on_click(false));
         let second = gtk::Box::builder().css_classes(["toolbar", "sheet-tools"]).build();
         data.iter().for_each(|(button, _)| second.append(button));
-        let settings = menu_button(tr("Settings of the sheet"));
+        let settings = menu_button(tr("Sheet settings"));
         settings.set_icon_name("emblem-system-symbolic");
         second.append(&settings);
 
         let [root, data_row] = [row, second].map(|row| {
-            // The theme gives a background to buttons without a plain icon. They would look switched on.
+            // The theme gives a background to buttons without a plain icon, which makes them look pressed.
             std::iter::successors(row.first_child(), WidgetExt::next_sibling)
                 .for_each(|it| it.add_css_class("flat"));
-            // In a narrow window, the row scrolls. The button with the keyboard focus is always visible.
+            // In a narrow window, the row scrolls. The focused button is always visible.
             gtk::ScrolledWindow::builder()
                 .child(&row)
                 .vscrollbar_policy(gtk::PolicyType::Never)
@@ -239,7 +238,7 @@ impl Toolbar {
             toggles.push((button.clone(), is_on));
             clicks.push((button.upcast(), event));
         }
-        let toolbar = Toolbar(Rc::new(Parts {
+        let toolbar = Toolbar(Rc::new(ToolbarInner {
             root,
             data_row,
             number,
@@ -262,7 +261,7 @@ impl Toolbar {
         toolbar
             .connect(&wrap, |parts| Some(ToolEvent::Format(StyleChange::Wrap(!parts.shown.borrow().wrap))));
         let number = |choice: Choice| {
-            move |parts: &Parts| {
+            move |parts: &ToolbarInner| {
                 Some(ToolEvent::Format(StyleChange::Number(choice.code(&parts.locale.get()))))
             }
         };
@@ -271,16 +270,16 @@ impl Toolbar {
         let code = |code: Option<String>| code.map(|code| ToolEvent::Format(StyleChange::Number(Some(code))));
         toolbar.connect(&toolbar.0.fewer, move |parts| code(parts.shown.borrow().fewer.clone()));
         toolbar.connect(&toolbar.0.more, move |parts| code(parts.shown.borrow().more.clone()));
-        toolbar.menu(&toolbar.0.number, Toolbar::numbers);
+        toolbar.menu(&toolbar.0.number, Toolbar::number_format_menu);
         toolbar.menu(&color_button, |toolbar| {
-            toolbar.colors(tr("Usual colour"), |shade| shade.letters, StyleChange::Color)
+            toolbar.color_menu(tr("Default color"), |shade| shade.letters, StyleChange::Color)
         });
         toolbar.menu(&fill_button, |toolbar| {
-            toolbar.colors(tr("No colour"), |shade| shade.fill, StyleChange::Fill)
+            toolbar.color_menu(tr("No color"), |shade| shade.fill, StyleChange::Fill)
         });
-        toolbar.menu(&toolbar.0.size, Toolbar::fonts);
-        toolbar.menu(&borders, Toolbar::borders);
-        toolbar.menu(&position, Toolbar::positions);
+        toolbar.menu(&toolbar.0.size, Toolbar::font_menu);
+        toolbar.menu(&borders, Toolbar::border_menu);
+        toolbar.menu(&position, Toolbar::alignment_menu);
         toolbar
     }
 
@@ -289,23 +288,23 @@ impl Toolbar {
         &self.0.root
     }
 
-    /// The buttons for sorting, filters, charts and the like. One row has no room for them.
+    /// The buttons for sorting, filters, charts and so on, which do not fit in the first row.
     pub fn data_row(&self) -> &gtk::ScrolledWindow {
         &self.0.data_row
     }
 
-    /// Calls `on_event` for everything that the person does.
+    /// Calls `on_event` for every user action.
     pub fn connect_event(&self, on_event: impl Fn(ToolEvent) + 'static) {
         self.0.on_event.replace(Some(Box::new(on_event)));
     }
 
-    /// Lets `entries` make the menu of the sheet's settings each time when it opens.
+    /// Builds the sheet settings menu from `entries` each time it opens.
     pub fn connect_settings(&self, entries: impl Fn() -> Vec<(String, ToolEvent)> + 'static) {
         self.menu(&self.0.settings, move |toolbar| toolbar.list(entries()).upcast());
     }
 
-    /// Shows how the active cell looks.
-    pub fn show(&self, tools: Tools, locale: Locale) {
+    /// Reflects the active cell's formatting.
+    pub fn show(&self, tools: ToolbarState, locale: Locale) {
         let parts = &self.0;
         for (button, is_on) in &parts.toggles {
             button.set_active(is_on(&tools));
@@ -328,8 +327,8 @@ impl Toolbar {
         }
     }
 
-    /// Reports what a click at a button means now.
-    fn connect(&self, button: &impl IsA<gtk::Button>, event: impl Fn(&Parts) -> Option<ToolEvent> + 'static) {
+    /// Reports a button's event, computed at click time.
+    fn connect(&self, button: &impl IsA<gtk::Button>, event: impl Fn(&ToolbarInner) -> Option<ToolEvent> + 'static) {
         let parts = Rc::downgrade(&self.0);
         button.connect_clicked(move |_| {
             if let Some(parts) = parts.upgrade()
@@ -340,7 +339,7 @@ impl Toolbar {
         });
     }
 
-    /// Makes the menu of a button each time when it opens.
+    /// Rebuilds a button's menu each time it opens.
     fn menu(&self, button: &gtk::MenuButton, content: impl Fn(&Toolbar) -> gtk::Widget + 'static) {
         let parts = Rc::downgrade(&self.0);
         button.set_create_popup_func(move |button| {
@@ -352,7 +351,7 @@ impl Toolbar {
     }
 }
 
-/// A button that stays pressed. Its name is its tooltip too. A click leaves the keyboard focus as it was.
+/// A toggle button whose name is also its tooltip. Clicking it does not move keyboard focus.
 fn toggle(name: &str) -> gtk::ToggleButton {
     let button: gtk::ToggleButton = named(name);
     button.set_focus_on_click(false);
@@ -365,11 +364,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_keys_are_those_of_other_spreadsheets() {
-        let german = Locale::named("de_DE");
+    fn shortcuts_match_other_spreadsheets() {
+        let german = Locale::from_name("de_DE");
         let (control, shift) = (ModifierType::CONTROL_MASK, ModifierType::SHIFT_MASK);
-        let key = |key, code, modifiers| ToolEvent::of_key(key, code, modifiers, &german);
-        // With Shift, the key 3 is a section sign on a German keyboard.
+        let key = |key, code, modifiers| ToolEvent::from_key(key, code, modifiers, &german);
+        // Shift+3 is a section sign on a German keyboard.
         let date = StyleChange::Number(Some("dd.mm.yyyy".into()));
         assert_eq!(key(Key::section, 12, control | shift), Some(ToolEvent::Format(date)));
         assert_eq!(key(Key::_3, 12, control), None);

@@ -1,7 +1,7 @@
-//! Lays out a table as a grid. Each pipe becomes as wide as the free space at its place.
+//! Lays out a table as a grid. Each pipe is widened to fill the free space around it.
 //!
-//! A text view cannot wrap cells side by side. So only one line of a wrapped cell is real text: the one with
-//! the caret, or else the first. The others are hidden, and drawn as ornaments.
+//! A text view cannot wrap cells side by side, so only one line of a wrapped cell is real text: the one with
+//! the caret, or else the first. The others are hidden and drawn as decorations.
 
 use std::ops::Range;
 
@@ -9,16 +9,16 @@ use gtk::pango;
 use relm4::gtk;
 use rustidocs_markdown::{Grid, Span};
 
-use super::{Looks, Styling};
-use crate::text::ornaments::{CellLine, Ornament};
-use crate::text::tags::{Look, ROW_PADDING};
+use super::{StyleRanges, Styler};
+use crate::text::decorations::{CellLine, Decoration};
+use crate::text::tags::{TagStyle, ROW_PADDING};
 
 /// Space between the content of a cell and its left and right borders, in pixels.
 const CELL_PADDING: i32 = 12;
 /// Width of an empty column without its padding, in pixels.
 const CELL_WIDTH_MIN: i32 = 36;
 
-impl Styling<'_> {
+impl Styler<'_> {
     /// Styles a table. It shows its source if even its narrowest columns do not fit into `width` pixels.
     pub(super) fn grid(&mut self, grid: &Grid, whole: &Range<usize>, width: i32) {
         let widest = |column: usize| {
@@ -27,7 +27,7 @@ impl Styling<'_> {
             widths.fold(CELL_WIDTH_MIN, i32::max)
         };
         let Some(edges) = fit_columns(&Vec::from_iter((0..grid.aligns.len()).map(widest)), width) else {
-            return self.add(Look::Fixed, whole);
+            return self.add(TagStyle::Fixed, whole);
         };
         let (pipe_width, line_height) = self.layout("|", []).pixel_size();
         let (space_width, mut read, mut contents) = (self.measure(" ", []), whole.start, Vec::new());
@@ -43,42 +43,42 @@ impl Styling<'_> {
                 for (index, line) in lines.iter().enumerate() {
                     let (size, y) = (self.width(line, is_header), index as i32 * line_height);
                     let free = (available - size).max(0) as usize;
-                    let start = edges.start + CELL_PADDING + grid.aligns[column].room_before(free) as i32;
+                    let start = edges.start + CELL_PADDING + grid.aligns[column].left_padding(free) as i32;
                     lowest = lowest.max(y);
                     if index != real {
-                        let (chars, layout) = (self.passage.chars(line), self.drawn(line, is_header));
+                        let (chars, layout) = (self.passage.chars(line), self.line_layout(line, is_header));
                         let line =
                             CellLine { chars, edges: edges.clone(), x: start, y: y + ROW_PADDING, layout };
-                        self.ornaments.push(Ornament::CellLine(line));
+                        self.ornaments.push(Decoration::CellLine(line));
                         continue;
                     }
                     // Pango spaces a character on both sides, but not at the start of a line.
                     let room = (start - x - pipe_width) * if column == 0 { 2 } else { 1 };
-                    self.add(Look::Hidden, &(read..*pipe));
-                    self.add(Look::Blank, &(*pipe..pipe + 1));
-                    self.add(Look::Spaced(room.max(0)), &(*pipe..pipe + 1));
-                    self.add(Look::Hidden, &(pipe + 1..line.start));
+                    self.add(TagStyle::Hidden, &(read..*pipe));
+                    self.add(TagStyle::Blank, &(*pipe..pipe + 1));
+                    self.add(TagStyle::Spaced(room.max(0)), &(*pipe..pipe + 1));
+                    self.add(TagStyle::Hidden, &(pipe + 1..line.start));
                     (x, read, lowest_real) = (start + size, line.end, lowest_real.max(y));
                     // The caret takes its height from the text around it.
                     if self.passage.source[read..].starts_with(' ') {
                         (x, read) = (x + space_width, read + 1);
                     }
                     if y > 0 {
-                        self.add(Look::Lowered(y), &(content.start..read));
+                        self.add(TagStyle::Lowered(y), &(content.start..read));
                     }
                     if is_header {
-                        self.add(Look::Bold, line);
+                        self.add(TagStyle::Bold, line);
                     }
                     real_lines.push(self.passage.chars(line));
                 }
             }
-            cells.iter().for_each(|(pipe, _)| self.add(Look::Row(lowest - lowest_real), &(*pipe..pipe + 1)));
+            cells.iter().for_each(|(pipe, _)| self.add(TagStyle::Row(lowest - lowest_real), &(*pipe..pipe + 1)));
             contents.push(real_lines);
         }
-        self.add(Look::Hidden, &(read..whole.end));
+        self.add(TagStyle::Hidden, &(read..whole.end));
         let starts = grid.rows.iter().filter_map(|cells| cells.first());
         let rows = starts.map(|(pipe, _)| self.passage.char(*pipe)).collect();
-        self.ornaments.push(Ornament::Grid { rows, edges, cells: contents });
+        self.ornaments.push(Decoration::Grid { rows, edges, cells: contents });
     }
 
     /// Splits a cell's content into lines of at most `width` pixels.
@@ -87,7 +87,7 @@ impl Styling<'_> {
             return vec![content.clone()];
         }
         let text = &self.passage.source[content.clone()];
-        let layout = self.layout(text, self.looks_of(content, is_header));
+        let layout = self.layout(text, self.styles_of(content, is_header));
         layout.set_wrap(pango::WrapMode::WordChar);
         layout.set_width(width * pango::SCALE);
         let range = |line: &pango::LayoutLine| {
@@ -102,35 +102,35 @@ impl Styling<'_> {
         lines
     }
 
-    /// Lays out a line that is drawn, with its part of the selection.
-    fn drawn(&self, line: &Range<usize>, is_header: bool) -> pango::Layout {
+    /// Lays out a custom-drawn line, with its part of the selection.
+    fn line_layout(&self, line: &Range<usize>, is_header: bool) -> pango::Layout {
         let [one, other] = self.carets.map(|at| at.clamp(line.start, line.end) - line.start);
         let looks = self
-            .looks_of(line, is_header)
+            .styles_of(line, is_header)
             .into_iter()
-            .chain([(Look::Shaded, one.min(other)..one.max(other))]);
+            .chain([(TagStyle::Shaded, one.min(other)..one.max(other))]);
         self.layout(&self.passage.source[line.clone()], looks)
     }
 
     fn width(&self, text: &Range<usize>, is_header: bool) -> i32 {
         // Delimiters show at the caret, so the source alone does not determine the width.
-        let key = (self.passage.source[text.clone()].to_owned(), self.looks_of(text, is_header));
+        let key = (self.passage.source[text.clone()].to_owned(), self.styles_of(text, is_header));
         let mut widths = self.preview.widths.borrow_mut();
         *widths.entry(key).or_insert_with_key(|(text, looks)| self.measure(text, looks.clone()))
     }
 
-    /// Returns the formatting of a part of a row, in bytes from its start.
-    fn looks_of(&self, text: &Range<usize>, is_header: bool) -> Looks {
+    /// Returns the formatting for part of a row, in bytes from its start.
+    fn styles_of(&self, text: &Range<usize>, is_header: bool) -> StyleRanges {
         let row = self.passage.source[..text.start].rfind('\n').map_or(0, |end| end + 1);
         let in_row = &self.spans[self.spans.partition_point(|it| it.range.start <= row)..];
         let overlapping =
             in_row.iter().take_while(|it| it.range.start < text.end).filter(|it| it.range.end > text.start);
         let looks = overlapping.flat_map(|Span { range, kind }| {
-            Look::of(kind)
+            TagStyle::for_kind(kind)
                 .iter()
                 .map(|look| (*look, range.start.saturating_sub(text.start)..range.end - text.start))
         });
-        looks.chain(is_header.then_some((Look::Bold, 0..text.len()))).collect()
+        looks.chain(is_header.then_some((TagStyle::Bold, 0..text.len()))).collect()
     }
 }
 

@@ -1,6 +1,6 @@
-//! The live preview: tags for the Markdown near the screen.
+//! The live preview: tags for the Markdown near the viewport.
 //!
-//! The buffer always holds the plain source. So positions, input methods and screen readers know nothing of
+//! The buffer always holds the plain source, so positions, input methods and screen readers are unaffected by
 //! the preview.
 
 mod grid;
@@ -13,76 +13,76 @@ use std::rc::{Rc, Weak};
 use gtk::prelude::*;
 use gtk::{gdk, glib, pango};
 use relm4::{adw, gtk};
-use rustidocs_markdown::{Kind, Span, outline, spans};
+use rustidocs_markdown::{SpanKind, Span, outline, spans};
 
-use super::figures::{Figures, Subject};
-use super::input::Input;
-use super::ornaments::{Ornament, heading_at, task_at};
+use super::figures::{Figures, FigureSource};
+use super::input::BufferBinding;
+use super::decorations::{Decoration, heading_at, task_at};
 use super::passage::Passage;
-use super::tables::beside_text;
-use super::tags::{Look, Tags};
+use super::tables::position_in_cell;
+use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
 
-/// Lines that are styled above and below the screen, so that scrolling shows no bare source.
+/// Lines styled above and below the viewport, so scrolling never reveals raw source.
 const MARGIN_LINES: i32 = 20;
-/// Height of the lowest lines, pixels.
+/// Minimum line height in pixels.
 const LINE_HEIGHT_MIN: i32 = 18;
-/// Most characters that are styled in each direction from the top of the screen.
+/// Maximum number of characters styled in each direction from the top of the viewport.
 const STYLED_CHARS_MAX: i32 = 20_000;
-/// Most cells whose width is remembered.
+/// Maximum number of cached cell widths.
 const WIDTHS_MAX: usize = 10_000;
 
-/// The way in which a text is shown.
+/// A document's display mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Mode {
+pub(super) enum PreviewMode {
     /// The text is not Markdown.
     Plain,
-    /// Markdown with all its marks.
+    /// Markdown with all markup visible.
     Source,
-    /// Markdown with marks only at the caret.
+    /// Markdown with markup visible only at the caret.
     Live,
 }
 
 /// The preview of one view.
 pub(super) struct Preview {
     view: DocumentView,
-    input: Rc<Input>,
+    input: Rc<BufferBinding>,
     tags: Tags,
     figures: Rc<Figures>,
-    mode: Cell<Mode>,
+    mode: Cell<PreviewMode>,
     is_planned: Cell<bool>,
-    /// True while the mouse button is down. Marks that appeared now would move the words below the pointer.
+    /// True while the mouse button is down. Revealing markup now would shift the text under the pointer.
     is_held: Cell<bool>,
-    /// The ends of the selection at which marks are shown, characters.
+    /// The selection ends at which markup is revealed, in characters.
     carets: Cell<[i32; 2]>,
-    /// The scene that the tags are for. `None` after an edit.
-    styled: RefCell<Option<Scene>>,
-    /// Widths of cells in pixels, by their source and their looks.
-    widths: RefCell<HashMap<(String, Looks), i32>>,
+    /// The view state the tags were computed for. `None` after an edit.
+    styled: RefCell<Option<ViewState>>,
+    /// Cell widths in pixels, keyed by source and styles.
+    widths: RefCell<HashMap<(String, StyleRanges), i32>>,
 }
 
-type Looks = Vec<(Look, Range<usize>)>;
+type StyleRanges = Vec<(TagStyle, Range<usize>)>;
 
-/// Everything but the text that the tags depend on.
+/// Everything the tags depend on other than the text.
 #[derive(PartialEq)]
-struct Scene {
+struct ViewState {
     chars: Range<i32>,
     carets: [i32; 2],
-    mode: Mode,
+    mode: PreviewMode,
     width: i32,
     font: Option<pango::FontDescription>,
 }
 
 impl Preview {
     /// Keeps the tags of a view up to date. The view must be in its scrolled window.
-    pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Preview> {
+    pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<Preview> {
         let restyle = |preview: Weak<Preview>| move || preview.upgrade().iter().for_each(Preview::restyle);
         let preview = Rc::new_cyclic(|preview| Preview {
             figures: Figures::new(view, input, restyle(preview.clone())),
             view: view.clone(),
             input: Rc::clone(input),
             tags: Tags::new(&view.buffer(), &adw::StyleManager::default()),
-            mode: Cell::new(Mode::Live),
+            mode: Cell::new(PreviewMode::Live),
             is_planned: Cell::new(false),
             is_held: Cell::new(false),
             carets: Cell::new([0; 2]),
@@ -94,13 +94,13 @@ impl Preview {
         let it = with.clone();
         view.buffer().connect_changed(move |_| it(&Preview::restyle));
         let it = with.clone();
-        view.buffer().connect_mark_set(move |_, _, _| it(&Preview::plan));
+        view.buffer().connect_mark_set(move |_, _, _| it(&Preview::schedule_update));
         let it = with.clone();
-        view.connect_left_margin_notify(move |_| it(&Preview::plan));
+        view.connect_left_margin_notify(move |_| it(&Preview::schedule_update));
         if let Some(adjustment) = view.vadjustment() {
             let (scrolled, resized) = (with.clone(), with.clone());
-            adjustment.connect_value_changed(move |_| scrolled(&Preview::plan));
-            adjustment.connect_changed(move |_| resized(&Preview::plan));
+            adjustment.connect_value_changed(move |_| scrolled(&Preview::schedule_update));
+            adjustment.connect_changed(move |_| resized(&Preview::schedule_update));
         }
         let events = gtk::EventControllerLegacy::new();
         events.set_propagation_phase(gtk::PropagationPhase::Capture);
@@ -120,70 +120,70 @@ impl Preview {
         preview
     }
 
-    pub(super) fn set_mode(self: &Rc<Self>, mode: Mode) {
+    pub(super) fn set_mode(self: &Rc<Self>, mode: PreviewMode) {
         self.mode.set(mode);
-        self.plan();
+        self.schedule_update();
     }
 
-    /// Styles again although the scene is the same.
+    /// Restyles even if the view state is unchanged.
     fn restyle(self: &Rc<Self>) {
         self.styled.take();
-        self.plan();
+        self.schedule_update();
     }
 
     fn watch_button(self: &Rc<Self>, event: &gdk::Event) {
         let is_held = match event.event_type() {
             gdk::EventType::ButtonPress => true,
             gdk::EventType::ButtonRelease => false,
-            // A menu or a drag can take the release away.
+            // A menu or drag can swallow the button release.
             _ => event.modifier_state().contains(gdk::ModifierType::BUTTON1_MASK),
         };
         if self.is_held.replace(is_held) && !is_held {
-            self.plan();
+            self.schedule_update();
         }
     }
 
-    /// Ticks a task, follows the table of contents, enters a table cell, or opens a link with Ctrl. Returns
-    /// false if there is none at this point.
+    /// Toggles a task, follows a table of contents entry, enters a table cell, or opens a link with Ctrl.
+    /// Returns false if there is none at this point.
     fn click(&self, x: f64, y: f64, modifiers: gdk::ModifierType) -> bool {
         let (x, y) = self.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
-        let task = task_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);
+        let task = task_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
         if let Some((at, is_done)) = task.filter(|_| self.view.is_editable()) {
             self.input.change([(at + 1..at + 2, if is_done { " " } else { "x" })]);
             return true;
         }
-        let heading = heading_at(&self.view.ornaments().borrow(), self.view.upcast_ref(), x, y);
+        let heading = heading_at(&self.view.decorations().borrow(), self.view.upcast_ref(), x, y);
         if let Some(heading) =
             heading.and_then(|at| outline(&self.input.text().to_string()).into_iter().nth(at))
         {
             let buffer = self.view.buffer();
-            buffer.place_cursor(&buffer.iter_at_offset(self.input.text().scalar_of_byte(heading.at) as i32));
+            buffer.place_cursor(&buffer.iter_at_offset(self.input.text().byte_to_scalar(heading.at) as i32));
             self.view.scroll_to_mark(&buffer.get_insert(), 0.0, true, 0.0, 0.05);
             return true;
         }
         if let Some(at) =
-            beside_text(&self.view, x, y).filter(|_| !modifiers.contains(gdk::ModifierType::SHIFT_MASK))
+            position_in_cell(&self.view, x, y).filter(|_| !modifiers.contains(gdk::ModifierType::SHIFT_MASK))
         {
             self.view.buffer().place_cursor(&self.view.buffer().iter_at_offset(at));
             self.view.grab_focus();
             return true;
         }
-        let is_asked = modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != Mode::Plain;
+        let is_asked = modifiers.contains(gdk::ModifierType::CONTROL_MASK) && self.mode.get() != PreviewMode::Plain;
         let Some(place) = self.view.iter_at_location(x, y).filter(|_| is_asked) else { return false };
         let text = self.input.text();
-        let at = text.byte_of(place.offset() as usize);
-        // Other people write these addresses, so they may not open files or start programs.
+        let at = text.scalar_to_byte(place.offset() as usize);
+        // These URLs come from other users, so they must not open files or launch applications.
         let is_safe =
             |address: &str| ["https://", "http://", "mailto:"].iter().any(|it| address.starts_with(it));
         let address = spans(&text.to_string(), at..at, None).into_iter().find_map(|span| match span.kind {
-            Kind::Link(address) if span.range.contains(&at) && is_safe(&address) => Some(address),
+            SpanKind::Link(address) if span.range.contains(&at) && is_safe(&address) => Some(address),
             _ => None,
         });
         address.inspect(|address| gtk::show_uri(gtk::Window::NONE, address, gdk::CURRENT_TIME)).is_some()
     }
 
-    /// Styles before the next frame. GTK forbids changes of tags inside most of its signals.
-    fn plan(self: &Rc<Self>) {
+    /// Schedules styling before the next frame. GTK forbids tag changes inside most of its signals.
+    fn schedule_update(self: &Rc<Self>) {
         if self.is_planned.replace(true) {
             return;
         }
@@ -206,7 +206,7 @@ impl Preview {
             self.carets.set([caret.offset(), buffer.iter_at_mark(&buffer.selection_bound()).offset()]);
         }
         let lines = view.height() / LINE_HEIGHT_MIN + MARGIN_LINES;
-        let scene = Scene {
+        let scene = ViewState {
             chars: around(view.line_at_y(view.visible_rect().y()).0, MARGIN_LINES, lines),
             carets: self.carets.get(),
             mode: self.mode.get(),
@@ -219,30 +219,30 @@ impl Preview {
                 || self.widths.borrow().len() > WIDTHS_MAX
             {
                 self.widths.take();
-                self.figures.forget_layouts();
+                self.figures.invalidate_layouts();
             }
-            self.figures.forget_near();
+            self.figures.clear_nearby();
             // The view is about to scroll to a caret that jumped. It needs the final heights of those lines.
             if old.is_some() && before != scene.carets && !scene.chars.contains(&caret.offset()) {
                 self.style(&scene, around(caret, lines, lines));
             }
-            view.ornaments().replace(self.style(&scene, scene.chars.clone()));
+            view.decorations().replace(self.style(&scene, scene.chars.clone()));
             view.queue_draw();
             self.figures.load_due();
         }
         self.styled.replace(Some(scene));
     }
 
-    /// Sets the tags of these characters. Returns what the view must draw there.
-    fn style(&self, scene: &Scene, chars: Range<i32>) -> Vec<Ornament> {
+    /// Tags this character range. Returns the decorations the view must draw there.
+    fn style(&self, scene: &ViewState, chars: Range<i32>) -> Vec<Decoration> {
         let passage = self.input.passage(&chars);
         let (wanted, carets) = (passage.bytes(&chars), scene.carets.map(|at| passage.byte(at)));
         let mut spans = match scene.mode {
-            Mode::Plain => Vec::new(),
-            mode => spans(&passage.source, wanted.clone(), (mode == Mode::Live).then_some(carets)),
+            PreviewMode::Plain => Vec::new(),
+            mode => spans(&passage.source, wanted.clone(), (mode == PreviewMode::Live).then_some(carets)),
         };
         spans.sort_by_key(|span| span.range.start);
-        let mut styling = Styling {
+        let mut styling = Styler {
             preview: self,
             passage: &passage,
             spans: &spans,
@@ -252,8 +252,8 @@ impl Preview {
         };
         let near = || spans.iter().filter(|it| it.range.start < wanted.end && it.range.end > wanted.start);
         near().for_each(|span| styling.span(span, scene.width));
-        styling.hang(near());
-        if scene.mode == Mode::Live {
+        styling.hanging_indents(near());
+        if scene.mode == PreviewMode::Live {
             styling.figures(near(), scene.width);
         }
         self.tags.set(chars, styling.looks);
@@ -261,7 +261,7 @@ impl Preview {
     }
 }
 
-/// The characters from some lines above a place to some lines below it.
+/// The character range from `above` lines before a position to `below` lines after it.
 pub(super) fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32> {
     let (mut start, mut end) = (place, place);
     start.backward_lines(above);
@@ -269,30 +269,30 @@ pub(super) fn around(place: gtk::TextIter, above: i32, below: i32) -> Range<i32>
     start.offset().max(place.offset() - STYLED_CHARS_MAX)..end.offset().min(place.offset() + STYLED_CHARS_MAX)
 }
 
-/// Turns spans, which count bytes, into looks and ornaments, which count characters.
-struct Styling<'a> {
+/// Converts byte-based spans into character-based styles and decorations.
+struct Styler<'a> {
     preview: &'a Preview,
     passage: &'a Passage,
     spans: &'a [Span],
     /// The head and the anchor of the selection.
     carets: [usize; 2],
-    looks: Vec<(Look, Range<i32>)>,
-    ornaments: Vec<Ornament>,
+    looks: Vec<(TagStyle, Range<i32>)>,
+    ornaments: Vec<Decoration>,
 }
 
-impl Styling<'_> {
+impl Styler<'_> {
     fn span(&mut self, span: &Span, width: i32) {
         let chars = self.passage.chars(&span.range);
-        self.looks.extend(Look::of(&span.kind).iter().map(|look| (*look, chars.clone())));
+        self.looks.extend(TagStyle::for_kind(&span.kind).iter().map(|look| (*look, chars.clone())));
         let at = chars.start;
         self.ornaments.push(match &span.kind {
-            Kind::Bullet => Ornament::Bullet(at),
-            Kind::Number(number) => Ornament::Number(chars.end, *number),
-            Kind::Task(is_done) => Ornament::Task(at, *is_done),
-            Kind::Bar => Ornament::Bar(at),
-            Kind::Rule => Ornament::Rule(at),
-            Kind::CodeBlock => Ornament::Shade(chars),
-            Kind::Grid(grid) => return self.grid(grid, &span.range, width),
+            SpanKind::Bullet => Decoration::Bullet(at),
+            SpanKind::Number(number) => Decoration::Number(chars.end, *number),
+            SpanKind::Task(is_done) => Decoration::Task(at, *is_done),
+            SpanKind::Bar => Decoration::Bar(at),
+            SpanKind::Rule => Decoration::Rule(at),
+            SpanKind::CodeBlock => Decoration::Shade(chars),
+            SpanKind::Grid(grid) => return self.grid(grid, &span.range, width),
             _ => return,
         });
     }
@@ -302,8 +302,8 @@ impl Styling<'_> {
         let mut lines: BTreeMap<usize, (usize, Vec<_>)> = BTreeMap::new();
         for Span { range, kind } in near {
             let subject = match kind {
-                Kind::Embed(embed) => Subject::Embed(embed.clone()),
-                Kind::Contents => Subject::Contents,
+                SpanKind::Embed(embed) => FigureSource::Embed(embed.clone()),
+                SpanKind::Contents => FigureSource::Contents,
                 _ => continue,
             };
             let start = self.passage.source[..range.end].rfind('\n').map_or(0, |end| end + 1);
@@ -315,32 +315,32 @@ impl Styling<'_> {
             let (at, mut above) = (self.passage.char(start), 0.0);
             for drawing in drawings.into_iter().rev() {
                 above += drawing.height;
-                self.ornaments.push(Ornament::Figure { at, above, drawing });
+                self.ornaments.push(Decoration::Figure { at, above, drawing });
             }
-            self.add(Look::Room(above as i32 + self.preview.view.pixels_below_lines()), &(start..end));
+            self.add(TagStyle::Room(above as i32 + self.preview.view.pixels_below_lines()), &(start..end));
         }
     }
 
-    /// Lets wrapped lines go on below the end of their prefix, whose letters all have one width.
-    fn hang<'s>(&mut self, near: impl Iterator<Item = &'s Span> + Clone) {
-        let letter = self.measure(&"0".repeat(100), [(Look::Fixed, 0..100)]);
-        let hidden: Vec<_> = near.clone().filter(|it| it.kind == Kind::Hidden).map(|it| &it.range).collect();
-        let mut prefixes: Vec<_> = near.filter(|it| it.kind == Kind::Prefix).map(|it| &it.range).collect();
+    /// Gives wrapped lines a hanging indent to the end of their monospaced prefix.
+    fn hanging_indents<'s>(&mut self, near: impl Iterator<Item = &'s Span> + Clone) {
+        let letter = self.measure(&"0".repeat(100), [(TagStyle::Fixed, 0..100)]);
+        let hidden: Vec<_> = near.clone().filter(|it| it.kind == SpanKind::Hidden).map(|it| &it.range).collect();
+        let mut prefixes: Vec<_> = near.filter(|it| it.kind == SpanKind::Prefix).map(|it| &it.range).collect();
         prefixes.sort_by_key(|prefix| (prefix.start, std::cmp::Reverse(prefix.end)));
         prefixes.dedup_by_key(|prefix| prefix.start);
         for prefix in prefixes {
             let gone: usize = hidden.iter().filter(|it| prefix.contains(&it.start)).map(|it| it.len()).sum();
             let width = prefix.len().saturating_sub(gone).min(40) as i32 * letter / 100;
-            self.add(Look::Hang(width), prefix);
+            self.add(TagStyle::Hang(width), prefix);
         }
     }
 
-    /// The width of words with these looks, pixels.
-    fn measure(&self, words: &str, looks: impl IntoIterator<Item = (Look, Range<usize>)>) -> i32 {
+    /// The width of text with these styles, in pixels.
+    fn measure(&self, words: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> i32 {
         self.layout(words, looks).pixel_size().0
     }
 
-    fn layout(&self, words: &str, looks: impl IntoIterator<Item = (Look, Range<usize>)>) -> pango::Layout {
+    fn layout(&self, words: &str, looks: impl IntoIterator<Item = (TagStyle, Range<usize>)>) -> pango::Layout {
         let attributes = pango::AttrList::new();
         for (look, bytes) in looks {
             for mut attribute in look.font() {
@@ -354,7 +354,7 @@ impl Styling<'_> {
         layout
     }
 
-    fn add(&mut self, look: Look, bytes: &Range<usize>) {
+    fn add(&mut self, look: TagStyle, bytes: &Range<usize>) {
         self.looks.push((look, self.passage.chars(bytes)));
     }
 }

@@ -1,20 +1,20 @@
-//! A view with its preview, measured as it is on the screen.
+//! A view with its preview, measured as rendered.
 
-use rustidocs_document::Kind as DocumentKind;
+use rustidocs_document::DocumentKind as DocumentKind;
 
 use super::*;
 use crate::session::replica::TextReplica;
 use crate::session::testing::handle;
 use crate::ui::testing::{on_display, settle, wait_for};
 
-/// Shows a text with the caret at its start.
+/// Shows a document with the caret at its start.
 fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
     let buffer = sourceview5::Buffer::new(None);
     let (handle, _sent) = handle(DocumentKind::Text, 1);
-    let input = Input::bind(&buffer, TextReplica::new(1).unwrap(), handle, || {});
+    let input = BufferBinding::bind(&buffer, TextReplica::new(1).unwrap(), handle, || {});
     let view = crate::text::document_view(&buffer);
     view.set_editable(true);
-    let scroller = view.scrolled();
+    let scroller = view.in_scrolled_window();
     let preview = Preview::bind(&view, &input);
     buffer.set_text(text);
     buffer.place_cursor(&buffer.start_iter());
@@ -24,32 +24,32 @@ fn show(text: &str, test: impl FnOnce(&Rc<Preview>, &gtk::TextBuffer)) {
     test(&preview, buffer.upcast_ref());
 }
 
-/// The place of the first letter of some words.
-fn place(preview: &Preview, words: &str) -> gdk::Rectangle {
+/// The rectangle of the first character of `words`.
+fn rect_of(preview: &Preview, words: &str) -> gdk::Rectangle {
     settle();
     let start = preview.view.buffer().start_iter();
     preview.view.iter_location(&start.forward_search(words, gtk::TextSearchFlags::empty(), None).unwrap().0)
 }
 
 #[test]
-fn marks_take_room_only_at_the_caret_and_cells_stand_below_each_other() {
+fn markup_shows_only_at_caret_and_columns_align() {
     let text = "é\n\n[link](https://example.org/a/long/address) end\n\n|a|b|\n|-|-|\n| **wide** cell |c|\n\n- [ ] tea";
     on_display(|| {
         show(text, |preview, buffer| {
-            let hidden = place(preview, " end").x();
+            let hidden = rect_of(preview, " end").x();
             assert!(hidden < 40, "{hidden}");
-            assert!((place(preview, "b|").x() - place(preview, "c|").x()).abs() <= 1);
-            // The caret of somebody else in the hidden address is as high as the line.
+            assert!((rect_of(preview, "b|").x() - rect_of(preview, "c|").x()).abs() <= 1);
+            // A remote caret inside the hidden URL is as tall as the line.
             assert!(
                 crate::text::carets::location(preview.view.upcast_ref(), &buffer.iter_at_offset(20)).height()
                     > 10
             );
             buffer.place_cursor(&buffer.iter_at_offset(5));
-            assert!(place(preview, " end").x() > 200);
+            assert!(rect_of(preview, " end").x() > 200);
             buffer.place_cursor(&buffer.start_iter());
-            assert_eq!(place(preview, " end").x(), hidden);
+            assert_eq!(rect_of(preview, " end").x(), hidden);
 
-            let task = place(preview, " ] tea");
+            let task = rect_of(preview, " ] tea");
             let (x, y) =
                 preview.view.buffer_to_window_coords(gtk::TextWindowType::Widget, task.x(), task.y() + 8);
             assert!(preview.click(x.into(), y.into(), gdk::ModifierType::empty()));
@@ -57,14 +57,14 @@ fn marks_take_room_only_at_the_caret_and_cells_stand_below_each_other() {
             preview.input.undo();
             assert_eq!(buffer.text(&buffer.start_iter(), &buffer.end_iter(), false), text);
 
-            preview.set_mode(Mode::Source);
-            assert!(place(preview, " end").x() > 200);
+            preview.set_mode(PreviewMode::Source);
+            assert!(rect_of(preview, " end").x() > 200);
         });
     });
 }
 
 #[test]
-fn a_long_text_is_styled_where_it_is_seen_and_a_key_touches_no_other_line() {
+fn styles_only_visible_text_and_keystroke_touches_one_line() {
     on_display(|| {
         show(&"# A *b*\n\n- `c`\n\n".repeat(500), |preview, buffer| {
             let is_styled = |line| !buffer.iter_at_line(line).unwrap().tags().is_empty();
@@ -83,21 +83,21 @@ fn a_long_text_is_styled_where_it_is_seen_and_a_key_touches_no_other_line() {
 }
 
 #[test]
-fn the_table_of_contents_gets_room_follows_the_text_and_leads_to_its_headings() {
+fn toc_gets_space_tracks_text_and_links_to_headings() {
     on_display(|| {
         show("a\n\n[TOC]\n\n# One\n\n## Two", |preview, buffer| {
             let entry = |number| {
                 let is_entry = |y: &i32| {
-                    heading_at(&preview.view.ornaments().borrow(), preview.view.upcast_ref(), 45, *y)
+                    heading_at(&preview.view.decorations().borrow(), preview.view.upcast_ref(), 45, *y)
                         == Some(number)
                 };
                 (0..400).find(is_entry)
             };
             wait_for("both headings are listed", || entry(1).is_some());
-            let before = place(preview, "One").y();
+            let before = rect_of(preview, "One").y();
             buffer.insert(&mut buffer.end_iter(), "\n# Three");
             wait_for("the new one is listed", || entry(2).is_some());
-            assert!(place(preview, "One").y() > before.max(entry(2).unwrap()));
+            assert!(rect_of(preview, "One").y() > before.max(entry(2).unwrap()));
             let (x, y) =
                 preview.view.buffer_to_window_coords(gtk::TextWindowType::Widget, 45, entry(1).unwrap());
             assert!(preview.click(x.into(), y.into(), gdk::ModifierType::empty()));
@@ -107,12 +107,12 @@ fn the_table_of_contents_gets_room_follows_the_text_and_leads_to_its_headings() 
 }
 
 #[test]
-fn a_long_cell_wraps_and_its_lines_can_be_clicked() {
+fn long_cell_wraps_and_its_lines_are_clickable() {
     on_display(|| {
         show(
             &format!("x\n\n|a|b|\n|-|-|\n|first {}last|c|\n|d|e|", "wörd ".repeat(40)),
             |preview, buffer| {
-                let [header, beside, below] = ["b|", "c|", "d|"].map(|cell| place(preview, cell));
+                let [header, beside, below] = ["b|", "c|", "d|"].map(|cell| rect_of(preview, cell));
                 assert!((header.x() - beside.x()).abs() <= 2, "{header:?} {beside:?}");
                 assert!(below.y() - beside.y() > 3 * beside.height(), "{below:?} {beside:?}");
                 let (x, y) = preview.view.buffer_to_window_coords(
@@ -125,7 +125,7 @@ fn a_long_cell_wraps_and_its_lines_can_be_clicked() {
                     buffer.iter_at_offset(buffer.cursor_position()).slice(&buffer.end_iter()),
                     "|c|\n|d|e|"
                 );
-                assert!((place(preview, "d|").y() - below.y()).abs() <= 1, "the row keeps its height");
+                assert!((rect_of(preview, "d|").y() - below.y()).abs() <= 1, "the row keeps its height");
             },
         )
     });

@@ -1,22 +1,22 @@
-//! The system's Hunspell dictionaries for the languages of the person.
+//! The system's Hunspell dictionaries for the user's languages.
 
 use std::path::{Path, PathBuf};
 
 use encoding_rs::{Encoding, UTF_8};
 use spellbook::Dictionary;
 
-/// Most languages that are checked. Each costs some megabytes.
+/// Maximum number of languages checked. Each takes a few megabytes.
 const LANGUAGES_MAX: usize = 3;
 
-/// Most suggestions for a word.
+/// Maximum number of suggestions per word.
 const SUGGESTIONS_MAX: usize = 6;
 
 /// One dictionary for each language that has one.
 pub(super) struct Dictionaries(Vec<Dictionary>);
 
 impl Dictionaries {
-    /// Reads the dictionaries for locales such as `es_MX`, the preferred first. This takes some time. A
-    /// dictionary that cannot be read is left out.
+    /// Loads the dictionaries for locales such as `es_MX`, in order of preference. This is slow. Unreadable
+    /// dictionaries are skipped.
     pub(super) fn load(folders: &[PathBuf], locales: &[String]) -> Dictionaries {
         let mut files: Vec<PathBuf> = Vec::new();
         for folder in folders {
@@ -34,17 +34,17 @@ impl Dictionaries {
         };
         let chosen = locales.iter().filter(is_new).filter_map(|locale| choose(&files, locale));
         let read = |file: &PathBuf| {
-            read(file).inspect_err(|error| tracing::warn!(error, ?file, "a dictionary cannot be read")).ok()
+            read(file).inspect_err(|error| tracing::warn!(error, ?file, "failed to load a dictionary")).ok()
         };
         Dictionaries(chosen.filter_map(read).take(LANGUAGES_MAX).collect())
     }
 
     /// Returns true if there are dictionaries, and none has the word.
-    pub(super) fn lack(&self, word: &str) -> bool {
+    pub(super) fn is_misspelled(&self, word: &str) -> bool {
         !self.0.is_empty() && !self.0.iter().any(|dictionary| dictionary.check(word))
     }
 
-    /// Returns similar words, the best of each language first.
+    /// Returns similar words, with each language's best match first.
     pub(super) fn suggest(&self, word: &str) -> Vec<String> {
         let mut ranked = Vec::new();
         for dictionary in &self.0 {
@@ -62,7 +62,7 @@ fn language(locale: &str) -> &str {
     locale.split('_').next().unwrap_or_default()
 }
 
-/// Finds the dictionary of a locale, or else that of the language's main region, or of any region.
+/// Finds the dictionary for a locale, falling back to the language's main region, then any region.
 fn choose<'a>(files: &'a [PathBuf], locale: &str) -> Option<&'a PathBuf> {
     let name = |file: &PathBuf| file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let wanted = language(locale);
@@ -72,7 +72,7 @@ fn choose<'a>(files: &'a [PathBuf], locale: &str) -> Option<&'a PathBuf> {
     files.iter().filter(|file| language(&name(file)) == wanted).min_by_key(distance)
 }
 
-/// Reads a file of affixes, and the words beside it. The first names the encoding of both.
+/// Reads an affix file and the word list next to it. The affix file declares the encoding of both.
 fn read(affixes: &Path) -> Result<Dictionary, String> {
     let bytes = |file: &Path| std::fs::read(file).map_err(|error| error.to_string());
     let (aff, dic) = (bytes(affixes)?, bytes(&affixes.with_extension("dic"))?);
@@ -83,13 +83,13 @@ fn read(affixes: &Path) -> Result<Dictionary, String> {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_runtime::testing::TempFolder;
+    use rustidocs_runtime::testing::TestDir;
 
     use super::*;
 
     #[test]
-    fn a_word_is_right_in_any_language_of_the_person_and_without_a_dictionary() {
-        let folder = TempFolder::new("dictionaries");
+    fn accepts_words_in_any_user_language_or_without_dictionary() {
+        let folder = TestDir::new("dictionaries");
         for (name, aff, dic) in [
             ("en_GB", "SET UTF-8", &b"1\ncolour"[..]),
             ("en_US", "SET UTF-8", b"1\ncolor"),
@@ -102,7 +102,7 @@ mod tests {
             let locales: Vec<_> = locales.split(' ').map(str::to_owned).collect();
             Dictionaries::load(&[folder.path().to_owned()], &locales)
         };
-        let wrong = |locales| ["colour", "color", "señor"].map(|word| load(locales).lack(word));
+        let wrong = |locales| ["colour", "color", "señor"].map(|word| load(locales).is_misspelled(word));
         assert_eq!(wrong("en_GB.UTF-8 en_GB en C"), [false, true, true]);
         assert_eq!(wrong("es_MX es en C"), [true, false, false]);
         assert_eq!(wrong("fr_FR fr C"), [false; 3]);

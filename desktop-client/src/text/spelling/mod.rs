@@ -1,8 +1,8 @@
-//! The spell check: lines below unknown words near the screen, and suggestions in the context menu.
+//! Spell checking: underlines unknown words near the viewport and offers suggestions in the context menu.
 //!
 //! # Layout
 //!
-//! - [`words`]: the words that are checked. [`dictionaries`]: those of the system.
+//! - [`words`]: which words are checked. [`dictionaries`]: the system dictionaries.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -16,10 +16,10 @@ use gtk::prelude::*;
 use gtk::{gio, glib};
 use relm4::{adw, gtk};
 
-use super::choices;
-use super::input::Input;
+use super::preferences;
+use super::input::BufferBinding;
 use super::preview::around;
-use super::tags::{Look, Tags};
+use super::tags::{TagStyle, Tags};
 use super::view::DocumentView;
 use crate::i18n::tr;
 
@@ -28,45 +28,45 @@ mod words;
 
 use dictionaries::Dictionaries;
 
-/// Shortest time between two checks. So no key waits for one.
+/// Minimum interval between checks, so typing never waits for one.
 const CHECK_WAIT: Duration = Duration::from_millis(300);
 
-/// Lines that are checked above and below the screen.
+/// Lines checked above and below the viewport.
 const MARGIN_LINES: i32 = 10;
 
-/// The name under which the person's own words are kept, one in each line.
+/// The key for the user's personal dictionary, which has one word per line.
 const OWN_WORDS: &str = "words";
 
-/// They are read once, for the first text.
+/// Loaded once, for the first text document.
 static DICTIONARIES: OnceLock<Dictionaries> = OnceLock::new();
 
-/// The spell check of one view.
-pub(super) struct Spelling {
+/// The spell checker for one view.
+pub(super) struct SpellChecker {
     view: DocumentView,
-    input: Rc<Input>,
+    input: Rc<BufferBinding>,
     tags: Tags,
-    /// The part of the context menu that is about a word.
+    /// The spelling section of the context menu.
     menu: gio::Menu,
-    /// The word of the menu. Marks follow the edits of others while the menu is open.
+    /// The word the menu is for. Marks track remote edits while the menu is open.
     offered: RefCell<Option<(String, gtk::TextMark)>>,
     own_words: RefCell<BTreeSet<String>>,
     /// False for source code.
     is_prose: Cell<bool>,
-    /// True from an edit until the person moves the caret.
+    /// True from an edit until the user moves the caret.
     is_typing: Cell<bool>,
     is_planned: Cell<bool>,
 }
 
-impl Spelling {
-    /// Checks the text of a view while it can be edited. The view must be in its scrolled window.
-    pub(super) fn bind(view: &DocumentView, input: &Rc<Input>) -> Rc<Spelling> {
-        let spelling = Rc::new(Spelling {
+impl SpellChecker {
+    /// Checks a view's text while it is editable. The view must be in its scrolled window.
+    pub(super) fn bind(view: &DocumentView, input: &Rc<BufferBinding>) -> Rc<SpellChecker> {
+        let spelling = Rc::new(SpellChecker {
             view: view.clone(),
             input: Rc::clone(input),
             tags: Tags::new(&view.buffer(), &adw::StyleManager::default()),
             menu: gio::Menu::new(),
             offered: RefCell::default(),
-            own_words: RefCell::new(own_words()),
+            own_words: RefCell::new(personal_words()),
             is_prose: Cell::new(true),
             is_typing: Cell::new(false),
             is_planned: Cell::new(false),
@@ -75,7 +75,7 @@ impl Spelling {
         let plan = move |is_typing: Option<bool>| {
             let Some(spelling) = weak.upgrade() else { return };
             is_typing.inspect(|is_typing| spelling.is_typing.set(*is_typing));
-            spelling.plan();
+            spelling.schedule_check();
         };
         let (changed, moved, opened, loaded) = (plan.clone(), plan.clone(), plan.clone(), plan.clone());
         view.buffer().connect_changed(move |_| changed(Some(true)));
@@ -103,13 +103,13 @@ impl Spelling {
     pub(super) fn set_title(self: &Rc<Self>, title: &str) {
         let is_prose = rustidocs_markdown::is_markdown(title) || title.to_lowercase().ends_with(".txt");
         if self.is_prose.replace(is_prose) != is_prose {
-            self.plan();
+            self.schedule_check();
         }
     }
 
     fn attach_menu(self: &Rc<Self>) {
         let actions = gio::SimpleActionGroup::new();
-        for (name, act) in [("replace", Spelling::replace as fn(&Spelling, &str)), ("add", Spelling::add)] {
+        for (name, act) in [("replace", SpellChecker::replace as fn(&SpellChecker, &str)), ("add", SpellChecker::add)] {
             let (action, weak) =
                 (gio::SimpleAction::new(name, Some(glib::VariantTy::STRING)), Rc::downgrade(self));
             action.connect_activate(move |_, word| {
@@ -127,7 +127,7 @@ impl Spelling {
         }
         self.view.set_extra_menu(Some(&whole));
 
-        // Both come before the view opens its menu.
+        // Both run before the view opens its menu.
         let phase = gtk::PropagationPhase::Capture;
         let click =
             gtk::GestureClick::builder().button(gdk::BUTTON_SECONDARY).propagation_phase(phase).build();
@@ -136,21 +136,21 @@ impl Spelling {
             let Some(spelling) = weak.upgrade() else { return };
             let (x, y) =
                 spelling.view.window_to_buffer_coords(gtk::TextWindowType::Widget, x as i32, y as i32);
-            spelling.offer(spelling.view.iter_at_location(x, y));
+            spelling.populate_menu(spelling.view.iter_at_location(x, y));
         });
         self.view.add_controller(click);
         let (keys, weak) =
             (gtk::EventControllerKey::builder().propagation_phase(phase).build(), Rc::downgrade(self));
         keys.connect_key_pressed(move |_, key, _, _| {
             if let Some(spelling) = weak.upgrade().filter(|_| matches!(key, Key::Menu | Key::F10)) {
-                spelling.offer(Some(spelling.caret()));
+                spelling.populate_menu(Some(spelling.caret()));
             }
             glib::Propagation::Proceed
         });
         self.view.add_controller(keys);
     }
 
-    fn plan(self: &Rc<Self>) {
+    fn schedule_check(self: &Rc<Self>) {
         if DICTIONARIES.get().is_none() || self.is_planned.replace(true) {
             return;
         }
@@ -163,37 +163,37 @@ impl Spelling {
         });
     }
 
-    /// Marks the unknown words near the screen, but not the one that is being typed.
+    /// Marks the unknown words near the viewport, except the one being typed.
     fn mark(&self) {
         let screen = self.view.visible_rect();
         let [top, bottom] = [screen.y(), screen.y() + screen.height()].map(|y| self.view.line_at_y(y).0);
         let chars = around(top, MARGIN_LINES, bottom.line() - top.line() + MARGIN_LINES);
         let caret = Some(self.caret().offset()).filter(|_| self.is_typing.get());
         let is_done = |word: &Range<i32>| caret.is_none_or(|at| at < word.start || word.end < at);
-        let wrong = self.unknown(chars.clone()).into_iter().filter(is_done);
-        self.tags.set(chars, wrong.map(|word| (Look::Misspelt, word)).collect());
+        let wrong = self.unknown_words(chars.clone()).into_iter().filter(is_done);
+        self.tags.set(chars, wrong.map(|word| (TagStyle::Misspelt, word)).collect());
     }
 
-    /// The unknown words among these characters.
-    fn unknown(&self, chars: Range<i32>) -> Vec<Range<i32>> {
+    /// The unknown words in this character range.
+    fn unknown_words(&self, chars: Range<i32>) -> Vec<Range<i32>> {
         let is_checked = self.is_prose.get() && self.view.is_editable();
         let Some(dictionaries) = DICTIONARIES.get().filter(|_| is_checked) else { return Vec::new() };
         let (passage, own) = (self.input.passage(&chars), self.own_words.borrow());
         let found = words::words(&passage.source, passage.bytes(&chars));
-        let is_unknown = |word: &str| dictionaries.lack(word) && !own.contains(&word.to_lowercase());
+        let is_unknown = |word: &str| dictionaries.is_misspelled(word) && !own.contains(&word.to_lowercase());
         (found.into_iter().filter(|word| is_unknown(&passage.source[word.clone()])))
             .map(|word| passage.chars(&word))
             .collect()
     }
 
-    /// Fills the menu for the word at a place, or empties it.
-    fn offer(&self, place: Option<gtk::TextIter>) {
+    /// Fills the menu for the word at a position, or clears it.
+    fn populate_menu(&self, place: Option<gtk::TextIter>) {
         let buffer = self.view.buffer();
         self.menu.remove_all();
         self.offered.take().inspect(|(_, mark)| buffer.delete_mark(mark));
         let Some((place, dictionaries)) = place.zip(DICTIONARIES.get()) else { return };
         let is_here = |word: &Range<i32>| (word.start..=word.end).contains(&place.offset());
-        let Some(chars) = self.unknown(around(place, 1, 1)).into_iter().find(is_here) else { return };
+        let Some(chars) = self.unknown_words(around(place, 1, 1)).into_iter().find(is_here) else { return };
         let [start, end] = [chars.start, chars.end].map(|at| buffer.iter_at_offset(at));
         let word = String::from(start.text(&end));
         let append = |label: &str, action, target: &str| {
@@ -202,11 +202,11 @@ impl Spelling {
             self.menu.append_item(&item);
         };
         dictionaries.suggest(&word).iter().for_each(|better| append(better, "spelling.replace", better));
-        append(tr("Add to Dictionar_y"), "spelling.add", &word);
+        append(tr("Add to dictionar_y"), "spelling.add", &word);
         self.offered.replace(Some((word, buffer.create_mark(None, &start, false))));
     }
 
-    /// Replaces the word of the menu, unless somebody has changed it meanwhile.
+    /// Replaces the menu's word, unless someone has since changed it.
     fn replace(&self, better: &str) {
         let Some((word, mark)) = self.offered.borrow().clone() else { return };
         let start = self.view.buffer().iter_at_mark(&mark).offset();
@@ -220,9 +220,9 @@ impl Spelling {
 
     fn add(&self, word: &str) {
         // Another window may have added words.
-        let mut own = own_words();
+        let mut own = personal_words();
         own.insert(word.to_lowercase());
-        choices::keep(OWN_WORDS, own.iter().flat_map(|word| [word.as_str(), "\n"]).collect::<String>());
+        preferences::store(OWN_WORDS, own.iter().flat_map(|word| [word.as_str(), "\n"]).collect::<String>());
         self.own_words.borrow_mut().extend(own);
         self.mark();
     }
@@ -232,11 +232,11 @@ impl Spelling {
     }
 }
 
-fn own_words() -> BTreeSet<String> {
-    choices::recall::<String>(OWN_WORDS).unwrap_or_default().lines().map(str::to_lowercase).collect()
+fn personal_words() -> BTreeSet<String> {
+    preferences::load::<String>(OWN_WORDS).unwrap_or_default().lines().map(str::to_lowercase).collect()
 }
 
-/// Looks in the folders of `DICPATH`, which is Hunspell's variable, or else in those of the system.
+/// Searches the directories in Hunspell's `DICPATH` variable, or else the system ones.
 fn load() -> Dictionaries {
     let usual =
         [glib::user_data_dir()].into_iter().chain(glib::system_data_dirs()).map(|it| it.join("hunspell"));

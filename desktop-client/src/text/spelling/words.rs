@@ -1,22 +1,22 @@
-//! The words of a Markdown text whose spelling can be checked: no code, no addresses, no names of programs.
+//! Finds the spell-checkable words in Markdown, skipping code, URLs and software names.
 
 use std::ops::Range;
 
-use rustidocs_markdown::{Kind, spans};
+use rustidocs_markdown::{SpanKind, spans};
 
-/// Longest word that is checked, bytes. Suggestions for longer ones would take too long.
+/// Maximum length of a checked word, in bytes. Suggestions for longer ones would be too slow.
 const WORD_BYTES_MAX: usize = 64;
 
-/// Signs that join letters to something that is no word, such as `main.rs`, `a@b` or `$x_i$`.
+/// Characters that join letters into a non-word, such as `main.rs`, `a@b` or `$x_i$`.
 const JOINING: &str = "'’.:-_/\\@$<>^#=&{}`";
 
-/// Those of them that also stand before and behind words.
+/// The subset that also appears before and after words.
 const AROUND: [char; 6] = ['\'', '’', '.', ':', '-', '_'];
 
-/// Returns the words in a part of a text, in bytes. The part begins and ends between words.
+/// Returns the byte ranges of the words in `part`, which starts and ends at word boundaries.
 pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
     let mut code = spans(text, part.clone(), None);
-    code.retain(|span| matches!(span.kind, Kind::Code | Kind::CodeBlock | Kind::Math));
+    code.retain(|span| matches!(span.kind, SpanKind::Code | SpanKind::CodeBlock | SpanKind::Math));
     let tokens = (text[part].split_whitespace().flat_map(without_addresses))
         .flat_map(|chunk| {
             chunk.split(|it: char| !(it.is_alphanumeric() || is_accent(it) || JOINING.contains(it)))
@@ -25,7 +25,7 @@ pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
     // From U+2E80 on, scripts have no spaces between their words.
     let is_letter = |it: char| (it.is_alphabetic() && it < '\u{2E80}') || "'’-".contains(it);
     (tokens.filter(|token| token.chars().all(is_letter)).flat_map(|token| token.split('-')))
-        // Capitals inside a word mean an abbreviation or the name of a product.
+        // Capitals inside a word indicate an abbreviation or product name.
         .filter(|word| word.chars().nth(1).is_some() && !word.chars().skip(1).any(char::is_uppercase))
         .filter(|word| word.len() <= WORD_BYTES_MAX)
         .map(|word| {
@@ -36,7 +36,7 @@ pub(super) fn words(text: &str, part: Range<usize>) -> Vec<Range<usize>> {
         .collect()
 }
 
-/// The parts of a run of signs before and behind its address.
+/// The parts of a chunk before and after its URL.
 fn without_addresses(chunk: &str) -> [&str; 2] {
     if let Some((words, rest)) = chunk.split_once("](") {
         let rest = rest.rsplit_once(')').map_or("", |(_, rest)| rest);
@@ -45,7 +45,7 @@ fn without_addresses(chunk: &str) -> [&str; 2] {
     [if chunk.contains("://") || chunk.contains("www.") { "" } else { chunk }, ""]
 }
 
-/// Returns true for an accent that is written as a sign of its own.
+/// Returns true for a combining accent.
 fn is_accent(sign: char) -> bool {
     ('\u{300}'..='\u{36F}').contains(&sign)
 }

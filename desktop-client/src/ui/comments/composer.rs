@@ -1,5 +1,5 @@
-//! The place below the threads where the person writes a comment, a suggestion or a reply. Its text stays
-//! until it is sent or cancelled.
+//! The editor below the threads for writing a comment, suggestion or reply. Its text is kept until sent or
+//! canceled.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,12 +10,12 @@ use relm4::gtk;
 use rustidocs_editor::comments::{COMMENT_CHARS_MAX, CommentAction, CommentAnchor, Thread};
 use shared::names::DocumentId;
 
-use super::card::{button, column, popover, quotation, row, words};
-use super::{Act, Intent};
+use super::card::{button, column, popover, quotation, row, wrapping_label};
+use super::{IntentHandler, Intent};
 use crate::i18n::tr;
-use crate::ui::named::{menu_button, named};
+use crate::ui::accessible::{menu_button, named};
 
-/// Height of a field, and the height at which the list of members begins to scroll, pixels.
+/// Field height, and the height at which the member list starts to scroll, in pixels.
 const FIELD_HEIGHT: i32 = 64;
 const MEMBERS_HEIGHT_MAX: i32 = 280;
 
@@ -37,17 +37,17 @@ pub(super) struct Composer {
 }
 
 impl Composer {
-    pub(super) fn new(act: &Act) -> Composer {
+    pub(super) fn new(act: &IntentHandler) -> Composer {
         let (root, suggesting, buttons, quote) = (column(), column(), row(), quotation(""));
         root.add_css_class("comment-composer");
         root.set_visible(false);
         quote.add_css_class("comment-quote");
-        suggesting.append(&words(tr("Replace with"), &["caption-heading"]));
-        let (suggestion, caption) = (field(tr("Replace with"), &suggesting), words("", &["caption-heading"]));
+        suggesting.append(&wrapping_label(tr("Replace with"), &["caption-heading"]));
+        let (suggestion, caption) = (field(tr("Replace with"), &suggesting), wrapping_label("", &["caption-heading"]));
         root.append(&quote);
         root.append(&suggesting);
         root.append(&caption);
-        let (text, mention) = (field(tr("Your comment"), &root), menu_button(tr("Mention a member")));
+        let (text, mention) = (field(tr("Your comment"), &root), menu_button(tr("Mention someone")));
         mention.set_child(Some(&gtk::Label::new(Some("@"))));
         mention.set_visible(false);
         let (cancel, send) =
@@ -95,7 +95,7 @@ impl Composer {
         self.draft.replace(Some((document, draft)));
     }
 
-    /// Shows the draft only beside its own document.
+    /// Shows the draft only next to its own document.
     pub(super) fn show_for(&self, document: &DocumentId) {
         self.root.set_visible(self.draft.borrow().as_ref().is_some_and(|(own, _)| own == document));
     }
@@ -112,7 +112,7 @@ impl Composer {
 
     /// Returns the command, or `None` while there is nothing to send.
     pub(super) fn action(&self) -> Option<CommentAction> {
-        let (text, new) = (written(&self.text).trim().to_owned(), written(&self.suggestion));
+        let (text, new) = (field_text(&self.text).trim().to_owned(), field_text(&self.suggestion));
         match &self.draft.borrow().as_ref()?.1 {
             Draft::New { anchor, suggests } => {
                 let suggestion = Some(new).filter(|new| *suggests && new != anchor.quote());
@@ -129,8 +129,8 @@ impl Composer {
         [&self.text, &self.suggestion].into_iter().find(|field| field.is_focus())
     }
 
-    /// Offers these names for mentions.
-    pub(super) fn offer(&self, names: Vec<String>) {
+    /// Sets the names suggested for mentions.
+    pub(super) fn set_mention_names(&self, names: Vec<String>) {
         self.mention.set_visible(!names.is_empty());
         let field = self.text.clone();
         self.mention.set_create_popup_func(move |mention| {
@@ -162,7 +162,7 @@ impl Composer {
     }
 }
 
-/// Adds a field of several lines to a box.
+/// Adds a multiline field to a box.
 fn field(name: &str, parent: &gtk::Box) -> gtk::TextView {
     let field: gtk::TextView = named(name);
     field.set_wrap_mode(gtk::WrapMode::WordChar);
@@ -178,7 +178,7 @@ fn field(name: &str, parent: &gtk::Box) -> gtk::TextView {
     field
 }
 
-fn written(field: &gtk::TextView) -> String {
+fn field_text(field: &gtk::TextView) -> String {
     let (start, end) = field.buffer().bounds();
     start.text(&end).into()
 }

@@ -1,4 +1,4 @@
-//! The threads of a document as a list, with the buttons above it.
+//! A document's thread list and the buttons above it.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -9,22 +9,22 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::comments::ThreadState;
 
-use super::card::{self, Card, button, column, row, words};
-use super::{Act, Intent};
+use super::card::{self, Card, button, column, row, wrapping_label};
+use super::{IntentHandler, Intent};
 use crate::i18n::tr;
-use crate::session::comments::Unsent;
+use crate::session::comments::PendingCommand;
 
-/// Number of threads that are shown at first, and that **Show More** adds. Each has many widgets.
+/// Number of threads shown initially and added by **Show More**. Each has many widgets.
 const PAGE: usize = 40;
 
-/// Time in which a new card gets its place, so that the list can scroll to it.
+/// Time allowed for a new card to be laid out before the list scrolls to it.
 const LAID_OUT: Duration = Duration::from_millis(80);
 
-pub(super) struct List {
+pub(super) struct ThreadListView {
     root: gtk::Box,
     begin: gtk::Box,
     suggest: gtk::Button,
-    /// Open threads, those for the person, and closed ones.
+    /// Open threads, those for the user, and closed ones.
     filters: [gtk::ToggleButton; 3],
     scroll: gtk::ScrolledWindow,
     refusals: gtk::Box,
@@ -33,19 +33,19 @@ pub(super) struct List {
     more: gtk::Button,
     limit: Rc<Cell<usize>>,
     shown: RefCell<Vec<(Card, gtk::Box)>>,
-    refused: RefCell<Vec<Unsent>>,
+    refused: RefCell<Vec<PendingCommand>>,
     active: RefCell<Option<String>>,
     /// True until the list has scrolled to a newly active thread.
     must_scroll: Cell<bool>,
-    act: Act,
+    act: IntentHandler,
 }
 
-impl List {
-    pub(super) fn new(act: &Act) -> List {
-        let comment = button(tr("New Comment"), act, Intent::Begin(false));
+impl ThreadListView {
+    pub(super) fn new(act: &IntentHandler) -> ThreadListView {
+        let comment = button(tr("Add comment"), act, Intent::Begin(false));
         let suggest = button(tr("Suggest"), act, Intent::Begin(true));
-        comment.set_tooltip_text(Some(tr("Comment on the selection (Ctrl+Alt+M)")));
-        suggest.set_tooltip_text(Some(tr("Suggest other words for the selected ones")));
+        comment.set_tooltip_text(Some(tr("Comment on selection (Ctrl+Alt+M)")));
+        suggest.set_tooltip_text(Some(tr("Suggest an edit to the selected text")));
         let (begin, choice, head) = (row(), row(), column());
         for button in [&comment, &suggest] {
             button.set_hexpand(true);
@@ -53,7 +53,7 @@ impl List {
         }
         choice.set_spacing(0);
         choice.add_css_class("linked");
-        let filters = [tr("Unresolved"), tr("For Me"), tr("Resolved")].map(gtk::ToggleButton::with_label);
+        let filters = [tr("Unresolved"), tr("For you"), tr("Resolved")].map(gtk::ToggleButton::with_label);
         filters[0].set_active(true);
         filters[1..].iter().for_each(|filter| filter.set_group(Some(&filters[0])));
         for filter in &filters {
@@ -66,10 +66,9 @@ impl List {
         head.append(&begin);
         head.append(&choice);
         let (refusals, cards, content) = (column(), column(), column());
-        let (empty, limit) =
-            (words(tr("There are no comments here."), &["dim-label"]), Rc::new(Cell::new(PAGE)));
+        let (empty, limit) = (wrapping_label(tr("No comments"), &["dim-label"]), Rc::new(Cell::new(PAGE)));
         empty.set_xalign(0.5);
-        let (more, raised) = (button(tr("Show More"), act, Intent::Redraw), Rc::clone(&limit));
+        let (more, raised) = (button(tr("Show more"), act, Intent::Redraw), Rc::clone(&limit));
         more.connect_clicked(move |_| raised.set(raised.get() + PAGE));
         content.add_css_class("comment-list");
         content.append(&refusals);
@@ -85,7 +84,7 @@ impl List {
         root.append(&head);
         root.append(&scroll);
         let ((shown, refused, active, must_scroll), act) = (Default::default(), Rc::clone(act));
-        List {
+        ThreadListView {
             root,
             begin,
             suggest,
@@ -108,7 +107,7 @@ impl List {
         &self.root
     }
 
-    pub(super) fn offer(&self, may_comment: bool, is_text: bool) {
+    pub(super) fn update_buttons(&self, may_comment: bool, is_text: bool) {
         self.begin.set_visible(may_comment);
         self.suggest.set_visible(is_text);
     }
@@ -117,15 +116,15 @@ impl List {
         self.filters[0].set_active(true);
     }
 
-    /// Chooses the thread that stands out when the list is shown next.
+    /// Sets the thread to highlight the next time the list is shown.
     pub(super) fn set_active(&self, thread: Option<String>) {
         self.active.replace(thread);
         self.must_scroll.set(true);
     }
 
-    /// Shows threads, each with its position in the text. A card that has not changed keeps its widgets, and
-    /// so the keyboard focus.
-    pub(super) fn show(&self, mut cards: Vec<(usize, Card)>, refused: Vec<Unsent>) {
+    /// Shows threads, each with its position in the text. Unchanged cards keep their widgets, and thus
+    /// keyboard focus.
+    pub(super) fn show(&self, mut cards: Vec<(usize, Card)>, refused: Vec<PendingCommand>) {
         let [_, for_me, closed] = self.filters.each_ref().map(ToggleButtonExt::is_active);
         cards.retain(|(_, it)| {
             (it.thread.state != ThreadState::Open) == closed && (it.thread.for_me || !for_me)
@@ -154,7 +153,7 @@ impl List {
         self.refusals.set_visible(!refused.is_empty());
         if *self.refused.borrow() != refused {
             std::iter::from_fn(|| self.refusals.first_child()).for_each(|it| self.refusals.remove(&it));
-            refused.iter().for_each(|it| self.refusals.append(&card::refused(it, &self.act)));
+            refused.iter().for_each(|it| self.refusals.append(&card::rejected_card(it, &self.act)));
             self.refused.replace(refused);
         }
     }

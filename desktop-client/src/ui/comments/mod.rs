@@ -1,8 +1,8 @@
-//! The comments beside a page. The page takes part as a [`Subject`].
+//! The comments panel next to a page. The page plugs in as a [`CommentTarget`].
 //!
 //! # Layout
 //!
-//! - `list`: the threads, each a `card`. `composer`: the place where the person writes.
+//! - `list`: the threads, each a `card`. `composer`: the comment editor.
 
 use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
@@ -11,19 +11,19 @@ use std::time::Duration;
 use adw::prelude::*;
 use gtk::glib;
 use relm4::{adw, gtk};
-use rustidocs_document::Kind;
-use rustidocs_document::people::Role;
-use rustidocs_document::people::member::{Member, MemberState};
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::AccessRole;
+use rustidocs_document::users::member::{TeamMember, MemberState};
 use rustidocs_editor::comments::{
-    COMMENT_CHARS_MAX, CommentAction, CommentAnchor, CommentPlace, Thread, ThreadList, ThreadState,
+    COMMENT_CHARS_MAX, CommentAction, CommentAnchor, CommentLocation, Thread, ThreadList, ThreadState,
 };
 use shared::names::DocumentId;
 
-use super::named::named;
+use super::accessible::named;
 use crate::i18n::{tr, trn};
-use crate::session::changes::Topic;
+use crate::session::changes::ChangeTopic;
 use crate::session::comments::CommentStore;
-use crate::session::status::{Connection, Status};
+use crate::session::status::{ConnectionStatus, DocumentStatus};
 use crate::ui::status_bar::StatusBar;
 use crate::ui::watch::Watch;
 
@@ -33,81 +33,81 @@ mod list;
 
 use card::Card;
 use composer::{Composer, Draft};
-use list::List;
+use list::ThreadListView;
 
 /// Interval for retrying unsent commands and failed reads.
 const RETRY_EVERY_S: u32 = 3;
 
-/// Time without edits and moves after which the anchors are looked for. So typing never waits for that.
+/// Idle time before anchors are resolved, so typing never waits for that.
 const CALM: Duration = Duration::from_millis(400);
 
-/// Width of the panel, pixels.
+/// Panel width in pixels.
 const WIDTH: i32 = 300;
 
-/// A text or a sheet, as comments need it.
-pub trait Subject {
-    /// Makes the anchor of the selected words, or of the active cell.
-    fn selected(&self) -> Option<CommentAnchor>;
-    /// Marks these threads and no others. Returns the place of each.
-    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentPlace>>;
+/// A text document or spreadsheet that can be commented on.
+pub trait CommentTarget {
+    /// Creates an anchor for the selected text or active cell.
+    fn selection_anchor(&self) -> Option<CommentAnchor>;
+    /// Marks exactly these threads. Returns the location of each.
+    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentLocation>>;
     /// Returns the id of a marked thread at the caret or the active cell.
     fn at_caret(&self) -> Option<String>;
-    /// Goes to the place of a thread.
+    /// Navigates to a thread's location.
     fn reveal(&self, thread: &Thread);
-    /// Takes the keyboard focus.
+    /// Grabs keyboard focus.
     fn focus(&self);
 }
 
-/// Something that the person asks for in the panel.
+/// A user action in the panel.
 #[derive(Debug, Clone)]
 enum Intent {
-    /// Begins a comment, or a suggestion if true.
+    /// Starts a comment, or a suggestion if true.
     Begin(bool),
-    /// Goes to the place of the thread with this id.
+    /// Navigates to the thread with this id.
     Reveal(String),
     Reply(String),
-    /// Sends what the composer has.
+    /// Submits the composer's content.
     Submit,
     Cancel,
     Do(CommentAction),
-    /// Sends the refused command with this id again.
+    /// Resends the rejected command with this id.
     Retry(String),
     Discard(String),
-    /// The list shows another part of the threads.
+    /// The list should show a different subset of the threads.
     Redraw,
 }
 
-/// Takes the intents of widgets.
-type Act = Rc<dyn Fn(Intent)>;
+/// Handles the widgets' intents.
+type IntentHandler = Rc<dyn Fn(Intent)>;
 
 /// The panel, and its button for the header.
 pub struct Comments {
     flap: adw::Flap,
     button: gtk::ToggleButton,
     count: gtk::Label,
-    list: List,
+    list: ThreadListView,
     composer: Composer,
     store: RefCell<Option<Rc<CommentStore>>>,
-    open: RefCell<Option<Open>>,
-    /// The name that the person chose.
+    open: RefCell<Option<DocumentThreads>>,
+    /// The user's chosen name.
     name: RefCell<String>,
     calm: RefCell<Option<glib::SourceId>>,
-    /// `Some` while requests are under way. True if another round must follow at once.
+    /// `Some` while requests are in flight. True if another round must follow immediately.
     syncing: Cell<Option<bool>>,
-    /// The work that sends these requests.
+    /// The task that sends these requests.
     requests: Cell<Option<glib::JoinHandle<()>>>,
     notify: Box<dyn Fn(String)>,
     status_bar: StatusBar,
 }
 
-struct Open {
+struct DocumentThreads {
     id: DocumentId,
-    kind: Kind,
-    subject: Rc<dyn Subject>,
-    status: Status,
+    kind: DocumentKind,
+    subject: Rc<dyn CommentTarget>,
+    status: DocumentStatus,
     threads: Vec<Thread>,
     revision: String,
-    /// The thread at the caret when it was last looked for.
+    /// The thread at the caret as of the last check.
     at_caret: Option<String>,
     /// False until a read succeeds, and after one has failed.
     is_current: bool,
@@ -115,7 +115,7 @@ struct Open {
 }
 
 impl Comments {
-    /// Puts the panel beside the pages. `notify` tells the person something.
+    /// Places the panel next to the pages. `notify` shows the user a message.
     pub fn new(
         pages: &impl IsA<gtk::Widget>,
         status_bar: StatusBar,
@@ -123,15 +123,15 @@ impl Comments {
     ) -> Rc<Comments> {
         let comments = Rc::new_cyclic(|this: &Weak<Comments>| {
             let this = this.clone();
-            // The widget that asks may be removed in the answer.
-            let act: Act = Rc::new(move |intent| {
+            // Handling the intent may remove the widget that sent it.
+            let act: IntentHandler = Rc::new(move |intent| {
                 let this = this.clone();
                 glib::idle_add_local_full(glib::Priority::HIGH, move || {
-                    this.upgrade().inspect(|this| this.act(intent.clone()));
+                    this.upgrade().inspect(|this| this.handle_intent(intent.clone()));
                     glib::ControlFlow::Break
                 });
             });
-            let (list, composer) = (List::new(&act), Composer::new(&act));
+            let (list, composer) = (ThreadListView::new(&act), Composer::new(&act));
             let panel = gtk::Box::builder()
                 .orientation(gtk::Orientation::Vertical)
                 .width_request(WIDTH)
@@ -176,7 +176,7 @@ impl Comments {
             }
         });
         let this = Rc::downgrade(&comments);
-        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.toggled()));
+        comments.flap.connect_reveal_flap_notify(move |_| _ = this.upgrade().inspect(|this| this.on_toggled()));
         let this = Rc::downgrade(&comments);
         glib::timeout_add_seconds_local(RETRY_EVERY_S, move || {
             this.upgrade().inspect(|this| this.retry()).is_some().into()
@@ -194,22 +194,22 @@ impl Comments {
         &self.button
     }
 
-    /// Goes to a server, as the person with this name.
+    /// Connects to a server under this user name.
     pub fn connect(&self, store: CommentStore, name: &str) {
         self.store.replace(Some(Rc::new(store)));
         self.name.replace(name.to_owned());
     }
 
     /// Shows the comments of a document.
-    pub fn open(self: &Rc<Self>, id: DocumentId, kind: Kind, subject: Rc<dyn Subject>) {
-        let threads = self.store().map(|store| store.kept(&id)).unwrap_or_default();
+    pub fn open(self: &Rc<Self>, id: DocumentId, kind: DocumentKind, subject: Rc<dyn CommentTarget>) {
+        let threads = self.store().map(|store| store.cached_threads(&id)).unwrap_or_default();
         self.composer.show_for(&id);
         let this = Rc::downgrade(self);
         let changed = move || _ = this.upgrade().inspect(|this| this.sync());
         let _watch =
-            self.store().map(|store| Watch::new(store.api.clone(), Topic::Document(id.to_string()), changed));
+            self.store().map(|store| Watch::new(store.api.clone(), ChangeTopic::Document(id.to_string()), changed));
         let (status, revision, at_caret, is_current) = Default::default();
-        self.open.replace(Some(Open {
+        self.open.replace(Some(DocumentThreads {
             id,
             kind,
             subject,
@@ -224,19 +224,19 @@ impl Comments {
         self.draw();
     }
 
-    /// Lets go of the document.
+    /// Detaches from the document.
     pub fn close(&self) {
         self.open.take();
-        self.status_bar.count_comments(0);
+        self.status_bar.set_pending_comments(0);
         self.button.set_visible(false);
         self.flap.set_reveal_flap(false);
     }
 
-    /// Takes the person's right, and the state of the connection.
-    pub fn set_status(self: &Rc<Self>, status: &Status) {
+    /// Updates the user's access level and the connection state.
+    pub fn set_status(self: &Rc<Self>, status: &DocumentStatus) {
         let old = self.open.borrow_mut().as_mut().map(|it| std::mem::replace(&mut it.status, status.clone()));
         if old.as_ref().is_some_and(|old| old.connection != status.connection) {
-            // A request on a line that went silent would wait for its whole deadline.
+            // A request on a dead connection would wait for its full timeout.
             self.requests.take().inspect(glib::JoinHandle::abort);
             self.syncing.set(None);
         }
@@ -258,13 +258,13 @@ impl Comments {
         self.calm.replace(Some(timer)).into_iter().for_each(glib::SourceId::remove);
     }
 
-    /// Begins a comment on the selection.
+    /// Starts a comment on the selection.
     pub fn begin(self: &Rc<Self>) {
-        self.act(Intent::Begin(false));
+        self.handle_intent(Intent::Begin(false));
     }
 
-    /// Runs an action such as `text.undo` in the field in which the person writes. False if they do not.
-    pub fn takes(&self, action: &str) -> bool {
+    /// Runs an action such as `text.undo` in the focused field. Returns false if there is none.
+    pub fn try_activate(&self, action: &str) -> bool {
         self.composer.focused().inspect(|field| _ = field.activate_action(action, None)).is_some()
     }
 
@@ -272,22 +272,22 @@ impl Comments {
         self.store.borrow().clone()
     }
 
-    fn toggled(self: &Rc<Self>) {
+    fn on_toggled(self: &Rc<Self>) {
         self.draw();
         let has_team = self.open.borrow().as_ref().is_some_and(|open| open.status.access.team);
         let Some(store) = self.store().filter(|_| has_team && self.flap.reveals_flap()) else {
-            return self.composer.offer(Vec::new());
+            return self.composer.set_mention_names(Vec::new());
         };
         let this = Rc::clone(self);
         relm4::spawn_local(async move {
             // Without the list, a name can still be typed.
-            let members: Vec<Member> = store.api.field("/members", "members").await.unwrap_or_default();
-            let is_person = |it: &Member| matches!(it.state, MemberState::Active | MemberState::Invited);
-            this.composer.offer(members.into_iter().filter(is_person).map(|it| it.name).collect());
+            let members: Vec<TeamMember> = store.api.field("/members", "members").await.unwrap_or_default();
+            let is_person = |it: &TeamMember| matches!(it.state, MemberState::Active | MemberState::Invited);
+            this.composer.set_mention_names(members.into_iter().filter(is_person).map(|it| it.name).collect());
         });
     }
 
-    fn act(self: &Rc<Self>, intent: Intent) {
+    fn handle_intent(self: &Rc<Self>, intent: Intent) {
         let open =
             self.open.borrow().as_ref().map(|it| (it.id.clone(), it.subject.clone(), it.status.clone()));
         let Some(((id, subject, status), store)) = open.zip(self.store()) else { return };
@@ -300,14 +300,14 @@ impl Comments {
         let thread = |id: &str| self.threads().into_iter().find(|thread| thread.id == id);
         let too_long = || {
             (self.notify)(tr!(
-                "A comment and its words have at most {count} characters each.",
+                "Comments and quoted text are limited to {count} characters each.",
                 count = COMMENT_CHARS_MAX
             ))
         };
         match intent {
-            Intent::Begin(_) if status.access.role < Role::Comment => {}
-            Intent::Begin(suggests) => match subject.selected() {
-                None => (self.notify)(tr("Select the words first.").to_owned()),
+            Intent::Begin(_) if status.access.role < AccessRole::Comment => {}
+            Intent::Begin(suggests) => match subject.selection_anchor() {
+                None => (self.notify)(tr("Select some text first.").to_owned()),
                 Some(anchor) if anchor.quote().chars().count() > COMMENT_CHARS_MAX => too_long(),
                 Some(anchor) => {
                     self.flap.set_reveal_flap(true);
@@ -333,7 +333,7 @@ impl Comments {
             }
             Intent::Do(action) => _ = send(action),
             Intent::Retry(command) => {
-                store.set_refusal(&command, None);
+                store.set_rejection(&command, None);
                 self.sync();
             }
             Intent::Discard(command) => store.discard(&command),
@@ -342,12 +342,12 @@ impl Comments {
         self.draw();
     }
 
-    /// Returns the threads of the open document, with the comments that are not sent yet.
+    /// Returns the open document's threads, including unsent comments.
     fn threads(&self) -> Vec<Thread> {
         let (Some(open), Some(store)) = (&*self.open.borrow(), self.store()) else { return Vec::new() };
         let mut threads = open.threads.clone();
         let unsent = store.unsent(&open.id);
-        unsent.iter().filter(|it| it.refusal.is_none()).for_each(|it| it.show_in(&mut threads));
+        unsent.iter().filter(|it| it.refusal.is_none()).for_each(|it| it.merge_into(&mut threads));
         threads
     }
 
@@ -360,7 +360,7 @@ impl Comments {
         if std::mem::replace(&mut open.at_caret, at_caret.clone()) != at_caret {
             self.list.set_active(at_caret);
         }
-        self.status_bar.count_comments(store.unsent(&open.id).len());
+        self.status_bar.set_pending_comments(store.unsent(&open.id).len());
         self.count.set_label(&count.to_string());
         self.count.set_visible(count > 0);
         self.count.set_css_classes(if marked.iter().any(|it| it.for_me) { &["accent"] } else { &[] });
@@ -380,11 +380,11 @@ impl Comments {
             let is_waiting = waiting.iter().any(|it| it.thread() == thread.id);
             Card::new(thread, place, is_waiting, role)
         };
-        self.list.offer(role >= Role::Comment, open.kind == Kind::Text);
+        self.list.update_buttons(role >= AccessRole::Comment, open.kind == DocumentKind::Text);
         self.list.show(threads.into_iter().map(card).collect(), refused);
     }
 
-    /// Sends the commands that wait, and asks for the comments of others.
+    /// Sends pending commands and fetches other users' comments.
     fn sync(self: &Rc<Self>) {
         let Some(store) = self.store() else { return };
         if self.syncing.replace(Some(true)).is_some() {
@@ -410,13 +410,13 @@ impl Comments {
     async fn send(&self, store: &Rc<CommentStore>) {
         while let Some((sent, outcome)) = store.send_next().await {
             match outcome {
-                Ok(thread) => self.change(store, &sent.document, |open| {
+                Ok(thread) => self.update_if_current(store, &sent.document, |open| {
                     let at = open.threads.iter().position(|it| it.id == sent.thread());
                     open.threads
                         .splice(at.map_or(open.threads.len()..open.threads.len(), |at| at..at + 1), thread);
                 }),
                 Err(why) => {
-                    (self.notify)(tr!("A comment was not saved. {why}", why));
+                    (self.notify)(tr!("Couldn’t save your comment. {why}", why));
                     self.draw();
                 }
             }
@@ -424,21 +424,21 @@ impl Comments {
     }
 
     async fn read(&self, store: &Rc<CommentStore>) {
-        let online = |open: &&Open| open.status.connection == Connection::Online;
+        let online = |open: &&DocumentThreads| open.status.connection == ConnectionStatus::Online;
         let open = self.open.borrow().as_ref().filter(online).map(|it| (it.id.clone(), it.revision.clone()));
         let (Some((id, known)), name) = (open, self.name.borrow().clone()) else { return };
         let list = store.read(&id, &name, &known).await;
         if let Some(open) = self.open.borrow_mut().as_mut().filter(|open| open.id == id) {
             open.is_current = list.is_ok();
         }
-        // The status bar tells of a lost connection.
+        // The status bar reports a lost connection.
         if let Ok(ThreadList { revision, threads: Some(threads) }) = list {
-            self.change(store, id.as_str(), |open| (open.revision, open.threads) = (revision, threads));
+            self.update_if_current(store, id.as_str(), |open| (open.revision, open.threads) = (revision, threads));
         }
     }
 
-    /// Takes an answer, unless the person has gone to another document or server meanwhile.
-    fn change(&self, from: &Rc<CommentStore>, document: &str, change: impl FnOnce(&mut Open)) {
+    /// Applies a response, unless the user has since switched documents or servers.
+    fn update_if_current(&self, from: &Rc<CommentStore>, document: &str, change: impl FnOnce(&mut DocumentThreads)) {
         let is_here = self.store().is_some_and(|store| Rc::ptr_eq(&store, from));
         self.open.borrow_mut().as_mut().filter(|open| is_here && open.id.as_str() == document).map(change);
         self.draw();

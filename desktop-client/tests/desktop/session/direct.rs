@@ -4,16 +4,15 @@ use desktop_client::session::DirectoryRequest;
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant};
 
-use super::Client;
+use super::SessionClient;
 use crate::backend::Backend;
 
-/// Longest wait for a snapshot. The service writes one every 3 s after a change. The rest is for a loaded
-/// machine.
+/// Snapshot timeout. The service writes one every 3 s after a change. The rest is slack for a loaded machine.
 const SNAPSHOT_WITHIN: Duration = Duration::from_secs(12);
 
-fn connect(backend: &Backend, user: &str, kind: &str, document: &str) -> Client {
+fn connect(backend: &Backend, user: &str, kind: &str, document: &str) -> SessionClient {
     let mut client =
-        Client::open(backend, user, &["--server", &backend.cluster.url(), "--kind", kind, document]);
+        SessionClient::open(backend, user, &["--server", &backend.cluster.url(), "--kind", kind, document]);
     client.wait_saved();
     client
 }
@@ -44,7 +43,7 @@ fn editing_works_without_the_service() {
     ana.wait_saved();
 
     backend.service.start();
-    let mut carla = Client::text(&backend, "Carla", "plan");
+    let mut carla = SessionClient::text(&backend, "Carla", "plan");
     carla.wait_text("direct");
     carla.insert(6, "!");
     ana.wait_text("direct!");
@@ -54,18 +53,18 @@ fn editing_works_without_the_service() {
 fn deleting_closes_the_document_for_everyone() {
     let backend = Backend::with_nodes(3);
     let [mut ana, carl] = ["Ana", "Carl"].map(|user| connect(&backend, user, "sheet", "plan"));
-    let mut ben = Client::sheet(&backend, "Ben", "plan");
+    let mut ben = SessionClient::sheet(&backend, "Ben", "plan");
     ben.wait_saved();
     ana.wait_for("the list", |ana| ana.reported.titles == ["plan"]);
     ana.session().request(DirectoryRequest::Delete(ana.handle.document.clone())).unwrap();
     for mut client in [ana, ben, carl] {
         client.wait_for("the document closes", |client| client.reported.closed.is_some());
-        assert_eq!(client.reported.closed.as_deref(), Some("Somebody deleted this document."));
+        assert_eq!(client.reported.closed.as_deref(), Some("This document was deleted."));
     }
 }
 
 #[test]
-fn the_service_writes_snapshots_of_direct_edits_even_after_a_restart() {
+fn service_snapshots_direct_edits_even_after_restart() {
     let mut backend = Backend::with_nodes(3);
     let mut ana = connect(&backend, "Ana", "text", "plan");
     ana.insert(0, "one\n");
@@ -75,7 +74,7 @@ fn the_service_writes_snapshots_of_direct_edits_even_after_a_restart() {
     assert!(saved.elapsed() < SNAPSHOT_WITHIN, "{:?}", saved.elapsed());
     drop(ana);
 
-    // While the service is down, nobody answers the request to save. The session asks again when it is back.
+    // The save request goes unanswered while the service is down. The session retries when it is back.
     backend.service.kill();
     let mut ana = connect(&backend, "Ana", "text", "later");
     ana.insert(0, "two\n");

@@ -4,25 +4,25 @@ use std::process::Command;
 
 use rustidocs_runtime::testing::{Certificates, Process, binary, ports, wait};
 
-use super::Client;
+use super::SessionClient;
 use crate::backend::{Backend, SECRET};
 
 #[test]
-fn a_reader_receives_edits_but_cannot_write() {
+fn reader_receives_edits_but_cannot_write() {
     let backend = Backend::with_links();
     let mut ana =
-        Client::open(&backend, "Ana", &["--server", &backend.link("--everything --role admin"), "notes"]);
+        SessionClient::open(&backend, "Ana", &["--server", &backend.link("--everything --role admin"), "notes"]);
     ana.wait_saved();
-    let mut ben = Client::open(&backend, "Ben", &[&backend.link("--document notes --role read")]);
+    let mut ben = SessionClient::open(&backend, "Ben", &[&backend.link("--document notes --role read")]);
     ben.wait_saved();
-    ben.wait_banner("You can read this document, but not change it.");
-    assert!(!ben.reported.status.may_write());
+    ben.wait_banner("You can view this document, but you can’t edit it.");
+    assert!(!ben.reported.status.can_write());
     ana.insert(0, "for your eyes only");
     ben.wait_text("for your eyes only");
 }
 
 #[test]
-fn an_expired_or_missing_token_is_explained() {
+fn expired_or_missing_token_is_explained() {
     let backend = Backend::with_links();
     let expired = backend.link("--document notes --role write --expires 1s");
     let token = format!("Authorization: Bearer {}", expired.split_once('#').expect("a token").1);
@@ -34,20 +34,20 @@ fn an_expired_or_missing_token_is_explained() {
     let without_token = format!("http://{}/d/notes", backend.service.address());
     for (link, banner) in [
         (expired, "This link or token has expired: ask for a new one."),
-        (without_token, "This needs a token: open a link that somebody shared with you."),
+        (without_token, "A token is required: open a link that was shared with you."),
     ] {
-        let mut ana = Client::open(&backend, "Ana", &[&link]);
+        let mut ana = SessionClient::open(&backend, "Ana", &[&link]);
         ana.wait_banner(banner);
-        assert!(!ana.reported.status.may_write());
+        assert!(!ana.reported.status.can_write());
     }
 }
 
 #[test]
-fn an_https_link_needs_a_trusted_certificate_authority() {
+fn https_link_requires_trusted_ca() {
     let backend = Backend::with_links();
-    let certificates = Certificates::new(backend.folder(), "ours");
+    let certificates = Certificates::new(backend.dir(), "ours");
     let [certificate, key] = certificates.issue("service");
-    let (port, secret) = (ports::free_port(), backend.folder().join(SECRET).display().to_string());
+    let (port, secret) = (ports::free_port(), backend.dir().join(SECRET).display().to_string());
     let (listen, cluster) = (format!("127.0.0.1:{port}"), backend.cluster.url());
     let options = [
         ["--listen", &listen],
@@ -56,16 +56,16 @@ fn an_https_link_needs_a_trusted_certificate_authority() {
         ["--tls-cert", &certificate],
         ["--tls-key", &key],
     ];
-    let log = backend.folder().join("https.log");
-    let _service = Process::spawn(&binary::ours(binary::SERVER), options.as_flattened(), &log);
+    let log = backend.dir().join("https.log");
+    let _service = Process::spawn(&binary::workspace_binary(binary::SERVER), options.as_flattened(), &log);
     let link = backend.link("--document notes --role write");
     let (_, token) = link.split_once('#').expect("a token");
     let encrypted = format!("https://localhost:{port}/d/notes#{token}");
-    let mut ana = Client::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.authority()]);
+    let mut ana = SessionClient::open(&backend, "Ana", &[&encrypted, "--tls-ca-cert", &certificates.authority()]);
     ana.wait_saved();
     ana.insert(0, "encrypted");
-    Client::open(&backend, "Ben", &[&link]).wait_text("encrypted");
-    Client::open(&backend, "Carla", &[&encrypted]).wait_banner(&format!(
+    SessionClient::open(&backend, "Ben", &[&link]).wait_text("encrypted");
+    SessionClient::open(&backend, "Carla", &[&encrypted]).wait_banner(&format!(
         "localhost:{port} is not trusted: its certificate is signed by an authority that this computer does \
          not know. If it is yours, start with --tls-ca-cert FILE."
     ));

@@ -5,14 +5,14 @@
 //! - [`outages`]: editing offline. [`direct`]: connecting straight to the cluster. [`links`]: access and TLS.
 
 use clap::Parser;
-use desktop_client::command_line::{self, Defaults, Flags};
+use desktop_client::command_line::{self, Defaults, DesktopArgs};
 use desktop_client::session::replica::{TextReplica, sheet};
-use desktop_client::session::status::Status;
-use desktop_client::session::{DocumentHandle, Session, Settings};
-use rustidocs_document::Kind;
+use desktop_client::session::status::DocumentStatus;
+use desktop_client::session::{DocumentHandle, SessionHandle, SessionSettings};
+use rustidocs_document::DocumentKind;
 use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
-use rustidocs_sheet::{Change, Edit, Position, SheetDocument};
+use rustidocs_sheet::{WorkbookChange, SheetEdit, Position, SheetDocument};
 
 use crate::backend::Backend;
 
@@ -21,59 +21,59 @@ mod links;
 mod outages;
 
 /// A session with one open document. Dropping it closes the session, as closing the window does.
-pub(crate) struct Client {
-    session: Option<Session>,
+pub(crate) struct SessionClient {
+    session: Option<SessionHandle>,
     handle: DocumentHandle,
     text: TextReplica,
     spreadsheet: SheetDocument,
     is_untouched: bool,
-    reported: Reported,
+    reported: ReportedState,
 }
 
 /// Everything that the session has reported, apart from the document's content.
 #[derive(Debug, Default)]
-struct Reported {
-    status: Status,
+struct ReportedState {
+    status: DocumentStatus,
     is_ready: bool,
     peers: Vec<String>,
     titles: Vec<String>,
     notices: Vec<String>,
-    changes: Vec<Change>,
-    reopen_as: Option<Kind>,
+    changes: Vec<WorkbookChange>,
+    reopen_as: Option<DocumentKind>,
     closed: Option<String>,
 }
 
-impl Client {
+impl SessionClient {
     /// Starts a session from the app's command line. All sessions of a user share a state directory.
-    pub(crate) fn open(backend: &Backend, user: &str, arguments: &[&str]) -> Client {
-        let flags = Flags::parse_from([&["rustidocs", "--name", user], arguments].concat());
+    pub(crate) fn open(backend: &Backend, user: &str, arguments: &[&str]) -> SessionClient {
+        let flags = DesktopArgs::parse_from([&["rustidocs", "--name", user], arguments].concat());
         let options = command_line::options(flags, Defaults::default()).expect("valid arguments");
-        let state = backend.folder().join(format!("state-{user}"));
-        let settings = Settings { server: options.server, person: options.person, state };
-        let mut session = Session::start(settings, || {}).expect("a session");
+        let state = backend.dir().join(format!("state-{user}"));
+        let settings = SessionSettings { server: options.server, person: options.person, state };
+        let mut session = SessionHandle::start(settings, || {}).expect("a session");
         let (id, kind) = options.document.expect("a document");
         let handle = session.open(id, kind, true).expect("the session runs");
-        Client {
+        SessionClient {
             session: Some(session),
             text: TextReplica::new(handle.client).expect("a text"),
             spreadsheet: SheetDocument::new(handle.client).expect("a spreadsheet"),
             handle,
             is_untouched: true,
-            reported: Reported::default(),
+            reported: ReportedState::default(),
         }
     }
 
     /// Opens a text document through the service.
-    fn text(backend: &Backend, user: &str, document: &str) -> Client {
-        Client::open(backend, user, &["--server", &backend.url(), document])
+    fn text(backend: &Backend, user: &str, document: &str) -> SessionClient {
+        SessionClient::open(backend, user, &["--server", &backend.url(), document])
     }
 
     /// Opens a spreadsheet through the service.
-    fn sheet(backend: &Backend, user: &str, document: &str) -> Client {
-        Client::open(backend, user, &["--server", &backend.url(), "--kind", "sheet", document])
+    fn sheet(backend: &Backend, user: &str, document: &str) -> SessionClient {
+        SessionClient::open(backend, user, &["--server", &backend.url(), "--kind", "sheet", document])
     }
 
-    fn session(&self) -> &Session {
+    fn session(&self) -> &SessionHandle {
         self.session.as_ref().expect("an open session")
     }
 
@@ -87,28 +87,28 @@ impl Client {
 
     /// Types into a cell.
     pub(crate) fn fill(&mut self, cell: &str, text: &str) {
-        let at = Position::named(cell).expect("an address");
+        let at = Position::from_a1(cell).expect("an address");
         let edit = self.spreadsheet.type_into(FIRST_SHEET, at, text).expect("an edit");
         self.send_edit(edit);
     }
 
-    fn send_edit(&mut self, edit: Edit) {
+    fn send_edit(&mut self, edit: SheetEdit) {
         edit.updates.into_iter().for_each(|update| self.send(update.into()));
     }
 
     fn send(&mut self, update: bytes::Bytes) {
         self.is_untouched = false;
         // An earlier "All changes saved" does not cover this edit.
-        self.reported.status = Status::default();
+        self.reported.status = DocumentStatus::default();
         self.handle.edit(update).expect("the session runs");
     }
 
     /// The content of a cell as it was typed.
     fn cell(&self, cell: &str) -> String {
-        let Position { row, col } = Position::named(cell).expect("an address");
+        let Position { row, col } = Position::from_a1(cell).expect("an address");
         let workbook = self.spreadsheet.workbook();
         let sheet = workbook.sheet(FIRST_SHEET).expect("the first sheet");
-        workbook.typed(sheet, sheet.key_at(row, col).expect("a cell"))
+        workbook.input_text(sheet, sheet.key_at(row, col).expect("a cell"))
     }
 
     #[track_caller]
@@ -137,7 +137,7 @@ impl Client {
     }
 
     #[track_caller]
-    fn wait_for(&mut self, what: &str, done: impl Fn(&Client) -> bool) {
+    fn wait_for(&mut self, what: &str, done: impl Fn(&SessionClient) -> bool) {
         wait::until(what, || {
             self.receive();
             done(self)
@@ -170,8 +170,8 @@ impl Client {
             return;
         }
         match self.handle.kind {
-            Kind::Text => drop(self.text.apply(&news.updates).expect("valid updates")),
-            Kind::Sheet => {
+            DocumentKind::Text => drop(self.text.apply(&news.updates).expect("valid updates")),
+            DocumentKind::Sheet => {
                 let changes = sheet::apply(&mut self.spreadsheet, self.is_untouched, &news.updates);
                 reported.changes.extend(changes.expect("valid updates"));
             }
@@ -180,7 +180,7 @@ impl Client {
     }
 }
 
-impl Drop for Client {
+impl Drop for SessionClient {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("{:?}, {:#?}", self.text.text().to_string(), self.reported);

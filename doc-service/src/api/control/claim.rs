@@ -1,16 +1,16 @@
-//! Decides which of several services answers a request: the first that claims it.
+//! Decides which service handles a request: the first to claim it.
 
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::Duration;
 
-/// Time that the cluster remembers a claim.
+/// Time to live of a claim.
 const REMEMBERED: Duration = Duration::from_secs(10);
 
 /// Claims a request. Returns false if another service has claimed it.
 ///
 /// # Errors
 ///
-/// The cluster does not answer.
+/// The cluster is unavailable.
 pub async fn claim(client: &Client, id: &str) -> Result<bool, ClientError> {
     let claim = Command::new("SET")
         .key(format!("docs:control:request:{id}"))

@@ -1,19 +1,19 @@
-//! `docs:control`: requests of clients that speak RESP only. The protocol is in `doc-service/CONTROL.md`.
+//! `docs:control`: requests from RESP-only clients. See `doc-service/CONTROL.md` for the protocol.
 //!
 //! # Layout
 //!
 //! - [`request`]: the messages.
-//! - [`claim`]: decides which of several services answers.
-//! - [`answer`]: carries out requests and answers them.
+//! - [`claim`]: decides which service replies.
+//! - [`handler`]: executes requests and replies.
 
-pub mod answer;
+pub mod handler;
 pub mod claim;
 pub mod request;
 
 use std::sync::Arc;
 
 use request::ControlMessage;
-use rustidocs_runtime::client::{Client, ClientError, Event, Subscription};
+use rustidocs_runtime::client::{Client, ClientError, SubscriptionEvent, Subscription};
 use rustidocs_runtime::task;
 use shared::limits::CONTROL_REQUESTS_MAX;
 use shared::names::CONTROL_CHANNEL;
@@ -21,30 +21,30 @@ use tokio::sync::Semaphore;
 
 use crate::replica::Replicas;
 
-/// Subscribes to the control channel. [`serve`] gets all requests from now on.
+/// Subscribes to the control channel. [`serve`] receives all subsequent requests.
 ///
 /// # Errors
 ///
-/// The cluster does not answer.
+/// The cluster is unavailable.
 pub async fn subscribe(client: &Client) -> Result<Subscription, ClientError> {
     client.subscribe(CONTROL_CHANNEL).await
 }
 
-/// Answers requests until the subscription ends. It works on at most [`CONTROL_REQUESTS_MAX`] at the same
-/// time; others wait.
+/// Serves requests until the subscription ends, at most [`CONTROL_REQUESTS_MAX`] at a time. The rest are
+/// queued.
 pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
     let permits = Arc::new(Semaphore::new(CONTROL_REQUESTS_MAX));
     while let Some(event) = subscription.next().await {
         let payload = match event {
-            Event::Message { payload, .. } => payload,
-            // Requests that were lost with a connection get no answer. The client must ask again. News of
-            // links may be lost too.
-            Event::Resumed => {
+            SubscriptionEvent::Message { payload, .. } => payload,
+            // Requests lost in a disconnect get no reply, so the client must retry. Link notifications may be
+            // lost too.
+            SubscriptionEvent::Resumed => {
                 replicas.service().auth.links_changed(None);
                 replicas.service().catalog.webhooks.reload();
                 continue;
             }
-            Event::Lost => continue,
+            SubscriptionEvent::Lost => continue,
         };
         let message = ControlMessage::read(&payload);
         if message == ControlMessage::Nothing {
@@ -53,9 +53,9 @@ pub async fn serve(replicas: Arc<Replicas>, mut subscription: Subscription) {
         let Ok(permit) = permits.clone().acquire_owned().await else { return };
         let replicas = replicas.clone();
         task::spawn(async move {
-            answer::answer(&replicas, message).await;
+            handler::handle_request(&replicas, message).await;
             drop(permit);
         });
     }
-    tracing::error!("the subscription to {CONTROL_CHANNEL} has ended");
+    tracing::error!("lost the subscription to {CONTROL_CHANNEL}");
 }

@@ -8,10 +8,10 @@ use crate::replica::calls::call::Rendering;
 
 /// One request. CONTROL.md lists the fields of each `op`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Request {
-    /// Id that the client chose. The answer repeats it.
+pub struct ControlRequest {
+    /// Client-chosen id, echoed in the reply.
     pub id: String,
-    /// Channel for the answer.
+    /// The reply channel.
     pub reply: Option<String>,
     /// The operation.
     pub op: Op,
@@ -23,20 +23,20 @@ pub struct Request {
 pub enum Op {
     /// Opens a document and keeps it open.
     Open {
-        /// Its id.
+        /// The document id.
         document: String,
     },
     /// Creates a document.
     Create {
         /// `text` or `sheet`.
         kind: String,
-        /// Its title.
+        /// The title.
         title: Option<String>,
-        /// Its id, if the requester chooses it.
+        /// The document id, if chosen by the client.
         document: Option<String>,
-        /// Its workspace, if not the default one.
+        /// The workspace, if not the default.
         workspace: Option<String>,
-        /// True if deleted content must stay in it.
+        /// Whether to retain deleted content.
         #[serde(default)]
         keep_deleted: bool,
     },
@@ -44,7 +44,7 @@ pub enum Op {
     List {
         /// Workspace, if not the default one.
         workspace: Option<String>,
-        /// Letters that the title must contain.
+        /// Text that the title must contain.
         #[serde(default)]
         search: String,
         /// Number of documents to skip.
@@ -55,46 +55,46 @@ pub enum Op {
     },
     /// Returns the metadata of a document.
     Info {
-        /// Its id.
+        /// The document id.
         document: String,
     },
-    /// Gives a document a new title.
+    /// Renames a document.
     Rename {
-        /// Its id.
+        /// The document id.
         document: String,
         /// The title.
         title: String,
     },
     /// Deletes a document.
     Delete {
-        /// Its id.
+        /// The document id.
         document: String,
     },
     /// Reads cells.
     Values {
-        /// Id of the document.
+        /// The document id.
         document: String,
-        /// An address, a defined name, or the name of a sheet.
+        /// An address, a defined name, or a sheet name.
         range: String,
-        /// The form of the cells.
+        /// How to render the cells.
         #[serde(default, rename = "as")]
         rendering: Rendering,
-        /// The way in which numbers and dates are shown, such as `de_DE`.
+        /// Locale for formatting numbers and dates, such as `de_DE`.
         locale: Option<String>,
     },
-    /// Carries out commands of the editor.
+    /// Runs editor commands.
     Edit {
-        /// Id of the document.
+        /// The document id.
         document: String,
         /// The commands.
         commands: Value,
-        /// The name that people see.
+        /// The display name.
         name: Option<String>,
-        /// The way in which numbers and dates are typed.
+        /// Locale for parsing numbers and dates.
         locale: Option<String>,
-        /// The `revision` of an earlier answer. After any other edit, the request is refused.
+        /// The `revision` from an earlier reply. Any edit since then makes the request fail.
         if_match: Option<String>,
-        /// Makes it harmless to repeat the request under another `id`.
+        /// Makes it safe to retry the request with a different `id`.
         idempotency_key: Option<String>,
     },
 }
@@ -103,31 +103,31 @@ pub enum Op {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ControlMessage {
     /// A valid request.
-    Request(Request),
-    /// A request that is not valid but has an id, so that an error can be returned.
+    Request(ControlRequest),
+    /// An invalid request that has an id, so an error can be returned.
     Invalid {
-        /// Its id.
+        /// The request id.
         id: String,
-        /// Channel for the answer.
+        /// The reply channel.
         reply: Option<String>,
         /// The reason.
         why: String,
     },
     /// Another service deleted this document.
     Deleted(String),
-    /// Another service changed the permissions in this document, or in any.
+    /// Another service changed the permissions of this document, or of any.
     Links(Option<String>),
     /// Another service added or removed a webhook.
     Webhooks,
-    /// An answer of a service, or a message that needs no answer.
+    /// A reply from a service, or a message that needs no reply.
     Nothing,
 }
 
 impl ControlMessage {
-    /// Parses a message of the channel.
+    /// Parses a channel message.
     pub fn read(payload: &[u8]) -> ControlMessage {
         #[derive(Deserialize)]
-        struct Outline {
+        struct Envelope {
             id: Option<String>,
             reply: Option<String>,
             op: Option<serde_json::Value>,
@@ -137,7 +137,7 @@ impl ControlMessage {
         if payload.len() > CONTROL_REQUEST_BYTES_MAX {
             return ControlMessage::Nothing;
         }
-        let Ok(outline) = serde_json::from_slice::<Outline>(payload) else { return ControlMessage::Nothing };
+        let Ok(outline) = serde_json::from_slice::<Envelope>(payload) else { return ControlMessage::Nothing };
         match (outline.event.as_deref(), &outline.document) {
             (Some("deleted"), Some(document)) => return ControlMessage::Deleted(document.clone()),
             (Some("links"), document) => return ControlMessage::Links(document.clone()),
@@ -154,7 +154,7 @@ impl ControlMessage {
             Op::deserialize(Value::Object(fields))
         });
         match op {
-            Ok(op) => ControlMessage::Request(Request { id, reply: outline.reply, op }),
+            Ok(op) => ControlMessage::Request(ControlRequest { id, reply: outline.reply, op }),
             Err(why) => ControlMessage::Invalid { id, reply: outline.reply, why: why.to_string() },
         }
     }
@@ -165,18 +165,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_understood() {
+    fn parses_valid_requests() {
         let message =
             ControlMessage::read(br#"{"id":"r1","op":"rename","document":"notes","title":"N","reply":"me"}"#);
         let op = Op::Rename { document: "notes".into(), title: "N".into() };
         assert_eq!(
             message,
-            ControlMessage::Request(Request { id: "r1".into(), reply: Some("me".into()), op })
+            ControlMessage::Request(ControlRequest { id: "r1".into(), reply: Some("me".into()), op })
         );
     }
 
     #[test]
-    fn a_request_with_an_id_hears_why_it_is_not_understood() {
+    fn invalid_request_with_id_gets_a_reason() {
         for (bad, word) in [
             (r#"{"id":"r1","op":"explode"}"#, "explode"),
             (r#"{"id":"r1","op":"rename","document":"notes"}"#, "title"),
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_events_and_noise_are_not_requests() {
+    fn replies_events_and_garbage_are_not_requests() {
         assert_eq!(
             ControlMessage::read(br#"{"event":"deleted","document":"x"}"#),
             ControlMessage::Deleted("x".into())

@@ -1,5 +1,5 @@
-//! The permissions of whoever sent a request, from `Authorization: Bearer TOKEN`. A browser has other ways to
-//! send a token, and they end in that header too.
+//! The caller's permissions, from `Authorization: Bearer TOKEN`. Tokens that browsers send in other ways are
+//! copied into that header.
 
 use std::sync::Arc;
 
@@ -9,85 +9,85 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue};
 
 use super::HttpError;
-use crate::api::sockets::incoming::Incoming;
+use crate::api::sockets::incoming::InboundLimiter;
 use crate::auth::Claims;
 use crate::service::Service;
 
-/// The cookie with the session of a member.
+/// Name of the member session cookie.
 pub(super) const SESSION_COOKIE: &str = "rustidocs_session";
 
-/// The subprotocol that a browser asks for beside `token.TOKEN`. So its token stands in no address.
+/// The subprotocol that a browser requests alongside `token.TOKEN`, which keeps the token out of URLs.
 pub(super) const PROTOCOL: &str = "rustidocs";
 
-/// Permissions of the sender. A handler with this argument answers only if the token is valid, or if nobody
-/// needs one. The connection is then no stranger any more.
+/// The caller's permissions. A handler with this extractor runs only if the token is valid or none is
+/// required. The connection then counts as authenticated.
 #[derive(Debug)]
 pub struct Caller(pub Claims);
 
-/// The address of the sender, for the audit log.
+/// The caller's address, for the audit log.
 #[derive(Debug)]
-pub struct Address(pub String);
+pub struct ClientAddress(pub String);
 
 impl FromRequestParts<Arc<Service>> for Caller {
     type Rejection = HttpError;
 
     async fn from_request_parts(parts: &mut Parts, service: &Arc<Service>) -> Result<Caller, HttpError> {
-        let Address(from) = Address::from_request_parts(parts, service).await?;
-        let claims = service.auth.enter(bearer(&parts.headers), from).await?;
-        if let Some(incoming) = parts.extensions.get::<Arc<Incoming>>() {
-            // Without a place for its connection, the request is answered all the same.
+        let ClientAddress(from) = ClientAddress::from_request_parts(parts, service).await?;
+        let claims = service.auth.authenticate(bearer(&parts.headers), from).await?;
+        if let Some(incoming) = parts.extensions.get::<Arc<InboundLimiter>>() {
+            // The request is served even if its connection gets no slot.
             let _ = incoming.admit(&claims);
         }
         Ok(Caller(claims))
     }
 }
 
-impl<S: Sync> FromRequestParts<S> for Address {
+impl<S: Sync> FromRequestParts<S> for ClientAddress {
     type Rejection = HttpError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Address, HttpError> {
-        Ok(Address(
-            parts.extensions.get::<Arc<Incoming>>().map(|incoming| incoming.address()).unwrap_or_default(),
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<ClientAddress, HttpError> {
+        Ok(ClientAddress(
+            parts.extensions.get::<Arc<InboundLimiter>>().map(|incoming| incoming.address()).unwrap_or_default(),
         ))
     }
 }
 
-/// Records where a request comes from, and puts the token of a browser into `Authorization`. A browser sends
-/// its cookie for any page, so that counts only for a page of this service (`is_own`).
+/// Records a request's source, and copies a browser's token into `Authorization`. Browsers send cookies from
+/// any page, so they count only for same-origin requests (`is_own`).
 pub(super) fn identify(request: &mut Request, is_own: bool) {
     let headers = request.headers();
-    if let Some(incoming) = request.extensions().get::<Arc<Incoming>>() {
+    if let Some(incoming) = request.extensions().get::<Arc<InboundLimiter>>() {
         incoming
-            .forwarded_for(listed(headers, "x-forwarded-for", ',').last().and_then(|last| last.parse().ok()));
+            .set_forwarded_for(header_items(headers, "x-forwarded-for", ',').last().and_then(|last| last.parse().ok()));
     }
     let has_token =
         request.uri().query().is_some_and(|query| query.split('&').any(|it| it.starts_with("token=")));
     if has_token || bearer(headers).is_some() {
         return;
     }
-    // Browsers name the page of every request that changes something.
+    // Browsers send the origin with every mutating request.
     let is_guarded = is_own
         && (headers.contains_key(ORIGIN) || request.method().is_safe() && !headers.contains_key(UPGRADE));
     let token =
-        listed(headers, SEC_WEBSOCKET_PROTOCOL.as_str(), ',').find_map(|it| it.strip_prefix("token."));
+        header_items(headers, SEC_WEBSOCKET_PROTOCOL.as_str(), ',').find_map(|it| it.strip_prefix("token."));
     let token = token.or_else(|| cookie(headers, SESSION_COOKIE).filter(|_| is_guarded));
     if let Some(header) = token.and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok()) {
         request.headers_mut().insert(AUTHORIZATION, header);
     }
 }
 
-/// Returns the token in the headers of a request.
+/// Returns the bearer token from the request headers.
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
 pub(super) fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
-    listed(headers, COOKIE.as_str(), ';').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+    header_items(headers, COOKIE.as_str(), ';').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
-/// Returns the parts of all headers with this name. Cookies of other programs need not be ASCII.
-fn listed<'h>(
+/// Returns the items of all headers with this name. Other apps' cookies may be non-ASCII.
+fn header_items<'h>(
     headers: &'h HeaderMap,
     name: &str,
     separator: char,

@@ -1,4 +1,4 @@
-//! `/changes`: a WebSocket that notifies an app when it should read something again
+//! `/changes`: a WebSocket that notifies an app when to refetch something
 //! (`docs/decisions/change-notifications.md`).
 //!
 //! | query | watches |
@@ -8,7 +8,7 @@
 //! | `content=ID` | its content, for live ranges and charts |
 //!
 //! The service sends the text `changed` once it is watching and after changes, with
-//! [pulses](shared::protocol::pulse) in between. The client sends nothing.
+//! [heartbeats](shared::protocol::heartbeat) in between. The client sends nothing.
 
 use std::convert::Infallible;
 use std::pin::pin;
@@ -23,7 +23,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use futures_util::stream::SplitSink;
 use futures_util::{SinkExt, StreamExt};
-use rustidocs_catalog::notifications::Topic;
+use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use serde::Deserialize;
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
@@ -31,12 +31,12 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use super::HttpError;
 use super::caller::bearer;
 use super::websocket::accept;
-use crate::api::sockets::incoming::Incoming;
-use crate::api::sockets::pulse::Pulse;
-use crate::api::sockets::socket::hang_up;
+use crate::api::sockets::incoming::InboundLimiter;
+use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::socket::close_gracefully;
 use crate::auth::authorization::permissions_changed;
-use crate::auth::gate::Visible;
-use crate::auth::{Claims, Role};
+use crate::auth::authorizer::ListScope;
+use crate::auth::{Claims, AccessRole};
 use crate::replica::Replicas;
 use crate::runtime::outbox::CloseReason;
 
@@ -47,13 +47,13 @@ const LIST_PAUSE: Duration = Duration::from_secs(4);
 /// Maximum time between two notifications. It covers lost messages, and RESP clients that write keys.
 const REFRESH_EVERY: Duration = Duration::from_secs(60);
 
-/// The largest control frame, bytes (RFC 6455, 5.5).
+/// Maximum control frame size, in bytes (RFC 6455, 5.5).
 const INCOMING_BYTES_MAX: usize = 125;
 
-/// Query of `/changes`.
+/// Query parameters for `/changes`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Watched {
+pub(super) struct WatchQuery {
     document: Option<String>,
     content: Option<String>,
     /// An alternative to the header, as for the other WebSockets.
@@ -62,7 +62,7 @@ pub(super) struct Watched {
 
 struct Watcher {
     replicas: Arc<Replicas>,
-    incoming: Arc<Incoming>,
+    incoming: Arc<InboundLimiter>,
     token: Option<String>,
     /// `None` for the list.
     document: Option<DocumentId>,
@@ -71,18 +71,19 @@ struct Watcher {
 
 pub(super) async fn upgrade(
     Extension(replicas): Extension<Arc<Replicas>>,
-    Extension(incoming): Extension<Arc<Incoming>>,
-    query: Result<Query<Watched>, QueryRejection>,
+    Extension(incoming): Extension<Arc<InboundLimiter>>,
+    query: Result<Query<WatchQuery>, QueryRejection>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
-    let Query(Watched { document, content, token }) = query?;
+    let Query(WatchQuery { document, content, token }) = query?;
     let (is_content, token) = (content.is_some(), bearer(&headers).map(str::to_owned).or(token));
     if is_content && document.is_some() {
         return Err(HttpError::bad_request("specify either document or content, not both"));
     }
     let document = document.or(content).map(|id| id.parse()).transpose().map_err(HttpError::bad_request)?;
-    let upgrade = upgrade.map_err(|_| HttpError::upgrade_required("this address needs a WebSocket"))?;
+    let upgrade =
+        upgrade.map_err(|_| HttpError::upgrade_required("this endpoint requires a WebSocket connection"))?;
     Ok(accept(upgrade, INCOMING_BYTES_MAX, incoming, move |socket, incoming| async move {
         let watcher = Watcher { replicas, incoming, token, document, is_content };
         let (connected_at, (mut sink, mut stream)) = (Instant::now(), socket.split());
@@ -93,7 +94,7 @@ pub(super) async fn upgrade(
             () = closed => return,
             ended = watcher.serve(&mut sink) => ended,
         };
-        hang_up(sink, stream, connected_at, &reason).await;
+        close_gracefully(sink, stream, connected_at, &reason).await;
     }))
 }
 
@@ -104,14 +105,14 @@ impl Watcher {
         let claims = self.authorize().await?;
         self.incoming.admit(&claims)?;
         let _permit =
-            service.watcher_quotas.take(&claims, self.document.as_ref().filter(|_| self.is_content))?;
+            service.watcher_quotas.acquire(&claims, self.document.as_ref().filter(|_| self.is_content))?;
         let visible = match &self.document {
-            Some(id) => Visible::Document(id.clone()),
-            None => service.auth.listed(&claims, None).await?,
+            Some(id) => ListScope::Document(id.clone()),
+            None => service.auth.list_scope(&claims, None).await?,
         };
         let mut replica = None;
         let (mut changes, document, pause) = match &visible {
-            Visible::Document(id) if self.is_content => {
+            ListScope::Document(id) if self.is_content => {
                 let opened = self.replicas.registry.open(id).await;
                 (
                     replica.insert(opened.map_err(|problem| problem.into_close_reason())?).changes(),
@@ -119,11 +120,11 @@ impl Watcher {
                     DOCUMENT_PAUSE,
                 )
             }
-            Visible::Document(id) => {
-                (service.notifications.watch(Topic::Document(id)), Some(id), DOCUMENT_PAUSE)
+            ListScope::Document(id) => {
+                (service.notifications.watch(ChangeTopic::Document(id)), Some(id), DOCUMENT_PAUSE)
             }
-            Visible::Workspace(name) => (
-                service.notifications.watch(Topic::List(name.as_deref().unwrap_or(DEFAULT_WORKSPACE))),
+            ListScope::Workspace(name) => (
+                service.notifications.watch(ChangeTopic::List(name.as_deref().unwrap_or(DEFAULT_WORKSPACE))),
                 None,
                 LIST_PAUSE,
             ),
@@ -143,7 +144,7 @@ impl Watcher {
             };
             let round = async {
                 sink.send(Message::text("changed")).await.map_err(|_| CloseReason::GoingAway)?;
-                Pulse::Wanted.during(sink, pin!(next_change)).await
+                HeartbeatMode::Wanted.during(sink, pin!(next_change)).await
             };
             timeout(2 * REFRESH_EVERY, round).await.map_err(|_| CloseReason::TooSlow)??;
         }
@@ -152,9 +153,9 @@ impl Watcher {
     /// Checks the token. This happens before every notification.
     async fn authorize(&self) -> Result<Claims, CloseReason> {
         let auth = &self.replicas.service().auth;
-        let claims = auth.enter(self.token.as_deref(), self.incoming.address()).await?;
+        let claims = auth.authenticate(self.token.as_deref(), self.incoming.address()).await?;
         if let Some(id) = &self.document {
-            auth.allow(&claims, id, Role::Read).await?;
+            auth.require_role(&claims, id, AccessRole::Read).await?;
         }
         Ok(claims)
     }

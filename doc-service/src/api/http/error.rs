@@ -1,4 +1,4 @@
-//! Answer to a failed request: a status and its problem details (RFC 9457).
+//! Error responses: a status and problem details (RFC 9457).
 
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::http::header::{CONTENT_TYPE, WWW_AUTHENTICATE};
@@ -8,7 +8,7 @@ use rustidocs_runtime::client::ClientError;
 use serde_json::json;
 use shared::limits::HTTP_BODY_BYTES_MAX;
 
-use crate::auth::Denied;
+use crate::auth::AccessDenied;
 use crate::auth::members::MemberError;
 use crate::replica::calls::Problem;
 use crate::store::catalog::CatalogError;
@@ -21,7 +21,7 @@ pub(super) const PROBLEM_TYPE: &str = "application/problem+json";
 pub struct HttpError(Problem);
 
 impl HttpError {
-    /// 400: the request is not valid.
+    /// 400: the request is invalid.
     pub fn bad_request(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::BAD_REQUEST, "invalid", words))
     }
@@ -31,7 +31,7 @@ impl HttpError {
         HttpError(Problem::new(StatusCode::UNAUTHORIZED, "no_token", words))
     }
 
-    /// 403: the sender may not do this.
+    /// 403: the caller lacks permission.
     pub fn forbidden(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::FORBIDDEN, "forbidden", words))
     }
@@ -41,37 +41,37 @@ impl HttpError {
         HttpError(Problem::new(StatusCode::CONFLICT, "conflict", words))
     }
 
-    /// 426: this address accepts only WebSockets.
+    /// 426: this endpoint only accepts WebSockets.
     pub fn upgrade_required(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::UPGRADE_REQUIRED, "upgrade_required", words))
     }
 
     /// Returns the reason.
-    pub fn into_words(self) -> String {
+    pub fn into_message(self) -> String {
         self.0.message
     }
 
-    /// 405: the address exists, but has no such method.
+    /// 405: the endpoint exists, but does not support this method.
     pub fn method_not_allowed(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method", words))
     }
 
-    /// 408: the request came too slowly, or could not be carried out in time.
-    pub fn too_slow(words: impl ToString) -> HttpError {
+    /// 408: the request arrived too slowly, or did not complete in time.
+    pub fn request_timeout(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", words))
     }
 
-    /// 413: the body is too long.
+    /// 413: the body is too large.
     pub fn too_large(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large", words))
     }
 
-    /// 503: the service cannot do this now.
+    /// 503: the service is temporarily unavailable.
     pub fn unavailable(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", words))
     }
 
-    /// 404: the address or the document does not exist.
+    /// 404: the endpoint or document does not exist.
     pub fn not_found(words: impl ToString) -> HttpError {
         HttpError(Problem::new(StatusCode::NOT_FOUND, "not_found", words))
     }
@@ -105,44 +105,43 @@ impl From<MemberError> for HttpError {
     }
 }
 
-impl From<Denied> for HttpError {
-    fn from(denied: Denied) -> HttpError {
+impl From<AccessDenied> for HttpError {
+    fn from(denied: AccessDenied) -> HttpError {
         match denied {
-            Denied::Token(_) => HttpError::unauthorized(denied),
-            Denied::Elsewhere | Denied::Role(_) | Denied::ChosenId => HttpError::forbidden(denied),
-            Denied::Away(error) => error.into(),
+            AccessDenied::Token(_) => HttpError::unauthorized(denied),
+            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => HttpError::forbidden(denied),
+            AccessDenied::Away(error) => error.into(),
         }
     }
 }
 
-/// Converts axum's rejections of a path, query, body or header. The status stays, except that 422 becomes
-/// 400.
+/// Converts axum's path, query, body and header rejections. Keeps the status, except that 422 becomes 400.
 macro_rules! from_rejection {
     ($($rejection:ty),+) => {
         $(impl From<$rejection> for HttpError {
             fn from(rejection: $rejection) -> HttpError {
                 let status = match rejection.status() {
-                    // The text says if the body is not JSON, or not the expected JSON.
+                    // The message distinguishes invalid JSON from JSON of the wrong shape.
                     StatusCode::UNPROCESSABLE_ENTITY => StatusCode::BAD_REQUEST,
                     status => status,
                 };
-                HttpError(Problem::new(status, "invalid", words(status, &rejection.body_text())))
+                HttpError(Problem::new(status, "invalid", rejection_message(status, &rejection.body_text())))
             }
         })+
     };
 }
 
-/// Text of a rejection, without axum's words about its own internals.
-fn words(status: StatusCode, rejection: &str) -> String {
+/// A rejection's message, stripped of axum internals.
+fn rejection_message(status: StatusCode, rejection: &str) -> String {
     if status == StatusCode::PAYLOAD_TOO_LARGE {
-        return format!("a body has at most {HTTP_BODY_BYTES_MAX} bytes");
+        return format!("the request body exceeds the limit of {HTTP_BODY_BYTES_MAX} bytes");
     }
     let inner = [
-        ("Failed to deserialize query string: ", "the query is not understood: "),
-        ("Failed to deserialize the JSON body into the target type: ", "the body is not understood: "),
-        ("Failed to parse the request body as JSON: ", "the body is not JSON: "),
+        ("Failed to deserialize query string: ", "invalid query string: "),
+        ("Failed to deserialize the JSON body into the target type: ", "invalid request body: "),
+        ("Failed to parse the request body as JSON: ", "the request body is not valid JSON: "),
     ];
-    let rejection = &rejection.replace("there are no fields", "this address takes no parameters");
+    let rejection = &rejection.replace("there are no fields", "this endpoint takes no parameters");
     let found = inner.iter().find_map(|(theirs, ours)| Some((ours, rejection.strip_prefix(theirs)?)));
     found.map_or_else(|| rejection.to_owned(), |(ours, reason)| format!("{ours}{reason}"))
 }

@@ -1,15 +1,15 @@
-//! HTTP: documents, health, metrics, and the upgrade to WebSocket.
+//! HTTP: documents, health, metrics and WebSocket upgrades.
 //!
 //! # Layout
 //!
 //! - [`websocket`]: `/ws/{ID}`: upgrades a request to a WebSocket that joins a room. [`sheets`]:
-//!   `/sheets/{ID}`: the same for a browser that shows a sheet. `/hocuspocus`: for HocuspocusProvider.
+//!   `/sheets/{ID}`: the same for spreadsheets in the browser. `/hocuspocus`: for HocuspocusProvider.
 //! - `changes`: `/changes`: notifications for the apps.
-//! - [`page`]: `/`, `/d/{ID}`: the application in the browser.
+//! - [`web_app`]: `/`, `/d/{ID}`: the web app.
 //! - [`documents`]: documents and their content. [`team`]: users and permissions.
 //! - [`operations`]: health, metrics, webhooks and the API description.
-//! - [`caller`]: the token of a request. [`origin`]: pages of other origins.
-//! - [`query`]: parameters in addresses. [`error`]: answers to failed requests.
+//! - [`caller`]: request tokens. [`origin`]: cross-origin requests.
+//! - [`query`]: query parameters. [`error`]: error responses.
 
 pub mod caller;
 mod changes;
@@ -17,7 +17,7 @@ pub mod documents;
 pub mod error;
 pub mod operations;
 pub mod origin;
-pub mod page;
+pub mod web_app;
 pub mod query;
 pub mod sheets;
 pub mod team;
@@ -38,27 +38,27 @@ use shared::limits::{FILE_BYTES_MAX, HTTP_BODY_BYTES_MAX};
 
 use crate::replica::Replicas;
 
-/// Time limit for a request, from its head to its answer, including the arrival of its body. It does not
-/// apply to WebSockets, as they are answered at once.
+/// Request timeout, from headers to response, including the body upload. Does not affect WebSockets, which
+/// get their response immediately.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 
-/// The same for a file that becomes a document. Each of its steps has a limit of its own. With a
-/// shorter limit, a person would read that nothing was done, and find the document later.
+/// Request timeout for file imports. Each step has its own limit. If this were shorter, a user could see a
+/// failure and find the document later anyway.
 const FILE_DEADLINE: Duration = Duration::from_secs(120);
 
-/// Routes of the service.
+/// Builds the service's router.
 pub fn router(replicas: Arc<Replicas>) -> Router {
     let service = replicas.service().clone();
     let one = get(documents::export::read).patch(documents::rename).delete(documents::delete);
     Router::new()
-        .route("/", get(page::page))
-        .route("/d/{*id}", get(page::page))
-        .route("/assets/{name}", get(page::asset))
-        .route("/service-worker.js", get(page::service_worker))
-        .route("/licences", get(page::licences))
+        .route("/", get(web_app::page))
+        .route("/d/{*id}", get(web_app::page))
+        .route("/assets/{name}", get(web_app::asset))
+        .route("/service-worker.js", get(web_app::service_worker))
+        .route("/licences", get(web_app::licenses))
         .route("/help", get(operations::help::text))
         .route("/documents", get(documents::list).post(documents::create))
-        // The name of a document may contain slashes, as in `project/42/page`.
+        // Document names may contain slashes, as in `project/42/page`.
         .route("/documents/{*id}", one.layer(Extension(replicas.clone())))
         .route("/files", post(documents::files::import).layer(DefaultBodyLimit::max(FILE_BYTES_MAX)))
         .route(
@@ -96,33 +96,33 @@ pub fn router(replicas: Arc<Replicas>) -> Router {
         .route("/healthz", get(operations::health::healthz))
         .route("/metrics", get(operations::health::metrics))
         .route("/cluster", get(operations::health::cluster))
-        .layer(middleware::from_fn_with_state(service.clone(), websocket::elsewhere))
+        .layer(middleware::from_fn_with_state(service.clone(), websocket::catch_misdirected))
         .route("/ws/{*id}", get(websocket::upgrade))
         .route("/hocuspocus", get(websocket::hocuspocus))
         .route("/sheets/{*id}", get(sheets::upgrade).layer(Extension(replicas.clone())))
         .route("/changes", get(changes::upgrade).layer(Extension(replicas.clone())))
-        .fallback(websocket::nowhere)
-        .method_not_allowed_fallback(not_that)
+        .fallback(websocket::fallback)
+        .method_not_allowed_fallback(unsupported_method)
         .layer(middleware::from_fn_with_state(replicas, documents::content::intercept))
         .layer(middleware::from_fn_with_state(service.clone(), origin::guard))
         .layer(DefaultBodyLimit::max(HTTP_BODY_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, in_time))
-        .layer(middleware::map_response(page::guard))
+        .layer(middleware::from_fn_with_state(REQUEST_DEADLINE, enforce_timeout))
+        .layer(middleware::map_response(web_app::add_security_headers))
         .with_state(service)
 }
 
-async fn in_time(State(deadline): State<Duration>, request: Request, next: Next) -> Response {
+async fn enforce_timeout(State(deadline): State<Duration>, request: Request, next: Next) -> Response {
     let path = request.uri().path();
     let deadline =
         if path == "/files" || documents::content::is_content(path) { FILE_DEADLINE } else { deadline };
     match timeout(deadline, next.run(request)).await {
         Ok(response) => response,
-        Err(_) => HttpError::too_slow("the request did not arrive or finish in time").into_response(),
+        Err(_) => HttpError::request_timeout("the request timed out").into_response(),
     }
 }
 
-async fn not_that() -> HttpError {
-    HttpError::method_not_allowed("this cannot be done at this address")
+async fn unsupported_method() -> HttpError {
+    HttpError::method_not_allowed("method not allowed for this endpoint")
 }
 
 #[cfg(test)]
@@ -136,8 +136,8 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_body_that_never_comes_is_not_waited_for() {
-        let layer = middleware::from_fn_with_state(Duration::from_millis(5), in_time);
+    async fn missing_body_times_out() {
+        let layer = middleware::from_fn_with_state(Duration::from_millis(5), enforce_timeout);
         let router = Router::new().route("/", post(|_: Bytes| async {})).layer(layer);
         let body = Body::from_stream(futures_util::stream::pending::<Result<Bytes, std::io::Error>>());
         let request = Request::post("/").body(body).unwrap();

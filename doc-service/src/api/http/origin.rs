@@ -1,4 +1,4 @@
-//! Refuses requests of pages that may not use the service, and writes CORS headers for those that may.
+//! Rejects requests from disallowed origins, and adds CORS headers for allowed ones.
 
 use std::sync::Arc;
 
@@ -14,34 +14,34 @@ use axum::response::{IntoResponse, Response};
 
 use super::HttpError;
 use super::caller::identify;
-use crate::auth::allowed_origins::{Sender, Source};
+use crate::auth::allowed_origins::{AllowedSender, RequestSource};
 use crate::service::Service;
 
-/// Time for which a browser remembers the answer to a preflight request, seconds.
+/// How long browsers cache a preflight response, in seconds.
 const PREFLIGHT_KEPT_S: &str = "600";
 
-/// Stands before all routes.
+/// Middleware for all routes.
 pub async fn guard(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
     let allowed_origins = &service.auth.allowed_origins;
     let headers = request.headers();
-    let source = Source {
-        host: text(headers, &HOST),
-        origin: text(headers, &ORIGIN),
-        site: text(headers, &HeaderName::from_static("sec-fetch-site")),
-        mode: text(headers, &HeaderName::from_static("sec-fetch-mode")),
+    let source = RequestSource {
+        host: header_str(headers, &HOST),
+        origin: header_str(headers, &ORIGIN),
+        site: header_str(headers, &HeaderName::from_static("sec-fetch-site")),
+        mode: header_str(headers, &HeaderName::from_static("sec-fetch-mode")),
         has_proxy: [FORWARDED, VIA].iter().any(|name| headers.contains_key(name))
             || ["x-forwarded-for", "x-real-ip"].iter().any(|name| headers.contains_key(*name)),
     };
     let sender = allowed_origins.check(source);
-    identify(&mut request, sender == Ok(Sender::Own));
+    identify(&mut request, sender == Ok(AllowedSender::Own));
     let headers = request.headers();
     let mut response = match sender {
         Err(stranger) => {
-            service.stranger_log.write("a request was refused", &stranger);
+            service.stranger_log.write("rejected a request", &stranger);
             HttpError::forbidden(stranger).into_response()
         }
-        Ok(Sender::Own) => next.run(request).await,
-        Ok(Sender::Allowed) => {
+        Ok(AllowedSender::Own) => next.run(request).await,
+        Ok(AllowedSender::Allowed) => {
             let origin = headers.get(ORIGIN).cloned();
             let is_preflight =
                 request.method() == Method::OPTIONS && headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
@@ -71,7 +71,7 @@ fn preflight() -> Response {
     (StatusCode::NO_CONTENT, headers).into_response()
 }
 
-/// The value of a header. A value that is no text is a name that nobody has.
-fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+/// Returns a header's value. A non-text value yields a name that matches nothing.
+fn header_str<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name).map(|value| value.to_str().unwrap_or("?"))
 }

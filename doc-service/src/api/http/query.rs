@@ -1,7 +1,8 @@
-//! Queries of addresses. A parameter that is unknown, repeated or has a bad value is refused, because a
-//! request would otherwise do something else than its sender meant.
+//! Query strings. Unknown, repeated or invalid parameters are rejected, because the request would otherwise
+//! not do what the caller intended.
 //!
-//! Only the page and its files take any query. Mail programs and chats add their own parameters to links.
+//! Only the web app and its assets accept any query, since mail and chat apps add their own parameters to
+//! links.
 
 use axum::extract::{FromRequestParts, Query};
 use axum::http::request::Parts;
@@ -9,7 +10,7 @@ use serde::Deserialize;
 
 use super::HttpError;
 
-/// The query of an address that has no parameters. A handler with this argument refuses every other.
+/// Extractor for endpoints without query parameters. Rejects any non-empty query.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NoQuery {}
@@ -22,7 +23,7 @@ impl<S: Sync> FromRequestParts<S> for NoQuery {
     }
 }
 
-/// The value of a parameter that switches something on or off.
+/// A boolean query parameter.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 pub enum Switch {
     /// `0` or `false`.

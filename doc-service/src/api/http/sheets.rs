@@ -1,4 +1,4 @@
-//! `/sheets/{ID}`: upgrades a request to a WebSocket that shows a sheet in a browser.
+//! `/sheets/{ID}`: upgrades a request to the WebSocket behind the browser's spreadsheet view.
 
 use std::sync::Arc;
 
@@ -15,34 +15,34 @@ use shared::limits::SHEET_MESSAGE_BYTES_MAX;
 use super::HttpError;
 use super::caller::bearer;
 use super::query::Switch;
-use super::websocket::{accept, document, turn_away};
+use super::websocket::{accept, document, reject_socket};
 use crate::api::sockets;
-use crate::api::sockets::incoming::Incoming;
-use crate::api::sockets::pulse::Pulse;
+use crate::api::sockets::incoming::InboundLimiter;
+use crate::api::sockets::heartbeat::HeartbeatMode;
 use crate::api::sockets::sheet;
 use crate::replica::Replicas;
 
-/// Query of the address.
+/// Query parameters.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TokenQuery {
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
-    /// `pulse=1`: the browser wants signs of life.
+    /// `pulse=1`: enables heartbeats.
     #[serde(default)]
     pulse: Switch,
-    /// A random number that a page uses for all its connections.
+    /// A random number shared by all of a browser tab's connections.
     page: Option<u64>,
 }
 
-/// Upgrades to a WebSocket with the messages of [`crate::replica::view`].
+/// Upgrades to a WebSocket that speaks the [`crate::replica::view`] protocol.
 ///
 /// # Errors
 ///
-/// The request is malformed, or is no upgrade to a WebSocket.
+/// The request is malformed or is not a WebSocket upgrade.
 pub async fn upgrade(
     Extension(replicas): Extension<Arc<Replicas>>,
-    Extension(incoming): Extension<Arc<Incoming>>,
+    Extension(incoming): Extension<Arc<InboundLimiter>>,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<TokenQuery>, QueryRejection>,
     headers: HeaderMap,
@@ -52,21 +52,21 @@ pub async fn upgrade(
     let Ok(upgrade) = upgrade else {
         asked?;
         return Err(HttpError::upgrade_required(
-            "a sheet is shown here by a WebSocket, see the page at /d/ID",
+            "this endpoint requires a WebSocket connection; to view the spreadsheet, open /d/ID",
         ));
     };
     Ok(accept(upgrade, SHEET_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, query) = match asked {
             Ok(asked) => asked,
-            Err(error) => return turn_away(socket, replicas.service(), error).await,
+            Err(error) => return reject_socket(socket, replicas.service(), error).await,
         };
         let token = bearer(&headers).or(query.token.as_deref());
-        let pulse = Pulse::of(query.pulse == Switch::On);
-        match sockets::socket::enter(replicas.service(), &incoming, token, id).await {
+        let pulse = HeartbeatMode::from_flag(query.pulse == Switch::On);
+        match sockets::socket::authorize(replicas.service(), &incoming, token, id).await {
             Ok(authorization) => {
                 sheet::serve(socket, &incoming, replicas, authorization, pulse, query.page).await
             }
-            Err(reason) => sockets::socket::turn_away(socket, replicas.service(), &reason).await,
+            Err(reason) => sockets::socket::reject(socket, replicas.service(), &reason).await,
         }
     }))
 }

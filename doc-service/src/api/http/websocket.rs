@@ -1,7 +1,7 @@
 //! `/ws/{ID}`: upgrades an HTTP request to a WebSocket that joins a room.
 //!
-//! A refusal is an HTTP error if the client asked for no WebSocket. Otherwise it is a close frame after the
-//! upgrade, because a browser shows no HTTP status and y-websocket would reconnect for ever.
+//! Non-WebSocket requests are rejected with an HTTP error. Others get a close frame after the upgrade,
+//! because browsers hide the HTTP status and y-websocket would reconnect forever.
 
 use std::sync::Arc;
 
@@ -22,41 +22,41 @@ use super::caller::{PROTOCOL, bearer};
 use super::query::Switch;
 use super::{HttpError, NoQuery};
 use crate::api::sockets::hocuspocus;
-use crate::api::sockets::incoming::Incoming;
-use crate::api::sockets::pulse::Pulse;
-use crate::api::sockets::socket::{self, Wishes, enter};
+use crate::api::sockets::incoming::InboundLimiter;
+use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::socket::{self, ProtocolExtensions, authorize};
 use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
 
-/// Size of the read buffer and of the write buffer, bytes. They are small, because every connection has both.
+/// Size of the read and write buffers, in bytes. Kept small, because every connection has both.
 const BUFFER_BYTES: usize = 16 * 1024;
 
-/// Query of the address.
+/// Query parameters.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JoinQuery {
-    /// `saved=1`: the client wants to know which of its edits are saved.
+    /// `saved=1`: report which of the client's edits are saved.
     #[serde(default)]
     saved: Switch,
-    /// `access=1`: the client wants to know its right to the document, now and whenever it changes.
+    /// `access=1`: report the client's access to the document, initially and on every change.
     #[serde(default)]
     access: Switch,
-    /// `pulse=1`: the client wants signs of life.
+    /// `pulse=1`: enables heartbeats.
     #[serde(default)]
     pulse: Switch,
     /// The token, as a browser cannot send headers with a WebSocket.
     token: Option<String>,
 }
 
-/// Upgrades to a WebSocket that joins the room of the document. A missing document also gets a room, because
-/// a y-websocket client expects one. Its first save makes it a text document.
+/// Upgrades to a WebSocket that joins the document's room. A missing document also gets a room, as
+/// y-websocket clients expect. It becomes a text document on first save.
 ///
 /// # Errors
 ///
-/// The request is malformed, or is no upgrade to a WebSocket.
+/// The request is malformed or is not a WebSocket upgrade.
 pub async fn upgrade(
     State(service): State<Arc<Service>>,
-    Extension(incoming): Extension<Arc<Incoming>>,
+    Extension(incoming): Extension<Arc<InboundLimiter>>,
     id: Result<Path<String>, PathRejection>,
     query: Result<Query<JoinQuery>, QueryRejection>,
     headers: HeaderMap,
@@ -64,103 +64,102 @@ pub async fn upgrade(
 ) -> Result<Response, HttpError> {
     let asked = document(id).and_then(|id| Ok((id, query?.0)));
     let Ok(upgrade) = upgrade else {
-        // Without a WebSocket, an error in the document's name is reported first.
+        // For non-WebSocket requests, report an invalid document name first.
         asked?;
         return Err(HttpError::upgrade_required(
-            "a document is opened here by a WebSocket, with y-websocket",
+            "this endpoint requires a WebSocket connection from a y-websocket client",
         ));
     };
     Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
         let (id, query) = match asked {
             Ok(asked) => asked,
-            Err(error) => return turn_away(socket, &service, error).await,
+            Err(error) => return reject_socket(socket, &service, error).await,
         };
-        let wishes = Wishes {
+        let wishes = ProtocolExtensions {
             saved: query.saved == Switch::On,
             access: query.access == Switch::On,
-            pulse: Pulse::of(query.pulse == Switch::On),
+            pulse: HeartbeatMode::from_flag(query.pulse == Switch::On),
         };
-        match enter(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
+        match authorize(&service, &incoming, bearer(&headers).or(query.token.as_deref()), id).await {
             Ok(authorization) => socket::serve(socket, &incoming, service, authorization, wishes).await,
-            Err(reason) => socket::turn_away(socket, &service, &reason).await,
+            Err(reason) => socket::reject(socket, &service, &reason).await,
         }
     }))
 }
 
-/// Upgrades a request of HocuspocusProvider. Its documents and their tokens come in messages.
+/// Upgrades a HocuspocusProvider request. Document names and tokens arrive in messages.
 ///
 /// # Errors
 ///
-/// The request is malformed, or is no upgrade to a WebSocket.
+/// The request is malformed or is not a WebSocket upgrade.
 pub async fn hocuspocus(
     State(service): State<Arc<Service>>,
-    Extension(incoming): Extension<Arc<Incoming>>,
+    Extension(incoming): Extension<Arc<InboundLimiter>>,
     query: Result<NoQuery, HttpError>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
     let Ok(upgrade) = upgrade else {
-        return Err(HttpError::upgrade_required("this address is for HocuspocusProvider"));
+        return Err(HttpError::upgrade_required("this endpoint requires a HocuspocusProvider client"));
     };
     Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, incoming| async move {
         match query {
             Ok(_) => hocuspocus::serve(socket, incoming, service).await,
-            Err(error) => turn_away(socket, &service, error).await,
+            Err(error) => reject_socket(socket, &service, error).await,
         }
     }))
 }
 
-/// Answers WebSocket clients at the addresses of HTTP requests: their address lacks `/ws`, or names no
-/// document.
-pub async fn elsewhere(
+/// Handles WebSocket clients at HTTP endpoints: their URL lacks `/ws` or a document name.
+pub async fn catch_misdirected(
     service: State<Arc<Service>>,
-    incoming: Extension<Arc<Incoming>>,
+    incoming: Extension<Arc<InboundLimiter>>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
     request: Request,
     next: Next,
 ) -> Response {
     match upgrade {
-        Ok(upgrade) => nowhere(service, incoming, Ok(upgrade)).await.into_response(),
+        Ok(upgrade) => fallback(service, incoming, Ok(upgrade)).await.into_response(),
         Err(_) => next.run(request).await,
     }
 }
 
-/// Answers requests to unknown addresses.
+/// Handles requests for unknown paths.
 ///
 /// # Errors
 ///
-/// The request is no upgrade to a WebSocket: 404.
-pub async fn nowhere(
+/// 404 if the request is not a WebSocket upgrade.
+pub async fn fallback(
     State(service): State<Arc<Service>>,
-    Extension(incoming): Extension<Arc<Incoming>>,
+    Extension(incoming): Extension<Arc<InboundLimiter>>,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, HttpError> {
     let Ok(upgrade) = upgrade else {
-        return Err(HttpError::not_found("there is nothing at this address"));
+        return Err(HttpError::not_found("endpoint not found"));
     };
     Ok(accept(upgrade, LONG_MESSAGE_BYTES_MAX, incoming, |socket, _| async move {
-        let error = HttpError::not_found("there is no document at this address: they are at /ws/NAME");
-        turn_away(socket, &service, error).await;
+        let error = HttpError::not_found("invalid document URL: connect to /ws/NAME");
+        reject_socket(socket, &service, error).await;
     }))
 }
 
-pub(super) async fn turn_away(socket: WebSocket, service: &Service, error: HttpError) {
-    socket::turn_away(socket, service, &CloseReason::BadAddress(error.into_words())).await;
+pub(super) async fn reject_socket(socket: WebSocket, service: &Service, error: HttpError) {
+    socket::reject(socket, service, &CloseReason::BadAddress(error.into_message())).await;
 }
 
 pub(super) fn document(id: Result<Path<String>, PathRejection>) -> Result<DocumentId, HttpError> {
     id?.parse().map_err(HttpError::bad_request)
 }
 
-/// Upgrades a request, and serves the WebSocket. Its messages have at most this length. The client has the
-/// budget of a stranger until it has [entered](enter).
+/// Upgrades a request and serves the WebSocket, with the given message size limit. Unauthenticated limits
+/// apply until the client is [admitted](authorize).
 pub(super) fn accept<F: Future<Output = ()> + Send + 'static>(
     upgrade: WebSocketUpgrade,
     bytes_max: usize,
-    incoming: Arc<Incoming>,
-    serve: impl FnOnce(WebSocket, Arc<Incoming>) -> F + Send + 'static,
+    incoming: Arc<InboundLimiter>,
+    serve: impl FnOnce(WebSocket, Arc<InboundLimiter>) -> F + Send + 'static,
 ) -> Response {
-    // Axum starts the task of the socket itself.
-    let machine = task::Machine::current();
+    // Axum spawns the socket's task itself.
+    let machine = task::MachineHandle::current();
     let serve = move |socket| {
         machine.run(async move {
             incoming.begin_messages();

@@ -1,9 +1,9 @@
-//! The places for connections.
+//! Admission control for connections.
 //!
-//! Every connection begins as a stranger, and is admitted when it has shown a right. Strangers have few
-//! places. When these are taken, a newcomer is not refused, because it may be somebody with a token. Instead,
-//! the oldest stranger of the address with the most strangers is evicted. An admitted connection is never
-//! evicted.
+//! Every connection starts unauthenticated and is admitted once it proves access. There are few
+//! unauthenticated slots. When they are full, a new connection is not rejected, since it may have a token.
+//! Instead, the oldest unauthenticated connection from the address with the most is evicted. Admitted
+//! connections are never evicted.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -16,32 +16,32 @@ use tokio::sync::watch;
 
 use crate::runtime::outbox::CloseReason;
 
-/// Open files with which the service has all its places.
+/// Open file limit needed for all connection slots.
 pub const OPEN_FILES_NEEDED: usize = CONNECTIONS_MAX + STRANGERS_MAX + OPEN_FILES_RESERVED;
 
-/// Numbers of connections.
+/// Connection limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Budget {
-    /// Those that have shown no right.
+pub struct ConnectionLimits {
+    /// Unauthenticated connections.
     pub strangers: usize,
-    /// Those that have shown one.
+    /// Admitted connections.
     pub admitted: usize,
-    /// Those of them that belong to one person: the WebSockets of its quota, and as many for HTTP.
+    /// Admitted connections per user: the WebSocket quota, plus as many for HTTP.
     pub per_person: usize,
 }
 
-/// The connections of the service.
+/// Tracks the service's connections.
 #[derive(Debug)]
 pub struct Admission {
-    budget: Budget,
+    budget: ConnectionLimits,
     state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// Number of the last connection.
+    /// The most recent connection id.
     last: u64,
-    /// The strangers of each network, by their numbers. A sender evicts its connection.
+    /// Unauthenticated connections by network and id. Each sender evicts its connection.
     strangers: BTreeMap<IpAddr, BTreeMap<u64, watch::Sender<bool>>>,
     stranger_count: usize,
     admitted: usize,
@@ -49,7 +49,7 @@ struct State {
     persons: HashMap<String, usize>,
 }
 
-/// The place of one connection. It is given back when this is dropped.
+/// A connection's slot, released on drop.
 #[derive(Debug)]
 pub struct Ticket {
     admission: Arc<Admission>,
@@ -62,28 +62,28 @@ pub struct Ticket {
 #[derive(Debug)]
 enum Status {
     Stranger,
-    /// It counts for this holder, if people need tokens.
+    /// Counted against this holder, if tokens are required.
     Admitted(Option<String>),
 }
 
-impl Budget {
-    /// Divides the open files that the process may have.
-    pub fn of(files: usize) -> Budget {
+impl ConnectionLimits {
+    /// Derives the limits from the process's open file limit.
+    pub fn from_file_limit(files: usize) -> ConnectionLimits {
         let connections = files - OPEN_FILES_RESERVED.min(files / 4);
         let strangers = STRANGERS_MAX.min(connections / 4);
         let admitted = CONNECTIONS_MAX.min(connections - strangers);
-        Budget { strangers, admitted, per_person: (2 * PERSON_CONNECTIONS_MAX).min(admitted / 2) }
+        ConnectionLimits { strangers, admitted, per_person: (2 * PERSON_CONNECTIONS_MAX).min(admitted / 2) }
     }
 }
 
 impl Admission {
-    /// Makes the places of a service without connections.
-    pub fn new(budget: Budget) -> Admission {
+    /// Creates the tracker with all slots free.
+    pub fn new(budget: ConnectionLimits) -> Admission {
         Admission { budget, state: Mutex::default() }
     }
 
-    /// Gives a new connection a place among the strangers. Also returns true if another one was evicted.
-    pub fn arrive(self: &Arc<Self>, peer: IpAddr) -> (Ticket, bool) {
+    /// Assigns a new connection an unauthenticated slot. Also returns whether another was evicted.
+    pub fn register(self: &Arc<Self>, peer: IpAddr) -> (Ticket, bool) {
         let mut state = self.state.lock();
         let is_full = state.stranger_count >= self.budget.strangers;
         if is_full {
@@ -109,7 +109,7 @@ impl State {
         }
     }
 
-    /// Takes a connection from the strangers. Returns `None` if it is not among them.
+    /// Removes an unauthenticated connection. Returns `None` if it is not found.
     fn remove(&mut self, network: IpAddr, number: u64) -> Option<watch::Sender<bool>> {
         let its = self.strangers.get_mut(&network)?;
         let evict = its.remove(&number)?;
@@ -134,11 +134,10 @@ impl State {
 }
 
 impl Ticket {
-    /// Admits the connection of somebody who has shown a right. A connection counts for the first person who
-    /// uses it.
+    /// Admits an authenticated connection. It counts against the first user who uses it.
     ///
     /// # Errors
-    /// There is no place, so it stays a stranger. Or it was evicted already.
+    /// No slot is free, so it stays unauthenticated, or it was already evicted.
     pub fn admit(&self, holder: Option<String>) -> Result<(), CloseReason> {
         let mut status = self.status.lock();
         if matches!(*status, Status::Admitted(_)) {
@@ -146,7 +145,7 @@ impl Ticket {
         }
         let (budget, mut state) = (self.admission.budget, self.admission.state.lock());
         if holder.as_ref().and_then(|holder| state.persons.get(holder)) >= Some(&budget.per_person) {
-            return Err(CloseReason::Full("connections with your link or token"));
+            return Err(CloseReason::Full("connections using your link or token"));
         }
         if state.admitted >= budget.admitted || state.remove(self.network, self.number).is_none() {
             return Err(CloseReason::Full("connections"));
@@ -177,7 +176,7 @@ impl Drop for Ticket {
     }
 }
 
-/// Returns the part of an address that one machine cannot choose. With IPv6 it has a whole /64.
+/// Returns the part of an address that a host cannot choose. An IPv6 host has a whole /64.
 fn network(peer: IpAddr) -> IpAddr {
     match peer.to_canonical() {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
@@ -192,7 +191,7 @@ mod tests {
     use super::*;
 
     fn admission() -> Arc<Admission> {
-        Arc::new(Admission::new(Budget { strangers: 4, admitted: 3, per_person: 2 }))
+        Arc::new(Admission::new(ConnectionLimits { strangers: 4, admitted: 3, per_person: 2 }))
     }
 
     fn is_evicted(ticket: &Ticket) -> bool {
@@ -200,9 +199,9 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_from_one_network_evicts_only_its_own_connections() {
+    fn flood_from_one_network_evicts_only_its_own_connections() {
         let admission = admission();
-        let arrive = |peer: &str| admission.arrive(peer.parse().unwrap()).0;
+        let arrive = |peer: &str| admission.register(peer.parse().unwrap()).0;
         let (slow, admitted) = (arrive("192.0.2.1"), arrive("2001:db8::1"));
         admitted.admit(None).unwrap();
         let flood: Vec<Ticket> = (0..10).map(|host| arrive(&format!("2001:db8::{host}"))).collect();
@@ -215,14 +214,14 @@ mod tests {
     }
 
     #[test]
-    fn one_person_leaves_places_for_others() {
+    fn one_user_cannot_take_all_slots() {
         let admission = admission();
         let admit = |holder: &str| {
-            let (ticket, _) = admission.arrive([127, 0, 0, 1].into());
+            let (ticket, _) = admission.register([127, 0, 0, 1].into());
             ticket.admit(Some(holder.to_owned())).map(|()| ticket).map_err(|reason| reason.to_string())
         };
         let (first, _second) = (admit("ana").unwrap(), admit("ana").unwrap());
-        assert!(admit("ana").unwrap_err().contains("with your link"));
+        assert!(admit("ana").unwrap_err().contains("using your link"));
         let _ben = admit("ben").unwrap();
         assert!(admit("cleo").unwrap_err().starts_with("too many connections,"));
         drop(first);
@@ -230,9 +229,9 @@ mod tests {
     }
 
     #[test]
-    fn the_service_keeps_open_files_for_itself() {
-        assert_eq!(Budget::of(1_024), Budget { strangers: 192, admitted: 576, per_person: 288 });
-        let all = Budget::of(OPEN_FILES_NEEDED);
+    fn service_reserves_file_descriptors() {
+        assert_eq!(ConnectionLimits::from_file_limit(1_024), ConnectionLimits { strangers: 192, admitted: 576, per_person: 288 });
+        let all = ConnectionLimits::from_file_limit(OPEN_FILES_NEEDED);
         assert_eq!((all.strangers, all.admitted), (STRANGERS_MAX, CONNECTIONS_MAX));
     }
 }

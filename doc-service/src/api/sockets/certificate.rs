@@ -1,5 +1,5 @@
-//! The certificate of the service, for HTTPS and encrypted WebSockets. It is read anew without a restart:
-//! open connections go on, and new ones use the new certificate.
+//! The service's certificate for HTTPS and secure WebSockets. It is reloaded without a restart: open
+//! connections continue, and new ones use the new certificate.
 
 use std::io;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ const PROTOCOLS: &[&str] = &["http/1.1"];
 #[derive(Debug)]
 pub struct Certificate {
     files: CertificateFiles,
-    /// What the files held, and the server's end that was made of it.
+    /// The file contents, and the TLS acceptor built from them.
     present: RwLock<(Identity, ServerTls)>,
 }
 
@@ -29,35 +29,37 @@ impl Certificate {
     /// Reads the files.
     ///
     /// # Errors
-    /// One of them cannot be used.
+    /// A file is unusable.
     pub fn read(files: CertificateFiles) -> Result<Certificate, BadPem> {
         let identity = Identity::read(&files.certificate, &files.key)?;
         let tls = server(&identity)?;
         Ok(Certificate { files, present: RwLock::new((identity, tls)) })
     }
 
-    /// Encrypts the connection of a client.
+    /// Performs the TLS handshake with a client.
     ///
     /// # Errors
-    /// The client does not speak TLS, refuses the certificate, or takes too long.
-    pub async fn encrypt(&self, socket: TcpStream) -> io::Result<TcpStream> {
+    /// The client does not speak TLS, rejects the certificate, or times out.
+    pub async fn accept_tls(&self, socket: TcpStream) -> io::Result<TcpStream> {
         let mut socket = socket.with_server_tls(&self.present.read().1.clone())?;
         timeout(Duration::from_millis(TLS_HANDSHAKE_MS_MAX), socket.handshake()).await??;
         Ok(socket)
     }
 
-    /// Uses the files anew whenever they have changed. Never returns.
-    pub async fn renew(self: Arc<Certificate>) {
+    /// Reloads the files whenever they change. Never returns.
+    pub async fn reload_loop(self: Arc<Certificate>) {
         let mut trouble = None;
         loop {
             sleep(Duration::from_millis(TLS_FILES_LOOK_MS)).await;
             let reader = Arc::clone(&self);
-            let Ok(renewed) = task::spawn_blocking(move || reader.look()).await else { continue };
+            let Ok(renewed) = task::spawn_blocking(move || reader.reload()).await else { continue };
             let now = renewed.as_ref().err().map(ToString::to_string);
             match renewed {
-                Ok(true) => tracing::info!("a new certificate is used from now on"),
-                // Somebody may be writing the files. An error that repeats is logged once.
-                Err(error) if trouble != now => tracing::warn!(%error, "the old certificate stays"),
+                Ok(true) => tracing::info!("reloaded the TLS certificate"),
+                // The files may be mid-write. Repeated errors are logged once.
+                Err(error) if trouble != now => {
+                    tracing::warn!(%error, "failed to reload the TLS certificate; keeping the old one")
+                }
                 _ => {}
             }
             trouble = now;
@@ -65,7 +67,7 @@ impl Certificate {
     }
 
     /// Reads the files. Returns true if they have changed.
-    fn look(&self) -> Result<bool, BadPem> {
+    fn reload(&self) -> Result<bool, BadPem> {
         let identity = Identity::read(&self.files.certificate, &self.files.key)?;
         if identity == self.present.read().0 {
             return Ok(false);

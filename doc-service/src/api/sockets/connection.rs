@@ -1,61 +1,60 @@
-//! State machine of one client connection: frames go in, outputs come out. It has no socket.
+//! Sans-I/O state machine for a client connection: frames in, outputs out.
 //!
-//! It checks the size, form, permissions and rate of everything that a client sends. A room therefore gets
-//! only valid requests, and the checks for one client take no time from others.
+//! It checks the size, format, permissions and rate of all client input. Rooms therefore only get valid
+//! requests, and checking one client does not delay others.
 //!
-//! A refused edit closes the connection, because all later edits of the client build on it and would reach
-//! nobody. Other refused messages, such as awareness updates or unknown kinds, are only dropped. The client
-//! is told once, in a message that y-websocket prints on the console.
+//! A rejected edit closes the connection, because the client's later edits depend on it and would reach no
+//! one. Other rejected messages, such as awareness updates or unknown types, are just dropped. The client is
+//! notified once, with a message that y-websocket logs to the console.
 
 use bytes::Bytes;
 use rustidocs_document::validate;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{AWARENESS_STATE_BYTES_MAX, PIECE_BYTES};
-use shared::protocol::awareness::{self, Report};
-use shared::protocol::{BadMessage, Message, StateVector};
+use shared::protocol::awareness::{self, AwarenessEntry};
+use shared::protocol::{InvalidMessage, Message, StateVector};
 
 use super::identity;
-use super::rate::Rate;
+use super::rate::RateLimiter;
 use crate::auth::{Identity, Permissions};
-use crate::room::{Edit, Question, Request, presence};
+use crate::room::{ValidatedEdit, RoomQuery, RoomRequest, presence};
 use crate::runtime::outbox::CloseReason;
 
-/// Interval between calls of [`Connection::tick`].
+/// Interval between calls to [`ConnectionState::tick`].
 pub const TICK_EVERY: Duration = Duration::from_secs(5);
 
-/// A client is pinged after this time of silence.
+/// Idle time before a client is pinged.
 const PING_AFTER: Duration = Duration::from_secs(20);
 
-/// A client is closed after this time of silence, if it did not answer the ping either.
+/// Idle time before a client that ignored the ping is disconnected.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// A y-websocket client reconnects if it gets no message for 30 s, and pings do not count. This is the
-/// interval of empty messages that prevent it.
+/// Interval between empty keepalive messages. A y-websocket client reconnects after 30 s without a message,
+/// and pings do not count.
 pub(super) const REASSURE_EVERY: Duration = Duration::from_secs(15);
 
-/// Length of the pause after a question to the room, in times of its answer. So one client gets a fifth of
-/// the room's time at most.
+/// Delay after a room query, as a multiple of its duration. Limits one client to a fifth of the room's time.
 const QUESTION_PAUSE_FACTOR: u32 = 4;
 
-/// Work for the driver, in order.
+/// Actions for the driver to perform, in order.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Output {
     /// Send this request to the room.
-    Room(Request),
-    /// Ask the room, wait for its answer, and report it to [`Connection::answered`].
-    Ask(Question),
-    /// Send this long edit to the room in [pieces](crate::room::long_edit).
+    Room(RoomRequest),
+    /// Query the room, wait for the reply, and report it to [`ConnectionState::on_query_done`].
+    Ask(RoomQuery),
+    /// Send this large edit to the room in [chunks](crate::room::chunked_edit).
     Cut {
         /// One Yjs v1 update, not yet checked.
         update: Bytes,
-        /// True if it came as an answer to sync step 1.
+        /// True if it is a reply to sync step 1.
         is_answer: bool,
     },
     /// Queue this message for the client.
     Send(Bytes),
     /// Queue a ping for the client.
     Ping,
-    /// Read nothing for this time, because the client sends too fast.
+    /// Pause reading for this long, because the client is sending too fast.
     Wait(Duration),
     /// Close the connection.
     Close(CloseReason),
@@ -63,27 +62,27 @@ pub enum Output {
 
 /// State of one client's connection.
 #[derive(Debug)]
-pub struct Connection {
+pub struct ConnectionState {
     permissions: Permissions,
-    /// The person, if a token proves it.
+    /// The user, if identified by a token.
     identity: Option<Identity>,
-    rate: Rate,
-    /// Time of the next question.
+    rate: RateLimiter,
+    /// Earliest time for the next query.
     asks_after: Instant,
     heard_at: Instant,
     pinged: bool,
     reassured_at: Instant,
-    /// True if the client was told that some of its messages are dropped.
+    /// Whether the client has been notified of dropped messages.
     is_told: bool,
 }
 
-impl Connection {
-    /// Makes the state of a client that has just connected.
-    pub fn new(permissions: Permissions, identity: Option<Identity>, now: Instant) -> Connection {
-        Connection {
+impl ConnectionState {
+    /// Creates the state for a newly connected client.
+    pub fn new(permissions: Permissions, identity: Option<Identity>, now: Instant) -> ConnectionState {
+        ConnectionState {
             permissions,
             identity,
-            rate: Rate::new(now),
+            rate: RateLimiter::new(now),
             asks_after: now,
             heard_at: now,
             pinged: false,
@@ -92,19 +91,19 @@ impl Connection {
         }
     }
 
-    /// Changes the permissions of the client, from the next frame on.
-    pub fn set_rights(&mut self, permissions: Permissions) {
+    /// Changes the client's permissions, effective from the next frame.
+    pub fn set_permissions(&mut self, permissions: Permissions) {
         self.permissions = permissions;
     }
 
-    /// Changes the person, as another token proves it.
+    /// Changes the user's identity after a new token.
     pub fn set_identity(&mut self, identity: Option<Identity>) {
         self.identity = identity;
     }
 
     /// Handles a binary frame: one message of the y-websocket protocol.
-    pub fn binary(&mut self, frame: &Bytes, now: Instant, out: &mut impl FnMut(Output)) {
-        self.sign_of_life(now);
+    pub fn on_binary(&mut self, frame: &Bytes, now: Instant, out: &mut impl FnMut(Output)) {
+        self.record_activity(now);
         match self.request(frame) {
             Ok(Some(output)) => {
                 if matches!(output, Output::Ask(_)) && now < self.asks_after {
@@ -113,34 +112,34 @@ impl Connection {
                 out(output);
             }
             Ok(None) => {}
-            Err(Refusal::Message(why)) if !std::mem::replace(&mut self.is_told, true) => {
+            Err(Rejection::Message(why)) if !std::mem::replace(&mut self.is_told, true) => {
                 out(Output::Send(Message::PermissionDenied(&why).encode().into()));
             }
-            Err(Refusal::Message(_)) => {}
-            Err(Refusal::Client(reason)) => return out(Output::Close(reason)),
+            Err(Rejection::Message(_)) => {}
+            Err(Rejection::Client(reason)) => return out(Output::Close(reason)),
         }
         if let Some(time) = self.rate.take(now) {
             out(Output::Wait(time));
         }
     }
 
-    /// Records that the room has answered a question, and needed this time.
-    pub fn answered(&mut self, took: Duration, now: Instant) {
+    /// Records that a room query completed, and how long it took.
+    pub fn on_query_done(&mut self, took: Duration, now: Instant) {
         self.asks_after = now + took * QUESTION_PAUSE_FACTOR;
     }
 
     /// Handles a text frame.
-    pub fn text(&mut self, out: &mut impl FnMut(Output)) {
+    pub fn on_text(&mut self, out: &mut impl FnMut(Output)) {
         out(Output::Close(CloseReason::NotBinary));
     }
 
-    /// Records that a ping, a pong, or a part of a message arrived.
-    pub fn sign_of_life(&mut self, now: Instant) {
+    /// Records the arrival of a ping, pong or partial message.
+    pub fn record_activity(&mut self, now: Instant) {
         self.heard_at = now;
         self.pinged = false;
     }
 
-    /// Checks the time limits. The driver calls this every [`TICK_EVERY`].
+    /// Checks timeouts. The driver calls this every [`TICK_EVERY`].
     pub fn tick(&mut self, now: Instant, out: &mut impl FnMut(Output)) {
         let silent = now.saturating_duration_since(self.heard_at);
         if silent >= IDLE_AFTER {
@@ -152,47 +151,47 @@ impl Connection {
         }
         if now.saturating_duration_since(self.reassured_at) >= REASSURE_EVERY {
             self.reassured_at = now;
-            out(Output::Send(reassurance()));
+            out(Output::Send(keepalive_message()));
         }
     }
 
-    fn request(&self, frame: &Bytes) -> Result<Option<Output>, Refusal> {
+    fn request(&self, frame: &Bytes) -> Result<Option<Output>, Rejection> {
         let request = match Message::decode_long(frame) {
             Ok(Message::SyncStep1(vector)) => {
-                let known = StateVector::decode(vector).map_err(|bad| Refusal::client(&bad))?;
-                return Ok(Some(Output::Ask(Question::Missing(known))));
+                let known = StateVector::decode(vector).map_err(|bad| Rejection::client(&bad))?;
+                return Ok(Some(Output::Ask(RoomQuery::Missing(known))));
             }
-            // A Yjs client repeats all deletions in every answer. That is no edit.
+            // A Yjs client repeats all deletions in every reply. That is not an edit.
             Ok(Message::SyncStep2(update)) if !self.permissions.write => {
-                let facts = validate(update).map_err(|bad| Refusal::client(&bad))?;
+                let facts = validate(update).map_err(|bad| Rejection::client(&bad))?;
                 if facts.is_empty() {
                     return Ok(None);
                 }
-                return Ok(Some(Output::Ask(Question::Echo(Bytes::copy_from_slice(update)))));
+                return Ok(Some(Output::Ask(RoomQuery::Echo(Bytes::copy_from_slice(update)))));
             }
             Ok(Message::SyncStep2(update) | Message::Update(update)) if update.len() > PIECE_BYTES => {
                 let is_answer = matches!(Message::decode_long(frame), Ok(Message::SyncStep2(_)));
-                self.check_right()?;
+                self.check_permission()?;
                 return Ok(Some(Output::Cut { update: frame.slice_ref(update), is_answer }));
             }
             Ok(Message::SyncStep2(update)) => match self.edit(update)? {
-                Some(edit) => Request::Offline(edit),
+                Some(edit) => RoomRequest::Offline(edit),
                 None => return Ok(None),
             },
             Ok(Message::Update(update)) => match self.edit(update)? {
-                Some(edit) => Request::Edit(edit),
-                // Who may write is told the number of its saved edits, and an empty one counts too.
-                None if self.permissions.write => Request::Edit(Edit::default()),
+                Some(edit) => RoomRequest::Edit(edit),
+                // Writers receive a count of their saved edits, which includes empty ones.
+                None if self.permissions.write => RoomRequest::Edit(ValidatedEdit::default()),
                 None => return Ok(None),
             },
             Ok(Message::Awareness(update)) => {
-                let update = presence_in(update)?;
-                Request::Presence(match &self.identity {
-                    Some(identity) => identity::corrected(&update, identity),
+                let update = validate_awareness(update)?;
+                RoomRequest::Presence(match &self.identity {
+                    Some(identity) => identity::apply_identity(&update, identity),
                     None => update,
                 })
             }
-            Ok(Message::QueryAwareness) => return Ok(Some(Output::Ask(Question::WhoIsHere))),
+            Ok(Message::QueryAwareness) => return Ok(Some(Output::Ask(RoomQuery::WhoIsHere))),
             // Only servers send these.
             Ok(
                 Message::PermissionDenied(_)
@@ -200,60 +199,60 @@ impl Connection {
                 | Message::Access(_)
                 | Message::Stateless { .. },
             ) => return Ok(None),
-            Err(BadMessage::Kind(kind)) => {
-                return Err(Refusal::Message(format!("there are no messages of kind {kind} here")));
+            Err(InvalidMessage::Kind(kind)) => {
+                return Err(Rejection::Message(format!("unsupported message type {kind}")));
             }
-            Err(bad) => return Err(Refusal::client(&bad)),
+            Err(bad) => return Err(Rejection::client(&bad)),
         };
         Ok(Some(Output::Room(request)))
     }
 
-    fn edit(&self, update: &[u8]) -> Result<Option<Edit>, Refusal> {
-        let facts = validate(update).map_err(|bad| Refusal::client(&bad))?;
+    fn edit(&self, update: &[u8]) -> Result<Option<ValidatedEdit>, Rejection> {
+        let facts = validate(update).map_err(|bad| Rejection::client(&bad))?;
         if facts.is_empty() {
             return Ok(None);
         }
-        self.check_right()?;
-        // The room keeps this copy. A slice would also keep the whole buffer that was read from the socket.
+        self.check_permission()?;
+        // The room retains this copy. A slice would pin the whole socket read buffer.
         let (update, saves) = (Bytes::copy_from_slice(update), facts.state_vector());
-        Ok(Some(Edit { update, saves, weight_behind: 0 }))
+        Ok(Some(ValidatedEdit { update, saves, weight_behind: 0 }))
     }
 
-    fn check_right(&self) -> Result<(), Refusal> {
-        if self.permissions.write { Ok(()) } else { Err(Refusal::Client(CloseReason::ReadOnly)) }
+    fn check_permission(&self) -> Result<(), Rejection> {
+        if self.permissions.write { Ok(()) } else { Err(Rejection::Client(CloseReason::ReadOnly)) }
     }
 }
 
-/// A message that says nothing: an awareness update without clients.
-pub(super) fn reassurance() -> Bytes {
+/// A no-op message: an awareness update without clients.
+pub(super) fn keepalive_message() -> Bytes {
     Message::Awareness(&[0]).encode().into()
 }
 
-/// Scope of a refusal.
-enum Refusal {
-    /// Refuses only this message, for this reason.
+/// Scope of a rejection.
+enum Rejection {
+    /// Rejects only this message, with a reason.
     Message(String),
     /// Closes the connection.
     Client(CloseReason),
 }
 
-impl Refusal {
-    fn client(why: &dyn std::error::Error) -> Refusal {
-        Refusal::Client(CloseReason::Refused(why.to_string()))
+impl Rejection {
+    fn client(why: &dyn std::error::Error) -> Rejection {
+        Rejection::Client(CloseReason::Refused(why.to_string()))
     }
 }
 
 /// Returns an awareness update if all its states are valid and short enough.
-fn presence_in(update: &[u8]) -> Result<Bytes, Refusal> {
-    let reports = awareness::decode(update).map_err(|bad| Refusal::Message(bad.to_string()))?;
-    if reports.iter().any(Report::is_too_long) {
+fn validate_awareness(update: &[u8]) -> Result<Bytes, Rejection> {
+    let reports = awareness::decode(update).map_err(|bad| Rejection::Message(bad.to_string()))?;
+    if reports.iter().any(AwarenessEntry::is_too_long) {
         let bytes_max = AWARENESS_STATE_BYTES_MAX;
-        return Err(Refusal::Message(format!(
-            "an awareness state has at most {bytes_max} bytes: the others do not see this one"
+        return Err(Rejection::Message(format!(
+            "the awareness state exceeds {bytes_max} bytes and was not broadcast"
         )));
     }
-    if !reports.iter().all(presence::is_sound) {
-        return Err(Refusal::Message("an awareness state is not JSON".to_owned()));
+    if !reports.iter().all(presence::is_valid_state) {
+        return Err(Rejection::Message("the awareness state is not valid JSON".to_owned()));
     }
     Ok(Bytes::copy_from_slice(update))
 }
@@ -270,7 +269,7 @@ mod tests {
         let now = Instant::now();
         let mut outputs = Vec::new();
         let frame = Bytes::copy_from_slice(frame);
-        Connection::new(permissions, None, now).binary(&frame, now, &mut |output| outputs.push(output));
+        ConnectionState::new(permissions, None, now).on_binary(&frame, now, &mut |output| outputs.push(output));
         outputs
     }
 
@@ -282,31 +281,31 @@ mod tests {
         let vector: StateVector = [(1, 5)].into_iter().collect();
         assert_eq!(
             outputs(WRITER, &Message::SyncStep1(&vector.encode()).encode()),
-            [Output::Ask(Question::Missing(vector))]
+            [Output::Ask(RoomQuery::Missing(vector))]
         );
-        let edit = Edit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), weight_behind: 0 };
+        let edit = ValidatedEdit { update: LETTER.into(), saves: [(1, 1)].into_iter().collect(), weight_behind: 0 };
         assert_eq!(
             outputs(WRITER, &Message::Update(LETTER).encode()),
-            [Output::Room(Request::Edit(edit.clone()))]
+            [Output::Room(RoomRequest::Edit(edit.clone()))]
         );
         assert_eq!(
             outputs(WRITER, &Message::SyncStep2(LETTER).encode()),
-            [Output::Room(Request::Offline(edit))]
+            [Output::Room(RoomRequest::Offline(edit))]
         );
-        assert_eq!(outputs(WRITER, &[3]), [Output::Ask(Question::WhoIsHere)]);
+        assert_eq!(outputs(WRITER, &[3]), [Output::Ask(RoomQuery::WhoIsHere)]);
         let presence = [1, 5, 0, 2, b'{', b'}'];
-        let request = Request::Presence(Bytes::copy_from_slice(&presence));
+        let request = RoomRequest::Presence(Bytes::copy_from_slice(&presence));
         assert_eq!(outputs(WRITER, &Message::Awareness(&presence).encode()), [Output::Room(request)]);
     }
 
     #[test]
-    fn an_update_about_nothing_goes_nowhere_and_a_reader_may_not_write() {
+    fn empty_update_is_dropped_and_readers_cannot_write() {
         assert_eq!(outputs(Permissions { write: false }, &Message::SyncStep2(&[0, 0]).encode()), []);
         assert_eq!(outputs(Permissions { write: false }, &Message::Update(&[0, 0]).encode()), []);
-        // The room knows if an answer has something new.
+        // The room decides whether a reply contains anything new.
         assert_eq!(
             outputs(Permissions { write: false }, &Message::SyncStep2(LETTER).encode()),
-            [Output::Ask(Question::Echo(LETTER.into()))]
+            [Output::Ask(RoomQuery::Echo(LETTER.into()))]
         );
         assert_eq!(
             outputs(Permissions { write: false }, &Message::Update(LETTER).encode()),
@@ -315,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_message_closes_with_the_reason() {
+    fn invalid_message_closes_with_reason() {
         for bad in [&[][..], &[0, 2], &[0, 2, 5, 1], &[0, 2, 3, 255, 255, 255], &[0, 0, 1, 9]] {
             let outputs = outputs(WRITER, bad);
             assert!(matches!(outputs[..], [Output::Close(CloseReason::Refused(_))]), "{bad:?}: {outputs:?}");
@@ -323,20 +322,20 @@ mod tests {
     }
 
     #[test]
-    fn a_presence_that_cannot_be_taken_and_foreign_messages_are_refused_alone_and_once_in_words() {
+    fn bad_presence_and_unknown_messages_are_dropped_with_one_notice() {
         let picture = format!("{{\"picture\":\"{}\"}}", "x".repeat(AWARENESS_STATE_BYTES_MAX));
-        let said = |state| awareness::encode(&[Report { client: 5, clock: 1, state }]);
+        let said = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let bad = [
-            (Message::Awareness(&said(&picture)).encode(), "the others do not see"),
-            (Message::Awareness(&said("{")).encode(), "not JSON"),
+            (Message::Awareness(&said(&picture)).encode(), "was not broadcast"),
+            (Message::Awareness(&said("{")).encode(), "not valid JSON"),
             (Message::Awareness(&[2, 1, 1]).encode(), "malformed"),
-            (vec![9, 1, 2, 3], "kind 9"),
+            (vec![9, 1, 2, 3], "type 9"),
         ];
         for (message, words) in bad {
             let (now, mut seen) = (Instant::now(), Vec::new());
-            let mut connection = Connection::new(WRITER, None, now);
+            let mut connection = ConnectionState::new(WRITER, None, now);
             for _ in 0..2 {
-                connection.binary(&message.clone().into(), now, &mut |output| seen.push(output));
+                connection.on_binary(&message.clone().into(), now, &mut |output| seen.push(output));
             }
             let [Output::Send(told)] = &seen[..] else { panic!("{words}: {seen:?}") };
             assert!(
@@ -346,17 +345,17 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_long_answers_waits_between_them_and_for_nothing_else() {
+    fn slow_queries_delay_only_further_queries() {
         let now = Instant::now();
-        let mut connection = Connection::new(WRITER, None, now);
-        let sends = |connection: &mut Connection, message: Message<'_>| {
+        let mut connection = ConnectionState::new(WRITER, None, now);
+        let sends = |connection: &mut ConnectionState, message: Message<'_>| {
             let mut seen = Vec::new();
-            connection.binary(&message.encode().into(), now, &mut |output| seen.push(output));
+            connection.on_binary(&message.encode().into(), now, &mut |output| seen.push(output));
             seen
         };
-        let all = Output::Ask(Question::Missing(StateVector::new()));
+        let all = Output::Ask(RoomQuery::Missing(StateVector::new()));
         assert_eq!(sends(&mut connection, Message::SyncStep1(&[0])), std::slice::from_ref(&all));
-        connection.answered(Duration::from_millis(500), now);
+        connection.on_query_done(Duration::from_millis(500), now);
         assert_eq!(
             sends(&mut connection, Message::SyncStep1(&[0])),
             [Output::Wait(Duration::from_secs(2)), all]
@@ -365,18 +364,18 @@ mod tests {
     }
 
     #[test]
-    fn a_state_has_the_name_of_the_token_before_the_room_gets_it() {
+    fn token_name_is_set_before_awareness_reaches_room() {
         let (now, mut seen) = (Instant::now(), Vec::new());
         let ben = Identity { name: Some("Ben".into()), id: None };
-        let state = |state| awareness::encode(&[Report { client: 5, clock: 1, state }]);
+        let state = |state| awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
         let lie = Message::Awareness(&state(r#"{"user":{"name":"Boss"}}"#)).encode();
-        Connection::new(WRITER, Some(ben), now).binary(&lie.into(), now, &mut |output| seen.push(output));
+        ConnectionState::new(WRITER, Some(ben), now).on_binary(&lie.into(), now, &mut |output| seen.push(output));
         let truth = state(r#"{"user":{"name":"Ben"}}"#);
-        assert_eq!(seen, [Output::Room(Request::Presence(truth.into()))]);
+        assert_eq!(seen, [Output::Room(RoomRequest::Presence(truth.into()))]);
     }
 
     #[test]
-    fn a_long_edit_is_to_be_cut() {
+    fn large_edit_is_marked_for_splitting() {
         let update = Bytes::from(vec![1; PIECE_BYTES + 1]);
         for (message, is_answer) in [(Message::Update(&update), false), (Message::SyncStep2(&update), true)] {
             let cut = Output::Cut { update: update.clone(), is_answer };
@@ -387,9 +386,9 @@ mod tests {
     }
 
     #[test]
-    fn a_silent_client_is_pinged_once_reassured_and_then_closed() {
+    fn idle_client_gets_one_ping_and_keepalives_then_is_closed() {
         let start = Instant::now();
-        let mut connection = Connection::new(WRITER, None, start);
+        let mut connection = ConnectionState::new(WRITER, None, start);
         let mut seen = Vec::new();
         for second in (0..=60).step_by(5) {
             let mut note = |output| seen.push((second, output));
@@ -403,9 +402,9 @@ mod tests {
     }
 
     #[test]
-    fn an_answered_ping_keeps_the_connection() {
+    fn pong_keeps_connection_open() {
         let start = Instant::now();
-        let mut connection = Connection::new(WRITER, None, start);
+        let mut connection = ConnectionState::new(WRITER, None, start);
         let mut pings = 0;
         for second in (0..300).step_by(5) {
             let now = start + Duration::from_secs(second);
@@ -416,7 +415,7 @@ mod tests {
             });
             if pinged {
                 pings += 1;
-                connection.sign_of_life(now);
+                connection.record_activity(now);
             }
         }
         assert!(pings >= 10, "{pings}");
@@ -424,7 +423,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_frame_makes_it_panic(frame in proptest::collection::vec(any::<u8>(), 0..80)) {
+        fn arbitrary_frames_do_not_panic(frame in proptest::collection::vec(any::<u8>(), 0..80)) {
             outputs(WRITER, &frame);
         }
     }

@@ -1,10 +1,10 @@
-//! Counts and limits the incoming bytes of one connection. The count shows that a client is alive while it
-//! sends a long message. The limit is needed because a message stays in memory until it is complete.
+//! Counts and limits a connection's incoming bytes. The count shows that a client is alive while it sends a
+//! large message. The limit is needed because messages are buffered until complete.
 //!
-//! A WebSocket that has shown no right may send [`STRANGER_BYTES_MAX`] in all. After that, a message up to
-//! [`LONG_MESSAGE_BYTES_MIN`] is read at once. A longer message is for those who may write. It waits for one
-//! of [`LONG_MESSAGES_MAX`] places before the rest of it is read, and keeps the place until it was handled.
-//! It loses the place if it is too slow.
+//! An unauthenticated WebSocket can send [`STRANGER_BYTES_MAX`] in total. Once authenticated, messages up to
+//! [`LONG_MESSAGE_BYTES_MIN`] are read immediately. Larger ones require write access, and acquire one of
+//! [`LONG_MESSAGES_MAX`] permits before the rest is read. The permit is held until the message is handled,
+//! and revoked if it arrives too slowly.
 
 use std::io;
 use std::net::IpAddr;
@@ -23,79 +23,79 @@ use shared::limits::{
 use tokio::sync::watch;
 
 use super::admission::Ticket;
-use crate::auth::{Authorization, Claims, Place, Places, Role};
+use crate::auth::{Authorization, Claims, PoolPermit, PermitPool, AccessRole};
 use crate::runtime::outbox::CloseReason;
 
-/// Time limit for a long message, counted from its permit. The longest message needs this time at one megabit
-/// per second.
+/// Timeout for a large message, from when it gets its permit. The largest message takes this long at one
+/// megabit per second.
 const PERMIT_TIME_MAX: Duration = Duration::from_secs(600);
 
-/// Time by which a long message may be behind [`LONG_MESSAGE_BYTES_PER_SECOND_MIN`].
+/// How far a large message can lag behind [`LONG_MESSAGE_BYTES_PER_SECOND_MIN`].
 const PACE_SLACK: Duration = Duration::from_secs(5);
 
-/// Length of the frame header of a client's ping or pong, bytes.
+/// Frame header size of a client ping or pong, in bytes.
 const CONTROL_HEADER_BYTES: usize = 6;
 
 /// Marks a connection that still speaks HTTP, which has its own limits.
 const NO_MESSAGES: u64 = u64::MAX;
 
-/// Makes the places for long messages.
-pub fn long_message_places() -> Places {
-    Places::new(LONG_MESSAGES_MAX, PERSON_LONG_MESSAGES_MAX)
+/// Creates the permit pool for large messages.
+pub fn large_message_permits() -> PermitPool {
+    PermitPool::new(LONG_MESSAGES_MAX, PERSON_LONG_MESSAGES_MAX)
 }
 
-/// Returns the reason if a read has failed because the client is beyond a limit.
-pub(super) fn refusal(error: &io::Error) -> Option<CloseReason> {
+/// Returns the close reason if a read failed because the client exceeded a limit.
+pub(super) fn limit_violation(error: &io::Error) -> Option<CloseReason> {
     error.get_ref()?.downcast_ref().cloned()
 }
 
-/// Byte counts of one connection. It also holds the ticket of the connection, because a WebSocket outlives
-/// the HTTP connection that it came from.
+/// A connection's byte counters. Also holds its ticket, because a WebSocket outlives the HTTP connection it
+/// was upgraded from.
 #[derive(Debug)]
-pub struct Incoming {
+pub struct InboundLimiter {
     ticket: Ticket,
     peer: IpAddr,
-    /// The address for which a proxy has sent the last request, as that proxy says.
+    /// The client address that a proxy reported for the last request.
     behind: Mutex<Option<IpAddr>>,
-    places: Places,
+    places: PermitPool,
     received: Arc<AtomicU64>,
     /// Bytes received when the last message was handled.
     handled: AtomicU64,
-    /// Bytes received at the last call of `has_sign_of_life`.
+    /// Bytes received as of the last call to `has_activity`.
     looked_at: AtomicU64,
-    /// True while a long message waits for its permit.
+    /// True while a large message is waiting for a permit.
     waits: AtomicBool,
-    /// Bytes received at which a WebSocket ends that has shown no right. `u64::MAX` for other connections.
+    /// Byte count at which an unauthenticated WebSocket is closed. `u64::MAX` for other connections.
     stranger_until: AtomicU64,
-    /// The permissions that a WebSocket has shown, one for each document.
-    permissions: Mutex<Vec<ShownRight>>,
+    /// The WebSocket's verified permissions, one per document.
+    permissions: Mutex<Vec<DocumentGrant>>,
 }
 
 #[derive(Debug)]
-struct ShownRight {
+struct DocumentGrant {
     holder: Option<String>,
-    /// It is closed when the client has left the document.
-    role: watch::Receiver<Role>,
+    /// Closed once the client leaves the document.
+    role: watch::Receiver<AccessRole>,
 }
 
-/// Permit state of a connection's long message.
+/// Permit state of a connection's large message.
 #[derive(Default)]
 pub(super) enum PermitState {
     #[default]
     None,
-    Awaited(BoxFuture<'static, Place>),
+    Awaited(BoxFuture<'static, PoolPermit>),
     Taken {
-        place: Place,
+        place: PoolPermit,
         since: Instant,
     },
 }
 
-impl Incoming {
-    /// Makes the counts of a connection with this ticket. `places` are those for long messages.
-    pub fn new(ticket: Ticket, places: Places, peer: IpAddr) -> Incoming {
+impl InboundLimiter {
+    /// Creates a connection's counters. `places` is the permit pool for large messages.
+    pub fn new(ticket: Ticket, places: PermitPool, peer: IpAddr) -> InboundLimiter {
         let (behind, received, looked_at, waits, permissions) = Default::default();
         let (handled, stranger_until) = (AtomicU64::new(NO_MESSAGES), AtomicU64::new(u64::MAX));
-        Incoming {
+        InboundLimiter {
             ticket,
             peer,
             behind,
@@ -109,57 +109,58 @@ impl Incoming {
         }
     }
 
-    /// Records the address that a proxy names for the current request.
-    pub fn forwarded_for(&self, address: Option<IpAddr>) {
+    /// Records the client address that a proxy reports for the current request.
+    pub fn set_forwarded_for(&self, address: Option<IpAddr>) {
         *self.behind.lock() = address;
     }
 
-    /// Returns where the current request comes from. Anybody can name an address, so the peer is always told
-    /// too.
+    /// Returns the current request's source. Forwarded addresses can be spoofed, so the peer is always
+    /// included.
     pub fn address(&self) -> String {
         let peer = self.peer.to_canonical();
         self.behind.lock().map_or_else(|| peer.to_string(), |behind| format!("{behind} via {peer}"))
     }
 
-    /// Admits the connection of somebody with a valid token.
+    /// Admits a connection with a valid token.
     ///
     /// # Errors
-    /// There is no place for it.
+    /// No slot is available.
     pub fn admit(&self, claims: &Claims) -> Result<(), CloseReason> {
         self.ticket.admit(claims.holder())
     }
 
-    /// Waits until the connection must make room for a newer one. That happens only to strangers.
+    /// Waits until the connection is evicted for a newer one. Only happens while unauthenticated.
     pub async fn evicted(&self) {
         self.ticket.evicted().await;
     }
 
-    /// Marks the start of a WebSocket. It has shown no right, whoever sent requests on its connection before.
+    /// Marks the start of a WebSocket. It starts unauthenticated, regardless of earlier requests on the
+    /// connection.
     pub fn begin_messages(&self) {
         let until = self.received.load(Ordering::Relaxed) + STRANGER_BYTES_MAX as u64;
         self.stranger_until.store(until, Ordering::Relaxed);
-        self.handled();
+        self.mark_handled();
     }
 
-    /// Admits a WebSocket that has shown its right to a document.
+    /// Admits a WebSocket that is authorized for a document.
     ///
     /// # Errors
-    /// There is no place for it.
-    pub fn enter(&self, authorization: &Authorization) -> Result<(), CloseReason> {
-        self.show(ShownRight { holder: authorization.claims().holder(), role: authorization.changes() })
+    /// No slot is available.
+    pub fn admit_websocket(&self, authorization: &Authorization) -> Result<(), CloseReason> {
+        self.add_grant(DocumentGrant { holder: authorization.claims().holder(), role: authorization.changes() })
     }
 
-    fn show(&self, right: ShownRight) -> Result<(), CloseReason> {
+    fn add_grant(&self, right: DocumentGrant) -> Result<(), CloseReason> {
         self.ticket.admit(right.holder.clone())?;
         self.stranger_until.store(u64::MAX, Ordering::Relaxed);
         let mut permissions = self.permissions.lock();
-        permissions.retain(ShownRight::is_valid);
+        permissions.retain(DocumentGrant::is_valid);
         permissions.push(right);
         Ok(())
     }
 
-    /// Returns true for a WebSocket that has shown no right yet.
-    pub(super) fn is_stranger(&self) -> bool {
+    /// Returns true for a WebSocket that has not authenticated yet.
+    pub(super) fn is_unauthenticated(&self) -> bool {
         self.stranger_until.load(Ordering::Relaxed) != u64::MAX
     }
 
@@ -169,27 +170,27 @@ impl Incoming {
     }
 
     /// Marks all received messages as handled.
-    pub fn handled(&self) {
+    pub fn mark_handled(&self) {
         self.handled.store(self.received.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    /// Marks a ping or pong with this many bytes of payload as handled. It may come in the middle of a
-    /// message.
-    pub fn handled_control(&self, bytes: usize) {
+    /// Marks a ping or pong with this payload size as handled. It may arrive mid-message.
+    pub fn mark_control_handled(&self, bytes: usize) {
         self.handled.fetch_add((CONTROL_HEADER_BYTES + bytes) as u64, Ordering::Relaxed);
     }
 
-    /// Returns true if the client is alive: it sent bytes since the last call, or it waits for a permit.
-    pub fn has_sign_of_life(&self) -> bool {
+    /// Returns true if the client is alive: it has sent bytes since the last call, or is waiting for a
+    /// permit.
+    pub fn has_activity(&self) -> bool {
         let received = self.received.load(Ordering::Relaxed);
         self.looked_at.swap(received, Ordering::Relaxed) != received || self.waits.load(Ordering::Relaxed)
     }
 
-    pub(super) fn note(&self, bytes: usize) {
+    pub(super) fn record_bytes(&self, bytes: usize) {
         self.received.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
-    /// Waits until more may be read.
+    /// Waits until reading can continue.
     pub(super) fn poll_permit(
         &self,
         state: &mut PermitState,
@@ -198,7 +199,7 @@ impl Incoming {
         let refuse = |reason: CloseReason| Poll::Ready(Err(io::Error::other(reason)));
         let received = self.received.load(Ordering::Relaxed);
         if received > self.stranger_until.load(Ordering::Relaxed) {
-            return refuse(CloseReason::TooBig("what comes before a valid token", STRANGER_BYTES_MAX));
+            return refuse(CloseReason::TooBig("the data sent before authentication", STRANGER_BYTES_MAX));
         }
         let unhandled = received.saturating_sub(self.handled.load(Ordering::Relaxed));
         if unhandled <= LONG_MESSAGE_BYTES_MIN as u64 {
@@ -209,22 +210,22 @@ impl Incoming {
             return Poll::Ready(Ok(()));
         }
         let writer =
-            self.permissions.lock().iter().find(|right| right.may_write()).map(|it| it.holder.clone());
+            self.permissions.lock().iter().find(|right| right.can_write()).map(|it| it.holder.clone());
         let Some(holder) = writer else {
             *state = PermitState::None;
             return refuse(CloseReason::ReadOnly);
         };
         loop {
             match state {
-                // The connection reads at least at every tick of its clock.
-                PermitState::Taken { place, since } if since.elapsed() >= time_for(unhandled, place) => {
+                // The connection reads at least once per tick.
+                PermitState::Taken { place, since } if since.elapsed() >= time_allowed(unhandled, place) => {
                     *state = PermitState::None;
                     return refuse(CloseReason::SlowMessage);
                 }
                 PermitState::Taken { .. } => return Poll::Ready(Ok(())),
                 PermitState::None => {
                     let (places, holder) = (self.places.clone(), holder.clone());
-                    *state = PermitState::Awaited(async move { places.take(holder).await }.boxed());
+                    *state = PermitState::Awaited(async move { places.acquire(holder).await }.boxed());
                     self.waits.store(true, Ordering::Relaxed);
                 }
                 PermitState::Awaited(place) => {
@@ -237,19 +238,19 @@ impl Incoming {
     }
 }
 
-impl ShownRight {
+impl DocumentGrant {
     fn is_valid(&self) -> bool {
         self.role.has_changed().is_ok()
     }
 
-    fn may_write(&self) -> bool {
-        self.is_valid() && *self.role.borrow() >= Role::Write
+    fn can_write(&self) -> bool {
+        self.is_valid() && *self.role.borrow() >= AccessRole::Write
     }
 }
 
-/// Returns the time for which a long message may have had its place, when so many of its bytes have come.
-fn time_for(bytes: u64, place: &Place) -> Duration {
-    if !place.is_wanted() {
+/// Returns how long a large message can hold its permit, given the bytes received so far.
+fn time_allowed(bytes: u64, place: &PoolPermit) -> Duration {
+    if !place.is_contended() {
         return PERMIT_TIME_MAX;
     }
     let in_its_place = bytes - LONG_MESSAGE_BYTES_MIN as u64;
@@ -262,105 +263,105 @@ pub(super) mod tests {
 
     use rustidocs_runtime::time::sleep;
 
-    use super::super::admission::{Admission, Budget};
+    use super::super::admission::{Admission, ConnectionLimits};
     use super::*;
 
-    /// A connection that has just come.
-    pub(in crate::api::sockets) fn stranger() -> Incoming {
-        let (ticket, _) = Arc::new(Admission::new(Budget::of(1_024))).arrive([127, 0, 0, 1].into());
-        Incoming::new(ticket, long_message_places(), [127, 0, 0, 1].into())
+    /// A newly accepted connection.
+    pub(in crate::api::sockets) fn unauthenticated() -> InboundLimiter {
+        let (ticket, _) = Arc::new(Admission::new(ConnectionLimits::from_file_limit(1_024))).register([127, 0, 0, 1].into());
+        InboundLimiter::new(ticket, large_message_permits(), [127, 0, 0, 1].into())
     }
 
-    /// A WebSocket of a person.
+    /// A user's WebSocket.
     struct Client {
-        incoming: Incoming,
+        incoming: InboundLimiter,
         state: PermitState,
-        role: watch::Sender<Role>,
+        role: watch::Sender<AccessRole>,
     }
 
     impl Client {
-        fn new(places: &Places, holder: &str) -> Client {
+        fn new(places: &PermitPool, holder: &str) -> Client {
             let (incoming, role) =
-                (Incoming { places: places.clone(), ..stranger() }, watch::Sender::new(Role::Write));
+                (InboundLimiter { places: places.clone(), ..unauthenticated() }, watch::Sender::new(AccessRole::Write));
             incoming.begin_messages();
-            incoming.show(ShownRight { holder: Some(holder.to_owned()), role: role.subscribe() }).unwrap();
+            incoming.add_grant(DocumentGrant { holder: Some(holder.to_owned()), role: role.subscribe() }).unwrap();
             Client { incoming, state: PermitState::None, role }
         }
 
-        /// Receives bytes. Returns true if more may be read now.
-        fn after(&mut self, bytes: usize) -> Result<bool, CloseReason> {
-            after(&self.incoming, &mut self.state, bytes)
+        /// Receives bytes. Returns true if reading can continue.
+        fn receive(&mut self, bytes: usize) -> Result<bool, CloseReason> {
+            receive(&self.incoming, &mut self.state, bytes)
         }
     }
 
-    fn after(incoming: &Incoming, state: &mut PermitState, bytes: usize) -> Result<bool, CloseReason> {
-        incoming.note(bytes);
+    fn receive(incoming: &InboundLimiter, state: &mut PermitState, bytes: usize) -> Result<bool, CloseReason> {
+        incoming.record_bytes(bytes);
         let polled = incoming.poll_permit(state, &mut Context::from_waker(Waker::noop()));
-        Ok(polled.map_err(|error| refusal(&error).unwrap())?.is_ready())
+        Ok(polled.map_err(|error| limit_violation(&error).unwrap())?.is_ready())
     }
 
     #[test]
-    fn of_many_long_messages_a_few_come_in_at_once_and_short_ones_always() {
-        let places = long_message_places();
+    fn concurrency_limit_applies_only_to_large_messages() {
+        let places = large_message_permits();
         let mut long: Vec<_> =
             (0..=LONG_MESSAGES_MAX).map(|it| Client::new(&places, &it.to_string())).collect();
-        assert!(long.iter_mut().all(|one| one.after(LONG_MESSAGE_BYTES_MIN) == Ok(true)));
-        assert_eq!(long.iter_mut().position(|one| one.after(1) == Ok(false)), Some(LONG_MESSAGES_MAX));
+        assert!(long.iter_mut().all(|one| one.receive(LONG_MESSAGE_BYTES_MIN) == Ok(true)));
+        assert_eq!(long.iter_mut().position(|one| one.receive(1) == Ok(false)), Some(LONG_MESSAGES_MAX));
         let mut short = Client::new(&places, "0");
-        assert_eq!(short.after(100), Ok(true));
-        assert!(short.incoming.has_sign_of_life() && !short.incoming.has_sign_of_life());
-        // The last client waits for a permit, so it must count as alive.
+        assert_eq!(short.receive(100), Ok(true));
+        assert!(short.incoming.has_activity() && !short.incoming.has_activity());
+        // The last client is waiting for a permit, so it must count as alive.
         let last = &long[LONG_MESSAGES_MAX].incoming;
-        assert!(last.has_sign_of_life() && last.has_sign_of_life());
-        // One message was handled, so the next read returns its permit.
-        long[0].incoming.handled();
-        assert_eq!((long[0].after(0), long[LONG_MESSAGES_MAX].after(0)), (Ok(true), Ok(true)));
+        assert!(last.has_activity() && last.has_activity());
+        // One message was handled, so the next read releases its permit.
+        long[0].incoming.mark_handled();
+        assert_eq!((long[0].receive(0), long[LONG_MESSAGES_MAX].receive(0)), (Ok(true), Ok(true)));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_long_message_that_does_not_end_gives_its_permit_back_after_a_while() {
-        let mut slow = Client::new(&long_message_places(), "ana");
-        // A ping in the middle of a message is not its end.
-        slow.incoming.handled_control(4);
-        assert_eq!(slow.after(2 * LONG_MESSAGE_BYTES_MIN), Ok(true));
+    async fn unfinished_large_message_eventually_loses_its_permit() {
+        let mut slow = Client::new(&large_message_permits(), "ana");
+        // A ping in the middle of a message does not complete it.
+        slow.incoming.mark_control_handled(4);
+        assert_eq!(slow.receive(2 * LONG_MESSAGE_BYTES_MIN), Ok(true));
         sleep(PERMIT_TIME_MAX - Duration::from_secs(1)).await;
-        assert_eq!(slow.after(0), Ok(true));
+        assert_eq!(slow.receive(0), Ok(true));
         sleep(Duration::from_secs(1)).await;
-        assert_eq!(slow.after(0), Err(CloseReason::SlowMessage));
+        assert_eq!(slow.receive(0), Err(CloseReason::SlowMessage));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_long_message_must_keep_its_pace_when_no_place_is_free() {
-        let places = Places::new(2, 1);
+    async fn large_message_must_keep_minimum_rate_when_permits_run_out() {
+        let places = PermitPool::new(2, 1);
         let [mut slow, mut steady, mut next] = ["ana", "ben", "cleo"].map(|name| Client::new(&places, name));
-        let begun = [&mut slow, &mut steady, &mut next].map(|one| one.after(LONG_MESSAGE_BYTES_MIN + 1));
+        let begun = [&mut slow, &mut steady, &mut next].map(|one| one.receive(LONG_MESSAGE_BYTES_MIN + 1));
         assert_eq!(begun, [Ok(true), Ok(true), Ok(false)]);
         sleep(PACE_SLACK).await;
-        assert_eq!(steady.after(LONG_MESSAGE_BYTES_PER_SECOND_MIN), Ok(true));
-        assert_eq!((slow.after(1), next.after(0)), (Err(CloseReason::SlowMessage), Ok(true)));
+        assert_eq!(steady.receive(LONG_MESSAGE_BYTES_PER_SECOND_MIN), Ok(true));
+        assert_eq!((slow.receive(1), next.receive(0)), (Err(CloseReason::SlowMessage), Ok(true)));
     }
 
     #[test]
-    fn only_who_may_write_gets_a_place_and_keeps_it() {
-        let places = Places::new(1, 1);
+    fn only_writers_get_and_keep_permits() {
+        let places = PermitPool::new(1, 1);
         let mut ana = Client::new(&places, "ana");
-        assert_eq!(ana.after(LONG_MESSAGE_BYTES_MIN + 1), Ok(true));
-        ana.role.send_replace(Role::Read);
-        assert_eq!(ana.after(0), Err(CloseReason::ReadOnly));
-        assert!(places.try_take(None).is_some());
+        assert_eq!(ana.receive(LONG_MESSAGE_BYTES_MIN + 1), Ok(true));
+        ana.role.send_replace(AccessRole::Read);
+        assert_eq!(ana.receive(0), Err(CloseReason::ReadOnly));
+        assert!(places.try_acquire(None).is_some());
     }
 
     #[test]
-    fn a_stranger_sends_little_in_all() {
-        let (stranger, mut state) = (stranger(), PermitState::None);
+    fn unauthenticated_client_has_small_byte_budget() {
+        let (stranger, mut state) = (unauthenticated(), PermitState::None);
         assert_eq!(
-            after(&stranger, &mut state, 100 * LONG_MESSAGE_BYTES_MIN),
+            receive(&stranger, &mut state, 100 * LONG_MESSAGE_BYTES_MIN),
             Ok(true),
             "HTTP has own limits"
         );
         stranger.begin_messages();
-        assert_eq!(after(&stranger, &mut state, STRANGER_BYTES_MAX), Ok(true));
-        stranger.handled();
-        assert!(matches!(after(&stranger, &mut state, 1), Err(CloseReason::TooBig(..))));
+        assert_eq!(receive(&stranger, &mut state, STRANGER_BYTES_MAX), Ok(true));
+        stranger.mark_handled();
+        assert!(matches!(receive(&stranger, &mut state, 1), Err(CloseReason::TooBig(..))));
     }
 }

@@ -1,12 +1,10 @@
-//! A socket that closes in such a way that the client can read the last message, and that waits for no client
-//! for ever.
+//! A socket that closes gracefully, so the client can read the last message, but never waits indefinitely.
 //!
-//! If a socket is closed while it has unread bytes, TCP resets the connection. The client then loses data
-//! that it has not read yet, such as the close frame or the answer with the reason. Therefore the service
-//! reads and drops incoming bytes for a while, as HTTP servers do ("lingering close").
+//! Closing a socket with unread bytes makes TCP reset the connection. The client then loses unread data, such
+//! as the close frame or error response. The service therefore reads and discards incoming bytes for a while,
+//! as HTTP servers do ("lingering close").
 //!
-//! A client that reads nothing keeps an answer in memory and occupies a connection. The service closes it
-//! after a while.
+//! A client that never reads pins a response in memory and occupies a connection, so it is eventually closed.
 
 use std::future::Future;
 use std::io;
@@ -19,29 +17,29 @@ use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Sleep, sleep, timeout};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::incoming::{Incoming, PermitState};
+use super::incoming::{InboundLimiter, PermitState};
 
-/// Time that a closed client has to read the reason and to stop sending.
+/// Grace period for a closed client to read the reason and stop sending.
 const LINGER_MAX: Duration = Duration::from_secs(5);
 
-/// Time after which a client is closed if it reads nothing of what is written to it.
+/// Timeout for a client that stops reading.
 const STALL_MAX: Duration = Duration::from_secs(30);
 
-/// Size of the buffer for dropped bytes.
+/// Size of the discard buffer.
 const WASTE_BYTES: usize = 16 * 1024;
 
-/// A socket that lingers when it is dropped. It keeps its place meanwhile.
-pub(super) struct Lingering {
+/// A socket that lingers on drop, keeping its slot until done.
+pub(super) struct LingeringSocket {
     stream: Option<TcpStream>,
-    incoming: Arc<Incoming>,
+    incoming: Arc<InboundLimiter>,
     permit: PermitState,
-    /// Runs while the client reads nothing.
+    /// Runs while the client is not reading.
     stalled: Option<Pin<Box<Sleep>>>,
 }
 
-impl Lingering {
-    pub(super) fn new(stream: TcpStream, incoming: Arc<Incoming>) -> Lingering {
-        Lingering { stream: Some(stream), incoming, permit: PermitState::None, stalled: None }
+impl LingeringSocket {
+    pub(super) fn new(stream: TcpStream, incoming: Arc<InboundLimiter>) -> LingeringSocket {
+        LingeringSocket { stream: Some(stream), incoming, permit: PermitState::None, stalled: None }
     }
 
     /// Runs a write, and fails if the client reads nothing for [`STALL_MAX`].
@@ -71,22 +69,22 @@ impl Lingering {
     }
 }
 
-impl AsyncRead for Lingering {
+impl AsyncRead for LingeringSocket {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let Lingering { incoming, permit, .. } = &mut *self;
+        let LingeringSocket { incoming, permit, .. } = &mut *self;
         ready!(incoming.poll_permit(permit, context))?;
         let before = into.filled().len();
         ready!(self.as_mut().with(|stream| stream.poll_read(context, into)))?;
-        self.incoming.note(into.filled().len() - before);
+        self.incoming.record_bytes(into.filled().len() - before);
         Poll::Ready(Ok(()))
     }
 }
 
-impl AsyncWrite for Lingering {
+impl AsyncWrite for LingeringSocket {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.write_with(context, |stream, context| stream.poll_write(context, bytes))
     }
@@ -112,16 +110,16 @@ impl AsyncWrite for Lingering {
     }
 }
 
-impl Drop for Lingering {
+impl Drop for LingeringSocket {
     fn drop(&mut self) {
-        // When the service stops, there is no runtime on which the socket could linger.
+        // During shutdown, there is no runtime to linger on.
         if let (Some(stream), Ok(_)) = (self.stream.take(), tokio::runtime::Handle::try_current()) {
             task::spawn(linger(stream, self.incoming.clone()));
         }
     }
 }
 
-async fn linger(mut stream: TcpStream, incoming: Arc<Incoming>) {
+async fn linger(mut stream: TcpStream, incoming: Arc<InboundLimiter>) {
     let farewell = async {
         let shut = std::future::poll_fn(|context| Pin::new(&mut stream).poll_shutdown(context)).await;
         let mut waste = vec![0; WASTE_BYTES];
@@ -148,18 +146,18 @@ mod tests {
     use rustidocs_runtime::time::Instant;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-    use super::super::incoming::tests::stranger;
+    use super::super::incoming::tests::unauthenticated;
     use super::*;
 
-    async fn pair() -> (Lingering, TcpStream) {
+    async fn pair() -> (LingeringSocket, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (server, _) = listener.accept().await.unwrap();
-        (Lingering::new(server, Arc::new(stranger())), client)
+        (LingeringSocket::new(server, Arc::new(unauthenticated())), client)
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_takes_nothing_is_let_go_after_a_while() {
+    async fn client_that_never_reads_times_out() {
         let (mut server, _client) = pair().await;
         let started = Instant::now();
         let ended = server.write_all(&vec![0; 64 << 20]).await;
@@ -168,7 +166,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_that_reads_gets_everything() {
+    async fn reading_client_receives_everything() {
         let (mut server, mut client) = pair().await;
         let writing = task::spawn(async move { server.write_all(&vec![7; 16 << 20]).await });
         let mut all = Vec::new();

@@ -1,5 +1,5 @@
-//! Accepts sockets and serves HTTP on them. It limits the number of connections, and the time and length of
-//! the head of a request.
+//! Accepts sockets and serves HTTP on them. Limits the connection count, and the read time and size of
+//! request headers.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,54 +13,53 @@ use rustidocs_runtime::task::{self, JoinSet};
 use rustidocs_runtime::time::{Duration, sleep};
 use shared::limits::HTTP_HEAD_BYTES_MAX;
 
-use super::admission::{Admission, Budget};
+use super::admission::{Admission, ConnectionLimits};
 use super::certificate::Certificate;
-use super::incoming::{Incoming, long_message_places};
-use super::linger::Lingering;
-use crate::runtime::log::StrangerLog;
+use super::incoming::{InboundLimiter, large_message_permits};
+use super::linger::LingeringSocket;
+use crate::runtime::log::UnauthenticatedLog;
 
-/// Time limit for the head of a request.
+/// Timeout for reading request headers.
 const HEAD_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Pause after a failed accept. The process has no free file descriptors, and other connections must close
-/// first.
+/// Delay after a failed accept. The process is out of file descriptors until other connections close.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Serves connections until it is dropped. With a certificate, all of them are encrypted. The process may
-/// have `files` open files.
+/// Serves connections until dropped, over TLS if there is a certificate. `files` is the process's open file
+/// limit.
 ///
-/// Dropping it ends all connections except WebSockets, which their rooms close.
+/// Dropping it closes all connections except WebSockets, which their rooms close.
 pub async fn serve(
     listener: TcpListener,
     certificate: Option<Arc<Certificate>>,
     router: Router,
     files: usize,
-    log: &StrangerLog,
+    log: &UnauthenticatedLog,
 ) {
-    let admission = Arc::new(Admission::new(Budget::of(files)));
-    let long_messages = long_message_places();
+    let admission = Arc::new(Admission::new(ConnectionLimits::from_file_limit(files)));
+    let long_messages = large_message_permits();
     let mut connections = JoinSet::new();
     loop {
         match accept(&listener).await {
             Ok((socket, peer)) => {
-                let (ticket, has_evicted) = admission.arrive(peer.ip());
-                let incoming = Arc::new(Incoming::new(ticket, long_messages.clone(), peer.ip()));
+                let (ticket, has_evicted) = admission.register(peer.ip());
+                let incoming = Arc::new(InboundLimiter::new(ticket, long_messages.clone(), peer.ip()));
                 let (certificate, router) = (certificate.clone(), router.clone());
                 connections.spawn(async move {
                     tokio::select! {
                         biased;
-                        () = converse(socket, certificate, router, &incoming) => {}
+                        () = serve_connection(socket, certificate, router, &incoming) => {}
                         () = incoming.evicted() => {}
                     }
                 });
                 if has_evicted {
-                    log.write("a connection was ended", &"too many have shown no token");
-                    // The evicted one must close before many more are opened.
+                    log.write("dropped a connection", &"too many unauthenticated connections");
+                    // Let the evicted connection close before accepting many more.
                     task::yield_now().await;
                 }
             }
             Err(error) => {
-                log.write("a connection was not accepted", &error);
+                log.write("failed to accept a connection", &error);
                 sleep(ACCEPT_PAUSE).await;
             }
         }
@@ -70,24 +69,24 @@ pub async fn serve(
 
 async fn accept(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
     let (socket, peer) = listener.accept().await?;
-    // A keystroke is a small message that must not wait for others. If this fails, the client is gone.
+    // Keystrokes are small messages that must not be delayed. If this fails, the client is gone.
     let _ = socket.set_nodelay(true);
     Ok((socket, peer))
 }
 
-async fn converse(
+async fn serve_connection(
     socket: TcpStream,
     certificate: Option<Arc<Certificate>>,
     router: Router,
-    incoming: &Arc<Incoming>,
+    incoming: &Arc<InboundLimiter>,
 ) {
     let socket = match certificate {
         None => Ok(socket),
-        Some(certificate) => certificate.encrypt(socket).await,
+        Some(certificate) => certificate.accept_tls(socket).await,
     };
     let socket = match socket {
         Ok(socket) => socket,
-        Err(error) => return tracing::debug!(%error, "a client did not agree on encryption"),
+        Err(error) => return tracing::debug!(%error, "TLS handshake with a client failed"),
     };
     let router = router.layer(axum::Extension(incoming.clone()));
     let served = hyper::server::conn::http1::Builder::new()
@@ -95,12 +94,12 @@ async fn converse(
         .header_read_timeout(HEAD_DEADLINE)
         .max_buf_size(HTTP_HEAD_BYTES_MAX)
         .serve_connection(
-            TokioIo::new(Lingering::new(socket, incoming.clone())),
+            TokioIo::new(LingeringSocket::new(socket, incoming.clone())),
             TowerToHyperService::new(router),
         )
         .with_upgrades()
         .await;
     if let Err(error) = served {
-        tracing::debug!(%error, "an HTTP connection ended");
+        tracing::debug!(%error, "HTTP connection closed");
     }
 }

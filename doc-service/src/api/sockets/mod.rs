@@ -2,15 +2,14 @@
 //!
 //! # Layout
 //!
-//! - [`listener`]: accepts sockets and serves HTTP with time limits. [`incoming`]: limits incoming bytes.
-//!   `linger`: closes sockets. [`certificate`]: encrypts them.
-//! - [`admission`]: the places for connections, and the budget of strangers.
-//! - [`socket`]: serves one WebSocket client. [`pulse`]: signs of life for it.
-//! - [`connection`]: its state machine: frames go in, outputs come out. `identity`: the names in awareness
-//!   states.
-//! - [`hocuspocus`]: clients with HocuspocusProvider.
-//! - [`sheet`]: serves one browser that shows a spreadsheet.
-//! - [`rate`]: limits the messages of one client.
+//! - [`listener`]: accepts sockets and serves HTTP with timeouts. [`incoming`]: limits incoming bytes.
+//!   `linger`: closes sockets. [`certificate`]: TLS.
+//! - [`admission`]: connection slots, and limits for unauthenticated clients.
+//! - [`socket`]: serves one WebSocket client. [`heartbeat`]: its heartbeats.
+//! - [`connection`]: its state machine: frames in, outputs out. `identity`: user names in awareness states.
+//! - [`hocuspocus`]: HocuspocusProvider clients.
+//! - [`sheet`]: serves a browser's spreadsheet view.
+//! - [`rate`]: per-client rate limiting.
 
 pub mod admission;
 pub mod certificate;
@@ -20,7 +19,7 @@ mod identity;
 pub mod incoming;
 mod linger;
 pub mod listener;
-pub mod pulse;
+pub mod heartbeat;
 pub mod rate;
 pub mod sheet;
 pub mod socket;

@@ -1,28 +1,27 @@
-//! Limits the messages of one client. This token bucket returns a time to wait, so a burst does not close the
-//! connection.
+//! Per-client rate limiting. The token bucket returns a delay, so a burst does not close the connection.
 
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{CLIENT_MESSAGES_BURST_MAX, CLIENT_MESSAGES_PER_SECOND_MAX};
 
-/// Number of messages that the client may send now. It grows with time.
+/// Number of messages the client can send now. Refills over time.
 #[derive(Debug)]
-pub struct Rate {
+pub struct RateLimiter {
     per_second: f64,
     burst: f64,
     tokens: f64,
     filled_at: Instant,
 }
 
-impl Rate {
-    /// Makes a full bucket for a client of the y-websocket protocol.
-    pub fn new(now: Instant) -> Rate {
-        Rate::of(CLIENT_MESSAGES_PER_SECOND_MAX, CLIENT_MESSAGES_BURST_MAX, now)
+impl RateLimiter {
+    /// Creates a full bucket for a y-websocket client.
+    pub fn new(now: Instant) -> RateLimiter {
+        RateLimiter::with_limits(CLIENT_MESSAGES_PER_SECOND_MAX, CLIENT_MESSAGES_BURST_MAX, now)
     }
 
-    /// Makes a full bucket with other limits.
-    pub fn of(per_second: u32, burst: u32, now: Instant) -> Rate {
+    /// Creates a full bucket with custom limits.
+    pub fn with_limits(per_second: u32, burst: u32, now: Instant) -> RateLimiter {
         let (per_second, burst) = (f64::from(per_second), f64::from(burst));
-        Rate { per_second, burst, tokens: burst, filled_at: now }
+        RateLimiter { per_second, burst, tokens: burst, filled_at: now }
     }
 
     /// Takes the token for one message. If the bucket is empty, returns the time to wait before the next
@@ -40,9 +39,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_burst_passes_and_a_flood_waits_at_the_named_rate() {
+    fn burst_passes_and_flood_is_throttled_to_configured_rate() {
         let start = Instant::now();
-        let mut rate = Rate::new(start);
+        let mut rate = RateLimiter::new(start);
         assert!((0..CLIENT_MESSAGES_BURST_MAX).all(|_| rate.take(start).is_none()));
         let mut now = start;
         for _ in 0..CLIENT_MESSAGES_PER_SECOND_MAX {

@@ -1,4 +1,4 @@
-//! The WebSocket of one browser that shows a sheet.
+//! The WebSocket behind a browser's spreadsheet view.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -10,44 +10,44 @@ use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::time::{Duration, Instant, MissedTickBehavior, interval, sleep};
 use shared::limits::{SHEET_MESSAGE_BYTES_MAX, SHEET_MESSAGES_BURST_MAX, SHEET_MESSAGES_PER_SECOND_MAX};
 
-use crate::api::sockets::incoming::Incoming;
-use crate::api::sockets::pulse::Pulse;
-use crate::api::sockets::rate::Rate;
-use crate::api::sockets::socket::{broken, hang_up};
+use crate::api::sockets::incoming::InboundLimiter;
+use crate::api::sockets::heartbeat::HeartbeatMode;
+use crate::api::sockets::rate::RateLimiter;
+use crate::api::sockets::socket::{read_error_reason, close_gracefully};
 use crate::auth::{Authorization, Permissions};
 use crate::replica::Replicas;
 use crate::replica::registry::Viewer;
-use crate::replica::view::request::{Numbered, Request, ViewRequest};
-use crate::replica::view::view_outbox::{Next, ViewOutbox};
+use crate::replica::view::request::{NumberedRequest, BrowserRequest, ViewRequest};
+use crate::replica::view::view_outbox::{ViewWriterAction, ViewOutbox};
 use crate::runtime::outbox::CloseReason;
 
-/// Interval between two pings.
+/// Ping interval.
 const PING_EVERY: Duration = Duration::from_secs(20);
 
-/// A browser is closed after this time of silence. It answers pings by itself.
+/// Idle timeout. Browsers reply to pings automatically.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
 
-/// A message that takes this long holds up the others. Its browser must wait before the next one.
+/// A message that takes this long delays other clients, so its sender is paused before the next one.
 const COSTLY: Duration = Duration::from_millis(5);
 
-/// Length of that pause, in times of the message.
+/// Length of that pause, as a multiple of the processing time.
 const PAUSE_FACTOR: u32 = 4;
 
-/// Serves one browser until it leaves or is closed. `page` is the id that its page has chosen.
+/// Serves one browser until it leaves or is closed. `page` is the id chosen by its tab.
 pub async fn serve(
     socket: WebSocket,
-    incoming: &Incoming,
+    incoming: &InboundLimiter,
     replicas: Arc<Replicas>,
     authorization: Authorization,
-    pulse: Pulse,
+    pulse: HeartbeatMode,
     page: Option<u64>,
 ) {
     let (came_at, id) = (Instant::now(), authorization.document());
     let (mut sink, mut stream) = socket.split();
     let mut connection = replicas.pages.connect(page);
-    let permit = match replicas.service().auth.quotas.take(authorization.claims(), Some(id)) {
+    let permit = match replicas.service().auth.quotas.acquire(authorization.claims(), Some(id)) {
         Ok(permit) => permit,
-        Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
+        Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
     let joined = pulse
         .during(
@@ -57,7 +57,7 @@ pub async fn serve(
         .await;
     let viewer = match joined {
         Ok(viewer) => viewer,
-        Err(reason) => return hang_up(sink, stream, came_at, &reason).await,
+        Err(reason) => return close_gracefully(sink, stream, came_at, &reason).await,
     };
     let metrics = &replicas.service().metrics;
     metrics.clients.inc();
@@ -66,38 +66,38 @@ pub async fn serve(
         biased;
         () = connection.replaced() => None,
         reason = write(&viewer.view_outbox, &mut sink, pulse) => reason,
-        denied = authorization.ended() => Some(denied.into()),
+        denied = authorization.wait_revoked() => Some(denied.into()),
         reason = read(&viewer, incoming, &mut stream, &authorization) => reason,
     };
     viewer.leave(permit).await;
     metrics.clients.dec();
     if let Some(reason) = reason {
-        tracing::info!(document = %id, code = reason.code(), %reason, "a browser with a sheet was closed");
-        hang_up(sink, stream, came_at, &reason).await;
+        tracing::info!(document = %id, code = reason.code(), %reason, "disconnected a spreadsheet client");
+        close_gracefully(sink, stream, came_at, &reason).await;
     }
 }
 
-/// Hands the messages of the browser to the sheet. Returns the reason to close, or `None` if the browser
+/// Forwards the browser's messages to the spreadsheet. Returns the close reason, or `None` if the browser
 /// left.
 async fn read(
     viewer: &Viewer,
-    incoming: &Incoming,
+    incoming: &InboundLimiter,
     stream: &mut SplitStream<WebSocket>,
     authorization: &Authorization,
 ) -> Option<CloseReason> {
-    let mut rate = Rate::of(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
+    let mut rate = RateLimiter::with_limits(SHEET_MESSAGES_PER_SECOND_MAX, SHEET_MESSAGES_BURST_MAX, Instant::now());
     let mut heard_at = Instant::now();
     let mut ticks = interval(PING_EVERY / 4);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    incoming.handled();
+    incoming.mark_handled();
     let mut permissions = authorization.permissions();
     loop {
-        follow(viewer, authorization, &mut permissions).await;
+        sync_permissions(viewer, authorization, &mut permissions).await;
         let message = tokio::select! {
             biased;
             message = stream.next() => message,
             _ = ticks.tick() => {
-                if incoming.has_sign_of_life() {
+                if incoming.has_activity() {
                     heard_at = Instant::now();
                 }
                 if heard_at.elapsed() >= IDLE_AFTER {
@@ -107,49 +107,49 @@ async fn read(
             }
         };
         match message? {
-            Ok(Message::Text(text)) => match Numbered::parse(&text) {
+            Ok(Message::Text(text)) => match NumberedRequest::parse(&text) {
                 Ok(asked) => {
-                    // The right may have changed while the message was awaited.
-                    follow(viewer, authorization, &mut permissions).await;
-                    let took = viewer.ask(named(asked, authorization)).await;
+                    // Permissions may have changed while waiting for the message.
+                    sync_permissions(viewer, authorization, &mut permissions).await;
+                    let took = viewer.submit(with_token_name(asked, authorization)).await;
                     if took >= COSTLY {
-                        // The others get most of the sheet's time.
+                        // Leave most of the processing time to other clients.
                         sleep(took * PAUSE_FACTOR).await;
                     }
                 }
-                Err(error) => viewer.refuse(error).await,
+                Err(error) => viewer.reject(error).await,
             },
             Ok(Message::Binary(_)) => {
                 return Some(CloseReason::Refused(
-                    "messages about a sheet must be JSON in text frames".into(),
+                    "spreadsheet messages must be sent as JSON in text frames".into(),
                 ));
             }
             Ok(Message::Ping(carried) | Message::Pong(carried)) => {
-                incoming.handled_control(carried.len());
+                incoming.mark_control_handled(carried.len());
                 continue;
             }
             Ok(Message::Close(_)) => return None,
-            Err(error) => return broken(error, SHEET_MESSAGE_BYTES_MAX),
+            Err(error) => return read_error_reason(error, SHEET_MESSAGE_BYTES_MAX),
         }
-        incoming.handled();
+        incoming.mark_handled();
         if let Some(time) = rate.take(Instant::now()) {
             sleep(time).await;
         }
     }
 }
 
-/// Tells the sheet if the permissions of the browser have changed.
-async fn follow(viewer: &Viewer, authorization: &Authorization, permissions: &mut Permissions) {
+/// Notifies the spreadsheet if the browser's permissions changed.
+async fn sync_permissions(viewer: &Viewer, authorization: &Authorization, permissions: &mut Permissions) {
     if *permissions != authorization.permissions() {
         *permissions = authorization.permissions();
-        viewer.allow(*permissions).await;
+        viewer.set_permissions(*permissions).await;
     }
 }
 
-/// Puts the name of the token, if it has one, into what the browser says about its person.
-fn named(mut asked: Numbered, authorization: &Authorization) -> Numbered {
+/// Overrides the user name in the browser's message with the token's, if it has one.
+fn with_token_name(mut asked: NumberedRequest, authorization: &Authorization) -> NumberedRequest {
     let identity = authorization.claims().identity.as_ref();
-    if let Request::View(ViewRequest::Person { name, .. }) = &mut asked.request
+    if let BrowserRequest::View(ViewRequest::Person { name, .. }) = &mut asked.request
         && let Some(own) = identity.and_then(|identity| identity.name.as_ref())
     {
         name.clone_from(own);
@@ -161,7 +161,7 @@ fn named(mut asked: Numbered, authorization: &Authorization) -> Numbered {
 async fn write(
     view_outbox: &ViewOutbox,
     sink: &mut SplitSink<WebSocket, Message>,
-    pulse: Pulse,
+    pulse: HeartbeatMode,
 ) -> Option<CloseReason> {
     let mut pings = interval(PING_EVERY);
     pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -174,9 +174,9 @@ async fn write(
             }
         };
         let message = match pulse.during(sink, pin!(next)).await {
-            Some(Next::Update(frame)) => Message::Text(frame.into()),
-            Some(Next::Close(reason)) => return Some(reason),
-            Some(Next::Nothing) => continue,
+            Some(ViewWriterAction::Update(frame)) => Message::Text(frame.into()),
+            Some(ViewWriterAction::Close(reason)) => return Some(reason),
+            Some(ViewWriterAction::Nothing) => continue,
             None => Message::Ping(Bytes::new()),
         };
         if pulse.feed(sink, message).await.is_err() || sink.flush().await.is_err() {

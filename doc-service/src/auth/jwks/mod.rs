@@ -1,11 +1,11 @@
 //! The public keys that an identity provider or an application publishes as a JWKS (RFC 7517).
 //!
-//! One task reads them again: regularly, and when a token names a key that is not known. Anybody can send
-//! such a token, so there is a pause between two reads. If a read fails, the old keys stay.
+//! One task refreshes them periodically, and when a token has an unknown key. Anyone can send such a token,
+//! so refreshes are rate limited. If one fails, the old keys are kept.
 //!
 //! # Layout
 //!
-//! - This file: the keys, and when they are read. `source`: their file or address.
+//! - This file: the keys and their refresh schedule. `source`: their file or URL.
 
 mod source;
 
@@ -21,31 +21,31 @@ use tokio::sync::{Notify, watch};
 pub use self::source::JwksSource;
 use super::public_key::PublicKey;
 
-/// Longest time between two reads. A key that was withdrawn works for so long.
+/// Maximum refresh interval. A revoked key keeps working for this long.
 const READ_EVERY: Duration = Duration::from_secs(5 * 60);
 
-/// Pause after reading again, however many tokens name unknown keys.
+/// Cooldown after a refresh, however many tokens have unknown keys.
 const READ_PAUSE: Duration = Duration::from_secs(3);
 
-/// Time limit of one read.
+/// Timeout for one refresh.
 const READ_DEADLINE: Duration = Duration::from_secs(5);
 
-/// The source of published keys, and the claims that their tokens must have.
+/// The JWKS source, and the claims required in its tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JwksSettings {
-    /// The file or address.
+    /// The file or URL.
     pub source: JwksSource,
-    /// The claim `aud` must contain this.
+    /// The `aud` claim must contain this.
     pub audience: String,
-    /// The claim `iss` must be this.
+    /// The `iss` claim must equal this.
     pub issuer: Option<String>,
 }
 
-/// The keys that were read last.
+/// The most recently loaded keys.
 #[derive(Debug)]
 pub(super) struct Jwks {
     pub(super) settings: JwksSettings,
-    /// It announces the end of every read, also of one that failed.
+    /// Notifies after every refresh, even a failed one.
     keys: watch::Sender<Vec<NamedKey>>,
     wanted: Notify,
 }
@@ -57,24 +57,24 @@ struct NamedKey {
 }
 
 impl Jwks {
-    /// Reads the keys for the first time. An error says in words why there is none.
+    /// Loads the initial keys. The error message explains why there are none.
     pub(super) async fn open(settings: JwksSettings) -> Result<Jwks, String> {
         let keys = read(&settings.source).await?;
         if keys.is_empty() {
-            return Err("it has no key for RS256, ES256 or EdDSA".to_owned());
+            return Err("no RS256, ES256 or EdDSA key found".to_owned());
         }
         Ok(Jwks { settings, keys: watch::Sender::new(keys), wanted: Notify::new() })
     }
 
-    /// Returns the key with the `kid` and the algorithm of a token's head.
+    /// Returns the key matching a token header's `kid` and algorithm.
     pub(super) fn key(&self, head: &Header) -> Option<DecodingKey> {
         let keys = self.keys.borrow();
         let named = keys.iter().find(|named| named.kid == head.kid && named.public.algorithm == head.alg)?;
         Some(named.public.key.clone())
     }
 
-    /// Asks for the keys to be read again, and waits for the end of the next read.
-    pub(super) async fn refreshed(&self) {
+    /// Requests a refresh and waits for the next one to finish.
+    pub(super) async fn request_refresh(&self) {
         let mut reads = self.keys.subscribe();
         self.wanted.notify_one();
         let _ = timeout(READ_PAUSE + READ_DEADLINE, reads.changed()).await;
@@ -87,7 +87,7 @@ impl Jwks {
             match read(&self.settings.source).await {
                 Ok(keys) => drop(self.keys.send_replace(keys)),
                 Err(why) => {
-                    tracing::warn!(why, "--jwks cannot be read, so the old keys stay");
+                    tracing::warn!(why, "failed to refresh --jwks; keeping the old keys");
                     self.keys.send_modify(|_| {});
                 }
             }
@@ -96,18 +96,18 @@ impl Jwks {
     }
 }
 
-/// Reads the keys that can be used here. A set may have others, such as keys for encryption.
+/// Loads the usable keys. A set may contain others, such as encryption keys.
 async fn read(source: &JwksSource) -> Result<Vec<NamedKey>, String> {
     #[derive(Deserialize)]
-    struct Set {
+    struct RawKeySet {
         keys: Vec<Value>,
     }
-    let late = |_| format!("no answer within {} s", READ_DEADLINE.as_secs());
+    let late = |_| format!("timed out after {} s", READ_DEADLINE.as_secs());
     let bytes = timeout(READ_DEADLINE, source.read(&Encryption::default())).await.map_err(late)??;
-    let set: Set = serde_json::from_slice(&bytes).map_err(|error| format!("this is no JWKS: {error}"))?;
+    let set: RawKeySet = serde_json::from_slice(&bytes).map_err(|error| format!("invalid JWKS: {error}"))?;
     let named = |jwk: &Value| {
         let kid = jwk.get("kid").and_then(Value::as_str).map(str::to_owned);
-        Some(NamedKey { kid, public: PublicKey::of_jwk(jwk)? })
+        Some(NamedKey { kid, public: PublicKey::from_jwk(jwk)? })
     };
     Ok(set.keys.iter().filter_map(named).collect())
 }

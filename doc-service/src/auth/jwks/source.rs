@@ -1,4 +1,4 @@
-//! The file or the address of a JWKS, and how it is read.
+//! Loads a JWKS from a file or URL.
 
 use std::io::Read;
 use std::net::IpAddr;
@@ -14,14 +14,14 @@ use rustidocs_runtime::{fs, task};
 use shared::limits::JWKS_BYTES_MAX;
 use url::Url;
 
-use crate::runtime::fetch::{Failure, Fetched, fetch, host};
+use crate::runtime::fetch::{Failure, FetchResponse, fetch, host};
 
 /// The value of `--jwks`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JwksSource {
     /// A file.
     File(PathBuf),
-    /// An address with `https`, or with `http` on this machine.
+    /// An `https` URL, or a local `http` one.
     Url(Url),
 }
 
@@ -35,11 +35,11 @@ impl FromStr for JwksSource {
         let url = Url::parse(text).map_err(|error| error.to_string())?;
         let host = host(&url);
         let is_local = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
-        // Whoever can change the keys on their way can sign tokens.
+        // Anyone who can tamper with the keys in transit can sign tokens.
         if url.scheme() == "https" || (url.scheme() == "http" && is_local) {
             Ok(JwksSource::Url(url))
         } else {
-            Err("keys come from a file, by https, or by http from this machine".to_owned())
+            Err("expected a file path, an https URL, or an http URL on localhost".to_owned())
         }
     }
 }
@@ -67,9 +67,9 @@ async fn read_file(path: &Path) -> Result<Bytes, Failure> {
 
 async fn download(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> {
     let head = Request::builder().header(ACCEPT, "application/json");
-    let Fetched { response, connection: _open } = fetch(url, head, Bytes::new(), encryption).await?;
+    let FetchResponse { response, connection: _open } = fetch(url, head, Bytes::new(), encryption).await?;
     if response.status() != StatusCode::OK {
-        return Err(format!("the answer is {}", response.status()).into());
+        return Err(format!("the server returned {}", response.status()).into());
     }
     match Limited::new(response.into_body(), JWKS_BYTES_MAX).collect().await {
         Ok(body) => Ok(body.to_bytes()),
@@ -79,5 +79,5 @@ async fn download(url: &Url, encryption: &Encryption) -> Result<Bytes, Failure> 
 }
 
 fn too_long() -> Failure {
-    format!("a JWKS has at most {JWKS_BYTES_MAX} bytes").into()
+    format!("the JWKS exceeds the limit of {JWKS_BYTES_MAX} bytes").into()
 }

@@ -1,11 +1,11 @@
-//! Tests when published keys are read, and what is refused. The tests of the service sign with them.
+//! Tests JWKS refresh timing and rejections. The service tests cover signing with these keys.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use jsonwebtoken::Algorithm;
 use rustidocs_runtime::net::TcpListener;
-use rustidocs_runtime::testing::TempFolder;
+use rustidocs_runtime::testing::TestDir;
 use rustidocs_runtime::testing::certificates::Certificates;
 use rustidocs_runtime::time::Instant;
 use rustidocs_runtime::tls::pem::Identity;
@@ -28,7 +28,7 @@ async fn open(source: JwksSource) -> Result<Jwks, String> {
     Jwks::open(JwksSettings { source, audience: "rustidocs".into(), issuer: None }).await
 }
 
-/// Answers every request with these bytes, and leaves the connection open. Returns the address.
+/// Responds to every request with these bytes and leaves the connection open. Returns the URL.
 async fn serve(tls: Option<ServerTls>, answer: String) -> JwksSource {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let scheme = if tls.is_some() { "https" } else { "http" };
@@ -47,13 +47,13 @@ async fn serve(tls: Option<ServerTls>, answer: String) -> JwksSource {
     url.parse().unwrap()
 }
 
-fn answer(status: &str, body: &str) -> String {
+fn http_response(status: &str, body: &str) -> String {
     format!("HTTP/1.1 {status}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_are_read_again_with_a_pause_and_stay_when_that_fails() {
-    let folder = TempFolder::new("jwks");
+async fn refresh_is_rate_limited_and_keeps_keys_on_failure() {
+    let folder = TestDir::new("jwks");
     let path = folder.path().join("keys.json");
     publish(&path, &[jwk("old")]);
     let jwks = Arc::new(open(JwksSource::File(path.clone())).await.unwrap());
@@ -69,23 +69,23 @@ async fn keys_are_read_again_with_a_pause_and_stay_when_that_fails() {
     let start = Instant::now();
     std::fs::write(&path, "<html>").unwrap();
     for _ in 0..3 {
-        jwks.refreshed().await;
+        jwks.request_refresh().await;
     }
     assert!(has("old"));
     assert!((2 * READ_PAUSE..3 * READ_PAUSE).contains(&start.elapsed()), "{:?}", start.elapsed());
 
     publish(&path, &[jwk("new")]);
-    jwks.refreshed().await;
+    jwks.request_refresh().await;
     assert!(!has("old") && has("new"));
 
-    // No token asks for this read.
+    // No token triggers this refresh.
     publish(&path, &[]);
     sleep(READ_EVERY + READ_PAUSE).await;
     assert!(!has("new"));
 }
 
 #[tokio::test]
-async fn an_answer_without_keys_is_refused_in_words() {
+async fn response_without_keys_is_rejected_with_reason() {
     let with = |name: &str, value: Value| {
         let mut jwk = jwk("a");
         jwk[name] = value;
@@ -100,25 +100,25 @@ async fn an_answer_without_keys_is_refused_in_words() {
         with("crv", json!("X25519")),
     ] });
     for (answer, words) in [
-        (answer("200 OK", &useless.to_string()), "it has no key"),
-        (answer("200 OK", "<html>"), "this is no JWKS"),
-        (answer("302 Found", ""), "the answer is 302"),
-        (answer("200 OK", &" ".repeat(JWKS_BYTES_MAX + 1)), "a JWKS has at most"),
+        (http_response("200 OK", &useless.to_string()), "no RS256, ES256 or EdDSA key"),
+        (http_response("200 OK", "<html>"), "invalid JWKS"),
+        (http_response("302 Found", ""), "the server returned 302"),
+        (http_response("200 OK", &" ".repeat(JWKS_BYTES_MAX + 1)), "the JWKS exceeds the limit"),
     ] {
         let refused = open(serve(None, answer).await).await.unwrap_err();
         assert!(refused.contains(words), "{words}: {refused}");
     }
     let endless = open(JwksSource::File("/dev/zero".into())).await.unwrap_err();
-    assert!(endless.contains("a JWKS has at most"), "{endless}");
+    assert!(endless.contains("the JWKS exceeds the limit"), "{endless}");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_server_is_given_up() {
-    assert_eq!(open(serve(None, String::new()).await).await.unwrap_err(), "no answer within 5 s");
+async fn unresponsive_server_times_out() {
+    assert_eq!(open(serve(None, String::new()).await).await.unwrap_err(), "timed out after 5 s");
 }
 
 #[tokio::test]
-async fn keys_of_other_machines_need_https_and_a_trusted_certificate() {
+async fn remote_jwks_requires_https_and_trusted_certificate() {
     for (text, is_taken) in [
         ("https://id.example/keys", true),
         ("http://localhost:3000/keys", true),
@@ -129,12 +129,12 @@ async fn keys_of_other_machines_need_https_and_a_trusted_certificate() {
     ] {
         assert_eq!(text.parse::<JwksSource>().is_ok(), is_taken, "{text}");
     }
-    let folder = TempFolder::new("jwks-tls");
+    let folder = TestDir::new("jwks-tls");
     let certificates = Certificates::new(folder.path(), "ours");
     let [certificate, key] = certificates.issue("provider");
     let identity = Identity::read(certificate.as_ref(), key.as_ref()).unwrap();
     let tls = ServerTls::new(&identity, &ClientCertificates::Ignored, &Versions::default(), &[]).unwrap();
-    let source = serve(Some(tls), answer("200 OK", "keys")).await;
+    let source = serve(Some(tls), http_response("200 OK", "keys")).await;
     let trusting = Encryption { authorities: Some(certificates.authority().into()), ..Encryption::default() };
     assert_eq!(source.read(&trusting).await.unwrap(), "keys");
     assert!(source.read(&Encryption::default()).await.is_err());

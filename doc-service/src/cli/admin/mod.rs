@@ -1,23 +1,23 @@
-//! Tasks that look after a service or a machine. They print for people, and end by themselves.
+//! One-off administration tasks for a service or machine, with human-readable output.
 //!
 //! # Layout
 //!
-//! - [`machines`]: `invite` and `leave`. [`doctor`]: `doctor`. [`probe`]: `health`, and requests like it.
+//! - [`machines`]: `invite` and `leave`. [`doctor`]: `doctor`. [`probe`]: `health` and similar requests.
 
 mod doctor;
 mod machines;
 mod probe;
 
-pub(crate) use machines::until_left;
+pub(crate) use machines::wait_until_left;
 
 use crate::config::AdminTask;
 use crate::runtime::fetch::Failure;
 
-/// Carries out a task.
+/// Runs a task.
 ///
 /// # Errors
 ///
-/// It has failed, or has found a fault. The text is one sentence for the terminal.
+/// The task failed or found a problem. The error is a one-sentence terminal message.
 pub fn run(task: AdminTask) -> Result<(), Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         match task {
@@ -27,7 +27,7 @@ pub fn run(task: AdminTask) -> Result<(), Failure> {
             AdminTask::Doctor { url, endpoint, storage } => doctor::run(url, endpoint, &storage).await,
             AdminTask::Health(endpoint) => {
                 let (listen, tls) = endpoint.parse()?;
-                probe::own_health(listen, tls.as_ref()).await
+                probe::check_local_health(listen, tls.as_ref()).await
             }
         }
     })

@@ -12,11 +12,11 @@ use url::Url;
 use crate::config::CertificateFiles;
 use crate::runtime::fetch::{Failure, fetch};
 
-/// Time limit for an answer. A check of a sick cluster takes several seconds.
+/// Response timeout. Checking an unhealthy cluster takes several seconds.
 const ANSWER_MAX: Duration = Duration::from_secs(10);
 
-/// Checks that the service on this machine saves edits.
-pub(super) async fn own_health(
+/// Checks that the local service can save edits.
+pub(super) async fn check_local_health(
     mut listen: SocketAddr,
     tls: Option<&CertificateFiles>,
 ) -> Result<(), Failure> {
@@ -27,17 +27,17 @@ pub(super) async fn own_health(
     let trusting = |authorities| Encryption { authorities, any_host: true, ..Encryption::default() };
     let mut answer = status(&url, Request::builder(), &trusting(None)).await;
     if let (Err(_), Some(files)) = (&answer, tls) {
-        // An own authority may be in the file of the certificate.
+        // The certificate file may include a private CA.
         answer =
             status(&url, Request::builder(), &trusting(Some(files.certificate.clone()))).await.or(answer);
     }
-    match answer.map_err(|why| format!("the service at {listen} does not answer: {why}"))? {
+    match answer.map_err(|why| format!("the service at {listen} is not responding: {why}"))? {
         StatusCode::OK => Ok(()),
-        status => Err(format!("the service at {listen} cannot save edits now ({status})").into()),
+        status => Err(format!("the service at {listen} cannot save edits right now ({status})").into()),
     }
 }
 
-/// Sends a GET, and returns the status of the answer.
+/// Sends a GET request and returns the response status.
 pub(super) async fn status(url: &Url, head: Builder, encryption: &Encryption) -> Result<StatusCode, Failure> {
     Ok(timeout(ANSWER_MAX, fetch(url, head, Bytes::new(), encryption)).await??.response.status())
 }

@@ -4,14 +4,14 @@
 //! |---|---|
 //! | `backup.json` | its version and time, the members, and each document with its links |
 //! | `documents/N/state.yjs` | a document, as one Yjs v1 update |
-//! | `documents/N/comments.json` | its threads, if it has some |
-//! | `documents/N/TITLE.md`, `.xlsx` | the same for people |
+//! | `documents/N/comments.json` | its threads, if any |
+//! | `documents/N/TITLE.md`, `.xlsx` | a human-readable copy |
 //! | `objects/…` | the object store: versions and the trash |
-//! | `audit.json`, `secret` | the audit log for people; the secret of a data folder |
+//! | `audit.json`, `secret` | the human-readable audit log; the data directory's secret |
 //!
 //! # Layout
 //!
-//! - `save`: writes an archive. `restore`: brings it back.
+//! - `save`: writes an archive. `restore`: restores it.
 
 mod restore;
 mod save;
@@ -26,7 +26,7 @@ use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
 use shared::names::{DocumentId, LAST_BACKUP_KEY};
 
-use crate::auth::links::Link;
+use crate::auth::links::ShareLink;
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::catalog::Meta;
@@ -35,85 +35,85 @@ const CONTENTS: &str = "backup.json";
 const OBJECTS: &str = "objects/";
 const SECRET: &str = "secret";
 
-/// Version of the form of an archive.
+/// Archive format version.
 const VERSION: u32 = 1;
 
-/// Work on an archive.
+/// A backup or restore operation.
 #[derive(Debug)]
-pub enum Task {
+pub enum BackupTask {
     /// Writes this file.
     Backup(PathBuf),
-    /// Brings back all of this file, or one document.
+    /// Restores everything in this file, or one document.
     Restore(PathBuf, Option<DocumentId>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Contents {
+struct Manifest {
     version: u32,
     /// Unix milliseconds.
     time: u64,
-    /// The fields of the hash of members.
+    /// The fields of the members hash.
     members: BTreeMap<String, String>,
-    documents: Vec<Archived>,
+    documents: Vec<ArchivedDocument>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Archived {
+struct ArchivedDocument {
     meta: Meta,
-    links: Vec<Link>,
-    /// The name of its state in the archive.
+    links: Vec<ShareLink>,
+    /// Archive path of the document state.
     state: String,
-    /// The same for its threads of comments.
+    /// Archive path of its comment threads.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     comments: Option<String>,
 }
 
-/// What could not be done. The rest is done all the same.
+/// Counts failed items. The rest are still processed.
 #[derive(Debug, Default)]
-struct Faults(usize);
+struct ErrorCount(usize);
 
-impl Task {
-    /// Checks a data folder before its node is started. A mistyped one would give an empty backup.
+impl BackupTask {
+    /// Checks a data directory before starting its node. A mistyped path would produce an empty backup.
     ///
     /// # Errors
     ///
-    /// A backup is to be made of a folder without documents, or the archive for a restore is missing.
-    pub fn check_folder(&self, data: &Path) -> Result<(), Failure> {
+    /// The directory to back up has no documents, or the archive to restore is missing.
+    pub fn check_data_dir(&self, data: &Path) -> Result<(), Failure> {
         let needed = match self {
-            Task::Backup(_) => &data.join("cluster"),
-            Task::Restore(file, _) => file,
+            BackupTask::Backup(_) => &data.join("cluster"),
+            BackupTask::Restore(file, _) => file,
         };
         Ok(fs::metadata(needed).map(drop).map_err(|error| format!("{}: {error}", needed.display()))?)
     }
 
-    /// Does the work, and prints what it has done. `data` is the data folder, if there is one.
+    /// Runs the task and prints a summary. `data` is the data directory, if any.
     ///
     /// # Errors
     ///
-    /// The archive cannot be written or read, the cluster fails, or something was left out.
+    /// The archive cannot be written or read, the cluster fails, or something was skipped.
     pub async fn run(&self, service: &Arc<Service>, data: Option<&Path>) -> Result<(), Failure> {
-        let mut faults = Faults::default();
+        let mut faults = ErrorCount::default();
         if service.history.is_none() {
-            println!("Versions and the trash are left out: there is no --objects.");
+            println!("Skipping version history and trash because --objects is not set.");
         }
         match self {
-            Task::Backup(file) => save::save(service, file, data, &mut faults).await?,
-            Task::Restore(file, only) => {
+            BackupTask::Backup(file) => save::save(service, file, data, &mut faults).await?,
+            BackupTask::Restore(file, only) => {
                 restore::restore(service, file, only.as_ref(), data, &mut faults).await?
             }
         }
         if faults.0 == 0 {
-            if let Task::Backup(_) = self {
+            if let BackupTask::Backup(_) = self {
                 let note = Command::new("SET").key(LAST_BACKUP_KEY).arg(now_ms().to_string());
-                // The backup is complete all the same, for example of a cluster whose disk is full.
+                // The backup is still complete, for example if the cluster's disk is full.
                 if let Err(error) = service.client.call(note).await {
-                    eprintln!("The cluster does not know of this backup: {error}");
+                    eprintln!("Failed to record this backup in the cluster: {error}");
                 }
             }
             Ok(())
         } else {
             Err(format!(
-                "this is not complete: see the {} above",
+                "finished with errors: see the {} above",
                 if faults.0 == 1 { "line" } else { "lines" }
             )
             .into())
@@ -121,14 +121,14 @@ impl Task {
     }
 }
 
-impl Faults {
+impl ErrorCount {
     /// Prints and counts an error.
-    fn note<T>(
+    fn record<T>(
         &mut self,
         what: impl std::fmt::Display,
         result: Result<T, impl std::fmt::Display>,
     ) -> Option<T> {
         self.0 += usize::from(result.is_err());
-        result.inspect_err(|why| eprintln!("{what} is left out: {why}")).ok()
+        result.inspect_err(|why| eprintln!("skipped {what}: {why}")).ok()
     }
 }

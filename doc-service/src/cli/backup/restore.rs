@@ -1,5 +1,5 @@
-//! Brings back an archive. A document that is there gets a new edit, so open tabs follow and a version leads
-//! back. Nothing that is there gets a right from the archive.
+//! Restores an archive. Existing documents get a new edit, so open tabs update and the old content remains as
+//! a version. Nothing that already exists gains permissions from the archive.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::history::shapes::Reason;
-use rustidocs_document::people::member::Action;
+use rustidocs_document::history::schema::VersionReason;
+use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs::{self, File};
 use rustidocs_runtime::time::{Duration, now_ms};
@@ -16,29 +16,29 @@ use shared::limits::HISTORY_READ_BYTES_MAX;
 use shared::names::DocumentId;
 use zip::ZipArchive;
 
-use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
+use super::{ArchivedDocument, CONTENTS, Manifest, ErrorCount, OBJECTS, SECRET, VERSION};
 use crate::auth::members::Team;
 use crate::auth::{Claims, Identity, links};
 use crate::config::SECRET_FILE;
 use crate::replica::Replicas;
-use crate::replica::calls::call::{Task, Write};
-use crate::replica::calls::{Call, versions};
+use crate::replica::calls::call::{ApiTask, WriteOp};
+use crate::replica::calls::{ApiCall, versions};
 use crate::room::save::load::{EncodedDocument, Size};
 use crate::runtime::fetch::Failure;
 use crate::service::Service;
-use crate::store::catalog::{Found, Meta};
+use crate::store::catalog::{MetaLookup, Meta};
 use crate::store::comments::Comments;
 use crate::store::history;
-use crate::store::history::erasing::REVOKED;
-use crate::store::history::versions::{Marker, Undone};
+use crate::store::history::erasure::REVOKED;
+use crate::store::history::versions::{Marker, RevertedEdits};
 
-struct Restoring {
+struct Restorer {
     replicas: Replicas,
     zip: ZipArchive<File>,
     claims: Claims,
-    /// The time of the backup, Unix milliseconds, and the name of its version.
+    /// The backup time in Unix milliseconds, and its version name.
     time: (u64, String),
-    /// The links, sessions and members that are known to have ended.
+    /// Links, sessions and members known to be revoked.
     revoked: BTreeSet<String>,
 }
 
@@ -47,58 +47,60 @@ pub(super) async fn restore(
     file: &Path,
     only: Option<&DocumentId>,
     data: Option<&Path>,
-    faults: &mut Faults,
+    faults: &mut ErrorCount,
 ) -> Result<(), Failure> {
     let open = || {
         let mut zip = ZipArchive::new(File::open(file)?)?;
-        Ok::<(Contents, _), Failure>((serde_json::from_slice(&read(&mut zip, CONTENTS)?)?, zip))
+        Ok::<(Manifest, _), Failure>((serde_json::from_slice(&read(&mut zip, CONTENTS)?)?, zip))
     };
     let (mut contents, zip) =
-        open().map_err(|why| format!("{} cannot be read as a backup: {why}", file.display()))?;
+        open().map_err(|why| format!("{} is not a readable backup: {why}", file.display()))?;
     if contents.version != VERSION {
-        return Err(format!("a backup of version {} needs a newer program", contents.version).into());
+        return Err(
+            format!("backup format version {} requires a newer rustidocs-server", contents.version).into()
+        );
     }
     contents.documents.retain(|it| only.is_none_or(|only| *only == it.meta.id));
     if let Some(only) = only.filter(|_| contents.documents.is_empty()) {
-        return Err(format!("the backup has no document {only}").into());
+        return Err(format!("document {only} not found in the backup").into());
     }
     let made =
         humantime::format_rfc3339_seconds(std::time::UNIX_EPOCH + Duration::from_millis(contents.time));
     let identity = Some(Identity { name: Some("Backup".to_owned()), id: None });
-    let claims = Claims { identity, from: "command line".to_owned(), ..Claims::of_everybody() };
-    let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup of {made}")));
-    let mut restoring = Restoring { replicas, zip, claims, time, revoked: BTreeSet::new() };
+    let claims = Claims { identity, from: "command line".to_owned(), ..Claims::unrestricted() };
+    let (replicas, time) = (Replicas::new(service.clone()), (contents.time, format!("Backup from {made}")));
+    let mut restoring = Restorer { replicas, zip, claims, time, revoked: BTreeSet::new() };
     if let Some(history) = &service.history {
         restoring.revoked.extend(history.store.list(REVOKED).await?);
     }
     if only.is_none() {
-        restoring.members(&contents).await?;
-        data.map_or(Ok(()), |data| restoring.secret(&data.join(SECRET_FILE)))?;
+        restoring.restore_members(&contents).await?;
+        data.map_or(Ok(()), |data| restoring.restore_secret(&data.join(SECRET_FILE)))?;
     }
     let (mut count, mut folders) = (0, BTreeSet::new());
     for archived in &contents.documents {
-        let restored = restoring.document(archived).await;
-        if let Some(is_same) = faults.note(format_args!("the document {}", archived.meta.id), restored) {
+        let restored = restoring.restore_document(archived).await;
+        if let Some(is_same) = faults.record(format_args!("document {}", archived.meta.id), restored) {
             count += 1;
             folders
-                .extend(is_same.then(|| history::folder(archived.meta.id.as_str(), archived.meta.created)));
+                .extend(is_same.then(|| history::history_dir(archived.meta.id.as_str(), archived.meta.created)));
         }
     }
     let of_others: BTreeSet<_> =
-        contents.documents.iter().map(|it| history::folder(it.meta.id.as_str(), it.meta.created)).collect();
+        contents.documents.iter().map(|it| history::history_dir(it.meta.id.as_str(), it.meta.created)).collect();
     let is_wanted = |folder: &str| folders.contains(folder) || only.is_none() && !of_others.contains(folder);
-    faults.note("the history", restoring.objects(is_wanted).await);
-    service.auth.audit.record(&restoring.claims, Action::Restored, only, &restoring.time.1).await;
+    faults.record("the history", restoring.restore_objects(is_wanted).await);
+    service.auth.audit.record(&restoring.claims, AuditAction::Restored, only, &restoring.time.1).await;
     service.auth.wait_saved().await;
-    println!("{count} documents are as they were at {made}.");
+    println!("Restored {count} documents to their state at {made}.");
     Ok(())
 }
 
-impl Restoring {
-    /// Adds the members that this service has never known.
-    async fn members(&mut self, contents: &Contents) -> Result<(), Failure> {
+impl Restorer {
+    /// Adds members that this service has never seen.
+    async fn restore_members(&mut self, contents: &Manifest) -> Result<(), Failure> {
         let mut archived =
-            Team::of_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
+            Team::from_fields(contents.members.iter().map(|(field, json)| (&field[..], json.as_bytes())));
         // An invitation may have been used since.
         archived.0.values_mut().for_each(|account| account.passes.retain(|_, pass| !pass.is_invitation));
         let add = |team: &mut Team| {
@@ -107,24 +109,22 @@ impl Restoring {
                 .0
                 .iter()
                 .for_each(|(id, account)| _ = team.0.entry(id.clone()).or_insert_with(|| account.clone()));
-            team.end(&self.revoked);
+            team.revoke(&self.revoked);
             Ok(team.0.len() - known)
         };
-        let added = self.replicas.service().auth.members.change(add).await?;
+        let added = self.replicas.service().auth.members.update(add).await?;
         if added > 0 {
-            println!(
-                "{added} members are back. Roles and sharing are as they were: repeat the changes since."
-            );
+            println!("Restored {added} members. Reapply any role or sharing changes made since the backup.");
         }
         Ok(())
     }
 
-    fn secret(&mut self, file: &Path) -> Result<(), Failure> {
+    fn restore_secret(&mut self, file: &Path) -> Result<(), Failure> {
         let Ok(archived) = read(&mut self.zip, SECRET) else { return Ok(()) };
         match fs::read(file) {
             Ok(known) if known == archived => {}
             Ok(_) => println!(
-                "This service has another secret, so the links and sessions of the backup open nothing."
+                "This service uses a different secret, so links and sessions from the backup will not work."
             ),
             Err(_) => fs::create_private(file, &archived)?,
         }
@@ -133,24 +133,24 @@ impl Restoring {
 
     /// Returns true unless another document has taken its id. That one gets the content, but keeps its own
     /// history.
-    async fn document(
+    async fn restore_document(
         &mut self,
-        Archived { meta, links, state, comments }: &Archived,
+        ArchivedDocument { meta, links, state, comments }: &ArchivedDocument,
     ) -> Result<bool, Failure> {
         let (update, service, id) = (read(&mut self.zip, state)?, self.replicas.service(), &meta.id);
         let (found, mut marker) =
             (service.catalog.find(id).await?, Marker { author: self.claims.author(), ..Marker::default() });
         let mut is_same = true;
-        if let Found::Document(now) = found {
+        if let MetaLookup::Document(now) = found {
             if now.kind != meta.kind {
-                return Err(format!("a {} has its id now", now.kind.as_str()).into());
+                return Err(format!("its id is now used by a {}", now.kind.as_str()).into());
             }
             self.replicas
-                .call(id, Call::new(&self.claims, None, Task::Write(Write::Restore(update)))?)
+                .call(id, ApiCall::new(&self.claims, None, ApiTask::Write(WriteOp::Restore(update)))?)
                 .await?;
             (is_same, marker.undone) =
-                (now.created == meta.created, Some(Undone { after: (self.time.0, 0), by: None }));
-            // A tab has begun the document again, after a repair had lost it.
+                (now.created == meta.created, Some(RevertedEdits { after: (self.time.0, 0), by: None }));
+            // A tab recreated the document after a repair lost it.
             let now = match meta.sharing.clone().filter(|_| now.sharing.is_none()) {
                 Some(sharing) => {
                     let shared = service.catalog.share(now, sharing).await?;
@@ -162,12 +162,12 @@ impl Restoring {
             if (&now.title, &now.folder) != (&meta.title, &meta.folder) {
                 service
                     .catalog
-                    .file(service.catalog.rename(now, meta.title.clone()).await?, &meta.folder)
+                    .move_to_folder(service.catalog.rename(now, meta.title.clone()).await?, &meta.folder)
                     .await?;
             }
         } else {
             let in_trash = match &service.history {
-                Some(history) => history.trash(Some(id), |_| true).await?,
+                Some(history) => history.list_trash(Some(id), |_| true).await?,
                 None => Vec::new(),
             };
             let sharing = in_trash
@@ -176,31 +176,30 @@ impl Restoring {
                 .map_or(&meta.sharing, |it| &it.sharing);
             let meta = Meta { sharing: sharing.clone(), ..meta.clone() };
             let content = EncodedDocument { kind: meta.kind, weight: Size::of_entry(&update).weight, update };
-            // The store may have later edits. A gap in the history keeps them out of the versions from now
-            // on.
+            // The store may have later edits. A gap in the history excludes them from future versions.
             versions::create(service, &meta, content, LogId { ms: now_ms().max(self.time.0), sequence: 0 })
                 .await?;
-            // The deletion of a document has ended its links.
-            let was_deleted = found == Found::Deleted || !in_trash.is_empty();
+            // Deleting a document revoked its links.
+            let was_deleted = found == MetaLookup::Deleted || !in_trash.is_empty();
             for link in links.iter().filter(|link| !was_deleted && !self.revoked.contains(&link.id)) {
                 service.client.call(links::set(&id.links_key(), link)).await?;
             }
         }
         if let Some(name) = comments {
             let json = read(&mut self.zip, name)?;
-            Comments::of(&service.client, id).import(&service.info(id).await?, &json).await?;
+            Comments::for_document(&service.client, id).import(&service.info(id).await?, &json).await?;
         }
         versions::mark(
             service,
             id,
-            &Marker { version: Some(Reason::Named), label: Some(self.time.1.clone()), ..marker },
+            &Marker { version: Some(VersionReason::Named), label: Some(self.time.1.clone()), ..marker },
         )
         .await?;
         Ok(is_same)
     }
 
-    /// Adds the objects in the wanted folders that the store lacks, or has only with damage.
-    async fn objects(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<(), Failure> {
+    /// Restores objects in the selected directories that are missing or corrupt in the store.
+    async fn restore_objects(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<(), Failure> {
         let Some(history) = self.replicas.service().history.clone() else { return Ok(()) };
         let names: Vec<String> = self
             .zip
@@ -217,7 +216,7 @@ impl Restoring {
     }
 }
 
-/// Reads a file of the archive, and checks its CRC.
+/// Reads a file from the archive and verifies its CRC.
 fn read(zip: &mut ZipArchive<File>, name: &str) -> Result<Bytes, Failure> {
     let (mut bytes, mut file) = (Vec::new(), zip.by_name(name)?.take(HISTORY_READ_BYTES_MAX as u64));
     file.read_to_end(&mut bytes)?;

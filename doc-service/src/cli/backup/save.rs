@@ -1,12 +1,12 @@
-//! Writes an archive. Each document is whole, as it was at one moment. People can go on typing.
+//! Writes an archive. Each document is a consistent snapshot. Users can keep editing.
 
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use rustidocs_catalog::Catalog;
-use rustidocs_document::Kind;
-use rustidocs_document::people::member::AuditEntry;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::member::AuditEntry;
 use rustidocs_files::Format;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::fs::{self, File};
@@ -15,9 +15,9 @@ use shared::names::{DEFAULT_WORKSPACE, DocumentId};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use super::{Archived, CONTENTS, Contents, Faults, OBJECTS, SECRET, VERSION};
+use super::{ArchivedDocument, CONTENTS, Manifest, ErrorCount, OBJECTS, SECRET, VERSION};
 use crate::auth::Claims;
-use crate::auth::gate::now_s;
+use crate::auth::authorizer::now_s;
 use crate::config::SECRET_FILE;
 use crate::replica::calls::call::Body;
 use crate::replica::calls::reads;
@@ -25,10 +25,10 @@ use crate::runtime::fetch::Failure;
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 use crate::store::comments::Comments;
-use crate::store::history::erasing::REVOKED;
+use crate::store::history::erasure::REVOKED;
 use crate::store::history::{DOCUMENTS, trash};
 
-/// Most characters of a title in the name of a file.
+/// Maximum title length in a file name, in characters.
 const NAME_CHARS_MAX: usize = 60;
 
 struct Archive {
@@ -36,12 +36,12 @@ struct Archive {
     names: BTreeSet<String>,
 }
 
-/// The file gets its name only when it is whole, so an older archive stays until then.
+/// The file is only renamed into place once complete, so an older archive survives until then.
 pub(super) async fn save(
     service: &Service,
     file: &Path,
     data: Option<&Path>,
-    faults: &mut Faults,
+    faults: &mut ErrorCount,
 ) -> Result<(), Failure> {
     let unfinished = PathBuf::from(format!("{}.part", file.display()));
     let created = File::create(&unfinished).map_err(|error| format!("{}: {error}", file.display()))?;
@@ -49,29 +49,29 @@ pub(super) async fn save(
     let mut documents = Vec::new();
     for (number, id) in ids(service, faults).await?.iter().enumerate() {
         let read = match document(service, id, number + 1).await {
-            // It was deleted meanwhile.
+            // Deleted concurrently.
             Err(CatalogError::Unknown(_)) => continue,
             read => read,
         };
-        if let Some((archived, files)) = faults.note(format_args!("the document {id}"), read) {
+        if let Some((archived, files)) = faults.record(format_args!("document {id}"), read) {
             files.iter().try_for_each(|(name, bytes)| archive.add(name, bytes))?;
             documents.push(archived);
         }
     }
-    // This comes after the documents, because parts of their histories move from the cluster to the store.
+    // Runs after the documents, because parts of their history move from the cluster to the store.
     for (history, folder) in
         service.history.iter().flat_map(|it| [DOCUMENTS, trash::FOLDER, REVOKED].map(|folder| (it, folder)))
     {
-        for name in faults.note("the object store", history.store.list(folder).await).unwrap_or_default() {
+        for name in faults.record("the object store", history.store.list(folder).await).unwrap_or_default() {
             let name = format!("{folder}/{name}");
-            if let Some(bytes) = faults.note(&name, history.store.get(&name).await).flatten() {
+            if let Some(bytes) = faults.record(&name, history.store.get(&name).await).flatten() {
                 archive.add(&format!("{OBJECTS}{name}"), &bytes)?;
             }
         }
     }
     let mut audit = Vec::new();
     while let Some(page) = faults
-        .note("the audit log", service.auth.audit.entries(before(&audit)).await)
+        .record("the audit log", service.auth.audit.entries(audit_cursor(&audit)).await)
         .filter(|it| !it.is_empty())
     {
         audit.extend(page);
@@ -80,28 +80,31 @@ pub(super) async fn save(
     if let Some(secret) = data.and_then(|data| fs::read(data.join(SECRET_FILE)).ok()) {
         archive.add(SECRET, &secret)?;
     }
-    let team = faults.note("the list of members", service.auth.members.team().await).unwrap_or_default();
-    let contents = Contents { version: VERSION, time, members: team.fields(), documents };
+    let team = faults.record("the member list", service.auth.members.team().await).unwrap_or_default();
+    let contents = Manifest { version: VERSION, time, members: team.fields(), documents };
     archive.add(CONTENTS, &serde_json::to_vec_pretty(&contents)?)?;
     archive.zip.finish()?.sync_all()?;
     fs::rename(&unfinished, file)?;
     fs::sync_dir(file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?;
-    println!("{} has {} documents and {} members.", file.display(), contents.documents.len(), team.0.len());
+    println!(
+        "{} contains {} documents and {} members.",
+        file.display(),
+        contents.documents.len(),
+        team.0.len()
+    );
     Ok(())
 }
 
-fn before(audit: &[AuditEntry]) -> Option<LogId> {
+fn audit_cursor(audit: &[AuditEntry]) -> Option<LogId> {
     audit.last()?.id.parse().ok()
 }
 
-/// Finds the documents of all workspaces, also those that were never saved.
-async fn ids(service: &Service, faults: &mut Faults) -> Result<BTreeSet<DocumentId>, Failure> {
-    // A document whose slot moves may escape the scan, so the list counts too.
+/// Finds the documents in all workspaces, including ones never saved.
+async fn ids(service: &Service, faults: &mut ErrorCount) -> Result<BTreeSet<DocumentId>, Failure> {
+    // The scan may miss a document whose slot is migrating, so also use the list.
     let listed = Catalog::new(service.client.clone()).ids(DEFAULT_WORKSPACE, 0, usize::MAX).await;
-    let keys = faults.note(
-        "every document that the default workspace does not list",
-        service.client.scan("doc:{*}*").all().await,
-    );
+    let keys = faults
+        .record("all documents outside the default workspace", service.client.scan("doc:{*}*").all().await);
     let id =
         |key: &[u8]| std::str::from_utf8(key).ok()?.strip_prefix("doc:{")?.split_once('}')?.0.parse().ok();
     let scanned: Vec<DocumentId> = keys.iter().flatten().filter_map(|key| id(key)).collect();
@@ -113,35 +116,35 @@ async fn document(
     service: &Service,
     id: &DocumentId,
     number: usize,
-) -> Result<(Archived, Vec<(String, Vec<u8>)>), CatalogError> {
+) -> Result<(ArchivedDocument, Vec<(String, Vec<u8>)>), CatalogError> {
     let (meta, content) = (service.info(id).await?, service.export(id, Ok).await?);
     let (state, links) =
         (format!("documents/{number}/state.yjs"), service.auth.links.list(id, now_s()).await?);
     let mut files = vec![(state.clone(), content.update.to_vec())];
-    let threads = Comments::of(&service.client, id).export().await?;
+    let threads = Comments::for_document(&service.client, id).export().await?;
     let comments = threads.is_some().then(|| format!("documents/{number}/comments.json"));
     files.extend(comments.clone().zip(threads));
     if let Some(history) = &service.history {
         match history.timeline(&meta).await {
             Ok(timeline) => files.extend(
-                timeline.waiting_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
+                timeline.pending_objects().map(|(name, it)| (format!("{OBJECTS}{name}"), it.to_vec())),
             ),
-            // The content matters more, and the missing store is told later.
+            // The content matters more. The unavailable store is reported later.
             Err(CatalogError::StoreAway) => {}
             Err(error) => return Err(error),
         }
     }
     let (format, ending) =
-        if meta.kind == Kind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };
+        if meta.kind == DocumentKind::Sheet { (Format::Xlsx, "xlsx") } else { (Format::Markdown, "md") };
     let plain =
         |letter: char| if letter.is_alphanumeric() || " -_,()".contains(letter) { letter } else { '_' };
     let name: String = meta.title.chars().take(NAME_CHARS_MAX).map(plain).collect();
-    match reads::export(service, &Claims::of_everybody(), content, vec![format], None).await {
+    match reads::export(service, &Claims::unrestricted(), content, vec![format], None).await {
         Ok(Body::Content(_, bytes, _)) => files.push((format!("documents/{number}/{name}.{ending}"), bytes)),
         Ok(_) => {}
-        Err(why) => println!("The document {id} has no readable copy: {why}"),
+        Err(why) => println!("Could not export a readable copy of document {id}: {why}"),
     }
-    Ok((Archived { meta, links, state, comments }, files))
+    Ok((ArchivedDocument { meta, links, state, comments }, files))
 }
 
 impl Archive {

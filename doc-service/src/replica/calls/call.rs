@@ -1,10 +1,10 @@
-//! What a program asks for, and what it gets.
+//! API request and response types.
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_document::rich::RichTextError;
-use rustidocs_editor::Refusal;
+use rustidocs_editor::CommandRejection;
 use rustidocs_editor::comments::{CommentAnchor, TextAnchor};
 use rustidocs_files::{Format, Losses};
 use rustidocs_runtime::client::ClientError;
@@ -21,105 +21,105 @@ use crate::runtime::outbox::CloseReason;
 use crate::store::catalog::CatalogError;
 use crate::store::export::ExportError;
 
-/// One request of an API client.
+/// A request from an API client.
 #[derive(Debug, Clone)]
-pub struct Call {
-    /// The work.
-    pub task: Task,
-    /// Its sender and its conditions.
+pub struct ApiCall {
+    /// The operation.
+    pub task: ApiTask,
+    /// The caller and preconditions.
     pub options: CallOptions,
 }
 
-/// The sender and the conditions of a [`Call`].
+/// The caller and preconditions of a [`ApiCall`].
 #[derive(Debug, Clone, Default)]
 pub struct CallOptions {
-    /// The author that its token names.
+    /// The author identified by the token.
     pub author: Author,
-    /// The [holder](crate::auth::Claims::holder) of its token.
+    /// The token's [holder](crate::auth::Claims::holder).
     pub holder: Option<String>,
-    /// The way in which typed and shown numbers and dates are written.
+    /// Locale for parsing and formatting numbers and dates.
     pub locale: Locale,
-    /// The revisions at which the call may be carried out. `None` for any.
+    /// The revisions at which the call can run. `None` for any.
     pub if_match: Option<Vec<u64>>,
-    /// Makes a repeated write harmless.
+    /// Makes a write safe to retry.
     pub idempotency: Option<Idempotency>,
 }
 
-/// The key of a write, which the program chooses.
+/// A client-chosen idempotency key.
 #[derive(Debug, Clone)]
 pub struct Idempotency {
     /// The key.
     pub key: String,
-    /// A digest of the whole request. The key cannot be used for another one.
+    /// A digest of the whole request, so the key cannot be reused for another.
     pub digest: String,
 }
 
 /// A read or a write.
 #[derive(Debug, Clone)]
-pub enum Task {
+pub enum ApiTask {
     /// Changes nothing.
-    Read(Read),
-    /// Is answered when it is saved.
-    Write(Write),
+    Read(ReadOp),
+    /// Completes once saved.
+    Write(WriteOp),
 }
 
 /// A read.
 #[derive(Debug, Clone)]
-pub enum Read {
-    /// The cells of an address such as `Sheet2!A1:C9`, of a defined name, or of a whole sheet.
+pub enum ReadOp {
+    /// The cells at an address such as `Sheet2!A1:C9`, in a defined name, or in a whole sheet.
     Values(String, Rendering),
-    /// The same as an [`Excerpt`](rustidocs_files::prose::Excerpt).
+    /// The same cells, as an [`Excerpt`](rustidocs_files::prose::Excerpt).
     Excerpt(String),
     /// The unresolved conflicts.
     Conflicts,
-    /// The list of the charts. Their addresses have this id of the document.
+    /// The chart list. Chart URLs use this document id.
     Charts(String),
-    /// The picture of the chart with this id, as a text of JSON with SVG. True for a dark one.
+    /// The chart with this id, as SVG in a JSON string. True for dark mode.
     Chart(String, bool),
-    /// The whole document, in the first of these formats that it has. Only CSV and TSV take a sheet.
+    /// The whole document, in the first supported format. Only CSV and TSV take a sheet.
     Content(Vec<Format>, Option<String>),
-    /// The anchor for a comment: of words in a text, or of the cell with an address.
+    /// A comment anchor for a text quote or a cell address.
     Anchor(String),
-    /// The current place of each anchor.
+    /// The current position of each anchor.
     Places(Vec<CommentAnchor>),
 }
 
 /// A write.
 #[derive(Debug, Clone)]
-pub enum Write {
-    /// Enters values at such an address. The JSON has `values`, and perhaps `raw`.
+pub enum WriteOp {
+    /// Enters values at an address. The JSON has `values`, and optionally `raw`.
     Values(String, Value),
     /// Appends rows. The JSON may have a `sheet` too.
     Rows(Value),
-    /// Carries out commands of the editor: a list, or `{"commands": list}`.
+    /// Runs editor commands: a list, or `{"commands": list}`.
     Commands(Value),
     /// Replaces the content. Only CSV and TSV take a sheet.
     Content(Format, Bytes, Option<String>),
-    /// Brings back the content of an earlier state of the document.
+    /// Restores the content of an earlier document state.
     Restore(Bytes),
-    /// Applies the update that takes back somebody's edits.
+    /// Applies an update that reverts a user's edits.
     Revert(Bytes),
-    /// Replaces the words of an anchor by those of a suggestion.
+    /// Replaces anchored text with a suggestion.
     Suggestion(Box<TextAnchor>, String),
 }
 
-/// The form of the cells in an answer.
+/// How cells are rendered in a response.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Rendering {
-    /// Values of JSON, with the results of formulas. Dates are texts such as `2026-02-14`.
+    /// JSON values, with formula results. Dates are strings such as `2026-02-14`.
     #[default]
     Computed,
-    /// The texts that people see.
+    /// The text as displayed.
     Shown,
-    /// Formulas and texts as they are typed, and other values as they are computed.
+    /// Formulas and text as typed, and other values as computed.
     Formulas,
 }
 
-/// The answer to a call.
+/// The response to a call.
 #[derive(Debug, Clone)]
-pub struct Answer {
-    /// The [revision](rustidocs_document::Document::revision) that was read, or that the write has made.
+pub struct CallResponse {
+    /// The [revision](rustidocs_document::Document::revision) that was read, or that the write produced.
     pub revision: u64,
     /// The result.
     pub body: Body,
@@ -130,7 +130,7 @@ pub struct Answer {
 pub enum Body {
     /// An object.
     Json(Value),
-    /// A whole document, with the parts that the format does not keep.
+    /// A whole document, and the content lost in this format.
     Content(Format, Vec<u8>, Losses),
     /// Markdown that still has to be rendered in this format. That needs its images and live ranges, which
     /// are read with the caller's permissions.
@@ -141,60 +141,60 @@ pub enum Body {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct Problem {
-    /// The status of HTTP.
+    /// The HTTP status.
     pub status: StatusCode,
-    /// A word for the reason, for programs.
+    /// A machine-readable error code.
     pub code: &'static str,
-    /// The reason, for people.
+    /// A human-readable message.
     pub message: String,
-    /// The part of the request that is wrong, as a JSON pointer (RFC 6901).
+    /// JSON pointer (RFC 6901) to the invalid part of the request.
     pub pointer: Option<String>,
 }
 
 /// The reason why a request failed, as problem details (RFC 9457).
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ProblemDetails {
-    /// A word for the reason, for programs.
+    /// A machine-readable error code.
     code: &'static str,
-    /// The reason, for people.
+    /// A human-readable message.
     detail: String,
-    /// The same as `detail`. Windows and pages read this one.
+    /// Same as `detail`. Used by the desktop and web apps.
     error: String,
-    /// The part of the request that is wrong, as a JSON pointer (RFC 6901).
+    /// JSON pointer (RFC 6901) to the invalid part of the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pointer: Option<String>,
-    /// The status of HTTP.
+    /// The HTTP status.
     status: u16,
-    /// The name of that status.
+    /// The HTTP reason phrase.
     title: &'static str,
 }
 
-impl Call {
-    /// Makes an unconditional call of somebody with these permissions.
+impl ApiCall {
+    /// Creates an unconditional call with these permissions.
     ///
     /// # Errors
     ///
     /// The [locale] is unknown.
-    pub fn new(claims: &Claims, locale_name: Option<&str>, task: Task) -> Result<Call, Problem> {
+    pub fn new(claims: &Claims, locale_name: Option<&str>, task: ApiTask) -> Result<ApiCall, Problem> {
         let (author, holder, locale) = (claims.author(), claims.holder(), locale(locale_name)?);
-        Ok(Call { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
+        Ok(ApiCall { task, options: CallOptions { author, holder, locale, ..CallOptions::default() } })
     }
 
-    /// Makes the call for a list of commands that came in a message, and not in a request of HTTP.
+    /// Creates a call for commands received in a message rather than an HTTP request.
     ///
     /// # Errors
     ///
-    /// The locale is unknown, or the key is not valid.
-    pub fn of_commands(
+    /// The locale is unknown, or the key is invalid.
+    pub fn from_commands(
         claims: &Claims,
         commands: Value,
         locale_name: Option<&str>,
         if_match: Option<&str>,
         idempotency_key: Option<&str>,
-    ) -> Result<Call, Problem> {
+    ) -> Result<ApiCall, Problem> {
         let request = serde_json::json!({ "commands": commands });
         let idempotency = idempotency_key.map(|key| Idempotency::new(key, &[request.to_string().as_bytes()]));
-        let mut call = Call::new(claims, locale_name, Task::Write(Write::Commands(request)))?;
+        let mut call = ApiCall::new(claims, locale_name, ApiTask::Write(WriteOp::Commands(request)))?;
         call.options.if_match =
             if_match.map(|revision| u64::from_str_radix(revision, 16).into_iter().collect());
         call.options.idempotency = idempotency.transpose()?;
@@ -213,11 +213,11 @@ impl CallOptions {
 
 /// Returns `revision` if it satisfies [`CallOptions::if_match`].
 pub(super) fn check_revision(revision: u64, if_match: Option<&[u64]>) -> Result<u64, Problem> {
-    if_match.is_none_or(|wanted| wanted.contains(&revision)).then_some(revision).ok_or_else(Problem::changed)
+    if_match.is_none_or(|wanted| wanted.contains(&revision)).then_some(revision).ok_or_else(Problem::precondition_failed)
 }
 
 impl Idempotency {
-    /// Takes a key for the request that consists of these parts.
+    /// Binds a key to the request made up of these parts.
     ///
     /// # Errors
     ///
@@ -225,7 +225,7 @@ impl Idempotency {
     pub fn new(key: &str, request: &[&[u8]]) -> Result<Idempotency, Problem> {
         if !(1..=IDEMPOTENCY_KEY_BYTES_MAX).contains(&key.len()) {
             return Err(Problem::invalid(format!(
-                "an Idempotency-Key has 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
+                "the Idempotency-Key must be 1 to {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
             )));
         }
         let digest = request.iter().fold(Sha1::new(), Sha1::chain_update).finalize();
@@ -233,8 +233,8 @@ impl Idempotency {
     }
 }
 
-impl Answer {
-    /// Returns the answer for a message, which has no `ETag`: the object with the field `revision`.
+impl CallResponse {
+    /// Converts the response to a message, with a `revision` field in place of the `ETag`.
     pub fn into_message(self) -> Value {
         let revision = format!("{:016x}", self.revision);
         let mut answer = self.into_json();
@@ -248,24 +248,23 @@ impl Answer {
     }
 }
 
-/// Reads the parameter `locale`. Without it, numbers and dates are those of the United States.
+/// Parses the `locale` parameter. Defaults to US numbers and dates.
 ///
 /// # Errors
 ///
-/// The locale is unknown. Another one would read 03/04/2026 as another day.
+/// The locale is unknown. A fallback could read 03/04/2026 as a different day.
 pub fn locale(name: Option<&str>) -> Result<Locale, Problem> {
-    let unknown =
-        || Problem::invalid("this locale is not known: name a language and a country, such as de_DE");
-    name.map_or(Some(Locale::default()), Locale::known).ok_or_else(unknown)
+    let unknown = || Problem::invalid("unknown locale: specify a language and country, such as de_DE");
+    name.map_or(Some(Locale::default()), Locale::try_from_name).ok_or_else(unknown)
 }
 
 impl Problem {
-    /// Makes a problem of the whole request.
+    /// Creates an error that applies to the whole request.
     pub fn new(status: StatusCode, code: &'static str, message: impl ToString) -> Problem {
         Problem { status, code, message: message.to_string(), pointer: None }
     }
 
-    /// 400: the request is not understood.
+    /// 400: the request is invalid.
     pub fn invalid(message: impl ToString) -> Problem {
         Problem::new(StatusCode::BAD_REQUEST, "invalid", message)
     }
@@ -280,19 +279,19 @@ impl Problem {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", message)
     }
 
-    /// 503: the write may have been made, or not.
+    /// 503: the write may or may not have been applied.
     pub fn unconfirmed(why: impl std::fmt::Display) -> Problem {
-        let message = format!("{why}; the write may have been made: repeat it with the same Idempotency-Key");
+        let message = format!("{why}; the write may have been applied: retry with the same Idempotency-Key");
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unconfirmed", message)
     }
 
-    /// 412: the document is not at a revision that the call names.
-    pub fn changed() -> Problem {
+    /// 412: the document is not at a revision that the call specifies.
+    pub fn precondition_failed() -> Problem {
         Problem::new(StatusCode::PRECONDITION_FAILED, "changed", "the document has changed since it was read")
     }
 
-    /// 500: the replica cannot be used any more.
-    pub fn damaged(why: impl ToString) -> Problem {
+    /// 500: the replica is no longer usable.
+    pub fn corrupt(why: impl ToString) -> Problem {
         CatalogError::Damaged(why.to_string()).into()
     }
 
@@ -305,40 +304,40 @@ impl Problem {
         }
     }
 
-    /// Returns the problem as programs read it.
+    /// Converts the error to its wire format.
     pub fn details(self) -> ProblemDetails {
         let Problem { status, code, message, pointer } = self;
         let (status, title) = (status.as_u16(), status.canonical_reason().unwrap_or_default());
         ProblemDetails { code, detail: message.clone(), error: message, pointer, status, title }
     }
 
-    /// Says that the problem lies in a part of the request: `/values`, or `/3` for an entry of a list.
+    /// Points the error at a part of the request: `/values`, or `/3` for a list entry.
     pub fn within(self, part: &str) -> Problem {
         Problem { pointer: Some(format!("{part}{}", self.pointer.as_deref().unwrap_or_default())), ..self }
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Problem {
+impl From<CommandRejection> for Problem {
+    fn from(refusal: CommandRejection) -> Problem {
         let status = match &refusal {
-            Refusal::Edit(EditError::Broken(_)) | Refusal::Rich(RichTextError::Broken(_)) => {
-                return Problem::damaged(refusal);
+            CommandRejection::Edit(EditError::Broken(_)) | CommandRejection::Rich(RichTextError::Broken(_)) => {
+                return Problem::corrupt(refusal);
             }
-            Refusal::Rich(error) => {
+            CommandRejection::Rich(error) => {
                 let problem = Problem::new(StatusCode::UNPROCESSABLE_ENTITY, refusal.code(), error);
                 return problem.within(&error.pointer()).within("/content");
             }
-            Refusal::Edit(EditError::NoSheet) => {
+            CommandRejection::Edit(EditError::NoSheet) => {
                 return Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "no_sheet", refusal).within("/sheet");
             }
-            Refusal::Value { at, reason } => {
+            CommandRejection::Value { at, reason } => {
                 return Problem::from(*reason.clone()).within(&format!("/values/{}/{}", at.row, at.col));
             }
-            Refusal::Edit(EditError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
+            CommandRejection::Edit(EditError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
             _ => StatusCode::UNPROCESSABLE_ENTITY,
         };
         let problem = Problem::new(status, refusal.code(), &refusal);
-        if refusal == Refusal::Overflow { problem.within("/values") } else { problem }
+        if refusal == CommandRejection::Overflow { problem.within("/values") } else { problem }
     }
 }
 
@@ -349,7 +348,7 @@ impl From<CatalogError> for Problem {
             CatalogError::Exists(_) => (StatusCode::CONFLICT, "exists"),
             CatalogError::Refused(_) => (StatusCode::BAD_REQUEST, "invalid"),
             CatalogError::Damaged(_) => (StatusCode::INTERNAL_SERVER_ERROR, "damaged"),
-            CatalogError::Cluster(ref error) if error.is_damage() => {
+            CatalogError::Cluster(ref error) if error.is_corruption() => {
                 (StatusCode::INTERNAL_SERVER_ERROR, "damaged")
             }
             CatalogError::Busy
@@ -367,7 +366,7 @@ impl From<CatalogError> for Problem {
 impl From<ExportError> for Problem {
     fn from(error: ExportError) -> Problem {
         match error {
-            ExportError::Damaged => Problem::damaged(error),
+            ExportError::Damaged => Problem::corrupt(error),
             ExportError::NotComputed => Problem::busy(error),
         }
     }
@@ -389,7 +388,7 @@ impl From<CloseReason> for Problem {
             }
             CloseReason::TooBig(..) => Problem::too_large(reason),
             CloseReason::Refused(_) => Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "refused", reason),
-            CloseReason::Damaged(_) => Problem::damaged(reason),
+            CloseReason::Damaged(_) => Problem::corrupt(reason),
             _ => Problem::busy(reason),
         }
     }

@@ -1,18 +1,18 @@
-//! Who has changed what: the differences between two versions, the authors of a whole document, and the
-//! update that takes back the edits of one author. The caller has checked the right.
+//! Change attribution: version diffs, whole-document authorship, and reverting one author's edits. Callers
+//! must check permissions.
 
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::history::revert::reverting;
-use rustidocs_document::history::shapes::{Change, Changes, Contributor};
-use rustidocs_document::history::{Authorship, Origin, Trace, words};
-use rustidocs_document::people::Author;
-use rustidocs_document::people::colors::tell_apart;
-use rustidocs_document::people::person::Person;
-use rustidocs_document::update::walk::Id;
-use rustidocs_document::{DocumentOptions, Kind};
+use rustidocs_document::history::revert::revert_update;
+use rustidocs_document::history::schema::{DiffKind, Changes, Contributor};
+use rustidocs_document::history::{Authorship, EditOrigin, Trace, word_diff};
+use rustidocs_document::users::Author;
+use rustidocs_document::users::colors::assign_distinct_colors;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::update::parser::Id;
+use rustidocs_document::{DocumentOptions, DocumentKind};
 use rustidocs_runtime::client::document::{CatchUp, LogId};
 use rustidocs_runtime::{rng, task};
 use rustidocs_sheet::{EditError, SheetDocument};
@@ -26,13 +26,13 @@ use crate::auth::Claims;
 use crate::room::save::load::{self, EncodedDocument};
 use crate::service::Service;
 use crate::store::history::timeline::Timeline;
-use crate::store::history::versions::{Marker, Undone};
+use crate::store::history::versions::{Marker, RevertedEdits};
 
-/// Compares a version with an earlier one. Without one, all content has its author.
+/// Compares a version with an earlier one. Without one, all content is attributed.
 ///
 /// # Errors
 ///
-/// There is no such document or version, or it cannot be loaded now.
+/// The document or version does not exist, or cannot be loaded right now.
 pub async fn changes(
     service: &Service,
     claims: &Claims,
@@ -40,7 +40,7 @@ pub async fn changes(
     version: &str,
     since: Option<&str>,
 ) -> Result<Changes, Problem> {
-    let (meta, turn) = (service.info(id).await?, service.turn(claims).await?);
+    let (meta, turn) = (service.info(id).await?, service.acquire_work_permit(claims).await?);
     let (timeline, options) = (history(service)?.timeline(&meta).await?, meta.options());
     let later = content(&timeline, version).await?;
     let (until, after) = (later.position, load::encode(&service.memory, options, later).await?);
@@ -48,18 +48,18 @@ pub async fn changes(
     if let Some(since) = since {
         let earlier = content(&timeline, since).await?;
         if earlier.position > until {
-            return Err(Problem::invalid("since names a later version"));
+            return Err(Problem::invalid("`since` must refer to an earlier version"));
         }
         (from, before) =
             (earlier.position, Some(load::encode(&service.memory, options, earlier).await?.update));
     }
-    let stretch = timeline.stretch(from, until).await?;
-    // Only a text shows deleted content from the trace. A sheet has it from the earlier version.
-    let traced = match before.is_some() && options.kind == Kind::Text {
+    let stretch = timeline.read_range(from, until).await?;
+    // Only text documents take deleted content from the trace. Spreadsheets use the earlier version.
+    let traced = match before.is_some() && options.kind == DocumentKind::Text {
         true => with_deleted(service, &timeline, stretch.clone(), after.clone()).await?,
         false => after.update.clone(),
     };
-    let held = (turn, service.memory.copy(2 * after.weight).await?);
+    let held = (turn, service.memory.reserve_copy(2 * after.weight).await?);
     let compare = move || {
         let (_held, mut authors) = (held, BTreeMap::from([(Author::default(), 0)]));
         let authorship = authorship(&stretch, from, None, |author| {
@@ -67,22 +67,22 @@ pub async fn changes(
             *authors.entry(author).or_insert(count)
         });
         let mut changes = Trace::read(&traced, &authorship, |trace| match options.kind {
-            Kind::Text => Ok(Changes { runs: words::runs(trace, 0), ..Changes::default() }),
-            Kind::Sheet => sheet_changes::tables(trace, before.as_deref(), &after.update),
+            DocumentKind::Text => Ok(Changes { runs: word_diff::runs(trace, 0), ..Changes::default() }),
+            DocumentKind::Sheet => sheet_changes::tables(trace, before.as_deref(), &after.update),
         })
-        .map_err(Problem::damaged)??;
-        changes.runs.retain(|run| before.is_some() || run.change != Change::Removed);
+        .map_err(Problem::corrupt)??;
+        changes.runs.retain(|run| before.is_some() || run.change != DiffKind::Removed);
         Ok(with_authors(changes, authors))
     };
-    task::spawn_blocking(compare).await.map_err(Problem::damaged)?
+    task::spawn_blocking(compare).await.map_err(Problem::corrupt)?
 }
 
-/// Returns the update that takes back what an author has done after a position, and keeps the work of all
-/// others.
+/// Returns an update that reverts an author's edits after a position, preserving everyone else's.
 ///
 /// # Errors
 ///
-/// There is no such document, it cannot be loaded now, or others have built on a sort of this author.
+/// The document does not exist or cannot be loaded right now, or others' edits depend on a sort by this
+/// author.
 pub async fn revert(
     service: &Service,
     claims: &Claims,
@@ -91,38 +91,39 @@ pub async fn revert(
     after: LogId,
 ) -> Result<Bytes, Problem> {
     const THEM: usize = 1;
-    let (meta, turn) = (service.info(id).await?, service.turn(claims).await?);
+    let (meta, turn) = (service.info(id).await?, service.acquire_work_permit(claims).await?);
     let timeline = history(service)?.timeline(&meta).await?;
     let current = load::encode(&service.memory, meta.options(), content(&timeline, "current").await?).await?;
-    let stretch = timeline.stretch(after, timeline.end).await?;
+    let stretch = timeline.read_range(after, timeline.end).await?;
     let traced = with_deleted(service, &timeline, stretch.clone(), current.clone()).await?;
-    let held = (turn, service.memory.copy(2 * current.weight).await?);
+    let held = (turn, service.memory.reserve_copy(2 * current.weight).await?);
     let revert = move || {
         let (_held, client) = (held, rng::random_u64() % FIRST_RESERVED_CLIENT);
         let authorship =
-            authorship(&stretch, after, Some(&author), |other| if author.is(&other) { THEM } else { 0 });
+            authorship(&stretch, after, Some(&author), |other| if author.is_same_as(&other) { THEM } else { 0 });
         let revert = |trace: &Trace<'_, '_>| {
-            if current.kind == Kind::Text {
-                return Ok(reverting(trace, Origin::By(THEM), Id { client, clock: 0 }));
+            if current.kind == DocumentKind::Text {
+                return Ok(revert_update(trace, EditOrigin::By(THEM), Id { client, clock: 0 }));
             }
-            let mut sheet = SheetDocument::load(client, &current.update).map_err(Problem::damaged)?;
-            match sheet.revert(trace, Origin::By(THEM)) {
+            let mut sheet = SheetDocument::load(client, &current.update).map_err(Problem::corrupt)?;
+            match sheet.revert(trace, EditOrigin::By(THEM)) {
                 Err(EditError::Moved) => {
-                    let words = "they have sorted or moved cells, and others have built on that: restore a version instead";
+                    let words = "later edits depend on cells that this author sorted or moved: restore a \
+                                 version instead";
                     Err(Problem::new(StatusCode::CONFLICT, "sorted", words))
                 }
                 edit => {
-                    yrs::merge_updates_v1(&edit.map_err(Problem::damaged)?.updates).map_err(Problem::damaged)
+                    yrs::merge_updates_v1(&edit.map_err(Problem::corrupt)?.updates).map_err(Problem::corrupt)
                 }
             }
         };
-        Trace::read(&traced, &authorship, revert).map_err(Problem::damaged)?.map(Bytes::from)
+        Trace::read(&traced, &authorship, revert).map_err(Problem::corrupt)?.map(Bytes::from)
     };
-    task::spawn_blocking(revert).await.map_err(Problem::damaged)?
+    task::spawn_blocking(revert).await.map_err(Problem::corrupt)?
 }
 
-/// Returns the document at the end of a stretch, with all that was deleted in it. `last` is that document as
-/// it is.
+/// Returns the document at the end of a history range, including everything deleted in it. `last` is its
+/// actual state there.
 async fn with_deleted(
     service: &Service,
     timeline: &Timeline<'_>,
@@ -131,53 +132,53 @@ async fn with_deleted(
 ) -> Result<Bytes, Problem> {
     let start = stretch.state.as_ref().map_or(LogId::START, |state| state.covers);
     let (has_gaps, weighed) =
-        (!timeline.leads(start, stretch.position), load::weigh(&service.memory, stretch).await?);
+        (!timeline.is_contiguous(start, stretch.position), load::measure(&service.memory, stretch).await?);
     let weight = weighed.weight();
     let merge = move || {
         let mut document =
             load::merge(DocumentOptions { kind: last.kind, keep_deleted: true }, weighed.content)?.document;
-        if has_gaps || document.waiting().next().is_some() {
-            document.merge_snapshot(&last.update).map_err(Problem::damaged)?;
+        if has_gaps || document.pending_updates().next().is_some() {
+            document.merge_snapshot(&last.update).map_err(Problem::corrupt)?;
         }
-        document.encode_since(&StateVector::new()).map(Bytes::from).map_err(Problem::damaged)
+        document.encode_since(&StateVector::new()).map(Bytes::from).map_err(Problem::corrupt)
     };
     service.memory.with_copy(weight, merge).await?
 }
 
-/// Finds the authors of the edits after a position. While the edits of `reverted` are taken back, a deletion
-/// that somebody else has undone is nobody's: what it deleted must not come back twice.
+/// Attributes the edits after a position. When reverting `reverted`, a deletion that another user has undone
+/// is left unattributed, so its content is not restored twice.
 fn authorship(
     stretch: &CatchUp,
     after: LogId,
     reverted: Option<&Author>,
     mut number: impl FnMut(Author) -> usize,
 ) -> Authorship {
-    let covers = |undone: &Undone, id: LogId, author: Option<&Author>| {
+    let covers = |undone: &RevertedEdits, id: LogId, author: Option<&Author>| {
         (id.ms, id.sequence) > undone.after
-            && undone.by.as_ref().is_none_or(|by| author.is_some_and(|it| by.is(it)))
+            && undone.by.as_ref().is_none_or(|by| author.is_some_and(|it| by.is_same_as(it)))
     };
-    let mut undone: Vec<(LogId, Undone)> = Vec::new();
+    let mut undone: Vec<(LogId, RevertedEdits)> = Vec::new();
     for entry in stretch.entries.iter().rev().filter(|_| reverted.is_some()) {
-        // A restore may have been taken back in turn.
-        let marked = Marker::of(entry)
-            .filter(|marker| !reverted.is_some_and(|it| it.is(&marker.author)))
+        // A restore may itself have been reverted.
+        let marked = Marker::from_entry(entry)
+            .filter(|marker| !reverted.is_some_and(|it| it.is_same_as(&marker.author)))
             .and_then(|marker| marker.undone);
         let marked = marked.filter(|_| !undone.iter().any(|(_, later)| covers(later, entry.id, None)));
         undone.extend(marked.map(|marked| (entry.id, marked)));
     }
     let mut authorship = Authorship::default();
-    stretch.state.iter().for_each(|state| authorship.add(&state.update, Origin::Earlier, Origin::Earlier));
+    stretch.state.iter().for_each(|state| authorship.add(&state.update, EditOrigin::Earlier, EditOrigin::Earlier));
     for entry in &stretch.entries {
         let author = Author::decode(&entry.author).unwrap_or_default();
         let is_undone =
             undone.iter().any(|(until, undone)| entry.id < *until && covers(undone, entry.id, Some(&author)));
-        let origin = if entry.id > after { Origin::By(number(author)) } else { Origin::Earlier };
-        authorship.add(&entry.update, origin, if is_undone { Origin::Earlier } else { origin });
+        let origin = if entry.id > after { EditOrigin::By(number(author)) } else { EditOrigin::Earlier };
+        authorship.add(&entry.update, origin, if is_undone { EditOrigin::Earlier } else { origin });
     }
     authorship
 }
 
-/// Names the authors that the changes have, in the order of their first changes, and gives each a colour.
+/// Lists the authors in order of first change, and assigns each a color.
 fn with_authors(mut changes: Changes, numbers: BTreeMap<Author, usize>) -> Changes {
     let (authors, mut places): (BTreeMap<_, _>, _) =
         (numbers.into_iter().map(|(it, n)| (n, it)).collect(), BTreeMap::new());
@@ -192,9 +193,9 @@ fn with_authors(mut changes: Changes, numbers: BTreeMap<Author, usize>) -> Chang
             changes.authors.len() - 1
         });
     }
-    let name = |it: &Contributor| Person::new(it.author.name.as_deref().unwrap_or_default(), None);
-    let mut people: Vec<Person> = changes.authors.iter().map(name).collect();
-    tell_apart((0..).zip(&mut people).collect());
+    let name = |it: &Contributor| Collaborator::new(it.author.name.as_deref().unwrap_or_default(), None);
+    let mut people: Vec<Collaborator> = changes.authors.iter().map(name).collect();
+    assign_distinct_colors((0..).zip(&mut people).collect());
     changes.authors.iter_mut().zip(people).for_each(|(author, person)| author.color = person.color);
     changes
 }

@@ -1,7 +1,7 @@
-//! Reads commands from JSON, and names the field that is wrong.
+//! Parses commands from JSON and identifies the invalid field.
 //!
-//! Serde reads a tagged and flattened type from a buffer. It then neither knows the path of an error, nor
-//! refuses unknown fields. So both are found out here, by trying.
+//! Serde buffers tagged and flattened types, so it neither tracks error paths nor rejects unknown fields.
+//! This module finds both by trial and error.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -11,10 +11,10 @@ use shared::limits::PROGRAM_COMMANDS_MAX;
 
 use super::Problem;
 
-/// Fields that choose the operation. Without them every error is another one, so they are tried last.
+/// Fields that select the operation. Removing them always changes the error, so they are tried last.
 const TAGS: [&str; 2] = ["what", "do"];
 
-/// Most fields that are tried. No command has as many.
+/// Maximum number of fields to try. No command has this many.
 const FIELDS_MAX: usize = 16;
 
 /// Splits a request into its commands, each with its JSON pointer.
@@ -27,35 +27,37 @@ pub(super) fn list(request: Value) -> Result<Vec<(String, Value)>, Problem> {
         return Err(Problem::invalid(r#"the body must be a list of commands, or {"commands": list}"#));
     };
     if list.len() > PROGRAM_COMMANDS_MAX {
-        return Err(Problem::too_large(format!("a request has at most {PROGRAM_COMMANDS_MAX} commands")));
+        return Err(Problem::too_large(format!(
+            "a request can contain at most {PROGRAM_COMMANDS_MAX} commands"
+        )));
     }
     Ok(list.into_iter().enumerate().map(|(at, command)| (format!("{prefix}/{at}"), command)).collect())
 }
 
-/// Reads one command.
+/// Parses one command.
 pub(super) fn read<T: Serialize + DeserializeOwned>(json: &Value) -> Result<T, Problem> {
-    let fields = json.as_object().ok_or_else(|| Problem::invalid("this must be an object of JSON"))?;
+    let fields = json.as_object().ok_or_else(|| Problem::invalid("expected a JSON object"))?;
     let command = T::deserialize(json).map_err(|error| {
         let message = error.to_string();
         let field = message.strip_prefix("missing field `").map(|name| pointer(name.trim_end_matches('`')));
-        Problem { pointer: field.or_else(|| culprit::<T>(fields, &message)), ..Problem::invalid(message) }
+        Problem { pointer: field.or_else(|| find_invalid_field::<T>(fields, &message)), ..Problem::invalid(message) }
     })?;
     let known = serde_json::to_value(&command).map_err(Problem::invalid)?;
-    // Fields that are left out when they are written: the old name of `range`, and defaults.
+    // Fields omitted on serialization: the old name of `range`, and defaults.
     let is_known = |name: &str| known.get(name).is_some() || ["sheet", "back"].contains(&name);
     match fields.keys().find(|name| !is_known(name)) {
-        Some(name) => Err(unknown(name)),
+        Some(name) => Err(unknown_field(name)),
         None => Ok(command),
     }
 }
 
-/// Refuses a field that nobody reads. It may be a slip for one that matters, such as `sheet`.
-pub(super) fn unknown(name: &str) -> Problem {
+/// Rejects an unknown field. It may be a typo for one that matters, such as `sheet`.
+pub(super) fn unknown_field(name: &str) -> Problem {
     Problem::invalid(format!("unknown field `{name}`")).within(&pointer(name))
 }
 
-/// Finds the field without which the error is another one.
-fn culprit<T: DeserializeOwned>(fields: &Map<String, Value>, error: &str) -> Option<String> {
+/// Finds the field whose removal changes the error.
+fn find_invalid_field<T: DeserializeOwned>(fields: &Map<String, Value>, error: &str) -> Option<String> {
     let others = fields.keys().map(String::as_str).filter(|name| !TAGS.contains(name));
     let name = others.take(FIELDS_MAX).chain(TAGS).find(|name| {
         let rest =
@@ -63,7 +65,7 @@ fn culprit<T: DeserializeOwned>(fields: &Map<String, Value>, error: &str) -> Opt
         let without = T::deserialize(MapDeserializer::<_, serde_json::Error>::new(rest));
         without.err().is_none_or(|other| other.to_string() != error)
     })?;
-    // Of many values, the first one that is no value is named.
+    // In a list of values, report the first invalid one.
     let mut rows =
         fields.get(name)?.as_array().filter(|_| name == "values").into_iter().flatten().enumerate();
     let inside = rows.find_map(|(at, row)| match row.as_array() {
@@ -85,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_field_that_is_wrong_is_named() {
+    fn error_points_to_invalid_field() {
         for (command, field) in [
             (json!({"do": "type", "at": "A1"}), "/text"),
             (json!({"do": "type", "at": 7, "text": "x"}), "/at"),

@@ -1,13 +1,13 @@
-//! Reads and changes comments, for programs, windows and pages alike.
+//! Reads and updates comments, for API clients and both apps.
 
 use axum::http::StatusCode;
-use rustidocs_document::Kind;
-use rustidocs_document::people::Author;
-use rustidocs_document::people::member::MemberState;
-use rustidocs_document::people::person::Person;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::Author;
+use rustidocs_document::users::member::MemberState;
+use rustidocs_document::users::collaborator::Collaborator;
 use rustidocs_editor::comments::{
-    ChangedThread, CommentAction, CommentAnchor, CommentCommand, CommentError, CommentPlace, Commenter,
-    Thread, ThreadList, ThreadState, mentioned,
+    ChangedThread, CommentAction, CommentAnchor, CommentCommand, CommentError, CommentLocation, Commenter,
+    Thread, ThreadList, ThreadState, find_mentions,
 };
 use rustidocs_runtime::time::now_ms;
 use serde::de::DeserializeOwned;
@@ -15,34 +15,34 @@ use serde_json::{Value, json};
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 
-use super::call::{Body, CallOptions, Idempotency, Read, Task, Write};
-use super::{Call, Problem, commands};
-use crate::auth::gate::role_in;
-use crate::auth::{Claims, Role};
+use super::call::{Body, CallOptions, Idempotency, ReadOp, ApiTask, WriteOp};
+use super::{ApiCall, Problem, commands};
+use crate::auth::authorizer::role_in;
+use crate::auth::{Claims, AccessRole};
 use crate::replica::Replicas;
 use crate::store::catalog::Meta;
 use crate::store::comments::{Comments, Threads, random_id};
 
-/// The comments of a document, for somebody whose role in it was checked.
+/// A document's comments, accessed by a user whose role has been checked.
 #[derive(Debug, Clone, Copy)]
-pub struct Review<'a> {
-    /// The documents of the service.
+pub struct CommentContext<'a> {
+    /// The service's replicas.
     pub replicas: &'a Replicas,
     /// The document.
     pub id: &'a DocumentId,
-    /// The person.
+    /// The user.
     pub claims: &'a Claims,
     /// Their role in the document.
-    pub role: Role,
+    pub role: AccessRole,
 }
 
-impl Review<'_> {
-    /// Lists the threads, unless they are at the `known` revision. `name` is the one that the person chose.
-    /// Only `with_places` loads the document.
+impl CommentContext<'_> {
+    /// Lists the threads, unless they are at the `known` revision. `name` is the user's chosen name. Only
+    /// `with_places` loads the document.
     ///
     /// # Errors
     ///
-    /// The document does not exist or cannot be loaded now, or the cluster fails.
+    /// The document does not exist or cannot be loaded right now, or the cluster request fails.
     pub async fn list(
         self,
         known: Option<&str>,
@@ -50,8 +50,8 @@ impl Review<'_> {
         with_places: bool,
     ) -> Result<ThreadList, Problem> {
         let (service, person) = (self.replicas.service(), self.author(name));
-        let comments = Comments::of(&service.client, self.id);
-        // What a person may delete changes with their role.
+        let comments = Comments::for_document(&service.client, self.id);
+        // The role determines what a user can delete.
         let revision = format!("{}-{}", comments.revision().await?, self.role);
         if known == Some(&revision) {
             return Ok(ThreadList { revision, threads: None });
@@ -64,29 +64,29 @@ impl Review<'_> {
         threads.sort_by_key(|thread| thread.comments.first().map(|first| first.time));
         if with_places {
             let anchors = threads.iter().map(|thread| thread.anchor.clone()).collect();
-            let places: Vec<Option<CommentPlace>> = self.read(Read::Places(anchors)).await?;
+            let places: Vec<Option<CommentLocation>> = self.read(ReadOp::Places(anchors)).await?;
             threads.iter_mut().zip(places).for_each(|(thread, place)| thread.place = place);
         }
         let meta = service.info(self.id).await?;
-        let seen = threads.into_iter().map(|thread| thread.seen_by(&person, self.role, owner(&meta)));
+        let seen = threads.into_iter().map(|thread| thread.for_viewer(&person, self.role, owner(&meta)));
         Ok(ThreadList { revision, threads: Some(seen.collect()) })
     }
 
-    /// Carries out a command, and waits until it is saved.
+    /// Executes a command and waits until it is saved.
     ///
     /// # Errors
     ///
-    /// The command is malformed or refused, or the cluster fails.
+    /// The command is malformed or rejected, or the cluster request fails.
     pub async fn change(self, json: &Value) -> Result<ChangedThread, Problem> {
         let CommentCommand { id, name, mut action } = commands::read(json)?;
         let (service, id) = (self.replicas.service(), id.unwrap_or_else(random_id));
-        let (meta, comments) = (service.info(self.id).await?, Comments::of(&service.client, self.id));
+        let (meta, comments) = (service.info(self.id).await?, Comments::for_document(&service.client, self.id));
         let digest = Sha1::digest(json!([self.claims.holder(), id, action]).to_string());
         let (digest, thread) = (format!("{digest:x}"), action.thread().unwrap_or(&id).to_owned());
         let mentions = self.mentions(&meta, action.text().unwrap_or_default()).await?;
         let by =
             Commenter { author: self.author(name.as_deref()), role: self.role, time: now_ms(), mentions };
-        // The words of a repeated command may be gone by now.
+        // On a retry, the quoted text may no longer exist.
         if !comments.is_done(&digest).await? {
             self.find_anchor(&meta, &mut action).await?;
             if let CommentAction::Accept { .. } = action {
@@ -100,25 +100,29 @@ impl Review<'_> {
             threads.extend(changed.map(|changed| (thread.clone(), changed)));
             Ok::<(), Problem>(())
         };
-        let changed = comments.change(&meta, &digest, change).await?.remove(&thread);
-        Ok(ChangedThread { thread: changed.map(|it| it.seen_by(&by.author, self.role, owner(&meta))) })
+        let changed = comments.update(&meta, &digest, change).await?.remove(&thread);
+        Ok(ChangedThread { thread: changed.map(|it| it.for_viewer(&by.author, self.role, owner(&meta))) })
     }
 
-    /// Turns `find` or `cell` into an anchor, and checks that an anchor fits the kind of the document.
+    /// Turns `find` or `cell` into an anchor, and checks that it matches the document kind.
     async fn find_anchor(self, meta: &Meta, action: &mut CommentAction) -> Result<(), Problem> {
         let CommentAction::Add { find, cell, anchor, .. } = action else { return Ok(()) };
         match (find.take(), cell.take(), &*anchor, meta.kind) {
-            (Some(place), None, None, Kind::Text) | (None, Some(place), None, Kind::Sheet) => {
-                *anchor = Some(self.read(Read::Anchor(place)).await?);
+            (Some(place), None, None, DocumentKind::Text) | (None, Some(place), None, DocumentKind::Sheet) => {
+                *anchor = Some(self.read(ReadOp::Anchor(place)).await?);
             }
-            (None, None, Some(CommentAnchor::Text(_)), Kind::Text)
-            | (None, None, Some(CommentAnchor::Cell(_)), Kind::Sheet) => {}
-            _ => return Err(Problem::invalid("name one place: find in a text, or cell in a sheet")),
+            (None, None, Some(CommentAnchor::Text(_)), DocumentKind::Text)
+            | (None, None, Some(CommentAnchor::Cell(_)), DocumentKind::Sheet) => {}
+            _ => {
+                return Err(Problem::invalid(
+                    "specify exactly one location: `find` for a text document, or `cell` for a spreadsheet",
+                ));
+            }
         }
         Ok(())
     }
 
-    /// Makes the edit of a suggestion. It is made once, also if two people accept it at the same time.
+    /// Applies a suggestion exactly once, even if two users accept it concurrently.
     async fn accept(self, thread: Option<Thread>, author: &Author) -> Result<(), Problem> {
         let Some(Thread { id, anchor: CommentAnchor::Text(anchor), suggestion, state, comments, .. }) =
             thread
@@ -131,41 +135,41 @@ impl Review<'_> {
             _ => return Err(CommentError::Conflict("this suggestion was rejected: reopen it first").into()),
         }
         let key = format!("{id} {}", comments.first().map_or(0, |first| first.time));
-        let task = Task::Write(Write::Suggestion(anchor, suggestion.unwrap_or_default()));
+        let task = ApiTask::Write(WriteOp::Suggestion(anchor, suggestion.unwrap_or_default()));
         let options = CallOptions {
             author: author.clone(),
-            // No token has this holder, so nobody can use up its keys.
+            // No token has this holder, so no one can use up its keys.
             holder: Some("suggestions".to_owned()),
             idempotency: Some(Idempotency::new(&key, &[])?),
             ..CallOptions::default()
         };
-        self.replicas.call(self.id, Call { task, options }).await.map(drop)
+        self.replicas.call(self.id, ApiCall { task, options }).await.map(drop)
     }
 
-    /// Returns the members whom a text mentions, if they may read the document.
+    /// Returns the mentioned members who can read the document.
     async fn mentions(self, meta: &Meta, text: &str) -> Result<Vec<Author>, Problem> {
         if !text.contains('@') {
             return Ok(Vec::new());
         }
         let team = self.replicas.service().auth.members.team().await?;
         let members = team.0.values().map(|it| &it.member).filter(|it| it.state != MemberState::Removed);
-        let claims = members.map(|member| Claims::of_everybody().of_member(member));
+        let claims = members.map(|member| Claims::unrestricted().with_member(member));
         let (readers, others): (Vec<_>, Vec<_>) = claims.partition(|it| role_in(it, meta).is_some());
-        // With all names, `@Ana Souza` does not reach Ana if Ana Souza has no access.
+        // Match all names, so `@Ana Souza` does not notify Ana when Ana Souza has no access.
         let everybody: Vec<Author> = readers.iter().chain(&others).map(Claims::author).collect();
         let may_read = |person: &Author| everybody[..readers.len()].contains(person);
-        Ok(mentioned(text, &everybody).into_iter().filter(may_read).collect())
+        Ok(find_mentions(text, &everybody).into_iter().filter(may_read).collect())
     }
 
     fn author(self, chosen: Option<&str>) -> Author {
         let author = self.claims.author();
-        Author { name: author.name.or_else(|| Some(Person::new(chosen?, None).name)), ..author }
+        Author { name: author.name.or_else(|| Some(Collaborator::new(chosen?, None).name)), ..author }
     }
 
-    async fn read<T: DeserializeOwned>(self, read: Read) -> Result<T, Problem> {
-        match self.replicas.call(self.id, Call::new(self.claims, None, Task::Read(read))?).await?.body {
-            Body::Json(json) => serde_json::from_value(json).map_err(Problem::damaged),
-            _ => Err(Problem::damaged("the answer is no JSON")),
+    async fn read<T: DeserializeOwned>(self, read: ReadOp) -> Result<T, Problem> {
+        match self.replicas.call(self.id, ApiCall::new(self.claims, None, ApiTask::Read(read))?).await?.body {
+            Body::Json(json) => serde_json::from_value(json).map_err(Problem::corrupt),
+            _ => Err(Problem::corrupt("the response is not valid JSON")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Ranges and charts of a workbook as they stand in texts.
+//! Workbook ranges and charts embedded in text documents.
 
 use axum::http::StatusCode;
 use rustidocs_calc::Values;
@@ -10,36 +10,36 @@ use utoipa::ToSchema;
 
 use super::Problem;
 
-/// Most rows and columns of an excerpt. Every reader of the text asks for it again and again.
+/// Maximum rows and columns in an excerpt. Every reader fetches it repeatedly.
 const ROWS_MAX: usize = 100;
 const COLUMNS_MAX: usize = 26;
 
-/// Most characters that are shown of one cell.
+/// Maximum characters shown per cell.
 const CELL_CHARS_MAX: usize = 500;
 
 /// The charts of a workbook.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Charts {
-    /// In the order of their sheets.
+    /// In sheet order.
     pub charts: Vec<ListedChart>,
 }
 
-/// A chart that can stand in a text.
+/// A chart that can be embedded in a text document.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ListedChart {
-    /// Its title, or else its sheet and its cells.
+    /// The title, or else the sheet and range.
     pub title: String,
-    /// Its kind.
+    /// The chart type.
     pub kind: ChartKind,
-    /// The address of its picture.
+    /// The image URL.
     pub address: String,
 }
 
-/// Returns the rows of an excerpt, and true if the range has more.
+/// Returns an excerpt's rows, and whether the range was truncated.
 pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec<ExcerptCell>>, bool) {
     let seen = |axis: Axis, first: usize, last: usize, most: usize| {
         let lines = sheet.dimension(axis);
-        let mut seen = (first..=last).filter(|at| lines.at(*at).is_some_and(|line| lines.is_seen(line)));
+        let mut seen = (first..=last).filter(|at| lines.at(*at).is_some_and(|line| lines.is_visible(line)));
         (seen.by_ref().take(most).collect::<Vec<_>>(), seen.next().is_some())
     };
     let (rows, has_more_rows) = seen(Axis::Row, range.first_row, range.last_row, ROWS_MAX);
@@ -60,19 +60,19 @@ pub(super) fn rows(sheet: &Sheet, values: &Values, range: CellRange) -> (Vec<Vec
 pub(super) fn charts(workbook: &Workbook, document: &str) -> Charts {
     let all =
         workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |(id, chart)| (sheet, id, chart)));
-    let charts = all.filter(|(.., chart)| chart.kind.draws_cells()).map(|(sheet, id, chart)| {
+    let charts = all.filter(|(.., chart)| chart.kind.plots_data()).map(|(sheet, id, chart)| {
         let cells =
             || format!("{} {}", sheet.name(), chart.range(sheet).map(|it| it.name()).unwrap_or_default());
         ListedChart {
             title: if chart.title.is_empty() { cells() } else { chart.title.clone() },
             kind: chart.kind,
-            address: Embed::Chart { document: document.to_owned(), chart: id.to_owned() }.address(),
+            address: Embed::Chart { document: document.to_owned(), chart: id.to_owned() }.url(),
         }
     });
     Charts { charts: charts.collect() }
 }
 
-/// Draws the chart with this id as SVG.
+/// Renders the chart with this id as SVG.
 pub(super) fn chart(
     workbook: &Workbook,
     values: &Values,
@@ -82,12 +82,12 @@ pub(super) fn chart(
     let found = workbook
         .sheets()
         .iter()
-        .find_map(|sheet| Some((sheet, sheet.chart(id).filter(|chart| chart.kind.draws_cells())?)));
+        .find_map(|sheet| Some((sheet, sheet.chart(id).filter(|chart| chart.kind.plots_data())?)));
     let deleted = || Problem::new(StatusCode::CONFLICT, "chart_deleted", "this chart was deleted");
     let (sheet, chart) = found.ok_or_else(deleted)?;
     let svg = values.plot(workbook, sheet, chart).and_then(|plot| plot.svg(is_dark));
     let svg = svg.map_err(|why| Problem::new(StatusCode::CONFLICT, why.code(), why))?;
-    // The picture names its size in its own units, which are finer than pixels.
+    // The image declares its size in its own units, which are finer than pixels.
     let [width, height] = chart.size;
     Ok(match svg.split_once(" viewBox=") {
         Some((_, rest)) => format!(r#"<svg width="{width}" height="{height}" viewBox={rest}"#),

@@ -1,12 +1,12 @@
 //! Reads and writes for API clients that do not use Yjs (`docs/API.md`). HTTP and `docs:control` only turn
-//! their requests into a [`Call`].
+//! their requests into a [`ApiCall`].
 //!
 //! Reads use the document's replica. Writes use a scratch copy, which is discarded when a call fails halfway:
 //! that makes them all or nothing.
 //!
 //! # Layout
 //!
-//! - [`call`]: requests, responses and errors. [`shapes`]: their JSON bodies. `commands`: parses commands.
+//! - [`call`]: requests, responses and errors. [`schemas`]: their JSON bodies. `commands`: parses commands.
 //! - `queue`: orders the calls for each document.
 //! - [`reads`]: reads and exports. [`excerpts`]: ranges and charts that are embedded in text documents.
 //! - `writer`: publishes writes. `scratch`, `workbook`, `text`: apply them to the scratch copy.
@@ -25,11 +25,11 @@ mod read_marks;
 pub mod reads;
 mod receipts;
 mod scratch;
-pub mod shapes;
+pub mod schemas;
 mod sheet_changes;
 mod text;
 pub mod versions;
 mod workbook;
 mod writer;
 
-pub use call::{Answer, Call, Problem};
+pub use call::{CallResponse, ApiCall, Problem};

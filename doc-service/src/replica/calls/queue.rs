@@ -11,11 +11,11 @@ use shared::names::DocumentId;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
-use super::call::{CallOptions, Read, Task, Write};
+use super::call::{CallOptions, ReadOp, ApiTask, WriteOp};
 use super::read_marks::ReadMarks;
-use super::writer::Writer;
-use super::{Answer, Call, Problem, reads};
-use crate::replica::registry::{Registry, Replica};
+use super::writer::ApiWriter;
+use super::{CallResponse, ApiCall, Problem, reads};
+use crate::replica::registry::{Registry, ReplicaHandle};
 
 /// How long the replica is kept after the last read, and the scratch copy after the last write.
 const IDLE_AFTER: Duration = Duration::from_secs(60);
@@ -23,18 +23,18 @@ const IDLE_AFTER: Duration = Duration::from_secs(60);
 /// Interval at which time limits are checked.
 const TICK: Duration = Duration::from_secs(2);
 
-type Queued = (Call, oneshot::Sender<Result<Answer, Problem>>);
+type QueuedCall = (ApiCall, oneshot::Sender<Result<CallResponse, Problem>>);
 
 /// The queue of each document, with the time of its last call.
 #[derive(Debug, Default)]
-pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<Queued>, Instant)>>);
+pub(crate) struct CallQueues(Mutex<HashMap<DocumentId, (mpsc::Sender<QueuedCall>, Instant)>>);
 
 /// Serves one queue. It keeps the copies that calls use open, each with the time of its last use.
 struct Worker {
     registry: Arc<Registry>,
     id: DocumentId,
-    replica: Option<(Replica, Instant)>,
-    writer: Option<(Writer, Instant)>,
+    replica: Option<(ReplicaHandle, Instant)>,
+    writer: Option<(ApiWriter, Instant)>,
 }
 
 impl CallQueues {
@@ -42,8 +42,8 @@ impl CallQueues {
         &self,
         registry: &Arc<Registry>,
         id: &DocumentId,
-        call: Call,
-    ) -> Result<oneshot::Receiver<Result<Answer, Problem>>, Problem> {
+        call: ApiCall,
+    ) -> Result<oneshot::Receiver<Result<CallResponse, Problem>>, Problem> {
         let (reply, answer) = oneshot::channel();
         let (mut queues, mut queued) = (self.0.lock(), (call, reply));
         if let Some((queue, used_at)) = queues.get_mut(id) {
@@ -76,7 +76,7 @@ impl CallQueues {
 }
 
 impl Worker {
-    async fn run(mut self, mut calls: mpsc::Receiver<Queued>) {
+    async fn run(mut self, mut calls: mpsc::Receiver<QueuedCall>) {
         let mut ticks = self.registry.service.beat.interval(TICK);
         loop {
             let events = async {
@@ -112,14 +112,14 @@ impl Worker {
         }
     }
 
-    async fn execute(&mut self, Call { options, task }: Call) -> Result<Answer, Problem> {
+    async fn execute(&mut self, ApiCall { options, task }: ApiCall) -> Result<CallResponse, Problem> {
         match task {
-            Task::Read(read) => self.read(options, read).await,
-            Task::Write(write) => self.write(options, write).await,
+            ApiTask::Read(read) => self.read(options, read).await,
+            ApiTask::Write(write) => self.write(options, write).await,
         }
     }
 
-    async fn read(&mut self, options: CallOptions, read: Read) -> Result<Answer, Problem> {
+    async fn read(&mut self, options: CallOptions, read: ReadOp) -> Result<CallResponse, Problem> {
         let (service, replica) = (&self.registry.service, self.registry.open(&self.id).await?);
         self.replica = Some((replica.clone(), Instant::now()));
         let (answer, mark) = reads::from_replica(service, &replica, &options, read).await?;
@@ -127,10 +127,10 @@ impl Worker {
         Ok(answer)
     }
 
-    async fn write(&mut self, options: CallOptions, write: Write) -> Result<Answer, Problem> {
+    async fn write(&mut self, options: CallOptions, write: WriteOp) -> Result<CallResponse, Problem> {
         let mut writer = match self.writer.take() {
             Some((writer, _)) => writer,
-            None => Writer::open(self.registry.clone(), self.id.clone()).await?,
+            None => ApiWriter::open(self.registry.clone(), self.id.clone()).await?,
         };
         let answer = writer.execute(options, write).await;
         self.writer = writer.is_usable().then(|| (writer, Instant::now()));

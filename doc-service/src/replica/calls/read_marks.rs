@@ -1,9 +1,9 @@
-//! The states in which programs have read a text. A new text is merged as the difference from the one that it
-//! is most like. They are kept in the cluster, because the read and the write may come to different services.
+//! The text states that API clients have read. New text is merged as a diff against the most similar one.
+//! They are stored in the cluster, because the read and the write may reach different services.
 
 use std::collections::VecDeque;
 
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::now_ms;
 use serde::{Deserialize, Serialize};
@@ -11,35 +11,35 @@ use shared::names::DocumentId;
 use shared::resp::Value;
 
 use super::Problem;
-use crate::room::save::changes::{Change, KEPT};
+use crate::room::save::changes::{SnapshotDiff, KEPT};
 
-/// Most changes between texts that programs have read, and most bytes in them.
+/// Maximum number and total size of the diffs between read states.
 const CHANGES_MAX: usize = 64;
 const CHANGES_BYTES_MAX: usize = 1024 * 1024;
 
-/// Attempts to record a text. One fails if another service records one meanwhile.
+/// Maximum attempts to record a state. One fails if another service writes concurrently.
 const TRIES: usize = 4;
 
 /// The value of `doc:{ID}:seen`.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct ReadMarks {
-    /// The text that a program has read or written last.
+    /// The text most recently read or written by an API client.
     pub(super) text: Option<String>,
-    /// The changes that lead back from there, the newest first.
-    pub(super) changes: VecDeque<Change>,
+    /// Reverse diffs from that text, newest first.
+    pub(super) changes: VecDeque<SnapshotDiff>,
 }
 
-/// What a program has learnt of a text by one call.
+/// The text that an API client observed in one call.
 #[derive(Debug, Clone)]
 pub(super) struct ReadMark {
     pub(super) read: String,
-    /// The text that it has written instead, and the difference.
-    pub(super) written: Option<(String, Change)>,
+    /// The replacement text that it wrote, and the diff.
+    pub(super) written: Option<(String, SnapshotDiff)>,
 }
 
 impl ReadMarks {
     pub(super) async fn read(client: &Client, id: &DocumentId) -> Result<ReadMarks, ClientError> {
-        Ok(ReadMarks::of(&client.call(Command::new("GET").key(id.seen_key())).await?))
+        Ok(ReadMarks::from_value(&client.call(Command::new("GET").key(id.seen_key())).await?))
     }
 
     /// Stores a mark in the cluster. Failure is only logged, so that reads work while the cluster rejects
@@ -57,8 +57,8 @@ impl ReadMarks {
         for _ in 0..TRIES {
             let get = Command::new("GET").key(&key);
             let (old, mark) = (client.call(get.clone()).await?, mark.clone());
-            let add = move || (serde_json::to_vec(&ReadMarks::of(&old).with(mark)).unwrap_or_default(), old);
-            let (new, old) = task::spawn_blocking(add).await.map_err(Problem::damaged)?;
+            let add = move || (serde_json::to_vec(&ReadMarks::from_value(&old).with(mark)).unwrap_or_default(), old);
+            let (new, old) = task::spawn_blocking(add).await.map_err(Problem::corrupt)?;
             if old.as_bytes() == Some(&new) {
                 return Ok(client
                     .call(Command::new("PEXPIRE").key(&key).arg(&kept).idempotent())
@@ -66,21 +66,21 @@ impl ReadMarks {
                     .map(drop)?);
             }
             let set = Command::new("SET").key(&key).arg(new).arg("PX").arg(&kept);
-            if let Watched::Done(_) =
-                client.watched(&[&key], vec![get], |now| (now == [old]).then(|| vec![set])).await?
+            if let WatchOutcome::Done(_) =
+                client.watched_transaction(&[&key], vec![get], |now| (now == [old]).then(|| vec![set])).await?
             {
                 return Ok(());
             }
         }
-        Err(Problem::busy("others read this text all the time"))
+        Err(Problem::busy("too many concurrent reads of this document"))
     }
 
-    fn of(value: &Value) -> ReadMarks {
+    fn from_value(value: &Value) -> ReadMarks {
         value.as_bytes().and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()
     }
 
     fn with(mut self, ReadMark { read, written }: ReadMark) -> ReadMarks {
-        let typed = self.text.as_ref().map(|before| Change::typed(before, &read, now_ms()));
+        let typed = self.text.as_ref().map(|before| SnapshotDiff::from_typing(before, &read, now_ms()));
         let (text, set) = written.map_or((read, None), |(text, change)| (text, Some(change)));
         typed
             .into_iter()
@@ -88,7 +88,7 @@ impl ReadMarks {
             .filter(|it| !it.hunks.is_empty())
             .for_each(|it| self.changes.push_front(it));
         let mut bytes = 0;
-        let fits = |change: &&Change| {
+        let fits = |change: &&SnapshotDiff| {
             bytes += change.hunks.iter().map(|hunk| size_of_val(hunk) + hunk.deleted.len()).sum::<usize>();
             bytes <= CHANGES_BYTES_MAX
         };

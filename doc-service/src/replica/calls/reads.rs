@@ -2,9 +2,9 @@
 //! cluster or from the history.
 
 use axum::http::StatusCode;
-use rustidocs_document::guard::Broken;
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT, TextDocument, rich, text};
-use rustidocs_editor::bounds::filled;
+use rustidocs_document::guard::EnginePanic;
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument, rich, text};
+use rustidocs_editor::limits::clamp_to_used;
 use rustidocs_editor::text::check_plain;
 use rustidocs_files::prose::Excerpt;
 use rustidocs_files::{Format, Losses};
@@ -16,24 +16,24 @@ use shared::limits::{PROGRAM_VALUES_BYTES_MAX, SHEET_CELLS_MAX};
 use shared::names::DocumentId;
 use shared::protocol::StateVector;
 
-use super::call::{Body, CallOptions, Read, Rendering, check_revision};
+use super::call::{Body, CallOptions, ReadOp, Rendering, check_revision};
 use super::read_marks::ReadMark;
 use super::scratch::no_cells;
-use super::shapes::RangeValues;
-use super::workbook::{name, place};
-use super::{Answer, Problem, anchors, excerpts};
+use super::schemas::RangeValues;
+use super::workbook::{name, resolve_range};
+use super::{CallResponse, Problem, anchors, excerpts};
 use crate::auth::Claims;
-use crate::replica::content::Content;
-use crate::replica::registry::{Registry, Replica};
+use crate::replica::content::ReplicaContent;
+use crate::replica::registry::{Registry, ReplicaHandle};
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::export::WorkbookState;
 
 /// The result of the part of a read that runs in the replica's task.
-enum Captured {
+enum CapturedRead {
     Done(Body, Option<ReadMark>),
     /// The rest runs on another thread, so that it does not hold up browsers.
-    Workbook(Box<WorkbookState>, Read),
+    Workbook(Box<WorkbookState>, ReadOp),
 }
 
 /// Returns the first acceptable format in which a kind of document can be exported.
@@ -41,7 +41,7 @@ enum Captured {
 /// # Errors
 ///
 /// 406 if there is none.
-pub fn choose_format(kind: Kind, acceptable: &[Format], sheet: Option<&str>) -> Result<Format, Problem> {
+pub fn choose_format(kind: DocumentKind, acceptable: &[Format], sheet: Option<&str>) -> Result<Format, Problem> {
     let fits = |format: &Format| format.supports(kind) && (sheet.is_none() || format.is_single_sheet());
     acceptable.iter().copied().find(fits).ok_or_else(|| {
         let names: Vec<_> =
@@ -67,19 +67,19 @@ pub async fn download(
     let service = &registry.service;
     // An open replica has the values that users see, including those of RAND(). But it can lag behind the
     // room.
-    if format.supports(Kind::Sheet)
+    if format.supports(DocumentKind::Sheet)
         && let Some(replica) = registry.get(id)
         && let Some(revision) = service.directory.revision(id).await
     {
         let options =
             CallOptions { holder: claims.holder(), if_match: Some(vec![revision]), ..CallOptions::default() };
-        match from_replica(service, &replica, &options, Read::Content(vec![format], sheet.clone())).await {
+        match from_replica(service, &replica, &options, ReadOp::Content(vec![format], sheet.clone())).await {
             Err(problem) if problem.status == StatusCode::PRECONDITION_FAILED => {}
             result => return Ok(result?.0.body),
         }
     }
     let permit = if format == Format::Text { &service.text_exports } else { &service.exports }
-        .take(claims.holder())
+        .acquire(claims.holder())
         .await?;
     let exported = service.export(id, move |document| {
         // The thread stays busy even if the client has stopped waiting.
@@ -101,63 +101,63 @@ pub async fn export(
     acceptable: Vec<Format>,
     sheet: Option<String>,
 ) -> Result<Body, Problem> {
-    let permits = (service.turn(claims).await?, service.memory.copy(document.weight).await?);
+    let permits = (service.acquire_work_permit(claims).await?, service.memory.reserve_copy(document.weight).await?);
     let exported = task::spawn_blocking(move || {
         let _permits = permits;
         export_encoded(&document, &acceptable, sheet.as_deref())
     });
-    exported.await.map_err(Problem::damaged)?
+    exported.await.map_err(Problem::corrupt)?
 }
 
-/// Reads from a replica. For a plain text, it also returns what a later `PUT` is merged against.
+/// Reads from a replica. For plain text, also returns the base that a later `PUT` is merged against.
 pub(super) async fn from_replica(
     service: &Service,
-    replica: &Replica,
+    replica: &ReplicaHandle,
     options: &CallOptions,
-    read: Read,
-) -> Result<(Answer, Option<ReadMark>), Problem> {
-    let is_slow = matches!(&read, Read::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
-    let permit = if is_slow { Some(service.exports.take(options.holder.clone()).await?) } else { None };
+    read: ReadOp,
+) -> Result<(CallResponse, Option<ReadMark>), Problem> {
+    let is_slow = matches!(&read, ReadOp::Content(formats, _) if !matches!(formats[..], [Format::Text | Format::Markdown, ..]));
+    let permit = if is_slow { Some(service.exports.acquire(options.holder.clone()).await?) } else { None };
     let (context, if_match) = (options.input_context(), options.if_match.clone());
     let captured = replica.inspect(move |content| {
-        let revision = content.document().revision().map_err(Problem::damaged)?;
+        let revision = content.document().revision().map_err(Problem::corrupt)?;
         Ok::<_, Problem>((check_revision(revision, if_match.as_deref())?, capture(content, context, read)?))
     });
     match captured.await?? {
-        (revision, Captured::Done(body, mark)) => Ok((Answer { revision, body }, mark)),
-        (revision, Captured::Workbook(state, read)) => {
+        (revision, CapturedRead::Done(body, mark)) => Ok((CallResponse { revision, body }, mark)),
+        (revision, CapturedRead::Workbook(state, read)) => {
             let body = task::spawn_blocking(move || {
                 let _permit = permit;
                 read_workbook(&state, read)
             });
-            Ok((Answer { revision, body: body.await.map_err(Problem::damaged)?? }, None))
+            Ok((CallResponse { revision, body: body.await.map_err(Problem::corrupt)?? }, None))
         }
     }
 }
 
-fn capture(content: &mut Content, context: InputContext, read: Read) -> Result<Captured, Problem> {
-    if let Read::Content(formats, sheet) = &read
+fn capture(content: &mut ReplicaContent, context: InputContext, read: ReadOp) -> Result<CapturedRead, Problem> {
+    if let ReadOp::Content(formats, sheet) = &read
         && choose_format(content.document().kind(), formats, sheet.as_deref())? == Format::Yjs
     {
-        let state = content.document().encode_since(&StateVector::new()).map_err(Problem::damaged)?;
-        return Ok(Captured::Done(Body::Content(Format::Yjs, state, Losses::default()), None));
+        let state = content.document().encode_since(&StateVector::new()).map_err(Problem::corrupt)?;
+        return Ok(CapturedRead::Done(Body::Content(Format::Yjs, state, Losses::default()), None));
     }
     let state = match (content, &read) {
-        (Content::Text(text), _) => return read_text(text, read),
-        (Content::Sheet(session), Read::Conflicts) => {
-            return Ok(Captured::Done(
+        (ReplicaContent::Text(text), _) => return read_text(text, read),
+        (ReplicaContent::Sheet(session), ReadOp::Conflicts) => {
+            return Ok(CapturedRead::Done(
                 Body::Json(json!(session.document().conflicts(&context.locale))),
                 None,
             ));
         }
         // These need no values, so they do not start the evaluator.
-        (Content::Sheet(session), Read::Charts(_) | Read::Anchor(_) | Read::Places(_)) => {
+        (ReplicaContent::Sheet(session), ReadOp::Charts(_) | ReadOp::Anchor(_) | ReadOp::Places(_)) => {
             session.document().workbook().for_reader(context).into()
         }
-        (Content::Sheet(session), Read::Content(..)) => session.state(InputContext::default()),
-        (Content::Sheet(session), _) => session.state(context),
+        (ReplicaContent::Sheet(session), ReadOp::Content(..)) => session.state(InputContext::default()),
+        (ReplicaContent::Sheet(session), _) => session.state(context),
     };
-    Ok(Captured::Workbook(Box::new(state), read))
+    Ok(CapturedRead::Workbook(Box::new(state), read))
 }
 
 fn export_encoded(
@@ -167,45 +167,45 @@ fn export_encoded(
 ) -> Result<Body, Problem> {
     match (choose_format(*kind, acceptable, sheet)?, kind) {
         (Format::Yjs, _) => Ok(Body::Content(Format::Yjs, update.to_vec(), Losses::default())),
-        (format, Kind::Sheet) => {
-            export_workbook(&Workbook::of_state(update).map_err(Problem::damaged)?.into(), format, sheet)
+        (format, DocumentKind::Sheet) => {
+            export_workbook(&Workbook::from_state(update).map_err(Problem::corrupt)?.into(), format, sheet)
         }
-        (format, Kind::Text) => export_text(
-            &Document::load(Kind::Text, READ_ONLY_CLIENT, update).map_err(Problem::damaged)?,
+        (format, DocumentKind::Text) => export_text(
+            &Document::load(DocumentKind::Text, READ_ONLY_CLIENT, update).map_err(Problem::corrupt)?,
             format,
         ),
     }
 }
 
-fn read_text(text: &TextDocument, read: Read) -> Result<Captured, Problem> {
+fn read_text(text: &TextDocument, read: ReadOp) -> Result<CapturedRead, Problem> {
     let json = match read {
-        Read::Anchor(quote) => json!(anchors::of_words(text, &quote)?),
-        // Concurrent edits of a text keep each other's characters.
-        Read::Conflicts => json!(Conflicts::default()),
-        Read::Places(all) => json!(anchors::in_text(text, &all)),
-        Read::Content(formats, _) => {
-            let body = export_text(text.document(), choose_format(Kind::Text, &formats, None)?)?;
+        ReadOp::Anchor(quote) => json!(anchors::for_text(text, &quote)?),
+        // Concurrent text edits never overwrite each other.
+        ReadOp::Conflicts => json!(Conflicts::default()),
+        ReadOp::Places(all) => json!(anchors::resolve_in_text(text, &all)),
+        ReadOp::Content(formats, _) => {
+            let body = export_text(text.document(), choose_format(DocumentKind::Text, &formats, None)?)?;
             let mark = check_plain(text)
                 .is_ok()
                 .then(|| ReadMark { read: text.visible().to_string(), written: None });
-            return Ok(Captured::Done(body, mark));
+            return Ok(CapturedRead::Done(body, mark));
         }
-        Read::Values(..) | Read::Excerpt(_) | Read::Charts(_) | Read::Chart(..) => return Err(no_cells()),
+        ReadOp::Values(..) | ReadOp::Excerpt(_) | ReadOp::Charts(_) | ReadOp::Chart(..) => return Err(no_cells()),
     };
-    Ok(Captured::Done(Body::Json(json), None))
+    Ok(CapturedRead::Done(Body::Json(json), None))
 }
 
 fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
-    let may_be_rich = document.others() > 0 && !matches!(format, Format::Text | Format::Raw);
-    let rich = if may_be_rich { rich::read(document).map_err(Problem::damaged)? } else { None };
+    let may_be_rich = document.non_text_blocks() > 0 && !matches!(format, Format::Text | Format::Raw);
+    let rich = if may_be_rich { rich::read(document).map_err(Problem::corrupt)? } else { None };
     let exported = match (format, rich) {
         (Format::Html, Some(rich)) => rich.to_html(),
-        (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::damaged)?,
-        (Format::Json | Format::Raw, _) => root_types(document).map_err(Problem::damaged)?.to_string(),
+        (Format::Json, Some(rich)) => serde_json::to_string(&rich).map_err(Problem::corrupt)?,
+        (Format::Json | Format::Raw, _) => root_types(document).map_err(Problem::corrupt)?.to_string(),
         (_, rich) => {
             let source = rich
-                .map_or_else(|| text::plain(document), |rich| Ok(rich.to_markdown()))
-                .map_err(Problem::damaged)?;
+                .map_or_else(|| text::plain_text(document), |rich| Ok(rich.to_markdown()))
+                .map_err(Problem::corrupt)?;
             if matches!(format, Format::Html | Format::Docx | Format::Bundle) {
                 return Ok(Body::Unrendered(format, source));
             }
@@ -215,31 +215,33 @@ fn export_text(document: &Document, format: Format) -> Result<Body, Problem> {
     Ok(Body::Content(format, exported.into_bytes(), Losses::default()))
 }
 
-fn root_types(document: &Document) -> Result<Value, Broken> {
+fn root_types(document: &Document) -> Result<Value, EnginePanic> {
     Ok(match text::contents(document)? {
         Some(contents) => json!({ "kind": "text", "text": contents.text(), "types": contents.types() }),
-        None => json!({ "kind": "text", "text": text::plain(document)? }),
+        None => json!({ "kind": "text", "text": text::plain_text(document)? }),
     })
 }
 
-fn read_workbook(state: &WorkbookState, read: Read) -> Result<Body, Problem> {
+fn read_workbook(state: &WorkbookState, read: ReadOp) -> Result<Body, Problem> {
     let workbook = &state.workbook;
     Ok(Body::Json(match read {
-        Read::Values(address, rendering) => range_values(state, &address, rendering)?,
-        Read::Excerpt(address) => {
-            let ((sheet, range), values) = (place(workbook, &address)?, state.values()?);
-            let range = filled(range, values.used(sheet));
+        ReadOp::Values(address, rendering) => range_values(state, &address, rendering)?,
+        ReadOp::Excerpt(address) => {
+            let ((sheet, range), values) = (resolve_range(workbook, &address)?, state.values()?);
+            let range = clamp_to_used(range, values.used_extent(sheet));
             let (rows, is_cut) = excerpts::rows(sheet, &values, range);
             json!(Excerpt { range: name(sheet, range), rows, is_cut })
         }
-        Read::Conflicts => return Err(Problem::damaged("a captured workbook has no list of conflicts")),
-        Read::Charts(id) => json!(excerpts::charts(workbook, &id)),
-        Read::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
-        Read::Anchor(address) => json!(anchors::of_cell(workbook, &address)?),
-        Read::Places(all) => json!(anchors::in_workbook(workbook, &all)),
-        Read::Content(formats, sheet) => {
+        ReadOp::Conflicts => {
+            return Err(Problem::corrupt("conflicts are not available for a workbook snapshot"));
+        }
+        ReadOp::Charts(id) => json!(excerpts::charts(workbook, &id)),
+        ReadOp::Chart(id, is_dark) => excerpts::chart(workbook, &*state.values()?, &id, is_dark)?.into(),
+        ReadOp::Anchor(address) => json!(anchors::for_cell(workbook, &address)?),
+        ReadOp::Places(all) => json!(anchors::resolve_in_workbook(workbook, &all)),
+        ReadOp::Content(formats, sheet) => {
             let sheet = sheet.as_deref();
-            return export_workbook(state, choose_format(Kind::Sheet, &formats, sheet)?, sheet);
+            return export_workbook(state, choose_format(DocumentKind::Sheet, &formats, sheet)?, sheet);
         }
     }))
 }
@@ -252,24 +254,24 @@ fn export_workbook(state: &WorkbookState, format: Format, sheet: Option<&str>) -
 
 fn range_values(state: &WorkbookState, address: &str, rendering: Rendering) -> Result<Value, Problem> {
     let (workbook, values) = (&state.workbook, state.values()?);
-    let (sheet, range) = place(workbook, address)?;
-    let range = filled(range, values.used(sheet));
+    let (sheet, range) = resolve_range(workbook, address)?;
+    let range = clamp_to_used(range, values.used_extent(sheet));
     if range.cells() > SHEET_CELLS_MAX {
-        return Err(Problem::too_large(format!("a read has at most {SHEET_CELLS_MAX} cells")));
+        return Err(Problem::too_large(format!("cannot read more than {SHEET_CELLS_MAX} cells at once")));
     }
     let mut bytes = 0;
     let mut cell = |row, col| {
         let Some(key) = sheet.key_at(row, col) else { return Ok(Value::Null) };
         let value = match (rendering, sheet.cell(key)) {
-            (Rendering::Shown, _) => values.shown(sheet, key).into(),
+            (Rendering::Shown, _) => values.display_text(sheet, key).into(),
             (Rendering::Formulas, Some(Cell::Formula(_) | Cell::Text(_))) => {
-                workbook.typed(sheet, key).into()
+                workbook.input_text(sheet, key).into()
             }
             (Rendering::Formulas, None) => Value::Null,
             _ => values.json(sheet, key),
         };
         bytes += value.as_str().map_or(0, str::len);
-        let too_long = || Problem::too_large("these cells have too much text: read fewer at a time");
+        let too_long = || Problem::too_large("these cells contain too much text: request a smaller range");
         (bytes <= PROGRAM_VALUES_BYTES_MAX).then_some(value).ok_or_else(too_long)
     };
     let row = |row| (range.first_col..=range.last_col).map(|col| cell(row, col)).collect();

@@ -1,9 +1,8 @@
-//! Keeps in the cluster what several services must agree on about the writes of programs.
+//! Coordinates API writes across services through the cluster.
 //!
-//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It has the answer, and
-//! until the edit is saved also its Yjs update. A repeated request publishes the same bytes again, which
-//! changes nothing where they have arrived. Receipts lie in the slot of their document, so they are saved no
-//! later than the edit.
+//! A *receipt* is written before the edit of a request with an `Idempotency-Key`. It holds the response and,
+//! until the edit is saved, its Yjs update. A retry republishes the same bytes, which is a no-op where they
+//! were already applied. Receipts share their document's slot, so they are saved no later than the edit.
 
 use bytes::Bytes;
 use rustidocs_runtime::client::{Client, ClientError, Command};
@@ -13,7 +12,7 @@ use shared::limits::{IDEMPOTENCY_KEPT_SECONDS, IDEMPOTENCY_KEYS_MAX};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-/// Time for which the claim of a revision lasts, milliseconds. By then every service has heard of the edit.
+/// Time to live of a revision claim, in milliseconds. By then every service has received the edit.
 const CLAIM_MS: i64 = 10_000;
 
 /// The record of a request.
@@ -22,12 +21,12 @@ pub(super) struct Receipt {
     pub(super) digest: String,
     pub(super) revision: u64,
     pub(super) answer: serde_json::Value,
-    /// The edit. It is empty when it is known to be saved.
+    /// The edit. Empty once it is known to be saved.
     #[serde(skip)]
     pub(super) update: Bytes,
 }
 
-/// The place of one receipt.
+/// Storage for one receipt.
 pub(super) struct Receipts<'a> {
     client: &'a Client,
     hash: String,
@@ -36,7 +35,7 @@ pub(super) struct Receipts<'a> {
 }
 
 impl<'a> Receipts<'a> {
-    /// Each holder of a token has keys of their own.
+    /// Keys are scoped to the token holder.
     pub(super) fn new(client: &'a Client, id: &DocumentId, holder: Option<&str>, key: &str) -> Receipts<'a> {
         let [hash, order] = id.receipt_keys();
         let field = Sha1::new().chain_update(Sha1::digest(holder.unwrap_or_default())).chain_update(key);
@@ -51,11 +50,11 @@ impl<'a> Receipts<'a> {
         }))
     }
 
-    /// Stores the receipt. Returns false if another service was faster.
+    /// Stores the receipt. Returns false if another service got there first.
     pub(super) async fn begin(&self, receipt: &Receipt) -> Result<bool, ClientError> {
         let keep = |key: &str| Command::new("EXPIRE").key(key).arg(IDEMPOTENCY_KEPT_SECONDS.to_string());
         let commands = vec![
-            self.command("HSETNX").arg(encoded(receipt, &receipt.update)),
+            self.command("HSETNX").arg(encode_receipt(receipt, &receipt.update)),
             Command::new("RPUSH").key(&self.order).arg(&self.field),
             keep(&self.hash),
             keep(&self.order),
@@ -70,13 +69,13 @@ impl<'a> Receipts<'a> {
         Ok(number(0) == 1)
     }
 
-    /// Drops the update of a receipt, because it is saved. If that fails, a repeated request publishes it.
-    pub(super) async fn saved(&self, receipt: &Receipt) {
-        let _ = self.client.call(self.command("HSET").arg(encoded(receipt, &[])).idempotent()).await;
+    /// Drops a receipt's update once it is saved. If that fails, a retry republishes it.
+    pub(super) async fn mark_saved(&self, receipt: &Receipt) {
+        let _ = self.client.call(self.command("HSET").arg(encode_receipt(receipt, &[])).idempotent()).await;
     }
 
-    /// Drops the receipt of an edit that was refused. If that fails, a repeated request is refused again.
-    pub(super) async fn refused(&self) {
+    /// Drops a rejected edit's receipt. If that fails, a retry is rejected again.
+    pub(super) async fn discard(&self) {
         let _ = self.client.call(self.command("HDEL").idempotent()).await;
     }
 
@@ -85,19 +84,19 @@ impl<'a> Receipts<'a> {
     }
 }
 
-fn encoded(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
+fn encode_receipt(receipt: &Receipt, update: &[u8]) -> Vec<u8> {
     [&serde_json::to_vec(receipt).unwrap_or_default()[..], b"\n", update].concat()
 }
 
-/// Claims a revision for a conditional write. Returns false if another service has claimed it, and this one
-/// has not heard of that write yet.
+/// Claims a revision for a conditional write. Returns false if another service claimed it for a write that
+/// this one has not received yet.
 pub(super) async fn claim(client: &Client, id: &DocumentId, revision: u64) -> Result<bool, ClientError> {
     let claim =
         Command::new("SET").key(id.revision_key(revision)).arg("claimed").arg("NX").arg("PX").int(CLAIM_MS);
     Ok(!client.call(claim).await?.is_null())
 }
 
-/// Gives back the claim of a write that has changed nothing. If that fails, the claim ends by itself.
+/// Releases the claim of a no-op write. If that fails, the claim expires.
 pub(super) async fn release(client: &Client, id: &DocumentId, revision: u64) {
     let _ = client.call(Command::new("DEL").key(id.revision_key(revision)).idempotent()).await;
 }

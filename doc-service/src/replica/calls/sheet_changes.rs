@@ -1,11 +1,11 @@
-//! The differences between two versions of a workbook, as tables. Cells are compared by the ids of their rows
-//! and columns, so a new row or a sort changes no other cell.
+//! Diffs two workbook versions as tables. Cells are matched by row and column id, so inserting a row or
+//! sorting changes no other cell.
 
 use std::collections::BTreeMap;
 
 use rustidocs_calc::Values;
-use rustidocs_document::history::shapes::{Change, Changes, RowChanges, Run, SheetChanges};
-use rustidocs_document::history::{Origin, Trace};
+use rustidocs_document::history::schema::{DiffKind, Changes, RowChanges, DiffRun, SheetChanges};
+use rustidocs_document::history::{EditOrigin, Trace};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, Cell, CellKey, Sheet, Workbook, cell_origin};
 use shared::limits::{CHANGES_CELLS_MAX, CHANGES_COLUMNS_MAX};
@@ -13,24 +13,24 @@ use shared::limits::{CHANGES_CELLS_MAX, CHANGES_COLUMNS_MAX};
 use super::Problem;
 use crate::store::export::WorkbookState;
 
-/// One sheet in both versions. It may be missing in one of them.
-struct Pair<'w> {
+/// One sheet in both versions. It may be missing from either.
+struct SheetPair<'w> {
     old: Option<(&'w Workbook, &'w Sheet)>,
     new: Option<(&'w Workbook, &'w Sheet)>,
 }
 
-/// A row or a column: its position in the later version, and true if it is there. A deleted one stands before
-/// the line that followed it, and has its own earlier position too.
-type Place = (usize, bool, usize);
+/// A row or column: its position in the later version, and whether it exists there. A deleted one sorts
+/// before its former successor, and also carries its earlier position.
+type AxisPosition = (usize, bool, usize);
 
 /// Compares two states. Without an earlier one, every cell that has an author counts as added.
 pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8]) -> Result<Changes, Problem> {
-    let old = before.map(Workbook::of_state).transpose().map_err(Problem::damaged)?;
-    let state = WorkbookState::from(Workbook::of_state(after).map_err(Problem::damaged)?);
+    let old = before.map(Workbook::from_state).transpose().map_err(Problem::corrupt)?;
+    let state = WorkbookState::from(Workbook::from_state(after).map_err(Problem::corrupt)?);
     let (values, new) = (state.values()?, &state.workbook);
     let deleted = old.iter().flat_map(Workbook::sheets).filter(|sheet| new.sheet(sheet.id()).is_none());
     let sheets = new.sheets().iter().chain(deleted).map(|sheet| {
-        let pair = Pair {
+        let pair = SheetPair {
             old: old.as_ref().and_then(|old| Some((old, old.sheet(sheet.id())?))),
             new: new.sheet(sheet.id()).map(|sheet| (new, sheet)),
         };
@@ -39,9 +39,9 @@ pub(super) fn tables(trace: &Trace<'_, '_>, before: Option<&[u8]>, after: &[u8])
     Ok(Changes { sheets: sheets.collect(), ..Changes::default() })
 }
 
-impl Pair<'_> {
+impl SheetPair<'_> {
     fn table(&self, named: &Sheet, trace: &Trace<'_, '_>, values: &Values, is_blame: bool) -> SheetChanges {
-        // The rows and the columns with content, by their ids, and true if they have a change.
+        // Non-empty rows and columns by id, and whether each has changed.
         let (mut rows, mut cols) = (BTreeMap::<String, bool>::new(), BTreeMap::<String, bool>::new());
         for ((_, sheet), other) in [(self.old, self.new), (self.new, self.old)]
             .into_iter()
@@ -57,7 +57,7 @@ impl Pair<'_> {
         let count = rows.len() + cols.len();
         let cols = self.choose(Axis::Col, cols, CHANGES_COLUMNS_MAX);
         let rows = self.choose(Axis::Row, rows, CHANGES_CELLS_MAX / cols.len().max(1));
-        let name = |(at, is_there, _): Place, name: fn(usize) -> String| {
+        let name = |(at, is_there, _): AxisPosition, name: fn(usize) -> String| {
             if is_there { name(at) } else { String::new() }
         };
         let cell = |row: &str, col: &str| {
@@ -67,7 +67,7 @@ impl Pair<'_> {
             };
             self.runs(row, col, values, origin, is_blame)
         };
-        let row = |(place, row): &(Place, String)| RowChanges {
+        let row = |(place, row): &(AxisPosition, String)| RowChanges {
             name: name(*place, |at| (at + 1).to_string()),
             cells: cols.iter().map(|(_, col)| cell(row, col)).collect(),
         };
@@ -79,11 +79,11 @@ impl Pair<'_> {
         }
     }
 
-    /// Returns at most `count` lines, in order. Those with changes are chosen first.
-    fn choose(&self, axis: Axis, lines: BTreeMap<String, bool>, count: usize) -> Vec<(Place, String)> {
+    /// Returns up to `count` rows or columns in order, preferring changed ones.
+    fn choose(&self, axis: Axis, lines: BTreeMap<String, bool>, count: usize) -> Vec<(AxisPosition, String)> {
         let position = |of: Option<(&Workbook, &Sheet)>, id: &str| {
             let dimension = of?.1.dimension(axis);
-            dimension.position(dimension.line(id)?)
+            dimension.position(dimension.key_for_id(id)?)
         };
         let mut by_old: Vec<_> =
             lines.into_iter().map(|(id, differs)| (position(self.old, &id), id, differs)).collect();
@@ -105,39 +105,39 @@ impl Pair<'_> {
         row: &str,
         col: &str,
         values: &Values,
-        origin: impl Fn() -> Origin,
+        origin: impl Fn() -> EditOrigin,
         is_blame: bool,
-    ) -> Vec<Run> {
+    ) -> Vec<DiffRun> {
         let (old, new) = (find(self.old, row, col), find(self.new, row, col));
-        let shown = || Some(values.shown(self.new?.1, new?.0));
+        let shown = || Some(values.display_text(self.new?.1, new?.0));
         if old.map(|(_, cell)| cell) == new.map(|(_, cell)| cell) {
             return shown()
-                .map(|text| Run { text, change: Change::Kept, author: None })
+                .map(|text| DiffRun { text, change: DiffKind::Kept, author: None })
                 .into_iter()
                 .collect();
         }
-        let author = if let Origin::By(author) = origin() { Some(author) } else { None };
+        let author = if let EditOrigin::By(author) = origin() { Some(author) } else { None };
         if is_blame {
-            let change = if author.is_some() { Change::Added } else { Change::Kept };
-            return shown().map(|text| Run { text, change, author }).into_iter().collect();
+            let change = if author.is_some() { DiffKind::Added } else { DiffKind::Kept };
+            return shown().map(|text| DiffRun { text, change, author }).into_iter().collect();
         }
-        // A changed formula is shown as it is typed, because its value may be the same.
+        // Show a changed formula as typed, because its value may be the same.
         let run = |of: Option<(&Workbook, &Sheet)>, found: Option<(CellKey, &Cell)>, change| {
             let ((workbook, sheet), (key, cell)) = (of?, found?);
             let text = if matches!(cell, Cell::Formula(_)) {
-                workbook.typed(sheet, key)
+                workbook.input_text(sheet, key)
             } else {
-                values.shown(sheet, key)
+                values.display_text(sheet, key)
             };
-            Some(Run { text, change, author: author.or(Some(0)) })
+            Some(DiffRun { text, change, author: author.or(Some(0)) })
         };
-        run(self.old, old, Change::Removed).into_iter().chain(run(self.new, new, Change::Added)).collect()
+        run(self.old, old, DiffKind::Removed).into_iter().chain(run(self.new, new, DiffKind::Added)).collect()
     }
 }
 
-/// Returns a cell that is shown and has content.
+/// Returns a visible, non-empty cell.
 fn find<'w>(of: Option<(&Workbook, &'w Sheet)>, row: &str, col: &str) -> Option<(CellKey, &'w Cell)> {
     let (_, sheet) = of?;
-    let key = CellKey { row: sheet.rows().line(row)?, col: sheet.cols().line(col)? };
+    let key = CellKey { row: sheet.rows().key_for_id(row)?, col: sheet.cols().key_for_id(col)? };
     sheet.position(key).and(Some((key, sheet.cell(key)?)))
 }

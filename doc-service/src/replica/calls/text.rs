@@ -1,8 +1,8 @@
 //! API writes to text documents.
 
-use rustidocs_document::history::restore::restoring;
-use rustidocs_document::text::{self, with_lf};
-use rustidocs_document::update::walk::Id;
+use rustidocs_document::history::restore::restore_update;
+use rustidocs_document::text::{self, normalize_newlines};
+use rustidocs_document::update::parser::Id;
 use rustidocs_document::{BadUpdate, Document, DocumentOptions, READ_ONLY_CLIENT, TextDocument};
 use rustidocs_editor::text::{apply_to_text, check_plain};
 use rustidocs_runtime::rng;
@@ -13,18 +13,18 @@ use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
 use super::read_marks::{ReadMark, ReadMarks};
 use super::scratch::PendingEdit;
-use super::shapes::{CommandResult, CommandResults};
+use super::schemas::{CommandResult, CommandResults};
 use super::{Problem, commands};
-use crate::room::save::changes::Change;
-use crate::room::save::foreign;
-use crate::room::save::merge::Written;
+use crate::room::save::changes::SnapshotDiff;
+use crate::room::save::external_write;
+use crate::room::save::merge::ExternalWrite;
 
-/// A text. What people have typed since a program read it stays when the program writes it.
+/// A text document. An API write preserves what users have typed since the client read it.
 pub(super) struct ScratchText {
     pub(super) document: TextDocument,
-    /// The states in which programs have read it. The writer sets them before a new text comes.
+    /// The states that API clients have read. Set by the writer before new text arrives.
     pub(super) seen: ReadMarks,
-    /// What the last call has told its program. The writer takes it.
+    /// The state that the last call exposed to its client. Taken by the writer.
     pub(super) mark: Option<ReadMark>,
 }
 
@@ -35,7 +35,7 @@ impl ScratchText {
         state: &[u8],
     ) -> Result<ScratchText, BadUpdate> {
         let document =
-            TextDocument::of(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
+            TextDocument::from_document(Document::load(options, client, state)?).map_err(|_| BadUpdate::Engine)?;
         Ok(ScratchText { document, seen: ReadMarks::default(), mark: None })
     }
 
@@ -48,7 +48,7 @@ impl ScratchText {
     }
 
     fn command(&mut self, json: &Value, pending: &mut PendingEdit) -> Result<CommandResult, Problem> {
-        pending.check_time()?;
+        pending.check_deadline()?;
         let command = commands::read(json)?;
         let outcome = apply_to_text(&mut self.document, command)?;
         pending.add(outcome.updates)?;
@@ -62,54 +62,55 @@ impl ScratchText {
         pending: &mut PendingEdit,
     ) -> Result<(), Problem> {
         check_plain(&self.document)?;
-        let written = std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not UTF-8"))?;
+        let written =
+            std::str::from_utf8(bytes).map_err(|_| Problem::invalid("the text is not valid UTF-8"))?;
         let (current, now_ms) = (self.document.visible().to_string(), now_ms());
-        // The merge needs a first change, also if nobody has typed.
+        // The merge needs an initial change, even if no one has typed.
         let seen = std::mem::take(&mut self.seen);
-        let typed = Change::typed(seen.text.as_deref().unwrap_or(&current), &current, now_ms);
+        let typed = SnapshotDiff::from_typing(seen.text.as_deref().unwrap_or(&current), &current, now_ms);
         let is_edited = !typed.hunks.is_empty();
-        let known: Vec<Change> = [typed].into_iter().chain(seen.changes).collect();
+        let known: Vec<SnapshotDiff> = [typed].into_iter().chain(seen.changes).collect();
         let changes = if is_conditional { &[][..] } else { &known };
         let (text, hunks) =
-            Written { text: &with_lf(written), current: &current, changes, is_edited, now_ms }.merge();
-        let update = foreign::update(&mut self.document, &text, &hunks);
-        pending.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
-        let change = Change { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
+            ExternalWrite { text: &normalize_newlines(written), current: &current, changes, is_edited, now_ms }.merge();
+        let update = external_write::update(&mut self.document, &text, &hunks);
+        pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
+        let change = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
         self.mark = Some(ReadMark { read: current, written: Some((text, change)) });
         Ok(())
     }
 
-    /// A plain text is changed only where it differs, so that carets and the letters of others keep their
-    /// places. Returns the update for all else, which is still to be applied.
+    /// Changes plain text only where it differs, so carets and other users' characters keep their positions.
+    /// Returns the not yet applied update for everything else.
     pub(super) fn restore(
         &mut self,
         state: &[u8],
         pending: &mut PendingEdit,
     ) -> Result<Option<Vec<u8>>, Problem> {
-        let earlier = TextDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
+        let earlier = TextDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::corrupt)?;
         let is_plain = has_plain_content(&earlier)? && has_plain_content(&self.document)?;
         if is_plain {
             let (text, current) = (earlier.visible().to_string(), self.document.visible().to_string());
             let (text, hunks) =
-                Written { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }.merge();
-            let update = foreign::update(&mut self.document, &text, &hunks);
-            pending.add(vec![update.ok_or_else(|| Problem::damaged("the text cannot be changed"))?])?;
+                ExternalWrite { text: &text, current: &current, changes: &[], is_edited: false, now_ms: 0 }.merge();
+            let update = external_write::update(&mut self.document, &text, &hunks);
+            pending.add(vec![update.ok_or_else(|| Problem::corrupt("failed to edit the text"))?])?;
         }
         let document = self.document.document();
-        if !is_plain || document.others() + earlier.document().others() > 0 {
-            let current = document.encode_since(&StateVector::new()).map_err(Problem::damaged)?;
+        if !is_plain || document.non_text_blocks() + earlier.document().non_text_blocks() > 0 {
+            let current = document.encode_since(&StateVector::new()).map_err(Problem::corrupt)?;
             let first = Id { client: rng::random_u64() % FIRST_RESERVED_CLIENT, clock: 0 };
-            let update = restoring(&current, state, first, is_plain.then_some(text::CONTENT))
-                .map_err(Problem::damaged)?;
+            let update = restore_update(&current, state, first, is_plain.then_some(text::CONTENT))
+                .map_err(Problem::corrupt)?;
             return Ok(Some(update));
         }
         Ok(None)
     }
 }
 
-/// Returns true if the root `content` has only letters that typing could write: no formats, and no `\r`.
+/// Returns true if the `content` root has only typeable characters: no formatting and no `\r`.
 fn has_plain_content(text: &TextDocument) -> Result<bool, Problem> {
-    let contents = text::contents(text.document()).map_err(Problem::damaged)?;
+    let contents = text::contents(text.document()).map_err(Problem::corrupt)?;
     let is_letters = contents.is_none_or(|contents| {
         contents
             .types()

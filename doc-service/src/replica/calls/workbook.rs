@@ -1,53 +1,53 @@
-//! API writes to workbooks. Every change goes through the editor, except the replacement by a whole file.
+//! API writes to workbooks. Every change goes through the editor, except whole-file replacement.
 
 use std::sync::Arc;
 
 use axum::http::StatusCode;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::{Applied, BadUpdate, READ_ONLY_CLIENT};
-use rustidocs_editor::reference::Scope;
+use rustidocs_document::{ApplyOutcome, BadUpdate, READ_ONLY_CLIENT};
+use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::values::CellValue;
-use rustidocs_editor::{Bounds, Command, Notice, Operation, RangeRef, Refusal, User};
-use rustidocs_files::text::{self, TextForm};
-use rustidocs_files::{self as files, Format, Losses, Options};
+use rustidocs_editor::{CommandLimits, Command, CommandNotice, Operation, RangeRef, CommandRejection, EditorUser};
+use rustidocs_files::text::{self, CsvDialect};
+use rustidocs_files::{self as files, Format, Losses, ImportOptions};
 use rustidocs_runtime::rng;
-use rustidocs_sheet::{Axis, CellRange, Change, Edit, Position, Sheet, SheetDocument, Workbook, formula};
+use rustidocs_sheet::{Axis, CellRange, WorkbookChange, SheetEdit, Position, Sheet, SheetDocument, Workbook, formula};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
 use super::scratch::PendingEdit;
-use super::shapes::{CommandResult, CommandResults, Replaced};
+use super::schemas::{CommandResult, CommandResults, ReplaceResult};
 use super::{Problem, commands};
 use crate::store::export::COMPUTE_DEADLINE;
 
-/// Most changes that wait for the evaluator. After more, it gets the whole workbook.
+/// Maximum changes queued for the evaluator. Beyond that, it gets the whole workbook.
 const UNCOMPUTED_MAX: usize = 256;
 
-/// A workbook. Its formulas are computed only when somebody needs them.
+/// A workbook whose formulas are evaluated lazily.
 pub(super) struct ScratchWorkbook {
     pub(super) document: SheetDocument,
     evaluator: Option<EvaluatorClient>,
-    /// Changes that the evaluator has not heard of.
-    uncomputed: Vec<Change>,
+    /// Changes not yet sent to the evaluator.
+    uncomputed: Vec<WorkbookChange>,
 }
 
 impl ScratchWorkbook {
     pub(super) fn load(client: ClientId, state: &[u8]) -> Result<ScratchWorkbook, BadUpdate> {
         let document = SheetDocument::load(client, state)?;
-        Ok(ScratchWorkbook { document, evaluator: None, uncomputed: vec![Change::Sheets] })
+        Ok(ScratchWorkbook { document, evaluator: None, uncomputed: vec![WorkbookChange::Sheets] })
     }
 
-    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
+    pub(super) fn receive(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
         let (changes, applied) = self.document.apply(updates);
-        self.changed(changes);
+        self.record_changes(changes);
         applied
     }
 
     /// Enters values at an address, or in new rows.
-    pub(super) fn enter(
+    pub(super) fn enter_values(
         &mut self,
-        user: &mut User,
+        user: &mut EditorUser,
         address: Option<&str>,
         body: Value,
         pending: &mut PendingEdit,
@@ -57,11 +57,11 @@ impl ScratchWorkbook {
         };
         let known: &[&str] = if address.is_some() { &["values", "raw"] } else { &["values", "raw", "sheet"] };
         if let Some(name) = fields.keys().find(|name| !known.contains(&name.as_str())) {
-            return Err(commands::unknown(name));
+            return Err(commands::unknown_field(name));
         }
         fields.insert("do".into(), if address.is_some() { "set_values" } else { "append_rows" }.into());
         if let Some(address) = address {
-            let (sheet, range) = place(self.document.workbook(), address)?;
+            let (sheet, range) = resolve_range(self.document.workbook(), address)?;
             fields.extend([
                 ("sheet".into(), json!(**sheet.id())),
                 ("range".into(), json!(RangeRef::from(range))),
@@ -72,25 +72,25 @@ impl ScratchWorkbook {
 
     pub(super) fn run(
         &mut self,
-        user: &mut User,
+        user: &mut EditorUser,
         request: Value,
         pending: &mut PendingEdit,
     ) -> Result<Value, Problem> {
         let mut results = Vec::new();
-        // Undo takes back only commands of the same request.
-        self.document.forget_author(user.id);
+        // Undo only reverts commands from the same request.
+        self.document.remove_author(user.id);
         for (pointer, command) in commands::list(request)? {
             let result =
-                pending.check_time().and_then(|()| self.command(user, commands::read(&command)?, pending));
+                pending.check_deadline().and_then(|()| self.command(user, commands::read(&command)?, pending));
             results.push(result.map_err(|problem| problem.within(&pointer))?);
         }
         Ok(json!(CommandResults { results }))
     }
 
-    /// Replaces the whole workbook by an xlsx file, or the values of one sheet by CSV or TSV.
+    /// Replaces the whole workbook with an xlsx file, or one sheet's values with CSV or TSV.
     pub(super) fn replace(
         &mut self,
-        mut user: User,
+        mut user: EditorUser,
         format: Format,
         file: &[u8],
         sheet: &str,
@@ -98,52 +98,52 @@ impl ScratchWorkbook {
     ) -> Result<Value, Problem> {
         let (source, losses) = read_file(format, file, &user)?;
         if format == Format::Xlsx {
-            let edit = self.document.replace_by(source.workbook()).map_err(Refusal::from)?;
+            let edit = self.document.replace_with(source.workbook()).map_err(CommandRejection::from)?;
             self.publish(edit, pending)?;
-            return Ok(json!(Replaced { not_kept: Some(losses) }));
+            return Ok(json!(ReplaceResult { not_kept: Some(losses) }));
         }
-        let (workbook, first) = (source.workbook(), Scope::new(source.workbook(), "")?.sheet);
-        let (rows, cols) = first.used();
+        let (workbook, first) = (source.workbook(), SheetScope::new(source.workbook(), "")?.sheet);
+        let (rows, cols) = first.used_extent();
         if rows.saturating_mul(cols) > SHEET_CELLS_MAX {
-            return Err(Problem::too_large(format!("a table has at most {SHEET_CELLS_MAX} cells")));
+            return Err(Problem::too_large(format!("a table can have at most {SHEET_CELLS_MAX} cells")));
         }
         let cell =
-            |row, col| first.key_at(row, col).map(|key| workbook.typed(first, key)).unwrap_or_default();
+            |row, col| first.key_at(row, col).map(|key| workbook.input_text(first, key)).unwrap_or_default();
         let values =
             (0..rows).map(|row| (0..cols).map(|col| CellValue::Text(cell(row, col))).collect()).collect();
         let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
         let clear =
             |row, col| Operation::Clear { range: CellRange::between(Position { row, col }, end).into() };
         let range = RangeRef::Address("A1".into());
-        // The limits of a file have been checked, and the cells above are typed in the default way.
-        (user.bounds, user.context) = (Bounds::Alone, *workbook.input_context());
+        // File limits were already checked, and the cells above use the default input format.
+        (user.bounds, user.context) = (CommandLimits::Alone, *workbook.input_context());
         let beside = [(rows <= end.row).then(|| clear(rows, 0)), (cols <= end.col).then(|| clear(0, cols))];
         for operation in
             beside.into_iter().flatten().chain([Operation::SetValues { range, values, raw: false }])
         {
             self.command(&mut user, operation.on(sheet), pending)?;
         }
-        Ok(json!(Replaced { not_kept: Some(losses) }))
+        Ok(json!(ReplaceResult { not_kept: Some(losses) }))
     }
 
-    /// Makes the workbook as it was in `state`, by a new edit.
+    /// Restores the workbook to `state` as a new edit.
     pub(super) fn restore(&mut self, state: &[u8], pending: &mut PendingEdit) -> Result<(), Problem> {
-        let earlier = SheetDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::damaged)?;
-        let edit = self.document.restore(&earlier).map_err(Problem::damaged)?;
+        let earlier = SheetDocument::load(READ_ONLY_CLIENT, state).map_err(Problem::corrupt)?;
+        let edit = self.document.restore(&earlier).map_err(Problem::corrupt)?;
         self.publish(edit, pending)
     }
 
     fn command(
         &mut self,
-        user: &mut User,
+        user: &mut EditorUser,
         command: Command,
         pending: &mut PendingEdit,
     ) -> Result<CommandResult, Problem> {
-        // A drop-down list may take its words from formulas.
+        // A dropdown list may take its options from formulas.
         let needs_values = command.operation.needs_values() || self.document.workbook().has_validations();
-        let values = if needs_values { self.computed()? } else { Arc::default() };
+        let values = if needs_values { self.computed_values()? } else { Arc::default() };
         let adds_sheet = command.operation == Operation::AddSheet;
-        let id = Scope::new(self.document.workbook(), &command.sheet)?.sheet.id().clone();
+        let id = SheetScope::new(self.document.workbook(), &command.sheet)?.sheet.id().clone();
         let outcome = rustidocs_editor::apply(&mut self.document, &values, user, command)?;
         self.publish(outcome.edit, pending)?;
         let workbook = self.document.workbook();
@@ -158,11 +158,11 @@ impl ScratchWorkbook {
         }
         for notice in outcome.notices {
             match notice {
-                Notice::Partial => result.partial = Some(true),
-                Notice::Unlisted => result.unlisted = Some(true),
-                Notice::Extended(total) => result.extended = Some(total.name()),
-                Notice::Emptied(cells) => result.emptied = Some(cells),
-                Notice::Replaced { cells, hidden } => {
+                CommandNotice::Partial => result.partial = Some(true),
+                CommandNotice::Unlisted => result.unlisted = Some(true),
+                CommandNotice::Extended(total) => result.extended = Some(total.name()),
+                CommandNotice::Emptied(cells) => result.emptied = Some(cells),
+                CommandNotice::Replaced { cells, hidden } => {
                     (result.replaced, result.hidden) = (Some(cells), Some(hidden))
                 }
             }
@@ -170,42 +170,40 @@ impl ScratchWorkbook {
         Ok(result)
     }
 
-    fn publish(&mut self, edit: Edit, pending: &mut PendingEdit) -> Result<(), Problem> {
-        self.changed(edit.changes);
+    fn publish(&mut self, edit: SheetEdit, pending: &mut PendingEdit) -> Result<(), Problem> {
+        self.record_changes(edit.changes);
         pending.add(edit.updates)
     }
 
-    fn changed(&mut self, changes: Vec<Change>) {
+    fn record_changes(&mut self, changes: Vec<WorkbookChange>) {
         self.uncomputed.extend(changes);
-        if self.uncomputed.len() > UNCOMPUTED_MAX || self.uncomputed.iter().any(Change::moves_cells) {
-            self.uncomputed = vec![Change::Sheets];
+        if self.uncomputed.len() > UNCOMPUTED_MAX || self.uncomputed.iter().any(WorkbookChange::moves_cells) {
+            self.uncomputed = vec![WorkbookChange::Sheets];
         }
     }
 
     /// Waits for the values of all formulas.
-    fn computed(&mut self) -> Result<Arc<Values>, Problem> {
+    fn computed_values(&mut self) -> Result<Arc<Values>, Problem> {
         let evaluator = match &mut self.evaluator {
             Some(evaluator) => evaluator,
             none => none.insert(EvaluatorClient::spawn(|| {}).map_err(Problem::busy)?),
         };
-        evaluator.follow(self.document.workbook(), &std::mem::take(&mut self.uncomputed));
-        evaluator
-            .wait(COMPUTE_DEADLINE)
-            .ok_or_else(|| Problem::busy("the formulas were not computed in time"))
+        evaluator.apply_changes(self.document.workbook(), &std::mem::take(&mut self.uncomputed));
+        evaluator.wait(COMPUTE_DEADLINE).ok_or_else(|| Problem::busy("formula calculation timed out"))
     }
 }
 
-/// Finds the cells of an address, of a defined name, or of a whole sheet.
-pub(super) fn place<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
-    let first = Scope::new(workbook, "")?.sheet.id();
+/// Resolves an address, a defined name, or a whole sheet to a range.
+pub(super) fn resolve_range<'w>(workbook: &'w Workbook, address: &str) -> Result<(&'w Sheet, CellRange), Problem> {
+    let first = SheetScope::new(workbook, "")?.sheet.id();
     let cells =
-        workbook.place(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
+        workbook.resolve_location(address, first).and_then(|(sheet, range)| Some((workbook.sheet(&sheet)?, range)));
     let end = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
     let unquoted = address.strip_prefix('\'').and_then(|name| name.strip_suffix('\''));
     let sheet = workbook.sheet_named(&unquoted.map_or(address.to_owned(), |name| name.replace("''", "'")));
     cells.or(sheet.map(|sheet| (sheet, CellRange::between(Position::default(), end)))).ok_or_else(|| {
         let message =
-            format!("there are no cells {address}: write A1:C9, Sheet2!B:B, a name, or the name of a sheet");
+            format!("invalid range {address}: use A1:C9, Sheet2!B:B, a named range, or a sheet name");
         Problem::new(StatusCode::NOT_FOUND, "no_cell", message)
     })
 }
@@ -216,22 +214,22 @@ pub(super) fn name(sheet: &Sheet, range: CellRange) -> String {
     name + &range.name()
 }
 
-/// Reads a file in a process of its own, and returns it as a new document.
-fn read_file(format: Format, file: &[u8], user: &User) -> Result<(SheetDocument, Losses), Problem> {
-    // The reader goes by the content. It would take a cut or wrong file for a table of one column.
+/// Parses a file in a separate process and returns it as a new document.
+fn read_file(format: Format, file: &[u8], user: &EditorUser) -> Result<(SheetDocument, Losses), Problem> {
+    // The reader sniffs the content, and would treat a truncated or wrong file as a one-column table.
     if file.starts_with(b"PK\x03\x04") != (format == Format::Xlsx) {
-        return Err(Problem::invalid(format!("the body is not {}", format.media_type())));
+        return Err(Problem::invalid(format!("the request body is not valid {}", format.media_type())));
     }
     let mut guessed = text::guess(file, &user.context.locale);
     if user.context.locale != Default::default() {
         guessed.decimal = user.context.locale.decimal;
     }
-    let text = Some(if format == Format::Tsv { TextForm { separator: '\t', ..guessed } } else { guessed });
-    let options = Options { locale: user.context.locale.name(), text };
+    let text = Some(if format == Format::Tsv { CsvDialect { separator: '\t', ..guessed } } else { guessed });
+    let options = ImportOptions { locale: user.context.locale.name(), text };
     let read = files::process::read(file, &options, rng::random_u64() % FIRST_RESERVED_CLIENT);
-    let files::Imported { updates, losses } = read.map_err(Problem::invalid)?;
-    let mut document = SheetDocument::new(READ_ONLY_CLIENT).map_err(Problem::damaged)?;
+    let files::ImportedSpreadsheet { updates, losses } = read.map_err(Problem::invalid)?;
+    let mut document = SheetDocument::new(READ_ONLY_CLIENT).map_err(Problem::corrupt)?;
     let (_, applied) = document.apply(&updates.iter().map(Vec::as_slice).collect::<Vec<_>>());
-    applied.into_iter().try_for_each(|applied| applied.map(drop)).map_err(Problem::damaged)?;
+    applied.into_iter().try_for_each(|applied| applied.map(drop)).map_err(Problem::corrupt)?;
     Ok((document, losses))
 }

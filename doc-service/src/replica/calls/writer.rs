@@ -8,62 +8,62 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use rustidocs_document::Applied;
-use rustidocs_document::history::shapes::Reason;
-use rustidocs_document::people::Author;
-use rustidocs_document::people::person::Person;
-use rustidocs_document::people::presence::SheetCursor;
-use rustidocs_editor::{Bounds, User};
+use rustidocs_document::ApplyOutcome;
+use rustidocs_document::history::schema::VersionReason;
+use rustidocs_document::users::Author;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::users::presence::SheetCursor;
+use rustidocs_editor::{CommandLimits, EditorUser};
 use rustidocs_files::Format;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, now_ms, timeout};
 use shared::names::DocumentId;
 use shared::protocol::state_vector::ClientId;
 
-use super::call::{Body, CallOptions, Write, check_revision};
+use super::call::{Body, CallOptions, WriteOp, check_revision};
 use super::read_marks::ReadMarks;
 use super::receipts::{self, Receipt, Receipts};
 use super::scratch::Scratch;
-use super::{Answer, Problem, versions};
-use crate::replica::presence::People;
+use super::{CallResponse, Problem, versions};
+use crate::replica::presence::Collaborators;
 use crate::replica::registry::Registry;
 use crate::replica::room_connection::{
-    Loaded, Outgoing, ROOM_DEADLINE, ReplicaMemory, RoomConnection, RoomEvent, load,
+    LoadedDocument, Outgoing, ROOM_DEADLINE, ReplicaMemory, RoomConnection, RoomEvent, load,
 };
-use crate::room::Request;
+use crate::room::RoomRequest;
 use crate::runtime::outbox::CloseReason;
 use crate::store::history::versions::Marker;
 
-/// The name under which people see a program whose token has none.
+/// Display name for an API client whose token has none.
 const NAMELESS: &str = "Program";
 
-/// Time for which people see a program after its last write.
+/// How long an API client stays visible after its last write.
 const SHOWN_FOR: Duration = Duration::from_secs(10);
 
-/// The writes to one document.
-pub(super) struct Writer {
+/// Handles the writes to one document.
+pub(super) struct ApiWriter {
     registry: Arc<Registry>,
     id: DocumentId,
     pub(super) connection: RoomConnection,
-    /// `None` while another thread has it, and for good when it has an edit that the room will never get.
+    /// `None` while lent to another thread, and permanently once it has an edit that the room will never get.
     scratch: Option<Scratch>,
     memory: ReplicaMemory,
-    /// Number of edits that were sent to the room, and of those that are saved.
+    /// Number of edits sent to the room, and how many are saved.
     sent: u64,
     saved: u64,
-    people: People,
-    /// The programs that people see, by their names, with the times of their last writes.
+    people: Collaborators,
+    /// Visible API clients by name, with the time of their last write.
     shown: BTreeMap<String, (ClientId, Instant)>,
 }
 
-impl Writer {
-    pub(super) async fn open(registry: Arc<Registry>, id: DocumentId) -> Result<Writer, Problem> {
+impl ApiWriter {
+    pub(super) async fn open(registry: Arc<Registry>, id: DocumentId) -> Result<ApiWriter, Problem> {
         let options = registry.service.options(&id).await?;
-        let Loaded { document, connection, memory, events } =
+        let LoadedDocument { document, connection, memory, events } =
             load(&registry.service, &id, move |state| Scratch::load(options, state)).await?;
         let (sent, saved, people, shown) = Default::default();
         let mut writer =
-            Writer { registry, id, connection, scratch: Some(document), memory, sent, saved, people, shown };
+            ApiWriter { registry, id, connection, scratch: Some(document), memory, sent, saved, people, shown };
         writer.receive(Ok(events)).await?;
         Ok(writer)
     }
@@ -73,16 +73,16 @@ impl Writer {
         self.scratch.is_some()
     }
 
-    pub(super) async fn execute(&mut self, options: CallOptions, write: Write) -> Result<Answer, Problem> {
+    pub(super) async fn execute(&mut self, options: CallOptions, write: WriteOp) -> Result<CallResponse, Problem> {
         let context = options.input_context();
         let CallOptions { mut author, holder, if_match, idempotency, .. } = options;
         let name = author.name.take().or(author.id.clone()).unwrap_or(NAMELESS.to_owned());
         author.name = Some(name.clone());
-        let user = User { context, bounds: Bounds::Shared, ..User::writer(&name) };
+        let user = EditorUser { context, bounds: CommandLimits::Shared, ..EditorUser::writer(&name) };
         let service = self.registry.service.clone();
         let is_slow =
-            matches!(write, Write::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | Write::Restore(_));
-        let _permit = if is_slow { Some(service.exports.take(holder.clone()).await?) } else { None };
+            matches!(write, WriteOp::Content(Format::Csv | Format::Tsv | Format::Xlsx, ..) | WriteOp::Restore(_));
+        let _permit = if is_slow { Some(service.exports.acquire(holder.clone()).await?) } else { None };
         let receipts = idempotency
             .as_ref()
             .map(|it| Receipts::new(&service.client, &self.id, holder.as_deref(), &it.key));
@@ -93,7 +93,7 @@ impl Writer {
         };
         let receipt = match known {
             Some(receipt) if receipt.digest != digest => {
-                let message = "this Idempotency-Key was used for another request";
+                let message = "this Idempotency-Key was already used for a different request";
                 return Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "key_reused", message));
             }
             Some(receipt) => {
@@ -102,31 +102,31 @@ impl Writer {
             }
             None => self.write(user, author, write, if_match, digest, receipts.as_ref()).await?,
         };
-        Ok(Answer { revision: receipt.revision, body: Body::Json(receipt.answer) })
+        Ok(CallResponse { revision: receipt.revision, body: Body::Json(receipt.answer) })
     }
 
-    /// Makes an edit, and waits until it is saved.
+    /// Applies an edit and waits until it is saved.
     async fn write(
         &mut self,
-        user: User,
+        user: EditorUser,
         author: Author,
-        write: Write,
+        write: WriteOp,
         if_match: Option<Vec<u64>>,
         digest: String,
         receipts: Option<&Receipts<'_>>,
     ) -> Result<Receipt, Problem> {
-        let before = check_revision(self.work(Scratch::revision).await?, if_match.as_deref())?;
+        let before = check_revision(self.with_scratch(Scratch::revision).await?, if_match.as_deref())?;
         let is_conditional = if_match.is_some();
         let (service, id, name) = (self.registry.service.clone(), self.id.clone(), user.name.clone());
-        if let (Write::Content(..), Some(text)) = (&write, self.scratch.as_mut().and_then(Scratch::text)) {
+        if let (WriteOp::Content(..), Some(text)) = (&write, self.scratch.as_mut().and_then(Scratch::text)) {
             text.seen = ReadMarks::read(&service.client, &id).await?;
         }
         if is_conditional && !receipts::claim(&service.client, &id, before).await? {
-            return Err(Problem::changed());
+            return Err(Problem::precondition_failed());
         }
         let reason = match write {
-            Write::Content(..) => Some(Reason::BeforeImport),
-            Write::Restore(_) | Write::Revert(_) => Some(Reason::BeforeRestore),
+            WriteOp::Content(..) => Some(VersionReason::BeforeImport),
+            WriteOp::Restore(_) | WriteOp::Revert(_) => Some(VersionReason::BeforeRestore),
             _ => None,
         };
         let written = async {
@@ -137,30 +137,30 @@ impl Writer {
                     pending.cursor,
                 ))
             };
-            let (mut receipt, cursor) = self.work(edit).await?;
+            let (mut receipt, cursor) = self.with_scratch(edit).await?;
             if reason.is_some() && service.history.is_some() && receipt.revision != before {
                 let marker = Marker { version: reason, author: author.clone(), ..Marker::default() };
                 let position = versions::mark(&service, &id, &marker).await?;
-                if reason == Some(Reason::BeforeRestore) {
+                if reason == Some(VersionReason::BeforeRestore) {
                     receipt.answer["undo"] = position.to_string().into();
                 }
             }
             if let Some(receipts) = receipts
                 && !receipts.begin(&receipt).await?
             {
-                let message = "another request with this Idempotency-Key is being carried out: try again";
+                let message = "another request with this Idempotency-Key is in progress: try again";
                 return Err(Problem::new(StatusCode::CONFLICT, "in_progress", message));
             }
-            self.show(name, cursor).await;
+            self.show_presence(name, cursor).await;
             self.publish(&receipt, author, receipts).await?;
             let mark = self.scratch.as_mut().and_then(Scratch::text).and_then(|text| text.mark.take());
             ReadMarks::record(&service.client, &id, mark).await;
             Ok(receipt)
         };
         let written: Result<Receipt, Problem> = written.await;
-        let is_unchanged = |scratch: &Scratch| scratch.document().waiting().next().is_none();
+        let is_unchanged = |scratch: &Scratch| scratch.document().pending_updates().next().is_none();
         if written.is_err()
-            && (self.work(Scratch::revision).await != Ok(before)
+            && (self.with_scratch(Scratch::revision).await != Ok(before)
                 || !self.scratch.as_ref().is_some_and(is_unchanged))
         {
             self.scratch = None;
@@ -173,7 +173,7 @@ impl Writer {
         written
     }
 
-    /// Publishes the edit of an earlier request again, unless it is known to be saved.
+    /// Republishes an earlier request's edit, unless it is known to be saved.
     async fn complete(
         &mut self,
         receipt: &Receipt,
@@ -184,7 +184,7 @@ impl Writer {
             return Ok(());
         }
         let update = receipt.update.clone();
-        let completed = match self.work(move |scratch| scratch.take(&update)).await {
+        let completed = match self.with_scratch(move |scratch| scratch.apply_client_update(&update)).await {
             Ok(_) => self.publish(receipt, author, receipts).await,
             Err(problem) => Err(problem),
         };
@@ -211,7 +211,7 @@ impl Writer {
         let problem = match (timeout(ROOM_DEADLINE, saved).await, receipts) {
             (Ok(Ok(())), receipts) => {
                 if let Some(receipts) = receipts {
-                    receipts.saved(receipt).await;
+                    receipts.mark_saved(receipt).await;
                 }
                 // A replica that fails here gets the edit when it rejoins or reloads.
                 if let Some(replica) = self.registry.get(&self.id) {
@@ -221,12 +221,12 @@ impl Writer {
             }
             (Ok(Err(reason)), receipts) if reason.is_final() => {
                 if let Some(receipts) = receipts {
-                    receipts.refused().await;
+                    receipts.discard().await;
                 }
                 reason.into()
             }
             (Ok(Err(reason)), _) => Problem::unconfirmed(reason),
-            (Err(_), _) => Problem::unconfirmed("the edit was not saved in time"),
+            (Err(_), _) => Problem::unconfirmed("timed out saving the edit"),
         };
         self.scratch = None;
         Err(problem)
@@ -241,7 +241,7 @@ impl Writer {
             let scratch = self.scratch.as_mut().ok_or_else(CloseReason::reloading)?;
             match event {
                 RoomEvent::Edit { update, .. } | RoomEvent::Missed(update) => {
-                    if scratch.receive(&update).map_err(|_| CloseReason::reloading())? != Applied::Known {
+                    if scratch.receive(&update).map_err(|_| CloseReason::reloading())? != ApplyOutcome::Known {
                         self.memory.grow(&update);
                     }
                 }
@@ -251,7 +251,7 @@ impl Writer {
                     self.connection.push(Outgoing::Answer(missing.into())).await;
                 }
                 RoomEvent::Saved(edits) => self.saved = self.saved.max(edits),
-                RoomEvent::AwarenessQuery => self.people.say_again(),
+                RoomEvent::AwarenessQuery => self.people.reannounce(),
                 RoomEvent::Awareness(_) => {}
             }
         }
@@ -259,23 +259,23 @@ impl Writer {
     }
 
     /// Lends the copy to another thread.
-    async fn work<T: Send + 'static>(
+    async fn with_scratch<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Scratch) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
         let mut scratch =
             self.scratch.take().ok_or_else(|| Problem::busy("the document is being reloaded"))?;
         let (result, scratch) =
-            task::spawn_blocking(move || (work(&mut scratch), scratch)).await.map_err(Problem::damaged)?;
+            task::spawn_blocking(move || (work(&mut scratch), scratch)).await.map_err(Problem::corrupt)?;
         self.scratch = Some(scratch).filter(|scratch| !scratch.document().is_broken());
         result
     }
 
-    /// Shows people that a program writes, and where.
-    async fn show(&mut self, name: String, cursor: Option<SheetCursor>) {
+    /// Shows collaborators that an API client is writing, and where.
+    async fn show_presence(&mut self, name: String, cursor: Option<SheetCursor>) {
         let entry = self.shown.entry(name);
         let (client, written_at) =
-            entry.or_insert_with_key(|name| (self.people.join(Person::new(name, None)), Instant::now()));
+            entry.or_insert_with_key(|name| (self.people.join(Collaborator::new(name, None)), Instant::now()));
         *written_at = Instant::now();
         self.people.update(*client, |present| present.cursor = cursor);
         self.announce().await;
@@ -285,7 +285,7 @@ impl Writer {
         let gone = self.shown.extract_if(.., |_, (_, written_at)| written_at.elapsed() >= SHOWN_FOR);
         gone.for_each(|(_, (client, _))| self.people.leave(client));
         if let Some(update) = self.people.announcement(now_ms()) {
-            self.connection.push(Outgoing::Request(Request::Presence(Bytes::from(update)))).await;
+            self.connection.push(Outgoing::Request(RoomRequest::Presence(Bytes::from(update)))).await;
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The events of a document, as JSON.
+//! Document events, as JSON.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
 use rustidocs_editor::values::CellValue;
 use rustidocs_sheet::Position;
@@ -11,48 +11,48 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-/// One event of a document.
+/// A document event.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Event {
-    /// The id after which a program can resume.
+    /// The id from which a client can resume.
     id: String,
-    /// The author of the change. It is `null` if that is not known, or if there were several.
+    /// The author of the change, or `null` if unknown or if there were several.
     #[schema(required)]
     author: Option<Author>,
     #[serde(flatten)]
     news: News,
 }
 
-/// The news of an event.
+/// An event's payload.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(tag = "type", rename_all = "lowercase")]
 pub enum News {
-    /// The whole content. It replaces all that the program knows.
+    /// The full content. Replaces the client's state.
     Content {
-        /// The text of a text.
+        /// The content of a text document.
         #[serde(skip_serializing_if = "Option::is_none")]
         text: Option<String>,
-        /// The names of the sheets of a workbook, in order.
+        /// The workbook's sheet names, in order.
         #[serde(skip_serializing_if = "Option::is_none")]
         sheets: Option<Vec<String>>,
-        /// Its values, by sheet and address.
+        /// The workbook's values, by sheet and address.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<BTreeMap<String, BTreeMap<String, CellValue>>>)]
         cells: Option<BTreeMap<String, Cells>>,
     },
-    /// A change of the content.
+    /// A content change.
     Change {
-        /// The steps through a text, from its start. They count Unicode characters.
+        /// Text operations from the start of the document, counted in Unicode characters.
         #[serde(skip_serializing_if = "Option::is_none")]
         delta: Option<Vec<Delta>>,
-        /// The new values of a workbook, by sheet and address. An emptied cell is `null`.
+        /// New workbook values, by sheet and address. A cleared cell is `null`.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<BTreeMap<String, BTreeMap<String, CellValue>>>)]
         cells: Option<BTreeMap<String, Cells>>,
     },
 }
 
-/// Values of one sheet, row by row. In JSON they are an object whose keys are addresses.
+/// One sheet's values, row by row. Serialized as an object keyed by address.
 #[derive(Debug)]
 pub struct Cells(pub(super) Vec<(Position, Value)>);
 
@@ -62,7 +62,7 @@ impl Serialize for Cells {
     }
 }
 
-/// Writes an event as one line of JSON.
+/// Encodes an event as one line of JSON.
 pub(super) fn encode(id: String, author: Option<Author>, news: News) -> Bytes {
     serde_json::to_vec(&Event { id, author, news }).unwrap_or_default().into()
 }

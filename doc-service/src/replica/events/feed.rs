@@ -5,14 +5,14 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_document::text::Delta;
 use rustidocs_runtime::task::{self, JoinHandle};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{FEED_FOLLOWERS_MAX, FEED_PENDING_MAX};
 
 use super::event;
-use super::recent::Recent;
+use super::recent::RecentEvents;
 use super::snapshot::Snapshot;
 use crate::runtime::outbox::{CloseReason, Outbox};
 use crate::store::export::ExportError;
@@ -29,8 +29,8 @@ pub(crate) struct Feed {
     /// The content as of the last event, or of the one being encoded.
     current: Arc<Snapshot>,
     pending: VecDeque<PendingChange>,
-    encoding: Option<JoinHandle<Result<Encoded, ExportError>>>,
-    recent: Recent,
+    encoding: Option<JoinHandle<Result<EncodedEvent, ExportError>>>,
+    recent: RecentEvents,
     /// The `content` event for `current`, cached briefly because followers often connect together.
     content: Option<Bytes>,
     /// Followers that are waiting for that event.
@@ -46,7 +46,7 @@ struct PendingChange {
     since: Instant,
 }
 
-enum Encoded {
+enum EncodedEvent {
     Content(Bytes),
     Change(Option<Bytes>),
 }
@@ -57,7 +57,7 @@ impl Feed {
             current: current.into(),
             pending: VecDeque::new(),
             encoding: None,
-            recent: Recent::new(),
+            recent: RecentEvents::new(),
             content: None,
             joining: Vec::new(),
             followers: Vec::new(),
@@ -70,7 +70,7 @@ impl Feed {
         self.used_at = Instant::now();
         self.followers.retain(|follower| !follower.is_closed());
         if self.followers.len() + self.joining.len() >= FEED_FOLLOWERS_MAX {
-            return Err(CloseReason::Full("followers of this document"));
+            return Err(CloseReason::Full("subscribers to this document"));
         }
         match after.and_then(|id| self.recent.after(id)).or_else(|| Some(vec![self.content.clone()?])) {
             Some(events) => {
@@ -93,24 +93,24 @@ impl Feed {
         }
     }
 
-    /// Sends the next event, or waits forever if there is none. It is cancel safe.
+    /// Sends the next event, or waits forever if there is none. Cancel safe.
     pub(crate) async fn advance(&mut self) -> Result<(), CloseReason> {
         self.encoding = self.encoding.take().or_else(|| self.encode_next());
         let Some(encoding) = &mut self.encoding else { return std::future::pending().await };
         let encoded = encoding.await.unwrap_or(Err(ExportError::Damaged));
         self.encoding = None;
         match encoded.map_err(|error| CloseReason::ClusterAway(error.to_string()))? {
-            Encoded::Content(event) => {
+            EncodedEvent::Content(event) => {
                 self.joining.retain(|follower| follower.push(std::slice::from_ref(&event)));
                 self.followers.append(&mut self.joining);
                 self.content = Some(event);
             }
-            Encoded::Change(Some(event)) => {
+            EncodedEvent::Change(Some(event)) => {
                 self.followers.retain(|follower| follower.push(std::slice::from_ref(&event)));
                 self.recent.push(event);
                 self.content = None;
             }
-            Encoded::Change(None) => {}
+            EncodedEvent::Change(None) => {}
         }
         Ok(())
     }
@@ -129,11 +129,11 @@ impl Feed {
         self.followers.iter().chain(&self.joining).for_each(|follower| follower.close(reason.clone()));
     }
 
-    fn encode_next(&mut self) -> Option<JoinHandle<Result<Encoded, ExportError>>> {
+    fn encode_next(&mut self) -> Option<JoinHandle<Result<EncodedEvent, ExportError>>> {
         if !self.joining.is_empty() {
             let (id, current) = (self.recent.last_id(), self.current.clone());
             return Some(task::spawn_blocking(move || {
-                Ok(Encoded::Content(event::encode(id, None, current.content()?)))
+                Ok(EncodedEvent::Content(event::encode(id, None, current.content()?)))
             }));
         }
         if self.pending.front()?.since.elapsed() >= LAG_MAX {
@@ -143,7 +143,7 @@ impl Feed {
         let (id, after) = (self.recent.next_id(), Arc::new(after));
         let before = std::mem::replace(&mut self.current, after.clone());
         Some(task::spawn_blocking(move || {
-            Ok(Encoded::Change(after.since(&before, delta)?.map(|news| event::encode(id, author, news))))
+            Ok(EncodedEvent::Change(after.since(&before, delta)?.map(|news| event::encode(id, author, news))))
         }))
     }
 
@@ -160,7 +160,7 @@ mod tests {
     use rustidocs_document::text::VisibleText;
     use serde_json::{Value, json};
 
-    use super::super::Follower;
+    use super::super::EventFollower;
     use super::*;
 
     fn text(text: &str) -> Snapshot {
@@ -169,7 +169,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn changes_keep_their_authors_until_the_feed_lags() {
-        let (mut feed, follower) = (Feed::new(text("")), Follower(Outbox::new()));
+        let (mut feed, follower) = (Feed::new(text("")), EventFollower(Outbox::new()));
         feed.follow(follower.0.clone(), None).unwrap();
         for (content, name) in [("a", "Ana"), ("ab", "Ben"), ("abc", "Ana")] {
             feed.push(

@@ -15,33 +15,33 @@ pub(super) mod snapshot;
 
 use bytes::Bytes;
 
-use crate::runtime::outbox::{CloseReason, Frame, Outbox, Waiting};
+use crate::runtime::outbox::{CloseReason, OutboxFrame, Outbox, WriterAction};
 
-/// The events for one client. Dropping it stops following.
+/// One client's event stream. Dropping it unsubscribes.
 #[derive(Debug)]
-pub struct Follower(pub(super) Outbox);
+pub struct EventFollower(pub(super) Outbox);
 
-impl Follower {
-    /// Waits for events, each an object of JSON in one line. It is cancel safe.
+impl EventFollower {
+    /// Waits for events, each a single-line JSON object. Cancel safe.
     ///
     /// # Errors
     ///
-    /// No more events will come, for this reason.
+    /// The stream has ended, for the given reason.
     pub async fn next(&self) -> Result<Vec<Bytes>, CloseReason> {
-        let json = |frame| if let Frame::Message(json) = frame { Some(json) } else { None };
+        let json = |frame| if let OutboxFrame::Message(json) = frame { Some(json) } else { None };
         match self.0.wait().await {
-            Waiting::Frames(frames) => Ok(frames.into_iter().filter_map(json).collect()),
-            Waiting::Close(reason) => Err(reason),
+            WriterAction::Frames(frames) => Ok(frames.into_iter().filter_map(json).collect()),
+            WriterAction::Close(reason) => Err(reason),
         }
     }
 
-    /// Adds a message for this follower alone, behind the events so far.
+    /// Queues a message for this follower only, after the pending events.
     pub fn notify(&self, json: Bytes) {
         self.0.push(&[json]);
     }
 }
 
-impl Drop for Follower {
+impl Drop for EventFollower {
     fn drop(&mut self) {
         self.0.close(CloseReason::GoingAway);
     }

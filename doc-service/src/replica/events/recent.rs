@@ -1,7 +1,7 @@
-//! The last events of a document, for followers that resume.
+//! A document's recent events, for followers that resume.
 //!
-//! The id of an event is a random number of the feed, and a count. So an id of another service, or of an
-//! earlier feed, is never taken for one of these.
+//! An event id is a random feed number plus a counter, so ids from another service or an earlier feed never
+//! match.
 
 use std::collections::VecDeque;
 
@@ -9,21 +9,21 @@ use bytes::Bytes;
 use rustidocs_runtime::rng;
 use shared::limits::FEED_KEPT_BYTES_MAX;
 
-/// The last events, in order.
-pub(super) struct Recent {
+/// The most recent events, in order.
+pub(super) struct RecentEvents {
     prefix: String,
-    /// Number of all events so far.
+    /// Total number of events so far.
     count: usize,
     events: VecDeque<Bytes>,
     bytes: usize,
 }
 
-impl Recent {
-    pub(super) fn new() -> Recent {
-        Recent { prefix: format!("{:016x}-", rng::random_u64()), count: 0, events: VecDeque::new(), bytes: 0 }
+impl RecentEvents {
+    pub(super) fn new() -> RecentEvents {
+        RecentEvents { prefix: format!("{:016x}-", rng::random_u64()), count: 0, events: VecDeque::new(), bytes: 0 }
     }
 
-    /// Returns the id of the last event, which stands for the current content.
+    /// Returns the last event's id, which identifies the current content.
     pub(super) fn last_id(&self) -> String {
         format!("{}{}", self.prefix, self.count)
     }
@@ -40,7 +40,7 @@ impl Recent {
         }
     }
 
-    /// Returns the events after the one with this id, if all of them are kept.
+    /// Returns the events after this id, if all are still buffered.
     pub(super) fn after(&self, id: &str) -> Option<Vec<Bytes>> {
         let missed = self.count.checked_sub(id.strip_prefix(&self.prefix)?.parse().ok()?)?;
         Some(self.events.range(self.events.len().checked_sub(missed)?..).cloned().collect())
@@ -52,15 +52,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_resumes_only_where_nothing_is_missing() {
-        let mut recent = Recent::new();
+    fn follower_resumes_only_without_gaps() {
+        let mut recent = RecentEvents::new();
         let start = recent.last_id();
         recent.push(vec![0; FEED_KEPT_BYTES_MAX].into());
         let first = recent.last_id();
         recent.push("second".into());
         assert_eq!(recent.after(&first), Some(vec!["second".into()]));
         assert_eq!(recent.after(&recent.last_id()), Some(vec![]));
-        for id in [start, recent.next_id(), Recent::new().next_id(), "1".to_owned()] {
+        for id in [start, recent.next_id(), RecentEvents::new().next_id(), "1".to_owned()] {
             assert_eq!(recent.after(&id), None, "{id}");
         }
     }

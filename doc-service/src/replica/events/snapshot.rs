@@ -1,4 +1,4 @@
-//! The content of a document at one moment. An event is the difference between two snapshots.
+//! Point-in-time document content. An event is the diff between two snapshots.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::store::export::{ExportError, WorkbookState};
 pub(crate) enum Snapshot {
     Text {
         text: VisibleText,
-        /// Whether the text was extracted from other root types. Yjs deltas do not apply to it then.
+        /// Whether the text was extracted from other root types, in which case Yjs deltas do not apply.
         is_rich: bool,
     },
     Workbook(Box<WorkbookState>),

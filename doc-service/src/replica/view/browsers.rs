@@ -1,13 +1,13 @@
-//! Schedules the work for the browsers of one spreadsheet: their requests, and their view updates.
+//! Schedules browser requests and view updates for one spreadsheet.
 
 use std::sync::Arc;
 
-use rustidocs_document::people::Author;
+use rustidocs_document::users::Author;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::VALUES_WAIT_SECONDS_MAX;
 use tokio::sync::{Notify, oneshot};
 
-use super::request::{Numbered, RequestError};
+use super::request::{NumberedRequest, RequestError};
 use super::session::{SheetClientId, SheetSession};
 use super::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
@@ -23,12 +23,12 @@ const UNSAVED_KEPT: Duration = Duration::from_secs(600);
 /// Time spent on view updates before the next requests are handled.
 const RENDER_BUDGET: Duration = Duration::from_millis(20);
 
-/// A message from the connection of a browser.
+/// A message from a browser's connection.
 #[derive(Debug)]
 pub(crate) enum FromBrowser {
     Join(Permissions, Author, oneshot::Sender<Result<(SheetClientId, ViewOutbox), CloseReason>>),
     /// The reply is the time that the request took.
-    Request(SheetClientId, Box<Numbered>, oneshot::Sender<Duration>),
+    Request(SheetClientId, Box<NumberedRequest>, oneshot::Sender<Duration>),
     Allow(SheetClientId, Permissions),
     Invalid(SheetClientId, RequestError),
     Leave(SheetClientId, QuotaPermit),
@@ -36,7 +36,7 @@ pub(crate) enum FromBrowser {
 
 /// The scheduler. The browsers themselves are in the [`SheetSession`].
 #[derive(Default)]
-pub(crate) struct Browsers {
+pub(crate) struct BrowserScheduler {
     /// Notified when a browser has read its view update.
     pub(crate) drained: Arc<Notify>,
     /// Requests that have not run yet, at most one per browser.
@@ -49,14 +49,14 @@ pub(crate) struct Browsers {
 
 struct PendingRequest {
     client: SheetClientId,
-    request: Numbered,
+    request: NumberedRequest,
     reply: oneshot::Sender<Duration>,
     /// The last change before the request. Waiting for later ones too would starve it while others type.
     generation: u64,
     since: Instant,
 }
 
-impl Browsers {
+impl BrowserScheduler {
     pub(crate) fn receive(&mut self, session: &mut SheetSession, message: FromBrowser) {
         match message {
             FromBrowser::Join(permissions, author, reply) => {
@@ -78,8 +78,8 @@ impl Browsers {
                     since: Instant::now(),
                 });
             }
-            FromBrowser::Allow(client, permissions) => session.allow(client, permissions),
-            FromBrowser::Invalid(client, error) => session.conclude(client, 0, Err(error)),
+            FromBrowser::Allow(client, permissions) => session.set_permissions(client, permissions),
+            FromBrowser::Invalid(client, error) => session.report_result(client, 0, Err(error)),
             FromBrowser::Leave(client, permit) => {
                 session.leave(client);
                 self.abandoned = session.is_unused().then(|| (Instant::now(), permit));
@@ -96,25 +96,25 @@ impl Browsers {
         let Some(index) = self.pending.iter().position(is_due) else { return false };
         let (next, started) = (self.pending.remove(index), Instant::now());
         if is_ready(&next) {
-            session.ask(next.client, next.request);
+            session.handle_request(next.client, next.request);
         } else {
-            session.conclude(next.client, next.request.n, Err(RequestError::Computing));
+            session.report_result(next.client, next.request.n, Err(RequestError::Computing));
         }
         let _ = next.reply.send(started.elapsed());
         true
     }
 
     /// Sends view updates. If that takes long, the remaining browsers get theirs by the next tick.
-    pub(crate) fn show(&mut self, session: &mut SheetSession) {
+    pub(crate) fn send_updates(&mut self, session: &mut SheetSession) {
         let first = Instant::now();
-        let mut free = session.free(first);
+        let mut free = session.ready_clients(first);
         let next = free.partition_point(|id| Some(*id) <= self.last_shown);
         free.rotate_left(next);
         let mut started = first;
         for id in free {
-            session.show(id);
+            session.send_update(id);
             let now = Instant::now();
-            session.shown(id, now - started, now);
+            session.record_update_time(id, now - started, now);
             started = now;
             self.last_shown = Some(id);
             if now - first >= RENDER_BUDGET {
@@ -124,7 +124,7 @@ impl Browsers {
     }
 
     /// Returns whether the replica must stay open for browsers, or for their unsaved edits.
-    pub(crate) fn need(&mut self, session: &SheetSession) -> bool {
+    pub(crate) fn needs_replica(&mut self, session: &SheetSession) -> bool {
         let kept = if session.is_saved() { LINGER } else { UNSAVED_KEPT };
         self.abandoned.take_if(|(since, _)| since.elapsed() >= kept);
         !session.is_unused() || self.abandoned.is_some()

@@ -1,77 +1,77 @@
-//! Charts for browsers, with their pictures.
+//! Rendered charts for browsers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::chart::{Plot, Unfit};
+use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_sheet::{ChartKind, DataLayout, Position, Sheet, Stacking, Workbook};
 use serde::Serialize;
 use shared::limits::{CHART_FRAME_BYTES_TARGET, CHART_KEPT_BYTES_MAX, CHART_KEPT_MAX};
 
-/// A chart of the shown sheet.
+/// A chart on the active sheet.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownChart {
-    /// Its id.
+    /// The chart id.
     pub id: String,
-    /// Its kind.
+    /// The chart type.
     pub kind: ChartKind,
-    /// Its own title. It may be empty.
+    /// The custom title. May be empty.
     pub title: String,
-    /// The title in the picture.
+    /// The title as rendered.
     pub caption: String,
-    /// Meaning of its cells.
+    /// How its cells are interpreted.
     pub layout: DataLayout,
-    /// Row and column of its upper left corner.
+    /// Row and column of the top left corner.
     pub at: [usize; 2],
-    /// Distance from the corner of that cell, pixels across and down.
+    /// Horizontal and vertical offset from that cell's corner, in pixels.
     pub offset: [u32; 2],
-    /// How its series lie on each other.
+    /// How the series are stacked.
     pub stacking: Stacking,
-    /// Width and height, pixels.
+    /// Width and height, in pixels.
     pub size: [u32; 2],
-    /// Two corners of its cells. Missing if they were deleted.
+    /// Two corners of the data range. Omitted if it was deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<[[usize; 2]; 2]>,
-    /// Number of series in the picture.
+    /// Number of rendered series.
     pub series: usize,
-    /// The picture as SVG. Missing if it has not changed.
+    /// The SVG image. Omitted if unchanged.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub svg: Option<String>,
-    /// Word for the reason why there is no picture.
+    /// Error code explaining why there is no image.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<&'static str>,
 }
 
-/// The pictures that a browser has.
+/// The chart images that a browser already has.
 #[derive(Debug, Default)]
-pub(super) struct Pictures {
-    /// True if the person sees light letters on a dark background.
+pub(super) struct SentCharts {
+    /// True in dark mode.
     pub(super) is_dark: bool,
-    /// Hashes of the pictures, by the ids of the charts.
+    /// Image hashes by chart id.
     sent: BTreeMap<String, u64>,
-    /// True if the browser knows which charts the shown sheet has.
+    /// True if the browser has the active sheet's chart list.
     has_list: bool,
 }
 
-/// The pictures that were drawn last. Browsers that see the same share them.
+/// Recently rendered images, shared by browsers that show the same chart.
 #[derive(Debug, Default)]
-pub(super) struct Drawn(VecDeque<Picture>);
+pub(super) struct ChartCache(VecDeque<CachedImage>);
 
 #[derive(Debug)]
-struct Picture {
+struct CachedImage {
     plot: Plot,
     is_dark: bool,
     svg: Arc<str>,
     hash: u64,
 }
 
-impl Drawn {
-    /// Returns a picture and its hash.
-    fn picture(&mut self, plot: Plot, is_dark: bool) -> Result<(Arc<str>, u64), Unfit> {
-        let same = |picture: &&Picture| picture.is_dark == is_dark && picture.plot == plot;
+impl ChartCache {
+    /// Returns an image and its hash.
+    fn get_or_render(&mut self, plot: Plot, is_dark: bool) -> Result<(Arc<str>, u64), PlotError> {
+        let same = |picture: &&CachedImage| picture.is_dark == is_dark && picture.plot == plot;
         if let Some(known) = self.0.iter().find(same) {
             return Ok((known.svg.clone(), known.hash));
         }
@@ -79,8 +79,8 @@ impl Drawn {
         let mut hasher = DefaultHasher::new();
         svg.hash(&mut hasher);
         let hash = hasher.finish();
-        self.0.push_back(Picture { plot, is_dark, svg: svg.clone(), hash });
-        let bytes = |kept: &VecDeque<Picture>| kept.iter().map(|picture| picture.svg.len()).sum::<usize>();
+        self.0.push_back(CachedImage { plot, is_dark, svg: svg.clone(), hash });
+        let bytes = |kept: &VecDeque<CachedImage>| kept.iter().map(|picture| picture.svg.len()).sum::<usize>();
         while self.0.len() > CHART_KEPT_MAX || bytes(&self.0) > CHART_KEPT_BYTES_MAX {
             self.0.pop_front();
         }
@@ -88,21 +88,21 @@ impl Drawn {
     }
 }
 
-impl Pictures {
-    /// Tells the browser the list of charts even if it is empty. After a lost connection, a browser may still
-    /// show charts that were deleted meanwhile.
-    pub(super) fn forget_list(&mut self) {
+impl SentCharts {
+    /// Forces the chart list to be sent even if empty. After a reconnect, a browser may still show charts
+    /// that have since been deleted.
+    pub(super) fn invalidate_list(&mut self) {
         self.has_list = false;
     }
 
-    /// Returns the charts of a sheet, with the pictures that the browser lacks. `None` if there are none, and
-    /// the browser knows that. The flag is true if pictures are left for another message.
+    /// Returns a sheet's charts, with the images that the browser lacks. `None` if there are none and the
+    /// browser knows it. The flag is true if images remain for another message.
     pub(super) fn update(
         &mut self,
         workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
-        drawn: &mut Drawn,
+        drawn: &mut ChartCache,
     ) -> (Option<Vec<ShownChart>>, bool) {
         let before = std::mem::take(&mut self.sent);
         let had_list = std::mem::replace(&mut self.has_list, true);
@@ -110,7 +110,7 @@ impl Pictures {
         let mut has_more = false;
         let mut charts = Vec::new();
         for (id, chart) in sheet.charts() {
-            let Position { row, col } = chart.place(sheet);
+            let Position { row, col } = chart.anchor_position(sheet);
             let mut shown = ShownChart {
                 id: id.to_owned(),
                 kind: chart.kind,
@@ -138,7 +138,7 @@ impl Pictures {
             let picture = values.plot(workbook, sheet, chart).and_then(|plot| {
                 shown.caption.clone_from(&plot.title);
                 shown.series = plot.series.len();
-                drawn.picture(plot, self.is_dark)
+                drawn.get_or_render(plot, self.is_dark)
             });
             match picture {
                 Ok((svg, hash)) => {
@@ -159,41 +159,41 @@ impl Pictures {
     }
 }
 
-/// Returns true if a chart of the sheet may draw any cell of the workbook.
-pub(super) fn draw_apart(sheet: &Sheet) -> bool {
+/// Returns true if a chart on the sheet may depend on any cell in the workbook.
+pub(super) fn may_depend_on_any_cell(sheet: &Sheet) -> bool {
     sheet.charts().any(|(_, chart)| !chart.series.is_empty())
 }
 
-/// Returns true if a chart of the sheet draws one of these cells.
-pub(super) fn draw_any(sheet: &Sheet, cells: &[Position]) -> bool {
+/// Returns true if a chart on the sheet plots one of these cells.
+pub(super) fn depends_on_cells(sheet: &Sheet, cells: &[Position]) -> bool {
     let mut ranges = sheet.charts().filter_map(|(_, chart)| chart.range(sheet));
     ranges.any(|range| cells.iter().any(|at| range.contains((at.row, at.col))))
 }
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_sheet::{Action, CellRange, ChartAction, SheetDocument};
+    use rustidocs_sheet::{SheetAction, CellRange, ChartAction, SheetDocument};
 
     use super::*;
 
     #[test]
-    fn a_browser_gets_only_new_pictures_and_hears_of_deleted_charts() {
+    fn browser_receives_only_new_images_and_chart_deletions() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         let cells = [(at(0, 0), "Tea"), (at(0, 1), "3"), (at(1, 0), "Milk"), (at(1, 1), "4")];
         document.type_all("s0", &cells).unwrap();
-        let mut pictures = Pictures::default();
-        let update = |document: &SheetDocument, pictures: &mut Pictures| {
+        let mut pictures = SentCharts::default();
+        let update = |document: &SheetDocument, pictures: &mut SentCharts| {
             let sheet = document.workbook().sheet("s0").unwrap();
             let (charts, _) =
-                pictures.update(document.workbook(), sheet, &Values::default(), &mut Drawn::default());
+                pictures.update(document.workbook(), sheet, &Values::default(), &mut ChartCache::default());
             charts
                 .map(|charts| charts.into_iter().map(|chart| (chart.svg.is_some(), chart.problem)).collect())
         };
         assert_eq!(update(&document, &mut pictures), Some(Vec::new()), "it may show old ones");
         assert_eq!(update(&document, &mut pictures), None::<Vec<_>>);
-        let insert = Action::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 1))));
-        document.act("s0", &insert).unwrap();
+        let insert = SheetAction::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 1))));
+        document.apply_action("s0", &insert).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]));
         assert_eq!(update(&document, &mut pictures), Some(vec![(false, None)]));
         document.type_into("s0", at(1, 1), "5").unwrap();
@@ -203,21 +203,21 @@ mod tests {
         document.undo().unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![(true, None)]), "the browser has dropped it");
         let id = document.workbook().sheet("s0").unwrap().charts().next().unwrap().0.to_owned();
-        document.act("s0", &Action::Chart(ChartAction::Delete(id))).unwrap();
+        document.apply_action("s0", &SheetAction::Chart(ChartAction::Delete(id))).unwrap();
         assert_eq!(update(&document, &mut pictures), Some(vec![]));
         assert_eq!(update(&document, &mut pictures), None);
     }
 
     #[test]
-    fn browsers_that_see_the_same_chart_share_its_picture() {
+    fn browsers_share_rendered_chart_images() {
         let mut document = SheetDocument::new(7).unwrap();
         let at = |row, col| Position { row, col };
         document.type_all("s0", &[(at(0, 0), "3"), (at(1, 0), "4")]).unwrap();
-        let insert = Action::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 0))));
-        document.act("s0", &insert).unwrap();
-        let mut drawn = Drawn::default();
+        let insert = SheetAction::Chart(ChartAction::Insert(CellRange::between(at(0, 0), at(1, 0))));
+        document.apply_action("s0", &insert).unwrap();
+        let mut drawn = ChartCache::default();
         let mut open = |is_dark| {
-            let mut pictures = Pictures { is_dark, ..Pictures::default() };
+            let mut pictures = SentCharts { is_dark, ..SentCharts::default() };
             let sheet = document.workbook().sheet("s0").unwrap();
             let (charts, _) = pictures.update(document.workbook(), sheet, &Values::default(), &mut drawn);
             (charts.unwrap().remove(0).svg.unwrap(), drawn.0.len())

@@ -1,72 +1,72 @@
-//! The state of one browser: its view, its selection, and what it does not show yet.
+//! Per-browser state: viewport, selection, and pending updates.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
-use rustidocs_document::people::Author;
-use rustidocs_editor::User;
+use rustidocs_document::users::Author;
+use rustidocs_editor::EditorUser;
 use rustidocs_runtime::time::Instant;
-use rustidocs_sheet::conflict::Seen;
+use rustidocs_sheet::conflict::SeenToken;
 use rustidocs_sheet::{CellRange, Position, Sheet, SheetId};
 use shared::limits::{SHEET_NOTES_MAX, SHEET_SHOWN_CHARS_MAX, SHEET_VIEW_CELLS_MAX, SHEET_VIEW_LINES_MAX};
 use shared::protocol::state_vector::ClientId;
 
-use super::charts::Pictures;
+use super::charts::SentCharts;
 use super::request::RequestError;
 use super::search::Search;
-use super::tables::TableNews;
+use super::tables::TableUpdate;
 use super::view_outbox::ViewOutbox;
-use super::view_update::{FollowedDraft, Forms, Progress, ShownNotice};
+use super::view_update::{RebasedDraft, ClipboardFormats, ActionProgress, ShownNotice};
 
-/// Rows and columns of a new browser, until it says what it shows.
-const FIRST_VIEW: View =
-    View { rows: 0..40, cols: 0..12, frozen: Position { row: 0, col: 0 }, outside: BTreeSet::new() };
+/// A new browser's viewport, until it reports its own.
+const FIRST_VIEW: BrowserViewport =
+    BrowserViewport { rows: 0..40, cols: 0..12, frozen: Position { row: 0, col: 0 }, outside: BTreeSet::new() };
 
-/// Most actions whose saving is followed one by one. With more, the next one stands for the oldest.
+/// Maximum number of unsaved actions tracked individually. Beyond that, the oldest is merged into the next.
 const UNSAVED_MAX: usize = 1_024;
 
 /// One browser.
 #[derive(Debug)]
 pub struct SheetClient {
     pub(super) view_outbox: ViewOutbox,
-    pub(super) user: User,
-    /// The author that its token names.
+    pub(super) user: EditorUser,
+    /// The author identified by its token.
     pub(super) author: Author,
     /// Its Yjs client id in awareness messages.
     pub(super) awareness_id: ClientId,
-    /// The shown sheet.
+    /// The active sheet.
     pub(super) sheet: SheetId,
-    pub(super) view: View,
-    pub(super) pictures: Pictures,
-    pub(super) stale: Stale,
+    pub(super) view: BrowserViewport,
+    pub(super) pictures: SentCharts,
+    pub(super) stale: DirtyState,
     pub(super) done: u64,
     saved: u64,
-    /// Edits that are not saved yet, each with the number of its action.
+    /// Unsaved edits, each with its action number.
     unsaved: VecDeque<(u64, u64)>,
-    /// The progress that the browser knows.
-    pub(super) told: Option<Progress>,
-    /// The layout that the browser knows.
+    /// The progress last sent to the browser.
+    pub(super) told: Option<ActionProgress>,
+    /// The layout last sent to the browser.
     pub(super) told_layout: Option<u64>,
     /// The token that the browser sends with its commands.
-    pub(super) sent_seen: Option<Seen>,
-    /// End of the pause after a message that took long.
+    pub(super) sent_seen: Option<SeenToken>,
+    /// End of the cooldown after an expensive message.
     pub(super) rests_until: Option<Instant>,
 }
 
 /// Visible rows and columns.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct View {
+pub(super) struct BrowserViewport {
     pub(super) rows: Range<usize>,
     pub(super) cols: Range<usize>,
-    /// Numbers of frozen rows and columns, which are always visible.
+    /// Number of frozen rows and columns, which are always visible.
     pub(super) frozen: Position,
-    /// First cells of merged ranges that are seen only in part. Their texts are seen too.
+    /// First cells of partly visible merged ranges, whose text is visible too.
     pub(super) outside: BTreeSet<Position>,
 }
 
-/// The parts of a browser's picture that are outdated, and what it was not told yet.
+/// The parts of a browser's view that are outdated or not sent yet.
 #[derive(Debug, Default)]
-pub(super) struct Stale {
+pub(super) struct DirtyState {
     pub(super) tabs: bool,
     pub(super) sizes: bool,
     pub(super) used: bool,
@@ -77,7 +77,7 @@ pub(super) struct Stale {
     pub(super) cell_notes: bool,
     pub(super) summary: bool,
     pub(super) people: bool,
-    /// True if the menu of number formats is outdated.
+    /// True if the number format menu is outdated.
     pub(super) formats: bool,
     /// True if the conditional formats are outdated.
     pub(super) rules: bool,
@@ -87,38 +87,37 @@ pub(super) struct Stale {
     pub(super) select: Option<[[usize; 2]; 2]>,
     pub(super) replaced: Option<[usize; 2]>,
     pub(super) notes: VecDeque<ShownNotice>,
-    pub(super) copied: Option<Forms>,
-    pub(super) tables: TableNews,
+    pub(super) copied: Option<ClipboardFormats>,
+    pub(super) tables: TableUpdate,
     pub(super) synced: Option<u64>,
-    pub(super) draft: Option<FollowedDraft>,
+    pub(super) draft: Option<RebasedDraft>,
 }
 
-impl View {
+impl BrowserViewport {
     /// Returns a view, or `None` if it is larger than any screen.
-    pub(super) fn new([top, bottom]: [usize; 2], [left, right]: [usize; 2]) -> Option<View> {
+    pub(super) fn new([top, bottom]: [usize; 2], [left, right]: [usize; 2]) -> Option<BrowserViewport> {
         let (rows, cols) = (top..bottom, left..right);
         let fits = rows.len() <= SHEET_VIEW_LINES_MAX
             && cols.len() <= SHEET_VIEW_LINES_MAX
             && rows.len() * cols.len() <= SHEET_VIEW_CELLS_MAX;
-        fits.then_some(View { rows, cols, frozen: Position::default(), outside: BTreeSet::new() })
+        fits.then_some(BrowserViewport { rows, cols, frozen: Position::default(), outside: BTreeSet::new() })
     }
 
-    /// Longest text of a cell, characters. In a large view each cell shows less, so that messages have a
-    /// bound.
+    /// Maximum characters per cell. Lower for large viewports, to limit message size.
     pub(super) fn chars_max(&self) -> usize {
         let (rows, cols) = (self.rows.len() + self.frozen.row, self.cols.len() + self.frozen.col);
         let is_large = rows * cols > SHEET_VIEW_CELLS_MAX / 4;
         if is_large { SHEET_SHOWN_CHARS_MAX / 5 } else { SHEET_SHOWN_CHARS_MAX }
     }
 
-    pub(super) fn holds(&self, at: Position) -> bool {
+    pub(super) fn contains(&self, at: Position) -> bool {
         (self.rows.contains(&at.row) || at.row < self.frozen.row)
             && (self.cols.contains(&at.col) || at.col < self.frozen.col)
     }
 
-    /// Finds the merged ranges that are seen, at least in part.
+    /// Finds the merged ranges that are at least partly visible.
     pub(super) fn find_merges(&mut self, sheet: &Sheet) -> Vec<CellRange> {
-        let View { rows, cols, frozen, .. } = &*self;
+        let BrowserViewport { rows, cols, frozen, .. } = &*self;
         let first = |frozen: usize, shown: &Range<usize>| if frozen > 0 { 0 } else { shown.start };
         let around = CellRange {
             first_row: first(frozen.row, rows),
@@ -129,13 +128,13 @@ impl View {
         let is_seen = |frozen: usize, shown: &Range<usize>, first: usize, last: usize| {
             first < frozen || first < shown.end && last >= shown.start
         };
-        let merges = sheet.merged().touching(around).filter(|range| {
+        let merges = sheet.merged().overlapping(around).filter(|range| {
             is_seen(frozen.row, rows, range.first_row, range.last_row)
                 && is_seen(frozen.col, cols, range.first_col, range.last_col)
         });
         let merges: Vec<CellRange> = merges.collect();
         let corners = merges.iter().map(|range| Position { row: range.first_row, col: range.first_col });
-        let outside = corners.filter(|at| !self.holds(*at)).collect();
+        let outside = corners.filter(|at| !self.contains(*at)).collect();
         self.outside = outside;
         merges
     }
@@ -147,15 +146,15 @@ impl View {
     }
 }
 
-impl Stale {
-    /// Marks everything that depends on the styles of any cell.
-    pub(super) fn looks(&mut self) {
+impl DirtyState {
+    /// Invalidates everything that depends on cell styles.
+    pub(super) fn invalidate_styles(&mut self) {
         (self.view, self.content, self.rules, self.charts) = (true, true, true, true);
         self.cells.clear();
     }
 
-    /// Marks everything that depends on the sheet and its lines.
-    pub(super) fn all(&mut self) {
+    /// Invalidates everything that depends on the sheet, its rows or its columns.
+    pub(super) fn invalidate_all(&mut self) {
         (self.view, self.sizes, self.used) = (true, true, true);
         (self.content, self.summary, self.people) = (true, true, true);
         self.rules = true;
@@ -165,24 +164,24 @@ impl Stale {
 }
 
 impl SheetClient {
-    /// Shows a sheet, if it is another one.
-    pub(super) fn turn_to(&mut self, sheet: &SheetId) {
+    /// Switches to a sheet, unless it is already active.
+    pub(super) fn switch_sheet(&mut self, sheet: &SheetId) {
         if self.sheet != *sheet {
             self.sheet = sheet.clone();
-            self.stale.all();
-            self.pictures.forget_list();
+            self.stale.invalidate_all();
+            self.pictures.invalidate_list();
         }
     }
 
     pub(super) fn new(
         view_outbox: ViewOutbox,
-        user: User,
+        user: EditorUser,
         author: Author,
         awareness_id: ClientId,
         sheet: SheetId,
     ) -> SheetClient {
-        let mut stale = Stale { tabs: true, conflicts: true, ..Stale::default() };
-        stale.all();
+        let mut stale = DirtyState { tabs: true, conflicts: true, ..DirtyState::default() };
+        stale.invalidate_all();
         SheetClient {
             view_outbox,
             user,
@@ -190,7 +189,7 @@ impl SheetClient {
             awareness_id,
             sheet,
             view: FIRST_VIEW,
-            pictures: Pictures::default(),
+            pictures: SentCharts::default(),
             stale,
             done: 0,
             saved: 0,
@@ -202,15 +201,15 @@ impl SheetClient {
         }
     }
 
-    /// Marks a cell as outdated, if the browser shows it.
-    pub(super) fn touch(&mut self, at: Position) {
-        if !self.stale.view && (self.view.holds(at) || self.view.outside.contains(&at)) {
+    /// Invalidates a cell if it is visible.
+    pub(super) fn invalidate_cell(&mut self, at: Position) {
+        if !self.stale.view && (self.view.contains(at) || self.view.outside.contains(&at)) {
             self.stale.cells.insert(at);
         }
     }
 
-    /// Records that an action was carried out with all edits up to this number.
-    pub(super) fn acted(&mut self, action: u64, edits: u64) {
+    /// Records a completed action, covering all edits up to this number.
+    pub(super) fn record_action(&mut self, action: u64, edits: u64) {
         self.done = self.done.max(action);
         if self.unsaved.len() >= UNSAVED_MAX {
             self.unsaved.pop_front();
@@ -230,13 +229,13 @@ impl SheetClient {
         self.saved
     }
 
-    /// Tells the person why an action was refused.
-    pub(super) fn refuse(&mut self, action: u64, why: &RequestError) {
-        self.tell(ShownNotice { n: action, code: why.code(), words: why.to_string() });
+    /// Reports why an action was rejected.
+    pub(super) fn reject(&mut self, action: u64, why: &RequestError) {
+        self.notify(ShownNotice { n: action, code: why.code(), words: why.to_string() });
     }
 
-    /// Tells the person something about an action.
-    pub(super) fn tell(&mut self, note: ShownNotice) {
+    /// Shows the user a notice about an action.
+    pub(super) fn notify(&mut self, note: ShownNotice) {
         if self.stale.notes.len() >= SHEET_NOTES_MAX {
             self.stale.notes.pop_front();
         }
@@ -253,17 +252,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_action_is_saved_when_all_its_edits_are() {
+    fn action_is_saved_once_all_its_edits_are() {
         let mut client = SheetClient::new(
             ViewOutbox::new(Arc::default()),
-            User::writer("Ana"),
+            EditorUser::writer("Ana"),
             Author::default(),
             1,
             "s0".into(),
         );
-        client.acted(1, 2);
-        client.acted(2, 2);
-        client.acted(3, 5);
+        client.record_action(1, 2);
+        client.record_action(2, 2);
+        client.record_action(3, 5);
         client.saved_through(1);
         assert_eq!(client.saved(), 0);
         client.saved_through(4);
@@ -273,11 +272,11 @@ mod tests {
     }
 
     #[test]
-    fn merged_cells_are_seen_in_frozen_rows_too() {
+    fn merged_cells_are_visible_in_frozen_rows() {
         let mut document = SheetDocument::new(7).unwrap();
         document.merge("s0", CellRange::between(Position::default(), Position { row: 0, col: 3 })).unwrap();
         let sheet = document.workbook().sheet("s0").unwrap();
-        let mut view = View::new([50, 90], [2, 9]).unwrap();
+        let mut view = BrowserViewport::new([50, 90], [2, 9]).unwrap();
         assert!(view.find_merges(sheet).is_empty());
         view.frozen.row = 1;
         assert_eq!(view.find_merges(sheet).len(), 1);
@@ -285,10 +284,10 @@ mod tests {
     }
 
     #[test]
-    fn a_view_is_no_larger_than_a_screen() {
-        assert!(View::new([10, 60], [0, 30]).is_some());
-        assert!(View::new([0, 1_000_000], [0, 1]).is_none());
-        assert!(View::new([0, 400], [0, 400]).is_none());
-        assert!(View::new([9, 3], [0, 4]).is_some_and(|view| view.positions().count() == 0));
+    fn viewport_is_limited_to_screen_size() {
+        assert!(BrowserViewport::new([10, 60], [0, 30]).is_some());
+        assert!(BrowserViewport::new([0, 1_000_000], [0, 1]).is_none());
+        assert!(BrowserViewport::new([0, 400], [0, 400]).is_none());
+        assert!(BrowserViewport::new([9, 3], [0, 4]).is_some_and(|view| view.positions().count() == 0));
     }
 }

@@ -1,17 +1,16 @@
-//! The layouts that browsers have seen: which row and column stood where.
+//! The layouts (row and column positions) that browsers have seen.
 //!
-//! A person writes `=SUM(A1:A3)` while a colleague inserts a row above. The page says which layout it showed,
-//! so the formula gets the cells that the person meant, even if it is entered before the page hears of the
-//! row.
+//! Suppose a user types `=SUM(A1:A3)` while a colleague inserts a row above. The web app reports which layout
+//! it showed, so the formula refers to the intended cells even if it is entered before the new row arrives.
 
 use std::collections::VecDeque;
 
-use rustidocs_editor::reference::Scope;
-use rustidocs_editor::{Command, Draft, Refusal};
+use rustidocs_editor::reference::SheetScope;
+use rustidocs_editor::{Command, Draft, CommandRejection};
 use rustidocs_sheet::{EditError, Workbook};
 use shared::limits::SHEET_LAYOUTS_MAX;
 
-/// The last layouts of one document, by their ids.
+/// A document's recent layouts, by id.
 #[derive(Debug, Default)]
 pub(super) struct Layouts {
     seen: VecDeque<(u64, Workbook)>,
@@ -21,11 +20,11 @@ pub(super) struct Layouts {
 
 impl Layouts {
     /// Records that cells may have moved.
-    pub(super) fn changed(&mut self) {
+    pub(super) fn invalidate(&mut self) {
         self.current = None;
     }
 
-    /// Returns the id of the current layout, and keeps that layout.
+    /// Returns the current layout's id, and retains that layout.
     pub(super) fn current(&mut self, workbook: &Workbook) -> u64 {
         *self.current.get_or_insert_with(|| {
             let id = workbook.layout_id();
@@ -38,22 +37,22 @@ impl Layouts {
         })
     }
 
-    /// Returns a layout, if it is still known.
+    /// Returns a layout, if it is still cached.
     pub(super) fn get(&self, id: u64) -> Option<&Workbook> {
         self.seen.iter().find(|(known, _)| *known == id).map(|(_, layout)| layout)
     }
 
-    /// Rewrites the formula of a command that was written in the layout `seen`. Refuses it if nobody knows
-    /// any more which cells its addresses meant.
-    pub(super) fn follow(&mut self, command: &mut Command, seen: u64, now: &Workbook) -> Result<(), Refusal> {
+    /// Rewrites a command's formula that was written in the layout `seen`. Rejects it if its references can
+    /// no longer be resolved.
+    pub(super) fn rebase(&mut self, command: &mut Command, seen: u64, now: &Workbook) -> Result<(), CommandRejection> {
         if command.operation.formula().is_none() || seen == self.current(now) {
             return Ok(());
         }
         if let Some(seen) = self.get(seen) {
-            command.follow(seen, now);
+            command.rebase(seen, now);
             return Ok(());
         }
-        let home = Scope::new(now, &command.sheet)?.sheet.id();
+        let home = SheetScope::new(now, &command.sheet)?.sheet.id();
         let draft = command.operation.formula().and_then(|text| Draft::new(text, &[], now, home));
         if draft.is_some_and(|draft| draft.has_addresses()) { Err(EditError::Moved.into()) } else { Ok(()) }
     }
@@ -67,21 +66,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_formula_follows_its_cells_or_is_refused_when_its_layout_is_forgotten() {
+    fn formula_follows_cells_or_is_rejected_if_layout_was_evicted() {
         let mut document = SheetDocument::new(7).unwrap();
         document.type_into("s0", Position::default(), "1").unwrap();
         let mut layouts = Layouts::default();
         let seen = layouts.current(document.workbook());
         for rows in 1..=SHEET_LAYOUTS_MAX {
             document.insert_dimension("s0", Axis::Row, 0, 1).unwrap();
-            layouts.changed();
+            layouts.invalidate();
             let mut followed = |text: &str| {
                 let mut command =
                     Operation::Type { at: Position::default().into(), text: text.into() }.on("s0");
-                layouts.follow(&mut command, seen, document.workbook())?;
+                layouts.rebase(&mut command, seen, document.workbook())?;
                 Ok(command.operation.formula().unwrap().clone())
             };
-            let moved = Refusal::Edit(EditError::Moved);
+            let moved = CommandRejection::Edit(EditError::Moved);
             let due = if rows < SHEET_LAYOUTS_MAX { Ok(format!("=A{}", rows + 1)) } else { Err(moved) };
             assert_eq!((followed("=A1"), followed("=1+2")), (due, Ok("=1+2".into())));
         }

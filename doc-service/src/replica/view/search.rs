@@ -1,27 +1,27 @@
-//! A search of a browser.
+//! Cell search for browsers.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::search::{Match, Matches};
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::Workbook;
-use rustidocs_sheet::data::search::Query;
+use rustidocs_sheet::data::search::SearchQuery;
 
 use super::client::SheetClient;
 
-/// A search from the selected cell on. It may take long, so it runs when the browser gets its next message:
-/// that counts its time, and only the latest search runs.
+/// A search starting at the selected cell. It may be slow, so it runs with the browser's next update: its
+/// time is accounted for there, and only the latest search runs.
 #[derive(Debug)]
 pub(super) struct Search {
-    pub(super) query: Query,
+    pub(super) query: SearchQuery,
     pub(super) back: bool,
-    /// True if the active cell counts too.
+    /// Whether to include the active cell.
     pub(super) here: bool,
 }
 
 impl Search {
-    /// Runs the search for which a browser waits, and selects what it finds, in any sheet. Returns the number
-    /// of the match, the number of all matches, and the number of hidden ones.
-    pub(super) fn answer(
+    /// Runs a browser's pending search and selects the match, in any sheet. Returns the match number, the
+    /// total match count, and the hidden match count.
+    pub(super) fn run_pending(
         client: &mut SheetClient,
         workbook: &Workbook,
         values: &Values,
@@ -30,7 +30,7 @@ impl Search {
         let (matches, found) =
             search.run(workbook, values, client.user.selected.as_ref()).unwrap_or_default();
         let Some(found) = found else { return Some([0, 0, matches.hidden()]) };
-        client.turn_to(workbook.sheets().get(found.sheet)?.id());
+        client.switch_sheet(workbook.sheets().get(found.sheet)?.id());
         client.stale.select = Some([[found.at.row, found.at.col]; 2]);
         Some([found.number, found.count, matches.hidden()])
     }

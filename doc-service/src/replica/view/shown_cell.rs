@@ -1,26 +1,26 @@
-//! A cell as a browser gets it.
+//! A cell as sent to browsers.
 
-use rustidocs_calc::view::rendered::{Bar, Number};
+use rustidocs_calc::view::rendered::{DataBar, Number};
 use rustidocs_calc::{RenderedCell, Values};
 use rustidocs_sheet::style::{Align, Borders, VerticalAlign};
 use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Workbook};
 use serde::Serialize;
 use shared::limits::SHEET_SHOWN_MERGED_MAX;
 
-/// A visible cell. Without `text` it shows nothing.
+/// A visible cell. Blank without `text`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownCell {
     /// Its row and column.
     pub at: [usize; 2],
-    /// The text that it shows.
+    /// The displayed text.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub text: String,
-    /// The text that must be typed to get its content, if that is not `text`.
+    /// The cell's input text, if different from `text`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub typed: Option<String>,
-    /// True if `typed` is left out because of its length. Then only `select` tells the content.
+    /// True if `typed` was omitted for length. Only `select` returns the content then.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub long: bool,
@@ -28,7 +28,7 @@ pub struct ShownCell {
     #[serde(default, skip_serializing_if = "is_left")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub align: Align,
-    /// True if the text is a number, which must not be cut.
+    /// True if the text is a number, which must not be truncated.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub number: bool,
@@ -39,60 +39,60 @@ pub struct ShownCell {
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub error: bool,
-    /// Bold letters.
+    /// Bold text.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub bold: bool,
-    /// Italic letters.
+    /// Italic text.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub italic: bool,
-    /// Underlined letters.
+    /// Underlined text.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub underline: bool,
-    /// Letters that are struck through.
+    /// Strikethrough text.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub strike: bool,
-    /// Colour of the letters, `#rrggbb`.
+    /// Text color, `#rrggbb`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
-    /// Colour of the cell, `#rrggbb`.
+    /// Fill color, `#rrggbb`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fill: Option<String>,
     /// `top` or `middle`.
     #[serde(default, skip_serializing_if = "is_bottom")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub vertical: VerticalAlign,
-    /// True if a long text is shown in several lines.
+    /// True if long text wraps.
     #[serde(default, skip_serializing_if = "is_false")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub wrap: bool,
-    /// Lines at the sides, in the form in which styles have them.
-    #[serde(default, skip_serializing_if = "has_none")]
+    /// Borders, in the same format as in styles.
+    #[serde(default, skip_serializing_if = "has_no_borders")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub borders: Borders,
-    /// Size of the letters as a multiple of the usual one.
+    /// Font size relative to the default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scale: Option<f64>,
-    /// Fonts in the order in which they are tried.
+    /// Font families, in fallback order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub font: Option<String>,
-    /// Distance of the text from its side, pixels.
+    /// Text indent, in pixels.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub indent: Option<f64>,
-    /// Target of its link.
+    /// The link target.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
-    /// The bar behind its text.
+    /// The data bar behind the text.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub bar: Option<Bar>,
+    pub bar: Option<DataBar>,
 }
 
 impl ShownCell {
-    /// Returns what a cell shows and holds, up to this number of characters for both.
-    pub fn of(
+    /// Returns a cell's displayed and input text, limited to this many characters for both.
+    pub fn from_cell(
         workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
@@ -100,14 +100,14 @@ impl ShownCell {
         chars_max: usize,
     ) -> Option<ShownCell> {
         let key: CellKey = sheet.key_at(at.row, at.col)?;
-        // A formula that is not computed yet shows nothing.
+        // A formula is blank until computed.
         let rendered =
             values.render(sheet, key).or_else(|| sheet.cell(key).map(|_| RenderedCell::default()))?;
-        // Merged cells often hold a paragraph. They have the room of the cells that they cover.
-        let cells = sheet.merged().around(CellRange::cell(at)).cells().min(SHEET_SHOWN_MERGED_MAX);
+        // Merged cells often hold a paragraph, so they get the budget of all the cells they cover.
+        let cells = sheet.merged().expand_range(CellRange::cell(at)).cells().min(SHEET_SHOWN_MERGED_MAX);
         let decimal = matches!(rendered.number, Some(Number::Plain(_))).then_some(sheet.locale().decimal);
         let mut cell = ShownCell { decimal, ..ShownCell::from_rendered(rendered, at, chars_max * cells) };
-        let typed = workbook.typed(sheet, key);
+        let typed = workbook.input_text(sheet, key);
         if typed != cell.text {
             cell.long = typed.chars().chain(cell.text.chars()).nth(chars_max).is_some();
             cell.typed = (!cell.long).then_some(typed);
@@ -164,6 +164,6 @@ fn is_bottom(vertical: &VerticalAlign) -> bool {
     *vertical == VerticalAlign::Bottom
 }
 
-fn has_none(borders: &Borders) -> bool {
+fn has_no_borders(borders: &Borders) -> bool {
     *borders == Borders::default()
 }

@@ -1,45 +1,45 @@
-//! Sum, average and count of the cells that a browser has selected.
+//! Sum, average and count of a browser's selection.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::summary::SUMMED_CELLS_MAX;
-use rustidocs_editor::bounds::filled;
+use rustidocs_editor::limits::clamp_to_used;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::{Position, Sheet, Workbook, format};
 
 use super::view_update::Summary;
 
-/// Makes summaries. Many people may have selected much while others type, so each tick allows only so many
-/// cells.
+/// Computes summaries. Many users may have large selections while others type, so each tick has a cell
+/// budget.
 #[derive(Debug)]
-pub(super) struct Summaries {
+pub(super) struct Summarizer {
     cells_left: usize,
 }
 
 /// The summary has to wait for the next tick.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Later;
+pub(super) struct SummaryDeferred;
 
-impl Default for Summaries {
-    fn default() -> Summaries {
-        Summaries { cells_left: SUMMED_CELLS_MAX }
+impl Default for Summarizer {
+    fn default() -> Summarizer {
+        Summarizer { cells_left: SUMMED_CELLS_MAX }
     }
 }
 
-impl Summaries {
-    /// Allows as many cells as at the start.
+impl Summarizer {
+    /// Resets the cell budget.
     pub(super) fn tick(&mut self) {
-        *self = Summaries::default();
+        *self = Summarizer::default();
     }
 
-    /// Sums up the selected cells. `None` if only one is selected. `used` is the number of rows and columns
-    /// with content.
-    pub(super) fn of(
+    /// Summarizes the selected cells. `None` for a single cell. `used` is the number of used rows and
+    /// columns.
+    pub(super) fn summarize(
         &mut self,
         workbook: &Workbook,
         values: &Values,
         selected: &SelectedCells,
         used: impl FnOnce(&Sheet) -> Position,
-    ) -> Result<Option<Summary>, Later> {
+    ) -> Result<Option<Summary>, SummaryDeferred> {
         let Some(sheet) = workbook.sheet(&selected.sheet) else { return Ok(None) };
         let Some(range) = selected.positions(sheet).map(|selection| selection.range()) else {
             return Ok(None);
@@ -47,12 +47,12 @@ impl Summaries {
         if range.cells() < 2 {
             return Ok(None);
         }
-        let range = filled(range, used(sheet));
+        let range = clamp_to_used(range, used(sheet));
         if range.cells() > SUMMED_CELLS_MAX {
             return Ok(Some(Summary::default()));
         }
-        self.cells_left = self.cells_left.checked_sub(range.cells()).ok_or(Later)?;
-        let show = |number| format::show(number, None, &workbook.input_context().locale);
+        self.cells_left = self.cells_left.checked_sub(range.cells()).ok_or(SummaryDeferred)?;
+        let show = |number| format::format_value(number, None, &workbook.input_context().locale);
         let summary = values.summary(sheet, range);
         Ok(Some(summary.map_or_else(Summary::default, |summary| Summary {
             sum: show(summary.sum),
@@ -78,16 +78,16 @@ mod tests {
         let key = |row| sheet.key_at(row, 0).unwrap();
         let selected = |last| SelectedCells { sheet: "s0".into(), active: key(0), extent: key(last) };
         let (column, few) = (selected(Axis::Row.count() - 1), selected(1));
-        let (values, mut summaries) = (Values::default(), Summaries::default());
+        let (values, mut summaries) = (Values::default(), Summarizer::default());
         let mut count = |selected: &SelectedCells| {
-            let used = |sheet: &Sheet| values.used(sheet);
-            let summary = summaries.of(workbook, &values, selected, used);
+            let used = |sheet: &Sheet| values.used_extent(sheet);
+            let summary = summaries.summarize(workbook, &values, selected, used);
             summary.map(|summary| summary.map(|summary| (summary.sum, summary.count)))
         };
         assert_eq!(count(&selected(0)), Ok(None));
         assert_eq!(count(&column), Ok(Some(("4".into(), 2))));
-        assert_eq!((count(&column), count(&few)), (Err(Later), Ok(Some(("1.5".into(), 1)))));
+        assert_eq!((count(&column), count(&few)), (Err(SummaryDeferred), Ok(Some(("1.5".into(), 1)))));
         summaries.tick();
-        assert!(summaries.of(workbook, &values, &column, |sheet| values.used(sheet)).is_ok());
+        assert!(summaries.summarize(workbook, &values, &column, |sheet| values.used_extent(sheet)).is_ok());
     }
 }

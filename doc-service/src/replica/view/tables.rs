@@ -1,67 +1,67 @@
-//! The parts of messages to a browser that are about tables, rows and columns.
+//! The table, row and column parts of view updates.
 
 use std::sync::Arc;
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::filter::Choices;
 use rustidocs_editor::table_command::StoredFilter;
-use rustidocs_sheet::{Condition, OwnFilter, OwnFilters, Sheet, SheetId, Workbook};
+use rustidocs_sheet::{Condition, PersonalFilter, PersonalFilters, Sheet, SheetId, Workbook};
 use serde::Serialize;
 
 use super::view_update::ShownCell;
 
-/// A person's own filter, as the browser keeps it for its next connection.
+/// A user's personal filter, as the browser stores it for reconnecting.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct KeptFilter {
-    /// Id of its sheet.
+pub struct SavedFilter {
+    /// The sheet id.
     pub sheet: String,
     /// The filter.
     #[serde(flatten)]
     pub filter: StoredFilter,
 }
 
-impl KeptFilter {
-    /// Returns the own filters of a person.
-    pub(super) fn all(workbook: &Workbook, own: &OwnFilters) -> Vec<KeptFilter> {
-        let kept = |(id, own): (&SheetId, &Arc<OwnFilter>)| {
-            Some(KeptFilter {
+impl SavedFilter {
+    /// Returns a user's personal filters.
+    pub(super) fn all(workbook: &Workbook, own: &PersonalFilters) -> Vec<SavedFilter> {
+        let kept = |(id, own): (&SheetId, &Arc<PersonalFilter>)| {
+            Some(SavedFilter {
                 sheet: id.to_string(),
-                filter: StoredFilter::of(workbook.sheet(id)?, &own.filter),
+                filter: StoredFilter::from_filter(workbook.sheet(id)?, &own.filter),
             })
         };
         own.iter().filter_map(kept).collect()
     }
 }
 
-/// The part of a message to a browser that is about tables.
+/// The table-related part of a view update.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct TableNews {
-    /// Ids of the frozen rows, and of the frozen columns. They come with the sizes.
+pub struct TableUpdate {
+    /// Ids of the frozen rows and columns. Sent with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub frozen: Option<[Vec<String>; 2]>,
-    /// The groups of rows and of columns. They come with the sizes.
+    /// Row and column groups. Sent with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub groups: Option<[Vec<ShownGroup>; 2]>,
-    /// The filter that the person sees, or `null`. It comes with the sizes.
+    /// The user's active filter, or `null`. Sent with the sizes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub filter: Option<Option<ShownFilter>>,
-    /// The person's own filters, after they have changed.
+    /// The user's personal filters, if they changed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub own_filters: Option<Vec<KeptFilter>>,
-    /// The answer to `columns`.
+    pub own_filters: Option<Vec<SavedFilter>>,
+    /// The reply to `columns`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub columns: Option<Columns>,
-    /// The answer to `choices`.
+    /// The reply to `choices`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub choices: Option<FilterChoices>,
-    /// The answer to `longest`: the position of each column, and its cells.
+    /// The reply to `longest`: each column's position and cells.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub longest: Option<Vec<(usize, Vec<ShownCell>)>>,
 }
 
-/// A group: its first and last line, its level, and true if it is collapsed.
+/// A group: its first and last index, its level, and whether it is collapsed.
 pub type ShownGroup = (usize, usize, usize, bool);
 
 /// A filter.
@@ -74,11 +74,11 @@ pub struct ShownFilter {
     pub cols: [usize; 2],
     /// The columns with a condition.
     pub set: Vec<usize>,
-    /// Number of its rows that are shown.
+    /// Number of visible rows.
     pub shown: usize,
-    /// Number of all its rows.
+    /// Total number of rows.
     pub all: usize,
-    /// True if only this person has it.
+    /// True for a personal filter.
     pub own: bool,
 }
 
@@ -88,9 +88,9 @@ pub struct ShownFilter {
 pub struct Columns {
     /// Position of its first column.
     pub col: usize,
-    /// The texts in its first row.
+    /// The text of its first row.
     pub names: Vec<String>,
-    /// True if these seem to be the names of the columns.
+    /// True if that row looks like a header.
     pub header: bool,
 }
 
@@ -100,40 +100,40 @@ pub struct Columns {
 pub struct FilterChoices {
     /// Position of the column.
     pub col: usize,
-    /// Each value has its form in conditions, its text, and true if it is shown.
+    /// For each value: its form in conditions, its label, and whether it is visible.
     pub values: Vec<(String, String, bool)>,
     /// True if there are more values.
     pub more: bool,
     /// The condition.
     pub condition: Option<Condition>,
-    /// True if only this person has the filter.
+    /// True for a personal filter.
     pub own: bool,
 }
 
 impl FilterChoices {
-    /// Makes the answer for a column.
+    /// Builds the reply for a column.
     pub fn new(col: usize, choices: Choices, condition: Option<Condition>, own: bool) -> FilterChoices {
         let values = choices.values.into_iter().map(|one| (one.value, one.text, one.chosen)).collect();
         FilterChoices { col, values, more: choices.has_more, condition, own }
     }
 }
 
-impl TableNews {
-    /// Adds the frozen lines and the filter of a sheet.
+impl TableUpdate {
+    /// Adds a sheet's frozen panes and filter.
     pub fn describe(&mut self, sheet: &Sheet, values: &Values) {
         let ids = |lines: &rustidocs_sheet::Dimension| {
             (0..lines.frozen()).filter_map(|at| Some(lines.id(lines.at(at)?).into_owned())).collect()
         };
         self.frozen = Some([ids(sheet.rows()), ids(sheet.cols())]);
         let groups = |lines: &rustidocs_sheet::Dimension| {
-            let groups = lines.shown_groups();
+            let groups = lines.visible_groups();
             groups.map(|group| (group.first, group.last, group.level, group.collapsed)).collect()
         };
         self.groups = Some([groups(sheet.rows()), groups(sheet.cols())]);
         self.filter = Some(sheet.filter().and_then(|(filter, own)| {
-            let (row, cols) = filter.place(sheet)?;
+            let (row, cols) = filter.bounds(sheet)?;
             let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
-            let rows = values.rows_of_filter(sheet, &filter);
+            let rows = values.filter_body_rows(sheet, &filter);
             let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
             Some(ShownFilter { row, cols: [*cols.start(), *cols.end()], set, shown, all, own })
         }));

@@ -1,5 +1,5 @@
-//! Keeps the page's types of messages equal to those of Rust. If they differ, the test writes the file anew,
-//! and fails once.
+//! Keeps the web app's message types in sync with Rust. If they differ, the test rewrites the file and fails
+//! once.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use rustidocs_editor::Command;
 use ts_rs::{Config, TS, TypeVisitor};
 
 use super::request::ViewRequest;
-use super::view_update::{Progress, ViewUpdate};
+use super::view_update::{ActionProgress, ViewUpdate};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/web/src/sheet/protocol.ts");
 
 const HEAD: &str =
     "// Generated from the Rust types by `doc-service/src/replica/view/typescript_test.rs`. Do not edit.\n";
 
-/// Declarations by their names.
+/// Declarations by name.
 struct Declarations(Config, BTreeMap<String, String>);
 
 impl TypeVisitor for Declarations {
@@ -25,20 +25,20 @@ impl TypeVisitor for Declarations {
     }
 }
 
-/// Leaves out the comments, which are in the Rust code.
-fn bare(declaration: &str) -> String {
+/// Strips the comments, which live in the Rust code.
+fn strip_comments(declaration: &str) -> String {
     let code = declaration.split("/**").map(|part| part.split_once("*/").map_or(part, |(_, code)| code));
     code.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ").replace(" | { \"", "\n  | { \"")
 }
 
 #[test]
-fn the_page_has_the_types_of_all_messages() {
+fn web_message_types_are_up_to_date() {
     let mut all = Declarations(Config::new().with_large_int("number"), BTreeMap::new());
     all.visit::<Command>();
     all.visit::<ViewRequest>();
     all.visit::<ViewUpdate>();
-    all.visit::<Progress>();
-    let declarations = all.1.values().map(|declaration| format!("\nexport {}\n", bare(declaration)));
+    all.visit::<ActionProgress>();
+    let declarations = all.1.values().map(|declaration| format!("\nexport {}\n", strip_comments(declaration)));
     let due: String = [HEAD.to_owned()].into_iter().chain(declarations).collect();
     if std::fs::read_to_string(FILE).ok().as_ref() != Some(&due) {
         std::fs::write(FILE, due).unwrap();

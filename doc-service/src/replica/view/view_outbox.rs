@@ -1,5 +1,5 @@
-//! The next message for one browser. There is at most one. While it waits, changes gather in the state of the
-//! [client](super::client).
+//! A single-message outbox for one browser. While a message is pending, changes accumulate in the
+//! [client](super::client) state.
 
 use std::sync::Arc;
 
@@ -8,23 +8,23 @@ use tokio::sync::Notify;
 
 use crate::runtime::outbox::CloseReason;
 
-/// Handle of the place for the next message. Clones share it.
+/// Handle to the message slot. Clones share it.
 #[derive(Debug, Clone)]
 pub struct ViewOutbox {
     shared: Arc<Shared>,
-    /// Wakes the sheet when the place is free again.
+    /// Wakes the spreadsheet task when the slot is free again.
     taken: Arc<Notify>,
 }
 
 #[derive(Debug, Default)]
 struct Shared {
-    next: Mutex<Next>,
+    next: Mutex<ViewWriterAction>,
     changed: Notify,
 }
 
-/// Next work for the writer of a browser.
+/// The next action for a browser's writer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Next {
+pub enum ViewWriterAction {
     /// Nothing to do.
     #[default]
     Nothing,
@@ -35,44 +35,44 @@ pub enum Next {
 }
 
 impl ViewOutbox {
-    /// Makes a free place. `taken` is notified whenever its message was taken.
+    /// Creates an empty slot. `taken` is notified whenever its message is taken.
     pub fn new(taken: Arc<Notify>) -> ViewOutbox {
         ViewOutbox { shared: Arc::default(), taken }
     }
 
-    /// Returns true if the next message may be made.
+    /// Returns true if the slot can take another message.
     pub fn is_free(&self) -> bool {
-        *self.shared.next.lock() == Next::Nothing
+        *self.shared.next.lock() == ViewWriterAction::Nothing
     }
 
-    /// Puts a message into the free place.
-    pub fn show(&self, view_update: String) {
+    /// Puts a message into the empty slot.
+    pub fn put(&self, view_update: String) {
         let mut next = self.shared.next.lock();
-        if *next == Next::Nothing {
-            *next = Next::Update(view_update);
+        if *next == ViewWriterAction::Nothing {
+            *next = ViewWriterAction::Update(view_update);
         }
         drop(next);
         self.shared.changed.notify_one();
     }
 
-    /// Tells the writer to close the connection. The first reason stays.
+    /// Signals the writer to close the connection. The first reason wins.
     pub fn close(&self, reason: CloseReason) {
         let mut next = self.shared.next.lock();
-        if !matches!(*next, Next::Close(_)) {
-            *next = Next::Close(reason);
+        if !matches!(*next, ViewWriterAction::Close(_)) {
+            *next = ViewWriterAction::Close(reason);
         }
         drop(next);
         self.shared.changed.notify_one();
     }
 
-    /// Waits for the next message or the end. It is cancel safe. Only one task at a time may wait.
-    pub async fn next(&self) -> Next {
+    /// Waits for the next message or close. Cancel safe. Only one task can wait at a time.
+    pub async fn next(&self) -> ViewWriterAction {
         loop {
             let next = {
                 let mut next = self.shared.next.lock();
-                if let Next::Update(_) = *next { std::mem::take(&mut *next) } else { next.clone() }
+                if let ViewWriterAction::Update(_) = *next { std::mem::take(&mut *next) } else { next.clone() }
             };
-            if next != Next::Nothing {
+            if next != ViewWriterAction::Nothing {
                 self.taken.notify_one();
                 return next;
             }
@@ -86,17 +86,17 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn one_message_waits_and_a_reason_to_close_replaces_it() {
+    async fn close_reason_replaces_pending_message() {
         let view_outbox = ViewOutbox::new(Arc::default());
         assert!(view_outbox.is_free());
-        view_outbox.show("a".into());
+        view_outbox.put("a".into());
         assert!(!view_outbox.is_free());
-        assert_eq!(view_outbox.next().await, Next::Update("a".into()));
+        assert_eq!(view_outbox.next().await, ViewWriterAction::Update("a".into()));
         assert!(view_outbox.is_free());
-        view_outbox.show("b".into());
+        view_outbox.put("b".into());
         view_outbox.close(CloseReason::Deleted);
         view_outbox.close(CloseReason::Idle);
-        assert_eq!(view_outbox.next().await, Next::Close(CloseReason::Deleted));
-        assert_eq!(view_outbox.next().await, Next::Close(CloseReason::Deleted));
+        assert_eq!(view_outbox.next().await, ViewWriterAction::Close(CloseReason::Deleted));
+        assert_eq!(view_outbox.next().await, ViewWriterAction::Close(CloseReason::Deleted));
     }
 }

@@ -1,15 +1,15 @@
-//! Messages to a browser, see [`super`]. Fields that have not changed are missing.
+//! Messages to a browser, see [`super`]. Unchanged fields are omitted.
 
 use std::ops::Range;
 
 use rustidocs_calc::Values;
-use rustidocs_calc::view::tools::Tools;
-use rustidocs_calc::view::validation::Offer;
-use rustidocs_editor::User;
+use rustidocs_calc::view::toolbar::ToolbarState;
+use rustidocs_calc::view::validation::DropdownList;
+use rustidocs_editor::EditorUser;
 use rustidocs_editor::user::SelectedCells;
 use rustidocs_sheet::conflict::Conflicts;
 use rustidocs_sheet::data::notes;
-use rustidocs_sheet::format::choices::Choice;
+use rustidocs_sheet::format::presets::Choice;
 use rustidocs_sheet::style::rules::{StoredRule, Test};
 use rustidocs_sheet::{Axis, CellRange, Locale, Position, Sheet, SheetProperties, Workbook};
 use serde::Serialize;
@@ -20,7 +20,7 @@ use shared::limits::{
 use super::charts::ShownChart;
 use super::client;
 pub use super::shown_cell::ShownCell;
-use super::tables::TableNews;
+use super::tables::TableUpdate;
 
 /// One message.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -29,80 +29,79 @@ pub struct ViewUpdate {
     /// All sheets, in order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheets: Option<Vec<Tab>>,
-    /// The visible part of the shown sheet. It replaces all that the browser knew about cells.
+    /// The visible part of the active sheet. Replaces all of the browser's cell state.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub view: Option<View>,
-    /// Sizes of all rows and columns of the shown sheet.
+    pub view: Option<ViewportData>,
+    /// Row and column sizes of the active sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sizes: Option<Sizes>,
-    /// Number of rows and columns up to the last one that shows something.
+    /// Number of rows and columns up to the last non-blank one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub used: Option<[usize; 2]>,
     /// Visible cells that have changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub cells: Vec<ShownCell>,
-    /// The notes on visible cells. If they are missing in a message with `view`, there are none.
+    /// Notes on visible cells. If omitted from a message with `view`, there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cell_notes: Option<Vec<CellNote>>,
-    /// All charts of the shown sheet.
+    /// All charts on the active sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub charts: Option<Vec<ShownChart>>,
-    /// The active cell, and its content as it is typed.
+    /// The active cell and its input text.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub content: Option<Content>,
-    /// How the active cell looks, for the toolbar.
+    pub content: Option<ActiveCellContent>,
+    /// The active cell's formatting, for the toolbar.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub tools: Option<Tools>,
-    /// The number formats of the menu, as the person writes numbers.
+    pub tools: Option<ToolbarState>,
+    /// The number format menu, in the user's locale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub formats: Vec<NumberChoice>,
-    /// The conditional formats of the shown sheet.
+    /// The active sheet's conditional formats.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rules: Option<Vec<ShownRule>>,
-    /// The numbers in the selection, if it has several cells.
+    /// Statistics for a multi-cell selection.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
-    /// Cells to select, as an answer to `jump` and `find`: the active one, and the opposite corner.
+    /// Cells to select in reply to `jump` and `find`: the active cell and the opposite corner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub select: Option<[[usize; 2]; 2]>,
-    /// The answer to `find`: the number of the match from 1, the number of all matches, and the number of
-    /// those that the person does not see.
+    /// The reply to `find`: the one-based match number, the total match count, and the count hidden from the
+    /// user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub found: Option<[usize; 3]>,
-    /// The answer to `replace`: the number of changed cells, and of those that stay because the person does
-    /// not see them.
+    /// The reply to `replace`: the number of cells changed, and the number skipped because they are hidden
+    /// from the user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced: Option<[usize; 2]>,
-    /// Names for cells and formulas. They come with `sheets`.
+    /// Defined names. Sent with `sheets`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<Vec<ShownName>>,
-    /// All others who have the document open.
+    /// Everyone else who has the document open.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub people: Option<Vec<ShownPerson>>,
-    /// The colour in which the others see this person. It comes with `people`.
+    pub people: Option<Vec<ShownCollaborator>>,
+    /// This user's color, as others see it. Sent with `people`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
-    /// News about tables and lines.
+    /// Table, row and column updates.
     #[serde(flatten)]
-    pub tables: TableNews,
-    /// Progress of the person's actions.
+    pub tables: TableUpdate,
+    /// Progress of the user's actions.
     #[serde(flatten)]
     #[cfg_attr(test, ts(skip))]
-    pub progress: Option<Progress>,
-    /// Reasons of refusals.
+    pub progress: Option<ActionProgress>,
+    /// Rejection reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>"))]
     pub notes: Vec<ShownNotice>,
     /// Copied cells, for the clipboard.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub copied: Option<Forms>,
-    /// The answer to `sync`: its mark. With this message, the browser has the outcome of all that it sent
-    /// before.
+    pub copied: Option<ClipboardFormats>,
+    /// The reply to `sync`: its marker. The browser now has the results of everything it sent earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub synced: Option<u64>,
-    /// Id of the layout, after rows, columns or sheets have moved.
+    /// The layout id, after rows, columns or sheets have moved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub layout_id: Option<u64>,
     /// The unresolved conflicts of all sheets.
@@ -111,81 +110,81 @@ pub struct ViewUpdate {
     /// An opaque token for the values that the browser has now. Commands send it back.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen: Option<String>,
-    /// The answer to `draft`.
+    /// The reply to `draft`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub draft: Option<FollowedDraft>,
+    pub draft: Option<RebasedDraft>,
 }
 
-/// An open formula with the current addresses of its cells.
+/// A formula being edited, with its references updated.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct FollowedDraft {
-    /// The text that the browser sent. If the person has typed on, the browser asks again.
+pub struct RebasedDraft {
+    /// The text that the browser sent. If the user has kept typing, the browser retries.
     pub sent: String,
     /// The layout of that text.
     pub sent_in: Option<u64>,
     /// The new text.
     pub text: String,
-    /// The new places of the marks, characters.
+    /// The new marker offsets, in characters.
     pub marks: Vec<usize>,
     /// The layout of the new text.
     pub layout_id: u64,
 }
 
-/// A sheet among the tabs.
+/// A sheet tab.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct Tab {
-    /// Its settings, unless they are the usual ones.
+    /// The sheet's properties, unless they are the defaults.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub properties: Option<SheetProperties>,
-    /// Its id.
+    /// The sheet id.
     pub id: String,
-    /// Its name.
+    /// The sheet name.
     pub name: String,
 }
 
-/// A name for cells or a formula.
+/// A defined name for a range or formula.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownName {
     /// The name.
     pub name: String,
-    /// The formula for which it stands, such as `=Sheet1!$A$1`.
+    /// The formula it refers to, such as `=Sheet1!$A$1`.
     pub formula: String,
 }
 
 /// The visible part of a sheet.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct View {
-    /// Id of the sheet.
+pub struct ViewportData {
+    /// The sheet id.
     pub sheet: String,
     /// Position of the first row.
     pub row: usize,
     /// Position of the first column.
     pub col: usize,
-    /// Ids of the rows, from the first one on.
+    /// Row ids, starting at the first row.
     pub rows: Vec<String>,
-    /// Ids of the columns.
+    /// Column ids.
     pub cols: Vec<String>,
-    /// All cells that show something.
+    /// All non-blank cells.
     pub cells: Vec<ShownCell>,
     /// The merged ranges among them: first row and column, last row and column.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merges: Vec<[usize; 4]>,
 }
 
-/// A number format of the menu.
+/// An entry in the number format menu.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct NumberChoice {
     /// Its name.
     pub choice: Choice,
-    /// The format. Missing for numbers without one.
+    /// The format code. Omitted for unformatted numbers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// A value in this format.
+    /// A sample value in this format.
     pub example: String,
 }
 
@@ -193,15 +192,15 @@ pub struct NumberChoice {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
 pub struct ShownRule {
-    /// Its id.
+    /// The rule id.
     pub id: String,
     /// First row and column, last row and column.
     pub range: [usize; 4],
     /// The condition.
     pub test: Test,
-    /// The values of the condition, as the person writes them.
+    /// The condition's values, in the user's locale.
     pub values: Vec<String>,
-    /// Colour of the cells.
+    /// The fill color.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fill: Option<String>,
 }
@@ -210,53 +209,53 @@ pub struct ShownRule {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Sizes {
-    /// Sizes of the rows.
+    /// Row heights.
     pub rows: AxisSizes,
-    /// Sizes of the columns.
+    /// Column widths.
     pub cols: AxisSizes,
 }
 
-/// Sizes of the lines of one axis.
+/// Row or column sizes along one axis.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct AxisSizes {
-    /// Number of lines.
+    /// Number of rows or columns.
     pub count: usize,
-    /// Size of a line without a size of its own, pixels.
+    /// Default size, in pixels.
     pub usual: f64,
-    /// Runs of lines with another size: position of the first, number, pixels. A hidden line has 0 pixels.
+    /// Runs with a custom size: start position, length, and size in pixels (0 if hidden).
     pub runs: Vec<(usize, usize, f64)>,
 }
 
 /// Content of a cell.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct Content {
-    /// Id of its sheet.
+pub struct ActiveCellContent {
+    /// The sheet id.
     pub sheet: String,
     /// Ids of its row and column.
     pub cell: [String; 2],
     /// Its current row and column.
     pub at: [usize; 2],
-    /// The text that must be typed to get the content again.
+    /// The input text that reproduces the content.
     pub text: String,
-    /// The person's own part of the note on the cell.
+    /// The user's own part of the cell's note.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
-    /// The list from which the content is chosen.
+    /// The cell's dropdown list.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub choices: Option<ShownValidation>,
 }
 
-/// The list of a cell.
+/// A cell's dropdown list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownValidation {
-    /// Each word as it is shown, and as it is typed.
+    /// Each option, as displayed and as typed.
     pub words: Vec<[String; 2]>,
-    /// True if other content is refused.
+    /// True if other values are rejected.
     pub strict: bool,
-    /// The list as people type it.
+    /// The list source, as users type it.
     pub source: String,
 }
 
@@ -266,44 +265,44 @@ pub struct ShownValidation {
 pub struct CellNote {
     /// Its row and column.
     pub at: [usize; 2],
-    /// What everybody wrote, with their names.
+    /// All users' text, with their names.
     pub text: String,
 }
 
-/// Summary of the numbers in a selection, as the person writes numbers. Without numbers, `count` is 0.
+/// Statistics for the selected numbers, in the user's locale. `count` is 0 if there are none.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct Summary {
-    /// Their sum.
+    /// The sum.
     pub sum: String,
-    /// Their average.
+    /// The average.
     pub average: String,
-    /// Their number.
+    /// The count.
     pub count: usize,
 }
 
-/// Another person.
+/// A collaborator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
-pub struct ShownPerson {
+pub struct ShownCollaborator {
     /// Name.
     pub name: String,
     /// `#rrggbb`.
     pub color: String,
-    /// The selected cells: the active one, and the opposite corner. Missing if they are in another sheet.
+    /// The selection: the active cell and the opposite corner. Omitted if it is on another sheet.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub range: Option<[[usize; 2]; 2]>,
 }
 
-/// Progress of a person's actions.
+/// Progress of a user's actions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct Progress {
-    /// Number of the last action that was carried out or refused.
+pub struct ActionProgress {
+    /// Number of the last action executed or rejected.
     pub done: u64,
-    /// Number of the last action that is saved.
+    /// Number of the last saved action.
     pub saved: u64,
-    /// True if the person may edit.
+    /// True if the user can edit.
     pub write: bool,
     /// True if there is something to undo.
     pub undo: bool,
@@ -313,67 +312,67 @@ pub struct Progress {
     pub online: bool,
 }
 
-/// Reason of a refusal.
+/// A rejection reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct ShownNotice {
-    /// Number of the refused action.
+    /// Number of the rejected action.
     pub n: u64,
-    /// Word for the reason.
+    /// The error code.
     pub code: &'static str,
-    /// The reason in English. For the code `extended`, the cell of the total.
+    /// The English message. For the code `extended`, the total's cell.
     pub words: String,
 }
 
-/// Copied cells in the forms of a clipboard.
+/// Copied cells in clipboard formats.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
-pub struct Forms {
-    /// Number of the request.
+pub struct ClipboardFormats {
+    /// The request number.
     pub n: u64,
-    /// Text with tabs.
+    /// Tab-separated text.
     pub text: String,
-    /// A table.
+    /// An HTML table.
     pub html: String,
-    /// The pages for a printer as SVG, if they were asked for instead.
+    /// Printable SVG pages, if requested instead.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub pages: Vec<String>,
 }
 
-impl Content {
-    /// Returns what the active cell of a user holds. `None` if there is none, or it is gone.
-    pub(super) fn of(workbook: &Workbook, values: &Values, user: &User) -> Option<Content> {
+impl ActiveCellContent {
+    /// Returns the content of a user's active cell. `None` if there is none, or it was deleted.
+    pub(super) fn for_user(workbook: &Workbook, values: &Values, user: &EditorUser) -> Option<ActiveCellContent> {
         let SelectedCells { sheet: id, active, .. } = user.selected.as_ref()?;
         let sheet = workbook.sheet(id)?;
         let (row, col) = sheet.position(*active)?;
-        Some(Content {
+        Some(ActiveCellContent {
             sheet: id.to_string(),
             cell: [sheet.rows().id(active.row).into_owned(), sheet.cols().id(active.col).into_owned()],
             at: [row, col],
-            text: workbook.typed(sheet, *active),
+            text: workbook.input_text(sheet, *active),
             note: sheet.note(*active).and_then(|note| note.get(&user.name)).map(|text| text.to_string()),
-            choices: values.offer(workbook, id, Position { row, col }).map(ShownValidation::of),
+            choices: values.dropdown(workbook, id, Position { row, col }).map(ShownValidation::from_offer),
         })
     }
 }
 
-impl View {
+impl ViewportData {
     /// Returns the part of a sheet that a browser shows.
-    pub(super) fn of(
+    pub(super) fn from_sheet(
         workbook: &Workbook,
         sheet: &Sheet,
         values: &Values,
-        seen: &client::View,
+        seen: &client::BrowserViewport,
         merges: &[CellRange],
-    ) -> View {
+    ) -> ViewportData {
         let ids = |axis: Axis, shown: &Range<usize>| {
             let lines = sheet.dimension(axis);
             let known = shown.clone().filter_map(|at| lines.at(at));
             known.map(|line| lines.id(line).into_owned()).collect()
         };
-        let cell = |at| ShownCell::of(workbook, sheet, values, at, seen.chars_max());
-        View {
+        let cell = |at| ShownCell::from_cell(workbook, sheet, values, at, seen.chars_max());
+        ViewportData {
             sheet: sheet.id().to_string(),
             row: seen.rows.start,
             col: seen.cols.start,
@@ -392,7 +391,7 @@ impl ShownRule {
             id: stored.id.to_string(),
             range: corners(&stored.range),
             test: stored.rule.test,
-            values: stored.shown_values(workbook, sheet),
+            values: stored.display_values(workbook, sheet),
             fill: stored.rule.swatch(),
         };
         sheet.rules().iter().map(shown).collect()
@@ -404,7 +403,7 @@ fn corners(range: &CellRange) -> [usize; 4] {
 }
 
 impl NumberChoice {
-    /// Returns the menu of number formats for a country.
+    /// Returns the number format menu for a locale.
     pub fn all(locale: &Locale) -> Vec<NumberChoice> {
         let choice = |choice: Choice| NumberChoice {
             choice,
@@ -416,9 +415,9 @@ impl NumberChoice {
 }
 
 impl ShownValidation {
-    /// Returns the words that a browser shows. Too long ones are left out, not cut.
-    pub fn of(offer: Offer) -> ShownValidation {
-        let Offer { words, strict, source } = offer;
+    /// Returns the options to display. Overlong ones are omitted, not truncated.
+    pub fn from_offer(offer: DropdownList) -> ShownValidation {
+        let DropdownList { words, strict, source } = offer;
         let words = words.into_iter().map(|word| [word.shown, word.typed]);
         let short = words.filter(|word| word.iter().all(|text| text.len() <= SHEET_SHOWN_CHARS_MAX));
         ShownValidation { words: short.take(SHEET_SHOWN_NAMES_MAX).collect(), strict, source }
@@ -427,27 +426,27 @@ impl ShownValidation {
 
 impl CellNote {
     /// Returns the notes in a view.
-    pub(super) fn within(sheet: &Sheet, view: &super::client::View) -> Vec<CellNote> {
+    pub(super) fn within(sheet: &Sheet, view: &super::client::BrowserViewport) -> Vec<CellNote> {
         let range = CellRange {
             first_row: if view.frozen.row > 0 { 0 } else { view.rows.start },
             first_col: if view.frozen.col > 0 { 0 } else { view.cols.start },
             last_row: view.rows.end.max(view.frozen.row).saturating_sub(1),
             last_col: view.cols.end.max(view.frozen.col).saturating_sub(1),
         };
-        let seen: Vec<_> = sheet.notes_in(range).into_iter().filter(|(at, _)| view.holds(*at)).collect();
-        // If there are very many, each shows less, so that messages have a bound.
+        let seen: Vec<_> = sheet.notes_in(range).into_iter().filter(|(at, _)| view.contains(*at)).collect();
+        // With very many notes, truncate each further to limit the message size.
         let all_chars_max = SHEET_SHOWN_CHARS_MAX * SHEET_VIEW_CELLS_MAX / 4;
         let chars_max = SHEET_SHOWN_CHARS_MAX.min(all_chars_max / seen.len().max(1));
         let shown = |(at, note): (Position, &notes::Note)| CellNote {
             at: [at.row, at.col],
-            text: notes::words(note).chars().take(chars_max).collect(),
+            text: notes::format_note(note).chars().take(chars_max).collect(),
         };
         seen.into_iter().map(shown).collect()
     }
 }
 
 impl ShownName {
-    /// Returns the names of a document. There may be more than people read.
+    /// Returns a document's defined names. There may be too many to be useful.
     pub fn all(workbook: &Workbook) -> Vec<ShownName> {
         let names = workbook.listed_names().take(SHEET_SHOWN_NAMES_MAX);
         let shown = |(name, formula): (&str, String)| ShownName {
@@ -459,8 +458,8 @@ impl ShownName {
 }
 
 impl Sizes {
-    /// Returns the sizes of all lines of a sheet.
-    pub fn of(sheet: &Sheet) -> Sizes {
+    /// Returns a sheet's row and column sizes.
+    pub fn from_sheet(sheet: &Sheet) -> Sizes {
         let axis = |axis: Axis| {
             let mut runs: Vec<(usize, usize, f64)> = Vec::new();
             for (at, size) in sheet.dimension(axis).sizes() {
@@ -475,7 +474,7 @@ impl Sizes {
                     break;
                 }
             }
-            AxisSizes { count: sheet.dimension(axis).len(), usual: axis.usual_size(), runs }
+            AxisSizes { count: sheet.dimension(axis).len(), usual: axis.default_size(), runs }
         };
         Sizes { rows: axis(Axis::Row), cols: axis(Axis::Col) }
     }

@@ -1,8 +1,8 @@
-//! The documents that are open in this service. Finds the room of a document, or opens it.
+//! The documents open in this service. Finds or opens a document's room.
 //!
 //! # Layout
 //!
-//! - `snapshot_checks`: finds changes of the readable snapshots by other programs.
+//! - `snapshot_checks`: detects external changes to the readable snapshots.
 
 mod snapshot_checks;
 
@@ -18,22 +18,21 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::auth::quota::QuotaPermit;
 use crate::room::save::load::EncodedDocument;
-use crate::room::{self, Context, ParticipantId, Question, Request, RoomMessage};
+use crate::room::{self, Context, ParticipantId, RoomQuery, RoomRequest, RoomMessage};
 use crate::runtime::outbox::{CloseReason, Outbox};
 
-/// Time limit for opening a document while a client waits.
+/// Timeout for opening a document for a waiting client.
 const OPEN_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Time that the rooms have for their last save when the service stops.
+/// Time allowed for the rooms' final save on shutdown.
 const STOP_DEADLINE: Duration = Duration::from_secs(10);
 
-/// Attempts to reach a room. A room may close after it was found and before it gets the message; then the
-/// document is opened again.
+/// Maximum attempts to reach a room. If it closes between lookup and delivery, the document is reopened.
 const TRIES: usize = 5;
 
 /// The open documents.
 #[derive(Debug)]
-pub struct Directory {
+pub struct RoomRegistry {
     rooms: DashMap<DocumentId, mpsc::Sender<RoomMessage>>,
     context: Arc<Context>,
 }
@@ -47,41 +46,40 @@ pub struct Membership {
 
 impl Membership {
     /// Sends a request to the room, and waits while the room is busy. Returns false if the room is gone.
-    pub async fn request(&self, request: Request) -> bool {
+    pub async fn request(&self, request: RoomRequest) -> bool {
         self.room.send(RoomMessage::Request(self.id, request)).await.is_ok()
     }
 
-    /// Asks the room, and waits until it has answered. Returns the time that the answer took, or `None` if
-    /// the room is gone.
-    pub async fn ask(&self, question: Question) -> Option<Duration> {
+    /// Queries the room and waits for the reply. Returns the processing time, or `None` if the room is gone.
+    pub async fn query(&self, question: RoomQuery) -> Option<Duration> {
         let (reply, took) = oneshot::channel();
         self.room.send(RoomMessage::Ask(self.id, question, reply)).await.ok()?;
         took.await.ok()
     }
 
-    /// Sends one piece of a long message, and waits until the room is ready for the next. Returns false if
+    /// Sends one chunk of a large message, and waits until the room is ready for the next. Returns false if
     /// the room is gone.
-    pub async fn request_and_wait(&self, request: Request) -> bool {
+    pub async fn request_and_wait(&self, request: RoomRequest) -> bool {
         let (reply, reached) = oneshot::channel();
         self.request(request).await
             && self.room.send(RoomMessage::Reached(reply)).await.is_ok()
             && reached.await.is_ok()
     }
 
-    /// Leaves the room. The permit is given back when others use the document, or when it is closed.
+    /// Leaves the room. The permit is released when others use the document, or when it closes.
     pub async fn leave(&self, permit: Option<QuotaPermit>) {
         // A room that is gone has no members.
         let _ = self.room.send(RoomMessage::Leave(self.id, permit)).await;
     }
 }
 
-impl Directory {
-    /// Makes a directory without open documents.
-    pub fn new(context: Context) -> Directory {
-        Directory { rooms: DashMap::new(), context: Arc::new(context) }
+impl RoomRegistry {
+    /// Creates an empty registry.
+    pub fn new(context: Context) -> RoomRegistry {
+        RoomRegistry { rooms: DashMap::new(), context: Arc::new(context) }
     }
 
-    /// Adds a client to the room of a document. Opens the document if necessary.
+    /// Adds a client to a document's room, opening it if necessary.
     ///
     /// # Errors
     ///
@@ -93,7 +91,7 @@ impl Directory {
         wants_saved: bool,
     ) -> Result<Membership, CloseReason> {
         let join = |reply| RoomMessage::Join { outbox: outbox.clone(), wants_saved, reply };
-        let (joined, room) = self.ask(id, join).await?;
+        let (joined, room) = self.call(id, join).await?;
         joined.map(|id| Membership { id, room })
     }
 
@@ -101,10 +99,10 @@ impl Directory {
     ///
     /// # Errors
     ///
-    /// [`CloseReason`] if the service can open no further room, or the document does not open in time
+    /// [`CloseReason`] if the room limit is reached, or the document does not open in time
     /// ([`CloseReason::ClusterAway`]).
     pub async fn hold(self: &Arc<Self>, id: &DocumentId) -> Result<usize, CloseReason> {
-        Ok(self.ask(id, RoomMessage::Hold).await?.0)
+        Ok(self.call(id, RoomMessage::Hold).await?.0)
     }
 
     /// Returns true if a document is open here.
@@ -114,28 +112,28 @@ impl Directory {
 
     /// Returns the current document, if it is open here.
     pub async fn read(&self, id: &DocumentId) -> Option<EncodedDocument> {
-        self.ask_open(id, RoomMessage::Read).await
+        self.call_if_open(id, RoomMessage::Read).await
     }
 
     /// Returns the revision of a document, if it is open.
     pub async fn revision(&self, id: &DocumentId) -> Option<u64> {
-        self.ask_open(id, RoomMessage::Revision).await?
+        self.call_if_open(id, RoomMessage::Revision).await?
     }
 
     /// Returns the number of WebSocket clients that a document has here, if it is open. Keeps it open.
     pub async fn clients(&self, id: &DocumentId) -> Option<usize> {
-        self.ask_open(id, RoomMessage::Hold).await
+        self.call_if_open(id, RoomMessage::Hold).await
     }
 
-    /// Closes the room of a deleted document without saving, if there is one.
-    pub async fn deleted(&self, id: &DocumentId) {
+    /// Closes a deleted document's room, if any, without saving.
+    pub async fn close_deleted(&self, id: &DocumentId) {
         let room = self.rooms.get(id).map(|room| room.clone());
         if let Some(room) = room {
             let _ = room.send(RoomMessage::Deleted).await;
         }
     }
 
-    /// Closes the room of a document, if there is one. Its clients come back to a new one.
+    /// Closes a document's room, if any. Its clients reconnect to a new one.
     pub async fn reload(&self, id: &DocumentId) {
         let room = self.rooms.get(id).map(|room| room.clone());
         if let Some(room) = room
@@ -155,16 +153,16 @@ impl Directory {
             }
         });
         if timeout(STOP_DEADLINE, futures_util::future::join_all(stops)).await.is_err() {
-            tracing::warn!("some snapshots were not written in time");
+            tracing::warn!("timed out writing some snapshots");
         }
     }
 
-    /// Removes a room that is closing. The next request opens the document again.
-    fn forget(&self, id: &DocumentId, room: &mpsc::Sender<RoomMessage>) {
+    /// Removes a closing room. The next request reopens the document.
+    fn unregister(&self, id: &DocumentId, room: &mpsc::Sender<RoomMessage>) {
         self.rooms.remove_if(id, |_, known| known.same_channel(room));
     }
 
-    async fn ask<T>(
+    async fn call<T>(
         self: &Arc<Self>,
         id: &DocumentId,
         question: impl Fn(oneshot::Sender<T>) -> RoomMessage,
@@ -178,14 +176,14 @@ impl Directory {
             };
             match timeout(OPEN_DEADLINE, asked).await {
                 Ok(Some(answer)) => return Ok((answer, room)),
-                Ok(None) => self.forget(id, &room),
+                Ok(None) => self.unregister(id, &room),
                 Err(_) => break,
             }
         }
-        Err(CloseReason::ClusterAway("the document cannot be opened".into()))
+        Err(CloseReason::ClusterAway("failed to open the document".into()))
     }
 
-    async fn ask_open<T>(
+    async fn call_if_open<T>(
         &self,
         id: &DocumentId,
         question: impl Fn(oneshot::Sender<T>) -> RoomMessage,
@@ -206,9 +204,9 @@ impl Directory {
                 vacant.insert(room.clone());
                 let forget = {
                     let (directory, id, room) = (self.clone(), id.clone(), room.clone());
-                    move || directory.forget(&id, &room)
+                    move || directory.unregister(&id, &room)
                 };
-                task::spawn(room::live(self.context.clone(), id.clone(), inbox, forget));
+                task::spawn(room::run(self.context.clone(), id.clone(), inbox, forget));
                 Ok(room)
             }
         }

@@ -1,8 +1,8 @@
-//! Checks the readable keys of all open documents every few seconds, because another program may have written
-//! a text there or removed it.
+//! Polls the readable keys of all open documents every few seconds, in case another client has overwritten or
+//! removed one.
 //!
-//! One task sends the requests for all documents together, so that they share their system calls. A room is
-//! woken only if its key has changed.
+//! One task batches the requests for all documents to save system calls. A room is only woken if its key has
+//! changed.
 
 use std::collections::BTreeMap;
 
@@ -12,26 +12,26 @@ use rustidocs_runtime::time::{Duration, sleep, timeout};
 use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
-use super::Directory;
+use super::RoomRegistry;
 use crate::room::RoomMessage;
 use crate::room::save::snapshot;
 
-/// Time between two rounds of checks.
+/// Interval between rounds of checks.
 const EVERY: Duration = Duration::from_secs(3);
 
-/// A text is left out of one round for each time that it has this length.
+/// A document skips one round for each multiple of this size.
 const LONG_BYTES: usize = 64 * 1024;
 
-/// Most rounds in a row without a check of a long text.
+/// Maximum consecutive rounds that a large document can skip.
 const SKIPPED_MAX: usize = 8;
 
-/// Most checks that are sent together.
+/// Maximum checks per batch.
 const AT_ONCE: usize = 256;
 
-impl Directory {
-    /// Checks the readable keys of the open documents, for ever.
+impl RoomRegistry {
+    /// Checks the open documents' readable keys in an endless loop.
     pub async fn check_snapshots(&self) {
-        // For each long text, the number of rounds until its next check.
+        // Rounds until each large document's next check.
         let mut skips: BTreeMap<DocumentId, usize> = BTreeMap::new();
         loop {
             sleep(EVERY).await;
@@ -53,12 +53,12 @@ impl Directory {
     }
 }
 
-/// Tells the room if its key was changed. Returns the length of the value.
+/// Notifies the room if its key has changed. Returns the value's length.
 async fn check(client: &Client, id: &DocumentId, room: &mpsc::Sender<RoomMessage>) -> usize {
-    // A shard that does not answer must not hold up the documents of the others.
+    // An unresponsive shard must not delay documents on other shards.
     let Ok(Ok((differs, bytes))) = timeout(EVERY, snapshot::check(client, id)).await else { return 0 };
     if differs {
-        // A room without a place for the message is busy, and its next save finds the value.
+        // A room with a full inbox is busy, and its next save will find the value.
         let _ = room.try_send(RoomMessage::SnapshotDiffers);
     }
     bytes

@@ -1,17 +1,17 @@
-//! One save from start to end. It runs in its own task. The room only merges the updates that it has missed,
-//! a few at a time, and gives its content.
+//! A single save, run in its own task. The room only merges missed updates, in small batches, and provides
+//! its content.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::has_formulas;
-use rustidocs_catalog::notifications::Topic;
+use rustidocs_catalog::notifications::ChangeTopic;
 use rustidocs_catalog::set_missing;
-use rustidocs_document::guard::Broken;
-use rustidocs_document::people::Author;
+use rustidocs_document::guard::EnginePanic;
+use rustidocs_document::users::Author;
 use rustidocs_document::update::Update;
-use rustidocs_document::{Document, DocumentOptions, Kind, READ_ONLY_CLIENT, text};
-use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId, State};
+use rustidocs_document::{Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, text};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogEntry, LogId, StoredState};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
@@ -21,86 +21,86 @@ use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
 use tokio::sync::{mpsc, oneshot};
 
-use super::changes::{self, Change};
+use super::changes::{self, SnapshotDiff};
 use super::load::{Size, is_edit};
-use super::snapshot::{self, Stored};
-use super::{foreign, lease};
-use crate::store::catalog::{Catalog, CatalogError, Found, Meta};
+use super::snapshot::{self, StoredKeys};
+use super::{external_write, lease};
+use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
 use crate::store::export::{ExportError, LiveWorkbooks, WorkbookState};
-use crate::store::history::History;
-use crate::store::history::keeping::Trimmed;
-use crate::store::memory::{self, Memory};
+use crate::store::history::HistoryStore;
+use crate::store::history::archive::TrimmedLog;
+use crate::store::memory::{self, MemoryBudget};
 
-/// Number of attempts of a save. An attempt fails if another client has written meanwhile.
+/// Maximum attempts per save. An attempt fails on a concurrent write.
 const TRIES: usize = 6;
 
-/// Pauses, in milliseconds, before each attempt to find the replica at the room's revision. The two differ
-/// while an edit travels between them.
+/// Delays, in milliseconds, before each attempt to find the replica at the room's revision. The two differ
+/// while an edit is in flight between them.
 const REPLICA_PAUSES_MS: [u64; 6] = [0, 5, 15, 40, 100, 600];
 
-/// Time limit for all those attempts.
+/// Overall timeout for those attempts.
 const REPLICA_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Input of a save.
+/// The inputs to a save.
 #[derive(Debug)]
-pub struct Job {
-    /// Client of the cluster.
+pub struct SaveJob {
+    /// The cluster client.
     pub client: Client,
     /// The list of documents.
     pub catalog: Catalog,
     /// The source of formula values. `None` if the room has no clients, because a replica would keep it open.
     pub live_workbooks: Option<Arc<LiveWorkbooks>>,
     /// The history, if the service has an object store.
-    pub history: Option<Arc<History>>,
-    /// The memory for copies of the document.
-    pub memory: Arc<Memory>,
-    /// Id of the document.
+    pub history: Option<Arc<HistoryStore>>,
+    /// The memory budget for document copies.
+    pub memory: Arc<MemoryBudget>,
+    /// The document id.
     pub id: DocumentId,
-    /// The options with which the room has loaded the document.
+    /// The options that the room loaded the document with.
     pub options: DocumentOptions,
-    /// Weight of the document, bytes.
+    /// The document's weight, in bytes.
     pub weight: usize,
-    /// Name of this service as holder of the lease.
+    /// This service's name as a lease holder.
     pub holder: String,
     /// Id of the last log entry in the state that the room wrote or merged last.
     pub covers: LogId,
-    /// Id of a log entry. The room certainly has the log up to it.
+    /// The room is guaranteed to have the log up to this entry.
     pub position: LogId,
-    /// Need for a new state.
+    /// Whether a new state is needed.
     pub state: StateNeed,
-    /// True if the log may lack edits of the document.
+    /// True if the log may be missing some of the document's edits.
     pub doubts_log: bool,
     /// True if the document was edited since the last save.
     pub is_modified: bool,
-    /// True if the document is being closed, so that the save must release the lease.
+    /// True if the document is closing, so the save must release the lease.
     pub is_last: bool,
     /// Channel for requests to the room.
-    pub room: mpsc::Sender<Ask>,
+    pub room: mpsc::Sender<SaveRequest>,
 }
 
-/// The need of a save to write the state too.
+/// Whether a save must also write the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StateNeed {
     /// The snapshot is enough.
     None,
-    /// The log has grown. The holder of the lease writes the state.
+    /// The log has grown. The lease holder writes the state.
     Wanted,
-    /// This service writes the state, whoever has the lease.
+    /// This service writes the state, regardless of the lease.
     Urgent,
 }
 
-/// Requests of a save to its room.
+/// Requests from a save to its room.
 #[derive(Debug)]
-pub enum Ask {
-    /// Merges these entries of the log.
+pub enum SaveRequest {
+    /// Merges these log entries.
     Merge(Vec<LogEntry>, oneshot::Sender<()>),
     /// Merges this state.
     MergeState(Bytes, oneshot::Sender<()>),
-    /// Tells if the room has heard updates before this save that were not in the log.
+    /// Returns whether the room received unlogged updates before this save.
     HasUnlogged(oneshot::Sender<bool>),
-    /// Returns the revision of the document, unless it is broken.
+    /// Returns the document's revision, unless it is corrupt.
     Revision(oneshot::Sender<Option<u64>>),
-    /// Gives the content of the document. The room does not answer if it must load the document again.
+    /// Returns the document's content. The room does not reply if it must reload the document.
     Capture {
         /// True if the state is needed too.
         with_state: bool,
@@ -109,11 +109,11 @@ pub enum Ask {
     },
 }
 
-/// The content of a document at one moment.
+/// A point-in-time copy of a document's content.
 #[derive(Debug)]
 pub struct Capture {
     content: Content,
-    state: Option<Encoded>,
+    state: Option<EncodedState>,
 }
 
 #[derive(Debug)]
@@ -123,31 +123,31 @@ enum Content {
 }
 
 #[derive(Debug)]
-struct Encoded {
+struct EncodedState {
     update: Bytes,
     known: StateVector,
-    /// Updates that wait for others. They are not part of the state, so the log must keep them.
+    /// Updates with missing dependencies. They are not part of the state, so the log must keep them.
     waiting: Vec<Vec<u8>>,
     least_weight: usize,
 }
 
 impl Capture {
-    /// Reads a document. This takes time in proportion to its weight.
+    /// Captures a document, in time proportional to its weight.
     ///
     /// # Errors
     ///
-    /// The document is broken.
-    pub fn of(document: &Document, with_state: bool) -> Result<Capture, Broken> {
+    /// The document is corrupt.
+    pub fn from_document(document: &Document, with_state: bool) -> Result<Capture, EnginePanic> {
         let content = match document.kind() {
-            Kind::Text => Content::Text(text::plain(document)?),
-            Kind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?)),
+            DocumentKind::Text => Content::Text(text::plain_text(document)?),
+            DocumentKind::Sheet => Content::Sheet(Box::new(Workbook::read(document)?)),
         };
         let encode = || {
-            Ok(Encoded {
+            Ok(EncodedState {
                 update: document.encode_since(&StateVector::new())?.into(),
                 known: document.state_vector(),
-                waiting: document.waiting().map(<[u8]>::to_vec).collect(),
-                least_weight: document.least_weight(),
+                waiting: document.pending_updates().map(<[u8]>::to_vec).collect(),
+                least_weight: document.min_weight(),
             })
         };
         Ok(Capture { content, state: with_state.then(encode).transpose()? })
@@ -156,91 +156,91 @@ impl Capture {
 
 /// Result of a save.
 #[derive(Debug)]
-pub enum Saved {
+pub enum SaveOutcome {
     /// The snapshot was written. If the state was written too, this is its size.
     Written(Option<Size>),
     /// Another service has the lease.
     ByAnother,
     /// The document was deleted.
     Deleted,
-    /// The document was created with other options after the room had opened it.
+    /// The document was created with different options after the room opened it.
     Created,
-    /// The document is damaged and must be loaded again.
+    /// The document is corrupt and must be reloaded.
     Damaged(String),
     /// Nothing was written, for this reason. The log still has every edit.
     Failed(String),
 }
 
-enum Stop {
-    Saved(Saved),
+enum SaveAbort {
+    Saved(SaveOutcome),
     Again,
 }
 
-impl From<ClientError> for Stop {
-    fn from(error: ClientError) -> Stop {
-        Stop::Saved(Saved::Failed(error.to_string()))
+impl From<ClientError> for SaveAbort {
+    fn from(error: ClientError) -> SaveAbort {
+        SaveAbort::Saved(SaveOutcome::Failed(error.to_string()))
     }
 }
 
-impl From<CatalogError> for Stop {
-    fn from(error: CatalogError) -> Stop {
-        Stop::Saved(match error {
-            CatalogError::Damaged(why) => Saved::Damaged(why),
-            other => Saved::Failed(other.to_string()),
+impl From<CatalogError> for SaveAbort {
+    fn from(error: CatalogError) -> SaveAbort {
+        SaveAbort::Saved(match error {
+            CatalogError::Damaged(why) => SaveOutcome::Damaged(why),
+            other => SaveOutcome::Failed(other.to_string()),
         })
     }
 }
 
-impl Job {
-    /// Saves the document. Afterwards `covers` and `position` tell how far the room has read.
-    pub async fn run(&mut self) -> Saved {
+impl SaveJob {
+    /// Saves the document. Afterward, `covers` and `position` show how far the room has read.
+    pub async fn run(&mut self) -> SaveOutcome {
         for _ in 0..TRIES {
             match self.attempt().await {
-                Ok(saved) | Err(Stop::Saved(saved)) => return saved,
-                Err(Stop::Again) => {}
+                Ok(saved) | Err(SaveAbort::Saved(saved)) => return saved,
+                Err(SaveAbort::Again) => {}
             }
         }
-        Saved::Failed("others write this document all the time".into())
+        SaveOutcome::Failed("too many concurrent writes to this document".into())
     }
 
-    async fn attempt(&mut self) -> Result<Saved, Stop> {
-        // The keys are read before the log. So the room gets all that their writers knew.
+    async fn attempt(&mut self) -> Result<SaveOutcome, SaveAbort> {
+        // Read the keys before the log, so the room gets everything their writers had seen.
         let (stored, lease) =
-            Stored::read(&self.client, &self.id, lease::take(&self.id, &self.holder)).await?;
+            StoredKeys::read(&self.client, &self.id, lease::acquire(&self.id, &self.holder)).await?;
         let has_lease = lease::is_held(&lease, &self.holder);
-        let found = stored.found();
+        let found = stored.metadata();
         match &found {
-            Found::Deleted => return Ok(Saved::Deleted),
-            Found::Document(meta) if meta.options() != self.options => return Ok(Saved::Created),
+            MetaLookup::Deleted => return Ok(SaveOutcome::Deleted),
+            MetaLookup::Document(meta) if meta.options() != self.options => return Ok(SaveOutcome::Created),
             _ => {}
         }
         if stored.is_foreign().await? {
-            foreign::take(&self.catalog, &self.memory, &self.id).await?;
-            return Err(Stop::Again);
+            external_write::ingest(&self.catalog, &self.memory, &self.id).await?;
+            return Err(SaveAbort::Again);
         }
         let with_state = self.state == StateNeed::Urgent || (has_lease && self.state == StateNeed::Wanted);
         let mut trimmed = self.catch_up(&stored, with_state).await?;
-        if self.ask(Ask::HasUnlogged).await? {
+        if self.request(SaveRequest::HasUnlogged).await? {
             self.doubts_log = true;
         }
         trimmed.has_unlogged = self.doubts_log;
         if !with_state && self.doubts_log {
             self.state = StateNeed::Urgent;
-            return Err(Stop::Again);
+            return Err(SaveAbort::Again);
         }
         if !with_state && !has_lease {
-            return Ok(Saved::ByAnother);
+            return Ok(SaveOutcome::ByAnother);
         }
         let permit = self
             .memory
-            .copy(if with_state || self.options.kind == Kind::Sheet { self.weight } else { 0 })
+            .reserve_copy(if with_state || self.options.kind == DocumentKind::Sheet { self.weight } else { 0 })
             .await?;
-        let Capture { content, state } = self.ask(|reply| Ask::Capture { with_state, reply }).await?;
+        let Capture { content, state } = self.request(|reply| SaveRequest::Capture { with_state, reply }).await?;
         let (mut commands, differs) = self.snapshot_commands(&stored, content, with_state).await?;
         let (mut size, mut is_upload_due) = (None, false);
         if let Some(state) = state {
             if let Some(history) = &self.history {
-                let (keep, is_due) = history.keep(&self.id, &trimmed, self.position, &state.update);
+                let (keep, is_due) = history.archive_commands(&self.id, &trimmed, self.position, &state.update);
                 commands.extend(keep);
                 is_upload_due = is_due;
             }
@@ -255,16 +255,16 @@ impl Job {
         }
         drop(permit);
         let (meta, is_new) = match found {
-            Found::Document(meta) if meta.created > 0 => (meta, false),
-            // A document that nobody created gets its fields now.
-            _ => (Meta { kind: self.options.kind, ..Meta::of_unknown(&self.id, now_ms()) }, true),
+            MetaLookup::Document(meta) if meta.created > 0 => (meta, false),
+            // An implicitly created document gets its metadata now.
+            _ => (Meta { kind: self.options.kind, ..Meta::default_for(&self.id, now_ms()) }, true),
         };
         if is_new {
             commands.extend(set_missing(&meta));
         }
         let is_modified = is_new || self.is_modified || differs;
         if is_modified {
-            commands.push(self.note_modified(&meta, &trimmed.entries).await?);
+            commands.push(self.record_modified(&meta, &trimmed.entries).await?);
         }
         commands.extend(match (has_lease, self.is_last) {
             (false, _) => None,
@@ -272,28 +272,28 @@ impl Job {
             (true, true) => Some(lease::release(&self.id)),
         });
         if !stored.replace(&self.client, commands).await? {
-            // Another service has saved, another program has written the text, or the title has changed.
-            return Err(Stop::Again);
+            // Another service has saved, another client has written the text, or the title has changed.
+            return Err(SaveAbort::Again);
         }
         if is_modified {
-            Topic::List(&meta.workspace).publish(&self.client);
+            ChangeTopic::List(&meta.workspace).publish(&self.client);
         }
         if is_new {
-            self.catalog.webhooks.created(&meta).await;
+            self.catalog.webhooks.notify_created(&meta).await;
         }
-        self.history.iter().filter(|_| is_upload_due).for_each(|history| history.upload_soon(&self.id));
+        self.history.iter().filter(|_| is_upload_due).for_each(|history| history.schedule_upload(&self.id));
         if with_state {
             self.covers = self.position;
         }
-        Ok(Saved::Written(size))
+        Ok(SaveOutcome::Written(size))
     }
 
-    /// Sends the room what it may lack of the cluster's state and log. Returns what a new state would
-    /// replace.
-    async fn catch_up(&mut self, stored: &Stored, with_state: bool) -> Result<Trimmed, Stop> {
+    /// Sends the room any cluster state and log entries it may lack. Returns what a new state would replace.
+    async fn catch_up(&mut self, stored: &StoredKeys, with_state: bool) -> Result<TrimmedLog, SaveAbort> {
         let log = DocumentClient::new(&self.client, &self.id);
         let covers = stored.covers().unwrap_or(LogId::START);
-        // What is to be trimmed is read again. After a failover, new entries may have ids that were passed.
+        // Reread the entries to be trimmed. After a failover, new entries may have ids that were already
+        // passed.
         let mut content = match (with_state, covers == self.covers) {
             (false, true) => log.read_log_since(self.position).await?,
             (true, true) => log.read_log_since(covers).await?,
@@ -301,63 +301,63 @@ impl Job {
             (_, false) => log.load().await?,
         };
         if with_state && content.position == covers {
-            // The new state must have another header than the old one.
+            // The new state's header must differ from the old one's.
             self.client.call(log.log_command(&[0, 0]).idempotent()).await?;
             let again = log.read_log_since(covers).await?;
             content = CatchUp { state: again.state.or(content.state), ..again };
         }
         #[cfg(feature = "sim")]
-        if rustidocs_runtime::sim::strikes("blind-snapshot-overwrite") {
+        if rustidocs_runtime::sim::trigger_bug("blind-snapshot-overwrite") {
             (content.state, content.entries) = (None, Vec::new());
         }
-        if let Some(State { covers, update }) = content.state {
-            self.ask(|reply| Ask::MergeState(update, reply)).await?;
+        if let Some(StoredState { covers, update }) = content.state {
+            self.request(|reply| SaveRequest::MergeState(update, reply)).await?;
             self.covers = covers;
         }
         for entries in content.entries.chunks(ROOM_BATCH_MESSAGES) {
-            self.ask(|reply| Ask::Merge(entries.to_vec(), reply)).await?;
+            self.request(|reply| SaveRequest::Merge(entries.to_vec(), reply)).await?;
         }
         self.position = content.position;
         let (progress, entries) = (stored.history(), content.entries);
         let begins = with_state && self.history.is_some() && progress.is_none();
         let old_state = if begins { log.load_state().await?.map(|state| state.update) } else { None };
-        Ok(Trimmed { from: covers, progress, old_state, entries, has_unlogged: false })
+        Ok(TrimmedLog { from: covers, progress, old_state, entries, has_unlogged: false })
     }
 
-    /// Makes the commands that write the snapshot. Also returns true if it differs from the stored one.
+    /// Builds the commands that write the snapshot. Also returns whether it differs from the stored one.
     async fn snapshot_commands(
         &self,
-        stored: &Stored,
+        stored: &StoredKeys,
         content: Content,
         with_state: bool,
-    ) -> Result<(Vec<Command>, bool), Stop> {
+    ) -> Result<(Vec<Command>, bool), SaveAbort> {
         let (id, kind, shows, old) =
             (self.id.clone(), self.options.kind, self.position, stored.readable().clone());
         let readable = match content {
             Content::Text(text) => text,
             Content::Sheet(workbook) => match self.csv(*workbook).await {
                 Ok(Ok(csv)) => csv,
-                // The older snapshot stays.
+                // Keep the older snapshot.
                 Ok(Err(ExportError::NotComputed)) => {
                     return Ok((
-                        old.is_null().then(|| snapshot::note_none(&id)).into_iter().collect(),
+                        old.is_null().then(|| snapshot::mark_absent(&id)).into_iter().collect(),
                         false,
                     ));
                 }
-                Ok(Err(error)) => return Err(Stop::Saved(Saved::Damaged(error.to_string()))),
-                Err(panicked) => return Err(Stop::Saved(Saved::Damaged(panicked.to_string()))),
+                Ok(Err(error)) => return Err(SaveAbort::Saved(SaveOutcome::Damaged(error.to_string()))),
+                Err(panicked) => return Err(SaveAbort::Saved(SaveOutcome::Damaged(panicked.to_string()))),
             },
         };
         let bytes = readable.len() + old.as_bytes().map_or(0, <[u8]>::len);
-        // Comparing words takes about as long as loading a document with this weight.
-        let writing = memory::work(bytes * 8, move || {
+        // A word diff takes about as long as loading a document of this weight.
+        let writing = memory::run_or_offload(bytes * 8, move || {
             let mut commands = snapshot::write(&id, kind, &readable, shows, with_state);
             match (kind, old.as_str()) {
-                (Kind::Text, Some(old)) => {
-                    commands.extend(Change::typed(old, &readable, now_ms()).commands(&id))
+                (DocumentKind::Text, Some(old)) => {
+                    commands.extend(SnapshotDiff::from_typing(old, &readable, now_ms()).commands(&id))
                 }
-                (Kind::Text, None) => commands.push(changes::forget(&id)),
-                (Kind::Sheet, _) => {}
+                (DocumentKind::Text, None) => commands.push(changes::clear(&id)),
+                (DocumentKind::Sheet, _) => {}
             }
             (commands, old.as_str() != Some(&readable))
         });
@@ -381,44 +381,48 @@ impl Job {
         for pause_ms in REPLICA_PAUSES_MS {
             sleep(Duration::from_millis(pause_ms)).await;
             let (revision, state) = self.live_workbooks.as_ref()?.state(&self.id).await?;
-            if revision == self.ask(Ask::Revision).await.ok()?? {
+            if revision == self.request(SaveRequest::Revision).await.ok()?? {
                 return Some(state);
             }
         }
         None
     }
 
-    /// Checks that a state can be loaded. Returns the commands that replace the log by it, and its size.
-    async fn state_commands(&self, state: Encoded) -> Result<(Vec<Command>, Size), Stop> {
+    /// Checks that a state can be loaded. Returns the commands that replace the log with it, and its size.
+    async fn state_commands(&self, state: EncodedState) -> Result<(Vec<Command>, Size), SaveAbort> {
         let (id, kind, covers) = (self.id.clone(), self.options.kind, self.position);
         let log = DocumentClient::new(&self.client, &self.id);
-        let writing = memory::work(self.weight, move || {
-            let Encoded { update, known, waiting, least_weight } = state;
+        let writing = memory::run_or_offload(self.weight, move || {
+            let EncodedState { update, known, waiting, least_weight } = state;
             let (weight, _) = Update::measure(&update).ok()?;
             Document::load(kind, READ_ONLY_CLIENT, &update)
                 .ok()
                 .filter(|copy| copy.state_vector() == known)?;
             let mut commands = vec![
-                Command::new("SET").key(id.state_key()).arg(State::encode(covers, &update)),
+                Command::new("SET").key(id.state_key()).arg(StoredState::encode(covers, &update)),
                 Command::new("XTRIM").key(id.log_key()).arg("MINID").arg(covers.next().to_string()),
             ];
             commands.extend(waiting.iter().map(|update| log.log_command(update)));
             let waiting: usize = waiting.iter().map(|update| Size::of_entry(update).weight).sum();
             Some((commands, Size { bytes: update.len(), weight: weight.own.max(least_weight) + waiting }))
         });
-        writing.await?.ok_or_else(|| Stop::Saved(Saved::Damaged("the state cannot be read back".into())))
+        writing.await?.ok_or_else(|| SaveAbort::Saved(SaveOutcome::Damaged("failed to read back the state".into())))
     }
 
     /// Moves a modified document to the top of its list. Returns the command for its metadata.
-    async fn note_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, Stop> {
+    async fn record_modified(&self, meta: &Meta, entries: &[LogEntry]) -> Result<Command, SaveAbort> {
         let now = now_ms();
-        // The document is listed first. The list skips documents that do not exist, but nobody would find a
-        // document that is saved and not listed.
-        match self.catalog.modified(meta, now).await {
-            // Another program keeps a different value at the list's key. This is no reason to leave documents
-            // unsaved.
+        // List the document first. The list skips nonexistent documents, but a saved, unlisted one could not
+        // be found.
+        match self.catalog.mark_modified(meta, now).await {
+            // Another client stores something else at the list's key. That must not prevent saving.
             Err(CatalogError::Cluster(ClientError::Server(error))) => {
-                tracing::error!(document = %self.id, workspace = meta.workspace, %error, "the document is not listed");
+                tracing::error!(
+                    document = %self.id,
+                    workspace = meta.workspace,
+                    %error,
+                    "failed to add the document to the catalog"
+                );
             }
             listed => listed?,
         }
@@ -429,9 +433,9 @@ impl Job {
             .arg(Author::decode(&last.author).and_then(|it| it.name).unwrap_or_default()))
     }
 
-    async fn ask<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, Stop> {
+    async fn request<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> SaveRequest) -> Result<T, SaveAbort> {
         let (reply, answer) = oneshot::channel();
         let _ = self.room.send(ask(reply)).await;
-        answer.await.map_err(|_| Stop::Saved(Saved::Failed("the document is being reloaded".into())))
+        answer.await.map_err(|_| SaveAbort::Saved(SaveOutcome::Failed("the document is being reloaded".into())))
     }
 }

@@ -1,9 +1,9 @@
-//! Loads a document from its state and log, without entries that would break it. It is weighed first, so that
-//! nothing is loaded for which there is no memory.
+//! Loads a document from its state and log, skipping entries that would corrupt it. Its size is estimated
+//! first, so it is only loaded if it fits in memory.
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{BadUpdate, Document, DocumentOptions, Kind, READ_ONLY_CLIENT, rebuild};
+use rustidocs_document::{BadUpdate, Document, DocumentOptions, DocumentKind, READ_ONLY_CLIENT, rebuild};
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient, LogId};
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_sheet::document::genesis::genesis;
@@ -12,34 +12,34 @@ use shared::names::DocumentId;
 use shared::protocol::StateVector;
 use shared::protocol::state_vector::ClientId;
 
-use crate::store::catalog::{CatalogError, Found};
-use crate::store::memory::{self, Memory};
+use crate::store::catalog::{CatalogError, MetaLookup};
+use crate::store::memory::{self, MemoryBudget};
 
 /// An empty update: no blocks, no deletions.
 const EMPTY: &[u8] = &[0, 0];
 
-/// A whole document as bytes, for readers.
+/// A fully encoded document, for readers.
 #[derive(Debug, Clone)]
 pub struct EncodedDocument {
-    /// Kind of the document.
-    pub kind: Kind,
+    /// The document kind.
+    pub kind: DocumentKind,
     /// The whole document as one Yjs v1 update.
     pub update: Bytes,
-    /// Memory that it takes when it is loaded, bytes.
+    /// Memory usage when loaded, in bytes.
     pub weight: usize,
 }
 
 /// The size of a state, or of log entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Size {
-    /// Length of the encoding.
+    /// Encoded length.
     pub bytes: usize,
-    /// Memory in a loaded document, bytes.
+    /// Memory usage in a loaded document, in bytes.
     pub weight: usize,
 }
 
 impl Size {
-    /// Returns the size of a log entry. One that is not valid is never applied, and has no weight.
+    /// Returns a log entry's size. Invalid entries are never applied and have no weight.
     pub fn of_entry(update: &[u8]) -> Size {
         Size { bytes: update.len(), weight: Update::measure(update).map_or(0, |(weight, _)| weight.growth()) }
     }
@@ -52,30 +52,30 @@ impl std::ops::AddAssign for Size {
     }
 }
 
-/// State and log of a document, with their sizes.
+/// A document's state and log, with their sizes.
 #[derive(Debug)]
-pub struct Weighed {
-    /// State and log. The log has no empty updates, unless they make it long.
+pub struct MeasuredContent {
+    /// State and log. Empty updates are omitted, unless they make the log long.
     pub content: CatchUp,
     /// Size of the state.
     pub state: Size,
     /// Size of the log.
     pub log: Size,
-    /// State vector of the state.
+    /// The stored state's state vector.
     pub known: StateVector,
 }
 
-impl Weighed {
-    /// Returns the weight of the document, bytes.
+impl MeasuredContent {
+    /// Returns the document's weight, in bytes.
     pub fn weight(&self) -> usize {
         self.state.weight + self.log.weight
     }
 
-    /// Returns the state if it is the whole document. Then it can be sent without being loaded.
-    pub fn whole(&self, kind: Kind) -> Option<&Bytes> {
+    /// Returns the state if it is the complete document, so it can be sent without loading.
+    pub fn complete_state(&self, kind: DocumentKind) -> Option<&Bytes> {
         let has_first_sheet =
             || Update::measure(&genesis()).is_ok_and(|(_, first)| self.known.covers(&first));
-        let is_whole = self.content.entries.is_empty() && (kind == Kind::Text || has_first_sheet());
+        let is_whole = self.content.entries.is_empty() && (kind == DocumentKind::Text || has_first_sheet());
         self.content.state.as_ref().map(|state| &state.update).filter(|_| is_whole)
     }
 }
@@ -85,27 +85,27 @@ pub fn is_edit(update: &[u8]) -> bool {
     update != EMPTY
 }
 
-/// Weighs state and log.
+/// Measures the state and log.
 ///
 /// # Errors
 ///
 /// [`CatalogError::Damaged`] if the state is not valid. [`CatalogError::TooBig`] if the service has too
 /// little memory for the document.
-pub async fn weigh(memory: &Memory, mut content: CatchUp) -> Result<Weighed, CatalogError> {
+pub async fn measure(memory: &MemoryBudget, mut content: CatchUp) -> Result<MeasuredContent, CatalogError> {
     if content.entries.len() < LOG_PAGE_ENTRIES {
         content.entries.retain(|entry| is_edit(&entry.update));
     }
     let bytes =
         state_of(&content).len() + content.entries.iter().map(|entry| entry.update.len()).sum::<usize>();
-    let weighing = memory::work(bytes, move || {
-        let (weight, known) = Update::measure(state_of(&content)).map_err(damaged)?;
+    let weighing = memory::run_or_offload(bytes, move || {
+        let (weight, known) = Update::measure(state_of(&content)).map_err(corruption_error)?;
         let (state, mut log) =
             (Size { bytes: state_of(&content).len(), weight: weight.own }, Size::default());
         content.entries.iter().for_each(|entry| log += Size::of_entry(&entry.update));
-        Ok::<_, CatalogError>(Weighed { content, state, log, known })
+        Ok::<_, CatalogError>(MeasuredContent { content, state, log, known })
     });
     let weighed = weighing.await??;
-    // Entries may be in the log twice, and a state weighs less than the entries that it was made of.
+    // The log may contain duplicates, and a state is smaller than the entries it was built from.
     if weighed.state.weight > memory.load_max() || weighed.log.weight > 2 * memory.load_max() {
         return Err(CatalogError::TooBig(weighed.weight()));
     }
@@ -114,19 +114,19 @@ pub async fn weigh(memory: &Memory, mut content: CatchUp) -> Result<Weighed, Cat
 
 /// A document as loaded from the cluster.
 #[derive(Debug)]
-pub struct Loaded {
+pub struct LoadResult {
     /// The document.
     pub document: Document,
-    /// Log entries that would break the document and must be removed.
+    /// Log entries that would corrupt the document and must be removed.
     pub culprits: Vec<LogId>,
 }
 
-/// Merges state and log. Malformed and hostile entries are skipped. A sheet has at least its first sheet.
+/// Merges state and log, skipping malformed and malicious entries. A spreadsheet always gets its first sheet.
 ///
 /// # Errors
 ///
 /// [`CatalogError::Damaged`] if the state itself cannot be read.
-pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<Loaded, CatalogError> {
+pub fn merge(options: impl Into<DocumentOptions>, content: CatchUp) -> Result<LoadResult, CatalogError> {
     merge_as(options.into(), READ_ONLY_CLIENT, content)
 }
 
@@ -135,26 +135,26 @@ pub(super) fn merge_as(
     options: DocumentOptions,
     client: ClientId,
     content: CatchUp,
-) -> Result<Loaded, CatalogError> {
+) -> Result<LoadResult, CatalogError> {
     let state = state_of(&content);
-    let mut document = Document::load(options, client, state).and_then(with_first_sheet).map_err(damaged)?;
+    let mut document = Document::load(options, client, state).and_then(with_first_sheet).map_err(corruption_error)?;
     let updates: Vec<&[u8]> = content.entries.iter().map(|entry| &entry.update[..]).collect();
     let refused = document.apply_log(&updates).iter().filter(|applied| applied.is_err()).count();
     if !document.is_broken() {
         if refused > 0 {
-            tracing::warn!(refused, "entries of a log are not applied: malformed or hostile");
+            tracing::warn!(refused, "skipped malformed or malicious log entries");
         }
-        return Ok(Loaded { document, culprits: Vec::new() });
+        return Ok(LoadResult { document, culprits: Vec::new() });
     }
-    let rebuilt = rebuild(options, client, state, &updates).map_err(damaged)?;
+    let rebuilt = rebuild(options, client, state, &updates).map_err(corruption_error)?;
     let culprits = rebuilt.culprits.iter().filter_map(|at| Some(content.entries.get(*at)?.id)).collect();
-    Ok(Loaded { document: with_first_sheet(rebuilt.document).map_err(damaged)?, culprits })
+    Ok(LoadResult { document: with_first_sheet(rebuilt.document).map_err(corruption_error)?, culprits })
 }
 
-/// Adds the first sheet to a sheet document. All clients make it with the same bytes, and the service sends
-/// it to clients that do not know how.
+/// Adds the first sheet to a spreadsheet. All clients generate identical bytes for it, and the service sends
+/// it to those that cannot.
 fn with_first_sheet(mut document: Document) -> Result<Document, BadUpdate> {
-    if document.kind() == Kind::Sheet {
+    if document.kind() == DocumentKind::Sheet {
         document.apply(&genesis())?;
     }
     Ok(document)
@@ -164,7 +164,7 @@ fn state_of(content: &CatchUp) -> &[u8] {
     content.state.as_ref().map(|state| &state.update[..]).filter(|state| !state.is_empty()).unwrap_or(EMPTY)
 }
 
-fn damaged(why: impl ToString) -> CatalogError {
+fn corruption_error(why: impl ToString) -> CatalogError {
     CatalogError::Damaged(why.to_string())
 }
 
@@ -172,48 +172,48 @@ fn damaged(why: impl ToString) -> CatalogError {
 ///
 /// # Errors
 ///
-/// The document does not exist, is damaged or too big, or a request to the cluster failed.
-pub async fn encoded(
+/// The document does not exist, is corrupt or too big, or a cluster request failed.
+pub async fn load_encoded(
     client: &Client,
-    memory: &Memory,
+    memory: &MemoryBudget,
     id: &DocumentId,
-    found: Found,
+    found: MetaLookup,
 ) -> Result<EncodedDocument, CatalogError> {
     let content = DocumentClient::new(client, id).load().await?;
     let options = match found {
-        Found::Document(meta) => meta.options(),
-        Found::Nothing if content.state.is_some() || !content.entries.is_empty() => Kind::Text.into(),
-        Found::Nothing | Found::Deleted => return Err(CatalogError::Unknown(id.clone())),
+        MetaLookup::Document(meta) => meta.options(),
+        MetaLookup::Nothing if content.state.is_some() || !content.entries.is_empty() => DocumentKind::Text.into(),
+        MetaLookup::Nothing | MetaLookup::Deleted => return Err(CatalogError::Unknown(id.clone())),
     };
     encode(memory, options, content).await
 }
 
-/// Makes one update of a state and the entries after it.
+/// Merges a state and the subsequent entries into one update.
 ///
 /// # Errors
 ///
-/// The document is damaged or too big, or there is no memory for it in time.
+/// The document is corrupt or too big, or waiting for memory timed out.
 pub async fn encode(
-    memory: &Memory,
+    memory: &MemoryBudget,
     options: DocumentOptions,
     content: CatchUp,
 ) -> Result<EncodedDocument, CatalogError> {
-    let weighed = weigh(memory, content).await?;
+    let weighed = measure(memory, content).await?;
     let (kind, weight) = (options.kind, weighed.weight());
-    if let Some(update) = weighed.whole(kind).cloned() {
+    if let Some(update) = weighed.complete_state(kind).cloned() {
         return Ok(EncodedDocument { kind, update, weight });
     }
     let encode =
-        move || merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(damaged);
+        move || merge(options, weighed.content)?.document.encode_since(&StateVector::new()).map_err(corruption_error);
     Ok(EncodedDocument { kind, update: memory.with_copy(weight, encode).await??.into(), weight })
 }
 
-/// Removes log entries that would break the document of every reader.
+/// Removes log entries that would corrupt the document for every reader.
 ///
 /// # Errors
 ///
-/// [`ClientError`] if the cluster cannot be reached or refuses the command.
-pub async fn remove_culprits(
+/// [`ClientError`] if the cluster is unreachable or rejects the command.
+pub async fn remove_bad_entries(
     client: &Client,
     id: &DocumentId,
     culprits: &[LogId],
@@ -221,7 +221,7 @@ pub async fn remove_culprits(
     if culprits.is_empty() {
         return Ok(());
     }
-    tracing::error!(document = %id, ?culprits, "log entries broke the document and are removed");
+    tracing::error!(document = %id, ?culprits, "removing log entries that corrupted the document");
     let command = Command::new("XDEL").key(id.log_key()).idempotent();
     let command = culprits.iter().fold(command, |command, culprit| command.arg(culprit.to_string()));
     client.call(command).await.map(drop)
@@ -230,12 +230,12 @@ pub async fn remove_culprits(
 #[cfg(test)]
 mod tests {
     use rustidocs_document::text;
-    use rustidocs_runtime::client::document::{LogEntry, State};
+    use rustidocs_runtime::client::document::{LogEntry, StoredState};
     use yrs::{Doc, Text, Transact, WriteTxn};
 
     use super::*;
 
-    fn typed(doc: &Doc, letters: &str) -> Bytes {
+    fn type_text(doc: &Doc, letters: &str) -> Bytes {
         let mut transaction = doc.transact_mut();
         let content = transaction.get_or_insert_text("content");
         content.push(&mut transaction, letters);
@@ -248,27 +248,27 @@ mod tests {
     }
 
     #[test]
-    fn a_document_is_its_state_and_the_log_behind_it() {
+    fn document_is_state_plus_subsequent_log() {
         let doc = Doc::with_client_id(5);
-        let (first, second, third) = (typed(&doc, "a"), typed(&doc, "b"), typed(&doc, "c"));
+        let (first, second, third) = (type_text(&doc, "a"), type_text(&doc, "b"), type_text(&doc, "c"));
         let content = CatchUp {
-            state: Some(State { covers: LogId { ms: 1, sequence: 1 }, update: first.clone() }),
-            // The first entry again, as reading an entry twice changes nothing.
+            state: Some(StoredState { covers: LogId { ms: 1, sequence: 1 }, update: first.clone() }),
+            // Repeats the first entry, since applying an entry is idempotent.
             entries: entries(vec![first, second, third]),
             position: LogId { ms: 1, sequence: 3 },
         };
-        let loaded = merge(Kind::Text, content).unwrap();
-        assert_eq!(text::plain(&loaded.document).unwrap(), "abc");
+        let loaded = merge(DocumentKind::Text, content).unwrap();
+        assert_eq!(text::plain_text(&loaded.document).unwrap(), "abc");
     }
 
     #[test]
-    fn bad_entries_are_left_out_and_a_bad_state_is_damage() {
+    fn bad_entries_are_skipped_but_bad_state_is_an_error() {
         let doc = Doc::with_client_id(5);
-        let updates = vec![typed(&doc, "a"), Bytes::from_static(&[255; 40]), typed(&doc, "b")];
+        let updates = vec![type_text(&doc, "a"), Bytes::from_static(&[255; 40]), type_text(&doc, "b")];
         let content = CatchUp { state: None, entries: entries(updates), position: LogId::START };
-        assert_eq!(text::plain(&merge(Kind::Text, content).unwrap().document).unwrap(), "ab");
-        let state = Some(State { covers: LogId::START, update: Bytes::from_static(b"no update") });
-        let damaged = merge(Kind::Text, CatchUp { state, entries: Vec::new(), position: LogId::START });
+        assert_eq!(text::plain_text(&merge(DocumentKind::Text, content).unwrap().document).unwrap(), "ab");
+        let state = Some(StoredState { covers: LogId::START, update: Bytes::from_static(b"no update") });
+        let damaged = merge(DocumentKind::Text, CatchUp { state, entries: Vec::new(), position: LogId::START });
         assert!(matches!(damaged, Err(CatalogError::Damaged(_))));
     }
 }

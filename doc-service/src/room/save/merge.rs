@@ -1,54 +1,54 @@
-//! The edits that a written text stands for: a three-way merge whose base must be guessed.
+//! Derives edits from externally written text: a three-way merge whose base must be inferred.
 //!
-//! A script reads a snapshot, and writes a text some time later. Meanwhile people have typed, and newer
-//! snapshots were written. `SET` does not say which one the script has read. So the *base* is the recent
-//! snapshot that is most like the written text. Only the difference from the base is applied, and what people
-//! have typed or deleted since then stays so.
+//! A script reads a snapshot and writes new text later. By then, users have typed and newer snapshots exist.
+//! `SET` does not identify the one that the script read, so the *base* is the recent snapshot most similar to
+//! the written text. Only the diff from the base is applied, which preserves users' later insertions and
+//! deletions.
 //!
-//! Earlier values of `SET` count as seen in every base. So among scripts the last one wins, as in Redis.
+//! Earlier `SET` values count as seen in every base, so among scripts the last write wins, as in Redis.
 
 use rustidocs_runtime::time::Duration;
 
-use super::changes::{self, Change, Hunk};
+use super::changes::{self, SnapshotDiff, Hunk};
 
-/// A snapshot that was replaced less than this time ago may be the base of any text that is like it. An older
-/// one must be much like the text, and the text must do more than delete.
+/// A snapshot replaced within this time can be the base of any similar text. An older one must be very
+/// similar, and the text must do more than delete.
 const RECENT: Duration = Duration::from_secs(30);
 
-/// Most bytes of all snapshots together that are compared with a text. They take a third of a second.
+/// Maximum total size of the snapshots to compare, in bytes. Takes a third of a second.
 const COMPARED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// Most counters of a [`Sketch`].
+/// Maximum number of counters in a [`Sketch`].
 const COUNTERS_MAX: usize = 1 << 22;
 
-/// A text that another program wrote, and what is known about the document.
+/// Externally written text, with the document context.
 #[derive(Debug)]
-pub(crate) struct Written<'a> {
+pub(crate) struct ExternalWrite<'a> {
     /// The new value of the readable key.
     pub(crate) text: &'a str,
-    /// The text of the document now.
+    /// The document's current text.
     pub(crate) current: &'a str,
-    /// The changes that lead back from `current`. The first one leads to the snapshot that was overwritten.
-    pub(crate) changes: &'a [Change],
-    /// True if somebody has edited the document since that snapshot.
+    /// Reverse diffs from `current`. The first leads to the overwritten snapshot.
+    pub(crate) changes: &'a [SnapshotDiff],
+    /// True if the document was edited since that snapshot.
     pub(crate) is_edited: bool,
-    /// The time, Unix milliseconds.
+    /// The current time, in Unix milliseconds.
     pub(crate) now_ms: u64,
 }
 
-impl Written<'_> {
+impl ExternalWrite<'_> {
     /// Returns the merged text, and the hunks by which it differs from the current one.
     pub(crate) fn merge(&self) -> (String, Vec<Hunk>) {
         self.base().apply(self.text)
     }
 
     fn base(&self) -> Weave {
-        let mut weave = Weave::of(self.current);
+        let mut weave = Weave::from_text(self.current);
         let mut changes = self.changes.iter();
         if changes.next().is_none_or(|first| !weave.undo(first)) {
-            return Weave::of(self.current);
+            return Weave::from_text(self.current);
         }
-        let sketch = Sketch::of(self.text, self.current.len());
+        let sketch = Sketch::from_text(self.text, self.current.len());
         let only_deletes = is_subsequence(self.text, weave.seen());
         let (mut least, mut base) = (sketch.compare(weave.seen()).distance(), weave.clone());
         let mut compared = 0;
@@ -75,7 +75,7 @@ fn is_subsequence(part: &str, mut whole: impl Iterator<Item = u8>) -> bool {
     part.bytes().all(|wanted| whole.any(|byte| byte == wanted))
 }
 
-/// The bytes of the current text and of an earlier snapshot, in one order.
+/// The bytes of the current text and an earlier snapshot, interleaved.
 #[derive(Debug, Clone)]
 struct Weave(Vec<Byte>);
 
@@ -86,12 +86,12 @@ struct Byte {
     is_current: bool,
     /// True if it is in the earlier snapshot.
     is_earlier: bool,
-    /// True if it is in that snapshot after all later changes by `SET`.
+    /// True if it is in that snapshot after applying all later `SET` changes.
     is_seen: bool,
 }
 
 impl Weave {
-    fn of(current: &str) -> Weave {
+    fn from_text(current: &str) -> Weave {
         let byte = |value| Byte { value, is_current: true, is_earlier: true, is_seen: true };
         Weave(current.bytes().map(byte).collect())
     }
@@ -100,12 +100,12 @@ impl Weave {
         self.0.iter().filter(|byte| byte.is_seen).map(|byte| byte.value)
     }
 
-    /// Goes back by one change. Returns false if the change does not fit; the weave is useless then.
-    fn undo(&mut self, change: &Change) -> bool {
+    /// Steps back by one change. Returns false if it does not apply, which leaves the weave unusable.
+    fn undo(&mut self, change: &SnapshotDiff) -> bool {
         let mut woven = Vec::with_capacity(self.0.len());
         let mut hunks = change.hunks.iter().peekable();
         let (mut at, mut inserted_until) = (0, 0);
-        // The last turn is for hunks at the end.
+        // The last iteration handles trailing hunks.
         for mut byte in self.0.iter().copied().map(Some).chain([None]) {
             if byte.is_none_or(|byte| byte.is_earlier) {
                 let begins_letter = byte.is_none_or(|byte| byte.value & 0xC0 != 0x80);
@@ -139,7 +139,7 @@ impl Weave {
         let mut done: Vec<(usize, usize, Vec<u8>)> = Vec::new();
         let (mut at, mut to_delete) = (0, 0);
         for byte in self.0.iter().map(Some).chain([None]) {
-            // New text goes behind what people have added at the same place. So it splits no word that they
+            // Insert new text after users' insertions at the same position, so it never splits a word they
             // were typing.
             while let Some(hunk) =
                 wanted.next_if(|hunk| hunk.at == at && to_delete == 0 && byte.is_none_or(|byte| byte.is_seen))
@@ -167,31 +167,31 @@ impl Weave {
     }
 }
 
-/// Counts of all runs of eight bytes in a text, by their hashes. Unlike words, such runs exist in every
-/// language, and rarely match by chance. Capitals count as small letters.
+/// Counts of a string's eight-byte n-grams, by hash. Unlike words, they exist in every language, and they
+/// rarely match by chance. Case-insensitive.
 struct Sketch {
     counters: Vec<u32>,
     runs: usize,
 }
 
-/// Numbers of runs in a written text, in a possible base, and in both.
-struct Likeness {
+/// N-gram counts for the written text, a candidate base, and their overlap.
+struct Similarity {
     text: usize,
     base: usize,
     shared: usize,
 }
 
-impl Likeness {
-    /// A run that only the text has counts twice. If a newer snapshot has it, the script has probably read
-    /// it.
+impl Similarity {
+    /// An n-gram unique to the text counts double. If a newer snapshot has it, the script probably read that
+    /// one.
     fn distance(&self) -> usize {
         2 * (self.text - self.shared) + (self.base - self.shared)
     }
 }
 
 impl Sketch {
-    /// Makes the sketch of a text, to be compared with texts of about `other_bytes` bytes.
-    fn of(text: &str, other_bytes: usize) -> Sketch {
+    /// Builds a sketch for comparison with strings of about `other_bytes` bytes.
+    fn from_text(text: &str, other_bytes: usize) -> Sketch {
         let length = (16 * (text.len() + other_bytes + 64)).next_power_of_two().min(COUNTERS_MAX);
         let mut sketch = Sketch { counters: vec![0; length], runs: 0 };
         for counter in counters_of(text.bytes(), length) {
@@ -201,9 +201,9 @@ impl Sketch {
         sketch
     }
 
-    fn compare(&self, base: impl Iterator<Item = u8>) -> Likeness {
+    fn compare(&self, base: impl Iterator<Item = u8>) -> Similarity {
         let mut left = self.counters.clone();
-        let mut likeness = Likeness { text: self.runs, base: 0, shared: 0 };
+        let mut likeness = Similarity { text: self.runs, base: 0, shared: 0 };
         for counter in counters_of(base, left.len()) {
             likeness.base += 1;
             likeness.shared += usize::from(left[counter] > 0);
@@ -213,7 +213,7 @@ impl Sketch {
     }
 }
 
-/// Returns the counter of each run in a text. `length` is a power of two.
+/// Returns each n-gram's counter index. `length` is a power of two.
 fn counters_of(text: impl Iterator<Item = u8>, length: usize) -> impl Iterator<Item = usize> {
     text.chain([0; 7]).scan(0_u64, move |run, byte| {
         *run = *run << 8 | u64::from(byte.to_ascii_lowercase());

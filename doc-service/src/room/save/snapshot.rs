@@ -1,38 +1,38 @@
 //! The readable snapshot `doc:{ID}`, and the keys that are written with it.
 //!
-//! The service recognises its own snapshot by a digest (field `snapshot` of `doc:{ID}:meta`), which is
-//! written in the same transaction. A value with another digest comes from another program.
+//! The service recognizes its own snapshot by a digest (field `snapshot` of `doc:{ID}:meta`), written in the
+//! same transaction. A value with a different digest is an external write.
 
-use rustidocs_document::Kind;
-use rustidocs_runtime::client::document::{DocumentClient, LogId, State};
-use rustidocs_runtime::client::{Client, ClientError, Command, Watched};
+use rustidocs_document::DocumentKind;
+use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
+use rustidocs_runtime::client::{Client, ClientError, Command, WatchOutcome};
 use sha1::{Digest, Sha1};
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-use crate::store::catalog::{CatalogError, Found};
-use crate::store::history::keeping::{PROGRESS_FIELD, Progress};
+use crate::store::catalog::{CatalogError, MetaLookup};
+use crate::store::history::archive::{PROGRESS_FIELD, HistoryProgress};
 use crate::store::memory;
 
-/// Field of `doc:{ID}:meta` with the digest of the snapshot.
+/// The `doc:{ID}:meta` field holding the snapshot digest.
 const DIGEST_FIELD: &str = "snapshot";
 
-/// Field of `doc:{ID}:meta` with the id of the last log entry that the snapshot shows.
+/// The `doc:{ID}:meta` field holding the last log id that the snapshot reflects.
 const SHOWS_FIELD: &str = "shows";
 
 /// Later than every log entry.
 pub const WHOLE_LOG: LogId = LogId { ms: u64::MAX, sequence: 0 };
 
-/// The keys that a save writes, as they were at one moment.
+/// A point-in-time read of the keys that a save writes.
 #[derive(Debug)]
-pub struct Stored {
+pub struct StoredKeys {
     id: DocumentId,
     reads: Vec<Command>,
-    /// The replies to `reads`: the metadata, the readable value, and the header of the state.
+    /// The replies to `reads`: the metadata, the readable value, and the state header.
     values: [Value; 3],
 }
 
-impl Stored {
+impl StoredKeys {
     /// Reads the keys. `more` are commands for the same transaction; their replies are returned too.
     ///
     /// # Errors
@@ -42,7 +42,7 @@ impl Stored {
         client: &Client,
         id: &DocumentId,
         more: Vec<Command>,
-    ) -> Result<(Stored, Vec<Value>), ClientError> {
+    ) -> Result<(StoredKeys, Vec<Value>), ClientError> {
         let reads = vec![
             Command::new("HGETALL").key(id.meta_key()),
             Command::new("GET").key(id.snapshot_key()),
@@ -51,41 +51,41 @@ impl Stored {
         let mut replies =
             client.transaction(id.snapshot_key(), [reads.clone(), more].concat()).await?.into_iter();
         let values = [(); 3].map(|()| replies.next().unwrap_or(Value::Null));
-        Ok((Stored { id: id.clone(), reads, values }, replies.collect()))
+        Ok((StoredKeys { id: id.clone(), reads, values }, replies.collect()))
     }
 
     /// Returns the metadata.
-    pub fn found(&self) -> Found {
-        Found::read(&self.id, self.values[0].clone())
+    pub fn metadata(&self) -> MetaLookup {
+        MetaLookup::read(&self.id, self.values[0].clone())
     }
 
-    /// Returns the reply to `GET doc:{ID}`. It is an error if the key holds no string.
+    /// Returns the reply to `GET doc:{ID}`, which is an error if the key is not a string.
     pub fn readable(&self) -> &Value {
         &self.values[1]
     }
 
     /// Returns the last log entry that the state covers, if there is a state.
     pub fn covers(&self) -> Option<LogId> {
-        State::decode_header(self.values[2].as_bytes()?).ok()
+        StoredState::decode_header(self.values[2].as_bytes()?).ok()
     }
 
     /// Returns the end of the history, if it reaches the state.
-    pub fn history(&self) -> Option<Progress> {
-        Progress::read(self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str), self.covers()?)
+    pub fn history(&self) -> Option<HistoryProgress> {
+        HistoryProgress::read(self.values[0].field(PROGRESS_FIELD).and_then(Value::as_str), self.covers()?)
     }
 
-    /// Returns the last log entry that the last snapshot showed.
-    pub fn shows(&self) -> LogId {
+    /// Returns the last log entry that the latest snapshot reflects.
+    pub fn snapshot_position(&self) -> LogId {
         let noted = self.values[0].field(SHOWS_FIELD).and_then(|shows| shows.as_str()?.parse().ok());
         noted.max(self.covers()).unwrap_or(LogId::START)
     }
 
-    /// Returns true if another program wrote the readable key. A document without a digest may have been
-    /// saved by an older service; in that case the value is the service's own.
+    /// Returns true if another client wrote the readable key. A document without a digest may have been saved
+    /// by an older service, in which case the value is the service's own.
     ///
     /// # Errors
     ///
-    /// The thread that compares has panicked.
+    /// The comparison thread panicked.
     pub async fn is_foreign(&self) -> Result<bool, CatalogError> {
         match (self.readable(), self.values[0].field(DIGEST_FIELD)) {
             (Value::Null, _) => Ok(false),
@@ -95,7 +95,7 @@ impl Stored {
         }
     }
 
-    /// Executes commands as one transaction if the keys are still as they were read. Returns false otherwise.
+    /// Executes commands as one transaction if the keys are unchanged. Returns false otherwise.
     ///
     /// # Errors
     ///
@@ -105,42 +105,42 @@ impl Stored {
         let decide = |values: &[Value]| {
             let is_same = values == self.values;
             #[cfg(feature = "sim")]
-            let is_same = is_same || rustidocs_runtime::sim::strikes("blind-snapshot-overwrite");
+            let is_same = is_same || rustidocs_runtime::sim::trigger_bug("blind-snapshot-overwrite");
             is_same.then_some(commands)
         };
-        match client.watched(&watched, self.reads.clone(), decide).await {
-            // Another program has put a different type of value at the readable key.
+        match client.watched_transaction(&watched, self.reads.clone(), decide).await {
+            // Another client stored a different type at the readable key.
             Err(ClientError::Server(error)) if error.code() == "WRONGTYPE" => Ok(false),
-            watched => Ok(matches!(watched?, Watched::Done(_))),
+            watched => Ok(matches!(watched?, WatchOutcome::Done(_))),
         }
     }
 }
 
-/// Makes the commands that write a snapshot. It shows the log up to `shows`. `is_state` is true if the same
-/// transaction writes the state of the same moment.
-pub fn write(id: &DocumentId, kind: Kind, readable: &str, shows: LogId, is_state: bool) -> Vec<Command> {
+/// Builds the commands that write a snapshot of the log up to `shows`. `is_state` is true if the transaction
+/// also writes the matching state.
+pub fn write(id: &DocumentId, kind: DocumentKind, readable: &str, shows: LogId, is_state: bool) -> Vec<Command> {
     let note = Command::new("HSET").key(id.meta_key()).arg(DIGEST_FIELD).arg(digest(readable.as_bytes()));
     let mut commands = vec![
         Command::new("SET").key(id.snapshot_key()).arg(readable),
         note.arg(SHOWS_FIELD).arg(shows.to_string()),
     ];
-    // When another program overwrites a text, the old value must still be known.
+    // The old text must remain available if another client overwrites it.
     commands.extend(match (kind, is_state) {
-        (Kind::Sheet, _) => None,
-        (Kind::Text, true) => Some(Command::new("DEL").key(id.copy_key())),
-        (Kind::Text, false) => {
+        (DocumentKind::Sheet, _) => None,
+        (DocumentKind::Text, true) => Some(Command::new("DEL").key(id.copy_key())),
+        (DocumentKind::Text, false) => {
             Some(Command::new("COPY").key(id.snapshot_key()).key(id.copy_key()).arg("REPLACE"))
         }
     });
     commands
 }
 
-/// Makes the command that records that there is no snapshot, so that [`check`] does not miss it.
-pub fn note_none(id: &DocumentId) -> Command {
+/// Builds the command that records the absence of a snapshot, so [`check`] does not report it missing.
+pub fn mark_absent(id: &DocumentId) -> Command {
     Command::new("HDEL").key(id.meta_key()).arg(DIGEST_FIELD)
 }
 
-/// Returns true if the readable key was changed or removed by another program, and the length of its value.
+/// Returns whether another client changed or removed the readable key, and the value's length.
 ///
 /// # Errors
 ///
@@ -159,7 +159,7 @@ async fn differs(readable: Value, known: Value) -> Result<bool, CatalogError> {
     let Some(bytes) = readable.as_bytes().map(<[u8]>::len) else {
         return Ok(!(readable.is_null() && known.is_null()));
     };
-    memory::work(bytes, move || readable.as_bytes().map(digest).as_deref() != known.as_str()).await
+    memory::run_or_offload(bytes, move || readable.as_bytes().map(digest).as_deref() != known.as_str()).await
 }
 
 fn digest(readable: &[u8]) -> String {

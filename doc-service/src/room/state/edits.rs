@@ -1,92 +1,92 @@
-//! Edits of the room's own clients: each is checked, applied and published, or its client is refused.
+//! Edits from the room's own clients: each is validated, applied and published, or its client is rejected.
 
 use bytes::Bytes;
 use rustidocs_document::update::Update;
-use rustidocs_document::{Applied, BadUpdate};
+use rustidocs_document::{ApplyOutcome, BadUpdate};
 use rustidocs_runtime::time::Instant;
 use shared::limits::UPDATE_CLIENTS_MAX;
 use shared::protocol::{Message, StateVector};
 
-use super::{Effects, Publication, Room, encoded};
+use super::{Effects, Publication, Room, encode_message};
 use crate::room::echo;
 use crate::room::participants::{Gap, ParticipantId};
-use crate::room::request::{Edit, NOTHING};
+use crate::room::request::{ValidatedEdit, NOTHING};
 use crate::runtime::outbox::CloseReason;
 
 impl Room {
-    /// Drops the answer of a client that may only read. If it has an edit, the client is told once. It stays,
-    /// because it may have made the edit when it could write, or have it from a room that knows more.
+    /// Drops a read-only client's sync reply. If it contains an edit, the client is notified once. It stays
+    /// connected, because it may have made the edit while it could write, or received it from a more
+    /// up-to-date room.
     ///
-    /// If it has none, it is told when everything until now is saved.
+    /// Otherwise, it is notified once everything so far is saved.
     pub(super) fn echo(&mut self, from: ParticipantId, update: &[u8], now: Instant) {
-        let Some(reader) = self.participants.of(from) else { return };
+        let Some(reader) = self.participants.get_mut(from) else { return };
         if echo::is_known(&self.document, update) {
             if reader.wants_saved {
-                self.in_flight.await_saved(from, StateVector::new(), reader.taken_edits(), now);
+                self.in_flight.await_saved(from, StateVector::new(), reader.applied_edits(), now);
             }
         } else if !std::mem::replace(&mut reader.is_told, true) {
             let why = CloseReason::ReadOnly.to_string();
-            self.participants.send(from, &[encoded(&Message::PermissionDenied(&why))]);
+            self.participants.send(from, &[encode_message(&Message::PermissionDenied(&why))]);
         }
     }
 
-    pub(super) fn edit(&mut self, from: ParticipantId, edit: Edit, now: Instant, out: &mut Effects) {
-        let Some(author) = self.participants.of(from) else { return };
-        let taken_edits = author.taken_edits();
+    pub(super) fn edit(&mut self, from: ParticipantId, edit: ValidatedEdit, now: Instant, out: &mut Effects) {
+        let Some(author) = self.participants.get_mut(from) else { return };
+        let taken_edits = author.applied_edits();
         author.sent_edits += u64::from(edit.weight_behind == 0);
-        let begun = self.participants.weight_behind_others(from);
-        if self.cannot_take(from, &edit, begun, now) {
+        let begun = self.participants.others_pending_weight(from);
+        if self.close_if_inadmissible(from, &edit, begun, now) {
             return;
         }
-        if let Some(author) = self.participants.of(from) {
+        if let Some(author) = self.participants.get_mut(from) {
             author.weight_behind = edit.weight_behind;
         }
-        if self.document.waiting().next().is_some() {
-            // Edits that waited for this one are published with it.
-            match self.document.accept_for_news(&edit.update) {
-                Ok((Applied::Waits, _)) => self.note_gap(from, &edit.saves, taken_edits, now, out),
-                Ok((_, news)) => self.publish_news(from, news, edit.saves, now, out),
-                Err(bad) => self.refuse(from, &bad, out),
+        if self.document.pending_updates().next().is_some() {
+            // Edits that were waiting for this one are published with it.
+            match self.document.accept_with_delta(&edit.update) {
+                Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
+                Ok((_, news)) => self.publish_new_part(from, news, edit.saves, now, out),
+                Err(bad) => self.reject(from, &bad, out),
             }
             return;
         }
         match self.document.accept(&edit.update) {
-            Ok(Applied::Waits) => self.note_gap(from, &edit.saves, taken_edits, now, out),
+            Ok(ApplyOutcome::Waits) => self.record_gap(from, &edit.saves, taken_edits, now, out),
             Ok(_) => {
-                // An empty edit only asks if all edits before it are saved.
+                // An empty edit only checks that all earlier edits are saved.
                 if edit.update != NOTHING {
-                    self.took(&edit.update);
+                    self.record_applied(&edit.update);
                 }
                 self.publish(from, edit.update, edit.saves, now, out);
             }
-            Err(bad) => self.refuse(from, &bad, out),
+            Err(bad) => self.reject(from, &bad, out),
         }
     }
 
-    pub(super) fn offline(&mut self, from: ParticipantId, edit: Edit, now: Instant, out: &mut Effects) {
-        let Some(author) = self.participants.of(from) else { return };
-        let taken_edits = author.taken_edits();
-        // Several clients may bring back the same edits. Therefore the bytes that others still have to send
-        // do not count here.
-        if self.cannot_take(from, &edit, 0, now) {
+    pub(super) fn apply_offline_edits(&mut self, from: ParticipantId, edit: ValidatedEdit, now: Instant, out: &mut Effects) {
+        let Some(author) = self.participants.get_mut(from) else { return };
+        let taken_edits = author.applied_edits();
+        // Several clients may resend the same edits, so other clients' pending bytes do not count here.
+        if self.close_if_inadmissible(from, &edit, 0, now) {
             return;
         }
-        match self.document.accept_for_news(&edit.update) {
-            Ok((Applied::Waits, _)) => self.note_gap(from, &edit.saves, taken_edits, now, out),
+        match self.document.accept_with_delta(&edit.update) {
+            Ok((ApplyOutcome::Waits, _)) => self.record_gap(from, &edit.saves, taken_edits, now, out),
             Ok((_, news)) => {
                 let known = self.document.state_vector();
-                if let Some(author) = self.participants.of(from) {
+                if let Some(author) = self.participants.get_mut(from) {
                     author.gap.take_if(|gap| known.covers(&gap.untaken));
                 }
-                self.publish_news(from, news, edit.saves, now, out);
+                self.publish_new_part(from, news, edit.saves, now, out);
             }
-            Err(bad) => self.refuse(from, &bad, out),
+            Err(bad) => self.reject(from, &bad, out),
         }
     }
 
-    /// Handles an edit that builds on an unknown one: asks the client for all missing edits. `taken_edits` is
-    /// the number of its edits that were applied before.
-    fn note_gap(
+    /// Handles an edit that depends on an unknown one by requesting all missing edits. `taken_edits` is the
+    /// number of the client's edits applied so far.
+    fn record_gap(
         &mut self,
         from: ParticipantId,
         untaken: &StateVector,
@@ -94,12 +94,12 @@ impl Room {
         now: Instant,
         out: &mut Effects,
     ) {
-        let Some(author) = self.participants.of(from) else { return };
+        let Some(author) = self.participants.get_mut(from) else { return };
         if let Some(gap) = &mut author.gap {
             gap.untaken.merge(untaken);
-            // One answer must be able to bring all missing edits.
+            // All missing edits must fit in one reply.
             if gap.untaken.iter().len() > UPDATE_CLIENTS_MAX {
-                let why = "the edits that build on unknown ones name too many clients";
+                let why = "edits with missing dependencies reference too many clients";
                 self.participants.close(from, CloseReason::Refused(why.into()));
             }
             return;
@@ -110,8 +110,8 @@ impl Room {
         out.read_log = true;
     }
 
-    /// Publishes only the new part of an update, because a step 2 repeats every deletion of the document.
-    fn publish_news(
+    /// Publishes only the new part of an update, because a step 2 repeats every deletion in the document.
+    fn publish_new_part(
         &mut self,
         from: ParticipantId,
         news: Option<Vec<u8>>,
@@ -120,9 +120,9 @@ impl Room {
         out: &mut Effects,
     ) {
         if let Some(news) = news.map(Bytes::from) {
-            self.took(&news);
+            self.record_applied(&news);
             self.publish(from, news, saves, now, out);
-        } else if self.participants.of(from).is_some_and(|author| author.wants_saved) {
+        } else if self.participants.get_mut(from).is_some_and(|author| author.wants_saved) {
             self.publish(from, Bytes::from_static(NOTHING), saves, now, out);
         }
     }
@@ -137,30 +137,29 @@ impl Room {
     ) {
         self.metrics.edits_received_total.inc();
         self.in_flight.publish(update.clone(), now);
-        if let Some(author) = self.participants.of(from).filter(|author| author.wants_saved) {
-            self.in_flight.await_saved(from, saves, author.taken_edits(), now);
+        if let Some(author) = self.participants.get_mut(from).filter(|author| author.wants_saved) {
+            self.in_flight.await_saved(from, saves, author.applied_edits(), now);
         }
         let author =
-            self.participants.of(from).filter(|_| update != NOTHING).map(|it| it.authorship.encoded());
+            self.participants.get_mut(from).filter(|_| update != NOTHING).map(|it| it.authorship.encoded());
         out.publish.push(Publication { update, author: author.unwrap_or_default() });
     }
 
-    fn refuse(&mut self, from: ParticipantId, bad: &BadUpdate, out: &mut Effects) {
+    fn reject(&mut self, from: ParticipantId, bad: &BadUpdate, out: &mut Effects) {
         self.participants.close(from, CloseReason::Refused(bad.to_string()));
         out.broken |= self.document.is_broken();
     }
 
-    /// Closes a client whose edit cannot be applied, and returns true. The document may be too heavy together
-    /// with the weight `begun` that others still have to send. Or it may be broken, which is not the client's
-    /// fault.
-    fn cannot_take(&mut self, from: ParticipantId, edit: &Edit, begun: usize, now: Instant) -> bool {
+    /// Closes a client whose edit cannot be applied, and returns true. The document may be too large,
+    /// counting the weight `begun` that others have yet to send, or corrupt through no fault of the client.
+    fn close_if_inadmissible(&mut self, from: ParticipantId, edit: &ValidatedEdit, begun: usize, now: Instant) -> bool {
         let (weight, inserts) = Update::measure(&edit.update).unwrap_or_default();
         let growth = weight.growth() + edit.weight_behind + begun;
         let reason = if self.document.is_broken() {
             CloseReason::reloading()
         } else {
             match self.size.admit(growth, inserts.is_empty(), now) {
-                // Whoever brings nothing new may stay in a full document.
+                // A client with nothing new can stay in a full document.
                 Err(reason) if !echo::is_known(&self.document, &edit.update) => reason,
                 _ => return false,
             }

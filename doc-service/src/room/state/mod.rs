@@ -1,18 +1,18 @@
-//! State machine of one open document. Requests and channel messages go in; messages for clients and
-//! publications come out. It has no socket, no task and no clock.
+//! State machine for an open document. Requests and channel messages go in; client messages and publications
+//! come out. It has no socket, task or clock.
 //!
-//! An edit of a client is applied at once, so that a hostile edit is refused before it reaches others. Then
-//! it is published. When it comes back on the channel, it is *seen*, and the room relays it to all clients,
-//! including its author. Edits from elsewhere are applied and relayed when they arrive on the channel. All
-//! edits are merged, so receiving or reading one twice changes nothing.
+//! A client's edit is applied immediately, so a malicious one is rejected before it reaches others, and then
+//! published. Once echoed on the channel, it is *seen*, and the room relays it to all clients, including its
+//! author. Remote edits are applied and relayed as they arrive on the channel. All edits are merged, so
+//! duplicates are harmless.
 //!
-//! An edit can be checked only after the edits that it builds on are known. Therefore the room relays no edit
-//! that still waits for others. It does not apply such an edit from a client, but asks the client for the
-//! missing ones. An edit that waits on the channel or in the log is relayed as soon as it can be applied.
+//! An edit can only be validated once its dependencies are known, so the room never relays one with missing
+//! dependencies. If a client sends one, the room requests the missing edits instead of applying it. One from
+//! the channel or log is relayed as soon as it can be applied.
 //!
 //! # Layout
 //!
-//! - `edits`: the edits of the room's own clients.
+//! - `edits`: edits from the room's own clients.
 
 mod edits;
 
@@ -20,8 +20,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use rustidocs_document::guard::Broken;
-use rustidocs_document::{Applied, BadUpdate, ClockRange, Document, Kind, READ_ONLY_CLIENT, validate};
+use rustidocs_document::guard::EnginePanic;
+use rustidocs_document::{ApplyOutcome, BadUpdate, ClockRange, Document, DocumentKind, READ_ONLY_CLIENT, validate};
 use rustidocs_runtime::client::document::LogEntry;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::limits::{ROOM_CLIENTS_MAX, STATELESS_BYTES_MAX};
@@ -32,21 +32,21 @@ use shared::protocol::{Message, StateVector};
 use super::authorship::Authorship;
 use super::in_flight::{InFlightEdits, PublicationNumber};
 use super::participants::{Claim, ParticipantId, Participants};
-use super::presence::{Announced, Presence};
-use super::request::{NOTHING, Question, Request, Stateless};
+use super::presence::{AwarenessOutcome, RoomPresence};
+use super::request::{NOTHING, RoomQuery, RoomRequest, StatelessMessage};
 use super::size::DocumentSize;
-use super::unlogged::Unlogged;
+use super::unlogged::UnloggedUpdates;
 use crate::room::save::load::Size;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::{CloseReason, Outbox};
 
-/// Time between two ticks while the room waits for a client.
+/// Tick interval while the room is waiting for a client.
 pub(super) const TICK: Duration = Duration::from_millis(100);
 
-/// Time between two ticks while only time limits of half a minute run.
+/// Tick interval while only half-minute timeouts are pending.
 const SLOW_TICK: Duration = Duration::from_secs(5);
 
-/// Work for the driver of a room, in order.
+/// Actions for the room's driver, in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effects {
     /// Updates to publish in the log and on the channel.
@@ -54,10 +54,10 @@ pub struct Effects {
     /// Awareness updates to publish on the channel only.
     pub presence: Vec<Bytes>,
     /// Stateless messages to publish on the channel only.
-    pub stateless: Vec<Stateless>,
-    /// True if messages were missed, so that the log must be read.
+    pub stateless: Vec<StatelessMessage>,
+    /// True if messages were missed, so the log must be read.
     pub read_log: bool,
-    /// True if the document is broken, so that it must be loaded again.
+    /// True if the document is corrupt and must be reloaded.
     pub broken: bool,
 }
 
@@ -66,7 +66,7 @@ pub struct Effects {
 pub struct Publication {
     /// The update.
     pub update: Bytes,
-    /// Its author as JSON, or nothing.
+    /// The author as JSON, or empty.
     pub author: Bytes,
 }
 
@@ -75,60 +75,60 @@ pub struct Publication {
 pub struct Room {
     document: Document,
     participants: Participants,
-    presence: Presence,
+    presence: RoomPresence,
     in_flight: InFlightEdits,
     metrics: Arc<Metrics>,
     opened_at: Instant,
-    /// The stored document, until it is loaded. `document` is empty meanwhile.
+    /// The stored document. `document` is empty until this is loaded.
     stored: Option<StoredDocument>,
     size: DocumentSize,
-    unlogged: Unlogged,
+    unlogged: UnloggedUpdates,
     changed: bool,
-    /// True if the document lacks updates for which it had no room.
+    /// True if the document is missing updates that overflowed.
     overflowed: bool,
-    /// True if a client may have a gap, or must show that it is alive.
+    /// True if a client may have a gap or a pending liveness check.
     awaits_client: bool,
 }
 
 #[derive(Debug)]
 struct StoredDocument {
-    /// The answer to a client that has nothing. All of them share these bytes.
+    /// The reply for clients with no content. They all share these bytes.
     step_2: Bytes,
-    /// The update in it.
+    /// The update within that reply.
     update: Bytes,
     known: StateVector,
 }
 
 impl Room {
-    /// Makes a room for this document.
+    /// Creates a room for this document.
     pub fn new(document: Document, size: DocumentSize, metrics: Arc<Metrics>, now: Instant) -> Room {
         Room {
             document,
             participants: Participants::default(),
-            presence: Presence::default(),
+            presence: RoomPresence::default(),
             in_flight: InFlightEdits::default(),
             metrics,
             opened_at: now,
             stored: None,
             size,
-            unlogged: Unlogged::default(),
+            unlogged: UnloggedUpdates::default(),
             changed: false,
             overflowed: false,
             awaits_client: false,
         }
     }
 
-    /// Makes a room for a document that is not loaded. Until it is [given](Room::give) the document, it only
-    /// handles awareness, and clients that ask for everything.
-    pub fn stored(
-        kind: Kind,
+    /// Creates a room for an unloaded document. Until it is [given](Room::set_document) the document, it only handles
+    /// awareness and full sync requests.
+    pub fn from_stored(
+        kind: DocumentKind,
         update: &[u8],
         known: StateVector,
         size: DocumentSize,
         metrics: Arc<Metrics>,
         now: Instant,
     ) -> Room {
-        let step_2 = encoded(&Message::SyncStep2(update));
+        let step_2 = encode_message(&Message::SyncStep2(update));
         let update = step_2.slice(step_2.len() - update.len()..);
         let stored = Some(StoredDocument { step_2, update, known });
         Room { stored, ..Room::new(Document::new(kind, READ_ONLY_CLIENT), size, metrics, now) }
@@ -139,14 +139,14 @@ impl Room {
         self.stored.as_ref().map(|stored| stored.update.clone())
     }
 
-    /// Takes the document, for another thread. The room is useless until it is [given](Room::give) back.
-    pub fn lend(&mut self) -> Document {
+    /// Takes the document for use on another thread. The room is unusable until it is [returned](Room::set_document).
+    pub fn take_document(&mut self) -> Document {
         let empty = Document::new(self.document.kind(), READ_ONLY_CLIENT);
         std::mem::replace(&mut self.document, empty)
     }
 
-    /// Gives the room its document, after it was loaded or lent.
-    pub fn give(&mut self, document: Document) {
+    /// Sets the document after it was loaded or taken.
+    pub fn set_document(&mut self, document: Document) {
         (self.document, self.stored) = (document, None);
     }
 
@@ -154,104 +154,104 @@ impl Room {
     ///
     /// # Errors
     ///
-    /// The document is broken.
-    pub fn encode(&self) -> Result<Bytes, Broken> {
+    /// The document is corrupt.
+    pub fn encode(&self) -> Result<Bytes, EnginePanic> {
         self.stored_update()
             .map_or_else(|| self.document.encode_since(&StateVector::new()).map(Bytes::from), Ok)
     }
 
-    /// Adds a client. The room sends it a step 1, so that the client answers with everything that the room
-    /// lacks. It also sends the awareness states of the others.
+    /// Adds a client. Sends it a step 1, so it replies with everything the room lacks, and the other clients'
+    /// awareness states.
     ///
     /// # Errors
     ///
     /// [`CloseReason::Full`] if the room has [`ROOM_CLIENTS_MAX`] clients already.
     pub fn join(&mut self, outbox: Outbox, wants_saved: bool) -> Result<ParticipantId, CloseReason> {
         if self.participants.len() >= ROOM_CLIENTS_MAX {
-            return Err(CloseReason::Full("clients of this document"));
+            return Err(CloseReason::Full("clients connected to this document"));
         }
         let id = self.participants.join(outbox, wants_saved);
         self.participants.send(id, &[self.step_1()]);
         if !self.presence.is_empty() {
-            self.participants.send(id, &[encoded(&Message::Awareness(&self.presence.everybody()))]);
+            self.participants.send(id, &[encode_message(&Message::Awareness(&self.presence.encode_all()))]);
         }
         Ok(id)
     }
 
-    /// Removes a client, and with it the Yjs clients that it announced.
+    /// Removes a client and the Yjs clients it announced.
     pub fn leave(&mut self, id: ParticipantId, now: Instant, out: &mut Effects) {
         if self.participants.leave(id).is_some() {
             out.presence.extend(self.presence.leave(id, self.ms(now)));
         }
     }
 
-    /// Handles a request of a client.
-    pub fn request(&mut self, from: ParticipantId, request: Request, now: Instant, out: &mut Effects) {
-        // Requests that were sent after a refused one may still arrive.
+    /// Handles a client request.
+    pub fn request(&mut self, from: ParticipantId, request: RoomRequest, now: Instant, out: &mut Effects) {
+        // Requests sent after a rejected one may still arrive.
         if self.participants.is_closed(from) {
             return;
         }
         match request {
-            Request::Edit(edit) => self.edit(from, edit, now, out),
-            Request::Offline(edit) => self.offline(from, edit, now, out),
-            Request::Resync => self.participants.send(from, &[self.step_1()]),
-            Request::Stateless(stateless) => out.stateless.push(stateless),
-            Request::SpeakForMany => self.presence.allow_many(from),
-            Request::Author(author) => {
-                if let Some(participant) = self.participants.of(from) {
+            RoomRequest::Edit(edit) => self.edit(from, edit, now, out),
+            RoomRequest::Offline(edit) => self.apply_offline_edits(from, edit, now, out),
+            RoomRequest::Resync => self.participants.send(from, &[self.step_1()]),
+            RoomRequest::Stateless(stateless) => out.stateless.push(stateless),
+            RoomRequest::SpeakForMany => self.presence.allow_many(from),
+            RoomRequest::Author(author) => {
+                if let Some(participant) = self.participants.get_mut(from) {
                     participant.authorship = Authorship::new(*author);
                 }
             }
-            Request::Presence(update) => self.announce(from, update, now, out),
+            RoomRequest::Presence(update) => self.announce(from, update, now, out),
         }
     }
 
-    /// Answers a question of a client.
-    pub fn answer(&mut self, from: ParticipantId, question: Question, now: Instant, out: &mut Effects) {
+    /// Answers a client query.
+    pub fn handle_query(&mut self, from: ParticipantId, question: RoomQuery, now: Instant, out: &mut Effects) {
         if self.participants.is_closed(from) {
             return;
         }
         match question {
-            Question::Missing(_) if let Some(stored) = &self.stored => {
+            RoomQuery::Missing(_) if let Some(stored) = &self.stored => {
                 self.participants.send(from, std::slice::from_ref(&stored.step_2));
             }
-            Question::Missing(known) => match self.document.encode_since(&known) {
-                Ok(update) => self.participants.send(from, &[encoded(&Message::SyncStep2(&update))]),
+            RoomQuery::Missing(known) => match self.document.encode_since(&known) {
+                Ok(update) => self.participants.send(from, &[encode_message(&Message::SyncStep2(&update))]),
                 Err(_) => out.broken = true,
             },
-            Question::Echo(update) => self.echo(from, &update, now),
-            Question::WhoIsHere => {
-                let everybody = self.presence.everybody();
-                self.participants.send(from, &[encoded(&Message::Awareness(&everybody))]);
+            RoomQuery::Echo(update) => self.echo(from, &update, now),
+            RoomQuery::WhoIsHere => {
+                let everybody = self.presence.encode_all();
+                self.participants.send(from, &[encode_message(&Message::Awareness(&everybody))]);
             }
         }
     }
 
     /// Handles messages from the channel, in order.
-    pub fn received(&mut self, messages: &[Bytes], now: Instant, out: &mut Effects) {
+    pub fn on_channel_messages(&mut self, messages: &[Bytes], now: Instant, out: &mut Effects) {
         let mut relay = Vec::with_capacity(messages.len());
         let mut stateless = Vec::new();
         let mut changed_clients = BTreeSet::new();
         for payload in messages {
             match Message::decode(payload) {
-                Ok(Message::Update(update)) => match self.received_update(payload, update, now, out) {
+                Ok(Message::Update(update)) => match self.on_channel_update(payload, update, now, out) {
                     Relay::Unchanged => relay.push(payload.clone()),
                     Relay::Instead(other) => relay.push(with_author(&other, split_author(payload).1).into()),
                     Relay::Nothing => {}
                 },
-                Ok(Message::SyncStep2(update)) => match self.received_update(payload, update, now, out) {
-                    Relay::Unchanged => relay.push(encoded(&Message::Update(update))),
-                    Relay::Instead(instead) => relay.push(encoded(&Message::Update(&instead))),
+                Ok(Message::SyncStep2(update)) => match self.on_channel_update(payload, update, now, out) {
+                    Relay::Unchanged => relay.push(encode_message(&Message::Update(update))),
+                    Relay::Instead(instead) => relay.push(encode_message(&Message::Update(&instead))),
                     Relay::Nothing => {}
                 },
-                Ok(Message::Awareness(update)) => match self.presence.received(update, self.ms(now)) {
+                Ok(Message::Awareness(update)) => match self.presence.apply_remote(update, self.ms(now)) {
                     Ok(clients) => changed_clients.extend(clients),
                     Err(_) => _ = self.metrics.bad_messages_total.inc(),
                 },
                 Ok(Message::Stateless { payload: text, .. }) if text.len() <= STATELESS_BYTES_MAX => {
                     stateless.push(payload.clone());
                 }
-                Ok(Message::QueryAwareness) => out.presence.push(self.presence.everybody().into()),
+                Ok(Message::QueryAwareness) => out.presence.push(self.presence.encode_all().into()),
                 Ok(
                     Message::SyncStep1(_)
                     | Message::PermissionDenied(_)
@@ -264,31 +264,31 @@ impl Room {
         self.participants.send_all(&relay);
         self.participants.send_stateless(&stateless);
         if !changed_clients.is_empty() {
-            // If one batch has several caret positions of a client, only the last one is relayed.
+            // Relay only each client's last caret position in a batch.
             let clients: Vec<ClientId> = changed_clients.into_iter().collect();
-            self.participants.show_all(&self.presence.of(&clients).into());
+            self.participants.broadcast_awareness(&self.presence.encode_clients(&clients).into());
         }
     }
 
-    /// Applies entries of the log, in order. New ones were missed on the channel. The room's own edits may
-    /// have been missed there too.
+    /// Applies log entries in order. New ones were missed on the channel, as the room's own edits may have
+    /// been.
     pub fn read(&mut self, entries: &[LogEntry], now: Instant, out: &mut Effects) {
         let mut relay = Vec::new();
         for LogEntry { update, author, .. } in entries {
-            self.unlogged.found(update);
-            if self.in_flight.seen(update, now).is_some() {
-                // The edit will not come back any more. If it does, it is old.
+            self.unlogged.record_logged(update);
+            if self.in_flight.mark_seen(update, now).is_some() {
+                // The edit will no longer be echoed. If it is, it is stale.
                 relay.push(with_author(update, author).into());
                 continue;
             }
-            match self.document.apply_for_news(update) {
+            match self.document.apply_with_delta(update) {
                 Ok((_, Some(news))) => {
                     relay.push(with_author(&news, author).into());
-                    self.took(&news);
+                    self.record_applied(&news);
                 }
                 Ok((_, None)) => {}
                 Err(BadUpdate::NoRoom) => self.overflowed = true,
-                Err(bad) => self.bad(&bad, out),
+                Err(bad) => self.on_bad_update(&bad, out),
             }
         }
         self.participants.send_all(&relay);
@@ -296,56 +296,56 @@ impl Room {
 
     /// Merges the state that another service has saved. New edits in it were missed on the channel.
     pub fn read_state(&mut self, state: &[u8], out: &mut Effects) {
-        self.unlogged.forget_all();
+        self.unlogged.clear();
         match self.document.merge_snapshot(state) {
             Ok(Some(news)) => {
-                self.participants.send_all(&[encoded(&Message::Update(&news))]);
-                self.took(&news);
+                self.participants.send_all(&[encode_message(&Message::Update(&news))]);
+                self.record_applied(&news);
             }
             Ok(None) => {}
-            Err(bad) => self.bad(&bad, out),
+            Err(bad) => self.on_bad_update(&bad, out),
         }
     }
 
-    /// Tells the authors that everything up to this publication is saved.
-    pub fn saved(&mut self, publication: PublicationNumber, now: Instant) {
+    /// Notifies authors that everything up to this publication is saved.
+    pub fn confirm_saved(&mut self, publication: PublicationNumber, now: Instant) {
         let mut told = BTreeSet::new();
-        for unsaved in self.in_flight.saved(publication) {
+        for unsaved in self.in_flight.mark_saved(publication) {
             self.metrics.saved.observe(now.saturating_duration_since(unsaved.at));
-            if let Some(author) = self.participants.of(unsaved.author) {
+            if let Some(author) = self.participants.get_mut(unsaved.author) {
                 author.saved.merge(&unsaved.saves);
                 author.saved_edits = author.saved_edits.max(unsaved.edits);
                 told.insert(unsaved.author);
             }
         }
         for id in told {
-            let Some(author) = self.participants.of(id) else { continue };
+            let Some(author) = self.participants.get_mut(id) else { continue };
             let message = Message::Saved { vector: author.saved.clone(), edits: author.saved_edits };
-            let message = encoded(&message);
+            let message = encode_message(&message);
             self.participants.send(id, &[message]);
         }
     }
 
-    /// Removes silent clients, stops waiting for lost edits, and asks again for missing ones.
+    /// Removes unresponsive clients, stops waiting for lost edits, and re-requests missing ones.
     pub fn tick(&mut self, now: Instant, out: &mut Effects) {
         let ms = self.ms(now);
-        self.presence.forget_outdated(ms);
+        self.presence.remove_outdated(ms);
         let lost = self.in_flight.take_lost(now);
         self.participants
-            .send_all(&lost.iter().map(|update| encoded(&Message::Update(update))).collect::<Vec<_>>());
-        for id in self.participants.ask_again(now) {
+            .send_all(&lost.iter().map(|update| encode_message(&Message::Update(update))).collect::<Vec<_>>());
+        for id in self.participants.take_due_gap_retries(now) {
             self.participants.send(id, &[self.step_1()]);
         }
-        for (id, Claim { by, update }) in self.participants.silent(now) {
-            // The client may be alive, but busy with a long document on a slow line. Therefore it stays
-            // connected, and only loses its awareness state.
+        for (id, Claim { by, update }) in self.participants.take_unresponsive(now) {
+            // The client may be alive but busy with a large document on a slow connection, so it stays
+            // connected and only loses its awareness state.
             out.presence.extend(self.presence.leave(id, ms));
             self.announce(by, update, now, out);
         }
-        self.awaits_client = self.participants.are_awaited();
+        self.awaits_client = self.participants.has_pending_replies();
     }
 
-    /// Returns the longest time until the next [`Room::tick`], or `None` if no time limit runs.
+    /// Returns the maximum delay until the next [`Room::tick`], or `None` if no timeout is pending.
     pub fn tick_within(&self) -> Option<Duration> {
         if self.awaits_client || self.overflowed {
             return Some(TICK);
@@ -356,27 +356,26 @@ impl Room {
     /// Reports the sizes of all queues, so that the simulation can check their limits.
     #[cfg(feature = "sim")]
     pub(super) fn report_sizes(&self) {
-        use rustidocs_runtime::sim::holds;
-        let (unseen, unsaved) = self.in_flight.held();
-        holds("edits not seen", unseen);
-        holds("edits not saved", unsaved);
-        holds("clients of a room", self.participants.len());
-        holds("bytes to a client", self.participants.bytes_most());
-        holds("edits that wait for others", self.document.waiting().count());
-        holds("edits since the last save", self.unlogged.held());
+        use rustidocs_runtime::sim::report_gauge;
+        let (unseen, unsaved) = self.in_flight.pending_counts();
+        report_gauge("edits not seen", unseen);
+        report_gauge("edits not saved", unsaved);
+        report_gauge("clients of a room", self.participants.len());
+        report_gauge("bytes to a client", self.participants.max_outbox_bytes());
+        report_gauge("edits that wait for others", self.document.pending_updates().count());
+        report_gauge("edits since the last save", self.unlogged.count());
     }
 
-    /// Replaces the document by one that was loaded again. Clients get the edits that
-    /// they lack, and are asked for those that it lacks.
+    /// Replaces the document with a reloaded one, and syncs with clients in both directions.
     pub fn replace(&mut self, document: Document, out: &mut Effects) {
         let relayed = self.in_flight.relayed(&self.document.state_vector());
         match document.encode_since(&relayed) {
             Ok(news) => {
                 self.document = document;
                 self.overflowed = false;
-                self.unlogged.forget_all();
-                self.in_flight.reloaded();
-                self.participants.send_all(&[encoded(&Message::Update(&news)), self.step_1()]);
+                self.unlogged.clear();
+                self.in_flight.clear_unseen();
+                self.participants.send_all(&[encode_message(&Message::Update(&news)), self.step_1()]);
             }
             Err(_) => out.broken = true,
         }
@@ -387,7 +386,7 @@ impl Room {
         std::mem::take(&mut self.changed)
     }
 
-    /// Returns true if the document lacks edits that state and log have, until it is replaced.
+    /// Returns true if the document is missing edits from the state and log. Cleared when it is replaced.
     pub fn is_overflowed(&self) -> bool {
         self.overflowed
     }
@@ -402,8 +401,8 @@ impl Room {
         &mut self.size
     }
 
-    /// Returns the heard edits that the log may lack.
-    pub fn unlogged(&mut self) -> &mut Unlogged {
+    /// Returns the received edits that may be missing from the log.
+    pub fn unlogged(&mut self) -> &mut UnloggedUpdates {
         &mut self.unlogged
     }
 
@@ -426,15 +425,15 @@ impl Room {
         if self.participants.is_closed(from) {
             return;
         }
-        let Announced { publish, answer, check_alive } = self.presence.announce(from, &update);
-        if let Some((own, participant)) = publish.as_ref().zip(self.participants.of(from))
-            && !self.presence.speaks_for_many(from)
+        let AwarenessOutcome { publish, answer, check_alive } = self.presence.announce(from, &update);
+        if let Some((own, participant)) = publish.as_ref().zip(self.participants.get_mut(from))
+            && !self.presence.can_announce_many(from)
         {
-            participant.authorship.announce(own);
+            participant.authorship.update_from_awareness(own);
         }
         out.presence.extend(publish);
         if let Some(answer) = answer {
-            self.participants.send(from, &[encoded(&Message::Awareness(&answer))]);
+            self.participants.send(from, &[encode_message(&Message::Awareness(&answer))]);
         }
         if let Some(owner) = check_alive {
             self.participants.check_alive(owner, Claim { by: from, update }, now);
@@ -443,75 +442,75 @@ impl Room {
     }
 
     /// Applies an update from the channel, and decides what is relayed. `update` is a slice of `payload`.
-    fn received_update(&mut self, payload: &Bytes, update: &[u8], now: Instant, out: &mut Effects) -> Relay {
+    fn on_channel_update(&mut self, payload: &Bytes, update: &[u8], now: Instant, out: &mut Effects) -> Relay {
         let unchanged = if update == NOTHING { Relay::Nothing } else { Relay::Unchanged };
-        if let Some(took) = self.in_flight.seen(update, now) {
+        if let Some(took) = self.in_flight.mark_seen(update, now) {
             self.metrics.seen.observe(took);
             return unchanged;
         }
-        // Clients have the document's edits, or get them when they come back. If an update repeats known
-        // edits, perhaps with other content, only its new part is relayed. Otherwise clients could keep
-        // another version than the document, if two different edits have the same id.
+        // Clients have the document's edits, or get them when echoed. If an update repeats known edits,
+        // possibly with different content, relay only its new part. Otherwise clients could diverge from the
+        // document when two different edits share an id.
         let may_repeat = self.may_repeat(update);
-        let applied = if may_repeat || self.document.waiting().next().is_some() {
-            self.document.apply_for_news(update)
+        let applied = if may_repeat || self.document.pending_updates().next().is_some() {
+            self.document.apply_with_delta(update)
         } else {
             self.document.apply(update).map(|applied| (applied, None))
         };
         let (applied, news) = match applied {
             Ok(applied) => applied,
             Err(BadUpdate::NoRoom) => {
-                // Too many updates wait already. The log has this one, and the room is loaded from there.
+                // Too many updates are pending. This one is in the log, and the room reloads from there.
                 self.overflowed = true;
                 return Relay::Nothing;
             }
             Err(bad) => {
-                self.bad(&bad, out);
+                self.on_bad_update(&bad, out);
                 return Relay::Nothing;
             }
         };
         self.metrics.edits_heard_total.inc();
         let (taken, relay) = match (applied, news) {
-            (Applied::Waits, _) => {
+            (ApplyOutcome::Waits, _) => {
                 out.read_log = true;
                 (payload.slice_ref(update), Relay::Nothing)
             }
-            // The log has other bytes, so the next save writes the state. A later reader of the log could
-            // decide differently about the removed part.
-            (Applied::Cleaned(cleaned), news) => {
+            // The log has different bytes, so the next save writes the state. A later log reader could treat
+            // the removed part differently.
+            (ApplyOutcome::Cleaned(cleaned), news) => {
                 (Bytes::copy_from_slice(&cleaned), Relay::Instead(news.unwrap_or(cleaned)))
             }
-            (Applied::New | Applied::Known, None) if may_repeat => return Relay::Nothing,
-            (Applied::New | Applied::Known, news) => {
+            (ApplyOutcome::New | ApplyOutcome::Known, None) if may_repeat => return Relay::Nothing,
+            (ApplyOutcome::New | ApplyOutcome::Known, news) => {
                 (payload.slice_ref(update), news.map_or(unchanged, Relay::Instead))
             }
         };
-        self.took(&taken);
-        self.unlogged.heard(taken);
+        self.record_applied(&taken);
+        self.unlogged.record_received(taken);
         relay
     }
 
-    /// Returns true if some edits of an update are known already, or if it has only deletions, which may be.
+    /// Returns true if an update has known edits, or only deletions, which may be known too.
     fn may_repeat(&self, update: &[u8]) -> bool {
         let is_known = |range: &ClockRange| range.start < self.document.clock(range.client);
         validate(update).is_ok_and(|facts| facts.clocks.is_empty() || facts.clocks.iter().any(is_known))
     }
 
-    fn bad(&mut self, bad: &BadUpdate, out: &mut Effects) {
-        tracing::debug!(%bad, "an update on the channel or in the log is not applied");
+    fn on_bad_update(&mut self, bad: &BadUpdate, out: &mut Effects) {
+        tracing::debug!(%bad, "skipped an update from the channel or log");
         self.metrics.bad_messages_total.inc();
         out.broken |= self.document.is_broken();
     }
 
-    /// Records an update that the document applied and that must be saved.
-    fn took(&mut self, update: &[u8]) {
+    /// Records an applied update that must be saved.
+    fn record_applied(&mut self, update: &[u8]) {
         self.size.add(Size::of_entry(update));
         self.changed = true;
     }
 
     fn step_1(&self) -> Bytes {
         let known = self.stored.as_ref().map(|stored| stored.known.encode());
-        encoded(&Message::SyncStep1(&known.unwrap_or_else(|| self.document.state_vector().encode())))
+        encode_message(&Message::SyncStep1(&known.unwrap_or_else(|| self.document.state_vector().encode())))
     }
 
     fn ms(&self, now: Instant) -> u64 {
@@ -519,18 +518,18 @@ impl Room {
     }
 }
 
-/// Decision about relaying an update from the channel.
+/// How to relay an update from the channel.
 enum Relay {
-    /// The payload as it came.
+    /// The original payload.
     Unchanged,
-    /// This update instead. Clients without the same checks would build another document from the original,
-    /// or other updates waited for it.
+    /// This update instead. Clients without the same checks would diverge on the original, or other updates
+    /// were waiting for it.
     Instead(Vec<u8>),
     /// Nothing.
     Nothing,
 }
 
-fn encoded(message: &Message<'_>) -> Bytes {
+fn encode_message(message: &Message<'_>) -> Bytes {
     message.encode().into()
 }
 

@@ -1,9 +1,8 @@
-//! Reasons to close the connection of a client: WebSocket close codes and their texts.
+//! Reasons to close a client connection: WebSocket close codes and messages.
 //!
-//! The service closes a connection only if it cannot continue correctly. It refuses single messages without
-//! closing. y-websocket reconnects after every code except 4400 to 4499. The service uses these codes where a
-//! new connection would not help. Their last three digits mean the same as an HTTP status. After all other
-//! codes, reconnecting helps.
+//! The service only closes a connection if it cannot continue correctly. Individual messages are rejected
+//! without closing. y-websocket reconnects after every code except 4400 to 4499, so the service uses those
+//! exactly when reconnecting would not help. Their last three digits correspond to an HTTP status.
 
 use std::fmt;
 
@@ -12,49 +11,48 @@ use std::fmt;
 pub enum CloseReason {
     /// 1001: the service is shutting down.
     GoingAway,
-    /// 1013: the client sent nothing in time, not even an answer to a ping.
+    /// 1013: the client timed out, without even answering a ping.
     Idle,
     /// 1013: the client reads more slowly than others write.
     TooSlow,
-    /// 1013: a long message of the client takes too long and blocks others.
+    /// 1013: the client's large message is too slow and blocks others.
     SlowMessage,
-    /// 1013: edits cannot be logged now. The client keeps them and reconnects. The text says what failed.
+    /// 1013: edits cannot be logged right now. The client keeps them and reconnects. Holds the cause.
     ClusterAway(String),
-    /// 1013: a limit of the service is reached. The page in the browser knows the text by its first words.
+    /// 1013: a service limit was reached. The web app matches on the message prefix.
     Full(&'static str),
-    /// 4400: the message is no y-protocols message, or its update is malformed or hostile. The text gives the
-    /// reason.
+    /// 4400: not a y-protocols message, or its update is malformed or malicious. Holds the reason.
     Refused(String),
-    /// 4401: the client has no valid token, or not any more. The text gives the reason.
+    /// 4401: the client has no valid token, or no longer has one. Holds the reason.
     NoRight(String),
-    /// 4403: the client may read, but not write.
+    /// 4403: the client is read-only.
     ReadOnly,
-    /// 4403: the client's token is for something else. The text gives the reason.
+    /// 4403: the client's token has a different scope. Holds the reason.
     Elsewhere(String),
-    /// 4404: the address names no document. The text gives the reason.
+    /// 4404: the URL does not identify a document. Holds the reason.
     BadAddress(String),
     /// 4410: the document was deleted.
     Deleted,
-    /// 4413: the data is longer than this number of bytes.
+    /// 4413: the data exceeds this many bytes.
     TooBig(&'static str, usize),
     /// 4415: the client sent a text frame, but the protocol has only binary frames.
     NotBinary,
-    /// 4422: the data of the document in the cluster cannot be read. The text gives the reason.
+    /// 4422: the document's data in the cluster is unreadable. Holds the reason.
     Damaged(String),
 }
 
 impl std::error::Error for CloseReason {}
 
-/// Maximum length of the text in a close frame, bytes (RFC 6455: 125 together with the code).
+/// Maximum close reason length, in bytes (RFC 6455: 125 including the code).
 const WORDS_BYTES_MAX: usize = 123;
 
 impl CloseReason {
-    /// Returns the reason for closing a document that must be loaded again.
+    /// Returns the close reason for a document that must be reloaded.
     pub fn reloading() -> CloseReason {
         CloseReason::ClusterAway("the document is being reloaded".into())
     }
 
-    /// Returns true if a new connection would not help.
+    /// Returns true if reconnecting would not help.
     pub fn is_final(&self) -> bool {
         (4400..4500).contains(&self.code())
     }
@@ -79,8 +77,8 @@ impl CloseReason {
         }
     }
 
-    /// Returns the text for the close frame, cut to the length that fits there.
-    pub fn words(&self) -> String {
+    /// Returns the close frame's message, truncated to fit.
+    pub fn message(&self) -> String {
         let mut words = self.to_string();
         words.truncate(words.floor_char_boundary(WORDS_BYTES_MAX));
         words
@@ -90,28 +88,28 @@ impl CloseReason {
 impl fmt::Display for CloseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            CloseReason::GoingAway => f.write_str("the service is stopping"),
-            CloseReason::Idle => f.write_str("no answer to a ping"),
-            CloseReason::TooSlow => f.write_str("too slow: messages are read later than they are written"),
-            CloseReason::SlowMessage => f.write_str("too slow: a long message takes too long to come in"),
+            CloseReason::GoingAway => f.write_str("the service is shutting down"),
+            CloseReason::Idle => f.write_str("ping timed out"),
+            CloseReason::TooSlow => f.write_str("too slow: the client is not keeping up with messages"),
+            CloseReason::SlowMessage => f.write_str("too slow: timed out receiving a large message"),
             CloseReason::ClusterAway(what) => {
-                write!(f, "edits cannot be logged now, try again later: {what}")
+                write!(f, "cannot save edits, try again later: {what}")
             }
             CloseReason::Full(what) => write!(f, "too many {what}, try again later"),
-            CloseReason::Refused(why) => write!(f, "message refused: {why}"),
-            CloseReason::ReadOnly => f.write_str("this document is read-only for you"),
+            CloseReason::Refused(why) => write!(f, "message rejected: {why}"),
+            CloseReason::ReadOnly => f.write_str("you do not have permission to edit this document"),
             CloseReason::NoRight(why)
             | CloseReason::Elsewhere(why)
             | CloseReason::BadAddress(why)
             | CloseReason::Damaged(why) => f.write_str(why),
             CloseReason::Deleted => f.write_str("the document was deleted"),
             CloseReason::TooBig(what, bytes_max @ ..0x10_0000) => {
-                write!(f, "{what} is too big: at most {} KiB", bytes_max >> 10)
+                write!(f, "{what} is too large: the limit is {} KiB", bytes_max >> 10)
             }
             CloseReason::TooBig(what, bytes_max) => {
-                write!(f, "{what} is too big: at most {} MiB", bytes_max >> 20)
+                write!(f, "{what} is too large: the limit is {} MiB", bytes_max >> 20)
             }
-            CloseReason::NotBinary => f.write_str("messages are binary frames of the y-websocket protocol"),
+            CloseReason::NotBinary => f.write_str("y-websocket messages must be sent as binary frames"),
         }
     }
 }
@@ -121,8 +119,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_fit_into_a_close_frame_and_stay_utf8() {
-        let words = CloseReason::Refused("é".repeat(100)).words();
+    fn message_fits_close_frame_and_stays_valid_utf8() {
+        let words = CloseReason::Refused("é".repeat(100)).message();
         assert!(words.len() <= WORDS_BYTES_MAX && words.ends_with('é'));
     }
 }

@@ -1,17 +1,16 @@
-//! Messages that wait to be written to one client. The room fills this queue, and the client's own task
-//! empties it.
+//! A client's outgoing message queue. The room fills it, and the client's task drains it.
 //!
-//! A room never waits for a client. The outbox of a client that reads too slowly fills up and closes itself
-//! with a reason, and other clients are not affected. Of awareness states only the latest waits, so the
-//! carets of others cannot fill the outbox.
+//! A room never waits for a client. A slow reader's outbox fills up and closes itself with a reason, without
+//! affecting other clients. Only the latest awareness states are queued, so remote carets cannot fill the
+//! outbox.
 //!
 //! # Layout
 //!
 //! - [`close`]: reasons to close a connection.
-//! - `latest`: the awareness states that wait.
+//! - `pending_awareness`: pending awareness states.
 
 pub mod close;
-mod latest;
+mod pending_awareness;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -24,12 +23,12 @@ use tokio::sync::Notify;
 
 pub use close::CloseReason;
 
-use latest::Latest;
+use pending_awareness::PendingAwareness;
 
-/// Cost of a queued message beside its bytes: its place in the queue and its frame header.
+/// Per-message overhead: the queue entry and frame header.
 const MESSAGE_OVERHEAD_BYTES: usize = 64;
 
-/// Handle of a client's queue. Clones share the queue.
+/// Handle to a client's queue. Clones share the queue.
 #[derive(Debug, Clone, Default)]
 pub struct Outbox {
     shared: Arc<Shared>,
@@ -47,59 +46,59 @@ struct Shared {
 
 #[derive(Debug, Default)]
 struct Queue {
-    frames: VecDeque<Frame>,
+    frames: VecDeque<OutboxFrame>,
     bytes: usize,
-    presence: Latest,
+    presence: PendingAwareness,
     closed: Option<CloseReason>,
 }
 
-/// The parts of a document's channel that only some clients understand.
+/// Channel messages that only some clients understand.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Extras {
-    /// Only the messages of y-protocols.
+    /// Only y-protocols messages.
     #[default]
     None,
     /// Stateless messages, for HocuspocusProvider.
     Stateless,
-    /// The authors behind edits, for a part of the service.
+    /// Edit authors, for internal clients.
     Authors,
 }
 
 /// One frame to write.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Frame {
-    /// A message of the protocol.
+pub enum OutboxFrame {
+    /// A protocol message.
     Message(Bytes),
-    /// A ping, which tests if the client is alive.
+    /// A liveness ping.
     Ping,
 }
 
-/// Next work for the writer of a client.
+/// The next action for a client's writer.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Waiting {
+pub enum WriterAction {
     /// Write these frames, in order.
-    Frames(VecDeque<Frame>),
+    Frames(VecDeque<OutboxFrame>),
     /// Send the reason and close the connection.
     Close(CloseReason),
 }
 
 impl Outbox {
-    /// Makes an empty outbox.
+    /// Creates an empty outbox.
     pub fn new() -> Outbox {
         Outbox::default()
     }
 
-    /// Makes an empty outbox for a client with this counter of received bytes.
-    pub fn to(received: Arc<AtomicU64>) -> Outbox {
+    /// Creates an empty outbox with the client's received byte counter.
+    pub fn with_counter(received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, ..Shared::default() }) }
     }
 
-    /// Like [`Outbox::to`], for a client that takes more.
-    pub fn with(extras: Extras, received: Arc<AtomicU64>) -> Outbox {
+    /// Like [`Outbox::with_counter`], for a client that accepts extra messages.
+    pub fn with_extras(extras: Extras, received: Arc<AtomicU64>) -> Outbox {
         Outbox { shared: Arc::new(Shared { received, extras, ..Shared::default() }) }
     }
 
-    /// Returns what the client takes beside the messages of y-protocols.
+    /// Returns what the client accepts besides y-protocols messages.
     pub fn extras(&self) -> Extras {
         self.shared.extras
     }
@@ -112,8 +111,8 @@ impl Outbox {
     /// Queues messages, in order. Returns false if the outbox is closed. A full outbox closes itself as
     /// [`CloseReason::TooSlow`].
     ///
-    /// It is full when more than [`OUTBOX_BYTES_MAX`] bytes wait already, so a message of any length fits
-    /// into an empty outbox.
+    /// It is full once more than [`OUTBOX_BYTES_MAX`] bytes are queued, so an empty outbox accepts a message
+    /// of any size.
     pub fn push(&self, messages: &[Bytes]) -> bool {
         let mut queue = self.shared.queue.lock();
         if queue.closed.is_some() {
@@ -126,16 +125,15 @@ impl Outbox {
         }
         for message in messages {
             queue.bytes += message.len() + MESSAGE_OVERHEAD_BYTES;
-            queue.frames.push_back(Frame::Message(message.clone()));
+            queue.frames.push_back(OutboxFrame::Message(message.clone()));
         }
         drop(queue);
         self.shared.filled.notify_one();
         true
     }
 
-    /// Queues an awareness message behind all others. Its states replace older waiting states of the same
-    /// clients.
-    pub fn show(&self, message: &Bytes) {
+    /// Queues an awareness message last. Its states replace pending ones for the same clients.
+    pub fn push_awareness(&self, message: &Bytes) {
         let mut queue = self.shared.queue.lock();
         if queue.closed.is_none() {
             queue.presence.add(message);
@@ -144,7 +142,7 @@ impl Outbox {
         self.shared.filled.notify_one();
     }
 
-    /// Returns the number of waiting bytes.
+    /// Returns the number of queued bytes.
     pub fn bytes(&self) -> usize {
         self.shared.queue.lock().bytes
     }
@@ -154,13 +152,13 @@ impl Outbox {
         let mut queue = self.shared.queue.lock();
         if queue.closed.is_none() {
             queue.bytes += MESSAGE_OVERHEAD_BYTES;
-            queue.frames.push_back(Frame::Ping);
+            queue.frames.push_back(OutboxFrame::Ping);
         }
         drop(queue);
         self.shared.filled.notify_one();
     }
 
-    /// Tells the writer to close the connection, and drops all queued messages. The first reason stays.
+    /// Signals the writer to close the connection, and drops all queued messages. The first reason wins.
     pub fn close(&self, reason: CloseReason) {
         self.shared.queue.lock().close(reason);
         self.shared.filled.notify_one();
@@ -172,8 +170,8 @@ impl Outbox {
         self.shared.queue.lock().closed.is_some()
     }
 
-    /// Waits until the outbox is closed, so that the writer can give up the current write. Only one task at a
-    /// time may wait.
+    /// Waits until the outbox is closed, so the writer can abort the current write. Only one task can wait at
+    /// a time.
     pub async fn closed(&self) -> CloseReason {
         loop {
             if let Some(reason) = &self.shared.queue.lock().closed {
@@ -183,8 +181,8 @@ impl Outbox {
         }
     }
 
-    /// Waits for work and takes all of it. It is cancel safe. Only one task at a time may wait.
-    pub async fn wait(&self) -> Waiting {
+    /// Waits for work and takes all of it. Cancel safe. Only one task can wait at a time.
+    pub async fn wait(&self) -> WriterAction {
         loop {
             if let Some(waiting) = self.take() {
                 return waiting;
@@ -193,18 +191,18 @@ impl Outbox {
         }
     }
 
-    fn take(&self) -> Option<Waiting> {
+    fn take(&self) -> Option<WriterAction> {
         let mut queue = self.shared.queue.lock();
         if let Some(reason) = &queue.closed {
-            return Some(Waiting::Close(reason.clone()));
+            return Some(WriterAction::Close(reason.clone()));
         }
         let presence = queue.presence.take();
-        queue.frames.extend(presence.map(Frame::Message));
+        queue.frames.extend(presence.map(OutboxFrame::Message));
         if queue.frames.is_empty() {
             return None;
         }
         queue.bytes = 0;
-        Some(Waiting::Frames(std::mem::take(&mut queue.frames)))
+        Some(WriterAction::Frames(std::mem::take(&mut queue.frames)))
     }
 }
 
@@ -214,7 +212,7 @@ impl Queue {
             self.closed = Some(reason);
             self.frames = VecDeque::new();
             self.bytes = 0;
-            self.presence = Latest::default();
+            self.presence = PendingAwareness::default();
         }
     }
 }
@@ -226,57 +224,57 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_queued_comes_out_at_once_and_in_order() {
+    fn queued_messages_are_drained_together_in_order() {
         let outbox = Outbox::new();
         assert_eq!(outbox.take(), None);
         assert!(outbox.push(&["a".into(), "b".into()]) && outbox.push(&["c".into()]));
         outbox.ping();
         let frames =
-            ["a", "b", "c"].map(|message| Frame::Message(message.into())).into_iter().chain([Frame::Ping]);
-        assert_eq!(outbox.take(), Some(Waiting::Frames(frames.collect())));
+            ["a", "b", "c"].map(|message| OutboxFrame::Message(message.into())).into_iter().chain([OutboxFrame::Ping]);
+        assert_eq!(outbox.take(), Some(WriterAction::Frames(frames.collect())));
         assert_eq!(outbox.take(), None);
     }
 
     #[test]
-    fn a_client_that_does_not_read_is_closed_and_frees_what_waited() {
+    fn client_that_never_reads_is_closed_and_its_queue_freed() {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; OUTBOX_BYTES_MAX / 4]);
         let pushed = (0..10).take_while(|_| outbox.push(std::slice::from_ref(&message))).count();
         assert_eq!(pushed, 4, "full when more than the bound waits");
-        assert_eq!(outbox.take(), Some(Waiting::Close(CloseReason::TooSlow)));
+        assert_eq!(outbox.take(), Some(WriterAction::Close(CloseReason::TooSlow)));
         assert!(outbox.shared.queue.lock().frames.is_empty());
     }
 
     #[test]
-    fn a_reader_in_time_is_never_closed() {
+    fn client_that_keeps_up_is_never_closed() {
         let outbox = Outbox::new();
         let message = Bytes::from(vec![0; 2 * OUTBOX_BYTES_MAX]);
         for _ in 0..3 {
             assert!(outbox.push(std::slice::from_ref(&message)), "one long message fits");
-            assert!(matches!(outbox.take(), Some(Waiting::Frames(_))));
+            assert!(matches!(outbox.take(), Some(WriterAction::Frames(_))));
         }
     }
 
     #[test]
-    fn carets_do_not_fill_the_outbox_of_a_slow_client() {
+    fn carets_do_not_fill_slow_clients_outbox() {
         let outbox = Outbox::new();
         let picture = "x".repeat(100_000);
         let message = |clock| {
-            let report = awareness::Report { client: 5, clock, state: &picture };
+            let report = awareness::AwarenessEntry { client: 5, clock, state: &picture };
             Bytes::from(Message::Awareness(&awareness::encode(&[report])).encode())
         };
         outbox.push(&["edit".into()]);
-        (0..1_000).for_each(|clock| outbox.show(&message(clock)));
-        let frames = ["edit".into(), message(999)].map(Frame::Message).into_iter();
-        assert_eq!(outbox.take(), Some(Waiting::Frames(frames.collect())));
+        (0..1_000).for_each(|clock| outbox.push_awareness(&message(clock)));
+        let frames = ["edit".into(), message(999)].map(OutboxFrame::Message).into_iter();
+        assert_eq!(outbox.take(), Some(WriterAction::Frames(frames.collect())));
     }
 
     #[test]
-    fn the_first_reason_to_close_stays() {
+    fn first_close_reason_wins() {
         let outbox = Outbox::new();
         outbox.close(CloseReason::GoingAway);
         outbox.close(CloseReason::TooSlow);
         assert!(!outbox.push(&["a".into()]));
-        assert_eq!(outbox.take(), Some(Waiting::Close(CloseReason::GoingAway)));
+        assert_eq!(outbox.take(), Some(WriterAction::Close(CloseReason::GoingAway)));
     }
 }

@@ -1,4 +1,4 @@
-//! Errors of operations on documents.
+//! Errors from document operations.
 
 use rustidocs_runtime::client::ClientError;
 use shared::names::DocumentId;
@@ -6,38 +6,38 @@ use shared::names::DocumentId;
 /// Reasons why an operation on a document failed.
 #[derive(Debug, thiserror::Error)]
 pub enum CatalogError {
-    /// The object store does not answer. The log has the reason, which may name addresses.
-    #[error("the object store with the versions and the trash cannot be reached: try again later")]
+    /// The object store is unavailable. The cause is only logged, as it may contain addresses.
+    #[error("the object store for version history and trash is unreachable: try again later")]
     StoreAway,
     /// The document does not exist.
-    #[error("there is no document {0}")]
+    #[error("document {0} not found")]
     Unknown(DocumentId),
-    /// A document with this id exists already.
-    #[error("there is a document {0} already")]
+    /// A document with this id already exists.
+    #[error("document {0} already exists")]
     Exists(DocumentId),
-    /// The request is not valid. The text gives the reason.
+    /// The request is invalid. Holds the reason.
     #[error("{0}")]
     Refused(String),
-    /// The data of the document in the cluster cannot be read.
-    #[error("the document is damaged: {0}")]
+    /// The document's data in the cluster is unreadable.
+    #[error("the document is corrupt: {0}")]
     Damaged(String),
-    /// Too many documents are read at the same time.
-    #[error("the service reads many documents now: try again in a moment")]
+    /// Too many concurrent document reads.
+    #[error("the service is busy loading documents: try again in a moment")]
     Busy,
-    /// The index of words is not ready, or has failed. The text says which.
+    /// The search index is not ready or has failed. The message says which.
     #[error("{0}")]
     Search(String),
-    /// The document needs more memory than the service has for one, namely this many bytes.
+    /// The document exceeds the per-document memory limit, given in bytes.
     #[error("the document needs about {} MiB of memory: start the service with a larger --memory", .0 >> 20)]
     TooBig(usize),
     /// The request to the cluster failed.
-    #[error("the cluster: {0}")]
+    #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
 }
 
 impl CatalogError {
-    /// Makes a [`CatalogError::Refused`] from a reason.
-    pub fn refused(why: impl ToString) -> CatalogError {
+    /// Creates a [`CatalogError::Refused`] from a reason.
+    pub fn rejected(why: impl ToString) -> CatalogError {
         CatalogError::Refused(why.to_string())
     }
 }

@@ -1,22 +1,21 @@
-//! The history of documents: versions, and the trash (`docs/VERSIONS.md`, `docs/decisions/history.md`).
+//! Document history: versions and the trash (`docs/VERSIONS.md`, `docs/decisions/history.md`).
 //!
-//! The history is the log of a document, kept for good: every edit with its time and its author. A version is
-//! a position in it. A save that trims the log moves the entries to a hash beside it, in the same
-//! transaction. From there they go to the object store. So no crash loses them, and typing never waits for
-//! the store.
+//! The history is a document's permanent log: every edit with its time and author. A version is a position in
+//! it. A save that trims the log moves the entries to an adjacent hash in the same transaction, and from
+//! there they go to the object store. They thus survive crashes, and typing never waits for the store.
 //!
 //! # Layout
 //!
-//! - [`store`]: the object store. `part`: the pieces of a history, and their bytes.
-//! - [`keeping`]: what a save adds. `upload`: moves it to the store.
-//! - [`timeline`]: all parts of one document, wherever they are. [`versions`]: the positions that are listed.
-//! - [`trash`]: deleted documents. [`erasing`]: their last traces.
-//! - `pictures`: the pictures of a text. They lie in the folder of its history, and share its fate.
+//! - [`store`]: the object store. `part`: history parts and their encoding.
+//! - [`archive`]: archives trimmed entries. `upload`: moves them to the store.
+//! - [`timeline`]: all of a document's parts, wherever stored. [`versions`]: the listed positions.
+//! - [`trash`]: deleted documents. [`erasure`]: erases their remains.
+//! - `images`: a text document's images, which share its history's directory and lifetime.
 
-pub mod erasing;
-pub mod keeping;
+pub mod erasure;
+pub mod archive;
 mod part;
-mod pictures;
+mod images;
 #[cfg(feature = "s3")]
 mod s3;
 pub mod store;
@@ -35,38 +34,38 @@ use shared::names::DocumentId;
 use store::Store;
 use tokio::sync::Notify;
 
-/// The folder of all histories in the store.
+/// The store directory for all histories.
 pub const DOCUMENTS: &str = "documents";
 
 /// The histories of all documents.
 #[derive(Debug)]
-pub struct History {
+pub struct HistoryStore {
     client: Client,
-    /// The place of everything that is not recent.
+    /// Storage for all but the most recent data.
     pub store: Store,
-    /// Documents with parts that wait in the cluster.
+    /// Documents with parts awaiting upload.
     uploads: Mutex<BTreeSet<DocumentId>>,
     has_uploads: Notify,
-    /// Bytes that this service has added to the cluster since the store went away.
+    /// Bytes that this service has added to the cluster since the store became unavailable.
     waiting_bytes: AtomicUsize,
-    /// Time at which this service last had the nodes rewrite their files, Unix milliseconds.
+    /// When this service last triggered a node file rewrite, in Unix milliseconds.
     rewritten_ms: AtomicU64,
 }
 
-impl History {
-    /// Starts without uploads.
-    pub fn new(client: Client, store: Store) -> History {
+impl HistoryStore {
+    /// Starts with no pending uploads.
+    pub fn new(client: Client, store: Store) -> HistoryStore {
         let (uploads, has_uploads, waiting_bytes, rewritten_ms) = Default::default();
-        History { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
+        HistoryStore { client, store, uploads, has_uploads, waiting_bytes, rewritten_ms }
     }
 }
 
-/// Returns a short name for an id, which may be too long for a file.
+/// Returns a short name for an id, which may be too long for a file name.
 fn digest(id: &str) -> String {
     format!("{:x}", Sha1::digest(id))
 }
 
-/// Returns the folder of a document's history. A later document with the same id has another one.
-pub fn folder(id: &str, created_ms: u64) -> String {
+/// Returns a document's history directory. A later document with the same id gets a different one.
+pub fn history_dir(id: &str, created_ms: u64) -> String {
     format!("{DOCUMENTS}/{}-{created_ms}", digest(id))
 }

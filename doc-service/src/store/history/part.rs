@@ -1,49 +1,49 @@
-//! The pieces of a history: runs of log entries, and whole states between them.
+//! History parts: runs of log entries, and full states between them.
 //!
-//! The name of a part has its positions, as 32 hexadecimal digits each: `FROM-TO.edits`, or `AT.state`. A
-//! state is one Yjs v1 update. Edits are a list of milliseconds since the last entry, sequence number, author
-//! and update, in the encoding of lib0.
+//! A part's name contains its positions, 32 hex digits each: `FROM-TO.edits` or `AT.state`. A state is one
+//! Yjs v1 update. Edits are a lib0-encoded list of milliseconds since the previous entry, sequence number,
+//! author and update.
 
 use std::fmt;
 
 use bytes::Bytes;
 use rustidocs_runtime::client::document::{LogEntry, LogId};
-use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string, write_number};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string, write_number};
 
 use crate::store::catalog::CatalogError;
 
-/// The name of a part.
+/// Identifies a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
-    /// The document with all entries up to this one. It may have a few later ones too.
+pub(super) enum HistoryPart {
+    /// The document with all entries up to this one, and possibly a few later ones.
     State(LogId),
     /// All entries after `from`, up to `to`.
     Edits { from: LogId, to: LogId },
 }
 
-impl Part {
-    /// Reads a name. Returns `None` for that of anything else.
-    pub(super) fn named(name: &str) -> Option<Part> {
+impl HistoryPart {
+    /// Parses a part name. Returns `None` for any other name.
+    pub(super) fn from_name(name: &str) -> Option<HistoryPart> {
         let position = |digits| Some(LogId::from_bytes(u128::from_str_radix(digits, 16).ok()?.to_be_bytes()));
         if let Some(at) = name.strip_suffix(".state") {
-            return position(at).map(Part::State);
+            return position(at).map(HistoryPart::State);
         }
         let (from, to) = name.strip_suffix(".edits")?.split_once('-')?;
-        Some(Part::Edits { from: position(from)?, to: position(to)? })
+        Some(HistoryPart::Edits { from: position(from)?, to: position(to)? })
     }
 }
 
-impl fmt::Display for Part {
+impl fmt::Display for HistoryPart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let number = |id: &LogId| u128::from_be_bytes(id.to_bytes());
         match self {
-            Part::State(at) => write!(f, "{:032x}.state", number(at)),
-            Part::Edits { from, to } => write!(f, "{:032x}-{:032x}.edits", number(from), number(to)),
+            HistoryPart::State(at) => write!(f, "{:032x}.state", number(at)),
+            HistoryPart::Edits { from, to } => write!(f, "{:032x}-{:032x}.edits", number(from), number(to)),
         }
     }
 }
 
-/// Writes entries, which are in order.
+/// Encodes sorted entries.
 pub(super) fn encode(entries: &[LogEntry]) -> Bytes {
     let (mut out, mut last_ms) = (Vec::new(), 0);
     for LogEntry { id, update, author } in entries {
@@ -55,9 +55,9 @@ pub(super) fn encode(entries: &[LogEntry]) -> Bytes {
     out.into()
 }
 
-/// Reads entries. They share the bytes.
+/// Decodes entries without copying.
 pub(super) fn decode(bytes: &Bytes) -> Result<Vec<LogEntry>, CatalogError> {
-    let (mut reader, mut entries, mut ms) = (Reader::new(bytes), Vec::new(), 0u64);
+    let (mut reader, mut entries, mut ms) = (Lib0Reader::new(bytes), Vec::new(), 0u64);
     let mut read = || {
         while reader.remaining() > 0 {
             ms = ms.saturating_add(reader.number()?);
@@ -65,9 +65,9 @@ pub(super) fn decode(bytes: &Bytes) -> Result<Vec<LogEntry>, CatalogError> {
             let (author, update) = (reader.byte_string()?, reader.byte_string()?);
             entries.push(LogEntry { id, update: bytes.slice_ref(update), author: bytes.slice_ref(author) });
         }
-        Ok::<(), BadEncoding>(())
+        Ok::<(), Lib0Error>(())
     };
-    read().map_err(|bad| CatalogError::Damaged(format!("a part of the history is damaged: {bad}")))?;
+    read().map_err(|bad| CatalogError::Damaged(format!("a history segment is corrupt: {bad}")))?;
     Ok(entries)
 }
 
@@ -76,12 +76,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_bytes_never_change() {
+    fn part_names_and_encoding_are_stable() {
         let (from, to) = (LogId { ms: 1, sequence: 0 }, LogId { ms: 16, sequence: 2 });
         let name = "00000000000000010000000000000000-00000000000000100000000000000002.edits";
         assert_eq!(
-            (Part::named(name), Part::Edits { from, to }.to_string()),
-            (Some(Part::Edits { from, to }), name.into())
+            (HistoryPart::from_name(name), HistoryPart::Edits { from, to }.to_string()),
+            (Some(HistoryPart::Edits { from, to }), name.into())
         );
         let entries =
             [LogEntry::new(from, "a".into()), LogEntry { id: to, update: "b".into(), author: "{}".into() }];

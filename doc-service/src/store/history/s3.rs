@@ -12,7 +12,7 @@ use object_store::{ClientOptions, ObjectStore, RetryConfig};
 use rustidocs_runtime::client::Encryption;
 use shared::limits::HISTORY_READ_BYTES_MAX;
 
-use crate::runtime::fetch::{Failure, Fetched, fetch};
+use crate::runtime::fetch::{Failure, FetchResponse, fetch};
 
 /// Opens a bucket, configured by the `AWS_*` environment variables.
 pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, Failure> {
@@ -21,7 +21,7 @@ pub(super) fn open(bucket: &str, prefix: &str) -> Result<Box<dyn ObjectStore>, F
     Ok(Box::new(PrefixStore::new(s3, prefix)))
 }
 
-/// Sends the requests of `object_store`. Its own client would bring a second stack of HTTP and TLS.
+/// Sends requests for `object_store`, whose own client would add a second HTTP and TLS stack.
 #[derive(Debug)]
 struct Transport;
 
@@ -41,13 +41,13 @@ impl HttpService for Transport {
                 head.header(name, value)
             });
             let (url, body) = (parts.uri.to_string().parse()?, body.collect().await?.to_bytes());
-            let Fetched { response, connection: _open } =
+            let FetchResponse { response, connection: _open } =
                 fetch(&url, head, body, &Encryption::default()).await?;
             let (parts, body) = response.into_parts();
             let body = Limited::new(body, HISTORY_READ_BYTES_MAX).collect().await?.to_bytes();
             Ok::<_, Failure>(Response::from_parts(parts, body.into()))
         };
-        // Every request may be sent again, because objects never change.
+        // Every request is safe to retry, because objects are immutable.
         sent.await.map_err(|failure| HttpError::new_boxed(HttpErrorKind::Connect, failure))
     }
 }

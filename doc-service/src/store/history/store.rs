@@ -1,4 +1,4 @@
-//! The object store: a folder, or a bucket of S3. Objects are compressed, and never changed.
+//! The object store: a directory or an S3 bucket. Objects are compressed and immutable.
 
 use std::fmt;
 use std::io::{Read, Write};
@@ -20,19 +20,19 @@ use shared::limits::HISTORY_READ_BYTES_MAX;
 use crate::runtime::fetch::Failure;
 use crate::store::catalog::CatalogError;
 
-/// Time limit for one operation, with its repetitions.
+/// Timeout for one operation, including retries.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 /// The value of `--objects`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StoreAddress {
-    /// A folder of this machine.
+    /// A local directory.
     Folder(PathBuf),
-    /// `s3://BUCKET/PREFIX`. The variables `AWS_…` have the rest.
+    /// `s3://BUCKET/PREFIX`. The rest comes from the `AWS_…` variables.
     S3 {
-        /// The name of the bucket.
+        /// The bucket name.
         bucket: String,
-        /// The start of all names in it. It may be empty.
+        /// The key prefix. May be empty.
         prefix: String,
     },
 }
@@ -40,10 +40,10 @@ pub enum StoreAddress {
 /// An object store.
 #[derive(Debug)]
 pub struct Store {
-    /// Its place.
+    /// The store's location.
     pub address: StoreAddress,
     objects: Box<dyn ObjectStore>,
-    /// True if the last operation has failed.
+    /// True if the last operation failed.
     is_away: AtomicBool,
 }
 
@@ -56,13 +56,13 @@ impl FromStr for StoreAddress {
                 Ok(StoreAddress::S3 { bucket: bucket.into(), prefix: prefix.into() })
             }
             None if !text.is_empty() && !text.contains("://") => Ok(StoreAddress::Folder(text.into())),
-            _ => Err("an object store is a folder, or s3://BUCKET/PREFIX"),
+            _ => Err("the object store must be a directory or s3://BUCKET/PREFIX"),
         }
     }
 }
 
 impl fmt::Display for StoreAddress {
-    /// Writes a text that means the same store in any working folder.
+    /// Formats the address independently of the working directory.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StoreAddress::Folder(path) => std::path::absolute(path).as_ref().unwrap_or(path).display().fmt(f),
@@ -72,16 +72,16 @@ impl fmt::Display for StoreAddress {
 }
 
 impl Store {
-    /// Opens a store. It makes a missing folder, and sends no request.
+    /// Opens a store, creating the directory if needed. Sends no requests.
     ///
     /// # Errors
     ///
-    /// The folder cannot be made, or the variables for S3 are not valid.
+    /// The directory cannot be created, or the S3 variables are invalid.
     pub fn open(address: &StoreAddress) -> Result<Store, Failure> {
         let objects: Box<dyn ObjectStore> = match address {
             StoreAddress::Folder(path) => {
                 fs::create_dir_all(path)?;
-                // The cluster forgets a part as soon as the store has it.
+                // The cluster drops a part as soon as the store has it.
                 Box::new(
                     LocalFileSystem::new_with_prefix(path)?.with_fsync(true).with_automatic_cleanup(true),
                 )
@@ -96,8 +96,8 @@ impl Store {
         Ok(Store { address: address.clone(), objects, is_away: AtomicBool::new(false) })
     }
 
-    /// Returns true if the last operation has failed.
-    pub fn is_away(&self) -> bool {
+    /// Returns true if the last operation failed.
+    pub fn is_unavailable(&self) -> bool {
         self.is_away.load(Ordering::Relaxed)
     }
 
@@ -105,79 +105,79 @@ impl Store {
     ///
     /// # Errors
     ///
-    /// The store does not answer.
+    /// The store is unavailable.
     pub async fn put(&self, name: &str, bytes: Bytes) -> Result<(), CatalogError> {
-        let packed = unblocked(move || {
+        let packed = run_blocking(move || {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes).and_then(|()| encoder.finish())
         });
         let packed = packed.await.map_err(|why| CatalogError::Damaged(why.to_string()))?;
-        self.ask(self.objects.put(&name.into(), packed.into())).await.map(drop)
+        self.request(self.objects.put(&name.into(), packed.into())).await.map(drop)
     }
 
-    /// Returns `None` if there is no such object. The checksum of gzip finds damage.
+    /// Returns `None` if there is no such object. The gzip checksum detects corruption.
     ///
     /// # Errors
     ///
-    /// The store does not answer, or the object is damaged.
+    /// The store is unavailable, or the object is corrupt.
     pub async fn get(&self, name: &str) -> Result<Option<Bytes>, CatalogError> {
         let read = async { self.objects.get(&name.into()).await?.bytes().await };
-        let Some(packed) = self.ask(async { found(read.await) }).await? else { return Ok(None) };
-        let unpacked = unblocked(move || {
+        let Some(packed) = self.request(async { ignore_not_found(read.await) }).await? else { return Ok(None) };
+        let unpacked = run_blocking(move || {
             let (mut bytes, mut decoder) =
                 (Vec::new(), GzDecoder::new(&packed[..]).take(HISTORY_READ_BYTES_MAX as u64));
             decoder.read_to_end(&mut bytes)?;
             if decoder.limit() > 0 { Ok(bytes) } else { Err(std::io::ErrorKind::FileTooLarge.into()) }
         });
-        let damaged = |why| CatalogError::Damaged(format!("the object {name} is damaged: {why}"));
+        let damaged = |why| CatalogError::Damaged(format!("object {name} is corrupt: {why}"));
         Ok(Some(unpacked.await.map_err(damaged)?.into()))
     }
 
-    /// Returns the names below a folder, without that of the folder, in order.
+    /// Returns the sorted names under a directory, relative to it.
     ///
     /// # Errors
     ///
-    /// The store does not answer.
+    /// The store is unavailable.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, CatalogError> {
         let (mut found, mut names) = (self.objects.list(Some(&folder.into())), Vec::new());
-        while let Some(object) = self.ask(found.try_next()).await? {
+        while let Some(object) = self.request(found.try_next()).await? {
             names.extend(object.location.as_ref().get(folder.len() + 1..).map(str::to_owned));
         }
         names.sort_unstable();
         Ok(names)
     }
 
-    /// Removes an object, if there is one.
+    /// Removes an object if it exists.
     ///
     /// # Errors
     ///
-    /// The store does not answer.
+    /// The store is unavailable.
     pub async fn delete(&self, name: &str) -> Result<(), CatalogError> {
-        self.ask(async { found(self.objects.delete(&name.into()).await) }).await.map(drop)
+        self.request(async { ignore_not_found(self.objects.delete(&name.into()).await) }).await.map(drop)
     }
 
-    async fn ask<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> Result<T, CatalogError> {
+    async fn request<T>(&self, work: impl Future<Output = object_store::Result<T>>) -> Result<T, CatalogError> {
         let done = match timeout(DEADLINE, work).await {
             Ok(done) => done.map_err(|error| error.to_string()),
-            Err(_) => Err("it does not answer in time".to_owned()),
+            Err(_) => Err("the request timed out".to_owned()),
         };
         match (self.is_away.swap(done.is_err(), Ordering::Relaxed), &done) {
             (false, Err(why)) => {
-                tracing::error!(why, "the object store is away; versions wait in the cluster")
+                tracing::error!(why, "the object store is unavailable; queuing versions in the cluster")
             }
-            (true, Ok(_)) => tracing::info!("the object store is back"),
+            (true, Ok(_)) => tracing::info!("the object store is available again"),
             _ => {}
         }
         done.map_err(|_| CatalogError::StoreAway)
     }
 }
 
-/// Turns the error for a missing object into `None`.
-fn found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
+/// Maps a not-found error to `None`.
+fn ignore_not_found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
     if let Err(object_store::Error::NotFound { .. }) = result { Ok(None) } else { result.map(Some) }
 }
 
-async fn unblocked<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
 ) -> std::io::Result<T> {
     task::spawn_blocking(work).await?

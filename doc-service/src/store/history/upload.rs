@@ -1,12 +1,12 @@
-//! Moves the parts that wait in the cluster to the object store, and empties the trash.
+//! Moves pending parts from the cluster to the object store, and empties the trash.
 //!
-//! Several services may upload the same parts. Readers take each entry once.
+//! Several services may upload the same parts. Readers deduplicate entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
 use bytes::Bytes;
-use rustidocs_document::catalog::Found;
+use rustidocs_document::catalog::MetaLookup;
 use rustidocs_runtime::client::Command;
 use rustidocs_runtime::client::document::{LogEntry, LogId};
 use rustidocs_runtime::time::{Duration, Instant, now_ms, sleep, timeout_at};
@@ -14,22 +14,22 @@ use shared::limits::HISTORY_UPLOADS_MAX;
 use shared::names::DocumentId;
 use shared::resp::Value;
 
-use super::part::{self, Part};
-use super::{History, folder};
+use super::part::{self, HistoryPart};
+use super::{HistoryStore, history_dir};
 use crate::store::catalog::CatalogError;
 
-/// Pause after a failure.
+/// Retry delay.
 const AGAIN_AFTER: Duration = Duration::from_secs(5);
 
-/// Interval at which old documents leave the trash. It also shows whether the store answers.
+/// Interval for purging expired trash. Doubles as a store health check.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
 
 /// Parts with their bytes.
-pub(super) type Parts = BTreeMap<Part, Bytes>;
+pub(super) type HistoryParts = BTreeMap<HistoryPart, Bytes>;
 
-impl History {
-    /// Asks for the upload of all that waits of a document.
-    pub fn upload_soon(&self, id: &DocumentId) {
+impl HistoryStore {
+    /// Schedules an upload of a document's pending parts.
+    pub fn schedule_upload(&self, id: &DocumentId) {
         let mut uploads = self.uploads.lock();
         if uploads.len() < HISTORY_UPLOADS_MAX {
             uploads.insert(id.clone());
@@ -37,18 +37,18 @@ impl History {
         self.has_uploads.notify_one();
     }
 
-    /// Uploads and sweeps until it is dropped.
+    /// Uploads and sweeps until dropped.
     pub async fn run(&self) -> Infallible {
         let (mut sweep_at, mut round) = (Instant::now(), BTreeSet::new());
         loop {
-            // A document that fails goes into the next round, so it keeps no other from its turn.
+            // A failed document moves to the next round, so it cannot starve the others.
             if round.is_empty() {
                 round = std::mem::take(&mut *self.uploads.lock());
             }
             let next = round.pop_first();
             let done = match &next {
                 Some(id) => self.upload(id).await,
-                None if Instant::now() < sweep_at && !self.store.is_away() => {
+                None if Instant::now() < sweep_at && !self.store.is_unavailable() => {
                     let _ = timeout_at(sweep_at, self.has_uploads.notified()).await;
                     continue;
                 }
@@ -60,49 +60,49 @@ impl History {
             match done {
                 Ok(()) => {}
                 Err(CatalogError::StoreAway | CatalogError::Cluster(_)) => {
-                    next.inspect(|id| self.upload_soon(id));
+                    next.inspect(|id| self.schedule_upload(id));
                     sleep(AGAIN_AFTER).await;
                 }
-                Err(error) => tracing::error!(document = ?next, %error, "a history is not uploaded"),
+                Err(error) => tracing::error!(document = ?next, %error, "failed to upload document history"),
             }
         }
     }
 
-    /// Reads the metadata of a document, and its parts that wait.
-    pub(super) async fn waiting(&self, id: &DocumentId) -> Result<(Found, Parts), CatalogError> {
+    /// Reads a document's metadata and pending parts.
+    pub(super) async fn pending_parts(&self, id: &DocumentId) -> Result<(MetaLookup, HistoryParts), CatalogError> {
         let reads = [id.meta_key(), id.history_key()].map(|key| Command::new("HGETALL").key(key));
         let mut replies = self.client.transaction(id.meta_key(), reads.into()).await?.into_iter();
         let [meta, parts] = [(); 2].map(|()| replies.next().unwrap_or(Value::Null));
-        let part = |(name, bytes): (Value, Value)| Some((Part::named(name.as_str()?)?, bytes.into_bytes()?));
-        Ok((Found::read(id, meta), parts.into_pairs().into_iter().flatten().filter_map(part).collect()))
+        let part = |(name, bytes): (Value, Value)| Some((HistoryPart::from_name(name.as_str()?)?, bytes.into_bytes()?));
+        Ok((MetaLookup::read(id, meta), parts.into_pairs().into_iter().flatten().filter_map(part).collect()))
     }
 
-    /// Writes parts to the store. Edits that follow each other become one object.
-    pub(super) async fn put_all(&self, folder: &str, parts: &Parts) -> Result<(), CatalogError> {
+    /// Writes parts to the store, merging consecutive edits into one object.
+    pub(super) async fn put_all(&self, folder: &str, parts: &HistoryParts) -> Result<(), CatalogError> {
         let mut runs: Vec<(LogId, LogId, Vec<LogEntry>)> = Vec::new();
         for (part, bytes) in parts {
             match (*part, runs.last_mut()) {
-                (Part::State(_), _) => self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?,
-                (Part::Edits { from, to }, Some((_, end, entries))) if *end == from => {
+                (HistoryPart::State(_), _) => self.store.put(&format!("{folder}/{part}"), bytes.clone()).await?,
+                (HistoryPart::Edits { from, to }, Some((_, end, entries))) if *end == from => {
                     *end = to;
                     entries.extend(part::decode(bytes)?);
                 }
-                (Part::Edits { from, to }, _) => runs.push((from, to, part::decode(bytes)?)),
+                (HistoryPart::Edits { from, to }, _) => runs.push((from, to, part::decode(bytes)?)),
             }
         }
         for (from, to, entries) in runs {
-            self.store.put(&format!("{folder}/{}", Part::Edits { from, to }), part::encode(&entries)).await?;
+            self.store.put(&format!("{folder}/{}", HistoryPart::Edits { from, to }), part::encode(&entries)).await?;
         }
         Ok(())
     }
 
     async fn upload(&self, id: &DocumentId) -> Result<(), CatalogError> {
-        let (Found::Document(meta), parts) = self.waiting(id).await? else { return Ok(()) };
+        let (MetaLookup::Document(meta), parts) = self.pending_parts(id).await? else { return Ok(()) };
         if !parts.is_empty() {
-            self.put_all(&folder(id.as_str(), meta.created), &parts).await?;
+            self.put_all(&history_dir(id.as_str(), meta.created), &parts).await?;
             let forget = parts
                 .keys()
-                .map(Part::to_string)
+                .map(HistoryPart::to_string)
                 .fold(Command::new("HDEL").key(id.history_key()), Command::arg);
             self.client.call(forget.idempotent()).await?;
         }

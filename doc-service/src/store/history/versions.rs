@@ -1,17 +1,16 @@
 //! The positions in a history that are listed as versions.
 //!
-//! They are found when somebody asks, from the entries alone. So nothing has to be written before a mistake,
-//! and the edits of every client count. A version that somebody asks for is an entry without an edit: a
-//! [`Marker`].
+//! They are derived on demand from the entries alone, so nothing must be recorded before a mistake, and every
+//! client's edits count. An explicitly requested version is an entry without an edit: a [`Marker`].
 
 use std::collections::BTreeMap;
 
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::Meta;
-use rustidocs_document::history::shapes::{Reason, Version};
-use rustidocs_document::people::Author;
-use rustidocs_document::update::walk::BlockKind;
-use rustidocs_document::update::{Block, Bounds, Update};
+use rustidocs_document::history::schema::{VersionReason, Version};
+use rustidocs_document::users::Author;
+use rustidocs_document::update::parser::BlockKind;
+use rustidocs_document::update::{UpdateBlock, UpdateLimits, Update};
 use rustidocs_runtime::client::document::{LogEntry, LogId};
 use rustidocs_runtime::task;
 use rustidocs_sheet::conflict::removes_many_cells;
@@ -22,13 +21,13 @@ use shared::limits::{PIECE_BYTES, VERSION_AUTHORS_MAX, VERSIONS_THINNED_DAYS};
 use super::timeline::Timeline;
 use crate::store::catalog::CatalogError;
 
-/// Time without edits that makes a version, milliseconds.
+/// Idle time that creates a version, in milliseconds.
 const PAUSE_MS: u64 = 2 * 60_000;
 
-/// While people go on typing, there is a version at each multiple of this time, milliseconds.
+/// Continuous typing creates a version at each multiple of this many milliseconds.
 const PERIOD_MS: u64 = 15 * 60_000;
 
-/// Longest time between two entries that are parts of one action, milliseconds.
+/// Maximum gap between entries of the same action, in milliseconds.
 const ACTION_MS: u64 = 5_000;
 
 /// The minimum number of characters in a large deletion.
@@ -36,23 +35,23 @@ const LARGE_LETTERS: u64 = 20;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-/// The note of an entry without an edit. It stands where an edit has its author.
+/// The annotation on an entry without an edit. Stored in the author field.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marker {
-    /// The reason for a version here, if it asks for one.
-    pub version: Option<Reason>,
+    /// The reason for a version here, if one is requested.
+    pub version: Option<VersionReason>,
     /// The name of that version.
     pub label: Option<String>,
-    /// The edits that were just taken back.
-    pub undone: Option<Undone>,
-    /// The person who asks.
+    /// The edits that were just reverted.
+    pub undone: Option<RevertedEdits>,
+    /// The requesting user.
     #[serde(flatten)]
     pub author: Author,
 }
 
-/// Edits that a restore or a revert has taken back. What they had deleted is there again.
+/// Edits undone by a restore or revert. The content they deleted is back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Undone {
+pub struct RevertedEdits {
     /// They were made after this time and sequence number.
     pub after: (u64, u64),
     /// Their author, or `None` for all.
@@ -60,15 +59,15 @@ pub struct Undone {
 }
 
 impl Marker {
-    /// Reads the marker of an entry, if it has one.
-    pub fn of(entry: &LogEntry) -> Option<Marker> {
+    /// Parses an entry's marker, if it has one.
+    pub fn from_entry(entry: &LogEntry) -> Option<Marker> {
         (entry.update[..] == [0, 0]).then(|| serde_json::from_slice(&entry.author).ok())?
     }
 }
 
 /// An entry, without its update.
 #[derive(Debug, Clone, PartialEq)]
-struct Step {
+struct EntrySummary {
     id: LogId,
     author: Option<Author>,
     impact: Impact,
@@ -78,24 +77,24 @@ struct Step {
 enum Impact {
     /// Any small edit.
     Small,
-    /// It deletes much. `goes_on` is true if the next entry may be another piece of the same action.
+    /// A large deletion. `goes_on` is true if the next entry may continue the same action.
     Large {
         only_deletes: bool,
         goes_on: bool,
     },
-    /// It writes only this flag. A sort or a move in a sheet begins with `true`, and ends with `false`.
+    /// Writes only this flag. A spreadsheet sort or move starts with `true` and ends with `false`.
     Flag(bool),
-    Marker(Reason, Option<String>),
-    /// The history begins here, or goes on after a gap.
+    Marker(VersionReason, Option<String>),
+    /// The history starts here, or resumes after a gap.
     Start,
 }
 
 impl Timeline<'_> {
-    /// Lists at most `limit` versions before a position, the newest first.
+    /// Lists up to `limit` versions before a position, newest first.
     ///
     /// # Errors
     ///
-    /// The store does not answer, or a part is damaged.
+    /// The store is unavailable, or a part is corrupt.
     pub async fn versions(
         &self,
         meta: &Meta,
@@ -111,17 +110,17 @@ impl Timeline<'_> {
             for (from, to) in parts.by_ref().take(count).collect::<Vec<_>>() {
                 let entries = self.entries(from, to).await?;
                 let read = task::spawn_blocking(move || {
-                    Vec::from_iter(entries.iter().filter_map(|it| Step::of(kind, it)))
+                    Vec::from_iter(entries.iter().filter_map(|it| EntrySummary::from_entry(kind, it)))
                 });
                 let read = read.await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))?;
                 steps.extend(read.into_iter().map(|step| (step.id, step)));
             }
             let oldest = parts.peek().map_or(LogId::START, |(_, to)| *to);
             let starts = starts.iter().filter(|id| **id >= oldest);
-            steps.extend(starts.map(|id| (*id, Step { id: *id, author: None, impact: Impact::Start })));
+            steps.extend(starts.map(|id| (*id, EntrySummary { id: *id, author: None, impact: Impact::Start })));
             let mut versions = select(steps.values(), now_ms);
             versions.retain(|version| version.id.parse().is_ok_and(is_wanted));
-            // The oldest one may lack authors, unless all was read.
+            // The oldest version may be missing authors unless everything was read.
             if versions.len() > limit || parts.peek().is_none() {
                 versions.iter_mut().for_each(|version| version.time = version.time.max(meta.created));
                 return Ok(versions.into_iter().rev().take(limit).collect());
@@ -131,44 +130,44 @@ impl Timeline<'_> {
     }
 }
 
-impl Step {
+impl EntrySummary {
     /// Returns `None` for an entry that changes nothing.
-    fn of(kind: Kind, LogEntry { id, update: bytes, author }: &LogEntry) -> Option<Step> {
-        let update = Update::walk(bytes, Bounds::DOCUMENT).ok()?;
+    fn from_entry(kind: DocumentKind, LogEntry { id, update: bytes, author }: &LogEntry) -> Option<EntrySummary> {
+        let update = Update::parse(bytes, UpdateLimits::DOCUMENT).ok()?;
         let deleted: u64 = update.deletes.iter().map(|delete| u64::from(delete.len)).sum();
         let impact = if update.blocks.is_empty() && deleted == 0 {
             let Marker { version, label, .. } = serde_json::from_slice(author).ok()?;
             Impact::Marker(version?, label)
         } else if match kind {
-            Kind::Text => deleted >= LARGE_LETTERS,
-            Kind::Sheet => removes_many_cells(&update) || update.blocks.iter().any(hides_or_sorts),
+            DocumentKind::Text => deleted >= LARGE_LETTERS,
+            DocumentKind::Sheet => removes_many_cells(&update) || update.blocks.iter().any(hides_or_sorts),
         } {
             Impact::Large { only_deletes: update.blocks.is_empty(), goes_on: bytes.len() >= PIECE_BYTES / 2 }
         } else {
-            update.only_flag(bytes).filter(|_| kind == Kind::Sheet).map_or(Impact::Small, Impact::Flag)
+            update.as_single_bool(bytes).filter(|_| kind == DocumentKind::Sheet).map_or(Impact::Small, Impact::Flag)
         };
-        Some(Step { id: *id, author: Author::decode(author), impact })
+        Some(EntrySummary { id: *id, author: Author::decode(author), impact })
     }
 }
 
-/// Returns true if a block marks a sheet, a row or a column as deleted, or sorts rows. Yjs deletes nothing
-/// then.
-fn hides_or_sorts(block: &Block<'_>) -> bool {
+/// Returns true if a block marks a sheet, row or column as deleted, or sorts rows. These are not Yjs
+/// deletions.
+fn hides_or_sorts(block: &UpdateBlock<'_>) -> bool {
     matches!(block.kind, BlockKind::Item { key: Some(key), .. } if key == "d" || key.ends_with("/d") || key.ends_with(SORT))
 }
 
-/// Finds the versions among steps, which are in order.
-fn select<'s>(steps: impl Iterator<Item = &'s Step>, now_ms: u64) -> Vec<Version> {
-    let mut found = Selection::default();
-    // The last edit of each author, and true while it is a part of a sort.
-    let mut lasts: BTreeMap<&Option<Author>, (&Step, bool)> = BTreeMap::new();
+/// Selects the versions from sorted entries.
+fn select<'s>(steps: impl Iterator<Item = &'s EntrySummary>, now_ms: u64) -> Vec<Version> {
+    let mut found = VersionSelector::default();
+    // Each author's last edit, and whether it is part of an ongoing sort.
+    let mut lasts: BTreeMap<&Option<Author>, (&EntrySummary, bool)> = BTreeMap::new();
     for step in steps {
         let last = lasts.get(&step.author).filter(|(last, _)| step.id.ms - last.id.ms <= ACTION_MS);
         let (before, was_sorting) =
             last.map_or((&Impact::Small, false), |(last, sorts)| (&last.impact, *sorts));
         let is_sorting = match (&step.impact, before) {
-            (Impact::Marker(Reason::Named, name), _) => {
-                found.add(step.id, Reason::Named, name.clone());
+            (Impact::Marker(VersionReason::Named, name), _) => {
+                found.add(step.id, VersionReason::Named, name.clone());
                 continue;
             }
             (Impact::Marker(reason, _), _) => {
@@ -176,8 +175,8 @@ fn select<'s>(steps: impl Iterator<Item = &'s Step>, now_ms: u64) -> Vec<Version
                 continue;
             }
             (Impact::Start, _) => {
-                found.close(Reason::Time);
-                found.add(step.id, Reason::Start, None);
+                found.close(VersionReason::Time);
+                found.add(step.id, VersionReason::Start, None);
                 continue;
             }
             (Impact::Flag(false), _) => false,
@@ -192,28 +191,28 @@ fn select<'s>(steps: impl Iterator<Item = &'s Step>, now_ms: u64) -> Vec<Version
             _ => was_sorting,
         };
         if matches!(step.impact, Impact::Large { .. }) && !goes_on {
-            found.close(Reason::BeforeDeletion);
+            found.close(VersionReason::BeforeDeletion);
         } else if !goes_on && found.last.is_some_and(|last| is_later(last.ms, step.id.ms)) {
-            found.close(Reason::Time);
+            found.close(VersionReason::Time);
         }
-        found.edited(step);
+        found.record_edit(step);
         lasts.insert(&step.author, (step, is_sorting));
     }
     if found.last.is_some_and(|last| now_ms.saturating_sub(last.ms) >= PAUSE_MS) {
-        found.close(Reason::Time);
+        found.close(VersionReason::Time);
     }
-    thinned(found.versions, now_ms)
+    thin_old_versions(found.versions, now_ms)
 }
 
-/// Keeps, of the old versions without a name, only the last one of each day (UTC).
-fn thinned(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
+/// Thins old unnamed versions to the last one of each day (UTC).
+fn thin_old_versions(versions: Vec<Version>, now_ms: u64) -> Vec<Version> {
     let mut kept: Vec<Version> = Vec::new();
     for mut version in versions {
         let day = version.time / DAY_MS;
         let is_replaced = |last: &mut Version| {
             day + VERSIONS_THINNED_DAYS < now_ms / DAY_MS
                 && last.time / DAY_MS == day
-                && !matches!(last.reason, Reason::Named | Reason::Start)
+                && !matches!(last.reason, VersionReason::Named | VersionReason::Start)
         };
         if let Some(Version { mut authors, .. }) = kept.pop_if(is_replaced) {
             version.authors.retain(|author| !authors.contains(author));
@@ -231,29 +230,29 @@ fn is_later(last_ms: u64, ms: u64) -> bool {
 }
 
 #[derive(Default)]
-struct Selection {
+struct VersionSelector {
     versions: Vec<Version>,
     /// The last edit, and the authors, since the last version.
     last: Option<LogId>,
     authors: Vec<Author>,
 }
 
-impl Selection {
-    fn edited(&mut self, step: &Step) {
+impl VersionSelector {
+    fn record_edit(&mut self, step: &EntrySummary) {
         self.last = Some(step.id);
         let is_new =
             |author: &&Author| self.authors.len() < VERSION_AUTHORS_MAX && !self.authors.contains(author);
         self.authors.extend(step.author.as_ref().filter(is_new).cloned());
     }
 
-    /// Makes a version of the last edit, unless there is one.
-    fn close(&mut self, reason: Reason) {
+    /// Creates a version at the last edit, unless there already is one.
+    fn close(&mut self, reason: VersionReason) {
         if let Some(last) = self.last {
             self.add(last, reason, None);
         }
     }
 
-    fn add(&mut self, position: LogId, reason: Reason, name: Option<String>) {
+    fn add(&mut self, position: LogId, reason: VersionReason, name: Option<String>) {
         let authors = std::mem::take(&mut self.authors);
         self.versions.push(Version { id: position.to_string(), time: position.ms, reason, name, authors });
         self.last = None;
@@ -269,20 +268,20 @@ mod tests {
 
     use super::*;
 
-    /// Returns the versions of entries, each with its time and its author.
-    fn versions(kind: Kind, entries: Vec<(u64, &str, Vec<u8>)>, now_ms: u64) -> Vec<(u64, Reason, String)> {
+    /// Returns the versions for entries with the given times and authors.
+    fn versions(kind: DocumentKind, entries: Vec<(u64, &str, Vec<u8>)>, now_ms: u64) -> Vec<(u64, VersionReason, String)> {
         let step = |(at, (ms, name, update)): (usize, (u64, &str, Vec<u8>))| {
             let author = Bytes::from(format!(r#"{{"name":"{name}"}}"#));
-            Step::of(kind, &LogEntry { id: LogId { ms, sequence: at as u64 }, update: update.into(), author })
+            EntrySummary::from_entry(kind, &LogEntry { id: LogId { ms, sequence: at as u64 }, update: update.into(), author })
         };
-        let steps: Vec<Step> = entries.into_iter().enumerate().filter_map(step).collect();
+        let steps: Vec<EntrySummary> = entries.into_iter().enumerate().filter_map(step).collect();
         let names =
             |authors: Vec<Author>| authors.into_iter().filter_map(|it| it.name).collect::<Vec<_>>().join(" ");
         select(steps.iter(), now_ms).into_iter().map(|it| (it.time, it.reason, names(it.authors))).collect()
     }
 
     #[test]
-    fn a_text_has_versions_at_pauses_and_before_a_large_deletion() {
+    fn text_gets_versions_at_pauses_and_before_large_deletions() {
         let mut text = TextDocument::new(1).unwrap();
         let mut splice = |deleted, letters: &str| text.splice(0, deleted, letters, 0).unwrap().unwrap();
         let entries = vec![
@@ -293,30 +292,30 @@ mod tests {
             (4 + PAUSE_MS, "Guest", splice(101, "")),
         ];
         let mut wanted =
-            vec![(2, Reason::Time, "Ana Ben".into()), (2 + PAUSE_MS, Reason::BeforeDeletion, "Ana".into())];
-        assert_eq!(versions(Kind::Text, entries.clone(), 5 + PAUSE_MS), wanted);
-        wanted.push((4 + PAUSE_MS, Reason::Time, "Guest".into()));
-        assert_eq!(versions(Kind::Text, entries, 4 + 2 * PAUSE_MS), wanted);
+            vec![(2, VersionReason::Time, "Ana Ben".into()), (2 + PAUSE_MS, VersionReason::BeforeDeletion, "Ana".into())];
+        assert_eq!(versions(DocumentKind::Text, entries.clone(), 5 + PAUSE_MS), wanted);
+        wanted.push((4 + PAUSE_MS, VersionReason::Time, "Guest".into()));
+        assert_eq!(versions(DocumentKind::Text, entries, 4 + 2 * PAUSE_MS), wanted);
     }
 
     #[test]
-    fn of_old_versions_the_last_one_of_each_day_stays_and_all_with_a_name() {
+    fn thinning_keeps_named_versions_and_last_of_each_day() {
         let version =
             |(time, reason)| Version { id: String::new(), time, reason, name: None, authors: Vec::new() };
         let all = [
-            (1, Reason::Time),
-            (2, Reason::Named),
-            (3, Reason::BeforeDeletion),
-            (4, Reason::Time),
-            (DAY_MS, Reason::Time),
-            (DAY_MS + 1, Reason::Time),
+            (1, VersionReason::Time),
+            (2, VersionReason::Named),
+            (3, VersionReason::BeforeDeletion),
+            (4, VersionReason::Time),
+            (DAY_MS, VersionReason::Time),
+            (DAY_MS + 1, VersionReason::Time),
         ];
-        let kept = thinned(all.map(version).into(), (VERSIONS_THINNED_DAYS + 1) * DAY_MS);
+        let kept = thin_old_versions(all.map(version).into(), (VERSIONS_THINNED_DAYS + 1) * DAY_MS);
         assert_eq!(Vec::from_iter(kept.iter().map(|it| it.time)), [2, 4, DAY_MS, DAY_MS + 1]);
     }
 
     #[test]
-    fn a_sheet_has_one_version_before_each_sort_and_deleted_row_and_none_in_their_middle() {
+    fn versions_precede_but_never_split_sorts_and_row_deletions() {
         let mut sheet = SheetDocument::new(1).unwrap();
         let at = |row, col| Position { row, col };
         let typed = (0..4).flat_map(|row| {
@@ -339,8 +338,8 @@ mod tests {
             .zip(1..)
             .flat_map(|(edit, ms)| edit.unwrap().updates.into_iter().map(move |it| (ms, "Ana", it)));
         let times: Vec<u64> =
-            versions(Kind::Sheet, entries.collect(), 9).into_iter().map(|(time, ..)| time).collect();
-        // The first mark of a sort changes no cell, and belongs to the version before it.
+            versions(DocumentKind::Sheet, entries.collect(), 9).into_iter().map(|(time, ..)| time).collect();
+        // A sort's first flag changes no cell, and belongs to the preceding version.
         assert_eq!(times, [2, 3, 4, 7, 8]);
     }
 }

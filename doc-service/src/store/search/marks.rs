@@ -1,5 +1,4 @@
-//! The stars of a person, and the documents that they have opened: sorted sets `docs:stars:WHO` and
-//! `docs:recent:WHO`.
+//! A user's starred and recent documents: the sorted sets `docs:stars:WHO` and `docs:recent:WHO`.
 
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::time::now_ms;
@@ -9,24 +8,24 @@ use shared::names::DocumentId;
 
 use crate::auth::Claims;
 
-/// What a person remembers of a document. Where nobody needs a token, everybody is the same person.
+/// A per-user mark on a document. If tokens are not required, everyone counts as the same user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Mark {
-    /// They have given it a star.
+pub enum DocumentMark {
+    /// The user starred it.
     Star,
-    /// They have opened it.
+    /// The user opened it.
     Opened,
 }
 
-impl Mark {
-    /// Returns the documents with this mark, the last marked first. Marks in a damaged slot are left out.
+impl DocumentMark {
+    /// Returns the documents with this mark, most recent first. Marks in a corrupt slot are skipped.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn list(self, client: &Client, claims: &Claims) -> Result<Vec<DocumentId>, ClientError> {
         match client.call(Command::new("ZREVRANGE").key(self.key(claims)).int(0).int(-1)).await {
-            Err(error) if error.is_damage() => Ok(Vec::new()),
+            Err(error) if error.is_corruption() => Ok(Vec::new()),
             ids => Ok(ids?
                 .elements()
                 .unwrap_or_default()
@@ -36,11 +35,11 @@ impl Mark {
         }
     }
 
-    /// Sets or removes the mark. Of too many marks, the oldest goes.
+    /// Sets or removes the mark, evicting the oldest if there are too many.
     ///
     /// # Errors
     ///
-    /// The cluster fails.
+    /// The cluster request fails.
     pub async fn set(
         self,
         client: &Client,
@@ -48,7 +47,7 @@ impl Mark {
         id: &DocumentId,
         is_set: bool,
     ) -> Result<(), ClientError> {
-        let (key, kept) = (self.key(claims), if self == Mark::Star { STARS_MAX } else { RECENT_MAX });
+        let (key, kept) = (self.key(claims), if self == DocumentMark::Star { STARS_MAX } else { RECENT_MAX });
         let add = Command::new("ZADD").key(&key).arg(now_ms().to_string());
         let change = if is_set { add } else { Command::new("ZREM").key(&key) }.arg(id.as_str());
         let trim = Command::new("ZREMRANGEBYRANK").key(&key).int(0).int(-1 - kept as i64);
@@ -57,6 +56,6 @@ impl Mark {
 
     fn key(self, claims: &Claims) -> String {
         let who = Sha1::digest(claims.holder().unwrap_or_default());
-        format!("docs:{}:{who:x}", if self == Mark::Star { "stars" } else { "recent" })
+        format!("docs:{}:{who:x}", if self == DocumentMark::Star { "stars" } else { "recent" })
     }
 }

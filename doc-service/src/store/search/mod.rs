@@ -1,104 +1,105 @@
-//! The list of documents as one person sees it: by their permissions, folders, stars, and the words that they
-//! search.
+//! A user's view of the document list, filtered by permissions, folders, stars and search terms.
 //!
-//! What a service keeps in memory only chooses candidates. Each document in an answer is read from the
-//! cluster, and the right to it is checked then.
+//! In-memory data only selects candidates. Each result is read from the cluster, and permissions are checked
+//! then.
 //!
 //! # Layout
 //!
-//! - `mirror`: the metadata of a workspace. `words`: the index of its words, and excerpts.
-//! - [`marks`]: the stars of a person, and what they have opened.
+//! - `metadata_cache`: workspace metadata. `words`: the search index and excerpts.
+//! - [`marks`]: a user's starred and recent documents.
 
 pub mod marks;
-mod mirror;
-mod words;
+mod metadata_cache;
+mod full_text;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use marks::Mark;
-use mirror::Mirror;
+use marks::DocumentMark;
+use metadata_cache::MetadataCache;
 use rustidocs_catalog::Catalog;
-use rustidocs_document::catalog::search::plain;
-use rustidocs_document::catalog::{Listed, View};
+use rustidocs_document::catalog::search::normalize;
+use rustidocs_document::catalog::{Listed, DocumentListView};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::task;
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::{DOCUMENTS_LISTED_MAX, SEARCH_BYTES_MAX, SEARCH_EXCERPTS_MAX, WORKSPACES_KEPT_MAX};
 use shared::names::DocumentId;
 use tokio::sync::Mutex;
-use words::Words;
+use full_text::WorkspaceIndex;
 
 use crate::auth::Claims;
-use crate::auth::claims::Scope;
-use crate::auth::gate::role_in;
+use crate::auth::claims::TokenScope;
+use crate::auth::authorizer::role_in;
 use crate::store::catalog::{CatalogError, Meta, Search};
 use crate::store::comments;
 
-/// Longest wait of a search for the index.
+/// How long a search waits for the index.
 const INDEX_DEADLINE: Duration = Duration::from_secs(25);
 
 /// Finds documents.
 #[derive(Debug)]
-pub struct Finder {
+pub struct DocumentFinder {
     client: Client,
     workspaces: parking_lot::Mutex<HashMap<String, (Arc<Workspace>, Instant)>>,
 }
 
-/// What somebody looks for.
+/// Search criteria.
 #[derive(Debug)]
-pub struct Wanted {
+pub struct SearchCriteria {
     /// The workspace.
     pub workspace: String,
-    /// Words of the title or the content.
+    /// Search terms for the title or content.
     pub search: String,
-    /// A folder. The folders in it count too.
+    /// A folder, including its subfolders.
     pub folder: Option<String>,
-    /// The part of their documents.
-    pub view: View,
+    /// The subset of the user's documents.
+    pub view: DocumentListView,
     /// Number of documents to skip.
     pub offset: usize,
-    /// Most documents in the answer.
+    /// Maximum number of results.
     pub limit: usize,
 }
 
 #[derive(Debug, Default)]
 struct Workspace {
-    mirror: Mutex<Mirror>,
-    words: Arc<Mutex<Words>>,
+    mirror: Mutex<MetadataCache>,
+    words: Arc<Mutex<WorkspaceIndex>>,
 }
 
-impl Finder {
-    /// Starts without any workspace in memory.
-    pub fn new(client: Client) -> Finder {
-        Finder { client, workspaces: parking_lot::Mutex::default() }
+impl DocumentFinder {
+    /// Starts with an empty cache.
+    pub fn new(client: Client) -> DocumentFinder {
+        DocumentFinder { client, workspaces: parking_lot::Mutex::default() }
     }
 
-    /// Lists documents that somebody may read, the last changed first.
+    /// Lists the documents that a user can read, most recently modified first.
     ///
     /// # Errors
     ///
-    /// The search is too long, the index is not ready in time, or the cluster fails.
-    pub async fn list(&self, claims: &Claims, wanted: &Wanted) -> Result<Vec<Listed>, CatalogError> {
-        let (catalog, query) = (Catalog::new(self.client.clone()), plain(wanted.search.trim()));
+    /// The query is too long, the index is not ready in time, or the cluster fails.
+    pub async fn list(&self, claims: &Claims, wanted: &SearchCriteria) -> Result<Vec<Listed>, CatalogError> {
+        let (catalog, query) = (Catalog::new(self.client.clone()), normalize(wanted.search.trim()));
         if wanted.search.len() > SEARCH_BYTES_MAX {
-            return Err(CatalogError::Refused(format!("a search has at most {SEARCH_BYTES_MAX} bytes")));
+            return Err(CatalogError::Refused(format!(
+                "the search query must be at most {SEARCH_BYTES_MAX} bytes"
+            )));
         }
-        let stars = Mark::Star.list(&self.client, claims).await?;
+        let stars = DocumentMark::Star.list(&self.client, claims).await?;
         let is_plain = wanted.folder.is_none() && query.is_empty();
         let (ids, mut skipped) = match wanted.view {
-            View::All if is_plain && claims.scope == Scope::Everything => {
+            DocumentListView::All if is_plain && claims.scope == TokenScope::Everything => {
                 let last = wanted.offset.saturating_add(wanted.limit).saturating_sub(1);
                 (catalog.ids(&wanted.workspace, wanted.offset, last).await?, wanted.offset)
             }
-            View::All | View::Shared => (self.candidates(claims, wanted, &query).await?, 0),
-            View::Starred | View::Recent | View::Comments => {
+            DocumentListView::All | DocumentListView::Shared => (self.candidates(claims, wanted, &query).await?, 0),
+            DocumentListView::Starred | DocumentListView::Recent | DocumentListView::Comments => {
                 let mut ids = match (wanted.view, claims.author().id) {
-                    (View::Starred, _) => stars.clone(),
-                    (View::Comments, Some(person)) => comments::waiting_for(&self.client, &person).await?,
-                    (View::Comments, None) => Vec::new(),
-                    _ => Mark::Opened.list(&self.client, claims).await?,
+                    (DocumentListView::Starred, _) => stars.clone(),
+                    (DocumentListView::Comments, Some(person)) => comments::waiting_for(&self.client, &person).await?,
+                    (DocumentListView::Comments, None) => Vec::new(),
+                    _ => DocumentMark::Opened.list(&self.client, claims).await?,
                 };
                 if !query.is_empty() {
                     let found: HashSet<_> =
@@ -114,8 +115,8 @@ impl Finder {
             let missing = (wanted.offset - skipped).saturating_add(wanted.limit - listed.len());
             let some;
             (some, rest) = rest.split_at(missing.min(DOCUMENTS_LISTED_MAX).min(rest.len()));
-            for meta in catalog.existing(some).await? {
-                match role_in(claims, &meta).filter(|_| wanted.takes(claims, &meta)) {
+            for meta in catalog.find_existing(some).await? {
+                match role_in(claims, &meta).filter(|_| wanted.matches(claims, &meta)) {
                     Some(_) if skipped < wanted.offset => skipped += 1,
                     Some(role) => {
                         listed.push(Listed { role, starred: stars.contains(&meta.id), excerpt: None, meta })
@@ -126,7 +127,7 @@ impl Finder {
         }
         let first =
             listed.iter_mut().filter(|it| !query.is_empty() && !it.meta.damaged).take(SEARCH_EXCERPTS_MAX);
-        try_join_all(first.map(|it| words::add_excerpt(&self.client, it, &query))).await?;
+        try_join_all(first.map(|it| full_text::add_excerpt(&self.client, it, &query))).await?;
         Ok(listed)
     }
 
@@ -134,37 +135,36 @@ impl Finder {
     ///
     /// # Errors
     ///
-    /// The cluster fails, or the list itself is damaged.
-    pub async fn damaged(&self, workspace: &str) -> Result<Vec<DocumentId>, CatalogError> {
-        let known = self.workspace(workspace).mirror.lock().await.current(&self.client, workspace).await?;
+    /// The cluster fails, or the list itself is corrupt.
+    pub async fn unreadable_documents(&self, workspace: &str) -> Result<Vec<DocumentId>, CatalogError> {
+        let known = self.workspace(workspace).mirror.lock().await.refresh(&self.client, workspace).await?;
         Ok(known.iter().filter(|it| it.meta.damaged).map(|it| it.meta.id.clone()).collect())
     }
 
     async fn candidates(
         &self,
         claims: &Claims,
-        wanted: &Wanted,
+        wanted: &SearchCriteria,
         query: &str,
     ) -> Result<Vec<DocumentId>, CatalogError> {
         let workspace = self.workspace(&wanted.workspace);
-        let known = workspace.mirror.lock().await.current(&self.client, &wanted.workspace).await?;
+        let known = workspace.mirror.lock().await.refresh(&self.client, &wanted.workspace).await?;
         let mut in_content = HashSet::new();
         if !query.is_empty() {
             let (client, known, query) = (self.client.clone(), known.clone(), query.to_owned());
             let found = async {
                 let mut words = workspace.words.clone().lock_owned().await;
-                // The index grows on when nobody waits for it any more.
+                // Indexing continues even if the caller stops waiting.
                 task::spawn(async move { words.find(&client, &known, query).await }).await
             };
-            let late = |_| {
-                CatalogError::Search("the service is still reading the documents: search again soon".into())
-            };
-            in_content = timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(words::failed)??;
+            let late =
+                |_| CatalogError::Search("documents are still being indexed: try again shortly".into());
+            in_content = timeout(INDEX_DEADLINE, found).await.map_err(late)?.map_err(full_text::search_error)??;
         }
         let search = Search::new(query);
         let found =
-            known.iter().filter(|it| in_content.contains(&it.number) || search.finds_plain(&it.title));
-        let found = found.filter(|it| role_in(claims, &it.meta).is_some() && wanted.takes(claims, &it.meta));
+            known.iter().filter(|it| in_content.contains(&it.number) || search.matches_normalized(&it.title));
+        let found = found.filter(|it| role_in(claims, &it.meta).is_some() && wanted.matches(claims, &it.meta));
         Ok(found.map(|it| it.meta.id.clone()).collect())
     }
 
@@ -181,8 +181,8 @@ impl Finder {
     }
 }
 
-impl Wanted {
-    fn takes(&self, claims: &Claims, meta: &Meta) -> bool {
+impl SearchCriteria {
+    fn matches(&self, claims: &Claims, meta: &Meta) -> bool {
         let is_in = |folder: &String| {
             meta.folder.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
@@ -190,6 +190,6 @@ impl Wanted {
             |me: &str| meta.sharing.as_ref().is_some_and(|it| it.owner != me && it.people.contains_key(me));
         (meta.workspace == self.workspace || meta.damaged)
             && self.folder.as_ref().is_none_or(is_in)
-            && (self.view != View::Shared || claims.member().is_some_and(names))
+            && (self.view != DocumentListView::Shared || claims.member().is_some_and(names))
     }
 }

@@ -11,19 +11,19 @@ use ring::hmac;
 use rustidocs_runtime::client::{Client, Encryption};
 use rustidocs_runtime::time::{Duration, now_ms, sleep, timeout};
 
-use super::queue::{Message, Queue, REQUEST_DEADLINE};
+use super::queue::{Message, DeliveryQueue, REQUEST_DEADLINE};
 use super::{SECRET_PREFIX, Webhook};
 use crate::runtime::fetch::{Failure, fetch};
 
-/// Pause after a look at the queue that found nothing.
+/// Polling interval for an empty queue.
 const POLL_EVERY: Duration = Duration::from_secs(1);
 
-/// Delivers messages until it is dropped.
+/// Delivers messages until dropped.
 pub(super) async fn run(client: Client, webhook: Webhook) -> Infallible {
-    let queue = Queue::new(&client, &webhook.id);
+    let queue = DeliveryQueue::new(&client, &webhook.id);
     loop {
         let due = queue.take(now_ms()).await.unwrap_or_else(|error| {
-            tracing::debug!(%error, webhook = webhook.id, "the queue of a webhook cannot be read");
+            tracing::debug!(%error, webhook = webhook.id, "failed to read a webhook queue");
             Vec::new()
         });
         if due.is_empty() {
@@ -33,18 +33,17 @@ pub(super) async fn run(client: Client, webhook: Webhook) -> Infallible {
     }
 }
 
-async fn attempt(queue: &Queue<'_>, webhook: &Webhook, message: Message) {
+async fn attempt(queue: &DeliveryQueue<'_>, webhook: &Webhook, message: Message) {
     let sent = timeout(REQUEST_DEADLINE, send(webhook, &message)).await;
-    let result =
-        sent.unwrap_or_else(|_| Err("there was no answer in time".into())).map_err(|why| why.to_string());
+    let result = sent.unwrap_or_else(|_| Err("the request timed out".into())).map_err(|why| why.to_string());
     let (id, webhook) = (message.id.clone(), &webhook.id);
     if let Err(why) = &result {
-        tracing::info!(webhook, id, why, "a message was not delivered");
+        tracing::info!(webhook, id, why, "webhook delivery failed");
     }
-    match queue.conclude(message, result, now_ms()).await {
+    match queue.record_attempt(message, result, now_ms()).await {
         Ok(false) => {}
-        Ok(true) => tracing::error!(webhook, id, "a message is given up"),
-        Err(error) => tracing::warn!(webhook, id, %error, "a message will be sent again"),
+        Ok(true) => tracing::error!(webhook, id, "giving up on a webhook delivery"),
+        Err(error) => tracing::warn!(webhook, id, %error, "a webhook message will be redelivered"),
     }
 }
 
@@ -63,5 +62,5 @@ async fn send(webhook: &Webhook, Message { id, body, .. }: &Message) -> Result<(
         .await?
         .response
         .status();
-    if status.is_success() { Ok(()) } else { Err(format!("the answer was {status}").into()) }
+    if status.is_success() { Ok(()) } else { Err(format!("the endpoint returned {status}").into()) }
 }

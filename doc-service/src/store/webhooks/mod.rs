@@ -1,11 +1,11 @@
-//! Webhooks: requests to other programs when a document is created, changed or deleted (`docs/API.md`).
+//! Webhooks: outgoing requests when a document is created, changed or deleted (`docs/API.md`).
 //!
-//! The cluster keeps the webhooks and their waiting messages. So messages survive a restart, and any service
-//! may deliver them. A message arrives at least once.
+//! Webhooks and their pending messages are stored in the cluster, so messages survive restarts and any
+//! service can deliver them. Delivery is at least once.
 //!
 //! # Layout
 //!
-//! - `queue`: the waiting messages of one webhook. `delivery`: signs and sends them.
+//! - `queue`: a webhook's pending messages. `delivery`: signs and sends them.
 
 mod delivery;
 mod queue;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use parking_lot::Mutex;
-use queue::{Queue, Subject};
+use queue::{DeliveryQueue, Subject};
 use rustidocs_document::catalog::Meta;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
@@ -31,25 +31,25 @@ use utoipa::ToSchema;
 
 use crate::runtime::announce;
 
-/// Key of all webhooks, a hash. A field is the id of one, and its value is JSON.
+/// Key of the hash that maps webhook ids to JSON.
 const KEY: &str = "docs:{webhooks}:all";
 
-/// Start of a secret (Standard Webhooks). The key follows in Base64.
+/// Secret prefix (Standard Webhooks). The Base64 key follows.
 const SECRET_PREFIX: &str = "whsec_";
 
-/// Time between two reads of the webhooks without news of them. The news may be lost.
+/// Interval for reloading webhooks, in case a notification is lost.
 const LOAD_EVERY: Duration = Duration::from_secs(60);
 
-/// An address that is told about documents.
+/// A URL that receives document events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Webhook {
-    /// Its id.
+    /// The webhook id.
     pub id: String,
-    /// The address.
+    /// The URL.
     pub url: String,
-    /// The events that it gets.
+    /// The subscribed events.
     pub events: Vec<EventType>,
-    /// The secret with which its messages are signed. It is told only once, when the webhook is added.
+    /// The signing secret. Only returned once, when the webhook is added.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub secret: String,
 }
@@ -58,50 +58,50 @@ pub struct Webhook {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewWebhook {
-    /// An address with `https` or `http`.
+    /// An `https` or `http` URL.
     #[schema(example = "https://example.org/hooks/documents")]
     url: String,
-    /// The events that it gets; if missing, all.
+    /// The events to subscribe to. Defaults to all.
     #[schema(min_items = 1)]
     events: Option<Vec<EventType>>,
 }
 
-/// A webhook, and how its deliveries go.
+/// A webhook and its delivery status.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WebhookStatus {
     #[serde(flatten)]
     webhook: Webhook,
     /// Number of entries in its queue.
     waiting: u64,
-    /// Time and reason of the last attempt that has failed.
+    /// Time and reason of the last failed attempt.
     last_failure: Option<String>,
 }
 
-/// An event of a document.
+/// A document event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 pub enum EventType {
-    /// It was created, or saved for the first time.
+    /// The document was created or first saved.
     #[serde(rename = "document.created")]
     Created,
-    /// Its content or its title has changed.
+    /// The content or title changed.
     #[serde(rename = "document.changed")]
     Changed,
-    /// It was deleted.
+    /// The document was deleted.
     #[serde(rename = "document.deleted")]
     Deleted,
 }
 
-/// Reasons why a webhook is not added.
+/// Reasons why a webhook cannot be added.
 #[derive(Debug, thiserror::Error)]
 pub enum WebhookError {
-    /// A field of the request is not valid: its name, and the reason.
+    /// An invalid request field: its name and the reason.
     #[error("{1}")]
     Invalid(&'static str, String),
-    /// There are too many.
-    #[error("there can be at most {WEBHOOKS_MAX} webhooks: remove one")]
+    /// There are too many webhooks.
+    #[error("the limit of {WEBHOOKS_MAX} webhooks has been reached: remove one first")]
     Full,
-    /// The cluster cannot be asked.
-    #[error("the cluster: {0}")]
+    /// The cluster is unavailable.
+    #[error("cluster error: {0}")]
     Cluster(#[from] ClientError),
 }
 
@@ -109,7 +109,7 @@ pub enum WebhookError {
 #[derive(Debug)]
 pub struct Webhooks {
     client: Client,
-    /// The webhooks as they were read last. Without any, a save costs no request.
+    /// The cached webhooks. If there are none, a save needs no extra request.
     known: Mutex<Arc<[Webhook]>>,
     outdated: Notify,
 }
@@ -124,16 +124,16 @@ impl Webhooks {
     ///
     /// # Errors
     ///
-    /// The address is not valid, there are too many, or the cluster does not answer.
+    /// The URL is invalid, there are too many webhooks, or the cluster is unavailable.
     pub async fn add(&self, NewWebhook { url, events }: NewWebhook) -> Result<Webhook, WebhookError> {
-        let url = checked(&url).map_err(|why| WebhookError::Invalid("url", why))?;
+        let url = validate_url(&url).map_err(|why| WebhookError::Invalid("url", why))?;
         let mut events = events.unwrap_or(vec![EventType::Created, EventType::Changed, EventType::Deleted]);
         events.sort_unstable();
         events.dedup();
         if events.is_empty() {
             return Err(WebhookError::Invalid(
                 "events",
-                "name at least one event, or leave the list out".into(),
+                "specify at least one event, or omit the list".into(),
             ));
         }
         if self.read().await?.len() >= WEBHOOKS_MAX {
@@ -154,61 +154,61 @@ impl Webhooks {
     ///
     /// # Errors
     ///
-    /// The cluster does not answer.
+    /// The cluster is unavailable.
     pub async fn list(&self) -> Result<Vec<WebhookStatus>, ClientError> {
         let mut listed = Vec::new();
         for webhook in self.read().await? {
-            let (waiting, last_failure) = Queue::new(&self.client, &webhook.id).status().await?;
+            let (waiting, last_failure) = DeliveryQueue::new(&self.client, &webhook.id).status().await?;
             let webhook = Webhook { secret: String::new(), ..webhook };
             listed.push(WebhookStatus { webhook, waiting, last_failure });
         }
         Ok(listed)
     }
 
-    /// Removes a webhook with its waiting messages. Returns false if there is none with this id.
+    /// Removes a webhook and its pending messages. Returns false if the id is unknown.
     ///
     /// # Errors
     ///
-    /// The cluster does not answer.
+    /// The cluster is unavailable.
     pub async fn remove(&self, id: &str) -> Result<bool, ClientError> {
         if self.client.call(Command::new("HDEL").key(KEY).arg(id)).await?.as_int() != Some(1) {
             return Ok(false);
         }
         self.announce().await;
-        Queue::new(&self.client, id).clear().await.map(|()| true)
+        DeliveryQueue::new(&self.client, id).clear().await.map(|()| true)
     }
 
-    /// Queues the news that a document was created.
-    pub async fn created(&self, meta: &Meta) {
+    /// Queues a document creation event.
+    pub async fn notify_created(&self, meta: &Meta) {
         self.queue(EventType::Created, meta).await;
     }
 
-    /// Queues the news that a document has changed. Changes that follow each other become one message.
-    pub async fn changed(&self, meta: &Meta) {
+    /// Queues a document change event. Consecutive changes are coalesced.
+    pub async fn notify_changed(&self, meta: &Meta) {
         self.queue(EventType::Changed, meta).await;
     }
 
-    /// Queues the news that a document was deleted.
-    pub async fn deleted(&self, meta: &Meta) {
+    /// Queues a document deletion event.
+    pub async fn notify_deleted(&self, meta: &Meta) {
         self.queue(EventType::Deleted, meta).await;
     }
 
-    /// Reads the webhooks from the cluster. If that fails, those that are known stay.
+    /// Loads the webhooks from the cluster. On failure, the cached ones are kept.
     pub async fn load(&self) {
         match self.read().await {
             Ok(webhooks) => *self.known.lock() = webhooks.into(),
-            Err(error) => tracing::warn!(%error, "the webhooks cannot be read"),
+            Err(error) => tracing::warn!(%error, "failed to load webhooks"),
         }
     }
 
-    /// Makes [`Webhooks::run`] read the webhooks again.
+    /// Makes [`Webhooks::run`] reload the webhooks.
     pub fn reload(&self) {
         self.outdated.notify_one();
     }
 
-    /// Delivers messages. Each webhook has a task, so that a slow one holds up no other.
+    /// Delivers messages. Each webhook has its own task, so a slow one does not block the rest.
     pub async fn run(&self) -> Infallible {
-        // A task ends when its set is dropped.
+        // Dropping a set aborts its task.
         let mut running: BTreeMap<String, JoinSet<Infallible>> = BTreeMap::new();
         loop {
             let known = self.known.lock().clone();
@@ -228,15 +228,21 @@ impl Webhooks {
     async fn queue(&self, event: EventType, meta: &Meta) {
         let known = self.known.lock().clone();
         for webhook in known.iter().filter(|webhook| webhook.events.contains(&event)) {
-            let queued = Queue::new(&self.client, &webhook.id).add(event, Subject::of(meta), now_ms()).await;
+            let queued = DeliveryQueue::new(&self.client, &webhook.id).add(event, Subject::from_meta(meta), now_ms()).await;
             if let Err(error) = queued {
-                tracing::error!(%error, webhook = webhook.id, document = %meta.id, ?event, "a message is lost");
+                tracing::error!(
+                    %error,
+                    webhook = webhook.id,
+                    document = %meta.id,
+                    ?event,
+                    "dropped a webhook message"
+                );
             }
         }
     }
 
     async fn announce(&self) {
-        // The next request to this service finds the new list.
+        // The next request to this service sees the new list.
         self.load().await;
         self.reload();
         announce::webhooks(&self.client).await;
@@ -251,15 +257,13 @@ impl Webhooks {
     }
 }
 
-fn checked(address: &str) -> Result<Url, String> {
-    let url = Url::parse(address).map_err(|error| format!("this is not an address: {error}"))?;
+fn validate_url(address: &str) -> Result<Url, String> {
+    let url = Url::parse(address).map_err(|error| format!("invalid URL: {error}"))?;
     if !["http", "https"].contains(&url.scheme()) || address.len() > WEBHOOK_URL_BYTES_MAX {
-        return Err(format!(
-            "an address begins with https or http, and has at most {WEBHOOK_URL_BYTES_MAX} bytes"
-        ));
+        return Err(format!("the URL must use http or https and be at most {WEBHOOK_URL_BYTES_MAX} bytes"));
     }
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("an address has no user and no password: check the signature instead".to_owned());
+        return Err("the URL must not contain credentials: verify the signature instead".to_owned());
     }
     Ok(url)
 }

@@ -1,9 +1,9 @@
-//! The waiting messages of one webhook: a sorted set in the cluster, whose score is the time of the next
-//! attempt. A message leaves it only when it was delivered, or given up.
+//! A webhook's pending messages: a sorted set in the cluster, scored by next attempt time. A message is only
+//! removed once delivered or abandoned.
 
 use std::time::UNIX_EPOCH;
 
-use rustidocs_document::Kind;
+use rustidocs_document::DocumentKind;
 use rustidocs_document::catalog::Meta;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::rng;
@@ -16,39 +16,39 @@ use shared::resp::Value;
 
 use super::EventType;
 
-/// Time without a save after which a change is told, milliseconds. While people type, saves are 3 s apart.
+/// Debounce delay after the last save, in milliseconds. Saves are 3 s apart during typing.
 const QUIET_MS: u64 = 5_000;
 
-/// Time after which a change is told although people go on typing, milliseconds.
+/// Maximum debounce delay during continuous typing, in milliseconds.
 const DEBOUNCE_MS_MAX: u64 = 60_000;
 
-/// Time limit for one request.
+/// Request timeout.
 pub(super) const REQUEST_DEADLINE: Duration = Duration::from_secs(15);
 
-/// Time for which one service has an entry to itself, milliseconds. It needs one round trip.
+/// Duration of a service's exclusive claim on an entry, in milliseconds. It needs one round trip.
 const CLAIM_MS: i64 = 5_000;
 
-/// Pauses between the attempts, seconds: three days in all, as Standard Webhooks suggests.
+/// Retry delays, in seconds: three days in total, as Standard Webhooks suggests.
 const PAUSES_S: [u64; 10] = [5, 30, 300, 1_800, 7_200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
-/// Time after which the keys of a webhook end if nothing is written, seconds. A service may write them just
-/// after the webhook was removed.
+/// Expiry of a webhook's keys after the last write, in seconds. A service may write them just after the
+/// webhook is removed.
 const KEPT_S: i64 = 30 * 24 * 3_600;
 
 /// The document that a message is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Subject {
     id: String,
-    kind: Kind,
+    kind: DocumentKind,
     workspace: String,
 }
 
-/// A message. All its attempts have the same id and the same body.
+/// A message. Its id and body are the same on every attempt.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Message {
     pub(super) id: String,
     pub(super) body: String,
-    /// Number of attempts that have begun.
+    /// Number of attempts started.
     attempts: usize,
 }
 
@@ -56,21 +56,21 @@ pub(super) struct Message {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Member {
-    /// A changed document. Each further change puts it off.
+    /// A changed document. Each further change postpones it.
     Quiet(Subject),
-    /// The same document. Further changes do not put it off.
+    /// The same document. Further changes do not postpone it.
     Deadline(Subject),
     Message(Message),
 }
 
-/// The queue of one webhook.
-pub(super) struct Queue<'a> {
+/// A webhook's delivery queue.
+pub(super) struct DeliveryQueue<'a> {
     client: &'a Client,
     key: String,
 }
 
 impl Subject {
-    pub(super) fn of(meta: &Meta) -> Subject {
+    pub(super) fn from_meta(meta: &Meta) -> Subject {
         Subject { id: meta.id.to_string(), kind: meta.kind, workspace: meta.workspace.clone() }
     }
 }
@@ -81,15 +81,15 @@ impl Message {
         Message { id: format!("msg_{:016x}{:016x}", rng::random_u64(), rng::random_u64()), body, attempts: 0 }
     }
 
-    /// Returns the pause after its last attempt, milliseconds. `None` if there is no further one.
-    fn pause_ms(&self) -> Option<u64> {
+    /// Returns the delay after the latest attempt, in milliseconds. `None` if no retries remain.
+    fn retry_delay_ms(&self) -> Option<u64> {
         PAUSES_S.get(self.attempts.saturating_sub(1)).map(|seconds| seconds * 1_000)
     }
 }
 
-impl<'a> Queue<'a> {
-    pub(super) fn new(client: &'a Client, webhook: &str) -> Queue<'a> {
-        Queue { client, key: format!("docs:{{webhooks}}:queue:{webhook}") }
+impl<'a> DeliveryQueue<'a> {
+    pub(super) fn new(client: &'a Client, webhook: &str) -> DeliveryQueue<'a> {
+        DeliveryQueue { client, key: format!("docs:{{webhooks}}:queue:{webhook}") }
     }
 
     pub(super) async fn add(
@@ -113,12 +113,12 @@ impl<'a> Queue<'a> {
         commands.push(Command::new("ZREMRANGEBYRANK").key(&self.key).int(WEBHOOK_WAITING_MAX as i64).int(-1));
         let dropped = self.write(commands).await?.iter().rev().nth(1).and_then(Value::as_int).unwrap_or(0);
         if dropped > 0 {
-            tracing::error!(queue = self.key, dropped, "too many messages wait for a webhook");
+            tracing::error!(queue = self.key, dropped, "the webhook queue is full");
         }
         Ok(())
     }
 
-    /// Takes messages that are due, for one attempt each. They stay in the queue, in case this service dies.
+    /// Claims due messages for one attempt each. They stay queued in case this service crashes.
     pub(super) async fn take(&self, now_ms: u64) -> Result<Vec<Message>, ClientError> {
         let due = Command::new("ZRANGEBYSCORE").key(&self.key).arg("-inf").arg(now_ms.to_string());
         let due =
@@ -130,7 +130,7 @@ impl<'a> Queue<'a> {
                 Ok(Member::Quiet(subject) | Member::Deadline(subject)) => {
                     let both = [Member::Quiet(subject.clone()), Member::Deadline(subject.clone())];
                     commands.extend(both.iter().map(|member| self.remove(member)));
-                    (Message::new(EventType::Changed, &subject, now_ms), encoded(&both[0]))
+                    (Message::new(EventType::Changed, &subject, now_ms), encode_member(&both[0]))
                 }
                 Ok(Member::Message(message)) => (message, bytes.to_vec()),
                 Err(_) => {
@@ -140,7 +140,7 @@ impl<'a> Queue<'a> {
             };
             if self.claim(&name).await? {
                 message.attempts += 1;
-                let again_ms = now_ms + REQUEST_DEADLINE.as_millis() as u64 + message.pause_ms().unwrap_or(0);
+                let again_ms = now_ms + REQUEST_DEADLINE.as_millis() as u64 + message.retry_delay_ms().unwrap_or(0);
                 commands.push(self.put(&[], again_ms, &Member::Message(message.clone())));
                 self.write(commands).await?;
                 taken.push(message);
@@ -149,14 +149,14 @@ impl<'a> Queue<'a> {
         Ok(taken)
     }
 
-    /// Records the result of an attempt. Returns true if the message is given up.
-    pub(super) async fn conclude(
+    /// Records an attempt's result. Returns true if the message is abandoned.
+    pub(super) async fn record_attempt(
         &self,
         message: Message,
         result: Result<(), String>,
         now_ms: u64,
     ) -> Result<bool, ClientError> {
-        let pause_ms = message.pause_ms().filter(|_| result.is_err());
+        let pause_ms = message.retry_delay_ms().filter(|_| result.is_err());
         let member = Member::Message(message);
         let mut commands = vec![
             pause_ms.map_or_else(|| self.remove(&member), |pause| self.put(&["XX"], now_ms + pause, &member)),
@@ -183,7 +183,7 @@ impl<'a> Queue<'a> {
             .map(drop)
     }
 
-    /// Returns true for only one of the services that found an entry at the same time.
+    /// Returns true for only one of the services racing for an entry.
     async fn claim(&self, name: &[u8]) -> Result<bool, ClientError> {
         let claim = Command::new("SET").key(format!("{}:claim:{:x}", self.key, Sha1::digest(name)));
         Ok(!self.client.call(claim.arg("claimed").arg("NX").arg("PX").int(CLAIM_MS)).await?.is_null())
@@ -196,11 +196,11 @@ impl<'a> Queue<'a> {
 
     fn put(&self, options: &[&str], due_ms: u64, member: &Member) -> Command {
         let add = options.iter().fold(Command::new("ZADD").key(&self.key), Command::arg);
-        add.arg(due_ms.to_string()).arg(encoded(member))
+        add.arg(due_ms.to_string()).arg(encode_member(member))
     }
 
     fn remove(&self, member: &Member) -> Command {
-        Command::new("ZREM").key(&self.key).arg(encoded(member))
+        Command::new("ZREM").key(&self.key).arg(encode_member(member))
     }
 
     fn failure_key(&self) -> String {
@@ -208,7 +208,7 @@ impl<'a> Queue<'a> {
     }
 }
 
-fn encoded(member: &Member) -> Vec<u8> {
+fn encode_member(member: &Member) -> Vec<u8> {
     serde_json::to_vec(member).unwrap_or_default()
 }
 
@@ -218,21 +218,21 @@ fn timestamp(ms: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use rustidocs_runtime::testing::Node;
-    use rustidocs_runtime::testing::folder::TempFolder;
+    use rustidocs_runtime::testing::TestNode;
+    use rustidocs_runtime::testing::test_dir::TestDir;
 
     use super::*;
 
     fn subject(id: &str) -> Subject {
-        Subject::of(&Meta::of_unknown(&id.parse().unwrap(), 0))
+        Subject::from_meta(&Meta::default_for(&id.parse().unwrap(), 0))
     }
 
     #[tokio::test]
-    async fn changes_wait_for_a_pause_but_not_for_ever_and_failures_are_tried_again() {
-        let folder = TempFolder::new("webhooks");
-        let node = Node::redis(folder.path(), &[]);
+    async fn changes_are_debounced_up_to_a_limit_and_failures_are_retried() {
+        let folder = TestDir::new("webhooks");
+        let node = TestNode::redis(folder.path(), &[]);
         let client = Client::connect_url(&node.url()).await.unwrap();
-        let queue = Queue::new(&client, "one");
+        let queue = DeliveryQueue::new(&client, "one");
         for now_ms in (0..DEBOUNCE_MS_MAX).step_by(3_000) {
             queue.add(EventType::Changed, subject("notes"), now_ms).await.unwrap();
             assert_eq!(queue.take(now_ms + 2_999).await.unwrap(), [], "somebody still types");
@@ -240,21 +240,21 @@ mod tests {
         let [mut message] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         let (first, mut now_ms) = (message.clone(), DEBOUNCE_MS_MAX);
         for pause_s in PAUSES_S {
-            assert!(!queue.conclude(message, Err("503".into()), now_ms).await.unwrap());
+            assert!(!queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap());
             now_ms += pause_s * 1_000;
             assert_eq!(queue.take(now_ms - 1).await.unwrap(), []);
             [message] = queue.take(now_ms).await.unwrap().try_into().unwrap();
             assert_eq!((&message.id, &message.body), (&first.id, &first.body));
         }
-        assert!(queue.conclude(message, Err("503".into()), now_ms).await.unwrap(), "it is given up");
+        assert!(queue.record_attempt(message, Err("503".into()), now_ms).await.unwrap(), "it is given up");
 
         queue.add(EventType::Changed, subject("gone"), 0).await.unwrap();
         queue.add(EventType::Deleted, subject("gone"), 1).await.unwrap();
         let [deleted] = queue.take(DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
-        // The service dies during its attempt.
+        // The service crashes during its attempt.
         let [again] = queue.take(2 * DEBOUNCE_MS_MAX).await.unwrap().try_into().unwrap();
         assert!(again.id == deleted.id && again.body.contains("document.deleted"), "{again:?}");
-        queue.conclude(again, Ok(()), 0).await.unwrap();
+        queue.record_attempt(again, Ok(()), 0).await.unwrap();
         assert_eq!(queue.status().await.unwrap().0, 0);
     }
 }

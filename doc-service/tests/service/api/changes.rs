@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-use crate::support::stage::service_on;
-use crate::support::team::{User, stage};
-use crate::support::tokens::keys;
+use crate::support::fixture::service_on;
+use crate::support::team::{TestUser, stage};
+use crate::support::tokens::write_keys;
 
 /// Shorter than the interval at which the service notifies without a change.
 const DEADLINE: Duration = Duration::from_secs(40);
@@ -18,12 +18,12 @@ const DEADLINE: Duration = Duration::from_secs(40);
 struct Watcher(WebSocketStream<TcpStream>);
 
 impl Watcher {
-    async fn open(service: &Service, user: &User, query: &str) -> Watcher {
+    async fn open(service: &Service, user: &TestUser, query: &str) -> Watcher {
         let request = format!("ws://{}/changes?token={}&{query}", service.address(), user.token);
         Watcher(client_async(request, TcpStream::connect(&service.address()).await.unwrap()).await.unwrap().0)
     }
 
-    /// Returns the next text or close code.
+    /// Returns the next text message or close code.
     async fn next(&mut self) -> String {
         let next = async {
             loop {
@@ -42,7 +42,7 @@ impl Watcher {
 async fn changes_reach_watchers_on_another_service() {
     let (stage, admin) = stage(&[]);
     let other =
-        service_on(&stage.cluster, &keys(stage.cluster.folder().path()).each_ref().map(String::as_str));
+        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
     for (query, request, body) in [
         ("", "POST /documents", json!({ "kind": "sheet", "id": "shop" })),
         ("document=shop", "PATCH /documents/shop", json!({ "title": "Shop" })),
@@ -55,7 +55,7 @@ async fn changes_reach_watchers_on_another_service() {
     ] {
         let mut watcher = Watcher::open(&other, &admin, query).await;
         assert_eq!(watcher.next().await, "changed", "on connecting to {query}");
-        admin.does(request, body);
+        admin.request(request, body);
         assert_eq!(watcher.next().await, "changed", "after {request}");
     }
 }
@@ -63,8 +63,8 @@ async fn changes_reach_watchers_on_another_service() {
 #[tokio::test]
 async fn guests_watch_only_their_document_until_their_link_is_revoked() {
     let (stage, admin) = stage(&[]);
-    let [shared, private] = ["Shared", "Private"].map(|title| admin.writes(title, "text"));
-    let guest = admin.links(&shared, json!({ "role": "read" }));
+    let [shared, private] = ["Shared", "Private"].map(|title| admin.create_text(title, "text"));
+    let guest = admin.create_link(&shared, json!({ "role": "read" }));
     for topic in ["document", "content"] {
         assert_eq!(
             Watcher::open(&stage.service, &guest, &format!("{topic}={private}")).await.next().await,
@@ -73,6 +73,6 @@ async fn guests_watch_only_their_document_until_their_link_is_revoked() {
     }
     let mut watcher = Watcher::open(&stage.service, &guest, &format!("content={shared}")).await;
     assert_eq!(watcher.next().await, "changed");
-    admin.does(&format!("DELETE /links/{shared}?link={}", guest.id), Value::Null);
+    admin.request(&format!("DELETE /links/{shared}?link={}", guest.id), Value::Null);
     assert_eq!(watcher.next().await, "4401");
 }

@@ -1,14 +1,14 @@
 //! Tests `docs:control` with a client that uses only PUBLISH and SUBSCRIBE.
 
-use rustidocs_runtime::testing::Wire;
+use rustidocs_runtime::testing::BlockingConnection;
 use serde_json::{Value, json};
 
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::{Stage, service_on};
-use crate::support::ws::{Ws, new_doc, typed};
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::ws::{Ws, new_doc, append_text};
 
-/// Publishes a request on one node and returns the answer that arrives on another.
-fn ask(publisher: &mut Wire, listener: &mut Wire, request: &Value) -> Value {
+/// Publishes a request on one node and returns the reply that arrives on another.
+fn send_request(publisher: &mut BlockingConnection, listener: &mut BlockingConnection, request: &Value) -> Value {
     publisher.call(&["PUBLISH", "docs:control", &request.to_string()]);
     loop {
         let heard = listener.read().into_elements().unwrap();
@@ -20,19 +20,19 @@ fn ask(publisher: &mut Wire, listener: &mut Wire, request: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn a_resp_only_client_creates_opens_lists_renames_and_deletes_on_redis() {
-    a_resp_only_client_creates_opens_lists_renames_and_deletes(Stage::redis()).await;
+async fn resp_only_client_manages_documents_on_redis() {
+    resp_only_client_manages_documents(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn a_resp_only_client_creates_opens_lists_renames_and_deletes_on_our_nodes() {
-    a_resp_only_client_creates_opens_lists_renames_and_deletes(Stage::ours()).await;
+async fn resp_only_client_manages_documents_on_our_nodes() {
+    resp_only_client_manages_documents(ServiceFixture::ours()).await;
 }
 
-async fn a_resp_only_client_creates_opens_lists_renames_and_deletes(stage: Stage) {
+async fn resp_only_client_manages_documents(stage: ServiceFixture) {
     let (mut publisher, mut listener) = (stage.cluster.node(1).wire(), stage.cluster.node(2).wire());
     listener.call(&["SUBSCRIBE", "answers"]);
-    let mut ask = |request: Value| ask(&mut publisher, &mut listener, &request);
+    let mut ask = |request: Value| send_request(&mut publisher, &mut listener, &request);
     let created = ask(
         json!({ "id": "1", "op": "create", "kind": "text", "title": "Plan", "document": "plan", "reply": "answers" }),
     );
@@ -44,10 +44,10 @@ async fn a_resp_only_client_creates_opens_lists_renames_and_deletes(stage: Stage
     // After `open`, messages on the channel are saved, although there is no WebSocket client.
     let opened = ask(json!({ "id": "3", "op": "open", "document": "plan", "reply": "answers" }));
     assert_eq!((&opened["ok"]["channel"], &opened["ok"]["clients"]), (&json!("doc:{plan}"), &json!(0)));
-    let update = typed(&new_doc(), "by RESP only");
+    let update = append_text(&new_doc(), "by RESP only");
     let message = shared::protocol::Message::Update(&update).encode();
     crate::support::resp::spublish(
-        &mut crate::support::resp::owner(&stage.cluster, "plan"),
+        &mut crate::support::resp::connect_to_owner(&stage.cluster, "plan"),
         "plan",
         &message,
     );
@@ -66,22 +66,22 @@ async fn a_resp_only_client_creates_opens_lists_renames_and_deletes(stage: Stage
     assert_eq!(deleted["ok"]["id"], "plan");
     assert_eq!(ana.wait_closed().await.code, 4410);
     let gone = ask(json!({ "id": "8", "op": "info", "document": "plan", "reply": "answers" }));
-    assert!(gone["error"].as_str().unwrap().contains("no document"), "{gone}");
+    assert!(gone["error"].as_str().unwrap().contains("not found"), "{gone}");
     let strange = ask(json!({ "id": "9", "op": "explode", "reply": "answers" }));
     assert!(strange["error"].as_str().unwrap().contains("explode"), "{strange}");
 }
 
 #[test]
-fn of_two_services_one_answers() {
-    let stage = Stage::ours();
+fn only_one_of_two_services_replies() {
+    let stage = ServiceFixture::ours();
     let _second = service_on(&stage.cluster, &[]);
     let (mut publisher, mut listener) = (stage.cluster.node(0).wire(), stage.cluster.node(1).wire());
     listener.call(&["SUBSCRIBE", "docs:control"]);
     for number in 0..20 {
         let id = format!("request-{number}");
-        ask(&mut publisher, &mut listener, &json!({ "id": id, "op": "list" }));
+        send_request(&mut publisher, &mut listener, &json!({ "id": id, "op": "list" }));
     }
-    // If both services had answered, a second answer to an earlier request would arrive before "end".
+    // If both services had replied, a duplicate reply would arrive before "end".
     publisher.call(&["PUBLISH", "docs:control", "end"]);
     loop {
         let heard = listener.read().into_elements().unwrap();
@@ -94,11 +94,11 @@ fn of_two_services_one_answers() {
 }
 
 #[test]
-fn a_resp_only_client_appends_a_row_and_reads_a_total() {
-    let stage = Stage::ours();
+fn resp_only_client_appends_row_and_reads_total() {
+    let stage = ServiceFixture::ours();
     let (mut publisher, mut listener) = (stage.cluster.node(1).wire(), stage.cluster.node(2).wire());
     listener.call(&["SUBSCRIBE", "docs:control"]);
-    let mut ask = |request: Value| ask(&mut publisher, &mut listener, &request);
+    let mut ask = |request: Value| send_request(&mut publisher, &mut listener, &request);
     ask(json!({ "id": "1", "op": "create", "kind": "sheet", "document": "shop" }));
     let commands = json!([{ "do": "append_rows", "values": [[3, "=SUM(A:A)"], [4]] }]);
     let edited = ask(json!({ "id": "2", "op": "edit", "document": "shop", "commands": commands }));

@@ -1,4 +1,4 @@
-//! Programs hear of changes without Yjs: events and webhooks (`docs/API.md`).
+//! Change notifications for API clients without Yjs: events and webhooks (`docs/API.md`).
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
@@ -10,15 +10,15 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::support::browser::Browser;
 use crate::support::http::{request, send};
-use crate::support::lines::Lines;
+use crate::support::lines::ProcessLines;
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::{Stage, service_on};
-use crate::support::tokens::{keys, token};
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::tokens::{write_keys, token};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
-/// Server-sent events, as curl gets them.
-pub(super) struct Events(Lines);
+/// Server-sent events, as received by curl.
+pub(super) struct Events(ProcessLines);
 
 impl Events {
     pub(super) fn open(service: &Service, path: &str, after: &Value) -> Events {
@@ -26,13 +26,13 @@ impl Events {
             format!("http://{}/documents/{path}", service.address()),
             format!("Last-Event-ID: {}", after.as_str().unwrap_or("")),
         );
-        Events(Lines::of(
+        Events(ProcessLines::spawn(
             "curl",
             &["--silent", "--no-buffer", "--max-time", "120", "--header", &header, &address],
         ))
     }
 
-    /// Returns the next event, and its id apart from it.
+    /// Returns the next event and, separately, its id.
     pub(super) fn next(&mut self) -> (Value, Value) {
         let mut id = Value::Null;
         loop {
@@ -54,11 +54,11 @@ pub(super) fn create(service: &Service, body: Value) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_text_is_followed_through_another_service_with_authors_and_resumes() {
+async fn text_events_cross_services_include_authors_and_resume() {
     let cluster = Cluster::ours(3, 0);
-    let options = keys(cluster.folder().path());
+    let options = write_keys(cluster.dir().path());
     let options = options.each_ref().map(String::as_str);
-    let (other, stage) = (service_on(&cluster, &options), Stage::on(cluster, &options));
+    let (other, stage) = (service_on(&cluster, &options), ServiceFixture::on(cluster, &options));
     let admin = format!("Bearer {}", token(json!({ "everything": true, "role": "admin" })));
     let ask = |method, path: &str, body| {
         send(&stage.address(), method, path, &[("authorization", &admin)], Some(body))
@@ -97,7 +97,7 @@ async fn a_text_is_followed_through_another_service_with_authors_and_resumes() {
     assert_eq!(events.next().0["code"], "no_document");
 }
 
-async fn hear(socket: &mut WebSocketStream<TcpStream>) -> Value {
+async fn receive(socket: &mut WebSocketStream<TcpStream>) -> Value {
     loop {
         if let Message::Text(json) = timeout(wait::TIMEOUT, socket.next()).await.unwrap().unwrap().unwrap() {
             return serde_json::from_str(&json).unwrap();
@@ -106,17 +106,17 @@ async fn hear(socket: &mut WebSocketStream<TcpStream>) -> Value {
 }
 
 #[tokio::test]
-async fn a_plain_websocket_sends_commands_and_hears_computed_values() {
-    let stage = Stage::ours();
+async fn plain_websocket_sends_commands_and_receives_computed_values() {
+    let stage = ServiceFixture::ours();
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     let stream = TcpStream::connect(&stage.address()).await.unwrap();
     let (mut socket, _) =
         client_async(format!("ws://{}/documents/shop/events", stage.address()), stream).await.unwrap();
-    assert_eq!(hear(&mut socket).await["cells"], json!({ "Sheet1": {} }));
+    assert_eq!(receive(&mut socket).await["cells"], json!({ "Sheet1": {} }));
 
     let commands = json!([{ "do": "append_rows", "values": [[3, "=A1*2"]] }]);
     socket.send(json!({ "request": 7, "commands": commands }).to_string().into()).await.unwrap();
-    let mut both = [hear(&mut socket).await, hear(&mut socket).await];
+    let mut both = [receive(&mut socket).await, receive(&mut socket).await];
     both.sort_by_key(|message| message["type"].to_string());
     assert_eq!(
         (&both[0]["request"], &both[0]["results"]),
@@ -130,28 +130,28 @@ async fn a_plain_websocket_sends_commands_and_hears_computed_values() {
         .send(json!({ "request": 8, "commands": [{ "do": "type", "at": "A1" }] }).to_string().into())
         .await
         .unwrap();
-    let refusal = hear(&mut socket).await;
+    let refusal = receive(&mut socket).await;
     assert_eq!((&refusal["request"], &refusal["pointer"]), (&json!(8), &json!("/commands/0/text")));
 
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
-    ana.types("A1", "5").await;
-    let typed = hear(&mut socket).await;
+    ana.type_into("A1", "5").await;
+    let typed = receive(&mut socket).await;
     assert_eq!(
         (&typed["author"]["name"], &typed["cells"]["Sheet1"]),
         (&json!("Ana"), &json!({ "A1": 5, "B1": 10 }))
     );
-    ana.does(json!({ "do": "add_sheet" })).await;
-    assert_eq!(hear(&mut socket).await["sheets"], json!(["Sheet1", "Sheet2"]));
+    ana.perform(json!({ "do": "add_sheet" })).await;
+    assert_eq!(receive(&mut socket).await["sheets"], json!(["Sheet1", "Sheet2"]));
 }
 
 #[test]
-fn a_webhook_is_signed_and_tried_again_by_a_service_that_was_killed() {
-    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
+fn webhook_is_signed_and_retried_after_service_crash() {
+    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
     let mut receiver = Yjs::run(&["applications.mjs", &stage.address()]);
     let added =
-        request(&stage.service, "POST", "/webhooks", Some(json!({ "url": receiver.ask("url", json!({})) })))
+        request(&stage.service, "POST", "/webhooks", Some(json!({ "url": receiver.call("url", json!({})) })))
             .json();
-    receiver.ask("answer", json!({ "secret": added["secret"], "status": 503 }));
+    receiver.call("answer", json!({ "secret": added["secret"], "status": 503 }));
     create(&stage.service, json!({ "kind": "text", "id": "notes" }));
     for text in ["a", "ab", "abc"] {
         let edit = json!([{ "do": "append", "text": text[text.len() - 1..] }]);
@@ -164,11 +164,11 @@ fn a_webhook_is_signed_and_tried_again_by_a_service_that_was_killed() {
     });
     assert!(!listed.contains("whsec_"), "{listed}");
     stage.service.kill();
-    receiver.ask("answer", json!({ "status": 204 }));
+    receiver.call("answer", json!({ "status": 204 }));
     stage.service.start();
     let mut delivered = |count: usize| {
         wait::until_some("the messages have arrived", || {
-            let attempts = receiver.ask("attempts", json!({})).as_array().unwrap().clone();
+            let attempts = receiver.call("attempts", json!({})).as_array().unwrap().clone();
             let mut taken: Vec<Value> = attempts.iter().filter(|it| it["status"] == 204).cloned().collect();
             taken.sort_by_key(|it| it["type"].to_string());
             (taken.len() >= count).then(|| (attempts[0].clone(), taken))

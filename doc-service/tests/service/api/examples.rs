@@ -6,26 +6,26 @@ use rustidocs_runtime::testing::{Cluster, npm, ports, wait};
 use serde_json::{Value, json};
 
 use crate::support::http::{request, send};
-use crate::support::lines::Lines;
-use crate::support::stage::Stage;
-use crate::support::tokens::{keys, token};
+use crate::support::lines::ProcessLines;
+use crate::support::fixture::ServiceFixture;
+use crate::support::tokens::{write_keys, token};
 use crate::support::yjs::Yjs;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples");
 
-/// The statuses of a flight, in their order.
+/// Flight statuses, in order.
 const STATUSES: [&str; 5] = ["Scheduled", "Delayed", "Boarding", "In the air", "Landed"];
 
 #[test]
-fn python_follows_a_sheet_also_over_a_restart() {
-    let mut stage = Stage::ours();
-    let put = |stage: &Stage, values| {
+fn python_example_follows_spreadsheet_across_restart() {
+    let mut stage = ServiceFixture::ours();
+    let put = |stage: &ServiceFixture, values| {
         request(&stage.service, "PUT", "/documents/shop/values/A1", Some(json!({ "values": [values] })));
     };
     request(&stage.service, "POST", "/documents", Some(json!({ "kind": "sheet", "id": "shop" })));
     put(&stage, json!([3, "=A1*2"]));
     let script = format!("{EXAMPLES}/follow_sheet.py");
-    let printed = Lines::of("python3", &[&script, &format!("http://{}", stage.address()), "shop"]);
+    let printed = ProcessLines::spawn("python3", &[&script, &format!("http://{}", stage.address()), "shop"]);
     assert_eq!([printed.next(), printed.next()], ["Sheet1!A1 = 3", "Sheet1!B1 = 6"]);
     put(&stage, json!([4]));
     assert_eq!([printed.next(), printed.next()], ["Sheet1!A1 = 4 (Program)", "Sheet1!B1 = 8 (Program)"]);
@@ -36,39 +36,39 @@ fn python_follows_a_sheet_also_over_a_restart() {
 }
 
 #[test]
-fn people_sign_in_to_the_tiptap_page_and_ten_lines_follow_them() {
+fn tiptap_example_signs_users_in_and_api_snippet_follows_edits() {
     npm::install(&Path::new(EXAMPLES).join("tiptap"));
     let (cluster, port) = (Cluster::ours(3, 0), ports::free_port());
-    let [flag, secret, ..] = keys(cluster.folder().path());
-    let stage = Stage::on(cluster, &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")]);
+    let [flag, secret, ..] = write_keys(cluster.dir().path());
+    let stage = ServiceFixture::on(cluster, &[&flag, &secret, "--allow-origin", &format!("http://127.0.0.1:{port}")]);
     let reader = token(json!({ "document": "handbook", "role": "read" }));
     let mut people = Yjs::run(&["examples.mjs", &stage.address()]);
-    people.ask("signIn", json!({ "port": port, "secret": secret }));
-    people.ask("type", json!({ "text": "Tea" }));
-    people.ask("follow", json!({ "token": reader }));
-    people.ask("follows", json!({ "said": [null, "Tea"] }));
-    people.ask("type", json!({ "text": " & cake" }));
-    people.ask("follows", json!({ "said": ["Ana", "Tea & cake"] }));
+    people.call("signIn", json!({ "port": port, "secret": secret }));
+    people.call("type", json!({ "text": "Tea" }));
+    people.call("follow", json!({ "token": reader }));
+    people.call("follows", json!({ "said": [null, "Tea"] }));
+    people.call("type", json!({ "text": " & cake" }));
+    people.call("follows", json!({ "said": ["Ana", "Tea & cake"] }));
     let path = "/documents/handbook/content?as=html";
     let html = send(&stage.address(), "GET", path, &[("authorization", &format!("Bearer {reader}"))], None);
     assert_eq!(html.body.trim(), "<p>Tea &amp; cake</p>");
 }
 
 #[test]
-fn flights_take_new_gates_and_never_go_back_while_a_primary_dies() {
-    let mut stage = Stage::on(Cluster::ours(3, 1), &[]);
+fn flight_board_updates_and_never_regresses_during_failover() {
+    let mut stage = ServiceFixture::on(Cluster::ours(3, 1), &[]);
     let nodes = stage.cluster.addresses();
     let run = |script: &str, option: &str| {
         let script = format!("{EXAMPLES}/flight-board/{script}");
         let mut arguments = vec!["-B", script.as_str(), option];
         arguments.extend(nodes.iter().map(String::as_str));
-        Lines::of("/usr/bin/python3", &arguments)
+        ProcessLines::spawn("/usr/bin/python3", &arguments)
     };
     let simulator = run("simulator.py", "--speed=30");
     let _board = run("board.py", &format!("http://{}", stage.address()));
     let mut sheet = FlightSheet::default();
     sheet.wait_for(&stage, "the flights are there", |rows| rows[3][0] == "RD104");
-    let mut change_gate = |stage: &Stage, gate: &str| {
+    let mut change_gate = |stage: &ServiceFixture, gate: &str| {
         wait::until("the gate is saved", || {
             let body = json!({ "values": [[gate]] });
             request(&stage.service, "PUT", "/documents/flights/values/E5", Some(body)).status == 200
@@ -81,7 +81,7 @@ fn flights_take_new_gates_and_never_go_back_while_a_primary_dies() {
         });
     };
     change_gate(&stage, "X1");
-    // This primary has the sheet too.
+    // This primary also holds the spreadsheet.
     let primary = stage.cluster.owner_of("flight:RD104");
     stage.cluster.node_mut(primary).kill();
     change_gate(&stage, "X2");
@@ -90,16 +90,16 @@ fn flights_take_new_gates_and_never_go_back_while_a_primary_dies() {
     sheet.wait_for(&stage, "RD104 has left", |rows| rows[3][5] == "In the air" || rows[3][5] == "Landed");
 }
 
-/// A reader of the flight board. It checks at every read that no status has gone back.
+/// Reads the flight board, checking each time that no status has regressed.
 #[derive(Default)]
 struct FlightSheet {
-    /// For each row, the position in [`STATUSES`] of the status that was read last.
+    /// For each row, the index in [`STATUSES`] of the last status read.
     reached: [Option<usize>; 24],
 }
 
 impl FlightSheet {
-    /// Reads the rows of the flights until `done` returns true.
-    fn wait_for(&mut self, stage: &Stage, what: &str, done: impl Fn(&Value) -> bool) {
+    /// Polls the flight rows until `done` returns true.
+    fn wait_for(&mut self, stage: &ServiceFixture, what: &str, done: impl Fn(&Value) -> bool) {
         wait::until(what, || {
             let answer = request(&stage.service, "GET", "/documents/flights/values/A2:G25", None);
             if answer.status != 200 {

@@ -1,24 +1,24 @@
-//! Tests documents by HTTP.
+//! Tests the HTTP document API.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::json;
 use shared::limits::DOCUMENT_TITLE_BYTES_MAX;
 
-use crate::support::http::{Answer, request};
-use crate::support::stage::Stage;
+use crate::support::http::{TestResponse, request};
+use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 
 #[tokio::test]
-async fn a_document_is_created_read_renamed_listed_and_deleted_on_redis() {
-    a_document_is_created_read_renamed_listed_and_deleted(Stage::redis()).await;
+async fn document_crud_works_on_redis() {
+    document_crud_works(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn a_document_is_created_read_renamed_listed_and_deleted_on_our_nodes() {
-    a_document_is_created_read_renamed_listed_and_deleted(Stage::ours()).await;
+async fn document_crud_works_on_our_nodes() {
+    document_crud_works(ServiceFixture::ours()).await;
 }
 
-async fn a_document_is_created_read_renamed_listed_and_deleted(stage: Stage) {
+async fn document_crud_works(stage: ServiceFixture) {
     let service = &stage.service;
     let created =
         request(service, "POST", "/documents", Some(json!({ "kind": "text", "title": "My notes" })));
@@ -26,8 +26,8 @@ async fn a_document_is_created_read_renamed_listed_and_deleted(stage: Stage) {
     let id = created.json()["id"].as_str().unwrap().to_owned();
     let mut ana = Ws::join(&stage.address(), &id).await;
     ana.type_in("now").await;
-    ana.seen().await;
-    // The open document is read, so the answer has the current text, not the saved one.
+    ana.wait_seen().await;
+    // This reads the open document, so the response has the current text, not the saved one.
     let read = request(service, "GET", &format!("/documents/{id}?format=text"), None);
     assert_eq!((read.status, read.body.as_str()), (200, "now"));
     let all = request(service, "GET", &format!("/documents/{id}"), None).json();
@@ -42,19 +42,19 @@ async fn a_document_is_created_read_renamed_listed_and_deleted(stage: Stage) {
     let closed = ana.wait_closed().await;
     assert_eq!((closed.code, closed.reason.as_str()), (4410, "the document was deleted"));
     assert_eq!(request(service, "GET", &format!("/documents/{id}"), None).status, 404);
-    // A client that had the document open does not bring it back.
+    // A client that had the document open does not resurrect it.
     let mut back = Ws::with_doc(&stage.address(), &id, ana.into_doc()).await;
     assert_eq!(back.wait_closed().await.code, 4410);
     assert_eq!(request(service, "GET", "/documents", None).json()["documents"], json!([]));
-    // A new document with the same id begins empty.
+    // A new document with the same id starts empty.
     let anew = request(service, "POST", "/documents", Some(json!({ "kind": "text", "id": id })));
     assert_eq!(anew.status, 201);
     assert_eq!(Ws::join(&stage.address(), &id).await.text(), "");
 }
 
 #[test]
-fn creating_twice_conflicts_and_health_says_what_saved_means() {
-    let stage = Stage::redis();
+fn duplicate_create_conflicts_and_health_reports_durability() {
+    let stage = ServiceFixture::redis();
     let twice = Some(json!({ "kind": "sheet", "title": "Budget", "id": "budget" }));
     assert_eq!(request(&stage.service, "POST", "/documents", twice.clone()).status, 201);
     assert_eq!(request(&stage.service, "POST", "/documents", twice).status, 409);
@@ -62,12 +62,12 @@ fn creating_twice_conflicts_and_health_says_what_saved_means() {
     assert!(health.json()["saved"].as_str().unwrap().contains("disk"), "{health:?}");
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     assert!(metrics.contains("rustidocs_saved_info{meaning="), "{metrics}");
-    assert!(stage.service.process().unwrap().log().contains("saved means: "));
+    assert!(stage.service.process().unwrap().log().contains("durability of saved edits: "));
 }
 
 #[test]
-fn titles_are_any_text_of_one_line_up_to_their_bound() {
-    let stage = Stage::ours();
+fn title_can_be_any_single_line_within_limit() {
+    let stage = ServiceFixture::ours();
     let service = &stage.service;
     let body = |title: &str| Some(json!({ "kind": "text", "title": title }));
     let longest = "x".repeat(DOCUMENT_TITLE_BYTES_MAX);
@@ -101,8 +101,8 @@ fn titles_are_any_text_of_one_line_up_to_their_bound() {
 }
 
 #[test]
-fn a_long_list_comes_in_pages_the_latest_changed_first() {
-    let stage = Stage::ours();
+fn long_list_is_paginated_most_recent_first() {
+    let stage = ServiceFixture::ours();
     let service = &stage.service;
     for number in 0..25 {
         let document = json!({ "kind": "text", "id": format!("d{number:02}"), "workspace": "shelf" });
@@ -128,12 +128,12 @@ fn a_long_list_comes_in_pages_the_latest_changed_first() {
 }
 
 #[tokio::test]
-async fn a_text_is_read_as_text_and_json_a_sheet_as_csv_and_json_open_or_not() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--idle-after", "100ms", "--save-every", "50ms"]);
+async fn open_and_closed_documents_export_as_text_csv_or_json() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--idle-after", "100ms", "--save-every", "50ms"]);
     let service = &stage.service;
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("one, \"two\"\n三 🙂").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     assert_eq!(
         request(service, "POST", "/documents", Some(json!({ "kind": "sheet", "id": "sums" }))).status,
         201
@@ -161,12 +161,12 @@ async fn a_text_is_read_as_text_and_json_a_sheet_as_csv_and_json_open_or_not() {
             "/documents/nothing",
         ] {
             let (whole, head) = (read(path), request(service, "HEAD", path, None));
-            let kind = |answer: &Answer| {
+            let kind = |answer: &TestResponse| {
                 let lines = answer.head.lines().find(|line| line.starts_with("content-type: "));
                 (answer.status, lines.map(str::to_owned))
             };
             assert_eq!(kind(&head), kind(&whole), "{when}: {path}");
-            // The length is known only to somebody who has loaded the document.
+            // The length is only known after loading the document.
             let has_length = head.head.contains("content-length") && head.status == 200;
             assert!(head.body.is_empty() && !has_length, "{when}: {head:?}");
         }
@@ -180,8 +180,8 @@ async fn a_text_is_read_as_text_and_json_a_sheet_as_csv_and_json_open_or_not() {
 }
 
 #[test]
-fn help_names_all_addresses_and_the_page_says_what_it_may_load() {
-    let stage = Stage::ours();
+fn help_lists_all_endpoints_and_web_app_sets_csp() {
+    let stage = ServiceFixture::ours();
     let answer = stage.service.request("GET", "/help", "").unwrap();
     let address = stage.address();
     for words in [
@@ -194,7 +194,7 @@ fn help_names_all_addresses_and_the_page_says_what_it_may_load() {
         assert!(answer.contains(words), "{words} in {answer}");
     }
     assert_eq!(request(&stage.service, "POST", "/", None).status, 405);
-    // With or without the application in it, the service answers at every address of a document.
+    // The service responds at every document URL, whether or not the web app is embedded.
     for path in ["/", "/d/project/42/page"] {
         let answer = stage.service.request("GET", path, "").unwrap();
         for words in
@@ -206,8 +206,8 @@ fn help_names_all_addresses_and_the_page_says_what_it_may_load() {
 }
 
 #[tokio::test]
-async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() {
-    let stage = Stage::on(Cluster::ours(1, 0), &[]);
+async fn unknown_query_is_rejected_everywhere_except_web_app() {
+    let stage = ServiceFixture::on(Cluster::ours(1, 0), &[]);
     let ask = |line: &str| {
         let (method, path) = line.split_once(' ').unwrap();
         request(&stage.service, method, path, None)
@@ -253,9 +253,9 @@ async fn a_query_that_is_not_understood_is_refused_everywhere_but_on_the_page() 
 }
 
 #[test]
-fn a_text_that_a_redis_client_has_set_is_renamed_without_being_opened() {
-    let stage = Stage::ours();
-    crate::support::resp::owner(&stage.cluster, "loose").call(&["SET", "doc:{loose}", "words"]);
+fn document_set_via_redis_can_be_renamed_without_opening() {
+    let stage = ServiceFixture::ours();
+    crate::support::resp::connect_to_owner(&stage.cluster, "loose").call(&["SET", "doc:{loose}", "words"]);
     let renamed = request(&stage.service, "PATCH", "/documents/loose", Some(json!({ "title": "Found" })));
     assert_eq!(renamed.json()["title"], "Found", "{renamed:?}");
     assert_eq!(request(&stage.service, "GET", "/documents?limit=1001", None).status, 400);

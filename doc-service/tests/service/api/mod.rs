@@ -1,4 +1,4 @@
-//! Programs read and write with plain HTTP: `docs/API.md`.
+//! API reads and writes over plain HTTP: `docs/API.md`.
 
 mod changes;
 mod control;
@@ -13,18 +13,18 @@ use std::process::Command;
 use std::thread;
 
 use rustidocs_runtime::testing::curl::curl;
-use rustidocs_runtime::testing::{Cluster, Service, TempFolder, wait};
+use rustidocs_runtime::testing::{Cluster, Service, TestDir, wait};
 use serde_json::{Value, json};
 
 use crate::support::browser::Browser;
-use crate::support::http::{Answer, request, send};
-use crate::support::stage::{Stage, service_on};
-use crate::support::team::objects;
+use crate::support::http::{TestResponse, request, send};
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::team::new_object_store;
 use crate::support::ws::Ws;
 
-/// A service with the sheet `shop` and the text `plan`.
-fn stage() -> Stage {
-    let stage = Stage::ours();
+/// Starts a service with the spreadsheet `shop` and the text document `plan`.
+fn setup() -> ServiceFixture {
+    let stage = ServiceFixture::ours();
     for (kind, id) in [("sheet", "shop"), ("text", "plan")] {
         let created = request(&stage.service, "POST", "/documents", Some(json!({ "kind": kind, "id": id })));
         assert_eq!(created.status, 201);
@@ -32,12 +32,12 @@ fn stage() -> Stage {
     stage
 }
 
-fn write(service: &Service, path: &str, headers: &[(&str, &str)], body: Value) -> Answer {
+fn write(service: &Service, path: &str, headers: &[(&str, &str)], body: Value) -> TestResponse {
     let method = if path.contains("/values/") { "PUT" } else { "POST" };
     send(&service.address(), method, &format!("/documents/{path}"), headers, Some(body))
 }
 
-fn read(service: &Service, path: &str) -> Answer {
+fn read(service: &Service, path: &str) -> TestResponse {
     request(service, "GET", &format!("/documents/{path}"), None)
 }
 
@@ -50,15 +50,15 @@ fn put(service: &Service, path: &str, media_type: &str, data: &str) {
     curl(&["-X", "PUT", &address, "-H", &format!("Content-Type: {media_type}"), "--data-binary", data]);
 }
 
-fn etag(answer: &Answer) -> &str {
+fn etag(answer: &TestResponse) -> &str {
     answer.head.lines().find_map(|line| line.strip_prefix("etag: ")).unwrap_or_else(|| panic!("{answer:?}"))
 }
 
 #[test]
-fn the_commands_of_the_guide_print_what_it_says() {
+fn guide_commands_print_documented_output() {
     let cluster = Cluster::ours(3, 0);
-    let objects = objects(cluster.folder().path());
-    let stage = Stage::on(cluster, &["--objects", &objects]);
+    let objects = new_object_store(cluster.dir().path());
+    let stage = ServiceFixture::on(cluster, &["--objects", &objects]);
     let guide =
         concat!(include_str!("../../../../docs/API.md"), include_str!("../../../../docs/VERSIONS.md"));
     let blocks = |language: &str| -> Vec<&str> {
@@ -73,14 +73,14 @@ fn the_commands_of_the_guide_print_what_it_says() {
 }
 
 #[tokio::test]
-async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
-    let mut stage = stage();
+async fn parsed_and_raw_values_appear_under_api_client_name() {
+    let mut stage = setup();
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
     let service = &stage.service;
     write(service, "shop/values/A1", &[], json!({ "values": [["$4.50", "=A1*2", "2026-02-14", true]] }));
     write(service, "shop/values/A2", &[], json!({ "values": [["007", "=A1"]], "raw": true }));
     write(service, "shop/values/C2?locale=de_DE", &[], json!({ "values": [["1,5"]] }));
-    ana.sees("B1", "$9.00").await;
+    ana.wait_text("B1", "$9.00").await;
     ana.wait("the program", |ana| ana.latest.get("people").is_some_and(|all| all[0]["name"] == "Program"))
         .await;
     assert_eq!(values(service, "A1:B1?as=shown"), json!([["$4.50", "$9.00"]]));
@@ -88,7 +88,7 @@ async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
     write(service, "shop/values/F1", &[], json!({ "values": [["1,500", "1,5"]] }));
     assert_eq!(values(service, "F1:G1"), json!([[1500, 1.5]]), "each value is read by itself");
     write(service, "shop/edits", &[], json!([{ "do": "clear", "range": "F:G" }]));
-    // What was answered is saved.
+    // Acknowledged writes are saved.
     stage.service.kill();
     stage.service.start();
     let all = json!([[4.5, 9, "2026-02-14", true], ["007", "=A1", 1.5, null]]);
@@ -96,8 +96,8 @@ async fn values_are_typed_or_raw_and_people_see_them_under_the_programs_name() {
 }
 
 #[test]
-fn four_writers_through_two_services_keep_all_their_rows() {
-    let stage = stage();
+fn four_writers_on_two_services_lose_no_rows() {
+    let stage = setup();
     let other = service_on(&stage.cluster, &[]);
     let addresses = [stage.address(), other.address()];
     thread::scope(|scope| {
@@ -118,8 +118,8 @@ fn four_writers_through_two_services_keep_all_their_rows() {
 }
 
 #[test]
-fn a_refused_request_changes_nothing_and_names_the_field() {
-    let stage = stage();
+fn rejected_request_changes_nothing_and_names_the_field() {
+    let stage = setup();
     let typed = json!({ "do": "type", "at": "A1", "text": "first" });
     let appended = json!({ "do": "append", "text": "first" });
     for (path, body, status, pointer) in [
@@ -148,8 +148,8 @@ fn a_refused_request_changes_nothing_and_names_the_field() {
 }
 
 #[test]
-fn a_tag_lets_one_program_write_and_a_key_lets_it_write_once() {
-    let stage = stage();
+fn etag_admits_one_writer_and_idempotency_key_one_write() {
+    let stage = setup();
     let services = [&stage.service, &service_on(&stage.cluster, &[])];
     let before = read(services[0], "shop/values/A1");
     let statuses = services.map(|service| {
@@ -169,20 +169,20 @@ fn a_tag_lets_one_program_write_and_a_key_lets_it_write_once() {
 }
 
 #[tokio::test]
-async fn a_new_text_keeps_what_people_typed_since_the_program_read_it() {
-    let stage = stage();
+async fn put_preserves_text_typed_since_client_read() {
+    let stage = setup();
     put(&stage.service, "plan/content", "text/markdown", "# Plan\n\nWe meet on Monday.\n");
     let mut ana = Ws::join(&stage.address(), "plan").await;
     let seen = read(&stage.service, "plan/content").body;
     ana.type_in("Bring cake.").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     put(&stage.service, "plan/content", "text/plain", &seen.replace("Monday", "Friday"));
     ana.wait_text("# Plan\n\nWe meet on Friday.\nBring cake.").await;
 }
 
 #[test]
-fn whole_files_replace_a_sheet_and_a_slash_in_an_id_is_encoded() {
-    let (stage, folder) = (stage(), TempFolder::new("api"));
+fn file_upload_replaces_spreadsheet_and_slash_in_id_is_encoded() {
+    let (stage, folder) = (setup(), TestDir::new("api"));
     let service = &stage.service;
     write(service, "shop/values/A1", &[], json!({ "values": [[1, 2, 3], [4], [5]] }));
     put(service, "shop/content?locale=de_DE", "text/csv", "\"1,500\",1.250\n");
@@ -208,8 +208,8 @@ fn whole_files_replace_a_sheet_and_a_slash_in_an_id_is_encoded() {
 }
 
 #[test]
-fn a_new_text_keeps_what_came_through_another_service_since_it_was_read() {
-    let stage = stage();
+fn put_preserves_concurrent_edits_from_another_service() {
+    let stage = setup();
     let (one, other) = (&stage.service, service_on(&stage.cluster, &[]));
     put(one, "plan/content", "text/plain", "Monday: tea\nTuesday: cake\n");
     let text = read(one, "plan/content").body;

@@ -9,13 +9,13 @@ use super::{etag, put, read, values, write};
 use crate::support::browser::Browser;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::{Stage, service_on};
+use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
 /// Starts a service with the spreadsheet `shop`.
-fn stage(options: &[&str]) -> Stage {
-    let stage = Stage::on(Cluster::ours(3, 0), options);
+fn setup(options: &[&str]) -> ServiceFixture {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), options);
     create(&stage.service, json!({ "kind": "sheet", "id": "shop" }));
     stage
 }
@@ -27,8 +27,8 @@ fn metric(service: &Service, name: &str) -> f64 {
 }
 
 #[tokio::test]
-async fn a_browser_a_reader_and_a_follower_share_one_copy_and_one_evaluator() {
-    let stage = Stage::ours();
+async fn browser_reader_and_follower_share_one_copy_and_evaluator() {
+    let stage = ServiceFixture::ours();
     let rows: String = (0..500).map(|row| format!("{row},item {row}\n")).collect();
     let address = format!("http://{}/files?id=shop", stage.address());
     super::curl(&[&address, "--data-binary", &rows]);
@@ -38,8 +38,8 @@ async fn a_browser_a_reader_and_a_follower_share_one_copy_and_one_evaluator() {
     let copies = || (metric(service, "room_bytes") / room).round();
 
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
-    ana.types("D1", "=SUM(A:A)").await;
-    ana.sees("D1", "124750").await;
+    ana.type_into("D1", "=SUM(A:A)").await;
+    ana.wait_text("D1", "124750").await;
     assert_eq!(values(service, "D1"), json!([[124_750]]));
     let mut events = Events::open(service, "shop/events", &Value::Null);
     assert_eq!(events.next().0["cells"].as_object().unwrap().values().next().unwrap()["D1"], 124_750);
@@ -52,7 +52,7 @@ async fn a_browser_a_reader_and_a_follower_share_one_copy_and_one_evaluator() {
 
 #[test]
 fn saves_do_not_recalculate_the_workbook() {
-    let stage = stage(&["--save-every", "50ms"]);
+    let stage = setup(&["--save-every", "50ms"]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [[3, "=A1*2"]] }));
     wait_snapshot(&stage.cluster, "shop", "3,6\n");
     for (cell, value, snapshot) in
@@ -66,34 +66,34 @@ fn saves_do_not_recalculate_the_workbook() {
 
 #[tokio::test]
 async fn failed_writes_change_nothing_and_browsers_can_still_undo() {
-    let stage = stage(&["--memory", "16M"]);
+    let stage = setup(&["--memory", "16M"]);
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
-    ana.types("A1", "mine").await;
-    ana.saved().await;
+    ana.type_into("A1", "mine").await;
+    ana.wait_saved().await;
     let invalid =
         json!([{ "do": "type", "at": "B1", "text": "x" }, { "do": "type", "at": "B2", "text": "=1)" }]);
     assert_eq!(write(&stage.service, "shop/edits", &[], invalid).status, 422);
     // The editor accepts this one, but the room has no memory for it.
     let too_large = write(&stage.service, "shop/values/B1", &[], json!({ "values": vec![[1; 20]; 1_000] }));
-    assert!(too_large.body.contains("the document in memory is too big"), "{too_large:?}");
+    assert!(too_large.body.contains("the document in memory is too large"), "{too_large:?}");
     assert_eq!(values(&stage.service, "Sheet1"), json!([["mine"]]));
-    ana.does(json!({ "do": "undo" })).await;
-    ana.sees("A1", "").await;
+    ana.perform(json!({ "do": "undo" })).await;
+    ana.wait_text("A1", "").await;
 }
 
 #[tokio::test]
-async fn reads_ignore_the_locale_of_browsers() {
-    let stage = stage(&[]);
+async fn reads_ignore_browser_locale() {
+    let stage = setup(&[]);
     let mut ana = Browser::open(&stage.address(), "shop", "Ana").await;
-    ana.say(json!({ "do": "person", "name": "Ana", "locale": "de-DE" })).await;
-    ana.types("A1", "=3/2").await;
-    ana.sees("A1", "1,5").await;
+    ana.send_json(json!({ "do": "person", "name": "Ana", "locale": "de-DE" })).await;
+    ana.type_into("A1", "=3/2").await;
+    ana.wait_text("A1", "1,5").await;
     assert_eq!(values(&stage.service, "A1?as=shown"), json!([["1.5"]]));
 }
 
 #[test]
 fn both_export_routes_return_the_same_bytes() {
-    let stage = stage(&[]);
+    let stage = setup(&[]);
     let service = &stage.service;
     write(
         service,
@@ -134,15 +134,15 @@ fn both_export_routes_return_the_same_bytes() {
 
 #[test]
 fn downloads_have_the_random_values_that_readers_see() {
-    let stage = stage(&[]);
+    let stage = setup(&[]);
     write(&stage.service, "shop/values/A1", &[], json!({ "values": [["=RAND()"]] }));
     let seen = read(&stage.service, "shop/content?as=csv").body;
     assert_eq!(read(&stage.service, "shop?format=csv").body, seen);
 }
 
 #[tokio::test]
-async fn a_deletion_invalidates_the_etag() {
-    let stage = Stage::ours();
+async fn deletion_invalidates_etag() {
+    let stage = ServiceFixture::ours();
     create(&stage.service, json!({ "kind": "text", "id": "plan" }));
     let written = write(&stage.service, "plan/edits", &[], json!([{ "do": "append", "text": "not today" }]));
     let mut ana = Ws::join(&stage.address(), "plan").await;

@@ -1,4 +1,4 @@
-//! Tests data beside the text or the sheets of a document: it is listed, removed, or refused.
+//! Tests listing, removing and rejecting document data other than its text or sheets.
 
 use rustidocs_runtime::testing::Cluster;
 use serde_json::json;
@@ -7,13 +7,13 @@ use yrs::{Text, Transact, WriteTxn};
 
 use crate::support::http::{request, send};
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::Stage;
-use crate::support::tokens::{keys, token};
+use crate::support::fixture::ServiceFixture;
+use crate::support::tokens::{write_keys, token};
 use crate::support::ws::{Ws, new_doc};
 use crate::support::yjs::Yjs;
 
-/// Makes the message of somebody who writes letters into a root.
-fn written(root: &str, letters: &str) -> Vec<u8> {
+/// Builds a message that inserts text into a root.
+fn insert_message(root: &str, letters: &str) -> Vec<u8> {
     let doc = new_doc();
     let mut txn = doc.transact_mut();
     txn.get_or_insert_text(root).push(&mut txn, letters);
@@ -21,19 +21,19 @@ fn written(root: &str, letters: &str) -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_owner_sees_and_removes_the_roots_of_a_guest() {
+async fn owner_lists_and_removes_roots_added_by_guest() {
     let cluster = Cluster::ours(3, 0);
-    let options = keys(cluster.folder().path());
-    let mut stage = Stage::on(cluster, &options.each_ref().map(String::as_str));
+    let options = write_keys(cluster.dir().path());
+    let mut stage = ServiceFixture::on(cluster, &options.each_ref().map(String::as_str));
     let address = stage.address();
     let of = |role: &str| token(json!({ "everything": true, "role": role }));
     let ask = |role: &str, method: &str, path: &str| {
         send(&address, method, path, &[("authorization", &format!("Bearer {}", of(role)))], None)
     };
     let mut guest = Ws::join(&address, &format!("notes?token={}", of("write"))).await;
-    guest.send(&written("a", "1")).await;
-    guest.send(&written("b", "2")).await;
-    guest.send(&written("meta", &"x".repeat(100_000))).await;
+    guest.send(&insert_message("a", "1")).await;
+    guest.send(&insert_message("b", "2")).await;
+    guest.send(&insert_message("meta", &"x".repeat(100_000))).await;
     wait_snapshot(&stage.cluster, "notes", "1\n2");
     let everything = ask("admin", "DELETE", "/roots/notes");
     assert!(everything.status == 400 && everything.error().contains("?name="), "{everything:?}");
@@ -56,26 +56,26 @@ async fn the_owner_sees_and_removes_the_roots_of_a_guest() {
 }
 
 #[tokio::test]
-async fn a_sheet_refuses_other_roots_in_words() {
-    let stage = Stage::ours();
+async fn spreadsheet_rejects_other_roots_with_reason() {
+    let stage = ServiceFixture::ours();
     let sheet = json!({ "kind": "sheet", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(sheet)).status, 201);
     let mut guest = Ws::join(&stage.address(), "budget").await;
-    guest.send(&written("junk", "x")).await;
+    guest.send(&insert_message("junk", "x")).await;
     let closed = format!("{:?}", guest.wait_closed().await);
-    assert!(closed.contains("holds only the maps"), "{closed}");
+    assert!(closed.contains("can only contain the sheets"), "{closed}");
     assert_eq!(request(&stage.service, "GET", "/roots/budget", None).json()["count"], 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_page_tells_of_other_roots_and_can_be_edited_again_when_they_are_removed() {
-    let stage = Stage::ours();
+async fn web_app_reports_other_roots_and_is_editable_after_removal() {
+    let stage = ServiceFixture::ours();
     let mut guest = Ws::join(&stage.address(), "notes").await;
     guest.type_in("mine").await;
     wait_snapshot(&stage.cluster, "notes", "mine");
     let mut owner = Yjs::run(&["roots.mjs", &stage.address()]);
-    owner.ask("open", json!({}));
-    guest.send(&written("junk", &"x".repeat(20_000))).await;
-    owner.ask("removeAndType", json!({}));
+    owner.call("open", json!({}));
+    guest.send(&insert_message("junk", &"x".repeat(20_000))).await;
+    owner.call("removeAndType", json!({}));
     wait_snapshot(&stage.cluster, "notes", "mine again");
 }

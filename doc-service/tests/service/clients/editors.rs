@@ -1,5 +1,5 @@
-//! Tests documents that other programs write with real Yjs. The service accepts them, shares them, and
-//! exports them by HTTP and in `doc:{ID}`.
+//! Tests documents that other editors write with real Yjs. The service accepts, syncs and exports them, over
+//! HTTP and in `doc:{ID}`.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use serde_json::{Value, json};
@@ -7,32 +7,32 @@ use serde_json::{Value, json};
 use crate::support::blocking::Socket;
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::Stage;
+use crate::support::fixture::ServiceFixture;
 use crate::support::yjs::Yjs;
 
 #[test]
-fn who_writes_what_only_other_programs_know_goes_on_typing_with_the_others() {
-    let stage = Stage::ours();
+fn client_writing_foreign_types_keeps_collaborating() {
+    let stage = ServiceFixture::ours();
     let address = stage.address();
     for document in
         ["tiptap", "quill", "lexical", "board", "array", "subdocument", "mixed", "picture", "hook"]
     {
         let mut ana = Yjs::join(&address, document);
-        ana.ask("write", json!({ "document": document }));
-        ana.ask("append", json!({ "root": "chat", "text": "and on " }));
+        ana.call("write", json!({ "document": document }));
+        ana.call("append", json!({ "root": "chat", "text": "and on " }));
         let mut ben = Yjs::join(&address, document);
-        let says = |client: &mut Yjs| client.ask("text", json!({ "root": "chat" }));
+        let says = |client: &mut Yjs| client.call("text", json!({ "root": "chat" }));
         wait::until(&format!("{document}: Ben hears Ana"), || says(&mut ben) == "and on ");
-        ben.ask("append", json!({ "root": "chat", "text": "and on" }));
+        ben.call("append", json!({ "root": "chat", "text": "and on" }));
         wait::until(&format!("{document}: Ana hears Ben"), || says(&mut ana) == "and on and on");
-        assert_eq!((ana.ask("closings", json!({})), ben.ask("closings", json!({}))), (json!(0), json!(0)));
-        assert_eq!(ben.ask("stateVector", json!({})), ana.ask("stateVector", json!({})), "{document}");
+        assert_eq!((ana.call("closings", json!({})), ben.call("closings", json!({}))), (json!(0), json!(0)));
+        assert_eq!(ben.call("stateVector", json!({})), ana.call("stateVector", json!({})), "{document}");
     }
 }
 
 #[test]
-fn rich_text_maps_and_arrays_are_read_by_http_and_in_the_snapshot() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
+fn rich_text_maps_and_arrays_appear_in_exports_and_snapshot() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "50ms"]);
     let address = stage.address();
     let cards = json!({ "cards": [{ "tags": ["a", "b"], "title": "Paint" }, { "done": null, "order": 2 }] });
     let expected: [(&str, String, Value); 5] = [
@@ -69,7 +69,7 @@ fn rich_text_maps_and_arrays_are_read_by_http_and_in_the_snapshot() {
     ];
     for (document, text, types) in expected {
         let mut ana = Yjs::join(&address, document);
-        ana.ask("write", json!({ "document": document }));
+        ana.call("write", json!({ "document": document }));
         wait_snapshot(&stage.cluster, document, &text);
         let read = |path: String| request(&stage.service, "GET", &path, None);
         assert_eq!(read(format!("/documents/{document}?format=text")).body, text);
@@ -79,10 +79,10 @@ fn rich_text_maps_and_arrays_are_read_by_http_and_in_the_snapshot() {
 }
 
 #[test]
-fn a_document_that_keeps_deleted_content_shows_an_earlier_snapshot() {
-    let mut stage = Stage::ours();
+fn keep_deleted_document_can_show_earlier_snapshot() {
+    let mut stage = ServiceFixture::ours();
     let mut application = Yjs::run(&["applications.mjs", &stage.address()]);
-    // This client comes before the document is made.
+    // This client connects before the document is created.
     let mut early = Socket::open(&stage.address(), "kept", wait::TIMEOUT).unwrap();
     early.read().unwrap();
     for (name, keep_deleted) in [("kept", true), ("plain", false)] {
@@ -90,12 +90,12 @@ fn a_document_that_keeps_deleted_content_shows_an_earlier_snapshot() {
             |path: &str, body| request(&stage.service, "POST", &format!("/documents{path}"), Some(body));
         post("", json!({ "kind": "text", "id": name, "keep_deleted": keep_deleted }));
         post(&format!("/{name}/edits"), json!([{ "do": "append", "text": "tea and cake" }]));
-        application.ask("snapshot", json!({ "name": name }));
+        application.call("snapshot", json!({ "name": name }));
         post(&format!("/{name}/edits"), json!([{ "do": "delete", "find": " and cake" }]));
     }
-    // It writes states, and drops the logs.
+    // Shutdown writes the states and drops the logs.
     stage.service.terminate();
     stage.service.start();
-    let earlier = ["kept", "plain"].map(|name| application.ask("earlier", json!({ "name": name })));
+    let earlier = ["kept", "plain"].map(|name| application.call("earlier", json!({ "name": name })));
     assert_eq!(earlier, ["tea and cake", "tea"]);
 }

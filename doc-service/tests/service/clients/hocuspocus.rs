@@ -1,4 +1,4 @@
-//! HocuspocusProvider from npm, the client of Tiptap.
+//! Tests Tiptap's client, HocuspocusProvider from npm.
 
 use futures_util::{SinkExt, StreamExt};
 use rustidocs_runtime::net::TcpStream;
@@ -16,47 +16,47 @@ use tokio_tungstenite::client_async;
 use tokio_tungstenite::tungstenite::Message as Frame;
 
 use crate::support::http::send;
-use crate::support::resp::owner;
-use crate::support::stage::{Stage, service_on};
-use crate::support::tokens::{after_s, keys, token};
+use crate::support::resp::connect_to_owner;
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::tokens::{seconds_from_now, write_keys, token};
 use crate::support::yjs::Yjs;
 
-fn stage() -> Stage {
+fn setup() -> ServiceFixture {
     let cluster = Cluster::ours(3, 0);
-    let options = keys(cluster.folder().path());
-    Stage::on(cluster, &options.each_ref().map(String::as_str))
+    let options = write_keys(cluster.dir().path());
+    ServiceFixture::on(cluster, &options.each_ref().map(String::as_str))
 }
 
-/// Opens the document `notes`, after writing a text into it.
-fn open(stage: &Stage, token: &str, text: &str) -> Yjs {
+/// Opens the document `notes`, after inserting text into it.
+fn open(stage: &ServiceFixture, token: &str, text: &str) -> Yjs {
     Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", stage.address()), "notes", token, text])
 }
 
-/// Makes a token without a name, so each client chooses its own.
-fn may(role: &str) -> String {
+/// Creates a token without a name, so each client chooses its own.
+fn token_with_role(role: &str) -> String {
     token(json!({ "everything": true, "role": role }))
 }
 
-/// Waits until the provider has told its program of something.
+/// Waits until the provider has emitted an event.
 #[track_caller]
 fn wait_event(provider: &mut Yjs, words: &str) {
     wait::until(words, || {
-        let events = provider.ask("events", json!({}));
+        let events = provider.call("events", json!({}));
         events.as_array().unwrap().iter().any(|event| event.as_str().unwrap().contains(words))
     });
 }
 
-/// Waits until a client sees this person.
+/// Waits until a client sees this user.
 #[track_caller]
-fn wait_person(provider: &mut Yjs, name: &str) {
-    wait::until(name, || provider.ask("people", json!({})).as_array().unwrap().contains(&json!(name)));
+fn wait_user(provider: &mut Yjs, name: &str) {
+    wait::until(name, || provider.call("people", json!({})).as_array().unwrap().contains(&json!(name)));
 }
 
 #[test]
-fn its_token_opens_documents_and_it_writes_with_y_websocket() {
-    let stage = stage();
+fn provider_authenticates_and_collaborates_with_y_websocket() {
+    let stage = setup();
     let address = stage.address();
-    let admin = may("admin");
+    let admin = token_with_role("admin");
     let ask = |method: &str, path: &str, body| {
         send(&address, method, path, &[("authorization", &format!("Bearer {admin}"))], body)
     };
@@ -67,21 +67,21 @@ fn its_token_opens_documents_and_it_writes_with_y_websocket() {
 
     let (mut ana, mut cleo) = (open(&stage, &writes, "Hel"), open(&stage, reads, ""));
     let mut ben = Yjs::join(&address, &format!("notes?token={admin}"));
-    ana.synced();
-    cleo.synced();
+    ana.wait_synced();
+    cleo.wait_synced();
     ana.append("lo");
     ben.wait_text("Hello");
     ben.append(" from Ben");
     ana.wait_text("Hello from Ben");
     cleo.wait_text("Hello from Ben");
     for client in [&mut ana, &mut cleo] {
-        client.synced();
-        client.ask("forceSync", json!({}));
-        client.synced();
+        client.wait_synced();
+        client.call("forceSync", json!({}));
+        client.wait_synced();
     }
-    assert_eq!(ana.ask("events", json!({})), json!(["read-write"]));
-    ana.ask("present", json!({ "name": "The boss" }));
-    wait_person(&mut cleo, "Ana");
+    assert_eq!(ana.call("events", json!({})), json!(["read-write"]));
+    ana.call("present", json!({ "name": "The boss" }));
+    wait_user(&mut cleo, "Ana");
 
     wait_event(&mut cleo, "readonly");
     let revoke = format!("/links/notes?link={}", link["id"].as_str().unwrap());
@@ -89,42 +89,42 @@ fn its_token_opens_documents_and_it_writes_with_y_websocket() {
     wait_event(&mut cleo, "this link was revoked");
     wait_event(&mut cleo, "closed");
     ana.append("!");
-    ana.synced();
-    // Another token opens the document again, with all that was missed.
-    cleo.ask("renew", json!({ "token": may("read") }));
+    ana.wait_synced();
+    // A new token reopens the document, including everything missed.
+    cleo.call("renew", json!({ "token": token_with_role("read") }));
     cleo.wait_text("Hello from Ben!");
-    cleo.ask("open", json!({ "document": "plan", "token": writes }));
-    wait_event(&mut cleo, "not for this");
+    cleo.call("open", json!({ "document": "plan", "token": writes }));
+    wait_event(&mut cleo, "does not grant access");
 }
 
 #[test]
-fn a_reader_with_edits_of_its_own_never_hears_that_they_are_saved() {
-    let stage = stage();
-    let mut ana = open(&stage, &may("write"), "Ana");
-    ana.synced();
-    let mut cleo = open(&stage, &may("read"), "Cleo");
-    // She sends her text before she reads that of others.
+fn readers_local_edits_are_never_acknowledged_as_saved() {
+    let stage = setup();
+    let mut ana = open(&stage, &token_with_role("write"), "Ana");
+    ana.wait_synced();
+    let mut cleo = open(&stage, &token_with_role("read"), "Cleo");
+    // She sends her text before reading the others'.
     wait::until("Cleo reads", || cleo.text().contains("Ana"));
     cleo.append("!");
-    cleo.ask("present", json!({ "name": "Cleo" }));
-    wait_person(&mut ana, "Cleo");
-    // What she sent was handled before. If it is ever called saved, then before this is.
+    cleo.call("present", json!({ "name": "Cleo" }));
+    wait_user(&mut ana, "Cleo");
+    // Her edit was handled earlier, so any acknowledgment for it would precede this one.
     ana.append(" saves");
-    ana.synced();
+    ana.wait_synced();
     ana.append(" all");
     wait::until("Cleo reads on", || cleo.text().contains(" saves all"));
-    assert_eq!(cleo.ask("synced", json!({})), json!(false));
-    assert_eq!(cleo.ask("events", json!({})), json!(["readonly"]));
+    assert_eq!(cleo.call("synced", json!({})), json!(false));
+    assert_eq!(cleo.call("events", json!({})), json!(["readonly"]));
     assert_eq!(ana.text(), "Ana saves all");
 }
 
 #[test]
-fn a_provider_that_begins_to_count_anew_hears_nothing_of_older_edits() {
-    let stage = stage();
-    let mut ana = open(&stage, &may("write"), "");
-    ana.synced();
+fn provider_gets_no_stale_acks_after_resetting_its_count() {
+    let stage = setup();
+    let mut ana = open(&stage, &token_with_role("write"), "");
+    ana.wait_synced();
     let heard = |ana: &mut Yjs, kind: i64| {
-        let heard = ana.ask("heard", json!({}));
+        let heard = ana.call("heard", json!({}));
         heard.as_array().unwrap().iter().filter(|heard| heard.as_i64() == Some(kind)).count()
     };
     let (syncs, saved) = (heard(&mut ana, 0), heard(&mut ana, 8));
@@ -132,57 +132,57 @@ fn a_provider_that_begins_to_count_anew_hears_nothing_of_older_edits() {
     for letter in ["a", "b", "c"] {
         ana.append(letter);
     }
-    ana.ask("forceSync", json!({}));
-    // The service answers, and asks in turn.
+    ana.call("forceSync", json!({}));
+    // The service replies, and sends its own request.
     wait::until("the answer", || heard(&mut ana, 0) >= syncs + 2);
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
-    ana.synced();
+    ana.wait_synced();
     ana.append("d");
-    ana.synced();
+    ana.wait_synced();
     assert_eq!(heard(&mut ana, 8) - saved, 2, "one for the sync, and one for the last letter");
 }
 
 #[test]
-fn who_shows_another_token_misses_no_letter() {
-    let stage = stage();
-    let writes = may("write");
-    let (mut ana, mut ben) = (open(&stage, &may("write"), ""), open(&stage, &writes, ""));
-    ben.synced();
+fn token_refresh_loses_no_edits() {
+    let stage = setup();
+    let writes = token_with_role("write");
+    let (mut ana, mut ben) = (open(&stage, &token_with_role("write"), ""), open(&stage, &writes, ""));
+    ben.wait_synced();
     for number in 0..50 {
         ana.append(&format!("{number} "));
-        ben.ask("renew", json!({ "token": writes }));
+        ben.call("renew", json!({ "token": writes }));
     }
     ben.wait_text(&ana.text());
-    ben.ask("renew", json!({ "token": may("read") }));
+    ben.call("renew", json!({ "token": token_with_role("read") }));
     wait_event(&mut ben, "readonly");
     ana.append("end");
     ben.wait_text(&ana.text());
 }
 
 #[test]
-fn a_document_that_cannot_be_opened_holds_up_no_other() {
-    let stage = stage();
+fn unopenable_document_does_not_block_others() {
+    let stage = setup();
     let id: DocumentId = "notes".parse().unwrap();
-    let mut wire = owner(&stage.cluster, "notes");
-    // The service cannot read this, and tries again.
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
+    // The service cannot read this, and retries.
     wire.call(&["SET", &id.log_key(), "no log"]);
-    let writes = may("write");
+    let writes = token_with_role("write");
     let mut ana = open(&stage, &writes, "Hello");
-    ana.ask("open", json!({ "document": "plan", "token": writes }));
-    let is_synced = |ana: &mut Yjs, document: &str| ana.ask("synced", json!({ "document": document }));
+    ana.call("open", json!({ "document": "plan", "token": writes }));
+    let is_synced = |ana: &mut Yjs, document: &str| ana.call("synced", json!({ "document": document }));
     wait::until("the plan is open", || is_synced(&mut ana, "plan") == Value::Bool(true));
     assert_eq!(is_synced(&mut ana, "notes"), json!(false));
     ana.append(" there");
     wire.call(&["DEL", &id.log_key()]);
-    ana.synced();
-    assert_eq!(ana.ask("events", json!({})), json!(["read-write", "read-write"]), "one connection");
+    ana.wait_synced();
+    assert_eq!(ana.call("events", json!({})), json!(["read-write", "read-write"]), "one connection");
     let mut ben = open(&stage, &writes, "");
     ben.wait_text("Hello there");
 }
 
 #[tokio::test]
-async fn a_stranger_sends_no_long_name_and_no_long_message() {
-    let stage = stage();
+async fn unauthenticated_client_cannot_send_long_names_or_messages() {
+    let stage = setup();
     let address = stage.address();
     let mut name = Vec::new();
     write_byte_string(&mut name, &[b'x'; 300]);
@@ -196,43 +196,43 @@ async fn a_stranger_sends_no_long_name_and_no_long_message() {
 }
 
 #[test]
-fn a_provider_brings_more_text_than_a_stranger_may_send() {
-    let (stage, text) = (stage(), "x".repeat(3 * STRANGER_BYTES_MAX));
-    let mut ana = open(&stage, &may("write"), &text);
-    ana.synced();
-    open(&stage, &may("read"), "").wait_text(&text);
+fn initial_sync_can_exceed_unauthenticated_limit() {
+    let (stage, text) = (setup(), "x".repeat(3 * STRANGER_BYTES_MAX));
+    let mut ana = open(&stage, &token_with_role("write"), &text);
+    ana.wait_synced();
+    open(&stage, &token_with_role("read"), "").wait_text(&text);
 }
 
-/// Waits until a provider has got exactly these stateless messages.
+/// Waits until a provider has received exactly these stateless messages.
 #[track_caller]
 fn wait_stateless(provider: &mut Yjs, payloads: &[&str]) {
-    wait::until(&format!("{payloads:?}"), || provider.ask("stateless", json!({})) == json!(payloads));
+    wait::until(&format!("{payloads:?}"), || provider.call("stateless", json!({})) == json!(payloads));
 }
 
 #[tokio::test]
-async fn stateless_messages_reach_the_other_providers_of_the_document_and_nobody_else() {
-    let stage = stage();
+async fn stateless_messages_reach_only_other_providers_of_the_document() {
+    let stage = setup();
     let second =
-        service_on(&stage.cluster, &keys(stage.cluster.folder().path()).each_ref().map(String::as_str));
-    let writes = may("write");
-    let (mut ana, mut cleo) = (open(&stage, &writes, ""), open(&stage, &may("read"), ""));
+        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
+    let writes = token_with_role("write");
+    let (mut ana, mut cleo) = (open(&stage, &writes, ""), open(&stage, &token_with_role("read"), ""));
     let mut ben =
         Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", second.address()), "notes", &writes]);
-    ben.ask("open", json!({ "document": "plan", "token": writes }));
-    [&mut ana, &mut ben, &mut cleo].into_iter().for_each(Yjs::synced);
+    ben.call("open", json!({ "document": "plan", "token": writes }));
+    [&mut ana, &mut ben, &mut cleo].into_iter().for_each(Yjs::wait_synced);
     let socket = TcpStream::connect(&stage.address()).await.unwrap();
     let url = format!("ws://{}/ws/notes?token={writes}", stage.address());
     let (mut plain, _) = client_async(url, socket).await.unwrap();
-    // It is in the room when the room speaks.
+    // The room's first message shows that it has joined.
     plain.next().await.unwrap().unwrap();
 
-    cleo.ask("sendStateless", json!({ "payloads": ["from a reader"] }));
-    cleo.ask("present", json!({ "name": "Cleo" }));
-    wait_person(&mut ana, "Cleo");
-    ben.ask("sendStateless", json!({ "document": "plan", "payloads": ["for the plan"] }));
-    ana.ask("sendStateless", json!({ "payloads": ["one", "två"] }));
+    cleo.call("sendStateless", json!({ "payloads": ["from a reader"] }));
+    cleo.call("present", json!({ "name": "Cleo" }));
+    wait_user(&mut ana, "Cleo");
+    ben.call("sendStateless", json!({ "document": "plan", "payloads": ["for the plan"] }));
+    ana.call("sendStateless", json!({ "payloads": ["one", "två"] }));
     wait_stateless(&mut ben, &["one", "två"]);
-    ben.ask("sendStateless", json!({ "payloads": ["three"] }));
+    ben.call("sendStateless", json!({ "payloads": ["three"] }));
     wait_stateless(&mut cleo, &["one", "två", "three"]);
     wait_stateless(&mut ana, &["three"]);
 
@@ -248,92 +248,93 @@ async fn stateless_messages_reach_the_other_providers_of_the_document_and_nobody
 }
 
 #[test]
-fn stateless_messages_are_bounded_in_rate_and_size() {
-    let stage = stage();
-    let (mut ana, mut ben) = (open(&stage, &may("write"), ""), open(&stage, &may("write"), ""));
-    [&mut ana, &mut ben].into_iter().for_each(Yjs::synced);
+fn stateless_messages_are_rate_and_size_limited() {
+    let stage = setup();
+    let (mut ana, mut ben) = (open(&stage, &token_with_role("write"), ""), open(&stage, &token_with_role("write"), ""));
+    [&mut ana, &mut ben].into_iter().for_each(Yjs::wait_synced);
     let count = STATELESS_BURST_MAX + STATELESS_PER_SECOND_MAX / 2;
     let mut payloads: Vec<String> = (0..count).map(|number| number.to_string()).collect();
     payloads.push("x".repeat(STATELESS_BYTES_MAX));
     let start = Instant::now();
-    ana.ask("sendStateless", json!({ "payloads": payloads }));
-    wait::until("all came", || ben.ask("stateless", json!({})).as_array().unwrap().len() >= payloads.len());
-    assert_eq!(ben.ask("stateless", json!({})), json!(payloads));
+    ana.call("sendStateless", json!({ "payloads": payloads }));
+    wait::until("all came", || ben.call("stateless", json!({})).as_array().unwrap().len() >= payloads.len());
+    assert_eq!(ben.call("stateless", json!({})), json!(payloads));
     assert!(start.elapsed() >= Duration::from_millis(500), "{:?}", start.elapsed());
-    ana.ask("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
-    wait_event(&mut ana, "a stateless message is too big: at most 64 KiB");
+    ana.call("sendStateless", json!({ "payloads": ["x".repeat(STATELESS_BYTES_MAX + 1)] }));
+    wait_event(&mut ana, "the stateless message is too large: the limit is 64 KiB");
 }
 
 #[test]
-fn one_document_too_many_is_refused_alone_and_opens_when_there_is_room() {
-    let stage = stage();
-    let writes = may("write");
+fn only_excess_document_is_rejected_and_opens_once_a_slot_frees() {
+    let stage = setup();
+    let writes = token_with_role("write");
     let mut ben = open(&stage, &writes, "Hello");
-    ben.synced();
+    ben.wait_synced();
     let mut ana =
         Yjs::run(&["hocuspocus.mjs", &format!("ws://{}/hocuspocus", stage.address()), "0", &writes]);
-    ana.synced();
+    ana.wait_synced();
     for number in 1..SOCKET_DOCUMENTS_MAX {
-        ana.ask("open", json!({ "document": number.to_string(), "token": writes }));
+        ana.call("open", json!({ "document": number.to_string(), "token": writes }));
     }
-    ana.ask("open", json!({ "document": "notes", "token": writes }));
+    ana.call("open", json!({ "document": "notes", "token": writes }));
     wait_event(&mut ana, "at most 100 documents");
     for number in 0..SOCKET_DOCUMENTS_MAX {
-        ana.ask("append", json!({ "document": number.to_string(), "text": "a" }));
+        ana.call("append", json!({ "document": number.to_string(), "text": "a" }));
     }
     for number in 0..SOCKET_DOCUMENTS_MAX {
-        wait::until("it is saved", || ana.ask("synced", json!({ "document": number.to_string() })) == true);
+        wait::until("it is saved", || ana.call("synced", json!({ "document": number.to_string() })) == true);
     }
-    let events = ana.ask("events", json!({}));
+    let events = ana.call("events", json!({}));
     let opened = events.as_array().unwrap().iter().filter(|event| **event == "read-write").count();
     assert_eq!(opened, SOCKET_DOCUMENTS_MAX, "one connection");
-    assert_eq!(ana.ask("text", json!({ "document": "notes" })), "");
+    assert_eq!(ana.call("text", json!({ "document": "notes" })), "");
 
-    ana.ask("destroy", json!({ "document": "1" }));
-    ana.ask("renew", json!({ "document": "notes", "token": writes }));
-    wait::until("the notes are open", || ana.ask("text", json!({ "document": "notes" })) == "Hello");
+    ana.call("destroy", json!({ "document": "1" }));
+    ana.call("renew", json!({ "document": "notes", "token": writes }));
+    wait::until("the notes are open", || ana.call("text", json!({ "document": "notes" })) == "Hello");
 }
 
 #[test]
-fn a_provider_is_asked_for_a_fresh_token_and_stays_in_the_document() {
-    let stage = stage();
-    let writes = may("write");
+fn provider_refreshes_token_on_request_and_stays_connected() {
+    let stage = setup();
+    let writes = token_with_role("write");
     let mut providers = [(); 4].map(|()| open(&stage, &writes, ""));
-    providers.iter_mut().for_each(Yjs::synced);
+    providers.iter_mut().for_each(Yjs::wait_synced);
     let [mut ana, mut ben, mut cleo, mut dan] = providers;
-    let end = after_s(4);
+    let end = seconds_from_now(4);
     let short = token(json!({ "everything": true, "role": "write", "exp": end }));
-    // Ben's function has a fresh token at once, Cleo's only when the old one has ended. Dan has no other.
-    ben.ask("tokens", json!({ "first": short, "then": writes, "from": 0 }));
-    cleo.ask("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
-    dan.ask("renew", json!({ "token": short }));
+    // Ben's function returns a fresh token immediately, Cleo's only after the old one expires. Dan has no
+    // other.
+    ben.call("tokens", json!({ "first": short, "then": writes, "from": 0 }));
+    cleo.call("tokens", json!({ "first": short, "then": writes, "from": end * 1_000 }));
+    dan.call("renew", json!({ "token": short }));
     wait_event(&mut dan, "this link or token has expired");
     wait_event(&mut cleo, "closed");
     ana.append("Hello");
     ben.wait_text("Hello");
     cleo.wait_text("Hello");
-    assert_eq!(ben.ask("events", json!({})), json!(["read-write", "read-write", "read-write"]));
+    assert_eq!(ben.call("events", json!({})), json!(["read-write", "read-write", "read-write"]));
     assert_eq!(dan.text(), "");
-    let events = dan.ask("events", json!({}));
+    let events = dan.call("events", json!({}));
     assert!(events.as_array().unwrap().len() < 16, "he is not asked without end: {events}");
 
-    // An old token right before a fresh one does no harm, and what he typed meanwhile is not lost.
+    // An old token just before a fresh one is harmless, and his edits in between are not lost.
     dan.append("!");
-    dan.ask("tokens", json!({ "first": short, "then": writes, "from": 0, "times": 2 }));
+    dan.call("tokens", json!({ "first": short, "then": writes, "from": 0, "times": 2 }));
     wait::until("Ana reads it", || ana.text().contains('!'));
 }
 
 #[test]
-fn a_subdocument_opens_with_the_token_of_its_document_and_a_foreign_guid_does_not() {
-    let stage = stage();
+fn document_token_opens_subdocuments_but_not_foreign_guids() {
+    let stage = setup();
     let writes = token(json!({ "document": "notes", "role": "write" }));
     let (mut ana, mut ben) = (open(&stage, &writes, ""), open(&stage, &writes, ""));
     let name = "notes/subdocuments/7";
     for guid in [name, "plan"] {
-        ana.ask("subdocument", json!({ "guid": guid }));
+        ana.call("subdocument", json!({ "guid": guid }));
     }
-    wait_event(&mut ana, "not for this");
-    ana.ask("append", json!({ "document": name, "text": "Hello" }));
-    wait_event(&mut ben, "not for this");
-    wait::until("Ben reads it", || ben.ask("text", json!({ "document": name })) == "Hello");
+    wait_event(&mut ana, "does not grant access");
+    ana.call("append", json!({ "document": name, "text": "Hello" }));
+    wait_event(&mut ben, "does not grant access");
+    wait::until("Ben reads it", || ben.call("text", json!({ "document": name })) == "Hello");
 }

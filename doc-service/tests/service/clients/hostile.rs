@@ -1,4 +1,4 @@
-//! Tests bad bytes and slow clients. The service refuses the client at fault and does not disturb the others.
+//! Malformed input and slow clients. The service rejects the offending client without affecting the others.
 
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::Instant;
@@ -15,17 +15,17 @@ use yrs::updates::decoder::Decode;
 use yrs::{Transact, Update};
 
 use crate::support::http::request;
-use crate::support::resp::{log_length, owner, spublish, wait_snapshot};
-use crate::support::stage::Stage;
-use crate::support::ws::{Ws, new_doc, typed};
+use crate::support::resp::{log_length, connect_to_owner, spublish, wait_snapshot};
+use crate::support::fixture::ServiceFixture;
+use crate::support::ws::{Ws, new_doc, append_text};
 
 #[tokio::test]
-async fn bad_frames_close_their_connection_with_a_reason_and_no_other() {
-    let stage = Stage::ours();
+async fn bad_frame_closes_only_its_connection_with_a_reason() {
+    let stage = ServiceFixture::ours();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
     ana.type_in("fine").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     let crafted = Message::Update(&[1, 1, 1, 0, 0x87, 1, 1, 200, 1]).encode();
     let huge_count = Message::Update(&[255, 255, 255, 255, 15, 1, 1]).encode();
     let bad: [(&str, Vec<u8>); 6] = [
@@ -41,34 +41,37 @@ async fn bad_frames_close_their_connection_with_a_reason_and_no_other() {
         mallory.send(&bytes).await;
         let closed = mallory.wait_closed().await;
         assert_eq!(closed.code, 4400, "{what}: {closed:?}");
-        assert!(closed.reason.contains("refused"), "{what}: {closed:?}");
+        assert!(closed.reason.contains("rejected"), "{what}: {closed:?}");
     }
     let mut mallory = Ws::connect(&address, "notes").await;
     mallory.send_frame(Frame::text("hello")).await;
     assert_eq!(mallory.wait_closed().await.code, 4415);
     ana.type_in(" still").await;
-    ana.seen().await;
-    assert!(stage.service.process().unwrap().log().contains("a client was closed"));
+    ana.wait_seen().await;
+    assert!(stage.service.process().unwrap().log().contains("disconnected a client"));
 }
 
 #[tokio::test]
-async fn a_frame_that_is_too_long_is_refused() {
-    let stage = Stage::ours();
+async fn rejects_oversized_frame() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     // Twice the limit: the service never parses most of the message, but the client still gets the reason.
     for bytes in [LONG_MESSAGE_BYTES_MAX + 1, 2 * LONG_MESSAGE_BYTES_MAX] {
         let mut mallory = Ws::connect(&stage.address(), "notes").await;
         mallory.send(&vec![0; bytes]).await;
         let closed = mallory.wait_closed().await;
-        assert_eq!((closed.code, closed.reason.as_str()), (4413, "the message is too big: at most 65 MiB"));
+        assert_eq!(
+            (closed.code, closed.reason.as_str()),
+            (4413, "the message is too large: the limit is 65 MiB")
+        );
     }
     ana.type_in("undisturbed").await;
-    ana.seen().await;
+    ana.wait_seen().await;
 }
 
 #[tokio::test]
-async fn text_that_is_no_utf8_is_refused_wherever_it_stands() {
-    let stage = Stage::ours();
+async fn rejects_invalid_utf8_in_any_field() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let letters = [1, 1, 1, 0, 4, 1, 7, b'c', b'o', b'n', b't', b'e', b'n', b't', 2, 0xC3, 0x28, 0];
     let bad: [(&str, Frame, u16); 2] = [
@@ -85,17 +88,17 @@ async fn text_that_is_no_utf8_is_refused_wherever_it_stands() {
         let closed = mallory.wait_closed().await;
         assert!(closed.code == code && !closed.reason.is_empty(), "{what}: {closed:?}");
     }
-    // An awareness update is refused alone.
+    // For an awareness update, only the update is rejected.
     let presence = [1, 5, 1, 4, b'"', 0xC3, 0x28, b'"'];
     ana.send(&Message::Awareness(&presence).encode()).await;
     ana.type_in("undisturbed").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     assert_eq!(ana.text(), "undisturbed");
 }
 
 #[tokio::test]
-async fn an_address_that_names_no_document_is_refused_with_words_a_browser_shows() {
-    let stage = Stage::ours();
+async fn rejects_invalid_document_url_with_readable_error() {
+    let stage = ServiceFixture::ours();
     let long = "x".repeat(201);
     for (path, word) in [("a%7Bb", "'{'"), ("a%00b", "'\\0'"), ("%FF", "UTF-8"), (&long, "200 bytes")] {
         let mut client = Ws::connect(&stage.address(), path).await;
@@ -108,19 +111,19 @@ async fn an_address_that_names_no_document_is_refused_with_words_a_browser_shows
         assert!(!answer.error().is_empty());
     }
     assert!(request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n"));
-    // A name may be in any script.
+    // Names can use any script.
     let mut ana = Ws::join(&stage.address(), "%C3%A9t%C3%A9%F0%9F%99%82").await;
     ana.type_in("bonjour").await;
     wait_snapshot(&stage.cluster, "été🙂", "bonjour");
 }
 
 #[tokio::test]
-async fn hostile_bytes_on_the_channel_and_in_the_log_are_not_applied() {
-    let stage = Stage::redis();
+async fn ignores_malicious_data_in_channel_and_log() {
+    let stage = ServiceFixture::redis();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("whole").await;
-    ana.seen().await;
-    let mut wire = owner(&stage.cluster, "notes");
+    ana.wait_seen().await;
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     let crafted: &[u8] = &[1, 1, 1, 0, 0x87, 1, 1, 200, 1];
     for bytes in [&b""[..], b"hello", &[255; 100], &Message::Update(crafted).encode(), &[0, 2, 200, 1]] {
         spublish(&mut wire, "notes", bytes);
@@ -129,7 +132,7 @@ async fn hostile_bytes_on_the_channel_and_in_the_log_are_not_applied() {
         assert!(added.as_error().is_none(), "{added}");
     }
     ana.type_in(" still").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     wait_snapshot(&stage.cluster, "notes", "whole still");
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     let bad = metrics.lines().find(|line| line.starts_with("rustidocs_bad_messages_total ")).unwrap();
@@ -137,18 +140,18 @@ async fn hostile_bytes_on_the_channel_and_in_the_log_are_not_applied() {
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_is_dropped_and_the_others_type_on() {
-    let stage = Stage::ours();
+async fn drops_stalled_client_without_blocking_others() {
+    let stage = ServiceFixture::ours();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
     let sleeper = Ws::join(&address, "notes").await;
-    // The text is longer than the outbox of the sleeping client and the buffers of both sockets together.
+    // The text exceeds the stalled client's outbox and both socket buffers combined.
     let chunk = "x".repeat(512 * 1024);
     let mut length = 0;
     while length < 4 * OUTBOX_BYTES_MAX {
         ana.type_in(&chunk).await;
         length += chunk.len();
-        ana.seen().await;
+        ana.wait_seen().await;
     }
     let dropped = || {
         let metrics = request(&stage.service, "GET", "/metrics", None).body;
@@ -159,14 +162,14 @@ async fn a_client_that_does_not_read_is_dropped_and_the_others_type_on() {
 }
 
 #[tokio::test]
-async fn a_flood_of_mutated_updates_leaves_the_document_whole() {
-    let stage = Stage::ours();
+async fn flood_of_mutated_updates_leaves_document_intact() {
+    let stage = ServiceFixture::ours();
     let address = stage.address();
     let mut ana = Ws::join(&address, "notes").await;
     let (mallory_doc, mut rng) = (new_doc(), rustidocs_runtime::rng::Rng::from_seed(7));
     let mut expected = String::new();
     for round in 0..300 {
-        let mut update = typed(&mallory_doc, "evil");
+        let mut update = append_text(&mallory_doc, "evil");
         for _ in 0..=rng.below(3) {
             let at = rng.below(update.len() as u64) as usize;
             update[at] = rng.next_u64() as u8;
@@ -176,34 +179,34 @@ async fn a_flood_of_mutated_updates_leaves_the_document_whole() {
         if round % 10 == 0 {
             ana.type_in("good ").await;
             expected.push_str("good ");
-            ana.seen().await;
+            ana.wait_seen().await;
         }
     }
     let mut late = Ws::join(&address, "notes").await;
     late.type_in("!").await;
-    late.hear().await.expect("open");
+    late.receive().await.expect("open");
     let good = late.text().matches("good ").count();
     assert_eq!(good, expected.len() / 5, "{}", late.text());
     assert_eq!(request(&stage.service, "GET", "/documents/notes?format=text", None).status, 200);
 }
 
 #[tokio::test]
-async fn of_an_edit_that_may_not_fit_nobody_gets_the_bytes() {
-    let stage = Stage::ours();
+async fn edit_that_may_not_apply_is_not_forwarded() {
+    let stage = ServiceFixture::ours();
     let id: DocumentId = "notes".parse().unwrap();
-    let mut listener = owner(&stage.cluster, "notes");
+    let mut listener = connect_to_owner(&stage.cluster, "notes");
     listener.call(&["SSUBSCRIBE", &id.channel()]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let mut mallory = Ws::connect(&stage.address(), "notes").await;
     let ghost = new_doc();
-    typed(&ghost, "never sent ");
-    let waits = Message::Update(&typed(&ghost, "waits")).encode();
+    append_text(&ghost, "never sent ");
+    let waits = Message::Update(&append_text(&ghost, "waits")).encode();
     mallory.send(&waits).await;
-    // The same edit as an answer to step 1, as from a client that is ahead of the others.
+    // The same edit as a reply to step 1, as if the client were ahead of the others.
     mallory.send(&[&[0, 1], &waits[2..]].concat()).await;
-    while !mallory.hear().await.unwrap().starts_with(&[0, 0]) {}
+    while !mallory.receive().await.unwrap().starts_with(&[0, 0]) {}
     let update = ana.type_in("fine").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     let heard = listener.read().into_elements().unwrap();
     assert_eq!(heard[2].as_bytes(), Some(&Message::Update(&update).encode()[..]));
     assert_eq!(log_length(&stage.cluster, "notes"), 1);
@@ -211,8 +214,8 @@ async fn of_an_edit_that_may_not_fit_nobody_gets_the_bytes() {
 }
 
 #[tokio::test]
-async fn who_sends_faster_than_it_may_is_read_later_and_loses_nothing() {
-    let stage = Stage::ours();
+async fn throttles_fast_sender_without_losing_edits() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let mut hasty = Ws::join(&stage.address(), "notes").await;
     let over = CLIENT_MESSAGES_PER_SECOND_MAX / 2;
@@ -223,30 +226,30 @@ async fn who_sends_faster_than_it_may_is_read_later_and_loses_nothing() {
     }
     hasty.type_in("last").await;
     ana.type_in("undisturbed ").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     while !ana.text().contains("last") {
-        ana.hear().await.unwrap();
+        ana.receive().await.unwrap();
     }
     assert!(began_at.elapsed().as_millis() >= 500, "half a second's messages above the burst");
 }
 
 #[tokio::test]
-async fn a_hundred_thousand_mutated_updates_on_the_channel_leave_document_snapshot_and_process_whole() {
-    let stage = Stage::ours();
+async fn survives_100k_mutated_updates_on_the_channel() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let seed = rustidocs_runtime::rng::random_u64();
     println!("seed {seed}");
     let mut rng = rustidocs_runtime::rng::Rng::from_seed(seed);
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     let mallory = new_doc();
     let channel = "notes".parse::<DocumentId>().unwrap().channel();
     let mut sound: Vec<Vec<u8>> = Vec::new();
     for _ in 0..100 {
-        // Mallory's edits are between Ana's, so the mutated updates refer to Ana's edits too. They never use
-        // Ana's client id, because the service does not check who owns one here.
+        // Mallory's edits are interleaved with Ana's, so the mutated updates refer to hers too. They never
+        // use Ana's client id, because the service does not check ownership here.
         let good = ana.type_in("good ").await;
         mallory.transact_mut().apply_update(Update::decode_v1(&good).unwrap()).unwrap();
-        sound.push(typed(&mallory, "evil"));
+        sound.push(append_text(&mallory, "evil"));
         let mut hostile = Vec::new();
         for _ in 0..1_000 {
             let mut update = sound[rng.below(sound.len() as u64) as usize].clone();
@@ -262,17 +265,17 @@ async fn a_hundred_thousand_mutated_updates_on_the_channel_leave_document_snapsh
         }
         wire.send_raw(&pipeline);
         assert!(hostile.iter().all(|_| wire.read().as_int().is_some()), "seed {seed}");
-        // Ana's edits are neither refused nor delayed. A mutated update may write between her letters, which
-        // is a normal edit.
-        ana.seen().await;
+        // Ana's edits are neither rejected nor delayed. A mutated update may insert into her text, which is a
+        // valid edit.
+        ana.wait_seen().await;
     }
     // Clients without the same checks, a new client, and the snapshot must all have the same text. Ana's own
-    // edits may also come back from the log, before earlier messages of the channel. So the test waits for a
-    // last edit by somebody else.
-    let last = typed(&new_doc(), "the end of mallory");
+    // edits may also come back from the log, ahead of earlier channel messages, so wait for a final edit by
+    // another user.
+    let last = append_text(&new_doc(), "the end of mallory");
     spublish(&mut wire, "notes", &Message::Update(&last).encode());
     while !ana.text().contains("the end of mallory") {
-        ana.hear().await.expect("the connection stays");
+        ana.receive().await.expect("the connection stays");
     }
     let late = Ws::join(&stage.address(), "notes").await;
     assert_eq!(late.text(), ana.text(), "seed {seed}");
@@ -281,8 +284,8 @@ async fn a_hundred_thousand_mutated_updates_on_the_channel_leave_document_snapsh
 }
 
 #[test]
-fn bad_requests_are_answered_with_words() {
-    let stage = Stage::ours();
+fn bad_requests_get_error_messages() {
+    let stage = ServiceFixture::ours();
     let long = "x".repeat(201);
     for (method, path, status) in [
         ("GET", "/documents/no-such", 404),
@@ -313,7 +316,7 @@ fn bad_requests_are_answered_with_words() {
         assert_eq!(answer.status, 400, "{body}: {answer:?}");
         assert!(!answer.error().is_empty());
     }
-    // Bodies that are no JSON of the right form, and one that is too long.
+    // Bodies that are not the expected JSON, and an oversized one.
     let huge = format!(r#"{{"kind":"text","title":"{}"}}"#, "x".repeat(HTTP_BODY_BYTES_MAX));
     for (body, status) in
         [("{", 400), (r#"{"kind":7}"#, 400), (r#"{"kind":"text","colour":"red"}"#, 400), (&huge, 413)]

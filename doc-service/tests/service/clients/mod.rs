@@ -1,9 +1,9 @@
 //! Yjs and RESP clients, both well-behaved and hostile.
 
 mod editors;
-mod foreign;
+mod resp_only;
 mod histories;
 mod hocuspocus;
-mod honest;
+mod well_behaved;
 mod hostile;
 mod yjs;

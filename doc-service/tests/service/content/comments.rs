@@ -1,8 +1,8 @@
-//! Threads, suggestions, and the role `comment`.
+//! Threads, suggestions, and the `comment` role.
 
 use serde_json::{Value, json};
 
-use crate::support::team::{User, stage};
+use crate::support::team::{TestUser, stage};
 use crate::support::yjs::Yjs;
 
 const NULL: Value = Value::Null;
@@ -11,23 +11,23 @@ fn post(id: &str) -> String {
     format!("POST /documents/{id}/comments")
 }
 
-fn threads(user: &User, id: &str, field: &str) -> Value {
-    user.lists(&format!("/documents/{id}/comments"), "threads", field).into()
+fn threads(user: &TestUser, id: &str, field: &str) -> Value {
+    user.list_field(&format!("/documents/{id}/comments"), "threads", field).into()
 }
 
 #[test]
-fn a_commenter_suggests_and_only_a_writer_changes_the_text_once() {
+fn suggestion_is_applied_once_and_only_by_a_writer() {
     let (_stage, root) = stage(&[]);
-    let (ana, cleo) = (root.welcomes("Ana", "write"), root.welcomes("Cleo", "comment"));
-    let id = ana.writes("Plan", "Bring tea on Monday.");
-    let [guest, reader] = ["comment", "read"].map(|role| ana.links(&id, json!({ "role": role })));
-    ana.does(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &cleo.id: "write" } }));
+    let (ana, cleo) = (root.add_member("Ana", "write"), root.add_member("Cleo", "comment"));
+    let id = ana.create_text("Plan", "Bring tea on Monday.");
+    let [guest, reader] = ["comment", "read"].map(|role| ana.create_link(&id, json!({ "role": role })));
+    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &cleo.id: "write" } }));
     let tea = json!({ "do": "add", "id": "tea", "name": "Gil", "find": "tea", "suggestion": "tea and cake" });
-    assert_eq!(reader.tries(&post(&id), tea.clone()).status, 403);
-    let added = guest.does(&post(&id), tea.clone());
+    assert_eq!(reader.try_request(&post(&id), tea.clone()).status, 403);
+    let added = guest.request(&post(&id), tea.clone());
     assert_eq!(added["thread"]["comments"][0]["author"], json!({ "link": guest.id, "name": "Gil" }));
     let day = json!({ "do": "add", "id": "day", "name": "Ana", "find": "Monday", "suggestion": "Sunday" });
-    assert_eq!(cleo.does(&post(&id), day)["thread"]["comments"][0]["author"]["name"], "Cleo");
+    assert_eq!(cleo.request(&post(&id), day)["thread"]["comments"][0]["author"]["name"], "Cleo");
     for commenter in [&guest, &cleo] {
         for (request, body) in [
             (post(&id), json!({ "do": "accept", "thread": "tea" })),
@@ -36,60 +36,60 @@ fn a_commenter_suggests_and_only_a_writer_changes_the_text_once() {
             (format!("GET /documents/{id}/versions"), NULL),
             ("POST /documents".to_owned(), json!({ "kind": "text" })),
         ] {
-            assert_eq!(commenter.tries(&request, body).status, 403, "{request}");
+            assert_eq!(commenter.try_request(&request, body).status, 403, "{request}");
         }
     }
     std::thread::scope(|scope| {
         for writer in [&ana, &root] {
-            scope.spawn(|| writer.does(&post(&id), json!({ "do": "accept", "thread": "tea" })));
+            scope.spawn(|| writer.request(&post(&id), json!({ "do": "accept", "thread": "tea" })));
         }
     });
-    guest.does(&post(&id), tea);
-    ana.does(&format!("POST /documents/{id}/edits"), json!([{ "do": "insert", "after": "Mo", "text": "o" }]));
-    let refused = ana.tries(&post(&id), json!({ "do": "accept", "thread": "day" }));
+    guest.request(&post(&id), tea);
+    ana.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "insert", "after": "Mo", "text": "o" }]));
+    let refused = ana.try_request(&post(&id), json!({ "do": "accept", "thread": "day" }));
     assert_eq!((refused.status, refused.json()["code"].take()), (409, json!("words_changed")));
-    assert_eq!(ana.reads(&id), "Bring tea and cake on Moonday.");
+    assert_eq!(ana.read(&id), "Bring tea and cake on Moonday.");
     assert_eq!(threads(&reader, &id, "state"), json!(["accepted", "open"]));
 }
 
 #[test]
-fn a_thread_waits_for_those_who_should_answer_and_a_repeated_command_changes_nothing() {
+fn threads_track_awaited_replies_and_commands_are_idempotent() {
     let (_stage, root) = stage(&[]);
-    let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.welcomes(name, "write"));
-    let id = ana.writes("Plan", "Bring tea.");
-    ana.does(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &ben.id: "comment" } }));
+    let [ana, ben, eve] = ["Ana", "Ben", "Eve"].map(|name| root.add_member(name, "write"));
+    let id = ana.create_text("Plan", "Bring tea.");
+    ana.request(&format!("PUT /sharing/{id}"), json!({ "owner": ana.id, "people": { &ben.id: "comment" } }));
     let waiting =
-        || [&ana, &ben, &eve].map(|it| it.lists("/documents?view=comments", "documents", "id").len());
+        || [&ana, &ben, &eve].map(|it| it.list_field("/documents?view=comments", "documents", "id").len());
     let add = json!({ "do": "add", "id": "a", "find": "tea", "text": "@ben, @Eve: green?" });
-    let added = ana.does(&post(&id), add.clone());
+    let added = ana.request(&post(&id), add.clone());
     assert_eq!(added["thread"]["comments"][0]["mentions"], json!([{ "id": ben.id, "name": "Ben" }]));
     assert_eq!((waiting(), threads(&ben, &id, "for_me")), ([0, 1, 0], json!([true])));
     let resolve = json!({ "do": "resolve", "id": "r", "thread": "a" });
-    ana.does(&post(&id), resolve.clone());
+    ana.request(&post(&id), resolve.clone());
     assert_eq!(waiting(), [0, 0, 0]);
     let reply = json!({ "do": "reply", "id": "b", "thread": "a", "text": "Black." });
     for (user, command) in [(&ben, &reply), (&ben, &reply), (&ana, &resolve)] {
-        let thread = user.does(&post(&id), command.clone())["thread"].take();
+        let thread = user.request(&post(&id), command.clone())["thread"].take();
         assert_eq!((&thread["state"], thread["comments"].as_array().unwrap().len()), (&json!("open"), 2));
     }
     assert_eq!(waiting(), [1, 0, 0]);
-    let revision = ana.gets(&format!("/documents/{id}/comments"))["revision"].take();
+    let revision = ana.get(&format!("/documents/{id}/comments"))["revision"].take();
     let known = format!("/documents/{id}/comments?known={}", revision.as_str().unwrap());
-    assert_eq!(ana.gets(&known)["threads"], NULL);
-    root.does(&format!("DELETE /members/{}", ben.id), NULL);
+    assert_eq!(ana.get(&known)["threads"], NULL);
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
     assert_eq!(threads(&ana, &id, "comments")[0][1]["author"]["name"], "Ben");
-    assert_eq!(ben.tries(&post(&id), reply).status, 401);
-    ana.does(&post(&id), json!({ "do": "delete", "thread": "a", "comment": "a" }));
-    assert_eq!(ana.does(&post(&id), add)["thread"], NULL);
-    assert_eq!(ana.gets(&known)["threads"], json!([]));
+    assert_eq!(ben.try_request(&post(&id), reply).status, 401);
+    ana.request(&post(&id), json!({ "do": "delete", "thread": "a", "comment": "a" }));
+    assert_eq!(ana.request(&post(&id), add)["thread"], NULL);
+    assert_eq!(ana.get(&known)["threads"], json!([]));
 }
 
 #[test]
-fn threads_outlast_their_words_a_restored_version_and_the_trash_but_are_not_copied() {
+fn threads_survive_edits_restore_and_trash_but_are_not_copied() {
     let (_stage, root) = stage(&[]);
-    let id = root.writes("Plan", "We meet on Monday.");
-    root.does("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
-    root.does("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3], ["cake", 4]] }));
+    let id = root.create_text("Plan", "We meet on Monday.");
+    root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
+    root.request("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3], ["cake", 4]] }));
     let cases = [
         (
             &id[..],
@@ -107,40 +107,40 @@ fn threads_outlast_their_words_a_restored_version_and_the_trash_but_are_not_copi
         ),
     ];
     for (id, add, moving, place, deleting) in cases {
-        let anchor = root.does(&post(id), add)["thread"]["anchor"].take();
-        root.does(&format!("POST /documents/{id}/edits"), moving);
+        let anchor = root.request(&post(id), add)["thread"]["anchor"].take();
+        root.request(&format!("POST /documents/{id}/edits"), moving);
         assert_eq!(threads(&root, id, "place")[0], place);
-        let version = root.names(id, "Before");
-        root.does(&format!("POST /documents/{id}/edits"), deleting);
+        let version = root.name_version(id, "Before");
+        root.request(&format!("POST /documents/{id}/edits"), deleting);
         assert_eq!(
             [threads(&root, id, "place"), threads(&root, id, "anchor")],
             [json!([NULL]), json!([anchor])]
         );
-        root.does(&format!("POST {version}/restore"), NULL);
+        root.request(&format!("POST {version}/restore"), NULL);
         assert_eq!(threads(&root, id, "place")[0], place);
-        let copy = root.does(&format!("POST /copies/{id}"), json!({}))["id"].take();
+        let copy = root.request(&format!("POST /copies/{id}"), json!({}))["id"].take();
         assert_eq!(threads(&root, copy.as_str().unwrap(), "id"), json!([]));
-        root.does(&format!("DELETE /documents/{id}"), NULL);
-        assert_eq!(root.tries(&format!("GET /documents/{id}/comments"), NULL).status, 404);
-        root.does(&format!("POST /trash/{id}/restore"), NULL);
+        root.request(&format!("DELETE /documents/{id}"), NULL);
+        assert_eq!(root.try_request(&format!("GET /documents/{id}/comments"), NULL).status, 404);
+        root.request(&format!("POST /trash/{id}/restore"), NULL);
         assert_eq!(threads(&root, id, "place")[0], place);
     }
 }
 
 #[test]
-fn a_guest_reviews_in_the_browser_also_while_the_service_is_away() {
+fn guest_reviews_in_the_browser_even_during_outage() {
     let (mut stage, root) = stage(&[]);
-    let id = root.writes("Plan", "We meet on Monday.");
-    root.does("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
-    let guest = root.links(&id, json!({ "role": "comment" }));
+    let id = root.create_text("Plan", "We meet on Monday.");
+    root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
+    let guest = root.create_link(&id, json!({ "role": "comment" }));
     let mut people = Yjs::run(&["comments.mjs", &stage.address()]);
-    people.ask("open", json!({ "id": id, "guest": guest.token, "writer": root.token }));
+    people.call("open", json!({ "id": id, "guest": guest.token, "writer": root.token }));
     stage.service.kill();
-    people.ask("suggestOffline", json!({}));
+    people.call("suggestOffline", json!({}));
     stage.service.start();
-    people.ask("accept", json!({}));
-    assert_eq!(root.reads(&id), "We meet on Sunday.");
-    people.ask("commentOnCell", json!({}));
+    people.call("accept", json!({}));
+    assert_eq!(root.read(&id), "We meet on Sunday.");
+    people.call("commentOnCell", json!({}));
     assert_eq!(threads(&root, "shop", "place"), json!([{ "cell": "Sheet1!B2" }]));
-    assert_eq!(people.ask("faults", json!({})), json!([]));
+    assert_eq!(people.call("faults", json!({})), json!([]));
 }

@@ -1,63 +1,63 @@
-//! Pictures, ranges and charts that stand in texts: `docs/WRITING.md`.
+//! Images, ranges and charts embedded in documents: `docs/WRITING.md`.
 
 use serde_json::{Value, json};
 
-use crate::support::http::{Answer, send_text};
-use crate::support::stage::Stage;
+use crate::support::http::{TestResponse, send_text};
+use crate::support::fixture::ServiceFixture;
 use crate::support::team::stage;
 use crate::support::tokens::token;
 
-/// The head of a picture of 16 by 16 pixels. The service reads no more.
+/// Header of a 16x16 image. The service reads no further.
 const GIF: &str = "GIF89a\x10\0\x10\0\0\0\0;;;;";
 
-fn ask(stage: &Stage, token: &str, request: &str, body: &str) -> Answer {
+fn send_request(stage: &ServiceFixture, token: &str, request: &str, body: &str) -> TestResponse {
     let bearer = format!("Bearer {token}");
     send_text(&stage.address(), request.split_once(' ').unwrap(), &[("authorization", &bearer)], body)
 }
 
 #[test]
-fn a_picture_has_the_rights_of_its_text_and_shares_its_fate() {
+fn image_shares_permissions_and_lifetime_of_its_document() {
     let (stage, root) = stage(&[]);
     for id in ["plan", "other"] {
-        root.does("POST /documents", json!({ "kind": "text", "id": id }));
+        root.request("POST /documents", json!({ "kind": "text", "id": id }));
     }
     let reader = token(json!({ "document": "plan", "role": "read" }));
-    let add = |token: &str, body: &str| ask(&stage, token, "POST /documents/plan/pictures", body);
+    let add = |token: &str, body: &str| send_request(&stage, token, "POST /documents/plan/pictures", body);
     assert_eq!(add(&reader, GIF).status, 403);
-    assert_eq!(add(&root.token, "<svg/>").error(), "this file is no picture: use PNG, JPEG, GIF or WebP");
+    assert_eq!(add(&root.token, "<svg/>").error(), "unsupported image type: use PNG, JPEG, GIF or WebP");
     assert_eq!(add(&root.token, "GIF89a\x7f\x7f\x7f\x7f\0\0\0;;;;").status, 413);
     let [shown, taken_out] = [GIF, &format!("{GIF};")]
         .map(|file| add(&root.token, file).json()["address"].as_str().unwrap().to_owned());
-    root.does("POST /documents/plan/edits", json!([{ "do": "append", "text": format!("![]({shown})") }]));
+    root.request("POST /documents/plan/edits", json!([{ "do": "append", "text": format!("![]({shown})") }]));
 
     let read = |token: &str, id: &str, address: &str| {
-        ask(&stage, token, &format!("GET /documents/{id}/{address}"), "")
+        send_request(&stage, token, &format!("GET /documents/{id}/{address}"), "")
     };
     let picture = read(&reader, "plan", &shown);
     assert!(picture.body == GIF && picture.head.contains("content-type: image/gif"), "{picture:?}");
     assert_eq!(read(&token(json!({ "document": "other", "role": "write" })), "plan", &shown).status, 403);
     assert_eq!(read(&root.token, "other", &shown).status, 404);
 
-    let copy = root.does("POST /copies/plan", json!({}))["id"].as_str().unwrap().to_owned();
+    let copy = root.request("POST /copies/plan", json!({}))["id"].as_str().unwrap().to_owned();
     assert_eq!([&shown, &taken_out].map(|address| read(&root.token, &copy, address).status), [200, 404]);
 
-    root.does("DELETE /documents/plan", Value::Null);
+    root.request("DELETE /documents/plan", Value::Null);
     assert_eq!(read(&root.token, "plan", &shown).status, 404);
-    root.does("POST /trash/plan/restore", Value::Null);
+    root.request("POST /trash/plan/restore", Value::Null);
     assert_eq!(read(&root.token, "plan", &taken_out).status, 200);
 }
 
 #[test]
-fn a_range_shows_what_its_address_means_now_and_only_to_readers_of_the_sheet() {
+fn embedded_range_is_live_and_requires_spreadsheet_access() {
     let (stage, root) = stage(&[]);
-    root.does("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
-    root.does(
+    root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
+    root.request(
         "PUT /documents/shop/values/A1",
         json!({ "values": [["tea", 1.5], ["cake", 3], ["pie", "=3*3"]] }),
     );
-    let edit = |command: Value| drop(root.does("POST /documents/shop/edits", json!([command])));
+    let edit = |command: Value| drop(root.request("POST /documents/shop/edits", json!([command])));
     let seen = |range: &str| {
-        let excerpt = root.gets(&format!("/documents/shop/excerpts/{range}?locale=de-DE"));
+        let excerpt = root.get(&format!("/documents/shop/excerpts/{range}?locale=de-DE"));
         let cells = excerpt["rows"].as_array().unwrap().iter().flat_map(|row| row.as_array().unwrap());
         let texts: Vec<_> = cells.map(|cell| cell["text"].as_str().unwrap()).collect();
         texts.join(" ").trim().to_owned()
@@ -70,20 +70,20 @@ fn a_range_shows_what_its_address_means_now_and_only_to_readers_of_the_sheet() {
     assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), [all; 3], "sorting drops no row");
     edit(json!({ "do": "insert", "range": "A1", "axis": "rows" }));
     assert_eq!(["A1:B3", "Prices", "Sheet1"].map(seen), ["cake 3 pie 9", all, all]);
-    assert_eq!(root.gets("/documents/shop/excerpts/A1:B101")["is_cut"], true);
+    assert_eq!(root.get("/documents/shop/excerpts/A1:B101")["is_cut"], true);
 
     edit(json!({ "do": "insert_chart", "range": "A2:B4" }));
-    let chart = root.gets("/documents/shop/charts")["charts"][0]["address"].as_str().unwrap().to_owned();
-    let svg = root.gets(&chart).as_str().unwrap().to_owned();
+    let chart = root.get("/documents/shop/charts")["charts"][0]["address"].as_str().unwrap().to_owned();
+    let svg = root.get(&chart).as_str().unwrap().to_owned();
     assert!(svg.starts_with("<svg width=\"") && svg.contains("cake"), "{svg}");
     let guest = token(json!({ "document": "plan", "role": "write" }));
     for path in ["/documents/shop/excerpts/A1", &chart, "/documents/shop/charts"] {
-        assert_eq!(ask(&stage, &guest, &format!("GET {path}"), "").status, 403);
+        assert_eq!(send_request(&stage, &guest, &format!("GET {path}"), "").status, 403);
     }
 
     edit(json!({ "do": "hide", "range": "A2", "axis": "rows" }));
     assert_eq!(seen("Prices"), "pie 9 tea 1,5");
     edit(json!({ "do": "delete", "range": "A2:A4", "axis": "rows" }));
-    assert_eq!(root.tries("GET /documents/shop/excerpts/Prices", Value::Null).status, 404);
-    assert_eq!(root.tries(&format!("GET {chart}"), Value::Null).status, 409);
+    assert_eq!(root.try_request("GET /documents/shop/excerpts/Prices", Value::Null).status, 404);
+    assert_eq!(root.try_request(&format!("GET {chart}"), Value::Null).status, 409);
 }

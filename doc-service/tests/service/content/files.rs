@@ -1,4 +1,4 @@
-//! Tests spreadsheet files: those of other programs become documents, and other programs read ours.
+//! Tests spreadsheet import and export against other applications.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -6,22 +6,22 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use rustidocs_calc::Program;
-use rustidocs_files::{FileError, Options, process};
+use rustidocs_files::{FileError, ImportOptions, process};
 use rustidocs_runtime::fs;
-use rustidocs_runtime::testing::{Service, TempFolder, binary, npm, office, wait};
+use rustidocs_runtime::testing::{Service, TestDir, binary, npm, office, wait};
 use serde_json::{Value, json};
 use shared::limits::SHEET_CELLS_MAX;
 
 use crate::support::http::request;
-use crate::support::stage::Stage;
+use crate::support::fixture::ServiceFixture;
 
-/// Time limit for a program that writes or converts files, seconds.
+/// Timeout in seconds for a program that writes or converts files.
 const SECONDS_MAX: &str = "100";
 
 /// The first sheet of the workbook that all programs write.
 const PRICES: &str = "Größe,1234.5,2469\n2026-02-14,TRUE,007\n1235,,\n";
 
-/// Status, head and body of an answer.
+/// Returns the response status, headers and body.
 fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, String, Vec<u8>) {
     let mut stream = TcpStream::connect(service.address()).unwrap();
     stream.set_read_timeout(Some(wait::TIMEOUT)).unwrap();
@@ -38,7 +38,7 @@ fn exchange(service: &Service, method: &str, path: &str, body: &[u8]) -> (u16, S
     (head.split(' ').nth(1).unwrap().parse().unwrap(), head, answer.split_off(end))
 }
 
-/// Makes a document from a file. Returns the answer.
+/// Imports a file as a document and returns the response.
 fn import(service: &Service, query: &str, file: &[u8]) -> Value {
     let (status, _, body) = exchange(service, "POST", &format!("/files?{query}"), file);
     let answer: Value = serde_json::from_slice(&body).unwrap();
@@ -56,8 +56,8 @@ fn run(program: &str, arguments: &[&str], folder: &Path) -> String {
 }
 
 #[test]
-fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() {
-    let (stage, folder) = (Stage::ours(), TempFolder::new("files"));
+fn values_round_trip_through_other_applications() {
+    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("files"));
     let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
     npm::install(&tests.join("node"));
     let file = |name: &str| folder.path().join(name);
@@ -71,7 +71,7 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
         run(program, &[script.to_str().unwrap(), writer, path.to_str().unwrap()], folder.path());
         files.push(path);
     }
-    // Gnumeric and LibreOffice write what they have read.
+    // Re-export the file through Gnumeric and LibreOffice.
     run("ssconvert", &["openpyxl.xlsx", "gnumeric.xlsx"], folder.path());
     run("ssconvert", &["openpyxl.xlsx", "gnumeric.ods"], folder.path());
     fs::create_dir(file("office")).unwrap();
@@ -96,7 +96,7 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
         fs::write(file(&name), bytes).unwrap();
         ours.push(file(&name));
     }
-    // UTF-8, values as they are, and a file for each sheet.
+    // UTF-8, raw values, one file per sheet.
     let filter = "csv:Text - txt - csv (StarCalc):44,34,76,1,,0,false,false,false,false,false,-1";
     office::convert(filter, &ours.iter().map(PathBuf::as_path).collect::<Vec<_>>(), folder.path());
     for path in ours {
@@ -107,8 +107,8 @@ fn files_of_other_programs_have_the_same_values_here_and_ours_have_them_there() 
 }
 
 #[test]
-fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
-    let (stage, folder) = (Stage::ours(), TempFolder::new("arrays"));
+fn array_formulas_fill_same_cells_as_libreoffice() {
+    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("arrays"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/files.py");
     run("/usr/bin/python3", &[script, "arrays", "arrays.xlsx"], folder.path());
     let file = |name: &str| folder.path().join(name);
@@ -127,8 +127,8 @@ fn array_formulas_fill_the_cells_that_they_fill_in_libreoffice() {
 }
 
 #[test]
-fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() {
-    let (stage, folder) = (Stage::ours(), TempFolder::new("report"));
+fn charts_formats_and_lists_reach_libreoffice_or_are_reported_lost() {
+    let (stage, folder) = (ServiceFixture::ours(), TestDir::new("report"));
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/service/report.py");
     let report = |command, name| run("/usr/bin/python3", &[script, command, name], folder.path());
     let file = |name: &str| folder.path().join(name);
@@ -163,8 +163,8 @@ fn charts_conditional_formats_and_lists_reach_libreoffice_or_are_told_as_lost() 
 }
 
 #[test]
-fn a_text_file_is_read_as_the_person_says_and_other_files_are_refused_in_words() {
-    let stage = Stage::ours();
+fn import_honors_text_options_and_rejects_unsupported_files() {
+    let stage = ServiceFixture::ours();
     let file = b"Tag;Preis\n14.02.2026;1.234,50\n";
     let (status, _, preview) = exchange(&stage.service, "POST", "/files?preview=true&locale=de_DE", file);
     let preview: Value = serde_json::from_slice(&preview).unwrap();
@@ -181,7 +181,7 @@ fn a_text_file_is_read_as_the_person_says_and_other_files_are_refused_in_words()
     let listed =
         || request(&stage.service, "GET", "/documents", None).json()["documents"].as_array().unwrap().len();
     assert_eq!(listed(), 2);
-    for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "cannot be read")] {
+    for (file, reason) in [(&b"PK\x03\x04 cut off"[..], "damaged"), (&[0; 100], "unsupported file type")] {
         let (status, _, body) = exchange(&stage.service, "POST", "/files", file);
         assert!(status == 400 && String::from_utf8_lossy(&body).contains(reason), "{status} {reason}");
     }
@@ -189,9 +189,9 @@ fn a_text_file_is_read_as_the_person_says_and_other_files_are_refused_in_words()
 }
 
 #[test]
-fn a_file_that_takes_too_long_ends_only_the_process_that_reads_it() {
-    let program = Program { path: binary::ours(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
-    let read = |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &Options::default(), 5);
+fn import_timeout_kills_only_the_reader_process() {
+    let program = Program { path: binary::workspace_binary(binary::SERVER), memory_bytes: 1 << 30, seconds: 2 };
+    let read = |rows| process::read_with(&program, "1\n".repeat(rows).as_bytes(), &ImportOptions::default(), 5);
     assert!(read(10).is_ok());
     assert_eq!(read(SHEET_CELLS_MAX), Err(FileError::Limit));
 }

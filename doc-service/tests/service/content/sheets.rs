@@ -1,8 +1,8 @@
-//! Sheets in browsers: what they show, and what they do to each other.
+//! Spreadsheets in the web app: display and concurrent editing.
 
 use std::collections::BTreeSet;
 
-use rustidocs_document::people::person::PALETTE;
+use rustidocs_document::users::collaborator::PALETTE;
 use rustidocs_runtime::testing::wait;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, SheetDocument};
@@ -14,104 +14,104 @@ use tokio_tungstenite::tungstenite::Message as Frame;
 use crate::support::browser::{Browser, range};
 use crate::support::http::request;
 use crate::support::resp::wait_snapshot;
-use crate::support::stage::Stage;
+use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 use crate::support::yjs::Yjs;
 
-/// A service with an empty sheet `budget`.
-fn stage() -> Stage {
-    let stage = Stage::ours();
+/// Starts a service with an empty spreadsheet, `budget`.
+fn stage() -> ServiceFixture {
+    let stage = ServiceFixture::ours();
     let created = json!({ "kind": "sheet", "title": "Budget", "id": "budget" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(created)).status, 201);
     stage
 }
 
 #[tokio::test]
-async fn two_browsers_a_yjs_client_and_the_snapshot_have_the_same_values() {
+async fn browsers_yjs_client_and_snapshot_agree_on_values() {
     let stage = stage();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
-    ana.types("A1", "2").await;
-    ben.types("B1", "$40").await;
-    ana.types("C1", "=A1+B1").await;
+    ana.type_into("A1", "2").await;
+    ben.type_into("B1", "$40").await;
+    ana.type_into("C1", "=A1+B1").await;
     for browser in [&mut ana, &mut ben] {
-        browser.sees("C1", "$42.00").await;
+        browser.wait_text("C1", "$42.00").await;
     }
     wait::until("the Yjs client has the cell", || {
-        yjs.ask("sheets", json!({}))["s0"]["cells"]["r0:c0"] == json!(2)
+        yjs.call("sheets", json!({}))["s0"]["cells"]["r0:c0"] == json!(2)
     });
-    yjs.ask("cell", json!({ "sheet": "s0", "key": "r0:c0", "value": 10 }));
+    yjs.call("cell", json!({ "sheet": "s0", "key": "r0:c0", "value": 10 }));
     for browser in [&mut ana, &mut ben] {
-        browser.sees("C1", "$50.00").await;
+        browser.wait_text("C1", "$50.00").await;
     }
-    ana.saved().await;
+    ana.wait_saved().await;
     wait_snapshot(&stage.cluster, "budget", "10,40,50\n");
     let mut late = Browser::open(&address, "budget", "Carla").await;
-    late.sees("C1", "$50.00").await;
+    late.wait_text("C1", "$50.00").await;
 }
 
 #[tokio::test]
-async fn undo_takes_back_only_ones_own_action() {
+async fn undo_reverts_only_own_action() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
-    ana.types("A1", "Ana").await;
-    ben.types("A2", "Ben").await;
+    ana.type_into("A1", "Ana").await;
+    ben.type_into("A2", "Ben").await;
     assert_eq!((&ana.latest["undo"], &ana.latest["redo"]), (&json!(true), &json!(false)));
-    ana.does(json!({ "do": "undo" })).await;
-    ben.sees("A1", "").await;
-    ana.does(json!({ "do": "undo" })).await;
-    ana.types("A3", "after").await;
-    ben.sees("A3", "after").await;
+    ana.perform(json!({ "do": "undo" })).await;
+    ben.wait_text("A1", "").await;
+    ana.perform(json!({ "do": "undo" })).await;
+    ana.type_into("A3", "after").await;
+    ben.wait_text("A3", "after").await;
     assert_eq!(ben.text("A2"), "Ben");
-    ben.does(json!({ "do": "undo" })).await;
-    ana.sees("A2", "").await;
-    ben.does(json!({ "do": "redo" })).await;
-    ana.sees("A2", "Ben").await;
+    ben.perform(json!({ "do": "undo" })).await;
+    ana.wait_text("A2", "").await;
+    ben.perform(json!({ "do": "redo" })).await;
+    ana.wait_text("A2", "Ben").await;
 }
 
 #[tokio::test]
-async fn a_text_goes_to_its_row_though_somebody_inserts_rows_meanwhile() {
+async fn input_follows_its_row_across_concurrent_insert() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
-    ana.types("A2", "here").await;
+    ana.type_into("A2", "here").await;
     let row = ana.latest["view"]["rows"][1].clone();
-    ben.does(json!({ "do": "insert", "range": range("A1", "A3"), "axis": "rows" })).await;
-    // Ana has not looked at what Ben did.
-    ana.does(json!({ "do": "type", "at": [row, "c1"], "text": "beside" })).await;
-    ben.sees("B5", "beside").await;
+    ben.perform(json!({ "do": "insert", "range": range("A1", "A3"), "axis": "rows" })).await;
+    // Ana has not seen Ben's change.
+    ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "beside" })).await;
+    ben.wait_text("B5", "beside").await;
     assert_eq!(ben.text("A5"), "here");
-    ben.does(json!({ "do": "delete", "range": range("A5", "A5"), "axis": "rows" })).await;
-    ana.does(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
+    ben.perform(json!({ "do": "delete", "range": range("A5", "A5"), "axis": "rows" })).await;
+    ana.perform(json!({ "do": "type", "at": [row, "c1"], "text": "too late" })).await;
     assert_eq!(ana.notes[0]["code"], "gone");
 }
 
 #[tokio::test]
-async fn a_formula_gets_the_cells_that_its_author_saw_though_somebody_inserts_a_row_meanwhile() {
+async fn formula_keeps_intended_cells_across_concurrent_insert() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
     for (cell, number) in [("A1", "10"), ("A2", "20"), ("A3", "30")] {
-        ana.types(cell, number).await;
+        ana.type_into(cell, number).await;
     }
     let (at, seen) = (json!([ana.latest["view"]["rows"][3], "c0"]), ana.number("layout_id"));
-    ben.does(json!({ "do": "insert", "range": "A1", "axis": "rows" })).await;
-    ana.does(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
-    ben.sees("A5", "60").await;
-    ana.does(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
+    ben.perform(json!({ "do": "insert", "range": "A1", "axis": "rows" })).await;
+    ana.perform(json!({ "do": "type", "at": at, "text": "=SUM(A1:A3)", "layout_id": seen })).await;
+    ben.wait_text("A5", "60").await;
+    ana.perform(json!({ "do": "type", "at": at, "text": "=A1", "layout_id": seen + 1 })).await;
     assert_eq!(ana.notes[0]["code"], "moved", "nobody knows that layout");
 }
 
 #[tokio::test]
-async fn lists_a_conflict_when_a_concurrent_move_tears_a_sum() {
+async fn reports_conflict_when_concurrent_move_splits_a_sum() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
-    ana.types("A5", "=SUM(A1:A3)").await;
+    ana.type_into("A5", "=SUM(A1:A3)").await;
     let mut offline = SheetDocument::new(7).unwrap();
     let mut ben = Ws::connect(&stage.address(), "budget").await;
     for update in offline.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap().updates {
@@ -126,47 +126,47 @@ async fn lists_a_conflict_when_a_concurrent_move_tears_a_sum() {
 }
 
 #[tokio::test]
-async fn a_sort_a_filter_and_a_copy_wait_for_the_values_of_the_last_edit() {
+async fn sort_filter_and_copy_wait_for_recalculation() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
     let mut ben = Browser::open(&stage.address(), "budget", "Ben").await;
     for (cell, text) in [("A1", "2"), ("A2", "=$C$9"), ("A3", "3")] {
-        ana.types(cell, text).await;
+        ana.type_into(cell, text).await;
     }
-    // It takes far longer than the next message.
+    // Still calculating long after the next message.
     let slow = |plus: u8| format!("=SUMPRODUCT(SEQUENCE(50000)*0)+{plus}");
     let table = range("A1", "A3");
-    ben.types("C9", &slow(9)).await;
-    ana.does(json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }))
+    ben.type_into("C9", &slow(9)).await;
+    ana.perform(json!({ "do": "table", "what": "sort", "range": table, "by": [{ "col": 0, "down": false }] }))
         .await;
-    ben.sees("A3", "9").await;
-    ben.types("C9", &slow(8)).await;
-    ana.does(json!({ "do": "table", "what": "filter", "range": table })).await;
-    ben.types("C9", &slow(7)).await;
-    ana.say(json!({ "do": "copy", "sheet": FIRST_SHEET, "range": table })).await;
-    ana.say(json!({ "do": "sync", "mark": 1 })).await;
+    ben.wait_text("A3", "9").await;
+    ben.type_into("C9", &slow(8)).await;
+    ana.perform(json!({ "do": "table", "what": "filter", "range": table })).await;
+    ben.type_into("C9", &slow(7)).await;
+    ana.send_json(json!({ "do": "copy", "sheet": FIRST_SHEET, "range": table })).await;
+    ana.send_json(json!({ "do": "sync", "mark": 1 })).await;
     ana.wait("everything is answered", |ana| ana.number("synced") == 1).await;
     assert_eq!(ana.latest["copied"]["text"].as_str().map(str::trim_end), Some("2\n3\n7"));
     assert!(ana.notes.is_empty() && ana.latest["filter"].is_object(), "{:?}", ana.notes);
 }
 
 #[tokio::test]
-async fn a_view_tells_what_its_cells_hold_also_after_rows_of_another_sheet_have_moved() {
+async fn view_stays_current_after_rows_move_on_another_sheet() {
     let stage = stage();
     let mut ana = Browser::open(&stage.address(), "budget", "Ana").await;
-    ana.does(json!({ "do": "add_sheet" })).await;
+    ana.perform(json!({ "do": "add_sheet" })).await;
     let other = ana.latest["sheets"][1]["id"].clone();
     for (cell, text) in [("A1", "plain"), ("A2", "=Sheet2!A1"), ("A3", &"long".repeat(200))] {
-        ana.types(cell, text).await;
+        ana.type_into(cell, text).await;
     }
-    ana.does(json!({ "do": "insert", "sheet": other, "range": range("A1", "A1"), "axis": "rows" })).await;
+    ana.perform(json!({ "do": "insert", "sheet": other, "range": range("A1", "A1"), "axis": "rows" })).await;
     let cells = ana.latest["view"]["cells"].as_array().unwrap().iter();
     let held: Vec<Value> = cells.map(|cell| json!([cell["typed"], cell["long"]])).collect();
     assert_eq!(json!(held), json!([[null, null], ["=Sheet2!A2", null], [null, true]]));
 }
 
 #[tokio::test]
-async fn everybody_sees_who_has_selected_what() {
+async fn collaborators_see_each_others_selections() {
     let stage = stage();
     let address = stage.address();
     let mut yjs = Yjs::join(&address, "budget");
@@ -176,19 +176,19 @@ async fn everybody_sees_who_has_selected_what() {
     for number in 0..20 {
         people.push(Browser::open(&address, "budget", &format!("Person {number}")).await);
     }
-    people[7].selects("B2", "C4").await;
+    people[7].select("B2", "C4").await;
     ana.wait("Ana sees the selection", |ana| {
         let people = ana.latest["people"].as_array().unwrap();
         let person = people.iter().find(|person| person["name"] == "Person 7");
         people.len() == 20 && person.is_some_and(|person| person["range"] == range("B2", "C4"))
     })
     .await;
-    // All of them say the same colour.
+    // They all announce the same color.
     let colors = ana.latest["people"].as_array().unwrap().iter().map(|person| person["color"].to_string());
     let colors: BTreeSet<String> = colors.chain([ana.latest["color"].to_string()]).collect();
     assert_eq!(colors.len(), PALETTE.len(), "{colors:?}");
     let states = |yjs: &mut Yjs| -> Vec<Value> {
-        yjs.ask("states", json!({})).as_object().unwrap().values().cloned().collect()
+        yjs.call("states", json!({})).as_object().unwrap().values().cloned().collect()
     };
     wait::until("the Yjs client sees them all", || {
         let states = states(&mut yjs);
@@ -205,68 +205,68 @@ async fn everybody_sees_who_has_selected_what() {
 }
 
 #[tokio::test]
-async fn cells_are_copied_moved_and_pasted_from_other_programs() {
+async fn copies_moves_and_pastes_cells_including_from_other_apps() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
-    ana.types("A1", "1.5").await;
-    ana.types("B1", "=A1*2").await;
-    ana.sees("B1", "3").await;
-    ana.does(json!({ "do": "copy", "range": range("A1", "B1") })).await;
+    ana.type_into("A1", "1.5").await;
+    ana.type_into("B1", "=A1*2").await;
+    ana.wait_text("B1", "3").await;
+    ana.perform(json!({ "do": "copy", "range": range("A1", "B1") })).await;
     let copied = ana.latest["copied"].clone();
     assert_eq!(copied["text"], "1.5\t3");
     assert!(copied["html"].as_str().unwrap().contains("sdval=\"1.5\""), "{copied}");
-    ana.does(json!({ "do": "paste", "range": range("A3", "A3"), "text": copied["text"] })).await;
-    ana.types("A3", "5").await;
-    ana.sees("B3", "10").await;
+    ana.perform(json!({ "do": "paste", "range": range("A3", "A3"), "text": copied["text"] })).await;
+    ana.type_into("A3", "5").await;
+    ana.wait_text("B3", "10").await;
     let table = "<table><tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td><td>x</td></tr></table>";
-    ana.does(json!({ "do": "paste", "range": range("A5", "A5"), "text": "25%\tx", "html": table })).await;
-    ana.sees("A5", "25%").await;
-    ana.does(json!({ "do": "copy", "range": range("A5", "B5"), "cut": true })).await;
+    ana.perform(json!({ "do": "paste", "range": range("A5", "A5"), "text": "25%\tx", "html": table })).await;
+    ana.wait_text("A5", "25%").await;
+    ana.perform(json!({ "do": "copy", "range": range("A5", "B5"), "cut": true })).await;
     let text = ana.latest["copied"]["text"].clone();
-    ana.does(json!({ "do": "paste", "range": range("D5", "D5"), "text": text })).await;
-    ana.sees("D5", "25%").await;
+    ana.perform(json!({ "do": "paste", "range": range("D5", "D5"), "text": text })).await;
+    ana.wait_text("D5", "25%").await;
     assert_eq!((ana.text("A5"), ana.text("E5")), ("", "x"));
 }
 
 #[tokio::test]
-async fn selected_cells_are_summed_up_found_and_filled() {
+async fn sums_searches_and_fills_selected_cells() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
     for (cell, text) in [("A1", "1.5"), ("A2", "4.5"), ("A3", "paint"), ("B1", "=A1*2")] {
-        ana.types(cell, text).await;
+        ana.type_into(cell, text).await;
     }
     let has = |field: &'static str, value: Value| move |ana: &Browser| ana.latest.get(field) == Some(&value);
-    ana.selects("A1", "B3").await;
+    ana.select("A1", "B3").await;
     let sum = |sum, average, count| json!({ "sum": sum, "average": average, "count": count });
     ana.wait("the sum is there", has("summary", sum("9", "3", 3))).await;
-    ben.types("A2", "0").await;
+    ben.type_into("A2", "0").await;
     ana.wait("the sum follows", has("summary", sum("4.5", "1.5", 3))).await;
-    ana.say(json!({ "do": "find", "text": "PAINT" })).await;
+    ana.send_json(json!({ "do": "find", "text": "PAINT" })).await;
     ana.wait("it is found", has("found", json!([1, 1, 0]))).await;
     assert_eq!(ana.latest["select"], range("A3", "A3"));
-    ana.does(json!({ "do": "fill", "range": range("B1", "B2"), "axis": "rows" })).await;
-    ben.sees("B2", "0").await;
+    ana.perform(json!({ "do": "fill", "range": range("B1", "B2"), "axis": "rows" })).await;
+    ben.wait_text("B2", "0").await;
 }
 
 #[tokio::test]
-async fn a_persons_own_filter_is_there_again_after_a_lost_connection() {
+async fn personal_filter_survives_reconnect() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     for (cell, text) in [("A1", "Age"), ("A2", "30"), ("A3", "20")] {
-        ana.types(cell, text).await;
+        ana.type_into(cell, text).await;
     }
     let table = |what| json!({ "do": "table", "what": what, "range": range("A1", "A1") });
     let young = json!({ "do": "table", "what": "condition", "col": "c0", "condition": { "less": "25" } });
     for action in [table("filter"), young] {
         let is_refused = |ana: &Browser| ana.notes.last().is_some_and(|note| note["code"] == "computing");
-        ana.does(action.clone()).await;
+        ana.perform(action.clone()).await;
         while is_refused(&ana) {
             ana.notes.clear();
-            ana.does(action.clone()).await;
+            ana.perform(action.clone()).await;
         }
     }
     let shown = |page: &Browser| page.latest.get("filter").map(|filter| filter["shown"].clone());
@@ -277,13 +277,13 @@ async fn a_persons_own_filter_is_there_again_after_a_lost_connection() {
     assert_eq!(ana.latest["filter"], Value::Null);
     kept["do"] = json!("table");
     kept["what"] = json!("restore");
-    ana.say(kept).await;
+    ana.send_json(kept).await;
     ana.wait("one row is left", |page| shown(page) == Some(json!(1))).await;
     assert_eq!(ana.latest["sizes"]["rows"]["runs"], json!([[1, 1, 0.0]]));
 }
 
 #[tokio::test]
-async fn rows_are_grouped_and_collapsed_for_everybody() {
+async fn row_grouping_and_collapsing_apply_to_all_users() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -294,45 +294,45 @@ async fn rows_are_grouped_and_collapsed_for_everybody() {
         let rows = range("A2", "A4");
         json!({ "do": "table", "what": "outline", "range": rows, "axis": "rows", "change": change })
     };
-    ana.selects("A2", "A4").await;
-    ana.does(outline("group")).await;
+    ana.select("A2", "A4").await;
+    ana.perform(outline("group")).await;
     ben.wait("Ben sees the group", has("groups", json!([[[1, 3, 1, false]], []]))).await;
-    ana.does(outline("collapse")).await;
+    ana.perform(outline("collapse")).await;
     ben.wait("Ben sees fewer rows", has("groups", json!([[[1, 3, 1, true]], []]))).await;
     assert_eq!(ben.latest["sizes"]["rows"]["runs"], json!([[1, 3, 0.0]]));
     ana.wait("the selection has left the rows", has("select", range("A5", "A5"))).await;
 }
 
 #[tokio::test]
-async fn numbers_are_read_and_shown_as_in_each_persons_country() {
+async fn numbers_are_parsed_and_formatted_in_user_locale() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut luz = Browser::open(&address, "budget", "Luz").await;
-    luz.say(json!({ "do": "person", "name": "Luz", "locale": "es-ES", "year": 2026 })).await;
-    luz.types("A1", "1,5").await;
-    ana.sees("A1", "1.5").await;
-    luz.sees("A1", "1,5").await;
+    luz.send_json(json!({ "do": "person", "name": "Luz", "locale": "es-ES", "year": 2026 })).await;
+    luz.type_into("A1", "1,5").await;
+    ana.wait_text("A1", "1.5").await;
+    luz.wait_text("A1", "1,5").await;
 }
 
 #[tokio::test]
-async fn numbers_are_copied_as_the_person_who_copies_sees_them() {
+async fn numbers_are_copied_as_displayed_to_the_user() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
-    ben.say(json!({ "do": "person", "name": "Ben", "locale": "de-DE", "year": 2026 })).await;
-    ben.types("A1", "1,5").await;
-    ben.sees("A1", "1,5").await;
-    ana.sees("A1", "1.5").await;
+    ben.send_json(json!({ "do": "person", "name": "Ben", "locale": "de-DE", "year": 2026 })).await;
+    ben.type_into("A1", "1,5").await;
+    ben.wait_text("A1", "1,5").await;
+    ana.wait_text("A1", "1.5").await;
     for (person, text) in [(&mut ana, "1.5"), (&mut ben, "1,5")] {
-        person.does(json!({ "do": "copy", "range": range("A1", "A1") })).await;
+        person.perform(json!({ "do": "copy", "range": range("A1", "A1") })).await;
         assert_eq!(person.latest["copied"]["text"], text);
     }
 }
 
 #[tokio::test]
-async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
+async fn garbage_or_flooding_does_not_affect_other_users() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
@@ -345,10 +345,10 @@ async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
         json!({ "do": "type", "sheet": "s0", "at": [1u64 << 40, 0], "text": "x" }),
     ] {
         let before = mallory.notes.len();
-        mallory.say(nonsense.clone()).await;
+        mallory.send_json(nonsense.clone()).await;
         mallory.wait(&format!("{nonsense} is refused"), |mallory| mallory.notes.len() > before).await;
     }
-    mallory.does(json!({ "do": "paste", "range": range("L1", "L90"), "text": "x".repeat(100_000) })).await;
+    mallory.perform(json!({ "do": "paste", "range": range("L1", "L90"), "text": "x".repeat(100_000) })).await;
     assert_eq!(mallory.notes.len(), 5, "{:?}", mallory.notes.last());
     for (action, code) in [
         (json!({ "do": "insert", "range": range("A1", "A100000"), "axis": "rows" }), "too_large"),
@@ -364,17 +364,17 @@ async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
         (json!({ "do": "delete_sheet" }), "last"),
         (json!({ "do": "rename_sheet", "name": "" }), "name"),
     ] {
-        mallory.does(action.clone()).await;
+        mallory.perform(action.clone()).await;
         assert_eq!(mallory.notes.last().unwrap()["code"], code, "{action}");
     }
     // Mallory sends as fast as possible, and reads nothing.
     for number in 0..2 * SHEET_MESSAGES_BURST_MAX {
         let text = format!("{number}");
         mallory
-            .say(json!({ "n": 100 + number, "do": "type", "sheet": "s0", "at": [5, 5], "text": text }))
+            .send_json(json!({ "n": 100 + number, "do": "type", "sheet": "s0", "at": [5, 5], "text": text }))
             .await;
     }
-    ana.types("A1", "still here").await;
+    ana.type_into("A1", "still here").await;
     let last = (2 * SHEET_MESSAGES_BURST_MAX - 1).to_string();
     assert_ne!(ana.text("F6"), last, "Ana's edit was queued behind all of Mallory's");
     assert_eq!(ana.text("A1"), "still here");
@@ -383,17 +383,17 @@ async fn who_sends_nonsense_or_too_much_harms_nobody_else() {
     let mut long = Browser::open(&address, "budget", "Long").await;
     long.send(Frame::Text("x".repeat(SHEET_MESSAGE_BYTES_MAX + 1).into())).await;
     assert_eq!(long.wait_closed().await.code, 4413);
-    ana.types("A2", "and here").await;
+    ana.type_into("A2", "and here").await;
     assert_eq!(ana.text("A2"), "and here");
 }
 
 #[tokio::test]
-async fn only_sheets_are_shown() {
+async fn only_spreadsheets_can_be_viewed() {
     let stage = stage();
     let address = stage.address();
     let text = json!({ "kind": "text", "id": "notes" });
     assert_eq!(request(&stage.service, "POST", "/documents", Some(text)).status, 201);
-    for (id, words) in [("notes", "this document is not a sheet"), ("nothing", "there is no such document")] {
+    for (id, words) in [("notes", "this document is not a spreadsheet"), ("nothing", "document not found")] {
         let closed = Browser::connect(&address, id).await.wait_closed().await;
         assert_eq!((closed.code, closed.reason.as_str()), (4404, words));
     }
@@ -403,21 +403,21 @@ async fn only_sheets_are_shown() {
 }
 
 #[tokio::test]
-async fn what_was_typed_while_no_node_answers_is_saved_later() {
+async fn edits_during_cluster_outage_are_saved_later() {
     let stage = stage();
     let address = stage.address();
     let mut ana = Browser::open(&address, "budget", "Ana").await;
     let mut ben = Browser::open(&address, "budget", "Ben").await;
-    ana.types("A1", "before").await;
-    ana.saved().await;
+    ana.type_into("A1", "before").await;
+    ana.wait_saved().await;
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().pause());
-    ana.types("A2", "meanwhile").await;
-    ben.sees("A2", "meanwhile").await;
+    ana.type_into("A2", "meanwhile").await;
+    ben.wait_text("A2", "meanwhile").await;
     ana.wait("the cluster is away", |ana| ana.latest["online"] == json!(false)).await;
     assert!(ana.number("saved") < ana.number("done"));
-    ben.types("A3", "too").await;
+    ben.type_into("A3", "too").await;
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
-    ana.saved().await;
-    ben.saved().await;
+    ana.wait_saved().await;
+    ben.wait_saved().await;
     wait_snapshot(&stage.cluster, "budget", "before\nmeanwhile\ntoo\n");
 }

@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use rustidocs_runtime::testing::{Service, TempFolder, ports, wait};
+use rustidocs_runtime::testing::{Service, TestDir, ports, wait};
 use serde_json::{Value, json};
 
-use crate::support::team::{User, stage};
+use crate::support::team::{TestUser, stage};
 use crate::support::ws::Ws;
 
 const NULL: Value = Value::Null;
 
 /// Returns the path of the newest version with this reason.
-fn version(user: &User, id: &str, reason: &str) -> String {
-    let list = user.gets(&format!("/documents/{id}/versions"));
+fn version(user: &TestUser, id: &str, reason: &str) -> String {
+    let list = user.get(&format!("/documents/{id}/versions"));
     let found = list["versions"].as_array().unwrap().iter().find(|version| version["reason"] == reason);
     format!(
         "/documents/{id}/versions/{}",
@@ -20,8 +20,8 @@ fn version(user: &User, id: &str, reason: &str) -> String {
     )
 }
 
-/// Writes runs as `kept[+added:AUTHOR][-removed:AUTHOR]`.
-fn marked(changes: &Value, runs: &Value) -> String {
+/// Formats runs as `kept[+added:AUTHOR][-removed:AUTHOR]`.
+fn format_runs(changes: &Value, runs: &Value) -> String {
     let mark = |run: &Value| {
         let text = run["text"].as_str().unwrap();
         let name = run["author"]
@@ -41,125 +41,125 @@ fn marked(changes: &Value, runs: &Value) -> String {
 
 async fn save(ws: &mut Ws, letters: &str) {
     ws.type_in(letters).await;
-    let (client, clock) = ws.own();
+    let (client, clock) = ws.own_clock();
     ws.wait_saved(client, clock).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_emptied_text_comes_back_to_open_and_offline_copies_also_after_a_crash() {
+async fn restore_reaches_open_and_offline_clients_even_after_crash() {
     let (mut stage, root) = stage(&[]);
-    let (ana, work) = (root.welcomes("Ana", "write"), "A year of work. ".repeat(40));
-    let id = ana.writes("Book", &work);
-    let guest = ana.links(&id, json!({ "role": "write", "name": "Guest" }));
-    let (mut offline, mut careless) = (ana.opens(&id).await, guest.opens(&id).await);
+    let (ana, work) = (root.add_member("Ana", "write"), "A year of work. ".repeat(40));
+    let id = ana.create_text("Book", &work);
+    let guest = ana.create_link(&id, json!({ "role": "write", "name": "Guest" }));
+    let (mut offline, mut careless) = (ana.open(&id).await, guest.open(&id).await);
     careless.delete_first(work.len() as u32).await;
     save(&mut careless, "oops").await;
     stage.service.kill();
     stage.service.start();
 
-    let (before, mut tab) = (version(&ana, &id, "before_deletion"), ana.opens(&id).await);
-    assert_eq!(ana.gets(&format!("{before}?as=text")), work);
-    let undo = ana.does(&format!("POST {before}/restore"), NULL)["undo"].take();
+    let (before, mut tab) = (version(&ana, &id, "before_deletion"), ana.open(&id).await);
+    assert_eq!(ana.get(&format!("{before}?as=text")), work);
+    let undo = ana.request(&format!("POST {before}/restore"), NULL)["undo"].take();
     tab.wait_text(&work).await;
     offline = Ws::with_doc(&stage.address(), &format!("{id}?token={}", ana.token), offline.into_doc()).await;
     offline.sync().await;
-    offline.send_everything().await;
-    offline.seen().await;
-    assert_eq!((ana.reads(&id), offline.text()), (json!(work), work.clone()));
+    offline.send_full_state().await;
+    offline.wait_seen().await;
+    assert_eq!((ana.read(&id), offline.text()), (json!(work), work.clone()));
 
-    ana.does(&format!("POST /documents/{id}/versions/{}/restore", undo.as_str().unwrap()), NULL);
+    ana.request(&format!("POST /documents/{id}/versions/{}/restore", undo.as_str().unwrap()), NULL);
     tab.wait_text("oops").await;
 }
 
 #[test]
-fn changes_have_their_authors_and_those_of_one_link_are_taken_back() {
+fn changes_are_attributed_and_can_be_reverted_per_link() {
     let (_stage, root) = stage(&[]);
-    let ana = root.welcomes("Ana", "write");
-    let id = ana.writes("Plan", "We meet on Monday at noon.");
-    let (named, guest) = (ana.names(&id, "Sent"), ana.links(&id, json!({ "role": "write", "name": "Eve" })));
-    guest.does(
+    let ana = root.add_member("Ana", "write");
+    let id = ana.create_text("Plan", "We meet on Monday at noon.");
+    let (named, guest) = (ana.name_version(&id, "Sent"), ana.create_link(&id, json!({ "role": "write", "name": "Eve" })));
+    guest.request(
         &format!("POST /documents/{id}/edits"),
         json!([{ "do": "replace", "find": "Monday", "with": "Sunday" }]),
     );
-    ana.appends(&id, " Bring tea.");
+    ana.append(&id, " Bring tea.");
 
     let since = named.rsplit('/').next().unwrap();
-    let changes = ana.gets(&format!("/documents/{id}/versions/current/changes?since={since}"));
+    let changes = ana.get(&format!("/documents/{id}/versions/current/changes?since={since}"));
     assert_eq!(
-        marked(&changes, &changes["runs"]),
+        format_runs(&changes, &changes["runs"]),
         "We meet on [-Monday:Eve][+Sunday:Eve] at noon.[+ Bring tea.:Ana]"
     );
-    let blame = ana.gets(&format!("{named}/changes"));
-    assert_eq!(marked(&blame, &blame["runs"]), "[+We meet on Monday at noon.:Ana]");
+    let blame = ana.get(&format!("{named}/changes"));
+    assert_eq!(format_runs(&blame, &blame["runs"]), "[+We meet on Monday at noon.:Ana]");
 
-    ana.does(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
-    assert_eq!(ana.reads(&id), "We meet on Monday at noon. Bring tea.");
+    ana.request(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
+    assert_eq!(ana.read(&id), "We meet on Monday at noon. Bring tea.");
     let again = ana
-        .does(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
-    assert_eq!((ana.reads(&id), again), (json!("We meet on Monday at noon. Bring tea."), json!({})));
+        .request(&format!("POST /documents/{id}/revert"), json!({ "author": { "link": guest.id }, "since": 0 }));
+    assert_eq!((ana.read(&id), again), (json!("We meet on Monday at noon. Bring tea."), json!({})));
 }
 
 #[test]
-fn who_has_deleted_and_restored_a_text_does_not_take_it_along() {
+fn reverting_user_keeps_text_they_deleted_and_restored() {
     let (_stage, root) = stage(&[]);
-    let (id, cat) = (root.writes("Plan", "original"), root.welcomes("Cat", "write"));
-    let named = root.names(&id, "First");
-    cat.does(&format!("POST /documents/{id}/edits"), json!([{ "do": "delete", "find": "original" }]));
-    cat.does(&format!("POST {named}/restore"), NULL);
-    root.does(&format!("POST /documents/{id}/revert"), json!({ "author": { "id": cat.id }, "since": 0 }));
-    assert_eq!(root.reads(&id), "original");
+    let (id, cat) = (root.create_text("Plan", "original"), root.add_member("Cat", "write"));
+    let named = root.name_version(&id, "First");
+    cat.request(&format!("POST /documents/{id}/edits"), json!([{ "do": "delete", "find": "original" }]));
+    cat.request(&format!("POST {named}/restore"), NULL);
+    root.request(&format!("POST /documents/{id}/revert"), json!({ "author": { "id": cat.id }, "since": 0 }));
+    assert_eq!(root.read(&id), "original");
 }
 
 #[test]
-fn a_sheet_has_versions_before_a_sort_and_changes_by_cell() {
+fn spreadsheet_is_versioned_before_sort_and_diffed_by_cell() {
     let (_stage, root) = stage(&[]);
-    let ben = root.welcomes("Ben", "write");
-    root.does("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
-    root.does("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3, "=SUM(B:B)"], ["cake", 4]] }));
-    let named = root.names("shop", "Prices");
-    ben.does("PUT /documents/shop/values/B2", json!({ "values": [[5]] }));
-    let changes = root.gets(&format!(
+    let ben = root.add_member("Ben", "write");
+    root.request("POST /documents", json!({ "kind": "sheet", "id": "shop" }));
+    root.request("PUT /documents/shop/values/A1", json!({ "values": [["tea", 3, "=SUM(B:B)"], ["cake", 4]] }));
+    let named = root.name_version("shop", "Prices");
+    ben.request("PUT /documents/shop/values/B2", json!({ "values": [[5]] }));
+    let changes = root.get(&format!(
         "/documents/shop/versions/current/changes?since={}",
         named.rsplit('/').next().unwrap()
     ));
-    assert_eq!(marked(&changes, &changes["sheets"][0]["rows"][1]["cells"][1]), "[-4:Ben][+5:Ben]");
+    assert_eq!(format_runs(&changes, &changes["sheets"][0]["rows"][1]["cells"][1]), "[-4:Ben][+5:Ben]");
 
     let sort = json!([{ "do": "table", "what": "sort", "range": "A1:B2", "by": [{ "col": "A", "down": false }], "header": false }]);
-    ben.does("POST /documents/shop/edits", sort);
-    let csv = |path: &str| root.gets(&format!("{path}?as=csv"));
+    ben.request("POST /documents/shop/edits", sort);
+    let csv = |path: &str| root.get(&format!("{path}?as=csv"));
     assert_eq!(csv("/documents/shop/content"), "cake,5,\ntea,3,8\n");
     assert_eq!(csv(&version(&root, "shop", "before_deletion")), "tea,3,8\ncake,5,\n");
-    root.does(&format!("POST {named}/restore"), NULL);
+    root.request(&format!("POST {named}/restore"), NULL);
     assert_eq!(csv("/documents/shop/content"), "tea,3,7\ncake,4,\n");
-    assert!(root.tries(&format!("GET {named}?as=xlsx"), NULL).body.starts_with("PK"));
+    assert!(root.try_request(&format!("GET {named}?as=xlsx"), NULL).body.starts_with("PK"));
 }
 
 #[test]
-fn a_deleted_document_comes_back_with_its_owner_and_its_versions_but_not_its_links() {
+fn undelete_restores_owner_and_versions_but_not_links() {
     let (_stage, root) = stage(&[]);
-    let (ana, ben) = (root.welcomes("Ana", "write"), root.welcomes("Ben", "write"));
-    let id = ana.writes("Diary", "one");
-    let (named, guest) = (ana.names(&id, "First"), ana.links(&id, json!({ "role": "admin", "name": "Eve" })));
-    ana.appends(&id, " two");
-    guest.does(&format!("DELETE /documents/{id}"), NULL);
-    assert_eq!(ana.gets("/trash")["documents"][0]["by"]["name"], "Eve");
-    assert_eq!(ben.gets("/trash")["documents"], json!([]));
-    assert_eq!(ben.tries(&format!("POST /trash/{id}/restore"), NULL).status, 404);
+    let (ana, ben) = (root.add_member("Ana", "write"), root.add_member("Ben", "write"));
+    let id = ana.create_text("Diary", "one");
+    let (named, guest) = (ana.name_version(&id, "First"), ana.create_link(&id, json!({ "role": "admin", "name": "Eve" })));
+    ana.append(&id, " two");
+    guest.request(&format!("DELETE /documents/{id}"), NULL);
+    assert_eq!(ana.get("/trash")["documents"][0]["by"]["name"], "Eve");
+    assert_eq!(ben.get("/trash")["documents"], json!([]));
+    assert_eq!(ben.try_request(&format!("POST /trash/{id}/restore"), NULL).status, 404);
 
-    assert_eq!(ana.does(&format!("POST /trash/{id}/restore"), NULL)["title"], "Diary");
-    assert_eq!([ana.reads(&id), ana.gets(&format!("{named}?as=text"))], ["one two", "one"]);
+    assert_eq!(ana.request(&format!("POST /trash/{id}/restore"), NULL)["title"], "Diary");
+    assert_eq!([ana.read(&id), ana.get(&format!("{named}?as=text"))], ["one two", "one"]);
     assert_eq!(
-        [&guest, &ben].map(|user| user.tries(&format!("GET /documents/{id}"), NULL).status),
+        [&guest, &ben].map(|user| user.try_request(&format!("GET /documents/{id}"), NULL).status),
         [401, 403]
     );
-    assert_eq!(ana.gets("/trash")["documents"], json!([]));
-    ana.appends(&id, " three");
+    assert_eq!(ana.get("/trash")["documents"], json!([]));
+    ana.append(&id, " three");
 }
 
-/// Returns the files below a folder that have these letters, packed or not.
-fn files_with(path: &Path, letters: &str) -> Vec<String> {
+/// Returns the files under a directory that contain this string, compressed or not.
+fn files_containing(path: &Path, letters: &str) -> Vec<String> {
     let inside = std::fs::read_dir(path).into_iter().flatten().flatten();
-    let mut found: Vec<String> = inside.flat_map(|entry| files_with(&entry.path(), letters)).collect();
+    let mut found: Vec<String> = inside.flat_map(|entry| files_containing(&entry.path(), letters)).collect();
     let mut bytes = std::fs::read(path).unwrap_or_default();
     let _ = std::io::Read::read_to_end(&mut flate2::read::GzDecoder::new(&bytes.clone()[..]), &mut bytes);
     found.extend(String::from_utf8_lossy(&bytes).contains(letters).then(|| path.display().to_string()));
@@ -167,36 +167,36 @@ fn files_with(path: &Path, letters: &str) -> Vec<String> {
 }
 
 #[test]
-fn what_is_deleted_for_ever_leaves_every_file() {
-    let folder = TempFolder::new("erase");
-    let service = Service::start_alone(folder.path(), ports::free_port(), &[]);
-    let user = User::admin(&service);
-    let (id, other) = (user.writes("Letter", "my-secret-words"), user.writes("Other", "words-that-stay"));
-    user.names(&id, "Draft");
-    user.does(&format!("DELETE /documents/{id}"), NULL);
-    assert!(files_with(folder.path(), "my-secret-words").len() > 1, "the node and the store have it");
-    user.does(&format!("DELETE /trash/{id}"), NULL);
-    wait::until("no file has it", || files_with(folder.path(), "my-secret-words").is_empty());
-    assert_eq!(user.reads(&other), "words-that-stay");
+fn permanent_deletion_purges_content_from_all_files() {
+    let folder = TestDir::new("erase");
+    let service = Service::start_standalone(folder.path(), ports::free_port(), &[]);
+    let user = TestUser::admin(&service);
+    let (id, other) = (user.create_text("Letter", "my-secret-words"), user.create_text("Other", "words-that-stay"));
+    user.name_version(&id, "Draft");
+    user.request(&format!("DELETE /documents/{id}"), NULL);
+    assert!(files_containing(folder.path(), "my-secret-words").len() > 1, "the node and the store have it");
+    user.request(&format!("DELETE /trash/{id}"), NULL);
+    wait::until("no file has it", || files_containing(folder.path(), "my-secret-words").is_empty());
+    assert_eq!(user.read(&other), "words-that-stay");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_the_store_people_type_on_and_nothing_is_deleted() {
-    let folder = TempFolder::new("store-away");
-    let service = Service::start_alone(folder.path(), ports::free_port(), &["--save-every", "50ms"]);
-    let (user, objects) = (User::admin(&service), folder.path().join("objects"));
-    let id = user.writes("Notes", "one");
+async fn store_outage_allows_editing_and_deletes_nothing() {
+    let folder = TestDir::new("store-away");
+    let service = Service::start_standalone(folder.path(), ports::free_port(), &["--save-every", "50ms"]);
+    let (user, objects) = (TestUser::admin(&service), folder.path().join("objects"));
+    let id = user.create_text("Notes", "one");
     std::fs::rename(&objects, folder.path().join("away")).unwrap();
     std::fs::write(&objects, "a file in the place of the folder").unwrap();
 
-    let refused = user.tries(&format!("DELETE /documents/{id}"), NULL);
+    let refused = user.try_request(&format!("DELETE /documents/{id}"), NULL);
     assert!(refused.status == 503 && refused.error().contains("object store"), "{refused:?}");
-    save(&mut user.opens(&id).await, " two").await;
-    let named = user.names(&id, "Meanwhile");
-    assert!(user.gets("/healthz")["versions"].as_str().unwrap().contains("away"));
+    save(&mut user.open(&id).await, " two").await;
+    let named = user.name_version(&id, "Meanwhile");
+    assert!(user.get("/healthz")["versions"].as_str().unwrap().contains("unavailable"));
 
     std::fs::remove_file(&objects).unwrap();
     std::fs::rename(folder.path().join("away"), &objects).unwrap();
-    assert_eq!(user.gets(&format!("{named}?as=text")), "one two");
-    assert!(!user.gets("/healthz")["versions"].as_str().unwrap().contains("away"));
+    assert_eq!(user.get(&format!("{named}?as=text")), "one two");
+    assert!(!user.get("/healthz")["versions"].as_str().unwrap().contains("unavailable"));
 }

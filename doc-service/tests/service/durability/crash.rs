@@ -1,9 +1,7 @@
-//! Kills every process in the middle of typing and starts it again. No edit that was reported as *saved* may
-//! be lost.
+//! Kills and restarts every process during typing. No edit that was reported as *saved* may be lost.
 //!
-//! The oracle is on the client's side. Typists write words that occur only once, and remember the words that
-//! the service reported as saved. When all processes are killed, the typists end too. So nobody can send
-//! again an edit that the cluster lost, before the document is read.
+//! The oracle is client-side. Typists write unique words and record those that the service reports as saved.
+//! They stop when the processes are killed, so nothing can resend a lost edit before the document is read.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -15,35 +13,35 @@ use rustidocs_runtime::testing::{Cluster, Service, cases, wait};
 use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::protocol::{Message, StateVector};
 
-use crate::support::blocking::{Gone, Socket};
+use crate::support::blocking::{Disconnected, Socket};
 
-/// Number of rounds, every day and in a deep run. Each one kills every process.
+/// Number of rounds in a normal and a deep run. Each kills every process.
 const ROUNDS: (usize, usize) = (4, 20);
 /// Number of typists in the document.
 const TYPISTS: u64 = 3;
 /// Number of words that must be saved before the processes are killed, so that the kill happens during
 /// typing.
 const SAVED_MIN: usize = 60;
-/// Time for which a typist waits for messages between two words.
+/// How long a typist waits for messages between words.
 const BETWEEN_WORDS: Duration = Duration::from_millis(3);
-/// Number of words after which a typist only listens. It limits a round on any machine.
+/// Number of words after which a typist only reads. Caps a round on any machine.
 const WORDS_MAX: usize = 3_000;
 const DOCUMENT: &str = "minutes";
 
 #[test]
-fn nothing_saved_is_gone_when_every_process_is_killed_in_the_middle_of_typing() {
+fn saved_edits_survive_killing_all_processes_while_typing() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::ours(3, 0);
-    let mut service = Service::start_on(&cluster.url(), cluster.folder().path(), &[]);
+    let mut service = Service::start_on(&cluster.url(), cluster.dir().path(), &[]);
     let mut must_be_there: Vec<String> = Vec::new();
     let rounds = cases(ROUNDS.0, ROUNDS.1);
     for round in 0..rounds {
         let saved = Arc::new(AtomicUsize::new(0));
-        let typists: Vec<Typing> = (0..TYPISTS)
+        let typists: Vec<TypistThread> = (0..TYPISTS)
             .map(|typist| {
-                Typing::start(service.address(), format!("{round}.{typist}"), rng.next_u64(), saved.clone())
+                TypistThread::start(service.address(), format!("{round}.{typist}"), rng.next_u64(), saved.clone())
             })
             .collect();
         let goal = SAVED_MIN + rng.below(SAVED_MIN as u64) as usize;
@@ -81,17 +79,17 @@ fn nothing_saved_is_gone_when_every_process_is_killed_in_the_middle_of_typing() 
 }
 
 /// A typist on its own thread.
-struct Typing {
+struct TypistThread {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Vec<String>>,
 }
 
-impl Typing {
-    fn start(server: String, name: String, seed: u64, saved: Arc<AtomicUsize>) -> Typing {
+impl TypistThread {
+    fn start(server: String, name: String, seed: u64, saved: Arc<AtomicUsize>) -> TypistThread {
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = stop.clone();
         let thread = thread::spawn(move || Typist::new(&server, name, seed).run(&stopped, &saved));
-        Typing { stop, thread }
+        TypistThread { stop, thread }
     }
 
     /// Stops the typist. Returns the words that were reported as saved.
@@ -106,7 +104,7 @@ struct Typist {
     rng: Rng,
     socket: Socket,
     document: TextDocument,
-    /// Words in the order in which they were sent. Each word is one edit.
+    /// Words in the order sent, one per edit.
     typed: Vec<String>,
     /// Number of saved words.
     saved: usize,
@@ -114,7 +112,7 @@ struct Typist {
 
 impl Typist {
     fn new(server: &str, name: String, seed: u64) -> Typist {
-        // On a busy machine a handshake may take longer than the socket waits.
+        // On a busy machine, the handshake may exceed the socket timeout.
         let socket =
             wait::until_some("the service listens", || Socket::open(server, DOCUMENT, BETWEEN_WORDS).ok());
         let mut rng = Rng::from_seed(seed);
@@ -123,28 +121,28 @@ impl Typist {
         Typist { name, rng, socket, document, typed: Vec::new(), saved: 0 }
     }
 
-    /// Types until it is stopped or the service is gone. Returns the saved words.
+    /// Types until stopped or the service goes down. Returns the saved words.
     fn run(mut self, stop: &AtomicBool, told: &AtomicUsize) -> Vec<String> {
         let (mut alive, mut counted) = (true, 0);
         let deadline = Instant::now() + wait::TIMEOUT;
         while alive && !stop.load(Ordering::Relaxed) && Instant::now() < deadline {
-            alive = self.listen() && self.type_word();
+            alive = self.drain_messages() && self.type_word();
             told.fetch_add(self.saved - counted, Ordering::Relaxed);
             counted = self.saved;
         }
         // Messages that were sent before the kill may still report saved words.
-        while alive && self.listen() {}
+        while alive && self.drain_messages() {}
         self.typed.truncate(self.saved);
         self.typed
     }
 
-    /// Inserts a word between others. Returns false if the service is gone.
+    /// Inserts a word at a word boundary. Returns false if the service is down.
     fn type_word(&mut self) -> bool {
         if self.typed.len() >= WORDS_MAX {
             return true;
         }
         let word = format!("<{}.{}>", self.name, self.typed.len());
-        // The word goes between two others, because a word that was split could not be found again.
+        // Insert at a word boundary, because a split word could not be found later.
         let text = self.document.visible().to_string();
         let ends: Vec<usize> = std::iter::once(0)
             .chain(text.chars().enumerate().filter(|(_, letter)| *letter == '>').map(|(at, _)| at + 1))
@@ -156,13 +154,13 @@ impl Typist {
         self.socket.send(&Message::Update(&update)).is_ok()
     }
 
-    /// Reads messages until there is a pause. Returns false if the service is gone.
-    fn listen(&mut self) -> bool {
+    /// Reads messages until idle. Returns false if the service is down.
+    fn drain_messages(&mut self) -> bool {
         loop {
             let frame = match self.socket.read() {
                 Ok(Some(frame)) => frame,
                 Ok(None) => return true,
-                Err(Gone) => return false,
+                Err(Disconnected) => return false,
             };
             match Message::decode(&frame).expect("a message of the service") {
                 Message::SyncStep2(update) | Message::Update(update) => {

@@ -1,29 +1,29 @@
 //! Tests a full disk on the node that owns the document. No edit is reported as saved, and the service
-//! continues when there is room again.
+//! resumes once space is available.
 
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
 
 use crate::support::http::request;
-use crate::support::resp::{owner, stored_text};
-use crate::support::stage::Stage;
+use crate::support::resp::{connect_to_owner, stored_text};
+use crate::support::fixture::ServiceFixture;
 use crate::support::ws::Ws;
 
-/// Maximum length of a file of the node, bytes.
+/// The node's file size limit in bytes.
 const ROOM: u64 = 128 * 1024;
 
-/// Length of one edit, bytes. There is no room for [`EDITS`] of them.
+/// Size of one edit in bytes. [`EDITS`] of them do not fit.
 const EDIT: usize = 8 * 1024;
 const EDITS: usize = 40;
 
-/// Lets Ana fill the disk of the node that owns her document, and waits until the service reports it.
-async fn filled(stage: &Stage) -> Ws {
+/// Has Ana fill the disk of the node that owns her document, and waits until the service reports it.
+async fn fill_disk(stage: &ServiceFixture) -> Ws {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     ana.type_in("before ").await;
-    let (client, before) = ana.own();
+    let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
-    stage.cluster.node(owner_of(stage)).process().unwrap().limit_files(Some(ROOM));
+    stage.cluster.node(owner_of(stage)).process().unwrap().limit_file_size(Some(ROOM));
     for _ in 0..EDITS {
         ana.type_in(&"x".repeat(EDIT)).await;
     }
@@ -34,53 +34,53 @@ async fn filled(stage: &Stage) -> Ws {
     ana
 }
 
-fn owner_of(stage: &Stage) -> usize {
+fn owner_of(stage: &ServiceFixture) -> usize {
     let id: DocumentId = "notes".parse().unwrap();
     stage.cluster.owner_of(&id.snapshot_key())
 }
 
 #[tokio::test]
-async fn what_is_called_saved_on_a_full_disk_is_there_when_all_is_started_again() {
-    let mut stage = Stage::ours();
-    let mut ana = filled(&stage).await;
-    ana.hear_until(Instant::now() + Duration::from_secs(1)).await;
-    let (client, end) = ana.own();
+async fn edits_reported_saved_on_full_disk_survive_restart() {
+    let mut stage = ServiceFixture::ours();
+    let mut ana = fill_disk(&stage).await;
+    ana.receive_until(Instant::now() + Duration::from_secs(1)).await;
+    let (client, end) = ana.own_clock();
     let told = ana.saved.clock(client);
     assert!(told < end, "more is called saved than the disk holds");
-    // The service is killed, so that nobody can send again an edit that the node did not keep.
+    // Kill the service so that nothing can resend an edit the node did not persist.
     stage.service.kill();
     let node = owner_of(&stage);
     stage.cluster.node_mut(node).kill();
     stage.cluster.node_mut(node).start();
     stage.cluster.wait_ok();
-    let kept = stored_text(&mut owner(&stage.cluster, "notes"), "notes").len();
+    let kept = stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len();
     assert!(kept >= told as usize, "{told} letters are called saved, {kept} are there");
     stage.service.start();
     let mut back = Ws::with_doc(&stage.address(), "notes?saved=1", ana.into_doc()).await;
     back.sync().await;
     back.wait_saved(client, end).await;
-    assert_eq!(stored_text(&mut owner(&stage.cluster, "notes"), "notes").len(), end as usize);
+    assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len(), end as usize);
 }
 
 #[tokio::test]
-async fn edits_wait_for_room_on_the_disk_and_their_author_stays() {
-    // A redis-server accepts writes again by itself.
-    let stage = Stage::redis();
-    let mut ana = filled(&stage).await;
-    stage.cluster.node(owner_of(&stage)).process().unwrap().limit_files(None);
-    let (client, end) = ana.own();
+async fn edits_wait_for_disk_space_without_disconnecting_author() {
+    // redis-server resumes writes automatically.
+    let stage = ServiceFixture::redis();
+    let mut ana = fill_disk(&stage).await;
+    stage.cluster.node(owner_of(&stage)).process().unwrap().limit_file_size(None);
+    let (client, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
-    assert_eq!(stored_text(&mut owner(&stage.cluster, "notes"), "notes").len(), end as usize);
+    assert_eq!(stored_text(&mut connect_to_owner(&stage.cluster, "notes"), "notes").len(), end as usize);
     wait::until("the service is well again", || {
         request(&stage.service, "GET", "/healthz", None).status == 200
     });
 }
 
 #[tokio::test]
-async fn a_stop_on_a_full_disk_says_that_edits_are_not_saved() {
-    let mut stage = Stage::ours();
-    let _ana = filled(&stage).await;
+async fn shutdown_on_full_disk_reports_unsaved_edits() {
+    let mut stage = ServiceFixture::ours();
+    let _ana = fill_disk(&stage).await;
     let (status, log) = stage.service.stop();
     assert_eq!(status.code(), Some(1));
-    assert!(log.contains("stopped with edits that are not saved") && !log.contains("every open document"));
+    assert!(log.contains("stopped with unsaved edits") && !log.contains("all open documents"));
 }

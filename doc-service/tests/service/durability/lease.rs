@@ -1,20 +1,20 @@
-//! Tests the lease of the service that saves a document.
+//! Tests the lease held by the service that saves a document.
 
 use doc_service::room::save::lease::{self, LEASE};
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::testing::Cluster;
 use shared::names::DocumentId;
 
-use crate::support::resp::owner;
+use crate::support::resp::connect_to_owner;
 
 #[tokio::test]
-async fn one_has_the_lease_until_it_is_released_or_runs_out() {
+async fn lease_is_exclusive_until_released_or_expired() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let id: DocumentId = "notes".parse().unwrap();
-    let (mut wire, key) = (owner(&cluster, "notes"), id.lease_key());
+    let (mut wire, key) = (connect_to_owner(&cluster, "notes"), id.lease_key());
     let takes = async |holder| {
-        lease::is_held(&client.transaction(&key, lease::take(&id, holder)).await.unwrap(), holder)
+        lease::is_held(&client.transaction(&key, lease::acquire(&id, holder)).await.unwrap(), holder)
     };
     assert_eq!([takes("first").await, takes("second").await, takes("first").await], [true, false, true]);
     wire.call(&["PEXPIRE", &key, "5000"]);

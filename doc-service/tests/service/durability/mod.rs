@@ -3,7 +3,7 @@
 mod crash;
 mod disk;
 mod lease;
-mod moving;
+mod slot_migration;
 mod outage;
 mod race;
 mod saving;

@@ -1,31 +1,31 @@
-//! Tests an outage of the cluster. During a short one, clients only wait. During a long one, their
-//! connections are closed with a reason, and they reconnect by themselves.
+//! Tests cluster outages. During a short one, clients just wait. During a long one, their connections are
+//! closed with a reason and they reconnect automatically.
 
 use rustidocs_runtime::testing::{Cluster, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::names::DocumentId;
 
 use crate::support::http::request;
-use crate::support::resp::{owner, stored_text, wait_snapshot};
-use crate::support::stage::Stage;
-use crate::support::ws::{Ws, new_doc, typed};
+use crate::support::resp::{connect_to_owner, stored_text, wait_snapshot};
+use crate::support::fixture::ServiceFixture;
+use crate::support::ws::{Ws, new_doc, append_text};
 use crate::support::yjs::Yjs;
 
-/// Time limit for `/healthz`, as a supervisor would set it. It is more than the service's own 2 s, because
-/// the machine is busy, and less than the 15 s for which the service waits with an edit.
+/// `/healthz` timeout, as a supervisor would set it. Longer than the service's own 2 s, because the machine
+/// is busy, and shorter than the 15 s that the service holds a pending edit.
 const HEALTH_MAX: Duration = Duration::from_secs(10);
 
-/// Length of a short outage. It is longer than a reply may take (5 s), so connections are given up. It is
-/// shorter than an edit waits (15 s).
+/// Duration of a short outage: longer than the reply timeout (5 s), so connections are dropped, but shorter
+/// than the edit timeout (15 s).
 const SHORT: Duration = Duration::from_secs(7);
 
 #[tokio::test]
-async fn while_the_nodes_stand_still_edits_wait_and_nothing_is_called_saved() {
-    let stage = Stage::ours();
+async fn edits_stay_pending_while_nodes_are_paused() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
     ana.type_in("before ").await;
-    let (client, before) = ana.own();
+    let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
     ben.wait_text("before ").await;
 
@@ -34,14 +34,14 @@ async fn while_the_nodes_stand_still_edits_wait_and_nothing_is_called_saved() {
     for number in 0..20 {
         ana.type_in(&format!("{number} ")).await;
     }
-    ana.hear_until(back_at - Duration::from_secs(1)).await;
-    ben.hear_until(back_at).await;
+    ana.receive_until(back_at - Duration::from_secs(1)).await;
+    ben.receive_until(back_at).await;
     assert_eq!((ana.saved.clock(client), ben.text().as_str()), (before, "before "), "nobody has it");
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
     assert!(metrics.contains("\nrustidocs_edits_waiting 20\n"), "{metrics}");
     stage.cluster.nodes().iter().for_each(|node| node.process().unwrap().resume());
 
-    let (_, end) = ana.own();
+    let (_, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
     ben.wait_text(&ana.text()).await;
     wait_snapshot(&stage.cluster, "notes", &ana.text());
@@ -51,20 +51,20 @@ async fn while_the_nodes_stand_still_edits_wait_and_nothing_is_called_saved() {
 }
 
 #[tokio::test]
-async fn nodes_that_are_killed_and_started_again_within_seconds_cost_no_client_its_connection_on_redis() {
-    nodes_that_are_killed_and_started_again(Stage::redis()).await;
+async fn quick_node_restart_keeps_clients_connected_on_redis() {
+    quick_node_restart_keeps_clients_connected(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn nodes_that_are_killed_and_started_again_within_seconds_cost_no_client_its_connection_on_our_nodes() {
-    nodes_that_are_killed_and_started_again(Stage::ours()).await;
+async fn quick_node_restart_keeps_clients_connected_on_our_nodes() {
+    quick_node_restart_keeps_clients_connected(ServiceFixture::ours()).await;
 }
 
-async fn nodes_that_are_killed_and_started_again(mut stage: Stage) {
+async fn quick_node_restart_keeps_clients_connected(mut stage: ServiceFixture) {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
     ana.type_in("before ").await;
-    let (client, before) = ana.own();
+    let (client, before) = ana.own_clock();
     ana.wait_saved(client, before).await;
     for node in 0..3 {
         stage.cluster.node_mut(node).kill();
@@ -75,18 +75,18 @@ async fn nodes_that_are_killed_and_started_again(mut stage: Stage) {
     for node in 0..3 {
         stage.cluster.node_mut(node).start();
     }
-    let (_, end) = ana.own();
+    let (_, end) = ana.own_clock();
     ana.wait_saved(client, end).await;
     ben.wait_text(&ana.text()).await;
     wait_snapshot(&stage.cluster, "notes", &ana.text());
 }
 
 #[tokio::test]
-async fn a_cluster_that_stays_away_closes_documents_and_clients_come_back_by_themselves() {
-    let mut stage = Stage::ours();
+async fn long_outage_closes_documents_and_clients_reconnect() {
+    let mut stage = ServiceFixture::ours();
     let address = stage.address();
     let (mut ana, mut ben) = (Yjs::join(&address, "trip"), Yjs::join(&address, "trip"));
-    // Nobody types in this document, so only the channel shows the outage.
+    // This document is idle, so only the channel reveals the outage.
     let mut quiet = Yjs::join(&address, "quiet");
     ana.append("before ");
     ben.wait_text("before ");
@@ -104,7 +104,7 @@ async fn a_cluster_that_stays_away_closes_documents_and_clients_come_back_by_the
     });
     for client in [&mut ana, &mut ben, &mut quiet] {
         wait::until("a client is told to come again", || {
-            client.ask("closed", serde_json::json!({}))["code"] == 1013
+            client.call("closed", serde_json::json!({}))["code"] == 1013
         });
     }
     let metrics = request(&stage.service, "GET", "/metrics", None).body;
@@ -118,28 +118,28 @@ async fn a_cluster_that_stays_away_closes_documents_and_clients_come_back_by_the
         a == b && a.contains("typed into silence ") && a.contains("typed offline ")
     });
     wait_snapshot(&stage.cluster, "trip", &ana.text());
-    quiet.synced();
+    quiet.wait_synced();
     wait::until("the service is well again", || {
         request(&stage.service, "GET", "/healthz", None).status == 200
     });
 }
 
 #[tokio::test]
-async fn what_was_missed_while_the_channel_was_lost_is_read_from_the_log() {
+async fn updates_missed_during_channel_outage_are_read_from_log() {
     // Without saves, only the end of the outage makes the room read the log.
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("heard ").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     let id: DocumentId = "notes".parse().unwrap();
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     for missed in ["once ", "twice "] {
-        let update = typed(&new_doc(), missed);
+        let update = append_text(&new_doc(), missed);
         wire.call(&[b"XADD", id.log_key().as_bytes(), b"*", b"u", &update]);
         let killed = wire.call(&["CLIENT", "KILL", "TYPE", "pubsub"]);
         assert!(killed.as_int() >= Some(1), "{killed}");
         while !ana.text().contains(missed) {
-            ana.hear().await.unwrap();
+            ana.receive().await.unwrap();
         }
     }
     assert_eq!(ana.text(), stored_text(&mut wire, "notes"));

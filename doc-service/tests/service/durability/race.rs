@@ -1,30 +1,30 @@
-//! Tests races of a save: another client writes the document after the save has read the log.
+//! Tests save races: another client writes the document after the save has read the log.
 
 use std::sync::Arc;
 
-use doc_service::room::save::foreign;
-use doc_service::room::save::job::{Ask, Capture, Job, Saved, StateNeed};
+use doc_service::room::save::external_write;
+use doc_service::room::save::job::{SaveRequest, Capture, SaveJob, SaveOutcome, StateNeed};
 use doc_service::store::catalog::Catalog;
-use doc_service::store::memory::Memory;
-use rustidocs_document::{Document, Kind, READ_ONLY_CLIENT};
-use rustidocs_runtime::client::document::{LogId, State};
+use doc_service::store::memory::MemoryBudget;
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT};
+use rustidocs_runtime::client::document::{LogId, StoredState};
 use rustidocs_runtime::client::{Client, Command};
 use rustidocs_runtime::testing::Cluster;
 use shared::names::DocumentId;
 use tokio::sync::mpsc;
 
-use crate::support::resp::{owner, snapshot, stored_text};
-use crate::support::ws::{new_doc, typed};
+use crate::support::resp::{connect_to_owner, snapshot, stored_text};
+use crate::support::ws::{new_doc, append_text};
 
-/// Saves a document with its state. `meanwhile` runs when the save first asks for the content.
+/// Saves a document with its state. `meanwhile` runs when the save first requests the content.
 async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<Output = ()>) {
     let (room, mut asked) = mpsc::channel(1);
-    let mut job = Job {
+    let mut job = SaveJob {
         live_workbooks: Default::default(),
         client: client.clone(),
-        memory: Arc::new(Memory::new(1 << 30)),
+        memory: Arc::new(MemoryBudget::new(1 << 30)),
         id: notes(),
-        options: Kind::Text.into(),
+        options: DocumentKind::Text.into(),
         catalog: Catalog::new(client.clone()),
         history: None,
         doubts_log: false,
@@ -41,26 +41,26 @@ async fn save(client: &Client, document: &mut Document, meanwhile: impl Future<O
     let mut meanwhile = Some(meanwhile);
     while let Some(ask) = asked.recv().await {
         match ask {
-            Ask::Capture { with_state, reply } => {
+            SaveRequest::Capture { with_state, reply } => {
                 if let Some(meanwhile) = meanwhile.take() {
                     meanwhile.await;
                 }
-                reply.send(Capture::of(document, with_state).unwrap()).unwrap();
+                reply.send(Capture::from_document(document, with_state).unwrap()).unwrap();
             }
-            Ask::MergeState(state, reply) => {
+            SaveRequest::MergeState(state, reply) => {
                 document.merge_snapshot(&state).unwrap();
                 reply.send(()).unwrap();
             }
-            Ask::Merge(entries, reply) => {
+            SaveRequest::Merge(entries, reply) => {
                 entries.iter().for_each(|entry| drop(document.apply(&entry.update).unwrap()));
                 reply.send(()).unwrap();
             }
-            Ask::HasUnlogged(reply) => reply.send(false).unwrap(),
-            Ask::Revision(reply) => reply.send(None).unwrap(),
+            SaveRequest::HasUnlogged(reply) => reply.send(false).unwrap(),
+            SaveRequest::Revision(reply) => reply.send(None).unwrap(),
         }
     }
     let saved = save.await.unwrap();
-    assert!(matches!(saved, Saved::Written(Some(_))), "{saved:?}");
+    assert!(matches!(saved, SaveOutcome::Written(Some(_))), "{saved:?}");
 }
 
 fn notes() -> DocumentId {
@@ -68,34 +68,34 @@ fn notes() -> DocumentId {
 }
 
 fn document(text: &str) -> Document {
-    Document::load(Kind::Text, READ_ONLY_CLIENT, &typed(&new_doc(), text)).unwrap()
+    Document::load(DocumentKind::Text, READ_ONLY_CLIENT, &append_text(&new_doc(), text)).unwrap()
 }
 
 #[tokio::test]
-async fn a_state_that_was_written_meanwhile_is_merged_before_it_is_replaced() {
+async fn concurrently_written_state_is_merged_before_replacement() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let another_saves = async {
-        let theirs = State::encode(LogId { ms: 7, sequence: 0 }, &typed(&new_doc(), "theirs "));
+        let theirs = StoredState::encode(LogId { ms: 7, sequence: 0 }, &append_text(&new_doc(), "theirs "));
         client.call(Command::new("SET").key(notes().state_key()).arg(theirs)).await.unwrap();
     };
     save(&client, &mut document("ours "), another_saves).await;
-    let text = stored_text(&mut owner(&cluster, "notes"), "notes");
+    let text = stored_text(&mut connect_to_owner(&cluster, "notes"), "notes");
     assert!(text.contains("ours ") && text.contains("theirs "), "{text}");
 }
 
 #[tokio::test]
-async fn a_value_that_was_taken_during_a_save_is_not_overwritten_and_counts_once() {
+async fn value_adopted_during_save_is_preserved_and_counted_once() {
     let cluster = Cluster::ours(3, 0);
     let client = Client::connect_url(&cluster.url()).await.unwrap();
     let sets = async |text: &str| {
         client.call(Command::new("SET").key(notes().snapshot_key()).arg(text)).await.unwrap();
-        foreign::take(&Catalog::new(client.clone()), &Memory::new(1 << 30), &notes()).await.unwrap();
+        external_write::ingest(&Catalog::new(client.clone()), &MemoryBudget::new(1 << 30), &notes()).await.unwrap();
     };
     let mut counter = document("count 1");
     save(&client, &mut counter, async {}).await;
     save(&client, &mut counter, sets("count 2")).await;
     assert_eq!(snapshot(&cluster, "notes").as_deref(), Some("count 2"));
     sets("count 3").await;
-    assert_eq!(stored_text(&mut owner(&cluster, "notes"), "notes"), "count 3");
+    assert_eq!(stored_text(&mut connect_to_owner(&cluster, "notes"), "notes"), "count 3");
 }

@@ -1,4 +1,4 @@
-//! Tests snapshots, trimming of the log, and recovery after a crash.
+//! Tests snapshots, log trimming and crash recovery.
 
 use std::collections::HashSet;
 
@@ -8,21 +8,21 @@ use shared::names::DocumentId;
 use shared::protocol::{Message, StateVector};
 
 use crate::support::http::request;
-use crate::support::resp::{log_length, owner, snapshot, spublish, stored_text, wait_snapshot};
-use crate::support::stage::{Stage, service_on};
-use crate::support::ws::{Ws, new_doc, typed};
+use crate::support::resp::{log_length, connect_to_owner, snapshot, spublish, stored_text, wait_snapshot};
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::ws::{Ws, new_doc, append_text};
 
-/// The tests of `room::save::ticker` check the timing, on a simulated clock.
+/// The `room::save::ticker` tests check the timing on a simulated clock.
 #[tokio::test]
-async fn a_changed_document_is_saved_at_its_key_and_its_log_is_trimmed() {
-    let stage = Stage::ours();
+async fn changed_document_is_saved_and_its_log_trimmed() {
+    let stage = ServiceFixture::ours();
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("line one\nline two").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     wait_snapshot(&stage.cluster, "notes", "line one\nline two");
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     let meta = wire.call(&["HGETALL", &id.meta_key()]);
     assert_eq!(meta.field("kind").unwrap().as_str(), Some("text"));
     assert!(meta.field("modified").unwrap().as_str() >= meta.field("created").unwrap().as_str());
@@ -31,12 +31,12 @@ async fn a_changed_document_is_saved_at_its_key_and_its_log_is_trimmed() {
 }
 
 #[tokio::test]
-async fn letters_in_a_long_text_rewrite_its_state_only_when_the_log_lacks_one_or_has_grown_or_it_closes() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "20ms", "--idle-after", "100ms"]);
+async fn large_state_is_rewritten_only_on_log_gap_growth_or_close() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "20ms", "--idle-after", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let logged_after = async |ana: &mut Ws, letters: &str| {
         ana.type_in(letters).await;
-        ana.seen().await;
+        ana.wait_seen().await;
         wait_snapshot(&stage.cluster, "notes", &ana.text());
         log_length(&stage.cluster, "notes")
     };
@@ -45,11 +45,11 @@ async fn letters_in_a_long_text_rewrite_its_state_only_when_the_log_lacks_one_or
         assert_eq!(logged_after(&mut ana, "x").await, letters);
     }
     assert_eq!(logged_after(&mut ana, &"more ".repeat(600)).await, 0);
-    let mut wire = owner(&stage.cluster, "notes");
-    spublish(&mut wire, "notes", &Message::Update(&typed(&new_doc(), "not logged")).encode());
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
+    spublish(&mut wire, "notes", &Message::Update(&append_text(&new_doc(), "not logged")).encode());
     wait::until("the state has it", || stored_text(&mut wire, "notes").contains("not logged"));
     while !ana.text().contains("not logged") {
-        ana.hear().await.unwrap();
+        ana.receive().await.unwrap();
     }
     assert_eq!(logged_after(&mut ana, "y").await, 1);
     let (text, modified) = (ana.text(), wire.call(&["HGET", "doc:{notes}:meta", "modified"]));
@@ -60,11 +60,11 @@ async fn letters_in_a_long_text_rewrite_its_state_only_when_the_log_lacks_one_or
 }
 
 #[tokio::test]
-async fn edit_missing_from_the_log_reaches_a_service_that_opened_the_document_later() {
-    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+async fn unlogged_edit_reaches_service_that_opened_document_later() {
+    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
-    let edit = Message::Update(&typed(&new_doc(), "not logged")).encode();
-    spublish(&mut owner(&stage.cluster, "notes"), "notes", &edit);
+    let edit = Message::Update(&append_text(&new_doc(), "not logged")).encode();
+    spublish(&mut connect_to_owner(&stage.cluster, "notes"), "notes", &edit);
     ana.wait_text("not logged").await;
     let second = service_on(&stage.cluster, &["--save-every", "20ms"]);
     let mut ben = Ws::join(&second.address(), "notes").await;
@@ -73,8 +73,8 @@ async fn edit_missing_from_the_log_reaches_a_service_that_opened_the_document_la
 }
 
 #[tokio::test]
-async fn a_list_that_is_something_else_leaves_no_document_unsaved() {
-    let stage = Stage::ours();
+async fn wrong_type_at_list_key_does_not_block_saving() {
+    let stage = ServiceFixture::ours();
     let key = shared::names::workspace_key(shared::names::DEFAULT_WORKSPACE);
     let mut list = stage.cluster.node(stage.cluster.owner_of(&key)).wire();
     assert!(list.call(&["SET", &key, "mine"]).is_ok());
@@ -90,72 +90,72 @@ async fn a_list_that_is_something_else_leaves_no_document_unsaved() {
 }
 
 #[tokio::test]
-async fn saved_names_exactly_what_a_connection_sent_on_redis() {
-    saved_names_exactly_what_a_connection_sent(Stage::redis()).await;
+async fn saved_ack_covers_exactly_the_sent_edits_on_redis() {
+    saved_ack_covers_exactly_the_sent_edits(ServiceFixture::redis()).await;
 }
 
 #[tokio::test]
-async fn saved_names_exactly_what_a_connection_sent_on_our_nodes() {
-    saved_names_exactly_what_a_connection_sent(Stage::ours()).await;
+async fn saved_ack_covers_exactly_the_sent_edits_on_our_nodes() {
+    saved_ack_covers_exactly_the_sent_edits(ServiceFixture::ours()).await;
 }
 
-async fn saved_names_exactly_what_a_connection_sent(stage: Stage) {
+async fn saved_ack_covers_exactly_the_sent_edits(stage: ServiceFixture) {
     let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
     ana.type_in("one").await;
     ben.wait_text("one").await;
     ben.type_in("two").await;
     ana.type_in("three").await;
-    let (client, clock) = ana.own();
+    let (client, clock) = ana.own_clock();
     ana.wait_saved(client, clock).await;
     let only: StateVector = [(client, clock)].into_iter().collect();
     assert_eq!((ana.saved.clone(), ana.saved_edits), (only, 2), "not Ben's edit");
-    // A deletion has no clock, so the number of edits is checked.
+    // A deletion has no clock, so check the edit count.
     ana.delete_first(1).await;
     while ana.saved_edits < 3 {
-        ana.hear().await.unwrap();
+        ana.receive().await.unwrap();
     }
-    // A window that did not hear that its edits are saved sends them again over a new connection. It is told
-    // again.
+    // A desktop app that missed the save acknowledgment resends its edits on a new connection and gets
+    // another one.
     let mut again = Ws::with_doc(&stage.address(), "notes?saved=1", ana.into_doc()).await;
     again.sync().await;
-    again.send_everything().await;
+    again.send_full_state().await;
     again.wait_saved(client, clock).await;
     assert_eq!(again.saved_edits, 1);
 }
 
 #[tokio::test]
-async fn what_was_saved_survives_sigkill_in_the_middle_of_typing_on_redis() {
-    what_was_saved_survives_sigkill(Cluster::redis(3, 0), "500ms").await;
+async fn saved_edits_survive_sigkill_while_typing_on_redis() {
+    saved_edits_survive_sigkill(Cluster::redis(3, 0), "500ms").await;
 }
 
 #[tokio::test]
-async fn what_was_saved_survives_sigkill_in_the_middle_of_typing_on_our_nodes() {
-    what_was_saved_survives_sigkill(Cluster::ours(3, 0), "500ms").await;
+async fn saved_edits_survive_sigkill_while_typing_on_our_nodes() {
+    saved_edits_survive_sigkill(Cluster::ours(3, 0), "500ms").await;
 }
 
-/// Saves happen all the time, so nearly every kill hits one.
+/// Saves run constantly, so nearly every kill interrupts one.
 #[tokio::test]
-async fn what_was_saved_survives_sigkill_in_the_middle_of_a_save() {
-    what_was_saved_survives_sigkill(Cluster::ours(3, 0), "10ms").await;
+async fn saved_edits_survive_sigkill_during_save() {
+    saved_edits_survive_sigkill(Cluster::ours(3, 0), "10ms").await;
 }
 
-async fn what_was_saved_survives_sigkill(cluster: Cluster, save_every: &str) {
-    let mut stage = Stage::on(cluster, &["--save-every", save_every]);
+async fn saved_edits_survive_sigkill(cluster: Cluster, save_every: &str) {
+    let mut stage = ServiceFixture::on(cluster, &["--save-every", save_every]);
     let mut typed = String::new();
     for round in 0..5 {
         let mut ana = Ws::join(&stage.address(), "notes?saved=1").await;
         assert_eq!(ana.text(), typed, "round {round}");
-        let (client, before) = ana.own();
+        let (client, before) = ana.own_clock();
         for number in 0..100 {
             ana.type_in(&format!("{round}.{number} ")).await;
         }
-        let (_, end) = ana.own();
+        let (_, end) = ana.own_clock();
         ana.wait_saved(client, before + (end - before) / 2).await;
         stage.service.kill();
         let saved = ana.saved.clone();
         stage.service.start();
-        // A client that was connected brings back edits that the service may have lost.
+        // A previously connected client would resend edits that the service lost.
         let mut fresh = Ws::join(&stage.address(), "notes").await;
         let known = fresh.clock(client);
         assert!(known >= saved.clock(client), "saved {saved:?}, found {known}");
@@ -168,11 +168,11 @@ async fn what_was_saved_survives_sigkill(cluster: Cluster, save_every: &str) {
 }
 
 #[tokio::test]
-async fn sigterm_saves_what_is_open() {
-    let mut stage = Stage::on(Cluster::redis(3, 0), &["--save-every", "1h"]);
+async fn sigterm_saves_open_documents() {
+    let mut stage = ServiceFixture::on(Cluster::redis(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("last words").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     // The edit is seen: it is in the log, but not yet in the snapshot.
     assert_eq!(snapshot(&stage.cluster, "notes"), None);
     stage.service.terminate();
@@ -180,19 +180,19 @@ async fn sigterm_saves_what_is_open() {
     assert_eq!(snapshot(&stage.cluster, "notes").as_deref(), Some("last words"));
     assert_eq!(log_length(&stage.cluster, "notes"), 0);
     let id: DocumentId = "notes".parse().unwrap();
-    let lease = owner(&stage.cluster, "notes").call(&["EXISTS", &id.lease_key()]);
+    let lease = connect_to_owner(&stage.cluster, "notes").call(&["EXISTS", &id.lease_key()]);
     assert_eq!(lease.as_int(), Some(0), "the lease is given back");
 }
 
 #[tokio::test]
-async fn sigterm_tells_every_client_of_every_document() {
-    let mut stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+async fn sigterm_notifies_all_clients() {
+    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut clients = Vec::new();
     for number in 0..100 {
         let document = format!("d{}", number % 5);
         let mut client = Ws::join(&stage.address(), &document).await;
         client.type_in(&format!("{number} ")).await;
-        client.seen().await;
+        client.wait_seen().await;
         clients.push(client);
     }
     stage.service.terminate();
@@ -205,11 +205,11 @@ async fn sigterm_tells_every_client_of_every_document() {
 }
 
 #[tokio::test]
-async fn a_document_nobody_uses_is_closed_and_opened_again_with_everything() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "200ms", "--idle-after", "300ms"]);
+async fn idle_document_is_closed_and_reopens_intact() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "200ms", "--idle-after", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("kept").await;
-    ana.seen().await;
+    ana.wait_seen().await;
     drop(ana);
     let rooms = || request(&stage.service, "GET", "/metrics", None).body.contains("\nrustidocs_rooms 0\n");
     wait::until("the document is closed", rooms);
@@ -218,59 +218,59 @@ async fn a_document_nobody_uses_is_closed_and_opened_again_with_everything() {
 }
 
 #[tokio::test]
-async fn what_a_dead_service_left_in_the_log_is_saved_by_the_next() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
+async fn next_service_saves_log_left_by_crashed_service() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "1h"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("left behind").await;
-    ana.seen().await;
-    let Stage { mut service, cluster } = stage;
+    ana.wait_seen().await;
+    let ServiceFixture { mut service, cluster } = stage;
     service.kill();
     assert!(log_length(&cluster, "notes") > 0);
     let next = service_on(&cluster, &["--save-every", "200ms"]);
     let ben = Ws::join(&next.address(), "notes").await;
     assert_eq!(ben.text(), "left behind");
-    // The lease of the killed service must expire first.
+    // The killed service's lease must expire first.
     wait_snapshot(&cluster, "notes", "left behind");
 }
 
 #[tokio::test]
-async fn a_log_that_was_lost_on_the_channel_is_read_before_it_is_trimmed() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
+async fn update_lost_on_channel_is_read_before_log_is_trimmed() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "300ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     ana.type_in("heard ").await;
-    ana.seen().await;
-    // The update is in the log but was never on the channel, like a message that was lost.
-    let update = typed(&new_doc(), "unheard");
+    ana.wait_seen().await;
+    // Simulate a lost message: the update is logged but never published.
+    let update = append_text(&new_doc(), "unheard");
     let id: DocumentId = "notes".parse().unwrap();
     let log = id.log_key();
-    let added = owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
+    let added = connect_to_owner(&stage.cluster, "notes").call(&[b"XADD", log.as_bytes(), b"*", b"u", &update]);
     assert!(added.as_str().is_some(), "{added}");
     ana.type_in("more").await;
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     wait::until("the snapshot has both", || {
         assert!(stored_text(&mut wire, "notes").contains("unheard"), "trimmed before it was in the state");
         snapshot(&stage.cluster, "notes")
             .is_some_and(|text| text.contains("unheard") && text.contains("more"))
     });
     while !ana.text().contains("unheard") {
-        ana.hear().await.unwrap();
+        ana.receive().await.unwrap();
     }
 }
 
 #[tokio::test]
-async fn at_every_moment_state_and_log_together_hold_all_that_was_seen() {
-    // Saves happen all the time, so many edits arrive while a snapshot is made.
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
+async fn state_plus_log_always_contain_all_seen_edits() {
+    // Saves run constantly, so many edits arrive in the middle of a snapshot.
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "10ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let mut ben = Ws::join(&stage.address(), "notes").await;
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     for round in 0..100 {
         for number in 0..20 {
             ana.type_in(&format!("<{round}.{number}>")).await;
             ben.type_in(&format!("({round}.{number})")).await;
         }
-        ana.seen().await;
-        ben.seen().await;
+        ana.wait_seen().await;
+        ben.wait_seen().await;
         let (seen, stored) = (ana.text(), stored_text(&mut wire, "notes"));
         let stored: HashSet<&str> = stored.split_inclusive(['>', ')']).collect();
         let lost: Vec<&str> =
@@ -285,15 +285,15 @@ async fn at_every_moment_state_and_log_together_hold_all_that_was_seen() {
 }
 
 #[tokio::test]
-async fn however_many_edits_come_out_of_order_none_is_lost() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
+async fn out_of_order_edits_are_never_lost() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let ben = new_doc();
     let edits = PENDING_UPDATES_MAX + 1_000;
-    let mut updates: Vec<Vec<u8>> = (0..edits).map(|_| typed(&ben, "x")).collect();
+    let mut updates: Vec<Vec<u8>> = (0..edits).map(|_| append_text(&ben, "x")).collect();
     updates.reverse();
     let id: DocumentId = "notes".parse().unwrap();
-    let mut wire = owner(&stage.cluster, "notes");
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     for update in updates {
         wire.call(&[b"XADD", id.log_key().as_bytes(), b"*", b"u", &update]);
         spublish(&mut wire, "notes", &Message::Update(&update).encode());
@@ -305,12 +305,12 @@ async fn however_many_edits_come_out_of_order_none_is_lost() {
 }
 
 #[tokio::test]
-async fn what_waits_for_a_lost_edit_is_kept_in_the_log_until_that_comes() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
+async fn pending_edits_stay_in_log_until_missing_edit_arrives() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--save-every", "100ms"]);
     let mut ana = Ws::join(&stage.address(), "notes").await;
     let ghost = new_doc();
-    let (lost, waits) = (typed(&ghost, "late "), typed(&ghost, "early "));
-    let mut wire = owner(&stage.cluster, "notes");
+    let (lost, waits) = (append_text(&ghost, "late "), append_text(&ghost, "early "));
+    let mut wire = connect_to_owner(&stage.cluster, "notes");
     let mut log = |update: &[u8]| wire.call(&[b"XADD", &b"doc:{notes}:log"[..], b"*", b"u", update]);
     log(&waits);
     for number in 0..3 {
@@ -321,7 +321,7 @@ async fn what_waits_for_a_lost_edit_is_kept_in_the_log_until_that_comes() {
     log(&lost);
     ana.type_in("!").await;
     while !ana.text().contains("late early ") {
-        ana.hear().await.unwrap();
+        ana.receive().await.unwrap();
     }
     wait_snapshot(&stage.cluster, "notes", &ana.text());
     wait::until("nothing waits", || log_length(&stage.cluster, "notes") == 0);

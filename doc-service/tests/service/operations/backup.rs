@@ -1,34 +1,34 @@
-//! Archives, and damaged files: `docs/BACKUP.md`.
+//! Archives and corrupt files: `docs/BACKUP.md`.
 
 use std::io::Read;
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rustidocs_runtime::testing::{Service, TempFolder, binary, ports, wait};
+use rustidocs_runtime::testing::{Service, TestDir, binary, ports, wait};
 use serde_json::{Value, json};
 
-use crate::support::stage::Stage;
-use crate::support::team::{User, objects, stage};
+use crate::support::fixture::ServiceFixture;
+use crate::support::team::{TestUser, new_object_store, stage};
 
 const NULL: Value = Value::Null;
 
-/// Runs a program. Returns true if it succeeds, and what it has printed.
+/// Runs a program and returns whether it succeeded, and its output.
 fn run(program: &str, arguments: &[&str]) -> (bool, String) {
-    let output = Command::new(binary::ours(program)).args(arguments).output().unwrap();
+    let output = Command::new(binary::workspace_binary(program)).args(arguments).output().unwrap();
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
-/// Runs `backup` or `restore` on the cluster of a stage.
+/// Runs `backup` or `restore` on the test cluster.
 #[track_caller]
-fn task(stage: &Stage, words: &[&str]) {
-    let (url, objects) = (stage.cluster.url(), objects(stage.cluster.folder().path()));
+fn run_subcommand(stage: &ServiceFixture, words: &[&str]) {
+    let (url, objects) = (stage.cluster.url(), new_object_store(stage.cluster.dir().path()));
     let (is_done, printed) =
         run(binary::SERVER, &[words, &["--cluster", &url, "--objects", &objects]].concat());
     assert!(is_done, "{printed}");
 }
 
-fn archived(file: &str, ending: &str) -> Vec<u8> {
+fn read_from_archive(file: &str, ending: &str) -> Vec<u8> {
     let (mut zip, mut bytes) =
         (zip::ZipArchive::new(std::fs::File::open(file).unwrap()).unwrap(), Vec::new());
     let name = zip.file_names().flatten().find(|name| name.ends_with(ending)).unwrap().into_owned();
@@ -37,41 +37,41 @@ fn archived(file: &str, ending: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_backup_under_load_is_equal_in_an_empty_service() {
+fn backup_under_load_restores_identically_to_empty_service() {
     let (old, root) = stage(&[]);
     let (ana, file) =
-        (root.welcomes("Ana", "write"), old.cluster.folder().path().join("all.zip").display().to_string());
-    let [plan, busy, gone] = ["Plan", "Busy", "Gone"].map(|title| ana.writes(title, "one"));
-    let (named, guest) = (ana.names(&plan, "First"), ana.links(&plan, json!({ "role": "read" })));
-    ana.appends(&plan, " two");
+        (root.add_member("Ana", "write"), old.cluster.dir().path().join("all.zip").display().to_string());
+    let [plan, busy, gone] = ["Plan", "Busy", "Gone"].map(|title| ana.create_text(title, "one"));
+    let (named, guest) = (ana.name_version(&plan, "First"), ana.create_link(&plan, json!({ "role": "read" })));
+    ana.append(&plan, " two");
     let comments = format!("/documents/{plan}/comments");
-    ana.does(&format!("POST {comments}"), json!({ "do": "add", "find": "two", "text": "Why?" }));
-    let threads = ana.gets(&comments)["threads"].take();
-    ana.does(&format!("DELETE /documents/{gone}"), NULL);
-    root.does("POST /documents", json!({ "kind": "sheet", "id": "shop", "workspace": "other" }));
-    root.does("PUT /documents/shop/values/A1", json!({ "values": [[3, "=A1*2"]] }));
+    ana.request(&format!("POST {comments}"), json!({ "do": "add", "find": "two", "text": "Why?" }));
+    let threads = ana.get(&comments)["threads"].take();
+    ana.request(&format!("DELETE /documents/{gone}"), NULL);
+    root.request("POST /documents", json!({ "kind": "sheet", "id": "shop", "workspace": "other" }));
+    root.request("PUT /documents/shop/values/A1", json!({ "values": [[3, "=A1*2"]] }));
     let is_done = AtomicBool::new(false);
     let before = std::thread::scope(|scope| {
         scope.spawn(|| {
             (0..1_000)
                 .take_while(|_| !is_done.load(Ordering::Relaxed))
-                .for_each(|at| ana.appends(&busy, &format!(" {at}")))
+                .for_each(|at| ana.append(&busy, &format!(" {at}")))
         });
         let before =
-            wait::until_some("somebody types", || Some(ana.reads(&busy)).filter(|text| text != "one"));
-        task(&old, &["backup", &file]);
+            wait::until_some("somebody types", || Some(ana.read(&busy)).filter(|text| text != "one"));
+        run_subcommand(&old, &["backup", &file]);
         is_done.store(true, Ordering::Relaxed);
         before
     });
-    let kept = String::from_utf8(archived(&file, "Busy.md")).unwrap();
+    let kept = String::from_utf8(read_from_archive(&file, "Busy.md")).unwrap();
     assert!(
-        kept.starts_with(before.as_str().unwrap()) && ana.reads(&busy).as_str().unwrap().starts_with(&kept),
+        kept.starts_with(before.as_str().unwrap()) && ana.read(&busy).as_str().unwrap().starts_with(&kept),
         "{kept}"
     );
-    assert!(archived(&file, "shop.xlsx").starts_with(b"PK"));
+    assert!(read_from_archive(&file, "shop.xlsx").starts_with(b"PK"));
 
     let (new, _) = stage(&[]);
-    task(&new, &["restore", &file]);
+    run_subcommand(&new, &["restore", &file]);
     for (user, path) in [
         (&guest, format!("/documents/{plan}/content")),
         (&ana, format!("{named}?as=text")),
@@ -81,60 +81,60 @@ fn a_backup_under_load_is_equal_in_an_empty_service() {
         (&root, "/members".into()),
         (&root, "/documents/shop/values/A1:B1?as=formulas".into()),
     ] {
-        assert_eq!(user.at(&new.service).gets(&path), user.gets(&path), "{path}");
+        assert_eq!(user.at(&new.service).get(&path), user.get(&path), "{path}");
     }
     let ana = ana.at(&new.service);
-    assert_eq!(ana.gets(&comments)["threads"], threads);
-    ana.does(&format!("POST /trash/{gone}/restore"), NULL);
-    assert_eq!([ana.reads(&busy), ana.reads(&gone)], [&kept, "one"]);
+    assert_eq!(ana.get(&comments)["threads"], threads);
+    ana.request(&format!("POST /trash/{gone}/restore"), NULL);
+    assert_eq!([ana.read(&busy), ana.read(&gone)], [&kept, "one"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_restore_is_an_edit_that_open_tabs_follow_and_it_gives_no_right_back() {
+async fn restore_updates_open_tabs_but_does_not_regrant_access() {
     let (stage, root) = stage(&[]);
     let (ben, file) =
-        (root.welcomes("Ben", "write"), stage.cluster.folder().path().join("all.zip").display().to_string());
-    let [plan, notes] = ["Plan", "Notes"].map(|title| root.writes(title, "one"));
-    let guest = root.links(&plan, json!({ "role": "write" }));
-    task(&stage, &["backup", &file]);
-    [&plan, &notes].iter().for_each(|id| root.appends(id, " two"));
-    root.does(&format!("DELETE /links/{plan}?link={}", guest.id), NULL);
-    root.does(&format!("DELETE /members/{}", ben.id), NULL);
+        (root.add_member("Ben", "write"), stage.cluster.dir().path().join("all.zip").display().to_string());
+    let [plan, notes] = ["Plan", "Notes"].map(|title| root.create_text(title, "one"));
+    let guest = root.create_link(&plan, json!({ "role": "write" }));
+    run_subcommand(&stage, &["backup", &file]);
+    [&plan, &notes].iter().for_each(|id| root.append(id, " two"));
+    root.request(&format!("DELETE /links/{plan}?link={}", guest.id), NULL);
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
 
-    let mut tab = root.opens(&plan).await;
-    task(&stage, &["restore", &file, "--document", &plan]);
+    let mut tab = root.open(&plan).await;
+    run_subcommand(&stage, &["restore", &file, "--document", &plan]);
     tab.wait_text("one").await;
-    assert_eq!(root.reads(&notes), "one two");
-    task(&stage, &["restore", &file]);
-    assert_eq!([root.reads(&plan), root.reads(&notes)], ["one", "one"]);
+    assert_eq!(root.read(&notes), "one two");
+    run_subcommand(&stage, &["restore", &file]);
+    assert_eq!([root.read(&plan), root.read(&notes)], ["one", "one"]);
     assert_eq!(
-        [&guest, &ben].map(|user| user.tries(&format!("GET /documents/{plan}"), NULL).status),
+        [&guest, &ben].map(|user| user.try_request(&format!("GET /documents/{plan}"), NULL).status),
         [401, 401]
     );
 }
 
 #[test]
-fn a_member_whose_removal_the_cluster_has_lost_is_removed_again_at_the_start() {
+fn lost_member_removal_is_reapplied_at_startup() {
     let (mut stage, root) = stage(&[]);
-    let ben = root.welcomes("Ben", "admin");
+    let ben = root.add_member("Ben", "admin");
     let mut wire = stage.cluster.node(stage.cluster.owner_of("docs:members")).wire();
     let fields = wire.call(&["HGETALL", "docs:members"]).into_elements().unwrap();
-    root.does(&format!("DELETE /members/{}", ben.id), NULL);
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
     wire.call(
         &["HSET", "docs:members"]
             .into_iter()
             .chain(fields.iter().map(|it| it.as_str().unwrap()))
             .collect::<Vec<_>>(),
     );
-    ben.gets("/documents");
+    ben.get("/documents");
     stage.service.kill();
     stage.service.start();
-    assert_eq!(ben.tries("GET /documents", NULL).status, 401);
+    assert_eq!(ben.try_request("GET /documents", NULL).status, 401);
 }
 
-/// Flips a bit of these letters in each file of a range that has them.
-fn flip(path: &Path, letters: &[u8]) {
-    std::fs::read_dir(path).into_iter().flatten().flatten().for_each(|entry| flip(&entry.path(), letters));
+/// Flips a bit in this string in every range file that contains it.
+fn flip_bit(path: &Path, letters: &[u8]) {
+    std::fs::read_dir(path).into_iter().flatten().flatten().for_each(|entry| flip_bit(&entry.path(), letters));
     let mut bytes = std::fs::read(path).unwrap_or_default();
     if let Some(at) = bytes
         .windows(letters.len())
@@ -147,34 +147,34 @@ fn flip(path: &Path, letters: &[u8]) {
 }
 
 #[test]
-fn with_a_flipped_bit_the_service_starts_and_names_the_document_and_a_backup_brings_it_back() {
-    let folder = TempFolder::new("damage");
+fn corrupt_document_is_reported_at_startup_and_restorable() {
+    let folder = TestDir::new("damage");
     let (data, file) = (folder.path().to_str().unwrap(), folder.path().join("all.zip").display().to_string());
-    let mut service = Service::start_alone(folder.path(), ports::free_port(), &[]);
-    let user = User::admin(&service);
+    let mut service = Service::start_standalone(folder.path(), ports::free_port(), &[]);
+    let user = TestUser::admin(&service);
     for id in ["notes", "plan"] {
-        user.does("POST /documents", json!({ "kind": "text", "id": id }));
-        user.appends(id, &format!("the words of {id}"));
+        user.request("POST /documents", json!({ "kind": "text", "id": id }));
+        user.append(id, &format!("the words of {id}"));
     }
     assert!(run(binary::SERVER, &["backup", &file, "--data", data]).0);
     service.terminate();
-    flip(&folder.path().join("cluster"), b"the words of plan");
+    flip_bit(&folder.path().join("cluster"), b"the words of plan");
     let (is_sound, printed) = run(binary::NODE, &["check", data]);
     assert!(!is_sound && printed.contains("is damaged"), "{printed}");
 
     service.start();
-    let refused = user.tries("GET /documents/plan/content", NULL);
-    assert!(refused.status == 500 && refused.error().contains("need a repair"), "{refused:?}");
-    assert_eq!(user.reads("notes"), "the words of notes");
+    let refused = user.try_request("GET /documents/plan/content", NULL);
+    assert!(refused.status == 500 && refused.error().contains("need repair"), "{refused:?}");
+    assert_eq!(user.read("notes"), "the words of notes");
     wait::until("health names it", || {
-        user.gets("/healthz")["damage"].as_str().is_some_and(|words| words.contains("\"plan\""))
+        user.get("/healthz")["damage"].as_str().is_some_and(|words| words.contains("\"plan\""))
     });
-    assert!(user.lists("/documents", "documents", "damaged").contains(&json!(true)));
+    assert!(user.list_field("/documents", "documents", "damaged").contains(&json!(true)));
     service.terminate();
 
     assert!(run(binary::NODE, &["repair", data]).0);
     let (is_done, printed) = run(binary::SERVER, &["restore", &file, "--document", "plan", "--data", data]);
     assert!(is_done, "{printed}");
     service.start();
-    assert_eq!(user.reads("plan"), "the words of plan");
+    assert_eq!(user.read("plan"), "the words of plan");
 }

@@ -1,4 +1,4 @@
-//! Machines in network namespaces, set up and looked after by the commands of the guides, while people type.
+//! Machines in network namespaces, set up and operated with the commands from the guides while users type.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,39 +11,39 @@ use rustidocs_runtime::time::{Duration, Instant, sleep, timeout};
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
-use crate::support::http::{Answer, send};
+use crate::support::http::{TestResponse, send};
 use crate::support::ws::{Ws, new_doc};
 
 const PEOPLE: usize = 20;
 
-/// Two documents in the slots of each of three machines.
+/// Two documents on each of the three machines.
 const DOCUMENTS: [&str; 6] = ["b", "f", "c", "g", "a", "d"];
 
 const TYPING_PAUSE: Duration = Duration::from_millis(300);
 
-/// Saved words, closed connections and the longest wait of all typists.
+/// Saved words, closed connections and the longest wait across all typists.
 #[derive(Default)]
-struct Record {
-    /// The words that were called saved, for each person.
+struct TypingRecord {
+    /// Words reported as saved, per user.
     saved: [Vec<String>; PEOPLE],
-    /// Closed connections: the machine, and the reason.
+    /// Closed connections, as (machine, reason).
     closed: Vec<(usize, String)>,
     longest_wait: Duration,
 }
 
-struct Team {
+struct Deployment {
     services: [Option<Process>; 4],
     servers: Servers,
     token: String,
-    record: Arc<Mutex<Record>>,
+    record: Arc<Mutex<TypingRecord>>,
     is_done: Arc<AtomicBool>,
     people: JoinSet<()>,
     runtime: Runtime,
 }
 
-impl Team {
-    /// One machine with a document becomes three, while people type.
-    fn grown() -> Team {
+impl Deployment {
+    /// Scales from one machine with a document to three while users type.
+    fn scale_to_three() -> Deployment {
         let servers = Servers::new(4);
         let ([start], [link], [copy, first, ..]) =
             (commands("Start"), commands("Let people in"), commands::<5>("Grow"));
@@ -51,8 +51,8 @@ impl Team {
         let link = servers.run(&link.replace("write", "admin"));
         let (token, runtime) = (link.split_once('#').unwrap().1.to_owned(), Runtime::new().unwrap());
         let (services, record, is_done, people) = Default::default();
-        let mut team = Team { services, servers, token, record, is_done, people, runtime };
-        team.ask(0, "POST /documents", Some(serde_json::json!({ "kind": "text", "id": "old" })));
+        let mut team = Deployment { services, servers, token, record, is_done, people, runtime };
+        team.request(0, "POST /documents", Some(serde_json::json!({ "kind": "text", "id": "old" })));
         alone.terminate();
         team.servers.run(&copy);
         team.services[0] = Some(team.servers.serve(0, &first));
@@ -64,18 +64,21 @@ impl Team {
         }
         let alone = team.join_command(0).replace("--objects /mnt/objects", "");
         assert!(
-            team.servers.try_run(1, &alone).unwrap_err().contains("give all machines the same --objects")
+            team.servers.try_run(1, &alone).unwrap_err().contains("no other machine uses this object store")
         );
         team.join(1, 0);
         let twin = format!("{} --machine two.example", team.join_command(0));
         assert!(
-            team.servers.try_run(2, &twin).unwrap_err().contains("another machine is called two.example")
+            team.servers
+                .try_run(2, &twin)
+                .unwrap_err()
+                .contains("another machine is already named two.example")
         );
-        team.wait_for(1, "Two machines keep two copies");
+        team.wait_for_doctor(1, "Two machines keep two copies");
         team.join(2, 1);
         team.wait_until_safe(2);
-        assert_eq!(team.ask(2, "GET /documents/old?format=text", None).status, 200);
-        team.took("growing", None);
+        assert_eq!(team.request(2, "GET /documents/old?format=text", None).status, 200);
+        team.wait_for_progress("growing", None);
         team
     }
 
@@ -83,7 +86,7 @@ impl Team {
         format!("{}:8080", self.servers.machines.test_address(machine))
     }
 
-    fn ask(&self, machine: u8, what: &str, body: Option<serde_json::Value>) -> Answer {
+    fn request(&self, machine: u8, what: &str, body: Option<serde_json::Value>) -> TestResponse {
         let ((method, path), bearer) = (what.split_once(' ').unwrap(), format!("Bearer {}", self.token));
         send(&self.address(machine), method, path, &[("authorization", &bearer)], body)
     }
@@ -97,18 +100,18 @@ impl Team {
         self.services[usize::from(machine)] = Some(self.servers.serve(machine, &self.join_command(inviter)));
     }
 
-    /// A folder remembers its name, its cluster and its object store.
+    /// The data directory stores the name, cluster and object store.
     fn start_command() -> String {
         commands::<1>("Start")[0].clone()
     }
 
     fn restart(&mut self, machine: u8) {
-        self.servers.machines.join(machine);
-        self.services[usize::from(machine)] = Some(self.servers.serve(machine, &Team::start_command()));
+        self.servers.machines.reconnect(machine);
+        self.services[usize::from(machine)] = Some(self.servers.serve(machine, &Deployment::start_command()));
     }
 
-    fn switch_off(&mut self, machine: u8) {
-        self.servers.machines.switch_off(machine);
+    fn power_off(&mut self, machine: u8) {
+        self.servers.machines.power_off(machine);
         self.services[usize::from(machine)] = None;
     }
 
@@ -116,8 +119,8 @@ impl Team {
         assert!(self.services[usize::from(machine)].take().unwrap().terminate().success());
     }
 
-    /// Waits until `doctor` says these words on a machine.
-    fn wait_for(&self, machine: u8, words: &str) {
+    /// Waits until `doctor` prints this string on a machine.
+    fn wait_for_doctor(&self, machine: u8, words: &str) {
         let (deadline, [.., doctor]) = (Instant::now() + 3 * wait::TIMEOUT, commands::<5>("Grow"));
         loop {
             let (Ok(said) | Err(said)) = self.servers.try_run(machine, &doctor);
@@ -129,22 +132,22 @@ impl Team {
         }
     }
 
-    /// Waits until three machines have even shares, and any one may die.
+    /// Waits until three machines are balanced and can survive losing one.
     fn wait_until_safe(&self, machine: u8) {
         let deadline = Instant::now() + 3 * wait::TIMEOUT;
         loop {
-            let report = self.ask(machine, "GET /cluster", None).json();
+            let report = self.request(machine, "GET /cluster", None).json();
             let shares = report["machines"].as_array().into_iter().flatten().map(|it| it["slots"].as_u64());
             if shares.map(|slots| slots.unwrap() / 3).eq([5_461 / 3; 3]) && report["risk"].is_null() {
-                return self.wait_for(machine, "any one machine may die");
+                return self.wait_for_doctor(machine, "can survive the loss of any one machine");
             }
             assert!(Instant::now() < deadline, "not arranged: {report}");
             std::thread::sleep(TYPING_PAUSE);
         }
     }
 
-    /// Waits until everybody has saved another word. Only the connections to `gone` may have closed.
-    fn took(&self, what: &str, gone: Option<u8>) {
+    /// Waits until every user has saved another word. Only connections to `gone` may have closed.
+    fn wait_for_progress(&self, what: &str, gone: Option<u8>) {
         let before = self.record.lock().saved.each_ref().map(Vec::len);
         wait::until(&format!("everybody saves after {what}"), || {
             self.record.lock().saved.iter().zip(before).all(|(words, before)| words.len() > before + 1)
@@ -161,7 +164,7 @@ impl Team {
         let record = self.record.lock();
         for (person, words) in record.saved.iter().enumerate() {
             let id = DOCUMENTS[person % DOCUMENTS.len()];
-            let text = self.ask(machine, &format!("GET /documents/{id}?format=text"), None).body;
+            let text = self.request(machine, &format!("GET /documents/{id}?format=text"), None).body;
             let lost: Vec<_> = words.iter().filter(|word| text.matches(*word).count() != 1).collect();
             assert!(lost.is_empty(), "{id} has not exactly once: {lost:?}");
         }
@@ -169,13 +172,13 @@ impl Team {
     }
 }
 
-/// A person types words. Each new connection begins with an empty document, so a word that the cluster has
-/// lost does not come back from here.
+/// Simulates a user typing. Each connection starts with an empty document, so it cannot restore a word that
+/// the cluster has lost.
 async fn write(
     person: usize,
     addresses: Vec<String>,
     token: String,
-    record: Arc<Mutex<Record>>,
+    record: Arc<Mutex<TypingRecord>>,
     is_done: Arc<AtomicBool>,
 ) {
     let path = format!("{}?saved=1&token={token}", DOCUMENTS[person % DOCUMENTS.len()]);
@@ -185,18 +188,18 @@ async fn write(
             return;
         }
         sleep(TYPING_PAUSE).await;
-        // A service that is starting listens already, and answers later.
+        // A starting service listens before it can respond.
         let connecting =
             timeout(Duration::from_secs(2), Ws::try_with_doc(&addresses[machine], &path, new_doc()));
         let Ok(Some(mut ws)) = connecting.await else { continue };
-        // People move on now and then, so that every machine has some.
+        // Users switch machines periodically so that each one has traffic.
         'connection: for _ in 0..30 {
             number += 1;
             let (word, began) = (format!("<{person}.{number}>"), Instant::now());
             ws.type_in(&word).await;
-            let (client, clock) = ws.own();
+            let (client, clock) = ws.own_clock();
             while ws.saved.clock(client) < clock {
-                if let Err(closed) = ws.hear().await {
+                if let Err(closed) = ws.receive().await {
                     record.lock().closed.push((machine, format!("{closed:?}")));
                     break 'connection;
                 }
@@ -215,78 +218,86 @@ async fn write(
 }
 
 #[test]
-fn three_machines_lose_nothing_whatever_happens_to_one() {
+fn three_machines_survive_any_single_failure() {
     isolated(|| {
-        let mut team = Team::grown();
+        let mut team = Deployment::scale_to_three();
         for machine in 0..cases(1, 3) {
-            team.switch_off(machine);
-            team.took("a death", Some(machine));
-            team.wait_for((machine + 1) % 3, &format!("{} does not answer", NAMES[usize::from(machine)]));
+            team.power_off(machine);
+            team.wait_for_progress("a death", Some(machine));
+            team.wait_for_doctor((machine + 1) % 3, &format!("{} is not responding", NAMES[usize::from(machine)]));
             team.restart(machine);
             team.wait_until_safe(machine);
-            team.took("a return", None);
+            team.wait_for_progress("a return", None);
         }
         for machine in (0..3).rev().take(cases(1, 3)) {
             team.stop(machine);
-            team.took("a stop", Some(machine));
-            let unmounted = format!("{} --objects /mnt/objects/other", Team::start_command());
+            team.wait_for_progress("a stop", Some(machine));
+            let unmounted = format!("{} --objects /mnt/objects/other", Deployment::start_command());
             assert!(
-                team.servers.try_run(machine, &unmounted).unwrap_err().contains("is not the object store")
+                team.servers
+                    .try_run(machine, &unmounted)
+                    .unwrap_err()
+                    .contains("is not this cluster's object store")
             );
             team.restart(machine);
             team.wait_until_safe(machine);
-            team.took("an update", None);
+            team.wait_for_progress("an update", None);
         }
         if cases(false, true) {
-            machines_come_and_go(&mut team);
+            add_and_remove_machines(&mut team);
         }
         team.assert_nothing_is_lost(0);
     });
 }
 
-fn machines_come_and_go(team: &mut Team) {
-    team.switch_off(1);
-    team.took("a lost disk", Some(1));
+fn add_and_remove_machines(team: &mut Deployment) {
+    team.power_off(1);
+    team.wait_for_progress("a lost disk", Some(1));
     std::fs::remove_dir_all(team.servers.data(1)).unwrap();
-    team.servers.machines.join(1);
+    team.servers.machines.reconnect(1);
     team.join(1, 0);
     team.wait_until_safe(1);
-    team.took("a new disk", None);
+    team.wait_for_progress("a new disk", None);
 
-    team.switch_off(2);
-    team.took("a death for good", Some(2));
+    team.power_off(2);
+    team.wait_for_progress("a death for good", Some(2));
     team.join(3, 1);
     let ([leave], [remove]) = (commands("Remove"), commands("Replace"));
     team.servers.run(&remove);
     team.wait_until_safe(3);
-    team.took("a replacement", None);
-    team.servers.machines.join(2);
-    assert!(team.servers.try_run(2, &Team::start_command()).unwrap().contains("was removed"));
-    team.took("the return of a removed machine", Some(2));
+    team.wait_for_progress("a replacement", None);
+    team.servers.machines.reconnect(2);
+    assert!(team.servers.try_run(2, &Deployment::start_command()).unwrap().contains("removed from the cluster"));
+    team.wait_for_progress("the return of a removed machine", Some(2));
     team.wait_until_safe(0);
 
-    // Everything is switched off. Then each machine has the address that another one had.
+    // Power everything off, then swap the machines' addresses.
     let (machines, numbers) = ([0, 1, 3], [1, 3, 2, 0]);
-    machines.into_iter().for_each(|machine| team.servers.machines.cut(machine));
-    machines[..2].iter().for_each(|machine| team.switch_off(*machine));
+    machines.into_iter().for_each(|machine| team.servers.machines.disconnect(machine));
+    machines[..2].iter().for_each(|machine| team.power_off(*machine));
     for name in &NAMES[..2] {
         let refused = team.servers.try_run(3, &format!("{} --force", remove.replace(NAMES[2], name)));
-        assert!(refused.unwrap_err().contains("slots are only on"));
+        assert!(refused.unwrap_err().contains("slots exist only on"));
     }
-    team.switch_off(3);
-    team.servers.name_addresses(&numbers);
+    team.power_off(3);
+    team.servers.map_host_names(&numbers);
     for machine in machines {
-        team.servers.machines.readdress(machine, numbers[usize::from(machine)]);
-        team.servers.machines.join(machine);
-        team.services[usize::from(machine)] = Some(team.servers.start(machine, &Team::start_command()));
+        team.servers.machines.set_address(machine, numbers[usize::from(machine)]);
+        team.servers.machines.reconnect(machine);
+        team.services[usize::from(machine)] = Some(team.servers.start(machine, &Deployment::start_command()));
     }
-    team.wait_for(0, "any one machine may die");
+    team.wait_for_doctor(0, "can survive the loss of any one machine");
     team.record.lock().closed.clear();
-    team.took("new addresses", None);
+    team.wait_for_progress("new addresses", None);
 
     team.servers.try_run(3, &leave).unwrap();
     assert!(team.services[3].take().unwrap().wait().success());
-    team.wait_for(0, "Two machines keep two copies");
-    team.took("leaving", Some(3));
-    assert!(team.servers.try_run(3, &Team::start_command()).unwrap_err().contains("has left its cluster"));
+    team.wait_for_doctor(0, "Two machines keep two copies");
+    team.wait_for_progress("leaving", Some(3));
+    assert!(
+        team.servers
+            .try_run(3, &Deployment::start_command())
+            .unwrap_err()
+            .contains("is no longer part of its cluster")
+    );
 }

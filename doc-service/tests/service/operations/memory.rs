@@ -1,19 +1,19 @@
-//! Tests the bound on the memory of documents.
+//! Tests the document memory limit.
 
 use rustidocs_runtime::testing::Cluster;
 use shared::protocol::Message;
 use shared::protocol::lib0::{write_byte_string, write_number};
 
 use crate::support::http::request;
-use crate::support::stage::{Stage, service_on};
+use crate::support::fixture::{ServiceFixture, service_on};
 use crate::support::ws::Ws;
 
-/// Letters in one update. With `--memory 64M`, a document has room for two such updates.
+/// Characters per update. With `--memory 64M`, two such updates fit in a document.
 const LETTERS: u64 = 20_000;
 
-/// Makes an update of client 1 in which each letter stands before the previous one, and so is a block of its
-/// own. `number` updates came before it.
-fn scattered(number: u64) -> Vec<u8> {
+/// Builds an update from client 1 that inserts each character before the previous one, making each a separate
+/// block. It follows `number` earlier updates.
+fn fragmented_update(number: u64) -> Vec<u8> {
     let mut update = Vec::new();
     [1, LETTERS, 1, number * LETTERS].into_iter().for_each(|part| write_number(&mut update, part));
     for clock in number * LETTERS..(number + 1) * LETTERS {
@@ -30,28 +30,31 @@ fn scattered(number: u64) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn what_is_accepted_is_saved_and_loaded_again_and_more_is_refused_in_words() {
-    let mut stage = Stage::on(Cluster::ours(3, 0), &["--memory", "64M", "--save-every", "50ms"]);
+async fn edits_within_limit_persist_and_excess_is_rejected() {
+    let mut stage = ServiceFixture::on(Cluster::ours(3, 0), &["--memory", "64M", "--save-every", "50ms"]);
     let mut guest = Ws::join(&stage.address(), "notes?saved=1").await;
     for number in 0..2 {
-        guest.send(&Message::Update(&scattered(number)).encode()).await;
+        guest.send(&Message::Update(&fragmented_update(number)).encode()).await;
         guest.wait_saved(1, ((number + 1) * LETTERS) as u32).await;
     }
-    // A client comes back as long as it is told to.
+    // Reconnect for as long as the service says to retry.
     let closed = loop {
-        guest.send(&Message::Update(&scattered(2)).encode()).await;
+        guest.send(&Message::Update(&fragmented_update(2)).encode()).await;
         match guest.wait_closed().await {
             closed if closed.code == 1013 => guest = Ws::join(&stage.address(), "notes").await,
             closed => break closed,
         }
     };
-    assert_eq!((closed.code, &*closed.reason), (4413, "the document in memory is too big: at most 16 MiB"));
+    assert_eq!(
+        (closed.code, &*closed.reason),
+        (4413, "the document in memory is too large: the limit is 16 MiB")
+    );
     stage.service.kill();
     stage.service.start();
     let mut owner = Ws::join(&stage.address(), "notes?saved=1").await;
     assert_eq!(owner.text().len() as u64, 2 * LETTERS);
     owner.type_in("!").await;
-    owner.seen().await;
+    owner.wait_seen().await;
     let small = service_on(&stage.cluster, &["--memory", "16M"]);
     let refused = request(&small, "GET", "/documents/notes?format=text", None);
     assert!(refused.status == 503 && refused.body.contains("--memory"), "{}", refused.body);

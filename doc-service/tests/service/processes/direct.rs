@@ -1,23 +1,23 @@
-//! A typist that uses the cluster directly, like a window with `--server redis://…`.
+//! A typist that uses the cluster directly, like the desktop app with `--server redis://…`.
 
 use std::sync::Arc;
 
 use rustidocs_document::TextDocument;
 use rustidocs_runtime::client::Client;
 use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
-use rustidocs_runtime::client::subscription::Event;
+use rustidocs_runtime::client::subscription::SubscriptionEvent;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{self, Instant, now_ms, timeout};
 use shared::protocol::Message;
 
-use super::oracle::{BETWEEN_WORDS, Oracle, place};
+use super::oracle::{BETWEEN_WORDS, Oracle, word_boundary};
 use super::typist::apply;
 
-/// Number of words after which it asks if they are saved.
+/// Number of words between save checks.
 const WORDS: usize = 4;
 
-pub(crate) struct Direct {
+pub(crate) struct DirectTypist {
     pub(crate) number: usize,
     pub(crate) document: usize,
     pub(crate) client: Client,
@@ -25,39 +25,39 @@ pub(crate) struct Direct {
     pub(crate) oracle: Arc<Oracle>,
 }
 
-impl Direct {
-    /// Types until it is stopped, then listens until it has every word. Returns its final text.
+impl DirectTypist {
+    /// Types until stopped, then reads until it has every word. Returns its final text.
     pub(crate) async fn run(mut self) -> String {
-        let id = super::name(self.document).parse().expect("a name");
+        let id = super::document_name(self.document).parse().expect("a name");
         let opened = DocumentClient::open(&self.client, &id).await.expect("the document opens");
         let (document_client, mut subscription) = (opened.document_client, opened.subscription);
         let mut text = TextDocument::new(self.rng.next_u64() >> 32).expect("a document");
         read(&mut text, &opened.content);
-        // Missed ticks follow at once, so a typist that was held up types all words that are due.
+        // Missed ticks fire immediately, so a delayed typist catches up on all overdue words.
         let mut ticks = time::interval(BETWEEN_WORDS);
         let (mut written, mut unsaved) = (0, Vec::new());
         while !self.oracle.is_stopped() {
             tokio::select! {
                 biased;
-                event = subscription.next() => hear(&mut text, &document_client, event.expect("it stays")).await,
+                event = subscription.next() => handle_event(&mut text, &document_client, event.expect("it stays")).await,
                 _ = ticks.tick() => {
                     let word = format!("<{}.{written}>", self.number);
                     written += 1;
                     let visible = text.visible().to_string();
-                    let at = place(&visible, self.rng.below(visible.len() as u64 + 1) as usize);
+                    let at = word_boundary(&visible, self.rng.below(visible.len() as u64 + 1) as usize);
                     let update = text.splice(at, 0, &word, now_ms()).expect("sound").expect("an edit");
-                    self.oracle.typed(self.document, &word);
+                    self.oracle.record_typed(self.document, &word);
                     let typed_at = Instant::now();
                     unsaved.push((word, typed_at));
                     document_client.publish(update).await.expect("tried until it succeeds");
                     if unsaved.len() >= WORDS {
-                        self.have_saved(&document_client, &mut unsaved).await;
+                        self.confirm_saved(&document_client, &mut unsaved).await;
                     }
                 }
             }
         }
-        self.have_saved(&document_client, &mut unsaved).await;
-        self.oracle.rest();
+        self.confirm_saved(&document_client, &mut unsaved).await;
+        self.oracle.record_typist_done();
         let deadline = Instant::now() + wait::TIMEOUT;
         loop {
             let visible = text.visible().to_string();
@@ -65,28 +65,28 @@ impl Direct {
                 return visible;
             }
             if let Ok(event) = timeout(BETWEEN_WORDS, subscription.next()).await {
-                hear(&mut text, &document_client, event.expect("it stays")).await;
+                handle_event(&mut text, &document_client, event.expect("it stays")).await;
             }
         }
     }
 
-    async fn have_saved(&self, document_client: &DocumentClient, unsaved: &mut Vec<(String, Instant)>) {
-        timeout(wait::TIMEOUT, document_client.saved()).await.expect("saved in time");
+    async fn confirm_saved(&self, document_client: &DocumentClient, unsaved: &mut Vec<(String, Instant)>) {
+        timeout(wait::TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
         for (word, typed_at) in unsaved.drain(..) {
-            self.oracle.saved(self.document, word, typed_at);
+            self.oracle.record_saved(self.document, word, typed_at);
         }
     }
 }
 
-async fn hear(text: &mut TextDocument, document_client: &DocumentClient, event: Event) {
+async fn handle_event(text: &mut TextDocument, document_client: &DocumentClient, event: SubscriptionEvent) {
     match event {
-        Event::Message { payload, .. } => {
+        SubscriptionEvent::Message { payload, .. } => {
             if let Ok(Message::Update(update)) = Message::decode(&payload) {
                 apply(text, update);
             }
         }
-        Event::Lost => {}
-        Event::Resumed => read(text, &document_client.load().await.expect("tried until it succeeds")),
+        SubscriptionEvent::Lost => {}
+        SubscriptionEvent::Resumed => read(text, &document_client.load().await.expect("tried until it succeeds")),
     }
 }
 

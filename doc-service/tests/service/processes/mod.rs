@@ -1,20 +1,20 @@
-//! Tests twenty typists in five documents, while every 5 s a node or a service is killed or stopped. No
-//! *saved* word may be lost, and no word may be invented or duplicated. At the end, all windows, snapshots
-//! and copies must be equal.
+//! Runs twenty typists in five documents while killing or pausing a node or service every 5 s. No *saved*
+//! word may be lost, and no word invented or duplicated. At the end, all clients, snapshots and copies must
+//! match.
 //!
-//! Half of the typists use two services, and the others use the cluster directly. `cargo xtask sim processes`
-//! runs this for minutes. It sets the options in the environment: `RUSTIDOCS_SECONDS`,
-//! `RUSTIDOCS_AWAY_SECONDS`, `RUSTIDOCS_SEED`.
+//! Half of the typists go through two services, and the rest use the cluster directly. `cargo xtask sim
+//! processes` runs this for minutes, configured through `RUSTIDOCS_SECONDS`, `RUSTIDOCS_AWAY_SECONDS` and
+//! `RUSTIDOCS_SEED`.
 //!
 //! # Layout
 //!
 //! - [`oracle`]: words that were typed and saved. [`typist`]: a typist that uses a service. [`direct`]: a
 //!   typist that uses the cluster.
-//! - [`split`]: a network partition between them.
+//! - [`partition`]: a network partition between them.
 
 mod direct;
 mod oracle;
-mod split;
+mod partition;
 mod typist;
 
 use std::sync::Arc;
@@ -28,9 +28,9 @@ use rustidocs_runtime::time::{Duration, Instant};
 
 use crate::support::http;
 use crate::support::resp::{snapshot, stored_text};
-use direct::Direct;
+use direct::DirectTypist;
 use oracle::{DOCUMENTS, Oracle};
-use typist::Typist;
+use typist::ServiceTypist;
 
 const NODES: usize = 6;
 /// Number of ranges in a node's log.
@@ -39,41 +39,39 @@ const SERVICES: usize = 2;
 /// Number of typists, evenly spread over the documents. Together they type 250 words a second.
 const TYPISTS: usize = 20;
 const BETWEEN_FAULTS: Duration = Duration::from_secs(5);
-/// Time in which faults happen, every day and in a deep run, seconds.
+/// Seconds of fault injection in a normal and a deep run.
 const SECONDS: (u64, u64) = (15, 60);
-/// Time for which a replica is down under load, seconds.
+/// Replica downtime under load, in seconds.
 const AWAY_SECONDS: u64 = 5;
-/// Minimum number of saved words a second. A run with fewer does not count.
+/// Minimum saved words per second for a run to count.
 const WORDS_PER_SECOND_MIN: f64 = 200.0;
-/// Shortest and longest time for which a victim is down or stopped, milliseconds: up to two and a half node
-/// timeouts.
+/// Minimum and maximum time a victim is down or paused, in milliseconds: up to 2.5 node timeouts.
 const DOWN_MS: (u64, u64) = (500, 2_500);
-/// Time for which a replica is stopped before its primary is killed.
+/// How long a replica is paused before its primary is killed.
 const STALL: Duration = Duration::from_millis(500);
 
 /// Returns the name of a document.
-fn name(document: usize) -> String {
+fn document_name(document: usize) -> String {
     format!("p{document}")
 }
 
-fn from_environment(name: &str, otherwise: u64) -> u64 {
+fn env_or(name: &str, otherwise: u64) -> u64 {
     std::env::var(name).map_or(otherwise, |text| text.parse().unwrap_or_else(|_| panic!("{name}={text}")))
 }
 
-/// One fault.
+/// An injected fault.
 #[derive(Debug)]
 struct Fault {
-    /// Index of a node, or of a service after the nodes.
+    /// Index into the nodes, followed by the services.
     victim: usize,
-    how: How,
+    how: FaultKind,
     down: Duration,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum How {
+enum FaultKind {
     Killed,
-    /// Killed after its replica, if it has one, was stopped for [`STALL`]. The replica does not have the last
-    /// edits.
+    /// Killed after its replica, if any, was paused for [`STALL`], so the replica lacks the latest edits.
     KilledUnheard,
     Stopped,
 }
@@ -82,14 +80,14 @@ impl Fault {
     fn random(rng: &mut Rng) -> Fault {
         let victim = rng.below((NODES + SERVICES) as u64) as usize;
         let down = Duration::from_millis(DOWN_MS.0 + rng.below(DOWN_MS.1 - DOWN_MS.0));
-        let how = [How::Killed, How::KilledUnheard, How::Stopped][rng.below(3) as usize];
+        let how = [FaultKind::Killed, FaultKind::KilledUnheard, FaultKind::Stopped][rng.below(3) as usize];
         Fault { victim, how, down }
     }
 
-    fn happen(&self, cluster: &mut Cluster, services: &mut [Service]) {
+    fn inject(&self, cluster: &mut Cluster, services: &mut [Service]) {
         let service = self.victim.checked_sub(NODES);
         match (service, self.how) {
-            (_, How::Stopped) => {
+            (_, FaultKind::Stopped) => {
                 let process = match service {
                     None => cluster.node(self.victim).process(),
                     Some(service) => services[service].process(),
@@ -105,7 +103,7 @@ impl Fault {
                 services[service].start();
             }
             (None, how) => {
-                let stalled = find_replica(cluster, self.victim).filter(|_| how == How::KilledUnheard);
+                let stalled = find_replica(cluster, self.victim).filter(|_| how == FaultKind::KilledUnheard);
                 if let Some(replica) = stalled {
                     cluster.node(replica).process().expect("it runs").pause();
                     thread::sleep(STALL);
@@ -122,16 +120,16 @@ impl Fault {
 }
 
 #[test]
-fn nothing_saved_is_gone_and_all_windows_are_the_same_while_nodes_and_services_are_killed_and_stopped() {
-    let seed = from_environment("RUSTIDOCS_SEED", random_u64());
-    let seconds = from_environment("RUSTIDOCS_SECONDS", cases(SECONDS.0, SECONDS.1));
-    let away = Duration::from_secs(from_environment("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));
+fn clients_converge_without_loss_under_kills_and_pauses() {
+    let seed = env_or("RUSTIDOCS_SEED", random_u64());
+    let seconds = env_or("RUSTIDOCS_SECONDS", cases(SECONDS.0, SECONDS.1));
+    let away = Duration::from_secs(env_or("RUSTIDOCS_AWAY_SECONDS", AWAY_SECONDS));
     println!("seed {seed}; again: cargo xtask sim processes --seed {seed} --seconds {seconds}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::ours(3, 1);
     wait_in_sync(&cluster);
     let urls: Vec<String> = cluster.nodes().iter().map(|node| node.url()).collect();
-    let start = || Service::start_on(&urls.join(","), cluster.folder().path(), &[]);
+    let start = || Service::start_on(&urls.join(","), cluster.dir().path(), &[]);
     let mut services: Vec<Service> = (0..SERVICES).map(|_| start()).collect();
     let oracle = Arc::new(Oracle::new(TYPISTS));
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
@@ -140,16 +138,16 @@ fn nothing_saved_is_gone_and_all_windows_are_the_same_while_nodes_and_services_a
     let began = Instant::now();
     let (mut typists, mut directs) = (Vec::new(), Vec::new());
     for number in 0..TYPISTS {
-        // Each document has two typists at the services and two on the cluster.
+        // Each document has two typists on the services and two on the cluster.
         let document = number % DOCUMENTS;
         let (rng, oracle) = (Rng::from_seed(rng.next_u64()), Arc::clone(&oracle));
         if number < TYPISTS / 2 {
             let mut services: Vec<String> = services.iter().map(Service::address).collect();
             services.rotate_left(number / DOCUMENTS % SERVICES);
-            let typist = Typist { number, document, services, rng, oracle };
+            let typist = ServiceTypist { number, document, services, rng, oracle };
             typists.push((document, thread::spawn(move || typist.run())));
         } else {
-            let direct = Direct { number, document, client: client.clone(), rng, oracle };
+            let direct = DirectTypist { number, document, client: client.clone(), rng, oracle };
             let _inside = runtime.enter();
             directs.push((document, task::spawn(direct.run())));
         }
@@ -159,9 +157,9 @@ fn nothing_saved_is_gone_and_all_windows_are_the_same_while_nodes_and_services_a
     while began.elapsed() < Duration::from_secs(seconds) {
         let next = Instant::now() + BETWEEN_FAULTS;
         let fault = Fault::random(&mut rng);
-        fault.happen(&mut cluster, &mut services);
+        fault.inject(&mut cluster, &mut services);
         faults += 1;
-        // Faults happen one at a time. The next one waits until every edit would survive it.
+        // Inject one fault at a time, and only once every edit would survive it.
         let healed = Instant::now();
         wait_in_sync(&cluster);
         println!(
@@ -173,7 +171,7 @@ fn nothing_saved_is_gone_and_all_windows_are_the_same_while_nodes_and_services_a
         );
         thread::sleep(next.saturating_duration_since(Instant::now()));
     }
-    be_away(&mut cluster, away, &oracle);
+    check_replica_catch_up(&mut cluster, away, &oracle);
     oracle.stop();
     let took = began.elapsed().as_secs_f64();
     let texts: Vec<(usize, String)> = typists
@@ -183,7 +181,7 @@ fn nothing_saved_is_gone_and_all_windows_are_the_same_while_nodes_and_services_a
             directs.into_iter().map(|(document, task)| (document, runtime.block_on(task).expect("a typist"))),
         )
         .collect();
-    check_windows(&texts, &oracle);
+    check_clients(&texts, &oracle);
     for document in 0..DOCUMENTS {
         let (_, text) = texts.iter().find(|(of, _)| *of == document).expect("a window");
         check_copies(&cluster, &services, document, text, &oracle);
@@ -204,43 +202,43 @@ fn config(cluster: &Cluster) -> ClientConfig {
 }
 
 /// Returns a field of `INFO replication`.
-fn replication(cluster: &Cluster, node: usize, name: &str) -> Option<String> {
+fn replication_field(cluster: &Cluster, node: usize, name: &str) -> Option<String> {
     let info = cluster.node(node).wire().call(&["INFO", "replication"]);
     let mut lines = info.as_str()?.lines();
     lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':').map(str::to_owned))
 }
 
-/// Describes the roles of the nodes, as they report them.
-fn known(cluster: &Cluster) -> String {
+/// Describes each node's self-reported role.
+fn describe_roles(cluster: &Cluster) -> String {
     let infos = cluster.nodes().iter().map(|node| node.wire().call(&["INFO", "replication"]).to_string());
     let nodes = cluster.nodes()[0].wire().call(&["CLUSTER", "NODES"]).to_string();
     infos.chain([nodes]).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns the replica of a node, or `None` if the node has none.
+/// Returns a node's replica, if any.
 fn find_replica(cluster: &Cluster, primary: usize) -> Option<usize> {
     let port = cluster.node(primary).port().to_string();
-    (0..NODES).find(|node| replication(cluster, *node, "master_port").as_ref() == Some(&port))
+    (0..NODES).find(|node| replication_field(cluster, *node, "master_port").as_ref() == Some(&port))
 }
 
 /// Returns the replica of a primary.
 fn replica_of(cluster: &Cluster, primary: usize) -> usize {
     let replica = find_replica(cluster, primary);
-    replica.unwrap_or_else(|| panic!("node {primary} has no replica: {}", known(cluster)))
+    replica.unwrap_or_else(|| panic!("node {primary} has no replica: {}", describe_roles(cluster)))
 }
 
 /// Waits until every shard has a primary and a replica in sync.
 fn wait_in_sync(cluster: &Cluster) {
     wait::until("every shard is in sync", || {
-        let in_sync = |node: &usize| replication(cluster, *node, "in_sync_copies").as_deref() == Some("2");
+        let in_sync = |node: &usize| replication_field(cluster, *node, "in_sync_copies").as_deref() == Some("2");
         (0..NODES).filter(in_sync).count() == 3
     });
     cluster.wait_ok();
 }
 
 /// Checks that a replica that was down under load receives only the data that it missed.
-fn be_away(cluster: &mut Cluster, time: Duration, oracle: &Oracle) {
-    let primary = cluster.owner_of(&format!("{{{}}}", name(0)));
+fn check_replica_catch_up(cluster: &mut Cluster, time: Duration, oracle: &Oracle) {
+    let primary = cluster.owner_of(&format!("{{{}}}", document_name(0)));
     let replica = replica_of(cluster, primary);
     let rewritten = |cluster: &Cluster| {
         let log = cluster.node(primary).process().expect("it runs").log();
@@ -253,7 +251,7 @@ fn be_away(cluster: &mut Cluster, time: Duration, oracle: &Oracle) {
     let began = Instant::now();
     cluster.node_mut(replica).start();
     wait_in_sync(cluster);
-    let whole = replication(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
+    let whole = replication_field(cluster, replica, "ranges_received").and_then(|text| text.parse::<usize>().ok());
     let (whole, rewritten) = (whole.expect("a count"), rewritten(cluster) - rewritten_before);
     println!(
         "a replica was away for {time:?}, {missed} words in all: in sync {:?} after its start began, {whole} of {RANGES} ranges \
@@ -261,14 +259,13 @@ fn be_away(cluster: &mut Cluster, time: Duration, oracle: &Oracle) {
         began.elapsed()
     );
     assert!(missed > 0, "no load while it was away");
-    // If a range's log was rewritten meanwhile, it does not reach back far enough. Only such a range is sent
-    // as a whole.
+    // A range log rewritten during the downtime no longer goes back far enough. Only those ranges are sent in
+    // full.
     assert!(whole <= rewritten && whole < RANGES, "it caught up from the log");
 }
 
-/// Checks that every window has all words typed in its document, and that all windows of a document are
-/// equal.
-fn check_windows(texts: &[(usize, String)], oracle: &Oracle) {
+/// Checks that every client has all words typed in its document, and that a document's clients all agree.
+fn check_clients(texts: &[(usize, String)], oracle: &Oracle) {
     for (document, text) in texts {
         oracle.check(*document, "a window", text);
         let (_, first) = texts.iter().find(|(of, _)| of == document).expect("a window");
@@ -276,9 +273,9 @@ fn check_windows(texts: &[(usize, String)], oracle: &Oracle) {
     }
 }
 
-/// Checks the text of both services, of the snapshot, and of the log on every copy.
+/// Checks the text in both services, the snapshot, and every copy of the log.
 fn check_copies(cluster: &Cluster, services: &[Service], document: usize, text: &str, oracle: &Oracle) {
-    let id = name(document);
+    let id = document_name(document);
     for service in services {
         let answer = http::request(service, "GET", &format!("/documents/{id}?format=text"), None);
         oracle.check(document, "a service", &answer.body);

@@ -1,4 +1,4 @@
-//! The oracle: words that were typed, words that were reported as saved, and the longest time for it.
+//! The oracle: tracks typed words, words reported as saved, and the maximum save latency.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -8,14 +8,14 @@ use rustidocs_runtime::time::{Duration, Instant};
 
 /// Number of documents.
 pub(crate) const DOCUMENTS: usize = 5;
-/// Time between two words of a typist.
+/// Delay between a typist's words.
 pub(crate) const BETWEEN_WORDS: Duration = Duration::from_millis(80);
 
-/// State that all typists share.
+/// State shared by all typists.
 pub(crate) struct Oracle {
-    documents: [Mutex<Words>; DOCUMENTS],
+    documents: [Mutex<DocumentWords>; DOCUMENTS],
     stop: AtomicBool,
-    /// Number of typists that may still type.
+    /// Number of typists still active.
     typing: AtomicUsize,
     saved: AtomicUsize,
     longest_ms: AtomicU64,
@@ -23,13 +23,13 @@ pub(crate) struct Oracle {
 
 /// Words of one document.
 #[derive(Default)]
-pub(crate) struct Words {
+pub(crate) struct DocumentWords {
     pub(crate) typed: BTreeSet<String>,
     pub(crate) saved: BTreeSet<String>,
 }
 
 impl Oracle {
-    /// Makes the oracle for this number of typists.
+    /// Creates an oracle for this many typists.
     pub(crate) fn new(typists: usize) -> Oracle {
         Oracle {
             documents: Default::default(),
@@ -40,15 +40,15 @@ impl Oracle {
         }
     }
 
-    pub(crate) fn words(&self, document: usize) -> parking_lot::MutexGuard<'_, Words> {
+    pub(crate) fn words(&self, document: usize) -> parking_lot::MutexGuard<'_, DocumentWords> {
         self.documents[document].lock()
     }
 
-    pub(crate) fn typed(&self, document: usize, word: &str) {
+    pub(crate) fn record_typed(&self, document: usize, word: &str) {
         self.words(document).typed.insert(word.to_owned());
     }
 
-    pub(crate) fn saved(&self, document: usize, word: String, typed_at: Instant) {
+    pub(crate) fn record_saved(&self, document: usize, word: String, typed_at: Instant) {
         self.words(document).saved.insert(word);
         self.saved.fetch_add(1, Ordering::Relaxed);
         self.longest_ms.fetch_max(typed_at.elapsed().as_millis() as u64, Ordering::Relaxed);
@@ -59,12 +59,12 @@ impl Oracle {
         self.saved.load(Ordering::Relaxed)
     }
 
-    /// Returns the longest time from typing a word to *saved* since the last call, milliseconds.
+    /// Returns the maximum latency from typing a word to *saved* since the last call, in milliseconds.
     pub(crate) fn take_longest_ms(&self) -> u64 {
         self.longest_ms.swap(0, Ordering::Relaxed)
     }
 
-    /// Tells the typists to stop typing.
+    /// Signals the typists to stop.
     pub(crate) fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);
     }
@@ -74,11 +74,11 @@ impl Oracle {
     }
 
     /// Records that a typist has stopped typing. Each one calls this once.
-    pub(crate) fn rest(&self) {
+    pub(crate) fn record_typist_done(&self) {
         self.typing.fetch_sub(1, Ordering::AcqRel);
     }
 
-    /// Returns true if nobody types any more and this text has every typed word.
+    /// Returns true if typing has stopped and this text contains every typed word.
     pub(crate) fn is_complete(&self, document: usize, text: &str) -> bool {
         self.typing.load(Ordering::Acquire) == 0 && words_of(text).len() == self.words(document).typed.len()
     }
@@ -86,7 +86,7 @@ impl Oracle {
     /// Checks that the text has every typed word exactly once, and no others.
     ///
     /// # Panics
-    /// The check fails. The message names the words.
+    /// If the check fails. The message lists the words.
     pub(crate) fn check(&self, document: usize, whose: &str, text: &str) {
         let words = self.words(document);
         let found = words_of(text);
@@ -109,9 +109,9 @@ fn words_of(text: &str) -> Vec<String> {
     text.split_inclusive('>').map(str::to_owned).collect()
 }
 
-/// Returns a position at which a new word splits no other: after the first word that ends at or after `from`.
-pub(crate) fn place(text: &str, from: usize) -> usize {
-    // All words are ASCII, so each letter is one byte.
+/// Returns an insert position that does not split a word: after the first word that ends at or after `from`.
+pub(crate) fn word_boundary(text: &str, from: usize) -> usize {
+    // All words are ASCII, so each character is one byte.
     text.as_bytes()
         .iter()
         .skip(from)
@@ -119,20 +119,20 @@ pub(crate) fn place(text: &str, from: usize) -> usize {
         .map_or(text.len(), |at| from + at + 1)
 }
 
-/// Checks a text of a document in which two words were typed and the first one was saved.
-fn verdict(text: &str) -> Result<(), String> {
+/// Checks `text` against a document where two words were typed and the first was saved.
+fn check_text(text: &str) -> Result<(), String> {
     let oracle = Oracle::new(1);
     for word in ["<0.1>", "<0.2>"] {
-        oracle.typed(0, word);
+        oracle.record_typed(0, word);
     }
-    oracle.saved(0, "<0.1>".into(), Instant::now());
+    oracle.record_saved(0, "<0.1>".into(), Instant::now());
     let checked = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| oracle.check(0, "a copy", text)));
     checked.map_err(|said| said.downcast_ref::<String>().cloned().unwrap_or_default())
 }
 
 #[test]
-fn the_oracle_tells_what_is_lost_invented_twice_or_missing() {
-    assert_eq!(verdict("<0.2><0.1>"), Ok(()));
+fn detects_lost_invented_duplicate_and_missing_words() {
+    assert_eq!(check_text("<0.2><0.1>"), Ok(()));
     for (text, says) in [
         ("<0.2>", "1 saved words are lost"),
         ("<0.1><0.2><9.9>", "nobody typed"),
@@ -140,7 +140,7 @@ fn the_oracle_tells_what_is_lost_invented_twice_or_missing() {
         ("<0.1>", "typed and missing"),
         ("<0.<0.2>1>", "saved words are lost"),
     ] {
-        let said = verdict(text).unwrap_err();
+        let said = check_text(text).unwrap_err();
         assert!(said.contains(says), "{text}: {said}");
     }
 }

@@ -1,8 +1,7 @@
-//! A typist that uses a service. It reconnects when its connection ends, and sends the words that are not
-//! *saved* yet again.
+//! A typist that uses a service. When disconnected, it reconnects and resends any words not yet *saved*.
 //!
-//! It starts with an empty document each time, and answers the service's step 1 only with its own unsaved
-//! words. So it cannot repair the loss of a saved word.
+//! It always starts with an empty document and replies to the service's step 1 with only its own unsaved
+//! words, so it cannot mask the loss of a saved word.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -14,26 +13,26 @@ use rustidocs_runtime::testing::wait;
 use rustidocs_runtime::time::{Duration, Instant, now_ms};
 use shared::protocol::Message;
 
-use super::oracle::{BETWEEN_WORDS, Oracle, place};
-use crate::support::blocking::{Gone, Socket};
+use super::oracle::{BETWEEN_WORDS, Oracle, word_boundary};
+use crate::support::blocking::{Disconnected, Socket};
 
-/// Time for which a typist listens before the next word may be due.
+/// How long a typist reads before checking if the next word is due.
 const LISTEN: Duration = Duration::from_millis(5);
 
 /// A word that is not *saved* yet.
-struct Unsaved {
+struct UnsavedWord {
     client: u64,
-    /// Yjs clock of its client after the word.
+    /// The client's Yjs clock after the word.
     clock: u32,
     word: String,
     typed_at: Instant,
     update: Vec<u8>,
 }
 
-pub(crate) struct Typist {
+pub(crate) struct ServiceTypist {
     pub(crate) number: usize,
     pub(crate) document: usize,
-    /// Addresses of the services, used in turn.
+    /// Service addresses, used round-robin.
     pub(crate) services: Vec<String>,
     pub(crate) rng: Rng,
     pub(crate) oracle: Arc<Oracle>,
@@ -48,17 +47,17 @@ struct OpenDocument {
     synced: bool,
 }
 
-impl Typist {
-    /// Types until it is stopped, then listens until it has every word. Returns its final text.
+impl ServiceTypist {
+    /// Types until stopped, then reads until it has every word. Returns its final text.
     pub(crate) fn run(mut self) -> String {
-        let mut unsaved: VecDeque<Unsaved> = VecDeque::new();
+        let mut unsaved: VecDeque<UnsavedWord> = VecDeque::new();
         let (mut document, mut written, mut due) = (None::<OpenDocument>, 0, Instant::now());
         let (mut typing, mut deadline) = (true, Instant::now());
         loop {
             if typing && self.oracle.is_stopped() {
                 typing = false;
                 deadline = Instant::now() + wait::TIMEOUT;
-                self.oracle.rest();
+                self.oracle.record_typist_done();
             }
             let Some(open) = &mut document else {
                 document = self.open_document(&unsaved);
@@ -67,7 +66,7 @@ impl Typist {
                 }
                 continue;
             };
-            let mut alive = self.listen(open, &mut unsaved);
+            let mut alive = self.drain_messages(open, &mut unsaved);
             while alive && typing && open.synced && due <= Instant::now() {
                 due += BETWEEN_WORDS;
                 let word = format!("<{}.{written}>", self.number);
@@ -87,11 +86,11 @@ impl Typist {
         }
     }
 
-    /// Connects to the next service, asks for the document, and sends the unsaved words.
-    fn open_document(&mut self, unsaved: &VecDeque<Unsaved>) -> Option<OpenDocument> {
+    /// Connects to the next service, requests the document, and sends the unsaved words.
+    fn open_document(&mut self, unsaved: &VecDeque<UnsavedWord>) -> Option<OpenDocument> {
         self.services.rotate_left(1);
         let server = &self.services[0];
-        let mut socket = Socket::open(server, &super::name(self.document), LISTEN).ok()?;
+        let mut socket = Socket::open(server, &super::document_name(self.document), LISTEN).ok()?;
         for edit in unsaved {
             socket.send(&Message::Update(&edit.update)).ok()?;
         }
@@ -100,26 +99,26 @@ impl Typist {
         Some(OpenDocument { socket, client, clock: 0, text, synced: false })
     }
 
-    /// Inserts a word between others. Returns false if the service is gone.
-    fn type_word(&mut self, open: &mut OpenDocument, word: String, unsaved: &mut VecDeque<Unsaved>) -> bool {
+    /// Inserts a word at a word boundary. Returns false if the service is down.
+    fn type_word(&mut self, open: &mut OpenDocument, word: String, unsaved: &mut VecDeque<UnsavedWord>) -> bool {
         let text = open.text.visible().to_string();
-        let at = place(&text, self.rng.below(text.len() as u64 + 1) as usize);
+        let at = word_boundary(&text, self.rng.below(text.len() as u64 + 1) as usize);
         let update = open.text.splice(at, 0, &word, now_ms()).expect("a sound document").expect("an edit");
         open.clock += word.len() as u32;
-        self.oracle.typed(self.document, &word);
+        self.oracle.record_typed(self.document, &word);
         let sent = open.socket.send(&Message::Update(&update)).is_ok();
         let (client, clock, typed_at) = (open.client, open.clock, Instant::now());
-        unsaved.push_back(Unsaved { client, clock, word, typed_at, update });
+        unsaved.push_back(UnsavedWord { client, clock, word, typed_at, update });
         sent
     }
 
-    /// Reads messages until there is a pause. Returns false if the service is gone.
-    fn listen(&mut self, open: &mut OpenDocument, unsaved: &mut VecDeque<Unsaved>) -> bool {
+    /// Reads messages until idle. Returns false if the service is down.
+    fn drain_messages(&mut self, open: &mut OpenDocument, unsaved: &mut VecDeque<UnsavedWord>) -> bool {
         loop {
             let frame = match open.socket.read() {
                 Ok(Some(frame)) => frame,
                 Ok(None) => return true,
-                Err(Gone) => return false,
+                Err(Disconnected) => return false,
             };
             match Message::decode(&frame).expect("a message of the service") {
                 Message::SyncStep2(update) => {
@@ -128,15 +127,15 @@ impl Typist {
                 }
                 Message::Update(update) => apply(&mut open.text, update),
                 Message::Saved { vector, .. } => {
-                    let is_saved = |edit: &Unsaved| vector.clock(edit.client) >= edit.clock;
+                    let is_saved = |edit: &UnsavedWord| vector.clock(edit.client) >= edit.clock;
                     while unsaved.front().is_some_and(is_saved) {
                         let edit = unsaved.pop_front().expect("the one that was looked at");
-                        self.oracle.saved(self.document, edit.word, edit.typed_at);
+                        self.oracle.record_saved(self.document, edit.word, edit.typed_at);
                     }
                 }
                 _ => {}
             }
-            // If many people type there is always a message, but words are due as well.
+            // With many typists, messages never stop, so avoid starving our own typing.
             if open.synced && !self.oracle.is_stopped() {
                 return true;
             }
@@ -144,7 +143,7 @@ impl Typist {
     }
 }
 
-/// Applies an update that came from the service or the channel.
+/// Applies an update from the service or the channel.
 pub(crate) fn apply(text: &mut TextDocument, update: &[u8]) {
     let (_, applied) = text.apply(&[update]);
     assert!(applied.iter().all(Result::is_ok), "a bad update: {applied:?}");

@@ -5,58 +5,58 @@ use std::time::{Duration, Instant};
 use rustidocs_runtime::testing::ports;
 use serde_json::{Value, json};
 
-use crate::support::http::{Answer, send};
-use crate::support::stage::service_on;
-use crate::support::team::{User, stage};
-use crate::support::tokens::{after_s, keys};
+use crate::support::http::{TestResponse, send};
+use crate::support::fixture::service_on;
+use crate::support::team::{TestUser, stage};
+use crate::support::tokens::{seconds_from_now, write_keys};
 use crate::support::yjs::Yjs;
 
 const NULL: Value = Value::Null;
 
-fn role(user: &User, id: &str) -> Value {
-    user.tries(&format!("GET /access?document={id}"), NULL).json()["role"].take()
+fn role(user: &TestUser, id: &str) -> Value {
+    user.try_request(&format!("GET /access?document={id}"), NULL).json()["role"].take()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removed_member_and_their_links_are_closed_within_two_seconds_on_every_service() {
+async fn removal_disconnects_member_and_their_links_within_two_seconds() {
     let (stage, root) = stage(&[]);
     let other =
-        service_on(&stage.cluster, &keys(stage.cluster.folder().path()).each_ref().map(String::as_str));
-    let ben = root.welcomes("Ben", "write");
-    let id = ben.writes("Plan", "text");
-    let friend = ben.links(&id, json!({ "role": "admin" }));
-    let stranger = friend.links(&id, json!({ "role": "read" }));
+        service_on(&stage.cluster, &write_keys(stage.cluster.dir().path()).each_ref().map(String::as_str));
+    let ben = root.add_member("Ben", "write");
+    let id = ben.create_text("Plan", "text");
+    let friend = ben.create_link(&id, json!({ "role": "admin" }));
+    let stranger = friend.create_link(&id, json!({ "role": "read" }));
     let mut open =
-        [ben.at(&other).opens(&id).await, friend.opens(&id).await, stranger.at(&other).opens(&id).await];
+        [ben.at(&other).open(&id).await, friend.open(&id).await, stranger.at(&other).open(&id).await];
 
-    // The service closes no connection in its first two seconds.
-    open[2].hear_until(rustidocs_runtime::time::Instant::now() + Duration::from_secs(2)).await;
+    // The service never closes a connection in its first two seconds.
+    open[2].receive_until(rustidocs_runtime::time::Instant::now() + Duration::from_secs(2)).await;
     let start = Instant::now();
-    root.does(&format!("DELETE /members/{}", ben.id), NULL);
+    root.request(&format!("DELETE /members/{}", ben.id), NULL);
     for socket in &mut open {
         assert_eq!(socket.wait_closed().await.code, 4401);
     }
     assert!(start.elapsed() < Duration::from_secs(2), "{:?}", start.elapsed());
     assert_eq!(
-        [&ben, &friend, &stranger].map(|user| user.tries(&format!("GET /documents/{id}"), NULL).status),
+        [&ben, &friend, &stranger].map(|user| user.try_request(&format!("GET /documents/{id}"), NULL).status),
         [401; 3]
     );
-    assert_eq!(root.reads(&id), "text");
-    let actions = root.lists("/audit", "entries", "action");
+    assert_eq!(root.read(&id), "text");
+    let actions = root.list_field("/audit", "entries", "action");
     for action in ["invited", "signed_in", "shared", "removed_member", "exported"] {
         assert!(actions.contains(&json!(action)), "{action}: {actions:?}");
     }
-    assert_eq!(root.gets("/audit")["entries"][0]["from"], "127.0.0.1");
+    assert_eq!(root.get("/audit")["entries"][0]["from"], "127.0.0.1");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_owner_says_who_has_access_and_no_link_exceeds_its_maker() {
+async fn owner_controls_access_and_links_cannot_exceed_creator_role() {
     let (_stage, root) = stage(&[]);
     let [ana, ben, rita] =
-        [("Ana", "write"), ("Ben", "write"), ("Rita", "read")].map(|(name, role)| root.welcomes(name, role));
-    let id = ana.writes("Plan", "text");
+        [("Ana", "write"), ("Ben", "write"), ("Rita", "read")].map(|(name, role)| root.add_member(name, role));
+    let id = ana.create_text("Plan", "text");
     let share = |workspace: Value, people: Value| {
-        ana.does(
+        ana.request(
             &format!("PUT /sharing/{id}"),
             json!({ "owner": ana.id, "workspace": workspace, "people": people }),
         );
@@ -66,52 +66,52 @@ async fn the_owner_says_who_has_access_and_no_link_exceeds_its_maker() {
     assert_eq!([&ben, &rita].map(|user| role(user, &id)), ["write", "read"]);
 
     share(NULL, json!({ &ben.id: "admin" }));
-    let (guest, mut open) = (ben.links(&id, json!({ "role": "write" })), ben.opens(&id).await);
+    let (guest, mut open) = (ben.create_link(&id, json!({ "role": "write" })), ben.open(&id).await);
     assert_eq!(role(&guest, &id), "write");
     share(NULL, json!({}));
     assert_eq!((open.wait_closed().await.code, role(&guest, &id)), (4403, NULL));
 
-    let short = ana.links(&id, json!({ "role": "admin", "expires": "1h" }));
-    let endless = short.does(&format!("POST /links/{id}"), json!({ "role": "read" }));
-    assert!(endless["expires"].as_i64().unwrap() <= after_s(3_600), "{endless}");
+    let short = ana.create_link(&id, json!({ "role": "admin", "expires": "1h" }));
+    let endless = short.request(&format!("POST /links/{id}"), json!({ "role": "read" }));
+    assert!(endless["expires"].as_i64().unwrap() <= seconds_from_now(3_600), "{endless}");
 }
 
 #[test]
-fn an_invitation_ends_when_its_maker_is_no_administrator_any_more() {
+fn invitation_expires_when_creator_is_no_longer_admin() {
     let (_stage, root) = stage(&[]);
-    let ana = root.welcomes("Ana", "admin");
-    let (_, invitation) = ana.invites("Ana again", "admin");
-    root.does(&format!("PATCH /members/{}", ana.id), json!({ "role": "write" }));
-    assert_eq!(root.tries("POST /session", json!({ "invitation": invitation })).status, 401);
+    let ana = root.add_member("Ana", "admin");
+    let (_, invitation) = ana.invite("Ana again", "admin");
+    root.request(&format!("PATCH /members/{}", ana.id), json!({ "role": "write" }));
+    assert_eq!(root.try_request("POST /session", json!({ "invitation": invitation })).status, 401);
 }
 
 #[test]
-fn the_token_of_a_program_is_listed_and_revoked() {
+fn api_token_can_be_listed_and_revoked() {
     let (_stage, root) = stage(&[]);
-    let issued = root.does("POST /members", json!({ "name": "Shop", "role": "write", "program": true }));
+    let issued = root.request("POST /members", json!({ "name": "Shop", "role": "write", "program": true }));
     let mut program = root.clone();
     program.token = issued["token"].as_str().unwrap().to_owned();
-    let id = program.writes("Orders", "tea");
-    assert_eq!(root.lists("/members", "members", "state"), ["program"]);
-    root.does(&format!("DELETE /members/{}", issued["member"]["id"].as_str().unwrap()), NULL);
-    assert_eq!(program.tries(&format!("GET /documents/{id}"), NULL).status, 401);
+    let id = program.create_text("Orders", "tea");
+    assert_eq!(root.list_field("/members", "members", "state"), ["program"]);
+    root.request(&format!("DELETE /members/{}", issued["member"]["id"].as_str().unwrap()), NULL);
+    assert_eq!(program.try_request(&format!("GET /documents/{id}"), NULL).status, 401);
 }
 
 #[test]
-fn a_session_is_a_cookie_that_only_pages_of_the_service_can_use() {
+fn session_cookie_is_same_origin_only() {
     let (stage, root) = stage(&["--allow-origin", "https://app.example"]);
-    let (address, (_, invitation)) = (stage.address(), root.invites("Ana", "write"));
+    let (address, (_, invitation)) = (stage.address(), root.invite("Ana", "write"));
     let own = format!("http://{address}");
     let join =
         || send(&address, "POST", "/session", &[("origin", &own)], Some(json!({ "invitation": invitation })));
-    let Answer { head, body, .. } = join();
+    let TestResponse { head, body, .. } = join();
     let line = head.lines().find_map(|line| line.strip_prefix("set-cookie: rustidocs_session")).unwrap();
     assert!(
         line.contains("HttpOnly") && line.contains("SameSite=Lax") && !body.contains("eyJ"),
         "{head}{body}"
     );
     assert_eq!(join().status, 401);
-    assert_eq!(root.gets("/audit")["entries"][0]["action"], "sign_in_failed");
+    assert_eq!(root.get("/audit")["entries"][0]["action"], "sign_in_failed");
 
     let cookie = format!("rustidocs_session{}", line.split(';').next().unwrap());
     let ask = |method, path, header| {
@@ -126,25 +126,25 @@ fn a_session_is_a_cookie_that_only_pages_of_the_service_can_use() {
 }
 
 #[test]
-fn people_sign_in_at_an_identity_provider() {
+fn users_sign_in_with_identity_provider() {
     let port = ports::free_port().to_string();
     let issuer = format!("http://127.0.0.1:{port}");
     let client =
         ["--oidc-client-id", "docs", "--oidc-client-secret", "a secret", "--oidc-domain", "team.example"];
     let (stage, root) = stage(&[&["--oidc-issuer", &issuer], &client[..]].concat());
     let mut browser = Yjs::run(&["provider.mjs", &port, &stage.address()]);
-    let mut sign_in = |email: &str| browser.ask("signIn", json!({ "email": email }));
-    root.does("POST /members", json!({ "name": "Ben", "email": "ben@else.example", "role": "read" }));
+    let mut sign_in = |email: &str| browser.call("signIn", json!({ "email": email }));
+    root.request("POST /members", json!({ "name": "Ben", "email": "ben@else.example", "role": "read" }));
 
     assert_eq!(sign_in("ana@team.example"), json!({ "page": "/d/plan", "name": "ana", "role": "write" }));
     assert_eq!(sign_in("ben@else.example"), json!({ "page": "/d/plan", "name": "Ben", "role": "read" }));
     assert_eq!(
         sign_in("eve@else.example"),
-        "You are not signed in: eve@else.example is not invited: ask an administrator.\n"
+        "Sign-in failed: eve@else.example has not been invited: contact an administrator.\n"
     );
-    root.does(
-        &format!("DELETE /members/{}", root.lists("/members", "members", "id")[0].as_str().unwrap()),
+    root.request(
+        &format!("DELETE /members/{}", root.list_field("/members", "members", "id")[0].as_str().unwrap()),
         NULL,
     );
-    assert_eq!(sign_in("ana@team.example"), "You are not signed in: ana was removed.\n");
+    assert_eq!(sign_in("ana@team.example"), "Sign-in failed: ana was removed.\n");
 }

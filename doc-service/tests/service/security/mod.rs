@@ -1,8 +1,8 @@
 //! Accounts, permissions, quotas and encryption.
 
-mod confined;
-mod encrypted;
+mod acl;
+mod tls;
 mod members;
-mod neighbours;
+mod fairness;
 mod permissions;
-mod refusals;
+mod rejections;

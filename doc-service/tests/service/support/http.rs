@@ -1,4 +1,4 @@
-//! HTTP requests and their answers.
+//! HTTP requests and responses.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -7,19 +7,19 @@ use rustidocs_runtime::testing::transcript::RecordedStream;
 use rustidocs_runtime::testing::{Service, wait};
 use serde_json::Value;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct TestResponse {
     pub(crate) status: u16,
     pub(crate) head: String,
     pub(crate) body: String,
 }
 
-impl Answer {
-    fn read(answer: &str) -> Answer {
+impl TestResponse {
+    fn read(answer: &str) -> TestResponse {
         let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {answer:?}"));
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-        Answer { status, head: head.to_owned(), body: body.to_owned() }
+        TestResponse { status, head: head.to_owned(), body: body.to_owned() }
     }
 
     /// Parses the body as JSON.
@@ -27,36 +27,36 @@ impl Answer {
         serde_json::from_str(&self.body).unwrap_or_else(|_| panic!("no JSON: {self:?}"))
     }
 
-    /// Returns the text of the error. The answer must be one.
+    /// Returns the error message. The response must be an error.
     pub(crate) fn error(&self) -> String {
         self.json()["error"].as_str().unwrap_or_else(|| panic!("no error: {self:?}")).to_owned()
     }
 }
 
 /// Sends one request, with or without a JSON body.
-pub(crate) fn request(service: &Service, method: &str, path: &str, body: Option<Value>) -> Answer {
+pub(crate) fn request(service: &Service, method: &str, path: &str, body: Option<Value>) -> TestResponse {
     let body = body.map(|body| body.to_string()).unwrap_or_default();
-    Answer::read(&service.request(method, path, &body).expect("the service answers"))
+    TestResponse::read(&service.request(method, path, &body).expect("the service answers"))
 }
 
-/// Sends one request with these headers, and with `Host` if it is not among them.
+/// Sends one request with these headers, adding `Host` if it is missing.
 pub(crate) fn send(
     address: &str,
     method: &str,
     path: &str,
     headers: &[(&str, &str)],
     body: Option<Value>,
-) -> Answer {
+) -> TestResponse {
     send_text(address, (method, path), headers, &body.map(|body| body.to_string()).unwrap_or_default())
 }
 
-/// The same with any body.
+/// Same, with an arbitrary body.
 pub(crate) fn send_text(
     address: &str,
     (method, path): (&str, &str),
     headers: &[(&str, &str)],
     body: &str,
-) -> Answer {
+) -> TestResponse {
     let host = [("host", address)];
     let host = host.iter().filter(|_| headers.iter().all(|(name, _)| *name != "host"));
     let length = body.len();
@@ -71,5 +71,5 @@ pub(crate) fn send_text(
     stream.write_all(format!("{request}\r\n{body}").as_bytes()).unwrap();
     let mut answer = Vec::with_capacity(8 * 1024);
     stream.read_to_end(&mut answer).unwrap();
-    Answer::read(&String::from_utf8_lossy(&answer))
+    TestResponse::read(&String::from_utf8_lossy(&answer))
 }

@@ -1,4 +1,4 @@
-//! A program whose output a test reads line by line.
+//! A child process whose output is read line by line.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -6,22 +6,22 @@ use std::sync::mpsc::{Receiver, sync_channel};
 
 use rustidocs_runtime::testing::wait;
 
-/// A running program. It ends when this is dropped.
-pub(crate) struct Lines {
+/// A running process, stopped on drop.
+pub(crate) struct ProcessLines {
     child: Child,
     lines: Receiver<String>,
 }
 
-impl Lines {
-    /// Starts a program that uses no proxy.
-    pub(crate) fn of(program: &str, arguments: &[&str]) -> Lines {
+impl ProcessLines {
+    /// Spawns a program with proxies disabled.
+    pub(crate) fn spawn(program: &str, arguments: &[&str]) -> ProcessLines {
         let mut command = Command::new(program);
         let mut child = command.args(arguments).env("no_proxy", "*").stdout(Stdio::piped()).spawn().unwrap();
         let (output, (sender, lines)) = (BufReader::new(child.stdout.take().unwrap()), sync_channel(1_000));
         std::thread::spawn(move || {
             output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
         });
-        Lines { child, lines }
+        ProcessLines { child, lines }
     }
 
     /// Waits for the next line.
@@ -31,7 +31,7 @@ impl Lines {
     }
 }
 
-impl Drop for Lines {
+impl Drop for ProcessLines {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -1,11 +1,11 @@
-//! Shared helpers of the tests: the service on a cluster, clients, HTTP, tokens.
+//! Shared test helpers: the service on a cluster, clients, HTTP, tokens.
 
 pub(crate) mod blocking;
 pub(crate) mod browser;
 pub(crate) mod http;
 pub(crate) mod lines;
 pub(crate) mod resp;
-pub(crate) mod stage;
+pub(crate) mod fixture;
 pub(crate) mod team;
 pub(crate) mod tokens;
 pub(crate) mod ws;

@@ -1,22 +1,22 @@
-//! The view of a RESP client, such as redis-cli, on a document.
+//! A document as seen by a RESP client such as redis-cli.
 
-use rustidocs_runtime::client::document::State;
-use rustidocs_runtime::testing::{Cluster, Wire, wait};
+use rustidocs_runtime::client::document::StoredState;
+use rustidocs_runtime::testing::{Cluster, BlockingConnection, wait};
 use shared::names::DocumentId;
 use shared::resp::Value;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, GetString, ReadTxn, Transact, Update};
 
 /// Connects to the node that owns a document.
-pub(crate) fn owner(cluster: &Cluster, id: &str) -> Wire {
+pub(crate) fn connect_to_owner(cluster: &Cluster, id: &str) -> BlockingConnection {
     let id: DocumentId = id.parse().unwrap();
     cluster.node(cluster.owner_of(&id.snapshot_key())).wire()
 }
 
-/// Reads the readable snapshot.
+/// Returns the human-readable snapshot.
 pub(crate) fn snapshot(cluster: &Cluster, id: &str) -> Option<String> {
     let id: DocumentId = id.parse().unwrap();
-    owner(cluster, id.as_str()).call(&["GET", &id.snapshot_key()]).as_str().map(str::to_owned)
+    connect_to_owner(cluster, id.as_str()).call(&["GET", &id.snapshot_key()]).as_str().map(str::to_owned)
 }
 
 /// Waits until the readable snapshot equals this text.
@@ -28,15 +28,14 @@ pub(crate) fn wait_snapshot(cluster: &Cluster, id: &str, text: &str) {
     });
 }
 
-/// Reads the text that a client would get if it opened the document now: from its state and its log, as of
-/// one moment.
-pub(crate) fn stored_text(wire: &mut Wire, id: &str) -> String {
+/// Returns the text a client would get by opening the document now, from an atomic read of its state and log.
+pub(crate) fn stored_text(wire: &mut BlockingConnection, id: &str) -> String {
     let id: DocumentId = id.parse().unwrap();
     wire.call(&["MULTI"]);
     wire.call(&["GET", &id.state_key()]);
     wire.call(&["XRANGE", &id.log_key(), "-", "+"]);
     let replies = wire.call(&["EXEC"]).into_elements().unwrap();
-    let state = replies[0].as_bytes().map(|state| State::decode(&state.to_vec().into()).unwrap());
+    let state = replies[0].as_bytes().map(|state| StoredState::decode(&state.to_vec().into()).unwrap());
     let entries = replies[1].elements().unwrap().iter().map(|entry| entry.elements().unwrap()[1].clone());
     let updates = entries.map(|fields| fields.elements().unwrap()[1].as_bytes().unwrap().to_vec());
     let doc = Doc::new();
@@ -50,11 +49,11 @@ pub(crate) fn stored_text(wire: &mut Wire, id: &str) -> String {
 /// Returns the number of entries in the log.
 pub(crate) fn log_length(cluster: &Cluster, id: &str) -> i64 {
     let id: DocumentId = id.parse().unwrap();
-    owner(cluster, id.as_str()).call(&["XLEN", &id.log_key()]).as_int().unwrap()
+    connect_to_owner(cluster, id.as_str()).call(&["XLEN", &id.log_key()]).as_int().unwrap()
 }
 
 /// Publishes bytes on a document's channel.
-pub(crate) fn spublish(wire: &mut Wire, id: &str, message: &[u8]) -> Value {
+pub(crate) fn spublish(wire: &mut BlockingConnection, id: &str, message: &[u8]) -> Value {
     let id: DocumentId = id.parse().unwrap();
     wire.call(&[b"SPUBLISH", id.channel().as_bytes(), message])
 }

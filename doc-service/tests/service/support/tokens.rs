@@ -1,4 +1,4 @@
-//! Tokens as a host application signs them, and as attackers forge them.
+//! Tokens signed by a host application or forged by attackers.
 
 use std::path::Path;
 
@@ -9,11 +9,11 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use rustidocs_runtime::time::now_ms;
 use serde_json::{Value, json};
 
-/// The secret of the services in the tests.
+/// The secret used by test services.
 pub(crate) const SECRET: &str = "a secret that the service shares with its host";
 
-/// Writes the secret and a public key. Returns the options of a service that uses them.
-pub(crate) fn keys(folder: &Path) -> [String; 4] {
+/// Writes the secret and a public key, and returns the service options to use them.
+pub(crate) fn write_keys(folder: &Path) -> [String; 4] {
     let (secret, public) = (folder.join("secret"), folder.join("public.pem"));
     std::fs::write(&secret, SECRET).unwrap();
     std::fs::write(&public, pem()).unwrap();
@@ -25,41 +25,41 @@ pub(crate) fn keys(folder: &Path) -> [String; 4] {
     ]
 }
 
-/// The public key of the host, as openssl writes it.
+/// The host's public key, in OpenSSL's format.
 pub(crate) fn pem() -> String {
-    let der = [b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00", pair(7).public_key().as_ref()].concat();
+    let der = [b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00", key_pair(7).public_key().as_ref()].concat();
     format!("-----BEGIN PUBLIC KEY-----\n{}\n-----END PUBLIC KEY-----\n", STANDARD.encode(der))
 }
 
 /// Signs claims with the shared secret.
 pub(crate) fn token(claims: Value) -> String {
-    forged(json!({ "alg": "HS256", "typ": "JWT" }), claims, by_secret(SECRET))
+    forge_token(json!({ "alg": "HS256", "typ": "JWT" }), claims, hmac_signer(SECRET))
 }
 
-/// Makes a token from any head, claims and signature.
-pub(crate) fn forged(head: Value, claims: Value, sign: impl FnOnce(&[u8]) -> Vec<u8>) -> String {
+/// Builds a token with arbitrary header, claims and signature.
+pub(crate) fn forge_token(head: Value, claims: Value, sign: impl FnOnce(&[u8]) -> Vec<u8>) -> String {
     let part = |value: Value| URL_SAFE_NO_PAD.encode(value.to_string());
     let message = format!("{}.{}", part(head), part(claims));
     let signature = URL_SAFE_NO_PAD.encode(sign(message.as_bytes()));
     format!("{message}.{signature}")
 }
 
-/// Signs by HMAC with SHA-256.
-pub(crate) fn by_secret(secret: &str) -> impl FnOnce(&[u8]) -> Vec<u8> {
+/// Signs with HMAC-SHA-256.
+pub(crate) fn hmac_signer(secret: &str) -> impl FnOnce(&[u8]) -> Vec<u8> {
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
     move |message| hmac::sign(&key, message).as_ref().to_vec()
 }
 
-/// Signs by Ed25519. The service knows the public key of seed 7.
-pub(crate) fn by_key(seed: u8) -> impl FnOnce(&[u8]) -> Vec<u8> {
-    move |message| pair(seed).sign(message).as_ref().to_vec()
+/// Signs with Ed25519. The service has the public key for seed 7.
+pub(crate) fn ed25519_signer(seed: u8) -> impl FnOnce(&[u8]) -> Vec<u8> {
+    move |message| key_pair(seed).sign(message).as_ref().to_vec()
 }
 
-/// Unix seconds, some seconds from now.
-pub(crate) fn after_s(seconds: i64) -> i64 {
+/// The Unix timestamp `seconds` from now.
+pub(crate) fn seconds_from_now(seconds: i64) -> i64 {
     now_ms() as i64 / 1_000 + seconds
 }
 
-fn pair(seed: u8) -> Ed25519KeyPair {
+fn key_pair(seed: u8) -> Ed25519KeyPair {
     Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap()
 }

@@ -1,4 +1,4 @@
-//! A WebSocket client that can send any bytes, and keeps a Yjs document of everything that it receives.
+//! A WebSocket client that can send arbitrary bytes and applies everything it receives to a Yjs document.
 
 use std::collections::BTreeMap;
 
@@ -23,23 +23,23 @@ pub(crate) struct Ws {
     pub(crate) saved: StateVector,
     /// Number of saved edits in the last *saved* message.
     pub(crate) saved_edits: u64,
-    /// Clock up to which its own edits have come back without a gap. `None` before the first one, if the
-    /// document has older edits.
+    /// Clock up to which its own edits were echoed contiguously. `None` before the first echo if the document
+    /// has older edits.
     heard_own: Option<u32>,
-    /// Own edits that came back after a gap, as ranges of clocks. A service publishes over two connections,
-    /// so the order may change.
+    /// Clock ranges of its own edits echoed after a gap. A service publishes over two connections, so they
+    /// can be reordered.
     heard_ahead: BTreeMap<u32, u32>,
 }
 
-/// Code and reason of a closed connection.
+/// Close code and reason.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Closed {
+pub(crate) struct SocketClosed {
     pub(crate) code: u16,
     pub(crate) reason: String,
 }
 
 impl Ws {
-    /// Connects, and sends nothing yet. `path` is the part after `/ws/`.
+    /// Connects without sending anything. `path` is the part after `/ws/`.
     pub(crate) async fn connect(address: &str, path: &str) -> Ws {
         Ws::with_doc(address, path, new_doc()).await
     }
@@ -49,7 +49,7 @@ impl Ws {
         Ws::try_with_doc(address, path, doc).await.expect("the service takes a WebSocket")
     }
 
-    /// Returns `None` if the service is not there.
+    /// Returns `None` if the service is down.
     pub(crate) async fn try_with_doc(address: &str, path: &str, doc: Doc) -> Option<Ws> {
         let socket = TcpStream::connect(address).await.ok()?;
         let (socket, _) = client_async(format!("ws://{address}/ws/{path}"), socket).await.ok()?;
@@ -61,7 +61,7 @@ impl Ws {
             heard_own: None,
             heard_ahead: BTreeMap::new(),
         };
-        ws.heard_own = (ws.own().1 == 0).then_some(0);
+        ws.heard_own = (ws.own_clock().1 == 0).then_some(0);
         Some(ws)
     }
 
@@ -76,7 +76,7 @@ impl Ws {
     pub(crate) async fn sync(&mut self) {
         let vector = self.doc.transact().state_vector().encode_v1();
         self.send(&Message::SyncStep1(&vector).encode()).await;
-        while !self.hear().await.expect("open").starts_with(&[0, 1]) {}
+        while !self.receive().await.expect("open").starts_with(&[0, 1]) {}
     }
 
     /// Returns the document, for use with another connection.
@@ -89,25 +89,25 @@ impl Ws {
         self.send_frame(Frame::Binary(message.to_vec().into())).await;
     }
 
-    /// Sends any frame. If the connection is gone, nothing happens.
+    /// Sends a raw frame. Does nothing if disconnected.
     pub(crate) async fn send_frame(&mut self, frame: Frame) {
         let _ = timeout(TIMEOUT, self.socket.send(frame)).await.expect("the service reads");
     }
 
-    /// Types at the end and sends the edit. Returns its update.
+    /// Appends text and sends the edit. Returns the update.
     pub(crate) async fn type_in(&mut self, letters: &str) -> Vec<u8> {
-        let update = typed(&self.doc, letters);
+        let update = append_text(&self.doc, letters);
         self.send(&Message::Update(&update).encode()).await;
         update
     }
 
     /// Sends the whole document as one edit.
-    pub(crate) async fn send_everything(&mut self) {
+    pub(crate) async fn send_full_state(&mut self) {
         let update = self.doc.transact().encode_state_as_update_v1(&yrs::StateVector::default());
         self.send(&Message::Update(&update).encode()).await;
     }
 
-    /// Deletes the first letters and sends the edit.
+    /// Deletes leading characters and sends the edit.
     pub(crate) async fn delete_first(&mut self, letters: u32) {
         let update = {
             let content = self.doc.get_or_insert_text("content");
@@ -118,17 +118,16 @@ impl Ws {
         self.send(&Message::Update(&update).encode()).await;
     }
 
-    /// Listens until its own edits have come back, which means that they are seen. Deletions have no clock
-    /// and do not count.
-    pub(crate) async fn seen(&mut self) {
-        while self.heard_own.unwrap_or(0) < self.own().1 {
-            if let Err(closed) = self.hear().await {
+    /// Waits until its own edits are echoed, i.e. *seen*. Deletions have no clock and are ignored.
+    pub(crate) async fn wait_seen(&mut self) {
+        while self.heard_own.unwrap_or(0) < self.own_clock().1 {
+            if let Err(closed) = self.receive().await {
                 panic!("{closed:?} while waiting for what it typed");
             }
         }
     }
 
-    /// Returns the clock up to which it has a Yjs client's edits.
+    /// Returns the clock up to which a Yjs client's edits were received.
     pub(crate) fn clock(&self, client: u64) -> u32 {
         self.doc.transact().state_vector().get(&yrs::ClientID::new(client))
     }
@@ -140,15 +139,15 @@ impl Ws {
     }
 
     /// Returns its own client id and clock.
-    pub(crate) fn own(&self) -> (u64, u32) {
+    pub(crate) fn own_clock(&self) -> (u64, u32) {
         let client = self.doc.client_id();
         (client.get(), self.doc.transact().state_vector().get(&client))
     }
 
-    /// Returns the next message, handled as by a Yjs client, or an error if the service closes the
-    /// connection. The empty awareness update, which silent clients get regularly, is skipped, so that
-    /// waiting for a message can time out.
-    pub(crate) async fn hear(&mut self) -> Result<Vec<u8>, Closed> {
+    /// Handles the next message like a Yjs client and returns it, or an error if the service closes the
+    /// connection. Skips the empty awareness updates periodically sent to idle clients, so that the wait can
+    /// time out.
+    pub(crate) async fn receive(&mut self) -> Result<Vec<u8>, SocketClosed> {
         let deadline = Instant::now() + TIMEOUT;
         let reassurance = Message::Awareness(&[0]).encode();
         loop {
@@ -160,45 +159,45 @@ impl Ws {
                     return Ok(bytes.to_vec());
                 }
                 Some(Ok(Frame::Close(Some(frame)))) => {
-                    return Err(Closed { code: frame.code.into(), reason: frame.reason.to_string() });
+                    return Err(SocketClosed { code: frame.code.into(), reason: frame.reason.to_string() });
                 }
                 Some(Ok(_)) => {}
-                Some(Err(_)) | None => return Err(Closed { code: 1006, reason: String::new() }),
+                Some(Err(_)) | None => return Err(SocketClosed { code: 1006, reason: String::new() }),
             }
         }
     }
 
-    /// Listens until the text equals this one.
+    /// Waits until the text equals `text`.
     pub(crate) async fn wait_text(&mut self, text: &str) {
         while self.text() != text {
-            if let Err(closed) = self.hear().await {
+            if let Err(closed) = self.receive().await {
                 panic!("{closed:?} while waiting for {text:?}, has {:?}", self.text());
             }
         }
     }
 
-    /// Listens until the edits of this client are saved up to this clock.
+    /// Waits until this client's edits are saved up to this clock.
     pub(crate) async fn wait_saved(&mut self, client: u64, clock: u32) {
         while self.saved.clock(client) < clock {
-            self.hear().await.expect("open");
+            self.receive().await.expect("open");
         }
     }
 
-    /// Listens until this moment. Panics if the service closes the connection.
-    pub(crate) async fn hear_until(&mut self, moment: Instant) {
+    /// Receives until the deadline. Panics if the service closes the connection.
+    pub(crate) async fn receive_until(&mut self, moment: Instant) {
         loop {
             tokio::select! {
                 biased;
                 () = sleep_until(moment) => return,
-                heard = self.hear() => drop(heard.expect("the connection stays")),
+                heard = self.receive() => drop(heard.expect("the connection stays")),
             }
         }
     }
 
-    /// Listens until the service closes the connection.
-    pub(crate) async fn wait_closed(&mut self) -> Closed {
+    /// Waits until the service closes the connection.
+    pub(crate) async fn wait_closed(&mut self) -> SocketClosed {
         loop {
-            if let Err(closed) = self.hear().await {
+            if let Err(closed) = self.receive().await {
                 return closed;
             }
         }
@@ -215,7 +214,7 @@ impl Ws {
                 let own = self.doc.client_id();
                 let to = validate(update).unwrap().state_vector().clock(own.get());
                 let update = Update::decode_v1(update).unwrap();
-                self.hear_own(update.state_vector_lower().get(&own), to);
+                self.record_echo(update.state_vector_lower().get(&own), to);
                 self.doc.transact_mut().apply_update(update).unwrap();
             }
             Message::Saved { vector, edits } => (self.saved, self.saved_edits) = (vector, edits),
@@ -223,7 +222,7 @@ impl Ws {
         }
     }
 
-    fn hear_own(&mut self, from: u32, to: u32) {
+    fn record_echo(&mut self, from: u32, to: u32) {
         if from < to {
             self.heard_ahead.insert(from, to);
         }
@@ -235,13 +234,13 @@ impl Ws {
     }
 }
 
-/// Makes a document with the options of a Yjs client.
+/// Creates a document configured like a Yjs client's.
 pub(crate) fn new_doc() -> Doc {
     Doc::with_options(Options { offset_kind: OffsetKind::Utf16, ..Options::default() })
 }
 
-/// Types at the end of a document. Returns the update.
-pub(crate) fn typed(doc: &Doc, letters: &str) -> Vec<u8> {
+/// Appends text to a document and returns the update.
+pub(crate) fn append_text(doc: &Doc, letters: &str) -> Vec<u8> {
     let content = doc.get_or_insert_text("content");
     let mut transaction = doc.transact_mut();
     let end = content.len(&transaction);

@@ -1,4 +1,4 @@
-//! Programs in node that use unmodified Yjs (`tests/node`). They get one request per line.
+//! Node.js scripts that use unmodified Yjs (`tests/node`). They read one request per line.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use rustidocs_runtime::testing::{Script, wait};
 
-/// A node process. Most have one Yjs document and its provider (`client.mjs`).
+/// A Node.js process. Most have one Yjs document and its provider (`client.mjs`).
 pub(crate) struct Yjs(Script);
 
 impl Yjs {
@@ -15,7 +15,7 @@ impl Yjs {
         Yjs::start_at(&format!("ws://{address}/ws"), room)
     }
 
-    /// Like [`Yjs::start`], with the whole address of the server.
+    /// Like [`Yjs::start`], with the full server URL.
     pub(crate) fn start_at(server: &str, room: &str) -> Yjs {
         Yjs::run(&["client.mjs", server, room])
     }
@@ -25,7 +25,7 @@ impl Yjs {
         Yjs::run_trusting(arguments, "")
     }
 
-    /// Like [`Yjs::run`], with a file of authorities that the process believes.
+    /// Like [`Yjs::run`], with a file of CA certificates to trust.
     pub(crate) fn run_trusting(arguments: &[&str], authorities: &str) -> Yjs {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/node");
         Yjs(Script::run(&folder, arguments, authorities))
@@ -34,33 +34,33 @@ impl Yjs {
     /// Starts the process, connects, and waits until it is synced.
     pub(crate) fn join(address: &str, room: &str) -> Yjs {
         let mut yjs = Yjs::start(address, room);
-        yjs.ask("connect", json!({}));
-        yjs.synced();
+        yjs.call("connect", json!({}));
+        yjs.wait_synced();
         yjs
     }
 
     /// Waits until the provider reports that it is synced.
-    pub(crate) fn synced(&mut self) {
-        wait::until("the provider is synced", || self.ask("synced", json!({})) == Value::Bool(true));
+    pub(crate) fn wait_synced(&mut self) {
+        wait::until("the provider is synced", || self.call("synced", json!({})) == Value::Bool(true));
     }
 
-    /// Sends one request and reads its answer.
-    pub(crate) fn ask(&mut self, op: &str, request: Value) -> Value {
-        self.0.ask(op, request)
+    /// Sends one request and reads the response.
+    pub(crate) fn call(&mut self, op: &str, request: Value) -> Value {
+        self.0.call(op, request)
     }
 
     /// Returns the client's text.
     pub(crate) fn text(&mut self) -> String {
-        self.ask("text", json!({})).as_str().unwrap().to_owned()
+        self.call("text", json!({})).as_str().unwrap().to_owned()
     }
 
-    /// Waits until the client's text equals this one.
+    /// Waits until the client's text equals `text`.
     pub(crate) fn wait_text(&mut self, text: &str) {
         wait::until(&format!("the Yjs client reads {text:?}"), || self.text() == text);
     }
 
     /// Inserts at the end.
     pub(crate) fn append(&mut self, text: &str) {
-        self.ask("append", json!({ "text": text }));
+        self.call("append", json!({ "text": text }));
     }
 }

@@ -1,25 +1,25 @@
-// Finds the words of a thread again. The rule is that of `shared/editor/src/comments/anchor.rs`, which explains it.
-// `anchors.tsv` there tests both.
+// Locates a thread's quoted text. Mirrors `shared/editor/src/comments/anchor.rs`, which explains the
+// algorithm. `anchors.tsv` there tests both.
 
 import type { Quotation } from './thread'
 
 const CONTEXT_CHARS = 32
 
-/** A start and an end, in UTF-16 units. */
+/** Start and end, in UTF-16 code units. */
 export type Range = [number, number]
 
-/** Returns some words of a text with what stands around them. */
+/** Returns a text range with its surrounding context. */
 export function quotation(text: string, [from, to]: Range): Quotation {
   const quote = text.slice(from, to)
   return {
     quote,
     before: [...text.slice(Math.max(0, from - 2 * CONTEXT_CHARS), from)].slice(-CONTEXT_CHARS).join(''),
     after: [...text.slice(to, to + 2 * CONTEXT_CHARS)].slice(0, CONTEXT_CHARS).join(''),
-    unique: onlyPlace(text, quote) >= 0,
+    unique: uniqueMatch(text, quote) >= 0,
   }
 }
 
-/** Returns the place of a quotation, unless its words are gone. `followed` is what the relative positions say. */
+/** Returns a quotation's range, unless its text is gone. `followed` comes from the relative positions. */
 export function locate(text: string, { quote, before, after, unique }: Quotation, followed?: Range): Range | undefined {
   const from = (start: number): Range => [start, start + quote.length]
   if (followed !== undefined) {
@@ -40,14 +40,14 @@ export function locate(text: string, { quote, before, after, unique }: Quotation
   ]
   for (const [tried, [left, right]] of sides.entries()) {
     const wanted = left + quote + right
-    const at = tried === 0 || (unique && [...wanted].length >= CONTEXT_CHARS) ? onlyPlace(text, wanted) : -1
+    const at = tried === 0 || (unique && [...wanted].length >= CONTEXT_CHARS) ? uniqueMatch(text, wanted) : -1
     if (at >= 0) return from(at + left.length)
   }
   return undefined
 }
 
-/** Returns the position of some words if a text has them exactly once, and else -1. */
-function onlyPlace(text: string, words: string): number {
+/** Returns the index of a substring if it occurs exactly once, otherwise -1. */
+function uniqueMatch(text: string, words: string): number {
   const first = text.indexOf(words)
   return text.includes(words, first + 1) ? -1 : first
 }

@@ -1,28 +1,28 @@
-// One thread in the panel, and a command that the service has refused.
+// Panel cards for threads and rejected commands.
 
 import type { Author, Comment, Role, Thread } from '../generated/http'
 import { messages } from '../messages'
-import { mayWrite } from '../session'
+import { roleCanWrite } from '../session'
 import { type Child, h } from '../ui/dom'
 import { menuButton } from '../ui/menu'
-import { atMinute } from '../ui/when'
-import type { Action, Place } from './thread'
+import { formatMinute } from '../ui/time'
+import type { Action, Anchor } from './thread'
 import { quoteOf } from './thread'
-import type { Unsent } from './unsent'
+import type { UnsentAction } from './unsent'
 
 const words = messages.comments
 
-/** All that a card shows. */
+/** The data shown on a card. */
 export interface Card {
   thread: Thread
-  /** Its place without the position in a text, which changes with every key. */
-  place: Omit<Place, 'at'> | undefined
-  /** True if a command for it is not saved yet. */
+  /** The location, minus the text offset, which changes on every keystroke. */
+  place: Omit<Anchor, 'at'> | undefined
+  /** True if it has an unsaved command. */
   isWaiting: boolean
   role: Role
 }
 
-/** What the buttons of a card do. */
+/** Handlers for a card's buttons. */
 export interface Handlers {
   reveal: (thread: Thread) => void
   reply: (thread: Thread) => void
@@ -38,7 +38,7 @@ export function cardOf(card: Card, on: Handlers): HTMLElement {
   const { suggestion } = thread
   const quote = [place?.cell, quoteOf(thread.anchor)].filter(Boolean).join('\u2002')
   const states = [stateOf(card), isWaiting && words.unsent]
-  const does = (name: 'resolve' | 'reopen' | 'accept' | 'reject'): HTMLElement =>
+  const actionButton = (name: 'resolve' | 'reopen' | 'accept' | 'reject'): HTMLElement =>
     button(words[name], () => on.send({ do: name, thread: thread.id }))
   return h(
     'article',
@@ -55,13 +55,13 @@ export function cardOf(card: Card, on: Handlers): HTMLElement {
     role !== 'read' &&
       row(
         button(words.reply, () => on.reply(thread)),
-        ...decisions(card).map(does),
+        ...decisions(card).map(actionButton),
       ),
   )
 }
 
-/** Makes the card of a refused command. It has all that the person wrote. */
-export function refusedCard({ command, refusal = '' }: Unsent, retry: () => void, discard: () => void): HTMLElement {
+/** Builds the card for a rejected command, with everything the user wrote. */
+export function rejectedCard({ command, refusal = '' }: UnsentAction, retry: () => void, discard: () => void): HTMLElement {
   const texts = [command.do === 'add' && command.suggestion, 'text' in command && command.text]
   return h(
     'article',
@@ -80,7 +80,7 @@ function commentOf(thread: Thread, { id, author, time, text, mentions, may_delet
     {},
     row(
       h('b', {}, nameOf(author)),
-      time > 0 && h('time', {}, atMinute(time)),
+      time > 0 && h('time', {}, formatMinute(time)),
       may_delete === true && menuButton(words.about, () => [{ label, icon: 'trash', isDangerous: true, run }]),
     ),
     h('p', {}, text),
@@ -95,13 +95,13 @@ function stateOf({ thread: { state, closed_by: by, anchor }, place }: Card): str
 }
 
 function decisions({ thread: { state, suggestion }, place, role }: Card): Array<'resolve' | 'reopen' | 'accept' | 'reject'> {
-  if (state === 'accepted' || (suggestion !== undefined && !mayWrite(role))) return []
+  if (state === 'accepted' || (suggestion !== undefined && !roleCanWrite(role))) return []
   if (state !== 'open') return ['reopen']
   if (suggestion === undefined) return ['resolve']
   return place?.changed === false ? ['accept', 'reject'] : ['reject']
 }
 
-/** A guest chooses their own name, which may be that of a member. */
+/** Guests choose their own names, which could match a member's. */
 function nameOf({ name, link }: Author): string {
   if (link == null) return name ?? messages.someone
   return name == null ? messages.history.aLink : words.guest(name)

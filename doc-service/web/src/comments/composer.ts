@@ -1,9 +1,9 @@
-// The place below the threads where the person writes a comment, a suggestion or a reply. Its text stays until it is
-// sent or cancelled.
+// The input below the threads for writing a comment, suggestion or reply. Its text is kept until sent or
+// canceled.
 
 import type { CommentAnchor } from '../generated/http'
 import { messages } from '../messages'
-import { h, say } from '../ui/dom'
+import { h, notify } from '../ui/dom'
 import { menuButton } from '../ui/menu'
 import { row } from './card'
 import type { Action } from './thread'
@@ -11,7 +11,7 @@ import { quoteOf } from './thread'
 
 const words = messages.comments
 
-/** What the person is writing. A reply has the id of its thread. */
+/** The user's draft. A reply includes its thread id. */
 export interface Draft {
   anchor: CommentAnchor
   suggests?: boolean
@@ -19,7 +19,7 @@ export interface Draft {
 }
 
 export class Composer {
-  /** The names that are offered for mentions. */
+  /** Names suggested for mentions. */
   private names: string[] = []
   private draft: Draft | undefined
   private readonly quote = h('span')
@@ -30,10 +30,10 @@ export class Composer {
   private readonly mention = menuButton(words.mention, () => this.names.map(label => ({ label, run: () => this.name(label) })))
   readonly element: HTMLElement
 
-  /** `send` returns false if it does not take the command. */
+  /** `send` returns false if it rejects the command. */
   constructor(
     private readonly send: (action: Action) => boolean,
-    private readonly ended: () => void,
+    private readonly onEnd: () => void,
   ) {
     this.mention.replaceChildren('@')
     this.mention.hidden = true
@@ -68,9 +68,9 @@ export class Composer {
   begin(draft: Draft): void {
     this.draft = draft
     const { anchor, suggests = false, thread } = draft
-    say(this.quote, quoteOf(anchor))
+    notify(this.quote, quoteOf(anchor))
     this.quote.parentElement!.hidden = quoteOf(anchor) === ''
-    say(this.caption, thread === undefined ? words.yourComment : words.yourReply)
+    notify(this.caption, thread === undefined ? words.yourComment : words.yourReply)
     this.suggesting.hidden = !suggests
     this.suggestion.value = quoteOf(anchor)
     this.element.hidden = false
@@ -98,7 +98,7 @@ export class Composer {
     this.draft = undefined
     this.text.value = ''
     this.element.hidden = true
-    this.ended()
+    this.onEnd()
   }
 
   private name(name: string): void {

@@ -1,17 +1,17 @@
-// The comments beside a document, and their button in the header.
+// The comments side panel and its header button.
 //
-// - `subject.ts`: what the panel needs of a text or a sheet. `anchor.ts`: finds words again.
-// - `thread.ts`: the shapes. `threads.ts`: talks to the service. `unsent.ts`: commands that wait.
-// - `card.ts`: one thread. `composer.ts`: the place where the person writes.
+// - `subject.ts`: the panel's interface to a document or spreadsheet. `anchor.ts`: locates quotes.
+// - `thread.ts`: types. `threads.ts`: syncs with the service. `unsent.ts`: pending commands.
+// - `card.ts`: one thread. `composer.ts`: the comment input.
 
 import { type DocumentInfo, request } from '../api'
 import { COMMENT_CHARS_MAX } from '../generated/constants'
 import type { Access, MemberList, Thread } from '../generated/http'
 import { messages } from '../messages'
 import type { Session } from '../session'
-import { h, isMac, say, setAttribute } from '../ui/dom'
+import { h, isMac, notify, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { button, type Card, cardOf, type Handlers, refusedCard, row } from './card'
+import { button, type Card, cardOf, type Handlers, rejectedCard, row } from './card'
 import { Composer } from './composer'
 import { review } from './subject'
 import type { Action } from './thread'
@@ -21,10 +21,10 @@ import { discard, onlyInTab, push, put, threadOf, unsent, withUnsent } from './u
 
 const words = messages.comments
 
-/** Time without edits and moves after which the anchors are looked for. So typing never waits for that. */
+/** Idle time after edits and moves before anchors are resolved, so that typing is never delayed. */
 const CALM_MS = 400
 
-/** Number of threads that are shown at first, and that **Show more** adds. */
+/** Number of threads shown initially and added by **Show more**. */
 const PAGE = 40
 
 const FILTERS = {
@@ -67,7 +67,7 @@ export class Comments {
   }
   private readonly element: HTMLElement
   private readonly threads: Threads
-  /** The elements of the cards, by the JSON of what they show. */
+  /** Card elements, keyed by their content as JSON. */
   private shown = new Map<string, HTMLElement>()
   private isShown = false
   private filter: Filter = 'open'
@@ -75,18 +75,18 @@ export class Comments {
   private active: string | undefined
   private atCaret: string | undefined
 
-  /** Puts the panel beside the `root` of a document. */
+  /** Mounts the panel next to a document's `root`. */
   constructor(
     private readonly root: HTMLElement,
     private readonly info: DocumentInfo,
     private readonly me: Session,
     private readonly rights: Access,
   ) {
-    const begins = (label: string, title: string, suggests: boolean): HTMLElement =>
+    const startButton = (label: string, title: string, suggests: boolean): HTMLElement =>
       h('button', { type: 'button', title, onclick: () => this.begin(suggests) }, label)
     const beginning = row(
-      begins(words.begin, `${words.beginHint} (${isMac ? '⌘⌥' : `${messages.ctrl}+Alt+`}M)`, false),
-      info.kind === 'text' && begins(words.suggest, words.suggestHint, true),
+      startButton(words.begin, `${words.beginHint} (${isMac ? '⌘⌥' : `${messages.ctrl}+Alt+`}M)`, false),
+      info.kind === 'text' && startButton(words.suggest, words.suggestHint, true),
     )
     this.element = h(
       'aside',
@@ -111,7 +111,7 @@ export class Comments {
     addEventListener(
       'keydown',
       event => {
-        // On some keyboards, AltGr and M is a letter.
+        // On some layouts, AltGr+M types a character.
         const isKey = isMac ? event.metaKey && event.code === 'KeyM' : event.ctrlKey && event.key === 'm'
         if (!isKey || !event.altKey) return
         event.preventDefault()
@@ -147,9 +147,9 @@ export class Comments {
     this.draw()
   }
 
-  /** Shows why something cannot be done, or nothing. Returns true if it can. */
+  /** Shows the problem, if any. Returns true if there is none. */
   private check(problem: string | false): boolean {
-    say(this.problem, problem || '')
+    notify(this.problem, problem || '')
     this.problem.hidden = problem === false
     return problem === false
   }
@@ -193,7 +193,7 @@ export class Comments {
     this.button.classList.toggle('for-me', open.some(FILTERS.mine))
     if (!this.isShown) return
     for (const filter of this.filters) filter.setAttribute('aria-pressed', String(filter.value === this.filter))
-    // Until the document is there, nothing is known to be gone.
+    // Until the document loads, no anchor counts as deleted.
     const placeOf = new Map(open.map(({ id }, index) => [id, places === undefined ? {} : places[index]]))
     const position = ({ id }: Thread): number => placeOf.get(id)?.at ?? Number.MAX_SAFE_INTEGER
     const listed = threads.filter(FILTERS[this.filter]).sort((a, b) => position(a) - position(b))
@@ -201,10 +201,10 @@ export class Comments {
     this.more.hidden = listed.length <= this.limit
     const known = this.shown
     this.shown = new Map()
-    // A card that has not changed keeps its element, and so the keyboard focus.
-    const add = (content: unknown, make: () => HTMLElement): HTMLElement => {
+    // An unchanged card reuses its element, preserving keyboard focus.
+    const add = (content: unknown, create: () => HTMLElement): HTMLElement => {
       const key = JSON.stringify(content)
-      return this.shown.set(key, known.get(key) ?? make()).get(key)!
+      return this.shown.set(key, known.get(key) ?? create()).get(key)!
     }
     for (const it of commands.filter(({ refusal }) => refusal !== undefined)) {
       const then = (change: () => void) => (): void => {
@@ -214,7 +214,7 @@ export class Comments {
       }
       const retry = then(() => put({ ...it, refusal: undefined }))
       const drop = then(() => discard(it))
-      add(it, () => refusedCard(it, retry, drop))
+      add(it, () => rejectedCard(it, retry, drop))
     }
     let current: HTMLElement | undefined
     for (const thread of listed.filter(({ id }, index) => index < this.limit || id === this.active)) {

@@ -1,27 +1,27 @@
-// The meeting place of a text or sheet and the panel of its comments. Either may be loaded first.
+// Connects a document or spreadsheet to its comments panel. Either may load first.
 
 import type { CommentAnchor, Thread } from '../generated/http'
-import type { Place } from './thread'
+import type { Anchor } from './thread'
 
-/** A text or a sheet, as comments need it. */
+/** The panel's interface to a document or spreadsheet. */
 export interface Subject {
-  /** Makes the anchor of the selected words, or of the active cell. */
+  /** Creates an anchor for the selected text or active cell. */
   selected: () => CommentAnchor | undefined
-  /** Marks these threads and no others. Returns the place of each, unless it is gone. */
-  mark: (threads: Thread[]) => Array<Place | undefined>
-  /** Returns the id of a marked thread at the caret or the active cell. */
+  /** Highlights exactly these threads. Returns each one's location, if it still exists. */
+  mark: (threads: Thread[]) => Array<Anchor | undefined>
+  /** Returns the id of a highlighted thread at the caret or active cell. */
   atCaret: () => string | undefined
-  /** Goes to the place of a thread. */
+  /** Navigates to a thread's anchor. */
   reveal: (thread: Thread) => void
-  /** Makes the marks visible, and lets the person select. */
+  /** Shows the highlights and enables selection. */
   show?: () => void
 }
 
 /** The document sets `subject`, and the panel sets the functions. */
 export const review = {
   subject: undefined as Subject | undefined,
-  /** Notes that the document or the selection has changed. `hasMoved` is true if cells have new addresses. */
+  /** Signals that the document or selection changed. `hasMoved` is true if cell addresses changed. */
   touch: (_hasMoved = false): void => {},
-  /** Begins a comment on the selection. */
+  /** Starts a comment on the selection. */
   begin: (): void => {},
 }

@@ -1,12 +1,12 @@
 // Comment types that build on the generated ones.
 
-import type { CommentAction, CommentAnchor, CommentPlace, TextAnchor } from '../generated/http'
+import type { CommentAction, CommentAnchor, CommentLocation, TextAnchor } from '../generated/http'
 
-/** Words of a text, as they were when their thread began. */
+/** The quoted text as of the thread's creation. */
 export type Quotation = Omit<TextAnchor, 'start' | 'end'>
 
-/** Whatever is known about the current location of an anchor: a position in a text, or a cell address. */
-export type Place = Partial<Extract<CommentPlace, { at: number }> & Extract<CommentPlace, { cell: string }>>
+/** An anchor's current location, if known: a text offset or a cell address. */
+export type Anchor = Partial<Extract<CommentLocation, { at: number }> & Extract<CommentLocation, { cell: string }>>
 
 /** A change to a document's comments. Unlike API clients, the web app always sends an anchor with a new thread. */
 export type Action =

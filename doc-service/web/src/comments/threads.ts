@@ -1,25 +1,25 @@
-// The threads of the open document: asks for those of others, and sends the person's own commands.
+// The open document's threads: fetches remote changes and sends the user's commands.
 
 import { type DocumentInfo, type RequestError, request, WAIT_MS } from '../api'
 import { watch } from '../changes'
 import type { Thread, ThreadList } from '../generated/http'
 import { canOpenOffline } from '../offline/copies'
 import type { Session } from '../session'
-import { keep, recall, THREADS } from '../storage'
+import { getStored, setStored, THREADS } from '../storage'
 import { commentsPath, sendUnsent, threadOf, unsent } from './unsent'
 
 /** Interval for retrying unsent commands and failed reads. */
 const RETRY_MS = 3_000
 
-/** Most characters of the threads that the browser keeps. Tokens and unsent comments need room in the same storage. */
+/** Maximum size of cached threads in characters. Tokens and unsent comments share the same storage. */
 const KEPT_CHARS_MAX = 500_000
 
-type Kept = Array<[document: string, threads: Thread[]]>
+type CachedThreads = Array<[document: string, threads: Thread[]]>
 
-const kept = (): Kept => JSON.parse(recall(THREADS) ?? '[]') as Kept
+const cachedThreads = (): CachedThreads => JSON.parse(getStored(THREADS) ?? '[]') as CachedThreads
 
 export class Threads {
-  /** The threads as the service has told them. */
+  /** The threads as returned by the service. */
   saved: Thread[]
   private revision = ''
   private isSyncing = false
@@ -27,16 +27,16 @@ export class Threads {
   private wantsAll = false
   /** True if the last read failed or was postponed. */
   private isStale = false
-  /** True if the service does not take the token any more. Another one comes only with another visit. */
+  /** True once the service rejects the token. Getting a new one requires another visit. */
   private isBarred = false
 
-  /** `changed` is told if the service has refused a command for this document. */
+  /** `changed` receives whether the service rejected a command for this document. */
   constructor(
     private readonly info: DocumentInfo,
     private readonly me: Session,
-    private readonly changed: (isRefused?: boolean) => void,
+    private readonly onChange: (isRefused?: boolean) => void,
   ) {
-    this.saved = kept().find(([id]) => id === info.id)?.[1] ?? []
+    this.saved = cachedThreads().find(([id]) => id === info.id)?.[1] ?? []
     watch({ document: info.id }, () => this.sync().then(() => true))
     setInterval(() => {
       if (this.isStale || unsent().some(it => it.refusal === undefined)) void this.sync()
@@ -44,7 +44,7 @@ export class Threads {
     void this.sync()
   }
 
-  /** Sends the commands that wait, and asks for news. With `wantsAll` it asks for the places of cells again. */
+  /** Sends pending commands and fetches updates. `wantsAll` also refetches cell locations. */
   async sync(wantsAll = false): Promise<void> {
     this.isAsked = true
     this.wantsAll ||= wantsAll
@@ -54,10 +54,10 @@ export class Threads {
       this.isAsked = false
       await sendUnsent((sent, saved) => {
         if (sent.document !== this.info.id) return
-        if (saved !== undefined) this.take(threadOf(sent), saved.thread)
-        this.changed(saved === undefined)
+        if (saved !== undefined) this.applyUpdate(threadOf(sent), saved.thread)
+        this.onChange(saved === undefined)
       })
-      // The status line tells of a lost connection.
+      // The status line reports a lost connection.
       await this.read().catch((error: RequestError) => {
         this.isBarred = error.status === 401
       })
@@ -65,11 +65,11 @@ export class Threads {
     this.isSyncing = false
   }
 
-  private take(id: string, thread: Thread | null): void {
+  private applyUpdate(id: string, thread: Thread | null): void {
     const at = this.saved.findIndex(it => it.id === id)
     if (thread === null) this.saved = this.saved.filter(it => it.id !== id)
     else this.saved = at < 0 ? [...this.saved, thread] : this.saved.with(at, { ...thread, place: this.saved[at]?.place })
-    // A repeated command changes nothing at the service, but its answer has no place.
+    // A repeated command is a no-op, but its response has no location.
     this.wantsAll = true
   }
 
@@ -79,7 +79,7 @@ export class Threads {
     if (this.wantsAll) this.revision = ''
     this.wantsAll = false
     const { id, kind } = this.info
-    // A text finds its words itself. A sheet knows only the cells that it shows.
+    // Text documents resolve anchors locally. A spreadsheet only has its visible cells.
     const query = new URLSearchParams({ places: String(kind === 'sheet'), name: this.me.name, known: this.revision })
     const { revision, threads } = await request<ThreadList>('GET', `${commentsPath(id)}?${query}`, {
       document: id,
@@ -90,11 +90,11 @@ export class Threads {
     this.isStale = false
     if (threads == null) return
     this.saved = threads
-    this.changed()
+    this.onChange()
     if (!canOpenOffline) return
-    const all = kept().filter(([other]) => other !== id)
+    const all = cachedThreads().filter(([other]) => other !== id)
     if (threads.length > 0) all.unshift([id, threads])
     while (JSON.stringify(all).length > KEPT_CHARS_MAX) all.pop()
-    keep(THREADS, all.length > 0 ? JSON.stringify(all) : null)
+    setStored(THREADS, all.length > 0 ? JSON.stringify(all) : null)
   }
 }

@@ -1,60 +1,63 @@
-// Commands for comments that the service has not saved. Each waits in the browser's storage under a name of its own.
-// It has an id, so the service carries it out once, also if two tabs send it.
+// Comment commands that the service has not saved. Each is queued in browser storage under its own key. Its
+// id ensures that the service runs it only once, even if two tabs send it.
 
 import { documentPath } from '../address'
-import { isAway, type RequestError, request } from '../api'
+import { isUnavailable, type RequestError, request } from '../api'
 import type { ChangedThread, Thread } from '../generated/http'
 import { randomId } from '../random'
-import { keep, recallAll } from '../storage'
+import { getAllStored, setStored } from '../storage'
 import type { Action } from './thread'
 
-/** Most commands that wait for one document. */
+/** Maximum pending commands per document. */
 const UNSENT_MAX = 500
 
 const STORE = 'comment.'
 
-export interface Unsent {
+export interface UnsentAction {
   document: string
   command: Action & { id: string; name: string }
-  /** The reason why the service has refused it. It then stays until the person decides. */
+  /** The service's rejection reason. A rejected command is kept until the user decides. */
   refusal?: string
 }
 
-/** The commands that the browser refuses to keep, by their ids. They end with the tab. */
-export const onlyInTab = new Map<string, Unsent>()
+/** Commands the browser could not store, by id. Lost when the tab closes. */
+export const onlyInTab = new Map<string, UnsentAction>()
 
 export const commentsPath = (document: string): string => `${documentPath(document)}/comments`
 
-export const threadOf = ({ command }: Unsent): string => (command.do === 'add' ? command.id : command.thread)
+export const threadOf = ({ command }: UnsentAction): string => (command.do === 'add' ? command.id : command.thread)
 
-/** Returns the commands that wait, for one document or for all. The oldest is first. */
-export function unsent(document?: string): Unsent[] {
-  const kept = recallAll(STORE).map(json => JSON.parse(json) as Unsent)
+/** Returns the pending commands for one or all documents, oldest first. */
+export function unsent(document?: string): UnsentAction[] {
+  const kept = getAllStored(STORE).map(json => JSON.parse(json) as UnsentAction)
   return [...kept.filter(it => !onlyInTab.has(it.command.id)), ...onlyInTab.values()]
     .filter(it => document === undefined || it.document === document)
     .sort((a, b) => (a.command.id < b.command.id ? -1 : 1))
 }
 
-/** Adds the command of the person with this name. Returns false if too many wait. */
+/** Queues a command from the named user. Returns false if the queue is full. */
 export function push(document: string, name: string, action: Action): boolean {
   if (unsent(document).length >= UNSENT_MAX) return false
   put({ document, command: { ...action, name, id: `${Date.now().toString(16).padStart(12, '0')}-${randomId()}` } })
   return true
 }
 
-/** Keeps a command, in place of its earlier form. */
-export function put(it: Unsent): void {
-  if (keep(STORE + it.command.id, JSON.stringify(it))) onlyInTab.delete(it.command.id)
+/** Stores a command, replacing any earlier version. */
+export function put(it: UnsentAction): void {
+  if (setStored(STORE + it.command.id, JSON.stringify(it))) onlyInTab.delete(it.command.id)
   else onlyInTab.set(it.command.id, it)
 }
 
-export function discard({ command }: Unsent): void {
-  keep(STORE + command.id, null)
+export function discard({ command }: UnsentAction): void {
+  setStored(STORE + command.id, null)
   onlyInTab.delete(command.id)
 }
 
-/** Sends the commands in their order, until the service is away. `done` gets each with its thread, if that was saved. */
-export async function sendUnsent(done: (sent: Unsent, saved?: { thread: Thread | null }) => void): Promise<void> {
+/**
+ * Sends the commands in order, stopping if the service is unavailable. `done` gets each one, with its thread
+ * if saved.
+ */
+export async function sendUnsent(done: (sent: UnsentAction, saved?: { thread: Thread | null }) => void): Promise<void> {
   for (const next of unsent().filter(it => it.refusal === undefined)) {
     const { document, command: body } = next
     try {
@@ -62,15 +65,15 @@ export async function sendUnsent(done: (sent: Unsent, saved?: { thread: Thread |
       discard(next)
       done(next, { thread: saved.thread ?? null })
     } catch (error) {
-      if (isAway(error) || (error as RequestError).status === 408) return
+      if (isUnavailable(error) || (error as RequestError).status === 408) return
       put({ ...next, refusal: (error as Error).message })
       done(next)
     }
   }
 }
 
-/** Returns threads with the new comments of these commands, unless they have them already. */
-export function withUnsent(threads: Thread[], commands: Unsent[]): Thread[] {
+/** Returns the threads with these commands' new comments added, skipping duplicates. */
+export function withUnsent(threads: Thread[], commands: UnsentAction[]): Thread[] {
   const all = new Map(threads.map(thread => [thread.id, thread]))
   for (const it of commands) {
     const [{ command }, known] = [it, all.get(threadOf(it))]

@@ -1,31 +1,31 @@
-// The page of a document: its title, the people in it, and the text or sheet between header and status line.
+// The document page: title, collaborators, and the editor between the header and the status line.
 
 import { access } from '../access'
 import { documentPath, LIST_PATH, pagePath } from '../address'
-import { type DocumentInfo, isAway, type RequestError, request } from '../api'
+import { type DocumentInfo, isUnavailable, type RequestError, request } from '../api'
 import { watch } from '../changes'
 import type { Access, Role } from '../generated/http'
 import { messages } from '../messages'
-import { forgetAfterRefusal, OpenCopy, recallCopy } from '../offline/copies'
-import { reachable } from '../reach'
-import { mayWrite, type Session, session } from '../session'
+import { deleteAfterDenial, loadCopy, OpenCopy } from '../offline/copies'
+import { reachable } from '../reachability'
+import { roleCanWrite, type Session, session } from '../session'
 import { openShareDialog } from '../share/dialog'
-import { HAS_SHEET_EDITS, keep, recall } from '../storage'
-import { signInOffer } from '../team/account'
+import { getStored, HAS_SHEET_EDITS, setStored } from '../storage'
+import { signInPrompt } from '../team/account'
 import { tokenFor } from '../tokens'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
-import { askToDelete, changes, copying, create, downloads, rename } from './actions'
+import { changes, confirmDelete, copyMenuItem, create, downloads, rename } from './actions'
 import { Keyboard } from './keyboard'
-import { People } from './people'
-import { isOnlyHere, StatusLine } from './status'
+import { UserList } from './collaborators'
+import { isLocalOnly, StatusLine } from './status'
 
-/** Pause before a document that could not be reached is asked for again. */
+/** Delay before retrying an unreachable document. */
 const AGAIN_AFTER_MS = 1_000
 
-/** Set by the list when it has made a document. Its title is the first thing to write. */
+/** Set by the list after creating a document, so that typing starts in the title. */
 export const NEW = 'new'
 
 /** Shows the document with this id. */
@@ -40,18 +40,18 @@ export async function showDocument(id: string): Promise<void> {
   fill(document.body, header, main)
   document.title = id
   const keyboard = new Keyboard()
-  const found = await findOrRecall(main, id)
+  const found = await fetchOrLoadCached(main, id)
   if (found === null) {
     keyboard.close()
-    if (recall(HAS_SHEET_EDITS) !== null) await (await import('../sheet/sync/journal')).showUndeliverable(main, id)
+    if (getStored(HAS_SHEET_EDITS) !== null) await (await import('../sheet/sync/journal')).showUndeliverable(main, id)
     return
   }
   const { rights, info, copy } = found
   const status = new StatusLine()
   const me = session(id, rights, change => status.report(change))
-  const people = new People(me)
+  const people = new UserList(me)
   let { connection: before } = status.status
-  status.changed = ({ people: present, connection }) => {
+  status.onChange = ({ people: present, connection }) => {
     people.show(present)
     if (connection === 'ended') copy.end()
     else if (connection !== before) copy.write()
@@ -73,13 +73,13 @@ export async function showDocument(id: string): Promise<void> {
   }
   // A guest has only the link to this document.
   const hasList = tokenFor() !== null || tokenFor(id) === null
-  // Without an answer, the document is only missing among the recent ones.
+  // On failure, the document is just missing from the recent list.
   if (tokenFor() === tokenFor(id)) void request('PUT', `/recent/${encodeURIComponent(id)}`).catch(() => {})
   const menu = menuButton(messages.moreAboutDocument, () => [
     ...(me.canWrite ? [history] : []),
-    ...(hasList ? [copying(info)] : []),
+    ...(hasList ? [copyMenuItem(info)] : []),
     ...downloads(info),
-    // A sheet prepares its paper itself.
+    // Spreadsheets handle their own print layout.
     {
       label: messages.print,
       icon: 'print',
@@ -90,21 +90,21 @@ export async function showDocument(id: string): Promise<void> {
     ...changes(
       status.status.connection === 'ended' ? 'read' : rights.role,
       () => choose(title),
-      () => askToDelete(info, () => location.assign(LIST_PATH)),
+      () => confirmDelete(info, () => location.assign(LIST_PATH)),
     ),
   ])
   fill(header, back, h('h1', { class: 'title' }, title), people.button, share, menu)
   fill(main, status.banner, h('div', { class: 'beside' }, root))
   document.body.append(status.element)
-  // The browser asks before it closes the tab.
+  // Prompt before closing the tab.
   addEventListener('beforeunload', event => {
-    if (isOnlyHere(status.status)) event.preventDefault()
+    if (isLocalOnly(status.status)) event.preventDefault()
   })
-  if (recall(NEW, 'sessionStorage') === id) {
-    keep(NEW, null, 'sessionStorage')
-    keyboard.beginIn(title)
+  if (getStored(NEW, 'sessionStorage') === id) {
+    setStored(NEW, null, 'sessionStorage')
+    keyboard.setInitialFocus(title)
   }
-  // Without its script, the document works all the same.
+  // The document still works if this script fails to load.
   void import('../comments/panel').then(
     ({ Comments }) => share.before(new Comments(root, info, me, rights).button),
     () => {},
@@ -113,20 +113,22 @@ export async function showDocument(id: string): Promise<void> {
   kind.open(root, info, me, copy)
 }
 
-/** A document, and the right to it. */
-interface Found {
+/** A document and the user's access to it. */
+interface LookupResult {
   rights: Access
   info: DocumentInfo
 }
 
-/** Finds a document at the service. While that is away, takes its copy. Shows why if there is neither. */
-async function findOrRecall(main: HTMLElement, id: string): Promise<(Found & { copy: OpenCopy }) | null> {
+/**
+ * Fetches a document, falling back to its offline copy during an outage. Shows an error if neither exists.
+ */
+async function fetchOrLoadCached(main: HTMLElement, id: string): Promise<(LookupResult & { copy: OpenCopy }) | null> {
   let isRecalled = false
   return await new Promise(resolve => {
     const found = find(id, async (error, role) => {
-      if (!isAway(error)) await forgetAfterRefusal(id)
+      if (!isUnavailable(error)) await deleteAfterDenial(id)
       if (isRecalled) return
-      const copy = isAway(error) ? await recallCopy<DocumentInfo>(id) : undefined
+      const copy = isUnavailable(error) ? await loadCopy<DocumentInfo>(id) : undefined
       if (copy === undefined) return showFailure(main, id, error, role)
       isRecalled = true
       const { rights, info, content } = copy
@@ -145,40 +147,43 @@ async function findOrRecall(main: HTMLElement, id: string): Promise<(Found & { c
   })
 }
 
-/** Asks for a document and the right to it, until the service answers. Returns `null` if there is no such document or right. */
-async function find(id: string, failed: (error: RequestError, role: Role) => Promise<void>): Promise<Found | null> {
-  const ask = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
+/**
+ * Requests a document and its permissions until the service responds. Returns `null` if it is missing or
+ * access is denied.
+ */
+async function find(id: string, onError: (error: RequestError, role: Role) => Promise<void>): Promise<LookupResult | null> {
+  const fetchInfo = async (): Promise<DocumentInfo> => await request('GET', `${documentPath(id)}?format=info`, { document: id })
   while (true) {
     let role: Role = 'read'
     try {
-      const first = ask()
+      const first = fetchInfo()
       void first.catch(() => {})
       const rights = await access(id)
       role = rights.role
-      // The first question may have gone out with a token that has ended.
+      // The first request may have used an expired token.
       return {
         rights,
         info: await first.catch(async (error: unknown) => {
-          if (isAway(error)) throw error
-          return await ask()
+          if (isUnavailable(error)) throw error
+          return await fetchInfo()
         }),
       }
     } catch (error) {
-      await failed(error as RequestError, role)
-      if (!isAway(error)) return null
+      await onError(error as RequestError, role)
+      if (!isUnavailable(error)) return null
     }
     await new Promise(resolve => setTimeout(resolve, AGAIN_AFTER_MS))
     await reachable()
   }
 }
 
-/** Puts the keyboard into a field, so that the next letter replaces its text. */
+/** Focuses a field so that the next keystroke replaces its text. */
 function choose(field: HTMLInputElement): void {
   field.focus()
   field.select()
 }
 
-/** The title, which can be changed where it stands. */
+/** The title, editable in place. */
 function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLInputElement {
   const field = h('input', {
     class: 'title',
@@ -222,7 +227,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
       return title === info.title
     } catch (error) {
       // The status line reports a lost connection.
-      return !isAway(error)
+      return !isUnavailable(error)
     }
   })
   return field
@@ -230,7 +235,7 @@ function titleField(info: DocumentInfo, me: Session, keyboard: Keyboard): HTMLIn
 
 function showFailure(main: HTMLElement, id: string, error: RequestError, role: Role): void {
   const again = h('button', { type: 'button', class: 'primary', onclick: () => location.reload() }, messages.tryAgain)
-  if (error.status !== 404 || !mayWrite(role)) {
+  if (error.status !== 404 || !roleCanWrite(role)) {
     return fill(
       main,
       h(
@@ -238,7 +243,7 @@ function showFailure(main: HTMLElement, id: string, error: RequestError, role: R
         { class: 'empty', role: 'alert' },
         h('h1', {}, messages.notOpened),
         h('p', {}, error.message),
-        error.status === 401 && signInOffer(),
+        error.status === 401 && signInPrompt(),
         again,
       ),
     )

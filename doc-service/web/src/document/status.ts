@@ -1,16 +1,16 @@
-// The state of a document in words: a line at the bottom, and a banner if something is not as usual.
+// Document status: a line at the bottom, plus a banner when something is wrong.
 
 import { abortPolls } from '../api'
 import { messages } from '../messages'
 import type { Status } from '../session'
-import { fill, h, say } from '../ui/dom'
+import { fill, h, notify } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { type Progress, Saving } from './saving'
+import { type Progress, SaveTracker } from './saving'
 
-/** The state before a document has told anything. */
+/** The status before the document's first report. */
 const AT_FIRST: Status = { connection: 'connecting', unsaved: 0, kept: true, reason: '', notice: '', people: [], summary: '' }
 
-/** Returns the words for the state of saving, and their icon. */
+/** Returns the save status label and icon. */
 export function label(status: Status, progress: Progress): [string, IconName] {
   const { connection, unsaved } = status
   const notSaved = messages.notSaved(unsaved)
@@ -28,7 +28,7 @@ export function label(status: Status, progress: Progress): [string, IconName] {
   }
 }
 
-/** Returns the words of the banner; empty if there is nothing to say. */
+/** Returns the banner text, or an empty string. */
 export function banner({ connection, unsaved, kept, reason, notice }: Status): string {
   if (connection === 'ended') return reason
   if (connection === 'offline' && reason !== '') return reason
@@ -36,21 +36,21 @@ export function banner({ connection, unsaved, kept, reason, notice }: Status): s
   return unsaved > 0 && !kept ? messages.notKept : notice
 }
 
-/** Returns true if changes would be lost with the tab. */
-export const isOnlyHere = ({ connection, unsaved, kept }: Status): boolean => unsaved > 0 && (!kept || connection === 'ended')
+/** Returns true if closing the tab would lose changes. */
+export const isLocalOnly = ({ connection, unsaved, kept }: Status): boolean => unsaved > 0 && (!kept || connection === 'ended')
 
-/** The line at the bottom, and the banner. */
+/** The status line and banner. */
 export class StatusLine {
   status: Status = AT_FIRST
   /** Called after each change. */
-  changed: (status: Status) => void = () => {}
+  onChange: (status: Status) => void = () => {}
   readonly banner = h('div', { class: 'banner', hidden: true })
   readonly element: HTMLElement
-  private readonly saving = new Saving()
+  private readonly saving = new SaveTracker()
   private readonly label = h('span', { class: 'saving-words' })
   private readonly icon = h('span', { class: 'saving-icon' })
   private readonly summary = h('span', { class: 'summary' })
-  /** Says only what matters: a typist does not want to hear "Saving" at every pause. */
+  /** Announces only what matters: nobody wants to hear "Saving" at every pause in typing. */
   private readonly spoken = h('span', { class: 'unseen', role: 'status' })
   private timer: ReturnType<typeof setTimeout> | undefined
   private wasOffline = false
@@ -61,29 +61,29 @@ export class StatusLine {
     this.show()
   }
 
-  /** Takes a change of the state. */
+  /** Applies a status change. */
   report(change: Partial<Status>): void {
     this.status = { ...this.status, ...change }
     if (change.connection === 'online' && this.wasOffline) abortPolls()
     if (change.connection === 'online' || change.connection === 'offline') this.wasOffline = change.connection === 'offline'
     if (change.unsaved !== undefined) this.saving.record(change.unsaved, performance.now())
     this.show()
-    this.changed(this.status)
+    this.onChange(this.status)
   }
 
   private show(): void {
     clearTimeout(this.timer)
     const now = performance.now()
     const [text, name] = label(this.status, this.saving.progress(now))
-    say(this.label, text)
+    notify(this.label, text)
     if (this.shownIcon !== name) fill(this.icon, icon(name))
     this.shownIcon = name
     this.element.dataset.connection = this.status.connection
-    say(this.summary, this.status.summary)
+    notify(this.summary, this.status.summary)
     const trouble = banner(this.status)
     this.banner.hidden = trouble === ''
-    say(this.banner, trouble)
-    say(this.spoken, trouble)
+    notify(this.banner, trouble)
+    notify(this.spoken, trouble)
     const next = this.saving.changesInMs(now)
     if (next !== null) this.timer = setTimeout(() => this.show(), next + 1)
   }

@@ -38,7 +38,7 @@ export type CommentAction = { anchor?: CommentAnchor | null, cell?: string | nul
 export type CommentAnchor = { text: TextAnchor }
   | { cell: CellAnchor }
 export type CommentCommand = (CommentAction) & ({ id?: string | null, name?: string | null })
-export type CommentPlace = { at: number, changed: boolean, length: number }
+export type CommentLocation = { at: number, changed: boolean, length: number }
   | { cell: string }
 export type Conflict = { cell?: string | null, current: AuthoredValue, deleted?: DeletedPart | null, id: string, lost: AuthoredValue, moved?: Axis | null, sheet: string }
 export type ConflictSide = "current" | "lost"
@@ -66,7 +66,7 @@ export type Listed = (Meta) & ({ excerpt?: string | null, role: Role, starred?: 
 export type ListedChart = { address: string, kind: ChartKind, title: string }
 export type Losses = Partial<Record<"charts" | "chart_details" | "pictures" | "notes" | "conditional_formats" | "rule_details" | "input_rules" | "frozen_panes" | "filters" | "groups" | "links" | "pivot_tables" | "cell_details" | "sparklines" | "page_details" | "sheet_details" | "shapes" | "tables" | "table_details" | "macros" | "protection" | "rich_texts" | "all_but_cells" | "sheet_formulas" | "formulas" | "values" | "uncompared_values" | "names" | "sheets" | "sheet_names" | "long_texts" | "merges" | "letters" | "text_looks" | "headers" | "comments" | "tracked_changes" | "equations" | "objects" | "ranges" | "cut_ranges" | "note_links" | "cells" | "files", number>>
 export type Machine = { is_up: boolean, name: string, replicas: Array<Replica>, slots: number }
-export type MadeLink = (Link) & ({ address: string })
+export type CreatedLink = (Link) & ({ address: string })
 export type Member = { created: number, email?: string | null, id: string, name: string, role: Role, state: MemberState }
 export type MemberChange = { name?: string | null, role?: Role | null }
 export type MemberList = { members: Array<Member> }
@@ -187,7 +187,7 @@ export type TextCommand = { after?: string | null, all?: boolean, at?: number | 
   | { content: Node, do: "append_rich" } | (TextPart) & ({ do: "delete" }) | (TextPart) & ({ with: string }) & ({ do: "replace" })
 export type TextForm = { decimal: string, encoding: string, separator: string }
 export type TextPart = { all?: boolean, at?: number | null, find?: string | null, length?: number | null }
-export type Thread = { anchor: CommentAnchor, closed_by?: Author | null, comments: Array<Comment>, for_me?: boolean, id: string, place?: CommentPlace | null, state: ThreadState, suggestion?: string | null }
+export type Thread = { anchor: CommentAnchor, closed_by?: Author | null, comments: Array<Comment>, for_me?: boolean, id: string, place?: CommentLocation | null, state: ThreadState, suggestion?: string | null }
 export type ThreadList = { revision: string, threads?: Array<Thread> | null }
 export type ThreadState = "open" | "resolved" | "accepted" | "rejected"
 export type TrashList = { documents: Array<Trashed> }

@@ -1,13 +1,13 @@
-// Draws the changes that the service has found, in the colours of their authors.
+// Renders the service's diff, colored by author.
 
 import type { Author, Changes, Run, SheetChanges } from '../generated/http'
 import { messages } from '../messages'
 import { type Child, h } from '../ui/dom'
 
-/** Returns the name under which an author is shown. */
+/** Returns an author's display name. */
 export const nameOf = ({ name, link }: Author): string => name ?? (link == null ? messages.someone : messages.history.aLink)
 
-/** Returns the text, or the tables of the sheets. */
+/** Returns the text, or a table per sheet. */
 export function drawChanges({ authors, runs, sheets }: Changes): Child[] {
   const draw = ({ text, change, author }: Run): Child => {
     const by = author == null ? undefined : authors[author]
@@ -32,7 +32,7 @@ export function drawChanges({ authors, runs, sheets }: Changes): Child[] {
     )
   if (sheets.length > 0) return sheets.map(table)
   if (runs.length === 0) return [h('p', { class: 'quiet' }, messages.history.empty)]
-  // There may be more runs than a function takes arguments.
+  // The number of runs may exceed the argument limit.
   const text = h('pre')
   for (const run of runs) text.append(draw(run) as Node | string)
   return [text]

@@ -1,18 +1,18 @@
-// The versions of a document: look at them, name one, restore one, and take back the edits of one author.
+// Version history: view, name or restore a version, or revert one author's edits.
 
 import { documentPath } from '../address'
 import { type DocumentInfo, request, WAIT_MS } from '../api'
 import type { Author, Changes, Restored, Version, VersionList } from '../generated/http'
 import { messages } from '../messages'
-import { askForText, openDialog } from '../ui/dialog'
+import { openDialog, promptText } from '../ui/dialog'
 import { fill, h, setAttribute } from '../ui/dom'
-import { Attempts } from '../ui/panel'
-import { atMinute } from '../ui/when'
+import { RequestRunner } from '../ui/panel'
+import { formatMinute } from '../ui/time'
 import { drawChanges, nameOf } from './changes'
 
 const words = messages.history
 
-/** The id of the content as it is now. */
+/** Version id of the current content. */
 const CURRENT = 'current'
 
 /** Opens the dialog. */
@@ -21,17 +21,17 @@ export function openHistory(info: DocumentInfo): void {
 }
 
 class History {
-  private readonly attempts = new Attempts()
+  private readonly attempts = new RequestRunner()
   private readonly list = h('ul', { class: 'versions', 'aria-label': words.versions })
   private readonly view = h('div', { class: 'changes', tabindex: 0, role: 'region', 'aria-label': words.content })
   private readonly legend = h('div', { class: 'legend' })
   private readonly done = h('div', { class: 'banner', role: 'status', hidden: true })
-  private readonly restore = this.attempts.button(words.restore, () => this.goBack(`versions/${this.chosen}/restore`))
+  private readonly restore = this.attempts.button(words.restore, () => this.revert(`versions/${this.chosen}/restore`))
   private versions: Version[] = []
   private hasOlder = false
   private chosen = CURRENT
   private mode: keyof typeof words.modes = 'changes'
-  /** Number of the last request for changes. The answer to an earlier one is dropped. */
+  /** Sequence number of the latest diff request. Stale responses are dropped. */
   private asked = 0
 
   constructor(private readonly info: DocumentInfo) {}
@@ -46,7 +46,7 @@ class History {
       await this.request('POST', 'versions', { name })
       await this.attempts.run(() => this.read())
     }
-    const naming = this.attempts.button(words.nameCurrent, () => askForText(words.nameCurrent, words.name, '', words.save, name))
+    const naming = this.attempts.button(words.nameCurrent, () => promptText(words.nameCurrent, words.name, '', words.save, name))
     this.restore.className = 'primary'
     this.restore.disabled = true
     openDialog(words.titleOf(this.info.title), [
@@ -63,7 +63,7 @@ class History {
     return await request<T>(method, `${documentPath(id)}/${part}`, { body, document: id, wait: WAIT_MS.work })
   }
 
-  /** Reads the newest versions, and shows the last change. */
+  /** Loads the latest versions and shows the last change. */
   private async read(): Promise<void> {
     this.versions = []
     await this.readOlder()
@@ -101,8 +101,8 @@ class History {
       ...this.versions.map(({ id, time, name, reason, authors }) =>
         row(
           id,
-          name ?? atMinute(time),
-          name === undefined ? words.reasons[reason] : atMinute(time),
+          name ?? formatMinute(time),
+          name === undefined ? words.reasons[reason] : formatMinute(time),
           authors.map(nameOf).join(', '),
         ),
       ),
@@ -138,24 +138,24 @@ class History {
 
   private authorButton(author: Author, color: string, since: number): HTMLElement {
     const question = words.takeBackOf(nameOf(author))
-    const ask = (): void => {
+    const promptRevert = (): void => {
       const local = new Date(since - new Date(since).getTimezoneOffset() * 60_000).toISOString().slice(0, 19)
       const time = h('input', { type: 'datetime-local', step: 1, value: local, required: true })
-      const run = (): Promise<void> => this.goBack('revert', { author, since: new Date(time.value).getTime() })
+      const run = (): Promise<void> => this.revert('revert', { author, since: new Date(time.value).getTime() })
       openDialog(question, [h('label', { class: 'field' }, words.since, time), h('p', { class: 'hint' }, words.takeBackHint)], {
         label: words.takeBack,
         run,
       })
     }
-    const button = this.attempts.button(nameOf(author), ask)
+    const button = this.attempts.button(nameOf(author), promptRevert)
     button.disabled = Object.keys(author).length === 0
     if (!button.disabled) button.append(h('span', { class: 'quiet' }, ` · ${words.takeBack}…`))
     button.style.setProperty('--person', color)
     return button
   }
 
-  /** Restores or takes back, and offers to undo that. */
-  private async goBack(part: string, body?: unknown): Promise<void> {
+  /** Restores or reverts, then offers an undo. */
+  private async revert(part: string, body?: unknown): Promise<void> {
     const { undo } = await this.request<Restored>('POST', part, body)
     this.done.hidden = false
     if (undo === undefined) fill(this.done, words.nothingChanged)
@@ -163,7 +163,7 @@ class History {
       fill(
         this.done,
         words.restored,
-        this.attempts.button(messages.undo, () => this.goBack(`versions/${undo}/restore`)),
+        this.attempts.button(messages.undo, () => this.revert(`versions/${undo}/restore`)),
       )
     await this.attempts.run(() => this.read())
   }

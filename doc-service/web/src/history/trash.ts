@@ -1,19 +1,19 @@
-// Deleted documents: restore them, or delete them for ever.
+// The trash: restore documents or delete them permanently.
 
 import { request, WAIT_MS } from '../api'
 import type { Trashed, TrashList } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
-import { Attempts, entry } from '../ui/panel'
-import { atMinute } from '../ui/when'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatMinute } from '../ui/time'
 import { nameOf } from './changes'
 
 const words = messages.trash
 
-/** Opens the dialog. `restored` is called when a document is back. */
-export function openTrash(restored: () => Promise<void>): void {
-  const attempts = new Attempts()
+/** Opens the dialog. Calls `restored` after a document is restored. */
+export function openTrash(onRestore: () => Promise<void>): void {
+  const attempts = new RequestRunner()
   const list = h('ul', { class: 'entries', 'aria-label': words.title })
   const read = async (): Promise<void> => {
     const { documents } = await request<TrashList>('GET', '/trash', { wait: WAIT_MS.work })
@@ -23,22 +23,22 @@ export function openTrash(restored: () => Promise<void>): void {
     const path = `/trash/${encodeURIComponent(id)}`
     const restore = async (): Promise<void> => {
       await request('POST', `${path}/restore`, { wait: WAIT_MS.work })
-      await Promise.all([read(), restored()])
+      await Promise.all([read(), onRestore()])
     }
     const run = async (): Promise<void> => {
       await request('DELETE', path, { wait: WAIT_MS.work })
       await attempts.run(read)
     }
-    const ask = (): void => {
+    const confirmAction = (): void => {
       openDialog(words.question(title), [h('p', {}, words.foreverHint)], { label: words.forever, isDangerous: true, run })
     }
-    // A request names only the id, and means the last document that had it.
+    // Requests carry only the id, which refers to the last document that had it.
     const isLast = all.findIndex(other => other.id === id) === at
     return entry(
       title,
-      `${atMinute(deleted)} · ${nameOf(by)}`,
+      `${formatMinute(deleted)} · ${nameOf(by)}`,
       isLast && attempts.button(words.restore, restore, `${words.restore}: ${title}`),
-      isLast && attempts.button(words.forever, ask, `${words.forever}: ${title}`),
+      isLast && attempts.button(words.forever, confirmAction, `${words.forever}: ${title}`),
     )
   }
   openDialog(words.title, [h('p', { class: 'hint' }, words.hint), attempts.error, list]).className = 'medium'

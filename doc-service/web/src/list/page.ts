@@ -1,8 +1,8 @@
-// The list of documents: search, views, folders, and the ways to the trash and the team.
+// The document list: search, views, folders, and links to the trash and the team.
 
 import { access } from '../access'
 import { documentPath, pagePath } from '../address'
-import { type DocumentInfo, isAway, type RequestError, request, WAIT_MS } from '../api'
+import { type DocumentInfo, isUnavailable, type RequestError, request, WAIT_MS } from '../api'
 import { watch } from '../changes'
 import { sendUnsent } from '../comments/unsent'
 import { sheetEdits } from '../database'
@@ -11,36 +11,36 @@ import { NEW } from '../document/page'
 import { openFile, openFolder } from '../files'
 import type { Access, DocumentList, Listed, Role } from '../generated/http'
 import { messages } from '../messages'
-import { copiedIds, forgetBarred, forgetCopy, keepCopy, LIST, recallCopy } from '../offline/copies'
-import { reachable } from '../reach'
-import { mayWrite } from '../session'
-import { HAS_EDITS, HAS_SHEET_EDITS, keep, recall } from '../storage'
-import { accountItems, signInOffer } from '../team/account'
-import { invitedTo, tokenFor, useToken } from '../tokens'
+import { copiedIds, deleteCopy, deleteInaccessible, LIST, loadCopy, saveCopy } from '../offline/copies'
+import { reachable } from '../reachability'
+import { roleCanWrite } from '../session'
+import { getStored, HAS_EDITS, HAS_SHEET_EDITS, setStored } from '../storage'
+import { accountItems, signInPrompt } from '../team/account'
+import { sharedDocumentIds, tokenFor, useToken } from '../tokens'
 import { openDialog } from '../ui/dialog'
-import { fill, h, say, setAttribute } from '../ui/dom'
+import { fill, h, notify, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { grouped, type MenuItem, menuButton } from '../ui/menu'
+import { groupItems, type MenuItem, menuButton } from '../ui/menu'
 import { Row } from './row'
 
-/** Time after a letter in the search field before the service is asked. */
+/** Debounce delay for the search field. */
 const SEARCH_AFTER_MS = 200
 
-/** Most documents that the service tells at once. */
+/** Maximum documents per response. */
 const PAGE = 1_000
 
-/** Most documents that are shown to a person without a right to the list. */
+/** Maximum documents shown to a user without list access. */
 const INVITED_MAX = 50
 
-/** The first documents of the list, or of those that a search finds. */
+/** The first page of the list or of the search results. */
 interface Listing {
-  /** What was asked for: see `List.query`. */
+  /** The query sent: see `List.query`. */
   query: string
   documents: Listed[]
   isWhole: boolean
 }
 
-/** Shows the list, and keeps it new. */
+/** Shows the list and keeps it up to date. */
 export function showList(): void {
   new List().start()
 }
@@ -51,14 +51,14 @@ class List {
     placeholder: messages.search,
     'aria-label': messages.search,
     autocomplete: 'off',
-    oninput: () => this.searchSoon(),
+    oninput: () => this.scheduleSearch(),
   })
 
   private readonly rows = h('ul', {
     class: 'rows',
     role: 'list',
     'aria-label': messages.documents,
-    onkeydown: event => this.walk(event),
+    onkeydown: event => this.navigate(event),
   })
   private readonly note = h('div', { class: 'empty', role: 'status' }, messages.opening)
   private readonly trouble = h('div', { class: 'banner', role: 'alert', hidden: true })
@@ -70,8 +70,8 @@ class List {
   private readonly making = h(
     'div',
     { class: 'choices' },
-    h('button', { type: 'button', class: 'primary', onclick: () => this.make('text') }, icon('plus'), messages.newText),
-    h('button', { type: 'button', onclick: () => this.make('sheet') }, icon('plus'), messages.newSheet),
+    h('button', { type: 'button', class: 'primary', onclick: () => this.createDocument('text') }, icon('plus'), messages.newText),
+    h('button', { type: 'button', onclick: () => this.createDocument('sheet') }, icon('plus'), messages.newSheet),
     h('button', { type: 'button', onclick: openFile }, icon('text'), messages.files.openFile),
     h('button', { type: 'button', onclick: openFolder }, icon('folder'), messages.files.openFolder),
   )
@@ -79,22 +79,22 @@ class List {
   private readonly views = h('nav', { class: 'views', 'aria-label': messages.view, hidden: true })
   private readonly folders = h('datalist', { id: 'folders' })
   private readonly account = h('div', { class: 'account' })
-  /** The chosen view or folder as a part of a query. It is empty for all documents. */
+  /** Query fragment for the selected view or folder. Empty for all documents. */
   private view = ''
   private readonly known = new Map<string, Row>()
   private pages = 1
   private recent: Listing | null = null
-  /** The answer to the last search. It may have documents that are too old for `recent`. */
+  /** The latest search results, which may include documents too old for `recent`. */
   private found: Listing | null = null
   private searchTimer: ReturnType<typeof setTimeout> | undefined
   private role: Role = 'read'
   private rights: Access | undefined
-  /** The list as this page has kept it last. */
+  /** The list as last cached by this page. */
   private copied = ''
-  /** While the service is away: the documents that open all the same. */
+  /** Documents available offline during an outage. */
   private available: string[] = []
   private isReading = false
-  /** True if this person may not see the list. Another token comes only with another visit. */
+  /** True if the user is denied list access. Getting a new token requires another visit. */
   private isRefused = false
 
   start(): void {
@@ -140,7 +140,7 @@ class List {
     })
   }
 
-  /** Reads the list, unless it is being read. */
+  /** Loads the list, unless already loading. */
   private readonly read = async (): Promise<void> => {
     if (this.isReading || this.isRefused) return
     this.isReading = true
@@ -149,40 +149,40 @@ class List {
       this.recent = await this.listing('')
       this.trouble.hidden = true
       this.available = []
-      this.making.hidden = !mayWrite(this.role)
+      this.making.hidden = !roleCanWrite(this.role)
       this.show()
-      this.keepCopy(this.recent.documents)
-      // A search that has failed is tried again, and a view is kept new.
-      if ((this.found?.query !== this.query || this.wanted === '') && this.searchTimer === undefined) this.searchSoon()
+      this.saveCopy(this.recent.documents)
+      // Retry a failed search, and keep a view up to date.
+      if ((this.found?.query !== this.query || this.searchText === '') && this.searchTimer === undefined) this.scheduleSearch()
     } catch (error) {
-      await this.showTrouble(error as RequestError)
+      await this.showError(error as RequestError)
     } finally {
       this.isReading = false
     }
   }
 
-  private keepCopy(documents: Listed[]): void {
+  private saveCopy(documents: Listed[]): void {
     const { rights } = this
     const copied = JSON.stringify(documents)
     if (rights === undefined || copied === this.copied) return
     this.copied = copied
-    void keepCopy(LIST, { rights, info: documents.slice(0, PAGE), content: new Uint8Array() })
-    void forgetBarred(documents)
+    void saveCopy(LIST, { rights, info: documents.slice(0, PAGE), content: new Uint8Array() })
+    void deleteInaccessible(documents)
   }
 
-  /** Shows the list as it was seen last, and which of its documents open without the service. */
+  /** Shows the cached list and which of its documents are available offline. */
   private async showCopy(): Promise<void> {
-    const copy = this.recent === null ? await recallCopy<Listed[]>(LIST) : undefined
+    const copy = this.recent === null ? await loadCopy<Listed[]>(LIST) : undefined
     if (copy !== undefined) this.recent ??= { query: '', documents: copy.info, isWhole: true }
     this.available = await copiedIds()
     this.show()
   }
 
-  /** Only the page of a sheet can deliver its edits, because the service may refuse some. */
+  /** Only a spreadsheet's own page can deliver its edits, because the service may reject some. */
   private async showUnsavedSheets(): Promise<void> {
-    if (recall(HAS_SHEET_EDITS) === null) return
+    if (getStored(HAS_SHEET_EDITS) === null) return
     const ids = await sheetEdits.documents()
-    if (ids.length === 0) return void keep(HAS_SHEET_EDITS, null)
+    if (ids.length === 0) return void setStored(HAS_SHEET_EDITS, null)
     const { titleOf } = await import('../sheet/sync/journal')
     const links = await Promise.all(ids.map(async id => h('a', { href: pagePath(id) }, await titleOf(id))))
     this.trouble.after(h('div', { class: 'banner unsaved' }, messages.kept.openToSave, ...links))
@@ -204,7 +204,7 @@ class List {
     const audit: MenuItem = { label: team.audit, run: async () => (await import('../team/members')).openAudit() }
     const cluster: MenuItem = { label: team.cluster.title, run: async () => (await import('../team/cluster')).openCluster() }
     const admins = rights.role !== 'admin' ? [] : [...(rights.team ? [members] : []), audit, cluster]
-    const items = grouped([trash], admins, accountItems(rights))
+    const items = groupItems([trash], admins, accountItems(rights))
     fill(
       this.account,
       h('span', { class: 'quiet' }, rights.name),
@@ -214,13 +214,14 @@ class List {
 
   /** Shows a button for each view, and for each folder of these documents. */
   private showViews(documents: Listed[]): void {
-    const around = (folder: string): string[] => folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
-    const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : around(folder))))].sort()
+    const ancestorFolders = (folder: string): string[] =>
+      folder.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/'))
+    const folders = [...new Set(documents.flatMap(({ folder }) => (folder === undefined ? [] : ancestorFolders(folder))))].sort()
     if (this.views.hidden || folders.join('\n') !== [...this.folders.options].map(({ value }) => value).join('\n')) {
       const button = (value: string, label: string, isFolder = false): HTMLElement => {
         const onclick = (): void => {
           this.view = value
-          this.searchSoon()
+          this.scheduleSearch()
         }
         return h('button', { type: 'button', value, onclick }, isFolder && icon('folder'), label)
       }
@@ -248,17 +249,17 @@ class List {
     return listing
   }
 
-  private get wanted(): string {
+  private get searchText(): string {
     return this.search.value.trim()
   }
 
-  /** The view and the search as the end of a query. */
+  /** Query suffix for the view and search. */
   private get query(): string {
-    return this.view + (this.wanted === '' ? '' : `&search=${encodeURIComponent(this.wanted)}`)
+    return this.view + (this.searchText === '' ? '' : `&search=${encodeURIComponent(this.searchText)}`)
   }
 
-  /** Shows at once what is found among the known documents. The service searches all of them. */
-  private searchSoon(): void {
+  /** Shows matches among loaded documents immediately. The service searches the full set. */
+  private scheduleSearch(): void {
     clearTimeout(this.searchTimer)
     const { query } = this
     const timer = setTimeout(() => {
@@ -269,7 +270,7 @@ class List {
             this.found = found
             this.show()
           },
-          async (error: RequestError) => await this.showTrouble(error),
+          async (error: RequestError) => await this.showError(error),
         )
         .finally(() => {
           if (this.searchTimer === timer) this.searchTimer = undefined
@@ -284,9 +285,9 @@ class List {
     this.show()
   }
 
-  /** Reads everything that is shown again. */
+  /** Reloads everything on screen. */
   private readonly refresh = async (): Promise<void> => {
-    this.searchSoon()
+    this.scheduleSearch()
     await this.read()
   }
 
@@ -306,11 +307,11 @@ class List {
       if (row === undefined) {
         // The menu offers what the list's token allows. A link to this document may allow less.
         if (token !== null) useToken(info.id, token, [])
-        row = new Row(info, () => mayWrite(this.role), this.refresh)
+        row = new Row(info, () => roleCanWrite(this.role), this.refresh)
         this.known.set(info.id, row)
       }
       row.show(info, now, this.available.includes(info.id))
-      // A row that stays in its place keeps the focus.
+      // A row that does not move keeps focus.
       const place: Element | null = before === null ? this.rows.firstElementChild : before.nextElementSibling
       if (place !== row.element) this.move(row.element, place)
       before = row.element
@@ -329,7 +330,7 @@ class List {
   }
 
   private filter(): void {
-    const wanted = plain(this.wanted)
+    const wanted = plain(this.searchText)
     const answer = [this.recent, this.found].find(listing => listing?.query === this.query)
     const answered = new Set(answer?.documents.map(({ id }) => id))
     this.older.hidden = answer?.isWhole ?? true
@@ -342,13 +343,18 @@ class List {
     this.note.hidden = found > 0
     this.rows.hidden = found === 0
     if (found > 0) return
-    const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.wanted)
-    if (this.known.size > 0) return say(this.note, answer === undefined ? messages.searching : nothing)
+    const nothing = wanted === '' ? messages.finding.nothingInView : messages.nothingFound(this.searchText)
+    if (this.known.size > 0) return notify(this.note, answer === undefined ? messages.searching : nothing)
     if (this.note.querySelector('h2') !== null) return
-    fill(this.note, icon('text'), h('h2', {}, messages.noDocuments), mayWrite(this.role) && h('p', {}, messages.noDocumentsHint))
+    fill(
+      this.note,
+      icon('text'),
+      h('h2', {}, messages.noDocuments),
+      roleCanWrite(this.role) && h('p', {}, messages.noDocumentsHint),
+    )
   }
 
-  private async showTrouble(error: RequestError): Promise<void> {
+  private async showError(error: RequestError): Promise<void> {
     const refused = error.status === 401 || error.status === 403
     const again = h(
       'button',
@@ -363,24 +369,24 @@ class List {
     if (!refused) {
       this.trouble.hidden = false
       if (!this.trouble.textContent?.startsWith(error.message)) fill(this.trouble, h('span', {}, error.message), again)
-      if (isAway(error)) await this.showCopy()
+      if (isUnavailable(error)) await this.showCopy()
       if (this.known.size === 0) fill(this.note)
       if (error.status === 0) void reachable().then(this.read)
       return
     }
     this.isRefused = true
     this.trouble.hidden = true
-    await forgetCopy(LIST)
-    void forgetBarred()
+    await deleteCopy(LIST)
+    void deleteInaccessible()
     this.rows.hidden = this.views.hidden = this.making.hidden = this.older.hidden = true
     this.note.hidden = false
     fill(this.account)
-    const invited = (await Promise.all(invitedTo().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
+    const invited = (await Promise.all(sharedDocumentIds().slice(-INVITED_MAX).map(linkTo))).filter(link => link !== null)
     fill(
       this.note,
       h('h2', {}, messages.noList),
       h('p', {}, invited.length > 0 ? messages.invited : messages.askForLink),
-      signInOffer(),
+      signInPrompt(),
       h('ul', { class: 'invited' }, ...invited),
     )
   }
@@ -390,11 +396,11 @@ class List {
     void this.refresh()
   }
 
-  private make(kind: DocumentInfo['kind']): void {
+  private createDocument(kind: DocumentInfo['kind']): void {
     const title = kind === 'text' ? messages.untitledText : messages.untitledSheet
     void create(kind, title)
       .then(({ id }) => {
-        keep(NEW, id, 'sessionStorage')
+        setStored(NEW, id, 'sessionStorage')
         location.assign(pagePath(id))
       })
       .catch((error: Error) => {
@@ -402,8 +408,8 @@ class List {
       })
   }
 
-  /** Arrow keys go from document to document. */
-  private walk(event: KeyboardEvent): void {
+  /** Arrow keys move between documents. */
+  private navigate(event: KeyboardEvent): void {
     const links = [...this.rows.querySelectorAll<HTMLElement>('li:not([hidden]) a')]
     const at = links.indexOf(document.activeElement as HTMLElement)
     const next = { ArrowDown: at + 1, ArrowUp: at - 1 }[event.key]
@@ -414,15 +420,15 @@ class List {
   }
 }
 
-/** Delivers edits of tabs that were closed too early. Most people have none, and load nothing for it. */
+/** Delivers edits from tabs closed before saving. Most users have none and never load the code. */
 async function deliverUnsaved(): Promise<void> {
   void sendUnsent(() => {})
-  if (recall(HAS_EDITS) === null) return
-  const { deliverLeftovers } = await import('../text/leftovers')
+  if (getStored(HAS_EDITS) === null) return
+  const { sendOrphanedEdits: deliverLeftovers } = await import('../text/recovery')
   await deliverLeftovers()
 }
 
-/** Returns a link to a document for which this person has a token, or `null` if that has ended. */
+/** Returns a link to a document the user has a token for, or `null` if it is no longer valid. */
 async function linkTo(id: string): Promise<HTMLElement | null> {
   try {
     const { title } = await request<DocumentInfo>('GET', `${documentPath(id)}?format=info`, { document: id })
@@ -432,5 +438,5 @@ async function linkTo(id: string): Promise<HTMLElement | null> {
   }
 }
 
-/** Returns a text without case and accents, for the search. */
+/** Folds case and strips accents for searching. */
 const plain = (text: string): string => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase()

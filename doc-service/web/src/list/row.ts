@@ -2,34 +2,34 @@
 
 import { documentPath, pagePath } from '../address'
 import { request } from '../api'
-import { askToDelete, changes, copying, downloads, rename } from '../document/actions'
+import { changes, confirmDelete, copyMenuItem, downloads, rename } from '../document/actions'
 import type { Listed } from '../generated/http'
 import { messages } from '../messages'
-import { mayWrite } from '../session'
-import { askForText, openDialog } from '../ui/dialog'
-import { h, say, setAttribute } from '../ui/dom'
+import { roleCanWrite } from '../session'
+import { openDialog, promptText } from '../ui/dialog'
+import { h, notify, setAttribute } from '../ui/dom'
 import { icon } from '../ui/icons'
 import { type MenuItem, menuButton } from '../ui/menu'
-import { ago, exactly } from '../ui/when'
+import { formatTimestamp, timeAgo } from '../ui/time'
 
-/** A row, which stays the same element while its document changes. */
+/** A row. Its element is reused when the document changes. */
 export class Row {
   readonly element: HTMLElement
   private readonly title = h('span', { class: 'name' })
   private readonly facts = h('span', { class: 'facts' })
   private readonly star = h('button', { type: 'button', class: 'plain star', onclick: () => this.toggleStar() }, icon('star'))
-  // The exact time is a hint for the mouse. `Intl` writes it, whose first use takes a tenth of a second.
+  // The exact time is a tooltip. It is formatted by `Intl`, whose first use takes 100 ms.
   private readonly time = h('time', {
     onpointerenter: () => {
-      this.time.title = exactly(this.info.modified)
+      this.time.title = formatTimestamp(this.info.modified)
     },
   })
 
-  /** `changed` is called when the document was changed here. */
+  /** `changed` is called after a local change to the document. */
   constructor(
     public info: Listed,
-    private readonly mayCreate: () => boolean,
-    private readonly changed: () => Promise<void>,
+    private readonly canCreate: () => boolean,
+    private readonly onChange: () => Promise<void>,
   ) {
     const kind = info.kind === 'sheet' ? messages.sheet : messages.text
     const link = h(
@@ -48,14 +48,14 @@ export class Row {
     )
   }
 
-  /** Shows the document as it is now. `isKept` tells that it opens while the service is away. */
+  /** Renders the document's current state. `isKept` means it is available offline. */
   show(info: Listed, now: number, isKept: boolean): void {
     const menu = this.element.querySelector('.more')
     if (info.title !== this.info.title) menu?.setAttribute('aria-label', messages.moreAbout(info.title))
     this.info = info
-    say(this.title, info.title)
+    notify(this.title, info.title)
     const by = info.changed_by && messages.finding.changedBy(info.changed_by)
-    say(
+    notify(
       this.facts,
       info.damaged
         ? messages.finding.damaged
@@ -63,7 +63,7 @@ export class Row {
     )
     setAttribute(this.star, 'aria-label', messages.finding.star(info.title))
     setAttribute(this.star, 'aria-pressed', info.starred === true ? 'true' : 'false')
-    say(this.time, ago(info.modified, now))
+    notify(this.time, timeAgo(info.modified, now))
     if (this.time.dateTime === '' || Date.parse(this.time.dateTime) !== info.modified) {
       this.time.dateTime = new Date(info.modified).toISOString()
     }
@@ -71,34 +71,36 @@ export class Row {
 
   private toggleStar(): void {
     void request(this.info.starred ? 'DELETE' : 'PUT', `/stars/${encodeURIComponent(this.info.id)}`).then(
-      this.changed,
+      this.onChange,
       (error: Error) => openDialog(messages.finding.star(this.info.title), [h('p', {}, error.message)]),
     )
   }
 
-  private askToMove(): void {
+  private promptMove(): void {
     const { move, folder, folderHint } = messages.finding
     const name = h('input', { type: 'text', value: this.info.folder, list: 'folders', autocomplete: 'off', autofocus: true })
     const run = async (): Promise<void> => {
       await request('PATCH', documentPath(this.info.id), { body: { folder: name.value.trim() } })
-      await this.changed()
+      await this.onChange()
     }
     openDialog(move, [h('label', { class: 'field' }, folder, name), h('p', { class: 'hint' }, folderHint)], { label: move, run })
   }
 
   private items(): MenuItem[] {
-    const { info, changed } = this
+    const { info, onChange: changed } = this
     const done = async (title: string): Promise<void> => {
       await rename(info, title)
       await changed()
     }
-    const askToRename = (): void => askForText(messages.renameTitle, messages.title, info.title, messages.rename, done)
+    const promptRename = (): void => promptText(messages.renameTitle, messages.title, info.title, messages.rename, done)
     return [
       ...downloads(info),
-      ...(this.mayCreate() ? [copying(info)] : []),
-      ...(!mayWrite(info.role) ? [] : [{ label: messages.finding.move, icon: 'folder', run: () => this.askToMove() } as const]),
-      ...changes(info.role, askToRename, () =>
-        askToDelete(info, () => {
+      ...(this.canCreate() ? [copyMenuItem(info)] : []),
+      ...(!roleCanWrite(info.role)
+        ? []
+        : [{ label: messages.finding.move, icon: 'folder', run: () => this.promptMove() } as const]),
+      ...changes(info.role, promptRename, () =>
+        confirmDelete(info, () => {
           void changed()
         }),
       ),

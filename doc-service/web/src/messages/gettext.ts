@@ -12,7 +12,7 @@ export interface Catalog {
 
 const ENGLISH: Catalog = { translations: {}, plural: count => Number(count !== 1) }
 
-// Catalogs are loaded on demand, to keep the first visit small.
+// Catalogs load on demand to keep the initial download small.
 const LANGUAGES: Record<string, { thousands: string; load: () => Promise<Catalog> }> = {
   en: { thousands: ',', load: async () => ENGLISH },
   es: { thousands: '.', load: () => import('../../../../po/es.po') },

@@ -1,4 +1,4 @@
-// The exports of a catalog that `build.mjs` has compiled.
+// Exports of a catalog compiled by `build.mjs`.
 declare module '*.po' {
   export const translations: import('./gettext').Catalog['translations']
   export const plural: import('./gettext').Catalog['plural']

@@ -1,29 +1,29 @@
-// Starts the service worker, and tells the person when this tab has an old version of the page.
+// Registers the service worker, and notifies the user when this tab runs an outdated version.
 
 import { LIST_PATH } from '../address'
 import { messages } from '../messages'
-import { reachable } from '../reach'
+import { reachable } from '../reachability'
 import { h } from '../ui/dom'
 import { canOpenOffline } from './copies'
 
-/** Time for which the document has the line for itself. */
+/** Initial delay that leaves the bandwidth to the document. */
 const START_AFTER_MS = 1_000
 
-/** Lets later visits open without a network, where the browser allows that. */
+/** Enables offline use on later visits, where the browser supports it. */
 export function install(): void {
   if (!canOpenOffline) return
   const { serviceWorker } = navigator
   const reload = h('button', { type: 'button', onclick: () => location.reload() }, messages.kept.reload)
   const banner = h('div', { class: 'banner', role: 'status' }, messages.kept.newVersion, reload)
-  // A new worker tells the name of its first script. Only the person knows when a reload disturbs nothing.
+  // A new worker posts the name of its entry script. Let the user decide when it is safe to reload.
   serviceWorker.onmessage = ({ data }) => {
     if (![...document.scripts].some(({ src }) => src.endsWith(data as string))) document.body.prepend(banner)
   }
   const start = async (): Promise<void> => {
     await reachable()
-    // The browser's own look for a new worker has failed if this page was opened offline.
+    // If this page was opened offline, the browser's own update check failed.
     await (await serviceWorker.register(`${LIST_PATH}service-worker.js`)).update()
   }
-  // Without a worker, the page works as it does by plain http.
+  // Without a worker, the app works as it does over plain HTTP.
   setTimeout(() => void start().catch(() => {}), START_AFTER_MS)
 }

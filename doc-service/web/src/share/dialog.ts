@@ -1,23 +1,23 @@
-// Sharing a document: its address, or links with a right and an end, and the list of those links.
+// The share dialog: the document's URL, or links with a role and an expiry, and the list of those links.
 
-import { inPath, pagePath, ROOT } from '../address'
+import { encodePathId, pagePath, ROOT } from '../address'
 import { type DocumentInfo, request } from '../api'
-import type { Access, Link, LinkList, MadeLink } from '../generated/http'
+import type { Access, Link, LinkList, CreatedLink } from '../generated/http'
 import { messages } from '../messages'
 import { tokenFor } from '../tokens'
 import { copyField, openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
-import { Attempts, entry } from '../ui/panel'
-import { onDay } from '../ui/when'
-import { peopleList } from './people'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatDay } from '../ui/time'
+import { userList } from './members'
 
 /** Opens the dialog. */
 export function openShareDialog(info: DocumentInfo, access: Access): void {
   const title = messages.shareTitle(info.title)
   if (access.links) {
-    const attempts = new Attempts()
-    const people = access.team === true && peopleList(info.id, access.member ?? undefined, attempts)
+    const attempts = new RequestRunner()
+    const people = access.team === true && userList(info.id, access.member ?? undefined, attempts)
     openDialog(title, [people, attempts.error, new Links(info).element])
     return
   }
@@ -31,7 +31,7 @@ class Links {
   private readonly path: string
   private readonly made = h('div', { role: 'status' })
   private readonly list = h('ul', { class: 'entries links', 'aria-label': messages.links })
-  private readonly attempts = new Attempts()
+  private readonly attempts = new RequestRunner()
   private readonly role = h(
     'select',
     {},
@@ -47,7 +47,7 @@ class Links {
   private readonly name = h('input', { type: 'text', maxlength: 64, placeholder: messages.anybody, autocomplete: 'off' })
 
   constructor(private readonly info: DocumentInfo) {
-    this.path = `/links/${inPath(info.id)}`
+    this.path = `/links/${encodePathId(info.id)}`
     this.element = h(
       'div',
       { class: 'sharing' },
@@ -60,7 +60,7 @@ class Links {
       ),
       h(
         'button',
-        { type: 'button', class: 'primary', onclick: () => this.attempts.run(() => this.make()) },
+        { type: 'button', class: 'primary', onclick: () => this.attempts.run(() => this.create()) },
         icon('link'),
         messages.makeLink,
       ),
@@ -71,9 +71,9 @@ class Links {
     void this.attempts.run(() => this.read())
   }
 
-  private async make(): Promise<void> {
+  private async create(): Promise<void> {
     const body = { role: this.role.value, name: this.name.value.trim() || null, expires: this.expires.value || null }
-    const link = await request<MadeLink>('POST', this.path, { body, document: this.info.id })
+    const link = await request<CreatedLink>('POST', this.path, { body, document: this.info.id })
     fill(
       this.made,
       copyField(messages.address, location.origin + ROOT + link.address),
@@ -93,7 +93,7 @@ class Links {
       await request('DELETE', `${this.path}?link=${encodeURIComponent(link.id!)}`, { document: this.info.id })
       await this.read()
     }
-    const end = link.expires == null ? messages.ends[''] : messages.until(onDay(link.expires * 1_000))
+    const end = link.expires == null ? messages.neverExpires : messages.until(formatDay(link.expires * 1_000))
     return entry(
       name,
       `${messages.roles[link.role]} · ${end}`,

@@ -1,16 +1,16 @@
-// What the page knows of a sheet: the visible cells, the sizes of lines, the selection.
+// Client-side sheet state: visible cells, row and column sizes, and the selection.
 
 import { SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../generated/constants'
 import { Axis } from './grid/axis'
 import { Merges } from './grid/merges'
-import { type Group, placed } from './grid/outline'
+import { type Group, layoutGroups } from './grid/outline'
 import type { CellRef, Index, ShownCell, ShownFilter, ShownName, ShownPerson, ShownRule, Tab, View } from './protocol'
-import type { At, Cell, Command, Range, Update } from './sync/requests'
+import type { Cell, CellPosition, Command, Range, Update } from './sync/requests'
 
-/** Selected cells: the active one, and the opposite corner. */
+/** A selection: the active cell and the opposite corner. */
 export interface Selection {
-  active: At
-  extent: At
+  active: CellPosition
+  extent: CellPosition
 }
 
 /** First and last row, first and last column. */
@@ -21,15 +21,15 @@ export interface Rectangle {
   right: number
 }
 
-/** Cells that will be filled, or the row or column before which others will go. */
+/** The range about to be filled, or the row or column to drop before. */
 export interface Preview {
-  filling?: [At, At]
+  filling?: [CellPosition, CellPosition]
   dropping?: { axis: 'rows' | 'cols'; to: number }
 }
 
 const NO_VIEW: View = { sheet: '', row: 0, col: 0, rows: [], cols: [], cells: [] }
 
-/** Commands that leave the content of all cells as it is. */
+/** Commands that never change cell content. */
 const KEEPING = new Set<Command['do']>(['bold', 'italic', 'underline', 'strike', 'resize', 'note', 'change_chart'])
 
 /** The rectangle between two cells. */
@@ -48,35 +48,35 @@ export class Model {
   view = NO_VIEW
   rows = new Axis({ count: SHEET_ROWS_MAX, usual: 26, runs: [] })
   cols = new Axis({ count: SHEET_COLS_MAX, usual: 124, runs: [] })
-  used: At = [0, 0]
-  /** Names the order of all rows, columns and sheets. */
+  used: CellPosition = [0, 0]
+  /** Identifies the order of all rows, columns and sheets. */
   layout: number | undefined
   people: ShownPerson[] = []
-  /** The colour of the person at this page, as the others see it. */
+  /** The current user's color, as collaborators see it. */
   color: string | null = null
   selection: Selection = { active: [0, 0], extent: [0, 0] }
-  /** The ranges that were selected with Ctrl before it. */
+  /** Earlier ranges in a Ctrl multi-selection. */
   more: Selection[] = []
   merges = new Merges()
   rules: ShownRule[] = []
-  /** The cells to which the open formula refers. */
+  /** The cells referenced by the open formula. */
   referred: Array<{ cells: Selection; color: number }> = []
-  /** Names for cells and formulas. */
+  /** Named ranges and formulas. */
   names: ShownName[] = []
   /** Ids of the frozen rows and columns. */
   frozen: [string[], string[]] = [[], []]
-  /** Groups of rows and columns. */
+  /** Row and column groups. */
   groups: Record<'rows' | 'cols', Group[]> = { rows: [], cols: [] }
   filter: ShownFilter | null = null
-  /** What a drag is about to do. */
+  /** Preview of the current drag. */
   preview: Preview = {}
-  /** What the service last said about the active cell. */
+  /** The service's latest report on the active cell. */
   private content: Update['content']
   /** Keyed by `row * SHEET_COLS_MAX + column`. */
   private cells = new Map<number, ShownCell>()
 
-  /** Takes the news about cells, lines and people. */
-  take(update: Update): void {
+  /** Applies an update to cells, rows, columns and collaborators. */
+  applyUpdate(update: Update): void {
     this.tabs = update.sheets ?? this.tabs
     this.names = update.names ?? this.names
     this.layout = update.layout_id ?? this.layout
@@ -92,54 +92,54 @@ export class Model {
       this.cols = new Axis(update.sizes.cols)
     }
     if (update.groups !== undefined)
-      this.groups = { rows: placed(update.groups[0], this.rows), cols: placed(update.groups[1], this.cols) }
+      this.groups = { rows: layoutGroups(update.groups[0], this.rows), cols: layoutGroups(update.groups[1], this.cols) }
     if (update.view !== undefined) {
       this.view = update.view
       this.merges = new Merges(update.view.merges)
-      // If the active cell was merged with others, the next text goes into the first one.
-      this.selection = this.shown(this.selection)
+      // If the active cell was merged, input goes to the merged range's first cell.
+      this.selection = this.displayedSelection(this.selection)
       this.cells = new Map()
     }
     for (const cell of [...(update.view?.cells ?? []), ...(update.cells ?? [])]) this.put(cell)
   }
 
-  /** Shows a cell until the service says what it shows. */
+  /** Shows a cell optimistically until the service updates it. */
   put(cell: ShownCell): void {
     const key = cell.at[0] * SHEET_COLS_MAX + cell.at[1]
     if ([cell.text, cell.typed, cell.long, cell.fill, cell.borders].every(part => part === undefined)) this.cells.delete(key)
     else this.cells.set(key, cell)
   }
 
-  /** What a visible cell shows. */
+  /** A visible cell's displayed content. */
   cell(row: number, col: number): ShownCell | undefined {
     return this.cells.get(row * SHEET_COLS_MAX + col)
   }
 
-  /** Selects cells. The service has not told about them yet. */
+  /** Selects cells. The service has not reported on them yet. */
   select(selection: Selection): void {
     if (String(selection.active) !== String(this.selection.active)) this.more = []
-    this.selection = this.shown(selection)
+    this.selection = this.displayedSelection(selection)
     this.content = undefined
   }
 
-  /** The settings of the shown sheet, unless they are the usual ones. */
+  /** The active sheet's settings, unless they are the defaults. */
   get properties(): Tab['properties'] {
     return this.tabs.find(({ id }) => id === this.view.sheet)?.properties
   }
 
-  /** The names of the ranges that are selected beside the last one. */
+  /** Ids of the additional selected ranges. */
   moreRanges(): Range[] {
     return this.more.map(({ active, extent }) => [this.name(active), this.name(extent)])
   }
 
-  /** What the service said about the active cell, if it is still that one. */
-  get known(): Update['content'] {
+  /** The service's report on the active cell, unless it is stale. */
+  get activeContent(): Update['content'] {
     const { content } = this
     return content?.sheet === this.view.sheet && String(content.at) === String(this.selection.active) ? content : undefined
   }
 
-  /** The content of the active cell as it is typed, after some commands. `null` if only the service knows it. */
-  typed(unanswered: Command[]): string | null {
+  /** The active cell's editable text after these commands, or `null` if only the service knows it. */
+  inputText(unanswered: Command[]): string | null {
     const { active } = this.selection
     for (const command of unanswered.toReversed()) {
       if (command.do !== 'type' && !KEEPING.has(command.do)) return null
@@ -148,36 +148,39 @@ export class Model {
     }
     const { text = '', typed = text, long = false } = this.cell(...active) ?? {}
     const isSeen = this.name(active).every(line => typeof line === 'string')
-    return isSeen && !long ? typed : (this.known?.text ?? null)
+    return isSeen && !long ? typed : (this.activeContent?.text ?? null)
   }
 
-  /** The current position of a cell. `null` if it is out of view, or gone. */
-  position(cell: CellRef): At | null {
+  /** A cell's current position, or `null` if it is out of view or deleted. */
+  position(cell: CellRef): CellPosition | null {
     if (typeof cell === 'string') return null
     const { view, frozen, content } = this
     if (content !== undefined && String(content.cell) === String(cell)) return content.at
     const find = (line: Index, first: number, seen: string[], fixed: string[]): number =>
       typeof line === 'number' ? line : seen.includes(line) ? first + seen.indexOf(line) : fixed.indexOf(line)
-    const at: At = [find(cell[0], view.row, view.rows, frozen[0]), find(cell[1], view.col, view.cols, frozen[1])]
+    const at: CellPosition = [find(cell[0], view.row, view.rows, frozen[0]), find(cell[1], view.col, view.cols, frozen[1])]
     return at.includes(-1) ? null : at
   }
 
-  /** The selection after others have moved its cells, which had these ids. Whole rows and columns stay whole. */
-  followed([one, other]: Range): Selection {
-    const follow = (cell: Cell, [row, col]: At): At => {
+  /**
+   * The selection after remote edits moved its cells, which had these ids. Entire rows and columns stay fully
+   * selected.
+   */
+  remapSelection([one, other]: Range): Selection {
+    const follow = (cell: Cell, [row, col]: CellPosition): CellPosition => {
       const now = this.position(cell) ?? [row, col]
       return [this.isWhole('cols') ? row : now[0], this.isWhole('rows') ? col : now[1]]
     }
     return { active: follow(one, this.selection.active), extent: follow(other, this.selection.extent) }
   }
 
-  /** The selected cells. No merged cell is among them only in part. */
+  /** The selection, expanded to fully cover merged cells. */
   selected(): Rectangle {
-    return this.merges.around(rectangle(this.selection))
+    return this.merges.expand(rectangle(this.selection))
   }
 
-  /** The selection. If it is inside a merged range, the first cell of that stands for it. */
-  shown(selection: Selection): Selection {
+  /** The selection, or the first cell of the merged range that contains it. */
+  displayedSelection(selection: Selection): Selection {
     const {
       active,
       extent: [row, col],
@@ -187,24 +190,24 @@ export class Model {
     return isInside ? { active: [range.top, range.left], extent: [range.top, range.left] } : selection
   }
 
-  /** True if the service has told about these cells. */
+  /** True if these cells are loaded. */
   covers({ top, bottom, left, right }: Rectangle): boolean {
     const { row, col, rows, cols } = this.view
     return row <= top && bottom < row + rows.length && col <= left && right < col + cols.length
   }
 
-  /** The ids of a cell, so that a row that somebody inserts meanwhile does no harm. */
-  name([row, col]: At): Cell {
+  /** A cell's ids, which are stable across concurrent row inserts. */
+  name([row, col]: CellPosition): Cell {
     const { view, frozen } = this
     return [view.rows[row - view.row] ?? frozen[0][row] ?? row, view.cols[col - view.col] ?? frozen[1][col] ?? col]
   }
 
-  /** The selected cells by their ids. */
+  /** The selected range, by id. */
   range(): Range {
     return [this.name(this.selection.active), this.name(this.selection.extent)]
   }
 
-  /** The same for whole rows or columns. */
+  /** True if entire rows or columns are selected. */
   isWhole(axis: 'rows' | 'cols'): boolean {
     const { top, bottom, left, right } = rectangle(this.selection)
     return axis === 'rows' ? right - left + 1 === this.cols.count : bottom - top + 1 === this.rows.count
@@ -212,6 +215,6 @@ export class Model {
 }
 
 /** True if all cells of `part` are in `whole`. */
-export function holds(whole: Rectangle, part: Rectangle): boolean {
+export function contains(whole: Rectangle, part: Rectangle): boolean {
   return whole.top <= part.top && whole.bottom >= part.bottom && whole.left <= part.left && whole.right >= part.right
 }

@@ -1,17 +1,17 @@
-// The page of a sheet: tools, formula bar, grid and tabs around one connection.
+// The spreadsheet page: toolbar, formula bar, grid and tabs, sharing one connection.
 
 import type { DocumentInfo } from '../api'
 import { review } from '../comments/subject'
 import { CHART_SERIES_MAX } from '../generated/constants'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
-import { onlyRead, type Session } from '../session'
+import { readOnlyMessage, type Session } from '../session'
 import { h, isMac } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
 import { letterOf, type } from '../ui/keys'
-import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
+import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { Notice } from '../ui/notice'
-import { heldText, inTurn } from '../ui/type-ahead'
+import { heldText, runInOrder } from '../ui/type-ahead'
 import { Charts, darkness } from './data/charts'
 import { ConflictBar } from './data/conflicts'
 import { nameBox } from './data/name-box'
@@ -20,32 +20,32 @@ import { Tables } from './data/tables'
 import { Editor, type Step, type Target } from './formula/editor'
 import { References } from './formula/references'
 import { Grid, selectedLines, wholeLines } from './grid/grid'
-import { jump, moved, next, TabRun } from './grid/keys'
+import { jump, moveSelection, next, TabRun } from './grid/keys'
 import { follow } from './grid/pointer'
-import { holds, Model, type Rectangle, type Selection } from './model'
+import { contains, Model, type Rectangle, type Selection } from './model'
 import { cellName, rangeName } from './names'
 import type { Axis, ShownNotice } from './protocol'
-import { showPeople, summarize } from './status'
-import { Answers, isMoving } from './sync/answers'
+import { showUsers, summarize } from './status'
+import { isMoving, PendingRequests } from './sync/pending-requests'
 import { SheetConnection } from './sync/connection'
 import { SheetCopy } from './sync/copy'
-import type { At, Command, Question, Range, Restyle, Update } from './sync/requests'
+import type { CellPosition, Command, Range, Restyle, SheetRequest, Update } from './sync/requests'
 import { Tabs } from './tabs'
 import { CellTools } from './tools/cell-tools'
-import { onClipboard, readForms } from './tools/clipboard'
-import { Copying } from './tools/copying'
+import { onClipboard, readFormats } from './tools/clipboard'
+import { ClipboardController } from './tools/copy-paste'
 import { FindBar } from './tools/find'
 import { menuOf, shortcut } from './tools/menu'
 import { now, settingsOf } from './tools/settings'
 import { type DataTool, Tools } from './tools/tools'
 
-/** Rows and columns that the service tells about, beyond the visible ones. */
+/** Rows and columns to prefetch beyond the viewport. */
 const MARGIN = { rows: 40, cols: 8 }
 
-/** Most ranges that are selected beside the last one. */
+/** Maximum number of additional selected ranges. */
 const RANGES_MAX = CHART_SERIES_MAX
 
-/** An open sheet. */
+/** An open spreadsheet. */
 export class SheetPage {
   private readonly model = new Model()
   private readonly grid: Grid
@@ -59,7 +59,7 @@ export class SheetPage {
   private readonly tabs: Tabs
   private readonly nameBox = nameBox(this.model, {
     cell: at => this.select({ active: at, extent: at }, true),
-    name: name => this.cellTools.go(name),
+    name: name => this.cellTools.goTo(name),
     focus: () => {
       this.editor.enter()
       this.focus()
@@ -67,59 +67,59 @@ export class SheetPage {
   })
 
   private readonly notice = new Notice()
-  private readonly say = this.notice.say
-  private readonly answers = new Answers({
+  private readonly say = this.notice.notify
+  private readonly answers = new PendingRequests({
     isOpen: () => this.connection.isOpen,
-    ask: question => this.connection.ask(question),
-    say: this.say,
-    unsay: this.notice.unsay,
+    request: question => this.connection.request(question),
+    notify: this.say,
+    dismissNotice: this.notice.dismissNotice,
   })
 
-  private readonly copying = new Copying({
+  private readonly copying = new ClipboardController({
     model: this.model,
     answers: this.answers,
-    ask: question => this.connection.ask(question),
-    act: command => this.act(command),
-    say: this.say,
+    request: question => this.connection.request(question),
+    dispatch: command => this.dispatch(command),
+    notify: this.say,
   })
 
-  private readonly undo = this.tool('undo', messages.undo, () => this.act({ do: 'undo' }))
-  private readonly redo = this.tool('redo', messages.redo, () => this.act({ do: 'redo' }))
+  private readonly undo = this.tool('undo', messages.undo, () => this.dispatch({ do: 'undo' }))
+  private readonly redo = this.tool('redo', messages.redo, () => this.dispatch({ do: 'redo' }))
   private readonly writing = h('div', { class: 'tools' }, this.undo, this.redo)
   private readonly tools = new Tools({
     restyle: change => this.restyle(change),
-    conditions: () => inTurn(() => this.openRules()),
-    data: what => inTurn(() => this.useData(what)),
-    settings: () => settingsOf(this.model, command => this.act(command)),
+    conditions: () => runInOrder(() => this.openRules()),
+    data: what => runInOrder(() => this.useData(what)),
+    settings: () => settingsOf(this.model, command => this.dispatch(command)),
     focus: () => this.focus(),
-    whenKnown: run =>
-      this.whenKnown(() => {
+    whenLoaded: run =>
+      this.whenLoaded(() => {
         this.editor.enter()
         run()
       }),
   })
   private readonly find = new FindBar({
     find: (query, back, here) => {
-      if (this.connection.isOpen) this.connection.ask({ do: 'find', ...query, back, here })
+      if (this.connection.isOpen) this.connection.request({ do: 'find', ...query, back, here })
       else this.say(messages.grid.notOffline)
     },
     replace: (query, text, isAll) =>
-      inTurn(() =>
+      runInOrder(() =>
         this.answers.wait(() => {
           const at = this.model.name(this.model.selection.active)
-          this.act({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...(isAll ? {} : { at }) })
-          if (!isAll) this.connection.ask({ do: 'find', ...query, back: false, here: false })
+          this.dispatch({ do: 'replace', sheet: this.model.view.sheet, ...query, with: text, ...(isAll ? {} : { at }) })
+          if (!isAll) this.connection.request({ do: 'find', ...query, back: false, here: false })
         }),
       ),
-    closed: () => {
+    onClose: () => {
       this.focus()
       this.answers.wait()
     },
   })
 
   private readonly conflicts = new ConflictBar({
-    go: name => this.inGrid(() => this.ask({ do: 'go', name })),
-    resolve: (conflicts, keep) => this.inGrid(() => this.act({ do: 'resolve_conflicts', conflicts, keep })),
+    goTo: name => this.inGrid(() => this.request({ do: 'go', name })),
+    resolve: (conflicts, keep) => this.inGrid(() => this.dispatch({ do: 'resolve_conflicts', conflicts, keep })),
   })
 
   /** The service's token for the values that the page shows. */
@@ -127,7 +127,7 @@ export class SheetPage {
   private readonly tables: Tables
   private readonly parts: HTMLElement[]
   private canWrite = false
-  /** Typed texts without an answer, by the numbers of their commands. The service may refuse them. */
+  /** Unacknowledged input, by command number. The service may reject it. */
   private readonly entered = new Map<number, { target: Target; text: string }>()
   private asked: Rectangle | null = null
   /** The sheet that was shown before the connection was lost. */
@@ -143,15 +143,15 @@ export class SheetPage {
     this.copy = new SheetCopy(copy, this.model)
     this.editor = new Editor({
       enter: (target, text) => this.enter(target, text),
-      ended: (target, step, key) => this.ended(target, step, key),
+      onEnd: (target, step, key) => this.onEnd(target, step, key),
       needsContent: () => this.withContent(),
-      resized: () => this.placeEditor(),
+      onResize: () => this.placeEditor(),
       caretMoved: () => this.connection.isOpen && this.followEditor({ layout_id: this.model.layout }),
       pointOn: (way, extend) => this.pick(this.references.next(way, extend), true),
     })
     this.editor.help.names = () => this.model.names
     this.grid = new Grid(this.model, document.title, () => {
-      this.look()
+      this.requestViewport()
       this.placeEditor()
       this.cellTools.draw()
       this.charts.place()
@@ -162,27 +162,30 @@ export class SheetPage {
       grid: this.grid,
       canWrite: () => this.canWrite,
       name: () => this.session.name,
-      act: command => this.act(command),
-      find: name => this.ask({ do: 'go', name }),
-      say: this.say,
-      whenKnown: run => this.whenKnown(run),
+      dispatch: command => this.dispatch(command),
+      find: name => this.request({ do: 'go', name }),
+      notify: this.say,
+      whenLoaded: run => this.whenLoaded(run),
     })
     this.tables = new Tables(this.model, this.grid, {
-      act: command => this.act(command),
-      ask: question => this.ask(question),
+      dispatch: command => this.dispatch(command),
+      request: question => this.request(question),
       canWrite: () => this.canWrite,
-      menuAt: () => this.placeOfMenu(),
+      menuAt: () => this.menuPosition(),
     })
-    this.charts = new Charts(this.grid, this.model, { act: command => this.act(command), entered: () => this.editor.enter() })
-    // The editor lies over everything else.
+    this.charts = new Charts(this.grid, this.model, {
+      dispatch: command => this.dispatch(command),
+      onEnter: () => this.editor.enter(),
+    })
+    // The editor goes on top of everything else.
     this.grid.sheet.append(this.editor.field)
     this.tabs = new Tabs({
-      show: sheet => inTurn(() => this.show(sheet)),
-      focus: () => inTurn(() => this.focus()),
+      show: sheet => runInOrder(() => this.show(sheet)),
+      focus: () => runInOrder(() => this.focus()),
       add: () => this.addSheet(),
-      rename: (sheet, name) => this.act({ do: 'rename_sheet', sheet, name }),
+      rename: (sheet, name) => this.dispatch({ do: 'rename_sheet', sheet, name }),
       remove: ({ id, name }) => {
-        if (this.act({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
+        if (this.dispatch({ do: 'delete_sheet', sheet: id })) this.say(messages.grid.sheetDeleted(name))
       },
     })
     const more = menuButton(messages.grid.moreActions, () => this.items())
@@ -208,39 +211,39 @@ export class SheetPage {
     ]
     root.append(...this.parts)
     this.connection = new SheetConnection(document, session, copy, {
-      update: update => this.take(update),
-      connected: () => {
-        this.tables.restore(question => this.connection.ask(question))
-        this.introduce()
+      update: update => this.applyUpdate(update),
+      onConnect: () => {
+        this.tables.restore(question => this.connection.request(question))
+        this.publishPresence()
       },
-      closed: () => this.answers.closed(),
-      lost: () => this.say(messages.grid.lost),
-      waiting: command => this.showTyped(command),
+      onClose: () => this.answers.onClose(),
+      onLost: () => this.say(messages.grid.lost),
+      onWaiting: command => this.showInput(command),
       describe: command => this.describe(command),
     })
     root.prepend(this.connection.journal.banner)
     this.parts.push(this.connection.journal.banner)
     this.stops = [
-      session.onPerson(() => this.tellPerson()),
+      session.onUserChange(() => this.sendUser()),
       follow(this.grid, this.model, {
-        select: (selection, isPointing, adds) => inTurn(() => this.pick(selection, isPointing, adds)),
+        select: (selection, isPointing, adds) => runInOrder(() => this.pick(selection, isPointing, adds)),
         follow: link => this.follow(link),
-        awaitsCells: () => this.editor.awaitsCells,
-        edit: () => inTurn(() => this.edit(null)),
-        menu: (x, y) => inTurn(() => this.openMenu(x, y)),
+        expectsReference: () => this.editor.expectsReference,
+        edit: () => runInOrder(() => this.edit(null)),
+        menu: (x, y) => runInOrder(() => this.openMenu(x, y)),
         resize: (axis, at, pixels) => this.resize(axis, at, pixels),
         lines: this.tables,
       }),
     ]
-    const darkened = (): void => this.tellPerson()
-    darkness.addEventListener('change', darkened)
-    this.stops.push(() => darkness.removeEventListener('change', darkened))
+    const onThemeChange = (): void => this.sendUser()
+    darkness.addEventListener('change', onThemeChange)
+    this.stops.push(() => darkness.removeEventListener('change', onThemeChange))
     this.listen()
     this.nameBox.value = cellName(this.model.selection.active)
   }
 
-  /** Takes a new title of the document. */
-  retitle(title: string): void {
+  /** Updates the document title. */
+  setTitle(title: string): void {
     this.grid.setLabel(title)
   }
 
@@ -254,7 +257,7 @@ export class SheetPage {
   private tool(name: IconName, label: string, run: () => void): HTMLButtonElement {
     const keys = { undo: 'Z', redo: isMac ? '⇧Z' : 'Y', search: 'F' }[name as string]
     const title = `${label} (${shortcut(keys ?? '')})`
-    // The grid keeps the focus.
+    // Keep focus in the grid.
     return h(
       'button',
       {
@@ -263,7 +266,7 @@ export class SheetPage {
         'aria-label': label,
         title,
         onpointerdown: event => event.preventDefault(),
-        onclick: () => inTurn(run),
+        onclick: () => runInOrder(run),
       },
       icon(name),
     )
@@ -271,20 +274,20 @@ export class SheetPage {
 
   // From the service
 
-  private introduce(): void {
+  private publishPresence(): void {
     const { sheet } = this.model.view
-    this.tellPerson()
+    this.sendUser()
     if (sheet === '') return
-    // The service begins with the first sheet.
+    // The service starts on the first sheet.
     this.awaited = sheet
     this.asked = null
-    this.look(true)
-    this.tellSelection()
+    this.requestViewport(true)
+    this.sendSelection()
   }
 
-  private tellPerson(): void {
+  private sendUser(): void {
     const { name, color } = this.session
-    this.connection.ask({
+    this.connection.request({
       do: 'person',
       name,
       color,
@@ -294,27 +297,27 @@ export class SheetPage {
     })
   }
 
-  private take(news: Update): void {
+  private applyUpdate(news: Update): void {
     const update = this.withoutOtherSheets(news)
     const before = this.model.view
     const selected = this.model.range()
     const [active] = selected
-    this.model.take(update)
-    this.copy.take(update)
+    this.model.applyUpdate(update)
+    this.copy.applyUpdate(update)
     this.seen = update.seen ?? this.seen
     this.conflicts.show(update.conflicts, update.write)
-    // After the person's own command, the selection stays in its place.
+    // The selection stays put after the user's own command.
     if (update.layout_id !== undefined && update.view?.sheet === before.sheet && !this.answers.isWaiting) {
-      const followed = this.model.followed(selected)
+      const followed = this.model.remapSelection(selected)
       if (JSON.stringify(followed) !== JSON.stringify(this.model.selection)) this.select(followed, false)
     }
     this.followEditor(update)
-    this.cellTools.take(update)
-    if (update.view !== undefined && update.view.sheet !== before.sheet) this.turned(before.sheet)
-    else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.tellSelection()
+    this.cellTools.applyUpdate(update)
+    if (update.view !== undefined && update.view.sheet !== before.sheet) this.onSheetChange(before.sheet)
+    else if (update.view !== undefined && String(active) !== String(this.model.range()[0])) this.sendSelection()
     if (update.select !== undefined) {
       this.select({ active: update.select[0], extent: update.select[1] }, false)
-      // The other corner of a whole row or column is at the end of the sheet.
+      // The far corner of an entire row or column is at the end of the sheet.
       this.grid.reveal(update.select[0])
     }
     if (update.write !== undefined) this.setCanWrite(update.write)
@@ -324,23 +327,23 @@ export class SheetPage {
     if (update.tools !== undefined) this.tools.show(update.tools)
     if (update.formats !== undefined) this.tools.setFormats(update.formats)
     if (update.summary ?? update.view ?? update.cells) summarize(this.session, this.model, update.summary)
-    if (update.charts !== undefined) this.charts.take(update.charts)
+    if (update.charts !== undefined) this.charts.applyUpdate(update.charts)
     if (update.found !== undefined) this.find.show(update.found)
     if (update.replaced !== undefined) this.find.showReplaced(update.replaced)
-    if (update.people !== undefined) showPeople(this.session, this.model)
-    this.copying.take(update)
-    this.tables.take(update)
-    update.notes?.forEach(note => this.refused(note))
+    if (update.people !== undefined) showUsers(this.session, this.model)
+    this.copying.applyUpdate(update)
+    this.tables.applyUpdate(update)
+    update.notes?.forEach(note => this.onRejected(note))
     for (const n of this.entered.keys()) if (n <= (update.done ?? 0)) this.entered.delete(n)
     if (update.sheets !== undefined || update.view !== undefined || update.write !== undefined) {
       this.tabs.draw(this.model.tabs, this.model.view.sheet, this.canWrite)
     }
     if (update.view ?? update.cells ?? update.sizes ?? update.used) this.grid.draw(true)
     else if (update.people !== undefined) this.grid.drawSelection()
-    this.answers.take(update)
+    this.answers.receive(update)
   }
 
-  /** After a pause, leaves out what comes before the awaited sheet. */
+  /** After a reconnect, drops data that precedes the expected sheet. */
   private withoutOtherSheets(update: Update): Update {
     if (this.awaited === null) return update
     if (update.sheets?.some(({ id, properties }) => id === this.awaited && !properties?.hidden) === false) this.awaited = null
@@ -362,20 +365,20 @@ export class SheetPage {
     return rest
   }
 
-  /** Another sheet is shown, because the person chose it or somebody deleted the last one. */
-  private turned(before: string): void {
+  /** Handles a sheet switch, made by the user or because the previous sheet was deleted. */
+  private onSheetChange(before: string): void {
     this.asked = null
     this.model.more = []
-    if (before === '') return this.arrived()
+    if (before === '') return this.onReady()
     const home = this.editor.isEditing && this.editor.cell?.sheet === this.model.view.sheet ? this.editor.cell.at : undefined
-    const active: At = home ?? [0, 0]
+    const active: CellPosition = home ?? [0, 0]
     this.select({ active, extent: active }, true)
     this.placeEditor()
   }
 
-  /** Keys have their turn when the service knows how this person writes numbers. */
-  private arrived(): void {
-    this.tellSelection()
+  /** Releases keystrokes once the service knows the user's number format. */
+  private onReady(): void {
+    this.sendSelection()
     void this.answers.all().then(() => {
       if (document.activeElement === document.body) this.focus()
       this.root.dispatchEvent(new Event('arrived'))
@@ -387,10 +390,10 @@ export class SheetPage {
     this.editor.setCanWrite(canWrite)
     this.charts.setCanWrite(canWrite)
     this.writing.hidden = this.tools.element.hidden = !canWrite
-    this.session.report({ notice: canWrite ? '' : onlyRead(this.session.role) })
+    this.session.report({ notice: canWrite ? '' : readOnlyMessage(this.session.role) })
   }
 
-  /** Shows the content of the active cell in the formula bar. What the cell shows never stands in for it. */
+  /** Shows the active cell's content in the formula bar. Never falls back to its displayed value. */
   private showContent(): void {
     const { model } = this
     const {
@@ -398,18 +401,18 @@ export class SheetPage {
       selection: { active },
     } = model
     this.editor.show(
-      { sheet, cell: model.known?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.seen },
-      model.typed(this.connection.unanswered),
+      { sheet, cell: model.activeContent?.cell ?? model.name(active), at: active, layout: model.layout, seen: this.seen },
+      model.inputText(this.connection.pendingCommands),
     )
     if (document.activeElement !== this.nameBox) this.nameBox.value = cellName(active)
   }
 
-  /** When somebody inserts or deletes rows or columns, the open cell and its formula stay with their cells. */
+  /** Keeps the edited cell and its references on target when rows or columns are inserted or deleted. */
   private followEditor({ layout_id: layout, draft }: Update): void {
     if (draft !== undefined) this.editor.follow(draft)
     const request = layout === undefined ? null : this.editor.moveTo(layout)
-    // Input waits, so that no formula has addresses of two layouts.
-    if (request !== null) this.ask(request)
+    // Buffer input so that a formula never mixes addresses from two layouts.
+    if (request !== null) this.request(request)
     const { cell, isEditing } = this.editor
     const at = isEditing && cell?.sheet === this.model.view.sheet ? this.model.position(cell.cell) : null
     if (cell === null || at === null || String(at) === String(cell.at)) return
@@ -417,12 +420,12 @@ export class SheetPage {
     this.select({ active: at, extent: at }, false)
   }
 
-  private refused({ n, code, words: reason }: ShownNotice): void {
+  private onRejected({ n, code, words: reason }: ShownNotice): void {
     const known = messages.grid.refusals as Record<string, string>
     if (code === 'extended') return this.say(messages.grid.extended(reason))
     if (['emptied', 'partial'].includes(code)) return this.say(known[code] ?? messages.formatting.emptied)
     const [why, entered] = [known[code] ?? messages.refused(reason), code === 'unlisted' ? undefined : this.entered.get(n)]
-    // A person who has gone on typing gets the text back in words.
+    // If the user has typed more since, show the text in a message instead.
     const canMend =
       ['formula', 'not_listed', 'moved'].includes(code) &&
       n === this.connection.last &&
@@ -436,21 +439,21 @@ export class SheetPage {
     } else {
       this.say(entered === undefined ? why : `${cellName(entered.target.at)}: ${why} ${messages.grid.youTyped(entered.text)}`)
     }
-    // The page has shown the typed text already.
+    // The input was already shown optimistically.
     this.charts.reset()
     this.asked = null
-    this.look(true)
+    this.requestViewport(true)
     if (!this.editor.isEditing) this.answers.wait()
   }
 
   // To the service
 
-  /** Asks for the visible cells, and some around them, unless they are here. */
-  private look(anew = false): void {
+  /** Requests the visible cells plus a margin, unless already loaded. */
+  private requestViewport(anew = false): void {
     const seen = this.grid.visible()
     const { view, rows, cols } = this.model
     if (view.sheet === '' || (!anew && this.model.covers(seen))) return
-    if (this.asked !== null && holds(this.asked, seen)) return
+    if (this.asked !== null && contains(this.asked, seen)) return
     const around = {
       top: Math.max(0, seen.top - MARGIN.rows),
       bottom: Math.min(rows.count, seen.bottom + 1 + MARGIN.rows),
@@ -458,34 +461,41 @@ export class SheetPage {
       right: Math.min(cols.count, seen.right + 1 + MARGIN.cols),
     }
     this.asked = { ...around, bottom: around.bottom - 1, right: around.right - 1 }
-    this.connection.ask({ do: 'look', sheet: view.sheet, rows: [around.top, around.bottom], cols: [around.left, around.right] })
+    this.connection.request({
+      do: 'look',
+      sheet: view.sheet,
+      rows: [around.top, around.bottom],
+      cols: [around.left, around.right],
+    })
   }
 
-  private act(command: Command): boolean {
+  private dispatch(command: Command): boolean {
     if (!this.canWrite) return false
-    const isTaken = this.connection.act({ seen: this.seen, ...command })
+    const isTaken = this.connection.dispatch({ seen: this.seen, ...command })
     if (!isTaken) this.say(messages.grid.notOffline)
     else if (isMoving(command)) this.answers.wait()
     this.showContent()
     return isTaken
   }
 
-  /** Asks something whose answer moves the selection or the focus. Input is held until then. */
-  private ask(question: Question, first?: () => void): void {
+  /** Sends a request whose response moves the selection or focus. Buffers input until then. */
+  private request(question: SheetRequest, first?: () => void): void {
     if (!this.connection.isOpen) return this.say(messages.grid.notOffline)
-    this.connection.ask(question)
+    this.connection.request(question)
     this.answers.wait(first)
   }
 
-  /** Runs something when the service has told about the active cell, and about all commands. */
-  private whenKnown(run: () => void): void {
-    inTurn(() => (this.model.known !== undefined && this.connection.unanswered.length === 0 ? run() : this.answers.wait(run)))
+  /** Runs a callback once the service has reported on the active cell and all commands. */
+  private whenLoaded(run: () => void): void {
+    runInOrder(() =>
+      this.model.activeContent !== undefined && this.connection.pendingCommands.length === 0 ? run() : this.answers.wait(run),
+    )
   }
 
-  /** Adds a sheet, and shows it. */
+  /** Adds a sheet and switches to it. */
   private addSheet(): void {
     const before = new Set(this.model.tabs.map(({ id }) => id))
-    if (!this.act({ do: 'add_sheet' })) return
+    if (!this.dispatch({ do: 'add_sheet' })) return
     this.answers.wait(() => {
       const added = this.model.tabs.find(({ id }) => !before.has(id))
       if (added !== undefined) this.show(added.id, () => this.focus())
@@ -494,15 +504,15 @@ export class SheetPage {
 
   private show(sheet: string, first?: () => void): void {
     if (sheet === this.model.view.sheet) return first?.()
-    // A person who types a formula looks there for cells.
-    if (!this.editor.awaitsCells) this.editor.enter()
+    // A user editing a formula switches sheets to pick cells.
+    if (!this.editor.expectsReference) this.editor.enter()
     this.asked = null
-    this.ask({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
+    this.request({ do: 'look', sheet, rows: [0, 80], cols: [0, 30] }, first)
   }
 
-  private tellSelection(): void {
+  private sendSelection(): void {
     const { sheet } = this.model.view
-    if (sheet !== '') this.connection.ask({ do: 'select', sheet, range: this.model.range() })
+    if (sheet !== '') this.connection.request({ do: 'select', sheet, range: this.model.range() })
   }
 
   // The selection
@@ -516,13 +526,13 @@ export class SheetPage {
     if (reveals) this.grid.reveal(selection.extent)
     this.grid.drawSelection()
     this.grid.draw()
-    this.tellSelection()
+    this.sendSelection()
   }
 
-  /** Selects cells, or puts them into the formula that is being typed. */
+  /** Selects cells, or inserts a reference to them into the open formula. */
   private pick(selection: Selection, isPointing: boolean, adds?: boolean): void {
     if (isPointing) {
-      selection = this.model.shown(selection)
+      selection = this.model.displayedSelection(selection)
       const { view, tabs } = this.model
       const isHome = this.editor.cell?.sheet === view.sheet
       const sheet = isHome ? null : (tabs.find(({ id }) => id === view.sheet)?.name ?? null)
@@ -537,23 +547,23 @@ export class SheetPage {
     this.grid.focus()
   }
 
-  /** Gives the focus to the open cell, or else to the active one. */
+  /** Focuses the cell editor if open, otherwise the active cell. */
   private focus(): void {
     if (this.editor.isEditing) this.editor.focus()
     else this.grid.focus()
   }
 
-  private ended({ sheet, at: from }: Target, step: Step, key: string): void {
+  private onEnd({ sheet, at: from }: Target, step: Step, key: string): void {
     const isHome = sheet === this.model.view.sheet
     this.references.show()
     this.showContent()
-    // On a phone, the keyboard stays for the next cell.
+    // On a phone, keep the keyboard open for the next cell.
     this.grid.hasKeyboard ||= step !== null
     this.grid.focus()
     if (isHome && step === null) return
     this.show(sheet, () => {
       const to = step === null ? from : next(this.model, from, step)
-      this.select(this.tabRun.after(key, from, this.model.shown({ active: to, extent: to })), true)
+      this.select(this.tabRun.after(key, from, this.model.displayedSelection({ active: to, extent: to })), true)
     })
   }
 
@@ -561,12 +571,12 @@ export class SheetPage {
     // Offline, a cell outside the downloaded part looks empty whatever it contains.
     const seen = !this.connection.isOpen && target.cell.some(line => typeof line === 'number') ? '' : target.seen
     const command: Command = { do: 'type', sheet: target.sheet, at: target.cell, text, layout_id: target.layout, seen }
-    if (!this.act(command)) return
+    if (!this.dispatch(command)) return
     this.entered.set(this.connection.last, { target, text })
-    this.showTyped(command)
+    this.showInput(command)
   }
 
-  /** Returns a command that can wait, as the person sees it. */
+  /** Describes a queueable command for the user. */
   private describe(command: Command): string {
     if (command.do === 'rename_sheet') return messages.kept.rename(command.name)
     if (command.do !== 'type') return messages.kept.resize
@@ -575,19 +585,19 @@ export class SheetPage {
     return `${sheet}${at === null ? '' : `!${cellName(at)}`}: ${command.text}`
   }
 
-  /** Shows a typed text until the service says what its cell shows. */
-  private showTyped(command: Command): void {
+  /** Shows input optimistically until the service updates its cell. */
+  private showInput(command: Command): void {
     if (command.do !== 'type') return
     const { sheet, text } = command
     const at = this.model.position(command.at)
-    // Without a connection no value comes, and an empty cell would look like a lost formula.
+    // Offline, no value will arrive, and an empty cell would look like a lost formula.
     if (at === null || sheet !== this.model.view.sheet || (text.startsWith('=') && this.connection.isOpen)) return
     const { typed: _1, long: _2, ...known } = this.model.cell(...at) ?? { at }
     this.model.put({ ...known, text })
     this.grid.draw(true)
   }
 
-  /** Opens the active cell with a text in place of its content, or with the content as soon as that is known. */
+  /** Edits the active cell, starting from `text` or else from its content once loaded. */
   private edit(text: string | null): void {
     if (!this.canWrite) return
     this.grid.reveal(this.model.selection.active)
@@ -596,7 +606,7 @@ export class SheetPage {
   }
 
   private withContent(run?: () => void): void {
-    const isKnown = (): boolean => this.model.typed(this.connection.unanswered) !== null
+    const isKnown = (): boolean => this.model.inputText(this.connection.pendingCommands) !== null
     if (isKnown()) return run?.()
     this.answers.wait(() => (isKnown() ? run?.() : this.say(messages.grid.notOffline)))
   }
@@ -614,13 +624,13 @@ export class SheetPage {
 
   // Commands
 
-  /** Changes the look of the selected cells. */
+  /** Formats the selected cells. */
   private restyle(change: Restyle): void {
-    inTurn(() => {
+    runInOrder(() => {
       const { active, extent } = this.model.selection
       if (change.do === 'merge' && String(active) === String(extent)) return this.say(messages.formatting.mergeHint)
       this.editor.enter()
-      for (const range of this.ranges()) this.act({ ...change, sheet: this.model.view.sheet, range })
+      for (const range of this.ranges()) this.dispatch({ ...change, sheet: this.model.view.sheet, range })
     })
   }
 
@@ -632,22 +642,22 @@ export class SheetPage {
     } = this.model
     const range = this.model.range()
     openRules(rangeName([active, extent]), rules, {
-      add: (test, values, style) => this.act({ do: 'add_rule', sheet, range, test, values, style }),
-      remove: rule => this.act({ do: 'remove_rule', sheet, rule }),
+      add: (test, values, style) => this.dispatch({ do: 'add_rule', sheet, range, test, values, style }),
+      remove: rule => this.dispatch({ do: 'remove_rule', sheet, rule }),
     })
   }
 
   private lines(what: 'fill' | 'insert' | 'delete' | 'hide' | 'show', axis: Axis): void {
-    this.act({ do: what, sheet: this.model.view.sheet, range: this.model.range(), axis })
+    this.dispatch({ do: what, sheet: this.model.view.sheet, range: this.model.range(), axis })
   }
 
   private resize(axis: Axis, at: number, pixels: number): void {
     const cell = this.model.name(axis === 'rows' ? [at, 0] : [0, at])
-    this.act({ do: 'resize', sheet: this.model.view.sheet, range: [cell, cell], axis, pixels })
+    this.dispatch({ do: 'resize', sheet: this.model.view.sheet, range: [cell, cell], axis, pixels })
   }
 
   private clear(): void {
-    for (const range of this.ranges()) this.act({ do: 'clear', sheet: this.model.view.sheet, range })
+    for (const range of this.ranges()) this.dispatch({ do: 'clear', sheet: this.model.view.sheet, range })
   }
 
   private ranges(): Range[] {
@@ -660,14 +670,14 @@ export class SheetPage {
     this.focus()
     if (what === 'chart') this.charts.insert()
     else if (what === 'filter') this.tables.toggleFilter()
-    else if (what === 'table') this.act({ do: 'make_table', sheet, range })
-    else if (what === 'freeze') this.act({ do: 'freeze_panes', sheet, at: range[0] })
+    else if (what === 'table') this.dispatch({ do: 'make_table', sheet, range })
+    else if (what === 'freeze') this.dispatch({ do: 'freeze_panes', sheet, at: range[0] })
     else this.tables.sort(what === 'sortDown')
   }
 
-  /** Opens a web address, or goes to a cell. */
+  /** Opens a URL or jumps to a cell. */
   private follow(link: string): void {
-    if (link.startsWith('#')) this.ask({ do: 'go', name: link.slice(1) })
+    if (link.startsWith('#')) this.request({ do: 'go', name: link.slice(1) })
     else open(link, '_blank', 'noopener,noreferrer')
   }
 
@@ -675,14 +685,14 @@ export class SheetPage {
     const items = menuOf(this.model, this.canWrite, {
       copy: cut => this.copying.copy(cut),
       paste: () => {
-        void readForms().then(forms => {
+        void readFormats().then(forms => {
           if (forms !== null) this.copying.paste(forms)
         })
       },
       clear: () => this.clear(),
       lines: (what, axis) => this.lines(what, axis),
       widen: pixels => {
-        this.act({ do: 'resize', sheet: this.model.view.sheet, range: this.model.range(), axis: 'cols', pixels })
+        this.dispatch({ do: 'resize', sheet: this.model.view.sheet, range: this.model.range(), axis: 'cols', pixels })
       },
     })
     const onCells = (item: MenuItem): MenuItem => ({ ...item, run: () => this.inGrid(() => item.run()) })
@@ -692,14 +702,17 @@ export class SheetPage {
     if (link !== undefined && this.canWrite) {
       links.push({ label: messages.formatting.removeLink, run: () => this.restyle({ do: 'format', change: { link: null } }) })
     }
-    return grouped(links, items, [...this.tables.items(), ...this.charts.items()], [...comment, ...this.cellTools.items()]).map(
-      onCells,
-    )
+    return groupItems(
+      links,
+      items,
+      [...this.tables.items(), ...this.charts.items()],
+      [...comment, ...this.cellTools.items()],
+    ).map(onCells)
   }
 
-  /** Runs the action of a button or menu. The keys that follow are for the cells, not for that button. */
+  /** Runs a button or menu action. Later keystrokes go to the grid, not the button. */
   private inGrid(run: () => void): void {
-    inTurn(() => {
+    runInOrder(() => {
       this.editor.enter()
       this.focus()
       run()
@@ -715,56 +728,56 @@ export class SheetPage {
   private listen(): void {
     const { element } = this.grid
     element.addEventListener('keydown', event => {
-      if (event.target !== this.editor.field) this.pressed(event)
+      if (event.target !== this.editor.field) this.onKeyDown(event)
     })
     const stopClipboard = onClipboard(
       target => target !== this.editor.field && this.grid.hasFocus,
       cut => this.copying.copy(cut),
       (forms, at) => this.copying.paste(forms, at),
     )
-    // Text of input methods and of the keyboards of phones comes without keys.
+    // IMEs and on-screen keyboards send text without key events.
     element.addEventListener('beforeinput', event => {
       if (event.target === this.editor.field || event.inputType !== 'insertText' || event.data === null) return
       event.preventDefault()
-      this.typed(event.data)
+      this.onInput(event.data)
     })
     const { root } = this
     const write = (): void => this.focus()
     root.addEventListener('writing', write)
-    const printed = (event: Event): void => {
+    const onPrint = (event: Event): void => {
       event.preventDefault()
       void this.copying.print()
     }
-    root.addEventListener('printing', printed)
+    root.addEventListener('printing', onPrint)
     this.stops.push(() => {
-      root.removeEventListener('printing', printed)
+      root.removeEventListener('printing', onPrint)
       root.removeEventListener('writing', write)
       stopClipboard()
     })
   }
 
-  private pressed(event: KeyboardEvent): void {
-    // Keys of an input method bring their text later.
+  private onKeyDown(event: KeyboardEvent): void {
+    // IME keystrokes deliver their text later.
     if (event.defaultPrevented || event.isComposing || event.keyCode === 229) return
     const letter = letterOf(event)
     if (letter !== null) {
       event.preventDefault()
-      return letter === ' ' && event.shiftKey ? this.select(selectedLines(this.model, 'rows'), false) : this.typed(letter)
+      return letter === ' ' && event.shiftKey ? this.select(selectedLines(this.model, 'rows'), false) : this.onInput(letter)
     }
-    if (this.tables.pressed(event) || this.cellTools.pressed(event)) return event.preventDefault()
+    if (this.tables.onKeyDown(event) || this.cellTools.onKeyDown(event)) return event.preventDefault()
     const { key, shiftKey, altKey } = event
     const control = event.ctrlKey || event.metaKey
     const way = jump(event)
     const seen = this.grid.visible()
     const page = this.model.rows.offset(seen.bottom) - this.model.rows.offset(seen.top + 1)
-    const to = (): Selection | null => (altKey ? null : moved(event, this.model, page))
+    const to = (): Selection | null => (altKey ? null : moveSelection(event, this.model, page))
     const move = (): void => this.select(this.tabRun.after(key, this.model.selection.active, to() ?? this.model.selection), true)
-    if (way !== null) this.ask({ do: 'jump', way, extend: shiftKey })
+    if (way !== null) this.request({ do: 'jump', way, extend: shiftKey })
     // The last edit may have moved the end.
-    else if (key === 'End' && this.connection.unanswered.length > 0) this.answers.wait(move)
+    else if (key === 'End' && this.connection.pendingCommands.length > 0) this.answers.wait(move)
     else if (to() !== null) move()
     else if (control) {
-      if (!this.tools.pressed(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
+      if (!this.tools.onKeyDown(event) && !this.shortcut(key.toLowerCase(), shiftKey)) return
     } else if (key === 'F2') this.edit(null)
     else if (key === 'F6') this.nameBox.focus()
     else if (key === 'Escape') this.leave()
@@ -775,8 +788,8 @@ export class SheetPage {
     event.preventDefault()
   }
 
-  /** Takes a text that was typed in the grid. */
-  private typed(text: string): void {
+  /** Handles text typed in the grid. */
+  private onInput(text: string): void {
     if (!this.editor.isEditing) return this.edit(text)
     this.editor.focus()
     type(text)
@@ -792,14 +805,14 @@ export class SheetPage {
         this.restyle({ do: 'italic' })
         break
       case 'z':
-        this.act({ do: shift ? 'redo' : 'undo' })
+        this.dispatch({ do: shift ? 'redo' : 'undo' })
         break
       case 'y':
-        this.act({ do: 'redo' })
+        this.dispatch({ do: 'redo' })
         break
       case ';':
       case ':':
-        this.act({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
+        this.dispatch({ do: 'type', sheet: model.view.sheet, at: model.range()[0], text: now(key === ':') })
         break
       case 'd':
         this.lines('fill', 'rows')
@@ -836,19 +849,19 @@ export class SheetPage {
     return true
   }
 
-  /** Escape gives the focus to the grid as a whole. From there, Tab leaves it. */
+  /** Escape focuses the grid as a whole. From there, Tab leaves it. */
   private leave(): void {
     this.tabs.element.querySelector<HTMLElement>('[tabindex="0"]')?.focus()
   }
 
   private openMenuAtCell(): void {
-    const { left, top } = this.placeOfMenu()
+    const { left, top } = this.menuPosition()
     this.openMenu(left, top)
   }
 
-  /** The place below the active cell on the screen. */
-  private placeOfMenu(): { left: number; right: number; top: number; bottom: number } {
-    const { left, bottom } = this.grid.placeOf(this.model.selection.active)
+  /** The screen position below the active cell. */
+  private menuPosition(): { left: number; right: number; top: number; bottom: number } {
+    const { left, bottom } = this.grid.positionOf(this.model.selection.active)
     return { left: left + 8, right: left + 8, top: bottom, bottom }
   }
 }

@@ -1,20 +1,20 @@
-// What the status line and the header say about a sheet.
+// Status line and header content for a spreadsheet.
 
 import { messages } from '../messages'
-import { type Person, person } from '../person'
+import { createUser, type User } from '../user'
 import type { Session } from '../session'
-import { explained } from './formula/errors'
+import { explainError } from './formula/errors'
 import { type Model, rectangle } from './model'
 import type { Summary } from './protocol'
 
-/** Sums up the selected cells, or explains the error of a single one. */
+/** Summarizes the selection, or explains a single cell's error. */
 export function summarize(session: Session, model: Model, summary?: Summary): void {
   const { top, bottom, left, right } = rectangle(model.selection)
-  // It would be the sum of only the last range.
+  // The sum would cover only the last range.
   if (model.more.length > 0) return session.report({ summary: '' })
   if (top === bottom && left === right) {
     const { error, text = '' } = model.cell(top, left) ?? {}
-    return session.report({ summary: error === true ? explained(text) : '' })
+    return session.report({ summary: error === true ? explainError(text) : '' })
   }
   if (summary === undefined) return
   const { sum, average, count } = summary
@@ -22,10 +22,10 @@ export function summarize(session: Session, model: Model, summary?: Summary): vo
   session.report({ summary: count === 0 ? size : messages.grid.summary(sum, average, count) })
 }
 
-/** Shows who is in the sheet, each person once. */
-export function showPeople(session: Session, model: Model): void {
+/** Shows the collaborators, deduplicated. */
+export function showUsers(session: Session, model: Model): void {
   const { name, color } = session
-  const everybody = [{ name, color: model.color ?? color }, ...model.people].map(one => person(one.name, one.color))
-  const once = new Map<string, Person>(everybody.map(one => [`${one.color} ${one.name}`, one]))
+  const everybody = [{ name, color: model.color ?? color }, ...model.people].map(one => createUser(one.name, one.color))
+  const once = new Map<string, User>(everybody.map(one => [`${one.color} ${one.name}`, one]))
   session.report({ people: [...once.values()] })
 }

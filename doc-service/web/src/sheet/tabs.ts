@@ -1,21 +1,21 @@
-// The tabs of a document's sheets, below the grid.
+// The sheet tabs below the grid.
 
 import { messages } from '../messages'
-import { askForText } from '../ui/dialog'
+import { promptText } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
 import { icon } from '../ui/icons'
 import type { Tab } from './protocol'
 
 interface Handlers {
   show: (sheet: string) => void
-  /** Gives the focus to the cells. */
+  /** Focuses the grid. */
   focus: () => void
   add: () => void
   rename: (sheet: string, name: string) => void
   remove: (tab: Tab) => void
 }
 
-/** The row of tabs. Double click or F2 renames, Delete deletes. */
+/** The tab bar. Double-click or F2 renames, Delete deletes. */
 export class Tabs {
   readonly element = h('div', { class: 'sheet-tabs' })
   private shown = ''
@@ -51,7 +51,7 @@ export class Tabs {
   private button(tab: Tab, isShown: boolean, canWrite: boolean, canDelete: boolean): HTMLElement {
     const rename = (): void => {
       if (!canWrite) return
-      askForText(messages.grid.renameSheet, messages.grid.sheetName, tab.name, messages.rename, async name =>
+      promptText(messages.grid.renameSheet, messages.grid.sheetName, tab.name, messages.rename, async name =>
         this.on.rename(tab.id, name),
       )
     }
@@ -75,7 +75,7 @@ export class Tabs {
         title: canWrite ? messages.grid.tabHint : false,
         onclick: ({ detail: clicks }) => {
           this.on.show(tab.id)
-          // Who chooses with keys goes on to the next tab.
+          // Keyboard users may want to move on to the next tab.
           if (clicks > 0) this.on.focus()
         },
         ondblclick: rename,

@@ -1,3 +1,3 @@
-// Style sheets: the bundler knows what to do with them.
+// Stylesheets are handled by the bundler.
 
 declare module '*.css'

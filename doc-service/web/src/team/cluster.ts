@@ -1,12 +1,12 @@
-// The machines that keep the documents. This dialog is for administrators.
+// Admin dialog for the servers that store the documents.
 
 import { request } from '../api'
 import type { ClusterReport, Machine } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
-import { Attempts, entry } from '../ui/panel'
-import { atMinute } from '../ui/when'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatMinute } from '../ui/time'
 
 const words = messages.team.cluster
 
@@ -15,13 +15,13 @@ function row({ name, is_up, slots, replicas }: Machine): HTMLElement {
   return entry(name, [words.slots(slots), ...copies].join(' · '), h('span', { class: 'quiet' }, is_up ? words.up : words.down))
 }
 
-/** Opens the list of machines. */
+/** Opens the server list. */
 export function openCluster(): void {
-  const attempts = new Attempts()
+  const attempts = new RequestRunner()
   const [state, list] = [h('div', { role: 'status' }), h('ul', { class: 'entries', 'aria-label': words.machines })]
   const read = async (): Promise<void> => {
     const { machines, risk, last_backup } = await request<ClusterReport>('GET', '/cluster')
-    const backup = last_backup == null ? words.noBackup : words.backup(atMinute(last_backup))
+    const backup = last_backup == null ? words.noBackup : words.backup(formatMinute(last_backup))
     fill(state, h('p', {}, `${risk ?? words.safe} ${backup}`))
     fill(list, ...machines.map(row))
   }

@@ -1,4 +1,4 @@
-// The members of the team, and the audit log. Both dialogs are for administrators.
+// Admin dialogs for team members and the audit log.
 
 import { request } from '../api'
 import type { AuditList, Member, MemberList, Role } from '../generated/http'
@@ -6,20 +6,20 @@ import { nameOf } from '../history/changes'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
 import { fill, h } from '../ui/dom'
-import { Attempts, entry } from '../ui/panel'
-import { atMinute } from '../ui/when'
-import { invitationFor, showPass } from './account'
+import { entry, RequestRunner } from '../ui/panel'
+import { formatMinute } from '../ui/time'
+import { invitationFor, showCredential } from './account'
 
 const words = messages.team
 
 const ROLES = Object.entries(words.roles) as [Role, string][]
 
-/** Reads all members, also the removed ones. */
+/** Fetches all members, including removed ones. */
 export const readMembers = async (): Promise<Member[]> => (await request<MemberList>('GET', '/members')).members
 
-/** Opens the list of members. `self` is the id of the person at this page. */
+/** Opens the member list. `self` is the current user's id. */
 export function openMembers(self?: string): void {
-  const attempts = new Attempts()
+  const attempts = new RequestRunner()
   const [list, made] = [h('ul', { class: 'entries', 'aria-label': words.members }), h('div', { role: 'status' })]
   const read = async (): Promise<void> => fill(list, ...(await readMembers()).filter(({ state }) => state !== 'removed').map(row))
   const row = ({ id, name, email, role, state }: Member): HTMLElement => {
@@ -30,7 +30,7 @@ export function openMembers(self?: string): void {
       await request('DELETE', path)
       await attempts.run(read)
     }
-    const ask = (): void => {
+    const confirmAction = (): void => {
       openDialog(words.removeQuestion(name), [h('p', {}, words.removeHint)], { label: words.remove, isDangerous: true, run })
     }
     const invite = async (): Promise<void> => {
@@ -42,7 +42,7 @@ export function openMembers(self?: string): void {
       facts,
       state !== 'program' && attempts.button(words.inviteAgain, invite, `${words.inviteAgain}: ${name}`),
       attempts.choice(`${words.role}: ${name}`, ROLES, role, role => request('PATCH', path, { body: { role } })),
-      attempts.button(words.remove, ask, `${words.remove}: ${name}`),
+      attempts.button(words.remove, confirmAction, `${words.remove}: ${name}`),
     )
   }
   const field = (): HTMLInputElement => h('input', { type: 'text', maxlength: 64, autocomplete: 'off' })
@@ -50,15 +50,15 @@ export function openMembers(self?: string): void {
   const role = h('select', {}, ...ROLES.map(([value, label]) => h('option', { value }, label)))
   const add = (program: boolean) => async (): Promise<void> => {
     const body = { name: name.value.trim(), email: email.value.trim() || null, role: role.value, program }
-    fill(made, h('b', {}, body.name), ...showPass(await request('POST', '/members', { body })))
+    fill(made, h('b', {}, body.name), ...showCredential(await request('POST', '/members', { body })))
     name.value = email.value = ''
     await read()
   }
   const invite = attempts.button(words.invite, add(false))
   invite.className = 'primary'
-  const labelled = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
+  const withLabel = (label: string, control: HTMLElement): HTMLElement => h('label', { class: 'field' }, label, control)
   openDialog(words.members, [
-    h('div', { class: 'inviting' }, labelled(words.name, name), labelled(words.email, email), labelled(words.role, role)),
+    h('div', { class: 'inviting' }, withLabel(words.name, name), withLabel(words.email, email), withLabel(words.role, role)),
     h('div', { class: 'choices' }, invite, attempts.button(words.addProgram, add(true))),
     made,
     attempts.error,
@@ -70,14 +70,14 @@ export function openMembers(self?: string): void {
 
 /** Opens the audit log. */
 export function openAudit(): void {
-  const attempts = new Attempts()
+  const attempts = new RequestRunner()
   const list = h('ul', { class: 'entries', 'aria-label': words.audit })
   let query = ''
   const read = async (): Promise<void> => {
     const { entries, more } = await request<AuditList>('GET', `/audit${query}`)
     for (const { id, time, action, by, from, document, detail } of entries) {
       list.append(
-        entry(`${nameOf(by)} ${words.actions[action]}`, [atMinute(time), from, detail, document].filter(Boolean).join(' · ')),
+        entry(`${nameOf(by)} ${words.actions[action]}`, [formatMinute(time), from, detail, document].filter(Boolean).join(' · ')),
       )
       query = `?before=${id}`
     }

@@ -1,35 +1,35 @@
-// The carets and selections of others. They are drawn in layers above and below the text, so that neither
-// input methods nor screen readers meet them in it.
+// Remote carets and selections. They are drawn in layers above and below the text, so that they do not
+// interfere with IMEs or screen readers.
 
 import { Annotation, EditorSelection, type Extension } from '@codemirror/state'
 import { type EditorView, type LayerMarker, layer, RectangleMarker, ViewPlugin, type ViewUpdate } from '@codemirror/view'
 import type { Awareness } from 'y-protocols/awareness'
 import * as Y from 'yjs'
-import { everybody, type Peer } from '../people'
-import type { Person } from '../person'
+import { allUsers, type Peer } from '../collaborators'
+import type { User } from '../user'
 import { h } from '../ui/dom'
 
-/** Time for which a name is shown after its caret has moved. Then a dot remains. */
+/** How long a name is shown after its caret moves, before shrinking to a dot. */
 const NAME_SHOWN_MS = 4_000
 
-/** Shortest time between two messages about the person's own caret. */
+/** Minimum interval between local caret updates. */
 const CARET_WAIT_MS = 50
 
-/** Marks an update of the view that only shows other carets. */
+/** Marks a view update that only changes remote carets. */
 const moved = Annotation.define<true>()
 
-/** Where a person's caret and selection are. */
-interface Place {
-  person: Person
+/** A collaborator's caret and selection. */
+interface CaretPosition {
+  person: User
   anchor: number
   head: number
   movedAt: number
 }
 
-/** Shows the carets of others, and tells them this person's own. */
+/** Shows remote carets and broadcasts the local one. */
 export function carets(text: Y.Text, awareness: Awareness): Extension {
-  const places = new Places(text, awareness)
-  const isNews = (update: ViewUpdate): boolean =>
+  const places = new CaretPositions(text, awareness)
+  const hasChanged = (update: ViewUpdate): boolean =>
     update.docChanged ||
     update.geometryChanged ||
     update.viewportChanged ||
@@ -37,20 +37,20 @@ export function carets(text: Y.Text, awareness: Awareness): Extension {
   const selections = layer({
     above: false,
     class: 'cm-selections-of-others',
-    update: isNews,
+    update: hasChanged,
     markers: view => places.of(view).flatMap(place => selectionOf(view, place)),
   })
   const heads = layer({
     above: true,
     class: 'cm-carets-of-others',
-    update: isNews,
+    update: hasChanged,
     markers: view => places.of(view).flatMap(place => caretOf(view, place)),
   })
   return [selections, heads, listener(places, awareness), reporter(text, awareness)]
 }
 
 /** Positions of all carets. */
-class Places {
+class CaretPositions {
   private readonly known = new Map<number, { state: string; movedAt: number }>()
 
   constructor(
@@ -58,8 +58,8 @@ class Places {
     private readonly awareness: Awareness,
   ) {}
 
-  of(view: EditorView): Place[] {
-    return everybody(this.awareness).peers.flatMap(peer => {
+  of(view: EditorView): CaretPosition[] {
+    return allUsers(this.awareness).peers.flatMap(peer => {
       const cursor = peer.state.cursor as { anchor?: unknown; head?: unknown } | null | undefined
       if (cursor === null || typeof cursor !== 'object') return []
       const [anchor, head] = [this.index(cursor.anchor), this.index(cursor.head)]
@@ -71,7 +71,7 @@ class Places {
     })
   }
 
-  /** Forgets people who have left. */
+  /** Removes collaborators who have left. */
   retain(clients: Map<number, unknown>): void {
     for (const client of this.known.keys()) if (!clients.has(client)) this.known.delete(client)
   }
@@ -86,7 +86,7 @@ class Places {
     return known.movedAt
   }
 
-  /** Resolves a position. Other programs may write anything into it. */
+  /** Resolves a position. Other clients can send arbitrary data. */
   private index(json: unknown): number | null {
     try {
       const position = Y.createRelativePositionFromJSON(json)
@@ -98,20 +98,20 @@ class Places {
   }
 }
 
-/** Draws anew when somebody moves, comes or goes. */
-const listener = (places: Places, awareness: Awareness): Extension =>
+/** Redraws when a collaborator moves, joins or leaves. */
+const listener = (places: CaretPositions, awareness: Awareness): Extension =>
   ViewPlugin.define(view => {
-    const changed = ({ added, updated, removed }: Record<'added' | 'updated' | 'removed', number[]>): void => {
+    const onChange = ({ added, updated, removed }: Record<'added' | 'updated' | 'removed', number[]>): void => {
       if ([...added, ...updated, ...removed].every(client => client === awareness.clientID)) return
       places.retain(awareness.getStates())
-      // The change may come in the middle of an update of the view.
+      // The change may arrive during a view update.
       queueMicrotask(() => view.dispatch({ annotations: moved.of(true) }))
     }
-    awareness.on('change', changed)
-    return { destroy: () => awareness.off('change', changed) }
+    awareness.on('change', onChange)
+    return { destroy: () => awareness.off('change', onChange) }
   })
 
-/** Tells the others where this person's caret is, at most once in a while. */
+/** Broadcasts the local caret position, throttled. */
 const reporter = (text: Y.Text, awareness: Awareness): Extension =>
   ViewPlugin.define(view => {
     let timer: ReturnType<typeof setTimeout> | undefined
@@ -130,7 +130,7 @@ const reporter = (text: Y.Text, awareness: Awareness): Extension =>
     return {
       update(update) {
         const isOwn = update.selectionSet || update.focusChanged || update.docChanged
-        // Before the first click or key, the person is only looking.
+        // Until the first click or keystroke, the user is only viewing.
         if (isOwn && (view.hasFocus || awareness.getLocalState()?.cursor !== undefined)) {
           timer ??= setTimeout(report, CARET_WAIT_MS)
         }
@@ -142,27 +142,27 @@ const reporter = (text: Y.Text, awareness: Awareness): Extension =>
     }
   })
 
-function selectionOf(view: EditorView, { person, anchor, head }: Place): LayerMarker[] {
+function selectionOf(view: EditorView, { person, anchor, head }: CaretPosition): LayerMarker[] {
   if (anchor === head) return []
   const range = EditorSelection.range(anchor, head)
-  return RectangleMarker.forRange(view, '', range).map(area => new Drawn(area, person, 'selection', 0))
+  return RectangleMarker.forRange(view, '', range).map(area => new CaretMarker(area, person, 'selection', 0))
 }
 
-function caretOf(view: EditorView, { person, head, movedAt }: Place): LayerMarker[] {
+function caretOf(view: EditorView, { person, head, movedAt }: CaretPosition): LayerMarker[] {
   const [area] = RectangleMarker.forRange(view, '', EditorSelection.cursor(head))
-  return area === undefined ? [] : [new Drawn(area, person, 'caret', movedAt)]
+  return area === undefined ? [] : [new CaretMarker(area, person, 'caret', movedAt)]
 }
 
-/** A caret with its name, or a piece of a selection. */
-class Drawn implements LayerMarker {
+/** A labeled caret, or part of a selection. */
+class CaretMarker implements LayerMarker {
   constructor(
     private readonly area: RectangleMarker,
-    private readonly person: Person,
+    private readonly person: User,
     private readonly kind: 'caret' | 'selection',
     private readonly movedAt: number,
   ) {}
 
-  eq(other: Drawn): boolean {
+  eq(other: CaretMarker): boolean {
     return (
       this.area.eq(other.area) &&
       this.kind === other.kind &&
@@ -182,7 +182,7 @@ class Drawn implements LayerMarker {
     style.top = `${top}px`
     style.height = `${height}px`
     if (width !== null) style.width = `${width}px`
-    // An element that is drawn anew goes on with fading where the last one was.
+    // A redrawn element resumes fading where the old one left off.
     style.setProperty('--shown', `${Math.min(0, this.movedAt - Date.now())}ms`)
     style.setProperty('--name-time', `${NAME_SHOWN_MS}ms`)
     return element

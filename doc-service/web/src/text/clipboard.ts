@@ -1,7 +1,7 @@
-// Pasted HTML becomes Markdown, and a copy has HTML too.
+// Converts pasted HTML to Markdown, and adds HTML on copy.
 //
-// The service converts. The plain text of a paste stands in the text at once, so nobody waits, and offline it stays. Its
-// Markdown then takes its place, as a step of undo of its own.
+// The service does the conversion. A paste's plain text is inserted immediately, so there is no wait, and it
+// stays if offline. The Markdown then replaces it in a separate undo step.
 
 import { syntaxTree } from '@codemirror/language'
 import type { EditorState, Extension } from '@codemirror/state'
@@ -12,24 +12,24 @@ import type { Pasted } from '../generated/http'
 import { messages } from '../messages'
 import { Preview } from './preview'
 
-/** Marks HTML as copied from a text, as in `shared/files/src/prose`. */
+/** Marks HTML as copied from a document, as in `shared/files/src/prose`. */
 const COPY = '<div data-rustidocs-copy'
 
-/** Longest selection that is copied as HTML too, in UTF-16 units. The page waits while that is made. */
+/** Longest selection also copied as HTML, in UTF-16 code units. Rendering it blocks the page. */
 const COPY_LENGTH_MAX = 256 * 1024
 
-/** The text that the clipboard serves. */
+/** The document that the clipboard operates on. */
 export interface ClipboardHost {
   id: string
   isMarkdown: () => boolean
   endUndoStep: () => void
-  /** Tells the person something. */
-  tell: (words: string) => void
+  /** Shows a notice to the user. */
+  notify: (words: string) => void
 }
 
 /** Returns the extension for one editor. */
 export function clipboard(host: ClipboardHost): Extension {
-  /** The places of the pastes whose Markdown is on its way. */
+  /** Ranges of pastes still awaiting their Markdown. */
   const waiting = new Set<{ from: number; to: number }>()
 
   const convert = async (view: EditorView, html: string, from: number, plain: string): Promise<void> => {
@@ -49,9 +49,9 @@ export function clipboard(host: ClipboardHost): Extension {
       host.endUndoStep()
       view.dispatch({ changes: { ...place, insert: markdown }, ...selection, userEvent: 'input.paste' })
       host.endUndoStep()
-      if (lost.pictures !== undefined) host.tell(messages.files.picturesNotPasted(lost.pictures))
+      if (lost.pictures !== undefined) host.notify(messages.files.picturesNotPasted(lost.pictures))
     } catch {
-      host.tell(messages.files.pastedPlain)
+      host.notify(messages.files.pastedPlain)
     } finally {
       waiting.delete(place)
     }
@@ -62,7 +62,7 @@ export function clipboard(host: ClipboardHost): Extension {
     const [html, plain] = [data?.getData('text/html') ?? '', data?.getData('text/plain').replace(/\r\n?/g, '\n') ?? '']
     const { state } = view
     const { from, empty } = state.selection.main
-    // An address makes a link of the selected words.
+    // Pasting a URL turns the selection into a link.
     const isAddress = !empty && /^https?:\S+$/.test(plain)
     const hasPlace = host.isMarkdown() && !state.readOnly && state.selection.ranges.length === 1 && !isInCode(state, from)
     if (html === '' || plain.trim() === '' || html.includes(COPY) || isAddress || !hasPlace) return false
@@ -75,7 +75,7 @@ export function clipboard(host: ClipboardHost): Extension {
     const { from, to, empty } = state.selection.main
     if (!host.isMarkdown() || empty || state.selection.ranges.length > 1 || to - from > COPY_LENGTH_MAX) return false
     const html = htmlOf(state.sliceDoc(from, to))
-    // The editor empties the clipboard, and puts the plain text there. The event then goes on to its parent.
+    // The editor clears the clipboard and writes plain text. The event then bubbles to its parent.
     dom.addEventListener(event.type, () => event.clipboardData?.setData('text/html', html), { once: true })
     return false
   }
@@ -83,7 +83,7 @@ export function clipboard(host: ClipboardHost): Extension {
   return [
     EditorView.domEventHandlers({ paste, copy, cut: copy }),
     EditorView.updateListener.of(({ changes }) => {
-      // What is typed at either end stays outside.
+      // Text typed at either end stays outside the range.
       for (const place of waiting) Object.assign(place, { from: changes.mapPos(place.from, 1), to: changes.mapPos(place.to, -1) })
     }),
   ]

@@ -1,4 +1,5 @@
-// The commands of a Markdown text, with their keys. The window has the same, and `shared/markdown/cases.tsv` tests both.
+// Markdown commands and their shortcuts. They match the desktop app's, and `shared/markdown/cases.tsv` tests
+// both.
 
 import { syntaxTree } from '@codemirror/language'
 import type { Command, KeyBinding } from '@codemirror/view'
@@ -8,7 +9,7 @@ import * as inline from './inline'
 import * as lists from './lists'
 import * as tables from './tables'
 
-/** Runs the first command that applies. In a block of code, keys do what they always do. */
+/** Runs the first applicable command. In a code block, keys keep their default behavior. */
 const inProse =
   (...commands: Command[]): Command =>
   view => {
@@ -19,12 +20,12 @@ const inProse =
 
 const enter: Command = view => {
   const hasMoved = inline.leave(view)
-  if (tables.down(view) || lists.goOn(view)) return true
+  if (tables.down(view) || lists.continueList(view)) return true
   if (hasMoved) lists.change(view, { from: view.state.selection.main.head, insert: '\n' })
   return hasMoved
 }
 
-/** The commands by their names. */
+/** Commands by name. */
 export const commands = {
   bold: inline.toggle('**'),
   italic: inline.toggle('*'),
@@ -60,7 +61,7 @@ export const commands = {
   backtab: inProse(tables.walk(false), lists.indent(false)),
 } satisfies Record<string, Command>
 
-/** The keys of commands. */
+/** Command shortcuts. */
 export const KEYS: Partial<Record<keyof typeof commands, string>> = {
   heading1: 'Mod-Alt-1',
   heading2: 'Mod-Alt-2',
@@ -78,7 +79,7 @@ export const KEYS: Partial<Record<keyof typeof commands, string>> = {
   backtab: 'Shift-Tab',
 }
 
-/** The keys for the editor. They change nothing for a reader. */
+/** The editor's key bindings. They are no-ops when read-only. */
 export const bindings: KeyBinding[] = Object.entries(KEYS).map(([name, key]) => ({
   key,
   run: view => !view.state.readOnly && commands[name as keyof typeof commands](view),

@@ -1,4 +1,4 @@
-// Marks the words of threads. The marks move with the letters, so a key costs no search.
+// Highlights commented text. Highlights move with the text, so keystrokes need no search.
 
 import { StateEffect, StateField } from '@codemirror/state'
 import { Decoration, type DecorationSet, EditorView } from '@codemirror/view'
@@ -15,21 +15,21 @@ const marks = StateField.define<DecorationSet>({
   provide: field => EditorView.decorations.from(field),
 })
 
-/** Offers a text to the panel of comments. `show` makes the editor visible. */
-export function offerForComments(view: EditorView, text: Y.Text, show: () => void): void {
+/** Registers a document with the comments panel. `show` makes the editor visible. */
+export function enableComments(view: EditorView, text: Y.Text, show: () => void): void {
   const listener = EditorView.updateListener.of(({ docChanged, selectionSet }) => {
     if (docChanged || selectionSet) review.touch()
   })
   view.dispatch({ effects: StateEffect.appendConfig.of([marks, listener]) })
 
-  /** Returns the marks between two positions, by the ids of their threads. */
-  const marked = (from = 0, to = view.state.doc.length): Map<string, Range> => {
+  /** Returns the highlights in a range, by thread id. */
+  const highlights = (from = 0, to = view.state.doc.length): Map<string, Range> => {
     const found = new Map<string, Range>()
     view.state.field(marks).between(from, to, (start, end, { spec }) => void found.set(spec.id, [start, end]))
     return found
   }
   const position = (json: { item?: unknown }): number | undefined => {
-    // Without a character, Yjs would make the root type that a stranger has named.
+    // Without an item, Yjs would create a root type with an untrusted name.
     const place = json.item
       ? Y.createAbsolutePositionFromRelativePosition(Y.createRelativePositionFromJSON(json), text.doc!)
       : null
@@ -54,7 +54,7 @@ export function offerForComments(view: EditorView, text: Y.Text, show: () => voi
       return { text: { ...quotation(view.state.doc.toString(), [from, to]), start: relative(from, 0), end: relative(to, -1) } }
     },
     mark(threads) {
-      const [known, decorations] = [marked(), [] as Array<ReturnType<Decoration['range']>>]
+      const [known, decorations] = [highlights(), [] as Array<ReturnType<Decoration['range']>>]
       let [whole, stands]: [string | undefined, boolean] = [undefined, true]
       const places = threads.map(thread => {
         const { id, suggestion } = thread
@@ -75,7 +75,7 @@ export function offerForComments(view: EditorView, text: Y.Text, show: () => voi
     },
     atCaret() {
       const { head } = view.state.selection.main
-      return [...marked(head, head)].sort(([, a], [, b]) => a[1] - a[0] - (b[1] - b[0]))[0]?.[0]
+      return [...highlights(head, head)].sort(([, a], [, b]) => a[1] - a[0] - (b[1] - b[0]))[0]?.[0]
     },
     reveal(thread) {
       const [head, anchor] = find(thread, view.state.doc.toString()) ?? []

@@ -1,56 +1,56 @@
-// The connection of a text: y-websocket, and which of this page's edits are *saved* (on disk and on a
+// A text document's connection: y-websocket, plus tracking of which local edits are *saved* (on disk and on a
 // replica).
 //
-// The service counts the updates that came on this connection, and tells how many are saved (`?saved=1`,
-// `shared/src/protocol/message.rs`). Edits from a time without a connection travel in the answer to sync step
-// 1, which does not count. So an empty update is sent behind it. When that one is saved, all before are.
+// The service counts the updates received on this connection and reports how many are saved (`?saved=1`,
+// `shared/src/protocol/message.rs`). Offline edits go in the reply to sync step 1, which is not counted, so
+// an empty update follows it. Once that is saved, so is everything before it.
 
 import { readVarUint, readVarUint8Array } from 'lib0/decoding'
 import { WebsocketProvider } from 'y-websocket'
 import * as Y from 'yjs'
-import { inPath, socketAddress } from '../address'
-import { reasonToClose, reasonToWait } from '../document/closing'
+import { encodePathId, socketUrl } from '../address'
+import { reasonToClose, reasonToWait } from '../document/close-reasons'
 import type { OpenCopy } from '../offline/copies'
 import type { Session } from '../session'
 import { Socket } from '../socket'
 import { Journal } from './journal'
 
-/** Numbers of messages and of their kinds. */
+/** Message types and subtypes. */
 const SYNC = 0
 const SYNC_STEP_1 = 0
 const SAVED = 101
 
-/** An update without edits: sync, update, two bytes. */
+/** An empty update: sync, update, two bytes. */
 const NOTHING = Uint8Array.of(SYNC, 2, 2, 0, 0)
 
 /** The close code for a deleted document. */
 const DELETED = 4410
 
-/** Time without a connection after which the person is told. Most connections are back sooner. */
+/** Delay before reporting a lost connection. Most recover sooner. */
 const OFFLINE_AFTER_MS = 1_000
 
-/** The origin of edits that an earlier page left. */
+/** Origin of edits left by an earlier tab. */
 const LEFTOVERS = 'leftovers'
 
 /** An open connection. */
 export class TextConnection {
   readonly doc = new Y.Doc()
   readonly provider: WebsocketProvider
-  /** Resolves when the document is here for the first time. */
+  /** Resolves after the first sync. */
   readonly synced: Promise<void>
-  /** Resolves when the edits that earlier pages left are on their way. */
+  /** Resolves once edits left by earlier tabs have been sent. */
   readonly brought: Promise<void>
   private readonly journal: Journal
-  /** Number of edits that this page has made, and of those that are saved. */
+  /** Counts of local edits made and saved. */
   private made = 0
   private saved = 0
-  /** For each update on this connection: the number of edits that are saved with it. */
+  /** For each update on this connection, the edit count that it covers once saved. */
   private sent: number[] = []
   private savedUpdates = 0
-  /** True if the service has the edits from the time before this connection. */
+  /** True if the service has the edits made before this connection. */
   private hasCaughtUp = true
   private offline: ReturnType<typeof setTimeout> | undefined
-  /** Entries of earlier pages in the journal. They are forgotten when the edit with this number is saved. */
+  /** Journal entries from earlier tabs, removed once the edit with this number is saved. */
   private leftovers: { keys: IDBValidKey[]; number: number } | null = null
 
   constructor(
@@ -59,7 +59,7 @@ export class TextConnection {
     copy?: OpenCopy,
   ) {
     this.journal = new Journal(document, () => session.report({ kept: false }))
-    const provider = new WebsocketProvider(socketAddress('/ws'), inPath(document), this.doc, {
+    const provider = new WebsocketProvider(socketUrl('/ws'), encodePathId(document), this.doc, {
       params: { saved: '1', pulse: '1' },
       protocols: session.protocols,
       connect: false,
@@ -70,15 +70,15 @@ export class TextConnection {
     const content = copy?.content
     if (content !== undefined) Y.applyUpdate(this.doc, content, provider)
     this.synced = new Promise(resolve => (content === undefined ? provider.once('sync', () => resolve()) : resolve()))
-    const keepCopy = (): void => copy?.changed(() => Y.encodeStateAsUpdate(this.doc))
+    const saveCopy = (): void => copy?.onChange(() => Y.encodeStateAsUpdate(this.doc))
     void this.synced.then(() => {
-      keepCopy()
-      this.doc.on('update', keepCopy)
+      saveCopy()
+      this.doc.on('update', saveCopy)
     })
-    this.doc.on('update', this.edited)
+    this.doc.on('update', this.onEdit)
     this.handleMessages()
     provider.on('status', ({ status }) => {
-      if (status === 'connected') this.connected()
+      if (status === 'connected') this.onConnect()
     })
     provider.on('sync', isSynced => {
       if (isSynced) this.report('online')
@@ -90,29 +90,29 @@ export class TextConnection {
     provider.on('closed', ({ code, reason }) => {
       this.report('ended')
       session.report({ reason: reasonToClose(code, reason, this.unsaved > 0) })
-      // A new document with this name begins empty.
-      if (code === DELETED) this.journal.saved(this.made)
+      // A new document with this name must start empty.
+      if (code === DELETED) this.journal.markSaved(this.made)
     })
-    addEventListener('visibilitychange', this.keep)
-    addEventListener('pagehide', this.keep)
-    addEventListener('online', this.hurry)
-    this.brought = this.synced.then(() => this.bringLeftovers())
+    addEventListener('visibilitychange', this.persist)
+    addEventListener('pagehide', this.persist)
+    addEventListener('online', this.flushNow)
+    this.brought = this.synced.then(() => this.recoverOrphanedEdits())
     if (content === undefined) provider.connect()
     else void copy?.confirmed.then(() => provider.connect())
   }
 
-  /** Number of edits that are not saved. */
+  /** Number of unsaved edits. */
   get unsaved(): number {
     return this.made - this.saved
   }
 
-  /** Ends the connection. The journal keeps what is not saved. */
+  /** Closes the connection. Unsaved edits stay in the journal. */
   close(): void {
-    this.keep()
+    this.persist()
     clearTimeout(this.offline)
-    removeEventListener('visibilitychange', this.keep)
-    removeEventListener('pagehide', this.keep)
-    removeEventListener('online', this.hurry)
+    removeEventListener('visibilitychange', this.persist)
+    removeEventListener('pagehide', this.persist)
+    removeEventListener('online', this.flushNow)
     this.provider.destroy()
     this.doc.destroy()
   }
@@ -123,28 +123,29 @@ export class TextConnection {
     this.session.report({ connection })
   }
 
-  private readonly keep = (): void => this.journal.write()
+  private readonly persist = (): void => this.journal.write()
 
-  /** Connects at once when the browser is online again, and not after the next pause. */
-  private readonly hurry = (): void => {
+  /** Reconnects as soon as the browser is back online, skipping the backoff. */
+  private readonly flushNow = (): void => {
     if (this.provider.shouldConnect) this.provider.connect()
   }
 
-  private connected(): void {
+  private onConnect(): void {
     this.sent = []
     this.savedUpdates = 0
     this.hasCaughtUp = this.unsaved === 0
-    // The provider gives up after 30 s without a whole message. On a slow line, one message may take longer.
+    // The provider times out after 30 s without a complete message. On a slow connection, one message can
+    // take longer.
     const socket = this.provider.ws as unknown as Socket
     socket.onpart = () => {
       this.provider.wsLastMessageReceived = Date.now()
     }
-    // With its old clock, the others would take this person for gone.
+    // With the old clock, peers would think this user had left.
     const { awareness } = this.provider
     awareness.setLocalState(awareness.getLocalState())
   }
 
-  private readonly edited = (update: Uint8Array, origin: unknown): void => {
+  private readonly onEdit = (update: Uint8Array, origin: unknown): void => {
     if (origin === this.provider) return
     this.made++
     const isOnline = this.provider.wsconnected
@@ -158,10 +159,10 @@ export class TextConnection {
     const sync = handlers[SYNC]!
     handlers[SYNC] = (encoder, decoder, ...rest) => {
       const isStep1 = decoder.arr[decoder.pos] === SYNC_STEP_1
-      // An answer repeats all deletions of the document. From a reader, the service takes no edit.
+      // The reply repeats all of the document's deletions, and the service rejects edits from readers.
       if (isStep1 && !this.session.canWrite) return
       sync(encoder, decoder, ...rest)
-      // The answer is sent when this function has returned.
+      // The reply is sent after this function returns.
       if (isStep1 && !this.hasCaughtUp) queueMicrotask(() => this.markCaughtUp())
     }
     handlers[SAVED] = (_encoder, decoder) => {
@@ -170,16 +171,16 @@ export class TextConnection {
       for (; this.savedUpdates < updates; this.savedUpdates++) {
         this.saved = Math.max(this.saved, this.sent.shift() ?? 0)
       }
-      this.journal.saved(this.saved)
+      this.journal.markSaved(this.saved)
       if (this.leftovers !== null && this.leftovers.number <= this.saved) {
-        this.journal.forget(this.leftovers.keys)
+        this.journal.discard(this.leftovers.keys)
         this.leftovers = null
       }
       this.session.report({ unsaved: this.unsaved })
     }
   }
 
-  /** Sends an empty update. When it is saved, everything until now is. */
+  /** Sends an empty update. Once it is saved, so is everything before it. */
   private markCaughtUp(): void {
     const { ws } = this.provider
     if (ws?.readyState !== WebSocket.OPEN) return
@@ -188,12 +189,12 @@ export class TextConnection {
     this.hasCaughtUp = true
   }
 
-  private async bringLeftovers(): Promise<void> {
+  private async recoverOrphanedEdits(): Promise<void> {
     if (!this.session.canWrite) return
-    const leftovers = await this.journal.leftovers()
+    const leftovers = await this.journal.orphanedEdits()
     if (leftovers === null) return
     Y.applyUpdate(this.doc, leftovers.update, LEFTOVERS)
-    // Perhaps the document had them all, and nobody knows if they are saved. An empty update tells.
+    // The document may already contain them all, saved or not. An empty update finds out.
     this.made++
     this.leftovers = { keys: leftovers.keys, number: this.made }
     if (this.provider.wsconnected) this.markCaughtUp()

@@ -1,4 +1,4 @@
-// Counts of a text for the status bar.
+// Text statistics for the status bar.
 
 import type { Text } from '@codemirror/state'
 import { messages } from '../messages'

@@ -1,4 +1,4 @@
-// The editor of a text: CodeMirror, bound to the shared text.
+// The text editor: CodeMirror, bound to the shared text.
 
 import { closeBrackets, closeBracketsKeymap } from '@codemirror/autocomplete'
 import { defaultKeymap, indentWithTab } from '@codemirror/commands'
@@ -23,15 +23,15 @@ import { carets } from './carets'
 import { bindings } from './commands'
 import { Figures, figuresOf } from './figures'
 import { gridEditing } from './grid'
-import { inserting } from './inserting'
-import type { Form } from './languages'
+import { inserting } from './insert-embeds'
+import type { TextFormat } from './languages'
 import { live, showsSource } from './live'
 import { markdown } from './markdown'
 import { repairing, sharedText } from './repair'
 import { TableMemory } from './repair/memory'
 import { undoByWords } from './undo'
 
-/** Colours and weights are in `style/text.css`. */
+/** Colors and weights are in `style/text.css`. */
 const highlighting = HighlightStyle.define([
   { tag: tags.heading1, class: 'tok-heading tok-heading1' },
   { tag: tags.heading2, class: 'tok-heading tok-heading2' },
@@ -54,19 +54,19 @@ const highlighting = HighlightStyle.define([
   { tag: tags.invalid, class: 'tok-invalid' },
 ])
 
-/** Everything that the editor needs. */
+/** Editor configuration. */
 export interface EditorOptions {
-  /** The id of the document. */
+  /** The document id. */
   id: string
   text: Y.Text
   awareness: Awareness
-  /** The name of the text for screen readers. */
+  /** The label for screen readers. */
   label: string
-  form: Form
+  form: TextFormat
   canWrite: boolean
 }
 
-/** An editor whose language and rights can change. */
+/** An editor whose language and permissions can change. */
 export class Editor {
   readonly view: EditorView
   readonly undoManager: Y.UndoManager
@@ -75,7 +75,7 @@ export class Editor {
   private readonly rights = new Compartment()
   private readonly label = new Compartment()
   private readonly marks = new Compartment()
-  private form: Form
+  private form: TextFormat
   private shown: string
 
   constructor(options: EditorOptions) {
@@ -85,7 +85,7 @@ export class Editor {
     const nonce = document.querySelector<HTMLScriptElement>('script[nonce]')?.nonce ?? ''
     this.view = new EditorView({
       state: EditorState.create({
-        // Only a line feed ends a line, so that positions are those of the shared text.
+        // Only LF ends a line, so that positions match the shared text.
         doc: text.toString(),
         extensions: [
           EditorState.lineSeparator.of('\n'),
@@ -95,7 +95,7 @@ export class Editor {
           EditorState.phrases.of(messages.editor),
           EditorState.allowMultipleSelections.of(true),
           undoByWords(this.undoManager),
-          // Undo takes back only what was typed here. The carets are our own: theirs need inline styles.
+          // Undo reverts only local edits. We draw our own carets because theirs need inline styles.
           yCollab(text, null, { undoManager: this.undoManager }),
           sharedText.of({ text, memory: new TableMemory(text), undoManager: this.undoManager }),
           carets(text, awareness),
@@ -110,10 +110,10 @@ export class Editor {
           EditorView.lineWrapping,
           syntaxHighlighting(highlighting),
           keymap.of([...yUndoManagerKeymap, ...closeBracketsKeymap, ...searchKeymap, ...defaultKeymap, indentWithTab]),
-          this.language.of(looks(options.form)),
+          this.language.of(formatExtensions(options.form)),
           this.marks.of([]),
-          this.rights.of(rights(options.canWrite)),
-          this.label.of(named(options.label)),
+          this.rights.of(permissions(options.canWrite)),
+          this.label.of(labelAttributes(options.label)),
         ],
       }),
     })
@@ -122,28 +122,28 @@ export class Editor {
     this.loadLanguage()
   }
 
-  /** Sets the name for screen readers. */
+  /** Sets the label for screen readers. */
   setLabel(label: string): void {
     if (label === this.shown) return
     this.shown = label
-    this.view.dispatch({ effects: this.label.reconfigure(named(label)) })
+    this.view.dispatch({ effects: this.label.reconfigure(labelAttributes(label)) })
   }
 
-  /** A reader can select and search, but not change anything. */
+  /** Read-only users can select and search, but not edit. */
   setCanWrite(canWrite: boolean): void {
-    this.view.dispatch({ effects: this.rights.reconfigure(rights(canWrite)) })
+    this.view.dispatch({ effects: this.rights.reconfigure(permissions(canWrite)) })
   }
 
-  /** Shows all marks of Markdown, or only those at the caret. */
+  /** Shows Markdown markup everywhere, or only at the caret. */
   showSource(isSource: boolean): void {
     this.view.dispatch({ effects: this.marks.reconfigure(showsSource.of(isSource)) })
   }
 
-  /** Changes the highlighting, and the look of the text. */
-  setForm(form: Form): void {
+  /** Changes the highlighting and text style. */
+  setFormat(form: TextFormat): void {
     if (form === this.form) return
     this.form = form
-    this.view.dispatch({ effects: this.language.reconfigure(looks(form)) })
+    this.view.dispatch({ effects: this.language.reconfigure(formatExtensions(form)) })
     this.loadLanguage()
   }
 
@@ -153,21 +153,21 @@ export class Editor {
     void form
       .load()
       .then(support => {
-        if (this.form === form) this.view.dispatch({ effects: this.language.reconfigure([looks(form), support]) })
+        if (this.form === form) this.view.dispatch({ effects: this.language.reconfigure([formatExtensions(form), support]) })
       })
       .catch(() => {})
   }
 }
 
-const named = (label: string): Extension =>
+const labelAttributes = (label: string): Extension =>
   EditorView.contentAttributes.of({ tabindex: '0', 'aria-label': label, 'aria-description': messages.leaveTextHint })
 
-const rights = (canWrite: boolean): Extension =>
+const permissions = (canWrite: boolean): Extension =>
   canWrite ? [] : [EditorState.readOnly.of(true), EditorView.contentAttributes.of({ 'aria-readonly': 'true' })]
 
 /**
- * Inserts a typed text where the browser cannot: one that was held by type-ahead, and one that replaces several lines.
- * The browser would join those with inline styles, which the service's policy forbids.
+ * Inserts typed text where the browser cannot: buffered type-ahead, and input that replaces several lines.
+ * The browser would join those using inline styles, which the service's CSP forbids.
  */
 function insertText(event: InputEvent, view: EditorView): boolean {
   const { state } = view
@@ -178,21 +178,22 @@ function insertText(event: InputEvent, view: EditorView): boolean {
   return true
 }
 
-const look = (name: string): Extension => EditorView.editorAttributes.of({ class: `is-${name}` })
+const styleClass = (name: string): Extension => EditorView.editorAttributes.of({ class: `is-${name}` })
 
 const prose: Extension = [
-  look('prose'),
+  styleClass('prose'),
   live,
   gridEditing,
   repairing,
   inserting,
   EditorView.contentAttributes.of({ spellcheck: 'true', autocorrect: 'on', autocapitalize: 'sentences' }),
   markdown,
-  // Stronger than the editor's own keys, which select syntax.
+  // Overrides the editor's own bindings for selecting syntax.
   Prec.high(keymap.of(bindings)),
 ]
 
-const source: Extension = [look('source'), lineNumbers(), highlightActiveLine(), closeBrackets()]
+const source: Extension = [styleClass('source'), lineNumbers(), highlightActiveLine(), closeBrackets()]
 
-/** Returns what a text of this form needs, but for its language. */
-const looks = (form: Form): Extension => (form === 'markdown' ? prose : form === 'plain' ? look('prose') : source)
+/** Returns the extensions for this format, except its language. */
+const formatExtensions = (form: TextFormat): Extension =>
+  form === 'markdown' ? prose : form === 'plain' ? styleClass('prose') : source

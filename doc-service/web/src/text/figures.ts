@@ -1,52 +1,52 @@
-// Pictures, and ranges and charts of sheets, as elements. Those on the screen are loaded, and kept up to date.
+// Elements for embedded images, ranges and charts. Visible ones are loaded and kept up to date.
 
 import { Facet } from '@codemirror/state'
-import { isAway, RequestError, requestBlob } from '../api'
+import { isUnavailable, RequestError, requestBlob } from '../api'
 import { watch } from '../changes'
 import type { Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { fill, h } from '../ui/dom'
 import type { Embed } from './embeds'
 
-/** Time before a failed request is retried: if the service was unreachable, and otherwise. */
+/** Retry delays for an unreachable service and for other failures. */
 const RECONNECT_MS = 2_000
 const RETRY_MS = 15_000
 const TICK_MS = 500
 
-/** Most requests at the same time. A browser has six connections to a service. */
+/** Maximum concurrent requests. Browsers allow six connections per host. */
 const LOADING_MAX = 3
 
-/** Most figures that are kept, besides those in the page. */
+/** Maximum cached figures, not counting those in the DOM. */
 const KEPT_MAX = 100
 
-/** What a figure shows: the address of a picture, cells, or the reason why there is nothing. */
+/** A figure's content: an image URL, cells, or an error message. */
 type Content = { picture: string } | { cells: Excerpt } | { words: string }
 
-interface Known {
+interface CacheEntry {
   embed: Embed
   content: Content
-  /** The answer that it was made of. An equal one changes nothing. */
+  /** The response it was built from. An identical one is ignored. */
   answer: string
-  /** True if it may be out of date, because the service did not answer or was not asked. */
+  /** True if it may be stale because a request failed or was skipped. */
   isStale: boolean
   /** True if it has been requested since its workbook last changed. */
   isCurrent: boolean
   /** The earliest time of the next request, as `performance.now`. */
   due: number
-  /** The elements that show it, with the words for those who cannot see it. */
+  /** The elements that show it, with their alt text. */
   elements: Map<HTMLElement, string>
 }
 
 const prefersDark = (): boolean => matchMedia('(prefers-color-scheme: dark)').matches
 
-/** The figures of the text in an editor. */
+/** The figures in an editor's document. */
 export const figuresOf = Facet.define<Figures, Figures | undefined>({ combine: all => all[0] })
 
-/** The figures of one text. */
+/** A document's figures. */
 export class Figures {
-  private readonly known = new Map<string, Known>()
+  private readonly known = new Map<string, CacheEntry>()
   private readonly timer = setInterval(() => this.loadDue(), TICK_MS)
-  /** Functions that stop watching each workbook with a figure near the screen. */
+  /** Unsubscribe functions for each workbook with a figure near the viewport. */
   private readonly watched = new Map<string, () => void>()
   private isDark = prefersDark()
   private loading = 0
@@ -54,10 +54,10 @@ export class Figures {
   /** `changed` is called when the size of an element may have changed. */
   constructor(
     readonly text: string,
-    private readonly changed: () => void,
+    private readonly onChange: () => void,
   ) {}
 
-  /** Makes an element that shows something as long as it is in the page. */
+  /** Creates an element that shows an embed for as long as it is in the DOM. */
   element(embed: Embed, words: string): HTMLElement {
     const content = { words: messages.figures.loading }
     const known = this.known.get(embed.path) ?? {
@@ -70,7 +70,7 @@ export class Figures {
       elements: new Map(),
     }
     this.known.set(embed.path, known)
-    // Nobody has asked for it while it was far from the screen.
+    // It was not refreshed while far off screen.
     known.isStale ||= known.answer !== '' && !known.isCurrent && known.due < performance.now() - RETRY_MS
     const element = h('span', { class: `figure is-${embed.kind}` })
     known.elements.set(element, words)
@@ -79,11 +79,11 @@ export class Figures {
     return element
   }
 
-  /** Loads all figures in an element, also those that are far from the screen. */
+  /** Loads all figures in an element, including off-screen ones. */
   async loadAll(within: HTMLElement): Promise<void> {
-    const isWanted = ({ embed, answer, elements }: Known): boolean =>
+    const isNeeded = ({ embed, answer, elements }: CacheEntry): boolean =>
       (embed.kind !== 'picture' || answer === '') && [...elements.keys()].some(element => within.contains(element))
-    const wanted = [...this.known.values()].filter(isWanted)
+    const wanted = [...this.known.values()].filter(isNeeded)
     const work = async (): Promise<void> => {
       for (let next = wanted.pop(); next !== undefined; next = wanted.pop()) await this.load(next)
     }
@@ -128,7 +128,7 @@ export class Figures {
       }
       const isNear = (element: HTMLElement): boolean => {
         const { top, bottom, height } = element.getBoundingClientRect()
-        // A text that is read may be printed, so all its figures are loaded once.
+        // The reading view may be printed, so load all its figures once.
         return height > 0 && (known.due === 0 || (bottom > -innerHeight && top < 2 * innerHeight))
       }
       const isLive = known.embed.kind !== 'picture' && known.answer !== ''
@@ -140,7 +140,7 @@ export class Figures {
     this.watchOnly(workbooks)
   }
 
-  private async load(known: Known): Promise<void> {
+  private async load(known: CacheEntry): Promise<void> {
     const { kind, path, document } = known.embed
     known.isCurrent = true
     known.due = Number.POSITIVE_INFINITY
@@ -151,32 +151,32 @@ export class Figures {
       const blob = await requestBlob(path + query, document)
       const answer = kind === 'picture' ? path : await blob.text()
       if (answer !== known.answer)
-        known.content = kind === 'range' ? { cells: JSON.parse(answer) } : { picture: await decoded(blob) }
+        known.content = kind === 'range' ? { cells: JSON.parse(answer) } : { picture: await decodeImage(blob) }
       Object.assign(known, { answer, isStale: false })
       if (kind !== 'picture') known.due = performance.now()
     } catch (error) {
       known.isCurrent = false
-      known.isStale = isAway(error) && known.answer !== ''
+      known.isStale = isUnavailable(error) && known.answer !== ''
       if (!known.isStale) Object.assign(known, { answer: '', content: { words: reason(error, kind) } })
-      known.due = performance.now() + (isAway(error) ? RECONNECT_MS : RETRY_MS)
+      known.due = performance.now() + (isUnavailable(error) ? RECONNECT_MS : RETRY_MS)
     }
     this.loading--
     if (known.content !== before.content || known.isStale !== before.isStale) {
       for (const [element, words] of known.elements) this.draw(known, element, words)
       if (known.content !== before.content) release(before.content)
-      this.changed()
+      this.onChange()
     }
     this.loadDue()
   }
 
-  private draw({ content, isStale }: Known, element: HTMLElement, words: string): void {
+  private draw({ content, isStale }: CacheEntry, element: HTMLElement, words: string): void {
     const { cut, stale } = messages.figures
     const facts = ['cells' in content && content.cells.range, 'cells' in content && content.cells.is_cut && cut, isStale && stale]
     const caption = facts.filter(Boolean).join(' · ')
     fill(
       element,
       'picture' in content &&
-        h('img', { src: content.picture, alt: words || messages.picture, draggable: 'false', onload: this.changed }),
+        h('img', { src: content.picture, alt: words || messages.picture, draggable: 'false', onload: this.onChange }),
       'cells' in content && table(content.cells, words),
       'words' in content && h('span', { class: 'figure-words' }, content.words),
       caption !== '' && h('span', { class: 'figure-caption' }, caption),
@@ -184,8 +184,8 @@ export class Figures {
   }
 }
 
-/** Returns the address of a picture when it is ready, so that a chart does not flicker. */
-async function decoded(blob: Blob): Promise<string> {
+/** Returns an image's URL once it is decoded, so that charts do not flicker. */
+async function decodeImage(blob: Blob): Promise<string> {
   const picture = h('img', { src: URL.createObjectURL(blob) })
   await picture.decode().catch(() => {
     release({ picture: picture.src })

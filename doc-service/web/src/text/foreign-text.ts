@@ -1,4 +1,4 @@
-// The text of a document that another program keeps in a form of its own. It can be read here.
+// A read-only view of a document stored in another application's format.
 
 import { documentPath } from '../address'
 import { type DocumentInfo, requestText } from '../api'
@@ -6,7 +6,7 @@ import { messages } from '../messages'
 import type { Session } from '../session'
 import { h } from '../ui/dom'
 
-/** Shows the text as the service reads it. */
+/** Shows the text as extracted by the service. */
 export class ForeignText {
   private readonly text = h('pre', { class: 'foreign-text', tabindex: 0 })
   private isAsking = false
@@ -19,17 +19,17 @@ export class ForeignText {
   ) {
     session.report({ notice: messages.ofAnotherProgram, summary: '' })
     root.append(this.text)
-    this.retitle()
+    this.setTitle()
     this.update()
   }
 
-  /** Reads the text again. While an answer is awaited, one more request is enough for all changes. */
+  /** Reloads the text. Changes during a request are coalesced into one more request. */
   update(): void {
     this.isStale = true
-    if (!this.isAsking) void this.ask()
+    if (!this.isAsking) void this.request()
   }
 
-  retitle(): void {
+  setTitle(): void {
     this.text.setAttribute('aria-label', this.document.title)
   }
 
@@ -37,14 +37,14 @@ export class ForeignText {
     this.text.remove()
   }
 
-  private async ask(): Promise<void> {
+  private async request(): Promise<void> {
     this.isAsking = true
     while (this.isStale) {
       this.isStale = false
       try {
         this.text.textContent = await requestText(`${documentPath(this.document.id)}?format=text`, this.document.id)
       } catch (error) {
-        // The text that was read before stays.
+        // Keep the previously loaded text.
         if (this.text.textContent === '') this.text.textContent = (error as Error).message
       }
     }

@@ -1,5 +1,4 @@
-// Documents that another program keeps in a form of its own, such as rich text of Tiptap. Their text is
-// shown, and cannot be edited here.
+// Documents stored in another application's format, such as Tiptap rich text. Their text is shown read-only.
 
 import * as Y from 'yjs'
 
@@ -10,13 +9,13 @@ type AnyType = Y.ContentType['type']
 const [CONTENT, META] = ['content', 'meta']
 
 /**
- * Returns true if the letters of a document are not, or not only, in `content`: the same rule as in the
- * window (`shared/document/src/text/contents/mod.rs`, `is_plain_text`).
+ * Returns true if some or all of a document's text is outside `content`. Same rule as in the desktop app
+ * (`shared/document/src/text/contents/mod.rs`, `is_plain_text`).
  */
 export function isForeign(doc: Y.Doc): boolean {
   const roots = [...doc.share].filter(([name, root]) => name !== META && !isEmpty(root))
   const others = roots.filter(([name]) => name !== CONTENT)
-  if (others.some(([, root]) => letters(root).trim() !== '')) return true
+  if (others.some(([, root]) => characters(root).trim() !== '')) return true
   const content = doc.share.get(CONTENT)
   if (content !== undefined && items(content).next().done !== true) return !isText(content)
   return roots.length > 0 && content?._start == null
@@ -25,7 +24,7 @@ export function isForeign(doc: Y.Doc): boolean {
 const isEmpty = (type: AnyType): boolean =>
   items(type).next().done === true && [...type._map.values()].every(item => item.deleted)
 
-/** Returns true if a type has letters, formats or embedded values. */
+/** Returns true if a type contains text, formatting or embeds. */
 function isText(type: AnyType): boolean {
   for (const { content } of items(type)) {
     if (content instanceof Y.ContentString || content instanceof Y.ContentFormat || content instanceof Y.ContentEmbed) return true
@@ -33,13 +32,13 @@ function isText(type: AnyType): boolean {
   return false
 }
 
-/** Returns the letters in a type and in all types inside it. */
-function letters(type: AnyType): string {
+/** Returns the text of a type and all nested types. */
+function characters(type: AnyType): string {
   const values = [...type._map.values()].filter(item => !item.deleted && !(type instanceof Y.XmlElement))
   return [...items(type), ...values]
     .map(({ content }) => {
       if (content instanceof Y.ContentString) return content.str
-      return content instanceof Y.ContentType ? letters(content.type) : ''
+      return content instanceof Y.ContentType ? characters(content.type) : ''
     })
     .join('')
 }

@@ -5,14 +5,14 @@ import { toggle } from './inline'
 import { markerAt, selectedLines } from './lists'
 import { isRow } from './tables'
 
-/** Returns what marks have in common that mean the same, such as `1. ` and `7) `. */
+/** Normalizes equivalent markers, such as `1. ` and `7) `. */
 const kindOf = (mark: string): string =>
   mark
     .replace(/\d+[.)]/, '1.')
     .replace(/^[*+]/, '-')
     .replace(/.*\[.\]/, '- [ ]')
 
-/** Begins each selected line with a mark, or takes it away. The caret stays behind the mark. */
+/** Toggles a marker at the start of each selected line. The caret stays after the marker. */
 export const before =
   (mark: string | ((line: number) => string)): Command =>
   view => {
@@ -28,29 +28,24 @@ export const before =
         .map(({ from, old }, index) => ({ from, to: from + old.length, insert: hasAll ? '' : markOf(index) }))
         .filter(({ insert }, index) => insert !== marks[index]!.old),
     )
-    const behind = (at: number): number => {
+    const after = (at: number): number => {
       const inside = marks.find(({ from, old }) => at >= from && at < from + old.length)
       return changes.mapPos(inside === undefined ? at : inside.from + inside.old.length, 1)
     }
     const { anchor, head } = view.state.selection.main
-    view.dispatch({
-      changes,
-      selection: { anchor: behind(anchor), head: behind(head) },
-      userEvent: 'input',
-      scrollIntoView: true,
-    })
+    view.dispatch({ changes, selection: { anchor: after(anchor), head: after(head) }, userEvent: 'input', scrollIntoView: true })
     view.focus()
     return true
   }
 
-/** Makes the line a heading, then a smaller one, then text again. */
+/** Cycles the line through heading, smaller heading and normal text. */
 export const heading: Command = view => {
   const level = /^(#{1,3}) /.exec(view.state.doc.lineAt(view.state.selection.main.head).text)?.[1]?.length ?? 0
   const next = level === 3 ? 3 : level + 1
   return before(`${'#'.repeat(next)} `)(view)
 }
 
-/** Makes a link of the selection, and selects the place for its address. */
+/** Turns the selection into a link and selects the URL placeholder. */
 export const link: Command = view => {
   const { from, to } = view.state.selection.main
   const words = view.state.sliceDoc(from, to)
@@ -68,7 +63,7 @@ export const link: Command = view => {
   return true
 }
 
-/** Marks the selection as code: a word inside a line, or a block of lines. */
+/** Formats the selection as inline code or a code block. */
 export const code: Command = view => {
   const { anchor, head } = view.state.selection.main
   const lines = selectedLines(view.state.doc, view.state.selection.main)

@@ -4,7 +4,7 @@ import { EditorSelection, EditorState, type Extension, Prec, Transaction } from 
 import { type Command, keymap } from '@codemirror/view'
 import { commands } from './commands'
 import { showsSource } from './live'
-import { spansOf } from './marks'
+import { spansOf } from './markup'
 import { caretInCell, endOfBlock, isInOneCell, isRow } from './tables'
 
 function isInGrid(state: EditorState, at: number): boolean {
@@ -23,7 +23,7 @@ const keepCaretInCell = EditorState.transactionFilter.of(transaction => {
   const { head, empty, assoc, goalColumn } = newSelection.main
   if (docChanged || !transaction.isUserEvent('select') || !empty || newSelection.ranges.length > 1) return transaction
   if (!isInGrid(state, head)) return transaction
-  // A drawn cell starts with its pipe, and ends with the row if it is the last one.
+  // A rendered cell starts at its pipe. The last one extends to the end of the row.
   const line = state.doc.lineAt(head)
   const clicked = Math.min(head + Number(assoc >= 0 && line.text[head - line.from] === '|'), line.to - 1)
   const at = transaction.isUserEvent('select.pointer')

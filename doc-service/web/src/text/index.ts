@@ -1,34 +1,34 @@
-// A text: the editor, the preview of Markdown, and the tools above them.
+// Text documents: the editor, the Markdown preview and the toolbar.
 
 import { StateEffect } from '@codemirror/state'
 import type { DocumentInfo } from '../api'
 import { review } from '../comments/subject'
 import { messages } from '../messages'
 import type { OpenCopy } from '../offline/copies'
-import { everybody, once } from '../people'
-import { onlyRead, type Session } from '../session'
+import { allUsers, uniqueUsers } from '../collaborators'
+import { readOnlyMessage, type Session } from '../session'
 import { h } from '../ui/dom'
 import { clipboard } from './clipboard'
-import { offerForComments } from './comments'
+import { enableComments } from './comments'
 import { TextConnection } from './connection'
 import { summary } from './count'
 import { Editor } from './editor'
 import { isForeign } from './foreign'
 import { ForeignText } from './foreign-text'
-import { formOf } from './languages'
+import { formatOf } from './languages'
 import { watchOtherRoots } from './other-roots'
 import { Panes } from './panes'
 
-/** Time after an edit before words are counted and the preview is shown anew. */
+/** Debounce delay for the word count and preview. */
 const CALM_MS = 200
 
-/** Time for which a notice about a paste is shown. */
+/** How long a paste notice is shown. */
 const NOTICE_MS = 8_000
 
-/** The root type with the letters of a text document. */
+/** The root type that holds a document's text. */
 const CONTENT = 'content'
 
-/** Shows a text in `root`. Returns how to close it. */
+/** Mounts a text document in `root`. Returns a function that closes it. */
 export function open(root: HTMLElement, document: DocumentInfo, session: Session, copy: OpenCopy): () => void {
   const connection = new TextConnection(document.id, session, copy)
   const { awareness } = connection.provider
@@ -36,19 +36,19 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
   root.append(waiting)
   let page: TextPage | ForeignText | undefined
 
-  const introduce = (): void => {
+  const publishPresence = (): void => {
     const { name, color } = session
     awareness.setLocalStateField('user', { name, color, colorLight: `${color}38` })
   }
-  const showPeople = (): void => {
-    const { self, peers } = everybody(awareness)
-    session.report({ people: once(self, peers) })
+  const showUsers = (): void => {
+    const { self, peers } = allUsers(awareness)
+    session.report({ people: uniqueUsers(self, peers) })
   }
-  awareness.on('change', showPeople)
-  const forgetListener = session.onPerson(introduce)
-  introduce()
+  awareness.on('change', showUsers)
+  const forgetListener = session.onUserChange(publishPresence)
+  publishPresence()
 
-  /** Chooses the page. Another program can make a text its own while it is open. */
+  /** Picks the view. Another application can change a document's format while it is open. */
   const choose = (): void => {
     const foreign = isForeign(connection.doc)
     if (page !== undefined && foreign === page instanceof ForeignText) return page.update()
@@ -56,7 +56,7 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
     page = foreign ? new ForeignText(root, document, session) : new TextPage(root, document, session, connection)
   }
   let timer: ReturnType<typeof setTimeout> | undefined
-  const soon = (): void => {
+  const schedule = (): void => {
     timer ??= setTimeout(() => {
       timer = undefined
       choose()
@@ -68,31 +68,31 @@ export function open(root: HTMLElement, document: DocumentInfo, session: Session
     if (isClosed) return
     waiting.remove()
     choose()
-    connection.doc.on('update', soon)
+    connection.doc.on('update', schedule)
     root.dispatchEvent(new Event('arrived'))
   })
   const write = (): void => {
     if (page instanceof TextPage) page.focus()
   }
   root.addEventListener('writing', write)
-  const retitled = (): void => page?.retitle()
-  root.addEventListener('retitled', retitled)
+  const onTitleChange = (): void => page?.setTitle()
+  root.addEventListener('retitled', onTitleChange)
 
   return () => {
     isClosed = true
     clearTimeout(timer)
-    root.removeEventListener('retitled', retitled)
+    root.removeEventListener('retitled', onTitleChange)
     root.removeEventListener('writing', write)
     forgetListener()
     forgetOtherRoots()
-    awareness.off('change', showPeople)
+    awareness.off('change', showUsers)
     page?.close()
     waiting.remove()
     connection.close()
   }
 }
 
-/** A text that can be edited here. */
+/** An editable text document. */
 class TextPage {
   private readonly editor: Editor
   private readonly panes: Panes
@@ -108,26 +108,26 @@ class TextPage {
       text: connection.doc.getText(CONTENT),
       awareness: connection.provider.awareness,
       label: document.title,
-      form: formOf(document.title),
+      form: formatOf(document.title),
       canWrite: session.canWrite,
     })
     const pasting = clipboard({
       id: document.id,
-      isMarkdown: () => formOf(document.title) === 'markdown',
+      isMarkdown: () => formatOf(document.title) === 'markdown',
       endUndoStep: () => this.editor.undoManager.stopCapturing(),
-      tell: notice => {
+      notify: notice => {
         session.report({ notice })
         setTimeout(() => session.report({ notice: '' }), NOTICE_MS)
       },
     })
     this.editor.view.dispatch({ effects: StateEffect.appendConfig.of(pasting) })
     this.panes = new Panes(root, this.editor, session.canWrite)
-    offerForComments(this.editor.view, connection.doc.getText(CONTENT), () => this.panes.showEditor())
+    enableComments(this.editor.view, connection.doc.getText(CONTENT), () => this.panes.showEditor())
     if (session.role === 'comment') this.panes.showEditor()
-    // What is typed after the end of the connection would reach nobody.
+    // Anything typed after the connection closes would be lost.
     connection.provider.on('closed', () => this.editor.setCanWrite(false))
-    session.report({ notice: session.canWrite ? '' : onlyRead(session.role) })
-    this.retitle()
+    session.report({ notice: session.canWrite ? '' : readOnlyMessage(session.role) })
+    this.setTitle()
     this.update()
   }
 
@@ -135,18 +135,18 @@ class TextPage {
     this.editor.view.focus()
   }
 
-  /** Counts, and shows the preview anew. */
+  /** Refreshes the counts and the preview. */
   update(): void {
     this.session.report({ summary: summary(this.editor.view.state.doc) })
     this.panes.update()
   }
 
-  /** Takes the language from the title. */
-  retitle(): void {
-    const form = formOf(this.document.title)
-    this.editor.setForm(form)
+  /** Infers the language from the title. */
+  setTitle(): void {
+    const form = formatOf(this.document.title)
+    this.editor.setFormat(form)
     this.editor.setLabel(this.document.title)
-    this.panes.setForm(form)
+    this.panes.setFormat(form)
   }
 
   close(): void {

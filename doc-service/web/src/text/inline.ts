@@ -1,4 +1,4 @@
-// Bold, italic, strikethrough and inline code, which work as switches, as in `shared/markdown/src/inline.rs`.
+// Toggles for bold, italic, strikethrough and inline code, as in `shared/markdown/src/inline.rs`.
 
 import { EditorSelection, type EditorState, type Line, type SelectionRange, type Text } from '@codemirror/state'
 import type { Command } from '@codemirror/view'
@@ -135,7 +135,7 @@ function formatted(doc: Text, scope: Part, mark: string, caret?: number): Part[]
     end = start + 1
     if (text[start - 1] === '\\') continue
     while (text[end] === mark[0] && scope.from + end !== caret) end++
-    // Two stars are bold and not italic, and three are both.
+    // Two asterisks mean bold only, and three mean bold italic.
     if (mark.length === 1 ? (end - start) % 2 === 0 : end - start < mark.length) continue
     if (opened !== undefined && (scope.from + start === caret || /\S/.test(text.charAt(start - 1)))) {
       spans.push({ from: opened, to: scope.from + start + mark.length })

@@ -1,15 +1,15 @@
-// Edits of this page that are not *saved* yet, in the browser's own database. So they survive the closing of
-// the tab, and are merged when the document is opened again.
+// Stores local edits that are not yet *saved* in IndexedDB. They survive closing the tab and are merged when
+// the document is reopened.
 
 import { mergeUpdates } from 'yjs'
 import { keysOf, result, textEdits } from '../database'
 import { randomId } from '../random'
-import { HAS_EDITS, keep } from '../storage'
+import { HAS_EDITS, setStored } from '../storage'
 
-/** Time before an edit is written while the connection stands. Most edits are saved sooner. */
+/** Delay before journaling an edit while online. Most edits are saved sooner. */
 const WRITE_WAIT_MS = 300
 
-/** Most entries before they are merged into one. */
+/** Maximum entries before they are merged into one. */
 const ENTRIES_MAX = 500
 
 /** An edit, or several that were merged. */
@@ -20,25 +20,25 @@ interface Edit {
   written: boolean
 }
 
-/** Edits that an earlier page left. */
-export interface Leftovers {
+/** Edits left by an earlier tab. */
+export interface OrphanedEdits {
   update: Uint8Array
   keys: IDBValidKey[]
 }
 
-/** The unsaved edits of one page for one document. */
+/** One tab's unsaved edits to a document. */
 export class Journal {
   private edits: Edit[] = []
   private timer: ReturnType<typeof setTimeout> | undefined
   private readonly tab = randomId()
 
-  /** `failed` is called when the browser refuses to keep edits. */
+  /** `failed` is called when the browser fails to store edits. */
   constructor(
     private readonly document: string,
-    private readonly failed: () => void,
+    private readonly onError: () => void,
   ) {}
 
-  /** Adds an edit. Without a connection it is written at once. */
+  /** Adds an edit. Writes it immediately if offline. */
   add(number: number, update: Uint8Array, isOnline: boolean): void {
     this.edits.push({ number, update, written: false })
     if (this.edits.length >= ENTRIES_MAX) this.merge()
@@ -46,15 +46,15 @@ export class Journal {
     else this.timer ??= setTimeout(() => this.write(), WRITE_WAIT_MS)
   }
 
-  /** Forgets all edits up to this number. */
-  saved(number: number): void {
+  /** Discards all edits up to this number. */
+  markSaved(number: number): void {
     const done = this.edits.filter(edit => edit.number <= number)
     if (done.length === 0) return
     this.edits = this.edits.slice(done.length)
-    this.forget(done.filter(edit => edit.written).map(edit => this.key(edit)))
+    this.discard(done.filter(edit => edit.written).map(edit => this.key(edit)))
   }
 
-  /** Writes what is not written yet. */
+  /** Flushes unwritten edits. */
   write(): void {
     clearTimeout(this.timer)
     this.timer = undefined
@@ -63,27 +63,27 @@ export class Journal {
     edits.forEach(edit => {
       edit.written = true
     })
-    keep(HAS_EDITS, 'yes')
-    void textEdits.change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.failed)
+    setStored(HAS_EDITS, 'yes')
+    void textEdits.change(store => edits.forEach(edit => store.put(edit.update, this.key(edit)))).catch(this.onError)
   }
 
-  /** Reads the edits that earlier pages left for this document. */
-  async leftovers(): Promise<Leftovers | null> {
+  /** Reads the edits that earlier tabs left for this document. */
+  async orphanedEdits(): Promise<OrphanedEdits | null> {
     const range = keysOf(this.document)
     try {
       const store = await textEdits.read()
       const [keys, updates] = await Promise.all([result(store.getAllKeys(range)), result(store.getAll(range))])
       return updates.length === 0 ? null : { keys, update: mergeUpdates(updates as Uint8Array[]) }
     } catch {
-      this.failed()
+      this.onError()
       return null
     }
   }
 
   /** Removes entries. */
-  forget(keys: IDBValidKey[]): void {
+  discard(keys: IDBValidKey[]): void {
     if (keys.length === 0) return
-    // An entry that stays is merged again later, which changes nothing.
+    // A leftover entry is merged again later, which is harmless.
     void textEdits.change(store => keys.forEach(key => store.delete(key))).catch(() => {})
   }
 
@@ -92,7 +92,7 @@ export class Journal {
     const update = mergeUpdates(this.edits.map(edit => edit.update))
     this.edits = [{ number: this.edits.at(-1)!.number, update, written: false }]
     this.write()
-    this.forget(written)
+    this.discard(written)
   }
 
   private readonly key = (edit: Edit): IDBValidKey => [this.document, this.tab, edit.number]

@@ -1,5 +1,4 @@
-// The language of a text, by the ending of its title. Markdown is here from the start, and others are loaded
-// when they are needed.
+// Detects a document's language from the extension in its title. Markdown is bundled; others load on demand.
 
 import { LanguageDescription, type LanguageSupport, StreamLanguage } from '@codemirror/language'
 
@@ -15,7 +14,7 @@ const language = (
   alias: string[] = [],
 ): LanguageDescription => LanguageDescription.of({ name, alias: [...alias, ...extensions], extensions, load })
 
-/** Languages of source code, also for blocks in Markdown. */
+/** Programming languages, also used for Markdown code blocks. */
 export const LANGUAGES: readonly LanguageDescription[] = [
   language('C++', ['c', 'cc', 'cpp', 'cxx', 'h', 'hh', 'hpp'], async () => (await import('@codemirror/lang-cpp')).cpp()),
   language('CSS', ['css'], async () => (await import('@codemirror/lang-css')).css()),
@@ -49,11 +48,11 @@ export const LANGUAGES: readonly LanguageDescription[] = [
   language('YAML', ['yaml', 'yml'], async () => (await import('@codemirror/lang-yaml')).yaml()),
 ]
 
-/** The form of a text: prose with headings and a preview, plain text, or source code. */
-export type Form = 'markdown' | 'plain' | LanguageDescription
+/** A document's format: prose with headings and a preview, plain text, or source code. */
+export type TextFormat = 'markdown' | 'plain' | LanguageDescription
 
-/** Returns the form of a text with this title. Without an ending, people write Markdown. */
-export function formOf(title: string): Form {
+/** Returns the format for a title. Defaults to Markdown if there is no extension. */
+export function formatOf(title: string): TextFormat {
   const ending = /\.(\w+)$/.exec(title.trim())?.[1]?.toLowerCase()
   if (ending === 'txt' || ending === 'log') return 'plain'
   return (ending !== undefined && LANGUAGES.find(known => known.extensions.includes(ending))) || 'markdown'

@@ -3,26 +3,29 @@
 import type { ChangeSpec, Line, SelectionRange, Text } from '@codemirror/state'
 import type { Command, EditorView } from '@codemirror/view'
 
-/** The start of a line, such as `>   1. [x] `, in its parts. `lead` is the indentation with the marks of quotes. */
+/** A parsed line prefix, such as `>   1. [x] `. `lead` is the indentation including quote markers. */
 export type Prefix = Record<'lead' | 'marker' | 'digits' | 'task', string> & { length: number }
 
-/** Reads the start of a line. */
+/** Parses a line prefix. */
 export function prefixOf(line: string): Prefix {
   const [all, lead = '', marker = '', digits = '', task = ''] = /^([ \t>]*)(?:([-*+] |(\d{1,9})[.)] )(\[[ xX]\] )?)?/.exec(line)!
   return { lead, marker, digits, task, length: all.length }
 }
 
-/** Returns the heading, list or quote marker at an offset in a line, or an empty string. These exclude each other. */
+/**
+ * Returns the heading, list or quote marker at an offset in a line, or an empty string. They are mutually
+ * exclusive.
+ */
 export const markerAt = (line: string, at: number): string =>
   /^(?:#{1,6} |(?:[-*+]|\d{1,9}[.)]) (?:\[[ xX]\] )?|> )?/.exec(line.slice(at))![0]
 
-/** Returns the selected lines, except one at whose very start the selection ends. */
+/** Returns the selected lines, omitting the last if the selection ends at its start. */
 export function selectedLines(doc: Text, { from, to }: SelectionRange): Line[] {
   const [first, last] = [doc.lineAt(from).number, doc.lineAt(Math.max(from, to - 1)).number]
   return Array.from({ length: last - first + 1 }, (_, index) => doc.line(first + index))
 }
 
-/** Returns the neighbouring lines around a position that all pass a test. */
+/** Returns the contiguous lines around a position that match a predicate. */
 export function blockAt(doc: Text, at: number, test: (line: string) => boolean): Line[] {
   let { number } = doc.lineAt(at)
   while (number > 1 && test(doc.line(number - 1).text)) number--
@@ -31,7 +34,7 @@ export function blockAt(doc: Text, at: number, test: (line: string) => boolean):
   return lines
 }
 
-/** Changes the text. A caret at a change goes behind it. */
+/** Applies a change. A caret at the change moves past it. */
 export function change(view: EditorView, spec: ChangeSpec): void {
   const changes = view.state.changes(spec)
   const { anchor, head } = view.state.selection.main
@@ -39,8 +42,8 @@ export function change(view: EditorView, spec: ChangeSpec): void {
   view.dispatch({ changes, selection, userEvent: 'input', scrollIntoView: true })
 }
 
-/** Begins the next item, or the next line of a quote. An empty one goes one level out. */
-export const goOn: Command = view => {
+/** Continues a list or quote on a new line. An empty item is outdented. */
+export const continueList: Command = view => {
   const { doc, selection } = view.state
   const { from, empty } = selection.main
   const line = doc.lineAt(from)
@@ -53,7 +56,7 @@ export const goOn: Command = view => {
     indent(false)(view)
   } else {
     const kept = marker === '' ? lead.slice(0, lead.lastIndexOf('>')) : lead
-    // Without an empty line, the next words would belong to the item above.
+    // Without a blank line, the following text would join the item above.
     const insert = line.number > 1 && doc.line(line.number - 1).length > 0 ? `\n${kept}` : ''
     const start = line.from + kept.length
     view.dispatch({
@@ -65,7 +68,7 @@ export const goOn: Command = view => {
   return true
 }
 
-/** Moves the selected items one level in or out, together with all that belongs to them. */
+/** Indents or outdents the selected items, along with their children. */
 export const indent =
   (inwards: boolean): Command =>
   view => {
@@ -75,7 +78,7 @@ export const indent =
     if (marker === '') return false
     const depth = lead.length
     const above = itemAbove(doc, first, inwards ? depth + 1 : depth)
-    // A child begins below the words of its parent. The first item of a list can have no parent.
+    // A child is aligned with its parent's text. A list's first item cannot be nested.
     if (above === undefined || (inwards && above.lead.length !== depth)) return true
     const wanted = inwards ? depth + above.marker.length : above.lead.length
     const changes: ChangeSpec[] = []

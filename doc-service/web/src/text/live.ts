@@ -1,24 +1,24 @@
-// The live preview in the editor: the spans near the screen as decorations. Their looks are in `style/text.css`.
+// The editor's live preview: decorates spans near the viewport. Styles are in `style/text.css`.
 
 import { syntaxTree } from '@codemirror/language'
 import { type Extension, Facet, type Line, type Range } from '@codemirror/state'
 import { Decoration, type DecorationSet, EditorView, ViewPlugin, type ViewUpdate, WidgetType } from '@codemirror/view'
 import type { SyntaxNode } from '@lezer/common'
 import { h, isMac } from '../ui/dom'
-import { gridRow, type Span, spansOf } from './marks'
+import { gridRow, type Span, spansOf } from './markup'
 import { autolinkTarget } from './syntax'
 import { ContentsWidget, EmbedWidget, MathWidget, NumberWidget } from './widgets'
 
-/** True in the source view, which shows all marks. */
+/** True in the source view, which shows all markup. */
 export const showsSource = Facet.define<boolean, boolean>({ combine: values => values.includes(true) })
 
-/** The width of a letter in a prefix, in units of the text's font size. */
+/** Width of a prefix character, in em. */
 const PREFIX_LETTER_EM = 0.53
 
 const hidden = Decoration.replace({})
 
-/** Marks the task at a position as done, or as not done. */
-export function tick(view: EditorView, at: number): void {
+/** Toggles the task at a position. */
+export function toggleTask(view: EditorView, at: number): void {
   const mark = /^\[([ xX])\]$/.exec(view.state.sliceDoc(at, at + 3))?.[1]
   if (mark === undefined || view.state.readOnly) return
   view.dispatch({ changes: { from: at + 1, to: at + 2, insert: mark === ' ' ? 'x' : ' ' }, userEvent: 'input' })
@@ -42,11 +42,11 @@ class TaskBox extends WidgetType {
       checked: this.isDone,
       tabindex: -1,
       'aria-label': this.words,
-      // The caret stays where it is, and the text decides what the box shows.
+      // Leave the caret in place. The checkbox state comes from the text.
       onmousedown: event => event.preventDefault(),
       onclick: event => {
         event.preventDefault()
-        tick(view, view.posAtDOM(box))
+        toggleTask(view, view.posAtDOM(box))
       },
     })
     return h('span', { class: 'md-task' }, box)
@@ -55,9 +55,9 @@ class TaskBox extends WidgetType {
 
 class LivePreview {
   decorations: DecorationSet = Decoration.none
-  /** Cells must hold all other decorations of their words. */
+  /** Cells must wrap all other decorations of their text. */
   cells: DecorationSet = Decoration.none
-  /** True while the mouse button is down. Marks that appeared now would move the words below the pointer. */
+  /** True while the mouse button is down. Revealing markup now would shift the text under the pointer. */
   private isHeld = false
   private isLate = false
 
@@ -96,7 +96,7 @@ class LivePreview {
       const [first, last] = [doc.lineAt(Math.max(from, viewport.from)).number, doc.lineAt(Math.min(to, viewport.to)).number]
       return Array.from({ length: last - first + 1 }, (_, index) => doc.line(first + index))
     }
-    // The end of the longest prefix, by the start of its line.
+    // End of the longest prefix, keyed by line start.
     const prefixes = new Map<number, number>()
     for (const span of spans) {
       const { from, to, kind } = span
@@ -110,7 +110,7 @@ class LivePreview {
         const widget = span.embed === undefined ? new ContentsWidget() : new EmbedWidget(...span.embed)
         if (carets !== null) all.push(Decoration.widget({ widget, side: 1 }).range(to))
       } else if (kind === 'math') {
-        // A plugin may not replace the end of a line.
+        // A plugin cannot replace a line break.
         const first = doc.lineAt(from)
         all.push(Decoration.replace({ widget: new MathWidget(doc.sliceString(from, to)) }).range(from, Math.min(to, first.to)))
         for (const line of linesOf(span).filter(line => line.from > from)) {
@@ -143,7 +143,7 @@ class LivePreview {
   }
 }
 
-/** Opens the link below the pointer. Other people write these addresses, so they may not run scripts. */
+/** Opens the link under the pointer. These URLs are untrusted, so they must not run scripts. */
 function follow(event: MouseEvent, view: EditorView): boolean {
   const at = view.posAtCoords(event)
   let node: SyntaxNode | null = at === null ? null : syntaxTree(view.state).resolveInner(at)
@@ -156,7 +156,7 @@ function follow(event: MouseEvent, view: EditorView): boolean {
   return true
 }
 
-/** Shows Markdown as it is meant. */
+/** Renders Markdown in place. */
 export const live: Extension = ViewPlugin.fromClass(LivePreview, {
   decorations: plugin => plugin.decorations,
   provide: plugin => EditorView.outerDecorations.of(view => view.plugin(plugin)?.cells ?? Decoration.none),

@@ -1,5 +1,5 @@
-// Markdown in the editor, with colours in blocks of code. `markdown()` of CodeMirror would load the parsers of
-// HTML, CSS and JavaScript for every text.
+// Markdown editing, with highlighted code blocks. CodeMirror's `markdown()` would load the HTML, CSS and
+// JavaScript parsers for every document.
 
 import { commonmarkLanguage, deleteMarkupBackward, pasteURLAsLink } from '@codemirror/lang-markdown'
 import { Language, LanguageDescription, LanguageSupport, ParseContext } from '@codemirror/language'
@@ -10,18 +10,18 @@ import { type MarkdownParser, parseCode } from '@lezer/markdown'
 import { LANGUAGES } from './languages'
 import { syntax } from './syntax'
 
-/** Returns the parser for a block of code. Its language is loaded when the first block needs it. */
+/** Returns the parser for a code block. Its language is loaded on first use. */
 function codeParser(info: string): Parser | null {
   const found = LanguageDescription.matchLanguageName(LANGUAGES, info.trim().split(/\s/)[0]!)
   return found === null ? null : (found.support?.language.parser ?? ParseContext.getSkippingParser(found.load()))
 }
 
-/** The parser without those of code. */
+/** The parser without nested code parsers. */
 export const proseParser = (commonmarkLanguage.parser as MarkdownParser).configure(syntax)
 
 const parser = proseParser.configure(parseCode({ codeParser }))
 
-/** Everything that a Markdown text needs. */
+/** Markdown language support. */
 export const markdown = new LanguageSupport(new Language(commonmarkLanguage.data, parser, [], 'markdown'), [
   pasteURLAsLink,
   Prec.high(keymap.of([{ key: 'Backspace', run: deleteMarkupBackward }])),

@@ -1,17 +1,17 @@
-// Draws mathematics as MathML. Only a text that has some loads this file.
+// Renders math as MathML. Loaded only by documents that contain math.
 
 import temml from 'temml'
 import styles from 'temml/dist/Temml-Local.css' with { type: 'text' }
 
-/** Largest box that a formula may ask for: em, and points. */
+/** Maximum size a formula can request, in em and points. */
 const SIZE_MAX: [number, number] = [50, 500]
 
 const sheet = new CSSStyleSheet()
-// The service's policy allows no fonts.
+// The service's CSP blocks fonts.
 sheet.replaceSync(styles.replace(/@font-face\s*{[^}]*}/g, ''))
 document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet]
 
-/** Replaces the content of an element by a formula. Throws if it is no valid TeX. */
+/** Replaces an element's content with a formula. Throws on invalid TeX. */
 export function drawMath(element: HTMLElement, tex: string, displayMode: boolean): void {
   const drawn = document.createElement('span')
   temml.render(tex, drawn, { displayMode, throwOnError: true, maxSize: SIZE_MAX, annotate: true })

@@ -1,27 +1,27 @@
-// The banner about data beside the letters of a text, with a button that removes it. The service decides what
-// that data is (`shared/document/src/other_roots.rs`).
+// A banner about extra data stored alongside a document's text, with a button to remove it. The service
+// identifies that data (`shared/document/src/other_roots.rs`).
 
 import * as Y from 'yjs'
-import { inPath } from '../address'
+import { encodePathId } from '../address'
 import { request, WAIT_MS } from '../api'
 import type { OtherRoots } from '../generated/http'
 import { messages } from '../messages'
 import type { Session } from '../session'
 import { openDialog } from '../ui/dialog'
-import { h, say } from '../ui/dom'
+import { h, notify } from '../ui/dom'
 
-/** Most roots that the banner names. */
+/** Maximum roots listed in the banner. */
 const NAMES_MAX = 3
 
-/** Time between an edit and the next look. The service reads the whole document for an answer. */
+/** Delay from an edit to the next check, which makes the service read the whole document. */
 const LOOK_AFTER_MS = 2000
 
-/** Shows the banner above `root` while the text has other roots. Returns how to end that. */
+/** Shows the banner above `root` while the document has other roots. Returns a cleanup function. */
 export function watchOtherRoots(root: HTMLElement, id: string, session: Session, doc: Y.Doc): () => void {
-  const path = `/roots/${inPath(id)}`
+  const path = `/roots/${encodePathId(id)}`
   let data = ''
   const run = async (): Promise<void> => await request('DELETE', path, { document: id, wait: WAIT_MS.work })
-  const ask = (): void => {
+  const promptUser = (): void => {
     openDialog(messages.otherRoots.question, [h('p', {}, messages.otherRoots.hint(data))], {
       label: messages.otherRoots.remove,
       isDangerous: true,
@@ -33,7 +33,7 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     'div',
     { class: 'banner other-roots', hidden: true },
     text,
-    session.role === 'admin' && h('button', { type: 'button', onclick: ask }, `${messages.otherRoots.remove}…`),
+    session.role === 'admin' && h('button', { type: 'button', onclick: promptUser }, `${messages.otherRoots.remove}…`),
   )
   root.before(banner)
 
@@ -42,43 +42,43 @@ export function watchOtherRoots(root: HTMLElement, id: string, session: Session,
     if (list === null) return
     const names = list.roots.slice(0, NAMES_MAX).map(({ name }) => name)
     data = messages.otherRoots.data(names, list.count - names.length, size(list.bytes))
-    say(text, messages.otherRoots.notice(data))
+    notify(text, messages.otherRoots.notice(data))
   }
   let known = 0
   let timer: ReturnType<typeof setTimeout> | undefined
   let isClosed = false
-  const soon = (): void => {
+  const schedule = (): void => {
     if (!isClosed)
       timer ??= setTimeout(() => {
-        void look()
+        void check()
       }, LOOK_AFTER_MS)
   }
-  const look = async (): Promise<void> => {
+  const check = async (): Promise<void> => {
     const now = fingerprint(doc)
     const asks = now !== known
     try {
       if (asks) show(now === 0 ? null : await request<OtherRoots>('GET', path, { document: id, wait: WAIT_MS.work }))
       known = now
     } catch {
-      // The status line tells of a lost connection. The next look asks again.
+      // The status line reports a lost connection. The next check retries.
     }
     timer = undefined
-    // An edit may have come while the answer was awaited.
-    if (asks) soon()
+    // An edit may have arrived during the request.
+    if (asks) schedule()
   }
-  doc.on('update', soon)
+  doc.on('update', schedule)
   timer = setTimeout(() => {
-    void look()
+    void check()
   })
   return () => {
     isClosed = true
     clearTimeout(timer)
-    doc.off('update', soon)
+    doc.off('update', schedule)
     banner.remove()
   }
 }
 
-/** Returns a number that changes with everything but the letters of a text. It is 0 if there is nothing to ask. */
+/** Returns a fingerprint of everything except the document's text, or 0 if there is nothing to check. */
 function fingerprint(doc: Y.Doc): number {
   const content = doc.share.get('content')
   if (content?._start == null) return 0

@@ -1,23 +1,23 @@
-// The headings of a text, as in `shared/markdown/src/outline.rs`.
+// A document's headings, as in `shared/markdown/src/outline.rs`.
 
 import { ensureSyntaxTree, syntaxTree } from '@codemirror/language'
 import type { EditorState } from '@codemirror/state'
-import { spansOf } from './marks'
+import { spansOf } from './markup'
 
-/** Most headings in an outline. Nobody finds one in a longer list. */
+/** Maximum headings in an outline. A longer list would be unusable. */
 const HEADINGS_MAX = 500
 
-/** Longest time for which the end of a long text is parsed. */
+/** Time limit for parsing the rest of a long document. */
 const PARSE_MS = 1000
 
-/** An entry of the outline. Its words are without marks. */
+/** An outline entry. Its text has no markup. */
 export interface Heading {
   at: number
   level: number
   words: string
 }
 
-/** Returns the first headings that have words. */
+/** Returns the first non-empty headings. */
 export function outline(state: EditorState, parseMs = PARSE_MS): Heading[] {
   const tree = ensureSyntaxTree(state, state.doc.length, parseMs) ?? syntaxTree(state)
   const headings: Heading[] = []

@@ -1,21 +1,21 @@
-// The editor beside the preview, and the tools above them.
+// The editor and preview panes, and their toolbar.
 
 import { openSearchPanel } from '@codemirror/search'
 import { type Command, EditorView } from '@codemirror/view'
 import { messages } from '../messages'
-import { keep, recall } from '../storage'
+import { getStored, setStored } from '../storage'
 import { h, isMac, setAttribute } from '../ui/dom'
 import { type IconName, icon } from '../ui/icons'
-import { grouped, type MenuItem, menuButton, openMenu } from '../ui/menu'
+import { groupItems, type MenuItem, menuButton, openMenu } from '../ui/menu'
 import { commands, KEYS } from './commands'
 import type { Editor } from './editor'
-import { chooseFromSheet, choosePictures } from './inserting'
-import type { Form } from './languages'
-import { tick } from './live'
+import { chooseFromSheet, chooseImages } from './insert-embeds'
+import type { TextFormat } from './languages'
+import { toggleTask } from './live'
 import { outline } from './outline'
 import { Preview } from './preview'
 
-/** The panes that are visible. */
+/** The visible panes. */
 type Mode = 'write' | 'both' | 'read'
 
 const MODES: Array<[Mode, IconName]> = [
@@ -24,7 +24,7 @@ const MODES: Array<[Mode, IconName]> = [
   ['read', 'read'],
 ]
 
-/** The buttons of formats, in the order of the window. */
+/** Formatting buttons, in the desktop app's order. */
 const FORMATS: Array<[IconName & keyof typeof commands, string]> = [
   ['heading', messages.heading],
   ['bold', messages.bold],
@@ -38,7 +38,7 @@ const FORMATS: Array<[IconName & keyof typeof commands, string]> = [
   ['quote', messages.quote],
 ]
 
-/** The menu of the Table button while the caret is in a table. */
+/** The Table button's menu while the caret is in a table. */
 const TABLE_MENU = [
   ['rowAbove', 'rowBelow', 'columnLeft', 'columnRight'],
   ['moveRowUp', 'moveRowDown', 'moveColumnLeft', 'moveColumnRight'],
@@ -49,18 +49,18 @@ const TABLE_MENU = [
 /** Longest heading in the outline: the menu must fit on a phone. */
 const HEADING_CHARS_MAX = 32
 
-/** Kept while the person prefers the source view. */
+/** Set while the user prefers the source view. */
 const SOURCE = 'source'
 
 const STORE = 'rustidocs.mode'
 
-/** Returns a shortcut as people know it, such as `Ctrl+B`. */
+/** Formats a shortcut for display, such as `Ctrl+B`. */
 const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${messages.ctrl}+${key}`)
 
-/** Returns what follows Ctrl in a key of the editor, such as `⇧X`. */
+/** Returns the part of a key binding after Ctrl, such as `⇧X`. */
 const keyOf = (key?: string): string | undefined => key?.replace('Mod-', '').replace('Shift-', '⇧').toUpperCase()
 
-/** Tools, panes, and what they do together. */
+/** Coordinates the toolbar and panes. */
 export class Panes {
   private readonly element: HTMLElement
   private readonly tools: HTMLElement
@@ -73,7 +73,7 @@ export class Panes {
   private readonly closed = new AbortController()
   private isPrinting = false
   private mode: Mode = 'write'
-  private form: Form = 'plain'
+  private form: TextFormat = 'plain'
 
   constructor(
     root: HTMLElement,
@@ -81,7 +81,7 @@ export class Panes {
     canWrite: boolean,
   ) {
     const { view, undoManager } = editor
-    this.preview = new Preview(canWrite ? position => this.tick(position) : undefined, editor.figures)
+    this.preview = new Preview(canWrite ? position => this.toggleTask(position) : undefined, editor.figures)
     const tool = (name: IconName, label: string, run: Command, key?: string): HTMLButtonElement =>
       h(
         'button',
@@ -90,7 +90,7 @@ export class Panes {
           class: 'tool',
           'aria-label': label,
           title: key === undefined ? label : `${label} (${shortcut(key)})`,
-          // The text keeps the focus, and a phone its keyboard.
+          // Keep focus in the editor, and the on-screen keyboard open.
           onmousedown: event => event.preventDefault(),
           onclick: () => {
             run(view)
@@ -108,7 +108,7 @@ export class Panes {
       const items = TABLE_MENU.map(names =>
         names.map(name => ({ label: messages.tableMenu[name], run: () => asUndoStep(commands[name]) })),
       )
-      openMenu(messages.table, grouped(...items), table.getBoundingClientRect(), { focus: () => view.focus() })
+      openMenu(messages.table, groupItems(...items), table.getBoundingClientRect(), { focus: () => view.focus() })
       return true
     })
     this.formatTools = h(
@@ -116,7 +116,7 @@ export class Panes {
       { class: 'tools formats', role: 'group', 'aria-label': messages.formats },
       ...FORMATS.map(([name, label]) => tool(name, label, commands[name], keyOf(KEYS[name]))),
       table,
-      tool('picture', messages.picture, choosePictures),
+      tool('picture', messages.picture, chooseImages),
       tool('fromSheet', messages.figures.fromSheet, chooseFromSheet),
     )
     this.modes = new Map(
@@ -135,10 +135,10 @@ export class Panes {
     const showSource = (isSource: boolean): boolean => {
       editor.showSource(isSource)
       this.source.setAttribute('aria-pressed', String(isSource))
-      return keep(SOURCE, isSource ? '' : null)
+      return setStored(SOURCE, isSource ? '' : null)
     }
     this.source = tool('source', messages.showSource, () => showSource(this.source.getAttribute('aria-pressed') !== 'true'))
-    showSource(recall(SOURCE) !== null)
+    showSource(getStored(SOURCE) !== null)
     this.modeGroup = h('div', { class: 'modes', role: 'group', 'aria-label': messages.view }, ...this.modes.values())
     const editing =
       canWrite &&
@@ -164,23 +164,23 @@ export class Panes {
     view.scrollDOM.addEventListener('scroll', () => this.follow(), { passive: true })
     root.append(this.tools, this.element)
     const { signal } = this.closed
-    addEventListener('beforeprint', this.printed, { signal })
+    addEventListener('beforeprint', this.onPrint, { signal })
     root.addEventListener('printing', this.print, { signal })
     addEventListener('keydown', event => event.key === 'p' && (isMac ? event.metaKey : event.ctrlKey) && this.print(event), {
       signal,
     })
     this.walkFrom(0)
-    // An empty text has nothing to read, and what is typed into it must arrive.
-    const kept = keptMode()
+    // An empty document has nothing to read, and must accept typing.
+    const kept = storedMode()
     this.show(!canWrite ? 'read' : kept === 'read' && view.state.doc.length === 0 ? 'write' : kept, false)
   }
 
-  /** Shows the editor, where words can be selected for a comment. */
+  /** Shows the editor, where text can be selected for a comment. */
   showEditor(): void {
     if (this.mode === 'read') this.show('write', false)
   }
 
-  /** Shows the text of the preview anew, if it is visible. */
+  /** Refreshes the preview if it is visible. */
   update(): void {
     if (this.element.dataset.mode !== 'write') this.draw()
   }
@@ -189,12 +189,12 @@ export class Panes {
     this.preview.show(this.editor.view.state.doc.toString())
   }
 
-  /** On paper there is the preview of Markdown, also if the screen shows none. */
-  private readonly printed = (): void => {
+  /** Markdown prints as its preview, even if that is hidden on screen. */
+  private readonly onPrint = (): void => {
     if (this.form === 'markdown' && !this.isPrinting) this.draw()
   }
 
-  /** Prints when all pictures, ranges and formulas are there. */
+  /** Prints once all images, ranges and formulas have loaded. */
   private readonly print = async (event: Event): Promise<void> => {
     if (this.form !== 'markdown') return
     event.preventDefault()
@@ -208,8 +208,8 @@ export class Panes {
     this.isPrinting = false
   }
 
-  /** Only Markdown has formats and a preview. */
-  setForm(form: Form): void {
+  /** Only Markdown has formatting and a preview. */
+  setFormat(form: TextFormat): void {
     this.form = form
     this.element.dataset.form = form === 'markdown' ? form : 'other'
     for (const part of [this.formatTools, this.outline, this.source, this.modeGroup])
@@ -236,7 +236,7 @@ export class Panes {
     } catch {}
   }
 
-  /** Returns the entries of the outline. */
+  /** Returns the outline's menu items. */
   private headings(): MenuItem[] {
     const { view } = this.editor
     const items = outline(view.state).map(({ at, level, words }, index) => ({
@@ -252,21 +252,21 @@ export class Panes {
     return items.length > 0 ? items : [{ label: messages.noHeadings, run: () => view.focus() }]
   }
 
-  /** Marks a task as done, or as not done. */
-  private tick(position: number): void {
-    tick(this.editor.view, position)
-    // Somebody else may have moved the task.
+  /** Toggles a task. */
+  private toggleTask(position: number): void {
+    toggleTask(this.editor.view, position)
+    // Another user may have moved the task.
     this.draw()
   }
 
-  /** Scrolls the preview to what the editor shows. */
+  /** Scrolls the preview to match the editor. */
   private follow(): void {
     if (this.element.dataset.mode !== 'both') return
     const { view } = this.editor
     this.preview.reveal(view.lineBlockAtHeight(view.scrollDOM.scrollTop).from)
   }
 
-  /** Arrow keys go from tool to tool, and Tab leaves them. */
+  /** Arrow keys move within the toolbar, and Tab leaves it. */
   private walk(event: KeyboardEvent): void {
     const buttons = this.buttons()
     const at = buttons.indexOf(document.activeElement as HTMLButtonElement)
@@ -288,7 +288,7 @@ export class Panes {
     [...this.tools.querySelectorAll('button')].filter(button => button.closest('[hidden]') === null)
 }
 
-function keptMode(): Mode {
+function storedMode(): Mode {
   try {
     const kept = localStorage.getItem(STORE)
     return MODES.find(([mode]) => mode === kept)?.[0] ?? 'write'

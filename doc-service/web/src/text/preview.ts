@@ -1,7 +1,7 @@
-// Markdown as it reads: the syntax tree of the editor's own parser, as elements of the page.
+// The reading view: renders the editor's own Markdown syntax tree to DOM elements.
 //
-// Only the elements below are made, and text is set as text. HTML in a document is shown as it was written,
-// and nothing is loaded from other addresses.
+// Only the elements below are created, and text is always set as text. Raw HTML is shown literally, and
+// nothing is loaded from external URLs.
 
 import type { SyntaxNode, Tree } from '@lezer/common'
 import { classHighlighter, highlightCode } from '@lezer/highlight'
@@ -11,15 +11,15 @@ import { embedOf } from './embeds'
 import type { Figures } from './figures'
 import { LANGUAGES } from './languages'
 import { proseParser } from './markdown'
-import { imageOf, isContents } from './marks'
+import { imageOf, isContents } from './markup'
 import { contentsElement, mathElement } from './parts'
 import { autolinkTarget } from './syntax'
 import { alignOf } from './tables'
 
-/** Addresses that a link may have. */
+/** Allowed link URLs. */
 const LINKS = /^(https?:|mailto:|tel:|#|\/(?!\/)|[^:/?#]+([/?#]|$))/i
 
-/** Most empty cells that are added to a short table row. */
+/** Maximum empty cells used to pad a short table row. */
 const FILLED_CELLS_MAX = 16
 
 /** Simple elements and their tags. */
@@ -43,7 +43,7 @@ const TAGS: Record<string, keyof HTMLElementTagNameMap> = {
   HardBreak: 'br',
 }
 
-/** Marks, which the reader does not see. */
+/** Markup hidden from the reader. */
 const HIDDEN = new Set([
   'HeaderMark',
   'QuoteMark',
@@ -56,34 +56,34 @@ const HIDDEN = new Set([
   'CodeInfo',
 ])
 
-/** A preview that keeps the blocks that did not change. */
+/** A preview that reuses unchanged blocks. */
 export class Preview {
   readonly element = h('article', {
     class: 'preview',
     tabindex: 0,
     'aria-label': messages.preview,
-    onclick: event => this.followInside(event),
-    onchange: event => this.ticked(event.target as HTMLInputElement),
+    onclick: event => this.followInternalLink(event),
+    onchange: event => this.onTaskToggle(event.target as HTMLInputElement),
   })
 
   private blocks = new Map<string, HTMLElement[]>()
 
-  /** `tick` changes the task at this position in the source. Without it, tasks can only be read. */
+  /** `tick` toggles the task at a source position. Without it, tasks are read-only. */
   constructor(
-    private readonly tick?: (position: number) => void,
+    private readonly toggleTask?: (position: number) => void,
     private readonly figures?: Figures,
   ) {}
 
   /** Shows this text. */
   show(source: string): void {
     const tree = proseParser.parse(source)
-    const render = new Renderer(source, linksIn(tree, source), this.tick !== undefined, this.figures)
+    const render = new Renderer(source, linksIn(tree, source), this.toggleTask !== undefined, this.figures)
     const known = this.blocks
     this.blocks = new Map()
     const shown: HTMLElement[] = []
     for (let node = tree.topNode.firstChild; node !== null; node = node.nextSibling) {
       const text = source.slice(node.from, node.to)
-      // A link may get its address from another block.
+      // A link's URL may be defined in another block.
       const element = (text.includes('[') ? undefined : known.get(text)?.pop()) ?? render.block(node)
       if (element === null) continue
       element.dataset.from = String(node.from)
@@ -106,17 +106,20 @@ export class Preview {
     this.element.scrollTop = block === undefined || block === blocks[0] ? 0 : block.offsetTop - this.element.offsetTop - 16
   }
 
-  private ticked(box: HTMLInputElement): void {
+  private onTaskToggle(box: HTMLInputElement): void {
     const { from } = box.closest<HTMLElement>('[data-from]')!.dataset
     const { at } = box.dataset
-    // The text decides what the box shows.
+    // The checkbox state comes from the text.
     box.checked = !box.checked
-    this.tick?.(Number(from) + Number(at))
+    this.toggleTask?.(Number(from) + Number(at))
     this.element.querySelector<HTMLElement>(`[data-from="${from}"] [data-at="${at}"]`)?.focus()
   }
 
-  /** Scrolls to the footnote or heading that a link such as `#first-steps` names. No tab opens, and the address stays. */
-  private followInside(event: MouseEvent): void {
+  /**
+   * Scrolls to the footnote or heading for a link such as `#first-steps`, without opening a tab or changing
+   * the URL.
+   */
+  private followInternalLink(event: MouseEvent): void {
     const address = (event.target as Element).closest('a')?.getAttribute('href') ?? ''
     if (!address.startsWith('#')) return
     event.preventDefault()
@@ -129,7 +132,7 @@ export class Preview {
     this.element.scrollTop += element.getBoundingClientRect().top - this.element.getBoundingClientRect().top - 16
   }
 
-  /** Returns the headings by their names in links. Of two equal names, the second one ends with `-1`. */
+  /** Returns the headings by slug. The second of two identical slugs gets a `-1` suffix. */
   private headings(): Map<string, Element> {
     const found = new Map<string, Element>()
     for (const heading of this.element.querySelectorAll('h1, h2, h3, h4, h5, h6')) {
@@ -143,7 +146,7 @@ export class Preview {
 }
 
 class Renderer {
-  /** The places of tables of contents. They are filled when all headings are known. */
+  /** Table of contents placeholders, filled once all headings are known. */
   readonly contents: HTMLElement[] = []
   private isInLink = false
 
@@ -154,7 +157,7 @@ class Renderer {
     private readonly figures?: Figures,
   ) {}
 
-  /** Returns the element of a block, or `null` if it is not shown. */
+  /** Returns a block's element, or `null` if it is hidden. */
   block(node: SyntaxNode): HTMLElement | null {
     const made = this.node(node)
     return made instanceof HTMLElement ? made : null
@@ -240,7 +243,7 @@ class Renderer {
     const isDone = marker !== null && /x/i.test(this.text(marker))
     let block = node
     while (block.parent?.parent != null) block = block.parent
-    // A block keeps its element when it moves, so the place is counted from its start.
+    // A block keeps its element when it moves, so the offset is relative to its start.
     const at = (marker?.from ?? node.from) - block.from
     const box = h('input', { type: 'checkbox', disabled: !this.canTick, checked: isDone, 'data-at': at })
     const label = this.inside(h('span'), node, marker?.to ?? node.from)
@@ -302,7 +305,7 @@ class Renderer {
     return element
   }
 
-  /** In the place of a picture of another server stands a link to it. */
+  /** An external image is replaced with a link to it. */
   private image(node: SyntaxNode): HTMLElement {
     const [address, words] = imageOf(node, (from, to) => this.source.slice(from, to))
     const embed = embedOf(address, this.figures?.text)
@@ -315,17 +318,17 @@ class Renderer {
   private readonly text = (node: SyntaxNode): string => this.source.slice(node.from, node.to)
 }
 
-/** Makes the label of a footnote, which leads from its mark in the text to the note, or back. */
+/** Creates a footnote label that links from the reference to the note, or back. */
 const noteLink = (label: string, here: string, there: string): HTMLElement =>
   h('sup', { 'data-note': `${here}:${label}` }, h('a', { href: `#${there}:${label}` }, label))
 
-/** Returns the name of a heading in links, as GitHub makes it: `First steps!` is `first-steps`. */
+/** Returns a heading's GitHub-style slug: `First steps!` becomes `first-steps`. */
 function nameOf(heading: string): string {
   let text = heading
   try {
     text = decodeURIComponent(heading)
   } catch {
-    // A heading may have a percent sign.
+    // A heading can contain a percent sign.
   }
   return text
     .trim()
@@ -334,7 +337,7 @@ function nameOf(heading: string): string {
     .replace(/\s/g, '-')
 }
 
-/** Returns the addresses that stand apart from their links, by their names. */
+/** Returns the link reference definitions, by label. */
 function linksIn(tree: Tree, source: string): Map<string, string> {
   const links = new Map<string, string>()
   for (const node of tree.topNode.getChildren('LinkReference')) {
@@ -367,7 +370,7 @@ const NAMED: Record<string, string> = {
   deg: '°',
 }
 
-/** Returns the character of an entity such as `&amp;` or `&#8364;`. An unknown one stays as it is. */
+/** Decodes an entity such as `&amp;` or `&#8364;`. Unknown entities are left as is. */
 function character(entity: string): string {
   const name = entity.slice(1, -1)
   if (!name.startsWith('#')) return NAMED[name] ?? entity

@@ -1,28 +1,30 @@
-// The dialog that chooses cells or a chart of a sheet for a text.
+// The dialog for embedding a spreadsheet range or chart.
 
 import { type RequestError, request, WAIT_MS } from '../api'
 import type { Charts, DocumentList, Excerpt } from '../generated/http'
 import { messages } from '../messages'
 import { openDialog } from '../ui/dialog'
-import { fill, h, say } from '../ui/dom'
-import { encoded, markdownOf } from './embeds'
+import { fill, h, notify } from '../ui/dom'
+import { encode, markdownOf } from './embeds'
 
-/** Its address names the first sheet. That is offered as a whole, so no new or sorted row is missed. */
+/**
+ * Its address identifies the first sheet, which is offered in full so that no new or sorted row is missed.
+ */
 const FIRST_CELL = 'A1'
 
 const read = <T>(document: string, part: string): Promise<T> =>
-  request<T>('GET', `/documents/${encoded(document)}/${part}`, { document, wait: WAIT_MS.work })
+  request<T>('GET', `/documents/${encode(document)}/${part}`, { document, wait: WAIT_MS.work })
 
-/** Returns the Markdown for what the person has chosen, or nothing. */
-export function ask(): Promise<string> {
+/** Returns the Markdown for the user's choice, if any. */
+export function promptRange(): Promise<string> {
   const words = messages.figures
   const hint = h('p', { class: 'quiet', role: 'status' }, words.staysLive)
-  const sheet = h('select', { required: true, onchange: () => void offer().catch(failed) })
+  const sheet = h('select', { required: true, onchange: () => void offer().catch(onError) })
   const part = h('select', { onchange: () => showCells() })
   const cells = h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false' })
   const cellsField = h('label', { class: 'field' }, words.cells, cells)
-  // A link to one text gives no list of documents.
-  const failed = (error: RequestError): void => say(hint, [401, 403].includes(error.status) ? words.noSheet : error.message)
+  // A single-document link cannot list documents.
+  const onError = (error: RequestError): void => notify(hint, [401, 403].includes(error.status) ? words.noSheet : error.message)
   const showCells = (): void => {
     cells.required = part.value === ''
     cellsField.hidden = !cells.required
@@ -32,7 +34,7 @@ export function ask(): Promise<string> {
     fill(part, h('option', { value: '' }, words.cells))
     cells.value = ''
     showCells()
-    if (id === '') return say(hint, words.noSheet)
+    if (id === '') return notify(hint, words.noSheet)
     const [{ charts }, { range }] = await Promise.all([read<Charts>(id, 'charts'), read<Excerpt>(id, `excerpts/${FIRST_CELL}`)])
     if (sheet.value !== id) return
     fill(part, part.options[0], ...charts.map(({ title, address }) => h('option', { value: address }, title)))
@@ -40,14 +42,14 @@ export function ask(): Promise<string> {
   }
   let block = ''
   const run = async (): Promise<void> => {
-    // No title goes into the text, because its readers may have no right to the sheet.
+    // Omit the title, because the document's readers may not have access to the spreadsheet.
     if (part.value !== '') block = markdownOf(part.value, words.chart)
     else {
-      const range = encoded(cells.value.trim())
+      const range = encode(cells.value.trim())
       await read<Excerpt>(sheet.value, `excerpts/${range}`).catch(error => {
         throw error.status === 404 ? new Error(words.noCells) : error
       })
-      block = markdownOf(`/documents/${encoded(sheet.value)}/values/${range}`, words.cells)
+      block = markdownOf(`/documents/${encode(sheet.value)}/values/${range}`, words.cells)
     }
   }
   const fields = [
@@ -64,6 +66,6 @@ export function ask(): Promise<string> {
       )
       return offer()
     })
-    .catch(failed)
+    .catch(onError)
   return new Promise(resolve => dialog.addEventListener('close', () => resolve(block)))
 }

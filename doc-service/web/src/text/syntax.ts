@@ -7,16 +7,19 @@ import { isLazy, tableSyntax } from './table-syntax'
 const LABEL = /^\[\^([^\s[\]\\]{1,100})\]/
 const LABEL_CHARS_MAX = 103
 
-/** The indentation of the later paragraphs of a footnote. */
+/** Indentation of a footnote's continuation paragraphs. */
 const INDENT = 4
 
-/** Most characters of a formula. Without a bound, each dollar sign would be followed to the end of its paragraph. */
+/**
+ * Maximum formula length in characters. Without it, every dollar sign would trigger a scan to the end of its
+ * paragraph.
+ */
 const MATH_CHARS_MAX = 4_000
 
-/** `$$…$$`, or `$…$` without a space inside its ends. In `$5-$6` there are prices. */
+/** `$$…$$`, or `$…$` with no space just inside the delimiters. `$5-$6` is a price range. */
 const MATH = /^(?:\$\$(?:[^\\$]|\\[\s\S])+\$\$|\$(?!\s)(?:[^\\$]|\\[\s\S])+(?<!\s)\$(?!\d))/
 
-/** Returns the length of the label with which a footnote begins, with its marks. */
+/** Returns the length of a footnote's leading label, including markup. */
 const definitionAt = (text: string): number => {
   const label = LABEL.exec(text)?.[0].length ?? 0
   return text[label] === ':' && label > 0 ? label + 1 : 0
@@ -48,7 +51,7 @@ export const autolinkTarget = (text: string): string =>
 
 const isAlphanumeric = (code: number): boolean => (code >= 48 && code <= 57) || ((code | 32) >= 97 && (code | 32) <= 122)
 
-/** The nodes `Footnote`, which begins with a `FootnoteLabel`, `FootnoteReference`, `Math` and `BareLink`. */
+/** The `Footnote` (starting with a `FootnoteLabel`), `FootnoteReference`, `Math` and `BareLink` nodes. */
 const extras: MarkdownConfig = {
   defineNodes: [
     {
@@ -106,7 +109,7 @@ const extras: MarkdownConfig = {
       },
     },
     {
-      // Three tildes strike nothing through (GFM, "Strikethrough").
+      // Three tildes are not strikethrough (GFM, "Strikethrough").
       name: 'Tildes',
       before: 'Strikethrough',
       parse(context, _, at) {

@@ -55,7 +55,7 @@ class TableParser implements LeafBlockParser {
   }
 }
 
-/** The node `Table`, with a `TableHeader`, a `TableDelimiter` and `TableRow`s of `TableCell`s. */
+/** The `Table` node, with a `TableHeader`, a `TableDelimiter` and `TableRow`s of `TableCell`s. */
 export const tableSyntax: MarkdownConfig = {
   defineNodes: [{ name: 'Table', block: true }, 'TableHeader', 'TableDelimiter', 'TableRow', 'TableCell'],
   parseBlock: [

@@ -9,7 +9,7 @@ const EMPTY_TABLE = '|  |  |  |\n| --- | --- | --- |\n|  |  |  |'
 /** An empty cell with its closing pipe. */
 const EMPTY_CELL = '  |'
 
-/** The cell of a new column. It brings its leading pipe, so that no command touches the closing pipe of a row. */
+/** A new column's cell. It includes its leading pipe, so that no command touches a row's closing pipe. */
 export const NEW_CELL = '|  '
 
 /** The index of the delimiter row, which is never shown. */
@@ -18,21 +18,23 @@ const DELIMITER = 1
 /** The alignment of a column. */
 export type Align = 'left' | 'center' | 'right'
 
-/** Start and end of a part of a line. */
+/** A range within a line. */
 type Part = [number, number]
 
-/** Reads a cell of the second line. */
+/** Parses a delimiter row cell. */
 export const alignOf = (dashes: string): Align =>
   !dashes.trim().endsWith(':') ? 'left' : dashes.trim().startsWith(':') ? 'center' : 'right'
 
-/** Returns the cells of a row that begins with a pipe: all between two pipes, and words behind the last one. */
+/**
+ * Returns the cells of a row that starts with a pipe: the spans between pipes, and any text after the last.
+ */
 export function cellsOf(row: string): Part[] {
   const ends = [...row.matchAll(/\\\||\|/g)].filter(([found]) => found === '|').map(({ index }) => index)
   if (ends.length > 0 && row.slice(ends.at(-1)! + 1).trim() !== '') ends.push(row.length)
   return ends.slice(1).map((end, index) => [ends[index]! + 1, end])
 }
 
-/** Returns a cell without the spaces around its content. In an empty cell, this is the place behind the first space. */
+/** Returns a cell's trimmed range. For an empty cell, this is the position after the first space. */
 export function contentOf(row: string, [from, to]: Part): Part {
   const cell = row.slice(from, to)
   const words = cell.replace(/^ +| +$/g, '')
@@ -47,7 +49,10 @@ export const isDelimiterRow = (line: string): boolean => /^ *\|[|: ]*-[-|: ]*$/.
 /** Returns the end of the line at a position, or of its whole table. */
 export const endOfBlock = (doc: Text, at: number): number => Math.max(blockAt(doc, at, isRow).at(-1)?.to ?? 0, doc.lineAt(at).to)
 
-/** Inserts a table below the caret. It brings its own line breaks, so that concurrent insertions stay apart. */
+/**
+ * Inserts a table below the caret. It includes its own line breaks, so that concurrent insertions stay
+ * separate.
+ */
 export const insert: Command = view => {
   const { doc, selection } = view.state
   if (tableAt(doc, selection.main.head) !== undefined) return false
@@ -96,14 +101,14 @@ export const insertColumn = (isRight: boolean): Command =>
     return select(view, table, table.row, column)
   })
 
-/** Swaps a row with its neighbour. It is always the lower one that is copied, so that equal swaps collide. */
+/** Swaps a row with its neighbor. Always copies the lower one, so that identical swaps collide. */
 export const moveRow = (isDown: boolean): Command =>
   inTable((view, table) => {
     const lower = table.row + Number(isDown)
     if (lower <= DELIMITER + 1 || lower >= table.rows.length) return false
     change(
       view,
-      pullBack(
+      moveTextBack(
         view,
         table.rows.slice(lower - 2).map(({ to }) => to),
       ),
@@ -115,12 +120,12 @@ export const moveColumn = (isRight: boolean): Command =>
   inTable((view, table) => {
     const right = table.column + Number(isRight)
     if (right < 1 || right >= table.columns) return false
-    changeRows(view, table, pipes => pullBack(view, pipes.slice(right - 1)))
+    changeRows(view, table, pipes => moveTextBack(view, pipes.slice(right - 1)))
     return placeCaret(view, table, table.row, right - Number(!isRight))
   })
 
 /** Moves the text between the second and the third position to the first one. */
-const pullBack = ({ state }: EditorView, [at = 0, from = 0, to = 0]: number[]): ChangeSpec => [
+const moveTextBack = ({ state }: EditorView, [at = 0, from = 0, to = 0]: number[]): ChangeSpec => [
   { from: at, insert: state.sliceDoc(from, to) },
   { from, to },
 ]
@@ -139,7 +144,7 @@ export const deleteColumn = inTable((view, table) => {
   return columns === 1 || placeCaret(view, table, row, Math.min(column, columns - 2))
 })
 
-/** Completes all rows, and then changes each one, given the positions of its pipes. */
+/** Pads all rows, then changes each one given its pipe positions. */
 function changeRows(view: EditorView, table: Table, spec: (pipes: number[], row: number) => ChangeSpec): void {
   change(
     view,
@@ -183,7 +188,7 @@ export const align = (wanted: Align): Command =>
     return true
   })
 
-/** Stops Backspace, or Delete if `forward`, at the border of a cell. */
+/** Stops Backspace, or Delete if `forward`, at a cell boundary. */
 export const guardBorder = (forward: boolean): Command =>
   inTable((view, table) => {
     const { head, empty } = view.state.selection.main

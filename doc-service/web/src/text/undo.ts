@@ -1,12 +1,12 @@
-// Steps of undo in a text, as in the window.
+// Undo grouping for text, as in the desktop app.
 
 import type { Extension } from '@codemirror/state'
 import { ViewPlugin } from '@codemirror/view'
 import type * as Y from 'yjs'
 
 /**
- * Makes a typed word with the spaces after it one step, however long it takes. Other edits are one step until
- * there is a pause. It must come before the extension that changes the shared text.
+ * Groups a typed word and its trailing spaces into one undo step, however long it takes. Other edits are
+ * grouped until a pause. Must precede the extension that changes the shared text.
  */
 export function undoByWords(manager: Y.UndoManager): Extension {
   let last: { isSpace: boolean; end: number } | null = null

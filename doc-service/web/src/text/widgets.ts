@@ -1,4 +1,4 @@
-// What the live preview draws beside the source, or in its place.
+// Live preview widgets, drawn next to or in place of the source.
 
 import { syntaxTree, syntaxTreeAvailable } from '@codemirror/language'
 import { EditorView, WidgetType } from '@codemirror/view'
@@ -8,13 +8,13 @@ import { figuresOf } from './figures'
 import { outline } from './outline'
 import { contentsElement, mathElement } from './parts'
 
-/** Interval at which a table of contents follows the text. */
+/** Refresh interval for a table of contents. */
 const CONTENTS_MS = 1_000
 
-/** Longest time for which it parses a long text. The rest comes at its next turn. */
+/** Parse time budget for a long document. The next refresh continues. */
 const CONTENTS_PARSE_MS = 20
 
-/** A picture, a range or a chart. A click puts the caret to its source. */
+/** An image, range or chart. Clicking it moves the caret to its source. */
 export class EmbedWidget extends WidgetType {
   constructor(
     private readonly address: string,
@@ -37,7 +37,7 @@ export class EmbedWidget extends WidgetType {
   }
 }
 
-/** The number of a list item, where the source has another one. */
+/** A list item's number, where it differs from the source. */
 export class NumberWidget extends WidgetType {
   constructor(private readonly number: number) {
     super()
@@ -75,7 +75,7 @@ export class MathWidget extends WidgetType {
   }
 }
 
-/** The table of contents. It follows the text by itself, so that a key does not wait for it. */
+/** The table of contents. It refreshes independently, so it never delays a keystroke. */
 export class ContentsWidget extends WidgetType {
   override eq(): boolean {
     return true
@@ -83,7 +83,7 @@ export class ContentsWidget extends WidgetType {
 
   toDOM(view: EditorView): HTMLElement {
     const element = h('span', { class: 'figure' })
-    const go = (index: number): void => {
+    const goTo = (index: number): void => {
       const anchor = outline(view.state)[index]?.at
       if (anchor === undefined) return
       view.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'start', yMargin: 24 }) })
@@ -98,7 +98,7 @@ export class ContentsWidget extends WidgetType {
       read = syntaxTreeAvailable(state) && syntaxTree(state)
       if (headings !== null && JSON.stringify(headings) !== shown) {
         shown = JSON.stringify(headings)
-        fill(element, contentsElement(headings, go))
+        fill(element, contentsElement(headings, goTo))
         view.requestMeasure()
       }
       setTimeout(() => element.isConnected && draw(), CONTENTS_MS)

@@ -1,21 +1,21 @@
-// Dialogs. The browser keeps the focus inside them, and Escape closes them.
+// Dialogs. The browser traps focus inside them, and Escape closes them.
 
 import { messages } from '../messages'
-import { type Child, fill, h, say } from './dom'
+import { type Child, fill, h, notify } from './dom'
 import { icon } from './icons'
 
-/** The button that does what the dialog is for. */
+/** The dialog's primary button. */
 interface Action {
   label: string
-  /** Words of the button that closes the dialog, if that takes nothing back. */
+  /** Label for the close button, if closing cancels nothing. */
   dismiss?: string
-  /** True if something is lost for good. */
+  /** True if the action is destructive. */
   isDangerous?: boolean
-  /** While it runs, the dialog waits. If it fails, the dialog says why and stays. */
+  /** The dialog waits for it. On failure, the dialog stays open and shows the error. */
   run: () => Promise<void>
 }
 
-/** Opens a dialog. Without an action, it has only a button to close it. Returns the dialog. */
+/** Opens and returns a dialog. Without an action, it has only a close button. */
 export function openDialog(title: string, content: Child[], action?: Action): HTMLDialogElement {
   const id = `dialog-title-${document.querySelectorAll('dialog').length}`
   const heading = h('h2', { id }, title)
@@ -31,7 +31,7 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
       await action.run()
       close()
     } catch (failure) {
-      say(error, (failure as Error).message)
+      notify(error, (failure as Error).message)
       error.hidden = false
       main.textContent = messages.tryAgain
     }
@@ -62,7 +62,7 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
       ),
   )
   const dialog = h('dialog', { 'aria-labelledby': id, onclose: () => dialog.remove() }, form)
-  // A click beside the dialog closes it.
+  // Clicking outside the dialog closes it.
   dialog.addEventListener('pointerdown', event => {
     if (event.target === dialog) close()
   })
@@ -71,8 +71,8 @@ export function openDialog(title: string, content: Child[], action?: Action): HT
   return dialog
 }
 
-/** Asks for a text of one line. `done` gets it without spaces around it. */
-export function askForText(
+/** Prompts for one line of text. `done` receives it trimmed. */
+export function promptText(
   title: string,
   label: string,
   value: string,
@@ -85,16 +85,16 @@ export function askForText(
   input.select()
 }
 
-/** A field with an address, and a button that copies it. */
+/** A URL field with a copy button. */
 export function copyField(label: string, address: string): HTMLElement {
   const input = h('input', { type: 'text', readonly: true, value: address, 'aria-label': label, onfocus: () => input.select() })
   const copied = h('span', { role: 'status', class: 'unseen' })
   const copy = (): void => {
     input.select()
-    // `navigator.clipboard` is missing where people reach the service by plain http.
+    // `navigator.clipboard` is unavailable over plain HTTP.
     if (!document.execCommand('copy')) return
     fill(button, icon('copy'), messages.copied)
-    say(copied, messages.copied)
+    notify(copied, messages.copied)
   }
   const button = h('button', { type: 'button', onclick: copy }, icon('copy'), messages.copy)
   return h('div', { class: 'copy-field' }, input, button, copied)

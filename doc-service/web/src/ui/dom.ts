@@ -1,14 +1,14 @@
-// Elements of the page.
+// DOM helpers.
 
-/** What an element can hold. Text is never read as HTML. */
+/** An element's child. Strings are never parsed as HTML. */
 export type Child = Node | string | null | undefined | false
 
 type Handlers = { [K in keyof HTMLElementEventMap as `on${K}`]?: (event: HTMLElementEventMap[K]) => void }
 
-/** Attributes and event handlers. `true` sets an attribute without a value, `false` leaves it out. */
+/** Attributes and event handlers. `true` sets a boolean attribute, `false` omits it. */
 export type Props = Handlers & { [attribute: string]: unknown }
 
-/** Makes an element. */
+/** Creates an element. */
 export function h<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   props: Props = {},
@@ -26,7 +26,7 @@ export function h<K extends keyof HTMLElementTagNameMap>(
   return element
 }
 
-/** Sets an attribute, or removes it. */
+/** Sets or removes an attribute. */
 export function setAttribute(element: Element, name: string, value: unknown): void {
   if (value === false || value === null || value === undefined) element.removeAttribute(name)
   else element.setAttribute(name, value === true ? '' : String(value))
@@ -37,13 +37,13 @@ export function fill(element: Element, ...children: Child[]): void {
   element.replaceChildren(...children.filter((child): child is Node | string => Boolean(child) || child === ''))
 }
 
-/** Sets the text of an element if it is another one, so that a screen reader hears no repetition. */
-export function say(element: Element, words: string): void {
+/** Sets an element's text only if it changed, so that screen readers do not repeat it. */
+export function notify(element: Element, words: string): void {
   if (element.textContent !== words) element.textContent = words
 }
 
-/** Keys with Ctrl, or with Command on a Mac. */
+/** Shortcuts use Ctrl, or Command on a Mac. */
 export const isMac = /Mac|iPhone|iPad/.test(navigator.platform)
 
-/** True on a device that is used with fingers. Its keyboard is on the screen. */
+/** True on a touch device, which has an on-screen keyboard. */
 export const isTouch = matchMedia('(pointer: coarse)').matches

@@ -1,4 +1,4 @@
-// Icons: lines in a square of 20 units, in the colour of the text.
+// Line icons on a 20x20 grid, in the text color.
 
 const PATHS = {
   back: 'M12 4.5 6.5 10l5.5 5.5',
@@ -75,7 +75,7 @@ export type IconName = keyof typeof PATHS
 
 const SVG = 'http://www.w3.org/2000/svg'
 
-/** Makes an icon. It says nothing to a screen reader: the text or the name beside it does. */
+/** Creates an icon. It is hidden from screen readers, which use the adjacent text or label. */
 export function icon(name: IconName): SVGSVGElement {
   const svg = document.createElementNS(SVG, 'svg')
   svg.setAttribute('viewBox', '0 0 20 20')

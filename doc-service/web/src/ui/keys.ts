@@ -1,16 +1,16 @@
-// Keys as a program presses them. A browser gives such keys no effect of its own, so that is done here.
+// Synthetic keystrokes. Browsers run no default action for them, so it is emulated here.
 
 import { isMac } from './dom'
 
-/** Returns the letter that a key types, or `null` for shortcuts and other keys. */
+/** Returns the character that a key types, or `null` for shortcuts and other keys. */
 export function letterOf(event: KeyboardEvent): string | null {
   const { key, ctrlKey, metaKey, altKey } = event
-  // Windows tells AltGr as Ctrl and Alt. On a Mac, Alt types letters.
+  // Windows reports AltGr as Ctrl+Alt. On a Mac, Alt types characters.
   const isShortcut = !event.getModifierState('AltGraph') && (ctrlKey || metaKey || (altKey && !isMac))
   return !isShortcut && [...key].length === 1 ? key : null
 }
 
-/** Presses a key again, in the element that has the focus now. */
+/** Replays a keystroke on the focused element. */
 export function press(event: KeyboardEvent): void {
   const { key, code, keyCode, shiftKey, ctrlKey, metaKey, altKey } = event
   const modifierAltGraph = event.getModifierState('AltGraph')
@@ -24,13 +24,13 @@ export function press(event: KeyboardEvent): void {
   else if (isField(target)) pressInField(target, event)
 }
 
-/** Types a text into the element that has the focus. */
+/** Types text into the focused element. */
 export function type(text: string): void {
   const isLeft = send(new InputEvent('beforeinput', { inputType: 'insertText', data: text, ...EVENT }))
   if (isLeft && isField(document.activeElement)) command('insertText', text)
 }
 
-/** Pastes into the element that has the focus. `timeStamp` is the time at which the clipboard had these forms. */
+/** Pastes into the focused element. `timeStamp` is when the clipboard held this data. */
 export function paste(forms: Record<string, string>, timeStamp: number): void {
   const clipboardData = { getData: (form: string) => forms[form] ?? '' }
   const event = Object.defineProperties(new Event('paste', EVENT), {
@@ -42,14 +42,14 @@ export function paste(forms: Record<string, string>, timeStamp: number): void {
 
 const EVENT = { bubbles: true, cancelable: true }
 
-/** Returns false if somebody has handled the event. */
+/** Returns false if the event was handled. */
 const send = (event: Event): boolean => (document.activeElement ?? document.body).dispatchEvent(event)
 
 type Field = HTMLInputElement | HTMLTextAreaElement
 
 const isField = (element: Element | null): element is Field => element?.matches('textarea, input[type=text]') === true
 
-/** Unlike a new `value`, a command counts as the person's own edit: it has events, and can be undone. */
+/** Unlike setting `value`, a command counts as a user edit: it fires events and can be undone. */
 function command(name: string | undefined, text?: string): void {
   if (name !== undefined) document.execCommand(name, false, text)
 }

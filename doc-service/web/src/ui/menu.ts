@@ -1,40 +1,40 @@
-// Menus: of a button, or at a place.
+// Button menus and context menus.
 
 import { type Child, h } from './dom'
 import { type IconName, icon } from './icons'
 
-/** One entry. */
+/** A menu item. */
 export interface MenuItem {
   label: string
   icon?: IconName
   isDangerous?: boolean
-  /** The shortcut that does the same. */
+  /** Its keyboard shortcut. */
   keys?: string
-  /** True if a line is drawn above it. */
+  /** True if a separator precedes it. */
   startsGroup?: boolean
   run: () => void
 }
 
-/** Joins groups of entries, with a line between each two. */
-export const grouped = (...groups: MenuItem[][]): MenuItem[] =>
+/** Joins groups of items with separators. */
+export const groupItems = (...groups: MenuItem[][]): MenuItem[] =>
   groups.flatMap(group => group.map((item, at) => (at === 0 ? { ...item, startsGroup: true } : item)))
 
-/** Space between the menu and the edge of the window, pixels. */
+/** Margin between the menu and the viewport edge, in pixels. */
 const EDGE = 8
 
-/** The place that a menu belongs to, in pixels of the window. */
-export type Place = Pick<DOMRect, 'left' | 'right' | 'top' | 'bottom'>
+/** A menu's anchor rectangle, in viewport pixels. */
+export type MenuPosition = Pick<DOMRect, 'left' | 'right' | 'top' | 'bottom'>
 
 interface Handlers {
-  /** Takes the keyboard focus back. */
+  /** Restores keyboard focus. */
   focus: () => void
-  closed?: () => void
+  onClose?: () => void
   /** True if a click there does not close the menu. */
   owns?: (target: Node) => boolean
 }
 
-/** Opens a menu below a place, or above it. Returns how to close it. */
-export function openMenu(label: string, items: MenuItem[], place: Place, on: Handlers): () => void {
+/** Opens a menu below or above an anchor. Returns a function that closes it. */
+export function openMenu(label: string, items: MenuItem[], place: MenuPosition, on: Handlers): () => void {
   const entries = items.map(item =>
     h(
       'button',
@@ -59,21 +59,29 @@ export function openMenu(label: string, items: MenuItem[], place: Place, on: Han
   return close
 }
 
-/** Opens a menu with any content. Arrow keys go through its buttons. Returns how to close it. */
-export function openPanel(label: string, content: Child[], entries: HTMLButtonElement[], place: Place, on: Handlers): () => void {
+/**
+ * Opens a menu with custom content. Arrow keys move between its buttons. Returns a function that closes it.
+ */
+export function openPanel(
+  label: string,
+  content: Child[],
+  entries: HTMLButtonElement[],
+  place: MenuPosition,
+  on: Handlers,
+): () => void {
   const close = (): void => {
     menu.remove()
     cancelAnimationFrame(frame)
-    removeEventListener('pointerdown', outside, true)
-    removeEventListener('scroll', scrolled, true)
+    removeEventListener('pointerdown', onOutsideClick, true)
+    removeEventListener('scroll', onScroll, true)
     removeEventListener('resize', close)
-    on.closed?.()
+    on.onClose?.()
   }
-  const outside = (event: Event): void => {
+  const onOutsideClick = (event: Event): void => {
     const target = event.target as Node
     if (!menu.contains(target) && on.owns?.(target) !== true) close()
   }
-  const scrolled = (event: Event): void => {
+  const onScroll = (event: Event): void => {
     if (!menu.contains(event.target as Node)) close()
   }
   const keys = (event: KeyboardEvent): void => {
@@ -93,20 +101,20 @@ export function openPanel(label: string, content: Child[], entries: HTMLButtonEl
   const menu = h('div', { class: 'menu', role: 'menu', 'aria-label': label, onkeydown: keys }, ...content)
   document.body.append(menu)
   const size = menu.getBoundingClientRect()
-  // At a point, the menu opens to the right of it.
+  // A menu anchored at a point opens to its right.
   const left = place.left === place.right ? place.left : place.right - size.width
   const top = place.bottom + size.height + EDGE <= innerHeight ? place.bottom + 4 : place.top - size.height - 4
   menu.style.left = `${Math.max(EDGE, Math.min(left, innerWidth - size.width - EDGE))}px`
   menu.style.top = `${Math.max(EDGE, top)}px`
   entries[0]?.focus({ preventScroll: true })
-  addEventListener('pointerdown', outside, true)
-  // What was scrolled before the menu opened is told of in the next frame. It must not close the menu.
-  const frame = requestAnimationFrame(() => addEventListener('scroll', scrolled, true))
+  addEventListener('pointerdown', onOutsideClick, true)
+  // A scroll from before the menu opened fires its event in the next frame, and must not close the menu.
+  const frame = requestAnimationFrame(() => addEventListener('scroll', onScroll, true))
   addEventListener('resize', close)
   return close
 }
 
-/** Makes a button with a menu. `items` is called when it opens. */
+/** Creates a menu button. `items` is called when it opens. */
 export function menuButton(label: string, items: () => MenuItem[]): HTMLButtonElement {
   let close: (() => void) | null = null
   const open = (): void => {
@@ -114,7 +122,7 @@ export function menuButton(label: string, items: () => MenuItem[]): HTMLButtonEl
     close = openMenu(label, items(), button.getBoundingClientRect(), {
       focus: () => button.focus(),
       owns: target => button.contains(target),
-      closed: () => {
+      onClose: () => {
         close = null
         button.setAttribute('aria-expanded', 'false')
       },

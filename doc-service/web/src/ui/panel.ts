@@ -1,9 +1,9 @@
-// Parts of dialogs that stay open while they send requests.
+// Components for dialogs that stay open while sending requests.
 
-import { type Child, h, say } from './dom'
+import { type Child, h, notify } from './dom'
 
-/** Runs the requests of a dialog, and shows why one has failed. */
-export class Attempts {
+/** Runs a dialog's requests and shows any errors. */
+export class RequestRunner {
   readonly error = h('p', { class: 'error', role: 'alert', hidden: true })
 
   async run(action: () => Promise<void>): Promise<void> {
@@ -11,12 +11,12 @@ export class Attempts {
     try {
       await action()
     } catch (failure) {
-      say(this.error, (failure as Error).message)
+      notify(this.error, (failure as Error).message)
       this.error.hidden = false
     }
   }
 
-  /** Makes a button. It takes no second click while its action runs. `name` is for screen readers. */
+  /** Creates a button that ignores clicks while its action runs. `name` is for screen readers. */
   button(label: string, action: () => Promise<void> | void, name?: string): HTMLButtonElement {
     let isRunning = false
     const onclick = async (): Promise<void> => {
@@ -28,14 +28,14 @@ export class Attempts {
     return h('button', { type: 'button', 'aria-label': name, onclick }, label)
   }
 
-  /** Makes a choice among `options`, which are values with their words. */
-  choice<T extends string>(name: string, options: [T, string][], value: T, chosen: (value: T) => Promise<void>): HTMLElement {
+  /** Creates a dropdown. `options` are value and label pairs. */
+  choice<T extends string>(name: string, options: [T, string][], value: T, onSelect: (value: T) => Promise<void>): HTMLElement {
     const onchange = async (): Promise<void> => {
       await this.run(async () => {
         const wanted = select.value as T
-        // It shows what the service has, also after a failure.
+        // Show the service's value, even after a failure.
         select.value = value
-        await chosen(wanted)
+        await onSelect(wanted)
         select.value = value = wanted
       })
     }
@@ -48,6 +48,6 @@ export class Attempts {
   }
 }
 
-/** Makes a row of a list with the class `entries`. */
+/** Creates a row for a list with the `entries` class. */
 export const entry = (title: string, facts: Child, ...controls: Child[]): HTMLElement =>
   h('li', {}, h('div', {}, h('span', { class: 'who' }, title), h('span', { class: 'quiet' }, facts)), ...controls)

@@ -1,20 +1,20 @@
-// Type-ahead. While the meaning of keys depends on something that has not arrived, they are held. Afterwards they
-// are replayed in their order. So a slow line delays what people do, but does not change it.
+// Type-ahead. Keystrokes are buffered while their meaning depends on pending data, then replayed in order. A
+// slow connection thus delays input but never changes its effect.
 //
-// Keys are held inside elements with `data-type-ahead`. An input method needs an editable element, so an element
-// that is no field is made a key target.
+// Keystrokes are buffered inside elements with `data-type-ahead`. An IME needs an editable element, so a
+// non-input element is turned into a key target.
 
 import { setAttribute } from './dom'
 import { letterOf, paste, press, type } from './keys'
 
-/** Most inputs that are held: ten minutes of fast typing. */
+/** Maximum buffered inputs: ten minutes of fast typing. */
 const HELD_MAX = 4_096
 
-/** Keys without an effect of their own, and those of the browser. Ctrl+V comes again as an event of pasting. */
+/** Modifiers and browser keys. Ctrl+V also arrives as a paste event. */
 const NOT_HELD = /^(Shift|Control|Alt|AltGraph|Meta|CapsLock|F5|F12)$/
 const NOT_HELD_WITH_CONTROL = /^[vl+=0-]$/i
 
-/** Something that the person did, and the letters in it. */
+/** A user input and its text. */
 interface Input {
   run: () => void
   text: string
@@ -23,11 +23,11 @@ interface Input {
 const held: Input[] = []
 let holds = 0
 let isReplaying = false
-/** The key target in which an input method writes, and the place of its text among the held input. */
+/** The key target an IME is composing in, and its entry in the input buffer. */
 let composing: { target: HTMLElement; input: Input } | null = null
 let composedTimer: ReturnType<typeof setTimeout> | undefined
 
-/** Holds input from now on. Returns how to end that, with something to do before the held input. */
+/** Starts buffering input. Returns a release function, which takes a callback to run before the replay. */
 export function hold(): (first?: () => void) => void {
   holds++
   return first => {
@@ -37,27 +37,28 @@ export function hold(): (first?: () => void) => void {
   }
 }
 
-/** Does something now, or after the held input. */
-export function inTurn(run: () => void, text = ''): void {
+/** Runs a callback now, or after any buffered input. */
+export function runInOrder(run: () => void, text = ''): void {
   if (isReplaying || (holds === 0 && composing === null)) run()
   else if (held.length < HELD_MAX) held.push({ run, text })
 }
 
-/** Returns the letters of the held input. */
+/** Returns the text of the buffered input. */
 export const heldText = (): string =>
   held
     .map(({ text }) => text)
     .join('')
     .trim()
 
-/** Drops the held input. */
+/** Discards the buffered input. */
 export function dropHeld(): void {
   held.length = 0
 }
 
 /**
- * Lets an element get text as events of `beforeinput`, also from input methods and the keyboards of phones. Its
- * content stays, but for the time of a composition: then it has `data-composing`, and gets `composed` afterwards.
+ * Lets an element receive text as `beforeinput` events, including from IMEs and on-screen keyboards. Its
+ * content is unchanged except during composition, when it has `data-composing`. It receives `composed`
+ * afterward.
  */
 export function setKeyTarget(element: HTMLElement, isTarget: boolean): void {
   if (isKeyTarget(element) === isTarget) return
@@ -74,13 +75,13 @@ export function setKeyTarget(element: HTMLElement, isTarget: boolean): void {
 const isKeyTarget = (target: EventTarget | null): target is HTMLElement =>
   target instanceof HTMLElement && target.hasAttribute('data-key-target')
 
-/** Listens to the input of the whole page. */
+/** Listens for input on the whole page. */
 export function listen(): void {
-  addEventListener('keydown', pressed, true)
-  addEventListener('beforeinput', typed, true)
-  addEventListener('paste', pasted, true)
+  addEventListener('keydown', onKeyDown, true)
+  addEventListener('beforeinput', onInput, true)
+  addEventListener('paste', onPaste, true)
   addEventListener('compositionstart', beginComposition, true)
-  // The next syllable may begin at once, and would not survive a change of the focus.
+  // The next syllable may start immediately, and would not survive a focus change.
   addEventListener(
     'compositionend',
     () => {
@@ -101,8 +102,8 @@ function replay(): void {
   }
 }
 
-/** Takes an event from its target if it must wait. */
-function takes(event: Event): boolean {
+/** Intercepts an event if it must be buffered. */
+function intercept(event: Event): boolean {
   const waits = holds > 0 || composing !== null
   if (!waits || isReplaying || !(event.target instanceof Element) || event.target.closest('[data-type-ahead]') === null)
     return false
@@ -110,42 +111,42 @@ function takes(event: Event): boolean {
   return true
 }
 
-function pressed(event: KeyboardEvent): void {
+function onKeyDown(event: KeyboardEvent): void {
   const { key, ctrlKey, metaKey } = event
   const control = ctrlKey || metaKey
-  // A document may never arrive. The person can still go elsewhere, or load the page again.
+  // The document may never load, so let the user navigate away or reload.
   const leaves =
     held.length === 0 &&
     (key === 'Tab' || (control && key === 'r')) &&
     (event.target as Element).matches('[data-type-ahead=opening]')
-  if (leaves || NOT_HELD.test(key) || (control && NOT_HELD_WITH_CONTROL.test(key)) || !takes(event)) return
-  // These bring their text in other events.
+  if (leaves || NOT_HELD.test(key) || (control && NOT_HELD_WITH_CONTROL.test(key)) || !intercept(event)) return
+  // These deliver their text in other events.
   if (event.isComposing || event.keyCode === 229 || key === 'Dead') return
   event.preventDefault()
   const text = letterOf(event) ?? (key === 'Enter' || key === 'Tab' ? ' ' : '')
-  // A shortcut that is held down would go on long after it is let go.
-  if (!event.repeat || !control) inTurn(() => press(event), text)
+  // An auto-repeating shortcut would keep firing long after release.
+  if (!event.repeat || !control) runInOrder(() => press(event), text)
   endComposition()
 }
 
-function typed(event: InputEvent): void {
+function onInput(event: InputEvent): void {
   const { inputType, data, target } = event
   if (!event.cancelable || event.isComposing) return
   if (isKeyTarget(target)) event.preventDefault()
   const isText = inputType === 'insertText' && data !== null
   const isEnter = isKeyTarget(target) && ['insertParagraph', 'insertLineBreak'].includes(inputType)
-  if (!isEnter && !(isText && takes(event))) return
+  if (!isEnter && !(isText && intercept(event))) return
   event.preventDefault()
-  if (isText) inTurn(() => type(data), data)
-  else inTurn(() => press(new KeyboardEvent('keydown', { key: 'Enter' })), ' ')
+  if (isText) runInOrder(() => type(data), data)
+  else runInOrder(() => press(new KeyboardEvent('keydown', { key: 'Enter' })), ' ')
   endComposition()
 }
 
-function pasted(event: ClipboardEvent): void {
-  if (!takes(event)) return
+function onPaste(event: ClipboardEvent): void {
+  if (!intercept(event)) return
   event.preventDefault()
   const forms = Object.fromEntries(['text/plain', 'text/html'].map(form => [form, event.clipboardData?.getData(form) ?? '']))
-  inTurn(() => paste(forms, event.timeStamp))
+  runInOrder(() => paste(forms, event.timeStamp))
 }
 
 function beginComposition({ target }: Event): void {

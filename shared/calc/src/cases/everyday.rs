@@ -1,9 +1,9 @@
-//! Random formulas like those of households and small companies. They use the cells of the test tables.
+//! Random formulas typical of households and small businesses, over the test tables' cells.
 
 use rustidocs_runtime::rng::Rng;
 
-/// Generator of formulas.
-pub(super) struct Everyday {
+/// A formula generator.
+pub(super) struct FormulaGenerator {
     pub(super) rng: Rng,
 }
 
@@ -71,7 +71,7 @@ const DATE_FORMATS: [&str; 10] = [
 ];
 const TIME_FORMATS: [&str; 6] = ["hh:mm", "h:mm AM/PM", "hh:mm:ss", "[h]:mm", "h:mm", "mm:ss"];
 
-impl Everyday {
+impl FormulaGenerator {
     /// Returns a formula with its `=`.
     pub(super) fn formula(&mut self) -> String {
         let formula = match self.rng.below(10) {
@@ -112,8 +112,8 @@ impl Everyday {
                 self.one_of(&["SUM", "AVERAGE", "MIN", "MAX", "COUNT", "MEDIAN", "COUNTA"])
             ),
             8 => format!("SUM({range},{})", self.number(depth - 1)),
-            // With fewer digits, sums of tenths are halves: 0.1+0.2+0.3-0.1. LibreOffice has a little less
-            // than 0.5 there, and rounds it down.
+            // With fewer digits, sums of tenths hit rounding ties: for 0.1+0.2+0.3-0.1, LibreOffice gets just
+            // under 0.5 and rounds down.
             9 => format!("ROUND({},{})", self.number(depth - 1), 2 + self.rng.below(3)),
             10 => {
                 let round = self.one_of(&["ROUNDUP", "ROUNDDOWN"]);
@@ -166,7 +166,7 @@ impl Everyday {
             7 => format!("MID({},{},{})", self.text(depth - 1), 1 + self.rng.below(4), self.rng.below(5)),
             8 => format!("{}({})", self.one_of(&["UPPER", "LOWER", "PROPER", "TRIM"]), self.text(depth - 1)),
             9 => format!("SUBSTITUTE({},\"a\",\"o\")", self.text(depth - 1)),
-            // Rounded, because the engine and LibreOffice treat halves after the 15th digit differently.
+            // Rounded, because the engine and LibreOffice break ties after the 15th digit differently.
             10 | 11 => {
                 let number = self.number(depth - 1);
                 format!("TEXT(ROUND({number},4),\"{}\")", self.one_of(&NUMBER_FORMATS))
@@ -193,7 +193,7 @@ impl Everyday {
         }
     }
 
-    /// Returns working hours: the end minus the beginning.
+    /// Returns hours worked: end minus start.
     fn time(&mut self) -> String {
         let (end, start) = (12 + self.rng.below(12), self.rng.below(12));
         format!("TIME({end},{},0)-TIME({start},{},0)", self.rng.below(60), self.rng.below(60))

@@ -1,51 +1,51 @@
-//! Compares random formulas with LibreOffice. A different value that is no error is a fault of ours.
+//! Compares random formulas with LibreOffice. Any differing non-error value is our bug.
 //!
-//! One start of `soffice` computes all formulas of a run: it converts a flat document to CSV. Add a formula
-//! that failed to `found.tsv`, together with its value.
+//! One `soffice` invocation computes all formulas in a run by converting a flat document to CSV. Add any
+//! failing formula and its value to `found.tsv`.
 
 use std::fmt::Write as _;
 
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TempFolder, office};
-use rustidocs_sheet::{InputContext, Typed};
+use rustidocs_runtime::testing::{TestDir, office};
+use rustidocs_sheet::{InputContext, CellInput};
 
-use super::everyday::Everyday;
-use super::{DATA, read, same, values};
-use crate::value::Value;
+use super::everyday::FormulaGenerator;
+use super::{DATA, read, values_match, values};
+use crate::value::CalcValue;
 
 const FORMULAS: usize = 600;
 
-/// First row with a formula in LibreOffice's sheet. The formulas are beside the data, one below the other.
+/// First formula row in LibreOffice's sheet. The formulas form a column next to the data.
 const FIRST_ROW: usize = 101;
 
 #[test]
-fn everyday_formulas_have_the_values_of_libreoffice() {
+fn everyday_formulas_match_libreoffice() {
     let seed = random_u64();
     println!("seed {seed}");
-    let mut everyday = Everyday { rng: Rng::from_seed(seed) };
+    let mut everyday = FormulaGenerator { rng: Rng::from_seed(seed) };
     let mut formulas: Vec<String> = (0..FORMULAS).map(|_| everyday.formula()).collect();
     formulas.sort();
     formulas.dedup();
-    let theirs = of_libreoffice(&formulas);
+    let theirs = libreoffice_values(&formulas);
     let ours = values(&formulas);
-    let differs = |(formula, theirs): &(&String, Value)| match ours.get(*formula) {
-        None | Some(Value::Error(_)) => None,
+    let differs = |(formula, theirs): &(&String, CalcValue)| match ours.get(*formula) {
+        None | Some(CalcValue::Error(_)) => None,
         // In an array, LibreOffice shows TRUE as 1.
-        Some(Value::Bool(ours)) if *theirs == Value::Number(f64::from(u8::from(*ours))) => None,
-        Some(ours) if same(ours, theirs) => None,
-        Some(Value::Text(ours)) if matches!(theirs, Value::Text(theirs) if reads_alike(ours, theirs)) => None,
+        Some(CalcValue::Bool(ours)) if *theirs == CalcValue::Number(f64::from(u8::from(*ours))) => None,
+        Some(ours) if values_match(ours, theirs) => None,
+        Some(CalcValue::Text(ours)) if matches!(theirs, CalcValue::Text(theirs) if equal_except_last_digit(ours, theirs)) => None,
         Some(ours) => Some(format!("{formula}: {ours:?}, LibreOffice has {theirs:?}")),
     };
-    let pairs: Vec<(&String, Value)> = formulas.iter().zip(theirs).collect();
+    let pairs: Vec<(&String, CalcValue)> = formulas.iter().zip(theirs).collect();
     let different: Vec<String> = pairs.iter().filter_map(differs).collect();
     assert!(different.is_empty(), "seed {seed}: {} differ:\n{}", different.len(), different.join("\n"));
-    let refused = ours.values().filter(|value| matches!(value, Value::Error(_))).count();
+    let refused = ours.values().filter(|value| matches!(value, CalcValue::Error(_))).count();
     assert!(refused * 3 < formulas.len(), "seed {seed}: {refused} of {} are errors", formulas.len());
 }
 
-/// Returns true if two texts differ only in the last of a number's 15 digits. LibreOffice sometimes writes
-/// one digit less.
-fn reads_alike(ours: &str, theirs: &str) -> bool {
+/// Returns true if two strings differ only in the last of a number's 15 digits. LibreOffice sometimes prints
+/// one fewer.
+fn equal_except_last_digit(ours: &str, theirs: &str) -> bool {
     let is_digit = |c: char| c.is_ascii_digit() || c == '.';
     let (ours_rest, theirs_rest) = (ours.trim_end_matches(is_digit), theirs.trim_end_matches(is_digit));
     let (ours, theirs) = (&ours[ours_rest.len()..], &theirs[theirs_rest.len()..]);
@@ -56,23 +56,23 @@ fn reads_alike(ours: &str, theirs: &str) -> bool {
 }
 
 /// Returns LibreOffice's value of each formula. Each is an array formula, as in modern spreadsheets.
-fn of_libreoffice(formulas: &[String]) -> Vec<Value> {
-    let folder = TempFolder::new("libreoffice");
+fn libreoffice_values(formulas: &[String]) -> Vec<CalcValue> {
+    let folder = TestDir::new("libreoffice");
     let path = folder.path();
     rustidocs_runtime::fs::write(path.join("formulas.fods"), flat_document(formulas)).unwrap();
-    // Quoted texts, values as shown, and only the first sheet.
+    // Quoted strings, values as shown, first sheet only.
     let filter = "csv:Text - txt - csv (StarCalc):44,34,76,1,,0,true,true,false";
     office::convert(filter, &[&path.join("formulas.fods")], path);
     let csv = rustidocs_runtime::fs::read(path.join("formulas.csv")).unwrap();
     let rows =
         csv::ReaderBuilder::new().has_headers(false).flexible(true).from_reader(&csv[..]).into_records();
-    let values: Vec<Value> =
+    let values: Vec<CalcValue> =
         rows.skip(FIRST_ROW - 1).map(|row| read(row.unwrap().get(21).unwrap())).collect();
     assert_eq!(values.len(), formulas.len(), "a value for each formula");
     values
 }
 
-/// Makes an OpenDocument sheet with the data, and the formulas in Excel's syntax.
+/// Builds an OpenDocument sheet with the data, and the formulas in Excel syntax.
 fn flat_document(formulas: &[String]) -> String {
     let mut document = HEAD.to_owned();
     let columns = DATA.iter().map(|(col, _)| col + 1).max().unwrap();
@@ -93,7 +93,7 @@ fn flat_document(formulas: &[String]) -> String {
     .unwrap();
     for (place, formula) in formulas.iter().enumerate() {
         let at = format!("U{}", FIRST_ROW + place);
-        // Texts in quotes, and numbers with all their digits.
+        // Quoted strings, and numbers at full precision.
         let shown = format!(
             "IF(ISERROR({at}),\"#ERROR!\",IF(ISTEXT({at}),\"\"\"\"&{at}&\"\"\"\",TEXT({at},\"0.00000000000000E+00\")))"
         );
@@ -102,8 +102,8 @@ fn flat_document(formulas: &[String]) -> String {
             "<table:table-row><table:table-cell table:number-columns-repeated=\"20\"/>\
              <table:table-cell table:formula=\"msoxl:={}\" table:number-matrix-columns-spanned=\"1\" \
              table:number-matrix-rows-spanned=\"1\"/><table:table-cell table:formula=\"msoxl:={}\"/></table:table-row>",
-            escaped(&newer_names(&formula[1..])),
-            escaped(&shown)
+            escape_xml(&prefix_newer_functions(&formula[1..])),
+            escape_xml(&shown)
         )
         .unwrap();
     }
@@ -112,31 +112,31 @@ fn flat_document(formulas: &[String]) -> String {
 }
 
 fn cell(typed: &str) -> String {
-    match Typed::parse(typed, &InputContext::default()) {
-        Typed::Number(number, _) => {
+    match CellInput::parse(typed, &InputContext::default()) {
+        CellInput::Number(number, _) => {
             format!("<table:table-cell office:value-type=\"float\" office:value=\"{number}\"/>")
         }
-        Typed::Bool(value) => {
+        CellInput::Bool(value) => {
             format!("<table:table-cell office:value-type=\"boolean\" office:boolean-value=\"{value}\"/>")
         }
-        Typed::Text(text) => {
+        CellInput::Text(text) => {
             format!(
                 "<table:table-cell office:value-type=\"string\" office:string-value=\"{}\"/>",
-                escaped(&text)
+                escape_xml(&text)
             )
         }
         _ => "<table:table-cell/>".to_owned(),
     }
 }
 
-/// Adds the prefix with which Excel's files mark functions that are newer than 2007.
-fn newer_names(formula: &str) -> String {
+/// Adds the prefix that Excel files use for post-2007 functions.
+fn prefix_newer_functions(formula: &str) -> String {
     ["MAXIFS(", "MINIFS(", "TEXTJOIN("]
         .iter()
         .fold(formula.to_owned(), |formula, name| formula.replace(name, &format!("_xlfn.{name}")))
 }
 
-fn escaped(text: &str) -> String {
+fn escape_xml(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 

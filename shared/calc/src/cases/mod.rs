@@ -1,8 +1,8 @@
-//! Tests formulas with the expected values of LibreOffice and Excel.
+//! Tests formulas against expected values from LibreOffice and Excel.
 //!
-//! `formulas.tsv` has formulas that people write. Its first lines list the cells that the formulas read.
-//! `found.tsv` has formulas that ironcalc computed wrongly, found by the comparison with LibreOffice
-//! (`libreoffice.rs`) or fixed by the rules of `rewrite`. Add new faults there.
+//! `formulas.tsv` has typical user formulas. Its header lists the cells they read. `found.tsv` has formulas
+//! that ironcalc got wrong, found by comparing with LibreOffice (`libreoffice.rs`) or fixed by the `rewrite`
+//! rules. Add new bugs there.
 
 use std::collections::BTreeMap;
 
@@ -10,19 +10,19 @@ use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Position, SheetDocument};
 
 use super::EvaluatorClient;
-use super::value::Value;
+use super::value::CalcValue;
 
 mod everyday;
 mod libreoffice;
 
-/// First row with a formula, from 0, and the number of rows to the next one. A result may fill several cells.
+/// First formula row (zero-based) and the row spacing, which leaves room for spills.
 const FIRST_ROW: usize = 1000;
 const ROWS_EACH: usize = 8;
-/// Column of the formulas, `AA`.
+/// The formula column, `AA`.
 const COLUMN: usize = 26;
 
-/// Test data by column, from the first row on. Values are given as they are typed: numbers, texts, logical
-/// values and formulas. An empty text is an empty cell.
+/// Test data by column, starting at the first row. Values are given as typed: numbers, text, booleans and
+/// formulas. An empty string is an empty cell.
 const DATA: &[(usize, &[&str])] = &[
     (0, &["10", "20", "30", "", "50", "x"]),
     (1, &["apple", "Apple", "pear", "", "fig*"]),
@@ -39,9 +39,8 @@ const DATA: &[(usize, &[&str])] = &[
     (19, &["1", "", "x", "TRUE"]),
 ];
 
-/// Returns the value of each formula, computed alone beside the data. Formulas that cannot be typed are left
-/// out.
-fn values(formulas: &[String]) -> BTreeMap<String, Value> {
+/// Evaluates each formula on its own next to the data. Skips formulas that cannot be entered.
+fn values(formulas: &[String]) -> BTreeMap<String, CalcValue> {
     let mut document = SheetDocument::new(7).unwrap();
     let cells = DATA.iter().flat_map(|(col, cells)| {
         cells.iter().enumerate().map(|(row, typed)| (Position { row, col: *col }, *typed))
@@ -58,39 +57,39 @@ fn values(formulas: &[String]) -> BTreeMap<String, Value> {
     evaluator.load(document.workbook());
     let values = evaluator.wait(std::time::Duration::from_secs(120)).expect("computed in time");
     let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-    let of = |at: Position| values.of(sheet, sheet.key_at(at.row, at.col).unwrap());
+    let of = |at: Position| values.cell_value(sheet, sheet.key_at(at.row, at.col).unwrap());
     places.into_iter().map(|(formula, at)| (formula.clone(), of(at))).collect()
 }
 
-/// Parses a value of the tables.
-fn read(value: &str) -> Value {
+/// Parses a value from the tables.
+fn read(value: &str) -> CalcValue {
     match value {
-        "TRUE" => Value::Bool(true),
-        "FALSE" => Value::Bool(false),
-        _ if value.starts_with('#') => Value::Error(value.to_owned()),
+        "TRUE" => CalcValue::Bool(true),
+        "FALSE" => CalcValue::Bool(false),
+        _ if value.starts_with('#') => CalcValue::Error(value.to_owned()),
         _ => match value.strip_prefix('"').and_then(|text| text.strip_suffix('"')) {
-            Some(text) => Value::Text(text.to_owned()),
-            None => Value::Number(value.parse().unwrap()),
+            Some(text) => CalcValue::Text(text.to_owned()),
+            None => CalcValue::Number(value.parse().unwrap()),
         },
     }
 }
 
-/// Returns true if people see two values as the same. Numbers are compared in nine digits, and any two errors
+/// Returns true if two values look the same to a user. Numbers are compared to nine digits, and all errors
 /// are equal.
-fn same(one: &Value, other: &Value) -> bool {
+fn values_match(one: &CalcValue, other: &CalcValue) -> bool {
     match (one, other) {
-        (Value::Error(_), Value::Error(_)) => true,
-        (Value::Number(one), Value::Number(other)) => {
+        (CalcValue::Error(_), CalcValue::Error(_)) => true,
+        (CalcValue::Number(one), CalcValue::Number(other)) => {
             (one - other).abs() <= 1e-9 * one.abs().max(other.abs())
         }
         _ => one == other,
     }
 }
 
-/// Fails if a value is wrong without being an error, or if fewer values are right than before.
+/// Fails on any wrong non-error value, or if fewer values are correct than before.
 fn check(table: &str, right_min: usize) {
     let rows = table.lines().filter(|line| line.starts_with('='));
-    let rows: Vec<(String, Value)> = rows
+    let rows: Vec<(String, CalcValue)> = rows
         .map(|line| {
             let mut columns = line.split('\t');
             (columns.next().unwrap().to_owned(), read(columns.next().unwrap()))
@@ -100,53 +99,53 @@ fn check(table: &str, right_min: usize) {
     let values = values(&formulas);
     let (mut right, mut wrong, mut refused) = (0, Vec::new(), Vec::new());
     for (formula, due) in &rows {
-        let refusal = Value::Error("not taken".to_owned());
+        let refusal = CalcValue::Error("not taken".to_owned());
         let value = values.get(formula).unwrap_or(&refusal);
         match value {
-            _ if same(value, due) => right += 1,
-            Value::Error(_) => refused.push(format!("{formula}: {value:?}, due {due:?}")),
-            _ => wrong.push(format!("{formula}: {value:?}, due {due:?}")),
+            _ if values_match(value, due) => right += 1,
+            CalcValue::Error(_) => refused.push(format!("{formula}: {value:?}, expected {due:?}")),
+            _ => wrong.push(format!("{formula}: {value:?}, expected {due:?}")),
         }
     }
     assert!(wrong.is_empty(), "{} wrong without an error:\n{}", wrong.len(), wrong.join("\n"));
-    assert!(right >= right_min, "only {right} of {} right; refused:\n{}", rows.len(), refused.join("\n"));
+    assert!(right >= right_min, "only {right} of {} correct; rejected:\n{}", rows.len(), refused.join("\n"));
 }
 
 #[test]
-fn formulas_that_people_write_have_the_right_value_or_an_error() {
+fn common_formulas_return_correct_value_or_error() {
     check(include_str!("formulas.tsv"), 610);
 }
 
 #[test]
-fn formulas_that_the_engine_alone_gets_wrong_have_the_right_value_or_an_error() {
+fn known_engine_bugs_yield_correct_value_or_error() {
     check(include_str!("found.tsv"), 705);
 }
 
 #[test]
-fn functions_that_are_offered_to_people_are_known() {
+fn all_suggested_functions_are_supported() {
     let offered = include_str!("../../../sheet/src/formula/functions.tsv").lines();
     let names: Vec<&str> = offered.filter_map(|line| line.split('\t').next()).collect();
     let formulas: Vec<String> =
         names.iter().chain(&["NOFUNCTION"]).map(|name| format!("={name}(1,1,1)")).collect();
     let mut unknown = values(&formulas);
-    unknown.retain(|_, value| *value == Value::Error("#NAME?".to_owned()));
+    unknown.retain(|_, value| *value == CalcValue::Error("#NAME?".to_owned()));
     assert_eq!(unknown.into_keys().collect::<Vec<_>>(), ["=NOFUNCTION(1,1,1)"]);
 }
 
 #[test]
-fn text_gives_what_libreoffice_gives() {
+fn text_function_matches_libreoffice() {
     let rows = include_str!("../../../sheet/src/format/calc.tsv").lines().map(|line| {
         let [code, value, wanted] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
         (format!("=TEXT({value},\"{}\")", code.replace('"', "\"\"")), wanted.trim())
     });
     let (formulas, wanted): (Vec<String>, Vec<&str>) = rows.unzip();
     let values = values(&formulas);
-    let is_right = |value: &Value, wanted| matches!(value, Value::Text(text) if text.trim() == wanted);
+    let is_right = |value: &CalcValue, wanted| matches!(value, CalcValue::Text(text) if text.trim() == wanted);
     let all = formulas.iter().zip(wanted).map(|(formula, wanted)| (formula, &values[formula], wanted));
     let other: Vec<_> = all.filter(|(_, value, wanted)| !is_right(value, *wanted)).collect();
-    // Negative dates and times are errors, as in Excel. Formulas in people's files catch them.
-    let is_refused = |(formula, value, _): &(&String, &Value, &str)| {
-        formula.contains("(-") && matches!(value, Value::Error(_))
+    // Negative dates and times are errors, as in Excel. Real-world formulas catch them.
+    let is_refused = |(formula, value, _): &(&String, &CalcValue, &str)| {
+        formula.contains("(-") && matches!(value, CalcValue::Error(_))
     };
     assert!(other.len() <= 27 && other.iter().all(is_refused), "{other:?}");
 }

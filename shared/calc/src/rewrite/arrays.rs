@@ -1,54 +1,53 @@
-//! Functions for single values that get arrays, and functions for arrays that the engine computes wrongly.
+//! Scalar functions applied to arrays, and array functions that the engine gets wrong.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
-use rustidocs_sheet::formula::functions::{Parameter, Trait, has, parameter};
+use rustidocs_sheet::formula::functions::{ParameterKind, FunctionTrait, has_trait, parameter};
 
-use super::shape::{Kind, Shape, kind, name_of};
-use super::template::stands_for_cells;
-use super::{Refused, Rewriter, Rewritten, criteria};
+use super::shape::{StaticType, ValueShape, kind, name_of};
+use super::template::is_reference_variable;
+use super::{Unsupported, Rewriter, RewriteResult, criteria};
 
 impl Rewriter {
     /// Rewrites a function before its arguments are rewritten.
-    pub(super) fn before_parts(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
+    pub(super) fn rewrite_before_args(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
         Ok(match (name, args) {
             ("IFS", [condition, value]) => {
                 Some(self.fill("IF(_a,_b,NA())", &[condition.clone(), value.clone()]))
             }
             ("IFS", [condition, value, rest @ ..]) if rest.len() % 2 == 0 => {
-                let rest = self.same_function("IFS", rest);
+                let rest = self.build_call("IFS", rest);
                 Some(self.fill("IF(_a,_b,_c)", &[condition.clone(), value.clone(), rest]))
             }
-            // People put columns side by side in this way. The engine's own `CHOOSE` takes only single
-            // values.
+            // A common idiom for placing columns side by side. The engine's `CHOOSE` only takes scalars.
             ("CHOOSE", [places @ Node::ArrayKind(_), choices @ ..]) => {
                 Some(choices.iter().enumerate().rfold(Node::ErrorKind(Error::VALUE), |rest, (at, choice)| {
                     self.fill(&format!("IF(_a={},_b,_c)", at + 1), &[places.clone(), choice.clone(), rest])
                 }))
             }
             ("OFFSET", [given @ .., Node::EmptyArgKind]) if given.len() >= 3 => {
-                Some(self.same_function(name, given))
+                Some(self.build_call(name, given))
             }
-            // Without a height, the result is as high as the reference.
+            // The height defaults to the reference's.
             ("OFFSET", [from, rows, cols, Node::EmptyArgKind, width]) => {
-                let height = self.same_function("ROWS", std::slice::from_ref(from));
+                let height = self.build_call("ROWS", std::slice::from_ref(from));
                 Some(
-                    self.same_function(
+                    self.build_call(
                         name,
                         &[from.clone(), rows.clone(), cols.clone(), height, width.clone()],
                     ),
                 )
             }
-            // A negative size reaches up, or to the left.
+            // A negative size extends up or left.
             ("OFFSET", [_, _, _, sizes @ ..]) if sizes.len() <= 2 => {
                 sizes.iter().position(|size| matches!(size, Node::UnaryKind { .. })).map(|axis| {
                     let (mut args, parts) = (args.to_vec(), [args[axis + 1].clone(), sizes[axis].clone()]);
                     args[axis + 1] = self.fill("_a+MIN(_b+1,0)", &parts);
                     args[axis + 3] = self.fill("ABS(_b)", &parts);
-                    self.same_function(name, &args)
+                    self.build_call(name, &args)
                 })
             }
-            // The engine does not look for errors behind the first condition that decides.
+            // The engine short-circuits, missing errors in later conditions.
             ("AND" | "OR", [first, rest @ ..])
                 if !rest.is_empty() && args.iter().all(|arg| self.is_condition(arg)) =>
             {
@@ -57,24 +56,24 @@ impl Rewriter {
                 });
                 Some(self.fill("IF(_a,TRUE,FALSE)", &[all]))
             }
-            _ if matches!(name, "SUBTOTAL" | "N" | "T") || has(name, Trait::Criteria) => {
+            _ if matches!(name, "SUBTOTAL" | "N" | "T") || has_trait(name, FunctionTrait::Criteria) => {
                 self.for_each_range(name, args)?
             }
             _ => None,
         })
     }
 
-    /// Returns true if a part has one logical value.
+    /// Returns true if a node yields a single boolean.
     fn is_condition(&self, node: &Node) -> bool {
         let is_logical = match node {
             Node::CompareKind { .. } | Node::BooleanKind(_) => true,
-            node => has(&name_of(node), Trait::Logical),
+            node => has_trait(&name_of(node), FunctionTrait::Logical),
         };
-        is_logical && self.shape(node) == Shape::One
+        is_logical && self.shape(node) == ValueShape::One
     }
 
-    /// Makes a call of the function with this name.
-    pub(super) fn same_function(&mut self, name: &str, args: &[Node]) -> Node {
+    /// Builds a call to the named function.
+    pub(super) fn build_call(&mut self, name: &str, args: &[Node]) -> Node {
         let mut call = self.fill(&format!("{name}(0)"), &[]);
         if let Node::FunctionKind { args: of_call, .. } | Node::NamedFunctionKind { args: of_call, .. } =
             &mut call
@@ -85,43 +84,42 @@ impl Rewriter {
     }
 
     /// Rewrites a function whose arguments are already rewritten.
-    pub(super) fn function(&mut self, name: &str, mut node: Node) -> Rewritten {
+    pub(super) fn rewrite_call(&mut self, name: &str, mut node: Node) -> RewriteResult {
         if let Node::FunctionKind { args, .. } = &mut node {
             for (place, arg) in args.iter_mut().enumerate() {
-                if parameter(name, place) == Parameter::Text
-                    || name == "CONCAT" && self.shape(arg) == Shape::One
+                if parameter(name, place) == ParameterKind::Text
+                    || name == "CONCAT" && self.shape(arg) == ValueShape::One
                 {
                     let taken = std::mem::replace(arg, Node::EmptyArgKind);
                     *arg = self.as_text(taken);
                 }
-                // A missing argument means 0 or the first choice. The engine does not count it, or refuses
-                // it.
+                // An omitted argument means 0 or the first option. The engine ignores or rejects it.
                 match (name, place, &arg) {
                     ("NETWORKDAYS" | "WORKDAY", 2, _) | ("NETWORKDAYS.INTL" | "WORKDAY.INTL", 3, _) => {
-                        // A single empty cell is no holiday.
+                        // A single empty cell is not a holiday.
                         *arg = criteria::as_range(arg);
                     }
                     ("COUNT" | "COUNTA" | "AVERAGE" | "MEDIAN", _, Node::EmptyArgKind) => {
                         *arg = Node::NumberKind(0.0)
                     }
-                    // The engine takes no text for a number here.
+                    // The engine does not coerce text to a number here.
                     ("LEFT" | "RIGHT" | "MID", 1.., Node::StringKind(_) | Node::ReferenceKind { .. }) => {
                         *arg = self.fill("_a*1", std::slice::from_ref(arg));
                     }
-                    // The engine refuses a missing argument, which is an empty text.
+                    // The engine rejects an omitted argument, which means an empty string.
                     ("SUBSTITUTE", 2, Node::EmptyArgKind) => *arg = Node::StringKind(String::new()),
-                    // A text in a cell that `IF` has chosen is skipped, as in any other cell.
+                    // Text in a cell selected by `IF` is skipped, as in any other cell.
                     ("SUM", _, Node::FunctionKind { args, .. })
-                        if name_of(arg) == "IF" && self.shape(arg) == Shape::One =>
+                        if name_of(arg) == "IF" && self.shape(arg) == ValueShape::One =>
                     {
                         let sum = |(place, branch): (usize, &Node)| match branch {
                             Node::ReferenceKind { .. } if place > 0 => {
-                                self.same_function("SUM", std::slice::from_ref(branch))
+                                self.build_call("SUM", std::slice::from_ref(branch))
                             }
                             _ => branch.clone(),
                         };
                         let args: Vec<Node> = args.iter().enumerate().map(sum).collect();
-                        *arg = self.same_function("IF", &args);
+                        *arg = self.build_call("IF", &args);
                     }
                     ("MATCH", 1, _) | ("INDEX", 0, _) => *arg = criteria::as_range(arg),
                     ("TEXTJOIN", 1, Node::EmptyArgKind) => *arg = Node::BooleanKind(true),
@@ -135,38 +133,38 @@ impl Rewriter {
         };
         match (name, &args[..]) {
             ("TEXTJOIN", [delimiter, ignore, values @ ..]) if !values.is_empty() => {
-                return Ok(self.joined(delimiter, ignore, values));
+                return Ok(self.rewrite_textjoin(delimiter, ignore, values));
             }
-            // The engine does not look for errors behind the first value that decides.
+            // The engine short-circuits, missing errors in later values.
             ("AND" | "OR", [_, ..]) => {
                 let args = args.clone();
-                let checked = self.with_names(&args, |rewriter, args| {
+                let checked = self.with_bindings(&args, |rewriter, args| {
                     let may_fail = |arg: &&Node| !matches!(arg, Node::StringKind(_) | Node::BooleanKind(_));
                     let mut errors: Vec<Node> = args.iter().filter(may_fail).cloned().collect();
                     errors.push(Node::NumberKind(0.0));
-                    let parts = [rewriter.same_function("SUM", &errors), rewriter.same_function(name, args)];
+                    let parts = [rewriter.build_call("SUM", &errors), rewriter.build_call(name, args)];
                     Ok(Some(rewriter.fill("IF(ISERROR(_a),_a,_b)", &parts)))
                 });
-                return checked?.ok_or(Refused);
+                return checked?.ok_or(Unsupported);
             }
             ("INDIRECT", [text, rest @ ..]) => {
-                let mut args = vec![self.on_sheet(text)];
+                let mut args = vec![self.rewrite_indirect_target(text)];
                 args.extend_from_slice(rest);
-                return Ok(self.same_function("INDIRECT", &args));
+                return Ok(self.build_call("INDIRECT", &args));
             }
             ("CELL", [Node::StringKind(what), cell @ ..]) if what.eq_ignore_ascii_case("filename") => {
-                // People cut the name of the sheet out of this. A document has no file.
+                // Commonly used to extract the sheet name. A document has no file.
                 let sheet = match cell {
                     [Node::ReferenceKind { sheet_index, .. }] => Node::NumberKind(f64::from(sheet_index + 1)),
-                    _ => self.same_function("SHEET", cell),
+                    _ => self.build_call("SHEET", cell),
                 };
-                let parts = [self.about(1, 2), sheet];
+                let parts = [self.metadata_cell(1, 2), sheet];
                 return Ok(self.fill("\"[workbook]\"&OFFSET(_a,_b-1,0)", &parts));
             }
-            ("TEXT", [value, format]) => return Ok(self.formatted(value, format)),
+            ("TEXT", [value, format]) => return Ok(self.rewrite_text_call(value, format)),
             ("SUBTOTAL", [Node::NumberKind(function), range]) if name_of(range) == "OFFSET" => {
                 if let Some(args) = self.without_hidden_rows(*function, range) {
-                    return Ok(self.same_function(name, &args));
+                    return Ok(self.build_call(name, &args));
                 }
             }
             ("AGGREGATE", [function, options, rest @ ..]) if !rest.is_empty() => {
@@ -174,40 +172,39 @@ impl Rewriter {
             }
             _ => {}
         }
-        if has(name, Trait::Criteria) {
-            return self.with_criteria(name, args);
+        if has_trait(name, FunctionTrait::Criteria) {
+            return self.rewrite_criteria_function(name, args);
         }
         let args = args.clone();
-        if let Some(whole) = self.over_arrays(name, &args)? {
+        if let Some(whole) = self.rewrite_array_function(name, &args)? {
             return Ok(whole);
         }
-        if has(name, Trait::Elementwise) || matches!(node, Node::NamedFunctionKind { .. }) {
-            return self.by_rule(name, node);
+        if has_trait(name, FunctionTrait::Elementwise) || matches!(node, Node::NamedFunctionKind { .. }) {
+            return self.apply_rule(name, node);
         }
         let single = |place: &usize| {
-            parameter(name, *place) != Parameter::Range && self.shape(&args[*place]) != Shape::One
+            parameter(name, *place) != ParameterKind::Range && self.shape(&args[*place]) != ValueShape::One
         };
         let many: Vec<usize> = (0..args.len()).filter(single).collect();
         self.for_each_element(name, node, &many)
     }
 
-    /// Computes a function for each element of the arrays among its arguments. `many` has the positions of
-    /// these arguments.
-    fn for_each_element(&mut self, name: &str, mut node: Node, many: &[usize]) -> Rewritten {
+    /// Applies a function elementwise over its array arguments, whose indexes are in `many`.
+    fn for_each_element(&mut self, name: &str, mut node: Node, many: &[usize]) -> RewriteResult {
         if many.is_empty() {
-            return self.by_rule(name, node);
+            return self.apply_rule(name, node);
         }
         let Node::FunctionKind { args, .. } = &mut node else { return Ok(node) };
         let arrays: Vec<Node> = many.iter().map(|place| args[*place].clone()).collect();
         let (mut map, elements) = self.map(&arrays)?;
         many.iter().zip(elements).for_each(|(place, element)| args[*place] = element);
-        set_body(&mut map, self.by_rule(name, node)?)?;
+        set_body(&mut map, self.apply_rule(name, node)?)?;
         Ok(map)
     }
 
-    /// Computes a function for each of the ranges that `OFFSET` or `INDIRECT` make from an array. The engine
-    /// has no arrays of ranges. Returns `None` if the function gets no such array.
-    fn for_each_range(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
+    /// Applies a function to each range that `OFFSET` or `INDIRECT` produces from an array, since the engine
+    /// has no arrays of ranges. Returns `None` if there is no such argument.
+    fn for_each_range(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
         let mut args = args.to_vec();
         let mut arrays: Vec<&mut Node> = Vec::new();
         for arg in &mut args {
@@ -217,7 +214,7 @@ impl Rewriter {
                 _ => continue,
             };
             if let Node::FunctionKind { args, .. } = arg {
-                arrays.extend(args.iter_mut().skip(first).filter(|arg| self.shape(arg) == Shape::Many));
+                arrays.extend(args.iter_mut().skip(first).filter(|arg| self.shape(arg) == ValueShape::Many));
             }
         }
         if arrays.is_empty() {
@@ -225,12 +222,12 @@ impl Rewriter {
         }
         let (mut map, elements) = self.map(&arrays.iter().map(|it| (**it).clone()).collect::<Vec<_>>())?;
         arrays.into_iter().zip(elements).for_each(|(array, element)| *array = element);
-        set_body(&mut map, self.same_function(name, &args))?;
+        set_body(&mut map, self.build_call(name, &args))?;
         Ok(Some(map))
     }
 
-    /// Returns the arguments of a `SUBTOTAL` that makes the engine leave out hidden rows of a computed range.
-    /// `None` for any other range, see [`crate::subtotals`].
+    /// Returns `SUBTOTAL` arguments that make the engine skip hidden rows in a computed range. `None` for any
+    /// other range; see [`crate::subtotals`].
     fn without_hidden_rows(&mut self, function: f64, range: &Node) -> Option<[Node; 2]> {
         let Node::FunctionKind { args, .. } = range else { return None };
         let (Node::ReferenceKind { sheet_index, .. } | Node::RangeKind { sheet_index, .. }) = args.first()?
@@ -242,17 +239,17 @@ impl Rewriter {
         Some([Node::NumberKind(function + more), range.clone()])
     }
 
-    /// Rewrites functions for arrays that the engine refuses or computes wrongly.
-    fn over_arrays(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
-        if has(name, Trait::OnlyNumbers) {
-            let args: Vec<Node> = args.iter().map(|arg| self.numbers_alone(arg)).collect();
-            let node = self.same_function(name, &args);
-            return self.by_rule(name, node).map(Some);
+    /// Rewrites array functions that the engine rejects or gets wrong.
+    fn rewrite_array_function(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
+        if has_trait(name, FunctionTrait::OnlyNumbers) {
+            let args: Vec<Node> = args.iter().map(|arg| self.numbers_only(arg)).collect();
+            let node = self.build_call(name, &args);
+            return self.apply_rule(name, node).map(Some);
         }
-        if has(name, Trait::Spread) {
-            return self.spread_above_least(name, args);
+        if has_trait(name, FunctionTrait::Spread) {
+            return self.rewrite_dispersion(name, args);
         }
-        let computed = |node: &Node| self.shape(node) != Shape::One && !is_reference(node);
+        let computed = |node: &Node| self.shape(node) != ValueShape::One && !is_reference(node);
         if !args.iter().any(computed) {
             return Ok(None);
         }
@@ -261,15 +258,15 @@ impl Rewriter {
             ("COUNT", _) => {
                 let each = args.iter().zip(&computed).map(|(arg, computed)| match computed {
                     true => self.fill("SUM(IFERROR((_a<\"\")*1,0))", std::slice::from_ref(arg)),
-                    false => self.same_function("COUNT", std::slice::from_ref(arg)),
+                    false => self.build_call("COUNT", std::slice::from_ref(arg)),
                 });
                 let each: Vec<Node> = each.collect();
-                Some(self.same_function("SUM", &each))
+                Some(self.build_call("SUM", &each))
             }
             ("PRODUCT", _) => {
                 let product = "REDUCE(1,_a,LAMBDA(_v,_w,IF(ISNUMBER(_w),_v*_w,IF(ISERROR(_w),_w,_v))))";
                 let each = self.fill_where(&computed, product, args);
-                Some(self.same_function("PRODUCT", &each))
+                Some(self.build_call("PRODUCT", &each))
             }
             ("CONCAT", _) => {
                 let each = args.iter().zip(&computed).map(|(arg, computed)| match computed {
@@ -280,7 +277,7 @@ impl Rewriter {
                     false => arg.clone(),
                 });
                 let each: Vec<Node> = each.collect();
-                Some(self.same_function("CONCAT", &each))
+                Some(self.build_call("CONCAT", &each))
             }
             ("NPV", [rate, values @ ..]) => {
                 let columns: Vec<Node> =
@@ -288,7 +285,7 @@ impl Rewriter {
                 let column = if columns.len() == 1 {
                     columns[0].clone()
                 } else {
-                    self.same_function("VSTACK", &columns)
+                    self.build_call("VSTACK", &columns)
                 };
                 let numbers = self.fill("FILTER(_a,IFERROR(_a<\"\",TRUE))", &[column]);
                 Some(self.fill("SUM(_b/(1+_a)^SEQUENCE(ROWS(_b)))", &[rate.clone(), numbers]))
@@ -299,19 +296,19 @@ impl Rewriter {
                 let numbers = "MAP(_a,LAMBDA(_v,IF(ISLOGICAL(_v),_v*1,IF(ISTEXT(_v),0,_v))))";
                 let each = self.fill_where(&computed, numbers, args);
                 // All values are numbers now. The engine's `AVERAGEA` does not accept arrays.
-                Some(self.same_function(if name == "AVERAGEA" { "AVERAGE" } else { name }, &each))
+                Some(self.build_call(if name == "AVERAGEA" { "AVERAGE" } else { name }, &each))
             }
-            _ if has(name, Trait::SkipsTexts) => {
+            _ if has_trait(name, FunctionTrait::SkipsTexts) => {
                 let mut args = args.to_vec();
                 for (place, arg) in args.iter_mut().enumerate() {
-                    let whole = parameter(name, place) == Parameter::Range;
-                    if whole && self.shape(arg) == Shape::Many && !is_reference(arg) && may_be_logical(arg) {
+                    let whole = parameter(name, place) == ParameterKind::Range;
+                    if whole && self.shape(arg) == ValueShape::Many && !is_reference(arg) && may_be_logical(arg) {
                         *arg = self.fill("IF(IFERROR(_a<\"\",TRUE),_a,\"\")", std::slice::from_ref(arg));
                     }
                 }
-                let node = self.same_function(name, &args);
+                let node = self.build_call(name, &args);
                 let many = (0..args.len()).filter(|place| {
-                    parameter(name, *place) != Parameter::Range && self.shape(&args[*place]) != Shape::One
+                    parameter(name, *place) != ParameterKind::Range && self.shape(&args[*place]) != ValueShape::One
                 });
                 let many: Vec<usize> = many.collect();
                 Some(self.for_each_element(name, node, &many)?)
@@ -320,7 +317,7 @@ impl Rewriter {
         })
     }
 
-    /// Fills a template with each of the marked arguments. The others stay as they are.
+    /// Applies a template to each marked argument, leaving the others unchanged.
     fn fill_where(&mut self, marked: &[bool], template: &str, args: &[Node]) -> Vec<Node> {
         let each = args.iter().zip(marked).map(|(arg, marked)| match marked {
             true => self.fill(template, std::slice::from_ref(arg)),
@@ -329,9 +326,9 @@ impl Rewriter {
         each.collect()
     }
 
-    /// Rewrites a function for the spread of numbers: it gets the differences from the smallest number.
-    fn spread_above_least(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Refused> {
-        // If a name ends in A, texts and logical values count.
+    /// Rewrites a dispersion function to operate on differences from the minimum.
+    fn rewrite_dispersion(&mut self, name: &str, args: &[Node]) -> Result<Option<Node>, Unsupported> {
+        // Functions ending in A also count text and booleans.
         let (name, all_count) = name.strip_suffix('A').map_or((name, false), |name| (name, true));
         let as_numbers = "MAP(_a,LAMBDA(_v,IF(ISBLANK(_v),\"\",IF(ISLOGICAL(_v),_v*1,IF(ISTEXT(_v),0,_v)))))";
         let is_literal =
@@ -341,37 +338,37 @@ impl Rewriter {
             range => range,
         };
         let args: Vec<Node> = args.iter().map(as_range).collect();
-        self.with_names(&args, |rewriter, args| {
-            let least = rewriter.same_function("MIN", args);
-            rewriter.with_names(&[least], |rewriter, least| {
+        self.with_bindings(&args, |rewriter, args| {
+            let least = rewriter.build_call("MIN", args);
+            rewriter.with_bindings(&[least], |rewriter, least| {
                 let more =
                     |arg| if is_literal(arg) { "_a-_b" } else { "IF(IFERROR(_a<\"\",TRUE),_a-_b,\"\")" };
                 let args: Vec<Node> = args
                     .iter()
                     .map(|arg| rewriter.fill(more(arg), &[arg.clone(), least[0].clone()]))
                     .collect();
-                Ok(Some(rewriter.same_function(name, &args)))
+                Ok(Some(rewriter.build_call(name, &args)))
             })
         })
     }
 
-    /// Makes an array with an error for each element that is no number.
-    fn numbers_alone(&mut self, arg: &Node) -> Node {
-        if self.shape(arg) == Shape::One || !is_reference(arg) && !may_be_logical(arg) {
+    /// Builds an array with an error in place of each non-number.
+    fn numbers_only(&mut self, arg: &Node) -> Node {
+        if self.shape(arg) == ValueShape::One || !is_reference(arg) && !may_be_logical(arg) {
             return arg.clone();
         }
         self.fill("IF(IFERROR(_a<\"\",TRUE),_a,1/0)", std::slice::from_ref(arg))
     }
 
-    /// Rewrites `TEXTJOIN`. The engine accepts no computed arrays, and keeps empty texts that should be
+    /// Rewrites `TEXTJOIN`. The engine rejects computed arrays, and keeps empty strings that should be
     /// skipped.
-    fn joined(&mut self, delimiter: &Node, ignore: &Node, values: &[Node]) -> Node {
-        // Each value has the delimiter before it. The first delimiter is removed at the end.
+    fn rewrite_textjoin(&mut self, delimiter: &Node, ignore: &Node, values: &[Node]) -> Node {
+        // Prefix each value with the delimiter, then strip the first one.
         let mut all: Option<Node> = None;
         for value in values {
             let value = self.as_text(value.clone());
             let parts = [delimiter.clone(), ignore.clone(), value.clone()];
-            let part = if self.shape(&value) == Shape::One {
+            let part = if self.shape(&value) == ValueShape::One {
                 self.fill("IF(IF(_b,_c=\"\",FALSE),\"\",_a&_c)", &parts)
             } else {
                 self.fill("REDUCE(\"\",_c,LAMBDA(_v,_w,IF(IF(_b,_w=\"\",FALSE),_v,_v&_a&_w)))", &parts)
@@ -385,9 +382,9 @@ impl Rewriter {
         self.fill("MID(_b,LEN(_a)+1,32767)", &[delimiter.clone(), all])
     }
 
-    /// Rewrites `AGGREGATE`, which the engine does not have. It computes a function without errors in its
+    /// Rewrites `AGGREGATE`, which the engine lacks. It applies a function while ignoring errors in its
     /// arguments.
-    fn aggregate(&mut self, function: &Node, options: &Node, rest: &[Node]) -> Rewritten {
+    fn aggregate(&mut self, function: &Node, options: &Node, rest: &[Node]) -> RewriteResult {
         const FUNCTIONS: [&str; 19] = [
             "AVERAGE",
             "COUNT",
@@ -410,17 +407,17 @@ impl Rewriter {
             "QUARTILE.EXC",
         ];
         let (Node::NumberKind(function), Node::NumberKind(options)) = (function, options) else {
-            return Err(Refused);
+            return Err(Unsupported);
         };
-        let name = FUNCTIONS.get((*function as usize).wrapping_sub(1)).ok_or(Refused)?;
-        // The engine knows no hidden rows. Only SUBTOTAL can skip other subtotals.
+        let name = FUNCTIONS.get((*function as usize).wrapping_sub(1)).ok_or(Unsupported)?;
+        // The engine is unaware of hidden rows. Only SUBTOTAL can skip other subtotals.
         let mut args = rest.to_vec();
         // A computed array has no subtotals.
         let options = if is_reference(&rest[0]) { *options as u8 } else { *options as u8 | 4 };
         match options {
             0..=3 if *function <= 11.0 => {
                 args.insert(0, Node::NumberKind(*function));
-                return Ok(self.same_function("SUBTOTAL", &args));
+                return Ok(self.build_call("SUBTOTAL", &args));
             }
             4 | 5 => {}
             6 | 7 => {
@@ -429,18 +426,17 @@ impl Rewriter {
                     *arg = self.fill("IFERROR(_a,\"\")", std::slice::from_ref(arg));
                 }
             }
-            _ => return Err(Refused),
+            _ => return Err(Unsupported),
         }
-        let node = self.same_function(name, &args);
-        self.function(name, node)
+        let node = self.build_call(name, &args);
+        self.rewrite_call(name, node)
     }
 
-    /// Makes a call of MAP over arrays, with a LAMBDA that has no body yet. Also returns the names of their
-    /// elements.
-    pub(super) fn map(&mut self, arrays: &[Node]) -> Result<(Node, Vec<Node>), Refused> {
-        let names = ["_v", "_w", "_x", "_y"].get(..arrays.len()).ok_or(Refused)?;
+    /// Builds a MAP call over arrays, with a LAMBDA that has no body yet. Also returns the element variables.
+    pub(super) fn map(&mut self, arrays: &[Node]) -> Result<(Node, Vec<Node>), Unsupported> {
+        let names = ["_v", "_w", "_x", "_y"].get(..arrays.len()).ok_or(Unsupported)?;
         let places = &["_a", "_b", "_c", "_d"][..arrays.len()];
-        // Arrays of different shapes are expanded to one shape that covers all of them.
+        // Arrays of different shapes are broadcast to a common shape.
         let spread = match arrays {
             [_] => places.join(","),
             _ => {
@@ -451,38 +447,38 @@ impl Rewriter {
             }
         };
         let mut map = self.fill(&format!("MAP({spread},LAMBDA({},0))", names.join(",")), arrays);
-        let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else { return Err(Refused) };
+        let Some(Node::LambdaDefKind { parameters, .. }) = lambda_of(&mut map) else { return Err(Unsupported) };
         let elements = parameters.iter().map(|parameter| self.variable(&format!("{parameter:?}")));
-        let elements = elements.collect::<Option<_>>().ok_or(Refused)?;
+        let elements = elements.collect::<Option<_>>().ok_or(Unsupported)?;
         Ok((map, elements))
     }
 
-    /// Returns a use of a parameter's name. The engine shows the name only in its debug output.
+    /// Returns a reference to a parameter. The engine exposes its name only in debug output.
     fn variable(&mut self, parameter: &str) -> Option<Node> {
         let name = parameter.split('"').nth(1)?.to_owned();
         Some(Node::NamedVariableKind { name, id: None })
     }
 }
 
-/// Returns true if a part refers to cells, and is not computed from them.
+/// Returns true if a node is a cell reference rather than a computed value.
 pub(super) fn is_reference(node: &Node) -> bool {
     match node {
         Node::ReferenceKind { .. }
         | Node::RangeKind { .. }
         | Node::OpRangeKind { .. }
         | Node::DefinedNameKind(_) => true,
-        Node::NamedVariableKind { name, .. } => stands_for_cells(name),
+        Node::NamedVariableKind { name, .. } => is_reference_variable(name),
         node => matches!(&*name_of(node), "OFFSET" | "INDIRECT"),
     }
 }
 
-/// Returns true if a part is written as a text, or is made from texts.
+/// Returns true if a node is a string literal or is built from strings.
 pub(super) fn is_text(node: &Node) -> bool {
     matches!(node, Node::StringKind(_) | Node::OpConcatenateKind { .. })
-        || has(&name_of(node), Trait::CutsText)
+        || has_trait(&name_of(node), FunctionTrait::CutsText)
 }
 
-/// Returns true if an array may have logical values among its numbers.
+/// Returns true if an array may mix booleans with its numbers.
 fn may_be_logical(node: &Node) -> bool {
     let counted = matches!(
         node,
@@ -491,12 +487,12 @@ fn may_be_logical(node: &Node) -> bool {
             | Node::OpPowerKind { .. }
             | Node::UnaryKind { .. }
     );
-    !(counted || matches!(node, Node::FunctionKind { .. }) && kind(node) == Kind::Number)
+    !(counted || matches!(node, Node::FunctionKind { .. }) && kind(node) == StaticType::Number)
 }
 
-/// Sets the body of the LAMBDA in a call of MAP.
-pub(super) fn set_body(map: &mut Node, each: Node) -> Result<(), Refused> {
-    let Some(Node::LambdaDefKind { body, .. }) = lambda_of(map) else { return Err(Refused) };
+/// Sets the LAMBDA body in a MAP call.
+pub(super) fn set_body(map: &mut Node, each: Node) -> Result<(), Unsupported> {
+    let Some(Node::LambdaDefKind { body, .. }) = lambda_of(map) else { return Err(Unsupported) };
     **body = each;
     Ok(())
 }

@@ -1,22 +1,22 @@
-//! The rest of numbers that cancel out: 0.1+0.2-0.3 is 5.55E-17 in binary, but should be 0.
+//! Floating-point cancellation residue: 0.1+0.2-0.3 is 5.55E-17 in binary, but should be 0.
 //!
-//! A sum that is compared, multiplied or passed to a function is rewritten. If a sum is the whole formula, it
-//! is only rewritten after a cell has shown a rest, because most sums have none.
+//! A sum that is compared, multiplied or passed to a function is always rewritten. A top-level sum is
+//! rewritten only once a cell has shown a residue, because most sums have none.
 
 use std::sync::Arc;
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::types::{Cell, FormulaValue, SpillValue, Worksheet};
-use rustidocs_sheet::formula::functions::{Trait, has};
+use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 
 use super::Rewriter;
-use super::shape::{Kind, Shape, kind, name_of};
+use super::shape::{StaticType, ValueShape, kind, name_of};
 
-/// Largest possible rest. Greater values are not checked.
+/// Largest possible residue. Larger values are not checked.
 const REMAINDER_MAX: f64 = 1e-3;
 
-/// Returns the formulas of a sheet with values that may be a rest, by their index in the engine.
-pub(crate) fn leaving(sheet: &Worksheet) -> Vec<usize> {
+/// Returns the engine indexes of a sheet's formulas whose values may be residues.
+pub(crate) fn formulas_with_residue(sheet: &Worksheet) -> Vec<usize> {
     let formula_at = |(row, col): (i32, i32)| sheet.cell(row, col).and_then(|cell| cell.get_formula());
     let cells = sheet.sheet_data.cells().filter_map(|(_, _, cell)| {
         let (value, formula) = match &*cell {
@@ -33,14 +33,13 @@ pub(crate) fn leaving(sheet: &Worksheet) -> Vec<usize> {
     formulas
 }
 
-/// Returns true if a rest of this sum could show in a result computed from it. This is impossible for whole
-/// numbers.
-pub(super) fn may_leave(node: &Node) -> bool {
+/// Returns true if this sum's residue could affect a result computed from it. Impossible for integers.
+pub(super) fn may_leave_residue(node: &Node) -> bool {
     let whole = |node: &Node| matches!(node, Node::NumberKind(number) if number.fract() == 0.0);
     match node {
         Node::OpSumKind { left, right, .. } => {
-            let short = |node: &Node| kind(node) == Kind::Short;
-            let with_whole = whole(left) && !may_leave(right) || whole(right) && !may_leave(left);
+            let short = |node: &Node| kind(node) == StaticType::Short;
+            let with_whole = whole(left) && !may_leave_residue(right) || whole(right) && !may_leave_residue(left);
             !(with_whole || short(left) && short(right))
         }
         Node::FunctionKind { .. } => name_of(node) == "SUM",
@@ -49,10 +48,10 @@ pub(super) fn may_leave(node: &Node) -> bool {
 }
 
 impl Rewriter {
-    /// Rewrites a formula that is a sum. Returns false for all others.
-    pub(crate) fn cut_whole(&mut self, formula: &mut Arc<Node>) -> bool {
-        self.variables = Shape::Unsure;
-        let cut = self.cut(formula);
+    /// Rewrites a top-level sum. Returns false for any other formula.
+    pub(crate) fn snap_top_level_sum(&mut self, formula: &mut Arc<Node>) -> bool {
+        self.variables = ValueShape::Unsure;
+        let cut = self.snap_to_zero(formula);
         if let Some(cut) = cut {
             *formula = Arc::new(cut);
             return true;
@@ -60,28 +59,28 @@ impl Rewriter {
         false
     }
 
-    /// Rewrites a part from which something else is computed.
-    pub(super) fn exact(&mut self, node: Node) -> Node {
-        if !may_leave(&node) || self.shape(&node) != Shape::One {
+    /// Rewrites a node used as an operand.
+    pub(super) fn snap_operand(&mut self, node: Node) -> Node {
+        if !may_leave_residue(&node) || self.shape(&node) != ValueShape::One {
             return node;
         }
-        self.cut(&node).unwrap_or(node)
+        self.snap_to_zero(&node).unwrap_or(node)
     }
 
-    /// Rewrites the arguments of a function that shows their rest.
-    pub(super) fn exact_arguments(&mut self, name: &str, node: &mut Node) {
+    /// Rewrites the arguments of a function that would expose their residue.
+    pub(super) fn snap_arguments(&mut self, name: &str, node: &mut Node) {
         if let Node::FunctionKind { args, .. } = node
-            && has(name, Trait::ShowsRest)
+            && has_trait(name, FunctionTrait::ShowsRest)
         {
             for arg in args {
                 let taken = std::mem::replace(arg, Node::EmptyArgKind);
-                *arg = self.exact(taken);
+                *arg = self.snap_operand(taken);
             }
         }
     }
 
-    /// Makes a sum that is 0 if it is tiny compared with its parts. Returns `None` for other functions.
-    fn cut(&mut self, sum: &Node) -> Option<Node> {
+    /// Builds a sum that snaps to 0 if it is tiny relative to its terms. Returns `None` for other functions.
+    fn snap_to_zero(&mut self, sum: &Node) -> Option<Node> {
         match sum {
             Node::OpSumKind { right, .. } => {
                 let parts = [sum.clone(), (**right).clone()];
@@ -89,10 +88,10 @@ impl Rewriter {
             }
             Node::FunctionKind { args, .. } if !args.is_empty() => {
                 let name = name_of(sum);
-                if has(&name, Trait::Ratio) {
+                if has_trait(&name, FunctionTrait::Ratio) {
                     return Some(self.fill("ROUND(_a,13)", std::slice::from_ref(sum)));
                 }
-                if !has(&name, Trait::Sum) {
+                if !has_trait(&name, FunctionTrait::Sum) {
                     return None;
                 }
                 let args = args.clone();
@@ -101,10 +100,10 @@ impl Rewriter {
                     "SUBTOTAL" => 1..args.len(),
                     _ => 0..args.len(),
                 };
-                let cut = self.with_names(&args, |rewriter, args| {
+                let cut = self.with_bindings(&args, |rewriter, args| {
                     let added = &args[added];
-                    let [most, least] = ["MAX", "MIN"].map(|name| rewriter.same_function(name, added));
-                    let parts = [rewriter.same_function(&name, args), most, least];
+                    let [most, least] = ["MAX", "MIN"].map(|name| rewriter.build_call(name, added));
+                    let parts = [rewriter.build_call(&name, args), most, least];
                     let cut = "IF(ABS(_a)>1E-3,_a,IF(ABS(_a)*1E30<(_b-_c)*1E16,0,_a))";
                     Ok(Some(rewriter.fill(cut, &parts)))
                 });

@@ -1,4 +1,4 @@
-//! Access to the direct parts of a formula's part.
+//! Traversal of a formula node's direct children.
 
 use ironcalc_base::expressions::parser::Node;
 

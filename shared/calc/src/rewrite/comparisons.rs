@@ -1,20 +1,19 @@
-//! Comparisons. To the engine, numbers are equal if their difference is less than 2.2E-16, so `1E-19>0` is
-//! FALSE. It orders texts by character codes, where `Ä` comes after `Z`.
+//! Comparisons. The engine treats numbers less than 2.2E-16 apart as equal, so `1E-19>0` is FALSE. It orders
+//! strings by character code, so `Ä` comes after `Z`.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::OpCompare;
 
 use super::Rewriter;
-use super::shape::{Kind, Shape, kind};
+use super::shape::{StaticType, ValueShape, kind};
 
-/// Characters that have another place in the alphabet than their codes say, each with the letters that have
-/// this place.
+/// Characters whose alphabetical order differs from their code order, each with the letters it sorts as.
 const PLACES: &str = "ÀA ÁA ÂA ÃA ÄA ÅA ĄA ĂA ÆAE ÇC ĆC ČC ĎD ĐD ÈE ÉE ÊE ËE ĘE ĚE ĞG ÌI ÍI ÎI ÏI İI ŁL ĽL ÑN ŃN ŇN ÒO ÓO ÔO ÕO ÖO \
     ØO ŐO ŒOE ŘR ŚS ŠS ŞS ȘS ŤT ŢT ȚT ÙU ÚU ÛU ÜU ŮU ŰU ÝY ŸY ŹZ ŻZ ŽZ :! ;! <! =! >! ?! @! [! \\! ]! ^! _! `! {! |! }! ~!";
 
 impl Rewriter {
-    /// Compares two parts as other spreadsheets do.
-    pub(super) fn compared(&mut self, operator: &OpCompare, parts: &[Node; 2]) -> Node {
+    /// Compares two nodes as other spreadsheets do.
+    pub(super) fn rewrite_comparison(&mut self, operator: &OpCompare, parts: &[Node; 2]) -> Node {
         let plain = format!("_a{operator}_b");
         let (is_order, or_equal) = match operator {
             OpCompare::Equal => (false, "TRUE"),
@@ -30,12 +29,12 @@ impl Rewriter {
         if parts.iter().any(is_far) {
             return self.fill(&plain, parts);
         }
-        let may_be_text = |part: &Node| !matches!(part, Node::NumberKind(_)) && kind(part) != Kind::Number;
+        let may_be_text = |part: &Node| !matches!(part, Node::NumberKind(_)) && kind(part) != StaticType::Number;
         let texts = |left: &str, right: &str| {
-            let by_place = format!("{}{operator}{}", place(left), place(right));
-            format!("IF({},{by_place},{left}{operator}{right})", is_odd(&format!("{left}&{right}")))
+            let by_place = format!("{}{operator}{}", collation_key(left), collation_key(right));
+            format!("IF({},{by_place},{left}{operator}{right})", needs_collation(&format!("{left}&{right}")))
         };
-        let one = [0, 1].map(|part| self.shape(&parts[part]) == Shape::One);
+        let one = [0, 1].map(|part| self.shape(&parts[part]) == ValueShape::One);
         let other = match one {
             _ if !is_order || !parts.iter().all(may_be_text) => plain,
             [true, true] => format!("IF(ISTEXT(_a),IF(ISTEXT(_b),{},{plain}),{plain})", texts("_a", "_b")),
@@ -49,13 +48,13 @@ impl Rewriter {
             }
             [false, false] => plain,
         };
-        // Numbers that are equal to the engine are multiplied and compared again.
+        // Numbers the engine considers equal are scaled up and compared again.
         let equal = format!("IFERROR(IF(ABS(_a)<1,_a*1E290{operator}_b*1E290,{or_equal}),{or_equal})");
         self.fill(&format!("IF(_a=_b,{equal},{other})"), parts)
     }
 
-    /// Rewrites `SORT` and `SORTBY` with one column as the key. Returns `None` for all others.
-    pub(super) fn sorted(&mut self, name: &str, args: &[Node]) -> Option<Node> {
+    /// Rewrites `SORT` and `SORTBY` with a single key column. Returns `None` otherwise.
+    pub(super) fn rewrite_sort(&mut self, name: &str, args: &[Node]) -> Option<Node> {
         let first = Node::NumberKind(1.0);
         let (list, by, order, plain) = match (name, args) {
             ("SORT", [list]) => (list, &first, &first, "SORT(_a)"),
@@ -66,20 +65,20 @@ impl Rewriter {
             _ => return None,
         };
         let by_what = if name == "SORT" { "INDEX(_a,0,_b)" } else { "_b" };
-        let odd = format!("SUM(MAP({by_what},LAMBDA(_z,IF(ISTEXT(_z),{}*1,0))))>0", is_odd("_z"));
-        let places = format!("MAP({by_what},LAMBDA(_z,IF(ISTEXT(_z),{},_z)))", place("_z"));
+        let odd = format!("SUM(MAP({by_what},LAMBDA(_z,IF(ISTEXT(_z),{}*1,0))))>0", needs_collation("_z"));
+        let places = format!("MAP({by_what},LAMBDA(_z,IF(ISTEXT(_z),{},_z)))", collation_key("_z"));
         let parts = [list.clone(), by.clone(), order.clone()];
         Some(self.fill(&format!("IF({odd},SORTBY(_a,{places},_c),{plain})"), &parts))
     }
 }
 
-/// Returns a condition: the text has characters of [`PLACES`].
-fn is_odd(text: &str) -> String {
+/// Builds a test for whether the text contains characters from [`PLACES`].
+fn needs_collation(text: &str) -> String {
     format!("REGEXTEST({text},\"[^ -9A-Za-z]\")")
 }
 
-/// Returns a sort key: the engine orders these keys as the alphabet orders the texts.
-fn place(text: &str) -> String {
+/// Builds a sort key that makes the engine order strings alphabetically.
+fn collation_key(text: &str) -> String {
     let pairs: Vec<String> = PLACES.split_whitespace().map(|pair| format!("\"{pair}\"")).collect();
     let pairs = pairs.join(",");
     format!(

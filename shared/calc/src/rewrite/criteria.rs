@@ -1,5 +1,5 @@
 //! `COUNTIF` and similar functions. The engine gets some criteria wrong: `<>text` misses numbers and empty
-//! cells, `<=text` and `>=text` are exchanged, `>10%` is read as a text, and an array of criteria finds
+//! cells, `<=text` and `>=text` are swapped, `>10%` is parsed as text, and an array of criteria matches
 //! nothing.
 //!
 //! Such a criterion is split into two that the engine gets right and that never match the same cell. `<>x`
@@ -9,15 +9,15 @@
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
-use super::shape::{Shape, name_of};
-use super::{Refused, Rewriter, Rewritten};
+use super::shape::{ValueShape, name_of};
+use super::{Unsupported, Rewriter, RewriteResult};
 
 /// Maximum number of split criteria in one function.
 const SPLIT_MAX: usize = 4;
 
-/// Operation on the cells that match all criteria.
+/// The operation applied to cells that match all criteria.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Goal {
+enum Aggregation {
     Count,
     Sum,
     Average,
@@ -35,7 +35,7 @@ enum Criterion {
         then: Box<Criterion>,
         other: Box<Criterion>,
     },
-    /// `<>` and `=` before the same number. Texts that match the second one are found too, but should not be.
+    /// `<>` and `=` applied to the same number. Strings that match the latter are wrongly included.
     NoNumber {
         whole: Node,
         equal: Node,
@@ -43,13 +43,13 @@ enum Criterion {
 }
 
 impl Rewriter {
-    pub(super) fn with_criteria(&mut self, name: &str, args: &[Node]) -> Rewritten {
+    pub(super) fn rewrite_criteria_function(&mut self, name: &str, args: &[Node]) -> RewriteResult {
         let goal = match name {
-            "COUNTIF" | "COUNTIFS" => Goal::Count,
-            "SUMIF" | "SUMIFS" => Goal::Sum,
-            "AVERAGEIF" | "AVERAGEIFS" => Goal::Average,
-            "MAXIFS" => Goal::Max,
-            _ => Goal::Min,
+            "COUNTIF" | "COUNTIFS" => Aggregation::Count,
+            "SUMIF" | "SUMIFS" => Aggregation::Sum,
+            "AVERAGEIF" | "AVERAGEIFS" => Aggregation::Average,
+            "MAXIFS" => Aggregation::Max,
+            _ => Aggregation::Min,
         };
         let (values, pairs) = match (name, args) {
             ("COUNTIF", [range, criterion]) => (None, vec![(range.clone(), criterion.clone())]),
@@ -69,14 +69,14 @@ impl Rewriter {
                 )
             }
             ("SUMIF" | "AVERAGEIF", [range, criterion, values]) => (
-                Some(as_large_as(&as_range(values), &as_range(range))),
+                Some(resize_to_match(&as_range(values), &as_range(range))),
                 vec![(range.clone(), criterion.clone())],
             ),
-            ("COUNTIFS", pairs) if !pairs.is_empty() && pairs.len() % 2 == 0 => (None, in_pairs(pairs)),
+            ("COUNTIFS", pairs) if !pairs.is_empty() && pairs.len() % 2 == 0 => (None, to_pairs(pairs)),
             ("SUMIFS" | "AVERAGEIFS" | "MAXIFS" | "MINIFS", [values, pairs @ ..])
                 if !pairs.is_empty() && pairs.len() % 2 == 0 =>
             {
-                (Some(values.clone()), in_pairs(pairs))
+                (Some(values.clone()), to_pairs(pairs))
             }
             _ => return Ok(Node::ErrorKind(Error::VALUE)),
         };
@@ -91,26 +91,26 @@ impl Rewriter {
         self.for_each_criterion(goal, values.as_ref(), pairs)
     }
 
-    /// Makes one result for each element of an array of criteria.
+    /// Produces one result per element of a criteria array.
     fn for_each_criterion(
         &mut self,
-        goal: Goal,
+        goal: Aggregation,
         values: Option<&Node>,
         mut pairs: Vec<(Node, Node)>,
-    ) -> Rewritten {
+    ) -> RewriteResult {
         let many: Vec<usize> =
-            (0..pairs.len()).filter(|at| self.shape(&pairs[*at].1) != Shape::One).collect();
+            (0..pairs.len()).filter(|at| self.shape(&pairs[*at].1) != ValueShape::One).collect();
         if many.is_empty() {
             // The compared value may be needed several times.
             let criteria: Vec<Node> =
-                pairs.iter_mut().map(|(_, criterion)| compared_with(criterion).clone()).collect();
-            let matching = self.with_names(&criteria, |rewriter, criteria| {
+                pairs.iter_mut().map(|(_, criterion)| operand_mut(criterion).clone()).collect();
+            let matching = self.with_bindings(&criteria, |rewriter, criteria| {
                 for ((_, criterion), cheap) in pairs.iter_mut().zip(criteria) {
-                    *compared_with(criterion) = cheap.clone();
+                    *operand_mut(criterion) = cheap.clone();
                 }
                 rewriter.split(goal, values, &pairs).map(Some)
             })?;
-            return matching.ok_or(Refused);
+            return matching.ok_or(Unsupported);
         }
         let arrays: Vec<Node> = many.iter().map(|at| pairs[*at].1.clone()).collect();
         let (mut map, elements) = self.map(&arrays)?;
@@ -120,15 +120,15 @@ impl Rewriter {
         Ok(map)
     }
 
-    /// Makes the function for single criteria, and splits each if necessary.
-    fn split(&mut self, goal: Goal, values: Option<&Node>, pairs: &[(Node, Node)]) -> Rewritten {
+    /// Builds the call for scalar criteria, splitting each as needed.
+    fn split(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[(Node, Node)]) -> RewriteResult {
         let criteria = pairs.iter().map(|(range, criterion)| Ok((range.clone(), self.criterion(criterion)?)));
-        let mut criteria = criteria.collect::<Result<Vec<_>, Refused>>()?;
+        let mut criteria = criteria.collect::<Result<Vec<_>, Unsupported>>()?;
         let is_split = |(_, criterion): &&(Node, Criterion)| !matches!(criterion, Criterion::One(_));
         if criteria.iter().filter(is_split).count() <= SPLIT_MAX {
-            return self.matching(goal, values, &mut Vec::new(), &criteria);
+            return self.build_match(goal, values, &mut Vec::new(), &criteria);
         }
-        // Each split doubles the formula. If there are many criteria, none may need a split.
+        // Each split doubles the formula, so with many criteria no splits are allowed.
         let mut tests = Vec::new();
         for (range, criterion) in &mut criteria {
             while let Criterion::Either { test, other, .. } = criterion {
@@ -141,42 +141,41 @@ impl Rewriter {
             }
         }
         if criteria.iter().filter(is_split).count() > SPLIT_MAX {
-            return Err(Refused);
+            return Err(Unsupported);
         }
-        let matching = self.matching(goal, values, &mut Vec::new(), &criteria)?;
-        let parts = [self.same_function("OR", &tests), matching, Node::ErrorKind(Error::NIMPL)];
+        let matching = self.build_match(goal, values, &mut Vec::new(), &criteria)?;
+        let parts = [self.build_call("OR", &tests), matching, Node::ErrorKind(Error::NIMPL)];
         Ok(self.fill("IF(_a,_c,_b)", &parts))
     }
 
-    /// Makes the function for cells that match the criteria in `done` and in `rest`.
-    fn matching(
+    /// Builds the call for cells that match the criteria in `done` and `rest`.
+    fn build_match(
         &mut self,
-        goal: Goal,
+        goal: Aggregation,
         values: Option<&Node>,
         done: &mut Vec<Node>,
         rest: &[(Node, Criterion)],
-    ) -> Rewritten {
+    ) -> RewriteResult {
         match rest {
             [] => Ok(self.call(goal, values, done)),
             [(range, criterion), rest @ ..] => {
-                self.matching_one(goal, values, done, (range, criterion), rest)
+                self.build_match_with(goal, values, done, (range, criterion), rest)
             }
         }
     }
 
-    /// Makes the function for cells that match the criteria in `done`, one more criterion, and those in
-    /// `rest`.
-    fn matching_one(
+    /// Builds the call for cells that match `done`, one more criterion, and `rest`.
+    fn build_match_with(
         &mut self,
-        goal: Goal,
+        goal: Aggregation,
         values: Option<&Node>,
         done: &mut Vec<Node>,
         (range, criterion): (&Node, &Criterion),
         rest: &[(Node, Criterion)],
-    ) -> Rewritten {
-        let mut with = |rewriter: &mut Rewriter, goal: Goal, criteria: &[&Node]| {
+    ) -> RewriteResult {
+        let mut with = |rewriter: &mut Rewriter, goal: Aggregation, criteria: &[&Node]| {
             done.extend(criteria.iter().flat_map(|criterion| [range.clone(), (*criterion).clone()]));
-            let matching = rewriter.matching(goal, values, done, rest);
+            let matching = rewriter.build_match(goal, values, done, rest);
             done.truncate(done.len() - 2 * criteria.len());
             matching
         };
@@ -184,50 +183,50 @@ impl Rewriter {
             Criterion::One(criterion) => return with(self, goal, &[criterion]),
             Criterion::Two(first, second) => (first, second),
             Criterion::Either { test, then, other } => {
-                let then = self.matching_one(goal, values, done, (range, then), rest)?;
-                let other = self.matching_one(goal, values, done, (range, other), rest)?;
+                let then = self.build_match_with(goal, values, done, (range, then), rest)?;
+                let other = self.build_match_with(goal, values, done, (range, other), rest)?;
                 return Ok(self.fill("IF(_a,_b,_c)", &[test.clone(), then, other]));
             }
             Criterion::NoNumber { whole, equal } => {
                 let text = Node::StringKind("*".to_owned());
-                let mut less = |rewriter: &mut Rewriter, goal: Goal| {
+                let mut less = |rewriter: &mut Rewriter, goal: Aggregation| {
                     Ok([with(rewriter, goal, &[whole])?, with(rewriter, goal, &[&text, equal])?])
                 };
                 return match goal {
-                    Goal::Count | Goal::Sum => {
+                    Aggregation::Count | Aggregation::Sum => {
                         let parts = less(self, goal)?;
                         Ok(self.fill("_a-_b", &parts))
                     }
-                    Goal::Average => {
-                        let [sum, texts_sum] = less(self, Goal::Sum)?;
-                        let [count, texts_count] = less(self, Goal::Count)?;
+                    Aggregation::Average => {
+                        let [sum, texts_sum] = less(self, Aggregation::Sum)?;
+                        let [count, texts_count] = less(self, Aggregation::Count)?;
                         Ok(self.fill("(_a-_b)/(_c-_d)", &[sum, texts_sum, count, texts_count]))
                     }
-                    Goal::Max | Goal::Min => {
-                        let texts = with(self, Goal::Count, &[&text, equal])?;
+                    Aggregation::Max | Aggregation::Min => {
+                        let texts = with(self, Aggregation::Count, &[&text, equal])?;
                         let parts = [texts, with(self, goal, &[whole])?, Node::ErrorKind(Error::NIMPL)];
                         Ok(self.fill("IF(_a=0,_b,_c)", &parts))
                     }
                 };
             }
         };
-        let mut each = |rewriter: &mut Rewriter, goal: Goal| {
+        let mut each = |rewriter: &mut Rewriter, goal: Aggregation| {
             Ok([with(rewriter, goal, &[first])?, with(rewriter, goal, &[second])?])
         };
         match goal {
-            Goal::Count | Goal::Sum => {
+            Aggregation::Count | Aggregation::Sum => {
                 let parts = each(self, goal)?;
                 Ok(self.fill("_a+_b", &parts))
             }
-            Goal::Average => {
-                let [first_sum, second_sum] = each(self, Goal::Sum)?;
-                let [first_count, second_count] = each(self, Goal::Count)?;
+            Aggregation::Average => {
+                let [first_sum, second_sum] = each(self, Aggregation::Sum)?;
+                let [first_count, second_count] = each(self, Aggregation::Count)?;
                 Ok(self.fill("(_a+_b)/(_c+_d)", &[first_sum, second_sum, first_count, second_count]))
             }
-            Goal::Max | Goal::Min => {
+            Aggregation::Max | Aggregation::Min => {
                 let [first, second] = each(self, goal)?;
-                let [first_count, second_count] = each(self, Goal::Count)?;
-                let more = if goal == Goal::Max { "MAX" } else { "MIN" };
+                let [first_count, second_count] = each(self, Aggregation::Count)?;
+                let more = if goal == Aggregation::Max { "MAX" } else { "MIN" };
                 Ok(self.fill(
                     &format!("IF(_c=0,_b,IF(_d=0,_a,{more}(_a,_b)))"),
                     &[first, second, first_count, second_count],
@@ -236,29 +235,29 @@ impl Rewriter {
         }
     }
 
-    fn call(&mut self, goal: Goal, values: Option<&Node>, pairs: &[Node]) -> Node {
+    fn call(&mut self, goal: Aggregation, values: Option<&Node>, pairs: &[Node]) -> Node {
         let name = match goal {
-            Goal::Count => "COUNTIFS",
-            Goal::Sum => "SUMIFS",
-            Goal::Average => "AVERAGEIFS",
-            Goal::Max => "MAXIFS",
-            Goal::Min => "MINIFS",
+            Aggregation::Count => "COUNTIFS",
+            Aggregation::Sum => "SUMIFS",
+            Aggregation::Average => "AVERAGEIFS",
+            Aggregation::Max => "MAXIFS",
+            Aggregation::Min => "MINIFS",
         };
         let mut args: Vec<Node> = values.into_iter().cloned().collect();
-        if goal == Goal::Count && !args.is_empty() {
-            // Only numbers among the values count.
+        if goal == Aggregation::Count && !args.is_empty() {
+            // Only numeric values count.
             args.push(Node::StringKind("<1E308".to_owned()));
         }
         args.extend_from_slice(pairs);
-        self.same_function(name, &args)
+        self.build_call(name, &args)
     }
 
-    fn criterion(&mut self, criterion: &Node) -> Result<Criterion, Refused> {
+    fn criterion(&mut self, criterion: &Node) -> Result<Criterion, Unsupported> {
         match criterion {
-            Node::StringKind(text) => self.written_criterion(text),
+            Node::StringKind(text) => self.literal_criterion(text),
             Node::OpConcatenateKind { left, right } => match &**left {
                 Node::StringKind(operator) if matches!(&**operator, "<>" | "<=" | ">=") => {
-                    if super::shape::kind(right) == super::shape::Kind::Number {
+                    if super::shape::kind(right) == super::shape::StaticType::Number {
                         let whole = criterion.clone();
                         return Ok(match &**operator {
                             "<>" => {
@@ -268,7 +267,7 @@ impl Rewriter {
                             _ => Criterion::One(whole),
                         });
                     }
-                    Ok(self.before_value(operator, right, criterion))
+                    Ok(self.operator_criterion(operator, right, criterion))
                 }
                 Node::StringKind(start)
                     if !start.is_empty()
@@ -276,17 +275,17 @@ impl Rewriter {
                 {
                     Ok(Criterion::One(criterion.clone()))
                 }
-                _ => Ok(self.unknown(criterion)),
+                _ => Ok(self.dynamic_criterion(criterion)),
             },
             Node::ReferenceKind { .. } | Node::NamedVariableKind { .. } | Node::FunctionKind { .. } => {
-                Ok(self.unknown(criterion))
+                Ok(self.dynamic_criterion(criterion))
             }
             _ => Ok(Criterion::One(criterion.clone())),
         }
     }
 
-    /// Converts a criterion that is written in the formula.
-    fn written_criterion(&mut self, text: &str) -> Result<Criterion, Refused> {
+    /// Converts a literal criterion.
+    fn literal_criterion(&mut self, text: &str) -> Result<Criterion, Unsupported> {
         let operators = ["<>", "<=", ">=", "<", ">", "="];
         let operator = operators.into_iter().find(|operator| text.starts_with(operator)).unwrap_or_default();
         let value = &text[operator.len()..];
@@ -305,7 +304,7 @@ impl Rewriter {
             return if matches!(operator, "" | "=" | "<>") {
                 Ok(Criterion::One(whole))
             } else {
-                Err(Refused)
+                Err(Unsupported)
             };
         }
         let value = Node::StringKind(value.to_owned());
@@ -317,23 +316,23 @@ impl Rewriter {
             return Ok(Criterion::One(self.fill("IFERROR(_a&VALUE(_b),_c)", &parts)));
         }
         if like_number {
-            return Ok(self.before_value(operator, &value, &whole));
+            return Ok(self.operator_criterion(operator, &value, &whole));
         }
         if let Node::StringKind(value) = &value
             && value.contains(['*', '?'])
         {
-            return if operator == "<>" { Ok(Criterion::One(whole)) } else { Err(Refused) };
+            return if operator == "<>" { Ok(Criterion::One(whole)) } else { Err(Unsupported) };
         }
-        Ok(self.halves(operator, &value))
+        Ok(self.split_text_criterion(operator, &value))
     }
 
-    /// Converts `<>`, `<=` or `>=` before a value that may be a number or a text.
-    fn before_value(&mut self, operator: &str, value: &Node, whole: &Node) -> Criterion {
+    /// Converts `<>`, `<=` or `>=` followed by a value that may be a number or text.
+    fn operator_criterion(&mut self, operator: &str, value: &Node, whole: &Node) -> Criterion {
         let test = self.fill(
             "IF(ISTEXT(_a),AND(_a<>\"\",ISERROR(VALUE(_a)),ISERROR(FIND(\"*\",_a)),ISERROR(FIND(\"?\",_a))),FALSE)",
             std::slice::from_ref(value),
         );
-        let then = Box::new(self.halves(operator, value));
+        let then = Box::new(self.split_text_criterion(operator, value));
         let parts = [Node::StringKind(operator.to_owned()), value.clone(), whole.clone()];
         let whole = self.fill("IF(ISTEXT(_b),IFERROR(_a&VALUE(_b),_c),_c)", &parts);
         let other = match operator {
@@ -349,8 +348,8 @@ impl Rewriter {
         Criterion::Either { test, then, other: Box::new(other) }
     }
 
-    /// Converts a criterion from a cell or a function, which may have any content.
-    fn unknown(&mut self, criterion: &Node) -> Criterion {
+    /// Converts a criterion from a cell or function, which could be anything.
+    fn dynamic_criterion(&mut self, criterion: &Node) -> Criterion {
         let one = std::slice::from_ref(criterion);
         let test = self.fill(
             "IF(ISTEXT(_a),IF(OR(LEFT(_a,2)=\"<>\",LEFT(_a,2)=\"<=\",LEFT(_a,2)=\">=\"),AND(LEN(_a)>2,\
@@ -370,9 +369,8 @@ impl Rewriter {
         Criterion::Either { test, then: Box::new(Criterion::Two(first, second)), other: Box::new(other) }
     }
 
-    /// Returns two criteria for texts that never match the same cell, and together match the same cells as
-    /// the original.
-    fn halves(&mut self, operator: &str, value: &Node) -> Criterion {
+    /// Returns two disjoint text criteria that together match the same cells as the original.
+    fn split_text_criterion(&mut self, operator: &str, value: &Node) -> Criterion {
         let [first, second] = match operator {
             "<>" => ["\"<>\"&_a&\"*\"", "_a&\"?*\""],
             "<=" => ["\"<\"&_a", "\"=\"&_a"],
@@ -383,13 +381,13 @@ impl Rewriter {
     }
 }
 
-/// Returns true if a criterion is a written operator followed by a computed value.
+/// Returns true if a criterion is a literal operator followed by a computed value.
 fn has_operator(criterion: &Node) -> bool {
     matches!(criterion, Node::OpConcatenateKind { left, .. } if matches!(**left, Node::StringKind(_)))
 }
 
-/// Returns the compared value of a criterion.
-fn compared_with(criterion: &mut Node) -> &mut Node {
+/// Returns a criterion's operand.
+fn operand_mut(criterion: &mut Node) -> &mut Node {
     if !has_operator(criterion) {
         return criterion;
     }
@@ -399,7 +397,7 @@ fn compared_with(criterion: &mut Node) -> &mut Node {
     }
 }
 
-fn in_pairs(args: &[Node]) -> Vec<(Node, Node)> {
+fn to_pairs(args: &[Node]) -> Vec<(Node, Node)> {
     args.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].clone())).collect()
 }
 
@@ -444,9 +442,8 @@ pub(super) fn size(node: &Node) -> Option<(i32, i32)> {
     }
 }
 
-/// Returns the range of values for `SUMIF`. It starts at the first cell and is as large as the range of
-/// compared cells.
-fn as_large_as(values: &Node, matched: &Node) -> Node {
+/// Returns the `SUMIF` value range: it starts at its first cell and is resized to match the criteria range.
+fn resize_to_match(values: &Node, matched: &Node) -> Node {
     let (Some(size), Some(_)) = (size(matched), size(values)) else { return values.clone() };
     let mut values = values.clone();
     if let Node::RangeKind { row1, row2, column1, column2, .. } = &mut values {

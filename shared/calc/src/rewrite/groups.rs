@@ -1,6 +1,6 @@
-//! Brackets that the engine loses. It stores equal formulas once, and compares them as texts in which
-//! `(A1&B1)+1` and `A1&B1+1` are the same. The second one in a sheet would get the value of the first. Such a
-//! group is therefore written as `IF(TRUE,…)`.
+//! Parentheses that the engine drops. It deduplicates formulas by a string form in which `(A1&B1)+1` and
+//! `A1&B1+1` are identical, so the second one in a sheet would get the first one's value. Such groups are
+//! therefore written as `IF(TRUE,…)`.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::parser::stringify::to_english_string;
@@ -10,10 +10,10 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 use super::Rewriter;
 use super::children::each_child;
 
-/// Returns true if a formula has groups whose brackets the engine may lose.
+/// Returns true if a formula has parentheses that the engine may drop.
 pub(crate) fn has_groups(formula: &str) -> bool {
-    // For each open bracket: true if it is a group, and true if it has an operator that binds less than the
-    // operators around the group.
+    // For each open parenthesis: whether it is a group, and whether it contains an operator of lower
+    // precedence than those around it.
     let mut open: Vec<(bool, bool)> = Vec::new();
     let (mut quote, mut before, mut closed) = (None, ' ', false);
     for c in formula.chars() {
@@ -42,8 +42,8 @@ pub(crate) fn has_groups(formula: &str) -> bool {
 }
 
 impl Rewriter {
-    /// Returns the formula in a form in which no brackets can be lost.
-    pub(crate) fn with_groups_kept(&mut self, formula: &str, cell: &CellReferenceRC) -> Option<String> {
+    /// Rewrites the formula so that no parentheses can be dropped.
+    pub(crate) fn preserve_grouping(&mut self, formula: &str, cell: &CellReferenceRC) -> Option<String> {
         let mut node = self.parser.parse(&format!("({formula})"), cell);
         if matches!(node, Node::ParseErrorKind { .. }) {
             return None;

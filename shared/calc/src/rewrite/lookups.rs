@@ -1,51 +1,51 @@
-//! Lookups in sorted lists. The engine takes an empty cell as 0 or as an empty text, and a text as greater
-//! than any number. So it returns values from empty rows of a table. In computed arrays it stops at errors,
-//! but `LOOKUP(2,1/(A1:A9<>""),A1:A9)` relies on them.
+//! Lookups in sorted lists. The engine treats an empty cell as 0 or an empty string, and text as greater than
+//! any number, so it returns values from a table's empty rows. In computed arrays it stops at errors, but
+//! `LOOKUP(2,1/(A1:A9<>""),A1:A9)` relies on them.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::expressions::token::Error;
 
 use super::arrays::is_reference;
-use super::shape::uncut;
-use super::{Rewriter, Rewritten};
+use super::shape::untrimmed;
+use super::{Rewriter, RewriteResult};
 
-/// Returns a template with 1 for each element that has the same kind as `_a` and meets the comparison.
-fn matching(operator: &str) -> String {
+/// Returns a template that yields 1 for each element that has the same type as `_a` and satisfies the
+/// comparison.
+fn match_template(operator: &str) -> String {
     format!("IFERROR((_b{operator}_a)*IF(ISNUMBER(_a),_b<\"\",(_b>\"\")*(_b<FALSE)),0)")
 }
 
 impl Rewriter {
-    /// Replaces the text of an `INDIRECT` by the engine's form of it. The text may be a name for cells, or
-    /// have the name of a sheet.
-    pub(super) fn on_sheet(&mut self, text: &Node) -> Node {
+    /// Translates an `INDIRECT` argument to engine syntax. It may be a named range or include a sheet name.
+    pub(super) fn rewrite_indirect_target(&mut self, text: &Node) -> Node {
         let name = "SUBSTITUTE(LEFT(_a,FIND(\"!\",_a)-1),\"'\",\"\")";
         let sheet = format!("VLOOKUP({name},OFFSET(_b,0,0,{},2),2,FALSE)", self.about_sheets.max(1));
         let on_sheet = format!("IFERROR({sheet}&\"!\"&MID(_a,FIND(\"!\",_a)+1,255),_a)");
         let named = format!("VLOOKUP(_a&\"\",OFFSET(_b,0,2,{},2),2,FALSE)", self.names.len());
         let template = if self.names.is_empty() { on_sheet } else { format!("IFERROR({named},{on_sheet})") };
-        self.fill(&template, &[text.clone(), self.about(1, 2)])
+        self.fill(&template, &[text.clone(), self.metadata_cell(1, 2)])
     }
 
     /// Rewrites a lookup of a single value. Returns `None` if the engine gets it
     /// right.
-    pub(super) fn looked_up_sorted(
+    pub(super) fn rewrite_sorted_lookup(
         &mut self,
         name: &str,
         args: &[Node],
-    ) -> Result<Option<Node>, super::Refused> {
+    ) -> Result<Option<Node>, super::Unsupported> {
         Ok(match (name, args) {
-            ("MATCH", [what, list]) => Some(self.rising(what, list)),
+            ("MATCH", [what, list]) => Some(self.search_ascending(what, list)),
             ("MATCH", [what, list, order]) => match order {
-                Node::NumberKind(order) if *order > 0.0 => Some(self.rising(what, list)),
+                Node::NumberKind(order) if *order > 0.0 => Some(self.search_ascending(what, list)),
                 Node::NumberKind(_) => None,
-                Node::BooleanKind(true) => Some(self.rising(what, list)),
+                Node::BooleanKind(true) => Some(self.search_ascending(what, list)),
                 Node::BooleanKind(false) | Node::EmptyArgKind => None,
-                Node::UnaryKind { .. } => Some(self.falling(what, list)),
+                Node::UnaryKind { .. } => Some(self.search_descending(what, list)),
                 order => {
                     let parts = [
                         order.clone(),
-                        self.rising(what, list),
-                        self.falling(what, list),
+                        self.search_ascending(what, list),
+                        self.search_descending(what, list),
                         what.clone(),
                         list.clone(),
                     ];
@@ -53,33 +53,33 @@ impl Rewriter {
                 }
             },
             ("LOOKUP", [what, table, results @ ..]) if is_table(table) => {
-                // The longer side is searched. The last row or column has the results, unless they are given.
+                // Search along the longer dimension. Results come from the last row or column, unless given.
                 let sides =
                     [["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"], ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"]];
                 let [across, down] = sides.map(|lines| {
                     let [list, last] = lines.map(|line| self.fill(line, &args[1..2]));
-                    let place = self.rising(what, &list);
+                    let place = self.search_ascending(what, &list);
                     self.fill("INDEX(_a,_b)", &[results.first().cloned().unwrap_or(last), place])
                 });
                 Some(self.fill("IF(COLUMNS(_a)>ROWS(_a),_b,_c)", &[table.clone(), across, down]))
             }
             ("LOOKUP", [what, list, results]) => {
-                let place = self.rising(what, list);
+                let place = self.search_ascending(what, list);
                 Some(self.fill("INDEX(_a,_b)", &[results.clone(), place]))
             }
             ("LOOKUP", [what, Node::ArrayKind(rows)]) if rows.len() > 1 && rows[0].len() > 1 => {
-                // The longer side is searched. The last row or column has the results.
+                // Search along the longer dimension. Results come from the last row or column.
                 let [first, last] = if rows[0].len() > rows.len() {
                     ["INDEX(_a,1,0)", "INDEX(_a,ROWS(_a),0)"]
                 } else {
                     ["INDEX(_a,0,1)", "INDEX(_a,0,COLUMNS(_a))"]
                 };
                 let [list, results] = [first, last].map(|line| self.fill(line, &args[1..]));
-                let place = self.rising(what, &list);
+                let place = self.search_ascending(what, &list);
                 Some(self.fill("INDEX(_a,_b)", &[results, place]))
             }
             ("LOOKUP", [what, list]) => {
-                let place = self.rising(what, list);
+                let place = self.search_ascending(what, list);
                 Some(self.fill("IF(MIN(ROWS(_a),COLUMNS(_a))=1,INDEX(_a,_b),NA())", &[list.clone(), place]))
             }
             ("VLOOKUP" | "HLOOKUP", [what, table, line, sorted @ ..]) => {
@@ -91,9 +91,9 @@ impl Rewriter {
                 let place = match what {
                     Node::ReferenceKind { .. } => {
                         let number = self.fill("IF(ISBLANK(_a),0,_a)", &args[..1]);
-                        self.rising(&number, &list)
+                        self.search_ascending(&number, &list)
                     }
-                    _ => self.rising(what, &list),
+                    _ => self.search_ascending(what, &list),
                 };
                 let template = if by_row { "INDEX(_a,_b,_c)" } else { "INDEX(_a,_c,_b)" };
                 let near = self.fill(template, &[table.clone(), place, line.clone()]);
@@ -103,11 +103,11 @@ impl Rewriter {
                 let exact = |rewriter: &mut Rewriter| {
                     let mut exact = args.to_vec();
                     exact[3] = Node::BooleanKind(false);
-                    let exact = rewriter.same_function(name, &exact);
+                    let exact = rewriter.build_call(name, &exact);
                     if matches!(what, Node::StringKind(_)) {
                         return exact;
                     }
-                    // Here the engine takes an empty cell as 0, but MATCH does not.
+                    // Here the engine treats an empty cell as 0, but MATCH does not.
                     let zero = rewriter.fill("MATCH(0,_a,0)", std::slice::from_ref(&list));
                     let zero = rewriter.fill(template, &[table.clone(), zero, line.clone()]);
                     rewriter.fill("IF(_a=0,_b,_c)", &[what.clone(), zero, exact])
@@ -125,7 +125,7 @@ impl Rewriter {
                     }
                 }
             }
-            ("XMATCH", [what, list, rest @ ..]) => self.place(what, list, rest),
+            ("XMATCH", [what, list, rest @ ..]) => self.match_position(what, list, rest),
             ("XLOOKUP", [what, list, results, rest @ ..]) => self.xlookup(what, list, results, rest),
             _ => None,
         })
@@ -134,12 +134,12 @@ impl Rewriter {
     /// Rewrites `XLOOKUP`. Returns `None` if the engine gets it right.
     fn xlookup(&mut self, what: &Node, list: &Node, results: &Node, rest: &[Node]) -> Option<Node> {
         let (missing, how) = rest.split_first().unwrap_or((&Node::EmptyArgKind, &[]));
-        let place = match self.place(what, list, how) {
+        let place = match self.match_position(what, list, how) {
             Some(place) => place,
             None if is_table(results) => {
                 let mut args = vec![what.clone(), list.clone()];
                 args.extend_from_slice(how);
-                self.same_function("XMATCH", &args)
+                self.build_call("XMATCH", &args)
             }
             None => return None,
         };
@@ -153,9 +153,9 @@ impl Rewriter {
         Some(self.fill(&format!("IF(ISNA(_a),IF(ISERROR(_d),_d,_c),{found})"), &parts))
     }
 
-    /// Rewrites the search of `XMATCH` and `XLOOKUP`, for which the engine finds empty cells. Returns `None`
-    /// if the engine gets it right.
-    fn place(&mut self, what: &Node, list: &Node, how: &[Node]) -> Option<Node> {
+    /// Rewrites the search in `XMATCH` and `XLOOKUP`, where the engine matches empty cells. Returns `None` if
+    /// the engine gets it right.
+    fn match_position(&mut self, what: &Node, list: &Node, how: &[Node]) -> Option<Node> {
         let may_be_zero = match what {
             Node::NumberKind(number) => *number == 0.0,
             Node::StringKind(_) | Node::BooleanKind(_) | Node::OpConcatenateKind { .. } => false,
@@ -167,7 +167,7 @@ impl Rewriter {
         };
         let mut args = vec![what.clone(), list.clone()];
         args.extend_from_slice(how);
-        let engines = self.same_function("XMATCH", &args);
+        let engines = self.build_call("XMATCH", &args);
         let parts = [what.clone(), list.clone(), order, engines.clone()];
         let of_kind = "IFERROR(IF(ISNUMBER(_a),_b<\"\",(_b>\"\")*(_b<FALSE)),FALSE)";
         let smaller = format!("IF(ISLOGICAL(_a),NA(),XMATCH(_a,IF({of_kind},_b,TRUE),-1,_c))");
@@ -191,15 +191,15 @@ impl Rewriter {
     }
 
     /// Returns the position of the last element that is not greater than a value, in an ascending list.
-    fn rising(&mut self, what: &Node, list: &Node) -> Node {
+    fn search_ascending(&mut self, what: &Node, list: &Node) -> Node {
         let parts = [what.clone(), list.clone()];
-        let all = self.fill(&format!("XMATCH(1,{},0,-1)", matching("<=")), &parts);
+        let all = self.fill(&format!("XMATCH(1,{},0,-1)", match_template("<=")), &parts);
         let computed = !is_reference(list) && super::shape::name_of(list) != "INDEX";
         if computed {
             return all;
         }
-        // The engine's search is fast, but values of another kind lead it astray. Its result is right if it
-        // and its neighbour below have the kind of the value. "Not found" is right if the first one has it.
+        // The engine's search is fast, but mixed types mislead it. A hit is correct if it and the element
+        // below have the lookup value's type. "Not found" is correct if the first element does.
         let found = self.fill("MATCH(_a,_b,1)", &parts);
         let parts = [what.clone(), list.clone(), found, all];
         let fits =
@@ -210,19 +210,19 @@ impl Rewriter {
 
     /// Returns the position of the last element that is not less than a value, in a descending list. It is
     /// the one before the first smaller element.
-    fn falling(&mut self, what: &Node, list: &Node) -> Node {
+    fn search_descending(&mut self, what: &Node, list: &Node) -> Node {
         let parts = [what.clone(), list.clone()];
-        let less = self.fill(&format!("XMATCH(1,{},0,1)-1", matching("<")), &parts);
-        let last = self.fill(&format!("XMATCH(1,{},0,-1)", matching(">=")), &parts);
+        let less = self.fill(&format!("XMATCH(1,{},0,1)-1", match_template("<")), &parts);
+        let last = self.fill(&format!("XMATCH(1,{},0,-1)", match_template(">=")), &parts);
         let before = self.fill("IF(IFERROR(_a,1)=0,NA(),IFERROR(_a,_b))", &[less, last]);
         let equal = self.fill("XMATCH(_a,_b,0,-1)", &parts);
         self.fill("IF(IFERROR(_a<=_b,FALSE),_a,_b)", &[equal, before])
     }
 
-    /// Rewrites `DATEVALUE`. The engine reads 13/1/2024 as a day in January, and does not know names of
-    /// months.
-    pub(super) fn date_of_text(&mut self, text: &Node) -> Rewritten {
-        let with_name = self.date_with_name(text);
+    /// Rewrites `DATEVALUE`. The engine parses 13/1/2024 as a day in January, and does not support month
+    /// names.
+    pub(super) fn rewrite_datevalue(&mut self, text: &Node) -> RewriteResult {
+        let with_name = self.date_with_month_name(text);
         let no_month = "IFERROR(AND(FIND(\"/\",_a)<4,VALUE(LEFT(_a,FIND(\"/\",_a)-1))>12),FALSE)";
         Ok(self.fill(
             &format!("IF({no_month},VALUE(\"-\"),IFERROR(DATEVALUE(_a),_b))"),
@@ -230,19 +230,19 @@ impl Rewriter {
         ))
     }
 
-    /// Rewrites one value that must be a number. It may be a date with the name of its month, or `37:30`.
-    pub(super) fn number_or_date(&mut self, text: &Node) -> Rewritten {
-        let number = self.with_names(std::slice::from_ref(text), |rewriter, text| {
-            let parts = [text[0].clone(), rewriter.date_with_name(&text[0])];
+    /// Rewrites a scalar that must be a number. It may be a date with a month name, or `37:30`.
+    pub(super) fn number_or_date(&mut self, text: &Node) -> RewriteResult {
+        let number = self.with_bindings(std::slice::from_ref(text), |rewriter, text| {
+            let parts = [text[0].clone(), rewriter.date_with_month_name(&text[0])];
             let hours = "LEFT(_a)*0+TEXTBEFORE(_a,\":\")/24+(\"0:\"&TEXTAFTER(_a,\":\"))";
             let other = format!("IFERROR(_b,IFERROR(IF(EXACT(UPPER(_a),LOWER(_a)),{hours},_a),_a))");
             Ok(Some(rewriter.fill(&format!("IF(ISERROR(_a*1),{other},_a)"), &parts)))
         });
-        number?.ok_or(super::Refused)
+        number?.ok_or(super::Unsupported)
     }
 
-    /// Reads a date with the name of its month: `May 3, 2022`, `3-May-22`, `May 2022`, `July1` of this year.
-    fn date_with_name(&mut self, text: &Node) -> Node {
+    /// Parses a date with a month name: `May 3, 2022`, `3-May-22`, `May 2022`, or `July1` (current year).
+    fn date_with_month_name(&mut self, text: &Node) -> Node {
         const MONTHS: &str =
             "January February March April May June July August September October November December";
         const FORM: &str = "^ *(D[ -]?M([ ,-]*Y)?|M[ -]?(D([ ,-]+Y)?|[0-9]{4})) *$";
@@ -266,7 +266,7 @@ impl Rewriter {
 
 /// Returns true if a range has several rows and several columns.
 fn is_table(node: &Node) -> bool {
-    match uncut(node).unwrap_or(node) {
+    match untrimmed(node).unwrap_or(node) {
         Node::RangeKind { row1, row2, column1, column2, .. } => row1 != row2 && column1 != column2,
         _ => false,
     }

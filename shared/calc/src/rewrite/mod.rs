@@ -1,23 +1,23 @@
-//! Replaces formulas that ironcalc computes wrongly by equal ones that it computes correctly.
+//! Replaces formulas that ironcalc gets wrong with equivalents that it gets right.
 //!
-//! The formula in the document stays as it was typed. Only the engine's copy is rewritten, once for all cells
-//! into which a formula was copied. A formula that cannot be rewritten is refused, and its cell shows an
-//! error. A rule can be removed when ironcalc has fixed its fault. `cases/` has a formula for each rule.
+//! The document keeps the formula as typed. Only the engine's copy is rewritten, once for all cells that
+//! share it. A formula that cannot be rewritten is rejected, and its cell shows an error. A rule can be
+//! removed once ironcalc fixes the bug. `cases/` has a formula for each rule.
 //!
 //! # Layout
 //!
-//! - [`rules`]: rules that consist of one template.
-//! - [`arrays`]: functions for single values that get arrays, and sums over arrays.
+//! - [`rules`]: single-template rules.
+//! - [`arrays`]: scalar functions applied to arrays, and sums over arrays.
 //! - [`comparisons`]: `=`, `<` and similar operators, and `SORT`.
 //! - [`criteria`]: `COUNTIF` and similar functions.
-//! - [`lookups`]: searches in lists. [`whole_columns`]: `A:A`. [`names`]: names for formulas.
-//! - [`references`]: computed ends of ranges, and `@`.
-//! - [`texts`]: numbers that become texts: `&`, `TEXT`.
+//! - [`lookups`]: list lookups. [`whole_columns`]: `A:A`. [`names`]: defined names.
+//! - [`references`]: computed range endpoints, and `@`.
+//! - [`texts`]: number-to-text conversion: `&`, `TEXT`.
 //! - [`cancellation`]: the rounding error of numbers that cancel out.
-//! - [`shape`]: properties of the parts of a formula. Those of functions stand in one table, see
+//! - [`shape`]: properties of formula nodes. Function properties are in one table; see
 //!   [`rustidocs_sheet::formula::functions`].
-//! - [`groups`]: brackets that the engine loses.
-//! - [`template`], [`children`]: build formulas and take them apart.
+//! - [`groups`]: parentheses that the engine drops.
+//! - [`template`], [`children`]: build and traverse formulas.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -26,11 +26,11 @@ use ironcalc_base::expressions::parser::stringify::to_english_string;
 use ironcalc_base::expressions::parser::{Node, Parser, new_parser_english};
 use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
-use rustidocs_sheet::formula::functions::{Parameter, parameter};
+use rustidocs_sheet::formula::functions::{ParameterKind, parameter};
 
 use self::arrays::is_text;
-use self::cancellation::may_leave;
-use self::shape::{Shape, is_cheap, shape};
+use self::cancellation::may_leave_residue;
+use self::shape::{ValueShape, is_cheap, shape};
 use self::template::Templates;
 use super::input::{ABOUT_SHEETS, ANSWERS, WorkbookInput};
 
@@ -49,7 +49,7 @@ mod template;
 mod texts;
 mod whole_columns;
 
-pub(super) use self::cancellation::leaving;
+pub(super) use self::cancellation::formulas_with_residue;
 use self::children::each_child;
 pub(super) use self::groups::has_groups;
 pub(super) use self::shape::name_of;
@@ -59,34 +59,34 @@ pub(super) struct Rewriter {
     templates: Templates,
     /// Parses formulas that the engine does not have yet.
     parser: Parser<'static>,
-    /// Shape of the variables at the current position, such as the parameters of a LAMBDA.
-    variables: Shape,
-    /// Position of the engine's sheet with the number of used rows of each other sheet, and with their names.
+    /// Shape of the variables in scope, such as LAMBDA parameters.
+    variables: ValueShape,
+    /// Index of the engine sheet that holds the other sheets' used row counts and names.
     about_sheets: u32,
-    /// Position of the engine's sheet with the answers of the formatter.
+    /// Index of the engine sheet that holds formatter responses.
     answers: u32,
-    /// Number of the sheets that people see.
+    /// Number of user-visible sheets.
     sheets: usize,
-    /// Positions of the sheets in which a filter leaves out rows.
+    /// Indexes of sheets with filtered-out rows.
     filtered: Vec<u32>,
-    /// True if a formula needs an engine that knows the hidden rows.
+    /// True if a formula needs hidden row information.
     pub(super) reads_hidden_rows: bool,
-    /// For each sheet, the height from which a range was mostly empty when the workbook was loaded.
+    /// For each sheet, the height beyond which a range was mostly empty at load time.
     tall: Vec<i32>,
-    /// True if a formula reads the numbers of used rows.
+    /// True if a formula reads the used row counts.
     reads_used_rows: bool,
-    /// The parsed formula of each name, by the name in lower case. `None` for a function.
+    /// Each defined name's parsed formula, keyed by lowercase name. `None` for a function.
     names: HashMap<String, Option<Node>>,
 }
 
-/// The engine has no right value for a formula, and no equal formula is known.
+/// The engine gets a formula wrong, and no equivalent is known.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Refused;
+struct Unsupported;
 
-type Rewritten = Result<Node, Refused>;
+type RewriteResult = Result<Node, Unsupported>;
 
 impl Rewriter {
-    /// Makes a rewriter for a workbook. `sheets` are the names of all sheets of the engine.
+    /// Creates a rewriter for a workbook. `sheets` lists all engine sheet names.
     pub(super) fn new(sheets: Vec<String>, workbook: &WorkbookInput) -> Rewriter {
         let place = |name: &str| sheets.iter().position(|sheet| sheet == name).unwrap_or_default() as u32;
         let filtered =
@@ -96,10 +96,10 @@ impl Rewriter {
             answers: place(ANSWERS),
             sheets: workbook.sheets.iter().filter(|sheet| !sheet.name.is_empty()).count(),
             filtered: filtered.map(|(_, place)| place).collect(),
-            tall: workbook.sheets.iter().map(whole_columns::tall_from).collect(),
+            tall: workbook.sheets.iter().map(whole_columns::trim_threshold).collect(),
             templates: Templates::new(),
             parser: new_parser_english(sheets, Vec::new(), HashMap::new()),
-            variables: Shape::Unsure,
+            variables: ValueShape::Unsure,
             reads_hidden_rows: false,
             reads_used_rows: false,
             names: HashMap::new(),
@@ -111,33 +111,33 @@ impl Rewriter {
         self.reads_used_rows
     }
 
-    /// Replaces a formula by an equal one if the engine does not get it right. Returns true if the formula
-    /// may have several values, whatever the engine assumes.
+    /// Replaces a formula with an equivalent if the engine gets it wrong. Returns true if it may return
+    /// multiple values, regardless of what the engine assumes.
     pub(super) fn rewrite(&mut self, formula: &mut Arc<Node>) -> bool {
         if is_plain(formula) {
             return false;
         }
-        self.variables = Shape::Unsure;
-        let rewritten = self.part((**formula).clone()).unwrap_or(Node::ErrorKind(Error::NIMPL));
+        self.variables = ValueShape::Unsure;
+        let rewritten = self.rewrite_node((**formula).clone()).unwrap_or(Node::ErrorKind(Error::NIMPL));
         let shape = self.shape(&rewritten);
         if rewritten == **formula && self.names.is_empty() {
-            return shape == Shape::Many;
+            return shape == ValueShape::Many;
         }
         *formula = Arc::new(rewritten);
-        shape != Shape::One
+        shape != ValueShape::One
     }
 
-    /// Does the same for a function that has a name, given as text.
+    /// Same for a named function, given as text.
     pub(super) fn rewrite_function(&mut self, formula: &str, cell: &CellReferenceRC) -> String {
         let mut function = self.parser.parse(formula, cell);
         self.resolve_names(&mut function);
-        self.variables = Shape::Unsure;
-        let mut rewritten = self.part(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
+        self.variables = ValueShape::Unsure;
+        let mut rewritten = self.rewrite_node(function).unwrap_or(Node::ErrorKind(Error::NIMPL));
         self.keep_groups(&mut rewritten);
         to_english_string(&rewritten, cell)
     }
 
-    fn part(&mut self, mut node: Node) -> Rewritten {
+    fn rewrite_node(&mut self, mut node: Node) -> RewriteResult {
         let name = name_of(&node);
         // LibreOffice writes `TRUE()`. The rules look for the constant.
         each_child(&mut node, &mut |child| {
@@ -148,14 +148,14 @@ impl Rewriter {
             }
         });
         if let Node::FunctionKind { args, .. } = &node
-            && let Some(whole) = self.before_parts(&name, args)?
+            && let Some(whole) = self.rewrite_before_args(&name, args)?
         {
-            return self.part(whole);
+            return self.rewrite_node(whole);
         }
         if let Node::FunctionKind { args, .. } | Node::NamedFunctionKind { args, .. } = &node
-            && let Some(cut) = self.within_used_rows(&name, args)
+            && let Some(cut) = self.trim_to_used_rows(&name, args)
         {
-            return self.part(cut);
+            return self.rewrite_node(cut);
         }
         self.with_references(&name, &mut node)?;
         let outside = self.variables;
@@ -167,47 +167,47 @@ impl Rewriter {
                 self.variables = variables_of(&name, outside);
             }
             let taken = std::mem::replace(child, Node::EmptyArgKind);
-            let takes_date = name == "VALUE" || parameter(&name, place) == Parameter::Date;
+            let takes_date = name == "VALUE" || parameter(&name, place) == ParameterKind::Date;
             let may_be_date = match taken {
                 Node::ReferenceKind { .. } => takes_date,
-                _ => (takes_date || is_arithmetic) && is_text(&taken) && self.shape(&taken) == Shape::One,
+                _ => (takes_date || is_arithmetic) && is_text(&taken) && self.shape(&taken) == ValueShape::One,
             };
             place += 1;
             match self
-                .part(taken)
+                .rewrite_node(taken)
                 .and_then(|part| if may_be_date { self.number_or_date(&part) } else { Ok(part) })
             {
                 Ok(part) => *child = part,
-                Err(Refused) => refused = true,
+                Err(Unsupported) => refused = true,
             }
             self.variables = outside;
         });
         if refused {
-            return Err(Refused);
+            return Err(Unsupported);
         }
-        self.exact_arguments(&name, &mut node);
+        self.snap_arguments(&name, &mut node);
         match node {
             Node::CompareKind { kind, left, right } => {
-                let parts = [self.exact(*left), self.exact(*right)];
-                Ok(self.compared(&kind, &parts))
+                let parts = [self.snap_operand(*left), self.snap_operand(*right)];
+                Ok(self.rewrite_comparison(&kind, &parts))
             }
             Node::OpProductKind { kind, left, right } => {
-                let (left, right) = (self.exact(*left), self.exact(*right));
+                let (left, right) = (self.snap_operand(*left), self.snap_operand(*right));
                 Ok(Node::OpProductKind { kind, left: Box::new(left), right: Box::new(right) })
             }
             Node::OpConcatenateKind { left, right } => Ok(Node::OpConcatenateKind {
                 left: Box::new(self.as_text(*left)),
                 right: Box::new(self.as_text(*right)),
             }),
-            Node::FunctionKind { .. } | Node::NamedFunctionKind { .. } => self.function(&name, node),
-            Node::OpRangeKind { left, right } => Ok(self.between(&[*left, *right])),
+            Node::FunctionKind { .. } | Node::NamedFunctionKind { .. } => self.rewrite_call(&name, node),
+            Node::OpRangeKind { left, right } => Ok(self.range_between(&[*left, *right])),
             Node::ImplicitIntersection { .. } => Ok(self.intersection(node)),
             node => Ok(node),
         }
     }
 
-    /// Returns a reference to a cell of the sheet about the others. Both numbers count from 1.
-    fn about(&self, row: i32, column: i32) -> Node {
+    /// Returns a reference to a cell on the metadata sheet. Row and column are one-based.
+    fn metadata_cell(&self, row: i32, column: i32) -> Node {
         let (sheet_name, sheet_index) = (Some(ABOUT_SHEETS.to_owned()), self.about_sheets);
         Node::ReferenceKind {
             sheet_name,
@@ -219,16 +219,16 @@ impl Rewriter {
         }
     }
 
-    fn shape(&self, node: &Node) -> Shape {
+    fn shape(&self, node: &Node) -> ValueShape {
         shape(node, self.variables)
     }
 
-    /// Rewrites with parts that may be used several times. Parts that are expensive to compute get a name.
-    fn with_names(
+    /// Rewrites using nodes that may be repeated. Expensive ones are bound to names.
+    fn with_bindings(
         &mut self,
         parts: &[Node],
-        rewrite: impl FnOnce(&mut Rewriter, &[Node]) -> Result<Option<Node>, Refused>,
-    ) -> Result<Option<Node>, Refused> {
+        rewrite: impl FnOnce(&mut Rewriter, &[Node]) -> Result<Option<Node>, Unsupported>,
+    ) -> Result<Option<Node>, Unsupported> {
         let mut cheap = parts.to_vec();
         let mut names = Vec::new();
         for part in cheap.iter_mut().filter(|part| !is_cheap(part)) {
@@ -241,7 +241,7 @@ impl Rewriter {
         }
         Ok(rewritten.map(|body| {
             names.push(body);
-            self.same_function("LET", &names)
+            self.build_call("LET", &names)
         }))
     }
 
@@ -251,10 +251,10 @@ impl Rewriter {
 }
 
 /// Returns the shape of the values that a function passes to its LAMBDA.
-fn variables_of(function: &str, outside: Shape) -> Shape {
+fn variables_of(function: &str, outside: ValueShape) -> ValueShape {
     match (function, outside) {
-        ("MAP" | "REDUCE" | "SCAN" | "MAKEARRAY", Shape::One | Shape::Unsure) => Shape::One,
-        _ => Shape::Unsure,
+        ("MAP" | "REDUCE" | "SCAN" | "MAKEARRAY", ValueShape::One | ValueShape::Unsure) => ValueShape::One,
+        _ => ValueShape::Unsure,
     }
 }
 
@@ -265,7 +265,7 @@ fn is_plain(node: &Node) -> bool {
         Node::NumberKind(_) | Node::BooleanKind(_) | Node::ReferenceKind { .. } => true,
         Node::OpSumKind { left, right, .. } => is_plain(left) && is_plain(right),
         Node::OpProductKind { left, right, .. } => {
-            is_plain(left) && is_plain(right) && !may_leave(left) && !may_leave(right)
+            is_plain(left) && is_plain(right) && !may_leave_residue(left) && !may_leave_residue(right)
         }
         Node::UnaryKind { right, .. } => is_plain(right),
         _ => false,

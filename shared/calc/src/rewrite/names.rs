@@ -1,5 +1,5 @@
-//! Names for formulas. The engine knows only names of cells and of functions. So each other name is replaced
-//! by what it stands for. The other rules and the dependency graph then see the cells behind it too.
+//! Defined names. The engine supports only names for cells and functions, so all others are expanded inline.
+//! This also exposes their cells to the other rules and the dependency graph.
 
 use std::sync::Arc;
 
@@ -8,18 +8,19 @@ use ironcalc_base::expressions::token::Error;
 use ironcalc_base::expressions::types::CellReferenceRC;
 
 use super::children::each_child;
-use super::shape::Shape;
-use super::template::own_variable;
+use super::shape::ValueShape;
+use super::template::template_variable_shape;
 use super::{Rewriter, name_of};
 
-/// Most parts that names add to one formula. Names that each use the next one twice would double it.
+/// Maximum nodes that expansion can add to a formula. Names that each use the next twice would keep doubling
+/// it.
 const PARTS_MAX: usize = 20_000;
 
-/// Deepest part of a formula in which a name is replaced. A name may use itself.
+/// Maximum depth at which names are expanded. A name can be recursive.
 const DEPTH_MAX: usize = 128;
 
 impl Rewriter {
-    /// Learns a name. Returns true if it is a function, which the engine must get.
+    /// Registers a name. Returns true if it is a function, which must be passed to the engine.
     pub(crate) fn define(&mut self, name: &str, formula: &str, cell: &CellReferenceRC) -> bool {
         let node = self.parser.parse(&format!("({formula})"), cell);
         let is_function = matches!(node, Node::LambdaDefKind { .. });
@@ -27,7 +28,7 @@ impl Rewriter {
         is_function
     }
 
-    /// Returns a formula without names.
+    /// Returns a formula with its names expanded.
     pub(crate) fn with_names_resolved(&self, formula: &Arc<Node>) -> Arc<Node> {
         let mut resolved = formula.clone();
         if !self.names.is_empty() {
@@ -36,7 +37,7 @@ impl Rewriter {
         resolved
     }
 
-    /// Replaces the names in a formula.
+    /// Expands a formula's names in place.
     pub(super) fn resolve_names(&self, formula: &mut Node) {
         if !self.names.is_empty() {
             self.resolve(formula, &[], 0, &mut PARTS_MAX.clone());
@@ -56,31 +57,32 @@ impl Rewriter {
         each_child(node, &mut |child| self.resolve(child, &bound, depth + 1, left));
     }
 
-    /// Returns false if a rewritten formula has a function, a name or a form that the engine does not know.
-    pub(crate) fn knows(&self, node: &mut Node, bound: &[String]) -> bool {
+    /// Returns false if a rewritten formula uses a function, name or construct that the engine does not
+    /// support.
+    pub(crate) fn is_supported(&self, node: &mut Node, bound: &[String]) -> bool {
         let is_offset = name_of(node) == "OFFSET";
         let mut knows = match node {
             // The engine has no arrays of ranges.
             Node::FunctionKind { args, .. } if is_offset => {
-                args.iter().skip(1).all(|arg| self.shape(arg) != Shape::Many)
+                args.iter().skip(1).all(|arg| self.shape(arg) != ValueShape::Many)
             }
             Node::ParseErrorKind { .. } | Node::ErrorKind(Error::NIMPL) => false,
             Node::NamedVariableKind { name, .. } | Node::NamedFunctionKind { name, .. } => {
                 let name = name.to_lowercase();
-                own_variable(&name).is_some() || bound.contains(&name) || self.names.contains_key(&name)
+                template_variable_shape(&name).is_some() || bound.contains(&name) || self.names.contains_key(&name)
             }
             _ => true,
         };
         let bound = [bound, &variables(node)].concat();
-        each_child(node, &mut |child| knows = knows && self.knows(child, &bound));
+        each_child(node, &mut |child| knows = knows && self.is_supported(child, &bound));
         knows
     }
 }
 
-/// Returns the names that a `LET` or a `LAMBDA` defines, in lower case.
+/// Returns the lowercase names defined by a `LET` or `LAMBDA`.
 fn variables(node: &Node) -> Vec<String> {
     match node {
-        // The engine shows the name of a parameter only in its debug output.
+        // The engine exposes parameter names only in debug output.
         Node::LambdaDefKind { parameters, .. } => {
             let name = |parameter| Some(format!("{parameter:?}").split('"').nth(1)?.to_lowercase());
             parameters.iter().filter_map(name).collect()

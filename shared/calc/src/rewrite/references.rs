@@ -1,15 +1,15 @@
-//! Parts that must be references: the ends of a range, and the cells of `OFFSET`, `ROW` and `COLUMN`. There,
-//! the engine's `INDEX` and `XLOOKUP` return values, but its `OFFSET` returns a reference.
+//! Nodes that must be references: range endpoints and the cell arguments of `OFFSET`, `ROW` and `COLUMN`.
+//! There, the engine's `INDEX` and `XLOOKUP` return values, but its `OFFSET` returns a reference.
 
 use ironcalc_base::expressions::parser::Node;
 
 use super::arrays::is_reference;
-use super::shape::{Shape, name_of};
-use super::{Refused, Rewriter, Rewritten};
+use super::shape::{ValueShape, name_of};
+use super::{Unsupported, Rewriter, RewriteResult};
 
 impl Rewriter {
-    /// Rewrites the children of a part that must be references.
-    pub(super) fn with_references(&mut self, name: &str, node: &mut Node) -> Result<(), Refused> {
+    /// Rewrites a node's children that must be references.
+    pub(super) fn with_references(&mut self, name: &str, node: &mut Node) -> Result<(), Unsupported> {
         match (name, node) {
             (_, Node::OpRangeKind { left, right }) => {
                 for end in [left, right] {
@@ -26,17 +26,16 @@ impl Rewriter {
         Ok(())
     }
 
-    /// Rewrites the range between two references. The engine needs its upper left cell first, and then its
-    /// lower right one. Otherwise the range is empty there, without an error.
-    pub(super) fn between(&mut self, ends: &[Node; 2]) -> Node {
+    /// Rewrites the range between two references. The engine needs the top-left cell first and the
+    /// bottom-right second, or it silently treats the range as empty.
+    pub(super) fn range_between(&mut self, ends: &[Node; 2]) -> Node {
         let template = "LET(_v,ROW(OFFSET(_b,0,0,1,1))-ROW(OFFSET(_a,0,0,1,1)),\
             _w,COLUMN(OFFSET(_b,0,0,1,1))-COLUMN(OFFSET(_a,0,0,1,1)),OFFSET(_a,MIN(_v,0),MIN(_w,0),1,1):\
             OFFSET(_b,MAX(ROWS(_b),ROWS(_a)-_v)-1,MAX(COLUMNS(_b),COLUMNS(_a)-_w)-1,1,1))";
         self.reference(template, ends)
     }
 
-    /// Rewrites `@`. If a range of another sheet has the formula's row, the engine does not look for its
-    /// column.
+    /// Rewrites `@`. If a range on another sheet includes the formula's row, the engine ignores its column.
     pub(super) fn intersection(&mut self, node: Node) -> Node {
         let Node::ImplicitIntersection { child, .. } = &node else { return node };
         match **child {
@@ -49,31 +48,31 @@ impl Rewriter {
         }
     }
 
-    fn as_reference(&mut self, node: &Node) -> Rewritten {
+    fn as_reference(&mut self, node: &Node) -> RewriteResult {
         if is_reference(node) {
             return Ok(node.clone());
         }
-        let Node::FunctionKind { args, .. } = node else { return Err(Refused) };
+        let Node::FunctionKind { args, .. } = node else { return Err(Unsupported) };
         let places = match (&*name_of(node), &args[..]) {
             ("XLOOKUP", [_, _, _]) => {
                 let index = "INDEX(_c,IF(ROWS(_b)=1,0,XMATCH(_a,_b)),IF(ROWS(_b)=1,XMATCH(_a,_b),0))";
                 let index = self.templates.fill_in_place(index, args);
                 return self.as_reference(&index);
             }
-            ("INDEX", [_, places @ ..]) if places.iter().any(|it| self.shape(it) == Shape::Many) => {
-                return Err(Refused);
+            ("INDEX", [_, places @ ..]) if places.iter().any(|it| self.shape(it) == ValueShape::Many) => {
+                return Err(Unsupported);
             }
             ("INDEX", [_, _]) => "_x,@_b+0,_v,IF(ROWS(_a)=1,1,_x),_w,IF(ROWS(_a)=1,_x,1)",
             ("INDEX", [_, _, _]) => "_v,@_b+0,_w,@_c+0",
-            _ => return Err(Refused),
+            _ => return Err(Unsupported),
         };
-        // The position 0 means all rows, or all columns.
+        // Index 0 means all rows or all columns.
         let cells = "OFFSET(_a,IF(_v-ROWS(_a)>=1,#REF!,MAX(_v-1,0)),IF(_w-COLUMNS(_a)>=1,#REF!,MAX(_w-1,0)),\
             IF(_v<1,ROWS(_a),1),IF(_w<1,COLUMNS(_a),1))";
         Ok(self.reference(&format!("LET({places},{cells})"), args))
     }
 
-    /// Fills a template that gives cells. By the `OFFSET` around it, other rules know that it does.
+    /// Fills a template that yields a reference. The enclosing `OFFSET` marks it as one for other rules.
     fn reference(&mut self, template: &str, parts: &[Node]) -> Node {
         let cells = self.fill(template, parts);
         self.fill("OFFSET(_a,0,0)", &[cells])

@@ -1,20 +1,21 @@
-//! Rules that consist of one template, for functions of single values.
+//! Single-template rules for scalar functions.
 
 use ironcalc_base::expressions::parser::Node;
-use rustidocs_sheet::formula::functions::{Trait, has};
+use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait};
 
-use super::shape::{Kind, kind};
-use super::{Refused, Rewriter, Rewritten};
+use super::shape::{StaticType, kind};
+use super::{Unsupported, Rewriter, RewriteResult};
 
-/// Functions that the engine computes wrongly for some values.
+/// A fix for functions that the engine gets wrong for some values.
 struct Rule {
-    /// Names, separated by spaces.
+    /// Space-separated function names.
     functions: &'static str,
     arguments: usize,
-    /// The equal formula, see [`super::template`]. `NAME` is the function. For `SAME` and `FREE` see below.
+    /// The equivalent formula; see [`super::template`]. `NAME` is the function. `SAME` and `FREE` are defined
+    /// below.
     equal: &'static str,
-    /// The fault of the engine.
-    #[expect(dead_code, reason = "for whoever asks whether the crate has mended it")]
+    /// The engine bug.
+    #[expect(dead_code, reason = "documents the upstream bug, so it can be rechecked")]
     fault: &'static str,
 }
 
@@ -23,100 +24,125 @@ const fn rule(functions: &'static str, arguments: usize, equal: &'static str, fa
 }
 
 const RULES: &[Rule] = &[
-    rule("HOUR", 1, "IF(ISTEXT(_a),HOUR(_a),HOUR(_a+1E-10))", "7/24 counts as before 7:00"),
-    rule("MINUTE", 1, "IF(ISTEXT(_a),MINUTE(_a),MINUTE(_a+1E-10))", "times that were added up miss a minute"),
+    rule("HOUR", 1, "IF(ISTEXT(_a),HOUR(_a),HOUR(_a+1E-10))", "7/24 is treated as earlier than 7:00"),
+    rule("MINUTE", 1, "IF(ISTEXT(_a),MINUTE(_a),MINUTE(_a+1E-10))", "summed times are a minute short"),
     rule(
         "SECOND",
         1,
         "IF(IF(ISTEXT(_a),TRUE,_a<0),SECOND(_a),MOD(ROUND(_a*86400,0),60))",
-        "the last part of a second is cut off",
+        "fractional seconds are truncated",
     ),
     rule(
         "MOD",
         2,
         "IF(_b=0,MOD(_a,_b),IF(AND(ABS(_a/_b)<1E14,ROUND(_a/_b,999)=INT(ROUND(_a/_b,999))),0,MOD(_a,_b)))",
-        "0.3 leaves nearly 0.1 when divided by 0.1",
+        "0.3 modulo 0.1 returns almost 0.1",
     ),
-    rule("QUOTIENT", 2, "IF(_b=0,QUOTIENT(_a,_b),TRUNC(ROUND(_a/_b,999)))", "0.3 holds 0.1 twice"),
-    rule("INT", 1, "INT(ROUND(_a,999))", "4.35*100 is 434.99999999999994 in binary, and 435 to people"),
+    rule(
+        "QUOTIENT",
+        2,
+        "IF(_b=0,QUOTIENT(_a,_b),TRUNC(ROUND(_a/_b,999)))",
+        "0.3 divided by 0.1 is truncated to 2",
+    ),
+    rule(
+        "INT",
+        1,
+        "INT(ROUND(_a,999))",
+        "4.35*100 is 434.99999999999994 in floating point, but users expect 435",
+    ),
     rule("ROUND ROUNDUP ROUNDDOWN", 1, "NAME(_a,0)", "refused"),
-    rule("ISODD ISEVEN ROMAN", 1, "NAME(ROUND(_a,999))", "0.57*100 is cut to 56"),
-    rule("TIME", 3, "TIME(ROUND(_a,999),ROUND(_b,999),ROUND(_c,999))", "0.57*100 is cut to 56"),
+    rule("ISODD ISEVEN ROMAN", 1, "NAME(ROUND(_a,999))", "0.57*100 is truncated to 56"),
+    rule("TIME", 3, "TIME(ROUND(_a,999),ROUND(_b,999),ROUND(_c,999))", "0.57*100 is truncated to 56"),
     rule(
         "VALUE",
         1,
         "IF(LEN(_a)-LEN(SUBSTITUTE(_a,\".\",\"\"))>1,VALUE(\"-\"),\
          IFERROR(VALUE(_a),IFERROR(TIMEVALUE(_a)+IFERROR(DATEVALUE(_a),0),VALUE(_a))))",
-        "times are refused, and 05.06.2024 is a day in May",
+        "times are rejected, and 05.06.2024 is parsed as a date in May",
     ),
-    rule("NUMBERVALUE", 3, "IF(ISNUMBER(_a),_a,NUMBERVALUE(_a,_b,_c))", "a number is read as a text"),
+    rule("NUMBERVALUE", 3, "IF(ISNUMBER(_a),_a,NUMBERVALUE(_a,_b,_c))", "numbers are treated as text"),
     rule("FIXED DOLLAR", 1, "IF(ABS(_a)<1E19,NAME(_a),1/0)", "large numbers become 18446744073709551615"),
     rule("FIXED DOLLAR", 2, "IF(ABS(_a)<1E19,NAME(_a,_b),1/0)", "large numbers become 18446744073709551615"),
     rule("FIXED", 3, "IF(ABS(_a)<1E19,FIXED(_a,_b,_c),1/0)", "large numbers become 18446744073709551615"),
-    rule("MODE MODE.SNGL", 1, "IF(ISERROR(SUM(_a)),SUM(_a),NAME(_a))", "errors are left out"),
-    rule("CORREL PEARSON RSQ", 2, "ROUND(NAME(_a,_b),14)", "points on one line have 0.999999999999999"),
+    rule("MODE MODE.SNGL", 1, "IF(ISERROR(SUM(_a)),SUM(_a),NAME(_a))", "errors are ignored"),
+    rule("CORREL PEARSON RSQ", 2, "ROUND(NAME(_a,_b),14)", "collinear points return 0.999999999999999"),
     rule(
         "T.DIST.2T",
         2,
         "IF(_a<0,1/0,BETA.DIST(INT(_b)/(INT(_b)+_a^2),INT(_b)/2,0.5,TRUE))",
-        "small ones are inexact",
+        "small values are inexact",
     ),
     rule(
         "F.DIST.RT FDIST",
         3,
         "IF(_a<0,1/0,BETA.DIST(INT(_c)/(INT(_c)+INT(_b)*_a),INT(_c)/2,INT(_b)/2,TRUE))",
-        "small ones are inexact",
+        "small values are inexact",
     ),
     rule(
         "LINEST",
         2,
         "IF(SAME,HSTACK(SLOPE(_a,_b),AVERAGE(_a)-SLOPE(_a,_b)*AVERAGE(_b)),LINEST(_a,_b))",
-        "years are refused",
+        "years are rejected",
     ),
-    rule("TREND", 2, "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_b-AVERAGE(_b)),TREND(_a,_b))", "years are refused"),
+    rule("TREND", 2, "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_b-AVERAGE(_b)),TREND(_a,_b))", "years are rejected"),
     rule(
         "TREND",
         3,
         "IF(SAME,AVERAGE(_a)+SLOPE(_a,_b)*(_c-AVERAGE(_b)),TREND(_a,_b,_c))",
-        "years are refused",
+        "years are rejected",
     ),
     rule(
         "GROWTH",
         3,
         "IF(SAME,EXP(AVERAGE(LN(_a))+SLOPE(LN(_a),_b)*(_c-AVERAGE(_b))),GROWTH(_a,_b,_c))",
-        "years are refused",
+        "years are rejected",
     ),
-    rule(PERCENTRANKS, 2, "TRUNC(ROUND(NAME(_a,_b,12),10),3)", "0.46 is cut to 0.459"),
-    rule(PERCENTRANKS, 3, "TRUNC(ROUND(NAME(_a,_b,12),10),_c)", "0.46 is cut to 0.459"),
-    rule("YEARFRAC", 2, "IF(_a-_b>0,YEARFRAC(_b,_a),YEARFRAC(_a,_b))", "from a later day it is less"),
-    rule("YEARFRAC", 3, "IF(_a-_b>0,YEARFRAC(_b,_a,_c),YEARFRAC(_a,_b,_c))", "from a later day it is less"),
-    rule("WORKDAY", 2, "WORKDAY(_a,TRUNC(_b))", "half a day back is a day"),
-    rule("WORKDAY", 3, "WORKDAY(_a,TRUNC(_b),_c)", "half a day back is a day"),
-    rule("CHISQ.TEST CHITEST", 2, "IF(SAME,CHISQ.DIST.RT(SUM((_a-_b)^2/_b),FREE),NA())", "small ones are 0"),
-    rule("SUMX2MY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),_a^2-_b^2,0)),NA())", "texts count as 0"),
-    rule("SUMX2PY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),_a^2+_b^2,0)),NA())", "texts count as 0"),
-    rule("SUMXMY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),(_a-_b)^2,0)),NA())", "texts count as 0"),
+    rule(PERCENTRANKS, 2, "TRUNC(ROUND(NAME(_a,_b,12),10),3)", "0.46 is truncated to 0.459"),
+    rule(PERCENTRANKS, 3, "TRUNC(ROUND(NAME(_a,_b,12),10),_c)", "0.46 is truncated to 0.459"),
+    rule(
+        "YEARFRAC",
+        2,
+        "IF(_a-_b>0,YEARFRAC(_b,_a),YEARFRAC(_a,_b))",
+        "the result is too small when the dates are reversed",
+    ),
+    rule(
+        "YEARFRAC",
+        3,
+        "IF(_a-_b>0,YEARFRAC(_b,_a,_c),YEARFRAC(_a,_b,_c))",
+        "the result is too small when the dates are reversed",
+    ),
+    rule("WORKDAY", 2, "WORKDAY(_a,TRUNC(_b))", "-0.5 days is rounded to -1"),
+    rule("WORKDAY", 3, "WORKDAY(_a,TRUNC(_b),_c)", "-0.5 days is rounded to -1"),
+    rule(
+        "CHISQ.TEST CHITEST",
+        2,
+        "IF(SAME,CHISQ.DIST.RT(SUM((_a-_b)^2/_b),FREE),NA())",
+        "small values become 0",
+    ),
+    rule("SUMX2MY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),_a^2-_b^2,0)),NA())", "text is treated as 0"),
+    rule("SUMX2PY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),_a^2+_b^2,0)),NA())", "text is treated as 0"),
+    rule("SUMXMY2", 2, "IF(SAME,SUM(IF((_a<\"\")*(_b<\"\"),(_a-_b)^2,0)),NA())", "text is treated as 0"),
     rule(
         "COVAR COVARIANCE.P COVARIANCE.S",
         2,
         "IF(SAME,NAME(FILTER(TOCOL(_a),TOCOL((_a<\"\")*(_b<\"\"))),FILTER(TOCOL(_b),TOCOL((_a<\"\")*(_b<\"\")))),NA())",
-        "texts count as 0",
+        "text is treated as 0",
     ),
     rule("XNPV", 2, "XNPV()", "panics without dates"),
-    rule("HYPERLINK", 1, "_a&\"\"", "its links are needed for the questions of `formatter`"),
-    rule("HYPERLINK", 2, "_b", "its links are needed for the questions of `formatter`"),
-    rule("DAY WEEKNUM", 1, "IFERROR(NAME(_a),IF(INT(_a)=0,0,NAME(_a)))", "an empty cell is refused"),
-    rule("MONTH YEAR", 1, "IFERROR(NAME(_a),NAME(IF(INT(_a)=0,2,_a)))", "an empty cell is refused"),
-    rule("WEEKDAY", 1, "WEEKDAY(IF(_a=0,7,_a))", "an empty cell is refused"),
-    rule("WEEKDAY", 2, "WEEKDAY(IF(_a=0,7,_a),_b)", "an empty cell is refused"),
-    rule("NETWORKDAYS", 2, "IF((_a=0)+(_b=0),NAME(_a+7,_b+7),NAME(_a,_b))", "an empty cell is refused"),
+    rule("HYPERLINK", 1, "_a&\"\"", "engine links are reserved for `formatter` queries"),
+    rule("HYPERLINK", 2, "_b", "engine links are reserved for `formatter` queries"),
+    rule("DAY WEEKNUM", 1, "IFERROR(NAME(_a),IF(INT(_a)=0,0,NAME(_a)))", "empty cells are rejected"),
+    rule("MONTH YEAR", 1, "IFERROR(NAME(_a),NAME(IF(INT(_a)=0,2,_a)))", "empty cells are rejected"),
+    rule("WEEKDAY", 1, "WEEKDAY(IF(_a=0,7,_a))", "empty cells are rejected"),
+    rule("WEEKDAY", 2, "WEEKDAY(IF(_a=0,7,_a),_b)", "empty cells are rejected"),
+    rule("NETWORKDAYS", 2, "IF((_a=0)+(_b=0),NAME(_a+7,_b+7),NAME(_a,_b))", "empty cells are rejected"),
     rule(
         "DATEDIF",
         3,
         "IF((_a=0)*((_b=0)+(_c=\"d\")),NAME(7,_b+7,_c),NAME(IF((_a=0)*(_c=\"y\"),2,_a),_b,_c))",
-        "an empty cell is refused",
+        "empty cells are rejected",
     ),
-    rule("EOMONTH", 2, "IF(_a=0,EOMONTH(2,_b)-(_b=0),EOMONTH(_a,_b))", "an empty cell is refused"),
+    rule("EOMONTH", 2, "IF(_a=0,EOMONTH(2,_b)-(_b=0),EOMONTH(_a,_b))", "empty cells are rejected"),
 ];
 
 const PERCENTRANKS: &str = "PERCENTRANK PERCENTRANK.INC PERCENTRANK.EXC";
@@ -128,35 +154,35 @@ const OF_ONE_SIZE: &str = "AND(ROWS(_a)=ROWS(_b),COLUMNS(_a)=COLUMNS(_b))";
 const FREEDOM: &str = "IF(MIN(ROWS(_a),COLUMNS(_a))=1,ROWS(_a)*COLUMNS(_a)-1,(ROWS(_a)-1)*(COLUMNS(_a)-1))";
 
 impl Rewriter {
-    /// Rewrites a function whose arguments already have the right kind.
-    pub(super) fn by_rule(&mut self, name: &str, node: Node) -> Rewritten {
+    /// Rewrites a function whose arguments already have the right type.
+    pub(super) fn apply_rule(&mut self, name: &str, node: Node) -> RewriteResult {
         let Node::FunctionKind { args, .. } = &node else { return Ok(node) };
-        if has(name, Trait::Lookup)
+        if has_trait(name, FunctionTrait::Lookup)
             && let Some(found) =
-                self.with_names(args, |rewriter, args| rewriter.looked_up_sorted(name, args))?
+                self.with_bindings(args, |rewriter, args| rewriter.rewrite_sorted_lookup(name, args))?
         {
             return Ok(found);
         }
         match (name, &args[..]) {
             ("DATEVALUE", _) => {
-                let date = self.with_names(args, |rewriter, args| match args {
-                    [text] => rewriter.date_of_text(text).map(Some),
+                let date = self.with_bindings(args, |rewriter, args| match args {
+                    [text] => rewriter.rewrite_datevalue(text).map(Some),
                     _ => Ok(None),
                 });
                 Ok(date?.unwrap_or(node))
             }
-            // Complex numbers that are not finite become texts like "infNaNi".
-            (_, [_, ..]) if name.starts_with("IM") && !has(name, Trait::Number) => {
+            // Non-finite complex numbers become strings like "infNaNi".
+            (_, [_, ..]) if name.starts_with("IM") && !has_trait(name, FunctionTrait::Number) => {
                 Ok(self.fill("IF(ISNUMBER(SEARCH(\"n\",_a)),1/0,_a)", &[node]))
             }
             // It would show the rewritten formula.
-            ("FORMULATEXT", _) => Err(Refused),
-            ("INT", [number]) if kind(number) == Kind::Short => Ok(node),
-            ("SORT" | "SORTBY", _) => Ok(self.sorted(name, args).unwrap_or(node)),
-            // The engine has sheets of its own.
+            ("FORMULATEXT", _) => Err(Unsupported),
+            ("INT", [number]) if kind(number) == StaticType::Short => Ok(node),
+            ("SORT" | "SORTBY", _) => Ok(self.rewrite_sort(name, args).unwrap_or(node)),
+            // The engine has extra internal sheets.
             ("SHEETS", []) => Ok(Node::NumberKind(self.sheets as f64)),
             ("CONVERT", [number, from, to]) => {
-                self.converted(number, from, to).map(|equal| equal.unwrap_or(node))
+                self.rewrite_convert(number, from, to).map(|equal| equal.unwrap_or(node))
             }
             _ => {
                 let applies = |rule: &&Rule| {
@@ -170,9 +196,9 @@ impl Rewriter {
         }
     }
 
-    /// Rewrites conversions of temperatures, for which the engine uses wrong constants. Returns `None` for
-    /// other units.
-    fn converted(&mut self, number: &Node, from: &Node, to: &Node) -> Result<Option<Node>, Refused> {
+    /// Rewrites temperature conversions, for which the engine uses wrong constants. Returns `None` for other
+    /// units.
+    fn rewrite_convert(&mut self, number: &Node, from: &Node, to: &Node) -> Result<Option<Node>, Unsupported> {
         let celsius = |unit: &str| match unit {
             "C" | "cel" => Some(("_a", "_b")),
             "F" | "fah" => Some(("(_a-32)*5/9", "_b*9/5+32")),
@@ -182,7 +208,7 @@ impl Rewriter {
             _ => None,
         };
         let (Node::StringKind(from), Node::StringKind(to)) = (from, to) else {
-            // The units are known only during the calculation.
+            // The units are only known at evaluation time.
             let units = "{\"C\",\"cel\",\"F\",\"fah\",\"K\",\"kel\",\"Rank\",\"Reau\"}";
             let other = format!("IF(OR(EXACT(_b,{units})),NA(),CONVERT(_a,_b,_c))");
             return Ok(Some(self.fill(&other, &[number.clone(), from.clone(), to.clone()])));
@@ -200,7 +226,7 @@ mod tests {
     use super::RULES;
 
     #[test]
-    fn each_rule_has_a_formula_in_the_tables() {
+    fn every_rule_has_a_test_formula() {
         let tables = [include_str!("../cases/formulas.tsv"), include_str!("../cases/found.tsv")].concat();
         for function in RULES.iter().flat_map(|rule| rule.functions.split(' ')) {
             assert!(tables.contains(&format!("{function}(")), "no formula has {function}");

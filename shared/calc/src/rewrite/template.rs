@@ -1,4 +1,4 @@
-//! Formulas with placeholders for parts of other formulas.
+//! Formula templates with placeholders for subexpressions.
 
 use std::collections::HashMap;
 
@@ -7,29 +7,29 @@ use ironcalc_base::expressions::types::CellReferenceRC;
 
 use super::arrays::is_reference;
 use super::children::each_child;
-use super::shape::{Shape, is_cheap, shape};
+use super::shape::{ValueShape, is_cheap, shape};
 
-/// Prefixes of names that templates define: for one value, for many, and for an unknown number.
+/// Prefixes for template variables: scalar, array and unknown shape.
 const ONE: &str = "_rd1_";
 const MANY: &str = "_rdm_";
 const UNSURE: &str = "_rdu_";
-/// Prefix of names that templates define for cells, not for computed values.
+/// Prefix for template variables that hold references rather than computed values.
 const CELLS: &str = "_rdr_";
 
-/// Placeholders for parts, in order.
+/// Argument placeholders, in order.
 const PLACES: [&str; 8] = ["_a", "_b", "_c", "_d", "_e", "_f", "_g", "_h"];
 
-/// Names that a template may define for one value.
+/// Scalar variables that a template can define.
 const OWN: [&str; 5] = ["_v", "_w", "_x", "_y", "_z"];
 
-/// Returns the shape of a name that a template has defined.
-pub(super) fn own_variable(name: &str) -> Option<Shape> {
-    let shapes = [(ONE, Shape::One), (MANY, Shape::Many), (UNSURE, Shape::Unsure), (CELLS, Shape::Many)];
+/// Returns the shape of a template variable.
+pub(super) fn template_variable_shape(name: &str) -> Option<ValueShape> {
+    let shapes = [(ONE, ValueShape::One), (MANY, ValueShape::Many), (UNSURE, ValueShape::Unsure), (CELLS, ValueShape::Many)];
     shapes.into_iter().find(|(start, _)| name.starts_with(start)).map(|(_, shape)| shape)
 }
 
-/// Returns true if a name stands for cells.
-pub(super) fn stands_for_cells(name: &str) -> bool {
+/// Returns true if a variable holds a reference.
+pub(super) fn is_reference_variable(name: &str) -> bool {
     name.starts_with(CELLS)
 }
 
@@ -47,21 +47,21 @@ impl Templates {
         Templates { parser, cell: CellReferenceRC { sheet, row: 1, column: 1 }, filled: 0 }
     }
 
-    /// Returns a new name for one value.
+    /// Returns a fresh scalar variable.
     pub(super) fn variable(&mut self) -> Node {
         self.filled += 1;
         Node::NamedVariableKind { name: format!("{ONE}n{}", self.filled), id: None }
     }
 
-    /// Returns a new name for a part.
-    pub(super) fn name_for(&mut self, part: &Node, variables: Shape) -> Node {
+    /// Returns a fresh variable for a node.
+    pub(super) fn name_for(&mut self, part: &Node, variables: ValueShape) -> Node {
         self.filled += 1;
-        Node::NamedVariableKind { name: format!("{}n{}", start_of(part, variables), self.filled), id: None }
+        Node::NamedVariableKind { name: format!("{}n{}", prefix_for(part, variables), self.filled), id: None }
     }
 
-    /// Fills a template. `_a`, `_b` … are replaced by the parts, and `_v`, `_w` … are names that the template
-    /// defines itself. A part that would be computed several times gets a name.
-    pub(super) fn fill(&mut self, template: &str, parts: &[Node], variables: Shape) -> Node {
+    /// Fills a template. `_a`, `_b` … are replaced with `parts`, and `_v`, `_w` … are the template's own
+    /// variables. A part that would be evaluated repeatedly is bound to a name.
+    pub(super) fn fill(&mut self, template: &str, parts: &[Node], variables: ValueShape) -> Node {
         self.filled += 1;
         let number = self.filled;
         let mut text = template.to_owned();
@@ -71,32 +71,32 @@ impl Templates {
         for (place, part) in PLACES.iter().zip(parts) {
             let again = text.matches(place).count() > 1 || text.contains("LAMBDA");
             if again && !is_cheap(part) {
-                let name = format!("{}p{}{number}", start_of(part, variables), &place[1..]);
+                let name = format!("{}p{}{number}", prefix_for(part, variables), &place[1..]);
                 text = format!("LET({name},{place},{})", text.replace(place, &name));
             }
         }
         self.fill_in_place(&text, parts)
     }
 
-    /// Fills a template that defines no names. Each part is computed wherever it stands.
+    /// Fills a template that defines no variables. Each part is evaluated wherever it appears.
     pub(super) fn fill_in_place(&mut self, template: &str, parts: &[Node]) -> Node {
         let mut node = self.parser.parse(template, &self.cell);
         debug_assert!(!matches!(node, Node::ParseErrorKind { .. }), "{template}: {node:?}");
-        put_in(&mut node, parts);
+        substitute(&mut node, parts);
         node
     }
 }
 
-fn start_of(part: &Node, variables: Shape) -> &'static str {
+fn prefix_for(part: &Node, variables: ValueShape) -> &'static str {
     match shape(part, variables) {
-        Shape::One => ONE,
+        ValueShape::One => ONE,
         _ if is_reference(part) => CELLS,
-        Shape::Many => MANY,
-        Shape::Unsure => UNSURE,
+        ValueShape::Many => MANY,
+        ValueShape::Unsure => UNSURE,
     }
 }
 
-fn put_in(node: &mut Node, parts: &[Node]) {
+fn substitute(node: &mut Node, parts: &[Node]) {
     if let Node::NamedVariableKind { name, .. } = node {
         let place = PLACES.iter().position(|place| place == name);
         if let Some(part) = place.and_then(|place| parts.get(place)) {
@@ -104,5 +104,5 @@ fn put_in(node: &mut Node, parts: &[Node]) {
         }
         return;
     }
-    each_child(node, &mut |child| put_in(child, parts));
+    each_child(node, &mut |child| substitute(child, parts));
 }

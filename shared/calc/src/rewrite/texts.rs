@@ -1,40 +1,41 @@
-//! Numbers that become texts: joined with `&`, passed to text functions, or formatted by `TEXT`.
+//! Number-to-text conversion: with `&`, in text function arguments, or by `TEXT`.
 //!
-//! The engine writes all 17 digits of a number (`0.30000000000000004`), but people expect 15. `ROUND(x,999)`
-//! gives exactly this number: the engine reduces its argument to 15 digits, and there is nothing to round at
-//! the 999th decimal.
+//! The engine prints all 17 digits of a number (`0.30000000000000004`), but users expect 15. `ROUND(x,999)`
+//! does exactly that: the engine reduces its argument to 15 digits, and there is nothing to round at the
+//! 999th decimal.
 
 use ironcalc_base::expressions::parser::Node;
 use ironcalc_base::number_format::to_excel_precision;
 
 use super::Rewriter;
-use super::shape::{Kind, Shape, kind};
+use super::shape::{StaticType, ValueShape, kind};
 use crate::formatter::{ANSWER, BETWEEN, END, FAILED, QUESTION};
 use crate::input::ANSWERS;
 
 impl Rewriter {
-    /// Rewrites a part that is joined to a text, or that must be a text.
+    /// Rewrites a node that is concatenated or must be text.
     pub(super) fn as_text(&mut self, node: Node) -> Node {
         if let Node::NumberKind(number) = node {
             return Node::NumberKind(to_excel_precision(number, 15));
         }
         let kind = kind(&node);
-        if kind == Kind::Short {
+        if kind == StaticType::Short {
             return node;
         }
         let shape = self.shape(&node);
-        let node = self.exact(node);
+        let node = self.snap_operand(node);
         let template = match (kind, shape) {
             // Adding 0 turns -0 into 0.
-            (Kind::Number, Shape::One) => "ROUND(_a,999)+0",
-            (_, Shape::One) => "IF(ISNUMBER(_a),ROUND(_a,999)+0,_a)",
+            (StaticType::Number, ValueShape::One) => "ROUND(_a,999)+0",
+            (_, ValueShape::One) => "IF(ISNUMBER(_a),ROUND(_a,999)+0,_a)",
             _ => "IF(IFERROR(_a<\"\",FALSE),MAP(_a,LAMBDA(_v,ROUND(_v,999)+0)),_a)",
         };
         self.fill(template, &[node])
     }
 
-    /// Rewrites `TEXT`. It looks for the answer of [`crate::formatter`], and asks if there is none yet.
-    pub(super) fn formatted(&mut self, value: &Node, format: &Node) -> Node {
+    /// Rewrites `TEXT` to look up the response from [`crate::formatter`], or request one if there is none
+    /// yet.
+    pub(super) fn rewrite_text_call(&mut self, value: &Node, format: &Node) -> Node {
         let answers = Node::ReferenceKind {
             sheet_name: Some(ANSWERS.to_owned()),
             sheet_index: self.answers,
@@ -45,18 +46,18 @@ impl Rewriter {
         };
         let is_plain = matches!(format, Node::StringKind(code) if is_plain(code));
         let guess = if is_plain { "TEXT(_a,_b)" } else { "NA()" };
-        // An empty cell is 0, but an empty text is none.
+        // An empty cell is 0, but an empty string is not.
         let pair = format!("IF(_a&\"\"=\"\",IF(_a=0,0,\"\"),_a)&\"{BETWEEN}\"&_b");
         let found = format!("TEXTBEFORE(TEXTAFTER(_c,_v&\"{ANSWER}\"),\"{QUESTION}\")");
         let parts = [value.clone(), format.clone(), answers];
-        if self.shape(value) == Shape::One && self.shape(format) == Shape::One {
+        if self.shape(value) == ValueShape::One && self.shape(format) == ValueShape::One {
             let template = format!(
                 "LET(_v,\"{QUESTION}1{END}\"&{pair},_w,IFERROR({found},IF(HYPERLINK(_v,TRUE),{guess})),\
                  IF(_w=\"{FAILED}\",#VALUE!,_w&\"\"))"
             );
             return self.fill(&template, &parts);
         }
-        // An array is one question. Its errors come back at the end.
+        // An array is a single request. Its errors are restored at the end.
         let template = format!(
             "LET(_x,MAP(IFERROR({pair},\"{BETWEEN}\"),LAMBDA(_z,\"{END}\"&_z)),\
              _v,\"{QUESTION}\"&COLUMNS(_x)&\", \"&ARRAYTOTEXT(_x),_w,IFERROR({found},HYPERLINK(_v,FALSE)),\
@@ -67,7 +68,7 @@ impl Rewriter {
     }
 }
 
-/// Returns true if the engine's own `TEXT` is a good guess for a format: it is plain digits, or a date.
+/// Returns true if the engine's own `TEXT` is a good guess for a format: plain digits or a date.
 fn is_plain(code: &str) -> bool {
     let digits = code.strip_prefix("#,##").unwrap_or(code).trim_end_matches('%').replacen("0.0", "00", 1);
     !digits.is_empty() && digits.chars().all(|c| c == '0')

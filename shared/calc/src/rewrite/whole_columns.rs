@@ -1,27 +1,27 @@
-//! Whole columns, such as `A:A`. For most functions the engine reads all their million cells. So they are cut
-//! below the used rows. So are other tall ranges that are mostly empty, such as `A2:A70000`.
+//! Whole columns, such as `A:A`. For most functions the engine reads all million cells, so they are trimmed
+//! to the used rows, as are other tall, mostly empty ranges such as `A2:A70000`.
 //!
-//! An array that is computed from whole columns has values below these rows too. Such an array is cut only if
-//! those values do not count, which the first empty rows tell: `SUMPRODUCT(--(A:A=""))` reads all.
+//! An array computed from whole columns also has values below those rows. It is trimmed only if the first
+//! empty rows show that those values do not matter: `SUMPRODUCT(--(A:A=""))` reads every row.
 
 use ironcalc_base::expressions::parser::Node;
-use rustidocs_sheet::formula::functions::{Parameter, Trait, has, parameter, repeats_for_each};
+use rustidocs_sheet::formula::functions::{ParameterKind, FunctionTrait, has_trait, parameter, broadcasts_over};
 
 use super::Rewriter;
 use super::children::each_child;
 use super::criteria::size;
-use super::shape::{LAST_ROW, Shape, TALL_ROWS_MIN, name_of, tall};
+use super::shape::{LAST_ROW, ValueShape, TALL_ROWS_MIN, name_of, tall_range};
 use crate::input::SheetInput;
 
-/// Returns the height from which it pays to cut a range of a sheet.
-pub(super) fn tall_from(sheet: &SheetInput) -> i32 {
+/// Returns the minimum height at which trimming a sheet's ranges pays off.
+pub(super) fn trim_threshold(sheet: &SheetInput) -> i32 {
     let used = sheet.cells.last_key_value().map_or(0, |((row, _), _)| *row as i32);
     (2 * used + TALL_ROWS_MIN).min(LAST_ROW)
 }
 
-/// Returns a template that is 1 for each value of `_a` that counts for a function, if it is repeated many
-/// times at the end of an array. `None` if the function is not known to ignore any.
-fn counting(name: &str, args: &[Node]) -> Option<&'static str> {
+/// Returns a template that yields 1 for each value of `_a` that affects a function when repeated many times
+/// at the end of an array. `None` if the function is not known to ignore any.
+fn significance_template(name: &str, args: &[Node]) -> Option<&'static str> {
     let is_off =
         |arg: &Node| matches!(arg, Node::NumberKind(0.0) | Node::BooleanKind(false) | Node::EmptyArgKind);
     Some(match (name, args) {
@@ -33,7 +33,7 @@ fn counting(name: &str, args: &[Node]) -> Option<&'static str> {
         ("AVERAGE" | "COUNT" | "MEDIAN" | "LARGE" | "SMALL" | "STDEV" | "STDEV.S" | "MODE", _) => NUMBERS,
         ("AGGREGATE", [Node::NumberKind(function), ..]) if *function != 3.0 => NUMBERS,
         ("COUNTA", _) => "1",
-        _ if has(name, Trait::Criteria) => "_a",
+        _ if has_trait(name, FunctionTrait::Criteria) => "_a",
         ("UNIQUE", [_]) => "0",
         ("TEXTJOIN", [_, Node::BooleanKind(true) | Node::NumberKind(1.0) | Node::EmptyArgKind, ..])
         | ("CONCAT", _) => "IFERROR(LEN(_a),0)",
@@ -45,19 +45,19 @@ fn counting(name: &str, args: &[Node]) -> Option<&'static str> {
 const NUMBERS: &str = "IFERROR((_a<\"\")*1,0)";
 
 impl Rewriter {
-    /// Cuts the whole columns in the arguments of a function. Returns `None` if there is nothing to cut.
-    pub(super) fn within_used_rows(&mut self, name: &str, args: &[Node]) -> Option<Node> {
-        let counts = counting(name, args)?;
-        let places: Vec<usize> = (0..args.len()).filter(|place| !repeats_for_each(name, *place)).collect();
+    /// Trims whole columns in a function's arguments. Returns `None` if there is nothing to trim.
+    pub(super) fn trim_to_used_rows(&mut self, name: &str, args: &[Node]) -> Option<Node> {
+        let counts = significance_template(name, args)?;
+        let places: Vec<usize> = (0..args.len()).filter(|place| !broadcasts_over(name, *place)).collect();
         let (mut args, mut ranges, mut computed, mut has_others) =
             (args.to_vec(), Vec::new(), Vec::new(), false);
         for place in &places {
             let (before, mut rest) = (ranges.len(), args[*place].clone());
-            each_whole(&mut rest, &mut |range| {
-                ranges.extend(tall(&std::mem::replace(range, Node::NumberKind(0.0))))
+            for_each_tall_range(&mut rest, &mut |range| {
+                ranges.extend(tall_range(&std::mem::replace(range, Node::NumberKind(0.0))))
             });
-            has_others |= self.shape(&rest) != Shape::One || may_be_tall(&mut rest);
-            if ranges.len() > before && tall(&args[*place]).is_none() {
+            has_others |= self.shape(&rest) != ValueShape::One || may_be_tall(&mut rest);
+            if ranges.len() > before && tall_range(&args[*place]).is_none() {
                 computed.push(args[*place].clone());
             }
         }
@@ -65,12 +65,12 @@ impl Rewriter {
         let fits = |(sheet, rows): &(u32, i32)| {
             *rows == all && self.tall.get(*sheet as usize).is_some_and(|from| rows >= from)
         };
-        let has_criteria = has(name, Trait::Criteria);
+        let has_criteria = has_trait(name, FunctionTrait::Criteria);
         let stays = if all == LAST_ROW {
-            // The engine itself skips the empty cells of whole columns in these.
+            // For these, the engine already skips empty cells in whole columns.
             has_criteria || name == "SUM" && computed.is_empty()
         } else {
-            // Other arrays may be as tall as the ranges, and cannot be cut.
+            // Other arrays may be as tall as the ranges, and cannot be trimmed.
             has_others || has_criteria && places.iter().any(|place| size(&args[*place]) != size(&args[0]))
         };
         if stays
@@ -83,38 +83,38 @@ impl Rewriter {
         sheets.sort_unstable();
         sheets.dedup();
         self.reads_used_rows = true;
-        let used: Vec<Node> = sheets.iter().map(|sheet| self.about(*sheet as i32 + 1, 1)).collect();
-        let used = self.same_function("MAX", &used);
-        // Two empty rows stay. They stand for all others.
+        let used: Vec<Node> = sheets.iter().map(|sheet| self.metadata_cell(*sheet as i32 + 1, 1)).collect();
+        let used = self.build_call("MAX", &used);
+        // Keep two empty rows to represent the rest.
         let mut rows = self.fill(&format!("MIN(_a+2,{all})"), std::slice::from_ref(&used));
         let mut to_tail = |array: &mut Node| {
             let tail = format!("OFFSET(OFFSET(_a,0,0,2),MIN(_b,{all}-2),0)");
-            each_whole(array, &mut |whole| *whole = self.fill(&tail, &[whole.clone(), used.clone()]));
+            for_each_tall_range(array, &mut |whole| *whole = self.fill(&tail, &[whole.clone(), used.clone()]));
         };
         computed.iter_mut().for_each(&mut to_tail);
         // A criterion may match empty cells.
         if name.starts_with("COUNTIF") {
             let mut args = args.clone();
             places.iter().for_each(|place| to_tail(&mut args[*place]));
-            computed.push(self.same_function(name, &args));
+            computed.push(self.build_call(name, &args));
         }
         for tail in computed {
             rows = self.fill(&format!("IF(SUM({counts})=0,_b,{all})"), &[tail, rows]);
         }
         let height = self.templates.variable();
         for place in places {
-            each_whole(&mut args[place], &mut |whole| {
+            for_each_tall_range(&mut args[place], &mut |whole| {
                 *whole = self.fill("OFFSET(_a,0,0,_b)", &[whole.clone(), height.clone()]);
             });
         }
-        let call = self.same_function(name, &args);
-        Some(self.same_function("LET", &[height, rows, call]))
+        let call = self.build_call(name, &args);
+        Some(self.build_call("LET", &[height, rows, call]))
     }
 }
 
 /// Calls `visit` for the tall ranges from which an array is computed row by row.
-fn each_whole(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
-    if tall(node).is_some() {
+fn for_each_tall_range(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
+    if tall_range(node).is_some() {
         return visit(node);
     }
     let name = name_of(node);
@@ -123,8 +123,8 @@ fn each_whole(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
             let passes_all = name == "ROW"
                 || name == "INDEX" && matches!(args[..], [_, Node::NumberKind(0.0) | Node::EmptyArgKind, ..]);
             for (place, arg) in args.iter_mut().enumerate() {
-                if passes_all || parameter(&name, place) != Parameter::Range {
-                    each_whole(arg, visit);
+                if passes_all || parameter(&name, place) != ParameterKind::Range {
+                    for_each_tall_range(arg, visit);
                 }
             }
         }
@@ -132,22 +132,22 @@ fn each_whole(node: &mut Node, visit: &mut dyn FnMut(&mut Node)) {
         | Node::LambdaCallKind { .. }
         | Node::ImplicitIntersection { .. }
         | Node::OpRangeKind { .. } => {}
-        _ => each_child(node, &mut |child| each_whole(child, visit)),
+        _ => each_child(node, &mut |child| for_each_tall_range(child, visit)),
     }
 }
 
-/// Returns true if a part has a tall range, or computes a range. `COUNTIF` may make an array from it.
+/// Returns true if a node contains a tall or computed range, which `COUNTIF` may turn into an array.
 fn may_be_tall(node: &mut Node) -> bool {
-    let mut found = tall(node).is_some() || matches!(&*name_of(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
+    let mut found = tall_range(node).is_some() || matches!(&*name_of(node), "OFFSET" | "INDIRECT" | "SEQUENCE");
     each_child(node, &mut |child| found |= may_be_tall(child));
     found
 }
 
-/// Returns true if an array tests the numbers of all rows. Then two empty rows do not stand for the others.
+/// Returns true if an array tests every row's number, in which case two empty rows cannot represent the rest.
 fn tests_rows(node: &mut Node, is_tested: bool) -> bool {
     let name = name_of(node);
     if let ("ROW", Node::FunctionKind { args, .. }) = (name.as_str(), &*node) {
-        return is_tested && args.iter().any(|arg| tall(arg).is_some());
+        return is_tested && args.iter().any(|arg| tall_range(arg).is_some());
     }
     let is_tested =
         is_tested || matches!(node, Node::CompareKind { .. }) || !matches!(&*name, "" | "IF" | "IFERROR");

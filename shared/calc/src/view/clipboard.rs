@@ -1,5 +1,5 @@
-//! Copied cells, here and for other programs. Others get text with tabs, in the form that the cells show, and
-//! HTML with the exact values, which LibreOffice reads.
+//! Copied cells, for pasting here or in other applications. Those get tab-separated display text, and HTML
+//! with the exact values, which LibreOffice reads.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -7,41 +7,40 @@ use std::sync::Arc;
 use rustidocs_sheet::exchange::plain;
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::style::Align;
-use rustidocs_sheet::{CellKey, CellRange, Clipboard, Edit, EditError, Sheet, SheetDocument, Style};
+use rustidocs_sheet::{CellKey, CellRange, Clipboard, SheetEdit, EditError, Sheet, SheetDocument, Style};
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// Windows language id of English. Number formats are stored in English.
+/// Windows language id for English. Number formats are stored in English.
 const ENGLISH: u32 = 1033;
 
-/// The cells that a person last copied.
+/// The cells a user last copied.
 #[derive(Debug, Clone)]
-pub struct Copied {
-    /// The text that the clipboard got. If the clipboard has another text now, it comes from another program.
+pub struct ClipboardCells {
+    /// The text put on the clipboard. If the clipboard now differs, another application wrote it.
     text: Arc<str>,
     cells: Arc<Clipboard>,
 }
 
-impl Copied {
-    /// Copies cells. With `cut` they stay until they are pasted, and then leave their place. Also returns
-    /// their HTML.
+impl ClipboardCells {
+    /// Copies cells and also returns their HTML. With `cut`, they stay in place until pasted.
     ///
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::TooLarge`] if the range has too many
     /// cells.
-    pub fn take(
+    pub fn capture(
         document: &SheetDocument,
         values: &Values,
         sheet: &str,
         range: CellRange,
         cut: bool,
-    ) -> Result<(Copied, String), EditError> {
+    ) -> Result<(ClipboardCells, String), EditError> {
         let cells = if cut { document.cut(sheet, range) } else { document.copy(sheet, range) }?;
         let range = cells.source(range);
         let sheet = document.workbook().sheet(sheet).ok_or(EditError::NoSheet)?;
         let (text, html) = (to_text(sheet, range, values), to_html(sheet, range, values));
-        Ok((Copied { text: text.into(), cells: Arc::new(cells) }, html))
+        Ok((ClipboardCells { text: text.into(), cells: Arc::new(cells) }, html))
     }
 
     /// The text for the clipboard.
@@ -50,25 +49,24 @@ impl Copied {
     }
 
     /// Returns the current range of the cut cells, if all of them are in this sheet.
-    pub fn cut_from(&self, sheet: &Sheet) -> Option<CellRange> {
-        self.cells.cut_from(sheet)
+    pub fn cut_range(&self, sheet: &Sheet) -> Option<CellRange> {
+        self.cells.cut_range(sheet)
     }
 
-    /// Pastes what the clipboard has: the copied cells if the text is theirs, else the tables in the HTML,
-    /// else the text.
+    /// Pastes the clipboard: the copied cells if the text matches, else any tables in the HTML, else the
+    /// text.
     ///
     /// # Errors
     ///
-    /// The errors of [`SheetDocument::paste`], [`SheetDocument::paste_html`] or
-    /// [`SheetDocument::paste_text`].
+    /// Same as [`SheetDocument::paste`], [`SheetDocument::paste_html`] or [`SheetDocument::paste_text`].
     pub fn paste(
-        copied: &mut Option<Copied>,
+        copied: &mut Option<ClipboardCells>,
         document: &mut SheetDocument,
         sheet: &str,
         into: CellRange,
         text: &str,
         html: Option<&str>,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let Some(own) = copied.as_mut().filter(|copied| *copied.text == *text) else {
             return match html.map(|html| document.paste_html(sheet, into, html)).transpose()?.flatten() {
                 Some(edit) => Ok(edit),
@@ -76,9 +74,9 @@ impl Copied {
             };
         };
         let edit = document.paste(sheet, into, &own.cells)?;
-        // Cut cells are moved only once. After that, pasting copies them from their new place.
+        // Cut cells move only once. Later pastes copy them from their new location.
         if own.cells.is_cut()
-            && let Ok(cells) = document.copy(sheet, own.cells.placed(into))
+            && let Ok(cells) = document.copy(sheet, own.cells.paste_range(into))
         {
             own.cells = Arc::new(cells);
         }
@@ -86,16 +84,16 @@ impl Copied {
     }
 }
 
-/// Returns cells as text in the form that they show, with tabs between columns and one line per row.
+/// Returns cells as displayed, tab-separated, one line per row.
 pub fn to_text(sheet: &Sheet, range: CellRange, values: &Values) -> String {
     let mut out = String::new();
-    rows(sheet, range, |first_row, first_col, key| {
+    for_each_cell(sheet, range, |first_row, first_col, key| {
         match (first_row, first_col) {
             (false, true) => out.push('\n'),
             (_, false) => out.push('\t'),
             (true, true) => {}
         }
-        let shown = key.map(|key| values.shown(sheet, key)).unwrap_or_default();
+        let shown = key.map(|key| values.display_text(sheet, key)).unwrap_or_default();
         if shown.contains(['\t', '\n', '\r']) || shown.starts_with('"') {
             // Writing to a string cannot fail.
             let _ = write!(out, "\"{}\"", shown.replace('"', "\"\""));
@@ -109,26 +107,26 @@ pub fn to_text(sheet: &Sheet, range: CellRange, values: &Values) -> String {
 /// Returns cells as an HTML table.
 pub fn to_html(sheet: &Sheet, range: CellRange, values: &Values) -> String {
     let mut out = String::from("<meta charset=\"utf-8\"><table>");
-    rows(sheet, range, |first_row, first_col, key| {
+    for_each_cell(sheet, range, |first_row, first_col, key| {
         if first_col {
             out.push_str(if first_row { "<tr>" } else { "</tr><tr>" });
         }
-        let format = key.and_then(|key| sheet.shown_format(key));
+        let format = key.and_then(|key| sheet.effective_format(key));
         let format = format.as_deref();
-        let value = key.map_or(Value::Nothing, |key| values.of(sheet, key));
-        let code = escaped(&libreoffice_format(format.unwrap_or_default()));
+        let value = key.map_or(CalcValue::Nothing, |key| values.cell_value(sheet, key));
+        let code = escape_html(&libreoffice_format(format.unwrap_or_default()));
         let attributes = match value {
-            Value::Number(number) => {
-                let exact = plain::text(number, None, plain::Origin::Given);
+            CalcValue::Number(number) => {
+                let exact = plain::text(number, None, plain::NumberOrigin::Given);
                 format!(" sdval=\"{exact}\" sdnum=\"{ENGLISH};0;{code}\"")
             }
-            Value::Bool(value) => format!(" sdval=\"{}\" sdnum=\"{ENGLISH};0;BOOLEAN\"", u8::from(value)),
-            Value::Text(_) => format!(" sdnum=\"{ENGLISH};0;@\""),
-            Value::Nothing | Value::Error(_) => String::new(),
+            CalcValue::Bool(value) => format!(" sdval=\"{}\" sdnum=\"{ENGLISH};0;BOOLEAN\"", u8::from(value)),
+            CalcValue::Text(_) => format!(" sdnum=\"{ENGLISH};0;@\""),
+            CalcValue::Nothing | CalcValue::Error(_) => String::new(),
         };
-        let shown = escaped(&value.show(format, sheet.locale())).replace('\n', "<br>");
+        let shown = escape_html(&value.show(format, sheet.locale())).replace('\n', "<br>");
         let style = key.and_then(|key| sheet.style(key)).cloned().unwrap_or_default();
-        let (look, shown) = (look(&style), in_tags(&style, shown));
+        let (look, shown) = (style_attributes(&style), wrap_in_tags(&style, shown));
         // Writing to a string cannot fail.
         let _ = write!(out, "<td{attributes}{look}>{shown}</td>");
     });
@@ -136,21 +134,21 @@ pub fn to_html(sheet: &Sheet, range: CellRange, values: &Values) -> String {
     out
 }
 
-/// Returns the attributes of HTML for the look of a cell, as LibreOffice writes them.
-fn look(style: &Style) -> String {
+/// Returns a cell's HTML style attributes, as LibreOffice writes them.
+fn style_attributes(style: &Style) -> String {
     let align = style.align.map(|align| match align {
         Align::Left => " align=\"left\"",
         Align::Center => " align=\"center\"",
         Align::Right => " align=\"right\"",
     });
-    let fill = style.fill.as_ref().map(|fill| format!(" bgcolor=\"{}\"", escaped(fill)));
+    let fill = style.fill.as_ref().map(|fill| format!(" bgcolor=\"{}\"", escape_html(fill)));
     format!("{}{}", align.unwrap_or_default(), fill.unwrap_or_default())
 }
 
-/// Puts the text of a cell into the tags for its letters.
-fn in_tags(style: &Style, mut text: String) -> String {
+/// Wraps a cell's text in font formatting tags.
+fn wrap_in_tags(style: &Style, mut text: String) -> String {
     if let Some(color) = &style.color {
-        text = format!("<font color=\"{}\">{text}</font>", escaped(color));
+        text = format!("<font color=\"{}\">{text}</font>", escape_html(color));
     }
     for (is_so, tag) in [(style.strike, "s"), (style.underline, "u"), (style.italic, "i"), (style.bold, "b")]
     {
@@ -161,8 +159,8 @@ fn in_tags(style: &Style, mut text: String) -> String {
     text
 }
 
-/// Calls `cell` for every cell. The flags are true in the first row, and in the first column.
-fn rows(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, bool, Option<CellKey>)) {
+/// Calls `cell` for every cell. The flags mark the first row and the first column.
+fn for_each_cell(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, bool, Option<CellKey>)) {
     for (n, row) in sheet.rows().unfiltered(range.first_row..range.last_row + 1).enumerate() {
         for col in range.first_col..=range.last_col {
             cell(n == 0, col == range.first_col, sheet.key_at(row, col));
@@ -174,7 +172,7 @@ fn rows(sheet: &Sheet, range: CellRange, mut cell: impl FnMut(bool, bool, Option
 /// date in any other format as a number.
 fn libreoffice_format(code: &str) -> String {
     let format = NumberFormat::parse(code);
-    let (is_dated, is_duration) = format.is_dated();
+    let (is_dated, is_duration) = format.date_and_duration_flags();
     let known = match format.number_kind() {
         NumberKind::DateTime if is_dated && code.contains('h') => "YYYY-MM-DD HH:MM:SS",
         NumberKind::DateTime if is_dated => "YYYY-MM-DD",
@@ -188,6 +186,6 @@ fn libreoffice_format(code: &str) -> String {
     known.to_owned()
 }
 
-fn escaped(text: &str) -> String {
+fn escape_html(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -1,36 +1,36 @@
-//! Finds the conditional format of a cell.
+//! Evaluates conditional formatting.
 
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use rustidocs_sheet::format::computed;
-use rustidocs_sheet::style::rules::{RangeValues, Repeated, StoredRule, Test, Threshold};
-use rustidocs_sheet::style::{mixed, rgb};
+use rustidocs_sheet::format::format_computed;
+use rustidocs_sheet::style::rules::{RangeValues, SharedRangeValues, StoredRule, Test, Threshold};
+use rustidocs_sheet::style::{blend, rgb};
 use rustidocs_sheet::{CellKey, CellRange, Position, Sheet, Style};
 
-use super::rendered::Bar;
+use super::rendered::DataBar;
 use crate::rule_formulas;
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// Returns a text that is the same for equal values. `None` for empty cells and errors.
-fn comparable(value: &Value) -> Option<String> {
+/// Returns a key that is identical for equal values. `None` for empty cells and errors.
+fn comparison_key(value: &CalcValue) -> Option<String> {
     match value {
-        Value::Number(number) => Some(computed(*number)),
+        CalcValue::Number(number) => Some(format_computed(*number)),
         // An apostrophe distinguishes the text 7 from the number.
-        Value::Text(text) if !text.is_empty() => Some(format!("'{}", text.to_lowercase())),
-        Value::Bool(value) => Some(format!("={value}")),
+        CalcValue::Text(text) if !text.is_empty() => Some(format!("'{}", text.to_lowercase())),
+        CalcValue::Bool(value) => Some(format!("={value}")),
         _ => None,
     }
 }
 
 impl Values {
-    /// Returns the style and the bar that the rules give to a cell.
-    pub(super) fn conditional(&self, sheet: &Sheet, key: CellKey, value: &Value) -> (Style, Option<Bar>) {
+    /// Returns the style and data bar that the rules apply to a cell.
+    pub(super) fn conditional_style(&self, sheet: &Sheet, key: CellKey, value: &CalcValue) -> (Style, Option<DataBar>) {
         let (mut style, mut bar) = (Style::default(), None);
         let Some((row, col)) = sheet.position(key).filter(|_| !sheet.rules().is_empty()) else {
             return (style, bar);
         };
-        let here = sheet.rules().iter().filter(|stored| stored.is_for(Position { row, col }));
+        let here = sheet.rules().iter().filter(|stored| stored.applies_to(Position { row, col }));
         let mut shown = None;
         let mut holds = |stored: &StoredRule| {
             let rule = &stored.rule;
@@ -38,32 +38,32 @@ impl Values {
                 (Test::Formula, _) => {
                     // A formula that is the same in all columns is computed only in the first one.
                     let id = rule_formulas::id(sheet.id(), &stored.id);
-                    let first = || self.of_formula(&id, sheet.key_at(row, stored.range.first_col)?);
-                    self.of_formula(&id, key).or_else(|| first().filter(|_| stored.is_same_in_columns()))
-                        == Some(&Value::Bool(true))
+                    let first = || self.formula_value(&id, sheet.key_at(row, stored.range.first_col)?);
+                    self.formula_value(&id, key).or_else(|| first().filter(|_| stored.is_column_independent()))
+                        == Some(&CalcValue::Bool(true))
                 }
-                (Test::Scale | Test::Bar, value) => matches!(value, Value::Number(_)),
-                (Test::Empty, Value::Nothing) => true,
-                (Test::Empty, Value::Text(text)) => text.is_empty(),
-                (_, Value::Nothing) => false,
-                (Test::Duplicate, value) => comparable(value)
+                (Test::Scale | Test::Bar, value) => matches!(value, CalcValue::Number(_)),
+                (Test::Empty, CalcValue::Nothing) => true,
+                (Test::Empty, CalcValue::Text(text)) => text.is_empty(),
+                (_, CalcValue::Nothing) => false,
+                (Test::Duplicate, value) => comparison_key(value)
                     .is_some_and(|value| self.repeated(sheet, stored).repeated.contains(&value)),
                 (Test::Contains, _) => {
-                    rule.is_contained_in(shown.get_or_insert_with(|| self.shown(sheet, key)))
+                    rule.matches_substring(shown.get_or_insert_with(|| self.display_text(sheet, key)))
                 }
-                (_, Value::Number(number)) => rule.holds_for_number(*number),
-                (_, value) => rule.holds_for_text(&value.show(None, sheet.locale())),
+                (_, CalcValue::Number(number)) => rule.matches_number(*number),
+                (_, value) => rule.matches_text(&value.show(None, sheet.locale())),
             }
         };
         for stored in here.filter(|stored| holds(stored)) {
             match (stored.rule.test, value) {
-                (Test::Scale, Value::Number(number)) => {
-                    style.fill = style.fill.or_else(|| self.shade(sheet, stored, *number))
+                (Test::Scale, CalcValue::Number(number)) => {
+                    style.fill = style.fill.or_else(|| self.scale_color(sheet, stored, *number))
                 }
-                (Test::Bar, Value::Number(number)) => bar = bar.or_else(|| self.bar(sheet, stored, *number)),
+                (Test::Bar, CalcValue::Number(number)) => bar = bar.or_else(|| self.bar(sheet, stored, *number)),
                 _ => {}
             }
-            style.fill_in(&stored.rule.style);
+            style.inherit_from(&stored.rule.style);
             if !stored.rule.is_open {
                 break;
             }
@@ -71,21 +71,21 @@ impl Values {
         (style, bar)
     }
 
-    /// Returns the value of the formula of a scale or of bars.
-    fn number_of(&self, sheet: &Sheet, stored: &StoredRule) -> Option<f64> {
+    /// Returns the formula value for a color scale or data bar.
+    fn rule_formula_value(&self, sheet: &Sheet, stored: &StoredRule) -> Option<f64> {
         let key = stored
             .rule
             .formula()
             .and_then(|_| sheet.key_at(stored.range.first_row, stored.range.first_col))?;
-        match self.of_formula(&rule_formulas::id(sheet.id(), &stored.id), key)? {
-            Value::Number(number) => Some(*number),
+        match self.formula_value(&rule_formulas::id(sheet.id(), &stored.id), key)? {
+            CalcValue::Number(number) => Some(*number),
             _ => None,
         }
     }
 
-    /// Returns the colour of a number in a colour scale.
-    fn shade(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<String> {
-        let (all, own) = (self.repeated(sheet, stored), self.number_of(sheet, stored));
+    /// Returns a number's color on a color scale.
+    fn scale_color(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<String> {
+        let (all, own) = (self.repeated(sheet, stored), self.rule_formula_value(sheet, stored));
         let stops = stored
             .rule
             .stops
@@ -97,44 +97,43 @@ impl Values {
         else {
             return None;
         };
-        Some(mixed(
+        Some(blend(
             *one,
             *other,
             if high > low { ((number - low) / (high - low)).clamp(0.0, 1.0) } else { 1.0 },
         ))
     }
 
-    /// Returns the bar of a number. It begins at 0, unless the rule has other numbers for its ends.
-    fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<Bar> {
+    /// Returns a number's data bar. It starts at 0 unless the rule sets other bounds.
+    fn bar(&self, sheet: &Sheet, stored: &StoredRule, number: f64) -> Option<DataBar> {
         let ([first, last], all) = (stored.rule.stops.first_chunk()?, self.repeated(sheet, stored));
-        let own = self.number_of(sheet, stored);
+        let own = self.rule_formula_value(sheet, stored);
         let (low, high) = (threshold(first.at, &all.numbers, own)?, threshold(last.at, &all.numbers, own)?);
         let low = if first.at == Threshold::Percent(0.0) { low.min(0.0) } else { low };
         let high = if last.at == Threshold::Percent(100.0) { high.max(0.0) } else { high };
         let share = |number: f64| ((number - low) / (high - low)).clamp(0.0, 1.0);
         let (zero, own) = (share(0.0), share(number));
-        let color = mixed(if number < 0.0 { [255, 0, 0] } else { rgb(&first.color)? }, [255; 3], 0.25);
-        (own != zero && own.is_finite()).then_some(Bar { from: zero.min(own), to: zero.max(own), color })
+        let color = blend(if number < 0.0 { [255, 0, 0] } else { rgb(&first.color)? }, [255; 3], 0.25);
+        (own != zero && own.is_finite()).then_some(DataBar { from: zero.min(own), to: zero.max(own), color })
     }
 
-    /// Returns the values that several cells of a rule's range have.
-    fn repeated(&self, sheet: &Sheet, stored: &StoredRule) -> Repeated {
-        sheet.repeated().of(stored.range, self.generation, || self.find_repeated(sheet))
+    /// Returns the duplicate values in a rule's range.
+    fn repeated(&self, sheet: &Sheet, stored: &StoredRule) -> SharedRangeValues {
+        sheet.range_values_cache().get_or_compute(stored.range, self.generation, || self.find_repeated(sheet))
     }
 
-    /// Finds the repeated values for all rules of a sheet at once. So many rules take hardly more time than
-    /// one.
-    fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, Repeated)> {
-        let ranges = sheet.searched_ranges(None, || self.filled(sheet));
-        let mut found: Vec<Found> = ranges.iter().map(|_| Found::default()).collect();
-        let value = |key: CellKey| Some(self.of(sheet, key)).filter(|value| *value != Value::Nothing);
+    /// Finds duplicates for all of a sheet's rules in one pass, so many rules cost little more than one.
+    fn find_repeated(&self, sheet: &Sheet) -> Vec<(CellRange, SharedRangeValues)> {
+        let ranges = sheet.searched_ranges(None, || self.filled_cells(sheet));
+        let mut found: Vec<RangeValuesBuilder> = ranges.iter().map(|_| RangeValuesBuilder::default()).collect();
+        let value = |key: CellKey| Some(self.cell_value(sheet, key)).filter(|value| *value != CalcValue::Nothing);
         if ranges.iter().map(CellRange::cells).fold(0, usize::saturating_add) <= sheet.filled_cells() {
             for (range, found) in ranges.iter().zip(&mut found) {
                 let keys = range.positions().filter_map(|at| sheet.key_at(at.row, at.col));
                 keys.filter_map(value).for_each(|value| found.add(&value));
             }
         } else {
-            for key in self.filled(sheet) {
+            for key in self.filled_cells(sheet) {
                 let Some(at) = sheet.position(key) else { continue };
                 let mut here =
                     ranges.iter().zip(&mut found).filter(|(range, _)| range.contains(at)).peekable();
@@ -146,19 +145,19 @@ impl Values {
     }
 }
 
-/// Values of a range: all of them, and those that several cells have.
+/// Collects a range's values and its duplicates.
 #[derive(Default)]
-struct Found {
+struct RangeValuesBuilder {
     all: HashSet<String>,
     values: RangeValues,
 }
 
-impl Found {
-    fn add(&mut self, value: &Value) {
-        if let Value::Number(number) = value {
+impl RangeValuesBuilder {
+    fn add(&mut self, value: &CalcValue) {
+        if let CalcValue::Number(number) = value {
             self.values.numbers.push(*number);
         }
-        self.values.repeated.extend(comparable(value).and_then(|value| self.all.replace(value)));
+        self.values.repeated.extend(comparison_key(value).and_then(|value| self.all.replace(value)));
     }
 
     fn finish(mut self) -> RangeValues {
@@ -167,7 +166,7 @@ impl Found {
     }
 }
 
-/// Returns the number of a threshold. `numbers` are those of its range, in rising order.
+/// Resolves a threshold. `numbers` are the range's values in ascending order.
 fn threshold(at: Threshold, numbers: &[f64], of_formula: Option<f64>) -> Option<f64> {
     let between = |low: &f64, high: &f64, share: f64| low + (high - low) * share;
     Some(match at {
@@ -190,11 +189,11 @@ mod tests {
     use super::*;
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     #[test]
-    fn cells_get_the_style_of_the_first_rule_that_holds() {
+    fn first_matching_rule_sets_the_style() {
         let mut document = SheetDocument::new(1).unwrap();
         let texts = ["5", "7.5", "10", "table", "Chair", "2026-03-01", "chair", "", "=1/0", "7.5"];
         let cells: Vec<_> = (0..).map(|row| Position { row, col: 0 }).zip(texts).collect();
@@ -202,7 +201,7 @@ mod tests {
         let column = CellRange::between(at("A1"), at("A10"));
         let mut found = |test, values: &[&str]| {
             let style = Style { bold: true, ..Style::default() };
-            let rule = Rule::typed(test, values, style, &InputContext::default())?;
+            let rule = Rule::from_input(test, values, style, &InputContext::default())?;
             document.add_rule(FIRST_SHEET, column, &rule).unwrap();
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let is_bold = |row: &usize| {
@@ -228,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn many_rules_on_large_ranges_have_a_common_bound() {
+    fn rules_on_large_ranges_share_one_limit() {
         use shared::limits::SHEET_REPEATED_CELLS_MAX;
         let mut document = SheetDocument::new(1).unwrap();
         let cells: Vec<_> = (0..4).map(|row| (Position { row, col: 0 }, "7")).collect();
@@ -242,7 +241,7 @@ mod tests {
         let values = Values::default().find_repeated(sheet);
         assert_eq!(values.len(), 2, "equal areas are searched once");
         assert!(values.iter().all(|(_, values)| values.repeated.contains("7")), "{values:?}");
-        // Two of the ranges may have so many filled cells, and the third one may not.
+        // Two of the ranges fit within the filled cell limit, but not the third.
         let key = sheet.key_at(0, 0).unwrap();
         let filled = || std::iter::repeat_n(key, SHEET_REPEATED_CELLS_MAX / 2);
         let searched = sheet.searched_ranges(Some(columns("C1048576")), filled);
@@ -250,12 +249,12 @@ mod tests {
     }
 
     #[test]
-    fn two_people_add_rules_and_both_stay() {
+    fn concurrently_added_rules_are_both_kept() {
         let people = [1, 2].map(|client| SheetDocument::new(client).unwrap());
         let [mut ana, mut ben] = people;
         let rule = |fill: &str| {
             let style = Style { fill: Some(fill.into()), ..Style::default() };
-            Rule::typed(Test::Empty, &[], style, &InputContext::default()).unwrap()
+            Rule::from_input(Test::Empty, &[], style, &InputContext::default()).unwrap()
         };
         let of_ana = ana.add_rule(FIRST_SHEET, CellRange::cell(at("A1")), &rule("#ff0000")).unwrap();
         let of_ben = ben.add_rule(FIRST_SHEET, CellRange::cell(at("A1")), &rule("#00ff00")).unwrap();

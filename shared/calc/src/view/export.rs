@@ -1,19 +1,18 @@
-//! Exports sheets with computed values as CSV and JSON for other programs. Numbers have all their digits, and
-//! dates follow ISO 8601.
+//! Exports sheets with computed values as CSV and JSON. Numbers have full precision, and dates use ISO 8601.
 
 use rustidocs_sheet::exchange::csv::TooSparse;
-use rustidocs_sheet::exchange::plain::Origin;
+use rustidocs_sheet::exchange::plain::NumberOrigin;
 use rustidocs_sheet::exchange::{csv, json};
 use rustidocs_sheet::{Cell, CellKey, Sheet, Workbook};
 use shared::limits::CSV_SEPARATOR_BYTES_MAX;
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// Returns one sheet as CSV, with the values of its cells and this sign between them.
+/// Returns a sheet's values as CSV with this separator.
 ///
 /// # Errors
 ///
-/// [`TooSparse`] if the cells are so far apart that the commas and line ends exceed their limit.
+/// [`TooSparse`] if the cells are so far apart that the commas and newlines exceed their limit.
 pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String, TooSparse> {
     write_csv(sheet, values, separator, &mut { CSV_SEPARATOR_BYTES_MAX })
 }
@@ -21,10 +20,10 @@ pub fn to_csv(sheet: &Sheet, values: &Values, separator: char) -> Result<String,
 fn write_csv(sheet: &Sheet, values: &Values, separator: char, room: &mut usize) -> Result<String, TooSparse> {
     let value = |key: CellKey| {
         let origin =
-            if let Some(Cell::Number(_)) = sheet.cell(key) { Origin::Given } else { Origin::Computed };
-        match values.of(sheet, key) {
-            Value::Text(text) => csv::escaped(text),
-            other => other.to_text(sheet.shown_format(key).as_deref(), origin),
+            if let Some(Cell::Number(_)) = sheet.cell(key) { NumberOrigin::Given } else { NumberOrigin::Computed };
+        match values.cell_value(sheet, key) {
+            CalcValue::Text(text) => csv::escape_formula(text),
+            other => other.to_text(sheet.effective_format(key).as_deref(), origin),
         }
     };
     let filled: Vec<CellKey> = values.cells(sheet.id()).collect();
@@ -33,15 +32,15 @@ fn write_csv(sheet: &Sheet, values: &Values, separator: char, room: &mut usize) 
     })
 }
 
-/// Returns all sheets as CSV. This is the readable snapshot of a document. A single sheet is plain CSV. Of
-/// several sheets, each has a line with its name before it, and an empty line between them.
+/// Returns all sheets as CSV, the document's readable snapshot. A single sheet is plain CSV. Multiple sheets
+/// each start with a name line and are separated by blank lines.
 ///
-/// Sheets whose cells are too far apart are left out. A line says so in their place.
+/// A sheet that is too sparse is replaced with a one-line notice.
 pub fn workbook_to_csv(workbook: &Workbook, values: &Values) -> String {
     let mut room = CSV_SEPARATOR_BYTES_MAX;
     let mut csv = |sheet: &Sheet| {
         write_csv(sheet, values, ',', &mut room)
-            .unwrap_or_else(|why| format!("# This sheet is left out: {why}\n"))
+            .unwrap_or_else(|why| format!("# This sheet was skipped: {why}\n"))
     };
     match workbook.sheets() {
         [sheet] => csv(sheet),
@@ -59,8 +58,8 @@ pub fn workbook_to_csv(workbook: &Workbook, values: &Values) -> String {
 /// Returns all sheets as JSON, see [`json::write`].
 pub fn to_json(workbook: &Workbook, values: &Values) -> String {
     let value = |sheet: &Sheet, key: CellKey| {
-        let value = values.of_formula(sheet.id(), key);
-        value.map(|value| value.to_json(sheet.shown_format(key).as_deref())).unwrap_or_default()
+        let value = values.formula_value(sheet.id(), key);
+        value.map(|value| value.to_json(sheet.effective_format(key).as_deref())).unwrap_or_default()
     };
     json::write(workbook, |sheet| values.cells(sheet.id()).collect(), value)
 }

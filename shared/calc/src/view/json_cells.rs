@@ -1,37 +1,37 @@
-//! Cells as values of JSON, for programs that read a sheet or follow its changes.
+//! Cells as JSON values, for API clients that read or watch a sheet.
 
-use rustidocs_sheet::exchange::plain::{self, Origin};
+use rustidocs_sheet::exchange::plain::{self, NumberOrigin};
 use rustidocs_sheet::{Cell, CellKey, Position, Sheet};
 use serde_json::Value;
 
 use crate::value::Values;
 
 impl Values {
-    /// Returns the value of a cell as JSON. Dates and errors are texts, and an empty cell is `null`.
+    /// Returns a cell's value as JSON. Dates and errors are strings, and an empty cell is `null`.
     pub fn json(&self, sheet: &Sheet, key: CellKey) -> Value {
-        let format = sheet.shown_format(key);
+        let format = sheet.effective_format(key);
         match sheet.cell(key) {
-            Some(Cell::Number(number)) => plain::json(*number, format.as_deref(), Origin::Given),
-            _ => self.of(sheet, key).to_json(format.as_deref()),
+            Some(Cell::Number(number)) => plain::json(*number, format.as_deref(), NumberOrigin::Given),
+            _ => self.cell_value(sheet, key).to_json(format.as_deref()),
         }
     }
 
-    /// Returns all cells of a sheet that have a value, row by row.
+    /// Returns a sheet's non-empty cells, row by row.
     pub fn json_cells(&self, sheet: &Sheet) -> Vec<(Position, Value)> {
         let filled = positions(sheet, sheet.cells().map(|(key, _)| key).chain(self.cells(sheet.id())));
-        let cells = in_order(filled.collect()).map(|at| (at, self.json_at(sheet, at)));
+        let cells = sorted_positions(filled.collect()).map(|at| (at, self.json_at(sheet, at)));
         cells.filter(|(_, value)| !value.is_null()).collect()
     }
 
-    /// Returns the positions that have another value than in an earlier copy of the sheet, row by row. When
-    /// rows move, these are all cells behind them.
+    /// Returns the positions whose values differ from an earlier copy of the sheet, row by row. When rows
+    /// move, this includes all cells after them.
     pub fn json_changes(&self, sheet: &Sheet, before: (&Values, &Sheet)) -> Vec<(Position, Value)> {
         let mut candidates = sheet.differences(before.1);
-        // A formula may also keep its result, and take another format from the cells that it reads.
+        // A formula's result can stay the same while the format it inherits changes.
         for (values, sheet) in [(self, sheet), before] {
             candidates.extend(positions(sheet, values.cells(sheet.id())));
         }
-        let cells = in_order(candidates).map(|at| (at, self.json_at(sheet, at)));
+        let cells = sorted_positions(candidates).map(|at| (at, self.json_at(sheet, at)));
         cells.filter(|(at, value)| *value != before.0.json_at(before.1, *at)).collect()
     }
 
@@ -44,7 +44,7 @@ fn positions(sheet: &Sheet, keys: impl Iterator<Item = CellKey>) -> impl Iterato
     keys.filter_map(|key| sheet.position(key)).map(|(row, col)| Position { row, col })
 }
 
-fn in_order(mut positions: Vec<Position>) -> impl Iterator<Item = Position> {
+fn sorted_positions(mut positions: Vec<Position>) -> impl Iterator<Item = Position> {
     positions.sort_unstable();
     positions.dedup();
     positions.into_iter()
@@ -68,7 +68,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(rustidocs_runtime::testing::cases(24, 2_000)))]
 
         #[test]
-        fn the_changes_lead_from_one_content_to_the_next(
+        fn changes_transform_old_content_into_new(
             steps in proptest::collection::vec((0..12usize, 0..4usize, 0..3usize), 1..16),
         ) {
             let (mut document, mut evaluator) = (SheetDocument::new(7).unwrap(), EvaluatorClient::spawn(|| {}).unwrap());
@@ -81,7 +81,7 @@ mod tests {
                     11 => Ok(document.undo().unwrap()),
                     _ => document.type_into(FIRST_SHEET, Position { row, col }, TYPED[what]),
                 };
-                evaluator.follow(document.workbook(), &edit.unwrap().changes);
+                evaluator.apply_changes(document.workbook(), &edit.unwrap().changes);
                 let (values, sheet) = (evaluator.wait(Duration::from_secs(60)).unwrap(), &document.workbook().sheets()[0]);
                 for (at, value) in values.json_changes(sheet, (&before.0, &before.1.sheets()[0])) {
                     prop_assert_ne!(followed.insert(at, value.clone()).unwrap_or_default(), value);

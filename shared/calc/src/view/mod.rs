@@ -1,16 +1,16 @@
-//! All that is derived from the values of a workbook. Nothing here changes a document.
+//! Everything derived from a workbook's values. Nothing here modifies a document.
 //!
 //! # Layout
 //!
-//! - [`rendered`]: what cells show. `conditions`: conditional formats. [`tools`]: the state of a toolbar.
-//! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, also for other programs.
-//! - `json_cells`: cells and their changes for programs.
-//! - [`chart`]: the pictures of charts. [`paper`]: printed pages. [`marks`]: what is drawn on them.
-//! - `letters`: texts that fit.
-//! - [`summary`]: sums of selected cells. [`search`]: finds cells by what they show.
-//! - [`validation`]: lists from which people choose the content of cells.
-//! - `fit`: the longest texts of a column. [`region`]: the table around a cell.
-//! - [`sort`]: its rows in order. [`filter`]: its rows that meet conditions.
+//! - [`rendered`]: cell appearance. `conditions`: conditional formats. [`toolbar`]: toolbar state.
+//! - [`export`]: CSV and JSON with computed values. [`clipboard`]: copied cells, including for other apps.
+//! - `json_cells`: cells and their changes for API clients.
+//! - [`chart`]: chart rendering. [`print`]: printed pages. [`draw_ops`]: drawing primitives.
+//! - `text_layout`: text fitting.
+//! - [`summary`]: selection totals. [`search`]: finds cells by displayed text.
+//! - [`validation`]: dropdown lists.
+//! - `fit`: column autofit. [`region`]: the table around a cell.
+//! - [`sort`]: sorts its rows. [`filter`]: filters its rows.
 
 pub mod chart;
 pub mod clipboard;
@@ -19,13 +19,13 @@ pub mod export;
 pub mod filter;
 mod fit;
 mod json_cells;
-mod letters;
-pub mod marks;
-pub mod paper;
+mod text_layout;
+pub mod draw_ops;
+pub mod print;
 pub mod region;
 pub mod rendered;
 pub mod search;
 pub mod sort;
 pub mod summary;
-pub mod tools;
+pub mod toolbar;
 pub mod validation;

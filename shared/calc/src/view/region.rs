@@ -1,14 +1,14 @@
-//! The table around selected cells. Before they sort or filter, spreadsheets find it by its content: it ends
-//! at empty rows and columns.
+//! The table around a selection. Before sorting or filtering, spreadsheets detect it from the content: it
+//! ends at empty rows and columns.
 
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use rustidocs_sheet::{CellRange, Position, Selection, Sheet};
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// Most rows that are read to find out if the first one is a header.
+/// Maximum rows scanned to detect a header.
 const ROWS_READ_MAX: usize = 100;
 
 /// A table.
@@ -16,7 +16,7 @@ const ROWS_READ_MAX: usize = 100;
 pub struct Region {
     /// Its cells.
     pub range: CellRange,
-    /// True if its first row has the names of the columns.
+    /// True if its first row holds column names.
     pub header: bool,
 }
 
@@ -28,21 +28,21 @@ impl Region {
     }
 }
 
-/// Filled positions of one axis, by their positions on the other one. All lists are sorted.
-type Filled = HashMap<usize, Vec<usize>, FixedState>;
+/// Filled positions on one axis, keyed by position on the other. All lists are sorted.
+type FilledPositions = HashMap<usize, Vec<usize>, FixedState>;
 
 impl Values {
-    /// Returns the table of the selected cells. If several rows are selected, and not whole columns, it has
-    /// only these rows. Frozen rows above it are no part of it, except for the last one, which is its header.
-    /// The header of a filter is always a header. Returns `None` if all cells are empty.
+    /// Returns the table around the selection. If several rows are selected, but not whole columns, it is
+    /// limited to those rows. Frozen rows above it are excluded, except the last, which is its header. A
+    /// filter's header always counts as a header. Returns `None` if all cells are empty.
     pub fn region(&self, sheet: &Sheet, selection: &Selection) -> Option<Region> {
-        let (mut by_row, mut by_col) = (Filled::default(), Filled::default());
-        for (row, col) in self.filled(sheet).filter_map(|key| sheet.position(key)) {
+        let (mut by_row, mut by_col) = (FilledPositions::default(), FilledPositions::default());
+        for (row, col) in self.filled_cells(sheet).filter_map(|key| sheet.position(key)) {
             by_row.entry(row).or_default().push(col);
             by_col.entry(col).or_default().push(row);
         }
         by_row.values_mut().chain(by_col.values_mut()).for_each(|places| places.sort_unstable());
-        let any = |lines: &Filled, line: Option<usize>, first: usize, last: usize| {
+        let any = |lines: &FilledPositions, line: Option<usize>, first: usize, last: usize| {
             let places = line.and_then(|line| lines.get(&line));
             let next = places.and_then(|places| places.get(places.partition_point(|at| *at < first)));
             next.is_some_and(|next| *next <= last)
@@ -53,7 +53,7 @@ impl Values {
         let is_whole = (selected.rows() == rows, selected.cols() == cols);
         let mut range = match is_whole {
             (false, false) => selected,
-            // Of a whole column or row, the first filled cell counts.
+            // For a whole column or row, use its first filled cell.
             (true, false) => {
                 let row = *by_col.get(&selection.active.col)?.first()?;
                 CellRange { first_row: row, last_row: row, ..selected }
@@ -99,25 +99,25 @@ impl Values {
         if below_frozen {
             range.first_row = frozen - 1;
         }
-        let filter = sheet.filter().and_then(|(filter, _)| filter.place(sheet));
+        let filter = sheet.filter().and_then(|(filter, _)| filter.bounds(sheet));
         let filter = filter.filter(|(row, cols)| range.contains((*row, *cols.start())));
         if let Some((row, _)) = &filter {
             range.first_row = *row;
         }
         let is_table =
-            sheet.tables().iter().any(|it| it.range.first_row == range.first_row && it.range.touches(&range));
+            sheet.tables().iter().any(|it| it.range.first_row == range.first_row && it.range.overlaps(&range));
         let header = below_frozen || is_table || filter.is_some() || self.has_header(sheet, range);
         Some(Region { range, header })
     }
 
-    /// Guesses if the first row of a table has the names of the columns: all of it are texts, and there are
-    /// other values below, or only the first row is bold.
+    /// Guesses whether a table's first row is a header: it is all text, and either other types appear below
+    /// or it is the only bold row.
     fn has_header(&self, sheet: &Sheet, range: CellRange) -> bool {
         let cell = |row: usize, col: usize| sheet.key_at(row, col);
-        let value = |row, col| cell(row, col).map_or(Value::Nothing, |key| self.of(sheet, key));
+        let value = |row, col| cell(row, col).map_or(CalcValue::Nothing, |key| self.cell_value(sheet, key));
         let cols = || (range.first_col..=range.last_col).take(ROWS_READ_MAX);
-        let is_text = |col: usize| matches!(value(range.first_row, col), Value::Text(_));
-        let is_name = |col: usize| is_text(col) || value(range.first_row, col) == Value::Nothing;
+        let is_text = |col: usize| matches!(value(range.first_row, col), CalcValue::Text(_));
+        let is_name = |col: usize| is_text(col) || value(range.first_row, col) == CalcValue::Nothing;
         if range.rows() < 2 || !cols().all(is_name) || !cols().any(is_text) {
             return false;
         }
@@ -125,7 +125,7 @@ impl Values {
             let style = |col| cell(row, col).and_then(|key| sheet.style(key));
             cols().filter(|col| is_text(*col)).all(|col| style(col).is_some_and(|style| style.bold))
         };
-        let is_other = |value: Value| !matches!(value, Value::Text(_) | Value::Nothing);
+        let is_other = |value: CalcValue| !matches!(value, CalcValue::Text(_) | CalcValue::Nothing);
         let mut below = (range.first_row + 1..=range.last_row).take(ROWS_READ_MAX);
         is_bold(range.first_row) && !is_bold(range.first_row + 1)
             || below.any(|row| cols().any(|col| is_text(col) && is_other(value(row, col))))
@@ -135,13 +135,13 @@ impl Values {
 #[cfg(test)]
 mod tests {
     use rustidocs_sheet::document::genesis::FIRST_SHEET;
-    use rustidocs_sheet::{Action, Filter, SheetDocument};
+    use rustidocs_sheet::{SheetAction, Filter, SheetDocument};
 
     use super::*;
 
     #[test]
-    fn a_table_is_found_from_the_cells_around_it_and_keeps_the_header_of_its_filter() {
-        let at = |name: &str| Position::named(name).unwrap();
+    fn detects_table_from_nearby_cells_and_keeps_filter_header() {
+        let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(1).unwrap();
         let names = "Name\tTown\nAna\tRome\nBen\tOslo";
         document.paste_text(FIRST_SHEET, CellRange::cell(at("B3")), names).unwrap();
@@ -150,7 +150,7 @@ mod tests {
             Values::default().region(sheet, &Selection::cell(at(cell)))
         };
         let table = CellRange::between(at("B3"), at("C5"));
-        // No cell tells that the first row has names.
+        // Nothing in the cells marks the first row as a header.
         for cell in ["B3", "C5", "B2"] {
             assert_eq!(region(&document, cell), Some(Region { range: table, header: false }), "{cell}");
         }
@@ -159,7 +159,7 @@ mod tests {
         let col = |at| sheet.cols().at(at).unwrap();
         let header = sheet.rows().at(2).unwrap();
         let filter = Filter { header, cols: (col(1), col(2)), conditions: Default::default() };
-        document.act(FIRST_SHEET, &Action::Filter(Some(filter), Vec::new())).unwrap();
+        document.apply_action(FIRST_SHEET, &SheetAction::Filter(Some(filter), Vec::new())).unwrap();
         assert_eq!(region(&document, "B4"), Some(Region { range: table, header: true }));
     }
 }

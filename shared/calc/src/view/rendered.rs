@@ -1,4 +1,4 @@
-//! What a cell shows: its text, and how it looks. A window and a browser show the same.
+//! A cell's displayed text and formatting, shared by the desktop and web apps.
 
 use rustidocs_sheet::format::NumberFormat;
 use rustidocs_sheet::style::{Align, Borders, INDENT_PIXELS, VerticalAlign, is_link};
@@ -6,65 +6,65 @@ use rustidocs_sheet::{Cell, CellKey, CellRange, Position, Sheet, Style};
 use serde::Serialize;
 use ts_rs::TS;
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
 /// Appearance of one cell.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct RenderedCell {
     /// The formatted text.
     pub text: String,
-    /// Alignment of the text.
+    /// Horizontal alignment.
     pub align: Align,
-    /// The number behind the text. If it does not fit, it gets shorter and is not cut.
+    /// The underlying number. If it does not fit, it is shortened rather than clipped.
     pub number: Option<Number>,
     /// True if the text is an error such as `#DIV/0!`.
     pub error: bool,
-    /// Bold letters.
+    /// Bold.
     pub bold: bool,
-    /// Italic letters.
+    /// Italic.
     pub italic: bool,
-    /// A line below the letters.
+    /// Underline.
     pub underline: bool,
-    /// A line through the letters.
+    /// Strikethrough.
     pub strike: bool,
-    /// Colour of the letters, as the document has it. `None` for the default colour.
+    /// Text color as stored in the document. `None` for the default.
     pub color: Option<String>,
-    /// Colour behind the text, as the document has it.
+    /// Fill color as stored in the document.
     pub fill: Option<String>,
-    /// Vertical position of the text.
+    /// Vertical alignment.
     pub vertical: VerticalAlign,
-    /// True if a long text is shown in several lines. A text with line ends always is.
+    /// True if long text wraps. Text with line breaks always does.
     pub wrap: bool,
-    /// Lines at the sides of the cell. A merged cell has those of its whole range.
+    /// The cell's borders. A merged cell has those of its whole range.
     pub borders: Borders,
-    /// Size of the letters as a multiple of the usual one. `None` for 1.
+    /// Font size relative to the default. `None` for 1.
     pub scale: Option<f64>,
-    /// Fonts in the order in which they are tried, with commas between them.
+    /// Comma-separated fonts, in fallback order.
     pub font: Option<String>,
-    /// Distance of the text from its side, pixels.
+    /// Text indent in pixels.
     pub indent: f64,
-    /// Target of its link.
+    /// The link target.
     pub link: Option<String>,
-    /// The bar behind its text.
-    pub bar: Option<Bar>,
+    /// The data bar behind the text.
+    pub bar: Option<DataBar>,
 }
 
-/// A bar that shows how great a number is.
+/// A data bar showing a number's magnitude.
 #[derive(Debug, Clone, PartialEq, Serialize, TS)]
-pub struct Bar {
-    /// Its left end, as a share of the cell's width.
+pub struct DataBar {
+    /// Its left end, as a fraction of the cell width.
     pub from: f64,
     /// Its right end.
     pub to: f64,
-    /// Its colour, `#rrggbb`.
+    /// Its color, `#rrggbb`.
     pub color: String,
 }
 
-/// Colour of a link without a colour of its own.
+/// Default link color.
 const LINK_COLOR: &str = "#0563c1";
 
-/// Least size of a number that is made smaller to fit its cell, as a multiple of its size. A number that fits
-/// in another program's font must not become `####`.
+/// Minimum scale when shrinking a number to fit its cell. A number that fits in another application's font
+/// must not become `####`.
 pub const SHRINK_MAX: f64 = 0.7;
 
 /// A number in a cell.
@@ -77,42 +77,42 @@ pub enum Number {
 }
 
 impl Values {
-    /// Returns the appearance of a cell. `None` if there is nothing to draw, also for a cell that a merged
-    /// one covers.
+    /// Returns a cell's appearance. `None` if there is nothing to draw, including when a merged cell covers
+    /// it.
     pub fn render(&self, sheet: &Sheet, key: CellKey) -> Option<RenderedCell> {
-        let (usual, value, borders) = (Style::default(), self.of(sheet, key), borders(sheet, key)?);
+        let (usual, value, borders) = (Style::default(), self.cell_value(sheet, key), borders(sheet, key)?);
         let own = sheet.style(key).unwrap_or(&usual);
-        let (mut style, bar) = self.conditional(sheet, key, &value);
-        let format = style.number_format.take().map(Into::into).or_else(|| sheet.shown_format(key));
-        if let (Value::Number(number), Some(code)) =
+        let (mut style, bar) = self.conditional_style(sheet, key, &value);
+        let format = style.number_format.take().map(Into::into).or_else(|| sheet.effective_format(key));
+        if let (CalcValue::Number(number), Some(code)) =
             (&value, format.as_deref().filter(|code| code.contains('[')))
         {
             style.color =
-                style.color.or_else(|| Some(NumberFormat::checked(code)?.color(*number)?.to_owned()));
+                style.color.or_else(|| Some(NumberFormat::try_parse(code)?.color(*number)?.to_owned()));
         }
-        style.fill_in(&Style { borders, ..own.clone() });
+        style.inherit_from(&Style { borders, ..own.clone() });
         if let Some(table) = sheet.position(key).and_then(|at| sheet.table_style(at)) {
-            // Letters for the table's colour may be unreadable on that of the cell.
-            style.fill_in(&Style {
+            // The table's text color may be unreadable on the cell's own fill.
+            style.inherit_from(&Style {
                 color: table.color.clone().filter(|_| style.fill.is_none() || own.color.is_some()),
                 ..table
             });
         }
-        if value == Value::Nothing && style.fill.is_none() && style.borders == Borders::default() {
+        if value == CalcValue::Nothing && style.fill.is_none() && style.borders == Borders::default() {
             return None;
         }
         let (align, number) = match (&value, &format) {
-            (Value::Number(number), None) => (Align::Right, Some(Number::Plain(*number))),
-            (Value::Number(_), Some(_)) => (Align::Right, Some(Number::Formatted)),
-            (Value::Bool(_) | Value::Error(_), _) => (Align::Center, None),
-            (Value::Text(_) | Value::Nothing, _) => (Align::Left, None),
+            (CalcValue::Number(number), None) => (Align::Right, Some(Number::Plain(*number))),
+            (CalcValue::Number(_), Some(_)) => (Align::Right, Some(Number::Formatted)),
+            (CalcValue::Bool(_) | CalcValue::Error(_), _) => (Align::Center, None),
+            (CalcValue::Text(_) | CalcValue::Nothing, _) => (Align::Left, None),
         };
         let (text, link) = (value.show(format.as_deref(), sheet.locale()), link(sheet, key));
         let text = own.family().and_then(|family| symbols(&text, family)).unwrap_or(text);
         Some(RenderedCell {
             align: own.align.unwrap_or(align),
             number,
-            error: matches!(value, Value::Error(_)),
+            error: matches!(value, CalcValue::Error(_)),
             bold: style.bold,
             italic: style.italic,
             underline: style.underline || link.is_some() && style.color.is_none(),
@@ -123,7 +123,7 @@ impl Values {
             wrap: own.wrap && number.is_none() || text.contains('\n'),
             borders: style.borders,
             scale: own.size.map(|_| own.scale()),
-            font: own.family().map(fonts),
+            font: own.family().map(font_stack),
             indent: f64::from(own.indent.unwrap_or(0)) * INDENT_PIXELS,
             link,
             bar,
@@ -131,16 +131,16 @@ impl Values {
         })
     }
 
-    /// Returns the number of rows and columns up to the last cell that shows something.
-    pub fn used(&self, sheet: &Sheet) -> Position {
+    /// Returns the row and column counts up to the last cell with visible content.
+    pub fn used_extent(&self, sheet: &Sheet) -> Position {
         let spilled = self.cells(sheet.id()).filter_map(|cell| sheet.position(cell));
         let (row, col) =
-            spilled.fold(sheet.used(), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)));
+            spilled.fold(sheet.used_extent(), |(rows, cols), (row, col)| (rows.max(row + 1), cols.max(col + 1)));
         Position { row, col }
     }
 }
 
-/// Returns the target of a cell's link: that of its style, or the one that is written in its `HYPERLINK`.
+/// Returns a cell's link target, from its style or its `HYPERLINK` formula.
 pub(super) fn link(sheet: &Sheet, key: CellKey) -> Option<String> {
     let of_formula = || {
         let Cell::Formula(formula) = sheet.cell(key)? else { return None };
@@ -152,8 +152,8 @@ pub(super) fn link(sheet: &Sheet, key: CellKey) -> Option<String> {
     target.filter(|target| is_link(target)).map(str::to_owned)
 }
 
-/// Returns a font, and the kind of font that stands in for it. Few computers have the fonts of a file.
-pub(super) fn fonts(family: &str) -> String {
+/// Returns a font plus a generic fallback, since few computers have a file's fonts.
+pub(super) fn font_stack(family: &str) -> String {
     let is = |words: &str| words.split(' ').any(|word| family.contains(word));
     let kind = if is("Courier Consolas Mono") {
         "monospace"
@@ -167,7 +167,7 @@ pub(super) fn fonts(family: &str) -> String {
     format!("{family},{kind}")
 }
 
-/// Returns the signs that a symbol font draws for some letters. `None` if one of them is not known.
+/// Maps text in a symbol font to the symbols it displays. `None` if any character is unknown.
 fn symbols(text: &str, family: &str) -> Option<String> {
     let (letters, signs) = match family {
         "Wingdings" => ("üûþýoJLlnçèéê«", "✓✗☑☒☐☺☹●■←→↑↓★"),
@@ -179,8 +179,7 @@ fn symbols(text: &str, family: &str) -> Option<String> {
     text.chars().map(|letter| signs.chars().nth(letters.chars().position(|it| it == letter)?)).collect()
 }
 
-/// Returns the lines at the sides of a cell. A merged cell has those of its first and its last cell. `None`
-/// for a cell that is covered.
+/// Returns a cell's borders. A merged cell uses those of its first and last cells. `None` for a covered cell.
 fn borders(sheet: &Sheet, key: CellKey) -> Option<Borders> {
     let of = |key| sheet.style(key).map(|style| style.borders.clone()).unwrap_or_default();
     if sheet.merged().is_empty() {
@@ -207,7 +206,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tick_in_a_symbol_font_is_a_tick_without_that_font() {
+    fn symbol_font_check_mark_renders_without_the_font() {
         let mut document = SheetDocument::new(1).unwrap();
         document.type_into(FIRST_SHEET, Position::default(), "üû").unwrap();
         let font = rustidocs_sheet::StyleChange::Font(Some("Wingdings".into()));
@@ -217,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_with_line_ends_shows_its_lines() {
+    fn text_with_line_breaks_wraps() {
         let mut document = SheetDocument::new(1).unwrap();
         document.type_into(FIRST_SHEET, Position::default(), "two\nlines").unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();

@@ -1,16 +1,16 @@
-//! Search for cells by the text that they show.
+//! Searches cells by their displayed text.
 //!
-//! A search selects what it finds, and the next key writes there. So it passes over cells that the person
-//! does not see, because they are hidden or a filter leaves them out, and tells their number.
+//! A search selects its match, and the next keystroke edits that cell. Hidden and filtered-out cells are
+//! therefore skipped and only counted.
 
 use std::collections::BTreeSet;
 
-use rustidocs_sheet::data::search::Query;
+use rustidocs_sheet::data::search::SearchQuery;
 use rustidocs_sheet::{Cell, CellKey, Position, Sheet, Workbook};
 
 use crate::value::Values;
 
-/// The cells that a search found, sheet by sheet and row by row. Sheets are given by their positions.
+/// Search results, ordered by sheet and row. Sheets are identified by index.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Matches {
     cells: BTreeSet<(usize, Position)>,
@@ -20,19 +20,19 @@ pub struct Matches {
 /// One of several matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Match {
-    /// Position of its sheet.
+    /// Sheet index.
     pub sheet: usize,
     /// Its cell.
     pub at: Position,
-    /// Its number, from 1.
+    /// One-based match number.
     pub number: usize,
-    /// Number of all matches.
+    /// Total number of matches.
     pub count: usize,
 }
 
 impl Values {
-    /// Returns the cells that a query finds in the sheet `here`, or in all sheets.
-    pub fn find(&self, workbook: &Workbook, here: &str, query: &Query) -> Matches {
+    /// Returns the cells that match a query in sheet `here` or in all sheets.
+    pub fn find(&self, workbook: &Workbook, here: &str, query: &SearchQuery) -> Matches {
         let matcher = query.matcher();
         if query.text.is_empty() {
             return Matches::default();
@@ -40,17 +40,17 @@ impl Values {
         let is_searched = |(_, sheet): &(usize, &Sheet)| query.all_sheets || **sheet.id() == *here;
         let in_formula = |sheet: &Sheet, key: CellKey| {
             let is_formula = matches!(sheet.cell(key), Some(Cell::Formula(_)));
-            query.formulas && is_formula && matcher.finds(&workbook.typed(sheet, key))
+            query.formulas && is_formula && matcher.is_match(&workbook.input_text(sheet, key))
         };
         let mut hidden = 0;
         let found = workbook.sheets().iter().enumerate().filter(is_searched).flat_map(|(place, sheet)| {
-            let shows = |key: &CellKey| matcher.finds(&self.shown(sheet, *key)) || in_formula(sheet, *key);
+            let shows = |key: &CellKey| matcher.is_match(&self.display_text(sheet, *key)) || in_formula(sheet, *key);
             let position = move |key: CellKey| {
                 let (row, col) = sheet.position(key)?;
                 Some((place, Position { row, col }))
             };
             let (seen, others): (Vec<CellKey>, Vec<CellKey>) =
-                self.filled(sheet).filter(shows).partition(|key| sheet.is_seen(*key));
+                self.filled_cells(sheet).filter(shows).partition(|key| sheet.is_cell_visible(*key));
             hidden += others.into_iter().filter_map(position).count();
             seen.into_iter().filter_map(position).collect::<Vec<_>>()
         });
@@ -60,13 +60,13 @@ impl Values {
 }
 
 impl Matches {
-    /// Returns the number of other cells that have the text, but that the person does not see.
+    /// Returns the number of additional matches hidden from the user.
     pub fn hidden(&self) -> usize {
         self.hidden
     }
 
-    /// Returns the next match after a cell, or the previous one, and continues at the other end. With `here`
-    /// the cell counts too. The cell has the position of its sheet before it.
+    /// Returns the next or previous match from a cell, wrapping around. `here` includes the cell itself.
+    /// `from` is a sheet index and position.
     pub fn next(&self, from: (usize, Position), forward: bool, here: bool) -> Option<Match> {
         let cells = &self.cells;
         let after = || cells.range(from..).find(|at| here || **at != from).or_else(|| cells.first());
@@ -87,15 +87,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_search_goes_row_by_row_and_around() {
-        let at = |name: &str| Position::named(name).unwrap();
+    fn search_goes_row_by_row_and_wraps_around() {
+        let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [("B1", "Oak table"), ("A3", "table"), ("C1", "TABLE"), ("A2", "chair"), ("D4", "12.5%")];
         document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
         document.type_into(&second, at("B2"), "=SUM(A1)").unwrap();
         let find = |text: &str, formulas, all_sheets| {
-            let query = Query { text: text.into(), formulas, all_sheets, ..Query::default() };
+            let query = SearchQuery { text: text.into(), formulas, all_sheets, ..SearchQuery::default() };
             Values::default().find(document.workbook(), FIRST_SHEET, &query)
         };
         let matches = find("Table", false, false);
@@ -115,8 +115,8 @@ mod tests {
     }
 
     #[test]
-    fn cells_that_the_person_does_not_see_are_counted_but_not_found_or_replaced() {
-        let at = |name: &str| Position::named(name).unwrap();
+    fn hidden_cells_are_counted_but_not_found_or_replaced() {
+        let at = |name: &str| Position::from_a1(name).unwrap();
         let mut document = SheetDocument::new(7).unwrap();
         let cells = ["A1", "A2", "A3", "A4", "B5"].map(|name| (at(name), "oak"));
         document.type_all(FIRST_SHEET, &cells).unwrap();
@@ -124,8 +124,8 @@ mod tests {
         document.hide_dimension(FIRST_SHEET, Axis::Col, 1, 1, true).unwrap();
         let (header, col) = (0, 0);
         let filter = Filter { header, cols: (col, col), conditions: Default::default() };
-        document.filter_for_all(FIRST_SHEET, Some(&filter), &[2]).unwrap();
-        let query = Query { text: "oak".into(), ..Query::default() };
+        document.set_shared_filter(FIRST_SHEET, Some(&filter), &[2]).unwrap();
+        let query = SearchQuery { text: "oak".into(), ..SearchQuery::default() };
         let matches = Values::default().find(document.workbook(), FIRST_SHEET, &query);
         let found = matches.next((0, at("A1")), true, false).unwrap();
         assert_eq!((found.at, found.count, matches.hidden()), (at("A4"), 2, 3));
@@ -134,11 +134,11 @@ mod tests {
         assert_eq!(jumped, at("A4"), "Ctrl and an arrow pass over them too");
 
         let replacement = Replacement { query, with: "ash".into(), only: None, cells_max: 9 };
-        assert_eq!(document.workbook().left_out(FIRST_SHEET, &replacement), 3);
+        assert_eq!(document.workbook().hidden_match_count(FIRST_SHEET, &replacement), 3);
         document.replace(FIRST_SHEET, &replacement).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let texts =
-            cells.map(|(at, _)| Values::default().shown(sheet, sheet.key_at(at.row, at.col).unwrap()));
+            cells.map(|(at, _)| Values::default().display_text(sheet, sheet.key_at(at.row, at.col).unwrap()));
         assert_eq!(texts, ["ash", "oak", "oak", "ash", "oak"]);
     }
 }

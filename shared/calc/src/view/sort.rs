@@ -1,5 +1,5 @@
-//! Sorts rows by the values of their cells: numbers, texts, truth values, errors. Empty cells come last in
-//! both directions, as in LibreOffice. Rows with equal values keep their order.
+//! Sorts rows by cell value: numbers, text, booleans, errors. Empty cells come last in both directions, as in
+//! LibreOffice. The sort is stable.
 
 use std::cmp::Ordering;
 
@@ -7,68 +7,67 @@ use icu_collator::options::{CollatorOptions, Strength};
 use icu_collator::{Collator, CollatorBorrowed};
 use rustidocs_sheet::{CellRange, Locale, Sheet};
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// A column by which rows are sorted.
+/// A column to sort by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SortKey {
-    /// Position of the column.
+    /// Column index.
     pub col: usize,
     /// True if the greatest value comes first.
     pub descending: bool,
 }
 
-/// The order of values. Texts follow the alphabet of the person's language, and upper and lower case are the
-/// same.
+/// Value ordering. Text uses case-insensitive collation for the user's language.
 pub(super) struct ValueOrder(Option<CollatorBorrowed<'static>>);
 
 impl ValueOrder {
-    pub(super) fn of(locale: &Locale) -> ValueOrder {
+    pub(super) fn for_locale(locale: &Locale) -> ValueOrder {
         let mut options = CollatorOptions::default();
         options.strength = Some(Strength::Secondary);
-        let language = icu_locale_core::Locale::try_from_str(&locale.alphabet());
+        let language = icu_locale_core::Locale::try_from_str(&locale.collation_tag());
         let language = language.unwrap_or(icu_locale_core::Locale::UNKNOWN);
         ValueOrder(Collator::try_new((&language).into(), options).ok())
     }
 
-    pub(super) fn compare(&self, one: &Value, other: &Value) -> Ordering {
+    pub(super) fn compare(&self, one: &CalcValue, other: &CalcValue) -> Ordering {
         let text = |one: &str, other: &str| match &self.0 {
             Some(alphabet) => alphabet.compare(one, other),
             None => one.to_lowercase().cmp(&other.to_lowercase()),
         };
         match (one, other) {
-            (Value::Number(one), Value::Number(other)) => (one + 0.0).total_cmp(&(other + 0.0)),
-            (Value::Text(one), Value::Text(other)) => text(one, other),
-            (Value::Bool(one), Value::Bool(other)) => one.cmp(other),
-            (Value::Error(one), Value::Error(other)) => one.cmp(other),
+            (CalcValue::Number(one), CalcValue::Number(other)) => (one + 0.0).total_cmp(&(other + 0.0)),
+            (CalcValue::Text(one), CalcValue::Text(other)) => text(one, other),
+            (CalcValue::Bool(one), CalcValue::Bool(other)) => one.cmp(other),
+            (CalcValue::Error(one), CalcValue::Error(other)) => one.cmp(other),
             _ => rank(one).cmp(&rank(other)),
         }
     }
 }
 
-fn rank(value: &Value) -> u8 {
+fn rank(value: &CalcValue) -> u8 {
     match value {
-        Value::Number(_) => 0,
-        Value::Text(_) => 1,
-        Value::Bool(_) => 2,
-        Value::Error(_) => 3,
-        Value::Nothing => 4,
+        CalcValue::Number(_) => 0,
+        CalcValue::Text(_) => 1,
+        CalcValue::Bool(_) => 2,
+        CalcValue::Error(_) => 3,
+        CalcValue::Nothing => 4,
     }
 }
 
 impl Values {
-    /// Returns the positions of the rows of a range in their new order. The first key is the most important.
+    /// Returns a range's row indexes in sorted order. The first key is the primary one.
     pub fn sorted_rows(&self, sheet: &Sheet, range: CellRange, keys: &[SortKey]) -> Vec<usize> {
-        let order = ValueOrder::of(sheet.locale());
+        let order = ValueOrder::for_locale(sheet.locale());
         let value = |row, key: &SortKey| {
-            sheet.key_at(row, key.col).map_or(Value::Nothing, |cell| self.of(sheet, cell))
+            sheet.key_at(row, key.col).map_or(CalcValue::Nothing, |cell| self.cell_value(sheet, cell))
         };
         let values = |row| keys.iter().map(|key| value(row, key)).collect();
-        let mut rows: Vec<(usize, Vec<Value>)> =
+        let mut rows: Vec<(usize, Vec<CalcValue>)> =
             (range.first_row..=range.last_row).map(|row| (row, values(row))).collect();
-        let compare = |key: &SortKey, one: &Value, other: &Value| {
+        let compare = |key: &SortKey, one: &CalcValue, other: &CalcValue| {
             let ordering = order.compare(one, other);
-            let is_empty = *one == Value::Nothing || *other == Value::Nothing;
+            let is_empty = *one == CalcValue::Nothing || *other == CalcValue::Nothing;
             if key.descending && !is_empty { ordering.reverse() } else { ordering }
         };
         rows.sort_by(|(_, one), (_, other)| {
@@ -88,20 +87,20 @@ mod tests {
     use super::*;
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
-    fn typed(document: &SheetDocument, cells: &str) -> String {
+    fn input_text(document: &SheetDocument, cells: &str) -> String {
         let (workbook, sheet) = (document.workbook(), document.workbook().sheet(FIRST_SHEET).unwrap());
         let text = |name| {
             let Position { row, col } = at(name);
-            workbook.typed(sheet, sheet.key_at(row, col).unwrap())
+            workbook.input_text(sheet, sheet.key_at(row, col).unwrap())
         };
         cells.split(' ').map(text).collect::<Vec<_>>().join(" ")
     }
 
     /// Ana's and Ben's copies of a sheet with these rows.
-    fn people(rows: &[&str]) -> [SheetDocument; 2] {
+    fn two_replicas(rows: &[&str]) -> [SheetDocument; 2] {
         let mut ana = SheetDocument::new(1).unwrap();
         ana.paste_text(FIRST_SHEET, CellRange::cell(at("A1")), &rows.join("\n")).unwrap();
         let ben = SheetDocument::load(2, &ana.document().encode_since(&Default::default()).unwrap()).unwrap();
@@ -126,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn values_have_the_order_of_libreoffice_and_texts_that_of_the_persons_alphabet() {
+    fn sort_order_matches_libreoffice_and_user_collation() {
         let mut document = SheetDocument::new(1).unwrap();
         let typed_in = ["TRUE", "zebra", "", "10", "Ärger", "apple", "9", "Öl", "Apple", "#x"];
         for (row, text) in typed_in.iter().enumerate() {
@@ -134,7 +133,7 @@ mod tests {
         }
         let range = CellRange::between(at("A1"), at("A10"));
         let mut sorted = |country: &str, descending| {
-            document.set_input_context(InputContext { locale: Locale::named(country), year: None });
+            document.set_input_context(InputContext { locale: Locale::from_name(country), year: None });
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let rows = Values::default().sorted_rows(sheet, range, &[SortKey { col: 0, descending }]);
             rows.into_iter().map(|row| typed_in[row]).collect::<Vec<_>>().join(" ")
@@ -145,8 +144,8 @@ mod tests {
     }
 
     #[test]
-    fn sorting_keeps_the_header_rows_together_and_formulas_meaningful() {
-        let [mut document, _] = people(&[
+    fn sort_preserves_header_rows_and_formula_meaning() {
+        let [mut document, _] = two_replicas(&[
             "Name\tPrice\tTimes\tSum\tTotal so far",
             "tea\t3\t1\t\t",
             "milk\t2\t2\t\t",
@@ -173,45 +172,45 @@ mod tests {
             ],
         );
         sort(&mut document, "B3", &[(2, false), (1, true)]);
-        assert_eq!(typed(&document, "A1 A2 A3 A4"), "Name bread tea milk");
-        assert_eq!(typed(&document, "D2 D3 D4"), "=B2*C2/SUM(B2:B4) =B3*C3 =B4*C4");
-        assert_eq!(typed(&document, "E2 E3 E4"), "=SUM(D$2:D2) =SUM(D$2:D3) =SUM(D$2:D4)");
-        assert_eq!(typed(&document, "G2 H3 B6 C6"), "first =B3 =SUM(B2:B4) =A2");
+        assert_eq!(input_text(&document, "A1 A2 A3 A4"), "Name bread tea milk");
+        assert_eq!(input_text(&document, "D2 D3 D4"), "=B2*C2/SUM(B2:B4) =B3*C3 =B4*C4");
+        assert_eq!(input_text(&document, "E2 E3 E4"), "=SUM(D$2:D2) =SUM(D$2:D3) =SUM(D$2:D4)");
+        assert_eq!(input_text(&document, "G2 H3 B6 C6"), "first =B3 =SUM(B2:B4) =A2");
         document.undo().unwrap();
         assert_eq!(
-            typed(&document, "A2 A3 A4 D4 G2 B6"),
+            input_text(&document, "A2 A3 A4 D4 G2 B6"),
             "tea milk bread =B4*C4/SUM(B2:B4) first =SUM(B2:B4)"
         );
     }
 
     #[test]
-    fn what_another_types_while_rows_are_sorted_stays_in_its_row() {
-        let mut both = people(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
+    fn edit_concurrent_with_sort_stays_in_its_row() {
+        let mut both = two_replicas(&["Name\tAge", "Cem\t30", "Ana\t20", "Ben\t25"]);
         sort(&mut both[0], "A1", &[(0, false)]);
         both[1].type_into(FIRST_SHEET, at("B2"), "31").unwrap();
         both[1].insert_dimension(FIRST_SHEET, Axis::Row, 2, 1).unwrap();
         both[1].type_into(FIRST_SHEET, at("A3"), "Dan").unwrap();
         exchange(&mut both);
         for document in &both {
-            assert_eq!(typed(document, "A1 A2 A3 A4 A5 B5"), "Name Ana Dan Ben Cem 31");
+            assert_eq!(input_text(document, "A1 A2 A3 A4 A5 B5"), "Name Ana Dan Ben Cem 31");
         }
         sort(&mut both[0], "A1", &[(0, true)]);
         sort(&mut both[1], "A1", &[(1, false)]);
         exchange(&mut both);
-        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), typed(&both[1], "A2 A3 A4 A5"));
-        assert_eq!(typed(&both[0], "A2 A3 A4 A5"), "Ana Ben Cem Dan", "the order of one of them");
+        assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), input_text(&both[1], "A2 A3 A4 A5"));
+        assert_eq!(input_text(&both[0], "A2 A3 A4 A5"), "Ana Ben Cem Dan", "the order of one of them");
     }
 
     #[test]
-    fn a_moved_row_leaves_ranges_and_single_cells_follow() {
-        let [mut document, _] = people(&["1\t=A1", "2\t=SUM(A1:A3)", "3", "4", "5"]);
+    fn moved_row_leaves_ranges_but_cell_references_follow() {
+        let [mut document, _] = two_replicas(&["1\t=A1", "2\t=SUM(A1:A3)", "3", "4", "5"]);
         for (cell, formula) in [("B1", "=A1"), ("B2", "=SUM(A1:A3)")] {
             document.type_into(FIRST_SHEET, at(cell), formula).unwrap();
         }
         // Within the range, then out of it.
         document.move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 2).unwrap();
-        assert_eq!(typed(&document, "A1 A2 A3 B1 B2"), "2 1 3 =SUM(A1:A3) =A2");
+        assert_eq!(input_text(&document, "A1 A2 A3 B1 B2"), "2 1 3 =SUM(A1:A3) =A2");
         document.move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 5).unwrap();
-        assert_eq!(typed(&document, "A3 A4 A5 B1 B2"), "4 5 3 =SUM(A1:A2) =A2");
+        assert_eq!(input_text(&document, "A3 A4 A5 B1 B2"), "4 5 3 =SUM(A1:A2) =A2");
     }
 }

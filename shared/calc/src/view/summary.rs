@@ -2,17 +2,17 @@
 
 use rustidocs_sheet::{Cell, CellKey, CellRange, Sheet};
 
-use crate::value::{Value, Values};
+use crate::value::{CalcValue, Values};
 
-/// Most cells that are summed up. The person would notice the time for more.
+/// Maximum cells to sum. More would cause a noticeable delay.
 pub const SUMMED_CELLS_MAX: usize = 200_000;
 
-/// Summary of the numbers in some cells. There is at least one.
+/// Summary of one or more numeric cells.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Summary {
     /// Their sum.
     pub sum: f64,
-    /// Their number.
+    /// Their count.
     pub count: usize,
 }
 
@@ -29,15 +29,15 @@ impl Values {
         match sheet.cell(cell) {
             Some(Cell::Number(number)) => Some(*number),
             Some(Cell::Text(_) | Cell::Bool(_)) => None,
-            Some(Cell::Formula(_)) | None => match self.of_formula(sheet.id(), cell)? {
-                Value::Number(number) => Some(*number),
+            Some(Cell::Formula(_)) | None => match self.formula_value(sheet.id(), cell)? {
+                CalcValue::Number(number) => Some(*number),
                 _ => None,
             },
         }
     }
 
-    /// Sums up the numbers in a range, row by row, without rows that a filter leaves out. Returns `None` if
-    /// there are none, or too many cells.
+    /// Summarizes the numbers in a range, row by row, skipping filtered-out rows. Returns `None` if there are
+    /// no numbers or too many cells.
     pub fn summary(&self, sheet: &Sheet, range: CellRange) -> Option<Summary> {
         let number = |key: CellKey| self.number(sheet, key).filter(|_| !sheet.rows().is_filtered(key.row));
         let numbers: Vec<f64> = if range.cells() <= SUMMED_CELLS_MAX {
@@ -47,7 +47,7 @@ impl Values {
             // A larger selection, such as whole columns: only filled cells are read, in the same order.
             let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at)).zip(Some(key));
             let mut inside: Vec<_> =
-                self.filled(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
+                self.filled_cells(sheet).filter_map(place).take(SUMMED_CELLS_MAX + 1).collect();
             if inside.len() > SUMMED_CELLS_MAX {
                 return None;
             }
@@ -57,15 +57,14 @@ impl Values {
         (!numbers.is_empty()).then(|| Summary { sum: sum(&numbers), count: numbers.len() })
     }
 
-    /// Returns the cells with content, and those into which a formula spilled, in no particular order.
-    pub fn filled(&self, sheet: &Sheet) -> impl Iterator<Item = CellKey> {
+    /// Returns the non-empty and spill cells, in no particular order.
+    pub fn filled_cells(&self, sheet: &Sheet) -> impl Iterator<Item = CellKey> {
         let spilled = self.cells(sheet.id()).filter(move |key| sheet.cell(*key).is_none());
         sheet.cells().map(|(key, _)| key).chain(spilled)
     }
 }
 
-/// Adds numbers. A rest of numbers that cancel out counts as 0, as in formulas: 0.1+0.2-0.3 is 5.55E-17 in
-/// binary.
+/// Sums numbers, snapping cancellation residue to 0 as formulas do: 0.1+0.2-0.3 is 5.55E-17 in binary.
 fn sum(numbers: &[f64]) -> f64 {
     let sum: f64 = numbers.iter().sum();
     let largest = numbers.iter().fold(0.0, |largest: f64, number| largest.max(number.abs()));
@@ -80,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_numbers_count_also_in_whole_columns() {
+    fn counts_only_numbers_even_in_whole_columns() {
         let mut document = SheetDocument::new(7).unwrap();
         let cells = [(0, "2"), (1, "two"), (2, "=1/0"), (3, "0.5"), (5, "TRUE")];
         let at = |row| Position { row, col: 1 };

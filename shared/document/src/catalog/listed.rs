@@ -1,10 +1,10 @@
-//! The list of documents, as the service tells it to one person.
+//! The document list, as returned to one user.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::Meta;
-use crate::people::Role;
+use crate::users::AccessRole;
 
 /// A document in the list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -12,29 +12,29 @@ pub struct Listed {
     /// Its metadata.
     #[serde(flatten)]
     pub meta: Meta,
-    /// The role of the person in it.
-    pub role: Role,
-    /// True if the person has given it a star.
+    /// The user's role in the document.
+    pub role: AccessRole,
+    /// True if the user has starred it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starred: bool,
-    /// Some words of it around one that was searched.
+    /// A snippet around a search match.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excerpt: Option<String>,
 }
 
-/// A part of the documents that a person may read.
+/// A subset of the documents that a user can read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-pub enum View {
-    /// All of them.
+pub enum DocumentListView {
+    /// All documents.
     #[default]
     All,
-    /// Those that they have opened, the last one first.
+    /// Documents the user has opened, most recent first.
     Recent,
-    /// Those with their star.
+    /// Starred documents.
     Starred,
-    /// Those that other members have shared with them by name.
+    /// Documents shared directly with the user by other members.
     Shared,
-    /// Those with an open thread of comments that waits for them.
+    /// Documents with an open comment thread awaiting the user.
     Comments,
 }

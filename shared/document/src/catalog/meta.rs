@@ -1,4 +1,4 @@
-//! Metadata of a document: the hash `doc:{ID}:meta`.
+//! Document metadata: the `doc:{ID}:meta` hash.
 
 use serde::{Deserialize, Serialize};
 use shared::names::{DEFAULT_WORKSPACE, DocumentId};
@@ -6,57 +6,57 @@ use shared::resp::Value;
 use utoipa::ToSchema;
 
 use super::Sharing;
-use crate::{DocumentOptions, Kind};
+use crate::{DocumentOptions, DocumentKind};
 
-/// Version of the layout of documents. A service does not touch a document with a higher version.
+/// The document schema version. A service never touches a document with a newer version.
 pub const SCHEMA: u64 = 1;
 
-/// The metadata of a document.
+/// A document's metadata.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Meta {
-    /// The document.
+    /// The document id.
     #[serde(serialize_with = "write_id", deserialize_with = "read_id")]
     #[schema(value_type = String)]
     pub id: DocumentId,
     /// `text` or `sheet`.
-    pub kind: Kind,
-    /// Its title. A document without a title has its id here.
+    pub kind: DocumentKind,
+    /// The title. Defaults to the id.
     pub title: String,
     /// The workspace that lists the document.
     pub workspace: String,
-    /// Time of the creation, Unix milliseconds.
+    /// Creation time in Unix milliseconds.
     pub created: u64,
-    /// Time of the last snapshot, or of the creation, Unix milliseconds.
+    /// Time of the last snapshot, or of creation, in Unix milliseconds.
     pub modified: u64,
-    /// Version of its layout, see [`SCHEMA`].
+    /// Schema version; see [`SCHEMA`].
     pub schema: u64,
-    /// True if deleted content stays in the document, for `Y.snapshot`.
+    /// True if deleted content is retained, for `Y.snapshot`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_deleted: bool,
-    /// Its folder, such as `Projects/2026`. It is empty for a document in none.
+    /// The folder, such as `Projects/2026`. Empty if none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub folder: String,
-    /// The name of the person who changed it last, if that is known.
+    /// Name of the last user to edit it, if known.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub changed_by: String,
-    /// Its owner, and those who have access. Without an owner, it is for its whole workspace.
+    /// The owner and access list. Without an owner, the whole workspace has access.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
-    /// True if the cluster cannot read the document, because a file is damaged. Only its id is known then.
+    /// True if a corrupt file prevents the cluster from reading the document. Only its id is then known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub damaged: bool,
 }
 
-/// A hash with only this field marks a deleted document, like one with the field `deleted`. A server with
-/// full memory can add no field.
+/// A hash with only this field marks a deleted document, just like a `deleted` field, which an out-of-memory
+/// server cannot add.
 pub const LAST_FIELD: &str = "schema";
 
 /// Result of reading the hash.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
-    /// The hash does not exist: nobody has created or saved the document.
+pub enum MetaLookup {
+    /// The hash does not exist: the document was never created or saved.
     Nothing,
-    /// The document was deleted a short time ago.
+    /// The document was recently deleted.
     Deleted,
     /// The document exists.
     Document(Meta),
@@ -71,11 +71,11 @@ fn write_id<S: serde::Serializer>(id: &DocumentId, serializer: S) -> Result<S::O
 }
 
 impl Meta {
-    /// Metadata of a document that nobody has created. A WebSocket client can open such a document.
-    pub fn of_unknown(id: &DocumentId, now_ms: u64) -> Meta {
+    /// Default metadata for a document that was never created. WebSocket clients can open such documents.
+    pub fn default_for(id: &DocumentId, now_ms: u64) -> Meta {
         Meta {
             id: id.clone(),
-            kind: Kind::Text,
+            kind: DocumentKind::Text,
             title: id.to_string(),
             workspace: DEFAULT_WORKSPACE.to_owned(),
             created: now_ms,
@@ -89,27 +89,27 @@ impl Meta {
         }
     }
 
-    /// The options with which the document is loaded.
+    /// The options for loading the document.
     pub fn options(&self) -> DocumentOptions {
         DocumentOptions { kind: self.kind, keep_deleted: self.keep_deleted }
     }
 }
 
-impl Found {
-    /// Reads the reply to `HGETALL`. A missing or invalid field gets the value of an unknown document.
-    pub fn read(id: &DocumentId, answer: Value) -> Found {
+impl MetaLookup {
+    /// Parses an `HGETALL` reply. Missing or invalid fields get their defaults.
+    pub fn read(id: &DocumentId, answer: Value) -> MetaLookup {
         let fields = answer.into_pairs().unwrap_or_default();
         if fields.is_empty() {
-            return Found::Nothing;
+            return MetaLookup::Nothing;
         }
         if matches!(&fields[..], [(name, _)] if name.as_str() == Some(LAST_FIELD)) {
-            return Found::Deleted;
+            return MetaLookup::Deleted;
         }
-        let mut meta = Meta { created: 0, modified: 0, ..Meta::of_unknown(id, 0) };
+        let mut meta = Meta { created: 0, modified: 0, ..Meta::default_for(id, 0) };
         for (name, value) in &fields {
             let (Some(name), Some(value)) = (name.as_str(), value.as_str()) else { continue };
             match name {
-                "deleted" => return Found::Deleted,
+                "deleted" => return MetaLookup::Deleted,
                 "kind" => meta.kind = value.parse().unwrap_or(meta.kind),
                 "title" => meta.title = value.to_owned(),
                 "workspace" => meta.workspace = value.to_owned(),
@@ -119,11 +119,11 @@ impl Found {
                 "keep_deleted" => meta.keep_deleted = value == "1",
                 "folder" => meta.folder = value.to_owned(),
                 "changed_by" => meta.changed_by = value.to_owned(),
-                // What cannot be read gives nobody a right.
+                // An unparsable value grants no access.
                 "sharing" => meta.sharing = Some(serde_json::from_str(value).unwrap_or_default()),
                 _ => {}
             }
         }
-        Found::Document(meta)
+        MetaLookup::Document(meta)
     }
 }

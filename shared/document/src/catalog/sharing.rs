@@ -1,35 +1,35 @@
-//! The owner of a document, and those members who have access to it.
+//! A document's owner and the members with access to it.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::people::Role;
+use crate::users::AccessRole;
 
-/// The access to a document that has an owner. Administrators and links are not limited by it.
+/// Access settings for a document with an owner. They do not restrict administrators or links.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Sharing {
-    /// The id of the member who may share and delete it.
+    /// The id of the member who can share and delete it.
     pub owner: String,
-    /// The role of everybody in its workspace, if they have one.
-    pub workspace: Option<Role>,
-    /// The roles of further members, by their ids.
+    /// The role granted to everyone in the workspace, if any.
+    pub workspace: Option<AccessRole>,
+    /// Other members' roles, by member id.
     #[serde(default)]
-    pub people: BTreeMap<String, Role>,
+    pub people: BTreeMap<String, AccessRole>,
 }
 
 impl Sharing {
-    /// Returns the role of a member, or of somebody else in the workspace.
-    pub fn role_of(&self, member: Option<&str>) -> Option<Role> {
+    /// Returns the role of a member, or of anyone else in the workspace.
+    pub fn role_of(&self, member: Option<&str>) -> Option<AccessRole> {
         match member {
-            Some(id) if id == self.owner => Some(Role::Admin),
+            Some(id) if id == self.owner => Some(AccessRole::Admin),
             _ => member.and_then(|id| self.people.get(id).copied()).max(self.workspace),
         }
     }
 
-    /// Writes the field of the metadata.
+    /// Serializes the metadata field.
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).unwrap_or_default()
     }

@@ -1,4 +1,4 @@
-//! The guarded document, which checks every update before the merge engine gets it.
+//! The guarded document, which validates every update before it reaches the merge engine.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::OnceLock;
@@ -7,55 +7,55 @@ use shared::protocol::state_vector::{ClientId, StateVector};
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, ReadTxn, TransactionMut};
 
-use super::engine::{self, Broken};
-use super::pending::Pending;
-use super::structure::{Before, Fit, Structure};
+use super::engine::{self, EnginePanic};
+use super::pending::PendingUpdates;
+use super::structure::{RollbackState, RecordOutcome, Structure};
 use crate::update::weight::BLOCK_BYTES;
 use crate::update::wrap::{unwrap, wrap};
-use crate::update::{BadUpdate, Bounds, MisplacedEdits, Update, Waits};
-use crate::{DocumentOptions, Kind};
+use crate::update::{BadUpdate, UpdateLimits, MisplacedEditPolicy, Update, PendingPolicy};
+use crate::{DocumentOptions, DocumentKind};
 
 /// A document that accepts updates from any client.
 ///
-/// It applies an update as a whole or not at all. The same updates in the same order give the same document
-/// everywhere.
+/// Updates are applied atomically. The same updates in the same order produce the same document everywhere.
 #[derive(Debug)]
 pub struct Document {
-    kind: Kind,
+    kind: DocumentKind,
     client: ClientId,
     doc: Doc,
     structure: Structure,
-    pending: Pending,
+    pending: PendingUpdates,
     broken: bool,
     impersonated: bool,
     /// True if the merge engine holds wrapped content, so that its updates must be unwrapped.
     wraps: bool,
-    /// True if a local edit was made since the last update was applied. Updates may have waited for it. They
+    /// True if there was a local edit since the last applied update. Pending updates may depend on it. They
     /// are applied before the next update, in the same order as on other clients.
     edited: bool,
-    /// A hash of all deletions, until there may be others. Finding them takes time in proportion to the
-    /// document, and a program that appends rows makes none.
+    /// Cached hash of all deletions, cleared when they may change. Finding them is linear in the document
+    /// size, and a client that appends rows adds none.
     deletions: OnceLock<u64>,
 }
 
 /// Result of applying an update.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Applied {
-    /// The update was applied, and perhaps others that waited for it.
+pub enum ApplyOutcome {
+    /// The update was applied, along with any pending ones that it unblocked.
     New,
     /// It inserted nothing new. It may still have deleted something.
     Known,
-    /// The update was applied, but some of its edits fit nowhere and count as deleted. These bytes are the
-    /// same update with those edits deleted. No honest client sends such an update. Programs without this
-    /// guard would build another document from the original, so relay only these bytes.
+    /// The update was applied, but some of its edits have no valid position and count as deleted. Contains
+    /// the same update with those edits deleted. No honest client sends such an update. Clients without this
+    /// guard would diverge on the original, so relay only these bytes.
     Cleaned(Vec<u8>),
-    /// The update builds on an unknown edit and waits for it. Read the log from the last known position.
+    /// The update is pending because it depends on an unknown edit. Read the log from the last known
+    /// position.
     Waits,
 }
 
 impl Document {
-    /// Makes an empty document. `client` is the Yjs client id for local edits. It must be random, have at
-    /// most 53 bits, and never be used twice.
+    /// Creates an empty document. `client` is the Yjs client id for local edits. It must be random, fit in 53
+    /// bits, and never be reused.
     pub fn new(options: impl Into<DocumentOptions>, client: ClientId) -> Document {
         let DocumentOptions { kind, keep_deleted } = options.into();
         Document {
@@ -63,7 +63,7 @@ impl Document {
             client,
             doc: Doc::with_options(yrs::Options { skip_gc: keep_deleted, ..engine::options(client) }),
             structure: Structure::new(kind),
-            pending: Pending::default(),
+            pending: PendingUpdates::default(),
             broken: false,
             impersonated: false,
             wraps: false,
@@ -84,16 +84,16 @@ impl Document {
         snapshot: &[u8],
     ) -> Result<Document, BadUpdate> {
         let mut document = Document::new(options, client);
-        let applied = document.apply_within(snapshot, Bounds::DOCUMENT)?;
+        let applied = document.apply_within(snapshot, UpdateLimits::DOCUMENT)?;
         document.impersonated = false;
         match applied {
-            Applied::Waits => Err(BadUpdate::Engine),
-            Applied::New | Applied::Cleaned(_) | Applied::Known => Ok(document),
+            ApplyOutcome::Waits => Err(BadUpdate::Engine),
+            ApplyOutcome::New | ApplyOutcome::Cleaned(_) | ApplyOutcome::Known => Ok(document),
         }
     }
 
-    /// Returns the kind of the document.
-    pub fn kind(&self) -> Kind {
+    /// Returns the document kind.
+    pub fn kind(&self) -> DocumentKind {
         self.kind
     }
 
@@ -106,105 +106,106 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`BadUpdate`] if the update is malformed, exceeds a limit, or must wait while too many others do. The
+    /// [`BadUpdate`] if the update is malformed, exceeds a limit, or would overflow the pending queue. The
     /// document is then unchanged, unless it [is broken](Document::is_broken).
-    pub fn apply(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
-        self.apply_within(update, Bounds::MESSAGE)
+    pub fn apply(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
+        self.apply_within(update, UpdateLimits::MESSAGE)
     }
 
     /// Applies an update that is not published yet.
     ///
-    /// An edit that fits nowhere is refused ([`BadUpdate::Misplaced`]) and not just counted as deleted. This
-    /// is impossible for published updates, because then peers would differ: a peer that loaded a snapshot
-    /// knows less about deletions than one that saw all updates, and could decide differently.
+    /// An edit with no valid position is rejected ([`BadUpdate::Misplaced`]) instead of being treated as
+    /// deleted. Doing this for published updates would make peers diverge: one that loaded a snapshot knows
+    /// less about deletions than one that saw all updates, and could decide differently.
     ///
-    /// The same holds for new data beside the maps of a sheet ([`BadUpdate::OutsideSheets`]).
+    /// The same applies to new data outside a spreadsheet's maps ([`BadUpdate::OutsideSheets`]).
     ///
-    /// An update that [waits](Applied::Waits) is not kept and must not be published, because nobody can tell
-    /// yet if it fits. Its author must send it again.
+    /// A [pending](ApplyOutcome::Waits) update is discarded and must not be published, because it cannot be
+    /// validated yet. Its author must resend it.
     ///
     /// # Errors
     ///
     /// [`BadUpdate::Misplaced`] and [`BadUpdate::OutsideSheets`] as described above. Also if the update is
     /// malformed or exceeds a limit, or if the document is broken.
-    pub fn accept(&mut self, update: &[u8]) -> Result<Applied, BadUpdate> {
-        self.apply_within(update, Bounds::UNPUBLISHED)
+    pub fn accept(&mut self, update: &[u8]) -> Result<ApplyOutcome, BadUpdate> {
+        self.apply_within(update, UpdateLimits::UNPUBLISHED)
     }
 
     /// Like [`Document::apply`], but also returns the new part of the update, or `None` if nothing was new. A
-    /// peer's answer to a state vector repeats all deletions of the document, and only the new part is worth
+    /// peer's reply to a state vector repeats all of the document's deletions, and only the new part is worth
     /// relaying.
     ///
     /// # Errors
     ///
-    /// The same as for [`Document::apply`].
-    pub fn apply_for_news(&mut self, update: &[u8]) -> Result<(Applied, Option<Vec<u8>>), BadUpdate> {
-        self.apply_for_news_within(update, Bounds::MESSAGE)
+    /// Same as [`Document::apply`].
+    pub fn apply_with_delta(&mut self, update: &[u8]) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
+        self.apply_with_delta_within(update, UpdateLimits::MESSAGE)
     }
 
-    /// Combines [`Document::accept`] and [`Document::apply_for_news`].
+    /// Combines [`Document::accept`] and [`Document::apply_with_delta`].
     ///
     /// # Errors
     ///
-    /// The same as for [`Document::accept`].
-    pub fn accept_for_news(&mut self, update: &[u8]) -> Result<(Applied, Option<Vec<u8>>), BadUpdate> {
-        self.apply_for_news_within(update, Bounds::UNPUBLISHED)
+    /// Same as [`Document::accept`].
+    pub fn accept_with_delta(&mut self, update: &[u8]) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
+        self.apply_with_delta_within(update, UpdateLimits::UNPUBLISHED)
     }
 
     /// Merges a document that another service has saved. Returns the new part as an update.
     ///
     /// # Errors
     ///
-    /// The same as for [`Document::apply`], but with the limits of a whole document.
+    /// Same as [`Document::apply`], but with whole-document limits.
     pub fn merge_snapshot(&mut self, snapshot: &[u8]) -> Result<Option<Vec<u8>>, BadUpdate> {
-        Ok(self.apply_for_news_within(snapshot, Bounds::DOCUMENT)?.1)
+        Ok(self.apply_with_delta_within(snapshot, UpdateLimits::DOCUMENT)?.1)
     }
 
-    fn apply_for_news_within(
+    fn apply_with_delta_within(
         &mut self,
         update: &[u8],
-        bounds: Bounds,
-    ) -> Result<(Applied, Option<Vec<u8>>), BadUpdate> {
+        bounds: UpdateLimits,
+    ) -> Result<(ApplyOutcome, Option<Vec<u8>>), BadUpdate> {
         let (decoded, applied) = self.admit_one(update, bounds);
         if decoded.is_empty() {
             return Ok((applied?, None));
         }
-        let news = engine::apply_for_news(&self.doc, decoded).map_err(|Broken| {
+        let news = engine::apply_with_diff(&self.doc, decoded).map_err(|EnginePanic| {
             self.broken = true;
             BadUpdate::Engine
         })?;
-        let news = news.map(|news| self.unwrapped(news)).transpose().map_err(|Broken| BadUpdate::Engine)?;
+        let news = news.map(|news| self.unwrap_update(news)).transpose().map_err(|EnginePanic| BadUpdate::Engine)?;
         Ok((applied?, news))
     }
 
-    /// Applies many updates in one transaction, as a window does once per frame. Returns the result of each.
+    /// Applies many updates in one transaction, as the desktop app does once per frame. Returns each one's
+    /// result.
     ///
     /// # Errors
     ///
-    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
-    pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
-        self.apply_all_within(updates, Bounds::MESSAGE)
+    /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
+    pub fn apply_all(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+        self.apply_all_within(updates, UpdateLimits::MESSAGE)
     }
 
-    /// Like [`Document::apply_all`], but for a log or other updates that are in memory anyway. All updates
-    /// that must wait are kept, without a limit.
+    /// Like [`Document::apply_all`], but for a log or other updates already in memory. There is no limit on
+    /// pending updates.
     ///
     /// # Errors
     ///
-    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
-    pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<Applied, BadUpdate>> {
-        self.apply_all_within(updates, Bounds { waits: Waits::KeepAll, ..Bounds::MESSAGE })
+    /// Each update can fail as in [`Document::apply`]. A rejected update does not stop the others.
+    pub fn apply_log(&mut self, updates: &[&[u8]]) -> Vec<Result<ApplyOutcome, BadUpdate>> {
+        self.apply_all_within(updates, UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE })
     }
 
-    fn apply_all_within(&mut self, updates: &[&[u8]], bounds: Bounds) -> Vec<Result<Applied, BadUpdate>> {
+    fn apply_all_within(&mut self, updates: &[&[u8]], bounds: UpdateLimits) -> Vec<Result<ApplyOutcome, BadUpdate>> {
         let mut decoded = Vec::new();
         self.admit_after_edits(&mut decoded);
         let results: Vec<_> = updates
             .iter()
             .map(|update| {
                 let applied = self.admit(update, &mut { bounds }, &mut decoded);
-                // This runs after each update and not once at the end. Otherwise updates that build on
-                // waiting ones would fill the waiting list.
+                // Run this after each update, not once at the end, or updates that depend on pending ones
+                // would fill the queue.
                 self.admit_after(&applied, &mut decoded);
                 applied
             })
@@ -215,7 +216,7 @@ impl Document {
         }
     }
 
-    /// Returns true if the merge engine broke. Then only [`rebuild`](super::rebuild) helps.
+    /// Returns true if the merge engine has failed. Only [`rebuild`](super::rebuild) can recover from that.
     pub fn is_broken(&self) -> bool {
         self.broken
     }
@@ -226,8 +227,7 @@ impl Document {
         self.impersonated
     }
 
-    /// Returns the state vector: for each client, the clock of its next edit. Waiting updates are not
-    /// included.
+    /// Returns the state vector: the clock of each client's next edit. Pending updates are not included.
     pub fn state_vector(&self) -> StateVector {
         self.structure.state_vector()
     }
@@ -241,65 +241,64 @@ impl Document {
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
-    pub fn encode_since(&self, known: &StateVector) -> Result<Vec<u8>, Broken> {
-        self.usable()?;
-        let known = yrs::StateVector::decode_v1(&known.encode()).map_err(|_| Broken)?;
-        self.unwrapped(engine::read(&self.doc, |txn| txn.encode_state_as_update_v1(&known))?)
+    /// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+    pub fn encode_since(&self, known: &StateVector) -> Result<Vec<u8>, EnginePanic> {
+        self.ensure_usable()?;
+        let known = yrs::StateVector::decode_v1(&known.encode()).map_err(|_| EnginePanic)?;
+        self.unwrap_update(engine::read(&self.doc, |txn| txn.encode_state_as_update_v1(&known))?)
     }
 
-    /// Returns the whole document as one update. It is decoded again first, so that it can certainly be
-    /// loaded.
+    /// Returns the whole document as one update, after decoding it to verify that it can be loaded.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken, or the snapshot could not be loaded again.
-    pub fn snapshot(&self) -> Result<Vec<u8>, Broken> {
+    /// [`EnginePanic`] if the document is broken, or the snapshot could not be loaded again.
+    pub fn snapshot(&self) -> Result<Vec<u8>, EnginePanic> {
         let snapshot = self.encode_since(&StateVector::new())?;
-        let walked = Update::walk(&snapshot, Bounds::DOCUMENT).map_err(|_| Broken)?;
+        let walked = Update::parse(&snapshot, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic)?;
         let mut again = Structure::new(self.kind);
-        let mut before = Before::default();
-        let fit = again.enter(&walked, &mut { usize::MAX }, &mut before).map_err(|_| Broken)?;
-        let whole = !matches!(fit, Fit::Missing(_)) && again.state_vector() == self.state_vector();
+        let mut before = RollbackState::default();
+        let fit = again.record(&walked, &mut { usize::MAX }, &mut before).map_err(|_| EnginePanic)?;
+        let whole = !matches!(fit, RecordOutcome::Missing(_)) && again.state_vector() == self.state_vector();
         let wrapped = wrap(&walked, &snapshot, &before.exceptions);
         let decodes = engine::decode(wrapped.as_deref().unwrap_or(&snapshot))?.is_some();
-        if whole && decodes { Ok(snapshot) } else { Err(Broken) }
+        if whole && decodes { Ok(snapshot) } else { Err(EnginePanic) }
     }
 
-    /// Returns the updates that wait for unknown edits. They are in no snapshot, so they must be kept when a
-    /// log is trimmed.
-    pub fn waiting(&self) -> impl Iterator<Item = &[u8]> {
+    /// Returns the pending updates, which depend on unknown edits. Snapshots exclude them, so they must be
+    /// kept when a log is trimmed.
+    pub fn pending_updates(&self) -> impl Iterator<Item = &[u8]> {
         self.pending.iter()
     }
 
-    /// Returns the number of blocks so far that may be in [other roots](crate::other_roots). While it
-    /// stays the same, they have not grown.
+    /// Returns the number of blocks so far that may be in [other roots](crate::other_roots). If it is
+    /// unchanged, they have not grown.
     pub fn extra_blocks(&self) -> usize {
         self.structure.extra_blocks
     }
 
-    /// Returns the number of blocks that are no text in `content`, such as root types of other programs, and
-    /// values. If there are none, the text of `content` is the whole document.
-    pub fn others(&self) -> usize {
-        self.structure.others()
+    /// Returns the number of blocks other than text in `content`, such as values and other applications' root
+    /// types. If zero, the text in `content` is the whole document.
+    pub fn non_text_blocks(&self) -> usize {
+        self.structure.other_block_count()
     }
 
-    /// Returns the least [weight](crate::update::Weight) of the document, bytes. The guard remembers
-    /// deleted types and their lists until the document is loaded again, although they are in no snapshot.
-    pub fn least_weight(&self) -> usize {
-        self.structure.records() * BLOCK_BYTES / 2
+    /// Returns the document's minimum [weight](crate::update::Weight) in bytes. The guard retains deleted
+    /// types and their lists until the document is reloaded, even though snapshots omit them.
+    pub fn min_weight(&self) -> usize {
+        self.structure.record_count() * BLOCK_BYTES / 2
     }
 
-    /// Changes the document by a local edit. Returns the update to publish, if something changed.
+    /// Makes a local edit. Returns the update to publish, if anything changed.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during the edit. A panic in `change` breaks it
-    /// too.
+    /// [`EnginePanic`] if the document is already broken or breaks during the edit. A panic in `change` also
+    /// breaks it.
     pub fn edit<T>(
         &mut self,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
-    ) -> Result<(T, Option<Vec<u8>>), Broken> {
+    ) -> Result<(T, Option<Vec<u8>>), EnginePanic> {
         self.edit_as(engine::LOCAL, change)
     }
 
@@ -308,37 +307,37 @@ impl Document {
         &mut self,
         origin: &str,
         change: impl FnOnce(&mut TransactionMut<'_>) -> T,
-    ) -> Result<(T, Option<Vec<u8>>), Broken> {
-        self.usable()?;
+    ) -> Result<(T, Option<Vec<u8>>), EnginePanic> {
+        self.ensure_usable()?;
         let outcome = engine::transact(&self.doc, origin, |txn| {
             let result = change(txn);
             (result, txn.has_changes().then(|| txn.encode_update_v1()))
         });
         let (result, update) = outcome.inspect_err(|_| self.broken = true)?;
-        let update = update.map(|update| self.note(update)).transpose()?;
+        let update = update.map(|update| self.record_local_change(update)).transpose()?;
         Ok((result, update))
     }
 
-    /// Applies an update that is part of a local edit. Updates that wait for it go on waiting until the next
-    /// one arrives, so that nothing else changes in the middle of the edit.
+    /// Applies an update that is part of a local edit. Updates that depend on it stay pending until the next
+    /// one arrives, so that nothing else changes mid-edit.
     ///
     /// # Errors
     ///
-    /// The same as for [`Document::apply`].
-    pub fn apply_own(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+    /// Same as [`Document::apply`].
+    pub fn apply_local(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
         let mut decoded = Vec::new();
-        self.admit(update, &mut { Bounds::MESSAGE }, &mut decoded)?;
+        self.admit(update, &mut { UpdateLimits::MESSAGE }, &mut decoded)?;
         self.edited = true;
         self.merge(decoded)
     }
 
-    /// Applies a local edit that was written as bytes with the id of [`Document::client`]. It is checked as
-    /// in [`Document::accept`], so an edit beyond a limit is refused and breaks nothing.
-    pub(crate) fn accept_own(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
+    /// Applies a local edit encoded with the id of [`Document::client`]. It is validated as in
+    /// [`Document::accept`], so an edit that exceeds a limit is safely rejected.
+    pub(crate) fn accept_local(&mut self, update: &[u8]) -> Result<(), BadUpdate> {
         let (mut decoded, impersonated) = (Vec::new(), self.impersonated);
-        let applied = self.admit(update, &mut { Bounds::UNPUBLISHED }, &mut decoded);
+        let applied = self.admit(update, &mut { UpdateLimits::UNPUBLISHED }, &mut decoded);
         self.impersonated = impersonated;
-        if applied? != Applied::New {
+        if applied? != ApplyOutcome::New {
             return Err(BadUpdate::Misplaced);
         }
         self.edited = true;
@@ -347,43 +346,43 @@ impl Document {
 
     /// Records a local change that was not made by [`Document::edit`], such as one by the undo manager.
     /// Returns the update to publish.
-    pub(crate) fn note(&mut self, update: Vec<u8>) -> Result<Vec<u8>, Broken> {
-        let update = self.unwrapped(update).inspect_err(|_| self.broken = true)?;
-        let walked = Update::walk(&update, Bounds::DOCUMENT).map_err(|_| Broken);
+    pub(crate) fn record_local_change(&mut self, update: Vec<u8>) -> Result<Vec<u8>, EnginePanic> {
+        let update = self.unwrap_update(update).inspect_err(|_| self.broken = true)?;
+        let walked = Update::parse(&update, UpdateLimits::DOCUMENT).map_err(|_| EnginePanic);
         let entered = walked.and_then(|walked| {
             if !walked.deletes.is_empty() {
                 self.deletions.take();
             }
-            self.structure.enter(&walked, &mut { usize::MAX }, &mut Before::default()).map_err(|_| Broken)
+            self.structure.record(&walked, &mut { usize::MAX }, &mut RollbackState::default()).map_err(|_| EnginePanic)
         });
         match entered {
-            Ok(Fit::New | Fit::Known) => {
+            Ok(RecordOutcome::New | RecordOutcome::Known) => {
                 self.edited = true;
                 Ok(update)
             }
-            Ok(Fit::Missing(_)) | Err(_) => {
+            Ok(RecordOutcome::Missing(_)) | Err(_) => {
                 self.broken = true;
-                Err(Broken)
+                Err(EnginePanic)
             }
         }
     }
 
-    /// Reads the content in a transaction of the merge engine.
+    /// Reads the content in a merge engine transaction.
     ///
     /// # Errors
     ///
-    /// The document is broken, or breaks now.
-    pub fn read<T>(&self, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, Broken> {
-        self.usable()?;
+    /// Fails if the document is or becomes broken.
+    pub fn read<T>(&self, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, EnginePanic> {
+        self.ensure_usable()?;
         engine::read(&self.doc, look)
     }
 
-    /// Returns a hash of all edits and deletions. Replicas with the same content have the same one.
+    /// Returns a hash of all edits and deletions. Replicas with the same content have the same hash.
     ///
     /// # Errors
     ///
-    /// The document is broken.
-    pub fn revision(&self) -> Result<u64, Broken> {
+    /// Fails if the document is broken.
+    pub fn revision(&self) -> Result<u64, EnginePanic> {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let deletions =
             self.read(|txn| *self.deletions.get_or_init(|| hasher.hash_one(engine::deletions(txn))))?;
@@ -392,25 +391,25 @@ impl Document {
         Ok(hasher.hash_one((known, deletions)))
     }
 
-    /// The document of the merge engine, for observers. Edits go through [`Document::edit`], so that the
-    /// guard knows them.
+    /// The merge engine's document, for observers. Edits must go through [`Document::edit`] so that the guard
+    /// sees them.
     pub fn doc(&self) -> &Doc {
         &self.doc
     }
 
-    fn apply_within(&mut self, update: &[u8], bounds: Bounds) -> Result<Applied, BadUpdate> {
+    fn apply_within(&mut self, update: &[u8], bounds: UpdateLimits) -> Result<ApplyOutcome, BadUpdate> {
         let (decoded, applied) = self.admit_one(update, bounds);
         self.merge(decoded)?;
         applied
     }
 
-    /// Checks and records an update, and those that waited for it. Returns the updates to merge, and the
-    /// result of this one.
+    /// Validates and records an update and any that it unblocks. Returns the updates to merge and this one's
+    /// result.
     fn admit_one(
         &mut self,
         update: &[u8],
-        mut bounds: Bounds,
-    ) -> (Vec<yrs::Update>, Result<Applied, BadUpdate>) {
+        mut bounds: UpdateLimits,
+    ) -> (Vec<yrs::Update>, Result<ApplyOutcome, BadUpdate>) {
         let mut decoded = Vec::new();
         self.admit_after_edits(&mut decoded);
         let applied = self.admit(update, &mut bounds, &mut decoded);
@@ -418,16 +417,16 @@ impl Document {
         (decoded, applied)
     }
 
-    /// Applies waiting updates if an update with this result may have brought what they wait for.
-    fn admit_after(&mut self, applied: &Result<Applied, BadUpdate>, decoded: &mut Vec<yrs::Update>) {
-        if matches!(applied, Ok(Applied::New | Applied::Cleaned(_))) {
-            self.admit_waiting(decoded);
+    /// Applies pending updates if an update with this result may have unblocked them.
+    fn admit_after(&mut self, applied: &Result<ApplyOutcome, BadUpdate>, decoded: &mut Vec<yrs::Update>) {
+        if matches!(applied, Ok(ApplyOutcome::New | ApplyOutcome::Cleaned(_))) {
+            self.admit_pending(decoded);
         }
     }
 
     fn admit_after_edits(&mut self, decoded: &mut Vec<yrs::Update>) {
         if std::mem::take(&mut self.edited) {
-            self.admit_waiting(decoded);
+            self.admit_pending(decoded);
         }
     }
 
@@ -435,36 +434,36 @@ impl Document {
     fn admit(
         &mut self,
         update: &[u8],
-        bounds: &mut Bounds,
+        bounds: &mut UpdateLimits,
         decoded: &mut Vec<yrs::Update>,
-    ) -> Result<Applied, BadUpdate> {
-        self.usable().map_err(|_| BadUpdate::Engine)?;
-        let walked = Update::walk(update, *bounds)?;
-        let mut before = Before::default();
+    ) -> Result<ApplyOutcome, BadUpdate> {
+        self.ensure_usable().map_err(|_| BadUpdate::Engine)?;
+        let walked = Update::parse(update, *bounds)?;
+        let mut before = RollbackState::default();
         let own = self.structure.clock(self.client);
         self.impersonated |=
             walked.blocks.iter().any(|block| block.id.client == self.client && block.end() > own);
-        let fit = match self.structure.enter(&walked, &mut bounds.looks, &mut before)? {
-            Fit::Missing(id) => {
+        let fit = match self.structure.record(&walked, &mut bounds.looks, &mut before)? {
+            RecordOutcome::Missing(id) => {
                 let has_room = match bounds.waits {
-                    Waits::Refuse => true,
-                    Waits::Keep => self.pending.push(id, update),
-                    Waits::KeepAll => self.pending.keep(id, update),
+                    PendingPolicy::Refuse => true,
+                    PendingPolicy::Keep => self.pending.push(id, update),
+                    PendingPolicy::KeepAll => self.pending.force_push(id, update),
                 };
-                return if has_room { Ok(Applied::Waits) } else { Err(BadUpdate::NoRoom) };
+                return if has_room { Ok(ApplyOutcome::Waits) } else { Err(BadUpdate::NoRoom) };
             }
             fit => fit,
         };
-        if fit == Fit::Known && walked.deletes.is_empty() {
-            return Ok(Applied::Known);
+        if fit == RecordOutcome::Known && walked.deletes.is_empty() {
+            return Ok(ApplyOutcome::Known);
         }
-        if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEdits::Refuse {
+        if (before.is_strange || before.is_outside_sheets) && bounds.misplaced == MisplacedEditPolicy::Refuse {
             self.structure.remove(&mut before);
             return Err(if before.is_strange { BadUpdate::Misplaced } else { BadUpdate::OutsideSheets });
         }
         let cleaned = (!before.forgotten.is_empty()).then(|| walked.without(update, &before.forgotten));
         let wrapped = match &cleaned {
-            Some(cleaned) => wrap(&Update::walk(cleaned, Bounds::DOCUMENT)?, cleaned, &before.exceptions),
+            Some(cleaned) => wrap(&Update::parse(cleaned, UpdateLimits::DOCUMENT)?, cleaned, &before.exceptions),
             None => wrap(&walked, update, &before.exceptions),
         };
         match engine::decode(wrapped.as_deref().or(cleaned.as_deref()).unwrap_or(update)) {
@@ -473,23 +472,23 @@ impl Document {
                 self.deletions.take();
                 decoded.push(update);
                 Ok(match (fit, cleaned) {
-                    (Fit::New, Some(cleaned)) => Applied::Cleaned(cleaned),
-                    (Fit::New, None) => Applied::New,
-                    (Fit::Known | Fit::Missing(_), _) => Applied::Known,
+                    (RecordOutcome::New, Some(cleaned)) => ApplyOutcome::Cleaned(cleaned),
+                    (RecordOutcome::New, None) => ApplyOutcome::New,
+                    (RecordOutcome::Known | RecordOutcome::Missing(_), _) => ApplyOutcome::Known,
                 })
             }
-            Ok(None) | Err(Broken) => {
+            Ok(None) | Err(EnginePanic) => {
                 self.structure.remove(&mut before);
                 Err(BadUpdate::Engine)
             }
         }
     }
 
-    /// Applies waiting updates that fit now. Updates that turn out to be bad are dropped, as if they had just
-    /// arrived. All of them together have the limit on comparisons of one message.
-    fn admit_waiting(&mut self, decoded: &mut Vec<yrs::Update>) {
-        // The update had room before, so it always fits into the waiting list.
-        let mut bounds = Bounds { waits: Waits::KeepAll, ..Bounds::MESSAGE };
+    /// Applies pending updates that are now unblocked. Invalid ones are dropped, as if they had just arrived.
+    /// Together they share one message's comparison limit.
+    fn admit_pending(&mut self, decoded: &mut Vec<yrs::Update>) {
+        // The update was already queued, so there is always room for it.
+        let mut bounds = UpdateLimits { waits: PendingPolicy::KeepAll, ..UpdateLimits::MESSAGE };
         while !self.pending.is_empty() {
             let structure = &self.structure;
             let Some(update) = self.pending.take_ready(|id| id.clock < structure.clock(id.client)) else {
@@ -503,22 +502,22 @@ impl Document {
         if decoded.is_empty() {
             return Ok(());
         }
-        engine::apply(&self.doc, decoded).map_err(|Broken| {
+        engine::apply(&self.doc, decoded).map_err(|EnginePanic| {
             self.broken = true;
             BadUpdate::Engine
         })
     }
 
-    fn unwrapped(&self, written: Vec<u8>) -> Result<Vec<u8>, Broken> {
-        if self.wraps { unwrap(written).map_err(|_| Broken) } else { Ok(written) }
+    fn unwrap_update(&self, written: Vec<u8>) -> Result<Vec<u8>, EnginePanic> {
+        if self.wraps { unwrap(written).map_err(|_| EnginePanic) } else { Ok(written) }
     }
 
-    fn usable(&self) -> Result<(), Broken> {
-        if self.broken { Err(Broken) } else { Ok(()) }
+    fn ensure_usable(&self) -> Result<(), EnginePanic> {
+        if self.broken { Err(EnginePanic) } else { Ok(()) }
     }
 }
 
 const _: fn() = || {
-    fn moves_between_threads<T: Send>() {}
-    moves_between_threads::<Document>();
+    fn assert_send<T: Send>() {}
+    assert_send::<Document>();
 };

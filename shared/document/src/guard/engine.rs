@@ -1,8 +1,8 @@
 //! Calls yrs under `catch_unwind`.
 //!
-//! A yrs transaction commits when it is dropped, even while a panic unwinds, and a second panic would abort
-//! the process. Therefore a transaction that panicked is leaked, not dropped. Its document stays locked and
-//! is discarded as a whole.
+//! A yrs transaction commits on drop, even during unwinding, and a second panic would abort the process. A
+//! transaction that panicked is therefore leaked instead of dropped. Its document stays locked and is
+//! discarded.
 
 use std::mem::ManuallyDrop;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,17 +12,17 @@ use shared::protocol::state_vector::ClientId;
 use yrs::updates::decoder::Decode;
 use yrs::{Doc, OffsetKind, Options, ReadTxn, Transact, TransactionMut, Update};
 
-/// Origin of transactions with updates from others.
+/// Transaction origin for remote updates.
 pub(crate) const REMOTE: &str = "remote";
-/// Origin of transactions with local edits.
+/// Transaction origin for local edits.
 pub const LOCAL: &str = "local";
 
 /// The merge engine panicked, so the document must be discarded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the document broke inside the merge engine")]
-pub struct Broken;
+#[error("the merge engine left the document in an invalid state")]
+pub struct EnginePanic;
 
-/// Makes an empty document of the merge engine, with the options that all peers share.
+/// Creates an empty yrs document with the options shared by all peers.
 pub fn new_doc(client: ClientId) -> Doc {
     Doc::with_options(options(client))
 }
@@ -31,35 +31,35 @@ pub(super) fn options(client: ClientId) -> Options {
     let client = client & NUMBER_MAX;
     let mut options = Options::with_guid_and_client_id(client.to_string().into(), yrs::ClientID::new(client));
     options.offset_kind = OffsetKind::Utf16;
-    // Each peer would clean up formatting by itself, and peers with the same updates would differ.
+    // Each peer would clean up formatting independently, so peers with the same updates would diverge.
     options.cleanup_formatting = false;
     options
 }
 
-/// Decodes an update that was parsed before. Returns `None` if yrs refuses it.
-pub(super) fn decode(update: &[u8]) -> Result<Option<Update>, Broken> {
-    catch_unwind(|| Update::decode_v1(update).ok()).map_err(|_| Broken)
+/// Decodes an already parsed update. Returns `None` if yrs rejects it.
+pub(super) fn decode(update: &[u8]) -> Result<Option<Update>, EnginePanic> {
+    catch_unwind(|| Update::decode_v1(update).ok()).map_err(|_| EnginePanic)
 }
 
 /// Applies updates in one transaction.
-pub(super) fn apply(doc: &Doc, updates: Vec<Update>) -> Result<(), Broken> {
+pub(super) fn apply(doc: &Doc, updates: Vec<Update>) -> Result<(), EnginePanic> {
     transact(doc, REMOTE, |txn| merge(txn, updates))?
 }
 
 /// Like [`apply`], but also returns the changes as an update.
-pub(super) fn apply_for_news(doc: &Doc, updates: Vec<Update>) -> Result<Option<Vec<u8>>, Broken> {
+pub(super) fn apply_with_diff(doc: &Doc, updates: Vec<Update>) -> Result<Option<Vec<u8>>, EnginePanic> {
     transact(doc, REMOTE, |txn| {
         merge(txn, updates)?;
         Ok(txn.has_changes().then(|| txn.encode_update_v1()))
     })?
 }
 
-fn merge(txn: &mut TransactionMut<'_>, updates: Vec<Update>) -> Result<(), Broken> {
+fn merge(txn: &mut TransactionMut<'_>, updates: Vec<Update>) -> Result<(), EnginePanic> {
     for update in updates {
-        txn.apply_update(update).map_err(|_| Broken)?;
+        txn.apply_update(update).map_err(|_| EnginePanic)?;
     }
-    // The engine gets only updates that fit, so nothing may be left over.
-    if txn.has_missing_updates() { Err(Broken) } else { Ok(()) }
+    // The engine only gets updates that are ready to apply, so nothing can be pending.
+    if txn.has_missing_updates() { Err(EnginePanic) } else { Ok(()) }
 }
 
 /// Runs a transaction, including its commit.
@@ -67,20 +67,20 @@ pub(super) fn transact<T>(
     doc: &Doc,
     origin: &str,
     change: impl FnOnce(&mut TransactionMut<'_>) -> T,
-) -> Result<T, Broken> {
-    let mut txn = ManuallyDrop::new(doc.try_transact_mut_with(origin).map_err(|_| Broken)?);
-    let result = catch_unwind(AssertUnwindSafe(|| change(&mut txn))).map_err(|_| Broken)?;
-    catch_unwind(AssertUnwindSafe(|| drop(ManuallyDrop::into_inner(txn)))).map_err(|_| Broken)?;
+) -> Result<T, EnginePanic> {
+    let mut txn = ManuallyDrop::new(doc.try_transact_mut_with(origin).map_err(|_| EnginePanic)?);
+    let result = catch_unwind(AssertUnwindSafe(|| change(&mut txn))).map_err(|_| EnginePanic)?;
+    catch_unwind(AssertUnwindSafe(|| drop(ManuallyDrop::into_inner(txn)))).map_err(|_| EnginePanic)?;
     Ok(result)
 }
 
 /// Reads the document under `catch_unwind`.
-pub(super) fn read<T>(doc: &Doc, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, Broken> {
-    let txn = doc.try_transact().map_err(|_| Broken)?;
-    catch_unwind(AssertUnwindSafe(|| look(&txn))).map_err(|_| Broken)
+pub(super) fn read<T>(doc: &Doc, look: impl FnOnce(&yrs::Transaction<'_>) -> T) -> Result<T, EnginePanic> {
+    let txn = doc.try_transact().map_err(|_| EnginePanic)?;
+    catch_unwind(AssertUnwindSafe(|| look(&txn))).map_err(|_| EnginePanic)
 }
 
-/// Returns client, start and end of all deleted ranges, in order.
+/// Returns the client, start and end of every deleted range, in order.
 pub(super) fn deletions(txn: &yrs::Transaction<'_>) -> Vec<(ClientId, u32, u32)> {
     let mut deleted = Vec::new();
     for (client, ranges) in txn.snapshot().delete_set.iter() {

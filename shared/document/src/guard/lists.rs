@@ -1,39 +1,39 @@
-//! All lists of a document in their order: the children of each type, and the values of each of its keys.
-//! They are read from bytes, so the result does not depend on the use of a type, or on the merge engine.
+//! The ordered lists of a document: each type's children, and the values of each of its keys. They are parsed
+//! from bytes, so the result depends neither on how a type is used nor on the merge engine.
 
 use std::collections::{BTreeSet, HashMap};
 
 use shared::protocol::state_vector::ClientId;
 
-use super::structure::{Before, Structure};
-use crate::Kind;
-use crate::update::content::Content;
-use crate::update::walk::{Block, BlockKind, Delete, Id, Parent, Update};
-use crate::update::{BadUpdate, Bounds};
+use super::structure::{RollbackState, Structure};
+use crate::DocumentKind;
+use crate::update::content::ItemContent;
+use crate::update::parser::{UpdateBlock, BlockKind, DeleteRange, Id, Parent, Update};
+use crate::update::{BadUpdate, UpdateLimits};
 
-/// Lists of a whole document.
+/// All lists in a document.
 #[derive(Debug)]
 pub(crate) struct Lists<'a> {
     update: Update<'a>,
     structure: Structure,
-    /// Names of the lists. Each is a type and one of its keys, or `None` for its children.
+    /// List names: a type plus one of its keys, or `None` for its children.
     named: BTreeSet<(Parent<'a>, Option<&'a str>)>,
 }
 
-/// Items of the lists by their ids.
+/// List items, indexed by id.
 pub(crate) struct Items<'l, 'a> {
     lists: &'l Lists<'a>,
-    blocks: HashMap<ClientId, &'l [Block<'a>]>,
-    deletes: HashMap<ClientId, &'l [Delete]>,
+    blocks: HashMap<ClientId, &'l [UpdateBlock<'a>]>,
+    deletes: HashMap<ClientId, &'l [DeleteRange]>,
 }
 
 impl<'a> Lists<'a> {
-    /// Reads a whole document.
-    pub(crate) fn read(kind: Kind, bytes: &'a [u8]) -> Result<Lists<'a>, BadUpdate> {
-        let update = Update::walk(bytes, Bounds::DOCUMENT)?;
+    /// Parses a complete document.
+    pub(crate) fn read(kind: DocumentKind, bytes: &'a [u8]) -> Result<Lists<'a>, BadUpdate> {
+        let update = Update::parse(bytes, UpdateLimits::DOCUMENT)?;
         let mut structure = Structure::new(kind);
-        structure.enter(&update, &mut { usize::MAX }, &mut Before::default())?;
-        let name = |block: &Block<'a>| match block.kind {
+        structure.record(&update, &mut { usize::MAX }, &mut RollbackState::default())?;
+        let name = |block: &UpdateBlock<'a>| match block.kind {
             BlockKind::Item { parent, key, .. } if parent != Parent::Neighbours => Some((parent, key)),
             _ => None,
         };
@@ -56,7 +56,7 @@ impl<'a> Lists<'a> {
             .filter_map(|(_, key)| *key)
     }
 
-    /// Returns an index for reading the items of the lists.
+    /// Returns an index for reading list items.
     pub(crate) fn items(&self) -> Items<'_, 'a> {
         let deletes = self.update.deletes.chunk_by(|a, b| a.id.client == b.id.client);
         Items {
@@ -68,27 +68,27 @@ impl<'a> Lists<'a> {
 }
 
 impl<'l, 'a> Items<'l, 'a> {
-    /// Returns the items of a list that are not deleted.
-    pub(crate) fn of(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l Block<'a>> {
+    /// Returns a list's live items.
+    pub(crate) fn live(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l UpdateBlock<'a>> {
         let mut live = self.all(parent, key);
         live.retain(|block| !self.is_deleted(block.id));
         live
     }
 
-    /// Returns the items of a list, also the deleted ones.
-    pub(crate) fn all(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l Block<'a>> {
+    /// Returns a list's items, including deleted ones.
+    pub(crate) fn all(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<&'l UpdateBlock<'a>> {
         let mut all = Vec::new();
         for (first, len) in self.lists.structure.list(parent, key) {
             let Some(blocks) = self.blocks.get(&first.client) else { continue };
-            // A block may be part of several adjacent runs.
+            // A block can span several adjacent runs.
             let at = blocks.partition_point(|block| block.id.clock < first.clock);
             all.extend(blocks[at..].iter().take_while(|block| block.id.clock < first.clock + len));
         }
         all
     }
 
-    /// Returns the value of a key: the last one that was set, unless it is deleted.
-    pub(crate) fn value(&self, parent: Parent<'a>, key: &str) -> Option<&'l Block<'a>> {
+    /// Returns a key's most recent value, unless it is deleted.
+    pub(crate) fn value(&self, parent: Parent<'a>, key: &str) -> Option<&'l UpdateBlock<'a>> {
         let (first, len) = self.lists.structure.list(parent, Some(key)).last()?;
         let last = Id { clock: first.clock + len - 1, ..first };
         let blocks = self.blocks.get(&last.client)?;
@@ -96,21 +96,21 @@ impl<'l, 'a> Items<'l, 'a> {
         (!self.is_deleted(last)).then_some(block)
     }
 
-    /// Returns the last child of a type, even if it is deleted. An appended item has it as its origin.
+    /// Returns a type's last child, even if deleted. This is the origin for an appended item.
     pub(crate) fn last(&self, parent: Parent<'a>) -> Option<Id> {
         let (first, len) = self.lists.structure.list(parent, None).last()?;
         Some(Id { clock: first.clock + len - 1, ..first })
     }
 
-    /// Returns true if a type is, or was, used as a text. Deleted children count as characters.
+    /// Returns true if a type is or was used as text. Deleted children count as characters.
     pub(crate) fn is_text(&self, parent: Parent<'a>) -> bool {
-        let is_of_text = |block: &&Block<'_>| {
+        let is_of_text = |block: &&UpdateBlock<'_>| {
             matches!(
                 block.kind,
-                BlockKind::Item { content: Content::Text | Content::Format | Content::Embed, .. }
+                BlockKind::Item { content: ItemContent::Text | ItemContent::Format | ItemContent::Embed, .. }
             )
         };
-        let children = self.of(parent, None);
+        let children = self.live(parent, None);
         self.lists.named.contains(&(parent, None)) && (children.is_empty() || children.iter().any(is_of_text))
     }
 

@@ -1,17 +1,17 @@
-//! Checks between an update and the merge engine.
+//! Validates updates before they reach the merge engine.
 //!
-//! The merge engine gets only updates that an honest client could have sent. They are complete and in order,
-//! build on known edits, and refer to existing positions. An update that builds on an unknown edit waits here
-//! as bytes, within a limit. yrs's own waiting list, and its gaps between clocks, are never used.
+//! The merge engine only sees updates that an honest client could have sent: complete, in order, depending on
+//! known edits and referring to existing positions. An update that depends on an unknown edit is buffered
+//! here as bytes, up to a limit. yrs's own pending queue and its clock gaps are never used.
 //!
 //! # Layout
 //!
-//! - [`Document`]: the guarded document. [`rebuild`]: makes a new one from a snapshot and a log, without the
+//! - [`Document`]: the guarded document. [`rebuild`]: recreates one from a snapshot and a log, skipping
 //!   updates that break it.
-//! - `structure`: the type and key of every known edit. It refuses edits that do not fit.
-//! - `order`: the order of edits in their lists. It refuses neighbours that cannot have been adjacent.
-//! - `lists`: all lists of a document in their order, whatever their types are used for.
-//! - `pending`: updates that wait for others.
+//! - `structure`: the type and key of every known edit. Rejects inconsistent edits.
+//! - `order`: the order of edits within their lists. Rejects neighbors that cannot have been adjacent.
+//! - `lists`: the ordered lists of a document, regardless of how their types are used.
+//! - `pending`: updates with missing dependencies.
 //! - `engine`: calls yrs under `catch_unwind`.
 
 mod document;
@@ -22,16 +22,16 @@ mod pending;
 mod rebuild;
 mod structure;
 
-pub use document::{Applied, Document};
-pub use engine::{Broken, LOCAL, new_doc};
+pub use document::{ApplyOutcome, Document};
+pub use engine::{EnginePanic, LOCAL, new_doc};
 pub(super) use lists::{Items, Lists};
-pub use rebuild::{Rebuilt, rebuild};
+pub use rebuild::{RebuildOutcome, rebuild};
 
 #[cfg(test)]
-mod honest;
+mod honest_client_tests;
 #[cfg(test)]
-mod misplaced;
+mod misplaced_edit_tests;
 #[cfg(test)]
-mod nested;
+mod nesting_tests;
 #[cfg(test)]
 mod tests;

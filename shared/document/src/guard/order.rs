@@ -1,70 +1,69 @@
-//! The order of edits in their lists. It is kept beside the merge engine, which does not report it.
+//! The order of edits within their lists, tracked separately because the merge engine does not expose it.
 //!
-//! An edit names its neighbours at the time when it was made: the left one (`origin`) and the right one. Yjs
-//! assumes that they were adjacent on some client. If they were not, the position of the edit depends on the
-//! other edits that were known when it arrived. A peer that loads a snapshot then has another text than one
-//! that received all updates. Therefore the neighbours L and R of an edit must meet three conditions:
+//! An edit records its left (`origin`) and right neighbors at the time it was made. Yjs assumes they were
+//! adjacent on some client. If they were not, the edit's position depends on which other edits were known
+//! when it arrived, and a peer that loads a snapshot diverges from one that received every update. An edit's
+//! neighbors L and R must therefore meet three conditions:
 //!
 //! - L comes before R.
-//! - R was not inserted after an edit between L and R: the left neighbour of R is L, or comes before L.
-//! - L was not inserted before an edit between L and R: the right neighbour of L is R, or comes after R.
+//! - R was not inserted after an edit between L and R: R's left neighbor is L or precedes L.
+//! - L was not inserted before an edit between L and R: L's right neighbor is R or follows R.
 //!
-//! Every honest edit meets them, because nothing was between L and R in its author's list, and edits never
-//! change their order. A random search, not a proof, shows that the conditions are sufficient for the same
-//! list in every order of arrival. None of 3.6 million random sets of 4 to 12 edits by 2 to 8 clients ended
-//! in two lists. With only the first condition, one set in 150 did.
+//! Every honest edit meets them, because nothing was between L and R in its author's list and edits are never
+//! reordered. The evidence that they suffice for convergence in any arrival order is a random search, not a
+//! proof: none of 3.6 million random sets of 4 to 12 edits by 2 to 8 clients diverged. With only the first
+//! condition, one set in 150 did.
 //!
-//! Edits are stored in spans: consecutive edits of one client that are adjacent. The spans of a list are
-//! linked, and have labels in the same order, so that two positions can be compared at once (Dietz and
-//! Sleator, "Two algorithms for maintaining order in a list").
+//! Edits are stored in spans of consecutive, adjacent edits by one client. A list's spans are linked and
+//! carry increasing labels, so two positions can be compared in constant time (Dietz and Sleator, "Two
+//! algorithms for maintaining order in a list").
 
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use shared::protocol::state_vector::ClientId;
 
-use crate::update::walk::Id;
+use crate::update::parser::Id;
 
-/// Reasons why an edit is refused.
+/// The reason an edit is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Refusal {
-    /// Its neighbours were never adjacent on any client.
+pub(super) enum OrderRejection {
+    /// Its neighbors were never adjacent on any client.
     Misplaced,
-    /// There are more edits between its neighbours than may still be compared.
+    /// The edits between its neighbors exceed the remaining comparison budget.
     Crowded,
 }
 
-/// Number of a span in [`Order::spans`].
-type SpanNumber = u32;
+/// Index into [`Order::span_count`].
+type SpanIndex = u32;
 
-/// Marks a missing span.
-const NONE: SpanNumber = SpanNumber::MAX;
+/// Sentinel for "no span".
+const NONE: SpanIndex = SpanIndex::MAX;
 
-/// Distance between the labels of spans at the ends of a list. In the middle, distances are halved.
+/// Label gap for spans added at either end of a list. Inserting in the middle halves the gap.
 const LABEL_GAP: u64 = 1 << 32;
 
-/// Id of an edit with a short number for its author. It needs half the memory of an [`Id`].
+/// An edit id with a compact author index. Half the size of an [`Id`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Edit {
+struct CompactId {
     author: u32,
     clock: u32,
 }
 
-/// The start or end of a list as a neighbour.
-const EDGE: Edit = Edit { author: u32::MAX, clock: 0 };
+/// Sentinel neighbor for the start or end of a list.
+const EDGE: CompactId = CompactId { author: u32::MAX, clock: 0 };
 
-/// Consecutive edits of one author that are adjacent. Each except the first was inserted after the previous
-/// one.
+/// Consecutive, adjacent edits by one author. Each but the first was inserted after the previous one.
 #[derive(Debug, Clone, Copy)]
 struct Span {
-    first: Edit,
+    first: CompactId,
     len: u32,
-    /// Left neighbour of the first edit when it was inserted.
-    origin: Edit,
-    /// Right neighbour of all edits when they were inserted.
-    right_origin: Edit,
-    previous: SpanNumber,
-    next: SpanNumber,
+    /// The first edit's left neighbor at insertion time.
+    origin: CompactId,
+    /// The right neighbor of all these edits at insertion time.
+    right_origin: CompactId,
+    previous: SpanIndex,
+    next: SpanIndex,
     label: u64,
 }
 
@@ -76,57 +75,57 @@ impl Span {
 
 /// An edit and the span that contains it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct At {
-    span: SpanNumber,
+struct EditLocation {
+    span: SpanIndex,
     clock: u32,
 }
 
 #[derive(Debug)]
 struct Author {
     client: ClientId,
-    /// Spans of the author, sorted by their first clocks.
-    spans: Vec<(u32, SpanNumber)>,
+    /// The author's spans, sorted by starting clock.
+    spans: Vec<(u32, SpanIndex)>,
 }
 
-/// New edits of one block.
+/// The new edits in one block.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Entry {
+pub(super) struct OrderEntry {
     /// The first edit.
     pub(super) id: Id,
     /// Number of edits.
     pub(super) len: u32,
-    /// Left neighbour of the first edit.
+    /// Left neighbor of the first edit.
     pub(super) origin: Option<Id>,
-    /// Right neighbour of the edits.
+    /// Right neighbor of the edits.
     pub(super) right_origin: Option<Id>,
     /// Hash of the list that contains them.
     pub(super) list: u64,
 }
 
-/// The order of all lists of a document.
+/// The order of every list in a document.
 #[derive(Debug, Default)]
 pub(super) struct Order {
-    /// First span of each list, by the list's hash. The hashes use a secret.
-    heads: HashMap<u64, SpanNumber, FixedState>,
+    /// First span of each list, by list hash. The hash is keyed with a secret.
+    heads: HashMap<u64, SpanIndex, FixedState>,
     numbers: HashMap<ClientId, u32>,
     authors: Vec<Author>,
     spans: Vec<Span>,
-    free: Vec<SpanNumber>,
+    free: Vec<SpanIndex>,
 }
 
 impl Order {
-    /// Inserts edits. `looks` is the number of edits between neighbours that may still be compared. The
-    /// neighbours must be known and in the same list.
-    pub(super) fn enter(&mut self, entry: &Entry, looks: &mut usize) -> Result<(), Refusal> {
+    /// Inserts edits. `looks` is the remaining budget for comparing edits between neighbors. The neighbors
+    /// must be known and in the same list.
+    pub(super) fn insert_entry(&mut self, entry: &OrderEntry, looks: &mut usize) -> Result<(), OrderRejection> {
         let author = self.numbers.get(&entry.id.client).copied();
         if let Some(author) = author
             && self.extend(author, entry)
         {
             return Ok(());
         }
-        let left = self.neighbour(entry.origin)?;
+        let left = self.neighbor(entry.origin)?;
         let left_span = left.map_or(NONE, |at| self.split_after(at));
-        let right = self.neighbour(entry.right_origin)?;
+        let right = self.neighbor(entry.right_origin)?;
         let head = self.heads.get(&entry.list).copied().unwrap_or(NONE);
         let follower = if left_span == NONE { head } else { self.span(left_span).next };
         let follows = match right {
@@ -134,7 +133,7 @@ impl Order {
             None => follower == NONE,
         };
         let new = Span {
-            first: Edit { author: author.unwrap_or(self.authors.len() as u32), clock: entry.id.clock },
+            first: CompactId { author: author.unwrap_or(self.authors.len() as u32), clock: entry.id.clock },
             len: entry.len,
             origin: self.edit(left),
             right_origin: self.edit(right),
@@ -147,18 +146,18 @@ impl Order {
         } else {
             self.check(left, right)?;
             let right_span = right.map_or(NONE, |right| right.span);
-            self.place(entry.id.client, &new, right_span, looks)?
+            self.find_predecessor(entry.id.client, &new, right_span, looks)?
         };
         self.insert(new, entry, behind);
         Ok(())
     }
 
     /// Returns the number of spans.
-    pub(super) fn spans(&self) -> usize {
+    pub(super) fn span_count(&self) -> usize {
         self.spans.len()
     }
 
-    /// Returns the edits of a list in their order, as the first edit and the length of each span.
+    /// Returns a list's edits in order, as the first edit and length of each span.
     pub(super) fn runs(&self, list: u64) -> impl Iterator<Item = (Id, u32)> {
         let mut next = self.heads.get(&list).copied().unwrap_or(NONE);
         std::iter::from_fn(move || {
@@ -168,7 +167,7 @@ impl Order {
         })
     }
 
-    /// Removes all edits of a client from this clock on. `list` returns the list of an edit.
+    /// Removes a client's edits from this clock onward. `list` maps an edit to its list.
     pub(super) fn truncate(&mut self, client: ClientId, end: u32, list: impl Fn(Id) -> u64) {
         let Some(&author) = self.numbers.get(&client) else { return };
         while let Some((clock, number)) = self.last_span(author) {
@@ -199,29 +198,29 @@ impl Order {
         }
     }
 
-    /// Extends the last span of the author if the new edits continue it. Returns false if they need their own
+    /// Extends the author's last span if the new edits continue it. Returns false if they need their own
     /// span.
-    fn extend(&mut self, author: u32, entry: &Entry) -> bool {
+    fn extend(&mut self, author: u32, entry: &OrderEntry) -> bool {
         let Some((_, number)) = self.last_span(author) else { return false };
         let span = *self.span(number);
         let goes_on = span.end() == entry.id.clock
             && entry.origin == Some(Id { client: entry.id.client, clock: entry.id.clock - 1 })
             && self.id(span.right_origin) == entry.right_origin
-            && span.right_origin == self.first_of(span.next);
+            && span.right_origin == self.first_edit(span.next);
         if goes_on {
             self.span_mut(number).len += entry.len;
         }
         goes_on
     }
 
-    /// Checks that both edits can have been adjacent on some client.
-    fn check(&self, left: Option<At>, right: Option<At>) -> Result<(), Refusal> {
+    /// Checks that the two edits could have been adjacent on some client.
+    fn check(&self, left: Option<EditLocation>, right: Option<EditLocation>) -> Result<(), OrderRejection> {
         let behind_left = left.map_or(EDGE, |left| self.span(left.span).right_origin);
         let before_right = right.map_or(EDGE, |right| match self.span(right.span) {
             span if span.first.clock == right.clock => span.origin,
-            span => Edit { clock: right.clock - 1, ..span.first },
+            span => CompactId { clock: right.clock - 1, ..span.first },
         });
-        let (behind_left, before_right) = (self.at(behind_left), self.at(before_right));
+        let (behind_left, before_right) = (self.locate(behind_left), self.locate(before_right));
         let fits = match (left, right) {
             (Some(left), Some(right)) => {
                 self.is_before(left, right)
@@ -232,22 +231,22 @@ impl Order {
             (None, Some(_)) => before_right.is_none(),
             (None, None) => true,
         };
-        if fits { Ok(()) } else { Err(Refusal::Misplaced) }
+        if fits { Ok(()) } else { Err(OrderRejection::Misplaced) }
     }
 
-    /// Finds the span after which a new one belongs, among others with the same neighbours. This is the rule
-    /// of Yjs (`Item.integrate`).
-    fn place(
+    /// Finds the span a new one should follow, among those with the same neighbors. Uses the Yjs rule
+    /// (`Item.integrate`).
+    fn find_predecessor(
         &self,
         client: ClientId,
         new: &Span,
-        right: SpanNumber,
+        right: SpanIndex,
         looks: &mut usize,
-    ) -> Result<SpanNumber, Refusal> {
+    ) -> Result<SpanIndex, OrderRejection> {
         let mut behind = new.previous;
         let mut other = new.next;
         while other != NONE && other != right {
-            *looks = looks.checked_sub(1).ok_or(Refusal::Crowded)?;
+            *looks = looks.checked_sub(1).ok_or(OrderRejection::Crowded)?;
             let span = self.span(other);
             if span.origin == new.origin {
                 if self.client(span.first.author).is_some_and(|author| author < client) {
@@ -256,13 +255,13 @@ impl Order {
                     break;
                 }
             } else {
-                // It was inserted after a span that was passed already, or nothing more belongs between the
-                // neighbours.
-                let Some(origin) = self.at(span.origin) else { break };
-                if !self.is_behind(origin.span, new.previous) {
+                // Either it was inserted after a span we already passed, or nothing else belongs between the
+                // neighbors.
+                let Some(origin) = self.locate(span.origin) else { break };
+                if !self.is_after(origin.span, new.previous) {
                     break;
                 }
-                if !self.is_behind(origin.span, behind) {
+                if !self.is_after(origin.span, behind) {
                     behind = other;
                 }
             }
@@ -271,7 +270,7 @@ impl Order {
         Ok(behind)
     }
 
-    fn insert(&mut self, mut new: Span, entry: &Entry, behind: SpanNumber) {
+    fn insert(&mut self, mut new: Span, entry: &OrderEntry, behind: SpanIndex) {
         new.previous = behind;
         new.next = match behind {
             NONE => self.heads.get(&entry.list).copied().unwrap_or(NONE),
@@ -292,8 +291,8 @@ impl Order {
         }
     }
 
-    /// Splits a span after an edit, and returns the part with this edit.
-    fn split_after(&mut self, at: At) -> SpanNumber {
+    /// Splits a span after an edit and returns the part containing that edit.
+    fn split_after(&mut self, at: EditLocation) -> SpanIndex {
         let span = *self.span(at.span);
         let clock = at.clock + 1;
         if clock == span.end() {
@@ -302,9 +301,9 @@ impl Order {
         self.span_mut(at.span).len = clock - span.first.clock;
         let label = self.label_between(at.span, span.next);
         let number = self.link(Span {
-            first: Edit { clock, ..span.first },
+            first: CompactId { clock, ..span.first },
             len: span.end() - clock,
-            origin: Edit { clock: at.clock, ..span.first },
+            origin: CompactId { clock: at.clock, ..span.first },
             previous: at.span,
             label,
             ..span
@@ -316,8 +315,8 @@ impl Order {
         at.span
     }
 
-    /// Inserts a span between its `previous` and `next` ones.
-    fn link(&mut self, span: Span) -> SpanNumber {
+    /// Links a span in between its `previous` and `next`.
+    fn link(&mut self, span: Span) -> SpanIndex {
         let number = match self.free.pop() {
             Some(number) => {
                 *self.span_mut(number) = span;
@@ -325,7 +324,7 @@ impl Order {
             }
             None => {
                 self.spans.push(span);
-                (self.spans.len() - 1) as SpanNumber
+                (self.spans.len() - 1) as SpanIndex
             }
         };
         if span.previous != NONE {
@@ -337,14 +336,14 @@ impl Order {
         number
     }
 
-    fn label_between(&mut self, left: SpanNumber, right: SpanNumber) -> u64 {
+    fn label_between(&mut self, left: SpanIndex, right: SpanIndex) -> u64 {
         match (left, right) {
             (NONE, NONE) => 1 << 63,
             (NONE, right) => self.span(right).label.saturating_sub(LABEL_GAP),
             (left, NONE) => self.span(left).label.saturating_add(LABEL_GAP),
             (left, right) => {
                 if self.span(right).label - self.span(left).label < 2 {
-                    self.spread(left);
+                    self.spread_labels(left);
                 }
                 let (low, high) = (self.span(left).label, self.span(right).label);
                 low + (high - low) / 2
@@ -352,9 +351,8 @@ impl Order {
         }
     }
 
-    /// Makes room for labels after a span by spreading the labels of the following spans, as many as
-    /// necessary.
-    fn spread(&mut self, from: SpanNumber) {
+    /// Frees up labels after a span by relabeling as many following spans as necessary.
+    fn spread_labels(&mut self, from: SpanIndex) {
         let low = self.span(from).label;
         let (mut count, mut end) = (1u64, self.span(from).next);
         let room = loop {
@@ -378,27 +376,27 @@ impl Order {
         }
     }
 
-    fn neighbour(&self, id: Option<Id>) -> Result<Option<At>, Refusal> {
+    fn neighbor(&self, id: Option<Id>) -> Result<Option<EditLocation>, OrderRejection> {
         let Some(id) = id else { return Ok(None) };
-        let author = *self.numbers.get(&id.client).ok_or(Refusal::Misplaced)?;
-        self.at(Edit { author, clock: id.clock }).map(Some).ok_or(Refusal::Misplaced)
+        let author = *self.numbers.get(&id.client).ok_or(OrderRejection::Misplaced)?;
+        self.locate(CompactId { author, clock: id.clock }).map(Some).ok_or(OrderRejection::Misplaced)
     }
 
     /// Returns the span that contains an edit, or `None` for the edge of a list.
-    fn at(&self, edit: Edit) -> Option<At> {
+    fn locate(&self, edit: CompactId) -> Option<EditLocation> {
         let spans = &self.authors.get(edit.author as usize)?.spans;
         let number = match spans.last() {
             Some((first, number)) if *first <= edit.clock => *number,
             _ => spans.get(spans.partition_point(|(first, _)| *first <= edit.clock).checked_sub(1)?)?.1,
         };
-        (edit.clock < self.span(number).end()).then_some(At { span: number, clock: edit.clock })
+        (edit.clock < self.span(number).end()).then_some(EditLocation { span: number, clock: edit.clock })
     }
 
-    fn edit(&self, at: Option<At>) -> Edit {
-        at.map_or(EDGE, |at| Edit { clock: at.clock, ..self.span(at.span).first })
+    fn edit(&self, at: Option<EditLocation>) -> CompactId {
+        at.map_or(EDGE, |at| CompactId { clock: at.clock, ..self.span(at.span).first })
     }
 
-    fn id(&self, edit: Edit) -> Option<Id> {
+    fn id(&self, edit: CompactId) -> Option<Id> {
         Some(Id { client: self.client(edit.author)?, clock: edit.clock })
     }
 
@@ -406,15 +404,15 @@ impl Order {
         self.authors.get(author as usize).map(|author| author.client)
     }
 
-    fn last_span(&self, author: u32) -> Option<(u32, SpanNumber)> {
+    fn last_span(&self, author: u32) -> Option<(u32, SpanIndex)> {
         self.authors.get(author as usize)?.spans.last().copied()
     }
 
-    fn first_of(&self, number: SpanNumber) -> Edit {
+    fn first_edit(&self, number: SpanIndex) -> CompactId {
         if number == NONE { EDGE } else { self.span(number).first }
     }
 
-    fn is_before(&self, one: At, other: At) -> bool {
+    fn is_before(&self, one: EditLocation, other: EditLocation) -> bool {
         if one.span == other.span {
             one.clock < other.clock
         } else {
@@ -423,15 +421,15 @@ impl Order {
     }
 
     /// Returns true if a span comes after another one, or after the start of the list.
-    fn is_behind(&self, one: SpanNumber, other: SpanNumber) -> bool {
+    fn is_after(&self, one: SpanIndex, other: SpanIndex) -> bool {
         other == NONE || self.span(one).label > self.span(other).label
     }
 
-    fn span(&self, number: SpanNumber) -> &Span {
+    fn span(&self, number: SpanIndex) -> &Span {
         &self.spans[number as usize]
     }
 
-    fn span_mut(&mut self, number: SpanNumber) -> &mut Span {
+    fn span_mut(&mut self, number: SpanIndex) -> &mut Span {
         &mut self.spans[number as usize]
     }
 }

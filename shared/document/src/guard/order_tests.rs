@@ -1,4 +1,4 @@
-//! Tests the order of lists, alone and with the merge engine.
+//! Tests list ordering, in isolation and against the merge engine.
 
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -11,7 +11,7 @@ use super::*;
 const LIST: u64 = 7;
 
 impl Order {
-    /// Returns the edits of a list from its start.
+    /// Returns a list's edits in order.
     fn list(&self, list: u64) -> Vec<Id> {
         let mut all = Vec::new();
         let (mut number, mut previous) = (self.heads.get(&list).copied().unwrap_or(NONE), NONE);
@@ -27,16 +27,15 @@ impl Order {
     }
 }
 
-fn entry(client: ClientId, clock: u32, origin: Option<Id>, right_origin: Option<Id>) -> Entry {
-    Entry { id: Id { client, clock }, len: 1, origin, right_origin, list: LIST }
+fn entry(client: ClientId, clock: u32, origin: Option<Id>, right_origin: Option<Id>) -> OrderEntry {
+    OrderEntry { id: Id { client, clock }, len: 1, origin, right_origin, list: LIST }
 }
 
-fn enter(order: &mut Order, entry: &Entry) -> Result<(), Refusal> {
-    order.enter(entry, &mut { usize::MAX })
+fn add_entry(order: &mut Order, entry: &OrderEntry) -> Result<(), OrderRejection> {
+    order.insert_entry(entry, &mut { usize::MAX })
 }
 
-/// An insertion. Its neighbours are given by their positions in the list at that time; one of them may be an
-/// edge.
+/// An insertion. Its neighbors are given as list positions at that time; one of them may be an edge.
 #[derive(Debug, Clone)]
 struct Insert {
     client: ClientId,
@@ -51,8 +50,8 @@ fn inserts(most: usize) -> impl Strategy<Value = Vec<Insert>> {
     proptest::collection::vec(insert, 1..most)
 }
 
-/// Makes the entry for an insertion into `list`.
-fn made(insert: &Insert, list: &[Id], clock: u32) -> Entry {
+/// Builds the entry for an insertion into `list`.
+fn entry_for(insert: &Insert, list: &[Id], clock: u32) -> OrderEntry {
     let left = insert.left.index(list.len() + 1).checked_sub(1);
     let right = match (insert.side_by_side, left) {
         (true, None) => 0,
@@ -66,11 +65,11 @@ fn next_clock(list: &[Id], client: ClientId) -> u32 {
     list.iter().filter(|id| id.client == client).count() as u32
 }
 
-fn letter(id: Id) -> char {
+fn char_for(id: Id) -> char {
     char::from_u32(0x4E00 + id.client as u32 * 64 + id.clock).unwrap()
 }
 
-fn as_update(entry: &Entry) -> yrs::Update {
+fn as_update(entry: &OrderEntry) -> yrs::Update {
     let mut bytes = Vec::new();
     [1, 1, entry.id.client, u64::from(entry.id.clock)].into_iter().for_each(|n| write_number(&mut bytes, n));
     let sides = [entry.origin, entry.right_origin];
@@ -83,7 +82,7 @@ fn as_update(entry: &Entry) -> yrs::Update {
         bytes.push(1);
         write_byte_string(&mut bytes, b"content");
     }
-    write_byte_string(&mut bytes, letter(entry.id).to_string().as_bytes());
+    write_byte_string(&mut bytes, char_for(entry.id).to_string().as_bytes());
     bytes.push(0);
     yrs::Update::decode_v1(&bytes).unwrap()
 }
@@ -92,19 +91,19 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     #[test]
-    fn what_is_entered_lies_where_the_merge_engine_puts_it_in_whatever_order_it_comes(
+    fn order_matches_merge_engine_for_any_arrival_order(
         inserts in inserts(14),
         turns in proptest::collection::vec(any::<Index>(), 14),
     ) {
         let mut order = Order::default();
-        let mut entered: Vec<Entry> = Vec::new();
+        let mut entered: Vec<OrderEntry> = Vec::new();
         for insert in &inserts {
             let list = order.list(LIST);
-            let entry = made(insert, &list, next_clock(&list, insert.client));
-            match enter(&mut order, &entry) {
+            let entry = entry_for(insert, &list, next_clock(&list, insert.client));
+            match add_entry(&mut order, &entry) {
                 Ok(()) => entered.push(entry),
                 Err(refusal) => {
-                    prop_assert_eq!(refusal, Refusal::Misplaced);
+                    prop_assert_eq!(refusal, OrderRejection::Misplaced);
                     prop_assert!(!insert.side_by_side, "{:?}", entry);
                     prop_assert_eq!(order.list(LIST), list, "what is refused leaves no trace");
                 }
@@ -112,13 +111,13 @@ proptest! {
         }
         let list = order.list(LIST);
         prop_assert_eq!(list.len(), entered.len());
-        // The same edits in another order, each after the edits that it builds on.
+        // The same edits in a different order, each after its dependencies.
         let mut other = Order::default();
         let doc = yrs::Doc::new();
         let mut rest = entered;
         for turn in &turns {
             let known = other.list(LIST);
-            let comes = |entry: &Entry| {
+            let comes = |entry: &OrderEntry| {
                 entry.id.clock == next_clock(&known, entry.id.client)
                     && [entry.origin, entry.right_origin].iter().flatten().all(|id| known.contains(id))
             };
@@ -127,24 +126,24 @@ proptest! {
                 break;
             }
             let entry = rest.remove(ready[turn.index(ready.len())]);
-            prop_assert_eq!(enter(&mut other, &entry), Ok(()));
+            prop_assert_eq!(add_entry(&mut other, &entry), Ok(()));
             doc.transact_mut().apply_update(as_update(&entry)).unwrap();
         }
         prop_assert!(rest.is_empty());
         prop_assert_eq!(&other.list(LIST), &list);
         let txn = doc.transact();
         let shown = txn.get_text("content").unwrap().get_string(&txn);
-        prop_assert_eq!(shown, list.into_iter().map(letter).collect::<String>());
+        prop_assert_eq!(shown, list.into_iter().map(char_for).collect::<String>());
     }
 
     #[test]
-    fn what_is_taken_out_again_was_never_there(before in inserts(12), after in inserts(12)) {
+    fn removed_edits_leave_no_trace(before in inserts(12), after in inserts(12)) {
         let mut order = Order::default();
         let enter_all = |order: &mut Order, inserts: &[Insert]| {
             for insert in inserts {
                 let list = order.list(LIST);
                 let clock = next_clock(&list, insert.client);
-                let _ = enter(order, &made(insert, &list, clock));
+                let _ = add_entry(order, &entry_for(insert, &list, clock));
             }
         };
         enter_all(&mut order, &before);
@@ -154,7 +153,7 @@ proptest! {
             order.truncate(client, next_clock(&list, client), |_| LIST);
         }
         prop_assert_eq!(order.list(LIST), list.clone());
-        // Later edits give the same list as if the removed ones had never existed.
+        // Later edits produce the same list as if the removed ones had never existed.
         let mut plain = Order::default();
         enter_all(&mut plain, &before);
         enter_all(&mut plain, &after);
@@ -164,41 +163,41 @@ proptest! {
 }
 
 #[test]
-fn letters_typed_one_after_another_take_one_span() {
+fn consecutive_keystrokes_share_one_span() {
     let mut order = Order::default();
     for clock in 0..1_000 {
         let origin = u32::checked_sub(clock, 1).map(|clock| Id { client: 1, clock });
-        enter(&mut order, &entry(1, clock, origin, None)).unwrap();
+        add_entry(&mut order, &entry(1, clock, origin, None)).unwrap();
     }
     assert_eq!(order.spans.len(), 1);
     let middle = [Id { client: 1, clock: 499 }, Id { client: 1, clock: 500 }].map(Some);
-    enter(&mut order, &entry(2, 0, middle[0], middle[1])).unwrap();
+    add_entry(&mut order, &entry(2, 0, middle[0], middle[1])).unwrap();
     assert_eq!(order.spans.len(), 3);
     assert_eq!(order.list(LIST)[500], Id { client: 2, clock: 0 });
 }
 
 #[test]
-fn labels_never_run_out_at_one_place() {
+fn inserts_at_one_position_never_exhaust_labels() {
     let mut order = Order::default();
     let first = Id { client: 1, clock: 0 };
-    enter(&mut order, &entry(1, 0, None, None)).unwrap();
-    enter(&mut order, &entry(2, 0, Some(first), None)).unwrap();
+    add_entry(&mut order, &entry(1, 0, None, None)).unwrap();
+    add_entry(&mut order, &entry(2, 0, Some(first), None)).unwrap();
     let mut right = Id { client: 2, clock: 0 };
     for clock in 0..5_000 {
-        enter(&mut order, &entry(3, clock, Some(first), Some(right))).unwrap();
+        add_entry(&mut order, &entry(3, clock, Some(first), Some(right))).unwrap();
         right = Id { client: 3, clock };
     }
-    // `list` checks that the labels grow.
+    // `list` checks that the labels increase.
     assert_eq!(order.list(LIST).len(), 5_002);
 }
 
 #[test]
-fn neighbours_are_looked_at_no_more_often_than_allowed() {
+fn neighbor_comparisons_stay_within_budget() {
     let mut order = Order::default();
     let mut looks = 100;
-    let crowd = (1..100).map(|client| order.enter(&entry(client, 0, None, None), &mut looks));
+    let crowd = (1..100).map(|client| order.insert_entry(&entry(client, 0, None, None), &mut looks));
     let entered = crowd.take_while(Result::is_ok).count();
-    // The first edit is compared with none, the second with one, the third with two.
+    // The first edit needs no comparisons, the second one, the third two.
     assert_eq!(entered, 14);
     assert_eq!(order.list(LIST).len(), 14);
 }

@@ -1,42 +1,41 @@
-//! Updates that build on unknown edits. They wait as bytes, and nothing of them is applied. This includes
-//! their deletions, so no edit is deleted before it arrives.
+//! Updates that depend on unknown edits. They are buffered as bytes and no part of them is applied, not even
+//! deletions, so an edit is never deleted before it arrives.
 //!
-//! This is rare among honest clients, because the channel and the log keep the order of edits. If a burst
-//! arrives out of order, each update costs one look at the edit that it waits for, and not at all waiting
-//! updates.
+//! This is rare with honest clients, because the channel and the log preserve edit order. If a burst does
+//! arrive out of order, each update costs one lookup of its missing edit, not a scan of all pending updates.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use shared::limits::{PENDING_BYTES_MAX, PENDING_UPDATES_MAX};
 
-use crate::update::walk::Id;
+use crate::update::parser::Id;
 
 #[derive(Debug, Default)]
-pub(super) struct Pending {
-    /// Waiting updates by the missing edit.
+pub(super) struct PendingUpdates {
+    /// Pending updates, keyed by missing edit.
     waiting: BTreeMap<Id, Vec<Vec<u8>>>,
     updates: usize,
     bytes: usize,
 }
 
-impl Pending {
+impl PendingUpdates {
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    /// Keeps an update until its missing edit is known. Returns false if there is no room. The update is then
-    /// dropped, and its author must sync again.
+    /// Buffers an update until its missing edit arrives. Returns false if the buffer is full, in which case
+    /// the update is dropped and its author must resync.
     pub(super) fn push(&mut self, missing: Id, update: &[u8]) -> bool {
         if self.waiting.get(&missing).is_some_and(|same| same.iter().any(|waiting| waiting == update)) {
             return true;
         }
         let room = self.updates < PENDING_UPDATES_MAX && self.bytes + update.len() <= PENDING_BYTES_MAX;
-        room && self.keep(missing, update)
+        room && self.force_push(missing, update)
     }
 
-    /// Keeps an update even if there is no room.
-    pub(super) fn keep(&mut self, missing: Id, update: &[u8]) -> bool {
+    /// Buffers an update regardless of the limit.
+    pub(super) fn force_push(&mut self, missing: Id, update: &[u8]) -> bool {
         let same = self.waiting.entry(missing).or_default();
         if !same.iter().take(PENDING_UPDATES_MAX).any(|waiting| waiting == update) {
             self.updates += 1;
@@ -46,8 +45,8 @@ impl Pending {
         true
     }
 
-    /// Takes one update whose missing edit is known now. The known edits of a client have no gaps, so only
-    /// its first missing edit must be checked.
+    /// Takes one update whose missing edit has arrived. A client's known edits have no gaps, so only its
+    /// first missing edit needs checking.
     pub(super) fn take_ready(&mut self, is_known: impl Fn(Id) -> bool) -> Option<Vec<u8>> {
         let mut after = Bound::Unbounded;
         let ready = loop {
@@ -81,8 +80,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_comes_out_whoever_waits_before_it() {
-        let mut pending = Pending::default();
+    fn ready_update_is_not_blocked_by_earlier_ones() {
+        let mut pending = PendingUpdates::default();
         for (client, clock) in [(1, 5), (2, 9), (2, 3), (2, 3), (3, u32::MAX)] {
             assert!(pending.push(id(client, clock), &[client as u8, clock as u8]));
         }
@@ -98,8 +97,8 @@ mod tests {
     }
 
     #[test]
-    fn there_is_room_for_so_many_and_no_more() {
-        let mut pending = Pending::default();
+    fn rejects_updates_beyond_capacity() {
+        let mut pending = PendingUpdates::default();
         for clock in 0..PENDING_UPDATES_MAX as u32 {
             assert!(pending.push(id(1, clock), &clock.to_le_bytes()));
         }

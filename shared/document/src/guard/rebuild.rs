@@ -1,4 +1,4 @@
-//! Makes a new document from the last good snapshot and the log after it, without the updates that break it.
+//! Rebuilds a document from the last good snapshot and the subsequent log, skipping updates that break it.
 
 use shared::protocol::state_vector::ClientId;
 
@@ -8,27 +8,27 @@ use crate::update::BadUpdate;
 
 /// Result of [`rebuild`].
 #[derive(Debug)]
-pub struct Rebuilt {
+pub struct RebuildOutcome {
     /// The document.
     pub document: Document,
-    /// Positions of the updates that broke it, in order. They must never be applied again, so remove them
-    /// from the log.
+    /// Indexes of the updates that broke it, in order. They must never be applied again, so remove them from
+    /// the log.
     pub culprits: Vec<usize>,
 }
 
-/// Loads `snapshot` and applies `updates` in order, without those that break the document. Updates that are
-/// only refused are no culprits.
+/// Loads `snapshot` and applies `updates` in order, skipping those that break the document. Merely rejected
+/// updates are not culprits.
 ///
 /// # Errors
 ///
-/// [`BadUpdate`] if the snapshot cannot be loaded. [`BadUpdate::Engine`] if the result gives no valid
+/// [`BadUpdate`] if the snapshot cannot be loaded. [`BadUpdate::Engine`] if the result yields no valid
 /// snapshot and no update is to blame.
 pub fn rebuild(
     options: impl Into<DocumentOptions>,
     client: ClientId,
     snapshot: &[u8],
     updates: &[&[u8]],
-) -> Result<Rebuilt, BadUpdate> {
+) -> Result<RebuildOutcome, BadUpdate> {
     let (options, mut culprits) = (options.into(), Vec::new());
     'again: loop {
         let mut document = Document::load(options, client, snapshot)?;
@@ -37,23 +37,23 @@ pub fn rebuild(
                 continue;
             }
             let _ = document.apply(update);
-            // A document without a valid snapshot broke as well, but this shows only later.
+            // A document that yields no valid snapshot is broken too, but that only surfaces later.
             if document.is_broken() {
                 culprits.push(at);
                 continue 'again;
             }
         }
         if document.snapshot().is_ok() {
-            return Ok(Rebuilt { document, culprits });
+            return Ok(RebuildOutcome { document, culprits });
         }
-        match first_that_spoils_the_snapshot(options, client, snapshot, updates, &culprits)? {
+        match first_to_corrupt_snapshot(options, client, snapshot, updates, &culprits)? {
             Some(at) => culprits.push(at),
             None => return Err(BadUpdate::Engine),
         }
     }
 }
 
-fn first_that_spoils_the_snapshot(
+fn first_to_corrupt_snapshot(
     options: DocumentOptions,
     client: ClientId,
     snapshot: &[u8],

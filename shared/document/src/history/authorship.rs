@@ -1,68 +1,66 @@
-//! The authors of insertions and deletions. An edit belongs to the sender of the first update that has it,
-//! whatever client id it names.
+//! Attribution of insertions and deletions. An edit belongs to the sender of the first update containing it,
+//! whatever client id it claims.
 
 use std::collections::BTreeMap;
 
 use shared::protocol::state_vector::FIRST_RESERVED_CLIENT;
 
-use crate::update::walk::{BlockKind, Id};
-use crate::update::{Bounds, Update};
+use crate::update::parser::{BlockKind, Id};
+use crate::update::{UpdateLimits, Update};
 
 /// The source of an insertion or a deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
-    /// It happened before the updates that are looked at.
+pub enum EditOrigin {
+    /// Predates the updates being examined.
     Earlier,
-    /// The author with this number has sent it.
+    /// Sent by the author with this index.
     By(usize),
-    /// It is in none of these updates. For example, it lost against another value that was set at the same
-    /// time.
+    /// Not in any of these updates. For example, it lost to a concurrently set value.
     Unknown,
 }
 
-/// The origins of the edits of one document.
+/// The origin of every edit in a document.
 #[derive(Debug, Default)]
 pub struct Authorship {
     pub(super) inserted: Spans,
     pub(super) deleted: Spans,
 }
 
-/// Runs of edits by their first ids, each with the clock after it. They do not overlap.
+/// Non-overlapping runs of edits, keyed by first id, each with its exclusive end clock.
 #[derive(Debug, Default)]
-pub(super) struct Spans(BTreeMap<Id, (u32, Origin)>);
+pub(super) struct Spans(BTreeMap<Id, (u32, EditOrigin)>);
 
 impl Authorship {
-    /// Records the next update, with the origins of its insertions and its deletions. The first one is
-    /// usually a whole document, which is [`Origin::Earlier`]. An update that is not valid was never applied,
-    /// and is left out.
-    pub fn add(&mut self, update: &[u8], inserted: Origin, deleted: Origin) {
-        let Ok(update) = Update::walk(update, Bounds::DOCUMENT) else { return };
+    /// Records the next update with the origins of its insertions and deletions. The first is usually a
+    /// complete document, marked [`EditOrigin::Earlier`]. Invalid updates were never applied and are skipped.
+    pub fn add(&mut self, update: &[u8], inserted: EditOrigin, deleted: EditOrigin) {
+        let Ok(update) = Update::parse(update, UpdateLimits::DOCUMENT) else { return };
         for block in update.blocks.iter().filter(|block| block.kind != BlockKind::Skip) {
-            // Every client makes these by itself when it needs them.
+            // Every client creates these on demand.
             let is_nobodys = block.id.client >= FIRST_RESERVED_CLIENT;
-            self.inserted.claim(block.id, block.end(), if is_nobodys { Origin::Earlier } else { inserted });
+            self.inserted.claim(block.id, block.end(), if is_nobodys { EditOrigin::Earlier } else { inserted });
         }
         update.deletes.iter().for_each(|delete| self.deleted.claim(delete.id, delete.end(), deleted));
     }
 }
 
 impl Spans {
-    /// Returns the origin of an edit, and the clock up to which the following ones have it too.
-    pub(super) fn at(&self, id: Id) -> (Origin, u32) {
+    /// Returns an edit's origin and the clock up to which subsequent edits share it.
+    pub(super) fn origin_at(&self, id: Id) -> (EditOrigin, u32) {
         match self.0.range(..=id).next_back() {
             Some((first, (end, origin))) if first.client == id.client && id.clock < *end => (*origin, *end),
             _ => {
                 let next = self.0.range(id..).next().filter(|(next, _)| next.client == id.client);
-                (Origin::Unknown, next.map_or(u32::MAX, |(next, _)| next.clock))
+                (EditOrigin::Unknown, next.map_or(u32::MAX, |(next, _)| next.clock))
             }
         }
     }
 
-    /// Gives an origin to those of these edits that have none.
-    fn claim(&mut self, mut id: Id, end: u32, origin: Origin) {
-        while id.clock < end && origin != Origin::Unknown {
-            let (known, until) = self.at(id);
-            if known == Origin::Unknown {
+    /// Assigns an origin to any of these edits that lack one.
+    fn claim(&mut self, mut id: Id, end: u32, origin: EditOrigin) {
+        while id.clock < end && origin != EditOrigin::Unknown {
+            let (known, until) = self.origin_at(id);
+            if known == EditOrigin::Unknown {
                 match self.0.range_mut(..id).next_back() {
                     Some((first, span)) if first.client == id.client && *span == (id.clock, origin) => {
                         span.0 = until.min(end);

@@ -1,24 +1,24 @@
-//! The past of a document: who wrote what, and edits that lead back.
+//! Document history: who wrote what, and edits that restore earlier states.
 //!
-//! Everything here reads the bytes of whole documents. So it works for the documents of every Yjs program.
+//! Everything here operates on complete encoded documents, so it works with any Yjs application.
 //!
 //! # Layout
 //!
-//! - [`authorship`]: the authors of edits, by their ids. [`trace`]: a document with these authors.
-//! - [`restore`]: an earlier content as a new edit. [`revert`]: takes back the edits of one author. `writer`:
-//!   the bytes of such edits.
-//! - [`words`]: the changes of a text. [`shapes`]: versions and changes, as the service tells them.
+//! - [`authorship`]: maps edit ids to authors. [`trace`]: a document annotated with them.
+//! - [`restore`]: restores earlier content as a new edit. [`revert`]: reverts one author's edits. `writer`:
+//!   encodes such edits.
+//! - [`word_diff`]: text diffs. [`schema`]: versions and changes as returned by the service.
 
 pub mod authorship;
 pub mod restore;
 pub mod revert;
-pub mod shapes;
+pub mod schema;
 pub mod trace;
-pub mod words;
+pub mod word_diff;
 mod writer;
 
-pub use authorship::{Authorship, Origin};
-pub use trace::{Piece, Trace};
+pub use authorship::{Authorship, EditOrigin};
+pub use trace::{TracePiece, Trace};
 
 #[cfg(test)]
 mod tests;

@@ -1,76 +1,76 @@
-//! Tests of restoring, reverting and comparing.
+//! Tests for restore, revert and diff.
 
 use proptest::prelude::*;
 use yrs::{GetString, Map, Text, WriteTxn, Xml, XmlElementPrelim, XmlFragment, XmlTextPrelim};
 
-use super::restore::restoring;
-use super::revert::reverting;
-use super::shapes::Change;
-use super::{Authorship, Origin, Trace, words};
+use super::restore::restore_update;
+use super::revert::revert_update;
+use super::schema::DiffKind;
+use super::{Authorship, EditOrigin, Trace, word_diff};
 use crate::text::contents::Contents;
-use crate::update::walk::Id;
-use crate::{Applied, Document, DocumentOptions, Kind, TextDocument};
+use crate::update::parser::Id;
+use crate::{ApplyOutcome, Document, DocumentOptions, DocumentKind, TextDocument};
 
-const GUEST: Origin = Origin::By(1);
+const GUEST: EditOrigin = EditOrigin::By(1);
 const FIRST: Id = Id { client: 3, clock: 0 };
 
-/// A document that keeps what is deleted, and the authors of its edits. All use one client id.
-struct Past(TextDocument, Authorship);
+/// A document that retains deleted content, plus its authorship. All authors share one client id.
+struct TrackedDocument(TextDocument, Authorship);
 
-impl Past {
-    fn new() -> Past {
-        let document = Document::new(DocumentOptions { kind: Kind::Text, keep_deleted: true }, 7);
-        Past(TextDocument::of(document).unwrap(), Authorship::default())
+impl TrackedDocument {
+    fn new() -> TrackedDocument {
+        let document = Document::new(DocumentOptions { kind: DocumentKind::Text, keep_deleted: true }, 7);
+        TrackedDocument(TextDocument::from_document(document).unwrap(), Authorship::default())
     }
 
-    fn splice(&mut self, author: Origin, at: usize, deleted: usize, letters: &str) {
+    fn splice(&mut self, author: EditOrigin, at: usize, deleted: usize, letters: &str) {
         let update = self.0.splice(at, deleted, letters, 0).unwrap();
         update.iter().for_each(|update| self.1.add(update, author, author));
     }
 
-    fn look<T>(&self, look: impl FnOnce(&Trace<'_, '_>) -> T) -> T {
+    fn with_trace<T>(&self, look: impl FnOnce(&Trace<'_, '_>) -> T) -> T {
         Trace::read(&self.0.document().snapshot().unwrap(), &self.1, look).unwrap()
     }
 }
 
 #[test]
-fn changes_are_whole_words_with_their_authors() {
-    let mut past = Past::new();
-    past.splice(Origin::Earlier, 0, 0, "We meet on Monday at nine.");
-    past.splice(Origin::By(0), 11, 3, "Fri");
+fn diff_reports_whole_words_with_authors() {
+    let mut past = TrackedDocument::new();
+    past.splice(EditOrigin::Earlier, 0, 0, "We meet on Monday at nine.");
+    past.splice(EditOrigin::By(0), 11, 3, "Fri");
     past.splice(GUEST, 17, 8, "");
     past.splice(GUEST, 0, 0, "oops ");
-    past.splice(Origin::By(0), 0, 5, "🙂 ");
-    let shown = past.look(|trace| words::runs(trace, 9)).into_iter().map(|run| match run.change {
-        Change::Kept => run.text,
-        Change::Added => format!("[+{}:{}]", run.author.unwrap(), run.text),
-        Change::Removed => format!("[-{}:{}]", run.author.unwrap(), run.text),
+    past.splice(EditOrigin::By(0), 0, 5, "🙂 ");
+    let shown = past.with_trace(|trace| word_diff::runs(trace, 9)).into_iter().map(|run| match run.change {
+        DiffKind::Kept => run.text,
+        DiffKind::Added => format!("[+{}:{}]", run.author.unwrap(), run.text),
+        DiffKind::Removed => format!("[-{}:{}]", run.author.unwrap(), run.text),
     });
     assert_eq!(shown.collect::<String>(), "[+0:🙂 ]We meet on [-0:Monday][+0:Friday][-1: at nine].");
 }
 
 proptest! {
-    /// Each letter is unique, so the right text follows from who has typed and deleted it.
+    /// Every character is unique, so the expected text follows from who typed and deleted each one.
     #[test]
-    fn reverting_leaves_the_letters_that_only_others_have_decided(
+    fn revert_leaves_only_other_authors_changes(
         steps in prop::collection::vec((any::<bool>(), 0..40usize, 0..6usize, 0..5usize), 1..25),
     ) {
-        let (mut past, mut letters) = (Past::new(), ('\u{1f400}'..).zip('\u{100}'..).flat_map(<[char; 2]>::from));
+        let (mut past, mut letters) = (TrackedDocument::new(), ('\u{1f400}'..).zip('\u{100}'..).flat_map(<[char; 2]>::from));
         let (mut wanted, mut seen) = (Vec::new(), Vec::new());
         for (is_guest, at, deleted, typed) in steps {
             let before: Vec<char> = past.0.visible().to_string().chars().collect();
             let at = at.min(before.len());
             let (gone, typed) = (&before[at..(at + deleted).min(before.len())], String::from_iter(letters.by_ref().take(typed)));
-            past.splice(if is_guest { GUEST } else { Origin::By(0) }, at, gone.len(), &typed);
+            past.splice(if is_guest { GUEST } else { EditOrigin::By(0) }, at, gone.len(), &typed);
             if !is_guest {
                 wanted.retain(|letter| !gone.contains(letter));
                 wanted.extend(typed.chars());
             }
             seen.push(before);
         }
-        let update = past.look(|trace| reverting(trace, GUEST, FIRST));
+        let update = past.with_trace(|trace| revert_update(trace, GUEST, FIRST));
         let mut peer = TextDocument::load(8, &past.0.document().snapshot().unwrap()).unwrap();
-        prop_assert!(matches!(peer.apply(&[&update]).1[..], [Ok(Applied::New | Applied::Known)]));
+        prop_assert!(matches!(peer.apply(&[&update]).1[..], [Ok(ApplyOutcome::New | ApplyOutcome::Known)]));
         let text: Vec<char> = peer.visible().to_string().chars().collect();
         let sorted = |letters: &[char]| Vec::from_iter(std::collections::BTreeSet::from_iter(letters.iter().copied()));
         prop_assert_eq!((sorted(&text), text.len()), (sorted(&wanted), wanted.len()));
@@ -81,14 +81,14 @@ proptest! {
 }
 
 #[test]
-fn reverting_rich_text_keeps_a_paragraph_of_theirs_in_which_others_wrote() {
+fn rich_text_revert_keeps_paragraph_edited_by_others() {
     let (options, mut authorship) =
-        (DocumentOptions { kind: Kind::Text, keep_deleted: true }, Authorship::default());
+        (DocumentOptions { kind: DocumentKind::Text, keep_deleted: true }, Authorship::default());
     let (mut document, mut texts) = (Document::new(options, 7), Vec::new());
     let mut edit = |author, edit: &mut dyn FnMut(&mut yrs::TransactionMut<'_>)| {
         authorship.add(&document.edit(edit).unwrap().1.unwrap(), author, author);
     };
-    for (author, letters) in [(Origin::Earlier, "plan"), (GUEST, "spam"), (GUEST, "junk")] {
+    for (author, letters) in [(EditOrigin::Earlier, "plan"), (GUEST, "spam"), (GUEST, "junk")] {
         edit(author, &mut |txn| {
             let paragraph =
                 txn.get_or_insert_xml_fragment("default").push_back(txn, XmlElementPrelim::empty("p"));
@@ -96,11 +96,11 @@ fn reverting_rich_text_keeps_a_paragraph_of_theirs_in_which_others_wrote() {
             txn.get_or_insert_map("settings").insert(txn, "theme", letters);
         });
     }
-    edit(Origin::By(0), &mut |txn| texts[1].push(txn, "mine"));
+    edit(EditOrigin::By(0), &mut |txn| texts[1].push(txn, "mine"));
     edit(GUEST, &mut |txn| txn.get_or_insert_xml_fragment("default").remove_range(txn, 0, 1));
     let update =
-        Trace::read(&document.snapshot().unwrap(), &authorship, |trace| reverting(trace, GUEST, FIRST));
-    assert_eq!(document.accept(&update.unwrap()), Ok(Applied::New));
+        Trace::read(&document.snapshot().unwrap(), &authorship, |trace| revert_update(trace, GUEST, FIRST));
+    assert_eq!(document.accept(&update.unwrap()), Ok(ApplyOutcome::New));
     let read = |txn: &mut yrs::TransactionMut<'_>| {
         let theme = txn.get_or_insert_map("settings").get(txn, "theme").unwrap().to_string(txn);
         theme + &txn.get_or_insert_xml_fragment("default").get_string(txn)
@@ -109,7 +109,7 @@ fn reverting_rich_text_keeps_a_paragraph_of_theirs_in_which_others_wrote() {
 }
 
 #[test]
-fn documents_of_real_editors_come_back_and_what_is_the_same_stays() {
+fn restores_real_editor_documents_and_keeps_unchanged_content() {
     for fixture in [
         include_str!("../../fixtures/rich/tiptap.json"),
         include_str!("../../fixtures/rich/blocknote.json"),
@@ -119,10 +119,10 @@ fn documents_of_real_editors_come_back_and_what_is_the_same_stays() {
         let hex = fixture["hex"].as_str().unwrap();
         let bytes: Vec<u8> =
             (0..hex.len() / 2).map(|at| u8::from_str_radix(&hex[2 * at..][..2], 16).unwrap()).collect();
-        let mut document = Document::load(Kind::Text, 7, &bytes).unwrap();
+        let mut document = Document::load(DocumentKind::Text, 7, &bytes).unwrap();
         document.edit(|txn| txn.get_or_insert_map("settings").insert(txn, "theme", "dark")).unwrap();
         let (earlier, wanted) = (document.snapshot().unwrap(), Contents::read(&document).unwrap());
-        assert_eq!(restoring(&earlier, &earlier, FIRST, None).unwrap(), [0, 0]);
+        assert_eq!(restore_update(&earlier, &earlier, FIRST, None).unwrap(), [0, 0]);
         let root = wanted.types().keys().find(|name| *name != "settings").unwrap().as_str();
         let spoil = |txn: &mut yrs::TransactionMut<'_>| {
             txn.get_or_insert_xml_fragment(root).remove_range(txn, 0, 1);
@@ -131,18 +131,18 @@ fn documents_of_real_editors_come_back_and_what_is_the_same_stays() {
         };
         document.edit(spoil).unwrap();
         assert!(Contents::read(&document).unwrap() != wanted);
-        let update = restoring(&document.snapshot().unwrap(), &earlier, FIRST, None).unwrap();
-        assert_eq!(document.accept(&update), Ok(Applied::New));
+        let update = restore_update(&document.snapshot().unwrap(), &earlier, FIRST, None).unwrap();
+        assert_eq!(document.accept(&update), Ok(ApplyOutcome::New));
         assert_eq!(Contents::read(&document).unwrap().types(), wanted.types());
     }
 }
 
 proptest! {
     #[test]
-    fn rich_text_comes_back_and_keeps_what_an_offline_copy_has_typed_into_a_paragraph_that_stays(
+    fn rich_text_restore_keeps_offline_edits_in_retained_paragraph(
         steps in prop::collection::vec((0..5, 1..6u32), 2..20),
     ) {
-        let (mut document, mut first, mut earlier) = (Document::new(Kind::Text, 7), None, Vec::new());
+        let (mut document, mut first, mut earlier) = (Document::new(DocumentKind::Text, 7), None, Vec::new());
         let read = |document: &mut Document| {
             document.edit(|txn| txn.get_or_insert_xml_fragment("default").get_string(txn)).unwrap().0
         };
@@ -165,10 +165,10 @@ proptest! {
                 earlier = document.snapshot().unwrap();
             }
         }
-        let update = restoring(&document.snapshot().unwrap(), &earlier, FIRST, None).unwrap();
+        let update = restore_update(&document.snapshot().unwrap(), &earlier, FIRST, None).unwrap();
         document.edit(|txn| first.unwrap().push(txn, "offline")).unwrap();
         prop_assert!(document.accept(&update).is_ok());
-        let wanted = read(&mut Document::load(Kind::Text, 8, &earlier).unwrap());
+        let wanted = read(&mut Document::load(DocumentKind::Text, 8, &earlier).unwrap());
         prop_assert_eq!(read(&mut document), wanted.replace("[0]", "[0]offline"));
     }
 }

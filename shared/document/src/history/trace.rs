@@ -1,19 +1,19 @@
-//! A whole document, cut into pieces that have one origin each.
+//! A complete document, split into single-origin pieces.
 
 use std::collections::BTreeSet;
 
-use shared::protocol::lib0::{Reader, write_number};
+use shared::protocol::lib0::{Lib0Reader, write_number};
 use yrs::Any;
 use yrs::encoding::read::Cursor;
 
-use super::{Authorship, Origin};
-use crate::Kind;
+use super::{Authorship, EditOrigin};
+use crate::DocumentKind;
 use crate::guard::{Items, Lists};
-use crate::update::content::{self, Content};
-use crate::update::walk::{Block, BlockKind, Id, Parent};
+use crate::update::content::{self, ItemContent};
+use crate::update::parser::{UpdateBlock, BlockKind, Id, Parent};
 use crate::update::{BadUpdate, Update};
 
-/// A document with the authors of its edits. It has deleted content only if it was made with `keep_deleted`.
+/// A document annotated with authorship. Includes deleted content only if it was created with `keep_deleted`.
 pub struct Trace<'l, 'a> {
     bytes: &'a [u8],
     lists: &'l Lists<'a>,
@@ -21,33 +21,33 @@ pub struct Trace<'l, 'a> {
     authorship: &'l Authorship,
 }
 
-/// Edits of one client that stand together in a list, and have the same origins.
+/// Edits by one client that are adjacent in a list and share the same origins.
 #[derive(Debug, Clone)]
-pub struct Piece {
+pub struct TracePiece {
     /// The first edit.
     pub id: Id,
     /// The origin of its insertion.
-    pub added: Origin,
+    pub added: EditOrigin,
     /// The origin of its deletion, if it is deleted.
-    pub removed: Option<Origin>,
+    pub removed: Option<EditOrigin>,
     pub(super) len: u32,
-    pub(super) content: Content,
-    /// The number of its kind of content, and that content as an update has it.
+    pub(super) content: ItemContent,
+    /// The content's type tag, and the content as encoded in an update.
     pub(super) encoded: (u8, Vec<u8>),
 }
 
 impl<'a> Trace<'_, 'a> {
-    /// Reads a whole document.
+    /// Parses a complete document.
     ///
     /// # Errors
     ///
-    /// The bytes are no valid document.
+    /// The bytes are not a valid document.
     pub fn read<T>(
         bytes: &'a [u8],
         authorship: &Authorship,
         look: impl FnOnce(&Trace<'_, 'a>) -> T,
     ) -> Result<T, BadUpdate> {
-        let lists = Lists::read(Kind::Text, bytes)?;
+        let lists = Lists::read(DocumentKind::Text, bytes)?;
         Ok(look(&Trace { bytes, lists: &lists, items: lists.items(), authorship }))
     }
 
@@ -65,40 +65,39 @@ impl<'a> Trace<'_, 'a> {
         self.pieces(parent, Some(key)).pop().filter(|piece| piece.removed.is_none())?.as_type()
     }
 
-    /// Returns the children of a type, or all values of one of its keys, in order. Deleted ones are there
-    /// too.
-    pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<Piece> {
+    /// Returns a type's children, or all values of one of its keys, in order, including deleted ones.
+    pub fn pieces(&self, parent: Parent<'a>, key: Option<&str>) -> Vec<TracePiece> {
         let mut pieces = Vec::new();
         let len_max = if key.is_some() { 1 } else { u32::MAX };
-        self.items.all(parent, key).into_iter().for_each(|block| self.cut(block, len_max, &mut pieces));
-        // Only the last value of a key counts.
+        self.items.all(parent, key).into_iter().for_each(|block| self.split_block(block, len_max, &mut pieces));
+        // A key's last value wins.
         for lost in pieces.iter_mut().rev().skip(1).filter(|_| key.is_some()) {
-            lost.removed.get_or_insert(Origin::Unknown);
+            lost.removed.get_or_insert(EditOrigin::Unknown);
         }
         pieces
     }
 
-    /// Returns the value that a key would have without the edits of `them`: `Some(None)` for no value.
-    /// Returns `None` if they have not changed it, or somebody else has since.
-    pub fn value_without(&self, parent: Parent<'a>, key: &str, them: Origin) -> Option<Option<Piece>> {
+    /// Returns the value a key would have without the edits by `them`, or `Some(None)` for no value. Returns
+    /// `None` if they never changed it or someone else has since.
+    pub fn value_without(&self, parent: Parent<'a>, key: &str, them: EditOrigin) -> Option<Option<TracePiece>> {
         let pieces = self.pieces(parent, Some(key));
         let last = pieces.last().filter(|last| last.removed.unwrap_or(last.added) == them)?;
-        let earlier = pieces.iter().rfind(|piece| piece.added != them).filter(|piece| piece.is_lost_to(them));
+        let earlier = pieces.iter().rfind(|piece| piece.added != them).filter(|piece| piece.is_live_or_deleted_by(them));
         (earlier.is_some() || last.removed.is_none()).then(|| earlier.cloned())
     }
 
-    fn cut(&self, block: &Block<'_>, len_max: u32, pieces: &mut Vec<Piece>) {
+    fn split_block(&self, block: &UpdateBlock<'_>, len_max: u32, pieces: &mut Vec<TracePiece>) {
         let BlockKind::Item { content, .. } = block.kind else { return };
         let (kind, mut rest) = Update::content(block, self.bytes);
         let is_list = matches!(kind, content::STRING | content::VALUES | content::JSON);
-        let (mut id, is_deleted) = (block.id, self.items.is_deleted(block.id) || content == Content::Deleted);
-        // The length at the start of such content is written anew for each piece.
+        let (mut id, is_deleted) = (block.id, self.items.is_deleted(block.id) || content == ItemContent::Deleted);
+        // Such content has a length prefix, which is rewritten for each piece.
         if is_list && rest.number().is_err() {
             return;
         }
         while id.clock < block.end() {
             let ((added, one), (removed, other)) =
-                (self.authorship.inserted.at(id), self.authorship.deleted.at(id));
+                (self.authorship.inserted.origin_at(id), self.authorship.deleted.origin_at(id));
             let wanted = (one.min(other).min(block.end()) - id.clock).min(len_max);
             let Some((len, bytes)) = (match is_list {
                 true => take(kind, &mut rest, wanted),
@@ -107,15 +106,15 @@ impl<'a> Trace<'_, 'a> {
                 return;
             };
             let removed = is_deleted.then_some(removed);
-            pieces.push(Piece { id, added, removed, len, content, encoded: (kind, bytes) });
+            pieces.push(TracePiece { id, added, removed, len, content, encoded: (kind, bytes) });
             id.clock += len;
         }
     }
 }
 
-/// Takes letters or values. Returns their length in clocks, which is one more if it would split a letter, and
-/// their content.
-fn take(kind: u8, rest: &mut Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8>)> {
+/// Consumes characters or values. Returns their length in clocks (one extra if needed to avoid splitting a
+/// character) and their content.
+fn take(kind: u8, rest: &mut Lib0Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8>)> {
     let (mut ahead, mut len) = (rest.clone(), 0);
     while len < wanted {
         len += 1;
@@ -135,30 +134,30 @@ fn take(kind: u8, rest: &mut Reader<'_>, wanted: u32) -> Option<(u32, Vec<u8>)> 
     Some((len, out))
 }
 
-impl Piece {
+impl TracePiece {
     /// Returns its plain values.
     pub fn values(&self) -> Vec<Any> {
         let (content::VALUES, bytes) = &self.encoded else { return Vec::new() };
-        let mut reader = Reader::new(bytes);
+        let mut reader = Lib0Reader::new(bytes);
         let count = reader.number().unwrap_or(0);
         let mut cursor = Cursor::new(&bytes[reader.position()..]);
         (0..count).map_while(|_| Any::decode(&mut cursor).ok()).collect()
     }
 
     pub(super) fn text(&self) -> Option<&str> {
-        Reader::new(&self.encoded.1).text().ok().filter(|_| self.content == Content::Text)
+        Lib0Reader::new(&self.encoded.1).text().ok().filter(|_| self.content == ItemContent::Text)
     }
 
     pub(super) fn as_type<'a>(&self) -> Option<Parent<'a>> {
-        matches!(self.content, Content::Type(_)).then_some(Parent::Type(self.id))
+        matches!(self.content, ItemContent::Type(_)).then_some(Parent::Type(self.id))
     }
 
     pub(super) fn last_id(&self) -> Id {
         Id { clock: self.id.clock + self.len - 1, ..self.id }
     }
 
-    /// Returns true unless somebody else than `them` has deleted it.
-    pub(super) fn is_lost_to(&self, them: Origin) -> bool {
-        self.removed.is_none_or(|removed| removed == them || removed == Origin::Unknown)
+    /// Returns true unless someone other than `them` deleted it.
+    pub(super) fn is_live_or_deleted_by(&self, them: EditOrigin) -> bool {
+        self.removed.is_none_or(|removed| removed == them || removed == EditOrigin::Unknown)
     }
 }

@@ -1,16 +1,16 @@
 //! Conversion of nodes to BlockNote's schema.
 //!
-//! Each block stands in a `blockContainer` with an id. A `blockGroup` after the block holds the blocks that
-//! are indented under it. There are no lists, only blocks that are list items.
+//! Each block is wrapped in a `blockContainer` with an id. A `blockGroup` after the block holds the blocks
+//! indented under it. There are no lists, only list item blocks.
 
-use super::node::Node;
-use crate::update::walk::Id;
+use super::node::RichTextNode;
+use crate::update::parser::Id;
 
-/// Converts checked blocks to containers with new ids. `first` is the first edit of their update.
-pub(super) fn containers(blocks: &[Node], first: Id) -> Vec<Node> {
-    let mut containers = wrapped(blocks);
-    // No two updates begin with the same edit, so these ids are unique without a random number.
-    let mut ahead: Vec<&mut Node> = containers.iter_mut().collect();
+/// Converts validated blocks to containers with fresh ids. `first` is the first edit in their update.
+pub(super) fn containers(blocks: &[RichTextNode], first: Id) -> Vec<RichTextNode> {
+    let mut containers = wrap_blocks(blocks);
+    // No two updates start with the same edit, so these ids are unique without randomness.
+    let mut ahead: Vec<&mut RichTextNode> = containers.iter_mut().collect();
     let mut count = 0;
     while let Some(node) = ahead.pop() {
         if matches!(node.kind.as_str(), "blockContainer" | "columnList" | "column") {
@@ -23,60 +23,60 @@ pub(super) fn containers(blocks: &[Node], first: Id) -> Vec<Node> {
     containers
 }
 
-fn wrapped(blocks: &[Node]) -> Vec<Node> {
+fn wrap_blocks(blocks: &[RichTextNode]) -> Vec<RichTextNode> {
     let mut containers = Vec::new();
     for block in blocks {
         let children = block.children().iter();
         match block.kind.as_str() {
-            "blockGroup" => containers.extend(children.map(converted)),
-            "blockContainer" => containers.push(converted(block)),
-            "blockquote" => containers.extend(children.map(|line| container(renamed(line, "quote"), &[]))),
+            "blockGroup" => containers.extend(children.map(convert_node)),
+            "blockContainer" => containers.push(convert_node(block)),
+            "blockquote" => containers.extend(children.map(|line| container(with_kind(line, "quote"), &[]))),
             "bulletList" | "orderedList" | "taskList" => {
                 containers.extend(children.enumerate().filter_map(|(at, item)| list_item(block, at, item)));
             }
-            _ => containers.push(container(converted(block), &[])),
+            _ => containers.push(container(convert_node(block), &[])),
         }
     }
     containers
 }
 
-fn list_item(list: &Node, index: usize, item: &Node) -> Option<Node> {
+fn list_item(list: &RichTextNode, index: usize, item: &RichTextNode) -> Option<RichTextNode> {
     let (line, under) = item.children().split_first()?;
     let block = match list.kind.as_str() {
         "orderedList" => {
             let start = list.attr("start").as_u64().filter(|start| index == 0 && *start != 1);
-            renamed(line, "numberedListItem").with("start", start)
+            with_kind(line, "numberedListItem").with_attr("start", start)
         }
-        "taskList" => renamed(line, "checkListItem").with("checked", *item.attr("checked") == true),
-        _ => renamed(line, "bulletListItem"),
+        "taskList" => with_kind(line, "checkListItem").with_attr("checked", *item.attr("checked") == true),
+        _ => with_kind(line, "bulletListItem"),
     };
     Some(container(block, under))
 }
 
-fn container(block: Node, under: &[Node]) -> Node {
-    let group = (!under.is_empty()).then(|| Node::new("blockGroup", wrapped(under)));
-    Node::new("blockContainer", std::iter::once(block).chain(group).collect())
+fn container(block: RichTextNode, under: &[RichTextNode]) -> RichTextNode {
+    let group = (!under.is_empty()).then(|| RichTextNode::new("blockGroup", wrap_blocks(under)));
+    RichTextNode::new("blockContainer", std::iter::once(block).chain(group).collect())
 }
 
 /// Returns a node with BlockNote's names in place of Tiptap's.
-fn converted(node: &Node) -> Node {
+fn convert_node(node: &RichTextNode) -> RichTextNode {
     match node.kind.as_str() {
         "text" => node.clone(),
-        "horizontalRule" => Node::new("divider", Vec::new()),
-        "image" if node.attr("src").is_string() => Node::new("image", Vec::new())
-            .with("url", node.attr("src").clone())
-            .with("name", node.attr("alt").clone()),
+        "horizontalRule" => RichTextNode::new("divider", Vec::new()),
+        "image" if node.attr("src").is_string() => RichTextNode::new("image", Vec::new())
+            .with_attr("url", node.attr("src").clone())
+            .with_attr("name", node.attr("alt").clone()),
         "tableCell" | "tableHeader" => {
-            let lines = node.children().iter().map(|line| renamed(line, "tableParagraph"));
-            Node { attrs: node.attrs.clone(), ..Node::new(&node.kind, lines.collect()) }
+            let lines = node.children().iter().map(|line| with_kind(line, "tableParagraph"));
+            RichTextNode { attrs: node.attrs.clone(), ..RichTextNode::new(&node.kind, lines.collect()) }
         }
-        kind => renamed(node, kind),
+        kind => with_kind(node, kind),
     }
 }
 
-fn renamed(node: &Node, kind: &str) -> Node {
+fn with_kind(node: &RichTextNode, kind: &str) -> RichTextNode {
     let mut attrs = node.attrs.clone();
     let alignment = attrs.as_mut().and_then(|attrs| attrs.remove("textAlign"));
-    let content = node.children().iter().map(converted).collect();
-    Node { attrs, ..Node::new(kind, content) }.with("textAlignment", alignment)
+    let content = node.children().iter().map(convert_node).collect();
+    RichTextNode { attrs, ..RichTextNode::new(kind, content) }.with_attr("textAlignment", alignment)
 }

@@ -1,23 +1,23 @@
-//! Reasons why content is not appended.
+//! Errors from appending content.
 
 use super::schema::{DEPTH_MAX, NODES_MAX};
 use crate::BadUpdate;
-use crate::guard::Broken;
+use crate::guard::EnginePanic;
 
-/// The reason why content was not appended to a rich text.
+/// The reason content could not be appended to a rich text document.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RichTextError {
-    /// The document holds plain text, or the content of another program.
+    /// The document holds plain text or another application's content.
     #[error(
-        "Rich text can be appended only to an empty document, or to one of Tiptap, BlockNote or Lexical."
+        "Rich text can only be appended to an empty document, or to a Tiptap, BlockNote or Lexical document."
     )]
     NotRichText,
-    /// A part of the content is malformed, or the document's editor could not load it.
+    /// Part of the content is malformed, or the document's editor could not load it.
     #[error("{reason}")]
     Invalid {
-        /// JSON pointer to the part.
+        /// JSON pointer to the invalid part.
         pointer: String,
-        /// The mistake, as a sentence.
+        /// A sentence describing the problem.
         reason: String,
     },
     /// The nodes are nested too deeply.
@@ -29,16 +29,17 @@ pub enum RichTextError {
     /// The content has too many nodes.
     #[error("At most {NODES_MAX} nodes can be appended at once.")]
     TooManyNodes,
-    /// The update exceeds a limit that holds for all updates, such as their size.
+    /// The update exceeds a general update limit, such as size.
     #[error("The content cannot be appended: {0}.")]
     Refused(BadUpdate),
     /// The document is broken.
     #[error(transparent)]
-    Broken(#[from] Broken),
+    Broken(#[from] EnginePanic),
 }
 
 impl RichTextError {
-    /// Returns the JSON pointer (RFC 6901) to the wrong part of the appended node. It is empty for the whole.
+    /// Returns the JSON pointer (RFC 6901) to the invalid part of the appended node. Empty for the node
+    /// itself.
     pub fn pointer(&self) -> String {
         match self {
             RichTextError::Invalid { pointer, .. } | RichTextError::TooDeep { pointer } => pointer.clone(),
@@ -46,8 +47,8 @@ impl RichTextError {
         }
     }
 
-    /// Moves the pointer below a member of the node's parent.
-    pub(super) fn under(mut self, member: &str, index: usize) -> RichTextError {
+    /// Prefixes the pointer with a member of the node's parent.
+    pub(super) fn with_prefix(mut self, member: &str, index: usize) -> RichTextError {
         if let RichTextError::Invalid { pointer, .. } | RichTextError::TooDeep { pointer } = &mut self {
             pointer.insert_str(0, &format!("/{member}/{index}"));
         }

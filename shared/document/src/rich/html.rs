@@ -1,35 +1,36 @@
-//! Blocks as HTML. Every tag and attribute name is written here; the document gives only escaped values.
+//! Renders blocks as HTML. All tag and attribute names are hardcoded here; the document only supplies escaped
+//! values.
 
 use std::fmt::Write as _;
 
-use super::outline::{self, Block, Cell, Inline, ListItem, Run, Style};
+use super::outline::{self, OutlineBlock, OutlineCell, Inline, ListItem, InlineRun, InlineStyle};
 
-/// Returns the HTML of blocks.
-pub(super) fn write(blocks: &[Block<'_>]) -> String {
+/// Renders blocks as HTML.
+pub(super) fn write(blocks: &[OutlineBlock<'_>]) -> String {
     let mut out = String::new();
     write_blocks(blocks, &mut out);
     out
 }
 
-fn write_blocks(blocks: &[Block<'_>], out: &mut String) {
+fn write_blocks(blocks: &[OutlineBlock<'_>], out: &mut String) {
     for block in blocks {
         match block {
-            Block::Paragraph(runs) => element("p", "", out, |out| write_runs(runs, out)),
-            Block::Heading { level, runs } => {
+            OutlineBlock::Paragraph(runs) => element("p", "", out, |out| write_runs(runs, out)),
+            OutlineBlock::Heading { level, runs } => {
                 element(&format!("h{level}"), "", out, |out| write_runs(runs, out))
             }
-            Block::Code { language, code } => {
+            OutlineBlock::Code { language, code } => {
                 let class = language.map(|name| format!(" class=\"language-{name}\"")).unwrap_or_default();
-                let _ = write!(out, "<pre><code{class}>{}</code></pre>", escaped(code));
+                let _ = write!(out, "<pre><code{class}>{}</code></pre>", escape(code));
             }
-            Block::Quote(blocks) => element("blockquote", "", out, |out| write_blocks(blocks, out)),
-            Block::List { start, items } => {
+            OutlineBlock::Quote(blocks) => element("blockquote", "", out, |out| write_blocks(blocks, out)),
+            OutlineBlock::List { start, items } => {
                 let tag = if start.is_some() { "ol" } else { "ul" };
-                let start = number("start", start.unwrap_or(1));
+                let start = numeric_attribute("start", start.unwrap_or(1));
                 element(tag, &start, out, |out| items.iter().for_each(|item| write_item(item, out)));
             }
-            Block::Rule => out.push_str("<hr>"),
-            Block::Table(rows) => {
+            OutlineBlock::Rule => out.push_str("<hr>"),
+            OutlineBlock::Table(rows) => {
                 element("table", "", out, |out| rows.iter().for_each(|row| write_row(row, out)))
             }
         }
@@ -47,10 +48,10 @@ fn write_item(item: &ListItem<'_>, out: &mut String) {
     });
 }
 
-fn write_row(cells: &[Cell<'_>], out: &mut String) {
+fn write_row(cells: &[OutlineCell<'_>], out: &mut String) {
     element("tr", "", out, |out| {
         for cell in cells {
-            let spans = number("colspan", cell.columns) + &number("rowspan", cell.rows);
+            let spans = numeric_attribute("colspan", cell.columns) + &numeric_attribute("rowspan", cell.rows);
             element(if cell.is_header { "th" } else { "td" }, &spans, out, |out| {
                 write_blocks(&cell.blocks, out)
             });
@@ -58,38 +59,38 @@ fn write_row(cells: &[Cell<'_>], out: &mut String) {
     });
 }
 
-fn write_runs(runs: &[Run<'_>], out: &mut String) {
-    let close = |styles: &[Style<'_>], out: &mut String| {
+fn write_runs(runs: &[InlineRun<'_>], out: &mut String) {
+    let close = |styles: &[InlineStyle<'_>], out: &mut String| {
         for style in styles.iter().rev() {
             let _ = write!(out, "</{}>", tag(*style));
         }
     };
     let mut open = Vec::new();
     for run in runs {
-        let kept = outline::kept(&open, &run.styles);
+        let kept = outline::continued_style_count(&open, &run.styles);
         close(&open[kept..], out);
         for style in outline::reopen(&mut open, kept, &run.styles) {
             let _ = match style {
-                Style::Link(href) => write!(out, "<a href=\"{}\">", escaped(href)),
+                InlineStyle::Link(href) => write!(out, "<a href=\"{}\">", escape(href)),
                 _ => write!(out, "<{}>", tag(*style)),
             };
         }
         let _ = match run.content {
-            Inline::Text(text) => out.write_str(&escaped(text)),
+            Inline::Text(text) => out.write_str(&escape(text)),
             Inline::Break => out.write_str("<br>"),
             Inline::Image { src, alt } => {
-                write!(out, "<img src=\"{}\" alt=\"{}\">", escaped(src), escaped(alt))
+                write!(out, "<img src=\"{}\" alt=\"{}\">", escape(src), escape(alt))
             }
         };
     }
     close(&open, out);
 }
 
-fn tag(style: Style<'_>) -> &'static str {
+fn tag(style: InlineStyle<'_>) -> &'static str {
     match style {
-        Style::Link(_) => "a",
-        Style::Tag(tag) => tag,
-        Style::Code => "code",
+        InlineStyle::Link(_) => "a",
+        InlineStyle::Tag(tag) => tag,
+        InlineStyle::Code => "code",
     }
 }
 
@@ -99,12 +100,12 @@ fn element(tag: &str, attributes: &str, out: &mut String, content: impl FnOnce(&
     let _ = write!(out, "</{tag}>");
 }
 
-/// Returns an attribute whose default is 1.
-fn number(name: &str, value: u64) -> String {
+/// Formats an attribute that defaults to 1.
+fn numeric_attribute(name: &str, value: u64) -> String {
     if value == 1 { String::new() } else { format!(" {name}=\"{value}\"") }
 }
 
-fn escaped(text: &str) -> String {
+fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {

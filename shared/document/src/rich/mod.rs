@@ -1,4 +1,4 @@
-//! Rich text of Tiptap, BlockNote and Lexical: read as ProseMirror JSON, HTML and Markdown, and appended to.
+//! Tiptap, BlockNote and Lexical rich text: read it as ProseMirror JSON, HTML or Markdown, and append to it.
 //!
 //! ```
 //! use rustidocs_document::{TextDocument, rich};
@@ -13,21 +13,21 @@
 //!
 //! # Dialects
 //!
-//! | editor | reads as | takes |
+//! | editor | reads as | accepts |
 //! |---|---|---|
-//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and what it holds already |
-//! | BlockNote | y-prosemirror's JSON | the same, and BlockNote's default blocks. Blocks get new ids |
+//! | Tiptap | y-prosemirror's JSON | StarterKit, tables, images, task lists, and anything it already contains |
+//! | BlockNote | y-prosemirror's JSON | the same, plus BlockNote's default blocks. Blocks get new ids |
 //! | Lexical | JSON with Tiptap's names | the same as Tiptap, without images and custom nodes |
 //!
-//! A Yjs document does not hold the schema of its editor. An editor without the extension for tables deletes
-//! an appended table.
+//! A Yjs document does not include its editor's schema. An editor without the table extension deletes an
+//! appended table.
 //!
 //! # Layout
 //!
-//! - `node`: ProseMirror JSON. `error`: reasons to refuse it.
-//! - `prosemirror`, `blocknote`, `lexical`: the dialects, from shared types to nodes and back.
-//! - `schema`: the nodes that each dialect takes. `encode`: new shared types as a Yjs update.
-//! - `outline`: the safe meaning of nodes in any dialect. `html` and `markdown` write it.
+//! - `node`: ProseMirror JSON. `error`: reasons for rejecting it.
+//! - `prosemirror`, `blocknote`, `lexical`: per-dialect conversion between shared types and nodes.
+//! - `schema`: the nodes each dialect accepts. `encode`: encodes new shared types as a Yjs update.
+//! - `outline`: a sanitized, dialect-neutral model, rendered by `html` and `markdown`.
 
 mod blocknote;
 mod encode;
@@ -41,33 +41,33 @@ mod prosemirror;
 mod schema;
 
 pub use error::RichTextError;
-pub use node::Node;
+pub use node::RichTextNode;
 use shared::protocol::StateVector;
 
-use crate::guard::{Broken, Document, Lists};
+use crate::guard::{EnginePanic, Document, Lists};
 use crate::text::contents::formats::ByteBudget;
 use crate::text::contents::tree::{self, Tree};
-use crate::text::contents::words;
+use crate::text::contents::plain_text;
 use crate::update::content::{MAP, XML_ELEMENT, XML_TEXT};
-use crate::update::walk::{Id, Parent};
-use crate::{Kind, META};
+use crate::update::parser::{Id, Parent};
+use crate::{DocumentKind, META};
 
 const TIPTAP_ROOT: &str = "default";
 const LEXICAL_ROOT: &str = "root";
-/// The roots that the editors use unless they are told another. They are tried first.
+/// The editors' default root names, which are tried first.
 const USUAL_ROOTS: [&str; 3] = [TIPTAP_ROOT, "prosemirror", LEXICAL_ROOT];
-/// The root of Lexical's experimental second binding. It looks like Tiptap's, but has other nodes.
+/// The root used by Lexical's experimental v2 binding. It resembles Tiptap's but has different nodes.
 const LEXICAL_V2_ROOT: &str = "root-v2";
 
-/// Bytes of marks that any document may read as. Each run of letters repeats its marks, so a small hostile
-/// document could fill any memory.
+/// Base byte budget for marks when reading a document. Every text run repeats its marks, so a small malicious
+/// document could otherwise exhaust memory.
 const MARK_BYTES_MIN: usize = 4 * 1024 * 1024;
-/// Further bytes of marks for each byte of the document.
+/// Additional mark budget in bytes per byte of document.
 const MARK_BYTES_PER_BYTE: usize = 8;
-/// Cost of a mark beside its name and attributes, bytes.
+/// Per-mark overhead in bytes, excluding name and attributes.
 const MARK_BYTES: usize = 64;
 
-/// The way in which an editor keeps its nodes in Yjs.
+/// An editor's scheme for storing nodes in Yjs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Dialect {
     Tiptap,
@@ -79,30 +79,31 @@ enum Dialect {
 struct Root<'a> {
     name: &'a str,
     dialect: Dialect,
-    shared: tree::Node<'a>,
+    shared: tree::TypeNode<'a>,
 }
 
 /// Reads a document as a ProseMirror `doc` node. Returns `None` if it is not rich text.
 ///
-/// Of several rich texts in one document it reads one: `default`, `prosemirror`, `root`, or else the first by
-/// name. If marks repeat to many times the size of the document, the later text comes without them.
+/// If there are several rich text roots, only one is read: `default`, `prosemirror`, `root`, or else the
+/// first by name. If repeated marks expand to many times the document size, the remaining text is returned
+/// without them.
 ///
 /// # Errors
 ///
-/// [`Broken`] if the document is broken, or its encoded state cannot be read back.
-pub fn read(document: &Document) -> Result<Option<Node>, Broken> {
-    if document.kind() != Kind::Text || (document.others() == 0 && !document.is_broken()) {
+/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+pub fn read(document: &Document) -> Result<Option<RichTextNode>, EnginePanic> {
+    if document.kind() != DocumentKind::Text || (document.non_text_blocks() == 0 && !document.is_broken()) {
         return Ok(None);
     }
     let bytes = document.encode_since(&StateVector::new())?;
-    let lists = Lists::read(document.kind(), &bytes).map_err(|_| Broken)?;
+    let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
     Ok(Root::find(&lists, &Tree::new(&lists, &bytes)).map(|root| root.read(bytes.len())))
 }
 
 /// Returns the update that appends `content`, without applying it.
-pub(crate) fn appending(document: &Document, content: &Node) -> Result<Option<Vec<u8>>, RichTextError> {
+pub(crate) fn append_update(document: &Document, content: &RichTextNode) -> Result<Option<Vec<u8>>, RichTextError> {
     let bytes = document.encode_since(&StateVector::new())?;
-    let lists = Lists::read(document.kind(), &bytes).map_err(|_| Broken)?;
+    let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
     let tree = Tree::new(&lists, &bytes);
     let root = Root::find(&lists, &tree).or_else(|| Root::empty(TIPTAP_ROOT, &lists, &tree));
     let root = root.ok_or(RichTextError::NotRichText)?;
@@ -116,7 +117,7 @@ pub(crate) fn appending(document: &Document, content: &Node) -> Result<Option<Ve
     let (group, types) = match root.dialect {
         Dialect::Tiptap => (None, prosemirror::write(blocks)),
         Dialect::BlockNote => {
-            let group = root.shared.types().last().and_then(|group| group.id);
+            let group = root.shared.child_types().last().and_then(|group| group.id);
             (group, prosemirror::write(&blocknote::containers(blocks, first)))
         }
         Dialect::Lexical => (None, lexical::write(blocks)),
@@ -132,44 +133,44 @@ impl<'a> Root<'a> {
             USUAL_ROOTS.into_iter().chain(others.filter(|n| ![META, LEXICAL_V2_ROOT].contains(n)));
         let filled = names.find_map(|name| {
             let shared = tree.root(name);
-            Some(Root { name, dialect: Dialect::of(&shared)?, shared })
+            Some(Root { name, dialect: Dialect::detect(&shared)?, shared })
         });
-        // A root whose blocks were all deleted shows its editor only by its name.
+        // If all of a root's blocks were deleted, only its name identifies the editor.
         let was_used = |name: &&'a str| tree.items.last(Parent::Root(name)).is_some();
         filled.or_else(|| Root::empty(USUAL_ROOTS.into_iter().find(was_used)?, lists, tree))
     }
 
-    /// Returns an empty root, unless the document has other text. Maps of settings may stand beside it.
+    /// Returns an empty root, unless the document has other text. Settings maps are allowed alongside it.
     fn empty(name: &'a str, lists: &Lists<'a>, tree: &Tree<'_, 'a>) -> Option<Root<'a>> {
         let mut others = lists.roots().into_iter().filter(|name| *name != META).map(|name| tree.root(name));
-        let has_text = others.any(|root| !root.children.is_empty() || !words::of(&root).is_empty());
+        let has_text = others.any(|root| !root.children.is_empty() || !plain_text::extract(&root).is_empty());
         let dialect = if name == LEXICAL_ROOT { Dialect::Lexical } else { Dialect::Tiptap };
         let shared = tree.root(name);
         let is_map = dialect == Dialect::Tiptap && !shared.attributes.is_empty();
         (!has_text && !is_map).then_some(Root { name, dialect, shared })
     }
 
-    fn read(&self, document_bytes: usize) -> Node {
+    fn read(&self, document_bytes: usize) -> RichTextNode {
         let budget = MARK_BYTES_MIN.saturating_add(document_bytes.saturating_mul(MARK_BYTES_PER_BYTE));
-        let budget = ByteBudget::of(budget);
+        let budget = ByteBudget::with_limit(budget);
         let blocks = match self.dialect {
             Dialect::Tiptap | Dialect::BlockNote => prosemirror::read(&self.shared, &budget),
             Dialect::Lexical => lexical::read(&self.shared, &budget),
         };
-        Node { content: Some(blocks), ..Node::new("doc", Vec::new()) }
+        RichTextNode { content: Some(blocks), ..RichTextNode::new("doc", Vec::new()) }
     }
 }
 
 impl Dialect {
-    fn of(root: &tree::Node<'_>) -> Option<Dialect> {
-        if root.types().any(|block| block.kind != MAP && block.lexical_type().is_some()) {
+    fn detect(root: &tree::TypeNode<'_>) -> Option<Dialect> {
+        if root.child_types().any(|block| block.kind != MAP && block.lexical_type().is_some()) {
             return Some(Dialect::Lexical);
         }
-        let xml = root.types().filter(|block| matches!(block.kind, XML_ELEMENT | XML_TEXT));
-        if xml.count() < root.children.len() || !root.types().any(|block| block.kind == XML_ELEMENT) {
+        let xml = root.child_types().filter(|block| matches!(block.kind, XML_ELEMENT | XML_TEXT));
+        if xml.count() < root.children.len() || !root.child_types().any(|block| block.kind == XML_ELEMENT) {
             return None;
         }
-        let has_groups = root.types().all(|block| block.name == "blockGroup");
+        let has_groups = root.child_types().all(|block| block.name == "blockGroup");
         Some(if has_groups { Dialect::BlockNote } else { Dialect::Tiptap })
     }
 

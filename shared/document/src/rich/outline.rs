@@ -1,68 +1,68 @@
-//! The meaning of nodes, whichever dialect names them. HTML and Markdown are written from it.
+//! A dialect-neutral model of nodes, from which HTML and Markdown are rendered.
 //!
-//! Nothing unsafe gets in: addresses are checked, numbers are bounded, and unknown nodes leave only their
+//! Everything is sanitized: URLs are validated, numbers are clamped, and unknown nodes are reduced to their
 //! text.
 
 use serde_json::Value;
 
-use super::node::Node;
+use super::node::RichTextNode;
 
-/// Most levels of nodes that keep their structure. Deeper ones keep only their text.
+/// Maximum depth at which nodes keep their structure. Deeper nodes are flattened to text.
 const DEPTH_MAX: usize = 64;
-/// Most rows or columns that a table cell spans.
+/// Maximum row or column span of a table cell.
 pub(super) const SPAN_MAX: u64 = 64;
-/// Highest first number of a list. Markdown allows nine digits, and the items count on from there.
+/// Maximum start number for a list. Markdown allows nine digits, and items count up from it.
 pub(super) const START_MAX: u64 = 99_999_999;
-/// Longest name of a programming language, bytes.
+/// Maximum length of a programming language name in bytes.
 const LANGUAGE_BYTES_MAX: usize = 32;
 
 const SAFE_SCHEMES: [&str; 4] = ["http", "https", "mailto", "tel"];
-/// Embedded pictures that cannot hold a script, as SVG can.
+/// Embedded image types that, unlike SVG, cannot contain scripts.
 const SAFE_PICTURES: [&str; 4] =
     ["data:image/png;", "data:image/jpeg;", "data:image/gif;", "data:image/webp;"];
 
-pub(super) enum Block<'a> {
-    Paragraph(Vec<Run<'a>>),
+pub(super) enum OutlineBlock<'a> {
+    Paragraph(Vec<InlineRun<'a>>),
     Heading {
         level: usize,
-        runs: Vec<Run<'a>>,
+        runs: Vec<InlineRun<'a>>,
     },
     Code {
         language: Option<&'a str>,
         code: String,
     },
-    Quote(Vec<Block<'a>>),
-    /// A list. It is numbered if it has a start.
+    Quote(Vec<OutlineBlock<'a>>),
+    /// A list, numbered if it has a start value.
     List {
         start: Option<u64>,
         items: Vec<ListItem<'a>>,
     },
     Rule,
-    Table(Vec<Vec<Cell<'a>>>),
+    Table(Vec<Vec<OutlineCell<'a>>>),
 }
 
 pub(super) struct ListItem<'a> {
-    /// The state of the check box, if the item is a task.
+    /// Checkbox state, if the item is a task.
     pub(super) checked: Option<bool>,
-    pub(super) blocks: Vec<Block<'a>>,
+    pub(super) blocks: Vec<OutlineBlock<'a>>,
 }
 
-pub(super) struct Cell<'a> {
+pub(super) struct OutlineCell<'a> {
     pub(super) is_header: bool,
     pub(super) columns: u64,
     pub(super) rows: u64,
-    pub(super) blocks: Vec<Block<'a>>,
+    pub(super) blocks: Vec<OutlineBlock<'a>>,
 }
 
-/// A part of a line with one set of styles.
-pub(super) struct Run<'a> {
+/// A uniformly styled part of a line.
+pub(super) struct InlineRun<'a> {
     pub(super) content: Inline<'a>,
-    /// Sorted, the outermost first.
-    pub(super) styles: Vec<Style<'a>>,
+    /// Sorted outermost first.
+    pub(super) styles: Vec<InlineStyle<'a>>,
 }
 
 pub(super) enum Inline<'a> {
-    /// At least one character, and no line end.
+    /// Non-empty text without newlines.
     Text(&'a str),
     Break,
     Image {
@@ -72,7 +72,7 @@ pub(super) enum Inline<'a> {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Style<'a> {
+pub(super) enum InlineStyle<'a> {
     Link(&'a str),
     /// The name of an HTML tag.
     Tag(&'static str),
@@ -80,13 +80,13 @@ pub(super) enum Style<'a> {
 }
 
 /// Returns the blocks of a node.
-pub(super) fn of(node: &Node) -> Vec<Block<'_>> {
+pub(super) fn from_node(node: &RichTextNode) -> Vec<OutlineBlock<'_>> {
     blocks(std::slice::from_ref(node), 0)
 }
 
-fn blocks(nodes: &[Node], depth: usize) -> Vec<Block<'_>> {
+fn blocks(nodes: &[RichTextNode], depth: usize) -> Vec<OutlineBlock<'_>> {
     if depth > DEPTH_MAX || nodes.iter().any(|node| node.text.is_some() || is_break(node)) {
-        return vec![Block::Paragraph(runs(nodes))];
+        return vec![OutlineBlock::Paragraph(runs(nodes))];
     }
     let mut out = Vec::new();
     for node in nodes {
@@ -98,39 +98,39 @@ fn blocks(nodes: &[Node], depth: usize) -> Vec<Block<'_>> {
     out
 }
 
-/// Adds the blocks of a node, and of the nodes that BlockNote has indented `under` it.
-fn push<'a>(node: &'a Node, under: &'a [Node], depth: usize, out: &mut Vec<Block<'a>>) {
+/// Appends the blocks for a node and for the nodes BlockNote has indented `under` it.
+fn push<'a>(node: &'a RichTextNode, under: &'a [RichTextNode], depth: usize, out: &mut Vec<OutlineBlock<'a>>) {
     let children = node.children();
     let number = |key: &str| node.attr(key).as_u64();
     let start = number("start").or(number("order")).unwrap_or(1).min(START_MAX);
     match node.kind.as_str() {
-        "paragraph" | "tableParagraph" => out.push(Block::Paragraph(runs(children))),
+        "paragraph" | "tableParagraph" => out.push(OutlineBlock::Paragraph(runs(children))),
         "heading" => {
             let level = number("level").unwrap_or(1).clamp(1, 6) as usize;
-            out.push(Block::Heading { level, runs: runs(children) });
+            out.push(OutlineBlock::Heading { level, runs: runs(children) });
         }
         "codeBlock" | "code_block" => {
-            out.push(Block::Code { language: language(node), code: node.letters() })
+            out.push(OutlineBlock::Code { language: language(node), code: node.text_content() })
         }
-        "blockquote" | "quote" => out.push(Block::Quote(blocks(children, depth))),
-        "horizontalRule" | "horizontal_rule" | "divider" => out.push(Block::Rule),
+        "blockquote" | "quote" => out.push(OutlineBlock::Quote(blocks(children, depth))),
+        "horizontalRule" | "horizontal_rule" | "divider" => out.push(OutlineBlock::Rule),
         "bulletList" | "bullet_list" | "taskList" => out.push(list(None, children, depth)),
         "orderedList" | "ordered_list" => out.push(list(Some(start), children, depth)),
         "bulletListItem" | "numberedListItem" | "checkListItem" | "toggleListItem" => {
-            let mut content = vec![Block::Paragraph(runs(children))];
+            let mut content = vec![OutlineBlock::Paragraph(runs(children))];
             content.append(&mut blocks(under, depth));
             let item = ListItem { checked: checked(node), blocks: content };
             return push_item((node.kind == "numberedListItem").then_some(start), item, out);
         }
         "table" if children.iter().all(|row| row.text.is_none()) => {
-            let cells = |row: &'a Node| row.children().iter().map(|node| cell(node, depth + 1)).collect();
-            out.push(Block::Table(children.iter().map(cells).collect()));
+            let cells = |row: &'a RichTextNode| row.children().iter().map(|node| cell(node, depth + 1)).collect();
+            out.push(OutlineBlock::Table(children.iter().map(cells).collect()));
         }
         "image" | "video" | "audio" | "file" => {
-            out.push(Block::Paragraph(runs(std::slice::from_ref(node))));
+            out.push(OutlineBlock::Paragraph(runs(std::slice::from_ref(node))));
             let mut caption = Vec::new();
             push_text(node.attr("caption").as_str().unwrap_or_default(), &[], &mut caption);
-            out.extend((!caption.is_empty()).then_some(Block::Paragraph(caption)));
+            out.extend((!caption.is_empty()).then_some(OutlineBlock::Paragraph(caption)));
         }
         _ => out.append(&mut blocks(children, depth)),
     }
@@ -139,26 +139,26 @@ fn push<'a>(node: &'a Node, under: &'a [Node], depth: usize, out: &mut Vec<Block
     }
 }
 
-/// Adds one of BlockNote's items to the list before it, or begins a list.
-fn push_item<'a>(start: Option<u64>, item: ListItem<'a>, out: &mut Vec<Block<'a>>) {
+/// Appends a BlockNote item to the preceding list, or starts a new list.
+fn push_item<'a>(start: Option<u64>, item: ListItem<'a>, out: &mut Vec<OutlineBlock<'a>>) {
     match out.last_mut() {
-        Some(Block::List { start: first, items }) if first.is_some() == start.is_some() => items.push(item),
-        _ => out.push(Block::List { start, items: vec![item] }),
+        Some(OutlineBlock::List { start: first, items }) if first.is_some() == start.is_some() => items.push(item),
+        _ => out.push(OutlineBlock::List { start, items: vec![item] }),
     }
 }
 
-fn list(start: Option<u64>, nodes: &[Node], depth: usize) -> Block<'_> {
+fn list(start: Option<u64>, nodes: &[RichTextNode], depth: usize) -> OutlineBlock<'_> {
     let item = |node| ListItem { checked: checked(node), blocks: blocks(std::slice::from_ref(node), depth) };
-    Block::List { start, items: nodes.iter().map(item).collect() }
+    OutlineBlock::List { start, items: nodes.iter().map(item).collect() }
 }
 
-fn checked(item: &Node) -> Option<bool> {
+fn checked(item: &RichTextNode) -> Option<bool> {
     matches!(item.kind.as_str(), "taskItem" | "checkListItem").then(|| *item.attr("checked") == true)
 }
 
-fn cell(node: &Node, depth: usize) -> Cell<'_> {
+fn cell(node: &RichTextNode, depth: usize) -> OutlineCell<'_> {
     let span = |key| node.attr(key).as_u64().unwrap_or(1).clamp(1, SPAN_MAX);
-    Cell {
+    OutlineCell {
         is_header: matches!(node.kind.as_str(), "tableHeader" | "table_header"),
         columns: span("colspan"),
         rows: span("rowspan"),
@@ -166,17 +166,17 @@ fn cell(node: &Node, depth: usize) -> Cell<'_> {
     }
 }
 
-fn language(node: &Node) -> Option<&str> {
+fn language(node: &RichTextNode) -> Option<&str> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"+#-_.".contains(&byte);
     let name = node.attr("language").as_str()?;
     ((1..=LANGUAGE_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_plain)).then_some(name)
 }
 
-/// Returns all text in some nodes as one paragraph.
-fn runs(nodes: &[Node]) -> Vec<Run<'_>> {
+/// Flattens all text in these nodes into one paragraph.
+fn runs(nodes: &[RichTextNode]) -> Vec<InlineRun<'_>> {
     let mut out = Vec::new();
-    let plain = |content| Run { content, styles: Vec::new() };
-    for node in nodes.iter().flat_map(Node::descendants) {
+    let plain = |content| InlineRun { content, styles: Vec::new() };
+    for node in nodes.iter().flat_map(RichTextNode::descendants) {
         let attr =
             |keys: &[&str]| keys.iter().find_map(|key| node.attr(key).as_str().filter(|s| !s.is_empty()));
         match node.kind.as_str() {
@@ -185,13 +185,13 @@ fn runs(nodes: &[Node]) -> Vec<Run<'_>> {
             "image" => {
                 let alt = attr(&["alt", "name"]).unwrap_or_default();
                 let is_embedded = |src: &str| SAFE_PICTURES.iter().any(|start| src.starts_with(start));
-                match attr(&["src", "url"]).filter(|src| is_embedded(src) || is_safe(src)) {
+                match attr(&["src", "url"]).filter(|src| is_embedded(src) || is_safe_url(src)) {
                     Some(src) => out.push(plain(Inline::Image { src, alt })),
                     None => push_text(alt, &[], &mut out),
                 }
             }
             "video" | "audio" | "file" => {
-                let link = attr(&["url", "src"]).filter(|url| is_safe(url)).map(Style::Link);
+                let link = attr(&["url", "src"]).filter(|url| is_safe_url(url)).map(InlineStyle::Link);
                 let name = attr(&["name", "url", "src"]).and_then(|name| name.lines().next());
                 push_text(name.unwrap_or_default(), link.as_slice(), &mut out);
             }
@@ -207,30 +207,30 @@ fn runs(nodes: &[Node]) -> Vec<Run<'_>> {
     out
 }
 
-fn push_text<'a>(text: &'a str, styles: &[Style<'a>], out: &mut Vec<Run<'a>>) {
-    // Breaks keep the styles, so that a long address is not repeated for every line.
+fn push_text<'a>(text: &'a str, styles: &[InlineStyle<'a>], out: &mut Vec<InlineRun<'a>>) {
+    // Breaks keep their styles, so a long URL is not repeated on every line.
     for (index, line) in text.split('\n').enumerate() {
         if index > 0 {
-            out.push(Run { content: Inline::Break, styles: styles.to_vec() });
+            out.push(InlineRun { content: Inline::Break, styles: styles.to_vec() });
         }
         if !line.is_empty() {
-            out.push(Run { content: Inline::Text(line), styles: styles.to_vec() });
+            out.push(InlineRun { content: Inline::Text(line), styles: styles.to_vec() });
         }
     }
 }
 
-fn styles(node: &Node) -> Vec<Style<'_>> {
+fn styles(node: &RichTextNode) -> Vec<InlineStyle<'_>> {
     let links = node.marks.iter().filter(|mark| mark.kind == "link").map(|mark| mark.attr("href"));
-    let link = links.filter_map(Value::as_str).find(|href| is_safe(href)).map(Style::Link);
+    let link = links.filter_map(Value::as_str).find(|href| is_safe_url(href)).map(InlineStyle::Link);
     let tags = node.marks.iter().filter_map(|mark| match mark.kind.as_str() {
-        "bold" | "strong" => Some(Style::Tag("strong")),
-        "italic" | "em" => Some(Style::Tag("em")),
-        "strike" => Some(Style::Tag("s")),
-        "underline" => Some(Style::Tag("u")),
-        "subscript" => Some(Style::Tag("sub")),
-        "superscript" => Some(Style::Tag("sup")),
-        "highlight" => Some(Style::Tag("mark")),
-        "code" => Some(Style::Code),
+        "bold" | "strong" => Some(InlineStyle::Tag("strong")),
+        "italic" | "em" => Some(InlineStyle::Tag("em")),
+        "strike" => Some(InlineStyle::Tag("s")),
+        "underline" => Some(InlineStyle::Tag("u")),
+        "subscript" => Some(InlineStyle::Tag("sub")),
+        "superscript" => Some(InlineStyle::Tag("sup")),
+        "highlight" => Some(InlineStyle::Tag("mark")),
+        "code" => Some(InlineStyle::Code),
         _ => None,
     });
     let mut styles: Vec<_> = tags.chain(link).collect();
@@ -239,34 +239,34 @@ fn styles(node: &Node) -> Vec<Style<'_>> {
     styles
 }
 
-fn is_break(node: &Node) -> bool {
+fn is_break(node: &RichTextNode) -> bool {
     matches!(node.kind.as_str(), "hardBreak" | "hard_break")
 }
 
-/// Returns true if an address is relative, or has a scheme that runs no script. Anything before a colon
-/// counts as a scheme, because browsers skip spaces and control characters there.
-fn is_safe(address: &str) -> bool {
+/// Returns true if a URL is relative or its scheme cannot run scripts. Anything before a colon counts as a
+/// scheme, because browsers skip spaces and control characters there.
+fn is_safe_url(address: &str) -> bool {
     let head = address.split(['/', '?', '#']).next().unwrap_or_default();
     head.split_once(':')
         .is_none_or(|(scheme, _)| SAFE_SCHEMES.iter().any(|safe| safe.eq_ignore_ascii_case(scheme)))
 }
 
-/// Returns how many of the `open` styles, from the outermost on, go on in a run with the `wanted` ones.
-pub(super) fn kept(open: &[Style<'_>], wanted: &[Style<'_>]) -> usize {
+/// Returns how many `open` styles, outermost first, continue into a run with the `wanted` styles.
+pub(super) fn continued_style_count(open: &[InlineStyle<'_>], wanted: &[InlineStyle<'_>]) -> usize {
     open.iter().take_while(|style| wanted.iter().any(|other| is_same(style, other))).count()
 }
 
-/// Compares styles. The lines of one text share their address, and it is not read again for each of them.
-fn is_same(a: &Style<'_>, b: &Style<'_>) -> bool {
-    matches!((a, b), (Style::Link(a), Style::Link(b)) if std::ptr::eq(*a, *b)) || a == b
+/// Compares styles. Lines of the same text node share one URL, which is not rescanned for each line.
+fn is_same(a: &InlineStyle<'_>, b: &InlineStyle<'_>) -> bool {
+    matches!((a, b), (InlineStyle::Link(a), InlineStyle::Link(b)) if std::ptr::eq(*a, *b)) || a == b
 }
 
-/// Keeps the first `kept` open styles and opens the other wanted ones. Returns those that it opens.
+/// Keeps the first `kept` open styles and opens the remaining wanted ones. Returns the newly opened styles.
 pub(super) fn reopen<'s, 'a>(
-    open: &'s mut Vec<Style<'a>>,
+    open: &'s mut Vec<InlineStyle<'a>>,
     kept: usize,
-    wanted: &[Style<'a>],
-) -> &'s [Style<'a>] {
+    wanted: &[InlineStyle<'a>],
+) -> &'s [InlineStyle<'a>] {
     open.truncate(kept);
     for style in wanted {
         match open.iter_mut().find(|other| is_same(style, other)) {

@@ -1,32 +1,32 @@
-//! The nodes and marks that each dialect takes.
+//! The nodes and marks each dialect accepts.
 //!
-//! y-prosemirror deletes a node that does not fit the editor's schema, and Lexical stops at a node that it
-//! does not know. So content must fit the editor's usual schema, or repeat what the document has already.
+//! y-prosemirror deletes nodes that violate the editor's schema, and Lexical stops at an unknown node.
+//! Content must therefore match the editor's default schema or use only what the document already contains.
 
 use std::collections::HashSet;
 
 use serde_json::{Map, Value};
 
-use super::node::{Mark, Node};
+use super::node::{RichTextMark, RichTextNode};
 use super::outline::SPAN_MAX;
 use super::{Dialect, RichTextError, lexical};
 
-/// Most levels of nodes in appended content.
+/// Maximum nesting depth of appended content.
 pub(super) const DEPTH_MAX: usize = 48;
-/// Most nodes in appended content.
+/// Maximum number of nodes in appended content.
 pub(super) const NODES_MAX: usize = 50_000;
-/// Most levels of arrays and objects in the value of an attribute.
+/// Maximum array and object nesting in an attribute value.
 const VALUE_DEPTH_MAX: usize = 16;
-/// Most marks on one text.
+/// Maximum number of marks per text node.
 const MARKS_MAX: usize = 32;
-/// Most characters of a name that a message repeats.
+/// Maximum characters of a name quoted in a message.
 const NAME_CHARS_MAX: usize = 40;
 
-// BlockNote's wrappers take two levels for each level of the content.
+// BlockNote's wrappers use two levels per content level.
 const _: () = assert!(2 * DEPTH_MAX + 4 <= shared::limits::UPDATE_NESTING_MAX);
 
 const LISTS: [&str; 3] = ["bulletList", "orderedList", "taskList"];
-/// Blocks beside the lists that every dialect takes under these names.
+/// Non-list blocks that every dialect accepts under these names.
 const BLOCKS: [&str; 5] = ["paragraph", "heading", "codeBlock", "blockquote", "table"];
 const MARKS: [&str; 6] = ["bold", "italic", "strike", "underline", "code", "link"];
 /// BlockNote's own blocks with text.
@@ -34,43 +34,43 @@ const BLOCKNOTE_LINES: [&str; 5] =
     ["bulletListItem", "numberedListItem", "checkListItem", "toggleListItem", "quote"];
 /// BlockNote's own blocks without text.
 const BLOCKNOTE_LEAVES: [&str; 5] = ["divider", "image", "video", "audio", "file"];
-/// Names of ProseMirror's example schema. An editor with those lacks Tiptap's names for the same things.
+/// Names from ProseMirror's example schema. An editor that uses them lacks the Tiptap equivalents.
 const BASIC_NAMES: [&str; 7] =
     ["bullet_list", "ordered_list", "code_block", "hard_break", "horizontal_rule", "strong", "em"];
 /// Names that ProseMirror's example schema shares with Tiptap.
 const SHARED_NAMES: [&str; 6] = ["paragraph", "heading", "blockquote", "text", "code", "link"];
 
-/// The schema of a document's editor, as far as it can be known.
+/// The editor's schema, as far as it can be inferred from the document.
 struct Schema<'a> {
     dialect: Dialect,
-    /// Types of a parent and its child that the document has.
+    /// Parent-child type pairs found in the document.
     pairs: HashSet<(&'a str, &'a str)>,
-    /// Types of the marks that the document has.
+    /// Mark types found in the document.
     marks: HashSet<&'a str>,
-    /// True if the document has the names of ProseMirror's example schema.
+    /// True if the document uses names from ProseMirror's example schema.
     is_basic: bool,
 }
 
 /// Checks that the editor of `document` can load `content`, which is a `doc` or one block.
-pub(super) fn check(dialect: Dialect, document: &Node, content: &Node) -> Result<(), RichTextError> {
-    // Lexical makes a node of every line end and tab.
+pub(super) fn check(dialect: Dialect, document: &RichTextNode, content: &RichTextNode) -> Result<(), RichTextError> {
+    // Lexical creates a node for every newline and tab.
     let splits =
-        if dialect == Dialect::Lexical { content.letters().matches(['\n', '\t']).count() } else { 0 };
+        if dialect == Dialect::Lexical { content.text_content().matches(['\n', '\t']).count() } else { 0 };
     if content.descendants().count() + splits > NODES_MAX {
         return Err(RichTextError::TooManyNodes);
     }
-    let schema = Schema::of(dialect, document);
+    let schema = Schema::infer(dialect, document);
     if content.kind != "doc" {
-        schema.check_place("doc", 0, content)?;
+        schema.check_placement("doc", 0, content)?;
     }
     schema.check_node(content, 1)
 }
 
 impl<'a> Schema<'a> {
-    fn of(dialect: Dialect, document: &'a Node) -> Schema<'a> {
+    fn infer(dialect: Dialect, document: &'a RichTextNode) -> Schema<'a> {
         let (mut pairs, mut marks) = (HashSet::new(), HashSet::new());
         for node in document.descendants() {
-            // Only the different types are hashed with the parent's name, which may be long.
+            // Deduplicate types before hashing them with the parent's name, which may be long.
             let children: HashSet<&str> = node.children().iter().map(|child| child.kind.as_str()).collect();
             if node.kind.len() <= 4 * NAME_CHARS_MAX {
                 pairs.extend(children.into_iter().map(|child| (node.kind.as_str(), child)));
@@ -82,24 +82,24 @@ impl<'a> Schema<'a> {
         Schema { dialect, pairs, marks, is_basic }
     }
 
-    fn check_node(&self, node: &Node, depth: usize) -> Result<(), RichTextError> {
+    fn check_node(&self, node: &RichTextNode, depth: usize) -> Result<(), RichTextError> {
         if depth > DEPTH_MAX {
             return Err(RichTextError::TooDeep { pointer: String::new() });
         }
         check_members(self.dialect, node)?;
         check_attributes(&node.kind, node.attrs.as_ref())?;
         for (index, mark) in node.marks.iter().enumerate() {
-            self.check_mark(mark, &node.marks[..index]).map_err(|error| error.under("marks", index))?;
+            self.check_mark(mark, &node.marks[..index]).map_err(|error| error.with_prefix("marks", index))?;
         }
         for (index, child) in node.children().iter().enumerate() {
-            self.check_place(&node.kind, index, child)
+            self.check_placement(&node.kind, index, child)
                 .and_then(|()| self.check_node(child, depth + 1))
-                .map_err(|error| error.under("content", index))?;
+                .map_err(|error| error.with_prefix("content", index))?;
         }
         Ok(())
     }
 
-    fn check_place(&self, parent: &str, index: usize, node: &Node) -> Result<(), RichTextError> {
+    fn check_placement(&self, parent: &str, index: usize, node: &RichTextNode) -> Result<(), RichTextError> {
         if matches!(parent, "codeBlock" | "code_block") && !node.marks.is_empty() {
             return invalid("/marks", "Text in a code block cannot have marks.");
         }
@@ -107,17 +107,20 @@ impl<'a> Schema<'a> {
             return invalid("/type", "A list item must begin with a paragraph.");
         }
         if parent == "blockContainer" && (index > 1 || (index == 1) != (node.kind == "blockGroup")) {
-            return invalid("/type", "A blockContainer holds one block, and then at most one blockGroup.");
+            return invalid(
+                "/type",
+                "A blockContainer must contain one block, optionally followed by a blockGroup.",
+            );
         }
-        if self.is_usual(parent, &node.kind) || self.is_proven(parent, &node.kind) {
+        if self.is_allowed_by_default(parent, &node.kind) || self.is_known_to_accept(parent, &node.kind) {
             return Ok(());
         }
-        let (editor, child, parent) = (self.dialect.name(), quoted(&node.kind), quoted(parent));
-        invalid("/type", format!("This {editor} document cannot take a node {child} inside {parent}."))
+        let (editor, child, parent) = (self.dialect.name(), quote_name(&node.kind), quote_name(parent));
+        invalid("/type", format!("This {editor} document does not allow a {child} node inside {parent}."))
     }
 
-    /// Returns true if the usual schema of the editor allows the child, after conversion to its dialect.
-    fn is_usual(&self, parent: &str, child: &str) -> bool {
+    /// Returns true if the editor's default schema allows the child after conversion to its dialect.
+    fn is_allowed_by_default(&self, parent: &str, child: &str) -> bool {
         use Dialect::{BlockNote, Lexical, Tiptap};
         if self.is_basic && !SHARED_NAMES.contains(&child) {
             return false;
@@ -131,7 +134,7 @@ impl<'a> Schema<'a> {
             (_, "taskList") => child == "taskItem",
             (_, "table") => child == "tableRow",
             (_, "tableRow") => matches!(child, "tableCell" | "tableHeader"),
-            // Tiptap's tasks hold other blocks only with the option `nested`.
+            // Tiptap tasks can only contain other blocks with the `nested` option.
             (Tiptap, "taskItem") | (BlockNote | Lexical, "blockquote") => child == "paragraph",
             (Lexical, "listItem" | "taskItem") => child == "paragraph" || LISTS.contains(&child),
             (BlockNote, "tableCell" | "tableHeader") => matches!(child, "paragraph" | "tableParagraph"),
@@ -142,7 +145,7 @@ impl<'a> Schema<'a> {
             (BlockNote, _) if parent == "tableParagraph" || BLOCKNOTE_LINES.contains(&parent) => is_inline,
             (_, "doc" | "blockquote" | "listItem" | "taskItem" | "tableCell" | "tableHeader") => {
                 let is_extra = match self.dialect {
-                    // With the option `inline`, an image is no block.
+                    // With the `inline` option, an image is not a block.
                     Tiptap if child == "image" => !self.pairs.contains(&("paragraph", "image")),
                     Tiptap => child == "horizontalRule",
                     BlockNote => {
@@ -157,18 +160,18 @@ impl<'a> Schema<'a> {
         }
     }
 
-    /// Returns true if the document shows that its editor takes the child.
-    fn is_proven(&self, parent: &str, child: &str) -> bool {
+    /// Returns true if existing content shows that the editor accepts the child.
+    fn is_known_to_accept(&self, parent: &str, child: &str) -> bool {
         let has = |parent| self.pairs.contains(&(parent, child));
         match self.dialect {
             Dialect::Tiptap => has(parent),
             Dialect::BlockNote => has(if parent == "doc" { "blockContainer" } else { parent }),
-            // Custom nodes of Lexical have properties that only their application knows.
+            // Custom Lexical nodes have application-specific properties.
             Dialect::Lexical => parent == "doc" && child == "horizontalRule" && has(parent),
         }
     }
 
-    fn check_mark(&self, mark: &Mark, earlier: &[Mark]) -> Result<(), RichTextError> {
+    fn check_mark(&self, mark: &RichTextMark, earlier: &[RichTextMark]) -> Result<(), RichTextError> {
         let kind = mark.kind.as_str();
         let is_usual = match self.dialect {
             Dialect::Tiptap if self.is_basic => matches!(kind, "code" | "link"),
@@ -177,13 +180,13 @@ impl<'a> Schema<'a> {
             Dialect::Lexical => kind == "link" || lexical::FORMATS.contains(&kind),
         };
         if !is_usual && !self.marks.contains(kind) {
-            let (editor, kind) = (self.dialect.name(), quoted(kind));
-            return invalid("/type", format!("This {editor} document cannot take the mark {kind}."));
+            let (editor, kind) = (self.dialect.name(), quote_name(kind));
+            return invalid("/type", format!("This {editor} document does not support the {kind} mark."));
         }
         if earlier.iter().any(|other| other.kind == kind) {
-            return invalid("", format!("The text has the mark {} twice.", quoted(kind)));
+            return invalid("", format!("The text has a duplicate {} mark.", quote_name(kind)));
         }
-        let is_clash = |other: &Mark| {
+        let is_clash = |other: &RichTextMark| {
             let other = other.kind.as_str();
             (kind == "code" && MARKS.contains(&other)) || (other == "code" && MARKS.contains(&kind))
         };
@@ -191,18 +194,18 @@ impl<'a> Schema<'a> {
             return invalid("", format!("{} cannot combine code with other marks.", self.dialect.name()));
         }
         if kind == "link" && !mark.attr("href").is_string() {
-            return invalid("/attrs/href", "A link needs the attribute \"href\" with its address.");
+            return invalid("/attrs/href", "A link requires an \"href\" attribute.");
         }
         match &mark.attrs {
             None => Ok(()),
             Some(Value::Object(attrs)) => check_attributes(kind, Some(attrs)),
-            Some(_) => invalid("/attrs", "The attributes of a mark must be an object."),
+            Some(_) => invalid("/attrs", "Mark attributes must be an object."),
         }
     }
 }
 
-/// Checks that a node has the members that its type needs, and no others.
-fn check_members(dialect: Dialect, node: &Node) -> Result<(), RichTextError> {
+/// Checks that a node has exactly the members its type requires.
+fn check_members(dialect: Dialect, node: &RichTextNode) -> Result<(), RichTextError> {
     let kind = node.kind.as_str();
     let needs_content = LISTS.contains(&kind)
         || (kind == "tableRow" && dialect == Dialect::BlockNote)
@@ -212,24 +215,27 @@ fn check_members(dialect: Dialect, node: &Node) -> Result<(), RichTextError> {
             "table" | "tableCell" | "tableHeader" | "bullet_list" | "ordered_list" | "list_item"
         );
     if needs_content && node.children().is_empty() {
-        return invalid("/content", format!("A node {} cannot be empty.", quoted(kind)));
+        return invalid("/content", format!("A {} node cannot be empty.", quote_name(kind)));
     }
     if kind == "text" && node.text.as_ref().is_none_or(String::is_empty) {
         return invalid("/text", "A text node needs at least one character.");
     }
     if kind != "text" && node.text.is_some() {
-        return invalid("/text", "Only a text node has \"text\". Put one into \"content\".");
+        return invalid(
+            "/text",
+            "Only text nodes can have \"text\". Put a text node in \"content\" instead.",
+        );
     }
-    // Editors export hard breaks with the marks around them. Nothing visible is lost without those.
+    // Editors export hard breaks with the surrounding marks. Dropping those has no visible effect.
     if !node.marks.is_empty() && !matches!(kind, "text" | "hardBreak" | "hard_break") {
         return invalid("/marks", "Only text can have marks in a shared document.");
     }
     if node.marks.len() > MARKS_MAX {
-        return invalid("/marks", format!("A text can have at most {MARKS_MAX} marks."));
+        return invalid("/marks", format!("A text node can have at most {MARKS_MAX} marks."));
     }
     let has_url = dialect == Dialect::BlockNote && node.attr("url").is_string();
     if kind == "image" && !node.attr("src").is_string() && !has_url {
-        return invalid("/attrs/src", "An image needs the attribute \"src\" with its address.");
+        return invalid("/attrs/src", "An image requires a \"src\" attribute.");
     }
     Ok(())
 }
@@ -238,7 +244,7 @@ fn check_attributes(kind: &str, attrs: Option<&Map<String, Value>>) -> Result<()
     for (key, value) in attrs.into_iter().flatten().filter(|(_, value)| !value.is_null()) {
         let number = |min: u64, max: u64| {
             let fits = value.as_u64().is_some_and(|number| (min..=max).contains(&number));
-            (!fits).then(|| format!("a whole number from {min} to {max}"))
+            (!fits).then(|| format!("an integer from {min} to {max}"))
         };
         let wanted = match (kind, key.as_str()) {
             ("heading", "level") => number(1, 6),
@@ -250,25 +256,25 @@ fn check_attributes(kind: &str, attrs: Option<&Map<String, Value>>) -> Result<()
             ("codeBlock", "language")
             | ("image", "src" | "url" | "alt" | "title")
             | ("link", "target" | "rel" | "title") => (!value.is_string()).then(|| "a string".into()),
-            _ => is_deeper(value, VALUE_DEPTH_MAX).then(|| format!("at most {VALUE_DEPTH_MAX} levels deep")),
+            _ => exceeds_depth(value, VALUE_DEPTH_MAX).then(|| format!("at most {VALUE_DEPTH_MAX} levels deep")),
         };
         if let Some(wanted) = wanted {
             let pointer = format!("/attrs/{}", key.replace('~', "~0").replace('/', "~1"));
-            return invalid(&pointer, format!("The attribute {} must be {wanted}.", quoted(key)));
+            return invalid(&pointer, format!("The attribute {} must be {wanted}.", quote_name(key)));
         }
     }
     Ok(())
 }
 
-fn is_deeper(value: &Value, levels: usize) -> bool {
+fn exceeds_depth(value: &Value, levels: usize) -> bool {
     match value {
-        Value::Array(values) => levels == 0 || values.iter().any(|value| is_deeper(value, levels - 1)),
-        Value::Object(members) => levels == 0 || members.values().any(|value| is_deeper(value, levels - 1)),
+        Value::Array(values) => levels == 0 || values.iter().any(|value| exceeds_depth(value, levels - 1)),
+        Value::Object(members) => levels == 0 || members.values().any(|value| exceeds_depth(value, levels - 1)),
         _ => false,
     }
 }
 
-fn quoted(name: &str) -> String {
+fn quote_name(name: &str) -> String {
     format!("{:?}", name.chars().take(NAME_CHARS_MAX).collect::<String>())
 }
 

@@ -1,12 +1,12 @@
-//! Tests with documents of the real editors. `fixtures/rich/editors.mjs` made them, and lets the editors load
-//! the files that these tests write to the folder `RICH_OUT`.
+//! Tests with documents from the real editors. `fixtures/rich/editors.mjs` generated them, and has the
+//! editors load the files these tests write to the `RICH_OUT` directory.
 
 use serde_json::{Value, json};
 use shared::limits::{MESSAGE_BYTES_MAX, UPDATE_NESTING_MAX};
 
-use super::encode::New;
+use super::encode::NewChild;
 use super::*;
-use crate::{Applied, TextDocument, text};
+use crate::{ApplyOutcome, TextDocument, text};
 
 const TIPTAP: &str = include_str!("../../fixtures/rich/tiptap.json");
 const BLOCKNOTE: &str = include_str!("../../fixtures/rich/blocknote.json");
@@ -21,11 +21,11 @@ fn load(fixture: &str) -> (TextDocument, Value) {
     (TextDocument::load(7, &bytes).unwrap(), fixture)
 }
 
-fn doc(text: &TextDocument) -> Node {
+fn doc(text: &TextDocument) -> RichTextNode {
     read(text.document()).unwrap().unwrap()
 }
 
-fn node(json: Value) -> Node {
+fn node(json: Value) -> RichTextNode {
     serde_json::from_value(json).unwrap()
 }
 
@@ -46,41 +46,41 @@ fn link(text: &str, href: &str) -> Value {
     json!({ "type": "text", "text": text, "marks": [{ "type": "link", "attrs": { "href": href } }] })
 }
 
-fn keep(name: &str, bytes: impl AsRef<[u8]>) {
+fn save_output(name: &str, bytes: impl AsRef<[u8]>) {
     if let Some(folder) = std::env::var_os("RICH_OUT") {
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(std::path::Path::new(&folder).join(name), bytes).unwrap();
     }
 }
 
-/// Appends, and checks that a peer accepts the update and reads the same.
-fn append(name: &str, text: &mut TextDocument, content: &Node) -> Node {
+/// Appends content and checks that a peer accepts the update and converges.
+fn append(name: &str, text: &mut TextDocument, content: &RichTextNode) -> RichTextNode {
     let before = text.document().snapshot().unwrap();
     let update = text.append_rich(content).unwrap().unwrap();
-    let mut peer = Document::load(Kind::Text, 8, &before).unwrap();
-    assert_eq!(peer.accept(&update), Ok(Applied::New));
+    let mut peer = Document::load(DocumentKind::Text, 8, &before).unwrap();
+    assert_eq!(peer.accept(&update), Ok(ApplyOutcome::New));
     assert_eq!(read(&peer).unwrap(), Some(doc(text)));
     assert!(!text.document().is_impersonated());
-    keep(&format!("{name}.before"), before);
-    keep(&format!("{name}.update"), update);
-    keep(&format!("{name}.json"), serde_json::to_vec(&doc(text)).unwrap());
+    save_output(&format!("{name}.before"), before);
+    save_output(&format!("{name}.update"), update);
+    save_output(&format!("{name}.json"), serde_json::to_vec(&doc(text)).unwrap());
     doc(text)
 }
 
 /// Returns a document whose root holds these types.
-fn written(root: &str, children: &[New]) -> TextDocument {
+fn document_with(root: &str, children: &[NewChild]) -> TextDocument {
     let update = encode::update(Id { client: 1, clock: 0 }, Parent::Root(root), None, children);
     TextDocument::load(7, &update).unwrap()
 }
 
-fn shared(kind: u8, name: &str, children: Vec<New>) -> New {
+fn shared_type(kind: u8, name: &str, children: Vec<NewChild>) -> NewChild {
     let attributes =
         if kind == XML_TEXT && !name.is_empty() { vec![("__type".into(), name.into())] } else { vec![] };
-    New::Type { kind, name: name.into(), attributes, children }
+    NewChild::Type { kind, name: name.into(), attributes, children }
 }
 
 #[test]
-fn tiptap_and_blocknote_read_as_y_prosemirror_reads_them() {
+fn tiptap_and_blocknote_json_matches_y_prosemirror() {
     for fixture in [TIPTAP, BLOCKNOTE] {
         let (text, fixture) = load(fixture);
         assert_eq!(serde_json::to_value(doc(&text)).unwrap(), fixture["json"]);
@@ -88,14 +88,14 @@ fn tiptap_and_blocknote_read_as_y_prosemirror_reads_them() {
 }
 
 #[test]
-fn paragraphs_and_line_breaks_of_lexical_are_lines() {
-    let plain = |fixture| text::plain(load(fixture).0.document()).unwrap();
+fn lexical_paragraphs_and_line_breaks_become_lines() {
+    let plain = |fixture| text::plain_text(load(fixture).0.document()).unwrap();
     assert_eq!(plain(LEXICAL_LINES), "First bold\nSecond\nline");
     assert_eq!(plain(LEXICAL), "Plan\nBuy milk\tshop.\none\nthree\ntwo\ndone\nsaid\na < b\nc\n\na\nb\n1\n2");
 }
 
 #[test]
-fn tiptap_reads_as_html() {
+fn renders_tiptap_as_html() {
     let html = "<h2>Plan</h2><p>Buy <strong>milk<em> &amp; </em></strong><code>&lt;tea&gt;</code><br>\
         <a href=\"https://example.com/a?b=1&amp;c=2\">shop 🍵</a></p><p></p>\
         <ul><li><p>one</p><ol start=\"3\"><li><p>three</p></li></ol></li></ul>\
@@ -108,7 +108,7 @@ fn tiptap_reads_as_html() {
 }
 
 #[test]
-fn all_dialects_read_as_markdown() {
+fn renders_all_dialects_as_markdown() {
     let markdown = |fixture| doc(&load(fixture).0).to_markdown();
     let shop = "(https://example.com/a?b=1&c=2)";
     let middle = "> said\n\n```rust\na < b\nc\n```\n\n";
@@ -132,7 +132,7 @@ fn all_dialects_read_as_markdown() {
 }
 
 #[test]
-fn tiptap_and_lexical_take_what_they_read_as() {
+fn tiptap_and_lexical_accept_their_own_output() {
     for (name, fixture) in [("tiptap", TIPTAP), ("lexical", LEXICAL)] {
         let mut text = load(fixture).0;
         let once = doc(&text);
@@ -141,7 +141,7 @@ fn tiptap_and_lexical_take_what_they_read_as() {
 }
 
 #[test]
-fn an_empty_document_becomes_one_of_tiptap() {
+fn empty_document_defaults_to_tiptap() {
     let (mut text, content) = (TextDocument::new(7).unwrap(), doc(&load(TIPTAP).0));
     text.set_meta("title", "Plan").unwrap();
     assert_eq!(read(text.document()), Ok(None));
@@ -151,11 +151,11 @@ fn an_empty_document_becomes_one_of_tiptap() {
 }
 
 #[test]
-fn blocknote_takes_its_own_blocks_and_those_of_tiptap_with_new_ids() {
+fn blocknote_accepts_native_and_tiptap_blocks_with_new_ids() {
     let mut text = load(BLOCKNOTE).0;
     let (own, tiptap) = (doc(&text), doc(&load(TIPTAP).0));
     let after =
-        append("blocknote", &mut text, &Node::new("doc", [own.children(), tiptap.children()].concat()));
+        append("blocknote", &mut text, &RichTextNode::new("doc", [own.children(), tiptap.children()].concat()));
     assert_eq!(after.children().len(), 1, "one blockGroup holds all");
     let joined_lists = tiptap.to_html().replace("</ul><ul>", "");
     assert_eq!(after.to_html(), own.to_html().repeat(2) + &joined_lists);
@@ -170,8 +170,8 @@ fn blocknote_takes_its_own_blocks_and_those_of_tiptap_with_new_ids() {
 }
 
 #[test]
-fn appends_go_after_deleted_blocks_and_merge_with_those_of_others() {
-    let mut ours = written("root", &[shared(XML_TEXT, "paragraph", vec![])]);
+fn appends_follow_deleted_blocks_and_merge_with_remote_appends() {
+    let mut ours = document_with("root", &[shared_type(XML_TEXT, "paragraph", vec![])]);
     // No blocks; one client; id 1; one range: the paragraph.
     ours.apply(&[&[0, 1, 1, 1, 0, 1]]);
     let mut theirs = TextDocument::load(8, &ours.document().snapshot().unwrap()).unwrap();
@@ -185,18 +185,18 @@ fn appends_go_after_deleted_blocks_and_merge_with_those_of_others() {
 }
 
 #[test]
-fn a_plain_text_is_no_rich_text_but_a_fragment_named_content_is() {
+fn fragment_named_content_is_rich_text_but_plain_text_is_not() {
     let mut text = TextDocument::new(7).unwrap();
     text.splice(0, 0, "letters", 0).unwrap();
     assert_eq!(read(text.document()), Ok(None));
     assert_eq!(text.append_rich(&node(paragraph("a"))), Err(RichTextError::NotRichText));
-    let mut text = written("content", &[shared(XML_ELEMENT, "callout", vec![])]);
+    let mut text = document_with("content", &[shared_type(XML_ELEMENT, "callout", vec![])]);
     text.append_rich(&node(block("doc", [json!({ "type": "callout" }), paragraph("a")]))).unwrap();
     assert_eq!((doc(&text).children().len(), text.visible().len()), (3, 3));
 }
 
 #[test]
-fn content_that_an_editor_would_delete_is_refused_with_its_place() {
+fn unsupported_content_is_rejected_with_its_location() {
     let deep = (0..schema::DEPTH_MAX).fold(paragraph("a"), |inner, _| block("blockquote", [inner]));
     let too_deep = "/content/0".repeat(schema::DEPTH_MAX);
     let in_task = "/content/0/content/1/type";
@@ -226,11 +226,11 @@ fn content_that_an_editor_would_delete_is_refused_with_its_place() {
         assert_eq!(text.document().snapshot().unwrap(), before);
         text.append_rich(&node(paragraph("still works"))).unwrap();
     }
-    assert!(serde_json::from_value::<Node>(json!({ "type": "doc", "children": [] })).is_err());
+    assert!(serde_json::from_value::<RichTextNode>(json!({ "type": "doc", "children": [] })).is_err());
 }
 
 #[test]
-fn the_document_chooses_no_tag_and_no_script() {
+fn document_cannot_inject_tags_or_scripts() {
     for href in
         ["javascript:alert(1)", " JaVa\tScript:a", "\u{1}javascript:a", "data:text/html,a", "vbscript:a"]
     {
@@ -257,9 +257,9 @@ fn text_that_looks_like_markdown_is_escaped() {
     assert_eq!(markdown(&[run("a", &[]), run("(b)", &["bold"])]), "a<strong>(b)</strong>\n");
 }
 
-/// Writes random texts in all kinds of blocks. `editors.mjs` parses them back with markdown-it.
+/// Writes random text in every block type. `editors.mjs` parses it back with markdown-it.
 #[test]
-fn markdown_of_random_texts_has_no_raw_angle_bracket() {
+fn markdown_from_random_text_has_no_raw_angle_brackets() {
     let bits = [
         "a", "é", "1", "1.", " ", " ", "  ", "\t", "\n", "\r", "\u{a0}", "*", "_", "~", "`", "\\", "|", "#",
         "-", "+", "=", ">", "<b>", "[", "]:", "(", ")", "!", "&amp;", ":", "🍵", "“",
@@ -304,11 +304,11 @@ fn markdown_of_random_texts_has_no_raw_angle_bracket() {
             cases.push(json!({ "source": source, "letters": letters }));
         }
     }
-    keep("markdown.json", Value::from(cases).to_string());
+    save_output("markdown.json", Value::from(cases).to_string());
 }
 
 #[test]
-fn the_deepest_documents_need_half_of_a_threads_stack() {
+fn deepest_documents_fit_in_half_a_thread_stack() {
     let kinds = [(XML_ELEMENT, "blockquote"), (XML_ELEMENT, "bulletList"), (XML_ELEMENT, "table")];
     let kinds = kinds.into_iter().chain([
         (XML_TEXT, "quote"),
@@ -318,9 +318,9 @@ fn the_deepest_documents_need_half_of_a_threads_stack() {
     ]);
     for (kind, name) in kinds {
         let test = move || {
-            let letters = shared(XML_TEXT, "", vec![New::Letters("deep".into())]);
-            let nested = (1..UPDATE_NESTING_MAX).fold(letters, |inner, _| shared(kind, name, vec![inner]));
-            let mut text = written("any", &[nested]);
+            let letters = shared_type(XML_TEXT, "", vec![NewChild::Letters("deep".into())]);
+            let nested = (1..UPDATE_NESTING_MAX).fold(letters, |inner, _| shared_type(kind, name, vec![inner]));
+            let mut text = document_with("any", &[nested]);
             let doc = doc(&text);
             let all = [doc.to_html(), doc.to_markdown(), serde_json::to_string(&doc).unwrap()];
             assert!(all.iter().all(|written| written.contains("deep")), "{name}");
@@ -331,15 +331,15 @@ fn the_deepest_documents_need_half_of_a_threads_stack() {
 }
 
 #[test]
-fn long_marks_are_not_repeated_without_end() {
+fn repetition_of_long_marks_is_limited() {
     let href = "a".repeat(100_000);
-    let mut items = vec![New::Format("link--AbCd+/12".into(), json!({ "href": href }))];
+    let mut items = vec![NewChild::Format("link--AbCd+/12".into(), json!({ "href": href }))];
     for _ in 0..5_000 {
-        items.extend([New::Format("bold".into(), json!({})), New::Letters("b".into())]);
+        items.extend([NewChild::Format("bold".into(), json!({})), NewChild::Letters("b".into())]);
     }
     let doc =
-        doc(&written("default", &[shared(XML_ELEMENT, "paragraph", vec![shared(XML_TEXT, "", items)])]));
-    assert_eq!((doc.letters().len(), &*doc.children()[0].children()[0].marks[0].kind), (5_000, "link"));
+        doc(&document_with("default", &[shared_type(XML_ELEMENT, "paragraph", vec![shared_type(XML_TEXT, "", items)])]));
+    assert_eq!((doc.text_content().len(), &*doc.children()[0].children()[0].marks[0].kind), (5_000, "link"));
     assert!(serde_json::to_string(&doc).unwrap().len() < 2 * MARK_BYTES_MIN);
     let lines = node(link(&"b\n".repeat(5_000), &href));
     assert!(lines.to_html().len() + lines.to_markdown().len() < 3 * href.len());

@@ -7,9 +7,9 @@ use shared::protocol::lib0::NUMBER_MAX;
 use yrs::{Assoc, ID, IndexScope, IndexedSequence, ReadTxn, StickyIndex, TextRef};
 
 use super::CONTENT;
-use crate::update::walk::Id;
+use crate::update::parser::Id;
 
-/// A position in a text.
+/// A position in a text document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Anchor {
     /// The nested type that contains it, or `None` if it is in a root type.
@@ -18,7 +18,7 @@ pub struct Anchor {
     /// The root type that contains it.
     #[serde(default)]
     tname: Option<String>,
-    /// The character to which it is attached, or `None` at the end of the text.
+    /// The character it is attached to, or `None` at the end of the text.
     #[serde(default)]
     item: Option<AnchorId>,
     /// If negative, it is attached to the character before it.
@@ -32,9 +32,9 @@ struct AnchorId {
     clock: u32,
 }
 
-/// Neighbour to which a position is attached.
+/// The neighbor a position is attached to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
+pub enum AnchorSide {
     /// The character before it. Text inserted here comes after the position.
     Before,
     /// The character after it. Text inserted here comes before the position.
@@ -42,11 +42,11 @@ pub enum Side {
 }
 
 impl Anchor {
-    /// Makes the anchor of a position, in UTF-16 units.
-    pub(super) fn at<T: ReadTxn>(content: &TextRef, txn: &T, unit: u32, side: Side) -> Anchor {
+    /// Creates an anchor at an offset in UTF-16 code units.
+    pub(super) fn at<T: ReadTxn>(content: &TextRef, txn: &T, unit: u32, side: AnchorSide) -> Anchor {
         let (assoc, number) = match side {
-            Side::Before => (Assoc::Before, -1),
-            Side::After => (Assoc::After, 0),
+            AnchorSide::Before => (Assoc::Before, -1),
+            AnchorSide::After => (Assoc::After, 0),
         };
         let item = content.sticky_index(txn, unit, assoc).and_then(|index| index.id().copied());
         let item = item.map(|id| AnchorId { client: id.client.get(), clock: id.clock });
@@ -54,8 +54,8 @@ impl Anchor {
     }
 
     /// Attaches a position to a character, which may have been deleted.
-    pub(super) fn attached_to(Id { client, clock }: Id, side: Side) -> Anchor {
-        let assoc = if side == Side::Before { -1 } else { 0 };
+    pub(super) fn attached_to(Id { client, clock }: Id, side: AnchorSide) -> Anchor {
+        let assoc = if side == AnchorSide::Before { -1 } else { 0 };
         Anchor { nested: None, tname: None, item: Some(AnchorId { client, clock }), assoc }
     }
 
@@ -64,8 +64,8 @@ impl Anchor {
         self.item.map(|AnchorId { client, clock }| Id { client, clock })
     }
 
-    /// Returns its current position, in UTF-16 units, or `None` if it is not in this text or not known yet.
-    pub(super) fn unit<T: ReadTxn>(&self, content: &TextRef, txn: &T) -> Option<u32> {
+    /// Returns its current offset in UTF-16 code units, or `None` if it is not in this text or not yet known.
+    pub(super) fn utf16_offset<T: ReadTxn>(&self, content: &TextRef, txn: &T) -> Option<u32> {
         let assoc = if self.assoc < 0 { Assoc::Before } else { Assoc::After };
         let scope = match (self.item, &self.tname) {
             (Some(id), _) if id.client <= NUMBER_MAX && id.clock < CLOCK_MAX => {

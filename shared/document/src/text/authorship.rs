@@ -1,13 +1,13 @@
-//! Who inserted a character, and what they had seen. Each query takes time linear in the number of edits.
+//! Queries for who inserted a character and what they had seen. Each is linear in the number of edits.
 
 use shared::protocol::state_vector::ClientId;
 
 use super::TextDocument;
-use super::anchor::{Anchor, Side};
-use crate::update::walk::{BlockKind, Id};
-use crate::update::{Bounds, Update};
+use super::anchor::{Anchor, AnchorSide};
+use crate::update::parser::{BlockKind, Id};
+use crate::update::{UpdateLimits, Update};
 
-/// Most deleted characters that are skipped to find where an insertion began.
+/// Maximum number of deleted characters to skip when finding where an insertion began.
 const DELETED_MAX: usize = 16;
 
 impl TextDocument {
@@ -16,11 +16,11 @@ impl TextDocument {
         self.id_at(at).map(|id| id.client)
     }
 
-    /// Returns the position of the character that the author of the one at `at` inserted next, unless it has
-    /// been deleted.
+    /// Returns the position of the next character inserted by the author of the one at `at`, unless it was
+    /// deleted.
     pub fn inserted_next(&self, at: usize) -> Option<usize> {
         let next = self.id_at(at).map(|id| Id { clock: id.clock + 1, ..id })?;
-        self.position(&Anchor::attached_to(next, Side::After)).filter(|at| self.id_at(*at) == Some(next))
+        self.position(&Anchor::attached_to(next, AnchorSide::After)).filter(|at| self.id_at(*at) == Some(next))
     }
 
     /// Checks whether the characters on both sides of `at` were inserted concurrently, so that neither author
@@ -28,23 +28,23 @@ impl TextDocument {
     pub fn collision(&self, at: usize) -> Option<usize> {
         let left = self.id_at(at.checked_sub(1)?)?;
         let right = self.id_at(at).filter(|right| right.client != left.client)?;
-        let start = self.neighbour(right, Side::Before, at).filter(|start| *start < at)?;
-        (at < self.neighbour(left, Side::After, at)?).then_some(start)
+        let start = self.neighbor(right, AnchorSide::Before, at).filter(|start| *start < at)?;
+        (at < self.neighbor(left, AnchorSide::After, at)?).then_some(start)
     }
 
     /// Returns true if the character at `at` was inserted after one that has been deleted.
     pub fn follows_deleted(&self, at: usize) -> bool {
         let origin = self.id_at(at).and_then(|id| self.origins(id)?[0]);
-        let position = origin.and_then(|id| self.position(&Anchor::attached_to(id, Side::After)));
+        let position = origin.and_then(|id| self.position(&Anchor::attached_to(id, AnchorSide::After)));
         position.is_some_and(|at| self.id_at(at) != origin)
     }
 
-    /// Returns where the author of a character beside `at` saw its neighbour on one side. Skips what they had
-    /// inserted there themselves and deleted again.
-    fn neighbour(&self, mut id: Id, side: Side, at: usize) -> Option<usize> {
+    /// Returns where the author of a character next to `at` saw its neighbor on one side. Skips text they
+    /// inserted there and later deleted.
+    fn neighbor(&self, mut id: Id, side: AnchorSide, at: usize) -> Option<usize> {
         for _ in 0..DELETED_MAX {
-            let Some(origin) = self.origins(id)?[usize::from(side == Side::After)] else {
-                return Some(if side == Side::Before { 0 } else { usize::MAX });
+            let Some(origin) = self.origins(id)?[usize::from(side == AnchorSide::After)] else {
+                return Some(if side == AnchorSide::Before { 0 } else { usize::MAX });
             };
             let position = self.position(&Anchor::attached_to(origin, side))?;
             if position != at || origin.client != id.client {
@@ -56,17 +56,17 @@ impl TextDocument {
     }
 
     fn id_at(&self, at: usize) -> Option<Id> {
-        self.anchor(at, Side::After).ok()?.character()
+        self.anchor(at, AnchorSide::After).ok()?.character()
     }
 
-    /// Returns the left and right neighbours that a character was inserted between. yrs reveals them only in
+    /// Returns the left and right neighbors a character was inserted between. yrs only exposes them in
     /// encoded updates.
     fn origins(&self, id: Id) -> Option<[Option<Id>; 2]> {
         let known = self.document().state_vector();
         let earlier =
             known.iter().map(|(client, end)| (client, if client == id.client { id.clock } else { end }));
         let update = self.document().encode_since(&earlier.collect()).ok()?;
-        match Update::walk(&update, Bounds::DOCUMENT).ok()?.blocks.iter().find(|block| block.id == id)?.kind {
+        match Update::parse(&update, UpdateLimits::DOCUMENT).ok()?.blocks.iter().find(|block| block.id == id)?.kind {
             BlockKind::Item { origin, right_origin, .. } => Some([origin, right_origin]),
             _ => None,
         }

@@ -1,21 +1,21 @@
-//! Changes of the visible text, as steps from its start that keep, insert and delete. Positions count Unicode
-//! scalars, like GTK.
+//! Changes to the visible text, as a sequence of retain, insert and delete operations. Positions are in
+//! Unicode scalars, as in GTK.
 
 use super::visible::VisibleText;
 
-/// One step through a text. As JSON it is a step of Quill's deltas, such as `{"retain": 5}`.
+/// One text operation. Serializes as a Quill delta op, such as `{"retain": 5}`.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, utoipa::ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Delta {
-    /// Keeps this number of scalars.
+    /// Retains this many scalars.
     Retain(usize),
     /// Inserts this text.
     Insert(String),
-    /// Deletes this number of scalars.
+    /// Deletes this many scalars.
     Delete(usize),
 }
 
-/// Returns the steps from one text to another. Only the common start and the common end are kept.
+/// Returns the operations that turn one text into another. Only the common prefix and suffix are retained.
 pub fn between(old: &VisibleText, new: &str) -> Vec<Delta> {
     let old = old.to_string();
     let head: usize =

@@ -1,20 +1,20 @@
-//! A long text, as many people would have typed it over a long time.
+//! Generates a long document, as if typed by many users over a long period.
 
-// Only measurements use it.
+// Only used by benchmarks.
 #![allow(clippy::expect_used)]
 
 use bytes::Bytes;
 
 use crate::TextDocument;
 
-/// Number of people who typed it.
+/// Number of simulated users.
 const PEOPLE: u64 = 26;
 
-/// Returns a text of about `edits` edits in many places, with deletions, as one Yjs update. `random_below`
-/// picks the places.
+/// Returns a document of about `edits` scattered edits, including deletions, as one Yjs update.
+/// `random_below` picks the positions.
 ///
-/// One person alone would need minutes, because a local edit of yrs walks through all blocks before it.
-pub fn typed(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes {
+/// Using a single author would take minutes, because a local yrs edit scans all preceding blocks.
+pub fn generate(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes {
     let mut whole = TextDocument::new(7).expect("a text");
     for person in 1..=PEOPLE {
         let mut document = TextDocument::new(7 + person).expect("a text");
@@ -35,7 +35,7 @@ pub fn typed(edits: usize, mut random_below: impl FnMut(u64) -> u64) -> Bytes {
         }
         let typed = document.document().snapshot().expect("a snapshot");
         let (_, applied) = whole.apply(&[&typed]);
-        assert!(applied.iter().all(Result::is_ok), "what was typed is taken");
+        assert!(applied.iter().all(Result::is_ok), "the edit should be accepted");
     }
     whole.document().snapshot().expect("a snapshot").into()
 }

@@ -1,17 +1,17 @@
-//! A text document: root `content` (Y.Text) and root `meta` (Y.Map). Line ends are LF.
+//! A text document: root `content` (Y.Text) and root `meta` (Y.Map). Line endings are LF.
 //!
 //! # Layout
 //!
-//! - [`TextDocument`]: the document with its visible text, as a window uses it.
+//! - [`TextDocument`]: the document and its visible text, as used by the desktop app.
 //! - [`visible`]: the visible text as a rope. It converts positions between scalars (GTK), UTF-16 units
 //!   (Yjs), bytes (files) and lines.
-//! - [`delta`]: changes of the visible text.
-//! - [`contents`]: documents of any program, as text and as JSON.
+//! - [`delta`]: changes to the visible text.
+//! - [`contents`]: any application's document as text or JSON.
 //! - [`anchor`]: positions that move with the characters around them. They are sent as Yjs relative
 //!   positions.
 //! - `authorship`: who inserted a character, and what they had seen.
-//! - `observed`: changes that the merge engine reports, and their conversion to deltas.
-//! - `long_text` (feature `testing`): a long text, as many people would have typed it.
+//! - `observer`: converts changes reported by the merge engine to deltas.
+//! - `long_text` (feature `testing`): generates a long multi-author document.
 
 pub mod anchor;
 mod authorship;
@@ -20,7 +20,7 @@ pub mod delta;
 mod document;
 #[cfg(feature = "testing")]
 pub mod long_text;
-mod observed;
+mod observer;
 
 pub mod visible;
 
@@ -32,46 +32,45 @@ pub use visible::VisibleText;
 use yrs::{GetString, ReadTxn};
 
 use super::Document;
-use super::guard::Broken;
+use super::guard::EnginePanic;
 pub use super::roots::CONTENT;
 
-/// Placeholder in the visible text for an embedded value that is no character, so that positions are the same
-/// as in Yjs.
+/// Placeholder for a non-character embed in the visible text, so that positions match Yjs.
 pub const EMBED: char = '\u{FFFC}';
 
-/// Returns a document as plain text, for a file or a readable snapshot. This is the text of `content`, or
-/// [`Contents::text`] if other programs have written more.
+/// Returns a document as plain text, for a file or readable snapshot: the text in `content`, or
+/// [`Contents::text`] if other applications have added more.
 ///
 /// # Errors
 ///
-/// [`Broken`] if the document is broken, or its encoded state cannot be read back.
-pub fn plain(document: &Document) -> Result<String, Broken> {
+/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+pub fn plain_text(document: &Document) -> Result<String, EnginePanic> {
     if let Some(contents) = contents(document)? {
         return Ok(contents.text());
     }
-    letters(document)
+    content_text(document)
 }
 
 /// Returns only the text of `content`.
 ///
 /// # Errors
 ///
-/// [`Broken`] if the document is broken, or the merge engine fails while reading it.
-pub fn letters(document: &Document) -> Result<String, Broken> {
+/// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+pub fn content_text(document: &Document) -> Result<String, EnginePanic> {
     document.read(|txn| txn.get_text(CONTENT).map(|text| text.get_string(txn)).unwrap_or_default())
 }
 
-/// Returns the contents of a document that has more than a text in `content`.
+/// Returns a document's contents if it holds more than the text in `content`.
 ///
 /// # Errors
 ///
-/// [`Broken`] if the document is broken, or its encoded state cannot be read back.
-pub fn contents(document: &Document) -> Result<Option<Contents>, Broken> {
-    if document.others() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
+/// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+pub fn contents(document: &Document) -> Result<Option<Contents>, EnginePanic> {
+    if document.non_text_blocks() == 0 { Ok(None) } else { Contents::read(document).map(Some) }
 }
 
-/// Converts the line ends of a text to LF.
-pub fn with_lf(text: &str) -> std::borrow::Cow<'_, str> {
+/// Normalizes line endings to LF.
+pub fn normalize_newlines(text: &str) -> std::borrow::Cow<'_, str> {
     if text.contains('\r') { text.replace("\r\n", "\n").replace('\r', "\n").into() } else { text.into() }
 }
 

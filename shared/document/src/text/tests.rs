@@ -1,17 +1,17 @@
-//! Tests texts that several people edit.
+//! Tests for multi-user text editing.
 
 use proptest::prelude::*;
 use shared::protocol::StateVector;
 
-use super::anchor::Side;
+use super::anchor::AnchorSide;
 use super::*;
-use crate::guard::Applied;
+use crate::guard::ApplyOutcome;
 
-fn people(count: u64) -> Vec<TextDocument> {
+fn new_replicas(count: u64) -> Vec<TextDocument> {
     (1..=count).map(|client| TextDocument::new(client).unwrap()).collect()
 }
 
-/// Brings `to` up to date with `from`. Checks that the returned steps lead to the same text.
+/// Syncs `to` with `from` and checks that the returned deltas produce the same text.
 fn sync(from: &TextDocument, to: &mut TextDocument) {
     let news = from.document().encode_since(&to.document().state_vector()).unwrap();
     let mut shown = to.visible().clone();
@@ -22,22 +22,22 @@ fn sync(from: &TextDocument, to: &mut TextDocument) {
 }
 
 #[test]
-fn what_one_types_the_other_sees_as_steps() {
-    let mut all = people(2);
+fn remote_typing_arrives_as_deltas() {
+    let mut all = new_replicas(2);
     let update = all[0].splice(0, 0, "héllo\r\nworld", 0).unwrap().unwrap();
     let (steps, results) = all[1].apply(&[&update]);
-    assert_eq!(results, [Ok(Applied::New)]);
+    assert_eq!(results, [Ok(ApplyOutcome::New)]);
     assert_eq!(steps, [Delta::Insert("héllo\nworld".into())]);
     let update = all[1].splice(1, 4, "😀", 0).unwrap().unwrap();
     let (steps, _) = all[0].apply(&[&update]);
     assert_eq!(steps, [Delta::Retain(1), Delta::Delete(4), Delta::Insert("😀".into())]);
     assert_eq!(all[0].visible().to_string(), "h😀\nworld");
-    assert_eq!(plain(all[1].document()).unwrap(), "h😀\nworld");
+    assert_eq!(plain_text(all[1].document()).unwrap(), "h😀\nworld");
 }
 
 #[test]
-fn undo_takes_back_only_what_the_person_here_did() {
-    let mut all = people(2);
+fn undo_reverts_only_local_edits() {
+    let mut all = new_replicas(2);
     let update = all[0].splice(0, 0, "mine ", 0).unwrap().unwrap();
     all[1].apply(&[&update]);
     let update = all[1].splice(5, 0, "yours", 0).unwrap().unwrap();
@@ -54,8 +54,8 @@ fn undo_takes_back_only_what_the_person_here_did() {
 }
 
 #[test]
-fn edits_with_half_a_second_between_them_are_undone_one_by_one() {
-    let mut text = people(1).remove(0);
+fn edits_half_a_second_apart_are_undone_separately() {
+    let mut text = new_replicas(1).remove(0);
     text.splice(0, 0, "a", 1_000).unwrap();
     text.splice(1, 0, "b", 1_100).unwrap();
     text.splice(0, 0, "c", 1_700).unwrap();
@@ -67,9 +67,9 @@ fn edits_with_half_a_second_between_them_are_undone_one_by_one() {
 }
 
 #[test]
-fn undo_takes_back_one_word_of_fast_and_of_slow_people() {
+fn undo_reverts_one_word_at_any_typing_speed() {
     for pause_ms in [20, 2_000] {
-        let mut text = people(1).remove(0);
+        let mut text = new_replicas(1).remove(0);
         for (at, letter) in "Buy  más\nmilk".chars().enumerate() {
             text.splice(at, 0, &letter.to_string(), at as u64 * pause_ms).unwrap();
         }
@@ -81,8 +81,8 @@ fn undo_takes_back_one_word_of_fast_and_of_slow_people() {
 }
 
 #[test]
-fn with_too_many_steps_the_last_ones_can_still_be_undone() {
-    let mut text = people(1).remove(0);
+fn recent_steps_survive_undo_stack_overflow() {
+    let mut text = new_replicas(1).remove(0);
     for at in 0..shared::limits::UNDO_STEPS_MAX {
         text.splice(at, 0, "x", 0).unwrap();
         text.end_undo_step();
@@ -92,11 +92,11 @@ fn with_too_many_steps_the_last_ones_can_still_be_undone() {
 }
 
 #[test]
-fn an_anchor_stays_with_its_letters_and_survives_its_json() {
-    let mut text = people(1).remove(0);
+fn anchor_follows_its_text_and_round_trips_through_json() {
+    let mut text = new_replicas(1).remove(0);
     text.splice(0, 0, "ab😀cd", 0).unwrap();
     let anchors: Vec<Anchor> = (0..=5)
-        .flat_map(|at| [Side::Before, Side::After].map(|side| text.anchor(at, side).unwrap()))
+        .flat_map(|at| [AnchorSide::Before, AnchorSide::After].map(|side| text.anchor(at, side).unwrap()))
         .map(|anchor| serde_json::from_str(&serde_json::to_string(&anchor).unwrap()).unwrap())
         .collect();
     for (n, anchor) in anchors.iter().enumerate() {
@@ -105,17 +105,17 @@ fn an_anchor_stays_with_its_letters_and_survives_its_json() {
     text.splice(0, 0, "__", 0).unwrap();
     text.splice(7, 0, "!", 0).unwrap();
     let now: Vec<_> = anchors.iter().map(|anchor| text.position(anchor).unwrap()).collect();
-    // The position before the first character is the start, and the one after the last is the end. All others
-    // moved by two.
+    // The positions before the first character and after the last are the start and end. All others shift by
+    // two.
     assert_eq!(now, [0, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 8]);
     let foreign: Anchor = serde_json::from_str(r#"{"tname":"other","item":null}"#).unwrap();
     assert_eq!(text.position(&foreign), None);
 }
 
 #[test]
-fn half_of_a_surrogate_pair_that_somebody_deletes_shows_as_u_fffd_on_both_sides() {
+fn half_deleted_surrogate_pair_shows_as_u_fffd_on_both_peers() {
     use yrs::{GetString, Text, Transact, WriteTxn};
-    let mut text = people(1).remove(0);
+    let mut text = new_replicas(1).remove(0);
     let update = text.splice(0, 0, "a😀b", 0).unwrap().unwrap();
     let options = yrs::Options {
         offset_kind: yrs::OffsetKind::Utf16,
@@ -137,11 +137,11 @@ fn half_of_a_surrogate_pair_that_somebody_deletes_shows_as_u_fffd_on_both_sides(
 }
 
 #[test]
-fn a_nul_is_a_letter_like_any_other() {
-    let mut all = people(2);
+fn nul_is_an_ordinary_character() {
+    let mut all = new_replicas(2);
     let update = all[0].splice(0, 0, "a\0😀b", 0).unwrap().unwrap();
     let (steps, results) = all[1].apply(&[&update]);
-    assert_eq!((steps, results), (vec![Delta::Insert("a\0😀b".into())], vec![Ok(Applied::New)]));
+    assert_eq!((steps, results), (vec![Delta::Insert("a\0😀b".into())], vec![Ok(ApplyOutcome::New)]));
     let update = all[1].splice(2, 1, "\0c", 0).unwrap().unwrap();
     all[0].apply(&[&update]);
     for person in &all {
@@ -152,8 +152,8 @@ fn a_nul_is_a_letter_like_any_other() {
 }
 
 #[test]
-fn what_is_said_about_a_text_travels_too() {
-    let mut all = people(2);
+fn metadata_is_replicated() {
+    let mut all = new_replicas(2);
     let update = all[0].set_meta("title", "Notes").unwrap().unwrap();
     all[1].apply(&[&update]);
     assert_eq!(all[1].meta("title").as_deref(), Some("Notes"));
@@ -161,40 +161,40 @@ fn what_is_said_about_a_text_travels_too() {
 }
 
 #[derive(Debug, Clone)]
-enum Act {
+enum UserAction {
     Type { who: usize, at: usize, deleted: usize, typed: String },
     Undo(usize),
     Redo(usize),
     Sync { from: usize, to: usize },
 }
 
-fn acts() -> impl Strategy<Value = Vec<Act>> {
+fn actions() -> impl Strategy<Value = Vec<UserAction>> {
     let typed = "[a-zé😀\u{1F469}\u{200D}\n]{0,4}";
     let act = prop_oneof![
         6 => (0..3usize, any::<prop::sample::Index>(), 0..4usize, typed)
-            .prop_map(|(who, at, deleted, typed)| Act::Type { who, at: at.index(60), deleted, typed }),
-        1 => (0..3usize).prop_map(Act::Undo),
-        1 => (0..3usize).prop_map(Act::Redo),
-        3 => (0..3usize, 0..3usize).prop_map(|(from, to)| Act::Sync { from, to }),
+            .prop_map(|(who, at, deleted, typed)| UserAction::Type { who, at: at.index(60), deleted, typed }),
+        1 => (0..3usize).prop_map(UserAction::Undo),
+        1 => (0..3usize).prop_map(UserAction::Redo),
+        3 => (0..3usize, 0..3usize).prop_map(|(from, to)| UserAction::Sync { from, to }),
     ];
     proptest::collection::vec(act, 60)
 }
 
 proptest! {
-    // 300 rounds of up to 60 acts by 3 people.
+    // 300 rounds of up to 60 actions by 3 users.
     #![proptest_config(ProptestConfig { cases: 300, max_shrink_iters: 2_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn people_who_type_undo_and_meet_again_read_the_same(acts in acts()) {
-        let mut all = people(3);
+    fn replicas_converge_after_typing_undo_and_sync(acts in actions()) {
+        let mut all = new_replicas(3);
         let mut now = 0;
         for act in acts {
             now += 400;
             match act {
-                Act::Type { who, at, deleted, typed } => drop(all[who].splice(at, deleted, &typed, now).unwrap()),
-                Act::Undo(who) => drop(all[who].undo().unwrap()),
-                Act::Redo(who) => drop(all[who].redo().unwrap()),
-                Act::Sync { from, to } if from != to => {
+                UserAction::Type { who, at, deleted, typed } => drop(all[who].splice(at, deleted, &typed, now).unwrap()),
+                UserAction::Undo(who) => drop(all[who].undo().unwrap()),
+                UserAction::Redo(who) => drop(all[who].redo().unwrap()),
+                UserAction::Sync { from, to } if from != to => {
                     let news = all[from].document().encode_since(&all[to].document().state_vector()).unwrap();
                     let mut shown = all[to].visible().clone();
                     let (steps, results) = all[to].apply(&[&news]);
@@ -202,10 +202,10 @@ proptest! {
                     shown.apply(&steps);
                     prop_assert_eq!(&shown, all[to].visible());
                 }
-                Act::Sync { .. } => {}
+                UserAction::Sync { .. } => {}
             }
             for person in &all {
-                prop_assert_eq!(person.visible().to_string(), plain(person.document()).unwrap());
+                prop_assert_eq!(person.visible().to_string(), plain_text(person.document()).unwrap());
             }
         }
         for _ in 0..2 {
@@ -220,7 +220,7 @@ proptest! {
         let vectors: Vec<StateVector> = all.iter().map(|person| person.document().state_vector()).collect();
         prop_assert!(vectors.iter().all(|vector| *vector == vectors[0]));
         for person in &all {
-            prop_assert_eq!(person.document().waiting().count(), 0);
+            prop_assert_eq!(person.document().pending_updates().count(), 0);
             let again = TextDocument::load(99, &person.document().snapshot().unwrap()).unwrap();
             prop_assert_eq!(again.visible(), person.visible());
         }
@@ -228,8 +228,8 @@ proptest! {
 }
 
 #[test]
-fn people_meet_after_a_partition() {
-    let mut all = people(3);
+fn replicas_converge_after_partition() {
+    let mut all = new_replicas(3);
     let start = all[0].splice(0, 0, "common ground", 0).unwrap().unwrap();
     for person in &mut all[1..] {
         person.apply(&[&start]);

@@ -1,5 +1,5 @@
-//! The visible text as a rope. It is cheap to clone. All positions are converted here, because Yjs counts
-//! UTF-16 units, GTK Unicode scalars, and files bytes.
+//! The visible text as a cheaply cloneable rope. All position conversions live here, because Yjs counts
+//! UTF-16 units, GTK counts Unicode scalars, and files count bytes.
 
 use std::fmt;
 
@@ -7,14 +7,14 @@ use ropey::Rope;
 
 use super::delta::Delta;
 
-/// The visible text. A clone shares memory with the original until one of them changes.
+/// The visible text. Clones are copy-on-write.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct VisibleText {
     rope: Rope,
 }
 
 impl VisibleText {
-    /// Makes the rope of a text.
+    /// Builds a rope from a string.
     pub fn new(text: &str) -> VisibleText {
         VisibleText { rope: Rope::from_str(text) }
     }
@@ -34,46 +34,45 @@ impl VisibleText {
         self.rope.len_utf16_cu()
     }
 
-    /// Length in bytes of UTF-8.
+    /// Length in UTF-8 bytes.
     pub fn len_bytes(&self) -> usize {
         self.rope.len_bytes()
     }
 
-    /// Number of lines: one more than the number of line ends.
+    /// Number of lines: the newline count plus one.
     pub fn lines(&self) -> usize {
         self.rope.len_lines()
     }
 
-    /// Returns the number of UTF-16 units before a scalar. Positions after the end count as the end.
-    pub fn utf16_of(&self, scalar: usize) -> usize {
+    /// Converts a scalar offset to a UTF-16 offset, clamped to the end.
+    pub fn scalar_to_utf16(&self, scalar: usize) -> usize {
         self.rope.char_to_utf16_cu(scalar.min(self.len()))
     }
 
-    /// Returns the scalar at a UTF-16 unit, also if the unit is inside a surrogate pair. Positions after the
-    /// end count as the end.
-    pub fn scalar_of_utf16(&self, unit: usize) -> usize {
+    /// Returns the scalar at a UTF-16 offset, even inside a surrogate pair. Clamps to the end.
+    pub fn utf16_to_scalar(&self, unit: usize) -> usize {
         self.rope.utf16_cu_to_char(unit.min(self.len_utf16()))
     }
 
-    /// Returns the number of bytes before a scalar. Positions after the end count as the end.
-    pub fn byte_of(&self, scalar: usize) -> usize {
+    /// Converts a scalar offset to a byte offset, clamped to the end.
+    pub fn scalar_to_byte(&self, scalar: usize) -> usize {
         self.rope.char_to_byte(scalar.min(self.len()))
     }
 
-    /// Returns the scalar that contains a byte. Positions after the end count as the end.
-    pub fn scalar_of_byte(&self, byte: usize) -> usize {
+    /// Returns the scalar containing a byte. Clamps to the end.
+    pub fn byte_to_scalar(&self, byte: usize) -> usize {
         self.rope.byte_to_char(byte.min(self.len_bytes()))
     }
 
-    /// Returns the line and column of a scalar, both from 0. The column counts scalars.
-    pub fn line_of(&self, scalar: usize) -> (usize, usize) {
+    /// Returns a scalar's zero-based line and column. The column is in scalars.
+    pub fn line_and_column(&self, scalar: usize) -> (usize, usize) {
         let scalar = scalar.min(self.len());
         let line = self.rope.char_to_line(scalar);
         (line, scalar - self.rope.line_to_char(line))
     }
 
     /// Returns the first scalar of a line, or the end if there is no such line.
-    pub fn scalar_of_line(&self, line: usize) -> usize {
+    pub fn line_to_scalar(&self, line: usize) -> usize {
         self.rope.line_to_char(line.min(self.lines()))
     }
 
@@ -83,12 +82,12 @@ impl VisibleText {
         self.rope.slice(range.start.min(end)..end).to_string()
     }
 
-    /// Returns the text in pieces, without copying it.
+    /// Returns the text in chunks, without copying.
     pub fn chunks(&self) -> impl Iterator<Item = &str> {
         self.rope.chunks()
     }
 
-    /// Deletes and inserts text at a scalar. Positions after the end are moved to the end.
+    /// Deletes and inserts text at a scalar offset, clamped to the end.
     pub fn splice(&mut self, at: usize, deleted: usize, inserted: &str) {
         let at = at.min(self.len());
         let end = at.saturating_add(deleted).min(self.len());
@@ -96,7 +95,7 @@ impl VisibleText {
         self.rope.insert(at, inserted);
     }
 
-    /// Applies the steps of a change.
+    /// Applies a change's deltas.
     pub fn apply(&mut self, steps: &[Delta]) {
         let mut at = 0;
         for step in steps {
@@ -126,20 +125,20 @@ mod tests {
 
     proptest! {
         #[test]
-        fn positions_are_converted_there_and_back(text in "[a-zé😀\n]{0,40}") {
+        fn position_conversions_round_trip(text in "[a-zé😀\n]{0,40}") {
             let visible = VisibleText::new(&text);
             prop_assert_eq!(visible.len_utf16(), text.encode_utf16().count());
             for (scalar, (byte, _)) in text.char_indices().enumerate() {
-                prop_assert_eq!(visible.byte_of(scalar), byte);
-                prop_assert_eq!(visible.scalar_of_byte(byte), scalar);
-                prop_assert_eq!(visible.scalar_of_utf16(visible.utf16_of(scalar)), scalar);
-                let (line, column) = visible.line_of(scalar);
-                prop_assert_eq!(visible.scalar_of_line(line) + column, scalar);
+                prop_assert_eq!(visible.scalar_to_byte(scalar), byte);
+                prop_assert_eq!(visible.byte_to_scalar(byte), scalar);
+                prop_assert_eq!(visible.utf16_to_scalar(visible.scalar_to_utf16(scalar)), scalar);
+                let (line, column) = visible.line_and_column(scalar);
+                prop_assert_eq!(visible.line_to_scalar(line) + column, scalar);
             }
         }
 
         #[test]
-        fn steps_between_two_texts_lead_from_one_to_the_other(old in "[ab😀]{0,12}", new in "[ab😀]{0,12}") {
+        fn applying_diff_yields_target_text(old in "[ab😀]{0,12}", new in "[ab😀]{0,12}") {
             let mut visible = VisibleText::new(&old);
             let steps = super::super::delta::between(&visible, &new);
             visible.apply(&steps);
@@ -148,9 +147,9 @@ mod tests {
     }
 
     #[test]
-    fn positions_beyond_the_end_are_the_end() {
+    fn positions_are_clamped_to_the_end() {
         let visible = VisibleText::new("a😀");
-        assert_eq!((visible.utf16_of(9), visible.scalar_of_utf16(9), visible.scalar_of_line(9)), (3, 2, 2));
+        assert_eq!((visible.scalar_to_utf16(9), visible.utf16_to_scalar(9), visible.line_to_scalar(9)), (3, 2, 2));
         assert_eq!(visible.slice(1..9), "😀");
     }
 }

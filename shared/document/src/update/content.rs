@@ -1,14 +1,14 @@
-//! The kinds of content of a block, and their length in clocks. Nested values are read without recursion.
+//! Block content types and their lengths in clocks. Nested values are parsed without recursion.
 
 use serde::de::IgnoredAny;
 use shared::limits::UPDATE_NESTING_MAX;
-use shared::protocol::lib0::{BadEncoding, Reader};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
 use super::BadUpdate;
 
-/// Info byte of a block that was deleted and whose content was dropped.
+/// Info byte for a deleted, garbage-collected block.
 pub(super) const GC: u8 = 0;
-/// Info byte of clocks that are missing in the update.
+/// Info byte for clocks missing from the update.
 pub(super) const SKIP: u8 = 10;
 /// Info bits of an item.
 pub(crate) const HAS_ORIGIN: u8 = 0x80;
@@ -16,7 +16,7 @@ pub(crate) const HAS_RIGHT_ORIGIN: u8 = 0x40;
 pub(crate) const HAS_KEY: u8 = 0x20;
 pub(crate) const KIND: u8 = 0x1f;
 
-/// Numbers of the kinds of content.
+/// Content type tags.
 pub(crate) const DELETED: u8 = 1;
 pub(crate) const JSON: u8 = 2;
 pub(crate) const BINARY: u8 = 3;
@@ -27,7 +27,7 @@ pub(crate) const TYPE: u8 = 7;
 pub(crate) const VALUES: u8 = 8;
 pub(crate) const SUBDOCUMENT: u8 = 9;
 
-/// Numbers of the shared types.
+/// Shared type tags.
 pub(crate) const ARRAY: u8 = 0;
 pub(crate) const MAP: u8 = 1;
 pub(crate) const TEXT: u8 = 2;
@@ -35,23 +35,23 @@ pub(crate) const XML_ELEMENT: u8 = 3;
 pub(crate) const XML_FRAGMENT: u8 = 4;
 pub(crate) const XML_HOOK: u8 = 5;
 pub(crate) const XML_TEXT: u8 = 6;
-/// A root type: the update does not name its type.
+/// A root type, whose kind the update does not specify.
 pub(crate) const UNSAID: u8 = 255;
 
 /// Content of an item.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Content {
-    /// Deleted content, of which only the length is known.
+pub enum ItemContent {
+    /// Deleted content; only its length is known.
     Deleted,
     /// Bytes.
     Binary,
     /// Text.
     Text,
-    /// An embedded value in a text.
+    /// A value embedded in text.
     Embed,
-    /// The start or end of a format in a text.
+    /// The start or end of a text format.
     Format,
-    /// A shared type, with its number.
+    /// A shared type, with its tag.
     Type(u8),
     /// Plain values.
     Values,
@@ -61,25 +61,25 @@ pub enum Content {
 
 /// Result of reading content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Read {
+pub(super) struct ContentInfo {
     /// The kind of content.
-    pub(super) content: Content,
+    pub(super) content: ItemContent,
     /// Length in clocks.
     pub(super) len: u32,
-    /// Number of values in it.
+    /// Number of values it contains.
     pub(super) values: usize,
-    /// True if the merge engine returns the content unchanged ([`super::wrap`]).
+    /// True if the content round-trips through the merge engine unchanged ([`super::wrap`]).
     pub(super) is_exact: bool,
 }
 
-impl Content {
+impl ItemContent {
     /// Reads the content of an item.
-    pub(super) fn read(reader: &mut Reader<'_>, info: u8) -> Result<Read, BadUpdate> {
-        let one = |content, is_exact| Ok(Read { content, len: 1, values: 0, is_exact });
+    pub(super) fn read(reader: &mut Lib0Reader<'_>, info: u8) -> Result<ContentInfo, BadUpdate> {
+        let one = |content, is_exact| Ok(ContentInfo { content, len: 1, values: 0, is_exact });
         match info & KIND {
             DELETED => {
                 let len = reader.number_u32()?;
-                Ok(Read { content: Content::Deleted, len, values: 0, is_exact: true })
+                Ok(ContentInfo { content: ItemContent::Deleted, len, values: 0, is_exact: true })
             }
             JSON => {
                 let len = reader.count(1)?;
@@ -89,19 +89,19 @@ impl Content {
                         check_json(text)?;
                     }
                 }
-                Ok(Read { content: Content::Values, len: length(len)?, values: len, is_exact: false })
+                Ok(ContentInfo { content: ItemContent::Values, len: length(len)?, values: len, is_exact: false })
             }
             BINARY => {
                 let is_exact = !reader.byte_string()?.starts_with(super::wrap::MARK);
-                one(Content::Binary, is_exact)
+                one(ItemContent::Binary, is_exact)
             }
             STRING => {
                 let len = utf16_len(reader.text()?)?;
-                Ok(Read { content: Content::Text, len, values: 0, is_exact: true })
+                Ok(ContentInfo { content: ItemContent::Text, len, values: 0, is_exact: true })
             }
             EMBED => {
                 check_json(reader.text()?)?;
-                one(Content::Embed, false)
+                one(ItemContent::Embed, false)
             }
             FORMAT => {
                 reader.text()?;
@@ -110,11 +110,11 @@ impl Content {
                 if !is_exact {
                     check_json(value)?;
                 }
-                one(Content::Format, is_exact)
+                one(ItemContent::Format, is_exact)
             }
             TYPE => {
                 let (kind, is_exact) = shared_type(reader)?;
-                one(Content::Type(kind), is_exact)
+                one(ItemContent::Type(kind), is_exact)
             }
             VALUES => {
                 let len = reader.count(1)?;
@@ -124,12 +124,12 @@ impl Content {
                     values += value.values;
                     is_exact &= value.is_exact;
                 }
-                Ok(Read { content: Content::Values, len: length(len)?, values, is_exact })
+                Ok(ContentInfo { content: ItemContent::Values, len: length(len)?, values, is_exact })
             }
             SUBDOCUMENT => {
                 reader.text()?;
-                let Value { values, .. } = value(reader)?;
-                Ok(Read { content: Content::Subdocument, len: 1, values, is_exact: false })
+                let ValueInfo { values, .. } = value(reader)?;
+                Ok(ContentInfo { content: ItemContent::Subdocument, len: 1, values, is_exact: false })
             }
             kind => Err(BadUpdate::Kind(kind)),
         }
@@ -140,37 +140,37 @@ fn length(len: usize) -> Result<u32, BadUpdate> {
     u32::try_from(len).map_err(|_| BadUpdate::Clock)
 }
 
-/// Returns the length of a text in UTF-16 units, in which Yjs counts.
+/// Returns a string's length in UTF-16 units, as Yjs counts it.
 fn utf16_len(text: &str) -> Result<u32, BadUpdate> {
     if text.is_ascii() {
         return length(text.len());
     }
-    // Each byte that starts a character counts as one unit, and four-byte characters as one more.
+    // Each leading byte counts as one unit, plus one more for four-byte characters.
     let units: usize =
         text.bytes().map(|byte| usize::from(byte & 0xC0 != 0x80) + usize::from(byte >= 0xF0)).sum();
     u32::try_from(units).map_err(|_| BadUpdate::Clock)
 }
 
-/// Reads the number of a shared type. The flag is true if the merge engine reads this type correctly.
-fn shared_type(reader: &mut Reader<'_>) -> Result<(u8, bool), BadUpdate> {
+/// Reads a shared type's tag. The flag is true if the merge engine decodes this type correctly.
+fn shared_type(reader: &mut Lib0Reader<'_>) -> Result<(u8, bool), BadUpdate> {
     match reader.byte()? {
         kind @ (ARRAY | MAP | TEXT | XML_FRAGMENT | XML_TEXT) => Ok((kind, true)),
         XML_ELEMENT => Ok((XML_ELEMENT, !reader.text()?.starts_with(super::wrap::NAME_MARK))),
         XML_HOOK => Ok(reader.text().map(|_| (XML_HOOK, false))?),
-        // Weak links, which Yjs does not know, and unknown types.
+        // Weak links, which Yjs does not support, and unknown types.
         kind => Err(BadUpdate::Type(kind)),
     }
 }
 
-/// Returns true if every program writes this value in the same way.
+/// Returns true if every implementation serializes this value identically.
 fn is_simple(json: &str) -> bool {
     let is_plain = |letters: &str| !letters.bytes().any(|byte| matches!(byte, b'"' | b'\\' | 0..0x20));
     matches!(json, "null" | "true" | "false")
         || json.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).is_some_and(is_plain)
 }
 
-/// Refuses text that JavaScript cannot parse as JSON, and values that are nested too deep. Half of a
-/// surrogate pair, which JavaScript writes as `\ud83d`, is accepted.
+/// Rejects text that JavaScript cannot parse as JSON, and values nested too deeply. Accepts lone surrogates,
+/// which JavaScript writes as `\ud83d`.
 fn check_json(text: &str) -> Result<(), BadUpdate> {
     let (mut depth, mut is_quoted, mut is_escaped) = (0usize, false, false);
     for byte in text.bytes() {
@@ -191,18 +191,18 @@ fn check_json(text: &str) -> Result<(), BadUpdate> {
 
 /// Result of reading a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Value {
+pub(crate) struct ValueInfo {
     /// Number of values that it contains, including itself.
     pub(super) values: usize,
-    /// True if the merge engine returns it unchanged. The engine turns BigInt and −0 into numbers, and
-    /// changes the order of keys in objects.
+    /// True if it round-trips through the merge engine unchanged. The engine turns BigInt and −0 into plain
+    /// numbers and reorders object keys.
     pub(super) is_exact: bool,
 }
 
 /// Reads one value in lib0's `any` encoding.
-pub(crate) fn value(reader: &mut Reader<'_>) -> Result<Value, BadUpdate> {
+pub(crate) fn value(reader: &mut Lib0Reader<'_>) -> Result<ValueInfo, BadUpdate> {
     let (mut values, mut is_exact) = (0, true);
-    // The open arrays and objects: the number of members that still follow, and true if they have keys.
+    // Stack of open arrays and objects: the remaining member count, and whether members have keys.
     let mut open: Vec<(usize, bool)> = Vec::new();
     loop {
         values += 1;
@@ -227,7 +227,7 @@ pub(crate) fn value(reader: &mut Reader<'_>) -> Result<Value, BadUpdate> {
                 Some((members, true))
             }
             117 => Some((reader.count(1)?, false)),
-            _ => return Err(BadEncoding::Number.into()),
+            _ => return Err(Lib0Error::Number.into()),
         };
         if let Some(members) = members {
             if open.len() == UPDATE_NESTING_MAX {
@@ -237,7 +237,7 @@ pub(crate) fn value(reader: &mut Reader<'_>) -> Result<Value, BadUpdate> {
         }
         while open.pop_if(|(left, _)| *left == 0).is_some() {}
         let Some((left, keyed)) = open.last_mut() else {
-            return Ok(Value { values, is_exact });
+            return Ok(ValueInfo { values, is_exact });
         };
         *left -= 1;
         if *keyed {
@@ -248,7 +248,7 @@ pub(crate) fn value(reader: &mut Reader<'_>) -> Result<Value, BadUpdate> {
 
 /// Reads a signed number of up to 53 bits: 6 bits in its first byte, 7 in each later one. Returns true if it
 /// is −0.
-fn integer(reader: &mut Reader<'_>) -> Result<bool, BadEncoding> {
+fn integer(reader: &mut Lib0Reader<'_>) -> Result<bool, Lib0Error> {
     let first = reader.byte()?;
     if first < 0x80 {
         return Ok(first == 0x40);
@@ -258,7 +258,7 @@ fn integer(reader: &mut Reader<'_>) -> Result<bool, BadEncoding> {
             return Ok(false);
         }
     }
-    Err(BadEncoding::Number)
+    Err(Lib0Error::Number)
 }
 
 #[cfg(test)]
@@ -292,31 +292,31 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_value_that_yrs_writes_is_walked_to_its_end(written in values(), tail in any::<u8>()) {
+        fn parses_every_value_written_by_yrs(written in values(), tail in any::<u8>()) {
             let mut bytes = Vec::new();
             written.encode(&mut bytes);
             let len = bytes.len();
             bytes.write_u8(tail);
-            let mut reader = Reader::new(&bytes);
+            let mut reader = Lib0Reader::new(&bytes);
             prop_assert!(value(&mut reader).is_ok());
             prop_assert_eq!(reader.position(), len);
         }
 
         #[test]
-        fn utf16_lengths_are_counted_as_rust_counts_them(text in ".{0,40}") {
+        fn utf16_length_matches_std(text in ".{0,40}") {
             prop_assert_eq!(utf16_len(&text), Ok(text.encode_utf16().count() as u32));
         }
     }
 
     #[test]
-    fn deep_nesting_is_refused_without_recursion() {
-        // An array in an array, a million levels deep.
+    fn deep_nesting_is_rejected_without_recursion() {
+        // Arrays nested a million levels deep.
         let mut bytes = [117, 1].repeat(1_000_000);
         bytes.push(126);
-        assert_eq!(value(&mut Reader::new(&bytes)), Err(BadUpdate::Nesting));
+        assert_eq!(value(&mut Lib0Reader::new(&bytes)), Err(BadUpdate::Nesting));
         let mut most = [117, 1].repeat(UPDATE_NESTING_MAX);
         most.push(126);
-        let read = value(&mut Reader::new(&most)).map(|value| value.values);
+        let read = value(&mut Lib0Reader::new(&most)).map(|value| value.values);
         assert_eq!(read, Ok(UPDATE_NESTING_MAX + 1));
     }
 }

@@ -1,8 +1,8 @@
-//! Reads and writes entries of shared maps without the merge engine. It takes several microseconds and about
-//! a kilobyte for each, which is most of the cost of a large spreadsheet file.
+//! Reads and writes shared map entries without the merge engine, which needs several microseconds and about a
+//! kilobyte per entry: most of the cost of a large spreadsheet file.
 //!
-//! A *first entry* is the first value under its key. It names its map and its key, and depends on nothing
-//! else.
+//! A *first entry* is the first value under its key. It specifies its map and key, and has no other
+//! dependencies.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -11,14 +11,14 @@ use shared::protocol::state_vector::ClientId;
 use yrs::Any;
 use yrs::encoding::read::Cursor;
 
-use super::content::{self, Content};
-use super::walk::{Block, BlockKind, Delete, Id, Parent, Update};
-use super::{BadUpdate, Bounds};
+use super::content::{self, ItemContent};
+use super::parser::{UpdateBlock, BlockKind, DeleteRange, Id, Parent, Update};
+use super::{BadUpdate, UpdateLimits};
 
 /// A first entry.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Entry<'a> {
-    /// The edit that made its map.
+pub struct FirstEntry<'a> {
+    /// The edit that created its map.
     pub map: Id,
     /// Its key.
     pub key: &'a str,
@@ -26,15 +26,15 @@ pub struct Entry<'a> {
     pub value: Any,
 }
 
-/// Writes entries as one update. The first one is the edit `first`. Their keys must be new in their maps.
-pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = Entry<'a>>) -> Vec<u8> {
+/// Encodes entries as one update, starting at the id `first`. Their keys must be new to their maps.
+pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = FirstEntry<'a>>) -> Vec<u8> {
     let mut out = Vec::new();
     for number in [1, entries.len() as u64, first.client, first.clock.into()] {
         write_number(&mut out, number);
     }
-    for Entry { map, key, value } in entries {
+    for FirstEntry { map, key, value } in entries {
         out.push(content::VALUES | content::HAS_KEY);
-        // The parent is a type that was made by an edit.
+        // The parent is a type created by an edit.
         for number in [0, map.client, map.clock.into()] {
             write_number(&mut out, number);
         }
@@ -47,28 +47,28 @@ pub fn write<'a>(first: Id, entries: impl ExactSizeIterator<Item = Entry<'a>>) -
     out
 }
 
-/// Takes the first entries out of the nested maps that have one of these keys. Returns the document without
-/// them, which is only good for reading.
+/// Extracts the first entries from nested maps stored under any of these keys. Returns the document without
+/// them, which is only suitable for reading.
 ///
-/// `state` is a whole document. There every entry that has lost against another one is deleted, so those that
-/// are left need no merging.
+/// `state` is a complete document, in which every entry that lost a conflict is deleted, so the rest need no
+/// merging.
 ///
 /// # Errors
 ///
-/// The bytes are no valid document.
-pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<Entry<'a>>), BadUpdate> {
-    let update = Update::walk(state, Bounds::DOCUMENT)?;
-    let is_map = |block: &&Block<'_>| {
-        matches!(block.kind, BlockKind::Item { parent: Parent::Type(_), key: Some(key), content: Content::Type(content::MAP), .. }
+/// The bytes are not a valid document.
+pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<FirstEntry<'a>>), BadUpdate> {
+    let update = Update::parse(state, UpdateLimits::DOCUMENT)?;
+    let is_map = |block: &&UpdateBlock<'_>| {
+        matches!(block.kind, BlockKind::Item { parent: Parent::Type(_), key: Some(key), content: ItemContent::Type(content::MAP), .. }
             if keys.contains(&key))
     };
     let maps: HashSet<Id> = update.blocks.iter().filter(is_map).map(|block| block.id).collect();
     let deletes = update.deletes.chunk_by(|one, other| one.id.client == other.id.client);
-    let deletes: HashMap<ClientId, &[Delete]> = deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
+    let deletes: HashMap<ClientId, &[DeleteRange]> = deletes.map(|ranges| (ranges[0].id.client, ranges)).collect();
     let (mut rest, mut entries) = (Sections::default(), Vec::new());
     for blocks in update.clients() {
         let deleted = deletes.get(&blocks[0].id.client).copied().unwrap_or_default();
-        let section = rest.of(blocks[0].id)?;
+        let section = rest.section_for(blocks[0].id)?;
         for block in blocks {
             let next = deleted.get(deleted.partition_point(|range| range.end() <= block.id.clock));
             let is_deleted = next.is_some_and(|range| range.id.clock <= block.id.clock);
@@ -85,17 +85,17 @@ pub fn split<'a>(state: &'a [u8], keys: &[&str]) -> Result<(Vec<u8>, Vec<Entry<'
     Ok((rest.finish(), entries))
 }
 
-/// Joins updates into one. The edits of each client must follow each other, without gap or repetition.
+/// Joins updates into one. Each client's edits must be contiguous, with no gaps or duplicates.
 ///
 /// # Errors
 ///
-/// An update is not valid, or does not begin where the last one of its client has ended.
+/// An update is invalid, or does not start where that client's previous one ended.
 pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, BadUpdate> {
     let mut joined = Sections::default();
     for bytes in updates {
-        let update = Update::walk(bytes, Bounds::DOCUMENT)?;
+        let update = Update::parse(bytes, UpdateLimits::DOCUMENT)?;
         for blocks in update.clients() {
-            let section = joined.of(blocks[0].id)?;
+            let section = joined.section_for(blocks[0].id)?;
             blocks.iter().for_each(|block| section.push(block, bytes));
         }
         joined.delete(&update.deletes);
@@ -103,8 +103,8 @@ pub fn join<'a>(updates: impl IntoIterator<Item = &'a [u8]>) -> Result<Vec<u8>, 
     Ok(joined.finish())
 }
 
-fn entry<'a>(block: &Block<'a>, state: &[u8]) -> Option<Entry<'a>> {
-    let BlockKind::Item { parent: Parent::Type(map), key: Some(key), content: Content::Values, .. } =
+fn entry<'a>(block: &UpdateBlock<'a>, state: &[u8]) -> Option<FirstEntry<'a>> {
+    let BlockKind::Item { parent: Parent::Type(map), key: Some(key), content: ItemContent::Values, .. } =
         block.kind
     else {
         return None;
@@ -113,16 +113,16 @@ fn entry<'a>(block: &Block<'a>, state: &[u8]) -> Option<Entry<'a>> {
     if kind != content::VALUES || !block.is_exact || reader.number() != Ok(1) {
         return None;
     }
-    // The walk has checked the value.
+    // The parser already validated the value.
     let value = Any::decode(&mut Cursor::new(reader.take(reader.remaining()).ok()?)).ok()?;
-    Some(Entry { map, key, value })
+    Some(FirstEntry { map, key, value })
 }
 
-/// An update that is being written.
+/// An update under construction.
 #[derive(Default)]
 struct Sections {
     blocks: BTreeMap<ClientId, Section>,
-    /// Start and end of deleted clocks.
+    /// Deleted clock ranges, as start and end.
     deletes: BTreeMap<ClientId, Vec<(u32, u32)>>,
 }
 
@@ -133,19 +133,19 @@ struct Section {
     end: u32,
     count: u64,
     bytes: Vec<u8>,
-    /// Number of edits after `end` that are left out. They become one block without content.
+    /// Number of omitted edits after `end`. They are written as one block with no content.
     dropped: u32,
 }
 
 impl Sections {
-    /// Returns the section that goes on with this edit.
-    fn of(&mut self, Id { client, clock }: Id) -> Result<&mut Section, BadUpdate> {
+    /// Returns the section that this edit continues.
+    fn section_for(&mut self, Id { client, clock }: Id) -> Result<&mut Section, BadUpdate> {
         let section =
             self.blocks.entry(client).or_insert(Section { first: clock, end: clock, ..Section::default() });
         if section.end == clock { Ok(section) } else { Err(BadUpdate::Clock) }
     }
 
-    fn delete(&mut self, deletes: &[Delete]) {
+    fn delete(&mut self, deletes: &[DeleteRange]) {
         for delete in deletes {
             self.deletes.entry(delete.id.client).or_default().push((delete.id.clock, delete.end()));
         }
@@ -184,7 +184,7 @@ impl Sections {
 }
 
 impl Section {
-    fn push(&mut self, block: &Block<'_>, update: &[u8]) {
+    fn push(&mut self, block: &UpdateBlock<'_>, update: &[u8]) {
         self.write_dropped();
         self.bytes.extend_from_slice(&update[block.bytes()]);
         (self.count, self.end) = (self.count + 1, block.end());

@@ -1,11 +1,11 @@
-//! Tests the parser with updates that yrs writes, and with crafted bytes.
+//! Tests the parser with yrs-generated updates and crafted bytes.
 
 use yrs::{Doc, Map, ReadTxn, Text, Transact, WriteTxn, XmlFragment};
 
 use super::*;
 
 #[test]
-fn every_kind_of_content_that_a_client_writes_is_walked() {
+fn parses_every_content_type_clients_write() {
     let doc = Doc::with_client_id(7);
     let mut txn = doc.transact_mut();
     let text = txn.get_or_insert_text("content");
@@ -20,8 +20,8 @@ fn every_kind_of_content_that_a_client_writes_is_walked() {
     let xml = txn.get_or_insert_xml_fragment("x");
     xml.insert(&mut txn, 0, yrs::XmlElementPrelim::empty("p"));
     let update = txn.encode_state_as_update_v1(&yrs::StateVector::default());
-    let walked = Update::walk(&update, Bounds::MESSAGE).unwrap();
-    let facts = walked.facts();
+    let walked = Update::parse(&update, UpdateLimits::MESSAGE).unwrap();
+    let facts = walked.summary();
     assert_eq!(facts.clocks.len(), 1);
     assert_eq!(facts.state_vector().clock(7), txn.state_vector().get(&yrs::ClientID::new(7)));
     assert_eq!(facts.deletes.len(), 1);
@@ -31,19 +31,19 @@ fn every_kind_of_content_that_a_client_writes_is_walked() {
 }
 
 #[test]
-fn huge_counts_and_clocks_are_refused_before_anything_is_kept() {
+fn huge_counts_and_clocks_are_rejected_before_allocating() {
     let huge = [0xff, 0xff, 0xff, 0xff, 0x07];
-    assert_eq!(validate(&huge), Err(BadUpdate::Encoding(BadEncoding::End)));
+    assert_eq!(validate(&huge), Err(BadUpdate::Encoding(Lib0Error::End)));
     // One client, one block, id 1, clock 2³¹ − 1, and a deleted block of length 1.
     let late = [1, 1, 1, 0xff, 0xff, 0xff, 0xff, 0x07, 0, 1, 0];
     assert_eq!(validate(&late), Err(BadUpdate::Clock));
-    // Deletions of one client with id 1: one range from 1, 2³¹ − 1 long.
+    // Deletions for one client, id 1: one range starting at 1, of length 2³¹ − 1.
     let beyond = [0, 1, 1, 1, 1, 0xff, 0xff, 0xff, 0xff, 0x07];
     assert_eq!(validate(&beyond), Err(BadUpdate::Clock));
 }
 
 #[test]
-fn kinds_that_nobody_writes_and_doubled_clients_are_refused() {
+fn rejects_unsupported_kinds_and_duplicate_clients() {
     let item = |info: u8, content: &[u8]| [&[1, 1, 1, 0, info, 1, 1, b'c'][..], content, &[0]].concat();
     for sound in [
         item(0x04, &[1, b'x']),
@@ -60,7 +60,7 @@ fn kinds_that_nobody_writes_and_doubled_clients_are_refused() {
         (item(0x07, &[7]), BadUpdate::Type(7)),
         (item(0x04, &[0]), BadUpdate::EmptyBlock),
         (item(0x05, &[1, b'{']), BadUpdate::Json),
-        (item(0x04, &[1, 0xff]), BadUpdate::Encoding(BadEncoding::Utf8)),
+        (item(0x04, &[1, 0xff]), BadUpdate::Encoding(Lib0Error::Utf8)),
         (vec![2, 1, 1, 0, 0, 1, 1, 1, 1, 0, 1, 0], BadUpdate::ClientTwice(1)),
         (vec![0, 2, 1, 0, 1, 0], BadUpdate::ClientTwice(1)),
         (vec![0, 1, 1, 2, 5, 1, 4, 1], BadUpdate::DeleteOrder),

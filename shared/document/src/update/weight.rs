@@ -1,60 +1,59 @@
-//! The weight of an update: an estimate of the memory that it takes in a
-//! [`Document`](crate::Document).
+//! An update's weight: its estimated memory footprint in a [`Document`](crate::Document).
 //!
-//! Bytes alone say little. A million letters take a megabyte if they were pasted at once, and three hundred
-//! if each is a block of its own. With such a text and its copy for a save, a service had 692 MB resident.
+//! Encoded size is a poor guide. A million characters take one megabyte if pasted at once, but three hundred
+//! if each is its own block. With such a document plus its copy for saving, a service had 692 MB resident.
 
-use super::content::Content;
-use super::walk::{Block, BlockKind, Id};
+use super::content::ItemContent;
+use super::parser::{UpdateBlock, BlockKind, Id};
 
-/// Weight of a block without its content: the item of the merge engine, and the guard's record of it.
+/// Weight of a block excluding content: the merge engine's item plus the guard's record.
 pub const BLOCK_BYTES: usize = 300;
 
-/// Weight of a block that arises by a split. Its header has two ids and a length, at most 32 bytes.
+/// Weight of a block created by a split. Its header has two ids and a length, at most 32 bytes.
 const SPLIT_BYTES: usize = BLOCK_BYTES + 32 * BYTES_PER_BYTE;
 
-/// Weight of a plain value in a block, without its letters.
+/// Weight of a plain value in a block, excluding its text.
 const VALUE_BYTES: usize = 48;
 
-/// Weight of a byte of the encoding. It is in the document, and a save makes three copies of it.
+/// Weight per encoded byte: one copy in the document, plus three during a save.
 const BYTES_PER_BYTE: usize = 4;
 
-/// The weight of an update. All fields are bytes.
+/// The weight of an update. All fields are in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Weight {
-    /// Weight of its own blocks. For a whole document, this is the weight of the document.
+    /// Weight of its own blocks. For a complete document, this is the document's weight.
     pub own: usize,
-    /// Highest weight of the blocks that arise when its insertions split those of a document.
+    /// Maximum weight of the blocks created when its insertions split existing ones.
     pub splits_by_insertions: usize,
-    /// The same for its deletions.
+    /// Likewise for its deletions.
     pub splits_by_deletions: usize,
 }
 
 impl Weight {
-    /// Returns the most by which a document becomes heavier through the update.
+    /// Returns the maximum weight the update can add to a document.
     pub fn growth(&self) -> usize {
         self.own + self.splits_by_insertions + self.splits_by_deletions
     }
 
-    pub(super) fn of_bytes(bytes: usize) -> Weight {
+    pub(super) fn from_encoded_len(bytes: usize) -> Weight {
         Weight { own: bytes * BYTES_PER_BYTE, ..Weight::default() }
     }
 
-    /// Adds a block with this many values. `previous` is the start of its client's block before it.
-    pub(super) fn add_block(&mut self, block: &Block<'_>, values: usize, previous: Option<Id>) {
+    /// Adds a block with this many values. `previous` is the start of the same client's previous block.
+    pub(super) fn add_block(&mut self, block: &UpdateBlock<'_>, values: usize, previous: Option<Id>) {
         self.own += BLOCK_BYTES + values * VALUE_BYTES;
         let BlockKind::Item { origin, right_origin, content, .. } = block.kind else { return };
-        if matches!(content, Content::Type(_) | Content::Subdocument) {
+        if matches!(content, ItemContent::Type(_) | ItemContent::Subdocument) {
             self.own += BLOCK_BYTES;
         }
-        // Nothing is split behind the author's last edit, or before the start of a block.
+        // Inserting after the author's last edit or before the start of a block causes no split.
         let is_last_edit = |id: Id| id.client == block.id.client && id.clock + 1 == block.id.clock;
         let splits = usize::from(origin.is_some_and(|origin| !is_last_edit(origin)))
             + usize::from(right_origin.is_some() && right_origin != previous);
         self.splits_by_insertions += splits * SPLIT_BYTES;
     }
 
-    /// Adds a range of deleted edits. It may begin and end inside a block.
+    /// Adds a deleted range, which can start and end mid-block.
     pub(super) fn add_deletion(&mut self) {
         self.splits_by_deletions += 2 * SPLIT_BYTES;
     }
@@ -73,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_that_are_blocks_of_their_own_weigh_far_more_than_pasted_ones() {
+    fn single_character_blocks_weigh_far_more_than_pasted_text() {
         let [mut pasted, mut scattered] = [1, 2].map(|client| TextDocument::new(client).unwrap());
         pasted.splice(0, 0, &"x".repeat(1_000), 0).unwrap();
         (0..1_000).for_each(|_| drop(scattered.splice(0, 0, "x", 0).unwrap()));
@@ -84,7 +83,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_edit_makes_a_document_heavier_than_its_growth(
+        fn growth_is_an_upper_bound_on_added_weight(
             splices in proptest::collection::vec((0..40_usize, 0..4_usize, "[ab]{0,6}"), 1..30),
         ) {
             let mut text = TextDocument::new(1 << 52).unwrap();

@@ -1,46 +1,45 @@
-//! Hides content from the merge engine that it would change or misread.
+//! Hides content that the merge engine would alter or misread.
 //!
-//! yrs turns BigInt into numbers, changes the order of keys in objects, cannot read the form in which Yjs
-//! writes an XML hook, and opens every subdocument. Such content is therefore wrapped before the engine gets
-//! it: in bytes, or in an embedded value where it must count as a character. It is unwrapped when it leaves
-//! the engine, so other programs never see the wrapped form.
+//! yrs turns BigInts into numbers, reorders object keys, cannot decode XML hooks as Yjs writes them, and
+//! opens every subdocument. Such content is therefore wrapped before it reaches the engine: as binary, or as
+//! an embed where it must count as a character. It is unwrapped on the way out, so other clients never see
+//! the wrapped form.
 //!
-//! - Values, JSON, subdocuments, embeds, and bytes that begin with [`MARK`] become one item for each clock.
-//!   It holds the bytes of `MARK`, the kind, and the content. In `content`, the item is an embed with the
-//!   same data.
-//! - The value of a format becomes an object with the key NUL, which holds the JSON of the value.
-//! - An XML hook, or an element whose name begins with NUL, becomes an element. Its name begins with
+//! - Values, JSON, subdocuments, embeds, and binary starting with [`MARK`] become one item per clock, holding
+//!   `MARK`, the kind and the content. In `content`, the item is an embed with the same data.
+//! - A format's value becomes an object whose NUL key holds the value's JSON.
+//! - An XML hook, or an element whose name starts with NUL, becomes an element whose name starts with
 //!   [`NAME_MARK`] and `h` or `e`.
 
 use std::collections::{BTreeMap, HashSet};
 
-use shared::protocol::lib0::{Reader, write_byte_string, write_number};
+use shared::protocol::lib0::{Lib0Reader, write_byte_string, write_number};
 
-use super::content::{self, Content};
-use super::walk::{Block, BlockKind, Id, Update};
-use super::{BadUpdate, Bounds};
+use super::content::{self, ItemContent};
+use super::parser::{UpdateBlock, BlockKind, Id, Update};
+use super::{BadUpdate, UpdateLimits};
 
-/// Start of bytes that are wrapped content.
+/// Prefix that marks binary as wrapped content.
 pub(super) const MARK: &[u8] = b"\0wrapped\0";
-/// Start of the name of a wrapped element.
+/// Name prefix of a wrapped element.
 pub(super) const NAME_MARK: char = '\0';
-/// Key of a wrapped value in JSON.
+/// JSON key of a wrapped value.
 const KEY: &str = "\0";
 /// Start of a JSON object with that key.
 const KEY_JSON: &str = "{\"\\u0000\":";
 
-/// Blocks whose wrapping depends on more than their content. They are named by their first edits.
+/// Blocks whose wrapping depends on more than their content, identified by their first edits.
 #[derive(Debug, Default)]
-pub struct Exceptions {
-    /// Blocks among characters that are edited here.
+pub struct WrapExceptions {
+    /// Blocks embedded in text that we edit.
     pub(crate) in_text: HashSet<Id>,
-    /// Blocks whose values this program reads in the engine, so that they are not wrapped.
+    /// Blocks left unwrapped because we read their values through the engine.
     pub(crate) as_they_are: HashSet<Id>,
 }
 
-/// Wraps an update for the merge engine. Returns `None` if nothing must be wrapped. `bytes` are the bytes
-/// that were parsed.
-pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &Exceptions) -> Option<Vec<u8>> {
+/// Wraps an update for the merge engine. Returns `None` if nothing needs wrapping. `bytes` is the parsed
+/// buffer.
+pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &WrapExceptions) -> Option<Vec<u8>> {
     if exceptions.in_text.is_empty() && update.is_exact() {
         return None;
     }
@@ -56,15 +55,15 @@ pub fn wrap(update: &Update<'_>, bytes: &[u8], exceptions: &Exceptions) -> Optio
             return 1;
         }
         wraps = true;
-        // The update was parsed before, so this cannot fail.
+        // The update was already parsed, so this cannot fail.
         wrap_block(block, bytes, in_text, out).unwrap_or_default()
     });
     wraps.then_some(wrapped)
 }
 
-/// Converts an update of the merge engine to the form that other programs read.
+/// Converts an update from the merge engine to the form other clients expect.
 pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, BadUpdate> {
-    let update = Update::walk(&bytes, Bounds::DOCUMENT)?;
+    let update = Update::parse(&bytes, UpdateLimits::DOCUMENT)?;
     if update.is_exact() {
         return Ok(bytes);
     }
@@ -80,7 +79,7 @@ pub(crate) fn unwrap(bytes: Vec<u8>) -> Result<Vec<u8>, BadUpdate> {
     failed.map_or(Ok(unwrapped), Err)
 }
 
-fn wrap_block(block: &Block<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>) -> Result<u64, BadUpdate> {
+fn wrap_block(block: &UpdateBlock<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>) -> Result<u64, BadUpdate> {
     let (info, place, mut reader) = parts(block, bytes);
     let kind = info & content::KIND;
     match kind {
@@ -88,7 +87,7 @@ fn wrap_block(block: &Block<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>)
             out.push(info);
             out.extend_from_slice(place);
             write_byte_string(out, reader.byte_string()?);
-            write_byte_string(out, wrapped_json(reader.text()?).as_bytes());
+            write_byte_string(out, wrap_json(reader.text()?).as_bytes());
             return Ok(1);
         }
         content::TYPE => {
@@ -109,7 +108,7 @@ fn wrap_block(block: &Block<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>)
         match kind {
             content::VALUES => drop(content::value(&mut reader)?),
             content::JSON => drop(reader.byte_string()?),
-            _ => drop(Content::read(&mut reader, info)?),
+            _ => drop(ItemContent::read(&mut reader, info)?),
         }
         let held = [&[kind], &bytes[block.content_at + start..block.content_at + reader.position()]].concat();
         let wrapped_kind = if in_text { content::EMBED } else { content::BINARY };
@@ -117,11 +116,11 @@ fn wrap_block(block: &Block<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>)
             out.push(info & !content::KIND | wrapped_kind);
             out.extend_from_slice(place);
         } else {
-            put_behind_last(block, clock, info, wrapped_kind, out);
+            write_continuation_header(block, clock, info, wrapped_kind, out);
         }
         if in_text {
             let letters: String = held.into_iter().map(char::from).collect();
-            write_byte_string(out, wrapped_json(&letters).as_bytes());
+            write_byte_string(out, wrap_json(&letters).as_bytes());
         } else {
             write_byte_string(out, &[MARK, &held].concat());
         }
@@ -129,8 +128,8 @@ fn wrap_block(block: &Block<'_>, bytes: &[u8], in_text: bool, out: &mut Vec<u8>)
     Ok(u64::from(block.len))
 }
 
-/// Writes the header of a later edit of a block. Its origin is the edit before it.
-fn put_behind_last(block: &Block<'_>, clock: u32, info: u8, kind: u8, out: &mut Vec<u8>) {
+/// Writes the header for a subsequent edit in a block. Its origin is the preceding edit.
+fn write_continuation_header(block: &UpdateBlock<'_>, clock: u32, info: u8, kind: u8, out: &mut Vec<u8>) {
     let BlockKind::Item { right_origin, .. } = block.kind else { return };
     out.push(info & !content::KIND | content::HAS_ORIGIN | kind);
     let origin = Id { clock: block.id.clock + clock - 1, ..block.id };
@@ -140,17 +139,17 @@ fn put_behind_last(block: &Block<'_>, clock: u32, info: u8, kind: u8, out: &mut 
     }
 }
 
-fn unwrap_block(block: &Block<'_>, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), BadUpdate> {
+fn unwrap_block(block: &UpdateBlock<'_>, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), BadUpdate> {
     let (info, place, mut reader) = parts(block, bytes);
     let as_it_is = |out: &mut Vec<u8>| out.extend_from_slice(&bytes[block.bytes.clone()]);
     let held = match info & content::KIND {
         content::BINARY => reader.byte_string()?.strip_prefix(MARK).map(<[u8]>::to_vec),
         content::EMBED => {
-            unwrapped_json(reader.text()?)?.map(|held| held.chars().map(|byte| byte as u8).collect())
+            unwrap_json(reader.text()?)?.map(|held| held.chars().map(|byte| byte as u8).collect())
         }
         content::FORMAT => {
             let key = reader.byte_string()?;
-            let Some(value) = unwrapped_json(reader.text()?)? else {
+            let Some(value) = unwrap_json(reader.text()?)? else {
                 as_it_is(out);
                 return Ok(());
             };
@@ -187,17 +186,17 @@ fn unwrap_block(block: &Block<'_>, bytes: &[u8], out: &mut Vec<u8>) -> Result<()
     Ok(())
 }
 
-/// Returns the info byte of a block, the bytes with its neighbours and parent, and its content.
-fn parts<'b>(block: &Block<'_>, bytes: &'b [u8]) -> (u8, &'b [u8], Reader<'b>) {
+/// Splits a block into its info byte, its encoded neighbors and parent, and its content.
+fn parts<'b>(block: &UpdateBlock<'_>, bytes: &'b [u8]) -> (u8, &'b [u8], Lib0Reader<'b>) {
     let place = &bytes[block.bytes.start + 1..block.content_at];
-    (bytes[block.bytes.start], place, Reader::new(&bytes[block.content_at..block.bytes.end]))
+    (bytes[block.bytes.start], place, Lib0Reader::new(&bytes[block.content_at..block.bytes.end]))
 }
 
-fn wrapped_json(text: &str) -> String {
+fn wrap_json(text: &str) -> String {
     serde_json::json!({ KEY: text }).to_string()
 }
 
-fn unwrapped_json(json: &str) -> Result<Option<String>, BadUpdate> {
+fn unwrap_json(json: &str) -> Result<Option<String>, BadUpdate> {
     if !json.starts_with(KEY_JSON) {
         return Ok(None);
     }

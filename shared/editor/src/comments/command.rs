@@ -1,34 +1,34 @@
-//! What people do to threads, and who may do it.
+//! Comment commands and their permission checks.
 
-use rustidocs_document::people::{Author, Role};
+use rustidocs_document::users::{Author, AccessRole};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{COMMENT_CHARS_MAX, Comment, CommentAnchor, Thread, ThreadState};
 
-/// Most bytes of an id.
+/// Maximum id length in bytes.
 const ID_BYTES_MAX: usize = 64;
 
-/// One request to change the comments of a document.
+/// A request to change a document's comments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CommentCommand {
-    /// An id that the sender chooses: letters, digits, `-` and `_`. However often the command is sent with
-    /// it, it is carried out once. A new comment gets this id.
+    /// A client-chosen id of letters, digits, `-` and `_`. The command runs only once, however often it is
+    /// resent with this id. Also used as the id of a new comment.
     pub id: Option<String>,
-    /// The sender's name. It counts only if their token has none.
+    /// The sender's name. Only used if the token has none.
     pub name: Option<String>,
     /// The change.
     #[serde(flatten)]
     pub action: CommentAction,
 }
 
-/// A change of the comments of a document.
+/// A change to a document's comments.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum CommentAction {
-    /// Begins a thread: on words to `find`, which are there once, on a `cell` such as `Sheet2!B7`, or on an
-    /// `anchor`. In a text it may have a `suggestion` of other words.
+    /// Starts a thread on the text to `find` (which must occur exactly once), a `cell` such as `Sheet2!B7`,
+    /// or an `anchor`. In a text document it can include a replacement `suggestion`.
     Add {
         #[serde(default)]
         text: String,
@@ -37,52 +37,52 @@ pub enum CommentAction {
         anchor: Option<CommentAnchor>,
         suggestion: Option<String>,
     },
-    /// Adds a comment to a thread. A resolved thread opens again.
+    /// Adds a comment to a thread, reopening it if resolved.
     Reply { thread: String, text: String },
-    /// Closes a thread without a suggestion.
+    /// Resolves a thread that has no suggestion.
     Resolve { thread: String },
-    /// Opens a resolved or rejected thread again.
+    /// Reopens a resolved or rejected thread.
     Reopen { thread: String },
-    /// Replaces the words by the suggestion, as an edit of the sender.
+    /// Applies the suggestion as an edit by the sender.
     Accept { thread: String },
-    /// Closes a suggestion without an edit.
+    /// Closes a suggestion without applying it.
     Reject { thread: String },
-    /// Deletes a comment. The first one takes the thread with it.
+    /// Deletes a comment. Deleting the first one deletes the thread.
     Delete { thread: String, comment: String },
 }
 
 /// The sender of a command.
 #[derive(Debug, Clone)]
 pub struct Commenter {
-    /// The person.
+    /// The user.
     pub author: Author,
     /// Their role in the document.
-    pub role: Role,
-    /// The time, Unix milliseconds.
+    pub role: AccessRole,
+    /// Timestamp in Unix milliseconds.
     pub time: u64,
-    /// The members whom their text [mentions](mentioned).
+    /// The members their comment [mentions](find_mentions).
     pub mentions: Vec<Author>,
 }
 
-/// Reasons why a command is refused.
+/// The reason a command was rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommentError {
-    /// The sender's role is too low.
-    #[error("this needs the role {0}")]
-    Role(Role),
+    /// The sender's role is insufficient.
+    #[error("this action requires the {0} role")]
+    Role(AccessRole),
     /// The command is malformed.
     #[error("{0}")]
     Invalid(&'static str),
-    /// A text has more than [`COMMENT_CHARS_MAX`] characters.
-    #[error("a comment, a suggestion and their quotation have at most {COMMENT_CHARS_MAX} characters each")]
+    /// The text exceeds [`COMMENT_CHARS_MAX`] characters.
+    #[error("comments, suggestions and quoted text are limited to {COMMENT_CHARS_MAX} characters each")]
     TooLong,
-    /// The command does not fit the thread as it is now.
+    /// The command conflicts with the thread's current state.
     #[error("{0}")]
     Conflict(&'static str),
 }
 
 impl CommentAction {
-    /// The id of its thread, unless it begins one.
+    /// The thread id, unless the action starts a new thread.
     pub fn thread(&self) -> Option<&str> {
         match self {
             CommentAction::Add { .. } => None,
@@ -95,7 +95,7 @@ impl CommentAction {
         }
     }
 
-    /// The text of its new comment, if it has one.
+    /// The new comment's text, if any.
     pub fn text(&self) -> Option<&str> {
         match self {
             CommentAction::Add { text, .. } | CommentAction::Reply { text, .. } => Some(text),
@@ -103,12 +103,13 @@ impl CommentAction {
         }
     }
 
-    /// Returns the thread after the command with this id, or `None` if it is deleted. `known` is the thread
-    /// before. The caller turns `find` and `cell` into an anchor, and makes the edit of a suggestion.
+    /// Applies the command with this id and returns the updated thread, or `None` if it was deleted. `known`
+    /// is its previous state. The caller resolves `find` and `cell` to an anchor, and applies a suggestion's
+    /// edit.
     ///
     /// # Errors
     ///
-    /// The sender may not do this, the command is malformed, or it does not fit the thread.
+    /// The sender lacks permission, or the command is malformed or conflicts with the thread.
     pub fn apply(
         &self,
         id: &str,
@@ -117,22 +118,23 @@ impl CommentAction {
     ) -> Result<Option<Thread>, CommentError> {
         use CommentError::{Conflict, Invalid};
         let needs = |role| if by.role >= role { Ok(()) } else { Err(CommentError::Role(role)) };
-        needs(Role::Comment)?;
+        needs(AccessRole::Comment)?;
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
         if !(1..=ID_BYTES_MAX).contains(&id.len()) || !id.bytes().all(is_plain) {
-            return Err(Invalid("an id has 1 to 64 letters, digits, hyphens and underscores"));
+            return Err(Invalid("the id must be 1 to 64 letters, digits, hyphens or underscores"));
         }
         let is_taken = known.iter().flat_map(|it| &it.comments).any(|it| it.id == id);
         if is_taken && self.text().is_some() {
-            return Err(Conflict("another comment has this id"));
+            return Err(Conflict("a comment with this id already exists"));
         }
         let mut thread = match (self, known) {
             (CommentAction::Add { text, anchor, suggestion, .. }, _) => {
-                let anchor = anchor.clone().ok_or(Invalid("name one place: find, cell or anchor"))?;
-                return begin(by.comment(id, text)?, anchor, suggestion.clone()).map(Some);
+                let anchor =
+                    anchor.clone().ok_or(Invalid("specify exactly one location: find, cell or anchor"))?;
+                return start_thread(by.comment(id, text)?, anchor, suggestion.clone()).map(Some);
             }
             (CommentAction::Delete { .. }, None) => return Ok(None),
-            (_, known) => known.ok_or(Conflict("there is no such thread: somebody may have deleted it"))?,
+            (_, known) => known.ok_or(Conflict("thread not found: it may have been deleted"))?,
         };
         let state = match (self, thread.state) {
             (CommentAction::Reply { text, .. }, _) if text.trim().is_empty() => return Err(Invalid(EMPTY)),
@@ -142,7 +144,7 @@ impl CommentAction {
             }
             (CommentAction::Delete { comment, .. }, state) => {
                 match thread.comments.iter().position(|it| it.id == *comment) {
-                    Some(at) if !thread.may_delete(at, &by.author, by.role) => needs(Role::Admin)?,
+                    Some(at) if !thread.may_delete(at, &by.author, by.role) => needs(AccessRole::Admin)?,
                     Some(0) => return Ok(None),
                     Some(at) => _ = thread.comments.remove(at),
                     None => {}
@@ -151,13 +153,13 @@ impl CommentAction {
             }
             (CommentAction::Resolve { .. }, _) if thread.suggestion.is_none() => ThreadState::Resolved,
             (CommentAction::Resolve { .. }, _) => {
-                return Err(Conflict("a suggestion is accepted or rejected"));
+                return Err(Conflict("a suggestion must be accepted or rejected"));
             }
             (CommentAction::Reopen { .. }, _) if thread.suggestion.is_none() => ThreadState::Open,
             _ if thread.suggestion.is_none() => return Err(Conflict("this thread has no suggestion")),
-            _ if by.role < Role::Write => return Err(CommentError::Role(Role::Write)),
+            _ if by.role < AccessRole::Write => return Err(CommentError::Role(AccessRole::Write)),
             (CommentAction::Accept { .. }, _) => ThreadState::Accepted,
-            (_, ThreadState::Accepted) => return Err(Conflict("this suggestion was accepted already")),
+            (_, ThreadState::Accepted) => return Err(Conflict("this suggestion has already been accepted")),
             (CommentAction::Reject { .. }, _) => ThreadState::Rejected,
             _ => ThreadState::Open,
         };
@@ -169,7 +171,7 @@ impl CommentAction {
     }
 }
 
-const EMPTY: &str = "a comment needs a text";
+const EMPTY: &str = "the comment must not be empty";
 
 impl Commenter {
     fn comment(&self, id: &str, text: &str) -> Result<Comment, CommentError> {
@@ -179,13 +181,13 @@ impl Commenter {
     }
 }
 
-fn begin(first: Comment, anchor: CommentAnchor, suggestion: Option<String>) -> Result<Thread, CommentError> {
+fn start_thread(first: Comment, anchor: CommentAnchor, suggestion: Option<String>) -> Result<Thread, CommentError> {
     check_length(anchor.quote())?;
     check_length(suggestion.as_deref().unwrap_or_default())?;
     let words = match (&anchor, &suggestion) {
-        (CommentAnchor::Cell(_), Some(_)) => "only texts take suggestions",
-        (CommentAnchor::Text(anchor), _) if anchor.quote.is_empty() => "the quotation is empty",
-        (_, Some(words)) if words == anchor.quote() => "the suggestion changes nothing",
+        (CommentAnchor::Cell(_), Some(_)) => "suggestions are only available in text documents",
+        (CommentAnchor::Text(anchor), _) if anchor.quote.is_empty() => "the quoted text is empty",
+        (_, Some(words)) if words == anchor.quote() => "the suggestion is identical to the current text",
         (_, None) if first.text.trim().is_empty() => EMPTY,
         _ => {
             let (id, state, comments) = (first.id.clone(), ThreadState::Open, vec![first]);
@@ -208,9 +210,9 @@ fn check_length(text: &str) -> Result<(), CommentError> {
     if text.chars().count() <= COMMENT_CHARS_MAX { Ok(()) } else { Err(CommentError::TooLong) }
 }
 
-/// Returns the people whom a text names by `@Name`, in small or capital letters. The longest name counts, so
-/// `@Ana Souza` does not mention Ana.
-pub fn mentioned(text: &str, people: &[Author]) -> Vec<Author> {
+/// Returns the users mentioned as `@Name`, ignoring case. The longest name wins, so `@Ana Souza` does not
+/// mention Ana.
+pub fn find_mentions(text: &str, people: &[Author]) -> Vec<Author> {
     let text = text.to_lowercase();
     let names: Vec<String> =
         people.iter().map(|it| it.name.as_deref().unwrap_or("").to_lowercase()).collect();

@@ -1,45 +1,46 @@
-//! Comments: threads on words of a text or on a cell, and suggestions (`docs/COMMENTS.md`).
+//! Comment threads on text ranges or cells, and suggestions (`docs/COMMENTS.md`).
 //!
-//! Threads are no part of the Yjs document (`docs/decisions/comments.md`). Only the service changes them.
+//! Threads are not part of the Yjs document (`docs/decisions/comments.md`). Only the service modifies them.
 //!
 //! # Layout
 //!
-//! - `anchor`: what a thread is about, and where that is now. `anchors.tsv` tests this rule and the page's.
-//! - `command`: what people do to threads, and who may do it.
+//! - `anchor`: a thread's target and its current location. `anchors.tsv` tests both this and the web app's
+//!   version.
+//! - `command`: comment commands and their permission checks.
 
 mod anchor;
 mod command;
 
-pub use anchor::{CellAnchor, CommentAnchor, CommentPlace, Locator, TextAnchor};
-pub use command::{CommentAction, CommentCommand, CommentError, Commenter, mentioned};
-use rustidocs_document::people::{Author, Role};
+pub use anchor::{CellAnchor, CommentAnchor, CommentLocation, Locator, TextAnchor};
+pub use command::{CommentAction, CommentCommand, CommentError, Commenter, find_mentions};
+use rustidocs_document::users::{Author, AccessRole};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Most characters of a comment, of a suggestion, and of the words that they are about.
+/// Maximum length in characters of a comment, suggestion or quote.
 pub const COMMENT_CHARS_MAX: usize = 5_000;
 
 /// A comment with its replies.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Thread {
-    /// Its id, which is also that of its first comment.
+    /// Thread id, which is also the id of its first comment.
     pub id: String,
-    /// The words or the cell that it is about.
+    /// The text or cell the thread is attached to.
     pub anchor: CommentAnchor,
-    /// The words that should replace those of the anchor. An empty text suggests to delete them.
+    /// Suggested replacement for the anchored text. An empty string suggests deleting it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suggestion: Option<String>,
-    /// Its state.
+    /// Thread state.
     pub state: ThreadState,
-    /// The person who has resolved, accepted or rejected it.
+    /// The user who resolved, accepted or rejected the thread.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub closed_by: Option<Author>,
-    /// Its comments, the oldest first.
+    /// The comments, oldest first.
     pub comments: Vec<Comment>,
-    /// The place of its words or its cell in the current document. It is missing if they are gone.
+    /// Current location of the anchored text or cell. Absent if it was deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub place: Option<CommentPlace>,
-    /// True if it waits for the person who asked.
+    pub place: Option<CommentLocation>,
+    /// True if the thread is waiting on the requesting user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub for_me: bool,
 }
@@ -47,7 +48,7 @@ pub struct Thread {
 /// The state of a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-#[expect(missing_docs, reason = "the names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum ThreadState {
     Open,
     Resolved,
@@ -55,21 +56,21 @@ pub enum ThreadState {
     Rejected,
 }
 
-/// One comment of a thread.
+/// A comment in a thread.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Comment {
-    /// Its id.
+    /// Comment id.
     pub id: String,
-    /// The person who wrote it, as their token says.
+    /// The author, as identified by their token.
     pub author: Author,
-    /// The time at which the service got it, Unix milliseconds.
+    /// When the service received the comment, in Unix milliseconds.
     pub time: u64,
     /// Plain text.
     pub text: String,
-    /// The members whom it names by `@Name`, and who may read the document.
+    /// Members mentioned with `@Name` who can read the document.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mentions: Vec<Author>,
-    /// True if the person who asked may delete it.
+    /// True if the requesting user can delete the comment.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_delete: bool,
 }
@@ -77,9 +78,9 @@ pub struct Comment {
 /// The threads of a document.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ThreadList {
-    /// It changes whenever a thread does.
+    /// Changes whenever any thread does.
     pub revision: String,
-    /// The threads, the oldest first. They are missing if the request named this revision.
+    /// The threads, oldest first. Omitted if the request specified this revision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub threads: Option<Vec<Thread>>,
 }
@@ -87,34 +88,34 @@ pub struct ThreadList {
 /// The outcome of a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ChangedThread {
-    /// The thread as it is now, or `null` if it is deleted.
+    /// The updated thread, or `null` if it was deleted.
     pub thread: Option<Thread>,
 }
 
 impl Thread {
-    /// Returns the ids of the people for whom it waits, some of them twice. An open thread waits for the
-    /// owner of the document, for its writers and for those whom they mention, but not for the last writer.
-    pub fn waits_for<'t>(&'t self, owner: Option<&'t str>) -> impl Iterator<Item = &'t str> {
+    /// Returns the ids of the users the thread is waiting on, possibly with duplicates. An open thread waits
+    /// on the document owner, its participants and anyone they mention, except the last commenter.
+    pub fn waiting_on<'t>(&'t self, owner: Option<&'t str>) -> impl Iterator<Item = &'t str> {
         let last = self.comments.last().and_then(|last| last.author.id.as_deref());
         let people = self.comments.iter().flat_map(|it| it.mentions.iter().chain([&it.author]));
         let ids = people.filter_map(|person| person.id.as_deref()).chain(owner);
         ids.filter(move |id| self.state == ThreadState::Open && Some(*id) != last)
     }
 
-    /// Returns the thread with the fields that depend on the person who asks.
+    /// Fills in the fields that depend on the requesting user.
     #[must_use]
-    pub fn seen_by(mut self, person: &Author, role: Role, owner: Option<&str>) -> Thread {
-        let for_me = self.waits_for(owner).any(|id| Some(id) == person.id.as_deref());
+    pub fn for_viewer(mut self, person: &Author, role: AccessRole, owner: Option<&str>) -> Thread {
+        let for_me = self.waiting_on(owner).any(|id| Some(id) == person.id.as_deref());
         for at in 0..self.comments.len() {
             self.comments[at].may_delete = self.may_delete(at, person, role);
         }
         Thread { for_me, ..self }
     }
 
-    /// The first comment takes the whole thread with it, so it stays once others have replied.
-    fn may_delete(&self, at: usize, person: &Author, role: Role) -> bool {
+    /// Deleting the first comment deletes the thread, so it is kept once others have replied.
+    fn may_delete(&self, at: usize, person: &Author, role: AccessRole) -> bool {
         let mut going = self.comments.iter().enumerate().filter(|(other, _)| at == 0 || *other == at);
-        role == Role::Admin || role >= Role::Comment && going.all(|(_, it)| it.author.is(person))
+        role == AccessRole::Admin || role >= AccessRole::Comment && going.all(|(_, it)| it.author.is_same_as(person))
     }
 }
 

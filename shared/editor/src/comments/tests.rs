@@ -1,4 +1,4 @@
-//! Tests of anchors, mentions and rights.
+//! Tests for anchors, mentions and permissions.
 
 use std::ops::Range;
 
@@ -7,22 +7,22 @@ use serde_json::{Value, json};
 
 use super::*;
 
-/// Reads a text with `«` and `»` around some characters.
-fn marked(written: &str) -> (TextDocument, Option<Range<usize>>) {
+/// Parses text with a range marked by `«` and `»`.
+fn parse_marked(written: &str) -> (TextDocument, Option<Range<usize>>) {
     let mut document = TextDocument::new(1).unwrap();
     document.splice(0, 0, &written.replace(['«', '»'], ""), 0).unwrap();
     let at = |mark| written.chars().position(|letter| letter == mark);
     (document, at('«').zip(at('»')).map(|(start, end)| start..end - 1))
 }
 
-fn person(name: &str) -> Author {
+fn named_author(name: &str) -> Author {
     Author { id: Some(name.to_lowercase()), link: None, name: Some(name.to_owned()) }
 }
 
 #[test]
-fn a_quotation_finds_its_own_words_or_none() {
+fn quote_resolves_to_its_own_text_or_nothing() {
     for case in include_str!("anchors.tsv").lines().skip(1) {
-        let columns: Vec<_> = case.split('\t').skip(1).map(marked).collect();
+        let columns: Vec<_> = case.split('\t').skip(1).map(parse_marked).collect();
         let [(first, words), (later, followed), (_, due)] = &columns[..] else { panic!("{case}") };
         let anchor = Locator::new(first).anchor(words.clone().unwrap()).unwrap();
         assert_eq!(Locator::new(later).range_from(&anchor, followed.clone()), *due, "{case}");
@@ -30,7 +30,7 @@ fn a_quotation_finds_its_own_words_or_none() {
 }
 
 #[test]
-fn others_find_the_words_after_typing_around_them_and_after_an_undo() {
+fn peers_resolve_anchor_after_nearby_typing_and_undo() {
     let (mut ana, mut ben) = (TextDocument::new(1).unwrap(), TextDocument::new(2).unwrap());
     ben.apply(&[&ana.splice(0, 0, "on Monday", 0).unwrap().unwrap()]);
     let anchor = Locator::new(&ben).anchor(3..9).unwrap();
@@ -46,41 +46,41 @@ fn others_find_the_words_after_typing_around_them_and_after_an_undo() {
 }
 
 #[test]
-fn the_longest_name_is_mentioned_and_an_address_mentions_nobody() {
-    let people = ["Ana", "Ana Souza", "Ben"].map(person);
+fn mentions_match_longest_name_and_ignore_email_addresses() {
+    let people = ["Ana", "Ana Souza", "Ben"].map(named_author);
     for (text, due) in [
         ("@ana souza, @BEN!", &people[1..]),
         ("@Ana and @Ana", &people[..1]),
         ("me@ben.example @Benjamin @", &[]),
     ] {
-        assert_eq!(mentioned(text, &people), due, "{text}");
+        assert_eq!(find_mentions(text, &people), due, "{text}");
     }
 }
 
 #[test]
-fn a_commenter_neither_decides_on_suggestions_nor_deletes_the_words_of_others() {
-    let (document, words) = marked("on «Monday»");
+fn commenter_cannot_decide_suggestions_or_delete_others_comments() {
+    let (document, words) = parse_marked("on «Monday»");
     let anchor = CommentAnchor::Text(Locator::new(&document).anchor(words.unwrap()).unwrap().into());
     let run = |id: &str, name, role, known: Option<Thread>, command: Value| {
-        let by = Commenter { author: person(name), role, time: 1, mentions: Vec::new() };
+        let by = Commenter { author: named_author(name), role, time: 1, mentions: Vec::new() };
         serde_json::from_value::<CommentAction>(command).unwrap().apply(id, known, &by)
     };
     let add = json!({ "do": "add", "anchor": anchor, "suggestion": "Sunday" });
-    assert_eq!(run("a", "Gil", Role::Read, None, add.clone()), Err(CommentError::Role(Role::Comment)));
-    let alone = run("a", "Gil", Role::Comment, None, add).unwrap();
+    assert_eq!(run("a", "Gil", AccessRole::Read, None, add.clone()), Err(CommentError::Role(AccessRole::Comment)));
+    let alone = run("a", "Gil", AccessRole::Comment, None, add).unwrap();
     let reply = json!({ "do": "reply", "thread": "a", "text": "Why?" });
-    let answered = run("b", "Ana", Role::Write, alone.clone(), reply).unwrap();
-    assert_eq!(Vec::from_iter(answered.as_ref().unwrap().waits_for(Some("ana"))), ["gil"]);
+    let answered = run("b", "Ana", AccessRole::Write, alone.clone(), reply).unwrap();
+    assert_eq!(Vec::from_iter(answered.as_ref().unwrap().waiting_on(Some("ana"))), ["gil"]);
     for (command, needed) in [
-        (json!({ "do": "accept", "thread": "a" }), Role::Write),
-        (json!({ "do": "reject", "thread": "a" }), Role::Write),
-        (json!({ "do": "delete", "thread": "a", "comment": "b" }), Role::Admin),
-        (json!({ "do": "delete", "thread": "a", "comment": "a" }), Role::Admin),
+        (json!({ "do": "accept", "thread": "a" }), AccessRole::Write),
+        (json!({ "do": "reject", "thread": "a" }), AccessRole::Write),
+        (json!({ "do": "delete", "thread": "a", "comment": "b" }), AccessRole::Admin),
+        (json!({ "do": "delete", "thread": "a", "comment": "a" }), AccessRole::Admin),
     ] {
-        let refused = run("c", "Gil", Role::Comment, answered.clone(), command.clone());
+        let refused = run("c", "Gil", AccessRole::Comment, answered.clone(), command.clone());
         assert_eq!(refused, Err(CommentError::Role(needed)), "{command}");
         assert_ne!(run("c", "Gil", needed, answered.clone(), command).unwrap(), answered);
     }
     let withdraw = json!({ "do": "delete", "thread": "a", "comment": "a" });
-    assert_eq!(run("c", "Gil", Role::Comment, alone, withdraw), Ok(None));
+    assert_eq!(run("c", "Gil", AccessRole::Comment, alone, withdraw), Ok(None));
 }

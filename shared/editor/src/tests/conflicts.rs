@@ -1,4 +1,4 @@
-//! Checks that no entered value disappears unseen, and that deliberate changes cause no conflicts.
+//! Checks that no entered value is silently lost, and that deliberate changes cause no conflicts.
 
 use std::collections::BTreeSet;
 
@@ -18,18 +18,18 @@ impl Fixture {
 
     fn fork(&self, client: u64, name: &str) -> Fixture {
         let document = SheetDocument::load(client, &self.document.document().snapshot().unwrap()).unwrap();
-        Fixture { document, user: User::writer(name) }
+        Fixture { document, user: EditorUser::writer(name) }
     }
 
     /// Returns the contents of all cells that are not deleted.
-    fn visible(&self) -> BTreeSet<String> {
+    fn visible_values(&self) -> BTreeSet<String> {
         let workbook = self.document.workbook();
         let cells =
             workbook.sheets().iter().flat_map(|sheet| sheet.cells().map(move |(key, _)| (sheet, key)));
-        cells.filter_map(|(sheet, key)| sheet.position(key).map(|_| workbook.typed(sheet, key))).collect()
+        cells.filter_map(|(sheet, key)| sheet.position(key).map(|_| workbook.input_text(sheet, key))).collect()
     }
 
-    fn lost(&self) -> BTreeSet<String> {
+    fn lost_values(&self) -> BTreeSet<String> {
         self.conflicts().into_iter().map(|conflict| conflict.lost.value).collect()
     }
 
@@ -39,7 +39,8 @@ impl Fixture {
     }
 }
 
-/// Sends a replica what it lacks, as after a reconnect. Replaced values are no longer part of such an update.
+/// Sends a replica its missing edits, as after a reconnect. Such an update no longer includes overwritten
+/// values.
 fn send(users: &mut [Fixture], from: usize, to: usize) {
     let known = users[to].document.document().state_vector();
     let update = users[from].document.document().encode_since(&known).unwrap();
@@ -53,14 +54,14 @@ fn synchronize(users: &mut [Fixture]) {
 }
 
 fn ana_and_ben() -> [Fixture; 2] {
-    let mut ana = Fixture::with("tea\t1\ncake\t2\nmilk\t3");
+    let mut ana = Fixture::with_rows("tea\t1\ncake\t2\nmilk\t3");
     ana.run(json!({"do": "add_sheet"})).unwrap();
     let ben = ana.fork(8, "Ben");
     [ana, ben]
 }
 
 /// Commands that remove B2, each with what it deletes and what it leaves in the cell.
-fn rivals() -> [(Value, Option<DeletedPart>, &'static str); 4] {
+fn conflicting_commands() -> [(Value, Option<DeletedPart>, &'static str); 4] {
     [
         (json!({"do": "paste", "range": "B2", "text": "7"}), None, "7"),
         (json!({"do": "delete", "range": "B2", "axis": "rows"}), Some(DeletedPart::Row), ""),
@@ -70,8 +71,8 @@ fn rivals() -> [(Value, Option<DeletedPart>, &'static str); 4] {
 }
 
 #[test]
-fn conflict_names_the_place_the_values_and_the_authors_until_it_is_resolved() {
-    for (command, deleted, current) in rivals() {
+fn conflict_reports_location_values_and_authors_until_resolved() {
+    for (command, deleted, current) in conflicting_commands() {
         let mut users = ana_and_ben();
         users[0].run(json!({"do": "type", "at": "B2", "text": "=B1*5"})).unwrap();
         users[1].run(command).unwrap();
@@ -88,7 +89,7 @@ fn conflict_names_the_place_the_values_and_the_authors_until_it_is_resolved() {
         for (user, keep) in [(0, "current"), (1, "lost"), (0, "lost")] {
             users[user].resolve_all(keep);
             synchronize(&mut users);
-            assert_eq!((users[0].conflicts(), users[0].typed("B2") == "=B1*5"), (vec![], keep == "lost"));
+            assert_eq!((users[0].conflicts(), users[0].input_text("B2") == "=B1*5"), (vec![], keep == "lost"));
             let again = json!({"do": "resolve_conflicts", "conflicts": [conflict.id], "keep": keep});
             assert_eq!(users[user].run(again), Err(EditError::NoConflict.into()));
             users[user].run(json!({"do": "undo"})).unwrap();
@@ -99,15 +100,15 @@ fn conflict_names_the_place_the_values_and_the_authors_until_it_is_resolved() {
 }
 
 #[test]
-fn command_from_an_outdated_view_conflicts_only_with_values_of_other_users() {
-    for command in rivals().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})]) {
+fn stale_command_conflicts_only_with_other_users_values() {
+    for command in conflicting_commands().into_iter().map(|it| it.0).chain([json!({"do": "clear", "range": "A1:B3"})]) {
         for (second_user, expected) in [(1, vec!["5"]), (0, vec![])] {
             let [mut service, _] = ana_and_ben();
             service.user.seen = Some(service.document.seen());
             service.run(json!({"do": "type", "at": "B2", "text": "5"})).unwrap();
             service.user.id = AuthorId(second_user);
             service.run(command.clone()).unwrap();
-            assert_eq!(Vec::from_iter(service.lost()), expected, "{command}");
+            assert_eq!(Vec::from_iter(service.lost_values()), expected, "{command}");
         }
     }
 }
@@ -121,11 +122,11 @@ fn last_text_typed_into_a_deleted_row_is_a_conflict() {
     for text in ["soon", "2026-02-14"] {
         users[0].run(json!({"do": "type", "at": ["r1", "c1"], "text": text})).unwrap();
     }
-    assert_eq!(Vec::from_iter(users[0].lost()), ["2026-02-14"]);
+    assert_eq!(Vec::from_iter(users[0].lost_values()), ["2026-02-14"]);
 }
 
 #[test]
-fn many_conflicts_are_listed_in_pages_and_equal_values_are_none() {
+fn conflicts_are_paginated_and_equal_values_do_not_conflict() {
     let mut users = ana_and_ben();
     for (user, row) in users.iter_mut().zip(["same\tana\n", "same\tben\n"]) {
         user.run(json!({"do": "paste", "range": "A1", "text": row.repeat(130)})).unwrap();
@@ -134,11 +135,11 @@ fn many_conflicts_are_listed_in_pages_and_equal_values_are_none() {
     assert_eq!(users[0].document.conflicts(&Default::default()).total, 130);
     users[0].resolve_all("lost");
     assert_eq!(users[0].conflicts().len(), 130 - CONFLICTS_LISTED_MAX);
-    assert_eq!([users[0].typed("B100"), users[0].typed("B101")], ["ana", "ben"]);
+    assert_eq!([users[0].input_text("B100"), users[0].input_text("B101")], ["ana", "ben"]);
 }
 
 #[test]
-fn repeated_command_after_a_reconnect_is_no_conflict() {
+fn command_resent_after_reconnect_does_not_conflict() {
     let [mut service, _] = ana_and_ben();
     service.user.seen = Some(service.document.seen());
     for (connection, texts) in (1..).zip([&["a"][..], &["a", "b"], &["a", "b", "c"]]) {
@@ -156,14 +157,14 @@ fn rewritten_formula_is_not_an_entered_value() {
         (json!({"do": "delete", "range": "B3", "axis": "rows"}), vec![]),
         (json!({"do": "type", "at": "B3", "text": "typed"}), vec!["typed"]),
     ] {
-        let ana = Fixture::with("1\n\n\t=A1");
+        let ana = Fixture::with_rows("1\n\n\t=A1");
         let mut users = [ana.fork(8, "Ben"), ana];
         let copied = users[0].run(json!({"do": "copy", "range": "A1", "cut": true})).unwrap().copied.unwrap();
         users[0].run(json!({"do": "paste", "range": "C1", "text": copied.text})).unwrap();
-        assert_eq!((users[0].typed("B3"), users[0].conflicts()), ("=C1".into(), vec![]));
+        assert_eq!((users[0].input_text("B3"), users[0].conflicts()), ("=C1".into(), vec![]));
         users[1].run(command).unwrap();
         synchronize(&mut users);
-        assert_eq!(Vec::from_iter(users[0].lost()), expected);
+        assert_eq!(Vec::from_iter(users[0].lost_values()), expected);
     }
 }
 
@@ -175,13 +176,13 @@ fn conflict_survives_later_writes_by_both_authors() {
             user.run(json!({"do": "type", "at": "B2", "text": text})).unwrap();
         }
         synchronize(&mut users);
-        assert_eq!(Vec::from_iter(users[0].lost()), ["lost"]);
+        assert_eq!(Vec::from_iter(users[0].lost_values()), ["lost"]);
     }
 }
 
 #[test]
-fn cleared_value_leaves_the_document() {
-    let mut fixture = Fixture::with("public\tsecret");
+fn cleared_value_is_removed_from_document() {
+    let mut fixture = Fixture::with_rows("public\tsecret");
     fixture.run(json!({"do": "clear", "range": "B1"})).unwrap();
     let state = fixture.document.document().snapshot().unwrap();
     assert!(!String::from_utf8_lossy(&state).contains("secret"));
@@ -212,20 +213,20 @@ fn random_command(random: &mut TestRng, user: &Fixture, value: &str) -> Value {
     }
 }
 
-/// Every value is unique. The oracle lets one go only when a user's own command removes it from that user's
-/// screen. All others must end up in a cell or in a conflict.
+/// Every value is unique. The oracle drops one only when a user's own command removes it from their screen.
+/// All others must end up in a cell or a conflict.
 #[test]
-fn no_value_disappears_unseen() {
+fn no_value_is_silently_lost() {
     let mut first =
-        Fixture::with(&String::from_iter((0..ROWS).map(|row| format!("a{row}\tb{row}\tc{row}\n"))));
+        Fixture::with_rows(&String::from_iter((0..ROWS).map(|row| format!("a{row}\tb{row}\tc{row}\n"))));
     first.run(json!({"do": "add_sheet"})).unwrap();
-    let on_screen = |user: &Fixture| &user.visible() | &user.lost();
+    let on_screen = |user: &Fixture| &user.visible_values() | &user.lost_values();
     for seed in 0..cases(150u64, 10_000) {
         let mut random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4));
         let mut users =
             [(10, "Ana"), (11, "Ben"), (12, "Eve")].map(|(client, name)| first.fork(client, name));
         let (mut entered, mut discarded, mut trace) =
-            (first.visible(), BTreeSet::new(), format!("seed {seed}"));
+            (first.visible_values(), BTreeSet::new(), format!("seed {seed}"));
         let takes_turns = seed % 10 == 0;
         for step in 0..10 {
             let (user, other) = (random.random_range(0..3), random.random_range(0..3));
@@ -239,7 +240,7 @@ fn no_value_disappears_unseen() {
             let command = random_command(&mut random, &users[user], &format!("v{step}"));
             trace += &format!("\n{user}: {command}");
             let before = on_screen(&users[user]);
-            // A refused command changes nothing.
+            // A rejected command changes nothing.
             let _ = users[user].run(command);
             let after = on_screen(&users[user]);
             discarded.extend(&before - &after);

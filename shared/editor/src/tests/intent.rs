@@ -6,7 +6,7 @@ use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::testing::cases;
 
 use super::*;
-use crate::oracle::{self, List, ListEditor, STRUCTURAL, USERS};
+use crate::oracle::{self, PriceListKind, ListEditor, STRUCTURAL, USERS};
 
 struct Round {
     editors: Vec<ListEditor>,
@@ -28,7 +28,7 @@ fn command_names() -> Vec<String> {
 
 /// Returns one round for each seed.
 fn rounds_from(first_seed: u64) -> impl Iterator<Item = Round> {
-    let states = [List::Plain, List::Table, List::Table].map(|list| {
+    let states = [PriceListKind::Plain, PriceListKind::Table, PriceListKind::Table].map(|list| {
         let mut creator = ListEditor::new(list, 0, SheetDocument::new(7).unwrap(), |_| 0);
         creator.create_list();
         (list, creator.document.document().snapshot().unwrap())
@@ -63,7 +63,7 @@ impl Round {
 
     fn play(mut self, pair: [&str; 2]) {
         let (earlier, user) = (self.pick(&STRUCTURAL), self.pick(&[0, 1, 2]));
-        self.editors[user].act(earlier);
+        self.editors[user].perform(earlier);
         self.synchronize();
         // The third user is offline in some rounds.
         let mut has_reordered = false;
@@ -71,9 +71,9 @@ impl Round {
             let name = self.pick(&STRUCTURAL);
             self.is_conflict_free &= !(has_reordered && name == "delete");
             has_reordered |= ["sort", "move"].contains(&name);
-            self.editors[2].act(name);
+            self.editors[2].perform(name);
         }
-        pair.iter().enumerate().for_each(|(user, name)| self.editors[user].act(name));
+        pair.iter().enumerate().for_each(|(user, name)| self.editors[user].perform(name));
         self.synchronize();
         if self.pick(&[true, false]) {
             let user = self.pick(&[0, 1]);
@@ -81,7 +81,7 @@ impl Round {
             self.synchronize();
         }
         // The list must still be able to grow.
-        self.editors[2].act("append_rows");
+        self.editors[2].perform("append_rows");
         self.synchronize();
     }
 }
@@ -126,7 +126,7 @@ fn several_commands_of_three_offline_users_keep_records_and_totals() {
         for _ in 0..2 {
             for _ in 0..8 {
                 let (user, name) = (round.pick(&[0, 1, 2]), round.pick(&STRUCTURAL));
-                round.editors[user].act(name);
+                round.editors[user].perform(name);
             }
             round.synchronize();
         }

@@ -1,4 +1,4 @@
-//! Tests the rules in which window and page once differed, and the JSON of commands.
+//! Tests the command JSON, and rules on which the desktop and web apps once disagreed.
 
 mod conflicts;
 mod intent;
@@ -6,27 +6,27 @@ mod intent;
 use std::time::Duration;
 
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::people::Role;
+use rustidocs_document::users::AccessRole;
 use rustidocs_sheet::{AuthorId, Axis, EditError, Position, Selection, Sheet, SheetDocument};
 use serde_json::{Value, json};
 
 use crate::user::SelectedCells;
-use crate::{Bounds, Command, Draft, Notice, Outcome, Refusal, User, apply};
+use crate::{CommandLimits, Command, Draft, CommandNotice, CommandOutcome, CommandRejection, EditorUser, apply};
 
 struct Fixture {
     document: SheetDocument,
-    user: User,
+    user: EditorUser,
 }
 
 impl Fixture {
-    /// A sheet with these rows of text with tabs.
-    fn with(rows: &str) -> Fixture {
-        let mut fixture = Fixture { document: SheetDocument::new(7).unwrap(), user: User::writer("Ana") };
+    /// Creates a sheet from tab-separated rows.
+    fn with_rows(rows: &str) -> Fixture {
+        let mut fixture = Fixture { document: SheetDocument::new(7).unwrap(), user: EditorUser::writer("Ana") };
         fixture.run(json!({"do": "paste", "range": "A1", "text": rows})).unwrap();
         fixture
     }
 
-    fn run(&mut self, command: Value) -> Result<Outcome, Refusal> {
+    fn run(&mut self, command: Value) -> Result<CommandOutcome, CommandRejection> {
         apply(
             &mut self.document,
             &Values::default(),
@@ -39,9 +39,9 @@ impl Fixture {
         &self.document.workbook().sheets()[0]
     }
 
-    fn typed(&self, address: &str) -> String {
+    fn input_text(&self, address: &str) -> String {
         let Position { row, col } = at(address);
-        self.document.workbook().typed(self.sheet(), self.sheet().key_at(row, col).unwrap())
+        self.document.workbook().input_text(self.sheet(), self.sheet().key_at(row, col).unwrap())
     }
 
     fn visible_rows(&self) -> Vec<usize> {
@@ -50,30 +50,30 @@ impl Fixture {
 }
 
 fn at(address: &str) -> Position {
-    Position::named(address).unwrap()
+    Position::from_a1(address).unwrap()
 }
 
 #[test]
-fn an_id_names_its_cell_wherever_it_stands_and_an_address_names_a_place() {
-    let mut fixture = Fixture::with("a\nb\nc");
+fn ids_follow_cells_and_addresses_refer_to_positions() {
+    let mut fixture = Fixture::with_rows("a\nb\nc");
     let by_id = json!({"do": "type", "sheet": "s0", "at": ["r1", 0], "text": "id"});
     fixture.run(json!({"do": "insert", "range": "1:3", "axis": "rows"})).unwrap();
     fixture.run(by_id.clone()).unwrap();
     fixture.run(json!({"do": "type", "sheet": "sheet1", "at": "A2", "text": "address"})).unwrap();
-    assert_eq!([fixture.typed("A2"), fixture.typed("A5")], ["address", "id"]);
+    assert_eq!([fixture.input_text("A2"), fixture.input_text("A5")], ["address", "id"]);
     fixture.run(json!({"do": "delete", "range": "A5", "axis": "rows"})).unwrap();
-    assert_eq!(fixture.run(by_id), Err(Refusal::Gone));
-    assert_eq!(fixture.run(json!({"do": "clear", "range": "A0"})), Err(Refusal::NoCell));
+    assert_eq!(fixture.run(by_id), Err(CommandRejection::Gone));
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "A0"})), Err(CommandRejection::NoCell));
     assert_eq!(
         fixture.run(json!({"do": "clear", "sheet": "x", "range": "A1"})),
         Err(EditError::NoSheet.into())
     );
     fixture.run(json!({"do": "add_sheet"})).unwrap();
-    assert_eq!(fixture.run(json!({"do": "clear", "range": "Sheet2!A1"})), Err(Refusal::NoCell));
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "Sheet2!A1"})), Err(CommandRejection::NoCell));
 }
 
 #[test]
-fn a_command_is_the_same_after_it_was_written_and_read() {
+fn command_round_trips_through_json() {
     for command in [
         json!({"do": "format", "range": "A1", "change": {"borders": ["outer", {"k": "double"}]}}),
         json!({"do": "format", "sheet": "s0", "range": [[0, "c0"], "B2"], "change": "clear"}),
@@ -89,21 +89,21 @@ fn a_command_is_the_same_after_it_was_written_and_read() {
 }
 
 #[test]
-fn a_reader_who_changes_the_shared_filter_goes_on_with_one_of_their_own() {
-    let mut fixture = Fixture::with("n\n1\n2\n3");
+fn reader_changing_shared_filter_gets_a_personal_one() {
+    let mut fixture = Fixture::with_rows("n\n1\n2\n3");
     let above = |limit: &str| json!({"do": "table", "what": "condition", "col": 0, "condition": {"greater": limit}, "everybody": true});
     let toggle = json!({"do": "table", "what": "filter", "range": "A1"});
     fixture.run(toggle.clone()).unwrap();
     assert!(!fixture.run(above("1")).unwrap().edit.updates.is_empty());
-    let writer = std::mem::replace(&mut fixture.user, User { role: Role::Read, ..User::writer("Ben") });
+    let writer = std::mem::replace(&mut fixture.user, EditorUser { role: AccessRole::Read, ..EditorUser::writer("Ben") });
 
-    assert_eq!(fixture.run(toggle), Err(Refusal::ReadOnly), "the shared filter cannot be ended");
+    assert_eq!(fixture.run(toggle), Err(CommandRejection::ReadOnly), "the shared filter cannot be ended");
     let outcome = fixture.run(above("2")).unwrap();
     assert!(outcome.is_filtered_anew && outcome.edit.updates.is_empty());
     assert_eq!(fixture.visible_rows(), [0, 3]);
-    assert_eq!(fixture.run(above("many")), Err(Refusal::NoNumber));
-    assert_eq!(fixture.run(json!({"do": "clear", "range": "A1"})), Err(Refusal::ReadOnly));
-    assert_eq!(fixture.run(json!({"do": "undo"})), Err(Refusal::ReadOnly));
+    assert_eq!(fixture.run(above("many")), Err(CommandRejection::NoNumber));
+    assert_eq!(fixture.run(json!({"do": "clear", "range": "A1"})), Err(CommandRejection::ReadOnly));
+    assert_eq!(fixture.run(json!({"do": "undo"})), Err(CommandRejection::ReadOnly));
 
     fixture.user = writer;
     let copied = fixture.run(json!({"do": "copy", "range": "A1:A4"})).unwrap().copied.unwrap();
@@ -111,52 +111,52 @@ fn a_reader_who_changes_the_shared_filter_goes_on_with_one_of_their_own() {
 }
 
 #[test]
-fn several_columns_are_fitted_by_one_command_that_one_undo_takes_back() {
-    let mut fixture = Fixture::with("a\tb\tc\td");
+fn fitting_several_columns_is_one_undo_step() {
+    let mut fixture = Fixture::with_rows("a\tb\tc\td");
     let widths = |fixture: &Fixture| fixture.sheet().cols().sizes().collect::<Vec<_>>();
     fixture.run(json!({"do": "table", "what": "fit", "widths": [[0, 3], [1, 80.2], ["c2", 5000]]})).unwrap();
     assert_eq!(widths(&fixture), [(0, 24.0), (1, 81.0), (2, 1000.0)]);
     fixture.run(json!({"do": "undo"})).unwrap();
-    assert_eq!((widths(&fixture), fixture.typed("A1")), (vec![], "a".into()));
+    assert_eq!((widths(&fixture), fixture.input_text("A1")), (vec![], "a".into()));
 }
 
 #[test]
-fn a_command_that_would_hold_up_others_is_refused_only_in_a_shared_process() {
-    let mut fixture = Fixture::with("x");
+fn expensive_command_is_rejected_only_in_shared_process() {
+    let mut fixture = Fixture::with_rows("x");
     let rows = json!({"do": "hide", "range": "1:10001", "axis": "rows"});
-    fixture.user.bounds = Bounds::Shared;
+    fixture.user.bounds = CommandLimits::Shared;
     assert_eq!(fixture.run(rows.clone()), Err(EditError::TooLarge.into()));
     assert_eq!(fixture.run(json!({"do": "merge", "range": "A1:B100000"})), Err(EditError::TooLarge.into()));
-    fixture.user.bounds = Bounds::Alone;
+    fixture.user.bounds = CommandLimits::Alone;
     assert!(fixture.run(rows).is_ok());
 }
 
 #[test]
-fn the_selection_follows_moved_rows_and_leaves_collapsed_ones() {
-    let mut fixture = Fixture::with("a\nb\nc\nd");
+fn selection_follows_moved_rows_and_leaves_collapsed_ones() {
+    let mut fixture = Fixture::with_rows("a\nb\nc\nd");
     let step = |range: &str, back| json!({"do": "table", "what": "move", "range": range, "axis": "rows", "back": back});
-    assert_eq!(fixture.run(step("A1", true)), Ok(Outcome::default()), "there is nothing above");
+    assert_eq!(fixture.run(step("A1", true)), Ok(CommandOutcome::default()), "there is nothing above");
     let moved = fixture.run(step("A1:A2", false)).unwrap().selection;
     assert_eq!(
-        (moved, fixture.typed("A1")),
+        (moved, fixture.input_text("A1")),
         (Some(Selection { active: at("A2"), extent: at("A3") }), "c".into())
     );
 
     let outline =
         |change| json!({"do": "table", "what": "outline", "range": "2:3", "axis": "rows", "change": change});
-    fixture.user.selected = SelectedCells::of(fixture.sheet(), Selection::cell(at("B2")));
+    fixture.user.selected = SelectedCells::from_selection(fixture.sheet(), Selection::cell(at("B2")));
     assert_eq!(fixture.run(outline("group")).unwrap().selection, None);
     assert_eq!(fixture.run(outline("collapse")).unwrap().selection, Some(Selection::cell(at("B4"))));
 }
 
 #[test]
-fn the_user_hears_of_what_a_command_did_beyond_the_request() {
-    let mut fixture = Fixture::with("tea\tteapot\nmilk");
+fn side_effects_are_reported_as_notices() {
+    let mut fixture = Fixture::with_rows("tea\tteapot\nmilk");
     let mut notices = |command| fixture.run(command).map(|outcome| outcome.notices);
-    let replaced = Notice::Replaced { cells: 2, hidden: 0 };
+    let replaced = CommandNotice::Replaced { cells: 2, hidden: 0 };
     assert_eq!(notices(json!({"do": "replace", "text": "tea", "with": "t"})), Ok(vec![replaced]));
-    assert_eq!(notices(json!({"do": "merge", "range": "A1:B2"})), Ok(vec![Notice::Emptied(2)]));
-    for (strict, due) in [(false, Ok(vec![Notice::Unlisted])), (true, Err(Refusal::NotListed))] {
+    assert_eq!(notices(json!({"do": "merge", "range": "A1:B2"})), Ok(vec![CommandNotice::Emptied(2)]));
+    for (strict, due) in [(false, Ok(vec![CommandNotice::Unlisted])), (true, Err(CommandRejection::NotListed))] {
         notices(json!({"do": "choices", "range": "D1", "source": "yes, no", "strict": strict})).unwrap();
         assert_eq!(notices(json!({"do": "type", "at": "D1", "text": "maybe"})), due);
     }
@@ -168,35 +168,35 @@ fn the_user_hears_of_what_a_command_did_beyond_the_request() {
 }
 
 #[test]
-fn a_formula_means_the_cells_that_its_author_saw() {
-    let mut fixture = Fixture::with("10\n20\n30");
+fn formula_refers_to_the_cells_its_author_saw() {
+    let mut fixture = Fixture::with_rows("10\n20\n30");
     let (seen, home) = (fixture.document.workbook().layout(), fixture.sheet().id().clone());
     let draft = Draft::new("=SUM(A9,\"A1", &[7], &seen, &home).unwrap();
     assert!(draft.has_addresses() && !Draft::new("=1+\"A1\"", &[], &seen, &home).unwrap().has_addresses());
-    assert_eq!(draft.follow(fixture.document.workbook()), None);
+    assert_eq!(draft.rebase(fixture.document.workbook()), None);
     let is_typing = |text: &str| Draft::is_in_reference(text, text.len(), &seen, &home);
     assert_eq!(["=A1", "=SUM(B2:B", "=A1+", "=A1*2"].map(is_typing), [true, true, false, false]);
     assert_eq!(seen.layout_id(), fixture.document.workbook().layout_id());
 
     fixture.run(json!({"do": "type", "at": "B9", "text": "x"})).unwrap();
-    fixture.document.act_for(AuthorId(2));
+    fixture.document.set_author(AuthorId(2));
     fixture.document.insert_dimension(&home, Axis::Row, 0, 1).unwrap();
     assert_ne!(seen.layout_id(), fixture.document.workbook().layout_id());
-    assert_eq!(draft.follow(fixture.document.workbook()), Some(("=SUM(A10,\"A1".into(), vec![8])));
+    assert_eq!(draft.rebase(fixture.document.workbook()), Some(("=SUM(A10,\"A1".into(), vec![8])));
     let sum = json!({"do": "type", "at": ["r3", "c0"], "text": "=SUM(A1:A3)"});
     let mut sum: Command = serde_json::from_value(sum).unwrap();
-    sum.follow(&seen, fixture.document.workbook());
+    sum.rebase(&seen, fixture.document.workbook());
     apply(&mut fixture.document, &Values::default(), &mut fixture.user, sum).unwrap();
-    assert_eq!(fixture.typed("A5"), "=SUM(A2:A4)");
+    assert_eq!(fixture.input_text("A5"), "=SUM(A2:A4)");
 
-    // A service that starts again knows the layouts that its browsers saw.
+    // A restarted service still recognizes the layouts its browsers saw.
     let loaded = SheetDocument::load(8, &fixture.document.document().snapshot().unwrap()).unwrap();
     assert_eq!(loaded.workbook().layout_id(), fixture.document.workbook().layout_id());
 }
 
 #[test]
 fn typed_formulas_are_stored_and_calculated() {
-    let mut fixture = Fixture::with("8\n3\n5");
+    let mut fixture = Fixture::with_rows("8\n3\n5");
     let mut evaluator = EvaluatorClient::spawn(|| {}).unwrap();
     let formulas = [
         ("=A1+A2*A3-A1/2^2", "21"),
@@ -216,9 +216,9 @@ fn typed_formulas_are_stored_and_calculated() {
     evaluator.load(fixture.document.workbook());
     let values = evaluator.wait(Duration::from_secs(60)).unwrap();
     for (row, (formula, value)) in formulas.into_iter().enumerate() {
-        assert_eq!(fixture.typed(&format!("B{}", row + 1)), formula);
+        assert_eq!(fixture.input_text(&format!("B{}", row + 1)), formula);
         assert_eq!(
-            values.shown(fixture.sheet(), fixture.sheet().key_at(row, 1).unwrap()),
+            values.display_text(fixture.sheet(), fixture.sheet().key_at(row, 1).unwrap()),
             value,
             "{formula}"
         );
@@ -226,7 +226,7 @@ fn typed_formulas_are_stored_and_calculated() {
 }
 
 #[test]
-fn a_value_above_a_total_is_counted_and_reported_however_it_is_entered() {
+fn value_above_total_is_included_and_reported_however_entered() {
     for command in [
         json!({"do": "type", "at": "A4", "text": "40"}),
         json!({"do": "paste", "range": "A4", "text": "40.0"}),
@@ -235,29 +235,29 @@ fn a_value_above_a_total_is_counted_and_reported_however_it_is_entered() {
         json!({"do": "set_values", "range": "A4", "values": [[40]]}),
         json!({"do": "set_values", "range": "A4", "values": [["40"]]}),
     ] {
-        let mut fixture = Fixture::with("10\t\t40\n20\n30\n=SUM(A1:A3)");
+        let mut fixture = Fixture::with_rows("10\t\t40\n20\n30\n=SUM(A1:A3)");
         fixture.run(json!({"do": "insert", "range": "A4", "axis": "rows"})).unwrap();
         let cut = fixture.run(json!({"do": "copy", "range": "C1", "cut": true})).unwrap();
         assert_eq!(cut.copied.unwrap().text, "40");
-        assert_eq!(fixture.run(command.clone()).unwrap().notices, [Notice::Extended(at("A5"))], "{command}");
-        assert_eq!(fixture.typed("A5"), "=SUM(A1:A4)", "{command}");
+        assert_eq!(fixture.run(command.clone()).unwrap().notices, [CommandNotice::Extended(at("A5"))], "{command}");
+        assert_eq!(fixture.input_text("A5"), "=SUM(A1:A4)", "{command}");
         fixture.run(json!({"do": "undo"})).unwrap();
         let kept = if command["do"] == "set_values" { "" } else { "40" };
-        assert_eq!(["A4", "A5"].map(|cell| fixture.typed(cell)), [kept, "=SUM(A1:A3)"], "{command}");
+        assert_eq!(["A4", "A5"].map(|cell| fixture.input_text(cell)), [kept, "=SUM(A1:A3)"], "{command}");
     }
 }
 
 #[test]
-fn a_range_that_is_being_typed_keeps_its_cells_while_others_move_them() {
+fn draft_range_follows_cells_moved_by_others() {
     for (axis, cells) in [("rows", ["A2", "A3", "A4"]), ("cols", ["B1", "C1", "D1"])] {
-        let mut fixture = Fixture::with("x");
+        let mut fixture = Fixture::with_rows("x");
         let home = fixture.sheet().id().clone();
         let draft = Draft::new("=SUM($B$2:D4", &[], fixture.document.workbook(), &home).unwrap();
         let followed = cells.map(|cell| {
             let moved =
                 fixture.run(json!({"do": "table", "what": "move", "range": cell, "axis": axis})).unwrap();
             assert_eq!(moved.edit.updates.len(), 1, "a draft must not see half of a move");
-            draft.follow(fixture.document.workbook()).map(|(text, _)| text)
+            draft.rebase(fixture.document.workbook()).map(|(text, _)| text)
         });
         let without_line = if axis == "rows" { "=SUM($B$2:D3" } else { "=SUM($B$2:C4" };
         assert_eq!(followed, [None, None, Some(without_line.into())]);

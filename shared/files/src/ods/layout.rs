@@ -1,4 +1,4 @@
-//! Everything around the values of the sheets: styles, sizes, merged cells, notes, links and frozen lines.
+//! Everything in a sheet other than its values: styles, sizes, merged cells, notes, links and frozen panes.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -8,33 +8,33 @@ use rustidocs_sheet::style::is_link;
 use rustidocs_sheet::{Axis, CellRange, Locale, Position, Style};
 use shared::limits::{FILE_MERGES_MAX, FROZEN_LINES_MAX, MERGED_CELLS_MAX, NOTE_BYTES_MAX, SHEET_CELLS_MAX};
 
-use super::look::{Styles, points};
+use super::styles::{Styles, points};
 use crate::FileError;
-use crate::arrays::Arrays;
+use crate::arrays::ArrayFormulas;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, number};
 use crate::xlsx::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS};
 
-/// Most equal rows or columns that count. A longer run fills the sheet up to its end.
+/// Maximum number of repeated rows or columns to honor. A longer run just pads the sheet to its end.
 const REPEATED_MAX: usize = 200;
 
-/// A sheet without its cells, and its array formulas.
-type Layout = (ImportedSheet, Arrays);
+/// A sheet without its cells, plus its array formulas.
+type Layout = (ImportedSheet, ArrayFormulas);
 
 struct Reader<'r> {
     named: Styles,
     styles: &'r mut Vec<Style>,
-    /// The positions of the styles that cells have, by their names.
+    /// Cell style indexes by name.
     places: HashMap<String, usize>,
     losses: &'r mut Losses,
     layout: Layout,
-    /// The name of each column's style for cells.
+    /// Each column's cell style name.
     columns: Vec<Option<String>>,
     row: usize,
 }
 
-/// Reads the layouts by the names of their sheets, and adds their styles to `styles`.
+/// Reads the layouts, keyed by sheet name, and adds their styles to `styles`.
 pub(super) fn read(
     package: &mut Package<'_>,
     locale: &Locale,
@@ -52,20 +52,20 @@ pub(super) fn read(
         row: 0,
     };
     let (mut found, mut failure) = (BTreeMap::new(), Ok(()));
-    // A whole table as one tree would take too much memory.
-    package.trees_within("content.xml", "table", &["table-column", "table-row"], |element| match element
+    // Parsing a whole table into one tree would use too much memory.
+    package.visit_trees_within("content.xml", "table", &["table-column", "table-row"], |element| match element
         .name()
     {
         "table" => {
             found.insert(reader.layout.0.name.clone(), std::mem::take(&mut reader.layout));
-            reader.begin(&element);
+            reader.begin_sheet(&element);
         }
-        "table-column" => reader.take_columns(&element),
-        _ => failure = std::mem::replace(&mut failure, Ok(())).and_then(|()| reader.take_rows(&element)),
+        "table-column" => reader.read_columns(&element),
+        _ => failure = std::mem::replace(&mut failure, Ok(())).and_then(|()| reader.read_rows(&element)),
     })?;
     failure?;
     found.insert(reader.layout.0.name.clone(), reader.layout);
-    package.trees("settings.xml", &["config-item-map-named"], |all| {
+    package.visit_trees("settings.xml", &["config-item-map-named"], |all| {
         for entry in &all.children {
             let Some((sheet, _)) = entry.attribute("name").and_then(|name| found.get_mut(&name)) else {
                 continue;
@@ -77,7 +77,7 @@ pub(super) fn read(
                     .find(|it| it.attribute("name").is_some_and(|own| own == name))
                     .map(|it| it.text.trim())
             };
-            // The mode 2 means frozen lines.
+            // Mode 2 means frozen panes.
             let frozen = |side: &str| {
                 item(&format!("{side}SplitPosition"))
                     .filter(|_| item(&format!("{side}SplitMode")) == Some("2"))?
@@ -95,31 +95,31 @@ pub(super) fn read(
 }
 
 impl Reader<'_> {
-    fn begin(&mut self, table: &Element) {
+    fn begin_sheet(&mut self, table: &Element) {
         (self.layout.0.name, self.columns, self.row) =
             (table.attribute("name").unwrap_or_default(), Vec::new(), 0);
         self.layout.0.properties.tab_color = self.named.property(table, "tab-color");
         self.layout.0.properties.page = self.named.page(table, self.losses).unwrap_or_default();
     }
 
-    fn take_columns(&mut self, column: &Element) {
+    fn read_columns(&mut self, column: &Element) {
         let (at, count) = (
             self.columns.len(),
-            repeated(column, "number-columns-repeated").min(Axis::Col.count() - self.columns.len()),
+            repeat_count(column, "number-columns-repeated").min(Axis::Col.count() - self.columns.len()),
         );
         self.columns.resize(at + count, column.attribute("default-cell-style-name"));
         let width = self.named.property(column, "column-width").and_then(|width| points(&width));
         let size = width.map(|points| (points * 96.0 / 72.0 / THEIR_DIGIT_PIXELS * DIGIT_PIXELS).round());
-        self.add_lines(
+        self.add_dimensions(
             column,
             DimensionRange { axis: Axis::Col, at, count },
-            size.filter(|size| (size / Axis::Col.usual_size() - 1.0).abs() > 0.08),
+            size.filter(|size| (size / Axis::Col.default_size() - 1.0).abs() > 0.08),
         );
     }
 
-    fn take_rows(&mut self, row: &Element) -> Result<(), FileError> {
+    fn read_rows(&mut self, row: &Element) -> Result<(), FileError> {
         let (first, count) =
-            (self.row, repeated(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)));
+            (self.row, repeat_count(row, "number-rows-repeated").min(Axis::Row.count().saturating_sub(self.row)));
         self.row += count;
         let is_found = self.named.property(row, "use-optimal-row-height").is_some_and(|it| it == "true");
         let height = self
@@ -127,7 +127,7 @@ impl Reader<'_> {
             .property(row, "row-height")
             .and_then(|height| points(&height))
             .filter(|points| !is_found || *points > 17.0);
-        self.add_lines(
+        self.add_dimensions(
             row,
             DimensionRange { axis: Axis::Row, at: first, count },
             height.map(|points| (points * POINT_PIXELS).round()),
@@ -136,7 +136,7 @@ impl Reader<'_> {
         for cell in row.children.iter().filter(|_| count > 0) {
             let (at, cols) = (
                 Position { row: first, col },
-                repeated(cell, "number-columns-repeated").min(Axis::Col.count() - col),
+                repeat_count(cell, "number-columns-repeated").min(Axis::Col.count() - col),
             );
             col += cols;
             if cols == 0 {
@@ -147,22 +147,22 @@ impl Reader<'_> {
                 (first..first + count).filter(|_| is_filled || count <= REPEATED_MAX && cols <= REPEATED_MAX)
             {
                 for col in at.col..at.col + cols {
-                    self.take_style(cell, Position { row, col })?;
+                    self.read_style(cell, Position { row, col })?;
                 }
             }
-            self.take_cell(cell, at)?;
+            self.read_cell(cell, at)?;
         }
         Ok(())
     }
 
-    fn take_style(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
+    fn read_style(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
         let name =
             cell.attribute("style-name").or_else(|| self.columns.get(at.col)?.clone()).unwrap_or_default();
         let mut place = *self.places.entry(name).or_insert_with_key(|name| {
-            self.styles.push(self.named.of_cell(name));
+            self.styles.push(self.named.cell_style(name));
             self.styles.len() - 1
         });
-        if let Some(link) = cell.all("a").first().and_then(|link| link.attribute("href")) {
+        if let Some(link) = cell.find_all("a").first().and_then(|link| link.attribute("href")) {
             let link = if link.starts_with('#') { link.replacen('.', "!", 1) } else { link };
             self.losses.add(Lost::Links, usize::from(!is_link(&link)));
             self.styles
@@ -170,7 +170,7 @@ impl Reader<'_> {
             place = self.styles.len() - 1;
         }
         let style = &self.styles[place];
-        // An empty cell shows no letters.
+        // An empty cell has no text to style.
         if !cell.children.is_empty() && *style != Style::default()
             || style.fill.is_some()
             || style.borders != Default::default()
@@ -183,12 +183,12 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn take_cell(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
+    fn read_cell(&mut self, cell: &Element, at: Position) -> Result<(), FileError> {
         let (sheet, arrays) = &mut self.layout;
         let has_spans = cell.children.iter().any(|line| line.child("span").is_some());
         self.losses.add(Lost::RichTexts, usize::from(has_spans));
         let span = |rows, cols| {
-            let last = |first: usize, name, axis: Axis| (first + repeated(cell, name)).min(axis.count()) - 1;
+            let last = |first: usize, name, axis: Axis| (first + repeat_count(cell, name)).min(axis.count()) - 1;
             CellRange::between(
                 at,
                 Position { row: last(at.row, rows, Axis::Row), col: last(at.col, cols, Axis::Col) },
@@ -205,19 +205,19 @@ impl Reader<'_> {
         }
         if let Some(note) = cell.child("annotation") {
             let lines: Vec<String> =
-                note.all("p").into_iter().map(|line| line.text.clone() + &line.texts("span")).collect();
+                note.find_all("p").into_iter().map(|line| line.text.clone() + &line.joined_text("span")).collect();
             let text = lines.join("\n");
             self.losses.add(Lost::LongTexts, usize::from(text.len() > NOTE_BYTES_MAX));
             sheet.notes.push(ImportedNote {
                 at,
-                author: note.texts("creator"),
+                author: note.joined_text("creator"),
                 text: text[..text.floor_char_boundary(NOTE_BYTES_MAX)].to_owned(),
             });
         }
         Ok(())
     }
 
-    fn add_lines(&mut self, lines: &Element, range: DimensionRange, size: Option<f64>) {
+    fn add_dimensions(&mut self, lines: &Element, range: DimensionRange, size: Option<f64>) {
         let hidden = lines.attribute("visibility").is_some_and(|it| it != "visible");
         let size = size.filter(|size| *size >= 1.0 && range.count <= REPEATED_MAX);
         if range.count > 0 && (size.is_some() || hidden && range.at + range.count < range.axis.count()) {
@@ -226,6 +226,6 @@ impl Reader<'_> {
     }
 }
 
-fn repeated(element: &Element, name: &str) -> usize {
+fn repeat_count(element: &Element, name: &str) -> usize {
     number(&element.start, name).unwrap_or(1).clamp(1, Axis::Row.count())
 }

@@ -1,22 +1,22 @@
-//! OpenDocument sheets, as LibreOffice writes them (ODF 1.2). calamine reads their values and formulas.
-//! `layout` reads what is around them, `look` the styles, and `names` the names.
+//! OpenDocument spreadsheets as written by LibreOffice (ODF 1.2). calamine reads values and formulas, `look`
+//! styles, `names` defined names, and `layout` the rest.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::Cursor;
 
 use calamine::{Data, Ods, OdsError, Reader, SheetVisible};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedSheet, ImportedWorkbook};
-use rustidocs_sheet::{Locale, Position, Style, Typed};
+use rustidocs_sheet::{Locale, Position, Style, CellInput};
 
-use super::kept_values::keep;
+use super::cached_values::replace_with_value;
 use super::losses::{Losses, Lost};
 use super::package::{Package, attribute, damaged, flag};
-use super::xlsx::formula::{intersected, names_of_ranges};
-use super::xlsx::scope::Scope;
+use super::xlsx::formula::{add_implicit_intersection, range_names};
+use super::xlsx::scope::WorkbookScope;
 use super::{FileError, date_time};
 
 mod layout;
-mod look;
+mod styles;
 mod names;
 #[cfg(test)]
 mod tests;
@@ -31,17 +31,17 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         Lost::Charts,
         package.paths("Object ").iter().filter(|path| path.ends_with("/content.xml")).count(),
     );
-    count_lost(&mut package, &mut losses)?;
+    count_losses(&mut package, &mut losses)?;
     let mut layouts = layout::read(&mut package, locale, &mut book.styles, &mut losses)?;
-    let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(refused)?;
-    let mut scope = Scope::new(workbook.sheet_names());
+    let mut workbook: Ods<_> = Ods::new(Cursor::new(file)).map_err(to_file_error)?;
+    let mut scope = WorkbookScope::new(workbook.sheet_names());
     let (names, others) = scope.define(names::read(&mut package, &mut losses)?);
-    let ranges = names_of_ranges(&names);
+    let ranges = range_names(&names);
     book.names = names;
     losses.add(Lost::Names, others);
     for (sheet, number) in workbook.sheets_metadata().to_vec().into_iter().zip(0..) {
-        let values = workbook.worksheet_range(&sheet.name).map_err(refused)?;
-        let formulas = workbook.worksheet_formula(&sheet.name).map_err(refused)?;
+        let values = workbook.worksheet_range(&sheet.name).map_err(to_file_error)?;
+        let formulas = workbook.worksheet_formula(&sheet.name).map_err(to_file_error)?;
         let mut cells: BTreeMap<Position, ImportedCell> = BTreeMap::new();
         let (mut layout, arrays) = layouts.remove(&sheet.name).unwrap_or_default();
         layout.properties.hidden = sheet.visible != SheetVisible::Visible;
@@ -53,11 +53,11 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         for (row, col, value) in values.used_cells() {
             let at = place(values.start(), row, col);
             let (value, formula) = match value {
-                Data::Error(error) => (Typed::Text(error.to_string()), Some(format!("={error}"))),
+                Data::Error(error) => (CellInput::Text(error.to_string()), Some(format!("={error}"))),
                 value => (content(value), None),
             };
             let style = own.get(&at).and_then(|style| book.styles.get(*style));
-            if let (Typed::Number(_, Some(format)), None) =
+            if let (CellInput::Number(_, Some(format)), None) =
                 (&value, style.and_then(|style| style.number_format.as_ref()))
             {
                 let format = format.replace("yyyy-mm-dd", &locale.date_format());
@@ -70,12 +70,12 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         for (row, col, formula) in formulas.used_cells() {
             let at = place(formulas.start(), row, col);
-            let cell = cells.entry(at).or_insert(ImportedCell { at, value: Typed::Nothing, formula: None });
-            let plain = typed(formula).and_then(|typed| scope.typed(&typed, (Some(number), Some(at))));
+            let cell = cells.entry(at).or_insert(ImportedCell { at, value: CellInput::Nothing, formula: None });
+            let plain = convert_formula(formula).and_then(|typed| scope.to_input_syntax(&typed, (Some(number), Some(at))));
             cell.formula =
-                plain.map(|plain| if arrays.has(at) { plain } else { intersected(&plain, &ranges) });
+                plain.map(|plain| if arrays.contains(at) { plain } else { add_implicit_intersection(&plain, &ranges) });
             if cell.formula.is_none() {
-                keep(cell, formula.trim_start_matches("of:"), &mut layout.notes, &mut losses);
+                replace_with_value(cell, formula.trim_start_matches("of:"), &mut layout.notes, &mut losses);
             }
         }
         let mut sheet = ImportedSheet { name: sheet.name, cells: cells.into_values().collect(), ..layout };
@@ -85,9 +85,9 @@ pub(super) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Counts the parts around the values that are not kept.
-fn count_lost(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
-    package.elements("content.xml", |element| {
+/// Counts the non-value features that are not preserved.
+fn count_losses(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), FileError> {
+    package.visit_elements("content.xml", |element| {
         match element.local_name().as_ref() {
             "conditional-format" => losses.add(Lost::ConditionalFormats, 1),
             "content-validation" => losses.add(Lost::InputRules, 1),
@@ -113,26 +113,26 @@ fn count_lost(package: &mut Package<'_>, losses: &mut Losses) -> Result<(), File
     })
 }
 
-fn content(value: &Data) -> Typed {
+fn content(value: &Data) -> CellInput {
     match value {
-        Data::Int(number) => Typed::Number(*number as f64, None),
-        Data::Float(number) if number.is_finite() => Typed::Number(*number, None),
-        Data::DateTime(date_time) => Typed::Number(date_time.as_f64(), None),
+        Data::Int(number) => CellInput::Number(*number as f64, None),
+        Data::Float(number) if number.is_finite() => CellInput::Number(*number, None),
+        Data::DateTime(date_time) => CellInput::Number(date_time.as_f64(), None),
         Data::DateTimeIso(text) | Data::DurationIso(text) => date_time::read(text.clone()),
-        Data::String(text) => Typed::Text(text.clone()),
-        Data::Bool(value) => Typed::Bool(*value),
-        Data::Error(error) => Typed::Text(error.to_string()),
-        Data::Float(_) | Data::Empty => Typed::Nothing,
+        Data::String(text) => CellInput::Text(text.clone()),
+        Data::Bool(value) => CellInput::Bool(*value),
+        Data::Error(error) => CellInput::Text(error.to_string()),
+        Data::Float(_) | Data::Empty => CellInput::Nothing,
     }
 }
 
 /// Converts a formula such as `of:=SUM([.A1:.B2];1)`. Returns `None` if it refers to another file.
-fn typed(formula: &str) -> Option<String> {
+fn convert_formula(formula: &str) -> Option<String> {
     let (_, mut rest) = formula.split_once('=')?;
     let mut out = String::from("=");
     let (mut is_quoted, mut braces) = (false, 0);
     while let Some(c) = rest.chars().next() {
-        // Functions that are not in the standard have the name of their first maker.
+        // Nonstandard functions have a vendor prefix.
         if let Some(after) = rest.strip_prefix("COM.MICROSOFT.").filter(|_| !is_quoted) {
             rest = after;
             continue;
@@ -151,7 +151,7 @@ fn typed(formula: &str) -> Option<String> {
             _ => {}
         }
         out.push(match c {
-            // In a constant array, `;` stands between columns and `|` between rows.
+            // In an array constant, `;` separates columns and `|` separates rows.
             ';' if !is_quoted => ',',
             '|' if !is_quoted && braces > 0 => ';',
             c => c,
@@ -194,6 +194,6 @@ fn corners(text: &str) -> Vec<&str> {
     .collect()
 }
 
-fn refused(error: OdsError) -> FileError {
+fn to_file_error(error: OdsError) -> FileError {
     if let OdsError::Password = error { FileError::Locked } else { damaged(error) }
 }

@@ -1,10 +1,10 @@
-//! Formulas, and a workbook that LibreOffice has saved as ods.
+//! Tests formula conversion and a workbook saved as ods by LibreOffice.
 
 use rust_xlsxwriter::{Format, Workbook, XlsxError};
-use rustidocs_runtime::testing::{TempFolder, office};
+use rustidocs_runtime::testing::{TestDir, office};
 
-use super::typed;
-use crate::look_tests::rendered;
+use super::convert_formula;
+use crate::formatting_tests::rendered;
 use crate::losses::Lost;
 use crate::tests::{document, range};
 
@@ -48,8 +48,8 @@ fn xlsx() -> Result<Vec<u8>, XlsxError> {
 }
 
 #[test]
-fn an_ods_file_has_the_formats_names_and_pages_of_the_same_xlsx_file() {
-    let (folder, xlsx) = (TempFolder::new("ods"), xlsx().unwrap());
+fn ods_formats_names_and_page_setup_match_xlsx() {
+    let (folder, xlsx) = (TestDir::new("ods"), xlsx().unwrap());
     std::fs::write(folder.path().join("book.xlsx"), &xlsx).unwrap();
     office::convert("ods", &[&folder.path().join("book.xlsx")], folder.path());
     let ods = std::fs::read(folder.path().join("book.ods")).unwrap();
@@ -64,11 +64,11 @@ fn an_ods_file_has_the_formats_names_and_pages_of_the_same_xlsx_file() {
     assert_eq!([Lost::Formulas, Lost::Names, Lost::Headers].map(|what| losses.count(what)), [0, 0, 1]);
     let [sheet, original] = [&ours, &original].map(|it| &it.workbook().sheets()[0]);
     assert_eq!(sheet.properties().page, original.properties().page);
-    assert_eq!(ours.workbook().named_in(sheet, "Print_Area"), Some(range("A1", "C10")));
+    assert_eq!(ours.workbook().range_by_name_prefix(sheet, "Print_Area"), Some(range("A1", "C10")));
 }
 
 #[test]
-fn formulas_become_those_that_people_type() {
+fn formulas_convert_to_input_syntax() {
     for (theirs, ours) in [
         ("of:=SUM([.A1:.B2];1)", Some("=SUM(A1:B2,1)")),
         ("of:=[$'It''s: 1.5'.$A$1]&\";[.A1]\"", Some("='It''s: 1.5'!$A$1&\";[.A1]\"")),
@@ -77,6 +77,6 @@ fn formulas_become_those_that_people_type() {
         ("of:=SUM([$Jan.A1:$Mar.A1])", Some("=SUM('Jan:Mar'!A1:A1)")),
         ("of:=['file:///a.ods'#$Sheet1.A1]", None),
     ] {
-        assert_eq!(typed(theirs).as_deref(), ours);
+        assert_eq!(convert_formula(theirs).as_deref(), ours);
     }
 }

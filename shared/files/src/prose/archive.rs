@@ -2,7 +2,7 @@
 
 use std::io::{Cursor, Write};
 
-use rustidocs_markdown::Picture;
+use rustidocs_markdown::DocumentImage;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
@@ -13,11 +13,11 @@ use crate::package::damaged;
 ///
 /// # Errors
 ///
-/// Two paths are equal.
+/// A path is duplicated.
 pub fn zip<'f>(files: impl IntoIterator<Item = (String, &'f [u8])>) -> Result<Vec<u8>, FileError> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, bytes) in files {
-        let is_packed = path.rsplit('/').next().and_then(Picture::media_type_of).is_some();
+        let is_packed = path.rsplit('/').next().and_then(DocumentImage::media_type_of).is_some();
         let method = if is_packed { CompressionMethod::Stored } else { CompressionMethod::Deflated };
         zip.start_file(path, SimpleFileOptions::default().compression_method(method)).map_err(damaged)?;
         zip.write_all(bytes).map_err(damaged)?;

@@ -1,5 +1,5 @@
-//! A text as a word processor sees it: paragraphs and tables, one after the other. Lists and quotes are only
-//! properties of their paragraphs.
+//! A document in word processor form: a flat sequence of paragraphs and tables. Lists and quotes are just
+//! paragraph properties.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,33 +7,33 @@ use std::sync::Arc;
 pub use pulldown_cmark::Alignment;
 use pulldown_cmark::{Event, Tag, TagEnd};
 
-use super::pieces::{Piece, Pieces};
+use super::tokens::{MarkdownToken, ParsedMarkdown};
 
-/// Deepest level of lists and of quotes. Word has nine.
+/// Maximum nesting depth of lists and quotes. Word supports nine levels.
 const DEPTH_MAX: usize = 9;
 
-/// A whole text.
+/// A complete document.
 #[derive(Debug, Clone, Default)]
 pub struct Flow {
-    /// Its body.
-    pub blocks: Vec<Block>,
-    /// Its footnotes, in the order of their first marks.
-    pub notes: Vec<Vec<Block>>,
+    /// The body.
+    pub blocks: Vec<FlowBlock>,
+    /// Footnotes, in order of first reference.
+    pub notes: Vec<Vec<FlowBlock>>,
 }
 
-/// A part of a text that takes its whole width.
+/// A block-level element.
 #[derive(Debug, Clone)]
-pub enum Block {
-    /// Words, or one line of code.
+pub enum FlowBlock {
+    /// Text, or one line of code.
     Paragraph(Paragraph),
     /// A table.
     Table {
         /// The alignment of each column.
         columns: Vec<Alignment>,
-        /// The rows with the runs of their cells. The first is the head.
-        rows: Vec<Vec<Vec<Run>>>,
+        /// Rows of cells, each a list of runs. The first row is the header.
+        rows: Vec<Vec<Vec<FlowRun>>>,
     },
-    /// A horizontal line.
+    /// A horizontal rule.
     Rule,
 }
 
@@ -41,47 +41,47 @@ pub enum Block {
 #[derive(Debug, Clone, Default)]
 pub struct Paragraph {
     /// Its role.
-    pub style: Style,
-    /// Number of lists around it.
+    pub style: ParagraphStyle,
+    /// List nesting depth.
     pub lists: usize,
-    /// Number of quotes around it.
+    /// Quote nesting depth.
     pub quotes: usize,
-    /// Its mark, if an item begins with it.
+    /// The list marker, if this paragraph starts an item.
     pub marker: Option<Marker>,
     /// Its content.
-    pub runs: Vec<Run>,
+    pub runs: Vec<FlowRun>,
 }
 
 /// The role of a paragraph.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Style {
-    /// Ordinary words.
+pub enum ParagraphStyle {
+    /// Body text.
     #[default]
     Body,
-    /// One line of a block of code.
+    /// One line of a code block.
     Code,
     /// A heading.
     Heading {
         /// From 1 to 6.
         level: usize,
-        /// Its place among the headings. One in a footnote has none.
+        /// Its index among the headings. Headings in footnotes have none.
         index: Option<usize>,
     },
-    /// An entry of the table of contents.
+    /// A table of contents entry.
     Contents {
         /// The level of its heading.
         level: usize,
-        /// The place of its heading.
+        /// The index of its heading.
         index: usize,
     },
 }
 
-/// The mark of an item.
+/// A list item marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Marker {
     /// A bullet.
     Bullet,
-    /// The box of a task: true if it is done.
+    /// A task checkbox; true if checked.
     Task(bool),
     /// A number.
     Number {
@@ -92,63 +92,63 @@ pub enum Marker {
     },
 }
 
-/// A part of a paragraph with one look.
+/// A uniformly formatted part of a paragraph.
 #[derive(Debug, Clone)]
-pub struct Run {
+pub struct FlowRun {
     /// Its content.
     pub content: Inline,
-    /// Its formats.
-    pub look: Look,
+    /// Its formatting.
+    pub look: RunStyle,
 }
 
 /// The content of a run.
 #[derive(Debug, Clone)]
 pub enum Inline {
-    /// Letters, without a line feed.
+    /// Text without newlines.
     Text(String),
-    /// The source of mathematics, with its dollars.
+    /// Math source, including the dollar signs.
     Math(String),
-    /// The end of a line.
+    /// A line break.
     Break,
-    /// The mark of a footnote, with its place in [`Flow::notes`].
+    /// A footnote reference, as an index into [`Flow::notes`].
     Note(usize),
-    /// A picture.
+    /// An image.
     Picture {
-        /// Its address for [`Text::picture`](super::Text::picture).
+        /// Its URL, for [`Text::image`](super::Text::picture).
         address: String,
-        /// Its description.
+        /// Its alt text.
         words: String,
     },
 }
 
-/// The formats of a run.
+/// A run's formatting.
 #[derive(Debug, Clone, Default)]
-pub struct Look {
-    /// True for bold letters.
+pub struct RunStyle {
+    /// True if bold.
     pub is_bold: bool,
-    /// True for italic letters.
+    /// True if italic.
     pub is_italic: bool,
-    /// True for letters that are struck through.
+    /// True if struck through.
     pub is_struck: bool,
-    /// True for code inside a line.
+    /// True for inline code.
     pub is_code: bool,
-    /// The target of its link.
-    pub link: Option<Link>,
+    /// The link target.
+    pub link: Option<LinkTarget>,
 }
 
 /// The target of a link.
 #[derive(Debug, Clone)]
-pub enum Link {
-    /// An address that runs no script.
+pub enum LinkTarget {
+    /// A URL that cannot run scripts.
     Address(Arc<str>),
-    /// The heading with this place.
+    /// The heading at this index.
     Heading(usize),
 }
 
 impl Flow {
-    pub(super) fn of(pieces: &Pieces<'_>) -> Flow {
+    pub(super) fn from_markdown(pieces: &ParsedMarkdown<'_>) -> Flow {
         let ids = pieces.headings.iter().enumerate().map(|(at, heading)| (heading.id.as_str(), at)).collect();
-        let blocks = |part: &[Piece<'_>]| {
+        let blocks = |part: &[MarkdownToken<'_>]| {
             let mut builder = Builder::default();
             part.iter().for_each(|piece| builder.add(piece, pieces, &ids));
             builder.blocks
@@ -159,26 +159,26 @@ impl Flow {
 
 #[derive(Default)]
 struct Builder {
-    blocks: Vec<Block>,
-    runs: Vec<Run>,
-    style: Style,
-    /// The mark of the next item of each open list.
+    blocks: Vec<FlowBlock>,
+    runs: Vec<FlowRun>,
+    style: ParagraphStyle,
+    /// The next item's marker for each open list.
     lists: Vec<Marker>,
     quotes: usize,
-    /// The mark of an item that has no paragraph yet.
+    /// The marker of an item that has no paragraph yet.
     marker: Option<Marker>,
-    /// Numbers of open elements that make words bold, italic and struck through.
+    /// Counts of open bold, italic and strikethrough elements.
     formats: [usize; 3],
-    link: Option<Link>,
+    link: Option<LinkTarget>,
     headings: usize,
 }
 
 impl Builder {
-    fn add(&mut self, piece: &Piece<'_>, all: &Pieces<'_>, ids: &BTreeMap<&str, usize>) {
+    fn add(&mut self, piece: &MarkdownToken<'_>, all: &ParsedMarkdown<'_>, ids: &BTreeMap<&str, usize>) {
         match piece {
-            Piece::Event(Event::Start(tag)) => self.start(tag, ids),
-            Piece::Event(Event::End(tag)) => self.end(*tag),
-            Piece::Event(Event::Text(code)) if self.style == Style::Code => {
+            MarkdownToken::Event(Event::Start(tag)) => self.start(tag, ids),
+            MarkdownToken::Event(Event::End(tag)) => self.end(*tag),
+            MarkdownToken::Event(Event::Text(code)) if self.style == ParagraphStyle::Code => {
                 for line in code.split_inclusive('\n') {
                     self.run(Inline::Text(line.trim_end_matches('\n').to_owned()), false);
                     if line.ends_with('\n') {
@@ -186,28 +186,28 @@ impl Builder {
                     }
                 }
             }
-            Piece::Event(Event::Text(text)) => self.run(Inline::Text(text.replace('\n', " ")), false),
-            Piece::Event(Event::Code(code)) => self.run(Inline::Text(code.to_string()), true),
-            Piece::Event(Event::HardBreak) => self.run(Inline::Break, false),
-            Piece::Event(Event::TaskListMarker(is_done)) => self.marker = Some(Marker::Task(*is_done)),
-            Piece::Event(Event::Rule) => {
+            MarkdownToken::Event(Event::Text(text)) => self.run(Inline::Text(text.replace('\n', " ")), false),
+            MarkdownToken::Event(Event::Code(code)) => self.run(Inline::Text(code.to_string()), true),
+            MarkdownToken::Event(Event::HardBreak) => self.run(Inline::Break, false),
+            MarkdownToken::Event(Event::TaskListMarker(is_done)) => self.marker = Some(Marker::Task(*is_done)),
+            MarkdownToken::Event(Event::Rule) => {
                 self.end_paragraph();
-                self.blocks.push(Block::Rule);
+                self.blocks.push(FlowBlock::Rule);
             }
-            Piece::Event(_) => {}
-            Piece::Math(math) => self.run(Inline::Math(math.replace('\n', " ")), false),
-            Piece::Note(at) => self.run(Inline::Note(*at), false),
-            Piece::Picture { address, words } => {
+            MarkdownToken::Event(_) => {}
+            MarkdownToken::Math(math) => self.run(Inline::Math(math.replace('\n', " ")), false),
+            MarkdownToken::Note(at) => self.run(Inline::Note(*at), false),
+            MarkdownToken::Picture { address, words } => {
                 self.run(Inline::Picture { address: address.clone(), words: words.clone() }, false);
             }
-            Piece::Contents => {
+            MarkdownToken::Contents => {
                 self.end_paragraph();
                 for (index, heading) in all.headings.iter().enumerate() {
-                    self.style = Style::Contents { level: heading.level, index };
+                    self.style = ParagraphStyle::Contents { level: heading.level, index };
                     self.run(Inline::Text(heading.words.clone()), false);
                     self.end_paragraph();
                 }
-                self.style = Style::Body;
+                self.style = ParagraphStyle::Body;
             }
         }
     }
@@ -219,17 +219,17 @@ impl Builder {
             Tag::Strikethrough => self.formats[2] += 1,
             Tag::Link { dest_url, .. } => {
                 self.link = match dest_url.strip_prefix('#') {
-                    Some(id) => ids.get(id).copied().map(Link::Heading),
-                    None => Some(Link::Address((**dest_url).into())),
+                    Some(id) => ids.get(id).copied().map(LinkTarget::Heading),
+                    None => Some(LinkTarget::Address((**dest_url).into())),
                 };
             }
             Tag::TableHead | Tag::TableRow => {
-                if let Some(Block::Table { rows, .. }) = self.blocks.last_mut() {
+                if let Some(FlowBlock::Table { rows, .. }) = self.blocks.last_mut() {
                     rows.push(Vec::new());
                 }
             }
             Tag::TableCell => {}
-            // The first block of an item takes its mark, if it can have one.
+            // An item's first block takes its marker, if it can have one.
             Tag::Paragraph | Tag::Heading { .. } | Tag::BlockQuote(_) if self.runs.is_empty() => {
                 self.block(tag)
             }
@@ -244,10 +244,10 @@ impl Builder {
         match tag {
             Tag::Heading { level, id, .. } => {
                 self.style =
-                    Style::Heading { level: *level as usize, index: id.as_ref().map(|_| self.headings) };
+                    ParagraphStyle::Heading { level: *level as usize, index: id.as_ref().map(|_| self.headings) };
                 self.headings += 1;
             }
-            Tag::CodeBlock(_) => self.style = Style::Code,
+            Tag::CodeBlock(_) => self.style = ParagraphStyle::Code,
             Tag::BlockQuote(_) => self.quotes += 1,
             Tag::List(start) => {
                 self.lists
@@ -260,7 +260,7 @@ impl Builder {
                 }
             }
             Tag::Table(columns) => {
-                self.blocks.push(Block::Table { columns: columns.clone(), rows: Vec::new() })
+                self.blocks.push(FlowBlock::Table { columns: columns.clone(), rows: Vec::new() })
             }
             _ => {}
         }
@@ -273,7 +273,7 @@ impl Builder {
             TagEnd::Strikethrough => self.formats[2] -= 1,
             TagEnd::Link => self.link = None,
             TagEnd::TableCell => {
-                if let Some(Block::Table { rows, .. }) = self.blocks.last_mut()
+                if let Some(FlowBlock::Table { rows, .. }) = self.blocks.last_mut()
                     && let Some(row) = rows.last_mut()
                 {
                     row.push(std::mem::take(&mut self.runs));
@@ -281,7 +281,7 @@ impl Builder {
             }
             _ => {
                 self.end_paragraph();
-                self.style = Style::Body;
+                self.style = ParagraphStyle::Body;
                 self.quotes -= usize::from(matches!(tag, TagEnd::BlockQuote(_)));
                 self.lists.pop_if(|_| matches!(tag, TagEnd::List(_)));
             }
@@ -290,15 +290,15 @@ impl Builder {
 
     fn run(&mut self, content: Inline, is_code: bool) {
         let [is_bold, is_italic, is_struck] = self.formats.map(|open| open > 0);
-        self.runs.push(Run {
+        self.runs.push(FlowRun {
             content,
-            look: Look { is_bold, is_italic, is_struck, is_code, link: self.link.clone() },
+            look: RunStyle { is_bold, is_italic, is_struck, is_code, link: self.link.clone() },
         });
     }
 
     fn end_paragraph(&mut self) {
-        if !self.runs.is_empty() || self.marker.is_some() || matches!(self.style, Style::Heading { .. }) {
-            self.blocks.push(Block::Paragraph(Paragraph {
+        if !self.runs.is_empty() || self.marker.is_some() || matches!(self.style, ParagraphStyle::Heading { .. }) {
+            self.blocks.push(FlowBlock::Paragraph(Paragraph {
                 style: self.style,
                 lists: self.lists.len().min(DEPTH_MAX),
                 quotes: self.quotes.min(DEPTH_MAX),

@@ -1,17 +1,17 @@
-//! A text on its way out, with the pictures and cells that stand in it.
+//! A document being exported, with its embedded images and cells.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
-use rustidocs_markdown::{Embed, OPTIONS, PICTURES_MAX, Picture, is_markdown};
+use rustidocs_markdown::{Embed, OPTIONS, PICTURES_MAX, DocumentImage, is_markdown};
 use rustidocs_sheet::style::Align;
 
 use super::excerpt::{Excerpt, ExcerptCell};
 use super::flow::Flow;
-use super::pieces::{Pieces, words_until_end};
+use super::tokens::{ParsedMarkdown, text_until_end};
 use super::{
-    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, docx, escaped, to_html,
-    too_much_content, zip,
+    CONTENT_BYTES_MAX, COPY_ATTRIBUTE, RANGES_MAX, SOURCE_BYTES_MAX, docx, escape_markup, to_html,
+    content_too_large, zip,
 };
 use crate::FileError;
 use crate::Format;
@@ -19,100 +19,100 @@ use crate::losses::{Losses, Lost};
 
 /// The content of an [`Embed`].
 #[derive(Debug, Clone)]
-pub enum Content {
-    /// The file of a picture, or a picture of a chart.
+pub enum EmbedContent {
+    /// An image file, or a rendered chart.
     Picture(Vec<u8>),
     /// The cells of a range.
     Cells(Excerpt),
 }
 
-/// A text to export. The caller gets what [`Text::embeds`] names, with the rights of the person, and
-/// [adds](Text::add) it. What is missing is counted as lost.
+/// A document to export. The caller fetches everything listed by [`TextExport::embeds`] with the user's permissions
+/// and [adds](TextExport::add) it. Anything missing is counted as lost.
 #[derive(Debug, Clone, Default)]
-pub struct Text {
+pub struct TextExport {
     title: String,
     source: String,
-    /// The pictures, by their addresses.
-    pub(super) pictures: BTreeMap<String, (Picture, Vec<u8>)>,
-    /// The lines of each range's table, and true if the range has more cells.
+    /// Images by URL.
+    pub(super) pictures: BTreeMap<String, (DocumentImage, Vec<u8>)>,
+    /// Each range's table lines, and whether the range was truncated.
     tables: BTreeMap<String, (Vec<String>, bool)>,
-    /// The picture of each chart.
+    /// Each chart's image.
     charts: BTreeMap<String, Embed>,
-    /// Bytes of all these.
+    /// Total size of the above in bytes.
     bytes: usize,
 }
 
-/// A file that was made from a text.
+/// An exported text document.
 #[derive(Debug, Clone)]
 pub struct TextFile {
     /// Its content.
     pub bytes: Vec<u8>,
-    /// A name for it, with its ending.
+    /// Suggested file name, including the extension.
     pub name: String,
     /// Its media type.
     pub content_type: &'static str,
-    /// Parts of the text that it does not keep.
+    /// Features that were not preserved.
     pub losses: Losses,
 }
 
-impl Text {
-    /// Takes a text. The ending of its title tells if it is Markdown.
-    pub fn new(title: &str, source: impl Into<String>) -> Text {
-        Text { title: title.to_owned(), source: source.into(), ..Text::default() }
+impl TextExport {
+    /// Creates an export. The title's extension determines whether the source is Markdown.
+    pub fn new(title: &str, source: impl Into<String>) -> TextExport {
+        TextExport { title: title.to_owned(), source: source.into(), ..TextExport::default() }
     }
 
-    /// Returns the pictures, ranges and charts that stand in the text, each once.
+    /// Returns the embedded images, ranges and charts, without duplicates.
     pub fn embeds(&self) -> Vec<Embed> {
         if !self.has_embeds() || self.source.len() > SOURCE_BYTES_MAX {
             return Vec::new();
         }
         let addresses = Parser::new_ext(&self.source, OPTIONS).filter_map(|event| match event {
-            Event::Start(Tag::Image { dest_url, .. }) => Some(Embed::of(&dest_url)?.address()),
+            Event::Start(Tag::Image { dest_url, .. }) => Some(Embed::parse(&dest_url)?.url()),
             _ => None,
         });
         let addresses: BTreeSet<String> = addresses.collect();
-        let all = || addresses.iter().filter_map(|address| Embed::of(address));
+        let all = || addresses.iter().filter_map(|address| Embed::parse(address));
         let pictures = all().filter(|it| matches!(it, Embed::Picture(_))).take(PICTURES_MAX);
         pictures.chain(all().filter(|it| !matches!(it, Embed::Picture(_))).take(RANGES_MAX)).collect()
     }
 
-    /// Adds the content of a picture, a range or a chart.
+    /// Supplies the content of an image, range or chart.
     ///
     /// # Errors
     ///
-    /// All contents together are too large for one file.
-    pub fn add(&mut self, embed: &Embed, content: Content) -> Result<(), FileError> {
+    /// The combined content is too large for one file.
+    pub fn add(&mut self, embed: &Embed, content: EmbedContent) -> Result<(), FileError> {
         match content {
-            Content::Picture(bytes) => {
+            EmbedContent::Picture(bytes) => {
                 self.bytes += bytes.len();
-                if let Ok(picture) = Picture::of(&bytes) {
+                if let Ok(picture) = DocumentImage::from_bytes(&bytes) {
                     let own = Embed::Picture(picture.name.clone());
-                    self.pictures.insert(own.address(), (picture, bytes));
-                    self.charts.extend(matches!(embed, Embed::Chart { .. }).then(|| (embed.address(), own)));
+                    self.pictures.insert(own.url(), (picture, bytes));
+                    self.charts.extend(matches!(embed, Embed::Chart { .. }).then(|| (embed.url(), own)));
                 }
             }
-            Content::Cells(Excerpt { rows, is_cut, .. }) => {
+            EmbedContent::Cells(Excerpt { rows, is_cut, .. }) => {
                 let lines = table(&rows);
                 self.bytes += lines.iter().map(String::len).sum::<usize>();
-                self.tables.insert(embed.address(), (lines, is_cut));
+                self.tables.insert(embed.url(), (lines, is_cut));
             }
         }
-        if self.bytes > CONTENT_BYTES_MAX { Err(too_much_content()) } else { Ok(()) }
+        if self.bytes > CONTENT_BYTES_MAX { Err(content_too_large()) } else { Ok(()) }
     }
 
     /// Creates an HTML, docx or [`Format::Bundle`] file.
     ///
     /// # Errors
     ///
-    /// The text, or the file with its pictures, is too large.
+    /// The document, or the file including its images, is too large.
     pub fn export(&self, format: Format) -> Result<TextFile, FileError> {
         let mut losses = Losses::default();
         let (bytes, ending) = match format {
             Format::Bundle => return self.markdown(),
             Format::Html => {
-                let source = self.expanded(&mut losses)?;
-                let body = to_html::body(&Pieces::of(&source, self, &mut losses), self)?;
-                (to_html::page(&escaped(&self.title), &body).into_bytes(), "html")
+                let source = self.expand(&mut losses)?;
+                let body = to_html::body(&ParsedMarkdown::parse(&source, self, &mut losses), self)?;
+                (to_html::page(&escape_markup(&self.title), &body).into_bytes(), "html")
             }
             Format::Docx => {
                 let flow;
@@ -124,34 +124,34 @@ impl Text {
         Ok(TextFile { bytes, name: self.file_name(ending), content_type: format.content_type(), losses })
     }
 
-    /// Returns HTML for a clipboard. A text takes the plain form of such a copy.
+    /// Returns HTML for the clipboard. Pasting it back into a document uses the plain text version.
     ///
     /// # Errors
     ///
     /// The text is too large.
     pub fn for_clipboard(&self) -> Result<String, FileError> {
         let losses = &mut Losses::default();
-        let body = to_html::body(&Pieces::of(&self.expanded(losses)?, self, losses), self)?;
+        let body = to_html::body(&ParsedMarkdown::parse(&self.expand(losses)?, self, losses), self)?;
         Ok(format!("<meta charset=\"utf-8\"><div {COPY_ATTRIBUTE}>{body}</div>"))
     }
 
-    /// Returns the text as paragraphs and tables, and the parts that they do not keep.
+    /// Returns the document as paragraphs and tables, plus any losses.
     ///
     /// # Errors
     ///
     /// The text is too large.
     pub fn flow(&self) -> Result<(Flow, Losses), FileError> {
         let mut losses = Losses::default();
-        let source = self.expanded(&mut losses)?;
-        Ok((Flow::of(&Pieces::of(&source, self, &mut losses)), losses))
+        let source = self.expand(&mut losses)?;
+        Ok((Flow::from_markdown(&ParsedMarkdown::parse(&source, self, &mut losses)), losses))
     }
 
-    /// Returns a picture that a [`Flow`] names, with its file.
-    pub fn picture(&self, address: &str) -> Option<&(Picture, Vec<u8>)> {
+    /// Returns an image referenced by a [`Flow`], with its data.
+    pub fn image(&self, address: &str) -> Option<&(DocumentImage, Vec<u8>)> {
         self.pictures.get(address)
     }
 
-    /// Returns a name for a file of this text.
+    /// Returns a file name for this document.
     pub fn file_name(&self, ending: &str) -> String {
         let name = self.title.replace(['/', '\\'], "-");
         format!("{}.{ending}", name.strip_suffix(".md").unwrap_or(&name))
@@ -178,8 +178,8 @@ impl Text {
         Ok(TextFile { bytes, name: self.file_name("zip"), content_type: "application/zip", losses })
     }
 
-    /// Returns Markdown that shows the text. Plain text and source code become a block of code.
-    fn expanded(&self, losses: &mut Losses) -> Result<String, FileError> {
+    /// Returns Markdown that renders the document. Plain text and source code become a code block.
+    fn expand(&self, losses: &mut Losses) -> Result<String, FileError> {
         check_length(&self.source)?;
         if self.has_embeds() {
             return self.with_tables(losses);
@@ -192,7 +192,7 @@ impl Text {
         Ok(format!("{fence}\n{}\n{fence}", self.source.trim_end_matches('\n')))
     }
 
-    /// Returns the source with tables for ranges, and pictures for charts. Counts the embeds that have no
+    /// Returns the source with ranges replaced by tables and charts by images. Counts embeds that have no
     /// content.
     fn with_tables(&self, losses: &mut Losses) -> Result<String, FileError> {
         let source = &self.source;
@@ -201,7 +201,7 @@ impl Text {
         let (mut out, mut copied, mut open) = (String::new(), 0, Vec::new());
         while let Some((event, range)) = events.next() {
             let embed = match event {
-                Event::Start(Tag::Image { dest_url, .. }) => Embed::of(&dest_url),
+                Event::Start(Tag::Image { dest_url, .. }) => Embed::parse(&dest_url),
                 Event::Start(tag) => {
                     open.push(tag.to_end());
                     continue;
@@ -212,9 +212,9 @@ impl Text {
                 }
                 _ => continue,
             };
-            let words = words_until_end(events.by_ref().map(|(event, _)| event));
+            let words = text_until_end(events.by_ref().map(|(event, _)| event));
             let Some(embed) = embed else { continue };
-            let table = self.tables.get(&embed.address());
+            let table = self.tables.get(&embed.url());
             match (&embed, table.and_then(|lines| Some((lines, indent(&source[..range.start], &open)?)))) {
                 (Embed::Range { .. }, Some(((lines, is_cut), indent))) => {
                     losses.add(Lost::CutRanges, (*is_cut).into());
@@ -231,13 +231,13 @@ impl Text {
                     check_length(&out)?;
                 }
                 (Embed::Range { .. }, None) => losses.add(Lost::Ranges, 1),
-                (Embed::Chart { .. }, _) if let Some(picture) = self.charts.get(&embed.address()) => {
+                (Embed::Chart { .. }, _) if let Some(picture) = self.charts.get(&embed.url()) => {
                     out.extend([&source[copied..range.start], &picture.markdown(&words)]);
                     copied = range.end;
                 }
                 (Embed::Chart { .. }, _) => losses.add(Lost::Charts, 1),
                 (Embed::Picture(_), _) => {
-                    losses.add(Lost::Pictures, (!self.pictures.contains_key(&embed.address())).into());
+                    losses.add(Lost::Pictures, (!self.pictures.contains_key(&embed.url())).into());
                 }
             }
         }
@@ -247,14 +247,14 @@ impl Text {
 }
 
 fn check_length(source: &str) -> Result<(), FileError> {
-    let too_long = || FileError::TooLarge(format!("a text may have {} MB for this", SOURCE_BYTES_MAX >> 20));
+    let too_long = || FileError::TooLarge(format!("the limit is {} MB of text", SOURCE_BYTES_MAX >> 20));
     if source.len() > SOURCE_BYTES_MAX { Err(too_long()) } else { Ok(()) }
 }
 
-/// Returns the start of the lines of a table that follows `before`, inside these open elements. Returns
-/// `None` if no table can stand there.
+/// Returns the line prefix for a table following `before` inside these open elements, or `None` if a table is
+/// not allowed there.
 fn indent(before: &str, open: &[TagEnd]) -> Option<String> {
-    /// Longest start of a line in quotes and lists, bytes.
+    /// Maximum line prefix length in quotes and lists, in bytes.
     const INDENT_BYTES_MAX: usize = 64;
     if open == [TagEnd::Paragraph] {
         return Some(String::new());
@@ -269,7 +269,7 @@ fn indent(before: &str, open: &[TagEnd]) -> Option<String> {
     (only_marks && open.iter().all(is_block)).then(|| blanked.collect())
 }
 
-/// Returns the lines of a table of Markdown. A column is aligned as its last filled cell is.
+/// Returns the lines of a Markdown table. Each column takes the alignment of its last non-empty cell.
 fn table(rows: &[Vec<ExcerptCell>]) -> Vec<String> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0).max(1);
     let line = |cells: &dyn Fn(usize) -> String| {

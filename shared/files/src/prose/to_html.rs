@@ -1,13 +1,14 @@
-//! A text as HTML that any browser and any word processor opens. It loads nothing, and has no script.
+//! Exports a document as HTML that opens in any browser or word processor, with no external resources or
+//! scripts.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use pulldown_cmark::Event;
 use pulldown_cmark::html::push_html;
 
-use super::pieces::{Heading, Piece, Pieces};
-use super::text::Text;
-use super::{CONTENT_BYTES_MAX, SOURCE_ATTRIBUTE, escaped, too_much_content};
+use super::tokens::{Heading, MarkdownToken, ParsedMarkdown};
+use super::text::TextExport;
+use super::{CONTENT_BYTES_MAX, SOURCE_ATTRIBUTE, escape_markup, content_too_large};
 use crate::FileError;
 
 const STYLE: &str = "\
@@ -17,7 +18,7 @@ blockquote { margin-left: 0; padding-left: 1rem; border-left: 3px solid #ccc }
 table { border-collapse: collapse } th, td { padding: .3rem .8rem; border: 1px solid #ccc; text-align: left }
 img { max-width: 100% } li:has(> input) { list-style: none } nav p { margin-block: 0 }";
 
-/// Returns a whole page. Both parts are HTML.
+/// Returns a complete page. Both arguments are HTML.
 pub(super) fn page(title: &str, body: &str) -> String {
     format!(
         "<!doctype html>\n<html><head><meta charset=\"utf-8\">\
@@ -26,30 +27,30 @@ pub(super) fn page(title: &str, body: &str) -> String {
     )
 }
 
-/// Returns the content of a page, with the footnotes at its end.
-pub(super) fn body(pieces: &Pieces<'_>, text: &Text) -> Result<String, FileError> {
+/// Returns the page body, with footnotes at the end.
+pub(super) fn body(pieces: &ParsedMarkdown<'_>, text: &TextExport) -> Result<String, FileError> {
     let shown = pieces.body.iter().chain(pieces.notes.iter().flatten()).filter_map(|piece| match piece {
-        Piece::Picture { address, .. } => Some(text.picture(address)?.1.len()),
+        MarkdownToken::Picture { address, .. } => Some(text.image(address)?.1.len()),
         _ => None,
     });
     if shown.sum::<usize>() > CONTENT_BYTES_MAX {
-        return Err(too_much_content());
+        return Err(content_too_large());
     }
     let mut html = String::new();
-    let write = |part: &[Piece<'_>], html: &mut String| {
+    let write = |part: &[MarkdownToken<'_>], html: &mut String| {
         let events = part.iter().filter_map(|piece| {
             let html = match piece {
-                Piece::Event(event) => return Some(event.clone()),
-                Piece::Contents => contents(&pieces.headings),
-                Piece::Note(at) => format!("<sup><a href=\"#note:{0}\">{0}</a></sup>", at + 1),
-                Piece::Math(math) => format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escaped(math)),
-                Piece::Picture { address, words } => {
-                    let (picture, bytes) = text.picture(address)?;
+                MarkdownToken::Event(event) => return Some(event.clone()),
+                MarkdownToken::Contents => table_of_contents(&pieces.headings),
+                MarkdownToken::Note(at) => format!("<sup><a href=\"#note:{0}\">{0}</a></sup>", at + 1),
+                MarkdownToken::Math(math) => format!("<span {SOURCE_ATTRIBUTE}=\"{0}\">{0}</span>", escape_markup(math)),
+                MarkdownToken::Picture { address, words } => {
+                    let (picture, bytes) = text.image(address)?;
                     let data = STANDARD.encode(bytes);
                     format!(
                         "<img src=\"data:{};base64,{data}\" alt=\"{}\">",
                         picture.media_type,
-                        escaped(words)
+                        escape_markup(words)
                     )
                 }
             };
@@ -70,9 +71,9 @@ pub(super) fn body(pieces: &Pieces<'_>, text: &Text) -> Result<String, FileError
     Ok(html)
 }
 
-fn contents(headings: &[Heading]) -> String {
+fn table_of_contents(headings: &[Heading]) -> String {
     let entry = |Heading { level, words, id }: &Heading| {
-        format!("<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n", level - 1, escaped(words))
+        format!("<p style=\"margin-left: {}em\"><a href=\"#{id}\">{}</a></p>\n", level - 1, escape_markup(words))
     };
     format!("<nav {SOURCE_ATTRIBUTE}=\"[TOC]\">\n{}</nav>\n", headings.iter().map(entry).collect::<String>())
 }

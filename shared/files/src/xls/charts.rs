@@ -3,7 +3,7 @@
 use quick_xml::escape::escape;
 
 use super::Globals;
-use super::formula::{self, Owner};
+use super::formula::{self, FormulaOwner};
 use super::records::{BOF, EOF, Fields, Record};
 
 const CHART: usize = 0x1002;
@@ -27,13 +27,13 @@ const SHT_PROPS: usize = 0x1044;
 const SER_TO_CRT: usize = 0x1045;
 const BRAI: usize = 0x1051;
 
-/// The number of a point that stands for its whole series.
+/// The point index that refers to the whole series.
 const ALL_POINTS: usize = 0xffff;
 
-/// The pattern of a line that is not drawn.
+/// The pattern value for an invisible line.
 const NO_LINE: usize = 5;
 
-/// A record with those that are nested in it.
+/// A record and its nested records.
 #[derive(Clone, Copy)]
 struct Node<'r> {
     kind: usize,
@@ -41,10 +41,9 @@ struct Node<'r> {
     nested: &'r [Record<'r>],
 }
 
-/// Reads the records of a chart behind its first one. Returns its part of an xlsx file, which is empty for a
-/// chart that documents cannot have.
+/// Reads a chart's records after the first. Returns its xlsx part, which is empty for unsupported charts.
 pub(super) fn read<'r>(records: &mut impl Iterator<Item = Record<'r>>, globals: &Globals) -> String {
-    // It may hold further charts.
+    // It can contain nested charts.
     let mut depth = 1;
     let own = records.take_while(|(kind, _)| {
         depth += i32::from(*kind == BOF) - i32::from(*kind == EOF);
@@ -62,7 +61,7 @@ fn xml(records: &[Record<'_>], globals: &Globals) -> Option<String> {
         for mut group in axes.all(CHART_FORMAT) {
             let (number, (name, mut content)) =
                 (group.fields.skip(18)?.word()?, plot(nodes(group.nested).next()?)?);
-            // Trend lines and error bars are series of no group.
+            // Trend lines and error bars are series that belong to no group.
             for one in chart.all(SERIES).filter(|one| one.number_in(SER_TO_CRT) == Some(number)) {
                 content += &series(one, group, globals)?;
             }
@@ -75,7 +74,7 @@ fn xml(records: &[Record<'_>], globals: &Globals) -> Option<String> {
     ))
 }
 
-/// Returns the kind of a group of series, and its settings.
+/// Returns a series group's type and settings.
 fn plot(Node { kind, mut fields, .. }: Node<'_>) -> Option<(&'static str, String)> {
     let grouping = |flags: usize| {
         format!("<grouping val='{}'/>", ["standard", "stacked", "standard", "percentStacked"][flags & 3])
@@ -88,7 +87,7 @@ fn plot(Node { kind, mut fields, .. }: Node<'_>) -> Option<(&'static str, String
         LINE => ("line", grouping(fields.word()?)),
         AREA => ("area", grouping(fields.word()?)),
         PIE => ("pie", String::new()),
-        // With this flag, it has bubbles.
+        // This flag indicates a bubble chart.
         SCATTER if fields.skip(4)?.word()? & 1 == 0 => {
             ("scatter", "<scatterStyle val='lineMarker'/>".to_owned())
         }
@@ -102,22 +101,22 @@ fn series(series: Node<'_>, group: Node<'_>, globals: &Globals) -> Option<String
         let (role, is_literal, length) = (fields.byte()?, fields.byte()? == 1, fields.skip(4)?.word()?);
         let name = ["tx", "val", "cat", "bubbleSize"].get(role)?;
         if length > 0 {
-            let cells = escape(formula::text(fields.0, length, Owner::Cell, globals));
+            let cells = escape(formula::decode(fields.0, length, FormulaOwner::Cell, globals));
             xml += &format!("<{name}><f>{cells}</f></{name}>");
         } else if is_literal && *name == "tx" {
             xml.extend(series.text().map(|text| format!("<tx>{text}</tx>")));
         } else if is_literal && *name == "cat" {
-            // Without them, the points would lie at other places.
+            // Without them, the points would be misplaced.
             return None;
         }
     }
     let own = series.all(DATA_FORMAT).filter(|format| { format.fields }.word() == Some(ALL_POINTS));
     let formats = own.chain(group.all(DATA_FORMAT)).flat_map(|format| nodes(format.nested));
-    Some(format!("<ser>{xml}<spPr>{}</spPr></ser>", formats.filter_map(look).collect::<String>()))
+    Some(format!("<ser>{xml}<spPr>{}</spPr></ser>", formats.filter_map(explicit_color).collect::<String>()))
 }
 
-/// Reads the colour of a line or of an area, unless it is the automatic one.
-fn look(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
+/// Reads a line or area color, unless it is automatic.
+fn explicit_color(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
     let &[red, green, blue, _] = fields.bytes(4)? else { return None };
     let fill = format!("<solidFill><srgbClr val='{red:02X}{green:02X}{blue:02X}'/></solidFill>");
     match (kind, fields.words()?) {
@@ -129,7 +128,7 @@ fn look(Node { kind, mut fields, .. }: Node<'_>) -> Option<String> {
     }
 }
 
-/// Returns the outermost ones of some records.
+/// Returns the top-level records.
 fn nodes<'r>(mut rest: &'r [Record<'r>]) -> impl Iterator<Item = Node<'r>> {
     std::iter::from_fn(move || {
         let ((kind, bytes), mut depth) = (rest.split_off_first()?, 0);
@@ -152,7 +151,7 @@ impl<'r> Node<'r> {
         self.all(kind).next()?.fields.word()
     }
 
-    /// Returns the element with the text of a title, or with the name of a series.
+    /// Returns the element holding a title's text or a series name.
     fn text(self) -> Option<String> {
         let text = self.all(SERIES_TEXT).next()?.fields.skip(2)?.short_text()?;
         Some(format!("<v>{}</v>", escape(text.replace('\n', " "))))

@@ -1,27 +1,27 @@
-//! Pictures, text boxes and the places of charts. Their records hold others, of OfficeArt (MS-ODRAW 2.2).
+//! Images, text boxes and chart positions. Their records contain nested OfficeArt records (MS-ODRAW 2.2).
 
 use quick_xml::escape::escape;
 use rustidocs_sheet::Axis;
 
-use super::parts::Parts;
+use super::parts::PackageBuilder;
 use super::records::{self, Fields, bits};
 use super::{Globals, styles};
 use crate::losses::{Losses, Lost};
 
-// The types of OfficeArt records.
+// OfficeArt record types.
 const PICTURE_ENTRY: usize = 0xf007;
 const SHAPE: usize = 0xf00a;
 const PROPERTIES: usize = 0xf00b;
 const ANCHOR: usize = 0xf010;
 
-/// The property of a shape with the number of its picture.
+/// The shape property holding its image index.
 const PICTURE_NUMBER: usize = 0x104;
 
-/// The property of a shape with flags, and those that hide it.
+/// The shape property holding flags, and the flags that hide the shape.
 const FLAGS: usize = 0x3bf;
 const HIDDEN: usize = 0x2_0002;
 
-// The kinds of objects (MS-XLS 2.5.143).
+// Object types (MS-XLS 2.5.143).
 const GROUP: usize = 0;
 const RECTANGLE: usize = 2;
 const CHART: usize = 5;
@@ -30,17 +30,17 @@ const PICTURE: usize = 8;
 const LIST_BUTTON: usize = 20;
 const NOTE: usize = 25;
 
-/// English Metric Units in a point.
+/// English Metric Units per point.
 const EMU: f64 = 12_700.0;
 
-/// Width and height of a chart that has a sheet for itself.
+/// Width and height of the chart on a chart sheet.
 const CHART_SHEET_POINTS: [f64; 2] = [680.0, 420.0];
 
-/// The objects that lie over a sheet.
+/// A sheet's floating objects.
 #[derive(Default)]
 pub(super) struct Drawings {
     objects: Vec<Object>,
-    /// The object whose shape was read last. The record with its kind comes next.
+    /// The object whose shape was just read. Its type record comes next.
     next: Object,
 }
 
@@ -48,37 +48,37 @@ pub(super) struct Drawings {
 struct Object {
     kind: usize,
     id: usize,
-    /// For two corners: a column, 1,024ths of its width, a row, 256ths of its height. A part of a group
-    /// has none.
+    /// Two corners, each a column, an offset in 1/1024 of its width, a row, and an offset in 1/256 of its
+    /// height. Absent for group members.
     corners: Option<[[usize; 4]; 2]>,
-    /// Number of its picture, from 1.
+    /// One-based image index.
     picture: usize,
     text: String,
     is_centered: bool,
     is_hidden: bool,
-    /// Size of its first letters, twips.
+    /// Font size of its first characters, in twips.
     font_size: Option<usize>,
-    /// The part of an xlsx file for its chart.
+    /// The xlsx part for its chart.
     chart: String,
 }
 
-/// Adds the pictures of a workbook. The reader of xlsx refuses those of other formats than it knows.
-pub(super) fn add_pictures(drawing_group: &[u8], parts: &mut Parts) {
-    fn file(mut entry: Fields<'_>) -> Option<&[u8]> {
+/// Adds a workbook's images. The xlsx reader rejects unsupported formats.
+pub(super) fn add_images(drawing_group: &[u8], parts: &mut PackageBuilder) {
+    fn image_data(mut entry: Fields<'_>) -> Option<&[u8]> {
         let name_bytes = entry.skip(33)?.byte()?;
         let (_, instance, picture) = office_art(entry.skip(2 + name_bytes)?.0).next()?;
-        // One hash or two, and a mark.
+        // One or two hashes, plus a tag byte.
         picture.0.get(16 * (1 + instance % 2) + 1..)
     }
     for ((.., entry), number) in
         office_art(drawing_group).filter(|(kind, ..)| *kind == PICTURE_ENTRY).zip(1..)
     {
-        parts.add(&format!("xl/media/{number}"), file(entry).unwrap_or_default());
+        parts.add(&format!("xl/media/{number}"), image_data(entry).unwrap_or_default());
     }
 }
 
-/// Adds the parts for a sheet that has only a chart.
-pub(super) fn add_chart_sheet(sheet: usize, xml: &str, parts: &mut Parts) {
+/// Adds the parts for a chart sheet.
+pub(super) fn add_chart_sheet(sheet: usize, xml: &str, parts: &mut PackageBuilder) {
     let (path, [width, height]) =
         (format!("xl/drawings/{sheet}.xml"), CHART_SHEET_POINTS.map(|points| points * EMU));
     let chart = add_chart(&path, &sheet.to_string(), xml, parts);
@@ -88,17 +88,17 @@ pub(super) fn add_chart_sheet(sheet: usize, xml: &str, parts: &mut Parts) {
             "<absoluteAnchor><pos x='0' y='0'/><ext cx='{width}' cy='{height}'/>{chart}</absoluteAnchor>"
         ),
     );
-    parts.relate(&format!("xl/chartsheets/{sheet}.xml"), "drawing", &format!("/{path}"));
+    parts.add_relationship(&format!("xl/chartsheets/{sheet}.xml"), "drawing", &format!("/{path}"));
 }
 
-/// Adds the part of a chart. Returns the element by which a drawing refers to it.
-fn add_chart(drawing: &str, name: &str, xml: &str, parts: &mut Parts) -> String {
+/// Adds a chart part. Returns the element a drawing uses to reference it.
+fn add_chart(drawing: &str, name: &str, xml: &str, parts: &mut PackageBuilder) -> String {
     let path = format!("xl/charts/chart{name}.xml");
     parts.add(&path, xml);
-    format!("<chart id='{}'/>", parts.relate(drawing, "chart", &format!("/{path}")))
+    format!("<chart id='{}'/>", parts.add_relationship(drawing, "chart", &format!("/{path}")))
 }
 
-/// Returns the type, the instance and the fields of each record, also of those in containers.
+/// Returns each record's type, instance and fields, including records in containers.
 fn office_art(bytes: &[u8]) -> impl Iterator<Item = (usize, usize, Fields<'_>)> {
     let mut rest = Fields(bytes);
     std::iter::from_fn(move || {
@@ -109,11 +109,11 @@ fn office_art(bytes: &[u8]) -> impl Iterator<Item = (usize, usize, Fields<'_>)> 
 }
 
 impl Drawings {
-    /// Takes a record of the sheet.
-    pub(super) fn take(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
+    /// Processes a sheet record.
+    pub(super) fn read_record(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
         match kind {
             records::MSO_DRAWING | records::CONTINUE => {
-                office_art(fields.0).try_for_each(|record| self.next.take(record))?
+                office_art(fields.0).try_for_each(|record| self.next.read_record(record))?
             }
             records::OBJ => {
                 let [_, _, kind, id] = fields.words()?;
@@ -121,7 +121,7 @@ impl Drawings {
             }
             records::TXO => {
                 let (object, [flags, .., count, _, _, _]) = (self.objects.last_mut()?, fields.words::<9>()?);
-                (object.text, object.is_centered) = (fields.letters(count)?, bits(flags, 1, 3) == 2);
+                (object.text, object.is_centered) = (fields.string(count)?, bits(flags, 1, 3) == 2);
                 object.font_size =
                     globals.font_sizes.get(styles::font_position(fields.skip(2)?.word()?)).copied();
             }
@@ -130,8 +130,8 @@ impl Drawings {
         Some(())
     }
 
-    /// Gives the latest object its chart.
-    pub(super) fn take_chart(&mut self, xml: String) {
+    /// Attaches a chart to the most recent object.
+    pub(super) fn attach_chart(&mut self, xml: String) {
         if let Some(object) = self.objects.last_mut() {
             object.chart = xml;
         }
@@ -142,13 +142,13 @@ impl Drawings {
         self.objects.iter().find(|object| object.id == id).map(|object| &*object.text)
     }
 
-    /// Adds the parts for the sheet with this number, and returns the path of their list. `points` gives the
-    /// size of a row or column.
+    /// Adds the parts for the sheet at this index and returns the path of the part that lists them. `points`
+    /// returns a row or column size.
     pub(super) fn write(
         &self,
         sheet: usize,
         points: impl Fn(Axis, usize) -> f64,
-        parts: &mut Parts,
+        parts: &mut PackageBuilder,
         losses: &mut Losses,
     ) -> String {
         let (path, mut anchors) = (format!("xl/drawings/{sheet}.xml"), String::new());
@@ -164,14 +164,14 @@ impl Drawings {
                 GROUP | LIST_BUTTON | NOTE => continue,
                 CHART => add_chart(&path, &format!("{sheet}-{number}"), &object.chart, parts),
                 PICTURE => {
-                    let id = parts.relate(&path, "image", &format!("/xl/media/{}", object.picture));
+                    let id = parts.add_relationship(&path, "image", &format!("/xl/media/{}", object.picture));
                     format!("<pic><blip embed='{id}'/></pic>")
                 }
                 RECTANGLE | TEXT_BOX if !object.text.is_empty() => {
                     losses.add(Lost::TextLooks, 1);
                     object.text_box()
                 }
-                // The reader of xlsx counts it as a lost shape.
+                // The xlsx reader counts it as a lost shape.
                 _ => String::new(),
             };
             let corners: String =
@@ -187,7 +187,7 @@ impl Drawings {
 }
 
 impl Object {
-    fn take(&mut self, (kind, instance, mut fields): (usize, usize, Fields<'_>)) -> Option<()> {
+    fn read_record(&mut self, (kind, instance, mut fields): (usize, usize, Fields<'_>)) -> Option<()> {
         match kind {
             SHAPE => *self = Object::default(),
             ANCHOR => self.corners = Some([fields.skip(2)?.words()?, fields.words()?]),

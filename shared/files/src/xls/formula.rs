@@ -1,4 +1,4 @@
-//! Formulas. A file has them as tokens in postfix order (MS-XLS 2.5.198).
+//! Formulas, stored as tokens in postfix order (MS-XLS 2.5.198).
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -6,51 +6,51 @@ use std::sync::LazyLock;
 use rustidocs_sheet::Position;
 use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::functions::{FUNCTIONS, Function};
-use rustidocs_sheet::grid::address::{Corner, Part, Reference};
+use rustidocs_sheet::grid::address::{Corner, AddressPart, Reference};
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::Globals;
 use super::records::{Fields, bits};
 
-/// Rows and columns of a sheet in such a file.
+/// Sheet dimensions in this format.
 const ROWS: usize = 1 << 16;
 const COLS: usize = 1 << 8;
 
-/// The operators with two operands, from token 3 on.
+/// Binary operators, starting at token 3.
 const OPERATORS: [&str; 15] = ["+", "-", "*", "/", "^", "&", "<", "<=", "=", ">=", ">", "<>", " ", ",", ":"];
 
-/// Number of the function whose first argument is the name of the real one.
+/// Index of the function whose first argument names the actual function.
 const BY_NAME: usize = 255;
 
-/// Stands before a reference to another file. With these brackets, a cell keeps its value.
+/// Prefix for a reference to another file. The brackets make the cell keep its cached value.
 const OTHER_FILE: &str = "[other file]";
 
-/// Stands for a formula with an unknown token, in the same way.
+/// Similar placeholder for a formula with an unknown token.
 const UNREADABLE: &str = "[unreadable]";
 
 static BY_NUMBER: LazyLock<BTreeMap<usize, &Function>> = LazyLock::new(|| {
     FUNCTIONS.iter().filter_map(|function| Some((function.xls_number?, function))).collect()
 });
 
-/// The owner of a formula. It decides how rows and columns without `$` are counted.
+/// A formula's owner, which determines how rows and columns without `$` are interpreted.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Owner {
-    /// One cell: they are positions.
+pub(super) enum FormulaOwner {
+    /// A single cell: they are positions.
     Cell,
-    /// Several cells: they are distances from this one.
+    /// Several cells: they are offsets from this one.
     Shared(Position),
-    /// A name: they are distances from the cell that uses it.
+    /// A defined name: they are offsets from the cell that uses it.
     Name,
 }
 
-/// Returns a formula as an xlsx file has it. `bytes` are `length` bytes of tokens, and then its arrays.
-pub(super) fn text(bytes: &[u8], length: usize, owner: Owner, globals: &Globals) -> String {
+/// Decodes a formula to xlsx syntax. `bytes` holds `length` bytes of tokens, followed by the arrays.
+pub(super) fn decode(bytes: &[u8], length: usize, owner: FormulaOwner, globals: &Globals) -> String {
     let text = bytes.split_at_checked(length).and_then(|(tokens, extra)| {
         let mut decoder =
             Decoder { tokens: Fields(tokens), extra: Fields(extra), owner, globals, stack: Vec::new() };
         while let Some(token) = decoder.tokens.byte() {
-            // The upper bits say if a value, a reference or an array is wanted.
-            decoder.take(if token < 0x20 { token } else { token & 0x1f | 0x20 })?;
+            // The upper bits select the operand class: value, reference or array.
+            decoder.read_token(if token < 0x20 { token } else { token & 0x1f | 0x20 })?;
         }
         decoder.stack.pop().filter(|_| decoder.stack.is_empty())
     });
@@ -60,23 +60,23 @@ pub(super) fn text(bytes: &[u8], length: usize, owner: Owner, globals: &Globals)
 struct Decoder<'a> {
     tokens: Fields<'a>,
     extra: Fields<'a>,
-    owner: Owner,
+    owner: FormulaOwner,
     globals: &'a Globals,
-    /// The operands that wait for their operator.
+    /// The operand stack.
     stack: Vec<String>,
 }
 
 impl Decoder<'_> {
-    fn take(&mut self, token: usize) -> Option<()> {
+    fn read_token(&mut self, token: usize) -> Option<()> {
         let operand = match token {
             0x03..=0x11 => self.operands(2)?.join(OPERATORS[token - 3]),
             0x12 => format!("+{}", self.stack.pop()?),
             0x13 => format!("-{}", self.stack.pop()?),
             0x14 => format!("{}%", self.stack.pop()?),
             0x15 => format!("({})", self.stack.pop()?),
-            // An argument that is left out.
+            // An omitted argument.
             0x16 => String::new(),
-            0x17 => quoted(&self.tokens.short_text()?),
+            0x17 => quote(&self.tokens.short_text()?),
             // Spaces, and jumps for `IF` and `CHOOSE`.
             0x19 => match (self.tokens.byte()?, self.tokens.word()?) {
                 (0x10, _) => format!("SUM({})", self.stack.pop()?),
@@ -91,18 +91,18 @@ impl Decoder<'_> {
             0x21 => self.call(None)?,
             0x22 => self.tokens.byte().and_then(|count| self.call(Some(count)))?,
             0x23 => self.tokens.words().and_then(|[name, _]| self.name(name))?,
-            0x24 | 0x25 => self.reference(token == 0x25, Owner::Cell)?,
-            // These four announce a computed range, whose tokens follow.
+            0x24 | 0x25 => self.reference(token == 0x25, FormulaOwner::Cell)?,
+            // These four introduce a computed range, whose tokens follow.
             0x26 => return self.extra.ranges().and(self.tokens.skip(6)).map(drop),
             0x27 | 0x28 => return self.tokens.skip(6).map(drop),
             0x29 => return self.tokens.skip(2).map(drop),
-            0x2a => self.deleted(4)?,
-            0x2b => self.deleted(8)?,
+            0x2a => self.deleted_reference(4)?,
+            0x2b => self.deleted_reference(8)?,
             0x2c | 0x2d => self.reference(token == 0x2d, self.owner)?,
             0x39 => self.external_name()?,
-            0x3a | 0x3b => self.on_sheets(token == 0x3b)?,
-            0x3c => self.deleted(6)?,
-            0x3d => self.deleted(10)?,
+            0x3a | 0x3b => self.sheet_reference(token == 0x3b)?,
+            0x3c => self.deleted_reference(6)?,
+            0x3d => self.deleted_reference(10)?,
             _ => return None,
         };
         self.stack.push(operand);
@@ -113,7 +113,7 @@ impl Decoder<'_> {
         Some(self.stack.split_off(self.stack.len().checked_sub(count)?))
     }
 
-    /// Reads a call. It has no count if its function always has the same number of arguments.
+    /// Reads a function call. Fixed-arity functions have no argument count.
     fn call(&mut self, count: Option<usize>) -> Option<String> {
         let number = self.tokens.word()?;
         if number == BY_NAME {
@@ -132,7 +132,7 @@ impl Decoder<'_> {
         let (cols, rows) = (self.extra.byte()? + 1, self.extra.word()? + 1);
         let elements = (0..rows * cols).map(|_| match self.extra.byte()? {
             1 => self.extra.float().map(number),
-            2 => Some(quoted(&self.extra.text()?)),
+            2 => Some(quote(&self.extra.text()?)),
             4 => Some(logical(self.extra.bytes(8)?[0].into())),
             16 => error(self.extra.bytes(8)?[0].into()),
             _ => None,
@@ -142,7 +142,7 @@ impl Decoder<'_> {
         Some(format!("{{{}}}", rows.join(";")))
     }
 
-    /// Returns a name by its number, from 1.
+    /// Returns a name by one-based index.
     fn name(&self, number: usize) -> Option<String> {
         let (name, mut out) = (self.globals.names.get(number.checked_sub(1)?)?, String::new());
         if let Some(sheet) = name.sheet {
@@ -151,7 +151,7 @@ impl Decoder<'_> {
         Some(out + &name.name)
     }
 
-    /// Reads a name of another sheet or file, or of an add-in. `EDATE` and `XIRR` were such names.
+    /// Reads a name from another sheet, file or add-in. `EDATE` and `XIRR` used to be such names.
     fn external_name(&mut self) -> Option<String> {
         let [link, number, _] = self.tokens.words()?;
         let book = self.globals.books.get(self.globals.links.get(link)?[0])?;
@@ -162,11 +162,11 @@ impl Decoder<'_> {
         Some(if book.is_add_in { name.clone() } else { format!("{OTHER_FILE}{name}") })
     }
 
-    fn deleted(&mut self, length: usize) -> Option<String> {
+    fn deleted_reference(&mut self, length: usize) -> Option<String> {
         self.tokens.skip(length).map(|_| "#REF!".to_owned())
     }
 
-    fn on_sheets(&mut self, is_range: bool) -> Option<String> {
+    fn sheet_reference(&mut self, is_range: bool) -> Option<String> {
         let [book, first, last] = *self.globals.links.get(self.tokens.word()?)?;
         let (cells, mut out) = (self.reference(is_range, self.owner)?, String::new());
         match [first, last].map(|sheet| self.globals.sheets.get(sheet)) {
@@ -178,7 +178,7 @@ impl Decoder<'_> {
         Some(out + &cells)
     }
 
-    fn reference(&mut self, is_range: bool, owner: Owner) -> Option<String> {
+    fn reference(&mut self, is_range: bool, owner: FormulaOwner) -> Option<String> {
         let [top, bottom, left, right] = if is_range {
             self.tokens.words()?
         } else {
@@ -196,18 +196,18 @@ impl Decoder<'_> {
     }
 }
 
-/// Reads a cell. The two highest bits of its column say which parts have no `$`.
-fn corner(row: usize, col: usize, owner: Owner) -> Corner {
-    let from = if let Owner::Shared(cell) = owner { cell } else { Position::default() };
+/// Decodes a cell reference. The column's top two bits mark which parts have no `$`.
+fn corner(row: usize, col: usize, owner: FormulaOwner) -> Corner {
+    let from = if let FormulaOwner::Shared(cell) = owner { cell } else { Position::default() };
     let part = |stored: usize, flag: u32, from: usize, theirs: usize, ours: usize| {
         let absolute = bits(col, flag, 1) == 0;
         let position = match owner {
             _ if absolute => stored,
-            // A distance backwards goes around the edge of the sheet, and ours is larger.
-            Owner::Name if stored >= theirs / 2 => stored + ours - theirs,
+            // Negative offsets wrap around the sheet edge, and our sheets are larger.
+            FormulaOwner::Name if stored >= theirs / 2 => stored + ours - theirs,
             _ => (stored + from) % theirs,
         };
-        Some(Part { position, absolute })
+        Some(AddressPart { position, absolute })
     };
     Corner {
         row: part(row, 15, from.row, ROWS, SHEET_ROWS_MAX),
@@ -215,7 +215,7 @@ fn corner(row: usize, col: usize, owner: Owner) -> Corner {
     }
 }
 
-fn quoted(text: &str) -> String {
+fn quote(text: &str) -> String {
     format!("\"{}\"", text.replace('"', "\"\""))
 }
 

@@ -1,12 +1,12 @@
-//! Files of Excel 97 to 2003 (BIFF8, MS-XLS). Such a file is translated to xlsx in memory, so that the rules
-//! for sizes, styles, names and array formulas are written once (`docs/decisions/files.md`).
+//! Excel 97 to 2003 files (BIFF8, MS-XLS). They are translated to xlsx in memory, so the rules for sizes,
+//! styles, names and array formulas are implemented only once (`docs/decisions/files.md`).
 //!
 //! # Layout
 //!
-//! - `records`: the records of a file, and their fields.
-//! - `worksheet`: those of one sheet. `calamine` reads its values.
+//! - `records`: records and their fields.
+//! - `worksheet`: one sheet's records. `calamine` reads the values.
 //! - `styles`: fonts, formats, fills and borders. `formula`: formulas.
-//! - `rules`: conditional formats. `drawings`: pictures, text boxes and the places of `charts`.
+//! - `rules`: conditional formats. `drawings`: images, text boxes and the positions of `charts`.
 //! - `parts`: the xlsx file. `fuzz`: the body of the fuzz target.
 
 use std::collections::HashMap;
@@ -17,8 +17,8 @@ use quick_xml::escape::escape;
 use rustidocs_sheet::exchange::imported_workbook::ImportedWorkbook;
 use rustidocs_sheet::{Locale, Position};
 
-use self::formula::Owner;
-use self::parts::{Parts, RELATIONSHIPS};
+use self::formula::FormulaOwner;
+use self::parts::{PackageBuilder, RELATIONSHIPS};
 use self::records::Fields;
 use self::styles::Palette;
 use self::worksheet::Worksheet;
@@ -41,24 +41,24 @@ mod worksheet;
 
 const WORKBOOK: &str = "xl/workbook.xml";
 
-/// The parts of a workbook that its sheets refer to by numbers.
+/// Workbook-level data that sheets refer to by index.
 #[derive(Default)]
 struct Globals {
     sheets: Vec<BoundSheet>,
     names: Vec<DefinedName>,
     books: Vec<SupportingBook>,
-    /// Targets of references: a book, its first sheet and its last one.
+    /// Reference targets: a book, first sheet and last sheet.
     links: Vec<[usize; 3]>,
     palette: Palette,
-    /// The size of each font, twips.
+    /// Each font's size in twips.
     font_sizes: Vec<usize>,
-    /// The records with the pictures of all sheets, joined.
+    /// The concatenated records holding every sheet's images.
     drawing_group: Vec<u8>,
 }
 
 struct BoundSheet {
     name: String,
-    /// Position of its first record in the stream, bytes.
+    /// Byte offset of its first record in the stream.
     start: usize,
     is_hidden: bool,
     is_chart: bool,
@@ -66,9 +66,9 @@ struct BoundSheet {
 
 struct DefinedName {
     name: String,
-    /// The sheet to which it belongs.
+    /// The sheet it is scoped to.
     sheet: Option<usize>,
-    /// Length of the tokens of its formula, bytes. The names of macros and of new functions have none.
+    /// Length of its formula tokens in bytes. Macro and new-function names have none.
     length: usize,
     formula: Vec<u8>,
 }
@@ -80,7 +80,7 @@ struct SupportingBook {
     names: Vec<String>,
 }
 
-/// Returns true if a compound file has a workbook of this format.
+/// Returns true if a compound file contains a BIFF8 workbook.
 pub(super) fn is_biff8(file: &[u8]) -> bool {
     stream(file, 6).is_ok_and(|start| matches!(Fields(&start).words(), Some([records::BOF, _, 0x600])))
 }
@@ -102,7 +102,7 @@ fn read_globals(stream: &[u8]) -> Result<(Globals, Losses), FileError> {
         match kind {
             records::FILE_PASS => return Err(FileError::Locked),
             records::OB_PROJ => losses.add(Lost::Macros, 1),
-            _ => globals.take(kind, Fields(&bytes)).ok_or_else(|| damaged("a record is too short"))?,
+            _ => globals.read_record(kind, Fields(&bytes)).ok_or_else(|| damaged("a record is too short"))?,
         }
     }
     Ok((globals, losses))
@@ -117,14 +117,14 @@ fn read_sheets(
     locale: &Locale,
     mut values: impl FnMut(usize) -> Result<Range<Data>, FileError>,
 ) -> Result<(ImportedWorkbook, Losses), FileError> {
-    losses.add(Lost::RichTexts, records::rich_texts(stream));
-    let (mut parts, mut listed) = (Parts::default(), String::new());
-    drawings::add_pictures(&globals.drawing_group, &mut parts);
+    losses.add(Lost::RichTexts, records::count_rich_strings(stream));
+    let (mut parts, mut listed) = (PackageBuilder::default(), String::new());
+    drawings::add_images(&globals.drawing_group, &mut parts);
     let (mut notes, mut iterates) = (HashMap::new(), false);
     for (id, sheet) in globals.sheets.iter().enumerate() {
         let kind = if sheet.is_chart { "chartsheet" } else { "worksheet" };
         let state = if sheet.is_hidden { "hidden" } else { "visible" };
-        let related = parts.relate(WORKBOOK, kind, &format!("{kind}s/{id}.xml"));
+        let related = parts.add_relationship(WORKBOOK, kind, &format!("{kind}s/{id}.xml"));
         listed += &format!("<sheet name='{}' state='{state}' r:id='{related}'/>", escape(&sheet.name));
         let (name, own) = (&sheet.name, stream.get(sheet.start..).unwrap_or_default());
         if sheet.is_chart {
@@ -146,7 +146,7 @@ fn read_sheets(
          <definedNames>{}</definedNames><calcPr iterate='{iterates}'/></workbook>",
         globals.defined_names()
     );
-    parts.relate("", "officeDocument", WORKBOOK);
+    parts.add_relationship("", "officeDocument", WORKBOOK);
     parts.add(WORKBOOK, workbook);
     parts.add("xl/styles.xml", styles::style_sheet(stream, &globals.palette));
     let (mut book, more) = xlsx::read(&parts.into_file().map_err(damaged)?, locale)?;
@@ -157,7 +157,7 @@ fn read_sheets(
     Ok((book, losses))
 }
 
-/// Returns the records of a workbook, or their first bytes.
+/// Returns the workbook's record stream, or a prefix of it.
 fn stream(file: &[u8], bytes_max: usize) -> std::io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (cfb::CompoundFile::open(Cursor::new(file))?, Vec::new());
     file.open_stream("Workbook")?.take(bytes_max as u64).read_to_end(&mut bytes)?;
@@ -165,7 +165,7 @@ fn stream(file: &[u8], bytes_max: usize) -> std::io::Result<Vec<u8>> {
 }
 
 impl Globals {
-    fn take(&mut self, kind: usize, mut fields: Fields<'_>) -> Option<()> {
+    fn read_record(&mut self, kind: usize, mut fields: Fields<'_>) -> Option<()> {
         match kind {
             records::BOUND_SHEET => {
                 let (start, flags, name) = (fields.long()?, fields.word()?, fields.short_text()?);
@@ -188,15 +188,15 @@ impl Globals {
             }
             records::LBL => {
                 let [flags, letters, length, _, sheet, _, _] = fields.words()?;
-                let name = match (flags & 0x20 != 0, fields.letters(letters >> 8)?.as_str()) {
+                let name = match (flags & 0x20 != 0, fields.string(letters >> 8)?.as_str()) {
                     (true, "\u{6}") => "_xlnm.Print_Area",
                     (true, "\u{7}") => "_xlnm.Print_Titles",
                     (true, _) => "_xlnm.BuiltIn",
                     (false, name) => name,
                 }
                 .to_owned();
-                // `Tax1` was a name, and is a cell now.
-                let name = if Position::named(&name).is_some() { format!("_{name}") } else { name };
+                // `Tax1` used to be a valid name, but is now a cell address.
+                let name = if Position::from_a1(&name).is_some() { format!("_{name}") } else { name };
                 self.names.push(DefinedName {
                     name,
                     sheet: sheet.checked_sub(1),
@@ -212,7 +212,7 @@ impl Globals {
     fn defined_names(&self) -> String {
         let element = |DefinedName { name, sheet, length, formula }: &DefinedName| {
             let scope = sheet.map(|sheet| format!("localSheetId='{sheet}'")).unwrap_or_default();
-            let formula = escape(formula::text(formula, *length, Owner::Name, self));
+            let formula = escape(formula::decode(formula, *length, FormulaOwner::Name, self));
             format!("<definedName name='{}' {scope}>{formula}</definedName>", escape(name))
         };
         self.names.iter().filter(|name| name.length > 0).map(element).collect()

@@ -1,4 +1,4 @@
-//! The xlsx file that is being made.
+//! Builds the xlsx file.
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
@@ -11,19 +11,19 @@ pub(super) const RELATIONSHIPS: &str = "http://schemas.openxmlformats.org/office
 
 /// The parts of a file, and the relationships between them.
 #[derive(Default)]
-pub(super) struct Parts {
+pub(super) struct PackageBuilder {
     files: Vec<(String, Vec<u8>)>,
-    /// The elements of each part with relationships, by its path.
+    /// The elements of each relationships part, by path.
     relationships: BTreeMap<String, Vec<String>>,
 }
 
-impl Parts {
+impl PackageBuilder {
     pub(super) fn add(&mut self, path: &str, content: impl Into<Vec<u8>>) {
         self.files.push((path.to_owned(), content.into()));
     }
 
-    /// Lets the part with the path `from` refer to another one, or to an address. Returns the id for that.
-    pub(super) fn relate(&mut self, from: &str, kind: &str, target: &str) -> String {
+    /// Adds a relationship from the part at `from` to another part or a URL. Returns its id.
+    pub(super) fn add_relationship(&mut self, from: &str, kind: &str, target: &str) -> String {
         let (folder, name) = from.split_at(from.rfind('/').map_or(0, |slash| slash + 1));
         let all = self.relationships.entry(format!("{folder}_rels/{name}.rels")).or_default();
         let id = format!("r{}", all.len());
@@ -38,12 +38,12 @@ impl Parts {
         for (path, all) in std::mem::take(&mut self.relationships) {
             self.add(&path, format!("<Relationships>{}</Relationships>", all.concat()));
         }
-        zipped(self.files)
+        build_zip(self.files)
     }
 }
 
-/// Makes a zip file from paths and contents, without compression.
-pub(crate) fn zipped(parts: Vec<(String, impl AsRef<[u8]>)>) -> ZipResult<Vec<u8>> {
+/// Builds an uncompressed zip file from paths and contents.
+pub(crate) fn build_zip(parts: Vec<(String, impl AsRef<[u8]>)>) -> ZipResult<Vec<u8>> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     for (path, content) in parts {
         zip.start_file(

@@ -1,10 +1,10 @@
-//! The records of which a file consists (MS-XLS 2.1.4), and their fields.
+//! File records (MS-XLS 2.1.4) and their fields.
 
 use std::borrow::Cow;
 
 use rustidocs_sheet::{CellRange, Position};
 
-// The types of records, with the names that MS-XLS 2.3 gives them.
+// Record types, named as in MS-XLS 2.3.
 pub(super) const FORMULA: usize = 0x06;
 pub(super) const EOF: usize = 0x0a;
 pub(super) const CALC_ITER: usize = 0x11;
@@ -67,22 +67,22 @@ pub(super) const SHEET_EXT: usize = 0x862;
 pub(super) const FEATURE11: usize = 0x872;
 pub(super) const CF12: usize = 0x87a;
 
-/// Most bytes of one piece of a record. A text of two-byte letters fills it but for one.
+/// Maximum size of a record fragment in bytes. A string of two-byte characters falls one byte short of it.
 const PIECE_BYTES_MAX: usize = 8_224;
 
-/// The type of a record, and its bytes.
+/// A record's type and payload.
 pub(super) type Record<'r> = (usize, Cow<'r, [u8]>);
 
-/// Returns the records of a stream. A long record is joined with those that continue it. But behind
-/// an object, its text or its chart, `CONTINUE` continues the drawing of the sheet, and stays a record.
+/// Returns a stream's records, joining long ones with their continuations. After an object, its text or its
+/// chart, however, `CONTINUE` continues the sheet's drawing and stays a separate record.
 pub(super) fn records(stream: &[u8]) -> impl Iterator<Item = Record<'_>> {
-    let mut pieces = pieces(stream).peekable();
+    let mut pieces = fragments(stream).peekable();
     std::iter::from_fn(move || {
         let (kind, first) = pieces.next()?;
         let mut bytes = Cow::Borrowed(first);
         let mut room = match kind {
             OBJ | EOF => 0,
-            // The letters, and their fonts.
+            // The characters and their fonts.
             TXO => Fields(first).words::<6>().map_or(0, |[.., letters]| 2 * usize::from(letters > 0)),
             _ => usize::MAX,
         };
@@ -94,7 +94,7 @@ pub(super) fn records(stream: &[u8]) -> impl Iterator<Item = Record<'_>> {
     })
 }
 
-fn pieces(stream: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
+fn fragments(stream: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let mut rest = Fields(stream);
     std::iter::from_fn(move || {
         let [kind, length] = rest.words()?;
@@ -102,9 +102,9 @@ fn pieces(stream: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     })
 }
 
-/// Returns the number of texts of which a part has a font of its own (MS-XLS 2.5.293).
-pub(super) fn rich_texts(stream: &[u8]) -> usize {
-    let mut pieces = pieces(stream).skip_while(|(kind, _)| *kind != SST);
+/// Returns the number of strings with mixed fonts (MS-XLS 2.5.293).
+pub(super) fn count_rich_strings(stream: &[u8]) -> usize {
+    let mut pieces = fragments(stream).skip_while(|(kind, _)| *kind != SST);
     let mut rest = Fields(pieces.next().and_then(|(_, bytes)| bytes.get(8..)).unwrap_or_default());
     let mut more = pieces.map_while(|(kind, bytes)| (kind == CONTINUE).then_some(Fields(bytes)));
     let runs_of_next = || {
@@ -114,7 +114,7 @@ pub(super) fn rich_texts(stream: &[u8]) -> usize {
         let (mut letters, mut flags) = (rest.word()?, rest.byte()?);
         let runs = if flags & 8 == 0 { 0 } else { rest.word()? };
         let mut behind = 4 * runs + if flags & 4 == 0 { 0 } else { rest.long()? };
-        // In each piece, a text says anew if its letters have one byte or two.
+        // A string restates in each fragment whether its characters are one or two bytes wide.
         while rest.skip(letters << (flags & 1)).is_none() {
             letters -= rest.0.len() >> (flags & 1);
             rest = more.next()?;
@@ -129,7 +129,7 @@ pub(super) fn rich_texts(stream: &[u8]) -> usize {
     std::iter::from_fn(runs_of_next).filter(|runs| *runs > 0).count()
 }
 
-/// The fields of a record that are not read yet. Each method returns `None` if the record is too short.
+/// A record's unread fields. Every method returns `None` if the record is too short.
 #[derive(Clone, Copy)]
 pub(super) struct Fields<'r>(pub(super) &'r [u8]);
 
@@ -146,12 +146,12 @@ impl<'r> Fields<'r> {
         self.0.split_off_first().map(|byte| usize::from(*byte))
     }
 
-    /// Reads a number of 16 bits.
+    /// Reads a 16-bit integer.
     pub(super) fn word(&mut self) -> Option<usize> {
         Some(self.byte()? | self.byte()? << 8)
     }
 
-    /// Reads a number of 32 bits.
+    /// Reads a 32-bit integer.
     pub(super) fn long(&mut self) -> Option<usize> {
         Some(self.word()? | self.word()? << 16)
     }
@@ -165,33 +165,33 @@ impl<'r> Fields<'r> {
         Some(f64::from_le_bytes(self.bytes(8)?.try_into().ok()?))
     }
 
-    /// Reads a text of so many code units. Its first byte says if they have one byte or two.
-    pub(super) fn letters(&mut self, count: usize) -> Option<String> {
+    /// Reads a string of this many code units. A leading flag byte gives their width: one or two bytes.
+    pub(super) fn string(&mut self, count: usize) -> Option<String> {
         self.byte().and_then(|flags| self.code_units(count, flags & 1 == 1))
     }
 
-    /// Reads a text without such a first byte.
+    /// Reads a string with no flag byte.
     pub(super) fn code_units(&mut self, count: usize, is_wide: bool) -> Option<String> {
         let units =
             (0..count).map(|_| if is_wide { self.word() } else { self.byte() }.map(|unit| unit as u16));
         Some(String::from_utf16_lossy(&units.collect::<Option<Vec<u16>>>()?))
     }
 
-    /// Reads a text whose length has one byte.
+    /// Reads a string with a one-byte length prefix.
     pub(super) fn short_text(&mut self) -> Option<String> {
-        self.byte().and_then(|count| self.letters(count))
+        self.byte().and_then(|count| self.string(count))
     }
 
-    /// Reads a text whose length has two bytes.
+    /// Reads a string with a two-byte length prefix.
     pub(super) fn text(&mut self) -> Option<String> {
-        self.word().and_then(|count| self.letters(count))
+        self.word().and_then(|count| self.string(count))
     }
 
     pub(super) fn cell(&mut self) -> Option<Position> {
         self.words().map(|[row, col]| Position { row, col })
     }
 
-    /// Reads a range. `col` reads one of its columns, which have one byte in some records.
+    /// Reads a range. `col` reads a column index, which is one byte in some records.
     pub(super) fn range(&mut self, col: fn(&mut Self) -> Option<usize>) -> Option<CellRange> {
         let [first, last] = self.words()?;
         Some(CellRange::between(
@@ -200,13 +200,13 @@ impl<'r> Fields<'r> {
         ))
     }
 
-    /// Reads a number of ranges, and these ranges.
+    /// Reads a count-prefixed list of ranges.
     pub(super) fn ranges(&mut self) -> Option<Vec<CellRange>> {
         (0..self.word()?).map(|_| self.range(Fields::word)).collect()
     }
 }
 
-/// Returns some bits of a field. The lowest bit is number 0.
+/// Extracts bits from a field. Bit 0 is the least significant.
 pub(super) fn bits(field: usize, first: u32, count: u32) -> usize {
     field >> first & ((1 << count) - 1)
 }

@@ -4,11 +4,11 @@ use quick_xml::escape::escape;
 use rustidocs_sheet::CellRange;
 
 use super::Globals;
-use super::formula::{self, Owner};
+use super::formula::{self, FormulaOwner};
 use super::records::{Fields, bits};
 use super::styles::{self, Palette};
 
-/// The comparisons, from number 1 on.
+/// Comparison operators, starting at code 1.
 const OPERATORS: [&str; 8] = [
     "between",
     "notBetween",
@@ -20,14 +20,14 @@ const OPERATORS: [&str; 8] = [
     "lessThanOrEqual",
 ];
 
-/// Returns the element for a rule of these ranges. Of the rules for a cell, the first that holds counts.
+/// Returns the element for a rule on these ranges. For each cell, the first matching rule wins.
 pub(super) fn rule(mut fields: Fields<'_>, ranges: &[CellRange], globals: &Globals) -> Option<String> {
     let (kind, operator, lengths) = (fields.byte()?, fields.byte()?, fields.words::<2>()?);
     let format = Fields(fields.bytes(fields.0.len().checked_sub(lengths.iter().sum())?)?);
-    let first = ranges.iter().copied().reduce(|one, other| one.and(&other))?.positions().next()?;
+    let first = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other))?.positions().next()?;
     let mut content = differential_format(format, &globals.palette)?;
     for length in lengths.into_iter().filter(|length| *length > 0) {
-        let text = formula::text(fields.bytes(length)?, length, Owner::Shared(first), globals);
+        let text = formula::decode(fields.bytes(length)?, length, FormulaOwner::Shared(first), globals);
         content += &format!("<formula>{}</formula>", escape(text));
     }
     let (kind, operator) =
@@ -40,7 +40,8 @@ pub(super) fn rule(mut fields: Fields<'_>, ranges: &[CellRange], globals: &Globa
     ))
 }
 
-/// Reads the look that a rule gives. Its high flags say which blocks follow, the low ones what is unchanged.
+/// Reads a rule's formatting. The high flags indicate which blocks follow, and the low flags what is
+/// unchanged.
 fn differential_format(mut fields: Fields<'_>, palette: &Palette) -> Option<String> {
     let (flags, has_code, mut xml) = (fields.long()?, fields.word()? & 1 == 1, String::new());
     let [has_number, has_font, has_alignment, has_border, has_fill] =

@@ -1,4 +1,4 @@
-//! Fonts, number formats and styles of cells (MS-XLS 2.4.122, 2.4.126, 2.4.353).
+//! Fonts, number formats and cell styles (MS-XLS 2.4.122, 2.4.126, 2.4.353).
 
 use quick_xml::escape::escape;
 
@@ -7,13 +7,13 @@ use super::records::{self, Fields, bits};
 const HORIZONTAL: [&str; 8] =
     ["general", "left", "center", "right", "fill", "justify", "centerContinuous", "distributed"];
 const VERTICAL: [&str; 2] = ["top", "center"];
-/// Kinds of borders. All further ones have dashes.
+/// Border styles. All higher codes are dashed.
 const LINES: [&str; 8] = ["none", "thin", "medium", "dashed", "dotted", "thick", "double", "hair"];
 
-/// The numbers of the colours in a palette. Higher ones are those of the system.
+/// Palette color indexes. Higher indexes are system colors.
 const COLORS: std::ops::Range<usize> = 8..64;
 
-/// Four bytes for each colour. It is empty if the file has the usual ones.
+/// Four bytes per color. Empty if the file uses the default palette.
 #[derive(Default)]
 pub(super) struct Palette(pub(super) Vec<u8>);
 
@@ -27,11 +27,11 @@ struct Styles {
     styles: Vec<String>,
 }
 
-/// Returns the style sheet of an xlsx file with the same styles.
+/// Returns the equivalent xlsx style sheet.
 pub(super) fn style_sheet(stream: &[u8], palette: &Palette) -> String {
     let mut all = Styles::default();
     for (kind, bytes) in records::records(stream).take_while(|(kind, _)| *kind != records::EOF) {
-        // A broken font or style still takes its number.
+        // A corrupt font or style still occupies its index.
         match kind {
             records::FORMAT => all.formats.extend(number_format(Fields(&bytes))),
             records::FONT => {
@@ -63,8 +63,8 @@ fn font(mut fields: Fields<'_>, palette: &Palette) -> Option<String> {
     ))
 }
 
-/// Returns the elements of a font that are only there or not. A conditional format may leave out `weight` and
-/// `underline`, by setting all their bits.
+/// Returns a font's on/off elements. A conditional format can omit `weight` and `underline` by setting all
+/// their bits.
 pub(super) fn emphasis(is_italic: bool, is_struck: bool, weight: usize, underline: usize) -> String {
     let marks = [
         ((600..=1000).contains(&weight), "<b/>"),
@@ -75,12 +75,12 @@ pub(super) fn emphasis(is_italic: bool, is_struck: bool, weight: usize, underlin
     marks.iter().filter_map(|(is_set, mark)| is_set.then_some(*mark)).collect()
 }
 
-/// Returns the position of a font. None has the number 4.
+/// Converts a font number to an index. Number 4 is never used.
 pub(super) fn font_position(number: usize) -> usize {
     number - usize::from(number > 4)
 }
 
-/// Returns the element for the borders of a cell, from their kinds and their colours.
+/// Builds a cell's border element from its line styles and colors.
 pub(super) fn border([lines, sides, ends]: [usize; 3], palette: &Palette) -> String {
     let side = |(name, place, colors): (&str, u32, usize)| {
         let line = LINES.get(bits(lines, 4 * place, 4)).unwrap_or(&"dashed");
@@ -114,7 +114,7 @@ impl Styles {
 }
 
 impl Palette {
-    /// Returns an element with a colour, or nothing for a colour of the system.
+    /// Returns a color element, or nothing for a system color.
     pub(super) fn color(&self, element: &str, number: usize) -> String {
         match number.checked_sub(COLORS.start).and_then(|at| self.0.as_chunks().0.get(at)) {
             _ if number >= COLORS.end => String::new(),

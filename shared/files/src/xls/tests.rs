@@ -1,4 +1,4 @@
-//! A workbook that LibreOffice has saved as xls.
+//! Tests a workbook saved as xls by LibreOffice.
 
 use rust_xlsxwriter::{
     Chart, ChartSolidFill, ChartType, ConditionalFormatCell, ConditionalFormatCellRule,
@@ -6,15 +6,15 @@ use rust_xlsxwriter::{
     Workbook, Worksheet, XlsxError,
 };
 use rustidocs_runtime::rng::{Rng, random_u64};
-use rustidocs_runtime::testing::{TempFolder, cases, office};
+use rustidocs_runtime::testing::{TestDir, cases, office};
 use rustidocs_sheet::exchange::imported_workbook::ImportedChart;
 
-use crate::look_tests::rendered;
+use crate::formatting_tests::rendered;
 use crate::losses::Lost;
 use crate::tests::{document, range};
-use crate::workbook_tests::shown;
+use crate::workbook_tests::input_and_value;
 
-/// Formulas of column C, from row 1 on. The first three become a shared one.
+/// Formulas in column C, starting at row 1. The first three become a shared formula.
 const FORMULAS: [&str; 11] = [
     "=A1*$A$1",
     "=A2*$A$1",
@@ -29,7 +29,7 @@ const FORMULAS: [&str; 11] = [
     "=ROUND(PMT(0.5,2,(A1+A2)^2,,1),2)",
 ];
 
-/// A picture of one red pixel.
+/// An image with one red pixel.
 const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0;";
 
 fn xlsx() -> Result<Vec<u8>, XlsxError> {
@@ -52,18 +52,18 @@ fn xlsx() -> Result<Vec<u8>, XlsxError> {
     sheet.write_row_with_format(3, 4, ["Plan", "", "Real"], &across)?;
     sheet.insert_note(1, 1, &Note::new("Größe in €").add_author_prefix(false))?.set_column_width(1, 30)?;
     sheet.add_data_validation(2, 1, 2, 1, &DataValidation::new().allow_list_strings(&["Yes", "No"])?)?;
-    add_looks(sheet)?;
+    add_formatting(sheet)?;
     book.add_worksheet().set_name("Jan")?.write(0, 0, 10)?;
     book.add_worksheet().set_name("Feb")?.write(0, 0, 20)?.set_hidden(true);
     book.define_name("Grown", "=OFFSET(S!$A$1,0,0,2)")?.define_name("S!Rate", "=0.5")?;
     book.save_to_buffer()
 }
 
-fn add_looks(sheet: &mut Worksheet) -> Result<(), XlsxError> {
+fn add_formatting(sheet: &mut Worksheet) -> Result<(), XlsxError> {
     sheet.set_tab_color(0xff0000).set_margins(0.25, 0.5, 1.5, 2.0, -1.0, -1.0);
     sheet.write_url(5, 1, "https://example.org/?a=1&b=2")?;
     let bold = Format::new().set_bold();
-    // These texts take several records.
+    // These strings span several records.
     for (letter, row) in ["a", "€", "b"].into_iter().zip(50..) {
         sheet.write_rich_string(row, 7, &[(&Format::new(), &letter.repeat(5_000)), (&bold, "!")])?;
     }
@@ -94,7 +94,7 @@ fn add_looks(sheet: &mut Worksheet) -> Result<(), XlsxError> {
 }
 
 fn to_xls(xlsx: &[u8]) -> Vec<u8> {
-    let folder = TempFolder::new("xls");
+    let folder = TestDir::new("xls");
     std::fs::write(folder.path().join("book.xlsx"), xlsx).unwrap();
     office::convert("xls", &[&folder.path().join("book.xlsx")], folder.path());
     std::fs::read(folder.path().join("book.xls")).unwrap()
@@ -127,13 +127,13 @@ fn corrupted_records_never_cause_a_panic() {
 }
 
 #[test]
-fn an_xls_file_has_the_formulas_and_looks_of_the_same_xlsx_file() {
+fn xls_formulas_and_formatting_match_xlsx() {
     let xlsx = xlsx().unwrap();
     let xls = to_xls(&xlsx);
     let [(new, _), (old, losses)] = [&xlsx, &xls].map(|file| document(file));
     assert_eq!([Lost::Formulas, Lost::Values, Lost::Names].map(|what| losses.count(what)), [0; 3]);
     for name in (1..=FORMULAS.len()).map(|row| format!("C{row}")).chain(["E1".to_owned()]) {
-        assert_eq!(shown(&old, &name), shown(&new, &name), "{name}");
+        assert_eq!(input_and_value(&old, &name), input_and_value(&new, &name), "{name}");
     }
     assert_eq!(rendered(&old, "B1"), rendered(&new, "B1"));
     let looks = ["A2", "A3", "C2", "C3"].map(|name| rendered(&old, name));
@@ -164,14 +164,14 @@ fn an_xls_file_has_the_formulas_and_looks_of_the_same_xlsx_file() {
 }
 
 #[test]
-fn a_name_that_is_a_cell_in_our_larger_sheets_gets_a_mark() {
+fn name_that_collides_with_a_cell_address_is_prefixed() {
     let (mut globals, record) = (super::Globals::default(), [&[0, 0, 0, 4][..], &[0; 11], b"Tax1"].concat());
-    globals.take(super::records::LBL, super::Fields(&record)).unwrap();
-    assert_eq!(super::formula::text(&[0x43, 1, 0, 0, 0], 5, super::Owner::Cell, &globals), "_Tax1");
+    globals.read_record(super::records::LBL, super::Fields(&record)).unwrap();
+    assert_eq!(super::formula::decode(&[0x43, 1, 0, 0, 0], 5, super::FormulaOwner::Cell, &globals), "_Tax1");
 }
 
 #[test]
-fn a_drawing_goes_on_behind_an_object_and_behind_its_text() {
+fn drawing_continues_after_an_object_and_its_text() {
     use super::records::{CONTINUE, OBJ, TXO, records};
     let record = |kind: usize| [&[kind as u8, (kind >> 8) as u8, 18, 0][..], &[1; 18]].concat();
     let stream = [OBJ, CONTINUE, TXO, CONTINUE, CONTINUE, CONTINUE].map(record).concat();
@@ -180,14 +180,14 @@ fn a_drawing_goes_on_behind_an_object_and_behind_its_text() {
 }
 
 #[test]
-fn a_drawing_is_hidden_only_if_its_flag_is_set_and_in_use() {
+fn drawing_is_hidden_only_if_flag_is_set_and_in_use() {
     let is_hidden = |flags: u32| {
-        let (mut drawings, mut parts) = (super::drawings::Drawings::default(), super::Parts::default());
+        let (mut drawings, mut parts) = (super::drawings::Drawings::default(), super::PackageBuilder::default());
         let properties = [&[0x13, 0, 0x0b, 0xf0, 6, 0, 0, 0, 0xbf, 3][..], &flags.to_le_bytes()].concat();
         let picture = [0x15, 0, 18, 0, 8, 0, 1, 0];
         for (kind, bytes) in [(super::records::MSO_DRAWING, &properties[..]), (super::records::OBJ, &picture)]
         {
-            drawings.take(kind, super::Fields(bytes), &Default::default()).unwrap();
+            drawings.read_record(kind, super::Fields(bytes), &Default::default()).unwrap();
         }
         drawings.write(1, |_, _| 15.0, &mut parts, &mut Default::default());
         String::from_utf8_lossy(&parts.into_file().unwrap()).contains("hidden='true'")

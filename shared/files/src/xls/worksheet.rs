@@ -10,44 +10,44 @@ use rustidocs_sheet::{Axis, CellRange, Position};
 use shared::limits::NOTE_BYTES_MAX;
 
 use super::drawings::Drawings;
-use super::formula::{self, Owner};
-use super::parts::Parts;
+use super::formula::{self, FormulaOwner};
+use super::parts::PackageBuilder;
 use super::records::{self, Fields, bits};
 use super::{Globals, charts, rules};
 use crate::losses::{Losses, Lost};
 
-/// The margins of a sheet that says none, inches: left, right, top and bottom.
+/// Default margins in inches: left, right, top and bottom.
 const USUAL_MARGINS: [f64; 4] = [0.75, 0.75, 1.0, 1.0];
 
-/// The usual sizes of a row, of a column, and of a digit in it.
+/// Default row height, column width and digit width.
 const ROW_POINTS: f64 = 12.75;
 const COL_POINTS: f64 = 48.0;
 const DIGIT_POINTS: f64 = 5.25;
 
-/// The first bytes of the class of a link to an address. Other links lead to files (MS-OSHARED 2.3.7.2).
+/// Leading bytes of the URL link class id. Other links point to files (MS-OSHARED 2.3.7.2).
 const URL_MONIKER: [u8; 4] = [0xe0, 0xc9, 0xea, 0x79];
 
-/// A sheet, in pieces of the XML that an xlsx file has for it.
+/// A sheet, as fragments of its xlsx XML.
 #[derive(Default)]
 pub(super) struct Worksheet {
     rows: BTreeMap<usize, Row>,
-    /// The elements beside the rows.
+    /// The elements other than rows.
     around: String,
-    /// The lengths and the tokens of shared formulas, by the first cell that has them.
+    /// Each shared formula's length and tokens, keyed by its first cell.
     shared: HashMap<Position, (usize, Vec<u8>)>,
-    /// The cell of the latest formula. The record behind it may have the tokens.
+    /// The most recent formula's cell. The next record may hold its tokens.
     latest: Position,
     is_frozen: bool,
     margins: [f64; 4],
-    /// Columns with a width of their own, points.
+    /// Custom column widths in points.
     widths: Vec<(std::ops::RangeInclusive<usize>, f64)>,
-    /// The cells of the conditional formats that come next.
+    /// The ranges the following conditional formats apply to.
     formatted: Vec<CellRange>,
-    /// Cells with their addresses.
+    /// Hyperlinked ranges and their URLs.
     links: Vec<(CellRange, String)>,
     drawings: Drawings,
     pub(super) notes: Vec<ImportedNote>,
-    /// True if formulas in a circle are computed until they settle.
+    /// True if circular references are calculated iteratively.
     pub(super) iterates: bool,
 }
 
@@ -61,22 +61,22 @@ struct Row {
 #[derive(Default)]
 struct Cell {
     style: usize,
-    /// The element `f`, or nothing.
+    /// The `f` element, or empty.
     formula: String,
     /// The first cell of its shared formula or array formula.
     first: Option<Position>,
 }
 
 impl Worksheet {
-    /// Reads the sheet at the start of a stream. A record that is too short is skipped.
+    /// Reads the sheet at the start of a stream, skipping truncated records.
     pub(super) fn read(stream: &[u8], globals: &Globals, losses: &mut Losses) -> Worksheet {
         let mut sheet = Worksheet { margins: USUAL_MARGINS, ..Worksheet::default() };
         let mut records = records::records(stream).skip(1);
         while let Some((kind, bytes)) = records.next().filter(|(kind, _)| *kind != records::EOF) {
             let fields = Fields(&bytes);
             match kind {
-                // The records of a chart lie among those of its sheet.
-                records::BOF => sheet.drawings.take_chart(charts::read(&mut records, globals)),
+                // A chart's records are embedded in its sheet's.
+                records::BOF => sheet.drawings.attach_chart(charts::read(&mut records, globals)),
                 records::CF => match rules::rule(fields, &sheet.formatted, globals) {
                     Some(rule) => sheet.around += &rule,
                     None => losses.add(Lost::ConditionalFormats, 1),
@@ -86,33 +86,33 @@ impl Worksheet {
                     None => losses.add(Lost::Links, 1),
                 },
                 _ => {
-                    sheet.take_cells(kind, fields, globals);
-                    sheet.take_layout(kind, fields, globals);
-                    sheet.drawings.take(kind, fields, globals);
-                    lost(kind, fields).into_iter().for_each(|what| losses.add(what, 1));
+                    sheet.read_cell_record(kind, fields, globals);
+                    sheet.read_layout_record(kind, fields, globals);
+                    sheet.drawings.read_record(kind, fields, globals);
+                    loss_kind(kind, fields).into_iter().for_each(|what| losses.add(what, 1));
                 }
             }
         }
         sheet
     }
 
-    /// Adds the parts of an xlsx file for this sheet, which has this number.
+    /// Adds the xlsx parts for this sheet, given its index.
     pub(super) fn write(
         &mut self,
         number: usize,
         values: &Range<Data>,
         globals: &Globals,
-        parts: &mut Parts,
+        parts: &mut PackageBuilder,
         losses: &mut Losses,
     ) {
         let (path, [left, right, top, bottom]) = (format!("xl/worksheets/{number}.xml"), self.margins);
         self.around += &format!("<pageMargins left='{left}' right='{right}' top='{top}' bottom='{bottom}'/>");
         for (cells, address) in &self.links {
-            let id = parts.relate(&path, "hyperlink", address);
+            let id = parts.add_relationship(&path, "hyperlink", address);
             self.around += &format!("<hyperlink ref='{}' id='{id}'/>", cells.name());
         }
         let drawings = self.drawings.write(number, |axis, at| self.points(axis, at), parts, losses);
-        parts.relate(&path, "drawing", &format!("/{drawings}"));
+        parts.add_relationship(&path, "drawing", &format!("/{drawings}"));
         parts.add(&path, self.xml(values, globals));
     }
 
@@ -138,7 +138,7 @@ impl Worksheet {
             xml += &format!("<row r='{}' {attributes}>", row + 1);
             for (&col, Cell { style, formula, first }) in cells {
                 let shared = first.and_then(|first| self.shared.get(&first)).map(|(length, bytes)| {
-                    let text = formula::text(bytes, *length, Owner::Shared(Position { row, col }), globals);
+                    let text = formula::decode(bytes, *length, FormulaOwner::Shared(Position { row, col }), globals);
                     format!("<f>{}</f>", escape(text))
                 });
                 let (name, formula) = (cell_name(row, col), shared.as_ref().unwrap_or(formula));
@@ -154,10 +154,10 @@ impl Worksheet {
         self.rows.entry(at.row).or_default().cells.entry(at.col).or_default()
     }
 
-    /// Takes the styles, formulas and notes of cells.
-    fn take_cells(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
+    /// Reads cell styles, formulas and notes.
+    fn read_cell_record(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
         use records::{BLANK, BOOL_ERR, LABEL, LABEL_SST, MUL_BLANK, MUL_RK, NUMBER, RK};
-        let text = |fields: Fields<'_>, length| escape(formula::text(fields.0, length, Owner::Cell, globals));
+        let text = |fields: Fields<'_>, length| escape(formula::decode(fields.0, length, FormulaOwner::Cell, globals));
         match kind {
             BLANK | BOOL_ERR | LABEL | LABEL_SST | NUMBER | RK => {
                 let [row, col, style] = fields.words()?;
@@ -201,8 +201,8 @@ impl Worksheet {
         Some(())
     }
 
-    /// Takes sizes, merged cells, lists and settings.
-    fn take_layout(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
+    /// Reads sizes, merged cells, lists and settings.
+    fn read_layout_record(&mut self, kind: usize, mut fields: Fields<'_>, globals: &Globals) -> Option<()> {
         match kind {
             records::ROW => {
                 let [row, _, _, twips, _, _, flags, style] = fields.words()?;
@@ -227,7 +227,7 @@ impl Worksheet {
                 );
             }
             records::DEF_COL_WIDTH => {
-                // This width lacks the margins of a cell.
+                // This width excludes cell padding.
                 self.around += &format!("<sheetFormatPr defaultColWidth='{}'/>", fields.word()? + 1);
             }
             records::MERGE_CELLS => {
@@ -252,7 +252,7 @@ impl Worksheet {
                 self.around += &format!("<pageSetUpPr fitToPage='{}'/>", bits(fields.word()?, 8, 1))
             }
             records::SETUP => {
-                // One flag says that no printer has set the other fields.
+                // One flag indicates that no printer initialized the other fields.
                 let [paper, scale, _, wide, high, flags] =
                     fields.words::<6>().filter(|[.., flags]| flags & 4 == 0)?;
                 let orientation = if flags & 0x42 == 0 { "landscape" } else { "portrait" };
@@ -278,12 +278,12 @@ impl Worksheet {
     }
 }
 
-/// Reads the cells and the address of a link (MS-OSHARED 2.3.7.1). `None` for a link to a file.
+/// Reads a link's range and URL (MS-OSHARED 2.3.7.1). Returns `None` for a file link.
 fn link(mut fields: Fields<'_>) -> Option<(CellRange, String)> {
     let (cells, flags) = (fields.range(Fields::word)?, fields.skip(20)?.long()?);
     let [has_address, has_place, has_label, has_frame, is_plain] =
         [0, 3, 4, 7, 8].map(|flag| bits(flags, flag, 1) == 1);
-    // A text ends with a zero. Its length counts code units, or bytes.
+    // Strings are NUL-terminated, with a length in either code units or bytes.
     let text = |fields: &mut Fields<'_>, length_of_unit: usize| {
         let text = fields.long().and_then(|length| fields.code_units(length / length_of_unit, true))?;
         text.split('\0').next().map(str::to_owned)
@@ -306,7 +306,7 @@ fn data_validation(mut fields: Fields<'_>, globals: &Globals) -> Option<String> 
     let (source, _upper_bound, ranges) = (tokens()?, tokens()?, fields.ranges()?);
     let first = ranges.first()?.positions().next()?;
     let source =
-        escape(formula::text(source, source.len(), Owner::Shared(first), globals).replace('\0', ","));
+        escape(formula::decode(source, source.len(), FormulaOwner::Shared(first), globals).replace('\0', ","));
     let kind = if bits(low, 0, 4) == 3 { "list" } else { "custom" };
     let is_strict = bits(high, 3, 1) == 1 && bits(low, 4, 3) == 0;
     let ranges: Vec<String> = ranges.iter().map(|range| range.name()).collect();
@@ -317,7 +317,7 @@ fn data_validation(mut fields: Fields<'_>, globals: &Globals) -> Option<String> 
     ))
 }
 
-/// Returns the type of a cell, and the element with its value.
+/// Returns a cell's type and value element.
 fn value(value: &Data) -> (&'static str, String) {
     match value {
         Data::Empty => ("n", String::new()),
@@ -326,15 +326,15 @@ fn value(value: &Data) -> (&'static str, String) {
         Data::Bool(value) => ("b", format!("<v>{}</v>", u8::from(*value))),
         Data::Error(error) => ("e", format!("<v>{error}</v>")),
         Data::String(text) | Data::DateTimeIso(text) | Data::DurationIso(text) => {
-            // `_x0041_` would be read as the letter with that code.
+            // `_x0041_` would be decoded as a character escape.
             let text = escape(text.replace("_x", "_x005F_x"));
             ("inlineStr", format!("<is><t xml:space='preserve'>{text}</t></is>"))
         }
     }
 }
 
-/// Returns the kind of a record that is not kept.
-fn lost(kind: usize, mut fields: Fields<'_>) -> Option<Lost> {
+/// Returns the loss kind for an unsupported record.
+fn loss_kind(kind: usize, mut fields: Fields<'_>) -> Option<Lost> {
     use records::{
         H_CENTER, HORIZONTAL_PAGE_BREAKS, PRINT_GRID, PRINT_ROW_COL, V_CENTER, VERTICAL_PAGE_BREAKS,
     };

@@ -1,39 +1,41 @@
-//! Charts in both directions (ECMA-376 part 1, DrawingML).
+//! Chart import and export (ECMA-376 part 1, DrawingML).
 //!
-//! In a file, each series has cells of its own. A chart gets one range instead if that gives the same series,
-//! because people can change a range more easily.
+//! In xlsx, each series has its own ranges. We use a single range for the chart when it yields the same
+//! series, because that is easier for users to edit.
 
 use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{Chart, ChartFormat, ChartLegendPosition, ChartLine, ChartSolidFill, ChartType};
-use rustidocs_sheet::chart::Series;
+use rustidocs_sheet::chart::ChartSeries;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedCell, ImportedChart, ImportedSheet};
-use rustidocs_sheet::formula::scan::{Piece, scan};
+use rustidocs_sheet::formula::scan::{FormulaToken, scan};
 use rustidocs_sheet::grid::address::column_name;
-use rustidocs_sheet::{CellRange, ChartKind, DataLayout, Stacking, Style, Typed};
+use rustidocs_sheet::{CellRange, ChartKind, DataLayout, Stacking, Style, CellInput};
 use shared::limits::CHART_SERIES_MAX;
 
 use super::address::corners;
-use super::look;
+use super::styles;
 use super::theme::Theme;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 
-/// An invisible character. It keeps `rust_xlsxwriter` from taking a title such as `Sold!Q1` for a reference.
+/// An invisible character that stops `rust_xlsxwriter` from treating a title such as `Sold!Q1` as a
+/// reference.
 const JOINER: char = '\u{2060}';
 
-/// Most bytes of the names of points in one series. All series of a chart are one property of a document.
+/// Maximum size in bytes of one series' category labels. All of a chart's series are stored in a single
+/// document property.
 const LABELS_BYTES_MAX: usize = 500;
 
-/// The cells of a series, in the order of [`Series::cells`], each with the name of its sheet.
-type Cells = [Option<(String, CellRange)>; 3];
+/// A series' ranges and their sheet names, in [`ChartSeries::cells`] order.
+type SeriesRanges = [Option<(String, CellRange)>; 3];
 
-/// Returns the series of a range that are drawn: those with numbers.
-fn drawn(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> Vec<Cells> {
+/// Returns the series in a range that are plotted: those containing numbers.
+fn plotted_series(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> Vec<SeriesRanges> {
     let first_row = data.first_row + usize::from(layout.header_row);
     let values = CellRange { first_row, first_col: data.first_col + usize::from(layout.header_col), ..data };
-    // Many files do not have the values of their formulas.
-    let is_number = |cell: &&ImportedCell| matches!(cell.value, Typed::Number(..) | Typed::Nothing);
+    // Many files have no cached formula values.
+    let is_number = |cell: &&ImportedCell| matches!(cell.value, CellInput::Number(..) | CellInput::Nothing);
     let numbers =
         sheet.cells.iter().filter(is_number).filter(|cell| values.contains((cell.at.row, cell.at.col)));
     let line = |row, col| if layout.series_in_rows { row } else { col };
@@ -44,29 +46,29 @@ fn drawn(sheet: &ImportedSheet, data: CellRange, layout: DataLayout) -> Vec<Cell
     all.map(|cells| cells.map(|range| range.map(|range| (sheet.name.clone(), range)))).collect()
 }
 
-/// Reads a reference with its sheet. `None` for anything else, such as a name or another file.
+/// Parses a sheet-qualified reference. Returns `None` for anything else, such as a name or another file.
 fn reference(text: &str) -> Option<(String, CellRange)> {
     match &scan(text).ok()?[..] {
-        [Piece::Reference { sheet: Some(name), target, .. }] if !name.contains('[') => {
+        [FormulaToken::Reference { sheet: Some(name), target, .. }] if !name.contains('[') => {
             Some((name.to_string(), CellRange::from(target)))
         }
         _ => None,
     }
 }
 
-/// Makes the chart of a file. `None` if a file cannot have it.
+/// Converts a chart for export. Returns `None` if xlsx cannot represent it.
 pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChart) -> Option<Chart> {
-    let mut all: Vec<(Cells, Series)> =
+    let mut all: Vec<(SeriesRanges, ChartSeries)> =
         ours.series.iter().map(|it| (it.cells.each_ref().map(|text| reference(text)), it.clone())).collect();
     if all.is_empty() {
-        // Empty points at the end are not drawn here. The range may be whole columns.
+        // We do not plot trailing empty points. The range may be entire columns.
         let filled =
-            sheet.cells.iter().map(|cell| CellRange::cell(cell.at)).filter(|cell| ours.data.touches(cell));
-        let CellRange { last_row, last_col, .. } = filled.reduce(|one, other| one.and(&other))?;
+            sheet.cells.iter().map(|cell| CellRange::cell(cell.at)).filter(|cell| ours.data.overlaps(cell));
+        let CellRange { last_row, last_col, .. } = filled.reduce(|one, other| one.bounding_union(&other))?;
         all.extend(
-            drawn(sheet, CellRange { last_row, last_col, ..ours.data }, ours.layout)
+            plotted_series(sheet, CellRange { last_row, last_col, ..ours.data }, ours.layout)
                 .into_iter()
-                .map(|cells| (cells, Series::default())),
+                .map(|cells| (cells, ChartSeries::default())),
         );
     }
     all.truncate(if ours.kind == ChartKind::Pie { 1 } else { all.len() });
@@ -84,7 +86,7 @@ pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChar
     };
     let (mut chart, mut lines) = (Chart::new(kinds[ours.stacking as usize]), None);
     let is_over =
-        |series: &Series| series.is_line && matches!(ours.kind, ChartKind::Column | ChartKind::Area);
+        |series: &ChartSeries| series.is_line && matches!(ours.kind, ChartKind::Column | ChartKind::Area);
     for ([name, points, values], series) in &all {
         fn cells((sheet, range): &(String, CellRange)) -> (&str, u32, u16, u32, u16) {
             let (first_row, first_col, last_row, last_col) = corners(*range);
@@ -106,7 +108,7 @@ pub(super) fn write(sheet: &ImportedSheet, styles: &[Style], ours: &ImportedChar
             (_, values) if ours.layout.series_in_rows => theirs.set_name(&(values.first_row + 1).to_string()),
             (_, values) => theirs.set_name(&column_name(values.first_col)),
         };
-        match series.color.as_deref().and_then(look::rgb) {
+        match series.color.as_deref().and_then(styles::rgb) {
             Some(color) if series.is_line || ours.kind == ChartKind::Line => {
                 theirs.set_format(ChartFormat::new().set_line(ChartLine::new().set_color(color)))
             }
@@ -146,7 +148,7 @@ fn literal(text: &str) -> String {
     text.replace('!', &format!("!{JOINER}")).replace('=', &format!("{JOINER}="))
 }
 
-/// Reads a chart for a place. `None` if it cannot be shown here with all its series.
+/// Reads a chart for the given position. Returns `None` if we cannot display all of its series.
 pub(super) fn read(
     theirs: &Element,
     sheet: &ImportedSheet,
@@ -158,19 +160,19 @@ pub(super) fn read(
     let plots: Vec<(ChartKind, &Element)> =
         plots.map(|plot| Some((kind(plot)?, plot))).collect::<Option<_>>()?;
     let (kind, main) = *plots.iter().find(|(kind, _)| *kind != ChartKind::Line).or(plots.first())?;
-    let axis = |plot: &Element| plot.all("axId").pop().and_then(|axis| axis.attribute("val"));
+    let axis = |plot: &Element| plot.find_all("axId").pop().and_then(|axis| axis.attribute("val"));
     // Excel 2007 leaves this element out instead of switching it off.
     let is_off = |it: &Element| matches!(it.attribute("val").as_deref(), Some("0" | "false"));
     let shows_hidden = theirs.child("plotVisOnly").is_none_or(is_off);
     let mut series = Vec::new();
     for (own, plot) in &plots {
-        // Only lines can lie over another kind.
+        // Only lines can overlay another chart type.
         if *own != kind && (*own != ChartKind::Line || !matches!(kind, ChartKind::Column | ChartKind::Area)) {
             return None;
         }
         for theirs in plot.children.iter().filter(|child| child.name() == "ser") {
             let one = read_series(theirs, *own, plot, theme)?;
-            series.push(Series {
+            series.push(ChartSeries {
                 is_line: one.is_line || *own != kind,
                 is_secondary: axis(plot) != axis(plots[0].1),
                 shows_hidden,
@@ -184,22 +186,22 @@ pub(super) fn read(
         Some("percentStacked") => Stacking::Percent,
         _ => Stacking::None,
     };
-    let mut all: Vec<Cells> =
+    let mut all: Vec<SeriesRanges> =
         series.iter().map(|it| it.cells.each_ref().map(|text| reference(text))).collect();
     let [name, points, values] = all.first()?.clone();
-    // The first series names the points of all.
+    // The first series supplies the category labels for all.
     all.iter_mut().filter(|_| kind != ChartKind::Scatter).for_each(|cells| cells[1].clone_from(&points));
     let own = all.iter().flatten().flatten().filter(|(name, _)| *name == sheet.name).map(|(_, range)| *range);
-    let data = own.reduce(|one, other| one.and(&other)).unwrap_or(CellRange::cell(place.at));
+    let data = own.reduce(|one, other| one.bounding_union(&other)).unwrap_or(CellRange::cell(place.at));
     let layouts = [
         DataLayout { header_row: name.is_some(), header_col: points.is_some(), series_in_rows: false },
         DataLayout { header_row: points.is_some(), header_col: name.is_some(), series_in_rows: true },
     ];
-    let is_plain = |it: &Series| {
+    let is_plain = |it: &ChartSeries| {
         !it.is_line && !it.is_secondary && !it.shows_hidden && it.color.is_none() && it.labels.is_empty()
     };
     let same =
-        layouts.into_iter().find(|layout| series.iter().all(is_plain) && drawn(sheet, data, *layout) == all);
+        layouts.into_iter().find(|layout| series.iter().all(is_plain) && plotted_series(sheet, data, *layout) == all);
     // Every chart gets our axes and legend.
     losses.add(Lost::ChartDetails, 1);
     Some(ImportedChart {
@@ -227,27 +229,27 @@ fn kind(plot: &Element) -> Option<ChartKind> {
     })
 }
 
-/// Returns the lines of a title as one, or the last known text of its cell.
+/// Returns a title joined into one line, or its cell's cached text.
 fn title(title: &Element) -> String {
-    let lines: Vec<String> = title.all("p").into_iter().map(|line| line.texts("t")).collect();
-    (lines.join(" ") + &title.texts("v")).replace(JOINER, "")
+    let lines: Vec<String> = title.find_all("p").into_iter().map(|line| line.joined_text("t")).collect();
+    (lines.join(" ") + &title.joined_text("v")).replace(JOINER, "")
 }
 
-/// Reads names of points that stand in the chart itself. `None` if they are long.
+/// Reads category labels stored in the chart itself. Returns `None` if they are too long.
 fn labels(points: &Element) -> Option<Vec<String>> {
     let labels: Vec<String> = points
         .child("strLit")
         .or(points.child("numLit"))?
-        .all("pt")
+        .find_all("pt")
         .iter()
-        .map(|point| point.texts("v"))
+        .map(|point| point.joined_text("v"))
         .collect();
     (labels.iter().map(|label| label.len() + 3).sum::<usize>() <= LABELS_BYTES_MAX).then_some(labels)
 }
 
-/// Returns `None` if the series has numbers that are not in one range.
-fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<Series> {
-    let cells = |part: &Element| Some(part.texts("f")).filter(|text| reference(text).is_some());
+/// Returns `None` if the series' values are not in a single range.
+fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme) -> Option<ChartSeries> {
+    let cells = |part: &Element| Some(part.joined_text("f")).filter(|text| reference(text).is_some());
     let (points, labels) = match (theirs.child("cat"), theirs.child("xVal")) {
         (_, Some(points)) => (cells(points)?, Vec::new()),
         (Some(points), _) => cells(points)
@@ -262,12 +264,12 @@ fn read_series(theirs: &Element, kind: ChartKind, plot: &Element, theme: &Theme)
         && line.is_none_or(|line| line.child("noFill").is_none());
     let fill =
         if is_line || kind == ChartKind::Line { line } else { look }.and_then(|look| look.child("solidFill"));
-    Some(Series {
+    Some(ChartSeries {
         name: name.filter(|_| named.is_none()).map(title).unwrap_or_default(),
         cells: [named.unwrap_or_default(), points, values],
         labels,
         is_line,
-        color: fill.filter(|_| kind != ChartKind::Pie).and_then(|fill| theme.of_drawing(fill)),
-        ..Series::default()
+        color: fill.filter(|_| kind != ChartKind::Pie).and_then(|fill| theme.drawing_color(fill)),
+        ..ChartSeries::default()
     })
 }

@@ -1,30 +1,29 @@
-//! What lies over the cells, in both directions: pictures, text boxes and the places of charts (ECMA-376
-//! part 1, 20.5).
+//! Import and export of floating objects: images, text boxes and chart positions (ECMA-376 part 1, 20.5).
 
 use rust_xlsxwriter::{
     Image, Shape, ShapeFont, ShapeFormat, ShapeSolidFill, ShapeText, ShapeTextHorizontalAlignment,
     ShapeTextVerticalAlignment, Worksheet,
 };
-use rustidocs_sheet::chart::Picture;
+use rustidocs_sheet::chart::SheetImage;
 use rustidocs_sheet::exchange::imported_workbook::{ImportedChart, ImportedSheet};
 use rustidocs_sheet::style::{Align, USUAL_SIZE, VerticalAlign};
 use rustidocs_sheet::{Axis, ChartKind, Position, Style};
 use shared::limits::{SHEET_CHARTS_MAX, SHEET_PICTURE_BYTES_MAX};
 
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, look};
+use super::{DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, charts, styles};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag, number};
 
-/// English Metric Units in a pixel.
+/// English Metric Units per pixel.
 const EMU: f64 = 9_525.0;
 
-/// Our pixels for one of a file. Our cells are larger, and a picture must cover the same ones.
+/// Scale factor from xlsx pixels to ours. Our cells are larger, and an image must cover the same cells.
 const ZOOM: f64 = 1.25;
 
-/// Reads what lies over a sheet.
+/// Reads a sheet's floating objects.
 pub(super) fn read(
     package: &mut Package<'_>,
     part: &str,
@@ -33,9 +32,9 @@ pub(super) fn read(
     losses: &mut Losses,
 ) -> Result<Vec<ImportedChart>, FileError> {
     let mut found = Vec::new();
-    for drawing in package.relations(part)?.iter().filter(|relation| relation.kind == "drawing") {
-        let (relations, mut anchors) = (package.relations(&drawing.target)?, Vec::new());
-        package.trees(&drawing.target, &["oneCellAnchor", "twoCellAnchor", "absoluteAnchor"], |anchor| {
+    for drawing in package.relationships(part)?.iter().filter(|relation| relation.kind == "drawing") {
+        let (relations, mut anchors) = (package.relationships(&drawing.target)?, Vec::new());
+        package.visit_trees(&drawing.target, &["oneCellAnchor", "twoCellAnchor", "absoluteAnchor"], |anchor| {
             anchors.push(anchor)
         })?;
         let target = |element: &Element, name| {
@@ -43,19 +42,19 @@ pub(super) fn read(
             relations.iter().find(|relation| relation.id == id).map(|relation| &relation.target)
         };
         for anchor in &anchors {
-            let place = place(anchor, sheet).filter(|_| found.len() < SHEET_CHARTS_MAX);
-            if let Some(chart) = anchor.all("chart").pop() {
+            let place = placement(anchor, sheet).filter(|_| found.len() < SHEET_CHARTS_MAX);
+            if let Some(chart) = anchor.find_all("chart").pop() {
                 // The caller counts the charts that are missing.
                 let (Some(part), Some(place)) = (target(chart, "id"), place) else { continue };
-                package.trees(part, &["chart"], |theirs| {
+                package.visit_trees(part, &["chart"], |theirs| {
                     found.extend(charts::read(&theirs, sheet, theme, &place, losses))
                 })?;
-            } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.all("blip").pop()) {
+            } else if let Some(blip) = anchor.child("pic").and_then(|picture| picture.find_all("blip").pop()) {
                 let file = target(blip, "embed")
                     .map(|part| package.bytes(part, SHEET_PICTURE_BYTES_MAX))
                     .transpose()?
                     .flatten();
-                let picture = file.and_then(|file| Picture::of(&file)).zip(place);
+                let picture = file.and_then(|file| SheetImage::from_bytes(&file)).zip(place);
                 losses.add(Lost::Pictures, usize::from(picture.is_none()));
                 found.extend(picture.map(|(picture, it)| ImportedChart {
                     kind: ChartKind::Picture,
@@ -65,8 +64,8 @@ pub(super) fn read(
             } else {
                 let text =
                     anchor.child("sp").zip(place).and_then(|(shape, place)| text_box(shape, theme, place));
-                losses.add(Lost::Pictures, anchor.all("pic").len());
-                losses.add(Lost::Shapes, usize::from(text.is_none() && anchor.all("pic").is_empty()));
+                losses.add(Lost::Pictures, anchor.find_all("pic").len());
+                losses.add(Lost::Shapes, usize::from(text.is_none() && anchor.find_all("pic").is_empty()));
                 found.extend(text);
             }
         }
@@ -74,22 +73,22 @@ pub(super) fn read(
     Ok(found)
 }
 
-/// Reads a shape with a text. It becomes a box, in the look of its first letters.
+/// Reads a shape containing text as a text box, formatted like its first characters.
 fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<ImportedChart> {
     let body = shape.child("txBody")?;
     let line = |line: &Element| {
         line.children
             .iter()
-            .map(|it| if it.name() == "br" { "\n".to_owned() } else { it.texts("t") })
+            .map(|it| if it.name() == "br" { "\n".to_owned() } else { it.joined_text("t") })
             .collect::<String>()
     };
-    let title = body.all("p").into_iter().map(line).collect::<Vec<_>>().join("\n");
-    let (letters, outline) = (body.all("rPr").into_iter().next(), shape.child("spPr")?);
-    let color = |of: &Element| theme.of_drawing(of.child("solidFill")?);
-    let usual = |name| theme.of_drawing(shape.child("style")?.child(name)?);
+    let title = body.find_all("p").into_iter().map(line).collect::<Vec<_>>().join("\n");
+    let (letters, outline) = (body.find_all("rPr").into_iter().next(), shape.child("spPr")?);
+    let color = |of: &Element| theme.drawing_color(of.child("solidFill")?);
+    let usual = |name| theme.drawing_color(shape.child("style")?.child(name)?);
     let name =
         letters.and_then(|it| it.child("latin")?.attribute("typeface")).filter(|name| !name.starts_with('+'));
-    let (font, size) = look::usual_font(
+    let (font, size) = styles::normalize_font(
         name,
         letters.and_then(|it| number::<f64>(&it.start, "sz")).map(|size| size / 100.0),
     );
@@ -98,7 +97,7 @@ fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<Impo
         italic: letters.is_some_and(|it| flag(&it.start, "i")),
         color: letters.and_then(color).or_else(|| usual("fontRef")).filter(|color| color != "#000000"),
         fill: color(outline).or_else(|| usual("fillRef").filter(|_| outline.child("noFill").is_none())),
-        align: match body.all("pPr").first().and_then(|it| it.attribute("algn")).as_deref() {
+        align: match body.find_all("pPr").first().and_then(|it| it.attribute("algn")).as_deref() {
             Some("ctr") => Some(Align::Center),
             Some("r") => Some(Align::Right),
             _ => None,
@@ -115,7 +114,7 @@ fn text_box(shape: &Element, theme: &Theme, place: ImportedChart) -> Option<Impo
     (!title.trim().is_empty()).then_some(ImportedChart { kind: ChartKind::Text, title, style, ..place })
 }
 
-/// Writes what lies over a sheet.
+/// Writes a sheet's floating objects.
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style], losses: &mut Losses) {
     for ours in &sheet.charts {
         let (row, col) = (ours.at.row as u32, ours.at.col as u16);
@@ -123,7 +122,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, styles: &[Style]
         let (written, kind) = match ours.kind {
             ChartKind::Picture => {
                 let image =
-                    ours.picture.as_ref().and_then(|picture| Image::new_from_buffer(&picture.file()).ok());
+                    ours.picture.as_ref().and_then(|picture| Image::new_from_buffer(&picture.to_bytes()).ok());
                 let image = image.map(|image| image.set_scale_to_size(width, height, false));
                 (
                     image.is_some_and(|image| {
@@ -160,8 +159,8 @@ fn shape(ImportedChart { title, style, .. }: &ImportedChart) -> Shape {
     font = if style.bold { font.set_bold() } else { font };
     font = if style.italic { font.set_italic() } else { font };
     font = style.family().into_iter().fold(font, ShapeFont::set_name);
-    font = style.color.as_deref().and_then(look::rgb).into_iter().fold(font, ShapeFont::set_color);
-    let format = match style.fill.as_deref().and_then(look::rgb) {
+    font = style.color.as_deref().and_then(styles::rgb).into_iter().fold(font, ShapeFont::set_color);
+    let format = match style.fill.as_deref().and_then(styles::rgb) {
         Some(color) => ShapeFormat::new().set_solid_fill(&ShapeSolidFill::new().set_color(color)),
         None => ShapeFormat::new().set_no_fill().set_no_line(),
     };
@@ -183,10 +182,10 @@ fn zoom(pixels: [u32; 2], factor: f64) -> [u32; 2] {
     pixels.map(|pixels| (f64::from(pixels) * factor).round() as u32)
 }
 
-/// Returns a chart that has only its place and its size. `None` if nobody sees it in the file: it is hidden,
-/// or lies in hidden rows or columns.
-fn place(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
-    if anchor.all("cNvPr").first().is_some_and(|it| flag(&it.start, "hidden")) {
+/// Returns a chart with only its position and size set, or `None` if the object is hidden or in hidden rows
+/// or columns.
+fn placement(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
+    if anchor.find_all("cNvPr").first().is_some_and(|it| flag(&it.start, "hidden")) {
         return None;
     }
     let along = |axis: Axis, [line, offset, position, extent]: [&str; 4]| {
@@ -214,7 +213,7 @@ fn place(anchor: &Element, sheet: &ImportedSheet) -> Option<ImportedChart> {
     })
 }
 
-/// Returns the distance of a line from the first one, in the pixels of other programs.
+/// Returns a row's or column's offset from the first, in xlsx pixels.
 fn pixels_before(sheet: &ImportedSheet, axis: Axis, line: usize) -> f64 {
     let (usual, scale) = match axis {
         Axis::Row => (20.0, 96.0 / 72.0 / POINT_PIXELS),

@@ -1,10 +1,10 @@
-//! Filters in both directions (ECMA-376 part 1, `autoFilter`).
+//! Filter import and export (ECMA-376 part 1, `autoFilter`).
 
 use std::collections::BTreeSet;
 
 use rust_xlsxwriter::{FilterCondition, FilterCriteria, Worksheet};
 use rustidocs_sheet::exchange::imported_workbook::{ImportedFilter, ImportedSheet};
-use rustidocs_sheet::{Axis, Condition, Typed};
+use rustidocs_sheet::{Axis, Condition, CellInput};
 
 use super::address::corners;
 use super::layout::range;
@@ -12,9 +12,9 @@ use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{flag, number};
 
-/// Reads the filter of a sheet or of a table. A sheet has only one here: the first one with conditions.
+/// Reads a sheet or table filter. We support one per sheet, and keep the first that has conditions.
 pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Losses) {
-    let (Some(range), columns) = (range(&theirs.start), theirs.all("filterColumn")) else { return };
+    let (Some(range), columns) = (range(&theirs.start), theirs.find_all("filterColumn")) else { return };
     let columns: Vec<&Element> = columns.into_iter().filter(|column| !column.children.is_empty()).collect();
     if let Some(known) = &sheet.filter {
         losses.add(Lost::Filters, 1);
@@ -44,14 +44,14 @@ pub(super) fn read(theirs: &Element, sheet: &mut ImportedSheet, losses: &mut Los
 
 fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Condition> {
     if let Some(list) = column.child("filters") {
-        let values = list.all("filter").into_iter().filter_map(|one| one.attribute("val"));
+        let values = list.find_all("filter").into_iter().filter_map(|one| one.attribute("val"));
         let values: BTreeSet<String> = values.chain(flag(&list.start, "blank").then(String::new)).collect();
-        // A file lists numbers as they are shown. Only plain ones are the same here.
+        // Files list numbers as displayed, so only unformatted ones match ours.
         let is_text = |value: &String| {
             sheet
                 .cells
                 .iter()
-                .any(|cell| cell.at.col == col && matches!(&cell.value, Typed::Text(text) if text == value))
+                .any(|cell| cell.at.col == col && matches!(&cell.value, CellInput::Text(text) if text == value))
         };
         let is_same = |value: &String| {
             !value.contains(|c: char| c.is_ascii_digit()) || value.parse::<i64>().is_ok() || is_text(value)
@@ -82,14 +82,14 @@ fn condition(column: &Element, sheet: &ImportedSheet, col: usize) -> Option<Cond
     })
 }
 
-/// Writes the filter of a sheet, unless it lies on a table. A table has its own buttons.
+/// Writes a sheet's filter, unless it is on a table, which has its own buttons.
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Losses) {
     let Some(filter) = &sheet.filter else { return };
-    if sheet.tables.iter().any(|table| table.range.touches(&filter.range)) {
+    if sheet.tables.iter().any(|table| table.range.overlaps(&filter.range)) {
         return losses.add(Lost::Filters, usize::from(!filter.conditions.is_empty()));
     }
     let (first_row, first_col, last_row, last_col) = corners(filter.range);
-    // The rows are hidden already.
+    // The rows are already hidden.
     let mut is_whole =
         out.filter_automatic_off().autofilter(first_row, first_col, last_row, last_col).is_ok();
     for (col, condition) in &filter.conditions {
@@ -108,7 +108,7 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet, losses: &mut Los
                     .iter()
                     .filter(|cell| cell.at.col == *col && cell.at.row > filter.range.first_row);
                 let texts: Option<BTreeSet<&str>> = cells
-                    .map(|cell| if let Typed::Text(text) = &cell.value { Some(&text[..]) } else { None })
+                    .map(|cell| if let CellInput::Text(text) = &cell.value { Some(&text[..]) } else { None })
                     .collect();
                 is_whole &= texts.is_some();
                 let Some(texts) = texts else { continue };

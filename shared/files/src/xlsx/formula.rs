@@ -1,16 +1,16 @@
-//! Formulas as files have them. A file marks functions and parameters that are newer than Excel 2007 with
-//! prefixes, which nobody types.
+//! Formula syntax in xlsx files. Functions and parameters newer than Excel 2007 carry prefixes that users
+//! never type.
 
 use std::collections::BTreeSet;
 
-use rustidocs_sheet::formula::functions::{Trait, has, repeats_for_each, takes_array};
-use rustidocs_sheet::formula::scan::{Piece, bracketed_len, scan};
+use rustidocs_sheet::formula::functions::{FunctionTrait, has_trait, broadcasts_over, takes_array};
+use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 
-/// Prefixes that a file adds, the longest first.
+/// Prefixes added in files, longest first.
 const PREFIXES: [&str; 4] = ["_xlfn._xlws.", "_xlfn.", "_xlws.", "_xlpm."];
 
-/// Returns a formula as people type it, with its `=`. Returns `None` if it refers to another file.
-pub(super) fn typed(formula: &str) -> Option<String> {
+/// Converts a formula to input syntax, including the `=`. Returns `None` if it refers to another file.
+pub(super) fn to_input_syntax(formula: &str) -> Option<String> {
     let mut out = String::with_capacity(formula.len() + 1);
     out.push('=');
     let mut rest = formula.strip_prefix('=').unwrap_or(formula);
@@ -40,11 +40,11 @@ pub(super) fn typed(formula: &str) -> Option<String> {
         out.push(c);
         rest = &rest[c.len_utf8()..];
     }
-    Some(with_signs(out))
+    Some(restore_operators(out))
 }
 
-/// Replaces the functions by which a file writes `A1#` and `@A1:A9`, and removes the brackets of unions.
-fn with_signs(mut formula: String) -> String {
+/// Replaces the functions that encode `A1#` and `@A1:A9` in files, and removes the parentheses around unions.
+fn restore_operators(mut formula: String) -> String {
     if !["ANCHORARRAY(", "SINGLE(", "((", ",("].iter().any(|start| formula.contains(start)) {
         return formula;
     }
@@ -56,7 +56,7 @@ fn with_signs(mut formula: String) -> String {
             Token::Close => {
                 let Some((function, start, has_comma)) = calls.pop() else { break };
                 let outer = calls.iter().rfind(|(outer, ..)| !outer.is_empty());
-                let takes_union = outer.is_some_and(|(outer, ..)| has(outer, Trait::TakesUnion));
+                let takes_union = outer.is_some_and(|(outer, ..)| has_trait(outer, FunctionTrait::TakesUnion));
                 let (before, behind) = match function {
                     "ANCHORARRAY" => ("", "#"),
                     "SINGLE" => ("@(", ")"),
@@ -73,28 +73,28 @@ fn with_signs(mut formula: String) -> String {
     formula
 }
 
-/// Returns a plain formula of a file with `@` before each range that stands for one value. Such a range
-/// gives its cell in the row or column of the formula (implicit intersection).
-pub(crate) fn intersected(formula: &str, ranges: &BTreeSet<String>) -> String {
+/// Adds `@` before each range that a non-array formula uses as a single value. Such a range yields its cell
+/// in the formula's row or column (implicit intersection).
+pub(crate) fn add_implicit_intersection(formula: &str, ranges: &BTreeSet<String>) -> String {
     if ranges.is_empty() && !formula.contains('(') && !formula.contains(':') {
         return formula.to_owned();
     }
     let mut starts = Vec::new();
-    each_range(formula, ranges, |found| {
-        // These pass a range on as it is.
+    for_each_range(formula, ranges, |found| {
+        // These functions pass a range through unchanged.
         let passes = |call: &&Call<'_>| {
             call.function.is_empty() || matches!(call.function, "IF" | "CHOOSE") && call.place > 0
         };
         let taker = found.calls.iter().rev().find(|call| !passes(call));
         let takes_one = taker.is_none_or(|call| {
-            repeats_for_each(call.function, call.place)
+            broadcasts_over(call.function, call.place)
                 && !matches!(call.function, "ROW" | "COLUMN" | "TRANSPOSE" | "N" | "T")
         });
         let is_in_array = found.calls.iter().any(|call| takes_array(call.function, call.place));
         if found.is_certain && !is_in_array && (takes_one || found.is_operand) {
             starts.push(found.start);
         }
-        // Where an address is computed, the rows of a range mean its first one.
+        // When computing an address, a range's rows reduce to its first row.
         if let [outer @ .., Call { function: function @ ("ROW" | "COLUMN"), .. }] = found.calls
             && !is_in_array
             && outer.iter().any(|call| matches!(call.function, "ADDRESS" | "INDIRECT" | "OFFSET"))
@@ -109,19 +109,19 @@ pub(crate) fn intersected(formula: &str, ranges: &BTreeSet<String>) -> String {
     formula
 }
 
-/// Returns a formula as a file has it, and true if it must be an array formula there. `None` if it cannot be
-/// written.
-pub(super) fn written(formula: &str, ranges: &BTreeSet<String>, fills: bool) -> Option<(String, bool)> {
+/// Converts a formula to file syntax, and reports whether it must be an array formula. Returns `None` if it
+/// cannot be written.
+pub(super) fn to_file_syntax(formula: &str, ranges: &BTreeSet<String>, fills: bool) -> Option<(String, bool)> {
     let (mut out, mut has_at, mut has_anchor) = (String::new(), false, false);
     let mut reference_at = None;
     for piece in scan(formula).ok().filter(|_| can_be_written(formula))? {
         let mut text = match piece {
-            Piece::Reference { typed, .. } => {
+            FormulaToken::Reference { typed, .. } => {
                 reference_at = Some(out.len());
                 out.push_str(typed);
                 continue;
             }
-            Piece::Text(text) => text,
+            FormulaToken::Text(text) => text,
         };
         if let Some((start, rest)) = reference_at.take().zip(text.strip_prefix('#')) {
             out.insert_str(start, "ANCHORARRAY(");
@@ -134,21 +134,21 @@ pub(super) fn written(formula: &str, ranges: &BTreeSet<String>, fills: bool) -> 
         }
     }
     if has_at {
-        // Only a plain formula can say `@`, and only where it means it anyway.
-        return (!fills && intersected(&out, ranges) == formula).then_some((out, false));
+        // Only a non-array formula can express `@`, and only where it is implied anyway.
+        return (!fills && add_implicit_intersection(&out, ranges) == formula).then_some((out, false));
     }
     let is_array = fills || has_anchor || is_array(&out, ranges);
     Some((out, is_array))
 }
 
-/// Returns the text of a formula that is one text in quotes.
-pub(super) fn unquoted(formula: &str) -> Option<String> {
+/// Returns the string if the formula is a single string literal.
+pub(super) fn as_string_literal(formula: &str) -> Option<String> {
     let text = formula.strip_prefix('"')?.strip_suffix('"')?;
     (!text.replace("\"\"", "").contains('"')).then(|| text.replace("\"\"", "\""))
 }
 
-/// Returns the names that stand for several cells, in capitals.
-pub(crate) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
+/// Returns the uppercased names that refer to multiple cells.
+pub(crate) fn range_names(names: &[(String, String)]) -> BTreeSet<String> {
     let has_range =
         |formula| tokens(formula, &BTreeSet::new()).iter().any(|(_, it)| matches!(it, Token::CellRange));
     names
@@ -158,51 +158,51 @@ pub(crate) fn names_of_ranges(names: &[(String, String)]) -> BTreeSet<String> {
         .collect()
 }
 
-/// Longest formula in a file, code units of UTF-16. Excel refuses a file with a longer one.
+/// Maximum formula length in UTF-16 code units. Excel rejects files with longer formulas.
 pub(super) const UNITS_MAX: usize = 8_192;
 
-/// Returns true if a formula can be written. Parameters of `LET` and `LAMBDA` would need marks of their own.
+/// Returns true if a formula can be exported. `LET` and `LAMBDA` parameters would need their own prefixes.
 pub(super) fn can_be_written(formula: &str) -> bool {
     let upper = formula.to_uppercase();
     formula.encode_utf16().count() <= UNITS_MAX
         && !["LET(", "LAMBDA("].iter().any(|function| upper.contains(function))
 }
 
-/// Returns true if a formula computes with each cell of a range, such as `=SUM(A1:A3*2)`. In a file, such a
-/// formula is an array formula. Otherwise other programs take only one cell of the range. `ranges` are the
-/// names of ranges, in capitals.
+/// Returns true if a formula operates element-wise on a range, such as `=SUM(A1:A3*2)`. It must be exported
+/// as an array formula, or other applications use only one cell of the range. `ranges` holds the uppercased
+/// range names.
 fn is_array(formula: &str, ranges: &BTreeSet<String>) -> bool {
     let mut is_array = false;
-    each_range(formula, ranges, |FoundRange { calls, is_operand, .. }| {
-        // This function computes its arguments as arrays by itself, unless they have a condition.
+    for_each_range(formula, ranges, |RangeExpression { calls, is_operand, .. }| {
+        // This function already evaluates its arguments as arrays, unless they contain a condition.
         let is_in_product = calls.iter().any(|call| call.function == "SUMPRODUCT")
             && calls.iter().all(|call| !call.function.starts_with("IF"));
-        let for_each = calls.last().is_some_and(|call| repeats_for_each(call.function, call.place));
+        let for_each = calls.last().is_some_and(|call| broadcasts_over(call.function, call.place));
         is_array |= !is_in_product && (for_each || is_operand);
     });
     is_array
 }
 
-/// A part of a formula that may be several cells.
-struct FoundRange<'a> {
-    /// Its first byte.
+/// A subexpression that may evaluate to multiple cells.
+struct RangeExpression<'a> {
+    /// Its byte offset.
     start: usize,
-    /// The calls around it, the outermost first.
+    /// The enclosing calls, outermost first.
     calls: &'a [Call<'a>],
-    /// True if an operator stands beside it.
+    /// True if it is next to an operator.
     is_operand: bool,
-    /// False for `INDIRECT`, and for `OFFSET` without a size. They mostly give one cell.
+    /// False for `INDIRECT`, and for `OFFSET` without a size, which usually return one cell.
     is_certain: bool,
 }
 
-fn each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMut(FoundRange<'_>)) {
+fn for_each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMut(RangeExpression<'_>)) {
     let upper = formula.to_ascii_uppercase();
     let (starts, tokens): (Vec<usize>, Vec<Token<'_>>) = tokens(&upper, ranges).into_iter().unzip();
     let is_operator = |at: usize| matches!(tokens.get(at), Some(Token::Operator)) && at > 0;
     let mut calls: Vec<Call<'_>> = Vec::new();
     for (at, token) in tokens.iter().enumerate() {
         if let (Token::Comma | Token::Close, Some(call)) = (token, calls.last_mut()) {
-            // Without a row or a column, this function gives all of them.
+            // With no row or column, this function returns all of them.
             let is_all = matches!(tokens[..at], [.., Token::Comma] | [.., Token::Comma, Token::Zero]);
             call.gives_range |= call.function == "INDEX" && is_all;
             call.place += 1;
@@ -224,42 +224,42 @@ fn each_range(formula: &str, ranges: &BTreeSet<String>, mut visit: impl FnMut(Fo
         let Some((first, is_certain)) = found else { continue };
         let is_operand = is_operator(first.saturating_sub(1)) || is_operator(at + 1);
         let is_certain = is_certain && !upper[..starts[first]].ends_with(['@', ':']);
-        visit(FoundRange { start: starts[first], calls: &calls, is_operand, is_certain });
+        visit(RangeExpression { start: starts[first], calls: &calls, is_operand, is_certain });
     }
 }
 
-/// A call whose bracket is open.
+/// A call whose parenthesis is still open.
 struct Call<'a> {
     function: &'a str,
-    /// Position of its first token.
+    /// Index of its first token.
     start: usize,
-    /// Position of its current argument.
+    /// Index of its current argument.
     place: usize,
-    /// True if its result may be several cells.
+    /// True if it may return multiple cells.
     gives_range: bool,
 }
 
-/// A part of a formula.
+/// A formula token.
 enum Token<'a> {
-    /// A bracket, with the name of its function if it has one.
+    /// An opening parenthesis, with its function name if any.
     Open(&'a str),
     Close,
     Comma,
     Operator,
-    /// A reference to several cells, or a name for them.
+    /// A multi-cell reference or named range.
     CellRange,
     Zero,
     Other,
 }
 
-/// Returns the parts of a formula, each with its first byte.
+/// Returns a formula's tokens with their byte offsets.
 fn tokens<'a>(formula: &'a str, ranges: &BTreeSet<String>) -> Vec<(usize, Token<'a>)> {
     let start = |part: &str| part.as_ptr().addr() - formula.as_ptr().addr();
     let mut tokens = Vec::new();
     for piece in scan(formula).unwrap_or_default() {
         let text = match piece {
-            Piece::Text(text) => text,
-            Piece::Reference { target, typed, .. } => {
+            FormulaToken::Text(text) => text,
+            FormulaToken::Reference { target, typed, .. } => {
                 tokens.push((
                     start(typed),
                     if target.last.is_some() { Token::CellRange } else { Token::Other },
@@ -268,7 +268,7 @@ fn tokens<'a>(formula: &'a str, ranges: &BTreeSet<String>) -> Vec<(usize, Token<
             }
         };
         let is_sign = |c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.');
-        // Every second part is a text in quotes.
+        // Every other part is a quoted string.
         for (index, part) in text.split('"').enumerate() {
             if index % 2 == 1 {
                 tokens.push((start(part), Token::Other));
@@ -302,18 +302,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_of_newer_functions_are_removed_but_not_in_texts() {
+    fn function_prefixes_are_stripped_outside_strings() {
         assert_eq!(
-            typed("_xlfn._xlws.SORT(A1:A3)&\"_xlfn.\"&'it''s'!B2").as_deref(),
+            to_input_syntax("_xlfn._xlws.SORT(A1:A3)&\"_xlfn.\"&'it''s'!B2").as_deref(),
             Some("=SORT(A1:A3)&\"_xlfn.\"&'it''s'!B2")
         );
-        assert_eq!([typed("[1]Sheet1!A1"), typed("'[1]Sheet1'!A1")], [None, None]);
+        assert_eq!([to_input_syntax("[1]Sheet1!A1"), to_input_syntax("'[1]Sheet1'!A1")], [None, None]);
     }
 
     #[test]
-    fn formulas_that_compute_with_each_cell_of_a_range_are_array_formulas() {
+    fn element_wise_formulas_are_array_formulas() {
         let names = [("Price", "=Sheet1!$A$1:$A$3"), ("Rate", "=Sheet1!$B$1")];
-        let ranges = names_of_ranges(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
+        let ranges = range_names(&names.map(|(name, cells)| (name.to_owned(), cells.to_owned())));
         for array in [
             "=SUM(A1:A3*2)",
             "=SUM(-A1:A3)",

@@ -1,5 +1,5 @@
-//! Everything around the values of a sheet: styles, sizes, frozen lines and merged cells. Counts the parts
-//! that are not kept.
+//! Everything in a sheet other than its values: styles, sizes, frozen panes and merged cells. Counts
+//! unsupported features.
 
 use std::collections::BTreeSet;
 
@@ -16,60 +16,60 @@ use shared::limits::{
 use super::address::ranges;
 use super::{DIGIT_PIXELS, POINT_PIXELS};
 use crate::FileError;
-use crate::arrays::Arrays;
+use crate::arrays::ArrayFormulas;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, attribute, flag, number};
 
-/// Most columns with one width. Some programs write the width of all unused columns.
+/// Maximum number of columns sharing one width. Some applications write a width for every unused column.
 const EQUAL_COLUMNS_MAX: usize = 1_000;
 
-/// Greatest height of a row with one line of usual letters, points.
+/// Maximum height in points of a single-line row in the default font.
 const PLAIN_POINTS_MAX: f64 = 17.0;
 
-/// The parts of a sheet beside its values.
+/// A sheet's non-value data.
 #[derive(Default)]
-pub(super) struct Layout {
+pub(super) struct WorksheetLayout {
     /// Cells with their styles.
     pub(super) styles: Vec<(Position, usize)>,
     pub(super) lines: Vec<ImportedDimension>,
     /// Numbers of frozen rows and columns.
     pub(super) frozen: Position,
     pub(super) merges: Vec<CellRange>,
-    /// True if the part must be read again: for conditional formats, lists to choose from, and settings.
+    /// True if the part needs a second pass for conditional formats, drop-down lists and settings.
     pub(super) has_rules: bool,
     pub(super) has_lists: bool,
     pub(super) has_settings: bool,
     pub(super) hides_grid: bool,
-    /// Width of the columns that have none of their own, digits.
+    /// Default column width, in digits.
     pub(super) usual_width: Option<f64>,
-    /// Levels of grouped rows, and of grouped columns.
+    /// Outline levels for rows and for columns.
     levels: [Levels; 2],
-    pub(super) arrays: Arrays,
+    pub(super) arrays: ArrayFormulas,
     /// The results of what-if tables.
     pub(super) data_tables: Vec<CellRange>,
-    /// True if the current cell has metadata. It marks an array formula that spills.
+    /// True if the current cell has metadata, which marks a dynamic array formula.
     is_dynamic: bool,
     /// The first cell in view.
     in_view: Position,
-    /// Position of the next cell, if it does not say its own.
+    /// Position of the next cell, if it does not specify one.
     next: Position,
-    /// True if a row or column has a style. Then cells without one must say so.
+    /// True if any row or column has a style, in which case unstyled cells must be marked explicitly.
     has_line_styles: bool,
 }
 
-/// Reads the part of a sheet.
-pub(super) fn read(package: &mut Package<'_>, part: &str, losses: &mut Losses) -> Result<Layout, FileError> {
-    let mut layout = Layout::default();
-    package.elements(part, |element| layout.take(element, losses))?;
+/// Reads a worksheet part.
+pub(super) fn read(package: &mut Package<'_>, part: &str, losses: &mut Losses) -> Result<WorksheetLayout, FileError> {
+    let mut layout = WorksheetLayout::default();
+    package.visit_elements(part, |element| layout.read_element(element, losses))?;
     Ok(layout)
 }
 
-impl Layout {
-    fn take(&mut self, element: &BytesStart<'_>, losses: &mut Losses) -> Result<(), FileError> {
+impl WorksheetLayout {
+    fn read_element(&mut self, element: &BytesStart<'_>, losses: &mut Losses) -> Result<(), FileError> {
         match element.local_name().as_ref() {
-            "c" => self.take_cell(element)?,
-            "row" => self.take_row(element),
-            "col" => self.take_columns(element),
+            "c" => self.read_cell(element)?,
+            "row" => self.read_row(element),
+            "col" => self.read_columns(element),
             "f" if attribute(element, "t").as_deref() == Some("array") => {
                 if let Some(range) = range(element) {
                     self.arrays.add(range, !self.is_dynamic)?;
@@ -107,7 +107,7 @@ impl Layout {
                     Lost::SheetDetails,
                     usize::from(is_off("showZeros") || flag(element, "rightToLeft")),
                 );
-                let first = attribute(element, "topLeftCell").and_then(|name| Position::named(&name));
+                let first = attribute(element, "topLeftCell").and_then(|name| Position::from_a1(&name));
                 self.in_view = first.unwrap_or_default();
             }
             "pane" if attribute(element, "state").is_some_and(|state| state.starts_with("frozen")) => {
@@ -118,25 +118,25 @@ impl Layout {
         Ok(())
     }
 
-    /// Takes the frozen lines. Returns false if they are too many.
+    /// Reads the frozen rows and columns. Returns false if there are too many.
     fn freeze(&mut self, pane: &BytesStart<'_>) -> bool {
-        // The file counts them from the first line in view. Here, those before it are frozen too, because
-        // nobody could reach them otherwise.
+        // The file counts from the first visible row or column. We also freeze those before it, which would
+        // otherwise be unreachable.
         let end = |name: &str, first: usize| match number::<f64>(pane, name) {
             Some(count) if count >= 1.0 => first.saturating_add(count as usize),
             _ => 0,
         };
         let frozen = Position { row: end("ySplit", self.in_view.row), col: end("xSplit", self.in_view.col) };
         let is_possible = frozen.row <= FROZEN_LINES_MAX && frozen.col <= FROZEN_LINES_MAX;
-        // Others are those of single people.
+        // Any other panes belong to per-user views.
         if is_possible && self.frozen == Position::default() {
             self.frozen = frozen;
         }
         is_possible
     }
 
-    fn take_cell(&mut self, element: &BytesStart<'_>) -> Result<(), FileError> {
-        if let Some(at) = attribute(element, "r").and_then(|name| Position::named(&name)) {
+    fn read_cell(&mut self, element: &BytesStart<'_>) -> Result<(), FileError> {
+        if let Some(at) = attribute(element, "r").and_then(|name| Position::from_a1(&name)) {
             self.next = at;
         }
         self.is_dynamic = attribute(element, "cm").is_some();
@@ -151,16 +151,16 @@ impl Layout {
         Ok(())
     }
 
-    fn take_row(&mut self, element: &BytesStart<'_>) {
+    fn read_row(&mut self, element: &BytesStart<'_>) {
         let following = self.next.row + usize::from(self.next.col > 0);
         let row = number::<usize>(element, "r").map_or(following, |row| row.saturating_sub(1));
         self.next = Position { row, col: 0 };
         self.group(element, Axis::Row, row, usize::from(row < SHEET_ROWS_MAX));
-        // Programs also write the heights that they have found for large letters and for several lines.
+        // Applications also write the heights they computed for large fonts and multi-line text.
         let height = number::<f64>(element, "ht")
             .filter(|points| flag(element, "customHeight") || *points > PLAIN_POINTS_MAX);
         let style = number(element, "s").filter(|style| *style > 0 && flag(element, "customFormat"));
-        self.add_lines(ImportedDimension {
+        self.add_dimensions(ImportedDimension {
             range: DimensionRange { axis: Axis::Row, at: row, count: usize::from(row < SHEET_ROWS_MAX) },
             size: height.map(|points| (points * POINT_PIXELS).round()),
             hidden: flag(element, "hidden"),
@@ -168,16 +168,16 @@ impl Layout {
         });
     }
 
-    fn take_columns(&mut self, element: &BytesStart<'_>) {
+    fn read_columns(&mut self, element: &BytesStart<'_>) {
         let Some(first) = number::<usize>(element, "min").and_then(|min| min.checked_sub(1)) else { return };
         let end = number::<usize>(element, "max").unwrap_or(first + 1).min(SHEET_COLS_MAX);
         let count = end.saturating_sub(first);
         self.group(element, Axis::Col, first, count);
         let width = number::<f64>(element, "width").filter(|digits| {
-            (flag(element, "customWidth") || digits * DIGIT_PIXELS > Axis::Col.usual_size())
+            (flag(element, "customWidth") || digits * DIGIT_PIXELS > Axis::Col.default_size())
                 && count <= EQUAL_COLUMNS_MAX
         });
-        self.add_lines(ImportedDimension {
+        self.add_dimensions(ImportedDimension {
             range: DimensionRange { axis: Axis::Col, at: first, count },
             size: width.map(|digits| (digits * DIGIT_PIXELS).round()),
             hidden: flag(element, "hidden"),
@@ -192,7 +192,8 @@ impl Layout {
         }
     }
 
-    /// Merges each text that is centred across empty cells with them. `across` are the styles that say so.
+    /// Merges text centered across empty cells with those cells. `across` holds the styles with that
+    /// alignment.
     pub(super) fn merge_centered(&mut self, across: &BTreeSet<usize>, cells: &[ImportedCell]) {
         let is_filled = |at: &Position| cells.binary_search_by_key(at, |cell| cell.at).is_ok();
         let centered: Vec<Position> =
@@ -201,13 +202,14 @@ impl Layout {
             centered.chunk_by(|at, next| *next == Position { col: at.col + 1, ..*at } && !is_filled(next));
         for run in runs.filter(|run| run.len() > 1 && is_filled(&run[0])) {
             let range = CellRange::between(run[0], run[run.len() - 1]);
-            if self.merges.len() < FILE_MERGES_MAX && !self.merges.iter().any(|other| other.touches(&range)) {
+            if self.merges.len() < FILE_MERGES_MAX && !self.merges.iter().any(|other| other.overlaps(&range)) {
                 self.merges.push(range);
             }
         }
     }
 
-    /// Returns the groups of lines, and true for collapsed ones. In the file, the lines of these are hidden.
+    /// Returns the row and column groups and whether each is collapsed. The file marks a collapsed group's
+    /// members as hidden.
     pub(super) fn take_groups(&mut self, losses: &mut Losses) -> Vec<(DimensionRange, bool)> {
         let mut found = Vec::new();
         for (axis, levels) in [Axis::Row, Axis::Col].into_iter().zip(&self.levels) {
@@ -221,7 +223,8 @@ impl Layout {
                 let first = hidden.partition_point(|one| one.range.at < lines.start);
                 let end = hidden.partition_point(|one| one.range.at < lines.end);
                 let inside = &mut hidden[first..end];
-                // Groups in a collapsed one are open, because all lines are shown by now.
+                // Groups nested in a collapsed one are expanded, because their members have been unhidden by
+                // now.
                 let is_collapsed =
                     inside.iter().filter(|one| one.hidden).map(|one| one.range.count).sum::<usize>()
                         >= lines.len();
@@ -234,8 +237,8 @@ impl Layout {
         found
     }
 
-    fn add_lines(&mut self, mut lines: ImportedDimension) {
-        // Programs write the height 0 for a hidden line.
+    fn add_dimensions(&mut self, mut lines: ImportedDimension) {
+        // Applications write a size of 0 for a hidden row or column.
         lines.size = lines.size.filter(|size| *size >= 1.0);
         self.has_line_styles |= lines.style.is_some();
         if lines.range.count > 0 && (lines.size.is_some() || lines.hidden || lines.style.is_some()) {
@@ -244,7 +247,7 @@ impl Layout {
     }
 }
 
-/// Reads the attribute `ref`, such as `A1:B2`.
+/// Parses the `ref` attribute, such as `A1:B2`.
 pub(super) fn range(element: &BytesStart<'_>) -> Option<CellRange> {
     ranges(&attribute(element, "ref")?).pop()
 }

@@ -1,15 +1,16 @@
-//! Files of Excel and many other programs (Office Open XML, ECMA-376 part 1, SpreadsheetML).
+//! The xlsx format, used by Excel and many other applications (Office Open XML, ECMA-376 part 1,
+//! SpreadsheetML).
 //!
 //! # Layout
 //!
-//! - `read`: reads a file. `calamine` reads values, formulas and styles. `layout`: everything around them.
-//!   `notes`: notes on cells. `shared_formulas`: formulas that were filled into many cells.
+//! - `read`: reads a file. `calamine` reads values, formulas and styles. `layout`: everything else. `notes`:
+//!   cell notes. `shared_formulas`: formulas filled across many cells.
 //! - `write`: writes a file with `rust_xlsxwriter`.
-//! - `look`: styles in both directions. `formula`: formulas as files have them. `address`: ranges.
-//! - `scope`: names of one sheet, and references to several sheets. `theme`: colours.
-//!   `table_styles`: those that a file defines itself.
-//! - `drawings` (pictures, text boxes), `charts`, `tables`, `filters`, `settings` (of sheets, and links),
-//!   `rules` (conditional formats) and `lists` (to choose from): each in both directions.
+//! - `styles`: style import and export. `formula`: formula syntax in files. `address`: ranges.
+//! - `scope`: sheet-scoped names and multi-sheet references. `theme`: colors. `table_styles`: custom table
+//!   styles.
+//! - `drawings` (images, text boxes), `charts`, `tables`, `filters`, `settings` (sheet settings, links),
+//!   `rules` (conditional formats) and `lists` (drop-downs): import and export.
 
 mod address;
 mod charts;
@@ -17,8 +18,8 @@ mod drawings;
 mod filters;
 pub(crate) mod formula;
 mod layout;
-mod lists;
-mod look;
+mod validations;
+mod styles;
 mod notes;
 mod read;
 mod rules;
@@ -30,16 +31,16 @@ mod tables;
 mod theme;
 pub(crate) mod write;
 
-pub(super) use look::usual_font;
+pub(super) use styles::normalize_font;
 pub(super) use read::{cell, read};
 pub(super) use write::write;
 
-/// Width of a digit and its share of a cell's margins, pixels. Files count the width of a column in digits of
+/// Pixel width of a digit, including its share of the cell padding. Files measure column width in digits of
 /// their own font. Ours is larger, and a number that fits there must fit here.
 pub(crate) const DIGIT_PIXELS: f64 = 8.5;
 
-/// Pixels of a row for each point of its height in a file. So a row of 15 points has our usual height.
+/// Pixels per point of row height, so that a 15-point row gets our default height.
 pub(crate) const POINT_PIXELS: f64 = 26.0 / 15.0;
 
-/// Width of a digit in the usual font of a file, pixels.
+/// Pixel width of a digit in the default xlsx font.
 pub(crate) const THEIR_DIGIT_PIXELS: f64 = 7.0;

@@ -1,4 +1,4 @@
-//! Notes on cells, as Excel has had them since 2007. Its newer conversations are not read.
+//! Cell notes, as in Excel since 2007. The newer threaded comments are not imported.
 
 use rustidocs_sheet::Position;
 use rustidocs_sheet::exchange::imported_workbook::ImportedNote;
@@ -9,19 +9,20 @@ use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, number};
 
-/// Start of an author's name that stands for a conversation. Its note only says that newer programs show it.
+/// Author name prefix that marks a threaded comment. Its note is only a placeholder pointing to newer
+/// applications.
 const CONVERSATION: &str = "tc=";
 
-/// Reads the notes of a part with a sheet.
+/// Reads a worksheet part's notes.
 pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
     losses: &mut Losses,
 ) -> Result<Vec<ImportedNote>, FileError> {
     let mut notes = Vec::new();
-    for relation in package.relations(sheet)?.iter().filter(|relation| relation.kind == "comments") {
+    for relation in package.relationships(sheet)?.iter().filter(|relation| relation.kind == "comments") {
         let mut authors = Vec::new();
-        package.trees(&relation.target, &["author", "comment"], |element| match element.name() {
+        package.visit_trees(&relation.target, &["author", "comment"], |element| match element.name() {
             "author" => authors.push(element.text),
             _ => notes.extend(note(&element, &authors, losses)),
         })?;
@@ -30,15 +31,15 @@ pub(super) fn read(
 }
 
 fn note(comment: &Element, authors: &[String], losses: &mut Losses) -> Option<ImportedNote> {
-    let at = Position::named(&comment.attribute("ref")?)?;
+    let at = Position::from_a1(&comment.attribute("ref")?)?;
     let author = number(&comment.start, "authorId").and_then(|at: usize| authors.get(at));
     let author = author.map_or("", |name| name.trim());
     if author.starts_with(CONVERSATION) {
         losses.add(Lost::Notes, 1);
         return None;
     }
-    // Most programs begin a note with the name of its author.
-    let text = comment.texts("t");
+    // Most applications start a note with the author's name.
+    let text = comment.joined_text("t");
     let after_name = text.trim().strip_prefix(author).and_then(|rest| rest.strip_prefix(':'));
     let text = after_name.filter(|_| !author.is_empty()).unwrap_or(&text).trim();
     let kept = &text[..text.floor_char_boundary(NOTE_BYTES_MAX)];

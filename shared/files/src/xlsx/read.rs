@@ -9,23 +9,23 @@ use rustidocs_sheet::exchange::imported_workbook::{
     ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
 };
 use rustidocs_sheet::style::rules::{Operand, Test};
-use rustidocs_sheet::{Axis, Locale, Position, Style, Typed};
+use rustidocs_sheet::{Axis, Locale, Position, Style, CellInput};
 use shared::limits::{SHEET_CELLS_MAX, SHEETS_MAX};
 
-use super::layout::{self, Layout};
-use super::scope::Scope;
+use super::layout::{self, WorksheetLayout};
+use super::scope::WorkbookScope;
 use super::shared_formulas::SharedFormulas;
 use super::theme::Theme;
-use super::{DIGIT_PIXELS, drawings, formula, lists, look, notes, rules, settings, tables};
-use crate::kept_values::{keep, mark};
+use super::{DIGIT_PIXELS, drawings, formula, validations, styles, notes, rules, settings, tables};
+use crate::cached_values::{replace_with_value, mark};
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, attribute, damaged, flag};
 use crate::{FileError, date_time};
 
-/// Days between the first days of the two calendars that files use.
+/// Days between the epochs of the two date systems.
 const DAYS_UNTIL_1904: f64 = 1_462.0;
 
-/// Parts of a file that are not kept, by the beginnings of their paths.
+/// Unsupported parts, by path prefix.
 const LOST_PARTS: [(&str, Lost); 3] = [
     ("xl/richData/richValueRel.xml", Lost::Pictures),
     ("xl/pivotTables/pivotTable", Lost::PivotTables),
@@ -38,7 +38,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     let mut losses = Losses::default();
     LOST_PARTS.iter().for_each(|(start, what)| losses.add(*what, package.count(start)));
     let (mut rich_texts, mut is_new) = (0, false);
-    package.elements("xl/sharedStrings.xml", |element| {
+    package.visit_elements("xl/sharedStrings.xml", |element| {
         match element.local_name().as_ref() {
             "si" => is_new = true,
             "rPr" => rich_texts += usize::from(std::mem::take(&mut is_new)),
@@ -48,18 +48,18 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     })?;
     losses.add(Lost::RichTexts, rich_texts);
     let ((main, parts, iterates), theme) = (sheet_parts(&mut package)?, Theme::read(&mut package)?);
-    let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(refused)?;
+    let mut workbook: Xlsx<_> = Xlsx::new(Cursor::new(file)).map_err(to_file_error)?;
     let (mut book, mut detailed, mut all_arrays) = (ImportedWorkbook::default(), BTreeSet::new(), Vec::new());
     let mut across = BTreeSet::new();
     let known = workbook.sheets_metadata().to_vec();
     if known.len() > SHEETS_MAX {
         return Err(FileError::TooLarge(format!("it has more than {SHEETS_MAX} sheets")));
     }
-    let mut scope = Scope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
+    let mut scope = WorkbookScope::new(known.iter().map(|sheet| sheet.name.clone()).collect());
     for (place, (sheet, part)) in known.into_iter().zip(parts).enumerate() {
         let hidden = sheet.visible != SheetVisible::Visible;
         if sheet.typ != SheetType::WorkSheet {
-            // A chart sheet becomes an empty sheet under its chart.
+            // A chart sheet becomes an empty sheet with the chart on top.
             let mut sheet = ImportedSheet { name: sheet.name, ..ImportedSheet::default() };
             (sheet.properties.hidden, sheet.properties.hides_grid) = (hidden, true);
             (sheet.properties.page.landscape, sheet.properties.page.fit) = (true, Some([1, 1]));
@@ -73,22 +73,22 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         let mut layout = layout::read(&mut package, &part, &mut losses)?;
         let mut notes = notes::read(&mut package, &part, &mut losses)?;
         let is_1904 = workbook.has_1904_epoch();
-        let mut reader = workbook.worksheet_cells_reader(&sheet.name).map_err(refused)?;
+        let mut reader = workbook.worksheet_cells_reader(&sheet.name).map_err(to_file_error)?;
         if book.styles.is_empty() {
             let those = |test: fn(&calamine::Style) -> bool| {
                 reader.styles().iter().zip(0..).filter(|(style, _)| test(style)).map(|(_, at)| at).collect()
             };
-            (detailed, across) = (those(look::has_more), those(look::is_centered_across));
-            book.styles = reader.styles().iter().map(|style| look::read(style, locale)).collect();
+            (detailed, across) = (those(styles::has_unsupported_features), those(styles::is_centered_across));
+            book.styles = reader.styles().iter().map(|style| styles::read(style, locale)).collect();
         }
         let (mut cells, mut shared) = (Vec::new(), SharedFormulas::default());
-        while let Some(found) = reader.next_cell_with_formula_metadata().map_err(refused)? {
+        while let Some(found) = reader.next_cell_with_formula_metadata().map_err(to_file_error)? {
             if cells.len() >= SHEET_CELLS_MAX {
                 return Err(FileError::TooLarge("it has too many cells".to_owned()));
             }
             let at = Position { row: found.pos.0 as usize, col: found.pos.1 as usize };
             let cell = cell(at, found.value, found.formula.and_then(|it| shared.formula(at, it)), is_1904);
-            if cell.value != Typed::Nothing || cell.formula.is_some() || shared.is_awaited(at) {
+            if cell.value != CellInput::Nothing || cell.formula.is_some() || shared.is_pending(at) {
                 cells.push(cell);
             }
         }
@@ -97,7 +97,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             if layout.data_tables.iter().any(|table| table.contains((at.row, at.col))) {
                 mark(
                     *at,
-                    "It belongs to a what-if table, which is not computed here.",
+                    "It is part of a what-if data table, which is not supported.",
                     &mut notes,
                     &mut losses,
                 );
@@ -105,7 +105,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         }
         layout.merge_centered(&across, &cells);
         let groups = layout.take_groups(&mut losses);
-        let Layout {
+        let WorksheetLayout {
             mut styles,
             mut lines,
             merges,
@@ -120,7 +120,7 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         } = layout;
         all_arrays.push((place, arrays));
         losses.add(Lost::CellDetails, usize::from(styles.iter().any(|(_, style)| detailed.contains(style))));
-        // Many programs write a style where nothing is special.
+        // Many applications write a style even for default formatting.
         let is_plain =
             |style: usize| book.styles.get(style).is_none_or(|style| Some(style) == book.styles.first());
         lines.iter_mut().for_each(|lines| lines.style = lines.style.filter(|style| !is_plain(*style)));
@@ -154,9 +154,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
             sheet.rules = rules::read(&mut package, &part, &theme, &mut losses)?;
         }
         if has_lists {
-            sheet.lists = lists::read(&mut package, &part, &mut losses)?;
+            sheet.lists = validations::read(&mut package, &part, &mut losses)?;
         }
-        add_usual(&mut sheet, &book.styles, usual_width);
+        apply_defaults(&mut sheet, &book.styles, usual_width);
         sheet.charts = drawings::read(&mut package, &part, &theme, &sheet, &mut losses)?;
         book.sheets.push(sheet);
     }
@@ -164,27 +164,27 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         first.properties.iterates = iterates;
     }
     let charts =
-        book.sheets.iter().flat_map(|sheet| &sheet.charts).filter(|chart| chart.kind.draws_cells()).count();
+        book.sheets.iter().flat_map(|sheet| &sheet.charts).filter(|chart| chart.kind.plots_data()).count();
     losses.add(Lost::Charts, package.count("xl/charts/chart").saturating_sub(charts));
-    let (names, others) = scope.define(Scope::read_names(&mut package, &main)?);
+    let (names, others) = scope.define(WorkbookScope::read_names(&mut package, &main)?);
     losses.add(Lost::Names, others);
-    let (has_values, ranges) = (book.has_values(), formula::names_of_ranges(&names));
+    let (has_values, ranges) = (book.has_cached_values(), formula::range_names(&names));
     for (sheet, (place, arrays)) in book.sheets.iter_mut().zip(all_arrays) {
         let typed = |stored: &str, at| {
-            let plain = scope.typed(stored, (Some(place), Some(at)))?;
-            let meant = if arrays.has(at) { plain.clone() } else { formula::intersected(&plain, &ranges) };
-            // Only an address can have `@` before it.
+            let plain = scope.to_input_syntax(stored, (Some(place), Some(at)))?;
+            let meant = if arrays.contains(at) { plain.clone() } else { formula::add_implicit_intersection(&plain, &ranges) };
+            // Only an address can take an `@` prefix.
             if scope.tables.is_empty() || meant != plain {
                 Some(meant)
             } else {
-                scope.with_tables(stored, (Some(place), Some(at)))
+                scope.to_input_syntax_with_tables(stored, (Some(place), Some(at)))
             }
         };
         let before = sheet.rules.len();
         sheet.rules.retain_mut(|(range, rule)| match (rule.test, &mut rule.values[..]) {
             (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(text)]) => {
                 let first = Position { row: range.first_row, col: range.first_col };
-                scope.typed(text, (Some(place), Some(first))).map(|typed| *text = typed).is_some()
+                scope.to_input_syntax(text, (Some(place), Some(first))).map(|typed| *text = typed).is_some()
             }
             _ => true,
         });
@@ -192,8 +192,8 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
         for cell in &mut sheet.cells {
             let Some(stored) = cell.formula.take() else { continue };
             match typed(&stored, cell.at) {
-                None if has_values && cell.value != Typed::Nothing => {
-                    keep(cell, &stored, &mut sheet.notes, &mut losses)
+                None if has_values && cell.value != CellInput::Nothing => {
+                    replace_with_value(cell, &stored, &mut sheet.notes, &mut losses)
                 }
                 // Without a value, the cell shows an error.
                 typed => cell.formula = typed.or_else(|| Some(format!("={stored}"))),
@@ -206,9 +206,9 @@ pub(crate) fn read(file: &[u8], locale: &Locale) -> Result<(ImportedWorkbook, Lo
     Ok((book, losses))
 }
 
-/// Adds what a file says of all cells: their font, and the width of columns. Also adds the heights of rows
-/// with large letters, which libraries leave to the program that shows the file.
-fn add_usual(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
+/// Applies the file's default font and column width. Also sets the heights of rows with large fonts, which
+/// libraries leave to the viewing application.
+fn apply_defaults(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
     let lines = |axis, at, count, size, style| ImportedDimension {
         range: DimensionRange { axis, at, count },
         size,
@@ -234,13 +234,13 @@ fn add_usual(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
     }
     let width = width
         .map(|digits| (digits * DIGIT_PIXELS).round())
-        .filter(|pixels| (pixels / Axis::Col.usual_size() - 0.85).abs() > 0.2);
+        .filter(|pixels| (pixels / Axis::Col.default_size() - 0.85).abs() > 0.2);
     sheet.lines.extend(
         widths.into_iter().filter(|_| width.is_some()).map(|col| lines(Axis::Col, col, 1, width, None)),
     );
     sheet.lines.extend(
         scales.into_iter().map(|(row, scale)| {
-            lines(Axis::Row, row, 1, Some((scale * Axis::Row.usual_size()).round()), None)
+            lines(Axis::Row, row, 1, Some((scale * Axis::Row.default_size()).round()), None)
         }),
     );
     if styles.first().is_some_and(|usual| *usual != Style::default()) {
@@ -248,14 +248,14 @@ fn add_usual(sheet: &mut ImportedSheet, styles: &[Style], width: Option<f64>) {
     }
 }
 
-/// Returns the path of the workbook, those of the sheets in their order, and true if it iterates.
+/// Returns the workbook path, the sheet paths in order, and whether iteration is enabled.
 fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>, bool), FileError> {
-    let whole = package.relations("")?;
+    let whole = package.relationships("")?;
     let workbook = whole.into_iter().find(|relation| relation.kind == "officeDocument");
     let workbook = workbook.ok_or(FileError::Unknown)?.target;
-    let relations = package.relations(&workbook)?;
+    let relations = package.relationships(&workbook)?;
     let (mut parts, mut iterates) = (Vec::new(), false);
-    package.elements(&workbook, |element| {
+    package.visit_elements(&workbook, |element| {
         iterates |= element.local_name().as_ref() == "calcPr" && flag(element, "iterate");
         if element.local_name().as_ref() == "sheet" {
             let id = attribute(element, "id").unwrap_or_default();
@@ -267,7 +267,7 @@ fn sheet_parts(package: &mut Package<'_>) -> Result<(String, Vec<String>, bool),
     Ok((workbook, parts, iterates))
 }
 
-/// Makes a cell from what calamine has read. `has_1904_epoch` tells the calendar of the file.
+/// Builds a cell from calamine's output. `has_1904_epoch` gives the file's date system.
 pub(crate) fn cell(
     at: Position,
     value: DataRef<'_>,
@@ -275,30 +275,30 @@ pub(crate) fn cell(
     has_1904_epoch: bool,
 ) -> ImportedCell {
     let shift = if has_1904_epoch { DAYS_UNTIL_1904 } else { 0.0 };
-    // A constant error is a formula here.
+    // We represent an error constant as a formula.
     let formula = match (&value, formula) {
         (DataRef::Error(error), None) => Some(error.to_string()),
         (_, formula) => formula,
     };
     let value = match value {
-        DataRef::Int(number) => Typed::Number(number as f64, None),
-        DataRef::Float(number) if number.is_finite() => Typed::Number(number, None),
+        DataRef::Int(number) => CellInput::Number(number as f64, None),
+        DataRef::Float(number) if number.is_finite() => CellInput::Number(number, None),
         DataRef::DateTime(date_time) => {
-            // A time without a day is the same in both calendars. People multiply it, to get hours.
+            // A time with no date is the same in both date systems. Users multiply it to get hours.
             let shift = if date_time.is_duration() || date_time.as_f64() < 1.0 { 0.0 } else { shift };
-            Typed::Number(date_time.as_f64() + shift, None)
+            CellInput::Number(date_time.as_f64() + shift, None)
         }
-        DataRef::String(text) => Typed::Text(text),
+        DataRef::String(text) => CellInput::Text(text),
         DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => date_time::read(text),
-        DataRef::SharedString(text) => Typed::Text(text.to_owned()),
-        DataRef::Bool(value) => Typed::Bool(value),
-        DataRef::Error(error) => Typed::Text(error.to_string()),
-        DataRef::Float(_) | DataRef::Empty => Typed::Nothing,
+        DataRef::SharedString(text) => CellInput::Text(text.to_owned()),
+        DataRef::Bool(value) => CellInput::Bool(value),
+        DataRef::Error(error) => CellInput::Text(error.to_string()),
+        DataRef::Float(_) | DataRef::Empty => CellInput::Nothing,
     };
     ImportedCell { at, value, formula }
 }
 
-fn refused(error: XlsxError) -> FileError {
+fn to_file_error(error: XlsxError) -> FileError {
     match error {
         XlsxError::Password => FileError::Locked,
         error => damaged(error),

@@ -1,4 +1,4 @@
-//! Conditional formats in both directions (ECMA-376 part 1, `cfRule` and `dxf`).
+//! Conditional format import and export (ECMA-376 part 1, `cfRule` and `dxf`).
 
 use rust_xlsxwriter::{
     ConditionalFormat2ColorScale, ConditionalFormat3ColorScale, ConditionalFormatBlank,
@@ -6,27 +6,27 @@ use rust_xlsxwriter::{
     ConditionalFormatDuplicate, ConditionalFormatFormula, ConditionalFormatText, ConditionalFormatTextRule,
     ConditionalFormatType, ConditionalFormatValue, Formula, Worksheet, XlsxError,
 };
-use rustidocs_sheet::formula::{absolute, shift};
-use rustidocs_sheet::style::rules::{Operand, Rule, Stop, Test, Threshold};
+use rustidocs_sheet::formula::{to_absolute, shift};
+use rustidocs_sheet::style::rules::{Operand, Rule, ColorStop, Test, Threshold};
 use rustidocs_sheet::style::{Border, BorderLine, Borders};
 use rustidocs_sheet::{CellRange, Position, Style};
 use shared::limits::SHEET_RULES_MAX;
 
 use super::address::{corners, ranges};
 use super::theme::Theme;
-use super::{formula, look};
+use super::{formula, styles};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag, number};
 
-/// Most cells of a rule whose formula reads all of them for each one.
+/// Maximum number of cells for a rule whose formula scans the whole range for every cell.
 const COMPARED_CELLS_MAX: usize = 2_000;
 
-/// The format of cells that show only their bars.
+/// The number format for cells that show only their data bars.
 const NO_NUMBER: &str = ";;;";
 
-/// Reads the rules of a part with a sheet, the strongest first. Their formulas are still those of the file.
+/// Reads a worksheet part's rules, highest priority first. Their formulas are still in file syntax.
 pub(super) fn read(
     package: &mut Package<'_>,
     sheet: &str,
@@ -34,14 +34,14 @@ pub(super) fn read(
     losses: &mut Losses,
 ) -> Result<Vec<(CellRange, Rule)>, FileError> {
     let mut styles = Vec::new();
-    package.trees("xl/styles.xml", &["dxf"], |theirs| styles.push(style(&theirs, theme)))?;
+    package.visit_trees("xl/styles.xml", &["dxf"], |theirs| styles.push(style(&theirs, theme)))?;
     let mut found: Vec<(i64, CellRange, Rule)> = Vec::new();
-    package.trees(sheet, &["conditionalFormatting"], |group| {
-        // Excel has a second form for formulas with other sheets, with more elements.
-        let ranges = ranges(&group.attribute("sqref").unwrap_or_else(|| group.texts("sqref")));
-        let Some(all) = ranges.iter().copied().reduce(|one, other| one.and(&other)) else { return };
-        for theirs in group.all("cfRule") {
-            // Without a priority, it only has more details of another rule.
+    package.visit_trees(sheet, &["conditionalFormatting"], |group| {
+        // Excel uses an extended form, with more elements, for formulas that refer to other sheets.
+        let ranges = ranges(&group.attribute("sqref").unwrap_or_else(|| group.joined_text("sqref")));
+        let Some(all) = ranges.iter().copied().reduce(|one, other| one.bounding_union(&other)) else { return };
+        for theirs in group.find_all("cfRule") {
+            // An entry with no priority only extends another rule.
             let Some(priority) = number(&theirs.start, "priority") else { continue };
             let look = number(&theirs.start, "dxfId").and_then(|at: usize| styles.get(at).cloned());
             let look = look.or_else(|| Some(style(theirs.child("dxf")?, theme))).unwrap_or_default();
@@ -51,10 +51,10 @@ pub(super) fn read(
             };
             let style = if rule.stops.is_empty() { look } else { rule.style };
             let rule = Rule { style, is_open: !flag(&theirs.start, "stopIfTrue"), ..rule };
-            // Here a rule has one range, and a scale compares only its cells.
+            // Our rules have a single range, and a scale only compares cells within it.
             losses.add(Lost::RuleDetails, usize::from(ranges.len() > 1 && rule.test.compares_cells()));
             found.extend(
-                ranges.iter().filter_map(|range| Some((priority, *range, moved(&rule, all, *range)?))),
+                ranges.iter().filter_map(|range| Some((priority, *range, rebase_rule(&rule, all, *range)?))),
             );
         }
     })?;
@@ -63,8 +63,8 @@ pub(super) fn read(
     Ok(found.into_iter().take(SHEET_RULES_MAX).map(|(_, range, rule)| (range, rule)).collect())
 }
 
-/// Returns a rule for one of its ranges. Its formula was written for the first cell of all of them.
-fn moved(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
+/// Rebases a rule to one of its ranges. Its formula was written for the first cell across all ranges.
+fn rebase_rule(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
     let (Test::Formula, [Operand::Text(formula)]) = (rule.test, &rule.values[..]) else {
         return Some(rule.clone());
     };
@@ -74,7 +74,7 @@ fn moved(rule: &Rule, all: CellRange, own: CellRange) -> Option<Rule> {
     Some(Rule { values: vec![Operand::Text(formula)], ..rule.clone() })
 }
 
-/// Reads the condition of a rule. `all` is the smallest range that has all its ranges.
+/// Reads a rule's condition. `all` is the bounding box of its ranges.
 fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -> Option<Rule> {
     let (kind, operator) = (theirs.attribute("type")?, theirs.attribute("operator").unwrap_or_default());
     if let Some((test, element)) = [(Test::Scale, "colorScale"), (Test::Bar, "dataBar")]
@@ -85,10 +85,10 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
             element.children.iter().filter(|it| matches!(it.name(), "color" | "fillColor")).collect();
         let mut values = Vec::new();
         let stop = |(at, color): (&Element, &&Element)| {
-            Some(Stop { at: threshold(at, &mut values)?, color: theme.of_cell(color)? })
+            Some(ColorStop { at: threshold(at, &mut values)?, color: theme.cell_color(color)? })
         };
         let stops =
-            element.all("cfvo").into_iter().zip(colors.iter().cycle()).map(stop).collect::<Option<_>>()?;
+            element.find_all("cfvo").into_iter().zip(colors.iter().cycle()).map(stop).collect::<Option<_>>()?;
         let is_hidden = matches!(element.attribute("showValue").as_deref(), Some("0" | "false"));
         let style = Style { number_format: is_hidden.then(|| NO_NUMBER.to_owned()), ..Style::default() };
         return Some(Rule { test, stops, values, style, is_open: true })
@@ -114,7 +114,7 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
         Test::Contains => {
             theirs.attribute("text").filter(|text| is_literal(text)).map(|text| vec![Operand::Text(text)])
         }
-        _ => formulas.iter().take(test.values()).map(|it| operand(it)).collect(),
+        _ => formulas.iter().take(test.operand_count()).map(|it| operand(it)).collect(),
     };
     match values.map(|values| Rule { test, values, ..Rule::default() }).filter(Rule::is_complete) {
         None => {
@@ -125,7 +125,7 @@ fn rule(theirs: &Element, ranges: &[CellRange], all: CellRange, theme: &Theme) -
     }
 }
 
-/// Returns a formula that is true where a rule holds.
+/// Returns a formula that is true wherever the rule matches.
 fn as_formula(
     theirs: &Element,
     (kind, operator): (&str, &str),
@@ -135,7 +135,7 @@ fn as_formula(
 ) -> Option<String> {
     let cell = Position { row: all.first_row, col: all.first_col }.name();
     let part = |at: usize| formulas.get(at).map(|formula| formula.text.trim());
-    let fixed: Vec<String> = ranges.iter().filter_map(|range| absolute(&range.name()).ok()).collect();
+    let fixed: Vec<String> = ranges.iter().filter_map(|range| to_absolute(&range.name()).ok()).collect();
     let small = (all.cells() <= COMPARED_CELLS_MAX).then_some(&fixed);
     let signs = [
         ("greaterThan", ">"),
@@ -180,14 +180,14 @@ fn as_formula(
             let equal = if flag(&theirs.start, "equalAverage") { "=" } else { "" };
             format!("AND(ISNUMBER({cell}),{cell}{sign}{equal}AVERAGE({}))", small?.join(","))
         }
-        // Each of the others comes with a formula that means the same.
+        // All other types come with an equivalent formula.
         _ => part(0)?.to_owned(),
     })
 }
 
-/// Reads a number of a scale or of bars. If it is a formula, that is added to `formulas`.
+/// Reads a color scale or data bar threshold. If it is a formula, it is added to `formulas`.
 fn threshold(theirs: &Element, formulas: &mut Vec<Operand>) -> Option<Threshold> {
-    let text = theirs.attribute("val").unwrap_or_else(|| theirs.texts("f"));
+    let text = theirs.attribute("val").unwrap_or_else(|| theirs.joined_text("f"));
     let value = || text.parse().ok().filter(|it: &f64| it.is_finite());
     Some(match &*theirs.attribute("type")? {
         "min" | "autoMin" => Threshold::Percent(0.0),
@@ -205,7 +205,7 @@ fn can_be_written(text: &str) -> bool {
     formula::can_be_written(text) && !text.contains(['[', '@'])
 }
 
-/// Returns true if a text has none of the wildcards of a file.
+/// Returns true if a string contains no xlsx wildcards.
 fn is_literal(text: &str) -> bool {
     !text.contains(['*', '?', '~'])
 }
@@ -216,7 +216,7 @@ fn operand(theirs: &Element) -> Option<Operand> {
         truth @ ("TRUE" | "FALSE") => Some(Operand::Text(truth.to_owned())),
         text => match text.parse::<f64>() {
             Ok(number) => number.is_finite().then_some(Operand::Number(number)),
-            Err(_) => formula::unquoted(text).map(Operand::Text),
+            Err(_) => formula::as_string_literal(text).map(Operand::Text),
         },
     }
 }
@@ -231,10 +231,10 @@ pub(super) fn border(theirs: &Element, side: &str, theme: &Theme) -> Option<Bord
         "double" => BorderLine::Double,
         _ => BorderLine::Thin,
     };
-    Some(Border { line, color: side.child("color").and_then(|color| theme.of_cell(color)) })
+    Some(Border { line, color: side.child("color").and_then(|color| theme.cell_color(color)) })
 }
 
-/// Reads the letters, colours, borders and number format of a `dxf`.
+/// Reads the font, colors, borders and number format of a `dxf`.
 pub(super) fn style(theirs: &Element, theme: &Theme) -> Style {
     let of_font = |name| theirs.child("font")?.child(name);
     let is_on = |set: &Element| !matches!(set.attribute("val").as_deref(), Some("0" | "false" | "none"));
@@ -247,16 +247,16 @@ pub(super) fn style(theirs: &Element, theme: &Theme) -> Style {
         italic,
         underline,
         strike,
-        color: of_font("color").and_then(|color| theme.of_cell(color)),
-        // A plain fill is the background colour here, but the foreground colour in the style of a cell.
-        fill: theirs.all("bgColor").pop().and_then(|color| theme.of_cell(color)),
+        color: of_font("color").and_then(|color| theme.cell_color(color)),
+        // A solid fill uses the background color here, but the foreground color in a cell style.
+        fill: theirs.find_all("bgColor").pop().and_then(|color| theme.cell_color(color)),
         borders: Borders { top, right, bottom, left },
         number_format: theirs.child("numFmt").and_then(|format| format.attribute("formatCode")),
         ..Style::default()
     }
 }
 
-/// Writes the rules of a sheet, the strongest first.
+/// Writes a sheet's rules, highest priority first.
 pub(super) fn write(out: &mut Worksheet, rules: &[(CellRange, Rule)], losses: &mut Losses) {
     for (range, rule) in rules {
         let written = write_rule(out, *range, rule);
@@ -273,7 +273,7 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
         }))
     };
     let (first_row, first_col, last_row, last_col) = corners(range);
-    // The kinds of rules have the same methods, but no trait for them.
+    // The rule types have the same methods but no common trait.
     macro_rules! put {
         ($theirs:expr) => {
             Some(out.add_conditional_format(first_row, first_col, last_row, last_col, &$theirs).map(drop))
@@ -281,10 +281,10 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
     }
     macro_rules! add {
         ($theirs:expr) => {
-            put!($theirs.set_format(look::write(&rule.style)).set_stop_if_true(!rule.is_open))
+            put!($theirs.set_format(styles::write(&rule.style)).set_stop_if_true(!rule.is_open))
         };
     }
-    let stop = |stop: &Stop| {
+    let stop = |stop: &ColorStop| {
         let (kind, value) = match stop.at {
             Threshold::Percent(0.0) => (ConditionalFormatType::Lowest, 0.0),
             Threshold::Percent(100.0) => (ConditionalFormatType::Highest, 0.0),
@@ -297,7 +297,7 @@ fn write_rule(out: &mut Worksheet, range: CellRange, rule: &Rule) -> Option<Resu
             Threshold::Formula => Formula::new(rule.formula().filter(|text| can_be_written(text))?).into(),
             _ => value.into(),
         };
-        Some((kind, value, look::rgb(&stop.color)?))
+        Some((kind, value, styles::rgb(&stop.color)?))
     };
     let comparison = match (rule.test, &rule.values[..]) {
         (Test::Greater, _) => Compare::GreaterThan(value(0)?),

@@ -1,57 +1,57 @@
-//! References that only a file has: to several sheets at once, and to names of one sheet. They become plain
-//! references and names. So do those to tables that a document cannot have.
+//! References that only exist in files: multi-sheet references and sheet-scoped names. They are converted to
+//! plain references and names, as are references to unsupported tables.
 //!
-//! A name without `$` means other cells in each formula. It is replaced by what it stands for there.
+//! A name defined without `$` refers to different cells in each formula, so it is expanded in place.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
-use rustidocs_sheet::formula::absolute;
-use rustidocs_sheet::formula::convert::{push_sheet_name, seen_from};
-use rustidocs_sheet::formula::scan::{Piece, bracketed_len, scan};
+use rustidocs_sheet::formula::to_absolute;
+use rustidocs_sheet::formula::convert::{push_sheet_name, rebase_to_cell};
+use rustidocs_sheet::formula::scan::{FormulaToken, bracketed_len, scan};
 use rustidocs_sheet::formula::structured;
 use rustidocs_sheet::grid::address::Reference;
-use rustidocs_sheet::{Position, Table};
+use rustidocs_sheet::{Position, SheetTable};
 
 use super::formula;
 use crate::FileError;
 use crate::package::{Package, attribute, number};
 
-/// Errors that end like the name of a sheet.
+/// Error values that end like a sheet prefix.
 const ERRORS: [&str; 7] = ["#REF!", "#NUM!", "#VALUE!", "#DIV/0!", "#NULL!", "#SPILL!", "#CALC!"];
 
-/// Most names that are replaced inside each other. A name may use itself.
+/// Maximum depth of nested name expansion. A name can refer to itself.
 const DEPTH_MAX: usize = 16;
 
-/// The sheets, tables and names of a file. A sheet is known by its position among all of the file.
+/// A file's sheets, tables and names. Sheets are identified by their index in the file.
 #[derive(Default)]
-pub(crate) struct Scope {
+pub(crate) struct WorkbookScope {
     sheets: Vec<String>,
-    /// Each table with its sheet, and true if the document has it.
-    pub(super) tables: Vec<(usize, Table, bool)>,
-    /// The new name of each name that belongs to a sheet, by that sheet and the name in lower case.
+    /// Each table, its sheet, and whether it was imported.
+    pub(super) tables: Vec<(usize, SheetTable, bool)>,
+    /// The new name for each sheet-scoped name, keyed by sheet and lowercased name.
     local: BTreeMap<(usize, String), String>,
-    /// The formulas of the names that depend on the cell that uses them, by the name in lower case.
+    /// Formulas of names that are relative to the cell using them, keyed by lowercased name.
     relative: BTreeMap<String, String>,
 }
 
-/// The sheet and the cell of a formula, as far as it has them.
-pub(crate) type Place = (Option<usize>, Option<Position>);
+/// A formula's sheet and cell, if any.
+pub(crate) type FormulaLocation = (Option<usize>, Option<Position>);
 
-impl Scope {
-    /// Makes the scope of a file with these sheets.
-    pub(crate) fn new(sheets: Vec<String>) -> Scope {
-        Scope { sheets, ..Scope::default() }
+impl WorkbookScope {
+    /// Creates the scope for a file with these sheets.
+    pub(crate) fn new(sheets: Vec<String>) -> WorkbookScope {
+        WorkbookScope { sheets, ..WorkbookScope::default() }
     }
 
-    /// Reads the names of the workbook with this path: each with its sheet, if it has one, and its formula.
+    /// Reads the defined names from the workbook at this path: each with its sheet, if any, and its formula.
     pub(super) fn read_names(
         package: &mut Package<'_>,
         part: &str,
     ) -> Result<Vec<(String, Option<usize>, String)>, FileError> {
         let (mut names, mut is_open) = (Vec::<(String, _, String)>::new(), false);
-        package.events(part, |event| {
+        package.visit_events(part, |event| {
             match (event, names.last_mut().filter(|_| is_open)) {
                 (Event::Start(element), _) if element.local_name().as_ref() == "definedName" => {
                     let name = attribute(&element, "name").unwrap_or_default().into_owned();
@@ -70,18 +70,18 @@ impl Scope {
         Ok(names)
     }
 
-    /// Learns the names of a file. Returns those that can be kept with their formulas, and the number of the
-    /// others. If a name has several meanings, that of a sheet gets the sheet's name behind it.
+    /// Registers a file's names. Returns the supported ones with their formulas, and a count of the rest. If
+    /// a name has several definitions, sheet-scoped ones get the sheet name as a suffix.
     pub(crate) fn define(
         &mut self,
         mut names: Vec<(String, Option<usize>, String)>,
     ) -> (Vec<(String, String)>, usize) {
         for (name, _, cells) in names.iter_mut().filter(|(name, ..)| name.starts_with("_xlnm.Print_")) {
             *name = name.trim_start_matches("_xlnm.").to_owned();
-            // Titles may have columns before their rows.
+            // Print titles may list columns before rows.
             *cells = cells.rsplit(',').next().filter(|_| name == "Print_Titles").unwrap_or(cells).to_owned();
         }
-        // These belong to filters, and to functions that older programs lack.
+        // These are for filters and for functions that older applications lack.
         names.retain(|(name, ..)| !name.starts_with("_xl"));
         // LibreOffice may write a print area twice.
         let mut seen = BTreeSet::new();
@@ -106,7 +106,7 @@ impl Scope {
             let before = names.len();
             usable.clear();
             names.retain(|(name, sheet, stored)| {
-                let Some(typed) = self.for_all_cells(stored, *sheet) else {
+                let Some(typed) = self.absolute_formula(stored, *sheet) else {
                     self.relative.insert(name.to_lowercase(), stored.clone());
                     return false;
                 };
@@ -120,25 +120,25 @@ impl Scope {
         (usable, all - names.len())
     }
 
-    /// Returns the formula of a name as people type it, if it means the same in all cells.
-    fn for_all_cells(&self, stored: &str, sheet: Option<usize>) -> Option<String> {
-        let typed = self.typed(stored, (sheet, None)).and(self.with_tables(stored, (sheet, None)))?;
+    /// Returns a name's formula in input syntax, if it means the same in every cell.
+    fn absolute_formula(&self, stored: &str, sheet: Option<usize>) -> Option<String> {
+        let typed = self.to_input_syntax(stored, (sheet, None)).and(self.to_input_syntax_with_tables(stored, (sheet, None)))?;
         let dollars = |formula: &str| formula.matches('$').count();
-        (dollars(&absolute(&typed).ok()?) == dollars(&typed)).then_some(typed)
+        (dollars(&to_absolute(&typed).ok()?) == dollars(&typed)).then_some(typed)
     }
 
-    /// Returns a formula of the file as people type it, with addresses in the place of tables. `None` if it
-    /// refers to another file, or to a table that does not exist.
-    pub(crate) fn typed(&self, stored: &str, place: Place) -> Option<String> {
-        formula::typed(&self.converted(stored, place, false, 0)?)
+    /// Converts a formula to input syntax, replacing table references with addresses. Returns `None` if it
+    /// refers to another file or a nonexistent table.
+    pub(crate) fn to_input_syntax(&self, stored: &str, place: FormulaLocation) -> Option<String> {
+        formula::to_input_syntax(&self.convert(stored, place, false, 0)?)
     }
 
-    /// Returns the same with the references to those tables that the document has.
-    pub(super) fn with_tables(&self, stored: &str, place: Place) -> Option<String> {
-        formula::typed(&self.converted(stored, place, true, 0)?)
+    /// Like the above, but keeps references to imported tables.
+    pub(super) fn to_input_syntax_with_tables(&self, stored: &str, place: FormulaLocation) -> Option<String> {
+        formula::to_input_syntax(&self.convert(stored, place, true, 0)?)
     }
 
-    fn converted(&self, stored: &str, place: Place, keeps_tables: bool, depth: usize) -> Option<String> {
+    fn convert(&self, stored: &str, place: FormulaLocation, keeps_tables: bool, depth: usize) -> Option<String> {
         let push_name = |out: &mut String, name: &str| {
             let relative = (!self.relative.is_empty()).then(|| self.relative.get(&name.to_lowercase()));
             let Some(stored) = relative.flatten() else {
@@ -146,8 +146,8 @@ impl Scope {
                 return Some(());
             };
             let cell = place.1.filter(|_| depth < DEPTH_MAX && out.len() < formula::UNITS_MAX)?;
-            let meant = self.converted(&seen_from(stored, cell).ok()?, place, keeps_tables, depth + 1)?;
-            let is_reference = matches!(scan(&meant).ok()?[..], [Piece::Reference { .. }]);
+            let meant = self.convert(&rebase_to_cell(stored, cell).ok()?, place, keeps_tables, depth + 1)?;
+            let is_reference = matches!(scan(&meant).ok()?[..], [FormulaToken::Reference { .. }]);
             out.push_str(&if is_reference { meant } else { format!("({meant})") });
             Some(())
         };
@@ -163,11 +163,11 @@ impl Scope {
             rest = if first == '"' || is_error {
                 out.push_str(word);
                 after
-            } else if let Some((sheets, after)) = self.sheets_at(word, after) {
+            } else if let Some((sheets, after)) = self.parse_sheet_prefix(word, after) {
                 self.push_reference(&mut out, sheets?, after, push_name)?
             } else if after.starts_with('[') || length == 0 && first == '[' {
                 let (brackets, after) = after.split_at(bracketed_len(after)?);
-                out.push_str(&self.cells(self.table(word, place)?, brackets, place, keeps_tables)?);
+                out.push_str(&self.structured_reference(self.table(word, place)?, brackets, place, keeps_tables)?);
                 after
             } else if length == 0 {
                 out.push(first);
@@ -177,7 +177,7 @@ impl Scope {
                 match (self.local_name(place.0, word), self.table(word, place).filter(|_| is_name)) {
                     (Some(name), _) if is_name => push_name(&mut out, name)?,
                     (_, Some(table)) if !(keeps_tables && table.2) => {
-                        out.push_str(&self.cells(table, "[]", place, false)?)
+                        out.push_str(&self.structured_reference(table, "[]", place, false)?)
                     }
                     _ if is_name => push_name(&mut out, word)?,
                     _ => out.push_str(word),
@@ -192,21 +192,21 @@ impl Scope {
         self.local.get(&(sheet.filter(|_| !self.local.is_empty())?, name.to_lowercase()))
     }
 
-    /// Returns the table with this name. Without a name, it is the one around the formula.
-    fn table(&self, name: &str, (sheet, cell): Place) -> Option<&(usize, Table, bool)> {
+    /// Returns the table with this name or, if there is no name, the table containing the formula.
+    fn table(&self, name: &str, (sheet, cell): FormulaLocation) -> Option<&(usize, SheetTable, bool)> {
         self.tables.iter().find(|(own, table, _)| match name {
             "" => Some(*own) == sheet && cell.is_some_and(|at| table.range.contains((at.row, at.col))),
             name => table.name.to_lowercase() == name.to_lowercase(),
         })
     }
 
-    /// Returns a structured reference as people type it, or its address. `brackets` is its part behind the
-    /// name of the table.
-    fn cells(
+    /// Returns a structured reference in input syntax, or its address. `brackets` is the part after the table
+    /// name.
+    fn structured_reference(
         &self,
-        (own, table, is_kept): &(usize, Table, bool),
+        (own, table, is_kept): &(usize, SheetTable, bool),
         brackets: &str,
-        (sheet, cell): Place,
+        (sheet, cell): FormulaLocation,
         keeps: bool,
     ) -> Option<String> {
         let (mut out, mut found) = (String::new(), None);
@@ -215,15 +215,15 @@ impl Scope {
         }
         structured::replace(brackets.to_owned(), |reference| {
             let address = reference.address(table, cell.map(|at| at.row));
-            found = if keeps && *is_kept { Some(reference.written(&table.name, false)) } else { address };
+            found = if keeps && *is_kept { Some(reference.to_qualified_string(&table.name, false)) } else { address };
             None
         });
         Some(out + &found?)
     }
 
-    /// Reads `Jan!` or `Jan:Mar!`, which begins with this word. Returns the positions of the first and the
-    /// last sheet if they exist, and the text behind the `!`.
-    fn sheets_at<'t>(&self, word: &str, after: &'t str) -> Option<(Option<[usize; 2]>, &'t str)> {
+    /// Parses `Jan!` or `Jan:Mar!`, starting with this word. Returns the first and last sheet indexes, if
+    /// they exist, and the text after the `!`.
+    fn parse_sheet_prefix<'t>(&self, word: &str, after: &'t str) -> Option<(Option<[usize; 2]>, &'t str)> {
         let find = |name: &str| {
             self.sheets.iter().position(|sheet| sheet == name || sheet.to_lowercase() == name.to_lowercase())
         };
@@ -242,7 +242,7 @@ impl Scope {
         Some((find(first).zip(find(last)).map(<[usize; 2]>::from), after))
     }
 
-    /// Writes the cells or the name at the start of a text, for each of some sheets. Returns the rest.
+    /// Writes the text's leading reference or name once for each given sheet. Returns the remaining text.
     fn push_reference<'t>(
         &self,
         out: &mut String,
@@ -264,7 +264,7 @@ impl Scope {
     }
 }
 
-/// Returns the length in bytes of the word or the quoted text at the start. `None` if a quote does not end.
+/// Returns the byte length of the leading word or quoted string, or `None` for an unterminated quote.
 fn word_length(text: &str) -> Option<usize> {
     let Some(quote) = text.chars().next().filter(|first| matches!(first, '"' | '\'')) else {
         return Some(text.find(|c: char| !c.is_alphanumeric() && !"_.$\\".contains(c)).unwrap_or(text.len()));

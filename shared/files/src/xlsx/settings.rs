@@ -1,4 +1,4 @@
-//! The settings of a sheet and the links of its cells, in both directions.
+//! Import and export of sheet settings and cell hyperlinks.
 
 use std::collections::HashMap;
 
@@ -10,23 +10,23 @@ use rustidocs_sheet::{CellRange, Position, Style};
 use super::address::corners;
 use super::layout::range;
 use super::theme::Theme;
-use super::{filters, look};
+use super::{filters, styles};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag, number};
 
-/// The elements of a sheet that are read here.
+/// The sheet elements this module reads.
 pub(super) const ELEMENTS: [&str; 6] =
     ["tabColor", "pageSetUpPr", "pageMargins", "pageSetup", "hyperlink", "autoFilter"];
 
-/// Most cells with links in a sheet. Excel has no more.
+/// Maximum number of hyperlinks per sheet, matching Excel's limit.
 const LINKS_MAX: usize = 65_530;
 
-/// The margins of a file that says none, inches.
+/// Default margins in inches.
 const USUAL_MARGINS: [f64; 4] = [0.7, 0.7, 0.75, 0.75];
 
-/// Reads the settings, the filter and the links of a part with a sheet. A link adds a style to `styles`.
+/// Reads a worksheet part's settings, filter and links. A link adds a style to `styles`.
 pub(super) fn read(
     package: &mut Package<'_>,
     part: &str,
@@ -35,14 +35,14 @@ pub(super) fn read(
     styles: &mut Vec<Style>,
     losses: &mut Losses,
 ) -> Result<(), FileError> {
-    let relations = package.relations(part)?;
+    let relations = package.relationships(part)?;
     let addresses: HashMap<&str, &str> = relations.iter().map(|it| (&*it.id, &*it.address)).collect();
     let mut links = Vec::new();
-    // Views of single people have such elements too, which do not count.
-    package.trees(part, &[&ELEMENTS[..], &["customSheetViews"]].concat(), |element| {
+    // Per-user views contain the same elements, which must be ignored.
+    package.visit_trees(part, &[&ELEMENTS[..], &["customSheetViews"]].concat(), |element| {
         let (page, start) = (&mut sheet.properties.page, &element.start);
         match element.name() {
-            "tabColor" => sheet.properties.tab_color = theme.of_cell(&element),
+            "tabColor" => sheet.properties.tab_color = theme.cell_color(&element),
             "pageSetUpPr" => page.fit = flag(start, "fitToPage").then_some([1, 1]),
             "pageMargins" => {
                 let margins = ["left", "right", "top", "bottom"]
@@ -84,8 +84,8 @@ fn target(link: &Element, addresses: &HashMap<&str, &str>) -> String {
     link.attribute("location").map_or_else(|| address.to_owned(), |place| format!("{address}#{place}"))
 }
 
-/// Writes the settings and the links of a sheet, before its cells. `printed` has the cells that are printed,
-/// and the rows at the top of each page.
+/// Writes a sheet's settings and links, before its cells. `printed` holds the print area and the rows
+/// repeated at the top of each page.
 pub(super) fn write(
     out: &mut Worksheet,
     sheet: &ImportedSheet,
@@ -95,7 +95,7 @@ pub(super) fn write(
 ) -> Result<(), XlsxError> {
     let (properties, page) = (&sheet.properties, sheet.properties.page);
     out.set_hidden(properties.hidden).set_screen_gridlines(!properties.hides_grid).set_paper_size(page.paper);
-    if let Some(color) = properties.tab_color.as_deref().and_then(look::rgb) {
+    if let Some(color) = properties.tab_color.as_deref().and_then(styles::rgb) {
         out.set_tab_color(color);
     }
     if page.landscape {

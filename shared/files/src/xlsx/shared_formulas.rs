@@ -1,8 +1,8 @@
-//! Shared formulas (ECMA-376 part 1, 18.3.1.40). Of a formula that was filled into many cells, only one cell
-//! has the text. The others name its index.
+//! Shared formulas (ECMA-376 part 1, 18.3.1.40). When a formula is filled across many cells, only one stores
+//! the text. The others refer to it by index.
 //!
-//! The text belongs to the cell that holds it. This need not be the first cell of its `ref`, because Excel
-//! keeps the old `ref` when somebody overwrites that cell.
+//! The text is relative to the cell that stores it. That need not be the first cell of its `ref`, because
+//! Excel keeps the old `ref` when a user overwrites that cell.
 
 use std::collections::BTreeMap;
 
@@ -14,16 +14,16 @@ use rustidocs_sheet::formula::shift;
 /// The shared formulas of one sheet.
 #[derive(Default)]
 pub(super) struct SharedFormulas {
-    /// The latest text of each index, with the cell that holds it.
+    /// The latest definition for each index, and the cell that stores it.
     texts: BTreeMap<usize, (Position, String)>,
-    /// Cells that came before their text, each with its index.
+    /// Cells seen before their definition, with their indexes.
     early: BTreeMap<Position, usize>,
-    /// Number of cells whose formula cannot be made.
+    /// Number of cells whose formula cannot be reconstructed.
     lost: usize,
 }
 
 impl SharedFormulas {
-    /// Returns the formula of a cell, if it is known by now.
+    /// Returns a cell's formula, if it is known yet.
     pub(super) fn formula(&mut self, at: Position, found: XlsxFormulaMetadata) -> Option<String> {
         match found {
             XlsxFormulaMetadata::Normal { formula } => Some(formula).filter(|formula| !formula.is_empty()),
@@ -34,7 +34,7 @@ impl SharedFormulas {
             other => {
                 let index = other.shared_index()?;
                 if self.texts.contains_key(&index) {
-                    return self.shifted(index, at);
+                    return self.shifted_formula(index, at);
                 }
                 self.early.insert(at, index);
                 None
@@ -42,23 +42,23 @@ impl SharedFormulas {
         }
     }
 
-    /// Returns true if this cell waits for a text that comes later.
-    pub(super) fn is_awaited(&self, at: Position) -> bool {
+    /// Returns true if this cell is waiting for a later definition.
+    pub(super) fn is_pending(&self, at: Position) -> bool {
         self.early.contains_key(&at)
     }
 
-    /// Gives formulas to the cells that came before their text. Returns the number of all cells that keep
-    /// only their values, because their text is missing or cannot be read.
+    /// Resolves the cells seen before their definition. Returns the total number of cells left with only a
+    /// value because their definition is missing or invalid.
     pub(super) fn finish(mut self, cells: &mut [ImportedCell]) -> usize {
         for cell in cells {
             if let Some(index) = self.early.remove(&cell.at) {
-                cell.formula = self.shifted(index, cell.at);
+                cell.formula = self.shifted_formula(index, cell.at);
             }
         }
         self.lost
     }
 
-    fn shifted(&mut self, index: usize, to: Position) -> Option<String> {
+    fn shifted_formula(&mut self, index: usize, to: Position) -> Option<String> {
         let formula = self.texts.get(&index).and_then(|(from, text)| {
             shift(text, to.row as isize - from.row as isize, to.col as isize - from.col as isize).ok()
         });

@@ -1,11 +1,11 @@
-//! Table styles that a file defines itself, as most templates do (ECMA-376 part 1, 18.8.40). A document knows
-//! only the built-in ones. So such a style becomes a part of the styles of the table's cells.
+//! Custom table styles, which most templates define (ECMA-376 part 1, 18.8.40). Documents only support
+//! built-in styles, so custom ones are merged into the table's cell styles.
 
 use std::collections::HashMap;
 
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
 use rustidocs_sheet::style::{Border, Borders};
-use rustidocs_sheet::{CellRange, Position, Style, Table};
+use rustidocs_sheet::{CellRange, Position, Style, SheetTable};
 
 use super::rules;
 use super::theme::Theme;
@@ -14,10 +14,10 @@ use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, flag, number};
 
-/// Most cells of a table that get its style.
+/// Maximum number of cells a table style is applied to.
 const CELLS_MAX: usize = 50_000;
 
-/// The look of a part of a table. The borders of its style lie around that part.
+/// The formatting of one table region. Its borders surround the region.
 #[derive(Clone)]
 struct PartStyle {
     style: Style,
@@ -25,13 +25,13 @@ struct PartStyle {
     between_cols: Option<Border>,
 }
 
-/// The table styles of a file by their names, each with its parts by their types.
+/// A file's table styles by name, each with its regions by type.
 pub(super) struct TableStyles(HashMap<String, HashMap<String, PartStyle>>);
 
 impl TableStyles {
     pub(super) fn read(package: &mut Package<'_>, theme: &Theme) -> Result<TableStyles, FileError> {
         let (mut formats, mut styles) = (Vec::new(), HashMap::new());
-        package.trees("xl/styles.xml", &["dxf", "tableStyle"], |theirs| {
+        package.visit_trees("xl/styles.xml", &["dxf", "tableStyle"], |theirs| {
             if theirs.name() == "dxf" {
                 let [between_rows, between_cols] =
                     ["horizontal", "vertical"].map(|side| rules::border(&theirs, side, theme));
@@ -50,10 +50,11 @@ impl TableStyles {
         Ok(TableStyles(styles))
     }
 
-    /// Adds the style of a table to those of its cells, if it is one of these. `theirs` is its element.
+    /// If the table uses one of these styles, merges it into its cell styles. `theirs` is the table's
+    /// element.
     pub(super) fn apply(
         &self,
-        (table, theirs): (&Table, &Element),
+        (table, theirs): (&SheetTable, &Element),
         sheet: &mut ImportedSheet,
         styles: &mut Vec<Style>,
         losses: &mut Losses,
@@ -64,7 +65,7 @@ impl TableStyles {
         let Some(parts) = self.0.get(&table.style) else {
             let is_unusual = !has_stripes || has_col_stripes || has_first || has_last;
             losses.add(Lost::TableDetails, usize::from(is_unusual && !table.style.is_empty()));
-            return free_headings(table, sheet, styles);
+            return clear_default_header_color(table, sheet, styles);
         };
         if table.range.cells() > CELLS_MAX {
             return losses.add(Lost::TextLooks, 1);
@@ -90,16 +91,16 @@ impl TableStyles {
                 (true, "wholeTable", all),
             ];
             let mut style = own.get(&at).and_then(|own| styles.get(*own)).unwrap_or(&usual).clone();
-            // The colours that all cells have are weaker than those of the table.
+            // The table's colors override the default cell colors.
             let weak = Style {
                 color: style.color.take_if(|color| Some(&*color) == usual.color.as_ref()),
                 fill: style.fill.take_if(|fill| Some(&*fill) == usual.fill.as_ref()),
                 ..Style::default()
             };
             for (_, name, range) in strongest_first.into_iter().filter(|(holds, ..)| *holds) {
-                parts.get(name).into_iter().for_each(|part| style.fill_in(&part.of_cell(at, range)));
+                parts.get(name).into_iter().for_each(|part| style.inherit_from(&part.cell_style(at, range)));
             }
-            style.fill_in(&weak);
+            style.inherit_from(&weak);
             let known = (first_new..styles.len()).find(|known| styles[*known] == style);
             sheet.styles.push((at, known.unwrap_or(styles.len())));
             styles.extend(known.is_none().then_some(style));
@@ -107,9 +108,8 @@ impl TableStyles {
     }
 }
 
-/// Takes the colour that all letters have from the headings of a table, so that a built-in style can colour
-/// them.
-fn free_headings(table: &Table, sheet: &mut ImportedSheet, styles: &mut Vec<Style>) {
+/// Removes the default font color from a table's header cells so that a built-in style can color them.
+fn clear_default_header_color(table: &SheetTable, sheet: &mut ImportedSheet, styles: &mut Vec<Style>) {
     let Some(usual) = styles.first().and_then(|usual| usual.color.clone()) else { return };
     let headings = CellRange { last_row: table.range.first_row, ..table.range };
     let own: HashMap<Position, usize> =
@@ -124,8 +124,8 @@ fn free_headings(table: &Table, sheet: &mut ImportedSheet, styles: &mut Vec<Styl
 }
 
 impl PartStyle {
-    /// Returns the style of one cell in a part with this range.
-    fn of_cell(&self, at: Position, range: CellRange) -> Style {
+    /// Returns the style of one cell in a region with this range.
+    fn cell_style(&self, at: Position, range: CellRange) -> Style {
         let Borders { top, right, bottom, left } = self.style.borders.clone();
         let borders = Borders {
             top: top.filter(|_| at.row == range.first_row),

@@ -1,15 +1,15 @@
-//! Tables in both directions (ECMA-376 part 1, 18.5.1.2).
+//! Table import and export (ECMA-376 part 1, 18.5.1.2).
 
 use rust_xlsxwriter::{TableColumn, TableStyle, Worksheet};
-use rustidocs_sheet::data::names::is_usable_name;
+use rustidocs_sheet::data::names::is_valid_name;
 use rustidocs_sheet::exchange::imported_workbook::ImportedSheet;
-use rustidocs_sheet::{Style, Table};
+use rustidocs_sheet::{Style, SheetTable};
 use shared::limits::{SHEET_CELLS_MAX, TABLE_COLS_MAX, TABLES_MAX};
 
 use super::address::corners;
 use super::filters;
 use super::layout::range;
-use super::scope::Scope;
+use super::scope::WorkbookScope;
 use super::table_styles::TableStyles;
 use super::theme::Theme;
 use crate::FileError;
@@ -17,29 +17,29 @@ use crate::element::Element;
 use crate::losses::{Losses, Lost};
 use crate::package::{Package, number};
 
-/// Reads the tables of the sheet with this position and this path. Those that a document cannot have are only
-/// known to `scope`, which gives addresses to the formulas that refer to them.
+/// Reads the tables of the sheet at this index and path. Unsupported tables are only registered with `scope`,
+/// which rewrites references to them as addresses.
 pub(super) fn read(
     package: &mut Package<'_>,
     (place, part): (usize, &str),
     theme: &Theme,
     sheet: &mut ImportedSheet,
     styles: &mut Vec<Style>,
-    scope: &mut Scope,
+    scope: &mut WorkbookScope,
     losses: &mut Losses,
 ) -> Result<(), FileError> {
-    let mut relations = package.relations(part)?;
+    let mut relations = package.relationships(part)?;
     relations.retain(|relation| relation.kind == "table");
     if relations.is_empty() {
         return Ok(());
     }
     let own_styles = TableStyles::read(package, theme)?;
     for relation in relations {
-        package.trees(&relation.target, &["table"], |theirs| {
+        package.visit_trees(&relation.target, &["table"], |theirs| {
             let has_headings = number(&theirs.start, "headerRowCount") != Some(0);
             let table = table(&theirs, has_headings, theme);
-            let fits = |table: &Table| {
-                has_headings && is_usable_name(&table.name) && table.range.cols() <= TABLE_COLS_MAX
+            let fits = |table: &SheetTable| {
+                has_headings && is_valid_name(&table.name) && table.range.cols() <= TABLE_COLS_MAX
             };
             let is_kept = table.as_ref().is_some_and(fits) && scope.tables.len() < TABLES_MAX;
             losses.add(Lost::Tables, usize::from(!is_kept));
@@ -52,30 +52,30 @@ pub(super) fn read(
     Ok(())
 }
 
-/// A table without headings begins one row higher, where they would be.
-fn table(theirs: &Element, has_headings: bool, theme: &Theme) -> Option<Table> {
+/// A table with no header starts one row higher, where the header would be.
+fn table(theirs: &Element, has_headings: bool, theme: &Theme) -> Option<SheetTable> {
     let mut range = range(&theirs.start)?;
     range.first_row = range.first_row.checked_sub(usize::from(!has_headings))?;
     let style = theirs.child("tableStyleInfo").and_then(|style| style.attribute("name")).unwrap_or_default();
-    // Each group of seven styles has one in the colour of texts, and then those of the six accents.
+    // Each group of seven styles has one in the text color, followed by the six accent colors.
     let place = style
         .trim_start_matches(char::is_alphabetic)
         .parse()
         .map_or(1, |number: usize| number.saturating_sub(1) % 7);
     let name = |column: &Element| column.attribute("name").unwrap_or_default().replace("_x000a_", "\n");
-    Some(Table {
+    Some(SheetTable {
         name: theirs.attribute("displayName")?,
         range,
         has_totals: number(&theirs.start, "totalsRowCount").is_some_and(|rows: usize| rows > 0),
-        color: theme.numbered(if place == 0 { 1 } else { 3 + place })?,
+        color: theme.color_at(if place == 0 { 1 } else { 3 + place })?,
         style,
-        columns: theirs.all("tableColumn").into_iter().map(name).collect(),
+        columns: theirs.find_all("tableColumn").into_iter().map(name).collect(),
     })
 }
 
-/// Writes the tables of a sheet, before its cells. Returns the names of those that the file cannot have.
+/// Writes a sheet's tables, before its cells. Returns the names of those that xlsx cannot represent.
 pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
-    let mut is_written = |table: &Table| {
+    let mut is_written = |table: &SheetTable| {
         let columns: Vec<TableColumn> =
             table.columns.iter().map(|name| TableColumn::new().set_header(name)).collect();
         let theirs = rust_xlsxwriter::Table::new()
@@ -83,9 +83,9 @@ pub(super) fn write(out: &mut Worksheet, sheet: &ImportedSheet) -> Vec<String> {
             .set_columns(&columns)
             .set_total_row(table.has_totals)
             .set_style(style(&table.style))
-            .set_autofilter(sheet.filter.as_ref().is_some_and(|filter| filter.range.touches(&table.range)));
+            .set_autofilter(sheet.filter.as_ref().is_some_and(|filter| filter.range.overlaps(&table.range)));
         let (first_row, first_col, last_row, last_col) = corners(table.range);
-        // The writer keeps something for each cell.
+        // The writer uses memory for every cell.
         table.range.cells() <= SHEET_CELLS_MAX
             && out.add_table(first_row, first_col, last_row, last_col, &theirs).is_ok()
     };

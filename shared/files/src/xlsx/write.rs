@@ -4,49 +4,49 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{Cursor, Read, Write};
 
 use rust_xlsxwriter::{DocProperties, ExcelDateTime, Format, Formula, Note, Worksheet, XlsxError};
-use rustidocs_calc::{Value, Values};
+use rustidocs_calc::{CalcValue, Values};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::exchange::imported_workbook::{
     ImportedCell, ImportedDimension, ImportedSheet, ImportedWorkbook,
 };
 use rustidocs_sheet::formula::convert::push_sheet_name;
 use rustidocs_sheet::formula::structured;
-use rustidocs_sheet::{Axis, CellRange, Position, Sheet, SheetId, Typed, Workbook};
+use rustidocs_sheet::{Axis, CellRange, Position, Sheet, SheetId, CellInput, Workbook};
 use shared::limits::SHEET_CELLS_MAX;
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
 
 use super::address::corners;
 use super::{
-    DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, filters, formula, lists, look, rules, settings,
+    DIGIT_PIXELS, POINT_PIXELS, THEIR_DIGIT_PIXELS, drawings, filters, formula, validations, styles, rules, settings,
     tables,
 };
 use crate::FileError;
 use crate::losses::{Losses, Lost};
 use crate::package::damaged;
 
-/// Longest name of a sheet in a file, code units of UTF-16.
+/// Maximum sheet name length in UTF-16 code units.
 const NAME_UNITS_MAX: usize = 31;
 
-/// Longest text of a cell in a file, code units of UTF-16.
+/// Maximum cell text length in UTF-16 code units.
 const TEXT_UNITS_MAX: usize = 32_767;
 
-/// Longest text of a note in a file, and longest name of its author, code units of UTF-16.
+/// Maximum lengths of a note and its author's name, in UTF-16 code units.
 const NOTE_UNITS_MAX: usize = 32_000;
 const AUTHOR_UNITS_MAX: usize = 52;
 
-/// Greatest height of a row in a file, points, and greatest width of a column, pixels.
+/// Maximum row height in points, and maximum column width in pixels.
 const POINTS_MAX: f64 = 409.0;
 const WIDTH_PIXELS_MAX: f64 = 1_790.0;
 
-/// Level of deflate. The usual level 6 takes a fifth of the time of an export.
+/// Deflate level. The default of 6 accounts for a fifth of export time.
 const COMPRESSION_LEVEL: u8 = 2;
 
-/// Stands before the result of a formula that is a text and looks like a number. `rust_xlsxwriter` would
-/// write a number. The mark is removed from the finished file.
+/// Prefix for a formula's string result that looks numeric, which `rust_xlsxwriter` would otherwise write as
+/// a number. Stripped from the finished file.
 const TEXT_MARK: &str = "\u{e0f5}\u{e0f6}";
 
-/// Writes a document. `arrays` has the ranges that formulas fill, for each sheet.
+/// Writes a document. `arrays` holds each sheet's spill ranges.
 pub(crate) fn write(
     workbook: &Workbook,
     values: &Values,
@@ -54,20 +54,20 @@ pub(crate) fn write(
 ) -> Result<(Vec<u8>, Losses), FileError> {
     let mut losses = Losses::default();
     let names = sheet_names(workbook, &mut losses);
-    let value = |sheet: &_, key| match values.of(sheet, key) {
-        Value::Nothing => Typed::Nothing,
-        Value::Number(number) => Typed::Number(number, None),
-        Value::Text(text) | Value::Error(text) => Typed::Text(text),
-        Value::Bool(value) => Typed::Bool(value),
+    let value = |sheet: &_, key| match values.cell_value(sheet, key) {
+        CalcValue::Nothing => CellInput::Nothing,
+        CalcValue::Number(number) => CellInput::Number(number, None),
+        CalcValue::Text(text) | CalcValue::Error(text) => CellInput::Text(text),
+        CalcValue::Bool(value) => CellInput::Bool(value),
     };
-    let mut book = ImportedWorkbook::of(workbook, &names, value, |sheet| {
+    let mut book = ImportedWorkbook::from_workbook(workbook, &names, value, |sheet| {
         values.cells(sheet.id()).filter(|key| sheet.cell(*key).is_none()).collect()
     });
     for (sheet, arrays) in book.sheets.iter_mut().zip(arrays) {
         sheet.arrays = arrays;
     }
-    let formats: Vec<Format> = book.styles.iter().map(look::write).collect();
-    let mut ranges = formula::names_of_ranges(&book.names);
+    let formats: Vec<Format> = book.styles.iter().map(styles::write).collect();
+    let mut ranges = formula::range_names(&book.names);
     ranges.extend(book.sheets.iter().flat_map(|sheet| &sheet.tables).map(|table| table.name.to_uppercase()));
     let mut file = rust_xlsxwriter::Workbook::new();
     // The zip epoch instead of the current time, so that equal content gives equal bytes.
@@ -78,9 +78,9 @@ pub(crate) fn write(
     for (sheet, own) in book.sheets.iter().zip(workbook.sheets()) {
         losses.add(Lost::Charts, own.charts().count() - sheet.charts.len());
         let out = file.add_worksheet();
-        let printed = ["Print_Area", "Print_Titles"].map(|name| workbook.named_in(own, name));
+        let printed = ["Print_Area", "Print_Titles"].map(|name| workbook.range_by_name_prefix(own, name));
         settings::write(out, sheet, &book.styles, printed, &mut losses).map_err(damaged)?;
-        if workbook.first_shown().is_some_and(|first| first.id() == own.id()) {
+        if workbook.first_visible().is_some_and(|first| first.id() == own.id()) {
             out.set_hidden(false).set_active(true);
         }
         tables.plain.extend(tables::write(out, sheet));
@@ -105,29 +105,29 @@ pub(crate) fn write(
         .iter()
         .filter(|(name, _)| !name.starts_with("Print_Area") && !name.starts_with("Print_Titles"))
     {
-        let formula = tables.written(formula, None);
+        let formula = tables.to_file_syntax(formula, None);
         let is_refused = !formula::can_be_written(&formula) || file.define_name(name, &formula).is_err();
         losses.add(Lost::Names, usize::from(is_refused));
     }
     let bytes = file.save_to_buffer().map_err(damaged)?;
     let marks = ("xl/worksheets/", TEXT_MARK, "");
-    let bytes = if has_marks { replaced(&bytes, marks)? } else { bytes };
+    let bytes = if has_marks { replace_in_parts(&bytes, marks)? } else { bytes };
     // `rust_xlsxwriter` has no such setting.
     let iteration = ("xl/workbook.xml", "<calcPr ", "<calcPr iterate=\"1\" ");
-    Ok((if workbook.iterates() { replaced(&bytes, iteration)? } else { bytes }, losses))
+    Ok((if workbook.is_iteration_enabled() { replace_in_parts(&bytes, iteration)? } else { bytes }, losses))
 }
 
-/// The tables of a workbook that is being written.
+/// The tables of the workbook being exported.
 struct Tables<'b> {
     workbook: &'b Workbook,
-    /// The names of the sheets in the file.
+    /// The exported sheet names.
     names: &'b BTreeMap<SheetId, String>,
-    /// The names of the tables that are plain ranges in the file.
+    /// Names of tables exported as plain ranges.
     plain: Vec<String>,
 }
 
 impl Tables<'_> {
-    /// Returns the formula of a cell in this row with addresses in the place of tables.
+    /// Returns the formula of a cell in this row, with table references replaced by addresses.
     fn with_addresses(&self, formula: &str, row: Option<usize>) -> String {
         let push_name = |out: &mut String, sheet: &Sheet| {
             push_sheet_name(out, self.names.get(sheet.id()).map_or("", String::as_str))
@@ -135,13 +135,13 @@ impl Tables<'_> {
         structured::with_addresses(formula.to_owned(), self.workbook, row, push_name)
     }
 
-    /// Returns the same with references to tables as a file has them.
-    fn written(&self, formula: &str, row: Option<usize>) -> String {
+    /// Like the above, but with table references in file syntax.
+    fn to_file_syntax(&self, formula: &str, row: Option<usize>) -> String {
         structured::replace(formula.to_owned(), |reference| {
-            let is_there = |(_, table): &(&Sheet, &rustidocs_sheet::Table)| {
+            let is_there = |(_, table): &(&Sheet, &rustidocs_sheet::SheetTable)| {
                 !self.plain.contains(&table.name) && reference.address(table, row).is_some()
             };
-            let whole = reference.written(reference.table, true);
+            let whole = reference.to_qualified_string(reference.table, true);
             Some(if self.workbook.table(reference.table).filter(is_there).is_some() {
                 whole
             } else {
@@ -151,12 +151,12 @@ impl Tables<'_> {
     }
 }
 
-/// Returns the names of the sheets in the file. All are different, and short enough.
+/// Returns unique sheet names within the length limit.
 fn sheet_names(workbook: &Workbook, losses: &mut Losses) -> BTreeMap<SheetId, String> {
     let mut names: BTreeMap<SheetId, String> = BTreeMap::new();
     for sheet in workbook.sheets() {
         let is_taken = |name: &str| names.values().any(|other| other.to_lowercase() == name.to_lowercase());
-        let cut = |units: usize| usable_name(sheet.name(), units);
+        let cut = |units: usize| sanitize_name(sheet.name(), units);
         let mut name = cut(NAME_UNITS_MAX);
         let mut number = 2;
         while is_taken(&name) {
@@ -170,16 +170,15 @@ fn sheet_names(workbook: &Workbook, losses: &mut Losses) -> BTreeMap<SheetId, St
     names
 }
 
-/// Returns the beginning of a name as a file can have it. Other programs may have put any name into the
-/// document.
-fn usable_name(name: &str, units: usize) -> String {
+/// Sanitizes and truncates a name for export. Other clients can write any name into the document.
+fn sanitize_name(name: &str, units: usize) -> String {
     let name = name.replace(|c: char| c.is_control() || "[]*?:/\\".contains(c), " ");
-    let name = beginning(&name, units).trim_matches(['\'', ' ']);
+    let name = truncate_utf16(&name, units).trim_matches(['\'', ' ']);
     if name.is_empty() { "Sheet".to_owned() } else { name.to_owned() }
 }
 
-/// Returns the beginning of a text, with at most this many code units of UTF-16. Files count these.
-fn beginning(text: &str, units: usize) -> &str {
+/// Truncates a string to this many UTF-16 code units, which is how xlsx measures length.
+fn truncate_utf16(text: &str, units: usize) -> &str {
     let mut end = 0;
     let end = text.char_indices().find(|(_, letter)| {
         end += letter.len_utf16();
@@ -191,7 +190,7 @@ fn beginning(text: &str, units: usize) -> &str {
 struct Writer<'b> {
     sheet: &'b ImportedSheet,
     formats: &'b [Format],
-    /// The names that stand for several cells.
+    /// Names that refer to multiple cells.
     ranges: &'b BTreeSet<String>,
     tables: &'b Tables<'b>,
     losses: &'b mut Losses,
@@ -203,16 +202,16 @@ struct Writer<'b> {
 impl Writer<'_> {
     fn write(mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
         out.set_name(&self.sheet.name)?;
-        // An empty text is a result too.
+        // An empty string is a valid result.
         out.set_formula_result_default("");
-        // The usual columns of a file are too narrow for a date or a large amount.
+        // The default xlsx column width is too narrow for a date or a large amount.
         if let Some(last) = self.sheet.cells.iter().map(|cell| cell.at.col).max() {
             let range = DimensionRange { axis: Axis::Col, at: 0, count: last + 1 };
-            let size = Some(Axis::Col.usual_size());
-            self.write_lines(out, &ImportedDimension { range, size, hidden: false, style: None })?;
+            let size = Some(Axis::Col.default_size());
+            self.write_dimensions(out, &ImportedDimension { range, size, hidden: false, style: None })?;
         }
         for lines in &self.sheet.lines {
-            self.write_lines(out, lines)?;
+            self.write_dimensions(out, lines)?;
         }
         self.write_groups(out)?;
         if self.sheet.frozen != Position::default() {
@@ -221,15 +220,15 @@ impl Writer<'_> {
         self.write_notes(out)?;
         filters::write(out, self.sheet, self.losses);
         rules::write(out, &self.sheet.rules, self.losses);
-        lists::write(out, &self.sheet.lists, self.losses);
+        validations::write(out, &self.sheet.lists, self.losses);
         let mut styles: HashMap<Position, &Format> = HashMap::with_capacity(self.sheet.styles.len());
         for (at, style) in &self.sheet.styles {
             styles.extend(self.formats.get(*style).map(|format| (*at, format)));
         }
         self.write_merges(out, &styles)?;
         let arrays: HashMap<Position, &CellRange> =
-            self.sheet.arrays.iter().map(|range| (first(range), range)).collect();
-        // An array formula also writes into the cells that it fills, so these come later.
+            self.sheet.arrays.iter().map(|range| (first_cell(range), range)).collect();
+        // An array formula also writes to the cells it fills, so write those afterward.
         let (formulas, others): (Vec<&ImportedCell>, Vec<&ImportedCell>) =
             self.sheet.cells.iter().partition(|cell| arrays.contains_key(&cell.at));
         for cell in formulas.into_iter().chain(others) {
@@ -241,7 +240,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn write_lines(&self, out: &mut Worksheet, lines: &ImportedDimension) -> Result<(), XlsxError> {
+    fn write_dimensions(&self, out: &mut Worksheet, lines: &ImportedDimension) -> Result<(), XlsxError> {
         let ImportedDimension { range, size, hidden, style } = lines;
         let format = style.and_then(|style| self.formats.get(style));
         if range.axis == Axis::Col {
@@ -277,7 +276,7 @@ impl Writer<'_> {
     fn write_groups(&self, out: &mut Worksheet) -> Result<(), XlsxError> {
         for (DimensionRange { axis, at, count }, collapsed) in &self.sheet.groups {
             let last = at + count - 1;
-            // The file marks the line after a collapsed group.
+            // xlsx flags the row or column after a collapsed group.
             let collapsed = *collapsed && last + 1 < axis.count();
             let (first_row, last_row, first_col, last_col) =
                 (*at as u32, last as u32, *at as u16, last as u16);
@@ -293,11 +292,11 @@ impl Writer<'_> {
 
     fn write_notes(&mut self, out: &mut Worksheet) -> Result<(), XlsxError> {
         for note in &self.sheet.notes {
-            let text = beginning(&note.text, NOTE_UNITS_MAX);
+            let text = truncate_utf16(&note.text, NOTE_UNITS_MAX);
             self.losses.add(Lost::LongTexts, usize::from(text.len() < note.text.len()));
-            // The text has the names of all authors already.
+            // The text already includes every author's name.
             let made = Note::new(text)
-                .set_author(beginning(&note.author, AUTHOR_UNITS_MAX))
+                .set_author(truncate_utf16(&note.author, AUTHOR_UNITS_MAX))
                 .add_author_prefix(false);
             out.insert_note(note.at.row as u32, note.at.col as u16, &made)?;
         }
@@ -317,11 +316,11 @@ impl Writer<'_> {
                 continue;
             }
             *self.merged = merged;
-            let format = styles.get(&first(range)).copied().unwrap_or(&plain);
+            let format = styles.get(&first_cell(range)).copied().unwrap_or(&plain);
             let (first_row, first_col, last_row, last_col) = corners(*range);
             match out.merge_range(first_row, first_col, last_row, last_col, "", format) {
                 Ok(_) => {}
-                // Two people may have merged the same cells.
+                // Two users may have merged the same cells.
                 Err(XlsxError::MergeRangeOverlaps(..)) => self.losses.add(Lost::Merges, 1),
                 Err(error) => return Err(error),
             }
@@ -337,7 +336,7 @@ impl Writer<'_> {
         array: Option<&CellRange>,
     ) -> Result<(), XlsxError> {
         let (row, col) = (cell.at.row as u32, cell.at.col as u16);
-        // Excel repairs a file in which a heading is not the name of its column.
+        // Excel treats a file as needing repair if a header differs from its column name.
         let table = self.sheet.tables.iter().find(|table| {
             table.range.first_row == cell.at.row && table.range.contains((cell.at.row, cell.at.col))
         });
@@ -347,9 +346,9 @@ impl Writer<'_> {
         }
         if let Some(typed) = &cell.formula {
             let plain = self.tables.with_addresses(typed, Some(cell.at.row));
-            if let Some((text, is_array)) = formula::written(&plain, self.ranges, array.is_some()) {
+            if let Some((text, is_array)) = formula::to_file_syntax(&plain, self.ranges, array.is_some()) {
                 let text = if text == plain && plain != *typed {
-                    self.tables.written(typed, Some(cell.at.row))
+                    self.tables.to_file_syntax(typed, Some(cell.at.row))
                 } else {
                     text
                 };
@@ -370,35 +369,35 @@ impl Writer<'_> {
             self.losses.add(Lost::Formulas, 1);
         }
         match (&cell.value, format) {
-            (Typed::Number(number, _), None) => out.write_number(row, col, *number)?,
-            (Typed::Number(number, _), Some(format)) => {
+            (CellInput::Number(number, _), None) => out.write_number(row, col, *number)?,
+            (CellInput::Number(number, _), Some(format)) => {
                 out.write_number_with_format(row, col, *number, format)?
             }
-            (Typed::Bool(value), None) => out.write_boolean(row, col, *value)?,
-            (Typed::Bool(value), Some(format)) => out.write_boolean_with_format(row, col, *value, format)?,
-            (Typed::Text(text) | Typed::Formula(text), format) => {
-                let kept = beginning(text, TEXT_UNITS_MAX);
+            (CellInput::Bool(value), None) => out.write_boolean(row, col, *value)?,
+            (CellInput::Bool(value), Some(format)) => out.write_boolean_with_format(row, col, *value, format)?,
+            (CellInput::Text(text) | CellInput::Formula(text), format) => {
+                let kept = truncate_utf16(text, TEXT_UNITS_MAX);
                 self.losses.add(Lost::LongTexts, usize::from(kept.len() < text.len()));
                 match format {
                     None => out.write_string(row, col, kept)?,
                     Some(format) => out.write_string_with_format(row, col, kept, format)?,
                 }
             }
-            (Typed::Nothing, Some(format)) => out.write_blank(row, col, format)?,
-            (Typed::Nothing, None) => return Ok(()),
+            (CellInput::Nothing, Some(format)) => out.write_blank(row, col, format)?,
+            (CellInput::Nothing, None) => return Ok(()),
         };
         Ok(())
     }
 
-    /// Returns the value of a formula as `rust_xlsxwriter` takes it.
-    fn result(&mut self, value: &Typed) -> String {
+    /// Returns a formula's value in the form `rust_xlsxwriter` expects.
+    fn result(&mut self, value: &CellInput) -> String {
         match value {
-            Typed::Nothing => String::new(),
-            Typed::Number(number, _) => number.to_string(),
-            Typed::Bool(true) => "TRUE".to_owned(),
-            Typed::Bool(false) => "FALSE".to_owned(),
-            Typed::Text(text) | Typed::Formula(text) => {
-                let text = beginning(text, TEXT_UNITS_MAX);
+            CellInput::Nothing => String::new(),
+            CellInput::Number(number, _) => number.to_string(),
+            CellInput::Bool(true) => "TRUE".to_owned(),
+            CellInput::Bool(false) => "FALSE".to_owned(),
+            CellInput::Text(text) | CellInput::Formula(text) => {
+                let text = truncate_utf16(text, TEXT_UNITS_MAX);
                 if text.parse::<f64>().is_err() && !matches!(text, "TRUE" | "FALSE") {
                     return text.to_owned();
                 }
@@ -409,12 +408,12 @@ impl Writer<'_> {
     }
 }
 
-fn first(range: &CellRange) -> Position {
+fn first_cell(range: &CellRange) -> Position {
     Position { row: range.first_row, col: range.first_col }
 }
 
-/// Replaces a text in those parts of a finished file whose paths begin with `parts`.
-pub(crate) fn replaced(file: &[u8], (parts, old, new): (&str, &str, &str)) -> Result<Vec<u8>, FileError> {
+/// Replaces a string in every part of a finished file whose path starts with `parts`.
+pub(crate) fn replace_in_parts(file: &[u8], (parts, old, new): (&str, &str, &str)) -> Result<Vec<u8>, FileError> {
     let mut from = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
     let mut to = ZipWriter::new(Cursor::new(Vec::with_capacity(file.len())));
     for at in 0..from.len() {

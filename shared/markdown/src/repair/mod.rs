@@ -1,31 +1,31 @@
 //! Cleans up markup that several users inserted at the same place (docs/decisions/colliding-markup.md).
 //!
-//! Any peer may delete a duplicate, because all of them keep the same copy. Only the author of a marker or a
-//! row inserts anything. Document positions count characters here.
+//! Any peer can delete a duplicate, because all of them keep the same copy. Only the author of a marker or
+//! row inserts anything. Document positions here are character offsets.
 
-mod memory;
+mod state;
 mod table_diff;
 mod tables;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-pub use memory::TableMemory;
+pub use state::TableRepairState;
 use rustidocs_document::TextDocument;
-use rustidocs_document::guard::Broken;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::text::{Delta, TextChange, VisibleText};
 
 use crate::dialect::URL_BYTES_MAX;
-use crate::formats::line_mark;
-use crate::lines::{Prefix, run};
+use crate::formats::line_marker;
+use crate::lines::{Prefix, leading_run_len};
 use crate::tables::{is_delimiter_row, is_row};
 
-/// Most changes that are examined in one update, and most delimiters on one line. Each costs a search through
-/// the document's edits.
+/// Maximum number of changes examined per update, and of delimiters per line. Each costs a search through the
+/// document's edits.
 const CHANGES_MAX: usize = 500;
 const DELIMITERS_MAX: usize = 64;
 
-/// Longest line that is examined.
+/// Maximum length of a line to examine.
 const LINE_CHARS_MAX: usize = 16_000;
 
 const FENCE: &str = "```\n";
@@ -43,7 +43,7 @@ pub enum Cause {
     Remote,
     /// The updates that this editor missed while it was offline or closed.
     Reconnect,
-    /// This user's undo or redo, which can restore markup that another user has restored or replaced already.
+    /// This user's undo or redo, which can restore markup that another user has already restored or replaced.
     Undo {
         /// True if the reverted step had inserted something.
         had_insertions: bool,
@@ -55,40 +55,40 @@ pub enum Cause {
 ///
 /// # Errors
 ///
-/// [`Broken`] if the merge engine fails.
+/// [`EnginePanic`] if the merge engine fails.
 pub fn repair(
     document: &mut TextDocument,
     before: &VisibleText,
     steps: &[Delta],
     cause: Cause,
-    memory: &mut TableMemory,
-) -> Result<Option<TextChange>, Broken> {
+    memory: &mut TableRepairState,
+) -> Result<Option<TextChange>, EnginePanic> {
     let (text, changes) = (document.visible(), changes(before, steps));
     let mut repair = Repair { document, changes: &changes, cause, splices: Vec::new() };
     let ends = changes.iter().flat_map(|change| [change.inserted.start, change.inserted.end]);
     let mut pairs = Vec::new();
-    for number in ends.map(|at| text.line_of(at).0).collect::<BTreeSet<_>>() {
-        if text.scalar_of_line(number + 1) - text.scalar_of_line(number) > LINE_CHARS_MAX {
+    for number in ends.map(|at| text.line_and_column(at).0).collect::<BTreeSet<_>>() {
+        if text.line_to_scalar(number + 1) - text.line_to_scalar(number) > LINE_CHARS_MAX {
             continue;
         }
-        let line = Line::of(text, number);
+        let line = Line::from_document(text, number);
         repair.block_markers(&line);
         repair.checkbox(&line);
         if number > 0 && matches!(cause, Cause::Undo { .. }) {
-            repair.first_number(&Line::of(text, number - 1), &line);
+            repair.first_number(&Line::from_document(text, number - 1), &line);
         }
         if number + 1 < text.lines() {
             repair.swallowed_item(&line, &Line::of(text, number + 1));
         }
         let is_row_above =
-            |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::of(text, it).text));
+            |distance| number.checked_sub(distance).is_some_and(|it| is_row(&Line::from_document(text, it).text));
         if is_delimiter_row(&line.text) && is_row_above(1) && !is_row_above(2) {
             repair.alignments(&line);
         }
         pairs.extend(repair.pairs(&line));
     }
     repair.formats(&pairs);
-    repair.stranded_ticks();
+    repair.stranded_check_marks();
 
     let (mut splices, mut done) = (tables::plan(document, before, steps, &changes, cause, memory), 0);
     // Text that was rescued for other users must not disappear with this user's next undo.
@@ -134,10 +134,10 @@ struct Line {
 }
 
 impl Line {
-    fn of(document: &VisibleText, number: usize) -> Line {
-        let start = document.scalar_of_line(number);
+    fn from_document(document: &VisibleText, number: usize) -> Line {
+        let start = document.line_to_scalar(number);
         let end = if number + 1 < document.lines() {
-            document.scalar_of_line(number + 1) - 1
+            document.line_to_scalar(number + 1) - 1
         } else {
             document.len()
         };
@@ -147,7 +147,7 @@ impl Line {
     /// Returns the heading, list or quote marker at a position, or an empty string.
     fn marker_at(&self, at: usize) -> &str {
         let byte = self.text.char_indices().nth(at - self.start).map_or(self.text.len(), |(byte, _)| byte);
-        let marker = line_mark(&self.text, byte..self.text.len());
+        let marker = line_marker(&self.text, byte..self.text.len());
         if marker.start == byte { &self.text[marker] } else { "" }
     }
 }
@@ -169,14 +169,14 @@ struct Repair<'a> {
 impl Repair<'_> {
     /// Repairs `## ## Title`, doubled indentation, and a marker that concurrent text pushed into the line.
     fn block_markers(&mut self, line: &Line) {
-        let prefix = Prefix::of(&line.text);
+        let prefix = Prefix::parse(&line.text);
         let lead = line.start + prefix.lead.len();
         let mut spaces = (line.start + prefix.lead.trim_end().len() + 1..lead).take(DELIMITERS_MAX);
         if let Some(at) = spaces.find(|at| prefix.is_item() && self.collides(*at, false)) {
             self.delete(at..lead);
         }
-        let first = line.start + run(&line.text, " \t");
-        // Undoing a marker or tick that a colleague has replaced since must not bring back the older one.
+        let first = line.start + leading_run_len(&line.text, " \t");
+        // Undoing a marker or check mark that another user has since replaced must not restore the older one.
         if self.cause == (Cause::Undo { had_insertions: true })
             && let Some(restored) = self.changes.iter().find(|it| it.inserted.start == first)
             && self.changes.iter().all(|it| it.deleted.is_empty())
@@ -194,7 +194,7 @@ impl Repair<'_> {
         while at < first + DELIMITERS_MAX && !line.marker_at(at).is_empty() {
             let marker = line.marker_at(at);
             // `> - item` and `## 1. Title` are ordinary Markdown.
-            let [outer, inner] = [previous, marker].map(Prefix::of);
+            let [outer, inner] = [previous, marker].map(Prefix::parse);
             let is_meaningless = (outer.is_item() && inner.is_item())
                 || (previous.starts_with('#') && inner.digits().is_empty())
                 || !outer.task.is_empty();
@@ -204,7 +204,7 @@ impl Repair<'_> {
             (at, previous) = (at + marker.len(), marker);
         }
         // The other user may also have indented their marker.
-        let indented = line_mark(&line.text, at - line.start..line.text.len());
+        let indented = line_marker(&line.text, at - line.start..line.text.len());
         if !indented.is_empty() && self.collides(at, false) {
             return self.delete(at..line.start + indented.end);
         }
@@ -222,7 +222,7 @@ impl Repair<'_> {
 
     /// Repairs a restored number on an item that another user has nested. Such a list must start at 1.
     fn first_number(&mut self, above: &Line, line: &Line) {
-        let [outer, inner] = [above, line].map(|line| Prefix::of(&line.text));
+        let [outer, inner] = [above, line].map(|line| Prefix::parse(&line.text));
         let start = line.start + inner.lead.len();
         if outer.is_item()
             && inner.lead.len() >= outer.lead.len() + outer.marker.len()
@@ -249,22 +249,22 @@ impl Repair<'_> {
 
     /// Repairs `- [xx]`.
     fn checkbox(&mut self, line: &Line) {
-        let prefix = Prefix::of(&line.text);
+        let prefix = Prefix::parse(&line.text);
         let Some(rest) = line.text[prefix.len()..].strip_prefix('[').filter(|_| prefix.is_item()) else {
             return;
         };
-        let (start, count) = (line.start + prefix.len() + 1, run(rest, " xX").min(DELIMITERS_MAX));
+        let (start, count) = (line.start + prefix.len() + 1, leading_run_len(rest, " xX").min(DELIMITERS_MAX));
         if rest[count..].starts_with("] ") && (start + 1..start + count).any(|at| self.collides(at, true)) {
             self.delete(start + 1..start + count);
         }
     }
 
-    /// Removes a tick whose checkbox was deleted around it.
-    fn stranded_ticks(&mut self) {
+    /// Removes a check mark whose checkbox was deleted around it.
+    fn stranded_check_marks(&mut self) {
         for [left, right] in self.changes.array_windows() {
             let (between, line) = (left.inserted.end..right.inserted.start, left.deleted.rsplit('\n').next());
             let was_task =
-                line.is_some_and(|line| Prefix::of(line).is_item() && &line[Prefix::of(line).len()..] == "[");
+                line.is_some_and(|line| Prefix::parse(line).is_item() && &line[Prefix::parse(line).len()..] == "[");
             if was_task
                 && ["x", " "].contains(&&*self.document.visible().slice(between.clone()))
                 && right.deleted.starts_with("] ")
@@ -317,7 +317,7 @@ impl Repair<'_> {
         pairs
     }
 
-    /// Repairs formats that are doubled, cross each other, or were torn apart by a new line.
+    /// Repairs formats that are duplicated, overlap, or were split by a line break.
     fn formats(&mut self, pairs: &[Pair]) {
         for (index, first) in pairs.iter().enumerate() {
             let is_split =
@@ -341,7 +341,7 @@ impl Repair<'_> {
                 at >= mark.len() && self.has(at - mark.len(), &mark.repeat(2)) && !pairs.iter().any(is_paired)
             };
             if let Some(mark) = ["**", "~~", "*", "`"].into_iter().find(is_doubled)
-                && Line::of(text, text.line_of(at).0).text.matches(mark).count() % 2 == 1
+                && Line::from_document(text, text.line_and_column(at).0).text.matches(mark).count() % 2 == 1
                 && self.collides(at, mark.len() > 1)
             {
                 self.delete(at..at + mark.len());
@@ -380,17 +380,17 @@ impl Repair<'_> {
         let between = self.document.visible().slice(first.opener.end..second.opener.start);
         // A link moves out together with the formats that its author put around it.
         let is_wrapped_link = second.mark == LINK
-            && run(&between, "*~") == between.len()
+            && leading_run_len(&between, "*~") == between.len()
             && self.document.author(first.opener.end) == self.document.author(second.opener.start);
-        // Inline code cannot contain formats, and a link's author may still be typing its address.
+        // Inline code cannot contain formatting, and a link's author may still be typing its URL.
         if closers.is_some() && first.mark != "`" && second.mark != LINK {
             self.relocate(&second.closer, first.closer.start);
-        } else if is_wrapped_link || line_mark(&between, 0..between.len()).len() == between.len() {
+        } else if is_wrapped_link || line_marker(&between, 0..between.len()).len() == between.len() {
             self.relocate(&second.opener, first.opener.start);
         } else if closers.is_some_and(|at| self.collides(at, false)) {
             self.remove(if second.mark == LINK { first } else { second });
         } else if [first.mark, second.mark].contains(&FENCE) {
-            // A fence has a line of its own, and cannot move.
+            // A fence is on its own line and cannot move.
         } else if first.mark.starts_with(['*', '~']) && !second.mark.starts_with(['*', '~']) {
             // Code and links cannot be split, so the other format gives way.
             self.relocate(&first.closer, second.opener.start - usize::from(between.ends_with(' ')));
@@ -406,7 +406,7 @@ impl Repair<'_> {
         }
     }
 
-    /// Removes a pair, unless it is a link whose address has been entered.
+    /// Removes a pair, unless it is a link whose URL has been entered.
     fn remove(&mut self, Pair { mark, opener, closer }: &Pair) {
         if *mark != LINK || self.has(closer.start, NEW_LINK_END) {
             self.delete(opener.clone());

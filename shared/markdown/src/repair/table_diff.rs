@@ -1,4 +1,4 @@
-//! A table before and after a change, as one grid that has both the deleted and the inserted text.
+//! A table diff, as a single grid containing both deleted and inserted text.
 //!
 //! Commands insert and delete a cell with its leading pipe, and a row with its leading line break. Text that
 //! remains inside a deleted cell or row is *stranded*: the user who deleted it had not seen it.
@@ -8,9 +8,9 @@ use std::ops::Range;
 
 use rustidocs_document::text::{Delta, VisibleText};
 
-/// What a change did to a character, a cell or a row.
+/// The effect of a change on a character, cell or row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum DiffStatus {
     Kept,
     Deleted,
     Inserted,
@@ -20,15 +20,15 @@ pub(super) enum Fate {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct DiffChar {
     pub(super) value: char,
-    pub(super) fate: Fate,
+    pub(super) fate: DiffStatus,
     pub(super) at: usize,
 }
 
-/// Adjacent characters, at least one.
+/// A non-empty run of adjacent characters.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Segment<'a>(pub(super) &'a [DiffChar]);
 
-pub(super) struct Row<'a> {
+pub(super) struct DiffRow<'a> {
     /// The row with its leading line break.
     pub(super) whole: Segment<'a>,
     /// Each cell with its leading pipe.
@@ -40,20 +40,20 @@ pub(super) struct Row<'a> {
 /// Returns the characters of the old `range`, and those that were inserted in it or at its ends. The first
 /// one is a placeholder for the line break before them.
 pub(super) fn diff(before: &VisibleText, steps: &[Delta], range: Range<usize>) -> Vec<DiffChar> {
-    let (mut chars, mut old, mut new) = (vec![DiffChar { value: '\n', fate: Fate::Kept, at: 0 }], 0, 0);
+    let (mut chars, mut old, mut new) = (vec![DiffChar { value: '\n', fate: DiffStatus::Kept, at: 0 }], 0, 0);
     for step in steps.iter().chain([&Delta::Retain(before.len())]) {
         let (fate, count) = match step {
-            Delta::Retain(count) => (Fate::Kept, *count),
-            Delta::Delete(count) => (Fate::Deleted, *count),
+            Delta::Retain(count) => (DiffStatus::Kept, *count),
+            Delta::Delete(count) => (DiffStatus::Deleted, *count),
             Delta::Insert(text) => {
                 let inside = text.chars().zip(new..).take_while(|_| (range.start..=range.end).contains(&old));
-                chars.extend(inside.map(|(value, at)| DiffChar { value, fate: Fate::Inserted, at }));
+                chars.extend(inside.map(|(value, at)| DiffChar { value, fate: DiffStatus::Inserted, at }));
                 new += text.chars().count();
                 continue;
             }
         };
         let (part, width) =
-            (old.max(range.start)..(old + count).min(range.end), usize::from(fate == Fate::Kept));
+            (old.max(range.start)..(old + count).min(range.end), usize::from(fate == DiffStatus::Kept));
         if !part.is_empty() {
             let positions = part.clone().map(|at| new + (at - old) * width);
             chars.extend(before.slice(part).chars().zip(positions).map(|(value, at)| DiffChar {
@@ -68,25 +68,25 @@ pub(super) fn diff(before: &VisibleText, steps: &[Delta], range: Range<usize>) -
 }
 
 /// Splits characters into rows. Lines without a closing pipe are `None`.
-pub(super) fn rows(chars: &[DiffChar]) -> impl Iterator<Item = Option<Row<'_>>> {
+pub(super) fn rows(chars: &[DiffChar]) -> impl Iterator<Item = Option<DiffRow<'_>>> {
     chars.chunk_by(|_, next| next.value != '\n').map(|line| {
         let is_pipe = |at: &usize| line[*at].value == '|' && line[at - 1].value != '\\';
         let end = (1..line.len()).filter(is_pipe).rfind(|at| line[*at].fate == line[0].fate)?;
         let pipes = Vec::from_iter((1..=end).filter(is_pipe));
         let cells = pipes.array_windows().map(|[start, end]| Segment(&line[*start..*end])).collect();
-        Some(Row { whole: Segment(line), cells, tail: Segment(&line[end..]) })
+        Some(DiffRow { whole: Segment(line), cells, tail: Segment(&line[end..]) })
     })
 }
 
 impl Segment<'_> {
-    pub(super) fn fate(self) -> Fate {
+    pub(super) fn status(self) -> DiffStatus {
         self.0[0].fate
     }
 
-    /// Returns its place after the change.
+    /// Returns its range after the change.
     pub(super) fn range(self) -> Range<usize> {
         let last = self.0[self.0.len() - 1];
-        self.0[0].at..last.at + usize::from(last.fate != Fate::Deleted)
+        self.0[0].at..last.at + usize::from(last.fate != DiffStatus::Deleted)
     }
 
     pub(super) fn text(self, filter: impl Fn(&DiffChar) -> bool) -> String {
@@ -94,35 +94,35 @@ impl Segment<'_> {
     }
 
     pub(super) fn before(self) -> String {
-        self.text(|it| it.fate != Fate::Inserted)
+        self.text(|it| it.fate != DiffStatus::Inserted)
     }
 
     pub(super) fn after(self) -> String {
-        self.text(|it| it.fate != Fate::Deleted)
+        self.text(|it| it.fate != DiffStatus::Deleted)
     }
 
     /// Returns true if `copy` has the text that was deleted here, with or without the stranded text.
     pub(super) fn matches(self, copy: Segment<'_>) -> bool {
-        [self.text(|it| it.fate == Fate::Deleted), self.before()].contains(&copy.after())
+        [self.text(|it| it.fate == DiffStatus::Deleted), self.before()].contains(&copy.after())
     }
 
     /// Returns true if it was deleted from end to end, unlike a cell that only lost its pipe.
-    pub(super) fn is_deleted_whole(self) -> bool {
-        self.fate() == Fate::Deleted
-            && self.0[1..].iter().any(|it| it.fate == Fate::Deleted)
-            && self.0.iter().all(|it| it.fate != Fate::Inserted)
-            && self.0.last().is_some_and(|it| it.fate == Fate::Deleted || it.value != ' ')
+    pub(super) fn is_fully_deleted(self) -> bool {
+        self.status() == DiffStatus::Deleted
+            && self.0[1..].iter().any(|it| it.fate == DiffStatus::Deleted)
+            && self.0.iter().all(|it| it.fate != DiffStatus::Inserted)
+            && self.0.last().is_some_and(|it| it.fate == DiffStatus::Deleted || it.value != ' ')
     }
 }
 
-impl Row<'_> {
-    pub(super) fn fates(&self) -> Vec<Fate> {
-        self.cells.iter().map(|cell| cell.fate()).collect()
+impl DiffRow<'_> {
+    pub(super) fn statuses(&self) -> Vec<DiffStatus> {
+        self.cells.iter().map(|cell| cell.status()).collect()
     }
 
     /// Returns true if the row has `count` cells, none of which was inserted or deleted.
     pub(super) fn keeps_cells(&self, count: usize) -> bool {
-        self.fates().into_iter().eq(repeat_n(Fate::Kept, count))
+        self.statuses().into_iter().eq(repeat_n(DiffStatus::Kept, count))
     }
 
     /// Returns the position of the pipe before a cell, or of the closing pipe.

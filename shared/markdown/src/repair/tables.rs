@@ -1,7 +1,7 @@
-//! Repairs a table whose rows or columns were inserted, moved or deleted during another edit.
+//! Repairs a table whose rows or columns were inserted, moved or deleted concurrently with another edit.
 //!
-//! Yjs cannot move text, so a move deletes cells and inserts copies. Stranded text follows an exact copy. If
-//! there is none, its row or column comes back as its author saw it.
+//! Yjs cannot move text, so a move deletes cells and inserts copies. Stranded text is moved to an exact copy.
+//! If there is none, its row or column is restored as its author saw it.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -9,11 +9,11 @@ use rustidocs_document::TextDocument;
 use rustidocs_document::text::{Delta, VisibleText};
 
 use super::table_diff::Fate::{Deleted, Inserted, Kept};
-use super::table_diff::{DiffChar, Row, Segment, diff, rows};
-use super::{Cause, Change, Line, TableMemory};
+use super::table_diff::{DiffChar, DiffRow, Segment, diff, rows};
+use super::{Cause, Change, Line, TableRepairState};
 use crate::tables::{NEW_CELL, cells, is_delimiter_row, is_row};
 
-/// The largest table that is repaired.
+/// Maximum size of a table to repair.
 const TABLE_CHARS_MAX: usize = 200_000;
 const COLUMNS_MAX: usize = 128;
 
@@ -29,14 +29,14 @@ pub(super) fn plan(
     steps: &[Delta],
     changes: &[Change],
     cause: Cause,
-    memory: &mut TableMemory,
+    memory: &mut TableRepairState,
 ) -> Splices {
     let (mut splices, mut done) = (Splices::new(), 0);
     for change in changes {
-        let number = before.line_of(change.old_start).0;
+        let number = before.line_and_column(change.old_start).0;
         // Stranded text can precede the first pipe.
         let row = |number| {
-            Some(Line::of(before, number)).filter(|line| is_row(&line.text) || line.text.ends_with('|'))
+            Some(Line::from_document(before, number)).filter(|line| is_row(&line.text) || line.text.ends_with('|'))
         };
         let Some(line) = row(number).filter(|line| line.start >= done) else { continue };
         memory.is_shared |= !matches!(cause, Cause::Undo { .. });
@@ -60,20 +60,20 @@ pub(super) fn plan(
     splices
 }
 
-/// A column that the table has after the repair.
+/// A column in the repaired table.
 #[derive(Clone, Copy)]
 struct Column {
     /// Its index in the diff.
     index: usize,
-    /// The index of the column that it was before the change.
+    /// Its index before the change.
     source: Option<usize>,
 }
 
 struct TableRepair<'a> {
     document: &'a TextDocument,
     cause: Cause,
-    rows: &'a [Row<'a>],
-    header: &'a Row<'a>,
+    rows: &'a [DiffRow<'a>],
+    header: &'a DiffRow<'a>,
     /// True if this editor also rescues the text of other authors.
     rescues_all: bool,
     /// False if all rows are well formed now, so that none can have been stranded.
@@ -83,23 +83,23 @@ struct TableRepair<'a> {
 }
 
 impl<'a> TableRepair<'a> {
-    /// Returns `None` unless the header and the delimiter row changed in step, as they do in a command.
+    /// Returns `None` unless the header and delimiter rows changed in lockstep, as they do for a command.
     fn new(
         document: &'a TextDocument,
         cause: Cause,
-        rows: &'a [Row<'a>],
-        memory: &TableMemory,
+        rows: &'a [DiffRow<'a>],
+        memory: &TableRepairState,
         is_damaged: bool,
     ) -> Option<Self> {
         let [header, delimiter, ..] = rows else { return None };
         let is_regular = !delimiter.cells.is_empty()
             && delimiter.cells.iter().all(|cell| is_delimiter_row(&cell.text(|_| true)))
-            && delimiter.whole.fate() == Kept
-            && header.fates() == delimiter.fates()
+            && delimiter.whole.status() == Kept
+            && header.statuses() == delimiter.statuses()
             && header.cells.len() <= COLUMNS_MAX
             && is_blank(&header.tail.after())
             && deletes_whole_parts(rows)
-            && delimiter.cells.iter().all(|cell| cell.after().contains('-') != (cell.fate() == Deleted));
+            && delimiter.cells.iter().all(|cell| cell.after().contains('-') != (cell.status() == Deleted));
         is_regular.then_some(TableRepair {
             document,
             cause,
@@ -112,9 +112,9 @@ impl<'a> TableRepair<'a> {
         })
     }
 
-    fn plan(mut self, memory: &mut TableMemory) -> Splices {
+    fn plan(mut self, memory: &mut TableRepairState) -> Splices {
         self.match_columns();
-        self.remove_doubles();
+        self.remove_duplicates();
         if self.columns.is_empty() {
             // Two users deleted the last two columns.
             let pipes =
@@ -122,9 +122,9 @@ impl<'a> TableRepair<'a> {
             return pipes.map(|range| (range, String::new())).collect();
         }
         for (index, row) in self.rows.iter().enumerate() {
-            match row.whole.fate() {
+            match row.whole.status() {
                 Deleted if self.is_deleted(row) => self.rescue_row(index, memory),
-                Kept if self.is_in_step(row) => self.rescue_cells(row),
+                Kept if self.matches_header(row) => self.rescue_cells(row),
                 Kept if self.missed_columns(row) => self.catch_up(row),
                 _ => {}
             }
@@ -134,17 +134,17 @@ impl<'a> TableRepair<'a> {
         self.splices
     }
 
-    /// Finds the moved columns, and the deleted ones that must come back.
+    /// Finds moved columns, and deleted ones that must be restored.
     fn match_columns(&mut self) {
-        let fates = self.header.fates();
-        let in_step = Vec::from_iter(self.rows.iter().filter(|row| self.is_in_step(row)));
+        let fates = self.header.statuses();
+        let in_step = Vec::from_iter(self.rows.iter().filter(|row| self.matches_header(row)));
         let missed = Vec::from_iter(self.rows.iter().filter(|row| self.missed_columns(row)));
-        let is_edited = |row: &Row<'_>, column: usize| !is_blank(&self.stranded(row.cells[column]));
+        let is_edited = |row: &DiffRow<'_>, column: usize| !is_blank(&self.stranded(row.cells[column]));
         let mut deleted = Vec::from_iter((0..fates.len()).filter(|index| fates[*index] == Deleted));
         let mut columns = Vec::new();
         for index in (0..fates.len()).filter(|index| fates[*index] != Deleted) {
             let is_source = |source: &mut usize| {
-                let matches = |row: &Row<'_>| row.cells[*source].matches(row.cells[index]);
+                let matches = |row: &DiffRow<'_>| row.cells[*source].matches(row.cells[index]);
                 let is_named = !is_blank(&self.header.cells[index].after()) && matches(self.header);
                 in_step.iter().all(|row| matches(row) || is_named && !is_edited(row, *source))
             };
@@ -162,22 +162,22 @@ impl<'a> TableRepair<'a> {
         self.columns = columns;
     }
 
-    /// Takes a row's stranded text out of deleted columns.
-    fn rescue_cells(&mut self, row: &Row<'_>) {
-        for (index, cell) in row.cells.iter().copied().enumerate().filter(|(_, cell)| cell.is_deleted_whole())
+    /// Recovers a row's stranded text from deleted columns.
+    fn rescue_cells(&mut self, row: &DiffRow<'_>) {
+        for (index, cell) in row.cells.iter().copied().enumerate().filter(|(_, cell)| cell.is_fully_deleted())
         {
             match self.columns.iter().find(|column| column.source == Some(index)) {
                 Some(column) if column.index == index => self.insert(cell.range().end, self.own_text(cell)),
-                Some(column) => self.carry(cell, row.cells[column.index]),
+                Some(column) => self.transfer_stranded(cell, row.cells[column.index]),
                 None => {}
             }
             self.remove_stranded(cell);
         }
     }
 
-    /// Applies the changes of the columns to a row that their author had not seen.
-    fn catch_up(&mut self, row: &Row<'_>) {
-        for (index, fate) in self.header.fates().into_iter().enumerate() {
+    /// Applies the column changes to a row their author had not seen.
+    fn catch_up(&mut self, row: &DiffRow<'_>) {
+        for (index, fate) in self.header.statuses().into_iter().enumerate() {
             let cell = |index| row.cells[self.old_index(index)];
             match self.columns.iter().find(|column| column.index == index) {
                 Some(column) if fate == Inserted => {
@@ -190,29 +190,29 @@ impl<'a> TableRepair<'a> {
         }
     }
 
-    /// Takes stranded text out of a deleted row.
-    fn rescue_row(&mut self, index: usize, memory: &mut TableMemory) {
+    /// Recovers stranded text from a deleted row.
+    fn rescue_row(&mut self, index: usize, memory: &mut TableRepairState) {
         let row = &self.rows[index];
         let cells = Vec::from_iter(self.columns.iter().map(|it| Some(row.cells[self.old_index(it.source?)])));
         let texts =
             String::from_iter(cells.iter().map(|cell| cell.map_or(NEW_CELL.into(), |it| self.own_text(it))));
-        // Further cells are text that was stranded behind this row.
+        // Any extra cells are text stranded after this row.
         let tail =
             if row.cells.len() == self.old_index(usize::MAX) { self.own_text(row.tail) } else { "|".into() };
         let whole = format!("{}{texts}{tail}", row.whole.before().split('|').next().unwrap_or_default());
-        let copies = || self.rows.iter().filter(|row| row.whole.fate() == Inserted);
+        let copies = || self.rows.iter().filter(|row| row.whole.status() == Inserted);
         let is_undone_move = |other: &usize| {
             matches!(self.cause, Cause::Undo { .. })
-                && self.rows.iter().filter(|row| row.whole.fate() != Kept).count() == 2
+                && self.rows.iter().filter(|row| row.whole.status() != Kept).count() == 2
                 && other.abs_diff(index) > 1
                 && memory
                     .within(self.document, self.extent())
                     .any(|it| it.original == self.rows[*other].whole.after())
         };
         if copies().any(|copy| copy.whole.after() == whole) {
-            // Nothing was stranded, or the user who undid has repaired it.
+            // Nothing was stranded, or the user who performed the undo already repaired it.
         } else if let Some(other) =
-            self.rows.iter().position(|it| it.whole.fate() == Inserted).filter(is_undone_move)
+            self.rows.iter().position(|it| it.whole.status() == Inserted).filter(is_undone_move)
         {
             // Undo has restored the row as it was before the move.
             self.splices.push((self.rows[other].whole.range(), whole));
@@ -225,10 +225,10 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Adds a deleted row's stranded text to `copy`. Returns false if that is another row, or differs.
-    fn merge_row(&mut self, cells: &[Option<Segment<'_>>], whole: &str, copy: &Row<'_>) -> bool {
+    fn merge_row(&mut self, cells: &[Option<Segment<'_>>], whole: &str, copy: &DiffRow<'_>) -> bool {
         let (mut others, mut pairs, mut next) = (copy.cells.clone(), Vec::new(), 0);
         let (old, added): (Vec<Segment<'_>>, Vec<_>) =
-            cells.iter().flatten().partition(|it| it.fate() == Deleted);
+            cells.iter().flatten().partition(|it| it.status() == Deleted);
         for cell in old {
             let Some(index) = (next..others.len()).find(|it| cell.matches(others[*it])) else { return false };
             pairs.push((cell, others.remove(index)));
@@ -237,7 +237,7 @@ impl<'a> TableRepair<'a> {
         // The author of the copy adds the cells of new and moved columns, but not what was typed in them.
         let is_known = |text: String| is_blank(&text) || others.iter().any(|other| other.after() == text);
         if added.into_iter().map(|cell| self.stranded(cell)).all(is_known) {
-            pairs.into_iter().for_each(|(cell, copy)| self.carry(cell, copy));
+            pairs.into_iter().for_each(|(cell, copy)| self.transfer_stranded(cell, copy));
         } else if others.iter().all(|other| is_blank(&other.after())) {
             self.splices.push((copy.whole.range(), whole.to_owned()));
         } else {
@@ -246,14 +246,14 @@ impl<'a> TableRepair<'a> {
         true
     }
 
-    /// Keeps the rows that this user has deleted in step with the columns, and corrects one that comes back.
-    fn update_deleted(&mut self, memory: &mut TableMemory) {
+    /// Keeps this user's deleted rows in sync with the columns, and fixes up any row that is restored.
+    fn update_deleted(&mut self, memory: &mut TableRepairState) {
         let mut deleted = memory.within(self.document, self.extent());
         if !matches!(self.cause, Cause::Undo { .. }) {
             let sources = self.columns.iter().map(|column| Some(self.old_index(column.source?)));
             deleted.for_each(|row| row.rearrange(self.old_index(usize::MAX), sources.clone()));
         } else if let [restored] =
-            Vec::from_iter(self.rows.iter().map(|it| it.whole).filter(|it| it.fate() != Kept))[..]
+            Vec::from_iter(self.rows.iter().map(|it| it.whole).filter(|it| it.status() != Kept))[..]
             && let Some(row) = deleted.find(|row| row.original == restored.after())
             && row.current != row.original
         {
@@ -263,13 +263,13 @@ impl<'a> TableRepair<'a> {
 
     /// Handles text that belongs to a row which was deleted earlier. It arrives after a closing pipe, where
     /// it would be hidden or break the table.
-    fn clear_tail(&mut self, row: &Row<'_>) {
+    fn clear_tail(&mut self, row: &DiffRow<'_>) {
         let Range { start, end } = row.tail.range();
-        let is_stranded = self.cause != Cause::Remote && self.is_in_step(row) && self.has_stranded_tail(row);
+        let is_stranded = self.cause != Cause::Remote && self.matches_header(row) && self.has_stranded_tail(row);
         match self.cause {
             Cause::Undo { .. } if is_stranded => self.delete(start + 1..end),
             Cause::Reconnect if is_stranded => self.insert(start + 1, RESCUE_ROW.into()),
-            // Its author has taken it to the right place after all.
+            // Its author has since moved it to the right place.
             Cause::Remote
                 if row.whole.after() == RESCUE_ROW && row.tail.0.len() > 1 && self.is_own(start) =>
             {
@@ -280,10 +280,10 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Removes the second copy of a row or column that two users have moved.
-    fn remove_doubles(&mut self) {
+    fn remove_duplicates(&mut self) {
         let (rows, document) = (self.rows, self.document);
         let is_double = |first: Segment<'_>, second: Segment<'_>| {
-            [first.fate(), second.fate()].contains(&Inserted)
+            [first.status(), second.status()].contains(&Inserted)
                 && first.after() == second.after()
                 && !is_blank(&first.after())
                 && document.collision(second.range().start).is_some()
@@ -292,7 +292,7 @@ impl<'a> TableRepair<'a> {
         {
             self.delete(second.whole.range());
         }
-        let in_step = Vec::from_iter(rows.iter().filter(|row| self.is_in_step(row)));
+        let in_step = Vec::from_iter(rows.iter().filter(|row| self.matches_header(row)));
         for index in 1..self.header.cells.len() {
             let mut pairs = in_step.iter().map(|row| (row.cells[index - 1], row.cells[index]));
             if pairs.clone().all(|(first, second)| first.after() == second.after())
@@ -305,11 +305,11 @@ impl<'a> TableRepair<'a> {
     }
 
     /// Inserts a cell's stranded text into its copy.
-    fn carry(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
+    fn transfer_stranded(&mut self, cell: Segment<'_>, copy: Segment<'_>) {
         let mut at = copy.range().start;
         if cell.matches(copy) && cell.before() != copy.after() {
             for run in cell.0.chunk_by(|one, other| one.fate == other.fate).map(Segment) {
-                at += if run.fate() == Deleted { run.0.len() } else { 0 };
+                at += if run.status() == Deleted { run.0.len() } else { 0 };
                 self.insert(at, self.stranded(run));
             }
         }
@@ -336,20 +336,20 @@ impl<'a> TableRepair<'a> {
         character.fate == Kept && (self.rescues_all || self.is_own(character.at))
     }
 
-    /// Returns true if a row has the same changes of columns as the header.
-    fn is_in_step(&self, row: &Row<'_>) -> bool {
-        row.whole.fate() == Kept && row.fates() == self.header.fates()
+    /// Returns true if a row has the same column changes as the header.
+    fn matches_header(&self, row: &DiffRow<'_>) -> bool {
+        row.whole.status() == Kept && row.statuses() == self.header.statuses()
     }
 
-    fn is_deleted(&self, row: &Row<'_>) -> bool {
-        row.whole.is_deleted_whole()
+    fn is_deleted(&self, row: &DiffRow<'_>) -> bool {
+        row.whole.is_fully_deleted()
             && row.cells.len() >= self.old_index(usize::MAX)
             && (self.is_damaged || row.whole.after().is_empty())
     }
 
-    /// Returns true if a row lacks the changes of columns, and this editor has to make them.
-    fn missed_columns(&self, row: &Row<'_>) -> bool {
-        !self.is_in_step(row)
+    /// Returns true if a row is missing the column changes and this editor must apply them.
+    fn missed_columns(&self, row: &DiffRow<'_>) -> bool {
+        !self.matches_header(row)
             && row.keeps_cells(self.old_index(usize::MAX))
             && self.is_stranded(&row.tail.0[0])
             && (row.tail.before().starts_with(&row.tail.after()) || self.has_stranded_tail(row))
@@ -357,15 +357,15 @@ impl<'a> TableRepair<'a> {
 
     /// Converts the index of a column in the diff to its index before the change.
     fn old_index(&self, index: usize) -> usize {
-        self.header.cells.iter().take(index).filter(|cell| cell.fate() != Inserted).count()
+        self.header.cells.iter().take(index).filter(|cell| cell.status() != Inserted).count()
     }
 
     fn extent(&self) -> RangeInclusive<usize> {
         self.header.pipe(0)..=self.rows.last().map_or(0, |row| row.whole.range().end)
     }
 
-    /// Returns true if text has arrived after a row's closing pipe that was typed into a deleted row.
-    fn has_stranded_tail(&self, row: &Row<'_>) -> bool {
+    /// Returns true if text typed into a deleted row has ended up after this row's closing pipe.
+    fn has_stranded_tail(&self, row: &DiffRow<'_>) -> bool {
         self.is_damaged
             && row.tail.before() == "|"
             && row.tail.after().trim() != "|"
@@ -385,20 +385,20 @@ impl<'a> TableRepair<'a> {
     }
 }
 
-/// Returns false if a deletion starts or ends inside a cell or a row, as it can in the diff of a script.
-fn deletes_whole_parts(rows: &[Row<'_>]) -> bool {
-    let fates = rows[0].fates();
+/// Returns false if a deletion starts or ends inside a cell or row, as it can in a script's diff.
+fn deletes_whole_parts(rows: &[DiffRow<'_>]) -> bool {
+    let fates = rows[0].statuses();
     let is_clean = |[left, right]: &[Segment<'_>; 2]| {
-        left.fate() != Kept || right.fate() != Deleted || left.0.last().is_some_and(|it| it.fate != Deleted)
+        left.status() != Kept || right.status() != Deleted || left.0.last().is_some_and(|it| it.fate != Deleted)
     };
-    let is_in_step = |row: &&Row<'_>| row.whole.fate() == Kept && row.fates() == fates;
+    let is_in_step = |row: &&DiffRow<'_>| row.whole.status() == Kept && row.statuses() == fates;
     rows.iter().filter(is_in_step).all(|row| {
         row.cells.array_windows().all(is_clean)
-            && row.cells.iter().all(|cell| cell.fate() != Deleted || cell.is_deleted_whole())
+            && row.cells.iter().all(|cell| cell.status() != Deleted || cell.is_fully_deleted())
     }) && rows.array_windows().all(|[above, row]| {
-        row.whole.fate() != Deleted
-            || above.whole.fate() != Kept
-            || above.fates() == fates
+        row.whole.status() != Deleted
+            || above.whole.status() != Kept
+            || above.statuses() == fates
             || above.keeps_cells(fates.iter().filter(|it| **it != Inserted).count())
     })
 }

@@ -18,7 +18,7 @@ const INLINES: &str = "word é日本 *one* _one_ **two** ***three*** ~~old~~ ~on
     **https://a.org/b** first_last@a.org a@b müller@a.org first\\_last@a.org 1\\|2 `1\\|2`";
 
 /// Prints the structure as `doc-service/web/test/rendered.ts` does.
-fn rendered(source: &str) -> String {
+fn render_structure(source: &str) -> String {
     let (mut out, mut aligns, mut column, mut cell) = (String::new(), Vec::new(), 0, "");
     for (event, _) in parse(source) {
         out += &match event {
@@ -59,7 +59,7 @@ fn rendered(source: &str) -> String {
     out
 }
 
-fn generated(seed: u64) -> String {
+fn generate_document(seed: u64) -> String {
     let mut random = Rng::from_seed(seed);
     let mut pick = |all: &'static str, separator: char| {
         all.split(separator).nth(random.below(all.split(separator).count() as u64) as usize).unwrap()
@@ -70,23 +70,23 @@ fn generated(seed: u64) -> String {
 }
 
 #[test]
-fn line_breaks_stay_bare_urls_are_links_and_single_tildes_are_text() {
-    assert_eq!(rendered("Ana\n1 Main St\nLyon"), "Ana<br></>1 Main St<br></>Lyon");
+fn keeps_line_breaks_links_bare_urls_and_ignores_single_tildes() {
+    assert_eq!(render_structure("Ana\n1 Main St\nLyon"), "Ana<br></>1 Main St<br></>Lyon");
     assert_eq!(
-        rendered("~one~ (www.a.org/_b_/c)."),
+        render_structure("~one~ (www.a.org/_b_/c)."),
         "~one~ (<a https://www.a.org/_b_/c>www.a.org/_b_/c</>)."
     );
-    assert_eq!(rendered("jürgen.müller@a.org"), "jürgen.müller@a.org");
-    assert_eq!(rendered(r"https://a.org/b\_c"), "https://a.org/b_c");
+    assert_eq!(render_structure("jürgen.müller@a.org"), "jürgen.müller@a.org");
+    assert_eq!(render_structure(r"https://a.org/b\_c"), "https://a.org/b_c");
 }
 
 #[test]
-fn both_parsers_render_generated_documents_alike() {
-    let sources: Vec<_> = (0..cases(2_000, 50_000)).map(generated).collect();
+fn both_parsers_agree_on_generated_documents() {
+    let sources: Vec<_> = (0..cases(2_000, 50_000)).map(generate_document).collect();
     let (web, mut differences) = (in_web_app("rendered", sources.clone()), Vec::new());
     for (seed, source) in sources.iter().enumerate() {
         let [rust, web] =
-            [&rendered(source), web[seed].as_str().unwrap()].map(|it| it.replace([' ', '\n'], ""));
+            [&render_structure(source), web[seed].as_str().unwrap()].map(|it| it.replace([' ', '\n'], ""));
         differences
             .extend((rust != web).then(|| format!("seed {seed}: {source:?}\n  rust {rust}\n  web  {web}\n")));
     }

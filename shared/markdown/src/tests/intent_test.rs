@@ -1,9 +1,10 @@
-//! Runs every pair of commands concurrently, in Rust and in TypeScript, and checks what the users meant.
+//! Runs every pair of commands concurrently, in Rust and TypeScript, and checks that user intent is
+//! preserved.
 //!
-//! Each word is unique. A user's intent is how the words looked on their own screen before they synchronised.
-//! Afterwards every word must exist once, every property that a user changed must have the value that one of
-//! them chose, the others must be unchanged, and no markup may show. If an edit collides with the move or
-//! deletion of its table row or column, that may stay or be there twice, which every user can see.
+//! Each word is unique. A user's intent is how the words looked on their screen before syncing. Afterward,
+//! every word must appear once, every changed property must have a value one of the users chose, the rest
+//! must be unchanged, and no markup may be visible. If an edit collides with a move or deletion of its table
+//! row or column, that row or column may remain or be duplicated, which every user can see.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,22 +42,22 @@ struct Round {
     text: &'static str,
     /// Each user's actions. The last user is offline.
     users: Vec<Vec<Action>>,
-    /// The users who undo their actions afterwards, one after the other.
+    /// The users who then undo their actions, in order.
     undoing: Vec<usize>,
 }
 
 struct User {
     document: TextDocument,
     outbox: Vec<Vec<u8>>,
-    memory: TableMemory,
+    memory: TableRepairState,
 }
 
 /// Returns the changes of an action, or `None` if it does not apply.
-fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<Edit> {
+fn perform(text: &str, (anchor, head, name, typed): &Action) -> Option<MarkdownEdit> {
     let selection = Selection { anchor: *anchor, head: *head };
     let mut edit = match COMMANDS.iter().find(|(known, _)| known == name) {
         Some((_, command)) => edit(text, selection, *command)?,
-        None => Edit { text: text.to_owned(), selection, splices: Vec::new() },
+        None => MarkdownEdit { text: text.to_owned(), selection, splices: Vec::new() },
     };
     let selected = edit.selection.range();
     edit.replace(if name.is_empty() { selected } else { selected.end..selected.end }, typed);
@@ -111,7 +112,7 @@ impl Round {
             let mut user = User {
                 document: TextDocument::load(client, &initial).unwrap(),
                 outbox: Vec::new(),
-                memory: TableMemory::default(),
+                memory: TableRepairState::default(),
             };
             for action in actions {
                 let edit = perform(&user.document.visible().to_string(), action).unwrap();
@@ -181,7 +182,7 @@ impl Round {
             {
                 meant.push(initial.get(key));
             }
-            // A new word may take on the formatting that a colleague gave to its surroundings.
+            // A new word may inherit formatting that another user applied around it.
             let inherits =
                 key.0.starts_with('w') && !["exists", "column", "row", "repeated"].contains(&key.1);
             let is_in_code =
@@ -242,7 +243,7 @@ fn appearance(text: &str) -> Result<Appearance, String> {
                     Tag::Link { .. } => set("link", String::new()),
                     Tag::Heading { level, .. } => set("block", level.to_string()),
                     Tag::BlockQuote(_)
-                        if lines::Prefix::of(&text[lines::at(text, range.start)]).lead.contains('>') =>
+                        if lines::Prefix::parse(&text[lines::at(text, range.start)]).lead.contains('>') =>
                     {
                         set("block", "quote".into())
                     }
@@ -275,7 +276,7 @@ fn appearance(text: &str) -> Result<Appearance, String> {
     Ok(words)
 }
 
-/// Picks a place for a command where it changes something and makes sense to its own user.
+/// Picks a position where a command has an effect and makes sense to its user.
 fn action(text: &str, name: &'static str, word: &str, random: &mut Rng) -> Option<(Action, String)> {
     let starts: Vec<_> = appearance(text)
         .ok()?
@@ -328,7 +329,7 @@ fn round(seed: u64, names: &[&'static str], documents: &[&'static str]) -> Round
     Round { text, users, undoing: if mode == 1 { undoing.to_vec() } else { Vec::new() } }
 }
 
-/// Plays the rounds in both apps. Returns the common text of the users: in Rust, and in TypeScript.
+/// Plays the rounds in both apps. Returns the converged text from Rust and from TypeScript.
 fn play_all(rounds: &[Round]) -> Vec<[String; 2]> {
     let inputs = rounds.iter().map(|it| json!({ "text": it.text, "users": it.users, "undoing": it.undoing }));
     let web: Vec<Vec<String>> =
@@ -417,7 +418,7 @@ fn command_names() -> Vec<&'static str> {
 }
 
 #[test]
-fn every_pair_of_commands_keeps_its_meaning() {
+fn every_command_pair_preserves_intent() {
     check_rounds(&command_names(), &DOCUMENTS, cases(None, Some(30_000)));
 }
 
@@ -445,7 +446,7 @@ fn check_rounds(names: &[&'static str], documents: &[&'static str], count: Optio
 }
 
 #[test]
-fn repairs_that_collide_with_each_other_are_repaired() {
+fn colliding_repairs_are_repaired() {
     let at = |at, name, typed: &str| (at, at, name, typed.to_owned());
     let rounds = [
         [at(5, "", " w00"), at(5, "deleteColumn", ""), at(33, "rowBelow", " w21")],
@@ -478,7 +479,7 @@ fn check_all(rounds: &[Round]) {
 }
 
 #[test]
-fn a_table_that_a_script_rewrites_is_left_alone() {
+fn table_rewritten_by_script_is_left_alone() {
     for seed in 0..cases(500, 20_000) {
         let mut random = Rng::from_seed(seed);
         let mut pick = |count: usize| random.below(count as u64) as usize;
@@ -503,7 +504,7 @@ fn a_table_that_a_script_rewrites_is_left_alone() {
         let (before, after) = (document.visible().clone(), render(&grid));
         let mut script = TextDocument::load(2, &document.document().snapshot().unwrap()).unwrap();
         let old = before.to_string();
-        // The service compares word by word too.
+        // The service also diffs word by word.
         let words = [&old, &after].map(|text| {
             Vec::from_iter(
                 text.as_bytes().chunk_by(|a, b| a.is_ascii_whitespace() == b.is_ascii_whitespace()),
@@ -523,7 +524,7 @@ fn a_table_that_a_script_rewrites_is_left_alone() {
             });
         let Some(update) = script.splice_all(hunks).unwrap() else { continue };
         let (steps, _) = document.apply(&[&update]);
-        repair(&mut document, &before, &steps, Cause::Reconnect, &mut TableMemory::default()).unwrap();
+        repair(&mut document, &before, &steps, Cause::Reconnect, &mut TableRepairState::default()).unwrap();
         assert_eq!(document.visible().to_string(), after, "seed {seed}: {old:?} {steps:?}");
     }
 }

@@ -1,16 +1,16 @@
-//! The examples of the CommonMark and GFM specifications, in the window's rules and in those of the page. The
-//! package of the parser has them as its own tests.
+//! Runs the CommonMark and GFM spec examples through both the desktop and web rules. The examples come from
+//! the parser crate's own tests.
 
 use std::path::Path;
 
-use super::{in_web_app, run, seen};
-use crate::{Kind, Selection, spans};
+use super::{in_web_app, run, render_preview};
+use crate::{SpanKind, Selection, spans};
 
-/// The files with the examples, and the number of them.
+/// The example files and their example counts.
 const SUITES: [(&str, usize); 4] =
     [("spec", 652), ("gfm_table", 8), ("gfm_tasklist", 2), ("gfm_strikethrough", 3)];
 
-/// The examples in which the parser of the page is wrong. It takes all words in brackets for a link.
+/// Examples the web app's parser gets wrong, because it treats any bracketed text as a link.
 const DIFFERENT: &[&str] = &["spec 512", "spec 523", "spec 528"];
 
 /// Returns the name and the source of each example.
@@ -34,31 +34,32 @@ fn examples() -> Vec<(String, String)> {
     all
 }
 
-/// The elements of a text in their order, and what a person sees whose caret is at its end.
+/// A document's elements in order, plus what the user sees with the caret at the end.
 fn structure(text: &str) -> String {
     let mut all = spans(text, 0..text.len(), None);
     all.reverse();
     all.sort_by_key(|span| (span.range.start, std::cmp::Reverse(span.range.end)));
     let names = all.iter().filter_map(|span| {
         Some(match span.kind {
-            Kind::Heading(level) => format!("h{level} "),
-            Kind::Emphasis => "em ".into(),
-            Kind::Strong => "strong ".into(),
-            Kind::Strike => "del ".into(),
-            Kind::Code => "code ".into(),
-            Kind::Quote => "blockquote ".into(),
-            Kind::CodeBlock => "pre ".into(),
-            Kind::Table => "table ".into(),
+            SpanKind::Heading(level) => format!("h{level} "),
+            SpanKind::Emphasis => "em ".into(),
+            SpanKind::Strong => "strong ".into(),
+            SpanKind::Strike => "del ".into(),
+            SpanKind::Code => "code ".into(),
+            SpanKind::Quote => "blockquote ".into(),
+            SpanKind::CodeBlock => "pre ".into(),
+            SpanKind::Table => "table ".into(),
             _ => return None,
         })
     });
-    let seen = seen(text, Selection { anchor: text.len(), head: text.len() });
-    // Nobody sees the spaces around a hidden mark. The sign of a table says nothing of the marks in it.
+    let seen = render_preview(text, Selection { anchor: text.len(), head: text.len() });
+    // Spaces around hidden markup are invisible, and a table's symbol says nothing about the markup inside
+    // it.
     names.collect::<String>() + &seen.split('▦').next().unwrap().replace([' ', '\t'], "")
 }
 
 #[test]
-fn the_examples_of_the_specifications_have_the_same_structure_in_window_and_page() {
+fn spec_examples_have_same_structure_on_desktop_and_web() {
     let (names, sources): (Vec<_>, Vec<_>) =
         examples().into_iter().map(|(name, source)| (name, source + "\n\n.")).unzip();
     let in_page = in_web_app("structure", sources.clone());

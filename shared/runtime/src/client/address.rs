@@ -1,23 +1,23 @@
-//! Addresses of nodes.
+//! Node addresses.
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// Host and port of a node. Cloning is cheap.
+/// A node's host and port. Cheap to clone.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address {
     host: Arc<str>,
     port: u16,
 }
 
-/// The text is not `HOST:PORT`.
+/// The string is not `HOST:PORT`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("an address is HOST:PORT, not {0:?}")]
+#[error("invalid address {0:?}: expected HOST:PORT")]
 pub struct BadAddress(String);
 
 impl Address {
-    /// The address of a host: a name, an IPv4 address, or an IPv6 address without brackets.
+    /// Creates an address from a host name, an IPv4 address, or an IPv6 address without brackets.
     pub fn new(host: &str, port: u16) -> Address {
         Address { host: host.into(), port }
     }
@@ -32,9 +32,9 @@ impl Address {
         self.port
     }
 
-    /// Parses an address that the node at `asked` gave. A node that does not know its own host gives only the
-    /// port. Then the host is that of `asked`.
-    pub(crate) fn named_by(text: &str, asked: &Address) -> Result<Address, BadAddress> {
+    /// Parses an address reported by the node at `asked`. A node that does not know its own host reports only
+    /// the port, in which case the host of `asked` is used.
+    pub(crate) fn parse_relative_to(text: &str, asked: &Address) -> Result<Address, BadAddress> {
         match text.strip_prefix(':') {
             Some(port) if !port.contains(':') => format!("{}:{port}", asked.bracketed()).parse(),
             _ => text.parse(),
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_host_and_port() {
+    fn parses_host_and_port() {
         for text in ["127.0.0.1:7000", "node-1.example:6379", "[::1]:7000"] {
             assert_eq!(text.parse::<Address>().unwrap().to_string(), text);
         }
@@ -89,10 +89,10 @@ mod tests {
     }
 
     #[test]
-    fn a_node_without_a_host_means_the_one_it_was_asked_at() {
+    fn missing_host_defaults_to_queried_node() {
         let asked = Address::new("10.0.0.1", 7_000);
-        assert_eq!(Address::named_by(":7001", &asked), Ok(Address::new("10.0.0.1", 7_001)));
-        assert_eq!(Address::named_by("10.0.0.2:7001", &asked), Ok(Address::new("10.0.0.2", 7_001)));
-        assert!(Address::named_by("", &asked).is_err());
+        assert_eq!(Address::parse_relative_to(":7001", &asked), Ok(Address::new("10.0.0.1", 7_001)));
+        assert_eq!(Address::parse_relative_to("10.0.0.2:7001", &asked), Ok(Address::new("10.0.0.2", 7_001)));
+        assert!(Address::parse_relative_to("", &asked).is_err());
     }
 }

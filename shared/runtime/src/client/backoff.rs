@@ -1,10 +1,10 @@
-//! Waiting times between attempts.
+//! Retry backoff.
 
 use crate::rng::Rng;
 use crate::time::Duration;
 
-/// Waiting times that double up to a bound. Each is shortened by a random part of at most one half, so that
-/// many clients do not return at the same moment.
+/// Capped exponential backoff. Each delay is randomly shortened by up to half, so that clients do not all
+/// retry at once.
 #[derive(Debug, Clone)]
 pub struct Backoff {
     next: Duration,
@@ -13,20 +13,20 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Begins with the time `min`, and goes up to `max`.
+    /// Creates a backoff that grows from `min` to `max`.
     pub fn new(min: Duration, max: Duration) -> Backoff {
         Backoff { next: min, min, max }
     }
 
-    /// The next waiting time.
-    pub fn wait(&mut self, rng: &mut Rng) -> Duration {
+    /// Returns the next delay.
+    pub fn next_delay(&mut self, rng: &mut Rng) -> Duration {
         let whole = self.next.min(self.max);
         self.next = (whole * 2).min(self.max);
         let micros = u64::try_from(whole.as_micros()).unwrap_or(u64::MAX);
         Duration::from_micros(micros - rng.below(micros / 2 + 1))
     }
 
-    /// Begins with the shortest time again, after a success.
+    /// Resets to the minimum delay after a success.
     pub fn reset(&mut self) {
         self.next = self.min;
     }
@@ -37,17 +37,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_double_up_to_the_bound_and_start_over() {
+    fn delays_double_up_to_the_cap_and_reset() {
         let mut rng = Rng::from_seed(1);
         let mut backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(40));
         for whole in [10, 20, 40, 40] {
-            let wait = backoff.wait(&mut rng);
+            let wait = backoff.next_delay(&mut rng);
             assert!(
                 wait <= Duration::from_millis(whole) && wait >= Duration::from_millis(whole / 2),
                 "{wait:?}"
             );
         }
         backoff.reset();
-        assert!(backoff.wait(&mut rng) <= Duration::from_millis(10));
+        assert!(backoff.next_delay(&mut rng) <= Duration::from_millis(10));
     }
 }

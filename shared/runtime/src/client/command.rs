@@ -1,4 +1,4 @@
-//! Commands: their arguments in RESP, and their route.
+//! Commands: RESP-encoded arguments and routing.
 
 use bytes::{Bytes, BytesMut};
 
@@ -7,7 +7,7 @@ use crate::time::Duration;
 use shared::resp::write;
 use shared::slot::Slot;
 
-/// A command. Mark arguments that are keys with [`Command::key`]: the first key decides which node gets the
+/// A command. Add key arguments with [`Command::key`]; the first key determines which node receives the
 /// command.
 ///
 /// ```
@@ -22,7 +22,7 @@ pub struct Command {
     count: usize,
     route: Route,
     idempotent: bool,
-    /// Time for which the command may block on the server.
+    /// How long the command can block on the server.
     blocks: Duration,
 }
 
@@ -33,14 +33,14 @@ pub(crate) enum Route {
     Any,
     /// The owner of this slot.
     Slot(Slot),
-    /// The owners of different slots. Such a command is refused.
+    /// The keys span multiple slots. Such a command is rejected.
     Cross,
-    /// This node and no other.
+    /// This specific node.
     Node(Address),
 }
 
 impl Command {
-    /// A command with this name. A subcommand is the first argument.
+    /// Creates a command with this name. Pass a subcommand as the first argument.
     pub fn new(name: &str) -> Command {
         let mut command = Command {
             name: name.to_ascii_uppercase(),
@@ -54,10 +54,10 @@ impl Command {
         command.arg(name)
     }
 
-    /// Adds a key. All keys of a command must have the same slot.
+    /// Adds a key. All of a command's keys must hash to the same slot.
     #[must_use]
     pub fn key(mut self, key: impl AsRef<[u8]>) -> Command {
-        let slot = Slot::of_key(key.as_ref());
+        let slot = Slot::for_key(key.as_ref());
         self.route = match self.route {
             Route::Any => Route::Slot(slot),
             Route::Slot(other) if other != slot => Route::Cross,
@@ -76,7 +76,7 @@ impl Command {
         self
     }
 
-    /// Adds a number.
+    /// Adds an integer argument.
     #[must_use]
     pub fn int(mut self, number: i64) -> Command {
         write::bulk_integer(&mut self.body, number);
@@ -84,38 +84,37 @@ impl Command {
         self
     }
 
-    /// Marks the command as idempotent: a second execution changes nothing. The client may send such a
-    /// command again if its reply was lost. Commands that only read are idempotent without this mark.
+    /// Marks the command as idempotent, so the client can resend it if the reply is lost. Read-only commands
+    /// are idempotent automatically.
     #[must_use]
     pub fn idempotent(mut self) -> Command {
         self.idempotent = true;
         self
     }
 
-    /// Allows the command to block on the server for this time (`XREAD BLOCK`), in addition to the deadlines
-    /// of the configuration. Blocking commands share a connection of their own, so that no others wait behind
-    /// them.
+    /// Allows the command to block on the server for this long (`XREAD BLOCK`), on top of the configured
+    /// timeouts. Blocking commands share a dedicated connection so they do not hold up others.
     #[must_use]
-    pub fn blocks(mut self, time: Duration) -> Command {
+    pub fn blocking_for(mut self, time: Duration) -> Command {
         self.blocks = time;
         self
     }
 
-    /// Sends the command to this node, whatever its keys are.
+    /// Routes the command to this node, regardless of its keys.
     #[must_use]
-    pub fn at(mut self, node: &Address) -> Command {
+    pub fn on_node(mut self, node: &Address) -> Command {
         self.route = Route::Node(node.clone());
         self
     }
 
-    /// Sends the command to the owner of this slot, although it has no key.
+    /// Routes a keyless command to the owner of this slot.
     #[must_use]
     pub fn in_slot(mut self, slot: Slot) -> Command {
         self.route = Route::Slot(slot);
         self
     }
 
-    /// Its name in upper case.
+    /// The command name in uppercase.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -132,7 +131,7 @@ impl Command {
         self.blocks
     }
 
-    /// Length of its request, bytes. This is an upper bound.
+    /// An upper bound on the encoded request size, in bytes.
     pub(crate) fn request_bytes(&self) -> usize {
         const HEADER_BYTES_MAX: usize = 16;
         self.body.len() + HEADER_BYTES_MAX
@@ -150,7 +149,7 @@ impl Command {
     }
 }
 
-/// Commands that change nothing, in alphabetical order.
+/// Read-only commands, in alphabetical order.
 const READS: &[&str] = &[
     "COMMAND",
     "DBSIZE",
@@ -214,22 +213,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_command_is_sent_as_an_array_of_bulk_strings() {
+    fn encodes_command_as_array_of_bulk_strings() {
         let command = Command::new("XADD").key("k").arg("*").int(-7);
         assert_eq!(&command.to_request()[..], b"*4\r\n$4\r\nXADD\r\n$1\r\nk\r\n$1\r\n*\r\n$2\r\n-7\r\n");
         assert!(command.to_request().len() <= command.request_bytes());
     }
 
     #[test]
-    fn the_keys_decide_where_it_goes() {
-        let slot = Slot::of_key(b"{a}");
+    fn keys_determine_the_route() {
+        let slot = Slot::for_key(b"{a}");
         assert_eq!(Command::new("MGET").key("{a}1").key("{a}2").route(), &Route::Slot(slot));
         assert_eq!(Command::new("MGET").key("a").key("b").route(), &Route::Cross);
         assert_eq!(Command::new("PING").route(), &Route::Any);
     }
 
     #[test]
-    fn reads_are_idempotent_by_themselves() {
+    fn reads_are_idempotent_by_default() {
         assert!(READS.is_sorted());
         assert!(Command::new("xrange").is_idempotent());
         assert!(!Command::new("XADD").is_idempotent());

@@ -1,4 +1,4 @@
-//! Configuration of a client: addresses, user and deadlines.
+//! Client configuration: addresses, credentials and timeouts.
 
 use std::str::FromStr;
 
@@ -6,55 +6,59 @@ use super::address::{Address, BadAddress};
 use super::encryption::Encryption;
 use crate::time::Duration;
 
-/// Configuration for a connection to a cluster, or to a standalone server.
+/// Configuration for connecting to a cluster or standalone server.
 #[derive(Debug, Clone)]
 pub struct ClientConfig {
-    /// Nodes that the client asks for the other nodes, in this order. There must be at least one.
+    /// Seed nodes for cluster discovery, tried in order. At least one is required.
     pub seeds: Vec<Address>,
     /// User for `AUTH`. `None` means the user `default`.
     pub username: Option<String>,
     /// Password for `AUTH`. `None` means no `AUTH`.
     pub password: Option<String>,
-    /// Set if the connections are encrypted.
+    /// Set if connections are encrypted.
     pub encryption: Option<Encryption>,
-    /// Longest time for connecting, including the handshake.
+    /// Connect timeout, including the handshake.
     pub connect_deadline: Duration,
-    /// Longest silence of a server that owes a reply. After that, the client closes the connection.
+    /// How long a server can stay silent with a reply outstanding before the client closes the connection.
     pub reply_deadline: Duration,
-    /// Longest time for a call, including all redirects, reconnections and waiting.
+    /// Overall call timeout, including redirects, reconnects and backoff.
     pub call_deadline: Duration,
-    /// First waiting time before another attempt. It doubles each time.
+    /// Initial retry delay. Doubles with each attempt.
     pub backoff_min: Duration,
-    /// Longest waiting time before another attempt.
+    /// Maximum retry delay.
     pub backoff_max: Duration,
-    /// Time between two regular updates of the slot map. They show new replicas.
+    /// Interval between periodic slot map refreshes, which discover new replicas.
     pub refresh_interval: Duration,
-    /// Time after which the client sends `PING` on a silent connection for subscriptions.
+    /// Idle time after which the client sends `PING` on a subscription connection.
     pub ping_interval: Duration,
 }
 
-/// The reason why a text is not the address of a cluster.
+/// An error parsing a cluster URL.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BadUrl {
-    /// The text begins with neither `redis://` nor `rediss://`.
-    #[error("a cluster's address is redis://[USER:PASSWORD@]HOST:PORT[,HOST:PORT]… or rediss://…, not {0:?}")]
+    /// The URL does not start with `redis://` or `rediss://`.
+    #[error(
+        "invalid cluster address {0:?}: expected redis://[USER:PASSWORD@]HOST:PORT[,HOST:PORT]… or \
+         rediss://…"
+    )]
     Scheme(String),
     /// A node is not `HOST:PORT`.
     #[error(transparent)]
     Address(#[from] BadAddress),
-    /// The user or password is not percent-encoded UTF-8: a `%` lacks its two hexadecimal digits, or the
-    /// bytes are not UTF-8.
-    #[error("user and password of a cluster's address are percent-encoded UTF-8")]
+    /// The user or password is not percent-encoded UTF-8: a `%` is missing its two hex digits, or the bytes
+    /// are invalid UTF-8.
+    #[error("the user name and password in a cluster address must be percent-encoded UTF-8")]
     Encoding,
-    /// A parameter about encryption is not known, or has no valid value.
+    /// An encryption parameter is unknown or has an invalid value.
     #[error(
-        "{0:?} is not understood; an encrypted address may end with ?ssl_ca_certs=FILE&ssl_certfile=FILE&ssl_keyfile=FILE&ssl_check_hostname=false"
+        "invalid option {0:?}; a TLS address can end with \
+         ?ssl_ca_certs=FILE&ssl_certfile=FILE&ssl_keyfile=FILE&ssl_check_hostname=false"
     )]
     Encryption(String),
 }
 
 impl ClientConfig {
-    /// A configuration for these seeds, with default values for everything else.
+    /// Creates a default configuration with these seeds.
     pub fn new(seeds: Vec<Address>) -> ClientConfig {
         ClientConfig {
             seeds,
@@ -72,8 +76,8 @@ impl ClientConfig {
     }
 }
 
-/// Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][,HOST[:PORT]]…`, and also `redis://:PASSWORD@…`. The default
-/// port is 6379. With `rediss://`, connections are encrypted; [`Encryption`] has its parameters.
+/// Parses `redis://[USER[:PASSWORD]@]HOST[:PORT][,HOST[:PORT]]…` or `redis://:PASSWORD@…`. The default port
+/// is 6379. `rediss://` enables encryption; see [`Encryption`] for its parameters.
 impl FromStr for ClientConfig {
     type Err = BadUrl;
 
@@ -95,8 +99,8 @@ impl FromStr for ClientConfig {
         let mut config = ClientConfig { encryption, ..ClientConfig::new(seeds) };
         if let Some(credentials) = credentials {
             let (user, password) = credentials.split_once(':').unwrap_or((credentials, ""));
-            config.username = some_decoded(user)?;
-            config.password = some_decoded(password)?;
+            config.username = decode_optional(user)?;
+            config.password = decode_optional(password)?;
         }
         Ok(config)
     }
@@ -111,12 +115,12 @@ fn seed(text: &str) -> Result<Address, BadAddress> {
     Ok(Address::new(text.trim_start_matches('[').trim_end_matches(']'), PORT))
 }
 
-fn some_decoded(text: &str) -> Result<Option<String>, BadUrl> {
-    decoded(text).map(|text| (!text.is_empty()).then_some(text))
+fn decode_optional(text: &str) -> Result<Option<String>, BadUrl> {
+    decode_component(text).map(|text| (!text.is_empty()).then_some(text))
 }
 
-/// Resolves percent-encoding.
-pub(super) fn decoded(text: &str) -> Result<String, BadUrl> {
+/// Percent-decodes a string.
+pub(super) fn decode_component(text: &str) -> Result<String, BadUrl> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
     while let [byte, behind @ ..] = rest {
@@ -141,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_url_names_nodes_and_who_enters() {
+    fn parses_nodes_and_credentials_from_url() {
         let config: ClientConfig = "redis://ana:p%40ss%3A@h1:7000,h2,[::1]:7002/0".parse().unwrap();
         let seeds: Vec<String> = config.seeds.iter().map(Address::to_string).collect();
         assert_eq!(seeds, ["h1:7000", "h2:6379", "[::1]:7002"]);
@@ -155,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_url_is_refused() {
+    fn rejects_invalid_urls() {
         assert!(matches!("http://h".parse::<ClientConfig>(), Err(BadUrl::Scheme(_))));
         assert!(matches!("rediss://h?ssl_ca=/a".parse::<ClientConfig>(), Err(BadUrl::Encryption(_))));
         assert!(matches!("redis://".parse::<ClientConfig>(), Err(BadUrl::Address(_))));

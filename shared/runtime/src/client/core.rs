@@ -1,5 +1,4 @@
-//! Delivery of a payload to the node that must execute it. It follows redirects, and tries again after lost
-//! connections.
+//! Delivers payloads to the right node, following redirects and retrying after lost connections.
 
 use std::sync::Arc;
 
@@ -9,68 +8,68 @@ use tokio::sync::Notify;
 
 use super::address::Address;
 use super::backoff::Backoff;
-use super::capabilities::KnownCapabilities;
+use super::capabilities::CapabilityCache;
 use super::command::{Command, Route};
 use super::config::ClientConfig;
-use super::connection::{Failure, Request};
+use super::connection::{Failure, LinkRequest};
 use super::error::ClientError;
 use super::nodes::{Lane, Nodes};
-use super::redirect::{self, Refusal};
+use super::redirect::{self, RetryDecision};
 use super::topology::{self, Topology};
 use crate::rng::Rng;
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until};
 use shared::resp::{ServerError, Value, write};
 
-/// Number of redirects that are followed at once. From then on there is a wait before each.
+/// Number of redirects followed immediately. Later ones are subject to backoff.
 const REDIRECTIONS_AT_ONCE: usize = 4;
 
-/// State that all parts of a client share.
+/// State shared by all parts of a client.
 #[derive(Debug)]
 pub(crate) struct Core {
     pub(crate) config: Arc<ClientConfig>,
     pub(crate) topology: Topology,
     pub(crate) nodes: Nodes,
-    pub(crate) capabilities: KnownCapabilities,
+    pub(crate) capabilities: CapabilityCache,
     rng: Mutex<Rng>,
     refresh_wanted: Arc<Notify>,
 }
 
-/// The payload of a delivery: a command or a transaction.
+/// A command or transaction to deliver.
 #[derive(Debug)]
 pub(crate) struct Payload {
     bytes: Bytes,
     replies: usize,
-    shape: Shape,
+    shape: PayloadKind,
     route: Route,
     idempotent: bool,
     blocks: Duration,
 }
 
-/// The relation between the commands of a payload.
+/// How a payload's commands are grouped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Shape {
+enum PayloadKind {
     /// One command.
     One,
-    /// Several commands. If one of them is refused, the payload counts as refused.
+    /// Several commands. If any is rejected, the payload counts as rejected.
     Series,
     /// A transaction: MULTI … EXEC.
     Transaction,
 }
 
-/// Chooses the connection to a node for each attempt.
-pub(crate) trait LaneChoice {
-    /// A value that is kept during an attempt. If the attempt fails, it is dropped.
+/// Selects the connection to use for each attempt.
+pub(crate) trait LaneSelector {
+    /// A value held during an attempt, and dropped if it fails.
     type Guard;
 
-    /// The connection for an attempt at this node.
+    /// Selects the connection for an attempt on this node.
     fn choose(&self, node: &Address) -> (Lane, Self::Guard);
 }
 
 /// Always chooses this lane.
 pub(crate) struct FixedLane(pub(crate) Lane);
 
-impl LaneChoice for FixedLane {
+impl LaneSelector for FixedLane {
     type Guard = ();
 
     fn choose(&self, _: &Address) -> (Lane, ()) {
@@ -78,10 +77,10 @@ impl LaneChoice for FixedLane {
     }
 }
 
-/// Always chooses this lane, and notes the node that an attempt used.
-pub(crate) struct NotedLane(pub(crate) Lane);
+/// Always chooses this lane, and records which node an attempt used.
+pub(crate) struct RecordingLane(pub(crate) Lane);
 
-impl LaneChoice for NotedLane {
+impl LaneSelector for RecordingLane {
     type Guard = Address;
 
     fn choose(&self, node: &Address) -> (Lane, Address) {
@@ -91,29 +90,29 @@ impl LaneChoice for NotedLane {
 
 /// Result of a successful delivery.
 #[derive(Debug)]
-pub(crate) struct Delivered<P> {
-    /// The reply to a command, or the replies in the result of EXEC.
+pub(crate) struct DeliveryResult<P> {
+    /// The command's reply, or the replies in the EXEC result.
     pub(crate) values: Vec<Value>,
-    /// The value of the attempt that succeeded.
+    /// The guard from the successful attempt.
     pub(crate) guard: P,
-    /// Number of the connection that carried it.
+    /// Id of the connection that carried it.
     pub(crate) connection: u64,
 }
 
 impl Payload {
-    /// A payload of one command.
+    /// Creates a single-command payload.
     pub(crate) fn command(command: &Command) -> Payload {
         Payload {
             bytes: command.to_request(),
             replies: 1,
-            shape: Shape::One,
+            shape: PayloadKind::One,
             route: command.route().clone(),
             idempotent: command.is_idempotent(),
             blocks: command.blocking_time(),
         }
     }
 
-    /// A payload of MULTI, these commands and EXEC. It is sent in one piece to the owner of the slot.
+    /// Wraps these commands in MULTI and EXEC, sent as one batch to the slot's owner.
     pub(crate) fn transaction(route: Route, commands: &[Command]) -> Payload {
         const FRAME_BYTES: usize = 64;
         let bytes = commands.iter().map(Command::request_bytes).sum::<usize>() + FRAME_BYTES;
@@ -124,29 +123,29 @@ impl Payload {
         Payload {
             bytes: out.freeze(),
             replies: commands.len() + 2,
-            shape: Shape::Transaction,
+            shape: PayloadKind::Transaction,
             route,
             idempotent: commands.iter().all(Command::is_idempotent),
             blocks: Duration::ZERO,
         }
     }
 
-    /// A payload of commands that only read. It is sent in one piece to the owner of the slot.
-    pub(crate) fn series(route: Route, commands: &[Command]) -> Payload {
+    /// Creates a payload of read-only commands, sent as one batch to the slot's owner.
+    pub(crate) fn read_batch(route: Route, commands: &[Command]) -> Payload {
         let mut out = BytesMut::with_capacity(commands.iter().map(Command::request_bytes).sum());
         commands.iter().for_each(|command| command.write_to(&mut out));
         Payload {
             bytes: out.freeze(),
             replies: commands.len(),
-            shape: Shape::Series,
+            shape: PayloadKind::Series,
             route,
             idempotent: true,
             blocks: Duration::ZERO,
         }
     }
 
-    pub(crate) fn request(&self, asking: bool, timeout: Duration) -> Request {
-        let mut request = Request {
+    pub(crate) fn request(&self, asking: bool, timeout: Duration) -> LinkRequest {
+        let mut request = LinkRequest {
             bytes: self.bytes.clone(),
             replies: self.replies,
             timeout: timeout + self.blocks,
@@ -164,7 +163,7 @@ impl Payload {
 }
 
 impl Core {
-    /// Starts the core of a client. Its slot map knows only the first seed until the first update.
+    /// Starts the client core. Until the first refresh, the slot map contains only the first seed.
     pub(crate) fn start(config: ClientConfig) -> Result<Arc<Core>, ClientError> {
         let first = config.seeds.first().cloned().ok_or(ClientError::NoSeeds)?;
         let config = Arc::new(config);
@@ -172,12 +171,12 @@ impl Core {
         let core = Arc::new(Core {
             topology: Topology::new(first, Arc::clone(&refresh_wanted)),
             nodes: Nodes::new(Arc::clone(&config), Arc::clone(&refresh_wanted)),
-            capabilities: KnownCapabilities::default(),
+            capabilities: CapabilityCache::default(),
             rng: Mutex::new(Rng::from_system()),
             refresh_wanted: Arc::clone(&refresh_wanted),
             config,
         });
-        task::spawn(topology::keep_fresh(
+        task::spawn(topology::refresh_loop(
             Arc::downgrade(&core),
             refresh_wanted,
             core.config.refresh_interval,
@@ -185,23 +184,23 @@ impl Core {
         Ok(core)
     }
 
-    /// Delivers a payload to the node of its route. Follows `MOVED` and `ASK`. Tries again, with growing
-    /// waits, after errors that had no effect, until the deadline.
-    pub(crate) async fn deliver<E: LaneChoice>(
+    /// Delivers a payload along its route, following `MOVED` and `ASK`. Attempts that failed without effect
+    /// are retried with backoff until the deadline.
+    pub(crate) async fn deliver<E: LaneSelector>(
         &self,
         payload: &Payload,
         lanes: &E,
-    ) -> Result<Delivered<E::Guard>, ClientError> {
+    ) -> Result<DeliveryResult<E::Guard>, ClientError> {
         self.deliver_until(payload, lanes, Instant::now() + self.config.call_deadline + payload.blocks).await
     }
 
-    /// Delivers a payload like [`Core::deliver`], with a deadline of its own.
-    pub(crate) async fn deliver_until<E: LaneChoice>(
+    /// Like [`Core::deliver`], with a custom deadline.
+    pub(crate) async fn deliver_until<E: LaneSelector>(
         &self,
         payload: &Payload,
         lanes: &E,
         deadline: Instant,
-    ) -> Result<Delivered<E::Guard>, ClientError> {
+    ) -> Result<DeliveryResult<E::Guard>, ClientError> {
         if payload.route == Route::Cross {
             return Err(ClientError::CrossSlot);
         }
@@ -211,7 +210,7 @@ impl Core {
         loop {
             let asking = ask.is_some();
             let Some(node) = ask.take().or_else(|| self.target(&payload.route)) else {
-                self.wait("nobody owns the slot", &mut backoff, deadline).await?;
+                self.wait_before_retry("no node owns the slot", &mut backoff, deadline).await?;
                 continue;
             };
             let (lane, guard) = lanes.choose(&node);
@@ -221,30 +220,30 @@ impl Core {
                     if asking {
                         reply.values.remove(0);
                     }
-                    let refusal = match outcome(reply.values, payload.shape, &node)? {
+                    let refusal = match interpret_replies(reply.values, payload.shape, &node)? {
                         Outcome::Done(values) => {
-                            return Ok(Delivered { values, guard, connection: reply.connection });
+                            return Ok(DeliveryResult { values, guard, connection: reply.connection });
                         }
                         Outcome::Refused(refusal) => refusal,
                     };
                     redirections += 1;
                     let at_once =
                         redirections <= REDIRECTIONS_AT_ONCE && !matches!(payload.route, Route::Node(_));
-                    match Refusal::of(&refusal, &node) {
-                        Refusal::Moved(slot, owner) => {
-                            self.topology.learn(slot, owner);
+                    match RetryDecision::classify(&refusal, &node) {
+                        RetryDecision::Moved(slot, owner) => {
+                            self.topology.record_owner(slot, owner);
                             if at_once {
                                 continue;
                             }
                         }
-                        Refusal::Ask(importer) => {
+                        RetryDecision::Ask(importer) => {
                             ask = Some(importer);
                             if at_once {
                                 continue;
                             }
                         }
-                        Refusal::NotPrimary | Refusal::Later => {}
-                        Refusal::Final => return Err(refusal.into()),
+                        RetryDecision::NotPrimary | RetryDecision::Later => {}
+                        RetryDecision::Final => return Err(refusal.into()),
                     }
                     refusal.to_string()
                 }
@@ -253,7 +252,7 @@ impl Core {
                 Err(failure) => return Err(failure.into_error(&node)),
             };
             drop(guard);
-            self.wait(&why, &mut backoff, deadline).await?;
+            self.wait_before_retry(&why, &mut backoff, deadline).await?;
         }
     }
 
@@ -262,9 +261,9 @@ impl Core {
         self.rng.lock().below(bound as u64) as usize
     }
 
-    /// The next waiting time of a backoff.
-    pub(crate) fn next_wait(&self, backoff: &mut Backoff) -> Duration {
-        backoff.wait(&mut self.rng.lock())
+    /// Returns the next backoff delay.
+    pub(crate) fn next_delay(&self, backoff: &mut Backoff) -> Duration {
+        backoff.next_delay(&mut self.rng.lock())
     }
 
     fn target(&self, route: &Route) -> Option<Address> {
@@ -279,11 +278,11 @@ impl Core {
         }
     }
 
-    /// Requests a new slot map, and waits before the next attempt. Returns an error if the deadline comes
+    /// Requests a slot map refresh and backs off before the next attempt. Fails if the deadline would pass
     /// first.
-    async fn wait(&self, why: &str, backoff: &mut Backoff, deadline: Instant) -> Result<(), ClientError> {
+    async fn wait_before_retry(&self, why: &str, backoff: &mut Backoff, deadline: Instant) -> Result<(), ClientError> {
         self.topology.request_refresh();
-        let again = Instant::now() + self.next_wait(backoff);
+        let again = Instant::now() + self.next_delay(backoff);
         if again >= deadline {
             return Err(ClientError::Deadline(why.to_owned()));
         }
@@ -294,20 +293,20 @@ impl Core {
 
 impl Drop for Core {
     fn drop(&mut self) {
-        // Wakes the task that updates the map. It finds that the core is gone, and ends.
+        // Wake the refresh task so it notices the core is gone and exits.
         self.refresh_wanted.notify_one();
     }
 }
 
 enum Outcome {
     Done(Vec<Value>),
-    /// The server refused the payload, which had no effect.
+    /// The server rejected the payload, which had no effect.
     Refused(ServerError),
 }
 
 /// Interprets the replies to a payload.
-fn outcome(mut values: Vec<Value>, shape: Shape, node: &Address) -> Result<Outcome, ClientError> {
-    if shape != Shape::Transaction {
+fn interpret_replies(mut values: Vec<Value>, shape: PayloadKind, node: &Address) -> Result<Outcome, ClientError> {
+    if shape != PayloadKind::Transaction {
         return Ok(match values.iter().find_map(Value::as_error) {
             Some(error) => Outcome::Refused(error.clone()),
             None => Outcome::Done(values),
@@ -317,12 +316,12 @@ fn outcome(mut values: Vec<Value>, shape: Shape, node: &Address) -> Result<Outco
     let multi = values.first().and_then(Value::as_error);
     let first_error = values.iter().find_map(Value::as_error).cloned();
     if let (Some(error), true) = (multi, values.iter().any(|value| value.as_error().is_none())) {
-        // Without MULTI, the server has executed each command on its own.
-        return Err(ClientError::Unknown(format!("{node} refused MULTI: {error}")));
+        // Without MULTI, the server executed each command individually.
+        return Err(ClientError::Unknown(format!("{node} rejected MULTI: {error}")));
     }
     match (executed, first_error) {
         (Value::Array(values), None) => Ok(Outcome::Done(values)),
-        (Value::Error(_), Some(error)) if Refusal::of(&error, node) == Refusal::Final => {
+        (Value::Error(_), Some(error)) if RetryDecision::classify(&error, node) == RetryDecision::Final => {
             Err(ClientError::Discarded(error))
         }
         (Value::Error(_), Some(error)) => Ok(Outcome::Refused(error)),
@@ -346,31 +345,31 @@ mod tests {
         texts.iter().map(value).collect()
     }
 
-    fn of(texts: &[&'static str]) -> Result<Outcome, ClientError> {
-        outcome(values(texts), Shape::Transaction, &Address::new("h", 1))
+    fn outcome_of(texts: &[&'static str]) -> Result<Outcome, ClientError> {
+        interpret_replies(values(texts), PayloadKind::Transaction, &Address::new("h", 1))
     }
 
     #[test]
-    fn a_transaction_is_done_refused_or_discarded() {
-        assert!(matches!(of(&["OK", "QUEUED", "[]"]), Ok(Outcome::Done(_))));
-        let moved = of(&["OK", "-MOVED 1 h:2", "-EXECABORT no"]);
+    fn transaction_is_executed_rejected_or_discarded() {
+        assert!(matches!(outcome_of(&["OK", "QUEUED", "[]"]), Ok(Outcome::Done(_))));
+        let moved = outcome_of(&["OK", "-MOVED 1 h:2", "-EXECABORT no"]);
         assert!(matches!(moved, Ok(Outcome::Refused(error)) if error.code() == "MOVED"));
-        let moved = of(&["OK", "QUEUED", "-MOVED 1 h:2"]);
+        let moved = outcome_of(&["OK", "QUEUED", "-MOVED 1 h:2"]);
         assert!(matches!(moved, Ok(Outcome::Refused(error)) if error.code() == "MOVED"));
         assert!(matches!(
-            of(&["OK", "-ERR unknown command", "-EXECABORT no"]),
+            outcome_of(&["OK", "-ERR unknown command", "-EXECABORT no"]),
             Err(ClientError::Discarded(_))
         ));
         let full =
-            of(&["OK", "QUEUED", "-EXECABORT Transaction discarded because of: MISCONF Errors writing"]);
+            outcome_of(&["OK", "QUEUED", "-EXECABORT Transaction discarded because of: MISCONF Errors writing"]);
         assert!(matches!(full, Ok(Outcome::Refused(error)) if error.code() == "MISCONF"));
-        let loading = of(&["-LOADING", "-LOADING", "-ERR EXEC without MULTI"]);
+        let loading = outcome_of(&["-LOADING", "-LOADING", "-ERR EXEC without MULTI"]);
         assert!(matches!(loading, Ok(Outcome::Refused(error)) if error.code() == "LOADING"));
     }
 
     #[test]
-    fn commands_without_their_multi_may_have_happened() {
-        let error = of(&["-LOADING", "OK", "-ERR EXEC without MULTI"]);
-        assert!(matches!(error, Err(error) if error.may_have_happened()));
+    fn outcome_is_unknown_if_multi_is_rejected() {
+        let error = outcome_of(&["-LOADING", "OK", "-ERR EXEC without MULTI"]);
+        assert!(matches!(error, Err(error) if error.may_have_executed()));
     }
 }

@@ -1,36 +1,36 @@
-//! Files for encrypted connections, as named in an address: `rediss://HOST:PORT?ssl_ca_certs=FILE`.
+//! TLS files specified in a URL: `rediss://HOST:PORT?ssl_ca_certs=FILE`.
 
 use std::path::PathBuf;
 
-use super::config::{BadUrl, decoded};
+use super::config::{BadUrl, decode_component};
 use crate::task;
 use crate::tls::pem::{Authorities, BadPem, Identity};
-use crate::tls::{ClientTls, ServerNames};
+use crate::tls::{ClientTls, HostnameVerification};
 
-/// The certificates that a client trusts and shows. The parameters have the names of redis-py.
+/// The certificates a client trusts and presents. Parameter names follow redis-py.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Encryption {
-    /// `ssl_ca_certs`: certificates of the authorities that sign servers. `None` means those of the system.
+    /// `ssl_ca_certs`: CA certificates for verifying servers. `None` uses the system's.
     pub authorities: Option<PathBuf>,
-    /// `ssl_certfile`: the certificate of the client, for servers that ask for one.
+    /// `ssl_certfile`: the client certificate, for servers that request one.
     pub certificate: Option<PathBuf>,
-    /// `ssl_keyfile`: its key. `None` means that the file of the certificate holds it too.
+    /// `ssl_keyfile`: its private key. `None` means the key is in the certificate file.
     pub key: Option<PathBuf>,
-    /// `ssl_check_hostname=false`: any server with a certificate of these authorities is believed, whatever
-    /// host it is for.
+    /// `ssl_check_hostname=false`: trusts any server with a certificate from these CAs, regardless of host
+    /// name.
     pub any_host: bool,
 }
 
 impl Encryption {
-    /// Reads the query of an address. Parameters for other purposes are ignored.
+    /// Parses a URL's query string, ignoring unrelated parameters.
     ///
     /// # Errors
-    /// A parameter that begins with `ssl_` is not known, or has no valid value.
+    /// An `ssl_` parameter is unknown or has an invalid value.
     pub fn from_query(query: &str) -> Result<Encryption, BadUrl> {
         let mut encryption = Encryption::default();
         for pair in query.split('&').filter(|pair| pair.starts_with("ssl_")) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let value = decoded(value)?;
+            let value = decode_component(value)?;
             let wrong = || BadUrl::Encryption(pair.to_owned());
             match name {
                 "ssl_ca_certs" if !value.is_empty() => encryption.authorities = Some(value.into()),
@@ -47,15 +47,15 @@ impl Encryption {
             }
         }
         if encryption.key.is_some() && encryption.certificate.is_none() {
-            return Err(BadUrl::Encryption("ssl_keyfile without ssl_certfile".to_owned()));
+            return Err(BadUrl::Encryption("ssl_keyfile requires ssl_certfile".to_owned()));
         }
         Ok(encryption)
     }
 
-    /// Reads the files. This is done for each connection, so that new certificates need no restart.
+    /// Loads the files. Called for each connection, so certificates can be rotated without a restart.
     ///
     /// # Errors
-    /// A file cannot be used, in words.
+    /// A message explaining why a file is unusable.
     pub async fn load(&self) -> Result<ClientTls, String> {
         let files = self.clone();
         let read = task::spawn_blocking(move || files.read()).await;
@@ -65,13 +65,13 @@ impl Encryption {
     fn read(&self) -> Result<ClientTls, BadPem> {
         let authorities = match &self.authorities {
             Some(file) => Authorities::read(file)?,
-            None => Authorities::of_system()?,
+            None => Authorities::from_system()?,
         };
         let identity = match &self.certificate {
             Some(file) => Some(Identity::read(file, self.key.as_ref().unwrap_or(file))?),
             None => None,
         };
-        let names = if self.any_host { ServerNames::Ignored } else { ServerNames::Checked };
+        let names = if self.any_host { HostnameVerification::Ignored } else { HostnameVerification::Checked };
         ClientTls::new(&authorities, identity.as_ref(), names)
     }
 }
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_query_names_files() {
+    fn parses_file_paths_from_query() {
         let read = Encryption::from_query;
         let query = "protocol=3&ssl_ca_certs=/etc/my%20ca.pem&ssl_certfile=/a.pem&ssl_check_hostname=False";
         let encryption = read(query).unwrap();

@@ -1,122 +1,122 @@
-//! Errors of calls.
+//! Client errors.
 
 use super::address::Address;
 use super::config::BadUrl;
 use shared::resp::{ProtocolError, ServerError};
 
-/// The reason why a call has no result. It also tells whether the command can have had an effect.
+/// The reason a call failed, which also indicates whether the command may have taken effect.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ClientError {
-    /// The server refused the command; it had no effect.
+    /// The server rejected the command; it had no effect.
     #[error("{0}")]
     Server(#[from] ServerError),
-    /// The server refused user or password.
-    #[error("{address} does not let us in: {error}")]
+    /// The server rejected the credentials.
+    #[error("{address} denied access: {error}")]
     Auth {
-        /// The server that refused.
+        /// The server that rejected them.
         address: Address,
         /// Its error reply.
         error: ServerError,
     },
-    /// The command was sent, but its reply never came. It was executed once or not at all. It is not sent
-    /// again, because it is not idempotent.
-    #[error("it is unknown whether the command was executed: {0}")]
+    /// The command was sent but no reply arrived, so it ran at most once. It is not retried because it is not
+    /// idempotent.
+    #[error("the command may or may not have been executed: {0}")]
     Unknown(String),
     /// The deadline passed before the command was executed. If the command is idempotent, it may have been
     /// executed without a reply.
-    #[error("not done before the deadline: {0}")]
+    #[error("deadline exceeded: {0}")]
     Deadline(String),
-    /// No node of the cluster can be reached.
-    #[error("no node can be reached: {0}")]
+    /// No cluster node is reachable.
+    #[error("no node is reachable: {0}")]
     Unreachable(String),
-    /// A primary may lose what it confirms, so nothing is written.
+    /// A primary could lose acknowledged writes, so nothing is written.
     #[error("{address} has {setting}")]
     Unsafe {
         /// The primary.
         address: Address,
-        /// Its setting.
+        /// The unsafe setting.
         setting: UnsafeSetting,
     },
-    /// A primary takes no writes because its disk is full or broken.
+    /// A primary is rejecting writes because its disk is full or has failed.
     #[error("{0} cannot write to its disk")]
     Disk(Address),
-    /// A primary has taken a write, but it is not known to be *saved*.
-    #[error("{address} does not save: {why}")]
+    /// A primary accepted a write but has not confirmed it as *saved*.
+    #[error("{address} cannot save writes: {why}")]
     NotSaved {
         /// The primary.
         address: Address,
-        /// The reason, in words.
+        /// A human-readable reason.
         why: String,
     },
-    /// The keys of one command or transaction lie in different slots.
+    /// The keys in a command or transaction hash to different slots.
     #[error("CROSSSLOT Keys in request don't hash to the same slot")]
     CrossSlot,
-    /// A transaction was not executed because a command in it was refused when it was queued.
+    /// A transaction was discarded because one of its commands was rejected while queuing.
     #[error("the transaction was discarded: {0}")]
     Discarded(ServerError),
-    /// The server gave a reply that does not fit the command.
-    #[error("{command} was answered by {answer}")]
+    /// The server's reply is not valid for the command.
+    #[error("unexpected reply to {command}: {answer}")]
     UnexpectedReply {
-        /// The name of the command.
+        /// The command name.
         command: String,
-        /// The reply, shortened.
+        /// The reply, truncated.
         answer: String,
     },
-    /// A server sent bytes that are not RESP.
+    /// A server sent invalid RESP.
     #[error(transparent)]
     Protocol(#[from] ProtocolError),
-    /// The text is not the address of a cluster.
+    /// The cluster URL is invalid.
     #[error(transparent)]
     Url(#[from] BadUrl),
-    /// A certificate or key of the client cannot be used.
-    #[error("encrypted connections: {0}")]
+    /// A client certificate or key is unusable.
+    #[error("TLS error: {0}")]
     Encryption(String),
-    /// The configuration of the client has no seeds.
-    #[error("a client needs at least one node to start from")]
+    /// No seed nodes are configured.
+    #[error("at least one seed node is required")]
     NoSeeds,
-    /// The value is longer than its bound, and was not sent.
-    #[error("{what} has {bytes} bytes, more than {bytes_max}")]
+    /// The value exceeds its size limit and was not sent.
+    #[error("{what} is {bytes} bytes, which exceeds the limit of {bytes_max}")]
     TooLong {
         /// The name of the value.
         what: &'static str,
-        /// Its length, bytes.
+        /// Its size in bytes.
         bytes: usize,
-        /// Its bound, bytes.
+        /// The limit in bytes.
         bytes_max: usize,
     },
 }
 
-/// A setting with which a primary may lose what it has confirmed.
+/// A setting that can cause a primary to lose acknowledged writes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnsafeSetting {
-    /// It evicts keys. The `volatile-*` policies count too: the mark of a deleted document has a time to
-    /// live, and without it the next client brings the document back.
+    /// It evicts keys. This includes the `volatile-*` policies: a deleted document's tombstone has a TTL, and
+    /// without it the next client would resurrect the document.
     #[error("maxmemory-policy {0}, which evicts keys: set it to noeviction")]
     Eviction(String),
     /// Redis or Valkey never syncs its log.
-    #[error("appendfsync no, so it never confirms its disk: set it to everysec or always")]
+    #[error("appendfsync no, so writes are never confirmed on disk: set it to everysec or always")]
     NoFsync,
-    /// Its user may not send `INFO`.
-    #[error("no INFO for this user, so its settings are not known: allow +info")]
+    /// The user is not allowed to run `INFO`.
+    #[error("INFO disabled for this user, so its settings cannot be checked: grant +info")]
     Hidden,
 }
 
 impl ClientError {
     /// Returns true if the command may have had an effect.
-    pub fn may_have_happened(&self) -> bool {
+    pub fn may_have_executed(&self) -> bool {
         matches!(
             self,
             ClientError::Unknown(_) | ClientError::UnexpectedReply { .. } | ClientError::Protocol(_)
         )
     }
 
-    /// Returns true if the server refused a write because its `maxmemory` is reached.
+    /// Returns true if the server rejected a write because it reached `maxmemory`.
     pub fn is_out_of_memory(&self) -> bool {
         matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "OOM")
     }
 
-    /// Returns true if the server refused a command because the files of its slot are damaged.
-    pub fn is_damage(&self) -> bool {
+    /// Returns true if the server rejected a command because its slot's files are corrupt.
+    pub fn is_corruption(&self) -> bool {
         matches!(self, ClientError::Server(error) | ClientError::Discarded(error) if error.code() == "DAMAGED")
     }
 

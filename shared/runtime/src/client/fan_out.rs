@@ -1,4 +1,4 @@
-//! Commands for every primary.
+//! Commands sent to every primary.
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -9,19 +9,19 @@ use super::error::ClientError;
 use super::handle::Client;
 use shared::resp::Value;
 
-/// Number of keys that a node examines for one page of a scan.
+/// Number of keys a node examines per scan page.
 const SCAN_COUNT: i64 = 1_000;
 
 impl Client {
-    /// Sends a command to every primary at the same time. The replies have the order of the slot map.
+    /// Sends a command to every primary concurrently. Replies are in slot map order.
     ///
     /// # Errors
     ///
-    /// Each primary can fail on its own, as in [`Client::call`].
+    /// Each primary can fail independently, as in [`Client::call`].
     pub async fn each_primary(&self, command: &Command) -> Vec<(Address, Result<Value, ClientError>)> {
         let map = self.slot_map();
         let calls = map.shards().iter().map(|shard| async {
-            (shard.primary.clone(), self.call(command.clone().at(&shard.primary)).await)
+            (shard.primary.clone(), self.call(command.clone().on_node(&shard.primary)).await)
         });
         join_all(calls).await
     }
@@ -42,8 +42,8 @@ impl Client {
         Ok(keys)
     }
 
-    /// Scans all keys that match a glob pattern, node after node. As with `SCAN`, a key may come more than
-    /// once. A key that moves to another node during the scan may be missing.
+    /// Scans all keys matching a glob pattern, one node at a time. As with `SCAN`, a key may be returned more
+    /// than once. A key that migrates during the scan may be missed.
     pub fn scan(&self, pattern: &str) -> Scan {
         let nodes = self.slot_map().shards().iter().map(|shard| shard.primary.clone()).rev().collect();
         Scan { client: self.clone(), pattern: pattern.to_owned(), nodes, cursor: Bytes::from_static(b"0") }
@@ -55,7 +55,7 @@ impl Client {
 pub struct Scan {
     client: Client,
     pattern: String,
-    /// Nodes that are still to be scanned. The last one is the current one.
+    /// Nodes left to scan. The last is the current one.
     nodes: Vec<Address>,
     cursor: Bytes,
 }
@@ -66,7 +66,7 @@ impl Scan {
     /// # Errors
     ///
     /// The node fails as in [`Client::call`], or its reply is not a page ([`ClientError::UnexpectedReply`]).
-    /// The next call asks for the same page again.
+    /// The next call retries the same page.
     pub async fn next_page(&mut self) -> Result<Option<Vec<Bytes>>, ClientError> {
         let Some(node) = self.nodes.last() else { return Ok(None) };
         let command = Command::new("SCAN")
@@ -75,7 +75,7 @@ impl Scan {
             .arg(&self.pattern)
             .arg("COUNT")
             .int(SCAN_COUNT);
-        let answer = self.client.call(command.at(node)).await?;
+        let answer = self.client.call(command.on_node(node)).await?;
         let unexpected = ClientError::unexpected("SCAN", &answer);
         let mut parts = answer.into_elements().unwrap_or_default().into_iter();
         let (cursor, keys) =
@@ -90,11 +90,11 @@ impl Scan {
         Ok(Some(keys.into_iter().filter_map(Value::into_bytes).collect()))
     }
 
-    /// All remaining keys in one list.
+    /// Collects all remaining keys.
     ///
     /// # Errors
     ///
-    /// The first error of [`Self::next_page`].
+    /// The first error from [`Self::next_page`].
     pub async fn all(mut self) -> Result<Vec<Bytes>, ClientError> {
         let mut keys = Vec::new();
         while let Some(page) = self.next_page().await? {

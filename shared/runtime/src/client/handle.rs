@@ -1,4 +1,4 @@
-//! The handle of a client.
+//! The client handle.
 
 use std::sync::Arc;
 
@@ -9,17 +9,16 @@ use super::document::publisher::Publishers;
 use super::error::ClientError;
 use super::nodes::Lane;
 use super::slot_map::SlotMap;
-use super::subscription::{Hub, Kind, Subscription};
+use super::subscription::{Hub, SubscriptionKind, Subscription};
 use super::topology;
 use super::watch::Watches;
 use crate::time::{Instant, sleep};
 use shared::resp::Value;
 use shared::slot::Slot;
 
-/// A client. Its clones share its connections. They are closed when the last clone and the last subscription
-/// are dropped.
+/// A client. Clones share connections, which close when the last clone and the last subscription are dropped.
 ///
-/// The client runs on the tokio runtime on which it was connected.
+/// The client runs on the tokio runtime it was connected from.
 #[derive(Debug, Clone)]
 pub struct Client {
     core: Arc<Core>,
@@ -29,13 +28,12 @@ pub struct Client {
 }
 
 impl Client {
-    /// Connects to a cluster. Asks the seeds in their order, and again with growing waits, until one of them
-    /// knows the cluster.
+    /// Connects to a cluster. Tries the seeds in order, with backoff, until one returns the cluster topology.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Auth`] and [`ClientError::Encryption`] at once. Otherwise the last error, when
-    /// `call_deadline` has passed.
+    /// [`ClientError::Auth`] and [`ClientError::Encryption`] are returned immediately. Otherwise returns the
+    /// last error once `call_deadline` has passed.
     pub async fn connect(config: ClientConfig) -> Result<Client, ClientError> {
         if let Some(encryption) = &config.encryption {
             encryption.load().await.map_err(ClientError::Encryption)?;
@@ -44,7 +42,7 @@ impl Client {
         let deadline = Instant::now() + core.config.call_deadline;
         let mut backoff = super::backoff::Backoff::new(core.config.backoff_min, core.config.backoff_max);
         while let Err(error) = topology::refresh(&core).await {
-            let wait = core.next_wait(&mut backoff);
+            let wait = core.next_delay(&mut backoff);
             if matches!(error, ClientError::Auth { .. }) || Instant::now() + wait >= deadline {
                 return Err(error);
             }
@@ -55,17 +53,17 @@ impl Client {
         Ok(Client { core, hub, publishers, watches: Arc::default() })
     }
 
-    /// Connects like [`Client::connect`], to the address `redis://[USER:PASSWORD@]HOST:PORT,…` or
-    /// `rediss://…`, and with default settings.
+    /// Like [`Client::connect`], with default settings and a URL: `redis://[USER:PASSWORD@]HOST:PORT,…` or
+    /// `rediss://…`.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Url`] if the address is malformed, and the errors of [`Client::connect`].
+    /// [`ClientError::Url`] if the URL is malformed, or any error from [`Client::connect`].
     pub async fn connect_url(url: &str) -> Result<Client, ClientError> {
         Client::connect(url.parse::<ClientConfig>()?).await
     }
 
-    /// The configuration of this client. The nodes that it knows by now follow the seeds.
+    /// This client's configuration, with discovered nodes appended to the seeds.
     pub fn config(&self) -> ClientConfig {
         let mut config = ClientConfig::clone(&self.core.config);
         config.seeds.extend(self.slot_map().shards().iter().map(|shard| shard.primary.clone()));
@@ -76,7 +74,7 @@ impl Client {
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if the login is refused,
+    /// [`ClientError::Server`] for an error reply, [`ClientError::Auth`] if authentication fails, or
     /// [`ClientError::Deadline`] if no node executes the command in time. [`ClientError::Unknown`] if the
     /// reply is lost and the command is not idempotent.
     pub async fn call(&self, command: Command) -> Result<Value, ClientError> {
@@ -86,18 +84,19 @@ impl Client {
     }
 
     /// Executes commands as one transaction (`MULTI` … `EXEC`) on the owner of `key`, in one round trip.
-    /// Returns their replies in order. If a command fails during the execution, its reply is an error.
+    /// Returns their replies in order. A command that fails during execution has an error as its reply.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Discarded`] if the server refuses to queue a command, [`ClientError::CrossSlot`] if a
-    /// command does not belong to the slot of `key`. Otherwise as for [`Client::call`].
+    /// [`ClientError::Discarded`] if the server rejects a command while queuing, or
+    /// [`ClientError::CrossSlot`] if a command is not in the same slot as `key`. Otherwise as for
+    /// [`Client::call`].
     pub async fn transaction(
         &self,
         key: impl AsRef<[u8]>,
         commands: Vec<Command>,
     ) -> Result<Vec<Value>, ClientError> {
-        let slot = Slot::of_key(key.as_ref());
+        let slot = Slot::for_key(key.as_ref());
         let elsewhere = |command: &Command| {
             !matches!(command.route(), Route::Any | Route::Slot(_))
                 || matches!(command.route(), Route::Slot(other) if *other != slot)
@@ -109,35 +108,35 @@ impl Client {
         Ok(self.core.deliver(&payload, &FixedLane(Lane::Calls)).await?.values)
     }
 
-    /// Subscribes to a sharded channel, on the owner of its slot. Returns when the server has confirmed it.
-    /// Every message published from then on arrives.
+    /// Subscribes to a sharded channel on its slot's owner. Returns once the server confirms; every message
+    /// published after that is delivered.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
-    /// confirmed in time.
+    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
+    /// not confirmed in time.
     pub async fn subscribe_sharded(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(Kind::Sharded, channel.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Sharded, channel.as_ref()).await
     }
 
-    /// Subscribes to a normal channel, which reaches the whole cluster, on any node.
+    /// Subscribes to a regular, cluster-wide channel on any node.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
-    /// confirmed in time.
+    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
+    /// not confirmed in time.
     pub async fn subscribe(&self, channel: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(Kind::Plain, channel.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Plain, channel.as_ref()).await
     }
 
-    /// Subscribes to all normal channels whose names match a glob pattern, on any node.
+    /// Subscribes to all regular channels matching a glob pattern, on any node.
     ///
     /// # Errors
     ///
-    /// [`ClientError::Server`] if the server refuses the subscription, [`ClientError::Deadline`] if it is not
-    /// confirmed in time.
+    /// [`ClientError::Server`] if the server rejects the subscription, or [`ClientError::Deadline`] if it is
+    /// not confirmed in time.
     pub async fn psubscribe(&self, pattern: impl AsRef<[u8]>) -> Result<Subscription, ClientError> {
-        self.hub.subscribe(Kind::Pattern, pattern.as_ref()).await
+        self.hub.subscribe(SubscriptionKind::Pattern, pattern.as_ref()).await
     }
 
     /// The current slot map.
@@ -145,11 +144,11 @@ impl Client {
         self.core.topology.map()
     }
 
-    /// Updates the slot map now.
+    /// Refreshes the slot map immediately.
     ///
     /// # Errors
     ///
-    /// The error of the last node that was asked, if no node returns a slot map.
+    /// The error from the last node tried, if none returns a slot map.
     pub async fn refresh(&self) -> Result<(), ClientError> {
         topology::refresh(&self.core).await
     }

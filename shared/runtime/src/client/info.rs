@@ -3,13 +3,13 @@
 use super::address::Address;
 use shared::resp::Value;
 
-/// The text of a reply to `INFO`.
+/// The text of an `INFO` reply.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Info<'a>(&'a str);
 
 impl<'a> Info<'a> {
-    /// Returns `None` if the reply is no text, such as a refusal.
-    pub(crate) fn of(reply: &'a Value) -> Option<Info<'a>> {
+    /// Returns `None` if the reply is not a string, for example an error.
+    pub(crate) fn from_reply(reply: &'a Value) -> Option<Info<'a>> {
         reply.as_str().map(Info)
     }
 
@@ -18,12 +18,12 @@ impl<'a> Info<'a> {
         self.0.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
     }
 
-    /// The `maxmemory-policy`, if it evicts keys. Section `memory` has it.
+    /// The `maxmemory-policy` from the `memory` section, if it evicts keys.
     pub(crate) fn eviction(self) -> Option<&'a str> {
         self.field("maxmemory_policy").filter(|policy| *policy != "noeviction")
     }
 
-    /// The primary of a replica. Section `replication` has it.
+    /// A replica's primary, from the `replication` section.
     pub(crate) fn primary(self) -> Option<Address> {
         Some(Address::new(self.field("master_host")?, self.field("master_port")?.parse().ok()?))
     }

@@ -1,38 +1,37 @@
-//! The client of a cluster (ours, Redis or Valkey) or of a standalone server.
+//! A client for a cluster (ours, Redis or Valkey) or a standalone server.
 //!
-//! The calls of all tasks share one connection to each node, and travel in one pipeline. A call follows
-//! `MOVED` and `ASK`. It tries again after `TRYAGAIN`, `CLUSTERDOWN`, `LOADING` and lost connections, with
-//! growing waits, until its deadline.
+//! Calls from all tasks are pipelined over one connection per node. A call follows `MOVED` and `ASK`, and
+//! retries with backoff after `TRYAGAIN`, `CLUSTERDOWN`, `LOADING` and lost connections, until its deadline.
 //!
-//! If the reply to a command is lost, the client sends the command again only if it is idempotent. Otherwise
-//! the caller gets [`ClientError::Unknown`]. Subscriptions survive reconnections and moves of their slot.
-//! They report when messages may be missing.
+//! If a reply is lost, the command is only resent if it is idempotent. Otherwise the caller gets
+//! [`ClientError::Unknown`]. Subscriptions survive reconnects and slot migrations, and report when messages
+//! may have been missed.
 //!
 //! Measured with `cargo bench -p rustidocs-runtime --bench client` against redis-server 7.0.15, on two shared
-//! cores, with 512 calls at the same time and the client on one thread:
+//! cores, with 512 concurrent calls and a single-threaded client:
 //!
-//! - 267,000 SET of 100 bytes a second over one connection (2.5 µs of the client's CPU each)
-//! - 122,000 edits a second published and saved (4.4 µs each)
-//! - 178,000 messages a second published and received
+//! - 267,000 100-byte SETs per second over one connection (2.5 µs of client CPU each)
+//! - 122,000 edits per second published and saved (4.4 µs each)
+//! - 178,000 messages per second published and received
 //!
 //! # Layout
 //!
 //! - [`Client`]: the handle.
-//! - [`config`], [`address`], [`encryption`], [`error`], [`command`]: the types of its API.
-//! - `core`: delivers one payload: chooses the node, sends, follows redirects, waits.
+//! - [`config`], [`address`], [`encryption`], [`error`], [`command`]: API types.
+//! - `core`: payload delivery: routing, sending, redirects and backoff.
 //! - [`slot_map`], `topology`: the owner of each slot, kept up to date.
-//! - `redirect`, [`backoff`]: the meaning of an error reply, and waiting times.
+//! - `redirect`, [`backoff`]: error reply classification and retry delays.
 //! - `nodes`, `connection`: links to nodes, and the pipelines on them.
-//! - [`subscription`]: subscriptions to channels.
-//! - [`fan_out`]: commands for every primary. `ask`: one command for one node.
-//! - [`near_cache`]: values that are kept in this process until they change.
+//! - [`subscription`]: channel subscriptions.
+//! - [`fan_out`]: commands sent to every primary. `ask`: one-off commands to one node.
+//! - [`near_cache`]: values cached in this process until they change.
 //! - [`capabilities`]: capabilities and settings of the primaries. `info`: replies to `INFO`.
-//! - `meaning`: the meaning of *saved* on them.
-//! - `watch`: transactions that depend on values that were read before.
+//! - `durability`: the durability guarantee behind *saved*.
+//! - `watch`: transactions that depend on previously read values.
 //! - [`document`]: the client for one document: open, publish, *saved*.
 
 pub mod address;
-mod ask;
+mod admin;
 pub mod backoff;
 pub mod capabilities;
 pub mod command;
@@ -45,7 +44,7 @@ pub mod error;
 pub mod fan_out;
 mod handle;
 mod info;
-mod meaning;
+mod durability;
 pub mod near_cache;
 mod nodes;
 pub mod redirect;
@@ -60,8 +59,8 @@ pub use config::ClientConfig;
 pub use encryption::Encryption;
 pub use error::ClientError;
 pub use handle::Client;
-pub use meaning::SavedMeaning;
+pub use durability::DurabilityGuarantee;
 pub use near_cache::NearCache;
 pub use slot_map::{Shard, SlotMap};
-pub use subscription::{Event, Subscription};
-pub use watch::Watched;
+pub use subscription::{SubscriptionEvent, Subscription};
+pub use watch::WatchOutcome;

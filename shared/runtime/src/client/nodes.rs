@@ -9,30 +9,30 @@ use tokio::sync::Notify;
 use super::address::Address;
 use super::backoff::Backoff;
 use super::config::ClientConfig;
-use super::connection::{Link, NodeConnector};
+use super::connection::{NodeLink, NodeConnector};
 use super::slot_map::SlotMap;
 
-/// A connection to a node, named by its purpose.
+/// A connection to a node, identified by purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
-    /// Calls.
+    /// Regular calls.
     Calls,
-    /// Calls that block on the server. No other call waits behind them.
+    /// Calls that block on the server, kept separate so they do not hold up others.
     Blocking,
-    /// Edits of documents. There are two connections, so that a barrier that blocks one does not delay the
-    /// edits on the other.
+    /// Document edits. There are two connections, so a barrier blocking one does not delay edits on the
+    /// other.
     Publish(u8),
-    /// Watched transactions. A watch belongs to its connection.
+    /// Watched transactions. Watches are per connection.
     Watch(u8),
-    /// Writes that prove that edits can be saved. Their barrier delays no edit.
+    /// Test writes that verify edits can be saved. Their barrier does not delay edits.
     Proof,
 }
 
-/// Links to nodes, made when they are first needed.
+/// Links to nodes, created on demand.
 #[derive(Debug)]
 pub(crate) struct Nodes {
     config: Arc<ClientConfig>,
-    links: Mutex<BTreeMap<(Address, Lane), Arc<Link>>>,
+    links: Mutex<BTreeMap<(Address, Lane), Arc<NodeLink>>>,
     /// Notified when a connection is lost.
     lost: Arc<Notify>,
 }
@@ -43,12 +43,12 @@ impl Nodes {
     }
 
     /// The link to a node.
-    pub(crate) fn link(&self, address: &Address, lane: Lane) -> Arc<Link> {
+    pub(crate) fn link(&self, address: &Address, lane: Lane) -> Arc<NodeLink> {
         let mut links = self.links.lock();
         let link = links.entry((address.clone(), lane)).or_insert_with(|| {
             let (config, lost) = (Arc::clone(&self.config), Arc::clone(&self.lost));
             let backoff = Backoff::new(config.backoff_min, config.backoff_max);
-            Arc::new(Link::new(NodeConnector { address: address.clone(), config, lost }, backoff))
+            Arc::new(NodeLink::new(NodeConnector { address: address.clone(), config, lost }, backoff))
         });
         Arc::clone(link)
     }

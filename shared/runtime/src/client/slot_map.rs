@@ -5,30 +5,29 @@ use shared::limits::SLOTS;
 use shared::resp::Value;
 use shared::slot::Slot;
 
-/// The primaries of a cluster, their replicas and their slots at one moment.
+/// A snapshot of a cluster's primaries, replicas and slots.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SlotMap {
     shards: Vec<Shard>,
     /// Index of the owning shard, for each slot.
     owners: Box<[Option<u16>]>,
     cluster: bool,
-    /// True if a redirect has changed the map since it was read. Then it does not know the replicas of the
-    /// slot's new owner.
+    /// True if a redirect has patched the map since it was fetched, so the new owner's replicas are unknown.
     patched: bool,
 }
 
 /// One primary and its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shard {
-    /// The node that takes writes.
+    /// The node that accepts writes.
     pub primary: Address,
-    /// The replicas. It lists only those that the cluster reports as available.
+    /// The replicas the cluster reports as available.
     pub replicas: Vec<Address>,
 }
 
 impl SlotMap {
-    /// The map of a standalone server, which owns every slot.
-    pub fn stand_alone(server: Address) -> SlotMap {
+    /// Creates the map for a standalone server, which owns every slot.
+    pub fn standalone(server: Address) -> SlotMap {
         SlotMap {
             shards: vec![Shard { primary: server, replicas: Vec::new() }],
             owners: vec![Some(0); SLOTS].into(),
@@ -37,12 +36,11 @@ impl SlotMap {
         }
     }
 
-    /// Reads the reply to `CLUSTER SHARDS` from the node at `asked`. Returns `None` if it is not such a
-    /// reply.
+    /// Parses a `CLUSTER SHARDS` reply from the node at `asked`. Returns `None` if it is malformed.
     ///
-    /// This is better than `CLUSTER SLOTS`. In Redis 7, that command leaves out replicas that have not
-    /// replicated anything yet. A client would then not wait for them to learn whether an edit is *saved*.
-    /// `encrypted` chooses the ports for TLS.
+    /// Preferred over `CLUSTER SLOTS`, which in Redis 7 omits replicas that have not replicated anything yet.
+    /// The client would then not wait for them before reporting an edit as *saved*. `encrypted` selects the
+    /// TLS ports.
     pub fn from_cluster_shards(answer: &Value, asked: &Address, encrypted: bool) -> Option<SlotMap> {
         let ports = if encrypted { ["tls-port", "port"] } else { ["port", "tls-port"] };
         let mut map = SlotMap::without_owners();
@@ -64,7 +62,7 @@ impl SlotMap {
                     _ => {}
                 }
             }
-            // A primary without slots is not needed. A shard without a known primary cannot be asked.
+            // Skip primaries with no slots, and shards with no known primary to contact.
             let (false, Some(primary)) = (slots.is_empty(), primary) else { continue };
             let index = map.shard_of(primary);
             map.shards[usize::from(index)].replicas = replicas;
@@ -76,8 +74,7 @@ impl SlotMap {
         Some(map)
     }
 
-    /// Reads the reply to `CLUSTER SLOTS`, for servers before Redis 7. Returns `None` if it is not such a
-    /// reply.
+    /// Parses a `CLUSTER SLOTS` reply, for servers before Redis 7. Returns `None` if it is malformed.
     pub fn from_cluster_slots(answer: &Value, asked: &Address) -> Option<SlotMap> {
         let mut map = SlotMap::without_owners();
         for range in answer.elements()? {
@@ -110,7 +107,7 @@ impl SlotMap {
         self.shards.iter().find(|shard| shard.primary == *primary)
     }
 
-    /// Every shard that owns slots, in the order of their lowest slots.
+    /// Every shard that owns slots, ordered by lowest slot.
     pub fn shards(&self) -> &[Shard] {
         &self.shards
     }
@@ -120,7 +117,7 @@ impl SlotMap {
         self.cluster
     }
 
-    /// Returns true if a redirect has changed the map since it was read.
+    /// Returns true if a redirect has patched the map since it was fetched.
     pub fn is_patched(&self) -> bool {
         self.patched
     }
@@ -152,13 +149,13 @@ impl SlotMap {
     }
 }
 
-/// Reads a node of `CLUSTER SLOTS`: host, port, id, and more.
+/// Parses a `CLUSTER SLOTS` node entry: host, port, id, and more.
 fn node(value: &Value, asked: &Address) -> Option<Address> {
     let [host, port, ..] = value.elements()? else { return None };
     address(host, port, asked)
 }
 
-/// Reads an address. A missing or empty host, and also `?`, means the host that was asked.
+/// Parses an address. A missing, empty or `?` host means the host that was queried.
 fn address(host: &Value, port: &Value, asked: &Address) -> Option<Address> {
     let host = host.as_str().filter(|host| !host.is_empty() && *host != "?").unwrap_or(asked.host());
     Some(Address::new(host, u16::try_from(port.as_int()?).ok()?))
@@ -171,7 +168,7 @@ mod tests {
     use super::*;
     use shared::resp::{Protocol, ReplyDecoder};
 
-    fn answer(text: &str) -> Value {
+    fn parse_reply(text: &str) -> Value {
         let mut buf = BytesMut::from(text.replace(' ', "\r\n").as_bytes());
         ReplyDecoder::new(Protocol::Resp2).next(&mut buf).unwrap().unwrap()
     }
@@ -181,9 +178,9 @@ mod tests {
     }
 
     #[test]
-    fn cluster_slots_becomes_a_map() {
+    fn parses_cluster_slots() {
         let asked = Address::new("10.0.0.9", 7_000);
-        let answer = answer(
+        let answer = parse_reply(
             "*3 *4 :0 :99 *3 $8 10.0.0.1 :7000 $1 a *3 $8 10.0.0.2 :7001 $1 b *3 :100 :100 *2 $0  :7002 *3 :200 :200 *3 $8 10.0.0.1 :7000 $1 a ",
         );
         let map = SlotMap::from_cluster_slots(&answer, &asked).unwrap();
@@ -195,12 +192,12 @@ mod tests {
     }
 
     #[test]
-    fn cluster_shards_becomes_a_map_with_replicas_that_are_alive() {
+    fn parses_cluster_shards_with_live_replicas_only() {
         let asked = Address::new("10.0.0.9", 7_000);
         let node = |host: &str, port: u16, role: &str, health: &str| {
             format!("*8 +endpoint ${} {host} +port :{port} +role +{role} +health +{health} ", host.len())
         };
-        let answer = answer(&format!(
+        let answer = parse_reply(&format!(
             "*2 *4 +slots *4 :0 :99 :200 :200 +nodes *3 {}{}{}*4 +slots *0 +nodes *1 {}",
             node("10.0.0.2", 7_001, "replica", "loading"),
             node("10.0.0.1", 7_000, "master", "online"),
@@ -218,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_such_answer_is_refused() {
+    fn rejects_malformed_replies() {
         let asked = Address::new("h", 1);
         for text in [
             "+OK ",
@@ -227,14 +224,14 @@ mod tests {
             "*1 *3 :-1 :2 *2 $1 h :1 ",
             "*1 *3 :5 :4 *1 :1 ",
         ] {
-            assert_eq!(SlotMap::from_cluster_slots(&answer(text), &asked), None, "{text}");
-            assert_eq!(SlotMap::from_cluster_shards(&answer(text), &asked, false), None, "{text}");
+            assert_eq!(SlotMap::from_cluster_slots(&parse_reply(text), &asked), None, "{text}");
+            assert_eq!(SlotMap::from_cluster_shards(&parse_reply(text), &asked, false), None, "{text}");
         }
     }
 
     #[test]
-    fn a_redirection_moves_one_slot() {
-        let mut map = SlotMap::stand_alone(Address::new("a", 1));
+    fn redirect_moves_one_slot() {
+        let mut map = SlotMap::standalone(Address::new("a", 1));
         map.set_owner(slot(5), Address::new("b", 2));
         assert_eq!(map.owner(slot(5)).unwrap().to_string(), "b:2");
         assert_eq!(map.owner(slot(6)).unwrap().to_string(), "a:1");

@@ -1,4 +1,4 @@
-//! The current slot map, and its updates.
+//! Maintains the current slot map.
 
 use std::sync::{Arc, Weak};
 
@@ -7,7 +7,7 @@ use tokio::sync::{Notify, watch};
 
 use super::address::Address;
 use super::command::Command;
-use super::connection::{Failure, Request};
+use super::connection::{Failure, LinkRequest};
 use super::core::Core;
 use super::error::ClientError;
 use super::info::Info;
@@ -18,7 +18,7 @@ use shared::limits::CLUSTER_NODES_MAX;
 use shared::resp::Value;
 use shared::slot::Slot;
 
-/// Shortest time between two updates of the slot map. So many redirects at once cause only one update.
+/// Minimum interval between slot map refreshes, so a burst of redirects triggers only one.
 const REFRESH_REST: Duration = Duration::from_millis(50);
 
 /// The current slot map.
@@ -30,10 +30,10 @@ pub(crate) struct Topology {
 }
 
 impl Topology {
-    /// A map that knows only one node. `refresh_wanted` is notified to request an update.
+    /// Creates a map with a single node. `refresh_wanted` is notified to request a refresh.
     pub(crate) fn new(first: Address, refresh_wanted: Arc<Notify>) -> Topology {
         Topology {
-            map: RwLock::new(Arc::new(SlotMap::stand_alone(first))),
+            map: RwLock::new(Arc::new(SlotMap::standalone(first))),
             version: watch::Sender::new(0),
             refresh_wanted,
         }
@@ -49,13 +49,13 @@ impl Topology {
         self.version.subscribe()
     }
 
-    /// Requests an update soon.
+    /// Schedules a refresh.
     pub(crate) fn request_refresh(&self) {
         self.refresh_wanted.notify_one();
     }
 
-    /// Records the owner of a slot, as a node reported it.
-    pub(crate) fn learn(&self, slot: Slot, owner: Address) {
+    /// Records a slot's owner as reported by a node.
+    pub(crate) fn record_owner(&self, slot: Slot, owner: Address) {
         {
             let mut map = self.map.write();
             if map.owner(slot) == Some(&owner) {
@@ -79,22 +79,22 @@ impl Topology {
     }
 }
 
-/// Updates the map on request and at regular intervals, until the client is dropped.
-pub(crate) async fn keep_fresh(core: Weak<Core>, refresh_wanted: Arc<Notify>, interval: Duration) {
+/// Refreshes the map periodically and on request, until the client is dropped.
+pub(crate) async fn refresh_loop(core: Weak<Core>, refresh_wanted: Arc<Notify>, interval: Duration) {
     loop {
         let _ = timeout(interval, refresh_wanted.notified()).await;
         let Some(core) = core.upgrade() else { return };
         if let Err(error) = refresh(&core).await {
-            tracing::debug!(%error, "the slot map cannot be renewed");
+            tracing::debug!(%error, "failed to refresh the slot map");
         }
         drop(core);
         sleep(REFRESH_REST).await;
     }
 }
 
-/// Asks one node after the other for the slot map. It begins with the nodes of the known map, from a random
-/// one on. The seeds follow. Without cluster mode, a replica is no answer, but the primary that it names is
-/// asked too. So the client follows a failover.
+/// Queries nodes in turn for the slot map: first the known nodes, starting at a random one, then the seeds.
+/// Without cluster mode, a replica does not count, but the primary it reports is also queried, so the client
+/// follows a failover.
 pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     let known = core.topology.map();
     let mut nodes: Vec<Address> = known
@@ -112,13 +112,13 @@ pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
         if nodes[..index].contains(&node) {
             continue;
         }
-        match ask(core, &node).await {
-            Ok(Answer::Map(map)) => {
+        match query_topology(core, &node).await {
+            Ok(TopologyReply::Map(map)) => {
                 core.nodes.retain(&map);
                 core.topology.replace(map);
                 return Ok(());
             }
-            Ok(Answer::ReplicaOf(primary)) => {
+            Ok(TopologyReply::ReplicaOf(primary)) => {
                 last = ClientError::Unreachable(format!("{node} is a replica of {primary}"));
                 nodes.push(primary);
             }
@@ -128,26 +128,26 @@ pub(crate) async fn refresh(core: &Core) -> Result<(), ClientError> {
     Err(last)
 }
 
-/// The answer of a node to the question for the slot map.
-enum Answer {
+/// A node's reply to a slot map query.
+enum TopologyReply {
     Map(SlotMap),
-    /// The node has no cluster mode, and follows this primary.
+    /// The node is not in cluster mode and replicates this primary.
     ReplicaOf(Address),
 }
 
-async fn ask(core: &Core, node: &Address) -> Result<Answer, ClientError> {
+async fn query_topology(core: &Core, node: &Address) -> Result<TopologyReply, ClientError> {
     let (mut map, encrypted) = (None, core.config.encryption.is_some());
     for (question, read) in QUESTIONS {
-        match ask_for(core, node, Command::new("CLUSTER").arg(question)).await? {
-            // A standalone server says that it has no cluster. A server older than Redis Cluster does not
-            // know the command.
+        match send_query(core, node, Command::new("CLUSTER").arg(question)).await? {
+            // A standalone server reports that cluster support is disabled. One that predates Redis Cluster
+            // lacks the command.
             Value::Error(error) if error.detail().contains("cluster support disabled") => {
-                return ask_role(core, node).await;
+                return query_role(core, node).await;
             }
             Value::Error(error) if error.detail().to_ascii_lowercase().starts_with("unknown command") => {
-                return ask_role(core, node).await;
+                return query_role(core, node).await;
             }
-            // Servers before Redis 7 do not know `SHARDS`.
+            // Servers before Redis 7 lack `SHARDS`.
             Value::Error(error) if error.code() == "ERR" && question == "SHARDS" => {}
             Value::Error(error) => return Err(error.into()),
             answer => {
@@ -160,34 +160,34 @@ async fn ask(core: &Core, node: &Address) -> Result<Answer, ClientError> {
         }
     }
     map.filter(|map| !map.shards().is_empty())
-        .map(Answer::Map)
-        .ok_or_else(|| ClientError::Unreachable(format!("{node} knows no owner of any slot")))
+        .map(TopologyReply::Map)
+        .ok_or_else(|| ClientError::Unreachable(format!("{node} reports no assigned slots")))
 }
 
-/// Asks a standalone server whether it is the primary.
-async fn ask_role(core: &Core, node: &Address) -> Result<Answer, ClientError> {
-    let info = ask_for(core, node, Command::new("INFO").arg("replication")).await?;
-    Ok(match Info::of(&info).and_then(Info::primary) {
-        Some(primary) => Answer::ReplicaOf(primary),
-        None => Answer::Map(SlotMap::stand_alone(node.clone())),
+/// Checks whether a standalone server is the primary.
+async fn query_role(core: &Core, node: &Address) -> Result<TopologyReply, ClientError> {
+    let info = send_query(core, node, Command::new("INFO").arg("replication")).await?;
+    Ok(match Info::from_reply(&info).and_then(Info::primary) {
+        Some(primary) => TopologyReply::ReplicaOf(primary),
+        None => TopologyReply::Map(SlotMap::standalone(node.clone())),
     })
 }
 
-type ReadMap = fn(&Value, &Address, bool) -> Option<SlotMap>;
+type SlotMapParser = fn(&Value, &Address, bool) -> Option<SlotMap>;
 
-/// Subcommands of `CLUSTER` that return the slot map, the better one first.
-const QUESTIONS: [(&str, ReadMap); 2] = [
+/// `CLUSTER` subcommands that return the slot map, in order of preference.
+const QUESTIONS: [(&str, SlotMapParser); 2] = [
     ("SHARDS", SlotMap::from_cluster_shards),
     ("SLOTS", |answer, asked, _| SlotMap::from_cluster_slots(answer, asked)),
 ];
 
-async fn ask_for(core: &Core, node: &Address, command: Command) -> Result<Value, ClientError> {
+async fn send_query(core: &Core, node: &Address, command: Command) -> Result<Value, ClientError> {
     let timeout = core.config.connect_deadline;
-    let request = Request { bytes: command.to_request(), replies: 1, timeout, only_on: None };
+    let request = LinkRequest { bytes: command.to_request(), replies: 1, timeout, only_on: None };
     let link = core.nodes.link(node, Lane::Calls);
     match link.send(request, Instant::now() + 2 * timeout).await {
         Ok(reply) => Ok(reply.values.into_iter().next().unwrap_or(Value::Null)),
         Err(failure @ Failure::Refused(_)) => Err(failure.into_error(node)),
-        Err(failure) => Err(ClientError::Unreachable(failure.words())),
+        Err(failure) => Err(ClientError::Unreachable(failure.message())),
     }
 }

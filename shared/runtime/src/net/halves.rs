@@ -1,4 +1,4 @@
-//! The halves of a connection, for a task that reads and writes at the same time.
+//! Connection halves, for a task that reads and writes concurrently.
 
 use std::io;
 use std::pin::Pin;
@@ -7,21 +7,21 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::super::tcp;
-use super::{Encrypted, fill};
+use super::{EncryptedStream, fill};
 
-/// The half for reading.
+/// The read half.
 #[derive(Debug)]
 pub struct ReadHalf<'a>(pub(super) Half<'a, tcp::ReadHalf<'a>>);
 
-/// The half for writing.
+/// The write half.
 #[derive(Debug)]
 pub struct WriteHalf<'a>(pub(super) Half<'a, tcp::WriteHalf<'a>>);
 
-/// A half of a plain connection, or the whole of an encrypted one.
+/// Half of a plaintext connection, or an entire encrypted one.
 #[derive(Debug)]
 pub(super) enum Half<'a, P> {
     Plain(P),
-    Encrypted(&'a Encrypted),
+    Encrypted(&'a EncryptedStream),
 }
 
 impl AsyncRead for ReadHalf<'_> {
@@ -47,7 +47,7 @@ impl AsyncWrite for WriteHalf<'_> {
         }
     }
 
-    /// Does nothing: written bytes are with the system already.
+    /// No-op: written bytes have already been handed to the OS.
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }

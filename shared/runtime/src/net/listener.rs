@@ -1,4 +1,4 @@
-//! New connections, and their way to the runtime that serves them.
+//! Accepts connections and hands them off to the runtime that serves them.
 
 use std::io;
 use std::net::SocketAddr;
@@ -6,10 +6,10 @@ use std::net::SocketAddr;
 use parking_lot::Mutex;
 
 use super::super::tcp::{self, ToSocketAddrs};
-use super::super::tls::{Session, TlsStream};
-use super::{Link, TcpStream};
+use super::super::tls::{TlsSession, TlsStream};
+use super::{Transport, TcpStream};
 
-/// Accepts connections. They are plain at first.
+/// Accepts connections, which start out unencrypted.
 pub struct TcpListener(tcp::TcpListener);
 
 impl TcpListener {
@@ -17,7 +17,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The address is in use, does not belong to this machine, or needs privileges.
+    /// The address is in use, is not local, or requires privileges.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         tcp::TcpListener::bind(address).await.map(TcpListener)
     }
@@ -26,58 +26,58 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The system cannot accept the connection, for example because the process has too many open files.
+    /// The OS cannot accept the connection, for example because the process has too many open files.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
-        Ok((TcpStream(Link::Plain(stream)), peer))
+        Ok((TcpStream(Transport::Plain(stream)), peer))
     }
 
-    /// The address on which it listens.
+    /// Returns the listening address.
     ///
     /// # Errors
     ///
-    /// The system cannot report the address of the socket.
+    /// The OS cannot report the socket's address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.0.local_addr()
     }
 }
 
-/// Listens on an address, on the current runtime. A listener on an IPv6 address takes no IPv4 connections.
-/// They need a listener of their own.
+/// Listens on an address, on the current runtime. An IPv6 listener does not accept IPv4 connections, which
+/// need their own.
 ///
 /// # Errors
 ///
-/// The address is in use, does not belong to this machine, or needs privileges.
+/// The address is in use, is not local, or requires privileges.
 pub fn listen(address: SocketAddr, backlog: u32) -> io::Result<TcpListener> {
     tcp::listen(address, backlog).map(TcpListener)
 }
 
-/// A connection without a runtime. It is on its way from the runtime that accepted it to the one that serves
-/// it.
+/// A connection in transit from the runtime that accepted it to the one that will serve it, registered with
+/// neither.
 #[derive(Debug)]
-pub struct Detached {
-    socket: tcp::Detached,
-    session: Option<Box<Session>>,
+pub struct DetachedStream {
+    socket: tcp::DetachedStream,
+    session: Option<Box<TlsSession>>,
 }
 
-impl Detached {
-    /// Takes a connection from the runtime of this thread.
+impl DetachedStream {
+    /// Detaches a connection from the current runtime.
     ///
     /// # Errors
     ///
     /// The runtime cannot deregister the socket.
-    pub fn from(stream: TcpStream) -> io::Result<Detached> {
+    pub fn from(stream: TcpStream) -> io::Result<DetachedStream> {
         let (socket, session) = match stream.0 {
-            Link::Plain(socket) => (socket, None),
-            Link::Encrypted(stream) => {
+            Transport::Plain(socket) => (socket, None),
+            Transport::Encrypted(stream) => {
                 let (socket, session) = stream.into_inner().into_parts();
                 (socket, Some(Box::new(session)))
             }
         };
-        Ok(Detached { socket: tcp::Detached::from(socket)?, session })
+        Ok(DetachedStream { socket: tcp::DetachedStream::from(socket)?, session })
     }
 
-    /// Gives the connection to the runtime of this thread.
+    /// Attaches the connection to the current runtime.
     ///
     /// # Errors
     ///
@@ -85,8 +85,8 @@ impl Detached {
     pub fn attach(self) -> io::Result<TcpStream> {
         let socket = self.socket.attach()?;
         Ok(TcpStream(match self.session {
-            None => Link::Plain(socket),
-            Some(session) => Link::Encrypted(Box::new(Mutex::new(TlsStream::from_parts(socket, *session)))),
+            None => Transport::Plain(socket),
+            Some(session) => Transport::Encrypted(Box::new(Mutex::new(TlsStream::from_parts(socket, *session)))),
         }))
     }
 }

@@ -1,6 +1,7 @@
-//! TCP connections, plain or encrypted. Above this module, nothing knows which of them it has.
+//! Plaintext or encrypted TCP connections. The difference is invisible to higher layers.
 //!
-//! A connection begins plain. [`TcpStream::with_client_tls`] and [`TcpStream::with_server_tls`] encrypt it.
+//! A connection starts as plaintext. [`TcpStream::with_client_tls`] and [`TcpStream::with_server_tls`]
+//! encrypt it.
 
 mod halves;
 mod listener;
@@ -23,24 +24,25 @@ use shared::limits::TLS_REASON_MS_MAX;
 
 use self::halves::Half;
 pub use self::halves::{ReadHalf, WriteHalf};
-pub use self::listener::{Detached, TcpListener, listen};
+pub use self::listener::{DetachedStream, TcpListener, listen};
 pub use super::tcp::resolve;
 pub use tokio::io::Interest;
 
 /// First byte of every TLS handshake (RFC 8446, 5.1).
 const TLS_HANDSHAKE_RECORD: u8 = 22;
 
-type Encrypted = Mutex<TlsStream<tcp::TcpStream>>;
+type EncryptedStream = Mutex<TlsStream<tcp::TcpStream>>;
 
 /// A connection.
 #[derive(Debug)]
-pub struct TcpStream(Link);
+pub struct TcpStream(Transport);
 
 #[derive(Debug)]
-enum Link {
+enum Transport {
     Plain(tcp::TcpStream),
-    /// The methods that share a reference need the lock. Only one task uses a connection, so it never waits.
-    Encrypted(Box<Encrypted>),
+    /// Methods that take a shared reference need the lock. Only one task uses a connection, so it is never
+    /// contended.
+    Encrypted(Box<EncryptedStream>),
 }
 
 impl TcpStream {
@@ -50,18 +52,19 @@ impl TcpStream {
     ///
     /// The name cannot be resolved, or none of its addresses accepts the connection.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
-        tcp::TcpStream::connect(to).await.map(|stream| TcpStream(Link::Plain(stream)))
+        tcp::TcpStream::connect(to).await.map(|stream| TcpStream(Transport::Plain(stream)))
     }
 
-    /// Connects to a server, for small writes that are sent at once. With `tls`, the connection is encrypted.
+    /// Connects to a server with Nagle's algorithm disabled. With `tls`, the connection is encrypted.
     ///
     /// # Errors
     ///
-    /// `AddrNotAvailable` if `port` is 0. Also if the connection or the TLS handshake fails.
+    /// `AddrNotAvailable` if `port` is 0. Also fails if connecting or the TLS handshake fails.
     pub async fn connect_with(host: &str, port: u16, tls: Option<&ClientTls>) -> io::Result<TcpStream> {
         if port == 0 {
-            // A node tells port 0 for connections that it does not accept.
-            let why = if tls.is_some() { "it has no port for TLS" } else { "it has no port without TLS" };
+            // A node advertises port 0 for connection types it does not accept.
+            let why =
+                if tls.is_some() { "the node has no TLS port" } else { "the node has no plaintext port" };
             return Err(io::Error::new(io::ErrorKind::AddrNotAvailable, why));
         }
         let stream = TcpStream::connect((host, port)).await?;
@@ -76,56 +79,56 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The connection is encrypted already, `host` is not a valid name, or the TLS session cannot be set up.
+    /// The connection is already encrypted, `host` is not a valid name, or the TLS session cannot be set up.
     pub fn with_client_tls(self, tls: &ClientTls, host: &str) -> io::Result<TcpStream> {
-        self.encrypted(|stream| tls.connect(stream, host))
+        self.into_encrypted(|stream| tls.connect(stream, host))
     }
 
     /// Encrypts the connection as a server.
     ///
     /// # Errors
     ///
-    /// The connection is encrypted already, or the TLS session cannot be set up.
+    /// The connection is already encrypted, or the TLS session cannot be set up.
     pub fn with_server_tls(self, tls: &ServerTls) -> io::Result<TcpStream> {
-        self.encrypted(|stream| tls.accept(stream))
+        self.into_encrypted(|stream| tls.accept(stream))
     }
 
-    fn encrypted(
+    fn into_encrypted(
         self,
         begin: impl FnOnce(tcp::TcpStream) -> io::Result<TlsStream<tcp::TcpStream>>,
     ) -> io::Result<TcpStream> {
         match self.0 {
-            Link::Plain(stream) => Ok(TcpStream(Link::Encrypted(Box::new(Mutex::new(begin(stream)?))))),
-            Link::Encrypted(_) => Err(io::Error::other("the connection is encrypted already")),
+            Transport::Plain(stream) => Ok(TcpStream(Transport::Encrypted(Box::new(Mutex::new(begin(stream)?))))),
+            Transport::Encrypted(_) => Err(io::Error::other("the connection is already encrypted")),
         }
     }
 
-    /// Completes the TLS handshake; on a plain connection it returns at once. Without this call, the first
-    /// read or write does it.
+    /// Completes the TLS handshake, which otherwise happens on the first read or write. Returns immediately
+    /// on a plaintext connection.
     ///
     /// # Errors
     ///
-    /// The connection breaks, or one side does not trust the other. The error says why.
+    /// The connection is lost, or either side fails to verify the other. The error gives the reason.
     pub async fn handshake(&mut self) -> io::Result<()> {
-        let Link::Encrypted(stream) = &mut self.0 else { return Ok(()) };
+        let Transport::Encrypted(stream) = &mut self.0 else { return Ok(()) };
         let stream = stream.get_mut();
         let done = poll_fn(|cx| stream.poll_handshake(cx)).await;
         if done.is_err() {
-            // If a socket is closed while it has unread bytes, the system takes the reason back.
-            let ended = poll_fn(|cx| stream.poll_end(cx));
+            // Closing a socket with unread data makes the OS discard the alert that gives the reason.
+            let ended = poll_fn(|cx| stream.poll_drain(cx));
             let _ended = timeout(Duration::from_millis(TLS_REASON_MS_MAX), ended).await;
         }
         done
     }
 
-    /// True if the other side of a plain connection begins with a TLS handshake. Waits for its first byte,
-    /// which stays there to be read.
+    /// Returns true if the peer on a plaintext connection starts with a TLS handshake. Waits for the first
+    /// byte without consuming it.
     ///
     /// # Errors
     ///
-    /// The connection breaks before a byte arrives.
+    /// The connection is lost before any data arrives.
     pub async fn begins_with_tls(&self) -> io::Result<bool> {
-        let Link::Plain(stream) = &self.0 else { return Ok(false) };
+        let Transport::Plain(stream) = &self.0 else { return Ok(false) };
         let mut first = [0];
         let read = stream.peek(&mut first).await?;
         Ok(read > 0 && first == [TLS_HANDSHAKE_RECORD])
@@ -133,34 +136,34 @@ impl TcpStream {
 
     /// True if the connection is encrypted.
     pub fn is_encrypted(&self) -> bool {
-        matches!(self.0, Link::Encrypted(_))
+        matches!(self.0, Transport::Encrypted(_))
     }
 
-    /// Tells the other side of an encrypted connection that no more comes, if its socket takes that at once.
-    /// On a plain connection, the system does this.
-    pub fn say_goodbye(&mut self) {
-        if let Link::Encrypted(stream) = &mut self.0 {
-            let _said = stream.get_mut().poll_goodbye(&mut Context::from_waker(Waker::noop()));
+    /// Notifies the TLS peer that no more data follows, if that can be done without blocking. For plaintext,
+    /// the OS does this.
+    pub fn send_close_notify(&mut self) {
+        if let Transport::Encrypted(stream) = &mut self.0 {
+            let _said = stream.get_mut().poll_close_notify(&mut Context::from_waker(Waker::noop()));
         }
     }
 
     fn with_socket<T>(&self, question: impl FnOnce(&tcp::TcpStream) -> T) -> T {
         match &self.0 {
-            Link::Plain(stream) => question(stream),
-            Link::Encrypted(stream) => question(stream.lock().socket()),
+            Transport::Plain(stream) => question(stream),
+            Transport::Encrypted(stream) => question(stream.lock().socket()),
         }
     }
 
-    /// Address of this end.
+    /// Returns the local address.
     ///
     /// # Errors
     ///
-    /// The system cannot report the address of the socket.
+    /// The OS cannot report the socket's address.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         self.with_socket(tcp::TcpStream::local_addr)
     }
 
-    /// Address of the other end.
+    /// Returns the peer's address.
     ///
     /// # Errors
     ///
@@ -169,39 +172,39 @@ impl TcpStream {
         self.with_socket(tcp::TcpStream::peer_addr)
     }
 
-    /// Sends small writes at once.
+    /// Sets whether small writes are sent immediately.
     ///
     /// # Errors
     ///
-    /// The system refuses the socket option.
+    /// The OS rejects the socket option.
     pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
         self.with_socket(|stream| stream.set_nodelay(nodelay))
     }
 
-    /// Reads the bytes that have arrived.
+    /// Reads available bytes without blocking.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
+    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         match &self.0 {
-            Link::Plain(stream) => stream.try_read(buffer),
-            Link::Encrypted(stream) => {
+            Transport::Plain(stream) => stream.try_read(buffer),
+            Transport::Encrypted(stream) => {
                 let mut buffer = ReadBuf::new(buffer);
-                at_once(|cx| stream.lock().poll_read(cx, &mut |bytes| fill(&mut buffer, bytes)))
+                poll_once(|cx| stream.lock().poll_read(cx, &mut |bytes| fill(&mut buffer, bytes)))
             }
         }
     }
 
-    /// Reads like [`TcpStream::try_read`], to the end of a buffer.
+    /// Like [`TcpStream::try_read`], but appends to a buffer.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
+    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         match &self.0 {
-            Link::Plain(stream) => stream.try_read_buf(buffer),
-            Link::Encrypted(stream) => at_once(|cx| {
+            Transport::Plain(stream) => stream.try_read_buf(buffer),
+            Transport::Encrypted(stream) => poll_once(|cx| {
                 stream.lock().poll_read(cx, &mut |bytes| {
                     let taken = bytes.len().min(buffer.remaining_mut());
                     buffer.put_slice(&bytes[..taken]);
@@ -211,16 +214,16 @@ impl TcpStream {
         }
     }
 
-    /// Writes the bytes that the socket takes now, and returns their number.
+    /// Writes without blocking and returns the number of bytes written.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if the socket takes nothing now; the next write must then begin with the same bytes. Any
-    /// other error means that the connection is broken.
+    /// `WouldBlock` if the socket is not writable; the next write must then start with the same bytes. Any
+    /// other error means the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         match &self.0 {
-            Link::Plain(stream) => stream.try_write(bytes),
-            Link::Encrypted(stream) => at_once(|cx| stream.lock().poll_write(cx, bytes)),
+            Transport::Plain(stream) => stream.try_write(bytes),
+            Transport::Encrypted(stream) => poll_once(|cx| stream.lock().poll_write(cx, bytes)),
         }
     }
 
@@ -228,55 +231,55 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may show only in the next read or write.
+    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
         match &self.0 {
-            Link::Plain(stream) => stream.ready(interest).await,
-            Link::Encrypted(stream) => poll_fn(|cx| stream.lock().poll_ready(cx, interest)).await,
+            Transport::Plain(stream) => stream.ready(interest).await,
+            Transport::Encrypted(stream) => poll_fn(|cx| stream.lock().poll_ready(cx, interest)).await,
         }
     }
 
-    /// Waits until there are bytes to read.
+    /// Waits until the socket is readable.
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may show only in the next read or write.
+    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
     pub async fn readable(&self) -> io::Result<()> {
         self.ready(Interest::READABLE).await.map(drop)
     }
 
-    /// Waits until the socket takes bytes.
+    /// Waits until the socket is writable.
     ///
     /// # Errors
     ///
-    /// The runtime is shutting down. A broken connection may show only in the next read or write.
+    /// The runtime is shutting down. A broken connection may not surface until the next read or write.
     pub async fn writable(&self) -> io::Result<()> {
         self.ready(Interest::WRITABLE).await.map(drop)
     }
 
-    /// Splits the connection into a half for reading and one for writing. One task uses both.
+    /// Splits the connection into read and write halves, for use by a single task.
     pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
         match &mut self.0 {
-            Link::Plain(stream) => {
+            Transport::Plain(stream) => {
                 let (reader, writer) = stream.split();
                 (ReadHalf(Half::Plain(reader)), WriteHalf(Half::Plain(writer)))
             }
-            Link::Encrypted(stream) => {
+            Transport::Encrypted(stream) => {
                 (ReadHalf(Half::Encrypted(stream)), WriteHalf(Half::Encrypted(stream)))
             }
         }
     }
 }
 
-/// Runs an operation that must not wait.
-fn at_once<T>(operation: impl FnOnce(&mut Context<'_>) -> Poll<io::Result<T>>) -> io::Result<T> {
+/// Polls an operation once, without waiting.
+fn poll_once<T>(operation: impl FnOnce(&mut Context<'_>) -> Poll<io::Result<T>>) -> io::Result<T> {
     match operation(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(done) => done,
         Poll::Pending => Err(io::ErrorKind::WouldBlock.into()),
     }
 }
 
-/// Puts as many bytes into a buffer as it has room for, and returns their number.
+/// Copies as many bytes as fit into a buffer and returns the count.
 fn fill(buffer: &mut ReadBuf<'_>, bytes: &[u8]) -> usize {
     let taken = bytes.len().min(buffer.remaining());
     buffer.put_slice(&bytes[..taken]);
@@ -290,8 +293,8 @@ impl AsyncRead for TcpStream {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         match &mut self.get_mut().0 {
-            Link::Plain(stream) => Pin::new(stream).poll_read(cx, buffer),
-            Link::Encrypted(stream) => {
+            Transport::Plain(stream) => Pin::new(stream).poll_read(cx, buffer),
+            Transport::Encrypted(stream) => {
                 stream.get_mut().poll_read(cx, &mut |bytes| fill(buffer, bytes)).map_ok(drop)
             }
         }
@@ -301,20 +304,20 @@ impl AsyncRead for TcpStream {
 impl AsyncWrite for TcpStream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match &mut self.get_mut().0 {
-            Link::Plain(stream) => Pin::new(stream).poll_write(cx, bytes),
-            Link::Encrypted(stream) => stream.get_mut().poll_write(cx, bytes),
+            Transport::Plain(stream) => Pin::new(stream).poll_write(cx, bytes),
+            Transport::Encrypted(stream) => stream.get_mut().poll_write(cx, bytes),
         }
     }
 
-    /// Does nothing: written bytes are with the system already.
+    /// No-op: written bytes have already been handed to the OS.
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match &mut self.get_mut().0 {
-            Link::Plain(stream) => Pin::new(stream).poll_shutdown(cx),
-            Link::Encrypted(stream) => stream.get_mut().poll_shutdown(cx),
+            Transport::Plain(stream) => Pin::new(stream).poll_shutdown(cx),
+            Transport::Encrypted(stream) => stream.get_mut().poll_shutdown(cx),
         }
     }
 
@@ -324,8 +327,8 @@ impl AsyncWrite for TcpStream {
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         match &mut self.get_mut().0 {
-            Link::Plain(stream) => Pin::new(stream).poll_write_vectored(cx, parts),
-            Link::Encrypted(stream) => {
+            Transport::Plain(stream) => Pin::new(stream).poll_write_vectored(cx, parts),
+            Transport::Encrypted(stream) => {
                 let first = parts.iter().find(|part| !part.is_empty());
                 stream.get_mut().poll_write(cx, first.map_or(&[][..], |part| &part[..]))
             }
@@ -333,15 +336,15 @@ impl AsyncWrite for TcpStream {
     }
 
     fn is_write_vectored(&self) -> bool {
-        matches!(&self.0, Link::Plain(stream) if stream.is_write_vectored())
+        matches!(&self.0, Transport::Plain(stream) if stream.is_write_vectored())
     }
 }
 
-/// Makes the system check that a silent peer still exists. The first probe comes after this time.
+/// Enables TCP keepalive, with the first probe after this idle time.
 ///
 /// # Errors
 ///
-/// The system refuses a socket option, for example because `after` is zero or too long.
+/// The OS rejects a socket option, for example because `after` is zero or too long.
 pub fn keep_alive(stream: &TcpStream, after: Duration) -> io::Result<()> {
     stream.with_socket(|stream| tcp::keep_alive(stream, after))
 }

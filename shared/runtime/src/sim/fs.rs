@@ -1,5 +1,4 @@
-//! Files of a simulated machine. They are turmoil's, with locks, open files without a name, and failing disks
-//! in addition.
+//! A simulated machine's file system: turmoil's, plus locks, unlinked open files and disk failures.
 
 use std::fs::TryLockError as StdTryLockError;
 use std::io::{self, Error, ErrorKind, Read, Seek, SeekFrom, Write};
@@ -11,31 +10,31 @@ use parking_lot::Mutex;
 use turmoil::fs::shim::std::fs as disk;
 
 use super::sim::host::Orphan;
-use super::sim::{Disk, Host};
+use super::sim::{Disk, SimHost};
 
 pub use std::os::unix::fs::FileExt;
 pub use turmoil::fs::shim::std::fs::{DirEntry, Metadata, ReadDir};
 
-/// The reason why a file was not locked.
+/// The reason a file could not be locked.
 pub type TryLockError = StdTryLockError;
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
-/// Block size of a simulated disk, bytes.
+/// Simulated disk block size in bytes.
 const BLOCK_BYTES: u64 = 4096;
 
-/// The current machine. Returns an error if its process was killed, because the destructors of such a process
-/// must have no effect.
-fn alive() -> io::Result<Host> {
-    match Host::current() {
+/// Returns the current machine. Fails if its process was killed, since a killed process's destructors must
+/// have no effect.
+fn live_host() -> io::Result<SimHost> {
+    match SimHost::current() {
         Some(host) if !host.is_dead() => Ok(host),
         _ => Err(Error::other("the process was killed")),
     }
 }
 
-/// The current machine. Returns an error if its process was killed, or if its disk takes no writes.
-fn writable() -> io::Result<Host> {
-    let host = alive()?;
+/// Returns the current machine. Fails if its process was killed or its disk is not writable.
+fn writable_host() -> io::Result<SimHost> {
+    let host = live_host()?;
     match host.disk() {
         Disk::Healthy => Ok(host),
         Disk::Broken => Err(Error::from_raw_os_error(EIO)),
@@ -43,20 +42,20 @@ fn writable() -> io::Result<Host> {
     }
 }
 
-fn syncable() -> io::Result<Host> {
-    let host = alive()?;
+fn syncable_host() -> io::Result<SimHost> {
+    let host = live_host()?;
     if host.disk() == Disk::Broken { Err(Error::from_raw_os_error(EIO)) } else { Ok(host) }
 }
 
-/// Makes a folder.
+/// Creates a directory.
 ///
 /// # Errors
 ///
-/// `AlreadyExists` if the path exists, `NotFound` if its parent does not. Also if the simulated disk is full
-/// or broken, or the process was killed.
+/// `AlreadyExists` if the path exists, or `NotFound` if its parent does not. Also fails if the simulated disk
+/// is full or broken, or the process was killed.
 pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
-    writable()?;
+    writable_host()?;
     if disk::exists(path) {
         return Err(ErrorKind::AlreadyExists.into());
     }
@@ -66,23 +65,23 @@ pub fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     disk::create_dir(path)
 }
 
-/// Makes a folder and its missing parents.
+/// Creates a directory and any missing parents.
 ///
 /// # Errors
 ///
 /// The simulated disk is full or broken, or the process was killed.
 pub fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    writable()?;
+    writable_host()?;
     disk::create_dir_all(path)
 }
 
-/// Metadata of a file or folder.
+/// Returns file or directory metadata.
 ///
 /// # Errors
 ///
 /// The path does not exist, or the process was killed.
 pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    alive()?;
+    live_host()?;
     disk::metadata(path)
 }
 
@@ -92,17 +91,17 @@ pub fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
 ///
 /// The file does not exist, or the process was killed.
 pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
-    alive()?;
+    live_host()?;
     disk::read(path)
 }
 
-/// Lists a folder.
+/// Lists a directory.
 ///
 /// # Errors
 ///
-/// The folder does not exist, or the process was killed.
+/// The directory does not exist, or the process was killed.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
-    alive()?;
+    live_host()?;
     disk::read_dir(path)
 }
 
@@ -112,28 +111,28 @@ pub fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
 ///
 /// The file does not exist or is not UTF-8, or the process was killed.
 pub fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
-    alive()?;
+    live_host()?;
     disk::read_to_string(path)
 }
 
-/// Removes a folder and everything in it.
+/// Removes a directory and its contents.
 ///
 /// # Errors
 ///
-/// The folder does not exist, or the process was killed.
+/// The directory does not exist, or the process was killed.
 pub fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    alive()?;
+    live_host()?;
     disk::remove_dir_all(path)
 }
 
-/// Removes a name. A process that has the file open can still use it.
+/// Unlinks a file. A process that has it open can still use it.
 ///
 /// # Errors
 ///
 /// The file does not exist, or the process was killed.
 pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     let path = path.as_ref();
-    let host = alive()?;
+    let host = live_host()?;
     let orphans = host.orphans(path);
     if !orphans.is_empty() {
         let bytes = disk::read(path)?;
@@ -144,13 +143,13 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     disk::remove_file(path)
 }
 
-/// Renames a file, and replaces another one if the new name exists.
+/// Renames a file, replacing the destination if it exists.
 ///
 /// # Errors
 ///
 /// `from` does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    writable()?;
+    writable_host()?;
     disk::rename(from, to)
 }
 
@@ -158,28 +157,28 @@ pub fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The folder does not exist, the simulated disk is full or broken, or the process was killed.
+/// The directory does not exist, the simulated disk is full or broken, or the process was killed.
 pub fn write(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> io::Result<()> {
-    writable()?;
+    writable_host()?;
     disk::write(path, bytes)
 }
 
-/// Makes the names in a folder durable: those that were created, renamed or removed.
+/// Makes a directory's created, renamed and removed entries durable.
 ///
 /// # Errors
 ///
-/// The folder does not exist, the simulated disk is broken, or the process was killed.
+/// The directory does not exist, the simulated disk is broken, or the process was killed.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
-    syncable()?;
+    syncable_host()?;
     disk::sync_dir(dir)
 }
 
-/// Makes a file and writes it durably. Simulated files have no owners.
+/// Creates a file and writes it durably. Simulated files have no owners.
 ///
 /// # Errors
 ///
-/// The file exists already, its folder does not, the simulated disk is full or broken, or the process was
-/// killed.
+/// The file already exists, its directory is missing, the simulated disk is full or broken, or the process
+/// was killed.
 pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).open(path)?;
     file.write_all(bytes)?;
@@ -187,7 +186,7 @@ pub fn create_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_dir(path.parent().unwrap_or(Path::new("/")))
 }
 
-/// Makes a folder and its missing parents. A simulated machine has one user.
+/// Creates a directory and any missing parents. A simulated machine has one user.
 ///
 /// # Errors
 ///
@@ -214,7 +213,7 @@ pub struct OpenOptions {
 }
 
 impl OpenOptions {
-    /// Options without any access.
+    /// Creates options with no access enabled.
     pub fn new() -> OpenOptions {
         OpenOptions { options: disk::OpenOptions::new(), append: false, makes: false }
     }
@@ -231,27 +230,27 @@ impl OpenOptions {
         self
     }
 
-    /// Allows writing at the end of the file.
+    /// Allows appending.
     pub fn append(&mut self, yes: bool) -> &mut Self {
         self.options.write(yes);
         self.append = yes;
         self
     }
 
-    /// Empties the file.
+    /// Truncates the file.
     pub fn truncate(&mut self, yes: bool) -> &mut Self {
         self.options.truncate(yes);
         self
     }
 
-    /// Makes the file if it does not exist.
+    /// Creates the file if it does not exist.
     pub fn create(&mut self, yes: bool) -> &mut Self {
         self.options.create(yes);
         self.makes |= yes;
         self
     }
 
-    /// Makes the file. Opening fails if it exists.
+    /// Creates the file, failing if it already exists.
     pub fn create_new(&mut self, yes: bool) -> &mut Self {
         self.options.create_new(yes);
         self.makes |= yes;
@@ -262,14 +261,14 @@ impl OpenOptions {
     ///
     /// # Errors
     ///
-    /// The file is missing or exists against the options, or the process was killed. Creating a file also
-    /// fails if the simulated disk is full or broken.
+    /// The file's presence or absence conflicts with the options, or the process was killed. Creating a file
+    /// also fails if the simulated disk is full or broken.
     pub fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         let path = path.as_ref().to_owned();
-        let host = if self.makes && !disk::exists(&path) { writable()? } else { alive()? };
+        let host = if self.makes && !disk::exists(&path) { writable_host()? } else { live_host()? };
         let file = self.options.open(&path)?;
         let orphan = Arc::new(Orphan::default());
-        host.opened(&path, &orphan);
+        host.register_open_file(&path, &orphan);
         Ok(File { path, file, orphan, cursor: Mutex::new(0), append: self.append, locks: Mutex::new(None) })
     }
 }
@@ -288,8 +287,8 @@ pub struct File {
     orphan: Arc<Orphan>,
     cursor: Mutex<u64>,
     append: bool,
-    /// The machine, if this handle has the lock on its file.
-    locks: Mutex<Option<Host>>,
+    /// The machine, if this handle holds the file lock.
+    locks: Mutex<Option<SimHost>>,
 }
 
 impl File {
@@ -302,12 +301,12 @@ impl File {
         OpenOptions::new().read(true).open(path)
     }
 
-    /// Makes a file, or empties it.
+    /// Creates or truncates a file.
     ///
     /// # Errors
     ///
-    /// The folder does not exist, or the process was killed. Creating a new file also fails if the simulated
-    /// disk is full or broken.
+    /// The directory does not exist, or the process was killed. Creating a new file also fails if the
+    /// simulated disk is full or broken.
     pub fn create(path: impl AsRef<Path>) -> io::Result<File> {
         OpenOptions::new().write(true).create(true).truncate(true).open(path)
     }
@@ -315,9 +314,9 @@ impl File {
     /// Locks the file for this process.
     ///
     /// # Errors
-    /// Another process has locked it.
+    /// Another process holds the lock.
     pub fn try_lock(&self) -> Result<(), TryLockError> {
-        let host = alive().map_err(TryLockError::Error)?;
+        let host = live_host().map_err(TryLockError::Error)?;
         if !host.lock(&self.path) {
             return Err(TryLockError::WouldBlock);
         }
@@ -325,7 +324,7 @@ impl File {
         Ok(())
     }
 
-    /// Another handle of the file, without a lock.
+    /// Duplicates the handle, without the lock.
     ///
     /// # Errors
     ///
@@ -347,17 +346,17 @@ impl File {
     ///
     /// The file does not exist, or the process was killed.
     pub fn metadata(&self) -> io::Result<Metadata> {
-        alive()?;
+        live_host()?;
         self.file.metadata()
     }
 
-    /// Cuts the file, or fills it with zeros up to this length, bytes.
+    /// Truncates or zero-extends the file to this length in bytes.
     ///
     /// # Errors
     ///
     /// The simulated disk is full or broken, or the process was killed.
     pub fn set_len(&self, length: u64) -> io::Result<()> {
-        writable()?;
+        writable_host()?;
         match &mut *self.orphan.lock() {
             Some(bytes) => bytes.resize(usize::try_from(length).map_err(Error::other)?, 0),
             None => self.file.set_len(length)?,
@@ -365,17 +364,17 @@ impl File {
         Ok(())
     }
 
-    /// Makes the bytes of the file durable.
+    /// Makes the file's contents durable.
     ///
     /// # Errors
     ///
     /// The simulated disk is broken, or the process was killed. A full disk is not an error.
     pub fn sync_all(&self) -> io::Result<()> {
-        syncable()?;
+        syncable_host()?;
         if self.orphan.lock().is_some() { Ok(()) } else { self.file.sync_all() }
     }
 
-    /// Makes the bytes of the file durable.
+    /// Makes the file's contents durable.
     ///
     /// # Errors
     ///
@@ -402,7 +401,7 @@ impl Drop for File {
 
 impl FileExt for File {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        alive()?;
+        live_host()?;
         match &*self.orphan.lock() {
             Some(bytes) => {
                 let from = usize::try_from(offset).unwrap_or(usize::MAX).min(bytes.len());
@@ -413,18 +412,18 @@ impl FileExt for File {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
-        let host = alive()?;
+        let host = live_host()?;
         if self.orphan.lock().is_some() {
-            // A file without a name is never read beyond its former end.
+            // An unlinked file is never read past its former end.
             return Ok(bytes.len());
         }
-        // A full disk takes only the bytes that fit into the file's blocks. The next write fails.
+        // A full disk only accepts bytes that fit in the file's existing blocks. The next write fails.
         let room = self.length()?.next_multiple_of(BLOCK_BYTES).saturating_sub(offset);
-        let bytes = match writable() {
+        let bytes = match writable_host() {
             Err(_) if host.disk() == Disk::Full && room > 0 => &bytes[..bytes.len().min(room as usize)],
             writable => writable.map(|_| bytes)?,
         };
-        let back = host.writes_back(bytes.len());
+        let back = host.sample_writeback(bytes.len());
         if let Some(back) = back {
             self.file.write_all_at(&bytes[..back], offset)?;
             self.file.sync_data()?;
@@ -501,7 +500,7 @@ impl Seek for File {
 ///
 /// The simulated disk is full or broken, or the process was killed.
 pub fn reserve(_file: &File, _bytes: Range<u64>) -> io::Result<()> {
-    writable().map(drop)
+    writable_host().map(drop)
 }
 
 /// Does nothing: a simulated disk has no use for this hint.

@@ -15,13 +15,13 @@ use super::super::rng::Rng;
 use super::super::time;
 
 tokio::task_local! {
-    static HOST: Host;
+    static HOST: SimHost;
 }
 
-/// State of a disk.
+/// Disk health.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Disk {
-    /// It works.
+    /// Working normally.
     #[default]
     Healthy,
     /// Writing and syncing fail (EIO).
@@ -30,9 +30,9 @@ pub enum Disk {
     Full,
 }
 
-/// A machine. Clones refer to the same one.
+/// A simulated machine. Clones refer to the same one.
 #[derive(Debug, Clone, Default)]
-pub struct Host {
+pub struct SimHost {
     state: Arc<State>,
 }
 
@@ -40,31 +40,31 @@ pub struct Host {
 struct State {
     name: OnceLock<String>,
     frozen: AtomicBool,
-    /// True if the process was killed. Then its destructors must have no effect.
+    /// True if the process was killed, so its destructors must have no effect.
     dead: AtomicBool,
     /// Tasks that were woken while the machine was frozen.
     waiting: Mutex<Vec<Waker>>,
-    /// Difference between the wall clock of the machine and that of the simulation, milliseconds.
+    /// Offset of the machine's wall clock from the simulation's, in milliseconds.
     ahead_ms: AtomicI64,
     disk: Mutex<Disk>,
-    /// Percentage of writes of which a part reaches the disk without a sync.
+    /// Percentage of writes that partially reach the disk without a sync.
     written_back: AtomicU64,
-    /// Longest time that the disk needs for a group of writes, microseconds.
+    /// Maximum disk latency for a batch of writes, in microseconds.
     disk_us_max: AtomicU64,
     locked: Mutex<BTreeSet<PathBuf>>,
-    /// Amounts that the process has reported, by their names.
+    /// Gauges reported by the process, by name.
     held: Mutex<BTreeMap<&'static str, usize>>,
-    /// Open files, so that they can still be read after their names are removed.
+    /// Open files, tracked so they stay readable after being unlinked.
     open: Mutex<BTreeMap<PathBuf, Vec<Weak<Orphan>>>>,
 }
 
-/// Contents of an open file whose name was removed. `None` while it has a name.
+/// The contents of an unlinked open file. `None` while it is still linked.
 pub(crate) type Orphan = Mutex<Option<Vec<u8>>>;
 
-impl Host {
-    /// The machine of the current task.
-    pub fn current() -> Option<Host> {
-        HOST.try_with(Host::clone).ok()
+impl SimHost {
+    /// Returns the current task's machine.
+    pub fn current() -> Option<SimHost> {
+        HOST.try_with(SimHost::clone).ok()
     }
 
     /// Names the machine, for log messages. Only the first call has an effect.
@@ -82,8 +82,8 @@ impl Host {
         OnHost { host: self.clone(), future: Box::pin(HOST.scope(self.clone(), future)) }
     }
 
-    /// Begins a new process. The locks and open files of the last one are gone.
-    pub fn booted(&self) {
+    /// Starts a new process, clearing the previous one's locks and open files.
+    pub fn mark_booted(&self) {
         self.state.dead.store(false, Ordering::Relaxed);
         self.state.locked.lock().clear();
         self.state.open.lock().clear();
@@ -92,22 +92,22 @@ impl Host {
     }
 
     /// Marks the process as killed. Call this before turmoil drops its tasks.
-    pub fn killed(&self) {
+    pub fn mark_killed(&self) {
         self.state.dead.store(true, Ordering::Relaxed);
         self.state.frozen.store(false, Ordering::Relaxed);
     }
 
-    /// Returns true if the process was killed and no new one has begun.
+    /// Returns true if the process was killed and has not been restarted.
     pub fn is_dead(&self) -> bool {
         self.state.dead.load(Ordering::Relaxed)
     }
 
-    /// Stops all tasks of the machine (SIGSTOP).
+    /// Pauses all of the machine's tasks (SIGSTOP).
     pub fn freeze(&self) {
         self.state.frozen.store(true, Ordering::Relaxed);
     }
 
-    /// Lets the tasks go on (SIGCONT).
+    /// Resumes the tasks (SIGCONT).
     pub fn thaw(&self) {
         self.state.frozen.store(false, Ordering::Relaxed);
         self.state.waiting.lock().drain(..).for_each(Waker::wake);
@@ -118,23 +118,22 @@ impl Host {
         self.state.frozen.load(Ordering::Relaxed)
     }
 
-    /// Sets the wall clock of the machine. `ms` is its difference from the clock of the simulation, and can
-    /// be negative.
-    pub fn set_ahead_ms(&self, ms: i64) {
+    /// Sets the machine's wall clock. `ms` is its offset from the simulation clock, and can be negative.
+    pub fn set_clock_offset_ms(&self, ms: i64) {
         self.state.ahead_ms.store(ms, Ordering::Relaxed);
     }
 
-    pub(crate) fn ahead_ms(&self) -> i64 {
+    pub(crate) fn clock_offset_ms(&self) -> i64 {
         self.state.ahead_ms.load(Ordering::Relaxed)
     }
 
-    /// Reports an amount, such as the length of a list in the process.
-    pub fn holds(&self, what: &'static str, count: usize) {
+    /// Reports a gauge, such as the length of a list in the process.
+    pub fn report_gauge(&self, what: &'static str, count: usize) {
         self.state.held.lock().insert(what, count);
     }
 
-    /// The latest amounts that the process has reported.
-    pub fn held(&self) -> BTreeMap<&'static str, usize> {
+    /// The latest gauge values reported by the process.
+    pub fn gauges(&self) -> BTreeMap<&'static str, usize> {
         self.state.held.lock().clone()
     }
 
@@ -148,27 +147,27 @@ impl Host {
         *self.state.disk.lock()
     }
 
-    /// Makes the system write back by itself. `of_a_hundred` is a percentage of all writes. A part of such a
-    /// write, and everything before it in the file, survives a power failure without a sync.
-    pub fn set_written_back(&self, of_a_hundred: u64) {
+    /// Enables spontaneous writeback for `of_a_hundred` percent of writes. Part of such a write, and
+    /// everything before it in the file, survives a power failure without a sync.
+    pub fn set_writeback_percent(&self, of_a_hundred: u64) {
         self.state.written_back.store(of_a_hundred, Ordering::Relaxed);
     }
 
-    /// Decides at random if a write of this length is written back. Returns the number of bytes that are.
-    pub(crate) fn writes_back(&self, bytes: usize) -> Option<usize> {
+    /// Randomly decides whether a write of this length is written back, and returns how many bytes are.
+    pub(crate) fn sample_writeback(&self, bytes: usize) -> Option<usize> {
         let mut rng = Rng::from_system();
         let of_a_hundred = self.state.written_back.load(Ordering::Relaxed);
         (rng.below(100) < of_a_hundred).then(|| rng.below(bytes as u64 + 1) as usize)
     }
 
-    /// Sets the longest time that the disk needs for a group of writes.
+    /// Sets the maximum disk latency for a batch of writes.
     pub fn set_disk_delay(&self, at_most: Duration) {
         let us = u64::try_from(at_most.as_micros()).unwrap_or(u64::MAX);
         self.state.disk_us_max.store(us, Ordering::Relaxed);
     }
 
-    /// Waits for a random time, as if for the disk.
-    pub async fn disk_works(&self) {
+    /// Sleeps for a random time to simulate disk latency.
+    pub async fn simulate_disk_latency(&self) {
         let us = Rng::from_system().below(self.state.disk_us_max.load(Ordering::Relaxed) + 1);
         time::sleep(Duration::from_micros(us)).await;
     }
@@ -181,13 +180,13 @@ impl Host {
         self.state.locked.lock().remove(path);
     }
 
-    pub(crate) fn opened(&self, path: &Path, file: &Arc<Orphan>) {
+    pub(crate) fn register_open_file(&self, path: &Path, file: &Arc<Orphan>) {
         let mut open = self.state.open.lock();
         open.retain(|_, files| files.iter().any(|file| file.strong_count() > 0));
         open.entry(path.to_owned()).or_default().push(Arc::downgrade(file));
     }
 
-    /// The open files with this name, which is about to be removed.
+    /// Returns the open files at this path, which is about to be unlinked.
     pub(crate) fn orphans(&self, path: &Path) -> Vec<Arc<Orphan>> {
         let files = self.state.open.lock().remove(path).unwrap_or_default();
         files.iter().filter_map(Weak::upgrade).collect()
@@ -196,8 +195,8 @@ impl Host {
 
 /// A future that makes no progress while its machine is frozen.
 pub struct OnHost<F: Future> {
-    host: Host,
-    future: Pin<Box<TaskLocalFuture<Host, F>>>,
+    host: SimHost,
+    future: Pin<Box<TaskLocalFuture<SimHost, F>>>,
 }
 
 impl<F: Future> Future for OnHost<F> {

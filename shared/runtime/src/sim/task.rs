@@ -1,4 +1,4 @@
-//! Tasks of a simulated machine. A simulated thread is a group of tasks on the only runtime.
+//! Tasks on a simulated machine. A simulated thread is a group of tasks on the single runtime.
 
 use std::io;
 use std::sync::Arc;
@@ -7,42 +7,42 @@ use futures_util::FutureExt;
 use parking_lot::Mutex;
 use tokio::task::AbortHandle;
 
-use super::sim::Host;
+use super::sim::SimHost;
 use super::sim::host::OnHost;
 
 pub use tokio::task::{JoinError, JoinHandle, yield_now};
 
-/// Starts a task on the machine of the caller.
+/// Spawns a task on the caller's machine.
 pub fn spawn<F>(future: F) -> JoinHandle<F::Output>
 where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    tokio::spawn(Host::current().unwrap_or_default().run(future.boxed()))
+    tokio::spawn(SimHost::current().unwrap_or_default().run(future.boxed()))
 }
 
-/// A machine on which a future can run.
+/// A machine that futures can run on.
 #[derive(Debug, Clone)]
-pub struct Machine(Host);
+pub struct MachineHandle(SimHost);
 
-impl Machine {
-    /// The machine of the caller.
-    pub fn current() -> Machine {
-        Machine(Host::current().unwrap_or_default())
+impl MachineHandle {
+    /// Returns the caller's machine.
+    pub fn current() -> MachineHandle {
+        MachineHandle(SimHost::current().unwrap_or_default())
     }
 
-    /// Makes a future run on this machine, whichever task polls it.
+    /// Binds a future to this machine, regardless of which task polls it.
     pub fn run<F: Future>(&self, future: F) -> OnHost<F> {
         self.0.run(future)
     }
 }
 
-/// Runs slow work in a task of its own. In the simulation it takes no time.
+/// Runs blocking work in its own task. In the simulation it takes no time.
 pub fn spawn_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     spawn(async move { work() })
 }
 
-/// A set of tasks. They end when the set is dropped.
+/// A set of tasks, aborted when the set is dropped.
 #[derive(Debug)]
 pub struct JoinSet<T>(tokio::task::JoinSet<T>);
 
@@ -52,12 +52,12 @@ impl<T: Send + 'static> JoinSet<T> {
         JoinSet(tokio::task::JoinSet::new())
     }
 
-    /// Starts a task on the machine of the caller.
+    /// Spawns a task on the caller's machine.
     pub fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
-        self.0.spawn(Host::current().unwrap_or_default().run(future));
+        self.0.spawn(SimHost::current().unwrap_or_default().run(future));
     }
 
-    /// The result of a task that has ended, if there is one.
+    /// Returns the result of a finished task, if any.
     ///
     /// # Errors
     ///
@@ -66,7 +66,7 @@ impl<T: Send + 'static> JoinSet<T> {
         self.0.try_join_next()
     }
 
-    /// Waits until a task has ended. Returns `None` if the set is empty.
+    /// Waits for a task to finish. Returns `None` if the set is empty.
     ///
     /// # Errors
     ///
@@ -82,15 +82,15 @@ impl<T: Send + 'static> Default for JoinSet<T> {
     }
 }
 
-/// Starts tasks on a simulated thread.
+/// Spawns tasks on a simulated thread.
 #[derive(Debug, Clone)]
 pub struct Handle {
-    host: Host,
+    host: SimHost,
     tasks: Arc<Mutex<Vec<AbortHandle>>>,
 }
 
 impl Handle {
-    /// Starts a task.
+    /// Spawns a task.
     pub fn spawn<F>(&self, future: F) -> JoinHandle<F::Output>
     where
         F: Future + Send + 'static,
@@ -103,7 +103,7 @@ impl Handle {
         task
     }
 
-    /// Does nothing, because the machine has only one runtime, which is the current one.
+    /// No-op: the machine's only runtime is already current.
     pub fn enter(&self) -> impl Sized + use<> {}
 }
 
@@ -112,15 +112,16 @@ impl Handle {
 pub struct Thread;
 
 impl Thread {
-    /// Runs `until`, and the tasks that are spawned on the handle, until `until` ends.
+    /// Drives `until` to completion, along with any tasks spawned on the handle in the meantime.
     ///
     /// # Errors
-    /// None.
+    /// Never fails in the simulation.
     pub fn start(
         name: &str,
         until: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<(Handle, Thread)> {
-        let host = Host::current().ok_or_else(|| io::Error::other(format!("{name}: on no machine")))?;
+        let host = SimHost::current()
+            .ok_or_else(|| io::Error::other(format!("{name}: not running on a simulated host")))?;
         let handle = Handle { host: host.clone(), tasks: Arc::default() };
         let tasks = Arc::clone(&handle.tasks);
         let until = async move {
@@ -131,10 +132,10 @@ impl Thread {
         Ok((handle, Thread))
     }
 
-    /// Returns at once. The tasks end with the next turn of the runtime.
+    /// Returns immediately. The tasks stop on the runtime's next turn.
     ///
     /// # Errors
-    /// None.
+    /// Never fails in the simulation.
     pub fn join(self) -> std::thread::Result<()> {
         Ok(())
     }

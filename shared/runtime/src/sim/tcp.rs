@@ -1,5 +1,4 @@
-//! Sockets of a simulated machine. They are turmoil's, with borrowed halves and non-blocking calls in
-//! addition.
+//! A simulated machine's sockets: turmoil's, plus borrowed halves and non-blocking calls.
 
 use std::future::poll_fn;
 use std::io;
@@ -14,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
 pub use turmoil::ToSocketAddrs;
 
-/// Most bytes in one read.
+/// Maximum bytes per read.
 const READ_BYTES: usize = 16 * 1024;
 
 /// A TCP connection.
@@ -26,7 +25,7 @@ pub struct TcpStream {
 }
 
 impl TcpStream {
-    fn of(stream: turmoil::net::TcpStream) -> io::Result<TcpStream> {
+    fn from_turmoil(stream: turmoil::net::TcpStream) -> io::Result<TcpStream> {
         let (local, peer) = (stream.local_addr()?, stream.peer_addr()?);
         Ok(TcpStream { stream: Mutex::new(stream), local, peer })
     }
@@ -35,12 +34,12 @@ impl TcpStream {
     ///
     /// # Errors
     ///
-    /// Nothing listens at the address, or the simulated network does not reach it.
+    /// Nothing is listening at the address, or it is unreachable on the simulated network.
     pub async fn connect(to: impl ToSocketAddrs) -> io::Result<TcpStream> {
-        TcpStream::of(turmoil::net::TcpStream::connect(to).await?)
+        TcpStream::from_turmoil(turmoil::net::TcpStream::connect(to).await?)
     }
 
-    /// Address of this end.
+    /// Returns the local address.
     ///
     /// # Errors
     ///
@@ -49,7 +48,7 @@ impl TcpStream {
         Ok(self.local)
     }
 
-    /// Address of the other end.
+    /// Returns the peer's address.
     ///
     /// # Errors
     ///
@@ -58,7 +57,7 @@ impl TcpStream {
         Ok(self.peer)
     }
 
-    /// Does nothing, because every write is a segment of its own.
+    /// No-op: every write is its own segment.
     ///
     /// # Errors
     ///
@@ -67,11 +66,11 @@ impl TcpStream {
         Ok(())
     }
 
-    /// Reads the bytes that have arrived. No other task may wait on the connection.
+    /// Reads available bytes without blocking. No other task may be waiting on the connection.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
+    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         match self.read(&mut Context::from_waker(Waker::noop()), &mut buffer) {
@@ -80,11 +79,11 @@ impl TcpStream {
         }
     }
 
-    /// Reads like [`TcpStream::try_read`], to the end of a buffer.
+    /// Like [`TcpStream::try_read`], but appends to a buffer.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if no bytes have arrived. Any other error means that the connection is broken.
+    /// `WouldBlock` if no data is available. Any other error means the connection is broken.
     pub fn try_read_buf(&self, buffer: &mut impl BufMut) -> io::Result<usize> {
         let mut bytes = vec![0; READ_BYTES];
         let read = self.try_read(&mut bytes)?;
@@ -92,22 +91,22 @@ impl TcpStream {
         Ok(read)
     }
 
-    /// Reads bytes that stay there for the next read. Waits until there are some.
+    /// Waits for data and reads it without consuming it.
     ///
     /// # Errors
     ///
-    /// The connection breaks before a byte arrives.
+    /// The connection is lost before any data arrives.
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut buffer = ReadBuf::new(buffer);
         poll_fn(|cx| self.stream.lock().poll_peek(cx, &mut buffer)).await?;
         Ok(buffer.filled().len())
     }
 
-    /// Writes the bytes that the socket takes now, and returns their number.
+    /// Writes without blocking and returns the number of bytes written.
     ///
     /// # Errors
     ///
-    /// `WouldBlock` if the socket takes nothing now. Any other error means that the connection is broken.
+    /// `WouldBlock` if the socket is not writable. Any other error means the connection is broken.
     pub fn try_write(&self, bytes: &[u8]) -> io::Result<usize> {
         self.stream.lock().try_write(bytes)
     }
@@ -132,7 +131,7 @@ impl TcpStream {
         .await
     }
 
-    /// Waits until there are bytes to read.
+    /// Waits until the socket is readable.
     ///
     /// # Errors
     ///
@@ -141,7 +140,7 @@ impl TcpStream {
         self.ready(Interest::READABLE).await.map(drop)
     }
 
-    /// Waits until the socket takes bytes.
+    /// Waits until the socket is writable.
     ///
     /// # Errors
     ///
@@ -150,7 +149,7 @@ impl TcpStream {
         self.ready(Interest::WRITABLE).await.map(drop)
     }
 
-    /// Splits the connection into a half for reading and one for writing.
+    /// Splits the connection into read and write halves.
     pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
         (ReadHalf(self), WriteHalf(self))
     }
@@ -168,11 +167,11 @@ impl TcpStream {
     }
 }
 
-/// The half for reading.
+/// The read half.
 #[derive(Debug)]
 pub struct ReadHalf<'a>(&'a TcpStream);
 
-/// The half for writing.
+/// The write half.
 #[derive(Debug)]
 pub struct WriteHalf<'a>(&'a TcpStream);
 
@@ -232,7 +231,7 @@ impl TcpListener {
     ///
     /// # Errors
     ///
-    /// The port is in use, or the address is of another kind.
+    /// The port is in use, or the address is unsupported.
     pub async fn bind(address: impl ToSocketAddrs) -> io::Result<TcpListener> {
         turmoil::net::TcpListener::bind(address).await.map(TcpListener)
     }
@@ -244,10 +243,10 @@ impl TcpListener {
     /// Only if the simulated network reports an error for the socket.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         let (stream, peer) = self.0.accept().await?;
-        Ok((TcpStream::of(stream)?, peer))
+        Ok((TcpStream::from_turmoil(stream)?, peer))
     }
 
-    /// The address on which it listens.
+    /// Returns the listening address.
     ///
     /// # Errors
     ///
@@ -261,7 +260,7 @@ impl TcpListener {
 ///
 /// # Errors
 ///
-/// The port is in use, or the address is of another kind.
+/// The port is in use, or the address is unsupported.
 pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
     match pin!(turmoil::net::TcpListener::bind(address)).poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(listener) => listener.map(TcpListener),
@@ -269,7 +268,7 @@ pub fn listen(address: SocketAddr, _: u32) -> io::Result<TcpListener> {
     }
 }
 
-/// Does nothing: in the simulation, a peer never disappears without its connections.
+/// No-op: a simulated peer never disappears without its connections closing.
 ///
 /// # Errors
 ///
@@ -278,18 +277,18 @@ pub fn keep_alive(_: &TcpStream, _: Duration) -> io::Result<()> {
     Ok(())
 }
 
-/// A connection on its way from one simulated thread to another.
+/// A connection in transit between simulated threads.
 #[derive(Debug)]
-pub struct Detached(TcpStream);
+pub struct DetachedStream(TcpStream);
 
-impl Detached {
-    /// Takes a connection.
+impl DetachedStream {
+    /// Detaches a connection.
     ///
     /// # Errors
     ///
     /// Never fails in the simulation.
-    pub fn from(stream: TcpStream) -> io::Result<Detached> {
-        Ok(Detached(stream))
+    pub fn from(stream: TcpStream) -> io::Result<DetachedStream> {
+        Ok(DetachedStream(stream))
     }
 
     /// Returns the connection.

@@ -1,21 +1,21 @@
 //! Clocks of a simulated machine. Its wall clock can be set, but [`Instant`] cannot.
 
-use super::sim::Host;
+use super::sim::SimHost;
 
 pub use std::time::Duration;
 pub use tokio::time::{
     Instant, Interval, MissedTickBehavior, Sleep, interval, sleep, sleep_until, timeout, timeout_at,
 };
 
-/// The wall clock, Unix milliseconds. Use it for expiry and stream ids, but never to measure a duration.
+/// Wall-clock time in Unix milliseconds. Use it for expiry and stream ids, never for measuring durations.
 pub fn now_ms() -> u64 {
     now_us() / 1_000
 }
 
-/// The wall clock, Unix microseconds.
+/// Wall-clock time in Unix microseconds.
 pub fn now_us() -> u64 {
     let now = turmoil::since_epoch().unwrap_or_default().as_micros();
-    let ahead_us = Host::current().map_or(0, |host| host.ahead_ms()) * 1_000;
+    let ahead_us = SimHost::current().map_or(0, |host| host.clock_offset_ms()) * 1_000;
     u64::try_from(now).unwrap_or(u64::MAX).saturating_add_signed(ahead_us)
 }
 

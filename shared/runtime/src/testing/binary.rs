@@ -1,18 +1,18 @@
-//! Paths of our programs. They are built next to the running test.
+//! Paths to our binaries, which are built next to the running test.
 
 use std::path::PathBuf;
 
-/// The node, of crate `cluster`.
+/// The node, from the `cluster` crate.
 pub const NODE: &str = "rustidocs-node";
 
-/// The document service, of crate `doc-service`.
+/// The document service, from the `doc-service` crate.
 pub const SERVER: &str = "rustidocs-server";
 
-/// The window, of crate `desktop-client`.
+/// The desktop app, from the `desktop-client` crate.
 pub const DESKTOP: &str = "rustidocs";
 
 /// The path of one of our binaries, built in the same profile as the running test.
-pub fn ours(name: &str) -> PathBuf {
+pub fn workspace_binary(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("the path of the running test");
     // The test is `target/PROFILE/deps/test-HASH`.
     let profile = test.parent().and_then(|deps| deps.parent()).expect("the folder of the profile");
@@ -26,8 +26,8 @@ pub fn ours(name: &str) -> PathBuf {
     path
 }
 
-/// The server that stands in for redis-server and for clusters of our nodes, if `RUSTIDOCS_OTHER_SERVER`
-/// names one. `cargo xtask test --all` runs tests of the service on Valkey and on a new Redis in this way.
+/// The server set in `RUSTIDOCS_OTHER_SERVER`, if any, which replaces redis-server and clusters of our nodes.
+/// `cargo xtask test --all` uses this to run the service tests on Valkey and a recent Redis.
 pub fn other_server() -> Option<PathBuf> {
     std::env::var_os("RUSTIDOCS_OTHER_SERVER").map(PathBuf::from)
 }

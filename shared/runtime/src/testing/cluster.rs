@@ -1,90 +1,90 @@
 //! A cluster of real servers: redis-server or our nodes. Both are formed with the same commands.
 
 use super::certificates::Certificates;
-use super::folder::TempFolder;
-use super::node::{Node, Program, TLS_PORT};
-use super::wire::Wire;
+use super::test_dir::TestDir;
+use super::node::{TestNode, ServerBinary, TLS_PORT};
+use super::wire::BlockingConnection;
 use super::{binary, wait};
 use shared::limits::SLOTS;
 
-/// Options of every node. The short node timeout keeps tests of failures short.
+/// Options for every node. The short node timeout keeps failure tests fast.
 const OPTIONS: [&str; 4] = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000"];
 
-/// A running cluster. When it is dropped, its processes are killed and its files removed.
+/// A running cluster. Dropping it kills its processes and removes its files.
 #[derive(Debug)]
 pub struct Cluster {
-    nodes: Vec<Node>,
+    nodes: Vec<TestNode>,
     primaries: usize,
-    folder: TempFolder,
+    folder: TestDir,
 }
 
 impl Cluster {
     /// Starts a cluster of the installed redis-server, and waits until it is ready. The primaries come first,
     /// and then `replicas_each` replicas for each of them.
     pub fn redis(primaries: usize, replicas_each: usize) -> Cluster {
-        Cluster::with_options(Program::Redis, primaries, replicas_each, &["--appendonly", "yes"])
+        Cluster::with_options(ServerBinary::Redis, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
     /// Starts a cluster of our nodes, or of the [other server](binary::other_server), and waits until it is
     /// ready.
     pub fn ours(primaries: usize, replicas_each: usize) -> Cluster {
-        let program = if binary::other_server().is_some() { Program::Redis } else { Program::Ours };
+        let program = if binary::other_server().is_some() { ServerBinary::Redis } else { ServerBinary::Ours };
         Cluster::with_options(program, primaries, replicas_each, &["--appendonly", "yes"])
     }
 
-    /// Starts a cluster whose nodes get these further options, `--NAME VALUE`.
+    /// Starts a cluster with extra `--NAME VALUE` options for each node.
     pub fn with_options(
-        program: Program,
+        program: ServerBinary,
         primaries: usize,
         replicas_each: usize,
         options: &[&str],
     ) -> Cluster {
-        let folder = TempFolder::new("cluster");
+        let folder = TestDir::new("cluster");
         let options = [&OPTIONS[..], options].concat();
         let count = primaries * (1 + replicas_each);
-        let mut nodes: Vec<Node> =
-            (0..count).map(|_| Node::spawn_in(program, folder.path(), &options)).collect();
-        nodes.iter_mut().for_each(Node::wait_ready);
+        let mut nodes: Vec<TestNode> =
+            (0..count).map(|_| TestNode::spawn_in(program, folder.path(), &options)).collect();
+        nodes.iter_mut().for_each(TestNode::wait_ready);
         let cluster = Cluster { nodes, primaries, folder };
         cluster.form();
         cluster
     }
 
-    /// Starts a cluster of our nodes in which every connection can be encrypted, and all between nodes are.
-    /// Clients need a certificate of the authority.
+    /// Starts a cluster of our nodes with TLS available on all connections and always used between nodes.
+    /// Clients need a certificate from the CA.
     pub fn encrypted(primaries: usize, replicas_each: usize, certificates: &Certificates) -> Cluster {
-        let ([certificate, key], authority) = (certificates.issue_nameless("node"), certificates.authority());
+        let ([certificate, key], authority) = (certificates.issue_without_host("node"), certificates.authority());
         let ports = ["--appendonly", "yes", "--tls-port", TLS_PORT];
         let ways = ["--tls-cluster", "yes", "--tls-replication", "yes"];
         let files =
             ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &authority];
         let options = [&ports[..], &ways, &files].concat();
-        Cluster::with_options(Program::Ours, primaries, replicas_each, &options)
+        Cluster::with_options(ServerBinary::Ours, primaries, replicas_each, &options)
     }
 
-    /// A node. The first nodes are the primaries at the start.
-    pub fn node(&self, index: usize) -> &Node {
+    /// Returns a node. The initial primaries come first.
+    pub fn node(&self, index: usize) -> &TestNode {
         &self.nodes[index]
     }
 
-    /// A node, to kill or start it.
-    pub fn node_mut(&mut self, index: usize) -> &mut Node {
+    /// Returns a node mutably, for killing or starting it.
+    pub fn node_mut(&mut self, index: usize) -> &mut TestNode {
         &mut self.nodes[index]
     }
 
     /// Every node.
-    pub fn nodes(&self) -> &[Node] {
+    pub fn nodes(&self) -> &[TestNode] {
         &self.nodes
     }
 
-    /// The folder with the files of all nodes.
-    pub fn folder(&self) -> &TempFolder {
+    /// The directory containing all nodes' files.
+    pub fn dir(&self) -> &TestDir {
         &self.folder
     }
 
     /// The addresses of all nodes, `127.0.0.1:PORT`.
     pub fn addresses(&self) -> Vec<String> {
-        self.nodes.iter().map(Node::address).collect()
+        self.nodes.iter().map(TestNode::address).collect()
     }
 
     /// The URL of the first node, `redis://127.0.0.1:PORT`.
@@ -92,9 +92,9 @@ impl Cluster {
         self.nodes[0].url()
     }
 
-    /// The node that owns the slot of this key, as the first running node sees it.
+    /// The node that owns this key's slot, according to the first running node.
     pub fn owner_of(&self, key: &str) -> usize {
-        let slot = i64::from(shared::slot::Slot::of_key(key.as_bytes()).number());
+        let slot = i64::from(shared::slot::Slot::for_key(key.as_bytes()).number());
         let slots = self.wire().call(&["CLUSTER", "SLOTS"]).into_elements().expect("CLUSTER SLOTS");
         let port = slots.iter().find_map(|range| match range.elements()? {
             [from, to, owner, ..] if (from.as_int()?..=to.as_int()?).contains(&slot) => {
@@ -111,8 +111,8 @@ impl Cluster {
         let dead = self.nodes.iter().filter(|node| node.process().is_none()).count();
         let known = format!("cluster_known_nodes:{}\r\n", self.nodes.len());
         let mut wires: Vec<_> =
-            self.nodes.iter().filter(|node| node.process().is_some()).map(Node::wire).collect();
-        let is_ready = |wire: &mut Wire| {
+            self.nodes.iter().filter(|node| node.process().is_some()).map(TestNode::wire).collect();
+        let is_ready = |wire: &mut BlockingConnection| {
             let (nodes, info) = (wire.call(&["CLUSTER", "NODES"]), wire.call(&["CLUSTER", "INFO"]));
             // A node that is still suspected may yet be declared failed, which takes the cluster down again.
             let is_unreachable = |line: &&str| line.contains(" disconnected") || line.contains("fail?");
@@ -121,41 +121,40 @@ impl Cluster {
                     .as_str()
                     .is_some_and(|info| info.contains("cluster_state:ok") && info.contains(&known))
         };
-        // All in one pass: the first node may go down again while the last one comes up.
+        // Check all in one pass: the first node may go down again while the last is coming up.
         wait::until("every node is ok and linked to the others", || wires.iter_mut().all(is_ready));
     }
 
     /// Adds an empty primary without slots. Returns its index.
-    pub fn add_primary(&mut self, program: Program) -> usize {
-        let new = self.add_stranger(program);
-        meet(&mut self.nodes[new].wire(), self.nodes[0].port_to_meet());
+    pub fn add_primary(&mut self, program: ServerBinary) -> usize {
+        let new = self.add_unjoined_node(program);
+        meet(&mut self.nodes[new].wire(), self.nodes[0].meet_port());
         self.wait_ok();
         new
     }
 
     /// Starts a node that is not in the cluster yet. Returns its index.
-    pub fn add_stranger(&mut self, program: Program) -> usize {
+    pub fn add_unjoined_node(&mut self, program: ServerBinary) -> usize {
         let options = [&OPTIONS[..], &["--appendonly", "yes"]].concat();
-        self.nodes.push(Node::start_in(program, self.folder.path(), &options));
+        self.nodes.push(TestNode::start_in(program, self.folder.path(), &options));
         self.nodes.len() - 1
     }
 
     /// Starts a node on a copy of another node's files. Returns its index.
     pub fn add_copy(&mut self, index: usize) -> usize {
-        let copy = self.nodes[index].copied_in(self.folder.path());
+        let copy = self.nodes[index].start_copy_in(self.folder.path());
         self.nodes.push(copy);
         self.nodes.len() - 1
     }
 
-    fn wire(&self) -> Wire {
+    fn wire(&self) -> BlockingConnection {
         self.nodes.iter().find(|node| node.process().is_some()).expect("a running node").wire()
     }
 
     fn form(&self) {
-        let mut wires: Vec<Wire> = self.nodes.iter().map(Node::wire).collect();
+        let mut wires: Vec<BlockingConnection> = self.nodes.iter().map(TestNode::wire).collect();
         for (index, wire) in wires.iter_mut().enumerate() {
-            // The epochs differ from the start, so there are no collisions. Replicas take the epoch of their
-            // primary.
+            // Distinct initial epochs avoid collisions. Replicas inherit their primary's epoch.
             let _ = wire.call(&["CLUSTER", "SET-CONFIG-EPOCH", &(index + 1).to_string()]);
             if index < self.primaries {
                 let from = SLOTS * index / self.primaries;
@@ -164,7 +163,7 @@ impl Cluster {
                 assert!(answer.is_ok(), "ADDSLOTSRANGE: {answer}");
             }
             if index > 0 {
-                meet(wire, self.nodes[0].port_to_meet());
+                meet(wire, self.nodes[0].meet_port());
             }
         }
         self.wait_ok();
@@ -181,7 +180,7 @@ impl Cluster {
                 info.as_str().is_some_and(|info| info.contains("master_link_status:up"))
             });
         }
-        // The other nodes hear of a new replica only over the bus.
+        // Other nodes only learn of a new replica over the cluster bus.
         let replicas = self.nodes.len() - self.primaries;
         for wire in &mut wires {
             wait::until("all know the replicas", || {
@@ -193,7 +192,7 @@ impl Cluster {
     }
 }
 
-fn meet(wire: &mut Wire, port: u16) {
+fn meet(wire: &mut BlockingConnection, port: u16) {
     let answer = wire.call(&["CLUSTER", "MEET", "127.0.0.1", &port.to_string()]);
     assert!(answer.is_ok(), "CLUSTER MEET: {answer}");
 }

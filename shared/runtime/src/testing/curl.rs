@@ -1,8 +1,8 @@
-//! Requests with curl, as the guides make them.
+//! HTTP requests using curl, as in the guides.
 
 use std::process::Command;
 
-/// Runs curl with these arguments, and returns the body of the answer. The status must be a success.
+/// Runs curl with these arguments and returns the response body. The status must indicate success.
 pub fn curl(arguments: &[&str]) -> Vec<u8> {
     let mut curl = Command::new("curl");
     curl.args(["--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", "60"]);

@@ -1,19 +1,19 @@
-//! Machines on which the commands of the guides in `docs/` run, as they are printed there.
+//! Machines that run the commands from the guides in `docs/` verbatim.
 
 use std::fs;
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 
 use super::machines::{self, Machines};
-use super::{Process, TempFolder, binary, wait};
+use super::{Process, TestDir, binary, wait};
 
 /// The host names of the machines.
 pub const NAMES: [&str; 4] = ["one.example", "two.example", "three.example", "four.example"];
 
-/// The folder of the documents in the guide.
+/// The data directory used in the guide.
 const DATA: &str = "/var/lib/rustidocs";
 
-/// The commands under a heading of the guide. There must be `N` of them.
+/// The commands under a heading in the guide. There must be exactly `N`.
 pub fn commands<const N: usize>(heading: &str) -> [String; N] {
     let prose: String = section(heading).split("```").step_by(2).collect();
     let joined = prose.replace("\\\n", "");
@@ -23,34 +23,34 @@ pub fn commands<const N: usize>(heading: &str) -> [String; N] {
 }
 
 fn section(heading: &str) -> String {
-    // They are not compiled in, or each change of a guide would rebuild everything.
+    // Read at runtime, or every edit to a guide would rebuild everything.
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     let guides = ["HOSTING.md", "MACHINES.md"].map(|name| fs::read_to_string(docs.join(name)).expect(name));
     let mut sections = guides.iter().flat_map(|guide| guide.split("\n## "));
     sections.find_map(|section| section.strip_prefix(heading)).expect("a guide has this heading").to_owned()
 }
 
-/// Servers in network namespaces of their own. Only their folders and addresses differ from the guide.
+/// Servers in separate network namespaces. Only their directories and addresses differ from the guide.
 #[derive(Debug)]
 pub struct Servers {
     /// Their network.
     pub machines: Machines,
-    folder: TempFolder,
+    folder: TestDir,
 }
 
 impl Servers {
     /// Creates `count` servers. Call it once, inside [`machines::isolated`].
     pub fn new(count: u8) -> Servers {
-        let servers = Servers { machines: Machines::new(count), folder: TempFolder::new("hosting") };
+        let servers = Servers { machines: Machines::new(count), folder: TestDir::new("hosting") };
         (0..count).for_each(|machine| fs::create_dir(servers.data(machine)).expect("a folder"));
-        servers.name_addresses(&(0..count).collect::<Vec<_>>());
+        servers.map_host_names(&(0..count).collect::<Vec<_>>());
         servers
     }
 
-    /// Makes the name of each machine lead to the address with this number.
-    pub fn name_addresses(&self, numbers: &[u8]) {
+    /// Maps each machine's host name to the address with the given number.
+    pub fn map_host_names(&self, numbers: &[u8]) {
         for own in 0..numbers.len() {
-            // Debian leads a machine's own name to loopback.
+            // Debian resolves a machine's own name to loopback.
             let ip =
                 |at: usize| if at == own { [127, 0, 1, 1].into() } else { machines::address(numbers[at]) };
             let lines: String = (0..numbers.len()).map(|at| format!("{} {}\n", ip(at), NAMES[at])).collect();
@@ -59,12 +59,12 @@ impl Servers {
         }
     }
 
-    /// The folder of the documents on a machine.
+    /// A machine's data directory.
     pub fn data(&self, machine: u8) -> PathBuf {
         self.folder.path().join(format!("machine-{machine}"))
     }
 
-    /// The address at which the test reaches a port of the first machine.
+    /// The address the test uses to reach a port on the first machine.
     pub fn address(&self, port: u16) -> SocketAddr {
         (self.machines.test_address(0), port).into()
     }
@@ -74,20 +74,20 @@ impl Servers {
         let command = command.replace(DATA, &self.data(machine).to_string_lossy());
         let folder = self.folder.path().display();
         let command = command.replace("/mnt/objects", &format!("{folder}/objects"));
-        // `ip netns exec` gives the command mounts of its own, and `unshare` a host name.
+        // `ip netns exec` gives the command its own mounts, and `unshare` its own host name.
         let name = NAMES[usize::from(machine)];
         let named = format!("mount --bind {folder}/hosts-{machine} /etc/hosts && hostname {name}");
         let mut arguments = self.machines.exec(machine).to_vec();
         arguments.extend(
             ["unshare", "--uts", "sh", "-c", &format!("{named} && exec env {command}")].map(String::from),
         );
-        let programs = binary::ours(binary::SERVER).with_file_name("");
+        let programs = binary::workspace_binary(binary::SERVER).with_file_name("");
         let path = format!("{}:{}:/usr/sbin", programs.display(), std::env::var("PATH").unwrap_or_default());
         let log = self.folder.path().join(format!("{:x}.log", crate::rng::random_u64()));
         Process::spawn_with(&binary::installed("ip"), &arguments, &log, |ip| ip.env("PATH", path))
     }
 
-    /// Starts a server on a machine, and waits until it says that it is ready.
+    /// Starts a server on a machine and waits until it reports ready.
     pub fn serve(&self, machine: u8, command: &str) -> Process {
         let mut server = self.start(machine, command);
         wait::until(command, || {
@@ -97,22 +97,22 @@ impl Servers {
         server
     }
 
-    /// Runs a command on the first machine. Returns what it printed.
+    /// Runs a command on the first machine and returns its output.
     pub fn run(&self, command: &str) -> String {
         self.try_run(0, command).unwrap_or_else(|printed| panic!("{command}: {printed}"))
     }
 
-    /// Runs a command on a machine. Returns what it printed.
+    /// Runs a command on a machine and returns its output.
     ///
     /// # Errors
-    /// The same, if it fails.
+    /// The output, if the command fails.
     pub fn try_run(&self, machine: u8, command: &str) -> Result<String, String> {
         let mut process = self.start(machine, command);
         let (status, printed) = (process.wait(), process.log().trim().to_owned());
         if status.success() { Ok(printed) } else { Err(printed) }
     }
 
-    /// Starts nginx on the first machine, with the site of the guide.
+    /// Starts nginx on the first machine with the guide's site configuration.
     pub fn nginx(&self) -> Process {
         let section = section("Behind nginx");
         let site = section.split("```").nth(1).and_then(|site| site.strip_prefix("nginx"));

@@ -1,8 +1,7 @@
-//! Several machines on one computer, as network namespaces on a bridge of their own. So tests can really cut
-//! the network.
+//! Emulates several machines on one host as network namespaces on a private bridge, so tests can create real
+//! partitions.
 //!
-//! Each machine has a second link, to the test. It is never cut, so the test can talk to nodes that no other
-//! node can reach.
+//! Each machine has a second link to the test that is never cut, so the test can reach partitioned nodes.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
@@ -10,9 +9,9 @@ use std::process::Command;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Process, TempFolder, Wire, binary, wait};
+use super::{Process, TestDir, BlockingConnection, binary, wait};
 
-/// Port of the first node on each machine. Further nodes have the next ports.
+/// Port of the first node on each machine. Additional nodes use the following ports.
 const FIRST_PORT: u16 = 7000;
 /// Port of the document service on a machine.
 const SERVICE_PORT: u16 = 8080;
@@ -58,53 +57,52 @@ impl Machines {
         machines
     }
 
-    /// Cuts the connection between a machine and all others, in both directions.
-    pub fn cut(&self, machine: u8) {
+    /// Disconnects a machine from all others, in both directions.
+    pub fn disconnect(&self, machine: u8) {
         self.ip(&["-n", SWITCH, "link", "set", &format!("to{machine}"), "down"]);
     }
 
-    /// Ends [`Machines::cut`].
-    pub fn join(&self, machine: u8) {
+    /// Reverses [`Machines::disconnect`].
+    pub fn reconnect(&self, machine: u8) {
         self.ip(&["-n", SWITCH, "link", "set", &format!("to{machine}"), "up"]);
     }
 
-    /// Kills all processes of a machine, after its network has gone silent. [`Machines::join`] ends that.
-    pub fn switch_off(&self, machine: u8) {
-        self.cut(machine);
+    /// Disconnects a machine, then kills all its processes. [`Machines::reconnect`] restores its network.
+    pub fn power_off(&self, machine: u8) {
+        self.disconnect(machine);
         let pids = Command::new("ip").args(["netns", "pids", &self.name(machine)]).output().expect("ip");
         let pids = String::from_utf8_lossy(&pids.stdout).into_owned();
-        // The youngest first. Otherwise a node would hear that its service has ended.
+        // Kill the newest first, or a node would notice that its service has exited.
         for pid in pids.lines().rev().filter_map(|pid| Pid::from_raw(pid.parse().ok()?)) {
             let _ended = kill_process(pid, Signal::KILL);
         }
     }
 
-    /// Gives a machine the address with this number.
-    pub fn readdress(&self, machine: u8, number: u8) {
+    /// Assigns a machine the address with this number.
+    pub fn set_address(&self, machine: u8, number: u8) {
         let name = self.name(machine);
         self.ip(&["-n", &name, "addr", "flush", "dev", "net"]);
         self.ip(&["-n", &name, "addr", "add", &format!("{}/24", address(number)), "dev", "net"]);
     }
 
-    /// Drops everything that one machine sends to another one. The frames go to a network card that does not
-    /// exist.
-    pub fn mute(&self, from: u8, to: u8) {
+    /// Drops all traffic from one machine to another by sending its frames to a nonexistent NIC.
+    pub fn block_traffic(&self, from: u8, to: u8) {
         let nobody = ["lladdr", "02:00:00:00:00:99", "dev", "net", "nud", "permanent"];
         let to = address(to).to_string();
         self.ip(&[&["-n", &self.name(from), "neigh", "replace", &to], &nobody[..]].concat());
     }
 
-    /// Ends [`Machines::mute`].
-    pub fn unmute(&self, from: u8, to: u8) {
+    /// Reverses [`Machines::block_traffic`].
+    pub fn unblock_traffic(&self, from: u8, to: u8) {
         self.ip(&["-n", &self.name(from), "neigh", "del", &address(to).to_string(), "dev", "net"]);
     }
 
-    /// The address at which the test reaches a machine.
+    /// The address the test uses to reach a machine.
     pub fn test_address(&self, machine: u8) -> Ipv4Addr {
         self.test_link_address(machine, 2)
     }
 
-    /// The arguments of `ip` that run a program on a machine. The program and its arguments follow them.
+    /// The `ip` arguments that run a program on a machine. Append the program and its arguments.
     pub fn exec(&self, machine: u8) -> [String; 3] {
         ["netns".to_owned(), "exec".to_owned(), self.name(machine)]
     }
@@ -116,8 +114,8 @@ impl Machines {
         Ipv4Addr::from(network + u32::from(machine) * 4 + side)
     }
 
-    /// Starts one of our programs on a machine, and waits until it listens on this port. Returns the address
-    /// at which the test reaches it.
+    /// Starts one of our binaries on a machine and waits until it listens on this port. Returns the address
+    /// for the test to use.
     fn spawn(
         &self,
         machine: u8,
@@ -126,7 +124,7 @@ impl Machines {
         args: &[&str],
         log: &Path,
     ) -> (SocketAddr, Process) {
-        let (name, program) = (self.name(machine), binary::ours(binary).display().to_string());
+        let (name, program) = (self.name(machine), binary::workspace_binary(binary).display().to_string());
         let args = [&["netns", "exec", &name, &program], args].concat();
         let mut process = Process::spawn(&binary::installed("ip"), &args, log);
         let test_address = SocketAddr::from((self.test_address(machine), port));
@@ -155,7 +153,7 @@ impl Machines {
             let here = format!("test{machine}");
             self.ip(&["link", "add", &here, "type", "veth", "peer", "name", "test", "netns", &name]);
             self.ip(&["addr", "add", &format!("{}/30", self.test_link_address(machine, 1)), "dev", &here]);
-            // An IPv6 address would appear a second or two later, and Chromium ends its requests then.
+            // An IPv6 address would appear a second or two later, making Chromium abort its requests.
             let _ = Command::new("ip").args(["link", "set", &here, "addrgenmode", "none"]).output();
             self.ip(&["link", "set", &here, "up"]);
             self.ip(&[
@@ -178,24 +176,24 @@ impl Machines {
     }
 }
 
-/// The address of a machine for the other machines.
+/// A machine's address as seen by the other machines.
 pub fn address(machine: u8) -> Ipv4Addr {
     Ipv4Addr::new(10, 99, 0, machine + 1)
 }
 
 /// A node or a document service on one of the machines.
 #[derive(Debug)]
-pub struct Remote {
-    /// Address for the test. It works whatever is cut.
+pub struct RemoteServer {
+    /// Address for the test, unaffected by partitions.
     pub test_address: SocketAddr,
     /// Address for the other machines.
     pub address: SocketAddr,
     _process: Process,
 }
 
-impl Remote {
-    /// Starts a node on a machine, and waits until it replies. `number` is its number on that machine.
-    fn node(machines: &Machines, machine: u8, number: u16, folder: &Path, timeout_ms: u64) -> Remote {
+impl RemoteServer {
+    /// Starts a node on a machine and waits until it replies. `number` is its index on that machine.
+    fn node(machines: &Machines, machine: u8, number: u16, folder: &Path, timeout_ms: u64) -> RemoteServer {
         let port = FIRST_PORT + number;
         let dir = folder.join(format!("{machine}-{number}"));
         std::fs::create_dir_all(&dir).expect("the folder of a node");
@@ -205,15 +203,15 @@ impl Remote {
         args.extend(["--dir", &dir_text, "--appendonly", "yes"]);
         args.extend(["--cluster-enabled", "yes", "--cluster-node-timeout", &timeout]);
         let (test_address, process) = machines.spawn(machine, binary::NODE, port, &args, &dir.join("log"));
-        Remote { test_address, address: SocketAddr::from((address(machine), port)), _process: process }
+        RemoteServer { test_address, address: SocketAddr::from((address(machine), port)), _process: process }
     }
 
     /// A connection for the test.
-    pub fn wire(&self) -> Wire {
-        Wire::connect_to(self.test_address)
+    pub fn wire(&self) -> BlockingConnection {
+        BlockingConnection::connect_to(self.test_address)
     }
 
-    fn say(&self, order: &str) -> String {
+    fn run_command(&self, order: &str) -> String {
         let answer = self.wire().call(&order.split(' ').collect::<Vec<_>>());
         answer.as_str().map_or_else(|| answer.to_string(), str::to_owned)
     }
@@ -226,56 +224,56 @@ impl Remote {
     }
 }
 
-/// A cluster of six nodes on three machines. Each machine has a primary, and the replica of the next
-/// machine's primary. Nodes 0 to 2 are the primaries. Nodes 3 to 5 are their replicas, in the same order.
+/// A six-node cluster on three machines. Each machine hosts a primary and the replica of the next machine's
+/// primary. Nodes 0 to 2 are the primaries, and 3 to 5 their replicas, in the same order.
 #[derive(Debug)]
-pub struct Spread {
+pub struct MultiHostCluster {
     /// The nodes.
-    pub nodes: Vec<Remote>,
-    /// The machines of the nodes.
+    pub nodes: Vec<RemoteServer>,
+    /// The machines hosting the nodes.
     pub machines: Machines,
-    folder: TempFolder,
+    folder: TestDir,
 }
 
-impl Spread {
-    /// Starts such a cluster, and waits until it is in sync.
-    pub fn new(timeout_ms: u64) -> Spread {
+impl MultiHostCluster {
+    /// Starts the cluster and waits until it is in sync.
+    pub fn new(timeout_ms: u64) -> MultiHostCluster {
         let machines = Machines::new(3);
-        let folder = TempFolder::new("machines");
-        // The replica of primary n is on the machine before it.
+        let folder = TestDir::new("machines");
+        // Primary n's replica is on the previous machine.
         let places = [(0, 0), (1, 0), (2, 0), (2, 1), (0, 1), (1, 1)];
-        let nodes: Vec<Remote> = places
+        let nodes: Vec<RemoteServer> = places
             .iter()
-            .map(|(machine, number)| Remote::node(&machines, *machine, *number, folder.path(), timeout_ms))
+            .map(|(machine, number)| RemoteServer::node(&machines, *machine, *number, folder.path(), timeout_ms))
             .collect();
-        let spread = Spread { nodes, machines, folder };
+        let spread = MultiHostCluster { nodes, machines, folder };
         spread.form();
         spread
     }
 
     fn form(&self) {
-        let ids: Vec<String> = self.nodes.iter().map(|node| node.say("CLUSTER MYID")).collect();
+        let ids: Vec<String> = self.nodes.iter().map(|node| node.run_command("CLUSTER MYID")).collect();
         for (index, node) in self.nodes.iter().enumerate() {
-            node.say(&format!("CLUSTER SET-CONFIG-EPOCH {}", index + 1));
+            node.run_command(&format!("CLUSTER SET-CONFIG-EPOCH {}", index + 1));
             if index < 3 {
                 let (from, to) = (16_384 * index / 3, 16_384 * (index + 1) / 3 - 1);
-                assert_eq!(node.say(&format!("CLUSTER ADDSLOTSRANGE {from} {to}")), "OK");
+                assert_eq!(node.run_command(&format!("CLUSTER ADDSLOTSRANGE {from} {to}")), "OK");
             }
             if index > 0 {
                 let first = self.nodes[0].address;
-                assert_eq!(node.say(&format!("CLUSTER MEET {} {}", first.ip(), first.port())), "OK");
+                assert_eq!(node.run_command(&format!("CLUSTER MEET {} {}", first.ip(), first.port())), "OK");
             }
         }
         self.wait_ok();
         for replica in 3..6 {
             let order = format!("CLUSTER REPLICATE {}", ids[replica - 3]);
-            wait::until("a replica knows its primary", || self.nodes[replica].say(&order) == "OK");
+            wait::until("a replica knows its primary", || self.nodes[replica].run_command(&order) == "OK");
         }
         self.wait_in_sync();
     }
 
-    /// Starts a document service on one of the machines. Clients need the [token](Spread::token).
-    pub fn serve(&self, machine: u8) -> Remote {
+    /// Starts a document service on one of the machines. Clients need the [token](MultiHostCluster::token).
+    pub fn serve(&self, machine: u8) -> RemoteServer {
         let address = SocketAddr::from((address(machine), SERVICE_PORT));
         let nodes: Vec<String> = self.nodes.iter().map(|node| format!("redis://{}", node.address)).collect();
         let (listen, nodes) = (format!("0.0.0.0:{SERVICE_PORT}"), nodes.join(","));
@@ -283,13 +281,13 @@ impl Spread {
         let args = ["--listen", &listen, "--cluster", &nodes, "--secret-file", &secret];
         let log = self.folder.path().join(format!("service-{machine}"));
         let (test_address, process) = self.machines.spawn(machine, binary::SERVER, SERVICE_PORT, &args, &log);
-        Remote { test_address, address, _process: process }
+        RemoteServer { test_address, address, _process: process }
     }
 
-    /// A token that opens all documents of all services.
+    /// A token that grants access to all documents on all services.
     pub fn token(&self) -> String {
         let words = ["token", "--everything", "--role", "write", "--secret-file", &self.secret_file()];
-        let output = Command::new(binary::ours(binary::SERVER)).args(words).output().expect("a token");
+        let output = Command::new(binary::workspace_binary(binary::SERVER)).args(words).output().expect("a token");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
@@ -299,10 +297,10 @@ impl Spread {
         self.folder.path().join("secret").display().to_string()
     }
 
-    /// Blocks until every node reports that the cluster works.
+    /// Blocks until every node reports a healthy cluster.
     pub fn wait_ok(&self) {
         wait::until("the cluster is ok", || {
-            let mut infos = self.nodes.iter().map(|node| node.say("CLUSTER INFO"));
+            let mut infos = self.nodes.iter().map(|node| node.run_command("CLUSTER INFO"));
             infos.all(|info| info.contains("cluster_state:ok") && info.contains("cluster_known_nodes:6"))
         });
     }

@@ -1,7 +1,7 @@
-//! Tools for tests with real servers (feature `testing`, never in a release build).
+//! Helpers for tests with real servers (feature `testing`, never in a release build).
 //!
-//! Everything here panics with a clear message instead of returning errors. Functions block unless they say
-//! otherwise. Dropped values clean up: processes are killed, and folders are removed.
+//! Everything here panics with a clear message instead of returning errors. Functions block unless noted.
+//! Values clean up on drop, killing processes and removing directories.
 //!
 //! ```no_run
 //! use rustidocs_runtime::testing::{Cluster, wait};
@@ -18,25 +18,25 @@
 //!
 //! # Layout
 //!
-//! - [`wait`]: polling with a deadline. [`ports`]: free ports. [`folder`]: temporary folders.
-//! - [`process`]: a child process with its log. [`binary`]: paths of our programs. [`wire`]: a blocking RESP
+//! - [`wait`]: polling with a deadline. [`ports`]: free ports. [`test_dir`]: temporary directories.
+//! - [`process`]: a child process and its log. [`binary`]: paths to our binaries. [`wire`]: a blocking RESP
 //!   connection. [`transcript`]: recent traffic, printed when a test fails.
-//! - [`node`]: one server. [`cluster`]: several servers. [`service`]: the document service. [`npm`]: packages
-//!   of Node.js. [`script`]: programs for Node.js. [`certificates`]: for TLS.
-//! - [`machines`]: networks that can be cut, with a cluster on them. [`guide`]: the commands of the guides on
-//!   such machines. [`office`]: LibreOffice.
-//! - [`laws`]: properties of RESP that hold for any input.
+//! - [`node`]: one server. [`cluster`]: several servers. [`service`]: the document service. [`npm`]: Node.js
+//!   packages. [`script`]: Node.js scripts. [`certificates`]: for TLS.
+//! - [`machines`]: a cluster on a network that can be partitioned. [`guide`]: runs the guides' commands on
+//!   those machines. [`office`]: LibreOffice.
+//! - [`resp_properties`]: RESP properties that hold for any input.
 
-// A test helper that cannot go on ends the test with a message.
+// Test helpers panic with a message if they cannot continue.
 #![allow(clippy::expect_used, clippy::panic)]
 
 pub mod binary;
 pub mod certificates;
 pub mod cluster;
 pub mod curl;
-pub mod folder;
+pub mod test_dir;
 pub mod guide;
-pub mod laws;
+pub mod resp_properties;
 pub mod machines;
 pub mod node;
 pub mod npm;
@@ -51,15 +51,15 @@ pub mod wire;
 
 pub use certificates::Certificates;
 pub use cluster::Cluster;
-pub use folder::TempFolder;
-pub use node::Node;
+pub use test_dir::TestDir;
+pub use node::TestNode;
 pub use process::Process;
 pub use script::Script;
 pub use service::Service;
-pub use wire::Wire;
+pub use wire::BlockingConnection;
 
-/// Chooses how much a long or random test does: little every day, and much in a deep run
-/// (`cargo xtask test --all`, which sets `RUSTIDOCS_DEEP`).
+/// Selects the workload for a long or randomized test: small by default, large in a deep run (`cargo xtask
+/// test --all`, which sets `RUSTIDOCS_DEEP`).
 pub fn cases<T>(daily: T, deep: T) -> T {
     if std::env::var_os("RUSTIDOCS_DEEP").is_some() { deep } else { daily }
 }

@@ -4,26 +4,26 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::process::Process;
-use super::wire::Wire;
+use super::wire::BlockingConnection;
 use super::{binary, ports, wait};
 use crate::fs::create_dir_all;
 
-/// The program of a node.
+/// The server binary a node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Program {
+pub enum ServerBinary {
     /// The installed redis-server.
     Redis,
     /// Our rustidocs-node.
     Ours,
 }
 
-/// In the options of a node, this stands for a free port, which [`Node::tls_port`] tells.
+/// Placeholder in node options for a free port, which [`TestNode::tls_port`] returns.
 pub const TLS_PORT: &str = "TLS_PORT";
 
-/// A server on its own port. It can be killed, and started again on the same files.
+/// A server on its own port. It can be killed and restarted with the same files.
 #[derive(Debug)]
-pub struct Node {
-    program: Program,
+pub struct TestNode {
+    program: ServerBinary,
     port: u16,
     tls_port: Option<u16>,
     dir: PathBuf,
@@ -31,27 +31,27 @@ pub struct Node {
     process: Option<Process>,
 }
 
-impl Node {
-    /// Starts a server with options `--NAME VALUE`, and waits until it replies. Its files are in a new folder
-    /// inside `parent`.
-    pub fn start_in(program: Program, parent: &Path, options: &[&str]) -> Node {
-        let mut node = Node::spawn_in(program, parent, options);
+impl TestNode {
+    /// Starts a server with `--NAME VALUE` options and waits until it replies. Its files go in a new
+    /// directory under `parent`.
+    pub fn start_in(program: ServerBinary, parent: &Path, options: &[&str]) -> TestNode {
+        let mut node = TestNode::spawn_in(program, parent, options);
         node.wait_ready();
         node
     }
 
-    /// Starts a server like [`Node::start_in`], but does not wait. So several servers can start together.
-    pub fn spawn_in(program: Program, parent: &Path, options: &[&str]) -> Node {
+    /// Like [`TestNode::start_in`], but does not wait, so several servers can start in parallel.
+    pub fn spawn_in(program: ServerBinary, parent: &Path, options: &[&str]) -> TestNode {
         let port = ports::free_port();
         let dir = parent.join(port.to_string());
         create_dir_all(&dir).expect("the folder of a node");
-        let mut node = Node { program, port, tls_port: None, dir, options: Vec::new(), process: None };
+        let mut node = TestNode { program, port, tls_port: None, dir, options: Vec::new(), process: None };
         node.add_options(options);
         node.spawn();
         node
     }
 
-    /// Adds options, which the server gets when it starts (again).
+    /// Adds options that apply from the server's next start.
     pub fn add_options(&mut self, options: &[&str]) {
         if options.contains(&TLS_PORT) {
             self.tls_port = Some(ports::free_port());
@@ -64,25 +64,25 @@ impl Node {
     }
 
     /// Starts another server on a copy of this one's files, with the same options. It has its own port.
-    pub fn copied_in(&self, parent: &Path) -> Node {
+    pub fn start_copy_in(&self, parent: &Path) -> TestNode {
         let port = ports::free_port();
         let dir = parent.join(port.to_string());
-        // cp fails if the running server renames a temporary file meanwhile.
+        // cp fails if the running server renames a temporary file mid-copy.
         wait::until("the server's files are copied", || {
             Command::new("cp").arg("-rT").args([&self.dir, &dir]).status().expect("cp").success()
         });
         let options = self.options.clone();
-        let mut node = Node { program: self.program, port, tls_port: None, dir, options, process: None };
+        let mut node = TestNode { program: self.program, port, tls_port: None, dir, options, process: None };
         node.start();
         node
     }
 
-    /// Starts a standalone redis-server without persistence. `options` are further options.
-    pub fn redis(parent: &Path, options: &[&str]) -> Node {
-        Node::start_in(Program::Redis, parent, options)
+    /// Starts a standalone redis-server without persistence, with extra `options`.
+    pub fn redis(parent: &Path, options: &[&str]) -> TestNode {
+        TestNode::start_in(ServerBinary::Redis, parent, options)
     }
 
-    /// Starts the server (again), and waits until it replies.
+    /// Starts or restarts the server and waits until it replies.
     pub fn start(&mut self) {
         self.spawn();
         self.wait_ready();
@@ -90,8 +90,8 @@ impl Node {
 
     fn spawn(&mut self) {
         let program = match self.program {
-            Program::Redis => binary::other_server().unwrap_or_else(|| binary::installed("redis-server")),
-            Program::Ours => binary::ours(binary::NODE),
+            ServerBinary::Redis => binary::other_server().unwrap_or_else(|| binary::installed("redis-server")),
+            ServerBinary::Ours => binary::workspace_binary(binary::NODE),
         };
         let mut args = vec![
             "--port".to_owned(),
@@ -101,7 +101,7 @@ impl Node {
             "--dir".to_owned(),
             self.dir.display().to_string(),
         ];
-        if self.program == Program::Redis {
+        if self.program == ServerBinary::Redis {
             args.extend(["--save", "", "--protected-mode", "no", "--daemonize", "no"].map(str::to_owned));
             // By default, a full sync waits five seconds for more replicas.
             args.extend(["--repl-diskless-sync-delay", "0"].map(str::to_owned));
@@ -115,9 +115,9 @@ impl Node {
         let port = self.port;
         let Some(process) = &mut self.process else { return };
         process.wait_ready(|| {
-            let answer = Wire::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"]));
-            // A server with a password replies NOAUTH, so it is ready. A server that is still loading its
-            // files replies LOADING.
+            let answer = BlockingConnection::try_connect(port).and_then(|mut wire| wire.try_call(&["PING"]));
+            // NOAUTH from a password-protected server means it is ready. LOADING means it is still reading
+            // its files.
             answer.is_some_and(|answer| answer.as_error().is_none_or(|error| error.code() != "LOADING"))
         });
     }
@@ -127,14 +127,14 @@ impl Node {
         self.process = None;
     }
 
-    /// Ends the server with SIGTERM, and waits until it has ended.
+    /// Stops the server with SIGTERM and waits for it to exit.
     pub fn terminate(&mut self) {
         if let Some(mut process) = self.process.take() {
             process.terminate();
         }
     }
 
-    /// The process, while the server runs.
+    /// The process, if the server is running.
     pub fn process(&self) -> Option<&Process> {
         self.process.as_ref()
     }
@@ -149,8 +149,8 @@ impl Node {
         self.tls_port.expect("an option TLS_PORT")
     }
 
-    /// The port for CLUSTER MEET: the bus is 10,000 above it.
-    pub(super) fn port_to_meet(&self) -> u16 {
+    /// The port for CLUSTER MEET. The bus port is 10,000 higher.
+    pub(super) fn meet_port(&self) -> u16 {
         let encrypted = self.options.windows(2).any(|pair| pair == ["--tls-cluster", "yes"]);
         if encrypted { self.tls_port() } else { self.port }
     }
@@ -165,18 +165,18 @@ impl Node {
         format!("redis://{}", self.address())
     }
 
-    /// The folder with the server's files.
+    /// The server's data directory.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// The log file, with everything that the server prints.
+    /// The log file, which captures all server output.
     pub fn log_path(&self) -> PathBuf {
         self.dir.join("log")
     }
 
     /// Opens a blocking connection to the server.
-    pub fn wire(&self) -> Wire {
-        Wire::connect(self.port)
+    pub fn wire(&self) -> BlockingConnection {
+        BlockingConnection::connect(self.port)
     }
 }

@@ -1,17 +1,17 @@
-//! Packages of Node.js for tests.
+//! Node.js packages for tests.
 
 use std::path::Path;
 use std::process::Command;
 
 use crate::fs::File;
 
-/// Installs the packages in the lock file of a folder, unless they are installed already.
+/// Installs the packages in a directory's lock file, unless already installed.
 pub fn install(folder: &Path) {
     let done = folder.join("node_modules/.package-lock.json");
     if done.exists() {
         return;
     }
-    // Tests run as parallel processes. One of them installs, and the others wait for it.
+    // Tests run as parallel processes, so one installs while the others wait.
     let lock = File::create(folder.join(".install.lock")).expect("a lock");
     lock.lock().expect("a lock");
     if !done.exists() {

@@ -1,15 +1,15 @@
-//! LibreOffice, which reads and writes files for tests.
+//! Runs LibreOffice to read and write files in tests.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Time limit for one conversion, seconds. It includes the first start with a new profile.
+/// Timeout for one conversion in seconds, including first startup with a new profile.
 const SECONDS_MAX: &str = "100";
 
-/// Converts files, all in one start. The new files go into the folder, which also gets the profile. `filter`
-/// is the ending of the new files, and perhaps options, as for `soffice --convert-to`.
+/// Converts files in a single run. The output and the profile go in the given directory. `filter` is the
+/// output extension plus any options, as for `soffice --convert-to`.
 pub fn convert(filter: &str, files: &[&Path], folder: &Path) {
-    // `timeout` ends all processes that soffice starts.
+    // `timeout` kills every process that soffice spawns.
     let mut soffice = Command::new("timeout");
     let profile = format!("-env:UserInstallation=file://{}/profile", folder.display());
     soffice.args([SECONDS_MAX, "soffice", &profile, "--headless", "--convert-to", filter, "--outdir"]);

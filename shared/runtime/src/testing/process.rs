@@ -1,4 +1,4 @@
-//! Child processes, their logs, and signals to them.
+//! Child processes, their logs and signals.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -10,8 +10,7 @@ use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, pr
 use super::wait;
 use crate::fs::{OpenOptions, read_dir, read_to_string};
 
-/// A running child process. It is killed when this is dropped. If the test has panicked, the end of the log
-/// is printed.
+/// A running child process, killed on drop. If the test panicked, the tail of its log is printed.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
@@ -20,13 +19,13 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts a program. Everything that it prints is appended to the file `log`.
+    /// Spawns a program, appending all its output to the file `log`.
     pub fn spawn<A: AsRef<OsStr>>(program: &Path, args: &[A], log: &Path) -> Process {
         Process::spawn_with(program, args, log, |command| command)
     }
 
-    /// Starts a program like [`Process::spawn`], but without SIGXFSZ. So a file that reaches its limit
-    /// ([`Process::limit_files`]) makes the write fail, and does not end the program.
+    /// Like [`Process::spawn`], but ignores SIGXFSZ, so hitting the file size limit
+    /// ([`Process::limit_file_size`]) fails the write instead of killing the process.
     pub fn spawn_without_sigxfsz(program: &Path, args: &[String], log: &Path) -> Process {
         let shell = ["-c", "trap '' XFSZ; exec \"$0\" \"$@\""].map(OsStr::new);
         let args: Vec<&OsStr> =
@@ -34,7 +33,7 @@ impl Process {
         Process::spawn(Path::new("/bin/sh"), &args, log)
     }
 
-    /// Starts a program like [`Process::spawn`]. `prepare` can set its environment and working folder.
+    /// Like [`Process::spawn`], but `prepare` can set the environment and working directory.
     pub fn spawn_with<A: AsRef<OsStr>>(
         program: &Path,
         args: &[A],
@@ -57,25 +56,25 @@ impl Process {
         self.child.id()
     }
 
-    /// Everything that the process has printed.
+    /// The process's output so far.
     pub fn log(&self) -> String {
         read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// Returns true while the process runs.
+    /// Returns true if the process is still running.
     pub fn is_running(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// Kills the process with SIGKILL, and waits until it has ended.
+    /// Kills the process with SIGKILL and waits for it to exit.
     pub fn kill(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
-    /// Ends the process with SIGTERM, and waits until it has ended.
+    /// Stops the process with SIGTERM and waits for it to exit.
     pub fn terminate(&mut self) -> ExitStatus {
-        // The process may have ended by itself already.
+        // The process may have already exited.
         if self.is_running() {
             self.signal(Signal::TERM);
         }
@@ -87,39 +86,38 @@ impl Process {
         self.signal(Signal::INT);
     }
 
-    /// Waits until the process has ended.
+    /// Waits for the process to exit.
     pub fn wait(&mut self) -> ExitStatus {
         wait::until_some(&format!("{} ends", self.name), || self.child.try_wait().ok().flatten())
     }
 
-    /// Stops the process with SIGSTOP, and waits until each of its threads has stopped. Its sockets stay
-    /// open.
+    /// Pauses the process with SIGSTOP and waits until all its threads have stopped. Its sockets stay open.
     pub fn pause(&self) {
         self.signal(Signal::STOP);
         wait::until(&format!("{} stands still", self.name), || {
             let threads = read_dir(format!("/proc/{}/task", self.id())).expect("its threads");
             threads.filter_map(Result::ok).all(|thread| {
-                // A thread that has just ended has no state.
+                // A thread that just exited has no state.
                 read_to_string(thread.path().join("stat")).map_or(true, |stat| stat.contains(") T "))
             })
         });
     }
 
-    /// Continues the process with SIGCONT.
+    /// Resumes the process with SIGCONT.
     pub fn resume(&self) {
         self.signal(Signal::CONT);
     }
 
-    /// Limits the length of files that the process writes, bytes. `None` removes the limit. For a program
-    /// that ignores SIGXFSZ, such as those of [`Process::spawn_without_sigxfsz`], this is like a full disk.
-    pub fn limit_files(&self, bytes: Option<u64>) {
+    /// Sets the process's file size limit in bytes, or removes it with `None`. If the process ignores
+    /// SIGXFSZ, as with [`Process::spawn_without_sigxfsz`], this simulates a full disk.
+    pub fn limit_file_size(&self, bytes: Option<u64>) {
         let known = getrlimit(Resource::Fsize);
         let limit = Rlimit { current: bytes, maximum: known.maximum };
         prlimit(Some(self.pid()), Resource::Fsize, limit)
             .unwrap_or_else(|error| panic!("the files of {} are not limited: {error}", self.name));
     }
 
-    /// Blocks until `ready` returns true. Panics with the log if the process ends before.
+    /// Blocks until `ready` returns true. Panics with the log if the process exits first.
     pub fn wait_ready(&mut self, mut ready: impl FnMut() -> bool) {
         let what = format!("{} is ready", self.name);
         wait::until(&what, || {

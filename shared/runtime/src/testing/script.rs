@@ -1,5 +1,5 @@
-//! Programs for Node.js that do what a test asks: one JSON request per line on stdin, and one JSON answer per
-//! line on stdout.
+//! Node.js scripts controlled by a test: one JSON request per line on stdin, one JSON response per line on
+//! stdout.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::npm;
 
-/// A running program.
+/// A running script.
 #[derive(Debug)]
 pub struct Script {
     child: Child,
@@ -18,8 +18,8 @@ pub struct Script {
 }
 
 impl Script {
-    /// Starts a program in a folder with these arguments, after installing the packages of the folder. It
-    /// believes the authorities in the file `authorities`, which may be empty.
+    /// Installs a directory's packages and runs a script there with these arguments. It trusts the CAs in the
+    /// file `authorities`, which may be empty.
     pub fn run(folder: &Path, arguments: &[&str], authorities: &str) -> Script {
         npm::install(folder);
         let mut child = Command::new("node")
@@ -35,9 +35,9 @@ impl Script {
         Script { child, requests, answers }
     }
 
-    /// Sends one request, and returns its answer. Panics if the answer is an error.
+    /// Sends a request and returns the response. Panics on an error response.
     #[track_caller]
-    pub fn ask(&mut self, op: &str, mut request: Value) -> Value {
+    pub fn call(&mut self, op: &str, mut request: Value) -> Value {
         request["op"] = op.into();
         writeln!(self.requests, "{request}").expect("the program runs");
         let mut line = String::new();

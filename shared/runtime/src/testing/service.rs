@@ -1,4 +1,4 @@
-//! The document service (program `rustidocs-server`).
+//! The document service (the `rustidocs-server` binary).
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -11,7 +11,7 @@ use super::{binary, ports};
 use crate::fs::create_dir_all;
 use crate::time::Duration;
 
-/// A running document service. It can be killed and started again.
+/// A running document service that can be killed and restarted.
 #[derive(Debug)]
 pub struct Service {
     port: u16,
@@ -23,21 +23,20 @@ pub struct Service {
 }
 
 impl Service {
-    /// Starts the service with options `--NAME VALUE`, and waits until `/healthz` replies 200. `cluster` is
-    /// the URL of the cluster, such as `redis://127.0.0.1:7000`. The log is a file in `folder`.
+    /// Starts the service with `--NAME VALUE` options and waits until `/healthz` returns 200. `cluster` is
+    /// the cluster URL, such as `redis://127.0.0.1:7000`. The log goes in `folder`.
     pub fn start_on(cluster: &str, folder: &Path, options: &[&str]) -> Service {
-        Service::with(["--cluster", cluster], folder, options)
+        Service::start_with(["--cluster", cluster], folder, options)
     }
 
-    /// Starts the service with a node of its own, whose port is `node_port`. Documents and log lie in
-    /// `folder`.
-    pub fn start_alone(folder: &Path, node_port: u16, options: &[&str]) -> Service {
-        // A folder with this name makes the service choose this port.
+    /// Starts the service with its own node on `node_port`. Documents and the log go in `folder`.
+    pub fn start_standalone(folder: &Path, node_port: u16, options: &[&str]) -> Service {
+        // A directory with this name makes the service pick this port.
         create_dir_all(folder.join(format!("cluster/{node_port}"))).expect("the folder of a node");
-        Service::with(["--data", &folder.to_string_lossy()], folder, options)
+        Service::start_with(["--data", &folder.to_string_lossy()], folder, options)
     }
 
-    fn with(documents: [&str; 2], folder: &Path, options: &[&str]) -> Service {
+    fn start_with(documents: [&str; 2], folder: &Path, options: &[&str]) -> Service {
         let port = ports::free_port();
         let mut service = Service {
             port,
@@ -50,12 +49,12 @@ impl Service {
         service
     }
 
-    /// Starts the service (again) on the same port, and waits until it is healthy.
+    /// Starts or restarts the service on the same port and waits until it is healthy.
     pub fn start(&mut self) {
         let mut args = vec!["--listen".to_owned(), self.address()];
         args.extend(self.documents.iter().cloned());
         args.extend(self.options.iter().cloned());
-        let mut process = Process::spawn_without_sigxfsz(&binary::ours(binary::SERVER), &args, &self.log);
+        let mut process = Process::spawn_without_sigxfsz(&binary::workspace_binary(binary::SERVER), &args, &self.log);
         process.wait_ready(|| self.get("/healthz").is_some_and(|answer| answer.starts_with("HTTP/1.1 200")));
         self.process = Some(process);
     }
@@ -65,20 +64,20 @@ impl Service {
         self.process = None;
     }
 
-    /// Ends the service with SIGTERM, and waits until it has ended.
+    /// Stops the service with SIGTERM and waits for it to exit.
     pub fn terminate(&mut self) {
         if let Some(mut process) = self.process.take() {
             process.terminate();
         }
     }
 
-    /// Ends the service with SIGTERM. Returns its exit status and its log.
+    /// Stops the service with SIGTERM and returns its exit status and log.
     pub fn stop(&mut self) -> (ExitStatus, String) {
         let mut process = self.process.take().expect("a running service");
         (process.terminate(), process.log())
     }
 
-    /// The process, while the service runs.
+    /// The process, if the service is running.
     pub fn process(&self) -> Option<&Process> {
         self.process.as_ref()
     }
@@ -88,12 +87,13 @@ impl Service {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Sends a GET request. Returns head and body of the reply unchanged, or `None` if there is no reply.
+    /// Sends a GET request. Returns the raw response headers and body, or `None` if there is no response.
     pub fn get(&self, path: &str) -> Option<String> {
         self.request("GET", path, "")
     }
 
-    /// Sends a request with a JSON body. Returns head and body of the reply, or `None` if there is no reply.
+    /// Sends a request with a JSON body. Returns the response headers and body, or `None` if there is no
+    /// response.
     pub fn request(&self, method: &str, path: &str, body: &str) -> Option<String> {
         let address = SocketAddr::from(([127, 0, 0, 1], self.port));
         let mut stream = RecordedStream::new(TcpStream::connect(address).ok()?, address);

@@ -5,19 +5,19 @@ use std::thread;
 
 use crate::time::{Duration, Instant, sleep};
 
-/// Timeout of [`until`]. It is long enough for a failover on a machine that is busy with a build.
+/// Timeout for [`until`], long enough for a failover on a machine busy with a build.
 pub const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The first and the longest pause between two checks. Most waits are short.
+/// Initial and maximum polling intervals. Most waits are short.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(1), Duration::from_millis(10));
 
-/// Blocks until `done` returns true. Panics with the text `what` after [`TIMEOUT`].
+/// Blocks until `done` returns true. Panics with the message `what` after [`TIMEOUT`].
 #[track_caller]
 pub fn until(what: &str, mut done: impl FnMut() -> bool) {
     until_some(what, || done().then_some(()));
 }
 
-/// Blocks like [`until`], until `find` returns a value.
+/// Like [`until`], but blocks until `find` returns a value.
 #[track_caller]
 pub fn until_some<T>(what: &str, mut find: impl FnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + TIMEOUT;
@@ -32,7 +32,7 @@ pub fn until_some<T>(what: &str, mut find: impl FnMut() -> Option<T>) -> T {
     }
 }
 
-/// Waits like [`until`], without blocking the runtime.
+/// Like [`until`], but does not block the runtime.
 pub async fn until_async<F: Future<Output = bool>>(what: &str, mut done: impl FnMut() -> F) {
     let deadline = Instant::now() + TIMEOUT;
     let mut pause = PAUSE.0;

@@ -1,4 +1,4 @@
-//! A blocking RESP connection: the shortest way to send a command to a server.
+//! A blocking RESP connection: the simplest way to send a command to a server.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -12,51 +12,51 @@ use shared::resp::{Protocol, ReplyDecoder, Value, write};
 /// Timeout for one reply.
 const REPLY_DEADLINE: Duration = Duration::from_secs(20);
 
-/// A connection to one server. It follows no redirects.
+/// A connection to one server. Does not follow redirects.
 #[derive(Debug)]
-pub struct Wire {
+pub struct BlockingConnection {
     stream: RecordedStream,
     decoder: ReplyDecoder,
     buf: BytesMut,
 }
 
-impl Wire {
+impl BlockingConnection {
     /// Connects with RESP2. Returns `None` if no server listens on this port.
-    pub fn try_connect(port: u16) -> Option<Wire> {
-        Wire::open(SocketAddr::from(([127, 0, 0, 1], port)))
+    pub fn try_connect(port: u16) -> Option<BlockingConnection> {
+        BlockingConnection::open(SocketAddr::from(([127, 0, 0, 1], port)))
     }
 
-    fn open(address: SocketAddr) -> Option<Wire> {
+    fn open(address: SocketAddr) -> Option<BlockingConnection> {
         let stream = TcpStream::connect_timeout(&address, REPLY_DEADLINE).ok()?;
         stream.set_read_timeout(Some(REPLY_DEADLINE)).ok()?;
         stream.set_nodelay(true).ok()?;
         let stream = RecordedStream::new(stream, address);
-        Some(Wire { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() })
+        Some(BlockingConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() })
     }
 
     /// Connects with RESP2.
-    pub fn connect(port: u16) -> Wire {
-        Wire::try_connect(port).unwrap_or_else(|| panic!("nobody listens on port {port}"))
+    pub fn connect(port: u16) -> BlockingConnection {
+        BlockingConnection::try_connect(port).unwrap_or_else(|| panic!("nobody listens on port {port}"))
     }
 
     /// Connects to another machine with RESP2.
-    pub fn connect_to(address: SocketAddr) -> Wire {
-        Wire::open(address).unwrap_or_else(|| panic!("nobody listens at {address}"))
+    pub fn connect_to(address: SocketAddr) -> BlockingConnection {
+        BlockingConnection::open(address).unwrap_or_else(|| panic!("nobody listens at {address}"))
     }
 
-    /// A second handle of the connection, so that one thread can send while another one reads.
-    pub fn again(&self) -> Wire {
+    /// Returns a second handle to the connection, so one thread can send while another reads.
+    pub fn duplicate(&self) -> BlockingConnection {
         let stream = self.stream.duplicate();
-        Wire { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() }
+        BlockingConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), buf: BytesMut::new() }
     }
 
     /// Closes the connection for all its handles.
-    pub fn hang_up(&self) {
+    pub fn shutdown(&self) {
         let _ended_already = self.stream.shutdown(Shutdown::Both);
     }
 
     /// Switches to RESP3.
-    pub fn resp3(mut self) -> Wire {
+    pub fn resp3(mut self) -> BlockingConnection {
         self.send(&["HELLO", "3"]);
         self.decoder.set_protocol(Protocol::Resp3);
         let answer = self.read();
@@ -69,7 +69,7 @@ impl Wire {
         self.try_call(args).unwrap_or_else(|| panic!("no answer to {}", args[0].as_ref().escape_ascii()))
     }
 
-    /// Sends a request and reads its reply. Returns `None` if the connection breaks or no reply comes.
+    /// Sends a request and reads its reply. Returns `None` if the connection is lost or no reply arrives.
     pub fn try_call<A: AsRef<[u8]>>(&mut self, args: &[A]) -> Option<Value> {
         self.try_send(args)?;
         self.try_read()
@@ -80,12 +80,12 @@ impl Wire {
         self.try_send(args).expect("a request is sent");
     }
 
-    /// Sends these bytes unchanged.
+    /// Sends raw bytes.
     pub fn send_raw(&mut self, bytes: &[u8]) {
         self.try_send_raw(bytes).expect("bytes are sent");
     }
 
-    /// Sends these bytes unchanged. Returns `None` if the connection breaks.
+    /// Sends raw bytes. Returns `None` if the connection is lost.
     pub fn try_send_raw(&mut self, bytes: &[u8]) -> Option<()> {
         self.stream.write_all(bytes).ok()
     }
@@ -95,7 +95,7 @@ impl Wire {
         self.try_read().expect("an answer")
     }
 
-    /// Reads the next reply or message. Returns `None` if the connection ends or nothing comes.
+    /// Reads the next reply or message. Returns `None` if the connection closes or nothing arrives.
     pub fn try_read(&mut self) -> Option<Value> {
         loop {
             match self.decoder.next(&mut self.buf) {

@@ -1,12 +1,12 @@
-//! TLS by rustls: certificates, keys, and whom a connection believes. Everything is read from PEM files.
+//! TLS using rustls: certificates, keys and trust, all loaded from PEM files.
 //!
 //! # Layout
 //!
-//! - [`ServerTls`], [`ClientTls`]: the two ends. [`super::net`] puts them on its connections.
-//! - [`pem`]: the files. [`Distrust`]: why a server is not believed.
-//! - `stream`: a socket with a session on it. `session`: the session itself, without a socket.
+//! - [`ServerTls`], [`ClientTls`]: the two ends. [`super::net`] applies them to its connections.
+//! - [`pem`]: PEM files. [`TrustError`]: why a server is not trusted.
+//! - `stream`: a TLS session over a socket. `session`: the session itself, without I/O.
 
-mod distrust;
+mod trust_error;
 pub mod pem;
 mod session;
 mod stream;
@@ -28,13 +28,13 @@ use rustls::{
 };
 use tokio::io::{AsyncRead, AsyncWrite};
 
-pub use self::distrust::Distrust;
+pub use self::trust_error::TrustError;
 use self::pem::{Authorities, BadPem, Identity};
-pub(super) use self::session::Session;
-use self::session::Side;
+pub(super) use self::session::TlsSession;
+use self::session::TlsEndpoint;
 pub(super) use self::stream::TlsStream;
 
-/// The versions of TLS that a server speaks: `TLSv1.2` and `TLSv1.3`.
+/// The TLS versions a server supports: `TLSv1.2` and `TLSv1.3`.
 #[derive(Debug, Clone)]
 pub struct Versions(Vec<&'static SupportedProtocolVersion>);
 
@@ -44,7 +44,7 @@ impl Default for Versions {
     }
 }
 
-/// Parses names with spaces between them. No name means all versions.
+/// Parses space-separated names. An empty list means all versions.
 impl FromStr for Versions {
     type Err = String;
 
@@ -52,33 +52,33 @@ impl FromStr for Versions {
         let version = |name: &str| match name.to_ascii_lowercase().as_str() {
             "tlsv1.2" => Ok(&TLS12),
             "tlsv1.3" => Ok(&TLS13),
-            _ => Err(format!("{name} is not spoken here; TLSv1.2 and TLSv1.3 are")),
+            _ => Err(format!("unsupported protocol {name}: use TLSv1.2 or TLSv1.3")),
         };
         let versions = text.split_whitespace().map(version).collect::<Result<Vec<_>, _>>()?;
         Ok(if versions.is_empty() { Versions::default() } else { Versions(versions) })
     }
 }
 
-/// What a server asks of the certificates of its clients.
+/// A server's client certificate policy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClientCertificates {
-    /// None is asked for.
+    /// No certificate is requested.
     Ignored,
-    /// A client without one is welcome. If it has one, these authorities must have signed it.
+    /// A certificate is optional, but if presented must be signed by these CAs.
     Optional(Authorities),
-    /// Every client needs one that these authorities have signed.
+    /// Every client must present a certificate signed by these CAs.
     Required(Authorities),
 }
 
-/// The server's end of encrypted connections. Cloning is cheap.
+/// Server-side TLS configuration. Cheap to clone.
 #[derive(Clone)]
 pub struct ServerTls(Arc<ServerConfig>);
 
 impl ServerTls {
-    /// A server with this certificate. `protocols` are the names of the protocols above TLS (ALPN).
+    /// Creates a server configuration with this certificate. `protocols` are the ALPN protocol names.
     ///
     /// # Errors
-    /// A file holds nothing useful, or the key does not belong to the certificate.
+    /// A file has no usable content, or the key does not match the certificate.
     pub fn new(
         identity: &Identity,
         clients: &ClientCertificates,
@@ -95,56 +95,55 @@ impl ServerTls {
                     ClientCertificates::Optional(_) => builder.allow_unauthenticated(),
                     _ => builder,
                 };
-                builder.build().map_err(|error| authorities.bad(error.to_string()))?
+                builder.build().map_err(|error| authorities.invalid(error.to_string()))?
             }
         };
         let config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&versions.0)
-            .map_err(|error| identity.bad(&error))?
+            .map_err(|error| identity.invalid(&error))?
             .with_client_cert_verifier(verifier)
             .with_single_cert(identity.certificates()?, identity.key()?);
-        let mut config = config.map_err(|error| identity.bad(&error))?;
+        let mut config = config.map_err(|error| identity.invalid(&error))?;
         config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
         Ok(ServerTls(Arc::new(config)))
     }
 
-    /// Begins a session on a socket.
+    /// Starts a session on a socket.
     pub(super) fn accept<S>(&self, socket: S) -> io::Result<TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
         let side = UnbufferedServerConnection::new(Arc::clone(&self.0)).map_err(io::Error::other)?;
-        Ok(TlsStream::new(socket, Side::Server(side)))
+        Ok(TlsStream::new(socket, TlsEndpoint::Server(side)))
     }
 }
 
-/// The names in the certificate of a server.
+/// Controls verification of the names in a server's certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ServerNames {
-    /// One of them must be the host that the client connects to.
+pub enum HostnameVerification {
+    /// One of the names must match the host being connected to.
     Checked,
-    /// They do not matter. The authorities sign only servers that may be believed, as between the nodes of a
-    /// cluster.
+    /// Names are not checked. Use when the CAs only sign trusted servers, as between cluster nodes.
     Ignored,
 }
 
-/// The client's end of encrypted connections. Cloning is cheap.
+/// Client-side TLS configuration. Cheap to clone.
 #[derive(Clone)]
 pub struct ClientTls(Arc<ClientConfig>);
 
 impl ClientTls {
-    /// A client that believes servers with a certificate of these authorities. It shows its own certificate
-    /// to servers that ask for one.
+    /// Creates a client that trusts certificates from these CAs, and presents its own when a server requests
+    /// one.
     ///
     /// # Errors
-    /// A file holds nothing useful, or the key does not belong to the certificate.
+    /// A file has no usable content, or the key does not match the certificate.
     pub fn new(
         authorities: &Authorities,
         identity: Option<&Identity>,
-        names: ServerNames,
+        names: HostnameVerification,
     ) -> Result<ClientTls, BadPem> {
         let provider = provider();
-        let refused = |why: String| authorities.bad(why);
+        let refused = |why: String| authorities.invalid(why);
         let roots = Arc::new(authorities.roots()?);
         let chains = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider))
             .build()
@@ -158,12 +157,12 @@ impl ClientTls {
             None => config.with_no_client_auth(),
             Some(identity) => config
                 .with_client_auth_cert(identity.certificates()?, identity.key()?)
-                .map_err(|error| identity.bad(&error))?,
+                .map_err(|error| identity.invalid(&error))?,
         };
         Ok(ClientTls(Arc::new(config)))
     }
 
-    /// Begins a session on a socket that is connected to `host`, a name or an IP address.
+    /// Starts a session on a socket connected to `host`, a name or IP address.
     pub(super) fn connect<S>(&self, socket: S, host: &str) -> io::Result<TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
@@ -173,7 +172,7 @@ impl ClientTls {
             Err(_) => ServerName::try_from(host.to_owned()).map_err(io::Error::other)?,
         };
         let side = UnbufferedClientConnection::new(Arc::clone(&self.0), name).map_err(io::Error::other)?;
-        Ok(TlsStream::new(socket, Side::Client(side)))
+        Ok(TlsStream::new(socket, TlsEndpoint::Client(side)))
     }
 }
 
@@ -189,19 +188,16 @@ impl fmt::Debug for ClientTls {
     }
 }
 
-#[expect(
-    deprecated,
-    reason = "it lacks post-quantum key exchange: docs/decisions/tls.md says why it is used"
-)]
+#[expect(deprecated, reason = "lacks post-quantum key exchange; see docs/decisions/tls.md for the rationale")]
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
-/// Decides which servers are believed.
+/// Verifies server certificates.
 #[derive(Debug)]
 struct Verifier {
     chains: Arc<WebPkiServerVerifier>,
-    names: ServerNames,
+    names: HostnameVerification,
 }
 
 impl ServerCertVerifier for Verifier {
@@ -215,9 +211,9 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         use CertificateError::{NotValidForName, NotValidForNameContext};
         match self.chains.verify_server_cert(certificate, intermediates, name, ocsp, now) {
-            // The name is checked last, when everything else is right.
+            // The name is checked last, so all other checks have passed.
             Err(Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. }))
-                if self.names == ServerNames::Ignored =>
+                if self.names == HostnameVerification::Ignored =>
             {
                 Ok(ServerCertVerified::assertion())
             }

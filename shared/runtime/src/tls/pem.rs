@@ -1,5 +1,5 @@
-//! PEM files: certificates, keys and authorities. They are compared by their contents, so that a changed file
-//! is seen whatever its times say.
+//! PEM files: certificates, keys and CAs. They are compared by content, so changes are detected regardless of
+//! timestamps.
 
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
@@ -10,22 +10,22 @@ use rustls::{Error, RootCertStore};
 
 use crate::fs;
 
-/// Places where systems keep the authorities that browsers believe too: Debian and Arch, then Fedora.
+/// Locations of the system CA bundle, which browsers also trust: Debian and Arch, then Fedora.
 const SYSTEM_AUTHORITIES: [&str; 2] =
     ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt"];
 
-/// The reason why a file cannot be used.
+/// The reason a PEM file is unusable.
 #[derive(Debug, thiserror::Error)]
 pub enum BadPem {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error("{path}: {source}")]
     Unreadable {
         /// The file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// Its contents are of no use.
+    /// The file has no usable content.
     #[error("{path}: {why}")]
     Useless {
         /// The file.
@@ -35,7 +35,7 @@ pub enum BadPem {
     },
 }
 
-/// A file as it was read.
+/// A loaded PEM file.
 #[derive(Clone, PartialEq, Eq)]
 struct PemFile {
     path: PathBuf,
@@ -51,28 +51,28 @@ impl PemFile {
         }
     }
 
-    fn bad(&self, why: impl Into<String>) -> BadPem {
+    fn invalid(&self, why: impl Into<String>) -> BadPem {
         BadPem::Useless { path: self.path.clone(), why: why.into() }
     }
 
     fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, BadPem> {
         let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&self.text).collect();
         match certificates {
-            Ok(certificates) if certificates.is_empty() => Err(self.bad("it holds no certificate")),
+            Ok(certificates) if certificates.is_empty() => Err(self.invalid("no certificate found")),
             Ok(certificates) => Ok(certificates),
-            Err(error) => Err(self.bad(error.to_string())),
+            Err(error) => Err(self.invalid(error.to_string())),
         }
     }
 }
 
-/// It shows no contents, because they may be a key.
+/// Omits the contents, which may be a private key.
 impl fmt::Debug for PemFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.path.fmt(f)
     }
 }
 
-/// A certificate, with those that lead to its authority, and its key.
+/// A certificate chain and its private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     certificate: PemFile,
@@ -83,7 +83,7 @@ impl Identity {
     /// Reads both files.
     ///
     /// # Errors
-    /// One of them cannot be read.
+    /// Either file cannot be read.
     pub fn read(certificate: &Path, key: &Path) -> Result<Identity, BadPem> {
         Ok(Identity { certificate: PemFile::read(certificate)?, key: PemFile::read(key)? })
     }
@@ -94,21 +94,21 @@ impl Identity {
 
     pub(super) fn key(&self) -> Result<PrivateKeyDer<'static>, BadPem> {
         PrivateKeyDer::from_pem_slice(&self.key.text)
-            .map_err(|_| self.key.bad("it holds no private key, or one with a password"))
+            .map_err(|_| self.key.invalid("no private key found, or the key is password-protected"))
     }
 
-    /// The reason why rustls does not take this certificate and this key.
-    pub(super) fn bad(&self, error: &Error) -> BadPem {
+    /// Explains why rustls rejected this certificate and key.
+    pub(super) fn invalid(&self, error: &Error) -> BadPem {
         match error {
             Error::InconsistentKeys(_) => {
-                self.key.bad(format!("the key does not belong to {}", self.certificate.path.display()))
+                self.key.invalid(format!("the key does not match {}", self.certificate.path.display()))
             }
-            error => self.certificate.bad(error.to_string()),
+            error => self.certificate.invalid(error.to_string()),
         }
     }
 }
 
-/// Authorities whose certificates are believed.
+/// Trusted certificate authorities.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Authorities(PemFile);
 
@@ -116,16 +116,16 @@ impl Authorities {
     /// Reads a file with one or more certificates.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// The file cannot be read.
     pub fn read(path: &Path) -> Result<Authorities, BadPem> {
         PemFile::read(path).map(Authorities)
     }
 
-    /// Reads the authorities of the operating system.
+    /// Loads the system CAs.
     ///
     /// # Errors
-    /// The system has none at the usual places.
-    pub fn of_system() -> Result<Authorities, BadPem> {
+    /// No CA bundle is found in the standard locations.
+    pub fn from_system() -> Result<Authorities, BadPem> {
         let [first, other] = SYSTEM_AUTHORITIES.map(Path::new);
         Authorities::read(first).or_else(|error| Authorities::read(other).map_err(|_| error))
     }
@@ -133,10 +133,10 @@ impl Authorities {
     pub(super) fn roots(&self) -> Result<RootCertStore, BadPem> {
         let mut roots = RootCertStore::empty();
         let (added, _) = roots.add_parsable_certificates(self.0.certificates()?);
-        if added == 0 { Err(self.0.bad("none of its certificates can be read")) } else { Ok(roots) }
+        if added == 0 { Err(self.0.invalid("no valid certificates found")) } else { Ok(roots) }
     }
 
-    pub(super) fn bad(&self, why: String) -> BadPem {
-        self.0.bad(why)
+    pub(super) fn invalid(&self, why: String) -> BadPem {
+        self.0.invalid(why)
     }
 }

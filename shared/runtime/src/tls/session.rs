@@ -1,4 +1,4 @@
-//! A TLS session without a socket: it turns bytes of the network into bytes of the other program, and back.
+//! A sans-I/O TLS session that converts between network bytes and application data.
 
 use std::{fmt, io};
 
@@ -6,62 +6,62 @@ use rustls::client::UnbufferedClientConnection;
 use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, EncodeError, EncryptError, UnbufferedStatus, WriteTraffic};
 
-/// Takes decrypted bytes, and returns how many of them it had room for.
-pub(super) type Reader<'r> = &'r mut dyn FnMut(&[u8]) -> usize;
+/// Receives decrypted bytes and returns how many it accepted.
+pub(super) type PlaintextSink<'r> = &'r mut dyn FnMut(&[u8]) -> usize;
 
-/// Room for the header and the tag of a record, bytes.
+/// Space for a record's header and tag, in bytes.
 const RECORD_OVERHEAD: usize = 64;
 
-/// Buffers of a quiet session that are longer than this are freed, bytes.
+/// An idle session frees buffers larger than this many bytes.
 const KEPT_BYTES: usize = 4 * 1024;
 
 /// One end of a session.
-pub(super) enum Side {
+pub(super) enum TlsEndpoint {
     Client(UnbufferedClientConnection),
     Server(UnbufferedServerConnection),
 }
 
-/// A session with the bytes that wait in it.
-pub(crate) struct Session {
-    side: Side,
-    /// The beginning of a record whose rest has not arrived.
+/// A session and its buffered data.
+pub(crate) struct TlsSession {
+    side: TlsEndpoint,
+    /// A partially received record.
     incoming: Vec<u8>,
-    /// Decrypted bytes that nobody has read. The first `read` of them were read.
+    /// Buffered plaintext. The first `read` bytes have been consumed.
     plain: Vec<u8>,
     read: usize,
-    /// Encrypted bytes for the network. The first `sent` of them were sent.
+    /// Outgoing ciphertext. The first `sent` bytes have been sent.
     outgoing: Vec<u8>,
     sent: usize,
-    /// True once the handshake allows data.
+    /// True once the handshake permits application data.
     pub(super) is_open: bool,
-    /// True if the other side sends no more.
+    /// True once the peer has finished sending.
     pub(super) is_ended: bool,
-    /// True after an error. Then the session is of no more use.
+    /// True after an error, which makes the session unusable.
     has_failed: bool,
 }
 
-/// The state after some records.
-enum Step {
+/// The state after processing some records.
+enum Progress {
     /// There may be more to do.
     Busy,
-    /// The other side sends no more.
+    /// The peer has finished sending.
     Ended,
-    /// More bytes must arrive.
+    /// More input is needed.
     Blocked,
-    /// Data may be sent.
+    /// Data can be sent.
     Open,
 }
 
-/// Data that is encrypted as soon as the session allows it.
+/// Data to encrypt as soon as the session allows.
 enum Outgoing<'o> {
     Nothing,
     Data(&'o [u8]),
     Goodbye,
 }
 
-impl Session {
-    pub(super) fn new(side: Side) -> Session {
-        Session {
+impl TlsSession {
+    pub(super) fn new(side: TlsEndpoint) -> TlsSession {
+        TlsSession {
             side,
             incoming: Vec::new(),
             plain: Vec::new(),
@@ -74,39 +74,39 @@ impl Session {
         }
     }
 
-    /// Takes bytes that came from the network. Decrypted data goes to `reader`, and the rest waits here.
+    /// Processes bytes from the network. Decrypted data goes to `reader`, and the rest is buffered.
     ///
     /// # Errors
-    /// The other side broke the protocol, or its certificate is refused. What it must be told is among the
-    /// bytes for the network.
-    pub(super) fn receive(&mut self, records: &mut [u8], reader: Reader<'_>) -> io::Result<()> {
+    /// The peer violated the protocol, or its certificate was rejected. The alert for it is queued in the
+    /// outgoing bytes.
+    pub(super) fn receive(&mut self, records: &mut [u8], reader: PlaintextSink<'_>) -> io::Result<()> {
         if self.incoming.is_empty() {
             let used = self.process(records, reader, Outgoing::Nothing)?;
             self.incoming.extend_from_slice(&records[used..]);
         } else {
             self.incoming.extend_from_slice(records);
-            self.go_on(reader, Outgoing::Nothing)?;
+            self.process_buffered(reader, Outgoing::Nothing)?;
         }
         Ok(())
     }
 
     /// Begins or continues the handshake.
     pub(super) fn advance(&mut self) -> io::Result<()> {
-        self.go_on(&mut |_| 0, Outgoing::Nothing)
+        self.process_buffered(&mut |_| 0, Outgoing::Nothing)
     }
 
     /// Encrypts data for the network.
     pub(super) fn encrypt(&mut self, data: &[u8]) -> io::Result<()> {
-        self.go_on(&mut |_| 0, Outgoing::Data(data))
+        self.process_buffered(&mut |_| 0, Outgoing::Data(data))
     }
 
-    /// Tells the other side that no more comes.
-    pub(super) fn say_goodbye(&mut self) -> io::Result<()> {
-        self.go_on(&mut |_| 0, Outgoing::Goodbye)
+    /// Notifies the peer that no more data follows.
+    pub(super) fn send_close_notify(&mut self) -> io::Result<()> {
+        self.process_buffered(&mut |_| 0, Outgoing::Goodbye)
     }
 
-    /// Processes the bytes that wait here.
-    fn go_on(&mut self, reader: Reader<'_>, outgoing: Outgoing<'_>) -> io::Result<()> {
+    /// Processes buffered bytes.
+    fn process_buffered(&mut self, reader: PlaintextSink<'_>, outgoing: Outgoing<'_>) -> io::Result<()> {
         let mut incoming = std::mem::take(&mut self.incoming);
         let used = self.process(&mut incoming, reader, outgoing)?;
         if used < incoming.len() {
@@ -116,8 +116,8 @@ impl Session {
         Ok(())
     }
 
-    /// Processes records. Returns the number of bytes that are not needed any more.
-    fn process(&mut self, records: &mut [u8], reader: Reader<'_>, data: Outgoing<'_>) -> io::Result<usize> {
+    /// Processes records and returns the number of bytes that can be discarded.
+    fn process(&mut self, records: &mut [u8], reader: PlaintextSink<'_>, data: Outgoing<'_>) -> io::Result<usize> {
         if self.has_failed {
             return Err(io::ErrorKind::BrokenPipe.into());
         }
@@ -126,22 +126,22 @@ impl Session {
             let (discard, step) = self.step(&mut records[used..], reader, &data);
             used += discard;
             match step {
-                Ok(Step::Busy) => {}
-                Ok(Step::Ended) => self.is_ended = true,
-                // Nothing can be said after a goodbye.
-                Ok(Step::Blocked) if matches!(data, Outgoing::Data(_)) => {
+                Ok(Progress::Busy) => {}
+                Ok(Progress::Ended) => self.is_ended = true,
+                // Nothing can be sent after close_notify.
+                Ok(Progress::Blocked) if matches!(data, Outgoing::Data(_)) => {
                     return Err(io::ErrorKind::BrokenPipe.into());
                 }
-                Ok(Step::Blocked) => return Ok(used),
-                Ok(Step::Open) => {
+                Ok(Progress::Blocked) => return Ok(used),
+                Ok(Progress::Open) => {
                     self.is_open = true;
                     return Ok(used);
                 }
                 Err(error) => {
                     (self.has_failed, self.is_ended) = (true, true);
-                    // The other side is told why. Nothing more may be decrypted.
-                    while self.has_message()
-                        && let (discard, Ok(Step::Busy)) =
+                    // Alert the peer, but do not decrypt anything further.
+                    while self.wants_write()
+                        && let (discard, Ok(Progress::Busy)) =
                             self.step(&mut records[used..], reader, &Outgoing::Nothing)
                     {
                         used += discard;
@@ -155,89 +155,89 @@ impl Session {
     fn step(
         &mut self,
         records: &mut [u8],
-        reader: Reader<'_>,
+        reader: PlaintextSink<'_>,
         data: &Outgoing<'_>,
-    ) -> (usize, io::Result<Step>) {
-        // Data keeps its order, so nothing overtakes what waits.
+    ) -> (usize, io::Result<Progress>) {
+        // Preserve ordering: new data must not overtake buffered data.
         let plain = &mut self.plain;
         let mut deliver = |bytes: &[u8]| {
             let taken = if plain.is_empty() { reader(bytes) } else { 0 };
             plain.extend_from_slice(&bytes[taken..]);
         };
         match &mut self.side {
-            Side::Client(side) => {
+            TlsEndpoint::Client(side) => {
                 handle(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
             }
-            Side::Server(side) => {
+            TlsEndpoint::Server(side) => {
                 handle(side.process_tls_records(records), &mut deliver, &mut self.outgoing, data)
             }
         }
     }
 
-    /// True if the session itself has something to say.
-    fn has_message(&self) -> bool {
+    /// True if the session has a protocol message to send.
+    fn wants_write(&self) -> bool {
         match &self.side {
-            Side::Client(side) => side.wants_write(),
-            Side::Server(side) => side.wants_write(),
+            TlsEndpoint::Client(side) => side.wants_write(),
+            TlsEndpoint::Server(side) => side.wants_write(),
         }
     }
 
-    /// True if decrypted data waits here.
+    /// True if decrypted data is buffered.
     pub(super) fn has_data(&self) -> bool {
         !self.plain.is_empty()
     }
 
-    /// Gives data that waits here to `reader`, and returns its length.
-    pub(super) fn take_data(&mut self, reader: Reader<'_>) -> usize {
+    /// Passes buffered data to `reader` and returns its length.
+    pub(super) fn take_data(&mut self, reader: PlaintextSink<'_>) -> usize {
         let taken = reader(&self.plain[self.read..]);
         self.read += taken;
         if self.read == self.plain.len() {
             self.read = 0;
-            empty(&mut self.plain);
+            reset_buffer(&mut self.plain);
         }
         taken
     }
 
-    /// The encrypted bytes that are to be sent.
+    /// The ciphertext waiting to be sent.
     pub(super) fn unsent(&self) -> &[u8] {
         &self.outgoing[self.sent..]
     }
 
-    /// Records that the network has taken this many of them.
-    pub(super) fn sent(&mut self, bytes: usize) {
+    /// Marks this many outgoing bytes as sent.
+    pub(super) fn mark_sent(&mut self, bytes: usize) {
         self.sent += bytes;
         if self.sent == self.outgoing.len() {
             self.sent = 0;
-            empty(&mut self.outgoing);
+            reset_buffer(&mut self.outgoing);
         }
     }
 }
 
-impl fmt::Debug for Session {
+impl fmt::Debug for TlsSession {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Session").field("is_open", &self.is_open).finish_non_exhaustive()
     }
 }
 
-fn empty(buffer: &mut Vec<u8>) {
+fn reset_buffer(buffer: &mut Vec<u8>) {
     buffer.clear();
     if buffer.capacity() > KEPT_BYTES {
         *buffer = Vec::new();
     }
 }
 
-/// Does what the state of a session asks for. Returns the number of bytes that are not needed any more.
+/// Acts on the session's current state and returns the number of bytes that can be discarded.
 fn handle<D>(
     status: UnbufferedStatus<'_, '_, D>,
     deliver: &mut dyn FnMut(&[u8]),
     outgoing: &mut Vec<u8>,
     data: &Outgoing<'_>,
-) -> (usize, io::Result<Step>) {
+) -> (usize, io::Result<Progress>) {
     let UnbufferedStatus { mut discard, state } = status;
     let step = match state {
         Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
         Ok(ConnectionState::ReadTraffic(mut traffic)) => {
-            let mut step = Ok(Step::Busy);
+            let mut step = Ok(Progress::Busy);
             while let Some(record) = traffic.next_record() {
                 match record {
                     Ok(record) => {
@@ -258,16 +258,16 @@ fn handle<D>(
                 EncodeError::AlreadyEncoded => None,
             })
         })
-        .map(|()| Step::Busy),
+        .map(|()| Progress::Busy),
         Ok(ConnectionState::TransmitTlsData(message)) => {
-            // It is sent before anything that follows.
+            // It will be sent ahead of any later data.
             message.done();
-            Ok(Step::Busy)
+            Ok(Progress::Busy)
         }
-        Ok(ConnectionState::WriteTraffic(traffic)) => write(traffic, outgoing, data).map(|()| Step::Open),
-        Ok(ConnectionState::PeerClosed) => Ok(Step::Ended),
-        // Both sides have ended, or the handshake goes on.
-        Ok(_) => Ok(Step::Blocked),
+        Ok(ConnectionState::WriteTraffic(traffic)) => write(traffic, outgoing, data).map(|()| Progress::Open),
+        Ok(ConnectionState::PeerClosed) => Ok(Progress::Ended),
+        // Both sides have closed, or the handshake is still in progress.
+        Ok(_) => Ok(Progress::Blocked),
     };
     (discard, step)
 }
@@ -288,8 +288,7 @@ fn write<D>(mut traffic: WriteTraffic<'_, D>, outgoing: &mut Vec<u8>, data: &Out
     }
 }
 
-/// Appends what `encode` writes into the room that it is given. It returns the length, or else the room that
-/// it needs.
+/// Appends the output of `encode`, which returns either the length written or the buffer size it needs.
 fn append(
     outgoing: &mut Vec<u8>,
     mut room: usize,
@@ -306,7 +305,7 @@ fn append(
             Err(Some(needed)) if needed > room => room = needed,
             Err(_) => {
                 outgoing.truncate(start);
-                return Err(io::Error::other("the keys of this TLS connection are used up"));
+                return Err(io::Error::other("this TLS connection has reached its key usage limit"));
             }
         }
     }

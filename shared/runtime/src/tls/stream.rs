@@ -1,8 +1,8 @@
-//! A socket with a TLS session on it.
+//! A TLS session over a socket.
 //!
-//! A write is one record. It counts as written when the socket has taken all of the record, because the other
-//! side can read no part of one. So a writer knows what may have arrived when a connection breaks, as on a
-//! plain socket, and there is nothing to flush.
+//! Each write is one record, and only counts as written once the socket has accepted all of it, since the
+//! peer cannot read a partial record. As with a plain socket, a writer therefore knows what may have arrived
+//! if the connection is lost, and there is nothing to flush.
 
 use std::cell::RefCell;
 use std::io;
@@ -11,45 +11,46 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 
-use super::session::{Reader, Session, Side};
+use super::session::{PlaintextSink, TlsSession, TlsEndpoint};
 
-/// Most data in one record, bytes (RFC 8446, 5.1).
+/// Maximum record payload in bytes (RFC 8446, 5.1).
 const RECORD_BYTES: usize = 16 * 1024;
 
-/// Number of encrypted bytes that are read at once.
+/// Number of ciphertext bytes per read.
 const READ_BYTES: usize = 64 * 1024;
 
 thread_local! {
-    /// Buffer for encrypted bytes. All connections of a thread share it, so that quiet ones need no memory.
+    /// Ciphertext buffer, shared by all connections on a thread so that idle ones use no memory.
     static RECORDS: RefCell<Vec<u8>> = RefCell::new(vec![0; READ_BYTES]);
 }
 
-/// A socket with a session on it.
+/// A TLS session over a socket.
 #[derive(Debug)]
 pub(crate) struct TlsStream<S> {
     socket: S,
-    session: Session,
-    /// Length of the data whose record the socket has not taken completely, bytes. The next write must begin
-    /// with the same data.
+    session: TlsSession,
+    /// Length in bytes of the data in a partially written record. The next write must start with the same
+    /// data.
     unfinished: usize,
     /// True once the handshake is complete and sent.
     is_ready: bool,
-    /// True once the other side was told that no more comes.
+    /// True once close_notify has been sent to the peer.
     said_goodbye: bool,
-    /// The error that ended the reading side, until a read returns it. What arrived before it is read first.
+    /// The error that ended the read side, held until a read returns it. Data received earlier is returned
+    /// first.
     broken: Option<io::Error>,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
-    pub(super) fn new(socket: S, side: Side) -> TlsStream<S> {
-        TlsStream::from_parts(socket, Session::new(side))
+    pub(super) fn new(socket: S, side: TlsEndpoint) -> TlsStream<S> {
+        TlsStream::from_parts(socket, TlsSession::new(side))
     }
 
-    pub(crate) fn from_parts(socket: S, session: Session) -> TlsStream<S> {
+    pub(crate) fn from_parts(socket: S, session: TlsSession) -> TlsStream<S> {
         TlsStream { socket, session, unfinished: 0, is_ready: false, said_goodbye: false, broken: None }
     }
 
-    pub(crate) fn into_parts(self) -> (S, Session) {
+    pub(crate) fn into_parts(self) -> (S, TlsSession) {
         (self.socket, self.session)
     }
 
@@ -57,7 +58,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         &self.socket
     }
 
-    /// Does the handshake.
+    /// Drives the handshake.
     pub(crate) fn poll_handshake(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.is_ready {
             self.session.advance()?;
@@ -65,7 +66,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
             if self.session.is_open {
                 self.is_ready = true;
             } else if self.session.is_ended {
-                let why = "the other side ended the connection during the TLS handshake";
+                let why = "the peer closed the connection during the TLS handshake";
                 return Poll::Ready(Err(io::Error::new(io::ErrorKind::UnexpectedEof, why)));
             } else {
                 ready!(self.poll_receive(cx, &mut |_| 0))?;
@@ -74,12 +75,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Reads data, and returns its length. Zero means that no more comes.
-    pub(crate) fn poll_read(&mut self, cx: &mut Context<'_>, reader: Reader<'_>) -> Poll<io::Result<usize>> {
+    /// Reads data and returns its length. Zero means end of stream.
+    pub(crate) fn poll_read(&mut self, cx: &mut Context<'_>, reader: PlaintextSink<'_>) -> Poll<io::Result<usize>> {
         if self.broken.is_none() {
             ready!(self.poll_handshake(cx))?;
         }
-        // The first data may come together with the end of the handshake.
+        // The first data may arrive with the end of the handshake.
         if self.session.has_data() {
             return Poll::Ready(Ok(self.session.take_data(reader)));
         }
@@ -101,7 +102,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(read))
     }
 
-    /// Writes the beginning of `data`, and returns its length.
+    /// Writes a prefix of `data` and returns its length.
     pub(crate) fn poll_write(&mut self, cx: &mut Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
         ready!(self.poll_handshake(cx))?;
         if self.unfinished == 0 {
@@ -115,7 +116,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         ready!(self.poll_flush(cx))?;
         match std::mem::take(&mut self.unfinished) {
             written if written <= data.len() => Poll::Ready(Ok(written)),
-            _ => Poll::Ready(Err(io::Error::other("a write did not repeat the data of the one before"))),
+            _ => Poll::Ready(Err(io::Error::other("a write was retried with different data"))),
         }
     }
 
@@ -143,22 +144,22 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Tells the other side that no more data comes. What it still sends is read and dropped.
-    pub(crate) fn poll_goodbye(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    /// Notifies the peer that no more data follows. Anything else it sends is read and discarded.
+    pub(crate) fn poll_close_notify(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if self.is_ready && !std::mem::replace(&mut self.said_goodbye, true) {
-            self.session.say_goodbye()?;
+            self.session.send_close_notify()?;
         }
         self.poll_flush(cx)
     }
 
-    /// Does the same, and ends the sending side of the socket.
+    /// Like the above, and also shuts down the socket's write side.
     pub(crate) fn poll_shutdown(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        ready!(self.poll_goodbye(cx))?;
+        ready!(self.poll_close_notify(cx))?;
         Pin::new(&mut self.socket).poll_shutdown(cx)
     }
 
-    /// Sends what waits, and reads on until the other side has ended the connection. What it says is dropped.
-    pub(crate) fn poll_end(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    /// Flushes pending data, then reads and discards until the peer closes the connection.
+    pub(crate) fn poll_drain(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_flush(cx))?;
         ready!(Pin::new(&mut self.socket).poll_shutdown(cx))?;
         RECORDS.with_borrow_mut(|records| {
@@ -173,34 +174,34 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TlsStream<S> {
     }
 
     /// Reads from the socket once.
-    fn poll_receive(&mut self, cx: &mut Context<'_>, reader: Reader<'_>) -> Poll<io::Result<()>> {
+    fn poll_receive(&mut self, cx: &mut Context<'_>, reader: PlaintextSink<'_>) -> Poll<io::Result<()>> {
         let received = RECORDS.with_borrow_mut(|records| {
             let mut buffer = ReadBuf::new(records);
             ready!(Pin::new(&mut self.socket).poll_read(cx, &mut buffer))?;
             match buffer.filled_mut() {
-                // Many programs end without saying so. The protocols above know if something is missing.
+                // Many peers close without close_notify. Higher-level protocols detect truncation.
                 [] => {
                     self.session.is_ended = true;
                     Poll::Ready(Ok(()))
                 }
-                // Who has said goodbye wants no more.
+                // After sending close_notify, discard further input.
                 _ if self.said_goodbye => Poll::Ready(Ok(())),
                 records => Poll::Ready(self.session.receive(records, reader)),
             }
         });
         if matches!(received, Poll::Ready(Err(_))) {
-            // The other side is told why, if the socket takes it at once.
+            // Send the alert if that can be done without blocking.
             let _told = self.poll_flush(cx);
         }
         received
     }
 
-    /// Sends the encrypted bytes that wait.
+    /// Sends pending ciphertext.
     fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.session.unsent().is_empty() {
             match ready!(Pin::new(&mut self.socket).poll_write(cx, self.session.unsent()))? {
                 0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
-                sent => self.session.sent(sent),
+                sent => self.session.mark_sent(sent),
             }
         }
         Poll::Ready(Ok(()))

@@ -2,12 +2,12 @@
 
 use futures_util::future::join_all;
 use rustidocs_runtime::client::{Client, ClientError, Command};
-use rustidocs_runtime::testing::{Cluster, Node, TempFolder, binary};
+use rustidocs_runtime::testing::{Cluster, TestNode, TestDir, binary};
 use rustidocs_runtime::time::{Duration, Instant};
 use shared::resp::Value;
 
 use crate::proxy::Proxy;
-use crate::support::{client, client_of, config, run};
+use crate::support::{client, standalone_client, config, run};
 
 fn get(key: &str) -> Command {
     Command::new("GET").key(key)
@@ -18,7 +18,7 @@ fn set(key: &str, value: &str) -> Command {
 }
 
 #[test]
-fn calls_reach_the_owner_of_their_key_and_fan_out_reaches_all() {
+fn calls_route_to_key_owner_and_fan_out_reaches_all() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -37,7 +37,7 @@ fn calls_reach_the_owner_of_their_key_and_fan_out_reaches_all() {
 }
 
 #[test]
-fn a_transaction_is_one_slot_and_all_or_nothing() {
+fn transaction_is_single_slot_and_atomic() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -62,7 +62,7 @@ fn a_transaction_is_one_slot_and_all_or_nothing() {
 }
 
 #[test]
-fn a_refusal_is_an_error_and_keys_of_two_slots_are_refused_here() {
+fn error_replies_fail_and_cross_slot_keys_are_rejected_locally() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -75,9 +75,9 @@ fn a_refusal_is_an_error_and_keys_of_two_slots_are_refused_here() {
 }
 
 #[test]
-fn a_stand_alone_server_with_a_password_serves_as_well() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &["--requirepass", "p@ss:word"]);
+fn works_with_password_protected_standalone_server() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &["--requirepass", "p@ss:word"]);
     run(async {
         let client =
             Client::connect_url(&format!("redis://:p%40ss%3Aword@{}", node.address())).await.unwrap();
@@ -95,11 +95,11 @@ fn a_stand_alone_server_with_a_password_serves_as_well() {
 }
 
 #[test]
-fn values_of_many_megabytes_travel_both_ways() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn multi_megabyte_values_round_trip() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
-        let client = client_of(&node).await;
+        let client = standalone_client(&node).await;
         let value = "x".repeat(40 * 1024 * 1024);
         assert!(client.call(set("big", &value)).await.unwrap().is_ok());
         assert_eq!(client.call(get("big")).await.unwrap().as_bytes(), Some(value.as_bytes()));
@@ -107,7 +107,7 @@ fn values_of_many_megabytes_travel_both_ways() {
 }
 
 #[test]
-fn calls_wait_for_a_killed_node_to_come_back() {
+fn calls_wait_for_killed_node_to_restart() {
     let mut cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -125,34 +125,33 @@ fn calls_wait_for_a_killed_node_to_come_back() {
 }
 
 #[test]
-fn a_command_that_may_have_been_executed_is_not_sent_again() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn possibly_executed_command_is_not_resent() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
         let proxy = Proxy::start(node.port()).await;
         let client = Client::connect(config(&[proxy.address()])).await.unwrap();
         client.call(set("n", "0")).await.unwrap();
-        proxy.swallow_answers_to("INCR");
+        proxy.drop_reply_to("INCR");
         let lost = client.call(Command::new("INCR").key("n")).await;
         assert!(
-            matches!(&lost, Err(error @ ClientError::Unknown(_)) if error.may_have_happened()),
+            matches!(&lost, Err(error @ ClientError::Unknown(_)) if error.may_have_executed()),
             "{lost:?}"
         );
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1), "executed once");
-        // A command is sent again if it changes nothing, or if the caller says that a repetition does no
-        // harm.
-        proxy.swallow_answers_to("INCR");
+        // A command is resent if it is read-only or the caller marked it idempotent.
+        proxy.drop_reply_to("INCR");
         let again = client.call(Command::new("INCR").key("n").idempotent()).await;
         assert_eq!(again.unwrap().as_int(), Some(3), "executed twice");
-        proxy.swallow_answers_to("GET");
+        proxy.drop_reply_to("GET");
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(3));
     });
 }
 
 #[test]
-fn a_stopped_server_is_given_up_and_found_again() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn times_out_on_paused_server_and_reconnects() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
         let mut config = config(&[node.address()]);
         config.reply_deadline = Duration::from_millis(300);
@@ -172,15 +171,15 @@ fn a_stopped_server_is_given_up_and_found_again() {
         assert!(matches!(read, Err(ClientError::Deadline(_))), "{read:?}");
         assert!(started.elapsed() > Duration::from_secs(2), "reads are tried again until the deadline");
         node.process().unwrap().resume();
-        // The stopped server finds one INCR in its socket.
+        // On resuming, the server finds one INCR in its socket buffer.
         assert_eq!(client.call(get("n")).await.unwrap().as_int(), Some(1));
     });
 }
 
 #[test]
-fn a_long_reply_that_nobody_waits_for_holds_up_no_other_for_long() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn abandoned_long_reply_does_not_stall_other_calls() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
         let proxy = Proxy::start(node.port()).await;
         let mut config = config(&[proxy.address()]);
@@ -188,19 +187,19 @@ fn a_long_reply_that_nobody_waits_for_holds_up_no_other_for_long() {
         config.call_deadline = Duration::from_secs(4);
         let client = Client::connect(config).await.unwrap();
         client.call(set("long", &"x".repeat(100_000))).await.unwrap();
-        proxy.trickle_answers_to("GET");
+        proxy.throttle_replies_to("GET");
         let given_up = client.call(get("long")).await;
         assert!(matches!(given_up, Err(ClientError::Deadline(_))), "{given_up:?}");
         assert!(client.call(get("n")).await.unwrap().is_null(), "on a new connection");
     });
 }
 
-/// Tests a slot that is moving between two nodes. The old owner serves the keys that it still has, and the
-/// new one serves all others after ASKING.
+/// Tests a slot mid-migration. The old owner serves the keys it still has, and the new one serves the rest
+/// after ASKING.
 #[test]
-fn a_half_moved_slot_is_served_by_both_nodes() {
+fn half_migrated_slot_is_served_by_both_nodes() {
     let cluster = Cluster::redis(3, 0);
-    let slot = shared::slot::Slot::of_key(b"notes").to_string();
+    let slot = shared::slot::Slot::for_key(b"notes").to_string();
     let (old, new) = (cluster.owner_of("{notes}"), (cluster.owner_of("{notes}") + 1) % 3);
     let id = |n: usize| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
     run(async {
@@ -220,7 +219,7 @@ fn a_half_moved_slot_is_served_by_both_nodes() {
         assert_eq!(wires[0].call(&["EXISTS", "{notes}stays", "{notes}stays"]).as_int(), Some(2));
         assert_eq!(wires[0].call(&["GET", "{notes}new"]).as_error().map(|error| error.code()), Some("ASK"));
 
-        // One command with keys of both nodes gets TRYAGAIN until the slot has moved.
+        // A command with keys on both nodes gets TRYAGAIN until the migration finishes.
         let both = tokio::spawn({
             let client = client.clone();
             async move { client.call(Command::new("MGET").key("{notes}stays").key("{notes}new")).await }
@@ -239,7 +238,7 @@ fn a_half_moved_slot_is_served_by_both_nodes() {
 }
 
 #[test]
-fn nobody_there_is_an_error_in_time() {
+fn unreachable_cluster_fails_within_the_deadline() {
     run(async {
         let mut config = config(&[format!("127.0.0.1:{}", rustidocs_runtime::testing::ports::free_port())]);
         config.call_deadline = Duration::from_millis(300);
@@ -250,9 +249,9 @@ fn nobody_there_is_an_error_in_time() {
 }
 
 #[test]
-fn a_server_that_knows_no_resp3_is_spoken_to_in_resp2() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"]);
+fn falls_back_to_resp2_when_resp3_is_unsupported() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &["--rename-command", "HELLO", "HALLO", "--requirepass", "secret"]);
     run(async {
         let client = Client::connect_url(&format!("redis://:secret@{}", node.address())).await.unwrap();
         client.call(Command::new("HSET").key("h").arg("a").arg("1").arg("b").arg("2")).await.unwrap();
@@ -261,19 +260,19 @@ fn a_server_that_knows_no_resp3_is_spoken_to_in_resp2() {
         assert_eq!(all.field("b").and_then(Value::as_int), Some(2));
         let mut subscription = client.subscribe("c").await.unwrap();
         client.call(Command::new("PUBLISH").arg("c").arg("x")).await.unwrap();
-        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::Event::Message { .. })));
+        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })));
         let refused = Client::connect_url(&format!("redis://:wrong@{}", node.address())).await;
         assert!(matches!(refused, Err(ClientError::Auth { .. })), "{refused:?}");
     });
 }
 
 #[test]
-fn a_call_that_blocks_holds_up_no_other() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn blocking_call_does_not_delay_others() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
-        let client = client_of(&node).await;
-        let pop = Command::new("BLPOP").key("list").arg("20").blocks(Duration::from_secs(20));
+        let client = standalone_client(&node).await;
+        let pop = Command::new("BLPOP").key("list").arg("20").blocking_for(Duration::from_secs(20));
         let blocked = tokio::spawn({
             let client = client.clone();
             async move { client.call(pop).await }
@@ -288,8 +287,7 @@ fn a_call_that_blocks_holds_up_no_other() {
     });
 }
 
-/// Tests a primary that is killed for good. Its replica takes over, and calls and subscriptions continue
-/// there.
+/// Kills a primary permanently. Its replica takes over, and calls and subscriptions continue there.
 #[test]
 fn calls_and_subscriptions_follow_a_failover() {
     let mut cluster = Cluster::redis(3, 1);
@@ -298,11 +296,12 @@ fn calls_and_subscriptions_follow_a_failover() {
         let mut subscription = client.subscribe_sharded("doc:{notes}").await.unwrap();
         client.call(set("doc:{notes}", "before")).await.unwrap();
         client
-            .call(Command::new("WAIT").arg("1").arg("1000").in_slot(shared::slot::Slot::of_key(b"notes")))
+            .call(Command::new("WAIT").arg("1").arg("1000").in_slot(shared::slot::Slot::for_key(b"notes")))
             .await
             .unwrap();
         let owner = cluster.owner_of("doc:{notes}");
-        // WAIT may have timed out: Redis begins to feed a new replica up to a second after its first sync.
+        // WAIT may have timed out: Redis starts streaming to a new replica up to a second after its first
+        // sync.
         let mut replica = cluster.node(3 + owner).wire();
         rustidocs_runtime::testing::wait::until("the replica has it", || {
             replica.call(&["DBSIZE"]).as_int() == Some(1)
@@ -311,7 +310,7 @@ fn calls_and_subscriptions_follow_a_failover() {
         assert_eq!(client.call(get("doc:{notes}")).await.unwrap().as_str(), Some("before"));
         assert!(client.call(set("doc:{notes}", "after")).await.unwrap().is_ok());
         let mut events = Vec::new();
-        while events.last() != Some(&rustidocs_runtime::client::Event::Resumed) {
+        while events.last() != Some(&rustidocs_runtime::client::SubscriptionEvent::Resumed) {
             events.push(
                 rustidocs_runtime::time::timeout(Duration::from_secs(20), subscription.next())
                     .await
@@ -320,14 +319,14 @@ fn calls_and_subscriptions_follow_a_failover() {
             );
         }
         client.call(Command::new("SPUBLISH").key("doc:{notes}").arg("x")).await.unwrap();
-        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::Event::Message { .. })));
+        assert!(matches!(subscription.next().await, Some(rustidocs_runtime::client::SubscriptionEvent::Message { .. })));
     });
 }
 
-/// Tests a writer while `redis-cli --cluster reshard` moves the slots. There must be no errors, and no lost
-/// or repeated writes.
+/// Writes while `redis-cli --cluster reshard` migrates slots. There must be no errors and no lost or
+/// duplicated writes.
 #[test]
-fn resharding_under_a_writer_loses_and_doubles_nothing() {
+fn resharding_neither_loses_nor_duplicates_writes() {
     const COUNTERS: usize = 300;
     let cluster = Cluster::redis(3, 0);
     run(async {
@@ -345,8 +344,7 @@ fn resharding_under_a_writer_loses_and_doubles_nothing() {
                     for answer in join_all(round).await {
                         answer.unwrap();
                     }
-                    // This includes keys that do not exist yet. They are answered with ASK while their slot
-                    // moves.
+                    // Include keys that do not exist yet, which get ASK while their slot is migrating.
                     let fresh = (0..20).map(|n| {
                         let keys = [format!("{{f{rounds}-{n}}}a"), format!("{{f{rounds}-{n}}}b")];
                         let client = client.clone();

@@ -2,16 +2,16 @@
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use rustidocs_runtime::client::document::{DocumentClient, LogId, State};
-use rustidocs_runtime::client::{Client, Command, Event};
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Cluster, Node, TempFolder};
+use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
+use rustidocs_runtime::client::{Client, Command, SubscriptionEvent};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
 use rustidocs_runtime::time::{Duration, Instant, timeout};
 use shared::limits::LOG_PAGE_ENTRIES;
 use shared::names::DocumentId;
 use shared::protocol::Message;
 
-use crate::support::{client, client_of, run};
+use crate::support::{client, standalone_client, run};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -19,13 +19,13 @@ fn notes() -> DocumentId {
     "notes".parse().unwrap()
 }
 
-async fn saved(document_client: &DocumentClient) {
-    timeout(TIMEOUT, document_client.saved()).await.expect("saved in time");
+async fn wait_saved(document_client: &DocumentClient) {
+    timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
     assert_eq!(document_client.unsaved_edits(), 0);
 }
 
 #[test]
-fn an_edit_is_in_the_log_on_the_channel_and_saved() {
+fn edit_is_logged_broadcast_and_saved() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let (writer, reader) = (client(&cluster).await, client(&cluster).await);
@@ -34,13 +34,13 @@ fn an_edit_is_in_the_log_on_the_channel_and_saved() {
 
         let document_client = DocumentClient::new(&writer, &notes());
         let id = document_client.publish(&b"edit"[..]).await.unwrap();
-        saved(&document_client).await;
-        let Some(Event::Message { payload, .. }) = opened.subscription.next().await else {
+        wait_saved(&document_client).await;
+        let Some(SubscriptionEvent::Message { payload, .. }) = opened.subscription.next().await else {
             panic!("a message")
         };
         assert_eq!(Message::decode(&payload), Ok(Message::Update(b"edit")));
         document_client.publish_awareness(b"who").await.unwrap();
-        let Some(Event::Message { payload, .. }) = opened.subscription.next().await else {
+        let Some(SubscriptionEvent::Message { payload, .. }) = opened.subscription.next().await else {
             panic!("a message")
         };
         assert_eq!(Message::decode(&payload), Ok(Message::Awareness(b"who")));
@@ -53,18 +53,18 @@ fn an_edit_is_in_the_log_on_the_channel_and_saved() {
 }
 
 #[test]
-fn state_and_a_trimmed_log_catch_every_reader_up() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn readers_catch_up_from_state_and_trimmed_log() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
-        let client = client_of(&node).await;
+        let client = standalone_client(&node).await;
         let document_client = DocumentClient::new(&client, &notes());
         let mut ids = Vec::new();
         for n in 0..10 {
             ids.push(document_client.publish(format!("edit {n}")).await.unwrap());
         }
-        // Like a service that saves the document.
-        let state = Command::new("SET").key(notes().state_key()).arg(State::encode(ids[5], b"state"));
+        // Mimic the service saving the document.
+        let state = Command::new("SET").key(notes().state_key()).arg(StoredState::encode(ids[5], b"state"));
         let trim = Command::new("XTRIM").key(notes().log_key()).arg("MINID").arg(ids[5].next().to_string());
         client.transaction(notes().log_key(), vec![state, trim]).await.unwrap();
 
@@ -80,11 +80,11 @@ fn state_and_a_trimmed_log_catch_every_reader_up() {
 }
 
 #[test]
-fn a_log_of_many_pages_is_read_whole_while_a_saver_trims_it() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn multi_page_log_is_read_completely_during_trimming() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
-        let client = client_of(&node).await;
+        let client = standalone_client(&node).await;
         let document_client = DocumentClient::new(&client, &notes());
         const EDITS: usize = 5 * LOG_PAGE_ENTRIES + 7;
         let mut publishing: FuturesUnordered<_> =
@@ -102,7 +102,7 @@ fn a_log_of_many_pages_is_read_whole_while_a_saver_trims_it() {
             async move {
                 for covered in ids.iter().step_by(500) {
                     let state =
-                        Command::new("SET").key(notes().state_key()).arg(State::encode(*covered, b"s"));
+                        Command::new("SET").key(notes().state_key()).arg(StoredState::encode(*covered, b"s"));
                     let trim = Command::new("XTRIM")
                         .key(notes().log_key())
                         .arg("MINID")
@@ -121,7 +121,7 @@ fn a_log_of_many_pages_is_read_whole_while_a_saver_trims_it() {
 }
 
 #[test]
-fn twenty_thousand_edits_are_published_and_saved_in_order_of_a_second() {
+fn publishes_and_saves_twenty_thousand_edits_quickly() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -132,10 +132,10 @@ fn twenty_thousand_edits_are_published_and_saved_in_order_of_a_second() {
         while let Some(id) = publishing.next().await {
             id.unwrap();
         }
-        saved(&document_client).await;
+        wait_saved(&document_client).await;
         let length = client.call(Command::new("XLEN").key(notes().log_key())).await.unwrap();
         assert_eq!(length.as_int(), Some(20_000));
-        // This is a debug build on a busy machine. The docs of `client` have the figure of a release build.
+        // This is a debug build on a busy machine. See the `client` docs for release build numbers.
         assert!(started.elapsed() < TIMEOUT, "{:?}", started.elapsed());
     });
 }
@@ -146,35 +146,35 @@ fn saved_waits_for_a_replica() {
     run(async {
         let client = client(&cluster).await;
         assert_eq!(
-            client.saved_meaning().await.unwrap().to_string(),
-            "on a replica, and on the disk of its primary soon after (appendfsync everysec)"
+            client.durability_guarantee().await.unwrap().to_string(),
+            "on a replica, and on the primary's disk shortly afterward (appendfsync everysec)"
         );
         let document_client = DocumentClient::new(&client, &notes());
         document_client.publish(&b"first"[..]).await.unwrap();
-        saved(&document_client).await;
-        // The replica of the document's shard is stopped, so published edits are not saved.
+        wait_saved(&document_client).await;
+        // The shard's replica is paused, so published edits are not saved.
         let replica = 3 + cluster.owner_of("doc:{notes}");
         cluster.node(replica).process().unwrap().pause();
         document_client.publish(&b"second"[..]).await.unwrap();
-        assert!(timeout(Duration::from_millis(700), document_client.saved()).await.is_err());
-        // Meanwhile edits continue, because a blocked barrier does not delay them.
+        assert!(timeout(Duration::from_millis(700), document_client.wait_until_saved()).await.is_err());
+        // Editing continues, because a blocked barrier does not delay edits.
         let started = Instant::now();
         document_client.publish(&b"third"[..]).await.unwrap();
         assert!(started.elapsed() < Duration::from_millis(400), "{:?}", started.elapsed());
         cluster.node(replica).process().unwrap().resume();
-        saved(&document_client).await;
+        wait_saved(&document_client).await;
     });
 }
 
 #[test]
-fn edits_that_a_killed_primary_forgot_are_published_again() {
-    // Without an append-only log, a restarted primary has lost everything.
-    let mut cluster = Cluster::with_options(Program::Redis, 3, 1, &[]);
+fn edits_lost_by_killed_primary_are_republished() {
+    // Without an append-only log, a restarted primary loses everything.
+    let mut cluster = Cluster::with_options(ServerBinary::Redis, 3, 1, &[]);
     run(async {
         let client = client(&cluster).await;
         let document_client = DocumentClient::new(&client, &notes());
         let owner = cluster.owner_of("doc:{notes}");
-        // While the replica is stopped, edits are published but not saved.
+        // While the replica is paused, edits are published but not saved.
         cluster.node(3 + owner).process().unwrap().pause();
         for n in 0..100 {
             document_client.publish(n.to_string()).await.unwrap();
@@ -183,7 +183,7 @@ fn edits_that_a_killed_primary_forgot_are_published_again() {
         cluster.node_mut(owner).kill();
         cluster.node_mut(owner).start();
         cluster.node(3 + owner).process().unwrap().resume();
-        saved(&document_client).await;
+        wait_saved(&document_client).await;
         let entries = document_client.load().await.unwrap().entries;
         let mut there: Vec<u32> = entries
             .iter()
@@ -195,10 +195,10 @@ fn edits_that_a_killed_primary_forgot_are_published_again() {
     });
 }
 
-/// Tests a barrier that comes too late. A barrier covers only the writes of its own connection. On a new
-/// connection it would be answered at once, and would prove nothing.
+/// Tests a late barrier. A barrier only covers writes on its own connection; on a new one it would succeed
+/// immediately and prove nothing.
 #[test]
-fn a_barrier_on_a_new_connection_saves_nothing() {
+fn barrier_on_new_connection_confirms_nothing() {
     let cluster = Cluster::redis(3, 1);
     run(async {
         let client = client(&cluster).await;
@@ -206,9 +206,9 @@ fn a_barrier_on_a_new_connection_saves_nothing() {
         let owner = cluster.owner_of("doc:{notes}");
         let mut wire = cluster.node(owner).wire();
         cluster.node(3 + owner).process().unwrap().pause();
-        // The barrier of the first edit blocks one connection, so the second edit uses the other one.
+        // The first edit's barrier blocks one connection, so the second edit uses the other.
         document_client.publish(&b"first"[..]).await.unwrap();
-        let listed = |wire: &mut rustidocs_runtime::testing::Wire, what: &str| {
+        let listed = |wire: &mut rustidocs_runtime::testing::BlockingConnection, what: &str| {
             let list = wire.call(&["CLIENT", "LIST"]);
             let line = list.as_str().unwrap().lines().find(|line| line.contains(what)).map(str::to_owned);
             line.map(|line| line.split(' ').next().unwrap().trim_start_matches("id=").to_owned())
@@ -217,20 +217,20 @@ fn a_barrier_on_a_new_connection_saves_nothing() {
             listed(&mut wire, "cmd=wait").is_some()
         });
         document_client.publish(&b"second"[..]).await.unwrap();
-        // That connection is lost, and the server loses the edit that came over it.
+        // That connection drops, and the server loses the edit sent on it.
         let other = listed(&mut wire, "cmd=exec").unwrap();
         assert_eq!(wire.call(&["CLIENT", "KILL", "ID", &other]).as_int(), Some(1));
         assert_eq!(wire.call(&["XTRIM", &notes().log_key(), "MAXLEN", "1"]).as_int(), Some(1));
         assert_eq!(wire.call(&["XTRIM", &notes().log_key(), "MAXLEN", "0"]).as_int(), Some(1));
         cluster.node(3 + owner).process().unwrap().resume();
-        saved(&document_client).await;
+        wait_saved(&document_client).await;
         let entries = document_client.load().await.unwrap().entries;
         assert_eq!(entries.iter().map(|entry| &entry.update[..]).collect::<Vec<_>>(), [b"second"]);
     });
 }
 
 #[test]
-fn two_clients_of_one_document_see_the_same_log_and_all_messages() {
+fn two_clients_see_the_same_log_and_all_messages() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let clients: Vec<Client> = vec![client(&cluster).await, client(&cluster).await];
@@ -245,10 +245,10 @@ fn two_clients_of_one_document_see_the_same_log_and_all_messages() {
         }
         for one in &mut opened {
             for _ in 0..100 {
-                assert!(matches!(one.subscription.next().await, Some(Event::Message { .. })));
+                assert!(matches!(one.subscription.next().await, Some(SubscriptionEvent::Message { .. })));
             }
             assert_eq!(one.subscription.try_next(), None);
-            saved(&one.document_client).await;
+            wait_saved(&one.document_client).await;
             assert_eq!(one.document_client.load().await.unwrap().entries.len(), 100);
         }
     });

@@ -5,13 +5,13 @@ use std::path::Path;
 use bytes::BytesMut;
 use rustidocs_runtime::client::{Client, ClientError, Command};
 use rustidocs_runtime::net::{Interest, TcpListener, TcpStream};
-use rustidocs_runtime::ready;
+use rustidocs_runtime::nonblocking;
 use rustidocs_runtime::rng::Rng;
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Certificates, Node, TempFolder, ports};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{Certificates, TestNode, TestDir, ports};
 use rustidocs_runtime::time::{Duration, timeout};
 use rustidocs_runtime::tls::pem::{Authorities, Identity};
-use rustidocs_runtime::tls::{ClientCertificates, ClientTls, ServerNames, ServerTls, Versions};
+use rustidocs_runtime::tls::{ClientCertificates, ClientTls, HostnameVerification, ServerTls, Versions};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::support::run;
@@ -25,26 +25,26 @@ async fn pair(certificates: &Certificates, server: [String; 2]) -> (TcpStream, T
     let authorities = Authorities::read(Path::new(&certificates.authority())).unwrap();
     let ignored = ClientCertificates::Ignored;
     let server = ServerTls::new(&identity(server), &ignored, &Versions::default(), &[]).unwrap();
-    let client = ClientTls::new(&authorities, None, ServerNames::Checked).unwrap();
+    let client = ClientTls::new(&authorities, None, HostnameVerification::Checked).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let to = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (from, _) = listener.accept().await.unwrap();
     (to.with_client_tls(&client, "localhost").unwrap(), from.with_server_tls(&server).unwrap())
 }
 
-/// Sends everything back, in the way of the pipelines of the client.
+/// Echoes all input, using the same I/O pattern as the client's pipelines.
 async fn echo(stream: TcpStream) {
     let (mut input, mut output) = (BytesMut::new(), Vec::new());
     loop {
-        let written = ready::write(&stream, &output).unwrap();
+        let written = nonblocking::write(&stream, &output).unwrap();
         output.drain(..written);
-        match ready::read(&stream, &mut input) {
+        match nonblocking::read(&stream, &mut input) {
             Ok(true) => output.extend_from_slice(&input.split()),
             Ok(false) => {
                 let writes = if output.is_empty() { Interest::READABLE } else { Interest::WRITABLE };
                 stream.ready(Interest::READABLE | writes).await.unwrap();
             }
-            // The other side has ended.
+            // The peer closed the connection.
             Err(_) if output.is_empty() => return,
             Err(_) => stream.writable().await.unwrap(),
         }
@@ -52,8 +52,8 @@ async fn echo(stream: TcpStream) {
 }
 
 #[test]
-fn every_byte_arrives_in_order_whatever_the_sizes() {
-    let folder = TempFolder::new("streams");
+fn bytes_arrive_in_order_at_any_size() {
+    let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");
     run(async {
@@ -90,15 +90,15 @@ fn every_byte_arrives_in_order_whatever_the_sizes() {
 }
 
 #[test]
-fn a_reply_that_came_before_a_write_failed_is_read() {
-    let folder = TempFolder::new("streams");
+fn reply_received_before_write_failure_is_readable() {
+    let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
     let issued = certificates.issue("node");
     run(async {
         let (mut client, mut server) = pair(&certificates, issued).await;
         let (shaken, agreed) = tokio::join!(client.handshake(), server.handshake());
         shaken.and(agreed).unwrap();
-        // The server reads nothing, so a part of the last record waits here.
+        // The server is not reading, so part of the last record stays buffered.
         let data = [0; 16 * 1024];
         while client.try_write(&data).is_ok() {}
         server.write_all(b"reply").await.unwrap();
@@ -106,16 +106,16 @@ fn a_reply_that_came_before_a_write_failed_is_read() {
         timeout(Duration::from_secs(60), client.writable()).await.unwrap().unwrap();
         assert_ne!(client.try_write(&data).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
         let mut reply = BytesMut::new();
-        assert!(ready::read(&client, &mut reply).unwrap());
+        assert!(nonblocking::read(&client, &mut reply).unwrap());
         assert_eq!(reply[..], b"reply"[..]);
     });
 }
 
 #[test]
-fn a_certificate_for_another_host_is_refused_on_both_sides() {
-    let folder = TempFolder::new("streams");
+fn wrong_host_certificate_fails_on_both_sides() {
+    let folder = TestDir::new("streams");
     let certificates = Certificates::new(folder.path(), "ours");
-    let nameless = certificates.issue_nameless("nameless");
+    let nameless = certificates.issue_without_host("nameless");
     run(async {
         let (mut client, mut server) = pair(&certificates, nameless).await;
         let (refused, told) = tokio::join!(client.handshake(), server.handshake());
@@ -126,15 +126,15 @@ fn a_certificate_for_another_host_is_refused_on_both_sides() {
 }
 
 #[test]
-fn the_client_speaks_to_servers_of_others_and_to_ours() {
-    let folder = TempFolder::new("rediss");
+fn client_works_with_third_party_servers_and_ours() {
+    let folder = TestDir::new("rediss");
     let certificates = Certificates::new(folder.path(), "ours");
     let ([certificate, key], authority) = (certificates.issue("node"), certificates.authority());
-    for program in [Program::Redis, Program::Ours] {
+    for program in [ServerBinary::Redis, ServerBinary::Ours] {
         let port = ports::free_port().to_string();
         let tls = ["--tls-port", &port, "--tls-cert-file", &certificate, "--tls-key-file", &key];
         let _node =
-            Node::start_in(program, folder.path(), &[&tls[..], &["--tls-ca-cert-file", &authority]].concat());
+            TestNode::start_in(program, folder.path(), &[&tls[..], &["--tls-ca-cert-file", &authority]].concat());
         let url = format!("rediss://127.0.0.1:{port}?ssl_ca_certs={authority}");
         let with_certificate = format!("{url}&ssl_certfile={certificate}&ssl_keyfile={key}");
         run(async {
@@ -155,9 +155,9 @@ fn the_client_speaks_to_servers_of_others_and_to_ours() {
             let mut config: rustidocs_runtime::client::ClientConfig = url.parse().unwrap();
             config.call_deadline = Duration::from_secs(1);
             let refused = Client::connect(config).await.unwrap_err().to_string();
-            // redis-server may close the connection before its reason can be read.
+            // redis-server may close the connection before its alert can be read.
             let has_reason = refused.contains("CertificateRequired");
-            assert!(has_reason || program == Program::Redis, "{refused}");
+            assert!(has_reason || program == ServerBinary::Redis, "{refused}");
         });
     }
 }

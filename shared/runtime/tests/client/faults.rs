@@ -1,5 +1,5 @@
-//! Tests editors on a cluster of our nodes. Its processes are killed and stopped one after the other, while
-//! slots move between them. At the end, all edits that were reported as saved must exist.
+//! Tests editing on a cluster of our nodes while they are killed and paused one at a time and slots migrate
+//! between them. Every edit reported as saved must exist at the end.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,16 +17,16 @@ use crate::support::{client, run};
 
 const DOCUMENTS: usize = 5;
 const WRITERS: usize = 20;
-/// Number of edits that a writer makes before it asks if they are saved.
+/// Number of edits a writer makes before waiting for them to be saved.
 const EDITS: usize = 4;
-/// Number of faults, every day and in a deep run.
+/// Number of faults in a normal run and in a deep run.
 const FAULTS: (usize, usize) = (3, 12);
-/// Approximate duration of a slot migration here, milliseconds. Faults happen at any time during it.
+/// Approximate duration of a slot migration here, in milliseconds. Faults can occur at any point during it.
 const MIGRATION_MS: u64 = 120;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns true if every shard has a primary and a replica in sync.
-fn in_sync(cluster: &Cluster) -> bool {
+fn is_in_sync(cluster: &Cluster) -> bool {
     let infos = cluster.nodes().iter().filter(|node| node.process().is_some()).map(|node| {
         let info = node.wire().call(&["INFO", "replication"]);
         info.as_str().unwrap_or_default().contains("in_sync_copies:2")
@@ -34,8 +34,8 @@ fn in_sync(cluster: &Cluster) -> bool {
     infos.filter(|in_sync| *in_sync).count() == 3
 }
 
-/// Returns true if no slots are moving and every slot is served.
-fn settled(cluster: &Cluster) -> bool {
+/// Returns true if no slots are migrating and every slot is served.
+fn is_settled(cluster: &Cluster) -> bool {
     let over = ["success", "failed", "cancelled"];
     cluster.nodes().iter().filter(|node| node.process().is_some()).all(|node| {
         let mut wire = node.wire();
@@ -48,9 +48,9 @@ fn settled(cluster: &Cluster) -> bool {
     })
 }
 
-/// Moves the slot of a document and some slots after it to another primary, if the nodes agree.
+/// Migrates a document's slot and a few following ones to another primary, if the nodes agree.
 fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
-    let slot = i64::from(Slot::of_key(format!("{{{document}}}").as_bytes()).number());
+    let slot = i64::from(Slot::for_key(format!("{{{document}}}").as_bytes()).number());
     let node = cluster.nodes().iter().find(|node| node.process().is_some()).expect("a running node");
     let slots = node.wire().call(&["CLUSTER", "SLOTS"]).into_elements().unwrap_or_default();
     let ranges: Vec<(i64, i64, i64, String)> = slots
@@ -77,11 +77,11 @@ fn migrate(cluster: &Cluster, document: &DocumentId, rng: &mut Rng) {
 struct Editors {
     stop: AtomicBool,
     saved: AtomicUsize,
-    /// Longest time that a writer has waited for *saved*, milliseconds.
+    /// Longest wait for *saved* by any writer, in milliseconds.
     longest_ms: AtomicUsize,
 }
 
-/// Publishes numbered edits until it is stopped. Returns those that were reported as saved.
+/// Publishes numbered edits until stopped. Returns those reported as saved.
 async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Editors>) -> BTreeSet<String> {
     let mut saved = BTreeSet::new();
     let mut number = 0;
@@ -92,7 +92,7 @@ async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Edito
             document_client.publish(edit.clone()).await.expect("tried until it succeeds");
         }
         let asked = Instant::now();
-        timeout(TIMEOUT, document_client.saved()).await.expect("saved in time");
+        timeout(TIMEOUT, document_client.wait_until_saved()).await.expect("saved in time");
         editors.longest_ms.fetch_max(asked.elapsed().as_millis() as usize, Ordering::Relaxed);
         editors.saved.fetch_add(EDITS, Ordering::Relaxed);
         saved.extend(edits);
@@ -103,12 +103,12 @@ async fn edit(document_client: DocumentClient, writer: usize, editors: Arc<Edito
 }
 
 #[test]
-fn what_was_called_saved_survives_nodes_that_are_killed_and_stopped_while_slots_move() {
+fn saved_edits_survive_kills_and_pauses_during_migration() {
     let seed = random_u64();
     println!("seed {seed}");
     let mut rng = Rng::from_seed(seed);
     let mut cluster = Cluster::ours(3, 1);
-    wait::until("all are in sync", || in_sync(&cluster));
+    wait::until("all are in sync", || is_in_sync(&cluster));
     run(async {
         let client = client(&cluster).await;
         let documents: Vec<DocumentId> = (0..DOCUMENTS).map(|n| format!("d{n}").parse().unwrap()).collect();
@@ -139,10 +139,10 @@ fn what_was_called_saved_survives_nodes_that_are_killed_and_stopped_while_slots_
                 time::sleep(Duration::from_millis(500 + rng.below(2_000))).await;
                 cluster.node(node).process().unwrap().resume();
             }
-            // Faults happen one at a time. The next one waits until every edit would survive it.
+            // Inject faults one at a time, each only once every edit would survive it.
             let deadline = Instant::now() + TIMEOUT;
-            while !in_sync(&cluster)
-                || !settled(&cluster)
+            while !is_in_sync(&cluster)
+                || !is_settled(&cluster)
                 || editors.saved.load(Ordering::Relaxed) < before + WRITERS
             {
                 assert!(Instant::now() < deadline, "not in sync again");

@@ -1,13 +1,13 @@
 //! Tests the cluster client and the test helpers with real servers.
 
-// This file has only tests.
+// This file contains only tests.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod calls;
 mod document_client;
 mod encryption;
 mod faults;
-mod ours;
+mod rustidocs_node;
 mod proxy;
 mod servers;
 mod subscriptions;

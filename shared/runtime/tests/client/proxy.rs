@@ -1,5 +1,4 @@
-//! A proxy that breaks connections at the worst moment: after a command was executed, and before its reply
-//! arrives.
+//! A proxy that drops connections at the worst moment: after a command executes but before its reply arrives.
 
 use std::sync::Arc;
 
@@ -8,17 +7,17 @@ use rustidocs_runtime::time::{Duration, sleep};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
 
-/// Passes bytes between clients and a server. It has its own port.
+/// Forwards bytes between clients and a server, listening on its own port.
 pub(crate) struct Proxy {
     port: u16,
-    /// If a client sends this word, its connection is closed after the server has executed the command, and
-    /// before the client gets the reply.
+    /// If a client sends this word, its connection is closed after the server executes the command but before
+    /// the reply is forwarded.
     fatal: Arc<Mutex<Option<String>>>,
-    /// If a client sends this word, the replies on its connection trickle from then on.
+    /// If a client sends this word, subsequent replies on its connection are throttled.
     slow: Arc<Mutex<Option<String>>>,
 }
 
-/// Time between two bytes of a trickling reply.
+/// Delay between bytes of a throttled reply.
 const TRICKLE: Duration = Duration::from_millis(5);
 
 impl Proxy {
@@ -30,7 +29,7 @@ impl Proxy {
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 let server = TcpStream::connect(("127.0.0.1", server)).await.unwrap();
-                tokio::spawn(pass(client, server, Arc::clone(&fatal), Arc::clone(&slow)));
+                tokio::spawn(forward(client, server, Arc::clone(&fatal), Arc::clone(&slow)));
             }
         });
         proxy
@@ -40,24 +39,24 @@ impl Proxy {
         format!("127.0.0.1:{}", self.port)
     }
 
-    /// Closes the next connection on which this word is sent, before the reply arrives.
-    pub(crate) fn swallow_answers_to(&self, word: &str) {
+    /// Closes the next connection that sends this word, before the reply arrives.
+    pub(crate) fn drop_reply_to(&self, word: &str) {
         *self.fatal.try_lock().unwrap() = Some(word.to_owned());
     }
 
-    /// Sends the reply byte by byte on the next connection on which this word is sent.
-    pub(crate) fn trickle_answers_to(&self, word: &str) {
+    /// Forwards replies byte by byte on the next connection that sends this word.
+    pub(crate) fn throttle_replies_to(&self, word: &str) {
         *self.slow.try_lock().unwrap() = Some(word.to_owned());
     }
 }
 
-/// Returns true once if the bytes contain the word.
-async fn taken(word: &Mutex<Option<String>>, bytes: &[u8]) -> bool {
+/// Returns true the first time the bytes contain the word.
+async fn take_trigger(word: &Mutex<Option<String>>, bytes: &[u8]) -> bool {
     let sent = String::from_utf8_lossy(bytes);
     word.lock().await.take_if(|word| sent.contains(&format!("\r\n{word}\r\n"))).is_some()
 }
 
-async fn pass(
+async fn forward(
     mut client: TcpStream,
     mut server: TcpStream,
     fatal: Arc<Mutex<Option<String>>>,
@@ -72,8 +71,8 @@ async fn pass(
                 if server.write_all(&up[..bytes]).await.is_err() {
                     return;
                 }
-                trickles |= taken(&slow, &up[..bytes]).await;
-                if taken(&fatal, &up[..bytes]).await {
+                trickles |= take_trigger(&slow, &up[..bytes]).await;
+                if take_trigger(&fatal, &up[..bytes]).await {
                     // The reply shows that the server has executed the command.
                     let _ = server.read(&mut down).await;
                     return;

@@ -1,10 +1,10 @@
-//! Tests the helpers of `rustidocs_runtime::testing`: the servers that they start must really run.
+//! Checks that the servers started by the `rustidocs_runtime::testing` helpers actually work.
 
-use rustidocs_runtime::testing::node::Program;
-use rustidocs_runtime::testing::{Cluster, Node, TempFolder};
+use rustidocs_runtime::testing::node::ServerBinary;
+use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
 
 #[test]
-fn a_redis_cluster_of_three_primaries_serves_and_survives_a_kill() {
+fn redis_cluster_of_three_primaries_survives_a_kill() {
     let mut cluster = Cluster::redis(3, 0);
     let owner = cluster.owner_of("doc:{notes}");
     assert_eq!(owner, 1, "slot 9,643 lies in the second third");
@@ -18,16 +18,16 @@ fn a_redis_cluster_of_three_primaries_serves_and_survives_a_kill() {
 }
 
 #[test]
-fn a_redis_cluster_with_replicas_replicates() {
-    let cluster = Cluster::with_options(Program::Redis, 3, 1, &[]);
+fn redis_cluster_replicates_to_its_replicas() {
+    let cluster = Cluster::with_options(ServerBinary::Redis, 3, 1, &[]);
     let role = cluster.node(3).wire().call(&["ROLE"]);
     assert_eq!(role.elements().and_then(|role| role[0].as_str()), Some("slave"));
 }
 
 #[test]
-fn a_stand_alone_redis_speaks_both_versions() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn standalone_redis_speaks_resp2_and_resp3() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     let mut wire = node.wire().resp3();
     assert!(wire.call(&["SET", "k", "v"]).is_ok());
     assert_eq!(node.wire().call(&["GET", "k"]).as_str(), Some("v"));

@@ -1,22 +1,21 @@
-//! Tests subscriptions. They survive changes of connections, nodes and slots, and report when messages may be
-//! missing.
+//! Tests that subscriptions survive connection, node and slot changes, and report possible message loss.
 
-use rustidocs_runtime::client::{Client, ClientError, Command, Event, Subscription};
-use rustidocs_runtime::testing::{Cluster, Node, TempFolder};
+use rustidocs_runtime::client::{Client, ClientError, Command, SubscriptionEvent, Subscription};
+use rustidocs_runtime::testing::{Cluster, TestNode, TestDir};
 use rustidocs_runtime::time::{Duration, timeout};
 use shared::resp::Value;
 
-use crate::support::{client, client_of, run};
+use crate::support::{client, standalone_client, run};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-async fn next(subscription: &mut Subscription) -> Event {
+async fn next(subscription: &mut Subscription) -> SubscriptionEvent {
     timeout(TIMEOUT, subscription.next()).await.expect("an event in time").expect("the subscription goes on")
 }
 
 async fn next_payload(subscription: &mut Subscription) -> String {
     match next(subscription).await {
-        Event::Message { payload, .. } => String::from_utf8(payload.to_vec()).unwrap(),
+        SubscriptionEvent::Message { payload, .. } => String::from_utf8(payload.to_vec()).unwrap(),
         other => panic!("{other:?}"),
     }
 }
@@ -26,7 +25,7 @@ async fn spublish(client: &Client, channel: &str, payload: &str) -> Value {
 }
 
 #[test]
-fn sharded_plain_and_pattern_subscriptions_get_their_messages() {
+fn sharded_plain_and_pattern_subscriptions_receive_messages() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -43,18 +42,18 @@ fn sharded_plain_and_pattern_subscriptions_get_their_messages() {
         }
         client.call(Command::new("PUBLISH").arg("docs:control").arg("hello")).await.unwrap();
         assert_eq!(next_payload(&mut plain).await, "hello");
-        let Event::Message { channel, payload } = next(&mut pattern).await else { panic!("a message") };
+        let SubscriptionEvent::Message { channel, payload } = next(&mut pattern).await else { panic!("a message") };
         assert_eq!((&channel[..], &payload[..]), (&b"docs:control"[..], &b"hello"[..]));
         assert_eq!((sharded.try_next(), plain.try_next()), (None, None));
     });
 }
 
 #[test]
-fn a_dropped_subscription_is_given_back_to_the_server() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn dropping_a_subscription_unsubscribes() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
-        let client = client_of(&node).await;
+        let client = standalone_client(&node).await;
         let subscription = client.subscribe("c").await.unwrap();
         assert_eq!(client.call(Command::new("PUBLISH").arg("c").arg("x")).await.unwrap().as_int(), Some(1));
         drop(subscription);
@@ -70,7 +69,7 @@ fn a_dropped_subscription_is_given_back_to_the_server() {
 }
 
 #[test]
-fn subscriptions_survive_the_death_of_their_node() {
+fn subscriptions_survive_node_failure() {
     let mut cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -79,17 +78,17 @@ fn subscriptions_survive_the_death_of_their_node() {
         assert_eq!(next_payload(&mut subscription).await, "before");
         let owner = cluster.owner_of("doc:{notes}");
         cluster.node_mut(owner).kill();
-        assert_eq!(next(&mut subscription).await, Event::Lost);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         cluster.node_mut(owner).start();
         cluster.wait_ok();
-        assert_eq!(next(&mut subscription).await, Event::Resumed);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Resumed);
         spublish(&client, "doc:{notes}", "after").await;
         assert_eq!(next_payload(&mut subscription).await, "after");
     });
 }
 
 #[test]
-fn a_subscription_moves_with_its_slot() {
+fn subscription_follows_slot_migration() {
     let cluster = Cluster::redis(3, 0);
     run(async {
         let client = client(&cluster).await;
@@ -99,7 +98,7 @@ fn a_subscription_moves_with_its_slot() {
         let owner = cluster.owner_of("doc:{notes}");
         let id = |n: usize| cluster.node(n).wire().call(&["CLUSTER", "MYID"]).as_str().unwrap().to_owned();
         // The steps of `redis-cli --cluster reshard`, for this slot only.
-        let (target, slot) = ((owner + 1) % 3, shared::slot::Slot::of_key(b"doc:{notes}").to_string());
+        let (target, slot) = ((owner + 1) % 3, shared::slot::Slot::for_key(b"doc:{notes}").to_string());
         for (node, state, peer) in [
             (target, "IMPORTING", owner),
             (owner, "MIGRATING", target),
@@ -109,8 +108,8 @@ fn a_subscription_moves_with_its_slot() {
         ] {
             assert!(cluster.node(node).wire().call(&["CLUSTER", "SETSLOT", &slot, state, &id(peer)]).is_ok());
         }
-        assert_eq!(next(&mut subscription).await, Event::Lost);
-        assert_eq!(next(&mut subscription).await, Event::Resumed);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Resumed);
         spublish(&client, "doc:{notes}", "after").await;
         assert_eq!(next_payload(&mut subscription).await, "after");
         assert_ne!(cluster.owner_of("doc:{notes}"), owner);
@@ -118,9 +117,9 @@ fn a_subscription_moves_with_its_slot() {
 }
 
 #[test]
-fn a_silent_server_is_noticed() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &[]);
+fn detects_unresponsive_server() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &[]);
     run(async {
         let mut config = crate::support::config(&[node.address()]);
         config.ping_interval = Duration::from_millis(300);
@@ -128,22 +127,23 @@ fn a_silent_server_is_noticed() {
         let client = Client::connect(config).await.unwrap();
         let mut subscription = client.subscribe("c").await.unwrap();
         node.process().unwrap().pause();
-        assert_eq!(next(&mut subscription).await, Event::Lost);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         node.process().unwrap().resume();
-        assert_eq!(next(&mut subscription).await, Event::Resumed);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Resumed);
     });
 }
 
 #[test]
-fn a_slow_reader_loses_messages_and_is_told() {
-    let folder = TempFolder::new("alone");
-    let node = Node::redis(folder.path(), &["--client-output-buffer-limit", "pubsub 0 0 0"]);
+fn slow_reader_is_notified_of_lost_messages() {
+    let folder = TestDir::new("alone");
+    let node = TestNode::redis(folder.path(), &["--client-output-buffer-limit", "pubsub 0 0 0"]);
     run(async {
-        let client = client_of(&node).await;
+        let client = standalone_client(&node).await;
         let mut slow = client.subscribe("c").await.unwrap();
         let mut fast = client.subscribe("c").await.unwrap();
         const MESSAGES: usize = 3 * shared::limits::SUBSCRIPTION_MESSAGES_MAX;
-        // The fast one reads each message before the next is published, so a stall cannot make it slow too.
+        // The fast reader consumes each message before the next is published, so a stall cannot make it lag
+        // too.
         for n in 0..MESSAGES {
             client.call(Command::new("PUBLISH").arg("c").int(n as i64)).await.unwrap();
             assert_eq!(next_payload(&mut fast).await, n.to_string());
@@ -151,17 +151,17 @@ fn a_slow_reader_loses_messages_and_is_told() {
         for n in 0..shared::limits::SUBSCRIPTION_MESSAGES_MAX {
             assert_eq!(next_payload(&mut slow).await, n.to_string());
         }
-        assert_eq!((next(&mut slow).await, next(&mut slow).await), (Event::Lost, Event::Resumed));
+        assert_eq!((next(&mut slow).await, next(&mut slow).await), (SubscriptionEvent::Lost, SubscriptionEvent::Resumed));
         client.call(Command::new("PUBLISH").arg("c").arg("after")).await.unwrap();
         assert_eq!(next_payload(&mut slow).await, "after");
     });
 }
 
 #[test]
-fn a_subscription_without_the_right_to_it_is_refused() {
-    let folder = TempFolder::new("alone");
+fn subscription_without_permission_is_rejected() {
+    let folder = TestDir::new("alone");
     let user = ["--user", "ana", "on", ">pw", "~*", "+@all", "resetchannels", "&mine"];
-    let node = Node::redis(folder.path(), &user);
+    let node = TestNode::redis(folder.path(), &user);
     run(async {
         let client = Client::connect_url(&format!("redis://ana:pw@{}", node.address())).await.unwrap();
         let refused = client.subscribe("theirs").await;
@@ -169,11 +169,10 @@ fn a_subscription_without_the_right_to_it_is_refused() {
             matches!(&refused, Err(ClientError::Server(error)) if error.code() == "NOPERM"),
             "{refused:?}"
         );
-        // The permission is removed. The server closes the connection and refuses the subscription from then
-        // on.
+        // Once the permission is revoked, the server closes the connection and rejects the subscription.
         let mut subscription = client.subscribe("mine").await.unwrap();
         node.wire().call(&["ACL", "SETUSER", "ana", "resetchannels"]);
-        assert_eq!(next(&mut subscription).await, Event::Lost);
+        assert_eq!(next(&mut subscription).await, SubscriptionEvent::Lost);
         assert_eq!(timeout(TIMEOUT, subscription.next()).await.unwrap(), None);
     });
 }

@@ -1,23 +1,24 @@
-//! Charts over the cells of a sheet. Pictures and text boxes are kinds of charts that draw no cells.
+//! Charts that float over a sheet. Images and text boxes are chart kinds that plot no data.
 //!
-//! Each property of a chart is a text in the shared map of its sheet, under the key `chart/<id>/<property>`.
-//! So two people can move and rename a chart at the same time.
+//! Each chart property is a string in the sheet's shared map, under the key `chart/<id>/<property>`, so two
+//! users can move and rename a chart concurrently.
 //!
-//! | property | text |
+//! | property | value |
 //! |---|---|
 //! | `kind` | `line`, `column`, `bar`, `area`, `pie`, `scatter`, `picture` or `text` |
-//! | `data` | `"<rowId>:<colId>,<rowId>:<colId>"`, two corners of the cells that it draws |
-//! | `at` | `"<rowId>:<colId>"`, the cell at its upper left corner |
-//! | `size` | `"<width>x<height>"`, pixels |
+//! | `data` | `"<rowId>:<colId>,<rowId>:<colId>"`, two corners of the data range |
+//! | `at` | `"<rowId>:<colId>"`, the top-left anchor cell |
+//! | `size` | `"<width>x<height>"`, in pixels |
 //! | `offset` | `"<across>x<down>"`, pixels from the corner of that cell |
-//! | `title` | its title, or the text of a text box |
+//! | `title` | the title, or the content of a text box |
 //! | `stacking` | JSON, see [`Stacking`] |
-//! | `series` | JSON, a list of [`Series`]. If there is one, `data` and `layout` do not count. |
-//! | `picture` | a `data:` address with a PNG, JPEG or GIF in Base64 |
-//! | `style` | the style of a text box, as that of a cell |
-//! | `layout` | letters, see [`DataLayout`] |
+//! | `series` | JSON, a list of [`ChartSeries`]. If present, `data` and `layout` are ignored. |
+//! | `picture` | a `data:` URL with a Base64-encoded PNG, JPEG or GIF |
+//! | `style` | the text box style, encoded like a cell style |
+//! | `layout` | single-letter flags, see [`DataLayout`] |
 //!
-//! A chart without `kind`, `data` or `at` does not exist. `guess` makes the first proposal for a new chart.
+//! A chart that lacks `kind`, `data` or `at` is ignored. `guess` suggests the initial settings for a new
+//! chart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -39,85 +40,84 @@ use crate::grid::cell_map::CellKey;
 use crate::grid::dimension::{Dimension, DimensionKey};
 use crate::grid::range::{CellRange, Position};
 
-pub(super) mod guess;
+pub(super) mod suggest;
 
-/// Beginning of the keys of charts in the shared map of a sheet.
+/// Prefix of chart keys in a sheet's shared map.
 const PREFIX: &str = "chart/";
 
-/// Longest text of a property that is read, bytes. A picture may be longer.
+/// Maximum property size that is read, in bytes. Images may be larger.
 const PROPERTY_BYTES_MAX: usize = 16 * 1024;
 
-/// Width and height of a new chart, pixels.
+/// Default chart width and height, in pixels.
 pub(super) const USUAL_SIZE: [u32; 2] = [520, 320];
 
 /// A chart.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Chart {
-    /// Its kind.
+    /// The chart kind.
     pub kind: ChartKind,
-    /// Its title. It may be empty.
+    /// The title. May be empty.
     pub title: String,
-    /// Meaning of its cells.
+    /// Layout of the data range.
     pub layout: DataLayout,
-    /// Width and height, pixels.
+    /// Width and height, in pixels.
     pub size: [u32; 2],
-    /// Distance from the corner of its cell, pixels across and down.
+    /// X and y offset from the anchor cell's corner, in pixels.
     pub offset: [u32; 2],
-    /// How the series lie on each other.
+    /// Series stacking mode.
     pub stacking: Stacking,
-    /// Its series, if they are not simply the rows or columns of one range. References are in stored form.
-    pub series: Vec<Series>,
-    /// The picture of a [`ChartKind::Picture`].
-    pub picture: Option<Picture>,
+    /// Explicit series, if they are not just the rows or columns of one range. References are in stored form.
+    pub series: Vec<ChartSeries>,
+    /// The image of a [`ChartKind::Picture`].
+    pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
     pub(crate) data: (CellKey, CellKey),
     at: CellKey,
 }
 
-/// How the series of a chart lie on each other.
+/// Stacking mode for a chart's series.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Stacking {
-    /// Each begins at 0.
+    /// Each series starts at 0.
     #[default]
     None,
-    /// Each begins where the one before it ends.
+    /// Each series starts where the previous one ends.
     Stacked,
-    /// The same, as shares of their sum.
+    /// Stacked, as percentages of the total.
     Percent,
 }
 
-/// A series with cells of its own. Each reference names its sheet.
+/// A series with its own ranges. All references are sheet-qualified.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Series {
-    /// Its name, unless a cell has it.
+pub struct ChartSeries {
+    /// The name, unless it comes from a cell.
     pub name: String,
-    /// References to its name, to the names or coordinates of its points, and to its values. The first two
-    /// may be empty.
+    /// References to the name, the point labels or coordinates, and the values. The first two may be empty.
     pub cells: [String; 3],
-    /// The names of its points, unless cells have them.
+    /// Point labels, unless they come from cells.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub labels: Vec<String>,
-    /// True if it is drawn as a line, whatever the kind of the chart is.
+    /// Whether it is drawn as a line regardless of the chart kind.
     pub is_line: bool,
-    /// True if its values have an axis of their own, at the right.
+    /// Whether it uses the secondary axis on the right.
     pub is_secondary: bool,
-    /// True if cells in hidden rows and columns are drawn too.
+    /// Whether hidden rows and columns are plotted too.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub shows_hidden: bool,
-    /// Its colour, `#rrggbb`.
+    /// The color, as `#rrggbb`.
     pub color: Option<String>,
 }
 
-/// A picture that was checked, as a `data:` address.
+/// A validated image, as a `data:` URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Picture(Arc<str>);
+pub struct SheetImage(Arc<str>);
 
-impl Picture {
-    /// Takes a PNG, JPEG or GIF file. `None` if it is something else, or too large.
-    pub fn of(file: &[u8]) -> Option<Picture> {
+impl SheetImage {
+    /// Wraps a PNG, JPEG or GIF file. `None` for other formats or oversized files.
+    pub fn from_bytes(file: &[u8]) -> Option<SheetImage> {
         let kind = match imagesize::image_type(file).ok()? {
             imagesize::ImageType::Png => "png",
             imagesize::ImageType::Jpeg => "jpeg",
@@ -127,94 +127,94 @@ impl Picture {
         let size = imagesize::blob_size(file).ok()?;
         let fits = file.len() <= SHEET_PICTURE_BYTES_MAX
             && size.width.saturating_mul(size.height) <= SHEET_PICTURE_PIXELS_MAX;
-        fits.then(|| Picture(format!("data:image/{kind};base64,{}", STANDARD.encode(file)).into()))
+        fits.then(|| SheetImage(format!("data:image/{kind};base64,{}", STANDARD.encode(file)).into()))
     }
 
-    /// Returns its address.
-    pub fn address(&self) -> &str {
+    /// Returns the data URL.
+    pub fn data_url(&self) -> &str {
         &self.0
     }
 
-    /// Returns its file.
-    pub fn file(&self) -> Vec<u8> {
-        decoded(&self.0).unwrap_or_default()
+    /// Returns the file contents.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        decode_data_url(&self.0).unwrap_or_default()
     }
 }
 
-fn decoded(address: &str) -> Option<Vec<u8>> {
+fn decode_data_url(address: &str) -> Option<Vec<u8>> {
     STANDARD.decode(address.split_once(',')?.1).ok()
 }
 
-/// Kind of a chart.
+/// The type of chart.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ChartKind {
     /// A line for each series.
     Line,
-    /// Upright bars.
+    /// Vertical bars.
     #[default]
     Column,
-    /// Bars from left to right.
+    /// Horizontal bars.
     Bar,
     /// A circle with a slice for each value of the first series.
     Pie,
-    /// Points with two coordinates. The first column has the horizontal one.
+    /// X-Y points. The first column holds the x values.
     Scatter,
-    /// A line for each series, with colour below it.
+    /// A line for each series, with the area below filled.
     Area,
-    /// A picture from a file.
+    /// An image from a file.
     Picture,
-    /// A box with a text.
+    /// A text box.
     Text,
 }
 
-/// Meaning of the cells that a chart draws.
+/// Layout of a chart's data range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 pub struct DataLayout {
-    /// True if the first row has names and no values. Stored as the letter `r`.
+    /// Whether the first row holds labels instead of values. Stored as `r`.
     #[serde(default)]
     pub header_row: bool,
-    /// True if the first column has names and no values. Stored as `c`.
+    /// Whether the first column holds labels instead of values. Stored as `c`.
     #[serde(default)]
     pub header_col: bool,
-    /// True if each row is a series, and not each column. Stored as `s`.
+    /// Whether series are in rows instead of columns. Stored as `s`.
     #[serde(default)]
     pub series_in_rows: bool,
 }
 
-/// Changes of a chart. Missing fields stay as they are.
+/// A partial chart update. Unset fields are left unchanged.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ChartChange {
-    /// Another kind.
+    /// New kind.
     pub kind: Option<ChartKind>,
-    /// Another title.
+    /// New title.
     pub title: Option<String>,
-    /// Other cells to draw.
+    /// New data range.
     pub data: Option<CellRange>,
-    /// Another meaning of the cells.
+    /// New data layout.
     pub layout: Option<DataLayout>,
-    /// Another cell for the upper left corner.
+    /// New top-left anchor cell.
     pub at: Option<Position>,
-    /// Another width and height, pixels.
+    /// New width and height, in pixels.
     pub size: Option<[u32; 2]>,
-    /// Another distance from the corner of its cell, pixels.
+    /// New offset from the anchor cell's corner, in pixels.
     pub offset: Option<[u32; 2]>,
-    /// Another stacking.
+    /// New stacking mode.
     pub stacking: Option<Stacking>,
-    /// Other series, with references in stored form.
-    pub series: Option<Vec<Series>>,
-    /// Another picture.
-    pub picture: Option<Picture>,
-    /// Another style.
+    /// New series, with references in stored form.
+    pub series: Option<Vec<ChartSeries>>,
+    /// New image.
+    pub picture: Option<SheetImage>,
+    /// New style.
     pub style: Option<Style>,
 }
 
-/// What people do with charts.
+/// A user action on a chart.
 #[derive(Debug, Clone, PartialEq)]
 pub enum ChartAction {
     /// Inserts a chart of these cells, or of the table around a single cell.
     Insert(CellRange),
-    /// Inserts a chart of several ranges that lie apart. The first one may name the points.
+    /// Inserts a chart of several non-adjacent ranges. The first may hold the point labels.
     InsertApart(Vec<CellRange>),
     /// Changes the chart with this id.
     Change(String, Box<ChartChange>),
@@ -223,7 +223,7 @@ pub enum ChartAction {
 }
 
 impl ChartKind {
-    /// The kinds that draw cells, in the order in which they are offered.
+    /// The kinds that plot data, in menu order.
     pub const ALL: [ChartKind; 6] = [
         ChartKind::Column,
         ChartKind::Bar,
@@ -233,13 +233,13 @@ impl ChartKind {
         ChartKind::Scatter,
     ];
 
-    /// Returns false for a picture and a text box.
-    pub fn draws_cells(self) -> bool {
+    /// Returns false for images and text boxes.
+    pub fn plots_data(self) -> bool {
         ChartKind::ALL.contains(&self)
     }
 
-    /// Returns the word for the kind, in documents and in messages.
-    pub fn word(self) -> &'static str {
+    /// Returns the name used for this kind in documents and messages.
+    pub fn as_str(self) -> &'static str {
         match self {
             ChartKind::Line => "line",
             ChartKind::Column => "column",
@@ -254,7 +254,7 @@ impl ChartKind {
 }
 
 impl DataLayout {
-    /// Returns the cells of each series in a range, in the order of [`Series::cells`].
+    /// Returns the cells of each series in a range, in the order of [`ChartSeries::cells`].
     pub fn series(self, data: CellRange) -> impl Iterator<Item = [Option<CellRange>; 3]> {
         let DataLayout { header_row, header_col, series_in_rows } = self;
         let (first_row, first_col) =
@@ -279,63 +279,63 @@ impl DataLayout {
         })
     }
 
-    fn of(letters: &str) -> DataLayout {
+    fn from_flags(letters: &str) -> DataLayout {
         let has = |letter| letters.contains(letter);
         DataLayout { header_row: has('r'), header_col: has('c'), series_in_rows: has('s') }
     }
 
-    pub(super) fn letters(self) -> String {
+    pub(super) fn to_flags(self) -> String {
         let letters = [(self.header_row, 'r'), (self.header_col, 'c'), (self.series_in_rows, 's')];
         letters.into_iter().filter(|(is_set, _)| *is_set).map(|(_, letter)| letter).collect()
     }
 }
 
 impl Chart {
-    /// Returns the cells that it draws. `None` if all of them were deleted.
+    /// Returns the data range, or `None` if all its cells were deleted.
     pub fn range(&self, sheet: &Sheet) -> Option<CellRange> {
         sheet.range_of(self.data)
     }
 
-    /// Returns the cell at its upper left corner. If its row or column was deleted, the next one counts.
-    pub fn place(&self, sheet: &Sheet) -> Position {
+    /// Returns the top-left anchor cell. If its row or column was deleted, the next one is used.
+    pub fn anchor_position(&self, sheet: &Sheet) -> Position {
         let position = |lines: &Dimension, line: DimensionKey| {
             let last = lines.len().saturating_sub(1);
             lines.at(last).and_then(|end| lines.span(line, end)).map_or(last, |(first, _)| first)
         };
-        let row = sheet.rows.arrangement().shown_row(self.at.row, &sheet.cols.id(self.at.col));
+        let row = sheet.rows.arrangement().display_row(self.at.row, &sheet.cols.id(self.at.col));
         Position { row: position(sheet.rows(), row), col: position(sheet.cols(), self.at.col) }
     }
 
     /// Reads a chart from its properties.
-    fn of(id: &str, properties: &BTreeMap<String, Arc<str>>, sheet: &mut Sheet) -> Option<Chart> {
+    fn from_properties(id: &str, properties: &BTreeMap<String, Arc<str>>, sheet: &mut Sheet) -> Option<Chart> {
         let text = |name: &str| properties.get(name).map(|text| &**text);
         let kind = ChartKind::ALL
             .into_iter()
             .chain([ChartKind::Picture, ChartKind::Text])
-            .find(|kind| text("kind") == Some(kind.word()))?;
+            .find(|kind| text("kind") == Some(kind.as_str()))?;
         let (one, other) = text("data")?.split_once(',')?;
-        let data = (cell(one, sheet)?, cell(other, sheet)?);
-        let at = cell(text("at")?, sheet)?;
+        let data = (parse_cell_key(one, sheet)?, parse_cell_key(other, sheet)?);
+        let at = parse_cell_key(text("at")?, sheet)?;
         let pair = |name: &str| {
             let (across, down) = text(name)?.split_once('x')?;
             Some([across.parse().ok()?, down.parse().ok()?].map(|pixels: u32| pixels.min(CHART_PIXELS_MAX)))
         };
-        let least = if kind.draws_cells() { CHART_PIXELS_MIN } else { SHEET_PICTURE_SIDE_MIN };
-        let mut series: Vec<Series> =
+        let least = if kind.plots_data() { CHART_PIXELS_MIN } else { SHEET_PICTURE_SIDE_MIN };
+        let mut series: Vec<ChartSeries> =
             text("series").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
         series.truncate(CHART_SERIES_MAX + 1);
         let picture = text("picture").and_then(|address| {
             let known = sheet
                 .chart(id)
                 .and_then(|chart| chart.picture.clone())
-                .filter(|known| known.address() == address);
-            known.or_else(|| Picture::of(&decoded(address)?))
+                .filter(|known| known.data_url() == address);
+            known.or_else(|| SheetImage::from_bytes(&decode_data_url(address)?))
         });
         let words = text("title").unwrap_or_default();
         Some(Chart {
             kind,
-            title: if kind == ChartKind::Text { lines(words) } else { title(words) },
-            layout: DataLayout::of(text("layout").unwrap_or_default()),
+            title: if kind == ChartKind::Text { sanitize_text(words) } else { sanitize_title(words) },
+            layout: DataLayout::from_flags(text("layout").unwrap_or_default()),
             size: pair("size").unwrap_or(USUAL_SIZE).map(|pixels| pixels.max(least)),
             offset: pair("offset").unwrap_or_default(),
             stacking: text("stacking").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default(),
@@ -360,24 +360,24 @@ impl Sheet {
     }
 }
 
-/// Returns a title that fits: one line, and not too long.
-fn title(text: &str) -> String {
+/// Limits a title to one line and the maximum length.
+fn sanitize_title(text: &str) -> String {
     let line = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     line.take(CHART_TITLE_CHARS_MAX).collect::<String>().trim().to_owned()
 }
 
-/// Returns a text that fits into a text box.
-pub(super) fn lines(text: &str) -> String {
+/// Limits text to what a text box can hold.
+pub(super) fn sanitize_text(text: &str) -> String {
     let letters = text.chars().map(|letter| if letter.is_control() && letter != '\n' { ' ' } else { letter });
     letters.take(TEXT_BOX_CHARS_MAX).collect::<String>().trim().to_owned()
 }
 
-/// Returns the key of a property in the shared map of a sheet.
+/// Returns a property's key in the sheet's shared map.
 pub(super) fn key(id: &str, property: &str) -> String {
     format!("{PREFIX}{id}/{property}")
 }
 
-/// Returns true if a key in the shared map of a sheet belongs to a chart.
+/// Returns true if a key in the sheet's shared map belongs to a chart.
 pub(super) fn is_key(key: &str) -> bool {
     key.starts_with(PREFIX)
 }
@@ -398,12 +398,12 @@ pub(super) fn read<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
     }
     let charts = found
         .into_iter()
-        .filter_map(|(id, properties)| Some((id.clone(), Chart::of(&id, &properties, sheet)?)));
+        .filter_map(|(id, properties)| Some((id.clone(), Chart::from_properties(&id, &properties, sheet)?)));
     let charts = charts.take(SHEET_CHARTS_MAX).collect();
     sheet.charts = charts;
 }
 
-fn cell(text: &str, sheet: &mut Sheet) -> Option<CellKey> {
+fn parse_cell_key(text: &str, sheet: &mut Sheet) -> Option<CellKey> {
     let (row, col) = text.split_once(':')?;
     Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
 }

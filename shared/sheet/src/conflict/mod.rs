@@ -7,7 +7,7 @@
 //!
 //! # Layout
 //!
-//! - `records`: the stored records, and their index. `tracking`: keeps them in step with edits.
+//! - `records`: the stored records and their index. `tracking`: keeps them in sync with edits.
 //! - `seen`: how much of the document a user had seen.
 //! - `tears`: a second kind of conflict, between a move and a range.
 
@@ -20,18 +20,18 @@ use std::collections::BTreeSet;
 
 pub use records::removes_many_cells;
 use records::{RecordKey, as_rewrite};
-pub(crate) use records::{Records, Target};
-pub use seen::Seen;
+pub(crate) use records::{Records, WriteTarget};
+pub use seen::SeenToken;
 use serde::{Deserialize, Serialize};
 pub(crate) use tears::Tears;
-pub(crate) use tracking::{Tracker, WriteKind, Written};
+pub(crate) use tracking::{ConflictTracker, WriteKind, SheetWrites};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map, MapRef, ReadTxn, TransactionMut};
 
 use crate::document::read;
 use crate::{
-    Axis, Cell, Dimension, DimensionKey, Edit, EditError, Locale, Position, SheetDocument, formula, key,
+    Axis, Cell, Dimension, DimensionKey, SheetEdit, EditError, Locale, Position, SheetDocument, formula, key,
 };
 
 /// The maximum number of conflicts that are listed, or resolved, at a time.
@@ -45,7 +45,7 @@ const LISTED_CHARS_MAX: usize = 500;
 pub struct Conflicts {
     /// The first 100: conflicts with moves, and then values by sheet, row and column.
     pub conflicts: Vec<Conflict>,
-    /// The number of all conflicts.
+    /// The total number of conflicts.
     pub total: usize,
 }
 
@@ -56,25 +56,25 @@ pub struct Conflict {
     pub id: String,
     /// The name of the sheet.
     pub sheet: String,
-    /// The address of the cell, such as `B7`. In a deleted row or column, it is the address that the cell
-    /// would get back. Null in a deleted sheet.
+    /// The cell address, such as `B7`. In a deleted row or column, the address the cell would have if
+    /// restored. Null in a deleted sheet.
     pub cell: Option<String>,
-    /// What was deleted together with the cell, or null.
+    /// The part that was deleted along with the cell, or null.
     pub deleted: Option<DeletedPart>,
-    /// Null, or what another user moved at the same time. Then `lost` is a range as it was meant, and
+    /// The axis of another user's concurrent move, or null. If set, `lost` is the intended range and
     /// `current` is that range now. Both are empty if there is nothing to restore, as for a row that was left
     /// behind.
     pub moved: Option<Axis>,
     /// The value that is not visible.
     pub lost: AuthoredValue,
-    /// The cell's current value. After a deletion it is empty, and its author is the user who deleted.
+    /// The cell's current value. After a deletion, it is empty and attributed to the user who deleted it.
     pub current: AuthoredValue,
 }
 
 /// One side of a conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, TS, ToSchema)]
 pub struct AuthoredValue {
-    /// The content as it is typed. After 500 characters, it is cut off with `…`.
+    /// The content as entered, truncated with `…` after 500 characters.
     pub value: String,
     /// The user's name, or an empty string if it is unknown.
     pub author: String,
@@ -101,7 +101,7 @@ pub enum ConflictSide {
 }
 
 impl SheetDocument {
-    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. A broken document has
+    /// Lists the unresolved conflicts, with numbers and dates formatted for `locale`. A corrupt document has
     /// none.
     pub fn conflicts(&self, locale: &Locale) -> Conflicts {
         let sheets = self.workbook.sheets();
@@ -119,21 +119,21 @@ impl SheetDocument {
         listed.map_or_else(|_| Conflicts::default(), |conflicts| Conflicts { conflicts, total })
     }
 
-    /// Resolves conflicts in one undo step. Of several lost values of one cell, only the first is restored,
-    /// and the others stay unresolved. So do conflicts that have nothing to restore.
+    /// Resolves conflicts in one undo step. If a cell has several lost values, only the first is restored.
+    /// The others stay unresolved, as do conflicts with nothing to restore.
     ///
     /// # Errors
     ///
     /// [`EditError::NoConflict`] if an id is unknown or already resolved, [`EditError::TooLarge`] if there
     /// are more than [`CONFLICTS_LISTED_MAX`], [`EditError::Broken`] if the document is broken.
-    pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<Edit, EditError> {
+    pub fn resolve_conflicts(&mut self, ids: &[String], keep: ConflictSide) -> Result<SheetEdit, EditError> {
         if ids.len() > CONFLICTS_LISTED_MAX {
             return Err(EditError::TooLarge);
         }
         let (mut resolved, mut restored, mut cells) = (Vec::new(), Vec::new(), BTreeSet::new());
         let (tears, values): (Vec<_>, Vec<_>) = ids.iter().partition(|id| self.tears.get(id).is_some());
         let kept = Vec::from_iter(
-            tears.iter().filter(|_| keep == ConflictSide::Current).flat_map(|id| self.tears.listed_as(id)),
+            tears.iter().filter(|_| keep == ConflictSide::Current).flat_map(|id| self.tears.ids_grouped_under(id)),
         );
         resolved.extend(kept.iter().map(String::as_str));
         for id in values {
@@ -142,7 +142,7 @@ impl SheetDocument {
             if keep == ConflictSide::Current {
                 resolved.push(id.as_str());
             } else if cells.insert((record.sheet.clone(), record.target.clone())) {
-                let deletions = self.deletions_over(&record.sheet, &record.target);
+                let deletions = self.enclosing_deletions(&record.sheet, &record.target);
                 resolved.push(id.as_str());
                 restored.push((self.records.value(&record).cloned().unwrap_or(Any::Null), deletions, record));
             }
@@ -170,29 +170,29 @@ impl SheetDocument {
         let RecordKey { sheet, target, batch } = record;
         let format = self.locate(sheet, target).and_then(|(sheet, key)| sheet.number_format(key));
         let typed = |value: Option<&Any>| match value.and_then(Cell::from_value) {
-            Some(Cell::Formula(stored)) => formula::show(&stored, &self.workbook, Some(sheet)),
-            other => other.map(|cell| cell.typed(format, locale)).unwrap_or_default(),
+            Some(Cell::Formula(stored)) => formula::to_display(&stored, &self.workbook, Some(sheet)),
+            other => other.map(|cell| cell.input_text(format, locale)).unwrap_or_default(),
         };
         let side = |value, batch: Option<_>| AuthoredValue {
-            value: shorten(&typed(value)),
-            author: shorten(batch.map_or("", |batch| self.records.author(batch))),
+            value: truncate_value(&typed(value)),
+            author: truncate_value(batch.map_or("", |batch| self.records.author(batch))),
         };
-        let deletion = self.deletions_over(sheet, target).into_iter().next();
+        let deletion = self.enclosing_deletions(sheet, target).into_iter().next();
         let current = deletion.is_none().then(|| target.read(txn, &self.sheets, sheet));
-        let mut rivals = self.records.of(sheet, deletion.as_ref().unwrap_or(target));
+        let mut rivals = self.records.for_target(sheet, deletion.as_ref().unwrap_or(target));
         let rival = rivals.rfind(|(_, value)| {
             current.as_ref().is_none_or(|current| current == as_rewrite(value).map_or(*value, |it| it.0))
         });
-        let stored_name = || read::text(read::part(txn, &self.sheets, sheet)?.get(txn, key::NAME));
+        let stored_name = || read::text(read::child_map(txn, &self.sheets, sheet)?.get(txn, key::NAME));
         let name = self.workbook.sheet(sheet).map(|sheet| sheet.name().to_owned()).or_else(stored_name);
         Conflict {
             id: record.to_string(),
             sheet: name.unwrap_or_default(),
             cell: self.position_of(record).map(|at| at.name()),
             deleted: deletion.as_ref().map(|deletion| match deletion {
-                Target::Row(_) => DeletedPart::Row,
-                Target::Column(_) => DeletedPart::Column,
-                Target::Sheet | Target::Cell(_) => DeletedPart::Sheet,
+                WriteTarget::Row(_) => DeletedPart::Row,
+                WriteTarget::Column(_) => DeletedPart::Column,
+                WriteTarget::Sheet | WriteTarget::Cell(_) => DeletedPart::Sheet,
             }),
             moved: None,
             lost: side(self.records.value(record), Some(*batch)),
@@ -210,7 +210,7 @@ impl SheetDocument {
     }
 }
 
-fn shorten(text: &str) -> String {
+fn truncate_value(text: &str) -> String {
     text.char_indices()
         .nth(LISTED_CHARS_MAX)
         .map_or_else(|| text.to_owned(), |(end, _)| format!("{}…", &text[..end]))

@@ -1,4 +1,4 @@
-//! The records of writes in the Yjs document, and an index of them.
+//! Write records in the Yjs document, and their index.
 //!
 //! The root `cellWrites` maps a [`BatchId`] to a Y.Array: `[sheet, author, target, value, target, value, …]`.
 //! Only its author inserts into a batch, and anyone can delete from it, so concurrent records never collide.
@@ -12,14 +12,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use rustidocs_document::roots::{CELL_WRITES, RESOLVED_CONFLICTS};
 use rustidocs_document::update::Update;
-use rustidocs_document::update::walk::{BlockKind, Id, Parent};
+use rustidocs_document::update::parser::{BlockKind, Id, Parent};
 use shared::protocol::state_vector::ClientId;
 use yrs::types::{Event, PathSegment};
 use yrs::{
     Any, Array, ArrayPrelim, DeepObservable, Map, MapRef, Observable, Out, ReadTxn, TransactionMut, WriteTxn,
 };
 
-use super::Seen;
+use super::SeenToken;
 use super::tears::TEAR;
 use crate::document::read;
 use crate::edit::base36;
@@ -38,18 +38,19 @@ pub(super) struct BatchId {
     pub(super) client: ClientId,
 }
 
-/// What was written: a cell, or the deletion flag of a sheet, row or column.
+/// The target of a write: a cell, or the deletion flag of a sheet, row or column.
 ///
 /// - The record of an entered value is that value.
-/// - The record of a rewritten formula is `[formula, batches]`, with the batches whose formula it stands for.
-/// - The record of a deletion is `[batches, keys]`, with the batches whose values the user deleted knowingly,
-///   and the keys of a row's cells that lie beside a sort.
+/// - The record of a rewritten formula is `[formula, batches]`, listing the batches whose formula it
+///   represents.
+/// - The record of a deletion is `[batches, keys]`, listing the batches whose values the user knowingly
+///   deleted and the keys of the row's cells beside a sorted range.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Target {
+pub(crate) enum WriteTarget {
     Sheet,
     Row(Arc<str>),
     Column(Arc<str>),
-    /// The key in the sheet's map `cells`.
+    /// The key in the sheet's `cells` map.
     Cell(Arc<str>),
 }
 
@@ -57,20 +58,20 @@ pub(crate) enum Target {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RecordKey {
     pub(super) sheet: SheetId,
-    pub(super) target: Target,
+    pub(super) target: WriteTarget,
     pub(super) batch: BatchId,
 }
 
-struct Batch {
+struct RecordBatch {
     sheet: SheetId,
     author: Arc<str>,
     /// In the order of the shared array.
-    targets: Vec<Target>,
+    targets: Vec<WriteTarget>,
 }
 
 /// Changes that the index has not read yet.
 #[derive(Default)]
-struct Stale {
+struct UnindexedChanges {
     batches: BTreeSet<BatchId>,
     resolved: BTreeSet<RecordKey>,
 }
@@ -80,19 +81,19 @@ pub(crate) struct Records {
     root: MapRef,
     pub(crate) resolved: MapRef,
     values: BTreeMap<RecordKey, Any>,
-    batches: BTreeMap<BatchId, Batch>,
+    batches: BTreeMap<BatchId, RecordBatch>,
     /// The time of each replica's latest batch.
     latest: BTreeMap<ClientId, u64>,
-    stale: Arc<Mutex<Stale>>,
+    stale: Arc<Mutex<UnindexedChanges>>,
     confirmations_changed: Arc<AtomicBool>,
 }
 
 impl Records {
-    /// Starts to observe a document. The first [`Records::refresh`] reads the existing records.
+    /// Starts observing a document. The first [`Records::refresh`] reads the existing records.
     pub(crate) fn observe(txn: &mut TransactionMut<'_>) -> Records {
         let [root, resolved] = [CELL_WRITES, RESOLVED_CONFLICTS].map(|name| txn.get_or_insert_map(name));
         let batches = root.keys(txn).filter_map(BatchId::parse).collect();
-        let stale = Arc::new(Mutex::new(Stale { batches, ..Stale::default() }));
+        let stale = Arc::new(Mutex::new(UnindexedChanges { batches, ..UnindexedChanges::default() }));
         let sink = stale.clone();
         root.observe_deep(CELL_WRITES, move |txn, events| {
             let batches = &mut sink.lock().batches;
@@ -122,8 +123,8 @@ impl Records {
     }
 
     /// Updates the index. Returns the targets whose records were added, removed, resolved or reopened.
-    pub(super) fn refresh(&mut self, txn: &impl ReadTxn) -> Vec<(SheetId, Target)> {
-        let Stale { batches, resolved } = std::mem::take(&mut *self.stale.lock());
+    pub(super) fn refresh(&mut self, txn: &impl ReadTxn) -> Vec<(SheetId, WriteTarget)> {
+        let UnindexedChanges { batches, resolved } = std::mem::take(&mut *self.stale.lock());
         let mut changed: Vec<_> = resolved.into_iter().map(|record| (record.sheet, record.target)).collect();
         for id in batches {
             let mut removed: BTreeSet<_> =
@@ -147,7 +148,7 @@ impl Records {
         changed
     }
 
-    fn read_batch(&self, txn: &impl ReadTxn, id: BatchId) -> Option<(Batch, Vec<Any>)> {
+    fn read_batch(&self, txn: &impl ReadTxn, id: BatchId) -> Option<(RecordBatch, Vec<Any>)> {
         let Out::YArray(array) = self.root.get(txn, &id.to_string())? else { return None };
         let mut items = array.iter(txn);
         let mut pairs = std::iter::from_fn(|| match (items.next()?, items.next()?) {
@@ -156,8 +157,8 @@ impl Records {
         });
         let (sheet, Any::String(author)) = pairs.next()? else { return None };
         let (targets, values) =
-            pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (Target::parse(target), value)).unzip();
-        Some((Batch { sheet, author, targets }, values))
+            pairs.take(BATCH_RECORDS_MAX).map(|(target, value)| (WriteTarget::parse(target), value)).unzip();
+        Some((RecordBatch { sheet, author, targets }, values))
     }
 
     /// Adds records of one sheet to the document, in batches that follow `last`.
@@ -166,7 +167,7 @@ impl Records {
         txn: &mut TransactionMut<'_>,
         last: &mut BatchId,
         (sheet, author): (&str, &str),
-        records: &[(Target, Any)],
+        records: &[(WriteTarget, Any)],
     ) {
         for records in records.chunks(BATCH_RECORDS_MAX) {
             last.time = last.time.saturating_add(1);
@@ -197,17 +198,17 @@ impl Records {
     }
 
     /// Returns the records of a target, oldest first.
-    pub(super) fn of(
+    pub(super) fn for_target(
         &self,
         sheet: &SheetId,
-        target: &Target,
+        target: &WriteTarget,
     ) -> std::collections::btree_map::Range<'_, RecordKey, Any> {
-        self.values.range(RecordKey::all_of(sheet, target))
+        self.values.range(RecordKey::range_for_target(sheet, target))
     }
 
     /// Returns the targets of a sheet's records in order, beginning with `first`.
-    pub(super) fn targets_from(&self, sheet: &SheetId, first: Target) -> impl Iterator<Item = &Target> {
-        let records = self.values.range(RecordKey::all_of(sheet, &first).into_inner().0..);
+    pub(super) fn targets_from(&self, sheet: &SheetId, first: WriteTarget) -> impl Iterator<Item = &WriteTarget> {
+        let records = self.values.range(RecordKey::range_for_target(sheet, &first).into_inner().0..);
         records.map_while(move |(record, _)| (record.sheet == *sheet).then_some(&record.target))
     }
 
@@ -224,19 +225,19 @@ impl Records {
         self.stale.lock().resolved.contains(record)
     }
 
-    /// Returns the time that the next batch of a replica must follow.
+    /// Returns the time that a replica's next batch must follow.
     pub(super) fn time(&self, client: ClientId) -> u64 {
         // A faulty peer must not exhaust the clock.
         let others = self.latest.values().copied().max().unwrap_or(0).min(u64::MAX / 2);
         others.max(self.latest.get(&client).copied().unwrap_or(0))
     }
 
-    pub(super) fn seen(&self) -> Seen {
-        Seen::of(&self.latest)
+    pub(super) fn seen(&self) -> SeenToken {
+        SeenToken::from_latest(&self.latest)
     }
 }
 
-impl Batch {
+impl RecordBatch {
     fn keys(&self, batch: BatchId) -> impl Iterator<Item = RecordKey> {
         self.targets.iter().map(move |target| RecordKey {
             sheet: self.sheet.clone(),
@@ -246,10 +247,10 @@ impl Batch {
     }
 }
 
-/// Estimates whether an update replaces or clears more than two cells or other entries. Its deletions do not
-/// say what they hit, so those of records are told apart by the records that it adds.
+/// Estimates whether an update replaces or clears more than two cells or other entries. Deletions do not
+/// identify their targets, so record deletions are inferred from the records it adds.
 pub fn removes_many_cells(update: &Update<'_>) -> bool {
-    // The last record of a batch takes the array and its header with it.
+    // Deleting a batch's last record also deletes the array and its header.
     const RECORD_CLOCKS: usize = 5;
     let deleted: usize = update.deletes.iter().map(|delete| delete.len as usize).sum();
     if deleted > SMALL_EDIT_CELLS * (1 + RECORD_CLOCKS) {
@@ -287,7 +288,7 @@ pub(super) fn as_text(value: &Any) -> Option<&str> {
 
 impl BatchId {
     /// Encodes batches that are in ascending order.
-    pub(super) fn list(batches: impl Iterator<Item = BatchId>) -> Any {
+    pub(super) fn encode_list(batches: impl Iterator<Item = BatchId>) -> Any {
         Any::Array(batches.map(|id| id.to_string().into()).collect())
     }
 
@@ -310,28 +311,28 @@ impl fmt::Display for BatchId {
     }
 }
 
-impl Target {
-    /// Parses the notation that the keys of styles use.
-    fn parse(text: Arc<str>) -> Target {
+impl WriteTarget {
+    /// Parses the notation used by style keys.
+    fn parse(text: Arc<str>) -> WriteTarget {
         match text.split_once(':') {
-            Some((read::ALL, read::ALL)) => Target::Sheet,
-            Some((row, read::ALL)) => Target::Row(row.into()),
-            Some((read::ALL, column)) => Target::Column(column.into()),
-            _ => Target::Cell(text),
+            Some((read::ALL, read::ALL)) => WriteTarget::Sheet,
+            Some((row, read::ALL)) => WriteTarget::Row(row.into()),
+            Some((read::ALL, column)) => WriteTarget::Column(column.into()),
+            _ => WriteTarget::Cell(text),
         }
     }
 
     fn encode(&self) -> Arc<str> {
         match self {
-            Target::Sheet => "*:*".into(),
-            Target::Row(id) => format!("{id}:*").into(),
-            Target::Column(id) => format!("*:{id}").into(),
-            Target::Cell(key) => key.clone(),
+            WriteTarget::Sheet => "*:*".into(),
+            WriteTarget::Row(id) => format!("{id}:*").into(),
+            WriteTarget::Column(id) => format!("*:{id}").into(),
+            WriteTarget::Cell(key) => key.clone(),
         }
     }
 
     pub(super) fn is_cell(&self) -> bool {
-        matches!(self, Target::Cell(_))
+        matches!(self, WriteTarget::Cell(_))
     }
 
     /// Returns the shared map that holds the target, and its key there.
@@ -341,13 +342,13 @@ impl Target {
         sheets: &MapRef,
         sheet: &str,
     ) -> Option<(MapRef, Arc<str>)> {
-        let sheet = read::part(txn, sheets, sheet)?;
+        let sheet = read::child_map(txn, sheets, sheet)?;
         let flag = |id| format!("{id}/{}", key::DELETED).into();
         Some(match self {
-            Target::Sheet => (sheet, key::DELETED.into()),
-            Target::Row(id) => (read::part(txn, &sheet, key::ROW_ATTRIBUTES)?, flag(id)),
-            Target::Column(id) => (read::part(txn, &sheet, key::COL_ATTRIBUTES)?, flag(id)),
-            Target::Cell(key) => (read::part(txn, &sheet, key::CELLS)?, key.clone()),
+            WriteTarget::Sheet => (sheet, key::DELETED.into()),
+            WriteTarget::Row(id) => (read::child_map(txn, &sheet, key::ROW_ATTRIBUTES)?, flag(id)),
+            WriteTarget::Column(id) => (read::child_map(txn, &sheet, key::COL_ATTRIBUTES)?, flag(id)),
+            WriteTarget::Cell(key) => (read::child_map(txn, &sheet, key::CELLS)?, key.clone()),
         })
     }
 
@@ -364,12 +365,12 @@ impl RecordKey {
     pub(super) fn parse(id: &str) -> Option<RecordKey> {
         let (batch, rest) = id.split_once('/')?;
         let (sheet, target) = rest.split_once('/')?;
-        let (batch, target) = (BatchId::parse(batch)?, Target::parse(target.into()));
+        let (batch, target) = (BatchId::parse(batch)?, WriteTarget::parse(target.into()));
         Some(RecordKey { sheet: sheet.into(), target, batch }).filter(|record| record.to_string() == id)
     }
 
     /// Returns the range that contains all records of a target.
-    pub(super) fn all_of(sheet: &SheetId, target: &Target) -> std::ops::RangeInclusive<RecordKey> {
+    pub(super) fn range_for_target(sheet: &SheetId, target: &WriteTarget) -> std::ops::RangeInclusive<RecordKey> {
         let end = |limit| RecordKey {
             sheet: sheet.clone(),
             target: target.clone(),

@@ -1,4 +1,4 @@
-//! How much of a document a user had seen when they began a command.
+//! Tracks how much of a document a user had seen when starting a command.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use shared::protocol::state_vector::ClientId;
 
 use super::records::BatchId;
 
-/// The number of replicas that are tracked individually. It keeps the token short.
+/// Maximum number of individually tracked replicas. Keeps the token short.
 const REPLICAS_MAX: usize = 16;
 
 /// The latest write of each recently active replica. As JSON, it is an opaque string that is valid on every
@@ -17,14 +17,14 @@ const REPLICAS_MAX: usize = 16;
 /// open cell editor may have covered a new value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
-pub struct Seen(Vec<BatchId>);
+pub struct SeenToken(Vec<BatchId>);
 
-impl Seen {
-    pub(super) fn of(latest: &BTreeMap<ClientId, u64>) -> Seen {
+impl SeenToken {
+    pub(super) fn from_latest(latest: &BTreeMap<ClientId, u64>) -> SeenToken {
         let mut batches: Vec<_> = latest.iter().map(|(&client, &time)| BatchId { time, client }).collect();
         batches.sort_unstable_by(|one, other| other.cmp(one));
         batches.truncate(REPLICAS_MAX);
-        Seen(batches)
+        SeenToken(batches)
     }
 
     pub(super) fn includes(&self, batch: BatchId) -> bool {
@@ -35,14 +35,14 @@ impl Seen {
 }
 
 /// Malformed parts count as not seen, which can only add conflicts.
-impl From<String> for Seen {
-    fn from(token: String) -> Seen {
-        Seen(token.split(' ').take(REPLICAS_MAX).filter_map(BatchId::parse).collect())
+impl From<String> for SeenToken {
+    fn from(token: String) -> SeenToken {
+        SeenToken(token.split(' ').take(REPLICAS_MAX).filter_map(BatchId::parse).collect())
     }
 }
 
-impl From<Seen> for String {
-    fn from(seen: Seen) -> String {
+impl From<SeenToken> for String {
+    fn from(seen: SeenToken) -> String {
         Vec::from_iter(seen.0.iter().map(BatchId::to_string)).join(" ")
     }
 }
@@ -54,7 +54,7 @@ mod tests {
     #[test]
     fn includes_earlier_writes_but_not_later_ones() {
         for replicas in [3, 40] {
-            let seen = Seen::from(String::from(Seen::of(&(1..=replicas).map(|it| (it, it)).collect())));
+            let seen = SeenToken::from(String::from(SeenToken::from_latest(&(1..=replicas).map(|it| (it, it)).collect())));
             for client in 1..=replicas {
                 assert!(seen.includes(BatchId { time: client, client }));
                 assert!(!seen.includes(BatchId { time: replicas + 1, client }));

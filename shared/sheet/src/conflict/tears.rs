@@ -1,33 +1,33 @@
-//! Conflicts between a move of rows or columns and the ranges that its author did not know.
+//! Conflicts between a row or column move and ranges that its author had not seen.
 //!
-//! A *tear* is a range that would have needed new ends if it was written before a
+//! A *tear* is a range that would have needed new endpoints had it been written before a
 //! [move](crate::grid::move_log). A user who writes such a range after the move confirms it in the same edit,
-//! so only tears that come from merging stay open. The same goes for lines that are added next to a move.
+//! so only tears caused by merging stay open. The same applies to rows or columns added next to a move.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rustidocs_document::guard::Broken;
+use rustidocs_document::guard::EnginePanic;
 use shared::limits::MOVE_LOG_ENTRIES_MAX;
 use yrs::Map;
 
-use super::records::{Target, as_rewrite};
-use super::{AuthoredValue, Conflict, shorten};
-use crate::formula::stored::{Piece, pieces};
+use super::records::{WriteTarget, as_rewrite};
+use super::{AuthoredValue, Conflict, truncate_value};
+use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::anchor;
 use crate::grid::move_log::{MOVE, Move, MoveLog};
 use crate::{
-    Axis, Cell, CellKey, CellRange, Change, DimensionKey, Edit, EditError, Position, Sheet, SheetDocument,
+    Axis, Cell, CellKey, CellRange, WorkbookChange, DimensionKey, SheetEdit, EditError, Position, Sheet, SheetDocument,
     SheetId, Workbook,
 };
 
 /// Prefix of a tear's id. Confirmed ids are keys in the root `resolvedConflicts`.
 pub(super) const TEAR: &str = "move/";
 
-/// Suffix of the id of a range that the undo of a move has torn.
+/// Id suffix for a range torn by undoing a move.
 const UNDONE: &str = "/undone";
 
-/// A search stops at this many tears, so that no document can exhaust the memory.
+/// The search stops at this many tears so that no document can exhaust memory.
 const TEARS_MAX: usize = 200_000;
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
@@ -46,20 +46,20 @@ pub(super) struct Tear {
     sheet: SheetId,
     axis: Axis,
     mover: String,
-    /// The range as it is, or the first cell of an added line.
+    /// The current range, or the first cell of an added row or column.
     current: CellRange,
-    /// The range as it was meant, if that is known.
+    /// The intended range, if known.
     meant: Option<CellRange>,
-    /// The first formula with the range.
+    /// The first formula that uses the range.
     formula: Option<(SheetId, Position)>,
 }
 
 /// A stored range of cells.
 struct StoredRange<'a> {
     sheet: &'a Sheet,
-    /// The anchors of its rows and of its columns. `None` stands for the whole axis.
+    /// Row and column anchors. `None` means the entire axis.
     anchors: [Option<[&'a str; 2]>; 2],
-    /// The cell whose formula has it.
+    /// The cell whose formula contains it.
     home: Option<(&'a Sheet, CellKey)>,
 }
 
@@ -68,8 +68,8 @@ impl Tears {
         self.unconfirmed.iter().filter_map(|(id, tear)| Some((id, tear.as_ref()?)))
     }
 
-    /// Returns the ids of all tears that are listed as this one.
-    pub(super) fn listed_as(&self, id: &str) -> Vec<String> {
+    /// Returns the ids of all tears grouped under this one.
+    pub(super) fn ids_grouped_under(&self, id: &str) -> Vec<String> {
         let group = parse_id(id).map(|it| it.0);
         self.unconfirmed.keys().filter(|other| parse_id(other).map(|it| it.0) == group).cloned().collect()
     }
@@ -83,7 +83,7 @@ impl SheetDocument {
     /// Adds a finished move to the log, or updates it.
     pub(crate) fn log_move(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         (sheet, axis): (&str, Axis),
         key: &str,
         moved: Move,
@@ -94,7 +94,7 @@ impl SheetDocument {
         log.sort_unstable();
         let time = log.last().map_or(0, |(time, _)| time.saturating_add(1));
         let moved = Move { time, author: self.tracker.writer.clone(), ..moved }.map(|slot| lines.id(slot));
-        let json = serde_json::to_string(&moved).map_err(|_| Broken)?;
+        let json = serde_json::to_string(&moved).map_err(|_| EnginePanic)?;
         let is_settled = |key: &&str| !self.tears.open().any(|(id, _)| id.starts_with(&id_prefix(key)));
         let expired = log.iter().rev().skip(MOVE_LOG_ENTRIES_MAX - 1).map(|(_, key)| *key).filter(is_settled);
         let (prefixes, mut writes): (Vec<_>, Vec<_>) =
@@ -102,7 +102,7 @@ impl SheetDocument {
         writes.push((key.to_owned(), Some(json.into())));
         let confirmed = self.records.resolved.clone();
         self.without_undo(|document| {
-            document.put_attributes(edit, sheet, axis, writes)?;
+            document.write_attributes(edit, sheet, axis, writes)?;
             Ok(document.change(edit, |txn, _| {
                 let obsolete = confirmed.keys(txn).filter(|id| prefixes.iter().any(|it| id.starts_with(it)));
                 Vec::from_iter(obsolete.map(str::to_owned))
@@ -116,9 +116,9 @@ impl SheetDocument {
     /// does so is returned.
     pub(crate) fn update_tears(
         &mut self,
-        changes: &mut Vec<Change>,
+        changes: &mut Vec<WorkbookChange>,
         is_deliberate: bool,
-    ) -> Result<Option<Vec<u8>>, Broken> {
+    ) -> Result<Option<Vec<u8>>, EnginePanic> {
         let logs = self.workbook.sheets().iter().flat_map(|sheet| [&sheet.rows.moves, &sheet.cols.moves]);
         let logs = Vec::from_iter(logs.filter(|log| !log.is_empty()).cloned());
         if logs.is_empty() && self.tears.logs.is_empty() {
@@ -139,7 +139,7 @@ impl SheetDocument {
             self.tears.unconfirmed.iter().for_each(|(id, tear)| add(&mut found, id.clone(), tear.clone()));
         }
         hide_later_moves(&mut found);
-        changes.extend((found != self.tears.unconfirmed).then_some(Change::Conflicts));
+        changes.extend((found != self.tears.unconfirmed).then_some(WorkbookChange::Conflicts));
         self.tears = Tears { unconfirmed: found, logs };
         if confirmed.is_empty() {
             return Ok(None);
@@ -153,9 +153,9 @@ impl SheetDocument {
         Ok(update)
     }
 
-    /// Confirms the formulas that an undo has restored. They are older than the undone moves, but can have
-    /// the same ends as a newer range.
-    pub(crate) fn confirm_restored(&mut self, edit: &mut Edit) -> Result<(), Broken> {
+    /// Confirms the formulas restored by an undo. They predate the undone moves, but can have the same
+    /// endpoints as a newer range.
+    pub(crate) fn confirm_restored(&mut self, edit: &mut SheetEdit) -> Result<(), EnginePanic> {
         if self.tears.unconfirmed.is_empty() {
             return Ok(());
         }
@@ -167,10 +167,10 @@ impl SheetDocument {
         })
     }
 
-    fn needs_full_search(&self, change: &Change) -> bool {
+    fn needs_full_search(&self, change: &WorkbookChange) -> bool {
         match change {
-            Change::Sheets => true,
-            Change::Cells(id, keys) => self.tears.open().any(|(_, tear)| {
+            WorkbookChange::Sheets => true,
+            WorkbookChange::Cells(id, keys) => self.tears.open().any(|(_, tear)| {
                 let at = tear.formula.as_ref().filter(|(home, _)| home == id);
                 at.and_then(|(_, at)| self.workbook.sheet(id)?.key_at(at.row, at.col))
                     .is_some_and(|key| keys.binary_search(&key).is_ok())
@@ -179,13 +179,13 @@ impl SheetDocument {
         }
     }
 
-    /// Gives a torn range the ends that were meant, wherever it is used.
-    pub(super) fn restore_range(&mut self, edit: &mut Edit, id: &str) -> Result<(), EditError> {
+    /// Restores a torn range's intended endpoints wherever it is used.
+    pub(super) fn restore_range(&mut self, edit: &mut SheetEdit, id: &str) -> Result<(), EditError> {
         let Some(Tear { sheet, axis, current, meant: Some(meant), .. }) = self.tears.get(id).cloned() else {
             return Ok(());
         };
         self.replace_span(edit, &sheet, axis, current.span(axis), meant.span(axis))?;
-        // Undo tells a resolution by this root, and then reopens the conflict.
+        // Undo recognizes a resolution by this root and reopens the conflict.
         let resolved = self.records.resolved.clone();
         Ok(self.change(edit, |txn, _| _ = resolved.insert(txn, format!("{id}/restored"), true))?)
     }
@@ -195,12 +195,12 @@ impl SheetDocument {
         let (home, at) = tear.formula.clone().unwrap_or((tear.sheet.clone(), corner));
         let sheet = self.workbook.sheet(&home)?;
         let key = sheet.key_at(at.row, at.col)?;
-        let cell = Target::Cell(format!("{}:{}", sheet.stored_row(key), sheet.cols.id(key.col)).into());
-        let record = self.records.of(&home, &cell).rfind(|(_, value)| as_rewrite(value).is_none());
+        let cell = WriteTarget::Cell(format!("{}:{}", sheet.stored_row(key), sheet.cols.id(key.col)).into());
+        let record = self.records.for_target(&home, &cell).rfind(|(_, value)| as_rewrite(value).is_none());
         let record = record.filter(|_| tear.formula.is_some() || tear.meant.is_none());
         let side = |range: Option<CellRange>, author| AuthoredValue {
             value: range.map(|range| range.name()).unwrap_or_default(),
-            author: shorten(author),
+            author: truncate_value(author),
         };
         Some(Conflict {
             id: id.to_owned(),
@@ -215,8 +215,8 @@ impl SheetDocument {
 }
 
 impl Workbook {
-    /// Finds the tears in what has changed, or everywhere. They may be confirmed.
-    fn find_tears(&self, changes: Option<&[Change]>) -> BTreeMap<String, Option<Tear>> {
+    /// Finds tears in the given changes, or everywhere. Includes confirmed ones.
+    fn find_tears(&self, changes: Option<&[WorkbookChange]>) -> BTreeMap<String, Option<Tear>> {
         let mut found = BTreeMap::new();
         self.visit_ranges(changes, &mut |range| {
             for axis in AXES {
@@ -229,7 +229,8 @@ impl Workbook {
                 let touching = Vec::from_iter(
                     all.filter(|(_, it, meant)| meant.is_some() || !it.is_undone && moved_ends(it) > 0),
                 );
-                // A move that is harmless alone can still collide with another one of the same lines.
+                // A move that is harmless alone can still collide with another move of the same rows or
+                // columns.
                 let mut active = touching.iter().filter(|it| !it.1.is_undone);
                 let may_collide = active.clone().count() > 1 && active.any(|it| moved_ends(it.1) < 2);
                 for (key, moved, meant) in touching.iter().filter(|it| it.2.is_some() || may_collide) {
@@ -266,10 +267,10 @@ impl Workbook {
 
     /// Visits the ranges of formulas, names, tables, dropdowns, charts and conditional formats: those that
     /// may have changed, or all.
-    fn visit_ranges(&self, changes: Option<&[Change]>, visit: &mut dyn FnMut(StoredRange<'_>)) {
+    fn visit_ranges(&self, changes: Option<&[WorkbookChange]>, visit: &mut dyn FnMut(StoredRange<'_>)) {
         let mut in_formula = |stored: &str, home: Option<(&Sheet, CellKey)>| {
-            for piece in pieces(stored) {
-                if let Piece::Reference(it) = piece
+            for piece in tokenize(stored) {
+                if let StoredToken::Reference(it) = piece
                     && let Some(last) = it.last
                     && let Some(sheet) = it.sheet.map_or(home.map(|home| home.0), |id| self.sheet(id))
                 {
@@ -280,7 +281,7 @@ impl Workbook {
         };
         for sheet in self.sheets() {
             let changed = changes.into_iter().flatten().flat_map(|change| match change {
-                Change::Cells(id, keys) if id == sheet.id() => &keys[..],
+                WorkbookChange::Cells(id, keys) if id == sheet.id() => &keys[..],
                 _ => &[],
             });
             let all = changes.is_none().then(|| sheet.cells()).into_iter().flatten();
@@ -311,7 +312,7 @@ impl Workbook {
         }
     }
 
-    /// Returns the ends and the length of every range with exactly one end among these lines.
+    /// Returns the endpoints and length of every range with exactly one end in these rows or columns.
     pub(crate) fn ranges_ending_in(
         &self,
         sheet: &str,
@@ -335,9 +336,9 @@ impl StoredRange<'_> {
         self.anchors[usize::from(axis == Axis::Col)]
     }
 
-    /// Returns the slots at its ends, unless it has a single line or all of them.
+    /// Returns the endpoint slots, unless it spans one row or column or the entire axis.
     fn slots(&self, axis: Axis) -> Option<[DimensionKey; 2]> {
-        let [one, other] = self.anchors(axis)?.map(|id| self.sheet.dimension(axis).line(anchor::bare(id)));
+        let [one, other] = self.anchors(axis)?.map(|id| self.sheet.dimension(axis).key_for_id(anchor::base_anchor(id)));
         Some([one?, other?]).filter(|_| one != other)
     }
 
@@ -348,7 +349,7 @@ impl StoredRange<'_> {
         lines.span(one, other)
     }
 
-    /// Describes the difference from a range with other ends, if there is a visible one.
+    /// Describes the visible difference, if any, from a range with other endpoints.
     fn tear(&self, axis: Axis, moved: &Move, ends: Option<[DimensionKey; 2]>) -> Option<Tear> {
         let lines = self.sheet.dimension(axis);
         let current = AXES
@@ -357,7 +358,7 @@ impl StoredRange<'_> {
         let meant = ends.and_then(|ends| {
             let ends = lines.follow_moves(ends, |_, later| later.time > moved.time && !later.is_undone);
             let [first, last] =
-                lines.grown(ends.map(|slot| lines.arrangement().rows.row(slot)), self.anchors(axis)?[1])?;
+                lines.extend_to_marks(ends.map(|slot| lines.arrangement().rows.row(slot)), self.anchors(axis)?[1])?;
             Some(current.with_span(axis, lines.span(first, last)?))
         });
         let formula = match self.home {
@@ -378,7 +379,7 @@ fn add(tears: &mut BTreeMap<String, Option<Tear>>, id: String, tear: Option<Tear
     *known = known.take().into_iter().chain(tear).min_by_key(rank);
 }
 
-/// Splits the id of a tear into the client and the range, and the order of the move among that client's.
+/// Splits a tear id into the client and range, and the move's order among that client's moves.
 fn parse_id(id: &str) -> Option<([&str; 2], (usize, &str))> {
     let (client, rest) = id.split_once('-')?;
     rest.split_once('/').map(|(clock, range)| ([client, range], (clock.len(), clock)))
@@ -393,8 +394,8 @@ fn hide_later_moves(tears: &mut BTreeMap<String, Option<Tear>>) {
 }
 
 /// Returns true if a change may affect anything but the cells that it lists.
-fn is_structural(change: &Change) -> bool {
-    !matches!(change, Change::Cells(..) | Change::Styles(_, Some(_)) | Change::Conflicts)
+fn is_structural(change: &WorkbookChange) -> bool {
+    !matches!(change, WorkbookChange::Cells(..) | WorkbookChange::Styles(_, Some(_)) | WorkbookChange::Conflicts)
 }
 
 fn id_prefix(key: &str) -> String {

@@ -1,17 +1,17 @@
-//! Filters: rows that do not meet the conditions of their columns are left out.
+//! Filters, which hide rows that fail their column conditions.
 //!
-//! A sheet has one filter for everybody. It is stored in attributes:
+//! Each sheet has one shared filter, stored in attributes:
 //!
 //! | key | content |
 //! |---|---|
-//! | `"<row>/f"` | its header row, with the ids of its first and last column: `c0,c4` |
-//! | `"<col>/f"` | the condition of a column as JSON |
-//! | `"<row>/q"` | true if the row is left out |
+//! | `"<row>/f"` | marks the header row and holds the first and last column ids: `c0,c4` |
+//! | `"<col>/f"` | the column's condition, as JSON |
+//! | `"<row>/q"` | true if the row is filtered out |
 //!
-//! A person can also have a filter of their own. It is not stored, and the others see all rows.
+//! A user can also have a personal filter. It is not stored, and other users see all rows.
 //!
-//! Rows that are added or changed later stay in view until the filter is applied again. So no row disappears
-//! while somebody types into it.
+//! Rows added or changed later stay visible until the filter is reapplied, so a row never disappears while a
+//! user is editing it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -25,21 +25,21 @@ use utoipa::ToSchema;
 use crate::grid::dimension::DimensionKey;
 use crate::workbook::{Sheet, SheetId, Workbook};
 
-/// Condition that the cells of a column meet.
+/// A filter condition for one column.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Condition {
-    /// Its value is one of these.
+    /// The value is one of these.
     Values(BTreeSet<String>),
-    /// Its value is none of these.
+    /// The value is none of these.
     Except(BTreeSet<String>),
-    /// The shown text contains this one. Upper and lower case are the same.
+    /// The displayed text contains this string, ignoring case.
     Contains(String),
     /// A greater number, or a later date.
     Greater(f64),
     /// A smaller number, or an earlier date.
     Less(f64),
-    /// A number from the first to the second one.
+    /// A number between the two bounds.
     Between(f64, f64),
     /// The cell is empty.
     Empty,
@@ -58,17 +58,17 @@ pub struct Filter {
     pub conditions: BTreeMap<DimensionKey, Condition>,
 }
 
-/// The filter of one person.
+/// One user's personal filter.
 #[derive(Debug, Clone, PartialEq)]
-pub struct OwnFilter {
+pub struct PersonalFilter {
     /// The filter.
     pub filter: Filter,
-    /// The rows that it leaves out, sorted.
+    /// The rows it hides, sorted.
     pub hidden: Arc<[DimensionKey]>,
 }
 
-/// The filters of one person, by sheet.
-pub type OwnFilters = BTreeMap<SheetId, Arc<OwnFilter>>;
+/// A user's personal filters, by sheet.
+pub type PersonalFilters = BTreeMap<SheetId, Arc<PersonalFilter>>;
 
 impl Condition {
     pub(crate) fn from_json(json: &str) -> Option<Condition> {
@@ -81,15 +81,15 @@ impl Condition {
 }
 
 impl Filter {
-    /// Returns the positions of the header row and of the columns. `None` if somebody deleted them.
-    pub fn place(&self, sheet: &Sheet) -> Option<(usize, RangeInclusive<usize>)> {
+    /// Returns the header row and column positions, or `None` if they were deleted.
+    pub fn bounds(&self, sheet: &Sheet) -> Option<(usize, RangeInclusive<usize>)> {
         let (first, last) = sheet.cols().span(self.cols.0, self.cols.1)?;
         Some((sheet.rows().position(self.header)?, first..=last))
     }
 }
 
 impl Sheet {
-    /// Returns the filter that this person sees, and true if it is their own.
+    /// Returns the filter this user sees, and whether it is personal.
     pub fn filter(&self) -> Option<(Filter, bool)> {
         match &self.own_filter {
             Some(own) => Some((own.filter.clone(), true)),
@@ -97,12 +97,12 @@ impl Sheet {
         }
     }
 
-    /// Returns the filter for everybody. If two people made one at the same time, the upper one counts.
+    /// Returns the shared filter. If two users created one concurrently, the topmost wins.
     pub fn shared_filter(&self) -> Option<Filter> {
         let place = |(row, _): &(DimensionKey, &str)| self.rows().position(*row).unwrap_or(usize::MAX);
         let (header, cols) = self.rows().filters().min_by_key(place)?;
         let (first, last) = cols.split_once(',')?;
-        let cols = (self.cols().line(first)?, self.cols().line(last)?);
+        let cols = (self.cols().key_for_id(first)?, self.cols().key_for_id(last)?);
         let conditions = self.cols().filters();
         let conditions = conditions.filter_map(|(col, json)| Some((col, Condition::from_json(json)?)));
         Some(Filter { header, cols, conditions: conditions.collect() })
@@ -110,10 +110,10 @@ impl Sheet {
 }
 
 impl Workbook {
-    pub(crate) fn set_own_filters(&mut self, own: &OwnFilters) {
+    pub(crate) fn set_personal_filters(&mut self, own: &PersonalFilters) {
         for sheet in self.sheets_mut() {
             let filter = own.get(&sheet.id).cloned();
-            sheet.rows.set_own(filter.as_ref().map(|own| own.hidden.clone()));
+            sheet.rows.set_personal_filter(filter.as_ref().map(|own| own.hidden.clone()));
             sheet.own_filter = filter;
         }
     }

@@ -1,27 +1,27 @@
-//! Names for cells, and places that a person can go to.
+//! Named ranges and Go To targets.
 
 use shared::limits::SHEET_NAME_CHARS_MAX;
 
 use crate::formula;
-use crate::formula::scan::{Piece, scan};
+use crate::formula::scan::{FormulaToken, scan};
 use crate::grid::address::parse_cell;
 use crate::grid::range::CellRange;
 use crate::workbook::{SheetId, Workbook};
 
 impl Workbook {
-    /// Returns the cells that a person names: `B7`, `A1:C5`, `Sheet2!B7`, or a name for formulas. Without a
-    /// sheet, they are in the sheet `here`.
-    pub fn place(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
+    /// Resolves a user-entered reference: `B7`, `A1:C5`, `Sheet2!B7` or a defined name. Unqualified
+    /// references use the sheet `here`.
+    pub fn resolve_location(&self, name: &str, here: &str) -> Option<(SheetId, CellRange)> {
         let name = name.trim();
         if let Some((sheet, table)) = self.table(name) {
             return Some((sheet.id().clone(), table.data().unwrap_or(table.range)));
         }
-        if let Some(stored) = self.known_name(name).and_then(|known| self.names.get(known)) {
-            let (sheet, range) = formula::referred(stored, self)?;
+        if let Some(stored) = self.canonical_name(name).and_then(|known| self.names.get(known)) {
+            let (sheet, range) = formula::resolve_range(stored, self)?;
             return Some((sheet.id().clone(), range));
         }
         let pieces = scan(name).ok()?;
-        let [Piece::Reference { sheet, target, .. }] = &pieces[..] else { return None };
+        let [FormulaToken::Reference { sheet, target, .. }] = &pieces[..] else { return None };
         let sheet = match sheet {
             Some(name) => self.sheet_named(name),
             None => self.sheet(here),
@@ -29,15 +29,15 @@ impl Workbook {
         Some((sheet?.id().clone(), CellRange::from(target)))
     }
 
-    /// Returns a name for formulas as it was made. Upper and lower case are the same.
-    pub fn known_name(&self, name: &str) -> Option<&str> {
+    /// Looks up a defined name, ignoring case, and returns its original spelling.
+    pub fn canonical_name(&self, name: &str) -> Option<&str> {
         let lower = name.to_lowercase();
         self.names.keys().find(|known| known.to_lowercase() == lower).map(String::as_str)
     }
 }
 
-/// Returns true if cells can get this name. A name must not look like a cell, nor like `TRUE` or `FALSE`.
-pub fn is_usable_name(name: &str) -> bool {
+/// Returns true if this is a valid range name. It must not look like a cell reference, `TRUE` or `FALSE`.
+pub fn is_valid_name(name: &str) -> bool {
     let letters = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let is_like_cell =
         letters.len() < name.len() && letters.len() <= 3 && letters.chars().all(|c| c.is_ascii_alphabetic());
@@ -55,16 +55,16 @@ mod tests {
     use crate::{Axis, EditError, Position, SheetDocument};
 
     fn range(one: &str, other: &str) -> CellRange {
-        CellRange::between(Position::named(one).unwrap(), Position::named(other).unwrap())
+        CellRange::between(Position::from_a1(one).unwrap(), Position::from_a1(other).unwrap())
     }
 
     #[test]
-    fn a_person_goes_to_cells_of_any_sheet_and_to_names_that_follow_their_cells() {
+    fn go_to_resolves_any_sheet_and_names_track_their_cells() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(Some("Old prices")).unwrap();
         document.name_cells(&second, range("B2", "B4"), "Prices").unwrap();
         document.insert_dimension(&second, Axis::Row, 0, 1).unwrap();
-        let place = |name: &str| document.workbook().place(name, "s0");
+        let place = |name: &str| document.workbook().resolve_location(name, "s0");
         assert_eq!(place(" b7 "), Some(("s0".into(), range("B7", "B7"))));
         assert_eq!(place("'Old prices'!A1:C5"), Some((second.clone(), range("A1", "C5"))));
         assert_eq!(place("prices"), Some((second, range("B3", "B5"))));
@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_has_one_meaning_whatever_its_case_and_is_no_cell() {
+    fn names_ignore_case_and_cannot_be_cell_references() {
         let mut document = SheetDocument::new(7).unwrap();
         let (second, _) = document.add_sheet(None).unwrap();
         document.name_cells("s0", range("A1", "A1"), "Tax").unwrap();

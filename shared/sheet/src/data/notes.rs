@@ -1,12 +1,11 @@
 //! Notes on cells. The root `notes` is a Y.Map of `"<sheet>!<rowId>:<colId>/<name>"` → text.
 //!
-//! Each person has a part of their own in the note of a cell. So two people who write at the same time lose
-//! nothing.
+//! Each user has a separate part of a cell's note, so concurrent writes lose nothing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustidocs_document::people::person::NAME_CHARS_MAX;
+use rustidocs_document::users::collaborator::NAME_CHARS_MAX;
 use shared::limits::{NOTE_BYTES_MAX, NOTES_MAX};
 use yrs::{Any, Map, MapRef, Out, ReadTxn};
 
@@ -14,7 +13,7 @@ use crate::grid::cell_map::CellKey;
 use crate::grid::range::{CellRange, Position};
 use crate::workbook::{Sheet, Workbook};
 
-/// The note of a cell: the texts of people, by their names.
+/// A cell note: each author's text, keyed by name.
 pub type Note = BTreeMap<String, Arc<str>>;
 
 impl Sheet {
@@ -35,13 +34,13 @@ impl Sheet {
     }
 }
 
-/// Returns a note as people read it, with a line for each of them.
-pub fn words(note: &Note) -> String {
+/// Formats a note for display, with one line per author.
+pub fn format_note(note: &Note) -> String {
     let parts = note.iter().map(|(author, text)| format!("{author}: {text}"));
     parts.collect::<Vec<_>>().join("\n")
 }
 
-/// Returns the key of a person's part. `cell` is the key of the cell in the shared maps.
+/// Returns the key of one user's part. `cell` is the cell's key in the shared maps.
 pub(crate) fn shared_key(sheet: &str, cell: &str, author: &str) -> String {
     format!("{sheet}!{cell}/{author}")
 }

@@ -1,4 +1,4 @@
-//! Text that is searched in cells, and what replaces it.
+//! Find and replace in cells.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -6,77 +6,77 @@ use utoipa::ToSchema;
 
 use crate::grid::range::Position;
 
-/// A searched text.
+/// A search query.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(default)]
-pub struct Query {
-    /// The text. If it is empty, nothing is found.
+pub struct SearchQuery {
+    /// The text to find. An empty string matches nothing.
     pub text: String,
-    /// True if upper and lower case are different.
+    /// Whether the search is case-sensitive.
     pub match_case: bool,
-    /// True if a cell must have this text and no more.
+    /// Whether the entire cell must match.
     pub whole_cell: bool,
-    /// True if formulas are searched too, and not only what they show.
+    /// Whether to search formulas as well as their results.
     pub formulas: bool,
-    /// True for all sheets, and not only the shown one.
+    /// Whether to search all sheets, not just the active one.
     pub all_sheets: bool,
 }
 
-/// A text that replaces another one.
+/// A find-and-replace request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Replacement {
-    /// The text that is replaced.
-    pub query: Query,
+    /// The text to replace.
+    pub query: SearchQuery,
     /// The new text.
     pub with: String,
-    /// The only cell in which it is replaced. `None` for all cells.
+    /// Limits the replacement to one cell. `None` means all cells.
     pub only: Option<Position>,
-    /// Most cells that may change.
+    /// Maximum number of cells to change.
     pub cells_max: usize,
 }
 
-/// A query that is ready to look into many texts.
+/// A query prepared for repeated matching.
 #[derive(Debug)]
 pub struct Matcher<'q> {
-    query: &'q Query,
+    query: &'q SearchQuery,
     folded: String,
 }
 
-impl Query {
+impl SearchQuery {
     /// Prepares the query.
     pub fn matcher(&self) -> Matcher<'_> {
-        Matcher { query: self, folded: folded(&self.text) }
+        Matcher { query: self, folded: fold_case(&self.text) }
     }
 }
 
 impl Matcher<'_> {
-    /// Returns true if the query finds this text.
-    pub fn finds(&self, text: &str) -> bool {
-        let Query { text: wanted, match_case, whole_cell, .. } = self.query;
+    /// Returns true if the query matches the text.
+    pub fn is_match(&self, text: &str) -> bool {
+        let SearchQuery { text: wanted, match_case, whole_cell, .. } = self.query;
         match (*match_case, *whole_cell) {
             _ if wanted.is_empty() => false,
             (true, true) => text == wanted,
             (true, false) => text.contains(&**wanted),
-            (false, true) => folded(text) == self.folded,
-            (false, false) => folded(text).contains(&self.folded),
+            (false, true) => fold_case(text) == self.folded,
+            (false, false) => fold_case(text).contains(&self.folded),
         }
     }
 
-    /// Returns the text after the replacement. `None` if it stays as it is.
+    /// Returns the text after replacement, or `None` if it is unchanged.
     pub fn replace(&self, text: &str, with: &str) -> Option<String> {
-        if !self.finds(text) {
+        if !self.is_match(text) {
             return None;
         }
         let new = match self.query {
-            Query { whole_cell: true, .. } => with.to_owned(),
-            Query { match_case: true, text: wanted, .. } => text.replace(&**wanted, with),
-            _ => self.replace_any_case(text, with),
+            SearchQuery { whole_cell: true, .. } => with.to_owned(),
+            SearchQuery { match_case: true, text: wanted, .. } => text.replace(&**wanted, with),
+            _ => self.replace_ignore_case(text, with),
         };
         (new != text).then_some(new)
     }
 
-    fn replace_any_case(&self, text: &str, with: &str) -> String {
-        // Letters may get longer in lower case. So each place there is looked up in the text.
+    fn replace_ignore_case(&self, text: &str, with: &str) -> String {
+        // Lowercasing can lengthen characters, so map each offset back to the original text.
         let mut lower = String::with_capacity(text.len());
         let mut places = Vec::with_capacity(text.len() + 1);
         for (at, letter) in text.char_indices() {
@@ -101,8 +101,8 @@ impl Matcher<'_> {
     }
 }
 
-/// Lower case, letter by letter.
-fn folded(text: &str) -> String {
+/// Lowercases each character individually.
+fn fold_case(text: &str) -> String {
     text.chars().flat_map(char::to_lowercase).collect()
 }
 
@@ -111,9 +111,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_replaced_as_the_options_say() {
+    fn replace_respects_search_options() {
         let replaced = |wanted: &str, match_case, whole_cell, text: &str| {
-            let query = Query { text: wanted.into(), match_case, whole_cell, ..Query::default() };
+            let query = SearchQuery { text: wanted.into(), match_case, whole_cell, ..SearchQuery::default() };
             query.matcher().replace(text, "x")
         };
         assert_eq!(replaced("an", false, false, "İAnanas"), Some("İxxas".into()));

@@ -1,34 +1,34 @@
-//! Continues the content of some cells: 1 and 2 with 3, Monday with Tuesday, Item 1 with Item 2.
+//! Autofill series: 1, 2 continues with 3, Monday with Tuesday, and Item 1 with Item 2.
 
 use chrono::{Datelike, Months, NaiveDate};
 
-use crate::entry::Typed;
-use crate::format::calendar::{DAY, DateTimeSerial, day};
-use crate::format::{NumberFormat, NumberKind, exact};
+use crate::entry::CellInput;
+use crate::format::calendar::{DAY, DateTimeSerial, date_serial};
+use crate::format::{NumberFormat, NumberKind, format_exact};
 use crate::locale::Locale;
 
-/// Most digits of a number at the end of a text that is counted up.
+/// Maximum number of digits in an incremented numeric suffix.
 const COUNTED_DIGITS_MAX: usize = 15;
 
-/// One of the cells that are continued: its content and its number format.
-pub(crate) type Given<'a> = (&'a Typed, Option<&'a str>);
+/// An autofill source cell: its content and number format.
+pub(crate) type SourceCell<'a> = (&'a CellInput, Option<&'a str>);
 
-/// The rule by which cells go on.
+/// An autofill pattern.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Series {
-    /// Numbers at equal distances, with this number of decimal places.
+pub(crate) enum FillSeries {
+    /// Evenly spaced numbers, with the given number of decimal places.
     Numbers { first: f64, step: f64, places: usize },
-    /// Dates and times at equal distances, milliseconds.
+    /// Evenly spaced dates and times, in milliseconds.
     Moments { first: i64, step: i64 },
-    /// The same day of other months.
+    /// The same day in different months.
     Months { year: i32, month: u32, day: u32, step: i64, time: i64 },
     /// Names of months or days.
     Names { names: &'static [&'static str], first: i64, step: i64, case: Case },
-    /// A text with a number at its end, with at least this number of digits.
+    /// Text with a numeric suffix of at least this many digits.
     Counted { text: String, first: i64, step: i64, digits: usize },
 }
 
-/// Letters in which a name was typed.
+/// The letter case a name was typed in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Case {
     Upper,
@@ -36,12 +36,12 @@ pub(crate) enum Case {
     Capital,
 }
 
-impl Series {
-    /// Finds the rule. `None` if the cells are only repeated. A single number is repeated too, as it is
-    /// mostly a price or an amount.
-    pub(crate) fn of(given: &[Given<'_>], locale: &Locale) -> Option<Series> {
+impl FillSeries {
+    /// Detects the pattern. `None` if the cells should just repeat. A single number also repeats, since it is
+    /// usually a price or an amount.
+    pub(crate) fn detect(given: &[SourceCell<'_>], locale: &Locale) -> Option<FillSeries> {
         let numbers = given.iter().map(|(typed, format)| match typed {
-            Typed::Number(number, _) => Some((*number, format.map(NumberFormat::parse))),
+            CellInput::Number(number, _) => Some((*number, format.map(NumberFormat::parse))),
             _ => None,
         });
         if let Some(numbers) = numbers.collect::<Option<Vec<_>>>() {
@@ -53,51 +53,50 @@ impl Series {
             return match format {
                 Some(format) if numbers.iter().all(|(_, format)| is_date_time(format)) => {
                     let code = given.first().and_then(|(_, code)| *code).unwrap_or_default();
-                    date_times(&values, format.is_dated().0, code)
+                    detect_date_times(&values, format.date_and_duration_flags().0, code)
                 }
                 _ => {
                     let step = values.get(1)? - first;
-                    let places = values.iter().map(|number| places(*number)).max().unwrap_or(0);
-                    let series = Series::Numbers { first: *first, step, places };
-                    series.continues(&values).then_some(series)
+                    let places = values.iter().map(|number| decimal_places(*number)).max().unwrap_or(0);
+                    let series = FillSeries::Numbers { first: *first, step, places };
+                    series.matches_values(&values).then_some(series)
                 }
             };
         }
         let texts =
-            given.iter().map(|(typed, _)| if let Typed::Text(text) = typed { Some(&text[..]) } else { None });
+            given.iter().map(|(typed, _)| if let CellInput::Text(text) = typed { Some(&text[..]) } else { None });
         let texts: Vec<&str> = texts.collect::<Option<_>>()?;
-        named(&texts, locale).or_else(|| counted(&texts))
+        detect_names(&texts, locale).or_else(|| detect_numeric_suffix(&texts))
     }
 
-    /// Returns the content of the cell this number of places after the first one. `None` if there is no such
-    /// date.
-    pub(crate) fn at(&self, n: i64) -> Option<Typed> {
+    /// Returns the content `n` cells after the first, or `None` if there is no such date.
+    pub(crate) fn at(&self, n: i64) -> Option<CellInput> {
         Some(match self {
-            Series::Numbers { .. } => Typed::Number(self.number(n)?, None),
-            Series::Moments { first, step } => {
+            FillSeries::Numbers { .. } => CellInput::Number(self.number(n)?, None),
+            FillSeries::Moments { first, step } => {
                 let milliseconds = first.checked_add(step.checked_mul(n)?)?;
-                Typed::Number(DateTimeSerial { milliseconds }.number(), None)
+                CellInput::Number(DateTimeSerial { milliseconds }.to_number(), None)
             }
-            Series::Months { year, month, day, step, time } => {
-                let date = in_month(*year, *month, *day, step.checked_mul(n)?)?;
+            FillSeries::Months { year, month, day, step, time } => {
+                let date = serial_after_months(*year, *month, *day, step.checked_mul(n)?)?;
                 let milliseconds = date.checked_mul(DAY)? + time;
-                Typed::Number(DateTimeSerial { milliseconds }.number(), None)
+                CellInput::Number(DateTimeSerial { milliseconds }.to_number(), None)
             }
-            Series::Names { names, first, step, case } => {
+            FillSeries::Names { names, first, step, case } => {
                 let at = step.wrapping_mul(n).wrapping_add(*first).rem_euclid(names.len() as i64);
-                Typed::Text(case.write(names[at as usize]))
+                CellInput::Text(case.write(names[at as usize]))
             }
-            Series::Counted { text, first, step, digits } => {
+            FillSeries::Counted { text, first, step, digits } => {
                 let (digits, number) = (*digits, step.checked_mul(n)?.checked_add(*first)?.unsigned_abs());
-                Typed::Text(format!("{text}{number:0digits$}"))
+                CellInput::Text(format!("{text}{number:0digits$}"))
             }
         })
     }
 
     fn number(&self, n: i64) -> Option<f64> {
-        let &Series::Numbers { first, step, places } = self else { return None };
+        let &FillSeries::Numbers { first, step, places } = self else { return None };
         let number = first + step * n as f64;
-        // 0.1, 0.2 goes on with 0.3 and not with 0.30000000000000004.
+        // 0.1, 0.2 must continue with 0.3, not 0.30000000000000004.
         if places > 15 {
             Some(number)
         } else {
@@ -105,42 +104,41 @@ impl Series {
         }
     }
 
-    /// Returns true if these numbers follow the rule.
-    fn continues(&self, values: &[f64]) -> bool {
+    /// Returns true if these numbers fit the pattern.
+    fn matches_values(&self, values: &[f64]) -> bool {
         values.iter().enumerate().all(|(n, value)| self.number(n as i64) == Some(*value))
     }
 }
 
-/// Returns the number of decimal places of a number as it is typed.
-fn places(number: f64) -> usize {
-    let text = exact(number);
+/// Returns the number of decimal places in a number as typed.
+fn decimal_places(number: f64) -> usize {
+    let text = format_exact(number);
     if text.contains('E') { usize::MAX } else { text.split_once('.').map_or(0, |(_, places)| places.len()) }
 }
 
-/// Finds the rule of dates and times. A single date goes on with the next day, and a single time with the
-/// next hour.
-fn date_times(values: &[f64], is_dated: bool, code: &str) -> Option<Series> {
+/// Detects a date or time pattern. A single date advances by a day, and a single time by an hour.
+fn detect_date_times(values: &[f64], is_dated: bool, code: &str) -> Option<FillSeries> {
     let date_times: Vec<DateTimeSerial> =
-        values.iter().map(|value| DateTimeSerial::of(*value)).collect::<Option<_>>()?;
+        values.iter().map(|value| DateTimeSerial::from_number(*value)).collect::<Option<_>>()?;
     let first = *date_times.first()?;
     let date = first.date().filter(|_| is_dated);
     let months = |step| {
         let date = date?;
-        // The 31st goes on with the last day of a shorter month.
+        // The 31st becomes the last day of a shorter month.
         let day = date_times.iter().filter_map(|date_time| Some(date_time.date()?.day())).max()?;
         let (year, month, time) = (date.year(), date.month(), first.time());
-        Some(Series::Months { year, month, day, step, time })
+        Some(FillSeries::Months { year, month, day, step, time })
     };
     let Some(second) = date_times.get(1) else {
         return match date {
             Some(_) if !code.contains(['d', 'D']) => months(if code.contains(['m', 'M']) { 1 } else { 12 }),
-            Some(_) => Some(Series::Moments { first: first.milliseconds, step: DAY }),
-            None => Some(Series::Moments { first: first.milliseconds, step: DAY / 24 }),
+            Some(_) => Some(FillSeries::Moments { first: first.milliseconds, step: DAY }),
+            None => Some(FillSeries::Moments { first: first.milliseconds, step: DAY / 24 }),
         };
     };
-    let follows = |series: &Series| {
+    let follows = |series: &FillSeries| {
         let same = |(n, date_time): (usize, &DateTimeSerial)| {
-            series.at(n as i64) == Some(Typed::Number(date_time.number(), None))
+            series.at(n as i64) == Some(CellInput::Number(date_time.to_number(), None))
         };
         date_times.iter().enumerate().all(same)
     };
@@ -148,24 +146,23 @@ fn date_times(values: &[f64], is_dated: bool, code: &str) -> Option<Series> {
     let step =
         date.zip(second.date()).map(|(one, other)| count(other) - count(one)).filter(|step| *step != 0);
     let by_month = step.and_then(months).filter(follows);
-    let even = Series::Moments { first: first.milliseconds, step: second.milliseconds - first.milliseconds };
+    let even = FillSeries::Moments { first: first.milliseconds, step: second.milliseconds - first.milliseconds };
     by_month.or_else(|| follows(&even).then_some(even))
 }
 
-/// Returns the number of a date this number of months after a month. A day that the month does not have is
-/// its last one.
-fn in_month(year: i32, month: u32, of_month: u32, after: i64) -> Option<i64> {
+/// Returns the serial number of the date this many months later. The day is clamped to the end of the month.
+fn serial_after_months(year: i32, month: u32, of_month: u32, after: i64) -> Option<i64> {
     let first = NaiveDate::from_ymd_opt(year, month, 1)?;
     let months = Months::new(u32::try_from(after.unsigned_abs()).ok()?);
     let first = if after < 0 { first.checked_sub_months(months) } else { first.checked_add_months(months) }?;
     (28..=of_month.max(28))
         .rev()
         .map(|last| last.min(of_month))
-        .find_map(|last| day(first.year(), first.month(), last))
+        .find_map(|last| date_serial(first.year(), first.month(), last))
 }
 
-/// Finds the rule of names of months or days, in the person's language or in English.
-fn named(texts: &[&str], locale: &Locale) -> Option<Series> {
+/// Detects a series of month or day names, in the user's language or English.
+fn detect_names(texts: &[&str], locale: &Locale) -> Option<FillSeries> {
     let english = Locale::default();
     let lists = |locale: &Locale| [locale.months, locale.days, locale.months_short, locale.days_short];
     lists(locale).into_iter().chain(lists(&english)).find_map(|names| {
@@ -178,13 +175,13 @@ fn named(texts: &[&str], locale: &Locale) -> Option<Series> {
         let first = *places.first()?;
         let by = places.get(1).map_or(1, |second| step(first, *second));
         let is_even = places.windows(2).all(|pair| step(pair[0], pair[1]) == by);
-        let series = Series::Names { names, first, step: by, case: Case::of(texts[0]) };
+        let series = FillSeries::Names { names, first, step: by, case: Case::detect(texts[0]) };
         (is_even && by != 0).then_some(series)
     })
 }
 
-/// Finds the rule of texts that end in a number.
-fn counted(texts: &[&str]) -> Option<Series> {
+/// Detects a series of strings with a numeric suffix.
+fn detect_numeric_suffix(texts: &[&str]) -> Option<FillSeries> {
     let split = |text: &&str| {
         let start = text.trim_end_matches(|letter: char| letter.is_ascii_digit()).len();
         let digits = &text[start..];
@@ -196,11 +193,11 @@ fn counted(texts: &[&str]) -> Option<Series> {
     let step = parts.get(1).map_or(1, |(_, second, _)| second - first);
     let fits = parts.iter().all(|(other, ..)| *other == text)
         && parts.windows(2).all(|pair| pair[1].1 - pair[0].1 == step);
-    (fits && step != 0).then_some(Series::Counted { text, first, step, digits })
+    (fits && step != 0).then_some(FillSeries::Counted { text, first, step, digits })
 }
 
 impl Case {
-    fn of(text: &str) -> Case {
+    fn detect(text: &str) -> Case {
         if text.to_uppercase() == text && text.chars().count() > 1 {
             Case::Upper
         } else if text.to_lowercase() == text {
@@ -227,24 +224,24 @@ mod tests {
     use super::*;
     use crate::entry::InputContext;
 
-    /// Continues typed texts with two more.
-    fn next(typed: &str, country: &str) -> Vec<String> {
-        let context = InputContext { locale: Locale::named(country), year: Some(2026) };
-        let given: Vec<Typed> = typed.split('|').map(|text| Typed::parse(text, &context)).collect();
-        let format = |typed: &Typed| if let Typed::Number(_, format) = typed { format.clone() } else { None };
+    /// Autofills two more values after the input.
+    fn next_two(typed: &str, country: &str) -> Vec<String> {
+        let context = InputContext { locale: Locale::from_name(country), year: Some(2026) };
+        let given: Vec<CellInput> = typed.split('|').map(|text| CellInput::parse(text, &context)).collect();
+        let format = |typed: &CellInput| if let CellInput::Number(_, format) = typed { format.clone() } else { None };
         let formats: Vec<Option<String>> = given.iter().map(format).collect();
-        let both: Vec<Given<'_>> = given.iter().zip(formats.iter().map(Option::as_deref)).collect();
-        let Some(series) = Series::of(&both, &context.locale) else { return Vec::new() };
+        let both: Vec<SourceCell<'_>> = given.iter().zip(formats.iter().map(Option::as_deref)).collect();
+        let Some(series) = FillSeries::detect(&both, &context.locale) else { return Vec::new() };
         let show = |typed| match typed {
-            Typed::Number(number, _) => crate::format::show(number, formats[0].as_deref(), &context.locale),
-            Typed::Text(text) => text,
+            CellInput::Number(number, _) => crate::format::format_value(number, formats[0].as_deref(), &context.locale),
+            CellInput::Text(text) => text,
             other => format!("{other:?}"),
         };
         (0..2).filter_map(|n| series.at((given.len() + n) as i64)).map(show).collect()
     }
 
     #[test]
-    fn cells_go_on_as_people_expect() {
+    fn autofill_continues_common_series() {
         for (typed, country, expected) in [
             ("1|2", "en_US", "3|4"),
             ("0.1|0.2", "en_US", "0.3|0.4"),
@@ -266,9 +263,9 @@ mod tests {
             ("Item 1|Thing 2", "en_US", ""),
             ("x", "en_US", ""),
         ] {
-            assert_eq!(next(typed, country).join("|"), expected, "{typed}");
+            assert_eq!(next_two(typed, country).join("|"), expected, "{typed}");
         }
-        let counted = counted(&["Item 1"]).unwrap();
-        assert_eq!(counted.at(-2), Some(Typed::Text("Item 1".into())), "no minus sign appears");
+        let counted = detect_numeric_suffix(&["Item 1"]).unwrap();
+        assert_eq!(counted.at(-2), Some(CellInput::Text("Item 1".into())), "no minus sign appears");
     }
 }

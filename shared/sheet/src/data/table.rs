@@ -1,39 +1,39 @@
-//! Tables: ranges with a name, whose first row names their columns. Formulas refer to them as in
-//! `SUM(Costs[Price])`, see [`structured`](crate::formula::structured).
+//! Tables: named ranges whose first row holds the column names. Formulas refer to them as in
+//! `SUM(Costs[Price])`; see [`structured`](crate::formula::structured).
 //!
-//! A table is stored among the names, as `=TABLE(cells,totals,"style","colour")`. So it follows inserted,
-//! sorted and moved rows as a name does, and people edit it in the list of names.
+//! A table is stored as a defined name, `=TABLE(cells,totals,"style","colour")`, so it tracks inserted,
+//! sorted and moved rows like any name, and users edit it in the name list.
 
 use std::collections::HashSet;
 
-use crate::formula::references::refer_with_tag;
-use crate::formula::scan::{Piece, scan};
+use crate::formula::references::tagged_reference_to;
+use crate::formula::scan::{FormulaToken, scan};
 use crate::formula::stored;
 use crate::grid::anchor;
-use crate::style::{Border, BorderLine, Borders, mixed, rgb};
+use crate::style::{Border, BorderLine, Borders, blend, rgb};
 use crate::{Cell, CellRange, Sheet, Style, Workbook, format, formula};
 
 const START: &str = "=TABLE(";
 
 /// A table at its current position.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Table {
-    /// Its name.
+pub struct SheetTable {
+    /// The table name.
     pub name: String,
-    /// Its cells, with the row of headings and that of totals.
+    /// The full range, including the header and total rows.
     pub range: CellRange,
-    /// True if its last row has totals.
+    /// Whether the last row is a total row.
     pub has_totals: bool,
-    /// Name of its style in ECMA-376, such as `TableStyleMedium2`. It is empty for none.
+    /// ECMA-376 style name, such as `TableStyleMedium2`, or empty for none.
     pub style: String,
-    /// The colour of that style, `#rrggbb`.
+    /// The style's color, as `#rrggbb`.
     pub color: String,
-    /// Names of its columns. All are different.
+    /// Unique column names.
     pub columns: Vec<String>,
 }
 
-impl Table {
-    /// Returns its rows without headings and totals. `None` if it has no others.
+impl SheetTable {
+    /// Returns the data rows, excluding header and totals, or `None` if there are none.
     pub fn data(&self) -> Option<CellRange> {
         let last_row = self.range.last_row.checked_sub(usize::from(self.has_totals))?;
         (self.range.first_row < last_row).then_some(CellRange {
@@ -43,7 +43,7 @@ impl Table {
         })
     }
 
-    /// Returns the position of a column in the sheet. Upper and lower case are the same.
+    /// Returns a column's position in the sheet, ignoring case.
     pub fn column(&self, name: &str) -> Option<usize> {
         let is_same = |own: &String| {
             own.chars().flat_map(char::to_lowercase).eq(name.chars().flat_map(char::to_lowercase))
@@ -51,50 +51,50 @@ impl Table {
         Some(self.range.first_col + self.columns.iter().position(is_same)?)
     }
 
-    /// Returns true if a range spans all its data rows in some column, with or without the heading.
+    /// Returns true if a range spans all data rows of some column, with or without the header.
     pub(crate) fn is_covered_by(&self, range: CellRange) -> bool {
         self.data().is_some_and(|data| {
-            range.touches(&data)
+            range.overlaps(&data)
                 && range.last_row == data.last_row
                 && (self.range.first_row..=data.first_row).contains(&range.first_row)
         })
     }
 
-    /// Returns the formula of its name, in stored form.
-    pub(crate) fn stored(&self, sheet: &Sheet, tag: &str) -> Option<String> {
+    /// Returns the table's defining formula in stored form.
+    pub(crate) fn stored_formula(&self, sheet: &Sheet, tag: &str) -> Option<String> {
         let (cells, totals) = (
-            refer_with_tag(sheet, self.range, true, true, Some(tag))?,
+            tagged_reference_to(sheet, self.range, true, true, Some(tag))?,
             if self.has_totals { "TRUE" } else { "FALSE" },
         );
         let plain = |text: &str| text.replace(|c: char| !c.is_alphanumeric() && c != '#', "");
         Some(format!("{START}{cells},{totals},\"{}\",\"{}\")", plain(&self.style), plain(&self.color)))
     }
 
-    fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, Table)> {
+    fn read<'w>(name: &str, text: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, SheetTable)> {
         text.get(..START.len()).filter(|start| start.eq_ignore_ascii_case(START))?;
-        let [_, stored::Piece::Reference(cells), stored::Piece::Text(rest)] = stored::pieces(text)[..] else {
+        let [_, stored::StoredToken::Reference(cells), stored::StoredToken::Text(rest)] = stored::tokenize(text)[..] else {
             return None;
         };
         let mut whole = String::new();
         cells.write(&mut whole);
-        let (sheet, range) = formula::referred(&whole, workbook)?;
+        let (sheet, range) = formula::resolve_range(&whole, workbook)?;
         let mut words =
             rest.trim_end_matches(')').split(',').skip(1).map(|word| word.trim_matches([' ', '"']));
         let mut word = || words.next().unwrap_or_default().to_owned();
         let (has_totals, style, color) = (word().eq_ignore_ascii_case("TRUE"), word(), word());
         Some((
             sheet,
-            Table { name: name.to_owned(), range, has_totals, style, color, columns: columns(sheet, range) },
+            SheetTable { name: name.to_owned(), range, has_totals, style, color, columns: columns(sheet, range) },
         ))
     }
 
-    /// Returns the style of the cells in a row of the table.
-    fn style_of(&self, row: usize) -> Option<Style> {
+    /// Returns the cell style for a table row.
+    fn row_style(&self, row: usize) -> Option<Style> {
         let color = rgb(&self.color)?;
         let kind = self.style.strip_prefix("TableStyle")?;
         let number: usize = kind.trim_start_matches(char::is_alphabetic).parse().ok()?;
         let (is_light, group) = (kind.starts_with("Light"), number.saturating_sub(1) / 7);
-        let tint = |share| Some(mixed(color, [255; 3], share));
+        let tint = |share| Some(blend(color, [255; 3], share));
         let line = |line| Some(Border { line, color: tint(0.0) });
         let usual = Style::default();
         Some(if row == self.range.first_row {
@@ -127,13 +127,13 @@ impl Table {
     }
 }
 
-/// Returns the names of the columns. An empty or repeated heading gets a number, as in other programs.
+/// Returns the column names. Empty or duplicate headers are numbered, as in other spreadsheet apps.
 fn columns(sheet: &Sheet, range: CellRange) -> Vec<String> {
     let mut taken = HashSet::new();
     let name = |(col, number): (usize, usize)| {
         let heading = match sheet.cell_at(range.first_row, col) {
             Some(Cell::Text(text)) => text.chars().take(255).collect(),
-            Some(Cell::Number(number)) => format::exact(*number),
+            Some(Cell::Number(number)) => format::format_exact(*number),
             _ => format!("Column{number}"),
         };
         let numbered =
@@ -144,13 +144,13 @@ fn columns(sheet: &Sheet, range: CellRange) -> Vec<String> {
 }
 
 impl Sheet {
-    /// Returns its tables.
-    pub fn tables(&self) -> &[Table] {
+    /// Returns the sheet's tables.
+    pub fn tables(&self) -> &[SheetTable] {
         &self.tables
     }
 
     /// Returns the tag of the ranges that grow with a table.
-    pub(crate) fn table_tag(&self, table: &Table) -> String {
+    pub(crate) fn table_tag(&self, table: &SheetTable) -> String {
         self.table_tags.get(&table.name).cloned().unwrap_or_else(|| self.new_table_tag(table.range))
     }
 
@@ -166,15 +166,15 @@ impl Sheet {
         Some(self.table_tag(table))
     }
 
-    /// Returns the style that a table gives to a cell. It is weaker than the cell's own one.
+    /// Returns the style a table applies to a cell. The cell's own style takes precedence.
     pub fn table_style(&self, (row, col): (usize, usize)) -> Option<Style> {
-        self.tables.iter().find(|table| table.range.contains((row, col)))?.style_of(row)
+        self.tables.iter().find(|table| table.range.contains((row, col)))?.row_style(row)
     }
 }
 
 impl Workbook {
-    /// Returns the table with this name, and its sheet. Upper and lower case are the same.
-    pub fn table(&self, name: &str) -> Option<(&Sheet, &Table)> {
+    /// Looks up a table and its sheet by name, ignoring case.
+    pub fn table(&self, name: &str) -> Option<(&Sheet, &SheetTable)> {
         let mut all =
             self.sheets().iter().flat_map(|sheet| sheet.tables.iter().map(move |table| (sheet, table)));
         all.find(|(_, table)| {
@@ -182,28 +182,28 @@ impl Workbook {
         })
     }
 
-    /// Returns the names as people edit them. A table is shown as its cells, with its headings.
+    /// Returns the defined names as shown for editing. A table appears as its range, including headers.
     pub fn listed_names(&self) -> impl Iterator<Item = (&str, String)> {
         self.names().map(|(name, shown)| {
-            let cells = self.table(name).and_then(|(sheet, it)| formula::refer(sheet, it.range, true, true));
-            (name, cells.map_or(shown, |cells| formula::show(&format!("={cells}"), self, None)))
+            let cells = self.table(name).and_then(|(sheet, it)| formula::reference_to(sheet, it.range, true, true));
+            (name, cells.map_or(shown, |cells| formula::to_display(&format!("={cells}"), self, None)))
         })
     }
 
-    /// Returns the cells of a sheet that a name with this beginning stands for, such as `Print_Area`.
-    pub fn named_in(&self, sheet: &Sheet, beginning: &str) -> Option<CellRange> {
+    /// Returns the sheet's range whose name has this prefix, such as `Print_Area`.
+    pub fn range_by_name_prefix(&self, sheet: &Sheet, beginning: &str) -> Option<CellRange> {
         let mut names = self.names().filter(|(name, _)| name.starts_with(beginning));
         names.find_map(|(_, shown)| match &scan(shown.trim_start_matches('=')).ok()?[..] {
-            [Piece::Reference { sheet: Some(name), target, .. }] if name == sheet.name() => {
+            [FormulaToken::Reference { sheet: Some(name), target, .. }] if name == sheet.name() => {
                 Some(CellRange::from(target))
             }
             _ => None,
         })
     }
 
-    /// Finds the positions and the columns of all tables, after names, lines or cells have changed.
-    pub(crate) fn place_tables(&mut self) {
-        let all = self.names.iter().filter_map(|(name, text)| Table::read(name, text, self));
+    /// Recomputes all table ranges and columns after names, rows, columns or cells change.
+    pub(crate) fn refresh_tables(&mut self) {
+        let all = self.names.iter().filter_map(|(name, text)| SheetTable::read(name, text, self));
         let all: Vec<_> =
             all.take(shared::limits::TABLES_MAX).map(|(sheet, table)| (sheet.id.clone(), table)).collect();
         for sheet in self.sheets_mut() {

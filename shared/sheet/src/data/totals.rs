@@ -1,41 +1,41 @@
-//! Totals: the formulas below a list that sum it up. They are no rows of it, so sorting, charts and tables
-//! leave them out.
+//! Total rows: formulas below a list that summarize it. They are not data, so sorting, charts and tables
+//! exclude them.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::formula::convert::map_references;
-use crate::formula::scan::{Piece, scan};
-use crate::{Cell, CellRange, Position, Sheet, Table, Workbook, formula};
+use crate::formula::scan::{FormulaToken, scan};
+use crate::{Cell, CellRange, Position, Sheet, SheetTable, Workbook, formula};
 
-/// Most rows at the end of a list that count as its totals, such as a sum, a tax, and both together.
+/// Maximum number of trailing rows treated as totals, such as subtotal, tax and grand total.
 const TOTAL_ROWS_MAX: usize = 8;
 
-/// Most rows between a list and new amounts that its total comes to include.
+/// Maximum gap, in rows, across which a total extends to include new values.
 const GAP_ROWS_MAX: usize = 100;
 
 impl Workbook {
-    /// Returns a list without the totals at its end, and without the rows that are computed from them.
+    /// Returns a list without its trailing totals and the rows derived from them.
     pub fn without_totals(&self, sheet: &Sheet, list: CellRange) -> CellRange {
         let cells = |row| (list.first_col..=list.last_col).map(move |col| Position { row, col });
         let is_total = |row: usize| cells(row).any(|at| self.is_total(sheet, at, list));
-        // Where plain rows follow, it is only the total of a section.
+        // If data rows follow, it is only a subtotal.
         let leads_to_end = |first_row: usize| {
             let totals = CellRange { first_row, last_row: list.last_row - 1, ..list };
             let formulas = cells(list.last_row).filter_map(|at| self.formula_at(sheet, at));
-            is_total(list.last_row) || formulas.flat_map(|it| ranges(&it)).any(|read| read.touches(&totals))
+            is_total(list.last_row) || formulas.flat_map(|it| referenced_ranges(&it)).any(|read| read.overlaps(&totals))
         };
         let last_rows = (list.first_row + 2..=list.last_row).rev().take(TOTAL_ROWS_MAX);
         let first_total = last_rows.filter(|row| is_total(*row) && leads_to_end(*row)).min();
-        let tables = sheet.tables.iter().filter(|it| it.range.touches(&list)).filter_map(Table::data);
+        let tables = sheet.tables.iter().filter(|it| it.range.overlaps(&list)).filter_map(SheetTable::data);
         let ends = [first_total.map(|row| row - 1), tables.map(|data| data.last_row).max()];
         let last_row = ends.into_iter().flatten().fold(list.last_row, usize::min);
         CellRange { last_row: last_row.max(list.first_row), ..list }
     }
 
-    /// Returns the part of a list around a row that has no totals, also not those of sections.
+    /// Returns the section around a row that contains no totals or subtotals.
     pub fn section(&self, sheet: &Sheet, list: CellRange, row: usize) -> CellRange {
-        // A list may have far more places than cells.
+        // The list may be very sparse.
         let formulas = sheet.cells().filter(|(_, cell)| matches!(cell, Cell::Formula(_)));
         let places = formulas.filter_map(|(key, _)| sheet.position(key)).filter(|at| list.contains(*at));
         let totals: BTreeSet<usize> = places
@@ -48,25 +48,25 @@ impl Workbook {
         CellRange { first_row: above.map_or(list.first_row, |total| total + 1), last_row, ..list }
     }
 
-    /// Returns true if a formula reads several rows of a list above it, and nothing in its own row. A formula
-    /// that was filled down, such as a running sum, is no total.
+    /// Returns true if a formula reads several list rows above it and nothing in its own row. A filled-down
+    /// formula, such as a running sum, is not a total.
     pub(crate) fn is_total(&self, sheet: &Sheet, at: Position, list: CellRange) -> bool {
         let Some(formula) = self.formula_at(sheet, at).filter(|it| !it.contains("[@")) else { return false };
-        let mut tables = sheet.tables.iter().filter(|table| table.range.touches(&list));
+        let mut tables = sheet.tables.iter().filter(|table| table.range.overlaps(&list));
         let reads_column =
             tables.any(|table| formula.to_lowercase().contains(&format!("{}[", table.name.to_lowercase())));
         let with_own_row = CellRange { last_row: at.row, ..list };
-        let read = ranges(&formula)
+        let read = referenced_ranges(&formula)
             .into_iter()
-            .filter(|it| it.touches(&with_own_row))
-            .reduce(|one, other| one.and(&other));
+            .filter(|it| it.overlaps(&with_own_row))
+            .reduce(|one, other| one.bounding_union(&other));
         read.map_or(reads_column, |read| read.last_row < at.row && (reads_column || read.rows() > 1))
             && !self.is_filled_down(sheet, at)
             && !self.is_filled_down(sheet, Position { row: at.row + 1, ..at })
     }
 
-    /// Returns the totals below an amount that end above it and should include it. Between
-    /// their end and the amount, all cells must be `new` or empty: older ones were left out on purpose.
+    /// Returns the totals below a value whose ranges stop short of it and should include it. All cells in
+    /// between must be `new` or empty, since older ones were excluded on purpose.
     pub(crate) fn totals_to_extend(
         &self,
         sheet: &Sheet,
@@ -79,14 +79,14 @@ impl Workbook {
         let is_amount = || match self.formula_at(sheet, entry) {
             Some(formula) => {
                 !self.is_total(sheet, entry, column)
-                    && ranges(&formula).iter().all(|read| read.last_row <= entry.row)
+                    && referenced_ranges(&formula).iter().all(|read| read.last_row <= entry.row)
             }
             None => matches!(sheet.cell_at(entry.row, entry.col), Some(Cell::Number(_))),
         };
         let with_entry = |total: Position| {
             let above = (0..entry.row).rev().map(|row| Position { row, ..entry });
             let last_old = above.skip_while(|at| new.contains(at)).take(GAP_ROWS_MAX).find(is_old)?;
-            extended(&self.formula_at(sheet, total)?, last_old.row..entry.row).map(|_| total)
+            extend_ranges(&self.formula_at(sheet, total)?, last_old.row..entry.row).map(|_| total)
         };
         let below = (1..=TOTAL_ROWS_MAX).map(|rows| Position { row: entry.row + rows, ..entry });
         below
@@ -96,13 +96,13 @@ impl Workbook {
             .collect()
     }
 
-    /// Returns the formula of a cell as people type it.
+    /// Returns a cell's formula in display form.
     pub(crate) fn formula_at(&self, sheet: &Sheet, at: Position) -> Option<String> {
         let key = sheet.key_at(at.row, at.col)?;
-        matches!(sheet.cell(key)?, Cell::Formula(_)).then(|| self.typed(sheet, key))
+        matches!(sheet.cell(key)?, Cell::Formula(_)).then(|| self.input_text(sheet, key))
     }
 
-    /// Returns true if a cell has a copy of the formula above it.
+    /// Returns true if a cell holds a copy of the formula above it.
     pub(crate) fn is_filled_down(&self, sheet: &Sheet, at: Position) -> bool {
         let above = at.row.checked_sub(1).and_then(|row| self.formula_at(sheet, Position { row, ..at }));
         let copy = above.and_then(|above| formula::shift(&above, 1, 0).ok());
@@ -110,18 +110,18 @@ impl Workbook {
     }
 }
 
-/// Returns the cells of its own sheet to which a formula refers.
-fn ranges(formula: &str) -> Vec<CellRange> {
-    let range = |piece: &Piece<'_>| match piece {
-        Piece::Reference { sheet: None, target, .. } => Some(CellRange::from(target)),
+/// Returns the same-sheet ranges that a formula references.
+fn referenced_ranges(formula: &str) -> Vec<CellRange> {
+    let range = |piece: &FormulaToken<'_>| match piece {
+        FormulaToken::Reference { sheet: None, target, .. } => Some(CellRange::from(target)),
         _ => None,
     };
     scan(formula).unwrap_or_default().iter().filter_map(range).collect()
 }
 
-/// Returns a formula whose ranges reach down to the row after `ends`. `None` unless all of them end in one of
-/// those rows, because they may have to be equally long. Also if the formula reads a new row already.
-fn extended(formula: &str, ends: Range<usize>) -> Option<String> {
+/// Extends a formula's ranges down to the row after `ends`. Returns `None` unless all of them end in those
+/// rows, since their lengths may have to match, or if the formula already reads a new row.
+fn extend_ranges(formula: &str, ends: Range<usize>) -> Option<String> {
     let longer = map_references(formula, |sheet, target| {
         let (range, mut target) = (CellRange::from(target), *target);
         if range.rows() == 1 {

@@ -1,4 +1,4 @@
-//! Lists from which people choose the content of cells. The root `choices` is a Y.Map of id → JSON.
+//! Data validation with drop-down lists. The root `choices` is a Y.Map of id → JSON.
 
 use std::collections::BTreeMap;
 
@@ -10,39 +10,39 @@ use crate::formula;
 use crate::grid::range::Position;
 use crate::workbook::Workbook;
 
-/// A list for some cells.
+/// A drop-down list for a range.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataValidation {
-    /// Stored reference to the cells that have the list.
+    /// Stored reference to the validated cells.
     #[serde(rename = "c")]
     pub cells: String,
     /// The list.
     #[serde(rename = "s")]
-    pub source: Source,
-    /// True if other content is refused. Else the person is only warned.
+    pub source: ValidationSource,
+    /// Whether other input is rejected. Otherwise it only shows a warning.
     #[serde(rename = "x", default)]
     pub strict: bool,
-    /// Number that grows. If a cell has several lists, the latest counts.
+    /// Sequence number. If a cell has several lists, the latest wins.
     #[serde(rename = "o", default)]
     pub order: u32,
 }
 
-/// The words of a list.
+/// The source of a list's items.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Source {
-    /// These words. Without words, the cells take everything.
+pub enum ValidationSource {
+    /// Literal items. If empty, any input is accepted.
     #[serde(rename = "w")]
     Words(Vec<String>),
-    /// The content of the cells in this stored formula.
+    /// The values of the cells this stored formula references.
     #[serde(rename = "f")]
     Cells(String),
 }
 
-impl Source {
-    /// Reads words with commas or line breaks between them.
-    pub fn words(text: &str) -> Source {
+impl ValidationSource {
+    /// Parses items separated by commas or line breaks.
+    pub fn parse_items(text: &str) -> ValidationSource {
         let words = text.split([',', '\n']).map(str::trim);
-        Source::Words(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
+        ValidationSource::Words(words.filter(|word| !word.is_empty()).map(str::to_owned).collect())
     }
 }
 
@@ -51,11 +51,11 @@ impl DataValidation {
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// Returns the stored formulas that lead to cells: to those with the list, and to those with its words.
+    /// Returns the stored references to the validated cells and the source range.
     pub(crate) fn formulas(&self) -> impl Iterator<Item = &str> {
         let source = match &self.source {
-            Source::Cells(stored) => Some(&**stored),
-            Source::Words(_) => None,
+            ValidationSource::Cells(stored) => Some(&**stored),
+            ValidationSource::Words(_) => None,
         };
         std::iter::once(&*self.cells).chain(source)
     }
@@ -67,22 +67,22 @@ impl Workbook {
         !self.validations.is_empty()
     }
 
-    /// Returns the list of a cell. `None` if the cell takes everything.
+    /// Returns a cell's validation, or `None` if it accepts any input.
     pub fn validation_at(&self, sheet: &str, at: Position) -> Option<&DataValidation> {
         let holds = |validations: &&DataValidation| {
-            let place = formula::referred(&validations.cells, self);
+            let place = formula::resolve_range(&validations.cells, self);
             place.is_some_and(|(other, range)| **other.id() == *sheet && range.contains((at.row, at.col)))
         };
         let latest = self.validations.iter().filter(|(_, validations)| holds(validations));
         let (_, validations) = latest.max_by_key(|(id, validations)| (validations.order, *id))?;
-        (validations.source != Source::Words(Vec::new())).then_some(validations)
+        (validations.source != ValidationSource::Words(Vec::new())).then_some(validations)
     }
 
-    /// Returns the list as people type it: words with commas, or cells.
-    pub fn typed_validation(&self, sheet: &str, validations: &DataValidation) -> String {
+    /// Returns the list as shown for editing: comma-separated items or a range.
+    pub fn validation_input(&self, sheet: &str, validations: &DataValidation) -> String {
         match &validations.source {
-            Source::Words(words) => words.join(", "),
-            Source::Cells(stored) => formula::show(stored, self, Some(sheet)),
+            ValidationSource::Words(words) => words.join(", "),
+            ValidationSource::Cells(stored) => formula::to_display(stored, self, Some(sheet)),
         }
     }
 }

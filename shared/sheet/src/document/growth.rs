@@ -1,44 +1,43 @@
-//! Adds implied lines to the shared array, when others must be inserted before them.
+//! Materializes implied rows or columns in the shared array so others can be inserted before them.
 //!
-//! If each client added these lines itself, two clients at the same time would add them twice, one copy after
-//! the other. Lines that both inserted among them would then come after all of them. Therefore they have a
-//! fixed author, like the first sheet. Line `r<n>` is edit `n` of a client id that belongs to the array, and
-//! has the same bytes everywhere. This client id is higher than all others, so its lines stay after
-//! everything else.
+//! If each client added them itself, two concurrent clients would append two copies, and anything they
+//! inserted in between would end up after all of them. They therefore have a fixed author, like the first
+//! sheet. Row `r<n>` is edit `n` of a client id derived from the array, and has the same bytes everywhere.
+//! That client id is higher than all others, so its entries always sort last.
 
 use std::ops::Range;
 
-use rustidocs_document::update::walk::Id;
+use rustidocs_document::update::parser::Id;
 use shared::protocol::lib0::{write_byte_string, write_number};
 use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
 
 use crate::grid::dimension::{Axis, DimensionKey};
 
-/// Maximum number of lines in one update.
+/// Maximum number of rows or columns per update.
 const LINES_MAX: u32 = 1 << 17;
 
-/// `ContentAny` of Yjs, without and with a left neighbour.
+/// Yjs `ContentAny`, without and with a left neighbor.
 const VALUES: u8 = 8;
 const VALUES_BEHIND: u8 = VALUES | 0x80;
-/// Type byte of a string among those values.
+/// Type byte for a string value.
 const STRING: u8 = 119;
 
-/// Returns the client id for the lines of an array. `array` is the id of the edit that made it.
-pub(crate) fn client(array: Id) -> ClientId {
+/// Returns the client id for an array's implied entries. `array` is the id of the edit that created it.
+pub(crate) fn client_id_for(array: Id) -> ClientId {
     // Fibonacci hashing, twice, because the arrays of one client differ only in their clocks.
     const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
     let mixed = array.client.wrapping_mul(SPREAD).rotate_left(32) ^ u64::from(array.clock);
     FIRST_RESERVED_CLIENT + (mixed.wrapping_mul(SPREAD) >> 32)
 }
 
-/// Returns the updates that add these lines to the array, after the earlier ones.
+/// Returns the updates that append these rows or columns to the array.
 pub(crate) fn updates(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<Vec<u8>> {
     let starts = lines.clone().step_by(LINES_MAX as usize);
     starts.map(|start| update(array, axis, start..lines.end.min(start + LINES_MAX))).collect()
 }
 
 fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
-    let client = client(array);
+    let client = client_id_for(array);
     let mut out = Vec::with_capacity(lines.len() * 10 + 40);
     // One client with one block.
     write_number(&mut out, 1);
@@ -53,7 +52,7 @@ fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
         }
         None => {
             out.push(VALUES);
-            // The parent is a type that was made by an edit.
+            // The parent is a type created by an edit.
             write_number(&mut out, 0);
             write_number(&mut out, array.client);
             write_number(&mut out, u64::from(array.clock));
@@ -62,7 +61,7 @@ fn update(array: Id, axis: Axis, lines: Range<DimensionKey>) -> Vec<u8> {
     write_number(&mut out, lines.len() as u64);
     for line in lines {
         out.push(STRING);
-        write_byte_string(&mut out, format!("{}{line}", axis.letter()).as_bytes());
+        write_byte_string(&mut out, format!("{}{line}", axis.id_prefix()).as_bytes());
     }
     // No deletions.
     write_number(&mut out, 0);
@@ -74,11 +73,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn its_bytes_never_change() {
-        // Peers with other bytes under the same ids would never agree, so these bytes must not change.
+    fn growth_encoding_is_stable() {
+        // These bytes must not change: peers with different bytes under the same ids would never converge.
         let rows = Id { client: 0, clock: 3 };
         assert_eq!(
-            (client(rows), client(Id { client: 77, clock: 3 })),
+            (client_id_for(rows), client_id_for(Id { client: 77, clock: 3 })),
             (9_007_198_628_113_708, 9_007_196_497_692_608)
         );
         let bytes = updates(rows, Axis::Row, 0..200_000).concat();

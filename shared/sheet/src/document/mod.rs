@@ -1,56 +1,56 @@
-//! A sheet document as a window or a service uses it. Its workbook follows every change.
+//! The spreadsheet document used by the desktop app and the service. Its workbook tracks every change.
 
 pub mod changes;
 pub mod genesis;
 pub(crate) mod growth;
-pub(crate) mod observed;
+pub(crate) mod observer;
 pub(crate) mod read;
 pub(crate) mod undo_stacks;
 
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rustidocs_document::Kind;
-use rustidocs_document::guard::{Applied, Broken, Document};
+use rustidocs_document::DocumentKind;
+use rustidocs_document::guard::{ApplyOutcome, EnginePanic, Document};
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::Direction;
 use rustidocs_document::update::BadUpdate;
 use shared::protocol::state_vector::ClientId;
 use yrs::{MapRef, Transact, TransactionMut, WriteTxn};
 
-use super::conflict::{Records, Tears, Tracker, WriteKind, Written};
+use super::conflict::{Records, Tears, ConflictTracker, WriteKind, SheetWrites};
 use super::entry::InputContext;
 use super::workbook::Workbook;
 use super::{NAMES, NOTES, SHEETS, VALIDATIONS};
-use changes::{Change, Edit};
+use changes::{WorkbookChange, SheetEdit};
 use genesis::genesis;
-use observed::{Others, Sink};
+use observer::{AuxiliaryRoots, ChangeSink};
 use undo_stacks::{AuthorId, UndoStacks};
 
-/// A sheet document with its workbook.
+/// A spreadsheet document and its workbook.
 pub struct SheetDocument {
     pub(super) document: Document,
     pub(super) sheets: MapRef,
     pub(super) names: MapRef,
     pub(super) notes: MapRef,
     pub(super) validations: MapRef,
-    others: Others,
+    others: AuxiliaryRoots,
     pub(super) workbook: Workbook,
     pub(super) records: Records,
-    pub(super) tracker: Tracker,
-    touched: Sink,
+    pub(super) tracker: ConflictTracker,
+    touched: ChangeSink,
     pub(super) tears: Tears,
     pub(super) undo_stacks: Arc<Mutex<UndoStacks>>,
 }
 
 impl SheetDocument {
-    /// Makes a document with an empty first sheet. For `client`, see [`Document::new`].
+    /// Creates a document with an empty first sheet. For `client`, see [`Document::new`].
     ///
     /// # Errors
     ///
     /// [`BadUpdate::Engine`] if the merge engine fails to set up the first sheet.
     pub fn new(client: ClientId) -> Result<SheetDocument, BadUpdate> {
-        SheetDocument::of(Document::new(Kind::Sheet, client))
+        SheetDocument::from_document(Document::new(DocumentKind::Sheet, client))
     }
 
     /// Loads a document from a snapshot.
@@ -60,26 +60,26 @@ impl SheetDocument {
     /// [`BadUpdate`] if the snapshot is malformed or exceeds a limit. It is [`BadUpdate::Engine`] if the
     /// snapshot is incomplete or the merge engine fails.
     pub fn load(client: ClientId, snapshot: &[u8]) -> Result<SheetDocument, BadUpdate> {
-        SheetDocument::of(Document::load(Kind::Sheet, client, snapshot)?)
+        SheetDocument::from_document(Document::load(DocumentKind::Sheet, client, snapshot)?)
     }
 
-    /// Makes a sheet document from a document of kind sheet. A missing first sheet is added with the update
-    /// [`genesis`]. It need not be published, because everybody makes the same bytes.
+    /// Wraps a document of kind sheet. If the first sheet is missing, the [`genesis`] update adds it. That
+    /// update need not be published, because every replica produces the same bytes.
     ///
     /// # Errors
     ///
     /// [`BadUpdate`] if the first sheet cannot be added. It is [`BadUpdate::Engine`] if the document is
     /// broken or a transaction on it is still open.
-    pub fn of(mut document: Document) -> Result<SheetDocument, BadUpdate> {
+    pub fn from_document(mut document: Document) -> Result<SheetDocument, BadUpdate> {
         document.apply(&genesis())?;
-        let broken = |Broken| BadUpdate::Engine;
+        let broken = |EnginePanic| BadUpdate::Engine;
         let (sheets, others, records) = {
             let mut txn = document.doc().try_transact_mut().map_err(|_| BadUpdate::Engine)?;
             let others = [NAMES, NOTES, VALIDATIONS].map(|name| txn.get_or_insert_map(name));
             (txn.get_or_insert_map(SHEETS), others, Records::observe(&mut txn))
         };
         let workbook = Workbook::read(&document).map_err(broken)?;
-        let touched = observed::observe(&sheets, &others);
+        let touched = observer::observe(&sheets, &others);
         let roots = [NAMES, NOTES, VALIDATIONS].into_iter().zip(&others);
         let undo_stacks =
             UndoStacks::observe(roots.chain([(SHEETS, &sheets), (RESOLVED_CONFLICTS, &records.resolved)]));
@@ -96,9 +96,9 @@ impl SheetDocument {
             tears: Tears::default(),
             undo_stacks,
             records,
-            tracker: Tracker::default(),
+            tracker: ConflictTracker::default(),
         };
-        loaded.follow().map_err(broken)?;
+        loaded.sync_after_transaction().map_err(broken)?;
         Ok(loaded)
     }
 
@@ -112,68 +112,67 @@ impl SheetDocument {
         &self.workbook
     }
 
-    /// Sets the input context. It decides how typed text is read, and how values are shown for editing.
+    /// Sets the input context, which controls how input is parsed and how values are shown for editing.
     pub fn set_input_context(&mut self, context: InputContext) {
         self.workbook.set_input_context(context);
     }
 
-    /// Applies updates of others in one transaction. Returns the changes, and the result of each update.
+    /// Applies remote updates in one transaction. Returns the changes and each update's result.
     ///
     /// # Errors
     ///
-    /// Each update can fail as in [`Document::apply`]. A refused update does not stop the others.
-    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<Change>, Vec<Result<Applied, BadUpdate>>) {
+    /// Each update can fail as in [`Document::apply`]. A rejected update does not affect the others.
+    pub fn apply(&mut self, updates: &[&[u8]]) -> (Vec<WorkbookChange>, Vec<Result<ApplyOutcome, BadUpdate>>) {
         let results = self.document.apply_all(updates);
         if self.document.is_broken() {
             return (Vec::new(), results);
         }
-        (self.follow().unwrap_or_default(), results)
+        (self.sync_after_transaction().unwrap_or_default(), results)
     }
 
-    /// Makes the following edits, and undo and redo, those of this author. A window has only one author. A
-    /// service has one for each person in a browser.
-    pub fn act_for(&mut self, author: AuthorId) {
+    /// Attributes subsequent edits, undos and redos to this author. The desktop app has one author; the
+    /// service has one per browser user.
+    pub fn set_author(&mut self, author: AuthorId) {
         let mut undo_stacks = self.undo_stacks.lock();
         undo_stacks.end_step();
         undo_stacks.author = author;
     }
 
-    /// Returns two flags for an author: undo is possible, redo is possible.
+    /// Returns whether an author can undo and whether they can redo.
     pub fn undo_state(&self, author: AuthorId) -> (bool, bool) {
-        let can = |direction| self.undo_stacks.lock().can(author, direction);
+        let can = |direction| self.undo_stacks.lock().has_step(author, direction);
         (can(Direction::Undo), can(Direction::Redo))
     }
 
-    /// Forgets the edits that an author could undo.
-    pub fn forget_author(&mut self, author: AuthorId) {
-        self.undo_stacks.lock().forget(author);
+    /// Discards an author's undo history.
+    pub fn remove_author(&mut self, author: AuthorId) {
+        self.undo_stacks.lock().remove_author(author);
     }
 
     /// Returns true if there is an edit to undo.
     pub fn can_undo(&self) -> bool {
         let undo_stacks = self.undo_stacks.lock();
-        undo_stacks.can(undo_stacks.author, Direction::Undo)
+        undo_stacks.has_step(undo_stacks.author, Direction::Undo)
     }
 
     /// Returns true if there is an edit to redo.
     pub fn can_redo(&self) -> bool {
         let undo_stacks = self.undo_stacks.lock();
-        undo_stacks.can(undo_stacks.author, Direction::Redo)
+        undo_stacks.has_step(undo_stacks.author, Direction::Redo)
     }
 
-    /// Changes the document. The results are added to `edit`, which may have earlier changes of the same
-    /// edit.
+    /// Mutates the document and appends the results to `edit`, which may already hold earlier changes.
     pub(super) fn change(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         change: impl FnOnce(&mut TransactionMut<'_>, &MapRef),
-    ) -> Result<(), Broken> {
+    ) -> Result<(), EnginePanic> {
         let sheets = &self.sheets;
         let ((), update) = self.document.edit(|txn| change(txn, sheets))?;
         let (written, mut changes) = self.update_workbook()?;
         let first = edit.updates.len();
         edit.updates.extend(update.into_iter().chain(self.record(&written)?));
-        // Undo can bring back a range from before another user's move.
+        // Undo can restore a range that predates another user's move.
         edit.updates.extend(self.update_tears(&mut changes, self.tracker.kind != WriteKind::Undo)?);
         // A replica that had only the first one would briefly show a conflict.
         edit.merge_updates(first)?;
@@ -182,16 +181,16 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Starts a new edit, which is a new step of undo.
-    pub(super) fn begin(&mut self) -> Edit {
+    /// Starts a new edit and undo step.
+    pub(super) fn begin(&mut self) -> SheetEdit {
         let mut undo_stacks = self.undo_stacks.lock();
         if !undo_stacks.is_joining {
             undo_stacks.end_step();
         }
-        Edit::default()
+        SheetEdit::default()
     }
 
-    /// Makes edits that nobody can undo.
+    /// Makes edits that cannot be undone.
     pub(super) fn without_undo<T>(&mut self, edit: impl FnOnce(&mut SheetDocument) -> T) -> T {
         let was_paused = std::mem::replace(&mut self.undo_stacks.lock().is_paused, true);
         let outcome = edit(self);
@@ -200,19 +199,19 @@ impl SheetDocument {
     }
 
     /// Updates the workbook and the conflicts after a transaction.
-    pub(super) fn follow(&mut self) -> Result<Vec<Change>, Broken> {
+    pub(super) fn sync_after_transaction(&mut self) -> Result<Vec<WorkbookChange>, EnginePanic> {
         let (written, mut changes) = self.update_workbook()?;
         self.update_conflicts(written, &mut changes)?;
         self.update_tears(&mut changes, false)?;
         Ok(changes)
     }
 
-    fn update_workbook(&mut self) -> Result<(Vec<Written>, Vec<Change>), Broken> {
+    fn update_workbook(&mut self) -> Result<(Vec<SheetWrites>, Vec<WorkbookChange>), EnginePanic> {
         let touched = std::mem::take(&mut *self.touched.lock());
         let (sheets, others, workbook) = (&self.sheets, &self.others, &mut self.workbook);
         let arrangement =
             |workbook: &Workbook, id: &str| Some(workbook.sheet(id)?.rows.arrangement().clone());
-        let mut written = touched.written();
+        let mut written = touched.sheet_writes();
         let before: Vec<_> = written.iter().map(|it| arrangement(workbook, &it.sheet)).collect();
         let changes = self.document.read(|txn| touched.read(txn, sheets, others, workbook))?;
         for (written, before) in written.iter_mut().zip(before) {
@@ -221,14 +220,14 @@ impl SheetDocument {
         Ok((written, changes))
     }
 
-    /// Puts any formula into a cell, as another program could do.
+    /// Stores an arbitrary formula in a cell, as another client might.
     #[cfg(feature = "testing")]
     pub fn store_unchecked(&mut self, sheet: &str, key: &str, formula: &str) {
         let cell = super::Cell::Formula(formula.into()).to_shared();
         let mut edit = self.begin();
         let put = self.change(&mut edit, |txn, sheets| {
             use yrs::Map;
-            if let Some(cells) = read::part_of(txn, sheets, sheet, super::key::CELLS) {
+            if let Some(cells) = read::sheet_child_map(txn, sheets, sheet, super::key::CELLS) {
                 cells.insert(txn, key, cell);
             }
         });

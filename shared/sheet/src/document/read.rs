@@ -1,13 +1,12 @@
-//! Reads the workbook from the merge engine. Peers may have written anything, so values of unexpected form
-//! are ignored.
+//! Reads the workbook from the merge engine. Peers can write anything, so malformed values are ignored.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use rustidocs_document::guard::{Broken, Document};
-use rustidocs_document::update::entries::{self, Entry as MapEntry};
-use rustidocs_document::update::walk::Id;
-use rustidocs_document::{BadUpdate, Kind, READ_ONLY_CLIENT};
+use rustidocs_document::guard::{EnginePanic, Document};
+use rustidocs_document::update::entries::{self, FirstEntry as MapEntry};
+use rustidocs_document::update::parser::Id;
+use rustidocs_document::{BadUpdate, DocumentKind, READ_ONLY_CLIENT};
 use shared::limits::{
     CELL_TEXT_BYTES_MAX, FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_NAME_CHARS_MAX, SHEETS_MAX,
 };
@@ -22,22 +21,22 @@ use crate::grid::dimension::{Axis, Dimension, DimensionProperties};
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
 use crate::key;
-use crate::style::rules::{self, Entry, Kept};
+use crate::style::rules::{self, RuleEntry, AnchoredRule};
 use crate::workbook::{Sheet, SheetId, Workbook};
 
-/// Placeholder for all rows or all columns in the key of a style.
+/// Wildcard for all rows or all columns in a style key.
 pub(crate) const ALL: &str = "*";
 
-/// The maps of a sheet that have an entry for each cell.
+/// A sheet's per-cell maps.
 const CELL_MAPS: [&str; 2] = [key::CELLS, key::STYLES];
 
 impl Workbook {
-    /// Reads the workbook of a whole document.
+    /// Reads the workbook from a complete document.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken, or the merge engine fails while reading it.
-    pub fn read(document: &Document) -> Result<Workbook, Broken> {
+    /// [`EnginePanic`] if the document is broken, or the merge engine fails while reading it.
+    pub fn read(document: &Document) -> Result<Workbook, EnginePanic> {
         document.read(|txn| {
             let mut workbook = Workbook::default();
             if let Some(sheets) = txn.get_map(crate::SHEETS) {
@@ -52,25 +51,25 @@ impl Workbook {
             if let Some(validations) = txn.get_map(crate::VALIDATIONS) {
                 validation::read(txn, &validations, &mut workbook);
             }
-            workbook.place_tables();
+            workbook.refresh_tables();
             workbook
         })
     }
 
-    /// Reads the workbook of a whole document that is given as one update. It is several times faster than
-    /// loading the document, because most cells never reach the merge engine.
+    /// Reads the workbook from a complete document encoded as one update. Several times faster than loading
+    /// the document, because most cells bypass the merge engine.
     ///
     /// # Errors
     ///
-    /// The bytes are no valid document.
-    pub fn of_state(state: &[u8]) -> Result<Workbook, BadUpdate> {
+    /// Fails if the bytes are not a valid document.
+    pub fn from_state(state: &[u8]) -> Result<Workbook, BadUpdate> {
         let (rest, entries) = entries::split(state, &CELL_MAPS)?;
-        let document = Document::load(Kind::Sheet, READ_ONLY_CLIENT, &rest)?;
+        let document = Document::load(DocumentKind::Sheet, READ_ONLY_CLIENT, &rest)?;
         let mut workbook = Workbook::read(&document).map_err(|_| BadUpdate::Engine)?;
         let maps = document.read(|txn| {
             let (sheets, mut maps) = (txn.get_map(crate::SHEETS), HashMap::new());
             for (at, sheet) in workbook.sheets().iter().enumerate() {
-                let id = |part| id_of(&part_of(txn, sheets.as_ref()?, sheet.id(), part)?);
+                let id = |part| id_of(&sheet_child_map(txn, sheets.as_ref()?, sheet.id(), part)?);
                 maps.extend(CELL_MAPS.into_iter().filter_map(|part| Some((id(part)?, (at, part)))));
             }
             maps
@@ -78,26 +77,26 @@ impl Workbook {
         let maps = maps.map_err(|_| BadUpdate::Engine)?;
         for MapEntry { map, key, value } in entries {
             if let Some((at, part)) = maps.get(&map) {
-                take_entry(&mut workbook.sheets_mut()[*at], part, key, value);
+                load_entry(&mut workbook.sheets_mut()[*at], part, key, value);
             }
         }
         for sheet in workbook.sheets_mut() {
-            sheet.place_merges();
-            sheet.place_rules();
+            sheet.update_merge_positions();
+            sheet.update_rule_ranges();
         }
-        workbook.place_tables();
+        workbook.refresh_tables();
         Ok(workbook)
     }
 }
 
-/// Takes an entry of one of the [`CELL_MAPS`].
-pub(crate) fn take_entry(sheet: &mut Sheet, part: &str, key: &str, value: Any) {
-    let take = if part == key::CELLS { take_cell } else { take_style };
+/// Loads an entry from one of the [`CELL_MAPS`].
+pub(crate) fn load_entry(sheet: &mut Sheet, part: &str, key: &str, value: Any) {
+    let take = if part == key::CELLS { load_cell } else { load_style };
     take(sheet, key, Some(Out::Any(value)));
 }
 
-/// Updates the list of sheets. Existing sheets keep the numbers of their lines. New sheets and those in
-/// `anew` are read completely.
+/// Updates the sheet list. Existing sheets keep their row and column keys. New sheets and those in `anew` are
+/// read in full.
 pub(crate) fn read_sheets<T: ReadTxn>(txn: &T, sheets: &MapRef, workbook: &mut Workbook, anew: &[SheetId]) {
     let mut known: Vec<Sheet> = workbook.take_sheets();
     let mut found: Vec<(bool, f64, SheetId, MapRef)> = Vec::new();
@@ -108,7 +107,7 @@ pub(crate) fn read_sheets<T: ReadTxn>(txn: &T, sheets: &MapRef, workbook: &mut W
         }
     }
     found.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.total_cmp(&b.1)).then_with(|| a.2.cmp(&b.2)));
-    // Two people may each delete the sheet that the other one kept. Then the first sheet is shown again.
+    // Two users may each delete the sheet that the other kept. In that case the first sheet is shown again.
     let shown = found.iter().filter(|(deleted, ..)| !deleted).count().max(1);
     found.truncate(shown);
     found.truncate(SHEETS_MAX);
@@ -132,31 +131,31 @@ pub(crate) fn read_sheets<T: ReadTxn>(txn: &T, sheets: &MapRef, workbook: &mut W
 }
 
 fn read_sheet<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
-    read_lines(txn, map, sheet, Axis::Row);
-    read_lines(txn, map, sheet, Axis::Col);
+    read_dimension(txn, map, sheet, Axis::Row);
+    read_dimension(txn, map, sheet, Axis::Col);
     sheet.cells.clear();
-    if let Some(cells) = part(txn, map, key::CELLS) {
+    if let Some(cells) = child_map(txn, map, key::CELLS) {
         for (key, value) in cells.iter(txn) {
-            take_cell(sheet, key, Some(value));
+            load_cell(sheet, key, Some(value));
         }
     }
     read_styles(txn, map, sheet);
     read_merges(txn, map, sheet);
-    sheet.place_merges();
-    sheet.place_rules();
+    sheet.update_merge_positions();
+    sheet.update_rule_ranges();
     crate::chart::read(txn, map, sheet);
 }
 
 /// Reads the order and the attributes of one axis.
-pub(crate) fn read_lines<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet, axis: Axis) {
+pub(crate) fn read_dimension<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet, axis: Axis) {
     let (lines, order, attributes) = match axis {
         Axis::Row => (&mut sheet.rows, key::ROWS, key::ROW_ATTRIBUTES),
         Axis::Col => (&mut sheet.cols, key::COLS, key::COL_ATTRIBUTES),
     };
-    lines.forget_attributes();
-    if let Some(attributes) = part(txn, map, attributes) {
+    lines.clear_attributes();
+    if let Some(attributes) = child_map(txn, map, attributes) {
         for (key, value) in attributes.iter(txn) {
-            take_attribute(lines, key, Some(&value));
+            load_attribute(lines, key, Some(&value));
         }
     }
     match map.get(txn, order) {
@@ -166,12 +165,12 @@ pub(crate) fn read_lines<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet, a
         }
         _ => lines.set_order(std::iter::empty()),
     }
-    know_filtered(sheet);
+    intern_filter_columns(sheet);
 }
 
-/// Gives numbers to the columns of filters. Others than those in the order may have none, and undo may have
-/// taken the columns out of it.
-fn know_filtered(sheet: &mut Sheet) {
+/// Assigns keys to filter columns. Only columns in the order are sure to have one, and undo may have removed
+/// them from it.
+fn intern_filter_columns(sheet: &mut Sheet) {
     for (_, ends) in sheet.rows.filters() {
         for id in ends.splitn(2, ',') {
             sheet.cols.intern(id);
@@ -184,7 +183,7 @@ fn ids<T: ReadTxn>(txn: &T, order: &ArrayRef) -> Vec<Option<Arc<str>>> {
     order.iter(txn).map(id).collect()
 }
 
-fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
+fn load_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
     let Some((id, name)) = key.rsplit_once('/') else { return };
     if let Some((first, last)) = id.split_once(':').filter(|_| name == "g") {
         let ends = (lines.intern(first), lines.intern(last));
@@ -224,7 +223,7 @@ fn take_attribute(lines: &mut Dimension, key: &str, value: Option<&Out>) {
     lines.set_attributes(line, attributes);
 }
 
-/// Reads these attributes of lines.
+/// Reads the given row or column attributes.
 pub(crate) fn read_attributes<T: ReadTxn>(
     txn: &T,
     map: &MapRef,
@@ -236,31 +235,31 @@ pub(crate) fn read_attributes<T: ReadTxn>(
         Axis::Row => (&mut sheet.rows, key::ROW_ATTRIBUTES),
         Axis::Col => (&mut sheet.cols, key::COL_ATTRIBUTES),
     };
-    if let Some(attributes) = part(txn, map, name) {
+    if let Some(attributes) = child_map(txn, map, name) {
         for key in keys {
-            take_attribute(lines, key, attributes.get(txn, key).as_ref());
+            load_attribute(lines, key, attributes.get(txn, key).as_ref());
         }
     }
-    lines.update_shown();
-    know_filtered(sheet);
+    lines.update_positions();
+    intern_filter_columns(sheet);
 }
 
-/// Reads these cells, and returns their keys.
+/// Reads the given cells and returns their keys.
 pub(crate) fn read_cells<T: ReadTxn>(
     txn: &T,
     map: &MapRef,
     sheet: &mut Sheet,
     keys: &[Arc<str>],
 ) -> Vec<CellKey> {
-    let Some(cells) = part(txn, map, key::CELLS) else { return Vec::new() };
+    let Some(cells) = child_map(txn, map, key::CELLS) else { return Vec::new() };
     let mut read: Vec<CellKey> =
-        keys.iter().filter_map(|key| take_cell(sheet, key, cells.get(txn, key))).collect();
+        keys.iter().filter_map(|key| load_cell(sheet, key, cells.get(txn, key))).collect();
     read.sort_unstable();
     read.dedup();
     read
 }
 
-fn take_cell(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
+fn load_cell(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
     let (row, col) = key.split_once(':')?;
     let key = sheet.intern_cell(row, col);
     let cell = value.as_ref().and_then(Cell::from_shared).filter(|cell| match cell {
@@ -284,31 +283,31 @@ pub(crate) fn read_styles<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) 
     sheet.col_styles.clear();
     sheet.whole_style = None;
     sheet.kept_rules.clear();
-    if let Some(styles) = part(txn, map, key::STYLES) {
+    if let Some(styles) = child_map(txn, map, key::STYLES) {
         for (key, value) in styles.iter(txn) {
-            take_style(sheet, key, Some(value));
+            load_style(sheet, key, Some(value));
         }
     }
 }
 
-/// Reads these styles. Returns their cells, or `None` if there are styles of whole rows or columns.
-pub(crate) fn read_these_styles<T: ReadTxn>(
+/// Reads the given styles. Returns their cells, or `None` if any applies to an entire row or column.
+pub(crate) fn read_styles_by_key<T: ReadTxn>(
     txn: &T,
     map: &MapRef,
     sheet: &mut Sheet,
     keys: &[Arc<str>],
 ) -> Option<Vec<CellKey>> {
-    let styles = part(txn, map, key::STYLES)?;
-    let cells: Vec<_> = keys.iter().map(|key| take_style(sheet, key, styles.get(txn, key))).collect();
+    let styles = child_map(txn, map, key::STYLES)?;
+    let cells: Vec<_> = keys.iter().map(|key| load_style(sheet, key, styles.get(txn, key))).collect();
     let mut cells: Vec<CellKey> = cells.into_iter().collect::<Option<_>>()?;
     cells.sort_unstable();
     cells.dedup();
     Some(cells)
 }
 
-fn take_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
+fn load_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKey> {
     if let Some(id) = key.strip_prefix(rules::KEY) {
-        take_rule(sheet, id, text(value));
+        load_rule(sheet, id, text(value));
         return None;
     }
     let json = if let Some(Out::Any(Any::String(json))) = value { Some(json) } else { None };
@@ -347,19 +346,19 @@ fn take_style(sheet: &mut Sheet, key: &str, value: Option<Out>) -> Option<CellKe
     }
 }
 
-fn take_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
-    let entry = json.and_then(|json| Entry::from_json(&json));
-    let corners = entry.as_ref().and_then(|entry| corners(sheet, &entry.range));
+fn load_rule(sheet: &mut Sheet, id: &str, json: Option<String>) {
+    let entry = json.and_then(|json| RuleEntry::from_json(&json));
+    let corners = entry.as_ref().and_then(|entry| parse_corners(sheet, &entry.range));
     match entry.zip(corners) {
-        Some((Entry { order, rule, .. }, corners)) => {
-            sheet.kept_rules.insert(id.into(), Kept { corners, order, rule })
+        Some((RuleEntry { order, rule, .. }, corners)) => {
+            sheet.kept_rules.insert(id.into(), AnchoredRule { corners, order, rule })
         }
         None => sheet.kept_rules.remove(id),
     };
 }
 
 /// Reads the corners of a range.
-fn corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
+fn parse_corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
     let mut corner = |text: &str| {
         let (row, col) = text.split_once(':')?;
         Some(CellKey { row: sheet.rows.intern(row), col: sheet.cols.intern(col) })
@@ -371,15 +370,15 @@ fn corners(sheet: &mut Sheet, text: &str) -> Option<(CellKey, CellKey)> {
 /// Reads all merges of a sheet.
 pub(crate) fn read_merges<T: ReadTxn>(txn: &T, map: &MapRef, sheet: &mut Sheet) {
     sheet.merges.clear();
-    let Some(merges) = part(txn, map, key::MERGES) else { return };
+    let Some(merges) = child_map(txn, map, key::MERGES) else { return };
     for (id, value) in merges.iter(txn) {
-        if let Some(corners) = text(Some(value)).and_then(|text| corners(sheet, &text)) {
+        if let Some(corners) = text(Some(value)).and_then(|text| parse_corners(sheet, &text)) {
             sheet.merges.insert(id.to_owned(), corners);
         }
     }
 }
 
-/// Reads names for formulas.
+/// Reads the defined names.
 pub(crate) fn read_names<T: ReadTxn>(txn: &T, names: &MapRef, workbook: &mut Workbook) {
     let usable = |formula: &String| formula.len() <= FORMULA_STORED_BYTES_MAX;
     workbook.names = names
@@ -388,17 +387,17 @@ pub(crate) fn read_names<T: ReadTxn>(txn: &T, names: &MapRef, workbook: &mut Wor
         .collect();
 }
 
-/// Returns the shared map under a key of another one: a sheet, or the cells in a sheet.
-pub(crate) fn part<T: ReadTxn>(txn: &T, map: &MapRef, key: &str) -> Option<MapRef> {
+/// Returns a nested shared map, such as a sheet or its cells.
+pub(crate) fn child_map<T: ReadTxn>(txn: &T, map: &MapRef, key: &str) -> Option<MapRef> {
     if let Some(Out::YMap(part)) = map.get(txn, key) { Some(part) } else { None }
 }
 
 /// Returns a shared map inside the sheet with this id.
-pub(crate) fn part_of<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, key: &str) -> Option<MapRef> {
-    part(txn, &part(txn, sheets, id)?, key)
+pub(crate) fn sheet_child_map<T: ReadTxn>(txn: &T, sheets: &MapRef, id: &str, key: &str) -> Option<MapRef> {
+    child_map(txn, &child_map(txn, sheets, id)?, key)
 }
 
-/// Returns the id of the edit that made a shared type. `None` for a root type.
+/// Returns the id of the edit that created a shared type, or `None` for a root type.
 pub(crate) fn id_of(part: &impl AsRef<Branch>) -> Option<Id> {
     match part.as_ref().id() {
         BranchID::Nested(id) => Some(Id { client: id.client.get(), clock: id.clock }),

@@ -1,9 +1,8 @@
-//! The steps that each author of a replica can undo and redo (`docs/decisions/undo-in-sheets.md`).
+//! Per-author undo and redo stacks for a replica (`docs/decisions/undo-in-sheets.md`).
 //!
-//! Almost all of a sheet is entries of shared maps. A step has the old values of the entries that it wrote.
-//! Each of these entries has a version, which a write from another replica removes. Undo writes an old value
-//! only if the entry still has the version that the step left. The order of the rows or columns of a sheet
-//! counts as one entry.
+//! A sheet consists almost entirely of shared map entries. A step holds the old values of the entries it
+//! wrote. Each such entry has a version, which a remote write removes. Undo restores an old value only if the
+//! entry still has the version that the step gave it. A sheet's row or column order counts as one entry.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
@@ -22,65 +21,65 @@ use crate::grid::sort_log::SORT;
 use crate::workbook::SheetId;
 use crate::{SHEETS, key};
 
-/// A person who edits through a replica.
+/// Identifies a user editing through a replica.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct AuthorId(pub u64);
 
-/// A shared map: the name of a root, and the keys that lead from there to the map.
-pub(crate) type Path = Vec<Arc<str>>;
+/// Path to a shared map: a root name followed by nested keys.
+pub(crate) type MapPath = Vec<Arc<str>>;
 
-/// A state of an entry. It is known only to this replica.
+/// An entry's version, local to this replica.
 type Version = u32;
 
-/// The steps of all authors. One of them makes the edits now.
+/// The undo stacks of all authors, one of whom is active.
 #[derive(Default)]
 pub(crate) struct UndoStacks {
     pub(crate) author: AuthorId,
-    /// True while local edits belong to no step.
+    /// True while local edits are not being recorded.
     pub(crate) is_paused: bool,
-    /// True while several edits make one step.
+    /// True while edits are grouped into one step.
     pub(crate) is_joining: bool,
     stacks: BTreeMap<(AuthorId, Direction), Stack>,
     /// Versions of the entries that were last written through this replica.
-    versions: BTreeMap<Path, HashMap<Arc<str>, Version, RandomState>>,
-    /// The step that is being made.
+    versions: BTreeMap<MapPath, HashMap<Arc<str>, Version, RandomState>>,
+    /// The step being recorded.
     open: UndoEntry,
-    /// The version that it leaves. The one below stands for what others had written.
+    /// The version that step assigns. The preceding one represents remote writes.
     version: Version,
 }
 
 #[derive(Default)]
 struct Stack {
     steps: VecDeque<UndoEntry>,
-    /// Sum of their lengths.
+    /// Total length of the steps.
     entries: usize,
 }
 
-/// The way back from one action.
+/// The inverse of one action.
 #[derive(Default)]
 pub(crate) struct UndoEntry {
-    pub(crate) writes: BTreeMap<Path, Vec<Write>>,
-    /// True if the action added lines or a sheet. Its undo marks them as deleted.
+    pub(crate) writes: BTreeMap<MapPath, Vec<UndoWrite>>,
+    /// True if the action added rows, columns or a sheet. Undo marks them as deleted.
     pub(crate) adds: bool,
-    /// True if the action moved cells or lines. To take back a part of that would lose or mix up content.
+    /// True if the action moved cells, rows or columns. A partial undo would lose or scramble content.
     pub(crate) moves: bool,
     pub(crate) reordering: Option<Reordering>,
-    /// The sheet of a sort, and its slots if there are cells beside them.
+    /// The sorted sheet, and the sorted slots if there are cells beside them.
     pub(crate) sort: Option<(SheetId, Vec<DimensionKey>)>,
 }
 
-/// The way back for one entry of a map.
-pub(crate) struct Write {
+/// The inverse of a write to one map entry.
+pub(crate) struct UndoWrite {
     pub(crate) key: Arc<str>,
     /// `None` removes the entry.
     pub(crate) value: Option<Any>,
-    /// The version that the entry must have.
+    /// The entry's expected version.
     from: Version,
-    /// The version that it gets.
+    /// Its version afterward.
     to: Version,
 }
 
-/// The way back from a new order of lines.
+/// The inverse of a row or column reordering.
 pub(crate) struct Reordering {
     pub(crate) sheet: SheetId,
     pub(crate) axis: Axis,
@@ -91,7 +90,7 @@ pub(crate) struct Reordering {
 }
 
 impl UndoStacks {
-    /// Makes the stacks. They follow all maps in these roots.
+    /// Creates the stacks, observing all maps under these roots.
     pub(crate) fn observe<'m>(
         roots: impl Iterator<Item = (&'static str, &'m MapRef)>,
     ) -> Arc<Mutex<UndoStacks>> {
@@ -100,7 +99,7 @@ impl UndoStacks {
             let undo_stacks = undo_stacks.clone();
             root.observe_deep("history", move |txn, events| {
                 let mut undo_stacks = undo_stacks.lock();
-                events.iter().for_each(|event| undo_stacks.note(name, txn, event));
+                events.iter().for_each(|event| undo_stacks.record_event(name, txn, event));
             });
         }
         undo_stacks
@@ -117,15 +116,15 @@ impl UndoStacks {
     }
 
     /// Returns true if an author has a step in this direction.
-    pub(crate) fn can(&self, author: AuthorId, direction: Direction) -> bool {
+    pub(crate) fn has_step(&self, author: AuthorId, direction: Direction) -> bool {
         if author == self.author && !self.open.is_empty() {
             return direction == Direction::Undo;
         }
         self.stacks.get(&(author, direction)).is_some_and(|stack| !stack.steps.is_empty())
     }
 
-    /// Forgets the steps of an author.
-    pub(crate) fn forget(&mut self, author: AuthorId) {
+    /// Discards an author's steps.
+    pub(crate) fn remove_author(&mut self, author: AuthorId) {
         self.end_step();
         self.stacks.retain(|(other, _), _| *other != author);
         if self.stacks.is_empty() {
@@ -133,32 +132,32 @@ impl UndoStacks {
         }
     }
 
-    /// Records that the open step has added lines or a sheet. `keys` are the flags that delete them.
-    pub(crate) fn added(&mut self, path: Path, keys: impl Iterator<Item = Arc<str>>) {
+    /// Records that the open step added rows, columns or a sheet. `keys` are their deletion flags.
+    pub(crate) fn record_addition(&mut self, path: MapPath, keys: impl Iterator<Item = Arc<str>>) {
         self.open.adds = true;
         self.record(path, keys.map(|key| (key, Some(Any::Bool(true)))));
     }
 
-    /// Records that the open step has moved cells.
-    pub(crate) fn moved(&mut self) {
+    /// Records that the open step moved cells.
+    pub(crate) fn record_move(&mut self) {
         self.open.moves = true;
     }
 
-    /// Records that the open step has changed the order of lines.
-    pub(crate) fn reordered(&mut self, reordering: Reordering) {
-        self.moved();
+    /// Records that the open step reordered rows or columns.
+    pub(crate) fn record_reordering(&mut self, reordering: Reordering) {
+        self.record_move();
         self.record(order_path(&reordering.sheet, reordering.axis), [("".into(), None)].into_iter());
         self.open.reordering = Some(reordering);
     }
 
-    /// Records that the open step has sorted rows.
-    pub(crate) fn sorted(&mut self, sheet: &str, slots: Vec<DimensionKey>) {
-        self.moved();
+    /// Records that the open step sorted rows.
+    pub(crate) fn record_sort(&mut self, sheet: &str, slots: Vec<DimensionKey>) {
+        self.record_move();
         self.record(order_path(sheet, Axis::Row), [("".into(), None)].into_iter());
         self.open.sort = Some((sheet.into(), slots));
     }
 
-    /// Ends the open step as two steps. The later one has the writes whose keys pass a test.
+    /// Splits the open step in two and ends it. Writes whose keys match the predicate go in the later step.
     pub(crate) fn split_step(&mut self, is_later: impl Fn(&str) -> bool) {
         let mut later = UndoEntry::default();
         for (path, writes) in &mut self.open.writes {
@@ -169,8 +168,8 @@ impl UndoStacks {
         self.end_step();
     }
 
-    /// Takes the next step of the current author, without the entries that others have written since. The
-    /// flag is true if there were none of these.
+    /// Pops the current author's next step, omitting entries that others have since overwritten. The flag is
+    /// true if none were omitted.
     pub(crate) fn pop(&mut self, direction: Direction) -> Option<(UndoEntry, bool)> {
         self.end_step();
         let stack = self.stacks.get_mut(&(self.author, direction))?;
@@ -180,15 +179,15 @@ impl UndoStacks {
         for (path, writes) in &mut step.writes {
             let versions = self.versions.get(path);
             writes.retain(|write| versions.and_then(|of| of.get(&write.key)) == Some(&write.from));
-            // They came in the order of a hash map.
+            // They were collected in hash map order.
             writes.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         }
         let is_whole = step.len() == len;
         Some((step, is_whole))
     }
 
-    /// Records that a step was carried out. It has the replaced values now, and so is the way back.
-    pub(crate) fn went(&mut self, direction: Direction, mut step: UndoEntry) {
+    /// Records an applied step. It now holds the replaced values, making it the inverse.
+    pub(crate) fn push_inverse(&mut self, direction: Direction, mut step: UndoEntry) {
         for (path, writes) in &mut step.writes {
             let versions = self.versions.entry(path.clone()).or_default();
             for write in writes {
@@ -212,12 +211,12 @@ impl UndoStacks {
         stack.steps.push_back(step);
     }
 
-    fn note(&mut self, root: &str, txn: &TransactionMut<'_>, event: &Event) {
+    fn record_event(&mut self, root: &str, txn: &TransactionMut<'_>, event: &Event) {
         let key = |segment| if let PathSegment::Key(key) = segment { Some(key) } else { None };
         let path = std::iter::once(Some(root.into())).chain(event.path().into_iter().map(key));
-        let Some(path) = path.collect::<Option<Path>>() else { return };
+        let Some(path) = path.collect::<Option<MapPath>>() else { return };
         let is_local = self.is_paused || txn.origin() == Some(&LOCAL.into());
-        // Entries leave an array only when their lines move.
+        // Array entries are removed only when their rows or columns move.
         if let Event::Array(event) = event
             && !is_local
             && self.versions.contains_key(&path)
@@ -247,7 +246,7 @@ impl UndoStacks {
             let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
             self.versions.remove(&order_path(sheet, axis));
         }
-        // Another program may replace a whole map.
+        // Another client may replace an entire map.
         for (key, change) in changes {
             if let EntryChange::Updated(Out::YMap(_), _) | EntryChange::Removed(Out::YMap(_)) = change {
                 self.versions.retain(|of, _| !of.starts_with(&path) || of.get(path.len()) != Some(key));
@@ -255,7 +254,7 @@ impl UndoStacks {
         }
     }
 
-    fn record(&mut self, path: Path, old: impl Iterator<Item = (Arc<str>, Option<Any>)>) {
+    fn record(&mut self, path: MapPath, old: impl Iterator<Item = (Arc<str>, Option<Any>)>) {
         if self.is_paused {
             return;
         }
@@ -266,16 +265,16 @@ impl UndoStacks {
         versions.reserve(count.saturating_sub(versions.len()));
         for (key, value) in old {
             let to = versions.insert(key.clone(), self.version).unwrap_or(self.version.wrapping_sub(1));
-            // Of several writes in one step, the first one has the old value.
+            // If a step writes an entry repeatedly, the first write has the old value.
             if to != self.version {
-                writes.push(Write { key, value, from: self.version, to });
+                writes.push(UndoWrite { key, value, from: self.version, to });
             }
         }
     }
 }
 
 impl UndoEntry {
-    /// Returns the number of its entries.
+    /// Returns the number of entries.
     pub(crate) fn len(&self) -> usize {
         self.writes.values().map(Vec::len).sum()
     }
@@ -285,6 +284,6 @@ impl UndoEntry {
     }
 }
 
-fn order_path(sheet: &str, axis: Axis) -> Path {
+fn order_path(sheet: &str, axis: Axis) -> MapPath {
     [SHEETS, sheet, if axis == Axis::Row { key::ROWS } else { key::COLS }].map(Into::into).to_vec()
 }

@@ -10,35 +10,35 @@ use yrs::{Any, Map};
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
-use crate::formula::convert::{replace_references, shown, store_reference};
+use crate::formula::convert::{replace_references, current_address, store_reference};
 use crate::formula::stored::StoredReference;
 use crate::grid::anchor::{self, MARK};
-use crate::{Cell, CellKey, Chart, DimensionKey, Edit, Sheet, SheetDocument, SheetId, Table, Workbook};
+use crate::{Cell, CellKey, Chart, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, SheetTable, Workbook};
 
 /// Prefix of the tags that extend totals.
 const TOTAL: &str = "total.";
 
-/// The cell of a formula. A defined name has none.
-type Home<'a> = Option<(&'a Sheet, CellKey)>;
+/// The cell that contains a formula. `None` for a defined name.
+type HostCell<'a> = Option<(&'a Sheet, CellKey)>;
 
 /// Stored formulas with new anchors.
 #[derive(Default)]
-pub(super) struct Reanchored {
+pub(super) struct ReanchoredFormulas {
     cells: BTreeMap<SheetId, BTreeMap<Arc<str>, String>>,
     names: Vec<(String, String)>,
 }
 
 impl SheetDocument {
-    /// Makes the extension of totals in the last edit a separate undo step, so that the user can reject it
-    /// and keep the entered value.
-    pub fn separate_extension(&mut self) {
+    /// Splits the last edit's extension of totals into its own undo step, so the user can reject it and keep
+    /// the entered value.
+    pub fn split_totals_undo_step(&mut self) {
         let is_total = |key: &str| key.ends_with(MARK) && anchor::tags(key).any(|tag| tag.starts_with(TOTAL));
         self.undo_stacks.lock().split_step(is_total);
     }
 
     /// Passes every stored formula to `rewrite`, and collects those that it changes.
-    pub(super) fn reanchored(&self, mut rewrite: impl FnMut(&str, Home<'_>) -> Option<String>) -> Reanchored {
-        let mut found = Reanchored::default();
+    pub(super) fn reanchor_formulas(&self, mut rewrite: impl FnMut(&str, HostCell<'_>) -> Option<String>) -> ReanchoredFormulas {
+        let mut found = ReanchoredFormulas::default();
         for sheet in self.workbook.sheets() {
             for (key, cell) in sheet.cells() {
                 if let Cell::Formula(stored) = cell
@@ -54,17 +54,17 @@ impl SheetDocument {
         found
     }
 
-    pub(super) fn put_reanchored(&mut self, edit: &mut Edit, formulas: Reanchored) -> Result<(), EditError> {
+    pub(super) fn write_reanchored(&mut self, edit: &mut SheetEdit, formulas: ReanchoredFormulas) -> Result<(), EditError> {
         for (sheet, cells) in formulas.cells {
             let cells = cells.into_iter().map(|(key, stored)| (key, Some(Cell::Formula(stored.into()))));
             self.rewrite_formulas(edit, &sheet, cells.collect())?;
         }
-        self.put_names(edit, formulas.names)
+        self.write_names(edit, formulas.names)
     }
 
-    pub(super) fn put_names(
+    pub(super) fn write_names(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         names: Vec<(String, String)>,
     ) -> Result<(), EditError> {
         if names.is_empty() {
@@ -76,8 +76,8 @@ impl SheetDocument {
         })?)
     }
 
-    /// Returns a table's tag. Before the table first grows, this tags the ranges that are older than it.
-    pub(super) fn prepare_growth(&mut self, edit: &mut Edit, name: &str) -> Result<String, EditError> {
+    /// Returns a table's tag. Before the table first grows, this tags the ranges that predate it.
+    pub(super) fn prepare_growth(&mut self, edit: &mut SheetEdit, name: &str) -> Result<String, EditError> {
         let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
         let tag = here.table_tag(table);
         // The table may also have grown to the end of a longer chart.
@@ -92,24 +92,24 @@ impl SheetDocument {
     }
 
     /// Tags a table, and every range that covers one of its columns.
-    pub(super) fn tag_table_ranges(&mut self, edit: &mut Edit, name: &str) -> Result<(), EditError> {
+    pub(super) fn tag_table_ranges(&mut self, edit: &mut SheetEdit, name: &str) -> Result<(), EditError> {
         let (here, table) = self.workbook.table(name).ok_or(EditError::Table)?;
         let (sheet, tag, table) = (here.id().clone(), here.table_tag(table), table.clone());
-        let mut formulas = self.reanchored(|stored, home| self.workbook.with_table_tags(stored, home));
+        let mut formulas = self.reanchor_formulas(|stored, home| self.workbook.with_table_tags(stored, home));
         let own = self.workbook.names.get(&table.name);
-        let own = own.and_then(|stored| replace_references(stored, |it| tagged(here, it, &tag)));
+        let own = own.and_then(|stored| replace_references(stored, |it| add_tag(here, it, &tag)));
         formulas.names.extend(own.map(|stored| (table.name.clone(), stored)));
-        let attached = self.attached(here).for_reanchoring();
-        self.without_undo(|document| document.put_reanchored(edit, formulas))?;
+        let attached = self.attached_ranges(here).for_reanchoring();
+        self.without_undo(|document| document.write_reanchored(edit, formulas))?;
         let covering = |range: CellRange| (range.rows() > 1 && table.is_covered_by(range)).then_some(range);
-        self.without_undo(|document| document.put_attached(edit, &sheet, &attached, covering))
+        self.without_undo(|document| document.remap_attached(edit, &sheet, &attached, covering))
     }
 
     /// Stops the formulas in rows that join a table from growing onto their own row. An absolute range in
     /// another column still means the whole column.
-    pub(super) fn untag_joining(
+    pub(super) fn untag_joining_rows(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         added: CellRange,
     ) -> Result<(), EditError> {
@@ -124,7 +124,7 @@ impl SheetDocument {
             let (_, col) = here.position(key).filter(|at| added.contains(*at))?;
             let new = replace_references(stored, |reference| {
                 let target =
-                    shown(here, reference).filter(|_| reference.sheet.is_none() && reference.is_tagged())?;
+                    current_address(here, reference).filter(|_| reference.sheet.is_none() && reference.is_tagged())?;
                 let (range, mut text) = (CellRange::from(&target), String::new());
                 store_reference(&mut text, None, here, &target, None)?;
                 let is_above = range.last_row + 1 == added.first_row;
@@ -140,7 +140,7 @@ impl SheetDocument {
     /// Extends all ranges in the formula at `total` down to a row.
     pub(super) fn extend_total(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         total: Position,
         row: usize,
@@ -152,19 +152,19 @@ impl SheetDocument {
         let known = anchor::tags(stored).find(|tag| tag.starts_with(TOTAL)).map(str::to_owned);
         let tag = known.unwrap_or_else(|| here.rows.unused_tag(format!("{TOTAL}{}", key.replace(':', "."))));
         let new = replace_references(stored, |reference| {
-            let is_range = reference.sheet.is_none() && CellRange::from(&shown(here, reference)?).rows() > 1;
-            tagged(here, reference, &tag).filter(|_| is_range)
+            let is_range = reference.sheet.is_none() && CellRange::from(&current_address(here, reference)?).rows() > 1;
+            add_tag(here, reference, &tag).filter(|_| is_range)
         });
         let cells = new.map(|new| (here.id().clone(), [(key, new)].into())).into_iter().collect();
-        self.without_undo(|document| document.put_reanchored(edit, Reanchored { cells, names: Vec::new() }))?;
+        self.without_undo(|document| document.write_reanchored(edit, ReanchoredFormulas { cells, names: Vec::new() }))?;
         edit.extended_totals.push(total);
-        self.put_mark(edit, sheet, &tag, row, true)
+        self.write_growth_mark(edit, sheet, &tag, row, true)
     }
 
     /// Moves the bottom or the top of all ranges with a tag to a row.
-    pub(super) fn put_mark(
+    pub(super) fn write_growth_mark(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         tag: &str,
         row: usize,
@@ -180,14 +180,14 @@ impl SheetDocument {
         let old = rows.marks(tag).filter(|mark| ![slot, top].contains(&mark.0) && mark.1 == is_bottom);
         let mut writes: Vec<_> = old.map(|(old, _)| (rows.mark_key(old, tag), None)).collect();
         writes.push((rows.mark_key(slot, tag), Some(Any::Bool(is_bottom))));
-        self.put_attributes(edit, sheet, Axis::Row, writes)
+        self.write_attributes(edit, sheet, Axis::Row, writes)
     }
 
-    /// Returns marks for the first and last rows of tables among rows that are being deleted. A range that is
-    /// written afterwards then still includes a row that another user inserts next to them concurrently.
+    /// Returns marks for tables whose first or last row is being deleted. A range written later then still
+    /// includes a row that another user concurrently inserts next to it.
     pub(super) fn edge_marks(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         deleted: &[DimensionKey],
     ) -> Result<Vec<(String, Option<Any>)>, EditError> {
@@ -211,10 +211,10 @@ impl SheetDocument {
         Ok(marks)
     }
 
-    /// Removes the marks on slots that are moved, which would drag the ends of ranges along.
+    /// Removes the marks on moved slots, which would otherwise drag range endpoints along.
     pub(super) fn remove_marks(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         slots: &[DimensionKey],
     ) -> Result<(), EditError> {
@@ -224,13 +224,13 @@ impl SheetDocument {
         let writes = marks
             .filter(|(slot, _)| slots.contains(slot))
             .map(|(slot, tag)| (rows.mark_key(slot, tag), None));
-        self.put_attributes(edit, sheet, Axis::Row, writes.collect())
+        self.write_attributes(edit, sheet, Axis::Row, writes.collect())
     }
 }
 
 impl Workbook {
     /// Tags the ranges in a stored formula that cover a whole table column. `None` if nothing changes.
-    pub(super) fn with_table_tags(&self, stored: &str, home: Home<'_>) -> Option<String> {
+    pub(super) fn with_table_tags(&self, stored: &str, home: HostCell<'_>) -> Option<String> {
         if self.sheets().iter().all(|sheet| sheet.tables.is_empty()) {
             return None;
         }
@@ -239,28 +239,28 @@ impl Workbook {
         let new = replace_references(stored, |reference| {
             reference.last?;
             let sheet = reference.sheet.map_or(home.map(|(sheet, _)| sheet), |id| self.sheet(id))?;
-            let range = CellRange::from(&shown(sheet, reference)?);
+            let range = CellRange::from(&current_address(sheet, reference)?);
             let at =
                 home.filter(|(home, _)| home.id() == sheet.id()).and_then(|(_, key)| sheet.position(key));
             // In the last row, a running total or a moving average covers the column by coincidence.
-            let grows = |table: &&Table| match reference.absolute_rows() {
+            let grows = |table: &&SheetTable| match reference.absolute_rows() {
                 [true, true] => true,
                 [false, false] => range.rows() > 1 && !at.is_some_and(|at| table.range.contains(at)),
                 _ => false,
             };
             let table = sheet.tables.iter().find(|table| table.is_covered_by(range));
             if table.is_some() { &mut inside } else { &mut outside }.push(range.rows());
-            tagged(sheet, reference, &sheet.table_tag(table.filter(grows)?))
+            add_tag(sheet, reference, &sheet.table_tag(table.filter(grows)?))
         });
         // The arguments of functions such as SUMPRODUCT must keep the same height.
         new.filter(|_| !inside.iter().any(|rows| outside.contains(rows)))
     }
 }
 
-/// Returns a stored range with a tag, or `None` if it has the tag already.
-fn tagged(sheet: &Sheet, reference: &StoredReference<'_>, tag: &str) -> Option<String> {
+/// Adds a tag to a stored range. Returns `None` if it already has the tag.
+fn add_tag(sheet: &Sheet, reference: &StoredReference<'_>, tag: &str) -> Option<String> {
     let [one, other] = reference.rows().filter(|[_, other]| anchor::tags(other).all(|known| known != tag))?;
-    let slot = sheet.rows.id(sheet.rows.slot_at(shown(sheet, reference)?.first.row?.position)?);
+    let slot = sheet.rows.id(sheet.rows.slot_at(current_address(sheet, reference)?.first.row?.position)?);
     let [one, other] = if one == other { [&*slot; 2] } else { [one, other] };
     let range = StoredReference { last: reference.last.or(Some(reference.first)), ..*reference };
     Some(range.with_rows(one, &anchor::with_tag(other, tag)).to_text())

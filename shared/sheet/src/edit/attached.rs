@@ -1,6 +1,6 @@
-//! What lies on the cells of a sheet without being their content: conditional formats, charts, lists to
-//! choose from, and groups of lines. Its ranges are stored as ids of their first and last lines. When lines
-//! are moved, these two may lie anywhere, so the ranges get new ends.
+//! Objects attached to cells: conditional formats, charts, drop-down lists, and row and column groups. Their
+//! ranges are stored as the ids of their first and last row or column. A move can put those anywhere, so the
+//! ranges need new endpoints.
 
 use std::sync::Arc;
 
@@ -10,55 +10,55 @@ use yrs::{Any, Map};
 use super::charts::properties;
 use super::{Axis, CellRange, EditError, Position};
 use crate::chart::{self, ChartChange};
-use crate::data::validation::{DataValidation, Source};
+use crate::data::validation::{DataValidation, ValidationSource};
 use crate::document::read;
-use crate::style::rules::{Entry, KEY, Operand};
-use crate::{DimensionKey, Edit, Sheet, SheetDocument, SheetId, formula, key};
+use crate::style::rules::{RuleEntry, KEY, Operand};
+use crate::{DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, formula, key};
 
-/// What lies on a sheet, by its ids.
-pub(super) struct Attached {
+/// The objects attached to a sheet, by id.
+pub(super) struct AttachedRanges {
     rules: Vec<(Arc<str>, CellRange)>,
-    /// The cells that each chart draws, and its place.
+    /// Each chart's data range and position.
     charts: Vec<(String, Option<CellRange>, Position)>,
-    /// The charts of any sheet that have series of their own, with those of their cells that lie here.
+    /// Charts on any sheet that have explicit series, with their ranges on this sheet.
     series: Vec<(SheetId, String, Vec<Option<CellRange>>)>,
-    /// The cells that have each list, and the cells with its words.
+    /// Each drop-down list's validated range and source range.
     lists: Vec<(String, Option<CellRange>, Option<CellRange>)>,
-    /// The groups of lines, as ranges of whole lines.
+    /// Groups, as ranges of entire rows or columns.
     groups: Vec<(Axis, (DimensionKey, DimensionKey), CellRange)>,
-    /// True to write ranges even if they are in the right place, so that they get their growth tags.
+    /// Whether to rewrite unchanged ranges too, so that they get their growth tags.
     reanchor: bool,
 }
 
-impl Attached {
-    pub(super) fn for_reanchoring(self) -> Attached {
-        Attached { reanchor: true, ..self }
+impl AttachedRanges {
+    pub(super) fn for_reanchoring(self) -> AttachedRanges {
+        AttachedRanges { reanchor: true, ..self }
     }
 }
 
 impl SheetDocument {
-    /// Finds what lies on a sheet, before its lines change their order.
-    pub(super) fn attached(&self, here: &Sheet) -> Attached {
+    /// Captures a sheet's attached ranges before a reordering.
+    pub(super) fn attached_ranges(&self, here: &Sheet) -> AttachedRanges {
         let range = |stored: &str| {
-            let (sheet, range) = formula::referred(stored, &self.workbook)?;
+            let (sheet, range) = formula::resolve_range(stored, &self.workbook)?;
             (sheet.id() == here.id()).then_some(range)
         };
         let list = |(id, list): (&String, &DataValidation)| {
             let words = match &list.source {
-                Source::Cells(stored) => range(stored),
-                Source::Words(_) => None,
+                ValidationSource::Cells(stored) => range(stored),
+                ValidationSource::Words(_) => None,
             };
             (id.clone(), range(&list.cells), words)
         };
         let chart =
-            |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.range(here), chart.place(here));
+            |(id, chart): (&str, &chart::Chart)| (id.to_owned(), chart.range(here), chart.anchor_position(here));
         let all =
             self.workbook.sheets().iter().flat_map(|sheet| sheet.charts().map(move |chart| (sheet, chart)));
         let series = all.filter(|(_, (_, chart))| !chart.series.is_empty()).map(|(sheet, (id, chart))| {
             let cells = chart.series.iter().flat_map(|series| &series.cells);
             (sheet.id().clone(), id.to_owned(), cells.map(|stored| range(stored)).collect())
         });
-        Attached {
+        AttachedRanges {
             series: series.collect(),
             rules: here.rules().iter().map(|rule| (rule.id.clone(), rule.range)).collect(),
             charts: here.charts().map(chart).collect(),
@@ -68,27 +68,27 @@ impl SheetDocument {
         }
     }
 
-    /// Gives new ranges to what lies on a sheet, after its lines have changed their order. `map` gets a range
-    /// as it was before. It returns `None` for a range that goes where its lines are.
-    pub(super) fn put_attached(
+    /// Updates a sheet's attached ranges after a reordering. `map` receives each old range, and returns
+    /// `None` if it should just follow its rows and columns.
+    pub(super) fn remap_attached(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
-        before: &Attached,
+        before: &AttachedRanges,
         map: impl Fn(CellRange) -> Option<CellRange>,
     ) -> Result<(), EditError> {
-        self.put_groups(edit, sheet, &before.groups, &map)?;
+        self.remap_groups(edit, sheet, &before.groups, &map)?;
         for (home, id, ranges) in &before.series {
             let Some(chart) = self.workbook.sheet(home).and_then(|home| home.chart(id)) else { continue };
             let (here, mut series) = (self.sheet(sheet)?, chart.series.clone());
             for (stored, range) in series.iter_mut().flat_map(|series| &mut series.cells).zip(ranges) {
                 *stored = self
-                    .led(here, stored, range.and_then(&map), before.reanchor)
+                    .retarget_reference(here, stored, range.and_then(&map), before.reanchor)
                     .unwrap_or_else(|| stored.clone());
             }
             if let Some(json) = serde_json::to_string(&series).ok().filter(|_| series != chart.series) {
                 self.change(edit, |txn, sheets| {
-                    if let Some(map) = read::part(txn, sheets, home) {
+                    if let Some(map) = read::child_map(txn, sheets, home) {
                         map.insert(txn, chart::key(id, "series"), json);
                     }
                 })?;
@@ -109,7 +109,7 @@ impl SheetDocument {
                 rule.values = vec![Operand::Text(tagged)];
             }
             let Some(range) = here.corners(range, here.growth_tag(range)) else { continue };
-            let entry = Entry { range, order: kept.order, rule };
+            let entry = RuleEntry { range, order: kept.order, rule };
             let json = serde_json::to_string(&entry).unwrap_or_default();
             if json.len() <= RULE_BYTES_MAX {
                 rules.push((format!("{KEY}{id}"), json));
@@ -119,7 +119,7 @@ impl SheetDocument {
             let Some(chart) = here.chart(id) else { continue };
             let data = data.and_then(&map).filter(|data| before.reanchor || chart.range(here) != Some(*data));
             let at = map(CellRange::cell(*place)).map(|at| Position { row: at.first_row, col: at.first_col });
-            let at = at.filter(|at| chart.place(here) != *at);
+            let at = at.filter(|at| chart.anchor_position(here) != *at);
             let change = ChartChange { data, at, ..ChartChange::default() };
             let new = properties(here, change).unwrap_or_default();
             charts.extend(new.into_iter().map(|(name, text)| (chart::key(id, name), text)));
@@ -127,13 +127,13 @@ impl SheetDocument {
         for (id, cells, words) in &before.lists {
             let Some(list) = self.workbook.validations.get(id) else { continue };
             let mut new = list.clone();
-            if let Some(stored) = self.led(here, &list.cells, cells.and_then(&map), before.reanchor) {
+            if let Some(stored) = self.retarget_reference(here, &list.cells, cells.and_then(&map), before.reanchor) {
                 new.cells = stored;
             }
-            if let Source::Cells(stored) = &list.source
-                && let Some(stored) = self.led(here, stored, words.and_then(&map), before.reanchor)
+            if let ValidationSource::Cells(stored) = &list.source
+                && let Some(stored) = self.retarget_reference(here, stored, words.and_then(&map), before.reanchor)
             {
-                new.source = Source::Cells(stored);
+                new.source = ValidationSource::Cells(stored);
             }
             let json = new.to_json();
             if new != *list && json.len() <= VALIDATION_BYTES_MAX {
@@ -145,12 +145,12 @@ impl SheetDocument {
         }
         let validations = self.validations.clone();
         Ok(self.change(edit, |txn, sheets| {
-            if let Some(styles) = read::part_of(txn, sheets, sheet, key::STYLES) {
+            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 for (key, json) in rules {
                     styles.insert(txn, key, json);
                 }
             }
-            if let Some(map) = read::part(txn, sheets, sheet) {
+            if let Some(map) = read::child_map(txn, sheets, sheet) {
                 for (key, text) in charts {
                     map.insert(txn, key, text);
                 }
@@ -161,10 +161,10 @@ impl SheetDocument {
         })?)
     }
 
-    /// Gives new ends to groups of lines.
-    fn put_groups(
+    /// Updates row and column group endpoints.
+    fn remap_groups(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         before: &[(Axis, (DimensionKey, DimensionKey), CellRange)],
         map: impl Fn(CellRange) -> Option<CellRange>,
@@ -184,26 +184,26 @@ impl SheetDocument {
                     put.push((lines.group_key((first, last)), Some(Any::Bool(collapsed))));
                 }
             }
-            // One group may get the ends that another one had.
+            // A group may take over another's old endpoints.
             gone.extend(put);
-            self.put_attributes(edit, sheet, axis, gone)?;
+            self.write_attributes(edit, sheet, axis, gone)?;
         }
         Ok(())
     }
 
-    /// Returns a stored reference that leads to this range. `None` if the old one does.
-    fn led(&self, here: &Sheet, stored: &str, to: Option<CellRange>, reanchor: bool) -> Option<String> {
+    /// Returns a stored reference to this range, or `None` if the old one still matches.
+    fn retarget_reference(&self, here: &Sheet, stored: &str, to: Option<CellRange>, reanchor: bool) -> Option<String> {
         let to = to?;
-        if !reanchor && formula::referred(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
+        if !reanchor && formula::resolve_range(stored, &self.workbook).is_some_and(|(_, range)| range == to) {
             return None;
         }
         let sign = if stored.starts_with('=') { "=" } else { "" };
-        let reference = formula::refer(here, to, true, stored.contains('$'))?;
+        let reference = formula::reference_to(here, to, true, stored.contains('$'))?;
         Some(format!("{sign}{reference}"))
     }
 }
 
-/// Returns the groups of lines of a sheet, as ranges of whole lines.
+/// Returns a sheet's groups as ranges of entire rows or columns.
 fn groups(here: &Sheet) -> Vec<(Axis, (DimensionKey, DimensionKey), CellRange)> {
     let (last_row, last_col) = (here.rows().len().saturating_sub(1), here.cols().len().saturating_sub(1));
     let whole = CellRange { first_row: 0, first_col: 0, last_row, last_col };
@@ -221,19 +221,19 @@ mod tests {
     use super::*;
     use crate::document::genesis::FIRST_SHEET;
     use crate::style::rules::{Rule, Test};
-    use crate::{Action, AuthorId, Axis, ChartAction};
+    use crate::{SheetAction, AuthorId, Axis, ChartAction};
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     fn range(from: &str, to: &str) -> CellRange {
         CellRange::between(at(from), at(to))
     }
 
-    fn typed(document: &SheetDocument, name: &str) -> String {
+    fn input_at(document: &SheetDocument, name: &str) -> String {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        document.workbook().typed(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
+        document.workbook().input_text(sheet, sheet.key_at(at(name).row, at(name).col).unwrap())
     }
 
     /// A table of four rows below a header.
@@ -247,24 +247,24 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_was_moved_into_a_range_leaves_it_when_the_move_is_undone() {
+    fn undoing_a_move_takes_the_row_back_out_of_the_range() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("C1"), "=COUNTA(A1:A4)").unwrap();
         document.move_dimension(FIRST_SHEET, Axis::Row, 4, 1, 1).unwrap();
-        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A5)");
+        assert_eq!(input_at(&document, "C1"), "=COUNTA(A1:A5)");
         document.undo().unwrap();
-        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A4)");
+        assert_eq!(input_at(&document, "C1"), "=COUNTA(A1:A4)");
         document.redo().unwrap();
-        assert_eq!(typed(&document, "C1"), "=COUNTA(A1:A5)");
+        assert_eq!(input_at(&document, "C1"), "=COUNTA(A1:A5)");
     }
 
     #[test]
-    fn rules_charts_lists_and_notes_keep_their_places_when_rows_are_sorted() {
+    fn sort_keeps_rules_charts_lists_and_notes_in_place() {
         let mut document = table();
         let rule = Rule { test: Test::Empty, ..Rule::default() };
         document.add_rule(FIRST_SHEET, range("A2", "A5"), &rule).unwrap();
-        let chart = Action::Chart(ChartAction::Insert(range("A1", "A5")));
-        document.act(FIRST_SHEET, &chart).unwrap();
+        let chart = SheetAction::Chart(ChartAction::Insert(range("A1", "A5")));
+        document.apply_action(FIRST_SHEET, &chart).unwrap();
         document.set_validation(FIRST_SHEET, range("A2", "A5"), "=A2:A5", false).unwrap();
         document.write_note(FIRST_SHEET, at("A2"), "Eva", "Dan's").unwrap();
         document.write_note(FIRST_SHEET, at("F2"), "Eva", "beside").unwrap();
@@ -273,8 +273,8 @@ mod tests {
             let (_, chart) = sheet.charts().next().unwrap();
             let list = workbook.validation_at(FIRST_SHEET, at("A5")).unwrap();
             let notes = sheet.notes_in(range("A1", "F9")).into_iter().map(|(at, _)| at.name());
-            let drawn = (chart.range(sheet), chart.place(sheet));
-            let words = workbook.typed_validation(FIRST_SHEET, list);
+            let drawn = (chart.range(sheet), chart.anchor_position(sheet));
+            let words = workbook.validation_input(FIRST_SHEET, list);
             (sheet.rules()[0].range, drawn, words, notes.collect::<Vec<_>>().join(" "))
         };
         let before = seen(&document);
@@ -290,50 +290,50 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_another_inserted_is_in_the_sum_after_a_sort_is_undone() {
+    fn sum_includes_remotely_inserted_row_after_undoing_sort() {
         let mut document = table();
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
-        document.act_for(AuthorId(1));
+        document.set_author(AuthorId(1));
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
-        document.act_for(AuthorId(2));
+        document.set_author(AuthorId(2));
         document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
-        document.act_for(AuthorId(1));
+        document.set_author(AuthorId(1));
         document.undo().unwrap();
-        assert_eq!((typed(&document, "A2"), typed(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
+        assert_eq!((input_at(&document, "A2"), input_at(&document, "A8")), ("Dan".into(), "=COUNTA(A2:A6)".into()));
     }
 
     #[test]
-    fn a_sorted_sum_is_the_same_after_undo_and_after_redo() {
+    fn sum_is_unchanged_by_undo_and_redo_of_sort() {
         for (formula, sorted) in [("=SUM(A1:B4)", "=SUM(A1:B5)"), ("=SUM($B$2:B4)", "=SUM($B$2:B5)")] {
             let mut document = table();
             document.type_into(FIRST_SHEET, at("C4"), formula).unwrap();
             document.sort_rows(FIRST_SHEET, range("A2", "C5"), &[4, 2, 1, 3]).unwrap();
-            assert_eq!(typed(&document, "C5"), sorted);
+            assert_eq!(input_at(&document, "C5"), sorted);
             document.undo().unwrap();
-            assert_eq!(typed(&document, "C4"), formula);
+            assert_eq!(input_at(&document, "C4"), formula);
             document.redo().unwrap();
-            assert_eq!(typed(&document, "C5"), sorted);
+            assert_eq!(input_at(&document, "C5"), sorted);
         }
     }
 
     #[test]
-    fn a_sum_that_another_wrote_has_all_rows_after_a_sort_is_undone() {
+    fn remote_sum_covers_all_rows_after_undoing_sort() {
         let mut document = table();
         let (ana, ben) = (AuthorId(1), AuthorId(2));
-        document.act_for(ana);
+        document.set_author(ana);
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[4, 2, 3, 1]).unwrap();
         document.sort_rows(FIRST_SHEET, range("A2", "A5"), &[2, 1, 4, 3]).unwrap();
-        document.act_for(ben);
+        document.set_author(ben);
         document.type_into(FIRST_SHEET, at("A7"), "=COUNTA(A2:A5)").unwrap();
         document.type_into(FIRST_SHEET, at("C3"), "=COUNTA(A2:A5)").unwrap();
-        document.act_for(ana);
+        document.set_author(ana);
         document.undo().unwrap();
-        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
-        assert_eq!(typed(&document, "C2"), "=COUNTA(A2:A5)", "a cell that Ben filled goes back with its row");
+        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!(input_at(&document, "C2"), "=COUNTA(A2:A5)", "a cell that Ben filled goes back with its row");
         document.undo().unwrap();
-        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Dan".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Dan".into(), "=COUNTA(A2:A5)".into()));
         document.redo().unwrap();
-        assert_eq!((typed(&document, "A2"), typed(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
+        assert_eq!((input_at(&document, "A2"), input_at(&document, "A7")), ("Ana".into(), "=COUNTA(A2:A5)".into()));
         assert!(document.can_redo(), "what is kept in its place is no edit of Ana's");
     }
 }

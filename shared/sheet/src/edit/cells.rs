@@ -1,4 +1,4 @@
-//! Content of cells.
+//! Cell content edits.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,117 +6,118 @@ use std::sync::Arc;
 use shared::limits::{CELL_TEXT_BYTES_MAX, SHEET_CELLS_MAX, SHEET_LINES_AT_ONCE_MAX};
 use yrs::Map;
 
-use super::inherited::inherited;
+use super::inherited_formats::inherited_format;
 use super::relative::{PendingFormulas, has_relative_anchors};
 use super::{CellRange, EditError, Position};
 use crate::action::DimensionRange;
-use crate::conflict::{Target, WriteKind};
+use crate::conflict::{WriteTarget, WriteKind};
 use crate::document::read;
-use crate::entry::Typed;
+use crate::entry::CellInput;
 use crate::format::{NumberFormat, NumberKind};
-use crate::grid::cell::{Cell, keeps_text};
+use crate::grid::cell::{Cell, is_text_format};
 use crate::style::Style;
-use crate::{CellKey, Change, Edit, Sheet, SheetDocument, formula, key};
+use crate::{CellKey, WorkbookChange, SheetEdit, Sheet, SheetDocument, formula, key};
 
 impl SheetDocument {
-    /// Enters typed text into a cell. The first formula in an empty column of a table fills that column. A
-    /// number between a list and its total becomes a part of that total.
+    /// Enters user input into a cell. The first formula in an empty table column fills that column. A number
+    /// between a list and its total is added to that total.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if the text is too long, [`EditError::Formula`] if it is an invalid formula,
     /// [`EditError::Beyond`] if the cell is outside the sheet. Also if the sheet does not exist or the
     /// document is broken.
-    pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<Edit, EditError> {
+    pub fn type_into(&mut self, sheet: &str, at: Position, typed: &str) -> Result<SheetEdit, EditError> {
         let was_empty = self.sheet(sheet)?.cell_at(at.row, at.col).is_none();
         let mut edit = self.begin();
-        self.type_within(&mut edit, sheet, &[(at, typed)], Typed::parse_all)?;
-        self.release_total(&mut edit, sheet, at)?;
+        self.type_within(&mut edit, sheet, &[(at, typed)], CellInput::parse_all)?;
+        self.detach_total_row(&mut edit, sheet, at)?;
         if was_empty {
             self.fill_column(&mut edit, sheet, at)?;
         }
         let here = self.sheet(sheet)?;
         if let Some(key) = here.key_at(at.row, at.col).filter(|_| edit.updates.is_empty()) {
-            self.adopt(&mut edit, here.id().clone(), Target::Cell(shared_key(here, key)))?;
+            self.adopt(&mut edit, here.id().clone(), WriteTarget::Cell(shared_key(here, key)))?;
         }
         Ok(edit)
     }
 
-    /// Enters typed text into a cell whose row or column another user has deleted, where it becomes a
-    /// conflict. Returns `None` if the cell exists, or if no conflict would show the text.
+    /// Enters user input into a cell whose row or column another user has deleted, creating a conflict.
+    /// Returns `None` if the cell exists, or if no conflict would show the input.
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::type_into`].
+    /// Same as [`Self::type_into`].
     pub fn type_into_deleted(
         &mut self,
         sheet: &str,
         key: CellKey,
         text: &str,
-    ) -> Result<Option<Edit>, EditError> {
+    ) -> Result<Option<SheetEdit>, EditError> {
         let here = self.sheet(sheet)?;
         let (stored, format) = (shared_key(here, key), here.number_format(key));
-        if !self.has_recorded_deletion(here.id(), &Target::Cell(stored.clone())) {
+        if !self.has_recorded_deletion(here.id(), &WriteTarget::Cell(stored.clone())) {
             return Ok(None);
         }
         if text.len() > CELL_TEXT_BYTES_MAX {
             return Err(EditError::TooLarge);
         }
-        let typed = for_format(format, text, Typed::parse(text, self.workbook.input_context()));
+        let typed = interpret_for_format(format, text, CellInput::parse(text, self.workbook.input_context()));
         let style = match &typed {
-            Typed::Number(number, written) => {
-                formatted(here, key, settled(format, *number, written.clone()).1)
+            CellInput::Number(number, written) => {
+                with_number_format(here, key, reconcile_format(format, *number, written.clone()).1)
             }
             _ => None,
         };
-        let (cell, mut edit) = (self.cell_of(here, key, typed)?, self.begin());
-        self.put_styles(&mut edit, sheet, Vec::from_iter(style))?;
+        let (cell, mut edit) = (self.build_cell(here, key, typed)?, self.begin());
+        self.write_styles(&mut edit, sheet, Vec::from_iter(style))?;
         self.write_as(WriteKind::IntoDeleted, |document| {
-            document.put_cells(&mut edit, sheet, vec![(stored, cell)])
+            document.write_cells(&mut edit, sheet, vec![(stored, cell)])
         })?;
         Ok(Some(edit))
     }
 
-    /// Enters typed texts into many cells in one step.
+    /// Enters user input into many cells in one step.
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::type_into`], and [`EditError::TooLarge`] if there are too many cells.
-    pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<Edit, EditError> {
+    /// Same as [`Self::type_into`], plus [`EditError::TooLarge`] if there are too many cells.
+    pub fn type_all(&mut self, sheet: &str, typed: &[(Position, &str)]) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
-        self.type_within(&mut edit, sheet, typed, Typed::parse_all)?;
+        self.type_within(&mut edit, sheet, typed, CellInput::parse_all)?;
         Ok(edit)
     }
 
-    /// Types texts into some cells, and puts exact values into others, in one step. Those keep their formats.
+    /// Enters user input and exact values in one step. Cells given exact values keep their formats.
     ///
     /// # Errors
     ///
-    /// A text is too long, a formula cannot be stored, or a cell lies beyond the sheet.
+    /// Fails if a string is too long, a formula cannot be stored, or a cell is out of bounds.
     pub fn enter_values(
         &mut self,
         sheet: &str,
         typed: &[(Position, &str)],
-        exact: Vec<(Position, Typed)>,
-    ) -> Result<Edit, EditError> {
+        exact: Vec<(Position, CellInput)>,
+    ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.enter_values_within(&mut edit, sheet, typed, exact)?;
         Ok(edit)
     }
 
-    /// Inserts new rows at this position, and enters values as [`SheetDocument::enter_values`] does. The rows
-    /// get ids of their own. So two replicas that add rows at the same time keep all of them.
+    /// Inserts rows at this position and enters values as [`SheetDocument::enter_values`] does. The rows get
+    /// unique ids, so rows added concurrently by two replicas are all kept.
     ///
     /// # Errors
     ///
-    /// The rows are too many, or lie beyond the sheet. A value is refused; the caller checks them first.
+    /// Fails if the rows are too many or out of bounds, or if a value is rejected. The caller validates
+    /// values first.
     pub fn add_rows(
         &mut self,
         sheet: &str,
         rows: DimensionRange,
         typed: &[(Position, &str)],
-        exact: Vec<(Position, Typed)>,
-    ) -> Result<Edit, EditError> {
+        exact: Vec<(Position, CellInput)>,
+    ) -> Result<SheetEdit, EditError> {
         if rows.count > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
@@ -131,20 +132,20 @@ impl SheetDocument {
 
     fn enter_values_within(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         typed: &[(Position, &str)],
-        exact: Vec<(Position, Typed)>,
+        exact: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         if exact
             .iter()
-            .any(|(_, value)| matches!(value, Typed::Text(text) if text.len() > CELL_TEXT_BYTES_MAX))
+            .any(|(_, value)| matches!(value, CellInput::Text(text) if text.len() > CELL_TEXT_BYTES_MAX))
         {
             return Err(EditError::TooLarge);
         }
-        // A program's value must not depend on the others in its request.
-        let parsed = self.parse_typed(sheet, typed, |texts, context| {
-            texts.iter().map(|text| Typed::parse(text, context)).collect()
+        // An API value must not depend on the other values in the request.
+        let parsed = self.parse_inputs(sheet, typed, |texts, context| {
+            texts.iter().map(|text| CellInput::parse(text, context)).collect()
         })?;
         self.enter_with(edit, sheet, parsed, exact)
     }
@@ -154,10 +155,10 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
-    pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
+    pub fn clear(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;
-        // Visits the cells of the range or the cells with content, whichever are fewer.
+        // Iterate over the range or the non-empty cells, whichever is smaller.
         let mut filled: Vec<CellKey> = if range.cells() <= here.cells.len() {
             let keys = range.positions().filter_map(|at| here.key_at(at.row, at.col));
             keys.filter(|key| here.cells.contains_key(key)).collect()
@@ -168,26 +169,26 @@ impl SheetDocument {
         filled.retain(|key| !here.rows.is_filtered(key.row));
         filled.sort_unstable();
         let emptied = filled.into_iter().map(|key| (shared_key(here, key), None)).collect();
-        self.put_cells(&mut edit, sheet, emptied)?;
+        self.write_cells(&mut edit, sheet, emptied)?;
         Ok(edit)
     }
 
     pub(super) fn type_within(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         typed: &[(Position, &str)],
-        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<Typed>,
+        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<CellInput>,
     ) -> Result<(), EditError> {
-        self.enter(edit, sheet, self.parse_typed(sheet, typed, parse)?)
+        self.enter(edit, sheet, self.parse_inputs(sheet, typed, parse)?)
     }
 
-    fn parse_typed(
+    fn parse_inputs(
         &self,
         sheet: &str,
         typed: &[(Position, &str)],
-        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<Typed>,
-    ) -> Result<Vec<(Position, Typed)>, EditError> {
+        parse: impl FnOnce(&[&str], &crate::InputContext) -> Vec<CellInput>,
+    ) -> Result<Vec<(Position, CellInput)>, EditError> {
         if typed.len() > SHEET_CELLS_MAX || typed.iter().any(|(_, text)| text.len() > CELL_TEXT_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
@@ -196,17 +197,17 @@ impl SheetDocument {
         let parsed = parse(&texts, self.workbook.input_context()).into_iter().zip(typed);
         let parsed = parsed.map(|(parsed, (at, text))| {
             let format = here.key_at(at.row, at.col).and_then(|key| here.number_format(key));
-            (*at, for_format(format, text, parsed))
+            (*at, interpret_for_format(format, text, parsed))
         });
         Ok(parsed.collect())
     }
 
-    /// Enters content that was typed or came from another program, with the formats in which it was written.
+    /// Enters typed or imported content along with the formats it was written in.
     pub(crate) fn enter(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
-        typed: Vec<(Position, Typed)>,
+        typed: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         self.enter_with(edit, sheet, typed, Vec::new())
     }
@@ -214,47 +215,47 @@ impl SheetDocument {
     /// Like [`Self::enter`]. The cells of `exact` keep their formats.
     fn enter_with(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
-        mut typed: Vec<(Position, Typed)>,
-        exact: Vec<(Position, Typed)>,
+        mut typed: Vec<(Position, CellInput)>,
+        exact: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let all = typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.and(&other));
+        let all = typed.iter().map(|(at, _)| CellRange::cell(*at)).reduce(|one, other| one.bounding_union(&other));
         let mut styles = Vec::new();
         let mut bare = Vec::new();
         for (at, typed) in &mut typed {
             let Some(key) = here.key_at(at.row, at.col) else { continue };
             let old = here.number_format(key);
             match typed {
-                Typed::Number(number, written) => {
+                CellInput::Number(number, written) => {
                     let format;
-                    (*number, format) = settled(old, *number, written.take());
-                    styles.extend(formatted(here, key, format));
+                    (*number, format) = reconcile_format(old, *number, written.take());
+                    styles.extend(with_number_format(here, key, format));
                 }
-                Typed::Formula(text) if looks_as_its_cells(old, here.cell(key)) => {
+                CellInput::Formula(text) if inherits_format(old, here.cell(key)) => {
                     bare.push((key, text.clone()))
                 }
                 _ => {}
             }
         }
         typed.extend(exact);
-        self.put_entries(edit, sheet, typed)?;
-        self.put_styles(edit, sheet, styles)?;
-        // The formulas are read now, because the cells to which they refer may be part of the same edit.
+        self.write_entries(edit, sheet, typed)?;
+        self.write_styles(edit, sheet, styles)?;
+        // Parse formulas only now, because the cells they reference may be part of the same edit.
         let here = self.sheet(sheet)?;
-        let looks = bare.iter().map(|(key, text)| (*key, inherited(text, &self.workbook, here)));
-        let styles = looks.filter_map(|(key, format)| formatted(here, key, format)).collect();
-        self.put_styles(edit, sheet, styles)?;
-        all.map_or(Ok(()), |all| self.fit_texts(edit, sheet, all))
+        let looks = bare.iter().map(|(key, text)| (*key, inherited_format(text, &self.workbook, here)));
+        let styles = looks.filter_map(|(key, format)| with_number_format(here, key, format)).collect();
+        self.write_styles(edit, sheet, styles)?;
+        all.map_or(Ok(()), |all| self.autofit_rows(edit, sheet, all))
     }
 
-    /// Sets the content of cells where it is different.
-    pub(super) fn put_contents(
+    /// Writes cell contents, skipping unchanged cells.
+    pub(super) fn write_contents(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
-        contents: Vec<(Position, Typed)>,
+        contents: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         let mut cells = Vec::with_capacity(contents.len());
         let (here, mut filled, mut originals) = (self.sheet(sheet)?, Vec::new(), Vec::new());
@@ -268,11 +269,11 @@ impl SheetDocument {
         for (at, typed) in contents {
             let key = match here.key_at(at.row, at.col) {
                 Some(key) => key,
-                // Cells after the end are empty already.
-                None if typed == Typed::Nothing => continue,
+                // Cells past the end are already empty.
+                None if typed == CellInput::Nothing => continue,
                 None => return Err(EditError::Beyond),
             };
-            let mut cell = self.cell_of(here, key, typed)?;
+            let mut cell = self.build_cell(here, key, typed)?;
             if let Some(anchored) = cell.as_ref().and_then(|cell| here.with_relative_anchors(cell, key))
                 && let Some(copy) = formulas.adjacent_copy(at)
             {
@@ -285,28 +286,28 @@ impl SheetDocument {
             }
         }
         self.rewrite_formulas(edit, sheet, originals)?;
-        self.put_cells(edit, sheet, cells)?;
-        self.uncover(edit, sheet, &filled)
+        self.write_cells(edit, sheet, cells)?;
+        self.unmerge_covering(edit, sheet, &filled)
     }
 
-    /// Puts what a person has typed, pasted or filled. The totals below new amounts come to include them.
-    pub(super) fn put_entries(
+    /// Writes typed, pasted or filled content, and extends totals below new values to include them.
+    pub(super) fn write_entries(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
-        contents: Vec<(Position, Typed)>,
+        contents: Vec<(Position, CellInput)>,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let (new, replaced): (BTreeSet<Position>, _) =
             contents.iter().map(|(at, _)| *at).partition(|at| here.cell_at(at.row, at.col).is_none());
-        self.put_contents(edit, sheet, contents)?;
+        self.write_contents(edit, sheet, contents)?;
         self.extend_totals(edit, sheet, &new, &replaced)
     }
 
     /// Extends the totals below `new` cells to include them, except totals that the same edit has `replaced`.
     pub(super) fn extend_totals(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         new: &BTreeSet<Position>,
         replaced: &BTreeSet<Position>,
@@ -321,19 +322,19 @@ impl SheetDocument {
         totals.into_iter().try_for_each(|(total, row)| self.extend_total(edit, sheet, total, row))
     }
 
-    pub(super) fn cell_of(
+    pub(super) fn build_cell(
         &self,
         sheet: &Sheet,
         key: CellKey,
-        typed: Typed,
+        typed: CellInput,
     ) -> Result<Option<Cell>, EditError> {
         Ok(Some(match typed {
-            Typed::Nothing => return Ok(None),
-            Typed::Number(number, _) => Cell::Number(number),
-            Typed::Bool(value) => Cell::Bool(value),
-            Typed::Text(text) => Cell::Text(text.into()),
-            Typed::Formula(text) => {
-                let stored = formula::store(&text, &self.workbook, sheet.id())?;
+            CellInput::Nothing => return Ok(None),
+            CellInput::Number(number, _) => Cell::Number(number),
+            CellInput::Bool(value) => Cell::Bool(value),
+            CellInput::Text(text) => Cell::Text(text.into()),
+            CellInput::Formula(text) => {
+                let stored = formula::to_stored(&text, &self.workbook, sheet.id())?;
                 Cell::Formula(
                     self.workbook.with_table_tags(&stored, Some((sheet, key))).unwrap_or(stored).into(),
                 )
@@ -341,28 +342,28 @@ impl SheetDocument {
         }))
     }
 
-    /// Replaces formulas by ones that mean the same after cells have moved.
+    /// Replaces formulas with equivalent ones after cells have moved.
     pub(super) fn rewrite_formulas(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         formulas: Vec<(Arc<str>, Option<Cell>)>,
     ) -> Result<(), EditError> {
-        self.write_as(WriteKind::Rewrite, |document| document.put_cells(edit, sheet, formulas))
+        self.write_as(WriteKind::Rewrite, |document| document.write_cells(edit, sheet, formulas))
     }
 
-    pub(super) fn put_cells(
+    pub(super) fn write_cells(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         put: Vec<(Arc<str>, Option<Cell>)>,
     ) -> Result<(), EditError> {
         if put.is_empty() {
             return Ok(());
         }
-        let (open, known) = (self.open_tables(sheet), edit.changes.len());
+        let (open, known) = (self.expandable_tables(sheet), edit.changes.len());
         self.change(edit, |txn, sheets| {
-            let Some(cells) = read::part_of(txn, sheets, sheet, key::CELLS) else { return };
+            let Some(cells) = read::sheet_child_map(txn, sheets, sheet, key::CELLS) else { return };
             for (key, cell) in put {
                 match cell {
                     Some(cell) => drop(cells.insert(txn, key, cell.to_shared())),
@@ -372,16 +373,16 @@ impl SheetDocument {
         })?;
         for (table, axis) in open {
             let changed = edit.changes[known..].iter().find_map(|change| {
-                if let Change::Cells(_, keys) = change { Some(keys.clone()) } else { None }
+                if let WorkbookChange::Cells(_, keys) = change { Some(keys.clone()) } else { None }
             });
-            self.grow(edit, sheet, (&table, axis), &changed.unwrap_or_default())?;
+            self.expand_table(edit, sheet, (&table, axis), &changed.unwrap_or_default())?;
         }
         Ok(())
     }
 }
 
-/// Returns the style of a cell with a new number format, or `None` if the cell has this format already.
-fn formatted(sheet: &Sheet, key: CellKey, format: Option<String>) -> Option<(Arc<str>, Style)> {
+/// Returns a cell's style with a new number format, or `None` if it already has that format.
+fn with_number_format(sheet: &Sheet, key: CellKey, format: Option<String>) -> Option<(Arc<str>, Style)> {
     if format.as_deref() == sheet.number_format(key) {
         return None;
     }
@@ -389,9 +390,9 @@ fn formatted(sheet: &Sheet, key: CellKey, format: Option<String>) -> Option<(Arc
     Some((shared_key(sheet, key), Style { number_format: format, ..style }))
 }
 
-/// Returns true if a formula gets the format of its cells: the cell has no format, or one of a date that was
-/// typed there before.
-fn looks_as_its_cells(format: Option<&str>, before: Option<&Cell>) -> bool {
+/// Returns true if a formula inherits its inputs' format: the cell has no format, or only one left by a
+/// previously typed date.
+fn inherits_format(format: Option<&str>, before: Option<&Cell>) -> bool {
     let was_date_time = |code| {
         NumberFormat::parse(code).number_kind() == NumberKind::DateTime
             && matches!(before, Some(Cell::Number(_)))
@@ -399,32 +400,32 @@ fn looks_as_its_cells(format: Option<&str>, before: Option<&Cell>) -> bool {
     format.is_none_or(was_date_time)
 }
 
-/// Returns what a parsed text means in a cell with this number format.
-fn for_format(format: Option<&str>, text: &str, parsed: Typed) -> Typed {
-    if !text.is_empty() && keeps_text(format) {
-        Typed::Text(text.to_owned())
+/// Interprets parsed input for a cell with this number format.
+fn interpret_for_format(format: Option<&str>, text: &str, parsed: CellInput) -> CellInput {
+    if !text.is_empty() && is_text_format(format) {
+        CellInput::Text(text.to_owned())
     } else {
-        as_share(format, parsed)
+        as_percentage(format, parsed)
     }
 }
 
-/// Converts a number that was typed into a cell with a percent format: 5 becomes 5%.
-pub(super) fn as_share(format: Option<&str>, typed: Typed) -> Typed {
+/// Converts a number typed into a percent-formatted cell: 5 becomes 5%.
+pub(super) fn as_percentage(format: Option<&str>, typed: CellInput) -> CellInput {
     match (typed, format) {
-        (Typed::Number(number, None), Some(code))
+        (CellInput::Number(number, None), Some(code))
             if NumberFormat::parse(code).number_kind() == NumberKind::Percent =>
         {
             let is_share = number.abs() < 1.0;
             let share = if is_share { number } else { format!("{number}e-2").parse().unwrap_or(number) };
-            Typed::Number(share, Some(code.to_owned()))
+            CellInput::Number(share, Some(code.to_owned()))
         }
         (typed, _) => typed,
     }
 }
 
-/// Returns the content and number format of a cell after a number was typed into it. The cell keeps its
-/// format, unless it would show the number wrongly: a price is no date, and 10.5% is not 11%.
-fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Option<String>) {
+/// Returns a cell's value and number format after a number is typed into it. The cell keeps its format unless
+/// that would misrepresent the number: a price is not a date, and 10.5% is not 11%.
+fn reconcile_format(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Option<String>) {
     let Some(code) = old else { return (number, written) };
     let (format, kept) = (NumberFormat::parse(code), Some(code.to_owned()));
     let Some(written) = written else {
@@ -445,10 +446,10 @@ fn settled(old: Option<&str>, number: f64, written: Option<String>) -> (f64, Opt
         (NumberKind::Percent, new) => new == NumberKind::Percent,
         _ => true,
     };
-    (number, if fits && format.shows_all_of(&new) { kept } else { Some(written) })
+    (number, if fits && format.is_as_detailed_as(&new) { kept } else { Some(written) })
 }
 
-/// Returns the key of a cell in the shared maps.
+/// Returns a cell's key in the shared maps.
 pub(super) fn shared_key(sheet: &Sheet, key: CellKey) -> Arc<str> {
     let mut text = String::with_capacity(20);
     // Imports call this for millions of cells, so the common case avoids allocating ids.

@@ -6,32 +6,32 @@ use yrs::Map;
 use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
-use crate::chart::guess::Guess;
-use crate::chart::{self, ChartAction, ChartChange, ChartKind, Series, USUAL_SIZE};
+use crate::chart::suggest::ChartSuggestion;
+use crate::chart::{self, ChartAction, ChartChange, ChartKind, ChartSeries, USUAL_SIZE};
 use crate::document::read;
-use crate::{Edit, Sheet, SheetDocument, formula};
+use crate::{SheetEdit, Sheet, SheetDocument, formula};
 
 /// Rows between two charts of the same table.
 const ROWS_BETWEEN: usize = 14;
 
-/// Names of properties with their new texts.
+/// Property names and their new values.
 type Properties = Vec<(&'static str, String)>;
 
 impl SheetDocument {
-    /// Carries out an action on the charts of a sheet.
-    pub(crate) fn act_on_charts(&mut self, sheet: &str, action: &ChartAction) -> Result<Edit, EditError> {
+    /// Performs a chart action on a sheet.
+    pub(crate) fn apply_chart_action(&mut self, sheet: &str, action: &ChartAction) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         match action {
             ChartAction::Insert(range) => {
                 let mut chart = new_chart(here, *range);
-                // A person who has selected the rows means all of them.
+                // A user who selects rows explicitly wants all of them.
                 if range.cells() == 1 || range.rows() == here.rows().len() {
                     chart.data = chart.data.map(|list| self.workbook.without_totals(here, list));
                 }
                 self.add_chart(sheet, chart)
             }
             ChartAction::InsertApart(ranges) => {
-                self.add_chart(sheet, new_chart_apart(here, ranges).ok_or(EditError::Beyond)?)
+                self.add_chart(sheet, new_multi_range_chart(here, ranges).ok_or(EditError::Beyond)?)
             }
             ChartAction::Change(id, change) => {
                 let (chart, mut change) = (here.chart(id).ok_or(EditError::NoChart)?, (**change).clone());
@@ -41,8 +41,8 @@ impl SheetDocument {
                 if change.at.is_some() && chart.offset != [0, 0] {
                     change.offset.get_or_insert_default();
                 }
-                // A picture stays a picture, and a chart a chart.
-                change.kind = change.kind.filter(|kind| kind.draws_cells() && chart.kind.draws_cells());
+                // An image cannot become a chart, or vice versa.
+                change.kind = change.kind.filter(|kind| kind.plots_data() && chart.kind.plots_data());
                 let changed = properties(here, change)?;
                 self.put_chart(sheet, id, changed)
             }
@@ -51,7 +51,7 @@ impl SheetDocument {
                 let beginning = chart::key(id, "");
                 let mut edit = self.begin();
                 self.change(&mut edit, |txn, sheets| {
-                    let Some(map) = read::part(txn, sheets, sheet) else { return };
+                    let Some(map) = read::child_map(txn, sheets, sheet) else { return };
                     let keys = map.keys(txn).filter(|key| key.starts_with(&beginning)).map(str::to_owned);
                     for key in keys.collect::<Vec<String>>() {
                         map.remove(txn, &key);
@@ -63,18 +63,18 @@ impl SheetDocument {
     }
 
     /// Adds a chart with these properties.
-    pub(super) fn add_chart(&mut self, sheet: &str, chart: ChartChange) -> Result<Edit, EditError> {
+    pub(super) fn add_chart(&mut self, sheet: &str, chart: ChartChange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         if here.charts().count() >= SHEET_CHARTS_MAX {
             return Err(EditError::TooLarge);
         }
         let new = properties(here, chart)?;
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
-        // Charts are drawn in the order of their ids. With the zeros, a later one lies on top.
+        // Charts are drawn in id order. Zero padding puts later ones on top.
         self.put_chart(sheet, &format!("{}-{:0>7}", base36(client), base36(u64::from(clock))), new)
     }
 
-    fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<Edit, EditError> {
+    fn put_chart(&mut self, sheet: &str, id: &str, properties: Properties) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.write_chart(&mut edit, sheet, id, properties)?;
         Ok(edit)
@@ -82,14 +82,14 @@ impl SheetDocument {
 
     fn write_chart(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         id: &str,
         properties: Properties,
     ) -> Result<(), EditError> {
         if !properties.is_empty() {
             self.change(edit, |txn, sheets| {
-                let Some(map) = read::part(txn, sheets, sheet) else { return };
+                let Some(map) = read::child_map(txn, sheets, sheet) else { return };
                 for (name, text) in properties {
                     map.insert(txn, chart::key(id, name), text);
                 }
@@ -99,14 +99,14 @@ impl SheetDocument {
     }
 }
 
-/// Returns all properties of a new chart. It lies at the right of its cells, below other charts there.
+/// Returns the properties of a new chart, placed to the right of its data and below any charts there.
 fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
-    let Guess { range, kind, layout } = Guess::of(here, selected);
+    let ChartSuggestion { range, kind, layout } = ChartSuggestion::for_selection(here, selected);
     let filled =
         (range.last_col + 1..).take_while(|col| here.cell_at(range.first_row, *col).is_some()).count();
     let mut at =
         Position { row: range.first_row, col: (range.last_col + filled + 2).min(SHEET_COLS_MAX - 1) };
-    while here.charts().any(|(_, other)| other.place(here) == at) && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX {
+    while here.charts().any(|(_, other)| other.anchor_position(here) == at) && at.row + ROWS_BETWEEN < SHEET_ROWS_MAX {
         at.row += ROWS_BETWEEN;
     }
     ChartChange {
@@ -119,23 +119,23 @@ fn new_chart(here: &Sheet, selected: CellRange) -> ChartChange {
     }
 }
 
-/// Returns all properties of a new chart whose series are the rows or columns of some ranges.
-fn new_chart_apart(here: &Sheet, ranges: &[CellRange]) -> Option<ChartChange> {
-    let mut chart = new_chart(here, ranges.iter().copied().reduce(|one, other| one.and(&other))?);
+/// Returns the properties of a new chart whose series are the rows or columns of several ranges.
+fn new_multi_range_chart(here: &Sheet, ranges: &[CellRange]) -> Option<ChartChange> {
+    let mut chart = new_chart(here, ranges.iter().copied().reduce(|one, other| one.bounding_union(&other))?);
     let (all, mut layout) = (chart.data?, chart.layout?);
     layout.series_in_rows = ranges
         .iter()
         .any(|range| range.first_row > ranges[0].last_row || range.last_row < ranges[0].first_row);
-    let is_chosen = |series: &CellRange| ranges.iter().any(|range| range.touches(series));
+    let is_chosen = |series: &CellRange| ranges.iter().any(|range| range.overlaps(series));
     let refer = |cells: Option<CellRange>| {
-        cells.and_then(|cells| formula::refer(here, cells, true, true)).unwrap_or_default()
+        cells.and_then(|cells| formula::reference_to(here, cells, true, true)).unwrap_or_default()
     };
     let chosen = layout
         .series(all)
         .filter(|[.., values]| values.as_ref().is_some_and(is_chosen))
         .take(CHART_SERIES_MAX + 1);
     chart.series =
-        Some(chosen.map(|cells| Series { cells: cells.map(refer), ..Series::default() }).collect());
+        Some(chosen.map(|cells| ChartSeries { cells: cells.map(refer), ..ChartSeries::default() }).collect());
     chart.layout = Some(layout);
     if chart.kind == Some(ChartKind::Scatter) {
         chart.kind = Some(ChartKind::Column);
@@ -149,16 +149,16 @@ pub(super) fn properties(here: &Sheet, change: ChartChange) -> Result<Properties
     let data = change.data.map(|range| here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond));
     let pair = |[across, down]: [u32; 2]| format!("{across}x{down}");
     let all = [
-        ("kind", change.kind.map(|kind| kind.word().to_owned())),
-        ("title", change.title.map(|title| chart::lines(&title))),
+        ("kind", change.kind.map(|kind| kind.as_str().to_owned())),
+        ("title", change.title.map(|title| chart::sanitize_text(&title))),
         ("data", data.transpose()?),
-        ("layout", change.layout.map(|layout| layout.letters())),
+        ("layout", change.layout.map(|layout| layout.to_flags())),
         ("at", change.at.map(|at| cell(at.row, at.col)).transpose()?.map(|cell| cell.to_string())),
         ("size", change.size.map(pair)),
         ("offset", change.offset.map(pair)),
         ("stacking", change.stacking.and_then(|stacking| serde_json::to_string(&stacking).ok())),
         ("series", change.series.and_then(|series| serde_json::to_string(&series).ok())),
-        ("picture", change.picture.map(|picture| picture.address().to_owned())),
+        ("picture", change.picture.map(|picture| picture.data_url().to_owned())),
         ("style", change.style.map(|style| style.to_json())),
     ];
     Ok(all.into_iter().filter_map(|(name, text)| Some((name, text?))).collect())
@@ -171,17 +171,17 @@ mod tests {
 
     use super::*;
     use crate::document::genesis::FIRST_SHEET;
-    use crate::{Action, Axis, Chart, ChartKind, DataLayout};
+    use crate::{SheetAction, Axis, Chart, ChartKind, DataLayout};
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     fn range(from: &str, to: &str) -> CellRange {
         CellRange::between(at(from), at(to))
     }
 
-    fn sheet_of(rows: &[&str]) -> SheetDocument {
+    fn sheet_with_rows(rows: &[&str]) -> SheetDocument {
         let mut document = SheetDocument::new(7).unwrap();
         for (row, texts) in rows.iter().enumerate() {
             for (col, text) in texts.split('|').enumerate() {
@@ -191,8 +191,8 @@ mod tests {
         document
     }
 
-    fn act(document: &mut SheetDocument, action: ChartAction) -> Edit {
-        document.act(FIRST_SHEET, &Action::Chart(action)).unwrap()
+    fn act(document: &mut SheetDocument, action: ChartAction) -> SheetEdit {
+        document.apply_action(FIRST_SHEET, &SheetAction::Chart(action)).unwrap()
     }
 
     fn charts(document: &SheetDocument) -> Vec<(String, Chart)> {
@@ -200,13 +200,13 @@ mod tests {
         sheet.charts().map(|(id, chart)| (id.to_owned(), chart.clone())).collect()
     }
 
-    fn hears(document: &mut SheetDocument, edit: &Edit) {
+    fn apply_remote(document: &mut SheetDocument, edit: &SheetEdit) {
         let updates: Vec<&[u8]> = edit.updates.iter().map(|update| &update[..]).collect();
         document.apply(&updates);
     }
 
     #[test]
-    fn the_first_guess_fits_common_tables() {
+    fn suggested_chart_fits_common_tables() {
         let (names, sides) = ((true, true, false), (true, true, true));
         for (rows, selected, (kind, layout)) in [
             (&["Item|Price", "Tea|3", "Milk|2"][..], "B2", (ChartKind::Column, names)),
@@ -216,7 +216,7 @@ mod tests {
             (&["cm|kg", "181|80", "172|71", "190|84"], "A3", (ChartKind::Scatter, names)),
             (&["3", "1", "2"], "A1", (ChartKind::Column, (false, false, false))),
         ] {
-            let mut document = sheet_of(rows);
+            let mut document = sheet_with_rows(rows);
             act(&mut document, ChartAction::Insert(range(selected, selected)));
             let (_, chart) = charts(&document).remove(0);
             let DataLayout { header_row, header_col, series_in_rows } = chart.layout;
@@ -227,29 +227,29 @@ mod tests {
     }
 
     #[test]
-    fn a_chart_follows_its_cells_and_undo_brings_it_back() {
-        let mut document = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
+    fn chart_tracks_its_cells_and_is_restored_by_undo() {
+        let mut document = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
         act(&mut document, ChartAction::Insert(range("A1", "B3")));
         document.insert_dimension(FIRST_SHEET, Axis::Row, 1, 2).unwrap();
         document.insert_dimension(FIRST_SHEET, Axis::Col, 0, 1).unwrap();
         let (id, chart) = charts(&document).remove(0);
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        assert_eq!((chart.range(sheet), chart.place(sheet)), (Some(range("B1", "C5")), at("E1")));
+        assert_eq!((chart.range(sheet), chart.anchor_position(sheet)), (Some(range("B1", "C5")), at("E1")));
         document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
-        assert_eq!((chart.range(sheet), chart.place(sheet)), (None, at("E1")));
+        assert_eq!((chart.range(sheet), chart.anchor_position(sheet)), (None, at("E1")));
         act(&mut document, ChartAction::Delete(id.clone()));
         assert_eq!(charts(&document), []);
         document.undo().unwrap();
         assert_eq!(charts(&document), [(id.clone(), chart)]);
         document.redo().unwrap();
-        let gone = document.act(FIRST_SHEET, &Action::Chart(ChartAction::Delete(id)));
+        let gone = document.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Delete(id)));
         assert_eq!(gone, Err(EditError::NoChart));
     }
 
     #[test]
-    fn two_people_change_one_chart_and_a_deleted_one_stays_deleted() {
-        let mut ana = sheet_of(&["Item|Price", "Tea|3", "Milk|2"]);
+    fn concurrent_chart_edits_merge_and_deletion_wins() {
+        let mut ana = sheet_with_rows(&["Item|Price", "Tea|3", "Milk|2"]);
         act(&mut ana, ChartAction::Insert(range("A1", "B3")));
         let all = ana.document().encode_since(&StateVector::new()).unwrap();
         let mut ben = SheetDocument::load(8, &all).unwrap();
@@ -259,23 +259,23 @@ mod tests {
         let renamed = act(&mut ana, change(titled.clone()));
         let moved = ChartChange { at: Some(at("D9")), size: Some([1, 99_999]), ..ChartChange::default() };
         let moved = act(&mut ben, change(moved));
-        hears(&mut ana, &moved);
-        hears(&mut ben, &renamed);
+        apply_remote(&mut ana, &moved);
+        apply_remote(&mut ben, &renamed);
         assert_eq!(charts(&ana), charts(&ben));
         let (_, chart) = charts(&ana).remove(0);
-        let place = chart.place(ana.workbook().sheet(FIRST_SHEET).unwrap());
+        let place = chart.anchor_position(ana.workbook().sheet(FIRST_SHEET).unwrap());
         assert_eq!((&chart.title[..], place, chart.size), ("Prices", at("D9"), [160, 2_000]));
         let deleted = act(&mut ana, ChartAction::Delete(id.clone()));
         let renamed = act(&mut ben, change(titled));
-        hears(&mut ana, &renamed);
-        hears(&mut ben, &deleted);
+        apply_remote(&mut ana, &renamed);
+        apply_remote(&mut ben, &deleted);
         assert_eq!((charts(&ana), charts(&ben)), (vec![], vec![]));
     }
 
     proptest! {
         #[test]
-        fn any_stored_text_does_no_harm(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
-            let mut document = sheet_of(&["Item|Price", "Tea|3"]);
+        fn tolerates_arbitrary_stored_properties(texts in proptest::collection::vec("[a-z0-9:,x/é]{0,12}", 6)) {
+            let mut document = sheet_with_rows(&["Item|Price", "Tea|3"]);
             act(&mut document, ChartAction::Insert(range("A1", "B2")));
             let id = charts(&document).remove(0).0;
             let names = ["kind", "title", "data", "layout", "at", "size"];
@@ -283,7 +283,7 @@ mod tests {
                 document.put_chart(FIRST_SHEET, &id, vec![(name, texts[at].clone())]).unwrap();
                 let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
                 for (_, chart) in sheet.charts() {
-                    let place = chart.place(sheet);
+                    let place = chart.anchor_position(sheet);
                     prop_assert!(sheet.key_at(place.row, place.col).is_some());
                     prop_assert!(chart.size.iter().all(|pixels| (160..=2_000).contains(pixels)));
                 }

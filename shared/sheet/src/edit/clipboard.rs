@@ -1,5 +1,5 @@
-//! Copies and pastes ranges. Inside the document, formulas and styles are copied. From other programs, the
-//! content of tables is pasted.
+//! Copy and paste. Within a document, formulas and styles are copied. From other apps, table contents are
+//! pasted.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,19 +8,19 @@ use shared::limits::{
     LONG_MESSAGE_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_MERGES_MAX, SHEET_ROWS_MAX,
 };
 
-use super::cells::{as_share, shared_key};
-use super::merges::{carried, merges_in};
-use super::moving::Cut;
+use super::cells::{as_percentage, shared_key};
+use super::merges::{translate_merge, merges_in};
+use super::cut_paste::CutRange;
 use super::{CellRange, EditError, Position};
-use crate::entry::Typed;
-use crate::exchange::pasted::{Table, TooLarge};
+use crate::entry::CellInput;
+use crate::exchange::pasted::{PastedTable, TooLarge};
 use crate::grid::cell::Cell;
 use crate::style::Style;
-use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, formula};
+use crate::{CellKey, SheetEdit, Sheet, SheetDocument, SheetId, formula};
 
-/// The cell from which a formula was copied. Lines may move before it is pasted.
+/// The cell a formula was copied from. Rows or columns may move before the paste.
 #[derive(Debug, Clone, PartialEq)]
-struct Source {
+struct FormulaSource {
     cell: CellKey,
     /// The formula in its stored form.
     formula: Arc<str>,
@@ -29,19 +29,19 @@ struct Source {
 /// A copied or cut range.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Clipboard {
-    /// Positions of the copied rows. Rows that a filter leaves out are not copied.
+    /// Positions of the copied rows. Filtered-out rows are skipped.
     rows: Vec<usize>,
     first_col: usize,
     cols: usize,
-    /// Content and style of each cell, row by row. Formulas are in the form in which they are shown.
-    cells: Vec<(Typed, Option<Style>)>,
-    /// Merged cells among them. There are none if a filter leaves out rows.
+    /// Content and style of each cell, row by row. Formulas are in display form.
+    cells: Vec<(CellInput, Option<Style>)>,
+    /// Merged ranges within the copy. Empty if a filter hides rows.
     merges: Vec<CellRange>,
     sheet: SheetId,
     /// Sources of the formulas, by their index in `cells`.
-    sources: BTreeMap<usize, Source>,
+    sources: BTreeMap<usize, FormulaSource>,
     /// Ids of the cells, if they were cut and must be moved.
-    pub(super) cut: Option<Cut>,
+    pub(super) cut: Option<CutRange>,
 }
 
 impl Clipboard {
@@ -51,52 +51,52 @@ impl Clipboard {
     }
 
     /// Returns the current range of the cut cells, if all of them are in this sheet.
-    pub fn cut_from(&self, sheet: &Sheet) -> Option<CellRange> {
+    pub fn cut_range(&self, sheet: &Sheet) -> Option<CellRange> {
         self.cut.as_ref()?.range(sheet)
     }
 
-    /// Returns the cells that one copy fills when it is pasted into a range.
-    pub fn placed(&self, into: CellRange) -> CellRange {
+    /// Returns the cells that one copy covers when pasted into a range.
+    pub fn paste_range(&self, into: CellRange) -> CellRange {
         let (last_row, last_col) =
             (into.first_row + self.rows.len().max(1) - 1, into.first_col + self.cols - 1);
         CellRange { last_row, last_col, ..into }
     }
 
-    /// Returns the range that was copied, up to its last cell with content.
+    /// Returns the copied range, up to its last non-empty cell.
     pub fn source(&self, range: CellRange) -> CellRange {
         let last_row = self.rows.last().copied().unwrap_or(range.first_row);
         CellRange { last_row, last_col: range.first_col + self.cols - 1, ..range }
     }
 }
 
-/// The rows that pasted cells reach. With a filter, these are only the rows that it shows.
-struct Landing {
+/// The destination rows of a paste, excluding filtered-out rows.
+struct PasteTarget {
     into: CellRange,
     rows: Option<Vec<usize>>,
 }
 
-impl Landing {
-    /// Finds the rows from the start of a range on, at least this number.
-    fn of(sheet: &Sheet, into: CellRange, count: usize) -> Landing {
+impl PasteTarget {
+    /// Collects at least `count` rows from the start of a range.
+    fn new(sheet: &Sheet, into: CellRange, count: usize) -> PasteTarget {
         if !sheet.rows.has_filter() {
-            return Landing { into, rows: None };
+            return PasteTarget { into, rows: None };
         }
         let is_whole = into.last_row + 1 == SHEET_ROWS_MAX;
         let count = if is_whole { count } else { count.max(into.rows()) };
         let rows: Vec<usize> = sheet.rows.unfiltered(into.first_row..sheet.rows.len()).take(count).collect();
         let inside = rows.partition_point(|row| *row <= into.last_row);
         let last_row = if is_whole { into.last_row } else { inside.max(1) - 1 };
-        Landing { into: CellRange { first_row: 0, last_row, ..into }, rows: Some(rows) }
+        PasteTarget { into: CellRange { first_row: 0, last_row, ..into }, rows: Some(rows) }
     }
 
-    /// Returns the position of a cell that is placed in the range `into`.
+    /// Maps a position in `into` to its destination cell.
     fn at(&self, at: Position) -> Position {
         let beyond = SHEET_ROWS_MAX;
         let row = self.rows.as_ref().map_or(at.row, |rows| rows.get(at.row).copied().unwrap_or(beyond));
         Position { row, ..at }
     }
 
-    /// The same for merged cells. `None` if rows would come between them.
+    /// Maps a merged range. `None` if other rows would split it.
     fn range(&self, range: CellRange) -> Option<CellRange> {
         let [first_row, last_row] =
             [range.first_row, range.last_row].map(|row| self.at(Position { row, col: 0 }).row);
@@ -105,7 +105,7 @@ impl Landing {
 }
 
 impl SheetDocument {
-    /// Copies a range. Whole rows and columns are copied up to the last cell with content.
+    /// Copies a range. Entire rows and columns are copied up to the last non-empty cell.
     ///
     /// # Errors
     ///
@@ -113,7 +113,7 @@ impl SheetDocument {
     /// cells.
     pub fn copy(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
-        let range = filled(here, range);
+        let range = trim_to_content(here, range);
         if range.cells() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
@@ -125,7 +125,7 @@ impl SheetDocument {
         let source = |(n, at): (usize, &Position)| {
             let cell = here.key_at(at.row, at.col)?;
             match here.cell(cell)? {
-                Cell::Formula(formula) => Some((n, Source { cell, formula: formula.clone() })),
+                Cell::Formula(formula) => Some((n, FormulaSource { cell, formula: formula.clone() })),
                 _ => None,
             }
         };
@@ -141,20 +141,20 @@ impl SheetDocument {
         })
     }
 
-    /// Returns the content and the style of a cell.
-    pub(super) fn content(&self, here: &Sheet, at: Position) -> (Typed, Option<Style>) {
-        let Some(key) = here.key_at(at.row, at.col) else { return (Typed::Nothing, None) };
+    /// Returns a cell's content and style.
+    pub(super) fn content(&self, here: &Sheet, at: Position) -> (CellInput, Option<Style>) {
+        let Some(key) = here.key_at(at.row, at.col) else { return (CellInput::Nothing, None) };
         let typed = match here.cell(key) {
-            None => Typed::Nothing,
-            Some(Cell::Number(number)) => Typed::Number(*number, None),
-            Some(Cell::Text(text)) => Typed::Text(text.to_string()),
-            Some(Cell::Bool(value)) => Typed::Bool(*value),
-            Some(Cell::Formula(_)) => Typed::Formula(self.workbook.typed(here, key)),
+            None => CellInput::Nothing,
+            Some(Cell::Number(number)) => CellInput::Number(*number, None),
+            Some(Cell::Text(text)) => CellInput::Text(text.to_string()),
+            Some(Cell::Bool(value)) => CellInput::Bool(*value),
+            Some(Cell::Formula(_)) => CellInput::Formula(self.workbook.input_text(here, key)),
         };
         (typed, here.style(key).cloned())
     }
 
-    /// Cuts a range. Its cells move when it is pasted for the first time.
+    /// Cuts a range. Its cells move on the first paste.
     ///
     /// # Errors
     ///
@@ -162,13 +162,12 @@ impl SheetDocument {
     /// cells.
     pub fn cut(&self, sheet: &str, range: CellRange) -> Result<Clipboard, EditError> {
         let here = self.sheet(sheet)?;
-        let cut = Some(Cut::of(here, range));
+        let cut = Some(CutRange::new(here, range));
         Ok(Clipboard { cut, ..self.copy(sheet, range)? })
     }
 
-    /// Pastes into a range, starting at its first cell. If several copies fill the range exactly, it is
-    /// filled with copies. References without `$` move. Cut cells are moved themselves, and references to
-    /// them follow.
+    /// Pastes into a range, starting at its first cell. The content is tiled if it fills the range exactly.
+    /// References without `$` are adjusted. Cut cells are moved, and references to them follow.
     ///
     /// # Errors
     ///
@@ -176,14 +175,14 @@ impl SheetDocument {
     /// a moved formula is invalid, [`EditError::CopyAgain`] if copied formulas have moved or changed.
     /// [`EditError::Filtered`] if a filter hides rows of a cut or of its target. Also if the sheet does not
     /// exist or the document is broken.
-    pub fn paste(&mut self, sheet: &str, into: CellRange, copied: &Clipboard) -> Result<Edit, EditError> {
+    pub fn paste(&mut self, sheet: &str, into: CellRange, copied: &Clipboard) -> Result<SheetEdit, EditError> {
         if let Some(cut) = copied.cut.as_ref().filter(|cut| self.workbook.sheet(&cut.sheet).is_some()) {
             return self.move_cells(sheet, Position { row: into.first_row, col: into.first_col }, cut);
         }
         let formulas = self.copied_formulas(copied)?;
         let mut typed = Vec::new();
         let mut styles = Vec::new();
-        let landing = Landing::of(self.sheet(sheet)?, into, copied.rows.len());
+        let landing = PasteTarget::new(self.sheet(sheet)?, into, copied.rows.len());
         let tiles = tiles(landing.into, copied.rows.len(), copied.cols)?;
         check_length(copied.cells.iter().map(|(cell, _)| cell), tiles.len())?;
         let room = SHEET_MERGES_MAX.saturating_sub(self.sheet(sheet)?.merges.len());
@@ -194,7 +193,7 @@ impl SheetDocument {
         let mut merges = Vec::new();
         for first in tiles {
             merges.extend(
-                copied.merges.iter().filter_map(|merged| landing.range(carried(*merged, from, first))),
+                copied.merges.iter().filter_map(|merged| landing.range(translate_merge(*merged, from, first))),
             );
             let way = |to: usize, from: usize| to as isize - from as isize;
             for (n, (cell, style)) in copied.cells.iter().enumerate() {
@@ -203,7 +202,7 @@ impl SheetDocument {
                 let cell = match formulas.get(&n) {
                     Some((shown, from)) => {
                         let (down, right) = (way(to.row, from.row), way(to.col, from.col));
-                        Typed::Formula(formula::shift(shown, down, right)?)
+                        CellInput::Formula(formula::shift(shown, down, right)?)
                     }
                     None => cell.clone(),
                 };
@@ -212,27 +211,27 @@ impl SheetDocument {
             }
         }
         let mut edit = self.begin();
-        // Only the content can be refused, so it comes first.
-        self.put_entries(&mut edit, sheet, typed)?;
-        self.put_looks(&mut edit, sheet, styles)?;
-        self.put_merges(&mut edit, sheet, &merges)?;
+        // Only the content can be rejected, so write it first.
+        self.write_entries(&mut edit, sheet, typed)?;
+        self.replace_cell_styles(&mut edit, sheet, styles)?;
+        self.write_merges(&mut edit, sheet, &merges)?;
         Ok(edit)
     }
 
-    /// Returns the copied formulas as they read now, with the current positions of their cells. Lines may
-    /// have moved since they were copied. Refuses to guess if their cells have changed too, because sorting
-    /// writes formulas anew.
+    /// Returns the current text and position of the copied formulas, since rows or columns may have moved
+    /// after the copy. Fails rather than guessing if the cells have also changed, because sorting rewrites
+    /// formulas.
     fn copied_formulas(&self, copied: &Clipboard) -> Result<BTreeMap<usize, (String, Position)>, EditError> {
         let mut formulas = BTreeMap::new();
-        for (n, Source { cell, formula }) in &copied.sources {
-            let Some((Typed::Formula(shown), _)) = copied.cells.get(*n) else { continue };
+        for (n, FormulaSource { cell, formula }) in &copied.sources {
+            let Some((CellInput::Formula(shown), _)) = copied.cells.get(*n) else { continue };
             let here = self.workbook.sheet(&copied.sheet).ok_or(EditError::CopyAgain)?;
             let (row, col) = here.position(*cell).ok_or(EditError::CopyAgain)?;
-            let now = self.workbook.typed(here, *cell);
+            let now = self.workbook.input_text(here, *cell);
             let is_same = matches!(here.cell(*cell), Some(Cell::Formula(other)) if other == formula);
             let was_at = (copied.rows[n / copied.cols], copied.first_col + n % copied.cols);
             let has_moved = || {
-                was_at != (row, col) || formula::show(formula, &self.workbook, Some(&copied.sheet)) != *shown
+                was_at != (row, col) || formula::to_display(formula, &self.workbook, Some(&copied.sheet)) != *shown
             };
             let text = match is_same || now == *shown {
                 true => now,
@@ -244,18 +243,18 @@ impl SheetDocument {
         Ok(formulas)
     }
 
-    /// Pastes text with tabs from another program. Each field is read as if it were typed.
+    /// Pastes tab-separated text from another app. Each field is parsed as user input.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the result does not fit, [`EditError::Formula`] if
     /// a cell has an invalid formula. Also if the sheet does not exist or the document is broken.
-    pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<Edit, EditError> {
-        let table = Table::from_text(text, self.workbook.input_context())?;
+    pub fn paste_text(&mut self, sheet: &str, into: CellRange, text: &str) -> Result<SheetEdit, EditError> {
+        let table = PastedTable::from_text(text, self.workbook.input_context())?;
         self.paste_table(sheet, into, &table)
     }
 
-    /// Pastes the tables in HTML from another program, with exact values if the HTML has them. Returns `None`
+    /// Pastes HTML tables from another app, using exact values where the HTML provides them. Returns `None`
     /// if there is no table.
     ///
     /// # Errors
@@ -267,13 +266,13 @@ impl SheetDocument {
         sheet: &str,
         into: CellRange,
         html: &str,
-    ) -> Result<Option<Edit>, EditError> {
-        let table = Table::from_html(html, self.workbook.input_context())?;
+    ) -> Result<Option<SheetEdit>, EditError> {
+        let table = PastedTable::from_html(html, self.workbook.input_context())?;
         table.map(|table| self.paste_table(sheet, into, &table)).transpose()
     }
 
-    fn paste_table(&mut self, sheet: &str, into: CellRange, table: &Table) -> Result<Edit, EditError> {
-        let landing = Landing::of(self.sheet(sheet)?, into, table.rows);
+    fn paste_table(&mut self, sheet: &str, into: CellRange, table: &PastedTable) -> Result<SheetEdit, EditError> {
+        let landing = PasteTarget::new(self.sheet(sheet)?, into, table.rows);
         let tiles = tiles(landing.into, table.rows, table.cols)?;
         check_length(table.cells.iter().map(|(_, cell)| cell), tiles.len())?;
         let placed = tiles.iter().flat_map(|first| {
@@ -283,7 +282,7 @@ impl SheetDocument {
         });
         let here = self.sheet(sheet)?;
         let placed = placed.map(|(at, typed)| match here.key_at(at.row, at.col) {
-            Some(key) if !table.exact => (at, as_share(here.number_format(key), typed)),
+            Some(key) if !table.exact => (at, as_percentage(here.number_format(key), typed)),
             _ => (at, typed),
         });
         let placed = placed.collect();
@@ -294,7 +293,7 @@ impl SheetDocument {
             tiles.iter().flat_map(|first| table.styles.iter().map(move |(at, style)| (first, at, style)));
         let looks = looks.filter_map(|(first, at, style)| {
             let at = landing.at(Position { row: first.row + at.row, col: first.col + at.col });
-            // The pasted look is the stronger one.
+            // Pasted formatting takes precedence.
             let old = here.style(here.key_at(at.row, at.col)?).cloned().unwrap_or_default();
             let mut new = Style {
                 color: style.color.clone(),
@@ -302,17 +301,17 @@ impl SheetDocument {
                 align: style.align.or(old.align),
                 ..old.clone()
             };
-            [style, &old].into_iter().for_each(|weaker| new.fill_in(weaker));
+            [style, &old].into_iter().for_each(|weaker| new.inherit_from(weaker));
             Some((at, Some(new)))
         });
-        self.put_looks(&mut edit, sheet, looks.collect())?;
+        self.replace_cell_styles(&mut edit, sheet, looks.collect())?;
         Ok(edit)
     }
 
-    /// Replaces the styles of cells.
-    pub(super) fn put_looks(
+    /// Replaces cell styles.
+    pub(super) fn replace_cell_styles(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         looks: Vec<(Position, Option<Style>)>,
     ) -> Result<(), EditError> {
@@ -323,17 +322,17 @@ impl SheetDocument {
             (here.style(key) != Some(&style)).then(|| (shared_key(here, key), style))
         });
         let styles = styles.collect();
-        self.put_styles(edit, sheet, styles)
+        self.write_styles(edit, sheet, styles)
     }
 }
 
-/// Removes the rows and columns after the last cell from a range that reaches the end of the sheet.
-pub(super) fn filled(sheet: &Sheet, range: CellRange) -> CellRange {
-    // Whole rows or columns that are merged would make every copy of them too large.
+/// Trims trailing empty rows and columns from a range that reaches the end of the sheet.
+pub(super) fn trim_to_content(sheet: &Sheet, range: CellRange) -> CellRange {
+    // Merges spanning entire rows or columns would make every copy too large.
     let merges = merges_in(sheet, range)
         .into_iter()
         .filter(|merged| merged.rows() < SHEET_ROWS_MAX && merged.cols() < SHEET_COLS_MAX);
-    let (rows, cols) = merges.fold(sheet.used(), |(rows, cols), merged| {
+    let (rows, cols) = merges.fold(sheet.used_extent(), |(rows, cols), merged| {
         (rows.max(merged.last_row + 1), cols.max(merged.last_col + 1))
     });
     let last = |first: usize, last: usize, max: usize, used: usize| match last + 1 == max {
@@ -347,8 +346,8 @@ pub(super) fn filled(sheet: &Sheet, range: CellRange) -> CellRange {
     }
 }
 
-/// Returns the first cell of each copy when a block of cells is pasted. Whole rows and columns get only one
-/// copy, because they were selected by a click on a header.
+/// Returns the top-left cell of each tile in a paste. Entire rows and columns get only one copy, because they
+/// were selected by clicking a header.
 fn tiles(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, EditError> {
     let (rows, cols) = (rows.max(1), cols.max(1));
     let height = if into.last_row + 1 == SHEET_ROWS_MAX { rows } else { into.rows() };
@@ -365,14 +364,14 @@ fn tiles(into: CellRange, rows: usize, cols: usize) -> Result<Vec<Position>, Edi
     Ok((0..down * right).map(place).collect())
 }
 
-/// Refuses to fill cells with more text than a message may have.
+/// Rejects a fill whose text exceeds the message size limit.
 pub(super) fn check_length<'a>(
-    cells: impl Iterator<Item = &'a Typed>,
+    cells: impl Iterator<Item = &'a CellInput>,
     copies: usize,
 ) -> Result<(), EditError> {
-    let length = |cell: &Typed| match cell {
-        Typed::Text(text) | Typed::Formula(text) => text.len(),
-        Typed::Nothing | Typed::Number(..) | Typed::Bool(_) => 0,
+    let length = |cell: &CellInput| match cell {
+        CellInput::Text(text) | CellInput::Formula(text) => text.len(),
+        CellInput::Nothing | CellInput::Number(..) | CellInput::Bool(_) => 0,
     };
     let bytes = cells.map(length).sum::<usize>().saturating_mul(copies);
     if bytes > LONG_MESSAGE_BYTES_MAX { Err(EditError::TooLarge) } else { Ok(()) }

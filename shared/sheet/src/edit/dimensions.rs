@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use rustidocs_document::guard::Broken;
+use rustidocs_document::guard::EnginePanic;
 use shared::limits::{FROZEN_LINES_MAX, SHEET_LINES_AT_ONCE_MAX};
 use yrs::{Any, Array, ArrayRef, Map, MapRef, Out, ReadTxn, TransactionMut};
 
@@ -11,7 +11,7 @@ use crate::data::validation::DataValidation;
 use crate::document::{growth, read};
 use crate::formula::stored::{self, StoredCorner, StoredReference};
 use crate::grid::dimension::DimensionKey;
-use crate::{Cell, Edit, SHEETS, SheetDocument, Table, key};
+use crate::{Cell, SheetEdit, SHEETS, SheetDocument, SheetTable, key};
 
 pub(super) const DELETED: &str = "d";
 const HIDDEN: &str = "x";
@@ -19,8 +19,8 @@ const SIZE: &str = "h";
 const FROZEN: &str = "z";
 
 impl SheetDocument {
-    /// Inserts empty lines. The first one is shown at position `at`. Does nothing if nobody would see a
-    /// difference.
+    /// Inserts empty rows or columns, starting at position `at`. Does nothing if there would be no visible
+    /// effect.
     ///
     /// # Errors
     ///
@@ -33,16 +33,16 @@ impl SheetDocument {
         axis: Axis,
         at: usize,
         count: usize,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let lines = self.sheet(sheet)?.dimension(axis);
-        let filled = self.filled(sheet, axis)?;
+        let filled = self.used_end(sheet, axis)?;
         if at >= lines.len() || (at < filled && filled + count > lines.len()) {
             return Err(EditError::Beyond);
         }
         if count > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
-        let end = filled.max(self.referred(sheet, axis));
+        let end = filled.max(self.referenced_end(sheet, axis));
         let before = lines.at(at).filter(|_| at < end);
         let mut edit = self.begin();
         match before {
@@ -55,35 +55,35 @@ impl SheetDocument {
 
     pub(super) fn insert_before(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         before: DimensionKey,
         count: usize,
     ) -> Result<(), EditError> {
         let before = self.sheet(sheet)?.dimension(axis).arrangement().rows.slot(before);
-        self.settle(edit, sheet, axis, before)?;
-        // Each id uses one clock of this client, so no other line gets the same id.
+        self.materialize(edit, sheet, axis, before)?;
+        // Each id consumes one of this client's clock values, which makes it unique.
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
         let id = |n| format!("{}-{}", base36(client), base36(u64::from(clock) + n as u64));
         let lines = self.sheet(sheet)?.dimension(axis);
         let (entry, before) = (lines.entry(before), lines.id(before).into_owned());
         self.change(edit, |txn, sheets| {
             if let Some(order) = order(txn, sheets, sheet, axis) {
-                let entry = entry.map(|entry| entry as u32).or_else(|| entry_of(txn, &order, &before));
+                let entry = entry.map(|entry| entry as u32).or_else(|| entry_index(txn, &order, &before));
                 order.insert_range(txn, entry.unwrap_or_else(|| order.len(txn)), (0..count).map(id));
             }
         })?;
-        let path = [SHEETS, sheet, attributes(axis)].map(Into::into).to_vec();
-        self.undo_stacks.lock().added(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
+        let path = [SHEETS, sheet, attributes_key(axis)].map(Into::into).to_vec();
+        self.undo_stacks.lock().record_addition(path, (0..count).map(|n| format!("{}/{DELETED}", id(n)).into()));
         Ok(())
     }
 
-    /// Deletes shown lines. If they are restored, their cells come back too.
+    /// Deletes rows or columns by position. Restoring them also restores their cells.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if these are too many rows or columns for one edit. Also if the sheet does not
+    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also if the sheet does not
     /// exist or the document is broken.
     pub fn delete_dimension(
         &mut self,
@@ -91,13 +91,13 @@ impl SheetDocument {
         axis: Axis,
         at: usize,
         count: usize,
-    ) -> Result<Edit, EditError> {
-        // Lines after the last used one need not be deleted.
-        let end = self.filled(sheet, axis)?.max(self.referred(sheet, axis));
-        let mut gone = self.shown(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
+    ) -> Result<SheetEdit, EditError> {
+        // Nothing past the used range needs deleting.
+        let end = self.used_end(sheet, axis)?.max(self.referenced_end(sheet, axis));
+        let mut gone = self.keys_in_range(sheet, axis, at, at.saturating_add(count).min(end).saturating_sub(at))?;
         let lines = self.sheet(sheet)?.dimension(axis);
         gone.retain(|line| !lines.is_filtered(*line));
-        let loses_totals = |table: &&Table| {
+        let loses_totals = |table: &&SheetTable| {
             axis == Axis::Row
                 && table.has_totals
                 && lines.at(table.range.last_row).is_some_and(|it| gone.contains(&it))
@@ -117,17 +117,17 @@ impl SheetDocument {
         if axis == Axis::Row {
             writes.extend(self.edge_marks(&mut edit, sheet, &gone)?);
         }
-        self.put_attributes(&mut edit, sheet, axis, writes)?;
-        self.hold(&mut edit, sheet, slots)?;
-        // Otherwise its last row would count as its totals.
+        self.write_attributes(&mut edit, sheet, axis, writes)?;
+        self.hold_slots(&mut edit, sheet, slots)?;
+        // Otherwise the table's last row would become its total row.
         for name in tables {
             let Some((_, table)) = self.workbook.table(&name) else { continue };
-            self.put_table(&mut edit, sheet, &Table { has_totals: false, ..table.clone() })?;
+            self.write_table(&mut edit, sheet, &SheetTable { has_totals: false, ..table.clone() })?;
         }
         Ok(edit)
     }
 
-    /// Restores deleted lines at their old positions.
+    /// Restores deleted rows or columns to their old positions.
     ///
     /// # Errors
     ///
@@ -137,16 +137,16 @@ impl SheetDocument {
         sheet: &str,
         axis: Axis,
         lines: &[DimensionKey],
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         self.set_attribute(sheet, axis, lines, DELETED, None)
     }
 
-    /// Hides shown lines, or shows hidden ones.
+    /// Hides or unhides rows or columns.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if too many rows or columns are to be hidden at once. Also if the sheet does
-    /// not exist or the document is broken.
+    /// [`EditError::TooLarge`] if there are too many rows or columns to hide in one edit. Also if the sheet
+    /// does not exist or the document is broken.
     pub fn hide_dimension(
         &mut self,
         sheet: &str,
@@ -154,9 +154,9 @@ impl SheetDocument {
         at: usize,
         count: usize,
         hidden: bool,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let lines = if hidden {
-            self.shown(sheet, axis, at, count)?
+            self.keys_in_range(sheet, axis, at, count)?
         } else {
             let lines = self.sheet(sheet)?.dimension(axis);
             let among = |position| position >= at && position - at < count;
@@ -170,11 +170,11 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Sets the height or width of shown lines in pixels. `None` means the default.
+    /// Sets the row height or column width in pixels. `None` restores the default.
     ///
     /// # Errors
     ///
-    /// [`EditError::TooLarge`] if these are too many rows or columns for one edit. Also if the sheet does not
+    /// [`EditError::TooLarge`] if there are too many rows or columns for one edit. Also if the sheet does not
     /// exist or the document is broken.
     pub fn resize_dimension(
         &mut self,
@@ -183,18 +183,18 @@ impl SheetDocument {
         at: usize,
         count: usize,
         size: Option<f64>,
-    ) -> Result<Edit, EditError> {
-        let lines = self.shown(sheet, axis, at, count)?;
+    ) -> Result<SheetEdit, EditError> {
+        let lines = self.keys_in_range(sheet, axis, at, count)?;
         self.set_attribute(sheet, axis, &lines, SIZE, size.map(Any::from))
     }
 
-    /// Freezes the first lines, so that they stay in view. With 0, no line is frozen.
+    /// Freezes the first rows or columns so they stay in view. 0 unfreezes them.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if `count` is more than [`FROZEN_LINES_MAX`]. Also if the sheet does not exist
     /// or the document is broken.
-    pub fn freeze_dimension(&mut self, sheet: &str, axis: Axis, count: usize) -> Result<Edit, EditError> {
+    pub fn freeze_dimension(&mut self, sheet: &str, axis: Axis, count: usize) -> Result<SheetEdit, EditError> {
         if count > FROZEN_LINES_MAX {
             return Err(EditError::TooLarge);
         }
@@ -205,7 +205,7 @@ impl SheetDocument {
 
     pub(super) fn freeze_within(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         count: usize,
@@ -215,18 +215,18 @@ impl SheetDocument {
         let last = count.checked_sub(1).and_then(|last| lines.slot_at(last));
         let before = lines.frozen_ends().filter(|line| Some(*line) != last).map(|line| (key(line), None));
         let put = before.chain(last.map(|line| (key(line), Some(Any::Bool(true))))).collect();
-        self.put_attributes(edit, sheet, axis, put)
+        self.write_attributes(edit, sheet, axis, put)
     }
 
-    /// Returns the position after the last line with content, styles or attributes.
-    fn filled(&self, sheet: &str, axis: Axis) -> Result<usize, EditError> {
-        let (rows, cols) = self.sheet(sheet)?.touched();
+    /// Returns the position after the last row or column with content, styles or attributes.
+    fn used_end(&self, sheet: &str, axis: Axis) -> Result<usize, EditError> {
+        let (rows, cols) = self.sheet(sheet)?.touched_extent();
         Ok(if axis == Axis::Row { rows } else { cols })
     }
 
-    /// Returns the position after the last line to which formulas refer. Ranges up to the end of the sheet do
-    /// not count, because they never change.
-    fn referred<'a>(&'a self, sheet: &str, axis: Axis) -> usize {
+    /// Returns the position after the last row or column that formulas reference. Ranges that reach the end
+    /// of the sheet never change and are ignored.
+    fn referenced_end<'a>(&'a self, sheet: &str, axis: Axis) -> usize {
         let Some(lines) = self.workbook.sheet(sheet).map(|sheet| sheet.dimension(axis)) else { return 0 };
         let id = |corner: StoredCorner<'a>| Some(if axis == Axis::Row { corner.row } else { corner.col }?.id);
         let last = |reference: StoredReference<'a>| {
@@ -236,8 +236,8 @@ impl SheetDocument {
             (last + 1 < lines.len()).then_some(last + 1)
         };
         let end = |formula: &'a str, of: Option<&str>| {
-            let references = stored::pieces(formula).into_iter().filter_map(|piece| match piece {
-                stored::Piece::Reference(reference) => Some(reference),
+            let references = stored::tokenize(formula).into_iter().filter_map(|piece| match piece {
+                stored::StoredToken::Reference(reference) => Some(reference),
                 _ => None,
             });
             let here = references.filter(|reference| reference.sheet.or(of) == Some(sheet));
@@ -256,11 +256,11 @@ impl SheetDocument {
         names.chain(cells.map(|(formula, of)| end(formula, of))).max().unwrap_or(0)
     }
 
-    /// Adds a line to the shared array, with all implied lines before it, so that others can be inserted
-    /// before it.
-    pub(super) fn settle(
+    /// Materializes a row or column, and all implied ones before it, in the shared array so others can be
+    /// inserted before it.
+    pub(super) fn materialize(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         line: DimensionKey,
@@ -272,20 +272,20 @@ impl SheetDocument {
         let id = lines.id(line).into_owned();
         let array = self.document.read(|txn| {
             let order = order(txn, &self.sheets, sheet, axis)?;
-            if entry_of(txn, &order, &id).is_none() { read::id_of(&order) } else { None }
+            if entry_index(txn, &order, &id).is_none() { read::id_of(&order) } else { None }
         })?;
         let Some(array) = array else { return Ok(()) };
-        let known = self.document.clock(growth::client(array));
+        let known = self.document.clock(growth::client_id_for(array));
         for update in growth::updates(array, axis, known..line + 1) {
             // This fails only if another client has used that client id.
-            self.document.apply_own(&update).map_err(|_| Broken)?;
-            edit.changes.extend(self.follow()?);
+            self.document.apply_local(&update).map_err(|_| EnginePanic)?;
+            edit.changes.extend(self.sync_after_transaction()?);
             edit.updates.push(update);
         }
         Ok(())
     }
 
-    pub(super) fn shown(
+    pub(super) fn keys_in_range(
         &self,
         sheet: &str,
         axis: Axis,
@@ -307,18 +307,18 @@ impl SheetDocument {
         lines: &[DimensionKey],
         name: &str,
         value: Option<Any>,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         let here = self.sheet(sheet)?.dimension(axis);
         let put = lines.iter().map(|line| (format!("{}/{name}", here.id(*line)), value.clone())).collect();
-        self.put_attributes(&mut edit, sheet, axis, put)?;
+        self.write_attributes(&mut edit, sheet, axis, put)?;
         Ok(edit)
     }
 
-    /// Sets attributes of lines, or removes them. Each key is an id and the name of an attribute.
-    pub(crate) fn put_attributes(
+    /// Sets or removes row or column attributes. Each key is an id plus an attribute name.
+    pub(crate) fn write_attributes(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         put: Vec<(String, Option<Any>)>,
@@ -327,7 +327,7 @@ impl SheetDocument {
             return Ok(());
         }
         Ok(self.change(edit, |txn, sheets| {
-            let Some(map) = read::part_of(txn, sheets, sheet, attributes(axis)) else { return };
+            let Some(map) = read::sheet_child_map(txn, sheets, sheet, attributes_key(axis)) else { return };
             for (key, value) in put {
                 match value {
                     Some(value) => drop(map.insert(txn, key, value)),
@@ -338,38 +338,38 @@ impl SheetDocument {
     }
 }
 
-/// Inserts lines into the shared array before an existing one. If they were in the array already, they move.
-pub(super) fn put_before(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
-    // All entries of these ids are removed, including duplicates. Otherwise the first remaining one would be
-    // their position.
-    let entries = entries_with(txn, order, &ids);
+/// Inserts ids into the shared array before an existing one. Ids already in the array are moved.
+pub(super) fn insert_ids_before(txn: &mut TransactionMut<'_>, order: &ArrayRef, before: &str, ids: Vec<String>) {
+    // Remove every entry for these ids, including duplicates. Otherwise the first leftover would determine
+    // the position.
+    let entries = matching_entries(txn, order, &ids);
     remove_entries(txn, order, &entries);
-    let entry = entry_of(txn, order, before).unwrap_or_else(|| order.len(txn));
+    let entry = entry_index(txn, order, before).unwrap_or_else(|| order.len(txn));
     order.insert_range(txn, entry, ids);
 }
 
-/// Returns the key of the attributes of an axis.
-pub(super) fn attributes(axis: Axis) -> &'static str {
+/// Returns the key of an axis's attribute map.
+pub(super) fn attributes_key(axis: Axis) -> &'static str {
     if axis == Axis::Row { key::ROW_ATTRIBUTES } else { key::COL_ATTRIBUTES }
 }
 
 /// Returns the shared array of an axis.
 pub(super) fn order<T: ReadTxn>(txn: &T, sheets: &MapRef, sheet: &str, axis: Axis) -> Option<ArrayRef> {
     let part = if axis == Axis::Row { key::ROWS } else { key::COLS };
-    match read::part(txn, sheets, sheet)?.get(txn, part) {
+    match read::child_map(txn, sheets, sheet)?.get(txn, part) {
         Some(Out::YArray(order)) => Some(order),
         _ => None,
     }
 }
 
-/// Marks the entries of the shared array that have one of these ids.
-fn entries_with<T: ReadTxn>(txn: &T, order: &ArrayRef, ids: &[String]) -> Vec<bool> {
+/// Flags the shared array entries that have one of these ids.
+fn matching_entries<T: ReadTxn>(txn: &T, order: &ArrayRef, ids: &[String]) -> Vec<bool> {
     let ids: HashSet<&str> = ids.iter().map(String::as_str).collect();
     let is_marked = |value: Out| matches!(value, Out::Any(Any::String(id)) if ids.contains(&*id));
     order.iter(txn).map(is_marked).collect()
 }
 
-/// Removes those entries of the shared array that are marked.
+/// Removes the flagged entries from the shared array.
 fn remove_entries(txn: &mut TransactionMut<'_>, order: &ArrayRef, marks: &[bool]) {
     let mut end = marks.len();
     for run in marks.chunk_by(|one, other| one == other).rev() {
@@ -381,12 +381,12 @@ fn remove_entries(txn: &mut TransactionMut<'_>, order: &ArrayRef, marks: &[bool]
 }
 
 /// Returns the position of the first entry with this id.
-fn entry_of<T: ReadTxn>(txn: &T, order: &ArrayRef, id: &str) -> Option<u32> {
+fn entry_index<T: ReadTxn>(txn: &T, order: &ArrayRef, id: &str) -> Option<u32> {
     let is = |value: Out| matches!(value, Out::Any(Any::String(text)) if *text == *id);
     order.iter(txn).position(is).map(|entry| entry as u32)
 }
 
-/// Writes a number in base 36. It is short, and has no characters with a meaning in stored formulas.
+/// Formats a number in base 36, which is compact and has no characters that are special in stored formulas.
 pub(crate) fn base36(mut number: u64) -> String {
     let mut digits = Vec::new();
     loop {

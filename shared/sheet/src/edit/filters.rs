@@ -1,4 +1,4 @@
-//! The filters: for everybody, and for one person.
+//! Shared and personal filters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,36 +6,36 @@ use shared::limits::{FILTER_BYTES_MAX, SHEET_LINES_AT_ONCE_MAX, SHEET_SIZE_RUNS_
 use yrs::Any;
 
 use super::{Axis, EditError};
-use crate::data::filter::{Filter, OwnFilters};
+use crate::data::filter::{Filter, PersonalFilters};
 use crate::grid::dimension::{Dimension, DimensionKey};
-use crate::{Edit, SheetDocument};
+use crate::{SheetEdit, SheetDocument};
 
-/// New attributes of lines. `None` removes one.
-type Put = Vec<(String, Option<Any>)>;
+/// Row or column attribute updates. `None` removes one.
+type AttributeUpdates = Vec<(String, Option<Any>)>;
 
 impl SheetDocument {
-    /// Sets the filters of the person who acts next. They are not part of the document.
-    pub fn set_own_filters(&mut self, own: &OwnFilters) {
-        self.workbook.set_own_filters(own);
+    /// Sets the personal filters of the next user to act. They are not part of the document.
+    pub fn set_personal_filters(&mut self, own: &PersonalFilters) {
+        self.workbook.set_personal_filters(own);
     }
 
-    /// Replaces the filter for everybody. `hidden` are the rows that it leaves out.
+    /// Replaces the shared filter. `hidden` lists the filtered-out rows.
     ///
     /// # Errors
     ///
     /// [`EditError::TooLarge`] if a condition is too long, or the hidden rows are too many or too scattered.
     /// Also if the sheet does not exist or the document is broken.
-    pub fn filter_for_all(
+    pub fn set_shared_filter(
         &mut self,
         sheet: &str,
         filter: Option<&Filter>,
         hidden: &[DimensionKey],
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let (rows, cols) = (here.rows(), here.cols());
         let mut places: Vec<usize> = hidden.iter().filter_map(|row| rows.position(*row)).collect();
         places.sort_unstable();
-        // Browsers are told only so many runs of hidden rows.
+        // Browsers receive a limited number of hidden row runs.
         let runs = places.chunk_by(|one, other| one + 1 == *other).count();
         if hidden.len() > SHEET_LINES_AT_ONCE_MAX || runs > SHEET_SIZE_RUNS_MAX {
             return Err(EditError::TooLarge);
@@ -44,34 +44,34 @@ impl SheetDocument {
             let (first, last) = filter.cols;
             (filter.header, format!("{},{}", cols.id(first), cols.id(last)))
         });
-        let mut of_rows = descriptions(rows, header.into_iter().collect());
+        let mut of_rows = filter_updates(rows, header.into_iter().collect());
         let conditions = filter.into_iter().flat_map(|filter| &filter.conditions);
         let conditions: Vec<(DimensionKey, String)> =
             conditions.map(|(col, one)| (*col, one.to_json())).collect();
         if conditions.iter().any(|(_, json)| json.len() > FILTER_BYTES_MAX) {
             return Err(EditError::TooLarge);
         }
-        let of_cols = descriptions(cols, conditions);
+        let of_cols = filter_updates(cols, conditions);
         let (before, after): (BTreeSet<DimensionKey>, BTreeSet<DimensionKey>) =
             (rows.filtered().collect(), hidden.iter().copied().collect());
         let key = |row: &DimensionKey| format!("{}/q", rows.id(*row));
         of_rows.extend(before.difference(&after).map(|row| (key(row), None)));
         of_rows.extend(after.difference(&before).map(|row| (key(row), Some(Any::Bool(true)))));
         let mut edit = self.begin();
-        self.put_attributes(&mut edit, sheet, Axis::Row, of_rows)?;
-        self.put_attributes(&mut edit, sheet, Axis::Col, of_cols)?;
+        self.write_attributes(&mut edit, sheet, Axis::Row, of_rows)?;
+        self.write_attributes(&mut edit, sheet, Axis::Col, of_cols)?;
         Ok(edit)
     }
 }
 
-/// Returns the changes that replace all descriptions of filters in these lines.
-fn descriptions(lines: &Dimension, new: Vec<(DimensionKey, String)>) -> Put {
+/// Returns the updates that replace all filter definitions in this dimension.
+fn filter_updates(lines: &Dimension, new: Vec<(DimensionKey, String)>) -> AttributeUpdates {
     let key = |line: DimensionKey| format!("{}/f", lines.id(line));
-    // A careless program may have stored thousands of them.
+    // A misbehaving client may have stored thousands of them.
     let (new, known): (BTreeMap<DimensionKey, String>, BTreeMap<DimensionKey, &str>) =
         (new.into_iter().collect(), lines.filters().collect());
     let gone = known.keys().filter(|line| !new.contains_key(*line));
-    let mut put: Put = gone.map(|line| (key(*line), None)).collect();
+    let mut put: AttributeUpdates = gone.map(|line| (key(*line), None)).collect();
     let new = new.into_iter().filter(|(line, text)| known.get(line) != Some(&&**text));
     put.extend(new.map(|(line, text)| (key(line), Some(Any::from(text)))));
     put

@@ -1,4 +1,4 @@
-//! Changes of the look of cells: colours, positions, borders, number formats.
+//! Cell formatting: colors, alignment, borders and number formats.
 
 use std::collections::BTreeMap;
 
@@ -8,43 +8,43 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use yrs::{Any, Map};
 
-use super::merges::filled;
+use super::merges::non_empty_cells;
 use super::{Axis, CellRange, EditError, Position};
 use crate::document::read;
 use crate::style::{Align, Border, Borders, Style, USUAL_SIZE, VerticalAlign};
-use crate::{Cell, DimensionKey, Edit, SheetDocument, Typed, key};
+use crate::{Cell, DimensionKey, SheetEdit, SheetDocument, CellInput, key};
 
-/// A change of the style of cells. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
+/// A cell style change. Browsers send it as JSON, such as `{"fill":"#fbd5d5"}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum StyleChange {
-    /// Colour of the letters, `#rrggbb`. `None` for the usual one.
+    /// Text color, as `#rrggbb`. `None` for the default.
     Color(Option<String>),
-    /// Colour of the cells, `#rrggbb`. `None` for the usual one.
+    /// Fill color, as `#rrggbb`. `None` for the default.
     Fill(Option<String>),
-    /// Horizontal position of the text. `None` to have it depend on the value.
+    /// Horizontal alignment. `None` aligns by value type.
     Align(Option<Align>),
-    /// Vertical position of the text. `None` for the usual one.
+    /// Vertical alignment. `None` for the default.
     Vertical(Option<VerticalAlign>),
-    /// Shows long texts in several lines, or not.
+    /// Turns text wrapping on or off.
     Wrap(bool),
-    /// Number format, such as `0.00`. `None` to show each number as short as possible.
+    /// Number format, such as `0.00`. `None` shows numbers in their shortest form.
     Number(Option<String>),
-    /// Sets or removes lines at these sides.
+    /// Sets or removes borders on these sides.
     Borders(Sides, Option<Border>),
-    /// Size of the letters, half points. `None` for the usual one.
+    /// Font size, in half points. `None` for the default.
     Size(Option<u16>),
-    /// Name of the font. `None` for the usual one.
+    /// Font name. `None` for the default.
     Font(Option<String>),
-    /// Moves the text one step away from its side if the flag is true, else one step back.
+    /// Increases (true) or decreases (false) the indent by one step.
     Indent(bool),
-    /// Target of a link: a web or mail address, or `#Sheet2!B7`. `None` removes the link.
+    /// Link target: a URL, an email address or `#Sheet2!B7`. `None` removes the link.
     Link(Option<String>),
-    /// Removes all styles.
+    /// Clears all formatting.
     Clear,
 }
 
-/// Sides of the cells in a range.
+/// The edges of a range that a border applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Sides {
@@ -96,42 +96,42 @@ impl StyleChange {
 }
 
 impl SheetDocument {
-    /// Changes the look of cells in one step.
+    /// Formats a range in one step.
     ///
     /// # Errors
     ///
     /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
     /// many cells or a style gets too long. Also if the sheet does not exist or the document is broken.
-    pub fn format(&mut self, sheet: &str, range: CellRange, change: &StyleChange) -> Result<Edit, EditError> {
+    pub fn format(&mut self, sheet: &str, range: CellRange, change: &StyleChange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         if let StyleChange::Borders(sides, line) = change {
-            self.put_borders(&mut edit, sheet, range, *sides, line.as_ref())?;
+            self.set_borders(&mut edit, sheet, range, *sides, line.as_ref())?;
             return Ok(edit);
         }
         self.restyle_within(&mut edit, sheet, range, |style| change.apply(style))?;
         if matches!(change, StyleChange::Wrap(true) | StyleChange::Size(Some(_))) {
-            self.fit_texts(&mut edit, sheet, range)?;
+            self.autofit_rows(&mut edit, sheet, range)?;
         }
-        // Nobody could see a link without words.
+        // A link without text would be invisible.
         let first = Position { row: range.first_row, col: range.first_col };
         if let StyleChange::Link(Some(target)) = change
             && self.sheet(sheet)?.cell_at(first.row, first.col).is_none()
         {
             let words = target.trim_start_matches("mailto:").trim_start_matches('#');
-            self.put_contents(&mut edit, sheet, vec![(first, Typed::Text(words.to_owned()))])?;
+            self.write_contents(&mut edit, sheet, vec![(first, CellInput::Text(words.to_owned()))])?;
         }
         Ok(edit)
     }
 
-    fn put_borders(
+    fn set_borders(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         range: CellRange,
         sides: Sides,
         line: Option<&Border>,
     ) -> Result<(), EditError> {
-        // Some of the ranges below are smaller. So the whole one is refused before anything is changed.
+        // Some of the ranges below are smaller, so check the full range before changing anything.
         let is_whole = range.last_row + 1 == Axis::Row.count() || range.last_col + 1 == Axis::Col.count();
         if !is_whole && range.cells() > SHEET_CELLS_MAX {
             return Err(EditError::TooLarge);
@@ -140,10 +140,10 @@ impl SheetDocument {
             self.restyle_within(edit, sheet, range, |style| *side(&mut style.borders) = line.cloned())
         };
         let CellRange { first_row, first_col, last_row, last_col } = range;
-        // A line at the end of the sheet would make the last row a used one.
+        // A border at the end of the sheet would mark the last row as used.
         let (ends_down, ends_right) = (last_row + 1 == Axis::Row.count(), last_col + 1 == Axis::Col.count());
         if matches!(sides, Sides::All | Sides::Inner) {
-            // Both neighbours have a line between them. So only one of them gets it here.
+            // Adjacent cells share a border, so only one of them gets it here.
             if first_row < last_row {
                 let above = if ends_down { last_row } else { last_row - 1 };
                 put(CellRange { last_row: above, ..range }, BOTTOM, line)?;
@@ -179,28 +179,28 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// Makes rows high enough for their large letters and their texts of several lines. Rows never get lower.
-    pub(super) fn fit_texts(
+    /// Grows rows to fit large fonts and multiline text. Rows never shrink.
+    pub(super) fn autofit_rows(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         range: CellRange,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let mut heights: BTreeMap<DimensionKey, f64> = BTreeMap::new();
-        for at in filled(here, range).into_iter().take(SHEET_FITTED_CELLS_MAX) {
+        for at in non_empty_cells(here, range).into_iter().take(SHEET_FITTED_CELLS_MAX) {
             let Some(key) = here.key_at(at.row, at.col) else { continue };
             let text = if let Some(Cell::Text(text)) = here.cell(key) { text } else { "" };
             let scale = here.style(key).map_or(1.0, Style::scale);
             let is_wrapped = text.contains('\n') || here.style(key).is_some_and(|style| style.wrap);
-            // The text of a merged cell has the room of several rows or columns.
+            // Text in a merged cell can span several rows or columns.
             if !is_wrapped && scale <= 1.0 || here.merged().at(at).is_some() {
                 continue;
             }
             let size =
-                |axis: Axis, line| here.dimension(axis).attributes(line).size.unwrap_or(axis.usual_size());
+                |axis: Axis, line| here.dimension(axis).attributes(line).size.unwrap_or(axis.default_size());
             let height = (scale
-                * height_of(if is_wrapped { text } else { "" }, size(Axis::Col, key.col) / scale))
+                * wrapped_height(if is_wrapped { text } else { "" }, size(Axis::Col, key.col) / scale))
             .round();
             if height > size(Axis::Row, key.row) {
                 let highest = heights.entry(key.row).or_default();
@@ -213,7 +213,7 @@ impl SheetDocument {
         let heights: Vec<(String, f64)> =
             heights.into_iter().map(|(row, height)| (format!("{}/h", here.rows().id(row)), height)).collect();
         Ok(self.change(edit, |txn, sheets| {
-            let Some(rows) = read::part_of(txn, sheets, sheet, key::ROW_ATTRIBUTES) else { return };
+            let Some(rows) = read::sheet_child_map(txn, sheets, sheet, key::ROW_ATTRIBUTES) else { return };
             for (key, height) in heights {
                 rows.insert(txn, key, Any::from(height));
             }
@@ -221,21 +221,21 @@ impl SheetDocument {
     }
 }
 
-/// Height of a line of text, and of the space above and below the text, pixels.
+/// Line height and vertical padding, in pixels.
 const LINE_HEIGHT: f64 = 20.0;
 const SPACE: f64 = 6.0;
-/// Highest row that a text gets by itself, pixels.
+/// Maximum automatic row height, in pixels.
 const HEIGHT_MAX: f64 = 400.0;
 
-/// Returns the height of a row in which a text is wrapped, pixels. Each screen has its own letters, so this
-/// is an estimate. It is rather too high than too low.
-fn height_of(text: &str, width: f64) -> f64 {
+/// Estimates the row height for wrapped text, in pixels. Fonts vary between devices, so it errs on the high
+/// side.
+fn wrapped_height(text: &str, width: f64) -> f64 {
     let room = (width - 14.0).max(20.0);
-    let lines: usize = text.split('\n').map(|line| lines_of(line, room)).sum();
+    let lines: usize = text.split('\n').map(|line| wrapped_line_count(line, room)).sum();
     (lines as f64 * LINE_HEIGHT + SPACE).min(HEIGHT_MAX)
 }
 
-fn lines_of(text: &str, room: f64) -> usize {
+fn wrapped_line_count(text: &str, room: f64) -> usize {
     let letter = |letter: char| match letter {
         'i' | 'j' | 'l' | 'I' | '.' | ',' | ';' | ':' | '\'' | '!' | '|' | ' ' | '(' | ')' => 4.5,
         'f' | 'r' | 't' | '-' | '/' => 6.0,
@@ -251,7 +251,7 @@ fn lines_of(text: &str, room: f64) -> usize {
             (lines, used) = (lines + 1, 0.0);
         }
         used += length;
-        // A word that is longer than the cell is broken.
+        // Break words that are wider than the cell.
         while used > room {
             (lines, used) = (lines + 1, used - room);
         }
@@ -266,11 +266,11 @@ mod tests {
     use crate::document::genesis::FIRST_SHEET;
 
     fn range(from: &str, to: &str) -> CellRange {
-        CellRange::between(Position::named(from).unwrap(), Position::named(to).unwrap())
+        CellRange::between(Position::from_a1(from).unwrap(), Position::from_a1(to).unwrap())
     }
 
-    /// The sides of the cells with a line, such as `A1:tl`.
-    fn lines(document: &SheetDocument) -> String {
+    /// Lists each cell's bordered sides, such as `A1:tl`.
+    fn describe_borders(document: &SheetDocument) -> String {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let cells = range("A1", "D4").positions().filter_map(|at| {
             let mut borders = sheet.style(sheet.key_at(at.row, at.col)?)?.borders.clone();
@@ -286,11 +286,11 @@ mod tests {
     }
 
     #[test]
-    fn two_cells_share_the_line_between_them() {
+    fn adjacent_cells_share_a_border() {
         let mut document = SheetDocument::new(1).unwrap();
         let mut draw = |from: &str, to: &str, sides, line: Option<Border>| {
             document.format(FIRST_SHEET, range(from, to), &StyleChange::Borders(sides, line)).unwrap();
-            lines(&document)
+            describe_borders(&document)
         };
         let line = || Some(Border::default());
         assert_eq!(draw("B2", "C3", Sides::Outer, line()), "B2:tl C2:tr B3:bl C3:rb");
@@ -298,23 +298,23 @@ mod tests {
         assert_eq!(draw("C1", "C1", Sides::Bottom, None), "B2:trbl C2:rb B3:rbl C3:rb", "the line above C2");
         assert_eq!(draw("B2", "C3", Sides::All, None), "");
         document.undo().unwrap();
-        assert_eq!(lines(&document), "B2:trbl C2:rb B3:rbl C3:rb", "it was one step");
+        assert_eq!(describe_borders(&document), "B2:trbl C2:rb B3:rbl C3:rb", "it was one step");
     }
 
     #[test]
-    fn lines_around_a_whole_column_leave_room_for_more_rows() {
+    fn full_column_borders_leave_room_for_more_rows() {
         let mut document = SheetDocument::new(1).unwrap();
         let column = CellRange { first_row: 0, last_row: Axis::Row.count() - 1, first_col: 1, last_col: 1 };
         let around = StyleChange::Borders(Sides::All, Some(Border::default()));
         document.format(FIRST_SHEET, column, &around).unwrap();
-        assert_eq!(lines(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");
+        assert_eq!(describe_borders(&document), "B1:trbl B2:rbl B3:rbl B4:rbl");
         document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
     }
 
     #[test]
-    fn a_row_grows_with_its_wrapped_text() {
+    fn row_grows_to_fit_wrapped_text() {
         let mut document = SheetDocument::new(1).unwrap();
-        let at = Position::named("A2").unwrap();
+        let at = Position::from_a1("A2").unwrap();
         document.type_into(FIRST_SHEET, at, "Delivery and mounting of the oak worktop").unwrap();
         let height = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().rows().sizes().next().map(|(_, size)| size)

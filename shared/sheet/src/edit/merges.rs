@@ -6,46 +6,46 @@ use shared::limits::MERGED_CELLS_MAX;
 use yrs::Map;
 
 use super::cells::shared_key;
-use super::moving::Cut;
+use super::cut_paste::CutRange;
 use super::{CellRange, EditError, Position};
 use crate::document::read;
-use crate::{CellKey, Edit, Merges, Sheet, SheetDocument, key};
+use crate::{CellKey, SheetEdit, Merges, Sheet, SheetDocument, key};
 
 impl SheetDocument {
-    /// Merges the cells of a range into one. It keeps the first content, and formulas follow it. The other
-    /// cells are emptied, because nobody would see what they add to a sum. See [`Sheet::lost_by_merging`].
+    /// Merges a range into one cell. The first value is kept, and formulas follow it. The other cells are
+    /// cleared so they cannot invisibly affect a sum. See [`Sheet::lost_by_merging`].
     ///
     /// # Errors
     ///
     /// [`EditError::Beyond`] if the range reaches outside the sheet, [`EditError::TooLarge`] if it has too
     /// many cells, [`EditError::Filtered`] if the kept content must move from or to a row that a filter
     /// hides. Also if the sheet does not exist or the document is broken.
-    pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
+    pub fn merge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         here.key_at(range.last_row, range.last_col).ok_or(EditError::Beyond)?;
         if range.cells() > MERGED_CELLS_MAX {
             return Err(EditError::TooLarge);
         }
         let first = Position { row: range.first_row, col: range.first_col };
-        let kept = filled(here, range).first().copied();
+        let kept = non_empty_cells(here, range).first().copied();
         let mut edit = match kept.filter(|kept| *kept != first) {
-            Some(kept) => self.move_cells(sheet, first, &Cut::of(here, CellRange::cell(kept)))?,
+            Some(kept) => self.move_cells(sheet, first, &CutRange::new(here, CellRange::cell(kept)))?,
             None => self.begin(),
         };
         self.unmerge_within(&mut edit, sheet, range)?;
         let here = self.sheet(sheet)?;
-        let others = filled(here, range).into_iter().filter(|at| *at != first);
+        let others = non_empty_cells(here, range).into_iter().filter(|at| *at != first);
         let others = others.filter_map(|at| Some((shared_key(here, here.key_at(at.row, at.col)?), None)));
         let others = others.collect();
-        self.put_cells(&mut edit, sheet, others)?;
-        self.put_merges(&mut edit, sheet, &[range])?;
+        self.write_cells(&mut edit, sheet, others)?;
+        self.write_merges(&mut edit, sheet, &[range])?;
         Ok(edit)
     }
 
-    /// Stores merged cells in the place of those that they touch. Their content stays as it is.
-    pub(super) fn put_merges(
+    /// Stores merges, replacing any they overlap. Cell contents are unchanged.
+    pub(super) fn write_merges(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         ranges: &[CellRange],
     ) -> Result<(), EditError> {
@@ -53,7 +53,7 @@ impl SheetDocument {
             return Ok(());
         }
         let new = Merges::new(ranges.iter().copied());
-        self.unmerge_those(edit, sheet, |old| new.touching(old).next().is_some())?;
+        self.unmerge_matching(edit, sheet, |old| new.overlapping(old).next().is_some())?;
         let here = self.sheet(sheet)?;
         let corners = |range: &CellRange| {
             Some((
@@ -63,54 +63,53 @@ impl SheetDocument {
         };
         let corners: Vec<_> = ranges.iter().filter_map(corners).collect();
         Ok(self.change(edit, |txn, sheets| {
-            let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
-            // If two people merge ranges with the same first cell at the same time, one of the merges
-            // remains.
+            let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
+            // If two users concurrently merge ranges with the same first cell, one merge wins.
             for (key, corners) in corners {
                 merges.insert(txn, key, corners);
             }
         })?)
     }
 
-    /// Unmerges all merged cells that touch a range.
+    /// Unmerges all merged cells that overlap a range.
     ///
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
-    pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
+    pub fn unmerge(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.unmerge_within(&mut edit, sheet, range)?;
         Ok(edit)
     }
 
-    /// Unmerges cells that would hide new content. Nobody would see what it adds to a sum. `filled` are the
-    /// cells that got content.
-    pub(super) fn uncover(
+    /// Unmerges cells that would hide new content, which could invisibly affect a sum. `filled` lists the
+    /// newly written cells.
+    pub(super) fn unmerge_covering(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         filled: &[Position],
     ) -> Result<(), EditError> {
-        let merged = self.sheet(sheet)?.placed_merges();
+        let merged = self.sheet(sheet)?.all_merges();
         if merged.is_empty() {
             return Ok(());
         }
-        let hidden = filled.iter().map(|at| (*at, merged.shown(*at))).filter(|(at, shown)| at != shown);
+        let hidden = filled.iter().map(|at| (*at, merged.anchor_cell(*at))).filter(|(at, shown)| at != shown);
         let hiding: BTreeSet<Position> = hidden.map(|(_, shown)| shown).collect();
         if hiding.is_empty() {
             return Ok(());
         }
         let first = |merged: CellRange| Position { row: merged.first_row, col: merged.first_col };
-        self.unmerge_those(edit, sheet, |merged| hiding.contains(&first(merged)))
+        self.unmerge_matching(edit, sheet, |merged| hiding.contains(&first(merged)))
     }
 
-    fn unmerge_within(&mut self, edit: &mut Edit, sheet: &str, range: CellRange) -> Result<(), EditError> {
-        self.unmerge_those(edit, sheet, |merged| merged.touches(&range))
+    fn unmerge_within(&mut self, edit: &mut SheetEdit, sheet: &str, range: CellRange) -> Result<(), EditError> {
+        self.unmerge_matching(edit, sheet, |merged| merged.overlaps(&range))
     }
 
-    pub(super) fn unmerge_those(
+    pub(super) fn unmerge_matching(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         is_one: impl Fn(CellRange) -> bool,
     ) -> Result<(), EditError> {
@@ -121,7 +120,7 @@ impl SheetDocument {
             return Ok(());
         }
         Ok(self.change(edit, |txn, sheets| {
-            let Some(merges) = read::part_of(txn, sheets, sheet, key::MERGES) else { return };
+            let Some(merges) = read::sheet_child_map(txn, sheets, sheet, key::MERGES) else { return };
             for id in ids {
                 merges.remove(txn, &id);
             }
@@ -132,23 +131,23 @@ impl SheetDocument {
 impl Sheet {
     /// Returns the number of cells whose content is lost when a range is merged.
     pub fn lost_by_merging(&self, range: CellRange) -> usize {
-        filled(self, range).len().saturating_sub(1)
+        non_empty_cells(self, range).len().saturating_sub(1)
     }
 }
 
-/// Returns the merged cells that lie wholly in a range.
+/// Returns the merges fully contained in a range.
 pub(super) fn merges_in(sheet: &Sheet, range: CellRange) -> Vec<CellRange> {
-    sheet.merged().touching(range).filter(|merged| range.and(merged) == range).collect()
+    sheet.merged().overlapping(range).filter(|merged| range.bounding_union(merged) == range).collect()
 }
 
-/// Returns the place of merged cells after a block around them has moved with its first cell.
-pub(super) fn carried(merged: CellRange, from: Position, to: Position) -> CellRange {
+/// Returns a merge's range after its enclosing block moves from `from` to `to`.
+pub(super) fn translate_merge(merged: CellRange, from: Position, to: Position) -> CellRange {
     let at = |row: usize, col: usize| Position { row: to.row + row - from.row, col: to.col + col - from.col };
     CellRange::between(at(merged.first_row, merged.first_col), at(merged.last_row, merged.last_col))
 }
 
-/// Returns the cells with content, row by row.
-pub(super) fn filled(sheet: &Sheet, range: CellRange) -> Vec<Position> {
+/// Returns the non-empty cells, row by row.
+pub(super) fn non_empty_cells(sheet: &Sheet, range: CellRange) -> Vec<Position> {
     let place = |key: CellKey| sheet.position(key).filter(|at| range.contains(*at));
     let mut filled: Vec<Position> = if range.cells() <= sheet.cells.len() {
         let is_filled = |at: &Position| sheet.cell_at(at.row, at.col).is_some();
@@ -167,11 +166,11 @@ mod tests {
     use crate::document::genesis::FIRST_SHEET;
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     #[test]
-    fn a_merged_cell_keeps_the_first_content_and_hides_nothing() {
+    fn merge_keeps_first_value_and_hides_nothing() {
         let mut document = SheetDocument::new(1).unwrap();
         let cells = [("C1", "5"), ("B2", "7"), ("A4", "=C1+1"), ("A5", "=SUM(A1:C2)")];
         document.type_all(FIRST_SHEET, &cells.map(|(name, text)| (at(name), text))).unwrap();
@@ -181,7 +180,7 @@ mod tests {
         let typed = |document: &SheetDocument, name| {
             let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
             let at = at(name);
-            document.workbook().typed(sheet, sheet.key_at(at.row, at.col).unwrap())
+            document.workbook().input_text(sheet, sheet.key_at(at.row, at.col).unwrap())
         };
         assert_eq!(["A1", "C1", "B2", "A4"].map(|name| typed(&document, name)), ["5", "", "", "=A1+1"]);
         document.undo().unwrap();
@@ -190,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn merged_cells_never_hide_what_is_pasted_and_are_not_torn_by_moved_rows() {
+    fn merges_never_hide_pasted_cells_or_split_on_row_moves() {
         use crate::Axis;
         let mut document = SheetDocument::new(1).unwrap();
         document.merge(FIRST_SHEET, CellRange::between(at("A1"), at("A4"))).unwrap();
@@ -210,12 +209,12 @@ mod tests {
     }
 
     #[test]
-    fn cells_that_are_merged_while_another_sorts_or_types_hide_nothing() {
+    fn merge_concurrent_with_sort_or_edit_hides_nothing() {
         let range = |from, to| CellRange::between(at(from), at(to));
         let seen = |document: &SheetDocument| {
             document.workbook().sheet(FIRST_SHEET).unwrap().merges().collect::<Vec<_>>()
         };
-        let pass = |edit: Edit, to: &mut SheetDocument| {
+        let pass = |edit: SheetEdit, to: &mut SheetDocument| {
             let updates: Vec<&[u8]> = edit.updates.iter().map(|update| &update[..]).collect();
             to.apply(&updates);
         };
@@ -238,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_merged_cell_that_lost_its_first_row_can_be_split() {
+    fn can_unmerge_after_first_row_is_deleted() {
         use crate::Axis;
         let mut document = SheetDocument::new(1).unwrap();
         document.merge(FIRST_SHEET, CellRange::between(at("A1"), at("B3"))).unwrap();
@@ -271,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_row_can_be_merged_but_not_a_whole_column() {
+    fn entire_row_can_be_merged_but_entire_column_cannot() {
         let merge =
             |last| SheetDocument::new(1).unwrap().merge(FIRST_SHEET, CellRange::between(at("A1"), at(last)));
         assert_eq!((merge("XFD1").err(), merge("A1048576").err()), (None, Some(EditError::TooLarge)));

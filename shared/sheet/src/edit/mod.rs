@@ -1,21 +1,21 @@
-//! Operations on a sheet. Positions count from 0 and refer to the shown cells at the time of the edit. The
+//! Sheet operations. Positions are zero-based and refer to the grid as displayed at the time of the edit. The
 //! document stores ids.
 //!
 //! # Layout
 //!
-//! - `cells`: content of cells. `styles`: styles of cells. `inherited`: number formats of formulas.
-//! - `formatting`: colours, borders, positions. `rules`: conditional formats. `merges`: merged cells.
-//! - `dimensions`: rows and columns. `sheets`: sheets. `names`: names for formulas. `charts`: charts.
-//! - `tables`: makes tables, and lets them grow.
-//! - `outline`: groups of lines. `undo`: takes back an action.
-//! - `attached`: what lies on cells and keeps its place when lines change their order.
+//! - `cells`: cell contents. `styles`: cell styles. `inherited`: formula number formats.
+//! - `formatting`: colors, borders, alignment. `rules`: conditional formats. `merges`: merged cells.
+//! - `dimensions`: rows and columns. `sheets`: sheets. `names`: defined names. `charts`: charts.
+//! - `tables`: creates and expands tables.
+//! - `outline`: row and column groups. `undo`: undoes an action.
+//! - `attached`: objects attached to cells that stay in place during a reordering.
 //! - `sort`: sorts rows. `anchors`: re-anchors references and extends ranges.
-//! - `reorder`: moves lines. `filters`: filters for everybody. `filling`: continues series.
-//! - `replacing`: replaces a text in many cells. `notes`: notes on cells, and lists to choose from.
+//! - `reorder`: moves rows and columns. `filters`: shared filters. `filling`: autofill.
+//! - `replace`: find and replace. `notes`: cell notes and drop-down lists.
 //! - `relative`: keeps running totals correct through concurrent sorts.
-//! - `clipboard`: copies and pastes ranges, also from other programs. `moving`: pastes cut cells.
-//! - `imported`: fills a new document with the content of a file.
-//! - `restoring`: brings back a version. `reverting`: takes back the edits of one author.
+//! - `clipboard`: copy and paste, including from other apps. `moving`: pastes cut cells.
+//! - `import`: imports a file into a new document.
+//! - `restore`: restores a version. `reverting`: reverts one author's edits.
 
 mod anchors;
 mod attached;
@@ -23,21 +23,21 @@ mod cells;
 mod charts;
 mod clipboard;
 mod dimensions;
-mod filling;
+mod autofill;
 mod filters;
 mod formatting;
-mod imported;
-mod inherited;
+mod import;
+mod inherited_formats;
 mod merges;
-mod moving;
+mod cut_paste;
 mod names;
 mod notes;
 mod outline;
 mod relative;
 mod reorder;
-mod replacing;
-mod restoring;
-mod reverting;
+mod replace;
+mod restore;
+mod revert;
 mod rules;
 mod sheets;
 mod sort;
@@ -48,10 +48,10 @@ mod undo;
 pub use clipboard::Clipboard;
 pub(crate) use dimensions::base36;
 pub use formatting::{Sides, StyleChange};
-pub use imported::NotTaken;
-pub(super) use inherited::TakenFormats;
-pub use reverting::cell_origin;
-use rustidocs_document::guard::Broken;
+pub use import::SkippedItems;
+pub(super) use inherited_formats::InheritedFormatCache;
+pub use revert::cell_origin;
+use rustidocs_document::guard::EnginePanic;
 use shared::limits::{SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::SheetDocument;
@@ -60,54 +60,54 @@ use crate::formula::FormulaError;
 use crate::grid::dimension::Axis;
 use crate::grid::range::{CellRange, Position};
 
-/// Reasons why an edit is refused. Nothing was changed.
+/// The reason an edit was rejected. Nothing was changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EditError {
     /// The sheet does not exist.
-    #[error("there is no such sheet")]
+    #[error("the sheet does not exist")]
     NoSheet,
     /// The chart does not exist.
-    #[error("somebody deleted this chart")]
+    #[error("someone deleted this chart")]
     NoChart,
     /// The conflict does not exist.
     #[error("this conflict has already been resolved")]
     NoConflict,
     /// The position is beyond the maximum size of a sheet.
-    #[error("a sheet has at most {SHEET_ROWS_MAX} rows and {SHEET_COLS_MAX} columns")]
+    #[error("a sheet can have up to {SHEET_ROWS_MAX} rows and {SHEET_COLS_MAX} columns")]
     Beyond,
-    /// Others have moved the cells since the person chose them.
-    #[error("the cells have moved meanwhile")]
+    /// Another user moved the cells after they were selected.
+    #[error("the cells have moved: try again")]
     Moved,
     /// The last sheet cannot be deleted.
-    #[error("the last one cannot be deleted")]
+    #[error("cannot delete or hide the only visible sheet")]
     Last,
-    /// The name is empty or too long, or another sheet has it.
-    #[error("a name is empty, too long or already taken")]
+    /// The name is empty, too long, or used by another sheet.
+    #[error("the name is empty, too long, or already in use")]
     Name,
-    /// A text, style or range is too large.
-    #[error("this is too large")]
+    /// A string, style or range is too large.
+    #[error("this change is too large")]
     TooLarge,
-    /// Merged cells would be torn apart.
-    #[error("merged cells are in the way: unmerge them first")]
+    /// Merged cells would be split.
+    #[error("the range contains merged cells: unmerge them first")]
     Merged,
-    /// Rows that a filter leaves out would be moved or replaced.
-    #[error("rows that a filter hides are in the way: show all rows first")]
+    /// Filtered-out rows would be moved or replaced.
+    #[error("the range includes rows hidden by a filter: show all rows first")]
     Filtered,
-    /// Copied formulas would read other cells than when they were copied.
-    #[error("the copied formulas have moved or changed meanwhile: copy them again")]
+    /// Copied formulas would reference different cells than when they were copied.
+    #[error("the formulas have moved or changed since you copied them: copy them again")]
     CopyAgain,
     /// The formula cannot be stored.
     #[error(transparent)]
     Formula(#[from] FormulaError),
-    /// A value of a condition is missing, or a comparison has no number.
-    #[error("the condition needs another value")]
+    /// A condition lacks a value, or a comparison lacks a number.
+    #[error("invalid value for this condition")]
     Condition,
     /// A range cannot become a table.
-    #[error("a table needs a row of headings and a row below it, outside of other tables")]
+    #[error("a table needs a header row and at least one data row, and cannot overlap another table")]
     Table,
-    /// The document broke.
+    /// The document is corrupt.
     #[error(transparent)]
-    Broken(#[from] Broken),
+    Broken(#[from] EnginePanic),
 }
 
 impl SheetDocument {

@@ -1,62 +1,62 @@
-//! Operations on names for formulas.
+//! Operations on defined names.
 
 use shared::limits::SHEET_NAMES_MAX;
 use yrs::Map;
 
 use super::{CellRange, EditError};
-use crate::data::names::is_usable_name;
+use crate::data::names::is_valid_name;
 use crate::formula::stored::with_sheet;
-use crate::{Edit, SheetDocument, Table, formula};
+use crate::{SheetEdit, SheetDocument, SheetTable, formula};
 
 impl SheetDocument {
-    /// Gives a name to cells, a constant, a formula or a `LAMBDA`. The name has the same meaning in every
-    /// cell. An empty formula removes the name.
+    /// Defines a name for a range, constant, formula or `LAMBDA`. The name means the same in every cell. An
+    /// empty formula removes it.
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::define_name`].
-    pub fn name_formula(&mut self, name: &str, formula: &str) -> Result<Edit, EditError> {
+    /// Same as [`Self::define_name`].
+    pub fn name_formula(&mut self, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         let first = self.workbook.sheets().first().ok_or(EditError::NoSheet)?.id().clone();
         self.define_name(&first, name, formula)
     }
 
-    /// Like [`name_formula`](Self::name_formula), but references without a sheet refer to this one. A table
-    /// that gets other cells stays a table.
+    /// Like [`name_formula`](Self::name_formula), but unqualified references use this sheet. A table given a
+    /// new range remains a table.
     ///
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Formula`] if the formula is invalid,
     /// [`EditError::TooLarge`] if there are too many names, [`EditError::Table`] if a table cannot have these
     /// cells, [`EditError::Broken`] if the document is broken.
-    pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<Edit, EditError> {
+    pub fn define_name(&mut self, sheet: &str, name: &str, formula: &str) -> Result<SheetEdit, EditError> {
         if formula.trim().is_empty() {
-            return self.put_name(name, None);
+            return self.write_name(name, None);
         }
-        let cells = self.workbook.place(formula.trim().trim_start_matches('='), sheet);
+        let cells = self.workbook.resolve_location(formula.trim().trim_start_matches('='), sheet);
         if let (Some((_, table)), Some((sheet, range))) = (self.workbook.table(name), cells) {
-            return self.resize_table(&sheet, &Table { range, ..table.clone() });
+            return self.resize_table(&sheet, &SheetTable { range, ..table.clone() });
         }
-        let formula = formula::absolute(formula)?;
-        let stored = formula::store(&formula, &self.workbook, sheet)?;
+        let formula = formula::to_absolute(formula)?;
+        let stored = formula::to_stored(&formula, &self.workbook, sheet)?;
         let stored = with_sheet(&stored, sheet);
-        self.put_name(name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
+        self.write_name(name, Some(self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
     }
 
-    /// Gives a name to cells.
+    /// Defines a named range.
     ///
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is not allowed, [`EditError::Beyond`] if the range reaches outside the
     /// sheet, [`EditError::TooLarge`] if there are too many names. Also if the sheet does not exist or the
     /// document is broken.
-    pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<Edit, EditError> {
-        let stored = formula::refer(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
-        self.put_name(name, Some(format!("={stored}")))
+    pub fn name_cells(&mut self, sheet: &str, range: CellRange, name: &str) -> Result<SheetEdit, EditError> {
+        let stored = formula::reference_to(self.sheet(sheet)?, range, true, true).ok_or(EditError::Beyond)?;
+        self.write_name(name, Some(format!("={stored}")))
     }
 
-    fn put_name(&mut self, name: &str, stored: Option<String>) -> Result<Edit, EditError> {
-        let known = self.workbook.known_name(name).map(str::to_owned);
-        if known.is_none() && !is_usable_name(name) {
+    fn write_name(&mut self, name: &str, stored: Option<String>) -> Result<SheetEdit, EditError> {
+        let known = self.workbook.canonical_name(name).map(str::to_owned);
+        if known.is_none() && !is_valid_name(name) {
             return Err(EditError::Name);
         }
         if known.is_none() && stored.is_some() && self.workbook.names.len() >= SHEET_NAMES_MAX {

@@ -1,6 +1,6 @@
-//! Operations on notes and on validations of cells.
+//! Operations on cell notes and data validation.
 
-use rustidocs_document::people::person::Person;
+use rustidocs_document::users::collaborator::Collaborator;
 use shared::limits::{NOTE_BYTES_MAX, NOTES_MAX, VALIDATION_BYTES_MAX, VALIDATIONS_MAX};
 use yrs::Map;
 
@@ -8,11 +8,11 @@ use super::cells::shared_key;
 use super::dimensions::base36;
 use super::{CellRange, EditError, Position};
 use crate::data::notes;
-use crate::data::validation::{DataValidation, Source};
-use crate::{Edit, SheetDocument, formula};
+use crate::data::validation::{DataValidation, ValidationSource};
+use crate::{SheetEdit, SheetDocument, formula};
 
 impl SheetDocument {
-    /// Writes the part of a person in the note of a cell. An empty text removes it.
+    /// Sets one user's part of a cell note. An empty string removes it.
     ///
     /// # Errors
     ///
@@ -24,18 +24,18 @@ impl SheetDocument {
         at: Position,
         author: &str,
         text: &str,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         if text.len() > NOTE_BYTES_MAX {
             return Err(EditError::TooLarge);
         }
         let here = self.sheet(sheet)?;
         let cell = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
-        let author = Person::new(author, None).name;
+        let author = Collaborator::new(author, None).name;
         let text = text.trim();
         let before = here.note(cell).and_then(|note| note.get(&author)).map_or("", |text| &**text);
-        let (mut edit, key) = (Edit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
+        let (mut edit, key) = (SheetEdit::default(), notes::shared_key(sheet, &shared_key(here, cell), &author));
         if before != text {
-            // More notes would not be shown.
+            // Additional notes would not be shown.
             if before.is_empty() && self.document.read(|txn| self.notes.len(txn))? as usize >= NOTES_MAX {
                 return Err(EditError::TooLarge);
             }
@@ -49,12 +49,12 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Deletes the notes of cells, whoever wrote them.
+    /// Deletes the notes in a range, regardless of author.
     ///
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
-    pub fn delete_notes(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
+    pub fn delete_notes(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let keys = here.notes_in(range).into_iter().flat_map(|(at, note)| {
             let cell = here.key_at(at.row, at.col).map(|cell| shared_key(here, cell)).unwrap_or_default();
@@ -73,8 +73,8 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Lets people choose the content of cells from a list. `source` has the words, with commas between them,
-    /// or the cells with the words, such as `=A1:A9`. If it is empty, the cells take everything again.
+    /// Adds a drop-down list to a range. `source` is a comma-separated list or a range such as `=A1:A9`. An
+    /// empty `source` removes the validation.
     ///
     /// # Errors
     ///
@@ -87,26 +87,26 @@ impl SheetDocument {
         range: CellRange,
         source: &str,
         strict: bool,
-    ) -> Result<Edit, EditError> {
+    ) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
-        let cells = formula::refer(here, range, true, false).ok_or(EditError::Beyond)?;
+        let cells = formula::reference_to(here, range, true, false).ok_or(EditError::Beyond)?;
         let source = match source.trim().strip_prefix('=') {
             Some(_) => {
-                let stored = formula::store(source.trim(), &self.workbook, sheet)?;
+                let stored = formula::to_stored(source.trim(), &self.workbook, sheet)?;
                 let stored = formula::stored::with_sheet(&stored, sheet);
-                Source::Cells(self.workbook.with_table_tags(&stored, None).unwrap_or(stored))
+                ValidationSource::Cells(self.workbook.with_table_tags(&stored, None).unwrap_or(stored))
             }
-            None => Source::words(source),
+            None => ValidationSource::parse_items(source),
         };
-        let is_none = source == Source::Words(Vec::new());
-        // Lists of cells that all get another one are gone. Others stay for the rest of their cells.
+        let is_none = source == ValidationSource::Words(Vec::new());
+        // Remove lists that the new one fully covers. Others still apply to their remaining cells.
         let known: Vec<(String, CellRange)> = self
             .workbook
             .validations
             .iter()
             .filter_map(|(id, known)| {
-                let (other, place) = formula::referred(&known.cells, &self.workbook)?;
-                (**other.id() == *sheet && range.touches(&place)).then(|| (id.clone(), place))
+                let (other, place) = formula::resolve_range(&known.cells, &self.workbook)?;
+                (**other.id() == *sheet && range.overlaps(&place)).then(|| (id.clone(), place))
             })
             .collect();
         let is_inside = |place: &CellRange| {
@@ -143,17 +143,17 @@ mod tests {
     use crate::document::genesis::FIRST_SHEET;
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     fn note(document: &SheetDocument, name: &str) -> String {
         let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
         let cell = sheet.key_at(at(name).row, at(name).col).unwrap();
-        sheet.note(cell).map(notes::words).unwrap_or_default()
+        sheet.note(cell).map(notes::format_note).unwrap_or_default()
     }
 
     #[test]
-    fn two_people_write_one_note_at_once_and_it_moves_with_its_row() {
+    fn concurrent_note_edits_merge_and_move_with_the_row() {
         let (mut ana, mut ben) = (SheetDocument::new(7).unwrap(), SheetDocument::new(8).unwrap());
         let told = ana.write_note(FIRST_SHEET, at("B2"), "Ana", "Who pays?").unwrap();
         let answered = ben.write_note(FIRST_SHEET, at("B2"), "Ben", " Me ").unwrap();

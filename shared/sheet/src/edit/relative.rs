@@ -1,28 +1,28 @@
-//! Gives [relative anchors](crate::grid::anchor) to filled-down formulas that read their neighbours, such as
-//! running totals. They then stay correct in whatever row a concurrent sort puts them.
+//! Adds [relative anchors](crate::grid::anchor) to filled-down formulas that read neighboring rows, such as
+//! running totals, so they stay correct wherever a concurrent sort puts them.
 
 use std::collections::BTreeMap;
 
 use super::cells::shared_key;
 use super::{Axis, CellRange, EditError, Position};
-use crate::entry::Typed;
-use crate::formula::convert::{replace_references, shown};
-use crate::formula::stored::{Piece, pieces};
+use crate::entry::CellInput;
+use crate::formula::convert::{replace_references, current_address};
+use crate::formula::stored::{StoredToken, tokenize};
 use crate::grid::address::Reference;
-use crate::{Cell, CellKey, Edit, Sheet, SheetDocument, Workbook, formula};
+use crate::{Cell, CellKey, SheetEdit, Sheet, SheetDocument, Workbook, formula};
 
-/// The number of rows on each side of an insertion whose anchors are renewed.
+/// The number of rows re-anchored on each side of an insertion.
 const RENEWED_ROWS: usize = 16;
 
-/// Returns true if a reference of a formula in this row changes when it is copied down, and is more than the
-/// formula's own row.
+/// Returns true if a reference from this row changes when copied down and reaches beyond the formula's own
+/// row.
 pub(super) fn is_offset(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row].into_iter().flatten();
     ends.clone().any(|end| !end.absolute) && ends.clone().any(|end| end.absolute || end.position != row)
 }
 
 /// Returns true if such a reference depends on the order of the rows next to the formula.
-fn reads_neighbours(target: &Reference, row: usize) -> bool {
+fn reads_neighbors(target: &Reference, row: usize) -> bool {
     let ends = [target.first.row, target.last.unwrap_or(target.first).row];
     let range = CellRange::from(target);
     let is_near = range.first_row <= row + 1 && row <= range.last_row + 1;
@@ -34,20 +34,20 @@ fn reads_neighbours(target: &Reference, row: usize) -> bool {
 }
 
 pub(super) fn has_relative_anchors(cell: &Cell) -> bool {
-    let is_relative = |piece: &Piece<'_>| matches!(piece, Piece::Reference(it) if it.is_relative());
-    matches!(cell, Cell::Formula(stored) if pieces(stored).iter().any(is_relative))
+    let is_relative = |piece: &StoredToken<'_>| matches!(piece, StoredToken::Reference(it) if it.is_relative());
+    matches!(cell, Cell::Formula(stored) if tokenize(stored).iter().any(is_relative))
 }
 
 impl Sheet {
-    /// Returns a formula with relative anchors for its place at `key`, or `None` if it needs none.
+    /// Returns the formula with relative anchors for the cell at `key`, or `None` if it needs none.
     pub(super) fn with_relative_anchors(&self, cell: &Cell, key: CellKey) -> Option<Cell> {
         let Cell::Formula(stored) = cell else { return None };
         let row = self.rows.position(key.row)?;
         let mut is_needed = false;
         let anchored = replace_references(stored, |reference| {
             (reference.sheet.is_none() && !reference.is_tagged()).then_some(())?;
-            let target = shown(self, reference).filter(|target| is_offset(target, row))?;
-            is_needed |= reads_neighbours(&target, row);
+            let target = current_address(self, reference).filter(|target| is_offset(target, row))?;
+            is_needed |= reads_neighbors(&target, row);
             let mut ends = [target.first.row?, target.last.unwrap_or(target.first).row?];
             if ends[0].absolute != reference.absolute_rows()[0] {
                 ends.reverse();
@@ -63,23 +63,23 @@ impl Sheet {
 }
 
 impl SheetDocument {
-    /// Ties the relative anchors around a row to the slots that they read now. After a concurrent sort they
-    /// only keep a distance, and would read an empty row that is inserted there.
-    pub(super) fn renew_relative_anchors(
+    /// Pins the relative anchors around a row to the slots they currently read. After a concurrent sort they
+    /// only keep an offset, and would read an empty row inserted there.
+    pub(super) fn refresh_relative_anchors(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         row: usize,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
         let rows = (row.saturating_sub(RENEWED_ROWS), row + RENEWED_ROWS);
-        let near = CellRange { last_col: here.used().1, ..CellRange::default() }.with_span(Axis::Row, rows);
+        let near = CellRange { last_col: here.used_extent().1, ..CellRange::default() }.with_span(Axis::Row, rows);
         let renewed = near.positions().filter_map(|at| {
             let key = here.key_at(at.row, at.col)?;
             let old = here.cell(key).filter(|cell| has_relative_anchors(cell))?;
-            // A formula that is still in the slot for which it was written needs nothing.
+            // A formula still in its original slot needs no update.
             let Cell::Formula(stored) = old else { return None };
-            (!stored.contains(&here.rows.relative_home(at.row, &here.cols.id(key.col))?)).then_some(())?;
+            (!stored.contains(&here.rows.relative_suffix(at.row, &here.cols.id(key.col))?)).then_some(())?;
             Some((
                 shared_key(here, key),
                 Some(here.with_relative_anchors(old, key).filter(|new| new != old)?),
@@ -99,9 +99,9 @@ pub(super) struct PendingFormulas<'a> {
 }
 
 impl<'a> PendingFormulas<'a> {
-    pub(super) fn new(workbook: &'a Workbook, sheet: &'a Sheet, contents: &[(Position, Typed)]) -> Self {
-        let text = |typed: &Typed| if let Typed::Formula(text) = typed { Some(text.clone()) } else { None };
-        let has_formulas = contents.iter().any(|(_, typed)| matches!(typed, Typed::Formula(_)));
+    pub(super) fn new(workbook: &'a Workbook, sheet: &'a Sheet, contents: &[(Position, CellInput)]) -> Self {
+        let text = |typed: &CellInput| if let CellInput::Formula(text) = typed { Some(text.clone()) } else { None };
+        let has_formulas = contents.iter().any(|(_, typed)| matches!(typed, CellInput::Formula(_)));
         let written = contents.iter().take_while(|_| has_formulas).map(|(at, typed)| (*at, text(typed)));
         PendingFormulas { workbook, sheet, written: written.collect() }
     }
@@ -110,7 +110,7 @@ impl<'a> PendingFormulas<'a> {
         self.written.contains_key(&at)
     }
 
-    /// Returns a cell above or below a formula that has a copy of it.
+    /// Returns the cell above or below a formula that holds a copy of it.
     pub(super) fn adjacent_copy(&self, at: Position) -> Option<Position> {
         let shifted = |at, rows| {
             let text =

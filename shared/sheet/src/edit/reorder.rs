@@ -1,8 +1,8 @@
-//! Moves rows and columns. References follow them, and a range keeps its other lines.
+//! Moves rows and columns. References follow them, and ranges keep their remaining cells.
 //!
-//! Rows that move within a table or a summed list only trade slots, like sorted ones, which tears nothing.
-//! Any other move reorders the slots themselves, and re-anchors every range that it knows. A range that is
-//! written concurrently may lose lines; that is listed as a [conflict](crate::conflict).
+//! Rows that move within a table or a summed list just swap slots, as in a sort, which tears nothing. Any
+//! other move reorders the slots themselves and re-anchors every known range. A concurrently written range
+//! may lose rows or columns, which is reported as a [conflict](crate::conflict).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,41 +10,41 @@ use std::ops::Range;
 
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX};
 
-use super::attached::Attached;
+use super::attached::AttachedRanges;
 use super::cells::shared_key;
-use super::dimensions::put_before;
+use super::dimensions::insert_ids_before;
 use super::relative::{has_relative_anchors, is_offset};
 use super::{Axis, CellRange, EditError, Position};
 use crate::document::undo_stacks::Reordering;
-use crate::entry::Typed;
+use crate::entry::CellInput;
 use crate::formula::convert::shifted;
-use crate::grid::address::{Corner, Part, Reference};
+use crate::grid::address::{Corner, AddressPart, Reference};
 use crate::grid::cell::Cell;
 use crate::grid::move_log::{MOVE, Move};
 use crate::grid::sort_log::LogEntry;
-use crate::{CellKey, Edit, Sheet, SheetDocument, SheetId, Table, formula};
+use crate::{CellKey, SheetEdit, Sheet, SheetDocument, SheetId, SheetTable, formula};
 
-/// Formulas as they must read after lines have changed their order.
-type Wanted = Vec<(SheetId, CellKey, String)>;
+/// The intended text of formulas after a reordering.
+type PlannedFormulas = Vec<(SheetId, CellKey, String)>;
 
-/// The first and the last position of a range on one axis.
+/// A range's first and last position on one axis.
 type Span = (usize, usize);
 
 /// The ranges that refer to a sheet. Tables and attachments still have their old spans.
 struct PlannedRanges<'a> {
     axis: Axis,
     span: &'a dyn Fn(Span) -> Span,
-    wanted: Wanted,
+    wanted: PlannedFormulas,
     names: Vec<(String, String)>,
-    tables: Vec<Table>,
-    attached: Attached,
+    tables: Vec<SheetTable>,
+    attached: AttachedRanges,
 }
 
 impl SheetDocument {
-    /// Keeps the number of frozen lines, although the last one may have moved.
-    fn keep_frozen(
+    /// Preserves the frozen row or column count, even if the last one moved.
+    fn preserve_frozen_count(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         count: usize,
@@ -55,7 +55,7 @@ impl SheetDocument {
         self.freeze_within(edit, sheet, axis, count)
     }
 
-    /// Moves shown lines before the line at position `to`. Cells move with them, and formulas follow.
+    /// Moves rows or columns to just before position `to`. Cells move with them, and formulas follow.
     ///
     /// # Errors
     ///
@@ -69,8 +69,8 @@ impl SheetDocument {
         at: usize,
         count: usize,
         to: usize,
-    ) -> Result<Edit, EditError> {
-        let moved = self.shown(sheet, axis, at, count)?;
+    ) -> Result<SheetEdit, EditError> {
+        let moved = self.keys_in_range(sheet, axis, at, count)?;
         if moved.is_empty() || (at..=at + count).contains(&to) {
             return Ok(self.begin());
         }
@@ -80,14 +80,14 @@ impl SheetDocument {
         let before = lines.slot_at(to).ok_or(EditError::Beyond)?;
         let ids: Vec<String> = moved.iter().map(|line| lines.id(*line).into_owned()).collect();
         let next = lines.id(before).into_owned();
-        let moving = Moving { from: at..at + moved.len(), to, ..Moving::default() };
-        if here.merges().any(|merged| moving.tears(axis, merged)) {
+        let moving = BlockMove { from: at..at + moved.len(), to, ..BlockMove::default() };
+        if here.merges().any(|merged| moving.splits_merge(axis, merged)) {
             return Err(EditError::Merged);
         }
         let running = RefCell::new(BTreeSet::new());
         let filled =
             if axis == Axis::Row { self.running_columns(here, moving.affected()) } else { BTreeSet::new() };
-        let span = |span| moving.span(span);
+        let span = |span| moving.map_span(span);
         let ranges = self.plan_ranges(here, axis, &span, |at, target| {
             let is_running = |(row, col): &(usize, usize)| {
                 filled.contains(col)
@@ -100,10 +100,10 @@ impl SheetDocument {
             if let Some((row, col)) = at.filter(is_running) {
                 running.borrow_mut().extend(here.key_at(row, col));
                 moving.is_enclosed.set(true);
-                return shifted(target, moving.place(row) as isize - row as isize, 0);
+                return shifted(target, moving.map_position(row) as isize - row as isize, 0);
             }
             let range = CellRange::from(target);
-            // So the closing balance is still in the last row.
+            // This keeps the closing balance in the last row.
             if range.cells() == 1
                 && filled.contains(&range.first_col)
                 && at.is_none_or(|at| at.0 != range.first_row)
@@ -131,23 +131,23 @@ impl SheetDocument {
         let (frozen, mut edit, mut undo) = (lines.frozen(), self.begin(), None);
         if let Some(writes) = rotation {
             self.mark_moving(&mut edit, sheet, true)?;
-            self.put_attributes(&mut edit, sheet, axis, writes)?;
-            self.undo_stacks.lock().sorted(sheet, Vec::new());
+            self.write_attributes(&mut edit, sheet, axis, writes)?;
+            self.undo_stacks.lock().record_sort(sheet, Vec::new());
         } else {
             let rows = if axis == Axis::Row { moved } else { Vec::new() };
-            self.settle(&mut edit, sheet, axis, before)?;
+            self.materialize(&mut edit, sheet, axis, before)?;
             self.mark_moving(&mut edit, sheet, true)?;
-            undo = self.reorder(&mut edit, sheet, axis, |txn, order| put_before(txn, order, &next, ids))?;
+            undo = self.reorder(&mut edit, sheet, axis, |txn, order| insert_ids_before(txn, order, &next, ids))?;
             self.remove_marks(&mut edit, sheet, &rows)?;
-            self.hold(&mut edit, sheet, rows)?;
+            self.hold_slots(&mut edit, sheet, rows)?;
         }
-        self.put_ranges(&mut edit, sheet, ranges, &running.take())?;
-        self.keep_frozen(&mut edit, sheet, axis, frozen)?;
+        self.write_planned_ranges(&mut edit, sheet, ranges, &running.take())?;
+        self.preserve_frozen_count(&mut edit, sheet, axis, frozen)?;
         if let Some(step) = undo {
-            // This confirms the ranges that it finds, so their old ends must be gone by now.
+            // This confirms the ranges it finds, so their old endpoints must already be gone.
             let key = self.log_key(0, MOVE);
             self.log_move(&mut edit, (sheet, axis), &key, entry.clone())?;
-            self.undo_stacks.lock().reordered(Reordering {
+            self.undo_stacks.lock().record_reordering(Reordering {
                 sheet: sheet.into(),
                 axis,
                 moved: entry,
@@ -159,10 +159,10 @@ impl SheetDocument {
         Ok(edit)
     }
 
-    /// Gives other ends to all ranges of several lines that have the span `old` on an axis.
+    /// Changes the endpoints of all multi-row or multi-column ranges with the span `old` on an axis.
     pub(crate) fn replace_span(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         old: Span,
@@ -171,21 +171,21 @@ impl SheetDocument {
         let span = |span: Span| if span == old && span.0 < span.1 { new } else { span };
         let ranges =
             self.plan_ranges(self.sheet(sheet)?, axis, &span, |_, it| Some(with_span(axis, it, &span)));
-        self.put_ranges(edit, sheet, ranges, &BTreeSet::new())
+        self.write_planned_ranges(edit, sheet, ranges, &BTreeSet::new())
     }
 
-    /// Returns the columns in which these rows have copies of one formula that reads its neighbours.
+    /// Returns the columns in which these rows hold copies of one formula that reads its neighbors.
     fn running_columns(&self, here: &Sheet, rows: Range<usize>) -> BTreeSet<usize> {
         let is_filled =
             |col| rows.clone().skip(1).all(|row| self.workbook.is_filled_down(here, Position { row, col }));
         let anchored = |key| here.with_relative_anchors(here.cell(key)?, key);
-        (0..here.used().1)
+        (0..here.used_extent().1)
             .filter(|col| here.key_at(rows.start, *col).and_then(anchored).is_some() && is_filled(*col))
             .collect()
     }
 
-    /// Works out how everything that refers to a sheet must read once `span` is applied. For `reference`,
-    /// see [`Self::wanted`].
+    /// Computes the intended form of every reference to a sheet after `span` is applied. For `reference`, see
+    /// [`Self::plan_formulas`].
     fn plan_ranges<'a>(
         &self,
         here: &Sheet,
@@ -204,29 +204,29 @@ impl SheetDocument {
         });
         let names = self.workbook.names().filter(|(name, _)| self.workbook.table(name).is_none());
         let names = names.filter_map(|(name, shown)| {
-            Some((name.to_owned(), mapped(&shown, here, false, |it| reference(None, it))?))
+            Some((name.to_owned(), map_sheet_references(&shown, here, false, |it| reference(None, it))?))
         });
         PlannedRanges {
             axis,
             span,
-            wanted: self.wanted(here, formulas, &reference),
+            wanted: self.plan_formulas(here, formulas, &reference),
             names: names.collect(),
             tables: here.tables.clone(),
-            attached: self.attached(here),
+            attached: self.attached_ranges(here),
         }
     }
 
-    /// Writes the ranges that do not read as planned. The `running` totals get relative anchors.
-    fn put_ranges(
+    /// Rewrites the ranges that differ from the plan. The `running` totals get relative anchors.
+    fn write_planned_ranges(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         PlannedRanges { axis, span, wanted, names, tables, attached }: PlannedRanges<'_>,
         running: &BTreeSet<CellKey>,
     ) -> Result<(), EditError> {
         let map = |range: CellRange| range.with_span(axis, span(range.span(axis)));
         // Tables come first, because the ranges that cover their columns get their tags.
-        for table in tables.into_iter().map(|table| Table { range: map(table.range), ..table }) {
+        for table in tables.into_iter().map(|table| SheetTable { range: map(table.range), ..table }) {
             if self.workbook.table(&table.name).is_none_or(|(_, now)| now.range != table.range) {
                 let here = self.sheet(sheet)?;
                 let is_outside = |slot: &_| {
@@ -236,41 +236,41 @@ impl SheetDocument {
                 };
                 let marks = here.rows.marks(&here.table_tag(&table)).map(|(slot, _)| slot);
                 self.remove_marks(edit, sheet, &Vec::from_iter(marks.filter(is_outside)))?;
-                self.put_table(edit, sheet, &table)?;
+                self.write_table(edit, sheet, &table)?;
             }
         }
-        self.put_wanted(edit, wanted, |home, key| {
+        self.write_planned_formulas(edit, wanted, |home, key| {
             home.cell(key).is_some_and(has_relative_anchors)
                 || **home.id() == *sheet && running.contains(&key)
         })?;
-        self.put_wanted_names(edit, names)?;
-        self.put_attached(edit, sheet, &attached, |range| Some(map(range)))
+        self.write_planned_names(edit, names)?;
+        self.remap_attached(edit, sheet, &attached, |range| Some(map(range)))
     }
 
-    /// Returns those of `formulas` that refer to a sheet, with new references. `map` gets the position of a
-    /// formula that is in this sheet, and returns `None` for a reference beyond the sheet.
-    pub(super) fn wanted<'a>(
+    /// Returns the `formulas` that reference a sheet, with updated references. `map` receives the formula's
+    /// position if it is on this sheet, and returns `None` for an out-of-bounds reference.
+    pub(super) fn plan_formulas<'a>(
         &self,
         here: &Sheet,
         formulas: impl Iterator<Item = (&'a Sheet, CellKey)>,
         map: impl Fn(Option<(usize, usize)>, &Reference) -> Option<Reference>,
-    ) -> Wanted {
+    ) -> PlannedFormulas {
         let wanted = formulas.filter_map(|(home, key)| {
             let is_home = home.id() == here.id();
             let at = home.position(key).filter(|_| is_home);
-            let text = mapped(&self.workbook.typed(home, key), here, is_home, |target| map(at, target))?;
+            let text = map_sheet_references(&self.workbook.input_text(home, key), here, is_home, |target| map(at, target))?;
             Some((home.id().clone(), key, text))
         });
-        let mut wanted: Wanted = wanted.collect();
+        let mut wanted: PlannedFormulas = wanted.collect();
         wanted.sort_unstable();
         wanted
     }
 
-    /// Writes those formulas that read differently now, and renews the anchors of those that are relative.
-    pub(super) fn put_wanted(
+    /// Rewrites the formulas that now differ, and re-anchors the relative ones.
+    pub(super) fn write_planned_formulas(
         &mut self,
-        edit: &mut Edit,
-        wanted: Wanted,
+        edit: &mut SheetEdit,
+        wanted: PlannedFormulas,
         is_relative: impl Fn(&Sheet, CellKey) -> bool,
     ) -> Result<(), EditError> {
         for formulas in wanted.chunk_by(|one, other| one.0 == other.0) {
@@ -280,9 +280,9 @@ impl SheetDocument {
                 let is_relative = is_relative(home, *key)
                     && home.position(*key).is_some()
                     && !text.contains(formula::REF_ERROR);
-                (is_relative || self.workbook.typed(home, *key) != *text).then_some(())?;
-                // A formula that another program wrote may be no formula here. It stays as it is.
-                let cell = self.cell_of(home, *key, Typed::Formula(text.clone())).ok()??;
+                (is_relative || self.workbook.input_text(home, *key) != *text).then_some(())?;
+                // A formula written by another client may be invalid here. Leave it unchanged.
+                let cell = self.build_cell(home, *key, CellInput::Formula(text.clone())).ok()??;
                 let cell =
                     is_relative.then(|| home.with_relative_anchors(&cell, *key)).flatten().unwrap_or(cell);
                 (home.cell(*key) != Some(&cell)).then(|| (shared_key(home, *key), Some(cell)))
@@ -293,20 +293,20 @@ impl SheetDocument {
         Ok(())
     }
 
-    /// The same for defined names.
-    fn put_wanted_names(&mut self, edit: &mut Edit, names: Vec<(String, String)>) -> Result<(), EditError> {
+    /// Does the same for defined names.
+    fn write_planned_names(&mut self, edit: &mut SheetEdit, names: Vec<(String, String)>) -> Result<(), EditError> {
         let shown: BTreeMap<&str, String> = self.workbook.names().collect();
         let names = names.into_iter().filter(|(name, text)| shown.get(&**name) != Some(text));
         let names = names.filter_map(|(name, text)| {
-            let stored = formula::store(&text, &self.workbook, "").ok()?;
+            let stored = formula::to_stored(&text, &self.workbook, "").ok()?;
             Some((name, self.workbook.with_table_tags(&stored, None).unwrap_or(stored)))
         });
-        self.put_names(edit, names.collect())
+        self.write_names(edit, names.collect())
     }
 }
 
-/// Maps the references to a sheet in a typed formula. `None` if it has none.
-fn mapped(
+/// Maps a display-form formula's references to a sheet. `None` if it has none.
+fn map_sheet_references(
     typed: &str,
     sheet: &Sheet,
     is_home: bool,
@@ -323,23 +323,23 @@ fn mapped(
     text.ok().filter(|_| refers.get())
 }
 
-/// Adjacent lines that move before another one.
+/// A block of adjacent rows or columns being moved.
 #[derive(Default)]
-struct Moving {
+struct BlockMove {
     from: Range<usize>,
     to: usize,
     /// True if an observed range contains all rows that change their position.
     is_enclosed: std::cell::Cell<bool>,
     /// True if these rows include the first or last row of such a range.
     reaches_edge: std::cell::Cell<bool>,
-    /// True if an observed range of several rows gets another address.
+    /// True if an observed multi-row range changes address.
     shifts_range: std::cell::Cell<bool>,
-    /// True if such a range ends at one of the moved lines.
+    /// True if such a range ends inside the moved block.
     has_range_end: std::cell::Cell<bool>,
 }
 
-impl Moving {
-    /// Returns the positions that get another line.
+impl BlockMove {
+    /// Returns the positions affected by the move.
     fn affected(&self) -> Range<usize> {
         self.from.start.min(self.to)..self.from.end.max(self.to)
     }
@@ -352,7 +352,7 @@ impl Moving {
                 self.is_enclosed.set(true);
                 self.reaches_edge.update(|it| it || rows.0 == affected.start || affected.end == rows.1 + 1);
             }
-            self.shifts_range.update(|it| it || self.span(rows) != rows);
+            self.shifts_range.update(|it| it || self.map_span(rows) != rows);
         }
     }
 
@@ -361,7 +361,7 @@ impl Moving {
     fn rotation(&self, sheet: &Sheet) -> Option<LogEntry> {
         let affected = self.affected();
         let has_merges = sheet
-            .placed_merges()
+            .all_merges()
             .iter()
             .any(|it| it.first_row < affected.end && affected.start <= it.last_row);
         if !self.is_enclosed.get()
@@ -381,8 +381,8 @@ impl Moving {
         Some(sheet.rows.sorts.sort(&slots, &sources, &BTreeSet::new()))
     }
 
-    /// Returns the position of a line afterwards.
-    fn place(&self, at: usize) -> usize {
+    /// Maps a position through the move.
+    fn map_position(&self, at: usize) -> usize {
         let (from, count) = (&self.from, self.from.len());
         let first = if self.to > from.start { self.to - count } else { self.to };
         if from.contains(&at) {
@@ -392,24 +392,24 @@ impl Moving {
         if without >= first { without + count } else { without }
     }
 
-    /// Returns the first and last position of a range afterwards. A line that leaves the range does not take
-    /// the end of the range with it.
-    fn span(&self, (first, last): Span) -> Span {
+    /// Maps a range's first and last position through the move. A row or column that leaves the range does
+    /// not drag the endpoint with it.
+    fn map_span(&self, (first, last): Span) -> Span {
         let from = &self.from;
         let is_inside = first <= from.start && from.end <= last + 1;
         if is_inside && (first..=last + 1).contains(&self.to) {
             return (first, last);
         }
         if from.start <= first && last < from.end {
-            return (self.place(first), self.place(last));
+            return (self.map_position(first), self.map_position(last));
         }
         let first = if from.contains(&first) { from.end } else { first };
         let last = if from.contains(&last) { from.start - 1 } else { last };
-        (self.place(first), self.place(last))
+        (self.map_position(first), self.map_position(last))
     }
 
-    /// Returns true if merged cells would lose a part, or get other cells. Lines may move inside them.
-    fn tears(&self, axis: Axis, merged: CellRange) -> bool {
+    /// Returns true if a merge would lose or gain cells. Moves within it are allowed.
+    fn splits_merge(&self, axis: Axis, merged: CellRange) -> bool {
         let (first, last) = merged.span(axis);
         let from = &self.from;
         let goes_inside = first < self.to && self.to <= last;
@@ -423,7 +423,7 @@ impl Moving {
 fn with_span(axis: Axis, target: &Reference, span: &dyn Fn(Span) -> Span) -> Reference {
     let part = |corner: Corner| if axis == Axis::Row { corner.row } else { corner.col };
     let with = |corner: Corner, position: usize| {
-        let moved = part(corner).map(|part| Part { position, ..part });
+        let moved = part(corner).map(|part| AddressPart { position, ..part });
         if axis == Axis::Row { Corner { row: moved, ..corner } } else { Corner { col: moved, ..corner } }
     };
     match (part(target.first), target.last, target.last.and_then(part)) {

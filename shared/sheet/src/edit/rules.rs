@@ -6,23 +6,23 @@ use yrs::Map;
 use super::dimensions::base36;
 use super::{CellRange, EditError};
 use crate::document::read;
-use crate::style::rules::{Entry, KEY, Operand, Rule, StoredRule, with_offsets};
-use crate::{Edit, Position, SheetDocument, formula, key};
+use crate::style::rules::{RuleEntry, KEY, Operand, Rule, StoredRule, with_offsets};
+use crate::{SheetEdit, Position, SheetDocument, formula, key};
 
 impl SheetDocument {
-    /// Adds a rule of conditional formats after all others.
+    /// Appends a conditional formatting rule.
     ///
     /// # Errors
     ///
     /// [`EditError::Condition`] if the rule is incomplete, [`EditError::Beyond`] if the range reaches outside
     /// the sheet. [`EditError::TooLarge`] if the rule is too long, there are too many rules, or too many
     /// cells would be searched for duplicates. Also if the sheet does not exist or the document is broken.
-    pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Edit, EditError> {
+    pub fn add_rule(&mut self, sheet: &str, range: CellRange, rule: &Rule) -> Result<SheetEdit, EditError> {
         let here = self.sheet(sheet)?;
         let corners = here.corners(range, here.growth_tag(range)).ok_or(EditError::Beyond)?;
         let last = here.kept_rules.values().map(|kept| kept.order).fold(0.0, f64::max);
-        let rule = &self.kept_rule(sheet, range, rule)?;
-        let entry = Entry { range: corners, order: last + 1.0, rule: rule.clone() };
+        let rule = &self.stored_rule(sheet, range, rule)?;
+        let entry = RuleEntry { range: corners, order: last + 1.0, rule: rule.clone() };
         let json = serde_json::to_string(&entry).unwrap_or_default();
         if json.len() > RULE_BYTES_MAX || here.rules().len() >= SHEET_RULES_MAX {
             return Err(EditError::TooLarge);
@@ -38,24 +38,24 @@ impl SheetDocument {
         let id = format!("{KEY}{}-{}", base36(client), base36(u64::from(clock)));
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| {
-            if let Some(styles) = read::part_of(txn, sheets, sheet, key::STYLES) {
+            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 styles.insert(txn, id, json);
             }
         })?;
         Ok(edit)
     }
 
-    /// Returns a rule with its formula in the form that the document keeps.
-    fn kept_rule(&self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Rule, EditError> {
+    /// Returns the rule with its formula in stored form.
+    fn stored_rule(&self, sheet: &str, range: CellRange, rule: &Rule) -> Result<Rule, EditError> {
         let Some(typed) = rule.formula() else {
             return Ok(rule.clone());
         };
-        // It is computed in another sheet, where a text would name other cells.
+        // It is evaluated on another sheet, where a string would refer to different cells.
         if typed.to_uppercase().contains("INDIRECT(") {
             return Err(EditError::Condition);
         }
         let (here, first) = (self.sheet(sheet)?, Position { row: range.first_row, col: range.first_col });
-        let stored = formula::store(typed, &self.workbook, sheet)?;
+        let stored = formula::to_stored(typed, &self.workbook, sheet)?;
         let home = here.key_at(first.row, first.col).map(|key| (here, key));
         let kept = with_offsets(&self.workbook.with_table_tags(&stored, home).unwrap_or(stored), here, first);
         let new = StoredRule {
@@ -78,11 +78,11 @@ impl SheetDocument {
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
-    pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<Edit, EditError> {
+    pub fn remove_rule(&mut self, sheet: &str, id: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| {
-            if let Some(styles) = read::part_of(txn, sheets, sheet, key::STYLES) {
+            if let Some(styles) = read::sheet_child_map(txn, sheets, sheet, key::STYLES) {
                 styles.remove(txn, &format!("{KEY}{id}"));
             }
         })?;

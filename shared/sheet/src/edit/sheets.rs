@@ -5,24 +5,24 @@ use yrs::{Any, Map};
 
 use super::EditError;
 use super::dimensions::base36;
-use crate::document::genesis::make_sheet;
+use crate::document::genesis::create_sheet;
 use crate::document::read;
-use crate::{Edit, SHEETS, SheetChange, SheetDocument, SheetId, key};
+use crate::{SheetEdit, SHEETS, SheetChange, SheetDocument, SheetId, key};
 
 impl SheetDocument {
-    /// Adds a sheet after the others, and returns its id. Without a name, it gets a free one.
+    /// Appends a sheet and returns its id. If no name is given, an unused one is chosen.
     ///
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is taken or not allowed, [`EditError::TooLarge`] if there are too many
     /// sheets, [`EditError::Broken`] if the document is broken.
-    pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, Edit), EditError> {
+    pub fn add_sheet(&mut self, name: Option<&str>) -> Result<(SheetId, SheetEdit), EditError> {
         if self.workbook.sheets().len() >= SHEETS_MAX {
             return Err(EditError::TooLarge);
         }
         let name = match name {
-            Some(name) => self.usable_name(name, None)?,
-            None => self.free_name(),
+            Some(name) => self.validate_sheet_name(name, None)?,
+            None => self.unused_sheet_name(),
         };
         let order = self.workbook.sheets().last().map_or(0.0, |last| last.order + 1.0);
         let (client, clock) = (self.document.client(), self.document.clock(self.document.client()));
@@ -33,33 +33,33 @@ impl SheetDocument {
             let only = only.id().clone();
             self.without_undo(|document| {
                 document.change(&mut edit, |txn, sheets| {
-                    read::part(txn, sheets, &only).and_then(|sheet| sheet.remove(txn, key::DELETED));
+                    read::child_map(txn, sheets, &only).and_then(|sheet| sheet.remove(txn, key::DELETED));
                 })
             })?;
         }
-        self.change(&mut edit, |txn, sheets| make_sheet(txn, sheets, &id, &name, order))?;
-        self.undo_stacks.lock().added(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
+        self.change(&mut edit, |txn, sheets| create_sheet(txn, sheets, &id, &name, order))?;
+        self.undo_stacks.lock().record_addition(vec![SHEETS.into(), id.clone()], [key::DELETED.into()].into_iter());
         Ok((id, edit))
     }
 
-    /// Renames a sheet. Formulas follow.
+    /// Renames a sheet. Formulas use the new name.
     ///
     /// # Errors
     ///
     /// [`EditError::Name`] if the name is taken or not allowed. Also if the sheet does not exist or the
     /// document is broken.
-    pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<Edit, EditError> {
+    pub fn rename_sheet(&mut self, sheet: &str, name: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
-        let name = self.usable_name(name, Some(sheet))?;
-        self.set_sheet(sheet, key::NAME, Any::from(name))
+        let name = self.validate_sheet_name(name, Some(sheet))?;
+        self.set_sheet_property(sheet, key::NAME, Any::from(name))
     }
 
-    /// Moves a sheet to a position among the others, from 0.
+    /// Moves a sheet to a zero-based position.
     ///
     /// # Errors
     ///
     /// [`EditError::NoSheet`] if the sheet does not exist, [`EditError::Broken`] if the document is broken.
-    pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<Edit, EditError> {
+    pub fn move_sheet(&mut self, sheet: &str, to: usize) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others: Vec<f64> = self
             .workbook
@@ -75,7 +75,7 @@ impl SheetDocument {
             (Some(before), None) => before + 1.0,
             (None, None) => 0.0,
         };
-        self.set_sheet(sheet, key::ORDER, Any::from(order))
+        self.set_sheet_property(sheet, key::ORDER, Any::from(order))
     }
 
     /// Deletes a sheet. Formulas that refer to it show `#REF!`. Undo restores it.
@@ -84,27 +84,27 @@ impl SheetDocument {
     ///
     /// [`EditError::Last`] if it is the only sheet. Also if the sheet does not exist or the document is
     /// broken.
-    pub fn delete_sheet(&mut self, sheet: &str) -> Result<Edit, EditError> {
+    pub fn delete_sheet(&mut self, sheet: &str) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         if self.workbook.sheets().len() == 1 {
             return Err(EditError::Last);
         }
-        self.set_sheet(sheet, key::DELETED, Any::Bool(true))
+        self.set_sheet_property(sheet, key::DELETED, Any::Bool(true))
     }
 
-    /// Changes a setting of a sheet.
+    /// Changes a sheet setting.
     ///
     /// # Errors
     ///
     /// [`EditError::Last`] if no sheet would be visible. Also if the sheet does not exist or the document is
     /// broken.
-    pub fn change_sheet(&mut self, sheet: &str, change: &SheetChange) -> Result<Edit, EditError> {
+    pub fn change_sheet(&mut self, sheet: &str, change: &SheetChange) -> Result<SheetEdit, EditError> {
         self.sheet(sheet)?;
         let others = self.workbook.sheets().iter().filter(|other| **other.id() != *sheet);
         if *change == SheetChange::Hidden(true) && others.clone().all(|other| other.properties.hidden) {
             return Err(EditError::Last);
         }
-        // Iteration is on while any sheet says so.
+        // Iteration is on as long as any sheet enables it.
         let also =
             others.filter(|other| other.properties.iterates && *change == SheetChange::Iterates(false));
         let ids: Vec<SheetId> = also.map(|other| other.id().clone()).chain([sheet.into()]).collect();
@@ -112,23 +112,23 @@ impl SheetDocument {
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| {
             for id in ids {
-                read::part(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
+                read::child_map(txn, sheets, &id).map(|map| map.insert(txn, key.as_str(), json.as_str()));
             }
         })?;
         Ok(edit)
     }
 
-    fn set_sheet(&mut self, sheet: &str, name: &str, value: Any) -> Result<Edit, EditError> {
+    fn set_sheet_property(&mut self, sheet: &str, name: &str, value: Any) -> Result<SheetEdit, EditError> {
         let mut edit = self.begin();
         self.change(&mut edit, |txn, sheets| {
-            if let Some(map) = read::part(txn, sheets, sheet) {
+            if let Some(map) = read::child_map(txn, sheets, sheet) {
                 map.insert(txn, name, value);
             }
         })?;
         Ok(edit)
     }
 
-    fn usable_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
+    fn validate_sheet_name(&self, name: &str, own: Option<&str>) -> Result<String, EditError> {
         let name = name.trim();
         let taken = self.workbook.sheet_named(name).is_some_and(|other| Some(&**other.id()) != own);
         let usable = !name.is_empty()
@@ -140,7 +140,7 @@ impl SheetDocument {
         if usable { Ok(name.to_owned()) } else { Err(EditError::Name) }
     }
 
-    fn free_name(&self) -> String {
+    fn unused_sheet_name(&self) -> String {
         let first = self.workbook.sheets().len() + 1;
         let mut names = (first..).map(|number| format!("Sheet{number}"));
         names.find(|name| self.workbook.sheet_named(name).is_none()).unwrap_or_default()

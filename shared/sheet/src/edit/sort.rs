@@ -16,14 +16,14 @@ use std::ops::Range;
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_ROWS_MAX, SORT_ENTRY_BYTES_MAX};
 use yrs::Any;
 
-use super::anchors::Reanchored;
+use super::anchors::ReanchoredFormulas;
 use super::dimensions::base36;
 use super::{Axis, CellRange, EditError, Position};
-use crate::formula::convert::{replace_references, shown};
-use crate::grid::address::{Corner, Part, Reference};
-use crate::grid::anchor::{SLOT, has_distance};
+use crate::formula::convert::{replace_references, current_address};
+use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::grid::anchor::{SLOT, has_row_offset};
 use crate::grid::sort_log::{HOLD, LogEntry, SORT};
-use crate::{CellKey, Dimension, DimensionKey, Edit, Sheet, SheetDocument};
+use crate::{CellKey, Dimension, DimensionKey, SheetEdit, Sheet, SheetDocument};
 
 impl SheetDocument {
     /// Reorders the rows of a range. Each number in `order` is the current position of a row. Cells beside
@@ -34,12 +34,12 @@ impl SheetDocument {
     /// [`EditError::Merged`] if the rows contain merged cells, [`EditError::TooLarge`] if there are too many,
     /// [`EditError::Beyond`] if `order` does not list exactly the rows of the range. Also if the sheet does
     /// not exist or the document is broken.
-    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<Edit, EditError> {
+    pub fn sort_rows(&mut self, sheet: &str, range: CellRange, order: &[usize]) -> Result<SheetEdit, EditError> {
         if order.len() > SHEET_LINES_AT_ONCE_MAX {
             return Err(EditError::TooLarge);
         }
         let (here, rows) = (self.sheet(sheet)?, range.first_row..range.last_row + 1);
-        let targets = targets(&rows, order).ok_or(EditError::Beyond)?;
+        let targets = invert_order(&rows, order).ok_or(EditError::Beyond)?;
         if order.iter().copied().eq(rows.clone()) {
             return Ok(self.begin());
         }
@@ -51,31 +51,31 @@ impl SheetDocument {
         let sources: Vec<_> = order.iter().map(|row| slots[row - rows.start]).collect();
         let pinned = columns_beside(here, range);
         let (reanchored, relative) = self.affected_formulas(here, range, &pinned);
-        let wanted = self.wanted(here, relative.iter().map(|key| (here, *key)), |at, target| {
+        let wanted = self.plan_formulas(here, relative.iter().map(|key| (here, *key)), |at, target| {
             at.and_then(|at| self.sorted_reference(here, at, target, targets[at.0 - rows.start], &rows))
         });
         let sort = here.rows.sorts.sort(&slots, &sources, &pinned);
-        let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached(here));
+        let (entries, attached) = (self.log_writes(&here.rows, sort)?, self.attached_ranges(here));
 
         let mut edit = self.begin();
         self.mark_moving(&mut edit, sheet, true)?;
-        self.put_attributes(&mut edit, sheet, Axis::Row, entries)?;
-        self.undo_stacks.lock().sorted(sheet, if pinned.is_empty() { Vec::new() } else { slots });
-        self.put_reanchored(&mut edit, reanchored)?;
-        self.put_wanted(&mut edit, wanted, |_, _| true)?;
+        self.write_attributes(&mut edit, sheet, Axis::Row, entries)?;
+        self.undo_stacks.lock().record_sort(sheet, if pinned.is_empty() { Vec::new() } else { slots });
+        self.write_reanchored(&mut edit, reanchored)?;
+        self.write_planned_formulas(&mut edit, wanted, |_, _| true)?;
         // A rule or an image within a single sorted row moves with it.
         let is_sorted = |at: &CellRange| range.first_col <= at.first_col && at.last_col <= range.last_col;
-        self.put_attached(&mut edit, sheet, &attached, |at| {
+        self.remap_attached(&mut edit, sheet, &attached, |at| {
             (at.rows() > 1 || !is_sorted(&at)).then_some(at)
         })?;
         self.mark_moving(&mut edit, sheet, false)?;
         Ok(edit)
     }
 
-    /// Keeps concurrent sorts from putting other rows into slots that are being moved or deleted.
-    pub(super) fn hold(
+    /// Prevents concurrent sorts from putting other rows into slots that are being moved or deleted.
+    pub(super) fn hold_slots(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         slots: Vec<DimensionKey>,
     ) -> Result<(), EditError> {
@@ -84,7 +84,7 @@ impl SheetDocument {
         }
         let rows = &self.sheet(sheet)?.rows;
         let entry = (self.log_key(0, HOLD), Some(encode(rows, rows.sorts.hold(slots))?));
-        self.without_undo(|document| document.put_attributes(edit, sheet, Axis::Row, vec![entry]))
+        self.without_undo(|document| document.write_attributes(edit, sheet, Axis::Row, vec![entry]))
     }
 
     /// Returns the attribute writes that add a sort to the log, after a checkpoint if one is due.
@@ -94,7 +94,7 @@ impl SheetDocument {
         mut sort: LogEntry,
     ) -> Result<Vec<(String, Option<Any>)>, EditError> {
         let (checkpoint, mut writes) = (rows.sorts.checkpoint(), Vec::new());
-        if !rows.sorts.has_room(checkpoint.as_ref(), &sort) {
+        if !rows.sorts.is_within_budget(checkpoint.as_ref(), &sort) {
             return Err(EditError::TooLarge);
         }
         if let Some(checkpoint) = checkpoint {
@@ -112,7 +112,7 @@ impl SheetDocument {
         format!("{}-{}{suffix}", base36(client), base36(u64::from(self.document.clock(client)) + index))
     }
 
-    /// Returns a reference of the formula at `(row, col)` after a sort has taken it to the row `to`.
+    /// Adjusts a reference in the formula at `(row, col)` after a sort moves it to row `to`.
     fn sorted_reference(
         &self,
         here: &Sheet,
@@ -121,7 +121,7 @@ impl SheetDocument {
         to: usize,
         rows: &Range<usize>,
     ) -> Option<Reference> {
-        let (within, copied) = (along(target, row, to, rows), along(target, row, to, &(0..SHEET_ROWS_MAX)));
+        let (within, copied) = (shift_with_row(target, row, to, rows), shift_with_row(target, row, to, &(0..SHEET_ROWS_MAX)));
         // The first cell of a running balance reads the row above the list, but is a copy of the others.
         let is_filled = |row| self.workbook.is_filled_down(here, Position { row, col });
         let read = CellRange::from(target);
@@ -140,21 +140,21 @@ impl SheetDocument {
         here: &Sheet,
         range: CellRange,
         pinned: &BTreeSet<String>,
-    ) -> (Reanchored, BTreeSet<CellKey>) {
+    ) -> (ReanchoredFormulas, BTreeSet<CellKey>) {
         let (rows, mut relative) = (range.first_row..range.last_row + 1, BTreeSet::new());
-        let reanchored = self.reanchored(|stored, home| {
+        let reanchored = self.reanchor_formulas(|stored, home| {
             let own = home.filter(|(sheet, _)| sheet.id() == here.id()).map(|(_, key)| key);
             let sorted =
                 own.and_then(|key| Some((key, here.position(key).filter(|at| range.contains(*at))?)));
             replace_references(stored, |reference| {
                 reference.sheet.map_or(own.is_some(), |id| *id == **here.id()).then_some(())?;
                 if reference.is_relative() {
-                    // An end in the formula's own row is right in any order.
-                    let has_distance = reference.rows()?.into_iter().any(has_distance);
+                    // An endpoint in the formula's own row is correct in any order.
+                    let has_distance = reference.rows()?.into_iter().any(has_row_offset);
                     relative.extend(sorted.map(|(key, _)| key).filter(|_| has_distance));
                     return None;
                 }
-                let (target, [one, other]) = (shown(here, reference)?, reference.rows()?);
+                let (target, [one, other]) = (current_address(here, reference)?, reference.rows()?);
                 let row = target.first.row?.position;
                 let follows_row =
                     one == other && !one.starts_with(SLOT) && !pinned.contains(reference.column());
@@ -180,7 +180,7 @@ fn encode(rows: &Dimension, entry: LogEntry) -> Result<Any, EditError> {
 }
 
 /// Returns the new position of each row, or `None` if `order` is not a permutation of `rows`.
-fn targets(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
+fn invert_order(rows: &Range<usize>, order: &[usize]) -> Option<Vec<usize>> {
     let mut targets = (order.len() == rows.len()).then(|| vec![None; order.len()])?;
     for (row, target) in order.iter().zip(rows.clone()) {
         *targets.get_mut(row.checked_sub(rows.start)?)? = Some(target);
@@ -202,20 +202,19 @@ fn columns_beside(here: &Sheet, range: CellRange) -> BTreeSet<String> {
     columns.into_iter().map(|col| here.cols.id(col).into_owned()).collect()
 }
 
-/// Returns a reference of a formula whose row moves together with other rows. `None` if it leads out of the
-/// sheet.
-fn along(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
+/// Adjusts a reference in a formula whose row moves along with other rows. `None` if it goes out of bounds.
+fn shift_with_row(target: &Reference, from: usize, to: usize, rows: &Range<usize>) -> Option<Reference> {
     if let (Some(first), Some(last)) = (target.first.row, target.last.and_then(|last| last.row)) {
         let is_all = first.position <= rows.start && rows.end <= last.position + 1;
-        // A part of all rows stays a part of all rows. A sum up to the own row has only one `$`.
+        // A share of all rows must still cover all rows. A running sum has only one `$`.
         if is_all && first.absolute == last.absolute {
             return Some(*target);
         }
     }
-    let part = |part: Option<Part>| match part {
+    let part = |part: Option<AddressPart>| match part {
         Some(part) if !part.absolute && rows.contains(&part.position) => {
             let position = (part.position + to).checked_sub(from).filter(|at| *at < SHEET_ROWS_MAX)?;
-            Some(Some(Part { position, ..part }))
+            Some(Some(AddressPart { position, ..part }))
         }
         part => Some(part),
     };

@@ -3,20 +3,20 @@
 use shared::limits::{SHEET_LINES_AT_ONCE_MAX, SHEET_NAMES_MAX, TABLE_COLS_MAX, TABLES_MAX};
 
 use super::{CellRange, EditError, Position};
-use crate::{Axis, Cell, CellKey, Edit, Sheet, SheetDocument, Table, Typed, formula};
+use crate::{Axis, Cell, CellKey, SheetEdit, Sheet, SheetDocument, SheetTable, CellInput, formula};
 
-/// Maximum number of rows that are searched for the formulas of a new row.
+/// Maximum number of rows searched for formulas to copy into a new row.
 const MODEL_DISTANCE_MAX: usize = 100;
 
 impl SheetDocument {
-    /// Makes a table of a range whose first row has headings. It gets a free name. Totals stay below it.
+    /// Converts a range with a header row to a table with an unused name. Totals stay below it.
     ///
     /// # Errors
     ///
-    /// [`EditError::Table`] if the range has only one row or touches another table, [`EditError::TooLarge`]
+    /// [`EditError::Table`] if the range has only one row or overlaps another table, [`EditError::TooLarge`]
     /// if it is too wide or there are too many tables. Also if the sheet does not exist or the document is
     /// broken.
-    pub fn make_table(&mut self, sheet: &str, range: CellRange) -> Result<Edit, EditError> {
+    pub fn create_table(&mut self, sheet: &str, range: CellRange) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, range, "")?;
         let range = self.workbook.without_totals(self.sheet(sheet)?, range);
         let tables: usize = self.workbook.sheets().iter().map(|sheet| sheet.tables.len()).sum();
@@ -25,9 +25,9 @@ impl SheetDocument {
         }
         let name = (1..)
             .map(|number| format!("Table{number}"))
-            .find(|name| self.workbook.known_name(name).is_none());
+            .find(|name| self.workbook.canonical_name(name).is_none());
         let (style, color) = ("TableStyleMedium2".to_owned(), "#4f81bd".to_owned());
-        let table = Table {
+        let table = SheetTable {
             name: name.unwrap_or_default(),
             range,
             has_totals: false,
@@ -36,79 +36,79 @@ impl SheetDocument {
             columns: Vec::new(),
         };
         let mut edit = self.begin();
-        self.put_table(&mut edit, sheet, &table)?;
+        self.write_table(&mut edit, sheet, &table)?;
         Ok(edit)
     }
 
-    /// Gives other cells to a table.
-    pub(super) fn resize_table(&mut self, sheet: &str, table: &Table) -> Result<Edit, EditError> {
+    /// Changes a table's range.
+    pub(super) fn resize_table(&mut self, sheet: &str, table: &SheetTable) -> Result<SheetEdit, EditError> {
         self.check_table(sheet, table.range, &table.name)?;
         let mut edit = self.begin();
         let here = self.sheet(sheet)?;
-        let is_in_place = |old: &Table| {
+        let is_in_place = |old: &SheetTable| {
             old.name == table.name
                 && old.range.first_row == table.range.first_row
-                && old.range.touches(&table.range)
+                && old.range.overlaps(&table.range)
         };
         if here.tables.iter().any(is_in_place) {
             self.set_last_row(&mut edit, sheet, table)?;
         } else {
-            let stored = table.stored(here, &here.new_table_tag(table.range)).ok_or(EditError::Beyond)?;
-            self.put_names(&mut edit, vec![(table.name.clone(), stored)])?;
+            let stored = table.stored_formula(here, &here.new_table_tag(table.range)).ok_or(EditError::Beyond)?;
+            self.write_names(&mut edit, vec![(table.name.clone(), stored)])?;
         }
         Ok(edit)
     }
 
     /// Stores a table whose last row has changed. The ranges that grew with it follow.
-    fn set_last_row(&mut self, edit: &mut Edit, sheet: &str, table: &Table) -> Result<(), EditError> {
+    fn set_last_row(&mut self, edit: &mut SheetEdit, sheet: &str, table: &SheetTable) -> Result<(), EditError> {
         let tag = self.prepare_growth(edit, &table.name)?;
         let (here, old) = self.workbook.table(&table.name).ok_or(EditError::Table)?;
-        let (old, attached) = (old.clone(), self.attached(here));
+        let (old, attached) = (old.clone(), self.attached_ranges(here));
         if old.range.last_row < table.range.last_row {
-            self.untag_joining(edit, sheet, CellRange { first_row: old.range.last_row + 1, ..table.range })?;
+            self.untag_joining_rows(edit, sheet, CellRange { first_row: old.range.last_row + 1, ..table.range })?;
         }
         let last_row = table.data().unwrap_or(table.range).last_row;
-        self.put_mark(edit, sheet, &tag, last_row, true)?;
-        self.put_table(edit, sheet, table)?;
+        self.write_growth_mark(edit, sheet, &tag, last_row, true)?;
+        self.write_table(edit, sheet, table)?;
         // A mark cannot shorten a chart or a rule.
         let is_covering = |range: CellRange| range.rows() > 1 && old.is_covered_by(range);
-        self.put_attached(edit, sheet, &attached, |range| {
+        self.remap_attached(edit, sheet, &attached, |range| {
             is_covering(range).then_some(CellRange { last_row, ..range })
         })?;
         self.tag_table_ranges(edit, &table.name)
     }
 
-    /// Checks that the table with this name can have these cells.
+    /// Checks that the range is valid for the named table.
     fn check_table(&self, sheet: &str, range: CellRange, name: &str) -> Result<(), EditError> {
         let mut others = self.sheet(sheet)?.tables.iter().filter(|table| table.name != name);
-        if range.rows() < 2 || others.any(|table| table.range.touches(&range)) {
+        if range.rows() < 2 || others.any(|table| table.range.overlaps(&range)) {
             return Err(EditError::Table);
         }
         if range.cols() > TABLE_COLS_MAX { Err(EditError::TooLarge) } else { Ok(()) }
     }
 
-    pub(super) fn put_table(&mut self, edit: &mut Edit, sheet: &str, table: &Table) -> Result<(), EditError> {
+    pub(super) fn write_table(&mut self, edit: &mut SheetEdit, sheet: &str, table: &SheetTable) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let stored = table.stored(here, &here.table_tag(table)).ok_or(EditError::Beyond)?;
-        self.put_names(edit, vec![(table.name.clone(), stored)])
+        let stored = table.stored_formula(here, &here.table_tag(table)).ok_or(EditError::Beyond)?;
+        self.write_names(edit, vec![(table.name.clone(), stored)])
     }
 
-    /// Returns the names of the tables that may grow, each with the axis along which it may: the row below it
-    /// is empty and it has no totals, or the cell after its last heading is empty.
-    pub(super) fn open_tables(&self, sheet: &str) -> Vec<(String, Axis)> {
+    /// Returns the name and axis of each table that can expand: either the row below is empty and it has no
+    /// totals, or the cell after its last header is empty.
+    pub(super) fn expandable_tables(&self, sheet: &str) -> Vec<(String, Axis)> {
         let Some(here) = self.workbook.sheet(sheet) else { return Vec::new() };
         let is_empty = |at: Position| here.cell_at(at.row, at.col).is_none();
         let open = here.tables.iter().flat_map(|table| {
             let after = is_empty(Position { row: table.range.first_row, col: table.range.last_col + 1 });
-            let down = !table.has_totals && below(table.range).positions().all(is_empty);
+            let down = !table.has_totals && row_below(table.range).positions().all(is_empty);
             let axes = after.then_some(Axis::Col).into_iter().chain(down.then_some(Axis::Row));
             axes.map(|axis| (table.name.clone(), axis))
         });
         open.collect()
     }
 
-    /// Adds the columns after a table that an edit has given headings, unless they had other content.
-    fn widen(&self, here: &Sheet, mut table: Table, changed: &[CellKey]) -> Table {
+    /// Adds the columns after a table in which an edit entered headers, unless they had other content.
+    fn widen(&self, here: &Sheet, mut table: SheetTable, changed: &[CellKey]) -> SheetTable {
         let is_changed =
             |row, col| here.key_at(row, col).is_some_and(|key| changed.binary_search(&key).is_ok());
         loop {
@@ -125,11 +125,11 @@ impl SheetDocument {
         }
     }
 
-    /// Adds the rows below a table, or the columns after it, that an edit has filled. The empty cells of new
-    /// rows get the formulas that the whole column has.
-    pub(super) fn grow(
+    /// Expands a table over the adjacent rows or columns that an edit filled. Empty cells in new rows get
+    /// their column's formula.
+    pub(super) fn expand_table(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         (name, axis): (&str, Axis),
         changed: &[CellKey],
@@ -141,9 +141,9 @@ impl SheetDocument {
             if table.range == before {
                 return Ok(());
             }
-            // Undo must not bring back a table without its tag.
+            // Undo must not restore a table without its tag.
             self.prepare_growth(edit, name)?;
-            return self.put_table(edit, sheet, &table);
+            return self.write_table(edit, sheet, &table);
         }
         let is_new = |at: Position| {
             here.key_at(at.row, at.col)
@@ -151,8 +151,8 @@ impl SheetDocument {
         };
         let is_total = |at: Position| self.workbook.is_total(here, at, before);
         loop {
-            let next = below(table.range);
-            let is_taken = here.tables.iter().any(|other| other.range.touches(&next));
+            let next = row_below(table.range);
+            let is_taken = here.tables.iter().any(|other| other.range.overlaps(&next));
             if is_taken || !next.positions().any(is_new) || next.positions().any(is_total) {
                 break;
             }
@@ -163,15 +163,15 @@ impl SheetDocument {
         }
         let tag = self.prepare_growth(edit, name)?;
         let added = CellRange { first_row: before.last_row + 1, ..table.range };
-        self.untag_joining(edit, sheet, added)?;
-        self.put_mark(edit, sheet, &tag, table.range.last_row, true)?;
-        self.continue_from(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
+        self.untag_joining_rows(edit, sheet, added)?;
+        self.write_growth_mark(edit, sheet, &tag, table.range.last_row, true)?;
+        self.fill_new_rows(edit, sheet, added, (before.first_row + 1..=before.last_row).rev())
     }
 
-    /// Continues a table's columns in new rows. The models are the first of `old_rows` that are not blank.
-    fn continue_from(
+    /// Extends a table's columns into new rows, using the first non-blank `old_rows` as templates.
+    fn fill_new_rows(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         added: CellRange,
         old_rows: impl Iterator<Item = usize> + Clone,
@@ -182,18 +182,19 @@ impl SheetDocument {
         let mut filled = old_rows.clone().take(MODEL_DISTANCE_MAX).filter(is_filled);
         let Some(model) = filled.next().or(old_rows.clone().next()) else { return Ok(()) };
         let neighbour = filled.next();
-        self.continue_columns(edit, sheet, added, model, neighbour)
+        self.copy_template_row(edit, sheet, added, model, neighbour)
     }
 
-    /// Inserts rows. Inside a table they join the ranges that cover its columns, and get their formulas.
+    /// Inserts rows. Inside a table, they join the ranges that cover its columns and inherit the column
+    /// formulas.
     pub(super) fn insert_rows(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         at: usize,
         count: usize,
     ) -> Result<(), EditError> {
-        self.renew_relative_anchors(edit, sheet, at)?;
+        self.refresh_relative_anchors(edit, sheet, at)?;
         let here = self.sheet(sheet)?;
         let before = here.rows.at(at).ok_or(EditError::Beyond)?;
         let at_edge = here.tables.iter().filter_map(|table| {
@@ -206,21 +207,21 @@ impl SheetDocument {
         }
         self.insert_before(edit, sheet, Axis::Row, before, count)?;
         for (tag, is_bottom) in marks {
-            self.put_mark(edit, sheet, &tag, if is_bottom { at + count - 1 } else { at }, is_bottom)?;
+            self.write_growth_mark(edit, sheet, &tag, if is_bottom { at + count - 1 } else { at }, is_bottom)?;
         }
-        let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(Table::data).collect();
+        let all: Vec<CellRange> = self.sheet(sheet)?.tables.iter().filter_map(SheetTable::data).collect();
         for data in all.into_iter().filter(|data| (data.first_row..=data.last_row).contains(&at)) {
             let old = (data.first_row..at).rev().chain(at + count..=data.last_row);
             let added = CellRange { first_row: at, last_row: at + count - 1, ..data };
-            self.continue_from(edit, sheet, added, old)?;
+            self.fill_new_rows(edit, sheet, added, old)?;
         }
         Ok(())
     }
 
-    /// Takes the last row out of a table if a total was just typed into it. Its label had made it a row.
-    pub(super) fn release_total(
+    /// Removes the last row from a table if a total was just typed into it. Its label had made it a data row.
+    pub(super) fn detach_total_row(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         at: Position,
     ) -> Result<(), EditError> {
@@ -233,23 +234,23 @@ impl SheetDocument {
                 && self.workbook.is_total(here, at, table.range)
         });
         let Some(mut table) = table.cloned() else { return Ok(()) };
-        // The formulas of their columns would look like totals.
+        // The column formulas would look like totals.
         let row = CellRange { first_row: at.row, ..table.range };
         let copies = row.positions().filter(|at| self.workbook.is_filled_down(here, *at));
-        self.put_contents(edit, sheet, copies.map(|at| (at, Typed::Nothing)).collect())?;
+        self.write_contents(edit, sheet, copies.map(|at| (at, CellInput::Nothing)).collect())?;
         table.range.last_row -= 1;
         self.set_last_row(edit, sheet, &table)
     }
 
-    /// Copies a formula that was just typed to the rest of its column in a table, if that is empty.
+    /// Copies a newly entered formula to the rest of its table column, if that is empty.
     pub(super) fn fill_column(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         at: Position,
     ) -> Result<(), EditError> {
         let here = self.sheet(sheet)?;
-        let data = here.tables.iter().filter_map(Table::data).find(|data| data.contains((at.row, at.col)));
+        let data = here.tables.iter().filter_map(SheetTable::data).find(|data| data.contains((at.row, at.col)));
         let column =
             data.map(|data| CellRange { first_col: at.col, last_col: at.col, ..data }).filter(|column| {
                 column.rows() <= SHEET_LINES_AT_ONCE_MAX
@@ -258,14 +259,14 @@ impl SheetDocument {
                         .positions()
                         .all(|other| other == at || here.cell_at(other.row, other.col).is_none())
             });
-        column.map_or(Ok(()), |column| self.continue_columns(edit, sheet, column, at.row, None))
+        column.map_or(Ok(()), |column| self.copy_template_row(edit, sheet, column, at.row, None))
     }
 
-    /// Copies styles and formulas of the row `model` into the cells that have none. A formula is that of its
-    /// column only if the row `neighbour` has it too.
-    fn continue_columns(
+    /// Copies styles and formulas from row `model` into cells that have none. A formula counts as a column
+    /// formula only if row `neighbour` has it too.
+    fn copy_template_row(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         added: CellRange,
         model: usize,
@@ -284,17 +285,17 @@ impl SheetDocument {
             for row in added.first_row..=added.last_row {
                 let copy = formula.as_ref().filter(|_| here.cell_at(row, col).is_none());
                 let copy = copy.and_then(|formula| copied(formula, row));
-                formulas.extend(copy.map(|copy| (Position { row, col }, Typed::Formula(copy))));
+                formulas.extend(copy.map(|copy| (Position { row, col }, CellInput::Formula(copy))));
                 if style(row).is_none() && style(model).is_some() {
                     looks.push((Position { row, col }, style(model).cloned()));
                 }
             }
         }
-        self.put_entries(edit, sheet, formulas)?;
-        self.put_looks(edit, sheet, looks)
+        self.write_entries(edit, sheet, formulas)?;
+        self.replace_cell_styles(edit, sheet, looks)
     }
 }
 
-fn below(range: CellRange) -> CellRange {
+fn row_below(range: CellRange) -> CellRange {
     CellRange { first_row: range.last_row + 1, last_row: range.last_row + 1, ..range }
 }

@@ -2,14 +2,14 @@
 
 use super::*;
 use crate::document::genesis::FIRST_SHEET;
-use crate::{Cell, Edit, InputContext, Locale, format};
+use crate::{Cell, SheetEdit, InputContext, Locale, format};
 
 struct Fixture {
     document: SheetDocument,
 }
 
 fn at(cell: &str) -> Position {
-    Position::named(cell).unwrap()
+    Position::from_a1(cell).unwrap()
 }
 
 fn range(from: &str, to: &str) -> CellRange {
@@ -23,33 +23,33 @@ impl Fixture {
         Fixture { document }
     }
 
-    fn types(&mut self, cell: &str, text: &str) {
+    fn enter(&mut self, cell: &str, text: &str) {
         self.document.type_into(FIRST_SHEET, at(cell), text).unwrap();
     }
 
-    fn typed(&self, cell: &str) -> String {
+    fn input_at(&self, cell: &str) -> String {
         let workbook = self.document.workbook();
         let sheet = workbook.sheet(FIRST_SHEET).unwrap();
-        sheet.key_at(at(cell).row, at(cell).col).map(|key| workbook.typed(sheet, key)).unwrap_or_default()
+        sheet.key_at(at(cell).row, at(cell).col).map(|key| workbook.input_text(sheet, key)).unwrap_or_default()
     }
 
-    fn all(&self, cells: &[&str]) -> Vec<String> {
-        cells.iter().map(|cell| self.typed(cell)).collect()
+    fn inputs_at(&self, cells: &[&str]) -> Vec<String> {
+        cells.iter().map(|cell| self.input_at(cell)).collect()
     }
 
-    /// Returns a number as its cell shows it.
-    fn shows(&self, cell: &str) -> String {
+    /// Returns a cell's formatted number.
+    fn display_text(&self, cell: &str) -> String {
         let sheet = self.document.workbook().sheet(FIRST_SHEET).unwrap();
         let key = sheet.key_at(at(cell).row, at(cell).col).unwrap();
         match sheet.cell(key) {
-            Some(Cell::Number(number)) => format::show(*number, sheet.number_format(key), sheet.locale()),
+            Some(Cell::Number(number)) => format::format_value(*number, sheet.number_format(key), sheet.locale()),
             other => format!("{other:?}"),
         }
     }
 }
 
 #[test]
-fn a_cell_keeps_its_format_unless_it_would_show_something_else_than_was_typed() {
+fn cell_keeps_format_unless_it_misrepresents_the_input() {
     for (before, after, shows) in [
         ("$5", "7.25", "$7.25"),
         ("14.05.2026", "2026-02-14", "14.02.2026"),
@@ -67,14 +67,14 @@ fn a_cell_keeps_its_format_unless_it_would_show_something_else_than_was_typed() 
         ("5", "2.5", "2.5"),
     ] {
         let mut fixture = Fixture::new();
-        fixture.types("A1", before);
-        fixture.types("A1", after);
-        assert_eq!(fixture.shows("A1"), shows, "{after} over {before}");
+        fixture.enter("A1", before);
+        fixture.enter("A1", after);
+        assert_eq!(fixture.display_text("A1"), shows, "{after} over {before}");
     }
 }
 
 #[test]
-fn a_format_that_was_given_to_a_cell_stays() {
+fn explicit_format_is_preserved() {
     for (code, typed, shows) in [
         ("0", "2.5", "3"),
         ("0.00", "$1,200.5", "1200.50"),
@@ -84,20 +84,20 @@ fn a_format_that_was_given_to_a_cell_stays() {
         let mut fixture = Fixture::new();
         let give = |style: &mut crate::Style| style.number_format = Some(code.to_owned());
         fixture.document.restyle(FIRST_SHEET, range("A1", "A1"), give).unwrap();
-        fixture.types("A1", typed);
-        assert_eq!(fixture.shows("A1"), shows, "{typed} in {code}");
+        fixture.enter("A1", typed);
+        assert_eq!(fixture.display_text("A1"), shows, "{typed} in {code}");
     }
     let mut fixture = Fixture::new();
     fixture
         .document
         .restyle(FIRST_SHEET, range("A1", "A1"), |style| style.number_format = Some("@".into()))
         .unwrap();
-    fixture.types("A1", "12");
-    assert_eq!((fixture.typed("A1"), fixture.shows("A1")), ("12".into(), "Some(Text(\"12\"))".into()));
+    fixture.enter("A1", "12");
+    assert_eq!((fixture.input_at("A1"), fixture.display_text("A1")), ("12".into(), "Some(Text(\"12\"))".into()));
 }
 
 #[test]
-fn what_is_shown_for_changing_a_cell_changes_nothing_when_it_is_typed() {
+fn reentering_edit_text_changes_nothing() {
     for country in ["en_US", "de_DE", "fr_FR", "sv_SE"] {
         let mut fixture = Fixture::new();
         for text in [
@@ -113,57 +113,57 @@ fn what_is_shown_for_changing_a_cell_changes_nothing_when_it_is_typed() {
             "'12",
         ] {
             fixture.document.set_input_context(InputContext { locale: Locale::default(), year: None });
-            fixture.types("A1", text);
-            fixture.document.set_input_context(InputContext { locale: Locale::named(country), year: None });
-            let shown = fixture.typed("A1");
+            fixture.enter("A1", text);
+            fixture.document.set_input_context(InputContext { locale: Locale::from_name(country), year: None });
+            let shown = fixture.input_at("A1");
             let edit = fixture.document.type_into(FIRST_SHEET, at("A1"), &shown).unwrap();
-            assert_eq!(edit, Edit::default(), "{text} is shown as {shown} in {country}");
+            assert_eq!(edit, SheetEdit::default(), "{text} is shown as {shown} in {country}");
         }
     }
 }
 
 #[test]
-fn one_cell_is_pasted_into_all_that_are_selected_and_a_block_as_often_as_it_fits() {
+fn paste_tiles_cell_or_block_across_selection() {
     let mut fixture = Fixture::new();
-    fixture.types("A1", "=B1*2");
+    fixture.enter("A1", "=B1*2");
     let copied = fixture.document.copy(FIRST_SHEET, range("A1", "A1")).unwrap();
     fixture.document.paste(FIRST_SHEET, range("A2", "A4"), &copied).unwrap();
-    assert_eq!(fixture.all(&["A2", "A3", "A4", "A5"]), ["=B2*2", "=B3*2", "=B4*2", ""]);
-    fixture.types("B1", "x");
+    assert_eq!(fixture.inputs_at(&["A2", "A3", "A4", "A5"]), ["=B2*2", "=B3*2", "=B4*2", ""]);
+    fixture.enter("B1", "x");
     let copied = fixture.document.copy(FIRST_SHEET, range("A1", "B1")).unwrap();
     fixture.document.paste(FIRST_SHEET, range("C1", "F4"), &copied).unwrap();
-    assert_eq!(fixture.all(&["C1", "D1", "E4", "F4", "G1"]), ["=D1*2", "x", "=F4*2", "x", ""]);
+    assert_eq!(fixture.inputs_at(&["C1", "D1", "E4", "F4", "G1"]), ["=D1*2", "x", "=F4*2", "x", ""]);
     fixture.document.paste(FIRST_SHEET, range("H1", "J1"), &copied).unwrap();
-    assert_eq!(fixture.all(&["H1", "I1", "J1", "K1"]), ["=I1*2", "x", "", ""], "once where it does not fit");
+    assert_eq!(fixture.inputs_at(&["H1", "I1", "J1", "K1"]), ["=I1*2", "x", "", ""], "once where it does not fit");
     fixture.document.paste_text(FIRST_SHEET, range("A8", "A9"), "$5\n").unwrap();
-    assert_eq!((fixture.shows("A8"), fixture.shows("A9")), ("$5.00".into(), "$5.00".into()));
+    assert_eq!((fixture.display_text("A8"), fixture.display_text("A9")), ("$5.00".into(), "$5.00".into()));
 }
 
 #[test]
-fn a_copied_formula_reads_the_same_cells_although_rows_came_or_were_sorted_meanwhile() {
+fn copied_formula_survives_row_insert_or_sort_before_paste() {
     let mut fixture = Fixture::new();
     for (cell, text) in [("A1", "2"), ("A2", "1"), ("B5", "=$A$1+A5")] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
     let copied = fixture.document.copy(FIRST_SHEET, range("B5", "B5")).unwrap();
     fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
     fixture.document.paste(FIRST_SHEET, range("D6", "D7"), &copied).unwrap();
-    assert_eq!(fixture.all(&["D6", "D7"]), ["=$A$2+C6", "=$A$2+C7"]);
+    assert_eq!(fixture.inputs_at(&["D6", "D7"]), ["=$A$2+C6", "=$A$2+C7"]);
     let copied = fixture.document.copy(FIRST_SHEET, range("B6", "B6")).unwrap();
     fixture.document.sort_rows(FIRST_SHEET, range("A2", "A3"), &[2, 1]).unwrap();
     fixture.document.paste(FIRST_SHEET, range("D8", "D8"), &copied).unwrap();
-    assert_eq!(fixture.typed("D8"), "=$A$2+C8", "as in the cell itself");
-    // Its old text would read another cell now.
-    fixture.types("B6", "new");
+    assert_eq!(fixture.input_at("D8"), "=$A$2+C8", "as in the cell itself");
+    // Its old text would now reference a different cell.
+    fixture.enter("B6", "new");
     assert_eq!(fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied), Err(EditError::CopyAgain));
     let copied = fixture.document.copy(FIRST_SHEET, range("D8", "D8")).unwrap();
-    fixture.types("D8", "new");
+    fixture.enter("D8", "new");
     fixture.document.paste(FIRST_SHEET, range("D9", "D9"), &copied).unwrap();
-    assert_eq!(fixture.typed("D9"), "=$A$2+C9", "no row has moved");
+    assert_eq!(fixture.input_at("D9"), "=$A$2+C9", "no row has moved");
 }
 
 #[test]
-fn what_refers_to_cut_cells_follows_them_and_undo_takes_back_all_at_once() {
+fn references_follow_cut_cells_and_undo_in_one_step() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [
@@ -175,7 +175,7 @@ fn what_refers_to_cut_cells_follows_them_and_undo_takes_back_all_at_once() {
         ("C3", "=SUM(A1:A4)"),
         ("D1", "'=A1"),
     ] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
     fixture.document.type_into(&other, at("A1"), "=Sheet1!A3").unwrap();
     fixture.document.name_formula("Rate", "=A1").unwrap();
@@ -183,78 +183,78 @@ fn what_refers_to_cut_cells_follows_them_and_undo_takes_back_all_at_once() {
         let workbook = fixture.document.workbook();
         let sheet = workbook.sheet(&other).unwrap();
         let names: Vec<String> = workbook.names().map(|(_, formula)| formula).collect();
-        (workbook.typed(sheet, sheet.key_at(0, 0).unwrap()), names.concat())
+        (workbook.input_text(sheet, sheet.key_at(0, 0).unwrap()), names.concat())
     };
     let all = ["A1", "A2", "A3", "C1", "C2", "C3", "D1", "B2", "B3", "B4"];
-    let before = fixture.all(&all);
+    let before = fixture.inputs_at(&all);
 
     let cut = fixture.document.cut(FIRST_SHEET, range("A1", "A3")).unwrap();
-    assert_eq!(fixture.all(&all), before, "what is cut stays until it is pasted");
+    assert_eq!(fixture.inputs_at(&all), before, "what is cut stays until it is pasted");
     fixture.document.paste(FIRST_SHEET, range("B2", "B2"), &cut).unwrap();
     assert_eq!(
-        fixture.all(&all),
+        fixture.inputs_at(&all),
         ["", "", "", "=B2+$B$3", "=SUM(B2:B4)", "=SUM(A1:A4)", "'=A1", "5", "=B2*2", "=B3+B9"]
     );
     assert_eq!(of_other(&fixture), ("=Sheet1!B4".into(), "=Sheet1!$B$2".into()));
     fixture.document.undo().unwrap();
-    assert_eq!(fixture.all(&all), before);
+    assert_eq!(fixture.inputs_at(&all), before);
     assert_eq!(of_other(&fixture), ("=Sheet1!A3".into(), "=Sheet1!$A$1".into()));
     fixture.document.redo().unwrap();
     assert_eq!(of_other(&fixture), ("=Sheet1!B4".into(), "=Sheet1!$B$2".into()));
 }
 
 #[test]
-fn cut_cells_go_to_another_sheet_and_over_themselves() {
+fn cut_cells_move_across_sheets_and_onto_overlapping_range() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [("A1", "=A2+C1"), ("A2", "3"), ("C1", "=A1+A2")] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
     let cut = fixture.document.cut(FIRST_SHEET, range("A1", "A2")).unwrap();
     fixture.document.paste(FIRST_SHEET, range("A2", "A2"), &cut).unwrap();
-    assert_eq!(fixture.all(&["A1", "A2", "A3", "C1"]), ["", "=A3+C1", "3", "=A2+A3"]);
+    assert_eq!(fixture.inputs_at(&["A1", "A2", "A3", "C1"]), ["", "=A3+C1", "3", "=A2+A3"]);
     let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A3")).unwrap();
     let edit = fixture.document.paste(FIRST_SHEET, range("A2", "A2"), &cut).unwrap();
-    assert_eq!(edit, Edit::default(), "they are there already");
+    assert_eq!(edit, SheetEdit::default(), "they are there already");
 
     let cut = fixture.document.cut(FIRST_SHEET, range("A2", "A2")).unwrap();
     // The cell is changed and moved before it is pasted.
-    fixture.types("A2", "=A3*C1");
+    fixture.enter("A2", "=A3*C1");
     fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 0, 1).unwrap();
     fixture.document.paste(&other, range("B2", "B2"), &cut).unwrap();
     let workbook = fixture.document.workbook();
     let sheet = workbook.sheet(&other).unwrap();
-    assert_eq!(workbook.typed(sheet, sheet.key_at(1, 1).unwrap()), "=Sheet1!A4*Sheet1!C2");
-    assert_eq!(fixture.all(&["A3", "A4", "C2"]), ["", "3", "=Other!B2+A4"]);
+    assert_eq!(workbook.input_text(sheet, sheet.key_at(1, 1).unwrap()), "=Sheet1!A4*Sheet1!C2");
+    assert_eq!(fixture.inputs_at(&["A3", "A4", "C2"]), ["", "3", "=Other!B2+A4"]);
 }
 
 #[test]
-fn a_whole_column_is_copied_as_far_as_the_sheet_is_filled() {
+fn entire_column_is_copied_up_to_the_last_used_row() {
     let mut fixture = Fixture::new();
     for (cell, text) in [("A1", "1"), ("A3", "=A1"), ("B4", "x")] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
     let column =
         |col: usize| CellRange { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
     let copied = fixture.document.copy(FIRST_SHEET, column(0)).unwrap();
-    assert_eq!(copied.placed(column(2)), range("C1", "C4"));
+    assert_eq!(copied.paste_range(column(2)), range("C1", "C4"));
     fixture.document.paste(FIRST_SHEET, column(1), &copied).unwrap();
-    assert_eq!(fixture.all(&["B1", "B2", "B3", "B4"]), ["1", "", "=B1", ""]);
+    assert_eq!(fixture.inputs_at(&["B1", "B2", "B3", "B4"]), ["1", "", "=B1", ""]);
 }
 
 #[test]
-fn empty_rows_of_a_copied_column_stay_where_they_are() {
+fn copied_column_preserves_empty_rows() {
     let mut fixture = Fixture::new();
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "1\n\n3\n").unwrap();
-    assert_eq!(fixture.all(&["A1", "A2", "A3"]), ["1", "", "3"]);
+    assert_eq!(fixture.inputs_at(&["A1", "A2", "A3"]), ["1", "", "3"]);
     let html = "<table><tr><td sdval=\"1234.567\" sdnum=\"1033;0;#,##0.00\">1,234.57</td></tr></table>";
     assert!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), html).unwrap().is_some());
-    assert_eq!((fixture.typed("B1"), fixture.shows("B1")), ("1234.567".into(), "1,234.57".into()));
+    assert_eq!((fixture.input_at("B1"), fixture.display_text("B1")), ("1234.567".into(), "1,234.57".into()));
     assert_eq!(fixture.document.paste_html(FIRST_SHEET, range("B1", "B1"), "<p>words</p>").unwrap(), None);
 }
 
 #[test]
-fn what_refers_to_a_whole_column_follows_it_and_so_does_what_refers_to_empty_cells_in_it() {
+fn references_follow_moved_column_including_empty_cells() {
     let mut fixture = Fixture::new();
     let (other, _) = fixture.document.add_sheet(Some("Other")).unwrap();
     for (cell, text) in [
@@ -265,49 +265,49 @@ fn what_refers_to_a_whole_column_follows_it_and_so_does_what_refers_to_empty_cel
         ("F3", "=SUM(A:B)"),
         ("F4", "=SUM(2:2)"),
     ] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
     let column =
         |col| CellRange { first_row: 0, first_col: col, last_row: SHEET_ROWS_MAX - 1, last_col: col };
     let formulas = ["F1", "F2", "F3", "F4"];
     let cut = fixture.document.cut(FIRST_SHEET, column(1)).unwrap();
     assert_eq!(fixture.document.paste(FIRST_SHEET, range("C5", "C5"), &cut).unwrap_err(), EditError::Beyond);
-    fixture.types("B60", "typed after it was cut");
+    fixture.enter("B60", "typed after it was cut");
     fixture.document.paste(FIRST_SHEET, column(2), &cut).unwrap();
-    assert_eq!(fixture.all(&["B1", "B60", "C1", "C50", "C60"]), ["", "", "5", "7", "typed after it was cut"]);
-    assert_eq!(fixture.all(&formulas), ["=SUM(C:C)", "=SUM($C$1:C100)+C900", "=SUM(A:B)", "=SUM(2:2)"]);
+    assert_eq!(fixture.inputs_at(&["B1", "B60", "C1", "C50", "C60"]), ["", "", "5", "7", "typed after it was cut"]);
+    assert_eq!(fixture.inputs_at(&formulas), ["=SUM(C:C)", "=SUM($C$1:C100)+C900", "=SUM(A:B)", "=SUM(2:2)"]);
 
     fixture.document.type_into(&other, at("A200"), "replaced").unwrap();
     fixture.document.insert_dimension(&other, Axis::Row, 3, 1).unwrap();
     let cut = fixture.document.cut(FIRST_SHEET, column(2)).unwrap();
     fixture.document.paste(&other, range("A1", "A1"), &cut).unwrap();
     assert_eq!(
-        fixture.all(&formulas),
+        fixture.inputs_at(&formulas),
         ["=SUM(Other!A:A)", "=SUM(Other!$A$1:A100)+Other!A900", "=SUM(A:B)", "=SUM(2:2)"]
     );
-    assert_eq!(fixture.document.workbook().sheet(&other).unwrap().used(), (60, 1));
+    assert_eq!(fixture.document.workbook().sheet(&other).unwrap().used_extent(), (60, 1));
 }
 
 #[test]
-fn exact_numbers_are_pasted_over_percents_as_they_are() {
+fn exact_numbers_paste_unscaled_into_percent_cells() {
     let mut fixture = Fixture::new();
     for cell in ["A1", "A2", "A3", "A4"] {
-        fixture.types(cell, "10%");
+        fixture.enter(cell, "10%");
     }
     let html = "<table><tr><td sdval=\"5\" sdnum=\"1033;0;General\">5</td></tr>\
                 <tr><td sdval=\"0.25\" sdnum=\"1033;0;0%\">25%</td></tr></table>";
     fixture.document.paste_html(FIRST_SHEET, range("A1", "A1"), html).unwrap();
-    assert_eq!((fixture.shows("A1"), fixture.shows("A2")), ("5".into(), "25%".into()));
+    assert_eq!((fixture.display_text("A1"), fixture.display_text("A2")), ("5".into(), "25%".into()));
     fixture.document.paste_text(FIRST_SHEET, range("A3", "A3"), "5\n0.5").unwrap();
     assert_eq!(
-        (fixture.shows("A3"), fixture.shows("A4")),
+        (fixture.display_text("A3"), fixture.display_text("A4")),
         ("5%".into(), "50%".into()),
         "as if it were typed"
     );
 }
 
 #[test]
-fn all_rows_from_one_on_look_different_at_the_cost_of_those_above() {
+fn cost_of_styling_to_last_row_scales_with_rows_above() {
     let mut fixture = Fixture::new();
     let all = CellRange { last_row: SHEET_ROWS_MAX - 1, last_col: SHEET_COLS_MAX - 1, ..range("A1", "A1") };
     let column = CellRange { last_row: SHEET_ROWS_MAX - 1, ..range("B1", "B1") };
@@ -334,22 +334,22 @@ fn all_rows_from_one_on_look_different_at_the_cost_of_those_above() {
 }
 
 #[test]
-fn a_table_takes_a_new_heading_and_the_first_formula_fills_its_column() {
+fn new_header_expands_table_and_first_formula_fills_column() {
     let mut fixture = Fixture::new();
     let cells = |fixture: &Fixture| fixture.document.workbook().listed_names().next().unwrap().1;
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1\n2\n3").unwrap();
-    fixture.document.make_table(FIRST_SHEET, range("A1", "A4")).unwrap();
-    fixture.types("C3", "a remark");
-    fixture.types("B1", "Double");
-    fixture.types("C1", "Remarks");
+    fixture.document.create_table(FIRST_SHEET, range("A1", "A4")).unwrap();
+    fixture.enter("C3", "a remark");
+    fixture.enter("B1", "Double");
+    fixture.enter("C1", "Remarks");
     assert_eq!(cells(&fixture), "=Sheet1!$A$1:$B$4", "a column that had content stays outside");
-    fixture.types("B3", "=A3*2");
-    assert_eq!(fixture.all(&["B2", "B3", "B4", "B5"]), ["=A2*2", "=A3*2", "=A4*2", ""]);
+    fixture.enter("B3", "=A3*2");
+    assert_eq!(fixture.inputs_at(&["B2", "B3", "B4", "B5"]), ["=A2*2", "=A3*2", "=A4*2", ""]);
     fixture.document.undo().unwrap();
-    assert_eq!(fixture.all(&["B2", "B3", "B4"]), ["", "", ""]);
-    fixture.types("B2", "7");
-    fixture.types("B3", "=A3*2");
-    assert_eq!(fixture.typed("B4"), "", "the column was not empty");
+    assert_eq!(fixture.inputs_at(&["B2", "B3", "B4"]), ["", "", ""]);
+    fixture.enter("B2", "7");
+    fixture.enter("B3", "=A3*2");
+    assert_eq!(fixture.input_at("B4"), "", "the column was not empty");
 
     fixture.document.define_name(FIRST_SHEET, "table1", "=A1:C9").unwrap();
     assert_eq!(
@@ -360,31 +360,31 @@ fn a_table_takes_a_new_heading_and_the_first_formula_fills_its_column() {
 }
 
 #[test]
-fn a_row_that_is_inserted_above_the_totals_belongs_to_the_table() {
+fn row_inserted_above_totals_joins_the_table() {
     let mut fixture = Fixture::new();
     fixture.document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\tDouble\n1\n2\nTotal").unwrap();
     fixture.document.define_name(FIRST_SHEET, "Costs", "=TABLE(A1:B4,TRUE)").unwrap();
-    fixture.types("B2", "=A2*2");
+    fixture.enter("B2", "=A2*2");
     fixture.document.insert_dimension(FIRST_SHEET, Axis::Row, 3, 1).unwrap();
-    assert_eq!(fixture.all(&["B3", "B4", "B5"]), ["=A3*2", "=A4*2", ""]);
+    assert_eq!(fixture.inputs_at(&["B3", "B4", "B5"]), ["=A3*2", "=A4*2", ""]);
     assert_eq!(fixture.document.workbook().table("Costs").unwrap().1.data(), Some(range("A2", "B4")));
 }
 
 #[test]
-fn a_link_on_an_empty_cell_shows_its_address() {
+fn link_on_empty_cell_shows_its_url() {
     let mut fixture = Fixture::new();
-    fixture.types("A2", "Shop");
+    fixture.enter("A2", "Shop");
     let link = crate::StyleChange::Link(Some("mailto:ana@example.org".into()));
     for cell in ["A1", "A2"] {
         fixture.document.format(FIRST_SHEET, range(cell, cell), &link).unwrap();
     }
-    assert_eq!(fixture.all(&["A1", "A2"]), ["ana@example.org", "Shop"]);
+    assert_eq!(fixture.inputs_at(&["A1", "A2"]), ["ana@example.org", "Shop"]);
 }
 
 #[test]
-fn a_typed_link_gets_its_scheme() {
+fn typed_link_gets_a_default_scheme() {
     let links =
-        ["example.org/a:b", " ana@example.org", "#A.B!C1", "file:a.txt", "tea"].map(crate::style::typed_link);
+        ["example.org/a:b", " ana@example.org", "#A.B!C1", "file:a.txt", "tea"].map(crate::style::parse_link);
     assert_eq!(
         links.map(Option::unwrap_or_default),
         ["https://example.org/a:b", "mailto:ana@example.org", "#A.B!C1", "", ""]
@@ -392,30 +392,30 @@ fn a_typed_link_gets_its_scheme() {
 }
 
 #[test]
-fn charts_grow_with_their_table_and_a_later_one_lies_on_top() {
+fn charts_grow_with_their_table_and_newest_is_on_top() {
     let mut fixture = Fixture::new();
     fixture
         .document
         .paste_text(FIRST_SHEET, range("A1", "A1"), "Item\tPlan\tReal\na\t1\t2\nb\t3\t4")
         .unwrap();
-    fixture.document.make_table(FIRST_SHEET, range("A1", "C3")).unwrap();
+    fixture.document.create_table(FIRST_SHEET, range("A1", "C3")).unwrap();
     let insert = crate::ChartAction::InsertApart(vec![range("A1", "A3"), range("C1", "C3")]);
-    (0..10).for_each(|_| drop(fixture.document.act_on_charts(FIRST_SHEET, &insert).unwrap()));
-    fixture.types("A4", "c");
+    (0..10).for_each(|_| drop(fixture.document.apply_chart_action(FIRST_SHEET, &insert).unwrap()));
+    fixture.enter("A4", "c");
     let (workbook, sheet) = (fixture.document.workbook(), &fixture.document.workbook().sheets()[0]);
     let (_, chart) = sheet.charts().next().unwrap();
     assert_eq!(chart.range(sheet), Some(range("A1", "C4")));
-    assert_eq!(crate::formula::referred(&chart.series[0].cells[2], workbook).unwrap().1, range("C2", "C4"));
-    assert!(sheet.charts().map(|(_, chart)| chart.place(sheet)).is_sorted());
+    assert_eq!(crate::formula::resolve_range(&chart.series[0].cells[2], workbook).unwrap().1, range("C2", "C4"));
+    assert!(sheet.charts().map(|(_, chart)| chart.anchor_position(sheet)).is_sorted());
 }
 
 #[test]
-fn another_heading_is_a_change_of_names() {
+fn renaming_a_header_reports_a_name_change() {
     let mut document = Fixture::new().document;
     document.paste_text(FIRST_SHEET, range("A1", "A1"), "Price\n1").unwrap();
-    document.make_table(FIRST_SHEET, range("A1", "A2")).unwrap();
+    document.create_table(FIRST_SHEET, range("A1", "A2")).unwrap();
     let edits = [0, 1].map(|row| document.type_into(FIRST_SHEET, Position { row, col: 0 }, "Cost").unwrap());
-    assert_eq!(edits.map(|edit| edit.changes.contains(&crate::Change::Names)), [true, false]);
+    assert_eq!(edits.map(|edit| edit.changes.contains(&crate::WorkbookChange::Names)), [true, false]);
 }
 
 /// Returns a list of three costs in A1:B4, with more rows below it.
@@ -426,19 +426,19 @@ fn costs(more: &str) -> Fixture {
     fixture
 }
 
-/// Returns the cells of the first table, and those of the first chart.
+/// Returns the ranges of the first table and the first chart.
 fn table_and_chart(fixture: &Fixture) -> [CellRange; 2] {
     let sheet = &fixture.document.workbook().sheets()[0];
     [sheet.tables()[0].range, sheet.charts().next().unwrap().1.range(sheet).unwrap()]
 }
 
 fn add_chart_and_table(fixture: &mut Fixture, last: &str) {
-    fixture.document.act_on_charts(FIRST_SHEET, &crate::ChartAction::Insert(range("A2", "A2"))).unwrap();
-    fixture.document.make_table(FIRST_SHEET, range("A1", last)).unwrap();
+    fixture.document.apply_chart_action(FIRST_SHEET, &crate::ChartAction::Insert(range("A2", "A2"))).unwrap();
+    fixture.document.create_table(FIRST_SHEET, range("A1", last)).unwrap();
 }
 
 #[test]
-fn totals_are_no_rows_of_a_table_or_chart_but_running_sums_are() {
+fn tables_and_charts_exclude_totals_but_not_running_sums() {
     for (more, last) in [
         ("Total|=SUM(B2:B4)", "B4"),
         ("Total|=B2+B3+B4", "B4"),
@@ -457,18 +457,18 @@ fn totals_are_no_rows_of_a_table_or_chart_but_running_sums_are() {
 }
 
 #[test]
-fn a_total_that_is_typed_after_its_label_leaves_the_table() {
+fn total_typed_after_its_label_leaves_the_table() {
     for total in ["=SUM(B2:B4)", "=SUM(Table1[Cost])"] {
         let mut fixture = costs("");
         add_chart_and_table(&mut fixture, "B4");
-        fixture.types("A5", "Total");
-        fixture.types("B5", total);
+        fixture.enter("A5", "Total");
+        fixture.enter("B5", total);
         assert_eq!(table_and_chart(&fixture), [range("A1", "B4"); 2], "{total}");
     }
 }
 
 #[test]
-fn a_number_that_is_typed_above_a_total_counts() {
+fn total_includes_number_typed_above_it() {
     for (total, entry, due) in [
         ("=SUM(B2:B4)", "50", "=SUM(B2:B5)"),
         ("=SUMIF($A$2:$A$4,D1,B2:B4)", "50", "=SUMIF($A$2:$A$5,D1,B2:B5)"),
@@ -479,46 +479,46 @@ fn a_number_that_is_typed_above_a_total_counts() {
         ("=SUMPRODUCT(B2:B4,D1:D3)", "50", "=SUMPRODUCT(B2:B4,D1:D3)"),
     ] {
         let mut fixture = costs(&format!("|;Total|{total}"));
-        fixture.types("B5", entry);
-        assert_eq!(fixture.typed("B6"), due);
+        fixture.enter("B5", entry);
+        assert_eq!(fixture.input_at("B6"), due);
     }
     let mut fixture = costs("Left out|1;Total|=SUM(B2:B4)");
-    fixture.types("B5", "2");
-    assert_eq!(fixture.typed("B6"), "=SUM(B2:B4)");
+    fixture.enter("B5", "2");
+    assert_eq!(fixture.input_at("B6"), "=SUM(B2:B4)");
 }
 
 #[test]
-fn a_table_whose_totals_are_deleted_keeps_all_its_rows() {
+fn deleting_total_row_keeps_all_data_rows() {
     let mut document = costs("Total|1600").document;
-    let mut edit = document.make_table(FIRST_SHEET, range("A1", "B5")).unwrap();
-    let table = crate::Table { has_totals: true, ..document.workbook().table("Table1").unwrap().1.clone() };
-    document.put_table(&mut edit, FIRST_SHEET, &table).unwrap();
+    let mut edit = document.create_table(FIRST_SHEET, range("A1", "B5")).unwrap();
+    let table = crate::SheetTable { has_totals: true, ..document.workbook().table("Table1").unwrap().1.clone() };
+    document.write_table(&mut edit, FIRST_SHEET, &table).unwrap();
     document.delete_dimension(FIRST_SHEET, crate::Axis::Row, 4, 1).unwrap();
     assert_eq!(document.workbook().table("Table1").unwrap().1.data(), Some(range("A2", "B4")));
 }
 
 #[test]
-fn pasted_and_filled_amounts_count_too_and_undo_takes_the_total_back() {
+fn paste_and_fill_extend_totals_and_undo_reverts_them() {
     let mut fixture = costs("|;|;|;|;Total|=SUM(B2:B4)");
     fixture.document.paste_text(FIRST_SHEET, range("B6", "B6"), "1\n2").unwrap();
-    fixture.document.act(FIRST_SHEET, &crate::Action::Fill(range("B8", "B8"), crate::Axis::Row)).unwrap();
-    assert_eq!(fixture.typed("B9"), "=SUM(B2:B8)");
+    fixture.document.apply_action(FIRST_SHEET, &crate::SheetAction::Fill(range("B8", "B8"), crate::Axis::Row)).unwrap();
+    assert_eq!(fixture.input_at("B9"), "=SUM(B2:B8)");
     fixture.document.undo().unwrap();
-    assert_eq!(fixture.all(&["B8", "B9"]), ["", "=SUM(B2:B7)"]);
+    assert_eq!(fixture.inputs_at(&["B8", "B9"]), ["", "=SUM(B2:B7)"]);
 }
 
 #[test]
-fn a_row_of_totals_keeps_no_formula_of_a_column() {
+fn total_row_drops_column_formulas() {
     let mut fixture = costs("");
     add_chart_and_table(&mut fixture, "C4");
     for (cell, text) in [("C2", "=B2*2"), ("A5", "Total"), ("B5", "=SUM(B2:B4)")] {
-        fixture.types(cell, text);
+        fixture.enter(cell, text);
     }
-    assert_eq!(fixture.all(&["C4", "C5"]), ["=B4*2", ""]);
+    assert_eq!(fixture.inputs_at(&["C4", "C5"]), ["=B4*2", ""]);
 }
 
 #[test]
-fn the_section_of_a_row_lies_between_totals() {
+fn sections_are_bounded_by_totals() {
     let fixture = costs("Home|=SUM(B2:B4);Zoo|5;Bus|6;Fun|=SUM(B6:B7);All|=B5+B8");
     let workbook = fixture.document.workbook();
     let sections =

@@ -1,16 +1,16 @@
-//! Undo and redo. They take back one action, and never what others did:
+//! Undo and redo. They revert one action, and never another user's work:
 //!
-//! - A cell, a style or another entry that somebody has written since stays as it is.
-//! - A new row, column or sheet stays if somebody has written into it.
-//! - A sort or a move is taken back as a whole or not at all. It stays if somebody has written one of its
-//!   entries, or has sorted or moved lines of the same sheet and axis.
+//! - A cell, style or other entry that another user has since overwritten is left unchanged.
+//! - A new row, column or sheet is kept if another user has written to it.
+//! - A sort or move is undone completely or not at all. It is kept if another user has overwritten one of its
+//!   entries, or has sorted or moved along the same sheet and axis.
 //!
-//! The person is told if something stays ([`Edit::is_partial`]).
+//! The user is notified if anything is kept ([`SheetEdit::is_partial`]).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rustidocs_document::guard::Broken;
+use rustidocs_document::guard::EnginePanic;
 use rustidocs_document::roots::RESOLVED_CONFLICTS;
 use rustidocs_document::undo::{Direction, ListUndoEntry, Undo};
 use yrs::{ArrayRef, Map, Out, ReadTxn, TransactionMut};
@@ -23,31 +23,31 @@ use crate::document::read;
 use crate::document::undo_stacks::{Reordering, UndoEntry};
 use crate::grid::anchor::MARK;
 use crate::grid::move_log::Move;
-use crate::{CellKey, DimensionKey, Edit, Sheet, SheetDocument, SheetId, key};
+use crate::{CellKey, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId, key};
 
 impl SheetDocument {
-    /// Undoes the last of the author's own edits.
+    /// Undoes the author's most recent edit.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn undo(&mut self) -> Result<Edit, Broken> {
-        self.write_as(WriteKind::Undo, |document| document.go(Direction::Undo))
+    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    pub fn undo(&mut self) -> Result<SheetEdit, EnginePanic> {
+        self.write_as(WriteKind::Undo, |document| document.undo_or_redo(Direction::Undo))
     }
 
     /// Redoes the last undone edit.
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken already, or breaks during this change.
-    pub fn redo(&mut self) -> Result<Edit, Broken> {
-        self.go(Direction::Redo)
+    /// [`EnginePanic`] if the document is already broken or breaks during this change.
+    pub fn redo(&mut self) -> Result<SheetEdit, EnginePanic> {
+        self.undo_or_redo(Direction::Redo)
     }
 
-    /// Changes the order in the shared array of lines, and returns the step that undoes it.
+    /// Reorders the shared row or column array and returns the inverse step.
     pub(super) fn reorder(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         axis: Axis,
         change: impl FnOnce(&mut TransactionMut<'_>, &ArrayRef),
@@ -60,30 +60,30 @@ impl SheetDocument {
         Ok(undo.next(Direction::Undo))
     }
 
-    /// Marks the beginning or the end of a sort or a move. A large one takes several updates, and the history
-    /// must not offer a version in between.
+    /// Marks the start or end of a sort or move. A large one spans several updates, and the history must not
+    /// offer a version in between.
     pub(super) fn mark_moving(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         sheet: &str,
         is_moving: bool,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), EnginePanic> {
         self.without_undo(|document| {
             document.change(edit, |txn, sheets| {
-                if let Some(sheet) = read::part(txn, sheets, sheet) {
+                if let Some(sheet) = read::child_map(txn, sheets, sheet) {
                     sheet.insert(txn, key::MOVING, is_moving);
                 }
             })
         })
     }
 
-    fn go(&mut self, direction: Direction) -> Result<Edit, Broken> {
+    fn undo_or_redo(&mut self, direction: Direction) -> Result<SheetEdit, EnginePanic> {
         let Some((mut step, is_whole)) = self.undo_stacks.lock().pop(direction) else {
-            return Ok(Edit::default());
+            return Ok(SheetEdit::default());
         };
         let len = step.len();
-        self.spare_used(&mut step, direction);
-        let mut edit = Edit { is_partial: !is_whole || step.len() < len, ..Edit::default() };
+        self.skip_unsafe_deletions(&mut step, direction);
+        let mut edit = SheetEdit { is_partial: !is_whole || step.len() < len, ..SheetEdit::default() };
         let is_gone = |left: &Reordering| self.workbook.sheet(&left.sheet).is_none();
         edit.is_partial |= step.reordering.as_ref().is_some_and(is_gone);
         edit.is_partial |= step.sort.as_ref().is_some_and(|(sheet, slots)| self.is_any_deleted(sheet, slots));
@@ -98,17 +98,17 @@ impl SheetDocument {
         if !step.writes.keys().any(|path| *path[0] == *RESOLVED_CONFLICTS) {
             self.confirm_restored(&mut edit)?;
         }
-        self.undo_stacks.lock().went(direction, step);
+        self.undo_stacks.lock().push_inverse(direction, step);
         for (sheet, slots) in held {
-            if let Err(EditError::Broken(broken)) = self.hold(&mut edit, &sheet, slots) {
+            if let Err(EditError::Broken(broken)) = self.hold_slots(&mut edit, &sheet, slots) {
                 return Err(broken);
             }
         }
         Ok(edit)
     }
 
-    /// Returns true if the sheet, or the row in one of the slots, is deleted. Undoing a sort would take that
-    /// row to another slot, and hide the cells beside it there.
+    /// Returns true if the sheet, or the row in one of the slots, is deleted. Undoing a sort would move that
+    /// row to another slot and hide the cells beside it there.
     fn is_any_deleted(&self, sheet: &str, slots: &[DimensionKey]) -> bool {
         self.workbook.sheet(sheet).map(Sheet::rows).is_none_or(|rows| {
             slots.iter().any(|slot| rows.position(rows.arrangement().rows.row(*slot)).is_none())
@@ -122,16 +122,16 @@ impl SheetDocument {
             let rows = self.workbook.sheet(sheet).filter(|_| **part == *key::ROW_ATTRIBUTES)?.rows();
             let keys =
                 writes.iter().filter(|write| write.value.is_some()).filter_map(|it| it.key.rsplit_once('/'));
-            let lines = keys.filter(|(_, name)| *name == DELETED).filter_map(|(id, _)| rows.line(id));
+            let lines = keys.filter(|(_, name)| *name == DELETED).filter_map(|(id, _)| rows.key_for_id(id));
             Some((sheet.clone(), lines.map(|line| rows.arrangement().rows.slot(line)).collect()))
         });
         let moved = step.reordering.as_ref().filter(|it| it.axis == Axis::Row);
         deleted.chain(moved.map(|it| (it.sheet.clone(), it.moved.slots.iter().copied().collect()))).collect()
     }
 
-    /// Keeps a step from deleting the last sheet, and new sheets and lines with content. The author's own
-    /// later steps are undone by now, so that content is not theirs.
-    fn spare_used(&self, step: &mut UndoEntry, direction: Direction) {
+    /// Stops a step from deleting the last sheet, or new sheets, rows and columns that have content. The
+    /// author's later steps are already undone, so that content is another user's.
+    fn skip_unsafe_deletions(&self, step: &mut UndoEntry, direction: Direction) {
         let removes_new = step.adds && direction == Direction::Undo;
         // The step itself may have filled its new rows.
         let cells = step
@@ -150,8 +150,8 @@ impl SheetDocument {
                     if removes_new && [key::ROW_ATTRIBUTES, key::COL_ATTRIBUTES].contains(&&**part) =>
                 {
                     let axis = if **part == *key::ROW_ATTRIBUTES { Axis::Row } else { Axis::Col };
-                    let used = used_lines(sheet, axis, &own);
-                    let line = |key: &str| sheet.dimension(axis).line(key.rsplit_once('/')?.0);
+                    let used = used_dimension_keys(sheet, axis, &own);
+                    let line = |key: &str| sheet.dimension(axis).key_for_id(key.rsplit_once('/')?.0);
                     let len = writes.len();
                     writes.retain(|write| line(&write.key).is_none_or(|line| !used.contains(&line)));
                     if writes.len() < len {
@@ -164,19 +164,19 @@ impl SheetDocument {
         }
     }
 
-    /// Carries out a step with a new order, and makes it the way back.
+    /// Applies a reordering step and turns it into its inverse.
     fn restore_order(
         &mut self,
-        edit: &mut Edit,
+        edit: &mut SheetEdit,
         step: &mut UndoEntry,
         left: Reordering,
-    ) -> Result<(), Broken> {
+    ) -> Result<(), EnginePanic> {
         let Reordering { sheet, axis, moved, key, step: back } = left;
         let array = self.document.read(|txn| order(txn, &self.sheets, &sheet, axis))?;
         let Some(array) = array else { return Ok(()) };
         self.mark_moving(edit, &sheet, true)?;
         let mut undo = Undo::new(&self.document, &array, Some(back));
-        let update = undo.go(Direction::Undo, &mut self.document)?;
+        let update = undo.apply_step(Direction::Undo, &mut self.document)?;
         let back = undo.next(Direction::Redo);
         drop(undo);
         edit.updates.extend(update);
@@ -185,14 +185,14 @@ impl SheetDocument {
         let log = |document: &mut Self| document.log_move(edit, (&sheet, axis), &key, moved.clone());
         // Neither undo nor redo re-anchors the ranges that others have written since, so neither confirms
         // them.
-        self.write_as(WriteKind::Undo, log).map_err(|_| Broken)?;
+        self.write_as(WriteKind::Undo, log).map_err(|_| EnginePanic)?;
         self.mark_moving(edit, &sheet, false)?;
         step.reordering = back.map(|step| Reordering { sheet, axis, moved, key, step });
         Ok(())
     }
 
-    /// Exchanges the values of a step with those of the document.
-    fn swap_entries(&mut self, edit: &mut Edit, step: &mut UndoEntry) -> Result<(), Broken> {
+    /// Swaps a step's values with the document's.
+    fn swap_entries(&mut self, edit: &mut SheetEdit, step: &mut UndoEntry) -> Result<(), EnginePanic> {
         self.change(edit, |txn, _| {
             for (path, writes) in &mut step.writes {
                 let Some(map) = map_at(txn, path) else { continue };
@@ -214,15 +214,15 @@ impl SheetDocument {
 
 fn map_at(txn: &impl ReadTxn, path: &[Arc<str>]) -> Option<yrs::MapRef> {
     let (root, keys) = path.split_first()?;
-    keys.iter().try_fold(txn.get_map(root.clone())?, |map, key| read::part(txn, &map, key))
+    keys.iter().try_fold(txn.get_map(root.clone())?, |map, key| read::child_map(txn, &map, key))
 }
 
 fn is_blank(sheet: &Sheet) -> bool {
-    sheet.touched() == (0, 0) && sheet.charts().next().is_none() && sheet.rules().is_empty()
+    sheet.touched_extent() == (0, 0) && sheet.charts().next().is_none() && sheet.rules().is_empty()
 }
 
-/// Returns the lines in which people see content or notes, ignoring the cells with the given stored keys.
-pub(super) fn used_lines(sheet: &Sheet, axis: Axis, ignored: &BTreeSet<Arc<str>>) -> BTreeSet<DimensionKey> {
+/// Returns the rows or columns with visible content or notes, ignoring the cells with the given stored keys.
+pub(super) fn used_dimension_keys(sheet: &Sheet, axis: Axis, ignored: &BTreeSet<Arc<str>>) -> BTreeSet<DimensionKey> {
     let cells =
         sheet.cells.keys().filter(|key| ignored.is_empty() || !ignored.contains(&shared_key(sheet, *key)));
     let cells = cells.chain(sheet.notes.keys().copied());

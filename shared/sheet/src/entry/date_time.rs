@@ -1,17 +1,17 @@
-//! Dates and times as people write them.
+//! Parses user-entered dates and times.
 
 use super::InputContext;
 use super::number::split_sign;
 use crate::format::calendar::{self, DAY, DateTimeSerial};
 use crate::locale::{DateOrder, Locale};
 
-/// Years with two digits below this number are in this century.
+/// Two-digit years below this are in the current century.
 const CENTURY_SPLIT: i32 = 30;
-/// Maximum number of digits in the hours of a duration.
+/// Maximum number of hour digits in a duration.
 const HOUR_DIGITS_MAX: usize = 4;
-/// Longest date with its time, bytes. In longer texts a date is not looked for at every space.
+/// Maximum length of a date and time, in bytes. Longer strings are not probed for a date at every space.
 const DATE_TIME_BYTES_MAX: usize = 100;
-/// English names of months, which are read in every locale.
+/// English month names, accepted in every locale.
 const ENGLISH: [&str; 12] = [
     "January",
     "February",
@@ -27,7 +27,7 @@ const ENGLISH: [&str; 12] = [
     "December",
 ];
 
-/// Reads a date, a time or both as a number, with the format in which it is written.
+/// Parses a date, a time or both into a serial number and the format it was written in.
 pub(super) fn read(text: &str, context: &InputContext) -> Option<(f64, Option<String>)> {
     if text.len() > DATE_TIME_BYTES_MAX || !text.bytes().any(|letter| letter.is_ascii_digit()) {
         return None;
@@ -36,10 +36,10 @@ pub(super) fn read(text: &str, context: &InputContext) -> Option<(f64, Option<St
         .or_else(|| date(text, context))
         .or_else(|| date_and_time(text, context))
         .or_else(|| signed_time(text, &context.locale))?;
-    Some((DateTimeSerial { milliseconds }.number(), Some(format)))
+    Some((DateTimeSerial { milliseconds }.to_number(), Some(format)))
 }
 
-/// `-1:30` and `+0:45`: hours in somebody's balance.
+/// Parses a signed time balance, such as `-1:30` or `+0:45`.
 fn signed_time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let (sign, size) = split_sign(text)?;
     let (milliseconds, format) = time(size, locale)?;
@@ -56,7 +56,7 @@ fn date_and_time(text: &str, context: &InputContext) -> Option<(i64, String)> {
     })
 }
 
-/// Reads a time: `14:30`, `9:05:30`, `12:30:15.250`, `3:30 PM`, `3 pm`. `27:30` is a duration.
+/// Parses a time: `14:30`, `9:05:30`, `12:30:15.250`, `3:30 PM`, `3 pm`. `27:30` is a duration.
 fn time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let lower = text.to_ascii_lowercase();
     let half =
@@ -67,7 +67,7 @@ fn time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     let two = |text: &str| (text.len() == 2).then(|| digits(text).filter(|number| *number < 60)).flatten();
     let minutes = match parts.next() {
         Some(minutes) => Some(two(minutes)?),
-        // An hour alone needs AM or PM.
+        // A bare hour requires AM or PM.
         None => half.map(|_| None)?,
     };
     let (seconds, fraction) = match parts.next() {
@@ -109,15 +109,15 @@ fn time(text: &str, locale: &Locale) -> Option<(i64, String)> {
     Some((milliseconds, format))
 }
 
-/// Part of a date.
+/// A token in a date.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Piece<'a> {
+enum DateToken<'a> {
     Number(&'a str),
     Word(&'a str),
     Between(&'a str),
 }
 
-fn pieces(text: &str) -> Vec<Piece<'_>> {
+fn tokenize(text: &str) -> Vec<DateToken<'_>> {
     let kind = |letter: char| match letter {
         _ if letter.is_ascii_digit() => 0,
         _ if letter.is_alphabetic() => 1,
@@ -129,15 +129,15 @@ fn pieces(text: &str) -> Vec<Piece<'_>> {
         let next = at + letter.len_utf8();
         if text[next..].chars().next().map(kind) != Some(kind(letter)) {
             let piece = &text[start..next];
-            pieces.push([Piece::Number(piece), Piece::Word(piece), Piece::Between(piece)][kind(letter)]);
+            pieces.push([DateToken::Number(piece), DateToken::Word(piece), DateToken::Between(piece)][kind(letter)]);
             start = next;
         }
     }
     pieces
 }
 
-/// Parts of a date as they were written. The month also has its letters in the number format.
-struct Written<'a> {
+/// Date components as written. The month also carries its format code.
+struct DateParts<'a> {
     day: Option<&'a str>,
     month: (u32, String),
     year: Option<&'a str>,
@@ -145,7 +145,7 @@ struct Written<'a> {
 
 fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     use Piece::{Between, Number, Word};
-    let pieces = pieces(text);
+    let pieces = tokenize(text);
     let locale = &context.locale;
     match pieces[..] {
         // Czechs write 14. 2. 2026, Croats 14.2.2026. and Hungarians 2026. 02. 14.
@@ -154,56 +154,56 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
                 && (end.is_empty() || *end == [Between(".")] && one.len().max(three.len()) == 4) =>
         {
             let sign_alone = if sign == ". " { "." } else { sign };
-            numbers(one, two, three, sign_alone, locale)
+            order_components(one, two, three, sign_alone, locale)
                 .and_then(|(written, order)| finish(&written, order, sign, context))
         }
         // 14.5.
         [Number(day), Between("."), Number(month), Between(".")]
             if locale.date_separator == '.' && locale.order == DateOrder::DayMonthYear =>
         {
-            finish(&numeric(day, month, None)?, DateOrder::DayMonthYear, ".", context)
+            finish(&numeric_parts(day, month, None)?, DateOrder::DayMonthYear, ".", context)
         }
         // 3/4 is a date in every spreadsheet.
         [Number(one), Between("/"), Number(two)] if locale.date_separator == '/' => match locale.order {
-            DateOrder::DayMonthYear => finish(&numeric(one, two, None)?, locale.order, "/", context),
-            _ => finish(&numeric(two, one, None)?, locale.order, "/", context),
+            DateOrder::DayMonthYear => finish(&numeric_parts(one, two, None)?, locale.order, "/", context),
+            _ => finish(&numeric_parts(two, one, None)?, locale.order, "/", context),
         },
         // 14 Feb 2026, 14. Februar, 14-Feb-26
         [Number(day), Between(sign), Word(month), Between(again), Number(year)]
-            if is_loose(sign)
-                && is_loose(again)
+            if is_loose_separator(sign)
+                && is_loose_separator(again)
                 && (sign.trim() == again.trim() || sign == ". " || again == ". ") =>
         {
-            let written = Written { day: Some(day), month: named(month, locale)?, year: Some(year) };
+            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(
                 &written,
                 DateOrder::DayMonthYear,
-                // 14 févr. 2026 has an abbreviation in it.
+                // 14 févr. 2026 contains an abbreviation.
                 if again.trim().is_empty() || again == ". " { sign } else { again },
                 context,
             )
         }
         [Number(day), Between(sign @ (" " | ". " | "\u{a0}")), Word(month)] => {
-            let written = Written { day: Some(day), month: named(month, locale)?, year: None };
+            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: None };
             finish(&written, DateOrder::DayMonthYear, sign, context)
         }
         // February 14, 2026
         [Word(month), Between(" " | ". "), Number(day), Between(", " | " "), Number(year)]
             if year.len() == 4 =>
         {
-            let written = Written { day: Some(day), month: named(month, locale)?, year: Some(year) };
+            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: Some(year) };
             finish(&written, DateOrder::MonthDayYear, " ", context)
         }
         // Feb 14; `Sep-2` is a gene.
         [Word(month), Between(" " | ". "), Number(day)]
             if day.len() <= 2 && locale.order == DateOrder::MonthDayYear =>
         {
-            let written = Written { day: Some(day), month: named(month, locale)?, year: None };
+            let written = DateParts { day: Some(day), month: month_by_name(month, locale)?, year: None };
             finish(&written, DateOrder::MonthDayYear, " ", context)
         }
         // Feb 2026
         [Word(month), Between(" " | ". " | "-"), Number(year)] if year.len() == 4 => finish(
-            &Written { day: None, month: named(month, locale)?, year: Some(year) },
+            &DateParts { day: None, month: month_by_name(month, locale)?, year: Some(year) },
             DateOrder::DayMonthYear,
             " ",
             context,
@@ -212,18 +212,18 @@ fn date(text: &str, context: &InputContext) -> Option<(i64, String)> {
     }
 }
 
-/// Finds day, month and year among three numbers.
-fn numbers<'a>(
+/// Assigns three numbers to day, month and year.
+fn order_components<'a>(
     one: &'a str,
     two: &'a str,
     three: &'a str,
     sign: &str,
     locale: &Locale,
-) -> Option<(Written<'a>, DateOrder)> {
+) -> Option<(DateParts<'a>, DateOrder)> {
     let order = match (one.len(), three.len(), sign) {
         (4, _, "-" | "/") => DateOrder::YearMonthDay,
         (4, _, ".") if locale.order == DateOrder::YearMonthDay => DateOrder::YearMonthDay,
-        // A date with points starts with the day in every country.
+        // Dot-separated dates start with the day in every locale.
         (_, 2 | 4, ".") => DateOrder::DayMonthYear,
         (_, 4, "-" | "/") => locale.order,
         (_, 2, "/" | "-") if sign.starts_with(locale.date_separator) => locale.order,
@@ -235,18 +235,18 @@ fn numbers<'a>(
         DateOrder::DayMonthYear => (one, two, three),
         DateOrder::MonthDayYear => (two, one, three),
     };
-    Some((numeric(day, month, Some(year))?, order))
+    Some((numeric_parts(day, month, Some(year))?, order))
 }
 
-fn numeric<'a>(day: &'a str, month: &'a str, year: Option<&'a str>) -> Option<Written<'a>> {
+fn numeric_parts<'a>(day: &'a str, month: &'a str, year: Option<&'a str>) -> Option<DateParts<'a>> {
     // The format has two digits if both numbers do, as in 04.05. and 14.12.
     let padded = day.len() == 2 && month.len() == 2;
     let number = digits(month).filter(|_| month.len() <= 2)?;
-    Some(Written { day: Some(day), month: (number as u32, if padded { "mm" } else { "m" }.to_owned()), year })
+    Some(DateParts { day: Some(day), month: (number as u32, if padded { "mm" } else { "m" }.to_owned()), year })
 }
 
-/// Returns the month with this name, and its letters in a number format.
-fn named(name: &str, locale: &Locale) -> Option<(u32, String)> {
+/// Looks up a month by name and returns it with its format code.
+fn month_by_name(name: &str, locale: &Locale) -> Option<(u32, String)> {
     let name = name.to_lowercase();
     let is = |known: &str| known.to_lowercase().trim_end_matches('.') == name;
     let among = |names: &[&str]| names.iter().position(|known| is(known));
@@ -258,12 +258,12 @@ fn named(name: &str, locale: &Locale) -> Option<(u32, String)> {
     Some((month as u32 + 1, letters.to_owned()))
 }
 
-fn is_loose(sign: &str) -> bool {
+fn is_loose_separator(sign: &str) -> bool {
     matches!(sign, " " | "-" | "/" | "." | ". " | "\u{a0}")
 }
 
 fn finish(
-    written: &Written<'_>,
+    written: &DateParts<'_>,
     order: DateOrder,
     sign: &str,
     context: &InputContext,
@@ -278,7 +278,7 @@ fn finish(
         Some(_) => return None,
     };
     let day = written.day.map_or(Some(1), |day| digits(day).filter(|_| day.len() <= 2))?;
-    let number = calendar::day(year, written.month.0, u32::try_from(day).ok()?)?;
+    let number = calendar::date_serial(year, written.month.0, u32::try_from(day).ok()?)?;
     let (month, is_named) = (&written.month.1, written.month.1.len() > 2);
     let day_letters = match written.day {
         Some(day) if month == "mm" || is_named && day.starts_with('0') => "dd",

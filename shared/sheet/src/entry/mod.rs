@@ -1,82 +1,80 @@
-//! Converts typed text to a value, as every spreadsheet does. The value is never different from the one that
-//! the person meant.
+//! Parses user input into a value, as any spreadsheet does, but never into one that the user did not mean.
 //!
-//! Text with two possible meanings is read in the format of the person's country. Text with only one meaning
-//! is read everywhere in the same way (`39,50` means thousands in no country). Numbers that would lose
-//! digits, phone numbers, and dates that do not exist stay texts.
+//! Ambiguous input is parsed in the user's locale. Unambiguous input is parsed the same everywhere (`39,50`
+//! is not a thousands grouping in any locale). Phone numbers, nonexistent dates and numbers that would lose
+//! digits remain text.
 //!
 //! # Layout
 //!
-//! - `number`: numbers, amounts, percentages. `date_time`: dates and times.
-//! - `signs`: finds the decimal sign and the order of dates that several texts have in common.
-//! - `again`: converts a value to the text that must be typed to get it.
+//! - `number`: numbers, currency, percentages. `date_time`: dates and times.
+//! - `infer_locale`: infers the decimal separator and date order shared by several inputs.
+//! - `edit_text`: converts a value back to the input that produces it.
 
-mod again;
+mod edit_text;
 mod date_time;
 mod number;
-mod signs;
+mod infer_locale;
 
-pub(super) use again::again;
+pub(super) use edit_text::to_input_text;
 
 use super::locale::Locale;
 
-/// Content that was typed into a cell.
+/// Parsed cell input.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Typed {
-    /// An empty text, which clears the cell.
+pub enum CellInput {
+    /// Empty input, which clears the cell.
     Nothing,
-    /// A number, a date or a time, with the format in which it was typed if it is not plain.
+    /// A number, date or time, with the format it was typed in, if any.
     Number(f64, Option<String>),
-    /// A text.
+    /// Text.
     Text(String),
     /// TRUE or FALSE.
     Bool(bool),
-    /// A formula as it is shown, with its `=`.
+    /// A formula in display form, including the `=`.
     Formula(String),
 }
 
-/// Country and year in which a text is typed. They affect its meaning.
+/// The locale and year used to interpret input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct InputContext {
-    /// Formats of numbers and dates.
+    /// Number and date conventions.
     pub locale: Locale,
-    /// Year for dates that are typed without one. With `None`, these stay texts.
+    /// Year for dates typed without one. If `None`, they remain text.
     pub year: Option<i32>,
 }
 
-impl Typed {
-    /// Parses typed text: `=` starts a formula, and `'` a text with any content. Then TRUE and FALSE,
-    /// numbers, dates and times are tried.
-    pub fn parse(text: &str, context: &InputContext) -> Typed {
-        Typed::read(text, &signs::agreed(context, &[text]))
+impl CellInput {
+    /// Parses input: `=` starts a formula and `'` starts literal text. Otherwise tries TRUE and FALSE,
+    /// numbers, dates and times.
+    pub fn parse(text: &str, context: &InputContext) -> CellInput {
+        CellInput::read(text, &infer_locale::infer_context(context, &[text]))
     }
 
-    /// Parses several texts together, such as a column of amounts. One of them may show the meaning of the
-    /// others.
-    pub fn parse_all(texts: &[&str], context: &InputContext) -> Vec<Typed> {
-        let context = signs::agreed(context, texts);
-        let typed = texts.iter().map(|text| match Typed::read(text, &context) {
-            // It may be written in another way than the others.
-            Typed::Text(_) => Typed::parse(text, &context),
+    /// Parses several inputs together, such as a column of amounts, since one may disambiguate the others.
+    pub fn parse_all(texts: &[&str], context: &InputContext) -> Vec<CellInput> {
+        let context = infer_locale::infer_context(context, texts);
+        let typed = texts.iter().map(|text| match CellInput::read(text, &context) {
+            // It may use a different notation from the others.
+            CellInput::Text(_) => CellInput::parse(text, &context),
             typed => typed,
         });
         typed.collect()
     }
 
-    fn read(text: &str, context: &InputContext) -> Typed {
+    fn read(text: &str, context: &InputContext) -> CellInput {
         if let Some(rest) = text.strip_prefix('\'') {
-            return Typed::Text(rest.to_owned());
+            return CellInput::Text(rest.to_owned());
         }
         let trimmed = text.trim();
         match trimmed {
-            "" => return Typed::Nothing,
-            _ if trimmed.len() > 1 && trimmed.starts_with('=') => return Typed::Formula(trimmed.to_owned()),
-            _ if trimmed.eq_ignore_ascii_case("true") => return Typed::Bool(true),
-            _ if trimmed.eq_ignore_ascii_case("false") => return Typed::Bool(false),
+            "" => return CellInput::Nothing,
+            _ if trimmed.len() > 1 && trimmed.starts_with('=') => return CellInput::Formula(trimmed.to_owned()),
+            _ if trimmed.eq_ignore_ascii_case("true") => return CellInput::Bool(true),
+            _ if trimmed.eq_ignore_ascii_case("false") => return CellInput::Bool(false),
             _ => {}
         }
         let number = number::read(trimmed, &context.locale).or_else(|| date_time::read(trimmed, context));
-        number.map_or_else(|| Typed::Text(text.to_owned()), |(number, format)| Typed::Number(number, format))
+        number.map_or_else(|| CellInput::Text(text.to_owned()), |(number, format)| CellInput::Number(number, format))
     }
 }
 

@@ -1,18 +1,18 @@
-//! Numbers, amounts and percentages as people write them.
+//! Parses user-entered numbers, currency amounts and percentages.
 
 use crate::locale::Locale;
 
-/// Integers from this number on lose digits in a 64-bit float.
+/// Integers this large or larger lose precision in a 64-bit float.
 const EXACT_INTEGERS: u64 = 1 << 53;
-/// An integer with a plus sign and at least this number of digits is a phone number.
+/// An integer with a plus sign and at least this many digits is a phone number.
 const PHONE_DIGITS: usize = 8;
-/// Minimum number of decimal digits of an amount.
+/// Minimum decimal places for a currency amount.
 const AMOUNT_PLACES: usize = 2;
-/// Digits of a whole number, a numerator or a denominator in `1 3/4`.
+/// Maximum digits in the integer part, numerator or denominator of `1 3/4`.
 const FRACTION_DIGITS_MAX: usize = 3;
 
-/// Currency symbols, and codes of ISO 4217 that are neither units nor words. If one is the start of another,
-/// the longer one comes first.
+/// Currency symbols, and ISO 4217 codes that are neither units nor words. Where one is a prefix of another,
+/// the longer comes first.
 const CURRENCIES: &[&str] = &[
     "US$", "R$", "A$", "C$", "zł", "Kč", "kr.", "kr", "Fr.", "Rs.", "Rs", "TL", "AED", "ARS", "AUD", "BGN",
     "BRL", "CAD", "CHF", "CLP", "CNY", "CZK", "DKK", "EGP", "EUR", "GBP", "HKD", "HUF", "IDR", "ILS", "INR",
@@ -22,7 +22,7 @@ const CURRENCIES: &[&str] = &[
 
 /// The digits of a number.
 struct Digits {
-    /// The number without sign and exponent, in Rust's syntax.
+    /// The number in Rust syntax, without sign or exponent.
     plain: String,
     exponent: Option<i32>,
     places: usize,
@@ -30,16 +30,16 @@ struct Digits {
     integer: bool,
 }
 
-/// Signs, brackets and a currency around the digits, each at most once.
+/// Signs, parentheses and currency around the digits, each at most once.
 #[derive(Default)]
-struct Marks<'a> {
+struct Affixes<'a> {
     sign: Option<char>,
     in_brackets: bool,
     is_percent: bool,
     currency: Option<Currency<'a>>,
 }
 
-/// A currency as it is written.
+/// A currency as written.
 #[derive(Clone, Copy)]
 struct Currency<'a> {
     name: &'a str,
@@ -47,14 +47,14 @@ struct Currency<'a> {
     is_spaced: bool,
 }
 
-/// Reads a number with the format in which it is written. The format of a plain number is `None`.
+/// Parses a number and the format it was written in, which is `None` for a plain number.
 pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)> {
     if let Some((number, format)) = fraction(text) {
         return Some((number, Some(format)));
     }
-    let mut marks = Marks::default();
+    let mut marks = Affixes::default();
     let mut rest = text;
-    while let Some(inside) = marks.take(rest, locale) {
+    while let Some(inside) = marks.strip_outermost(rest, locale) {
         rest = inside;
     }
     let is_signed = marks.sign.is_some() || marks.in_brackets;
@@ -82,9 +82,9 @@ pub(super) fn read(text: &str, locale: &Locale) -> Option<(f64, Option<String>)>
     Some((if is_negative { -size } else { size }, format(&digits, &marks)))
 }
 
-impl<'a> Marks<'a> {
-    /// Removes the outermost mark from a text. `None` if there is no mark, or it may not stand there.
-    fn take(&mut self, text: &'a str, locale: &Locale) -> Option<&'a str> {
+impl<'a> Affixes<'a> {
+    /// Strips the outermost affix. `None` if there is none or it is not allowed there.
+    fn strip_outermost(&mut self, text: &'a str, locale: &Locale) -> Option<&'a str> {
         if self.sign.is_none() && !self.in_brackets {
             if let Some((sign, rest)) = split_sign(text) {
                 self.sign = Some(sign);
@@ -108,7 +108,7 @@ impl<'a> Marks<'a> {
     }
 }
 
-fn format(digits: &Digits, marks: &Marks<'_>) -> Option<String> {
+fn format(digits: &Digits, marks: &Affixes<'_>) -> Option<String> {
     let places = |at_least: usize| match digits.places.max(at_least) {
         0 => String::new(),
         places => format!(".{}", "0".repeat(places)),
@@ -131,7 +131,7 @@ fn format(digits: &Digits, marks: &Marks<'_>) -> Option<String> {
     })
 }
 
-/// Reads `1 3/4`. `3/4` alone is a date in many countries, and `7 24/7` is not a number.
+/// Parses `1 3/4`. A bare `3/4` is a date in many locales, and `7 24/7` is not a number.
 fn fraction(text: &str) -> Option<(f64, String)> {
     let (sign, size) = split_sign(text).unwrap_or(('+', text));
     let (whole, part) = size.split_once(' ')?;
@@ -146,13 +146,13 @@ fn fraction(text: &str) -> Option<(f64, String)> {
     (over < under).then(|| (if sign == '-' { -size } else { size }, format!("# {places}/{places}")))
 }
 
-/// Splits a sign off the start. Web pages use a minus sign or a dash instead of a hyphen.
+/// Splits off a leading sign. Web pages use a minus sign or a dash instead of a hyphen.
 pub(super) fn split_sign(text: &str) -> Option<(char, &str)> {
     let sign = text.chars().next().filter(|sign| matches!(sign, '+' | '-' | '−' | '–'))?;
     Some((if sign == '+' { '+' } else { '-' }, text[sign.len_utf8()..].trim_start()))
 }
 
-/// Splits a currency off one end.
+/// Splits off a leading or trailing currency.
 fn split_currency<'a>(text: &'a str, locale: &Locale) -> Option<(Currency<'a>, &'a str)> {
     let known = CURRENCIES.iter().copied().chain([locale.currency]).filter(|name| !name.is_empty());
     let is_digit = |letter: Option<char>| letter.is_some_and(|letter| letter.is_ascii_digit());
@@ -176,19 +176,19 @@ fn split_currency<'a>(text: &'a str, locale: &Locale) -> Option<(Currency<'a>, &
     Some((Currency { name, is_before: false, is_spaced }, rest.trim_end()))
 }
 
-/// Returns true for the currency signs of Unicode, except those of cents and of no currency.
+/// Returns true for Unicode currency symbols, except the cent and generic currency signs.
 fn is_currency_sign(letter: char) -> bool {
     let is_usual = matches!(letter, '$' | '£' | '¥' | '฿' | '\u{20a0}'..='\u{20cf}');
     is_usual || matches!(letter, '֏' | '؋' | '৳' | '៛' | '﷼' | '＄' | '￡' | '￥' | '￦')
 }
 
-/// The whole part of `12,-`, `12.–` or `12,--`.
+/// The integer part of `12,-`, `12.–` or `12,--`.
 fn without_cents<'a>(text: &'a str, locale: &Locale) -> Option<&'a str> {
     let is_dash = |letter: char| matches!(letter, '-' | '–' | '—');
     text.ends_with(is_dash).then(|| text.trim_end_matches(is_dash).strip_suffix(locale.decimal))?
 }
 
-/// Reads digits with separators between thousands and a decimal sign.
+/// Parses digits with thousands and decimal separators.
 fn digits(text: &str, locale: &Locale) -> Option<Digits> {
     let (mantissa, exponent) = match text.split_once(['e', 'E']) {
         Some((mantissa, exponent)) => {
@@ -214,9 +214,9 @@ fn digits(text: &str, locale: &Locale) -> Option<Digits> {
     let right = is_number(&whole)
         && is_number(after)
         && whole.len() + after.len() > 0
-        && are_groups(&groups, separator)
+        && is_valid_grouping(&groups, separator)
         && !is_address
-        // `007` is not a number in any country.
+        // `007` is not a number in any locale.
         && !(whole.len() > 1 && whole.starts_with('0'))
         && (exponent.is_some() || whole.is_empty() || whole.parse().is_ok_and(|whole: u64| whole < EXACT_INTEGERS));
     right.then(|| Digits {
@@ -228,9 +228,8 @@ fn digits(text: &str, locale: &Locale) -> Option<Digits> {
     })
 }
 
-/// Returns true if the character may separate thousands: the separator of the country, or a character that
-/// has no other use in numbers. In a number with decimal places a space, a point and a comma have no other
-/// use either.
+/// Returns true if the character can be a thousands separator: the locale's own, or one with no other use in
+/// numbers. If the number has decimal places, that includes space, period and comma.
 fn is_separator(letter: char, has_places: bool, locale: &Locale) -> bool {
     const NARROW_SPACES: [char; 4] = ['\u{a0}', '\u{2007}', '\u{2009}', '\u{202f}'];
     match letter {
@@ -241,8 +240,9 @@ fn is_separator(letter: char, has_places: bool, locale: &Locale) -> bool {
     }
 }
 
-/// Checks that all groups have three digits, or two digits before the last group as in India, with commas.
-fn are_groups(groups: &[&str], separator: Option<char>) -> bool {
+/// Checks that all groups have three digits, or follow the Indian comma style with two-digit groups before
+/// the last.
+fn is_valid_grouping(groups: &[&str], separator: Option<char>) -> bool {
     let [first, between @ .., last] = groups else { return true };
     let of =
         |size: usize| (1..=size).contains(&first.len()) && between.iter().all(|group| group.len() == size);

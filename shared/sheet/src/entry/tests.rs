@@ -1,9 +1,9 @@
-//! Tests the values that typed texts become.
+//! Tests for input parsing.
 
 use proptest::prelude::*;
 
 use super::*;
-use crate::format::show;
+use crate::format::format_value;
 
 const COUNTRIES: [&str; 12] = [
     "en_US", "en_GB", "de_DE", "de_CH", "fr_FR", "nl_NL", "sv_SE", "en_IN", "pl_PL", "pt_BR", "ja_JP",
@@ -11,49 +11,49 @@ const COUNTRIES: [&str; 12] = [
 ];
 
 fn context(country: &str) -> InputContext {
-    InputContext { locale: Locale::named(country), year: Some(2026) }
+    InputContext { locale: Locale::from_name(country), year: Some(2026) }
 }
 
-/// Returns the value, and its form in a cell without a format.
-fn typed(text: &str, country: &str) -> String {
+/// Returns the parsed value and how an unformatted cell displays it.
+fn describe_input(text: &str, country: &str) -> String {
     let context = context(country);
-    match Typed::parse(text, &context) {
-        Typed::Number(number, format) => {
-            let shown = show(number, format.as_deref(), &context.locale);
+    match CellInput::parse(text, &context) {
+        CellInput::Number(number, format) => {
+            let shown = format_value(number, format.as_deref(), &context.locale);
             // Five decimals are enough to distinguish times that differ by a second.
             let number = if number.abs() < 1e6 { (number * 1e5).round() / 1e5 } else { number };
             format!("{number} {shown}")
         }
-        Typed::Text(same) if same == text => "text".to_owned(),
+        CellInput::Text(same) if same == text => "text".to_owned(),
         other => format!("{other:?}"),
     }
 }
 
 #[test]
-fn typed_text_becomes_what_every_spreadsheet_makes_of_it() {
-    let number = |number| Typed::Number(number, None);
-    let text = |text: &str| Typed::Text(text.to_owned());
+fn input_parses_as_in_other_spreadsheets() {
+    let number = |number| CellInput::Number(number, None);
+    let text = |text: &str| CellInput::Text(text.to_owned());
     for (typed, cell) in [
-        ("", Typed::Nothing),
-        ("  ", Typed::Nothing),
+        ("", CellInput::Nothing),
+        ("  ", CellInput::Nothing),
         ("12", number(12.0)),
         (".5", number(0.5)),
         ("+5", number(5.0)),
-        ("50%", Typed::Number(0.5, Some("0%".into()))),
-        ("true", Typed::Bool(true)),
-        ("False", Typed::Bool(false)),
-        ("=A1+1", Typed::Formula("=A1+1".into())),
+        ("50%", CellInput::Number(0.5, Some("0%".into()))),
+        ("true", CellInput::Bool(true)),
+        ("False", CellInput::Bool(false)),
+        ("=A1+1", CellInput::Formula("=A1+1".into())),
         ("=", text("=")),
         ("'12", text("12")),
         ("'=A1", text("=A1")),
         (" a b ", text(" a b ")),
     ] {
-        assert_eq!(Typed::parse(typed, &InputContext::default()), cell, "{typed:?}");
+        assert_eq!(CellInput::parse(typed, &InputContext::default()), cell, "{typed:?}");
     }
 }
 
 #[test]
-fn amounts_dates_and_times_are_numbers_in_the_format_that_they_were_typed_in() {
+fn currency_dates_and_times_keep_their_input_format() {
     for (country, text, wanted) in [
         ("en_US", "$900.00", "900 $900.00"),
         ("en_US", "1,234.50", "1234.5 1,234.50"),
@@ -113,7 +113,7 @@ fn amounts_dates_and_times_are_numbers_in_the_format_that_they_were_typed_in() {
         ("nl_NL", "14-05-26", "46156 14-05-26"),
         ("sv_SE", "12,50 kr", "12.5 12,50 kr"),
         ("en_IN", "12,34,567", "1234567 12,34,567"),
-        // What has one meaning only is read everywhere.
+        // Unambiguous input parses in every locale.
         ("en_US", "1,00,000", "100000 100,000"),
         ("en_US", "1'234,50", "1234.5 1,234.50"),
         ("en_US", "1\u{202f}234,50 €", "1234.5 1,234.50 €"),
@@ -123,7 +123,7 @@ fn amounts_dates_and_times_are_numbers_in_the_format_that_they_were_typed_in() {
         ("de_CH", "1,234.50", "1234.5 1’234.50"),
         ("fr_FR", "1.234,50", "1234.5 1\u{202f}234,50"),
         ("en_US", "1.234.567 €", "1234567 1,234,567.00 €"),
-        // Amounts without cents, which LibreOffice takes for negative ones.
+        // Amounts without cents, which LibreOffice mistakes for negative.
         ("de_DE", "12,- €", "12 12,00 €"),
         ("de_DE", "12,–", "12 12"),
         ("de_CH", "CHF 1'200.--", "1200 CHF 1’200.00"),
@@ -149,12 +149,12 @@ fn amounts_dates_and_times_are_numbers_in_the_format_that_they_were_typed_in() {
         ("hr_HR", "14.2.2026.", "46067 14.2.2026"),
         ("hu_HU", "2026. 02. 14.", "46067 2026. 02. 14"),
     ] {
-        assert_eq!(typed(text, country), wanted, "{text:?} in {country}");
+        assert_eq!(describe_input(text, country), wanted, "{text:?} in {country}");
     }
 }
 
 #[test]
-fn what_is_no_number_or_would_lose_something_stays_a_text() {
+fn non_numeric_or_lossy_input_remains_text() {
     for (country, texts) in [
         (
             "en_US",
@@ -222,29 +222,29 @@ fn what_is_no_number_or_would_lose_something_stays_a_text() {
         ("fr_FR", &["06 12 34 56 78", "+33 612 345 678"]),
     ] {
         for text in texts {
-            assert_eq!(typed(text, country), "text", "{text:?} in {country}");
+            assert_eq!(describe_input(text, country), "text", "{text:?} in {country}");
         }
     }
 }
 
 #[test]
-fn a_column_shows_by_one_of_its_amounts_how_the_others_are_meant() {
+fn one_amount_disambiguates_the_rest_of_its_column() {
     let numbers = |texts: &[&str]| -> Vec<f64> {
-        let typed = Typed::parse_all(texts, &context("en_US")).into_iter();
-        typed.map(|typed| if let Typed::Number(number, _) = typed { number } else { f64::NAN }).collect()
+        let typed = CellInput::parse_all(texts, &context("en_US")).into_iter();
+        typed.map(|typed| if let CellInput::Number(number, _) = typed { number } else { f64::NAN }).collect()
     };
     assert_eq!(numbers(&["1.234,50", "2.000", "39,50"]), [1234.5, 2000.0, 39.5]);
     assert_eq!(numbers(&["1,234.50", "2,000", "39.50"]), [1234.5, 2000.0, 39.5]);
     assert_eq!(numbers(&["12,- €", "$5.50", "1,234"]), [12.0, 5.5, 1234.0]);
     assert_eq!(numbers(&["05/06/2026", "14/06/2026"]), [46178.0, 46187.0]);
     assert_eq!(numbers(&["05/06/2026", "06/14/2026"]), [46148.0, 46187.0]);
-    // Points and commas in other texts say nothing about numbers.
-    let typed = Typed::parse_all(&["Python 3.13", "Kapitel 2.75", "1.250"], &context("de_DE"));
-    assert_eq!(typed[2], Typed::Number(1250.0, Some("#,##0".into())));
+    // Periods and commas in non-numeric text imply nothing about numbers.
+    let typed = CellInput::parse_all(&["Python 3.13", "Kapitel 2.75", "1.250"], &context("de_DE"));
+    assert_eq!(typed[2], CellInput::Number(1250.0, Some("#,##0".into())));
 }
 
 #[test]
-fn a_value_is_changed_in_the_way_that_it_is_typed() {
+fn edit_text_uses_input_notation() {
     for (country, number, format, wanted) in [
         ("en_US", 46067.0, Some("dd.mm.yyyy"), "02/14/2026"),
         ("en_US", 46067.0, Some("yyyy-mm-dd"), "2026-02-14"),
@@ -262,14 +262,14 @@ fn a_value_is_changed_in_the_way_that_it_is_typed() {
         ("en_US", 79_440_523.45, None, "79440523.45"),
     ] {
         assert_eq!(
-            again(number, format, &Locale::named(country)),
+            to_input_text(number, format, &Locale::from_name(country)),
             wanted,
             "{number} as {format:?} in {country}"
         );
     }
 }
 
-fn anything_typed() -> impl Strategy<Value = String> {
+fn arbitrary_input() -> impl Strategy<Value = String> {
     prop_oneof![
         "[ '=%0-9a-zTRUE.,:/-]{0,8}",
         "[-+(]?[$€]? ?[0-9]{1,4}([.,' ][0-9]{3}){0,2}([.,][0-9]{1,3})?[)%€-]?",
@@ -280,20 +280,20 @@ fn anything_typed() -> impl Strategy<Value = String> {
 
 proptest! {
     #[test]
-    fn what_is_typed_again_stays_what_it_is(text in anything_typed(), country in 0..COUNTRIES.len()) {
+    fn parsed_input_round_trips_through_edit_text(text in arbitrary_input(), country in 0..COUNTRIES.len()) {
         let context = context(COUNTRIES[country]);
-        let (first, format) = match Typed::parse(&text, &context) {
-            Typed::Number(number, format) => (number, format),
-            Typed::Text(text) => {
+        let (first, format) = match CellInput::parse(&text, &context) {
+            CellInput::Number(number, format) => (number, format),
+            CellInput::Text(text) => {
                 let cell = crate::Cell::Text(text.clone().into());
-                prop_assert_eq!(Typed::parse(&cell.typed(None, &context.locale), &context), Typed::Text(text));
+                prop_assert_eq!(CellInput::parse(&cell.input_text(None, &context.locale), &context), CellInput::Text(text));
                 return Ok(());
             }
             _ => return Ok(()),
         };
         prop_assert!(first.is_finite());
-        let text = again(first, format.as_deref(), &context.locale);
-        let Typed::Number(second, _) = Typed::parse(&text, &context) else { panic!("{text:?} is no number") };
+        let text = to_input_text(first, format.as_deref(), &context.locale);
+        let CellInput::Number(second, _) = CellInput::parse(&text, &context) else { panic!("{text:?} is no number") };
         prop_assert_eq!(first, second, "{:?} as {:?}", text, format);
     }
 
@@ -305,9 +305,9 @@ proptest! {
     ) {
         let context = context(COUNTRIES[country]);
         for number in [number, number.trunc(), (number % 1e6 * 100.0).round() / 100.0] {
-            let text = again(number, format, &context.locale);
-            let Typed::Number(typed, _) = Typed::parse(&text, &context) else { panic!("{number}: {text:?} is no number") };
-            // A typed time is exact to the millisecond.
+            let text = to_input_text(number, format, &context.locale);
+            let CellInput::Number(typed, _) = CellInput::parse(&text, &context) else { panic!("{number}: {text:?} is no number") };
+            // Typed times have millisecond precision.
             let is_date_time = format.is_some_and(|format| format.contains(['h', 'y']));
             let near = if is_date_time { 1e-8 } else { 0.0 };
             prop_assert!((typed - number).abs() <= near, "{}: {:?} is {}", number, text, typed);

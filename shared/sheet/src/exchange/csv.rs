@@ -1,8 +1,7 @@
-//! Sheets as CSV (RFC 4180 with LF). This is the form that `redis-cli GET` prints, and that other programs
-//! read and write.
+//! Sheets as CSV (RFC 4180 with LF), as printed by `redis-cli GET` and exchanged with other apps.
 //!
-//! Spreadsheet programs compute a field that begins like a formula, also in quotes. So such a text gets an
-//! apostrophe in front ([`escaped`]), which our own import takes away again ([`unescaped`]).
+//! Spreadsheet apps evaluate any field that starts like a formula, even if quoted. Such text is prefixed with
+//! an apostrophe ([`escape_formula`]), which our importer strips ([`unescape_formula`]).
 
 use shared::limits::SHEET_CELLS_MAX;
 
@@ -11,44 +10,44 @@ use crate::workbook::Sheet;
 
 /// The cells are too far apart: nearly all of the CSV would be commas and empty lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("its cells are too far apart for csv")]
+#[error("the data spans too many rows and columns for CSV")]
 pub struct TooSparse;
 
-/// Signs with which a formula begins in Excel or LibreOffice.
+/// Characters that start a formula in Excel or LibreOffice.
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
 
-/// Signs at which programs split a line, whatever the separator of the file is.
+/// Characters that apps split on regardless of the file's delimiter.
 const USUAL_SEPARATORS: [char; 3] = [',', ';', '\t'];
 
-/// Returns a text as a field that no program computes.
-pub fn escaped(text: String) -> String {
-    // Apostrophes of the text itself must come back too.
+/// Escapes text so that no app evaluates it as a formula.
+pub fn escape_formula(text: String) -> String {
+    // The text's own apostrophes must round-trip too.
     if looks_like_formula(text.trim_start_matches('\'')) { format!("'{text}") } else { text }
 }
 
-/// Returns the text of a field: the reverse of [`escaped`]. Other apostrophes belong to the text.
-pub fn unescaped(field: &str) -> &str {
+/// Reverses [`escape_formula`]. Any other apostrophes are part of the text.
+pub fn unescape_formula(field: &str) -> &str {
     field.strip_prefix('\'').filter(|text| looks_like_formula(text.trim_start_matches('\''))).unwrap_or(field)
 }
 
 fn looks_like_formula(text: &str) -> bool {
-    // Programs may drop these while they read.
+    // Apps may strip these on import.
     let is_unseen = |c: char| c.is_whitespace() || c.is_control() || c == '\u{feff}';
     text.trim_start_matches(is_unseen).strip_prefix(FORMULA_SIGNS).is_some_and(|rest| !rest.is_empty())
 }
 
-/// Writes one sheet as CSV. `value` returns the text of the cell at a row and column. It is called for cells
-/// with content, and for the cells in `filled`, into which formulas spilled.
+/// Writes one sheet as CSV. `value` returns the text at a row and column. It is called for non-empty cells
+/// and for the spilled cells in `filled`.
 ///
-/// There is one line per row up to the last row with content. All lines have the same number of fields,
-/// unless the cells are far apart.
+/// Writes one line per row, up to the last non-empty row. All lines have the same number of fields unless the
+/// sheet is sparse.
 ///
-/// `room` is the number of bytes that are left for commas and line ends. All sheets of a document share it.
-/// It begins with [`CSV_SEPARATOR_BYTES_MAX`](shared::limits::CSV_SEPARATOR_BYTES_MAX).
+/// `room` is the remaining byte budget for commas and newlines, shared by all sheets in a document. It starts
+/// at [`CSV_SEPARATOR_BYTES_MAX`](shared::limits::CSV_SEPARATOR_BYTES_MAX).
 ///
 /// # Errors
 ///
-/// [`TooSparse`] if the cells are so far apart that the commas and line ends exceed their limit.
+/// [`TooSparse`] if the cells are so far apart that commas and newlines exceed the budget.
 pub fn write(
     sheet: &Sheet,
     filled: &[CellKey],
@@ -57,8 +56,8 @@ pub fn write(
     value: impl Fn(usize, usize) -> String,
 ) -> Result<String, TooSparse> {
     let cells = || sheet.cells.keys().chain(filled.iter().copied());
-    let (rows, cols) = sheet.reach(cells());
-    // The loop visits only existing cells, because a rectangle around two distant cells may have billions.
+    let (rows, cols) = sheet.extent_of(cells());
+    // Visit only existing cells: the bounding box of two distant cells can contain billions.
     let mut cells: Vec<(usize, usize)> = cells().filter_map(|key| sheet.position(key)).collect();
     cells.sort_unstable();
     cells.dedup();
@@ -96,7 +95,7 @@ fn push_separators(out: &mut String, fields: &mut usize, until: usize, separator
     }
 }
 
-/// Writes a field, in quotes if necessary.
+/// Writes a field, quoting it if necessary.
 pub fn push_field(out: &mut String, field: &str, separator: char) {
     let hides_formula = field.split(USUAL_SEPARATORS).skip(1).any(looks_like_formula);
     let has_spaces = field.starts_with(' ') || field.ends_with(' ');

@@ -1,118 +1,118 @@
-//! A workbook by names and positions, without ids. This is the form between a document and a file of another
-//! program.
+//! A workbook addressed by names and positions instead of ids: the intermediate form between a document and
+//! an external file.
 //!
-//! A part of sheets that files can have too gets a field here. Then `file/xlsx` reads and writes it, and
-//! `edit/imported` puts it into a document.
+//! Each sheet feature that files also support gets a field here. `file/xlsx` reads and writes it, and
+//! `edit/imported` loads it into a document.
 
 use std::collections::{BTreeMap, HashMap};
 
 use crate::action::DimensionRange;
-use crate::chart::{Picture, Series};
+use crate::chart::{SheetImage, ChartSeries};
 use crate::data::notes;
-use crate::data::validation::{DataValidation, Source};
+use crate::data::validation::{DataValidation, ValidationSource};
 use crate::formula;
-use crate::grid::outline::Group;
+use crate::grid::outline::OutlineGroup;
 use crate::style::rules::{Operand, Rule, StoredRule};
 use crate::{
     Axis, Cell, CellKey, CellRange, Chart, ChartKind, Condition, DataLayout, Position, Sheet, SheetId,
-    SheetProperties, Stacking, Style, Table, Typed, Workbook,
+    SheetProperties, Stacking, Style, SheetTable, CellInput, Workbook,
 };
 
-/// The content of a file.
+/// The contents of a file.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ImportedWorkbook {
-    /// Its sheets, in order.
+    /// The sheets, in order.
     pub sheets: Vec<ImportedSheet>,
-    /// Names for formulas, with formulas as they are shown.
+    /// Defined names, with formulas in display form.
     pub names: Vec<(String, String)>,
-    /// All styles. The sheets refer to them by their positions here.
+    /// All styles. Sheets refer to them by index.
     pub styles: Vec<Style>,
 }
 
 /// One sheet.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ImportedSheet {
-    /// Its name.
+    /// The sheet name.
     pub name: String,
-    /// Cells with content.
+    /// Non-empty cells.
     pub cells: Vec<ImportedCell>,
-    /// Cells with a style of their own. If a cell has several, the last one counts.
+    /// Explicitly styled cells. If a cell has several styles, the last wins.
     pub styles: Vec<(Position, usize)>,
-    /// Rows and columns that differ from others.
+    /// Rows and columns with non-default attributes.
     pub lines: Vec<ImportedDimension>,
-    /// Groups of rows and columns, and true for collapsed ones.
+    /// Row and column groups, and whether each is collapsed.
     pub groups: Vec<(DimensionRange, bool)>,
-    /// Numbers of frozen rows and columns.
+    /// Frozen row and column counts.
     pub frozen: Position,
     /// Merged cells.
     pub merges: Vec<CellRange>,
-    /// Notes on cells.
+    /// Cell notes.
     pub notes: Vec<ImportedNote>,
-    /// Ranges that the formula in their first cell fills. Each has several cells.
+    /// Multi-cell array ranges, each filled by the formula in its first cell.
     pub arrays: Vec<CellRange>,
-    /// The other cells of these ranges, with the values that a file has for them.
+    /// The remaining cells of those ranges, with the file's cached values.
     pub spilled: Vec<ImportedCell>,
-    /// Cells whose formulas may fill any number of cells. The other formulas of a file have a fixed size.
+    /// Cells whose formulas can spill to any size. Other formulas in a file have a fixed size.
     pub dynamic_arrays: Vec<Position>,
-    /// Conditional formats, the strongest first. A formula is in the form in which it is shown.
+    /// Conditional formats, highest priority first. Formulas are in display form.
     pub rules: Vec<(CellRange, Rule)>,
-    /// Lists to choose from. If a cell has several, the last one counts.
+    /// Drop-down lists. If a cell has several, the last wins.
     pub lists: Vec<ImportedValidation>,
-    /// Charts, pictures and text boxes.
+    /// Charts, images and text boxes.
     pub charts: Vec<ImportedChart>,
     /// Tables.
-    pub tables: Vec<Table>,
-    /// The filter for everybody.
+    pub tables: Vec<SheetTable>,
+    /// The shared filter.
     pub filter: Option<ImportedFilter>,
-    /// Its settings.
+    /// Sheet settings.
     pub properties: SheetProperties,
 }
 
 /// A filter.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedFilter {
-    /// Its header row, and the rows below.
+    /// The header row and the rows below it.
     pub range: CellRange,
-    /// Conditions by the positions of their columns.
+    /// Conditions by column position.
     pub conditions: Vec<(usize, Condition)>,
-    /// The rows that it leaves out. In a file they are hidden.
+    /// The filtered-out rows, which files store as hidden.
     pub hidden: Vec<usize>,
 }
 
-/// A list from which people choose the content of cells.
+/// A drop-down list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedValidation {
-    /// The cells that have it.
+    /// The cells it applies to.
     pub range: CellRange,
-    /// Its words. A formula is in the form in which it is shown.
-    pub source: Source,
-    /// True if other content is refused.
+    /// The list items. Formulas are in display form.
+    pub source: ValidationSource,
+    /// Whether other input is rejected.
     pub strict: bool,
 }
 
 /// A chart.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct ImportedChart {
-    /// Its kind.
+    /// The chart kind.
     pub kind: ChartKind,
-    /// Its title. It may be empty.
+    /// The title. May be empty.
     pub title: String,
-    /// The cells that it draws.
+    /// The data range.
     pub data: CellRange,
-    /// Meaning of these cells.
+    /// Layout of the data range.
     pub layout: DataLayout,
-    /// The cell at its upper left corner.
+    /// The top-left anchor cell.
     pub at: Position,
-    /// Width and height, pixels.
+    /// Width and height, in pixels.
     pub size: [u32; 2],
-    /// Distance from the corner of its cell, pixels.
+    /// Offset from the anchor cell's corner, in pixels.
     pub offset: [u32; 2],
-    /// How the series lie on each other.
+    /// Series stacking mode.
     pub stacking: Stacking,
-    /// Its own series, with references as they are shown.
-    pub series: Vec<Series>,
-    /// The picture, if it is one.
-    pub picture: Option<Picture>,
+    /// Explicit series, with references in display form.
+    pub series: Vec<ChartSeries>,
+    /// The image, if this is one.
+    pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
 }
@@ -120,60 +120,60 @@ pub struct ImportedChart {
 /// One cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedCell {
-    /// Its position.
+    /// The cell position.
     pub at: Position,
-    /// Its content, or the last known value of its formula. An error is a text.
-    pub value: Typed,
-    /// Its formula as it is shown, with the `=`.
+    /// The content, or the formula's cached value. Errors are stored as text.
+    pub value: CellInput,
+    /// The formula in display form, including the `=`.
     pub formula: Option<String>,
 }
 
-/// A note on a cell. In a file, a cell has only one.
+/// A cell note. Files allow only one per cell.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedNote {
     /// Position of the cell.
     pub at: Position,
-    /// Name of the person who began it.
+    /// Name of the original author.
     pub author: String,
-    /// Its text.
+    /// The note text.
     pub text: String,
 }
 
-/// Some rows or columns with equal attributes.
+/// A run of rows or columns with the same attributes.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ImportedDimension {
     /// The rows or columns.
     pub range: DimensionRange,
-    /// Height or width in pixels, if it was set.
+    /// Height or width in pixels, if set.
     pub size: Option<f64>,
-    /// True if they are not shown.
+    /// Whether they are hidden.
     pub hidden: bool,
-    /// Style of their cells without a style of their own.
+    /// Default style for their cells.
     pub style: Option<usize>,
 }
 
-/// The styles that were found so far.
+/// The styles collected so far.
 #[derive(Default)]
-struct Palette {
+struct StyleInterner {
     styles: Vec<Style>,
     known: HashMap<String, usize>,
 }
 
 impl ImportedWorkbook {
-    /// Returns true if the values of formulas are known. Some programs write none, or 0 for all.
-    pub fn has_values(&self) -> bool {
+    /// Returns true if formulas have cached values. Some apps write none, or 0 for all.
+    pub fn has_cached_values(&self) -> bool {
         let is_known = |cell: &ImportedCell| {
-            cell.formula.is_some() && !matches!(cell.value, Typed::Nothing | Typed::Number(0.0, _))
+            cell.formula.is_some() && !matches!(cell.value, CellInput::Nothing | CellInput::Number(0.0, _))
         };
         self.sheets.iter().any(|sheet| sheet.cells.iter().any(is_known))
     }
 
-    /// Makes the form of a document for a file. `names` has the names of the sheets in the file. `value`
-    /// returns the value of a cell, and `spilled` the cells without content that formulas fill.
-    pub fn of(
+    /// Converts a document for export. `names` holds the sheet names to use in the file. `value` returns a
+    /// cell's value, and `spilled` the empty cells that formulas spill into.
+    pub fn from_workbook(
         workbook: &Workbook,
         names: &BTreeMap<SheetId, String>,
-        value: impl Fn(&Sheet, CellKey) -> Typed,
+        value: impl Fn(&Sheet, CellKey) -> CellInput,
         spilled: impl Fn(&Sheet) -> Vec<CellKey>,
     ) -> ImportedWorkbook {
         let push_name = |out: &mut String, sheet: &Sheet| {
@@ -181,8 +181,8 @@ impl ImportedWorkbook {
             out.push_str(&format!("'{}'!", name.replace('\'', "''")));
         };
         let shown =
-            |stored: &str, sheet: Option<&str>| formula::show_with(stored, workbook, sheet, push_name);
-        let mut palette = Palette::default();
+            |stored: &str, sheet: Option<&str>| formula::to_display_with(stored, workbook, sheet, push_name);
+        let mut palette = StyleInterner::default();
         let sheets = workbook.sheets().iter().map(|sheet| {
             let cell = |key: CellKey| {
                 let (row, col) = sheet.position(key)?;
@@ -197,27 +197,27 @@ impl ImportedWorkbook {
             cells.sort_unstable_by_key(|cell| cell.at);
             let styles = sheet.styles.iter().filter_map(|(key, style)| {
                 let (row, col) = sheet.position(key)?;
-                Some((Position { row, col }, palette.place(style)))
+                Some((Position { row, col }, palette.intern(style)))
             });
             let mut styles: Vec<(Position, usize)> = styles.collect();
-            // Formulas are shown in the number formats of their cells. Other programs would show days since
-            // 1900 instead of a date. Of two styles for a cell, the last one counts.
+            // Formulas inherit number formats from their inputs. Other apps would show days since 1900
+            // instead of a date. If a cell has two styles, the last wins.
             styles.extend(sheet.cells().filter_map(|(key, cell)| {
                 let is_bare = matches!(cell, Cell::Formula(_)) && sheet.number_format(key).is_none();
-                let number_format = Some(sheet.shown_format(key).filter(|_| is_bare)?.into_owned());
+                let number_format = Some(sheet.effective_format(key).filter(|_| is_bare)?.into_owned());
                 let (row, col) = sheet.position(key)?;
                 let style = Style { number_format, ..sheet.style(key).cloned().unwrap_or_default() };
-                Some((Position { row, col }, palette.place(&style)))
+                Some((Position { row, col }, palette.intern(&style)))
             }));
             ImportedSheet {
                 name: names.get(sheet.id()).map_or(sheet.name(), String::as_str).to_owned(),
                 cells,
                 styles,
-                lines: lines(sheet, &mut palette),
+                lines: export_dimensions(sheet, &mut palette),
                 groups: groups(sheet),
                 frozen: Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() },
                 merges: sheet.merges().collect(),
-                notes: notes_of(sheet),
+                notes: export_notes(sheet),
                 arrays: Vec::new(),
                 spilled: Vec::new(),
                 dynamic_arrays: Vec::new(),
@@ -225,10 +225,10 @@ impl ImportedWorkbook {
                     .rules()
                     .iter()
                     .map(|rule| {
-                        (rule.range, shown_rule(rule, sheet, |stored| shown(stored, Some(sheet.id()))))
+                        (rule.range, export_rule(rule, sheet, |stored| shown(stored, Some(sheet.id()))))
                     })
                     .collect(),
-                lists: lists(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
+                lists: export_validations(workbook, sheet, |stored| shown(stored, Some(sheet.id()))),
                 charts: charts(sheet, |stored| shown(stored, None)),
                 tables: sheet.tables.clone(),
                 filter: filter(sheet),
@@ -244,8 +244,8 @@ impl ImportedWorkbook {
     }
 }
 
-impl Palette {
-    fn place(&mut self, style: &Style) -> usize {
+impl StyleInterner {
+    fn intern(&mut self, style: &Style) -> usize {
         *self.known.entry(style.to_json()).or_insert_with(|| {
             self.styles.push(style.clone());
             self.styles.len() - 1
@@ -253,13 +253,13 @@ impl Palette {
     }
 }
 
-fn lists(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedValidation> {
+fn export_validations(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedValidation> {
     let mut all: Vec<&DataValidation> = workbook.validations.values().collect();
     all.sort_by_key(|list| list.order);
     let list = |list: &DataValidation| {
-        let (_, range) = formula::referred(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
+        let (_, range) = formula::resolve_range(&list.cells, workbook).filter(|(of, _)| of.id() == sheet.id())?;
         let source = match &list.source {
-            Source::Cells(stored) => Source::Cells(shown(stored)),
+            ValidationSource::Cells(stored) => ValidationSource::Cells(shown(stored)),
             words => words.clone(),
         };
         Some(ImportedValidation { range, source, strict: list.strict })
@@ -267,15 +267,15 @@ fn lists(workbook: &Workbook, sheet: &Sheet, shown: impl Fn(&str) -> String) -> 
     all.into_iter().filter_map(list).collect()
 }
 
-fn shown_rule(stored: &StoredRule, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Rule {
+fn export_rule(stored: &StoredRule, sheet: &Sheet, shown: impl Fn(&str) -> String) -> Rule {
     let values = stored.formula(sheet).map(|formula| vec![Operand::Text(shown(&formula.stored))]);
     Rule { values: values.unwrap_or_else(|| stored.rule.values.clone()), ..stored.rule.clone() }
 }
 
 fn filter(sheet: &Sheet) -> Option<ImportedFilter> {
     let filter = sheet.shared_filter()?;
-    let (first_row, cols) = filter.place(sheet)?;
-    let last_row = sheet.used().0.max(first_row + 1) - 1;
+    let (first_row, cols) = filter.bounds(sheet)?;
+    let last_row = sheet.used_extent().0.max(first_row + 1) - 1;
     let conditions = filter
         .conditions
         .into_iter()
@@ -287,20 +287,20 @@ fn filter(sheet: &Sheet) -> Option<ImportedFilter> {
     })
 }
 
-/// Returns the charts whose cells exist.
+/// Returns the charts whose data still exists.
 fn charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
     let chart = |(_, chart): (&str, &Chart)| {
         let Chart { kind, title, layout, size, offset, stacking, mut series, picture, style, .. } =
             chart.clone();
         series.iter_mut().flat_map(|series| &mut series.cells).for_each(|cells| *cells = shown(cells));
         let data =
-            chart.range(sheet).or((!kind.draws_cells() || !series.is_empty()).then(CellRange::default))?;
+            chart.range(sheet).or((!kind.plots_data() || !series.is_empty()).then(CellRange::default))?;
         Some(ImportedChart {
             kind,
             title,
             data,
             layout,
-            at: chart.place(sheet),
+            at: chart.anchor_position(sheet),
             size,
             offset,
             stacking,
@@ -312,21 +312,21 @@ fn charts(sheet: &Sheet, shown: impl Fn(&str) -> String) -> Vec<ImportedChart> {
     sheet.charts().filter_map(chart).collect()
 }
 
-/// Returns the notes as people read them.
-fn notes_of(sheet: &Sheet) -> Vec<ImportedNote> {
+/// Returns the notes in display form.
+fn export_notes(sheet: &Sheet) -> Vec<ImportedNote> {
     let last = Position { row: Axis::Row.count(), col: Axis::Col.count() };
     let found = sheet.notes_in(CellRange::between(Position::default(), last)).into_iter();
     let note = |(at, note): (Position, &notes::Note)| {
         let author = note.keys().next().cloned().unwrap_or_default();
-        ImportedNote { at, author, text: notes::words(note) }
+        ImportedNote { at, author, text: notes::format_note(note) }
     };
     found.map(note).collect()
 }
 
-/// Returns the groups of rows and of columns.
+/// Returns the row and column groups.
 fn groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
     let of = |axis: Axis| {
-        let range = move |group: &Group| DimensionRange {
+        let range = move |group: &OutlineGroup| DimensionRange {
             axis,
             at: group.first,
             count: group.last + 1 - group.first,
@@ -336,17 +336,17 @@ fn groups(sheet: &Sheet) -> Vec<(DimensionRange, bool)> {
     of(Axis::Row).chain(of(Axis::Col)).collect()
 }
 
-/// Returns the rows and columns with attributes or styles. The style of the whole sheet comes first, as one
-/// of all columns.
-fn lines(sheet: &Sheet, palette: &mut Palette) -> Vec<ImportedDimension> {
+/// Returns the rows and columns with attributes or styles. The sheet-wide style comes first, as a style on
+/// all columns.
+fn export_dimensions(sheet: &Sheet, palette: &mut StyleInterner) -> Vec<ImportedDimension> {
     let mut found = Vec::new();
     if let Some(style) = &sheet.whole_style {
         let range = DimensionRange { axis: Axis::Col, at: 0, count: Axis::Col.count() };
-        found.push(ImportedDimension { range, size: None, hidden: false, style: Some(palette.place(style)) });
+        found.push(ImportedDimension { range, size: None, hidden: false, style: Some(palette.intern(style)) });
     }
     for (axis, styles) in [(Axis::Col, &sheet.col_styles), (Axis::Row, &sheet.row_styles)] {
         let lines = sheet.dimension(axis);
-        // A person's own filter is not part of the document.
+        // A personal filter is not part of the document.
         let has_filter = lines.filters().next().is_some();
         let mut by_position: BTreeMap<usize, ImportedDimension> = BTreeMap::new();
         let plain = |at| ImportedDimension {
@@ -361,7 +361,7 @@ fn lines(sheet: &Sheet, palette: &mut Palette) -> Vec<ImportedDimension> {
         }
         for (line, style) in styles {
             if let Some(at) = lines.position(*line) {
-                by_position.entry(at).or_insert_with(|| plain(at)).style = Some(palette.place(style));
+                by_position.entry(at).or_insert_with(|| plain(at)).style = Some(palette.intern(style));
             }
         }
         found.extend(by_position.into_values());

@@ -1,10 +1,10 @@
-//! A workbook as JSON for other programs: the sheets in order, and their cells with content by address.
+//! JSON export of a workbook: the sheets in order, with non-empty cells keyed by address.
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::plain::{self, Origin};
+use super::plain::{self, NumberOrigin};
 use crate::grid::address::cell_name;
 use crate::grid::cell::Cell;
 use crate::grid::cell_map::CellKey;
@@ -21,7 +21,7 @@ struct JsonSheet<'a> {
     name: &'a str,
     rows: usize,
     cols: usize,
-    #[serde(serialize_with = "by_address")]
+    #[serde(serialize_with = "serialize_by_address")]
     cells: BTreeMap<(usize, usize), JsonCell>,
 }
 
@@ -34,7 +34,7 @@ struct JsonCell {
 /// `{"sheets":[{"id","name","rows","cols","cells":{"A1":{"value","formula"}}}]}`. Only formulas have
 /// `formula`. `rows` and `cols` count up to the last cell. Dates and times are strings, see [`plain`].
 ///
-/// `filled` returns the cells of a sheet that have computed values. `value` returns the value of one of them.
+/// `filled` returns a sheet's cells that have computed values, and `value` returns one such value.
 pub fn write(
     workbook: &Workbook,
     filled: impl Fn(&Sheet) -> Vec<CellKey>,
@@ -55,21 +55,21 @@ fn sheet_json<'a>(
     let cells = sheet.cells().filter_map(|(key, cell)| {
         let (row, col) = sheet.position(key)?;
         let (value, formula) = match cell {
-            Cell::Number(number) => (plain::json(*number, sheet.number_format(key), Origin::Given), None),
+            Cell::Number(number) => (plain::json(*number, sheet.number_format(key), NumberOrigin::Given), None),
             Cell::Text(text) => (text.to_string().into(), None),
             Cell::Bool(value) => ((*value).into(), None),
-            Cell::Formula(_) => (value(key), Some(workbook.typed(sheet, key))),
+            Cell::Formula(_) => (value(key), Some(workbook.input_text(sheet, key))),
         };
         Some(((row, col), JsonCell { value, formula }))
     });
     let beside = filled.iter().filter(|key| sheet.cell(**key).is_none());
     let beside = beside
         .filter_map(|key| Some((sheet.position(*key)?, JsonCell { value: value(*key), formula: None })));
-    let (rows, cols) = sheet.reach(sheet.cells.keys().chain(filled.iter().copied()));
+    let (rows, cols) = sheet.extent_of(sheet.cells.keys().chain(filled.iter().copied()));
     JsonSheet { id: sheet.id(), name: sheet.name(), rows, cols, cells: beside.chain(cells).collect() }
 }
 
-fn by_address<S: serde::Serializer>(
+fn serialize_by_address<S: serde::Serializer>(
     cells: &BTreeMap<(usize, usize), JsonCell>,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {

@@ -1,6 +1,6 @@
-//! Data exchange with other programs.
+//! Data exchange with other apps.
 //!
-//! - [`csv`], [`json`]: export formats. [`plain`]: how they write numbers.
+//! - [`csv`], [`json`]: export formats. [`plain`]: their number serialization.
 //! - [`imported_workbook`]: the intermediate form for importing and exporting files.
 //! - [`pasted`]: parses tables from the clipboard.
 

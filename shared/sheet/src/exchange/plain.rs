@@ -1,5 +1,5 @@
-//! Numbers for other programs, in CSV and JSON. They have all digits and a decimal point, and dates and times
-//! follow ISO 8601. The form that a cell shows is only for people.
+//! Machine-readable numbers for CSV and JSON: full precision, a decimal point, and ISO 8601 dates and times.
+//! Display formats are only for users.
 
 use serde_json::Value;
 
@@ -9,20 +9,20 @@ use crate::locale::Locale;
 
 /// Source of a number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Origin {
-    /// A person or program entered it, so all of its digits count.
+pub enum NumberOrigin {
+    /// Entered by a user or API client, so every digit is significant.
     Given,
-    /// A formula computed it. After 15 digits there are only rounding errors of binary arithmetic.
+    /// Computed by a formula. Digits beyond the 15th are only floating-point error.
     Computed,
 }
 
 /// Returns a number as text.
-pub fn text(number: f64, format: Option<&str>, origin: Origin) -> String {
+pub fn text(number: f64, format: Option<&str>, origin: NumberOrigin) -> String {
     date_time(number, format).unwrap_or_else(|| digits(number, origin))
 }
 
 /// Returns a number as JSON. Dates and times become strings.
-pub fn json(number: f64, format: Option<&str>, origin: Origin) -> Value {
+pub fn json(number: f64, format: Option<&str>, origin: NumberOrigin) -> Value {
     if let Some(date_time) = date_time(number, format) {
         return date_time.into();
     }
@@ -30,25 +30,25 @@ pub fn json(number: f64, format: Option<&str>, origin: Origin) -> Value {
     if number.fract() == 0.0 && number.abs() < 9e15 { (number as i64).into() } else { number.into() }
 }
 
-fn digits(number: f64, origin: Origin) -> String {
+fn digits(number: f64, origin: NumberOrigin) -> String {
     match origin {
-        Origin::Given => format::exact(number),
-        Origin::Computed => format::computed(number),
+        NumberOrigin::Given => format::format_exact(number),
+        NumberOrigin::Computed => format::format_computed(number),
     }
 }
 
 /// Returns `2026-02-14`, `2026-02-14 12:30:00` or `14:24:00` if the format is for dates or times.
 fn date_time(number: f64, format: Option<&str>) -> Option<String> {
     let format = NumberFormat::parse(format?);
-    let date_time = DateTimeSerial::of(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
-    let (is_dated, is_duration) = format.is_dated();
+    let date_time = DateTimeSerial::from_number(number).filter(|_| format.number_kind() == NumberKind::DateTime)?;
+    let (is_dated, is_duration) = format.date_and_duration_flags();
     let code = match (is_dated, date_time.time()) {
         (true, 0) => "yyyy-mm-dd",
         (false, _) if is_duration || (0.0..1.0).contains(&number) => "[hh]:mm:ss",
         _ => "yyyy-mm-dd hh:mm:ss",
     };
     let code = if date_time.time() % 1000 == 0 { code.to_owned() } else { format!("{code}.000") };
-    Some(format::show(number, Some(&code), &Locale::default()))
+    Some(format::format_value(number, Some(&code), &Locale::default()))
 }
 
 #[cfg(test)]
@@ -56,23 +56,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_read_the_same_number_again() {
+    fn exported_numbers_round_trip() {
         for (number, format, origin, written) in [
-            (79_440_523.45, Some("#,##0.00"), Origin::Given, "79440523.45"),
-            (4_006_381_333_931.0, None, Origin::Given, "4006381333931"),
-            (0.1 + 0.2, None, Origin::Computed, "0.3"),
-            (0.1 + 0.2, None, Origin::Given, "0.30000000000000004"),
-            (0.1, Some("0%"), Origin::Given, "0.1"),
-            (46067.0, Some("dd.mm.yyyy"), Origin::Given, "2026-02-14"),
-            (46067.0 + 12.5 / 24.0, Some("d.m.yy hh:mm"), Origin::Computed, "2026-02-14 12:30:00"),
-            (0.6, Some("h:mm AM/PM"), Origin::Given, "14:24:00"),
-            (1.25, Some("[h]:mm"), Origin::Computed, "30:00:00"),
-            (1e300, None, Origin::Given, "1E+300"),
+            (79_440_523.45, Some("#,##0.00"), NumberOrigin::Given, "79440523.45"),
+            (4_006_381_333_931.0, None, NumberOrigin::Given, "4006381333931"),
+            (0.1 + 0.2, None, NumberOrigin::Computed, "0.3"),
+            (0.1 + 0.2, None, NumberOrigin::Given, "0.30000000000000004"),
+            (0.1, Some("0%"), NumberOrigin::Given, "0.1"),
+            (46067.0, Some("dd.mm.yyyy"), NumberOrigin::Given, "2026-02-14"),
+            (46067.0 + 12.5 / 24.0, Some("d.m.yy hh:mm"), NumberOrigin::Computed, "2026-02-14 12:30:00"),
+            (0.6, Some("h:mm AM/PM"), NumberOrigin::Given, "14:24:00"),
+            (1.25, Some("[h]:mm"), NumberOrigin::Computed, "30:00:00"),
+            (1e300, None, NumberOrigin::Given, "1E+300"),
         ] {
             assert_eq!(text(number, format, origin), written);
         }
-        assert_eq!(json(900.0, Some("$#,##0.00"), Origin::Given).to_string(), "900");
-        assert_eq!(json(0.1 + 0.2, None, Origin::Computed).to_string(), "0.3");
-        assert_eq!(json(46067.0, Some("yyyy-mm-dd"), Origin::Given).to_string(), "\"2026-02-14\"");
+        assert_eq!(json(900.0, Some("$#,##0.00"), NumberOrigin::Given).to_string(), "900");
+        assert_eq!(json(0.1 + 0.2, None, NumberOrigin::Computed).to_string(), "0.3");
+        assert_eq!(json(46067.0, Some("yyyy-mm-dd"), NumberOrigin::Given).to_string(), "\"2026-02-14\"");
     }
 }

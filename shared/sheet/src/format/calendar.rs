@@ -1,4 +1,4 @@
-//! Dates and times as numbers: days since 1899-12-30, as in every spreadsheet.
+//! Date and time serial numbers: days since 1899-12-30, as in other spreadsheets.
 
 use chrono::{Datelike, NaiveDate};
 
@@ -7,14 +7,14 @@ use super::decimal::EXACT_INTEGERS;
 /// Number of milliseconds in a day.
 pub(crate) const DAY: i64 = 86_400_000;
 
-/// Number of days from the first day of year 1 to 1899-12-30, including both.
+/// Number of days from the first day of year 1 to 1899-12-30, inclusive.
 const EPOCH: i64 = 693_594;
-/// First year that is read as a date. Earlier dates mostly belong to another calendar.
+/// Earliest year parsed as a date. Earlier dates usually belong to another calendar.
 const FIRST_YEAR: i32 = 1583;
-/// Last year in spreadsheets.
+/// Latest year that spreadsheets support.
 const LAST_YEAR: i32 = 9999;
 
-/// A moment, exact to the millisecond. Rounding errors of added times are smaller.
+/// A timestamp with millisecond precision, which absorbs rounding errors from adding times.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct DateTimeSerial {
     /// Milliseconds since 1899-12-30.
@@ -22,14 +22,14 @@ pub(crate) struct DateTimeSerial {
 }
 
 impl DateTimeSerial {
-    /// Returns the moment of a number, or `None` if it is too large to be exact to the millisecond.
-    pub(crate) fn of(number: f64) -> Option<DateTimeSerial> {
+    /// Converts a serial number. Returns `None` if it is too large for millisecond precision.
+    pub(crate) fn from_number(number: f64) -> Option<DateTimeSerial> {
         let milliseconds = (number * DAY as f64).round();
         (milliseconds.abs() < EXACT_INTEGERS).then_some(DateTimeSerial { milliseconds: milliseconds as i64 })
     }
 
-    /// Returns the number of the moment.
-    pub(crate) fn number(self) -> f64 {
+    /// Returns the serial number.
+    pub(crate) fn to_number(self) -> f64 {
         // Both numbers are exact, so the division rounds only once. Typed and computed times therefore give
         // the same number.
         self.milliseconds as f64 / DAY as f64
@@ -48,20 +48,20 @@ impl DateTimeSerial {
     }
 }
 
-/// Returns the number of a date, or `None` if the date does not exist.
-pub(crate) fn day(year: i32, month: u32, day: u32) -> Option<i64> {
+/// Returns a date's serial number, or `None` if the date does not exist.
+pub(crate) fn date_serial(year: i32, month: u32, day: u32) -> Option<i64> {
     let date = NaiveDate::from_ymd_opt(year, month, day)?;
     (FIRST_YEAR..=LAST_YEAR).contains(&year).then(|| i64::from(date.num_days_from_ce()) - EPOCH)
 }
 
-/// Returns the numbers of the first days of every `months`th month, from the last one that is not after `low`
-/// to the first one that is not before `high`. `None` if one of them is no date.
+/// Returns the serial numbers of the first day of every `months`th month, from the last at or before `low` to
+/// the first at or after `high`. `None` if any is not a valid date.
 pub fn month_starts(low: f64, high: f64, months: u32) -> Option<Vec<f64>> {
-    let (date, months) = (DateTimeSerial::of(low)?.date()?, months.max(1));
+    let (date, months) = (DateTimeSerial::from_number(low)?.date()?, months.max(1));
     let mut month = (date.year_ce().1 * 12 + date.month0()) / months * months;
     let mut starts = Vec::new();
     while starts.last().is_none_or(|last| *last < high) {
-        starts.push(day((month / 12) as i32, month % 12 + 1, 1)? as f64);
+        starts.push(date_serial((month / 12) as i32, month % 12 + 1, 1)? as f64);
         month = month.checked_add(months)?;
     }
     Some(starts)
@@ -73,15 +73,15 @@ mod tests {
 
     #[test]
     fn days_count_from_the_end_of_1899() {
-        assert_eq!(day(1899, 12, 30), Some(0));
-        assert_eq!(day(1900, 3, 1), Some(61));
-        assert_eq!(day(2026, 2, 14), Some(46067));
-        assert_eq!(day(2026, 2, 30), None);
+        assert_eq!(date_serial(1899, 12, 30), Some(0));
+        assert_eq!(date_serial(1900, 3, 1), Some(61));
+        assert_eq!(date_serial(2026, 2, 14), Some(46067));
+        assert_eq!(date_serial(2026, 2, 30), None);
         assert_eq!(
-            DateTimeSerial::of(46067.0 + 14.5 / 24.0).map(DateTimeSerial::time),
+            DateTimeSerial::from_number(46067.0 + 14.5 / 24.0).map(DateTimeSerial::time),
             Some(14 * 3_600_000 + 30 * 60_000)
         );
-        assert_eq!(DateTimeSerial::of(1e7).and_then(DateTimeSerial::date), None);
-        assert_eq!((DateTimeSerial::of(1e12), DateTimeSerial::of(f64::NAN)), (None, None));
+        assert_eq!(DateTimeSerial::from_number(1e7).and_then(DateTimeSerial::date), None);
+        assert_eq!((DateTimeSerial::from_number(1e12), DateTimeSerial::from_number(f64::NAN)), (None, None));
     }
 }

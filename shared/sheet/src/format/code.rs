@@ -3,19 +3,19 @@
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// One section of a format: for positive numbers, for negative ones, or for zero.
+/// One section of a format: positive, negative or zero.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Section {
-    pub(super) condition: Option<Condition>,
+pub(super) struct FormatSection {
+    pub(super) condition: Option<SectionCondition>,
     pub(super) color: Option<&'static str>,
-    pub(super) parts: Vec<Part>,
-    /// True if it has letters that mean something to other programs, such as an era, and are literal here.
+    pub(super) parts: Vec<FormatToken>,
+    /// Whether it has codes that other apps support, such as an era, but that are literal here.
     pub(super) is_foreign: bool,
 }
 
 /// A condition such as `[<100]`.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Condition {
+pub(super) struct SectionCondition {
     relation: Relation,
     bound: f64,
 }
@@ -30,14 +30,14 @@ enum Relation {
     Unequal,
 }
 
-/// Part of a format.
+/// A format token.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Part {
+pub(super) enum FormatToken {
     /// Literal text.
     Text(String),
     /// A currency symbol.
     Symbol(String),
-    /// Placeholder for a digit: `0`, `#` or `?`.
+    /// A digit placeholder: `0`, `#` or `?`.
     Digit(char),
     Point,
     Comma,
@@ -49,26 +49,26 @@ pub(super) enum Part {
     /// The slash of a fraction.
     Slash,
     General,
-    /// `@`: the value as it is.
+    /// `@`: the unmodified value.
     Value,
-    /// Parts of a date or time, with their number of letters.
+    /// Date or time fields, with their code length.
     Year(usize),
     Month(usize),
     Day(usize),
     Hour(usize),
     Minute(usize),
     Second(usize),
-    /// Decimal digits of the seconds.
+    /// Fractional seconds.
     Fraction(usize),
     /// AM or PM.
     HalfDay,
-    /// All hours, minutes or seconds of a duration, with their number of letters.
+    /// Elapsed hours, minutes or seconds, with their code length.
     Elapsed(char, usize),
 }
 
-/// Parts of a value that a section shows.
+/// The parts of a value that a section displays.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(super) struct Detail {
+pub(super) struct DisplayDetail {
     pub(super) date: bool,
     /// True if hours may exceed 24.
     pub(super) duration: bool,
@@ -77,7 +77,7 @@ pub(super) struct Detail {
     pub(super) places: usize,
 }
 
-impl Condition {
+impl SectionCondition {
     pub(super) fn holds(self, number: f64) -> bool {
         match self.relation {
             Relation::Less => number < self.bound,
@@ -89,8 +89,7 @@ impl Condition {
         }
     }
 
-    /// Returns true if the condition is true only for negative numbers. The section then writes the minus
-    /// sign itself.
+    /// Returns true if only negative numbers match. The section then supplies its own minus sign.
     pub(super) fn is_negative(self) -> bool {
         match self.relation {
             Relation::Less => self.bound <= 0.0,
@@ -100,7 +99,7 @@ impl Condition {
     }
 
     /// Parses a condition such as `<=100`.
-    fn read(text: &str) -> Option<Condition> {
+    fn read(text: &str) -> Option<SectionCondition> {
         let relations = [
             ("<=", Relation::LessOrEqual),
             (">=", Relation::GreaterOrEqual),
@@ -112,44 +111,44 @@ impl Condition {
         let found =
             relations.into_iter().find_map(|(sign, relation)| Some((relation, text.strip_prefix(sign)?)));
         let (relation, bound) = found?;
-        Some(Condition { relation, bound: bound.trim().parse().ok()? })
+        Some(SectionCondition { relation, bound: bound.trim().parse().ok()? })
     }
 }
 
-impl Part {
+impl FormatToken {
     /// Returns true if the part belongs to a date.
     pub(super) fn is_date(&self) -> bool {
-        matches!(self, Part::Year(_) | Part::Month(_) | Part::Day(_))
+        matches!(self, FormatToken::Year(_) | FormatToken::Month(_) | FormatToken::Day(_))
     }
 
     fn is_time(&self) -> bool {
-        matches!(self, Part::Hour(_) | Part::Minute(_) | Part::Second(_) | Part::HalfDay | Part::Elapsed(..))
+        matches!(self, FormatToken::Hour(_) | FormatToken::Minute(_) | FormatToken::Second(_) | FormatToken::HalfDay | FormatToken::Elapsed(..))
     }
 }
 
-impl Section {
-    pub(super) const EMPTY: Section =
-        Section { condition: None, color: None, parts: Vec::new(), is_foreign: false };
+impl FormatSection {
+    pub(super) const EMPTY: FormatSection =
+        FormatSection { condition: None, color: None, parts: Vec::new(), is_foreign: false };
 
     /// Returns true if the section shows dates or times.
     pub(super) fn is_date_time(&self) -> bool {
         self.parts.iter().any(|part| part.is_date() || part.is_time())
     }
 
-    pub(super) fn detail(&self) -> Detail {
-        let mut detail = Detail::default();
+    pub(super) fn detail(&self) -> DisplayDetail {
+        let mut detail = DisplayDetail::default();
         let mut after_point = false;
         for part in &self.parts {
-            detail.duration |= matches!(part, Part::Elapsed(..));
+            detail.duration |= matches!(part, FormatToken::Elapsed(..));
             match part {
                 part if part.is_date() => detail.date = true,
-                Part::Second(_) | Part::Elapsed('s', _) => detail.time = 2,
+                FormatToken::Second(_) | FormatToken::Elapsed('s', _) => detail.time = 2,
                 part if part.is_time() => detail.time = detail.time.max(1),
-                Part::Fraction(places) => detail.places = *places,
-                Part::Point => after_point = true,
-                Part::Exponent { .. } => after_point = false,
-                Part::Digit(_) if after_point => detail.places += 1,
-                Part::Percent => detail.places += 2,
+                FormatToken::Fraction(places) => detail.places = *places,
+                FormatToken::Point => after_point = true,
+                FormatToken::Exponent { .. } => after_point = false,
+                FormatToken::Digit(_) if after_point => detail.places += 1,
+                FormatToken::Percent => detail.places += 2,
                 _ => {}
             }
         }
@@ -158,40 +157,40 @@ impl Section {
 
     fn push_text(&mut self, letter: char) {
         match self.parts.last_mut() {
-            Some(Part::Text(text)) => text.push(letter),
-            _ => self.parts.push(Part::Text(letter.to_string())),
+            Some(FormatToken::Text(text)) => text.push(letter),
+            _ => self.parts.push(FormatToken::Text(letter.to_string())),
         }
     }
 
     /// Distinguishes minutes from months, and finds the literal text in a date.
-    fn finish(mut self) -> Section {
+    fn finish(mut self) -> FormatSection {
         if !self.is_date_time() {
             return self;
         }
-        let mut parts: Vec<Part> = Vec::with_capacity(self.parts.len());
+        let mut parts: Vec<FormatToken> = Vec::with_capacity(self.parts.len());
         for at in 0..self.parts.len() {
-            let is_part = |part: &&Part| part.is_date() || part.is_time();
+            let is_part = |part: &&FormatToken| part.is_date() || part.is_time();
             let before = parts.iter().rev().find(is_part);
             let after = self.parts[at + 1..].iter().find(is_part);
             let part = match &self.parts[at] {
-                Part::Month(letters @ 1..=2)
-                    if matches!(before, Some(Part::Hour(_) | Part::Elapsed('h', _)))
-                        || matches!(after, Some(Part::Second(_) | Part::Elapsed('s', _))) =>
+                FormatToken::Month(letters @ 1..=2)
+                    if matches!(before, Some(FormatToken::Hour(_) | FormatToken::Elapsed('h', _)))
+                        || matches!(after, Some(FormatToken::Second(_) | FormatToken::Elapsed('s', _))) =>
                 {
-                    Part::Minute(*letters)
+                    FormatToken::Minute(*letters)
                 }
-                Part::Point if matches!(self.parts.get(at + 1), Some(Part::Digit(_))) => Part::Fraction(0),
-                Part::Digit(digit) => match parts.last_mut() {
-                    Some(Part::Fraction(places)) => {
+                FormatToken::Point if matches!(self.parts.get(at + 1), Some(FormatToken::Digit(_))) => FormatToken::Fraction(0),
+                FormatToken::Digit(digit) => match parts.last_mut() {
+                    Some(FormatToken::Fraction(places)) => {
                         *places += 1;
                         continue;
                     }
-                    _ => Part::Text(digit.to_string()),
+                    _ => FormatToken::Text(digit.to_string()),
                 },
-                Part::Point => Part::Text(".".to_owned()),
-                Part::Comma => Part::Text(",".to_owned()),
-                Part::Slash => Part::Text("/".to_owned()),
-                Part::Percent => Part::Text("%".to_owned()),
+                FormatToken::Point => FormatToken::Text(".".to_owned()),
+                FormatToken::Comma => FormatToken::Text(",".to_owned()),
+                FormatToken::Slash => FormatToken::Text("/".to_owned()),
+                FormatToken::Percent => FormatToken::Text("%".to_owned()),
                 part => part.clone(),
             };
             parts.push(part);
@@ -202,18 +201,18 @@ impl Section {
 }
 
 /// Splits a format into its sections and parses them.
-pub(super) fn parse(code: &str) -> Vec<Section> {
+pub(super) fn parse(code: &str) -> Vec<FormatSection> {
     let mut sections = Vec::new();
-    let mut section = Section::EMPTY;
+    let mut section = FormatSection::EMPTY;
     let mut rest = code.chars().peekable();
     while let Some(letter) = rest.next() {
         match letter {
-            ';' => sections.push(std::mem::replace(&mut section, Section::EMPTY).finish()),
+            ';' => sections.push(std::mem::replace(&mut section, FormatSection::EMPTY).finish()),
             '"' => {
                 rest.by_ref().take_while(|letter| *letter != '"').for_each(|letter| section.push_text(letter))
             }
             '\\' => rest.next().into_iter().for_each(|letter| section.push_text(letter)),
-            // A space with the width of the next character.
+            // A space as wide as the next character.
             '_' => {
                 rest.next();
                 section.push_text(' ');
@@ -222,21 +221,21 @@ pub(super) fn parse(code: &str) -> Vec<Section> {
             '*' => drop(rest.next()),
             '[' => {
                 let inside: String = rest.by_ref().take_while(|letter| *letter != ']').collect();
-                bracket(&inside, &mut section);
+                parse_bracket(&inside, &mut section);
             }
-            '0' | '#' | '?' => section.parts.push(Part::Digit(letter)),
-            '.' => section.parts.push(Part::Point),
-            ',' => section.parts.push(Part::Comma),
-            '%' => section.parts.push(Part::Percent),
-            '@' => section.parts.push(Part::Value),
-            '/' if section.parts.iter().any(|part| matches!(part, Part::Digit(_))) => {
-                section.parts.push(Part::Slash)
+            '0' | '#' | '?' => section.parts.push(FormatToken::Digit(letter)),
+            '.' => section.parts.push(FormatToken::Point),
+            ',' => section.parts.push(FormatToken::Comma),
+            '%' => section.parts.push(FormatToken::Percent),
+            '@' => section.parts.push(FormatToken::Value),
+            '/' if section.parts.iter().any(|part| matches!(part, FormatToken::Digit(_))) => {
+                section.parts.push(FormatToken::Slash)
             }
             '$' | '€' | '£' | '¥' | '₩' | '₪' | '₫' | '₱' | '₹' | '₺' | '₽' | '₦' | '฿' =>
             {
-                section.parts.push(Part::Symbol(letter.to_string()));
+                section.parts.push(FormatToken::Symbol(letter.to_string()));
             }
-            _ if letter.is_ascii_alphabetic() => word(letter, &mut rest, &mut section),
+            _ if letter.is_ascii_alphabetic() => parse_word(letter, &mut rest, &mut section),
             _ => section.push_text(letter),
         }
     }
@@ -244,8 +243,8 @@ pub(super) fn parse(code: &str) -> Vec<Section> {
     sections
 }
 
-/// Parses the text in brackets: a currency, a colour, a duration or a condition. Calendars are ignored.
-fn bracket(inside: &str, section: &mut Section) {
+/// Parses bracketed text: a currency, color, duration or condition. Calendars are ignored.
+fn parse_bracket(inside: &str, section: &mut FormatSection) {
     const COLORS: [(&str, &str); 7] = [
         ("red", "#ff0000"),
         ("green", "#00a000"),
@@ -261,7 +260,7 @@ fn bracket(inside: &str, section: &mut Section) {
     if let Some(symbol) = inside.strip_prefix('$') {
         let symbol = symbol.rsplit_once('-').map_or(symbol, |(symbol, _)| symbol);
         if !symbol.is_empty() {
-            section.parts.push(Part::Symbol(symbol.to_owned()));
+            section.parts.push(FormatToken::Symbol(symbol.to_owned()));
         }
         return;
     }
@@ -270,14 +269,14 @@ fn bracket(inside: &str, section: &mut Section) {
         Some(unit @ ('h' | 'm' | 's'))
             if inside.chars().all(|letter| letter.to_ascii_lowercase() == unit) =>
         {
-            section.parts.push(Part::Elapsed(unit, inside.len()));
+            section.parts.push(FormatToken::Elapsed(unit, inside.len()));
         }
-        _ => section.condition = section.condition.or(Condition::read(inside)),
+        _ => section.condition = section.condition.or(SectionCondition::read(inside)),
     }
 }
 
-/// Parses letters: parts of dates, `General`, `AM/PM`, or an exponent. Others are literal text.
-fn word(first: char, rest: &mut Peekable<Chars<'_>>, section: &mut Section) {
+/// Parses letters: date fields, `General`, `AM/PM` or an exponent. Anything else is literal text.
+fn parse_word(first: char, rest: &mut Peekable<Chars<'_>>, section: &mut FormatSection) {
     let mut ahead = rest.clone();
     let mut takes = |word: &str| {
         let same = word
@@ -293,27 +292,27 @@ fn word(first: char, rest: &mut Peekable<Chars<'_>>, section: &mut Section) {
         matches
     };
     if takes("GENERAL") || takes("STANDARD") {
-        return section.parts.push(Part::General);
+        return section.parts.push(FormatToken::General);
     }
     if takes("AM/PM") || takes("A/P") {
-        return section.parts.push(Part::HalfDay);
+        return section.parts.push(FormatToken::HalfDay);
     }
     if matches!(first, 'E' | 'e')
         && let Some(sign @ ('+' | '-')) = rest.peek().copied()
     {
         rest.next();
-        return section.parts.push(Part::Exponent { signed: sign == '+' });
+        return section.parts.push(FormatToken::Exponent { signed: sign == '+' });
     }
     let mut letters = 1;
     while rest.next_if(|letter| letter.eq_ignore_ascii_case(&first)).is_some() {
         letters += 1;
     }
     section.parts.push(match first.to_ascii_lowercase() {
-        'y' => Part::Year(letters),
-        'm' => Part::Month(letters),
-        'd' => Part::Day(letters),
-        'h' => Part::Hour(letters),
-        's' => Part::Second(letters),
+        'y' => FormatToken::Year(letters),
+        'm' => FormatToken::Month(letters),
+        'd' => FormatToken::Day(letters),
+        'h' => FormatToken::Hour(letters),
+        's' => FormatToken::Second(letters),
         other => {
             section.is_foreign |= "begn".contains(other) || other == 'a' && letters > 2;
             return (0..letters).for_each(|_| section.push_text(first));

@@ -1,5 +1,5 @@
-//! Decimal digits of a number. Cells round the digits that people see: 1.005 becomes 1.01 with two decimals,
-//! although the nearest binary number is slightly smaller.
+//! Decimal representation of a number. Cells round the digits that users see: 1.005 rounds to 1.01, even
+//! though the nearest binary value is slightly smaller.
 
 use std::fmt::Write;
 
@@ -14,10 +14,10 @@ pub(super) struct Decimal {
 }
 
 impl Decimal {
-    /// Returns the digits that a spreadsheet shows of a finite number. These are 15 digits, because the
-    /// others are rounding errors of binary arithmetic (0.1+0.2 is 0.3). Exact integers have all their
-    /// digits, and so do numbers of almost the same size.
-    pub(super) fn shown(number: f64) -> Decimal {
+    /// Returns the digits that a spreadsheet displays for a finite number: 15, since the rest is
+    /// floating-point error (0.1+0.2 is 0.3). Exact integers keep all their digits, as do numbers of nearly
+    /// the same magnitude.
+    pub(super) fn for_display(number: f64) -> Decimal {
         let size = number.abs();
         if size < EXACT_INTEGERS && (size.fract() == 0.0 || size >= 1e15) {
             Decimal::exact(number)
@@ -26,7 +26,7 @@ impl Decimal {
         }
     }
 
-    /// Returns the shortest digits that identify the number exactly.
+    /// Returns the shortest digit sequence that round-trips.
     pub(super) fn exact(number: f64) -> Decimal {
         Decimal::read(&format!("{:e}", number.abs()))
     }
@@ -54,7 +54,7 @@ impl Decimal {
         self
     }
 
-    /// Rounds to this number of decimals. Halves are rounded away from zero.
+    /// Rounds to the given decimal places, half away from zero.
     pub(super) fn rounded(mut self, places: i32) -> Decimal {
         let kept = self.point.saturating_add(places);
         if kept < 0 {
@@ -95,11 +95,11 @@ impl Decimal {
         usize::try_from(self.digits.len() as i32 - self.point).unwrap_or(0)
     }
 
-    /// Writes the number as short as possible, with this decimal sign. A number that would have many zeros
-    /// gets an exponent.
+    /// Writes the shortest form with the given decimal separator, using an exponent if there would be many
+    /// zeros.
     pub(super) fn write(&self, out: &mut String, decimal: char) {
         let exponent = self.exponent();
-        let usual = (-5..15).contains(&exponent) || exponent == 15 && self.whole() < EXACT_INTEGERS as u64;
+        let usual = (-5..15).contains(&exponent) || exponent == 15 && self.integer_part() < EXACT_INTEGERS as u64;
         let digits = if usual { self.clone() } else { self.clone().shifted(-exponent) };
         let (whole, after) = digits.split(digits.places());
         push_digits(out, if whole.is_empty() { &[0] } else { &whole });
@@ -113,8 +113,8 @@ impl Decimal {
         }
     }
 
-    /// Returns the part before the point, which has at most 16 digits.
-    fn whole(&self) -> u64 {
+    /// Returns the integer part, which has at most 16 digits.
+    fn integer_part(&self) -> u64 {
         self.split(0).0.iter().fold(0, |whole, digit| whole * 10 + u64::from(*digit))
     }
 
@@ -139,14 +139,14 @@ mod tests {
 
     use super::*;
 
-    fn written(decimal: &Decimal) -> String {
+    fn render(decimal: &Decimal) -> String {
         let mut out = String::new();
         decimal.write(&mut out, '.');
         out
     }
 
     #[test]
-    fn halves_are_rounded_away_from_zero_by_the_digits_that_are_seen() {
+    fn rounds_half_away_from_zero_on_displayed_digits() {
         for (number, places, rounded) in [
             (2.5, 0, "3"),
             (0.5, 0, "1"),
@@ -162,12 +162,12 @@ mod tests {
             (1234.5, -2, "1200"),
             (79_440_523.445, 2, "79440523.45"),
         ] {
-            assert_eq!(written(&Decimal::shown(number).rounded(places)), rounded, "{number} at {places}");
+            assert_eq!(render(&Decimal::for_display(number).rounded(places)), rounded, "{number} at {places}");
         }
     }
 
     #[test]
-    fn no_digit_is_invented_and_none_left_out() {
+    fn digits_are_neither_added_nor_dropped() {
         for (number, text) in [
             (79_440_523.45, "79440523.45"),
             (4_006_381_333_931.0, "4006381333931"),
@@ -181,14 +181,14 @@ mod tests {
             (6.022e23, "6.022E+23"),
             (1.0 / 3.0, "0.333333333333333"),
         ] {
-            assert_eq!(written(&Decimal::shown(number)), text);
+            assert_eq!(render(&Decimal::for_display(number)), text);
         }
     }
 
     proptest! {
         #[test]
-        fn amounts_are_rounded_as_in_exact_arithmetic(units in 0..100_000_000_000_i64, from in 0..5_u32, to in 0..5_u32) {
-            // Computes units / 10^from, rounded half up to `to` decimals, with integers.
+        fn rounding_matches_exact_arithmetic(units in 0..100_000_000_000_i64, from in 0..5_u32, to in 0..5_u32) {
+            // Compute units / 10^from in integers, rounded half up to `to` decimals.
             let number = units as f64 / 10_f64.powi(from as i32);
             let (scale, wanted) = match from.checked_sub(to) {
                 Some(less) => (to, (units + 10_i64.pow(less) / 2) / 10_i64.pow(less)),
@@ -197,12 +197,12 @@ mod tests {
             let one = 10_i64.pow(scale);
             let text = format!("{}.{:0width$}", wanted / one, wanted % one, width = scale as usize);
             let text = if scale == 0 { text.trim_end_matches(".0") } else { text.trim_end_matches('0').trim_end_matches('.') };
-            prop_assert_eq!(written(&Decimal::shown(number).rounded(to as i32)), text);
+            prop_assert_eq!(render(&Decimal::for_display(number).rounded(to as i32)), text);
         }
 
         #[test]
-        fn the_exact_digits_are_read_as_the_same_number(number in any::<f64>().prop_filter("finite", |number| number.is_finite())) {
-            prop_assert_eq!(written(&Decimal::exact(number)).parse::<f64>().unwrap(), number.abs());
+        fn exact_digits_round_trip(number in any::<f64>().prop_filter("finite", |number| number.is_finite())) {
+            prop_assert_eq!(render(&Decimal::exact(number)).parse::<f64>().unwrap(), number.abs());
         }
     }
 }

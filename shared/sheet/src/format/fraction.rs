@@ -1,13 +1,13 @@
-//! Shows numbers as fractions: `# ?/?` shows 2.5 as `2 1/2`.
+//! Formats numbers as fractions: `# ?/?` shows 2.5 as `2 1/2`.
 
-use super::code::Part;
+use super::code::FormatToken;
 
 /// Maximum number of digits in a denominator.
 const DIGITS_MAX: usize = 4;
 
-/// Returns the absolute value of a number as text. The flag is true if it is shown as zero.
-pub(super) fn show(parts: &[Part], slash: usize, size: f64) -> (String, bool) {
-    let is_digit = |part: &&Part| matches!(part, Part::Digit(_));
+/// Formats a number's absolute value. The flag is true if it displays as zero.
+pub(super) fn format_fraction(parts: &[FormatToken], slash: usize, size: f64) -> (String, bool) {
+    let is_digit = |part: &&FormatToken| matches!(part, FormatToken::Digit(_));
     let (before, after) = (&parts[..slash], &parts[slash + 1..]);
     let numerator = before.iter().rev().take_while(is_digit).count();
     let has_whole = before[..slash - numerator].iter().any(|part| is_digit(&part));
@@ -27,11 +27,11 @@ pub(super) fn show(parts: &[Part], slash: usize, size: f64) -> (String, bool) {
     for text in before.iter().take_while(|part| !is_digit(part)).filter_map(text) {
         out.push_str(text);
     }
-    if whole > 0.0 || has_whole && (over == 0.0 || before[..slash - numerator].contains(&Part::Digit('0'))) {
+    if whole > 0.0 || has_whole && (over == 0.0 || before[..slash - numerator].contains(&FormatToken::Digit('0'))) {
         out.push_str(&whole.to_string());
     }
-    // A `?` keeps the room of a missing digit, so that the slashes of a column stand below each other.
-    let room = |parts: &[Part]| parts.iter().filter(|part| **part == Part::Digit('?')).count();
+    // A `?` pads for a missing digit so that the slashes in a column line up.
+    let room = |parts: &[FormatToken]| parts.iter().filter(|part| **part == FormatToken::Digit('?')).count();
     let (left, right) = (room(&before[slash - numerator..]), room(&after[..denominator_parts]));
     let fraction = format!("{}{over:>left$}/{under:<right$}", if has_whole { " " } else { "" });
     if over > 0.0 || !has_whole {
@@ -45,17 +45,17 @@ pub(super) fn show(parts: &[Part], slash: usize, size: f64) -> (String, bool) {
     (out, whole == 0.0 && over == 0.0)
 }
 
-/// Returns a digit of a denominator that is part of the format, as in `# ?/8`.
-fn fixed_digit(part: &Part) -> Option<&str> {
+/// Returns a digit of a fixed denominator, as in `# ?/8`.
+fn fixed_digit(part: &FormatToken) -> Option<&str> {
     match part {
-        Part::Text(text) if text.bytes().all(|letter| letter.is_ascii_digit()) => Some(text),
-        Part::Digit('0') => Some("0"),
+        FormatToken::Text(text) if text.bytes().all(|letter| letter.is_ascii_digit()) => Some(text),
+        FormatToken::Digit('0') => Some("0"),
         _ => None,
     }
 }
 
-fn text(part: &Part) -> Option<&str> {
-    if let Part::Text(text) | Part::Symbol(text) = part { Some(text) } else { None }
+fn text(part: &FormatToken) -> Option<&str> {
+    if let FormatToken::Text(text) | FormatToken::Symbol(text) = part { Some(text) } else { None }
 }
 
 /// Returns the nearest fraction with a denominator up to `most`.
@@ -65,6 +65,6 @@ fn nearest(number: f64, most: u32) -> (f64, f64) {
         ((number * under).round(), under)
     });
     let error = |(over, under): &(f64, f64)| (number - over / under).abs();
-    // Of equally good fractions, the first one is the shortest.
+    // Among equally close fractions, the first is the simplest.
     fractions.min_by(|one, other| error(one).total_cmp(&error(other))).unwrap_or((0.0, 1.0))
 }

@@ -1,30 +1,30 @@
-//! Writes a number with the digits of a format.
+//! Formats a number using digit placeholders.
 
-use super::code::Part;
+use super::code::FormatToken;
 use super::decimal::{Decimal, push_digits};
 use crate::locale::Locale;
 
-/// Digits in a format.
-struct Places {
+/// The digit layout of a format.
+struct DigitLayout {
     /// Number of digits before the point.
     whole: usize,
     /// Number of digits after the point.
     after: usize,
     /// Number of digits in the exponent, or `None` without an exponent.
     exponent: Option<usize>,
-    /// True if thousands are separated.
+    /// Whether thousands separators are used.
     grouped: bool,
-    /// Power of ten for the number: percent signs multiply it, and commas at the end divide it.
+    /// Power-of-ten scale: percent signs multiply the number, and trailing commas divide it.
     shift: i32,
 }
 
-impl Places {
-    fn of(parts: &[Part]) -> Places {
-        let mut places = Places { whole: 0, after: 0, exponent: None, grouped: false, shift: 0 };
+impl DigitLayout {
+    fn from_parts(parts: &[FormatToken]) -> DigitLayout {
+        let mut places = DigitLayout { whole: 0, after: 0, exponent: None, grouped: false, shift: 0 };
         let (mut after_point, mut commas) = (false, 0);
         for part in parts {
             match part {
-                Part::Digit(_) => {
+                FormatToken::Digit(_) => {
                     places.grouped |=
                         commas > 0 && !after_point && places.whole > 0 && places.exponent.is_none();
                     commas = 0;
@@ -34,13 +34,13 @@ impl Places {
                         (None, false) => places.whole += 1,
                     }
                 }
-                Part::Comma if places.whole + places.after > 0 => commas += 1,
-                Part::Point => {
+                FormatToken::Comma if places.whole + places.after > 0 => commas += 1,
+                FormatToken::Point => {
                     places.shift -= 3 * commas;
                     (after_point, commas) = (true, 0);
                 }
-                Part::Percent => places.shift += 2,
-                Part::Exponent { .. } => places.exponent = Some(0),
+                FormatToken::Percent => places.shift += 2,
+                FormatToken::Exponent { .. } => places.exponent = Some(0),
                 _ => {}
             }
         }
@@ -49,12 +49,12 @@ impl Places {
     }
 }
 
-/// Returns the absolute value of a number as text. The flag is true if it shows only zeros.
-pub(super) fn show(parts: &[Part], size: f64, locale: &Locale) -> (String, bool) {
-    let places = Places::of(parts);
-    let decimal = Decimal::shown(size).shifted(places.shift);
-    if let Some(slash) = parts.iter().position(|part| *part == Part::Slash) {
-        return super::fraction::show(parts, slash, size);
+/// Formats a number's absolute value. The flag is true if it displays only zeros.
+pub(super) fn format_digits(parts: &[FormatToken], size: f64, locale: &Locale) -> (String, bool) {
+    let places = DigitLayout::from_parts(parts);
+    let decimal = Decimal::for_display(size).shifted(places.shift);
+    if let Some(slash) = parts.iter().position(|part| *part == FormatToken::Slash) {
+        return super::fraction::format_fraction(parts, slash, size);
     }
     let (decimal, exponent) = match places.exponent {
         Some(_) => scientific(decimal, &places),
@@ -66,20 +66,20 @@ pub(super) fn show(parts: &[Part], size: f64, locale: &Locale) -> (String, bool)
     let mut after_exponent = false;
     for part in parts {
         match part {
-            // The whole exponent was written together with its sign.
-            Part::Digit(_) if after_exponent => {}
-            Part::Digit(digit) if !after_point => {
+            // The exponent was already written along with its sign.
+            FormatToken::Digit(_) if after_exponent => {}
+            FormatToken::Digit(digit) if !after_point => {
                 let from_right = places.whole - 1 - whole_at;
                 if whole_at == 0 && whole.len() > places.whole {
                     for at in (places.whole..whole.len()).rev() {
-                        push_whole(&mut out, Some(whole[whole.len() - 1 - at]), '0', at, &places, locale);
+                        push_integer_digit(&mut out, Some(whole[whole.len() - 1 - at]), '0', at, &places, locale);
                     }
                 }
                 let value = whole.len().checked_sub(from_right + 1).map(|at| whole[at]);
-                push_whole(&mut out, value, *digit, from_right, &places, locale);
+                push_integer_digit(&mut out, value, *digit, from_right, &places, locale);
                 whole_at += 1;
             }
-            Part::Digit(digit) => {
+            FormatToken::Digit(digit) => {
                 let is_end = after[after_at..].iter().all(|digit| *digit == 0);
                 match (is_end, digit) {
                     (true, '#') => {}
@@ -88,19 +88,19 @@ pub(super) fn show(parts: &[Part], size: f64, locale: &Locale) -> (String, bool)
                 }
                 after_at += 1;
             }
-            Part::Point => {
+            FormatToken::Point => {
                 if places.whole == 0 {
                     push_digits(&mut out, &whole);
                 }
                 after_point = true;
                 // `#.##` shows 5 without a point, as in LibreOffice. `0.##` shows `5.`, as in Excel.
-                let is_required = |part: &Part| matches!(part, Part::Digit('0' | '?'));
+                let is_required = |part: &FormatToken| matches!(part, FormatToken::Digit('0' | '?'));
                 if after.iter().any(|digit| *digit != 0) || after.is_empty() || parts.iter().any(is_required)
                 {
                     out.push(locale.decimal);
                 }
             }
-            Part::Exponent { signed } => {
+            FormatToken::Exponent { signed } => {
                 out.push('E');
                 match (exponent < 0, signed) {
                     (true, _) => out.push('-'),
@@ -111,24 +111,24 @@ pub(super) fn show(parts: &[Part], size: f64, locale: &Locale) -> (String, bool)
                 out.push_str(&format!("{:0digits$}", exponent.abs()));
                 after_exponent = true;
             }
-            Part::Percent => out.push('%'),
-            Part::Text(text) | Part::Symbol(text) => out.push_str(text),
-            Part::General | Part::Value => Decimal::shown(size).write(&mut out, locale.decimal),
-            // Commas were counted before. All other parts appear only in dates.
+            FormatToken::Percent => out.push('%'),
+            FormatToken::Text(text) | FormatToken::Symbol(text) => out.push_str(text),
+            FormatToken::General | FormatToken::Value => Decimal::for_display(size).write(&mut out, locale.decimal),
+            // Commas were handled earlier. All other tokens appear only in dates.
             _ => {}
         }
     }
     (out, decimal.is_zero() && places.whole + places.after > 0)
 }
 
-/// Writes one digit before the point, or its placeholder if the number has fewer digits. `from_right` counts
-/// from the point.
-fn push_whole(
+/// Writes one integer digit, or its placeholder if the number is too short. `from_right` counts from the
+/// decimal point.
+fn push_integer_digit(
     out: &mut String,
     digit: Option<u8>,
     place: char,
     from_right: usize,
-    places: &Places,
+    places: &DigitLayout,
     locale: &Locale,
 ) {
     match (digit, place) {
@@ -143,9 +143,9 @@ fn push_whole(
     }
 }
 
-/// Returns mantissa and exponent. If there are several digits before the point (`##0.0E+0`), the exponent is
-/// a multiple of their number.
-fn scientific(decimal: Decimal, places: &Places) -> (Decimal, i32) {
+/// Returns the mantissa and exponent. With several integer digits (`##0.0E+0`), the exponent is a multiple of
+/// their count.
+fn scientific(decimal: Decimal, places: &DigitLayout) -> (Decimal, i32) {
     let step = places.whole.max(1) as i32;
     let mut exponent = decimal.exponent().div_euclid(step) * step;
     let mut mantissa = decimal.clone().shifted(-exponent).rounded(places.after as i32);

@@ -1,21 +1,21 @@
-//! Tests numbers in their formats.
+//! Tests for number formatting.
 
 use super::*;
 
-fn shown(number: f64, code: &str, country: &str) -> String {
-    show(number, Some(code), &Locale::named(country))
+fn render(number: f64, code: &str, country: &str) -> String {
+    format_value(number, Some(code), &Locale::from_name(country))
 }
 
 #[test]
-fn numbers_look_as_in_libreoffice() {
-    // `calc.tsv` has a format, a value, and the result of =TEXT(value, format) in LibreOffice Calc 7.4.7. Two
-    // kinds of values are left out: halves of a percent, which LibreOffice rounds by their binary value, and
-    // times less than a millisecond before the next minute.
+fn formatting_matches_libreoffice() {
+    // `calc.tsv` lists a format, a value, and the result of =TEXT(value, format) in LibreOffice Calc 7.4.7.
+    // It omits two kinds of values: half percents, which LibreOffice rounds by their binary value, and times
+    // less than a millisecond before the next minute.
     let mut wrong = Vec::new();
     let rows = include_str!("calc.tsv").lines().map(|line| line.split('\t').collect::<Vec<_>>());
     for row in rows {
         let [code, value, wanted] = row[..] else { panic!("{row:?}") };
-        let shown = shown(value.parse().unwrap(), code, "en_US");
+        let shown = render(value.parse().unwrap(), code, "en_US");
         if shown.trim() != wanted.trim() {
             wrong.push(format!("{value} as {code}: {shown:?}, not {wanted:?}"));
         }
@@ -24,36 +24,36 @@ fn numbers_look_as_in_libreoffice() {
 }
 
 #[test]
-fn every_minute_of_a_day_is_shown_as_itself() {
+fn every_minute_of_the_day_formats_correctly() {
     for minute in 0..1440 {
         let wanted = format!("{:02}:{:02}", minute / 60, minute % 60);
         // As typed, as a sum of fractions, and both with a date.
         let typed = f64::from(minute) / 1440.0;
         let summed = f64::from(minute / 60) / 24.0 + f64::from(minute % 60) / 1440.0;
         for number in [typed, summed, 46067.0 + typed, 46067.0 + summed] {
-            assert_eq!(shown(number, "hh:mm", "en_US"), wanted, "{number}");
-            assert_eq!(shown(number, "hh:mm:ss", "en_US"), format!("{wanted}:00"), "{number}");
+            assert_eq!(render(number, "hh:mm", "en_US"), wanted, "{number}");
+            assert_eq!(render(number, "hh:mm:ss", "en_US"), format!("{wanted}:00"), "{number}");
         }
     }
 }
 
 #[test]
-fn every_country_sees_a_number_in_its_way() {
+fn formatting_follows_the_locale() {
     for (country, amount, plain, date) in [
         ("en_US", "$1,234.50", "0.5", "Saturday, 14 February 2026"),
         ("de_DE", "$1.234,50", "0,5", "Samstag, 14 Februar 2026"),
         ("de_CH", "$1’234.50", "0.5", "Samstag, 14 Februar 2026"),
         ("fr_FR", "$1\u{202f}234,50", "0,5", "samedi, 14 février 2026"),
     ] {
-        assert_eq!(shown(1234.5, "$#,##0.00", country), amount);
-        assert_eq!(show(0.5, None, &Locale::named(country)), plain);
-        assert_eq!(shown(46067.0, "dddd, d mmmm yyyy", country), date);
+        assert_eq!(render(1234.5, "$#,##0.00", country), amount);
+        assert_eq!(format_value(0.5, None, &Locale::from_name(country)), plain);
+        assert_eq!(render(46067.0, "dddd, d mmmm yyyy", country), date);
     }
-    assert_eq!(shown(1_234_567.0, "#,##0", "en_IN"), "12,34,567");
+    assert_eq!(render(1_234_567.0, "#,##0", "en_IN"), "12,34,567");
 }
 
 #[test]
-fn amounts_of_other_programs_are_understood() {
+fn supports_currency_formats_from_other_apps() {
     for (code, number, wanted) in [
         ("[$€-407] #,##0.00", 5.0, "€ 5.00"),
         ("#,##0.00 [$€-407];[RED]-#,##0.00 [$€-407]", -5.0, "-5.00 €"),
@@ -70,7 +70,7 @@ fn amounts_of_other_programs_are_understood() {
         ("d.m.yy", 46067.0, "14.2.26"),
         ("hh \"Uhr\" mm", 0.6, "14 Uhr 24"),
     ] {
-        assert_eq!(shown(number, code, "en_US"), wanted, "{number} as {code}");
+        assert_eq!(render(number, code, "en_US"), wanted, "{number} as {code}");
     }
 }
 
@@ -79,7 +79,7 @@ fn fitted_numbers_match_the_shared_cases() {
     for line in include_str!("fitting.tsv").lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
     {
         let [number, width, expected] = line.split('\t').collect::<Vec<_>>()[..] else { panic!("{line}") };
-        let text = fitted(number.parse().unwrap(), width.parse().unwrap(), &Locale::default());
+        let text = fit_to_width(number.parse().unwrap(), width.parse().unwrap(), &Locale::default());
         assert_eq!(text.as_deref().unwrap_or("-"), expected, "{line}");
     }
 }

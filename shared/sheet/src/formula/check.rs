@@ -1,5 +1,5 @@
-//! Limits for formulas, checked before any engine parses one. Engines parse recursively, and 700 nested
-//! parentheses overflow a stack of 2 MiB.
+//! Formula limits, checked before any engine parses a formula. Engines parse recursively, and 700 nested
+//! parentheses overflow a 2 MiB stack.
 
 use shared::limits::{FORMULA_BYTES_MAX, FORMULA_NESTING_MAX};
 
@@ -7,37 +7,37 @@ use super::FormulaError;
 
 /// Checks the length and nesting of a formula in any form. Returns the number of unclosed parentheses.
 ///
-/// Repeated signs also count as nesting (`=----1`), because each is one level for a parser.
+/// Repeated signs (`=----1`) also count as nesting, because each adds a parser level.
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of [`nesting`].
+/// [`FormulaError::TooLong`] if it has more than [`FORMULA_BYTES_MAX`] bytes, and the errors of [`check_nesting`].
 pub fn check(formula: &str) -> Result<usize, FormulaError> {
     if formula.len() > FORMULA_BYTES_MAX {
         return Err(FormulaError::TooLong);
     }
-    nesting(formula)
+    check_nesting(formula)
 }
 
-/// Like [`check`], but without the limit on length. It is for formulas that were made from a checked one.
+/// Like [`check`], but without the length limit. For formulas derived from a checked one.
 ///
 /// # Errors
 ///
-/// [`FormulaError::TooDeep`] if it is nested too deeply, [`FormulaError::Unbalanced`] if a closing bracket
-/// has no opening one, [`FormulaError::Quote`] if a quote is not closed.
-pub fn nesting(formula: &str) -> Result<usize, FormulaError> {
+/// [`FormulaError::TooDeep`] if it is nested too deeply, [`FormulaError::Unbalanced`] for an unmatched
+/// closing bracket, [`FormulaError::Quote`] for an unclosed quote.
+pub fn check_nesting(formula: &str) -> Result<usize, FormulaError> {
     let (mut open, mut signs, mut quote) = (0usize, 0usize, None);
     let mut column_end = 0;
     for (at, c) in formula.char_indices() {
         if c == '[' && quote.is_none() && at >= column_end {
-            // The name of a column may have any letters. No engine gets it.
+            // A column name can contain any character. It never reaches an engine.
             column_end = at + super::scan::bracketed_len(&formula[at..]).unwrap_or(0);
         }
         if at < column_end {
             continue;
         }
         if let Some(end) = quote {
-            // A doubled quote closes and opens again, which makes no difference for the count.
+            // A doubled quote closes and reopens, which does not affect the count.
             if c == end {
                 quote = None;
             }

@@ -1,30 +1,30 @@
-//! Converts formulas from their typed form to their stored form, and back.
+//! Converts formulas between display form and stored form.
 
 use shared::limits::{FORMULA_STORED_BYTES_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX};
 
 use super::check::check;
-use super::scan::{self, Piece};
+use super::scan::{self, FormulaToken};
 use super::stored::{self, StoredCorner, StoredPart, StoredReference};
 use super::{FormulaError, REF_ERROR, structured};
-use crate::grid::address::{Corner, Part, Reference};
+use crate::grid::address::{Corner, AddressPart, Reference};
 use crate::grid::anchor;
 use crate::{Axis, CellRange, Dimension, Position, Sheet, Workbook};
 
-/// Converts a formula that was typed into a sheet to its stored form. Unclosed parentheses are closed. A
-/// reference to a missing sheet stays as it was typed.
+/// Converts a formula entered on a sheet to stored form. Unclosed parentheses are closed. References to
+/// missing sheets are kept as typed.
 ///
 /// # Errors
 ///
-/// [`FormulaError::Beyond`] if a reference leads outside its sheet, [`FormulaError::TooLong`] if the stored
-/// form is too long, and the errors of [`shift`].
-pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
+/// [`FormulaError::Beyond`] if a reference is out of bounds, [`FormulaError::TooLong`] if the stored form is
+/// too long, and the errors of [`shift`].
+pub fn to_stored(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, FormulaError> {
     let open = check(typed)?;
     let mut out = String::with_capacity(typed.len() * 2);
     for piece in scan::scan(typed)? {
         match piece {
-            Piece::Text(text) => out.push_str(text),
-            Piece::Reference { sheet: name, target, typed } => {
-                match sheet_of(workbook, name.as_deref(), sheet) {
+            FormulaToken::Text(text) => out.push_str(text),
+            FormulaToken::Reference { sheet: name, target, typed } => {
+                match resolve_sheet(workbook, name.as_deref(), sheet) {
                     Some(into) => {
                         let other = (**into.id() != *sheet).then_some(&**into.id());
                         store_reference(&mut out, other, into, &target, None).ok_or(FormulaError::Beyond)?;
@@ -39,14 +39,14 @@ pub fn store(typed: &str, workbook: &Workbook, sheet: &str) -> Result<String, Fo
     if out.len() > FORMULA_STORED_BYTES_MAX { Err(FormulaError::TooLong) } else { Ok(out) }
 }
 
-/// Converts a stored formula to the form that a sheet shows. References have the current addresses of their
-/// cells, or `#REF!` if a cell is gone.
-pub fn show(stored: &str, workbook: &Workbook, sheet: Option<&str>) -> String {
-    show_with(stored, workbook, sheet, |out, sheet| push_sheet_name(out, sheet.name()))
+/// Converts a stored formula to display form. References show their cells' current addresses, or `#REF!` if a
+/// cell was deleted.
+pub fn to_display(stored: &str, workbook: &Workbook, sheet: Option<&str>) -> String {
+    to_display_with(stored, workbook, sheet, |out, sheet| push_sheet_name(out, sheet.name()))
 }
 
-/// Like [`show`], but `push_name` writes the names of sheets, including the `!` at the end.
-pub fn show_with(
+/// Like [`to_display`], but `push_name` writes sheet names, including the trailing `!`.
+pub fn to_display_with(
     stored: &str,
     workbook: &Workbook,
     sheet: Option<&str>,
@@ -54,22 +54,22 @@ pub fn show_with(
 ) -> String {
     let mut out = String::with_capacity(stored.len());
     let (mut has_heading, mut is_nameless) = (false, false);
-    for piece in stored::pieces(stored) {
+    for piece in stored::tokenize(stored) {
         if std::mem::take(&mut is_nameless)
-            && matches!(piece, stored::Piece::Text(text) if text.starts_with(']'))
+            && matches!(piece, stored::StoredToken::Text(text) if text.starts_with(']'))
         {
             out.push_str(REF_ERROR);
         }
         match piece {
-            // The heading replaces the name that the column had.
-            stored::Piece::Text(text) if std::mem::take(&mut has_heading) => {
+            // The current header replaces the column's old name.
+            stored::StoredToken::Text(text) if std::mem::take(&mut has_heading) => {
                 out.push_str(&text[text.find(']').unwrap_or(0)..])
             }
-            stored::Piece::Text(text) => out.push_str(text),
-            stored::Piece::Broken => out.push_str(REF_ERROR),
-            stored::Piece::Reference(reference) if out.ends_with('[') || out.ends_with("[@") => {
+            stored::StoredToken::Text(text) => out.push_str(text),
+            stored::StoredToken::Broken => out.push_str(REF_ERROR),
+            stored::StoredToken::Reference(reference) if out.ends_with('[') || out.ends_with("[@") => {
                 let heading = reference.sheet.and_then(|id| workbook.sheet(id)).and_then(|into| {
-                    let cell = CellRange::from(&shown(into, &reference)?);
+                    let cell = CellRange::from(&current_address(into, &reference)?);
                     structured::heading(into, Position { row: cell.first_row, col: cell.first_col })
                 });
                 has_heading = heading.is_some();
@@ -77,9 +77,9 @@ pub fn show_with(
                 // Without any name, the brackets would mean the whole table.
                 is_nameless = !has_heading;
             }
-            stored::Piece::Reference(reference) => {
+            stored::StoredToken::Reference(reference) => {
                 let into = reference.sheet.or(sheet).and_then(|id| workbook.sheet(id));
-                match into.and_then(|into| Some((into, shown(into, &reference)?))) {
+                match into.and_then(|into| Some((into, current_address(into, &reference)?))) {
                     Some((into, target)) => {
                         if reference.sheet.is_some() {
                             push_name(&mut out, into);
@@ -94,17 +94,16 @@ pub fn show_with(
     out
 }
 
-/// Returns the cells of a stored formula that is only a reference with its sheet, such as most names have.
-/// `None` if it is something else, or if the cells are gone.
-pub fn referred<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, CellRange)> {
-    let pieces = stored::pieces(stored.strip_prefix('=').unwrap_or(stored));
-    let [stored::Piece::Reference(reference)] = &pieces[..] else { return None };
+/// Resolves a stored formula that is a single sheet-qualified reference, as most defined names are. `None`
+/// for any other formula, or if the cells were deleted.
+pub fn resolve_range<'w>(stored: &str, workbook: &'w Workbook) -> Option<(&'w Sheet, CellRange)> {
+    let pieces = stored::tokenize(stored.strip_prefix('=').unwrap_or(stored));
+    let [stored::StoredToken::Reference(reference)] = &pieces[..] else { return None };
     let sheet = workbook.sheet(reference.sheet?)?;
-    Some((sheet, CellRange::from(&shown(sheet, reference)?)))
+    Some((sheet, CellRange::from(&current_address(sheet, reference)?)))
 }
 
-/// Returns a shown formula as it reads after it was copied this number of rows down and columns to the right.
-/// Parts without `$` move.
+/// Adjusts a display-form formula for a copy this many rows down and columns right. Parts without `$` move.
 ///
 /// # Errors
 ///
@@ -114,16 +113,16 @@ pub fn shift(typed: &str, rows: isize, cols: isize) -> Result<String, FormulaErr
     map_references(typed, |_, target| shifted(target, rows, cols))
 }
 
-/// Returns the formula of a file's name as a cell means it. It is written for A1, and its parts without `$`
-/// go around the edges of the sheet: the last row means the one above.
+/// Rebases an imported name's formula onto a cell. It is written relative to A1, and parts without `$` wrap
+/// around the sheet edges: the last row means the row above.
 ///
 /// # Errors
 ///
-/// Those of [`shift`].
-pub fn seen_from(typed: &str, cell: Position) -> Result<String, FormulaError> {
-    let part = |part: Option<Part>, by: usize, max: usize| {
+/// Same as [`shift`].
+pub fn rebase_to_cell(typed: &str, cell: Position) -> Result<String, FormulaError> {
+    let part = |part: Option<AddressPart>, by: usize, max: usize| {
         part.map(
-            |part| if part.absolute { part } else { Part { position: (part.position + by) % max, ..part } },
+            |part| if part.absolute { part } else { AddressPart { position: (part.position + by) % max, ..part } },
         )
     };
     let corner = |Corner { row, col }| Corner {
@@ -135,22 +134,22 @@ pub fn seen_from(typed: &str, cell: Position) -> Result<String, FormulaError> {
     })
 }
 
-/// Adds `$` before every row and column of a shown formula.
+/// Adds `$` before every row and column in a display-form formula.
 ///
 /// # Errors
 ///
 /// [`FormulaError`] if the formula is too long or nested too deeply, or has a stray closing bracket, an
 /// unclosed quote or a reserved character.
-pub fn absolute(typed: &str) -> Result<String, FormulaError> {
-    let part = |part: Option<Part>| part.map(|part| Part { absolute: true, ..part });
+pub fn to_absolute(typed: &str) -> Result<String, FormulaError> {
+    let part = |part: Option<AddressPart>| part.map(|part| AddressPart { absolute: true, ..part });
     let corner = |corner: Corner| Corner { row: part(corner.row), col: part(corner.col) };
     map_references(typed, |_, target| {
         Some(Reference { first: corner(target.first), last: target.last.map(corner) })
     })
 }
 
-/// Returns a shown formula with other references. `map` gets the name of the sheet, if the reference has one.
-/// For `None` the formula gets `#REF!`.
+/// Maps the references in a display-form formula. `map` receives the sheet name, if any. Returning `None`
+/// produces `#REF!`.
 pub(crate) fn map_references(
     typed: &str,
     map: impl Fn(Option<&str>, &Reference) -> Option<Reference>,
@@ -159,8 +158,8 @@ pub(crate) fn map_references(
     let mut out = String::with_capacity(typed.len());
     for piece in scan::scan(typed)? {
         match piece {
-            Piece::Text(text) => out.push_str(text),
-            Piece::Reference { sheet, target, .. } => match map(sheet.as_deref(), &target) {
+            FormulaToken::Text(text) => out.push_str(text),
+            FormulaToken::Reference { sheet, target, .. } => match map(sheet.as_deref(), &target) {
                 Some(target) => {
                     if let Some(name) = sheet {
                         push_sheet_name(&mut out, &name);
@@ -174,22 +173,22 @@ pub(crate) fn map_references(
     Ok(out)
 }
 
-fn sheet_of<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Option<&'w Sheet> {
+fn resolve_sheet<'w>(workbook: &'w Workbook, name: Option<&str>, here: &str) -> Option<&'w Sheet> {
     name.map_or_else(|| workbook.sheet(here), |name| workbook.sheet_named(name))
 }
 
-/// Replaces references in a stored formula with the texts that `replace` returns. `None` if it replaces none,
-/// or if the result would be too long.
+/// Replaces references in a stored formula with the strings that `replace` returns. `None` if nothing is
+/// replaced or the result would be too long.
 pub(crate) fn replace_references(
     formula: &str,
     mut replace: impl FnMut(&StoredReference<'_>) -> Option<String>,
 ) -> Option<String> {
     let (mut out, mut changed) = (String::with_capacity(formula.len()), false);
-    for piece in stored::pieces(formula) {
+    for piece in stored::tokenize(formula) {
         match piece {
-            stored::Piece::Text(text) => out.push_str(text),
-            stored::Piece::Broken => out.push_str(REF_ERROR),
-            stored::Piece::Reference(reference) => match replace(&reference) {
+            stored::StoredToken::Text(text) => out.push_str(text),
+            stored::StoredToken::Broken => out.push_str(REF_ERROR),
+            stored::StoredToken::Reference(reference) => match replace(&reference) {
                 Some(text) => {
                     out.push_str(&text);
                     changed = true;
@@ -201,8 +200,8 @@ pub(crate) fn replace_references(
     (changed && out.len() <= FORMULA_STORED_BYTES_MAX).then_some(out)
 }
 
-/// Writes the stored form of an address. A range of several rows gets the growth tag, if there is one.
-/// Returns `None` if the address is outside the sheet.
+/// Writes an address in stored form. A multi-row range gets the growth tag, if any. Returns `None` if the
+/// address is outside the sheet.
 pub(crate) fn store_reference(
     out: &mut String,
     sheet_id: Option<&str>,
@@ -211,7 +210,7 @@ pub(crate) fn store_reference(
     tag: Option<&str>,
 ) -> Option<()> {
     let (first, last) = (target.first, target.last.unwrap_or(target.first));
-    let anchors = |axis, ends: Option<(Part, Part)>, column: &str| match ends {
+    let anchors = |axis, ends: Option<(AddressPart, AddressPart)>, column: &str| match ends {
         Some((one, other)) => sheet.dimension(axis).anchors(one.position, other.position, column),
         None => Some(Default::default()),
     };
@@ -234,7 +233,7 @@ pub(crate) fn store_reference(
 }
 
 /// Returns the current address of a stored reference.
-pub(crate) fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
+pub(crate) fn current_address(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Reference> {
     let (first, last) = (reference.first, reference.last.unwrap_or(reference.first));
     let (first_row, last_row) = span(sheet.rows(), first.row.zip(last.row), reference.column())?;
     let (first_col, last_col) = span(sheet.cols(), first.col.zip(last.col), "")?;
@@ -244,15 +243,15 @@ pub(crate) fn shown(sheet: &Sheet, reference: &StoredReference<'_>) -> Option<Re
     })
 }
 
-/// Returns the ends of a range on one axis, the lower one first. Both are `None` for the whole axis.
+/// Returns a range's endpoints on one axis, lowest first. Both are `None` for the entire axis.
 fn span(
     lines: &Dimension,
     ends: Option<(StoredPart<'_>, StoredPart<'_>)>,
     column: &str,
-) -> Option<(Option<Part>, Option<Part>)> {
+) -> Option<(Option<AddressPart>, Option<AddressPart>)> {
     let Some((one, other)) = ends else { return Some((None, None)) };
     let [one_line, other_line] = lines.resolve(one.id, other.id, column)?;
-    let part = |position, absolute| Some(Part { position, absolute });
+    let part = |position, absolute| Some(AddressPart { position, absolute });
     if one_line == other_line {
         let position = lines.position(one_line)?;
         return Some((part(position, one.absolute), part(position, other.absolute)));
@@ -263,10 +262,10 @@ fn span(
 }
 
 pub(crate) fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Reference> {
-    let part = |part: Option<Part>, by: isize, max: usize| match part {
+    let part = |part: Option<AddressPart>, by: isize, max: usize| match part {
         Some(part) if !part.absolute => {
             let position = part.position.checked_add_signed(by).filter(|position| *position < max)?;
-            Some(Some(Part { position, ..part }))
+            Some(Some(AddressPart { position, ..part }))
         }
         part => Some(part),
     };
@@ -283,7 +282,7 @@ pub(crate) fn shifted(target: &Reference, rows: isize, cols: isize) -> Option<Re
     Some(Reference { first: corner(target.first)?, last })
 }
 
-/// Writes the name of a sheet as it stands before an address: in quotes if it needs them, and with `!`.
+/// Writes a sheet name as an address prefix: quoted if necessary, and followed by `!`.
 pub fn push_sheet_name(out: &mut String, name: &str) {
     let plain = name.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_alphanumeric() || c == '_')

@@ -1,9 +1,9 @@
 //! Runs the cases in `editing.tsv`, which the web app must pass too.
 
 use super::convert::push_sheet_name;
-use super::functions::{Function, Place, place_at_end};
-use super::references::{expects_operand, marks, toggle_absolute};
-use crate::data::names::is_usable_name;
+use super::functions::{Function, CaretContext, context_at_caret};
+use super::references::{expects_operand, reference_highlights, toggle_absolute};
+use crate::data::names::is_valid_name;
 use crate::grid::address::{cell_name, parse_cell};
 use crate::{SheetDocument, Workbook};
 
@@ -22,23 +22,23 @@ fn formula_editing_matches_the_shared_cases() {
 
 fn apply(rule: &str, input: &str, workbook: &Workbook) -> Option<String> {
     match rule {
-        "references" => marks(input, workbook, "s0")
+        "references" => reference_highlights(input, workbook, "s0")
             .into_iter()
             .map(|mark| format!("{} {}", &input[mark.text], mark.color))
             .reduce(|list, mark| format!("{list}, {mark}")),
         "f4" => toggle_absolute(&input.replace('|', ""), input.find('|').unwrap())
             .map(|(text, caret)| format!("{}|{}", &text[..caret], &text[caret..])),
-        "help" => place_at_end(input).map(|place| match place {
-            Place::Name { start, letters } => format!("name {letters} {start}"),
-            Place::Argument { function, number } => format!("argument {function} {number}"),
+        "help" => context_at_caret(input).map(|place| match place {
+            CaretContext::Name { start, letters } => format!("name {letters} {start}"),
+            CaretContext::Argument { function, number } => format!("argument {function} {number}"),
         }),
         "parameters" => {
-            let function = Function::named(&input.to_lowercase())?;
+            let function = Function::by_name(&input.to_lowercase())?;
             let index = |argument| function.parameter(argument).map_or("-".to_owned(), |at| at.to_string());
             Some([0, 1, 2, 3, 4, 5].map(index).join(" "))
         }
         "operand" => Some(expects_operand(input.split_once('|')?.0).to_string()),
-        "name" => Some(is_usable_name(input).to_string()),
+        "name" => Some(is_valid_name(input).to_string()),
         "sheet" => {
             let mut prefix = String::new();
             push_sheet_name(&mut prefix, input);

@@ -1,15 +1,14 @@
-//! The table of functions: help for people, and facts for the engine and for files.
+//! The function catalog: user help, and metadata for the engine and file formats.
 //!
 //! `functions.tsv` has one row for each function, with these columns:
 //!
 //! 1. Its name.
-//! 2. Its parameters. One in `[]` can be left out. `numbers…` can be repeated. `…` alone repeats the two
-//!    before it.
-//! 3. What it returns.
+//! 2. Its parameters. `[]` marks an optional one. `numbers…` can repeat. A bare `…` repeats the previous two.
+//! 3. A description of the result.
 //! 4. The parameters in Spanish.
-//! 5. What it returns, in Spanish.
-//! 6. A letter for each [`Parameter`]. The last one counts for all further arguments.
-//! 7. Its [`Trait`]s, or `-`.
+//! 5. The description in Spanish.
+//! 6. One letter per [`ParameterKind`]. The last applies to all remaining arguments.
+//! 7. Its [`FunctionTrait`]s, or `-`.
 //! 8. Its number in xls files (MS-XLS 2.5.198.17), or `-`.
 
 use std::collections::HashMap;
@@ -21,104 +20,104 @@ use serde::de::IntoDeserializer;
 
 use super::scan::bracketed_len;
 
-/// A function of formulas.
+/// A spreadsheet function.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Function {
-    /// Its name.
+    /// The function name.
     pub name: &'static str,
-    /// Names of its arguments.
+    /// Parameter names.
     pub parameters: Vec<&'static str>,
-    /// What it returns.
+    /// Description of the result.
     pub result: &'static str,
-    /// Its number in xls files. They call newer functions by name.
+    /// Its number in xls files, which call newer functions by name.
     pub xls_number: Option<usize>,
     kinds: &'static str,
-    traits: Vec<Trait>,
+    traits: Vec<FunctionTrait>,
 }
 
-/// Kind of an argument. A function that gets an array for one value returns an array of results.
+/// The kind of a parameter. Passing an array to a scalar parameter returns an array of results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Parameter {
-    /// `r`: a range or an array as a whole.
+pub enum ParameterKind {
+    /// `r`: an entire range or array.
     Range,
-    /// `t`: one text. A number is converted to a text.
+    /// `t`: a single string. Numbers are converted to text.
     Text,
-    /// `d`: one date. It may be written as a text.
+    /// `d`: a single date, which may be given as text.
     Date,
-    /// `s`: one value of any other kind.
+    /// `s`: any other scalar.
     Value,
 }
 
-/// A fact about a function.
+/// A property of a function.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Trait {
-    /// Many people use it, so it is offered first.
+pub enum FunctionTrait {
+    /// Widely used, so suggested first.
     Common,
-    /// The engine itself computes it for each element of an array, in all its arguments.
+    /// The engine natively applies it element-wise over all arguments.
     Elementwise,
-    /// It always returns an array.
+    /// Always returns an array.
     Array,
-    /// It returns one value or many, which is known only after the calculation.
+    /// Returns a scalar or an array, known only after evaluation.
     Unsure,
-    /// It returns a text, a logical value, or a number with at most 15 digits.
+    /// Returns text, a logical value, or a number with at most 15 digits.
     Short,
-    /// It returns a number with any number of digits.
+    /// Returns a number with any number of digits.
     Number,
-    /// It returns a logical value.
+    /// Returns a logical value.
     Logical,
-    /// It returns a text that is made from other texts.
+    /// Returns text derived from other text.
     CutsText,
-    /// It computes its ranges as arrays, also in a plain formula of a file.
+    /// Evaluates its ranges as arrays, even in a file's non-array formula.
     TakesArray,
-    /// A union of ranges is the same as several arguments.
+    /// Treats a union of ranges as several arguments.
     TakesUnion,
-    /// It ignores texts and logical values. In computed arrays, the engine counts logical values.
+    /// Ignores text and logical values. In computed arrays, the engine counts logical values.
     SkipsTexts,
-    /// It accepts only numbers. The engine ignores other values, or takes them as 0.
+    /// Accepts only numbers. The engine ignores other values or treats them as 0.
     OnlyNumbers,
-    /// It measures the spread of numbers. The engine returns 0 for 79440523.45 and 79440523.48.
+    /// Measures dispersion. The engine returns 0 for 79440523.45 and 79440523.48.
     Spread,
-    /// It compares ranges with criteria, and may read a small range as if it were as large as another one.
+    /// Matches ranges against criteria, and may extend a small range to the size of another.
     Criteria,
-    /// It looks up a value in a list.
+    /// Looks up a value in a list.
     Lookup,
-    /// Its result shows a cancellation error of its arguments.
+    /// Exposes cancellation error in its arguments.
     ShowsRest,
-    /// It adds numbers, which may cancel out.
+    /// Adds numbers, which may cancel out.
     Sum,
-    /// Its result does not depend on the size of the numbers.
+    /// Gives the same result at any scale.
     Ratio,
-    /// It has another value at each calculation.
+    /// Changes value on every recalculation.
     Volatile,
-    /// It has another value at each call.
+    /// Changes value on every call.
     Random,
-    /// It may read more than the values of the cells in its arguments.
+    /// May read more than the cell values in its arguments.
     Opaque,
-    /// Its value depends on the time or on the computer.
+    /// Depends on the time or the machine.
     Changing,
 }
 
-/// Something at the caret that needs help.
+/// The context at the caret, for formula help.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Place {
-    /// The beginning of a name.
+pub enum CaretContext {
+    /// A partially typed name.
     Name {
-        /// Its start, bytes.
+        /// Start offset, in bytes.
         start: usize,
-        /// Its letters so far, in upper case.
+        /// The prefix typed so far, in uppercase.
         letters: String,
     },
-    /// An argument of a function.
+    /// A function argument.
     Argument {
         /// Name of the function.
         function: String,
-        /// Number of the argument, from 0.
+        /// Zero-based argument index.
         number: usize,
     },
 }
 
-/// Functions with English words. The common ones come first, and among them the short names.
+/// Functions with English help. Common ones come first, shortest name first.
 pub static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
     let function = |line: &'static str| {
         let [name, parameters, result, _, _, kinds, traits, xls] = line.split('\t').collect::<Vec<_>>()[..]
@@ -126,13 +125,13 @@ pub static FUNCTIONS: LazyLock<Vec<Function>> = LazyLock::new(|| {
             return None;
         };
         let parameters = parameters.split(", ").filter(|name| !name.is_empty()).collect();
-        let read = |word: &str| Trait::deserialize(word.into_deserializer());
+        let read = |word: &str| FunctionTrait::deserialize(word.into_deserializer());
         let traits: Result<_, serde::de::value::Error> =
             traits.split(' ').filter(|word| *word != "-").map(read).collect();
         Some(Function { name, parameters, result, xls_number: xls.parse().ok(), kinds, traits: traits.ok()? })
     };
     let mut functions: Vec<Function> = TABLE.lines().filter_map(function).collect();
-    functions.sort_by_key(|function| (!function.traits.contains(&Trait::Common), function.name.len()));
+    functions.sort_by_key(|function| (!function.traits.contains(&FunctionTrait::Common), function.name.len()));
     functions
 });
 
@@ -141,58 +140,58 @@ const TABLE: &str = include_str!("functions.tsv");
 static BY_NAME: LazyLock<HashMap<&str, &Function, FixedState>> =
     LazyLock::new(|| FUNCTIONS.iter().map(|function| (function.name, function)).collect());
 
-/// Returns true if a function has a trait. Its name must be in capitals.
-pub fn has(function: &str, fact: Trait) -> bool {
+/// Returns true if a function has a trait. The name must be uppercase.
+pub fn has_trait(function: &str, fact: FunctionTrait) -> bool {
     BY_NAME.get(function).is_some_and(|function| function.traits.contains(&fact))
 }
 
-/// Returns true if a formula calls a function with a trait. A text in quotes may be taken for a call.
-pub fn calls(formula: &str, fact: Trait) -> bool {
+/// Returns true if a formula calls a function with a trait. A string literal may be mistaken for a call.
+pub fn calls_function_with(formula: &str, fact: FunctionTrait) -> bool {
     formula.split_inclusive('(').filter_map(|before| before.strip_suffix('(')).any(|before| {
         let name = before.rsplit(|c: char| !c.is_alphanumeric() && c != '.').next().unwrap_or_default();
-        has(&name.to_ascii_uppercase(), fact)
+        has_trait(&name.to_ascii_uppercase(), fact)
     })
 }
 
-/// Returns the kind of an argument, counted from 0. The name of the function must be in capitals.
-pub fn parameter(function: &str, place: usize) -> Parameter {
+/// Returns the parameter kind at a zero-based index. The function name must be uppercase.
+pub fn parameter(function: &str, place: usize) -> ParameterKind {
     let kinds = BY_NAME.get(function).map_or("", |function| function.kinds).as_bytes();
     match kinds.get(place).or(kinds.last()) {
-        Some(b'r') => Parameter::Range,
-        Some(b'd') => Parameter::Date,
-        Some(b't') => Parameter::Text,
-        _ => Parameter::Value,
+        Some(b'r') => ParameterKind::Range,
+        Some(b'd') => ParameterKind::Date,
+        Some(b't') => ParameterKind::Text,
+        _ => ParameterKind::Value,
     }
 }
 
-/// Returns true if a function gives one result for each cell of a range in this argument.
-pub fn repeats_for_each(function: &str, place: usize) -> bool {
+/// Returns true if a function yields one result per cell when this argument is a range.
+pub fn broadcasts_over(function: &str, place: usize) -> bool {
     match function {
         "ROW" | "COLUMN" | "TRANSPOSE" => true,
-        _ if has(function, Trait::Criteria) => is_criterion(function, place),
-        _ => parameter(function, place) != Parameter::Range,
+        _ if has_trait(function, FunctionTrait::Criteria) => is_criterion(function, place),
+        _ => parameter(function, place) != ParameterKind::Range,
     }
 }
 
-/// Returns true if an argument of a function with [`Trait::Criteria`] is a criterion, and no range.
+/// Returns true if an argument of a [`FunctionTrait::Criteria`] function is a criterion rather than a range.
 pub fn is_criterion(function: &str, place: usize) -> bool {
     let has_values_first = function.ends_with('S') && function != "COUNTIFS";
     place > 0 && place.is_multiple_of(2) == has_values_first
 }
 
-/// Returns true if a function computes this argument as an array, also in a plain formula of a file.
+/// Returns true if a function evaluates this argument as an array, even in a file's non-array formula.
 pub fn takes_array(function: &str, place: usize) -> bool {
-    let is_listed = has(function, Trait::TakesArray) || has(function, Trait::Array);
-    function == "AGGREGATE" && place == 2 || is_listed && parameter(function, place) == Parameter::Range
+    let is_listed = has_trait(function, FunctionTrait::TakesArray) || has_trait(function, FunctionTrait::Array);
+    function == "AGGREGATE" && place == 2 || is_listed && parameter(function, place) == ParameterKind::Range
 }
 
 impl Function {
     /// Returns the function with this name.
-    pub fn named(name: &str) -> Option<&'static Function> {
+    pub fn by_name(name: &str) -> Option<&'static Function> {
         BY_NAME.get(&*name.to_ascii_uppercase()).copied()
     }
 
-    /// Returns the position of the parameter for an argument. `None` if there are too many arguments.
+    /// Returns the parameter index for an argument, or `None` if there are too many arguments.
     pub fn parameter(&self, argument: usize) -> Option<usize> {
         let repeated = self.parameters.iter().position(|parameter| parameter.ends_with('…'));
         match repeated {
@@ -205,8 +204,8 @@ impl Function {
     }
 }
 
-/// Finds the place at the end of a text, which is a formula up to the caret.
-pub fn place_at_end(formula: &str) -> Option<Place> {
+/// Finds the caret context, given the formula up to the caret.
+pub fn context_at_caret(formula: &str) -> Option<CaretContext> {
     let formula_only = formula.strip_prefix('=')?;
     let mut open: Vec<(String, usize)> = Vec::new();
     let (mut word, mut quote) = (String::new(), None);
@@ -232,13 +231,13 @@ pub fn place_at_end(formula: &str) -> Option<Place> {
             }
         }
     }
-    // A name with a `$` is a cell.
+    // A name containing `$` is a cell reference.
     let is_name = word.starts_with(|c: char| c.is_alphabetic() || c == '_') && !word.contains('$');
     if is_name && quote.is_none() {
-        return Some(Place::Name { start: formula.len() - word.len(), letters: word.to_uppercase() });
+        return Some(CaretContext::Name { start: formula.len() - word.len(), letters: word.to_uppercase() });
     }
     let (function, number) = open.into_iter().rfind(|(name, _)| !name.is_empty())?;
-    Some(Place::Argument { function, number })
+    Some(CaretContext::Argument { function, number })
 }
 
 #[cfg(test)]

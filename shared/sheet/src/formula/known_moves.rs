@@ -1,4 +1,4 @@
-//! Keeps the ranges of a formula whole if rows or columns move before it is written.
+//! Keeps a formula's ranges intact if rows or columns move before it is committed.
 
 use std::sync::Arc;
 
@@ -8,23 +8,24 @@ use crate::grid::anchor::SLOT;
 use crate::grid::move_log::MoveLog;
 use crate::{Dimension, Workbook};
 
-/// The moves of rows and columns that were in effect when a formula was typed.
+/// The row and column moves in effect when a formula was typed.
 #[derive(Debug)]
 pub struct KnownMoves(Vec<Arc<MoveLog>>);
 
 impl KnownMoves {
-    /// Returns those of a workbook or of its layout.
-    pub fn of(workbook: &Workbook) -> KnownMoves {
+    /// Captures the moves of a workbook or its layout.
+    pub fn capture(workbook: &Workbook) -> KnownMoves {
         KnownMoves(
             workbook.sheets().iter().flat_map(|it| [&it.rows.moves, &it.cols.moves]).cloned().collect(),
         )
     }
 
-    /// Gives the ranges of a newly stored formula the ends that later moves call for. `None` if it has none.
-    pub fn follow_others(&self, stored: &str, workbook: &Workbook, home: &str) -> Option<String> {
+    /// Adjusts a newly stored formula's range endpoints for later moves. `None` if there is nothing to
+    /// adjust.
+    pub fn apply_later_moves(&self, stored: &str, workbook: &Workbook, home: &str) -> Option<String> {
         let was_in_effect = |key: &str| self.0.iter().any(|log| log.get(key).is_some_and(|it| !it.is_undone));
         let follow = |lines: &Dimension, one: Option<StoredPart<'_>>, other: Option<StoredPart<'_>>| {
-            let old = [lines.line(one?.id)?, lines.line(other?.id)?];
+            let old = [lines.key_for_id(one?.id)?, lines.key_for_id(other?.id)?];
             let new = lines.follow_moves(old, |key, moved| was_in_effect(key) == moved.is_undone);
             let prefix = if new[0] == new[1] { SLOT.to_string() } else { String::new() };
             (new != old).then(|| new.map(|slot| prefix.clone() + &lines.id(slot)))

@@ -1,18 +1,18 @@
-//! Formulas. People see and type addresses (`=SUM(A1:B2)`), but the document stores ids
-//! (`=SUM(⟦r0:c0,r1:c1⟧)`). So an inserted row never changes the meaning of a formula.
+//! Formulas. Users see and type addresses (`=SUM(A1:B2)`), but the document stores ids
+//! (`=SUM(⟦r0:c0,r1:c1⟧)`), so inserting a row never changes a formula's meaning.
 //!
-//! A stored reference is `⟦row:col⟧` or `⟦row:col,row:col⟧`. An id has `$` in front if it was typed so. `*`
-//! stands for the rows of whole columns, and for the columns of whole rows. The id of another sheet comes
-//! first, followed by `!`.
+//! A stored reference is `⟦row:col⟧` or `⟦row:col,row:col⟧`. An id is prefixed with `$` if it was typed that
+//! way. `*` replaces the row in entire columns and the column in entire rows. A reference to another sheet
+//! starts with that sheet's id and `!`.
 //!
 //! # Layout
 //!
 //! - [`scan`]: splits a typed formula into text and references.
 //! - [`stored`]: reads and writes the stored form.
-//! - [`convert`]: converts between both forms: [`store`], [`show`], [`shift`].
+//! - [`convert`]: converts between the two forms: [`to_stored`], [`to_display`], [`shift`].
 //! - [`references`]: references in a formula that is being typed. [`structured`]: references to tables.
-//! - `known_moves`: follows moves of rows and columns while a formula is being typed.
-//! - [`functions`]: the table of all functions, with help and facts.
+//! - `known_moves`: tracks row and column moves while a formula is being typed.
+//! - [`functions`]: the function catalog, with help and metadata.
 //! - [`check`]: limits on length and nesting, checked before any engine parses a formula.
 
 pub mod check;
@@ -26,33 +26,33 @@ pub mod structured;
 
 pub use check::check;
 pub(crate) use convert::map_references;
-pub use convert::{absolute, referred, shift, show, show_with, store};
-pub use references::refer;
+pub use convert::{to_absolute, resolve_range, shift, to_display, to_display_with, to_stored};
+pub use references::reference_to;
 
-/// Reasons why a typed formula is refused.
+/// The reason a formula was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FormulaError {
     /// It is longer than [`shared::limits::FORMULA_BYTES_MAX`].
     #[error("the formula is too long")]
     TooLong,
     /// It is nested deeper than [`shared::limits::FORMULA_NESTING_MAX`].
-    #[error("the formula is nested too deep")]
+    #[error("the formula is nested too deeply")]
     TooDeep,
-    /// A closing bracket has no opening one.
-    #[error("a closing bracket has no opening one")]
+    /// A closing bracket is unmatched.
+    #[error("unmatched closing parenthesis")]
     Unbalanced,
-    /// A quoted text does not end.
-    #[error("a quote is not closed")]
+    /// A string literal is unterminated.
+    #[error("missing closing quote")]
     Quote,
     /// It contains a character that is reserved for the stored form.
-    #[error("{0:?} has no meaning in a formula")]
+    #[error("unexpected {0:?} in the formula")]
     Character(char),
-    /// A reference lies beyond the maximum size of a sheet.
-    #[error("a reference leads beyond the end of a sheet")]
+    /// A reference exceeds the maximum sheet size.
+    #[error("a reference points outside the sheet")]
     Beyond,
 }
 
-/// Shown for a reference whose cells are gone.
+/// Shown for a reference to deleted cells.
 pub const REF_ERROR: &str = "#REF!";
 
 #[cfg(test)]

@@ -6,58 +6,58 @@ use super::FormulaError;
 use super::stored::{CLOSE, OPEN};
 use crate::grid::address::Reference;
 
-/// A piece of a typed formula.
+/// A token in a display-form formula.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Piece<'a> {
-    /// Operators, numbers, quoted texts, and names.
+pub enum FormulaToken<'a> {
+    /// Operators, numbers, string literals and names.
     Text(&'a str),
     /// A reference.
     Reference {
-        /// Name of the sheet in front of it, without quotes.
+        /// The sheet name prefix, unquoted.
         sheet: Option<Cow<'a, str>>,
         /// Address of the cell or range.
         target: Reference,
-        /// Text of the reference as it was typed.
+        /// The reference as typed.
         typed: &'a str,
     },
 }
 
-/// Splits a formula. All pieces together give the same formula again.
+/// Tokenizes a formula. Concatenating the tokens reproduces it.
 ///
 /// # Errors
 ///
 /// [`FormulaError::Quote`] if a quote is not closed, [`FormulaError::Character`] for a bracket that is
 /// reserved for stored references.
-pub fn scan(formula: &str) -> Result<Vec<Piece<'_>>, FormulaError> {
-    let mut scan = Scan { formula, at: 0, text_from: 0, pieces: Vec::new() };
+pub fn scan(formula: &str) -> Result<Vec<FormulaToken<'_>>, FormulaError> {
+    let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {
         scan.step(c)?;
     }
-    scan.end_text(formula.len());
+    scan.flush_text(formula.len());
     Ok(scan.pieces)
 }
 
 /// Splits a formula that is still being typed. Everything after an unclosed quote or `[` is text.
-pub fn scan_unfinished(formula: &str) -> Vec<Piece<'_>> {
-    let mut scan = Scan { formula, at: 0, text_from: 0, pieces: Vec::new() };
+pub fn scan_unfinished(formula: &str) -> Vec<FormulaToken<'_>> {
+    let mut scan = Scanner { formula, at: 0, text_from: 0, pieces: Vec::new() };
     while let Some(c) = scan.rest().chars().next() {
         if c == '[' && bracketed_len(scan.rest()).is_none() || scan.step(c).is_err() {
             break;
         }
     }
-    scan.end_text(formula.len());
+    scan.flush_text(formula.len());
     scan.pieces
 }
 
-struct Scan<'a> {
+struct Scanner<'a> {
     formula: &'a str,
     at: usize,
-    /// Start of the text that belongs to no piece yet.
+    /// Start of the text not yet assigned to a token.
     text_from: usize,
-    pieces: Vec<Piece<'a>>,
+    pieces: Vec<FormulaToken<'a>>,
 }
 
-impl<'a> Scan<'a> {
+impl<'a> Scanner<'a> {
     fn step(&mut self, c: char) -> Result<(), FormulaError> {
         match c {
             '"' => self.at += quoted_len(self.rest(), '"')?,
@@ -67,30 +67,30 @@ impl<'a> Scan<'a> {
                 self.sheet_or_text(len, Cow::Owned(name));
             }
             '[' => {
-                // The name of a column may look like a cell.
+                // A column name may look like a cell reference.
                 let len =
                     bracketed_len(self.rest()).filter(|len| !self.rest()[..*len].contains([OPEN, CLOSE]));
                 self.at += len.unwrap_or(1);
             }
             OPEN | CLOSE => return Err(FormulaError::Character(c)),
-            _ if is_word(c) => self.word(),
+            _ if is_word_char(c) => self.word(),
             _ => self.at += c.len_utf8(),
         }
         Ok(())
     }
 
-    /// Reads a reference, a number, a name, a function, or the name of a sheet.
+    /// Scans a reference, number, name, function or sheet name.
     fn word(&mut self) {
         let rest = self.rest();
         if let Some((target, len)) = Reference::read(rest).filter(|(_, len)| !rest[*len..].starts_with('[')) {
             self.push_reference(None, target, self.at, len);
             return;
         }
-        let len = rest.find(|c| !is_word(c)).unwrap_or(rest.len());
+        let len = rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         self.sheet_or_text(len, Cow::Borrowed(&rest[..len]));
     }
 
-    /// Reads a name of this length in bytes. It names a sheet if `!` and a reference follow.
+    /// Scans a name of `len` bytes. It is a sheet name if followed by `!` and a reference.
     fn sheet_or_text(&mut self, len: usize, name: Cow<'a, str>) {
         let start = self.at;
         self.at += len;
@@ -102,16 +102,16 @@ impl<'a> Scan<'a> {
     }
 
     fn push_reference(&mut self, sheet: Option<Cow<'a, str>>, target: Reference, start: usize, len: usize) {
-        self.end_text(start);
+        self.flush_text(start);
         let typed = &self.formula[start..start + len];
-        self.pieces.push(Piece::Reference { sheet, target, typed });
+        self.pieces.push(FormulaToken::Reference { sheet, target, typed });
         self.at = start + len;
         self.text_from = self.at;
     }
 
-    fn end_text(&mut self, end: usize) {
+    fn flush_text(&mut self, end: usize) {
         if self.text_from < end {
-            self.pieces.push(Piece::Text(&self.formula[self.text_from..end]));
+            self.pieces.push(FormulaToken::Text(&self.formula[self.text_from..end]));
         }
         self.text_from = end;
     }
@@ -121,8 +121,8 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// Returns the length in bytes of the quoted text at the start, including its quotes. A doubled quote stands
-/// for one quote.
+/// Returns the byte length of the leading quoted string, including the quotes. A doubled quote is an escaped
+/// quote.
 pub(super) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError> {
     let mut at = quote.len_utf8();
     loop {
@@ -134,13 +134,13 @@ pub(super) fn quoted_len(text: &str, quote: char) -> Result<usize, FormulaError>
     }
 }
 
-/// Returns the length in bytes of the square brackets at the start of a text. `'` escapes a letter in them.
+/// Returns the byte length of the leading square-bracketed text, in which `'` escapes a character.
 pub fn bracketed_len(text: &str) -> Option<usize> {
     let (mut depth, mut letters) = (0, text.strip_prefix('[')?.char_indices());
     loop {
         match letters.next()? {
             (_, '\'') => _ = letters.next(),
-            // Brackets are nested only once. So no text is searched again and again.
+            // Brackets nest only one level, so no text is rescanned repeatedly.
             (_, '[') if depth > 0 => return None,
             (_, '[') => depth += 1,
             (at, ']') if depth == 0 => return Some(at + 2),
@@ -150,6 +150,6 @@ pub fn bracketed_len(text: &str) -> Option<usize> {
     }
 }
 
-pub(super) fn is_word(c: char) -> bool {
+pub(super) fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '.' | '$' | '\\')
 }

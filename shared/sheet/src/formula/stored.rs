@@ -7,21 +7,21 @@ pub const OPEN: char = '⟦';
 /// Ends a stored reference.
 pub const CLOSE: char = '⟧';
 
-/// A piece of a stored formula.
+/// A token in a stored formula.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Piece<'a> {
-    /// Text that is kept as it is.
+pub enum StoredToken<'a> {
+    /// Verbatim text.
     Text(&'a str),
     /// A reference.
     Reference(StoredReference<'a>),
-    /// Text between the brackets that is no valid reference.
+    /// Bracketed text that is not a valid reference.
     Broken,
 }
 
-/// A cell or range by ids.
+/// A cell or range, addressed by ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct StoredReference<'a> {
-    /// Id of the sheet, if it is another one.
+    /// The sheet id, for cross-sheet references.
     pub sheet: Option<&'a str>,
     /// The cell, or one corner.
     pub first: StoredCorner<'a>,
@@ -47,8 +47,9 @@ pub struct StoredPart<'a> {
     pub absolute: bool,
 }
 
-/// Splits a stored formula. It may come from any client, so invalid parts are no error but broken pieces.
-pub fn pieces(formula: &str) -> Vec<Piece<'_>> {
+/// Tokenizes a stored formula. Any client may have written it, so invalid parts become broken tokens instead
+/// of errors.
+pub fn tokenize(formula: &str) -> Vec<StoredToken<'_>> {
     let mut pieces = Vec::new();
     let (mut at, mut text_from) = (0, 0);
     while let Some(c) = formula[at..].chars().next() {
@@ -56,12 +57,12 @@ pub fn pieces(formula: &str) -> Vec<Piece<'_>> {
             '"' | '\'' => at += quoted_len(&formula[at..], c).unwrap_or(formula.len() - at),
             OPEN => {
                 if text_from < at {
-                    pieces.push(Piece::Text(&formula[text_from..at]));
+                    pieces.push(StoredToken::Text(&formula[text_from..at]));
                 }
                 let inside = at + OPEN.len_utf8();
                 let len = formula[inside..].find(CLOSE);
                 let piece = len.and_then(|len| StoredReference::read(&formula[inside..inside + len]));
-                pieces.push(piece.map_or(Piece::Broken, Piece::Reference));
+                pieces.push(piece.map_or(StoredToken::Broken, StoredToken::Reference));
                 at = len.map_or(formula.len(), |len| inside + len + CLOSE.len_utf8());
                 text_from = at;
             }
@@ -69,21 +70,21 @@ pub fn pieces(formula: &str) -> Vec<Piece<'_>> {
         }
     }
     if text_from < formula.len() {
-        pieces.push(Piece::Text(&formula[text_from..]));
+        pieces.push(StoredToken::Text(&formula[text_from..]));
     }
     pieces
 }
 
-/// Returns a stored formula in which every reference has a sheet: its own, or this one.
+/// Qualifies every unqualified reference in a stored formula with this sheet.
 pub fn with_sheet(formula: &str, sheet: &str) -> String {
     let mut out = String::with_capacity(formula.len() + sheet.len());
-    for piece in pieces(formula) {
+    for piece in tokenize(formula) {
         match piece {
-            Piece::Text(text) => out.push_str(text),
-            Piece::Reference(reference) => {
+            StoredToken::Text(text) => out.push_str(text),
+            StoredToken::Reference(reference) => {
                 StoredReference { sheet: reference.sheet.or(Some(sheet)), ..reference }.write(&mut out);
             }
-            Piece::Broken => out.push_str(super::REF_ERROR),
+            StoredToken::Broken => out.push_str(super::REF_ERROR),
         }
     }
     out
@@ -132,7 +133,7 @@ impl<'a> StoredReference<'a> {
         self.first.col.map_or("", |col| col.id)
     }
 
-    /// Replaces the anchors of its rows.
+    /// Replaces its row anchors.
     pub(crate) fn with_rows(self, one: &'a str, other: &'a str) -> StoredReference<'a> {
         let with = |corner: StoredCorner<'a>, id| StoredCorner {
             row: corner.row.map(|row| StoredPart { id, ..row }),

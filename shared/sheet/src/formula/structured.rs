@@ -1,35 +1,35 @@
 //! Structured references: `Costs[Price]`, `Costs[@Price]`, `Costs[[#Totals],[Price]]` (ECMA-376 part 1,
 //! 18.17.2.3).
 //!
-//! In the stored form, a reference to the heading stands before the name of a column. So the formula follows
-//! when somebody renames the heading. The name counts if that cell is no heading any more.
+//! In stored form, a column name is preceded by a reference to its header cell, so the formula tracks header
+//! renames. The name is the fallback if that cell is no longer a header.
 
 use std::ops::Range;
 
-use super::scan::{bracketed_len, is_word, quoted_len};
-use super::{REF_ERROR, refer};
+use super::scan::{bracketed_len, is_word_char, quoted_len};
+use super::{REF_ERROR, reference_to};
 use crate::grid::address::column_name;
-use crate::{CellRange, Position, Sheet, Table, Workbook};
+use crate::{CellRange, Position, Sheet, SheetTable, Workbook};
 
-/// Letters that have `'` before them in the name of a column.
+/// Characters escaped with `'` in a column name.
 const ESCAPED: [char; 4] = ['[', ']', '#', '\''];
 
 /// A structured reference.
-pub struct Structured<'f> {
-    /// Name of its table. It may be empty.
+pub struct StructuredReference<'f> {
+    /// The table name. May be empty.
     pub table: &'f str,
     /// The text between its outer brackets.
     inside: &'f str,
 }
 
-/// Returns a formula in which `map` has replaced each structured reference. With `None`, one stays.
-pub fn replace(formula: String, mut map: impl FnMut(&Structured<'_>) -> Option<String>) -> String {
+/// Replaces each structured reference using `map`. Returning `None` leaves it unchanged.
+pub fn replace(formula: String, mut map: impl FnMut(&StructuredReference<'_>) -> Option<String>) -> String {
     if !formula.contains('[') {
         return formula;
     }
     let (mut out, mut rest) = (String::with_capacity(formula.len()), &formula[..]);
     while let Some(first) = rest.chars().next() {
-        let word = rest.find(|c| !is_word(c)).unwrap_or(rest.len());
+        let word = rest.find(|c| !is_word_char(c)).unwrap_or(rest.len());
         let brackets = bracketed_len(&rest[word..]);
         let len = match (first, brackets) {
             (_, Some(len)) => word + len,
@@ -37,15 +37,15 @@ pub fn replace(formula: String, mut map: impl FnMut(&Structured<'_>) -> Option<S
             _ => word.max(first.len_utf8()),
         };
         let new = brackets
-            .and_then(|_| map(&Structured { table: &rest[..word], inside: &rest[word + 1..len - 1] }));
+            .and_then(|_| map(&StructuredReference { table: &rest[..word], inside: &rest[word + 1..len - 1] }));
         out.push_str(new.as_deref().unwrap_or(&rest[..len]));
         rest = &rest[len..];
     }
     out
 }
 
-/// Returns a shown formula with addresses in the place of structured references. `row` is that of its cell.
-/// `push_name` writes the name of a sheet with its `!`.
+/// Replaces structured references with addresses in a display-form formula. `row` is the formula's row.
+/// `push_name` writes a sheet name and its `!`.
 pub fn with_addresses(
     formula: String,
     workbook: &Workbook,
@@ -63,8 +63,8 @@ pub fn with_addresses(
     })
 }
 
-/// Adds the references to the headings. A reference without a table gets the only one of the sheet that has
-/// its columns.
+/// Adds the header references. An unqualified reference resolves to the only table on the sheet that has its
+/// columns.
 pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
     replace(stored, |reference| {
         let (sheet, table) = workbook.table(reference.table).or_else(|| {
@@ -82,30 +82,30 @@ pub(super) fn store(stored: String, workbook: &Workbook, here: &str) -> String {
             let name = &reference.inside[item.clone()];
             let heading = CellRange::cell(Position {
                 row: table.range.first_row,
-                col: table.column(&unescaped(name))?,
+                col: table.column(&unescape(name))?,
             });
-            // Quotes would hide the references behind them.
+            // Quotes would hide the references that follow.
             let name = if name.contains(['"', '\'']) { "" } else { name };
-            inside.replace_range(item, &(refer(sheet, heading, true, true)? + name));
+            inside.replace_range(item, &(reference_to(sheet, heading, true, true)? + name));
         }
         Some(format!("{}[{inside}]", table.name))
     })
 }
 
-/// Returns the name of the column with this heading, as a formula has it.
+/// Returns the column name for this header cell, as written in a formula.
 pub(super) fn heading(sheet: &Sheet, at: Position) -> Option<String> {
     let table = sheet
         .tables()
         .iter()
         .find(|table| table.range.first_row == at.row && table.range.contains((at.row, at.col)))?;
-    table.columns.get(at.col - table.range.first_col).map(|name| escaped(name))
+    table.columns.get(at.col - table.range.first_col).map(|name| escape(name))
 }
 
-impl Structured<'_> {
-    /// Returns its address in a table, without the sheet. `row` is that of the formula.
-    pub fn address(&self, table: &Table, row: Option<usize>) -> Option<String> {
+impl StructuredReference<'_> {
+    /// Returns its address in a table, without the sheet. `row` is the formula's row.
+    pub fn address(&self, table: &SheetTable, row: Option<usize>) -> Option<String> {
         let (all, mut rows) = (table.range, Vec::new());
-        let is_own_row = self.is_own_row();
+        let is_own_row = self.is_this_row();
         for item in self.items() {
             match &*self.inside[item].to_lowercase() {
                 "#all" => rows.extend([all.first_row, all.last_row]),
@@ -131,15 +131,15 @@ impl Structured<'_> {
         Some(if first == last { first } else { format!("{first}:{last}") })
     }
 
-    /// Returns it with the name of its table: as people type it, or as a file must have it.
-    pub fn written(&self, table: &str, is_for_file: bool) -> String {
+    /// Formats the reference with its table name, in user or file syntax.
+    pub fn to_qualified_string(&self, table: &str, is_for_file: bool) -> String {
         let items = self.items().into_iter().map(|item| &self.inside[item]);
         let (parts, cols): (Vec<&str>, Vec<&str>) = items.partition(|item| item.starts_with('#'));
         let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == ' ');
         let bracketed = |names: &[&str], sign| {
             names.iter().map(|name| format!("[{name}]")).collect::<Vec<_>>().join(sign)
         };
-        let inside = match (self.is_own_row(), &parts[..], &cols[..]) {
+        let inside = match (self.is_this_row(), &parts[..], &cols[..]) {
             (true, _, [one]) if !is_for_file && is_plain(one) && !one.contains(' ') => format!("@{one}"),
             (true, _, _) if !is_for_file => format!("@{}", bracketed(&cols, ":")),
             (true, _, []) => "#This Row".to_owned(),
@@ -154,28 +154,28 @@ impl Structured<'_> {
         format!("{table}[{inside}]")
     }
 
-    fn is_own_row(&self) -> bool {
+    fn is_this_row(&self) -> bool {
         self.inside.starts_with('@')
             || self.items().into_iter().any(|item| self.inside[item].eq_ignore_ascii_case("#this row"))
     }
 
     /// Returns the positions of the columns that it names. `None` if one is missing.
-    fn cols(&self, table: &Table) -> Option<Vec<usize>> {
+    fn cols(&self, table: &SheetTable) -> Option<Vec<usize>> {
         let is_part = |name: &&str| {
             ["#all", "#data", "#headers", "#totals", "#this row"].contains(&&*name.to_lowercase())
         };
         let names = self.items().into_iter().map(|item| &self.inside[item]).filter(|name| !is_part(name));
-        names.map(|name| table.column(&unescaped(name))).collect()
+        names.map(|name| table.column(&unescape(name))).collect()
     }
 
-    /// Returns the places of its columns and of words such as `#All`, bytes.
+    /// Returns the byte ranges of its column names and specifiers such as `#All`.
     fn items(&self) -> Vec<Range<usize>> {
         let (mut items, mut at) = (Vec::new(), usize::from(self.inside.starts_with('@')));
         while at < self.inside.len() {
             let rest = self.inside[at..].trim_start_matches([',', ':', ' ']);
             let start = self.inside.len() - rest.len();
             let Some(len) = bracketed_len(rest) else {
-                // One name needs no brackets of its own, and may begin with a space.
+                // A single name needs no inner brackets and may begin with a space.
                 items.extend(
                     (items.is_empty() || !rest.is_empty())
                         .then_some(if items.is_empty() { at } else { start }..self.inside.len()),
@@ -189,7 +189,7 @@ impl Structured<'_> {
     }
 }
 
-fn escaped(name: &str) -> String {
+fn escape(name: &str) -> String {
     let letters = name.chars().enumerate();
     letters
         .flat_map(|(at, c)| {
@@ -198,6 +198,6 @@ fn escaped(name: &str) -> String {
         .collect()
 }
 
-fn unescaped(name: &str) -> String {
+fn unescape(name: &str) -> String {
     name.split("''").map(|part| part.replace('\'', "")).collect::<Vec<_>>().join("'")
 }

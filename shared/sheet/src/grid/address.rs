@@ -1,4 +1,4 @@
-//! Addresses as spreadsheets show them: `A1`, `$B$2`, `C:C`, `4:7`. Positions count from 0, addresses from 1.
+//! A1-style addresses: `A1`, `$B$2`, `C:C`, `4:7`. Positions are zero-based; addresses are one-based.
 
 use std::fmt::Write;
 
@@ -23,7 +23,7 @@ pub fn cell_name(row: usize, col: usize) -> String {
     format!("{}{}", column_name(col), row + 1)
 }
 
-/// Parses the address of a cell into its position, row first. Returns `None` if it is not one.
+/// Parses a cell address into a row and column. Returns `None` if it is invalid.
 pub fn parse_cell(text: &str) -> Option<(usize, usize)> {
     match Corner::read(text)? {
         (Corner { row: Some(row), col: Some(col) }, len) if len == text.len() => {
@@ -35,20 +35,20 @@ pub fn parse_cell(text: &str) -> Option<(usize, usize)> {
 
 /// A row or a column in an address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Part {
-    /// Position from 0.
+pub struct AddressPart {
+    /// Zero-based position.
     pub position: usize,
-    /// True if written with `$`. Then it does not change when the formula is copied to another cell.
+    /// True if written with `$`, so it stays fixed when the formula is copied.
     pub absolute: bool,
 }
 
 /// A cell, or one end of a range. A whole column has no row, and a whole row has no column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Corner {
-    /// Its row.
-    pub row: Option<Part>,
-    /// Its column.
-    pub col: Option<Part>,
+    /// The row.
+    pub row: Option<AddressPart>,
+    /// The column.
+    pub col: Option<AddressPart>,
 }
 
 /// A cell or a range.
@@ -61,8 +61,8 @@ pub struct Reference {
 }
 
 impl Reference {
-    /// Parses a reference at the start of a text. Also returns its length in bytes. Whole rows and columns
-    /// are always ranges.
+    /// Parses a leading reference and returns it with its byte length. Entire rows and columns are always
+    /// ranges.
     pub fn read(text: &str) -> Option<(Reference, usize)> {
         let (first, len) = Corner::read(text)?;
         let second = text[len..].strip_prefix(':').and_then(Corner::read);
@@ -81,7 +81,7 @@ impl Reference {
         }
     }
 
-    /// Writes the reference as spreadsheets show it.
+    /// Writes the reference in A1 notation.
     pub fn write(&self, out: &mut String) {
         self.first.write(out);
         if let Some(last) = self.last {
@@ -92,7 +92,7 @@ impl Reference {
 }
 
 impl Corner {
-    /// Parses `$A$1`, `$A` or `$1` at the start of a text.
+    /// Parses a leading `$A$1`, `$A` or `$1`.
     fn read(text: &str) -> Option<(Corner, usize)> {
         let bytes = text.as_bytes();
         let mut at = 0;
@@ -106,7 +106,7 @@ impl Corner {
         let col = if letters > 0 {
             let position = column_position(&bytes[at..at + letters])?;
             at += letters;
-            Some(Part { position, absolute })
+            Some(AddressPart { position, absolute })
         } else {
             None
         };
@@ -118,11 +118,11 @@ impl Corner {
         }
         let number: usize = text[at..at + digits].parse().ok()?;
         let position = number.checked_sub(1).filter(|row| *row < SHEET_ROWS_MAX)?;
-        Some((Corner { row: Some(Part { position, absolute: row_absolute }), col }, at + digits))
+        Some((Corner { row: Some(AddressPart { position, absolute: row_absolute }), col }, at + digits))
     }
 
     fn write(&self, out: &mut String) {
-        let dollar = |part: Part| if part.absolute { "$" } else { "" };
+        let dollar = |part: AddressPart| if part.absolute { "$" } else { "" };
         if let Some(col) = self.col {
             out.push_str(dollar(col));
             push_column(out, col.position);
@@ -144,7 +144,7 @@ fn column_position(letters: &[u8]) -> Option<usize> {
     Some(number - 1).filter(|position| *position < SHEET_COLS_MAX)
 }
 
-/// Returns true if a word can end before `rest`: no letter, no digit, and no `(` of a function follows.
+/// Returns true if `rest` starts at a word boundary: not with a letter, a digit or a function's `(`.
 fn ends_word(rest: &str) -> bool {
     !rest.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '_' | '.' | '(' | '!' | '$' | '\\'))
 }
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_are_named_as_in_every_spreadsheet() {
+    fn column_names_follow_a1_notation() {
         for (position, name) in
             [(0, "A"), (25, "Z"), (26, "AA"), (51, "AZ"), (52, "BA"), (701, "ZZ"), (702, "AAA")]
         {
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_reference_is_not_read_as_one() {
+    fn rejects_invalid_references() {
         for text in ["LOG10(", "A", "1", "A0", "AAAA1", "A1B", "A1.5", "$", "Sheet1!A1", "A1(", "_A1"] {
             assert_eq!(Reference::read(text), None, "{text}");
         }
@@ -177,11 +177,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(row in 0..SHEET_ROWS_MAX, col in 0..SHEET_COLS_MAX, dollars in any::<(bool, bool)>()) {
+        fn references_round_trip(row in 0..SHEET_ROWS_MAX, col in 0..SHEET_COLS_MAX, dollars in any::<(bool, bool)>()) {
             prop_assert_eq!(parse_cell(&cell_name(row, col)), Some((row, col)));
             let corner = Corner {
-                row: Some(Part { position: row, absolute: dollars.0 }),
-                col: Some(Part { position: col, absolute: dollars.1 }),
+                row: Some(AddressPart { position: row, absolute: dollars.0 }),
+                col: Some(AddressPart { position: col, absolute: dollars.1 }),
             };
             for reference in [Reference { first: corner, last: None }, Reference { first: corner, last: Some(corner) }] {
                 let mut text = String::new();

@@ -1,4 +1,4 @@
-//! Anchors: the ids that a stored reference or range has for its first and last row or column.
+//! Anchors: the ids that mark the first and last row or column of a stored reference or range.
 //!
 //! | anchors | meaning |
 //! |---|---|
@@ -8,8 +8,8 @@
 //! | `@r3`, `@r3` | the single slot `r3` |
 //! | `r3^-1^r4^r7^c2` | *relative*: slot `r3` while cell `r7:c2` is in slot `r4`, else the row above it |
 //!
-//! A growth mark is the row attribute `<slot>⟨tag⟩/e`: true at the bottom of a range, false at its top. A
-//! range grows by a new mark instead of a new end, so concurrent additions are all included.
+//! A growth mark is the row attribute `<slot>⟨tag⟩/e`: true at the bottom of a range, false at the top. A
+//! range grows by adding a mark instead of moving its endpoint, so all concurrent additions are included.
 
 use std::borrow::Cow;
 
@@ -19,7 +19,7 @@ use super::dimension::{Dimension, DimensionKey};
 
 /// Prefix of an anchor that names a single slot.
 pub(crate) const SLOT: char = '@';
-/// Suffix of the key of a growth mark.
+/// Suffix of a growth mark's key.
 pub(crate) const MARK: &str = "/e";
 
 /// Separates the parts of a relative anchor.
@@ -38,40 +38,40 @@ pub(crate) fn tags(text: &str) -> impl Iterator<Item = &str> {
     text.split(TAG_OPEN).skip(1).filter_map(|rest| Some(rest.split_once(TAG_CLOSE)?.0))
 }
 
-/// Removes all tags from such a text.
+/// Removes all tags from text that contains anchors.
 pub(crate) fn without_tags(text: &str) -> Cow<'_, str> {
     if text.is_ascii() { text.into() } else { text.split([TAG_OPEN, TAG_CLOSE]).step_by(2).collect() }
 }
 
-/// Returns an anchor without its tags and its relative part.
-pub(crate) fn bare(anchor: &str) -> &str {
+/// Strips an anchor's tags and relative part.
+pub(crate) fn base_anchor(anchor: &str) -> &str {
     anchor.split([TAG_OPEN, RELATIVE]).next().unwrap_or(anchor)
 }
 
-/// Returns true for a relative anchor to another row than that of its formula.
-pub(crate) fn has_distance(anchor: &str) -> bool {
+/// Returns true for a relative anchor to a row other than its formula's.
+pub(crate) fn has_row_offset(anchor: &str) -> bool {
     anchor.split(RELATIVE).nth(1).is_some_and(|distance| distance != "0")
 }
 
 impl Dimension {
     /// Returns the relative anchor for the position `target`, in a formula at the position `row`.
     pub(crate) fn relative_anchor(&self, target: usize, row: usize, column: &str) -> Option<String> {
-        let (slot, home) = (self.id(self.slot_at(target)?), self.relative_home(row, column)?);
+        let (slot, home) = (self.id(self.slot_at(target)?), self.relative_suffix(row, column)?);
         Some(format!("{slot}^{}{home}", target as isize - row as isize))
     }
 
-    /// Returns the end of a relative anchor, which names the slot and the cell of its formula.
-    pub(crate) fn relative_home(&self, row: usize, column: &str) -> Option<String> {
+    /// Returns a relative anchor's suffix, which identifies its formula's slot and cell.
+    pub(crate) fn relative_suffix(&self, row: usize, column: &str) -> Option<String> {
         let stored = self.arrangement().stored_row(self.at(row)?, column);
         Some(format!("^{}^{}^{column}", self.id(self.slot_at(row)?), self.id(stored)))
     }
 
-    /// Returns the line in the slot that an anchor without tags points to.
-    fn in_slot(&self, anchor: &str) -> Option<DimensionKey> {
+    /// Returns the row or column in the slot that an untagged anchor points to.
+    fn resolve_slot(&self, anchor: &str) -> Option<DimensionKey> {
         let (arrangement, mut parts) = (self.arrangement(), anchor.split(RELATIVE));
-        let slot = self.line(parts.next()?)?;
+        let slot = self.key_for_id(parts.next()?)?;
         if let Some(distance) = parts.next() {
-            let (home, stored) = (self.line(parts.next()?)?, self.line(parts.next()?)?);
+            let (home, stored) = (self.key_for_id(parts.next()?)?, self.key_for_id(parts.next()?)?);
             let current = arrangement.column(parts.next()?).slot(stored);
             if let Some(row) = self.position(arrangement.rows.row(current)).filter(|_| current != home) {
                 return self.at(row.checked_add_signed(distance.parse().ok()?)?);
@@ -94,19 +94,19 @@ impl Dimension {
         Some([self.slot_at(one)?, self.slot_at(other)?])
     }
 
-    /// Returns the lines that two anchors point to now. They may be deleted. `None` if an id is unknown,
-    /// or if there are more than [`RANGE_MARKS_MAX`] marks.
+    /// Returns the possibly deleted rows or columns that two anchors now point to. `None` if an id is unknown
+    /// or there are more than [`RANGE_MARKS_MAX`] marks.
     pub(crate) fn resolve(&self, one: &str, other: &str, column: &str) -> Option<[DimensionKey; 2]> {
         if one != other {
-            return self.grown([self.in_slot(one)?, self.in_slot(&without_tags(other))?], other);
+            return self.extend_to_marks([self.resolve_slot(one)?, self.resolve_slot(&without_tags(other))?], other);
         }
-        let cell = self.line(one).filter(|_| !one.starts_with(SLOT));
-        let cell = cell.map(|stored| self.arrangement().shown_row(stored, column));
-        Some([cell.or_else(|| self.in_slot(one.trim_start_matches(SLOT)))?; 2])
+        let cell = self.key_for_id(one).filter(|_| !one.starts_with(SLOT));
+        let cell = cell.map(|stored| self.arrangement().display_row(stored, column));
+        Some([cell.or_else(|| self.resolve_slot(one.trim_start_matches(SLOT)))?; 2])
     }
 
-    /// Extends the range between two lines to the growth marks for the tags in `anchor`.
-    pub(crate) fn grown(&self, mut ends: [DimensionKey; 2], anchor: &str) -> Option<[DimensionKey; 2]> {
+    /// Extends a range's endpoints to the growth marks for the tags in `anchor`.
+    pub(crate) fn extend_to_marks(&self, mut ends: [DimensionKey; 2], anchor: &str) -> Option<[DimensionKey; 2]> {
         let arrangement = self.arrangement();
         let marks = || tags(anchor).flat_map(|tag| self.marks(tag));
         if marks().nth(RANGE_MARKS_MAX).is_some() {
@@ -133,7 +133,7 @@ impl Dimension {
         self.span(one, other)
     }
 
-    /// Returns the slots that are marked with a tag, each with true if it marks the bottom.
+    /// Returns the slots marked with a tag, and whether each marks the bottom.
     pub(crate) fn marks(&self, tag: &str) -> impl Iterator<Item = (DimensionKey, bool)> + use<'_> {
         self.growth_marks.get(tag).into_iter().flatten().map(|(slot, is_bottom)| (*slot, *is_bottom))
     }

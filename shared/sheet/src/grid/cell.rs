@@ -1,19 +1,19 @@
-//! Content of a cell.
+//! Cell contents.
 
 use std::sync::Arc;
 
 use yrs::{Any, Out};
 
-use crate::entry::{InputContext, Typed, again};
+use crate::entry::{InputContext, CellInput, to_input_text};
 use crate::format::{NumberFormat, NumberKind};
 use crate::locale::Locale;
 
-/// Content of a cell.
+/// The content of a cell.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Cell {
-    /// A finite number. With a number format for dates or times, it is a date or a time.
+    /// A finite number. With a date or time format, it represents a date or time.
     Number(f64),
-    /// A text.
+    /// Text.
     Text(Arc<str>),
     /// TRUE or FALSE.
     Bool(bool),
@@ -22,25 +22,25 @@ pub enum Cell {
 }
 
 impl Cell {
-    /// Returns the text that must be typed into a cell of this format to get the content again. For formulas
-    /// see [`crate::Workbook::typed`].
-    pub(crate) fn typed(&self, format: Option<&str>, locale: &Locale) -> String {
+    /// Returns the input that reproduces this content in a cell with the given format. For formulas, see
+    /// [`crate::Workbook::input_text`].
+    pub(crate) fn input_text(&self, format: Option<&str>, locale: &Locale) -> String {
         match self {
-            Cell::Number(number) => again(*number, format, locale),
+            Cell::Number(number) => to_input_text(*number, format, locale),
             Cell::Bool(true) => "TRUE".to_owned(),
             Cell::Bool(false) => "FALSE".to_owned(),
             Cell::Formula(formula) => formula.to_string(),
-            Cell::Text(text) if keeps_text(format) => text.to_string(),
-            // With a year, texts like `14 Feb` count as dates too, and so get an apostrophe.
-            Cell::Text(text) => match Typed::parse(text, &InputContext { locale: *locale, year: Some(2000) })
+            Cell::Text(text) if is_text_format(format) => text.to_string(),
+            // With a year set, strings like `14 Feb` also parse as dates and so get an apostrophe.
+            Cell::Text(text) => match CellInput::parse(text, &InputContext { locale: *locale, year: Some(2000) })
             {
-                Typed::Text(same) if *same == **text => same,
+                CellInput::Text(same) if *same == **text => same,
                 _ => format!("'{text}"),
             },
         }
     }
 
-    /// Reads a value of the shared map. A value that no cell can hold counts as an empty cell.
+    /// Reads a shared map value. Unsupported values are treated as empty.
     pub(crate) fn from_shared(value: &Out) -> Option<Cell> {
         if let Out::Any(value) = value { Cell::from_value(value) } else { None }
     }
@@ -74,7 +74,7 @@ impl Cell {
     }
 }
 
-/// Returns true if a cell of this format keeps typed input as a text.
-pub(crate) fn keeps_text(format: Option<&str>) -> bool {
+/// Returns true if this format keeps input as text.
+pub(crate) fn is_text_format(format: Option<&str>) -> bool {
     format.is_some_and(|format| NumberFormat::parse(format).number_kind() == NumberKind::Text)
 }

@@ -1,20 +1,20 @@
-//! Values of cells: their contents, their styles, or the results of their formulas.
+//! Per-cell storage for contents, styles or formula results.
 //!
-//! They lie in blocks of 64 rows of one column, so that a value needs little more than its own size. A copy
-//! of the map shares all blocks, and a change copies one of them. So another thread can get a large sheet at
-//! once, and the window can go on with it.
+//! Values are stored in 64-row blocks per column, with little overhead per value. Clones share all blocks and
+//! copy one on write, so a large sheet can be handed to another thread instantly while the desktop app keeps
+//! using it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::dimension::{Dimension, DimensionKey};
 
-/// A cell, given by its row and column, see [`DimensionKey`].
+/// Identifies a cell by row and column key; see [`DimensionKey`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct CellKey {
-    /// Its row.
+    /// The row key.
     pub row: DimensionKey,
-    /// Its column.
+    /// The column key.
     pub col: DimensionKey,
 }
 
@@ -24,7 +24,7 @@ const ROWS: DimensionKey = u64::BITS;
 /// Values by cell.
 #[derive(Debug, Clone)]
 pub struct CellMap<T> {
-    /// Blocks by their first row and their column.
+    /// Blocks, keyed by first row and column.
     blocks: BTreeMap<(DimensionKey, DimensionKey), Arc<Block<T>>>,
     len: usize,
 }
@@ -33,12 +33,12 @@ pub struct CellMap<T> {
 struct Block<T> {
     /// One bit for each row with a value. The lowest bit is the first row.
     filled: u64,
-    /// The values in the order of their rows.
+    /// The values, in row order.
     values: Vec<T>,
 }
 
 impl<T> Block<T> {
-    /// Returns the rows with values, from 0.
+    /// Returns the offsets of the occupied rows.
     fn rows(&self) -> impl Iterator<Item = DimensionKey> + use<T> {
         let mut left = self.filled;
         std::iter::from_fn(move || {
@@ -49,17 +49,17 @@ impl<T> Block<T> {
     }
 
     fn get(&self, bit: u64) -> Option<&T> {
-        self.values.get(self.before(bit)).filter(|_| self.filled & bit != 0)
+        self.values.get(self.rank(bit)).filter(|_| self.filled & bit != 0)
     }
 
     /// Returns the number of values before a row.
-    fn before(&self, bit: u64) -> usize {
+    fn rank(&self, bit: u64) -> usize {
         (self.filled & (bit - 1)).count_ones() as usize
     }
 }
 
-/// Returns the block of a cell, and the bit of its row.
-fn place(key: CellKey) -> ((DimensionKey, DimensionKey), u64) {
+/// Returns a cell's block key and row bit.
+fn block_and_bit(key: CellKey) -> ((DimensionKey, DimensionKey), u64) {
     ((key.row / ROWS * ROWS, key.col), 1 << (key.row % ROWS))
 }
 
@@ -77,17 +77,17 @@ impl<T> CellMap<T> {
 
     /// Returns the value of a cell.
     pub fn get(&self, key: &CellKey) -> Option<&T> {
-        let (place, bit) = place(*key);
+        let (place, bit) = block_and_bit(*key);
         self.blocks.get(&place)?.get(bit)
     }
 
     /// Returns true if the cell has a value.
     pub(crate) fn contains_key(&self, key: &CellKey) -> bool {
-        let (place, bit) = place(*key);
+        let (place, bit) = block_and_bit(*key);
         self.blocks.get(&place).is_some_and(|block| block.filled & bit != 0)
     }
 
-    /// Returns all values with their cells: 64 rows after 64 rows, and column by column in them.
+    /// Iterates over cells and values in bands of 64 rows, column by column within each band.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (CellKey, &T)> {
         self.blocks.iter().flat_map(|((first, col), block)| {
             let keys = block.rows().map(move |row| CellKey { row: first + row, col: *col });
@@ -95,17 +95,17 @@ impl<T> CellMap<T> {
         })
     }
 
-    /// Returns the cells with values, in the same order.
+    /// Iterates over the occupied cells in the same order.
     pub fn keys(&self) -> impl Iterator<Item = CellKey> {
         self.iter().map(|(key, _)| key)
     }
 
-    /// Returns the numbers of rows and columns up to the last shown cell with a value.
-    pub(crate) fn reach(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
+    /// Returns the row and column counts up to the last non-deleted cell with a value.
+    pub(crate) fn extent(&self, rows: &Dimension, cols: &Dimension) -> (usize, usize) {
         let (mut last_row, mut last_col) = (0, 0);
         for ((first, col), block) in &self.blocks {
             let Some(col) = cols.position(*col) else { continue };
-            let row = match rows.order().position_of_all(*first..first + ROWS) {
+            let row = match rows.order().contiguous_position(*first..first + ROWS) {
                 Some(start) => start + (ROWS - block.filled.leading_zeros()) as usize,
                 None => {
                     block.rows().filter_map(|row| rows.position(first + row)).max().map_or(0, |at| at + 1)
@@ -125,7 +125,7 @@ impl<T> CellMap<T> {
 }
 
 impl<T: PartialEq> CellMap<T> {
-    /// Returns the cells with another value in another map. Blocks that both share are not looked at.
+    /// Returns the cells whose values differ in another map. Shared blocks are skipped.
     pub fn differences(&self, other: &CellMap<T>) -> Vec<CellKey> {
         let only_there = other.blocks.keys().filter(|place| !self.blocks.contains_key(place));
         let mut found = Vec::new();
@@ -146,11 +146,11 @@ impl<T: PartialEq> CellMap<T> {
 impl<T: Clone> CellMap<T> {
     /// Sets the value of a cell.
     pub fn insert(&mut self, key: CellKey, value: T) {
-        let (place, bit) = place(key);
+        let (place, bit) = block_and_bit(key);
         let block = self.blocks.entry(place);
         let block = block.or_insert_with(|| Arc::new(Block { filled: 0, values: Vec::new() }));
         let block = Arc::make_mut(block);
-        let before = block.before(bit);
+        let before = block.rank(bit);
         if block.filled & bit != 0 {
             block.values[before] = value;
         } else {
@@ -170,7 +170,7 @@ impl<T: Clone> CellMap<T> {
 
     /// Removes the value of a cell.
     pub fn remove(&mut self, key: &CellKey) {
-        let (place, bit) = place(*key);
+        let (place, bit) = block_and_bit(*key);
         let Some(block) = self.blocks.get_mut(&place).filter(|block| block.filled & bit != 0) else { return };
         self.len -= 1;
         if block.filled == bit {
@@ -178,7 +178,7 @@ impl<T: Clone> CellMap<T> {
             return;
         }
         let block = Arc::make_mut(block);
-        block.values.remove(block.before(bit));
+        block.values.remove(block.rank(bit));
         block.filled &= !bit;
     }
 }
@@ -192,7 +192,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_holds_what_a_plain_map_holds_and_a_copy_stays_as_it_was(
+        fn matches_plain_map_and_clones_are_independent(
             edits in proptest::collection::vec((0..200u32, 0..3u32, proptest::option::of(any::<u8>())), 0..300),
             copied_after in 0..300usize,
         ) {
@@ -225,7 +225,7 @@ mod tests {
                 prop_assert!(plain.keys().all(|key| map.contains_key(key)));
                 let lines = (Dimension::new(Axis::Row), Dimension::new(Axis::Col));
                 let end = |line: fn(&CellKey) -> u32| plain.keys().map(line).max().map_or(0, |last| last as usize + 1);
-                prop_assert_eq!(map.reach(&lines.0, &lines.1), (end(|key| key.row), end(|key| key.col)));
+                prop_assert_eq!(map.extent(&lines.0, &lines.1), (end(|key| key.row), end(|key| key.col)));
                 prop_assert_eq!(map.iter().map(|(key, value)| (key, *value)).collect::<BTreeMap<_, _>>(), plain);
             }
         }

@@ -1,27 +1,27 @@
-//! Selections as awareness states have them: by the ids of sheet, rows and columns.
+//! Selections as stored in awareness state: by sheet, row and column id.
 
-use rustidocs_document::people::presence::{CellPlace, SheetCursor};
+use rustidocs_document::users::presence::{CursorCell, SheetCursor};
 
 use crate::{CellKey, Position, Selection, Sheet};
 
 impl Sheet {
-    /// Returns a selection for the others. `None` if a corner is outside the sheet.
+    /// Converts a selection to a shareable cursor. `None` if a corner is outside the sheet.
     pub fn cursor(&self, selection: &Selection) -> Option<SheetCursor> {
         let place = |at: Position| {
             let CellKey { row, col } = self.key_at(at.row, at.col)?;
-            Some(CellPlace { row: self.rows().id(row).to_string(), col: self.cols().id(col).to_string() })
+            Some(CursorCell { row: self.rows().id(row).to_string(), col: self.cols().id(col).to_string() })
         };
         let (anchor, focus) = (place(selection.active)?, place(selection.extent)?);
         Some(SheetCursor { sheet_id: self.id().to_string(), anchor, focus })
     }
 
-    /// Returns the selection of another person. `None` if it is in another sheet, or if its cells are gone.
-    pub fn selected(&self, cursor: &SheetCursor) -> Option<Selection> {
+    /// Resolves a collaborator's selection. `None` if it is on another sheet or its cells were deleted.
+    pub fn resolve_cursor(&self, cursor: &SheetCursor) -> Option<Selection> {
         if *cursor.sheet_id != **self.id() {
             return None;
         }
-        let position = |place: &CellPlace| {
-            let key = CellKey { row: self.rows().line(&place.row)?, col: self.cols().line(&place.col)? };
+        let position = |place: &CursorCell| {
+            let key = CellKey { row: self.rows().key_for_id(&place.row)?, col: self.cols().key_for_id(&place.col)? };
             let (row, col) = self.position(key)?;
             Some(Position { row, col })
         };

@@ -1,12 +1,12 @@
-//! Rows or columns of a sheet: their order, and the deleted ones, which may come back.
+//! A sheet's rows or columns: their order, including deleted ones that can be restored.
 //!
-//! Every sheet has the maximum number of rows and columns. The shared array has the first of them in their
-//! order. After them come the *implied* lines: all lines `r<number>` (`c<number>` for columns) that are not
-//! in the array, ordered by number. They have the same ids for everybody and need no memory. Cells,
-//! attributes and formulas can refer to them at any time.
+//! Every sheet has the maximum number of rows and columns. The shared array lists the first ones in order.
+//! The rest are *implied*: every `r<number>` (`c<number>` for columns) not in the array, in numeric order.
+//! These have the same ids on every replica and use no memory. Cells, attributes and formulas can refer to
+//! them at any time.
 //!
-//! Strictly, the array lists *slots*. Each line starts in the slot with its own id, and sorting moves rows to
-//! other slots without changing the array.
+//! Strictly speaking, the array lists *slots*. Each row or column starts in the slot with its own id, and
+//! sorting moves rows between slots without changing the array.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -39,62 +39,61 @@ pub enum Axis {
     Col,
 }
 
-/// A row or column, independent of its position. It is the number in its id, or a number that this process
-/// assigned to an id without one. It stays the same as long as the workbook exists.
+/// Identifies a row or column regardless of position: the number in its id, or a process-local number for a
+/// non-numeric id. Stable for the lifetime of the workbook.
 pub type DimensionKey = u32;
 
-/// Lines from this number on have ids without a number. There are more numbers than lines in a sheet, so a
-/// sheet keeps its length when lines are deleted.
+/// Keys from here on belong to non-numeric ids. There are more numeric keys than a sheet needs, so deleting
+/// rows or columns does not shrink it.
 const NUMBERS_END: DimensionKey = 1 << 24;
 
 const _: () = assert!(SHEET_ROWS_MAX * 16 <= NUMBERS_END as usize && SHEET_COLS_MAX <= SHEET_ROWS_MAX);
 
-/// Attributes of one line.
+/// Attributes of a row or column.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct DimensionProperties {
-    /// The line is not shown and belongs to no range. It may come back.
+    /// Not displayed and not part of any range. Can be restored.
     pub deleted: bool,
-    /// The line belongs to ranges, but is not drawn.
+    /// Not drawn, but still part of ranges.
     pub hidden: bool,
-    /// Height or width in pixels, if it was set.
+    /// Height or width in pixels, if set.
     pub size: Option<f64>,
-    /// The filter for everybody leaves out this row.
+    /// Whether the shared filter hides this row.
     pub filtered: bool,
 }
 
-/// All lines of one axis.
+/// All rows or all columns of a sheet.
 #[derive(Debug, Clone)]
 pub struct Dimension {
     axis: Axis,
-    /// Ids without a number. Their positions give the numbers of their lines.
+    /// Non-numeric ids. Their indexes determine their keys.
     ids: Vec<Arc<str>>,
     named: HashMap<Arc<str>, DimensionKey>,
-    /// Attributes of the lines that have some.
+    /// Non-default attributes, by key.
     attributes: BTreeMap<DimensionKey, DimensionProperties>,
-    /// The slots up to which the first ones are frozen. Two people may freeze at the same time; then the last
-    /// one counts.
+    /// Slots that mark the end of the frozen pane. If two users freeze concurrently, the last one wins.
     frozen: BTreeSet<DimensionKey>,
-    /// Descriptions of filters, see [`crate::data::filter`].
+    /// Filter definitions; see [`crate::data::filter`].
     filters: BTreeMap<DimensionKey, String>,
     pub(crate) outline: Outline,
     pub(crate) sorts: Arc<SortLog>,
     pub(crate) moves: Arc<MoveLog>,
     /// Marked slots by tag, see [`super::anchor`].
     pub(crate) growth_marks: BTreeMap<String, BTreeMap<DimensionKey, bool>>,
-    /// The rows that the person's own filter leaves out, sorted. With it, the filter for everybody does not
-    /// count. It is not part of the document.
+    /// The rows hidden by the user's personal filter, sorted. Overrides the shared filter. Not part of the
+    /// document.
     own: Option<Arc<[DimensionKey]>>,
-    /// All slots in order, including those of deleted lines.
+    /// All slots in order, including deleted ones.
     placed: Vec<Range<DimensionKey>>,
-    /// The last lines of the shared array, among which none is there twice, as positions in `placed`.
+    /// The duplicate-free tail of the shared array, as positions in `placed`.
     tail: Range<usize>,
-    /// Number of entries before them that do not count.
+    /// Number of ignored entries before the tail.
     skipped: usize,
     order: Arc<Order>,
 }
 
 impl Axis {
-    /// Returns the number of lines in a sheet.
+    /// Returns a sheet's length along this axis.
     pub const fn count(self) -> usize {
         match self {
             Axis::Row => SHEET_ROWS_MAX,
@@ -102,17 +101,16 @@ impl Axis {
         }
     }
 
-    /// Returns the height or width of a line whose size was not set, pixels. The 13 digits of a barcode fit
-    /// into a column.
-    pub const fn usual_size(self) -> f64 {
+    /// Returns the default row height or column width, in pixels. A column fits a 13-digit barcode.
+    pub const fn default_size(self) -> f64 {
         match self {
             Axis::Row => 26.0,
             Axis::Col => 124.0,
         }
     }
 
-    /// Returns the letter before the number in a line's id.
-    pub(crate) const fn letter(self) -> char {
+    /// Returns the prefix letter of a numeric id.
+    pub(crate) const fn id_prefix(self) -> char {
         match self {
             Axis::Row => 'r',
             Axis::Col => 'c',
@@ -144,22 +142,22 @@ impl Dimension {
         lines
     }
 
-    /// Returns the number of shown lines.
+    /// Returns the number of non-deleted rows or columns.
     pub fn len(&self) -> usize {
         self.order.len()
     }
 
-    /// Returns true if no line is shown.
+    /// Returns true if no rows or columns remain.
     pub fn is_empty(&self) -> bool {
         self.order.is_empty()
     }
 
-    /// Returns the line at a position, from 0.
+    /// Returns the key at a zero-based position.
     pub fn at(&self, position: usize) -> Option<DimensionKey> {
         self.order.at(position)
     }
 
-    /// Returns the slot at a position, from 0.
+    /// Returns the slot at a zero-based position.
     pub(crate) fn slot_at(&self, position: usize) -> Option<DimensionKey> {
         Some(self.arrangement().rows.slot(self.at(position)?))
     }
@@ -168,19 +166,18 @@ impl Dimension {
         &self.sorts.arrangement
     }
 
-    /// Returns the position of a line, from 0, or `None` if it is deleted or unknown.
+    /// Returns a key's zero-based position, or `None` if it is deleted or unknown.
     pub fn position(&self, line: DimensionKey) -> Option<usize> {
         self.order.position(line)
     }
 
-    /// Returns the first and last position of a range between two lines, in any order. Deleted lines do not
-    /// count, so a range shrinks if its end is deleted. Returns `None` if no line is left, or if a line is
-    /// unknown.
+    /// Returns the first and last position between two keys, given in either order. Deleted keys are skipped,
+    /// so a range shrinks when an endpoint is deleted. Returns `None` if nothing remains or a key is unknown.
     pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {
         self.order.span(one, other)
     }
 
-    /// Returns true if one line comes before another, whether they are shown or not.
+    /// Returns true if one key precedes another, even if either is deleted.
     pub fn comes_before(&self, one: DimensionKey, other: DimensionKey) -> bool {
         self.order.comes_before(one, other)
     }
@@ -193,32 +190,32 @@ impl Dimension {
         slots.take_while(|slot| *slot >= NUMBERS_END)
     }
 
-    /// Returns the order of the lines.
+    /// Returns the row or column order.
     pub fn order(&self) -> &Arc<Order> {
         &self.order
     }
 
-    /// Appends the id of a line to a text.
+    /// Appends a key's id to a string.
     pub(crate) fn write_id(&self, line: DimensionKey, out: &mut String) {
         match line.checked_sub(NUMBERS_END) {
             None => {
                 // Writing to a string cannot fail.
-                let _ = write!(out, "{}{line}", self.axis.letter());
+                let _ = write!(out, "{}{line}", self.axis.id_prefix());
             }
             Some(named) => out.push_str(&self.ids[named as usize]),
         }
     }
 
-    /// Returns the id of a line.
+    /// Returns the id for a key.
     pub fn id(&self, line: DimensionKey) -> Cow<'_, str> {
         match line.checked_sub(NUMBERS_END) {
-            None => Cow::Owned(format!("{}{line}", self.axis.letter())),
+            None => Cow::Owned(format!("{}{line}", self.axis.id_prefix())),
             Some(named) => Cow::Borrowed(&self.ids[named as usize]),
         }
     }
 
-    /// Hashes the ids in their order. Every replica gets the same, although it numbers named lines in its own
-    /// way.
+    /// Hashes the ids in order. All replicas get the same hash, even though they assign different keys to
+    /// non-numeric ids.
     pub(crate) fn hash_order(&self, hasher: &mut impl Hasher) {
         for run in self.order.runs() {
             if run.start < NUMBERS_END {
@@ -226,21 +223,21 @@ impl Dimension {
             }
             (run.start.max(NUMBERS_END)..run.end).for_each(|named| self.id(named).hash(hasher));
         }
-        // The same order can result from different sorts, and then has different anchors.
+        // Different sorts can produce the same order but different anchors.
         self.sorts.hash_sorts(hasher);
     }
 
-    /// Returns the line with this id.
-    pub fn line(&self, id: &str) -> Option<DimensionKey> {
-        self.numbered(id).or_else(|| self.named.get(id).copied())
+    /// Returns the key for an id.
+    pub fn key_for_id(&self, id: &str) -> Option<DimensionKey> {
+        self.parse_numeric_id(id).or_else(|| self.named.get(id).copied())
     }
 
-    /// Returns the attributes of a line.
+    /// Returns a row's or column's attributes.
     pub fn attributes(&self, line: DimensionKey) -> DimensionProperties {
         self.attributes.get(&line).copied().unwrap_or_default()
     }
 
-    /// Returns the shown lines with attributes, with their positions, in order.
+    /// Returns the positions and attributes of non-deleted rows or columns that have any, in order.
     pub fn with_attributes(&self) -> Vec<(usize, DimensionProperties)> {
         let shown = |(line, said): (&DimensionKey, &DimensionProperties)| {
             (*said != DimensionProperties::default()).then(|| Some((self.position(*line)?, *said))).flatten()
@@ -250,8 +247,8 @@ impl Dimension {
         found
     }
 
-    /// Returns the shown lines that have not the [usual size](Axis::usual_size), in order, with their sizes
-    /// in pixels. A line that nobody sees, or that a filter leaves out, has size 0.
+    /// Returns the positions that differ from the [default size](Axis::default_size), in order, with their
+    /// sizes in pixels. Hidden or filtered-out rows and columns have size 0.
     pub fn sizes(&self) -> impl Iterator<Item = (usize, f64)> {
         let is_shared = self.own.is_none() && self.has_filter();
         let sized = |(position, said): (usize, DimensionProperties)| {
@@ -264,27 +261,27 @@ impl Dimension {
         let own = own.chain(self.collapsed().map(|position| (position, 0.0)));
         let mut sizes: Vec<(usize, f64)> =
             own.chain(self.with_attributes().into_iter().filter_map(sized)).collect();
-        // The sort is stable, so a line in a collapsed group, or left out by a filter, keeps its 0.
+        // The sort is stable, so collapsed and filtered-out entries keep their 0.
         sizes.sort_by_key(|(position, _)| *position);
         sizes.dedup_by_key(|(position, _)| *position);
         sizes.into_iter()
     }
 
-    /// Returns the number of frozen lines. They stay in view while the others scroll.
+    /// Returns the number of frozen rows or columns, which stay in view when scrolling.
     pub fn frozen(&self) -> usize {
         let line = |slot| self.arrangement().rows.row(slot);
         let end = |slot: &DimensionKey| Some(self.span(line(self.placed.first()?.start), line(*slot))?.1 + 1);
         self.frozen.iter().filter_map(end).max().unwrap_or(0).min(FROZEN_LINES_MAX)
     }
 
-    /// Returns true if a filter may leave out rows.
+    /// Returns true if a filter may be hiding rows.
     pub fn has_filter(&self) -> bool {
-        // The filter ends when somebody deletes its header row. Else no button could show the rows again.
+        // Deleting the header row disables the filter. Otherwise there would be no button to show the rows
+        // again.
         self.own.is_some() || self.filters().any(|(header, _)| self.position(header).is_some())
     }
 
-    /// Returns true if a filter leaves out this row. Nothing that a person does with selected cells reaches
-    /// it.
+    /// Returns true if a filter hides this row. Actions on the selection skip it.
     pub fn is_filtered(&self, line: DimensionKey) -> bool {
         match &self.own {
             Some(own) => own.binary_search(&line).is_ok(),
@@ -292,28 +289,28 @@ impl Dimension {
         }
     }
 
-    /// Returns the positions in a range that no filter leaves out.
+    /// Returns the positions in a range that are not filtered out.
     pub fn unfiltered(&self, positions: Range<usize>) -> impl DoubleEndedIterator<Item = usize> {
         let has_filter = self.has_filter();
         positions.filter(move |at| !has_filter || !self.at(*at).is_some_and(|line| self.is_filtered(line)))
     }
 
-    /// Returns the deleted lines, in order.
+    /// Returns the deleted keys, in order.
     pub fn deleted(&self) -> impl Iterator<Item = DimensionKey> + '_ {
         self.order.deleted()
     }
 
-    /// Returns the line whose number is in the id.
-    fn numbered(&self, id: &str) -> Option<DimensionKey> {
-        let digits = id.strip_prefix(self.axis.letter())?;
+    /// Parses a numeric id into its key.
+    fn parse_numeric_id(&self, id: &str) -> Option<DimensionKey> {
+        let digits = id.strip_prefix(self.axis.id_prefix())?;
         let plain =
             digits.bytes().all(|byte| byte.is_ascii_digit()) && (digits == "0" || !digits.starts_with('0'));
         digits.parse().ok().filter(|line| plain && *line < NUMBERS_END)
     }
 
-    /// Returns the line with this id. An unknown id without a number gets a new one.
+    /// Returns the key for an id, allocating one for an unknown non-numeric id.
     pub(crate) fn intern(&mut self, id: &str) -> DimensionKey {
-        if let Some(line) = self.line(id) {
+        if let Some(line) = self.key_for_id(id) {
             return line;
         }
         let line = NUMBERS_END + self.ids.len() as DimensionKey;
@@ -327,7 +324,7 @@ impl Dimension {
         self.attributes.insert(line, attributes);
     }
 
-    pub(crate) fn forget_attributes(&mut self) {
+    pub(crate) fn clear_attributes(&mut self) {
         self.attributes.clear();
         self.frozen.clear();
         self.filters.clear();
@@ -345,7 +342,7 @@ impl Dimension {
         };
     }
 
-    /// Returns the lines up to which others are frozen.
+    /// Returns the keys that mark the end of the frozen pane.
     pub(crate) fn frozen_ends(&self) -> impl Iterator<Item = DimensionKey> {
         self.frozen.iter().copied()
     }
@@ -357,22 +354,21 @@ impl Dimension {
         };
     }
 
-    /// Returns the descriptions of filters, with their lines.
+    /// Returns the filter definitions with their keys.
     pub(crate) fn filters(&self) -> impl Iterator<Item = (DimensionKey, &str)> {
         self.filters.iter().map(|(line, description)| (*line, &description[..]))
     }
 
-    /// Returns the rows that the filter for everybody leaves out.
+    /// Returns the rows hidden by the shared filter.
     pub(crate) fn filtered(&self) -> impl Iterator<Item = DimensionKey> {
         self.attributes.iter().filter(|(_, said)| said.filtered).map(|(line, _)| *line)
     }
 
-    pub(crate) fn set_own(&mut self, own: Option<Arc<[DimensionKey]>>) {
+    pub(crate) fn set_personal_filter(&mut self, own: Option<Arc<[DimensionKey]>>) {
         self.own = own;
     }
 
-    /// Sets the order from the entries of the shared array. If an id appears twice, its first position
-    /// counts.
+    /// Sets the order from the shared array's entries. For a duplicate id, the first position wins.
     pub(crate) fn set_order<'a>(&mut self, ids: impl Iterator<Item = Option<&'a str>>) {
         let mut seen: HashSet<DimensionKey, FixedState> = HashSet::default();
         let mut placed: Vec<Range<DimensionKey>> = Vec::new();
@@ -401,11 +397,11 @@ impl Dimension {
             next = lines.end;
         }
         self.placed = placed;
-        self.update_shown();
+        self.update_positions();
     }
 
-    /// Follows new entries of the shared array, without reading the others again. Returns false if that is
-    /// not enough, because some lines are known already.
+    /// Applies new shared array entries incrementally. Returns false if a full reread is needed because some
+    /// ids are already known.
     pub(crate) fn insert(&mut self, entry: usize, ids: &[Arc<str>]) -> bool {
         let fits = |offset: &usize| {
             (self.tail.start..=self.tail.end).contains(offset)
@@ -435,11 +431,11 @@ impl Dimension {
             }
         }
         self.tail.end += ids.len();
-        self.update_shown();
+        self.update_positions();
         true
     }
 
-    /// Returns the position of a line in the shared array, if that is known without reading the array.
+    /// Returns a key's index in the shared array, if known without reading the array.
     pub(crate) fn entry(&self, line: DimensionKey) -> Option<usize> {
         let at = self.placed.iter().position(|lines| lines.contains(&line))?;
         let before: usize = self.placed[..at].iter().map(ExactSizeIterator::len).sum();
@@ -448,8 +444,8 @@ impl Dimension {
             .map(|offset| offset + self.skipped)
     }
 
-    /// Updates the positions after a change of attributes.
-    pub(crate) fn update_shown(&mut self) {
+    /// Recomputes positions after attributes change.
+    pub(crate) fn update_positions(&mut self) {
         if self.sorts.is_stale {
             Arc::make_mut(&mut self.sorts).replay();
         }
@@ -460,7 +456,7 @@ impl Dimension {
         self.order =
             Arc::new(Order::new(&self.arrangement().rows.runs(&self.placed), deleted, self.axis.count()));
         let mut outline = std::mem::take(&mut self.outline);
-        outline.place(|ends| self.anchored_span(ends, ""));
+        outline.update_positions(|ends| self.anchored_span(ends, ""));
         self.outline = outline;
     }
 }
@@ -471,7 +467,7 @@ mod tests {
 
     use super::*;
 
-    fn lines(ids: &[&str], deleted: &[&str]) -> Dimension {
+    fn dimension_with(ids: &[&str], deleted: &[&str]) -> Dimension {
         let mut lines = Dimension::new(Axis::Row);
         lines.set_order(ids.iter().map(|id| Some(*id)));
         for id in deleted {
@@ -481,13 +477,13 @@ mod tests {
                 DimensionProperties { deleted: true, ..DimensionProperties::default() },
             );
         }
-        lines.update_shown();
+        lines.update_positions();
         lines
     }
 
     #[test]
-    fn a_sheet_has_all_its_lines_and_those_in_the_shared_array_come_first() {
-        let lines = lines(&["r3", "a", "r0", "a", "r03"], &["r1"]);
+    fn explicit_rows_precede_all_implied_rows() {
+        let lines = dimension_with(&["r3", "a", "r0", "a", "r03"], &["r1"]);
         let first: Vec<_> = (0..6).map(|position| lines.id(lines.at(position).unwrap())).collect();
         assert_eq!(first, ["r3", "a", "r0", "r03", "r2", "r4"]);
         assert_eq!((lines.len(), lines.at(SHEET_ROWS_MAX)), (SHEET_ROWS_MAX, None));
@@ -498,9 +494,9 @@ mod tests {
     }
 
     #[test]
-    fn a_range_shrinks_inwards_and_is_gone_when_all_of_it_is() {
-        let lines = lines(&["a", "b", "c", "d", "e"], &["b", "d", "e"]);
-        let line = |id| lines.line(id).unwrap();
+    fn range_shrinks_until_fully_deleted() {
+        let lines = dimension_with(&["a", "b", "c", "d", "e"], &["b", "d", "e"]);
+        let line = |id| lines.key_for_id(id).unwrap();
         assert_eq!(lines.span(line("b"), line("d")), Some((1, 1)));
         assert_eq!(lines.span(line("e"), line("a")), Some((0, 1)));
         assert_eq!(lines.span(line("d"), line("e")), None);
@@ -510,12 +506,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn an_insertion_gives_the_order_of_reading_all_again(
+        fn incremental_insert_matches_full_reread(
             numbers in proptest::collection::vec(0..9u32, 0..12),
             places in proptest::collection::vec(any::<proptest::sample::Index>(), 1..6),
         ) {
             let mut ids: Vec<Arc<str>> = numbers.iter().map(|number| format!("r{number}").into()).collect();
-            let read = |ids: &[Arc<str>]| lines(&ids.iter().map(|id| &**id).collect::<Vec<_>>(), &[]);
+            let read = |ids: &[Arc<str>]| dimension_with(&ids.iter().map(|id| &**id).collect::<Vec<_>>(), &[]);
             let order = |of: &Dimension| (0..40).map(|at| of.id(of.at(at).unwrap()).into_owned()).collect::<Vec<_>>();
             let mut rows = read(&ids);
             for (n, place) in places.iter().enumerate() {
@@ -527,20 +523,20 @@ mod tests {
                 }
                 prop_assert_eq!(order(&rows), order(&read(&ids)));
                 for id in &ids {
-                    let known = rows.entry(rows.line(id).unwrap());
+                    let known = rows.entry(rows.key_for_id(id).unwrap());
                     prop_assert!(known.is_none() || known == ids.iter().position(|other| other == id));
                 }
             }
         }
 
         #[test]
-        fn every_line_stands_where_a_plain_list_has_it(
+        fn positions_match_a_plain_list(
             ids in proptest::collection::vec((any::<bool>(), 0..12u8), 0..30),
             gone in proptest::collection::vec((any::<bool>(), 0..12u8), 0..5),
         ) {
             let name = |(numbered, number): &(bool, u8)| format!("{}{number}", if *numbered { "r" } else { "x" });
             let (ids, gone): (Vec<_>, Vec<_>) = (ids.iter().map(name).collect(), gone.iter().map(name).collect());
-            let lines = lines(
+            let lines = dimension_with(
                 &ids.iter().map(String::as_str).collect::<Vec<_>>(),
                 &gone.iter().map(String::as_str).collect::<Vec<_>>(),
             );
@@ -550,7 +546,7 @@ mod tests {
                     plain.push(id);
                 }
             }
-            let line = |id: &String| lines.line(id).unwrap();
+            let line = |id: &String| lines.key_for_id(id).unwrap();
             let shown: Vec<&String> = plain.iter().filter(|id| !gone.contains(id)).collect();
             for (position, id) in shown.iter().enumerate() {
                 prop_assert_eq!(lines.position(line(id)), Some(position));

@@ -1,4 +1,4 @@
-//! Merged cells: ranges that are shown as their first cell.
+//! Merged cells: ranges displayed as their first cell.
 
 use std::collections::BTreeMap;
 
@@ -7,27 +7,27 @@ use shared::limits::SHEET_MERGES_MAX;
 use super::selection::{Direction, Selection};
 use crate::{CellRange, Position};
 
-/// Rounds in which a range grows over merged cells at its edge. Honest documents need two or three.
+/// Maximum iterations when expanding a range over merges at its edge. Normal documents need two or three.
 const ROUNDS_MAX: usize = 100;
 
-/// The merged ranges of a sheet. No two of them have a cell in common.
+/// A sheet's merged ranges, which never overlap.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Merges {
-    /// Sorted by their first row, then by their first column.
+    /// Sorted by first row, then first column.
     ranges: Vec<CellRange>,
-    /// For each range, the last row of all ranges up to it.
+    /// Running maximum of the ranges' last rows.
     reach: Vec<usize>,
 }
 
 impl Merges {
-    /// Takes ranges in any order. Two people may merge overlapping ranges at the same time. Then only the
-    /// first one counts, which is the same for everybody.
+    /// Accepts ranges in any order. If two users concurrently merge overlapping ranges, the first one wins,
+    /// consistently on every replica.
     pub fn new(ranges: impl Iterator<Item = CellRange>) -> Merges {
         let mut sorted: Vec<CellRange> = ranges.filter(|range| range.cells() > 1).collect();
         sorted
             .sort_unstable_by_key(|range| (range.first_row, range.first_col, range.last_row, range.last_col));
         let mut merges = Merges::default();
-        // Ranges that reach the current row, by their first column. They have no column in common.
+        // Ranges that reach the current row, keyed by first column. Their columns are disjoint.
         let mut open: BTreeMap<usize, CellRange> = BTreeMap::new();
         for range in sorted {
             let mut is_free = true;
@@ -51,10 +51,10 @@ impl Merges {
         merges
     }
 
-    /// Returns the ranges that hide no filled cell. `filled` are positions of filled cells, sorted by rows.
-    pub(crate) fn hiding_nothing(&self, filled: &[Position]) -> Merges {
+    /// Returns the merges that hide no content. `filled` lists the non-empty cells, sorted by row.
+    pub(crate) fn without_hidden_content(&self, filled: &[Position]) -> Merges {
         let mut hides = vec![false; self.ranges.len()];
-        // The last range in each column up to the current row, by its first column.
+        // The latest range in each column up to the current row, keyed by first column.
         let mut open: BTreeMap<usize, usize> = BTreeMap::new();
         let mut next = 0;
         for at in filled {
@@ -87,8 +87,8 @@ impl Merges {
         self.ranges.iter().copied()
     }
 
-    /// Returns the ranges that have a cell in common with this one.
-    pub fn touching(&self, range: CellRange) -> impl Iterator<Item = CellRange> + '_ {
+    /// Returns the merges that overlap a range.
+    pub fn overlapping(&self, range: CellRange) -> impl Iterator<Item = CellRange> + '_ {
         let end = self.ranges.partition_point(|merged| merged.first_row <= range.last_row);
         let reaching = (0..end).rev().take_while(move |at| self.reach[*at] >= range.first_row);
         reaching.map(|at| self.ranges[at]).filter(move |merged| {
@@ -98,21 +98,21 @@ impl Merges {
         })
     }
 
-    /// Returns the merged range to which a cell belongs.
+    /// Returns the merge that contains a cell.
     pub fn at(&self, at: Position) -> Option<CellRange> {
-        self.touching(CellRange::cell(at)).next()
+        self.overlapping(CellRange::cell(at)).next()
     }
 
-    /// Returns the cell that is shown at a position: the first one of a merged range, or the cell itself.
-    pub fn shown(&self, at: Position) -> Position {
+    /// Returns the cell displayed at a position: the first cell of its merge, or the cell itself.
+    pub fn anchor_cell(&self, at: Position) -> Position {
         self.at(at).map_or(at, |merged| Position { row: merged.first_row, col: merged.first_col })
     }
 
-    /// Returns the smallest range that has these cells, and no merged range only in part.
-    pub fn around(&self, mut range: CellRange) -> CellRange {
+    /// Expands a range until it fully contains every merge it overlaps.
+    pub fn expand_range(&self, mut range: CellRange) -> CellRange {
         for _ in 0..ROUNDS_MAX {
             let before = range;
-            for merged in self.touching(before) {
+            for merged in self.overlapping(before) {
                 range.first_row = range.first_row.min(merged.first_row);
                 range.first_col = range.first_col.min(merged.first_col);
                 range.last_row = range.last_row.max(merged.last_row);
@@ -125,17 +125,18 @@ impl Merges {
         range
     }
 
-    /// Returns the selection. If it is inside a merged range, the first cell of that stands for it.
-    pub fn selected(&self, selection: Selection) -> Selection {
+    /// Snaps a selection inside a merged range to that range's first cell.
+    pub fn snap_selection(&self, selection: Selection) -> Selection {
         let Selection { active, extent } = selection;
         match self.at(active) {
-            Some(merged) if merged.contains((extent.row, extent.col)) => Selection::cell(self.shown(active)),
+            Some(merged) if merged.contains((extent.row, extent.col)) => Selection::cell(self.anchor_cell(active)),
             _ => selection,
         }
     }
 
-    /// Returns the selection after a key, see [`Selection::moved`]. Merged cells are passed in one step.
-    pub fn moved(
+    /// Returns the selection after a key press; see [`Selection::move_by`]. Merged cells are crossed in one
+    /// step.
+    pub fn move_selection(
         &self,
         selection: Selection,
         direction: Direction,
@@ -151,7 +152,7 @@ impl Merges {
             Direction::Right => Position { col: merged.last_col, ..from },
         });
         let active = if extend { selection.active } else { edge };
-        self.selected(Selection { active, extent: edge }.moved(direction, distance, extend, size))
+        self.snap_selection(Selection { active, extent: edge }.move_by(direction, distance, extend, size))
     }
 }
 
@@ -164,11 +165,11 @@ mod tests {
     }
 
     fn at(name: &str) -> Position {
-        Position::named(name).unwrap()
+        Position::from_a1(name).unwrap()
     }
 
     #[test]
-    fn of_overlapping_ranges_the_first_one_counts() {
+    fn first_of_overlapping_merges_wins() {
         let all = [
             range("D4", "E5"),
             range("B2", "C9"),
@@ -180,8 +181,8 @@ mod tests {
         let merges = Merges::new(all.into_iter());
         let kept = [range("B2", "C9"), range("D4", "E5"), range("B10", "F10")];
         assert_eq!(merges.iter().collect::<Vec<_>>(), kept);
-        assert_eq!(merges.shown(at("C9")), at("B2"));
-        assert_eq!(merges.shown(at("D9")), at("D9"));
-        assert_eq!(merges.around(range("A9", "B10")), range("A2", "F10"));
+        assert_eq!(merges.anchor_cell(at("C9")), at("B2"));
+        assert_eq!(merges.anchor_cell(at("D9")), at("D9"));
+        assert_eq!(merges.expand_range(range("A9", "B10")), range("A2", "F10"));
     }
 }

@@ -1,7 +1,7 @@
-//! The recent moves of rows or columns, from which every replica can tell that a range was torn. See
+//! Recent row and column moves, which let every replica detect torn ranges. See
 //! `docs/decisions/torn-ranges.md`.
 //!
-//! A move is a JSON string among the attributes of its axis, with the key `<client>-<clock>/m`.
+//! A move is a JSON string in its axis's attributes, under the key `<client>-<clock>/m`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use shared::limits::MOVE_LOG_ENTRIES_MAX;
 
 use super::dimension::{Dimension, DimensionKey};
 
-/// Suffix of the key of a move.
+/// Suffix of a move's key.
 pub(crate) const MOVE: &str = "/m";
 
-/// The number of inserted lines that are examined at each place.
+/// Maximum number of inserted slots examined at each location.
 const INSERTED_MAX: usize = 16;
 
 /// Moves by key.
@@ -23,17 +23,17 @@ pub(crate) type MoveLog = BTreeMap<String, Arc<Move>>;
 /// A move of adjacent slots. `Slot` is an id in the document, and a key in memory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Move<Slot: Ord = DimensionKey> {
-    /// Lamport timestamp. The oldest moves are forgotten first.
+    /// Lamport timestamp. The oldest moves are evicted first.
     pub(crate) time: u32,
     pub(crate) author: String,
     pub(crate) slots: BTreeSet<Slot>,
-    /// The first and the last of them.
+    /// The first and last moved slot.
     pub(crate) ends: [Slot; 2],
-    /// The neighbours before the move. The first line of a sheet has none before it.
+    /// The neighbors before the move. The first slot in a sheet has no predecessor.
     pub(crate) from: (Option<Slot>, Slot),
-    /// The neighbours after the move.
+    /// The neighbors after the move.
     pub(crate) to: (Option<Slot>, Slot),
-    /// True if a line that is added at the old place may belong with the moved ones, or with their range.
+    /// True if a slot added at the source may belong with the moved slots or their range.
     pub(crate) strands: bool,
     /// True after an undo, which also swaps `from` and `to`.
     pub(crate) is_undone: bool,
@@ -58,8 +58,8 @@ impl<Slot: Ord> Move<Slot> {
 }
 
 impl Move {
-    /// Returns the ends that the mover would have given to a range from before the move, or `None` if it
-    /// needs no new ones.
+    /// Returns the endpoints that the mover would have given a range predating the move, or `None` if they
+    /// are unchanged.
     pub(crate) fn reanchor(
         &self,
         lines: &Dimension,
@@ -78,33 +78,33 @@ impl Move {
             _ if precedes(fixed, self.from.1) => [fixed, self.from.0?],
             _ => [self.from.1, fixed],
         };
-        // Lines that move to an edge of their range stay in it, if all of them were in it.
+        // Slots moved to an edge of their range stay in it, provided all of them were in it.
         let stays = is_moved == [false; 2] || moved == self.ends[usize::from(precedes(fixed, self.from.1))];
         let first = if stays && first == self.to.1 { self.ends[0] } else { first };
         let last = if stays && Some(last) == self.to.0 { self.ends[1] } else { last };
         Some([first, last]).filter(|ends| *ends != [one, other] && *ends != [other, one])
     }
 
-    /// Returns the slots that were added to a list at the old or the new place.
+    /// Returns the slots added to a list at the source or destination.
     pub(crate) fn added_slots(&self, lines: &Dimension) -> Vec<DimensionKey> {
         let inserted = |(before, after): (Option<DimensionKey>, DimensionKey)| {
             lines.inserted_before(after).take_while(move |slot| Some(*slot) != before).take(INSERTED_MAX)
         };
         let is_marked = |slot: &_| lines.growth_marks.values().any(|marks| marks.contains_key(slot));
         let left_behind = inserted(self.from).chain(Some(self.from.1).filter(is_marked));
-        // A range that grows to one of these takes in the moved lines too.
+        // A range that grows to one of these also absorbs the moved slots.
         let beyond = inserted((Some(self.ends[1]), self.to.1)).chain([self.to.1]).filter(is_marked);
         left_behind.filter(|_| self.strands).chain(beyond.filter(|_| !self.is_undone)).collect()
     }
 }
 
 impl Dimension {
-    /// Returns the logged moves. Concurrent users can exceed the limit of the log, but not by this much.
+    /// Returns the logged moves. Concurrent users can exceed the log's limit, but not by this much.
     pub(crate) fn logged_moves(&self) -> impl Iterator<Item = (&String, &Arc<Move>)> {
         self.moves.iter().take(4 * MOVE_LOG_ENTRIES_MAX)
     }
 
-    /// Returns the ends of a range after all moves that it `has_missed`.
+    /// Returns a range's endpoints after all moves that it `has_missed`.
     pub(crate) fn follow_moves(
         &self,
         ends: [DimensionKey; 2],

@@ -1,35 +1,34 @@
-//! The order of lines, as runs of consecutive lines. A sheet has a million rows, and almost all are in the
-//! order of their numbers.
+//! Run-length encoding of row or column order. A sheet has a million rows, almost all in numeric order.
 
 use std::ops::Range;
 
 use super::dimension::DimensionKey;
 
-/// The order of the rows or columns of a sheet.
+/// The order of a sheet's rows or columns.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Order {
-    runs: Vec<Run>,
-    /// Positions of the runs, sorted by their first lines.
+    runs: Vec<KeyRun>,
+    /// Run indexes, sorted by first key.
     by_line: Vec<u32>,
-    /// Number of shown lines.
+    /// Number of live keys.
     len: u32,
 }
 
-/// Adjacent lines with consecutive numbers. All of them are shown, or all are deleted.
+/// A run of consecutive keys, either all live or all deleted.
 #[derive(Debug, Clone, PartialEq)]
-struct Run {
+struct KeyRun {
     lines: Range<DimensionKey>,
     deleted: bool,
-    /// Number of shown lines before the run.
+    /// Number of live keys before the run.
     before: u32,
 }
 
-/// Position of a line: its run, and its position in the run.
+/// A key's run index and offset within the run.
 type RunPosition = (usize, u32);
 
 impl Order {
-    /// Makes the order of these lines, which must not contain a line twice. `deleted` returns the deleted
-    /// lines of a range in their order. Of the others, the first `max` are shown.
+    /// Builds an order from distinct keys. `deleted` returns the deleted keys in a range, in order. The first
+    /// `max` of the rest are live.
     pub(crate) fn new<D: Iterator<Item = DimensionKey>>(
         lines: &[Range<DimensionKey>],
         deleted: impl Fn(Range<DimensionKey>) -> D,
@@ -58,37 +57,36 @@ impl Order {
             Some(last) if last.deleted == deleted && last.lines.end == lines.start => {
                 last.lines.end = lines.end;
             }
-            _ => self.runs.push(Run { lines, deleted, before: self.len }),
+            _ => self.runs.push(KeyRun { lines, deleted, before: self.len }),
         }
         if !deleted {
             self.len += count;
         }
     }
 
-    /// Returns the number of shown lines.
+    /// Returns the number of live keys.
     pub fn len(&self) -> usize {
         self.len as usize
     }
 
-    /// Returns true if no line is shown.
+    /// Returns true if there are no live keys.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Returns the line at a position, from 0.
+    /// Returns the key at a zero-based position.
     pub fn at(&self, position: usize) -> Option<DimensionKey> {
         if position >= self.len() {
             return None;
         }
         let position = position as u32;
-        // A deleted run and the shown run after it have the same number of lines before them. The last one is
-        // the right one.
+        // A deleted run and the live run after it start at the same position. Pick the last.
         let run = self.runs.partition_point(|run| run.before <= position).checked_sub(1)?;
         let run = self.runs.get(run)?;
         Some(run.lines.start + (position - run.before))
     }
 
-    /// Returns the position of a line, from 0, or `None` if it is not shown.
+    /// Returns a key's zero-based position, or `None` if it is not live.
     pub fn position(&self, line: DimensionKey) -> Option<usize> {
         let (run, within) = self.run_position(line)?;
         let run = &self.runs[run];
@@ -96,16 +94,16 @@ impl Order {
         (!run.deleted && position < self.len()).then_some(position)
     }
 
-    /// Returns the position of the first of these lines, if all are shown and follow each other.
-    pub(crate) fn position_of_all(&self, lines: Range<DimensionKey>) -> Option<usize> {
+    /// Returns the position of the first key, if all are live and contiguous.
+    pub(crate) fn contiguous_position(&self, lines: Range<DimensionKey>) -> Option<usize> {
         let (run, within) = self.run_position(lines.start)?;
         let run = &self.runs[run];
         let first = (run.before + within) as usize;
         (!run.deleted && lines.end <= run.lines.end && first + lines.len() <= self.len()).then_some(first)
     }
 
-    /// Returns the first and last position of a range between two lines, in any order, or `None` if none of
-    /// its lines is shown.
+    /// Returns the first and last position between two keys, given in either order, or `None` if no key in
+    /// the range is live.
     pub fn span(&self, one: DimensionKey, other: DimensionKey) -> Option<(usize, usize)> {
         let (one, other) = (self.run_position(one)?, self.run_position(other)?);
         let (first, last) = (one.min(other), one.max(other));
@@ -117,14 +115,14 @@ impl Order {
         (first < end).then(|| (first as usize, end as usize - 1))
     }
 
-    /// Returns true if one line comes before another, whether they are shown or not.
+    /// Returns true if one key precedes another, whether or not they are live.
     pub fn comes_before(&self, one: DimensionKey, other: DimensionKey) -> bool {
         matches!((self.run_position(one), self.run_position(other)), (Some(one), Some(other)) if one < other)
     }
 
-    /// Returns the first and last position with another line than in another order.
+    /// Returns the first and last position at which two orders differ.
     pub(crate) fn difference(&self, other: &Order) -> Option<(usize, usize)> {
-        // Between two of these positions, lines follow each other in both orders.
+        // Between these boundaries, keys are consecutive in both orders.
         let starts = self.runs.iter().chain(&other.runs).map(|run| run.before as usize);
         let mut starts: Vec<usize> = starts.collect();
         starts.sort_unstable();
@@ -136,12 +134,12 @@ impl Order {
         Some((starts[first], end - 1))
     }
 
-    /// Returns the lines that are not deleted, in order, as runs.
+    /// Returns the runs of non-deleted keys, in order.
     pub(crate) fn runs(&self) -> impl Iterator<Item = Range<DimensionKey>> + '_ {
         self.runs.iter().filter(|run| !run.deleted).map(|run| run.lines.clone())
     }
 
-    /// Returns the deleted lines, in order.
+    /// Returns the deleted keys, in order.
     pub fn deleted(&self) -> impl Iterator<Item = DimensionKey> + '_ {
         self.runs.iter().filter(|run| run.deleted).flat_map(|run| run.lines.clone())
     }

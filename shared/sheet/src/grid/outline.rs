@@ -1,13 +1,13 @@
-//! Groups of rows or columns, which people collapse and expand (an outline).
+//! Collapsible row and column groups (outlines).
 //!
-//! A group is an attribute of the lines, with the ids of its first and its last one:
+//! A group is a row or column attribute, keyed by its first and last id:
 //!
 //! | key | content |
 //! |---|---|
-//! | `"<first id>:<last id>/g"` | true if the group is collapsed, else false |
+//! | `"<first id>:<last id>/g"` | whether the group is collapsed |
 //!
-//! So a line that somebody inserts into a group belongs to it. While a group is collapsed, nobody sees its
-//! lines. Lines that were hidden for themselves are still hidden when it is expanded.
+//! A row or column inserted into a group therefore joins it. Collapsing a group hides its members for all
+//! users. Individually hidden members stay hidden when it is expanded.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,39 +17,39 @@ use shared::limits::{SHEET_GROUP_LEVELS_MAX, SHEET_GROUPS_MAX};
 
 use super::dimension::{Dimension, DimensionKey};
 
-/// A group as it is shown now.
+/// A group at its current position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Group {
-    /// Position of its first line.
+pub struct OutlineGroup {
+    /// Position of the first row or column.
     pub first: usize,
-    /// Position of its last line.
+    /// Position of the last row or column.
     pub last: usize,
-    /// 1 for a group in no other one, 2 for a group in that, and so on.
+    /// Nesting depth, starting at 1 for a top-level group.
     pub level: usize,
-    /// True if its lines are hidden.
+    /// Whether the group is collapsed.
     pub collapsed: bool,
 }
 
 /// The groups of one axis.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Outline {
-    /// The first and the last line of each group, and true if it is collapsed.
+    /// Each group's first and last key, and whether it is collapsed.
     stored: BTreeMap<(DimensionKey, DimensionKey), bool>,
-    /// The same by their positions: outer groups before inner ones.
-    groups: Vec<Group>,
-    /// Positions of the lines in collapsed groups, in order.
+    /// The same groups by position, outer before inner.
+    groups: Vec<OutlineGroup>,
+    /// Positions inside collapsed groups, in order.
     collapsed: Vec<Range<usize>>,
 }
 
-impl Group {
-    /// Returns true if the group has exactly these lines.
-    pub fn is(&self, lines: &Range<usize>) -> bool {
+impl OutlineGroup {
+    /// Returns true if the group spans exactly this range.
+    pub fn spans_exactly(&self, lines: &Range<usize>) -> bool {
         self.first == lines.start && self.last + 1 == lines.end
     }
 }
 
 impl Outline {
-    /// Takes a group from the document. `None` removes it.
+    /// Sets a group read from the document. `None` removes it.
     pub(crate) fn set(&mut self, ends: (DimensionKey, DimensionKey), collapsed: Option<bool>) {
         match collapsed {
             Some(collapsed) => self.stored.insert(ends, collapsed),
@@ -57,15 +57,15 @@ impl Outline {
         };
     }
 
-    /// Finds the positions of the groups, after lines or groups have changed.
-    pub(crate) fn place(&mut self, span: impl Fn((DimensionKey, DimensionKey)) -> Option<(usize, usize)>) {
+    /// Recomputes group positions after rows, columns or groups change.
+    pub(crate) fn update_positions(&mut self, span: impl Fn((DimensionKey, DimensionKey)) -> Option<(usize, usize)>) {
         let span = |(ends, collapsed): (&(DimensionKey, DimensionKey), &bool)| {
             let (first, last) = span(*ends)?;
             Some((first, Reverse(last), *collapsed))
         };
         let mut found: Vec<_> = self.stored.iter().filter_map(span).collect();
         found.sort_unstable();
-        // Groups with the same lines are shown as one. It is collapsed if all are.
+        // Groups with the same span are shown as one, collapsed only if all of them are.
         found.dedup_by_key(|(first, last, _)| (*first, *last));
         found.truncate(SHEET_GROUPS_MAX);
         (self.groups, self.collapsed) = (Vec::with_capacity(found.len()), Vec::new());
@@ -78,7 +78,7 @@ impl Outline {
                 continue;
             }
             around.push(last + 1);
-            self.groups.push(Group { first, last, level: around.len(), collapsed });
+            self.groups.push(OutlineGroup { first, last, level: around.len(), collapsed });
             if collapsed {
                 match self.collapsed.last_mut() {
                     Some(before) if first <= before.end => before.end = before.end.max(last + 1),
@@ -95,13 +95,13 @@ impl Outline {
 }
 
 impl Dimension {
-    /// Returns the groups, outer ones before those in them.
-    pub fn groups(&self) -> &[Group] {
+    /// Returns the groups, outer before inner.
+    pub fn groups(&self) -> &[OutlineGroup] {
         &self.outline.groups
     }
 
     /// Returns the groups that are not inside a collapsed one.
-    pub fn shown_groups(&self) -> impl Iterator<Item = Group> {
+    pub fn visible_groups(&self) -> impl Iterator<Item = OutlineGroup> {
         let mut hidden_to = 0;
         self.groups().iter().copied().filter(move |group| {
             let is_shown = group.last >= hidden_to;
@@ -112,47 +112,46 @@ impl Dimension {
         })
     }
 
-    /// Returns the positions of the lines in collapsed groups, in order.
+    /// Returns the positions inside collapsed groups, in order.
     pub fn collapsed(&self) -> impl Iterator<Item = usize> {
         self.outline.collapsed.iter().cloned().flatten()
     }
 
-    /// Returns true if nobody sees a line, because it is hidden or in a collapsed group.
+    /// Returns true if a row or column is hidden or in a collapsed group.
     pub fn is_hidden(&self, line: DimensionKey) -> bool {
         let is_collapsed = |at| self.outline.is_collapsed(at);
         self.attributes(line).hidden || self.position(line).is_some_and(is_collapsed)
     }
 
-    /// Returns true if this person sees a line: it is not hidden, and no filter leaves it out.
-    pub fn is_seen(&self, line: DimensionKey) -> bool {
+    /// Returns true if a row or column is neither hidden nor filtered out for this user.
+    pub fn is_visible(&self, line: DimensionKey) -> bool {
         !self.is_hidden(line) && !self.is_filtered(line)
     }
 
-    /// Returns the group that people mean who collapse or expand something at these lines: the group of
-    /// exactly these lines, else the innermost open one around the first of them, or the outermost collapsed
-    /// one that they touch.
-    pub fn group_at(&self, lines: &Range<usize>, collapse: bool) -> Option<Group> {
-        let others = self.shown_groups().filter(|group| group.collapsed != collapse);
-        let mut others: Vec<Group> = others.collect();
-        if let Some(group) = others.iter().find(|group| group.is(lines)) {
+    /// Returns the group to collapse or expand for a range: an exact match, or else the innermost expanded
+    /// group around its start, or the outermost collapsed group it touches.
+    pub fn group_at(&self, lines: &Range<usize>, collapse: bool) -> Option<OutlineGroup> {
+        let others = self.visible_groups().filter(|group| group.collapsed != collapse);
+        let mut others: Vec<OutlineGroup> = others.collect();
+        if let Some(group) = others.iter().find(|group| group.spans_exactly(lines)) {
             return Some(*group);
         }
         if collapse {
             others.retain(|group| (group.first..=group.last).contains(&lines.start));
             others.into_iter().max_by_key(|group| group.level)
         } else {
-            // The button of a collapsed group is beside the line after it.
+            // A collapsed group's button is next to the following row or column.
             others.retain(|group| group.first < lines.end && lines.start <= group.last + 1);
             others.into_iter().min_by_key(|group| group.level)
         }
     }
 
-    /// Returns the stored groups: their first and last lines, and true for collapsed ones.
+    /// Returns each stored group's first and last key, and whether it is collapsed.
     pub(crate) fn stored_groups(&self) -> impl Iterator<Item = ((DimensionKey, DimensionKey), bool)> {
         self.outline.stored.iter().map(|(ends, collapsed)| (*ends, *collapsed))
     }
 
-    /// Returns true for a collapsed group, and `None` if there is no group with these ends.
+    /// Returns whether a group is collapsed, or `None` if no group has these endpoints.
     pub(crate) fn stored_group(&self, ends: (DimensionKey, DimensionKey)) -> Option<bool> {
         self.outline.stored.get(&ends).copied()
     }
@@ -163,19 +162,19 @@ impl Dimension {
     }
 }
 
-/// The level of each line from a position on, up to the next position.
+/// Outline levels, each applying from its position up to the next.
 #[derive(Debug, Default)]
 pub struct Levels(BTreeMap<usize, usize>);
 
 impl Levels {
-    /// Returns the levels of lines with these groups.
-    pub fn of(groups: &[Group]) -> Levels {
+    /// Computes the levels for these groups.
+    pub fn from_groups(groups: &[OutlineGroup]) -> Levels {
         let mut levels = Levels::default();
         groups.iter().for_each(|group| levels.change(group.first..group.last + 1, |level| level + 1));
         levels
     }
 
-    /// Changes the levels of some lines.
+    /// Changes the levels in a range.
     pub fn change(&mut self, lines: Range<usize>, change: impl Fn(usize) -> usize) {
         for edge in [lines.start, lines.end] {
             let level = self.0.range(..=edge).next_back().map_or(0, |(_, level)| *level);
@@ -184,12 +183,12 @@ impl Levels {
         self.0.range_mut(lines).for_each(|(_, level)| *level = change(*level));
     }
 
-    /// Returns the greatest level.
-    pub fn deepest(&self) -> usize {
+    /// Returns the maximum level.
+    pub fn max_level(&self) -> usize {
         self.0.values().copied().max().unwrap_or(0)
     }
 
-    /// Returns the lines of each group that gives these levels.
+    /// Returns the group spans that produce these levels.
     pub fn groups(&self) -> Vec<Range<usize>> {
         let (mut open, mut found): (Vec<usize>, Vec<Range<usize>>) = Default::default();
         for (at, level) in &self.0 {
@@ -209,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn levels_are_those_of_the_groups_and_give_them_again() {
+    fn groups_round_trip_through_levels() {
         let mut levels = Levels::default();
         levels.change(2..6, |level| level + 1);
         levels.change(4..9, |level| level + 1);

@@ -50,8 +50,8 @@ impl Permutation {
         rows
     }
 
-    /// Puts those of `rows` that are in one of `slots` into the given order. They only trade slots with each
-    /// other, so the result is a permutation for any input, and no row enters or leaves `slots`.
+    /// Reorders the `rows` that are in `slots` into the given order. They only swap slots with each other, so
+    /// the result is always a permutation and no row enters or leaves `slots`.
     pub(crate) fn sorted(&self, slots: &[DimensionKey], rows: &[DimensionKey]) -> Permutation {
         if slots.iter().map(|slot| self.row(*slot)).eq(rows.iter().copied()) {
             return self.clone();
@@ -92,11 +92,11 @@ impl Arrangement {
     }
 
     /// Returns the row that shows the cell with this stored key.
-    pub(crate) fn shown_row(&self, stored: DimensionKey, column: &str) -> DimensionKey {
+    pub(crate) fn display_row(&self, stored: DimensionKey, column: &str) -> DimensionKey {
         self.columns.get(column).map_or(stored, |own| self.rows.row(own.slot(stored)))
     }
 
-    /// The inverse of [`Self::shown_row`].
+    /// The inverse of [`Self::display_row`].
     pub(crate) fn stored_row(&self, shown: DimensionKey, column: &str) -> DimensionKey {
         self.columns.get(column).map_or(shown, |own| own.row(self.rows.slot(shown)))
     }

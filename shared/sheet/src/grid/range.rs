@@ -1,23 +1,23 @@
-//! Cells and rectangles of cells, by their positions.
+//! Cell positions and ranges.
 
 use super::dimension::Axis;
-use crate::grid::address::{self, Part, Reference};
+use crate::grid::address::{self, AddressPart, Reference};
 
-/// Position of a shown cell.
+/// A cell's position in the grid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Default)]
 pub struct Position {
-    /// Row, from 0.
+    /// Zero-based row.
     pub row: usize,
-    /// Column, from 0.
+    /// Zero-based column.
     pub col: usize,
 }
 
-/// A rectangle of shown cells, including its last row and column.
+/// An inclusive rectangle of cells.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CellRange {
-    /// First row, from 0.
+    /// First row, zero-based.
     pub first_row: usize,
-    /// First column, from 0.
+    /// First column, zero-based.
     pub first_col: usize,
     /// Last row.
     pub last_row: usize,
@@ -26,8 +26,8 @@ pub struct CellRange {
 }
 
 impl Position {
-    /// The cell with an address such as `B12`. `None` if no sheet has such a cell.
-    pub fn named(name: &str) -> Option<Position> {
+    /// Parses an address such as `B12`. `None` if it is not a valid cell.
+    pub fn from_a1(name: &str) -> Option<Position> {
         address::parse_cell(name).map(|(row, col)| Position { row, col })
     }
 
@@ -37,11 +37,11 @@ impl Position {
     }
 }
 
-/// The cells of a reference. Whole rows and columns go from one end of the sheet to the other.
+/// Converts a reference. Entire rows and columns span the full sheet.
 impl From<&Reference> for CellRange {
     fn from(reference: &Reference) -> CellRange {
         let (first, last) = (reference.first, reference.last.unwrap_or(reference.first));
-        let span = |one: Option<Part>, other: Option<Part>, axis: Axis| match (one, other) {
+        let span = |one: Option<AddressPart>, other: Option<AddressPart>, axis: Axis| match (one, other) {
             (Some(one), Some(other)) => (one.position, other.position),
             _ => (0, axis.count() - 1),
         };
@@ -64,7 +64,7 @@ impl CellRange {
         }
     }
 
-    /// Returns the range of one cell.
+    /// Returns a single-cell range.
     pub fn cell(at: Position) -> CellRange {
         CellRange::between(at, at)
     }
@@ -112,16 +112,16 @@ impl CellRange {
         (self.first_row..=self.last_row).contains(&row) && (self.first_col..=self.last_col).contains(&col)
     }
 
-    /// Returns true if both ranges have a cell in common.
-    pub fn touches(&self, other: &CellRange) -> bool {
+    /// Returns true if the ranges overlap.
+    pub fn overlaps(&self, other: &CellRange) -> bool {
         self.first_row <= other.last_row
             && other.first_row <= self.last_row
             && self.first_col <= other.last_col
             && other.first_col <= self.last_col
     }
 
-    /// Returns the smallest range that has both.
-    pub fn and(&self, other: &CellRange) -> CellRange {
+    /// Returns the smallest range that contains both.
+    pub fn bounding_union(&self, other: &CellRange) -> CellRange {
         CellRange {
             first_row: self.first_row.min(other.first_row),
             first_col: self.first_col.min(other.first_col),
@@ -138,7 +138,7 @@ impl CellRange {
 
     /// Returns the cells that are not in another range, as up to four ranges.
     pub fn without(&self, other: &CellRange) -> Vec<CellRange> {
-        if !self.touches(other) {
+        if !self.overlaps(other) {
             return vec![*self];
         }
         let (first_row, last_row) = (self.first_row.max(other.first_row), self.last_row.min(other.last_row));

@@ -1,4 +1,4 @@
-//! The selected cells, and the moves of the selection.
+//! Cell selection and navigation.
 
 use std::ops::RangeInclusive;
 
@@ -8,7 +8,7 @@ pub use crate::{CellRange, Position};
 /// A rectangle of cells with one active cell in a corner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Selection {
-    /// The cell that gets typed text.
+    /// The cell that receives input.
     pub active: Position,
     /// The opposite corner.
     pub extent: Position,
@@ -17,13 +17,13 @@ pub struct Selection {
 /// Direction of a move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    /// To smaller rows.
+    /// Toward the first row.
     Up,
-    /// To larger rows.
+    /// Toward the last row.
     Down,
-    /// To smaller columns.
+    /// Toward the first column.
     Left,
-    /// To larger columns.
+    /// Toward the last column.
     Right,
 }
 
@@ -38,22 +38,22 @@ impl From<CellRange> for Selection {
 }
 
 impl Selection {
-    /// A selection of one cell.
+    /// A single-cell selection.
     pub fn cell(at: Position) -> Selection {
         Selection { active: at, extent: at }
     }
 
-    /// Rows of the rectangle.
+    /// The selected rows.
     pub fn rows(&self) -> RangeInclusive<usize> {
         self.active.row.min(self.extent.row)..=self.active.row.max(self.extent.row)
     }
 
-    /// Columns of the rectangle.
+    /// The selected columns.
     pub fn cols(&self) -> RangeInclusive<usize> {
         self.active.col.min(self.extent.col)..=self.active.col.max(self.extent.col)
     }
 
-    /// The corner with the smallest row and column.
+    /// The top-left corner.
     pub fn top_left(&self) -> Position {
         Position { row: *self.rows().start(), col: *self.cols().start() }
     }
@@ -73,27 +73,26 @@ impl Selection {
         self.rows().contains(&at.row) && self.cols().contains(&at.col)
     }
 
-    /// The selection after a key. With `extend` (Shift) the corner opposite to the active cell moves. `size`
-    /// is the number of rows and columns.
-    pub fn moved(self, direction: Direction, distance: usize, extend: bool, size: Position) -> Selection {
-        let from = self.moving(extend);
+    /// The selection after a key press. With `extend` (Shift), the corner opposite the active cell moves.
+    /// `size` is the row and column count.
+    pub fn move_by(self, direction: Direction, distance: usize, extend: bool, size: Position) -> Selection {
+        let from = self.moving_corner(extend);
         let to = (0..distance)
             .try_fold(from, |at, _| next(at, direction, size))
             .unwrap_or_else(|| end(from, direction, size));
-        self.to(to, extend)
+        self.move_to(to, extend)
     }
 
-    /// The selection after Ctrl with an arrow, at the edge of a block of filled cells. `filled` gets the cell
-    /// that moves. It returns the filled rows of its column, or the filled columns of its row if the
-    /// direction is left or right. Both are sorted.
-    pub fn jumped(
+    /// The selection after Ctrl+Arrow, at the edge of a data block. `filled` receives the moving cell and
+    /// returns the sorted non-empty rows of its column, or columns of its row for a horizontal move.
+    pub fn jump_to_edge(
         self,
         direction: Direction,
         extend: bool,
         size: Position,
         filled: impl FnOnce(Position) -> Vec<usize>,
     ) -> Selection {
-        let from = self.moving(extend);
+        let from = self.moving_corner(extend);
         let filled = filled(from);
         let to = match direction {
             Direction::Up => Position { row: edge_before(from.row, &filled), ..from },
@@ -101,18 +100,18 @@ impl Selection {
             Direction::Down => Position { row: edge_after(from.row, size.row, &filled), ..from },
             Direction::Right => Position { col: edge_after(from.col, size.col, &filled), ..from },
         };
-        self.to(to, extend)
+        self.move_to(to, extend)
     }
 
-    fn moving(self, extend: bool) -> Position {
+    fn moving_corner(self, extend: bool) -> Position {
         if extend { self.extent } else { self.active }
     }
 
-    fn to(self, to: Position, extend: bool) -> Selection {
+    fn move_to(self, to: Position, extend: bool) -> Selection {
         if extend { Selection { extent: to, ..self } } else { Selection::cell(to) }
     }
 
-    /// The selection with both corners inside a sheet of this size.
+    /// Clamps both corners to a sheet of this size.
     pub fn clamped(self, size: Position) -> Selection {
         let clamp = |at: Position| Position {
             row: at.row.min(size.row.saturating_sub(1)),
@@ -123,14 +122,14 @@ impl Selection {
 }
 
 impl Sheet {
-    /// The selection after Ctrl with an arrow: it goes to the edge of a block of cells with content. Lines
-    /// that the person does not see do not count.
+    /// The selection after Ctrl+Arrow, which jumps to the edge of a data block. Rows and columns hidden from
+    /// the user are ignored.
     pub fn jump(&self, selection: Selection, direction: Direction, extend: bool) -> Selection {
         let down = matches!(direction, Direction::Up | Direction::Down);
         let lines = if down { self.rows() } else { self.cols() };
         let hidden: Vec<usize> =
             lines.sizes().filter(|(_, size)| *size == 0.0).map(|(position, _)| position).collect();
-        // The jump is made among the lines that are seen, by their numbers there.
+        // Compute the jump using indexes among the visible rows or columns.
         let number = |position: usize| position - hidden.partition_point(|line| *line < position);
         let before: Vec<usize> = hidden.iter().enumerate().map(|(n, line)| line - n).collect();
         let position = |number: usize| number + before.partition_point(|line| *line <= number);
@@ -139,9 +138,9 @@ impl Sheet {
             false => Position { col: map(at.col), ..at },
         };
         let size = map(Position { row: self.rows().len(), col: self.cols().len() }, &number);
-        let from = Selection::cell(map(selection.moving(extend), &number)).clamped(size);
-        let jumped = from.jumped(direction, false, size, |from| {
-            let places = self.cells().filter(|(key, _)| self.is_seen(*key));
+        let from = Selection::cell(map(selection.moving_corner(extend), &number)).clamped(size);
+        let jumped = from.jump_to_edge(direction, false, size, |from| {
+            let places = self.cells().filter(|(key, _)| self.is_cell_visible(*key));
             let places = places.filter_map(|(key, _)| self.position(key));
             let in_line = places.filter(|(row, col)| if down { *col == from.col } else { *row == from.row });
             let mut filled: Vec<usize> =
@@ -149,12 +148,12 @@ impl Sheet {
             filled.sort_unstable();
             filled
         });
-        selection.to(map(jumped.active, &position), extend)
+        selection.move_to(map(jumped.active, &position), extend)
     }
 }
 
-/// The end of the block of filled lines that has both `from` and the next line. If there is none, the next
-/// filled line, or the last of all `count` lines.
+/// The end of the data block containing both `from` and the next position. Otherwise the next non-empty
+/// position, or the last of `count`.
 fn edge_after(from: usize, count: usize, filled: &[usize]) -> usize {
     let ahead = &filled[filled.partition_point(|line| *line <= from)..];
     let inside = filled.binary_search(&from).is_ok() && ahead.first() == Some(&(from + 1));
@@ -162,7 +161,7 @@ fn edge_after(from: usize, count: usize, filled: &[usize]) -> usize {
     if inside { from + in_block } else { ahead.first().copied().unwrap_or(count.saturating_sub(1).max(from)) }
 }
 
-/// The same as [`edge_after`] in the other direction.
+/// Like [`edge_after`], but in the other direction.
 fn edge_before(from: usize, filled: &[usize]) -> usize {
     let behind = &filled[..filled.partition_point(|line| *line < from)];
     let inside = filled.binary_search(&from).is_ok() && behind.last().is_some_and(|line| line + 1 == from);
@@ -210,11 +209,11 @@ mod tests {
     }
 
     fn edge(from: Position, direction: Direction) -> Position {
-        Selection::cell(from).jumped(direction, false, SIZE, |from| filled(from, direction)).active
+        Selection::cell(from).jump_to_edge(direction, false, SIZE, |from| filled(from, direction)).active
     }
 
     #[test]
-    fn ctrl_and_an_arrow_go_to_the_edge_of_the_block() {
+    fn ctrl_arrow_jumps_to_the_edge_of_the_block() {
         assert_eq!(edge(at(2, 1), Direction::Down), at(5, 1));
         assert_eq!(edge(at(5, 1), Direction::Down), at(9, 1));
         assert_eq!(edge(at(9, 1), Direction::Down), at(99, 1));
@@ -229,19 +228,19 @@ mod tests {
 
     #[test]
     fn shift_extends_and_keeps_the_active_cell() {
-        let selection = Selection::cell(at(3, 3)).moved(Direction::Up, 2, true, SIZE);
+        let selection = Selection::cell(at(3, 3)).move_by(Direction::Up, 2, true, SIZE);
         assert_eq!((selection.active, selection.rows(), selection.cols()), (at(3, 3), 1..=3, 3..=3));
         assert!(selection.contains(at(2, 3)) && !selection.contains(at(2, 2)));
         assert_eq!(selection.top_left(), at(1, 3));
     }
 
     #[test]
-    fn no_key_leaves_the_sheet() {
+    fn navigation_stays_within_the_sheet() {
         let corner = Selection::cell(at(0, 0));
         for direction in [Direction::Up, Direction::Left] {
-            assert_eq!(corner.moved(direction, 5, false, SIZE), corner);
+            assert_eq!(corner.move_by(direction, 5, false, SIZE), corner);
         }
-        assert_eq!(corner.moved(Direction::Down, 1_000, false, SIZE).active, at(99, 0));
+        assert_eq!(corner.move_by(Direction::Down, 1_000, false, SIZE).active, at(99, 0));
         assert_eq!(Selection::cell(at(500, 500)).clamped(SIZE).active, at(99, 25));
     }
 }

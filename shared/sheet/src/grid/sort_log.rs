@@ -1,7 +1,7 @@
-//! The sorts of a sheet, which every replica replays in the same order. See `docs/decisions/sort-log.md`.
+//! A sheet's sorts, which every replica replays in the same order. See `docs/decisions/sort-log.md`.
 //!
-//! Entries are JSON strings among the row attributes. The key of a sort is `<client>-<clock>/s`. The key of a
-//! *hold* ends in `/k`: it lists slots that were moved or deleted, which concurrent sorts then skip.
+//! Entries are JSON strings in the row attributes. A sort's key is `<client>-<clock>/s`. A *hold*, whose key
+//! ends in `/k`, lists moved or deleted slots that concurrent sorts must skip.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,14 +14,14 @@ use shared::limits::{SORT_LOG_ENTRIES_MAX, SORT_LOG_WORK_MAX};
 use super::dimension::DimensionKey;
 use super::permutation::{Arrangement, Permutation};
 
-/// Suffix of the key of a sort.
+/// Suffix of a sort's key.
 pub const SORT: &str = "/s";
-/// Suffix of the key of a hold.
+/// Suffix of a hold's key.
 pub(crate) const HOLD: &str = "/k";
 
 /// The next sort writes a checkpoint when the log has this many entries.
 const CHECKPOINT_ENTRIES: usize = 32;
-/// It also does so when a replay has become this expensive, in rows visited.
+/// Replay cost, in rows visited, that also triggers a checkpoint.
 const CHECKPOINT_WORK: usize = 1 << 19;
 
 const _: () = assert!(CHECKPOINT_ENTRIES < SORT_LOG_ENTRIES_MAX && CHECKPOINT_WORK < SORT_LOG_WORK_MAX);
@@ -30,9 +30,9 @@ const _: () = assert!(CHECKPOINT_ENTRIES < SORT_LOG_ENTRIES_MAX && CHECKPOINT_WO
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LogEntry<Row = DimensionKey> {
-    /// Lamport timestamp, which orders the sorts. A hold has that of the checkpoint that it follows.
+    /// Lamport timestamp that orders the sorts. A hold uses the preceding checkpoint's.
     pub(crate) time: u32,
-    /// Keys of the entries that the author knew. A hold lists only sorts.
+    /// Keys of the entries that the author had seen. A hold lists only sorts.
     pub(crate) after: BTreeSet<String>,
     /// True if this sort replaces the entries in `after`. It is replayed first.
     pub(crate) checkpoint: bool,
@@ -40,7 +40,7 @@ pub(crate) struct LogEntry<Row = DimensionKey> {
     pub(crate) slots: Vec<Row>,
     /// The rows for these slots.
     pub(crate) rows: Vec<Row>,
-    /// Ids of columns that get other stored rows, and those rows. An empty list stands for `slots`.
+    /// Ids of columns that get different stored rows, with those rows. An empty list means `slots`.
     pub(crate) columns: Vec<(Vec<String>, Vec<Row>)>,
 }
 
@@ -55,7 +55,7 @@ impl<Row> LogEntry<Row> {
     }
 }
 
-type Keyed<'a> = (&'a String, &'a Arc<LogEntry>);
+type KeyedEntry<'a> = (&'a String, &'a Arc<LogEntry>);
 
 /// The entries, and the result of replaying them.
 #[derive(Debug, Clone, Default)]
@@ -83,7 +83,7 @@ impl SortLog {
     pub(crate) fn replay(&mut self) {
         let (sorts, mut plan) = (self.sorts(), Vec::new());
         for &(key, sort) in &sorts {
-            let is_rival = |other: &Keyed<'_>| !sort.checkpoint && is_concurrent((key, sort), *other);
+            let is_rival = |other: &KeyedEntry<'_>| !sort.checkpoint && is_concurrent((key, sort), *other);
             let holds = self.entries.iter().filter(|(key, _)| key.ends_with(HOLD)).filter(is_rival);
             let holds = holds.filter(|(_, hold)| hold.time <= sort.time);
             let own = LazyCell::new(|| BTreeSet::from_iter(&sort.slots));
@@ -111,8 +111,8 @@ impl SortLog {
         self.sorts().iter().for_each(|(key, _)| key.hash(hasher));
     }
 
-    /// Returns the sorts in replay order. Of concurrent checkpoints, only the last one counts.
-    fn sorts(&self) -> Vec<Keyed<'_>> {
+    /// Returns the sorts in replay order. Among concurrent checkpoints, the last one wins.
+    fn sorts(&self) -> Vec<KeyedEntry<'_>> {
         let mut sorts: Vec<_> = self.entries.iter().filter(|(key, _)| key.ends_with(SORT)).collect();
         sorts.sort_by_key(|(_, sort)| sort.time);
         let checkpoint = sorts.iter().copied().rfind(|(_, sort)| sort.checkpoint);
@@ -200,7 +200,7 @@ impl SortLog {
 
     /// Returns a single sort that can replace all entries, if the log has grown long.
     pub(crate) fn checkpoint(&self) -> Option<LogEntry> {
-        // Only another program can have used up the timestamps.
+        // Only a third-party client could have exhausted the timestamps.
         let time = Some(self.time().saturating_add(1)).filter(|time| *time < u32::MAX);
         if time.is_some() && self.entries.len() < CHECKPOINT_ENTRIES && self.work < CHECKPOINT_WORK {
             return None;
@@ -217,14 +217,14 @@ impl SortLog {
         })
     }
 
-    /// Returns false if a replay would skip this sort for its cost.
-    pub(crate) fn has_room(&self, checkpoint: Option<&LogEntry>, sort: &LogEntry) -> bool {
+    /// Returns false if a replay would skip this sort as too expensive.
+    pub(crate) fn is_within_budget(&self, checkpoint: Option<&LogEntry>, sort: &LogEntry) -> bool {
         checkpoint.map_or(self.work, |it| self.cost(it)) + self.cost(sort) <= SORT_LOG_WORK_MAX
     }
 }
 
-/// Returns true if neither author knew the other entry. A client also knows its entries that are undone.
-fn is_concurrent((key, entry): Keyed<'_>, (other_key, other): Keyed<'_>) -> bool {
+/// Returns true if neither author had seen the other entry. A client has also seen its own undone entries.
+fn is_concurrent((key, entry): KeyedEntry<'_>, (other_key, other): KeyedEntry<'_>) -> bool {
     key.split('-').next() != other_key.split('-').next()
         && !entry.after.contains(other_key)
         && !other.after.contains(key)

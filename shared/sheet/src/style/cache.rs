@@ -1,19 +1,19 @@
-//! Parsed styles by their JSON. Most cells of a sheet have one of a few styles, and share it.
+//! Cache of parsed styles, keyed by JSON. Most cells in a sheet share one of a few styles.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::Style;
 
-/// Most styles that are remembered. A sheet with more of them has hardly two equal ones.
+/// Maximum number of cached styles. A sheet with more has few duplicates.
 const REMEMBERED_MAX: usize = 1_000;
 
-/// Styles that were parsed before.
+/// Previously parsed styles.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ParsedStyles(HashMap<String, Arc<Style>>);
+pub(crate) struct StyleCache(HashMap<String, Arc<Style>>);
 
-impl ParsedStyles {
-    /// Parses a style. Returns `None` if it is none.
+impl StyleCache {
+    /// Parses a style. Returns `None` if it is invalid.
     pub(crate) fn parse(&mut self, json: &str) -> Option<Arc<Style>> {
         if let Some(style) = self.0.get(json) {
             return Some(style.clone());

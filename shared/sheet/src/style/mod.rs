@@ -1,5 +1,4 @@
-//! Styles of cells. They are stored as JSON with short keys in a fixed order, so that equal styles have equal
-//! bytes.
+//! Cell styles, stored as JSON with short keys in a fixed order so that equal styles encode identically.
 
 pub(crate) mod cache;
 pub mod palette;
@@ -10,7 +9,7 @@ use shared::limits::STYLE_BYTES_MAX;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-/// Style of a cell. Missing fields have their default.
+/// A cell style. Missing fields use their defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Style {
@@ -26,58 +25,58 @@ pub struct Style {
     #[serde(rename = "u", default, skip_serializing_if = "is_false")]
     #[ts(as = "Option<_>")]
     pub underline: bool,
-    /// Struck through.
+    /// Strikethrough.
     #[serde(rename = "s", default, skip_serializing_if = "is_false")]
     #[ts(as = "Option<_>")]
     pub strike: bool,
-    /// Text colour, `#rrggbb`.
+    /// Text color, as `#rrggbb`.
     #[serde(rename = "c", default, skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
-    /// Background colour, `#rrggbb`.
+    /// Background color, as `#rrggbb`.
     #[serde(rename = "g", default, skip_serializing_if = "Option::is_none")]
     pub fill: Option<String>,
-    /// Horizontal position of the text.
+    /// Horizontal alignment.
     #[serde(rename = "a", default, skip_serializing_if = "Option::is_none")]
     pub align: Option<Align>,
-    /// Number format in the syntax of spreadsheets, such as `0.00` or `0%`.
+    /// Number format code, such as `0.00` or `0%`.
     #[serde(rename = "n", default, skip_serializing_if = "Option::is_none")]
     pub number_format: Option<String>,
-    /// Vertical position of the text.
+    /// Vertical alignment.
     #[serde(rename = "v", default, skip_serializing_if = "Option::is_none")]
     pub vertical: Option<VerticalAlign>,
-    /// True if a long text is shown in several lines.
+    /// Whether text wraps.
     #[serde(rename = "w", default, skip_serializing_if = "is_false")]
     #[ts(as = "Option<_>")]
     pub wrap: bool,
-    /// Lines at the sides of the cell.
+    /// Cell borders.
     #[serde(rename = "l", default, skip_serializing_if = "Borders::is_empty")]
     #[ts(as = "Option<_>")]
     pub borders: Borders,
-    /// Size of the letters, half points. Without it, they have [`USUAL_SIZE`].
+    /// Font size, in half points. Defaults to [`USUAL_SIZE`].
     #[serde(rename = "z", default, skip_serializing_if = "Option::is_none")]
     pub size: Option<u16>,
-    /// Name of the font, such as `Georgia`.
+    /// Font name, such as `Georgia`.
     #[serde(rename = "f", default, skip_serializing_if = "Option::is_none")]
     pub font: Option<String>,
-    /// Steps by which the text stands away from its side, each of [`INDENT_PIXELS`].
+    /// Indent level, in steps of [`INDENT_PIXELS`].
     #[serde(rename = "d", default, skip_serializing_if = "Option::is_none")]
     pub indent: Option<u8>,
-    /// Target of a link, see [`is_link`].
+    /// Link target; see [`is_link`].
     #[serde(rename = "h", default, skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
 }
 
-/// Usual size of letters, half points.
+/// Default font size, in half points.
 pub const USUAL_SIZE: u16 = 22;
 
-/// Width of one step of an indent, pixels.
+/// Width of one indent level, in pixels.
 pub const INDENT_PIXELS: f64 = 12.0;
 
-/// Longest target of a link, bytes. The rest of a style must fit beside it.
+/// Maximum link target size, in bytes. Leaves room for the rest of the style.
 const LINK_BYTES_MAX: usize = STYLE_BYTES_MAX - 400;
 
-/// Returns the target of a link that a person has typed, such as `example.org`. `None` if it is none.
-pub fn typed_link(typed: &str) -> Option<String> {
+/// Converts user input such as `example.org` to a link target. `None` if it is not a link.
+pub fn parse_link(typed: &str) -> Option<String> {
     let typed = typed.trim();
     let host = typed.split('/').next().unwrap_or_default();
     let scheme = match host.contains('.') && !host.contains([':', ' ', '#', '\\']) {
@@ -88,8 +87,8 @@ pub fn typed_link(typed: &str) -> Option<String> {
     Some(format!("{scheme}{typed}")).filter(|target| is_link(target))
 }
 
-/// Returns true if a link may have this target: a web address, a mail address, or `#` and a place in the
-/// workbook. Others could start programs.
+/// Returns true for an allowed link target: a web URL, an email address, or `#` and a workbook location.
+/// Other schemes could launch programs.
 pub fn is_link(target: &str) -> bool {
     let starts = |start: &str| target.get(..start.len()).is_some_and(|it| it.eq_ignore_ascii_case(start));
     ["https://", "http://", "mailto:", "#"].into_iter().any(starts)
@@ -97,7 +96,7 @@ pub fn is_link(target: &str) -> bool {
         && !target.contains(char::is_control)
 }
 
-/// Reads a colour of the form `#rrggbb`. A document may have any text there.
+/// Parses a `#rrggbb` color. Documents may contain arbitrary text here.
 pub fn rgb(color: &str) -> Option<[u8; 3]> {
     let digits =
         color.strip_prefix('#').filter(|it| it.len() == 6 && it.bytes().all(|c| c.is_ascii_hexdigit()))?;
@@ -105,70 +104,70 @@ pub fn rgb(color: &str) -> Option<[u8; 3]> {
     Some(parts)
 }
 
-/// Returns the colour that lies this share of the way from one to another.
-pub fn mixed(one: [u8; 3], other: [u8; 3], share: f64) -> String {
+/// Interpolates between two colors.
+pub fn blend(one: [u8; 3], other: [u8; 3], share: f64) -> String {
     let [red, green, blue] =
         [0, 1, 2].map(|at| (f64::from(one[at]) * (1.0 - share) + f64::from(other[at]) * share).round() as u8);
     format!("#{red:02x}{green:02x}{blue:02x}")
 }
 
-/// Horizontal position of the text in a cell.
+/// Horizontal text alignment in a cell.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Align {
-    /// At the left, as texts are without a style.
+    /// Left, the default for text.
     #[default]
     Left,
-    /// In the middle, as truth values and errors are.
+    /// Centered, the default for booleans and errors.
     Center,
-    /// At the right, as numbers are.
+    /// Right, the default for numbers.
     Right,
 }
 
-/// Vertical position of the text in a cell.
+/// Vertical text alignment in a cell.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum VerticalAlign {
-    /// At the top.
+    /// Top.
     Top,
-    /// In the middle.
+    /// Middle.
     Middle,
-    /// At the bottom, as without a style.
+    /// Bottom, the default.
     #[default]
     Bottom,
 }
 
-/// Lines at the four sides of a cell.
+/// A cell's four borders.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Borders {
-    /// Above the cell.
+    /// Top border.
     #[serde(rename = "t", default, skip_serializing_if = "Option::is_none")]
     pub top: Option<Border>,
-    /// At its right.
+    /// Right border.
     #[serde(rename = "r", default, skip_serializing_if = "Option::is_none")]
     pub right: Option<Border>,
-    /// Below the cell.
+    /// Bottom border.
     #[serde(rename = "b", default, skip_serializing_if = "Option::is_none")]
     pub bottom: Option<Border>,
-    /// At its left.
+    /// Left border.
     #[serde(rename = "l", default, skip_serializing_if = "Option::is_none")]
     pub left: Option<Border>,
 }
 
-/// A line at a side of a cell.
+/// A border on one side of a cell.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[ts(optional_fields)]
 pub struct Border {
-    /// Kind of the line.
+    /// Line style.
     #[serde(rename = "k", default)]
     pub line: BorderLine,
-    /// Its colour, `#rrggbb`. `None` for the colour of texts.
+    /// The color, as `#rrggbb`. `None` uses the text color.
     #[serde(rename = "c", default, skip_serializing_if = "Option::is_none")]
     pub color: Option<String>,
 }
 
-/// Kind of a line. The names are those of the formats of office programs.
+/// Border line style, named as in office file formats.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum BorderLine {
@@ -179,9 +178,9 @@ pub enum BorderLine {
     Medium,
     /// 3 pixels.
     Thick,
-    /// 1 pixel, with gaps.
+    /// 1 pixel, dashed.
     Dashed,
-    /// Dots.
+    /// Dotted.
     Dotted,
     /// Two lines.
     Double,
@@ -194,20 +193,20 @@ impl Borders {
 }
 
 impl Style {
-    /// Returns the size of the letters as a multiple of the usual one.
+    /// Returns the font size relative to the default.
     pub fn scale(&self) -> f64 {
         f64::from(self.size.unwrap_or(USUAL_SIZE).clamp(2, 400)) / f64::from(USUAL_SIZE)
     }
 
-    /// Returns the name of the font, if it is a plain one.
+    /// Returns the font name, if it is a simple name.
     pub fn family(&self) -> Option<&str> {
         self.font
             .as_deref()
             .filter(|name| name.len() <= 64 && name.chars().all(|c| c.is_alphanumeric() || " -_".contains(c)))
     }
 
-    /// Adds the letters, colours and borders of a weaker style where this one has none.
-    pub fn fill_in(&mut self, weaker: &Style) {
+    /// Fills in unset font, color and border properties from a lower-priority style.
+    pub fn inherit_from(&mut self, weaker: &Style) {
         (self.bold, self.italic) = (self.bold || weaker.bold, self.italic || weaker.italic);
         (self.underline, self.strike) = (self.underline || weaker.underline, self.strike || weaker.strike);
         self.color = self.color.take().or_else(|| weaker.color.clone());
@@ -245,7 +244,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_style_says_only_what_is_unusual() {
+    fn json_omits_default_fields() {
         let style = Style { bold: true, align: Some(Align::Right), ..Style::default() };
         assert_eq!(style.to_json(), r#"{"b":true,"a":"right"}"#);
         assert_eq!(Style::from_json(&style.to_json()), Some(style));

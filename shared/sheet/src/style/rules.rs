@@ -1,7 +1,7 @@
-//! Conditional formats: styles that cells get while their values fulfil a condition.
+//! Conditional formatting: styles applied to cells whose values meet a condition.
 //!
-//! A rule is an entry of its own among the styles of the sheet, with the key `if/<id>`. So two people can add
-//! and remove rules at the same time.
+//! Each rule is a separate entry in the sheet's style map, under `if/<id>`, so two users can add and remove
+//! rules concurrently.
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -14,104 +14,104 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::Style;
-use crate::entry::{InputContext, Typed};
+use crate::entry::{InputContext, CellInput};
 use crate::formula::convert::replace_references;
 use crate::formula::stored::{self, StoredPart};
 use crate::grid::anchor::SLOT;
 use crate::grid::cell_map::CellKey;
 use crate::{Axis, CellRange, Position, Sheet, Workbook, format, formula};
 
-/// Start of the keys of rules.
+/// Prefix of rule keys.
 pub(crate) const KEY: &str = "if/";
 
-/// A rule of conditional formats.
+/// A conditional formatting rule.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Rule {
     /// The condition.
     #[serde(rename = "t")]
     pub test: Test,
-    /// The values of the condition, as many as it [needs](Test::values).
+    /// The operands that the condition [requires](Test::operand_count).
     #[serde(rename = "v", default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<Operand>,
-    /// The style of cells that fulfil the condition. Letters, colours, borders and the number format count.
+    /// The style for matching cells. Only font, colors, borders and number format apply.
     #[serde(rename = "s", default)]
     pub style: Style,
-    /// The ends of a colour scale or of bars, and the middle of a scale that has one.
+    /// The endpoints of a color scale or data bar, plus the scale's optional midpoint.
     #[serde(rename = "p", default, skip_serializing_if = "Vec::is_empty")]
-    pub stops: Vec<Stop>,
-    /// True if weaker rules add to its style where it holds.
+    pub stops: Vec<ColorStop>,
+    /// Whether lower-priority rules still apply when this one matches.
     #[serde(rename = "w", default, skip_serializing_if = "std::ops::Not::not")]
     pub is_open: bool,
 }
 
-/// A number of a colour scale or of bars, with its colour.
+/// A threshold and color in a color scale or data bar.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Stop {
-    /// The number.
+pub struct ColorStop {
+    /// The threshold.
     pub at: Threshold,
-    /// Its colour, `#rrggbb`.
+    /// The color, as `#rrggbb`.
     pub color: String,
 }
 
-/// A number that may depend on all numbers of a range.
+/// A threshold that may depend on all numbers in a range.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Threshold {
-    /// This number.
+    /// A fixed number.
     Number(f64),
-    /// So many percent of the way from the least to the greatest number.
+    /// A percentage of the way from minimum to maximum.
     Percent(f64),
-    /// The number below which so many percent of the others lie.
+    /// A percentile of the range's values.
     Percentile(f64),
     /// The value of the rule's formula.
     Formula,
 }
 
-/// The formula of a rule, and the cells for which it is computed.
+/// A rule's formula and the cells it is evaluated for.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RuleFormula {
-    /// The formula of the first cell, in stored form.
+    /// The formula for the first cell, in stored form.
     pub stored: String,
-    /// The cells. They are one column if the formula is the same in all columns.
+    /// The cells. A single column if the formula is the same in all columns.
     pub cells: CellRange,
-    /// True if it gives a number of a scale or of bars, and not a condition.
+    /// True if it yields a scale or bar threshold rather than a condition.
     pub is_number: bool,
 }
 
-/// A condition for the value of a cell.
+/// A condition on a cell's value.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Test {
-    /// A number above another one.
+    /// Greater than.
     #[default]
     Greater,
-    /// A number above another one, or the same.
+    /// Greater than or equal to.
     AtLeast,
-    /// A number below another one.
+    /// Less than.
     Less,
-    /// A number below another one, or the same.
+    /// Less than or equal to.
     AtMost,
-    /// A number between two others, including both.
+    /// Between two numbers, inclusive.
     Between,
-    /// An equal value. Upper and lower case are the same.
+    /// Equal to, ignoring case.
     Equal,
-    /// Another value.
+    /// Not equal to.
     Other,
-    /// The cell shows this text somewhere.
+    /// The displayed text contains a string.
     Contains,
     /// The cell is empty.
     Empty,
-    /// Several cells of the range have this value.
+    /// The value occurs more than once in the range.
     Duplicate,
-    /// A formula is true. It is written for the first cell of the range.
+    /// A formula, written for the range's first cell, is true.
     Formula,
-    /// A number gets a colour that shows how great it is.
+    /// A color scale.
     Scale,
-    /// A number gets a bar that shows how great it is.
+    /// A data bar.
     Bar,
 }
 
-/// A value of a condition.
+/// A condition's operand.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Operand {
@@ -124,7 +124,7 @@ pub enum Operand {
 /// A rule in the document.
 #[derive(Debug, Clone, PartialEq)]
 pub struct StoredRule {
-    /// Its id.
+    /// The rule id.
     pub id: Arc<str>,
     /// Its current range.
     pub range: CellRange,
@@ -132,49 +132,48 @@ pub struct StoredRule {
     pub rule: Rule,
 }
 
-/// A rule as the document has it. The range is given by its corners.
+/// A rule as serialized in the document, with its range given by corners.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Entry {
+pub(crate) struct RuleEntry {
     /// Two corners: `<row>:<col>,<row>:<col>`.
     #[serde(rename = "a")]
     pub(crate) range: String,
-    /// Number that orders the rules. Of several rules that hold, the first one counts.
+    /// Sort key. If several rules match, the first wins.
     #[serde(rename = "o", default)]
     pub(crate) order: f64,
     #[serde(flatten)]
     pub(crate) rule: Rule,
 }
 
-/// What rules need to know about all values of a range.
+/// The summary of a range's values that rules need.
 #[derive(Debug, Default)]
 pub struct RangeValues {
-    /// The values that several cells have, as texts that are equal if the values are.
+    /// Duplicate values, as normalized strings.
     pub repeated: HashSet<String>,
-    /// The numbers, in rising order.
+    /// The numbers, in ascending order.
     pub numbers: Vec<f64>,
 }
 
 /// The values of a range, shared by its cells.
-pub type Repeated = Arc<RangeValues>;
+pub type SharedRangeValues = Arc<RangeValues>;
 
-/// Repeated values by the range of their rules.
-pub type RepeatedByRange = Vec<(CellRange, Repeated)>;
+/// Value summaries by rule range.
+pub type ValuesByRange = Vec<(CellRange, SharedRangeValues)>;
 
-/// Repeated values with the number of the calculation to which they belong. They are forgotten when a cell
-/// changes.
+/// Cached value summaries, tagged with their calculation number. Invalidated when a cell changes.
 #[derive(Debug, Default)]
-pub struct RepeatedValues(Mutex<Option<(u64, RepeatedByRange)>>);
+pub struct RangeValuesCache(Mutex<Option<(u64, ValuesByRange)>>);
 
-/// A rule with its corners, for the workbook.
+/// A rule with its corner keys, as held by the workbook.
 #[derive(Debug, Clone)]
-pub(crate) struct Kept {
+pub(crate) struct AnchoredRule {
     pub(crate) corners: (CellKey, CellKey),
     pub(crate) order: f64,
     pub(crate) rule: Rule,
 }
 
 impl Test {
-    /// All conditions, in the order of a menu.
+    /// All conditions, in menu order.
     pub const ALL: [Test; 13] = [
         Test::Greater,
         Test::AtLeast,
@@ -191,13 +190,13 @@ impl Test {
         Test::Bar,
     ];
 
-    /// Returns true if the look of a cell depends on the values of all cells of the range.
+    /// Returns true if a cell's formatting depends on all values in the range.
     pub fn compares_cells(self) -> bool {
         matches!(self, Test::Duplicate | Test::Scale | Test::Bar)
     }
 
-    /// Returns the number of values that the condition needs.
-    pub fn values(self) -> usize {
+    /// Returns the number of operands required.
+    pub fn operand_count(self) -> usize {
         match self {
             Test::Between => 2,
             Test::Greater | Test::AtLeast | Test::Less | Test::AtMost => 1,
@@ -208,39 +207,39 @@ impl Test {
 }
 
 impl Operand {
-    /// Reads a value as if it were typed into a cell.
-    pub fn typed(text: &str, context: &InputContext) -> Operand {
-        match Typed::parse(text, context) {
-            Typed::Number(number, _) => Operand::Number(number),
+    /// Parses a value as cell input.
+    pub fn from_input(text: &str, context: &InputContext) -> Operand {
+        match CellInput::parse(text, context) {
+            CellInput::Number(number, _) => Operand::Number(number),
             _ => Operand::Text(text.trim().to_owned()),
         }
     }
 }
 
 impl Rule {
-    /// Makes a rule from typed values. `None` if a value is missing, or if a comparison has no number.
-    pub fn typed(test: Test, values: &[&str], style: Style, context: &InputContext) -> Option<Rule> {
-        let values = values.iter().take(test.values()).map(|text| match test {
+    /// Builds a rule from user input. `None` if a value is missing or a comparison lacks a number.
+    pub fn from_input(test: Test, values: &[&str], style: Style, context: &InputContext) -> Option<Rule> {
+        let values = values.iter().take(test.operand_count()).map(|text| match test {
             Test::Contains => Operand::Text((*text).to_owned()),
             Test::Formula if !text.trim().is_empty() => {
                 Operand::Text(format!("={}", text.trim().trim_start_matches('=')))
             }
-            _ => Operand::typed(text, context),
+            _ => Operand::from_input(text, context),
         });
         let mut rule = Rule { test, values: values.collect(), style, ..Rule::default() };
         if matches!(test, Test::Scale | Test::Bar) {
             let color = std::mem::take(&mut rule.style).fill?;
             let low = if test == Test::Bar { color.clone() } else { "#ffffff".to_owned() };
             rule.stops = vec![
-                Stop { at: Threshold::Percent(0.0), color: low },
-                Stop { at: Threshold::Percent(100.0), color },
+                ColorStop { at: Threshold::Percent(0.0), color: low },
+                ColorStop { at: Threshold::Percent(100.0), color },
             ];
             rule.is_open = true;
         }
         rule.is_complete().then_some(rule)
     }
 
-    /// Returns its formula: that of its condition, or that of one number of a scale or of bars.
+    /// Returns the formula for its condition, or for a scale or bar threshold.
     pub fn formula(&self) -> Option<&str> {
         match (self.test, &self.values[..]) {
             (Test::Formula | Test::Scale | Test::Bar, [Operand::Text(formula)]) => Some(formula),
@@ -248,12 +247,12 @@ impl Rule {
         }
     }
 
-    /// Returns the colour that stands for the rule in a list.
+    /// Returns the color that represents the rule in a list.
     pub fn swatch(&self) -> Option<String> {
         self.stops.last().map(|stop| stop.color.clone()).or_else(|| self.style.fill.clone())
     }
 
-    /// Returns true if the condition has all its values, in the right form.
+    /// Returns true if all required operands are present and valid.
     pub fn is_complete(&self) -> bool {
         let is_usable = |value: &Operand| match (self.test, value) {
             (Test::Greater | Test::AtLeast | Test::Less | Test::AtMost | Test::Between, value) => {
@@ -269,14 +268,14 @@ impl Rule {
         };
         stops.contains(&self.stops.len())
             && self.values.len()
-                == self.test.values() + self.stops.iter().filter(|it| it.at == Threshold::Formula).count()
+                == self.test.operand_count() + self.stops.iter().filter(|it| it.at == Threshold::Formula).count()
             && self.values.iter().all(is_usable)
     }
 
-    /// Returns true if a number fulfils the condition. Numbers are equal if their first 15 digits are.
-    pub fn holds_for_number(&self, number: f64) -> bool {
+    /// Returns true if a number meets the condition. Numbers are compared to 15 digits.
+    pub fn matches_number(&self, number: f64) -> bool {
         let to = |value: &Operand| match value {
-            Operand::Number(other) if format::computed(*other) == format::computed(number) => {
+            Operand::Number(other) if format::format_computed(*other) == format::format_computed(number) => {
                 Some(Ordering::Equal)
             }
             Operand::Number(other) => number.partial_cmp(other),
@@ -299,8 +298,8 @@ impl Rule {
         }
     }
 
-    /// Returns true if a text, a truth value or an error fulfils the condition.
-    pub fn holds_for_text(&self, text: &str) -> bool {
+    /// Returns true if a string, boolean or error meets the condition.
+    pub fn matches_text(&self, text: &str) -> bool {
         let is = |value: &Operand| matches!(value, Operand::Text(other) if other.to_lowercase() == text.to_lowercase());
         match (self.test, &self.values[..]) {
             (Test::Equal, [value]) => is(value),
@@ -309,8 +308,8 @@ impl Rule {
         }
     }
 
-    /// Returns true if the condition is that cells show a text, and this one has it.
-    pub fn is_contained_in(&self, shown: &str) -> bool {
+    /// Returns true if this is a "contains" rule that matches the displayed text.
+    pub fn matches_substring(&self, shown: &str) -> bool {
         match (self.test, &self.values[..]) {
             (Test::Contains, [Operand::Text(words)]) => shown.to_lowercase().contains(&words.to_lowercase()),
             _ => false,
@@ -318,18 +317,18 @@ impl Rule {
     }
 }
 
-impl Entry {
-    pub(crate) fn from_json(json: &str) -> Option<Entry> {
+impl RuleEntry {
+    pub(crate) fn from_json(json: &str) -> Option<RuleEntry> {
         if json.len() > RULE_BYTES_MAX {
             return None;
         }
-        serde_json::from_str(json).ok().filter(|entry: &Entry| entry.rule.is_complete())
+        serde_json::from_str(json).ok().filter(|entry: &RuleEntry| entry.rule.is_complete())
     }
 }
 
-impl RepeatedValues {
-    /// Returns the repeated values of a range. `find` finds those of all ranges, if they are not known.
-    pub fn of(&self, range: CellRange, calculation: u64, find: impl FnOnce() -> RepeatedByRange) -> Repeated {
+impl RangeValuesCache {
+    /// Returns a range's value summary. On a cache miss, `find` computes them for all ranges.
+    pub fn get_or_compute(&self, range: CellRange, calculation: u64, find: impl FnOnce() -> ValuesByRange) -> SharedRangeValues {
         let mut kept = self.0.lock();
         if !matches!(&*kept, Some((known, _)) if *known == calculation) {
             *kept = Some((calculation, find()));
@@ -340,9 +339,9 @@ impl RepeatedValues {
 }
 
 impl Sheet {
-    /// Returns the ranges in which rules search for repeated values, each once. Together they have at most
-    /// [`SHEET_REPEATED_CELLS_MAX`] filled cells. `filled` returns all filled cells of the sheet, and `new`
-    /// is the range of one more rule.
+    /// Returns the distinct ranges that rules scan for duplicates, with at most [`SHEET_REPEATED_CELLS_MAX`]
+    /// non-empty cells in total. `filled` returns the sheet's non-empty cells, and `new` is the range of an
+    /// additional rule.
     pub fn searched_ranges<K: Iterator<Item = CellKey>>(
         &self,
         new: Option<CellRange>,
@@ -375,30 +374,29 @@ impl Sheet {
     }
 }
 
-/// A copy finds the values anew.
-impl Clone for RepeatedValues {
-    fn clone(&self) -> RepeatedValues {
-        RepeatedValues::default()
+/// A clone recomputes the values.
+impl Clone for RangeValuesCache {
+    fn clone(&self) -> RangeValuesCache {
+        RangeValuesCache::default()
     }
 }
 
 impl StoredRule {
-    /// Returns the values of the condition as texts, in the number format of the first cell.
-    pub fn shown_values(&self, workbook: &Workbook, sheet: &Sheet) -> Vec<String> {
+    /// Returns the operands as strings, in the first cell's number format.
+    pub fn display_values(&self, workbook: &Workbook, sheet: &Sheet) -> Vec<String> {
         if let Some(RuleFormula { stored, .. }) = self.formula(sheet) {
-            return vec![formula::show(&stored, workbook, Some(sheet.id()))];
+            return vec![formula::to_display(&stored, workbook, Some(sheet.id()))];
         }
         let key = sheet.key_at(self.range.first_row, self.range.first_col);
         let code = key.and_then(|key| sheet.number_format(key));
         let text = |value: &Operand| match value {
-            Operand::Number(number) => format::show(*number, code, sheet.locale()),
+            Operand::Number(number) => format::format_value(*number, code, sheet.locale()),
             Operand::Text(text) => text.clone(),
         };
         self.rule.values.iter().map(text).collect()
     }
 
-    /// Returns its formula, if it has one. Of a long range, the cells far behind the last content are left
-    /// out.
+    /// Returns the rule's formula, if any. In a long range, cells far past the last content are skipped.
     pub fn formula(&self, sheet: &Sheet) -> Option<RuleFormula> {
         let (kept, range) = (self.rule.formula()?, self.range);
         let stored = without_offsets(kept, sheet, Position { row: range.first_row, col: range.first_col });
@@ -406,12 +404,12 @@ impl StoredRule {
             let first = Position { row: range.first_row, col: range.first_col };
             return Some(RuleFormula { stored, cells: CellRange::cell(first), is_number: true });
         }
-        // The steps spare most edits a new start of the engine.
-        let (rows, cols) = sheet.used();
+        // Rounding up in steps avoids an engine restart on most edits.
+        let (rows, cols) = sheet.used_extent();
         let end = |used: usize, step: usize, first: usize, last: usize| {
             last.min((used.max(first) / step + 2) * step)
         };
-        let last_col = if self.is_same_in_columns() {
+        let last_col = if self.is_column_independent() {
             range.first_col
         } else {
             end(cols, 16, range.first_col, range.last_col)
@@ -421,7 +419,7 @@ impl StoredRule {
     }
 
     /// Returns true if its formula has the same value in all columns of a row.
-    pub fn is_same_in_columns(&self) -> bool {
+    pub fn is_column_independent(&self) -> bool {
         let [Operand::Text(kept)] = &self.rule.values[..] else { return false };
         let mut is_same = !kept.to_ascii_uppercase().contains("COLUMN(") && !kept.contains('@');
         map_parts(kept, |part, axis, _| {
@@ -431,17 +429,17 @@ impl StoredRule {
         is_same
     }
 
-    /// Returns true if the rule is for this cell.
-    pub fn is_for(&self, at: Position) -> bool {
+    /// Returns true if the rule applies to this cell.
+    pub fn applies_to(&self, at: Position) -> bool {
         self.range.contains((at.row, at.col))
     }
 }
 
-/// Stands in a rule's formula in the place of an id, before a distance from the first cell of its range.
+/// Prefix of an offset from the range's first cell, used instead of an id in a rule's formula.
 const OFFSET: char = '~';
 
-/// Returns the stored formula of a range's first cell as a rule keeps it. Rows without `$` become distances
-/// from that cell, and so does its own column. Their ids would follow when rows are sorted or deleted.
+/// Converts the stored formula of a range's first cell to rule form. Rows without `$`, and the cell's own
+/// column, become offsets from that cell, since ids would follow sorted or deleted rows.
 pub(crate) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> String {
     let with_rows = replace_references(stored, |reference| {
         let [one, other] = reference.rows().filter(|_| reference.sheet.is_none())?;
@@ -456,7 +454,7 @@ pub(crate) fn with_offsets(stored: &str, sheet: &Sheet, first: Position) -> Stri
     });
     map_parts(with_rows.as_deref().unwrap_or(stored), |part, axis, into| {
         let is_relative = axis == Axis::Col && !part.absolute && into.is_none();
-        (is_relative && sheet.cols().line(part.id) == sheet.cols().at(first.col))
+        (is_relative && sheet.cols().key_for_id(part.id) == sheet.cols().at(first.col))
             .then(|| format!("{OFFSET}0"))
     })
 }
@@ -477,20 +475,20 @@ fn without_offsets(kept: &str, sheet: &Sheet, first: Position) -> String {
     map_parts(with_rows.as_deref().unwrap_or(kept), |part, axis, _| slot(axis, part.id))
 }
 
-/// Replaces ids in a stored formula. `map` also gets the id of the sheet, if it is another one.
+/// Replaces ids in a stored formula. `map` also receives the sheet id for cross-sheet references.
 fn map_parts(
     formula: &str,
     mut map: impl FnMut(StoredPart<'_>, Axis, Option<&str>) -> Option<String>,
 ) -> String {
     let mut out = String::new();
-    for piece in stored::pieces(formula) {
+    for piece in stored::tokenize(formula) {
         let reference = match piece {
-            stored::Piece::Reference(reference) => reference,
-            stored::Piece::Text(text) => {
+            stored::StoredToken::Reference(reference) => reference,
+            stored::StoredToken::Text(text) => {
                 out.push_str(text);
                 continue;
             }
-            stored::Piece::Broken => return formula::REF_ERROR.to_owned(),
+            stored::StoredToken::Broken => return formula::REF_ERROR.to_owned(),
         };
         let mut ids = |corner: stored::StoredCorner<'_>| {
             [(corner.row, Axis::Row), (corner.col, Axis::Col)]

@@ -1,4 +1,4 @@
-//! Tests sheets that several people edit.
+//! Tests for multi-user spreadsheet editing.
 
 mod four_users;
 mod moves;
@@ -7,8 +7,8 @@ mod undo;
 
 use std::collections::BTreeMap;
 
-use rustidocs_document::Applied;
-use rustidocs_document::update::{Bounds, Pieces};
+use rustidocs_document::ApplyOutcome;
+use rustidocs_document::update::{UpdateLimits, UpdateChunks};
 
 use super::*;
 use crate::data::validation;
@@ -17,7 +17,7 @@ use crate::document::read;
 use crate::exchange::csv;
 use crate::formula;
 
-pub(super) fn people(count: u64) -> Vec<SheetDocument> {
+pub(super) fn new_replicas(count: u64) -> Vec<SheetDocument> {
     (1..=count).map(|client| SheetDocument::new(client).unwrap()).collect()
 }
 
@@ -29,30 +29,29 @@ pub(super) fn range(first_row: usize, first_col: usize, last_row: usize, last_co
     CellRange { first_row, first_col, last_row, last_col }
 }
 
-/// Passes an edit on in many short pieces, as a long one travels. Returns the conflicts afterwards.
-pub(super) fn deliver(edit: &Edit, to: &mut SheetDocument) -> Vec<conflict::Conflict> {
-    let cut = |update: &Vec<u8>| Pieces::of(update.clone().into(), Bounds::DOCUMENT, 300).unwrap();
+/// Delivers an edit in many small chunks, as for a large edit. Returns the resulting conflicts.
+pub(super) fn deliver(edit: &SheetEdit, to: &mut SheetDocument) -> Vec<conflict::Conflict> {
+    let cut = |update: &Vec<u8>| UpdateChunks::new(update.clone().into(), UpdateLimits::DOCUMENT, 300).unwrap();
     edit.updates.iter().flat_map(cut).for_each(|piece| _ = to.apply(&[&piece]));
     to.conflicts(&Locale::default()).conflicts
 }
 
-/// Number of lines whose order is compared. It is greater than the number of lines in the shared array of a
-/// new sheet.
+/// Number of rows or columns whose order is compared. Exceeds the length of a new sheet's shared array.
 const SEEN: usize = 260;
 
-/// Returns the texts that must be typed to get the cells of a range in the first sheet.
-pub(super) fn typed(document: &SheetDocument, range: CellRange) -> Vec<String> {
+/// Returns the input text of each cell in a range of the first sheet.
+pub(super) fn inputs_in(document: &SheetDocument, range: CellRange) -> Vec<String> {
     let workbook = document.workbook();
     let sheet = workbook.sheet(FIRST_SHEET).unwrap();
-    range.positions().map(|at| workbook.typed(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
+    range.positions().map(|at| workbook.input_text(sheet, sheet.key_at(at.row, at.col).unwrap())).collect()
 }
 
-/// Returns everything that a person sees, with formulas as they are shown.
-pub(super) fn seen(document: &SheetDocument) -> Vec<String> {
-    seen_in(document.workbook())
+/// Returns everything a user sees, with formulas in display form.
+pub(super) fn visible_state(document: &SheetDocument) -> Vec<String> {
+    visible_workbook_state(document.workbook())
 }
 
-pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
+pub(super) fn visible_workbook_state(workbook: &Workbook) -> Vec<String> {
     let mut seen = Vec::new();
     for sheet in workbook.sheets() {
         seen.push(format!("sheet {} {}", sheet.id(), sheet.name()));
@@ -65,7 +64,7 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
         }
         let mut cells = BTreeMap::new();
         for (key, at) in sheet.cells().filter_map(|(key, _)| Some((key, sheet.position(key)?))) {
-            cells.insert(at, format!("{:?} {:?}", workbook.typed(sheet, key), sheet.style(key)));
+            cells.insert(at, format!("{:?} {:?}", workbook.input_text(sheet, key), sheet.style(key)));
         }
         for Position { row, col } in range(0, 0, 12, 12).positions() {
             let style = sheet.key_at(row, col).and_then(|key| sheet.style(key));
@@ -75,13 +74,13 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
         seen.push(format!("{:?}", sheet.merges().collect::<Vec<_>>()));
         seen.push(format!("{:?} {:?}", sheet.rules(), sheet.notes_in(range(0, 0, SEEN, SEEN))));
         let chart = |(id, chart): (&str, &Chart)| {
-            let place = (chart.range(sheet), chart.place(sheet), chart.size);
+            let place = (chart.range(sheet), chart.anchor_position(sheet), chart.size);
             format!("{id} {:?} {:?} {:?} {place:?}", chart.kind, chart.title, chart.layout)
         };
         seen.push(format!("{:?}", sheet.charts().map(chart).collect::<Vec<_>>()));
         let col = |(col, condition)| (sheet.cols().id(col).into_owned(), condition);
         let filter = |filter: Filter| {
-            (filter.place(sheet), filter.conditions.into_iter().map(col).collect::<BTreeMap<_, _>>())
+            (filter.bounds(sheet), filter.conditions.into_iter().map(col).collect::<BTreeMap<_, _>>())
         };
         seen.push(format!("{:?}", sheet.shared_filter().map(filter)));
         seen.push(format!("{:?}", [Axis::Row, Axis::Col].map(|axis| sheet.dimension(axis).frozen())));
@@ -89,8 +88,8 @@ pub(super) fn seen_in(workbook: &Workbook) -> Vec<String> {
     seen.push(format!("{:?}", workbook.names().collect::<Vec<_>>()));
     let list = |(id, list): (&String, &validation::DataValidation)| {
         let place =
-            formula::referred(&list.cells, workbook).map(|(sheet, range)| (sheet.id().clone(), range));
-        format!("{id} {place:?} {} {}", workbook.typed_validation(FIRST_SHEET, list), list.strict)
+            formula::resolve_range(&list.cells, workbook).map(|(sheet, range)| (sheet.id().clone(), range));
+        format!("{id} {place:?} {} {}", workbook.validation_input(FIRST_SHEET, list), list.strict)
     };
     seen.push(format!("{:?}", workbook.validations.iter().map(list).collect::<Vec<_>>()));
     seen
@@ -113,30 +112,30 @@ pub(super) fn sync_all(all: &mut [SheetDocument]) {
 }
 
 #[test]
-fn what_one_types_the_other_sees_as_changed_cells() {
-    let mut all = people(2);
+fn remote_input_is_reported_as_changed_cells() {
+    let mut all = new_replicas(2);
     let edit = all[0]
         .type_all(FIRST_SHEET, &[(at(0, 0), "12"), (at(1, 0), "50%"), (at(2, 1), "=SUM(A1:A2)")])
         .unwrap();
     for update in &edit.updates {
         let (_, results) = all[1].apply(&[update]);
-        assert_eq!(results, [Ok(Applied::New)]);
+        assert_eq!(results, [Ok(ApplyOutcome::New)]);
     }
     let sheet = &all[1].workbook().sheets()[0];
     assert_eq!(sheet.cell_at(0, 0), Some(&Cell::Number(12.0)));
     assert_eq!(sheet.cell_at(1, 0), Some(&Cell::Number(0.5)));
     assert_eq!(sheet.style(sheet.key_at(1, 0).unwrap()).unwrap().number_format.as_deref(), Some("0%"));
-    assert_eq!(all[1].workbook().typed(sheet, sheet.key_at(2, 1).unwrap()), "=SUM(A1:A2)");
+    assert_eq!(all[1].workbook().input_text(sheet, sheet.key_at(2, 1).unwrap()), "=SUM(A1:A2)");
     let key = sheet.key_at(0, 0).unwrap();
     let edit = all[0].clear(FIRST_SHEET, range(0, 0, 0, 5)).unwrap();
     let (changes, _) = all[1].apply(&[&edit.updates[0]]);
-    assert_eq!(changes, [Change::Cells(FIRST_SHEET.into(), vec![key])]);
+    assert_eq!(changes, [WorkbookChange::Cells(FIRST_SHEET.into(), vec![key])]);
     assert_eq!(all[1].workbook().sheets()[0].cell(key), None);
 }
 
 #[test]
-fn two_people_who_begin_at_once_share_the_first_sheet() {
-    let mut all = people(2);
+fn concurrent_creators_share_the_first_sheet() {
+    let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(0, 0), "ana").unwrap();
     all[1].type_into(FIRST_SHEET, at(0, 1), "ben").unwrap();
     sync_all(&mut all);
@@ -144,7 +143,7 @@ fn two_people_who_begin_at_once_share_the_first_sheet() {
         assert_eq!(
             csv::write(&person.workbook().sheets()[0], &[], ',', &mut 100, |row, col| {
                 let sheet = &person.workbook().sheets()[0];
-                person.workbook().typed(sheet, sheet.key_at(row, col).unwrap())
+                person.workbook().input_text(sheet, sheet.key_at(row, col).unwrap())
             }),
             Ok("ana,ben\n".to_owned())
         );
@@ -153,7 +152,7 @@ fn two_people_who_begin_at_once_share_the_first_sheet() {
 
 fn text(document: &SheetDocument, row: usize, col: usize) -> String {
     let sheet = &document.workbook().sheets()[0];
-    sheet.key_at(row, col).map(|key| document.workbook().typed(sheet, key)).unwrap_or_default()
+    sheet.key_at(row, col).map(|key| document.workbook().input_text(sheet, key)).unwrap_or_default()
 }
 
 fn stored_rows(document: &SheetDocument) -> usize {
@@ -161,8 +160,8 @@ fn stored_rows(document: &SheetDocument) -> usize {
 }
 
 #[test]
-fn a_sheet_reaches_to_its_last_cell_and_costs_only_what_is_filled() {
-    let mut all = people(2);
+fn full_grid_is_usable_and_only_filled_cells_are_stored() {
+    let mut all = new_replicas(2);
     let empty = stored_rows(&all[0]);
     let (row, col) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
     all[0].type_into(FIRST_SHEET, at(row, col), "ana").unwrap();
@@ -184,8 +183,8 @@ fn a_sheet_reaches_to_its_last_cell_and_costs_only_what_is_filled() {
 }
 
 #[test]
-fn rows_that_two_people_insert_at_once_far_down_stand_where_each_put_them() {
-    let mut all = people(2);
+fn concurrent_inserts_into_implied_rows_keep_their_positions() {
+    let mut all = new_replicas(2);
     let rows: Vec<(Position, String)> = (0..400).map(|row| (at(row, 0), row.to_string())).collect();
     let rows: Vec<(Position, &str)> = rows.iter().map(|(at, text)| (*at, &text[..])).collect();
     all[0].type_all(FIRST_SHEET, &rows).unwrap();
@@ -204,15 +203,15 @@ fn rows_that_two_people_insert_at_once_far_down_stand_where_each_put_them() {
 }
 
 #[test]
-fn rows_that_an_older_program_added_at_the_end_are_those_that_were_there() {
-    let mut all = people(2);
+fn rows_appended_by_older_clients_match_implied_rows() {
+    let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(110, 0), "new").unwrap();
     all[1].type_into(FIRST_SHEET, at(90, 0), "old").unwrap();
-    // Like an older program that does not know implied rows.
+    // Simulate an older client that is unaware of implied rows.
     let mut edit = all[1].begin();
     let grown = all[1].change(&mut edit, |txn, sheets| {
         use yrs::{Array, Map, Out};
-        let sheet = read::part(txn, sheets, FIRST_SHEET).unwrap();
+        let sheet = read::child_map(txn, sheets, FIRST_SHEET).unwrap();
         let Some(Out::YArray(rows)) = sheet.get(txn, key::ROWS) else { panic!("no rows") };
         rows.insert_range(txn, 100, (100..120).map(|row| format!("r{row}")));
         rows.insert(txn, 105, "1-zz");
@@ -224,7 +223,7 @@ fn rows_that_an_older_program_added_at_the_end_are_those_that_were_there() {
     all[0].type_into(FIRST_SHEET, at(300, 0), "further down").unwrap();
     all[0].insert_dimension(FIRST_SHEET, Axis::Row, 200, 1).unwrap();
     sync_all(&mut all);
-    assert_eq!(seen(&all[0]), seen(&all[1]));
+    assert_eq!(visible_state(&all[0]), visible_state(&all[1]));
     for (row, is) in [(91, "old"), (113, "new"), (301, "further down")] {
         assert_eq!(text(&all[1], row, 0), is);
     }
@@ -232,7 +231,7 @@ fn rows_that_an_older_program_added_at_the_end_are_those_that_were_there() {
 
 #[test]
 fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
-    let mut all = people(1);
+    let mut all = new_replicas(1);
     let (rows, cols) = (shared::limits::SHEET_ROWS_MAX - 1, shared::limits::SHEET_COLS_MAX - 1);
     all[0].restyle(FIRST_SHEET, range(3, 0, 3, 1), |style| style.italic = true).unwrap();
     all[0].restyle(FIRST_SHEET, range(4, 0, 4, cols), |style| style.underline = true).unwrap();
@@ -264,8 +263,8 @@ fn whole_columns_rows_and_sheets_are_restyled_with_a_few_bytes() {
 }
 
 #[test]
-fn deleting_and_hiding_cost_what_is_filled_and_references_into_what_is_gone_say_so() {
-    let mut all = people(1);
+fn delete_and_hide_are_compact_and_dangling_refs_show_errors() {
+    let mut all = new_replicas(1);
     let document = &mut all[0];
     document
         .type_all(FIRST_SHEET, &[(at(0, 0), "=A31"), (at(1, 0), "=SUM(A5:A1048576)"), (at(9, 0), "9")])
@@ -289,8 +288,8 @@ fn deleting_and_hiding_cost_what_is_filled_and_references_into_what_is_gone_say_
 }
 
 #[test]
-fn a_row_moved_by_two_people_at_once_appears_once() {
-    let mut all = people(3);
+fn row_moved_concurrently_by_two_users_appears_once() {
+    let mut all = new_replicas(3);
     all[0].type_into(FIRST_SHEET, at(5, 0), "moved").unwrap();
     sync_all(&mut all);
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 5, 1, 0).unwrap();
@@ -307,8 +306,8 @@ fn a_row_moved_by_two_people_at_once_appears_once() {
 }
 
 #[test]
-fn undo_takes_back_only_what_the_person_here_did() {
-    let mut all = people(2);
+fn undo_reverts_only_local_edits() {
+    let mut all = new_replicas(2);
     all[0].type_into(FIRST_SHEET, at(0, 0), "1").unwrap();
     all[0].type_into(FIRST_SHEET, at(0, 0), "2").unwrap();
     sync(&mut all, 0, 1);
@@ -320,27 +319,27 @@ fn undo_takes_back_only_what_the_person_here_did() {
     assert_eq!(sheet.cell_at(0, 0), Some(&Cell::Number(1.0)));
     assert_eq!(sheet.cell_at(0, 1), Some(&Cell::Text("other".into())));
     all[1].apply(&[&edit.updates[0]]);
-    assert_eq!(seen(&all[0]), seen(&all[1]));
+    assert_eq!(visible_state(&all[0]), visible_state(&all[1]));
     all[0].redo().unwrap();
     assert_eq!(all[0].workbook().sheets()[0].cell_at(0, 0), Some(&Cell::Number(2.0)));
 }
 
 #[test]
-fn a_copied_range_is_pasted_with_its_formulas_moved_along() {
-    let mut document = people(1).remove(0);
+fn paste_adjusts_copied_formulas() {
+    let mut document = new_replicas(1).remove(0);
     document.type_all(FIRST_SHEET, &[(at(0, 0), "1"), (at(0, 1), "=A1*$A$1"), (at(1, 0), "a\tb")]).unwrap();
     document.restyle(FIRST_SHEET, range(0, 0, 0, 0), |style| style.bold = true).unwrap();
     let copied = document.copy(FIRST_SHEET, range(0, 0, 1, 1)).unwrap();
     document.paste(FIRST_SHEET, range(3, 2, 3, 2), &copied).unwrap();
-    assert_eq!(typed(&document, range(3, 2, 4, 3)), ["1", "=C4*$A$1", "a\tb", ""]);
+    assert_eq!(inputs_in(&document, range(3, 2, 4, 3)), ["1", "=C4*$A$1", "a\tb", ""]);
     let sheet = &document.workbook().sheets()[0];
     assert!(sheet.style(sheet.key_at(3, 2).unwrap()).unwrap().bold);
     document.paste_text(FIRST_SHEET, range(10, 0, 10, 0), "x\t2\r\n\t=A1\n").unwrap();
-    assert_eq!(typed(&document, range(10, 0, 11, 1)), ["x", "2", "", "=A1"]);
+    assert_eq!(inputs_in(&document, range(10, 0, 11, 1)), ["x", "2", "", "=A1"]);
 }
 
 #[test]
-fn an_empty_sheet_has_no_lines_of_csv() {
+fn empty_sheet_exports_empty_csv() {
     let written = csv::write(&Sheet::new("x".into()), &[], ',', &mut 0, |_, _| String::new());
     assert_eq!(written.as_deref(), Ok(""));
 }

@@ -1,4 +1,4 @@
-//! Tests conflicts between moves and the ranges that their authors did not know.
+//! Tests conflicts between moves and ranges that the mover had not seen.
 
 use shared::limits::MOVE_LOG_ENTRIES_MAX;
 
@@ -8,7 +8,7 @@ use crate::conflict::ConflictSide;
 
 const AXES: [Axis; 2] = [Axis::Row, Axis::Col];
 
-/// Synchronizes the users, and returns the conflicts that they and a newcomer all see.
+/// Syncs the users and returns the conflicts that they and a new replica all see.
 fn conflicts(all: &mut [SheetDocument]) -> Vec<String> {
     sync_all(all);
     let newcomer = SheetDocument::load(9, &all[0].document().snapshot().unwrap()).unwrap();
@@ -23,20 +23,20 @@ fn resolve(user: &mut SheetDocument, keep: ConflictSide) {
     user.resolve_conflicts(&Vec::from_iter(ids), keep).unwrap();
 }
 
-/// Returns all moves of up to two lines among the first six, as position, count and destination.
+/// Returns every move of up to two of the first six rows or columns, as position, count and destination.
 fn all_moves() -> impl Iterator<Item = (usize, usize, usize)> {
     let moves = (0..5).flat_map(|at| (1..3).flat_map(move |count| (0..7).map(move |to| (at, count, to))));
     moves.filter(|(at, count, to)| !(*at..=at + count).contains(to))
 }
 
 fn total(user: &SheetDocument) -> String {
-    typed(user, range(9, 9, 9, 9)).concat()
+    inputs_in(user, range(9, 9, 9, 9)).concat()
 }
 
 #[test]
-fn a_range_that_the_mover_did_not_know_is_right_or_can_be_restored() {
+fn range_concurrent_with_move_is_correct_or_restorable() {
     for (axis, (from, count, to)) in AXES.into_iter().flat_map(|axis| all_moves().map(move |it| (axis, it))) {
-        let (mut all, mut alone) = (people(2), SheetDocument::new(1).unwrap());
+        let (mut all, mut alone) = (new_replicas(2), SheetDocument::new(1).unwrap());
         for user in [&mut all[0], &mut alone] {
             user.type_into(FIRST_SHEET, at(9, 9), "=SUM(B2:E5)").unwrap();
         }
@@ -51,7 +51,7 @@ fn a_range_that_the_mover_did_not_know_is_right_or_can_be_restored() {
 }
 
 #[test]
-fn a_torn_range_stays_listed_until_it_is_resolved() {
+fn torn_range_stays_listed_until_resolved() {
     let mut all = users_with("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 2, 1, 1).unwrap();
     all[1].type_into(FIRST_SHEET, at(3, 0), "=SUM(A1:A3)").unwrap();
@@ -71,7 +71,7 @@ fn a_torn_range_stays_listed_until_it_is_resolved() {
 }
 
 #[test]
-fn a_range_that_is_written_after_a_move_conflicts_only_with_its_undo() {
+fn range_written_after_move_conflicts_only_with_its_undo() {
     let mut all = users_with("1\n2\n3");
     all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 3).unwrap();
     sync_all(&mut all);
@@ -84,7 +84,7 @@ fn a_range_that_is_written_after_a_move_conflicts_only_with_its_undo() {
 }
 
 #[test]
-fn two_moves_never_silently_drop_or_add_a_column_that_neither_moved() {
+fn two_moves_never_silently_drop_or_add_unmoved_column() {
     let pairs = all_moves().flat_map(|one| all_moves().map(move |other| [one, other]));
     for moves in pairs.step_by(rustidocs_runtime::testing::cases(13, 1)) {
         let mut all = users_with("0\t1\t2\t3\t4\t5\t6");
@@ -95,11 +95,11 @@ fn two_moves_never_silently_drop_or_add_a_column_that_neither_moved() {
         }
         if conflicts(&mut all).is_empty() {
             let summed =
-                all[0].workbook().place(total(&all[0])[5..].trim_end_matches(')'), FIRST_SHEET).unwrap().1;
+                all[0].workbook().resolve_location(total(&all[0])[5..].trim_end_matches(')'), FIRST_SHEET).unwrap().1;
             for col in
                 (0..7).filter(|col| moves.iter().all(|(at, count, _)| !(*at..at + count).contains(col)))
             {
-                let is_summed = typed(&all[0], summed).contains(&col.to_string());
+                let is_summed = inputs_in(&all[0], summed).contains(&col.to_string());
                 assert_eq!(is_summed, (1..5).contains(&col), "column {col} after {moves:?}");
             }
         }
@@ -107,10 +107,10 @@ fn two_moves_never_silently_drop_or_add_a_column_that_neither_moved() {
 }
 
 #[test]
-fn a_row_that_is_added_to_a_moving_table_is_listed() {
+fn row_added_during_table_move_is_a_conflict() {
     for (row, is_inserted) in [(2, true), (3, true), (3, false)] {
         let mut all = users_with("price\n1\n2");
-        all[0].make_table(FIRST_SHEET, range(0, 0, 2, 0)).unwrap();
+        all[0].create_table(FIRST_SHEET, range(0, 0, 2, 0)).unwrap();
         sync_all(&mut all);
         all[0].move_dimension(FIRST_SHEET, Axis::Row, 0, 3, 8).unwrap();
         let rows = action::DimensionRange { axis: Axis::Row, at: row, count: is_inserted.into() };
@@ -120,10 +120,10 @@ fn a_row_that_is_added_to_a_moving_table_is_listed() {
 }
 
 #[test]
-fn a_single_user_who_moves_edits_and_undoes_sees_no_conflicts() {
+fn single_user_moves_edits_and_undos_cause_no_conflicts() {
     let moves = Vec::from_iter(all_moves());
     for seed in 0..rustidocs_runtime::testing::cases(40, 2_000) {
-        let (mut all, mut random) = (people(1), rustidocs_runtime::rng::Rng::from_seed(seed));
+        let (mut all, mut random) = (new_replicas(1), rustidocs_runtime::rng::Rng::from_seed(seed));
         let (axis, mut steps) = (AXES[seed as usize % 2], Vec::new());
         for _ in 0..16 {
             let (step, (from, count, to)) =
@@ -144,17 +144,17 @@ fn a_single_user_who_moves_edits_and_undoes_sees_no_conflicts() {
 }
 
 #[test]
-fn moving_a_row_keeps_moving_sums_and_the_closing_balance() {
+fn row_move_preserves_rolling_sums_and_closing_balance() {
     let mut all = users_with("1\t=B6\n2\n3\t=A1+A2+A3\n4\t=A2+A3+A4\n5\t=A3+A4+A5\n6\t=A4+A5+A6");
-    let before = typed(&all[0], range(0, 1, 5, 1));
+    let before = inputs_in(&all[0], range(0, 1, 5, 1));
     for (from, to) in [(4, 3), (5, 2)] {
         all[0].move_dimension(FIRST_SHEET, Axis::Row, from, 1, to).unwrap();
-        assert_eq!(typed(&all[0], range(0, 1, 5, 1)), before);
+        assert_eq!(inputs_in(&all[0], range(0, 1, 5, 1)), before);
     }
 }
 
 #[test]
-fn a_row_that_is_moved_step_by_step_is_one_conflict() {
+fn row_moved_in_several_steps_is_one_conflict() {
     for keep in [ConflictSide::Lost, ConflictSide::Current] {
         let mut all = users_with("1\n2\n3\n4");
         (0..2).for_each(|row| _ = all[0].move_dimension(FIRST_SHEET, Axis::Row, row, 1, row + 2).unwrap());

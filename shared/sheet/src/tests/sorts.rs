@@ -5,7 +5,7 @@ use crate::style::rules::{Operand, Rule, Test};
 
 /// Returns two users who share these tab-separated rows.
 pub(super) fn users_with(rows: &str) -> Vec<SheetDocument> {
-    let mut all = people(2);
+    let mut all = new_replicas(2);
     let rows = rows.lines().enumerate();
     let cells =
         rows.flat_map(|(row, line)| line.split('\t').zip(0..).map(move |(text, col)| (at(row, col), text)));
@@ -17,17 +17,17 @@ pub(super) fn users_with(rows: &str) -> Vec<SheetDocument> {
 /// Synchronizes the users, and returns the first four cells of a column.
 pub(super) fn column(all: &mut [SheetDocument], col: usize) -> String {
     sync_all(all);
-    let reloaded = Workbook::of_state(&all[0].document().snapshot().unwrap()).unwrap();
-    all.iter().for_each(|user| assert_eq!(seen(user), seen_in(&reloaded)));
-    typed(&all[0], range(0, col, 3, col)).join(",")
+    let reloaded = Workbook::from_state(&all[0].document().snapshot().unwrap()).unwrap();
+    all.iter().for_each(|user| assert_eq!(visible_state(user), visible_workbook_state(&reloaded)));
+    inputs_in(&all[0], range(0, col, 3, col)).join(",")
 }
 
-fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> Edit {
+fn sort(user: &mut SheetDocument, last_col: usize, order: [usize; 3]) -> SheetEdit {
     user.sort_rows(FIRST_SHEET, range(0, 0, 2, last_col), &order).unwrap()
 }
 
 #[test]
-fn cells_beside_a_sort_stay_in_place_and_can_be_edited_and_referenced_concurrently() {
+fn cells_beside_a_sort_stay_put_under_concurrent_edits() {
     let mut all = users_with("c\tx\na\ty\nb\tz");
     sort(&mut all[0], 0, [1, 2, 0]);
     all[1]
@@ -64,7 +64,7 @@ fn running_totals_survive_concurrent_sorts_and_moves() {
 }
 
 #[test]
-fn a_running_total_can_be_filled_down_during_a_sort() {
+fn running_total_can_be_filled_down_during_a_sort() {
     let mut all = users_with("3\n1\n2");
     sort(&mut all[0], 0, [1, 2, 0]);
     all[1].type_into(FIRST_SHEET, at(0, 1), "=SUM(A$1:A1)").unwrap();
@@ -79,7 +79,7 @@ fn a_running_total_can_be_filled_down_during_a_sort() {
 }
 
 #[test]
-fn a_row_that_is_moved_away_during_a_sort_is_the_one_that_leaves_the_total() {
+fn total_drops_the_row_moved_away_during_a_sort() {
     let mut all = users_with("3\n1\n2\n=SUM(A1:A3)");
     sort(&mut all[0], 0, [2, 1, 0]);
     all[1].move_dimension(FIRST_SHEET, Axis::Row, 0, 1, 4).unwrap();
@@ -99,7 +99,7 @@ fn checkpoints_bound_the_log_and_can_be_undone() {
 }
 
 #[test]
-fn cut_cells_take_their_references_along_after_a_sort() {
+fn references_follow_cut_cells_after_a_sort() {
     let mut all = users_with("3\n1\n2\n=SUM(A1:A2)+A1+A3");
     sort(&mut all[0], 0, [1, 2, 0]);
     let cut = all[0].cut(FIRST_SHEET, range(0, 0, 1, 0)).unwrap();
@@ -110,17 +110,17 @@ fn cut_cells_take_their_references_along_after_a_sort() {
 #[test]
 fn running_totals_and_moving_averages_do_not_grow_with_a_table() {
     let mut all = users_with("a\tb\tc\n1\t=SUM(A$2:A2)\t=AVERAGE(A1:A2)\n2\t=SUM(A$2:A3)\t=AVERAGE(A2:A3)");
-    all[0].make_table(FIRST_SHEET, range(0, 0, 2, 2)).unwrap();
+    all[0].create_table(FIRST_SHEET, range(0, 0, 2, 2)).unwrap();
     all[0].type_into(FIRST_SHEET, at(3, 0), "3").unwrap();
     assert_eq!(column(&mut all, 1), "b,=SUM(A$2:A2),=SUM(A$2:A3),=SUM(A$2:A4)");
     assert_eq!(column(&mut all, 2), "c,=AVERAGE(A1:A2),=AVERAGE(A2:A3),=AVERAGE(A3:A4)");
 }
 
 #[test]
-fn a_table_that_was_stored_without_a_tag_grows_for_concurrent_users() {
+fn untagged_table_grows_for_concurrent_users() {
     let mut all = users_with("price\t\t=SUM(A2:A3)\n10\n20");
     let (names, stored) = (all[0].names.clone(), r#"=TABLE(⟦s0!$r0:$c0,$r2:$c0⟧,FALSE,"","")"#);
-    all[0].change(&mut Edit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored)).unwrap();
+    all[0].change(&mut SheetEdit::default(), |txn, _| _ = yrs::Map::insert(&names, txn, "Old", stored)).unwrap();
     sync_all(&mut all);
     for user in &mut all {
         let row = action::DimensionRange { axis: Axis::Row, at: 3, count: 1 };
@@ -133,12 +133,12 @@ fn a_table_that_was_stored_without_a_tag_grows_for_concurrent_users() {
 /// Returns two users with a table in A1:B3.
 fn users_with_table(rows: &str) -> Vec<SheetDocument> {
     let mut all = users_with(rows);
-    all[0].make_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap();
+    all[0].create_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap();
     all
 }
 
 #[test]
-fn a_formula_that_joins_a_table_does_not_grow_onto_its_own_row() {
+fn formula_joining_a_table_does_not_grow_onto_its_own_row() {
     let mut all = users_with_table("a\tb\n1\t1\n2\t2");
     all[0]
         .type_all(FIRST_SHEET, &[(at(3, 0), "3"), (at(3, 1), "=COUNTIF(A2:A3,A4)/SUM($A$2:$A$3)")])
@@ -159,7 +159,7 @@ fn ranges_of_one_formula_keep_the_same_height() {
 }
 
 #[test]
-fn a_moved_table_does_not_reach_back_to_its_deleted_last_row() {
+fn moved_table_does_not_extend_to_its_deleted_last_row() {
     let user = &mut users_with_table("a\tb\n1\t1\n2\t2")[0];
     user.insert_dimension(FIRST_SHEET, Axis::Row, 0, 5).unwrap();
     user.type_into(FIRST_SHEET, at(8, 0), "3").unwrap();
@@ -179,7 +179,7 @@ fn undoing_a_narrow_and_a_wide_sort_restores_the_formulas() {
 }
 
 #[test]
-fn undoing_a_checkpoint_restores_the_sorts_of_other_users() {
+fn undoing_a_checkpoint_restores_other_users_sorts() {
     let mut all = users_with("a\nb\nc");
     (0..32).for_each(|_| _ = sort(&mut all[1], 0, [1, 2, 0]));
     let before = column(&mut all, 0);
@@ -190,14 +190,14 @@ fn undoing_a_checkpoint_restores_the_sorts_of_other_users() {
 }
 
 #[test]
-fn a_running_balance_still_reads_the_row_above_after_a_sort() {
+fn running_balance_still_reads_row_above_after_sort() {
     let mut all = users_with("\t100\n3\t=B1+A2\n1\t=B2+A3\n2\t=B3+A4");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[2, 3, 1]).unwrap();
     assert_eq!([0, 1].map(|col| column(&mut all, col)), [",1,2,3", "100,=B1+A2,=B2+A3,=B3+A4"]);
 }
 
 #[test]
-fn the_formula_of_a_conditional_format_survives_a_sort_and_grows_with_its_table() {
+fn rule_formula_survives_sort_and_grows_with_its_table() {
     for is_older_than_table in [false, true] {
         let user =
             &mut (if is_older_than_table { users_with } else { users_with_table })("a\tb\n1\t1\n2\t2")[0];
@@ -209,16 +209,16 @@ fn the_formula_of_a_conditional_format_survives_a_sort_and_grows_with_its_table(
             &Rule { test: Test::Formula, values, ..Rule::default() },
         )
         .unwrap();
-        is_older_than_table.then(|| user.make_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap());
+        is_older_than_table.then(|| user.create_table(FIRST_SHEET, range(0, 0, 2, 1)).unwrap());
         user.type_into(FIRST_SHEET, at(3, 1), "3").unwrap();
         user.sort_rows(FIRST_SHEET, range(1, 0, 3, 1), &[3, 1, 2]).unwrap();
         let sheet = &user.workbook().sheets()[0];
-        assert_eq!(sheet.rules()[0].shown_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
+        assert_eq!(sheet.rules()[0].display_values(user.workbook(), sheet), ["=$B2>AVERAGE($B$2:$B$4)"]);
     }
 }
 
 #[test]
-fn an_empty_row_does_not_reset_a_balance_that_was_sorted_concurrently() {
+fn empty_row_does_not_reset_concurrently_sorted_balance() {
     let mut all = users_with("\t100\n3\n1");
     all[0].sort_rows(FIRST_SHEET, range(1, 0, 2, 1), &[2, 1]).unwrap();
     all[1].type_all(FIRST_SHEET, &[(at(1, 1), "=B1+A2"), (at(2, 1), "=B2+A3")]).unwrap();

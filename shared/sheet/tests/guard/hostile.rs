@@ -1,13 +1,13 @@
-//! Tests 100,000 hostile updates. Some are real ones with changed bits, bytes and lengths. Others are
-//! crafted: they refer to existing edits in ways that no client would. After each one, no honest edit may be
-//! refused, peers with the same updates must be equal, and snapshots must load.
+//! Tests 100,000 hostile updates. Some are real updates with mutated bits, bytes and lengths. Others are
+//! crafted to reference existing edits in ways no client would. After each one, valid edits must be accepted,
+//! peers with the same updates must converge, and snapshots must load.
 //!
-//! The seeds are fixed, and the work is split into several tests. A failure names its seed and step.
+//! Seeds are fixed, and the work is split across several tests. A failure reports its seed and step.
 
 use rustidocs_document::guard::*;
-use rustidocs_document::update::wrap::{Exceptions, wrap};
-use rustidocs_document::update::{BadUpdate, Bounds, Update};
-use rustidocs_document::{Kind, TextDocument, text};
+use rustidocs_document::update::wrap::{WrapExceptions, wrap};
+use rustidocs_document::update::{BadUpdate, UpdateLimits, Update};
+use rustidocs_document::{DocumentKind, TextDocument, text};
 use rustidocs_runtime::testing::cases;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{Axis, CellRange, EditError, Position, SheetDocument};
@@ -15,9 +15,9 @@ use shared::protocol::lib0::{write_byte_string, write_number};
 use yrs::updates::decoder::Decode;
 use yrs::{Array, Doc, GetString, Map, ReadTxn, Text, Transact, WriteTxn, XmlFragment};
 
-/// Number of hostile updates in one test, every day and in a deep run. Eight tests make 20,000 or 100,000.
+/// Hostile updates per test, in a regular and a deep run. Eight tests total 20,000 or 100,000.
 const UPDATES: (usize, usize) = (2_500, 12_500);
-/// Number of updates after which the documents start again, so that they stay small.
+/// Documents are reset after this many updates to keep them small.
 const UPDATES_A_LIFE: usize = 250;
 
 struct Rng(u64);
@@ -43,10 +43,10 @@ impl Rng {
     }
 }
 
-/// Returns real updates with all kinds of content, in the order in which they were made.
-fn real_updates(kind: Kind) -> Vec<Vec<u8>> {
+/// Returns real updates with all kinds of content, in creation order.
+fn real_updates(kind: DocumentKind) -> Vec<Vec<u8>> {
     let mut updates = Vec::new();
-    if kind == Kind::Sheet {
+    if kind == DocumentKind::Sheet {
         let mut sheet = SheetDocument::new(31).unwrap();
         let at = |row, col| Position { row, col };
         for n in 0..12 {
@@ -99,8 +99,8 @@ fn real_updates(kind: Kind) -> Vec<Vec<u8>> {
     updates
 }
 
-/// Returns a real update with random changes.
-fn mutated(rng: &mut Rng, real: &[Vec<u8>]) -> Vec<u8> {
+/// Returns a randomly mutated real update.
+fn mutated_update(rng: &mut Rng, real: &[Vec<u8>]) -> Vec<u8> {
     let mut bytes = rng.pick(real).clone();
     for _ in 0..1 + rng.below(4) {
         let at = rng.below(bytes.len());
@@ -132,8 +132,8 @@ fn mutated(rng: &mut Rng, real: &[Vec<u8>]) -> Vec<u8> {
     bytes
 }
 
-/// Returns an update that is well formed and refers to existing clients and clocks, but makes no sense.
-fn crafted(rng: &mut Rng, document: &Document) -> Vec<u8> {
+/// Returns a well-formed but nonsensical update that references existing clients and clocks.
+fn crafted_update(rng: &mut Rng, document: &Document) -> Vec<u8> {
     let known: Vec<(u64, u32)> = document.state_vector().iter().collect();
     let id = |rng: &mut Rng| -> (u64, u64) {
         let (client, clock) = if known.is_empty() { (5, 3) } else { *rng.pick(&known) };
@@ -242,64 +242,64 @@ fn crafted_block(rng: &mut Rng, out: &mut Vec<u8>, id: &impl Fn(&mut Rng) -> (u6
     }
 }
 
-/// Receivers of the same document: a service, a peer that only listens, and a program without a guard that
-/// gets the updates that the service relays.
-struct Listeners {
+/// Receivers of one document: a service, a passive peer, and an unguarded client that gets the updates the
+/// service relays.
+struct Receivers {
     service: Document,
     peer: Document,
     unguarded: Doc,
 }
 
-impl Listeners {
-    fn new(kind: Kind, base: &[u8]) -> Listeners {
-        Listeners {
+impl Receivers {
+    fn new(kind: DocumentKind, base: &[u8]) -> Receivers {
+        Receivers {
             service: Document::load(kind, 100, base).unwrap(),
             peer: Document::load(kind, 101, base).unwrap(),
-            unguarded: unguarded(104, base),
+            unguarded: unguarded_doc(104, base),
         }
     }
 
     /// Applies an update to the service, and relays it as a room does.
-    fn relay(&mut self, update: &[u8], context: &str) -> Result<Applied, BadUpdate> {
-        let relayed = if self.service.waiting().next().is_some() {
-            let (applied, news) = self.service.apply_for_news(update)?;
+    fn relay(&mut self, update: &[u8], context: &str) -> Result<ApplyOutcome, BadUpdate> {
+        let relayed = if self.service.pending_updates().next().is_some() {
+            let (applied, news) = self.service.apply_with_delta(update)?;
             (applied, news)
         } else {
             (self.service.apply(update)?, None)
         };
         let heard = match &relayed {
-            (Applied::Waits, _) => None,
-            (Applied::Cleaned(cleaned), None) => Some(cleaned.as_slice()),
+            (ApplyOutcome::Waits, _) => None,
+            (ApplyOutcome::Cleaned(cleaned), None) => Some(cleaned.as_slice()),
             (_, Some(news)) => Some(news.as_slice()),
             (_, None) => Some(update),
         };
         if let Some(heard) = heard {
-            // The program has no guard, but reads all content that Yjs can read.
-            let walked = Update::walk(heard, Bounds::DOCUMENT).expect(context);
-            let wrapped = wrap(&walked, heard, &Exceptions::default());
+            // This client has no guard, but reads everything Yjs can.
+            let walked = Update::parse(heard, UpdateLimits::DOCUMENT).expect(context);
+            let wrapped = wrap(&walked, heard, &WrapExceptions::default());
             let heard = yrs::Update::decode_v1(wrapped.as_deref().unwrap_or(heard)).expect(context);
             self.unguarded.transact_mut().apply_update(heard).expect(context);
         }
         Ok(relayed.0)
     }
 
-    fn hear(&mut self, hostile: &[u8], context: &str) {
+    fn receive_hostile(&mut self, hostile: &[u8], context: &str) {
         let (one, other) = (self.relay(hostile, context), self.peer.apply(hostile));
         assert_eq!(one, other, "{context}");
         assert!(!self.service.is_broken() && !self.peer.is_broken(), "{context}: {hostile:?}");
         assert_eq!(self.service.state_vector(), self.peer.state_vector(), "{context}");
     }
 
-    fn hear_honest(&mut self, update: &[u8], context: &str) {
+    fn receive_valid(&mut self, update: &[u8], context: &str) {
         let (one, other) = (self.relay(update, context), self.peer.apply(update));
         assert_eq!(one, other, "{context}");
-        assert!(matches!(one, Ok(Applied::New | Applied::Known)), "{context}: an honest edit: {one:?}");
+        assert!(matches!(one, Ok(ApplyOutcome::New | ApplyOutcome::Known)), "{context}: an honest edit: {one:?}");
     }
 
-    /// Checks that a window with its own edits has the same state as the service.
-    fn check_window(&self, window: &Document, context: &str, heard: &[u8]) {
+    /// Checks that a desktop client with its own edits has the same state as the service.
+    fn check_desktop_client(&self, window: &Document, context: &str, heard: &[u8]) {
         assert_eq!(window.state_vector(), self.service.state_vector(), "{context}: {heard:?}");
-        assert!(window.waiting().eq(self.service.waiting()), "{context}: {heard:?}");
+        assert!(window.pending_updates().eq(self.service.pending_updates()), "{context}: {heard:?}");
     }
 
     /// Takes a snapshot, loads it, and compares the content with the peer's.
@@ -314,7 +314,7 @@ impl Listeners {
     }
 }
 
-fn unguarded(client: u64, base: &[u8]) -> Doc {
+fn unguarded_doc(client: u64, base: &[u8]) -> Doc {
     let doc = Doc::with_options(yrs::Options {
         offset_kind: yrs::OffsetKind::Utf16,
         ..yrs::Options::with_client_id(yrs::ClientID::new(client))
@@ -323,9 +323,9 @@ fn unguarded(client: u64, base: &[u8]) -> Doc {
     doc
 }
 
-fn hostile_texts(seed: u64) {
+fn fuzz_text_document(seed: u64) {
     let mut rng = Rng(seed);
-    let real = real_updates(Kind::Text);
+    let real = real_updates(DocumentKind::Text);
     let mut clients = 200;
     let mut step = 0;
     while step < cases(UPDATES.0, UPDATES.1) {
@@ -335,36 +335,36 @@ fn hostile_texts(seed: u64) {
             let whole = real.last().unwrap();
             assert!(ana.apply(&[whole]).1[0].is_ok());
         }
-        let mut all = Listeners::new(Kind::Text, &ana.document().snapshot().unwrap());
+        let mut all = Receivers::new(DocumentKind::Text, &ana.document().snapshot().unwrap());
         for _ in 0..UPDATES_A_LIFE {
             step += 1;
             let context = format!("seed {seed}, step {step}");
             let hostile =
-                if rng.chance(2) { crafted(&mut rng, &all.service) } else { mutated(&mut rng, &real) };
-            all.hear(&hostile, &context);
+                if rng.chance(2) { crafted_update(&mut rng, &all.service) } else { mutated_update(&mut rng, &real) };
+            all.receive_hostile(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");
             if ana.document().is_impersonated() {
                 clients += 1;
                 ana = TextDocument::load(clients, &all.service.snapshot().expect(&context)).expect(&context);
-                ana.apply(&all.service.waiting().collect::<Vec<_>>());
+                ana.apply(&all.service.pending_updates().collect::<Vec<_>>());
             }
-            all.check_window(ana.document(), &context, &hostile);
+            all.check_desktop_client(ana.document(), &context, &hostile);
             let at = rng.below(ana.visible().len() + 1);
             let deleted = rng.below(2);
             let update = ana.splice(at, deleted, "ok", 0).expect(&context).unwrap();
-            all.hear_honest(&update, &context);
+            all.receive_valid(&update, &context);
             if step % 5 == 0 {
-                let read = text::letters(&all.service).unwrap();
-                assert_eq!(read, text::letters(&all.peer).unwrap(), "{context}");
+                let read = text::content_text(&all.service).unwrap();
+                assert_eq!(read, text::content_text(&all.peer).unwrap(), "{context}");
                 let content = all.unguarded.get_or_insert_text("content");
                 assert_eq!(read, content.get_string(&all.unguarded.transact()), "{context}: unguarded");
             }
             if step % 25 == 0 {
                 let undone = ana.undo().expect(&context);
                 let undone = undone.map(|change| change.update);
-                undone.iter().for_each(|update| all.hear(update, &context));
-                all.check(&context, |document| text::plain(&document).unwrap());
+                undone.iter().for_each(|update| all.receive_hostile(update, &context));
+                all.check(&context, |document| text::plain_text(&document).unwrap());
                 ana.document().snapshot().expect(&context);
             }
         }
@@ -372,18 +372,18 @@ fn hostile_texts(seed: u64) {
     }
 }
 
-fn hostile_sheets(seed: u64) {
+fn fuzz_spreadsheet(seed: u64) {
     let mut rng = Rng(seed);
-    let real = real_updates(Kind::Sheet);
+    let real = real_updates(DocumentKind::Sheet);
     let mut clients = 200;
     let mut step = 0;
     let seen = |document: Document| {
-        let sheet = SheetDocument::of(document).unwrap();
+        let sheet = SheetDocument::from_document(document).unwrap();
         let workbook = sheet.workbook();
         let mut cells = Vec::new();
         for sheet in workbook.sheets() {
             let shown =
-                sheet.cells().filter_map(|(key, _)| Some((sheet.position(key)?, workbook.typed(sheet, key))));
+                sheet.cells().filter_map(|(key, _)| Some((sheet.position(key)?, workbook.input_text(sheet, key))));
             let mut shown: Vec<_> = shown.collect();
             shown.sort();
             cells.push((sheet.name().to_owned(), sheet.rows().len(), sheet.cols().len(), shown));
@@ -397,25 +397,25 @@ fn hostile_sheets(seed: u64) {
                 assert!(ana.apply(&[update]).1[0].is_ok());
             }
         }
-        let mut all = Listeners::new(Kind::Sheet, &ana.document().snapshot().unwrap());
+        let mut all = Receivers::new(DocumentKind::Sheet, &ana.document().snapshot().unwrap());
         for _ in 0..UPDATES_A_LIFE {
             step += 1;
             let context = format!("seed {seed}, step {step}");
             let hostile =
-                if rng.chance(2) { crafted(&mut rng, &all.service) } else { mutated(&mut rng, &real) };
-            all.hear(&hostile, &context);
+                if rng.chance(2) { crafted_update(&mut rng, &all.service) } else { mutated_update(&mut rng, &real) };
+            all.receive_hostile(&hostile, &context);
             ana.apply(&[&hostile]);
             assert!(!ana.document().is_broken(), "{context}: {hostile:?}");
             if ana.document().is_impersonated() {
                 clients += 1;
                 ana = SheetDocument::load(clients, &all.service.snapshot().expect(&context)).expect(&context);
-                ana.apply(&all.service.waiting().collect::<Vec<_>>());
+                ana.apply(&all.service.pending_updates().collect::<Vec<_>>());
             }
-            all.check_window(ana.document(), &context, &hostile);
+            all.check_desktop_client(ana.document(), &context, &hostile);
             let at = Position { row: rng.below(9), col: rng.below(9) };
             match ana.type_into(FIRST_SHEET, at, &format!("{step}")) {
-                Ok(edit) => edit.updates.iter().for_each(|update| all.hear_honest(update, &context)),
-                // A hostile client may edit the sheet, so it may also delete the sheet, or all of its rows.
+                Ok(edit) => edit.updates.iter().for_each(|update| all.receive_valid(update, &context)),
+                // A hostile client with edit access can also delete the sheet or all of its rows.
                 Err(EditError::NoSheet | EditError::Beyond) => break,
                 Err(other) => panic!("{context}: {other}"),
             }
@@ -429,48 +429,48 @@ fn hostile_sheets(seed: u64) {
 }
 
 #[test]
-fn hostile_updates_of_texts_1() {
-    hostile_texts(0x9E37_79B9_7F4A_7C15);
+fn text_document_survives_hostile_updates_1() {
+    fuzz_text_document(0x9E37_79B9_7F4A_7C15);
 }
 
 #[test]
-fn hostile_updates_of_texts_2() {
-    hostile_texts(0xBF58_476D_1CE4_E5B9);
+fn text_document_survives_hostile_updates_2() {
+    fuzz_text_document(0xBF58_476D_1CE4_E5B9);
 }
 
 #[test]
-fn hostile_updates_of_texts_3() {
-    hostile_texts(0x94D0_49BB_1331_11EB);
+fn text_document_survives_hostile_updates_3() {
+    fuzz_text_document(0x94D0_49BB_1331_11EB);
 }
 
 #[test]
-fn hostile_updates_of_texts_4() {
-    hostile_texts(0x2545_F491_4F6C_DD1D);
+fn text_document_survives_hostile_updates_4() {
+    fuzz_text_document(0x2545_F491_4F6C_DD1D);
 }
 
 #[test]
-fn hostile_updates_of_sheets_1() {
-    hostile_sheets(0x9E37_79B9_7F4A_7C16);
+fn spreadsheet_survives_hostile_updates_1() {
+    fuzz_spreadsheet(0x9E37_79B9_7F4A_7C16);
 }
 
 #[test]
-fn hostile_updates_of_sheets_2() {
-    hostile_sheets(0xBF58_476D_1CE4_E5BA);
+fn spreadsheet_survives_hostile_updates_2() {
+    fuzz_spreadsheet(0xBF58_476D_1CE4_E5BA);
 }
 
 #[test]
-fn hostile_updates_of_sheets_3() {
-    hostile_sheets(0x94D0_49BB_1331_11EC);
+fn spreadsheet_survives_hostile_updates_3() {
+    fuzz_spreadsheet(0x94D0_49BB_1331_11EC);
 }
 
 #[test]
-fn hostile_updates_of_sheets_4() {
-    hostile_sheets(0x2545_F491_4F6C_DD1E);
+fn spreadsheet_survives_hostile_updates_4() {
+    fuzz_spreadsheet(0x2545_F491_4F6C_DD1E);
 }
 
 #[test]
-fn the_corpus_is_real() {
-    for kind in [Kind::Text, Kind::Sheet] {
+fn corpus_updates_are_valid() {
+    for kind in [DocumentKind::Text, DocumentKind::Sheet] {
         let real = real_updates(kind);
         assert!(real.len() > 20);
         assert!(real.iter().all(|update| yrs::Update::decode_v1(update).is_ok()));

@@ -1,7 +1,7 @@
-//! Tests the guard with hostile updates, for texts and sheets alike.
+//! Tests the guard with hostile updates to text documents and spreadsheets.
 
-// This file has only tests.
+// This file contains only tests.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod hostile;
-mod laws;
+mod invariants;

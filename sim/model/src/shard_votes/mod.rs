@@ -1,9 +1,9 @@
-//! A model of elections in three shards at the same time. The voters are elected too. The checker tries every
-//! order of steps.
+//! A model of concurrent elections in three shards, where the voters are elected too. The checker explores
+//! every interleaving.
 //!
-//! The other model has the whole log of one shard, and its voters never change. This model has three shards,
-//! each with a primary and a replica. Of their logs, it has only the fact that matters for a vote: does the
-//! new primary lack a saved write? Only the first shard saves. All three have elections.
+//! The other model tracks one shard's full log, with fixed voters. This one has three shards, each with a
+//! primary and a replica. It reduces their logs to the one fact that matters for a vote: does the new primary
+//! lack a saved write? Only the first shard saves, but all three hold elections.
 //!
 //! - [`state`]: the state of the nodes. [`rules`]: the steps, with their conditions and effects.
 
@@ -12,70 +12,69 @@ pub mod state;
 
 use stateright::{Model, Property};
 
-use self::rules::Action;
-use self::state::{NODES, Node, State, shard_of};
+use self::rules::ElectionAction;
+use self::state::{NODES, ModelNode, ElectionState, shard_of};
 
-/// Bounds for the number of events in the model, and the broken rule if there is one.
+/// Bounds on the number of events in the model, and an optional injected fault.
 #[derive(Clone, Copy, Debug)]
 pub struct ShardVotes {
-    /// Number of elections that copies start, in all shards together. It is at most [`state::EPOCHS_MAX`].
+    /// Total number of elections across all shards, at most [`state::EPOCHS_MAX`].
     pub candidacies: u8,
-    /// Number of changes of the first shard's in-sync set.
+    /// Number of changes to the first shard's in-sync set.
     pub changes: u8,
     /// Number of times that a primary steps down.
     pub resigns: u8,
-    /// True if the model has leases. With a lease, a primary may answer alone.
+    /// Whether the model includes leases, which let a primary reply on its own.
     pub lease: bool,
-    /// The broken rule, if there is one.
-    pub fault: Option<Fault>,
+    /// The injected fault, if any.
+    pub fault: Option<ElectionFault>,
 }
 
-/// A rule that is left out. The checker must find the damage.
+/// An omitted rule. The checker must find the resulting violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum ElectionFault {
     /// A vote does not include what the voter knows of other shards. A new primary only knows what it knew as
     /// a replica.
     VotesSayNothing,
-    /// A primary relies on a voter, although it has voted for a successor of that voter.
+    /// A primary relies on a voter despite having voted for that voter's successor.
     CountsOnTheDeposed,
-    /// A candidate counts two votes together, although one of the voters has voted for a successor of the
-    /// other one.
+    /// A candidate counts two votes even though one voter has voted for the other's successor.
     CountsVotesOfTheDeposed,
     /// A node forgets a vote when the candidacy has ended, even if the candidate was elected.
     ForgetsWhoWon,
 }
 
 impl ShardVotes {
-    pub(crate) fn has(&self, fault: Fault) -> bool {
+    pub(crate) fn has_fault(&self, fault: ElectionFault) -> bool {
         self.fault == Some(fault)
     }
 }
 
-/// Only a copy with everything that was saved is elected. Nothing is saved in an old term.
+/// Only a copy with all saved writes is elected. Nothing is saved in an old term.
 pub const KEPT: &str = "a primary has what was saved";
-/// At most one copy of a shard can answer alone.
+/// At most one copy per shard can reply on its own.
 pub const ALONE: &str = "only one copy answers alone";
 /// At most one copy of a shard is elected in an epoch.
 pub const ONE: &str = "one primary an epoch";
-/// Goal: a new primary took over the vote of its shard, and a candidate was elected with it.
+/// Goal: a new primary inherited its shard's vote and used it to elect a candidate.
 pub const SUCCESSOR_VOTES: &str = "a successor votes";
-/// Goal: a candidate was elected after an earlier vote for another one had no result.
+/// Goal: a candidate was elected after an earlier vote for another candidate failed.
 pub const AFTER_VAIN_VOTE: &str = "an election after a vote in vain";
 
 impl Model for ShardVotes {
-    type State = State;
-    type Action = Action;
+    type State = ElectionState;
+    type Action = ElectionAction;
 
-    fn init_states(&self) -> Vec<State> {
-        vec![State::first()]
+    fn init_states(&self) -> Vec<ElectionState> {
+        vec![ElectionState::initial()]
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        rules::possible(self, state, actions);
+    fn actions(&self, state: &ElectionState, actions: &mut Vec<ElectionAction>) {
+        rules::enabled_actions(self, state, actions);
     }
 
     /// Returns `None` if a step changes nothing.
-    fn next_state(&self, last: &State, action: Action) -> Option<State> {
+    fn next_state(&self, last: &ElectionState, action: ElectionAction) -> Option<ElectionState> {
         let mut next = *last;
         rules::perform(self, &mut next, action);
         let next = next.canonical();
@@ -84,13 +83,13 @@ impl Model for ShardVotes {
 
     fn properties(&self) -> Vec<Property<ShardVotes>> {
         vec![
-            Property::always(KEPT, |_, state: &State| !state.lost),
-            Property::always(ONE, |_, state: &State| !state.elected_twice),
-            Property::always(ALONE, |model: &ShardVotes, state: &State| {
-                !(rules::is_leased(model, state, 0) && rules::is_leased(model, state, state::SHARDS))
+            Property::always(KEPT, |_, state: &ElectionState| !state.lost),
+            Property::always(ONE, |_, state: &ElectionState| !state.elected_twice),
+            Property::always(ALONE, |model: &ShardVotes, state: &ElectionState| {
+                !(rules::has_lease(model, state, 0) && rules::has_lease(model, state, state::SHARDS))
             }),
-            Property::sometimes(SUCCESSOR_VOTES, |_, state: &State| state.successor_voted),
-            Property::sometimes(AFTER_VAIN_VOTE, |_, state: &State| state.elected_after_vain_vote),
+            Property::sometimes(SUCCESSOR_VOTES, |_, state: &ElectionState| state.successor_voted),
+            Property::sometimes(AFTER_VAIN_VOTE, |_, state: &ElectionState| state.elected_after_vain_vote),
         ]
     }
 }
@@ -100,6 +99,6 @@ pub(crate) fn others(shard: usize) -> impl Iterator<Item = usize> {
     (0..NODES).filter(move |&node| shard_of(node) != shard)
 }
 
-pub(crate) fn has_vote(node: &Node) -> bool {
-    node.role != state::Role::Follows
+pub(crate) fn has_vote(node: &ModelNode) -> bool {
+    node.role != state::ShardRole::Follows
 }

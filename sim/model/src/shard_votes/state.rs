@@ -13,7 +13,7 @@ pub fn shard_of(node: usize) -> usize {
     node % SHARDS
 }
 
-/// The bit of a node in a set of copies. It depends on the node's place in its shard.
+/// A node's bit in a set of copies, determined by its index in its shard.
 pub(crate) fn bit(node: usize) -> u8 {
     1 << (node / SHARDS)
 }
@@ -25,8 +25,8 @@ pub(crate) fn other_copy(node: usize) -> usize {
 
 /// The role of a node in its shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Role {
-    /// A primary that serves.
+pub enum ShardRole {
+    /// A serving primary.
     Serves,
     /// A primary that has stepped down. Its shard still votes through it.
     Resigned,
@@ -34,13 +34,13 @@ pub enum Role {
     Follows,
 }
 
-/// The elections in a shard, as a node knows them.
+/// A node's view of a shard's elections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Elections {
-    /// The newest term that the node has heard of.
+    /// The newest term that the node has seen.
     pub term: u8,
-    /// The epochs of votes for each copy whose result the node does not know. They are its own votes, and
-    /// votes that others told it about.
+    /// For each copy, the epoch of a vote whose outcome is unknown. Covers the node's own votes and those
+    /// reported by others.
     pub votes: [u8; 2],
 }
 
@@ -50,7 +50,7 @@ impl Elections {
         self.votes.into_iter().fold(self.term, u8::max)
     }
 
-    pub(crate) fn heard(&mut self, term: u8) {
+    pub(crate) fn observe_term(&mut self, term: u8) {
         self.term = self.term.max(term);
         self.votes.iter_mut().filter(|vote| **vote <= self.term).for_each(|vote| *vote = 0);
     }
@@ -59,13 +59,13 @@ impl Elections {
         for (mine, theirs) in self.votes.iter_mut().zip(other.votes) {
             *mine = theirs.max(*mine);
         }
-        self.heard(other.term);
+        self.observe_term(other.term);
     }
 }
 
 /// An in-sync set of the first shard.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct InSync {
+pub struct InSyncSet {
     /// The term of the primary that proposed the set.
     pub term: u8,
     /// The version of the set within this term.
@@ -79,32 +79,32 @@ pub struct InSync {
 pub struct Vote {
     /// The term of the voter.
     pub term: u8,
-    /// The elections in each shard, as the voter knew them.
+    /// The voter's view of each shard's elections.
     pub elections: [Elections; SHARDS],
-    /// The first shard's in-sync set, as the voter knew it.
-    pub recorded: InSync,
+    /// The voter's view of the first shard's in-sync set.
+    pub recorded: InSyncSet,
 }
 
 /// A node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct Node {
+pub struct ModelNode {
     /// Its role.
-    pub role: Role,
+    pub role: ShardRole,
     /// The term in which it was last elected.
     pub term: u8,
-    /// The highest epoch that it has heard of.
+    /// The highest epoch it has seen.
     pub epoch: u8,
     /// The epoch of its last vote.
     pub last_vote: u8,
-    /// The epoch in which it is a candidate. 0 means that it is not.
+    /// The epoch in which it is a candidate, or 0 if none.
     pub candidate_epoch: u8,
-    /// The votes for it, for each shard.
+    /// Votes received, per shard.
     pub votes: [Option<Vote>; SHARDS],
-    /// The elections in each shard, as it knows them.
+    /// Its view of each shard's elections.
     pub elections: [Elections; SHARDS],
     /// The newest in-sync set that it has recorded. For a primary of the first shard, the newest that it has
     /// proposed.
-    pub recorded: InSync,
+    pub recorded: InSyncSet,
     /// For such a primary: the copies that it waits for, in addition to those in the pending set.
     pub waits_for: u8,
     /// The nodes that have recorded the pending set, one bit each.
@@ -113,20 +113,20 @@ pub struct Node {
     pub promised: u8,
 }
 
-/// All nodes, and the faults that were found.
+/// All nodes, and the violations found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct State {
+pub struct ElectionState {
     /// The nodes.
-    pub nodes: [Node; NODES],
+    pub nodes: [ModelNode; NODES],
     /// The copies that were elected, for each shard and epoch, one bit each.
     pub elected: [[u8; EPOCHS_MAX + 1]; SHARDS],
     /// The copies of the first shard that lack a saved write, one bit each.
     pub lacks: u8,
     /// Number of candidacies so far.
     pub candidacies: u8,
-    /// Number of changes of in-sync sets so far.
+    /// Number of in-sync set changes so far.
     pub changes: u8,
-    /// Number of times that a primary stepped down so far.
+    /// Number of primary step-downs so far.
     pub resigns: u8,
     /// True if a saved write was lost.
     pub lost: bool,
@@ -134,18 +134,18 @@ pub struct State {
     pub elected_twice: bool,
     /// True if an elected primary has voted.
     pub successor_voted: bool,
-    /// True if a voter has learned that its vote had no result.
+    /// True if a voter has learned that its candidate was not elected.
     pub withdrawn: bool,
     /// True if a candidate was elected after that.
     pub elected_after_vain_vote: bool,
 }
 
-impl State {
-    /// The first state: three primaries without an election, each with a replica in sync.
-    pub fn first() -> State {
-        let both = InSync { term: 0, version: 0, copies: 0b11 };
-        let node = |at: usize| Node {
-            role: if at < SHARDS { Role::Serves } else { Role::Follows },
+impl ElectionState {
+    /// The initial state: three unelected primaries, each with an in-sync replica.
+    pub fn initial() -> ElectionState {
+        let both = InSyncSet { term: 0, version: 0, copies: 0b11 };
+        let node = |at: usize| ModelNode {
+            role: if at < SHARDS { ShardRole::Serves } else { ShardRole::Follows },
             term: 0,
             epoch: 0,
             last_vote: 0,
@@ -157,7 +157,7 @@ impl State {
             recorded_by: 0,
             promised: 0,
         };
-        State {
+        ElectionState {
             nodes: std::array::from_fn(node),
             elected: [[0; EPOCHS_MAX + 1]; SHARDS],
             lacks: 0,
@@ -172,9 +172,8 @@ impl State {
         }
     }
 
-    /// The same state for two states that differ only in the order of the second and the third shard. These
-    /// shards behave in the same way.
-    pub(crate) fn canonical(self) -> State {
+    /// Canonicalizes the order of the second and third shards, which are symmetric.
+    pub(crate) fn canonical(self) -> ElectionState {
         let mut other = self;
         other.nodes.swap(1, 2);
         other.nodes.swap(4, 5);

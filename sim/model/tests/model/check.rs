@@ -8,11 +8,11 @@ use std::hash::Hash;
 
 use stateright::{Checker, Expectation, HasDiscoveries, Model};
 
-/// Longest sequence of states in which a fault must be found.
+/// Maximum trace length within which a fault must be found.
 const STATES_MAX: usize = 30;
 
-/// Checks every state within the bounds. No invariant may be broken, and each goal must be reached.
-pub(crate) fn holds<M>(name: &str, config: M, goals: &[&str])
+/// Checks every state within the bounds. All invariants must hold, and every goal must be reached.
+pub(crate) fn assert_holds<M>(name: &str, config: M, goals: &[&str])
 where
     M: Model + Send + Sync + 'static,
     M::State: Hash + Send + Sync + Clone + PartialEq + Debug,
@@ -32,15 +32,15 @@ where
             && let Some(path) = found.get(property.name)
         {
             let actions = path.clone().into_actions();
-            assert!(actions.is_empty(), "{name}: broken: {}\n{}", property.name, listed(&actions));
+            assert!(actions.is_empty(), "{name}: broken: {}\n{}", property.name, format_trace(&actions));
         }
     }
     let missed: Vec<_> = goals.iter().filter(|goal| !found.contains_key(**goal)).collect();
     assert!(missed.is_empty(), "{name}: never happened: {missed:?}");
 }
 
-/// Finds the shortest sequence of steps in which a fault breaks an invariant.
-pub(crate) fn breaks<M>(fault: impl Debug, config: M, invariant: &'static str)
+/// Finds the shortest trace in which a fault violates an invariant.
+pub(crate) fn assert_violates<M>(fault: impl Debug, config: M, invariant: &'static str)
 where
     M: Model + Clone + Send + Sync + 'static,
     M::State: Hash + Send + Sync + Clone + PartialEq + Debug,
@@ -49,8 +49,7 @@ where
     let began = Instant::now();
     let (mut shortest, mut states) = (None, 0);
     let mut depth = STATES_MAX;
-    // The checker returns one of the first sequences that it finds, not the shortest. So it runs again with a
-    // lower limit.
+    // The checker returns an early trace, not the shortest, so rerun it with a lower limit.
     while let Some(depth_max) = NonZeroUsize::new(depth) {
         let checker = config
             .clone()
@@ -71,10 +70,10 @@ where
         shortest.len(),
         began.elapsed().as_secs_f32()
     );
-    println!("{}", listed(&shortest));
+    println!("{}", format_trace(&shortest));
     assert!(!shortest.is_empty(), "{fault:?} was not found");
 }
 
-fn listed(actions: &[impl Debug]) -> String {
+fn format_trace(actions: &[impl Debug]) -> String {
     actions.iter().enumerate().map(|(at, action)| format!("    {:2}. {action:?}\n", at + 1)).collect()
 }

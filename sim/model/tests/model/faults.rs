@@ -1,8 +1,8 @@
-//! Breaks each rule. The checker must find the damage that the rule prevents.
+//! Breaks each rule in turn. The checker must find the violation that the rule prevents.
 
-use failover_model::config::{Config, Fault, Restart};
+use failover_model::config::{Config, ProtocolFault, RestartPolicy};
 
-use crate::check::breaks;
+use crate::check::assert_violates;
 
 const PRIMARY: &str = "one primary an epoch";
 const KEPT: &str = "a primary has what was saved";
@@ -14,14 +14,14 @@ const ALONE: &str = "only the newest answers alone";
 
 const TWO: Config = Config { writes: 2, isr_changes: 2, candidacies: 2, ..Config::QUIET };
 const THREE: Config = Config { copies: 3, ..TWO };
-const HISTORIES: Config = Config { restart: Restart::NewHistory, epochs: 5, ..TWO };
+const HISTORIES: Config = Config { restart: RestartPolicy::NewHistory, epochs: 5, ..TWO };
 
 /// One test for each fault.
 macro_rules! found {
     ($($name:ident: $fault:ident, $config:expr, $invariant:expr;)*) => {$(
         #[test]
         fn $name() {
-            breaks(Fault::$fault, $config.with(Fault::$fault), $invariant);
+            assert_violates(Fault::$fault, $config.with(Fault::$fault), $invariant);
         }
     )*};
 }

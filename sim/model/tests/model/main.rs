@@ -1,4 +1,4 @@
-//! Checks that the rules hold in every order of steps, and that every broken rule is found.
+//! Checks that the rules hold in every interleaving, and that every broken rule is detected.
 
 mod check;
 mod faults;

@@ -1,15 +1,15 @@
-//! Elections in three shards at the same time: with all rules, and with each rule broken.
+//! Concurrent elections in three shards: with all rules intact, and with each rule broken.
 
-use failover_model::shard_votes::{AFTER_VAIN_VOTE, Fault, KEPT, SUCCESSOR_VOTES, ShardVotes};
+use failover_model::shard_votes::{AFTER_VAIN_VOTE, ElectionFault, KEPT, SUCCESSOR_VOTES, ShardVotes};
 
-use crate::check::{breaks, holds};
+use crate::check::{assert_violates, assert_holds};
 
 const THREE_SHARDS: ShardVotes =
     ShardVotes { candidacies: 2, changes: 1, resigns: 0, lease: false, fault: None };
 
 #[test]
-fn voters_are_replaced() {
-    holds(
+fn holds_when_voters_are_replaced() {
+    assert_holds(
         "three shards, two candidacies",
         ShardVotes { resigns: 1, ..THREE_SHARDS },
         &[SUCCESSOR_VOTES, AFTER_VAIN_VOTE],
@@ -17,8 +17,8 @@ fn voters_are_replaced() {
 }
 
 #[test]
-fn voters_are_replaced_while_leases_run() {
-    holds(
+fn holds_when_voters_are_replaced_during_leases() {
+    assert_holds(
         "three shards, two candidacies, leases",
         ShardVotes { changes: 0, lease: true, ..THREE_SHARDS },
         &[SUCCESSOR_VOTES],
@@ -27,9 +27,9 @@ fn voters_are_replaced_while_leases_run() {
 
 #[test]
 #[cfg(feature = "deep")]
-fn deep_voters_are_replaced() {
+fn deep_holds_when_voters_are_replaced() {
     let model = ShardVotes { changes: 2, resigns: 1, ..THREE_SHARDS };
-    holds("three shards, two candidacies, two changes", model, &[SUCCESSOR_VOTES, AFTER_VAIN_VOTE]);
+    assert_holds("three shards, two candidacies, two changes", model, &[SUCCESSOR_VOTES, AFTER_VAIN_VOTE]);
 }
 
 /// One test for each fault.
@@ -37,7 +37,7 @@ macro_rules! found {
     ($($name:ident: $fault:ident, $model:expr, $invariant:expr;)*) => {$(
         #[test]
         fn $name() {
-            breaks(Fault::$fault, ShardVotes { fault: Some(Fault::$fault), ..$model }, $invariant);
+            assert_violates(Fault::$fault, ShardVotes { fault: Some(Fault::$fault), ..$model }, $invariant);
         }
     )*};
 }

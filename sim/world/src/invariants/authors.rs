@@ -1,26 +1,26 @@
-//! Checks the words in the document. Every word that was saved, or kept in a journal, is there once. No word
-//! was invented. The words of one author are in the order of typing.
+//! Checks the document's words. Every saved or journaled word appears exactly once, none is fabricated, and
+//! each author's words are in typing order.
 
 use std::collections::BTreeSet;
 
 use crate::authors::Authors;
 use crate::world::World;
 
-/// Checks the document that all windows and services have.
+/// Checks the document that all desktop apps and services converged on.
 pub(crate) fn check(world: &World, text: &str) {
-    match found(&world.authors.borrow(), text) {
+    match verify_words(&world.authors.borrow(), text) {
         Ok(words) => {
             for _ in 0..words {
                 world.count("words checked");
             }
         }
-        Err(why) => world.fault(format!("the document: {why}")),
+        Err(why) => world.report_failure(format!("the document: {why}")),
     }
 }
 
 /// Number of words in the document.
-fn found(authors: &Authors, text: &str) -> Result<usize, String> {
-    let words = Authors::words(text)?;
+fn verify_words(authors: &Authors, text: &str) -> Result<usize, String> {
+    let words = Authors::parse_words(text)?;
     let held: BTreeSet<(usize, usize)> = words.iter().copied().collect();
     if held.len() != words.len() {
         return Err(format!("a word is there twice: {text}"));

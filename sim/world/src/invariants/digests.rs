@@ -1,4 +1,4 @@
-//! No replica ever differs from its primary at the same offset of the log. Nodes compare their data in the
+//! A replica never differs from its primary at the same log offset. Nodes compare their data in the
 //! background.
 
 use std::sync::atomic::Ordering;
@@ -7,25 +7,25 @@ use cluster::node::Node;
 
 use crate::world::World;
 
-/// The comparisons of a node, as last seen.
+/// A node's last observed comparison results.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct DigestChecker {
     checked: u64,
     differed: u64,
 }
 
-impl Seen {
-    /// Reads the comparisons of a node.
-    pub(crate) fn look(&mut self, world: &World, name: &str, node: &Node) {
+impl DigestChecker {
+    /// Reads a node's comparison results.
+    pub(crate) fn observe(&mut self, world: &World, name: &str, node: &Node) {
         let digests = &node.replication.digests;
-        let now = Seen {
+        let now = DigestChecker {
             checked: digests.checked.load(Ordering::Relaxed),
             differed: digests.differed.load(Ordering::Relaxed),
         };
-        world.count_more("digests compared", now.checked - self.checked);
+        world.count_by("digests compared", now.checked - self.checked);
         if now.differed > self.differed {
             let differ = now.differed - self.differed;
-            world.fault(format!("{name}: {differ} slots differ from what its primary holds"));
+            world.report_failure(format!("{name}: {differ} slots differ from what its primary holds"));
         }
         *self = now;
     }

@@ -1,8 +1,8 @@
-//! Without faults, every word soon appears in every window, even if nothing is typed after it.
+//! Without faults, every word promptly reaches every desktop app, even if nothing is typed after it.
 //!
-//! A lost message is found when the next one of its author comes. So only the last message of an author shows
-//! a loss for good. Here every message is a last one: all authors type one word, and go on only when every
-//! window shows all of these words.
+//! A lost message is detected when its author's next one arrives, so only an author's last message can stay
+//! lost. Here every message is a last one: each author types one word, then waits until every app shows all
+//! of them.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -13,17 +13,16 @@ use crate::world::World;
 
 /// Number of rounds. In each, every author types a word.
 const ROUNDS: u32 = 40;
-/// Longest time for which a word may be missing in a window.
+/// Maximum time for a word to reach every app.
 const LAG_MAX: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(5);
 
-/// Makes all authors type in rounds, and checks their windows. Returns false if a word is missing in a
-/// window.
+/// Has all authors type in rounds and checks their apps. Returns false if any app is missing a word.
 pub(crate) async fn check(world: &Rc<World>) -> bool {
     for _ in 0..ROUNDS {
         world.round.set(world.round.get() + 1);
         let everybody_shows_all = async {
-            while !is_shown(world) {
+            while !is_round_visible(world) {
                 sleep(LOOK).await;
             }
         };
@@ -33,7 +32,7 @@ pub(crate) async fn check(world: &Rc<World>) -> bool {
                 let lacks: Vec<String> =
                     last_words(world).filter(|word| !text.contains(word.as_str())).collect();
                 if !lacks.is_empty() {
-                    world.fault(format!(
+                    world.report_failure(format!(
                         "{LAG_MAX:?} after they were typed {} does not show {lacks:?}",
                         desk.computer.name
                     ));
@@ -46,8 +45,8 @@ pub(crate) async fn check(world: &Rc<World>) -> bool {
     true
 }
 
-/// Returns true if every author has typed the word of this round, and all windows show all of these words.
-fn is_shown(world: &World) -> bool {
+/// Returns true if every author has typed this round's word and all apps show them all.
+fn is_round_visible(world: &World) -> bool {
     let round = world.round.get();
     world.desks.iter().all(|desk| {
         let text = desk.shown.borrow();
@@ -55,7 +54,7 @@ fn is_shown(world: &World) -> bool {
     })
 }
 
-/// The last word of each open window.
+/// The last word from each running app.
 fn last_words(world: &World) -> impl Iterator<Item = String> {
     world.desks.iter().map(|desk| desk.last_word.borrow().clone())
 }

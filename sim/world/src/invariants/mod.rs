@@ -1,22 +1,22 @@
-//! Invariants. Some of them must always hold, and others after all repairs.
+//! Invariants. Some must always hold, others only after all repairs.
 //!
 //! # Layout
 //!
-//! - [`saved`]: every saved write is in every copy. Nothing was invented or done twice.
-//! - [`equal`]: all copies of the document are the same.
-//! - [`lag`]: every word soon appears in every window, even if nothing is typed after it.
-//! - [`authors`]: every saved word is in the document. None was invented, and each author's words are in
+//! - [`saved`]: every saved write is in every copy. Nothing is fabricated or duplicated.
+//! - [`convergence`]: all copies of the document are the same.
+//! - [`lag`]: every word promptly reaches every app, even if nothing is typed after it.
+//! - [`authors`]: every saved word is in the document, none is fabricated, and each author's words are in
 //!   order.
-//! - [`memory`]: no process keeps data that nobody needs.
-//! - [`prefix`]: the logs of one shard have the same bytes.
+//! - [`memory`]: no process leaks data.
+//! - [`prefix`]: a shard's logs are byte-identical.
 //! - [`digests`]: replicas have the same data as their primaries.
-//! - [`epochs`]: epochs, votes and recorded in-sync sets never go back.
-//! - [`one_writer`]: there is one primary for each term, and one node for each slot.
+//! - [`epochs`]: epochs, votes and recorded in-sync sets never regress.
+//! - [`one_writer`]: one primary per term, and one node per slot.
 
 pub(crate) mod authors;
 pub(crate) mod digests;
 pub(crate) mod epochs;
-pub(crate) mod equal;
+pub(crate) mod convergence;
 pub(crate) mod lag;
 pub(crate) mod memory;
 pub(crate) mod one_writer;

@@ -1,17 +1,17 @@
-//! Two nodes of a shard have logs of the same range. If both logs exist from the beginning, they have the
-//! same bytes, up to the end of the shorter one.
+//! If two nodes in a shard both have a range's log from the beginning, the shorter log is a byte-for-byte
+//! prefix of the longer.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::form;
+use crate::bootstrap;
 use crate::world::World;
 
-/// Compares the logs that the nodes have shown.
+/// Compares the logs that the nodes have reported.
 pub(crate) async fn check(world: &Rc<World>) {
     let mut shards: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (number, machine) in world.machines.iter().enumerate() {
-        let shard = form::text(&machine.name, &["CLUSTER", "MYSHARDID"]).await.unwrap_or_default();
+        let shard = bootstrap::query_text(&machine.name, &["CLUSTER", "MYSHARDID"]).await.unwrap_or_default();
         shards.entry(shard).or_default().push(number);
     }
     for nodes in shards.values() {
@@ -33,10 +33,10 @@ fn compare(world: &World, a: usize, b: usize) {
             world.count("ranges compared");
         }
         if let Some(at) = (0..shorter).find(|&at| of_a[at] != of_b[at]) {
-            world.fault(format!("range {range}: the logs of {} and {} differ at {at}", a.name, b.name));
+            world.report_failure(format!("range {range}: the logs of {} and {} differ at {at}", a.name, b.name));
         } else if of_a.len() != of_b.len() {
             let (of_a, of_b) = (of_a.len(), of_b.len());
-            world.fault(format!("range {range}: {} has {of_a} bytes of log, {} has {of_b}", a.name, b.name));
+            world.report_failure(format!("range {range}: {} has {of_a} bytes of log, {} has {of_b}", a.name, b.name));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! After all repairs, every saved write is in every copy. Nothing was invented or done twice, and the writes
-//! of one author are in order.
+//! After all repairs, every saved write is in every copy. Nothing is fabricated or duplicated, and each
+//! author's writes are in order.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -8,9 +8,9 @@ use std::time::Duration;
 use shared::resp::value::Value;
 
 use crate::job;
-use crate::link::Link;
+use crate::link::NodeConnection;
 use crate::load::number;
-use crate::oracle::{Key, Kind};
+use crate::oracle::{Key, KeyKind};
 use crate::world::World;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -20,39 +20,39 @@ pub(crate) async fn check(world: &Rc<World>) {
     let keys: Vec<Key> = world.oracle.borrow().keys.values().cloned().collect();
     let mut found: Vec<Vec<(String, Value)>> = vec![Vec::new(); keys.len()];
     for machine in &world.machines {
-        let Ok(mut link) = Link::open(&machine.name, TIMEOUT).await else {
-            return world.fault(format!("{} takes no connection", machine.name));
+        let Ok(mut link) = NodeConnection::open(&machine.name, TIMEOUT).await else {
+            return world.report_failure(format!("{} takes no connection", machine.name));
         };
-        let _readonly = link.ask(&["READONLY"], TIMEOUT).await;
+        let _readonly = link.request(&["READONLY"], TIMEOUT).await;
         for (key, found) in keys.iter().zip(&mut found) {
             let words = match key.kind {
-                Kind::Register | Kind::Counter => vec!["GET", &key.name],
-                Kind::Stream | Kind::Job => vec!["XRANGE", &key.name, "-", "+"],
+                KeyKind::Register | KeyKind::Counter => vec!["GET", &key.name],
+                KeyKind::Stream | KeyKind::Job => vec!["XRANGE", &key.name, "-", "+"],
             };
-            let _selected = link.ask(&["SELECT", key.database], TIMEOUT).await;
-            match link.ask(&words, TIMEOUT).await {
+            let _selected = link.request(&["SELECT", key.database], TIMEOUT).await;
+            match link.request(&words, TIMEOUT).await {
                 Ok(Value::Error(error)) if error.code() == "MOVED" => {}
                 Ok(value) => {
-                    if let Some(writes) = entries(&value).filter(|_| key.kind == Kind::Job) {
-                        world.count_more("scripts checked", writes.len() as u64);
+                    if let Some(writes) = entries(&value).filter(|_| key.kind == KeyKind::Job) {
+                        world.count_by("scripts checked", writes.len() as u64);
                         if let Err(why) = job::check(&mut link, &key.name, writes).await {
-                            world.fault(format!("{}: {why}", machine.name));
+                            world.report_failure(format!("{}: {why}", machine.name));
                         }
                     }
                     found.push((machine.name.clone(), value));
                 }
-                Err(_) => return world.fault(format!("{} does not answer", machine.name)),
+                Err(_) => return world.report_failure(format!("{} does not answer", machine.name)),
             }
         }
     }
     for (key, found) in keys.iter().zip(found) {
         if found.len() < 2 {
-            world.fault(format!("{} is on {} nodes", key.name, found.len()));
+            world.report_failure(format!("{} is on {} nodes", key.name, found.len()));
         }
         for (node, value) in found {
             world.count("keys checked");
             if let Err(why) = check_key(key, &value) {
-                world.fault(format!("{node}: {why}"));
+                world.report_failure(format!("{node}: {why}"));
             }
         }
     }
@@ -60,9 +60,9 @@ pub(crate) async fn check(world: &Rc<World>) {
 
 fn check_key(key: &Key, value: &Value) -> Result<(), String> {
     match key.kind {
-        Kind::Register => check_register(key, key.last_saved(), number(value)),
-        Kind::Counter => check_counter(key, number(value)),
-        Kind::Stream | Kind::Job => check_stream(key, value),
+        KeyKind::Register => check_register(key, key.last_saved(), number(value)),
+        KeyKind::Counter => check_counter(key, number(value)),
+        KeyKind::Stream | KeyKind::Job => check_stream(key, value),
     }
 }
 
@@ -79,7 +79,7 @@ pub(crate) fn check_register(key: &Key, saved: u64, value: Option<u64>) -> Resul
     }
 }
 
-/// Checks a counter. It counts every saved write, and none that was not sent.
+/// Checks a counter. It must include every saved write, and none that was never sent.
 fn check_counter(key: &Key, value: Option<u64>) -> Result<(), String> {
     let least = key.saved.len() as u64;
     let most = least + (key.answered.len() + key.unknown.len()) as u64;
@@ -94,8 +94,8 @@ fn entries(value: &Value) -> Option<Vec<u64>> {
     value.elements()?.iter().map(|entry| number(entry.elements()?.get(1)?.elements()?.get(1)?)).collect()
 }
 
-/// Checks a stream. It has every saved entry once, and no entry that was not sent. Answered entries are in
-/// order.
+/// Checks a stream. It must have every saved entry exactly once, no unsent entries, and acknowledged entries
+/// in order.
 fn check_stream(key: &Key, value: &Value) -> Result<(), String> {
     let numbers = entries(value).ok_or_else(|| format!("{} is no stream of numbers: {value:?}", key.name))?;
     let held: BTreeSet<u64> = numbers.iter().copied().collect();

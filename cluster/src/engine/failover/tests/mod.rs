@@ -1,9 +1,9 @@
-//! Tests of failover: the engine against its invariants, on a simulated network and simulated disks. Each run
-//! can be repeated with its seed.
+//! Failover tests, checking the engine's invariants on a simulated network and disks. Each run is
+//! reproducible from its seed.
 
 mod random;
 mod scaling;
-mod scenes;
+mod scenarios;
 mod shard_votes;
 mod shards;
 mod transfers;

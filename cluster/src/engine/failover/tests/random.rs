@@ -1,14 +1,14 @@
-//! Random faults. No saved write is ever lost. When the faults are over, every shard serves, and its copies
-//! are equal.
+//! Random fault injection. No saved write is ever lost, and once the faults stop, every shard serves and its
+//! copies converge.
 
 use proptest::prelude::*;
 use rustidocs_runtime::testing::cases;
 
 use super::shards::Shards;
 
-/// A fault, or an order of an administrator.
+/// A fault or an admin command.
 #[derive(Debug, Clone, Copy)]
-enum Trouble {
+enum Disruption {
     Crash,
     Wipe,
     Silence,
@@ -20,48 +20,48 @@ enum Trouble {
     Calm,
 }
 
-fn troubles() -> impl Strategy<Value = Vec<(usize, Trouble, u64)>> {
+fn disruptions() -> impl Strategy<Value = Vec<(usize, Disruption, u64)>> {
     let kinds = prop_oneof![
-        3 => Just(Trouble::Crash),
-        1 => Just(Trouble::Wipe),
-        3 => Just(Trouble::Silence),
-        2 => (0..10_usize).prop_map(Trouble::Block),
-        2 => Just(Trouble::Stall),
-        1 => Just(Trouble::HandOver),
-        1 => Just(Trouble::Force),
-        4 => (0..10_usize).prop_map(Trouble::Move),
-        2 => Just(Trouble::Calm),
+        3 => Just(Disruption::Crash),
+        1 => Just(Disruption::Wipe),
+        3 => Just(Disruption::Silence),
+        2 => (0..10_usize).prop_map(Disruption::Block),
+        2 => Just(Disruption::Stall),
+        1 => Just(Disruption::HandOver),
+        1 => Just(Disruption::Force),
+        4 => (0..10_usize).prop_map(Disruption::Move),
+        2 => Just(Disruption::Calm),
     ];
     prop::collection::vec((0..10_usize, kinds, 0..3_000_u64), 1..14)
 }
 
-fn happen(shards: &mut Shards, node: usize, trouble: Trouble, wiped: &mut Vec<usize>) {
+fn inject(shards: &mut Shards, node: usize, trouble: Disruption, wiped: &mut Vec<usize>) {
     match trouble {
-        Trouble::Crash => shards.crash(node),
-        // If the last copy in sync is wiped, data is lost. That is more than a single fault.
-        Trouble::Wipe if shards.copies_in_sync(node) > 1 && !wiped.contains(&(node % shards.count)) => {
+        Disruption::Crash => shards.crash(node),
+        // Wiping the last in-sync copy would lose data, and counts as more than a single fault.
+        Disruption::Wipe if shards.copies_in_sync(node) > 1 && !wiped.contains(&(node % shards.count)) => {
             wiped.push(node % shards.count);
             shards.wipe(node);
         }
-        Trouble::Wipe => {}
-        Trouble::Silence => shards.network.silent[node] = !shards.network.silent[node],
-        Trouble::Block(other) => {
+        Disruption::Wipe => {}
+        Disruption::Silence => shards.network.silent[node] = !shards.network.silent[node],
+        Disruption::Block(other) => {
             let pair = (node, other % shards.nodes());
             if !shards.network.blocked.remove(&pair) {
                 shards.network.blocked.insert(pair);
             }
         }
-        Trouble::Stall => shards.stall(node, true),
-        Trouble::HandOver | Trouble::Force => {
+        Disruption::Stall => shards.stall(node, true),
+        Disruption::HandOver | Disruption::Force => {
             let mode = match trouble {
-                Trouble::HandOver => crate::engine::failover::handover::FailoverMode::HandOver,
+                Disruption::HandOver => crate::engine::failover::handover::FailoverMode::HandOver,
                 _ => crate::engine::failover::handover::FailoverMode::Force,
             };
-            // An order that makes no sense now is refused.
-            let _ = shards.network.order(node, |engine, now, rng| engine.fail_over(mode, now, rng));
+            // A command that does not apply right now is rejected.
+            let _ = shards.network.execute(node, |engine, now, rng| engine.fail_over(mode, now, rng));
         }
-        Trouble::Move(target) => shards.begin_move(target % shards.nodes()),
-        Trouble::Calm => {
+        Disruption::Move(target) => shards.begin_move(target % shards.nodes()),
+        Disruption::Calm => {
             shards.network.silent.fill(false);
             shards.network.blocked.clear();
             (0..shards.nodes()).for_each(|node| shards.stall(node, false));
@@ -69,26 +69,26 @@ fn happen(shards: &mut Shards, node: usize, trouble: Trouble, wiped: &mut Vec<us
     }
 }
 
-fn survives(replicas_each: usize, seed: u64, troubles: &[(usize, Trouble, u64)]) {
-    survive(Shards::new(replicas_each, seed), seed, troubles);
+fn assert_survives(replicas_each: usize, seed: u64, troubles: &[(usize, Disruption, u64)]) {
+    run_with_disruptions(Shards::new(replicas_each, seed), seed, troubles);
 }
 
-fn survive(mut shards: Shards, seed: u64, troubles: &[(usize, Trouble, u64)]) {
+fn run_with_disruptions(mut shards: Shards, seed: u64, troubles: &[(usize, Disruption, u64)]) {
     let mut wiped = Vec::new();
     for &(node, trouble, ms) in troubles {
         let node = node % shards.nodes();
-        happen(&mut shards, node, trouble, &mut wiped);
+        inject(&mut shards, node, trouble, &mut wiped);
         let end = shards.network.now + ms;
         while shards.network.now < end {
             let writer = shards.rng.below(shards.nodes() as u64) as usize;
             shards.write(writer);
-            (0..shards.nodes()).for_each(|node| shards.write_moving(node));
+            (0..shards.nodes()).for_each(|node| shards.write_to_moving_slots(node));
             shards.step();
         }
     }
-    happen(&mut shards, 0, Trouble::Calm, &mut wiped);
+    inject(&mut shards, 0, Disruption::Calm, &mut wiped);
     let healed = shards.run_until(60_000, |shards| shards.all_in_sync() && shards.all_moved());
-    assert!(healed, "seed {seed}: not healed\n{}", shards.picture());
+    assert!(healed, "seed {seed}: not healed\n{}", shards.dump_state());
     for (&shard, saved) in &shards.saved {
         let primary = shards.primary(shard).unwrap();
         assert!(shards.log(primary).starts_with(saved));
@@ -100,13 +100,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(10, 200), ..ProptestConfig::default() })]
 
     #[test]
-    fn two_copies_lose_nothing_that_was_saved(seed: u64, troubles in troubles()) {
-        survives(1, seed, &troubles);
+    fn two_copies_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+        assert_survives(1, seed, &troubles);
     }
 
     #[test]
-    fn three_copies_lose_nothing_that_was_saved(seed: u64, troubles in troubles()) {
-        survives(2, seed, &troubles);
+    fn three_copies_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+        assert_survives(2, seed, &troubles);
     }
 }
 
@@ -115,15 +115,15 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(4, 80), ..ProptestConfig::default() })]
 
     #[test]
-    fn five_shards_lose_nothing_that_was_saved(seed: u64, troubles in troubles()) {
-        survive(Shards::of(5, 1, seed), seed, &troubles);
+    fn five_shards_lose_no_saved_writes(seed: u64, troubles in disruptions()) {
+        run_with_disruptions(Shards::with_count(5, 1, seed), seed, &troubles);
     }
 }
 
-/// Two candidates got one vote each, in an epoch above the primary's, and neither was elected. After that no
-/// voter promised anything to the primary.
+/// Two candidates got one vote each, in an epoch above the primary's, and neither won. No voter would then
+/// grant the primary a promise.
 #[test]
-fn votes_that_elected_nobody_leave_no_primary_without_voters() {
+fn split_vote_does_not_leave_primary_without_voters() {
     use Trouble::{Block, Calm, Force, HandOver, Silence, Stall, Wipe};
     let troubles = [
         (4, Silence, 1_696),
@@ -140,20 +140,20 @@ fn votes_that_elected_nobody_leave_no_primary_without_voters() {
         (4, Calm, 1_116),
         (2, Stall, 277),
     ];
-    survives(2, 7_760_800_717_706_299_975, &troubles);
+    assert_survives(2, 7_760_800_717_706_299_975, &troubles);
 }
 
-/// The primary put its replica into the in-sync set, and then lost its folder. The voters had heard of the
-/// set, but the replica had not.
+/// The primary added its replica to the in-sync set and then lost its data directory. The voters had received
+/// the set, but the replica had not.
 #[test]
-fn a_replica_that_does_not_know_that_it_is_in_sync_is_told_so_by_the_voters() {
-    survives(1, 10_890_187_948_589_909_665, &[(0, Trouble::Wipe, 508)]);
+fn replica_learns_it_is_in_sync_from_voters() {
+    assert_survives(1, 10_890_187_948_589_909_665, &[(0, Disruption::Wipe, 508)]);
 }
 
-/// A replica was elected after its primary had given slots away. It had heard the heartbeats without these
-/// slots, but not that they were given. So it owned them without knowing it.
+/// A replica was elected after its primary had handed off slots. It had seen heartbeats without those slots
+/// but not the transfer, so it owned them unknowingly.
 #[test]
-fn who_is_elected_before_it_heard_of_a_transfer_has_the_slots() {
+fn replica_elected_before_learning_of_transfer_owns_slots() {
     use Trouble::{Calm, Crash, Force, Move, Silence, Stall};
     let troubles = [
         (1, Stall, 2_769),
@@ -165,13 +165,13 @@ fn who_is_elected_before_it_heard_of_a_transfer_has_the_slots() {
         (2, Force, 704),
         (5, Move(0), 2_467),
     ];
-    survives(2, 207, &troubles);
+    assert_survives(2, 207, &troubles);
 }
 
-/// Unsaved writes were copied to another shard with slots that were moving, and saved there. Then the old
-/// primary was lost with these writes, and the slots stayed in its shard.
+/// Unsaved writes were copied to another shard during a slot transfer, and saved there. The old primary was
+/// then lost along with those writes, and the slots stayed in its shard.
 #[test]
-fn what_is_saved_where_slots_never_came_to_be_was_not_called_saved() {
+fn writes_copied_by_aborted_transfer_do_not_count_as_saved() {
     use Trouble::{Block, Crash, HandOver, Move, Silence, Wipe};
     let troubles = [
         (0, Block(4), 281),
@@ -183,23 +183,23 @@ fn what_is_saved_where_slots_never_came_to_be_was_not_called_saved() {
         (3, Silence, 181),
         (0, Crash, 1_181),
     ];
-    survives(1, 28_851_628_858_222_025, &troubles);
+    assert_survives(1, 28_851_628_858_222_025, &troubles);
 }
 
-/// A node was asked about slots that it had never taken. It believed that an earlier owner had them, and
-/// answered with that.
+/// A node was queried about slots it had never taken, and replied with the earlier owner that it thought
+/// still had them.
 #[test]
-fn who_never_took_slots_says_so_whomever_it_believes_to_have_them() {
+fn target_denies_taking_slots_regardless_of_presumed_owner() {
     use Trouble::{Crash, Move, Silence};
     let troubles =
         [(3, Move(0), 2_949), (2, Crash, 81), (6, Move(5), 838), (4, Silence, 1_352), (1, Move(4), 271)];
-    survives(2, 482, &troubles);
+    assert_survives(2, 482, &troubles);
 }
 
-/// A primary voted for a candidate, and then its successor did so in the same epoch. The candidate counted
-/// the same vote twice and became primary, while the old primary had the promise of the only other voter.
+/// A primary and then its successor voted for a candidate in the same epoch. The candidate counted that vote
+/// twice and became primary, while the old primary held a promise from the only other voter.
 #[test]
-fn the_vote_of_a_shard_counts_once_when_its_primary_changes() {
+fn shard_vote_counts_once_across_primary_change() {
     use Trouble::{Calm, Crash, Silence, Stall, Wipe};
     let troubles = [
         (1, Stall, 241),
@@ -213,15 +213,15 @@ fn the_vote_of_a_shard_counts_once_when_its_primary_changes() {
         (0, Silence, 841),
         (8, Wipe, 1_681),
     ];
-    survives(1, 2_537_016_398_951_294_419, &troubles);
+    assert_survives(1, 2_537_016_398_951_294_419, &troubles);
 }
 
-/// Copies of two shards became candidates at once. The voter for both could not be counted with the old
-/// primary of either. So both elections failed again and again.
+/// Copies in two shards became candidates simultaneously. The node that voted for both could not be counted
+/// with either old primary, so both elections kept failing.
 #[test]
-fn candidates_of_two_shards_let_each_other_be_elected() {
+fn concurrent_elections_in_two_shards_do_not_livelock() {
     use Trouble::{Crash, Silence, Stall};
     let troubles =
         [(0, Stall, 2_521), (7, Silence, 141), (4, Silence, 2_321), (0, Crash, 1_281), (2, Crash, 941)];
-    survives(1, 10_504_511_811_744_227_602, &troubles);
+    assert_survives(1, 10_504_511_811_744_227_602, &troubles);
 }

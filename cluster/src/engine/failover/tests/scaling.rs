@@ -1,5 +1,5 @@
-//! The cost of gossip and failover as a cluster grows. With `--nocapture`, these tests print the rows of the
-//! table in `docs/SCALING.md`. Clusters of 50 and 100 nodes are part of a deep run only.
+//! The cost of gossip and failover as a cluster grows. With `--nocapture`, these tests print the table rows
+//! for `docs/SCALING.md`. The 50- and 100-node clusters are only tested in deep runs.
 
 use rustidocs_runtime::testing::cases;
 
@@ -7,18 +7,18 @@ use super::shards::Shards;
 use crate::engine::tests::traffic::Traffic;
 
 const SEED: u64 = 1;
-/// The primary that is killed. Node 0 is special, because it has met all others.
+/// The primary to kill. Node 0 is special, because it met all the others.
 const VICTIM: usize = 1;
-/// Time for which messages still count after all nodes know the new primary, milliseconds.
+/// Time to keep counting messages after all nodes know the new primary, in milliseconds.
 const AFTERMATH_MS: u64 = 1_000;
 
 #[test]
-fn gossip_and_failover_stay_within_bounds_at_a_node_timeout_of_3_s() {
+fn gossip_and_failover_scale_with_3s_node_timeout() {
     measure_all(3_000);
 }
 
 #[test]
-fn gossip_and_failover_stay_within_bounds_at_a_node_timeout_of_15_s() {
+fn gossip_and_failover_scale_with_15s_node_timeout() {
     measure_all(15_000);
 }
 
@@ -26,45 +26,45 @@ fn measure_all(timeout_ms: u64) {
     println!("seed {SEED}; messages, kB and saves are averages for one node");
     println!("| nodes | timeout | forming | saves | messages/s | kB/s | failover | busiest second | saves |");
     for &nodes in cases(&[10][..], &[10, 50, 100]) {
-        let run = Run::measure(nodes, timeout_ms);
+        let run = Measurement::measure(nodes, timeout_ms);
         run.print();
         run.check();
     }
 }
 
-/// The figures of one cluster, in which each primary has one replica.
-struct Run {
+/// Measurements for a cluster with one replica per primary.
+struct Measurement {
     nodes: u64,
     timeout_ms: u64,
-    /// Time from the first meeting until all nodes know each other and all replicas are in sync.
+    /// Time from the first MEET until all nodes know each other and all replicas are in sync.
     forming_ms: u64,
     forming: Traffic,
-    /// The traffic of one node timeout at rest.
+    /// Idle traffic over one node timeout.
     rest: Traffic,
     /// Time from the kill until the replica serves with a lease, and all nodes know that it has the slots.
     failover_ms: u64,
     failover: Traffic,
 }
 
-impl Run {
-    fn measure(nodes: usize, timeout_ms: u64) -> Run {
-        let mut shards = Shards::apart(nodes / 2, 1, SEED);
+impl Measurement {
+    fn measure(nodes: usize, timeout_ms: u64) -> Measurement {
+        let mut shards = Shards::unconnected(nodes / 2, 1, SEED);
         for node in 0..nodes {
             shards.network.configure(node, |settings| settings.node_timeout_ms = timeout_ms);
         }
-        let (forming_ms, forming) = counted(&mut shards, |shards| {
-            shards.form(SEED);
+        let (forming_ms, forming) = measure_phase(&mut shards, |shards| {
+            shards.form_cluster(SEED);
             let agreed = shards.run_until(10 * timeout_ms, |shards| shards.network.all_agree());
             assert!(agreed, "seed {SEED}: {nodes} nodes do not agree");
         });
         shards.network.run(timeout_ms / 2);
-        let (_, rest) = counted(&mut shards, |shards| shards.network.run(timeout_ms));
-        let (ms, failover) = counted(&mut shards, |shards| {
+        let (_, rest) = measure_phase(&mut shards, |shards| shards.network.run(timeout_ms));
+        let (ms, failover) = measure_phase(&mut shards, |shards| {
             fail_over(shards, timeout_ms);
             shards.run(AFTERMATH_MS);
         });
         let failover_ms = ms - AFTERMATH_MS;
-        Run { nodes: nodes as u64, timeout_ms, forming_ms, forming, rest, failover_ms, failover }
+        Measurement { nodes: nodes as u64, timeout_ms, forming_ms, forming, rest, failover_ms, failover }
     }
 
     fn print(&self) {
@@ -85,12 +85,12 @@ impl Run {
     }
 
     fn check(&self) {
-        let Run { nodes, timeout_ms, rest, failover, .. } = self;
+        let Measurement { nodes, timeout_ms, rest, failover, .. } = self;
         let (pairs, run) = (nodes * nodes, format!("seed {SEED}, {nodes} nodes"));
         assert!(self.forming_ms <= 2 * timeout_ms, "{run}: forming is slow");
         assert!(self.forming.saves <= 3 * pairs, "{run}: too many saves while forming");
-        // In a node timeout, primaries ping each other four times, and all other pairs twice. Each node adds
-        // a random ping a second. Every ping has a pong.
+        // Per node timeout, primaries ping each other four times, and all other pairs twice. Each node also
+        // sends one random ping per second. Every ping gets a pong.
         assert!(rest.messages <= 5 * pairs + 2 * nodes * timeout_ms / 1_000, "{run}: too much gossip");
         assert!(rest.messages >= 2 * pairs, "{run}: too little gossip to be true");
         assert!(rest.bytes <= rest.messages * (2_400 + 5 * nodes), "{run}: packets are too long");
@@ -102,7 +102,7 @@ impl Run {
 }
 
 /// Runs one phase. Returns its duration in milliseconds, and its traffic.
-fn counted(shards: &mut Shards, phase: impl FnOnce(&mut Shards)) -> (u64, Traffic) {
+fn measure_phase(shards: &mut Shards, phase: impl FnOnce(&mut Shards)) -> (u64, Traffic) {
     let start = shards.network.now;
     shards.network.traffic = Some(Traffic::default());
     phase(shards);
@@ -113,11 +113,11 @@ fn counted(shards: &mut Shards, phase: impl FnOnce(&mut Shards)) -> (u64, Traffi
 fn fail_over(shards: &mut Shards, timeout_ms: u64) {
     let successor = VICTIM + shards.count;
     shards.network.silent[VICTIM] = true;
-    shards.network.cut(VICTIM);
+    shards.network.cut_links(VICTIM);
     let is_over = |shards: &Shards| {
         let (network, engine) = (&shards.network, &shards.network.engines[successor]);
         let leased = engine.leased_until().is_some_and(|until| until > shards.now());
         engine.may_serve() && leased && network.all_up() && network.all_agree()
     };
-    assert!(shards.run_until(5 * timeout_ms, is_over), "seed {SEED}: {}", shards.picture());
+    assert!(shards.run_until(5 * timeout_ms, is_over), "seed {SEED}: {}", shards.dump_state());
 }

@@ -8,16 +8,16 @@ use rustidocs_runtime::rng::Rng;
 use shared::epoch::Epoch;
 use shared::node_id::NodeId;
 
-use super::transfers::Moving;
+use super::transfers::MovingSlots;
 use crate::engine::Effect;
-use crate::engine::failover::{Follower, LogStatus};
+use crate::engine::failover::{ConnectedReplica, LogStatus};
 use crate::engine::tests::network::Network;
 use crate::topology::{CopyId, Moment, ShardId};
 
-/// Duration of one step, milliseconds.
+/// Step duration in milliseconds.
 pub(super) const STEP_MS: u64 = 20;
 
-/// The log of a node, and what the node knows of its replicas' logs.
+/// A node's log, and its view of its replicas' logs.
 #[derive(Debug, Clone)]
 struct Disk {
     store: StoreId,
@@ -26,19 +26,19 @@ struct Disk {
     synced: usize,
     /// The primary and term that it streams from.
     link: Option<(usize, Epoch)>,
-    /// Number of entries that each replica has acknowledged on its present link.
+    /// Entries acknowledged by each replica on its current link.
     acked: BTreeMap<usize, usize>,
-    /// Number of entries that a replica needs to be level.
+    /// Number of entries a replica needs to be up to date.
     floor: usize,
     /// The disk syncs nothing, so the node acknowledges nothing new.
     stalled: bool,
     stalled_ms: u64,
-    /// The disk takes no more writes.
+    /// The disk rejects writes.
     failed: bool,
 }
 
-/// A cluster of some shards. The first nodes are their primaries at the beginning, and the others are their
-/// replicas in turn.
+/// A simulated cluster. The first nodes start as primaries, and the rest are assigned round-robin as
+/// replicas.
 pub(super) struct Shards {
     pub(super) count: usize,
     pub(super) network: Network,
@@ -46,7 +46,7 @@ pub(super) struct Shards {
     disks: Vec<Disk>,
     stores: u8,
     written: u32,
-    /// The writes that clients of each shard were told are saved, in order.
+    /// Writes reported to clients as saved, per shard and in order.
     pub(super) saved: BTreeMap<ShardId, Vec<u32>>,
     /// The node that became primary in each term.
     elected: BTreeMap<(ShardId, Epoch), NodeId>,
@@ -54,26 +54,26 @@ pub(super) struct Shards {
     epochs: Vec<(Epoch, Epoch)>,
     /// True if an administrator has accepted the loss of saved writes.
     pub(super) taken_over: bool,
-    /// The slots that move between shards.
-    pub(super) moving: Moving,
-    /// Number of starts of each node.
+    /// Slots being transferred between shards.
+    pub(super) moving: MovingSlots,
+    /// Start count per node.
     pub(super) starts: Vec<u64>,
 }
 
 impl Shards {
     /// Three shards.
     pub(super) fn new(replicas_each: usize, seed: u64) -> Shards {
-        Shards::of(3, replicas_each, seed)
+        Shards::with_count(3, replicas_each, seed)
     }
 
-    pub(super) fn of(count: usize, replicas_each: usize, seed: u64) -> Shards {
-        let mut shards = Shards::apart(count, replicas_each, seed);
-        shards.form(seed);
+    pub(super) fn with_count(count: usize, replicas_each: usize, seed: u64) -> Shards {
+        let mut shards = Shards::unconnected(count, replicas_each, seed);
+        shards.form_cluster(seed);
         shards
     }
 
     /// Nodes that have not met yet.
-    pub(super) fn apart(count: usize, replicas_each: usize, seed: u64) -> Shards {
+    pub(super) fn unconnected(count: usize, replicas_each: usize, seed: u64) -> Shards {
         let nodes = count + count * replicas_each;
         let mut network = Network::new(nodes, seed);
         let disks: Vec<Disk> = (0..nodes as u8).map(disk).collect();
@@ -88,7 +88,7 @@ impl Shards {
             elected: BTreeMap::new(),
             epochs: vec![(Epoch(0), Epoch(0)); nodes],
             taken_over: false,
-            moving: Moving::default(),
+            moving: MovingSlots::default(),
             starts: vec![0; nodes],
         };
         std::mem::swap(&mut shards.network, &mut network);
@@ -99,18 +99,18 @@ impl Shards {
         shards
     }
 
-    /// Shares the slots, lets the nodes meet, and waits until all replicas are in sync.
-    pub(super) fn form(&mut self, seed: u64) {
+    /// Distributes the slots, connects the nodes, and waits until all replicas are in sync.
+    pub(super) fn form_cluster(&mut self, seed: u64) {
         let limit_ms = 20 * self.network.engines[0].settings().node_timeout_ms;
-        self.network.share_slots_of(self.count);
+        self.network.distribute_slots_among(self.count);
         self.network.meet_all();
         assert!(self.network.run_until(limit_ms, Network::all_up), "seed {seed}: the cluster did not form");
         for replica in self.count..self.nodes() {
             let primary = self.network.id(replica % self.count);
             self.network
-                .order(replica, |engine, now, rng| engine.replicate(primary, true, now, rng).unwrap());
+                .execute(replica, |engine, now, rng| engine.replicate(primary, true, now, rng).unwrap());
         }
-        assert!(self.run_until(limit_ms, Shards::all_in_sync), "seed {seed}: {}", self.picture());
+        assert!(self.run_until(limit_ms, Shards::all_in_sync), "seed {seed}: {}", self.dump_state());
     }
 
     pub(super) fn nodes(&self) -> usize {
@@ -125,8 +125,7 @@ impl Shards {
         self.network.engines[node].topology().me().shard
     }
 
-    /// The primary with the newest term of a shard, if it serves. Older ones may still call themselves
-    /// primary.
+    /// A shard's highest-term primary, if it is serving. Older ones may still consider themselves primary.
     pub(super) fn primary(&self, shard: ShardId) -> Option<usize> {
         let newest = self.elected.keys().filter(|(of, _)| *of == shard).map(|(_, term)| *term).max();
         let serves = |node: &usize| {
@@ -136,11 +135,11 @@ impl Shards {
         (0..self.nodes()).find(serves)
     }
 
-    /// Number of copies in sync in a node's shard, as its serving primary says.
+    /// Number of in-sync copies in a node's shard, according to its serving primary.
     pub(super) fn copies_in_sync(&self, node: usize) -> usize {
         let primary = self.primary(self.shard(node));
         primary
-            .and_then(|primary| self.network.engines[primary].in_sync_to_show())
+            .and_then(|primary| self.network.engines[primary].in_sync_summary())
             .map_or(0, |(_, copies)| copies)
     }
 
@@ -155,11 +154,11 @@ impl Shards {
     /// True if every shard has one serving primary, and all copies are in sync and equal.
     pub(super) fn all_in_sync(&self) -> bool {
         let copies = self.nodes() / self.count;
-        (0..self.nodes()).all(|node| self.network.engines[node].up())
+        (0..self.nodes()).all(|node| self.network.engines[node].is_up())
             && (0..self.count).all(|first| {
                 let shard = self.shard(first);
                 let Some(primary) = self.primary(shard) else { return false };
-                let in_sync = self.network.engines[primary].in_sync_to_show();
+                let in_sync = self.network.engines[primary].in_sync_summary();
                 let same = |node: usize| {
                     self.shard(node) != shard || self.disks[node].log == self.disks[primary].log
                 };
@@ -182,7 +181,7 @@ impl Shards {
         self.run_until(ms, |_| false);
     }
 
-    /// Lets some time pass: streams, syncs and acknowledges logs, and checks the invariants.
+    /// Advances time: streams, syncs and acknowledges logs, and checks the invariants.
     pub(super) fn step(&mut self) {
         self.network.run(STEP_MS);
         self.perform_moves();
@@ -199,16 +198,16 @@ impl Shards {
         }
         for node in 0..self.nodes() {
             self.network.logs[node] = self.status(node);
-            self.answer(node);
+            self.report_saved(node);
         }
         self.drive_moves();
         self.check();
     }
 
-    /// Writes to a node, if it serves.
+    /// Writes to a node, if it is serving.
     pub(super) fn write(&mut self, node: usize) {
         let engine = &self.network.engines[node];
-        let serves = engine.may_serve() && engine.up() && !self.network.silent[node];
+        let serves = engine.may_serve() && engine.is_up() && !self.network.silent[node];
         if serves {
             self.written += 1;
             self.disks[node].log.push(self.written);
@@ -223,25 +222,25 @@ impl Shards {
             self.step();
         }
         let saved = |shards: &Shards| shards.saved.get(&shard).map_or(0, Vec::len) >= count;
-        assert!(self.run_until(5_000, saved), "{}", self.picture());
+        assert!(self.run_until(5_000, saved), "{}", self.dump_state());
     }
 
-    /// Kills the process of a node and starts it again. Entries that were not synced are lost.
+    /// Kills and restarts a node. Unsynced entries are lost.
     pub(super) fn crash(&mut self, node: usize) {
         let disk = &mut self.disks[node];
         disk.log.truncate(disk.synced);
         self.start(node);
     }
 
-    /// Removes the folder of a node.
+    /// Deletes a node's data directory.
     pub(super) fn wipe(&mut self, node: usize) {
         self.stores += 1;
         self.disks[node] = disk(self.stores);
         self.start(node);
     }
 
-    /// Restarts a node with an old copy of its folder, which lacks some synced entries.
-    pub(super) fn set_back(&mut self, node: usize, entries: usize) {
+    /// Restarts a node from an old copy of its directory that lacks some synced entries.
+    pub(super) fn roll_back(&mut self, node: usize, entries: usize) {
         let disk = &mut self.disks[node];
         disk.log.truncate(disk.log.len().saturating_sub(entries));
         disk.synced = disk.log.len();
@@ -267,7 +266,7 @@ impl Shards {
     }
 
     fn cut_links(&mut self, node: usize) {
-        self.forget_told(node);
+        self.clear_sent_slots(node);
         for disk in &mut self.disks {
             disk.acked.remove(&node);
             disk.link = disk.link.filter(|(primary, _)| *primary != node);
@@ -282,7 +281,7 @@ impl Shards {
                     self.disks[node].link = None;
                     self.disks[node].floor = self.disks[node].log.len();
                     self.cut_links(node);
-                    self.network.order(node, |engine, _, _| engine.promoted());
+                    self.network.execute(node, |engine, _, _| engine.mark_promoted());
                 }
                 Effect::Follow => {
                     self.disks[node].link = None;
@@ -293,7 +292,7 @@ impl Shards {
         }
     }
 
-    pub(super) fn reach(&self, from: usize, to: usize) -> bool {
+    pub(super) fn can_reach(&self, from: usize, to: usize) -> bool {
         !self.network.silent[from] && !self.network.silent[to] && !self.network.blocked.contains(&(from, to))
     }
 
@@ -304,7 +303,7 @@ impl Shards {
             return;
         };
         let Some(from) = (0..self.nodes()).find(|&other| self.network.id(other) == primary) else { return };
-        if !self.reach(from, node) || !self.reach(node, from) {
+        if !self.can_reach(from, node) || !self.can_reach(node, from) {
             self.disks[from].acked.remove(&node);
             self.disks[node].link = None;
             return;
@@ -318,23 +317,23 @@ impl Shards {
             let (mine, theirs) = (&self.disks[node].log, &self.disks[from].log);
             let shared = mine.iter().zip(theirs).take_while(|(a, b)| a == b).count();
             if shared < mine.len() && !self.network.engines[node].may_replace(term) {
-                self.network.order(node, |engine, now, rng| engine.primary_has_less(now, rng));
+                self.network.execute(node, |engine, now, rng| engine.handle_primary_behind(now, rng));
                 let copy = CopyId { node: self.network.id(node), store: self.disks[node].store };
                 let log_term = self.network.engines[node].log_term().unwrap();
-                self.network.order(from, |engine, now, _| engine.replica_has_more(copy, log_term, now));
+                self.network.execute(from, |engine, now, _| engine.handle_replica_ahead(copy, log_term, now));
                 return;
             }
             let disk = &mut self.disks[node];
             disk.log.truncate(shared);
             disk.synced = disk.synced.min(shared);
             disk.link = Some((from, term));
-            self.network.order(node, |engine, _, _| engine.in_sync_with(term));
+            self.network.execute(node, |engine, _, _| engine.mark_in_sync(term));
             self.disks[from].acked.remove(&node);
-            self.forget_told(node);
-            self.tell_shard(from, node);
+            self.clear_sent_slots(node);
+            self.send_shard_slots(from, node);
         }
         if self.rng.below(4) > 0 {
-            self.tell_shard(from, node);
+            self.send_shard_slots(from, node);
         }
         let (have, there) = (self.disks[node].log.len(), self.disks[from].log.len());
         let more = (there - have).min(self.rng.below(4) as usize);
@@ -342,11 +341,11 @@ impl Shards {
         self.disks[node].log.extend(streamed);
     }
 
-    /// Sends a replica's acknowledgement, if it still follows the primary that it streams from.
+    /// Sends a replica's acknowledgment, if it still follows the primary it streams from.
     fn acknowledge(&mut self, node: usize) {
         let Some((from, term)) = self.disks[node].link else { return };
         let id = self.network.id(from);
-        if self.network.engines[node].follows(id, term) && self.reach(node, from) && self.rng.below(4) > 0 {
+        if self.network.engines[node].follows(id, term) && self.can_reach(node, from) && self.rng.below(4) > 0 {
             let synced = self.disks[node].synced;
             self.disks[from].acked.insert(node, synced);
         }
@@ -354,7 +353,7 @@ impl Shards {
 
     fn status(&self, node: usize) -> LogStatus {
         let disk = &self.disks[node];
-        let follower = |(&replica, &acked): (&usize, &usize)| Follower {
+        let follower = |(&replica, &acked): (&usize, &usize)| ConnectedReplica {
             copy: CopyId { node: self.network.id(replica), store: self.disks[replica].store },
             follows: true,
             level: acked >= disk.floor,
@@ -370,9 +369,9 @@ impl Shards {
         }
     }
 
-    /// Number of entries of a primary's log that are on the disks of all electable copies.
+    /// Number of a primary's log entries persisted by all electable copies.
     pub(super) fn saved_up_to(&self, node: usize) -> usize {
-        let Some(waits) = self.network.engines[node].waits_for() else { return 0 };
+        let Some(waits) = self.network.engines[node].required_copies() else { return 0 };
         let disk = &self.disks[node];
         let acked = |copy: &CopyId| {
             let replica = (0..self.nodes())
@@ -382,7 +381,7 @@ impl Shards {
         waits.iter().map(acked).fold(disk.synced, usize::min)
     }
 
-    /// True if a replica streams from this node in its present term.
+    /// True if a replica streams from this node in its current term.
     pub(super) fn is_linked(&self, replica: usize, node: usize) -> bool {
         let term = self.network.engines[node].topology().me().term;
         self.disks[replica].link == Some((node, term))
@@ -393,10 +392,10 @@ impl Shards {
         self.disks[node].log.extend(writes);
     }
 
-    /// Tells the clients of a primary which writes are saved now.
-    fn answer(&mut self, node: usize) {
+    /// Reports newly saved writes to a primary's clients.
+    fn report_saved(&mut self, node: usize) {
         let engine = &self.network.engines[node];
-        if engine.waits_for().is_none()
+        if engine.required_copies().is_none()
             || !engine.is_active_primary()
             || !engine.may_serve()
             || self.network.silent[node]
@@ -413,7 +412,7 @@ impl Shards {
         if safe > saved.len() {
             let new = told[if same { both } else { 0 }..].to_vec();
             *saved = told.to_vec();
-            self.saved_moving(shard, &new);
+            self.record_saved_slot_writes(shard, &new);
         }
         let disk = &mut self.disks[node];
         disk.floor = disk.floor.max(safe);
@@ -440,7 +439,7 @@ impl Shards {
             assert!(
                 log.starts_with(saved) || self.taken_over,
                 "node {primary} of the newest term has {log:?}, saved was {saved:?}\n{}",
-                self.picture()
+                self.dump_state()
             );
             let newest = self.network.engines[primary].topology().me().term;
             for node in (0..self.nodes()).filter(|&node| node != primary && self.shard(node) == shard) {
@@ -451,13 +450,13 @@ impl Shards {
                 assert!(
                     !alone || ordered,
                     "node {node} answers alone in a term below {newest}\n{}",
-                    self.picture()
+                    self.dump_state()
                 );
             }
         }
     }
 
-    pub(super) fn picture(&self) -> String {
+    pub(super) fn dump_state(&self) -> String {
         let line = |node: usize| {
             let engine = &self.network.engines[node];
             let me = engine.topology().me();
@@ -468,7 +467,7 @@ impl Shards {
                 me.primary.map(|p| p.to_string()[..4].to_owned()),
                 me.term,
                 engine.is_serving(),
-                engine.up(),
+                engine.is_up(),
                 disk.log.len(),
                 disk.synced,
                 disk.link,
@@ -480,7 +479,7 @@ impl Shards {
                     o.inherited.len(),
                     o.resigned
                 )),
-                self.picture_of_moving(node),
+                self.dump_transfer_state(node),
             )
         };
         (0..self.nodes()).map(line).collect()

@@ -1,5 +1,4 @@
-//! Slots that move between shards while things fail: the messages of the two nodes besides gossip, and the
-//! invariants.
+//! Slot transfers under failure: the two nodes' non-gossip messages, and the invariants.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,28 +11,28 @@ use super::shards::Shards;
 use crate::engine::slots::transfer::ShardSlots;
 use crate::topology::{ShardId, TransferId};
 
-/// Number of slots that move. At the beginning, the first node owns them.
+/// Number of slots to transfer. The first node owns them initially.
 const SLOTS: usize = 10;
 
-/// The slots that move, and the transfer that runs.
+/// The slots being moved, and the transfer in progress.
 #[derive(Debug, Default)]
-pub(super) struct Moving {
-    run: Option<Run>,
+pub(super) struct MovingSlots {
+    run: Option<ActiveTransfer>,
     runs: u8,
-    /// The last message about slots that each replica got from its primary on the present link.
+    /// The last slot update each replica received from its primary on the current link.
     told: BTreeMap<(usize, usize), ShardSlots>,
     /// Writes to the moving slots, and the shard of each.
     written: BTreeMap<u32, ShardId>,
     saved: BTreeSet<u32>,
 }
 
-/// One transfer. Two tasks drive it, one on each node.
+/// A transfer, driven by one task on each node.
 #[derive(Debug)]
-struct Run {
+struct ActiveTransfer {
     id: TransferId,
     source: usize,
     target: usize,
-    /// The number of starts of both nodes when the transfer began.
+    /// Both nodes' start counts when the transfer began.
     starts: (u64, u64),
     stage: Stage,
 }
@@ -41,9 +40,9 @@ struct Run {
 #[derive(Debug, Clone, Copy)]
 enum Stage {
     Gives,
-    /// The source gave the slots in this epoch. It sends the missing entries to the target.
+    /// The source handed off the slots in this epoch, and is sending the target the missing entries.
     Sends(Epoch),
-    /// The target has everything when its log is saved up to this entry.
+    /// The target is caught up once its log is saved up to this entry.
     Offers(Epoch, usize),
     Takes,
 }
@@ -52,25 +51,25 @@ pub(super) fn slots() -> SlotSet {
     Slot::all().take(SLOTS).collect()
 }
 
-fn first() -> Slot {
+fn first_slot() -> Slot {
     Slot::all().next().unwrap()
 }
 
 impl Shards {
-    /// True if a node serves the moving slots and may answer alone.
-    fn serves_moving(&self, node: usize) -> bool {
+    /// True if a node serves the moving slots and can do so on its own.
+    fn serves_moving_slots(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
         let topology = engine.topology();
         engine.may_serve()
             && engine.leased_until().is_none_or(|until| until > self.now())
-            && topology.me().slots().contains(first())
-            && !topology.given().contains(first())
+            && topology.me().slots().contains(first_slot())
+            && !topology.outgoing_slots().contains(first_slot())
     }
 
     /// Writes to the moving slots at a node, if it serves them.
-    pub(super) fn write_moving(&mut self, node: usize) {
+    pub(super) fn write_to_moving_slots(&mut self, node: usize) {
         let before = self.log(node).len();
-        if self.serves_moving(node) {
+        if self.serves_moving_slots(node) {
             self.write(node);
             let new = self.log(node)[before..].to_vec();
             let shard = self.shard(node);
@@ -78,42 +77,42 @@ impl Shards {
         }
     }
 
-    /// Records writes that clients of a shard were told are saved. A write to the moving slots counts only in
-    /// the shard that wrote it. A target that has copied it tells no client so, and may never take the slots.
-    pub(super) fn saved_moving(&mut self, shard: ShardId, saved: &[u32]) {
-        let Moving { written, saved: all, .. } = &mut self.moving;
+    /// Records writes reported as saved to a shard's clients. A write to the moving slots counts only in its
+    /// originating shard: a target that copied it never reports it to a client, and may never take the slots.
+    pub(super) fn record_saved_slot_writes(&mut self, shard: ShardId, saved: &[u32]) {
+        let MovingSlots { written, saved: all, .. } = &mut self.moving;
         all.extend(saved.iter().filter(|write| written.get(write) == Some(&shard)));
     }
 
-    /// Begins to move the slots to the primary of another shard, if that is possible.
+    /// Starts moving the slots to another shard's primary, if possible.
     pub(super) fn begin_move(&mut self, target: usize) {
-        let source = (0..self.nodes()).find(|node| self.serves_moving(*node));
+        let source = (0..self.nodes()).find(|node| self.serves_moving_slots(*node));
         let target = self.primary(self.shard(target));
         let (Some(source), Some(target), None) = (source, target, &self.moving.run) else { return };
         self.moving.runs += 1;
         let id = TransferId(NodeId::from_bytes([self.moving.runs; NodeId::BYTES]));
         let starts = (self.starts[source], self.starts[target]);
-        self.moving.run = Some(Run { id, source, target, starts, stage: Stage::Gives });
+        self.moving.run = Some(ActiveTransfer { id, source, target, starts, stage: Stage::Gives });
     }
 
-    /// Tells a replica which slots its shard has.
-    pub(super) fn tell_shard(&mut self, from: usize, node: usize) {
+    /// Sends a replica its shard's slots.
+    pub(super) fn send_shard_slots(&mut self, from: usize, node: usize) {
         let Some(now) = self.network.engines[from].shard_slots() else { return };
         if self.moving.told.get(&(from, node)) != Some(&now) {
             let primary = self.network.id(from);
-            self.network.order(node, |engine, _, _| engine.told_of_shard(primary, now.clone()));
+            self.network.execute(node, |engine, _, _| engine.handle_shard_slots(primary, now.clone()));
             self.moving.told.insert((from, node), now);
         }
     }
 
-    pub(super) fn forget_told(&mut self, node: usize) {
+    pub(super) fn clear_sent_slots(&mut self, node: usize) {
         self.moving.told.retain(|(from, to), _| *from != node && *to != node);
     }
 
-    /// True if all electable copies of a node's shard know what the node knows.
-    fn recorded(&self, node: usize) -> bool {
+    /// True if all electable copies in a node's shard have its current state.
+    fn is_recorded(&self, node: usize) -> bool {
         let engine = &self.network.engines[node];
-        let (Some(waits), Some(now)) = (engine.waits_for(), engine.shard_slots()) else { return false };
+        let (Some(waits), Some(now)) = (engine.required_copies(), engine.shard_slots()) else { return false };
         let knows = |copy: &crate::topology::CopyId| {
             let replica =
                 (0..self.nodes()).find(|&n| self.network.id(n) == copy.node && self.store(n) == copy.store);
@@ -122,72 +121,72 @@ impl Shards {
         engine.may_serve() && waits.iter().all(knows)
     }
 
-    /// Drives the transfer, and completes transfers without a task.
+    /// Drives the transfer, and completes any that have no task.
     pub(super) fn drive_moves(&mut self) {
         if let Some(run) = self.moving.run.take() {
             self.moving.run = self.drive(run);
         }
         for node in 0..self.nodes() {
             for id in self.network.engines[node].unfinished_transfers() {
-                if !self.network.silent[node] && self.recorded(node) {
-                    let _ = self.network.order(node, |engine, _, _| engine.complete(id));
+                if !self.network.silent[node] && self.is_recorded(node) {
+                    let _ = self.network.execute(node, |engine, _, _| engine.complete(id));
                 }
             }
         }
-        let serving: Vec<usize> = (0..self.nodes()).filter(|node| self.serves_moving(*node)).collect();
-        assert!(serving.len() <= 1 || self.taken_over, "two serve one slot: {serving:?}\n{}", self.picture());
+        let serving: Vec<usize> = (0..self.nodes()).filter(|node| self.serves_moving_slots(*node)).collect();
+        assert!(serving.len() <= 1 || self.taken_over, "two serve one slot: {serving:?}\n{}", self.dump_state());
     }
 
-    fn drive(&mut self, mut run: Run) -> Option<Run> {
-        let Run { id, source, target, starts, .. } = run;
+    fn drive(&mut self, mut run: ActiveTransfer) -> Option<ActiveTransfer> {
+        let ActiveTransfer { id, source, target, starts, .. } = run;
         let alive = (self.starts[source] == starts.0, self.starts[target] == starts.1);
         let engines = &self.network.engines;
         let serve = engines[source].may_serve() && engines[target].may_serve();
-        if !(alive.0 && alive.1 && serve && self.reach(source, target) && self.reach(target, source)) {
-            self.leave(&run, alive);
+        if !(alive.0 && alive.1 && serve && self.can_reach(source, target) && self.can_reach(target, source)) {
+            self.abandon_transfer(&run, alive);
             return None;
         }
         let (from, to) = (self.network.id(source), self.network.id(target));
         let next = match run.stage {
             Stage::Gives => {
-                let given = self.network.order(source, |engine, _, _| engine.give(id, slots(), to));
+                let given = self.network.execute(source, |engine, _, _| engine.hand_off_slots(id, slots(), to));
                 given.ok().map(Stage::Sends)
             }
             Stage::Sends(epoch) => {
-                self.send_moving(source, target);
+                self.copy_missing_entries(source, target);
                 Some(Stage::Offers(epoch, self.log(target).len()))
             }
-            Stage::Offers(epoch, length) if self.recorded(source) && self.saved_up_to(target) >= length => {
-                let taken = self.network.order(target, |engine, _, _| engine.take(id, from, slots(), epoch));
+            Stage::Offers(epoch, length) if self.is_recorded(source) && self.saved_up_to(target) >= length => {
+                let taken = self.network.execute(target, |engine, _, _| engine.accept_slots(id, from, slots(), epoch));
                 taken.ok().map(|()| Stage::Takes)
             }
-            Stage::Takes if self.recorded(target) => {
-                if let Ok(epoch) = self.network.order(target, |engine, _, _| engine.complete(id)) {
-                    self.network.order(source, |engine, _, _| engine.given(id, to, epoch));
+            Stage::Takes if self.is_recorded(target) => {
+                if let Ok(epoch) = self.network.execute(target, |engine, _, _| engine.complete(id)) {
+                    self.network.execute(source, |engine, _, _| engine.handle_transfer_completed(id, to, epoch));
                 }
                 None
             }
             waits => Some(waits),
         };
         let Some(next) = next else {
-            self.leave(&run, alive);
+            self.abandon_transfer(&run, alive);
             return None;
         };
         run.stage = next;
         Some(run)
     }
 
-    /// Ends the tasks of the transfer on the nodes that still run.
-    fn leave(&mut self, run: &Run, alive: (bool, bool)) {
+    /// Stops the transfer's tasks on the nodes that are still running.
+    fn abandon_transfer(&mut self, run: &ActiveTransfer, alive: (bool, bool)) {
         for (node, alive) in [(run.source, alive.0), (run.target, alive.1)] {
             if alive {
-                self.network.order(node, |engine, _, _| engine.left_alone(run.id));
+                self.network.execute(node, |engine, _, _| engine.detach_transfer(run.id));
             }
         }
     }
 
-    /// Copies the missing entries of the slots from the source's log to the target's.
-    fn send_moving(&mut self, source: usize, target: usize) {
+    /// Copies the slots' missing entries from the source log to the target log.
+    fn copy_missing_entries(&mut self, source: usize, target: usize) {
         let there: BTreeSet<u32> = self.log(target).iter().copied().collect();
         let missing = self.log(source).iter().copied();
         let missing: Vec<u32> = missing
@@ -201,32 +200,32 @@ impl Shards {
         let owner = |node: usize| {
             let topology = self.network.engines[node].topology();
             let settled = !topology.transfers.values().any(|transfer| transfer.side.is_open());
-            topology.owner(first()).map(|owner| owner.shard).filter(|_| settled)
+            topology.owner(first_slot()).map(|owner| owner.shard).filter(|_| settled)
         };
         self.moving.run.is_none()
             && owner(0).is_some()
             && (0..self.nodes()).all(|node| owner(node) == owner(0))
-            && (0..self.nodes()).any(|node| self.serves_moving(node))
+            && (0..self.nodes()).any(|node| self.serves_moving_slots(node))
     }
 
-    /// The owner of the slots as a node knows it, and the transfers that it knows.
-    pub(super) fn picture_of_moving(&self, node: usize) -> String {
+    /// A node's view of the slots' owner and transfers.
+    pub(super) fn dump_transfer_state(&self, node: usize) -> String {
         let topology = self.network.engines[node].topology();
-        let owner = topology.owner(first()).map(|owner| owner.id.to_string()[..4].to_owned());
+        let owner = topology.owner(first_slot()).map(|owner| owner.id.to_string()[..4].to_owned());
         let transfers: Vec<_> = topology
             .transfers
             .iter()
-            .map(|(id, transfer)| format!("{} {:.4}", transfer.side.word(), id.to_string()))
+            .map(|(id, transfer)| format!("{} {:.4}", transfer.side.keyword(), id.to_string()))
             .collect();
-        let (disclaimed, epoch) = (topology.is_disclaimed(first()), topology.me().config_epoch);
+        let (disclaimed, epoch) = (topology.is_disclaimed(first_slot()), topology.me().config_epoch);
         format!("owner {owner:?} disclaimed {disclaimed} config epoch {epoch} {transfers:?}")
     }
 
     /// Checks that the owner of the slots has every saved write to them.
     pub(super) fn check_moved(&self) {
-        let holder = (0..self.nodes()).find(|node| self.serves_moving(*node)).unwrap();
+        let holder = (0..self.nodes()).find(|node| self.serves_moving_slots(*node)).unwrap();
         let there: BTreeSet<u32> = self.log(holder).iter().copied().collect();
         let lost: Vec<_> = self.moving.saved.difference(&there).collect();
-        assert!(lost.is_empty(), "node {holder} has the slots and lacks {lost:?}\n{}", self.picture());
+        assert!(lost.is_empty(), "node {holder} has the slots and lacks {lost:?}\n{}", self.dump_state());
     }
 }

@@ -1,4 +1,4 @@
-//! Requests that a voter refuses, each with one fault, and promises that it keeps.
+//! Tests that a voter rejects requests with any single defect, and keeps its promises.
 
 use persistence::StoreId;
 use shared::epoch::Epoch;
@@ -8,22 +8,22 @@ use shared::slot_set::SlotSet;
 use super::shards::Shards;
 use crate::engine::failover::handover::FailoverMode;
 use crate::engine::tests::network::TIMEOUT_MS;
-use crate::engine::{Effect, Event, LinkId, Message, VoteRequest};
-use crate::topology::{CopyId, InSync};
+use crate::engine::{Effect, EngineEvent, LinkId, Message, VoteRequest};
+use crate::topology::{CopyId, InSyncSet};
 
 const VOTER: usize = 1;
 const PRIMARY: usize = 0;
 const CANDIDATE: usize = 3;
 
-/// A cluster whose first primary has failed, as the voter sees it, and was silent until its lease ended.
-fn failed() -> Shards {
+/// A cluster whose first primary has failed in the voter's view, and stayed silent until its lease expired.
+fn with_failed_primary() -> Shards {
     let mut shards = Shards::new(1, 1);
-    // Only the test makes candidates.
+    // Only the test starts elections.
     for node in [CANDIDATE, 4, 5] {
         shards.network.configure(node, |settings| settings.replica_priority = 0);
     }
     shards.network.silent[PRIMARY] = true;
-    assert!(shards.run_until(5 * TIMEOUT_MS, |shards| shards.network.failed(VOTER, PRIMARY)));
+    assert!(shards.run_until(5 * TIMEOUT_MS, |shards| shards.network.is_failed(VOTER, PRIMARY)));
     shards
 }
 
@@ -42,8 +42,8 @@ fn request(shards: &Shards) -> VoteRequest {
     }
 }
 
-fn say(shards: &mut Shards, sender: usize, message: Message) -> Vec<Effect> {
-    let event = Event::Received {
+fn send_to_voter(shards: &mut Shards, sender: usize, message: Message) -> Vec<Effect> {
+    let event = EngineEvent::Received {
         link: LinkId::In(1),
         local: [127, 0, 0, 2].into(),
         remote: [127, 0, 0, sender as u8 + 1].into(),
@@ -54,11 +54,11 @@ fn say(shards: &mut Shards, sender: usize, message: Message) -> Vec<Effect> {
     shards.network.engines[VOTER].handle(event, now, &mut rng)
 }
 
-/// Sends a request for a vote. Returns true if the voter votes, and checks that the vote is on disk first.
-fn votes(shards: &mut Shards, sender: usize, request: &VoteRequest) -> bool {
+/// Sends a vote request. Returns true if it is granted, and checks that the vote is persisted first.
+fn grants_vote(shards: &mut Shards, sender: usize, request: &VoteRequest) -> bool {
     let last = |shards: &Shards| shards.network.engines[VOTER].topology().last_vote_epoch;
     let before = last(shards);
-    let effects = say(shards, sender, Message::VoteRequest(Box::new(request.clone())));
+    let effects = send_to_voter(shards, sender, Message::VoteRequest(Box::new(request.clone())));
     let voted = last(shards) != before;
     if voted {
         assert_eq!((effects.first(), last(shards)), (Some(&Effect::Save), request.epoch));
@@ -72,16 +72,16 @@ fn is_vote(effect: &Effect) -> bool {
 }
 
 #[test]
-fn who_fits_gets_a_vote_and_nobody_a_second_one_in_that_epoch() {
-    let mut shards = failed();
+fn grants_one_vote_per_epoch_to_eligible_candidate() {
+    let mut shards = with_failed_primary();
     let request = request(&shards);
-    assert!(votes(&mut shards, CANDIDATE, &request));
-    let again = say(&mut shards, CANDIDATE, Message::VoteRequest(Box::new(request.clone())));
+    assert!(grants_vote(&mut shards, CANDIDATE, &request));
+    let again = send_to_voter(&mut shards, CANDIDATE, Message::VoteRequest(Box::new(request.clone())));
     assert!(
         again.len() == 1 && again.iter().any(is_vote),
         "it says so again, and votes for nobody: {again:?}"
     );
-    // A copy of another shard gets no vote either, although its primary has resigned for it.
+    // A copy in another shard gets no vote either, even though its primary resigned in its favor.
     let primary = shards.network.engines[5].topology().my_primary().unwrap();
     let other = VoteRequest {
         shard: shards.shard(5),
@@ -92,93 +92,93 @@ fn who_fits_gets_a_vote_and_nobody_a_second_one_in_that_epoch() {
         resigned: Some(Epoch(0)),
         ..request.clone()
     };
-    assert!(!votes(&mut shards, 5, &other));
+    assert!(!grants_vote(&mut shards, 5, &other));
     let next = VoteRequest { epoch: request.epoch.next(), ..request };
-    assert!(votes(&mut shards, CANDIDATE, &next));
-    assert!(votes(&mut shards, 5, &VoteRequest { epoch: next.epoch.next(), ..other }));
+    assert!(grants_vote(&mut shards, CANDIDATE, &next));
+    assert!(grants_vote(&mut shards, 5, &VoteRequest { epoch: next.epoch.next(), ..other }));
 }
 
 #[test]
-fn each_thing_that_is_wrong_is_reason_enough() {
-    let right = request(&failed());
+fn any_single_defect_denies_vote() {
+    let right = request(&with_failed_primary());
     let wrong = [
         ("another store", VoteRequest { store: StoreId::from_bytes([99; NodeId::BYTES]), ..right.clone() }),
         ("an old epoch", VoteRequest { epoch: Epoch(0), ..right.clone() }),
-        ("another shard", VoteRequest { shard: failed().shard(2), ..right.clone() }),
-        ("the voter's own shard", VoteRequest { shard: failed().shard(VOTER), ..right.clone() }),
+        ("another shard", VoteRequest { shard: with_failed_primary().shard(2), ..right.clone() }),
+        ("the voter's own shard", VoteRequest { shard: with_failed_primary().shard(VOTER), ..right.clone() }),
         ("slots of others", VoteRequest { slots: SlotSet::full(), ..right.clone() }),
     ];
     for (what, request) in wrong {
-        assert!(!votes(&mut failed(), CANDIDATE, &request), "{what}");
+        assert!(!grants_vote(&mut with_failed_primary(), CANDIDATE, &request), "{what}");
     }
-    assert!(!votes(&mut failed(), 5, &right), "a replica of another shard");
-    assert!(!votes(&mut failed(), 2, &right), "a primary of another shard");
-    assert!(votes(&mut failed(), CANDIDATE, &right));
+    assert!(!grants_vote(&mut with_failed_primary(), 5, &right), "a replica of another shard");
+    assert!(!grants_vote(&mut with_failed_primary(), 2, &right), "a primary of another shard");
+    assert!(grants_vote(&mut with_failed_primary(), CANDIDATE, &right));
 }
 
 #[test]
-fn a_primary_that_has_not_failed_stays_primary_unless_somebody_orders_otherwise_and_its_lease_is_over() {
+fn replacing_live_primary_needs_manual_failover_and_expired_lease() {
     let mut shards = Shards::new(1, 1);
     let request = request(&shards);
-    assert!(!votes(&mut shards, CANDIDATE, &request));
+    assert!(!grants_vote(&mut shards, CANDIDATE, &request));
     let ordered = VoteRequest { manual: true, ..request };
-    assert!(!votes(&mut shards, CANDIDATE, &ordered), "it was promised something");
+    assert!(!grants_vote(&mut shards, CANDIDATE, &ordered), "it was promised something");
     let resigned = VoteRequest { resigned: Some(Epoch(7)), ..ordered.clone() };
-    assert!(!votes(&mut shards, CANDIDATE, &resigned), "who resigned was another one");
+    assert!(!grants_vote(&mut shards, CANDIDATE, &resigned), "who resigned was another one");
     shards.run(TIMEOUT_MS + 100);
-    assert!(votes(&mut shards, CANDIDATE, &ordered), "nothing more was promised meanwhile");
+    assert!(grants_vote(&mut shards, CANDIDATE, &ordered), "nothing more was promised meanwhile");
     let mut shards = Shards::new(1, 1);
     let resigned = VoteRequest { resigned: Some(Epoch(0)), ..ordered };
-    assert!(votes(&mut shards, CANDIDATE, &resigned));
+    assert!(grants_vote(&mut shards, CANDIDATE, &resigned));
 }
 
 #[test]
-fn a_voter_that_started_a_moment_ago_waits_for_what_it_may_have_promised() {
-    let mut shards = failed();
+fn restarted_voter_waits_for_earlier_promises_to_expire() {
+    let mut shards = with_failed_primary();
     let request = request(&shards);
     shards.crash(VOTER);
-    assert!(!votes(&mut shards, CANDIDATE, &request));
+    assert!(!grants_vote(&mut shards, CANDIDATE, &request));
     shards.run(3 * TIMEOUT_MS);
     let request = VoteRequest { epoch: request.epoch.next().next(), ..request };
-    assert!(votes(&mut shards, CANDIDATE, &request), "{}", shards.picture());
+    assert!(grants_vote(&mut shards, CANDIDATE, &request), "{}", shards.dump_state());
 }
 
 #[test]
-fn a_new_voter_waits_for_what_its_predecessor_may_have_promised() {
+fn new_voter_waits_for_predecessor_promises_to_expire() {
     for resigned in [None, Some(Epoch(0))] {
         let mut shards = Shards::new(1, 1);
         for successor in [4, VOTER] {
             shards.run(2 * TIMEOUT_MS);
             shards
                 .network
-                .order(successor, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng))
+                .execute(successor, |engine, now, rng| engine.fail_over(FailoverMode::HandOver, now, rng))
                 .unwrap();
             assert!(
                 shards.run_until(5_000, |shards| shards.network.engines[successor].is_active_primary()),
                 "{}",
-                shards.picture()
+                shards.dump_state()
             );
         }
-        // The voter got no request for a promise of its own yet.
+        // The voter has not yet received a promise request of its own.
         shards.network.blocked.insert((PRIMARY, VOTER));
         shards.network.engines[VOTER].failover.promises.clear();
         let ordered = VoteRequest { manual: true, resigned, ..request(&shards) };
-        let voted = votes(&mut shards, CANDIDATE, &ordered);
+        let voted = grants_vote(&mut shards, CANDIDATE, &ordered);
         assert_eq!(voted, resigned.is_some(), "who has resigned needs no promise any more");
         shards.run(TIMEOUT_MS);
         let later = VoteRequest { epoch: ordered.epoch.next(), ..ordered };
-        assert!(votes(&mut shards, CANDIDATE, &later));
+        assert!(grants_vote(&mut shards, CANDIDATE, &later));
     }
 }
 
 #[test]
-fn after_its_vote_a_voter_notes_and_promises_nothing_older() {
-    let mut shards = failed();
+fn voter_rejects_older_sets_and_leases_after_voting() {
+    let mut shards = with_failed_primary();
     let (shard, request) = (shards.shard(CANDIDATE), request(&shards));
     let copy = CopyId { node: shards.network.id(PRIMARY), store: shards.store(PRIMARY) };
-    let alone = |version| InSync { term: Epoch(0), version, copies: [copy].into() };
-    let recorded = |shards: &mut Shards, set: InSync| {
-        let effects = say(shards, PRIMARY, Message::InSync(shard, set.clone()));
+    let alone = |version| InSyncSet { term: Epoch(0), version, copies: [copy].into() };
+    let recorded = |shards: &mut Shards, set: InSyncSet| {
+        let effects = send_to_voter(shards, PRIMARY, Message::InSync(shard, set.clone()));
         let kept =
             shards.network.engines[VOTER].topology().shard(shard).and_then(|shard| shard.recorded.as_ref());
         let recorded = kept == Some(&set);
@@ -188,12 +188,12 @@ fn after_its_vote_a_voter_notes_and_promises_nothing_older() {
     assert!(recorded(&mut shards, alone(2)));
     assert!(!recorded(&mut shards, alone(1)), "the newer one stays");
     let both = shards.network.engines[PRIMARY].topology().primary_state.as_ref().unwrap().committed.clone();
-    assert!(recorded(&mut shards, InSync { version: 3, ..both }));
-    assert!(votes(&mut shards, CANDIDATE, &request));
+    assert!(recorded(&mut shards, InSyncSet { version: 3, ..both }));
+    assert!(grants_vote(&mut shards, CANDIDATE, &request));
     assert!(!recorded(&mut shards, alone(4)), "it said who was in sync when it voted");
     shards.network.silent[PRIMARY] = false;
     shards.network.blocked.extend((2..6).flat_map(|node| [(PRIMARY, node), (node, PRIMARY)]));
-    // Otherwise the candidate could say that it is none any more.
+    // Otherwise the candidate could announce that it has withdrawn.
     shards.network.blocked.insert((CANDIDATE, VOTER));
     let leased = |shards: &Shards| {
         let until = shards.network.engines[PRIMARY].leased_until();

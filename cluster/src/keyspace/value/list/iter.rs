@@ -1,19 +1,19 @@
-//! The iterator over a list.
+//! List iteration.
 
 use std::collections::VecDeque;
 
 use crate::keyspace::value::packed::{Packed, Position};
 
-/// The elements of a [`List`](super::List) from some index on.
+/// An iterator over a [`List`](super::List) from a given index.
 #[derive(Debug, Clone)]
-pub struct Iter<'a> {
+pub struct ListIter<'a> {
     /// The ring and the index of the next node.
     pub(super) nodes: Option<(&'a VecDeque<Packed>, usize)>,
     /// The current node, and the position of the next element in it.
     pub(super) node: Option<(&'a Packed, Position)>,
 }
 
-impl<'a> Iterator for Iter<'a> {
+impl<'a> Iterator for ListIter<'a> {
     type Item = &'a [u8];
 
     fn next(&mut self) -> Option<&'a [u8]> {

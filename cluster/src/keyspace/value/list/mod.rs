@@ -1,4 +1,5 @@
-//! A list: strings in order, packed in nodes of a few KiB. A short list is a single node, without a ring.
+//! The list type: a sequence of strings packed into nodes of a few KiB. A short list is a single node with no
+//! ring buffer.
 //!
 //! # Layout
 //!
@@ -12,14 +13,14 @@ mod tests;
 
 use shared::limits::LIST_NODE_BYTES_MAX;
 
-use self::iter::Iter;
+use self::iter::ListIter;
 use self::node::{drop_entries, fits, push, remove_equal};
 use self::nodes::Nodes;
-use super::codec::{self, DecodeError, Reader, put_bytes, put_varint};
-use super::heap::allocated_for;
+use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
+use super::heap::vec_allocation_size;
 use super::packed::Packed;
 
-/// Strings in order.
+/// A sequence of strings.
 #[derive(Debug, Clone)]
 pub struct List {
     repr: Repr,
@@ -34,7 +35,7 @@ enum Repr {
 
 /// The two ends of a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum ListEnd {
     /// The head: index 0.
     Left,
     /// The tail: index -1.
@@ -48,7 +49,7 @@ impl Default for List {
 }
 
 impl List {
-    /// Creates a list without elements.
+    /// Creates an empty list.
     pub const fn new() -> List {
         List { repr: Repr::One(Packed::new()), len: 0 }
     }
@@ -58,28 +59,28 @@ impl List {
         self.len
     }
 
-    /// Returns true if there are no elements. The key is then removed.
+    /// Returns true if the list is empty, in which case its key is removed.
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Returns the name for OBJECT ENCODING. Redis 7.0 uses this name for every list.
+    /// Returns the OBJECT ENCODING name, which in Redis 7.0 is the same for every list.
     pub const fn encoding(&self) -> &'static str {
         "quicklist"
     }
 
-    /// Returns the bytes of the allocations behind this structure.
+    /// Returns the heap usage in bytes.
     pub fn memory_bytes(&self) -> usize {
         match &self.repr {
             Repr::One(node) => node.memory_bytes(),
             Repr::Many(nodes) => {
-                size_of::<Nodes>() + allocated_for::<Packed>(nodes.ring.capacity()) + nodes.memory_bytes
+                size_of::<Nodes>() + vec_allocation_size::<Packed>(nodes.ring.capacity()) + nodes.memory_bytes
             }
         }
     }
 
-    /// Adds an element at an end.
-    pub fn push(&mut self, end: End, element: &[u8]) {
+    /// Pushes an element onto the given end.
+    pub fn push(&mut self, end: ListEnd, element: &[u8]) {
         self.len += 1;
         if let Repr::One(node) = &mut self.repr {
             if fits(node, element) {
@@ -87,45 +88,45 @@ impl List {
             }
             let mut first = std::mem::take(node);
             first.shrink();
-            self.repr = Repr::Many(Box::new(Nodes::of(first)));
+            self.repr = Repr::Many(Box::new(Nodes::from_node(first)));
         }
         if let Repr::Many(nodes) = &mut self.repr {
             nodes.push(end, element);
         }
     }
 
-    /// Removes and returns the element at an end.
-    pub fn pop(&mut self, end: End) -> Option<Vec<u8>> {
+    /// Removes and returns the element at the given end.
+    pub fn pop(&mut self, end: ListEnd) -> Option<Vec<u8>> {
         let element = self.peek(end)?.to_vec();
         self.drop_at(end, 1);
         Some(element)
     }
 
-    /// Returns the element at an end.
-    pub fn peek(&self, end: End) -> Option<&[u8]> {
+    /// Returns the element at the given end.
+    pub fn peek(&self, end: ListEnd) -> Option<&[u8]> {
         let node = match (&self.repr, end) {
             (Repr::One(node), _) => node,
-            (Repr::Many(nodes), End::Left) => nodes.ring.front()?,
-            (Repr::Many(nodes), End::Right) => nodes.ring.back()?,
+            (Repr::Many(nodes), ListEnd::Left) => nodes.ring.front()?,
+            (Repr::Many(nodes), ListEnd::Right) => nodes.ring.back()?,
         };
         match end {
-            End::Left => node.entry(node.first()).map(|(entry, _)| entry),
-            End::Right => node.iter().next_back(),
+            ListEnd::Left => node.entry(node.first()).map(|(entry, _)| entry),
+            ListEnd::Right => node.iter().next_back(),
         }
     }
 
-    /// Removes up to `count` elements from an end.
-    pub fn drop_at(&mut self, end: End, count: usize) {
+    /// Removes up to `count` elements from the given end.
+    pub fn drop_at(&mut self, end: ListEnd, count: usize) {
         let count = count.min(self.len);
         self.len -= count;
         match &mut self.repr {
             Repr::One(node) => drop_entries(node, end, count),
             Repr::Many(nodes) => nodes.drop_at(end, count),
         }
-        self.settle();
+        self.collapse_if_small();
     }
 
-    /// Returns the element with this index.
+    /// Returns the element at `index`.
     pub fn get(&self, index: usize) -> Option<&[u8]> {
         match &self.repr {
             Repr::One(node) => node.get(index),
@@ -135,7 +136,7 @@ impl List {
         }
     }
 
-    /// Replaces an element. Returns false if there is none with this index.
+    /// Replaces an element. Returns false if `index` is out of range.
     pub fn set(&mut self, index: usize, element: &[u8]) -> bool {
         if index >= self.len {
             return false;
@@ -144,18 +145,18 @@ impl List {
         true
     }
 
-    /// Inserts an element before the one with this index, or at the end if there is none.
+    /// Inserts an element at `index`, or appends it if `index` is out of range.
     pub fn insert(&mut self, index: usize, element: &[u8]) {
         match index {
-            0 => return self.push(End::Left, element),
-            _ if index >= self.len => return self.push(End::Right, element),
+            0 => return self.push(ListEnd::Left, element),
+            _ if index >= self.len => return self.push(ListEnd::Right, element),
             _ => {}
         }
         self.edit(index, |node, at| node.insert(node.position(at), element));
         self.len += 1;
     }
 
-    /// Removes the element with this index.
+    /// Removes the element at `index`.
     pub fn remove(&mut self, index: usize) {
         if index >= self.len {
             return;
@@ -164,18 +165,19 @@ impl List {
             node.remove(node.position(at), 1);
         });
         self.len -= 1;
-        self.settle();
+        self.collapse_if_small();
     }
 
-    /// Removes up to `limit` elements equal to `wanted`, beginning at an end. Returns their number.
-    pub fn remove_equal(&mut self, wanted: &[u8], limit: usize, from: End) -> usize {
+    /// Removes up to `limit` elements equal to `wanted`, starting at the given end. Returns the number
+    /// removed.
+    pub fn remove_equal(&mut self, wanted: &[u8], limit: usize, from: ListEnd) -> usize {
         let mut removed = 0;
         match &mut self.repr {
             Repr::One(node) => remove_equal(node, wanted, limit, from, &mut removed),
             Repr::Many(nodes) => {
                 let count = nodes.ring.len();
                 for step in 0..count {
-                    let at = if from == End::Left { step } else { count - 1 - step };
+                    let at = if from == ListEnd::Left { step } else { count - 1 - step };
                     if let Some(node) = nodes.ring.get_mut(at) {
                         remove_equal(node, wanted, limit, from, &mut removed);
                     }
@@ -188,12 +190,12 @@ impl List {
             }
         }
         self.len -= removed;
-        self.settle();
+        self.collapse_if_small();
         removed
     }
 
-    /// Returns the elements from `index` on.
-    pub fn iter_from(&self, index: usize) -> Iter<'_> {
+    /// Iterates over the elements starting at `index`.
+    pub fn iter_from(&self, index: usize) -> ListIter<'_> {
         let (nodes, node, within) = match &self.repr {
             Repr::One(node) => (None, Some(node), index),
             Repr::Many(nodes) => match nodes.locate(index, self.len) {
@@ -201,10 +203,10 @@ impl List {
                 None => (None, None, 0),
             },
         };
-        Iter { nodes, node: node.map(|node| (node, node.position(within))) }
+        ListIter { nodes, node: node.map(|node| (node, node.position(within))) }
     }
 
-    /// Returns all elements from the tail to the head.
+    /// Iterates from tail to head.
     pub fn iter_back(&self) -> impl Iterator<Item = &[u8]> {
         let (one, many) = match &self.repr {
             Repr::One(node) => (Some(node.iter().rev()), None),
@@ -220,42 +222,41 @@ impl List {
         self.iter_from(0).for_each(|element| put_bytes(out, element));
     }
 
-    /// Reads a list that [`List::encode`] wrote.
+    /// Decodes a list written by [`List::encode`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value.
+    /// [`DecodeError`] on a version mismatch, truncated input or trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<List, DecodeError> {
-        let mut reader = Reader::open(bytes)?;
+        let mut reader = ValueReader::open(bytes)?;
         let mut list = List::new();
         for _ in 0..reader.count(1)? {
-            list.push(End::Right, reader.bytes()?);
+            list.push(ListEnd::Right, reader.bytes()?);
         }
         reader.finish()?;
         Ok(list)
     }
 
-    /// Changes the node that contains an index. Splits the node if it is too large now, and removes it if it
-    /// is empty.
+    /// Modifies the node containing `index`, then splits it if oversized or removes it if empty.
     fn edit(&mut self, index: usize, change: impl FnOnce(&mut Packed, usize)) {
         if let Repr::One(node) = &mut self.repr {
             change(node, index);
             if node.entry_bytes() <= LIST_NODE_BYTES_MAX || node.len() < 2 {
                 return;
             }
-            let mut nodes = Nodes::of(std::mem::take(node));
+            let mut nodes = Nodes::from_node(std::mem::take(node));
             nodes.split(0);
             self.repr = Repr::Many(Box::new(nodes));
         } else if let Repr::Many(nodes) = &mut self.repr
             && let Some((at, within)) = nodes.locate(index, self.len)
         {
-            nodes.change(at, |node| change(node, within));
+            nodes.modify(at, |node| change(node, within));
             nodes.split(at);
         }
     }
 
-    /// Replaces a ring of one small node, or of none, by a single node.
-    fn settle(&mut self) {
+    /// Collapses the ring to a single node if it is empty or holds one small node.
+    fn collapse_if_small(&mut self) {
         if let Repr::Many(nodes) = &mut self.repr
             && nodes.ring.len() <= 1
             && nodes.ring.front().is_none_or(|node| node.entry_bytes() <= LIST_NODE_BYTES_MAX / 2)

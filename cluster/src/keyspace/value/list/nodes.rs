@@ -1,55 +1,55 @@
-//! The nodes of a long list, in a ring.
+//! The ring buffer of nodes backing a long list.
 
 use std::collections::VecDeque;
 
 use shared::limits::LIST_NODE_BYTES_MAX;
 
-use super::End;
+use super::ListEnd;
 use super::node::{drop_entries, fits, push};
 use crate::keyspace::value::packed::Packed;
 
 /// The nodes of a long list. None of them is empty.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Nodes {
-    /// Nodes from the head to the tail.
+    /// Nodes from head to tail.
     pub(super) ring: VecDeque<Packed>,
-    /// Sum of the nodes' memory.
+    /// Total memory used by the nodes.
     pub(super) memory_bytes: usize,
 }
 
 impl Nodes {
-    pub(super) fn of(node: Packed) -> Nodes {
+    pub(super) fn from_node(node: Packed) -> Nodes {
         Nodes { memory_bytes: node.memory_bytes(), ring: VecDeque::from([node]) }
     }
 
-    pub(super) fn push(&mut self, end: End, element: &[u8]) {
+    pub(super) fn push(&mut self, end: ListEnd, element: &[u8]) {
         let room = match end {
-            End::Left => self.ring.front(),
-            End::Right => self.ring.back(),
+            ListEnd::Left => self.ring.front(),
+            ListEnd::Right => self.ring.back(),
         };
         let last = self.ring.len().saturating_sub(1);
-        let at = if end == End::Left { 0 } else { last };
+        let at = if end == ListEnd::Left { 0 } else { last };
         if room.is_some_and(|node| fits(node, element)) {
-            return self.change(at, |node| push(node, end, element));
+            return self.modify(at, |node| push(node, end, element));
         }
-        // The full node gets no more elements at this end, so it needs no free space.
-        self.change(at, Packed::shrink);
+        // The full node will not grow at this end, so release its spare capacity.
+        self.modify(at, Packed::shrink);
         let mut node = Packed::new();
         push(&mut node, end, element);
         self.memory_bytes += node.memory_bytes();
         match end {
-            End::Left => self.ring.push_front(node),
-            End::Right => self.ring.push_back(node),
+            ListEnd::Left => self.ring.push_front(node),
+            ListEnd::Right => self.ring.push_back(node),
         }
     }
 
-    pub(super) fn drop_at(&mut self, end: End, mut count: usize) {
+    pub(super) fn drop_at(&mut self, end: ListEnd, mut count: usize) {
         while count > 0 {
-            let at = if end == End::Left { 0 } else { self.ring.len().saturating_sub(1) };
+            let at = if end == ListEnd::Left { 0 } else { self.ring.len().saturating_sub(1) };
             let Some(node) = self.ring.get(at) else { return };
             let here = node.len();
             if here > count {
-                return self.change(at, |node| drop_entries(node, end, count));
+                return self.modify(at, |node| drop_entries(node, end, count));
             }
             self.memory_bytes -= node.memory_bytes();
             self.ring.remove(at);
@@ -57,7 +57,7 @@ impl Nodes {
         }
     }
 
-    /// Returns the node that contains an index, and the index within it. The search begins at the nearer end.
+    /// Returns the node containing `index` and the offset within it, searching from the nearer end.
     pub(super) fn locate(&self, index: usize, len: usize) -> Option<(usize, usize)> {
         if index >= len / 2 {
             let mut begin = len;
@@ -79,8 +79,8 @@ impl Nodes {
         None
     }
 
-    /// Changes a node and updates the sum of memory. Removes the node if it is empty now.
-    pub(super) fn change(&mut self, at: usize, change: impl FnOnce(&mut Packed)) {
+    /// Modifies a node and updates the memory total. Removes the node if it becomes empty.
+    pub(super) fn modify(&mut self, at: usize, change: impl FnOnce(&mut Packed)) {
         let Some(node) = self.ring.get_mut(at) else { return };
         let before = node.memory_bytes();
         change(node);

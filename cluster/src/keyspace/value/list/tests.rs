@@ -1,4 +1,4 @@
-//! Tests of the list: comparison with a deque, hostile bytes, memory.
+//! List tests: comparison with a deque, malformed input, memory usage.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ enum Step {
     Recode,
 }
 
-/// Lengths of elements. Long ones fill nodes quickly.
+/// Element lengths. Long elements fill nodes quickly.
 fn length() -> impl Strategy<Value = usize> {
     prop_oneof![3 => 0usize..5, 3 => 900usize..1_100, 1 => 8_000usize..9_000]
 }
@@ -35,8 +35,8 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn end(left: bool) -> End {
-    if left { End::Left } else { End::Right }
+fn end(left: bool) -> ListEnd {
+    if left { ListEnd::Left } else { ListEnd::Right }
 }
 
 fn drop_model(model: &mut VecDeque<Vec<u8>>, left: bool, count: usize) {
@@ -52,7 +52,7 @@ fn drop_model(model: &mut VecDeque<Vec<u8>>, left: bool, count: usize) {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
     #[test]
-    fn a_list_behaves_as_a_deque(steps in proptest::collection::vec(step(), 0..200)) {
+    fn list_matches_deque_model(steps in proptest::collection::vec(step(), 0..200)) {
         let mut list = List::new();
         let mut model: VecDeque<Vec<u8>> = VecDeque::new();
         for step in steps {
@@ -93,8 +93,8 @@ proptest! {
             prop_assert_eq!(list.len(), model.len());
             prop_assert!(list.iter_from(0).eq(model.iter().map(Vec::as_slice)));
             prop_assert!(list.iter_back().eq(model.iter().rev().map(Vec::as_slice)));
-            prop_assert_eq!(list.peek(End::Left), model.front().map(Vec::as_slice));
-            prop_assert_eq!(list.peek(End::Right), model.back().map(Vec::as_slice));
+            prop_assert_eq!(list.peek(ListEnd::Left), model.front().map(Vec::as_slice));
+            prop_assert_eq!(list.peek(ListEnd::Right), model.back().map(Vec::as_slice));
             if let Repr::Many(nodes) = &list.repr {
                 prop_assert!(nodes.ring.iter().all(|node| !node.is_empty()));
                 prop_assert_eq!(nodes.memory_bytes, nodes.ring.iter().map(Packed::memory_bytes).sum::<usize>());
@@ -107,7 +107,7 @@ proptest! {
     }
 
     #[test]
-    fn hostile_bytes_are_refused_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
+    fn decoding_arbitrary_input_never_panics(mut bytes in proptest::collection::vec(any::<u8>(), 0..60)) {
         let _ = List::decode(&bytes);
         bytes.insert(0, codec::VERSION);
         let _ = List::decode(&bytes);
@@ -115,23 +115,23 @@ proptest! {
 }
 
 #[test]
-fn an_element_larger_than_a_node_has_its_own() {
+fn oversized_element_gets_its_own_node() {
     let mut list = List::new();
     let large = vec![1; LIST_NODE_BYTES_MAX * 3];
     for element in [&b"a"[..], &large, b"b"] {
-        list.push(End::Right, element);
+        list.push(ListEnd::Right, element);
     }
     assert!(matches!(&list.repr, Repr::Many(nodes) if nodes.ring.len() == 3));
     assert_eq!(list.get(1), Some(large.as_slice()));
 }
 
 #[test]
-fn a_drained_list_gives_its_memory_back() {
+fn drained_list_releases_memory() {
     let mut list = List::new();
-    (0..100_000).for_each(|n: u32| list.push(End::Right, &n.to_le_bytes()));
+    (0..100_000).for_each(|n: u32| list.push(ListEnd::Right, &n.to_le_bytes()));
     assert!(list.memory_bytes() < 100_000 * 7, "{}", list.memory_bytes());
-    list.drop_at(End::Left, 99_999);
+    list.drop_at(ListEnd::Left, 99_999);
     assert!(list.memory_bytes() <= 2 * LIST_NODE_BYTES_MAX);
-    list.drop_at(End::Left, 1);
+    list.drop_at(ListEnd::Left, 1);
     assert_eq!(list.memory_bytes(), 0);
 }

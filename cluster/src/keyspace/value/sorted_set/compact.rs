@@ -1,35 +1,34 @@
-//! A small sorted set: members and scores in order, packed in one allocation. A search goes through the
-//! entries.
+//! A small sorted set: members and scores packed in order into one allocation. Lookups are linear.
 //!
-//! An entry has the length of the member with the format of the score, then the score, then the member. An
-//! integer score is a varint, and any other score takes eight bytes.
+//! Each entry holds the member length combined with the score format, then the score, then the member.
+//! Integer scores are varints; others take eight bytes.
 
-use super::{Entry, is_before};
+use super::{SortedSetEntry, is_before};
 use crate::keyspace::value::codec::{put_varint, unzigzag, varint_at, zigzag};
-use crate::keyspace::value::heap::{allocated, reserve};
+use crate::keyspace::value::heap::{allocation_size, reserve};
 
-/// Largest score that is exact as an integer. Integer scores up to here are stored as varints.
+/// Upper limit for exact integer scores. Integer scores up to this value are stored as varints.
 const INTEGER_MAX: f64 = 9_007_199_254_740_992.0;
 
 /// Members and scores in order.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Compact {
+pub(super) struct CompactSortedSet {
     bytes: Vec<u8>,
     len: usize,
 }
 
 /// Position, rank and score of a member.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Found {
+pub(super) struct MemberLocation {
     pub(super) rank: usize,
     pub(super) score: f64,
     begin: usize,
     end: usize,
 }
 
-impl Compact {
-    pub(super) const fn new() -> Compact {
-        Compact { bytes: Vec::new(), len: 0 }
+impl CompactSortedSet {
+    pub(super) const fn new() -> CompactSortedSet {
+        CompactSortedSet { bytes: Vec::new(), len: 0 }
     }
 
     pub(super) const fn len(&self) -> usize {
@@ -37,14 +36,14 @@ impl Compact {
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        allocated(self.bytes.capacity())
+        allocation_size(self.bytes.capacity())
     }
 
-    pub(super) fn find(&self, member: &[u8]) -> Option<Found> {
+    pub(super) fn find(&self, member: &[u8]) -> Option<MemberLocation> {
         let (mut at, mut rank) = (0, 0);
         while let Some((entry, next)) = self.entry(at) {
             if entry.member == member {
-                return Some(Found { rank, score: entry.score, begin: at, end: next });
+                return Some(MemberLocation { rank, score: entry.score, begin: at, end: next });
             }
             at = next;
             rank += 1;
@@ -53,7 +52,7 @@ impl Compact {
     }
 
     /// Adds a member that is not in the set.
-    pub(super) fn insert(&mut self, new: Entry<'_>) {
+    pub(super) fn insert(&mut self, new: SortedSetEntry<'_>) {
         let mut at = 0;
         while let Some((entry, next)) = self.entry(at) {
             if !is_before(entry, new) {
@@ -68,28 +67,28 @@ impl Compact {
         self.len += 1;
     }
 
-    pub(super) fn remove(&mut self, found: Found) {
+    pub(super) fn remove(&mut self, found: MemberLocation) {
         self.bytes.drain(found.begin..found.end);
         self.len -= 1;
-        self.tighten();
+        self.maybe_shrink();
     }
 
-    /// Removes the entries with ranks from `from` up to `to`, without `to`.
+    /// Removes the entries with ranks in `from..to`.
     pub(super) fn remove_ranks(&mut self, from: usize, to: usize) {
         let (begin, end) = (self.offset(from), self.offset(to));
         self.bytes.drain(begin..end);
         self.len -= to - from;
-        self.tighten();
+        self.maybe_shrink();
     }
 
     /// Returns the entries in order.
-    pub(super) fn iter(&self) -> Iter<'_> {
+    pub(super) fn iter(&self) -> CompactIter<'_> {
         self.iter_from(0)
     }
 
-    /// Returns the entries from a rank on.
-    pub(super) fn iter_from(&self, rank: usize) -> Iter<'_> {
-        Iter { compact: self, at: self.offset(rank) }
+    /// Iterates over the entries starting at `rank`.
+    pub(super) fn iter_from(&self, rank: usize) -> CompactIter<'_> {
+        CompactIter { compact: self, at: self.offset(rank) }
     }
 
     fn offset(&self, rank: usize) -> usize {
@@ -101,7 +100,7 @@ impl Compact {
         at
     }
 
-    fn entry(&self, at: usize) -> Option<(Entry<'_>, usize)> {
+    fn entry(&self, at: usize) -> Option<(SortedSetEntry<'_>, usize)> {
         let mut next = at;
         let head = varint_at(&self.bytes, &mut next)?;
         let score = if head & 1 == 1 {
@@ -113,17 +112,17 @@ impl Compact {
         };
         let begin = next;
         next += usize::try_from(head >> 1).ok()?;
-        Some((Entry { member: self.bytes.get(begin..next)?, score }, next))
+        Some((SortedSetEntry { member: self.bytes.get(begin..next)?, score }, next))
     }
 
-    fn tighten(&mut self) {
+    fn maybe_shrink(&mut self) {
         if self.bytes.capacity() > 64 && self.bytes.len() < self.bytes.capacity() / 4 {
             self.bytes.shrink_to_fit();
         }
     }
 }
 
-fn put_entry(out: &mut Vec<u8>, entry: Entry<'_>) {
+fn put_entry(out: &mut Vec<u8>, entry: SortedSetEntry<'_>) {
     // -0.0 is stored as a double, because an integer would lose its sign.
     let is_integer = entry.score.fract() == 0.0
         && entry.score.abs() <= INTEGER_MAX
@@ -137,17 +136,17 @@ fn put_entry(out: &mut Vec<u8>, entry: Entry<'_>) {
     out.extend_from_slice(entry.member);
 }
 
-/// The entries of a [`Compact`] in order.
+/// An in-order iterator over a [`CompactSortedSet`].
 #[derive(Debug, Clone)]
-pub(super) struct Iter<'a> {
-    compact: &'a Compact,
+pub(super) struct CompactIter<'a> {
+    compact: &'a CompactSortedSet,
     at: usize,
 }
 
-impl<'a> Iterator for Iter<'a> {
-    type Item = Entry<'a>;
+impl<'a> Iterator for CompactIter<'a> {
+    type Item = SortedSetEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<SortedSetEntry<'a>> {
         let (entry, next) = self.compact.entry(self.at)?;
         self.at = next;
         Some(entry)
@@ -159,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_score_comes_back_bit_by_bit() {
+    fn scores_round_trip_bit_for_bit() {
         let scores = [
             0.0,
             -0.0,
@@ -174,8 +173,8 @@ mod tests {
             1e300,
         ];
         for score in scores {
-            let mut compact = Compact::new();
-            compact.insert(Entry { member: b"m", score });
+            let mut compact = CompactSortedSet::new();
+            compact.insert(SortedSetEntry { member: b"m", score });
             assert_eq!(
                 compact.find(b"m").map(|found| found.score.to_bits()),
                 Some(score.to_bits()),
@@ -185,9 +184,9 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_score_takes_few_bytes() {
-        let mut compact = Compact::new();
-        compact.insert(Entry { member: b"member", score: 60.0 });
+    fn integer_scores_are_stored_compactly() {
+        let mut compact = CompactSortedSet::new();
+        compact.insert(SortedSetEntry { member: b"member", score: 60.0 });
         assert_eq!(compact.bytes.len(), 8);
     }
 }

@@ -1,25 +1,25 @@
-//! A sorted set: distinct members ordered by score, and by member if scores are equal.
+//! The sorted set type: unique members ordered by score, with ties broken by member.
 //!
 //! # Layout
 //!
 //! - [`compact`]: small sets, in one allocation.
-//! - [`tree`]: the order of large sets, with ranks in O(log n). A [`Dense`] stores their members.
-//! - [`range`]: ranges of scores and of members.
+//! - [`tree`]: ordering for large sets, with O(log n) rank queries. A [`Dense`] stores the members.
+//! - [`range`]: score and lexicographic ranges.
 
 mod compact;
 pub mod range;
 mod tree;
 
-use super::codec::{self, DecodeError, Reader, put_bytes, put_varint};
+use super::codec::{self, DecodeError, ValueReader, put_bytes, put_varint};
 use super::dense::{Dense, Record};
-use super::heap::allocated;
-use compact::Compact;
+use super::heap::allocation_size;
+use compact::CompactSortedSet;
 use shared::limits::{SORTED_SET_COMPACT_BYTES_MAX, SORTED_SET_COMPACT_ENTRIES_MAX};
 use std::cmp::Ordering;
 use std::ops::Range;
-use tree::{Item, Run, Tree};
+use tree::{TreeItem, LeafRun, Tree};
 
-/// Distinct members ordered by score.
+/// Unique members ordered by score.
 #[derive(Debug, Clone)]
 pub struct SortedSet {
     repr: Repr,
@@ -27,35 +27,35 @@ pub struct SortedSet {
 
 #[derive(Debug, Clone)]
 enum Repr {
-    Compact(Compact),
-    Indexed(Box<Indexed>),
+    Compact(CompactSortedSet),
+    Indexed(Box<IndexedSortedSet>),
 }
 
 #[derive(Debug, Clone)]
-struct Indexed {
-    members: Dense<Scored>,
+struct IndexedSortedSet {
+    members: Dense<MemberRecord>,
     order: Tree,
 }
 
 #[derive(Debug, Clone)]
-struct Scored {
+struct MemberRecord {
     member: Box<[u8]>,
     score: f64,
 }
 
-impl Record for Scored {
+impl Record for MemberRecord {
     fn key(&self) -> &[u8] {
         &self.member
     }
 
     fn heap_bytes(&self) -> usize {
-        allocated(self.member.len())
+        allocation_size(self.member.len())
     }
 }
 
 /// A member with its score.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Entry<'a> {
+pub struct SortedSetEntry<'a> {
     /// The member.
     pub member: &'a [u8],
     /// Its score, never NaN.
@@ -64,17 +64,17 @@ pub struct Entry<'a> {
 
 /// Result of [`SortedSet::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub enum InsertOutcome {
     /// The member is new.
     Added,
-    /// The member had another score.
+    /// The member's score changed.
     Moved,
     /// The member already had this score.
     None,
 }
 
 /// Returns true if `a` comes before `b`.
-fn is_before(a: Entry<'_>, b: Entry<'_>) -> bool {
+fn is_before(a: SortedSetEntry<'_>, b: SortedSetEntry<'_>) -> bool {
     match a.score.partial_cmp(&b.score) {
         Some(Ordering::Less) => true,
         Some(Ordering::Equal) => a.member < b.member,
@@ -89,9 +89,9 @@ impl Default for SortedSet {
 }
 
 impl SortedSet {
-    /// Creates a sorted set without members.
+    /// Creates an empty sorted set.
     pub const fn new() -> SortedSet {
-        SortedSet { repr: Repr::Compact(Compact::new()) }
+        SortedSet { repr: Repr::Compact(CompactSortedSet::new()) }
     }
 
     /// Returns the number of members.
@@ -102,12 +102,12 @@ impl SortedSet {
         }
     }
 
-    /// Returns true if there are no members. The key is then removed.
+    /// Returns true if the set is empty, in which case its key is removed.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Returns the name for OBJECT ENCODING. A large set has the name that Redis uses for its own.
+    /// Returns the OBJECT ENCODING name. Large sets report the same name as in Redis.
     pub const fn encoding(&self) -> &'static str {
         match &self.repr {
             Repr::Compact(_) => "listpack",
@@ -115,12 +115,12 @@ impl SortedSet {
         }
     }
 
-    /// Returns the bytes of the allocations behind this structure.
+    /// Returns the heap usage in bytes.
     pub fn memory_bytes(&self) -> usize {
         match &self.repr {
             Repr::Compact(compact) => compact.memory_bytes(),
             Repr::Indexed(indexed) => {
-                size_of::<Indexed>() + indexed.members.memory_bytes() + indexed.order.memory_bytes()
+                size_of::<IndexedSortedSet>() + indexed.members.memory_bytes() + indexed.order.memory_bytes()
             }
         }
     }
@@ -133,44 +133,44 @@ impl SortedSet {
         }
     }
 
-    /// Returns the rank of a member. The lowest rank is 0.
+    /// Returns a member's zero-based rank.
     pub fn rank(&self, member: &[u8]) -> Option<usize> {
         match &self.repr {
             Repr::Compact(compact) => compact.find(member).map(|found| found.rank),
             Repr::Indexed(indexed) => {
                 let score = indexed.members.get(member)?.score;
-                Some(indexed.rank(Entry { member, score }))
+                Some(indexed.rank(SortedSetEntry { member, score }))
             }
         }
     }
 
-    /// Sets the score of a member, which must not be NaN.
-    pub fn insert(&mut self, member: &[u8], score: f64) -> Change {
-        let new = Entry { member, score };
+    /// Sets a member's score, which must not be NaN.
+    pub fn insert(&mut self, member: &[u8], score: f64) -> InsertOutcome {
+        let new = SortedSetEntry { member, score };
         if let Repr::Compact(compact) = &mut self.repr {
             match compact.find(member) {
-                Some(found) if found.score == score => return Change::None,
+                Some(found) if found.score == score => return InsertOutcome::None,
                 Some(found) => {
                     compact.remove(found);
                     compact.insert(new);
-                    return Change::Moved;
+                    return InsertOutcome::Moved;
                 }
                 None if compact.len() < SORTED_SET_COMPACT_ENTRIES_MAX
                     && member.len() <= SORTED_SET_COMPACT_BYTES_MAX =>
                 {
                     compact.insert(new);
-                    return Change::Added;
+                    return InsertOutcome::Added;
                 }
-                None => self.index(),
+                None => self.convert_to_indexed(),
             }
         }
         match &mut self.repr {
             Repr::Indexed(indexed) => indexed.insert(new),
-            Repr::Compact(_) => Change::None,
+            Repr::Compact(_) => InsertOutcome::None,
         }
     }
 
-    /// Removes a member. Returns the score that it had.
+    /// Removes a member and returns its score.
     pub fn remove(&mut self, member: &[u8]) -> Option<f64> {
         match &mut self.repr {
             Repr::Compact(compact) => {
@@ -182,7 +182,7 @@ impl SortedSet {
         }
     }
 
-    /// Removes the members with these ranks. Returns their number.
+    /// Removes the members in a rank range. Returns the number removed.
     pub fn remove_ranks(&mut self, ranks: Range<usize>) -> usize {
         let (from, to) = (ranks.start, ranks.end.min(self.len()));
         if from >= to {
@@ -199,17 +199,17 @@ impl SortedSet {
         to - from
     }
 
-    /// Returns the member with this rank.
-    pub fn at(&self, rank: usize) -> Option<Entry<'_>> {
+    /// Returns the member at `rank`.
+    pub fn at(&self, rank: usize) -> Option<SortedSetEntry<'_>> {
         match &self.repr {
             Repr::Compact(compact) => compact.iter_from(rank).next(),
             Repr::Indexed(indexed) => indexed.order.get(rank).and_then(|item| indexed.entry(item)),
         }
     }
 
-    /// Returns the number of members for which `is_before` is true. It must be true for the first members of
-    /// the order and false for all others.
-    pub fn partition_point(&self, mut is_before: impl FnMut(Entry<'_>) -> bool) -> usize {
+    /// Returns the number of members that satisfy `is_before`, which must hold for a prefix of the set and
+    /// nowhere else.
+    pub fn partition_point(&self, mut is_before: impl FnMut(SortedSetEntry<'_>) -> bool) -> usize {
         match &self.repr {
             Repr::Compact(compact) => compact.iter().take_while(|entry| is_before(*entry)).count(),
             Repr::Indexed(indexed) => {
@@ -218,48 +218,48 @@ impl SortedSet {
         }
     }
 
-    /// Returns all members, from the lowest score on.
-    pub fn iter(&self) -> Ranks<'_> {
+    /// Iterates over all members in ascending score order.
+    pub fn iter(&self) -> RankIter<'_> {
         self.ranks(0..self.len())
     }
 
-    /// Returns the members with these ranks, from the lowest score on.
-    pub fn ranks(&self, ranks: Range<usize>) -> Ranks<'_> {
+    /// Iterates over a rank range in ascending score order.
+    pub fn ranks(&self, ranks: Range<usize>) -> RankIter<'_> {
         let end = ranks.end.min(self.len());
         let source = match &self.repr {
-            Repr::Compact(compact) => Source::Compact(compact.iter_from(ranks.start)),
-            Repr::Indexed(indexed) => Source::Indexed { indexed, run: None },
+            Repr::Compact(compact) => IterInner::Compact(compact.iter_from(ranks.start)),
+            Repr::Indexed(indexed) => IterInner::Indexed { indexed, run: None },
         };
-        Ranks { source, rank: ranks.start, left: end.saturating_sub(ranks.start) }
+        RankIter { source, rank: ranks.start, left: end.saturating_sub(ranks.start) }
     }
 
-    /// Returns the members with these ranks, from the highest score on.
-    pub fn ranks_back(&self, ranks: Range<usize>) -> RanksBack<'_> {
+    /// Iterates over a rank range in descending score order.
+    pub fn ranks_rev(&self, ranks: Range<usize>) -> RevRankIter<'_> {
         let end = ranks.end.min(self.len());
         let start = ranks.start.min(end);
         match &self.repr {
-            Repr::Compact(_) => RanksBack { source: BackSource::Compact(self.ranks(start..end).collect()) },
+            Repr::Compact(_) => RevRankIter { source: RevIterInner::Compact(self.ranks(start..end).collect()) },
             Repr::Indexed(indexed) => {
-                RanksBack { source: BackSource::Indexed { indexed, run: None, from: start, to: end } }
+                RevRankIter { source: RevIterInner::Indexed { indexed, run: None, from: start, to: end } }
             }
         }
     }
 
-    /// Calls `visit` for some members, from `cursor` on. Cursor 0 begins a scan. Returns the next cursor, or
-    /// 0 at the end. A small set is visited in one call.
-    pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(Entry<'_>)) -> u64 {
+    /// Calls `visit` for a batch of members starting at `cursor` (0 for a new scan). Returns the next cursor,
+    /// or 0 when done. Small sets are scanned in one call.
+    pub fn scan(&self, cursor: u64, count: usize, mut visit: impl FnMut(SortedSetEntry<'_>)) -> u64 {
         match &self.repr {
             Repr::Compact(compact) => {
                 compact.iter().for_each(visit);
                 0
             }
             Repr::Indexed(indexed) => indexed.members.scan(cursor, count, |scored| {
-                visit(Entry { member: &scored.member, score: scored.score });
+                visit(SortedSetEntry { member: &scored.member, score: scored.score });
             }),
         }
     }
 
-    /// Appends the encoded sorted set: version, count, then member and score of each in order.
+    /// Appends the encoded sorted set: version, count, then each member and score in order.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.push(codec::VERSION);
         put_varint(out, self.len() as u64);
@@ -269,27 +269,27 @@ impl SortedSet {
         }
     }
 
-    /// Reads a sorted set that [`SortedSet::encode`] wrote.
+    /// Decodes a sorted set written by [`SortedSet::encode`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value. Also for
-    /// NaN, a wrong order or a repeated member.
+    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes, NaN, out-of-order entries or a
+    /// duplicate member.
     pub fn decode(bytes: &[u8]) -> Result<SortedSet, DecodeError> {
-        let mut reader = Reader::open(bytes)?;
+        let mut reader = ValueReader::open(bytes)?;
         let count = reader.count(9)?;
         let mut set = SortedSet::new();
         if count > SORTED_SET_COMPACT_ENTRIES_MAX {
-            set.repr = Repr::Indexed(Box::new(Indexed::with_capacity(count)));
+            set.repr = Repr::Indexed(Box::new(IndexedSortedSet::with_capacity(count)));
         }
-        let mut last: Option<Entry<'_>> = None;
+        let mut last: Option<SortedSetEntry<'_>> = None;
         for _ in 0..count {
-            let entry = Entry { member: reader.bytes()?, score: reader.double()? };
+            let entry = SortedSetEntry { member: reader.bytes()?, score: reader.double()? };
             if entry.score.is_nan() || last.is_some_and(|last| !is_before(last, entry)) {
                 return Err(DecodeError::Damaged("a sorted set is not in order"));
             }
-            if set.insert(entry.member, entry.score) != Change::Added {
-                return Err(DecodeError::Damaged("a member of a sorted set stands twice"));
+            if set.insert(entry.member, entry.score) != InsertOutcome::Added {
+                return Err(DecodeError::Damaged("duplicate sorted set member"));
             }
             last = Some(entry);
         }
@@ -297,8 +297,8 @@ impl SortedSet {
         Ok(set)
     }
 
-    fn index(&mut self) {
-        let mut indexed = Indexed::with_capacity(self.len() + 1);
+    fn convert_to_indexed(&mut self) {
+        let mut indexed = IndexedSortedSet::with_capacity(self.len() + 1);
         self.iter().for_each(|entry| {
             indexed.insert(entry);
         });
@@ -306,18 +306,18 @@ impl SortedSet {
     }
 }
 
-impl Indexed {
-    fn with_capacity(capacity: usize) -> Indexed {
-        Indexed { members: Dense::with_capacity(capacity), order: Tree::default() }
+impl IndexedSortedSet {
+    fn with_capacity(capacity: usize) -> IndexedSortedSet {
+        IndexedSortedSet { members: Dense::with_capacity(capacity), order: Tree::default() }
     }
 
-    fn entry(&self, item: Item) -> Option<Entry<'_>> {
+    fn entry(&self, item: TreeItem) -> Option<SortedSetEntry<'_>> {
         let scored = self.members.at(item.record as usize)?;
-        Some(Entry { member: &scored.member, score: item.score })
+        Some(SortedSetEntry { member: &scored.member, score: item.score })
     }
 
     /// Returns the number of members before this one. Members are compared only if scores are equal.
-    fn rank(&self, wanted: Entry<'_>) -> usize {
+    fn rank(&self, wanted: SortedSetEntry<'_>) -> usize {
         self.order.partition_point(|item| match item.score.partial_cmp(&wanted.score) {
             Some(Ordering::Less) => true,
             Some(Ordering::Equal) => self.entry(item).is_some_and(|entry| entry.member < wanted.member),
@@ -325,44 +325,44 @@ impl Indexed {
         })
     }
 
-    fn insert(&mut self, new: Entry<'_>) -> Change {
+    fn insert(&mut self, new: SortedSetEntry<'_>) -> InsertOutcome {
         let found = self.members.find(new.member).and_then(|at| Some((at, self.members.at(at)?.score)));
         let Some((at, score)) = found else {
-            let Ok(record) = u32::try_from(self.members.len()) else { return Change::None };
+            let Ok(record) = u32::try_from(self.members.len()) else { return InsertOutcome::None };
             let rank = self.rank(new);
-            self.members.push(Scored { member: new.member.into(), score: new.score });
-            self.order.insert(rank, Item { score: new.score, record });
-            return Change::Added;
+            self.members.push(MemberRecord { member: new.member.into(), score: new.score });
+            self.order.insert(rank, TreeItem { score: new.score, record });
+            return InsertOutcome::Added;
         };
         if score == new.score {
-            return Change::None;
+            return InsertOutcome::None;
         }
-        self.order.remove(self.rank(Entry { member: new.member, score }));
-        self.order.insert(self.rank(new), Item { score: new.score, record: at as u32 });
-        self.members.change(at, |scored| scored.score = new.score);
-        Change::Moved
+        self.order.remove(self.rank(SortedSetEntry { member: new.member, score }));
+        self.order.insert(self.rank(new), TreeItem { score: new.score, record: at as u32 });
+        self.members.modify(at, |scored| scored.score = new.score);
+        InsertOutcome::Moved
     }
 
     fn remove(&mut self, member: &[u8]) -> Option<f64> {
         let score = self.members.get(member)?.score;
-        self.order.remove(self.rank(Entry { member, score }));
-        self.forget(member);
+        self.order.remove(self.rank(SortedSetEntry { member, score }));
+        self.remove_record(member);
         Some(score)
     }
 
     fn remove_rank(&mut self, rank: usize) {
         let removed = self.order.remove(rank).and_then(|item| self.entry(item));
         if let Some(member) = removed.map(|entry| entry.member.to_vec()) {
-            self.forget(&member);
+            self.remove_record(&member);
         }
     }
 
-    /// Removes a member that the order does not contain any more. Another record takes its position, and gets
-    /// its new number in the order.
-    fn forget(&mut self, member: &[u8]) {
+    /// Removes the record of a member that is no longer in the tree. Another record takes its position and is
+    /// renumbered in the tree.
+    fn remove_record(&mut self, member: &[u8]) {
         let Some(moved) = self.members.as_slice().last() else { return };
         let of_moved = (moved.member.as_ref() != member)
-            .then(|| self.rank(Entry { member: &moved.member, score: moved.score }));
+            .then(|| self.rank(SortedSetEntry { member: &moved.member, score: moved.score }));
         let removed = self.members.remove(member);
         if let (Some(rank), Some(removed)) = (of_moved, removed) {
             self.order.renumber(rank, removed.at as u32);
@@ -370,30 +370,30 @@ impl Indexed {
     }
 }
 
-/// The members in a range of ranks, from the lowest score on.
+/// An iterator over a rank range in ascending score order.
 #[derive(Debug, Clone)]
-pub struct Ranks<'a> {
-    source: Source<'a>,
+pub struct RankIter<'a> {
+    source: IterInner<'a>,
     rank: usize,
     left: usize,
 }
 
 #[derive(Debug, Clone)]
-enum Source<'a> {
-    Compact(compact::Iter<'a>),
-    Indexed { indexed: &'a Indexed, run: Option<Run<'a>> },
+enum IterInner<'a> {
+    Compact(compact::CompactIter<'a>),
+    Indexed { indexed: &'a IndexedSortedSet, run: Option<LeafRun<'a>> },
 }
 
-impl<'a> Iterator for Ranks<'a> {
-    type Item = Entry<'a>;
+impl<'a> Iterator for RankIter<'a> {
+    type Item = SortedSetEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<SortedSetEntry<'a>> {
         self.left = self.left.checked_sub(1)?;
         let rank = self.rank;
         self.rank += 1;
         match &mut self.source {
-            Source::Compact(entries) => entries.next(),
-            Source::Indexed { indexed, run } => {
+            IterInner::Compact(entries) => entries.next(),
+            IterInner::Indexed { indexed, run } => {
                 if run.is_none_or(|run| run.offset >= run.len()) {
                     *run = indexed.order.run(rank);
                 }
@@ -410,36 +410,36 @@ impl<'a> Iterator for Ranks<'a> {
     }
 }
 
-/// The members in a range of ranks, from the highest score on.
+/// An iterator over a rank range in descending score order.
 #[derive(Debug, Clone)]
-pub struct RanksBack<'a> {
-    source: BackSource<'a>,
+pub struct RevRankIter<'a> {
+    source: RevIterInner<'a>,
 }
 
 #[derive(Debug, Clone)]
-enum BackSource<'a> {
-    /// Members that are left, from the lowest score on.
-    Compact(Vec<Entry<'a>>),
+enum RevIterInner<'a> {
+    /// Remaining members in ascending score order.
+    Compact(Vec<SortedSetEntry<'a>>),
     Indexed {
-        indexed: &'a Indexed,
-        run: Option<Run<'a>>,
+        indexed: &'a IndexedSortedSet,
+        run: Option<LeafRun<'a>>,
         from: usize,
         to: usize,
     },
 }
 
-impl<'a> Iterator for RanksBack<'a> {
-    type Item = Entry<'a>;
+impl<'a> Iterator for RevRankIter<'a> {
+    type Item = SortedSetEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<SortedSetEntry<'a>> {
         match &mut self.source {
-            BackSource::Compact(left) => left.pop(),
-            BackSource::Indexed { indexed, run, from, to } => {
+            RevIterInner::Compact(left) => left.pop(),
+            RevIterInner::Indexed { indexed, run, from, to } => {
                 if from >= to {
                     return None;
                 }
                 *to -= 1;
-                // `offset` is the number of items of the run that are left, with the next one.
+                // `offset` is the number of items left in the run, including the next one.
                 if run.is_none_or(|run| run.offset == 0) {
                     *run = indexed.order.run(*to).map(|mut run| {
                         run.offset += 1;

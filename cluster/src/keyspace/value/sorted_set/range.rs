@@ -1,4 +1,4 @@
-//! Ranges of a sorted set, by score and by member, and their ranks.
+//! Score and lexicographic ranges, and their conversion to ranks.
 
 use super::SortedSet;
 use std::ops::Range;
@@ -8,11 +8,11 @@ use std::ops::Range;
 pub struct ScoreRange {
     /// The lower bound.
     pub min: f64,
-    /// True if the lower bound itself is excluded.
+    /// Whether the lower bound is exclusive.
     pub min_exclusive: bool,
     /// The upper bound.
     pub max: f64,
-    /// True if the upper bound itself is excluded.
+    /// Whether the upper bound is exclusive.
     pub max_exclusive: bool,
 }
 

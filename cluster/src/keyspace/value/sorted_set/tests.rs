@@ -1,4 +1,4 @@
-//! Tests of the sorted set: comparison with a sorted vector.
+//! Sorted set tests, using a sorted vector as the model.
 
 use super::range::{LexBound, LexRange, ScoreRange};
 use super::*;
@@ -42,9 +42,9 @@ fn sort(model: &mut Model) {
 fn compare(set: &SortedSet, model: &Model) {
     assert_eq!(set.len(), model.len());
     let entry = |(member, score): &(Vec<u8>, f64)| (member.clone(), *score);
-    let own = |entry: Entry<'_>| (entry.member.to_vec(), entry.score);
+    let own = |entry: SortedSetEntry<'_>| (entry.member.to_vec(), entry.score);
     assert!(set.iter().map(own).eq(model.iter().map(entry)));
-    assert!(set.ranks_back(0..set.len()).map(own).eq(model.iter().rev().map(entry)));
+    assert!(set.ranks_rev(0..set.len()).map(own).eq(model.iter().rev().map(entry)));
     for (rank, (member, score)) in model.iter().enumerate() {
         assert_eq!(set.rank(member), Some(rank));
         assert_eq!(set.score(member), Some(*score));
@@ -52,21 +52,21 @@ fn compare(set: &SortedSet, model: &Model) {
     }
     let (third, half) = (model.len() / 3, model.len() / 2);
     assert!(set.ranks(third..half).map(own).eq(model[third..half].iter().map(entry)));
-    assert!(set.ranks_back(third..half).map(own).eq(model[third..half].iter().rev().map(entry)));
+    assert!(set.ranks_rev(third..half).map(own).eq(model[third..half].iter().rev().map(entry)));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
     #[test]
-    fn a_sorted_set_behaves_as_a_sorted_vector(steps in proptest::collection::vec(step(), 0..1_000)) {
+    fn sorted_set_matches_sorted_vector_model(steps in proptest::collection::vec(step(), 0..1_000)) {
         let (mut set, mut model): (SortedSet, Model) = (SortedSet::new(), vec![]);
         for step in steps {
             match step {
                 Step::Insert(n, score) => {
                     let expected = match model.iter_mut().find(|(name, _)| *name == member(n)) {
-                        Some((_, old)) if *old == score => Change::None,
-                        Some((_, old)) => { *old = score; Change::Moved }
-                        None => { model.push((member(n), score)); Change::Added }
+                        Some((_, old)) if *old == score => InsertOutcome::None,
+                        Some((_, old)) => { *old = score; InsertOutcome::Moved }
+                        None => { model.push((member(n), score)); InsertOutcome::Added }
                     };
                     sort(&mut model);
                     prop_assert_eq!(set.insert(&member(n), score), expected);
@@ -92,7 +92,7 @@ proptest! {
     }
 
     #[test]
-    fn score_ranges_are_what_a_filter_finds(
+    fn score_ranges_match_naive_filter(
         scores in proptest::collection::vec(score(), 0..300),
         (min, min_exclusive, max, max_exclusive) in (score(), any::<bool>(), score(), any::<bool>()),
     ) {
@@ -110,7 +110,7 @@ proptest! {
     }
 
     #[test]
-    fn hostile_bytes_are_refused_without_panic(mut bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
+    fn decoding_arbitrary_input_never_panics(mut bytes in proptest::collection::vec(any::<u8>(), 0..80)) {
         let _ = SortedSet::decode(&bytes);
         bytes.insert(0, codec::VERSION);
         let _ = SortedSet::decode(&bytes);
@@ -118,7 +118,7 @@ proptest! {
 }
 
 #[test]
-fn lex_ranges_take_members_of_equal_score() {
+fn lex_ranges_select_among_equal_scores() {
     let mut set = SortedSet::new();
     for name in ["a", "b", "c", "d", "e"] {
         set.insert(name.as_bytes(), 0.0);
@@ -135,9 +135,9 @@ fn lex_ranges_take_members_of_equal_score() {
 }
 
 #[test]
-fn the_encoding_changes_where_redis_changes_it() {
+fn encoding_thresholds_match_redis() {
     let mut set = SortedSet::new();
-    (0..128).for_each(|n| assert_eq!(set.insert(&member(n), 1.0), Change::Added));
+    (0..128).for_each(|n| assert_eq!(set.insert(&member(n), 1.0), InsertOutcome::Added));
     assert_eq!(set.encoding(), "listpack");
     set.insert(&member(128), 1.0);
     assert_eq!((set.encoding(), set.len()), ("skiplist", 129));
@@ -147,7 +147,7 @@ fn the_encoding_changes_where_redis_changes_it() {
 }
 
 #[test]
-fn damage_is_refused() {
+fn rejects_corrupt_input() {
     let mut set = SortedSet::new();
     set.insert(b"a", 1.0);
     set.insert(b"b", 2.0);

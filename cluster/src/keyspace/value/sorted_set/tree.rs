@@ -1,38 +1,38 @@
-//! The order of a large sorted set: a B+ tree of scores and record numbers, addressed by rank.
+//! Ordering for large sorted sets: a B+ tree of scores and record indices, addressed by rank.
 //!
-//! Each inner node stores the number of items below each child. So finding the item of a rank, or the rank of
-//! an item, takes one descent. The tree knows no members, so the caller of a search supplies the comparison.
+//! Each inner node stores its children's subtree sizes, so mapping between ranks and items takes a single
+//! descent. The tree does not store members, so searches take a comparison from the caller.
 //!
-//! A leaf has 63 items in 768 bytes. After random insertions a tree is about 70 % full (17 bytes for each
-//! item), after ascending ones 100 % (13 bytes).
+//! A leaf holds 63 items in 768 bytes. A tree is about 70% full after random insertions (17 bytes per item)
+//! and 100% full after ascending ones (13 bytes).
 
-use crate::keyspace::value::heap::allocated;
+use crate::keyspace::value::heap::allocation_size;
 
-/// Items in a leaf. With their number they fill one size class of the allocator.
+/// Items per leaf. Together with the count, they fill one allocator size class.
 const LEAF_ITEMS: usize = 63;
 
-/// Children of an inner node.
+/// Children per inner node.
 const CHILDREN: usize = 32;
 
-/// An element of the order: a score, and the number of the record with the member.
+/// A tree element: a score and the index of the member's record.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Item {
+pub(super) struct TreeItem {
     /// The score, never NaN.
     pub(super) score: f64,
-    /// Number of the record.
+    /// The record index.
     pub(super) record: u32,
 }
 
-/// Items by rank.
+/// Items indexed by rank.
 #[derive(Debug, Clone)]
 pub(super) struct Tree {
     root: Node,
-    census: Census,
+    census: NodeCounts,
 }
 
-/// Numbers of nodes, from which the memory is computed.
+/// Node counts for memory accounting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Census {
+struct NodeCounts {
     leaves: usize,
     inners: usize,
 }
@@ -52,37 +52,37 @@ struct Leaf {
 
 #[derive(Debug, Clone)]
 struct Child {
-    /// The first item below.
-    low: Item,
-    /// Number of items below.
+    /// The first item in the subtree.
+    low: TreeItem,
+    /// Number of items in the subtree.
     count: u32,
     node: Node,
 }
 
-/// Neighbouring items, from some rank to the end of their leaf.
+/// Consecutive items from a given rank to the end of their leaf.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Run<'a> {
+pub(super) struct LeafRun<'a> {
     scores: &'a [f64],
     records: &'a [u32],
     /// Position of the requested rank in the run.
     pub(super) offset: usize,
 }
 
-impl Run<'_> {
+impl LeafRun<'_> {
     /// Returns the number of items in the run.
     pub(super) const fn len(&self) -> usize {
         self.scores.len()
     }
 
-    /// Returns the item at this position of the run.
-    pub(super) fn item(&self, at: usize) -> Option<Item> {
-        Some(Item { score: *self.scores.get(at)?, record: *self.records.get(at)? })
+    /// Returns the item at position `at` in the run.
+    pub(super) fn item(&self, at: usize) -> Option<TreeItem> {
+        Some(TreeItem { score: *self.scores.get(at)?, record: *self.records.get(at)? })
     }
 }
 
 impl Default for Tree {
     fn default() -> Tree {
-        Tree { root: Node::Leaf(Leaf::new()), census: Census { leaves: 1, inners: 0 } }
+        Tree { root: Node::Leaf(Leaf::new()), census: NodeCounts { leaves: 1, inners: 0 } }
     }
 }
 
@@ -92,15 +92,15 @@ impl Tree {
         self.root.count() as usize
     }
 
-    /// Returns the bytes of all nodes.
+    /// Returns the total size of all nodes in bytes.
     pub(super) const fn memory_bytes(&self) -> usize {
-        self.census.leaves * allocated(size_of::<Leaf>())
-            + self.census.inners * allocated((CHILDREN + 1) * size_of::<Child>())
+        self.census.leaves * allocation_size(size_of::<Leaf>())
+            + self.census.inners * allocation_size((CHILDREN + 1) * size_of::<Child>())
     }
 
-    /// Returns the number of items for which `is_before` is true. It must be true for the first items of the
-    /// order and false for all others.
-    pub(super) fn partition_point(&self, mut is_before: impl FnMut(Item) -> bool) -> usize {
+    /// Returns the number of items that satisfy `is_before`, which must hold for a prefix of the items and
+    /// nowhere else.
+    pub(super) fn partition_point(&self, mut is_before: impl FnMut(TreeItem) -> bool) -> usize {
         let (mut node, mut rank) = (&self.root, 0);
         loop {
             match node {
@@ -115,15 +115,15 @@ impl Tree {
         }
     }
 
-    /// Returns the leaf that contains a rank.
-    pub(super) fn run(&self, rank: usize) -> Option<Run<'_>> {
+    /// Returns the leaf containing `rank`.
+    pub(super) fn run(&self, rank: usize) -> Option<LeafRun<'_>> {
         let (mut node, mut rest) = (&self.root, rank);
         loop {
             match node {
                 Node::Leaf(leaf) => {
                     let len = usize::from(leaf.len);
                     let run =
-                        Run { scores: &leaf.scores[..len], records: &leaf.records[..len], offset: rest };
+                        LeafRun { scores: &leaf.scores[..len], records: &leaf.records[..len], offset: rest };
                     return (rest < len).then_some(run);
                 }
                 Node::Inner(children) => {
@@ -135,13 +135,13 @@ impl Tree {
         }
     }
 
-    /// Returns the item with this rank.
-    pub(super) fn get(&self, rank: usize) -> Option<Item> {
+    /// Returns the item at `rank`.
+    pub(super) fn get(&self, rank: usize) -> Option<TreeItem> {
         self.run(rank).and_then(|run| run.item(run.offset))
     }
 
-    /// Inserts an item before the one with this rank, or at the end if there is none.
-    pub(super) fn insert(&mut self, rank: usize, item: Item) {
+    /// Inserts an item at `rank`, or appends it if `rank` is out of range.
+    pub(super) fn insert(&mut self, rank: usize, item: TreeItem) {
         let rank = rank.min(self.len());
         let Some(right) = self.root.insert(rank, item, true, &mut self.census) else { return };
         let left = std::mem::replace(&mut self.root, Node::Inner(Vec::with_capacity(CHILDREN + 1)));
@@ -151,8 +151,8 @@ impl Tree {
         }
     }
 
-    /// Removes the item with this rank.
-    pub(super) fn remove(&mut self, rank: usize) -> Option<Item> {
+    /// Removes the item at `rank`.
+    pub(super) fn remove(&mut self, rank: usize) -> Option<TreeItem> {
         let removed = self.root.remove(rank, &mut self.census)?;
         while let Node::Inner(children) = &mut self.root
             && children.len() <= 1
@@ -164,7 +164,7 @@ impl Tree {
         Some(removed)
     }
 
-    /// Changes the record number of the item with this rank.
+    /// Updates the record index of the item at `rank`.
     pub(super) fn renumber(&mut self, rank: usize, record: u32) {
         self.root.renumber(rank, record);
     }
@@ -175,11 +175,11 @@ impl Leaf {
         Box::new(Leaf { scores: [0.0; LEAF_ITEMS], records: [0; LEAF_ITEMS], len: 0 })
     }
 
-    fn item(&self, at: usize) -> Item {
-        Item { score: self.scores[at], record: self.records[at] }
+    fn item(&self, at: usize) -> TreeItem {
+        TreeItem { score: self.scores[at], record: self.records[at] }
     }
 
-    fn partition_point(&self, mut is_before: impl FnMut(Item) -> bool) -> usize {
+    fn partition_point(&self, mut is_before: impl FnMut(TreeItem) -> bool) -> usize {
         let (mut low, mut high) = (0, usize::from(self.len));
         while low < high {
             let middle = low.midpoint(high);
@@ -188,7 +188,7 @@ impl Leaf {
         low
     }
 
-    fn insert(&mut self, at: usize, item: Item) {
+    fn insert(&mut self, at: usize, item: TreeItem) {
         let len = usize::from(self.len);
         self.scores.copy_within(at..len, at + 1);
         self.records.copy_within(at..len, at + 1);
@@ -196,7 +196,7 @@ impl Leaf {
         self.len += 1;
     }
 
-    fn remove(&mut self, at: usize) -> Item {
+    fn remove(&mut self, at: usize) -> TreeItem {
         let (item, len) = (self.item(at), usize::from(self.len));
         self.scores.copy_within(at + 1..len, at);
         self.records.copy_within(at + 1..len, at);
@@ -235,7 +235,7 @@ impl Child {
 }
 
 impl Node {
-    fn low(&self) -> Option<Item> {
+    fn low(&self) -> Option<TreeItem> {
         match self {
             Node::Leaf(leaf) => (leaf.len > 0).then(|| leaf.item(0)),
             Node::Inner(children) => children.first().map(|child| child.low),
@@ -249,8 +249,8 @@ impl Node {
         }
     }
 
-    /// Inserts an item below. If the node must be split, returns its right half.
-    fn insert(&mut self, rank: usize, item: Item, rightmost: bool, census: &mut Census) -> Option<Node> {
+    /// Inserts an item into the subtree. If the node splits, returns its right half.
+    fn insert(&mut self, rank: usize, item: TreeItem, rightmost: bool, census: &mut NodeCounts) -> Option<Node> {
         match self {
             Node::Leaf(leaf) => {
                 let len = usize::from(leaf.len);
@@ -259,7 +259,7 @@ impl Node {
                     return None;
                 }
                 census.leaves += 1;
-                // With ascending insertions the old leaf stays full.
+                // Keep the old leaf full when inserting in ascending order.
                 let at = if rightmost && rank == len { len } else { len / 2 };
                 let mut right = leaf.split_off(at);
                 if rank <= at && at < len {
@@ -289,7 +289,7 @@ impl Node {
         }
     }
 
-    fn remove(&mut self, rank: usize, census: &mut Census) -> Option<Item> {
+    fn remove(&mut self, rank: usize, census: &mut NodeCounts) -> Option<TreeItem> {
         match self {
             Node::Leaf(leaf) => (rank < usize::from(leaf.len)).then(|| leaf.remove(rank)),
             Node::Inner(children) => {
@@ -321,9 +321,8 @@ impl Node {
         }
     }
 
-    /// Returns the number of entries in use and the most there can be: items of a leaf, children of an inner
-    /// node.
-    fn fill(&self) -> (usize, usize) {
+    /// Returns the length and capacity, in items for a leaf or children for an inner node.
+    fn occupancy(&self) -> (usize, usize) {
         match self {
             Node::Leaf(leaf) => (usize::from(leaf.len), LEAF_ITEMS),
             Node::Inner(children) => (children.len(), CHILDREN),
@@ -331,8 +330,8 @@ impl Node {
     }
 }
 
-/// Returns the child that contains a rank, and the rank within it. For an insertion, the rank after the last
-/// item of a child belongs to this child too.
+/// Returns the child containing `rank` and the rank within it. For insertions, a child also covers the rank
+/// just past its last item.
 fn child_of(children: &[Child], rank: usize, insertion: bool) -> Option<(usize, usize)> {
     let mut rest = rank;
     for (at, child) in children.iter().enumerate() {
@@ -345,13 +344,13 @@ fn child_of(children: &[Child], rank: usize, insertion: bool) -> Option<(usize, 
     None
 }
 
-/// Tidies the children after a removal below `at`. An empty child is removed. A small child is joined with a
-/// neighbour if a quarter of the node stays free.
-fn merge(children: &mut Vec<Child>, at: usize, census: &mut Census) {
-    let fill = |at: usize| children.get(at).map(|child| child.node.fill());
+/// Rebalances after a removal under `at`. Removes an empty child, and merges a small one with a sibling if
+/// that leaves a quarter of the node free.
+fn merge(children: &mut Vec<Child>, at: usize, census: &mut NodeCounts) {
+    let fill = |at: usize| children.get(at).map(|child| child.node.occupancy());
     let Some((here, most)) = fill(at) else { return };
     if here == 0 {
-        census.forget(&children.remove(at).node);
+        census.decrement(&children.remove(at).node);
         return;
     }
     let fits = |other: usize| fill(other).is_some_and(|(there, _)| here + there <= most * 3 / 4);
@@ -362,19 +361,19 @@ fn merge(children: &mut Vec<Child>, at: usize, census: &mut Census) {
         _ => return,
     };
     let right = children.remove(left + 1);
-    census.forget(&right.node);
+    census.decrement(&right.node);
     let Some(child) = children.get_mut(left) else { return };
     match (&mut child.node, right.node) {
         (Node::Leaf(into), Node::Leaf(from)) => into.append(&from),
         (Node::Inner(into), Node::Inner(from)) => into.extend(from),
-        // All leaves have the same depth, so the types of two neighbours never differ.
+        // All leaves are at the same depth, so siblings always have the same type.
         _ => {}
     }
     child.refresh();
 }
 
-impl Census {
-    const fn forget(&mut self, node: &Node) {
+impl NodeCounts {
+    const fn decrement(&mut self, node: &Node) {
         match node {
             Node::Leaf(_) => self.leaves -= 1,
             Node::Inner(_) => self.inners -= 1,
@@ -387,7 +386,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Checks lows, counts, depth and census. Returns the depth and the numbers of leaves and inner nodes.
+    /// Validates lows, counts, depth and node totals. Returns the depth, leaf count and inner node count.
     fn check(node: &Node, root: bool) -> (usize, usize, usize) {
         match node {
             Node::Leaf(leaf) => {
@@ -410,9 +409,9 @@ mod tests {
         }
     }
 
-    fn check_tree(tree: &Tree, model: &[Item]) {
+    fn check_tree(tree: &Tree, model: &[TreeItem]) {
         let (_, leaves, inners) = check(&tree.root, true);
-        assert_eq!(tree.census, Census { leaves, inners });
+        assert_eq!(tree.census, NodeCounts { leaves, inners });
         assert_eq!(tree.len(), model.len());
         for (rank, item) in model.iter().enumerate() {
             assert_eq!(tree.get(rank), Some(*item));
@@ -423,13 +422,13 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(24))]
         #[test]
-        fn a_tree_behaves_as_a_vector(
+        fn tree_matches_vector_model(
             grow in 1u32..9,
             steps in proptest::collection::vec((0u32..10, any::<u32>()), 0..6_000),
         ) {
             let (mut tree, mut model) = (Tree::default(), vec![]);
             for (number, (kind, at)) in steps.into_iter().enumerate() {
-                let item = Item { score: f64::from(at), record: number as u32 };
+                let item = TreeItem { score: f64::from(at), record: number as u32 };
                 if kind < grow || model.is_empty() {
                     let rank = at as usize % (model.len() + 1);
                     tree.insert(rank, item);
@@ -451,11 +450,11 @@ mod tests {
         }
 
         #[test]
-        fn partition_point_counts_what_is_before(mut scores in proptest::collection::vec(-50i32..50, 0..3_000), wanted in -60i32..60) {
+        fn partition_point_counts_preceding_items(mut scores in proptest::collection::vec(-50i32..50, 0..3_000), wanted in -60i32..60) {
             scores.sort_unstable();
             let mut tree = Tree::default();
             for (at, score) in scores.iter().enumerate() {
-                tree.insert(at, Item { score: f64::from(*score), record: at as u32 });
+                tree.insert(at, TreeItem { score: f64::from(*score), record: at as u32 });
             }
             let expected = scores.partition_point(|score| *score < wanted);
             prop_assert_eq!(tree.partition_point(|item| item.score < f64::from(wanted)), expected);
@@ -463,10 +462,10 @@ mod tests {
     }
 
     #[test]
-    fn ascending_insertion_fills_the_leaves() {
+    fn ascending_insertion_fills_leaves() {
         let mut tree = Tree::default();
         for n in 0..100_000u32 {
-            tree.insert(n as usize, Item { score: f64::from(n), record: n });
+            tree.insert(n as usize, TreeItem { score: f64::from(n), record: n });
         }
         assert_eq!(tree.census.leaves, 100_000usize.div_ceil(LEAF_ITEMS));
         assert!(tree.memory_bytes() < 100_000 * 14);

@@ -1,54 +1,54 @@
-//! A block: some dozens of entries of a stream, packed in one allocation. A search begins at the front.
+//! A block packs a few dozen stream entries into one allocation. Lookups scan from the front.
 //!
-//! The bytes begin with the number of names and the names of the first entry. Each entry follows with its
-//! flags, the difference between its id and the id before, and its values. An entry with other names stores
-//! names and values in turn.
+//! A block starts with the first entry's field count and field names. Each entry then stores its flags, its
+//! ID as a delta from the previous one, and its values. An entry with different field names stores
+//! alternating names and values.
 //!
-//! The log of a document has only one field. An entry of it takes four bytes beside its value if it comes a
-//! few milliseconds after the last one.
+//! A document log has a single field, so an entry added a few milliseconds after the previous one has four
+//! bytes of overhead.
 
 use super::id::StreamId;
 use crate::keyspace::value::codec::{
-    DecodeError, Reader, bytes_at, put_bytes, put_varint, varint_at, varint_len,
+    DecodeError, ValueReader, bytes_at, put_bytes, put_varint, varint_at, varint_len,
 };
-use crate::keyspace::value::heap::allocated;
+use crate::keyspace::value::heap::allocation_size;
 use shared::limits::{STREAM_BLOCK_BYTES_MAX, STREAM_BLOCK_ENTRIES_MAX};
 
-/// The entry was deleted (XDEL). It keeps its position because the next id is relative to it.
+/// The entry was deleted (XDEL). It stays in place because the next ID is relative to it.
 const DELETED: u8 = 1;
-/// The entry has its own names.
+/// The entry has its own field names.
 const OWN_NAMES: u8 = 2;
 
 /// Entries in one allocation.
 #[derive(Debug, Clone)]
-pub(super) struct Block {
+pub(super) struct StreamBlock {
     bytes: Vec<u8>,
-    /// Length of the names at the front.
+    /// Length of the field name header.
     names: usize,
-    /// Offset of the first entry. Trimmed entries are between the names and this offset.
+    /// Offset of the first entry. Trimmed entries sit between the header and this offset.
     start: usize,
-    /// Id to which the id of the first entry is relative.
+    /// Base for the first entry's ID delta.
     base: StreamId,
-    /// Id of the last entry, which may be deleted.
+    /// ID of the last entry, even if deleted.
     last: StreamId,
     live: usize,
     deleted: usize,
 }
 
-impl Block {
-    /// Creates a block for entries with the names of this one. The entry itself is not added.
+impl StreamBlock {
+    /// Creates a block with the given entry's field names, without adding the entry.
     pub(super) fn new<'f>(
         first: StreamId,
         fields: impl ExactSizeIterator<Item = (&'f [u8], &'f [u8])>,
-    ) -> Block {
+    ) -> StreamBlock {
         let mut bytes = Vec::new();
         put_varint(&mut bytes, fields.len() as u64);
         fields.for_each(|(name, _)| put_bytes(&mut bytes, name));
         let names = bytes.len();
-        Block { bytes, names, start: names, base: first, last: first, live: 0, deleted: 0 }
+        StreamBlock { bytes, names, start: names, base: first, last: first, live: 0, deleted: 0 }
     }
 
-    /// Returns the number of entries that are not deleted.
+    /// Returns the number of live entries.
     pub(super) const fn len(&self) -> usize {
         self.live
     }
@@ -57,13 +57,13 @@ impl Block {
         self.last
     }
 
-    /// Returns an id that is not above the first entry's, and that is above all ids of the block before.
+    /// Returns an ID no greater than the first entry's and greater than every ID in the previous block.
     pub(super) const fn base(&self) -> StreamId {
         self.base
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
-        allocated(self.bytes.capacity())
+        allocation_size(self.bytes.capacity())
     }
 
     /// Returns true if the block has room for an entry with `bytes` of names and values.
@@ -72,7 +72,7 @@ impl Block {
             && self.bytes.len() + bytes < STREAM_BLOCK_BYTES_MAX
     }
 
-    /// Adds an entry. Its id must be above all others.
+    /// Appends an entry. Its ID must be greater than all others.
     pub(super) fn append<'f, F>(&mut self, id: StreamId, fields: F)
     where
         F: ExactSizeIterator<Item = (&'f [u8], &'f [u8])> + Clone,
@@ -95,31 +95,31 @@ impl Block {
         self.live += 1;
     }
 
-    /// Returns the entries that are not deleted.
+    /// Iterates over the live entries.
     pub(super) fn entries(&self) -> Entries<'_> {
-        Entries { walk: self.walk() }
+        Entries { walk: self.raw_entries() }
     }
 
     /// Deletes an entry. Returns true if it existed.
     pub(super) fn delete(&mut self, id: StreamId) -> bool {
-        let found = self.walk().find(|step| step.entry.id >= id);
+        let found = self.raw_entries().find(|step| step.entry.id >= id);
         let Some(step) = found.filter(|step| step.entry.id == id && !step.deleted) else { return false };
         let begin = step.begin;
         self.bytes[begin] |= DELETED;
         self.live -= 1;
         self.deleted += 1;
         if self.deleted > self.live {
-            // As in Redis, an approximate trim goes by the last id, even if that entry is deleted.
+            // As in Redis, an approximate trim uses the last ID even if that entry is deleted.
             self.rebuild(self.last);
         }
         true
     }
 
-    /// Removes entries from the front while `goes` is true for their ids. Returns their number, without those
-    /// that were deleted before.
+    /// Removes leading entries while `goes` returns true for their IDs. Returns the number removed, excluding
+    /// already deleted ones.
     pub(super) fn trim(&mut self, mut goes: impl FnMut(StreamId) -> bool) -> usize {
         let (mut start, mut base, mut live, mut deleted) = (self.start, self.base, 0, 0);
-        for step in self.walk() {
+        for step in self.raw_entries() {
             if step.deleted {
                 deleted += 1;
             } else if goes(step.entry.id) {
@@ -140,12 +140,12 @@ impl Block {
     }
 
     /// Reserves memory for a full block.
-    pub(super) fn reserve_whole(&mut self) {
+    pub(super) fn reserve_full(&mut self) {
         self.bytes.reserve_exact(STREAM_BLOCK_BYTES_MAX.saturating_sub(self.bytes.len()));
     }
 
-    /// Frees the unused memory, because nothing more is added to this block.
-    pub(super) fn close(&mut self) {
+    /// Releases spare capacity once the block will no longer grow.
+    pub(super) fn seal(&mut self) {
         self.bytes.shrink_to_fit();
     }
 
@@ -159,19 +159,19 @@ impl Block {
         out.extend_from_slice(&self.bytes[self.start..]);
     }
 
-    /// Reads a block that [`Block::encode`] wrote. Checks its entries and counts first.
-    pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Block, DecodeError> {
+    /// Decodes a block written by [`StreamBlock::encode`], validating its entries and counts.
+    pub(super) fn decode(reader: &mut ValueReader<'_>) -> Result<StreamBlock, DecodeError> {
         let base = StreamId::new(reader.varint()?, reader.varint()?);
         let (live, deleted) = (reader.varint_u32()? as usize, reader.varint_u32()? as usize);
         let names = reader.varint_u32()? as usize;
         let bytes = reader.bytes()?.to_vec();
-        let mut block = Block { bytes, names, start: names, base, last: base, live, deleted };
-        block.check().ok_or(DecodeError::Damaged("a block of a stream"))?;
+        let mut block = StreamBlock { bytes, names, start: names, base, last: base, live, deleted };
+        block.validate().ok_or(DecodeError::Damaged("invalid stream block"))?;
         Ok(block)
     }
 
-    /// Checks that names, entries and counts agree, and sets `last`. Returns `None` if they do not.
-    fn check(&mut self) -> Option<()> {
+    /// Validates names, entries and counts, and sets `last`. Returns `None` if they are inconsistent.
+    fn validate(&mut self) -> Option<()> {
         let mut at = 0;
         for _ in 0..varint_at(&self.bytes, &mut at)? {
             bytes_at(&self.bytes, &mut at)?;
@@ -181,7 +181,7 @@ impl Block {
         }
         let (mut live, mut deleted, mut end) = (0, 0, self.start);
         let mut last: Option<StreamId> = None;
-        for step in self.walk() {
+        for step in self.raw_entries() {
             if last.is_some_and(|last| last >= step.entry.id) {
                 return None;
             }
@@ -204,11 +204,11 @@ impl Block {
             && fields.into_iter().all(|(name, _)| bytes_at(&self.bytes, &mut at) == Some(name))
     }
 
-    /// Builds the block again without deleted entries, except for the one with the id `kept`.
+    /// Rebuilds the block, dropping all deleted entries except `kept`.
     pub(super) fn rebuild(&mut self, kept: StreamId) {
         let mut bytes = self.bytes[..self.names].to_vec();
         let (mut last, mut deleted) = (self.base, 0);
-        for step in self.walk().filter(|step| !step.deleted || step.entry.id == kept) {
+        for step in self.raw_entries().filter(|step| !step.deleted || step.entry.id == kept) {
             deleted += usize::from(step.deleted);
             let id = step.entry.id;
             bytes.push(self.bytes[step.begin]);
@@ -221,24 +221,24 @@ impl Block {
         (self.bytes, self.start, self.deleted, self.last) = (bytes, self.names, deleted, last);
     }
 
-    fn walk(&self) -> Walk<'_> {
-        Walk { bytes: &self.bytes, at: self.start, id: self.base }
+    fn raw_entries(&self) -> RawEntries<'_> {
+        RawEntries { bytes: &self.bytes, at: self.start, id: self.base }
     }
 }
 
-/// An entry of a stream.
+/// A stream entry.
 #[derive(Debug, Clone)]
-pub struct Entry<'a> {
-    /// Its id.
+pub struct StreamEntry<'a> {
+    /// The entry ID.
     pub id: StreamId,
-    /// Its fields.
+    /// The entry's fields.
     pub fields: Fields<'a>,
 }
 
-/// Names and values of an entry, in order.
+/// An entry's field names and values, in order.
 #[derive(Debug, Clone)]
 pub struct Fields<'a> {
-    /// The names of the block, unless the entry has its own.
+    /// The block's field names, unless the entry has its own.
     names: Option<&'a [u8]>,
     body: &'a [u8],
     left: usize,
@@ -268,41 +268,41 @@ fn take<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(taken)
 }
 
-/// The entries of a block that are not deleted.
+/// An iterator over a block's live entries.
 #[derive(Debug, Clone)]
 pub(super) struct Entries<'a> {
-    walk: Walk<'a>,
+    walk: RawEntries<'a>,
 }
 
 impl<'a> Iterator for Entries<'a> {
-    type Item = Entry<'a>;
+    type Item = StreamEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<StreamEntry<'a>> {
         self.walk.find(|step| !step.deleted).map(|step| step.entry)
     }
 }
 
 /// An entry with its offsets in the block.
-struct Step<'a> {
+struct RawEntry<'a> {
     begin: usize,
-    /// Offset behind flags and id.
+    /// Offset just past the flags and ID.
     body: usize,
     end: usize,
     deleted: bool,
-    entry: Entry<'a>,
+    entry: StreamEntry<'a>,
 }
 
 #[derive(Debug, Clone)]
-struct Walk<'a> {
+struct RawEntries<'a> {
     bytes: &'a [u8],
     at: usize,
     id: StreamId,
 }
 
-impl<'a> Iterator for Walk<'a> {
-    type Item = Step<'a>;
+impl<'a> Iterator for RawEntries<'a> {
+    type Item = RawEntry<'a>;
 
-    fn next(&mut self) -> Option<Step<'a>> {
+    fn next(&mut self) -> Option<RawEntry<'a>> {
         let bytes = self.bytes;
         let begin = self.at;
         let flags = *bytes.get(begin)?;
@@ -327,17 +327,17 @@ impl<'a> Iterator for Walk<'a> {
             body: bytes.get(strings..at)?,
             left: count,
         };
-        Some(Step {
+        Some(RawEntry {
             begin,
             body,
             end: at,
             deleted: flags & DELETED != 0,
-            entry: Entry { id: self.id, fields },
+            entry: StreamEntry { id: self.id, fields },
         })
     }
 }
 
-/// Returns the bytes that the strings of an entry take in a block with other names.
+/// Returns the size of an entry's strings in a block with different field names.
 pub(super) fn size_of_fields<'f>(fields: impl Iterator<Item = (&'f [u8], &'f [u8])>) -> usize {
     let size = |bytes: &[u8]| varint_len(bytes.len() as u64) + bytes.len();
     fields.map(|(name, value)| size(name) + size(value)).sum()

@@ -1,41 +1,41 @@
-//! Consumer groups: how far a group has read, and the entries that its consumers have not acknowledged.
+//! Consumer groups: each group's read position and unacknowledged entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Stream, StreamId};
-use crate::keyspace::value::codec::{DecodeError, Reader, put_bytes, put_varint};
-use crate::keyspace::value::heap::allocated;
+use crate::keyspace::value::codec::{DecodeError, ValueReader, put_bytes, put_varint};
+use crate::keyspace::value::heap::allocation_size;
 
-/// Memory of a pending entry in the trees of its group and its consumer, bytes. Ids mostly come in ascending
-/// order, which leaves the nodes of a B-tree half full.
-const PENDING_BYTES: usize = 2 * (2 * size_of::<StreamId>() + size_of::<Pending>());
+/// Bytes per pending entry across the group and consumer trees. IDs mostly arrive in ascending order, which
+/// leaves B-tree nodes half full.
+const PENDING_BYTES: usize = 2 * (2 * size_of::<StreamId>() + size_of::<PendingEntry>());
 
-/// Memory of a consumer without its name, bytes: its place in the tree, and the first node of its own tree.
+/// Bytes per consumer, excluding its name: its tree entry plus the root node of its own tree.
 const CONSUMER_BYTES: usize = 2 * size_of::<(Arc<[u8]>, Consumer)>() + 192;
 
-/// Memory of a group without its name, bytes: its place in the tree, and the first nodes of its own trees.
-const GROUP_BYTES: usize = 2 * size_of::<(Box<[u8]>, Group)>() + 1_536;
+/// Bytes per group, excluding its name: its tree entry plus the root nodes of its own trees.
+const GROUP_BYTES: usize = 2 * size_of::<(Box<[u8]>, ConsumerGroup)>() + 1_536;
 
 /// A consumer group. Each pending entry belongs to exactly one of its consumers.
 #[derive(Debug, Clone, Default)]
-pub struct Group {
-    /// The id after which entries are new for the group.
+pub struct ConsumerGroup {
+    /// Entries after this ID are new to the group.
     pub last_id: StreamId,
-    /// Number of entries that the stream ever had up to `last_id`, if that is known.
+    /// Number of entries ever added up to `last_id`, if known.
     pub entries_read: Option<u64>,
-    pending: BTreeMap<StreamId, Pending>,
+    pending: BTreeMap<StreamId, PendingEntry>,
     consumers: BTreeMap<Arc<[u8]>, Consumer>,
-    /// Sum of the memory of the consumers' names, bytes.
+    /// Total memory used by consumer names, in bytes.
     name_bytes: usize,
 }
 
-/// An entry that was delivered and is not acknowledged. The stream may have lost it since.
+/// A delivered but unacknowledged entry. It may no longer be in the stream.
 #[derive(Debug, Clone)]
-pub struct Pending {
-    /// Name of the consumer that has it.
+pub struct PendingEntry {
+    /// Name of the owning consumer.
     pub consumer: Arc<[u8]>,
-    /// Time of the last delivery, Unix milliseconds.
+    /// Last delivery time, in Unix milliseconds.
     pub delivered_ms: u64,
     /// Number of deliveries.
     pub deliveries: u64,
@@ -44,29 +44,29 @@ pub struct Pending {
 /// A member of a group.
 #[derive(Debug, Clone, Default)]
 pub struct Consumer {
-    /// Time of its last attempt to read or claim, Unix milliseconds. An attempt that changes nothing else is
-    /// not logged, so replicas may have an earlier time.
+    /// Time of the last read or claim attempt, in Unix milliseconds. Attempts with no other effect are not
+    /// logged, so replicas may have an earlier time.
     pub seen_ms: u64,
-    /// Last time at which it got an entry to acknowledge, Unix milliseconds.
+    /// When it last received an entry to acknowledge, in Unix milliseconds.
     pub active_ms: Option<u64>,
     pending: BTreeSet<StreamId>,
 }
 
 impl Consumer {
-    /// Returns the ids of its pending entries.
+    /// Returns the consumer's pending entry IDs.
     pub fn pending(&self) -> &BTreeSet<StreamId> {
         &self.pending
     }
 }
 
-impl Group {
+impl ConsumerGroup {
     /// Creates a group without consumers.
-    pub fn new(last_id: StreamId, entries_read: Option<u64>) -> Group {
-        Group { last_id, entries_read, ..Group::default() }
+    pub fn new(last_id: StreamId, entries_read: Option<u64>) -> ConsumerGroup {
+        ConsumerGroup { last_id, entries_read, ..ConsumerGroup::default() }
     }
 
-    /// Returns the pending entries of all consumers, by id.
-    pub fn pending(&self) -> &BTreeMap<StreamId, Pending> {
+    /// Returns all consumers' pending entries, keyed by ID.
+    pub fn pending(&self) -> &BTreeMap<StreamId, PendingEntry> {
         &self.pending
     }
 
@@ -75,32 +75,33 @@ impl Group {
         &self.consumers
     }
 
-    /// Sets the times of a consumer, and creates it if necessary. Returns true if it is new.
+    /// Sets a consumer's timestamps, creating it if needed. Returns true if it is new.
     pub fn set_consumer(&mut self, name: &[u8], seen_ms: u64, active_ms: Option<u64>) -> bool {
         if let Some(consumer) = self.consumers.get_mut(name) {
             (consumer.seen_ms, consumer.active_ms) = (seen_ms, active_ms);
             return false;
         }
-        self.name_bytes += allocated(name.len());
+        self.name_bytes += allocation_size(name.len());
         self.consumers.insert(name.into(), Consumer { seen_ms, active_ms, pending: BTreeSet::new() });
         true
     }
 
-    /// Removes a consumer with its pending entries. Returns their number, or `None` without such a consumer.
+    /// Removes a consumer and its pending entries. Returns their count, or `None` if the consumer does not
+    /// exist.
     pub fn remove_consumer(&mut self, name: &[u8]) -> Option<usize> {
         let consumer = self.consumers.remove(name)?;
-        self.name_bytes -= allocated(name.len());
+        self.name_bytes -= allocation_size(name.len());
         for id in &consumer.pending {
             self.pending.remove(id);
         }
         Some(consumer.pending.len())
     }
 
-    /// Makes an entry pending for a consumer, whoever had it before. Returns false, and changes nothing, if
-    /// there is no such consumer.
+    /// Assigns a pending entry to a consumer, replacing any previous owner. Does nothing and returns false if
+    /// the consumer does not exist.
     pub fn set_pending(&mut self, id: StreamId, consumer: &[u8], delivered_ms: u64, deliveries: u64) -> bool {
         let Some((name, _)) = self.consumers.get_key_value(consumer) else { return false };
-        let pending = Pending { consumer: Arc::clone(name), delivered_ms, deliveries };
+        let pending = PendingEntry { consumer: Arc::clone(name), delivered_ms, deliveries };
         if let Some(before) = self.pending.insert(id, pending) {
             self.release(id, &before);
         }
@@ -112,20 +113,20 @@ impl Group {
         self.pending.remove(&id).inspect(|pending| self.release(id, pending)).is_some()
     }
 
-    /// Takes an entry away from the consumer that had it.
-    fn release(&mut self, id: StreamId, pending: &Pending) {
+    /// Removes an entry from its owning consumer.
+    fn release(&mut self, id: StreamId, pending: &PendingEntry) {
         if let Some(consumer) = self.consumers.get_mut(&pending.consumer) {
             consumer.pending.remove(&id);
         }
     }
 
-    /// Estimates the memory of the group with this name, bytes.
+    /// Estimates the group's size in bytes, including `name`.
     fn memory_bytes(&self, name: &[u8]) -> usize {
         let consumers = self.consumers.len() * CONSUMER_BYTES + self.name_bytes;
-        GROUP_BYTES + allocated(name.len()) + consumers + self.pending.len() * PENDING_BYTES
+        GROUP_BYTES + allocation_size(name.len()) + consumers + self.pending.len() * PENDING_BYTES
     }
 
-    /// Appends the position of the group, then each consumer with its pending entries.
+    /// Appends the group's position, then each consumer with its pending entries.
     fn encode(&self, out: &mut Vec<u8>) {
         put_id(out, self.last_id);
         put_optional(out, self.entries_read);
@@ -143,17 +144,17 @@ impl Group {
         }
     }
 
-    fn decode(reader: &mut Reader<'_>) -> Result<Group, DecodeError> {
-        let mut group = Group::new(id(reader)?, optional(reader)?);
+    fn decode(reader: &mut ValueReader<'_>) -> Result<ConsumerGroup, DecodeError> {
+        let mut group = ConsumerGroup::new(read_id(reader)?, read_optional(reader)?);
         for _ in 0..reader.count(4)? {
             let name = reader.bytes()?;
-            if !group.set_consumer(name, reader.varint()?, optional(reader)?) {
-                return Err(DecodeError::Damaged("two consumers have one name"));
+            if !group.set_consumer(name, reader.varint()?, read_optional(reader)?) {
+                return Err(DecodeError::Damaged("duplicate consumer name"));
             }
             for _ in 0..reader.count(4)? {
-                let id = id(reader)?;
+                let id = read_id(reader)?;
                 if group.pending.contains_key(&id) {
-                    return Err(DecodeError::Damaged("an entry is pending twice"));
+                    return Err(DecodeError::Damaged("duplicate pending entry"));
                 }
                 group.set_pending(id, name, reader.varint()?, reader.varint()?);
             }
@@ -164,12 +165,12 @@ impl Group {
 
 impl Stream {
     /// Returns the consumer groups, by name.
-    pub fn groups(&self) -> &BTreeMap<Box<[u8]>, Group> {
+    pub fn groups(&self) -> &BTreeMap<Box<[u8]>, ConsumerGroup> {
         &self.groups
     }
 
-    /// Adds a group. Returns false, and changes nothing, if the name is taken.
-    pub fn add_group(&mut self, name: &[u8], group: Group) -> bool {
+    /// Adds a group. Does nothing and returns false if the name is taken.
+    pub fn add_group(&mut self, name: &[u8], group: ConsumerGroup) -> bool {
         if self.groups.contains_key(name) {
             return false;
         }
@@ -183,8 +184,8 @@ impl Stream {
         self.groups.remove(name).inspect(|group| self.group_bytes -= group.memory_bytes(name)).is_some()
     }
 
-    /// Changes a group and updates the sum of memory. Returns `None` if there is no such group.
-    pub fn change_group<T>(&mut self, name: &[u8], change: impl FnOnce(&mut Group) -> T) -> Option<T> {
+    /// Modifies a group and updates the memory total. Returns `None` if the group does not exist.
+    pub fn modify_group<T>(&mut self, name: &[u8], change: impl FnOnce(&mut ConsumerGroup) -> T) -> Option<T> {
         let group = self.groups.get_mut(name)?;
         let before = group.memory_bytes(name);
         let result = change(group);
@@ -192,16 +193,16 @@ impl Stream {
         Some(result)
     }
 
-    /// Returns the number of entries that were added after the last one that a group has read. Deleted
-    /// entries can make it unknown. It is negative if a client has set `entries_read` too high.
-    pub fn lag(&self, group: &Group) -> Option<i64> {
+    /// Returns the number of entries added after the group's last read entry. May be unknown after deletions,
+    /// or negative if a client set `entries_read` too high.
+    pub fn lag(&self, group: &ConsumerGroup) -> Option<i64> {
         let counted = group.entries_read.filter(|_| self.entries_added > 0 && !self.has_gap(group.last_id));
         let read = counted.or_else(|| self.added_up_to(group.last_id))?;
         Some(self.entries_added.wrapping_sub(read).cast_signed())
     }
 
-    /// Returns the `entries_read` of a group after it has read these ids, which follow its `last_id`.
-    pub fn entries_read_after(&self, group: &Group, ids: &[StreamId]) -> Option<u64> {
+    /// Returns the group's `entries_read` after reading `ids`, which follow its `last_id`.
+    pub fn entries_read_after(&self, group: &ConsumerGroup, ids: &[StreamId]) -> Option<u64> {
         let (first_id, mut last_id, mut read) = (self.first_id(), group.last_id, group.entries_read);
         for &id in ids {
             read = match read {
@@ -215,24 +216,24 @@ impl Stream {
         read
     }
 
-    /// Returns true if an entry with this id or a higher one was deleted.
+    /// Returns true if an entry at or after `from` was deleted.
     fn has_gap(&self, from: StreamId) -> bool {
         !self.is_empty() && self.max_deleted_id != StreamId::MIN && from <= self.max_deleted_id
     }
 
-    /// Returns the number of entries that were ever added up to an id. Only the ends of a stream tell it.
+    /// Returns the number of entries ever added up to `id`. This is only known at the ends of the stream.
     pub fn added_up_to(&self, id: StreamId) -> Option<u64> {
         if self.entries_added == 0 || id == self.last_id || self.is_empty() && id < self.last_id {
             return Some(self.entries_added);
         }
         let first_id = self.first_id();
-        // As in Valkey, a deletion after the id makes it unknown, also if that part was trimmed since.
+        // As in Valkey, a deletion after the ID makes the count unknown, even if that part was later trimmed.
         let whole = self.max_deleted_id < first_id && (id == StreamId::MIN || self.max_deleted_id <= id);
         let known = whole && id < self.last_id && id <= first_id;
         known.then(|| self.entries_added.saturating_sub(self.len) + u64::from(id == first_id))
     }
 
-    /// Appends the groups. Without any it appends nothing, which is the format from before there were groups.
+    /// Appends the groups. Writes nothing if there are none, matching the format that predates groups.
     pub(super) fn encode_groups(&self, out: &mut Vec<u8>) {
         if !self.groups.is_empty() {
             put_varint(out, self.groups.len() as u64);
@@ -243,14 +244,14 @@ impl Stream {
         }
     }
 
-    /// Reads what [`Stream::encode_groups`] wrote.
-    pub(super) fn decode_groups(&mut self, reader: &mut Reader<'_>) -> Result<(), DecodeError> {
+    /// Decodes the output of [`Stream::encode_groups`].
+    pub(super) fn decode_groups(&mut self, reader: &mut ValueReader<'_>) -> Result<(), DecodeError> {
         if reader.clone().finish().is_ok() {
             return Ok(());
         }
         for _ in 0..reader.count(5)? {
-            if !self.add_group(reader.bytes()?, Group::decode(reader)?) {
-                return Err(DecodeError::Damaged("two consumer groups have one name"));
+            if !self.add_group(reader.bytes()?, ConsumerGroup::decode(reader)?) {
+                return Err(DecodeError::Damaged("duplicate consumer group name"));
             }
         }
         if self.groups.is_empty() { Err(DecodeError::Trailing) } else { Ok(()) }
@@ -262,7 +263,7 @@ fn put_id(out: &mut Vec<u8>, id: StreamId) {
     put_varint(out, id.seq);
 }
 
-fn id(reader: &mut Reader<'_>) -> Result<StreamId, DecodeError> {
+fn read_id(reader: &mut ValueReader<'_>) -> Result<StreamId, DecodeError> {
     Ok(StreamId::new(reader.varint()?, reader.varint()?))
 }
 
@@ -272,6 +273,6 @@ fn put_optional(out: &mut Vec<u8>, number: Option<u64>) {
     number.into_iter().for_each(|number| put_varint(out, number));
 }
 
-fn optional(reader: &mut Reader<'_>) -> Result<Option<u64>, DecodeError> {
+fn read_optional(reader: &mut ValueReader<'_>) -> Result<Option<u64>, DecodeError> {
     if reader.varint()? == 0 { Ok(None) } else { reader.varint().map(Some) }
 }

@@ -1,8 +1,8 @@
-//! Ids of stream entries: Unix milliseconds, and a sequence number within the millisecond.
+//! Stream entry IDs: Unix milliseconds plus a sequence number within the millisecond.
 
 use std::fmt;
 
-/// An id, `ms-seq` as text. Ids are ordered by both parts.
+/// An entry ID, written `ms-seq` and ordered by both parts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct StreamId {
     /// Unix milliseconds, unless the client chose another number.
@@ -12,20 +12,20 @@ pub struct StreamId {
 }
 
 impl StreamId {
-    /// The lowest id. No entry has it.
+    /// The minimum ID, never used by an entry.
     pub const MIN: StreamId = StreamId { ms: 0, seq: 0 };
-    /// The last possible id.
+    /// The maximum ID.
     pub const MAX: StreamId = StreamId { ms: u64::MAX, seq: u64::MAX };
 
-    /// Longest text of an id, bytes.
+    /// Maximum formatted length, in bytes.
     pub const TEXT_BYTES_MAX: usize = 20 + 1 + 20;
 
-    /// Creates an id from its parts.
+    /// Creates an ID from its parts.
     pub const fn new(ms: u64, seq: u64) -> StreamId {
         StreamId { ms, seq }
     }
 
-    /// Returns the next id, or `None` after the last one.
+    /// Returns the next ID, or `None` on overflow.
     pub const fn next(self) -> Option<StreamId> {
         match (self.seq.checked_add(1), self.ms.checked_add(1)) {
             (Some(seq), _) => Some(StreamId { ms: self.ms, seq }),
@@ -34,7 +34,7 @@ impl StreamId {
         }
     }
 
-    /// Returns the id before this one, or `None` before the first one.
+    /// Returns the previous ID, or `None` on underflow.
     pub const fn previous(self) -> Option<StreamId> {
         match (self.seq.checked_sub(1), self.ms.checked_sub(1)) {
             (Some(seq), _) => Some(StreamId { ms: self.ms, seq }),
@@ -43,8 +43,8 @@ impl StreamId {
         }
     }
 
-    /// Writes the id as text to the end of `buffer`, and returns the text.
-    pub fn text(self, buffer: &mut [u8; StreamId::TEXT_BYTES_MAX]) -> &[u8] {
+    /// Formats the ID into the end of `buffer` and returns that slice.
+    pub fn format_into(self, buffer: &mut [u8; StreamId::TEXT_BYTES_MAX]) -> &[u8] {
         let begin = put_decimal(buffer, StreamId::TEXT_BYTES_MAX, self.seq) - 1;
         buffer[begin] = b'-';
         let begin = put_decimal(buffer, begin, self.ms);
@@ -54,15 +54,14 @@ impl StreamId {
     /// Parses `ms-seq`, or `ms` with `missing` as the sequence number.
     pub fn parse(bytes: &[u8], missing: u64) -> Option<StreamId> {
         match bytes.iter().position(|byte| *byte == b'-') {
-            Some(at) => Some(StreamId { ms: decimal(&bytes[..at])?, seq: decimal(&bytes[at + 1..])? }),
-            None => Some(StreamId { ms: decimal(bytes)?, seq: missing }),
+            Some(at) => Some(StreamId { ms: parse_decimal(&bytes[..at])?, seq: parse_decimal(&bytes[at + 1..])? }),
+            None => Some(StreamId { ms: parse_decimal(bytes)?, seq: missing }),
         }
     }
 }
 
-/// Parses a decimal number. Spaces and a plus sign may come before it, as in Redis, which uses C's
-/// `strtoull`.
-pub fn decimal(bytes: &[u8]) -> Option<u64> {
+/// Parses a decimal number. Accepts leading spaces and a plus sign like Redis, which uses C's `strtoull`.
+pub fn parse_decimal(bytes: &[u8]) -> Option<u64> {
     let spaces = bytes.iter().take_while(|byte| matches!(byte, b' ' | b'\t'..=b'\r')).count();
     let digits = &bytes[spaces..];
     let digits = digits.strip_prefix(b"+").unwrap_or(digits);
@@ -75,7 +74,7 @@ pub fn decimal(bytes: &[u8]) -> Option<u64> {
     })
 }
 
-/// Writes the digits of a number so that they end before `end`. Returns the index of the first digit.
+/// Writes a number's digits, ending just before `end`. Returns the index of the first digit.
 fn put_decimal(buffer: &mut [u8], end: usize, mut number: u64) -> usize {
     let mut begin = end;
     loop {
@@ -99,7 +98,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_are_read_as_redis_reads_them() {
+    fn id_parsing_matches_redis() {
         assert_eq!(StreamId::parse(b"5-7", 0), Some(StreamId::new(5, 7)));
         assert_eq!(StreamId::parse(b"5", 9), Some(StreamId::new(5, 9)));
         assert_eq!(StreamId::parse(b"18446744073709551615-18446744073709551615", 0), Some(StreamId::MAX));
@@ -110,14 +109,14 @@ mod tests {
     }
 
     #[test]
-    fn text_is_what_display_writes() {
+    fn formatted_id_matches_display() {
         for id in [StreamId::MIN, StreamId::MAX, StreamId::new(1_700_000_000_000, 0), StreamId::new(0, 10)] {
-            assert_eq!(id.text(&mut [0; StreamId::TEXT_BYTES_MAX]), id.to_string().as_bytes());
+            assert_eq!(id.format_into(&mut [0; StreamId::TEXT_BYTES_MAX]), id.to_string().as_bytes());
         }
     }
 
     #[test]
-    fn next_and_previous_carry_over_the_millisecond() {
+    fn next_and_previous_carry_into_milliseconds() {
         assert_eq!(StreamId::new(1, u64::MAX).next(), Some(StreamId::new(2, 0)));
         assert_eq!(StreamId::new(2, 0).previous(), Some(StreamId::new(1, u64::MAX)));
         assert_eq!((StreamId::MAX.next(), StreamId::MIN.previous()), (None, None));

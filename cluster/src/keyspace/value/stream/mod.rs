@@ -1,54 +1,54 @@
-//! A stream: entries with ascending ids, added at the end and trimmed from the front.
+//! The stream type: entries with ascending IDs, appended at the end and trimmed from the front.
 //!
-//! Entries are packed in blocks of at most 4 KiB or 100 entries. The blocks are in a ring in the order of
-//! their ids. Adding an entry changes only the last block, and trimming begins with the first. A binary
-//! search over the blocks finds a range.
+//! Entries are packed into blocks of at most 4 KiB or 100 entries, held in a ring buffer in ID order. Appends
+//! only touch the last block, and trimming starts with the first. Range queries use a binary search over the
+//! blocks.
 //!
 //! # Layout
 //!
-//! - [`id`]: the ids of entries.
-//! - [`block`]: some dozens of entries in one allocation.
+//! - [`id`]: entry IDs.
+//! - [`block`]: a few dozen entries in one allocation.
 //! - [`group`]: consumer groups.
 
 mod block;
 pub mod group;
 pub mod id;
 
-use super::codec::{self, DecodeError, Reader, put_varint};
-use super::heap::allocated_for;
-use block::Block;
-pub use block::{Entry, Fields};
-pub use group::{Consumer, Group, Pending};
+use super::codec::{self, DecodeError, ValueReader, put_varint};
+use super::heap::vec_allocation_size;
+use block::StreamBlock;
+pub use block::{StreamEntry, Fields};
+pub use group::{Consumer, ConsumerGroup, PendingEntry};
 pub use id::StreamId;
 use std::collections::{BTreeMap, VecDeque};
 
-/// Entries with ascending ids.
+/// Entries in ascending ID order.
 #[derive(Debug, Clone, Default)]
 pub struct Stream {
-    /// None of the blocks is empty. Ids ascend from block to block.
-    blocks: VecDeque<Block>,
+    /// Non-empty blocks in ascending ID order.
+    blocks: VecDeque<StreamBlock>,
     len: u64,
     last_id: StreamId,
     max_deleted_id: StreamId,
     entries_added: u64,
-    /// Sum of the memory of all blocks, bytes.
+    /// Total size of all blocks, in bytes.
     block_bytes: usize,
-    groups: BTreeMap<Box<[u8]>, Group>,
-    /// Sum of the memory of all groups, bytes.
+    groups: BTreeMap<Box<[u8]>, ConsumerGroup>,
+    /// Total size of all groups, in bytes.
     group_bytes: usize,
 }
 
-/// Entries that stay when a stream is trimmed.
+/// Selects the entries to keep when trimming.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Keep {
-    /// The last entries, this many (MAXLEN).
+pub enum TrimStrategy {
+    /// The last N entries (MAXLEN).
     Last(u64),
-    /// The entries from this id on (MINID).
+    /// Entries at or after this ID (MINID).
     From(StreamId),
 }
 
 impl Stream {
-    /// Creates a stream without entries.
+    /// Creates an empty stream.
     pub fn new() -> Stream {
         Stream::default()
     }
@@ -58,67 +58,67 @@ impl Stream {
         self.len
     }
 
-    /// Returns true if there are no entries. An empty stream keeps its key and its last id.
+    /// Returns true if there are no entries. An empty stream keeps its key and last ID.
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Returns the name for OBJECT ENCODING.
+    /// Returns the OBJECT ENCODING name.
     pub const fn encoding(&self) -> &'static str {
         "stream"
     }
 
-    /// Returns the bytes of the allocations behind this structure.
+    /// Returns the heap usage in bytes.
     pub fn memory_bytes(&self) -> usize {
-        allocated_for::<Block>(self.blocks.capacity()) + self.block_bytes + self.group_bytes
+        vec_allocation_size::<StreamBlock>(self.blocks.capacity()) + self.block_bytes + self.group_bytes
     }
 
-    /// Returns the highest id that an entry ever had.
+    /// Returns the highest ID ever assigned.
     pub const fn last_id(&self) -> StreamId {
         self.last_id
     }
 
-    /// Returns the highest id that XDEL ever deleted.
+    /// Returns the highest ID deleted by XDEL.
     pub const fn max_deleted_id(&self) -> StreamId {
         self.max_deleted_id
     }
 
-    /// Returns the number of entries that were ever added.
+    /// Returns the number of entries ever added.
     pub const fn entries_added(&self) -> u64 {
         self.entries_added
     }
 
-    /// Returns the number of blocks. XINFO STREAM calls them the keys of its radix tree.
+    /// Returns the number of blocks, which XINFO STREAM reports as radix tree keys.
     pub fn blocks(&self) -> usize {
         self.blocks.len()
     }
 
-    /// Returns the id of the first entry, or `0-0` if there is none.
+    /// Returns the first entry's ID, or `0-0` if the stream is empty.
     pub fn first_id(&self) -> StreamId {
         self.first().map_or(StreamId::MIN, |entry| entry.id)
     }
 
     /// Returns the first entry.
-    pub fn first(&self) -> Option<Entry<'_>> {
+    pub fn first(&self) -> Option<StreamEntry<'_>> {
         self.blocks.front()?.entries().next()
     }
 
     /// Returns the last entry.
-    pub fn last(&self) -> Option<Entry<'_>> {
+    pub fn last(&self) -> Option<StreamEntry<'_>> {
         self.blocks.back()?.entries().last()
     }
 
-    /// Returns the entry with this id.
-    pub fn entry(&self, id: StreamId) -> Option<Entry<'_>> {
+    /// Looks up an entry by ID.
+    pub fn entry(&self, id: StreamId) -> Option<StreamEntry<'_>> {
         self.range(id, id).next()
     }
 
-    /// Returns the id that `*` means at this time, or `None` after the last possible id.
+    /// Returns the ID generated for `*` at `now_ms`, or `None` if IDs are exhausted.
     pub const fn next_id(&self, now_ms: u64) -> Option<StreamId> {
         if now_ms > self.last_id.ms { Some(StreamId::new(now_ms, 0)) } else { self.last_id.next() }
     }
 
-    /// Adds an entry. Returns false if its id is not above [`Stream::last_id`].
+    /// Appends an entry. Returns false unless its ID exceeds [`Stream::last_id`].
     pub fn append<'f, F>(&mut self, id: StreamId, fields: F) -> bool
     where
         F: ExactSizeIterator<Item = (&'f [u8], &'f [u8])> + Clone,
@@ -129,17 +129,17 @@ impl Stream {
         let room =
             self.blocks.back().is_some_and(|block| block.has_room(block::size_of_fields(fields.clone())));
         if !room {
-            self.change(self.blocks.len().wrapping_sub(1), Block::close);
-            let mut block = Block::new(id, fields.clone());
+            self.modify_block(self.blocks.len().wrapping_sub(1), StreamBlock::seal);
+            let mut block = StreamBlock::new(id, fields.clone());
             if !self.blocks.is_empty() {
-                // A stream that has filled one block mostly fills the next. Its memory is reserved at once,
-                // and reduced when the block is closed.
-                block.reserve_whole();
+                // A stream that fills one block usually fills the next, so reserve it up front and shrink it
+                // when sealed.
+                block.reserve_full();
             }
             self.block_bytes += block.memory_bytes();
             self.blocks.push_back(block);
         }
-        self.change(self.blocks.len() - 1, |block| block.append(id, fields));
+        self.modify_block(self.blocks.len() - 1, |block| block.append(id, fields));
         self.len += 1;
         self.last_id = id;
         self.entries_added += 1;
@@ -149,7 +149,7 @@ impl Stream {
     /// Deletes an entry. Returns true if it existed.
     pub fn delete(&mut self, id: StreamId) -> bool {
         let Some(at) = self.block_of(id) else { return false };
-        if !self.change(at, |block| block.delete(id)).unwrap_or(false) {
+        if !self.modify_block(at, |block| block.delete(id)).unwrap_or(false) {
             return false;
         }
         if self.blocks.get(at).is_some_and(|block| block.len() == 0) {
@@ -160,24 +160,24 @@ impl Stream {
         true
     }
 
-    /// Removes entries from the front. Returns their number.
+    /// Removes entries from the front and returns the count.
     ///
-    /// If `approximate` is true (the `~` of MAXLEN and MINID), only whole blocks are removed, and no more
-    /// than `limit` entries in all. Limit 0 means any number.
-    pub fn trim(&mut self, keep: Keep, approximate: bool, limit: u64) -> u64 {
+    /// With `approximate` (`~` in MAXLEN and MINID), removes only whole blocks and at most `limit` entries in
+    /// total. A limit of 0 means unlimited.
+    pub fn trim(&mut self, keep: TrimStrategy, approximate: bool, limit: u64) -> u64 {
         let mut removed = 0;
         while let Some(block) = self.blocks.front() {
             let here = block.len() as u64;
             let excess = match keep {
-                Keep::Last(count) => self.len.saturating_sub(count),
-                Keep::From(_) => u64::MAX,
+                TrimStrategy::Last(count) => self.len.saturating_sub(count),
+                TrimStrategy::From(_) => u64::MAX,
             };
             if excess == 0 || (limit > 0 && removed + here > limit) {
                 break;
             }
             let whole = match keep {
-                Keep::Last(_) => here <= excess,
-                Keep::From(id) => block.last() < id,
+                TrimStrategy::Last(_) => here <= excess,
+                TrimStrategy::From(id) => block.last() < id,
             };
             if whole {
                 self.drop_block(0);
@@ -190,13 +190,13 @@ impl Stream {
             }
             let mut left = excess;
             let goes = |id: StreamId| match keep {
-                Keep::From(first) => id < first,
-                Keep::Last(_) => left.checked_sub(1).is_some_and(|less| {
+                TrimStrategy::From(first) => id < first,
+                TrimStrategy::Last(_) => left.checked_sub(1).is_some_and(|less| {
                     left = less;
                     true
                 }),
             };
-            let within = self.change(0, |block| block.trim(goes)).unwrap_or(0) as u64;
+            let within = self.modify_block(0, |block| block.trim(goes)).unwrap_or(0) as u64;
             self.len -= within;
             removed += within;
             if self.blocks.front().is_some_and(|block| block.len() == 0) {
@@ -207,17 +207,17 @@ impl Stream {
         removed
     }
 
-    /// Sets the counters and ids that describe the past of the stream (XSETID). The caller has checked that
-    /// no entry is above `last_id`.
-    pub fn set_past(
+    /// Sets the stream's historical counters and IDs (XSETID). The caller must ensure that no entry exceeds
+    /// `last_id`.
+    pub fn set_metadata(
         &mut self,
         last_id: StreamId,
         entries_added: Option<u64>,
         max_deleted_id: Option<StreamId>,
     ) {
-        // Deleted entries above the new last id would block the ids of new entries.
+        // Deleted entries above the new last ID would conflict with new entry IDs.
         if self.blocks.back().is_some_and(|block| block.last() > last_id) {
-            self.change(self.blocks.len() - 1, |block| block.rebuild(StreamId::MIN));
+            self.modify_block(self.blocks.len() - 1, |block| block.rebuild(StreamId::MIN));
         }
         self.last_id = last_id;
         if let Some(count) = entries_added {
@@ -228,19 +228,19 @@ impl Stream {
         }
     }
 
-    /// Returns the entries from `start` to `end`, both included, in order.
+    /// Iterates from `start` to `end`, inclusive.
     pub fn range(&self, start: StreamId, end: StreamId) -> Range<'_> {
         let at = self.blocks.partition_point(|block| block.last() < start);
         Range { blocks: self.blocks.range(at..), entries: None, start, end }
     }
 
-    /// Returns the entries from `end` back to `start`, both included.
-    pub fn range_back(&self, start: StreamId, end: StreamId) -> RangeBack<'_> {
+    /// Iterates backward from `end` to `start`, inclusive.
+    pub fn range_rev(&self, start: StreamId, end: StreamId) -> RevRange<'_> {
         let behind = self.blocks.partition_point(|block| block.base() <= end);
-        RangeBack { blocks: self.blocks.range(..behind), left: vec![], start, end }
+        RevRange { blocks: self.blocks.range(..behind), left: vec![], start, end }
     }
 
-    /// Appends the encoded stream: version, ids and counters, each block, then the groups.
+    /// Appends the encoded stream: version, IDs and counters, each block, then the groups.
     pub fn encode(&self, out: &mut Vec<u8>) {
         out.push(codec::VERSION);
         let ids = [self.last_id, self.max_deleted_id];
@@ -251,14 +251,14 @@ impl Stream {
         self.encode_groups(out);
     }
 
-    /// Reads a stream that [`Stream::encode`] wrote.
+    /// Decodes a stream written by [`Stream::encode`].
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if the bytes have another version, end too early or go on after the value. Also for a
-    /// wrong order of blocks, an empty block or a wrong count.
+    /// [`DecodeError`] on a version mismatch, truncated input, trailing bytes, out-of-order or empty blocks,
+    /// or an incorrect count.
     pub fn decode(bytes: &[u8]) -> Result<Stream, DecodeError> {
-        let mut reader = Reader::open(bytes)?;
+        let mut reader = ValueReader::open(bytes)?;
         let mut stream = Stream {
             last_id: StreamId::new(reader.varint()?, reader.varint()?),
             max_deleted_id: StreamId::new(reader.varint()?, reader.varint()?),
@@ -268,10 +268,10 @@ impl Stream {
         let count = reader.count(8)?;
         stream.blocks.reserve_exact(count);
         for _ in 0..count {
-            let block = Block::decode(&mut reader)?;
+            let block = StreamBlock::decode(&mut reader)?;
             let ascends = stream.blocks.back().is_none_or(|before| before.last() < block.base());
             if !ascends || block.last() > stream.last_id {
-                return Err(DecodeError::Damaged("ids of a stream do not ascend"));
+                return Err(DecodeError::Damaged("stream IDs are out of order"));
             }
             stream.len += block.len() as u64;
             stream.block_bytes += block.memory_bytes();
@@ -282,14 +282,14 @@ impl Stream {
         Ok(stream)
     }
 
-    /// Returns the index of the only block that may contain this id.
+    /// Returns the index of the only block that could contain `id`.
     fn block_of(&self, id: StreamId) -> Option<usize> {
         let at = self.blocks.partition_point(|block| block.last() < id);
         self.blocks.get(at).is_some_and(|block| block.base() <= id).then_some(at)
     }
 
-    /// Changes a block and updates the sum of memory.
-    fn change<T>(&mut self, at: usize, change: impl FnOnce(&mut Block) -> T) -> Option<T> {
+    /// Modifies a block and updates the memory total.
+    fn modify_block<T>(&mut self, at: usize, change: impl FnOnce(&mut StreamBlock) -> T) -> Option<T> {
         let block = self.blocks.get_mut(at)?;
         let before = block.memory_bytes();
         let result = change(block);
@@ -307,19 +307,19 @@ impl Stream {
     }
 }
 
-/// Entries of a stream, in order.
+/// An iterator over stream entries.
 #[derive(Debug, Clone)]
 pub struct Range<'a> {
-    blocks: std::collections::vec_deque::Iter<'a, Block>,
+    blocks: std::collections::vec_deque::Iter<'a, StreamBlock>,
     entries: Option<block::Entries<'a>>,
     start: StreamId,
     end: StreamId,
 }
 
 impl<'a> Iterator for Range<'a> {
-    type Item = Entry<'a>;
+    type Item = StreamEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<StreamEntry<'a>> {
         loop {
             for entry in self.entries.iter_mut().flatten() {
                 if entry.id > self.end {
@@ -334,20 +334,20 @@ impl<'a> Iterator for Range<'a> {
     }
 }
 
-/// Entries of a stream, from the last to the first.
+/// A reverse iterator over stream entries.
 #[derive(Debug, Clone)]
-pub struct RangeBack<'a> {
-    blocks: std::collections::vec_deque::Iter<'a, Block>,
-    /// Entries of the current block that are left, in order. They are taken from the end.
-    left: Vec<Entry<'a>>,
+pub struct RevRange<'a> {
+    blocks: std::collections::vec_deque::Iter<'a, StreamBlock>,
+    /// The current block's remaining entries, in order. Popped from the end.
+    left: Vec<StreamEntry<'a>>,
     start: StreamId,
     end: StreamId,
 }
 
-impl<'a> Iterator for RangeBack<'a> {
-    type Item = Entry<'a>;
+impl<'a> Iterator for RevRange<'a> {
+    type Item = StreamEntry<'a>;
 
-    fn next(&mut self) -> Option<Entry<'a>> {
+    fn next(&mut self) -> Option<StreamEntry<'a>> {
         loop {
             if let Some(entry) = self.left.pop() {
                 return Some(entry);

@@ -1,14 +1,13 @@
-//! Addresses of nodes in replies to clients: IP address, hostname or nothing
-//! (`cluster-preferred-endpoint-type`).
+//! Node addresses in client replies: IP address, hostname or none (`cluster-preferred-endpoint-type`).
 
 use crate::command::CommandError;
 use crate::config::validated::EndpointType;
 use crate::node::Node;
 use crate::topology::{Address, Member};
 
-/// Returns the endpoint of a node for clients. `None` means that clients go on using the host that they are
-/// connected to. A node without an announced hostname is `?`.
-pub(super) fn of(member: &Member, preferred: EndpointType) -> Option<String> {
+/// Returns a node's client-facing endpoint. `None` means clients should keep using their current host. A node
+/// with no announced hostname is `?`.
+pub(super) fn for_member(member: &Member, preferred: EndpointType) -> Option<String> {
     match preferred {
         EndpointType::Ip => Some(ip(member)),
         EndpointType::Hostname => Some(member.hostname.get().unwrap_or("?").to_owned()),
@@ -16,14 +15,14 @@ pub(super) fn of(member: &Member, preferred: EndpointType) -> Option<String> {
     }
 }
 
-/// Returns the IP address of a node as text, or an empty text if it is not known.
+/// Returns a node's IP address, or an empty string if unknown.
 pub(super) fn ip(member: &Member) -> String {
     member.address.map(|address| address.host()).unwrap_or_default()
 }
 
-/// Puts the endpoint for clients into a redirection, and the port for connections of this kind.
+/// Rewrites a redirect with the client-facing endpoint and the port for this connection type.
 #[cold]
-pub fn of_redirection(
+pub fn rewrite_redirect(
     node: &Node,
     preferred: EndpointType,
     encrypted: bool,
@@ -31,26 +30,26 @@ pub fn of_redirection(
 ) -> CommandError {
     let (word, slot, to) = match error {
         CommandError::Moved(slot, to) if preferred == EndpointType::Ip => {
-            return CommandError::Moved(slot, to.over(encrypted));
+            return CommandError::Moved(slot, to.for_transport(encrypted));
         }
         CommandError::Ask(slot, to) if preferred == EndpointType::Ip => {
-            return CommandError::Ask(slot, to.over(encrypted));
+            return CommandError::Ask(slot, to.for_transport(encrypted));
         }
         CommandError::Moved(slot, to) => ("MOVED", slot, to),
         CommandError::Ask(slot, to) => ("ASK", slot, to),
         error => return error,
     };
     let host = host_at(node, to, preferred);
-    CommandError::owned(format!("{word} {slot} {host}:{}", to.over(encrypted).port))
+    CommandError::owned(format!("{word} {slot} {host}:{}", to.for_transport(encrypted).port))
 }
 
 fn host_at(node: &Node, address: Address, preferred: EndpointType) -> String {
     let announced = node.bus.as_ref().and_then(|bus| {
         bus.read(|engine| {
             let there = engine.topology().members().find(|member| member.address == Some(address));
-            there.map(|member| of(member, preferred).unwrap_or_default())
+            there.map(|member| for_member(member, preferred).unwrap_or_default())
         })
     });
-    // The node has moved since. A client that cannot use this address asks again.
+    // The node has since moved. A client that cannot use this address will retry.
     announced.unwrap_or_else(|| address.host())
 }

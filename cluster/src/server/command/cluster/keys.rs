@@ -1,4 +1,4 @@
-//! The keys of slots: CLUSTERSCAN, CLUSTER SLOT-STATS and CLUSTER FLUSHSLOT, as in Valkey 9.1.
+//! Per-slot key commands: CLUSTERSCAN, CLUSTER SLOT-STATS and CLUSTER FLUSHSLOT, as in Valkey 9.1.
 
 use std::cmp::Reverse;
 use std::sync::LazyLock;
@@ -7,30 +7,30 @@ use shared::limits::SLOTS;
 use shared::slot::Slot;
 
 use super::slots::parse_slot;
-use super::{Args, CommandError, Done, Reply, SessionContext, bus, subcommand};
+use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, subcommand};
 use crate::command::flag::{WHOLE_SLOT, WRITE};
-use crate::command::{CommandSpec, Group, KeyContext, KeySpec};
+use crate::command::{CommandSpec, CommandGroup, KeyContext, KeySpec};
 use crate::commit::route::Route;
 use crate::keyspace::database::Database;
-use crate::keyspace::entry::Entry;
+use crate::keyspace::entry::KeyEntry;
 use crate::keyspace::slot_table::ORDER_BITS;
 use crate::node::Node;
 use crate::{commit, glob};
 
-/// Number of keys that CLUSTERSCAN visits without COUNT, about.
+/// Approximate number of keys CLUSTERSCAN visits without COUNT.
 const SCAN_COUNT_DEFAULT: usize = 10;
 
-/// Number of slots in a reply of SLOT-STATS ORDERBY without LIMIT.
+/// Default LIMIT for SLOT-STATS ORDERBY.
 const STATS_LIMIT_DEFAULT: usize = 16;
 
-/// The cursor of CLUSTERSCAN at the beginning and at the end.
+/// The initial and final CLUSTERSCAN cursor.
 const ENDS: &[u8] = b"0";
 
-/// For each slot, the smallest number whose digits are a hash tag of it.
+/// For each slot, the smallest number that hashes to it as a tag.
 static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
     let (mut tags, mut missing) = (vec![0; SLOTS], SLOTS);
     for number in 1.. {
-        let tag = &mut tags[Slot::of_key(format!("{number}").as_bytes()).index()];
+        let tag = &mut tags[Slot::for_key(format!("{number}").as_bytes()).index()];
         if *tag == 0 {
             (*tag, missing) = (number, missing - 1);
         }
@@ -41,7 +41,7 @@ static TAGS: LazyLock<Vec<u32>> = LazyLock::new(|| {
     tags
 });
 
-/// The cursor of CLUSTERSCAN routes the request like a key. Any node answers the first one.
+/// A CLUSTERSCAN cursor is routed like a key. Any node can serve the first request.
 pub(super) const CURSOR: KeySpec = KeySpec::Found {
     find: |args, found| {
         if args.at(1) != ENDS {
@@ -51,12 +51,12 @@ pub(super) const CURSOR: KeySpec = KeySpec::Found {
     shown: 1,
 };
 
-/// True if this node has all keys of a slot. Call it under the lock of the slot.
-fn is_whole(node: &Node, slot: Slot) -> bool {
+/// True if this node has all of a slot's keys. Call with the slot locked.
+fn has_all_keys(node: &Node, slot: Slot) -> bool {
     node.view.is_mine(slot) || node.view.follows(slot)
 }
 
-/// The options of CLUSTERSCAN.
+/// CLUSTERSCAN options.
 struct ScanOptions<'a> {
     pattern: Option<&'a [u8]>,
     type_name: Option<&'a [u8]>,
@@ -91,22 +91,22 @@ impl<'a> ScanOptions<'a> {
         Ok(options)
     }
 
-    fn wants(&self, entry: &Entry, wanted: Database, now_ms: u64) -> bool {
+    fn matches(&self, entry: &KeyEntry, wanted: Database, now_ms: u64) -> bool {
         let (database, name) = Database::split(entry.key());
         database == wanted
-            && entry.deadline() >= now_ms
+            && entry.expiry() >= now_ms
             && self.pattern.is_none_or(|pattern| glob::matches(pattern, name))
             && self.type_name.is_none_or(|it| it.eq_ignore_ascii_case(entry.type_name().as_bytes()))
     }
 }
 
-/// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`: walks over the keys of the
-/// whole cluster, slot by slot.
+/// `CLUSTERSCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]`: iterates over all keys in the
+/// cluster, slot by slot.
 ///
-/// A cursor is `order-{tag}-position`. The tag leads the client to the owner of the slot. Each process orders
-/// the keys of a slot in its own way. So a cursor with the order of another process begins its slot again,
-/// and no key is missed when a slot moves.
-pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// A cursor is `order-{tag}-position`. The tag routes the client to the slot's owner. Key order within a slot
+/// differs per process, so a cursor from another process restarts its slot and no key is missed when a slot
+/// moves.
+pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
     let (node, options) = (context.node, ScanOptions::parse(&args)?);
     let order = node.keyspace.hasher().hash(b"order") >> 32;
@@ -114,12 +114,12 @@ pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, repl
     let next = match args.at(1) {
         ENDS => options.slot.or(Slot::new(0)).map(|slot| (slot, 0)),
         cursor => {
-            let start = position(cursor, order).ok_or(CommandError::text("ERR Invalid cursor"))?;
+            let start = parse_cursor(cursor, order).ok_or(CommandError::text("ERR Invalid cursor"))?;
             if options.slot.is_some_and(|slot| slot != start.0) {
                 return Err(CommandError::text("ERR Cursor slot mismatch with SLOT argument"));
             }
             walk(node, start, &options, &mut |entry| {
-                if options.wants(entry, context.session.database, context.clock.now_ms) {
+                if options.matches(entry, context.session.database, context.clock.now_ms) {
                     found.push(entry.key().to_vec());
                 }
             })?
@@ -135,27 +135,27 @@ pub(super) fn clusterscan(context: &mut SessionContext<'_>, args: Args<'_>, repl
     Ok(())
 }
 
-/// Returns the slot of a cursor, and its position in the order of this process.
-fn position(cursor: &[u8], own_order: u64) -> Option<(Slot, u64)> {
+/// Returns a cursor's slot and its position in this process's key order.
+fn parse_cursor(cursor: &[u8], own_order: u64) -> Option<(Slot, u64)> {
     let (order, rest) = std::str::from_utf8(cursor).ok()?.split_once("-{")?;
     let from = rest.split_once("}-")?.1.parse::<u64>().ok().filter(|from| *from < 1 << ORDER_BITS)?;
-    Some((Slot::of_key(cursor), if order.parse::<u64>().ok()? == own_order { from } else { 0 }))
+    Some((Slot::for_key(cursor), if order.parse::<u64>().ok()? == own_order { from } else { 0 }))
 }
 
-/// Visits entries from a position on, until there were enough or a slot is on another node. Returns the next
-/// position, or `None` at the end.
+/// Scans from a position until it has visited enough entries or reaches a remote slot. Returns the next
+/// position, or `None` when done.
 fn walk(
     node: &Node,
     (first, mut from): (Slot, u64),
     options: &ScanOptions<'_>,
-    visit: &mut dyn FnMut(&Entry),
+    visit: &mut dyn FnMut(&KeyEntry),
 ) -> Result<Option<(Slot, u64)>, CommandError> {
     let (mut slot, mut visited) = (first, 0);
     while visited < options.count {
         let partition = node.keyspace.lock(slot.partition());
-        if !is_whole(node, slot) && slot == first {
+        if !has_all_keys(node, slot) && slot == first {
             return Err(CommandError::owned(format!("TRYAGAIN The keys of slot {slot} are on two nodes")));
-        } else if !is_whole(node, slot) {
+        } else if !has_all_keys(node, slot) {
             break;
         }
         let (entries, next_leaf) = partition.table(slot).scan(from, partition.hasher());
@@ -170,12 +170,12 @@ fn walk(
     Ok(Some((slot, from)))
 }
 
-/// `CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY key-count [LIMIT count] [ASC | DESC]`: counts the keys
-/// in the slots of this shard, in all databases.
-pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `CLUSTER SLOT-STATS SLOTSRANGE first last | ORDERBY key-count [LIMIT count] [ASC | DESC]`: counts keys in
+/// this shard's slots across all databases.
+pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
     let node = context.node;
-    let own = Slot::all().filter(|slot| is_whole(node, *slot) || node.view.is_migrating(*slot));
+    let own = Slot::all().filter(|slot| has_all_keys(node, *slot) || node.view.is_migrating(*slot));
     let counted = |slot: Slot| (slot, node.keyspace.lock(slot.partition()).count_in_slot(slot));
     let rows: Vec<_> = if args.is(2, "slotsrange") && args.len() == 5 {
         let (first, last) = (parse_slot(args.at(3))?, parse_slot(args.at(4))?);
@@ -186,7 +186,7 @@ pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
         }
         own.filter(|slot| (first..=last).contains(slot)).map(counted).collect()
     } else if args.is(2, "orderby") {
-        let (limit, ascending) = ranking(&args)?;
+        let (limit, ascending) = parse_order_by(&args)?;
         let mut rows: Vec<_> = own.map(counted).collect();
         if ascending {
             rows.sort_by_key(|(_, keys)| *keys);
@@ -196,7 +196,7 @@ pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
         rows.truncate(limit);
         rows
     } else {
-        return Err(subcommand::wrong("cluster", args.at(1)));
+        return Err(subcommand::syntax_error("cluster", args.at(1)));
     };
     reply.array(rows.len());
     for (slot, keys) in rows {
@@ -209,8 +209,8 @@ pub(super) fn stats(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
     Ok(())
 }
 
-/// Parses the arguments of ORDERBY. Returns the number of slots, and true for ASC.
-fn ranking(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
+/// Parses the ORDERBY arguments. Returns the slot limit, and true for ASC.
+fn parse_order_by(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
     if !args.is(3, "key-count") {
         return Err(CommandError::text("ERR Unrecognized sort metric for ORDERBY."));
     }
@@ -232,11 +232,11 @@ fn ranking(args: &Args<'_>) -> Result<(usize, bool), CommandError> {
     Ok((limit, ascending))
 }
 
-/// CLUSTER FLUSHSLOT as a write on all keys of its slot.
-const FLUSHSLOT: CommandSpec = Group::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
+/// Treats CLUSTER FLUSHSLOT as a write to every key in its slot.
+const FLUSHSLOT: CommandSpec = CommandGroup::Cluster.spec("cluster", -3, WRITE | WHOLE_SLOT, KeySpec::None, "", "");
 
-/// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: removes the keys of a slot of this node, in all databases.
-pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: deletes a local slot's keys from all databases.
+pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
     let (node, route) = (context.node, Route::Slot(parse_slot(args.at(2))?));
     if args.len() > 4 || args.len() == 4 && !args.is(3, "async") && !args.is(3, "sync") {
@@ -245,18 +245,18 @@ pub(super) fn flush(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
     let Some(effects) = &mut context.effects else {
         return Err(CommandError::text("ERR CLUSTER FLUSHSLOT cannot run in a transaction"));
     };
-    if node.clients.paused().is_some() {
+    if node.clients.current_pause().is_some() {
         return Err(CommandError::text("TRYAGAIN Writes are paused"));
     }
     node.check_state(&FLUSHSLOT, context.config)?;
     commit::run(node, effects, (&FLUSHSLOT, empty_slot, args), &route, context.clock, reply).map(drop)
 }
 
-fn empty_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn empty_slot(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let slot = parse_slot(args.at(2))?;
     drop(context.partitions().partition(slot.partition()).take_slot(slot));
-    // In the log of a slot, this empties only that slot.
-    context.effect(&[b"FLUSHALL"]);
+    // In a slot's log, this flushes only that slot.
+    context.log_effect(&[b"FLUSHALL"]);
     reply.ok();
     Ok(())
 }

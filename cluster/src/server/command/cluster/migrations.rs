@@ -1,4 +1,4 @@
-//! Atomic slot migration, as in Valkey 9: slots go to another node as a stream.
+//! Atomic slot migration, as in Valkey 9: slots are streamed to another node.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -8,9 +8,9 @@ use shared::slot::Slot;
 use shared::slot_set::SlotSet;
 
 use super::slots::parse_slot;
-use super::{Args, CommandError, Done, Reply, SessionContext, bus, refused};
-use crate::bus::bus::new_name;
-use crate::node::migration_job::{Job, Operation};
+use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error};
+use crate::bus::bus::random_node_id;
+use crate::node::migration_job::{MigrationJob, MigrationDirection};
 use crate::server::blocked::BlockedOn;
 use crate::slot_migration::frame::VERSION;
 use crate::slot_migration::import::Offer;
@@ -18,32 +18,32 @@ use crate::topology::TransferId;
 use crate::topology::transfer::{describe_slots, parse_slots};
 
 /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last [first last …] NODE node [SLOTSRANGE … NODE node …]`
-pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn migrate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let migrations = &context.node.slot_migrations;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR slots move by the log: appendonly must be yes"));
+        return Err(CommandError::text("ERR slot migration requires the log: appendonly must be yes"));
     }
     let (mut jobs, mut all) = (Vec::new(), SlotSet::new());
     let mut at = 2;
     while at < args.len() {
-        let (slots, target, next) = group(&args, at, &mut all)?;
-        bus.read(|engine| engine.may_give(&slots, target)).map_err(refused)?;
-        if let Some(slot) = migrations.overlaps(&slots) {
-            return Err(CommandError::owned(format!("ERR Slot {slot} is being migrated already")));
+        let (slots, target, next) = parse_group(&args, at, &mut all)?;
+        bus.read(|engine| engine.check_can_hand_off(&slots, target)).map_err(rejection_error)?;
+        if let Some(slot) = migrations.first_overlap(&slots) {
+            return Err(CommandError::owned(format!("ERR Slot {slot} is already being migrated")));
         }
-        let id = TransferId(new_name());
-        jobs.push(Arc::new(Job::new(id, Operation::Export, slots, bus.my_id(), target)));
+        let id = TransferId(random_node_id());
+        jobs.push(Arc::new(MigrationJob::new(id, MigrationDirection::Export, slots, bus.my_id(), target)));
         at = next;
     }
-    migrations.add(jobs).map_err(refused)?;
+    migrations.add(jobs).map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
 
-/// Parses one `SLOTSRANGE … NODE …` from the argument at `at` on. Returns its slots, its node, and the index
-/// of the next group.
-fn group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, NodeId, usize), CommandError> {
+/// Parses one `SLOTSRANGE … NODE …` group starting at `at`. Returns its slots, its node, and the next group's
+/// index.
+fn parse_group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, NodeId, usize), CommandError> {
     if !args.is(at, "slotsrange") {
         return Err(CommandError::Syntax);
     }
@@ -71,18 +71,17 @@ fn group(args: &Args<'_>, at: usize, all: &mut SlotSet) -> Result<(SlotSet, Node
     Ok((slots, node, at + 2))
 }
 
-/// `CLUSTER CANCELSLOTMIGRATIONS`: cancels the migrations from this node. Slots that are already changing
-/// their owner go on.
-pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `CLUSTER CANCELSLOTMIGRATIONS`: cancels outgoing migrations. Handovers already in progress continue.
+pub(super) fn cancel(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
-    let active = |job: &Arc<Job>| job.operation == Operation::Export && job.state().is_active();
+    let active = |job: &Arc<MigrationJob>| job.operation == MigrationDirection::Export && job.state().is_active();
     context.node.slot_migrations.all().into_iter().filter(active).for_each(|job| job.cancel());
     reply.ok();
     Ok(())
 }
 
-/// `CLUSTER GETSLOTMIGRATIONS`: returns the active migrations and the latest ones that have ended.
-pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `CLUSTER GETSLOTMIGRATIONS`: returns active and recently finished migrations.
+pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     bus(context)?;
     let jobs = context.node.slot_migrations.all();
     reply.array(jobs.len());
@@ -120,9 +119,9 @@ pub(super) fn show(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 ///
 /// # Errors
 ///
-/// The version differs, an argument is malformed, this node is not in a cluster or has no log, or it may not
-/// take these slots now.
-pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// The version does not match, an argument is malformed, this node is not in a cluster or has no log, or it
+/// cannot accept these slots now.
+pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.int(1)? != VERSION as i64 {
         return Err(CommandError::owned(format!("ERR this node speaks version {VERSION} of SLOTSYNC")));
@@ -131,15 +130,15 @@ pub fn slotsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
         return Err(CommandError::Arity("slotsync".to_owned()));
     }
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR slots move by the log: appendonly must be yes"));
+        return Err(CommandError::text("ERR slot migration requires the log: appendonly must be yes"));
     }
     let text = |index| std::str::from_utf8(args.at(index)).unwrap_or_default();
-    let id: TransferId = text(2).parse().map_err(refused)?;
-    let source: NodeId = text(3).parse().map_err(refused)?;
-    let slots = parse_slots(text(4)).map_err(refused)?;
-    bus.read(|engine| engine.may_take(id, source, &slots)).map_err(refused)?;
-    if let Some(slot) = context.node.slot_migrations.overlaps(&slots) {
-        return Err(CommandError::owned(format!("ERR Slot {slot} is being migrated already")));
+    let id: TransferId = text(2).parse().map_err(rejection_error)?;
+    let source: NodeId = text(3).parse().map_err(rejection_error)?;
+    let slots = parse_slots(text(4)).map_err(rejection_error)?;
+    bus.read(|engine| engine.check_can_accept(id, source, &slots)).map_err(rejection_error)?;
+    if let Some(slot) = context.node.slot_migrations.first_overlap(&slots) {
+        return Err(CommandError::owned(format!("ERR Slot {slot} is already being migrated")));
     }
     reply.ok();
     context.block_on(BlockedOn::SlotImport(Box::new(Offer { id, source, slots })));

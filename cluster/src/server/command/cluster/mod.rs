@@ -1,11 +1,11 @@
-//! CLUSTER: state and changes of the cluster, with the replies of Redis 7.0.
+//! CLUSTER: inspects and modifies the cluster, with Redis 7.0-compatible replies.
 //!
 //! - [`show`]: INFO, NODES, SLOTS, SHARDS, LINKS and similar subcommands.
-//! - [`endpoint`]: addresses of nodes in replies to clients.
-//! - [`slots`]: owners of slots, and the keys in them.
+//! - [`endpoint`]: node addresses in client replies.
+//! - [`slots`]: slot ownership and contents.
 //! - [`keys`]: CLUSTERSCAN, SLOT-STATS, FLUSHSLOT.
 //! - [`migrations`]: atomic slot migration.
-//! - [`peers`]: members of the cluster; epochs; RESET.
+//! - [`peers`]: cluster membership, epochs and RESET.
 
 pub mod endpoint;
 mod keys;
@@ -17,38 +17,38 @@ mod slots;
 use std::sync::Arc;
 
 use super::subcommand::{self, Subcommand};
-use super::{Command, Handler, SessionContext, SessionHandler};
+use super::{CommandEntry, Handler, SessionContext, SessionHandler};
 use crate::bus::Bus;
 use crate::command::flag::{LOCKS, NO_MULTI, READ, STALE};
-use crate::command::{Args, CommandError, Group, KeySpec, Reply};
+use crate::command::{Args, CommandError, CommandGroup, KeySpec, Reply};
 
-/// The commands of this module.
-pub const COMMANDS: &[Command] = &[
-    Command {
-        spec: Group::Cluster.spec(
+/// This module's commands.
+pub const COMMANDS: &[CommandEntry] = &[
+    CommandEntry {
+        spec: CommandGroup::Cluster.spec(
             "cluster",
             -2,
             STALE | LOCKS,
             KeySpec::None,
             "3.0.0",
-            "Commands on the cluster.",
+            "Manages the cluster.",
         ),
         handler: Handler::Session(cluster),
     },
-    Command {
-        spec: Group::Cluster.spec(
+    CommandEntry {
+        spec: CommandGroup::Cluster.spec(
             "clusterscan",
             -2,
             READ | NO_MULTI,
             keys::CURSOR,
             "9.1.0",
-            "Walks over the keys of the whole cluster, some at a time.",
+            "Iterates over the keys of the whole cluster.",
         ),
         handler: Handler::Session(keys::clusterscan),
     },
 ];
 
-const fn member(
+const fn subcommand_row(
     name: &'static str,
     arity: i16,
     handler: SessionHandler,
@@ -58,13 +58,13 @@ const fn member(
 }
 
 const MEMBERS: &[Subcommand] = &[
-    member(
+    subcommand_row(
         "addslots",
         -3,
         slots::add,
         &["ADDSLOTS <slot> [<slot> ...]", "    Assign slots to current node."],
     ),
-    member(
+    subcommand_row(
         "addslotsrange",
         -4,
         slots::add_range,
@@ -73,32 +73,32 @@ const MEMBERS: &[Subcommand] = &[
             "    Assign slots which are between <start-slot> and <end-slot> to current node.",
         ],
     ),
-    member("bumpepoch", 2, peers::bump_epoch, &["BUMPEPOCH", "    Advance the cluster config epoch."]),
-    member(
+    subcommand_row("bumpepoch", 2, peers::bump_epoch, &["BUMPEPOCH", "    Advance the cluster config epoch."]),
+    subcommand_row(
         "cancelslotmigrations",
         2,
         migrations::cancel,
-        &["CANCELSLOTMIGRATIONS", "    Cancel all migrations of slots of this node."],
+        &["CANCELSLOTMIGRATIONS", "    Cancel all slot migrations on this node."],
     ),
-    member(
+    subcommand_row(
         "count-failure-reports",
         3,
         peers::count_failure_reports,
         &["COUNT-FAILURE-REPORTS <node-id>", "    Return number of failure reports for <node-id>."],
     ),
-    member(
+    subcommand_row(
         "countkeysinslot",
         3,
         slots::count_keys,
         &["COUNTKEYSINSLOT <slot>", "    Return the number of keys in <slot>."],
     ),
-    member(
+    subcommand_row(
         "delslots",
         -3,
         slots::delete,
         &["DELSLOTS <slot> [<slot> ...]", "    Delete slots information from current node."],
     ),
-    member(
+    subcommand_row(
         "delslotsrange",
         -4,
         slots::delete_range,
@@ -107,35 +107,35 @@ const MEMBERS: &[Subcommand] = &[
             "    Delete slots information which are between <start-slot> and <end-slot> from current node.",
         ],
     ),
-    member(
+    subcommand_row(
         "failover",
         -2,
         peers::failover,
         &["FAILOVER [FORCE|TAKEOVER]", "    Promote current replica node to being a master."],
     ),
-    member(
+    subcommand_row(
         "flushslot",
         -3,
         keys::flush,
         &["FLUSHSLOT <slot> [ASYNC|SYNC]", "    Remove all keys of a slot."],
     ),
-    member("flushslots", 2, slots::flush, &["FLUSHSLOTS", "    Delete current node own slots information."]),
-    member("forget", 3, peers::forget, &["FORGET <node-id>", "    Remove a node from the cluster."]),
-    member(
+    subcommand_row("flushslots", 2, slots::flush, &["FLUSHSLOTS", "    Delete current node own slots information."]),
+    subcommand_row("forget", 3, peers::forget, &["FORGET <node-id>", "    Remove a node from the cluster."]),
+    subcommand_row(
         "getkeysinslot",
         4,
         slots::keys,
         &["GETKEYSINSLOT <slot> <count>", "    Return key names stored by current node in a slot."],
     ),
-    member(
+    subcommand_row(
         "getslotmigrations",
         2,
         migrations::show,
-        &["GETSLOTMIGRATIONS", "    Return the migrations of slots that this node takes or took part in."],
+        &["GETSLOTMIGRATIONS", "    Return this node's current and past slot migrations."],
     ),
-    member("info", 2, show::info, &["INFO", "    Return information about the cluster."]),
-    member("keyslot", 3, slots::of_key, &["KEYSLOT <key>", "    Return the hash slot for <key>."]),
-    member(
+    subcommand_row("info", 2, show::info, &["INFO", "    Return information about the cluster."]),
+    subcommand_row("keyslot", 3, slots::keyslot, &["KEYSLOT <key>", "    Return the hash slot for <key>."]),
+    subcommand_row(
         "links",
         2,
         show::links,
@@ -145,24 +145,24 @@ const MEMBERS: &[Subcommand] = &[
             "    Output format is an array where each array element is a map containing attributes of a link",
         ],
     ),
-    member(
+    subcommand_row(
         "meet",
         -4,
         peers::meet,
         &["MEET <ip> <port> [<bus-port>]", "    Connect nodes into a working cluster."],
     ),
-    member(
+    subcommand_row(
         "migrateslots",
         -7,
         migrations::migrate,
         &[
             "MIGRATESLOTS SLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...] NODE <node-id> [SLOTSRANGE ... NODE ...]",
-            "    Move slots of this node to other nodes: they serve them when they have everything.",
+            "    Migrate slots to other nodes, which serve them once all data has been transferred.",
         ],
     ),
-    member("myid", 2, show::my_id, &["MYID", "    Return the node id."]),
-    member("myshardid", 2, show::my_shard_id, &["MYSHARDID", "    Return the node's shard id."]),
-    member(
+    subcommand_row("myid", 2, show::my_id, &["MYID", "    Return the node id."]),
+    subcommand_row("myshardid", 2, show::my_shard_id, &["MYSHARDID", "    Return the node's shard id."]),
+    subcommand_row(
         "nodes",
         2,
         show::nodes,
@@ -172,28 +172,28 @@ const MEMBERS: &[Subcommand] = &[
             "    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
         ],
     ),
-    member("replicas", 3, peers::replicas, &["REPLICAS <node-id>", "    Return <node-id> replicas."]),
-    member(
+    subcommand_row("replicas", 3, peers::replicas, &["REPLICAS <node-id>", "    Return <node-id> replicas."]),
+    subcommand_row(
         "replicate",
         3,
         peers::replicate,
         &["REPLICATE <node-id>", "    Configure current node as replica to <node-id>."],
     ),
-    member("slaves", 3, peers::replicas, &[]),
-    member("reset", -2, peers::reset, &["RESET [HARD|SOFT]", "    Reset current node (default: soft)."]),
-    member(
+    subcommand_row("slaves", 3, peers::replicas, &[]),
+    subcommand_row("reset", -2, peers::reset, &["RESET [HARD|SOFT]", "    Reset current node (default: soft)."]),
+    subcommand_row(
         "saveconfig",
         2,
         peers::save_config,
         &["SAVECONFIG", "    Force saving cluster configuration on disk."],
     ),
-    member(
+    subcommand_row(
         "set-config-epoch",
         3,
         peers::set_config_epoch,
         &["SET-CONFIG-EPOCH <epoch>", "    Set config epoch of current node."],
     ),
-    member(
+    subcommand_row(
         "setslot",
         -4,
         slots::set,
@@ -202,13 +202,13 @@ const MEMBERS: &[Subcommand] = &[
             "    Set slot state.",
         ],
     ),
-    member(
+    subcommand_row(
         "shards",
         2,
         show::shards,
         &["SHARDS", "    Return information about slot range mappings and the nodes associated with them."],
     ),
-    member(
+    subcommand_row(
         "slot-stats",
         -4,
         keys::stats,
@@ -217,7 +217,7 @@ const MEMBERS: &[Subcommand] = &[
             "    Count the keys in the slots of this shard.",
         ],
     ),
-    member(
+    subcommand_row(
         "slots",
         2,
         show::slots,
@@ -229,9 +229,9 @@ const MEMBERS: &[Subcommand] = &[
     ),
 ];
 
-type Done = Result<(), CommandError>;
+type CommandResult = Result<(), CommandError>;
 
-fn cluster(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+fn cluster(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     subcommand::run("cluster", MEMBERS, context, args, reply)
 }
 
@@ -241,12 +241,12 @@ fn bus(context: &SessionContext<'_>) -> Result<Arc<Bus>, CommandError> {
     context.node.bus.as_ref().map(Arc::clone).ok_or_else(disabled)
 }
 
-/// Turns a refusal of the engine into an error reply.
-fn refused(error: impl std::fmt::Display) -> CommandError {
+/// Converts an engine rejection into an error reply.
+fn rejection_error(error: impl std::fmt::Display) -> CommandError {
     CommandError::owned(format!("ERR {error}"))
 }
 
 /// Returns the error reply for a failed write of `nodes.conf`.
-fn unsaved(why: String) -> CommandError {
+fn save_error(why: String) -> CommandError {
     CommandError::owned(format!("ERR error saving the cluster node config: {why}"))
 }

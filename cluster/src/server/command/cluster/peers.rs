@@ -1,4 +1,4 @@
-//! Members of the cluster; epochs; RESET.
+//! Cluster membership, epochs and RESET.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -6,21 +6,21 @@ use std::sync::Arc;
 use shared::node_id::NodeId;
 use shared::resp::write;
 
-use super::{Args, CommandError, Done, Reply, SessionContext, bus, refused, unsaved};
-use crate::bus::bus::new_name;
+use super::{Args, CommandError, CommandResult, Reply, SessionContext, bus, rejection_error, save_error};
+use crate::bus::bus::random_node_id;
 use crate::bus::ports::BUS_PORT_OFFSET;
 use crate::command::args::parse_int;
 use crate::commit;
-use crate::engine::admin::{Bumped, Refused};
+use crate::engine::admin::{BumpResult, ClusterAdminError};
 use crate::engine::failover::handover::FailoverMode;
 use crate::server::blocked::BlockedOn;
 use crate::server::command::subcommand;
 use crate::topology::{Member, describe};
 
-pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.len() > 5 {
-        return Err(subcommand::wrong("cluster", args.at(1)));
+        return Err(subcommand::syntax_error("cluster", args.at(1)));
     }
     let number = |index: usize, what: &str| {
         parse_int(args.at(index)).ok_or_else(|| {
@@ -36,22 +36,22 @@ pub(super) fn meet(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let ip: IpAddr = host.parse().map_err(|_| bad())?;
     let as_port = |number: i64| u16::try_from(number).ok().filter(|&port| port > 0).ok_or_else(bad);
     let (port, bus_port) = (as_port(port)?, as_port(bus_port)?);
-    bus.order(|engine, now, rng| engine.meet(ip, port, bus_port, now, rng)).map_err(unsaved)?;
+    bus.execute(|engine, now, rng| engine.meet(ip, port, bus_port, now, rng)).map_err(save_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn forget(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let id = parse_name(args.at(2))?;
-    bus.order(|engine, now, _| engine.forget(id, now)).map_err(unsaved)?.map_err(refused)?;
+    bus.execute(|engine, now, _| engine.forget(id, now)).map_err(save_error)?.map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
 
 /// `CLUSTER REPLICAS node`
-pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    let id = known(context, args)?;
+pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let (clock, encrypted) = (bus.clock(), context.session.client.encrypted);
     bus.read(|engine| {
@@ -69,16 +69,16 @@ pub(super) fn replicas(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
 }
 
 /// `CLUSTER REPLICATE node`
-pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let id = parse_name(args.at(2))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a replica keeps a log: appendonly must be yes"));
+        return Err(CommandError::text("ERR a replica requires a log: appendonly must be yes"));
     }
     let is_empty = context.node.keyspace.is_empty();
-    bus.order(|engine, now, rng| engine.replicate(id, is_empty, now, rng))
-        .map_err(unsaved)?
-        .map_err(refused)?;
+    bus.execute(|engine, now, rng| engine.replicate(id, is_empty, now, rng))
+        .map_err(save_error)?
+        .map_err(rejection_error)?;
     if let Some(source) = context.node.my_primary() {
         context.node.replication.follow(&context.node.keyspace, source);
     }
@@ -87,10 +87,10 @@ pub(super) fn replicate(context: &mut SessionContext<'_>, args: Args<'_>, reply:
 }
 
 /// `CLUSTER FAILOVER [FORCE|TAKEOVER]`
-pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.len() > 3 {
-        return Err(subcommand::wrong("cluster", args.at(1)));
+        return Err(subcommand::syntax_error("cluster", args.at(1)));
     }
     let mode = match args.get(2) {
         None => FailoverMode::HandOver,
@@ -98,7 +98,7 @@ pub(super) fn failover(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
         Some(_) if args.is(2, "takeover") => FailoverMode::TakeOver,
         Some(_) => return Err(CommandError::Syntax),
     };
-    bus.order(|engine, now, rng| engine.fail_over(mode, now, rng)).map_err(unsaved)?.map_err(refused)?;
+    bus.execute(|engine, now, rng| engine.fail_over(mode, now, rng)).map_err(save_error)?.map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
@@ -107,18 +107,18 @@ pub(super) fn count_failure_reports(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> Done {
-    let id = known(context, args)?;
+) -> CommandResult {
+    let id = parse_known_node(context, args)?;
     let bus = bus(context)?;
     let now = bus.now();
     reply.count(bus.read(|engine| engine.failure_reports(id, now)));
     Ok(())
 }
 
-pub(super) fn bump_epoch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    match bus(context)?.order(|engine, _, _| engine.bump_epoch()).map_err(unsaved)? {
-        Bumped::To(epoch) => reply.simple(&format!("BUMPED {epoch}")),
-        Bumped::Still(epoch) => reply.simple(&format!("STILL {epoch}")),
+pub(super) fn bump_epoch(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    match bus(context)?.execute(|engine, _, _| engine.bump_epoch()).map_err(save_error)? {
+        BumpResult::To(epoch) => reply.simple(&format!("BUMPED {epoch}")),
+        BumpResult::Still(epoch) => reply.simple(&format!("STILL {epoch}")),
     }
     Ok(())
 }
@@ -127,24 +127,24 @@ pub(super) fn set_config_epoch(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
     reply: &mut Reply<'_>,
-) -> Done {
+) -> CommandResult {
     let bus = bus(context)?;
     let epoch = args.int(2)?;
-    bus.order(|engine, _, _| engine.set_config_epoch(epoch)).map_err(unsaved)?.map_err(refused)?;
+    bus.execute(|engine, _, _| engine.set_config_epoch(epoch)).map_err(save_error)?.map_err(rejection_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn save_config(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
-    bus(context)?.save_config().map_err(unsaved)?;
+pub(super) fn save_config(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    bus(context)?.save_config().map_err(save_error)?;
     reply.ok();
     Ok(())
 }
 
-pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     if args.len() > 3 {
-        return Err(subcommand::wrong("cluster", args.at(1)));
+        return Err(subcommand::syntax_error("cluster", args.at(1)));
     }
     let hard = match args.get(2) {
         None => false,
@@ -159,19 +159,19 @@ pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
         ));
     }
     if replica && context.in_transaction() {
-        return Err(CommandError::text("ERR a replica is not reset inside a transaction"));
+        return Err(CommandError::text("ERR a replica cannot be reset inside a transaction"));
     }
-    bus.order(|engine, now, rng| engine.reset(hard.then(new_name), now, rng)).map_err(unsaved)?;
+    bus.execute(|engine, now, rng| engine.reset(hard.then(random_node_id), now, rng)).map_err(save_error)?;
     if !replica {
         reply.ok();
         return Ok(());
     }
-    // The data of a replica belong to its primary, so all of them are removed.
+    // A replica's data belongs to its primary, so delete all of it.
     let node = Arc::clone(context.node);
     context.block_on(BlockedOn::Reply(Box::pin(async move {
         node.replication.promote();
-        node.replication.until_primary().await;
-        commit::forget_all(&node);
+        node.replication.wait_until_primary().await;
+        commit::remove_all_keys(&node);
         let mut reply = Vec::new();
         write::simple(&mut reply, "OK");
         reply
@@ -179,16 +179,16 @@ pub(super) fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mu
     Ok(())
 }
 
-fn known(context: &SessionContext<'_>, args: Args<'_>) -> Result<NodeId, CommandError> {
+fn parse_known_node(context: &SessionContext<'_>, args: Args<'_>) -> Result<NodeId, CommandError> {
     let bus = bus(context)?;
     let id = parse_name(args.at(2))?;
     if bus.read(|engine| engine.topology().member(id).is_none()) {
-        return Err(refused(Refused::UnknownNode(id.to_string())));
+        return Err(rejection_error(ClusterAdminError::UnknownNode(id.to_string())));
     }
     Ok(id)
 }
 
 fn parse_name(word: &[u8]) -> Result<NodeId, CommandError> {
     let text = String::from_utf8_lossy(word);
-    text.parse().map_err(|_| refused(Refused::UnknownNode(text.into_owned())))
+    text.parse().map_err(|_| rejection_error(ClusterAdminError::UnknownNode(text.into_owned())))
 }

@@ -1,4 +1,4 @@
-//! Subcommands of CLUSTER that show the state of the cluster.
+//! CLUSTER subcommands that report cluster state.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -8,20 +8,20 @@ use shared::node_id::NodeId;
 use shared::resp::write;
 use shared::slot::Slot;
 
-use super::{Args, Done, Reply, SessionContext, bus, endpoint};
+use super::{Args, CommandResult, Reply, SessionContext, bus, endpoint};
 use crate::bus::Bus;
 use crate::config::validated::EndpointType;
 use crate::engine::{Engine, LinkId};
 use crate::server::blocked::BlockedOn;
 use crate::topology::{Health, Member, describe};
 
-/// Longest time for which CLUSTER NODES waits for claims of slots that were moved by hand, milliseconds.
+/// Maximum time CLUSTER NODES waits for claims on manually moved slots, in milliseconds.
 const CLAIMS_MS: u64 = 100;
 
-pub(super) fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let mut text = bus.read(state);
-    messages(&bus, &mut text);
+    write_message_stats(&bus, &mut text);
     reply.verbatim(&text);
     Ok(())
 }
@@ -35,9 +35,9 @@ fn state(engine: &Engine) -> String {
         "cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\ncluster_slots_pfail:{}\r\n\
          cluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\ncluster_size:{}\r\ncluster_current_epoch:{}\r\n\
          cluster_my_epoch:{}\r\n",
-        if engine.up() { "ok" } else { "fail" },
-        topology.assigned(),
-        slots_where(Member::reachable),
+        if engine.is_up() { "ok" } else { "fail" },
+        topology.assigned_count(),
+        slots_where(Member::is_reachable),
         slots_where(|m| m.health == Health::Suspected),
         slots_where(|m| matches!(m.health, Health::Failed { .. })),
         topology.len(),
@@ -47,21 +47,21 @@ fn state(engine: &Engine) -> String {
     )
 }
 
-fn messages(bus: &Bus, text: &mut String) {
+fn write_message_stats(bus: &Bus, text: &mut String) {
     let mut lines = |way: &str, counts: Vec<(&str, u64)>| {
         for (name, count) in counts.iter().filter(|(_, count)| *count > 0) {
-            // Writing to a String does not fail.
+            // Writing to a String cannot fail.
             let _ = write!(text, "cluster_stats_messages_{name}_{way}:{count}\r\n");
         }
         let total: u64 = counts.iter().map(|(_, count)| count).sum();
         let _ = write!(text, "cluster_stats_messages_{way}:{total}\r\n");
     };
-    lines("sent", bus.counters.all_sent().map(|(kind, count)| (kind.name(), count)).collect());
-    lines("received", bus.counters.all_received().map(|(kind, count)| (kind.name(), count)).collect());
+    lines("sent", bus.counters.sent_by_kind().map(|(kind, count)| (kind.name(), count)).collect());
+    lines("received", bus.counters.received_by_kind().map(|(kind, count)| (kind.name(), count)).collect());
     let _ = write!(text, "total_cluster_links_buffer_limit_exceeded:{}\r\n", bus.counters.overflows());
 }
 
-pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let encrypted = context.session.client.encrypted;
     let nodes =
@@ -70,8 +70,7 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
         reply.verbatim(&nodes(&bus));
         return Ok(());
     }
-    // `redis-cli --cluster check` and similar tools expect to see the slots that they have just moved by
-    // hand.
+    // `redis-cli --cluster check` and similar tools expect to see the slots they just moved manually.
     let (node, protocol) = (Arc::clone(context.node), context.session.protocol);
     context.block_on(BlockedOn::Reply(Box::pin(async move {
         let mut changes = node.view.changes();
@@ -84,35 +83,35 @@ pub(super) fn nodes(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     Ok(())
 }
 
-pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn my_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let id = bus(context)?.read(|engine| engine.topology().my_id());
     reply.bulk(id.to_string().as_bytes());
     Ok(())
 }
 
-pub(super) fn my_shard_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn my_shard_id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let id = bus(context)?.read(|engine| engine.topology().me().shard);
     reply.bulk(id.to_string().as_bytes());
     Ok(())
 }
 
-pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let preferred = context.config.cluster_preferred_endpoint;
     let encrypted = context.session.client.encrypted;
     bus(context)?.read(|engine| {
-        let runs = runs(engine);
+        let runs = owner_ranges(engine);
         reply.array(runs.len());
         for (first, last, owner) in runs {
-            let replicas: Vec<_> = engine.topology().replicas(owner.id).filter(|m| m.reachable()).collect();
+            let replicas: Vec<_> = engine.topology().replicas(owner.id).filter(|m| m.is_reachable()).collect();
             reply.array(3 + replicas.len());
             reply.int(i64::from(first.number()));
             reply.int(i64::from(last.number()));
             for member in [owner].into_iter().chain(replicas) {
                 reply.array(4);
-                reply.bulk_or_null(endpoint::of(member, preferred).as_deref().map(str::as_bytes));
-                reply.int(i64::from(member.address.map_or(0, |a| a.over(encrypted).port)));
+                reply.bulk_or_null(endpoint::for_member(member, preferred).as_deref().map(str::as_bytes));
+                reply.int(i64::from(member.address.map_or(0, |a| a.for_transport(encrypted).port)));
                 reply.bulk(member.id.to_string().as_bytes());
-                // Other addresses of the node.
+                // The node's other addresses.
                 let ip = (preferred != EndpointType::Ip).then(|| ("ip", endpoint::ip(member)));
                 let name = member.hostname.get().filter(|_| preferred != EndpointType::Hostname);
                 let name = name.map(|name| ("hostname", name.to_owned()));
@@ -127,8 +126,8 @@ pub(super) fn slots(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
     Ok(())
 }
 
-/// Returns ranges of neighbouring slots with the same owner, in order.
-fn runs(engine: &Engine) -> Vec<(Slot, Slot, &Member)> {
+/// Returns contiguous slot ranges with the same owner, in order.
+fn owner_ranges(engine: &Engine) -> Vec<(Slot, Slot, &Member)> {
     let mut runs: Vec<(Slot, Slot, &Member)> = Vec::new();
     for slot in Slot::all() {
         let Some(owner) = engine.topology().owner(slot) else { continue };
@@ -142,17 +141,17 @@ fn runs(engine: &Engine) -> Vec<(Slot, Slot, &Member)> {
     runs
 }
 
-pub(super) fn shards(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+pub(super) fn shards(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let preferred = context.config.cluster_preferred_endpoint;
     bus(context)?.read(|engine| {
         let primaries: Vec<&Member> = engine.topology().members().filter(|m| m.is_primary()).collect();
         reply.array(primaries.len());
-        primaries.into_iter().for_each(|primary| shard(engine, primary, preferred, reply));
+        primaries.into_iter().for_each(|primary| write_shard(engine, primary, preferred, reply));
     });
     Ok(())
 }
 
-fn shard(engine: &Engine, primary: &Member, preferred: EndpointType, reply: &mut Reply<'_>) {
+fn write_shard(engine: &Engine, primary: &Member, preferred: EndpointType, reply: &mut Reply<'_>) {
     reply.map(2);
     reply.bulk(b"slots");
     let ranges = primary.slots().ranges();
@@ -164,12 +163,12 @@ fn shard(engine: &Engine, primary: &Member, preferred: EndpointType, reply: &mut
     reply.bulk(b"nodes");
     let copies: Vec<_> = [primary].into_iter().chain(engine.topology().replicas(primary.id)).collect();
     reply.array(copies.len());
-    copies.into_iter().for_each(|member| copy(member, engine.offset_of(member), preferred, reply));
+    copies.into_iter().for_each(|member| write_shard_node(member, engine.offset_of(member), preferred, reply));
 }
 
-fn copy(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply<'_>) {
+fn write_shard_node(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply<'_>) {
     let (port, tls_port) = member.address.map_or((0, 0), |address| (address.port, address.tls_port));
-    // A node has one of them at least, unless its address is not known.
+    // A node has at least one of these unless its address is unknown.
     let ports = [("port", port, port != 0 || tls_port == 0), ("tls-port", tls_port, tls_port != 0)];
     let ports = ports.iter().filter(|(.., is_there)| *is_there);
     reply.map(6 + ports.clone().count() + usize::from(member.hostname.get().is_some()));
@@ -182,7 +181,7 @@ fn copy(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply
     reply.bulk(b"ip");
     reply.bulk(endpoint::ip(member).as_bytes());
     reply.bulk(b"endpoint");
-    reply.bulk(endpoint::of(member, preferred).unwrap_or_default().as_bytes());
+    reply.bulk(endpoint::for_member(member, preferred).unwrap_or_default().as_bytes());
     if let Some(name) = member.hostname.get() {
         reply.bulk(b"hostname");
         reply.bulk(name.as_bytes());
@@ -192,11 +191,11 @@ fn copy(member: &Member, offset: u64, preferred: EndpointType, reply: &mut Reply
     reply.bulk(b"replication-offset");
     reply.int(i64::try_from(offset).unwrap_or(i64::MAX));
     reply.bulk(b"health");
-    reply.bulk(if member.reachable() { b"online" } else { b"fail" });
+    reply.bulk(if member.is_reachable() { b"online" } else { b"fail" });
 }
 
-/// `CLUSTER LINKS`: the links for gossip, sorted by peer, then those for messages.
-pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Done {
+/// `CLUSTER LINKS`: gossip links sorted by peer, then message links.
+pub(super) fn links(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
     let bus = bus(context)?;
     let outgoing = |number: u64| {
         bus.read(|engine| {

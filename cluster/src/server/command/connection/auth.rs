@@ -2,7 +2,7 @@
 
 use shared::resp::Protocol;
 
-use crate::acl::log::{Denied, Refusal};
+use crate::acl::log::{DenialReason, DeniedAttempt};
 use crate::acl::user::DEFAULT;
 use crate::command::{Args, CommandError, Reply};
 use crate::server::access;
@@ -10,8 +10,8 @@ use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Version of Redis that the node reports, because clients use it to enable features. The commands and
-/// replies are those of this version.
+/// The Redis version the node reports, which clients use to enable features. Commands and replies match this
+/// version.
 pub const REDIS_VERSION: &str = "7.2.0";
 
 /// `AUTH [username] password`
@@ -37,22 +37,22 @@ pub fn auth(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     Ok(())
 }
 
-/// Logs a client in. `command` is the name of the request, for ACL LOG.
+/// Authenticates a client. `command` is the command name for ACL LOG.
 fn authenticate(context: &mut SessionContext<'_>, command: &[u8], user: &[u8], password: &[u8]) -> Result {
     let node = context.node;
     if !access::user(node, user).is_some_and(|user| user.accepts(password)) {
         let place = if context.in_transaction() { "multi" } else { "toplevel" };
         let refusal =
-            Refusal { denied: Denied::Auth, context: place, object: command.to_vec(), user: user.to_vec() };
-        access::record(node, super::list::line(node, &context.session.client, context.clock.now_ms), refusal);
+            DeniedAttempt { denied: DenialReason::Auth, context: place, object: command.to_vec(), user: user.to_vec() };
+        access::record(node, super::list::format_line(node, &context.session.client, context.clock.now_ms), refusal);
         return Err(CommandError::text("WRONGPASS invalid username-password pair or user is disabled."));
     }
     access::log_in(node, context.session, user);
     Ok(())
 }
 
-/// Compares passwords in constant time, so that the time does not reveal the first difference.
-pub(crate) fn same(expected: &[u8], given: &[u8]) -> bool {
+/// Compares passwords in constant time, so timing does not reveal where they differ.
+pub(crate) fn constant_time_eq(expected: &[u8], given: &[u8]) -> bool {
     let different = expected
         .iter()
         .enumerate()
@@ -83,7 +83,7 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
             credentials = Some((args.at(at + 1), args.at(at + 2)));
             at += 3;
         } else if args.is(at, "setname") && at + 1 < args.len() {
-            name = Some(super::client::valid_name(args.at(at + 1))?);
+            name = Some(super::client::validate_name(args.at(at + 1))?);
             at += 2;
         } else {
             let option = String::from_utf8_lossy(args.at(at));
@@ -103,7 +103,7 @@ pub fn hello(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         *context.session.client.name.lock() = name;
     }
     context.session.protocol = protocol;
-    // Writers need this before the batch ends, for the messages of CLIENT TRACKING.
+    // Writers need this before the batch ends, to send CLIENT TRACKING messages.
     context.session.client.resp3.store(protocol == Protocol::Resp3, std::sync::atomic::Ordering::Relaxed);
     if let Some(subscription) = &context.session.subscription {
         subscription.set_protocol(protocol);

@@ -9,7 +9,7 @@ use crate::commit::route::ClientFlags;
 use crate::keyspace::database::Database;
 use crate::server::access;
 use crate::server::command::SessionContext;
-use crate::server::session::Replies;
+use crate::server::session::ReplyMode;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
@@ -22,7 +22,7 @@ pub fn ping(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     if args.len() > 2 {
         return Err(CommandError::Arity("ping".into()));
     }
-    if context.session.subscribed() && !reply.resp3() {
+    if context.session.is_subscribed() && !reply.resp3() {
         reply.array(2);
         reply.bulk(b"pong");
         reply.bulk(args.get(1).unwrap_or_default());
@@ -55,7 +55,7 @@ pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
     Ok(())
 }
 
-/// `RESET`: restores the state of a new connection.
+/// `RESET`: returns the connection to its initial state.
 ///
 /// # Errors
 ///
@@ -63,15 +63,15 @@ pub fn quit(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 pub fn reset(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let session = &mut *context.session;
     if context.node.monitors.remove(&session.client) {
-        // No line of MONITOR may follow the reply.
+        // No MONITOR output may follow the reply.
         session.client.outbox.take().iter().for_each(|line| reply.encoded(line));
     }
     session.transaction = None;
-    session.watch.end(&context.node.keyspace);
+    session.watch.clear(&context.node.keyspace);
     session.subscription = None;
     session.protocol = Protocol::Resp2;
     access::log_out(context.node, session);
-    session.replies = Replies::On;
+    session.replies = ReplyMode::On;
     session.flags = ClientFlags::default();
     session.no_touch = false;
     session.stop_tracking();
@@ -113,7 +113,7 @@ pub fn asking(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-/// `READONLY`, `READWRITE`. Outside a cluster they matter after CLIENT CAPA REDIRECT, as in Valkey.
+/// `READONLY`, `READWRITE`. Outside a cluster, they take effect after CLIENT CAPA REDIRECT, as in Valkey.
 ///
 /// # Errors
 ///

@@ -8,39 +8,42 @@ use super::{list, proxy, tracking};
 use crate::command::{Args, CommandError, CommandSpec, Reply, flag};
 use crate::config::Consistency;
 use crate::node::Node;
-use crate::node::role::Role;
+use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
-use crate::server::session::{Replies, Session};
+use crate::server::session::{ReplyMode, Session};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Longest name of a client or library, bytes. Other clients see it.
+/// Maximum client or library name length, in bytes. Names are visible to other clients.
 const NAME_BYTES_MAX: usize = 1_024;
 
-/// Longest CLIENT PAUSE, milliseconds: a day.
+/// Maximum CLIENT PAUSE in milliseconds (one day).
 const PAUSE_MS_MAX: i64 = 24 * 3_600 * 1_000;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "id", arity: 2, handler: id, help: &["ID", "    Return the ID of the current connection."] },
     Subcommand { name: "info", arity: 2, handler: list::info, help: &["INFO", "    Return information about the current client connection."] },
-    Subcommand { name: "list", arity: -2, handler: list::list, help: &["LIST [<filter> <value> ...]", "    Return information about client connections. The filters are those of KILL."] },
-    Subcommand { name: "kill", arity: -3, handler: list::kill, help: &["KILL <ip:port> | <filter> <value> ...", "    Close connections. Filters: MAXAGE, IDLE, SKIPME, and these, also with NOT- before them:", "    ID, TYPE, ADDR, LADDR, IP, USER, NAME, FLAGS, LIB-NAME, LIB-VER, DB, CAPA."] },
-    Subcommand { name: "capa", arity: -3, handler: capa, help: &["CAPA <capability> ...", "    Say what the client understands. After REDIRECT, a replica outside a cluster names its primary."] },
+    Subcommand { name: "list", arity: -2, handler: list::list, help: &["LIST [<filter> <value> ...]", "    Return information about client connections. Accepts the same filters as KILL."] },
+    Subcommand { name: "kill", arity: -3, handler: list::kill, help: &["KILL <ip:port> | <filter> <value> ...", "    Close \
+         connections. Filters: MAXAGE, IDLE, SKIPME, and the following (prefix with NOT- to negate):", "    ID, TYPE, ADDR, LADDR, IP, USER, NAME, FLAGS, LIB-NAME, LIB-VER, DB, CAPA."] },
+    Subcommand { name: "capa", arity: -3, handler: capa, help: &["CAPA <capability> ...", "    Declare client capabilities. With REDIRECT, a standalone replica redirects to its primary."] },
     Subcommand { name: "setname", arity: 3, handler: setname, help: &["SETNAME <name>", "    Assign the name <name> to the current connection."] },
     Subcommand { name: "getname", arity: 2, handler: getname, help: &["GETNAME", "    Return the name of the current connection."] },
     Subcommand { name: "setinfo", arity: 4, handler: setinfo, help: &["SETINFO <option> <value>", "    Set client meta attr: LIB-NAME, LIB-VER."] },
     Subcommand { name: "reply", arity: 3, handler: reply_mode, help: &["REPLY (ON|OFF|SKIP)", "    Control the replies sent to the current connection."] },
     Subcommand { name: "no-evict", arity: 3, handler: no_evict, help: &["NO-EVICT (ON|OFF)", "    Protect current client connection from eviction."] },
     Subcommand { name: "no-touch", arity: 3, handler: no_touch, help: &["NO-TOUCH (ON|OFF)", "    Will not touch LRU/LFU stats when this mode is on."] },
-    Subcommand { name: "consistency", arity: 3, handler: consistency, help: &["CONSISTENCY (ONE|QUORUM|ALL)", "    How many copies of a shard must hold on disk what replies to this connection tell: this node, all that may be elected, all."] },
-    Subcommand { name: "proxy", arity: -3, handler: proxy::proxy, help: &["PROXY (ON|SHARED|RESUME|CLAIM <token>)", "    Said by nodes that forward requests (cluster-proxy)."] },
+    Subcommand { name: "consistency", arity: 3, handler: consistency, help: &["CONSISTENCY (ONE|QUORUM|ALL)", "    Set which \
+         nodes must persist data before a reply is sent: this node, all electable nodes, or all nodes of \
+         the shard."] },
+    Subcommand { name: "proxy", arity: -3, handler: proxy::proxy, help: &["PROXY (ON|SHARED|RESUME|CLAIM <token>)", "    Sent by nodes that forward requests (cluster-proxy)."] },
     Subcommand { name: "pause", arity: -3, handler: pause, help: &["PAUSE <timeout> [WRITE|ALL]", "    Suspend all, or just write, clients for <timeout> milliseconds."] },
     Subcommand { name: "unpause", arity: 2, handler: unpause, help: &["UNPAUSE", "    Stop the current client pause, resuming traffic."] },
     Subcommand { name: "unblock", arity: -3, handler: unblock, help: &["UNBLOCK <clientid> [TIMEOUT|ERROR]", "    Unblock the specified blocked client."] },
     Subcommand { name: "tracking", arity: -3, handler: tracking::tracking, help: &["TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix>]... [OPTIN] [OPTOUT] [NOLOOP]", "    Control server assisted client side caching."] },
-    Subcommand { name: "caching", arity: 3, handler: tracking::caching, help: &["CACHING (YES|NO)", "    Say whether the keys of the next command are tracked, with OPTIN or OPTOUT."] },
+    Subcommand { name: "caching", arity: 3, handler: tracking::caching, help: &["CACHING (YES|NO)", "    Set whether the keys of the next command are tracked, with OPTIN or OPTOUT."] },
     Subcommand { name: "trackinginfo", arity: 2, handler: tracking::info, help: &["TRACKINGINFO", "    Report tracking status for the current connection."] },
     Subcommand { name: "getredir", arity: 2, handler: tracking::getredir, help: &["GETREDIR", "    Return the client ID we are redirecting to when tracking is enabled."] },
 ];
@@ -49,7 +52,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn client(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("client", MEMBERS, context, args, reply)
 }
@@ -59,12 +62,12 @@ fn id(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> R
     Ok(())
 }
 
-/// Returns a client name as text.
+/// Validates a client name and returns it as a string.
 ///
 /// # Errors
 ///
-/// The name has more than [`NAME_BYTES_MAX`] bytes, a space, or a byte that is not printable ASCII.
-pub fn valid_name(name: &[u8]) -> Result<String> {
+/// The name exceeds [`NAME_BYTES_MAX`] bytes, or contains a space or anything but printable ASCII.
+pub fn validate_name(name: &[u8]) -> Result<String> {
     let allowed = |byte: &u8| (b'!'..=b'~').contains(byte);
     if !name.iter().all(allowed) || name.len() > NAME_BYTES_MAX {
         return Err(CommandError::text(
@@ -75,7 +78,7 @@ pub fn valid_name(name: &[u8]) -> Result<String> {
 }
 
 fn setname(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    *context.session.client.name.lock() = valid_name(args.at(2))?;
+    *context.session.client.name.lock() = validate_name(args.at(2))?;
     reply.ok();
     Ok(())
 }
@@ -93,7 +96,7 @@ fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
         return Err(CommandError::owned(format!("ERR Unrecognized option '{option}'")));
     }
     let option = if is_name { "lib-name" } else { "lib-ver" };
-    let value = valid_name(args.at(3)).map_err(|_| {
+    let value = validate_name(args.at(3)).map_err(|_| {
         CommandError::owned(format!("ERR {option} cannot contain spaces, newlines or special characters."))
     })?;
     let mut library = context.session.client.library.lock();
@@ -102,7 +105,7 @@ fn setinfo(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     Ok(())
 }
 
-/// Unknown capabilities are ignored, as in Valkey, so that newer clients can name them.
+/// Unknown capabilities are ignored, as in Valkey, so newer clients can announce them.
 fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if (2..args.len()).any(|index| args.is(index, "redirect")) {
         context.session.client.follows_redirects.store(true, Ordering::Relaxed);
@@ -111,17 +114,17 @@ fn capa(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     Ok(())
 }
 
-/// Checks a command on a replica, for CLIENT CAPA REDIRECT.
+/// Applies CLIENT CAPA REDIRECT to a command on a replica.
 ///
 /// # Errors
 ///
-/// `REDIRECT` with the address of the primary, if the client understands it and the node is in no cluster. It
-/// answers writes, and reads unless the client has sent READONLY.
+/// `REDIRECT` with the primary's address, if the client supports it and the node is standalone. Applies to
+/// writes, and to reads unless the client sent READONLY.
 pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -> Result {
     if session.client.follows_redirects.load(Ordering::Relaxed)
         && node.bus.is_none()
         && (spec.has(flag::WRITE) || spec.has(flag::READ) && !session.flags.readonly)
-        && let Role::Replica { source, .. } = node.replication.role()
+        && let ReplicationRole::Replica { source, .. } = node.replication.role()
     {
         return Err(CommandError::owned(format!("REDIRECT {}:{}", source.host, source.port)));
     }
@@ -130,28 +133,28 @@ pub fn redirect_to_primary(node: &Node, spec: &CommandSpec, session: &Session) -
 
 fn reply_mode(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let replies = match () {
-        () if args.is(2, "on") => Replies::On,
-        () if args.is(2, "off") => Replies::Off,
-        () if args.is(2, "skip") => Replies::SkipNext,
+        () if args.is(2, "on") => ReplyMode::On,
+        () if args.is(2, "off") => ReplyMode::Off,
+        () if args.is(2, "skip") => ReplyMode::SkipNext,
         () => return Err(CommandError::Syntax),
     };
-    if replies != Replies::On && context.in_transaction() {
-        // The client would take the reply to a later request for the missing one.
+    if replies != ReplyMode::On && context.in_transaction() {
+        // The client would mistake a later reply for the missing one.
         return Err(CommandError::text(
             "ERR CLIENT REPLY OFF and SKIP cannot run in a transaction: EXEC answers each command",
         ));
     }
     let before = &mut context.session.replies;
-    if replies == Replies::On {
+    if replies == ReplyMode::On {
         reply.ok();
     }
-    if replies != Replies::SkipNext || *before != Replies::Off {
+    if replies != ReplyMode::SkipNext || *before != ReplyMode::Off {
         *before = replies;
     }
     Ok(())
 }
 
-fn on_or_off(args: &Args<'_>) -> Result<bool> {
+fn parse_on_off(args: &Args<'_>) -> Result<bool> {
     match (args.is(2, "on"), args.is(2, "off")) {
         (true, _) => Ok(true),
         (_, true) => Ok(false),
@@ -160,13 +163,13 @@ fn on_or_off(args: &Args<'_>) -> Result<bool> {
 }
 
 fn no_evict(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.session.client.no_evict.store(on_or_off(&args)?, Ordering::Relaxed);
+    context.session.client.no_evict.store(parse_on_off(&args)?, Ordering::Relaxed);
     reply.ok();
     Ok(())
 }
 
 fn no_touch(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    context.session.no_touch = on_or_off(&args)?;
+    context.session.no_touch = parse_on_off(&args)?;
     context.session.client.no_touch.store(context.session.no_touch, Ordering::Relaxed);
     reply.ok();
     Ok(())
@@ -176,7 +179,7 @@ fn consistency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     let level = Consistency::parse(args.at(2))
         .ok_or(CommandError::text("ERR CLIENT CONSISTENCY must be ONE, QUORUM or ALL"))?;
     if level != Consistency::One && context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR without a log nothing is kept on disk: appendonly must be yes"));
+        return Err(CommandError::text("ERR persistence is disabled: appendonly must be yes"));
     }
     context.session.asked_consistency = Some(level);
     context.session.consistency = level;

@@ -1,29 +1,29 @@
-//! The filters of CLIENT LIST and CLIENT KILL, as in Valkey 9.1. A client must pass all of them.
+//! CLIENT LIST and CLIENT KILL filters, as in Valkey 9.1. A client must match all of them.
 
 use std::sync::atomic::Ordering;
 
 use super::list::flags;
 use crate::command::{Args, CommandError};
-use crate::node::clients::Client;
+use crate::node::clients::ClientInfo;
 use crate::server::command::SessionContext;
 
 type Result<T> = std::result::Result<T, CommandError>;
 
-/// The letters that FLAGS takes. This node sets only some of them.
+/// The characters FLAGS accepts. This node sets only some of them.
 const FLAGS: &[u8] = b"OSMPxbtRBdcuAUreTIiEN";
 
-type Test<'a> = Box<dyn Fn(&Client) -> bool + 'a>;
+type Predicate<'a> = Box<dyn Fn(&ClientInfo) -> bool + 'a>;
 
-/// The filters of one request.
+/// A request's filters.
 pub(super) struct Filter<'a> {
-    /// Each test, with the result that it must have.
-    tests: Vec<(Test<'a>, bool)>,
-    /// The client that is left out because of SKIPME.
+    /// Each predicate with its expected result.
+    tests: Vec<(Predicate<'a>, bool)>,
+    /// The client excluded by SKIPME.
     skipped: Option<u64>,
 }
 
 impl<'a> Filter<'a> {
-    /// Parses the arguments after the subcommand. `skips_me` holds without SKIPME.
+    /// Parses the arguments after the subcommand. `skips_me` is the default for SKIPME.
     pub(super) fn parse(context: &SessionContext<'_>, args: &Args<'a>, mut skips_me: bool) -> Result<Self> {
         let (mut tests, mut at) = (Vec::new(), 2);
         while at < args.len() {
@@ -37,32 +37,32 @@ impl<'a> Filter<'a> {
                 }
                 (b"maxage" | b"idle", false) => return Err(CommandError::Syntax),
                 (b"id", _) => {
-                    let ids = ids(args, at + 1)?;
+                    let ids = parse_ids(args, at + 1)?;
                     values = ids.len();
-                    let test: Test<'a> = Box::new(move |client| ids.binary_search(&client.id).is_ok());
+                    let test: Predicate<'a> = Box::new(move |client| ids.binary_search(&client.id).is_ok());
                     tests.push((test, wanted));
                 }
-                _ => tests.push((test(context, name, value, args.int(at + 1))?, wanted)),
+                _ => tests.push((build_predicate(context, name, value, args.int(at + 1))?, wanted)),
             }
             at += 1 + values;
         }
         Ok(Filter { tests, skipped: skips_me.then_some(context.session.client.id) })
     }
 
-    /// The filter for the client with this address.
-    pub(super) fn of_address(address: &'a [u8]) -> Filter<'a> {
-        let test: Test<'a> = Box::new(move |client| client.address().as_bytes() == address);
+    /// Creates a filter that matches a client address.
+    pub(super) fn by_address(address: &'a [u8]) -> Filter<'a> {
+        let test: Predicate<'a> = Box::new(move |client| client.address().as_bytes() == address);
         Filter { tests: vec![(test, true)], skipped: None }
     }
 
-    /// True if a client passes.
-    pub(super) fn takes(&self, client: &Client) -> bool {
+    /// True if the client matches.
+    pub(super) fn matches(&self, client: &ClientInfo) -> bool {
         self.skipped != Some(client.id) && self.tests.iter().all(|(test, wanted)| test(client) == *wanted)
     }
 }
 
-/// Parses one or more ids from this argument on, and sorts them.
-fn ids(args: &Args<'_>, first: usize) -> Result<Vec<u64>> {
+/// Parses and sorts one or more IDs, starting at argument `first`.
+fn parse_ids(args: &Args<'_>, first: usize) -> Result<Vec<u64>> {
     let mut ids: Vec<_> = (first..args.len()).map_while(|at| args.int(at).ok()).collect();
     ids.sort_unstable();
     match ids.first() {
@@ -72,13 +72,13 @@ fn ids(args: &Args<'_>, first: usize) -> Result<Vec<u64>> {
     }
 }
 
-/// Returns the test of a filter with one value. `number` is that value as an integer.
-fn test<'a>(
+/// Returns the predicate for a single-value filter. `number` is the value as an integer.
+fn build_predicate<'a>(
     context: &SessionContext<'_>,
     name: &[u8],
     value: &'a [u8],
     number: Result<i64>,
-) -> Result<Test<'a>> {
+) -> Result<Predicate<'a>> {
     let (now_ms, text) = (context.clock.now_ms, String::from_utf8_lossy(value));
     let refused = |reason: String| CommandError::owned(format!("ERR {reason}"));
     Ok(match name {
@@ -132,11 +132,11 @@ fn test<'a>(
     })
 }
 
-/// The TYPE of a client. The link to this node's primary is no client here.
-fn type_of(client: &Client) -> &'static str {
+/// A client's TYPE. The link to this node's primary does not count as a client.
+fn type_of(client: &ClientInfo) -> &'static str {
     match () {
         () if client.is_replica.load(Ordering::Relaxed) => "replica",
-        () if client.subscribed() => "pubsub",
+        () if client.is_subscribed() => "pubsub",
         () => "normal",
     }
 }

@@ -5,18 +5,18 @@ use std::sync::atomic::Ordering;
 use super::filter::Filter;
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;
-use crate::node::clients::Client;
+use crate::node::clients::ClientInfo;
 use crate::node::traffic::Traffic;
 use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Returns the letters for the state of a client.
-pub(super) fn flags(client: &Client) -> String {
+/// Returns a client's flag characters.
+pub(super) fn flags(client: &ClientInfo) -> String {
     let states = [
         (client.monitors.load(Ordering::Relaxed), 'O'),
         (client.is_replica.load(Ordering::Relaxed), 'S'),
-        (client.subscribed(), 'P'),
+        (client.is_subscribed(), 'P'),
         (client.queued.load(Ordering::Relaxed) >= 0, 'x'),
         (client.is_waiting(), 'b'),
         (client.tracks.load(Ordering::Relaxed), 't'),
@@ -31,9 +31,9 @@ pub(super) fn flags(client: &Client) -> String {
     if flags.is_empty() { "N".to_owned() } else { flags }
 }
 
-/// Returns one line of CLIENT LIST. It has the fields of Redis 7.0 in their order, and then newer ones. Those
-/// about buffers that this node does not have are 0, because clients fail to parse a line without them.
-pub(crate) fn line(node: &Node, client: &Client, now_ms: u64) -> String {
+/// Formats a CLIENT LIST line: the Redis 7.0 fields in order, then newer ones. Fields for buffers this node
+/// lacks are 0, since clients cannot parse the line without them.
+pub(crate) fn format_line(node: &Node, client: &ClientInfo, now_ms: u64) -> String {
     let user = String::from_utf8_lossy(&client.user.lock()).into_owned();
     let load = |count: &std::sync::atomic::AtomicUsize| count.load(Ordering::Relaxed);
     let (flags, queued) = (flags(client), client.queued.load(Ordering::Relaxed));
@@ -70,7 +70,7 @@ pub(crate) fn line(node: &Node, client: &Client, now_ms: u64) -> String {
 ///
 /// Never fails.
 pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.verbatim(&line(context.node, &context.session.client, context.clock.now_ms));
+    reply.verbatim(&format_line(context.node, &context.session.client, context.clock.now_ms));
     Ok(())
 }
 
@@ -81,9 +81,9 @@ pub fn info(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
 /// A filter is unknown or has an invalid value.
 pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let filter = Filter::parse(context, &args, false)?;
-    let clients = context.node.clients.all().into_iter().filter(|client| filter.takes(client));
+    let clients = context.node.clients.all().into_iter().filter(|client| filter.matches(client));
     reply.verbatim(
-        &clients.map(|client| line(context.node, &client, context.clock.now_ms)).collect::<String>(),
+        &clients.map(|client| format_line(context.node, &client, context.clock.now_ms)).collect::<String>(),
     );
     Ok(())
 }
@@ -95,11 +95,11 @@ pub fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
 /// A filter is unknown or has an invalid value. The first form also fails if no client has the address.
 pub fn kill(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let old_form = args.len() == 3;
-    let filter = if old_form { Filter::of_address(args.at(2)) } else { Filter::parse(context, &args, true)? };
+    let filter = if old_form { Filter::by_address(args.at(2)) } else { Filter::parse(context, &args, true)? };
     let me = context.session.client.id;
     let mut killed = 0;
     for client in context.node.clients.all() {
-        if filter.takes(&client) {
+        if filter.matches(&client) {
             killed += 1;
             if client.id == me {
                 // This client still gets its reply.

@@ -1,10 +1,10 @@
-//! Commands about the connection.
+//! Connection commands.
 //!
 //! # Layout
 //!
 //! - [`basic`]: PING, ECHO, SELECT, RESET; [`auth`]: AUTH, HELLO.
 //! - [`client`]: CLIENT; [`list`]: CLIENT LIST and KILL; `filter`: their filters; [`proxy`]: CLIENT PROXY.
-//! - `tracking`: CLIENT TRACKING and its relatives.
+//! - `tracking`: CLIENT TRACKING and related commands.
 
 pub mod auth;
 pub mod basic;
@@ -14,24 +14,24 @@ pub mod list;
 pub mod proxy;
 mod tracking;
 
-use super::Command;
-use crate::command::Group;
+use super::CommandEntry;
+use crate::command::CommandGroup;
 use crate::command::flag::{FAST, NO_AUTH, NOT_QUEUED, SECRET, WHILE_SUBSCRIBED};
 
-const CONNECTION: Group = Group::Connection;
+const CONNECTION: CommandGroup = CommandGroup::Connection;
 
-/// The commands of this module.
+/// This module's commands.
 #[rustfmt::skip]
-pub const COMMANDS: &[Command] = &[
-    CONNECTION.session_row("ping", -1, FAST | WHILE_SUBSCRIBED, "1.0.0", "Answers, so that the client knows that the node is there.", basic::ping),
-    CONNECTION.session_row("echo", 2, FAST, "1.0.0", "Returns what it is given.", basic::echo),
-    CONNECTION.session_row("quit", -1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "1.0.0", "Ends the connection.", basic::quit),
-    CONNECTION.session_row("reset", 1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "6.2.0", "Makes the connection what it was when it began.", basic::reset),
-    CONNECTION.session_row("select", 2, FAST, "1.0.0", "Chooses the database of the connection.", basic::select),
-    Group::Cluster.session_row("asking", 1, FAST, "3.0.0", "Has the next command run in a slot that is coming.", basic::asking),
-    Group::Cluster.session_row("readonly", 1, FAST, "3.0.0", "Has a replica answer reads of the connection.", basic::readonly),
-    Group::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Has a replica send the connection to its primary again.", basic::readonly),
-    CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "1.0.0", "Says the password.", auth::auth),
-    CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "6.0.0", "Says which protocol the client speaks, and the password.", auth::hello),
-    CONNECTION.session_row("client", -2, 0, "2.4.0", "Commands on connections of clients.", client::client),
+pub const COMMANDS: &[CommandEntry] = &[
+    CONNECTION.session_row("ping", -1, FAST | WHILE_SUBSCRIBED, "1.0.0", "Checks that the node is responding.", basic::ping),
+    CONNECTION.session_row("echo", 2, FAST, "1.0.0", "Returns the given string.", basic::echo),
+    CONNECTION.session_row("quit", -1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "1.0.0", "Closes the connection.", basic::quit),
+    CONNECTION.session_row("reset", 1, FAST | NO_AUTH | WHILE_SUBSCRIBED | NOT_QUEUED, "6.2.0", "Resets the connection.", basic::reset),
+    CONNECTION.session_row("select", 2, FAST, "1.0.0", "Selects the database for the connection.", basic::select),
+    CommandGroup::Cluster.session_row("asking", 1, FAST, "3.0.0", "Allows the next command to access a slot being imported.", basic::asking),
+    CommandGroup::Cluster.session_row("readonly", 1, FAST, "3.0.0", "Enables reads from a replica for the connection.", basic::readonly),
+    CommandGroup::Cluster.session_row("readwrite", 1, FAST, "3.0.0", "Disables reads from a replica for the connection.", basic::readonly),
+    CONNECTION.session_row("auth", -2, FAST | NO_AUTH | SECRET, "1.0.0", "Authenticates the connection.", auth::auth),
+    CONNECTION.session_row("hello", -1, FAST | NO_AUTH | SECRET, "6.0.0", "Negotiates the protocol and optionally authenticates.", auth::hello),
+    CONNECTION.session_row("client", -2, 0, "2.4.0", "Manages client connections.", client::client),
 ];

@@ -1,4 +1,4 @@
-//! CLIENT PROXY: for connections over which another node forwards requests.
+//! CLIENT PROXY, for connections that carry another node's forwarded requests.
 
 use persistence::Store;
 
@@ -8,9 +8,8 @@ use crate::server::command::SessionContext;
 
 /// The subcommands are:
 ///
-/// - `CLIENT PROXY ON|SHARED`: the requests that follow come from one client, or from several. The reply is a
-///   token.
-/// - `CLIENT PROXY RESUME`: the forwarding node knows of all refusals until now.
+/// - `CLIENT PROXY ON|SHARED`: subsequent requests come from one client, or several. Replies with a token.
+/// - `CLIENT PROXY RESUME`: the forwarding node acknowledges all rejections so far.
 /// - `CLIENT PROXY CLAIM token`: WAIT and WAITAOF cover everything written since this token.
 ///
 /// # Errors

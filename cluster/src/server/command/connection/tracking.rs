@@ -4,20 +4,20 @@ use std::sync::atomic::Ordering;
 
 use crate::command::{Args, CommandError, Reply};
 use crate::server::command::SessionContext;
-use crate::server::tracking::{Mode, Tracking};
+use crate::server::tracking::{TrackingMode, Tracking};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Largest number of prefixes of one client.
+/// Maximum prefixes per client.
 const PREFIXES_MAX: usize = 1_024;
 
-/// Longest prefix, bytes.
+/// Maximum prefix length, in bytes.
 const PREFIX_BYTES_MAX: usize = 1_024;
 
-/// The options of CLIENT TRACKING.
+/// CLIENT TRACKING options.
 #[derive(Default)]
 struct Options<'a> {
-    /// The id of the client that gets the messages; 0 for this one.
+    /// ID of the client that receives the messages; 0 for this one.
     redirect: u64,
     prefixes: Vec<&'a [u8]>,
     bcast: bool,
@@ -60,8 +60,8 @@ impl<'a> Options<'a> {
         Ok(options)
     }
 
-    /// Returns the mode, if the options fit each other and the mode so far.
-    fn mode(&self, old: Option<Mode>) -> Result<Mode> {
+    /// Returns the mode, if the options are compatible with each other and the current mode.
+    fn mode(&self, old: Option<TrackingMode>) -> Result<TrackingMode> {
         let switch = |what: &str| {
             CommandError::owned(format!(
                 "ERR You can't switch {what} before disabling tracking for this client, and then re-enabling it with a different mode."
@@ -70,25 +70,25 @@ impl<'a> Options<'a> {
         if !self.bcast && !self.prefixes.is_empty() {
             return Err(CommandError::text("ERR PREFIX option requires BCAST mode to be enabled"));
         }
-        if old.is_some_and(|old| (old == Mode::Broadcast) != self.bcast) {
+        if old.is_some_and(|old| (old == TrackingMode::Broadcast) != self.bcast) {
             return Err(switch("BCAST mode on/off"));
         }
         match (self.bcast, self.optin, self.optout, old) {
-            (true, false, false, _) => Ok(Mode::Broadcast),
+            (true, false, false, _) => Ok(TrackingMode::Broadcast),
             (true, ..) => Err(CommandError::text("ERR OPTIN and OPTOUT are not compatible with BCAST")),
             (_, true, true, _) => {
                 Err(CommandError::text("ERR You can't specify both OPTIN mode and OPTOUT mode"))
             }
-            (_, true, _, Some(Mode::OptOut)) | (_, _, true, Some(Mode::OptIn)) => {
+            (_, true, _, Some(TrackingMode::OptOut)) | (_, _, true, Some(TrackingMode::OptIn)) => {
                 Err(switch("OPTIN/OPTOUT mode"))
             }
-            (_, true, ..) => Ok(Mode::OptIn),
-            (_, _, true, _) => Ok(Mode::OptOut),
-            _ => Ok(Mode::Reads),
+            (_, true, ..) => Ok(TrackingMode::OptIn),
+            (_, _, true, _) => Ok(TrackingMode::OptOut),
+            _ => Ok(TrackingMode::Reads),
         }
     }
 
-    /// Refuses too many prefixes, and those that overlap each other or one of the `old` ones.
+    /// Rejects prefixes that exceed the limit, or overlap each other or `old`.
     fn check_prefixes(&self, old: &[Vec<u8>]) -> Result {
         let is_long = self.prefixes.iter().any(|prefix| prefix.len() > PREFIX_BYTES_MAX);
         if is_long || old.len() + self.prefixes.len() > PREFIXES_MAX {
@@ -113,8 +113,8 @@ impl<'a> Options<'a> {
     }
 }
 
-/// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix]… [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`: a further ON
-/// adds its prefixes, and replaces the other options.
+/// `CLIENT TRACKING ON|OFF [REDIRECT id] [PREFIX prefix]… [BCAST] [OPTIN] [OPTOUT] [NOLOOP]`: repeating ON
+/// adds prefixes and replaces the other options.
 pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let mut options = Options::parse(context, &args)?;
     if args.is(2, "off") {
@@ -126,7 +126,7 @@ pub(super) fn tracking(context: &mut SessionContext<'_>, args: Args<'_>, reply: 
         return Err(CommandError::Syntax);
     }
     if options.bcast && context.in_transaction() {
-        // It takes the lock of each partition, and the transaction may hold one.
+        // This takes every partition lock, and the transaction may hold one.
         return Err(CommandError::text("ERR CLIENT TRACKING with BCAST cannot run in a transaction"));
     }
     let session = &mut *context.session;
@@ -159,8 +159,8 @@ pub(super) fn caching(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled",
     ))?;
     let (word, mode, option) = match () {
-        () if args.is(2, "yes") => ("YES", Mode::OptIn, "OPTIN"),
-        () if args.is(2, "no") => ("NO", Mode::OptOut, "OPTOUT"),
+        () if args.is(2, "yes") => ("YES", TrackingMode::OptIn, "OPTIN"),
+        () if args.is(2, "no") => ("NO", TrackingMode::OptOut, "OPTOUT"),
         () => return Err(CommandError::Syntax),
     };
     if tracking.mode != mode {
@@ -179,11 +179,11 @@ pub(super) fn info(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut
     let flags = tracking.map_or(vec!["off"], |Tracking { mode, caching, pushes }| {
         let flags = [
             (true, "on"),
-            (*mode == Mode::Broadcast, "bcast"),
-            (*mode == Mode::OptIn, "optin"),
-            (*mode == Mode::OptIn && *caching, "caching-yes"),
-            (*mode == Mode::OptOut, "optout"),
-            (*mode == Mode::OptOut && *caching, "caching-no"),
+            (*mode == TrackingMode::Broadcast, "bcast"),
+            (*mode == TrackingMode::OptIn, "optin"),
+            (*mode == TrackingMode::OptIn && *caching, "caching-yes"),
+            (*mode == TrackingMode::OptOut, "optout"),
+            (*mode == TrackingMode::OptOut && *caching, "caching-no"),
             (pushes.ignores_own.load(Ordering::Relaxed), "noloop"),
             (context.session.client.redirect_is_broken.load(Ordering::Relaxed), "broken_redirect"),
         ];

@@ -1,36 +1,36 @@
-//! ACL: shows users and their refusals. The subcommands that change users are in `users`.
+//! ACL subcommands that inspect users and denials. Those that modify users are in `users`.
 
 use rustidocs_runtime::rng;
 
 use super::users;
 use crate::acl::catalog::CATEGORIES;
-use crate::acl::log::Denied;
+use crate::acl::log::DenialReason;
 use crate::acl::selector::Selector;
 use crate::acl::user::hex;
 use crate::command::{Args, CommandError, Reply};
-use crate::server::access::{self, needs};
+use crate::server::access::{self, requirements};
 use crate::server::command::subcommand::{self, Subcommand};
-use crate::server::command::{SessionContext, facts, table};
+use crate::server::command::{SessionContext, metadata, table};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Length of a password of GENPASS, bits: without an argument, and at most.
+/// Default and maximum GENPASS password length, in bits.
 const PASSWORD_BITS: i64 = 256;
 const PASSWORD_BITS_MAX: i64 = 4096;
 
-/// Number of entries that LOG returns without an argument.
+/// Default number of entries returned by LOG.
 const LOG_ENTRIES: i64 = 10;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "cat", arity: -2, handler: cat, help: &["CAT [<category>]", "    List the categories of commands, or the commands of one."] },
     Subcommand { name: "deluser", arity: -3, handler: users::deluser, help: &["DELUSER <username> [<username> ...]", "    Remove users, and close their connections."] },
-    Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Tell if a user may make a request, without running it."] },
+    Subcommand { name: "dryrun", arity: -4, handler: dryrun, help: &["DRYRUN <username> <command> [<arg> ...]", "    Check whether a user can run a command, without running it."] },
     Subcommand { name: "genpass", arity: -2, handler: genpass, help: &["GENPASS [<bits>]", "    Return a random password, of 256 bits by default."] },
     Subcommand { name: "getuser", arity: 3, handler: getuser, help: &["GETUSER <username>", "    Return the rules of a user."] },
     Subcommand { name: "list", arity: 2, handler: list, help: &["LIST", "    Return all users, as the lines of an ACL file."] },
-    Subcommand { name: "load", arity: 2, handler: users::load, help: &["LOAD", "    Replace all users by those of the ACL file."] },
-    Subcommand { name: "log", arity: -2, handler: log, help: &["LOG [<count> | RESET]", "    Return the newest refusals, or forget them."] },
+    Subcommand { name: "load", arity: 2, handler: users::load, help: &["LOAD", "    Replace all users with those in the ACL file."] },
+    Subcommand { name: "log", arity: -2, handler: log, help: &["LOG [<count> | RESET]", "    Return or clear recent access denials."] },
     Subcommand { name: "save", arity: 2, handler: users::save, help: &["SAVE", "    Write all users to the ACL file."] },
     Subcommand { name: "setuser", arity: -3, handler: users::setuser, help: &["SETUSER <username> [<rule> ...]", "    Create a user, or apply rules to one."] },
     Subcommand { name: "users", arity: 2, handler: names, help: &["USERS", "    Return the names of all users."] },
@@ -41,7 +41,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn acl(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("acl", MEMBERS, context, args, reply)
 }
@@ -71,10 +71,10 @@ fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
         reply.null();
         return Ok(());
     };
-    selector(root, 3, reply, |reply| {
+    write_selector(root, 3, reply, |reply| {
         reply.bulk(b"flags");
         reply.set(1 + usize::from(user.passwords().is_none()));
-        reply.bulk(if user.is_on() { b"on" } else { b"off" });
+        reply.bulk(if user.is_enabled() { b"on" } else { b"off" });
         if user.passwords().is_none() {
             reply.bulk(b"nopass");
         }
@@ -85,12 +85,13 @@ fn getuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
     });
     reply.bulk(b"selectors");
     reply.array(others.len());
-    others.iter().for_each(|other| selector(other, 0, reply, |_| {}));
+    others.iter().for_each(|other| write_selector(other, 0, reply, |_| {}));
     Ok(())
 }
 
-/// Writes a map with the rules of a selector, and room for `more` fields. `first` writes those before them.
-fn selector(selector: &Selector, more: usize, reply: &mut Reply<'_>, first: impl FnOnce(&mut Reply<'_>)) {
+/// Writes a map of a selector's rules plus `more` extra fields. `first` writes the fields that precede the
+/// rules.
+fn write_selector(selector: &Selector, more: usize, reply: &mut Reply<'_>, first: impl FnOnce(&mut Reply<'_>)) {
     let mut fields = vec![
         ("commands", selector.command_rules()),
         ("keys", selector.key_rules()),
@@ -108,9 +109,9 @@ fn selector(selector: &Selector, more: usize, reply: &mut Reply<'_>, first: impl
 fn cat(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let names: Vec<&str> = match args.get(2) {
         None => CATEGORIES.to_vec(),
-        Some(_) if args.len() > 3 => return Err(subcommand::wrong("acl", args.at(1))),
+        Some(_) if args.len() > 3 => return Err(subcommand::syntax_error("acl", args.at(1))),
         Some(category) if CATEGORIES.iter().any(|known| args.is(2, known)) => {
-            facts::all().iter().filter(|facts| facts.is_in(category)).map(|facts| facts.name).collect()
+            metadata::all().iter().filter(|facts| facts.is_in_category(category)).map(|facts| facts.name).collect()
         }
         Some(category) => {
             return Err(CommandError::owned(format!("ERR Unknown category '{}'", quoted(category))));
@@ -125,7 +126,7 @@ fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     let bits = match args.len() {
         2 => PASSWORD_BITS,
         3 => args.int(2)?,
-        _ => return Err(subcommand::wrong("acl", args.at(1))),
+        _ => return Err(subcommand::syntax_error("acl", args.at(1))),
     };
     if !(1..=PASSWORD_BITS_MAX).contains(&bits) {
         return Err(CommandError::owned(format!(
@@ -134,7 +135,7 @@ fn genpass(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) ->
     }
     let mut bytes = vec![0; (bits as usize).div_ceil(8)];
     rng::fill_secret(&mut bytes)
-        .map_err(|error| CommandError::owned(format!("ERR no random bytes: {error}")))?;
+        .map_err(|error| CommandError::owned(format!("ERR cannot generate random bytes: {error}")))?;
     reply.bulk(&hex(&bytes)[..(bits as usize).div_ceil(4)]);
     Ok(())
 }
@@ -143,19 +144,19 @@ fn dryrun(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
     let missing = |kind, at| CommandError::owned(format!("ERR {kind} '{}' not found", quoted(args.at(at))));
     let user = access::user(context.node, args.at(2)).ok_or_else(|| missing("User", 2))?;
     let (found, request) = (table::find(args.at(3)).ok_or_else(|| missing("Command", 3))?, args.after(3));
-    let facts = &facts::all()[needs::command(found, &request).ok_or_else(|| missing("Command", 3))?];
-    if request.len() > 1 && facts::members(facts.name).next().is_some() {
+    let facts = &metadata::all()[requirements::command(found, &request).ok_or_else(|| missing("Command", 3))?];
+    if request.len() > 1 && metadata::subcommands(facts.name).next().is_some() {
         return Err(missing("Command", 3));
     }
     let words = request.len() as i64;
-    if !found.spec.takes(request.len()) || words < facts.arity.abs() || facts.arity > 0 && words > facts.arity
+    if !found.spec.accepts_arity(request.len()) || words < facts.arity.abs() || facts.arity > 0 && words > facts.arity
     {
         return Err(CommandError::Arity(facts.name.to_owned()));
     }
-    match needs::check(&user, found, &request, context.session.database) {
+    match requirements::check(&user, found, &request, context.session.database) {
         Ok(()) => reply.ok(),
         Err(denial) => {
-            let verb = if denial.denied == Denied::Command { "run" } else { "access" };
+            let verb = if denial.denied == DenialReason::Command { "run" } else { "access" };
             let (object, kind) = (quoted(&denial.object), denial.denied.name());
             reply.bulk(format!("This user has no permissions to {verb} the '{object}' {kind}").as_bytes());
         }
@@ -172,7 +173,7 @@ fn log(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
             return Ok(());
         }
         3 => args.int(2)?,
-        _ => return Err(subcommand::wrong("acl", args.at(1))),
+        _ => return Err(subcommand::syntax_error("acl", args.at(1))),
     };
     let entries = context.node.users.log.newest(usize::try_from(count).unwrap_or(0));
     reply.array(entries.len());

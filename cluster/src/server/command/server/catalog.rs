@@ -1,9 +1,9 @@
-//! COMMAND: metadata of all commands for clients.
+//! COMMAND: command metadata for clients.
 
 use crate::command::{Args, CommandError, CommandSpec, KeySpec, Reply};
 use crate::glob;
 use crate::server::command::SessionContext;
-use crate::server::command::facts::{self, Argument, Facts, KeyFacts, access};
+use crate::server::command::metadata::{self, Argument, CommandMetadata, KeyMetadata, access};
 use crate::server::command::subcommand::{self, Subcommand};
 use crate::server::command::table;
 
@@ -23,11 +23,11 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 1 {
         reply.array(table::all().len());
-        table::all().for_each(|spec| row(spec, reply));
+        table::all().for_each(|spec| write_command(spec, reply));
         return Ok(());
     }
     subcommand::run("command", MEMBERS, context, args, reply)
@@ -35,48 +35,48 @@ pub fn command(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
 
 /// Writes one command: name, arity, flags, first key, last key, step, ACL categories, tips, key
 /// specifications, subcommands.
-fn row(spec: &CommandSpec, reply: &mut Reply<'_>) {
-    let Some(facts) = facts::of(spec.name) else { return reply.null() };
-    let members: Vec<_> = facts::members(spec.name).collect();
-    // If there are subcommands, they contain the positions of the keys.
-    fields(facts, if members.is_empty() { spec.keys.positions() } else { (0, 0, 0) }, reply);
+fn write_command(spec: &CommandSpec, reply: &mut Reply<'_>) {
+    let Some(facts) = metadata::lookup(spec.name) else { return reply.null() };
+    let members: Vec<_> = metadata::subcommands(spec.name).collect();
+    // If there are subcommands, they carry the key positions.
+    write_fields(facts, if members.is_empty() { spec.keys.positions() } else { (0, 0, 0) }, reply);
     if members.is_empty() {
         return reply.set(0);
     }
     reply.array(members.len());
-    members.into_iter().for_each(|member| member_row(member, reply));
+    members.into_iter().for_each(|member| write_subcommand(member, reply));
 }
 
 /// Writes one subcommand in the same form.
-fn member_row(facts: &Facts, reply: &mut Reply<'_>) {
-    fields(facts, facts.positions(), reply);
+fn write_subcommand(facts: &CommandMetadata, reply: &mut Reply<'_>) {
+    write_fields(facts, facts.positions(), reply);
     reply.set(0);
 }
 
 /// Writes all fields except for the subcommands.
-fn fields(facts: &Facts, (first, last, step): (i64, i64, i64), reply: &mut Reply<'_>) {
+fn write_fields(facts: &CommandMetadata, (first, last, step): (i64, i64, i64), reply: &mut Reply<'_>) {
     reply.array(10);
     reply.bulk(facts.name.as_bytes());
     reply.int(facts.arity);
-    names(&facts.flags, reply);
+    write_names(&facts.flags, reply);
     [first, last, step].into_iter().for_each(|place| reply.int(place));
-    names(&facts.categories, reply);
+    write_names(&facts.categories, reply);
     reply.set(facts.tips.len());
     facts.tips.iter().for_each(|tip| reply.bulk(tip.as_bytes()));
     reply.set(facts.keys.len());
-    facts.keys.iter().for_each(|keys| key_specification(keys, reply));
+    facts.keys.iter().for_each(|keys| write_key_spec(keys, reply));
 }
 
-fn names(names: &[&str], reply: &mut Reply<'_>) {
+fn write_names(names: &[&str], reply: &mut Reply<'_>) {
     reply.set(names.len());
     names.iter().for_each(|name| reply.simple(name));
 }
 
-/// Writes the positions of keys, in the format since Redis 7.0.
-fn key_specification(keys: &KeyFacts, reply: &mut Reply<'_>) {
+/// Writes key positions in the Redis 7.0+ format.
+fn write_key_spec(keys: &KeyMetadata, reply: &mut Reply<'_>) {
     reply.map(3);
     reply.bulk(b"flags");
-    names(&keys.flags, reply);
+    write_names(&keys.flags, reply);
     for (name, parts) in [("begin_search", &keys.begin), ("find_keys", &keys.find)] {
         let (kind, values) = parts.split_first().unwrap_or((&"unknown", &[]));
         let fields: &[&str] = match *kind {
@@ -107,22 +107,22 @@ fn count(_: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Resu
     Ok(())
 }
 
-/// Returns a command or subcommand. The name may be in upper or lower case.
-fn known(name: &[u8]) -> Option<&'static Facts> {
-    std::str::from_utf8(name).ok().and_then(|name| facts::of(&name.to_ascii_lowercase()))
+/// Looks up a command or subcommand, ignoring case.
+fn find_metadata(name: &[u8]) -> Option<&'static CommandMetadata> {
+    std::str::from_utf8(name).ok().and_then(|name| metadata::lookup(&name.to_ascii_lowercase()))
 }
 
 fn info(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() == 2 {
         reply.array(table::all().len());
-        table::all().for_each(|spec| row(spec, reply));
+        table::all().for_each(|spec| write_command(spec, reply));
         return Ok(());
     }
     reply.array(args.len() - 2);
     for name in args.from(2) {
-        match (table::find(name), known(name)) {
-            (Some(found), _) => row(found.spec, reply),
-            (None, Some(member)) => member_row(member, reply),
+        match (table::find(name), find_metadata(name)) {
+            (Some(found), _) => write_command(found.spec, reply),
+            (None, Some(member)) => write_subcommand(member, reply),
             (None, None) => reply.null(),
         }
     }
@@ -131,21 +131,21 @@ fn info(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
 
 fn docs(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let shown: Vec<_> = if args.len() == 2 {
-        table::all().filter_map(|spec| facts::of(spec.name)).collect()
+        table::all().filter_map(|spec| metadata::lookup(spec.name)).collect()
     } else {
-        args.from(2).filter_map(known).collect()
+        args.from(2).filter_map(find_metadata).collect()
     };
     reply.map(shown.len());
-    shown.into_iter().for_each(|facts| document(facts, reply));
+    shown.into_iter().for_each(|facts| write_docs(facts, reply));
     Ok(())
 }
 
 /// Writes a name with its documentation.
-fn document(facts: &Facts, reply: &mut Reply<'_>) {
+fn write_docs(facts: &CommandMetadata, reply: &mut Reply<'_>) {
     let container = facts.name.split('|').next().unwrap_or_default();
     let Some(spec) = table::find(container.as_bytes()).map(|found| found.spec) else { return };
     let summary = if facts.summary.is_empty() { spec.summary } else { facts.summary };
-    let members: Vec<_> = facts::members(facts.name).collect();
+    let members: Vec<_> = metadata::subcommands(facts.name).collect();
     reply.bulk(facts.name.as_bytes());
     let more = [
         !facts.doc_flags.is_empty(),
@@ -160,7 +160,7 @@ fn document(facts: &Facts, reply: &mut Reply<'_>) {
     }
     if !facts.doc_flags.is_empty() {
         reply.bulk(b"doc_flags");
-        names(&facts.doc_flags, reply);
+        write_names(&facts.doc_flags, reply);
     }
     if let Some(since) = facts.deprecated_since {
         reply.bulk(b"deprecated_since");
@@ -168,16 +168,16 @@ fn document(facts: &Facts, reply: &mut Reply<'_>) {
     }
     if !facts.arguments.is_empty() {
         reply.bulk(b"arguments");
-        arguments(&facts.arguments, reply);
+        write_arguments(&facts.arguments, reply);
     }
     if !members.is_empty() {
         reply.bulk(b"subcommands");
         reply.map(members.len());
-        members.into_iter().for_each(|member| document(member, reply));
+        members.into_iter().for_each(|member| write_docs(member, reply));
     }
 }
 
-fn arguments(arguments: &[Argument], reply: &mut Reply<'_>) {
+fn write_arguments(arguments: &[Argument], reply: &mut Reply<'_>) {
     reply.array(arguments.len());
     for argument in arguments {
         let texts = [
@@ -204,19 +204,19 @@ fn arguments(arguments: &[Argument], reply: &mut Reply<'_>) {
         }
         if !argument.flags.is_empty() {
             reply.bulk(b"flags");
-            names(&argument.flags, reply);
+            write_names(&argument.flags, reply);
         }
         if !argument.parts.is_empty() {
             reply.bulk(b"arguments");
-            self::arguments(&argument.parts, reply);
+            write_arguments(&argument.parts, reply);
         }
     }
 }
 
 fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let commands = table::all().filter_map(|spec| facts::of(spec.name));
+    let commands = table::all().filter_map(|spec| metadata::lookup(spec.name));
     let mut shown: Vec<_> =
-        commands.flat_map(|facts| std::iter::once(facts).chain(facts::members(facts.name))).collect();
+        commands.flat_map(|facts| std::iter::once(facts).chain(metadata::subcommands(facts.name))).collect();
     match args.len() {
         2 => {}
         5 if args.is(2, "filterby") => {
@@ -224,7 +224,7 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
             if args.is(3, "pattern") {
                 shown.retain(|facts| glob::matches_ignoring_case(wanted, facts.name.as_bytes()));
             } else if args.is(3, "aclcat") {
-                shown.retain(|facts| facts.is_in(wanted));
+                shown.retain(|facts| facts.is_in_category(wanted));
             } else if args.is(3, "module") {
                 shown.clear();
             } else {
@@ -239,42 +239,42 @@ fn list(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Re
 }
 
 fn getkeys(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (inner, keys) = (args.after(2), keys_of(&args.after(2))?);
+    let (inner, keys) = (args.after(2), key_positions(&args.after(2))?);
     reply.array(keys.len());
     keys.iter().for_each(|index| reply.bulk(inner.at(*index)));
     Ok(())
 }
 
 fn getkeysandflags(_: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (inner, keys) = (args.after(2), keys_of(&args.after(2))?);
-    // The keys of a container's request are known from its subcommand.
+    let (inner, keys) = (args.after(2), key_positions(&args.after(2))?);
+    // A container command's keys are determined by its subcommand.
     let member = [inner.at(0), b"|", inner.at(1)].concat();
-    let facts = known(&member).or_else(|| known(inner.at(0)));
+    let facts = find_metadata(&member).or_else(|| find_metadata(inner.at(0)));
     reply.array(keys.len());
     for index in keys {
         reply.array(2);
         reply.bulk(inner.at(index));
-        names(&facts.map(|facts| access::to_key(facts, &inner, index)).unwrap_or_default(), reply);
+        write_names(&facts.map(|facts| access::key_flags(facts, &inner, index)).unwrap_or_default(), reply);
     }
     Ok(())
 }
 
-/// Returns the positions of the keys in a request.
-fn keys_of(request: &Args<'_>) -> Result<Vec<usize>> {
+/// Returns a request's key positions.
+fn key_positions(request: &Args<'_>) -> Result<Vec<usize>> {
     let found = table::find(request.at(0)).ok_or(CommandError::text("ERR Invalid command specified"))?;
     if matches!(found.spec.keys, KeySpec::None) {
         return Err(CommandError::text("ERR The command has no key arguments"));
     }
-    if !found.spec.takes(request.len()) {
+    if !found.spec.accepts_arity(request.len()) {
         return Err(CommandError::text("ERR Invalid number of arguments specified for command"));
     }
     let mut keys = Vec::new();
-    found.spec.keys.each(request, &mut |index| keys.push(index));
-    if keys.is_empty() && facts::of(found.spec.name).is_some_and(|it| it.flags.contains(&"no_mandatory_keys"))
+    found.spec.keys.for_each_key(request, &mut |index| keys.push(index));
+    if keys.is_empty() && metadata::lookup(found.spec.name).is_some_and(|it| it.flags.contains(&"no_mandatory_keys"))
     {
         return Ok(keys);
     }
-    if keys.is_empty() || !found.spec.keys.has_all(request) {
+    if keys.is_empty() || !found.spec.keys.has_all_keys(request) {
         return Err(CommandError::text("ERR Invalid arguments specified for command"));
     }
     Ok(keys)

@@ -1,4 +1,4 @@
-//! COMMANDLOG, and SLOWLOG as the older name of one of its logs.
+//! COMMANDLOG, and SLOWLOG as the legacy name for one of its logs.
 
 use crate::command::{Args, CommandError, Reply};
 use crate::node::command_log::CommandLog;
@@ -7,7 +7,7 @@ use crate::server::command::subcommand::{self, Subcommand};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Entries in a reply of SLOWLOG GET without a count.
+/// Default count for SLOWLOG GET.
 const COUNT_DEFAULT: i64 = 10;
 
 #[rustfmt::skip]
@@ -28,7 +28,7 @@ const COMMANDLOG: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn slowlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("slowlog", SLOWLOG, context, args, reply)
 }
@@ -42,8 +42,8 @@ pub fn commandlog(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
     subcommand::run("commandlog", COMMANDLOG, context, args, reply)
 }
 
-/// Returns the log that a request is about.
-fn chosen<'c>(context: &'c SessionContext<'_>, args: &Args<'_>) -> Result<&'c CommandLog> {
+/// Returns the log a request refers to.
+fn select_log<'c>(context: &'c SessionContext<'_>, args: &Args<'_>) -> Result<&'c CommandLog> {
     let (logs, last) = (&context.node.command_logs, args.len() - 1);
     match () {
         () if args.is(0, "slowlog") || args.is(last, "slow") => Ok(&logs.slow),
@@ -64,7 +64,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
             .filter(|count| *count >= -1)
             .ok_or(CommandError::text("ERR count should be greater than or equal to -1"))?,
     };
-    let entries = chosen(context, &args)?.newest(usize::try_from(count).unwrap_or(usize::MAX));
+    let entries = select_log(context, &args)?.newest(usize::try_from(count).unwrap_or(usize::MAX));
     reply.array(entries.len());
     for entry in entries {
         reply.array(6);
@@ -78,12 +78,12 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
 }
 
 fn len(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(chosen(context, &args)?.len());
+    reply.count(select_log(context, &args)?.len());
     Ok(())
 }
 
 fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    chosen(context, &args)?.clear();
+    select_log(context, &args)?.clear();
     reply.ok();
     Ok(())
 }

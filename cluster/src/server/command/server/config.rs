@@ -8,7 +8,7 @@ use super::users;
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::eviction;
 use crate::config::rewrite;
-use crate::node::role::Role;
+use crate::node::role::ReplicationRole;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 
@@ -26,7 +26,7 @@ const MEMBERS: &[Subcommand] = &[
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn config(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("config", MEMBERS, context, args, reply)
 }
@@ -37,7 +37,7 @@ fn get(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
     for pattern in args.from(2) {
         let is_name = !pattern.iter().any(|byte| b"*?[".contains(byte));
         for (name, text) in settings.matching(pattern) {
-            // The reply repeats the name as the client wrote it, because clients search for this text.
+            // Echo the name as the client wrote it, since clients look for that exact string.
             found.insert(if is_name { pattern } else { name.as_bytes() }, (name, text));
         }
     }
@@ -62,16 +62,16 @@ fn set(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) 
         .collect();
     context.node.set(&pairs).map_err(|error| CommandError::owned(error.to_string()))?;
     if pairs.iter().any(|(name, _)| name == "requirepass") {
-        users::follow_requirepass(context);
+        users::apply_requirepass(context);
     }
     let node = context.node;
     if pairs.iter().any(|(name, _)| name == "maxmemory")
         && node.config().maxmemory != 0
-        && node.clients.paused().is_none()
+        && node.clients.current_pause().is_none()
         && let Some(effects) = &mut context.effects
     {
-        // This evicts as much as one write does. Later writes go on with it.
-        eviction::make_room(node, &node.config(), effects, context.clock.now_ms);
+        // Evict only as much as one write would. Later writes continue the eviction.
+        eviction::evict_until_under_limit(node, &node.config(), effects, context.clock.now_ms);
     }
     reply.ok();
     Ok(())
@@ -88,8 +88,8 @@ fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
     if !context.config.cluster_enabled {
         // Sentinel relies on this: after a restart, the node has the role that REPLICAOF gave it.
         let [host, port] = match context.node.replication.role() {
-            Role::Replica { source, .. } => [source.host, source.port.to_string()],
-            Role::Primary => ["no".to_owned(), "one".to_owned()],
+            ReplicationRole::Replica { source, .. } => [source.host, source.port.to_string()],
+            ReplicationRole::Primary => ["no".to_owned(), "one".to_owned()],
         };
         if host != "no" || settings.get("replicaof") != Some("") {
             settings.put("replicaof", &[&host, &port]).map_err(CommandError::owned)?;
@@ -101,7 +101,7 @@ fn rewrite(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>)
     let failed = |error: std::io::Error| CommandError::owned(format!("ERR Rewriting config file: {error}"));
     let old = fs::read_to_string(file).map_err(failed)?;
     let new = file.with_extension("conf.new");
-    fs::write(&new, users::in_configuration(context.node, rewrite::rewritten(&old, &settings)))
+    fs::write(&new, users::merge_into_config(context.node, rewrite::rewrite_contents(&old, &settings)))
         .map_err(failed)?;
     fs::rename(&new, file).map_err(failed)?;
     reply.ok();

@@ -1,4 +1,4 @@
-//! The disk: SAVE and similar commands, SHUTDOWN.
+//! Persistence commands (SAVE and related) and SHUTDOWN.
 
 use std::sync::Arc;
 
@@ -14,22 +14,22 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 /// The log, for commands that promise to save data.
 fn store(node: &Node) -> Result<&Store> {
-    node.log.store().ok_or(CommandError::text("ERR nothing is kept on disk: appendonly is no"))
+    node.log.store().ok_or(CommandError::text("ERR persistence is disabled: appendonly is no"))
 }
 
-/// `SAVE`: replies when everything written until now is on disk.
+/// `SAVE`: replies once all prior writes are on disk.
 ///
 /// # Errors
 ///
-/// The node keeps no log. A failure of the disk comes later, as the reply.
+/// The log is disabled. Disk failures are reported later, in the reply.
 pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result {
     let store = store(context.node)?;
     let (node, generation) = (Arc::clone(context.node), store.generation());
     context.block_on(BlockedOn::Reply(Box::pin(async move {
         let mut reply = Vec::new();
-        match node.log.durable(generation).await {
+        match node.log.wait_durable(generation).await {
             Ok(()) => {
-                node.log.saved();
+                node.log.mark_saved();
                 write::simple(&mut reply, "OK");
             }
             Err(error) => write::error(&mut reply, &error.to_string()),
@@ -39,17 +39,17 @@ pub fn save(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
     Ok(())
 }
 
-/// `BGSAVE [SCHEDULE]`: rewrites the log, whose bases are the snapshot.
+/// `BGSAVE [SCHEDULE]`: rewrites the log, whose base files serve as the snapshot.
 ///
 /// # Errors
 ///
-/// [`CommandError::Syntax`] for any other argument. Also if the node keeps no log.
+/// [`CommandError::Syntax`] for any other argument. Also fails if the log is disabled.
 pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.len() > 2 || args.len() == 2 && !args.is(1, "schedule") {
         return Err(CommandError::Syntax);
     }
     store(context.node)?;
-    context.node.log.ask_rewrite();
+    context.node.log.request_rewrite();
     reply.simple("Background saving started");
     Ok(())
 }
@@ -58,10 +58,10 @@ pub fn bgsave(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Repl
 ///
 /// # Errors
 ///
-/// The node keeps no log.
+/// The log is disabled.
 pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
-    context.node.log.ask_rewrite();
+    context.node.log.request_rewrite();
     reply.simple("Background append only file rewriting started");
     Ok(())
 }
@@ -70,19 +70,19 @@ pub fn bgrewriteaof(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut R
 ///
 /// # Errors
 ///
-/// The node keeps no log.
+/// The log is disabled.
 pub fn lastsave(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     store(context.node)?;
-    reply.int(context.node.log.saved_s() as i64);
+    reply.int(context.node.log.last_save_s() as i64);
     Ok(())
 }
 
-/// `SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]`. A node with a log always completes it.
+/// `SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]`. The log, if enabled, is always flushed.
 ///
 /// # Errors
 ///
-/// An option is unknown, or `SAVE` is given and the node keeps no log. `ABORT` always fails, because a
-/// shutdown is never pending.
+/// An option is unknown, or `SAVE` is given with the log disabled. `ABORT` always fails, since a shutdown is
+/// never pending.
 pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<'_>) -> Result {
     if args.len() == 2 && args.is(1, "abort") {
         return Err(CommandError::text("ERR No shutdown in progress."));
@@ -94,7 +94,7 @@ pub fn shutdown(context: &mut SessionContext<'_>, args: Args<'_>, _: &mut Reply<
     if (1..args.len()).any(|index| args.is(index, "save")) {
         store(context.node)?;
     }
-    context.node.workers.ask_stop();
+    context.node.workers.request_shutdown();
     context.close();
     Ok(())
 }

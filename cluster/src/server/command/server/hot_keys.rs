@@ -6,7 +6,7 @@ use crate::server::command::subcommand::{self, Subcommand};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Number of keys that are listed if the client names none.
+/// Default number of keys listed.
 const COUNT_DEFAULT: usize = 10;
 
 #[rustfmt::skip]
@@ -14,11 +14,11 @@ const MEMBERS: &[Subcommand] = &[
     Subcommand { name: "list", arity: -2, handler: list, help: &["LIST [<count>]", "    Return the most used keys of this database on this node, each with its estimated commands in the last 10 to 20 seconds."] },
 ];
 
-/// `HOTKEYS subcommand …`. The subcommands of Redis 8.6 measure other things, and are unknown here.
+/// `HOTKEYS subcommand …`. Redis 8.6's subcommands measure different things and are not supported.
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn hotkeys(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("hotkeys", MEMBERS, context, args, reply)
 }
@@ -27,10 +27,10 @@ fn list(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>)
     let count = match args.len() {
         2 => COUNT_DEFAULT,
         3 => usize::try_from(args.int(2)?).map_err(|_| CommandError::NotAnInteger)?,
-        _ => return Err(subcommand::wrong("hotkeys", args.at(1))),
+        _ => return Err(subcommand::syntax_error("hotkeys", args.at(1))),
     };
     if context.config.hot_keys_ratio == 0 {
-        return Err(CommandError::text("ERR hot keys are not counted: CONFIG SET hotkeys-sample-ratio 100"));
+        return Err(CommandError::text("ERR hot key tracking is disabled: enable it with CONFIG SET hotkeys-sample-ratio 100"));
     }
     let mut hot = context.node.hot_keys.list(context.config.hot_keys_ratio, context.clock.now_ms);
     hot.retain(|(key, _)| context.session.database.name_of(key).is_some());

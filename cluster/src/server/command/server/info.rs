@@ -1,5 +1,4 @@
-//! INFO. Every field is measured. Fields about things that this node does not do, such as forks, are left
-//! out.
+//! INFO. Every field is a real measurement. Fields that do not apply, such as fork statistics, are omitted.
 
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
@@ -7,20 +6,20 @@ use std::sync::atomic::Ordering;
 use rustidocs_runtime::time::Instant;
 
 use super::replication;
-use crate::acl::log::Denied;
+use crate::acl::log::DenialReason;
 use crate::command::{Args, CommandError, Reply};
 use crate::commit::eviction;
 use crate::keyspace::globals::Global;
 use crate::node::Node;
-use crate::node::clients::Client;
+use crate::node::clients::ClientInfo;
 use crate::node::stats::{CommandCalls, Counter};
-use crate::pubsub::Scope;
+use crate::pubsub::SubscriptionKind;
 use crate::rdb::libraries;
 use crate::server::command::SessionContext;
 use crate::server::command::connection::auth::REDIS_VERSION;
 use crate::system;
 
-/// A section: its name in requests, its title, its lines, and true if it is shown only on request.
+/// A section's request name, title, lines, and whether it is shown only on request.
 type Section = (&'static str, &'static str, fn(&Node) -> Vec<(String, String)>, bool);
 
 const SECTIONS: &[Section] = &[
@@ -59,7 +58,7 @@ pub fn info(
         if !text.is_empty() {
             text.push_str("\r\n");
         }
-        // Writing to a String does not fail.
+        // Writing to a String cannot fail.
         let _ = write!(text, "# {title}\r\n");
         for (field, value) in lines(context.node) {
             let _ = write!(text, "{field}:{value}\r\n");
@@ -97,23 +96,23 @@ fn server(node: &Node) -> Vec<(String, String)> {
 
 fn clients(node: &Node) -> Vec<(String, String)> {
     let all = node.clients.all();
-    let each = |figure: fn(&Client) -> usize| all.iter().map(move |client| figure(client));
+    let each = |figure: fn(&ClientInfo) -> usize| all.iter().map(move |client| figure(client));
     let watched = || each(|client| client.watched.load(Ordering::Relaxed));
     let links = node.bus.as_ref().map_or(0, |bus| {
         let gossip = bus.links.all().iter().filter(|link| link.is_open()).count();
         gossip + bus.messages.open_count() + bus.messages.incoming.len()
     });
-    let (now, pause) = (Instant::now(), node.clients.paused());
+    let (now, pause) = (Instant::now(), node.clients.current_pause());
     let pause = pause.filter(|pause| pause.until > now);
     lines! {
         "connected_clients" => all.iter().filter(|client| !client.is_replica.load(Ordering::Relaxed)).count(),
         "cluster_connections" => links,
         "maxclients" => node.config().maxclients,
         "client_recent_max_input_buffer" => each(|client| client.input_bytes.load(Ordering::Relaxed)).max().unwrap_or(0),
-        "client_recent_max_output_buffer" => each(Client::output_bytes).max().unwrap_or(0),
+        "client_recent_max_output_buffer" => each(ClientInfo::output_bytes).max().unwrap_or(0),
         "blocked_clients" => all.iter().filter(|client| client.is_waiting()).count(),
         "tracking_clients" => all.iter().filter(|client| client.tracks.load(Ordering::Relaxed)).count(),
-        "pubsub_clients" => all.iter().filter(|client| client.subscribed()).count(),
+        "pubsub_clients" => all.iter().filter(|client| client.is_subscribed()).count(),
         "watching_clients" => watched().filter(|keys| *keys > 0).count(),
         "total_watched_keys" => watched().sum::<usize>(),
         "paused_actions" => pause.map_or("none", |pause| if pause.all { "all" } else { "write" }),
@@ -125,32 +124,31 @@ fn memory(node: &Node) -> Vec<(String, String)> {
     let dataset: usize = node.keyspace.stats().map(|stats| stats.memory()).sum();
     let clients: usize = node.clients.all().iter().map(|client| client.memory()).sum();
     let log = node.log.store().map_or(0, |store| store.status().pending_bytes as usize);
-    // `maxmemory` counts the keys with their places in the tables, and no buffers.
+    // `maxmemory` counts keys and their table entries, but not buffers.
     let (scripts, script_bytes) = node.scripts.size();
-    let used = eviction::used(node) as usize + clients + log + script_bytes;
+    let used = eviction::used_memory(node) as usize + clients + log + script_bytes;
     let peak = node.stats.sample_memory(used as u64) as usize;
     let percent = |part: usize, whole: usize| format!("{:.2}%", 100.0 * part as f64 / whole.max(1) as f64);
     let rss = system::resident_bytes();
     let config = node.config();
-    // The program, its threads and buffers need many times more than the data of a small node. This is not
-    // fragmentation. So the ratio is 1 below `active-defrag-ignore-bytes`, as in the defragmentation of
-    // redis-server.
+    // On a small node, the binary, threads and buffers dwarf the data. That is not fragmentation, so report a
+    // ratio of 1 below `active-defrag-ignore-bytes`, as redis-server's defragmenter does.
     let beyond = rss.saturating_sub(used);
     let fragmented = rss < used || beyond as u64 > config.fragmentation_ignored_bytes;
     let ratio = if fragmented { rss as f64 / used.max(1) as f64 } else { 1.0 };
     let mut lines = lines! {
         "used_memory" => used,
-        "used_memory_human" => human(used),
+        "used_memory_human" => human_bytes(used),
         "used_memory_rss" => rss,
-        "used_memory_rss_human" => human(rss),
+        "used_memory_rss_human" => human_bytes(rss),
         "used_memory_peak" => peak,
-        "used_memory_peak_human" => human(peak),
+        "used_memory_peak_human" => human_bytes(peak),
         "used_memory_peak_perc" => percent(used, peak),
         "used_memory_overhead" => used.saturating_sub(dataset),
         "used_memory_dataset" => dataset,
         "used_memory_dataset_perc" => percent(dataset, used),
         "maxmemory" => config.maxmemory,
-        "maxmemory_human" => human(config.maxmemory as usize),
+        "maxmemory_human" => human_bytes(config.maxmemory as usize),
         "maxmemory_policy" => node.settings().get("maxmemory-policy").unwrap_or_default(),
         "mem_fragmentation_ratio" => format!("{ratio:.2}"),
         "mem_fragmentation_bytes" => beyond,
@@ -167,16 +165,16 @@ fn memory(node: &Node) -> Vec<(String, String)> {
         "used_memory_scripts_eval" => script_bytes,
         "used_memory_functions" => functions.len(),
         "used_memory_scripts" => script_bytes + functions.len(),
-        "used_memory_scripts_human" => human(script_bytes + functions.len()),
+        "used_memory_scripts_human" => human_bytes(script_bytes + functions.len()),
     });
     if let Some(total) = system::total_memory_bytes() {
-        lines.extend(lines! { "total_system_memory" => total, "total_system_memory_human" => human(total) });
+        lines.extend(lines! { "total_system_memory" => total, "total_system_memory_human" => human_bytes(total) });
     }
     lines
 }
 
-/// Formats a number of bytes with a unit.
-fn human(bytes: usize) -> String {
+/// Formats a byte count with a unit.
+fn human_bytes(bytes: usize) -> String {
     let units = [("G", 1 << 30), ("M", 1 << 20), ("K", 1 << 10)];
     match units.into_iter().find(|(_, unit)| bytes >= *unit) {
         Some((name, unit)) => format!("{:.2}{name}", bytes as f64 / unit as f64),
@@ -195,14 +193,14 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
     if status.is_some() {
         // Without a log there are no saves to report.
         lines.extend(lines! {
-            "rdb_bgsave_in_progress" => u8::from(node.log.rewriting()),
-            "rdb_last_save_time" => node.log.saved_s(),
+            "rdb_bgsave_in_progress" => u8::from(node.log.is_rewriting()),
+            "rdb_last_save_time" => node.log.last_save_s(),
             "rdb_last_bgsave_status" => ok(!poisoned && !node.log.rewrite_failed()),
         });
     }
     lines.extend(lines! {
         "aof_enabled" => u8::from(status.is_some()),
-        "aof_rewrite_in_progress" => u8::from(node.log.rewriting()),
+        "aof_rewrite_in_progress" => u8::from(node.log.is_rewriting()),
         "aof_last_bgrewrite_status" => ok(!poisoned && !node.log.rewrite_failed()),
         "aof_rewrites" => node.log.rewrites(),
         "aof_last_write_status" => ok(!poisoned),
@@ -223,7 +221,7 @@ fn persistence(node: &Node) -> Vec<(String, String)> {
 fn stats(node: &Node) -> Vec<(String, String)> {
     let [connections, rejected, unblocked, evicted] = node.stats.totals();
     let (traffic, rates) = (node.stats.traffic(&node.clients), node.stats.rates.lock().per_second);
-    let counted = |counter| node.stats.counted(counter);
+    let counted = |counter| node.stats.counter_value(counter);
     let (from_primary, to_replicas) =
         (counted(Counter::ReplicationInputBytes), counted(Counter::ReplicationOutputBytes));
     let lookups = node.stats.lookups(&node.keyspace);
@@ -244,7 +242,7 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "client_output_buffer_limit_disconnections" => counted(Counter::OutputLimitDisconnections),
         "sync_full" => counted(Counter::FullSyncs),
         "sync_partial_ok" => counted(Counter::PartialSyncs),
-        "migrate_cached_sockets" => node.targets.kept(),
+        "migrate_cached_sockets" => node.targets.idle_count(),
         "expire_cycle_cpu_milliseconds" => counted(Counter::ExpiryMicros) / 1_000,
         "expired_keys" => lookups.expired,
         "expired_fields" => lookups.expired_fields,
@@ -252,21 +250,21 @@ fn stats(node: &Node) -> Vec<(String, String)> {
         "keyspace_hits" => lookups.hits,
         "keyspace_misses" => lookups.misses,
         "total_unblocked_clients" => unblocked,
-        "pubsub_channels" => node.pubsub.active(Scope::Channel, None).len(),
+        "pubsub_channels" => node.pubsub.active(SubscriptionKind::Channel, None).len(),
         "tracking_total_keys" => node.keyspace.tracked().keys,
         "tracking_total_items" => node.keyspace.tracked().reads,
         "tracking_total_prefixes" => node.clients.all().iter().map(|client| client.prefixes.load(Ordering::Relaxed)).sum::<usize>(),
         "pubsub_patterns" => node.pubsub.patterns(),
-        "pubsubshard_channels" => node.pubsub.active(Scope::Shard, None).len(),
+        "pubsubshard_channels" => node.pubsub.active(SubscriptionKind::Shard, None).len(),
         "proxy_forwarded_requests" => node.proxy.forwarded.load(Ordering::Relaxed),
         "proxy_split_requests" => node.proxy.split.load(Ordering::Relaxed),
         "proxy_asked_again" => node.proxy.again.load(Ordering::Relaxed),
         "proxy_private_connections" => node.proxy.dedicated.load(Ordering::Relaxed),
-        "acl_access_denied_auth" => node.users.log.count(Denied::Auth),
-        "acl_access_denied_cmd" => node.users.log.count(Denied::Command),
-        "acl_access_denied_key" => node.users.log.count(Denied::Key),
-        "acl_access_denied_channel" => node.users.log.count(Denied::Channel),
-        "acl_access_denied_db" => node.users.log.count(Denied::Database),
+        "acl_access_denied_auth" => node.users.log.count(DenialReason::Auth),
+        "acl_access_denied_cmd" => node.users.log.count(DenialReason::Command),
+        "acl_access_denied_key" => node.users.log.count(DenialReason::Key),
+        "acl_access_denied_channel" => node.users.log.count(DenialReason::Channel),
+        "acl_access_denied_db" => node.users.log.count(DenialReason::Database),
         "total_error_replies" => node.stats.errors().iter().map(|(_, count)| count).sum::<u64>(),
     }
 }
@@ -315,7 +313,7 @@ fn cluster(node: &Node) -> Vec<(String, String)> {
         lines.extend(lines! {
             "cluster_message_links_to" => messages.open_count(),
             "cluster_message_links_from" => messages.incoming.len(),
-            "cluster_message_links_waiting_bytes" => messages.waiting_bytes(),
+            "cluster_message_links_waiting_bytes" => messages.queued_bytes(),
         });
     }
     lines

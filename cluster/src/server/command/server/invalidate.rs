@@ -1,11 +1,11 @@
-//! INVALIDATE: removes the keys of the whole cluster that match a pattern, in the background.
+//! INVALIDATE: deletes keys matching a pattern across the cluster, in the background.
 
 use std::sync::Arc;
 
 use shared::limits::{INVALIDATION_PATTERN_BYTES_MAX, SLOTS};
 
 use crate::command::{Args, CommandError, Reply};
-use crate::node::invalidations::{Invalidation, State};
+use crate::node::invalidations::{Invalidation, InvalidationState};
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 
@@ -13,16 +13,17 @@ type Result<T = ()> = std::result::Result<T, CommandError>;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Begin to remove all keys of this database in the cluster that match the glob-like <pattern>. Return an id."] },
+    Subcommand { name: "start", arity: 3, handler: start, help: &["START <pattern>", "    Start removing \
+         all keys of this database in the cluster that match the glob-like <pattern>. Return an id."] },
     Subcommand { name: "status", arity: 3, handler: status, help: &["STATUS <id>", "    Return the progress of an invalidation that was started on this node."] },
-    Subcommand { name: "cancel", arity: 3, handler: cancel, help: &["CANCEL <id>", "    Stop an invalidation. Return 0 if it had ended already."] },
+    Subcommand { name: "cancel", arity: 3, handler: cancel, help: &["CANCEL <id>", "    Stop an invalidation. Return 0 if it had already finished."] },
 ];
 
 /// `INVALIDATE subcommand …`
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn invalidate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("invalidate", MEMBERS, context, args, reply)
 }
@@ -30,7 +31,7 @@ pub fn invalidate(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut 
 fn start(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.at(2).len() > INVALIDATION_PATTERN_BYTES_MAX {
         return Err(CommandError::owned(format!(
-            "ERR a pattern has at most {INVALIDATION_PATTERN_BYTES_MAX} bytes"
+            "ERR a pattern must be at most {INVALIDATION_PATTERN_BYTES_MAX} bytes"
         )));
     }
     let client = &context.session.client;
@@ -62,12 +63,13 @@ fn status(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_
 }
 
 fn cancel(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.flag(find(context, args.at(2))?.enter(State::Cancelled));
+    reply.flag(find(context, args.at(2))?.transition_to(InvalidationState::Cancelled));
     Ok(())
 }
 
 fn find(context: &SessionContext<'_>, id: &[u8]) -> Result<Arc<Invalidation>> {
     const UNKNOWN: &str =
-        "NOTFOUND no such invalidation: only the node that started one knows it, until it stops";
+        "NOTFOUND no such invalidation: it is only tracked by the node that started it, until that node \
+         restarts";
     context.node.invalidations.find(id).ok_or(CommandError::text(UNKNOWN))
 }

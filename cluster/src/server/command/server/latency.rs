@@ -1,40 +1,40 @@
-//! LATENCY: histograms of commands, and the spikes of the latency monitor.
+//! LATENCY: command histograms and latency monitor spikes.
 
 use std::fmt::Write;
 
 use rustidocs_runtime::time::Duration;
 
 use crate::command::{Args, CommandError, Reply};
-use crate::node::latency::History;
+use crate::node::latency::LatencyHistory;
 use crate::server::command::SessionContext;
 use crate::server::command::subcommand::{self, Subcommand};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Length of the longest bar of LATENCY GRAPH, characters.
+/// Maximum LATENCY GRAPH bar length, in characters.
 const BAR_COLUMNS: u64 = 50;
 
 #[rustfmt::skip]
 const MEMBERS: &[Subcommand] = &[
-    Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Describe the spikes of each event, and what helps against them."] },
+    Subcommand { name: "doctor", arity: 2, handler: doctor, help: &["DOCTOR", "    Describe the spikes of each event, and how to avoid them."] },
     Subcommand { name: "graph", arity: 3, handler: graph, help: &["GRAPH <event>", "    Draw the spikes of an event as bars."] },
     Subcommand { name: "histogram", arity: -2, handler: histogram, help: &["HISTOGRAM [<command> ...]", "    Return how many calls of these commands, or of all, took at most 1, 2, 4 ... microseconds."] },
-    Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the time and the milliseconds of each spike of an event."] },
+    Subcommand { name: "history", arity: 3, handler: history, help: &["HISTORY <event>", "    Return the timestamp and duration of each spike of an event."] },
     Subcommand { name: "latest", arity: 2, handler: latest, help: &["LATEST", "    Return the last and the longest spike of each event."] },
-    Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Forget the spikes of these events, or of all."] },
+    Subcommand { name: "reset", arity: -2, handler: reset, help: &["RESET [<event> ...]", "    Reset the given events (default: all)."] },
 ];
 
 /// `LATENCY subcommand …`
 ///
 /// # Errors
 ///
-/// The subcommand is unknown, has the wrong number of arguments, or fails itself.
+/// The subcommand is unknown, has the wrong number of arguments, or fails.
 pub fn latency(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     subcommand::run("latency", MEMBERS, context, args, reply)
 }
 
-/// True if the request names this one, or names none.
-fn is_chosen(args: &Args<'_>, name: &str) -> bool {
+/// True if the request lists `name`, or lists nothing.
+fn is_selected(args: &Args<'_>, name: &str) -> bool {
     args.len() == 2 || (2..args.len()).any(|index| args.is(index, name))
 }
 
@@ -42,7 +42,7 @@ fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
     let shown = context.node.stats.by_command().filter(|command| {
         let name = command.name;
         let container = name.split('|').next().unwrap_or_default();
-        command.durations.total() > 0 && (is_chosen(&args, name) || is_chosen(&args, container))
+        command.durations.total() > 0 && (is_selected(&args, name) || is_selected(&args, container))
     });
     let shown: Vec<_> = shown.collect();
     reply.map(shown.len());
@@ -52,7 +52,7 @@ fn histogram(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply
         reply.bulk(b"calls");
         reply.int(command.durations.total() as i64);
         reply.bulk(b"histogram_usec");
-        let buckets = command.durations.by_doubling_us();
+        let buckets = command.durations.power_of_two_buckets_us();
         reply.map(buckets.len());
         buckets.into_iter().flat_map(<[u64; 2]>::from).for_each(|number| reply.int(number as i64));
     }
@@ -71,8 +71,8 @@ fn latest(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) 
     Ok(())
 }
 
-/// Returns the event that the request names, if it has spikes.
-fn event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, History)> {
+/// Returns the requested event, if it has spikes.
+fn event(context: &SessionContext<'_>, args: &Args<'_>) -> Option<(&'static str, LatencyHistory)> {
     context.node.latency.all().into_iter().find(|(name, _)| args.is(2, name))
 }
 
@@ -88,7 +88,7 @@ fn history(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'
 }
 
 fn reset(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    reply.count(context.node.latency.reset(|name| is_chosen(&args, name)));
+    reply.count(context.node.latency.reset(|name| is_selected(&args, name)));
     Ok(())
 }
 
@@ -104,7 +104,7 @@ fn graph(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
     for spike in &history.spikes {
         let ago_s = (context.clock.now_ms / 1_000).saturating_sub(spike.at_s);
         let bar = "#".repeat((spike.took_ms * BAR_COLUMNS).div_ceil(high.max(1)) as usize);
-        // Writing to a String does not fail.
+        // Writing to a String cannot fail.
         let _ = writeln!(text, "{ago_s:>7} s ago {:>6} ms {bar}", spike.took_ms);
     }
     reply.verbatim(&text);
@@ -112,12 +112,12 @@ fn graph(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>
 }
 
 fn doctor(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let describe = |(name, history): (&str, History)| {
+    let describe = |(name, history): (&str, LatencyHistory)| {
         let count = history.spikes.len() as u64;
         let mean_ms = history.spikes.iter().map(|spike| spike.took_ms).sum::<u64>() / count.max(1);
         let advice = match name {
             "command" => "SLOWLOG GET shows the commands.",
-            "fast-command" => "These commands are short. They waited for a lock, or for a processor.",
+            "fast-command" => "These commands are fast. They waited for a lock, or for CPU time.",
             "expire-cycle" => "Many keys, or large ones, expired at the same time.",
             _ => "Many keys, or large ones, were evicted at once.",
         };

@@ -1,10 +1,10 @@
-//! Replication: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC, and its section of INFO.
+//! Replication: REPLICAOF, ROLE, WAIT, WAITAOF, REPLSYNC, and the INFO section.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use persistence::{Generation, History, Offsets};
+use persistence::{Generation, LogHistory, Offsets};
 use rustidocs_runtime::time::{self, Duration};
 use shared::epoch::Epoch;
 use shared::resp::write;
@@ -12,25 +12,25 @@ use shared::resp::write;
 use crate::command::{Args, CommandError, Reply};
 use crate::node::Node;
 use crate::node::replicas::Feeds;
-use crate::node::role::{LinkState, Role};
+use crate::node::role::{LinkState, ReplicationRole};
 use crate::replication::feed::ReplicaState;
 use crate::replication::frame::{INCOMPLETE, LINK_VERSION};
 use crate::server::blocked::BlockedOn;
 use crate::server::command::SessionContext;
-use crate::topology::{CopyId, RunId, Source};
+use crate::topology::{CopyId, RunId, PrimaryAddress};
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// Longest time for which REPLICAOF NO ONE waits until the node takes writes.
+/// Maximum time REPLICAOF NO ONE waits for the node to accept writes.
 const PROMOTION_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// `REPLICAOF host port`, `REPLICAOF NO ONE`: replies when the node has its new role. Inside MULTI, as
-/// Sentinel sends it, nothing can wait: the role follows a moment after the reply.
+/// `REPLICAOF host port`, `REPLICAOF NO ONE`: replies once the node has its new role. Inside MULTI (as sent
+/// by Sentinel) it cannot block, so the role changes shortly after the reply.
 ///
 /// # Errors
 ///
-/// The node is in cluster mode, the port is invalid, or the node keeps no log. `NO ONE` fails while the
-/// replica has only a part of the data, and once if an import from Redis or Valkey is incomplete.
+/// The node is in cluster mode, the port is invalid, or the log is disabled. `NO ONE` fails while the replica
+/// has partial data, and fails once if an import from Redis or Valkey is incomplete.
 pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.config.cluster_enabled {
         return Err(CommandError::text("ERR REPLICAOF not allowed in cluster mode."));
@@ -40,7 +40,8 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
         if replication.is_replica() {
             if replication.is_partial() {
                 return Err(CommandError::text(
-                    "ERR this replica has only a part of its primary's data: it was still receiving it. Started anew, it goes on with that part",
+                    "ERR this replica has only part of its primary's data because the sync did not finish. \
+                     Restart it to continue with the partial data",
                 ));
             }
             replication.warn_of_incomplete_import()?;
@@ -49,7 +50,7 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
             tracing::info!(link = state, trouble = link.trouble, offset, "REPLICAOF NO ONE: taking over");
             replication.promote();
             if !context.in_transaction() {
-                context.block_on(BlockedOn::Reply(Box::pin(promoted(Arc::clone(context.node)))));
+                context.block_on(BlockedOn::Reply(Box::pin(wait_for_promotion(Arc::clone(context.node)))));
                 return Ok(());
             }
         }
@@ -59,43 +60,43 @@ pub fn replicaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut R
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
     let port = port.ok_or(CommandError::text("ERR Invalid master port"))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a replica keeps a log: appendonly must be yes"));
+        return Err(CommandError::text("ERR a replica requires a log: appendonly must be yes"));
     }
-    let source = Source { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
+    let source = PrimaryAddress { host: String::from_utf8_lossy(args.at(1)).into_owned(), port };
     reply.simple(become_replica(context.node, source));
     Ok(())
 }
 
-/// Waits until the node is a primary, and returns the reply of REPLICAOF NO ONE.
-async fn promoted(node: Arc<Node>) -> Vec<u8> {
+/// Waits until the node is a primary and returns the REPLICAOF NO ONE reply.
+async fn wait_for_promotion(node: Arc<Node>) -> Vec<u8> {
     let mut reply = Vec::new();
-    match time::timeout(PROMOTION_TIMEOUT, node.replication.until_primary()).await {
+    match time::timeout(PROMOTION_TIMEOUT, node.replication.wait_until_primary()).await {
         Ok(()) => write::simple(&mut reply, "OK"),
         Err(_) => write::error(&mut reply, "ERR this node is still a replica"),
     }
     reply
 }
 
-/// Makes the node a replica. Returns the words of the reply.
-fn become_replica(node: &Node, source: Source) -> &'static str {
+/// Makes the node a replica. Returns the reply text.
+fn become_replica(node: &Node, source: PrimaryAddress) -> &'static str {
     let has_stopped = node.replication.link.lock().foreign.as_ref().is_some_and(|link| link.has_stopped);
-    if !has_stopped && matches!(node.replication.role(), Role::Replica { source: now, .. } if now == source) {
+    if !has_stopped && matches!(node.replication.role(), ReplicationRole::Replica { source: now, .. } if now == source) {
         return "OK Already connected to specified master";
     }
     node.replication.follow(&node.keyspace, source);
     "OK"
 }
 
-/// `REPLSYNC version port history ends node store term run`: a replica requests the part of the log that it
-/// does not have yet. `term` is that of the primary with which it was last in sync.
+/// `REPLSYNC version port history ends node store term run`: a replica requests the part of the log it is
+/// missing. `term` belongs to the primary it last synced with.
 ///
-/// The reply is `SYNC node term`, which names the primary. Frames follow ([`crate::replication::frame`]).
-/// Outside of a cluster both nodes are `-`, and the term is 0.
+/// The reply is `SYNC node term`, identifying the primary, followed by frames
+/// ([`crate::replication::frame`]). Outside a cluster, both nodes are `-` and the term is 0.
 ///
 /// # Errors
 ///
-/// The version differs, an argument is malformed, or another node has the replica's id. Also if this node
-/// keeps no log, is a replica, or cannot serve as a primary now.
+/// The version does not match, an argument is malformed, or another node has the replica's ID. Also fails if
+/// this node has no log, is a replica, or cannot currently act as a primary.
 pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if args.int(1)? != LINK_VERSION as i64 {
         return Err(CommandError::owned(format!("ERR this node speaks version {LINK_VERSION} of REPLSYNC")));
@@ -105,23 +106,23 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     }
     let port = args.int(2).ok().and_then(|port| u16::try_from(port).ok());
     let port = port.ok_or(CommandError::text("ERR invalid port"))?;
-    let history = History::decode(args.at(3))
-        .map_err(|what| CommandError::owned(format!("ERR invalid history of a log: {what}")))?;
-    let ends = offsets(args.at(4)).ok_or(CommandError::text("ERR invalid offsets"))?;
+    let history = LogHistory::decode(args.at(3))
+        .map_err(|what| CommandError::owned(format!("ERR invalid log history: {what}")))?;
+    let ends = parse_offsets(args.at(4)).ok_or(CommandError::text("ERR invalid offsets"))?;
     if context.node.log.store().is_none() {
-        return Err(CommandError::text("ERR a primary with replicas keeps a log: appendonly must be yes"));
+        return Err(CommandError::text("ERR a primary with replicas requires a log: appendonly must be yes"));
     }
     if context.node.replication.is_replica() {
         return Err(CommandError::text("ERR this node is a replica itself"));
     }
-    if !context.node.replication.may_feed() {
+    if !context.node.replication.can_feed_replicas() {
         return Err(CommandError::text(
-            "ERR this node could not record on its disk that it writes the log: it takes no replicas",
+            "ERR this node cannot accept replicas: it failed to record itself on disk as the log writer",
         ));
     }
     let copy = match (args.at(5), args.at(6)) {
         (b"-", _) => None,
-        (node, store) => Some(copy(node, store).ok_or(CommandError::text("ERR invalid copy"))?),
+        (node, store) => Some(parse_copy_id(node, store).ok_or(CommandError::text("ERR invalid copy"))?),
     };
     match &context.node.bus {
         None => reply.simple("SYNC - 0"),
@@ -130,19 +131,19 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
             let run = RunId(run.ok_or(CommandError::text("ERR invalid run id"))?);
             let peer = context.session.client.peer;
             let from = SocketAddr::new(peer.ip().to_canonical(), port);
-            if copy.is_some_and(|copy| !bus.read(|engine| engine.may_link(copy.node, run, from))) {
+            if copy.is_some_and(|copy| !bus.read(|engine| engine.is_genuine_replica(copy.node, run, from))) {
                 return Err(CommandError::text("ERR another node has this id"));
             }
             let term = args.int(7).ok().and_then(|term| u64::try_from(term).ok());
             if let (Some(copy), Some(term), Some(store)) = (copy, term, context.node.log.store())
-                && has_more(store, &history, &ends)
+                && replica_is_ahead(store, &history, &ends)
             {
-                bus.order(|engine, now, _| engine.replica_has_more(copy, Epoch(term), now))
+                bus.execute(|engine, now, _| engine.handle_replica_ahead(copy, Epoch(term), now))
                     .map_err(CommandError::owned)?;
             }
             let active = bus.read(|engine| engine.active_primary());
             let (node, term) = active.ok_or(CommandError::text(
-                "ERR this primary does not serve: it lacks what it was elected with",
+                "ERR this primary is not serving: it is missing data that it had when elected",
             ))?;
             reply.simple(&format!("SYNC {node} {term}"));
         }
@@ -151,22 +152,22 @@ pub fn replsync(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Re
     Ok(())
 }
 
-/// Returns true if a replica has a part of this node's own log that this node does not have.
-fn has_more(store: &persistence::Store, history: &History, ends: &Offsets) -> bool {
+/// Returns true if a replica has records from this node's own log that this node lacks.
+fn replica_is_ahead(store: &persistence::Store, history: &LogHistory, ends: &Offsets) -> bool {
     let (mine, my_ends) = (store.history(), store.ends());
     let is_mine = mine.stretches().iter().any(|stretch| stretch.id == history.id());
     is_mine
         && mine
-            .agreed(&my_ends, history, ends)
+            .common_prefix(&my_ends, history, ends)
             .is_some_and(|agreed| agreed.iter().zip(ends).any(|(a, end)| a < end && *end != INCOMPLETE))
 }
 
-fn copy(node: &[u8], store: &[u8]) -> Option<CopyId> {
+fn parse_copy_id(node: &[u8], store: &[u8]) -> Option<CopyId> {
     let text = |bytes| std::str::from_utf8(bytes).ok();
     Some(CopyId { node: text(node)?.parse().ok()?, store: text(store)?.parse().ok()? })
 }
 
-fn offsets(text: &[u8]) -> Option<Offsets> {
+fn parse_offsets(text: &[u8]) -> Option<Offsets> {
     let words = std::str::from_utf8(text).ok()?.split(' ');
     let ends: Vec<u64> = words.map(|word| word.parse().ok()).collect::<Option<_>>()?;
     ends.try_into().ok()
@@ -180,7 +181,7 @@ fn offsets(text: &[u8]) -> Option<Offsets> {
 pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let node = context.node;
     match node.replication.role() {
-        Role::Primary => {
+        ReplicationRole::Primary => {
             reply.array(3);
             reply.bulk(b"master");
             reply.int(offset(node) as i64);
@@ -193,7 +194,7 @@ pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
                 reply.bulk(feed.offset().to_string().as_bytes());
             }
         }
-        Role::Replica { source, .. } => {
+        ReplicationRole::Replica { source, .. } => {
             let source = primary(node, source);
             reply.array(5);
             reply.bulk(b"slave");
@@ -206,12 +207,12 @@ pub fn role(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>
     Ok(())
 }
 
-/// Returns the primary of a replica. In a cluster the bus knows it, and elsewhere it is the one of REPLICAOF.
-fn primary(node: &Node, ordered: Source) -> Source {
+/// Returns a replica's primary: from the bus in a cluster, otherwise from REPLICAOF.
+fn primary(node: &Node, ordered: PrimaryAddress) -> PrimaryAddress {
     node.my_primary().unwrap_or(ordered)
 }
 
-/// Returns the replication offset. A node that follows a Redis or Valkey has the offset of that server.
+/// Returns the replication offset. When replicating from Redis or Valkey, this is that server's offset.
 fn offset(node: &Node) -> u64 {
     let foreign = node.replication.link.lock().foreign.as_ref().map(|link| link.offset);
     foreign.unwrap_or_else(|| node.log.offset())
@@ -222,10 +223,10 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     let replication = &node.replication;
     let mut lines: Vec<(String, String)> = Vec::new();
     let mut line = |name: &str, value: String| lines.push((name.to_owned(), value));
-    if let Role::Replica { source, .. } = replication.role() {
+    if let ReplicationRole::Replica { source, .. } = replication.role() {
         let source = primary(node, source);
         let link = replication.link.lock().clone();
-        // Tools that move data from Redis take `up` to mean that the snapshot is here.
+        // Redis migration tools treat `up` as meaning the snapshot has arrived.
         let up =
             link.state == LinkState::Connected || link.state == LinkState::Sync && link.foreign.is_none();
         let idle_s = time::now_ms().saturating_sub(link.heard_ms) / 1_000;
@@ -242,7 +243,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
                 if link.heard_ms == 0 { -1 } else { idle_s as i64 }.to_string(),
             );
         }
-        // Everything that was read is already applied.
+        // Everything read has already been applied.
         line("slave_read_repl_offset", offset(node).to_string());
         line("slave_repl_offset", offset(node).to_string());
         line("slave_priority", node.settings().get("replica-priority").unwrap_or_default().to_owned());
@@ -252,7 +253,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
         line("role", "master".into());
     }
     if let Some((term, in_sync)) =
-        node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.in_sync_to_show()))
+        node.bus.as_ref().and_then(|bus| bus.read(|engine| engine.in_sync_summary()))
     {
         line("term", term.to_string());
         line("in_sync_copies", in_sync.to_string());
@@ -273,7 +274,7 @@ pub fn info(node: &Node) -> Vec<(String, String)> {
     line("connected_slaves", feeds.len().to_string());
     let config = node.config();
     if config.min_replicas_to_write > 0 && config.min_replicas_max_lag_s > 0 {
-        line("min_slaves_good_slaves", replication.feeds.good(config.min_replicas_max_lag_s).to_string());
+        line("min_slaves_good_slaves", replication.feeds.count_good(config.min_replicas_max_lag_s).to_string());
     }
     for (number, feed) in feeds.iter().enumerate() {
         let state = if feed.is_online() { "online" } else { "send_bulk" };
@@ -319,23 +320,22 @@ fn timeout(args: &Args<'_>, index: usize) -> Result<Option<Duration>> {
     }
 }
 
-/// Returns the last generation that contains writes of this connection, or [`Generation::NONE`] if it has not
-/// written.
+/// Returns the latest generation containing this connection's writes, or [`Generation::NONE`] if it has none.
 ///
 /// # Errors
-/// The node was not a primary all the time since, so these writes may be lost.
+/// The node has not remained a primary since then, so the writes may be lost.
 fn generation(context: &SessionContext<'_>) -> Result<Generation> {
     let session = &context.session;
     match session.generation {
         None => Ok(Generation::NONE),
         Some(generation) if context.node.replication.is_primary_since(session.promotions) => Ok(generation),
-        Some(_) => Err(no_longer_known()),
+        Some(_) => Err(unknown_writes_error()),
     }
 }
 
-fn no_longer_known() -> CommandError {
+fn unknown_writes_error() -> CommandError {
     CommandError::text(
-        "ERR this node was not the primary all the time since this connection wrote: what became of it is not known",
+        "ERR this node lost the primary role after this connection's write: the outcome is unknown",
     )
 }
 
@@ -347,12 +347,12 @@ async fn wait_for(timeout: Option<Duration>) {
     }
 }
 
-/// `WAIT numreplicas timeout`: replies when this many replicas have the writes of this connection, or when
-/// the time is over. The reply is the number of replicas that have them.
+/// `WAIT numreplicas timeout`: blocks until that many replicas have this connection's writes or the timeout
+/// expires. Replies with the number of replicas that have them.
 ///
 /// # Errors
 ///
-/// This node is a replica, an argument is invalid, or the node has changed its role since the writes.
+/// This node is a replica, an argument is invalid, or the role has changed since the writes.
 pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(
@@ -363,7 +363,7 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
     let timeout = timeout(&args, 2)?;
     let generation = generation(context)?;
     let promotions = context.session.promotions;
-    let held = context.node.replication.feeds.holding(generation) as i64;
+    let held = context.node.replication.feeds.count_applied(generation) as i64;
     if held >= replicas || context.in_transaction() {
         reply.int(held);
         return Ok(());
@@ -373,12 +373,12 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         let feeds = &node.replication.feeds;
         let held = async {
             if let Some(store) = node.log.store() {
-                // Replicas get only what is written to a file, so the log is written now. If that fails, no
+                // Replicas only receive data written to a file, so write the log now. If that fails, no
                 // replica will get these writes.
                 let _written = store.wait_written(generation).await;
             }
-            feeds.ask();
-            feeds.until(|feeds| feeds.holding(generation) as i64 >= replicas).await;
+            feeds.request_ack();
+            feeds.wait_until(|feeds| feeds.count_applied(generation) as i64 >= replicas).await;
         };
         tokio::select! {
             biased;
@@ -387,24 +387,24 @@ pub fn wait(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<
         }
         let mut reply = Vec::new();
         match generation == Generation::NONE || node.replication.is_primary_since(promotions) {
-            true => write::integer(&mut reply, feeds.holding(generation) as i64),
-            false => write::error(&mut reply, &no_longer_known().to_string()),
+            true => write::integer(&mut reply, feeds.count_applied(generation) as i64),
+            false => write::error(&mut reply, &unknown_writes_error().to_string()),
         }
         reply
     })));
     Ok(())
 }
 
-/// `WAITAOF numlocal numreplicas timeout`: replies when the writes of this connection are on the disks of
-/// this many nodes: this one (0 or 1), and replicas. The next fsync starts at once, on the replicas too.
+/// `WAITAOF numlocal numreplicas timeout`: blocks until this connection's writes are on disk locally (0 or 1)
+/// and on that many replicas. Triggers an immediate fsync, on replicas too.
 ///
-/// In a cluster this node counts only when all replicas that could be elected in its place have the writes on
-/// disk. Then no failover can lose them.
+/// In a cluster, this node only counts once all electable replicas have persisted the writes, so no failover
+/// can lose them.
 ///
 /// # Errors
 ///
-/// This node is a replica, an argument is invalid, or the node has changed its role since the writes. Also if
-/// the log has failed, or `numlocal` is 1 and there is no log.
+/// This node is a replica, an argument is invalid, or the role has changed since the writes. Also fails if
+/// the log has failed, or `numlocal` is 1 with no log.
 pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     if context.node.replication.is_replica() {
         return Err(CommandError::text(
@@ -426,11 +426,11 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
                 "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
             ));
         }
-        return without_log(context, replicas, timeout, reply);
+        return waitaof_without_log(context, replicas, timeout, reply);
     };
     let generation = generation(context)?;
     let promotions = context.session.promotions;
-    let (durable, copies) = on_disk(context.node, generation);
+    let (durable, copies) = durability_status(context.node, generation);
     let enough = (local == 0 || durable) && copies >= replicas;
     if context.in_transaction() || enough {
         store.check().map_err(|error| CommandError::Misconfigured(error.to_string()))?;
@@ -440,19 +440,18 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
         return Ok(());
     }
     let node = Arc::clone(context.node);
-    // The disks start before the replies to earlier requests are sent.
-    node.replication.feeds.want_on_disk(generation);
-    store.want_durable(generation);
+    // Start the fsyncs before sending replies to earlier requests.
+    node.replication.feeds.request_durable(generation);
+    store.request_sync(generation);
     context.block_on(BlockedOn::Reply(Box::pin(async move {
         let feeds = &node.replication.feeds;
         let enough = async {
-            // This is also needed if only replicas are requested, because they get only what is written to a
-            // file.
-            node.log.durable(generation).await?;
+            // Needed even when waiting only for replicas, since they only receive data written to a file.
+            node.log.wait_durable(generation).await?;
             let enough = |feeds: &Feeds| {
-                feeds.on_disk(generation) as i64 >= replicas && (local == 0 || feeds.is_saved(generation))
+                feeds.count_durable(generation) as i64 >= replicas && (local == 0 || feeds.is_saved(generation))
             };
-            feeds.until(enough).await;
+            feeds.wait_until(enough).await;
             Ok::<(), CommandError>(())
         };
         let result = tokio::select! {
@@ -460,10 +459,10 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
             result = enough => result,
             () = wait_for(timeout) => Ok(()),
         };
-        let (durable, copies) = on_disk(&node, generation);
+        let (durable, copies) = durability_status(&node, generation);
         let known = generation == Generation::NONE || node.replication.is_primary_since(promotions);
         let mut reply = Vec::new();
-        match result.and(if known { Ok(()) } else { Err(no_longer_known()) }) {
+        match result.and(if known { Ok(()) } else { Err(unknown_writes_error()) }) {
             Ok(()) => {
                 write::array(&mut reply, 2);
                 write::integer(&mut reply, i64::from(durable));
@@ -476,18 +475,16 @@ pub fn waitaof(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Rep
     Ok(())
 }
 
-/// Returns true if a generation is on the disk of this node and saved. In a cluster this means that all
-/// replicas that could be elected have it on disk too. Also returns the number of replicas that have it on
-/// disk.
-fn on_disk(node: &Node, generation: Generation) -> (bool, i64) {
+/// Returns whether a generation is on local disk and saved (in a cluster, also persisted by all electable
+/// replicas), and how many replicas have persisted it.
+fn durability_status(node: &Node, generation: Generation) -> (bool, i64) {
     let feeds = &node.replication.feeds;
     let durable = node.log.store().is_some_and(|store| store.durable() >= generation);
-    (durable && feeds.is_saved(generation), feeds.on_disk(generation) as i64)
+    (durable && feeds.is_saved(generation), feeds.count_durable(generation) as i64)
 }
 
-/// Handles WAITAOF on a node without a log. Such a node has no replicas, so a number above 0 is never
-/// reached.
-fn without_log(
+/// Handles WAITAOF on a node without a log. It has no replicas, so a nonzero count is never reached.
+fn waitaof_without_log(
     context: &mut SessionContext<'_>,
     replicas: i64,
     timeout: Option<Duration>,

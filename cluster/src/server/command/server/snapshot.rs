@@ -1,4 +1,4 @@
-//! REPLCONF and SYNC, as far as `redis-cli --rdb` needs them: all data as an RDB file.
+//! Enough of REPLCONF and SYNC for `redis-cli --rdb` to export all data as an RDB file.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use shared::slot::Slot;
 use crate::command::{Args, CommandError, Reply};
 use crate::keyspace::globals::Global;
 use crate::node::Node;
-use crate::rdb::file::Writer;
+use crate::rdb::file::SnapshotWriter;
 use crate::server::blocked::BlockedOn;
 use crate::server::command::SessionContext;
 
@@ -17,7 +17,7 @@ use crate::server::command::SessionContext;
 ///
 /// # Errors
 ///
-/// An option is unknown or has no valid value.
+/// An option is unknown or its value is missing or invalid.
 pub fn replconf(
     context: &mut SessionContext<'_>,
     args: Args<'_>,
@@ -43,11 +43,11 @@ pub fn replconf(
     Ok(())
 }
 
-/// `SYNC`: sends the length of a snapshot and its bytes, without the line end of a bulk string.
+/// `SYNC`: sends a length-prefixed snapshot, without a bulk string's trailing CRLF.
 ///
 /// # Errors
 ///
-/// The client did not say `REPLCONF rdb-only 1`, so it expects later writes too.
+/// The client did not send `REPLCONF rdb-only 1`, so it also expects subsequent writes.
 pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) -> Result<(), CommandError> {
     let (node, wish) = (Arc::clone(context.node), context.session.snapshot);
     if !wish.rdb_only {
@@ -67,22 +67,22 @@ pub fn sync(context: &mut SessionContext<'_>, _: Args<'_>, _: &mut Reply<'_>) ->
     Ok(())
 }
 
-/// Returns the data of one moment. All partitions are locked, and each is released when it is written.
+/// Returns a point-in-time snapshot. Locks all partitions, releasing each once it is written.
 fn snapshot(node: &Node, functions_only: bool) -> Result<Vec<u8>, CommandError> {
     let partitions = if functions_only { 0 } else { PARTITIONS };
     let locked: Vec<_> = (0..partitions).map(|index| node.keyspace.lock(index)).collect();
     if node.replication.is_partial() {
         return Err(CommandError::Loading);
     }
-    let mut writer = Writer::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
+    let mut writer = SnapshotWriter::new(time::now_ms() / 1_000, &node.keyspace.globals.get(Global::Functions));
     for (index, partition) in locked.into_iter().enumerate() {
-        // The old owner has all keys of a slot that is still arriving.
+        // The old owner still has all keys for a slot being imported.
         let is_here = |slot: &Slot| !node.slot_migrations.is_importing(*slot);
         for slot in partition.slots_in_use(index).into_iter().filter(is_here) {
             partition.table(slot).iter().for_each(|entry| writer.add(entry));
         }
     }
-    if let Some(key) = writer.only_for_valkey() {
+    if let Some(key) = writer.first_valkey_only_key() {
         tracing::warn!(key, "a snapshot has a value that Valkey can read, and Redis cannot: see MOVING.md");
     }
     Ok(writer.finish())

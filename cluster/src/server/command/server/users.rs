@@ -1,9 +1,9 @@
-//! Changes of users: ACL SETUSER, DELUSER, LOAD and SAVE, and the setting `requirepass`.
+//! User management: ACL SETUSER, DELUSER, LOAD and SAVE, and the `requirepass` setting.
 
 use std::path::PathBuf;
 
-use crate::acl::lines::{self, UserTable};
-use crate::acl::user::{DEFAULT, User};
+use crate::acl::acl_file::{self, UserTable};
+use crate::acl::user::{DEFAULT, AclUser};
 use crate::acl::users::is_stored;
 use crate::command::{Args, CommandError, Reply};
 use crate::keyspace::globals::Global;
@@ -13,13 +13,13 @@ use crate::server::command::SessionContext;
 
 type Result<T = ()> = std::result::Result<T, CommandError>;
 
-/// `ACL SETUSER username [rule…]`: applies all rules or none.
+/// `ACL SETUSER username [rule…]`: applies the rules atomically.
 pub(super) fn setuser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let (node, name, rules) = (context.node, args.at(2), args.from(3).collect::<Vec<_>>());
-    let grammar = node.users.grammar(&node.config());
-    change(context, |stored| {
+    let grammar = node.users.rule_context(&node.config());
+    update_users(context, |stored| {
         let old = access::user(node, name);
-        let new = old.as_deref().cloned().unwrap_or_else(|| User::new(name, grammar)).with(&rules, grammar);
+        let new = old.as_deref().cloned().unwrap_or_else(|| AclUser::new(name, grammar)).with_rules(&rules, grammar);
         let new = new.map_err(|error| CommandError::owned(format!("ERR {error}")))?;
         Ok(if old.as_deref() == Some(&new) { stored.to_vec() } else { node.users.stored_with(stored, &new) })
     })?;
@@ -35,7 +35,7 @@ pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     let (node, config, mut names) = (context.node, context.config, args.from(2).collect::<Vec<_>>());
     names.sort_unstable();
     names.dedup();
-    change(context, |stored| {
+    update_users(context, |stored| {
         names.retain(|name| access::user(node, name).is_some());
         Ok(names
             .iter()
@@ -45,17 +45,17 @@ pub(super) fn deluser(context: &mut SessionContext<'_>, args: Args<'_>, reply: &
     Ok(())
 }
 
-/// `ACL LOAD`: a primary also drops the stored changes. A replica keeps those of its primary.
+/// `ACL LOAD`: a primary also drops its stored changes. A replica keeps its primary's.
 pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
     let node = context.node;
-    let table = lines::read(&file(context)?, node.users.grammar(&node.config()));
+    let table = acl_file::read(&acl_file_path(context)?, node.users.rule_context(&node.config()));
     let table = table.map_err(|why| CommandError::owned(format!("ERR {why}. No user was changed")))?;
     if node.replication.is_replica() {
         node.users.configure(table);
         enforce(context);
     } else {
-        // The file counts first. Otherwise a user that both have would be gone for a moment.
-        change(context, |_| {
+        // The file is applied first, or a user defined in both would briefly disappear.
+        update_users(context, |_| {
             node.users.configure(table);
             Ok(Vec::new())
         })?;
@@ -66,41 +66,41 @@ pub(super) fn load(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Re
 
 /// `ACL SAVE`
 pub(super) fn save(context: &mut SessionContext<'_>, _: Args<'_>, reply: &mut Reply<'_>) -> Result {
-    let (users, file) = (&context.node.users, file(context)?);
+    let (users, file) = (&context.node.users, acl_file_path(context)?);
     let table = users.all(&context.node.keyspace.globals);
     let failed = |error| CommandError::owned(format!("ERR cannot write {}: {error}", file.display()));
-    lines::write(&file, &table).map_err(failed)?;
-    // ACL LOAD on a primary drops the stored changes. Its replicas then have the users of their own files.
+    acl_file::write(&file, &table).map_err(failed)?;
+    // ACL LOAD on a primary drops the stored changes, so its replicas fall back to their own user files.
     users.configure(UserTable::clone(&table));
     reply.ok();
     Ok(())
 }
 
-/// Gives the default user the password of `requirepass`, after CONFIG SET has changed that.
-pub(super) fn follow_requirepass(context: &mut SessionContext<'_>) {
+/// Updates the default user's password after CONFIG SET changes `requirepass`.
+pub(super) fn apply_requirepass(context: &mut SessionContext<'_>) {
     let (node, config) = (context.node, context.node.config());
     node.users.set_requirepass(&config.requirepass);
     if node.replication.is_replica() || !is_stored(&node.keyspace.globals.get(Global::Users), DEFAULT) {
         return;
     }
-    // The stored passwords would count again if the setting went back to its old value.
-    let changed = change(context, |stored| {
+    // The stored passwords would apply again if the setting reverted to its old value.
+    let changed = update_users(context, |stored| {
         let user = access::user(node, DEFAULT).map(|user| user.with_requirepass(&config.requirepass));
         Ok(user.map_or_else(|| stored.to_vec(), |user| node.users.stored_with(stored, &user)))
     });
     if let Err(error) = changed {
-        tracing::warn!(%error, "the new requirepass counts, but the stored default user keeps its old passwords");
+        tracing::warn!(%error, "the new requirepass is in effect, but the stored default user keeps its old passwords");
     }
 }
 
-/// Returns the text of a configuration file with the changed users, if there is no other place for them.
-pub(super) fn in_configuration(node: &Node, text: String) -> String {
+/// Returns the config file text with the modified users added, if they have nowhere else to go.
+pub(super) fn merge_into_config(node: &Node, text: String) -> String {
     let globals = &node.keyspace.globals;
     let (users, stored) = (node.users.all(globals), globals.get(Global::Users));
     if node.log.store().is_some() || node.config().aclfile.is_some() || stored.is_empty() {
         return text;
     }
-    // An earlier CONFIG REWRITE may have written a user that is gone since.
+    // An earlier CONFIG REWRITE may have written a user that has since been deleted.
     let stays = |line: &&str| match line.split_whitespace().take(2).collect::<Vec<_>>()[..] {
         [word, name] if word.eq_ignore_ascii_case("user") => {
             users.contains_key(name.as_bytes()) && !is_stored(&stored, name.as_bytes())
@@ -115,28 +115,28 @@ pub(super) fn in_configuration(node: &Node, text: String) -> String {
                 true => String::from_utf8_lossy(word).into_owned(),
                 false => format!("\"{}\"", word.escape_ascii()),
             };
-        new += &lines::words(&line).map(quoted).collect::<Vec<_>>().join(" ");
+        new += &acl_file::words(&line).map(quoted).collect::<Vec<_>>().join(" ");
         new.push('\n');
     }
     new
 }
 
-fn file(context: &SessionContext<'_>) -> Result<PathBuf> {
+fn acl_file_path(context: &SessionContext<'_>) -> Result<PathBuf> {
     const NO_FILE: &str = "ERR This Redis instance is not configured to use an ACL file. Set aclfile";
     Ok(context.config.dir.join(context.config.aclfile.as_ref().ok_or(CommandError::text(NO_FILE))?))
 }
 
-/// Replaces the stored changes, and applies the result to all connections. A replica accepts only a change
-/// that it has already, so that a tool may send the same one to every node.
-fn change(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result {
+/// Replaces the stored changes and applies the result to all connections. A replica accepts only changes it
+/// already has, so tools can send the same one to every node.
+fn update_users(context: &mut SessionContext<'_>, change: impl FnOnce(&[u8]) -> Result<Vec<u8>>) -> Result {
     const ON_REPLICA: &str = "READONLY A replica gets its users from its primary: change them there.";
     let node = context.node;
     if node.replication.is_replica() {
         let stored = node.keyspace.globals.get(Global::Users);
-        return if *change(&stored)? == *stored { Ok(()) } else { Err(CommandError::text(ON_REPLICA)) };
+        return if *update_users(&stored)? == *stored { Ok(()) } else { Err(CommandError::text(ON_REPLICA)) };
     }
-    // A primary that hands over has told its replica where the log ends.
-    if node.clients.paused().is_some() {
+    // During a handover, the primary has already sent its final log offset to the replica.
+    if node.clients.current_pause().is_some() {
         return Err(CommandError::text("TRYAGAIN Users cannot be changed while writes are paused"));
     }
     context.change_global(Global::Users, change)?;

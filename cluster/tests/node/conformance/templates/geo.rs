@@ -1,4 +1,4 @@
-//! Commands on places. They stay in Europe, because Redis misses places in large areas near the poles.
+//! Geo commands. Points stay within Europe, because Redis misses some in large areas near the poles.
 
 pub(crate) const TEMPLATES: &str = "
 geoadd @places @place | geoadd @places @place*3 | geoadd @places @place*40 | geoadd @places @place*150 | geoadd @places nx @place*2

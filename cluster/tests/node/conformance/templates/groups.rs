@@ -1,4 +1,4 @@
-//! Commands on consumer groups. No reply depends on the clock, apart from the times in it.
+//! Consumer group commands. Replies do not depend on the clock, except for the times they contain.
 
 pub(crate) const TEMPLATES: &str = "
 xadd @j @new u v | xadd @j @new u v | xadd @j @new u v @f v | xadd @j @new u v | xadd @j @new u v | xadd @j maxlen 12 @new u v

@@ -1,26 +1,26 @@
 //! Random commands from templates.
 //!
-//! A word of a template that begins with `@` is replaced:
+//! Template tokens starting with `@` are substituted:
 //!
 //! - `@h @l @s @z @x`: a key that often holds a hash, list, set, sorted set or stream.
 //! - `@y`: a sorted set with equal scores.
 //! - `@k`: a key of any type, mostly a string. `@o`: a key that rarely is one.
 //! - `@w`: a value, often a number.
-//! - `@sec @ms @at @atms`: a deadline, from now or absolute, in seconds or milliseconds.
-//! - `@q`: a key with a short text `@u`. `@g`: a key with a float.
-//! - `@wide`, `@nth`, `@much`: the width of a number in BITFIELD, its place, and its value.
-//! - `@a`: a stream with short entries, so that only their number decides how `~` trims it.
+//! - `@sec @ms @at @atms`: a relative or absolute expiry, in seconds or milliseconds.
+//! - `@q`: a key with a short string `@u`. `@g`: a key with a float.
+//! - `@wide`, `@nth`, `@much`: a BITFIELD integer's width, offset and value.
+//! - `@a`: a stream with short entries, so `~` trimming depends only on their count.
 //! - `@p`: a stream that loses no entries. Redis keeps deleted entries in place. Its trims and ranges stop at
 //!   an entry whose id is higher than later ones, which XSETID allows.
 //! - `@f`: a field. `@m`: a member. `@v`: a value. `@i`: an index. `@d`: a score.
 //! - `@n`: a count. `@c`: a positive or negative count.
-//! - `@b`: a limit for scores. `@e`: a limit for members. `@r`: a limit for ids.
-//! - `@id`: an id of a stream. `@t`: a short time to wait.
+//! - `@b`: a score bound. `@e`: a member bound. `@r`: an id bound.
+//! - `@id`: a stream id. `@t`: a short timeout.
 //! - `@j`: a stream with groups. `@gr`: a group. `@co`: a consumer. `@new`: the next id. `@old`: a recent
 //!   one.
 //! - `@pf`: a HyperLogLog.
-//! - `@places`: a key with places. `@point`: two coordinates. `@place`: those and a member. `@far`: a length
-//!   with its unit.
+//! - `@places`: a geo key. `@point`: two coordinates. `@place`: those and a member. `@far`: a distance with
+//!   its unit.
 //! - `@fv*520`: 520 pairs.
 
 pub(crate) mod collections;
@@ -33,13 +33,13 @@ pub(crate) mod valkey;
 use rustidocs_runtime::rng::Rng;
 use rustidocs_runtime::time::now_ms;
 
-/// One command in this many has a word that is dropped, doubled or replaced.
+/// One in this many commands has an argument dropped, duplicated or replaced.
 const MANGLED: u64 = 40;
 
-/// One number in this many has a form that not every parser accepts.
+/// One in this many numbers uses a format that not every parser accepts.
 const ODD: usize = 16;
 
-/// Forms of numbers, and of texts that are almost numbers.
+/// Number formats, and strings that are almost numbers.
 const SPELLINGS: &[&str] = &[
     "",
     " ",
@@ -79,19 +79,19 @@ const SPELLINGS: &[&str] = &[
     "1234.56",
 ];
 
-/// Tokens that are numbers.
+/// Numeric tokens.
 const NUMBERS: &[&str] = &["i", "c", "n", "d", "b", "r", "w", "sec", "ms", "at", "atms", "num", "much"];
 
 /// Generates random commands.
 pub(crate) struct Generator {
     rng: Rng,
     templates: Vec<Vec<&'static str>>,
-    /// This grows slowly, so that most ids ascend.
+    /// Grows slowly, so most ids are ascending.
     next_id: u64,
-    /// This grows with each deadline. So two deadlines are never so close that the time between the calls to
-    /// both servers decides which is later.
+    /// Grows with each expiry, so no two are close enough for the delay between calls to the two servers to
+    /// affect their order.
     deadlines: u64,
-    /// Time of the start, Unix seconds.
+    /// Start time, in Unix seconds.
     began_s: u64,
 }
 
@@ -104,7 +104,7 @@ impl Generator {
         Generator { rng, templates, next_id: 1, deadlines: 0, began_s: now_ms() / 1_000 }
     }
 
-    /// The next command, exactly as its template has it.
+    /// The next command, exactly as in its template.
     pub(crate) fn unmangled(&mut self) -> Vec<Vec<u8>> {
         let at = self.below(self.templates.len());
         let template = self.templates[at].clone();
@@ -127,7 +127,7 @@ impl Generator {
         if self.rng.below(MANGLED) == 0 {
             self.mangle(&mut words);
         }
-        // Redis 7.0 refuses a start without an end, which Valkey and our node take.
+        // Redis 7.0 rejects a start without an end, which Valkey and our node accept.
         let is_newer = words[0] == b"bitcount" && words.len() == 3;
         if is_newer { self.command() } else { words }
     }
@@ -157,13 +157,13 @@ impl Generator {
             "q" => format!("q{}", self.below(3)),
             "u" => (0..self.below(16)).map(|_| ['a', 'b', 'c'][self.below(3)]).collect(),
             "wide" => format!("{}{}", ["i", "u"][self.below(2)], self.skewed(17, 66)),
-            // Redis's own sums overflow near the limits of 64 bits, and then it uses the wrong limit.
+            // Redis's own arithmetic overflows near the 64-bit limits, so it picks the wrong limit.
             "much" => format!("{}", self.below(70_000) as i64 - 35_000),
             "nth" => format!("#{}", self.below(20)),
-            "sec" => self.deadline(0, 1),
-            "ms" => self.deadline(0, 1_000),
-            "at" => self.deadline(self.began_s, 1),
-            "atms" => self.deadline(self.began_s, 1_000),
+            "sec" => self.expiry(0, 1),
+            "ms" => self.expiry(0, 1_000),
+            "at" => self.expiry(self.began_s, 1),
+            "atms" => self.expiry(self.began_s, 1_000),
             "f" => format!("f{}", self.skewed(12, 700)),
             "m" => format!("m{}", self.skewed(12, 300)),
             "num" => format!("{}", self.below(4_000)),
@@ -211,7 +211,7 @@ impl Generator {
         self.rng.below(bound as u64) as usize
     }
 
-    /// A random number, mostly below `small`, and sometimes below `large`.
+    /// A random number, usually below `small` and occasionally up to `large` (exclusive).
     fn skewed(&mut self, small: usize, large: usize) -> usize {
         if self.below(8) == 0 { self.below(large) } else { self.below(small) }
     }
@@ -219,8 +219,8 @@ impl Generator {
     fn key(&mut self, kind: &str) -> String {
         let other = self.below(25) == 0;
         let kind = match kind {
-            // Ranges of members are only defined for equal scores. So these commands never use other sorted
-            // sets, and the other keys here never hold one.
+            // Lexicographic ranges are only defined for equal scores, so these commands never use other
+            // sorted sets, and the other keys here never hold one.
             "y" if other => return format!("{{tag}}a{}", self.below(2)),
             _ if other => ["h", "l", "s", "x", "z", "none"][self.below(6)],
             kind => kind,
@@ -228,7 +228,7 @@ impl Generator {
         format!("{{tag}}{kind}{}", self.below(4))
     }
 
-    /// A key in one of many slots. One in `others` holds no string.
+    /// A key in one of many slots. One in `others` is not a string.
     fn any_key(&mut self, others: usize) -> String {
         match self.below(others) {
             0 => format!("o{}", self.below(3)),
@@ -249,16 +249,16 @@ impl Generator {
         words.push(word.into_bytes());
     }
 
-    /// A deadline after `from` (Unix seconds), in units of which a second has `per_second`. Some deadlines
-    /// are in the past or invalid.
-    fn deadline(&mut self, from: u64, per_second: u64) -> String {
+    /// An expiry after `from` (Unix seconds), in units of 1/`per_second` seconds. Some are in the past or
+    /// invalid.
+    fn expiry(&mut self, from: u64, per_second: u64) -> String {
         self.deadlines += 1;
         match self.below(30) {
             0 => "0".into(),
             1 => "-1".into(),
             2 => "abc".into(),
             3 => "9223372036854775807".into(),
-            // As milliseconds from now it is valid. Of two equal ones, the clock would decide which is later.
+            // This is valid as relative milliseconds. If two were equal, the clock would decide their order.
             4 if from == 0 && per_second > 1 => {
                 format!("{}", 9_223_372_036_854_775 - 100_000 * self.deadlines)
             }
@@ -266,7 +266,7 @@ impl Generator {
             5 => "-9223372036854775808".into(),
             6 => "1.5".into(),
             7 if from > 0 => "1".into(),
-            // Some deadlines are earlier than the one before, and some are later.
+            // Some expiries are earlier than the previous one, and some are later.
             n => {
                 let seconds = 1_000_000
                     + if n % 2 == 0 {

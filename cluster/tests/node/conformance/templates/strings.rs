@@ -1,4 +1,4 @@
-//! Commands on strings, bits, HyperLogLogs, keys of any type, and deadlines.
+//! Commands on strings, bits, HyperLogLogs, keys of any type, and expiry.
 
 pub(crate) const TEMPLATES: &str = "
 set @k @w | set @k @w | set @k @w nx | set @k @w xx | set @k @w get | set @k @w nx get | set @k @w xx get | set @k @w ex @sec

@@ -1,4 +1,4 @@
-//! The charts of the shown sheet: their widgets over the grid, and the actions of the person.
+//! The current sheet's charts: their widgets over the grid, and user actions.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -9,47 +9,46 @@ use adw::prelude::*;
 use gtk::gdk_pixbuf::Pixbuf;
 use gtk::{gdk, gio, glib};
 use relm4::{adw, gtk};
-use rustidocs_calc::view::chart::{Plot, Unfit};
+use rustidocs_calc::view::chart::{Plot, PlotError};
 use rustidocs_editor::{ChartUpdate, Operation};
 use rustidocs_sheet::{CellRange, Chart, ChartChange};
 
-use crate::i18n::{msgid, tr, translated, trn};
+use crate::i18n::{msgid, tr, tr_dynamic, trn};
 use crate::sheet::axis::Axis;
 use crate::sheet::binding::Binding;
 use crate::sheet::chart_dialog::{self, kind_name};
-use crate::sheet::chart_view::{ChartEvent, ChartView, Content};
+use crate::sheet::chart_view::{ChartEvent, ChartView, ChartContent};
 use crate::sheet::selection::{Position, Selection};
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 use crate::ui::pixels::Pixels;
 
-/// Time for which changes gather before the charts are drawn anew.
+/// How long changes are batched before the charts are redrawn.
 const DRAW_WAIT: Duration = Duration::from_millis(50);
 
-/// Name of the action group of the menu.
+/// Name of the menu's action group.
 const GROUP: &str = "chart";
 
-/// Message if the system has no loader for SVG pictures.
-const NO_LOADER: &str =
-    msgid("This system cannot show charts. Install librsvg (package librsvg2-common on Debian).");
+/// Shown if the system has no SVG loader.
+const NO_LOADER: &str = msgid("To display charts, install librsvg (librsvg2-common on Debian).");
 
-/// The widgets of the charts.
+/// The chart widgets.
 #[derive(Default)]
 pub(crate) struct Charts {
-    /// The overlay that has the grid. `None` before the page is built.
+    /// The overlay containing the grid. `None` until the page is built.
     overlay: RefCell<Option<gtk::Overlay>>,
-    shown: RefCell<BTreeMap<String, Shown>>,
+    shown: RefCell<BTreeMap<String, DisplayedChart>>,
     is_waiting: Cell<bool>,
 }
 
-struct Shown {
+struct DisplayedChart {
     view: ChartView,
-    /// What its picture shows, and true if that is for a dark window.
-    drawn: Option<(Result<Plot, Unfit>, bool)>,
+    /// The rendered plot, and whether it uses the dark theme.
+    drawn: Option<(Result<Plot, PlotError>, bool)>,
 }
 
 impl Binding {
-    /// Puts the charts on the overlay that has the grid, below the cell editor.
-    pub(in crate::sheet) fn lay_charts_on(self: &Rc<Self>, overlay: &gtk::Overlay) {
+    /// Attaches the charts to the grid's overlay, below the cell editor.
+    pub(in crate::sheet) fn attach_charts(self: &Rc<Self>, overlay: &gtk::Overlay) {
         if let Some(scroll) = overlay.child().and_downcast::<gtk::ScrolledWindow>() {
             for adjustment in [scroll.hadjustment(), scroll.vadjustment()] {
                 let overlay = overlay.downgrade();
@@ -70,11 +69,11 @@ impl Binding {
         self.show_charts();
     }
 
-    /// Shows the charts of the shown sheet where they are now, and soon with their new values.
+    /// Positions the current sheet's charts and schedules a redraw with their new values.
     pub(crate) fn show_charts(self: &Rc<Self>) {
         let Some(overlay) = self.charts.overlay.borrow().clone() else { return };
         let charts = self.with_sheet(|_, sheet| {
-            let place = |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.place(sheet), chart.clone()));
+            let place = |(id, chart): (&str, &Chart)| (id.to_owned(), (chart.anchor_position(sheet), chart.clone()));
             sheet.charts().map(place).collect::<BTreeMap<_, _>>()
         });
         let charts = charts.unwrap_or_default();
@@ -89,9 +88,9 @@ impl Binding {
             let chart = shown.entry(id.clone()).or_insert_with(|| {
                 let view = self.new_chart_view(id);
                 view.insert_before(&overlay, Some(self.parts.editor.widget()));
-                Shown { view, drawn: None }
+                DisplayedChart { view, drawn: None }
             });
-            chart.view.set_place(at, &own);
+            chart.view.set_geometry(at, &own);
         }
         drop(shown);
         for view in gone {
@@ -123,12 +122,12 @@ impl Binding {
         view
     }
 
-    /// Draws the charts whose values have changed. The pictures are made on another thread.
+    /// Redraws the charts whose values have changed, rendering on another thread.
     fn draw_charts(self: &Rc<Self>) {
         let is_dark = adw::StyleManager::default().is_dark();
         let values = self.values.borrow().clone();
         let mut shown = self.charts.shown.borrow_mut();
-        for (id, Shown { view, drawn }) in shown.iter_mut() {
+        for (id, DisplayedChart { view, drawn }) in shown.iter_mut() {
             let plot = self
                 .with_sheet(|workbook, sheet| Some(values.plot(workbook, sheet, sheet.chart(id)?)))
                 .flatten();
@@ -136,18 +135,18 @@ impl Binding {
             if drawn.as_ref().is_some_and(|(known, dark)| *known == plot && *dark == is_dark) {
                 continue;
             }
-            view.describe(&described(&plot));
+            view.describe(&describe_chart(&plot));
             *drawn = Some((plot.clone(), is_dark));
             let scale = view.scale_factor().max(1);
             let (binding, id) = (Rc::downgrade(self), id.clone());
             glib::spawn_future_local(async move {
                 let making = plot.clone();
-                let made = gio::spawn_blocking(move || picture(making, is_dark, scale)).await;
+                let made = gio::spawn_blocking(move || render_chart(making, is_dark, scale)).await;
                 let Some(binding) = binding.upgrade() else { return };
                 let shown = binding.charts.shown.borrow();
-                // Meanwhile there may be newer values.
+                // The values may have changed in the meantime.
                 let newest = shown.get(&id).filter(|shown| shown.drawn == Some((plot, is_dark)));
-                if let (Some(Shown { view, .. }), Ok(made)) = (newest, made) {
+                if let (Some(DisplayedChart { view, .. }), Ok(made)) = (newest, made) {
                     view.show_content(content(made));
                 }
             });
@@ -161,7 +160,7 @@ impl Binding {
         let on = sheet.clone();
         self.run_then(
             &sheet,
-            Operation::InsertChart { range: self.range_ref(), more: self.more_ranges() },
+            Operation::InsertChart { range: self.range_ref(), more: self.extra_ranges() },
             move |binding| {
                 if binding.parts.editor.is_editing() || *binding.shown.borrow() != on {
                     return;
@@ -179,20 +178,20 @@ impl Binding {
         );
     }
 
-    /// Gives the keyboard focus to the first chart.
-    pub(crate) fn go_to_chart(&self) {
+    /// Focuses the first chart.
+    pub(crate) fn focus_first_chart(&self) {
         let first = self.charts.shown.borrow().values().next().map(|shown| shown.view.clone());
         if let Some(view) = first {
             view.grab_focus();
         }
     }
 
-    /// Adds the entries for charts to the menu of the cells.
+    /// Adds the chart items to the cell menu.
     pub(crate) fn add_chart_items(&self, menu: &gio::Menu, group: &str) {
         let section = gio::Menu::new();
-        section.append(Some(tr("Insert C_hart")), Some(&format!("{group}.insert-chart")));
+        section.append(Some(tr("Insert c_hart")), Some(&format!("{group}.insert-chart")));
         if !self.charts.shown.borrow().is_empty() {
-            section.append(Some(tr("_Go to Chart")), Some(&format!("{group}.go-to-chart")));
+            section.append(Some(tr("_Go to chart")), Some(&format!("{group}.go-to-chart")));
         }
         menu.append_section(None, &section);
     }
@@ -201,7 +200,7 @@ impl Binding {
         let known = self.charts.shown.borrow().get(id).map(|shown| shown.view.clone());
         let chart = self.with_sheet(|_, sheet| {
             let chart = sheet.chart(id)?;
-            Some((chart.clone(), chart.range(sheet), chart.place(sheet)))
+            Some((chart.clone(), chart.range(sheet), chart.anchor_position(sheet)))
         });
         let (Some(view), Some((chart, range, at))) = (known, chart.flatten()) else { return };
         match event {
@@ -213,7 +212,7 @@ impl Binding {
             }
             ChartEvent::Step(direction) => {
                 let size = self.parts.grid.read(|model| model.size());
-                let moved = Selection::cell(at).moved(direction, 1, false, size).active;
+                let moved = Selection::cell(at).move_by(direction, 1, false, size).active;
                 self.change_chart(id, ChartChange { at: Some(moved), ..ChartChange::default() });
                 self.parts.grid.reveal(moved);
             }
@@ -229,11 +228,11 @@ impl Binding {
             }
             ChartEvent::Grow(across, down) => {
                 let [width, height] = chart.size.map(f64::from);
-                // Negative numbers become 0, and the document has a smallest size.
+                // Negative numbers become 0, and the document enforces a minimum size.
                 let size = Some([(width + across) as u32, (height + down) as u32]);
                 self.change_chart(id, ChartChange { size, ..ChartChange::default() });
             }
-            ChartEvent::Edit => self.ask_for_chart(id, &chart, range),
+            ChartEvent::Edit => self.open_chart_dialog(id, &chart, range),
             ChartEvent::Delete => self.run(Operation::DeleteChart { chart: id.to_owned() }),
             ChartEvent::Menu(x, y) => self.open_chart_menu(&view, id, (x, y)),
             ChartEvent::Leave => self.focus(),
@@ -258,11 +257,11 @@ impl Binding {
         }
     }
 
-    fn ask_for_chart(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
+    fn open_chart_dialog(self: &Rc<Self>, id: &str, chart: &Chart, range: Option<CellRange>) {
         let window = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>();
         let Some(window) = window.filter(|_| self.editable.get()) else { return };
         let (binding, id) = (Rc::downgrade(self), id.to_owned());
-        chart_dialog::ask(&window, chart, range, move |change| {
+        chart_dialog::show_dialog(&window, chart, range, move |change| {
             if let Some(binding) = binding.upgrade() {
                 binding.change_chart(&id, change);
             }
@@ -287,8 +286,8 @@ impl Binding {
         }
         grid.insert_action_group(GROUP, Some(&group));
         let entries = gio::Menu::new();
-        entries.append(Some(tr("_Change Chart…")), Some(&format!("{GROUP}.edit")));
-        entries.append(Some(tr("_Delete Chart")), Some(&format!("{GROUP}.delete")));
+        entries.append(Some(tr("_Edit chart…")), Some(&format!("{GROUP}.edit")));
+        entries.append(Some(tr("_Delete chart")), Some(&format!("{GROUP}.delete")));
         let menu = gtk::PopoverMenu::from_model(Some(&entries));
         menu.set_has_arrow(false);
         menu.set_halign(gtk::Align::Start);
@@ -303,44 +302,44 @@ impl Binding {
     }
 }
 
-/// Makes the picture of a chart, or says why there is none.
-fn picture(plot: Result<Plot, Unfit>, is_dark: bool, scale: i32) -> Result<Pixels, String> {
+/// Renders a chart, or returns why it cannot be rendered.
+fn render_chart(plot: Result<Plot, PlotError>, is_dark: bool, scale: i32) -> Result<Pixels, String> {
     let drawn = plot.and_then(|plot| Ok((plot.svg(is_dark)?, plot.size)));
-    let (svg, size) = drawn.map_err(|why| translated(&why.to_string()))?;
+    let (svg, size) = drawn.map_err(|why| tr_dynamic(&why.to_string()))?;
     let [width, height] = size.map(|pixels| pixels as i32 * scale);
     let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from_owned(svg));
     let picture = Pixbuf::from_stream_at_scale(&stream, width, height, true, gio::Cancellable::NONE);
     let picture = picture.map_err(|error| {
-        tracing::warn!(%error, "no picture of a chart");
+        tracing::warn!(%error, "failed to render a chart image");
         tr(NO_LOADER).to_owned()
     })?;
-    Ok(Pixels::of(&picture))
+    Ok(Pixels::from_pixbuf(&picture))
 }
 
-fn content(made: Result<Pixels, String>) -> Content {
+fn content(made: Result<Pixels, String>) -> ChartContent {
     match made {
-        Ok(pixels) => Content::Picture(pixels.texture()),
-        Err(words) => Content::Words(words),
+        Ok(pixels) => ChartContent::Picture(pixels.texture()),
+        Err(words) => ChartContent::Words(words),
     }
 }
 
-/// The chart in words, such as `Sales, Columns, 2 series`.
-fn described(plot: &Result<Plot, Unfit>) -> String {
+/// A description of the chart, such as `Sales, Columns, 2 series`.
+fn describe_chart(plot: &Result<Plot, PlotError>) -> String {
     match plot {
-        Ok(plot) if !plot.kind.draws_cells() => format!("{} {}", kind_name(plot.kind), plot.title),
+        Ok(plot) if !plot.kind.plots_data() => format!("{} {}", kind_name(plot.kind), plot.title),
         Ok(plot) => {
             let count =
                 trn!("{count} series", "{count} series", plot.series.len(), count = plot.series.len());
             let parts = [&plot.title[..], kind_name(plot.kind), &count];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
         }
-        Err(why) => translated(&why.to_string()),
+        Err(why) => tr_dynamic(&why.to_string()),
     }
 }
 
-/// The line whose start is nearest.
+/// The row or column whose start is nearest.
 fn nearest(lines: &Axis, pixels: f64) -> usize {
-    let line = lines.line_at(pixels).unwrap_or(0);
+    let line = lines.index_at(pixels).unwrap_or(0);
     let is_past = pixels - lines.offset(line) > lines.size(line) / 2.0;
     if is_past { (line + 1).min(lines.count().saturating_sub(1)) } else { line }
 }

@@ -1,50 +1,50 @@
-//! Charts in the window, while others edit.
+//! Charts in the desktop app, with concurrent remote edits.
 
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 
 use super::*;
-use crate::sheet::binding::testing::{Fixture, at};
+use crate::sheet::binding::testing::{SheetFixture, at};
 use crate::sheet::selection::Direction;
 use crate::ui::testing::{on_display, wait_for};
 
-/// The pictures of all charts. `None` if one of them has none.
-fn pictures(fixture: &Fixture) -> Option<Vec<gdk::Texture>> {
+/// Every chart's image, or `None` if any is missing.
+fn chart_images(fixture: &SheetFixture) -> Option<Vec<gdk::Texture>> {
     let shown = fixture.binding.charts.shown.borrow();
     let picture =
-        |shown: &Shown| if let Content::Picture(made) = shown.view.content() { Some(made) } else { None };
+        |shown: &DisplayedChart| if let ChartContent::Picture(made) = shown.view.content() { Some(made) } else { None };
     shown.values().map(picture).collect()
 }
 
-/// The cells of the charts in Ben's copy.
-fn bens(fixture: &mut Fixture) -> Vec<Position> {
-    fixture.tells();
+/// The charts' anchor cells in Ben's copy.
+fn remote_anchors(fixture: &mut SheetFixture) -> Vec<Position> {
+    fixture.sync_to_ben();
     let sheet = fixture.ben.workbook().sheet(FIRST_SHEET).unwrap();
-    sheet.charts().map(|(_, chart)| chart.place(sheet)).collect()
+    sheet.charts().map(|(_, chart)| chart.anchor_position(sheet)).collect()
 }
 
 #[test]
-fn a_chart_shows_the_values_of_everybody_and_keys_move_it() {
+fn chart_reflects_all_edits_and_moves_with_keyboard() {
     on_display(|| {
-        let mut fixture = Fixture::new();
+        let mut fixture = SheetFixture::new();
         for (cell, text) in [("A1", "Tea"), ("B1", "3"), ("A2", "Milk"), ("B2", "=B1+1")] {
-            fixture.types(cell, text);
+            fixture.type_into(cell, text);
         }
-        fixture.computes();
+        fixture.recalculate();
         fixture.binding.insert_chart();
-        wait_for("the chart has a picture", || pictures(&fixture).is_some_and(|all| all.len() == 1));
-        assert_eq!(bens(&mut fixture), [at("D1")]);
-        let before = pictures(&fixture);
-        fixture.ben_types("B1", "8");
-        fixture.hears();
-        fixture.computes();
-        wait_for("the picture is a new one", || pictures(&fixture).is_some_and(|now| Some(now) != before));
+        wait_for("the chart has a picture", || chart_images(&fixture).is_some_and(|all| all.len() == 1));
+        assert_eq!(remote_anchors(&mut fixture), [at("D1")]);
+        let before = chart_images(&fixture);
+        fixture.remote_type_into("B1", "8");
+        fixture.sync_from_ben();
+        fixture.recalculate();
+        wait_for("the picture is a new one", || chart_images(&fixture).is_some_and(|now| Some(now) != before));
 
         let id = fixture.binding.charts.shown.borrow().keys().next().cloned().unwrap();
         fixture.binding.chart_event(&id, ChartEvent::Step(Direction::Down));
-        assert_eq!(bens(&mut fixture), [at("D2")]);
+        assert_eq!(remote_anchors(&mut fixture), [at("D2")]);
         fixture.binding.chart_event(&id, ChartEvent::Delete);
-        assert_eq!((pictures(&fixture), bens(&mut fixture)), (Some(vec![]), vec![]));
+        assert_eq!((chart_images(&fixture), remote_anchors(&mut fixture)), (Some(vec![]), vec![]));
         fixture.binding.undo();
-        assert_eq!(bens(&mut fixture), [at("D2")]);
+        assert_eq!(remote_anchors(&mut fixture), [at("D2")]);
     });
 }

@@ -20,7 +20,7 @@ impl Binding {
             binding.end_typing();
             binding.focus();
             match event {
-                ConflictEvent::Go(address) => binding.go(&address),
+                ConflictEvent::Go(address) => binding.go_to_name(&address),
                 ConflictEvent::Resolve(conflicts, keep) => {
                     binding.run(Operation::ResolveConflicts { conflicts, keep })
                 }

@@ -1,4 +1,4 @@
-//! Goes to cells by their names, and gives names to cells.
+//! Named ranges: navigating to them and defining them.
 
 use std::rc::Rc;
 
@@ -6,74 +6,73 @@ use gtk::prelude::*;
 use relm4::gtk;
 use rustidocs_editor::Operation;
 use rustidocs_sheet::SheetId;
-use rustidocs_sheet::data::names::is_usable_name;
+use rustidocs_sheet::data::names::is_valid_name;
 
 use crate::i18n::tr;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::{CellRange, Position};
-use crate::ui::named::{icon_button, named};
+use crate::ui::accessible::{icon_button, named};
 
-/// Most names in the list. The list scrolls, but nobody reads more.
+/// Maximum number of names listed. The list scrolls, but no one reads more.
 const LISTED_MAX: usize = 500;
 
-/// Height at which the list begins to scroll, pixels.
+/// Height in pixels at which the list starts to scroll.
 const LIST_HEIGHT_MAX: i32 = 320;
 
 impl Binding {
-    /// Goes to the cells with this name, such as `B12`, `Sheet2!B7` or `Prices`. A new name is given to the
-    /// selected cells.
-    pub(crate) fn go(self: &Rc<Self>, name: &str) {
+    /// Goes to a reference or name, such as `B12`, `Sheet2!B7` or `Prices`. A new name is assigned to the
+    /// selection.
+    pub(crate) fn go_to_name(self: &Rc<Self>, name: &str) {
         let name = name.trim();
         let here = self.shown.borrow().clone();
         let (place, is_known) = {
             let replica = self.replica.borrow();
             let workbook = replica.workbook();
-            (workbook.place(name, &here), workbook.known_name(name).is_some())
+            (workbook.resolve_location(name, &here), workbook.canonical_name(name).is_some())
         };
         if let Some((sheet, range)) = place {
             self.go_to(&sheet, range);
             self.focus();
-        } else if !is_known && self.editable.get() && is_usable_name(name) {
+        } else if !is_known && self.editable.get() && is_valid_name(name) {
             self.run(Operation::NameCells { range: self.range_ref(), name: name.to_owned() });
             self.focus();
-            (self.report)(BindingEvent::Message(tr!("The selected cells are called “{name}” now.", name)));
+            (self.report)(BindingEvent::Message(tr!("The selected range is now named “{name}”.", name)));
         } else {
-            // The typed name stays, so that the person can correct it.
-            (self.report)(BindingEvent::Message(tr!("There is no cell “{name}”.", name)));
+            // Keep the typed name so the user can correct it.
+            (self.report)(BindingEvent::Message(tr!("Couldn’t find the cell or range “{name}”.", name)));
         }
     }
 
-    /// Selects cells of any sheet.
+    /// Selects a range on any sheet.
     pub(crate) fn go_to(self: &Rc<Self>, sheet: &SheetId, range: CellRange) {
-        if !self.replica.borrow().workbook().is_shown(sheet) {
-            return (self.report)(BindingEvent::Message(tr("These cells are in a hidden sheet.").into()));
+        if !self.replica.borrow().workbook().is_visible(sheet) {
+            return (self.report)(BindingEvent::Message(tr("This range is on a hidden sheet.").into()));
         }
         let place = self.replica.borrow().workbook().sheets().iter().position(|other| other.id() == sheet);
         if let Some(place) = place {
-            self.turn_to(place);
+            self.switch_to_tab(place);
         }
         self.parts.grid.select(range.into());
         self.parts.grid.reveal(Position { row: range.first_row, col: range.first_col });
     }
 
-    /// Lets the button beside the name box open the list of names.
+    /// Connects the button next to the name box to the list of names.
     pub(crate) fn attach_names(self: &Rc<Self>) {
         let binding = Rc::downgrade(self);
         self.parts.bar.names().set_create_popup_func(move |button| {
             if let Some(binding) = binding.upgrade() {
-                button.set_popover(Some(&binding.list_of_names()));
+                button.set_popover(Some(&binding.names_popover()));
             }
         });
     }
 
-    /// Adds the row of the list in which a person makes a name.
+    /// Adds the list row for defining a new name.
     fn add_new_name(self: &Rc<Self>, rows: &gtk::Grid, row: i32, popover: &gtk::Popover) {
-        let (name, cells): (gtk::Entry, gtk::Entry) =
-            (named(tr("New name")), named(tr("What it stands for")));
+        let (name, cells): (gtk::Entry, gtk::Entry) = (named(tr("New name")), named(tr("Range")));
         name.set_placeholder_text(Some(tr("New name")));
         name.set_width_chars(12);
         cells.set_text(&format!("={}", self.range().name()));
-        let add = icon_button("list-add-symbolic", tr("Add the name"));
+        let add = icon_button("list-add-symbolic", tr("Add named range"));
         add.add_css_class("flat");
         rows.attach(&name, 0, row, 1, 1);
         rows.attach(&cells, 1, row, 1, 1);
@@ -94,7 +93,7 @@ impl Binding {
         });
     }
 
-    fn list_of_names(self: &Rc<Self>) -> gtk::Popover {
+    fn names_popover(self: &Rc<Self>) -> gtk::Popover {
         let popover = gtk::Popover::new();
         let names: Vec<(String, String)> = {
             let replica = self.replica.borrow();
@@ -102,7 +101,7 @@ impl Binding {
             names.map(|(name, formula)| (name.to_owned(), formula)).collect()
         };
         if names.is_empty() && !self.editable.get() {
-            popover.set_child(Some(&gtk::Label::new(Some(tr("No cells have a name yet.")))));
+            popover.set_child(Some(&gtk::Label::new(Some(tr("No named ranges yet.")))));
             return popover;
         }
         let rows = gtk::Grid::builder().row_spacing(4).column_spacing(6).build();
@@ -111,11 +110,11 @@ impl Binding {
         }
         for (at, (name, formula)) in names.into_iter().enumerate() {
             let go = gtk::Button::builder().label(&name).css_classes(["flat"]).build();
-            let cells: gtk::Entry = named(&tr!("Cells of {name}", name));
+            let cells: gtk::Entry = named(&tr!("Range for {name}", name));
             cells.set_text(&formula);
             cells.set_width_chars(22);
             cells.set_editable(self.editable.get());
-            let remove = icon_button("user-trash-symbolic", &tr!("Remove the name {name}", name));
+            let remove = icon_button("user-trash-symbolic", &tr!("Delete named range {name}", name));
             remove.add_css_class("flat");
             remove.set_sensitive(self.editable.get());
             let does = |act: fn(&Rc<Binding>, &str, &str)| {
@@ -129,7 +128,7 @@ impl Binding {
                     }
                 }
             };
-            let goes = does(|binding, name, _| binding.go(name));
+            let goes = does(|binding, name, _| binding.go_to_name(name));
             go.connect_clicked(move |_| goes(""));
             let define = does(|binding, name, formula| {
                 binding.run(Operation::DefineName { name: name.to_owned(), formula: formula.to_owned() });

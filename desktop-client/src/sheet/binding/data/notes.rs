@@ -1,4 +1,4 @@
-//! Notes on cells, and lists from which people choose their content.
+//! Cell notes and drop-down lists.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -7,49 +7,49 @@ use gtk::gdk::Key;
 use gtk::prelude::*;
 use gtk::{gdk, glib};
 use relm4::gtk;
-use rustidocs_calc::view::validation::Offer;
+use rustidocs_calc::view::validation::DropdownList;
 use rustidocs_editor::Operation;
-use rustidocs_sheet::data::notes::words;
+use rustidocs_sheet::data::notes::format_note;
 use rustidocs_sheet::{CellKey, CellRange, SheetId};
 
 use crate::i18n::tr;
-use crate::sheet::binding::editing::background::{NOT_DONE, Places};
+use crate::sheet::binding::editing::background::{NOT_DONE, OrderSnapshot};
 use crate::sheet::binding::editing::typing::DELETED;
 use crate::sheet::binding::{Binding, BindingEvent};
 use crate::sheet::selection::Position;
-use crate::ui::named::named;
+use crate::ui::accessible::named;
 
-/// Size of the field for a note, pixels.
+/// Size of the note field, in pixels.
 const NOTE_SIZE: (i32, i32) = (240, 90);
-/// Most words in a list. Each is a widget, and nobody reads more.
+/// Maximum number of drop-down items. Each is a widget, and no one reads more.
 const LISTED_MAX: usize = 500;
-/// Height at which a list begins to scroll, pixels.
+/// Height in pixels at which a list starts to scroll.
 const LIST_HEIGHT_MAX: i32 = 280;
 
 impl Binding {
-    /// Sets the name of the person at this window. It stands before their notes.
-    pub(in crate::sheet) fn set_person(&self, name: String) {
+    /// Sets the local user's name, which prefixes their notes.
+    pub(in crate::sheet) fn set_user_name(&self, name: String) {
         self.person.replace(name);
     }
 
-    /// Gives the grid the notes of the shown sheet, and tells it if the active cell has a list.
+    /// Updates the grid with the current sheet's notes and whether the active cell has a drop-down.
     pub(crate) fn show_notes(&self) {
         let notes: Option<BTreeMap<Position, Rc<str>>> = self.with_sheet(|_, sheet| {
             let all = CellRange::between(
                 Position::default(),
                 Position { row: sheet.rows().len(), col: sheet.cols().len() },
             );
-            sheet.notes_in(all).into_iter().map(|(at, note)| (at, words(note).into())).collect()
+            sheet.notes_in(all).into_iter().map(|(at, note)| (at, format_note(note).into())).collect()
         });
         let notes = notes.unwrap_or_default();
         if self.parts.grid.read(|model| model.notes != notes) {
             self.parts.grid.update(|model| model.notes = notes);
         }
-        self.show_choosable();
+        self.show_dropdown_indicator();
     }
 
-    /// Tells the grid if the active cell has a list.
-    pub(crate) fn show_choosable(&self) {
+    /// Updates whether the grid shows a drop-down on the active cell.
+    pub(crate) fn show_dropdown_indicator(&self) {
         let choosable = self.editable.get() && self.has_choices();
         if self.parts.grid.read(|model| model.choosable != choosable) {
             self.parts.grid.update(|model| model.choosable = choosable);
@@ -61,14 +61,14 @@ impl Binding {
         self.replica.borrow().workbook().validation_at(&shown, at).is_some()
     }
 
-    /// The list of the active cell.
-    fn offer(&self) -> Option<Offer> {
+    /// The active cell's drop-down list.
+    fn active_dropdown(&self) -> Option<DropdownList> {
         let (at, shown) = (self.selection().active, self.shown.borrow());
-        self.values.borrow().offer(self.replica.borrow().workbook(), &shown, at)
+        self.values.borrow().dropdown(self.replica.borrow().workbook(), &shown, at)
     }
 
-    /// Opens the note of the active cell. The person writes in a field of their own, below what others wrote.
-    /// It is stored when it closes.
+    /// Opens the active cell's note. The user gets their own field below what others wrote. It is saved on
+    /// close.
     pub(crate) fn open_note(self: &Rc<Self>) {
         if !self.editable.get() {
             return;
@@ -86,7 +86,7 @@ impl Binding {
             );
         }
         let own = gtk::Label::builder().label(&person).xalign(0.0).css_classes(["heading"]).build();
-        let field: gtk::TextView = named(tr("Your note on this cell"));
+        let field: gtk::TextView = named(tr("Your note"));
         field.set_wrap_mode(gtk::WrapMode::WordChar);
         field.buffer().set_text(note.get(&person).map_or("", |text| text));
         let scroll = gtk::ScrolledWindow::builder().child(&field).has_frame(true).build();
@@ -106,10 +106,10 @@ impl Binding {
         field.grab_focus();
     }
 
-    /// Stores a note. Its cell may have moved meanwhile.
+    /// Stores a note. Its cell may have moved since it was opened.
     fn store_note(self: &Rc<Self>, sheet: &SheetId, key: CellKey, text: String) {
         let sheet = sheet.clone();
-        self.when_back(Places::ANY, move |binding| {
+        self.when_idle(OrderSnapshot::ANY, move |binding| {
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             match at {
                 Some((row, col)) if binding.editable.get() => {
@@ -119,7 +119,7 @@ impl Binding {
                         |_| {},
                     );
                 }
-                // The note is closed, so the person gets the text back with the reason.
+                // The note is already closed, so return the text to the user along with the reason.
                 _ if !text.is_empty() => {
                     let why = if at.is_none() { tr(DELETED) } else { tr(NOT_DONE) };
                     (binding.report)(BindingEvent::Message(tr!("{why} You wrote: {text}", why, text)));
@@ -129,10 +129,10 @@ impl Binding {
         });
     }
 
-    /// Opens the list of the active cell. The chosen word is typed into the cell.
-    pub(crate) fn choose(self: &Rc<Self>) {
+    /// Opens the active cell's drop-down. The chosen item is entered into the cell.
+    pub(crate) fn open_dropdown(self: &Rc<Self>) {
         self.end_typing();
-        let Some(Offer { mut words, .. }) = self.offer().filter(|_| self.editable.get()) else { return };
+        let Some(DropdownList { mut words, .. }) = self.active_dropdown().filter(|_| self.editable.get()) else { return };
         let more = words.len().saturating_sub(LISTED_MAX);
         words.truncate(LISTED_MAX);
         let (at, sheet) = (self.selection().active, self.shown.borrow().clone());
@@ -149,7 +149,7 @@ impl Binding {
             list.append(&label.build());
         }
         if more > 0 {
-            let words = tr!("{more} more: type them into the cell", more);
+            let words = tr!("{more} more not shown. Type the value in the cell.", more);
             list.append(&gtk::Label::builder().label(words).css_classes(["dim-label"]).build());
         }
         let scroll = gtk::ScrolledWindow::builder()
@@ -169,7 +169,7 @@ impl Binding {
             }
             let word = usize::try_from(row.index()).ok().and_then(|index| words.get(index));
             let (Some(binding), Some(word)) = (binding.upgrade(), word) else { return };
-            // The cell may have moved meanwhile.
+            // The cell may have moved in the meantime.
             let at = binding.replica.borrow().workbook().sheet(&sheet).and_then(|sheet| sheet.position(key));
             if let Some((row, col)) = at {
                 let (at, text) = (Position { row, col }.into(), word.typed.clone());
@@ -185,18 +185,19 @@ impl Binding {
         }
     }
 
-    /// Asks for the list of the selected cells.
-    pub(crate) fn ask_choices(self: &Rc<Self>) {
-        let known = self.offer();
-        let words: gtk::Entry = named(tr("List of the selected cells"));
+    /// Prompts for the selected cells' drop-down items.
+    pub(crate) fn prompt_choices(self: &Rc<Self>) {
+        let known = self.active_dropdown();
+        let words: gtk::Entry = named(tr("Dropdown options"));
         words.set_text(known.as_ref().map_or("", |known| &known.source));
         words.set_placeholder_text(Some("yes, no, maybe"));
         words.set_width_chars(30);
-        let hint = tr("Words with commas between them, or cells such as =A1:A9");
+        let hint = tr("Comma-separated options, or a range like =A1:A9");
         let hint = gtk::Label::builder().label(hint).xalign(0.0).css_classes(["dim-label"]).build();
-        let strict = gtk::CheckButton::with_label(tr("Refuse anything else"));
+        let strict = gtk::CheckButton::with_label(tr("Reject other values"));
         strict.set_active(known.as_ref().is_none_or(|known| known.strict));
-        let (set, remove) = (gtk::Button::with_label(tr("Set List")), gtk::Button::with_label(tr("No List")));
+        let (set, remove) =
+            (gtk::Button::with_label(tr("Apply")), gtk::Button::with_label(tr("Remove list")));
         set.add_css_class("suggested-action");
         remove.set_sensitive(known.is_some());
         let buttons = gtk::Box::builder().spacing(6).halign(gtk::Align::End).build();
@@ -232,7 +233,7 @@ impl Binding {
         words.grab_focus();
     }
 
-    /// A popover at a cell. Escape closes it.
+    /// A popover anchored to a cell. Escape closes it.
     fn popover(&self, at: Position, child: &impl IsA<gtk::Widget>) -> gtk::Popover {
         let grid = &self.parts.grid;
         grid.reveal(at);

@@ -1,4 +1,4 @@
-//! What people do with tables: sort, filter, continue cells, freeze and move lines.
+//! Table operations: sorting, filtering, autofill, and freezing and moving rows or columns.
 
 use std::rc::Rc;
 
@@ -8,7 +8,7 @@ use relm4::{adw, gtk};
 use rustidocs_calc::Values;
 use rustidocs_calc::view::sort::SortKey;
 use rustidocs_editor::table_command::{SortBy, TypedCondition};
-use rustidocs_editor::{Operation, Refusal, TableOperation};
+use rustidocs_editor::{Operation, CommandRejection, TableOperation};
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, CellRange, Condition, Sheet};
@@ -17,41 +17,41 @@ use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::Binding;
 use crate::sheet::filter_popover::{self, ColumnFilter};
-use crate::sheet::grid::marks::FilterMark;
-use crate::sheet::grid::{DimensionEvent, Part, Shown};
+use crate::sheet::grid::decorations::FilterHeader;
+use crate::sheet::grid::{DimensionEvent, GridPart, DisplayCell};
 use crate::sheet::selection::{Position, Selection};
 use crate::sheet::sort_dialog::{self, SortTable};
 
-type Act = fn(&Rc<Binding>);
+type ActionFn = fn(&Rc<Binding>);
 
-/// Actions of the menus, with their words.
-pub(crate) const ACTIONS: [(&str, &str, Act); 16] = [
+/// Menu actions and their labels.
+pub(crate) const ACTIONS: [(&str, &str, ActionFn); 16] = [
     ("sort-up", msgid("Sort _A to Z"), |binding| binding.sort_by_active(false)),
     ("sort-down", msgid("Sort _Z to A"), |binding| binding.sort_by_active(true)),
-    ("sort", msgid("_Sort by Several Columns…"), |binding| {
-        binding.with_values(binding.selection(), Binding::ask_sort)
+    ("sort", msgid("_Sort by multiple columns…"), |binding| {
+        binding.with_values(binding.selection(), Binding::open_sort_dialog)
     }),
-    ("filter", msgid("_Filter On or Off"), |binding| binding.toggle_filter()),
-    ("insert-rows-below", msgid("Insert Rows _Below"), |binding| binding.insert_after(Axis::Row)),
-    ("insert-cols-after", msgid("Insert Columns _After"), |binding| binding.insert_after(Axis::Col)),
-    ("move-up", msgid("Move Rows _Up"), |binding| binding.step_lines(Axis::Row, false)),
-    ("move-down", msgid("Move Rows _Down"), |binding| binding.step_lines(Axis::Row, true)),
-    ("move-left", msgid("Move Columns _Left"), |binding| binding.step_lines(Axis::Col, false)),
-    ("move-right", msgid("Move Columns _Right"), |binding| binding.step_lines(Axis::Col, true)),
-    ("freeze-rows", msgid("Freeze up to This _Row"), |binding| binding.freeze(Axis::Row)),
-    ("freeze-cols", msgid("Freeze up to This _Column"), |binding| binding.freeze(Axis::Col)),
-    ("unfreeze", msgid("_Unfreeze All"), |binding| binding.unfreeze()),
-    ("fill-down", msgid("Fill _Down"), |binding| binding.copy_first(Axis::Row)),
-    ("fill-right", msgid("Fill _Right"), |binding| binding.copy_first(Axis::Col)),
-    ("fit", msgid("Fit _Width"), |binding| {
-        binding.fit(DimensionRange::selected(Axis::Col, &binding.selection()))
+    ("filter", msgid("Toggle _filter"), |binding| binding.toggle_filter()),
+    ("insert-rows-below", msgid("Insert rows _below"), |binding| binding.insert_after(Axis::Row)),
+    ("insert-cols-after", msgid("_Insert columns right"), |binding| binding.insert_after(Axis::Col)),
+    ("move-up", msgid("Move rows _up"), |binding| binding.move_by_one(Axis::Row, false)),
+    ("move-down", msgid("Move rows _down"), |binding| binding.move_by_one(Axis::Row, true)),
+    ("move-left", msgid("Move columns _left"), |binding| binding.move_by_one(Axis::Col, false)),
+    ("move-right", msgid("Move columns _right"), |binding| binding.move_by_one(Axis::Col, true)),
+    ("freeze-rows", msgid("Freeze up to this _row"), |binding| binding.freeze(Axis::Row)),
+    ("freeze-cols", msgid("Freeze up to this _column"), |binding| binding.freeze(Axis::Col)),
+    ("unfreeze", msgid("_Unfreeze all"), |binding| binding.unfreeze()),
+    ("fill-down", msgid("Fill _down"), |binding| binding.fill_from_first(Axis::Row)),
+    ("fill-right", msgid("Fill _right"), |binding| binding.fill_from_first(Axis::Col)),
+    ("fit", msgid("Fit _width to data"), |binding| {
+        binding.autofit(DimensionRange::from_selection(Axis::Col, &binding.selection()))
     }),
 ];
 
-/// Adds the menus of tables to the menu of a part.
-pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
-    let is_row = matches!(part, Part::Row(_) | Part::RowBorder(_));
-    let is_col = matches!(part, Part::Column(_) | Part::ColumnBorder(_));
+/// Adds the table submenus to the menu for a part of the grid.
+pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: GridPart) {
+    let is_row = matches!(part, GridPart::Row(_) | GridPart::RowBorder(_));
+    let is_col = matches!(part, GridPart::Column(_) | GridPart::ColumnBorder(_));
     let items = |names: &[&str]| {
         let items = gio::Menu::new();
         for (name, words, _) in ACTIONS.iter().filter(|(name, ..)| names.contains(name)) {
@@ -68,8 +68,8 @@ pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
     }
     lines.push("unfreeze");
     let tables = gio::Menu::new();
-    tables.append_submenu(Some(tr("_Sort and Filter")), &items(&["sort-up", "sort-down", "sort", "filter"]));
-    tables.append_submenu(Some(tr("Move, F_reeze, Fit")), &items(&lines));
+    tables.append_submenu(Some(tr("_Sort and filter")), &items(&["sort-up", "sort-down", "sort", "filter"]));
+    tables.append_submenu(Some(tr("Ro_ws and columns")), &items(&lines));
     if !is_row && !is_col {
         tables.append_submenu(Some(tr("_Fill")), &items(&["fill-down", "fill-right"]));
     }
@@ -77,7 +77,7 @@ pub(crate) fn add_menus(menu: &gio::Menu, group: &str, part: Part) {
 }
 
 impl Binding {
-    pub(crate) fn lines_event(self: &Rc<Self>, event: DimensionEvent) {
+    pub(crate) fn dimension_event(self: &Rc<Self>, event: DimensionEvent) {
         self.end_typing();
         match event {
             DimensionEvent::FillTo { into, copies } => {
@@ -90,24 +90,24 @@ impl Binding {
             DimensionEvent::FillDown => {
                 self.run_table(TableOperation::Autofill { from: self.range_ref(), into: None, copies: false })
             }
-            DimensionEvent::Copy(axis) => self.copy_first(axis),
+            DimensionEvent::Copy(axis) => self.fill_from_first(axis),
             DimensionEvent::MoveTo(axis, to) => {
                 let (range, to) = (self.range_ref(), Some(to.into()));
                 self.run_table(TableOperation::Move { range, axis, to, back: false });
             }
-            DimensionEvent::Step { axis, forward } => self.step_lines(axis, forward),
+            DimensionEvent::Step { axis, forward } => self.move_by_one(axis, forward),
             DimensionEvent::Group(grouped) => self.group(self.selected_axis(), grouped),
             DimensionEvent::Collapse(lines, collapsed) => self.collapse(lines, collapsed),
-            DimensionEvent::Fit(Part::ColumnBorder(at)) => {
-                self.fit(DimensionRange { axis: Axis::Col, at, count: 1 })
+            DimensionEvent::Fit(GridPart::ColumnBorder(at)) => {
+                self.autofit(DimensionRange { axis: Axis::Col, at, count: 1 })
             }
-            DimensionEvent::Fit(row) => self.resize(row, Axis::Row.usual_size()),
+            DimensionEvent::Fit(row) => self.resize(row, Axis::Row.default_size()),
             DimensionEvent::Filter => self.toggle_filter(),
             DimensionEvent::OpenFilter(col) => self.with_values(self.cell_in(col), Binding::open_filter),
         }
     }
 
-    /// Connects the bar of the filter.
+    /// Connects the filter bar.
     pub(crate) fn attach_filter(self: &Rc<Self>) {
         let change = |operation: TableOperation| {
             let binding = Rc::downgrade(self);
@@ -125,7 +125,7 @@ impl Binding {
         self.run(Operation::Table(operation));
     }
 
-    /// Carries out an operation when the formulas are computed. It gets the place that `cells` have by then.
+    /// Runs an operation once formulas are calculated, passing the position of `cells` at that time.
     pub(crate) fn run_with_values(
         self: &Rc<Self>,
         cells: Selection,
@@ -134,7 +134,7 @@ impl Binding {
         self.with_values(cells, |binding, _, cells| binding.run_table(operation(cells)));
     }
 
-    fn copy_first(self: &Rc<Self>, axis: Axis) {
+    fn fill_from_first(self: &Rc<Self>, axis: Axis) {
         self.run(Operation::Fill { range: self.range_ref(), axis });
     }
 
@@ -142,12 +142,12 @@ impl Binding {
         self.run_table(TableOperation::InsertAfter { range: self.range_ref(), axis });
     }
 
-    fn step_lines(self: &Rc<Self>, axis: Axis, forward: bool) {
+    fn move_by_one(self: &Rc<Self>, axis: Axis, forward: bool) {
         self.run_table(TableOperation::Move { range: self.range_ref(), axis, to: None, back: !forward });
     }
 
     pub(crate) fn freeze(self: &Rc<Self>, axis: Axis) {
-        let lines = DimensionRange::selected(axis, &self.selection());
+        let lines = DimensionRange::from_selection(axis, &self.selection());
         self.run_table(TableOperation::Freeze { axis, count: lines.at + lines.count });
     }
 
@@ -165,9 +165,9 @@ impl Binding {
         });
     }
 
-    fn ask_sort(self: &Rc<Self>, values: &Values, selection: Selection) {
+    fn open_sort_dialog(self: &Rc<Self>, values: &Values, selection: Selection) {
         let Some(region) = self.with_sheet(|_, sheet| values.region(sheet, &selection)).flatten() else {
-            return self.refuse(&Refusal::NoTable);
+            return self.show_rejection(&CommandRejection::NoTable);
         };
         let Some(window) = self.parts.grid.root().and_downcast::<adw::ApplicationWindow>() else { return };
         let CellRange { first_row, first_col, last_col, .. } = region.range;
@@ -175,7 +175,7 @@ impl Binding {
             (first_col..=last_col).map(|col| tr!("Column {name}", name = column_name(col))).collect();
         let name = |sheet: &Sheet, col: usize| {
             let key = sheet.key_at(first_row, col);
-            key.map(|key| values.shown(sheet, key)).filter(|name| !name.is_empty())
+            key.map(|key| values.display_text(sheet, key)).filter(|name| !name.is_empty())
         };
         let names = self.with_sheet(|_, sheet| {
             let names = letters.iter().zip(first_col..);
@@ -202,7 +202,7 @@ impl Binding {
         );
     }
 
-    // The filter
+    // Filtering
 
     pub(crate) fn toggle_filter(self: &Rc<Self>) {
         self.run_with_values(self.selection(), |cells| TableOperation::Filter { range: cells.into() });
@@ -221,7 +221,7 @@ impl Binding {
         });
     }
 
-    /// The cell of a column in the active row.
+    /// The cell in this column of the active row.
     fn cell_in(&self, col: usize) -> Selection {
         Selection::cell(Position { col, ..self.selection().active })
     }
@@ -229,10 +229,10 @@ impl Binding {
     fn open_filter(self: &Rc<Self>, values: &Values, cell: Selection) {
         let col = cell.active.col;
         let locale = self.replica.borrow().workbook().input_context().locale;
-        let limit = |number: f64| rustidocs_sheet::format::show(number, None, &locale);
+        let limit = |number: f64| rustidocs_sheet::format::format_value(number, None, &locale);
         let read = |sheet: &Sheet| {
             let (filter, is_own) = sheet.filter()?;
-            let (row, _) = filter.place(sheet)?;
+            let (row, _) = filter.bounds(sheet)?;
             let condition = filter.conditions.get(&sheet.cols().at(col)?).cloned();
             let limits = match &condition {
                 Some(Condition::Contains(text)) => [text.clone(), String::new()],
@@ -246,7 +246,7 @@ impl Binding {
         };
         let Some((row, column)) = self.with_sheet(|_, sheet| read(sheet)).flatten() else { return };
         let line = self.with_sheet(|_, sheet| sheet.cols().at(col)).flatten();
-        // The filter may hide the active cell. Then a person would type into it unseen.
+        // The filter may hide the active cell, leaving the user typing into a cell they cannot see.
         self.parts.grid.select(Selection::cell(Position { row, col }));
         let (x, y, width, height) = self.parts.grid.button_area(Position { row, col });
         let at = gdk::Rectangle::new(x as i32, y as i32, width as i32, height as i32);
@@ -257,7 +257,7 @@ impl Binding {
             if condition.clone().is_some_and(|typed| typed.read(&context).is_err()) {
                 return false;
             }
-            // The column may have moved meanwhile.
+            // The column may have moved in the meantime.
             let col = binding.with_sheet(|_, sheet| sheet.cols().position(line?)).flatten();
             let Some(col) = col else { return true };
             binding.set_condition(col, condition, for_all);
@@ -265,20 +265,20 @@ impl Binding {
         });
     }
 
-    /// Shows frozen lines, and the buttons and the bar of the filter.
-    pub(crate) fn show_marks(&self) {
+    /// Shows frozen rows and columns, the filter buttons and the filter bar.
+    pub(crate) fn show_decorations(&self) {
         let values = self.values.borrow();
         let marks = self.with_sheet(|_, sheet| {
             let frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
             let filter = sheet.filter().and_then(|(filter, is_own)| {
-                let (row, cols) = filter.place(sheet)?;
+                let (row, cols) = filter.bounds(sheet)?;
                 let set = filter.conditions.keys().filter_map(|col| sheet.cols().position(*col)).collect();
-                let rows = values.rows_of_filter(sheet, &filter);
+                let rows = values.filter_body_rows(sheet, &filter);
                 let (all, shown) = (rows.len(), sheet.rows().unfiltered(rows).count());
-                let whose = if is_own { tr("only for you") } else { tr("for everybody") };
+                let whose = if is_own { tr("filtered just for you") } else { tr("filtered for everyone") };
                 let words = (!filter.conditions.is_empty() || shown < all)
                     .then(|| tr!("{shown} of {all} rows, {whose}", shown, all, whose));
-                Some((FilterMark { row, cols, set }, words))
+                Some((FilterHeader { row, cols, set }, words))
             });
             (frozen, filter)
         });
@@ -295,13 +295,13 @@ impl Binding {
 
     // Sizes
 
-    /// Makes columns as wide as their longest texts.
-    fn fit(self: &Rc<Self>, cols: DimensionRange) {
+    /// Fits column widths to their longest content.
+    fn autofit(self: &Rc<Self>, cols: DimensionRange) {
         let values = self.values.borrow().clone();
         let measure = |col: usize| {
             let longest = self.with_sheet(|_, sheet| values.longest(sheet, col, FITTED_CELLS_MAX));
             let widths =
-                longest.into_iter().flatten().map(|look| self.parts.grid.width_for(&Shown::from(look)));
+                longest.into_iter().flatten().map(|look| self.parts.grid.width_for(&DisplayCell::from(look)));
             (col.into(), widths.fold(0.0, f64::max))
         };
         let widths = (cols.at..).take(cols.count.min(FITTED_COLS_MAX)).map(measure).collect();

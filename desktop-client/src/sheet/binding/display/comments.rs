@@ -1,23 +1,23 @@
-//! Marks the cells of threads.
+//! Marks cells that have comment threads.
 
 use std::rc::Rc;
 
-use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentPlace, Thread};
+use rustidocs_editor::comments::{CellAnchor, CommentAnchor, CommentLocation, Thread};
 use rustidocs_sheet::{CellRange, Position};
 
 use crate::sheet::binding::Binding;
-use crate::ui::comments::Subject;
+use crate::ui::comments::CommentTarget;
 
 impl Binding {
-    /// Gives the grid the cells of threads in the shown sheet.
+    /// Updates the grid with the current sheet's commented cells.
     pub(crate) fn show_comments(&self) {
-        let cells = self.commented_here().into_iter().map(|(at, _)| at).collect();
+        let cells = self.commented_cells().into_iter().map(|(at, _)| at).collect();
         if self.parts.grid.read(|model| model.commented != cells) {
             self.parts.grid.update(|model| model.commented = cells);
         }
     }
 
-    fn commented_here(&self) -> Vec<(Position, String)> {
+    fn commented_cells(&self) -> Vec<(Position, String)> {
         let (replica, shown, commented) =
             (self.replica.borrow(), self.shown.borrow(), self.commented.borrow());
         let here = commented.iter().filter(|(_, anchor)| *anchor.sheet == **shown);
@@ -25,24 +25,24 @@ impl Binding {
     }
 }
 
-impl Subject for Rc<Binding> {
+impl CommentTarget for Rc<Binding> {
     fn selected(&self) -> Option<CommentAnchor> {
-        self.leave();
+        self.flush_before_close();
         let at = self.selection().active;
         self.with_sheet(|workbook, sheet| CellAnchor::new(workbook, sheet, at))?.map(CommentAnchor::Cell)
     }
 
-    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentPlace>> {
+    fn mark(&self, threads: &[&Thread]) -> Vec<Option<CommentLocation>> {
         self.commented
             .replace(threads.iter().filter_map(|it| Some((it.id.clone(), cell(it)?.clone()))).collect());
         self.show_comments();
         let replica = self.replica.borrow();
-        threads.iter().map(|thread| cell(thread)?.place(replica.workbook())).collect()
+        threads.iter().map(|thread| cell(thread)?.location(replica.workbook())).collect()
     }
 
     fn at_caret(&self) -> Option<String> {
         let active = self.selection().active;
-        self.commented_here().into_iter().find(|(at, _)| *at == active).map(|(_, id)| id)
+        self.commented_cells().into_iter().find(|(at, _)| *at == active).map(|(_, id)| id)
     }
 
     fn reveal(&self, thread: &Thread) {

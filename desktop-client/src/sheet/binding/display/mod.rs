@@ -1,10 +1,10 @@
 //! Presents the workbook.
 //!
-//! - [`show`]: fills the grid. [`described`]: describes it to screen readers. [`summary`]: the status bar.
-//! - [`others`]: selections of other users. [`comments`]: marks cells that have comments.
+//! - [`show`]: fills the grid. [`accessibility`]: describes it to screen readers. [`summary`]: the status bar.
+//! - [`peers`]: other users' selections. [`comments`]: marks cells that have comments.
 
 pub(crate) mod comments;
-pub(crate) mod described;
-pub(crate) mod others;
+pub(crate) mod accessibility;
+pub(crate) mod peers;
 pub(crate) mod show;
 pub(crate) mod summary;

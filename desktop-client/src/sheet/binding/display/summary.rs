@@ -1,23 +1,23 @@
 //! Summary of the selection for the status bar, or the explanation of a cell's error.
 
-use rustidocs_calc::Value;
+use rustidocs_calc::CalcValue;
 use rustidocs_sheet::format;
 
 use crate::i18n::tr;
 use crate::sheet::binding::Binding;
-use crate::sheet::binding::formulas::explained::explained;
+use crate::sheet::binding::formulas::errors::explain_error;
 
 impl Binding {
-    /// Sum, average and count of the numbers in the selection. Without numbers it is the size of the
-    /// selection. For one cell with an error it is the explanation.
+    /// Sum, average and count of the selected numbers, or the selection size if there are none. For a single
+    /// error cell, its explanation.
     pub(in crate::sheet) fn summary(&self) -> String {
-        if !self.parts.grid.read(|model| model.more().is_empty()) {
-            // It would be the sum of only the last range.
+        if !self.parts.grid.read(|model| model.extra_ranges().is_empty()) {
+            // The sum would cover only the last range.
             return String::new();
         }
         let range = self.range();
         if range.cells() < 2 {
-            return self.error_in_words().unwrap_or_default();
+            return self.error_explanation().unwrap_or_default();
         }
         let size = format!("{} × {}", range.rows(), range.cols());
         let summary = self.with_sheet(|_, sheet| self.values.borrow().summary(sheet, range));
@@ -25,7 +25,7 @@ impl Binding {
             return size;
         };
         let locale = self.replica.borrow().workbook().input_context().locale;
-        let show = |number| format::show(number, None, &locale);
+        let show = |number| format::format_value(number, None, &locale);
         tr!(
             "Sum {sum} · Average {average} · Count {count}",
             sum = show(summary.sum),
@@ -34,15 +34,15 @@ impl Binding {
         )
     }
 
-    fn error_in_words(&self) -> Option<String> {
+    fn error_explanation(&self) -> Option<String> {
         let active = self.selection().active;
         let value = self.with_sheet(|_, sheet| {
-            Some(self.values.borrow().of(sheet, sheet.key_at(active.row, active.col)?))
+            Some(self.values.borrow().cell_value(sheet, sheet.key_at(active.row, active.col)?))
         });
         match value.flatten()? {
-            Value::Error(error) => {
+            CalcValue::Error(error) => {
                 let decimal = self.replica.borrow().workbook().input_context().locale.decimal;
-                explained(&error, decimal).map(|words| format!("{error} {words}"))
+                explain_error(&error, decimal).map(|words| format!("{error} {words}"))
             }
             _ => None,
         }

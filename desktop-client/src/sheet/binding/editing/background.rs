@@ -1,10 +1,9 @@
-//! Long work on the document, such as pasting 50,000 rows. Another thread does it, so that the window never
-//! stands still.
+//! Long-running document work, such as pasting 50,000 rows. It runs on another thread so the UI never
+//! freezes.
 //!
-//! The window waits for a moment. By then almost every edit is done, and is shown at once. If it takes
-//! longer, the window goes on, and shows the document as it was. Further edits wait in order until the
-//! document is back: first those of the person, then those of others. An edit of cells that have moved
-//! meanwhile is refused.
+//! The UI blocks briefly, which is enough for almost every edit to finish and appear immediately. Otherwise
+//! it resumes and shows the previous state. Further edits are queued until the document is returned: local
+//! ones first, then remote ones. An edit to cells that have since moved is rejected.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -21,48 +20,48 @@ use tokio::sync::oneshot;
 use crate::i18n::{msgid, tr};
 use crate::sheet::binding::{Binding, BindingEvent};
 
-/// Longest time for which the window waits for an edit. It is short enough that no frame is late.
+/// How long the UI blocks on an edit. Short enough not to drop a frame.
 const TIMEOUT: Duration = Duration::from_millis(8);
 
-pub(crate) const MOVED: &str =
-    msgid("The cells have moved meanwhile, so this was not done. Please do it again.");
+pub(crate) const MOVED: &str = msgid("Couldn’t apply your change because the cells have moved. Try again.");
 
 pub(crate) const NOT_DONE: &str =
-    msgid("You may not change this sheet any more, so your last action was not done.");
+    msgid("Your last change wasn’t applied because you can no longer edit this spreadsheet.");
 
-/// Most jobs that wait for the thread. Only one of them has the document, and the others free memory.
+/// Maximum number of queued jobs. Only one holds the document; the others free memory.
 const JOBS_MAX: usize = 64;
 
-/// Time without jobs after which the thread gives free memory back to the system.
+/// Idle time after which the thread returns free memory to the OS.
 const IDLE_AFTER: Duration = Duration::from_millis(500);
 
-/// Stack size of the thread, bytes: that of the window's own thread.
+/// The thread's stack size in bytes, the same as the UI thread's.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
 
 type Job = Box<dyn FnOnce() + Send>;
-type Act = Box<dyn FnOnce(&Rc<Binding>)>;
+type Callback = Box<dyn FnOnce(&Rc<Binding>)>;
 
-/// The thread for the document, and everything that waits for it.
+/// The document's worker thread, and everything queued behind it.
 pub(crate) struct BackgroundJobs {
     thread: mpsc::SyncSender<Job>,
-    /// Ends the current work. It has a number, because later work may have begun when its end is told.
-    current: RefCell<Option<(u64, Act)>>,
+    /// Completes the current job. Numbered, because a later job may have started by the time completion is
+    /// signaled.
+    current: RefCell<Option<(u64, Callback)>>,
     begun: Cell<u64>,
-    /// Edits of the person.
-    waiting: RefCell<VecDeque<(Places, Act)>>,
-    /// Updates of others.
+    /// Local edits.
+    waiting: RefCell<VecDeque<(OrderSnapshot, Callback)>>,
+    /// Remote updates.
     updates: RefCell<Vec<Bytes>>,
     pub(crate) timeout: Cell<Duration>,
 }
 
-/// The order of the cells in sheets that the person sees. Positions mean the same cells as long as it is the
-/// same.
+/// The row and column order of the sheets as the user sees them. Positions refer to the same cells as long as
+/// it is unchanged.
 #[derive(Debug, Clone)]
-pub(crate) struct Places(Vec<(SheetId, Arc<Order>, Arc<Order>)>);
+pub(crate) struct OrderSnapshot(Vec<(SheetId, Arc<Order>, Arc<Order>)>);
 
-impl Places {
-    /// For an edit that finds its cells wherever they are.
-    pub(crate) const ANY: Places = Places(Vec::new());
+impl OrderSnapshot {
+    /// For edits that do not depend on cell positions.
+    pub(crate) const ANY: OrderSnapshot = OrderSnapshot(Vec::new());
 }
 
 impl BackgroundJobs {
@@ -71,9 +70,9 @@ impl BackgroundJobs {
         let started = std::thread::Builder::new()
             .name("document".to_owned())
             .stack_size(STACK_BYTES)
-            .spawn(move || do_jobs(&jobs));
+            .spawn(move || worker_loop(&jobs));
         if let Err(error) = started {
-            tracing::error!(%error, "no thread for the document");
+            tracing::error!(%error, "failed to spawn the document thread");
         }
         BackgroundJobs {
             thread,
@@ -85,7 +84,7 @@ impl BackgroundJobs {
         }
     }
 
-    /// Does a job on the thread. Without a thread, the window does it.
+    /// Runs a job on the worker thread, or on the UI thread if there is none.
     pub(crate) fn run(&self, job: Job) {
         if let Err(mpsc::SendError(job)) = self.thread.send(job) {
             job();
@@ -94,7 +93,7 @@ impl BackgroundJobs {
 }
 
 impl Drop for Binding {
-    /// To free the memory of a large document takes long too.
+    /// Freeing a large document is slow too.
     fn drop(&mut self) {
         let document = self.replica.get_mut().close();
         self.background.run(Box::new(move || drop(document)));
@@ -107,18 +106,18 @@ impl Binding {
         self.background.current.borrow().is_some()
     }
 
-    /// The current order of the cells of a sheet.
-    pub(crate) fn places(&self, sheet: &SheetId) -> Places {
-        Places(self.replica.borrow().workbook().sheet(sheet).map(orders).into_iter().collect())
+    /// A sheet's current row and column order.
+    pub(crate) fn order_snapshot(&self, sheet: &SheetId) -> OrderSnapshot {
+        OrderSnapshot(self.replica.borrow().workbook().sheet(sheet).map(orders).into_iter().collect())
     }
 
-    /// The current order of all cells. Formulas name cells of any sheet.
-    pub(crate) fn all_places(&self) -> Places {
-        Places(self.replica.borrow().workbook().sheets().iter().map(orders).collect())
+    /// The current order of every sheet, since formulas can reference any of them.
+    pub(crate) fn full_order_snapshot(&self) -> OrderSnapshot {
+        OrderSnapshot(self.replica.borrow().workbook().sheets().iter().map(orders).collect())
     }
 
-    /// Returns true if positions still mean the same cells.
-    pub(crate) fn are_same(&self, Places(places): &Places) -> bool {
+    /// Returns true if positions still refer to the same cells.
+    pub(crate) fn is_order_unchanged(&self, OrderSnapshot(places): &OrderSnapshot) -> bool {
         let replica = self.replica.borrow();
         places.iter().all(|(sheet, rows, cols)| {
             let sheet = replica.workbook().sheet(sheet);
@@ -126,36 +125,36 @@ impl Binding {
         })
     }
 
-    /// Acts now, or when the document is back, if its cells are then still in the same places.
-    pub(crate) fn when_back(self: &Rc<Self>, places: Places, act: impl FnOnce(&Rc<Binding>) + 'static) {
+    /// Runs an action now or once the document is returned, provided its cells have not moved.
+    pub(crate) fn when_idle(self: &Rc<Self>, places: OrderSnapshot, act: impl FnOnce(&Rc<Binding>) + 'static) {
         if self.is_busy() {
             self.background.waiting.borrow_mut().push_back((places, Box::new(act)));
         } else {
-            self.act_at(&places, act);
+            self.run_if_unmoved(&places, act);
         }
     }
 
-    /// The same for an edit. The person may lose the right to write before the document is back.
-    pub(crate) fn change_when_back(
+    /// The same for an edit. The user may lose write permission before the document is returned.
+    pub(crate) fn edit_when_idle(
         self: &Rc<Self>,
-        places: Places,
+        places: OrderSnapshot,
         act: impl FnOnce(&Rc<Binding>) + 'static,
     ) {
-        self.when_back(places, move |binding| match binding.editable.get() {
+        self.when_idle(places, move |binding| match binding.editable.get() {
             true => act(binding),
             false => (binding.report)(BindingEvent::Message(tr(NOT_DONE).into())),
         });
     }
 
-    fn act_at(self: &Rc<Self>, places: &Places, act: impl FnOnce(&Rc<Binding>)) {
-        match self.are_same(places) {
+    fn run_if_unmoved(self: &Rc<Self>, places: &OrderSnapshot, act: impl FnOnce(&Rc<Binding>)) {
+        match self.is_order_unchanged(places) {
             true => act(self),
             false => (self.report)(BindingEvent::Message(tr(MOVED).into())),
         }
     }
 
-    /// Keeps updates of others until the document is back. Returns false if it is here.
-    pub(crate) fn keep(&self, updates: &[Bytes]) -> bool {
+    /// Queues remote updates until the document is returned. Returns false if it is not lent out.
+    pub(crate) fn defer_updates(&self, updates: &[Bytes]) -> bool {
         let is_busy = self.is_busy();
         if is_busy {
             self.background.updates.borrow_mut().extend_from_slice(updates);
@@ -163,9 +162,9 @@ impl Binding {
         is_busy
     }
 
-    /// Does something with the document on its thread, and then `then` in the window. If it takes long, it
-    /// goes on after this call. The document must not be in a background job.
-    pub(crate) fn work<T: Send + 'static>(
+    /// Runs a job on the document's thread, followed by `then` on the UI thread. A slow job continues after
+    /// this returns. The document must not be in a background job.
+    pub(crate) fn run_job<T: Send + 'static>(
         self: &Rc<Self>,
         job: impl FnOnce(&mut SheetDocument) -> T + Send + 'static,
         then: impl FnOnce(&Rc<Binding>, T) + 'static,
@@ -182,7 +181,7 @@ impl Binding {
         let end = move |binding: &Rc<Binding>, done: Option<(SheetDocument, T)>| {
             let Some((document, result)) = done else { return (binding.report)(BindingEvent::Failed) };
             binding.pin_formula();
-            let before = binding.replica.borrow_mut().take_back(document);
+            let before = binding.replica.borrow_mut().reclaim(document);
             binding.background.run(Box::new(move || drop(before)));
             binding.follow_formula_if_idle();
             then(binding, result);
@@ -191,18 +190,18 @@ impl Binding {
             Err(mpsc::RecvTimeoutError::Timeout) => {}
             done => return end(self, done.ok()),
         }
-        let number = self.begin_work(move |binding| end(binding, outcome.recv().ok()));
+        let number = self.begin_job(move |binding| end(binding, outcome.recv().ok()));
         let binding = Rc::downgrade(self);
         glib::spawn_future_local(async move {
             let _ = woken.await;
             if let Some(binding) = binding.upgrade() {
-                binding.come_back(Some(number));
+                binding.finish_job(Some(number));
             }
         });
     }
 
-    /// Lets all further edits wait for this work. Returns its number.
-    fn begin_work(self: &Rc<Self>, end: impl FnOnce(&Rc<Binding>) + 'static) -> u64 {
+    /// Makes all further edits wait for this job. Returns its number.
+    fn begin_job(self: &Rc<Self>, end: impl FnOnce(&Rc<Binding>) + 'static) -> u64 {
         let number = self.background.begun.get() + 1;
         self.background.begun.set(number);
         self.background.current.replace(Some((number, Box::new(end))));
@@ -210,49 +209,49 @@ impl Binding {
         number
     }
 
-    /// Acts on something that another program or thread sends. Further edits wait for it, because they come
-    /// later. If the window cannot wait, it is done after them. The document must not be in a background job,
-    /// and `sent` must have a deadline.
-    pub(crate) fn expect<T: 'static>(
+    /// Handles a value from another application or thread. Later edits wait for it to preserve order; if the
+    /// UI cannot wait, it is handled after them. The document must not be in a background job, and `sent`
+    /// must have a timeout.
+    pub(crate) fn await_external<T: 'static>(
         self: &Rc<Self>,
         sent: impl Future<Output = T> + 'static,
         then: impl FnOnce(&Rc<Binding>, T) + 'static,
     ) {
-        let number = self.begin_work(|_| {});
+        let number = self.begin_job(|_| {});
         let binding = Rc::downgrade(self);
         glib::spawn_future_local(async move {
             let sent = sent.await;
             let Some(binding) = binding.upgrade() else { return };
-            let is_current = |current: &(u64, Act)| current.0 == number;
+            let is_current = |current: &(u64, Callback)| current.0 == number;
             if binding.background.current.borrow().as_ref().is_some_and(is_current) {
                 binding
                     .background
                     .current
                     .replace(Some((number, Box::new(move |binding| then(binding, sent)))));
-                binding.come_back(Some(number));
+                binding.finish_job(Some(number));
             } else {
-                binding.when_back(Places::ANY, move |binding| then(binding, sent));
+                binding.when_idle(OrderSnapshot::ANY, move |binding| then(binding, sent));
             }
         });
     }
 
-    /// Waits until the document is back, and everything is done that waited for it.
-    pub(crate) fn wait(self: &Rc<Self>) {
+    /// Blocks until the document is returned and all queued work is done.
+    pub(crate) fn wait_until_idle(self: &Rc<Self>) {
         while self.is_busy() {
-            self.come_back(None);
+            self.finish_job(None);
         }
     }
 
-    /// Ends the work with this number, or the current one, and does what has waited for it.
-    fn come_back(self: &Rc<Self>, number: Option<u64>) {
-        let is_meant = |current: &mut (u64, Act)| number.is_none_or(|number| number == current.0);
+    /// Completes the given job, or the current one, and runs the work queued behind it.
+    fn finish_job(self: &Rc<Self>, number: Option<u64>) {
+        let is_meant = |current: &mut (u64, Callback)| number.is_none_or(|number| number == current.0);
         let current = self.background.current.borrow_mut().take_if(is_meant);
         let Some((_, end)) = current else { return };
         end(self);
         while !self.is_busy() {
             let next = self.background.waiting.borrow_mut().pop_front();
             match next {
-                Some((places, act)) => self.act_at(&places, act),
+                Some((places, act)) => self.run_if_unmoved(&places, act),
                 None => break,
             }
         }
@@ -268,14 +267,14 @@ impl Binding {
     }
 }
 
-/// Does jobs until the document is closed.
-fn do_jobs(jobs: &mpsc::Receiver<Job>) {
+/// Runs jobs until the document is closed.
+fn worker_loop(jobs: &mpsc::Receiver<Job>) {
     for first in jobs {
         first();
         while let Ok(job) = jobs.recv_timeout(IDLE_AFTER) {
             job();
         }
-        // By itself, the allocator does this only while it is used.
+        // On its own, the allocator only does this while it is in use.
         mimalloc::collect(true);
     }
 }

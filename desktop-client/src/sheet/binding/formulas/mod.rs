@@ -1,10 +1,10 @@
-//! Assistance with formulas.
+//! Formula editing aids.
 //!
-//! - [`pointing`]: inserts references to clicked cells. [`following`]: updates them when other users move
+//! - [`pointing`]: inserts references to clicked cells. [`tracking`]: updates them when other users move
 //!   cells.
-//! - [`helping`]: highlighting and autocomplete. [`explained`]: explains error values.
+//! - [`assist`]: highlighting and autocomplete. [`errors`]: explains error values.
 
-pub(crate) mod explained;
-pub(crate) mod following;
-pub(crate) mod helping;
+pub(crate) mod errors;
+pub(crate) mod tracking;
+pub(crate) mod assist;
 pub(crate) mod pointing;

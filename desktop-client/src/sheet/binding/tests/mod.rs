@@ -1,10 +1,10 @@
 //! Tests that drive the spreadsheet widgets.
 
-mod act;
+mod actions;
 mod background;
-mod comfort;
-mod copying;
-mod others;
+mod editing_aids;
+mod clipboard;
+mod peers;
 mod pointing;
 mod random;
 mod tables;

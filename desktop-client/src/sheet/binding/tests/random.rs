@@ -1,14 +1,14 @@
-//! Random actions of Ana at the widgets, and of Ben elsewhere, in any order. The drawn cells always match the
-//! document. In the end Ana and Ben have the same document.
+//! Randomly interleaved actions by Ana at the widgets and Ben remotely. The rendered cells always match the
+//! document, and both copies converge.
 
 use std::time::Duration;
 
 use proptest::prelude::*;
 use rustidocs_sheet::{Axis, CellRange};
 
-use crate::sheet::binding::testing::{Fixture, at};
-use crate::sheet::cell_editor::Outcome;
-use crate::sheet::grid::{GridEvent, Shown};
+use crate::sheet::binding::testing::{SheetFixture, at};
+use crate::sheet::cell_editor::CellEditOutcome;
+use crate::sheet::grid::{GridEvent, DisplayCell};
 use crate::sheet::selection::{Direction, Position, Selection};
 use crate::ui::testing::{on_display, settle};
 
@@ -65,46 +65,46 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn take(fixture: &mut Fixture, step: Step) {
+fn apply_step(fixture: &mut SheetFixture, step: Step) {
     match step {
-        Step::Select(active, extent) => fixture.selects(Selection { active, extent }),
-        Step::Begin(text) => fixture.begins(text),
+        Step::Select(active, extent) => fixture.select(Selection { active, extent }),
+        Step::Begin(text) => fixture.begin_edit(text),
         Step::Commit if fixture.binding.parts.editor.is_editing() => {
-            fixture.ends(Outcome::Commit(Some(Direction::Down)));
+            fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
         }
-        Step::Cancel if fixture.binding.parts.editor.is_editing() => fixture.ends(Outcome::Cancel),
+        Step::Cancel if fixture.binding.parts.editor.is_editing() => fixture.end_edit(CellEditOutcome::Cancel),
         Step::Commit | Step::Cancel => {}
-        Step::Clear => fixture.does(GridEvent::Clear),
-        Step::Bold => fixture.does(GridEvent::Bold),
+        Step::Clear => fixture.emit(GridEvent::Clear),
+        Step::Bold => fixture.emit(GridEvent::Bold),
         Step::CutAndPaste(to) => {
-            fixture.does(GridEvent::Copy { cut: true });
-            fixture.binding.wait();
+            fixture.emit(GridEvent::Copy { cut: true });
+            fixture.binding.wait_until_idle();
             let copied = fixture.binding.copied.borrow().as_ref().map(|copied| copied.text().to_owned());
-            fixture.selects(Selection::cell(to));
-            fixture.binding.paste_forms(&copied.unwrap_or_default(), None);
+            fixture.select(Selection::cell(to));
+            fixture.binding.paste_content(&copied.unwrap_or_default(), None);
         }
         Step::Insert(axis) => fixture.binding.insert(axis),
         Step::Delete(axis) => fixture.binding.delete(axis),
-        Step::Undo => fixture.does(GridEvent::Undo),
-        Step::Redo => fixture.does(GridEvent::Redo),
+        Step::Undo => fixture.emit(GridEvent::Undo),
+        Step::Redo => fixture.emit(GridEvent::Redo),
         Step::BenTypes(Position { row, col }, text) => {
-            fixture.ben_does(|document, sheet| document.type_into(sheet, Position { row, col }, text));
+            fixture.remote_edit(|document, sheet| document.type_into(sheet, Position { row, col }, text));
         }
         Step::BenInserts(axis, at) => {
-            fixture.ben_does(|document, sheet| document.insert_dimension(sheet, axis, at, 1))
+            fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, axis, at, 1))
         }
         Step::BenDeletes(axis, at) => {
-            fixture.ben_does(|document, sheet| document.delete_dimension(sheet, axis, at, 1))
+            fixture.remote_edit(|document, sheet| document.delete_dimension(sheet, axis, at, 1))
         }
-        Step::Hear => fixture.hears(),
-        Step::Tell => drop(fixture.tells()),
+        Step::Hear => fixture.sync_from_ben(),
+        Step::Tell => drop(fixture.sync_to_ben()),
     }
 }
 
 /// Compares the drawn cells and the formula bar with the document.
-fn assert_true(fixture: &Fixture) {
+fn assert_view_matches(fixture: &SheetFixture) {
     settle();
-    fixture.computes();
+    fixture.recalculate();
     let (rows, cols) = fixture.binding.parts.grid.viewport();
     let values = fixture.binding.values.borrow();
     let replica = fixture.binding.replica.borrow();
@@ -112,46 +112,46 @@ fn assert_true(fixture: &Fixture) {
     let sheet = &workbook.sheets()[0];
     for (row, col) in rows.flat_map(|row| cols.clone().map(move |col| (row, col))) {
         let key = sheet.key_at(row, col).expect("a cell that is seen");
-        let drawn = fixture.drawn(&Position { row, col }.name()).unwrap_or_default();
+        let drawn = fixture.rendered_cell(&Position { row, col }.name()).unwrap_or_default();
         let bold = sheet.style(key).is_some_and(|style| style.bold);
-        let text: &str = &values.shown(sheet, key);
-        let wanted = Shown { text: text.into(), bold: bold && !text.is_empty(), ..drawn.clone() };
+        let text: &str = &values.display_text(sheet, key);
+        let wanted = DisplayCell { text: text.into(), bold: bold && !text.is_empty(), ..drawn.clone() };
         assert_eq!(drawn, wanted, "{row}:{col}");
     }
     if !fixture.binding.parts.editor.is_editing() {
         let Position { row, col } = fixture.active();
-        let typed = sheet.key_at(row, col).map(|key| workbook.typed(sheet, key));
+        let typed = sheet.key_at(row, col).map(|key| workbook.input_text(sheet, key));
         assert_eq!(Some(fixture.bar()), typed);
     }
 }
 
-/// Compares all cells of Ana with those of Ben.
-fn assert_same(fixture: &mut Fixture) {
+/// Compares all of Ana's cells with Ben's.
+fn assert_same(fixture: &mut SheetFixture) {
     if fixture.binding.parts.editor.is_editing() {
-        fixture.ends(Outcome::Cancel);
+        fixture.end_edit(CellEditOutcome::Cancel);
     }
     for _ in 0..2 {
-        fixture.tells();
-        fixture.hears();
+        fixture.sync_to_ben();
+        fixture.sync_from_ben();
     }
-    fixture.binding.wait();
+    fixture.binding.wait_until_idle();
     let whole = CellRange::between(Position { row: 0, col: 0 }, Position { row: 12, col: 8 });
     for Position { row, col } in whole.positions() {
         let name = Position { row, col }.name();
-        fixture.selects(Selection::cell(at(&name)));
-        assert_eq!(fixture.bar(), fixture.bens(&name), "{name}");
+        fixture.select(Selection::cell(at(&name)));
+        assert_eq!(fixture.bar(), fixture.remote_input(&name), "{name}");
     }
 }
 
 #[test]
-fn what_is_drawn_is_what_the_document_holds_and_both_hold_the_same() {
+fn view_matches_document_and_replicas_converge() {
     on_display(|| {
         let config = ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() };
         proptest!(config, |(steps in prop::collection::vec(step(), 1..40))| {
-            let mut fixture = Fixture::new();
+            let mut fixture = SheetFixture::new();
             for step in steps {
-                take(&mut fixture, step);
-                assert_true(&fixture);
+                apply_step(&mut fixture, step);
+                assert_view_matches(&fixture);
             }
             assert_same(&mut fixture);
         });
@@ -159,17 +159,17 @@ fn what_is_drawn_is_what_the_document_holds_and_both_hold_the_same() {
 }
 
 #[test]
-fn both_hold_the_same_if_another_thread_has_the_document_while_ana_goes_on() {
+fn replicas_converge_when_editing_during_background_job() {
     on_display(|| {
         let config = ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() };
         proptest!(config, |(steps in prop::collection::vec(step(), 1..40))| {
-            let mut fixture = Fixture::new();
+            let mut fixture = SheetFixture::new();
             fixture.binding.background.timeout.set(Duration::ZERO);
             for step in steps {
-                take(&mut fixture, step);
+                apply_step(&mut fixture, step);
             }
-            fixture.binding.wait();
-            assert_true(&fixture);
+            fixture.binding.wait_until_idle();
+            assert_view_matches(&fixture);
             assert_same(&mut fixture);
         });
     });

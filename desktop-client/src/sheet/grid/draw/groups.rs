@@ -1,29 +1,29 @@
-//! Groups of rows and columns in the headers: brackets, and buttons that collapse and expand.
+//! Row and column groups in the headers: brackets and collapse/expand buttons.
 
 use relm4::gtk;
 use rustidocs_sheet::Axis;
 use rustidocs_sheet::action::DimensionRange;
-use rustidocs_sheet::grid::outline::Group;
+use rustidocs_sheet::grid::outline::OutlineGroup;
 
-use super::super::marks::LEVEL_WIDTH;
+use super::super::overlays::LEVEL_WIDTH;
 use super::super::model::{HEADER_HEIGHT, Model, ROW_HEIGHT};
-use super::{Colors, Frame, Pane, fill, outline};
+use super::{Colors, GridFrame, Pane, fill, outline};
 use crate::sheet::grid::DimensionEvent;
 
-/// Side of a button, pixels.
+/// Button size in pixels.
 const BUTTON: f64 = 11.0;
 
-/// The button of a group.
+/// A group's button.
 struct Button {
-    group: Group,
-    /// Distance from the start of the first line, pixels.
+    group: OutlineGroup,
+    /// Offset along the axis, in pixels.
     along: f64,
-    /// Distance from the edge of the grid, pixels.
+    /// Distance from the grid's edge, in pixels.
     across: f64,
 }
 
 impl Model {
-    /// The buttons of an axis. That of a collapsed group is beside the line after it.
+    /// The buttons on an axis. A collapsed group's button is next to the row or column that follows it.
     fn group_buttons(&self, axis: Axis) -> impl Iterator<Item = Button> {
         let (mut before, mut side_by_side) = (None, 0.0);
         self.marks.groups[usize::from(axis == Axis::Col)].iter().map(move |group| {
@@ -45,7 +45,7 @@ impl Model {
         y: f64,
         scroll: (f64, f64),
     ) -> Option<DimensionEvent> {
-        let inside = self.inside(x, y, scroll);
+        let inside = self.to_sheet_coords(x, y, scroll);
         let (axis, along, across) = match (x < self.header_width(), y < HEADER_HEIGHT) {
             (true, false) => (Axis::Row, inside.1, x),
             (false, true) => (Axis::Col, inside.0, y),
@@ -53,7 +53,7 @@ impl Model {
         };
         let is_hit = |at: f64, start: f64| (start - 2.0..start + BUTTON + 2.0).contains(&at);
         let mut buttons = self.group_buttons(axis);
-        let Group { first, last, collapsed, .. } =
+        let OutlineGroup { first, last, collapsed, .. } =
             buttons.find(|button| is_hit(along, button.along) && is_hit(across, button.across))?.group;
         Some(DimensionEvent::Collapse(
             Some(DimensionRange { axis, at: first, count: last + 1 - first }),
@@ -62,20 +62,20 @@ impl Model {
     }
 }
 
-impl Frame<'_> {
-    /// Draws the groups of lines in a pane of the headers.
-    pub(super) fn groups(&self, snapshot: &gtk::Snapshot, colors: &Colors, axis: Axis, pane: &Pane) {
+impl GridFrame<'_> {
+    /// Draws the groups in one header pane.
+    pub(super) fn draw_groups(&self, snapshot: &gtk::Snapshot, colors: &Colors, axis: Axis, pane: &Pane) {
         let lines = self.model.axis(axis);
         let (start, most) = match axis {
             Axis::Row => (self.y(0), self.height),
             Axis::Col => (self.x(0), self.width),
         };
-        // The first two numbers are a point along and across the lines.
+        // The first two numbers are coordinates along and across the axis.
         let draw = |along: f64, across: f64, long: f64, thick: f64| match axis {
             Axis::Row => fill(snapshot, &colors.header_text, across, along, thick, long),
             Axis::Col => fill(snapshot, &colors.header_text, along, across, long, thick),
         };
-        let is_near = |group: &Group| group.first <= pane.lines.end && pane.lines.start <= group.last + 1;
+        let is_near = |group: &OutlineGroup| group.first <= pane.lines.end && pane.lines.start <= group.last + 1;
         for Button { group, along, across } in
             self.model.group_buttons(axis).filter(|button| is_near(&button.group))
         {
@@ -83,7 +83,7 @@ impl Frame<'_> {
             if !group.collapsed {
                 let (from, to) =
                     (start + lines.offset(group.first), start + lines.offset(group.last + 1) - 4.0);
-                // Renderers cannot count as far as a long group goes.
+                // A long group exceeds the renderers' coordinate range.
                 let (from, to) = (from.max(-8.0), to.min(most + 8.0));
                 match axis {
                     Axis::Row => {
@@ -110,8 +110,8 @@ mod tests {
     use crate::sheet::axis;
 
     #[test]
-    fn buttons_are_hit_beside_the_first_line_and_beside_the_line_after_a_collapsed_group() {
-        let group = |first, last, level, collapsed| Group { first, last, level, collapsed };
+    fn buttons_are_hit_at_first_row_and_after_collapsed_group() {
+        let group = |first, last, level, collapsed| OutlineGroup { first, last, level, collapsed };
         let mut model = Model {
             rows: axis::Axis::new(99, ROW_HEIGHT, (4..=5).map(|row| (row, 0.0))),
             cols: axis::Axis::new(9, 100.0, []),

@@ -1,4 +1,4 @@
-//! `/documents/{id}/comments`: threads and suggestions. Whoever may read a document may read them.
+//! `/documents/{id}/comments`: threads and suggestions, visible to anyone who can read the document.
 
 use axum::Json;
 use axum::body::{Body, to_bytes};
@@ -12,46 +12,47 @@ use utoipa::IntoParams;
 
 use super::DocumentPath;
 use crate::api::http::HttpError;
-use crate::auth::{Claims, Denied, Role};
+use crate::auth::{Claims, AccessDenied, AccessRole};
 use crate::replica::Replicas;
-use crate::replica::calls::comments::Review;
+use crate::replica::calls::comments::CommentContext;
 
-/// Most bytes of a command. Its three texts fit, also if JSON escapes every character.
+/// Maximum command size, in bytes. Fits its three strings even with every character JSON-escaped.
 const COMMAND_BYTES_MAX: usize = 200_000;
 
-/// Query of the list.
+/// Query parameters for listing threads.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-struct Listing {
-    /// The `revision` of an earlier answer. If no thread has changed since, the threads are left out.
+struct ThreadsQuery {
+    /// The `revision` from an earlier response. Threads are omitted if none has changed since.
     known: Option<String>,
-    /// False leaves out the places, so the document is not loaded.
+    /// Set to false to omit positions, which avoids loading the document.
     places: Option<bool>,
-    /// The name under which the sender comments, if their token has none.
+    /// The caller's display name for comments, if their token has none.
     name: Option<String>,
 }
 
-/// Lists the threads of comments, with the current places of their words or cells.
+/// Lists comment threads, with the current positions of their text or cells.
 #[utoipa::path(get, path = "/documents/{id}/comments", tag = "comments", operation_id = "list_comments",
-    params(DocumentPath, Listing), responses((status = 200, description = "The threads.", body = ThreadList)))]
+    params(DocumentPath, ThreadsQuery),
+    responses((status = 200, description = "The comment threads.", body = ThreadList)))]
 pub(crate) async fn list(
     replicas: &Replicas,
     claims: &Claims,
     id: &DocumentId,
     parts: &Parts,
 ) -> Result<Response, HttpError> {
-    let review = Review { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
-    let Listing { known, places, name } = Query::try_from_uri(&parts.uri)?.0;
+    let review = CommentContext { replicas, id, claims, role: replicas.service().auth.role(claims, id).await? };
+    let ThreadsQuery { known, places, name } = Query::try_from_uri(&parts.uri)?.0;
     let list = review.list(known.as_deref(), name.as_deref(), places.unwrap_or(true)).await?;
     Ok(Json(list).into_response())
 }
 
-/// Adds, answers, closes or deletes a comment or a suggestion.
+/// Adds, replies to, resolves or deletes a comment or suggestion.
 #[utoipa::path(post, path = "/documents/{id}/comments", tag = "comments", operation_id = "change_comments",
     params(DocumentPath),
     request_body(content = CommentCommand, example = json!({"do": "add", "cell": "B2", "text": "Is this right?"})),
-    responses((status = 200, description = "It is saved.", body = ChangedThread)))]
+    responses((status = 200, description = "Saved successfully.", body = ChangedThread)))]
 pub(crate) async fn change(
     replicas: &Replicas,
     claims: &Claims,
@@ -60,16 +61,16 @@ pub(crate) async fn change(
     body: Body,
 ) -> Result<Response, HttpError> {
     let body = to_bytes(body, COMMAND_BYTES_MAX).await;
-    // The right may end while the body comes.
+    // Access may be revoked while the body is uploading.
     let role = replicas.service().auth.role(claims, id).await?;
-    if role < Role::Comment {
-        return Err(Denied::Role(Role::Comment).into());
+    if role < AccessRole::Comment {
+        return Err(AccessDenied::Role(AccessRole::Comment).into());
     }
     if parts.uri.query().is_some_and(|query| !query.is_empty()) {
-        return Err(HttpError::bad_request("this address takes no parameters"));
+        return Err(HttpError::bad_request("this endpoint takes no parameters"));
     }
-    let too_long = format!("the body was cut off, or has more than {COMMAND_BYTES_MAX} bytes");
+    let too_long = format!("the request body is truncated or exceeds {COMMAND_BYTES_MAX} bytes");
     let json = serde_json::from_slice(&body.map_err(|_| HttpError::too_large(too_long))?)
-        .map_err(|error| HttpError::bad_request(format!("the body is not JSON: {error}")))?;
-    Ok(Json(Review { replicas, id, claims, role }.change(&json).await?).into_response())
+        .map_err(|error| HttpError::bad_request(format!("the request body is not valid JSON: {error}")))?;
+    Ok(Json(CommentContext { replicas, id, claims, role }.change(&json).await?).into_response())
 }

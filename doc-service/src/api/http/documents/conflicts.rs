@@ -8,12 +8,12 @@ use utoipa::IntoParams;
 
 use super::DocumentPath;
 use super::content::response;
-use super::excerpts::Asked;
+use super::excerpts::WorkbookRequest;
 use crate::api::http::HttpError;
-use crate::replica::calls::Call;
-use crate::replica::calls::call::{Read, Task};
+use crate::replica::calls::ApiCall;
+use crate::replica::calls::call::{ReadOp, ApiTask};
 
-/// The query of the request.
+/// Query parameters.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -25,9 +25,10 @@ struct ListQuery {
 
 /// Lists the unresolved conflicts. The command `resolve_conflicts` resolves them.
 #[utoipa::path(get, path = "/documents/{id}/conflicts", tag = "content", operation_id = "list_conflicts",
-    params(DocumentPath, ListQuery), responses((status = 200, description = "The conflicts.", body = Conflicts)))]
-pub(crate) async fn list(Asked { replicas, claims, id, parts }: Asked<'_>) -> Result<Response, HttpError> {
+    params(DocumentPath, ListQuery),
+    responses((status = 200, description = "The list of conflicts.", body = Conflicts)))]
+pub(crate) async fn list(WorkbookRequest { replicas, claims, id, parts }: WorkbookRequest<'_>) -> Result<Response, HttpError> {
     let ListQuery { locale } = Query::try_from_uri(&parts.uri)?.0;
-    let call = Call::new(claims, locale.as_deref(), Task::Read(Read::Conflicts))?;
+    let call = ApiCall::new(claims, locale.as_deref(), ApiTask::Read(ReadOp::Conflicts))?;
     Ok(response(replicas.call(id, call).await?))
 }

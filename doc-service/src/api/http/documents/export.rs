@@ -1,4 +1,4 @@
-//! Responses with a whole document, and `GET /documents/{ID}?format=`, which returns the same bytes as
+//! Whole-document responses, and `GET /documents/{ID}?format=`, which returns the same bytes as
 //! `/content?as=`.
 
 use std::convert::Infallible;
@@ -12,8 +12,8 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use bytes::Bytes;
 use futures_util::stream;
-use rustidocs_document::people::member::Action;
-use rustidocs_files::prose::{Content, Excerpt, Text, TextFile};
+use rustidocs_document::users::member::AuditAction;
+use rustidocs_files::prose::{EmbedContent, Excerpt, TextExport, TextFile};
 use rustidocs_files::{Format, Losses};
 use rustidocs_markdown::Embed;
 use rustidocs_sheet::Locale;
@@ -22,27 +22,27 @@ use serde_json::json;
 use shared::names::DocumentId;
 use utoipa::IntoParams;
 
-use super::text_files::in_turn;
+use super::text_files::run_with_permit;
 use super::upload::Binary;
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, Role};
+use crate::auth::{Claims, AccessRole};
 use crate::replica::Replicas;
-use crate::replica::calls::call::{Body, Read, Task};
-use crate::replica::calls::{Call, reads};
+use crate::replica::calls::call::{Body, ReadOp, ApiTask};
+use crate::replica::calls::{ApiCall, reads};
 
-/// Header with the parts of a document that its file does not keep, as JSON: `{"formulas": 2}`.
+/// Header listing the content lost in the export, as JSON: `{"formulas": 2}`.
 pub(crate) const NOT_KEPT: &str = "x-not-kept";
 
-/// Query of `GET /documents/{ID}`.
+/// Query parameters for `GET /documents/{ID}`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct Download {
+pub struct DownloadQuery {
     /// Any format of `/content` (default: `raw`), or `info` for the metadata.
     #[param(pattern = "^(text|markdown|bundle|html|docx|csv|tsv|xlsx|json|raw|yjs|info)$")]
     format: Option<String>,
-    /// The name of the sheet, for CSV and TSV.
+    /// The sheet name, for CSV and TSV.
     sheet: Option<String>,
     /// The locale of the live ranges in a text document. An unknown locale is ignored.
     #[param(example = "de_DE")]
@@ -55,7 +55,7 @@ pub struct Download {
 ///
 /// Permission is denied, or the document does not exist, has no such format, or cannot be loaded right now.
 #[utoipa::path(get, path = "/documents/{id}", tag = "documents", operation_id = "read_document",
-    params(DocumentPath, Download), responses((status = 200, description = "The document.", content(
+    params(DocumentPath, DownloadQuery), responses((status = 200, description = "The document.", content(
         (Object = "application/json"), (String = "text/plain"), (String = "text/csv"),
         (String = "text/tab-separated-values"), (String = "text/markdown"), (String = "text/html"),
         (Binary = "application/zip"), (Binary = "application/vnd.yjs.update"),
@@ -66,15 +66,15 @@ pub async fn read(
     Caller(claims): Caller,
     method: Method,
     id: Result<Path<String>, PathRejection>,
-    query: Result<Query<Download>, QueryRejection>,
+    query: Result<Query<DownloadQuery>, QueryRejection>,
 ) -> Result<Response, HttpError> {
-    let (service, id, Download { format, sheet, locale }) = (replicas.service(), document_id(id)?, query?.0);
+    let (service, id, DownloadQuery { format, sheet, locale }) = (replicas.service(), document_id(id)?, query?.0);
     let name = format.as_deref().unwrap_or(Format::Raw.name());
-    let format = Format::named(name);
+    let format = Format::from_name(name);
     if sheet.is_some() && !format.is_some_and(Format::is_single_sheet) {
         return Err(HttpError::bad_request("only csv and tsv accept a sheet name"));
     }
-    service.auth.allow(&claims, &id, Role::Read).await?;
+    service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     if name == "info" {
         return Ok(Json(service.info(&id).await?).into_response());
     }
@@ -111,7 +111,7 @@ pub(super) async fn respond(
         }
     };
     let detail = version.map_or(format.name().to_owned(), |version| format!("version {version}"));
-    replicas.service().auth.audit.record(claims, Action::Exported, Some(id), detail).await;
+    replicas.service().auth.audit.record(claims, AuditAction::Exported, Some(id), detail).await;
     Ok(response)
 }
 
@@ -136,33 +136,33 @@ async fn render(
     source: String,
     locale: Option<&str>,
 ) -> Result<TextFile, HttpError> {
-    let (service, locale) = (replicas.service(), locale.filter(|name| Locale::known(name).is_some()));
+    let (service, locale) = (replicas.service(), locale.filter(|name| Locale::try_from_name(name).is_some()));
     let meta = service.info(id).await?;
-    // Texts with all their pictures, at the same time, could take all memory.
-    let _place = service.files.take(claims.holder()).await;
-    let mut text = Text::new(&meta.title, source);
+    // Concurrent exports with all their images could exhaust memory.
+    let _place = service.files.acquire(claims.holder()).await;
+    let mut text = TextExport::new(&meta.title, source);
     let embeds;
-    (embeds, text) = in_turn(service, claims, move || Ok((text.embeds(), text))).await?;
+    (embeds, text) = run_with_permit(service, claims, move || Ok((text.embeds(), text))).await?;
     for embed in embeds {
         let content = match (&embed, &service.history) {
             (Embed::Picture(name), Some(history)) => {
-                history.picture(&meta, name).await?.map(|bytes| Content::Picture(bytes.into()))
+                history.image(&meta, name).await?.map(|bytes| EmbedContent::Picture(bytes.into()))
             }
             (Embed::Range { document, range }, _) => {
-                let call = Call::new(claims, locale, Task::Read(Read::Excerpt(range.clone())))?;
-                cells(replicas, claims, document, call).await.map(Content::Cells)
+                let call = ApiCall::new(claims, locale, ApiTask::Read(ReadOp::Excerpt(range.clone())))?;
+                cells(replicas, claims, document, call).await.map(EmbedContent::Cells)
             }
             _ => None,
         };
         content.map(|content| text.add(&embed, content)).transpose().map_err(HttpError::bad_request)?;
     }
-    in_turn(service, claims, move || text.export(format).map_err(HttpError::bad_request)).await
+    run_with_permit(service, claims, move || text.export(format).map_err(HttpError::bad_request)).await
 }
 
-/// Reads a range. The answer does not tell a sheet that is missing from one that the sender may not read.
-async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: Call) -> Option<Excerpt> {
+/// Reads a range. A missing spreadsheet is indistinguishable from one that the caller cannot read.
+async fn cells(replicas: &Replicas, claims: &Claims, id: &str, call: ApiCall) -> Option<Excerpt> {
     let id = id.parse().ok()?;
-    replicas.service().auth.allow(claims, &id, Role::Read).await.ok()?;
+    replicas.service().auth.require_role(claims, &id, AccessRole::Read).await.ok()?;
     let Body::Json(answer) = replicas.call(&id, call).await.ok()?.body else { return None };
     serde_json::from_value(answer).ok()
 }

@@ -7,7 +7,7 @@ pub mod events;
 pub(crate) mod excerpts;
 pub mod export;
 pub mod files;
-pub(crate) mod pictures;
+pub(crate) mod images;
 pub mod roots;
 pub mod shortcuts;
 pub(crate) mod text_files;
@@ -21,59 +21,59 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::catalog::{Listed, View};
+use rustidocs_document::catalog::{Listed, DocumentListView};
 use serde::{Deserialize, Serialize};
 use shared::names::DocumentId;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Caller, HttpError, NoQuery};
-use crate::auth::Role;
-use crate::auth::gate::Visible;
+use crate::auth::AccessRole;
+use crate::auth::authorizer::ListScope;
 use crate::service::Service;
 use crate::store::catalog::{self, Catalog, CatalogError, Meta, NewDocument, Search};
-use crate::store::search::Wanted;
+use crate::store::search::SearchCriteria;
 
-/// The document in an address.
+/// The document path parameter.
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct DocumentPath {
-    /// The id of the document. A slash in it is `%2F`.
+    /// The document id. Encode slashes as `%2F`.
     #[param(example = "shop", min_length = 1, max_length = 200)]
     pub id: String,
 }
 
-/// A part of the list of documents.
+/// One page of the document list.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct DocumentList {
-    /// The documents, last changed first.
+    /// The documents, most recently modified first.
     documents: Vec<Listed>,
-    /// The sender's role in the workspace.
-    role: Role,
-    /// True if the sender may create others.
+    /// The caller's role in the workspace.
+    role: AccessRole,
+    /// Whether the caller can create documents.
     may_create: bool,
 }
 
-/// Query of `GET /documents`.
+/// Query parameters for `GET /documents`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct List {
+pub struct DocumentListQuery {
     /// The workspace, if not the default one.
     workspace: Option<String>,
-    /// Words in any order. The title has them all, or the document has words that begin with them.
+    /// Search terms, in any order. All must occur in the title, or as word prefixes in the document.
     #[serde(default)]
     #[param(max_length = 256)]
     search: String,
-    /// Only the documents in this folder, and in the folders in it.
+    /// Only list documents in this folder and its subfolders.
     folder: Option<String>,
-    /// Only a part of the sender's documents.
+    /// The subset of the caller's documents to list.
     #[serde(default)]
     #[param(inline)]
-    view: View,
+    view: DocumentListView,
     /// Number of documents to skip.
     #[serde(default)]
     offset: usize,
-    /// Most documents in the answer.
+    /// Maximum number of documents to return.
     limit: Option<usize>,
 }
 
@@ -82,7 +82,7 @@ pub struct List {
 #[serde(deny_unknown_fields)]
 pub struct Rename {
     title: Option<String>,
-    /// Its folder, such as `Projects/2026`. An empty name stands for none.
+    /// The folder, such as `Projects/2026`. Empty for no folder.
     folder: Option<String>,
 }
 
@@ -90,9 +90,9 @@ pub struct Rename {
 ///
 /// # Errors
 ///
-/// The sender lacks the right, a field is malformed, the id is taken, or the cluster does not answer.
+/// Permission is denied, a field is malformed, the id is taken, or the cluster is unavailable.
 #[utoipa::path(post, path = "/documents", tag = "documents", operation_id = "create_document", request_body = NewDocument,
-    responses((status = 201, description = "It is created.", body = Meta)))]
+    responses((status = 201, description = "The document was created.", body = Meta)))]
 pub async fn create(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -100,36 +100,36 @@ pub async fn create(
     body: Result<Json<NewDocument>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let Json(mut new) = body?;
-    new.workspace = service.auth.may_create(&claims, new.id.as_deref(), new.workspace).await?;
-    let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
+    new.workspace = service.auth.authorize_create(&claims, new.id.as_deref(), new.workspace).await?;
+    let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     Ok((StatusCode::CREATED, Json(service.create(meta).await?)))
 }
 
-/// Lists the documents of a workspace that the sender may read, last changed first. It also tells the
-/// sender's role in them, and if the sender may create others.
+/// Lists the workspace documents that the caller can read, most recently modified first. Also returns the
+/// caller's role in them, and whether the caller can create more.
 ///
 /// # Errors
 ///
-/// The query is malformed, the token is not valid, or the cluster does not answer.
-#[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(List),
-    responses((status = 200, description = "The documents.", body = DocumentList)))]
+/// The query is malformed, the token is invalid, or the cluster is unavailable.
+#[utoipa::path(get, path = "/documents", tag = "documents", operation_id = "list_documents", params(DocumentListQuery),
+    responses((status = 200, description = "The list of documents.", body = DocumentList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    query: Result<Query<List>, QueryRejection>,
+    query: Result<Query<DocumentListQuery>, QueryRejection>,
 ) -> Result<Json<DocumentList>, HttpError> {
-    let Query(List { workspace, search, folder, view, offset, limit }) = query?;
+    let Query(DocumentListQuery { workspace, search, folder, view, offset, limit }) = query?;
     let limit = catalog::checked_limit(limit)?;
-    let (role, documents) = match service.auth.listed(&claims, workspace).await? {
-        Visible::Workspace(workspace) => {
+    let (role, documents) = match service.auth.list_scope(&claims, workspace).await? {
+        ListScope::Workspace(workspace) => {
             let wanted =
-                Wanted { workspace: catalog::workspace(workspace)?, search, folder, view, offset, limit };
+                SearchCriteria { workspace: catalog::validate_workspace(workspace)?, search, folder, view, offset, limit };
             (claims.role, service.finder.list(&claims, &wanted).await?)
         }
-        Visible::Document(id) => {
+        ListScope::Document(id) => {
             let meta = match service.info(&id).await {
                 Ok(meta) => {
-                    (Search::new(&search).finds(&meta.title) && view == View::All && folder.is_none())
+                    (Search::new(&search).matches(&meta.title) && view == DocumentListView::All && folder.is_none())
                         .then_some(meta)
                 }
                 Err(CatalogError::Unknown(_)) => None,
@@ -140,18 +140,18 @@ pub async fn list(
             (role, listed.into_iter().skip(offset).take(limit).collect())
         }
     };
-    let may_create = service.auth.may_create(&claims, None, None).await.is_ok();
+    let may_create = service.auth.authorize_create(&claims, None, None).await.is_ok();
     Ok(Json(DocumentList { documents, role, may_create }))
 }
 
-/// Gives a document a new title, or puts it into a folder.
+/// Renames a document or moves it to a folder.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, the title or the document is not valid, or the cluster does not answer.
+/// Permission is denied, the title or document is invalid, or the cluster is unavailable.
 #[utoipa::path(patch, path = "/documents/{id}", tag = "documents", operation_id = "rename_document",
     params(DocumentPath), request_body = Rename,
-    responses((status = 200, description = "It has the title.", body = Meta)))]
+    responses((status = 200, description = "The document was updated.", body = Meta)))]
 pub async fn rename(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -160,12 +160,12 @@ pub async fn rename(
     body: Result<Json<Rename>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
     let (id, Json(Rename { title, folder })) = (document_id(id)?, body?);
-    service.auth.allow(&claims, &id, Role::Write).await?;
+    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
     if title.is_none() && folder.is_none() {
-        return Err(HttpError::bad_request("the body names neither a title nor a folder"));
+        return Err(HttpError::bad_request("the request body must include a title or a folder"));
     }
     // Nothing is changed unless both are valid.
-    Catalog::describe(NewDocument {
+    Catalog::build_meta(NewDocument {
         kind: "text".into(),
         title: title.clone(),
         folder: folder.clone(),
@@ -176,18 +176,18 @@ pub async fn rename(
         meta = service.catalog.rename(meta, title).await?;
     }
     if let Some(folder) = folder {
-        meta = service.catalog.file(meta, &folder).await?;
+        meta = service.catalog.move_to_folder(meta, &folder).await?;
     }
     Ok(Json(meta))
 }
 
-/// Deletes a document and returns 204. Clients that have it open are told.
+/// Deletes a document and returns 204. Connected clients are notified.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, the document is unknown, or the cluster does not answer.
+/// Permission is denied, the document does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/documents/{id}", tag = "documents", operation_id = "delete_document",
-    params(DocumentPath), responses((status = 204, description = "It is deleted.")))]
+    params(DocumentPath), responses((status = 204, description = "The document was deleted.")))]
 pub async fn delete(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -195,12 +195,12 @@ pub async fn delete(
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&claims, &id, Role::Admin).await?;
+    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
     service.delete(&id, &claims).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Reads the id of a document in an address.
+/// Parses the document id from a path.
 pub(super) fn document_id(path: Result<Path<String>, PathRejection>) -> Result<DocumentId, HttpError> {
     path?.parse().map_err(HttpError::bad_request)
 }

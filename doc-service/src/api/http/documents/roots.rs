@@ -1,4 +1,4 @@
-//! `/roots/{ID}`: lists and removes the data of a document that is not its text or its sheets.
+//! `/roots/{ID}`: lists and removes document data other than its text or sheets.
 
 use std::sync::Arc;
 
@@ -7,26 +7,26 @@ use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use rustidocs_document::other_roots::{self, OtherRoots};
-use rustidocs_document::{BadUpdate, Kind};
+use rustidocs_document::{BadUpdate, DocumentKind};
 use rustidocs_runtime::client::document::DocumentClient;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::{Claims, Role};
+use crate::auth::{Claims, AccessRole};
 use crate::room::save::load::EncodedDocument;
-use crate::room::save::whole::publish;
+use crate::room::save::initial_content::publish;
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 use crate::store::export::ExportError;
 
-/// Query of `DELETE /roots/{ID}`.
+/// Query parameters for `DELETE /roots/{ID}`.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct Remove {
-    /// Name of the only root to empty, as it is listed.
+pub struct RemoveRootsQuery {
+    /// Clear only the root with this name, as listed.
     name: Option<String>,
 }
 
@@ -34,9 +34,9 @@ pub struct Remove {
 ///
 /// # Errors
 ///
-/// The sender may not read the document, or it cannot be read now.
+/// Permission is denied, or the document cannot be read right now.
 #[utoipa::path(get, path = "/roots/{id}", tag = "documents", operation_id = "list_roots", params(DocumentPath),
-    responses((status = 200, description = "The roots.", body = OtherRoots)))]
+    responses((status = 200, description = "The list of Yjs roots.", body = OtherRoots)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -44,53 +44,53 @@ pub async fn list(
     _: NoQuery,
 ) -> Result<Json<OtherRoots>, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&claims, &id, Role::Read).await?;
+    service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     Ok(Json(read(&service, &claims, &id, other_roots::list).await?))
 }
 
-/// Empties all other roots, or one. Returns 204 when that edit is saved.
+/// Clears one or all of the other roots. Returns 204 once the edit is saved.
 ///
 /// # Errors
 ///
-/// The sender is no administrator, no root has the name, or nothing would be left of another program's
-/// document.
+/// The caller is not an administrator, the root does not exist, or another app's document would be left
+/// empty.
 #[utoipa::path(delete, path = "/roots/{id}", tag = "documents", operation_id = "remove_roots",
-    params(DocumentPath, Remove), responses((status = 204, description = "They are empty.")))]
+    params(DocumentPath, RemoveRootsQuery), responses((status = 204, description = "The roots were cleared.")))]
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
-    query: Result<Query<Remove>, QueryRejection>,
+    query: Result<Query<RemoveRootsQuery>, QueryRejection>,
 ) -> Result<StatusCode, HttpError> {
-    let (id, Query(Remove { name })) = (document_id(id)?, query?);
-    service.auth.allow(&claims, &id, Role::Admin).await?;
+    let (id, Query(RemoveRootsQuery { name })) = (document_id(id)?, query?);
+    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
     let is_named = name.is_some();
     let plan = move |kind, document: &[u8]| {
         let may = is_named || other_roots::list(kind, document)?.has_own_content;
-        Ok((may, other_roots::removal(kind, document, name.as_deref())?))
+        Ok((may, other_roots::removal_updates(kind, document, name.as_deref())?))
     };
     let (may, updates) = read(&service, &claims, &id, plan).await?;
     if is_named && updates.is_empty() {
-        return Err(HttpError::not_found("no root with this name is listed"));
+        return Err(HttpError::not_found("root not found"));
     }
     if !may && !updates.is_empty() {
-        let words = "these roots are all that the document has; name the one to remove with ?name=";
+        let words = "removing all of these roots would empty the document: specify one with ?name=";
         return Err(HttpError::bad_request(words));
     }
     publish(&DocumentClient::new(&service.client, &id), updates, claims.author().encode().into()).await?;
-    // The opened document writes its state without the data.
+    // Opening the document rewrites its state without the data.
     let _ = service.directory.hold(&id).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Makes something of the bytes of the current document, when it is its turn.
+/// Waits for a permit, then processes the current document's bytes.
 async fn read<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     id: &DocumentId,
-    make: impl FnOnce(Kind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
+    make: impl FnOnce(DocumentKind, &[u8]) -> Result<T, BadUpdate> + Send + 'static,
 ) -> Result<T, CatalogError> {
-    let turn = service.turn(claims).await?;
+    let turn = service.acquire_work_permit(claims).await?;
     let make = move |document: EncodedDocument| {
         let _turn = turn;
         make(document.kind, &document.update).map_err(|_| ExportError::Damaged)

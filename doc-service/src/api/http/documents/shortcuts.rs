@@ -1,4 +1,4 @@
-//! `/stars/{ID}`, `/recent/{ID}` and `/copies/{ID}`: what helps a person to find and reuse documents.
+//! `/stars/{ID}`, `/recent/{ID}` and `/copies/{ID}`: endpoints for finding and reusing documents.
 
 use std::sync::Arc;
 
@@ -6,9 +6,9 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use rustidocs_catalog::notifications::Topic;
-use rustidocs_document::Kind;
-use rustidocs_document::people::member::Action;
+use rustidocs_catalog::notifications::ChangeTopic;
+use rustidocs_document::DocumentKind;
+use rustidocs_document::users::member::AuditAction;
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::task;
 use serde::Deserialize;
@@ -16,13 +16,13 @@ use utoipa::ToSchema;
 
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::{Claims, Role};
+use crate::auth::{Claims, AccessRole};
 use crate::replica::calls::versions;
 use crate::room::save::load::EncodedDocument;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, Meta, NewDocument};
 use crate::store::export;
-use crate::store::search::marks::Mark;
+use crate::store::search::marks::DocumentMark;
 
 type Id = Result<Path<String>, PathRejection>;
 
@@ -30,65 +30,66 @@ type Id = Result<Path<String>, PathRejection>;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCopy {
-    /// The title of the copy; if missing, that of the document.
+    /// The copy's title. Defaults to the original's.
     title: Option<String>,
 }
 
-/// Gives a document the sender's star.
+/// Stars a document for the caller.
 ///
 /// # Errors
 ///
-/// The sender has no list of documents, or may not read this one.
+/// The caller has no document list, or cannot read this document.
 #[utoipa::path(put, path = "/stars/{id}", tag = "documents", params(DocumentPath),
-    responses((status = 204, description = "It has the star.")))]
+    responses((status = 204, description = "The document was starred.")))]
 pub async fn star(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, Mark::Star, true).await
+    mark(&service, &claims, id, DocumentMark::Star, true).await
 }
 
-/// Takes the sender's star from a document.
+/// Unstars a document for the caller.
 ///
 /// # Errors
 ///
-/// The sender has no list of documents, or may not read this one.
+/// The caller has no document list, or cannot read this document.
 #[utoipa::path(delete, path = "/stars/{id}", tag = "documents", params(DocumentPath),
-    responses((status = 204, description = "It has no star.")))]
+    responses((status = 204, description = "The star was removed.")))]
 pub async fn unstar(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, Mark::Star, false).await
+    mark(&service, &claims, id, DocumentMark::Star, false).await
 }
 
-/// Records that the sender has opened a document.
+/// Records that the caller opened a document.
 ///
 /// # Errors
 ///
-/// The sender has no list of documents, or may not read this one.
+/// The caller has no document list, or cannot read this document.
 #[utoipa::path(put, path = "/recent/{id}", tag = "documents", params(DocumentPath),
-    responses((status = 204, description = "It is the first of the recent documents.")))]
+    responses((status = 204, description = "The document was moved to the top of the recent list.")))]
 pub async fn opened(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
 ) -> Result<StatusCode, HttpError> {
-    mark(&service, &claims, id, Mark::Opened, true).await
+    mark(&service, &claims, id, DocumentMark::Opened, true).await
 }
 
-/// Makes a new document with the content of another. It has none of its versions, links and people.
+/// Copies a document's content to a new document. Versions, links and collaborators are not copied.
 ///
 /// # Errors
 ///
-/// The sender may not read the document or create one, the title is not valid, or it cannot be loaded now.
+/// The caller cannot read the document or create one, the title is invalid, or the document cannot be loaded
+/// right now.
 #[utoipa::path(post, path = "/copies/{id}", tag = "documents", params(DocumentPath), request_body = NewCopy,
-    responses((status = 201, description = "The copy is saved.", body = Meta)))]
+    responses((status = 201, description = "The copy was created.", body = Meta)))]
 pub async fn copy(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -97,26 +98,26 @@ pub async fn copy(
     body: Result<Json<NewCopy>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Meta>), HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&claims, &id, Role::Read).await?;
+    service.auth.require_role(&claims, &id, AccessRole::Read).await?;
     let (original, Json(new)) = (service.info(&id).await?, body?);
     let Meta { kind, title, workspace, folder, keep_deleted, .. } = original.clone();
-    let workspace = service.auth.may_create(&claims, None, Some(workspace)).await?;
+    let workspace = service.auth.authorize_create(&claims, None, Some(workspace)).await?;
     let (kind, title) = (kind.as_str().to_owned(), new.title.or(Some(title)));
     let new = NewDocument { kind, id: None, title, workspace, folder: Some(folder), keep_deleted };
-    let meta = Meta { sharing: service.auth.first_sharing(&claims).await?, ..Catalog::describe(new)? };
+    let meta = Meta { sharing: service.auth.initial_sharing(&claims).await?, ..Catalog::build_meta(new)? };
     let with_source = |content: EncodedDocument| {
         let source = match content.kind {
-            Kind::Text => export::readable_state(Kind::Text, &content.update),
-            Kind::Sheet => Ok(String::new()),
+            DocumentKind::Text => export::readable_state(DocumentKind::Text, &content.update),
+            DocumentKind::Sheet => Ok(String::new()),
         };
         Ok((source.unwrap_or_default(), content))
     };
-    let (turn, (source, content)) = (service.turn(&claims).await?, service.export(&id, with_source).await?);
+    let (turn, (source, content)) = (service.acquire_work_permit(&claims).await?, service.export(&id, with_source).await?);
     if let Some(history) = &service.history {
-        history.copy_pictures(&original, &meta, &source).await?;
+        history.copy_images(&original, &meta, &source).await?;
     }
-    service.auth.audit.record(&claims, Action::Exported, Some(&id), format!("copy {}", meta.id)).await;
-    // A client that does not wait gets a whole document too.
+    service.auth.audit.record(&claims, AuditAction::Exported, Some(&id), format!("copy {}", meta.id)).await;
+    // Finish the document even if the client disconnects.
     let made = task::spawn(async move {
         let _turn = turn;
         versions::create(&service, &meta, content, LogId::START).await.map(|()| meta)
@@ -128,17 +129,17 @@ async fn mark(
     service: &Service,
     claims: &Claims,
     id: Id,
-    mark: Mark,
+    mark: DocumentMark,
     is_set: bool,
 ) -> Result<StatusCode, HttpError> {
     let id = document_id(id)?;
     service.auth.role_in_list(claims)?;
-    service.auth.allow(claims, &id, Role::Read).await?;
+    service.auth.require_role(claims, &id, AccessRole::Read).await?;
     mark.set(&service.client, claims, &id, is_set).await?;
-    if mark == Mark::Star
+    if mark == DocumentMark::Star
         && let Ok(meta) = service.catalog.info(&id).await
     {
-        Topic::List(&meta.workspace).publish(&service.client);
+        ChangeTopic::List(&meta.workspace).publish(&service.client);
     }
     Ok(StatusCode::NO_CONTENT)
 }

@@ -6,9 +6,9 @@ use axum::Json;
 use axum::extract::rejection::{PathRejection, QueryRejection};
 use axum::extract::{Path, Query, Request, State};
 use bytes::Bytes;
-use rustidocs_document::{Kind, TextDocument};
+use rustidocs_document::{DocumentKind, TextDocument};
 use rustidocs_files::losses::Lost;
-use rustidocs_files::prose::{Note, Notes, fitted};
+use rustidocs_files::prose::{Note, Notes, pad_for_paste};
 use rustidocs_files::{Losses, process};
 use rustidocs_runtime::client::document::LogId;
 use rustidocs_runtime::rng::random_u64;
@@ -20,78 +20,78 @@ use utoipa::{IntoParams, ToSchema};
 use super::upload::receive;
 use super::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError};
-use crate::auth::{Claims, Role};
+use crate::auth::{Claims, AccessRole};
 use crate::replica::calls::Problem;
-use crate::room::save::whole::Whole;
+use crate::room::save::initial_content::InitialContent;
 use crate::service::Service;
 use crate::store::catalog::{Catalog, CatalogError, Meta, NewDocument};
 
-/// Query of `POST /pastes/{ID}`.
+/// Query parameters for `POST /pastes/{ID}`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct Around {
-    /// The two characters before the place of the paste. Blocks get the empty lines that they need there.
+pub(crate) struct PasteContext {
+    /// The two characters before the paste position, used to add the blank lines that blocks need.
     #[serde(default)]
     before: String,
-    /// The two characters behind it.
+    /// The two characters after the paste position.
     #[serde(default)]
     after: String,
 }
 
-/// HTML that was made into Markdown.
+/// HTML converted to Markdown.
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Pasted {
-    /// The Markdown. It is null if the plain text of the clipboard says as much.
+pub(crate) struct PasteResult {
+    /// The Markdown, or null if the clipboard's plain text is equivalent.
     markdown: Option<String>,
-    /// The parts of the HTML that it does not keep.
+    /// HTML content that could not be converted.
     not_kept: Losses,
 }
 
-/// Makes Markdown of the HTML in the body, and keeps its pictures for a text. The text itself does not
-/// change.
+/// Converts the HTML in the body to Markdown and stores its images for a text document. Does not change the
+/// text.
 #[utoipa::path(post, path = "/pastes/{id}", tag = "content", operation_id = "convert_paste",
-    params(DocumentPath, Around), request_body(content = String, content_type = "text/html"),
-    responses((status = 200, description = "The Markdown.", body = Pasted)))]
+    params(DocumentPath, PasteContext), request_body(content = String, content_type = "text/html"),
+    responses((status = 200, description = "The converted Markdown.", body = PasteResult)))]
 pub(crate) async fn paste(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     id: Result<Path<String>, PathRejection>,
-    query: Result<Query<Around>, QueryRejection>,
+    query: Result<Query<PasteContext>, QueryRejection>,
     request: Request,
-) -> Result<Json<Pasted>, HttpError> {
-    let (id, Query(Around { before, after })) = (document_id(id)?, query?);
-    service.auth.allow(&claims, &id, Role::Write).await?;
+) -> Result<Json<PasteResult>, HttpError> {
+    let (id, Query(PasteContext { before, after })) = (document_id(id)?, query?);
+    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
     let (_place, html) = receive(&service, &claims, request).await?;
-    // The right may have ended while the body came.
-    service.auth.allow(&claims, &id, Role::Write).await?;
+    // Access may have been revoked during the upload.
+    service.auth.require_role(&claims, &id, AccessRole::Write).await?;
     let meta = service.info(&id).await?;
-    if meta.kind != Kind::Text {
-        return Err(HttpError::bad_request("only a text takes HTML"));
+    if meta.kind != DocumentKind::Text {
+        return Err(HttpError::bad_request("HTML can only be pasted into text documents"));
     }
     let read = read(&service, &claims, move || process::read_clipboard(&html)).await?;
     let mut markdown = None;
     if let Some(note) = read.notes.first() {
-        keep_pictures(&service, &meta, note, &read).await?;
-        markdown = Some(fitted(&note.text, &before, &after));
+        store_images(&service, &meta, note, &read).await?;
+        markdown = Some(pad_for_paste(&note.text, &before, &after));
     }
-    Ok(Json(Pasted { markdown, not_kept: read.losses }))
+    Ok(Json(PasteResult { markdown, not_kept: read.losses }))
 }
 
-/// Reads texts in a turn of the sender. Without an object store, their pictures are lost.
+/// Parses text documents under the caller's permit. Without an object store, images are dropped.
 pub(crate) async fn read(
     service: &Service,
     claims: &Claims,
     read: impl FnOnce() -> Result<Notes, rustidocs_files::FileError> + Send + 'static,
 ) -> Result<Notes, HttpError> {
-    let mut notes = in_turn(service, claims, move || read().map_err(HttpError::bad_request)).await?;
+    let mut notes = run_with_permit(service, claims, move || read().map_err(HttpError::bad_request)).await?;
     if service.history.is_none() {
         notes.losses.add(Lost::Pictures, notes.pictures.len());
     }
     Ok(notes)
 }
 
-/// Makes a text of each note, or none at all. The id and the title in `wanted` are for a single note.
+/// Creates one text document per note, or none at all. The id and title in `wanted` apply to a single note.
 pub(crate) async fn create(
     service: &Arc<Service>,
     claims: &Claims,
@@ -100,40 +100,40 @@ pub(crate) async fn create(
 ) -> Result<Vec<Meta>, HttpError> {
     if read.notes.len() > 1 && (wanted.id.is_some() || wanted.title.is_some()) {
         return Err(HttpError::bad_request(
-            "this file has several notes, so it takes neither an id nor a title",
+            "cannot set an id or title for a file that contains multiple notes",
         ));
     }
-    let (sharing, mut metas) = (service.auth.first_sharing(claims).await?, Vec::new());
+    let (sharing, mut metas) = (service.auth.initial_sharing(claims).await?, Vec::new());
     for Note { title, folder, .. } in &read.notes {
         let new = NewDocument {
-            kind: Kind::Text.as_str().to_owned(),
+            kind: DocumentKind::Text.as_str().to_owned(),
             id: wanted.id.clone(),
             title: Some(wanted.title.as_ref().unwrap_or(title).clone()),
             workspace: wanted.workspace.clone(),
             folder: Some(folder.clone()),
             keep_deleted: false,
         };
-        metas.push(Meta { sharing: sharing.clone(), ..Catalog::describe(new)? });
+        metas.push(Meta { sharing: sharing.clone(), ..Catalog::build_meta(new)? });
     }
     let texts: Vec<String> = read.notes.iter_mut().map(|note| std::mem::take(&mut note.text)).collect();
     let weight_max = service.memory.document_max();
-    let encode = move || texts.into_iter().map(|text| whole(&text, weight_max)).collect();
-    let wholes: Vec<Whole> = in_turn(service, claims, encode).await?;
+    let encode = move || texts.into_iter().map(|text| encode_text_document(&text, weight_max)).collect();
+    let wholes: Vec<InitialContent> = run_with_permit(service, claims, encode).await?;
     let (service, claims) = (Arc::clone(service), claims.clone());
-    // A client that does not wait gets whole documents too.
+    // Finish the documents even if the client disconnects.
     let made = task::spawn(async move {
         let mut count = 0;
         let all = async {
             for ((whole, meta), note) in wholes.into_iter().zip(&metas).zip(&read.notes) {
                 whole.create(&service.catalog, meta, LogId::START).await?;
                 count += 1;
-                keep_pictures(&service, meta, note, &read).await?;
+                store_images(&service, meta, note, &read).await?;
             }
             Ok::<_, CatalogError>(())
         };
         let outcome = all.await;
         for meta in metas.iter().take(if outcome.is_ok() { 0 } else { count }) {
-            // The trash takes the pictures along, but it needs the object store.
+            // Trashing also removes the images, but requires the object store.
             if service.delete(&meta.id, &claims).await.is_err() {
                 service.catalog.delete(meta).await?;
             }
@@ -143,7 +143,7 @@ pub(crate) async fn create(
     Ok(made.await.map_err(HttpError::unavailable)??)
 }
 
-async fn keep_pictures(
+async fn store_images(
     service: &Service,
     meta: &Meta,
     note: &Note,
@@ -151,25 +151,25 @@ async fn keep_pictures(
 ) -> Result<(), CatalogError> {
     let Some(history) = &service.history else { return Ok(()) };
     for (picture, bytes) in note.pictures.iter().filter_map(|name| read.pictures.get(name)) {
-        history.add_picture(meta, picture, Bytes::copy_from_slice(bytes)).await?;
+        history.add_image(meta, picture, Bytes::copy_from_slice(bytes)).await?;
     }
     Ok(())
 }
 
-fn whole(text: &str, weight_max: usize) -> Result<Whole, HttpError> {
-    let mut document = TextDocument::new(random_u64() % FIRST_RESERVED_CLIENT).map_err(Problem::damaged)?;
-    document.splice(0, 0, text, 0).map_err(Problem::damaged)?;
-    let state = document.document().snapshot().map_err(Problem::damaged)?;
-    Ok(Whole::of(Kind::Text, state.into(), weight_max)?)
+fn encode_text_document(text: &str, weight_max: usize) -> Result<InitialContent, HttpError> {
+    let mut document = TextDocument::new(random_u64() % FIRST_RESERVED_CLIENT).map_err(Problem::corrupt)?;
+    document.splice(0, 0, text, 0).map_err(Problem::corrupt)?;
+    let state = document.document().snapshot().map_err(Problem::corrupt)?;
+    Ok(InitialContent::from_state(DocumentKind::Text, state.into(), weight_max)?)
 }
 
-/// Does long work on another thread, when it is the sender's turn.
-pub(super) async fn in_turn<T: Send + 'static>(
+/// Runs slow work on another thread once the caller gets a permit.
+pub(super) async fn run_with_permit<T: Send + 'static>(
     service: &Service,
     claims: &Claims,
     work: impl FnOnce() -> Result<T, HttpError> + Send + 'static,
 ) -> Result<T, HttpError> {
-    let turn = service.turn(claims).await?;
+    let turn = service.acquire_work_permit(claims).await?;
     let work = move || {
         let _turn = turn;
         work()

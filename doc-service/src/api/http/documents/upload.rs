@@ -1,4 +1,4 @@
-//! Receives a file in the body of a request.
+//! Receives a file from a request body.
 
 use axum::extract::{FromRequest, Request};
 use bytes::Bytes;
@@ -7,14 +7,14 @@ use shared::limits::FILE_BYTES_MAX;
 use utoipa::ToSchema;
 
 use crate::api::http::HttpError;
-use crate::auth::{Claims, Place};
+use crate::auth::{Claims, PoolPermit};
 use crate::service::Service;
 use crate::store::catalog::CatalogError;
 
-/// Longest wait for a place.
+/// Timeout for acquiring a permit.
 const PLACE_DEADLINE: Duration = Duration::from_secs(20);
 
-/// Longest time until a file has arrived.
+/// Timeout for the upload.
 const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
 
 /// The bytes of a file.
@@ -22,18 +22,17 @@ const ARRIVAL_DEADLINE: Duration = Duration::from_secs(30);
 #[schema(value_type = String, format = Binary)]
 pub struct Binary(pub Bytes);
 
-/// Waits for a place, and then for the file in a request. Files that come at the same time could take all
-/// memory.
+/// Acquires a permit, then receives the request's file. Concurrent uploads could exhaust memory.
 pub(crate) async fn receive(
     service: &Service,
     claims: &Claims,
     request: Request,
-) -> Result<(Place, Bytes), HttpError> {
-    let place = timeout(PLACE_DEADLINE, service.files.take(claims.holder())).await;
+) -> Result<(PoolPermit, Bytes), HttpError> {
+    let place = timeout(PLACE_DEADLINE, service.files.acquire(claims.holder())).await;
     let place = place.map_err(|_| CatalogError::Busy)?;
     let file = timeout(ARRIVAL_DEADLINE, Bytes::from_request(request, &()))
         .await
-        .map_err(|_| HttpError::too_slow("the file did not arrive in time"))?
-        .map_err(|_| HttpError::too_large(format!("a file has at most {FILE_BYTES_MAX} bytes")))?;
+        .map_err(|_| HttpError::request_timeout("the upload timed out"))?
+        .map_err(|_| HttpError::too_large(format!("the file exceeds the limit of {FILE_BYTES_MAX} bytes")))?;
     Ok((place, file))
 }

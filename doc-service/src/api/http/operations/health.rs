@@ -13,46 +13,46 @@ use serde_json::{Value, json};
 use shared::names::{DEFAULT_WORKSPACE, workspace_key};
 
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::Role;
-use crate::auth::claims::Scope;
-use crate::runtime::metrics::{Readings, disk_bytes};
-use crate::runtime::survey;
+use crate::auth::AccessRole;
+use crate::auth::claims::TokenScope;
+use crate::runtime::metrics::{SampledMetrics, disk_bytes};
+use crate::runtime::cluster_status;
 use crate::service::Service;
 
-/// Longest time for which `/metrics` waits for the cluster. Its own counters matter most when that is away.
+/// How long `/metrics` waits for the cluster. The service's own metrics matter most when the cluster is down.
 const READINGS_MAX: Duration = Duration::from_secs(3);
 
-/// The answer for strangers if something is wrong.
+/// The failure reason shown to unauthorized callers.
 const SECRET_REASON: &str =
-    "documents cannot be edited and saved now; ask with a token for everything to learn why";
+    "documents cannot be edited or saved right now; use a server-wide token to see details";
 
-/// Needs no token, so that every monitor can ask. Returns 200 if every primary has just saved a write, and
-/// 503 otherwise. The reason has addresses of the cluster, so only whoever may do everything is told.
+/// Returns 200 if every primary has just saved a write, and 503 otherwise. Requires no token, so any monitor
+/// can call it. The reason contains cluster addresses, so only global administrators see it.
 ///
 /// # Errors
 ///
-/// 503: the cluster does not save now.
+/// 503: the cluster cannot currently save.
 #[utoipa::path(get, path = "/healthz", tag = "service", security(()),
-    responses((status = 200, description = "Edits are saved.", body = Object)))]
+    responses((status = 200, description = "The service is healthy and saving edits.", body = Object)))]
 pub async fn healthz(
     State(service): State<Arc<Service>>,
     _: NoQuery,
     caller: Result<Caller, HttpError>,
 ) -> Result<Json<Value>, HttpError> {
     let may_know =
-        caller.is_ok_and(|Caller(claims)| service.auth.allow_everywhere(&claims, Role::Admin).is_ok());
-    match service.health.ask().await {
+        caller.is_ok_and(|Caller(claims)| service.auth.require_global_role(&claims, AccessRole::Admin).is_ok());
+    match service.health.request_check().await {
         Ok(saved) => {
-            // Edits are saved without the object store, so this is no reason to take the service away.
-            let versions = match service.history.as_ref().map(|history| history.store.is_away()) {
+            // Edits are saved without the object store, so its outage does not make the service unhealthy.
+            let versions = match service.history.as_ref().map(|history| history.store.is_unavailable()) {
                 Some(false) => "ok",
-                Some(true) => "the object store is away",
+                Some(true) => "the object store is unavailable",
                 None => "off",
             };
             let mut health = json!({ "status": "ok", "saved": saved.to_string(), "versions": versions });
             if service.health.is_damaged() {
                 health["status"] = "damaged".into();
-                health["damage"] = if may_know { service.damage().await?.into() } else { Value::Null };
+                health["damage"] = if may_know { service.corruption_report().await?.into() } else { Value::Null };
             }
             Ok(Json(health))
         }
@@ -61,28 +61,29 @@ pub async fn healthz(
     }
 }
 
-/// Returns the counters in Prometheus's text format, to a token for them or for everything.
+/// Returns metrics in the Prometheus text format. Requires a metrics or full-access token.
 ///
 /// # Errors
 ///
-/// The sender lacks the right.
+/// Permission is denied.
 #[utoipa::path(get, path = "/metrics", tag = "service",
-    responses((status = 200, description = "The counters.", body = String, content_type = "application/openmetrics-text")))]
+    responses((status = 200,
+        description = "The current metrics.", body = String, content_type = "application/openmetrics-text")))]
 pub async fn metrics(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
 ) -> Result<impl IntoResponse, HttpError> {
-    if claims.scope != Scope::Metrics {
-        service.auth.allow_everywhere(&claims, Role::Admin)?;
+    if claims.scope != TokenScope::Metrics {
+        service.auth.require_global_role(&claims, AccessRole::Admin)?;
     }
     let count = service.client.call(Command::new("ZCARD").key(workspace_key(DEFAULT_WORKSPACE)).idempotent());
     let client = service.client.config();
     let (documents, cluster) =
-        tokio::join!(biased; timeout(READINGS_MAX, count), timeout(READINGS_MAX, survey::report(&client)));
-    let saved = service.health.looks().borrow().clone();
-    let text = service.metrics.text(Readings {
-        saved_meaning: saved.map_or_else(|_| "nothing is saved now".to_owned(), |it| it.to_string()),
+        tokio::join!(biased; timeout(READINGS_MAX, count), timeout(READINGS_MAX, cluster_status::report(&client)));
+    let saved = service.health.subscribe().borrow().clone();
+    let text = service.metrics.text(SampledMetrics {
+        saved_meaning: saved.map_or_else(|_| "saving is unavailable".to_owned(), |it| it.to_string()),
         documents: documents.ok().and_then(|count| count.ok()?.as_int()?.try_into().ok()),
         room_bytes: service.memory.reserved() as u64,
         disk: service.data.as_deref().and_then(|data| disk_bytes(data).ok()),
@@ -91,18 +92,18 @@ pub async fn metrics(
     Ok(([(CONTENT_TYPE, crate::runtime::metrics::MEDIA_TYPE)], text))
 }
 
-/// Returns the machines with their slots and replicas, and whether any one of them may die.
+/// Returns the machines with their slots and replicas, and whether the cluster can survive losing any one.
 ///
 /// # Errors
 ///
-/// The sender is no administrator of everything, or no node answers.
+/// The caller is not a global administrator, or no node responds.
 #[utoipa::path(get, path = "/cluster", tag = "service",
-    responses((status = 200, description = "The machines.", body = ClusterReport)))]
+    responses((status = 200, description = "The status of each machine.", body = ClusterReport)))]
 pub async fn cluster(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
 ) -> Result<Json<ClusterReport>, HttpError> {
-    service.auth.allow_everywhere(&claims, Role::Admin)?;
-    survey::report(&service.client.config()).await.map(Json).map_err(HttpError::unavailable)
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
+    cluster_status::report(&service.client.config()).await.map(Json).map_err(HttpError::unavailable)
 }

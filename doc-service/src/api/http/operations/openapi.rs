@@ -1,4 +1,4 @@
-//! `/openapi.json`: the description of the HTTP interface. It is generated from the handlers and their types.
+//! `/openapi.json`: the HTTP API description, generated from the handlers and their types.
 
 use std::sync::LazyLock;
 
@@ -11,7 +11,7 @@ use utoipa::{Modify, OpenApi};
 use super::{health, webhooks};
 use crate::api::http::NoQuery;
 use crate::api::http::documents::{
-    self, comments, conflicts, content, events, excerpts, files, pictures, roots, shortcuts, trash, versions,
+    self, comments, conflicts, content, events, excerpts, files, images, roots, shortcuts, trash, versions,
 };
 use crate::api::http::error::PROBLEM_TYPE;
 use crate::api::http::team::{access, links, members, session};
@@ -19,13 +19,14 @@ use crate::replica::calls::call::ProblemDetails;
 
 #[derive(OpenApi)]
 #[openapi(
-    info(title = "RustiDocs", description = "Texts and spreadsheets that people and programs edit together."),
-    // Relative to this file, so it is right behind a proxy too.
+    info(title = "RustiDocs",
+        description = "Real-time collaborative editing for documents and spreadsheets."),
+    // Relative to this file, so it also works behind a proxy.
     servers((url = ".")),
     paths(
         documents::list, documents::create, documents::export::read, documents::rename, documents::delete,
         content::read_values, content::write_values, content::append_rows, content::edit,
-        content::read_content, content::write_content, events::follow, pictures::add, pictures::read,
+        content::read_content, content::write_content, events::follow, images::add, images::read,
         excerpts::cells, excerpts::charts, excerpts::chart, conflicts::list,
         versions::list, versions::name, versions::read, versions::changes, versions::restore, versions::revert,
         comments::list, comments::change,
@@ -38,16 +39,16 @@ use crate::replica::calls::call::ProblemDetails;
         webhooks::list, webhooks::add, webhooks::remove, health::healthz, health::metrics, health::cluster,
     ),
     components(schemas(ProblemDetails, rustidocs_files::Format)),
-    // On loopback without a secret, nobody needs a token.
+    // No token is required on loopback without a secret.
     security(("token" = []), ()),
-    modifiers(&Common),
+    modifiers(&CommonComponents),
 )]
 pub(super) struct Api;
 
-/// Adds what all operations have in common: the token, and the form of errors.
-struct Common;
+/// Adds what all operations share: the token and the error format.
+struct CommonComponents;
 
-impl Modify for Common {
+impl Modify for CommonComponents {
     fn modify(&self, api: &mut utoipa::openapi::OpenApi) {
         let token = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
         api.components.get_or_insert_default().add_security_scheme("token", token);
@@ -60,15 +61,15 @@ impl Modify for Common {
                 [&mut path.get, &mut path.put, &mut path.post, &mut path.patch, &mut path.delete];
             for operation in operations.into_iter().flatten() {
                 operation.responses.responses.extend([
-                    ("4XX".to_owned(), problem("The request is refused, and has changed nothing.")),
-                    ("5XX".to_owned(), problem("The service cannot do this now.")),
+                    ("4XX".to_owned(), problem("The request was rejected. Nothing was changed.")),
+                    ("5XX".to_owned(), problem("The service is temporarily unavailable.")),
                 ]);
             }
         }
     }
 }
 
-/// Returns the description (OpenAPI 3.1). It needs no token.
+/// Returns the API description (OpenAPI 3.1). Requires no token.
 pub async fn description(_: NoQuery) -> impl IntoResponse {
     static JSON: LazyLock<String> = LazyLock::new(|| Api::openapi().to_json().unwrap_or_default());
     ([(CONTENT_TYPE, "application/json")], JSON.as_str())
@@ -79,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_schema_that_is_named_is_described() {
+    fn every_referenced_schema_is_defined() {
         let api = Api::openapi();
         let (json, schemas) = (api.to_json().unwrap(), api.components.unwrap().schemas);
         for reference in json.split("#/components/schemas/").skip(1) {

@@ -1,11 +1,11 @@
 //! Generates `web/src/generated` from the OpenAPI schemas and from Rust constants. If a file is out of date,
 //! its test rewrites it and fails once.
 
-use rustidocs_document::people::person;
+use rustidocs_document::users::collaborator;
 use rustidocs_files::extensions;
 use serde_json::{Value, json};
 use shared::limits;
-use shared::protocol::pulse;
+use shared::protocol::heartbeat;
 use utoipa::OpenApi;
 
 use super::openapi::Api;
@@ -35,8 +35,8 @@ fn constants_are_up_to_date() {
         ("FILE_BYTES_MAX", json!(limits::FILE_BYTES_MAX)),
         ("FORMULA_BYTES_MAX", json!(limits::FORMULA_BYTES_MAX)),
         ("IMPORT_EXTENSIONS", json!(extensions::all())),
-        ("NAME_CHARS_MAX", json!(person::NAME_CHARS_MAX)),
-        ("PALETTE", json!(person::PALETTE)),
+        ("NAME_CHARS_MAX", json!(collaborator::NAME_CHARS_MAX)),
+        ("PALETTE", json!(collaborator::PALETTE)),
         ("PICTURE_BYTES_MAX", json!(rustidocs_markdown::PICTURE_BYTES_MAX)),
         ("QUOTE_CHARS_MAX", json!(rustidocs_editor::comments::CellAnchor::QUOTE_CHARS_MAX)),
         ("REFERENCE_COLORS", json!(rustidocs_sheet::formula::references::COLORS)),
@@ -45,7 +45,7 @@ fn constants_are_up_to_date() {
         ("SHEET_NOTES_MAX", json!(limits::SHEET_NOTES_MAX)),
         ("SHEET_ROWS_MAX", json!(limits::SHEET_ROWS_MAX)),
         ("SHRINK_MAX", json!(rustidocs_calc::view::rendered::SHRINK_MAX)),
-        ("SILENCE_S_MAX", json!(pulse::SILENCE_MAX.as_secs())),
+        ("SILENCE_S_MAX", json!(heartbeat::SILENCE_MAX.as_secs())),
         ("SORT_KEYS_MAX", json!(limits::SORT_KEYS_MAX)),
         ("WORKBOOK_EXTENSIONS", json!(extensions::WORKBOOKS)),
     ];

@@ -1,5 +1,5 @@
-//! `/webhooks`: list, add and remove webhooks. Only an administrator of everything may, because a webhook
-//! hears of all documents, and makes the service send requests into its own network.
+//! `/webhooks`: list, add and remove webhooks. Restricted to global administrators, because a webhook
+//! receives events for all documents and makes the service send requests inside its own network.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::Role;
+use crate::auth::AccessRole;
 use crate::replica::calls::Problem;
 use crate::service::Service;
 use crate::store::webhooks::{NewWebhook, Webhook, WebhookError, WebhookStatus};
@@ -22,36 +22,36 @@ pub struct WebhookList {
     webhooks: Vec<WebhookStatus>,
 }
 
-/// Lists the webhooks, and how their deliveries go.
+/// Lists webhooks and their delivery status.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, or the cluster does not answer.
+/// Permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/webhooks", tag = "webhooks", operation_id = "list_webhooks",
-    responses((status = 200, description = "The webhooks.", body = WebhookList)))]
+    responses((status = 200, description = "The list of webhooks.", body = WebhookList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
 ) -> Result<Json<WebhookList>, HttpError> {
-    service.auth.allow_everywhere(&claims, Role::Admin)?;
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
     Ok(Json(WebhookList { webhooks: service.catalog.webhooks.list().await.map_err(Problem::from)? }))
 }
 
-/// Adds a webhook. Only this answer has its secret.
+/// Adds a webhook. Its secret is only returned in this response.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, a field is malformed, there are too many, or the cluster does not answer.
+/// Permission is denied, a field is malformed, there are too many webhooks, or the cluster is unavailable.
 #[utoipa::path(post, path = "/webhooks", tag = "webhooks", operation_id = "add_webhook", request_body = NewWebhook,
-    responses((status = 201, description = "It is added.", body = Webhook)))]
+    responses((status = 201, description = "The webhook was created.", body = Webhook)))]
 pub async fn add(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     body: Result<Json<NewWebhook>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Webhook>), HttpError> {
-    service.auth.allow_everywhere(&claims, Role::Admin)?;
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.add(body?.0).await {
         Ok(webhook) => Ok((StatusCode::CREATED, Json(webhook))),
         Err(WebhookError::Invalid(field, why)) => {
@@ -62,23 +62,23 @@ pub async fn add(
     }
 }
 
-/// Removes a webhook with its waiting messages.
+/// Removes a webhook and its pending messages.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, there is no such webhook, or the cluster does not answer.
+/// Permission is denied, the webhook does not exist, or the cluster is unavailable.
 #[utoipa::path(delete, path = "/webhooks/{id}", tag = "webhooks", operation_id = "remove_webhook",
-    params(("id" = String, Path, description = "The id of the webhook.")),
-    responses((status = 204, description = "It is removed.")))]
+    params(("id" = String, Path, description = "The webhook ID.")),
+    responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Result<Path<String>, PathRejection>,
 ) -> Result<StatusCode, HttpError> {
-    service.auth.allow_everywhere(&claims, Role::Admin)?;
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
     match service.catalog.webhooks.remove(&id?).await.map_err(Problem::from)? {
         true => Ok(StatusCode::NO_CONTENT),
-        false => Err(HttpError::not_found("there is no such webhook")),
+        false => Err(HttpError::not_found("webhook not found")),
     }
 }

@@ -1,33 +1,33 @@
-//! `/access`: tells a client what it may do, so that it shows only what works.
+//! `/access`: returns a client's permissions, so it can hide unavailable actions.
 
 use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
-use rustidocs_document::people::Access;
+use rustidocs_document::users::Access;
 use serde::Deserialize;
 use shared::names::DocumentId;
 
 use crate::api::http::{Caller, HttpError};
 use crate::service::Service;
 
-/// Query of the address.
+/// Query parameters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AccessQuery {
-    /// The id of a document. Without it, the list is meant.
+    /// The document id. Omit for the document list.
     document: Option<String>,
 }
 
-/// Returns the sender's right to a document, or to the list of documents.
+/// Returns the caller's access to a document or to the document list.
 ///
 /// # Errors
 ///
-/// The query is malformed, or the sender has no such right.
+/// The query is malformed, or the caller has no access.
 #[utoipa::path(get, path = "/access", tag = "rights", params(AccessQuery),
-    responses((status = 200, description = "The right.", body = Access)))]
+    responses((status = 200, description = "The caller's permissions.", body = Access)))]
 pub async fn access(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,

@@ -1,4 +1,4 @@
-//! `/links/{ID}`: list, make, change and revoke the links to a document.
+//! `/links/{ID}`: list, create, update and revoke a document's share links.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::people::member::Action;
+use rustidocs_document::users::member::AuditAction;
 use serde::{Deserialize, Serialize};
 use shared::limits::{DOCUMENT_LINKS_MAX, PERSON_BYTES_MAX};
 use shared::names::DocumentId;
@@ -14,22 +14,22 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::claims::{Scope, is_person};
-use crate::auth::gate::now_s;
-use crate::auth::links::Link;
-use crate::auth::{Claims, Denied, Identity, Role, address, lifetime};
+use crate::auth::claims::{TokenScope, is_valid_user};
+use crate::auth::authorizer::now_s;
+use crate::auth::links::ShareLink;
+use crate::auth::{Claims, AccessDenied, Identity, AccessRole, address, lifetime};
 use crate::service::Service;
 
 /// Body of `POST /links/{ID}`.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewLink)]
-pub struct Make {
-    #[schema(value_type = Role)]
+pub struct CreateLinkRequest {
+    #[schema(value_type = AccessRole)]
     role: String,
-    /// The name that others see, if the link is for one person.
+    /// The display name, if the link is for a single user.
     name: Option<String>,
-    /// Time until it ends, such as `7d`.
+    /// Time until the link expires, such as `7d`.
     #[schema(example = "7d")]
     expires: Option<String>,
 }
@@ -38,176 +38,180 @@ pub struct Make {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = LinkChange)]
-pub struct Change {
-    #[schema(value_type = Role)]
+pub struct UpdateLinkRequest {
+    #[schema(value_type = AccessRole)]
     role: String,
 }
 
-/// Query that names a link.
+/// Query that identifies a link.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct Which {
+pub struct LinkQuery {
     link: String,
 }
 
 /// The links to a document.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LinkList {
-    links: Vec<Link>,
+    links: Vec<ShareLink>,
 }
 
-/// A link that was just made.
+/// A newly created link.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct MadeLink {
+pub struct CreatedLink {
     #[serde(flatten)]
-    link: Link,
-    /// The path of the document's page, with the token.
+    link: ShareLink,
+    /// The document's URL path, including the token.
     address: String,
 }
 
 type Id = Result<Path<String>, PathRejection>;
 
-/// Returns the links that are valid now. It does not return their tokens, which nobody keeps.
+/// Lists the currently valid links. Their tokens are not stored, so they are not returned.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, or the cluster does not answer.
+/// Permission is denied, or the cluster is unavailable.
 #[utoipa::path(get, path = "/links/{id}", tag = "rights", operation_id = "list_links", params(DocumentPath),
-    responses((status = 200, description = "The links.", body = LinkList)))]
+    responses((status = 200, description = "The list of share links.", body = LinkList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
 ) -> Result<Json<LinkList>, HttpError> {
-    let id = allowed(&service, &claims, id).await?;
+    let id = authorize(&service, &claims, id).await?;
     let mut links = Vec::new();
     for link in service.auth.links.list(&id, now_s()).await? {
-        match service.auth.role_of_link(&id, &link.id).await {
-            // The right of its maker has ended.
-            Err(Denied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
-            role => links.push(Link { role: role?, ..link }),
+        match service.auth.link_role(&id, &link.id).await {
+            // Its creator no longer has access.
+            Err(AccessDenied::Token(_)) => _ = service.auth.links.remove(&id, &link.id).await?,
+            role => links.push(ShareLink { role: role?, ..link }),
         }
     }
     Ok(Json(LinkList { links }))
 }
 
-/// Makes a link. Returns 201 with the link and its address, which has the token.
+/// Creates a link. Returns 201 with the link and its URL, which contains the token.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, a field is malformed, or the link cannot be signed or stored.
+/// Permission is denied, a field is malformed, or the link cannot be signed or stored.
 #[utoipa::path(post, path = "/links/{id}", tag = "rights", operation_id = "make_link", params(DocumentPath),
-    request_body = Make, responses((status = 201, description = "It is made.", body = MadeLink)))]
+    request_body = CreateLinkRequest, responses((status = 201, description = "Created successfully.", body = CreatedLink)))]
 pub async fn make(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
-    body: Result<Json<Make>, JsonRejection>,
-) -> Result<(StatusCode, Json<MadeLink>), HttpError> {
-    let id = allowed(&service, &claims, id).await?;
-    let Json(Make { role, name, expires }) = body?;
-    let role: Role = role.parse().map_err(HttpError::bad_request)?;
-    if name.as_ref().is_some_and(|name| !is_person(name)) {
-        return Err(HttpError::bad_request(format!("a name is one line of 1 to {PERSON_BYTES_MAX} bytes")));
+    body: Result<Json<CreateLinkRequest>, JsonRejection>,
+) -> Result<(StatusCode, Json<CreatedLink>), HttpError> {
+    let id = authorize(&service, &claims, id).await?;
+    let Json(CreateLinkRequest { role, name, expires }) = body?;
+    let role: AccessRole = role.parse().map_err(HttpError::bad_request)?;
+    if name.as_ref().is_some_and(|name| !is_valid_user(name)) {
+        return Err(HttpError::bad_request(format!(
+            "the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"
+        )));
     }
     let created = now_s();
-    let expires = expires.map(|time| lifetime::seconds(&time)).transpose().map_err(HttpError::bad_request)?;
+    let expires = expires.map(|time| lifetime::parse_seconds(&time)).transpose().map_err(HttpError::bad_request)?;
     let expires = expires.map(|seconds| created + seconds);
-    // The document must exist, because its links end with it.
+    // The document must exist, because links are deleted with it.
     let title = service.info(&id).await?.title;
-    let link = Link { id: String::new(), role, name, created, expires, by_member: None, by_link: None }
-        .made_by(&claims);
+    let link = ShareLink { id: String::new(), role, name, created, expires, by_member: None, by_link: None }
+        .created_by(&claims);
     let link = service.auth.links.add(&id, link).await.map_err(HttpError::unavailable)?;
     let link = link.ok_or_else(|| {
-        HttpError::conflict(format!("a document has at most {DOCUMENT_LINKS_MAX} links: revoke some"))
+        HttpError::conflict(format!(
+            "a document can have at most {DOCUMENT_LINKS_MAX} links: revoke some first"
+        ))
     })?;
-    if let Err(Denied::Token(_)) = service.auth.role_of_link(&id, &link.id).await {
+    if let Err(AccessDenied::Token(_)) = service.auth.link_role(&id, &link.id).await {
         return Err(HttpError::conflict(
-            "this link would open nothing: too many links were made one with another",
+            "cannot create the link: the chain of links created from other links is too long",
         ));
     }
     service
         .auth
         .audit
-        .record(&claims, Action::Shared, Some(&id), format!("{title}: {}", describe(&link)))
+        .record(&claims, AuditAction::Shared, Some(&id), format!("{title}: {}", describe(&link)))
         .await;
     let identity = Some(Identity { name: link.name.clone(), id: None });
-    let (scope, link_id) = (Scope::Document(id.clone()), Some(link.id.clone()));
+    let (scope, link_id) = (TokenScope::Document(id.clone()), Some(link.id.clone()));
     let token = service.auth.sign(&Claims {
         scope,
         role,
         identity,
         expires: link.expires,
         link: link_id,
-        ..Claims::of_everybody()
+        ..Claims::unrestricted()
     });
-    let token = token.ok_or_else(|| HttpError::unavailable("the link cannot be signed"))?;
-    Ok((StatusCode::CREATED, Json(MadeLink { link, address: address::path(Some(&id), &token) })))
+    let token = token.ok_or_else(|| HttpError::unavailable("failed to sign the link"))?;
+    Ok((StatusCode::CREATED, Json(CreatedLink { link, address: address::path(Some(&id), &token) })))
 }
 
-/// Gives everybody who has a link another role, also those who are connected.
+/// Changes a link's role for everyone who has it, including connected users.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, the link is unknown, or the cluster does not answer.
-#[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, Which),
-    request_body = Change, responses((status = 200, description = "It has the role.", body = Link)))]
+/// Permission is denied, the link does not exist, or the cluster is unavailable.
+#[utoipa::path(patch, path = "/links/{id}", tag = "rights", operation_id = "change_link", params(DocumentPath, LinkQuery),
+    request_body = UpdateLinkRequest, responses((status = 200, description = "The role was updated.", body = ShareLink)))]
 pub async fn change(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     id: Id,
-    which: Result<Query<Which>, QueryRejection>,
-    body: Result<Json<Change>, JsonRejection>,
-) -> Result<Json<Link>, HttpError> {
-    let id = allowed(&service, &claims, id).await?;
-    let (Query(Which { link }), Json(Change { role })) = (which?, body?);
+    which: Result<Query<LinkQuery>, QueryRejection>,
+    body: Result<Json<UpdateLinkRequest>, JsonRejection>,
+) -> Result<Json<ShareLink>, HttpError> {
+    let id = authorize(&service, &claims, id).await?;
+    let (Query(LinkQuery { link }), Json(UpdateLinkRequest { role })) = (which?, body?);
     let role = role.parse().map_err(HttpError::bad_request)?;
-    let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(no_link)?;
-    service.auth.audit.record(&claims, Action::Shared, Some(&id), describe(&changed)).await;
+    let changed = service.auth.change_link(&id, &link, role, &claims).await?.ok_or_else(link_not_found)?;
+    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), describe(&changed)).await;
     Ok(Json(changed))
 }
 
-/// Revokes a link and returns 204. Everybody who is connected by it is closed.
+/// Revokes a link and returns 204. Everyone using it is disconnected.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, the link is unknown, or the cluster does not answer.
-#[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, Which),
-    responses((status = 204, description = "It is revoked.")))]
+/// Permission is denied, the link does not exist, or the cluster is unavailable.
+#[utoipa::path(delete, path = "/links/{id}", tag = "rights", operation_id = "revoke_link", params(DocumentPath, LinkQuery),
+    responses((status = 204, description = "The link was revoked.")))]
 pub async fn revoke(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     id: Id,
-    which: Result<Query<Which>, QueryRejection>,
+    which: Result<Query<LinkQuery>, QueryRejection>,
 ) -> Result<StatusCode, HttpError> {
-    let id = allowed(&service, &claims, id).await?;
-    let Query(Which { link }) = which?;
+    let id = authorize(&service, &claims, id).await?;
+    let Query(LinkQuery { link }) = which?;
     if !service.auth.revoke_link(&id, &link).await? {
-        return Err(no_link());
+        return Err(link_not_found());
     }
-    service.auth.audit.record(&claims, Action::RevokedLink, Some(&id), format!("link {link}")).await;
-    service.revoked(&link).await;
+    service.auth.audit.record(&claims, AuditAction::RevokedLink, Some(&id), format!("link {link}")).await;
+    service.record_revocation(&link).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
-fn describe(Link { id, name, role, .. }: &Link) -> String {
+fn describe(ShareLink { id, name, role, .. }: &ShareLink) -> String {
     format!("link {id}{} ({role})", name.as_ref().map(|name| format!(" for {name}")).unwrap_or_default())
 }
 
-/// Checks that the sender may manage the links of a document, and that there can be any.
-async fn allowed(service: &Service, claims: &Claims, id: Id) -> Result<DocumentId, HttpError> {
+/// Checks that the caller can manage the document's links, and that links are enabled.
+async fn authorize(service: &Service, claims: &Claims, id: Id) -> Result<DocumentId, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(claims, &id, Role::Admin).await?;
-    if service.auth.has_links() {
+    service.auth.require_role(claims, &id, AccessRole::Admin).await?;
+    if service.auth.supports_links() {
         Ok(id)
     } else {
-        Err(HttpError::conflict("there are no links without a secret: start the service with --secret-file"))
+        Err(HttpError::conflict("share links require a secret: start the service with --secret-file"))
     }
 }
 
-fn no_link() -> HttpError {
-    HttpError::not_found("there is no such link: it may be revoked already")
+fn link_not_found() -> HttpError {
+    HttpError::not_found("link not found: it may have been revoked")
 }

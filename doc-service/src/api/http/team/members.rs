@@ -1,4 +1,4 @@
-//! `/members`, `/sharing/{ID}` and `/audit`: the team, its access to documents, and what it has done.
+//! `/members`, `/sharing/{ID}` and `/audit`: team members, their document access, and their activity.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::rejection::{JsonRejection, PathRejection, QueryRejection};
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
-use rustidocs_document::people::member::{Action, AuditEntry, Member, MemberState};
+use rustidocs_document::users::member::{AuditAction, AuditEntry, TeamMember, MemberState};
 use serde::{Deserialize, Serialize};
 use shared::limits::{AUDIT_LISTED_MAX, DOCUMENT_PEOPLE_MAX, INVITATION_DAYS, PERSON_BYTES_MAX};
 use shared::names::DEFAULT_WORKSPACE;
@@ -14,27 +14,27 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::api::http::documents::{DocumentPath, document_id};
 use crate::api::http::{Caller, HttpError, NoQuery};
-use crate::auth::claims::is_person;
-use crate::auth::members::{MemberError, Pass, Team};
-use crate::auth::{Claims, Denied, Role, address};
+use crate::auth::claims::is_valid_user;
+use crate::auth::members::{MemberError, MemberCredential, Team};
+use crate::auth::{Claims, AccessDenied, AccessRole, address};
 use crate::service::Service;
 use crate::store::catalog::{Meta, Sharing};
 
 type Id = Result<Path<String>, PathRejection>;
 
-/// The member in an address.
+/// The member path parameter.
 #[derive(Debug, IntoParams)]
 #[into_params(parameter_in = Path)]
 pub struct MemberPath {
-    /// The id of the member.
+    /// The member id.
     pub id: String,
 }
 
 /// The members of the team.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MemberList {
-    /// They are sorted by name. Only administrators see their addresses.
-    members: Vec<Member>,
+    /// Sorted by name. Only administrators see email addresses.
+    members: Vec<TeamMember>,
 }
 
 /// Body of `POST /members`.
@@ -43,10 +43,10 @@ pub struct MemberList {
 pub struct NewMember {
     #[schema(example = "Ben")]
     name: String,
-    /// With this address, the person can sign in at the identity provider.
+    /// The email address with which the user signs in at the identity provider.
     email: Option<String>,
-    role: Role,
-    /// True for a program, which gets a token and no invitation.
+    role: AccessRole,
+    /// True for an API client, which gets a token instead of an invitation.
     #[serde(default)]
     program: bool,
 }
@@ -56,81 +56,83 @@ pub struct NewMember {
 #[serde(deny_unknown_fields)]
 pub struct MemberChange {
     name: Option<String>,
-    role: Option<Role>,
+    role: Option<AccessRole>,
 }
 
-/// A member with a new pass. Nobody can read the pass again.
+/// A member and their new credential, which is only shown once.
 #[derive(Debug, Serialize, ToSchema)]
-pub struct Issued {
-    member: Member,
-    /// The path of a person's invitation. It signs in once.
+pub struct IssuedCredential {
+    member: TeamMember,
+    /// The URL path of a user's single-use invitation.
     #[serde(skip_serializing_if = "Option::is_none")]
     address: Option<String>,
-    /// The token of a program.
+    /// An API client's token.
     #[serde(skip_serializing_if = "Option::is_none")]
     token: Option<String>,
 }
 
-/// Query of `GET /audit`.
+/// Query parameters for `GET /audit`.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct AuditPage {
-    /// The id of the last entry of the answer before. Only older ones are listed.
+pub struct AuditQuery {
+    /// The last entry id in the previous response. Only older entries are listed.
     before: Option<String>,
 }
 
-/// A part of the audit log.
+/// One page of the audit log.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct AuditList {
-    /// The entries, the newest first.
+    /// The entries, newest first.
     entries: Vec<AuditEntry>,
     /// True if there may be older ones.
     more: bool,
 }
 
-/// Lists the people and programs of the team.
+/// Lists the team's users and API clients.
 ///
 /// # Errors
 ///
-/// The sender is no member and no administrator.
+/// The caller is neither a member nor an administrator.
 #[utoipa::path(get, path = "/members", tag = "rights", operation_id = "list_members",
-    responses((status = 200, description = "The members.", body = MemberList)))]
+    responses((status = 200, description = "The list of members.", body = MemberList)))]
 pub async fn list(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
 ) -> Result<Json<MemberList>, HttpError> {
-    in_team(&service, &claims)?;
+    require_member(&service, &claims)?;
     let told =
-        |member: Member| Member { email: member.email.filter(|_| claims.role == Role::Admin), ..member };
+        |member: TeamMember| TeamMember { email: member.email.filter(|_| claims.role == AccessRole::Admin), ..member };
     let mut members: Vec<_> =
         service.auth.members.team().await?.0.into_values().map(|it| told(it.member)).collect();
     members.sort_by_key(|member| member.name.to_lowercase());
     Ok(Json(MemberList { members }))
 }
 
-/// Invites a person, or gives a program its token.
+/// Invites a user, or issues a token for an API client.
 ///
 /// # Errors
 ///
-/// The sender is no administrator, a field is malformed, or a member has the address.
+/// The caller is not an administrator, a field is malformed, or the email address is taken.
 #[utoipa::path(post, path = "/members", tag = "rights", operation_id = "add_member", request_body = NewMember,
-    responses((status = 201, description = "It is a member.", body = Issued)))]
+    responses((status = 201, description = "The member was added.", body = IssuedCredential)))]
 pub async fn add(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     body: Result<Json<NewMember>, JsonRejection>,
-) -> Result<(StatusCode, Json<Issued>), HttpError> {
-    manages(&service, &claims, None)?;
+) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
+    require_admin_or_self(&service, &claims, None)?;
     let Json(NewMember { name, email, role, program }) = body?;
     check_name(&name)?;
-    if email.as_ref().is_some_and(|email| program || !is_person(email) || !email.contains('@')) {
-        return Err(HttpError::bad_request("an address is that of a person, such as ben@example.org"));
+    if email.as_ref().is_some_and(|email| program || !is_valid_user(email) || !email.contains('@')) {
+        return Err(HttpError::bad_request(
+            "the email must be a valid address, such as ben@example.org, and cannot be set for an API client",
+        ));
     }
     let (state, pass) = match program {
-        true => (MemberState::Program, Pass::default()),
+        true => (MemberState::Program, MemberCredential::default()),
         false => (MemberState::Invited, invitation(&claims)),
     };
     issue(&service, &claims, |team| {
@@ -139,50 +141,51 @@ pub async fn add(
     .await
 }
 
-/// Makes a further invitation for a person. With it they sign in on another device.
+/// Creates another invitation, so a user can sign in on another device.
 ///
 /// # Errors
 ///
-/// The sender is neither this person nor an administrator, or there is no such person.
+/// The caller is neither this user nor an administrator, or the user does not exist.
 #[utoipa::path(post, path = "/members/{id}/invitations", tag = "rights", params(MemberPath),
-    responses((status = 201, description = "It is made.", body = Issued)))]
+    responses((status = 201, description = "Created successfully.", body = IssuedCredential)))]
 pub async fn invite(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
-) -> Result<(StatusCode, Json<Issued>), HttpError> {
+) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
     let Path(id) = id?;
-    manages(&service, &claims, Some(&id))?;
+    require_admin_or_self(&service, &claims, Some(&id))?;
     issue(&service, &claims, |team| match team.account(&id)? {
         account if account.member.state == MemberState::Program => {
-            Err(MemberError::Conflict("a program has one token".into()))
+            Err(MemberError::Conflict("an API client can have only one token".into()))
         }
         account => Ok(account.issue(invitation(&claims))),
     })
     .await
 }
 
-/// Changes the name or the role of a member. People may change their own names.
+/// Changes a member's name or role. Users can change their own name.
 ///
 /// # Errors
 ///
-/// The sender lacks the right, there is no such member, or an administrator would change their own role.
+/// Permission is denied, the member does not exist, or an administrator tried to change their own role.
 #[utoipa::path(patch, path = "/members/{id}", tag = "rights", operation_id = "change_member", params(MemberPath),
-    request_body = MemberChange, responses((status = 200, description = "It is changed.", body = Member)))]
+    request_body = MemberChange,
+    responses((status = 200, description = "The member was updated.", body = TeamMember)))]
 pub async fn change(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
     _: NoQuery,
     id: Id,
     body: Result<Json<MemberChange>, JsonRejection>,
-) -> Result<Json<Member>, HttpError> {
+) -> Result<Json<TeamMember>, HttpError> {
     let Path(id) = id?;
-    manages(&service, &claims, Some(&id))?;
+    require_admin_or_self(&service, &claims, Some(&id))?;
     let Json(MemberChange { name, role }) = body?;
     name.as_deref().map_or(Ok(()), check_name)?;
     if role.is_some() {
-        manages_another(&service, &claims, &id)?;
+        require_admin_not_self(&service, &claims, &id)?;
     }
     let change = |team: &mut Team| {
         let member = &mut team.account(&id)?.member;
@@ -191,24 +194,25 @@ pub async fn change(
             (name.as_deref().unwrap_or(&old).trim().to_owned(), role.unwrap_or(member.role));
         Ok((old, member.clone()))
     };
-    let (old, member) = service.auth.members.change(change).await?;
+    let (old, member) = service.auth.members.update(change).await?;
     service.auth.announce(None).await;
     let renamed = if old == member.name { String::new() } else { format!("{old} → ") };
     service
         .auth
         .audit
-        .record(&claims, Action::ChangedMember, None, format!("{renamed}{} ({})", member.name, member.role))
+        .record(&claims, AuditAction::ChangedMember, None, format!("{renamed}{} ({})", member.name, member.role))
         .await;
     Ok(Json(member))
 }
 
-/// Removes a member for good. Its sessions and its links end, also where they are open. Its documents stay.
+/// Permanently removes a member. Their sessions and links are revoked, even while in use. Their documents are
+/// kept.
 ///
 /// # Errors
 ///
-/// The sender is no administrator or is this member, or there is no such member.
+/// The caller is not an administrator or is removing themselves, or the member does not exist.
 #[utoipa::path(delete, path = "/members/{id}", tag = "rights", operation_id = "remove_member", params(MemberPath),
-    responses((status = 204, description = "It is removed.")))]
+    responses((status = 204, description = "Removed successfully.")))]
 pub async fn remove(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -216,26 +220,26 @@ pub async fn remove(
     id: Id,
 ) -> Result<StatusCode, HttpError> {
     let Path(id) = id?;
-    manages_another(&service, &claims, &id)?;
+    require_admin_not_self(&service, &claims, &id)?;
     let remove = |team: &mut Team| {
         let account = team.account(&id)?;
         account.remove();
         Ok(account.member.name.clone())
     };
-    let name = service.auth.members.change(remove).await?;
+    let name = service.auth.members.update(remove).await?;
     service.auth.announce(None).await;
-    service.auth.audit.record(&claims, Action::RemovedMember, None, name).await;
-    service.revoked(&id).await;
+    service.auth.audit.record(&claims, AuditAction::RemovedMember, None, name).await;
+    service.record_revocation(&id).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Says who owns a document, and which members have access to it. Those who lose it are closed.
+/// Sets a document's owner and which members can access it. Anyone who loses access is disconnected.
 ///
 /// # Errors
 ///
-/// The sender may not share the document, or names somebody who is no member.
+/// The caller cannot share the document, or specified a non-member.
 #[utoipa::path(put, path = "/sharing/{id}", tag = "rights", params(DocumentPath), request_body = Sharing,
-    responses((status = 200, description = "It is shared so.", body = Meta)))]
+    responses((status = 200, description = "The sharing settings were updated.", body = Meta)))]
 pub async fn share(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
@@ -244,27 +248,31 @@ pub async fn share(
     body: Result<Json<Sharing>, JsonRejection>,
 ) -> Result<Json<Meta>, HttpError> {
     let id = document_id(id)?;
-    service.auth.allow(&claims, &id, Role::Admin).await?;
-    in_team(&service, &claims)?;
+    service.auth.require_role(&claims, &id, AccessRole::Admin).await?;
+    require_member(&service, &claims)?;
     let (Json(mut sharing), meta, team) =
         (body?, service.info(&id).await?, service.auth.members.team().await?);
     if meta.workspace != DEFAULT_WORKSPACE {
-        return Err(HttpError::conflict("only documents of the default workspace are shared with members"));
+        return Err(HttpError::conflict(
+            "only documents in the default workspace can be shared with members",
+        ));
     }
     if sharing.people.len() > DOCUMENT_PEOPLE_MAX {
-        return Err(HttpError::bad_request(format!("a document names at most {DOCUMENT_PEOPLE_MAX} people")));
+        return Err(HttpError::bad_request(format!(
+            "a document can be shared with at most {DOCUMENT_PEOPLE_MAX} people"
+        )));
     }
     if meta
         .sharing
         .as_ref()
         .is_some_and(|old| old.owner != sharing.owner && claims.member() != Some(&old.owner))
     {
-        service.auth.allow_everywhere(&claims, Role::Admin)?;
+        service.auth.require_global_role(&claims, AccessRole::Admin)?;
     }
     sharing.people.remove(&sharing.owner);
     let name = |id: &String| match team.0.get(id) {
         Some(account) => Ok(&account.member.name),
-        None => Err(HttpError::bad_request(format!("there is no member {id:?}"))),
+        None => Err(HttpError::bad_request(format!("member {id:?} not found"))),
     };
     let mut detail = format!("{}: {} (owner)", meta.title, name(&sharing.owner)?);
     detail.extend(sharing.workspace.map(|role| format!(", all members ({role})")));
@@ -273,80 +281,80 @@ pub async fn share(
     }
     let meta = service.catalog.share(meta, sharing).await?;
     service.auth.announce(Some(&id)).await;
-    service.auth.audit.record(&claims, Action::Shared, Some(&id), detail).await;
+    service.auth.audit.record(&claims, AuditAction::Shared, Some(&id), detail).await;
     Ok(Json(meta))
 }
 
-/// Lists who has signed in, failed to, shared, exported, deleted and restored.
+/// Lists sign-ins, failed sign-ins, shares, exports, deletions and restores.
 ///
 /// # Errors
 ///
-/// The sender is no administrator of everything.
-#[utoipa::path(get, path = "/audit", tag = "rights", params(AuditPage),
-    responses((status = 200, description = "The entries.", body = AuditList)))]
+/// The caller is not a global administrator.
+#[utoipa::path(get, path = "/audit", tag = "rights", params(AuditQuery),
+    responses((status = 200, description = "The audit log entries.", body = AuditList)))]
 pub async fn audit(
     State(service): State<Arc<Service>>,
     Caller(claims): Caller,
-    query: Result<Query<AuditPage>, QueryRejection>,
+    query: Result<Query<AuditQuery>, QueryRejection>,
 ) -> Result<Json<AuditList>, HttpError> {
-    service.auth.allow_everywhere(&claims, Role::Admin)?;
+    service.auth.require_global_role(&claims, AccessRole::Admin)?;
     let before = query?.0.before.map(|id| id.parse().ok().filter(|id| *id > Default::default()));
     let before =
-        before.map(|id| id.ok_or_else(|| HttpError::bad_request("before is not the id of an entry")));
+        before.map(|id| id.ok_or_else(|| HttpError::bad_request("`before` must be an audit log entry id")));
     let entries = service.auth.audit.entries(before.transpose()?).await?;
     Ok(Json(AuditList { more: entries.len() == AUDIT_LISTED_MAX, entries }))
 }
 
-fn invitation(by: &Claims) -> Pass {
-    Pass { by: by.member().map(str::to_owned), ..Pass::for_days(INVITATION_DAYS, true) }
+fn invitation(by: &Claims) -> MemberCredential {
+    MemberCredential { by: by.member().map(str::to_owned), ..MemberCredential::for_days(INVITATION_DAYS, true) }
 }
 
 async fn issue(
     service: &Service,
     claims: &Claims,
-    issue: impl Fn(&mut Team) -> Result<(Member, String, Pass), MemberError>,
-) -> Result<(StatusCode, Json<Issued>), HttpError> {
-    let issued = service.auth.members.change(issue).await?;
-    let (token, (member, _, pass)) = (service.auth.token_of(&issued), issued);
+    issue: impl Fn(&mut Team) -> Result<(TeamMember, String, MemberCredential), MemberError>,
+) -> Result<(StatusCode, Json<IssuedCredential>), HttpError> {
+    let issued = service.auth.members.update(issue).await?;
+    let (token, (member, _, pass)) = (service.auth.sign_credential(&issued), issued);
     service
         .auth
         .audit
-        .record(claims, Action::Invited, None, format!("{} ({})", member.name, member.role))
+        .record(claims, AuditAction::Invited, None, format!("{} ({})", member.name, member.role))
         .await;
     service.auth.wait_saved().await;
     let address = token.as_deref().filter(|_| pass.is_invitation).map(address::invitation);
-    Ok((StatusCode::CREATED, Json(Issued { member, address, token: token.filter(|_| !pass.is_invitation) })))
+    Ok((StatusCode::CREATED, Json(IssuedCredential { member, address, token: token.filter(|_| !pass.is_invitation) })))
 }
 
-fn in_team(service: &Service, claims: &Claims) -> Result<(), HttpError> {
-    match (service.auth.sees_team(claims), service.auth.has_links()) {
+fn require_member(service: &Service, claims: &Claims) -> Result<(), HttpError> {
+    match (service.auth.can_view_team(claims), service.auth.supports_links()) {
         (true, _) => Ok(()),
-        (false, true) => Err(Denied::Elsewhere.into()),
-        (false, false) => Err(HttpError::conflict(
-            "there are no members without a secret: start the service with --secret-file",
-        )),
+        (false, true) => Err(AccessDenied::Elsewhere.into()),
+        (false, false) => {
+            Err(HttpError::conflict("member accounts require a secret: start the service with --secret-file"))
+        }
     }
 }
 
-/// Checks that the sender is an administrator, or this member.
-fn manages(service: &Service, claims: &Claims, member: Option<&str>) -> Result<(), HttpError> {
-    in_team(service, claims)?;
-    let is_allowed = claims.role == Role::Admin || member.is_some() && claims.member() == member;
-    if is_allowed { Ok(()) } else { Err(Denied::Role(Role::Admin).into()) }
+/// Checks that the caller is an administrator or this member.
+fn require_admin_or_self(service: &Service, claims: &Claims, member: Option<&str>) -> Result<(), HttpError> {
+    require_member(service, claims)?;
+    let is_allowed = claims.role == AccessRole::Admin || member.is_some() && claims.member() == member;
+    if is_allowed { Ok(()) } else { Err(AccessDenied::Role(AccessRole::Admin).into()) }
 }
 
-/// So there is always an administrator left.
-fn manages_another(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
-    manages(service, claims, None)?;
+/// Ensures that an administrator always remains.
+fn require_admin_not_self(service: &Service, claims: &Claims, member: &str) -> Result<(), HttpError> {
+    require_admin_or_self(service, claims, None)?;
     if claims.member() == Some(member) {
-        Err(HttpError::conflict("only another administrator can do this to you"))
+        Err(HttpError::conflict("you cannot do this to your own account: ask another administrator"))
     } else {
         Ok(())
     }
 }
 
 fn check_name(name: &str) -> Result<(), HttpError> {
-    is_person(name)
-        .then_some(())
-        .ok_or_else(|| HttpError::bad_request(format!("a name is one line of 1 to {PERSON_BYTES_MAX} bytes")))
+    is_valid_user(name).then_some(()).ok_or_else(|| {
+        HttpError::bad_request(format!("the name must be a single line of 1 to {PERSON_BYTES_MAX} bytes"))
+    })
 }

@@ -1,4 +1,4 @@
-//! One document of a client with HocuspocusProvider.
+//! One document on a HocuspocusProvider connection.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -8,96 +8,96 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::extract::ws::Message;
 use bytes::Bytes;
-use rustidocs_document::people::{Access, Role};
+use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_runtime::time::{Duration, Instant, sleep};
 use shared::limits::{LONG_MESSAGE_BYTES_MIN, STATELESS_BYTES_MAX};
-use shared::names::BadDocumentId;
+use shared::names::InvalidDocumentId;
 use shared::protocol::{self, StateVector};
 use tokio::sync::{mpsc, oneshot};
 
 use super::message;
-use crate::api::sockets::connection::{Connection, Output};
-use crate::api::sockets::incoming::Incoming;
-use crate::api::sockets::rate::Rate;
-use crate::api::sockets::socket::{self, Stop, access, carry_out, in_pieces, tell_changes};
+use crate::api::sockets::connection::{ConnectionState, Output};
+use crate::api::sockets::incoming::InboundLimiter;
+use crate::api::sockets::rate::RateLimiter;
+use crate::api::sockets::socket::{self, StopReason, access_message, execute, split_message, notify_access_changes};
 use crate::auth::Authorization;
 use crate::auth::quota::QuotaPermit;
 use crate::room::registry::Membership;
-use crate::room::request::{NOTHING, Stateless};
-use crate::room::{Edit, Question, Request};
-use crate::runtime::outbox::{CloseReason, Extras, Frame, Outbox, Waiting};
+use crate::room::request::{NOTHING, StatelessMessage};
+use crate::room::{ValidatedEdit, RoomQuery, RoomRequest};
+use crate::runtime::outbox::{CloseReason, Extras, OutboxFrame, Outbox, WriterAction};
 use crate::service::Service;
 
-/// Pause before a document that cannot be opened now is tried again.
+/// Delay before retrying a document that cannot be opened yet.
 const AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Most bytes of messages that wait until the document is open: some minutes of typing.
+/// Maximum bytes buffered until the document is open: a few minutes of typing.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
 
-/// Time before the end of a token at which the client is first asked for a fresh one.
+/// How long before token expiry a fresh token is first requested.
 const TOKEN_ASKED_BEFORE: Duration = Duration::from_secs(30);
 
-/// With less time left than this, the client is not asked again before its token ends.
+/// No further refresh is requested once the token has less than this left.
 const TOKEN_LEFT_MIN: Duration = Duration::from_secs(1);
 
-/// A message of the client, without its key. The sender is dropped when the message is handled.
+/// A client message, without its key. The sender is dropped once it is handled.
 pub(super) type FromClient = (Bytes, oneshot::Sender<()>);
 
-/// Work for the writer of the socket.
+/// A command for the socket writer.
 pub(super) enum ToSocket {
     /// Send this message.
     Frame(Message),
-    /// Close the WebSocket. The provider connects again, and syncs all its documents.
+    /// Close the WebSocket. The provider reconnects and syncs all its documents.
     Close(CloseReason),
 }
 
-/// A document that the client opens. Its task is never cancelled, because the room must hear that the client
-/// has left.
+/// A document opened by the client. Its task is never canceled, because the room must be notified when the
+/// client leaves.
 pub(super) struct Document {
     pub(super) service: Arc<Service>,
-    pub(super) incoming: Arc<Incoming>,
+    pub(super) incoming: Arc<InboundLimiter>,
     pub(super) key: String,
-    /// It is closed when the client leaves.
+    /// Closed when the client leaves.
     pub(super) from_client: mpsc::Receiver<FromClient>,
     pub(super) to_socket: mpsc::Sender<ToSocket>,
-    /// Messages that came before the document was open.
+    /// Messages received before the document was open.
     pub(super) waiting: VecDeque<Bytes>,
-    /// True from a step 1 of the client to its next step 2. The provider then waits until it hears that all
-    /// is saved.
+    /// True between the client's step 1 and its next step 2. The provider then waits for confirmation that
+    /// everything is saved.
     pub(super) is_syncing: bool,
-    /// Number of edits that were sent to the room.
+    /// Number of edits sent to the room.
     pub(super) sent: u64,
-    /// Number of those that the provider no longer counts. With each step 1, it begins to count anew.
+    /// How many of those the provider no longer counts. Its count resets on each step 1.
     pub(super) uncounted: Arc<AtomicU64>,
-    /// It is dropped when the token is checked, or when the client has heard why it is refused.
+    /// Dropped once the token is verified or the rejection has been sent.
     pub(super) checking: Option<oneshot::Sender<()>>,
-    /// A random number that marks the stateless messages of this client, so that it does not get them back.
+    /// A random tag on this client's stateless messages, so they are not echoed.
     pub(super) sender: u64,
-    pub(super) stateless_rate: Rate,
-    /// True if the token ended while the document was open.
+    pub(super) stateless_rate: RateLimiter,
+    /// True if the token expired while the document was open.
     pub(super) has_expired: bool,
 }
 
-/// The right of the client, and its place in the room of the document.
-type Joined = (Authorization, QuotaPermit, Membership, Outbox);
+/// The client's authorization and room membership.
+type RoomSession = (Authorization, QuotaPermit, Membership, Outbox);
 
 impl Document {
-    /// Serves the document until the client leaves it, or is told why it cannot have it.
+    /// Serves the document until the client leaves or is rejected.
     pub(super) async fn serve(mut self, token: String) {
         let reason = match self.join(token).await {
             Ok(joined) => self.relay(joined).await,
             Err(reason) => Some(reason),
         };
         let has_left = self.from_client.is_closed();
-        // From now on, another token opens the document again.
+        // From here on, a new token reopens the document.
         self.from_client.close();
         let Some(reason) = reason.filter(|_| !has_left) else { return };
-        // Without a socket, there is nobody to tell.
+        // If the socket is gone, there is no one to notify.
         if reason.is_final() {
-            refuse(&self.to_socket, &self.key, &reason.words()).await;
+            reject(&self.to_socket, &self.key, &reason.message()).await;
             if self.has_expired {
-                // Some applications fetch a token only when the old one has ended. If the answer is the old
-                // one, it opens nothing, so the client is not asked again.
+                // Some apps only fetch a token once the old one has expired. If the client resends the old
+                // one, nothing opens, so the request is not repeated.
                 let _ = send(&self.to_socket, &self.key, message::TOKEN).await;
             }
         } else {
@@ -105,35 +105,35 @@ impl Document {
         }
     }
 
-    /// Joins the room. Tries again until the client leaves, unless the reason is final.
-    async fn join(&mut self, mut token: String) -> Result<Joined, CloseReason> {
+    /// Joins the room. Retries until the client leaves, unless the error is permanent.
+    async fn join(&mut self, mut token: String) -> Result<RoomSession, CloseReason> {
         let (mut pause, mut bytes) = (Duration::ZERO, 0);
         loop {
             let (service, received) = (&self.service, self.incoming.received());
             let paused = sleep(pause);
             let mut joining = Box::pin(async {
                 paused.await;
-                let entered = enter(service, &self.incoming, &self.key, &token).await;
+                let entered = authorize(service, &self.incoming, &self.key, &token).await;
                 if !entered.as_ref().is_err_and(CloseReason::is_final) {
                     self.checking = None;
                 }
                 let (authorization, permit) = entered?;
-                let outbox = Outbox::with(Extras::Stateless, received);
+                let outbox = Outbox::with_extras(Extras::Stateless, received);
                 let member = service.directory.join(authorization.document(), outbox.clone(), true).await?;
-                member.request(Request::Author(authorization.claims().author().into())).await;
+                member.request(RoomRequest::Author(authorization.claims().author().into())).await;
                 Ok((authorization, permit, member, outbox))
             });
-            let joined: Result<Joined, CloseReason> = loop {
+            let joined: Result<RoomSession, CloseReason> = loop {
                 tokio::select! {
                     biased;
                     joined = &mut joining => break joined,
                     Some((message, _handling)) = self.from_client.recv() => {
                         bytes += message.len() + size_of::<Bytes>();
                         if bytes > WAITING_BYTES_MAX {
-                            let reason = CloseReason::ClusterAway("a document cannot be opened".into());
+                            let reason = CloseReason::ClusterAway("failed to open a document".into());
                             let _ = self.to_socket.send(ToSocket::Close(reason)).await;
                         } else {
-                            // A slice would keep the whole buffer that was read from the socket.
+                            // A slice would pin the whole socket read buffer.
                             self.waiting.push_back(Bytes::copy_from_slice(&message));
                         }
                     }
@@ -150,24 +150,24 @@ impl Document {
         }
     }
 
-    /// Takes a token that came while another was checked. A late answer to one request for a token can come
-    /// just before the answer to the next.
+    /// Takes a token that arrived while another was being verified. A late reply to one token request can
+    /// arrive just before the reply to the next.
     fn next_token(&mut self) -> Option<String> {
         self.waiting.extend(self.from_client.try_recv().ok().map(|(message, _)| message));
         let at = self.waiting.iter().position(|message| message::token(message).is_some())?;
         message::token(&self.waiting.remove(at)?).map(str::to_owned)
     }
 
-    /// Relays until the client leaves, or must leave for the returned reason.
-    async fn relay(&mut self, joined: Joined) -> Option<CloseReason> {
+    /// Relays until the client leaves, or must be closed for the returned reason.
+    async fn relay(&mut self, joined: RoomSession) -> Option<CloseReason> {
         let (mut authorization, mut permit, member, outbox) = joined;
         self.service.metrics.clients.inc();
         self.service.metrics.connections_total.inc();
         if !self.is_syncing {
-            // The client does not ask for the content.
-            member.ask(Question::Missing(StateVector::new())).await;
+            // The client does not request the content.
+            member.query(RoomQuery::Missing(StateVector::new())).await;
         }
-        let mut connection = Connection::new(authorization.permissions(), None, Instant::now());
+        let mut connection = ConnectionState::new(authorization.permissions(), None, Instant::now());
         let mut writing = pin!(write(
             self.key.clone(),
             outbox.clone(),
@@ -178,21 +178,21 @@ impl Document {
         let (to_socket, key) = (self.to_socket.clone(), self.key.clone());
         let reason = loop {
             connection.set_identity(authorization.claims().identity.clone());
-            outbox.push(&[access(&authorization)]);
+            outbox.push(&[access_message(&authorization)]);
             let changes = Some(authorization.changes());
             let token = tokio::select! {
                 biased;
                 reason = &mut writing => break reason,
-                denied = authorization.ended() => break Some(denied.into()),
-                never = tell_changes(&outbox, &authorization, changes) => match never {},
-                never = ask_for_token(&to_socket, &key, &authorization) => match never {},
+                denied = authorization.wait_revoked() => break Some(denied.into()),
+                never = notify_access_changes(&outbox, &authorization, changes) => match never {},
+                never = request_token_refresh(&to_socket, &key, &authorization) => match never {},
                 read = self.read(&mut connection, &member, &outbox, &authorization) => match read {
                     Ok(token) => token,
                     Err(reason) => break reason,
                 },
             };
             // The client stays in the room, so it misses nothing.
-            match enter(&self.service, &self.incoming, &self.key, &token).await {
+            match authorize(&self.service, &self.incoming, &self.key, &token).await {
                 Ok(renewed) => (authorization, permit) = renewed,
                 Err(reason) => break Some(reason),
             }
@@ -203,11 +203,11 @@ impl Document {
         reason
     }
 
-    /// Reads until the client shows another token, which is returned. An error is the reason to close the
-    /// document, or `None` if the client has left it.
+    /// Reads until the client presents a new token, and returns it. The error is the reason to close the
+    /// document, or `None` if the client left it.
     async fn read(
         &mut self,
-        connection: &mut Connection,
+        connection: &mut ConnectionState,
         member: &Membership,
         outbox: &Outbox,
         authorization: &Authorization,
@@ -222,7 +222,7 @@ impl Document {
             }
             let permissions = authorization.permissions();
             if let Some(payload) = message::stateless(&message) {
-                // Applications act on these messages, and cannot see who sent them. So a reader sends none.
+                // Apps act on these messages and cannot see the sender, so readers cannot send them.
                 if permissions.write {
                     self.broadcast(payload, member).await?;
                 }
@@ -233,7 +233,7 @@ impl Document {
                 Ok(protocol::Message::SyncStep1(_)) => {
                     self.uncounted.store(self.sent, Ordering::Relaxed);
                     if !std::mem::replace(&mut self.is_syncing, true) {
-                        outputs.push(Output::Room(Request::Resync));
+                        outputs.push(Output::Room(RoomRequest::Resync));
                     }
                 }
                 Ok(protocol::Message::SyncStep2(_)) => {
@@ -244,47 +244,47 @@ impl Document {
                 }
                 _ => {}
             }
-            connection.set_rights(permissions);
-            connection.binary(&message, Instant::now(), &mut |output| outputs.push(output));
+            connection.set_permissions(permissions);
+            connection.on_binary(&message, Instant::now(), &mut |output| outputs.push(output));
             if is_synced && permissions.write {
-                // When this empty edit is saved, everything in the answer is saved too.
-                outputs.push(Output::Room(Request::Edit(Edit::default())));
+                // Once this empty edit is saved, everything in the reply is saved too.
+                outputs.push(Output::Room(RoomRequest::Edit(ValidatedEdit::default())));
             } else if is_synced && outputs.is_empty() {
-                outputs.push(Output::Ask(Question::Echo(Bytes::from_static(NOTHING))));
+                outputs.push(Output::Ask(RoomQuery::Echo(Bytes::from_static(NOTHING))));
             }
             let is_edit = |output: &&Output| {
-                matches!(output, Output::Room(Request::Edit(_)) | Output::Cut { is_answer: false, .. })
+                matches!(output, Output::Room(RoomRequest::Edit(_)) | Output::Cut { is_answer: false, .. })
             };
             self.sent += outputs.iter().filter(is_edit).count() as u64;
-            match carry_out(outputs.into_iter(), connection, member, outbox).await {
-                // A reader may keep its own edits, but never hears that they are saved.
-                Ok(()) | Err(Stop::Close(CloseReason::ReadOnly)) => {}
-                Err(Stop::Close(reason)) => return Err(Some(reason)),
-                // The last message of the room is in the outbox.
-                Err(Stop::RoomGone) => std::future::pending().await,
+            match execute(outputs.into_iter(), connection, member, outbox).await {
+                // A reader can keep its local edits, but they are never acknowledged as saved.
+                Ok(()) | Err(StopReason::Close(CloseReason::ReadOnly)) => {}
+                Err(StopReason::Close(reason)) => return Err(Some(reason)),
+                // The room's final message is in the outbox.
+                Err(StopReason::RoomGone) => std::future::pending().await,
             }
         }
     }
 
-    /// Hands a stateless message to the room. A client that sends too many has to wait.
+    /// Forwards a stateless message to the room, throttling clients that send too many.
     async fn broadcast(&mut self, payload: &str, member: &Membership) -> Result<(), CloseReason> {
         if payload.len() > STATELESS_BYTES_MAX {
-            return Err(CloseReason::TooBig("a stateless message", STATELESS_BYTES_MAX));
+            return Err(CloseReason::TooBig("the stateless message", STATELESS_BYTES_MAX));
         }
         if let Some(time) = self.stateless_rate.take(Instant::now()) {
             sleep(time).await;
         }
         // If the room is gone, its last message is in the outbox.
         member
-            .request(Request::Stateless(Stateless { sender: self.sender, payload: payload.to_owned() }))
+            .request(RoomRequest::Stateless(StatelessMessage { sender: self.sender, payload: payload.to_owned() }))
             .await;
         Ok(())
     }
 }
 
-/// Asks for a fresh token before this one ends. It asks again whenever half of the remaining time is over,
-/// because the application may fail to get one, or answer with the old one.
-async fn ask_for_token(
+/// Requests a fresh token before this one expires. Repeats each time half the remaining time has passed,
+/// because the app may fail to get one or resend the old one.
+async fn request_token_refresh(
     to_socket: &mpsc::Sender<ToSocket>,
     key: &str,
     authorization: &Authorization,
@@ -299,24 +299,24 @@ async fn ask_for_token(
     }
 }
 
-/// Tells the client why it cannot have this document. Its other documents go on.
-pub(super) async fn refuse(to_socket: &mpsc::Sender<ToSocket>, key: &str, words: &str) {
+/// Sends the client the reason this document was denied. Its other documents are unaffected.
+pub(super) async fn reject(to_socket: &mpsc::Sender<ToSocket>, key: &str, words: &str) {
     for kind in [message::PERMISSION_DENIED, message::CLOSED] {
         let _ = send(to_socket, key, &message::with_text(kind, words)).await;
     }
 }
 
-/// Checks a token for the document that the key names.
-async fn enter(
+/// Verifies a token for the document identified by the key.
+async fn authorize(
     service: &Service,
-    incoming: &Incoming,
+    incoming: &InboundLimiter,
     key: &str,
     token: &str,
 ) -> Result<(Authorization, QuotaPermit), CloseReason> {
     let name = key.split('\0').next().unwrap_or_default();
-    let id = name.parse().map_err(|bad: BadDocumentId| CloseReason::BadAddress(bad.to_string()))?;
-    let authorization = socket::enter(service, incoming, Some(token), id).await?;
-    let permit = service.auth.quotas.take(authorization.claims(), None)?;
+    let id = name.parse().map_err(|bad: InvalidDocumentId| CloseReason::BadAddress(bad.to_string()))?;
+    let authorization = socket::authorize(service, incoming, Some(token), id).await?;
+    let permit = service.auth.quotas.acquire(authorization.claims(), None)?;
     Ok((authorization, permit))
 }
 
@@ -332,23 +332,23 @@ async fn write(
     let (mut saved, mut may_write) = (0, false);
     loop {
         let frames = match outbox.wait().await {
-            Waiting::Close(reason) => return Some(reason),
-            Waiting::Frames(frames) => frames,
+            WriterAction::Close(reason) => return Some(reason),
+            WriterAction::Frames(frames) => frames,
         };
         for frame in frames {
-            let Frame::Message(message) = frame else {
+            let OutboxFrame::Message(message) = frame else {
                 to_socket.send(ToSocket::Frame(Message::Ping(Bytes::new()))).await.ok()?;
                 continue;
             };
             match protocol::Message::decode_long(&message) {
                 Ok(protocol::Message::Access(right)) => {
-                    may_write = Access::from_json(right).is_some_and(|right| right.role >= Role::Write);
+                    may_write = Access::from_json(right).is_some_and(|right| right.role >= AccessRole::Write);
                     let scope = if may_write { "read-write" } else { "readonly" };
                     send(&to_socket, &key, &message::with_text(message::AUTHENTICATED, scope)).await?;
                 }
                 Ok(protocol::Message::Saved { edits, .. }) => {
                     saved = uncounted.load(Ordering::Relaxed).max(saved);
-                    // A reader has no edits to count. It gets this when it has nothing that is not saved.
+                    // A reader has no edits to count. It gets this once everything it has is saved.
                     for _ in 0..edits.saturating_sub(saved).max(u64::from(!may_write)) {
                         send(&to_socket, &key, message::SAVED).await?;
                     }
@@ -358,10 +358,10 @@ async fn write(
                 Ok(protocol::Message::Stateless { payload, .. }) => {
                     send(&to_socket, &key, &message::with_text(message::STATELESS, payload)).await?;
                 }
-                // The provider would take it for a refused token.
+                // The provider would mistake it for a rejected token.
                 Ok(protocol::Message::PermissionDenied(_)) | Err(_) => {}
                 Ok(_) if message.len() > LONG_MESSAGE_BYTES_MIN => {
-                    for piece in in_pieces(message.clone()).await {
+                    for piece in split_message(message.clone()).await {
                         send(&to_socket, &key, &piece).await?;
                     }
                 }
@@ -371,7 +371,7 @@ async fn write(
     }
 }
 
-/// Sends the client a message of this document. Returns `None` if the socket is gone.
+/// Sends the client a message for this document. Returns `None` if the socket is gone.
 async fn send(to_socket: &mpsc::Sender<ToSocket>, key: &str, message: &[u8]) -> Option<()> {
     let frame = Message::Binary(message::frame(key, message));
     to_socket.send(ToSocket::Frame(frame)).await.ok()

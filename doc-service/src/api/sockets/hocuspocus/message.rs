@@ -1,46 +1,46 @@
-//! The frames of HocuspocusProvider: a key, and a message. The key is the name of the document, and perhaps a
-//! zero byte and a session. Most messages are those of y-websocket. The others begin with these bytes.
+//! HocuspocusProvider frames: a key followed by a message. The key is the document name, optionally followed
+//! by a zero byte and a session. Most messages are y-websocket's. The rest start with these bytes.
 
 use bytes::Bytes;
-use shared::protocol::lib0::{BadEncoding, Reader, write_byte_string};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader, write_byte_string};
 
-/// A client shows its token, a text. It is empty if the client has none. The service asks for a fresh token
-/// with these bytes alone.
+/// The client presents its token as a string, empty if it has none. The service sends just these bytes to
+/// request a fresh token.
 pub(super) const TOKEN: &[u8] = &[2, 0];
 
-/// The token is not good for the document. A text gives the reason.
+/// The token is not valid for the document. Followed by a reason string.
 pub(super) const PERMISSION_DENIED: &[u8] = &[2, 1];
 
-/// The token is good. The text is `read-write` or `readonly`.
+/// The token is valid. Followed by `read-write` or `readonly`.
 pub(super) const AUTHENTICATED: &[u8] = &[2, 2];
 
-/// A text of the application, which is not part of the document.
+/// An application-defined string that is not part of the document.
 pub(super) const STATELESS: &[u8] = &[5];
 
-/// The document is closed. The service gives a reason, a text.
+/// The document is closed. The service appends a reason string.
 pub(super) const CLOSED: &[u8] = &[7];
 
-/// One more edit of the client is saved. Nothing follows.
+/// One more client edit is saved. No payload.
 pub(super) const SAVED: &[u8] = &[8, 1];
 
 /// Splits a frame into key and message.
-pub(super) fn split(frame: &Bytes) -> Result<(&str, Bytes), BadEncoding> {
-    let mut reader = Reader::new(frame);
+pub(super) fn split(frame: &Bytes) -> Result<(&str, Bytes), Lib0Error> {
+    let mut reader = Lib0Reader::new(frame);
     let key = reader.text()?;
     Ok((key, frame.slice(reader.position()..)))
 }
 
 /// Returns the token if the message has one.
 pub(super) fn token(message: &[u8]) -> Option<&str> {
-    Reader::new(message.strip_prefix(TOKEN)?).text().ok()
+    Lib0Reader::new(message.strip_prefix(TOKEN)?).text().ok()
 }
 
-/// Returns the text if the message is a stateless one.
+/// Returns the payload if the message is stateless.
 pub(super) fn stateless(message: &[u8]) -> Option<&str> {
-    Reader::new(message.strip_prefix(STATELESS)?).text().ok()
+    Lib0Reader::new(message.strip_prefix(STATELESS)?).text().ok()
 }
 
-/// Makes a frame.
+/// Encodes a frame.
 pub(super) fn frame(key: &str, message: &[u8]) -> Bytes {
     let mut out = Vec::with_capacity(key.len() + 2 + message.len());
     write_byte_string(&mut out, key.as_bytes());
@@ -48,7 +48,7 @@ pub(super) fn frame(key: &str, message: &[u8]) -> Bytes {
     out.into()
 }
 
-/// Makes a message with a text.
+/// Encodes a message with a string payload.
 pub(super) fn with_text(kind: &[u8], text: &str) -> Vec<u8> {
     let mut out = kind.to_vec();
     write_byte_string(&mut out, text.as_bytes());
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_are_those_of_the_provider() {
+    fn wire_format_matches_provider() {
         // From `AuthenticationMessage` and `UpdateMessage` of @hocuspocus/provider 4.8.0.
         let sent = Bytes::from_static(b"\x05notes\x02\x00\x02T1\x054.8.0");
         let (key, message) = split(&sent).unwrap();

@@ -1,10 +1,10 @@
-//! Clients with HocuspocusProvider (`@hocuspocus/provider`), as in Tiptap. One WebSocket carries several
-//! documents. Each has its own token, which comes in a message.
+//! HocuspocusProvider (`@hocuspocus/provider`) clients, such as Tiptap. One WebSocket carries several
+//! documents, each with its own token, sent in a message.
 //!
 //! # Layout
 //!
-//! - This file: the WebSocket. It hands each message to the task of its document.
-//! - `document`: the task of one document. `message`: the frames.
+//! - This file: the WebSocket, which routes each message to its document's task.
+//! - `document`: the per-document task. `message`: the frames.
 
 mod document;
 mod message;
@@ -26,35 +26,35 @@ use shared::protocol::lib0::NUMBER_MAX;
 use tokio::sync::{mpsc, oneshot};
 
 use self::document::{Document, FromClient, ToSocket};
-use super::connection::{Connection, Output, TICK_EVERY};
-use super::incoming::Incoming;
-use super::rate::Rate;
-use super::socket::{broken, hang_up};
+use super::connection::{ConnectionState, Output, TICK_EVERY};
+use super::incoming::InboundLimiter;
+use super::rate::RateLimiter;
+use super::socket::{read_error_reason, close_gracefully};
 use crate::auth::Permissions;
 use crate::runtime::metrics::Metrics;
 use crate::runtime::outbox::CloseReason;
 use crate::service::Service;
 
-/// Longest key, bytes: the id of a document, and a session. Every frame to the client repeats it.
+/// Maximum key size in bytes: a document id plus a session. Every frame to the client repeats it.
 const KEY_BYTES_MAX: usize = DOCUMENT_ID_BYTES_MAX + 64;
 
-/// One client, as far as it is read.
+/// The read side of a client.
 struct Client {
     service: Arc<Service>,
-    incoming: Arc<Incoming>,
+    incoming: Arc<InboundLimiter>,
     to_socket: mpsc::Sender<ToSocket>,
-    /// The tasks of its documents, by the keys of their frames. One that has ended stays here until the
-    /// client closes the document too, or its place is needed.
+    /// Document tasks by frame key. A finished task stays until the client also closes the document, or its
+    /// slot is needed.
     documents: BTreeMap<String, mpsc::Sender<FromClient>>,
-    /// True if the client may have a provider whose key is not in `documents`, because there was no room.
+    /// True if the client may have a provider whose key was dropped from `documents` for lack of space.
     has_forgotten: bool,
 }
 
 /// Serves one client until it leaves or is closed.
-pub async fn serve(socket: WebSocket, incoming: Arc<Incoming>, service: Arc<Service>) {
+pub async fn serve(socket: WebSocket, incoming: Arc<InboundLimiter>, service: Arc<Service>) {
     let came_at = Instant::now();
     let (mut sink, mut stream) = socket.split();
-    // Only one frame waits here. More wait in the outboxes of the documents, which have a bound.
+    // Only one frame is queued here. The rest stay in the documents' bounded outboxes.
     let (to_socket, frames) = mpsc::channel(1);
     let metrics = Arc::clone(&service.metrics);
     let mut client =
@@ -64,19 +64,19 @@ pub async fn serve(socket: WebSocket, incoming: Arc<Incoming>, service: Arc<Serv
         reason = write(&metrics, frames, &mut sink) => reason,
         reason = client.read(&mut stream) => reason,
     };
-    const CLOSED: &str = "a client with HocuspocusProvider was closed";
+    const CLOSED: &str = "disconnected a Hocuspocus client";
     match &reason {
-        Some(reason) if client.incoming.is_stranger() => client.service.stranger_log.write(CLOSED, reason),
+        Some(reason) if client.incoming.is_unauthenticated() => client.service.stranger_log.write(CLOSED, reason),
         Some(reason) => tracing::info!(code = reason.code(), %reason, "{CLOSED}"),
         None => {}
     }
     drop(client);
     if let Some(reason) = reason {
-        hang_up(sink, stream, came_at, &reason).await;
+        close_gracefully(sink, stream, came_at, &reason).await;
     }
 }
 
-/// Writes until the client must be closed, for the returned reason, or is gone.
+/// Writes until the client disconnects, or must be closed for the returned reason.
 async fn write(
     metrics: &Metrics,
     mut frames: mpsc::Receiver<ToSocket>,
@@ -96,16 +96,16 @@ async fn write(
 }
 
 impl Client {
-    /// Reads until the client must be closed, for the returned reason, or leaves.
+    /// Reads until the client disconnects, or must be closed for the returned reason.
     async fn read(&mut self, stream: &mut SplitStream<WebSocket>) -> Option<CloseReason> {
         let now = Instant::now();
-        // It knows the time limits of a WebSocket.
-        let mut connection = Connection::new(Permissions { write: false }, None, now);
-        let mut rate = Rate::new(now);
+        // Tracks the WebSocket timeouts.
+        let mut connection = ConnectionState::new(Permissions { write: false }, None, now);
+        let mut rate = RateLimiter::new(now);
         let mut ticks = self.service.beat.interval(TICK_EVERY);
-        // Holds the last long frame until the next read has begun, as for a client of y-websocket.
+        // Holds the last large frame until the next read starts, as for y-websocket clients.
         let mut _long_frame = Bytes::new();
-        self.incoming.handled();
+        self.incoming.mark_handled();
         loop {
             let frame = tokio::select! {
                 biased;
@@ -121,56 +121,56 @@ impl Client {
             match frame {
                 Ok(Message::Binary(frame)) => {
                     self.service.metrics.received_bytes_total.inc_by(frame.len() as u64);
-                    if let Err(reason) = self.take(&frame).await {
+                    if let Err(reason) = self.dispatch(&frame).await {
                         return Some(reason);
                     }
                     _long_frame = if frame.len() > PIECE_BYTES { frame } else { Bytes::new() };
                 }
                 Ok(Message::Text(_)) => return Some(CloseReason::NotBinary),
                 Ok(Message::Ping(carried) | Message::Pong(carried)) => {
-                    self.incoming.handled_control(carried.len());
+                    self.incoming.mark_control_handled(carried.len());
                     continue;
                 }
                 Ok(Message::Close(_)) => return None,
-                Err(error) => return broken(error, LONG_MESSAGE_BYTES_MAX),
+                Err(error) => return read_error_reason(error, LONG_MESSAGE_BYTES_MAX),
             }
-            self.incoming.handled();
+            self.incoming.mark_handled();
             if let Some(time) = rate.take(Instant::now()) {
                 sleep(time).await;
             }
         }
     }
 
-    /// Checks the time limits.
-    async fn tick(&self, connection: &mut Connection) -> Result<(), CloseReason> {
+    /// Checks timeouts.
+    async fn tick(&self, connection: &mut ConnectionState) -> Result<(), CloseReason> {
         let now = Instant::now();
         let is_used = self.documents.values().any(|document| !document.is_closed());
-        // Without a document, the client has the time of a silent one.
-        if self.incoming.has_sign_of_life() && is_used {
-            connection.sign_of_life(now);
+        // A client without a document counts as idle.
+        if self.incoming.has_activity() && is_used {
+            connection.record_activity(now);
         }
         let mut outputs = Vec::new();
         connection.tick(now, &mut |output| outputs.push(output));
         for output in outputs {
             let frame = match output {
-                // This is for no document, but it shows the provider that the service is there.
+                // Not addressed to any document, but shows the provider that the service is alive.
                 Output::Send(message) => Message::Binary(message::frame("", &message)),
                 Output::Ping => Message::Ping(Bytes::new()),
                 Output::Close(reason) if is_used => return Err(reason),
                 _ => return Err(CloseReason::BadAddress("no document is open on this connection".into())),
             };
-            // Without a writer, the client is gone.
+            // If the writer is gone, so is the client.
             let _ = self.to_socket.send(ToSocket::Frame(frame)).await;
         }
         Ok(())
     }
 
-    /// Hands a message to the task of its document, and waits until it is handled.
-    async fn take(&mut self, frame: &Bytes) -> Result<(), CloseReason> {
+    /// Routes a message to its document's task and waits until it is handled.
+    async fn dispatch(&mut self, frame: &Bytes) -> Result<(), CloseReason> {
         let (key, message) =
             message::split(frame).map_err(|bad| CloseReason::Refused(format!("malformed message: {bad}")))?;
         if key.len() > KEY_BYTES_MAX {
-            return Err(CloseReason::Refused("the name of a document is too long".into()));
+            return Err(CloseReason::Refused("the document name is too long".into()));
         }
         if message.starts_with(message::CLOSED) {
             self.documents.remove(key);
@@ -186,7 +186,7 @@ impl Client {
     }
 
     async fn open(&mut self, key: &str, token: String) -> Result<(), CloseReason> {
-        let (is_stranger, is_new) = (self.incoming.is_stranger(), !self.documents.contains_key(key));
+        let (is_stranger, is_new) = (self.incoming.is_unauthenticated(), !self.documents.contains_key(key));
         if is_new && is_stranger && self.documents.len() >= STRANGER_DOCUMENTS_MAX {
             return Err(CloseReason::Full("documents on one connection"));
         }
@@ -194,15 +194,17 @@ impl Client {
             self.has_forgotten = true;
             self.documents.retain(|_, document| !document.is_closed());
             if self.documents.len() >= SOCKET_DOCUMENTS_MAX {
-                let words = format!("one connection has at most {SOCKET_DOCUMENTS_MAX} documents: close one");
-                document::refuse(&self.to_socket, key, &words).await;
+                let words = format!(
+                    "a connection can have at most {SOCKET_DOCUMENTS_MAX} documents open: close one first"
+                );
+                document::reject(&self.to_socket, key, &words).await;
                 return Ok(());
             }
         }
         let (to_document, from_client) = mpsc::channel(1);
         self.documents.insert(key.to_owned(), to_document);
-        // A provider sends no step 1 if it only shows another token, after the first was refused or has
-        // ended. In doubt it gets the content without asking.
+        // A provider sends no step 1 when it only replaces a rejected or expired token. When in doubt, send
+        // the content unrequested.
         let is_syncing = is_new && !self.has_forgotten;
         let (checking, checked) = oneshot::channel();
         let document = Document {
@@ -217,12 +219,12 @@ impl Client {
             uncounted: Arc::default(),
             checking: Some(checking),
             sender: rng::random_u64() & NUMBER_MAX,
-            stateless_rate: Rate::of(STATELESS_PER_SECOND_MAX, STATELESS_BURST_MAX, Instant::now()),
+            stateless_rate: RateLimiter::with_limits(STATELESS_PER_SECOND_MAX, STATELESS_BURST_MAX, Instant::now()),
             has_expired: false,
         };
         task::spawn(document.serve(token));
         if is_stranger {
-            // What follows the token may be more than a stranger may send.
+            // The data after the token may exceed the unauthenticated limit.
             let _ = checked.await;
         }
         Ok(())

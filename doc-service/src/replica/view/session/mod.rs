@@ -1,20 +1,20 @@
-//! The state of one sheet document that browsers show. Requests of browsers and updates of the room go in;
-//! edits and view updates come out. It has no socket, no task and no clock.
+//! The state of a spreadsheet open in browsers. Browser requests and room updates go in; edits and view
+//! updates come out. It has no socket, task or clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use rustidocs_calc::{EvaluatorClient, Values};
-use rustidocs_document::people::Author;
-use rustidocs_document::people::Role;
-use rustidocs_document::people::person::Person;
-use rustidocs_document::{Applied, BadUpdate};
+use rustidocs_document::users::Author;
+use rustidocs_document::users::AccessRole;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::{ApplyOutcome, BadUpdate};
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{Bounds, Refusal, User};
+use rustidocs_editor::{CommandLimits, CommandRejection, EditorUser};
 use rustidocs_runtime::time::{Duration, Instant};
 use rustidocs_sheet::{
-    AuthorId, Cell, CellKey, Change, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
+    AuthorId, Cell, CellKey, WorkbookChange, EditError, InputContext, Position, SheetDocument, SheetId, Workbook,
 };
 use shared::limits::{SHEET_VIEW_CELLS_MAX, SHEET_VIEWERS_MAX};
 use shared::protocol::StateVector;
@@ -23,11 +23,11 @@ use tokio::sync::Notify;
 use super::charts;
 use super::client::SheetClient;
 use super::layouts::Layouts;
-use super::request::{Numbered, Request, RequestError};
-use super::summary::Summaries;
+use super::request::{NumberedRequest, BrowserRequest, RequestError};
+use super::summary::Summarizer;
 use super::view_outbox::ViewOutbox;
 use crate::auth::Permissions;
-use crate::replica::presence::People;
+use crate::replica::presence::Collaborators;
 use crate::runtime::outbox::CloseReason;
 use crate::store::export::WorkbookState;
 
@@ -35,20 +35,20 @@ mod commands;
 mod queries;
 mod view_updates;
 
-/// Id of a browser in its sheet. It is never reused.
+/// A browser's id within its spreadsheet. Never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SheetClientId(u64);
 
-/// A message to a browser that takes this long to make holds up the others.
+/// A view update that takes this long to build delays other browsers.
 const FRAME_COSTLY: Duration = Duration::from_millis(1);
 
-/// Length of the pause after it, in times of the message.
+/// Cooldown after such an update, as a multiple of its build time.
 const FRAME_PAUSE_FACTOR: u32 = 4;
 
 /// Maximum age of `NOW()` and `TODAY()` in API reads.
 const CLOCK_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// One sheet document and its browsers.
+/// A spreadsheet and its browsers.
 pub struct SheetSession {
     document: SheetDocument,
     /// Started when values are first needed.
@@ -57,29 +57,29 @@ pub struct SheetSession {
     /// The evaluator's generation, and when it was first seen.
     calculated: Option<(u64, Instant)>,
     values: Arc<Values>,
-    /// Number of rows and columns with content, for each sheet for which it is known.
+    /// Number of used rows and columns per sheet, where known.
     used: BTreeMap<SheetId, Position>,
     clients: BTreeMap<SheetClientId, SheetClient>,
     joined: u64,
-    /// The people in the document.
-    pub(crate) people: People,
-    /// Edits that were not handed over yet.
+    /// The document's collaborators.
+    pub(crate) people: Collaborators,
+    /// Edits not forwarded yet.
     edits: Vec<(Bytes, Author)>,
-    /// Number of all edits.
+    /// Total number of edits.
     made: u64,
     /// Number of saved edits.
     saved: u64,
-    /// Length of the document and of every edit since, bytes.
+    /// Size of the document plus all later edits, in bytes.
     bytes: usize,
     layouts: Layouts,
-    summaries: Summaries,
-    drawn: charts::Drawn,
+    summaries: Summarizer,
+    drawn: charts::ChartCache,
     online: bool,
     broken: bool,
 }
 
 impl SheetSession {
-    /// Makes the state of a document whose encoded form had `bytes` bytes. `on_values` is notified when
+    /// Creates the session for a document whose encoded size was `bytes`. `on_values` is notified when
     /// formulas have new values.
     pub fn new(document: SheetDocument, bytes: usize, on_values: Arc<Notify>) -> SheetSession {
         SheetSession {
@@ -91,14 +91,14 @@ impl SheetSession {
             used: BTreeMap::new(),
             clients: BTreeMap::new(),
             joined: 0,
-            people: People::default(),
+            people: Collaborators::default(),
             edits: Vec::new(),
             made: 0,
             saved: 0,
             bytes,
             layouts: Layouts::default(),
-            summaries: Summaries::default(),
-            drawn: charts::Drawn::default(),
+            summaries: Summarizer::default(),
+            drawn: charts::ChartCache::default(),
             online: true,
             broken: false,
         }
@@ -123,7 +123,7 @@ impl SheetSession {
         let on_values = self.on_values.clone();
         match EvaluatorClient::spawn(move || on_values.notify_one()) {
             Ok(evaluator) => self.evaluator.insert(evaluator).load(self.document.workbook()),
-            Err(error) => tracing::error!(%error, "failed to start a thread for formulas"),
+            Err(error) => tracing::error!(%error, "failed to spawn the formula thread"),
         }
     }
 
@@ -131,7 +131,7 @@ impl SheetSession {
     ///
     /// # Errors
     ///
-    /// The document is full of people, or has no sheet.
+    /// The document has too many users, or no sheet.
     pub fn join(
         &mut self,
         view_outbox: ViewOutbox,
@@ -139,20 +139,20 @@ impl SheetSession {
         author: Author,
     ) -> Result<SheetClientId, CloseReason> {
         if self.clients.len() >= SHEET_VIEWERS_MAX {
-            return Err(CloseReason::Full("people in this sheet"));
+            return Err(CloseReason::Full("users in this spreadsheet"));
         }
         self.start_evaluator();
-        let Some(first) = self.document.workbook().first_shown() else {
-            return Err(CloseReason::Damaged("the document has no sheet".into()));
+        let Some(first) = self.document.workbook().first_visible() else {
+            return Err(CloseReason::Damaged("the document has no sheets".into()));
         };
         self.joined += 1;
         let id = SheetClientId(self.joined);
-        let person = Person::new("", None);
-        let user = User {
+        let person = Collaborator::new("", None);
+        let user = EditorUser {
             id: AuthorId(id.0),
             role: role(permissions),
-            bounds: Bounds::Shared,
-            ..User::writer(&person.name)
+            bounds: CommandLimits::Shared,
+            ..EditorUser::writer(&person.name)
         };
         let awareness_id = self.people.join(person);
         self.clients
@@ -160,8 +160,8 @@ impl SheetSession {
         Ok(id)
     }
 
-    /// Changes the permissions of a browser.
-    pub fn allow(&mut self, id: SheetClientId, permissions: Permissions) {
+    /// Changes a browser's permissions.
+    pub fn set_permissions(&mut self, id: SheetClientId, permissions: Permissions) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.user.role = role(permissions);
             if !permissions.write {
@@ -175,7 +175,7 @@ impl SheetSession {
         if let Some(client) = self.clients.remove(&id) {
             self.people.leave(client.awareness_id);
             if !self.broken {
-                self.document.forget_author(client.user.id);
+                self.document.remove_author(client.user.id);
             }
         }
     }
@@ -185,7 +185,7 @@ impl SheetSession {
         self.clients.is_empty()
     }
 
-    /// Returns true if the document cannot be used any more, and must be loaded again.
+    /// Returns true if the document is unusable and must be reloaded.
     pub fn is_broken(&self) -> bool {
         self.broken || self.document.document().is_broken() || self.document.document().is_impersonated()
     }
@@ -195,7 +195,7 @@ impl SheetSession {
         self.saved == self.made
     }
 
-    /// Closes the connections of all browsers.
+    /// Disconnects all browsers.
     pub fn close_all(&self, reason: &CloseReason) {
         self.clients.values().for_each(|client| client.view_outbox.close(reason.clone()));
     }
@@ -205,8 +205,8 @@ impl SheetSession {
         std::mem::take(&mut self.edits)
     }
 
-    /// Number of all edits so far.
-    pub fn made(&self) -> u64 {
+    /// Total number of edits so far.
+    pub fn edit_count(&self) -> u64 {
         self.made
     }
 
@@ -221,7 +221,7 @@ impl SheetSession {
         self.clients.values_mut().for_each(|client| client.saved_through(edits));
     }
 
-    /// Records that some time has passed, so that large selections are summed up again.
+    /// Advances time, so large selections can be summarized again.
     pub fn tick(&mut self, now: Instant) {
         self.summaries.tick();
         self.calculated_at(now);
@@ -244,7 +244,7 @@ impl SheetSession {
         self.calculated.get_or_insert((generation, now)).1
     }
 
-    /// Records if the room can be reached.
+    /// Records whether the room is reachable.
     pub fn set_online(&mut self, online: bool) {
         self.online = online;
     }
@@ -255,134 +255,134 @@ impl SheetSession {
     }
 
     /// Applies updates from the room. Returns whether the workbook changed, and the result of each.
-    pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<Applied, BadUpdate>>) {
+    pub fn receive(&mut self, updates: &[&[u8]]) -> (bool, Vec<Result<ApplyOutcome, BadUpdate>>) {
         let (changes, results) = self.document.apply(updates);
         self.bytes += updates.iter().map(|update| update.len()).sum::<usize>();
-        self.changed(&changes);
+        self.on_changes(&changes);
         (!changes.is_empty(), results)
     }
 
-    /// Takes the new values of formulas.
-    pub fn computed(&mut self) {
+    /// Picks up new formula values.
+    pub fn on_computed(&mut self) {
         let Some(evaluator) = &self.evaluator else { return };
         let before = std::mem::replace(&mut self.values, evaluator.values());
         if Arc::ptr_eq(&before, &self.values) {
             return;
         }
-        self.touch_charts();
+        self.invalidate_charts();
         let shown: BTreeSet<SheetId> = self.clients.values().map(|client| client.sheet.clone()).collect();
         self.used.retain(|sheet, _| shown.contains(sheet));
         for sheet in shown {
             let changed = self.values.changed_since(&before, &sheet);
-            self.touch(&sheet, &changed);
+            self.invalidate_cells(&sheet, &changed);
             if self
                 .document
                 .workbook()
                 .sheet(&sheet)
-                .is_some_and(|sheet| self.values.restyles(&before, sheet))
+                .is_some_and(|sheet| self.values.needs_restyle(&before, sheet))
             {
                 self.clients_of(&sheet).for_each(|client| client.stale.view = true);
             }
         }
     }
 
-    /// Returns the number of the latest change that formulas must follow.
+    /// Returns the number of the latest change that formulas must reflect.
     pub fn generation(&self) -> u64 {
         self.evaluator.as_ref().map_or(0, EvaluatorClient::generation)
     }
 
-    /// Returns true if the values of formulas include the change with this number.
+    /// Returns true if formula values reflect the change with this number.
     pub fn has_computed(&self, generation: u64) -> bool {
         self.evaluator.as_ref().is_none_or(|evaluator| evaluator.has_computed(generation))
     }
 
-    /// Carries out a request of a browser, with the latest values of formulas.
-    pub fn ask(&mut self, from: SheetClientId, asked: Numbered) {
-        let Numbered { n, layout_id, seen, request } = asked;
+    /// Executes a browser request with the latest formula values.
+    pub fn handle_request(&mut self, from: SheetClientId, asked: NumberedRequest) {
+        let NumberedRequest { n, layout_id, seen, request } = asked;
         if let Some(client) = self.clients.get_mut(&from) {
             client.user.seen = seen;
         }
         if request.needs_values() {
-            self.computed();
+            self.on_computed();
         }
-        let outcome = self.answer(from, n, layout_id, request);
-        self.conclude(from, n, outcome);
+        let outcome = self.dispatch(from, n, layout_id, request);
+        self.report_result(from, n, outcome);
     }
 
-    /// Tells a person the outcome of the request with this number. Only actions have another one than 0.
-    pub fn conclude(&mut self, from: SheetClientId, n: u64, outcome: Result<(), RequestError>) {
+    /// Reports the result of the request with this number. Only actions have a nonzero number.
+    pub fn report_result(&mut self, from: SheetClientId, n: u64, outcome: Result<(), RequestError>) {
         let made = self.made;
         let Some(client) = self.clients.get_mut(&from) else { return };
         if n > 0 {
-            client.acted(n, made);
+            client.record_action(n, made);
             client.saved_through(self.saved);
         }
         if let Err(why) = outcome {
-            self.broken |= matches!(why, RequestError::Refused(Refusal::Edit(EditError::Broken(_))));
-            client.refuse(n, &why);
+            self.broken |= matches!(why, RequestError::Refused(CommandRejection::Edit(EditError::Broken(_))));
+            client.reject(n, &why);
         }
     }
 
-    fn answer(
+    fn dispatch(
         &mut self,
         from: SheetClientId,
         n: u64,
         layout_id: Option<u64>,
-        request: Request,
+        request: BrowserRequest,
     ) -> Result<(), RequestError> {
         match request {
-            Request::View(request) => Ok(self.query(from, layout_id, request)?),
-            Request::Command(mut command) => {
+            BrowserRequest::View(request) => Ok(self.query(from, layout_id, request)?),
+            BrowserRequest::Command(mut command) => {
                 if let Some(seen) = layout_id {
-                    self.layouts.follow(&mut command, seen, self.document.workbook())?;
+                    self.layouts.rebase(&mut command, seen, self.document.workbook())?;
                 }
                 self.command(from, n, command)
             }
         }
     }
 
-    /// Marks what the browsers must draw again, and starts to compute the formulas that depend on it.
-    fn changed(&mut self, changes: &[Change]) {
+    /// Invalidates what browsers must redraw, and starts recalculating dependent formulas.
+    fn on_changes(&mut self, changes: &[WorkbookChange]) {
         if changes.is_empty() {
             return;
         }
         if let Some(evaluator) = &mut self.evaluator {
-            evaluator.follow(self.document.workbook(), changes);
+            evaluator.apply_changes(self.document.workbook(), changes);
         }
-        if changes.iter().any(Change::moves_cells) {
-            self.layouts.changed();
+        if changes.iter().any(WorkbookChange::moves_cells) {
+            self.layouts.invalidate();
         }
-        self.touch_charts();
+        self.invalidate_charts();
         for change in changes {
             match change {
-                Change::Sheets | Change::Names => {
+                WorkbookChange::Sheets | WorkbookChange::Names => {
                     self.used.clear();
                     for client in self.clients.values_mut() {
-                        client.stale.all();
+                        client.stale.invalidate_all();
                         client.stale.tabs = true;
                     }
                 }
-                Change::Notes => self.clients.values_mut().for_each(|client| {
+                WorkbookChange::Notes => self.clients.values_mut().for_each(|client| {
                     (client.stale.cell_notes, client.stale.content) = (true, true);
                 }),
-                Change::Conflicts => {
+                WorkbookChange::Conflicts => {
                     self.clients.values_mut().for_each(|client| client.stale.conflicts = true)
                 }
-                Change::Dimension(sheet) => {
+                WorkbookChange::Dimension(sheet) => {
                     self.used.remove(sheet);
-                    self.clients_of(sheet).for_each(|client| client.stale.all());
-                    // Names, and formulas in other sheets, may have other addresses now.
+                    self.clients_of(sheet).for_each(|client| client.stale.invalidate_all());
+                    // References in names and in other sheets' formulas may have changed.
                     let has_names = self.document.workbook().stored_names().next().is_some();
                     for SheetClient { stale, .. } in self.clients.values_mut() {
                         (stale.view, stale.content) = (true, true);
                         stale.tabs |= has_names;
                     }
                 }
-                Change::Cells(sheet, keys) | Change::Styles(sheet, Some(keys)) => self.touch(sheet, keys),
-                Change::Styles(sheet, None) | Change::Merges(sheet) => {
-                    self.clients_of(sheet).for_each(|client| client.stale.looks());
+                WorkbookChange::Cells(sheet, keys) | WorkbookChange::Styles(sheet, Some(keys)) => self.invalidate_cells(sheet, keys),
+                WorkbookChange::Styles(sheet, None) | WorkbookChange::Merges(sheet) => {
+                    self.clients_of(sheet).for_each(|client| client.stale.invalidate_styles());
                 }
-                Change::Charts(id) => self.clients_of(id).for_each(|client| client.stale.charts = true),
+                WorkbookChange::Charts(id) => self.clients_of(id).for_each(|client| client.stale.charts = true),
             }
         }
     }
@@ -391,20 +391,20 @@ impl SheetSession {
         self.clients.values_mut().filter(move |client| client.sheet == *sheet)
     }
 
-    /// Marks those charts as outdated whose cells may be in any sheet.
-    fn touch_charts(&mut self) {
+    /// Invalidates charts whose data may be in any sheet.
+    fn invalidate_charts(&mut self) {
         for client in self.clients.values_mut() {
             client.stale.charts |=
-                self.document.workbook().sheet(&client.sheet).is_some_and(charts::draw_apart);
+                self.document.workbook().sheet(&client.sheet).is_some_and(charts::may_depend_on_any_cell);
         }
     }
 
-    /// Marks cells as outdated.
-    fn touch(&mut self, id: &SheetId, keys: &[CellKey]) {
+    /// Invalidates cells.
+    fn invalidate_cells(&mut self, id: &SheetId, keys: &[CellKey]) {
         let Some(sheet) = self.document.workbook().sheet(id) else { return };
         let places = keys.iter().filter_map(|key| sheet.position(*key));
         let places: Vec<Position> = places.map(|(row, col)| Position { row, col }).collect();
-        let are_drawn = charts::draw_any(sheet, &places);
+        let are_drawn = charts::depends_on_cells(sheet, &places);
         let mut grown = false;
         if let Some(used) = self.used.get_mut(id) {
             let before = *used;
@@ -432,40 +432,39 @@ impl SheetSession {
             if places.len() > SHEET_VIEW_CELLS_MAX {
                 client.stale.view = true;
             } else {
-                places.iter().for_each(|at| client.touch(*at));
+                places.iter().for_each(|at| client.invalidate_cell(*at));
             }
         }
     }
 
-    /// Tells the browsers who is here, if that has changed and if it is time.
-    pub fn list_people(&mut self, now_ms: u64) {
-        if self.people.list(now_ms) {
+    /// Sends browsers the collaborator list, if it has changed and is due.
+    pub fn refresh_collaborators(&mut self, now_ms: u64) {
+        if self.people.refresh_list(now_ms) {
             self.clients.values_mut().for_each(|client| client.stale.people = true);
         }
     }
 
-    /// Returns the browsers that may get their next message: they have read the last one, and the pause after
-    /// it is over.
-    pub fn free(&self, now: Instant) -> Vec<SheetClientId> {
+    /// Returns the browsers ready for an update: they have read the last one, and their cooldown is over.
+    pub fn ready_clients(&self, now: Instant) -> Vec<SheetClientId> {
         let is_free = |client: &SheetClient| {
             client.rests_until.is_none_or(|end| end <= now) && client.view_outbox.is_free()
         };
         self.clients.iter().filter(|(_, client)| is_free(client)).map(|(id, _)| *id).collect()
     }
 
-    /// Makes the next message for a browser, if anything has changed.
-    pub fn show(&mut self, id: SheetClientId) {
+    /// Builds a browser's next update, if anything has changed.
+    pub fn send_update(&mut self, id: SheetClientId) {
         if let Some(view_update) = self.view_update(id)
             && let Ok(json) = serde_json::to_string(&view_update)
             && let Some(client) = self.clients.get(&id)
         {
-            client.view_outbox.show(json);
+            client.view_outbox.put(json);
         }
     }
 
-    /// Records the time that a message for a browser took. After a costly one there is a pause, in which its
-    /// changes gather. So nobody gets much of the sheet's time by looking somewhere else again and again.
-    pub fn shown(&mut self, id: SheetClientId, took: Duration, now: Instant) {
+    /// Records how long a browser's update took. An expensive one triggers a cooldown, during which changes
+    /// accumulate, so no one can monopolize the spreadsheet by scrolling constantly.
+    pub fn record_update_time(&mut self, id: SheetClientId, took: Duration, now: Instant) {
         if let Some(client) = self.clients.get_mut(&id) {
             client.rests_until = (took >= FRAME_COSTLY).then(|| now + took * FRAME_PAUSE_FACTOR);
         }
@@ -483,8 +482,8 @@ fn reads_clock(workbook: &Workbook) -> bool {
         || workbook.stored_names().any(|(_, formula)| is_timed(formula))
 }
 
-fn role(permissions: Permissions) -> Role {
-    if permissions.write { Role::Write } else { Role::Read }
+fn role(permissions: Permissions) -> AccessRole {
+    if permissions.write { AccessRole::Write } else { AccessRole::Read }
 }
 
 #[cfg(test)]
@@ -493,11 +492,11 @@ mod tests {
     use serde_json::Value;
 
     use super::super::request::ViewRequest;
-    use super::super::view_outbox::Next;
+    use super::super::view_outbox::ViewWriterAction;
     use super::*;
 
     #[test]
-    fn only_workbooks_that_read_the_clock_are_recalculated_as_they_age() {
+    fn only_time_dependent_workbooks_are_periodically_recalculated() {
         for (formula, is_timed) in [("=today()+1", true), ("=1+1", false)] {
             let mut document = SheetDocument::new(7).unwrap();
             document.type_into("s0", Position::default(), formula).unwrap();
@@ -510,29 +509,29 @@ mod tests {
     }
 
     #[test]
-    fn who_looks_elsewhere_all_the_time_gets_the_latest_view_after_a_pause() {
+    fn constantly_scrolling_client_gets_latest_view_after_cooldown() {
         let mut session = SheetSession::new(SheetDocument::new(7).unwrap(), 0, Arc::default());
         let view_outbox = ViewOutbox::new(Arc::default());
         let id = session.join(view_outbox.clone(), Permissions { write: true }, Author::default()).unwrap();
         let (now, took) = (Instant::now(), Duration::from_millis(20));
         let next = || match view_outbox.next().now_or_never() {
-            Some(Next::Update(view_update)) => serde_json::from_str::<Value>(&view_update).unwrap(),
+            Some(ViewWriterAction::Update(view_update)) => serde_json::from_str::<Value>(&view_update).unwrap(),
             other => panic!("{other:?}"),
         };
-        assert_eq!(session.free(now), [id]);
-        session.show(id);
-        assert_eq!(session.free(now), [], "it has not read the first message");
-        session.shown(id, took, now);
+        assert_eq!(session.ready_clients(now), [id]);
+        session.send_update(id);
+        assert_eq!(session.ready_clients(now), [], "it has not read the first message");
+        session.record_update_time(id, took, now);
         next();
         for row in 1..=9 {
             let look = ViewRequest::Viewport { sheet: "s0".into(), rows: [row, row + 50], cols: [0, 9] };
-            session.ask(id, Numbered { n: 0, layout_id: None, seen: None, request: Request::View(look) });
-            assert_eq!(session.free(now + took * 3), [], "a pause of four times the message");
+            session.handle_request(id, NumberedRequest { n: 0, layout_id: None, seen: None, request: BrowserRequest::View(look) });
+            assert_eq!(session.ready_clients(now + took * 3), [], "a pause of four times the message");
         }
-        assert_eq!(session.free(now + took * 4), [id]);
-        session.show(id);
+        assert_eq!(session.ready_clients(now + took * 4), [id]);
+        session.send_update(id);
         assert_eq!(next()["view"]["row"], 9);
-        session.shown(id, Duration::from_micros(100), now);
-        assert_eq!(session.free(now), [id], "no pause after a cheap message");
+        session.record_update_time(id, Duration::from_micros(100), now);
+        assert_eq!(session.ready_clients(now), [id], "no pause after a cheap message");
     }
 }

@@ -1,24 +1,24 @@
-//! Answers the messages of browsers that change nothing in the document.
+//! Handles browser messages that do not modify the document.
 
 use rustidocs_calc::Values;
 use rustidocs_calc::view::region::Region;
-use rustidocs_document::people::person::Person;
-use rustidocs_editor::reference::Scope;
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_editor::reference::SheetScope;
 use rustidocs_editor::user::SelectedCells;
-use rustidocs_editor::{Draft, Refusal};
+use rustidocs_editor::{Draft, CommandRejection};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{Axis, EditError, Locale, Position, Sheet, Workbook};
 use shared::limits::{FITTED_CELLS_MAX, FITTED_COLS_MAX};
 
-use super::super::client::View;
+use super::super::client::BrowserViewport;
 use super::super::request::{TableQuery, ViewRequest};
 use super::super::search::Search;
-use super::super::tables::{Columns, FilterChoices, TableNews};
-use super::super::view_update::{FollowedDraft, ShownCell};
+use super::super::tables::{Columns, FilterChoices, TableUpdate};
+use super::super::view_update::{RebasedDraft, ShownCell};
 use super::view_updates::pair;
 use super::{SheetClientId, SheetSession};
 
-/// Longest text that is measured, characters. No column is as wide.
+/// Maximum text length to measure, in characters. No column is that wide.
 const MEASURED_CHARS_MAX: usize = 150;
 
 impl SheetSession {
@@ -27,70 +27,70 @@ impl SheetSession {
         from: SheetClientId,
         layout_id: Option<u64>,
         request: ViewRequest,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), CommandRejection> {
         let Some(client) = self.clients.get_mut(&from) else { return Ok(()) };
         self.document.set_input_context(client.user.context);
-        self.document.set_own_filters(&client.user.own_filters);
+        self.document.set_personal_filters(&client.user.own_filters);
         let workbook = self.document.workbook();
         match request {
             ViewRequest::Person { name, color, locale, year, dark } => {
                 client.stale.charts |= std::mem::replace(&mut client.pictures.is_dark, dark) != dark;
-                let person = Person::new(&name, color.as_deref());
+                let person = Collaborator::new(&name, color.as_deref());
                 client.user.name.clone_from(&person.name);
                 self.people.update(client.awareness_id, |present| present.person = person);
                 client.user.context.year = year;
                 if let Some(locale) = locale {
-                    client.user.context.locale = Locale::named(&locale.replace('-', "_"));
-                    client.stale.all();
+                    client.user.context.locale = Locale::from_name(&locale.replace('-', "_"));
+                    client.stale.invalidate_all();
                     (client.stale.formats, client.stale.conflicts) = (true, true);
                 }
             }
             ViewRequest::Viewport { sheet, rows, cols } => {
-                let sheet = Scope::new(workbook, &sheet)?.sheet;
-                client.view = View::new(rows, cols).ok_or(EditError::TooLarge)?;
-                client.turn_to(sheet.id());
+                let sheet = SheetScope::new(workbook, &sheet)?.sheet;
+                client.view = BrowserViewport::new(rows, cols).ok_or(EditError::TooLarge)?;
+                client.switch_sheet(sheet.id());
                 client.stale.view = true;
                 client.stale.cells.clear();
             }
             ViewRequest::Select { sheet, range } => {
-                let scope = Scope::new(workbook, &sheet)?;
+                let scope = SheetScope::new(workbook, &sheet)?;
                 let selection = scope.selection(&range)?;
-                client.user.selected = Some(SelectedCells::of(scope.sheet, selection).ok_or(Refusal::Gone)?);
+                client.user.selected = Some(SelectedCells::from_selection(scope.sheet, selection).ok_or(CommandRejection::Gone)?);
                 (client.stale.content, client.stale.summary) = (true, selection.active != selection.extent);
                 let cursor = scope.sheet.cursor(&selection);
                 self.people.update(client.awareness_id, |present| present.cursor = cursor);
             }
             ViewRequest::Jump { way, extend } => {
-                let selected = client.user.selected.as_ref().ok_or(Refusal::Gone)?;
-                let sheet = Scope::new(workbook, &selected.sheet)?.sheet;
+                let selected = client.user.selected.as_ref().ok_or(CommandRejection::Gone)?;
+                let sheet = SheetScope::new(workbook, &selected.sheet)?.sheet;
                 let moved =
-                    sheet.jump(selected.positions(sheet).ok_or(Refusal::Gone)?, way.direction(), extend);
+                    sheet.jump(selected.positions(sheet).ok_or(CommandRejection::Gone)?, way.direction(), extend);
                 client.stale.select = Some([pair(moved.active), pair(moved.extent)]);
             }
             ViewRequest::Find { query, back, here } => {
                 client.stale.search = Some(Search { query, back, here })
             }
             ViewRequest::Go { name } => {
-                let (sheet, range) = workbook.place(&name, &client.sheet).ok_or(Refusal::NoCell)?;
-                client.turn_to(&sheet);
+                let (sheet, range) = workbook.resolve_location(&name, &client.sheet).ok_or(CommandRejection::NoCell)?;
+                client.switch_sheet(&sheet);
                 client.stale.select =
                     Some([[range.first_row, range.first_col], [range.last_row, range.last_col]]);
             }
             ViewRequest::Draft { sheet, text: sent, marks } => {
                 let now = self.layouts.current(workbook);
-                // Without its layout the formula stays as it is, and is refused when it is entered.
+                // Without its layout, the formula is left unchanged and rejected on entry.
                 let Some(seen) = self.layouts.get(layout_id.unwrap_or(now)) else { return Ok(()) };
-                // The last mark is the start of a reference that was made by pointing, which is complete.
+                // The last offset starts a reference inserted by pointing, which is complete.
                 if matches!(marks, [_, caret, 0] if Draft::is_in_reference(&sent, caret, seen, &sheet)) {
                     return Ok(());
                 }
                 let followed =
-                    Draft::new(&sent, &marks, seen, &sheet.into()).and_then(|draft| draft.follow(workbook));
+                    Draft::new(&sent, &marks, seen, &sheet.into()).and_then(|draft| draft.rebase(workbook));
                 let (text, marks) = followed.unwrap_or_else(|| (sent.clone(), marks.into()));
                 client.stale.draft =
-                    Some(FollowedDraft { sent, sent_in: layout_id, text, marks, layout_id: now });
+                    Some(RebasedDraft { sent, sent_in: layout_id, text, marks, layout_id: now });
             }
-            ViewRequest::Table(query) => answer(query, workbook, &self.values, &mut client.stale.tables)?,
+            ViewRequest::Table(query) => table_query(query, workbook, &self.values, &mut client.stale.tables)?,
             ViewRequest::Sync { mark } => client.stale.synced = Some(mark),
             ViewRequest::Other => {}
         }
@@ -98,27 +98,27 @@ impl SheetSession {
     }
 }
 
-fn answer(
+fn table_query(
     query: TableQuery,
     workbook: &Workbook,
     values: &Values,
-    news: &mut TableNews,
-) -> Result<(), Refusal> {
+    news: &mut TableUpdate,
+) -> Result<(), CommandRejection> {
     match query {
         TableQuery::Columns { sheet, range } => {
-            let scope = Scope::new(workbook, &sheet)?;
-            let region = values.region(scope.sheet, &scope.selection(&range)?).ok_or(Refusal::NoTable)?;
+            let scope = SheetScope::new(workbook, &sheet)?;
+            let region = values.region(scope.sheet, &scope.selection(&range)?).ok_or(CommandRejection::NoTable)?;
             news.columns = Some(columns(values, scope.sheet, region));
         }
         TableQuery::Choices { sheet, col } => {
-            let scope = Scope::new(workbook, &sheet)?;
+            let scope = SheetScope::new(workbook, &sheet)?;
             let (sheet, col) = (scope.sheet, scope.index(Axis::Col, &col)?);
-            let (filter, own) = sheet.filter().ok_or(Refusal::Gone)?;
+            let (filter, own) = sheet.filter().ok_or(CommandRejection::Gone)?;
             let condition = sheet.cols().at(col).and_then(|col| filter.conditions.get(&col)).cloned();
             news.choices = Some(FilterChoices::new(col, values.choices(sheet, &filter, col), condition, own));
         }
         TableQuery::Longest { sheet, col, last } => {
-            let scope = Scope::new(workbook, &sheet)?;
+            let scope = SheetScope::new(workbook, &sheet)?;
             let cols =
                 scope.index(Axis::Col, &col)?..=scope.index(Axis::Col, last.as_ref().unwrap_or(&col))?;
             let longest = |col| {
@@ -138,7 +138,7 @@ fn answer(
 fn columns(values: &Values, sheet: &Sheet, Region { range, header }: Region) -> Columns {
     let name = |col: usize| {
         let key = sheet.key_at(range.first_row, col);
-        let shown = key.map(|key| values.shown(sheet, key)).filter(|name| !name.is_empty());
+        let shown = key.map(|key| values.display_text(sheet, key)).filter(|name| !name.is_empty());
         shown.unwrap_or_else(|| column_name(col)).chars().take(MEASURED_CHARS_MAX).collect()
     };
     Columns { col: range.first_col, names: (range.first_col..=range.last_col).map(name).collect(), header }

@@ -1,15 +1,15 @@
-//! Makes the next message for a browser.
+//! Builds a browser's next view update.
 
 use rustidocs_sheet::{Position, Sheet, SheetProperties};
 
 use super::super::search::Search;
-use super::super::summary::Later;
+use super::super::summary::SummaryDeferred;
 use super::super::view_update::{
-    CellNote, Content, NumberChoice, Progress, ShownCell, ShownName, ShownPerson, ShownRule, Sizes, Tab,
-    View, ViewUpdate,
+    CellNote, ActiveCellContent, NumberChoice, ActionProgress, ShownCell, ShownName, ShownCollaborator, ShownRule, Sizes, Tab,
+    ViewportData, ViewUpdate,
 };
 use super::{SheetClientId, SheetSession};
-use crate::replica::presence::Present;
+use crate::replica::presence::UserPresence;
 
 impl SheetSession {
     /// The next message for a browser. `None` if nothing has changed.
@@ -17,10 +17,10 @@ impl SheetSession {
         let client = self.clients.get_mut(&id)?;
         let mut view_update = ViewUpdate::default();
         let (undo, redo) = self.document.undo_state(client.user.id);
-        let progress = Progress {
+        let progress = ActionProgress {
             done: client.done,
             saved: client.saved(),
-            write: client.user.may_write(),
+            write: client.user.can_write(),
             undo,
             redo,
             online: self.online,
@@ -30,26 +30,26 @@ impl SheetSession {
             view_update.progress = Some(progress);
         }
         self.document.set_input_context(client.user.context);
-        self.document.set_own_filters(&client.user.own_filters);
+        self.document.set_personal_filters(&client.user.own_filters);
         let workbook = self.document.workbook();
-        view_update.found = Search::answer(client, workbook, &self.values);
-        if !workbook.is_shown(&client.sheet) {
-            // Somebody deleted or hid the shown sheet.
-            client.sheet = workbook.first_shown()?.id().clone();
-            client.stale.all();
+        view_update.found = Search::run_pending(client, workbook, &self.values);
+        if !workbook.is_visible(&client.sheet) {
+            // The active sheet was deleted or hidden.
+            client.sheet = workbook.first_visible()?.id().clone();
+            client.stale.invalidate_all();
         }
         let sheet = workbook.sheet(&client.sheet)?;
         let stale = std::mem::take(&mut client.stale);
         let values = &self.values;
         client.view.frozen = Position { row: sheet.rows().frozen(), col: sheet.cols().frozen() };
         let chars_max = client.view.chars_max();
-        let cell = |at| ShownCell::of(workbook, sheet, values, at, chars_max);
+        let cell = |at| ShownCell::from_cell(workbook, sheet, values, at, chars_max);
         if stale.tabs {
             let tab = |sheet: &Sheet| Tab {
                 id: sheet.id().to_string(),
                 name: sheet.name().to_owned(),
                 properties: Some(SheetProperties {
-                    hidden: !workbook.is_shown(sheet.id()),
+                    hidden: !workbook.is_visible(sheet.id()),
                     ..sheet.properties().clone()
                 })
                 .filter(|it| *it != SheetProperties::default()),
@@ -57,28 +57,28 @@ impl SheetSession {
             view_update.sheets = Some(workbook.sheets().iter().map(tab).collect());
             view_update.names = Some(ShownName::all(workbook));
         }
-        view_update.sizes = stale.sizes.then(|| Sizes::of(sheet));
+        view_update.sizes = stale.sizes.then(|| Sizes::from_sheet(sheet));
         view_update.tables = stale.tables;
         if stale.sizes || stale.used {
             view_update.tables.describe(sheet, values);
         }
         if stale.used {
-            let used = self.used.entry(sheet.id().clone()).or_insert_with(|| values.used(sheet));
+            let used = self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));
             view_update.used = Some([used.row, used.col]);
         }
         if stale.view {
             let merges = client.view.find_merges(sheet);
-            view_update.view = Some(View::of(workbook, sheet, values, &client.view, &merges));
+            view_update.view = Some(ViewportData::from_sheet(workbook, sheet, values, &client.view, &merges));
         } else {
             let empty = |at: Position| ShownCell { at: pair(at), ..ShownCell::default() };
             view_update.cells =
                 stale.cells.into_iter().map(|at| cell(at).unwrap_or_else(|| empty(at))).collect();
         }
         if stale.content {
-            view_update.content = Content::of(workbook, values, &client.user);
+            view_update.content = ActiveCellContent::for_user(workbook, values, &client.user);
             view_update.tools =
-                view_update.content.as_ref().and_then(|Content { sheet, at: [row, col], .. }| {
-                    Some(values.tools(workbook.sheet(sheet)?, Position { row: *row, col: *col }))
+                view_update.content.as_ref().and_then(|ActiveCellContent { sheet, at: [row, col], .. }| {
+                    Some(values.toolbar_state(workbook.sheet(sheet)?, Position { row: *row, col: *col }))
                 });
         }
         view_update.rules = stale.rules.then(|| ShownRule::all(workbook, sheet));
@@ -92,10 +92,10 @@ impl SheetSession {
             && let Some(selected) = &client.user.selected
         {
             let used =
-                |sheet: &Sheet| *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used(sheet));
-            match self.summaries.of(workbook, values, selected, used) {
+                |sheet: &Sheet| *self.used.entry(sheet.id().clone()).or_insert_with(|| values.used_extent(sheet));
+            match self.summaries.summarize(workbook, values, selected, used) {
                 Ok(summary) => view_update.summary = summary,
-                Err(Later) => client.stale.summary = true,
+                Err(SummaryDeferred) => client.stale.summary = true,
             }
         }
         if stale.charts {
@@ -103,13 +103,13 @@ impl SheetSession {
                 client.pictures.update(workbook, sheet, values, &mut self.drawn);
         }
         if stale.people {
-            let shown = |present: &Present| ShownPerson {
+            let shown = |present: &UserPresence| ShownCollaborator {
                 name: present.person.name.clone(),
                 color: present.person.color.clone(),
                 range: present
                     .cursor
                     .as_ref()
-                    .and_then(|cursor| sheet.selected(cursor))
+                    .and_then(|cursor| sheet.resolve_cursor(cursor))
                     .map(|selection| [pair(selection.active), pair(selection.extent)]),
             };
             view_update.people = Some(self.people.others(client.awareness_id).map(shown).collect());

@@ -1,34 +1,34 @@
-//! Tests the tokens that applications and identity providers sign.
+//! Tests tokens signed by applications and identity providers.
 
 use std::process::Command;
 
 use rustidocs_runtime::testing::{Cluster, Service};
 use serde_json::{Value, json};
 
-use super::{ask, stage};
-use crate::support::stage::service_on;
-use crate::support::tokens::{by_secret, forged, token};
+use super::{send_request, fixture};
+use crate::support::fixture::service_on;
+use crate::support::tokens::{hmac_signer, forge_token, token};
 use crate::support::yjs::Yjs;
 
-/// Returns the role of a token in a document, or the words of the refusal.
+/// Returns a token's role in a document, or the rejection message.
 fn role(service: &Service, token: &str, document: &str) -> String {
-    let answer = ask(service, token, "GET", &format!("/access?document={document}"), None);
+    let answer = send_request(service, token, "GET", &format!("/access?document={document}"), None);
     if answer.status == 200 { answer.json()["role"].as_str().unwrap().to_owned() } else { answer.error() }
 }
 
 fn text(issuer: &mut Yjs, op: &str, request: Value) -> String {
-    issuer.ask(op, request).as_str().unwrap().to_owned()
+    issuer.call(op, request).as_str().unwrap().to_owned()
 }
 
 #[test]
-fn a_token_opens_its_list_its_prefixes_and_their_subdocuments() {
+fn token_grants_listed_documents_prefixes_and_subdocuments() {
     let (stage, options) = stage();
     let service = &stage.service;
     let admin = token(json!({ "everything": true, "role": "admin" }));
-    let create = |token: &str, body| ask(service, token, "POST", "/documents", Some(body)).status;
+    let create = |token: &str, body| send_request(service, token, "POST", "/documents", Some(body)).status;
     assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes", "workspace": "team" })), 201);
     assert_eq!(create(&admin, json!({ "kind": "text", "id": "notes/subdocuments/7" })), 201);
-    let link = ask(service, &admin, "POST", "/links/notes", Some(json!({ "role": "write" }))).json();
+    let link = send_request(service, &admin, "POST", "/links/notes", Some(json!({ "role": "write" }))).json();
     let (_, link) = link["address"].as_str().unwrap().split_once('#').unwrap();
     let list = token(json!({ "documents": ["notes", "project/*"], "role": "write" }));
     let one = token(json!({ "document": "notes", "role": "write" }));
@@ -51,33 +51,39 @@ fn a_token_opens_its_list_its_prefixes_and_their_subdocuments() {
             assert_eq!(role(service, token, document), "write", "{document} by {token}");
         }
         for document in refused.split_whitespace() {
-            assert!(role(service, token, document).contains("not for this"), "{document} by {token}");
+            assert!(
+                role(service, token, document).contains("does not grant access"),
+                "{document} by {token}"
+            );
         }
     }
     assert_eq!(create(&list, json!({ "kind": "text", "id": "project/new" })), 201);
     assert_eq!(create(&list, json!({ "kind": "text", "id": "plan" })), 403);
     assert_eq!(create(&list, json!({ "kind": "text", "id": "project/b", "workspace": "team" })), 403);
     assert_eq!(create(&list, json!({ "kind": "text" })), 403);
-    assert_eq!(ask(service, &list, "GET", "/documents", None).status, 403);
+    assert_eq!(send_request(service, &list, "GET", "/documents", None).status, 403);
 }
 
 #[test]
-fn a_public_key_checks_its_own_algorithm_only() {
+fn public_key_verifies_only_its_own_algorithm() {
     let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
     let claims = json!({ "document": "notes", "role": "read" });
     for alg in ["RS256", "ES256"] {
         let pem = text(&mut issuer, "add", json!({ "kid": "ours", "alg": alg }));
-        issuer.ask("add", json!({ "kid": "other", "alg": alg }));
-        let file = cluster.folder().path().join(alg);
+        issuer.call("add", json!({ "kid": "other", "alg": alg }));
+        let file = cluster.dir().path().join(alg);
         std::fs::write(&file, &pem).unwrap();
         let service = service_on(&cluster, &["--public-key", file.to_str().unwrap()]);
         let mut sign =
             |kid, head| text(&mut issuer, "sign", json!({ "kid": kid, "head": head, "claims": claims }));
         for (token, words) in [
             (sign("ours", json!({})), "read"),
-            (sign("other", json!({})), "the signature of the token is wrong"),
-            (sign("ours", json!({ "alg": "EdDSA" })), "not signed with a key"),
-            (forged(json!({ "alg": "HS256" }), claims.clone(), by_secret(&pem)), "not signed with a key"),
+            (sign("other", json!({})), "the token signature is invalid"),
+            (sign("ours", json!({ "alg": "EdDSA" })), "not signed with a trusted key"),
+            (
+                forge_token(json!({ "alg": "HS256" }), claims.clone(), hmac_signer(&pem)),
+                "not signed with a trusted key",
+            ),
         ] {
             let answer = role(&service, &token, "notes");
             assert!(answer.contains(words), "{alg}, {words}: {answer}");
@@ -86,7 +92,7 @@ fn a_public_key_checks_its_own_algorithm_only() {
 }
 
 #[test]
-fn published_keys_open_only_what_is_meant_for_this_service() {
+fn published_keys_accept_only_tokens_for_this_service() {
     let (cluster, mut issuer) = (Cluster::ours(3, 0), Yjs::run(&["issuer.mjs"]));
     let keys = [("r", "RS256"), ("e", "ES256"), ("e2", "ES256"), ("d", "EdDSA")];
     let [pem, ..] = keys.map(|(kid, alg)| text(&mut issuer, "add", json!({ "kid": kid, "alg": alg })));
@@ -103,30 +109,31 @@ fn published_keys_open_only_what_is_meant_for_this_service() {
         (&plain, "e", json!({}), ours(), "read"),
         (&plain, "e2", json!({}), ours(), "read"),
         (&plain, "d", json!({}), json!({ "aud": ["mail", "rustidocs"] }), "read"),
-        (&plain, "e", json!({ "kid": "e2" }), ours(), "the signature of the token is wrong"),
-        (&plain, "r", json!({}), json!({}), "aud does not name"),
-        (&plain, "r", json!({}), json!({ "aud": [] }), "aud does not name"),
-        (&plain, "r", json!({}), json!({ "aud": "mail" }), "aud does not name"),
+        (&plain, "e", json!({ "kid": "e2" }), ours(), "the token signature is invalid"),
+        (&plain, "r", json!({}), json!({}), "aud does not include"),
+        (&plain, "r", json!({}), json!({ "aud": [] }), "aud does not include"),
+        (&plain, "r", json!({}), json!({ "aud": "mail" }), "aud does not include"),
         (&strict, "r", json!({}), json!({ "aud": "docs", "iss": "shop" }), "read"),
-        (&strict, "r", json!({}), json!({ "aud": "rustidocs", "iss": "shop" }), "aud does not name"),
-        (&strict, "r", json!({}), json!({ "aud": "docs", "iss": "other" }), "iss is not"),
-        (&strict, "r", json!({}), json!({ "aud": "docs" }), "iss is not"),
+        (&strict, "r", json!({}), json!({ "aud": "rustidocs", "iss": "shop" }), "aud does not include"),
+        (&strict, "r", json!({}), json!({ "aud": "docs", "iss": "other" }), "iss does not match"),
+        (&strict, "r", json!({}), json!({ "aud": "docs" }), "iss does not match"),
     ] {
         let request = json!({ "kid": kid, "head": head, "claims": claims(more) });
         let answer = role(service, &text(&mut issuer, "sign", request.clone()), "notes");
         assert!(answer.contains(words), "{request}: {answer}");
     }
-    let confused = forged(json!({ "alg": "HS256", "kid": "r" }), claims(ours()), by_secret(&pem));
-    assert!(role(&plain, &confused, "notes").contains("not signed with a key"));
+    let confused = forge_token(json!({ "alg": "HS256", "kid": "r" }), claims(ours()), hmac_signer(&pem));
+    assert!(role(&plain, &confused, "notes").contains("not signed with a trusted key"));
     assert!(role(&plain, "", "notes").contains("token"), "with a JWKS, everybody needs a token");
-    assert_eq!(issuer.ask("fetches", json!({})), 2, "one for each service");
+    assert_eq!(issuer.call("fetches", json!({})), 2, "one for each service");
 
     let mislabelled = json!({ "kid": "e", "head": { "kid": "r" }, "claims": claims(ours()) });
     assert!(
-        role(&strict, &text(&mut issuer, "sign", mislabelled), "notes").contains("not signed with a key")
+        role(&strict, &text(&mut issuer, "sign", mislabelled), "notes")
+            .contains("not signed with a trusted key")
     );
-    // The first token of a new key works.
-    issuer.ask("add", json!({ "kid": "new", "alg": "ES256" }));
+    // A new key works from its first token.
+    issuer.call("add", json!({ "kid": "new", "alg": "ES256" }));
     let fresh = text(&mut issuer, "sign", json!({ "kid": "new", "claims": claims(ours()) }));
     assert_eq!(role(&plain, &fresh, "notes"), "read");
 }

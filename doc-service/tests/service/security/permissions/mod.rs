@@ -1,42 +1,42 @@
-//! Tests rights: pages of other origins, tokens, links, and the names that others see.
+//! Tests permissions: cross-origin requests, tokens, links and display names.
 
 mod applications;
 
-use rustidocs_document::people::presence::Presence;
-use rustidocs_document::people::{Access, Role};
+use rustidocs_document::users::presence::Presence;
+use rustidocs_document::users::{Access, AccessRole};
 use rustidocs_runtime::testing::{Cluster, Service, wait};
 use rustidocs_runtime::time::{Duration, Instant};
 use serde_json::{Value, json};
 use shared::limits::PERSON_SHEETS_MAX;
 use shared::protocol::Message;
-use shared::protocol::awareness::{self, Report};
+use shared::protocol::awareness::{self, AwarenessEntry};
 
 use crate::support::browser::Browser;
-use crate::support::http::{Answer, send};
-use crate::support::stage::{Stage, service_on};
-use crate::support::tokens::{after_s, by_key, forged, keys, token};
+use crate::support::http::{TestResponse, send};
+use crate::support::fixture::{ServiceFixture, service_on};
+use crate::support::tokens::{seconds_from_now, ed25519_signer, forge_token, write_keys, token};
 use crate::support::ws::Ws;
 
-/// A service that asks for tokens, and the options for another one on the same cluster.
-fn stage() -> (Stage, Vec<String>) {
+/// Returns a service that requires tokens, and options for a second one on the same cluster.
+fn stage() -> (ServiceFixture, Vec<String>) {
     let cluster = Cluster::ours(3, 0);
-    let options = keys(cluster.folder().path()).to_vec();
-    (Stage::on(cluster, &options.iter().map(String::as_str).collect::<Vec<_>>()), options)
+    let options = write_keys(cluster.dir().path()).to_vec();
+    (ServiceFixture::on(cluster, &options.iter().map(String::as_str).collect::<Vec<_>>()), options)
 }
 
-fn ask(service: &Service, token: &str, method: &str, path: &str, body: Option<Value>) -> Answer {
+fn send_request(service: &Service, token: &str, method: &str, path: &str, body: Option<Value>) -> TestResponse {
     send(&service.address(), method, path, &[("authorization", &format!("Bearer {token}"))], body)
 }
 
-/// The address of a WebSocket for a link such as `/d/notes#TOKEN`.
-fn by_link(link: &Value) -> String {
+/// Returns the WebSocket path for a link such as `/d/notes#TOKEN`.
+fn link_socket_path(link: &Value) -> String {
     let (path, token) = link["address"].as_str().unwrap().split_once('#').unwrap();
     format!("{}?saved=1&token={token}", path.strip_prefix("/d/").unwrap())
 }
 
 #[test]
-fn on_loopback_programs_pass_and_pages_of_others_do_not() {
-    let stage = Stage::on(Cluster::ours(3, 0), &["--allow-origin", "https://app.example"]);
+fn loopback_allows_api_clients_but_not_other_origins() {
+    let stage = ServiceFixture::on(Cluster::ours(3, 0), &["--allow-origin", "https://app.example"]);
     let address = stage.address();
     let get = |headers: &[(&str, &str)]| send(&address, "GET", "/documents", headers, None);
     let own = format!("http://{address}");
@@ -73,11 +73,11 @@ fn on_loopback_programs_pass_and_pages_of_others_do_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_link_gives_its_role_on_every_service_until_it_is_revoked() {
+async fn link_grants_its_role_on_every_service_until_revoked() {
     let (stage, options) = stage();
     let second = service_on(&stage.cluster, &options.iter().map(String::as_str).collect::<Vec<_>>());
     let admin = token(json!({ "everything": true, "role": "admin" }));
-    let ask = |method: &str, path: &str, body| ask(&stage.service, &admin, method, path, body);
+    let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
     let make = |role: &str| {
         let link = ask("POST", "/links/notes", Some(json!({ "role": role, "name": "Ben", "expires": "7d" })));
@@ -87,84 +87,87 @@ async fn a_link_gives_its_role_on_every_service_until_it_is_revoked() {
     let (writes, reads) = (make("write"), make("read"));
     assert_eq!(ask("GET", "/links/notes", None).json()["links"].as_array().unwrap().len(), 2);
 
-    let mut ben = Ws::join(&second.address(), &format!("{}&access=1", by_link(&writes))).await;
-    let mut cleo = Ws::join(&second.address(), &by_link(&reads)).await;
+    let mut ben = Ws::join(&second.address(), &format!("{}&access=1", link_socket_path(&writes))).await;
+    let mut cleo = Ws::join(&second.address(), &link_socket_path(&reads)).await;
     ben.type_in("hello ").await;
-    ben.seen().await;
+    ben.wait_seen().await;
     ben.delete_first(1).await;
     cleo.wait_text("ello ").await;
-    // A reader reconnects with all deletions that it knows. That is no edit.
-    let mut cleo = Ws::with_doc(&second.address(), &by_link(&reads), cleo.into_doc()).await;
+    // A reconnecting reader sends all known deletions. That is not an edit.
+    let mut cleo = Ws::with_doc(&second.address(), &link_socket_path(&reads), cleo.into_doc()).await;
     cleo.sync().await;
 
-    // The writer becomes a commenter, who edits no more than a reader, and goes on reading.
+    // The writer becomes a commenter, who cannot edit but can keep reading.
     let change = |link: &Value| format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &change(&writes), Some(json!({ "role": "comment" }))).json()["role"], "comment");
-    // The other service hears of it a moment later.
-    while !matches!(Message::decode(&ben.hear().await.unwrap()), Ok(Message::Access(_))) {}
+    // The other service is notified shortly after.
+    while !matches!(Message::decode(&ben.receive().await.unwrap()), Ok(Message::Access(_))) {}
     let mut ana = Ws::join(&stage.address(), &format!("notes?token={admin}")).await;
     ana.type_in("there").await;
     ben.wait_text("ello there").await;
     cleo.wait_text("ello there").await;
     ben.type_in("!").await;
     let closed = ben.wait_closed().await;
-    assert_eq!((closed.code, closed.reason.as_str()), (4403, "this document is read-only for you"));
+    assert_eq!(
+        (closed.code, closed.reason.as_str()),
+        (4403, "you do not have permission to edit this document")
+    );
 
-    // A revoked link ends on the other service, too.
+    // Revocation applies on the other service too.
     let revoked_at = Instant::now();
     assert_eq!(ask("DELETE", &change(&reads), None).status, 204);
     let closed = cleo.wait_closed().await;
     println!("closed {:?} after the link was revoked", revoked_at.elapsed());
     assert!(closed.code == 4401 && closed.reason.contains("revoked"), "{closed:?}");
     assert!(revoked_at.elapsed() < Duration::from_secs(5), "by the news, not by the regular check");
-    assert_eq!(Ws::connect(&stage.address(), &by_link(&reads)).await.wait_closed().await.code, 4401);
+    assert_eq!(Ws::connect(&stage.address(), &link_socket_path(&reads)).await.wait_closed().await.code, 4401);
     assert_eq!(ask("GET", "/documents/notes?format=text", None).body, "ello there");
 }
 
 #[tokio::test]
-async fn a_client_that_asks_is_told_its_right_first_and_whenever_it_changes() {
+async fn opted_in_client_receives_its_role_on_connect_and_on_change() {
     let (stage, _) = stage();
     let admin = token(json!({ "everything": true, "role": "admin" }));
-    let ask = |method: &str, path: &str, body| ask(&stage.service, &admin, method, path, body);
+    let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "text", "id": "notes" }))).status, 201);
     let link = ask("POST", "/links/notes", Some(json!({ "role": "write", "name": "Ben" }))).json();
-    let mut ben = Ws::connect(&stage.address(), &format!("{}&access=1", by_link(&link))).await;
+    let mut ben = Ws::connect(&stage.address(), &format!("{}&access=1", link_socket_path(&link))).await;
     let told = |message: &[u8]| match Message::decode(message) {
         Ok(Message::Access(json)) => Access::from_json(json),
         _ => None,
     };
-    let access = told(&ben.hear().await.unwrap()).expect("it comes first");
-    assert_eq!((access.role, access.name.as_deref(), access.links), (Role::Write, Some("Ben"), false));
+    let access = told(&ben.receive().await.unwrap()).expect("it comes first");
+    assert_eq!((access.role, access.name.as_deref(), access.links), (AccessRole::Write, Some("Ben"), false));
     let path = format!("/links/notes?link={}", link["id"].as_str().unwrap());
     assert_eq!(ask("PATCH", &path, Some(json!({ "role": "read" }))).status, 200);
     let changed = loop {
-        if let Some(access) = told(&ben.hear().await.unwrap()) {
+        if let Some(access) = told(&ben.receive().await.unwrap()) {
             break access;
         }
     };
-    assert_eq!(changed, Access { role: Role::Read, ..access });
+    assert_eq!(changed, Access { role: AccessRole::Read, ..access });
 }
 
 #[tokio::test]
-async fn a_token_ends_at_its_time_and_an_end_is_final() {
+async fn token_expires_on_time_and_permanently() {
     let (stage, _) = stage();
-    let expires = after_s(8);
+    let expires = seconds_from_now(8);
     let claims = json!({ "document": "notes", "role": "write", "exp": expires });
     // The host signs with its own key.
-    let token = forged(json!({ "alg": "EdDSA" }), claims, by_key(7));
+    let token = forge_token(json!({ "alg": "EdDSA" }), claims, ed25519_signer(7));
     let mut ben = Ws::join(&stage.address(), &format!("notes?token={token}")).await;
     ben.type_in("in time").await;
-    ben.seen().await;
+    ben.wait_seen().await;
     let closed = ben.wait_closed().await;
     assert!(closed.code == 4401 && closed.reason.contains("has expired"), "{closed:?}");
-    assert!(after_s(0) >= expires, "closed before the token expired");
-    assert_eq!(ask(&stage.service, &token, "GET", "/documents/notes", None).status, 401);
+    assert!(seconds_from_now(0) >= expires, "closed before the token expired");
+    assert_eq!(send_request(&stage.service, &token, "GET", "/documents/notes", None).status, 401);
 }
 
 #[test]
-fn a_person_sees_only_their_documents_and_learns_their_role() {
+fn user_sees_only_their_documents_and_role() {
     let (stage, _) = stage();
-    let ask = |token: &str, method: &str, path: &str, body| ask(&stage.service, token, method, path, body);
+    let ask = |token: &str, method: &str, path: &str, body| send_request(&stage.service, token, method, path, body);
     let admin = token(json!({ "everything": true, "role": "admin" }));
     for (id, workspace) in [("notes", "default"), ("plan", "team"), ("budget", "team")] {
         let document = json!({ "kind": "text", "id": id, "workspace": workspace });
@@ -175,7 +178,7 @@ fn a_person_sees_only_their_documents_and_learns_their_role() {
         let documents = answer["documents"].as_array().unwrap().iter();
         documents.map(|document| document["id"].as_str().unwrap().to_owned()).collect()
     };
-    let end = after_s(3_600);
+    let end = seconds_from_now(3_600);
     let plan = token(json!({ "document": "plan", "role": "read", "name": "Ana", "exp": end }));
     let team = token(json!({ "workspace": "team", "role": "write" }));
     assert_eq!(listed(&plan), ["plan"]);
@@ -211,22 +214,22 @@ fn a_person_sees_only_their_documents_and_learns_their_role() {
 }
 
 #[test]
-fn only_an_admin_learns_why_documents_cannot_be_saved() {
+fn only_admins_see_why_saving_fails() {
     let (mut stage, _) = stage();
     stage.cluster.node_mut(0).kill();
-    let health = |token: &str| ask(&stage.service, token, "GET", "/healthz", None);
+    let health = |token: &str| send_request(&stage.service, token, "GET", "/healthz", None);
     wait::until("a node is away", || health("").status == 503);
     let is_secret = |token: &str| {
         let health = health(token);
         assert_eq!(health.status, 503, "{health:?}");
-        health.error().contains("ask with a token")
+        health.error().contains("use a server-wide token")
     };
     assert!(is_secret("") && is_secret(&token(json!({ "workspace": "team", "role": "admin" }))));
     assert!(!is_secret(&token(json!({ "everything": true, "role": "admin" }))));
 }
 
 #[tokio::test]
-async fn others_see_the_name_of_the_token() {
+async fn collaborators_see_the_name_from_the_token() {
     let (stage, _) = stage();
     let joined = |claims: Value| format!("notes?token={}", token(claims));
     let ana = joined(json!({ "everything": true, "role": "admin", "name": "Ana" }));
@@ -234,10 +237,10 @@ async fn others_see_the_name_of_the_token() {
     let ben = joined(json!({ "document": "notes", "role": "read", "name": "Ben", "sub": "ben@example" }));
     let mut ben = Ws::join(&stage.address(), &ben).await;
     let state = r##"{"user":{"name":"The boss","color":"#30bced","id":"boss"}}"##;
-    let update = awareness::encode(&[Report { client: 5, clock: 1, state }]);
+    let update = awareness::encode(&[AwarenessEntry { client: 5, clock: 1, state }]);
     ben.send(&Message::Awareness(&update).encode()).await;
     let seen = loop {
-        let heard = ana.hear().await.unwrap();
+        let heard = ana.receive().await.unwrap();
         if let Ok(Message::Awareness(update)) = Message::decode(&heard) {
             break awareness::decode(update).unwrap()[0].state.to_owned();
         }
@@ -248,7 +251,7 @@ async fn others_see_the_name_of_the_token() {
 }
 
 #[tokio::test]
-async fn one_person_cannot_open_all_sheets() {
+async fn open_spreadsheets_are_limited_per_user() {
     let (stage, _) = stage();
     let address = stage.address();
     let admin = token(json!({ "everything": true, "role": "admin", "sub": "ana" }));
@@ -256,7 +259,7 @@ async fn one_person_cannot_open_all_sheets() {
     let mut open = Vec::new();
     for number in 0..=PERSON_SHEETS_MAX {
         let sheet = json!({ "kind": "sheet", "id": format!("s{number}") });
-        assert_eq!(ask(&stage.service, &admin, "POST", "/documents", Some(sheet)).status, 201);
+        assert_eq!(send_request(&stage.service, &admin, "POST", "/documents", Some(sheet)).status, 201);
         let mut browser = Browser::connect(&address, &format!("s{number}?token={admin}")).await;
         if number < PERSON_SHEETS_MAX {
             browser.wait("it is open", |browser| browser.latest.contains_key("view")).await;
@@ -264,12 +267,12 @@ async fn one_person_cannot_open_all_sheets() {
             continue;
         }
         let closed = browser.wait_closed().await;
-        let words = "too many open sheets with your link or token, try again later";
+        let words = "too many open spreadsheets using your link or token, try again later";
         assert_eq!((closed.code, closed.reason.as_str()), (1013, words));
     }
-    // The sheets stay open for a while, so they still count.
+    // The spreadsheets stay open for a while, so they still count.
     open.clear();
-    let clients = || ask(&stage.service, &admin, "GET", "/metrics", None).body;
+    let clients = || send_request(&stage.service, &admin, "GET", "/metrics", None).body;
     wait::until("nobody is here", || clients().contains("\nrustidocs_clients 0\n"));
     let last = format!("s{PERSON_SHEETS_MAX}?token=");
     assert_eq!(Browser::connect(&address, &format!("{last}{admin}")).await.wait_closed().await.code, 1013);
@@ -277,20 +280,20 @@ async fn one_person_cannot_open_all_sheets() {
 }
 
 #[tokio::test]
-async fn rights_hold_for_a_sheet_in_a_browser_too() {
+async fn permissions_apply_to_web_spreadsheets() {
     let (stage, _) = stage();
     let address = stage.address();
     let admin = token(json!({ "everything": true, "role": "admin" }));
-    let ask = |method: &str, path: &str, body| ask(&stage.service, &admin, method, path, body);
+    let ask = |method: &str, path: &str, body| send_request(&stage.service, &admin, method, path, body);
     assert_eq!(ask("POST", "/documents", Some(json!({ "kind": "sheet", "id": "budget" }))).status, 201);
     assert_eq!(Browser::connect(&address, "budget").await.wait_closed().await.code, 4401);
 
     let link = ask("POST", "/links/budget", Some(json!({ "role": "write", "name": "Ben" }))).json();
     let link_path = format!("/links/budget?link={}", link["id"].as_str().unwrap());
     let mut ana = Browser::open(&address, &format!("budget?token={admin}"), "Ana").await;
-    let mut ben = Browser::open(&address, &by_link(&link).replace("saved=1&", ""), "The boss").await;
-    ben.types("A1", "1").await;
-    ana.sees("A1", "1").await;
+    let mut ben = Browser::open(&address, &link_socket_path(&link).replace("saved=1&", ""), "The boss").await;
+    ben.type_into("A1", "1").await;
+    ana.wait_text("A1", "1").await;
     ana.wait("Ana sees Ben", |ana| {
         let seen = json!(ana.latest).to_string();
         seen.contains("\"Ben\"") && !seen.contains("boss")
@@ -298,9 +301,9 @@ async fn rights_hold_for_a_sheet_in_a_browser_too() {
     .await;
     assert_eq!(ask("PATCH", &link_path, Some(json!({ "role": "comment" }))).status, 200);
     ben.wait("Ben may only comment", |ben| ben.latest["write"] == json!(false)).await;
-    ben.types("A1", "2").await;
-    ana.types("B1", "3").await;
-    ben.sees("B1", "3").await;
+    ben.type_into("A1", "2").await;
+    ana.type_into("B1", "3").await;
+    ben.wait_text("B1", "3").await;
     assert_eq!((ana.text("A1"), ben.text("A1")), ("1", "1"));
     assert_eq!(ask("DELETE", &link_path, None).status, 204);
     assert_eq!(ben.wait_closed().await.code, 4401);

@@ -1,56 +1,57 @@
-// Charts over the grid. The service draws them. A mouse or the keyboard moves, resizes and changes them.
+// Charts overlaid on the grid and rendered by the service. Users move, resize and edit them by mouse or
+// keyboard.
 
 import { CHART_PIXELS_MAX, CHART_PIXELS_MIN } from '../../generated/constants'
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
-import { h, say, setAttribute } from '../../ui/dom'
+import { h, notify, setAttribute } from '../../ui/dom'
 import { type MenuItem, menuButton, openMenu } from '../../ui/menu'
 import type { Axis } from '../grid/axis'
 import { type Grid, HEAD } from '../grid/grid'
 import type { Model } from '../model'
-import { cellNamed, rangeName } from '../names'
+import { parseCellName, rangeName } from '../names'
 import type { ChartKind, DataLayout, ShownChart } from '../protocol'
-import type { At, ChartChange, Command } from '../sync/requests'
+import type { CellPosition, ChartChange, Command } from '../sync/requests'
 
-/** Shortest way of the mouse that moves a chart, pixels. */
+/** Minimum drag distance to move a chart, in pixels. */
 const DRAG_MIN = 4
 
-/** Pixels by which an arrow key resizes a chart. */
+/** Resize step for arrow keys, in pixels. */
 const SIZE_STEP = 20
 
-const WAYS: Record<string, At> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
+const WAYS: Record<string, CellPosition> = { ArrowUp: [-1, 0], ArrowDown: [1, 0], ArrowLeft: [0, -1], ArrowRight: [0, 1] }
 
-/** True for a picture and a text box. They draw no cells, and may be small. */
+/** True for images and text boxes, which plot no cells and can be small. */
 const isBare = (kind: string): boolean => kind === 'picture' || kind === 'text'
-const leastOf = ({ chart }: Drawn): number => (isBare(chart.kind) ? 8 : CHART_PIXELS_MIN)
+const minSize = ({ chart }: RenderedChart): number => (isBare(chart.kind) ? 8 : CHART_PIXELS_MIN)
 
 interface Handlers {
   /** Sends a command. Returns false if that is not possible. */
-  act: (command: Command) => boolean
-  /** The person has left the cells. */
-  entered: () => void
+  dispatch: (command: Command) => boolean
+  /** Focus has left the cells. */
+  onEnter: () => void
 }
 
-interface Drawn {
+interface RenderedChart {
   chart: ShownChart
   element: HTMLElement
   picture: HTMLImageElement
   problem: HTMLElement
 }
 
-/** True while the person wants a dark page. */
+/** Matches while the user prefers dark mode. */
 export const darkness = matchMedia('(prefers-color-scheme: dark)')
 
-/** The charts of the shown sheet. */
+/** The active sheet's charts. */
 export class Charts {
   readonly element = h('div', { class: 'grid-charts' })
-  private readonly drawn = new Map<string, Drawn>()
-  /** The charts as the service knows them. */
+  private readonly drawn = new Map<string, RenderedChart>()
+  /** The charts as reported by the service. */
   private told: ShownChart[] = []
   private canWrite = false
-  /** True until a chart that the person has inserted is here. */
+  /** True while waiting for a newly inserted chart. */
   private awaitsNew = false
-  /** The chart that follows the mouse now. */
+  /** The chart being dragged. */
   private held: string | null = null
 
   constructor(
@@ -66,8 +67,8 @@ export class Charts {
     this.element.classList.toggle('is-fixed', !canWrite)
   }
 
-  /** Shows these charts. Those without a picture keep theirs. */
-  take(charts: ShownChart[]): void {
+  /** Shows these charts. Those sent without an image keep their old one. */
+  applyUpdate(charts: ShownChart[]): void {
     this.told = charts
     const ids = new Set(charts.map(({ id }) => id))
     for (const [id, { element, picture }] of this.drawn) {
@@ -80,7 +81,7 @@ export class Charts {
     }
     for (const chart of charts) {
       const known = this.drawn.get(chart.id)
-      const drawn = known ?? this.make(chart)
+      const drawn = known ?? this.create(chart)
       drawn.chart = chart
       this.show(drawn)
       if (known !== undefined) continue
@@ -95,13 +96,13 @@ export class Charts {
     this.place()
   }
 
-  /** Takes back what the service has refused. */
+  /** Reverts changes that the service rejected. */
   reset(): void {
     this.awaitsNew = false
-    this.take(this.told)
+    this.applyUpdate(this.told)
   }
 
-  /** Puts the charts to their cells. They scroll with the sheet, below headers and frozen lines. */
+  /** Positions the charts at their cells. They scroll with the sheet, under headers and frozen panes. */
   place(): void {
     if (this.drawn.size === 0) return
     const {
@@ -111,7 +112,7 @@ export class Charts {
     } = this.grid
     const above = scrollTop > 0 ? scrollTop + HEAD + fixed.height : 0
     const before = scrollLeft > 0 ? scrollLeft + side + fixed.width : 0
-    // Charts may reach beyond the last cells.
+    // Charts can extend past the last cells.
     this.element.style.clipPath = `inset(${above}px -${CHART_PIXELS_MAX}px -${CHART_PIXELS_MAX}px ${before}px)`
     for (const [
       id,
@@ -132,7 +133,7 @@ export class Charts {
     }
   }
 
-  /** Entries for the menu of the cells. */
+  /** Items for the cell context menu. */
   items(): MenuItem[] {
     const [first] = this.drawn.values()
     return [
@@ -144,10 +145,15 @@ export class Charts {
   /** Inserts a chart of the selected cells. */
   insert(): void {
     const { model } = this
-    this.awaitsNew = this.on.act({ do: 'insert_chart', sheet: model.view.sheet, range: model.range(), more: model.moreRanges() })
+    this.awaitsNew = this.on.dispatch({
+      do: 'insert_chart',
+      sheet: model.view.sheet,
+      range: model.range(),
+      more: model.moreRanges(),
+    })
   }
 
-  private make(chart: ShownChart): Drawn {
+  private create(chart: ShownChart): RenderedChart {
     const { id } = chart
     const picture = h('img', { alt: '', draggable: 'false' })
     const problem = h('p', { class: 'quiet' })
@@ -160,7 +166,7 @@ export class Charts {
         role: 'group',
         tabindex: 0,
         onfocusin: () => {
-          this.on.entered()
+          this.on.onEnter()
           // A cell that was being edited has taken the focus back.
           if (!element.contains(document.activeElement)) element.focus({ preventScroll: true })
         },
@@ -178,7 +184,7 @@ export class Charts {
           event.stopPropagation()
           this.openMenu(id, event.clientX, event.clientY)
         },
-        onkeydown: event => this.pressed(id, event),
+        onkeydown: event => this.onKeyDown(id, event),
       },
       picture,
       problem,
@@ -188,14 +194,14 @@ export class Charts {
     return { chart, element, picture, problem }
   }
 
-  private show({ chart, element, picture, problem }: Drawn): void {
+  private show({ chart, element, picture, problem }: RenderedChart): void {
     const { kind, caption, series, svg } = chart
     const name = messages.chart.kinds[kind]
     element.classList.toggle('is-bare', isBare(kind))
     setAttribute(element, 'aria-label', isBare(kind) ? `${name} ${caption}` : messages.chart.described(caption, name, series))
     if (this.canWrite) setAttribute(element, 'aria-description', messages.chart.keys)
     const reason = chart.problem === undefined ? '' : (messages.chart.problems[chart.problem] ?? messages.chart.problems.range!)
-    say(problem, [chart.title, reason].filter(Boolean).join(': '))
+    notify(problem, [chart.title, reason].filter(Boolean).join(': '))
     problem.hidden = reason === ''
     picture.hidden = reason !== ''
     if (svg === undefined) return
@@ -219,21 +225,21 @@ export class Charts {
   }
 
   private remove(id: string): void {
-    this.on.act({ do: 'delete_chart', sheet: this.model.view.sheet, chart: id })
+    this.on.dispatch({ do: 'delete_chart', sheet: this.model.view.sheet, chart: id })
   }
 
   private change(id: string, change: ChartChange): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined || Object.keys(change).length === 0) return
-    this.on.act({ do: 'change_chart', sheet: this.model.view.sheet, chart: id, ...change })
+    this.on.dispatch({ do: 'change_chart', sheet: this.model.view.sheet, chart: id, ...change })
   }
 
-  /** Moves a chart to a cell. It is there at once. */
-  private move(id: string, to: At): void {
+  /** Optimistically moves a chart to a cell. */
+  private move(id: string, to: CellPosition): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
     const { rows, cols } = this.model
-    const at: At = [Math.min(Math.max(0, to[0]), rows.count - 1), Math.min(Math.max(0, to[1]), cols.count - 1)]
+    const at: CellPosition = [Math.min(Math.max(0, to[0]), rows.count - 1), Math.min(Math.max(0, to[1]), cols.count - 1)]
     if (String(at) !== String(drawn.chart.at)) this.change(id, { at: this.model.name(at) })
     drawn.chart = { ...drawn.chart, at, offset: String(at) === String(drawn.chart.at) ? drawn.chart.offset : [0, 0] }
     this.place()
@@ -242,7 +248,7 @@ export class Charts {
   private resize(id: string, width: number, height: number): void {
     const drawn = this.drawn.get(id)
     if (drawn === undefined) return
-    const size = [width, height].map(pixels => Math.round(Math.min(CHART_PIXELS_MAX, Math.max(leastOf(drawn), pixels)))) as [
+    const size = [width, height].map(pixels => Math.round(Math.min(CHART_PIXELS_MAX, Math.max(minSize(drawn), pixels)))) as [
       number,
       number,
     ]
@@ -251,7 +257,7 @@ export class Charts {
     this.place()
   }
 
-  /** Lets a chart, or its lower right corner, follow the mouse. */
+  /** Drags a chart or its bottom-right corner. */
   private drag(id: string, start: PointerEvent, isCorner: boolean): void {
     start.stopPropagation()
     const drawn = this.drawn.get(id)
@@ -268,14 +274,14 @@ export class Charts {
     } = drawn
     const { left, top } = this.grid.place({ top: row, bottom: row, left: col, right: col })
     const [across, down] = drawn.chart.offset
-    const way = (event: PointerEvent): At => [event.clientX - start.clientX, event.clientY - start.clientY]
+    const dragDelta = (event: PointerEvent): CellPosition => [event.clientX - start.clientX, event.clientY - start.clientY]
     const move = (event: PointerEvent): void => {
-      const [x, y] = way(event)
+      const [x, y] = dragDelta(event)
       if (this.held === null && Math.abs(x) + Math.abs(y) < DRAG_MIN) return
       this.held = id
       if (isCorner) {
-        element.style.width = `${Math.max(leastOf(drawn), width + x)}px`
-        element.style.height = `${Math.max(leastOf(drawn), height + y)}px`
+        element.style.width = `${Math.max(minSize(drawn), width + x)}px`
+        element.style.height = `${Math.max(minSize(drawn), height + y)}px`
       } else element.style.transform = `translate(${left + across + x}px, ${top + down + y}px)`
     }
     const stop = (event: PointerEvent): void => {
@@ -285,7 +291,7 @@ export class Charts {
       const isDone = this.held === id && event.type === 'pointerup'
       this.held = null
       if (!isDone) return this.place()
-      const [x, y] = way(event)
+      const [x, y] = dragDelta(event)
       if (isCorner) return this.resize(id, width + x, height + y)
       const { rows, cols } = this.model
       this.move(id, [nearest(rows, rows.offset(row) + down + y), nearest(cols, cols.offset(col) + across + x)])
@@ -295,7 +301,7 @@ export class Charts {
     addEventListener('pointercancel', stop)
   }
 
-  private pressed(id: string, event: KeyboardEvent): void {
+  private onKeyDown(id: string, event: KeyboardEvent): void {
     const { key, shiftKey, ctrlKey, metaKey } = event
     // These shortcuts are for the whole sheet.
     if ((ctrlKey || metaKey) && /^[fgpyz]$/i.test(key)) return
@@ -329,7 +335,7 @@ export class Charts {
     event.preventDefault()
   }
 
-  /** Asks for kind, title and cells. Only what is changed is sent. */
+  /** Prompts for type, title and range. Sends only what changed. */
   private edit(id: string): void {
     const chart = this.drawn.get(id)?.chart
     if (chart === undefined || !this.canWrite) return
@@ -387,18 +393,19 @@ export class Charts {
     dialog.addEventListener('close', () => this.drawn.get(id)?.element.focus())
   }
 
-  /** The cells with an address such as `A1:C9`. */
+  /** Parses a range such as `A1:C9`. */
   private range(address: string): NonNullable<ChartChange['range']> {
-    const corners = address.split(':').map(cellNamed)
+    const corners = address.split(':').map(parseCellName)
     const [one, other = one] = corners
     const { rows, cols } = this.model
-    const fits = (at: At | null | undefined): at is At => at != null && at[0] < rows.count && at[1] < cols.count
+    const fits = (at: CellPosition | null | undefined): at is CellPosition =>
+      at != null && at[0] < rows.count && at[1] < cols.count
     if (corners.length > 2 || !fits(one) || !fits(other)) throw new Error(messages.chart.noCells(address))
     return [this.model.name(one), this.model.name(other)]
   }
 }
 
-/** The line whose start is nearest. */
+/** The row or column that starts nearest. */
 function nearest(axis: Axis, pixels: number): number {
   const line = axis.lineAt(pixels)
   return pixels - axis.offset(line) > axis.size(line) / 2 ? axis.next(line, 1) : line

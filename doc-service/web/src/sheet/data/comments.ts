@@ -1,25 +1,25 @@
-// Marks the cells of threads.
+// Highlights cells with comments.
 
 import { review, type Subject } from '../../comments/subject'
-import type { Place } from '../../comments/thread'
+import type { Anchor } from '../../comments/thread'
 import { QUOTE_CHARS_MAX } from '../../generated/constants'
 import type { CommentAnchor, Thread } from '../../generated/http'
 import { h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import type { Model } from '../model'
 import { cellName } from '../names'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 
-/** A sheet, as the panel of comments needs it. */
+/** Adapts a spreadsheet for the comments panel. */
 export class CommentedCells implements Subject {
   private readonly marks = h('div', { class: 'grid-marks note-marks', 'aria-hidden': 'true' })
   private threads: Thread[] = []
 
-  /** `go` selects the cell with an address. */
+  /** `go` selects a cell by address. */
   constructor(
     private readonly grid: Grid,
     private readonly model: Model,
-    private readonly go: (address: string) => void,
+    private readonly goTo: (address: string) => void,
   ) {
     grid.sheet.append(this.marks)
     review.subject = this
@@ -27,17 +27,19 @@ export class CommentedCells implements Subject {
 
   selected(): CommentAnchor | undefined {
     const { model } = this
-    const [row, col] = model.known?.cell ?? model.name(model.selection.active)
+    const [row, col] = model.activeContent?.cell ?? model.name(model.selection.active)
     if (typeof row !== 'string' || typeof col !== 'string') return undefined
-    return { cell: { sheet: model.view.sheet, row, col, quote: [...(model.typed([]) ?? '')].slice(0, QUOTE_CHARS_MAX).join('') } }
+    return {
+      cell: { sheet: model.view.sheet, row, col, quote: [...(model.inputText([]) ?? '')].slice(0, QUOTE_CHARS_MAX).join('') },
+    }
   }
 
-  mark(threads: Thread[]): Array<Place | undefined> {
+  mark(threads: Thread[]): Array<Anchor | undefined> {
     this.threads = threads
     this.draw()
     return threads.map(thread => {
       const at = this.position(thread)
-      // The service has not told of a new thread yet.
+      // The service has not reported a new thread yet.
       return thread.place ?? (at !== null ? { cell: cellName(at) } : thread.comments[0]?.time === 0 ? {} : undefined)
     })
   }
@@ -48,12 +50,12 @@ export class CommentedCells implements Subject {
 
   reveal(thread: Thread): void {
     const at = this.position(thread)
-    const place: Place = thread.place ?? {}
+    const place: Anchor = thread.place ?? {}
     const address = at === null ? place.cell : cellName(at)
-    if (address !== undefined) this.go(address)
+    if (address !== undefined) this.goTo(address)
   }
 
-  /** Follows the grid. */
+  /** Redraws with the grid. */
   draw(): void {
     const marks = this.threads.flatMap(thread => {
       const at = this.position(thread)
@@ -67,8 +69,8 @@ export class CommentedCells implements Subject {
     if (marks.length + this.marks.childElementCount > 0) this.marks.replaceChildren(...marks)
   }
 
-  /** Returns the position of a thread's cell, if the page knows that part of the sheet. */
-  private position({ anchor }: Thread): At | null {
+  /** Returns the position of a thread's cell, if that part of the sheet is loaded. */
+  private position({ anchor }: Thread): CellPosition | null {
     const cell = 'cell' in anchor ? anchor.cell : undefined
     return cell?.sheet === this.model.view.sheet ? this.model.position([cell.row, cell.col]) : null
   }

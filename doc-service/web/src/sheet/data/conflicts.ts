@@ -1,7 +1,7 @@
 // The bar below the grid that lists conflicts until a user resolves them.
 
 import { conflicts as messages } from '../../messages/conflicts'
-import { fill, h, say } from '../../ui/dom'
+import { fill, h, notify } from '../../ui/dom'
 import { sheetPrefix } from '../names'
 import type { Conflict, ConflictSide, Conflicts } from '../protocol'
 
@@ -9,8 +9,8 @@ import type { Conflict, ConflictSide, Conflicts } from '../protocol'
 const LABEL_CHARS_MAX = 12
 
 interface Handlers {
-  /** Selects the cell with an address such as `Sheet1!B2`. */
-  go: (address: string) => void
+  /** Selects a cell by address, such as `Sheet1!B2`. */
+  goTo: (address: string) => void
   resolve: (conflicts: string[], keep: ConflictSide) => void
 }
 
@@ -32,7 +32,7 @@ export class ConflictBar {
     this.canWrite = canWrite
     const ids = state.conflicts.map(({ id }) => id)
     this.element.hidden = state.total === 0
-    say(this.title, messages.title(state.total))
+    notify(this.title, messages.title(state.total))
     fill(this.bulk, ids.length > 1 && this.buttons(ids, messages.restoreAll(ids.length), messages.keepAll(ids.length)))
     fill(this.list, ...state.conflicts.map(conflict => this.row(conflict)))
   }
@@ -53,7 +53,7 @@ export class ConflictBar {
       {},
       h(
         'button',
-        { type: 'button', class: 'conflict-cell', disabled: cell === null, onclick: () => this.on.go(address) },
+        { type: 'button', class: 'conflict-cell', disabled: cell === null, onclick: () => this.on.goTo(address) },
         address,
       ),
       h('span', {}, sentence),

@@ -1,21 +1,21 @@
-// The popover in which people choose what a column of a filter shows.
+// The popover for editing a column's filter.
 
 import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { FilterChoices, TypedCondition } from '../protocol'
 
-/** Kinds of conditions, in the order in which they are offered. */
+/** Condition kinds, in display order. */
 const KINDS = ['chosen', 'contains', 'greater', 'less', 'between', 'empty', 'filled'] as const
 
-/** Distance from the edge of the screen, pixels. */
+/** Margin from the screen edge, in pixels. */
 const EDGE = 8
 
-/** Opens the popover below a cell. `done` gets the condition, and true if it is for everybody. */
+/** Opens the popover below a cell. `done` receives the condition and whether it applies to everyone. */
 export function openFilter(
   at: { left: number; bottom: number },
   { values, more, condition, own }: FilterChoices,
   canShare: boolean,
-  closed: () => void,
+  onClose: () => void,
   done: (condition: TypedCondition | null, everybody: boolean) => void,
 ): void {
   const { tables } = messages
@@ -32,7 +32,7 @@ export function openFilter(
       type: 'text',
       'aria-label': tables.limit,
       autocomplete: 'off',
-      // The service sends numbers, and reads what people type.
+      // The service sends raw numbers but parses them as user input.
       value: 'contains' in now || !hasComma ? (limits[index] ?? '') : (limits[index] ?? '').replace('.', ','),
     })
   const inputs = [input(0), input(1)]
@@ -46,7 +46,7 @@ export function openFilter(
       })
     },
   })
-  // Some values are chosen, but not all.
+  // Only some values are selected.
   const mark = (): void => {
     all.indeterminate = all.checked && boxes.some(box => !box.checked)
   }
@@ -65,7 +65,7 @@ export function openFilter(
     inputs[1]!.hidden = chosen !== 4
     list.hidden = chosen !== 0
   }
-  const chosen = (): TypedCondition | null => {
+  const selectedCondition = (): TypedCondition | null => {
     const [first, second] = inputs.map(({ value }) => value.trim()) as [string, string]
     const valuesWith = (isChecked: boolean): string[] =>
       values.filter((_, index) => boxes[index]!.checked === isChecked).map(([value]) => value)
@@ -82,17 +82,17 @@ export function openFilter(
         return 'empty'
       case 'filled':
         return 'filled'
-      // Values that come later are shown, unless the person began with none.
+      // Values added later are shown, unless the user started from none.
       default:
         return !all.checked ? { values: valuesWith(true) } : valuesWith(false).length === 0 ? null : { except: valuesWith(false) }
     }
   }
   const close = (): void => {
-    removeEventListener('pointerdown', outside, true)
+    removeEventListener('pointerdown', onOutsideClick, true)
     popover.remove()
-    closed()
+    onClose()
   }
-  const outside = (event: Event): void => {
+  const onOutsideClick = (event: Event): void => {
     if (!popover.contains(event.target as Node)) close()
   }
   const popover = h(
@@ -103,7 +103,7 @@ export function openFilter(
       'aria-label': tables.condition,
       onsubmit: event => {
         event.preventDefault()
-        done(chosen(), everybody.checked)
+        done(selectedCondition(), everybody.checked)
         close()
       },
       onkeydown: event => {
@@ -123,5 +123,5 @@ export function openFilter(
   popover.style.top = `${Math.max(EDGE, Math.min(at.bottom + 2, innerHeight - size.height - EDGE))}px`
   show()
   kind.focus()
-  addEventListener('pointerdown', outside, true)
+  addEventListener('pointerdown', onOutsideClick, true)
 }

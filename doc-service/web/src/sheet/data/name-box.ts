@@ -1,26 +1,26 @@
-// The field with the address of the active cell. People type an address or a name there to go to it.
+// The name box: shows the active cell's address, and jumps to a typed address or name.
 
 import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { Model } from '../model'
-import { cellNamed } from '../names'
-import type { At } from '../sync/requests'
+import { parseCellName } from '../names'
+import type { CellPosition } from '../sync/requests'
 
 interface Handlers {
-  /** Goes to a cell of the shown sheet. */
-  cell: (at: At) => void
-  /** Goes to something that only the service can find, or names the selected cells. */
+  /** Goes to a cell on the active sheet. */
+  cell: (at: CellPosition) => void
+  /** Goes to a target that only the service can resolve, or names the selection. */
   name: (name: string) => void
-  /** Gives the focus back to the cells. */
+  /** Returns focus to the grid. */
   focus: () => void
 }
 
-/** Makes the field. */
+/** Creates the name box. */
 export function nameBox(model: Model, on: Handlers): HTMLInputElement {
   const onkeydown = (event: KeyboardEvent): void => {
     if (event.isComposing || !['Enter', 'Escape'].includes(event.key)) return
     event.preventDefault()
-    const [name, at] = [field.value.trim(), cellNamed(field.value)]
+    const [name, at] = [field.value.trim(), parseCellName(field.value)]
     on.focus()
     if (event.key === 'Escape') return
     if (at === null || at[0] >= model.rows.count || at[1] >= model.cols.count) on.name(name)

@@ -1,4 +1,4 @@
-// The names of cells: a new one, and the list in which people change and delete them.
+// The dialog for creating, editing and deleting named ranges.
 
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
@@ -8,20 +8,20 @@ import { isUsableName } from '../names'
 import type { ShownName } from '../protocol'
 
 interface Handlers {
-  go: (name: string) => void
-  /** Gives another formula to a name. An empty one deletes the name. */
+  goTo: (name: string) => void
+  /** Sets a name's formula. An empty formula deletes the name. */
   define: (name: string, formula: string) => void
 }
 
-/** Longest formula of which the service sends the end too. */
+/** Longest formula that the service sends untruncated. */
 const LENGTH_MAX = 500
 
-/** True if a text in the name box is a new name for the selected cells, and not a place to go to. */
+/** True if name box input is a new name for the selection rather than a navigation target. */
 export function isNewName(text: string, known: ShownName[]): boolean {
   return isUsableName(text) && !known.some(({ name }) => name.toLowerCase() === text.toLowerCase())
 }
 
-/** Opens the list. `selected` are the cells that it proposes for a new name. */
+/** Opens the list. `selected` is the default range for a new name. */
 export function openNames(names: ShownName[], selected: string, canWrite: boolean, on: Handlers): void {
   const row = ({ name, formula }: ShownName): HTMLElement => {
     const cells = h('input', {
@@ -49,7 +49,7 @@ export function openNames(names: ShownName[], selected: string, canWrite: boolea
           type: 'button',
           onclick: () => {
             dialog.close()
-            on.go(name)
+            on.goTo(name)
           },
         },
         name,

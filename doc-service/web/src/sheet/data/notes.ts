@@ -1,12 +1,12 @@
-// Notes on cells: a mark in the corner, a card for the active cell or the one under the pointer, and a field.
+// Cell notes: a corner indicator, a card for the active or hovered cell, and an input field.
 
 import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import type { CellNote } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 
-/** Everything about notes in one grid. */
+/** Manages a grid's notes. */
 export class Notes {
   private readonly marks = h('div', { class: 'grid-marks note-marks', 'aria-hidden': 'true' })
   private readonly card = h('div', { class: 'note-card', role: 'status', hidden: true })
@@ -16,7 +16,7 @@ export class Notes {
 
   constructor(
     private readonly grid: Grid,
-    private readonly active: () => At,
+    private readonly active: () => CellPosition,
   ) {
     grid.sheet.append(this.marks, this.card)
     grid.element.addEventListener('pointermove', event => {
@@ -29,13 +29,13 @@ export class Notes {
     })
   }
 
-  take(notes: CellNote[]): void {
+  applyUpdate(notes: CellNote[]): void {
     this.notes = new Map(notes.map(note => [String(note.at), note]))
     this.shown = ''
     this.draw()
   }
 
-  /** Follows the sizes of lines and the active cell. */
+  /** Redraws for the current cell sizes and active cell. */
   draw(): void {
     const marks = [...this.notes.values()].flatMap(({ at }) => {
       const { left, top, width } = this.grid.cellBox(at)
@@ -57,18 +57,18 @@ export class Notes {
     this.card.style.transform = `translate(${x}px, ${top}px)`
   }
 
-  /** Opens the field for the person's own part. It is stored when the field closes. */
+  /** Opens the user's own part for editing. It is saved on close. */
   edit(name: string, own: string, done: (text: string) => void): void {
     const others = (this.notes.get(String(this.active()))?.text ?? '').replace(`${name}: ${own}`, '').trim()
     const field = h('textarea', { rows: 4, maxlength: 1000, 'aria-label': messages.grid.ownNote })
     field.value = own
     const close = (): void => {
-      removeEventListener('pointerdown', outside, true)
+      removeEventListener('pointerdown', onOutsideClick, true)
       dialog.remove()
       if (field.value !== own) done(field.value)
       this.grid.focus()
     }
-    const outside = (event: Event): void => {
+    const onOutsideClick = (event: Event): void => {
       if (!dialog.contains(event.target as Node)) close()
     }
     const dialog = h(
@@ -88,10 +88,10 @@ export class Notes {
       h('button', { type: 'button', onclick: close }, messages.close),
     )
     document.body.append(dialog)
-    const { left, bottom } = this.grid.placeOf(this.active())
+    const { left, bottom } = this.grid.positionOf(this.active())
     dialog.style.left = `${Math.max(8, Math.min(left, innerWidth - dialog.offsetWidth - 8))}px`
     dialog.style.top = `${Math.max(8, Math.min(bottom + 4, innerHeight - dialog.offsetHeight - 8))}px`
-    addEventListener('pointerdown', outside, true)
+    addEventListener('pointerdown', onOutsideClick, true)
     field.focus()
   }
 }

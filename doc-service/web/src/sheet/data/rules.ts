@@ -1,4 +1,4 @@
-// The dialog of conditional formats: the rules of the sheet, and a form for a new one.
+// The conditional formatting dialog: the sheet's rules and a form for adding one.
 
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
@@ -13,7 +13,7 @@ interface Handlers {
   remove: (rule: string) => void
 }
 
-/** The conditions, with the number of values that they need. */
+/** Each condition with its number of operands. */
 const TESTS: Array<[Test, number]> = [
   ['greater', 1],
   ['atleast', 1],

@@ -1,4 +1,4 @@
-// The dialog that asks by which columns to sort.
+// The dialog for choosing sort columns.
 
 import { SORT_KEYS_MAX } from '../../generated/constants'
 import { messages } from '../../messages'
@@ -13,8 +13,8 @@ interface SortBy {
   down: boolean
 }
 
-/** Opens the dialog. `done` gets the columns, and true if the first row stays. */
-export function askSort(
+/** Opens the dialog. `done` receives the columns and whether the first row is a header. */
+export function promptSort(
   { col: first, names, header }: Columns,
   active: number,
   done: (by: SortBy[], header: boolean) => void,

@@ -1,4 +1,4 @@
-// What people do with tables: sort, filter, continue cells, freeze, move and fit lines.
+// Table actions: sort, filter, fill, and freeze, move or autofit rows and columns.
 
 import { messages } from '../../messages'
 import { h, isMac } from '../../ui/dom'
@@ -9,25 +9,25 @@ import type { LineHandlers } from '../grid/handles'
 import { Outline } from '../grid/outline'
 import { type Model, rectangle } from '../model'
 import type { Axis, Columns, FilterChoices, KeptFilter, ShownCell, TableOperation } from '../protocol'
-import type { At, Command, Question, Range, Update } from '../sync/requests'
+import type { CellPosition, Command, Range, SheetRequest, Update } from '../sync/requests'
 import { openFilter } from './filter-popover'
-import { askSort } from './sort-dialog'
+import { promptSort } from './sort-dialog'
 
 interface Handlers {
-  act: (command: Command) => boolean
-  ask: (question: Question) => void
+  dispatch: (command: Command) => boolean
+  request: (question: SheetRequest) => void
   canWrite: () => boolean
-  /** The menu at the active cell. */
+  /** Menu anchor at the active cell. */
   menuAt: () => { left: number; right: number; top: number; bottom: number }
 }
 
-/** Space at both sides of a text in a column that fits it, pixels. */
+/** Horizontal padding in an autofitted column, in pixels. */
 const FIT_SPACE = 16
 
-/** The tables of the shown sheet, with the bar that tells how many rows a filter shows. */
+/** The active sheet's tables, and the bar with the filtered row count. */
 export class Tables implements LineHandlers {
   readonly bar = h('div', { class: 'filter-bar', role: 'status', hidden: true })
-  /** What the answer of the service is for. */
+  /** Callback for the service's response. */
   private columns: ((columns: Columns) => void) | null = null
   private choices: ((choices: FilterChoices) => void) | null = null
   private readonly outline: Outline
@@ -41,8 +41,8 @@ export class Tables implements LineHandlers {
     this.outline = new Outline(model, grid, (change, axis, range) => this.send({ what: 'outline', change, axis, range }))
   }
 
-  /** Takes the answers of the service. */
-  take({ filter, own_filters: kept, columns, choices, longest }: Update): void {
+  /** Handles responses from the service. */
+  applyUpdate({ filter, own_filters: kept, columns, choices, longest }: Update): void {
     this.kept = kept ?? this.kept
     if (filter !== undefined) this.showBar()
     if (columns !== undefined) this.columns?.(columns)
@@ -50,19 +50,22 @@ export class Tables implements LineHandlers {
     if (columns !== undefined) this.columns = null
     if (choices !== undefined) this.choices = null
     if (longest === undefined) return
-    const widest = (cells: ShownCell[]): number =>
+    const maxWidth = (cells: ShownCell[]): number =>
       Math.max(0, ...cells.map(({ text = '', bold }) => lengthOf(text, bold === true, true) + FIT_SPACE))
-    this.send({ what: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], widest(cells)]) })
+    this.send({ what: 'fit', widths: longest.map(([col, cells]) => [this.model.name([0, col])[1], maxWidth(cells)]) })
   }
 
-  /** Tells a new connection of the person's own filters. Input must not wait for that, as the connection may fail again. */
-  restore(tell: Handlers['ask']): void {
+  /**
+   * Sends the user's personal filters on a new connection. Input must not wait for this, as the connection
+   * may fail again.
+   */
+  restore(tell: Handlers['request']): void {
     for (const filter of this.kept) tell({ do: 'table', what: 'restore', ...filter })
   }
 
-  /** Acts on a key. Returns false if it is not for lines. */
-  pressed(event: KeyboardEvent): boolean {
-    if (this.outline.pressed(event)) return true
+  /** Handles a key. Returns false if it is not a row or column shortcut. */
+  onKeyDown(event: KeyboardEvent): boolean {
+    if (this.outline.onKeyDown(event)) return true
     const { key, altKey, shiftKey, ctrlKey, metaKey } = event
     const {
       filter,
@@ -73,7 +76,8 @@ export class Tables implements LineHandlers {
     const isControl = ctrlKey || metaKey
     const hasButton = filter !== null && filter.row === row && col >= filter.cols[0] && col <= filter.cols[1]
     const alone = altKey && !isControl
-    // Only whole lines move. In a cell, the same keys open its list, and people also press them where there is none.
+    // Only entire rows and columns move. In a cell, these keys open its dropdown, and users press them even
+    // if it has none.
     if (alone && (key === 'ArrowUp' || key === 'ArrowDown') && this.model.isWhole('rows')) this.step('rows', key === 'ArrowUp')
     else if (alone && (key === 'ArrowLeft' || key === 'ArrowRight') && this.model.isWhole('cols'))
       this.step('cols', key === 'ArrowLeft')
@@ -83,7 +87,7 @@ export class Tables implements LineHandlers {
     return true
   }
 
-  /** The entries of the menu of cells. Who may only read can still filter. */
+  /** Items for the cell context menu. Read-only users can still filter. */
   items(): MenuItem[] {
     const { tables } = messages
     const more = (label: string, items: () => MenuItem[]): MenuItem => ({
@@ -108,7 +112,7 @@ export class Tables implements LineHandlers {
       more(tables.sortAndFilter, () => [
         entry(tables.sortUp, () => this.sort(false)),
         entry(tables.sortDown, () => this.sort(true)),
-        entry(`${tables.sortBy}…`, () => this.askSort()),
+        entry(`${tables.sortBy}…`, () => this.promptSort()),
         filter,
       ]),
       more(tables.lines, () => [
@@ -130,7 +134,7 @@ export class Tables implements LineHandlers {
     ]
   }
 
-  fill(into: [At, At], copies: boolean): void {
+  fill(into: [CellPosition, CellPosition], copies: boolean): void {
     this.send({ what: 'continue', from: this.whole(), into: [this.model.name(into[0]), this.model.name(into[1])], copies })
   }
 
@@ -161,20 +165,20 @@ export class Tables implements LineHandlers {
         },
       )
     }
-    this.on.ask({ do: 'table', sheet: view.sheet, what: 'choices', col: line })
+    this.on.request({ do: 'table', sheet: view.sheet, what: 'choices', col: line })
   }
 
   fit(axis: Axis, at: number, last = at): void {
     const { sheet } = this.model.view
     const cell = this.model.name(axis === 'rows' ? [at, 0] : [0, at])
     if (axis === 'rows') {
-      this.on.act({ do: 'resize', sheet, range: [cell, cell], axis, pixels: 26 })
+      this.on.dispatch({ do: 'resize', sheet, range: [cell, cell], axis, pixels: 26 })
       return
     }
-    this.on.ask({ do: 'table', sheet, what: 'longest', col: cell[1], last: this.model.name([0, last])[1] })
+    this.on.request({ do: 'table', sheet, what: 'longest', col: cell[1], last: this.model.name([0, last])[1] })
   }
 
-  /** The selected cells, with no merged cell only in part. */
+  /** The selection, expanded to fully cover merged cells. */
   private whole(): Range {
     const { top, bottom, left, right } = this.model.selected()
     return [this.model.name([top, left]), this.model.name([bottom, right])]
@@ -198,13 +202,13 @@ export class Tables implements LineHandlers {
     this.send({ what: 'sort', range, by: [{ col: range[0][1], down }] })
   }
 
-  private askSort(): void {
+  private promptSort(): void {
     const [range, { active }] = [this.model.range(), this.model.selection]
     this.columns = columns =>
-      askSort(columns, active[1], (by, header) => {
+      promptSort(columns, active[1], (by, header) => {
         this.send({ what: 'sort', range, by: by.map(({ col, down }) => ({ col: this.model.name([0, col])[1], down })), header })
       })
-    this.on.ask({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
+    this.on.request({ do: 'table', sheet: this.model.view.sheet, what: 'columns', range })
   }
 
   toggleFilter(): void {
@@ -212,16 +216,16 @@ export class Tables implements LineHandlers {
   }
 
   private send(operation: TableOperation): void {
-    this.on.act({ do: 'table', sheet: this.model.view.sheet, ...operation })
+    this.on.dispatch({ do: 'table', sheet: this.model.view.sheet, ...operation })
   }
 
-  /** Changes the filter. Who may only read changes their own. */
+  /** Changes the filter, or a read-only user's personal one. */
   private change(command: Command & { do: 'table' }): void {
-    if (this.on.canWrite()) this.on.act(command)
-    else this.on.ask(command)
+    if (this.on.canWrite()) this.on.dispatch(command)
+    else this.on.request(command)
   }
 
-  /** Tells how many rows the filter shows. One click shows all. */
+  /** Shows the filtered row count. One click shows all rows. */
   private showBar(): void {
     const {
       filter,
@@ -230,7 +234,7 @@ export class Tables implements LineHandlers {
     this.bar.hidden = filter === null || (filter.set.length === 0 && filter.shown === filter.all)
     if (filter === null || this.bar.hidden) return
     const button = (label: string, what: 'again' | 'show_all'): HTMLElement =>
-      // The button disappears, so the keyboard focus goes back to the grid.
+      // The button disappears, so return focus to the grid.
       h(
         'button',
         {

@@ -1,7 +1,7 @@
-// Where the caret stands in a formula: in the name of a function, or among its arguments.
+// The caret's context in a formula: within a function name or its arguments.
 
 /** A name that is being typed, or the innermost function around the caret. */
-export type Place =
+export type CaretContext =
   { kind: 'name'; start: number; letters: string } | { kind: 'arguments'; name: string; argument: number } | null
 
 // Square brackets nest only once, and `'` escapes a character in them. Anything unclosed runs to the end.
@@ -19,8 +19,8 @@ export function expectsOperand(formula: string): boolean {
   return formula.trimStart().startsWith('=') && !isInString && /[=(,;:+\-*/^&<>{−×÷]$/.test(formula.trimEnd())
 }
 
-/** Finds the place at the end of this text, which is the formula up to the caret. */
-export function placeIn(formula: string): Place {
+/** Returns the caret's context, given the formula up to the caret. */
+export function caretContext(formula: string): CaretContext {
   if (!formula.startsWith('=')) return null
   const open: Array<{ name: string; argument: number }> = []
   let word = ''
@@ -39,18 +39,18 @@ export function placeIn(formula: string): Place {
       word = ''
     }
   }
-  // A name with a digit may be a cell, and one with a $ is.
+  // A name with a digit may be a cell reference; one with a $ always is.
   if (/^[\p{L}_][\p{L}\p{N}_.]*$/u.test(word))
     return { kind: 'name', start: formula.length - word.length, letters: word.toUpperCase() }
   return innermost(open)
 }
 
-function innermost(open: Array<{ name: string; argument: number }>): Place {
+function innermost(open: Array<{ name: string; argument: number }>): CaretContext {
   const last = open.findLast(({ name }) => name !== '')
   return last === undefined ? null : { kind: 'arguments', ...last }
 }
 
-/** Returns the place of the parameter for an argument, or -1. See `functions.tsv` for the repeated ones. */
+/** Returns an argument's parameter index, or -1. See `functions.tsv` for repeating parameters. */
 export function parameterAt(parameters: string[], argument: number): number {
   const repeated = parameters.findIndex(parameter => parameter.endsWith('…'))
   if (repeated < 0 || argument < repeated) return argument < parameters.length ? argument : -1

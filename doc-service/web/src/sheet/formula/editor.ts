@@ -1,46 +1,46 @@
-// The editor of a cell: a field over the cell, and the formula bar. Both have the same text.
+// The cell editor: an in-cell field and the formula bar, kept in sync.
 
 import { messages } from '../../messages'
 import { h } from '../../ui/dom'
 import type { Selection } from '../model'
-import { cellName, cellNamed, rangeName, sheetPrefix } from '../names'
+import { cellName, parseCellName, rangeName, sheetPrefix } from '../names'
 import type { FollowedDraft } from '../protocol'
-import type { At, Cell, Question } from '../sync/requests'
+import type { Cell, CellPosition, SheetRequest } from '../sync/requests'
 import { expectsOperand } from './caret'
 import { FormulaHelp } from './help'
 import { cycleAbsolute } from './references'
 
-/** The cell that is edited. It keeps its ids when others insert rows. */
+/** The cell being edited. Its ids are stable when others insert rows. */
 export interface Target {
   sheet: string
   cell: Cell
-  at: At
+  at: CellPosition
   /** The layout whose addresses the text uses. */
   layout: number | undefined
   /** What the user had seen before the editor covered the cell. */
   seen: string | undefined
 }
 
-/** What follows when a text is entered: the selection moves, or stays. */
+/** Where the selection moves after input is committed, if anywhere. */
 export type Step = 'up' | 'down' | 'left' | 'right' | null
 
 interface Handlers {
   enter: (target: Target, text: string) => void
-  /** The edit has ended with this key. */
-  ended: (target: Target, step: Step, key: string) => void
-  /** An arrow points at the next cell for the formula. */
+  /** This key ended the edit. */
+  onEnd: (target: Target, step: Step, key: string) => void
+  /** An arrow key picks the next cell to reference. */
   pointOn: (way: NonNullable<Step>, extend: boolean) => void
-  /** The person is in the formula bar, which does not have the content of the cell yet. */
+  /** The formula bar has focus but does not have the cell's content yet. */
   needsContent: () => void
-  /** The field must be placed anew. */
-  resized: () => void
-  /** The caret may have left a reference, so that the formula can follow its cells now. */
+  /** The field needs repositioning. */
+  onResize: () => void
+  /** The caret may have left a reference, so the formula can now be adjusted. */
   caretMoved: () => void
 }
 
 const ARROWS: Record<string, Step> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
 
-/** Both fields. */
+/** Manages both fields. */
 export class Editor {
   readonly bar = h('textarea', {
     class: 'formula',
@@ -49,7 +49,7 @@ export class Editor {
     spellcheck: 'false',
     autocapitalize: 'off',
   })
-  readonly help = new FormulaHelp(field => this.typed(field))
+  readonly help = new FormulaHelp(field => this.onInput(field))
   readonly field = h('textarea', {
     class: 'grid-editor',
     rows: 1,
@@ -58,24 +58,24 @@ export class Editor {
     spellcheck: 'false',
     autocapitalize: 'off',
   })
-  /** `replace`: the person typed over the cell, and arrows enter the text. `change`: arrows move the caret. */
+  /** `replace`: the user typed over the cell, and arrow keys commit. `change`: arrow keys move the caret. */
   private mode: 'idle' | 'replace' | 'change' = 'idle'
   private target: Target | null = null
-  /** The content of the cell. `null` until it is known. */
+  /** The cell's content, or `null` until loaded. */
   private offered: string | null = null
-  /** True if an edit in the bar began before the content was known. */
+  /** True if editing in the bar started before the content loaded. */
   private isEarly = false
-  /** The reference that was last made by pointing at cells. */
+  /** The last reference inserted by pointing at cells. */
   private pointed: { start: number; end: number; cells: Selection } | null = null
   private canWrite = false
   private caretSeen = 0
 
   constructor(private readonly on: Handlers) {
     for (const field of [this.bar, this.field]) {
-      field.addEventListener('input', () => this.typed(field))
-      field.addEventListener('keydown', event => this.pressed(event))
-      field.addEventListener('keyup', () => this.moved(field))
-      field.addEventListener('click', () => this.moved(field))
+      field.addEventListener('input', () => this.onInput(field))
+      field.addEventListener('keydown', event => this.onKeyDown(event))
+      field.addEventListener('keyup', () => this.onCaretMove(field))
+      field.addEventListener('click', () => this.onCaretMove(field))
       field.addEventListener('blur', () => this.help.hide())
     }
     this.bar.addEventListener('focus', () => {
@@ -92,7 +92,7 @@ export class Editor {
     return this.mode !== 'idle'
   }
 
-  /** The edited cell. */
+  /** The cell being edited. */
   get cell(): Target | null {
     return this.target
   }
@@ -102,34 +102,34 @@ export class Editor {
     this.bar.readOnly = !canWrite
   }
 
-  /** Shows the content of the active cell, unless one is being edited. `null` if it is not known yet. */
+  /** Shows the active cell's content, unless editing. `null` if not loaded yet. */
   show(target: Target | null, text: string | null): void {
     if (this.isEditing && (!this.isEarly || text === null)) return
-    // Only an input method can have written there meanwhile.
+    // Any text there so far can only be IME input.
     this.set((text ?? '') + (this.isEarly ? this.bar.value : ''))
     this.isEarly = false
     this.target = target
     this.offered = text
   }
 
-  /** Gives the focus to the open field. */
+  /** Focuses the open field. */
   focus(): void {
     this.focused.focus()
   }
 
-  /** Begins to edit. `text` replaces the content of the cell. */
+  /** Starts editing. `text` replaces the cell's content. */
   begin(text: string | null): void {
     if (!this.canWrite || this.target === null) return
     if (text !== null) this.set(text)
     this.start(text === null ? 'change' : 'replace')
     this.field.hidden = false
-    this.on.resized()
+    this.on.onResize()
     this.field.focus()
     this.field.setSelectionRange(this.field.value.length, this.field.value.length)
     this.help.show(this.field)
   }
 
-  /** Shows a text again that was refused. */
+  /** Reopens rejected input. */
   reopen(target: Target, text: string): void {
     this.target = target
     this.offered = null
@@ -137,7 +137,7 @@ export class Editor {
     this.mode = 'change'
   }
 
-  /** Places the field over its cell. It grows with its text, up to a width of `most` pixels. */
+  /** Positions the field over its cell. It grows with its text, up to `most` pixels wide. */
   place({ left, top, width, height }: { left: number; top: number; width: number; height: number }, most: number): void {
     const {
       field,
@@ -151,34 +151,34 @@ export class Editor {
     this.help.place()
   }
 
-  /** Enters the text, and moves the selection. */
+  /** Commits the input and moves the selection. */
   enter(step: Step = null, key = ''): void {
     if (!this.isEditing || this.target === null) return
     const [target, text, isNew] = [this.target, this.bar.value, this.mode === 'replace']
     this.stop()
-    // If nothing was changed, the changes of others stay. A text can look like a typed number and is another
-    // content, so what was typed anew always counts.
+    // If nothing changed, preserve other users' edits. A string can look just like a typed number, so retyped
+    // input is always committed.
     if (isNew || text !== (this.offered ?? '')) this.on.enter(target, text)
-    this.on.ended(target, step, key)
+    this.on.onEnd(target, step, key)
   }
 
   cancel(): void {
     this.stop()
-    if (this.target !== null) this.on.ended(this.target, null, '')
+    if (this.target !== null) this.on.onEnd(this.target, null, '')
   }
 
-  /** True if a click at a cell puts the cell into the formula. */
-  get awaitsCells(): boolean {
+  /** True if clicking a cell inserts a reference to it. */
+  get expectsReference(): boolean {
     return this.isEditing && (this.pointed !== null || expectsOperand(this.bar.value.slice(0, this.caret)))
   }
 
-  /** The cells that were last put into the formula by pointing. */
+  /** The range last inserted by pointing. */
   get pointedAt(): Selection | null {
     return this.pointed?.cells ?? null
   }
 
-  /** Puts cells into the formula. Without a sheet, they are in the sheet of the formula. */
-  point(range: [At, At], sheet: string | null): void {
+  /** Inserts a range reference. Without a sheet, it refers to the formula's own. */
+  point(range: [CellPosition, CellPosition], sheet: string | null): void {
     const { start, end } = this.pointed ?? { start: this.caret, end: this.caret }
     const text = this.bar.value
     const reference = (sheet === null ? '' : sheetPrefix(sheet)) + rangeName(range)
@@ -187,12 +187,12 @@ export class Editor {
     field.focus()
     field.setSelectionRange(start + reference.length, start + reference.length)
     this.pointed = { start, end: start + reference.length, cells: { active: range[0], extent: range[1] } }
-    this.on.resized()
+    this.on.onResize()
     this.help.show(field)
   }
 
-  /** Rows or columns have moved. Returns the request for the new addresses, if a formula is open. */
-  moveTo(layout: number): Question | null {
+  /** Handles moved rows or columns. Returns a request for the new addresses if a formula is open. */
+  moveTo(layout: number): SheetRequest | null {
     const {
       target,
       focused: { value: text, selectionStart: from, selectionEnd: to },
@@ -212,7 +212,7 @@ export class Editor {
     }
   }
 
-  /** Takes the open formula with its new addresses, unless the person has changed it meanwhile. */
+  /** Applies the adjusted formula, unless the user has edited it since. */
   follow({ sent, sent_in: layout, text, marks, layout_id: now }: FollowedDraft): void {
     const { target, focused, pointed } = this
     if (!this.isEditing || target?.layout !== layout || focused.value !== sent) return
@@ -222,10 +222,10 @@ export class Editor {
     if (this.offered === sent) this.offered = text
     this.set(text)
     focused.setSelectionRange(from, to)
-    // The arrows go on from the new place of the cells.
-    const [active = null, extent = active] = text.slice(start, to).replace(/^.*!/, '').split(':').map(cellNamed)
+    // Arrow keys continue from the range's new position.
+    const [active = null, extent = active] = text.slice(start, to).replace(/^.*!/, '').split(':').map(parseCellName)
     this.pointed = pointed === null ? null : { start, end: to, cells: active && extent ? { active, extent } : pointed.cells }
-    this.on.resized()
+    this.on.onResize()
   }
 
   /** The field with the caret. */
@@ -254,19 +254,19 @@ export class Editor {
     if (this.bar.value !== text || this.field.value !== text) this.bar.value = this.field.value = text
   }
 
-  private typed(field: HTMLTextAreaElement): void {
+  private onInput(field: HTMLTextAreaElement): void {
     if (!this.isEditing) this.start('change')
     this.pointed = null
     const other = field === this.bar ? this.field : this.bar
     other.value = field.value
     this.caretSeen = field.selectionStart
-    this.on.resized()
+    this.on.onResize()
     this.help.show(field)
     this.on.caretMoved()
   }
 
-  /** The caret may be among other arguments now. */
-  private moved(field: HTMLTextAreaElement): void {
+  /** The caret may now be in another argument. */
+  private onCaretMove(field: HTMLTextAreaElement): void {
     if (this.isEditing && field.selectionStart !== this.caretSeen) {
       this.help.show(field)
       this.on.caretMoved()
@@ -274,17 +274,17 @@ export class Editor {
     this.caretSeen = field.selectionStart
   }
 
-  private pressed(event: KeyboardEvent): void {
-    // Keys of an input method are its own.
+  private onKeyDown(event: KeyboardEvent): void {
+    // Leave composition keys to the IME.
     if (event.isComposing || !this.isEditing) return
     const step = this.stepOf(event)
     const arrow = this.mode === 'replace' ? ARROWS[event.key] : undefined
-    if (this.help.pressed(event)) this.caretSeen = this.caret
+    if (this.help.onKeyDown(event)) this.caretSeen = this.caret
     else if (event.key === 'Escape') this.cancel()
     else if (event.key === 'Enter' && event.altKey) this.insertLine()
     else if (event.key === 'F2') this.mode = this.mode === 'replace' ? 'change' : 'replace'
     else if (event.key === 'F4') this.cycleAbsolute()
-    else if (arrow && this.awaitsCells) this.on.pointOn(arrow, event.shiftKey)
+    else if (arrow && this.expectsReference) this.on.pointOn(arrow, event.shiftKey)
     else if (step !== undefined) this.enter(step, event.key)
     else return
     event.preventDefault()
@@ -303,15 +303,15 @@ export class Editor {
     if (turned === null) return
     field.value = turned[0]
     field.setSelectionRange(turned[1], turned[1])
-    this.typed(field)
+    this.onInput(field)
   }
 
   private insertLine(): void {
     const field = this.focused
     field.setRangeText('\n', field.selectionStart, field.selectionEnd, 'end')
-    this.typed(field)
+    this.onInput(field)
   }
 }
 
-/** The name of a target for the name box. */
+/** A target's label in the name box. */
 export const targetName = (target: Target | null): string => (target === null ? '' : cellName(target.at))

@@ -1,9 +1,9 @@
-// Errors of formulas in words.
+// Formula error descriptions.
 
 import { messages } from '../../messages'
 
 /** An error such as `#DIV/0!`, with its reason. */
-export function explained(error: string): string {
+export function explainError(error: string): string {
   const hasComma = (1.5).toLocaleString(navigator.language).includes(',')
   const hint = error === '#ERROR!' && hasComma ? messages.grid.decimalHint : ''
   const reason = messages.grid.errors[error]

@@ -1,10 +1,10 @@
-// The functions that are offered while people type a formula. The table belongs to the code of the formulas.
-// The build leaves out its columns for the engine and for files.
+// Functions for formula autocomplete. The table is part of the formula code. The build strips its engine and
+// file format columns.
 
 import table from '../../../../../shared/sheet/src/formula/functions.tsv'
 import { locale } from '../../messages'
 
-/** A function, in the language of the page. */
+/** A function, in the UI language. */
 export interface FormulaFunction {
   name: string
   parameters: string[]
@@ -17,7 +17,7 @@ const rows = table
   .split('\n')
   .map(line => line.split('\t'))
 
-/** The common functions come first, and among them the short names. */
+/** Common functions first, then shorter names. */
 const rank = ([name = '', ...rest]: string[]): number => name.length + (rest.at(-1)?.includes('common') ? 0 : 100)
 
 /** All functions. */

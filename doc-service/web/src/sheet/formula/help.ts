@@ -1,61 +1,61 @@
-// Help while a person types a formula: names of functions, and the arguments of the one around the caret.
+// Formula help: function name completion, and argument hints for the function at the caret.
 
 import { messages } from '../../messages'
 import { fill, h, setAttribute } from '../../ui/dom'
 import type { ShownName } from '../protocol'
-import { parameterAt, placeIn } from './caret'
+import { caretContext, parameterAt } from './caret'
 import type { FormulaFunction } from './functions'
 
-/** Most names that are offered at once. */
+/** Maximum number of suggestions. */
 const OFFERED_MAX = 7
 
 const LIST_ID = 'formula-functions'
 
-/** A function, or a name for cells, which has no parameters. */
-type Offered = Omit<FormulaFunction, 'parameters'> & { parameters: string[] | null }
+/** A function, or a named range, which has no parameters. */
+type Suggestions = Omit<FormulaFunction, 'parameters'> & { parameters: string[] | null }
 
-/** A list below the field with the formula. */
+/** A list below the formula field. */
 export class FormulaHelp {
-  readonly element = h('div', { class: 'formula-help', hidden: true, onpointerdown: event => this.clicked(event) })
-  /** Empty until they are loaded. Their help is large, and no sheet waits for it. */
+  readonly element = h('div', { class: 'formula-help', hidden: true, onpointerdown: event => this.onClick(event) })
+  /** Empty until loaded. The help text is large, so it never blocks opening. */
   private functions: FormulaFunction[] = []
-  private offered: Offered[] = []
+  private offered: Suggestions[] = []
   private chosen = 0
   /** Start of the name that is being typed. */
   private start = 0
   private field: HTMLTextAreaElement | null = null
-  /** The text for which Escape closed the help. */
+  /** The input for which Escape dismissed the help. */
   private unwanted: string | null = null
 
-  /** Names that people gave to cells and formulas. */
+  /** User-defined names for ranges and formulas. */
   names: () => ShownName[] = () => []
 
-  /** `completed` is called when a name was put into a field. */
-  constructor(private readonly completed: (field: HTMLTextAreaElement) => void) {}
+  /** `completed` is called after a name is inserted into a field. */
+  constructor(private readonly onComplete: (field: HTMLTextAreaElement) => void) {}
 
-  /** Loads the functions. If that fails, formulas work without their help. */
+  /** Loads the functions. On failure, formulas work without help. */
   async load(): Promise<void> {
     this.functions = (await import('./functions').catch(() => undefined))?.FUNCTIONS ?? []
   }
 
-  /** Shows what helps at the caret of a field. */
+  /** Shows help for a field's caret position. */
   show(field: HTMLTextAreaElement): void {
     this.field = field
     if (!field.value.startsWith('=')) return this.hide()
     if (field.value === this.unwanted) return
     this.unwanted = null
     const before = field.value.slice(0, field.selectionStart)
-    let place = placeIn(before)
+    let place = caretContext(before)
     if (place?.kind === 'name') {
       const { start, letters } = place
       const own = this.names().map(({ name, formula }) => ({ name, parameters: null, result: formula.replace('=', '') }))
-      // If the name of a cell is complete, Return must enter the formula.
+      // If a defined name is fully typed, Enter must commit the formula.
       const isComplete = own.some(({ name }) => name.toUpperCase() === letters)
       const offered = isComplete ? [] : [...own, ...this.functions].filter(({ name }) => name.toUpperCase().startsWith(letters))
       this.start = start
-      if (offered.length > 0) return this.offer(offered.slice(0, OFFERED_MAX))
-      // It is a cell among the arguments.
-      place = placeIn(before.slice(0, start))
+      if (offered.length > 0) return this.suggest(offered.slice(0, OFFERED_MAX))
+      // It is a cell reference argument.
+      place = caretContext(before.slice(0, start))
     }
     if (place?.kind === 'arguments') this.explain(place.name, place.argument)
     else this.hide()
@@ -64,12 +64,12 @@ export class FormulaHelp {
   hide(): void {
     this.element.hidden = true
     this.offered = []
-    this.tellReader()
+    this.announce()
     this.field = null
   }
 
-  /** Handles a key of the field. Returns false if it means nothing here. */
-  pressed(event: KeyboardEvent): boolean {
+  /** Handles a key in the field. Returns false if unhandled. */
+  onKeyDown(event: KeyboardEvent): boolean {
     if (this.element.hidden || event.shiftKey || event.ctrlKey || event.metaKey || event.altKey) return false
     if (event.key === 'Escape') {
       this.unwanted = this.field?.value ?? null
@@ -89,7 +89,7 @@ export class FormulaHelp {
     return true
   }
 
-  private offer(names: Offered[]): void {
+  private suggest(names: Suggestions[]): void {
     this.offered = names
     this.chosen = 0
     this.drawList()
@@ -130,11 +130,11 @@ export class FormulaHelp {
 
   private open(): void {
     this.element.hidden = false
-    this.tellReader()
+    this.announce()
     this.place()
   }
 
-  /** Puts the help below the field, or above it. */
+  /** Positions the help below or above the field. */
   place(): void {
     const { element, field } = this
     if (field === null || element.hidden) return
@@ -145,26 +145,26 @@ export class FormulaHelp {
     element.style.top = `${below + height <= innerHeight ? below : Math.max(8, top - height - 4)}px`
   }
 
-  /** The focus stays in the field, which names the chosen option. */
-  private tellReader(): void {
+  /** Focus stays in the field, which references the active option. */
+  private announce(): void {
     const isOffered = this.offered.length > 0
     if (this.field === null) return
     setAttribute(this.field, 'aria-controls', isOffered && LIST_ID)
     setAttribute(this.field, 'aria-activedescendant', isOffered && `${LIST_ID}-${this.chosen}`)
   }
 
-  private complete({ name, parameters }: Offered): void {
+  private complete({ name, parameters }: Suggestions): void {
     const { field } = this
     if (field === null) return
     const hasBracket = field.value[field.selectionStart] === '('
     field.setRangeText(`${name}${hasBracket || parameters === null ? '' : '('}`, this.start, field.selectionStart, 'end')
     if (hasBracket) field.setSelectionRange(field.selectionStart + 1, field.selectionStart + 1)
     else if (parameters?.length === 0) field.setRangeText(')', field.selectionStart, field.selectionStart, 'end')
-    this.completed(field)
+    this.onComplete(field)
   }
 
-  private clicked(event: Event): void {
-    // The field keeps the focus.
+  private onClick(event: Event): void {
+    // Keep focus in the field.
     event.preventDefault()
     const option = (event.target as Element).closest('[role=option]')
     const index = option === null ? -1 : [...option.parentElement!.children].indexOf(option)

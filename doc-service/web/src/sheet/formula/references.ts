@@ -1,4 +1,4 @@
-// The references of an open formula: they have the same colours in the text and around the cells.
+// Highlights an open formula's references in matching colors in the text and on the grid.
 // `shared/sheet/src/formula/editing.tsv` keeps these rules in sync with the desktop app.
 
 import { FORMULA_BYTES_MAX, REFERENCE_COLORS, SHEET_COLS_MAX, SHEET_ROWS_MAX } from '../../generated/constants'
@@ -6,9 +6,9 @@ import { fill, h } from '../../ui/dom'
 import type { Grid } from '../grid/grid'
 import { next } from '../grid/keys'
 import { type Model, rectangle, type Selection } from '../model'
-import { cellNamed, columnName } from '../names'
+import { columnName, parseCellName } from '../names'
 import type { Tab } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 import { literalLength } from './caret'
 import type { Editor, Step } from './editor'
 
@@ -16,7 +16,7 @@ import type { Editor, Step } from './editor'
 interface Reference {
   start: number
   end: number
-  /** The sheet name in front of it, without quotes. */
+  /** The sheet name prefix, unquoted. */
   sheet: string | null
   cells: Selection
 }
@@ -32,7 +32,7 @@ const CELLS = `(${COLUMN}${ROW}(?::${COLUMN}${ROW})?|${COLUMN}:${COLUMN}|${ROW}:
 const REFERENCE = new RegExp(`${SHEET}${CELLS}(?!${WORD_CHARACTER}|[(![])`, 'uy')
 const WORD = new RegExp(`${WORD_CHARACTER}+`, 'uy')
 
-/** Finds the references in a formula, which can be unfinished. */
+/** Finds the references in a possibly incomplete formula. */
 function scan(formula: string): Reference[] {
   const found: Reference[] = []
   if (!formula.startsWith('=') || formula.length > FORMULA_BYTES_MAX) return found
@@ -52,7 +52,9 @@ function scan(formula: string): Reference[] {
   return found
 }
 
-/** Returns the references to highlight in a formula on the sheet with the id `home`. Equal ranges share a colour. */
+/**
+ * Returns the references to highlight in a formula on the sheet with id `home`. Equal ranges share a color.
+ */
 export function highlights(formula: string, tabs: Tab[], home: string | undefined): Highlight[] {
   const colors = new Map<string, number>()
   return scan(formula).flatMap(reference => {
@@ -66,16 +68,18 @@ export function highlights(formula: string, tabs: Tab[], home: string | undefine
   })
 }
 
-/** The cells of an address such as `A1:B2`, `C:C` or `4:7`. */
+/** Parses an address such as `A1:B2`, `C:C` or `4:7`. */
 function cellsOf(address: string): Selection | null {
   const [one = '', other = one] = address.replaceAll('$', '').split(':')
-  const corner = (name: string, [row, col]: At): At | null =>
-    cellNamed(/^\d/.test(name) ? columnName(col) + name : /\d/.test(name) ? name : `${name}${row + 1}`)
+  const corner = (name: string, [row, col]: CellPosition): CellPosition | null =>
+    parseCellName(/^\d/.test(name) ? columnName(col) + name : /\d/.test(name) ? name : `${name}${row + 1}`)
   const [active, extent] = [corner(one, [0, 0]), corner(other, [SHEET_ROWS_MAX - 1, SHEET_COLS_MAX - 1])]
   return active && extent && { active, extent }
 }
 
-/** Changes the `$` of the reference at the caret, as F4 does: A1, $A$1, A$1, $A1. Returns text and caret. */
+/**
+ * Cycles the `$` of the reference at the caret, as F4 does: A1, $A$1, A$1, $A1. Returns the text and caret.
+ */
 export function cycleAbsolute(formula: string, caret: number): [string, number] | null {
   const found = scan(formula).find(({ start, end }) => start <= caret && caret <= end)
   if (found === undefined) return null
@@ -96,7 +100,7 @@ export function cycleAbsolute(formula: string, caret: number): [string, number] 
   return [formula.slice(0, start) + turned + formula.slice(found.end), start + turned.length]
 }
 
-/** Shows the references of the formula in an editor. */
+/** Highlights the formula references in an editor. */
 export class References {
   private readonly letters = new Map<HTMLTextAreaElement, HTMLElement>()
 
@@ -106,7 +110,7 @@ export class References {
     private readonly grid: Grid,
   ) {}
 
-  /** Follows the text, the shown sheet and the place of the editor. */
+  /** Redraws for the current text, sheet and editor position. */
   show(): void {
     const { editor, model } = this
     const found = editor.isEditing ? highlights(editor.bar.value, model.tabs, editor.cell?.sheet) : []
@@ -123,7 +127,7 @@ export class References {
     return { active: extend ? from.active : to, extent: to }
   }
 
-  /** A field has only one colour. So its letters are hidden, and others lie over it. */
+  /** A field has only one text color, so hide its text and overlay a colored copy. */
   private color(field: HTMLTextAreaElement, found: Highlight[]): void {
     const known = this.letters.get(field)
     const isColored = found.length > 0 && !field.hidden

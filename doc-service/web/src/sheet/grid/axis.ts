@@ -1,12 +1,12 @@
-// Positions of the rows or columns of a sheet, in pixels.
+// Row and column positions in pixels.
 
 import type { AxisSizes } from '../protocol'
 
-/** The lines of a sheet in one direction. Most of them have one size. */
+/** A sheet's rows or columns. Most have the default size. */
 export class Axis {
   readonly count: number
   private readonly usual: number
-  /** Runs of lines with another size. `added` is the sum of all differences before the run. */
+  /** Runs with a non-default size. `added` is the total size difference before the run. */
   private readonly runs: Array<{ first: number; end: number; size: number; added: number }>
 
   constructor({ count, usual, runs }: AxisSizes) {
@@ -20,19 +20,19 @@ export class Axis {
     })
   }
 
-  /** Distance from the start of the first line to the start of this one. */
+  /** Offset of a row or column from the start of the first. */
   offset(line: number): number {
     const run = this.lastRunBefore(line)
     const added = run === undefined ? 0 : run.added + (Math.min(line, run.end) - run.first) * (run.size - this.usual)
     return line * this.usual + added
   }
 
-  /** Size of a line. */
+  /** Row height or column width. */
   size(line: number): number {
     return this.offset(line + 1) - this.offset(line)
   }
 
-  /** The line at this distance from the start, or the nearest one. */
+  /** The row or column at or nearest to this offset. */
   lineAt(pixels: number): number {
     let [low, high] = [0, this.count - 1]
     while (low < high) {
@@ -43,7 +43,7 @@ export class Axis {
     return low
   }
 
-  /** The next line in a direction that is not hidden, or the same if there is none. */
+  /** The next visible row or column in a direction, or the same one if there is none. */
   next(line: number, by: 1 | -1): number {
     for (let next = line + by; next >= 0 && next < this.count; next += by) {
       if (this.size(next) > 0) return next

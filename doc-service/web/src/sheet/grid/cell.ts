@@ -1,31 +1,36 @@
-// How a cell looks.
+// Cell rendering.
 
 import { SHRINK_MAX } from '../../generated/constants'
 import type { Borders, ShownCell } from '../protocol'
 import { lineOf } from '../tools/formatting'
 
-/** Space at both sides of a text, pixels. */
+/** Horizontal text padding in pixels. */
 const PADDING = 12
 
-/** The colour behind cells without their own in the dark: see `base.css`. */
+/** Default cell background in dark mode: see `base.css`. */
 const DARK_PAGE = '#18191c'
 
-/** Contrast that letters need on the colour behind them (WCAG 2). */
+/** Minimum contrast between text and background (WCAG 2). */
 const CONTRAST_MIN = 4.5
 
 let ruler: CanvasRenderingContext2D | null = null
 
 const FONTS = "system-ui, -apple-system, 'Segoe UI', Cantarell, 'Noto Sans', sans-serif"
 
-/** Draws a cell. `room` returns the free widths before and after it, for a text that is longer than the cell. */
-export function dress(element: HTMLElement, shown: ShownCell | undefined, width: number, room: () => [number, number]): void {
+/** Draws a cell. `room` returns the free width on each side, for overflowing text. */
+export function renderCell(
+  element: HTMLElement,
+  shown: ShownCell | undefined,
+  width: number,
+  overflowSpace: () => [number, number],
+): void {
   if (shown === undefined) {
     if (element.firstChild !== null || element.className !== 'grid-cell') {
       element.replaceChildren()
       element.className = 'grid-cell'
       element.removeAttribute('title')
       paint(element, {})
-      colorLetters(element, undefined, undefined)
+      colorText(element, undefined, undefined)
     }
     return
   }
@@ -38,13 +43,13 @@ export function dress(element: HTMLElement, shown: ShownCell | undefined, width:
   const places = [align, vertical].filter(place => place !== undefined).map(place => `at-${place}`)
   element.className = ['grid-cell', ...places, ...names].join(' ')
   paint(element, shown)
-  colorLetters(element, color, fill)
+  colorText(element, color, fill)
   const [length, inside] = [lengthOf(text, bold === true, false, font) * scale, width - PADDING - indent]
   const isCut = number === true && length > inside
-  const rounded = isCut && decimal !== undefined ? fitted(text, decimal, Math.floor((text.length * inside) / length)) : null
+  const rounded = isCut && decimal !== undefined ? fitNumber(text, decimal, Math.floor((text.length * inside) / length)) : null
   // A slightly smaller font is easier to read than an exponent.
   const shorter = rounded?.includes('E') && (inside - 1) / length >= SHRINK_MAX ? null : rounded
-  // A number that is cut would be another number.
+  // A truncated number would be misread.
   const share = isCut && shorter === null ? (inside - 1) / length : 1
   const isHidden = share < SHRINK_MAX
   const letters = (element.firstElementChild ?? element.appendChild(document.createElement('span'))) as HTMLElement
@@ -55,7 +60,7 @@ export function dress(element: HTMLElement, shown: ShownCell | undefined, width:
   else element.title = title
   const size = scale * (isHidden ? 1 : share)
   const runs = length > inside && number !== true && wrap !== true
-  const [before, after] = runs ? room() : [0, 0]
+  const [before, after] = runs ? overflowSpace() : [0, 0]
   const free = align === 'center' ? 2 * Math.min(before, after) : align === 'right' ? before : after
   Object.assign(letters.style, {
     maxWidth: runs ? `${inside + free + PADDING / 2 - 1}px` : '',
@@ -68,10 +73,10 @@ export function dress(element: HTMLElement, shown: ShownCell | undefined, width:
   drawLines(element, borders)
 }
 
-/** A name with digits needs quotes, and a kind of font must not have them. */
+/** Names with digits must be quoted, but generic families must not be. */
 const fontsOf = (font: string | undefined): string => font?.replace(/^[^,]*/, '"$&"') ?? FONTS
 
-/** Draws the colour of a cell, which hides the lines of the grid, and its bar. */
+/** Draws a cell's fill, which hides the gridlines, and its data bar. */
 function paint({ style }: HTMLElement, { fill, bar }: Pick<ShownCell, 'fill' | 'bar'>): void {
   style.backgroundColor = style.borderColor = isColor(fill) ? fill : ''
   style.backgroundImage =
@@ -93,7 +98,7 @@ function round(number: number, notation: 'standard' | 'scientific', maximumFract
  * Shortens an unformatted number to `width` characters, or returns `null` if it cannot fit.
  * `shared/sheet/src/format/fitting.tsv` keeps this in sync with the desktop app.
  */
-export function fitted(text: string, decimal: string, width: number): string | null {
+export function fitNumber(text: string, decimal: string, width: number): string | null {
   const number = Number(text.replace(decimal, '.'))
   const attempts = [
     ['standard', text.includes('E') ? -1 : 19],
@@ -108,7 +113,7 @@ export function fitted(text: string, decimal: string, width: number): string | n
   return null
 }
 
-/** Draws the borders on the lines of the grid. */
+/** Draws the borders over the gridlines. */
 function drawLines(element: HTMLElement, borders: Borders | undefined): void {
   const known = element.children[1] as HTMLElement | undefined
   if (borders === undefined) return known?.remove()
@@ -118,17 +123,17 @@ function drawLines(element: HTMLElement, borders: Borders | undefined): void {
   Object.assign(lines.style, { borderTop: line(t), borderRight: line(r), borderBottom: line(b), borderLeft: line(l) })
 }
 
-function colorLetters(element: HTMLElement, color: string | undefined, fill: string | undefined): void {
-  // Chosen colours stay, as in other programs. Only the dark page is a background that nobody has chosen.
-  const own = isColor(color) ? color : isColor(fill) ? inkOn(fill) : ''
+function colorText(element: HTMLElement, color: string | undefined, fill: string | undefined): void {
+  // Keep explicit colors, as other apps do. Only the dark mode background was not chosen by a user.
+  const own = isColor(color) ? color : isColor(fill) ? textColorOn(fill) : ''
   element.style.setProperty('--in-light', own)
   element.style.setProperty('--in-dark', isColor(color) && !isColor(fill) ? readable(color, DARK_PAGE) : own)
 }
 
-/** Length of a text in pixels. A short one is only estimated, unless the length must be exact. */
+/** Text width in pixels. Estimated for short strings, unless it must be exact. */
 export function lengthOf(text: string, isBold: boolean, isExact = false, font?: string): number {
   ruler ??= document.createElement('canvas').getContext('2d')
-  // Most texts are short, and need no ruler.
+  // Most strings are short and need no measuring.
   if (ruler === null || (!isExact && text.length * 11 < 40)) return text.length * 9
   ruler.font = `${isBold ? '700 ' : ''}14px ${fontsOf(font)}`
   return ruler.measureText(text).width
@@ -138,16 +143,16 @@ const isColor = (color: string | undefined): color is string => color !== undefi
 
 const parts = (color: string): number[] => [1, 3, 5].map(at => parseInt(color.slice(at, at + 2), 16) / 255)
 
-/** Relative luminance of WCAG 2. */
+/** WCAG 2 relative luminance. */
 const luminance = (color: number[]): number =>
   color.reduce((sum, part, at) => sum + [0.2126, 0.7152, 0.0722][at]! * part ** 2.2, 0)
 
-/** Black or white letters, whichever are readable on a colour. */
-const inkOn = (fill: string): string => (luminance(parts(fill)) > 0.36 ? '#000000' : '#ffffff')
+/** Black or white text, whichever is readable on a color. */
+const textColorOn = (fill: string): string => (luminance(parts(fill)) > 0.36 ? '#000000' : '#ffffff')
 
-/** Returns a colour, made darker or lighter until it is readable on another one. */
+/** Darkens or lightens a color until it is readable on a background. */
 function readable(color: string, background: string): string {
-  const [from, end, behind] = [parts(color), parts(inkOn(background)), luminance(parts(background)) + 0.05]
+  const [from, end, behind] = [parts(color), parts(textColorOn(background)), luminance(parts(background)) + 0.05]
   for (let share = 0; share <= 1; share += 0.1) {
     const shade = from.map((part, at) => part + (end[at]! - part) * share)
     const letters = luminance(shade) + 0.05
@@ -155,5 +160,5 @@ function readable(color: string, background: string): string {
       return `rgb(${shade.map(part => Math.round(part * 255)).join()})`
     }
   }
-  return inkOn(background)
+  return textColorOn(background)
 }

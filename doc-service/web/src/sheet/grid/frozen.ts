@@ -2,26 +2,26 @@
 
 import type { Model } from '../model'
 
-/** Largest share of the grid that frozen lines may take. In a smaller window they scroll. */
+/** Maximum fraction of the grid for frozen panes. In a smaller window they scroll. */
 const SHARE_MAX = 0.75
 
-/** Numbers of frozen lines that have room, and their size in pixels. */
-export interface Fixed {
+/** Count and pixel size of the frozen rows and columns that fit. */
+export interface FrozenExtent {
   rows: number
   cols: number
   width: number
   height: number
 }
 
-/** Returns the frozen lines of a grid that has this room for cells. */
-export function fixedIn({ rows, cols, frozen }: Model, width: number, height: number): Fixed {
+/** Returns the frozen panes for a cell area of this size. */
+export function frozenExtent({ rows, cols, frozen }: Model, width: number, height: number): FrozenExtent {
   const fits = (size: number, room: number): boolean => size <= room * SHARE_MAX
   const [row, col] = [frozen[0].length, frozen[1].length]
   const fixed = { rows: fits(rows.offset(row), height) ? row : 0, cols: fits(cols.offset(col), width) ? col : 0 }
   return { ...fixed, width: cols.offset(fixed.cols), height: rows.offset(fixed.rows) }
 }
 
-/** The frozen lines, and those from one to another. */
+/** The frozen indexes, plus `first` to `last`. */
 export function withFrozen(frozen: number, first: number, last: number): number[] {
   const start = Math.max(frozen, first)
   const others = Array.from({ length: Math.max(0, last - start + 1) }, (_, index) => start + index)

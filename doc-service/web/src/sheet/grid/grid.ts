@@ -1,4 +1,4 @@
-// The grid: only the visible cells are in the page. It is an ARIA grid, and its active cell has the focus.
+// The grid. Only visible cells are in the DOM. It is an ARIA grid whose active cell has focus.
 
 import { messages } from '../../messages'
 import { h, isTouch, setAttribute } from '../../ui/dom'
@@ -6,74 +6,75 @@ import { setKeyTarget } from '../../ui/type-ahead'
 import { type Model, type Rectangle, rectangle, type Selection } from '../model'
 import { columnName } from '../names'
 import type { Axis as AxisName } from '../protocol'
-import type { At } from '../sync/requests'
-import { dress } from './cell'
-import { type Fixed, fixedIn, withFrozen } from './frozen'
-import { Marks } from './marks'
+import type { CellPosition } from '../sync/requests'
+import { renderCell } from './cell'
+import { type FrozenExtent, frozenExtent, withFrozen } from './frozen'
+import { Marks } from './overlays'
 import { drawGroups, widthOf } from './outline'
 
-/** Height of the column headers, pixels. */
+/** Column header height in pixels. */
 export const HEAD = 26
 
-/** Rows and columns around the visible ones that are drawn too. */
+/** Extra rows and columns drawn around the viewport. */
 const AROUND = 3
 
-/** Most rows and columns that are drawn before the visible ones, so that a merged cell is seen. */
+/** Maximum rows and columns drawn before the viewport to keep a merged cell visible. */
 const MERGED_MAX = 100
 
-/** Rows and columns after the last filled one to which the page scrolls. */
+/** Scrollable rows and columns past the last used one. */
 const ROWS_AFTER = 60
 const COLS_AFTER = 10
 
-/** Browsers have no longer elements. */
+/** Browser limit on element size. */
 const LENGTH_MAX = 15_000_000
 
-/** Part of the grid at a point of the screen. */
-export type Part = { kind: 'cell'; at: At } | { kind: 'rows' | 'cols'; at: number; isEdge: boolean } | { kind: 'corner' }
+/** The grid part at a screen position. */
+export type Part =
+  { kind: 'cell'; at: CellPosition } | { kind: 'rows' | 'cols'; at: number; isEdge: boolean } | { kind: 'corner' }
 
-/** A handle or button that lies over the cells. */
+/** A handle or button overlaid on the cells. */
 export type Handle = { fill: true } | { filter: number }
 
 interface Row {
   element: HTMLElement
   cells: HTMLElement[]
-  /** The columns of the cells. */
+  /** Each cell's column. */
   cols: number[]
 }
 
 /** The grid of one sheet. */
 export class Grid {
   readonly element: HTMLElement
-  /** Holds everything that scrolls. The editor lies in it too. */
+  /** Holds everything that scrolls, including the editor. */
   readonly sheet: HTMLElement
-  /** Has the rows and their cells, and nothing else: so the roles of ARIA want it. */
+  /** Contains only rows and cells, as the ARIA roles require. */
   private readonly table: HTMLElement
   private readonly head: HTMLElement
   private readonly corner: HTMLElement
   private readonly marks: Marks
-  /** Without it, a sheet that is not there yet would look like an empty one. */
+  /** Without it, a sheet that is still loading would look empty. */
   private readonly opening = h('p', { class: 'grid-opening', role: 'status' }, messages.opening)
-  /** Has the focus while the active cell is not drawn. */
+  /** Holds focus while the active cell is not rendered. */
   private readonly standIn = h('span', { class: 'unseen', tabindex: -1 })
-  /** True if the active cell takes text. */
+  /** True if the active cell is editable. */
   canWrite = false
-  /** False if a phone is to show no keyboard: a tap only selects. */
+  /** False to suppress the on-screen keyboard: a tap only selects. */
   hasKeyboard = !isTouch
   private rows = new Map<number, Row>()
   private drawn: Rectangle = { top: 0, bottom: -1, left: 0, right: -1 }
-  /** Rows and columns to which the page scrolls. */
-  private reach: At = [0, 0]
+  /** Scrollable extent in rows and columns. */
+  private reach: CellPosition = [0, 0]
   private update = 0
   private isOutdated = true
   /** True if the cells were drawn while the grid was scrolled sideways. */
   private isScrolled = false
   private headers = ''
 
-  /** `moved` is called when other cells are visible. */
+  /** `moved` is called when the visible range changes. */
   constructor(
     private readonly model: Model,
     label: string,
-    private readonly moved: () => void,
+    private readonly onMove: () => void,
   ) {
     this.corner = h('div', { class: 'grid-corner', role: 'columnheader', 'aria-label': messages.grid.all })
     this.head = h('div', { class: 'grid-head', role: 'row', 'aria-rowindex': 1 }, this.corner)
@@ -106,7 +107,7 @@ export class Grid {
     this.table.setAttribute('aria-label', label)
   }
 
-  /** Draws at the next update. With `anew`, cells or sizes have changed. */
+  /** Schedules a redraw. `anew` means that cells or sizes changed. */
   draw(anew = false): void {
     this.isOutdated ||= anew
     if (this.update === 0)
@@ -116,18 +117,18 @@ export class Grid {
       })
   }
 
-  /** Width of the row headers. The largest number fits. */
+  /** Row header width, sized to fit the largest number. */
   get side(): number {
     return 19 + 9 * Math.max(3, String(this.reach[0]).length) + widthOf(this.model.groups.rows)
   }
 
-  /** The frozen lines that have room. */
-  get fixed(): Fixed {
+  /** The frozen panes that fit. */
+  get fixed(): FrozenExtent {
     const { clientHeight, clientWidth } = this.element
-    return fixedIn(this.model, clientWidth - this.side, clientHeight - HEAD)
+    return frozenExtent(this.model, clientWidth - this.side, clientHeight - HEAD)
   }
 
-  /** The visible rows and columns, without frozen ones. */
+  /** The visible rows and columns, excluding frozen ones. */
   visible(): Rectangle {
     const { scrollLeft, scrollTop, clientHeight, clientWidth } = this.element
     const { rows, cols } = this.model
@@ -140,7 +141,7 @@ export class Grid {
     }
   }
 
-  /** Place of some cells in the sheet now, pixels. Frozen ones move with the view. */
+  /** A range's current bounds in the sheet, in pixels. Frozen cells move with the viewport. */
   box(cells: Rectangle): { left: number; top: number; width: number; height: number } {
     const [place, { rows, cols }] = [this.place(cells), this.fixed]
     return {
@@ -150,13 +151,13 @@ export class Grid {
     }
   }
 
-  /** The same for one cell, with all that is merged with it. */
-  cellBox([row, col]: At): ReturnType<Grid['box']> {
-    return this.box(this.model.merges.around({ top: row, bottom: row, left: col, right: col }))
+  /** Same for one cell, including its merged area. */
+  cellBox([row, col]: CellPosition): ReturnType<Grid['box']> {
+    return this.box(this.model.merges.expand({ top: row, bottom: row, left: col, right: col }))
   }
 
-  /** True if headers or frozen lines lie over a point in a cell. */
-  covers([row, col]: At, { left, top }: { left: number; top: number }): boolean {
+  /** True if headers or frozen panes cover a point in a cell. */
+  covers([row, col]: CellPosition, { left, top }: { left: number; top: number }): boolean {
     const {
       element: { scrollLeft, scrollTop },
       fixed,
@@ -167,11 +168,11 @@ export class Grid {
     )
   }
 
-  /** Place of some cells in the sheet while nothing is scrolled, pixels. */
+  /** A range's bounds in the unscrolled sheet, in pixels. */
   place({ top, bottom, left, right }: Rectangle): { left: number; top: number; width: number; height: number } {
     const { rows, cols } = this.model
-    // Of whole rows and columns, only the part to which the page scrolls is drawn.
-    const end: At = [
+    // Clip entire rows and columns to the scrollable extent.
+    const end: CellPosition = [
       Math.min(bottom + 1, Math.max(this.reach[0], top + 1)),
       Math.min(right + 1, Math.max(this.reach[1], left + 1)),
     ]
@@ -183,14 +184,14 @@ export class Grid {
     }
   }
 
-  /** Place of a cell on the screen. */
-  placeOf(at: At): { left: number; top: number; bottom: number } {
+  /** A cell's screen position. */
+  positionOf(at: CellPosition): { left: number; top: number; bottom: number } {
     const { left, top, height } = this.cellBox(at)
     const sheet = this.sheet.getBoundingClientRect()
     return { left: sheet.left + left, top: sheet.top + top, bottom: sheet.top + top + height }
   }
 
-  /** The part of the grid at a point of the screen. */
+  /** The grid part at a screen position. */
   partAt(x: number, y: number): Part {
     const place = this.element.getBoundingClientRect()
     const [left, top] = [x - place.left, y - place.top]
@@ -203,7 +204,7 @@ export class Grid {
     return { kind: 'cell', at: [row, col] }
   }
 
-  /** The handle or the filter button at a point of the screen. */
+  /** The handle or filter button at a screen position. */
   handleAt(x: number, y: number): Handle | null {
     const { model } = this
     const part = this.partAt(x, y)
@@ -219,7 +220,7 @@ export class Grid {
     return isButton ? { filter: col } : null
   }
 
-  /** The line before which lines go that are dropped at a point of the screen. */
+  /** The insertion index for rows or columns dropped at a screen position. */
   dropAt(axis: AxisName, x: number, y: number): number {
     const at = this.inSheet(x, y)[axis === 'rows' ? 1 : 0]
     const lines = this.model[axis]
@@ -227,7 +228,7 @@ export class Grid {
     return at > lines.offset(line) + lines.size(line) / 2 ? line + 1 : line
   }
 
-  /** A point of the screen as its distance from the first cell. */
+  /** Converts a screen position to an offset from the first cell. */
   private inSheet(x: number, y: number): [number, number] {
     const place = this.element.getBoundingClientRect()
     const [left, top] = [x - place.left - this.side, y - place.top - HEAD]
@@ -235,22 +236,22 @@ export class Grid {
     return [left < width ? left : left + this.element.scrollLeft, top < height ? top : top + this.element.scrollTop]
   }
 
-  /** Scrolls until a cell is visible. */
-  reveal([row, col]: At): void {
+  /** Scrolls a cell into view. */
+  reveal([row, col]: CellPosition): void {
     const { rows, cols } = this.model
     this.spanTo([row, col])
     const { scrollLeft, scrollTop, clientHeight, clientWidth } = this.element
     const { fixed } = this
-    // Frozen lines hide what is below them.
-    const scrolled = (at: number, start: number, size: number, length: number, hidden: number): number =>
+    // Frozen panes cover the cells under them.
+    const onScroll = (at: number, start: number, size: number, length: number, hidden: number): number =>
       start < at + hidden ? start - hidden : start + size > at + length ? Math.min(start - hidden, start + size - length) : at
     if (row >= fixed.rows)
-      this.element.scrollTop = scrolled(scrollTop, rows.offset(row), rows.size(row), clientHeight - HEAD, fixed.height)
+      this.element.scrollTop = onScroll(scrollTop, rows.offset(row), rows.size(row), clientHeight - HEAD, fixed.height)
     if (col >= fixed.cols)
-      this.element.scrollLeft = scrolled(scrollLeft, cols.offset(col), cols.size(col), clientWidth - this.side, fixed.width)
+      this.element.scrollLeft = onScroll(scrollLeft, cols.offset(col), cols.size(col), clientWidth - this.side, fixed.width)
   }
 
-  /** Gives the keyboard focus to the active cell. */
+  /** Focuses the active cell. */
   focus(): void {
     const cell = this.cellElement(this.model.selection.active)
     const target = cell === undefined || cell.hidden ? this.standIn : cell
@@ -259,21 +260,21 @@ export class Grid {
     target.focus({ preventScroll: true })
   }
 
-  /** True if a key that is pressed now is for the grid. */
+  /** True if the grid has keyboard focus. */
   get hasFocus(): boolean {
     const active = document.activeElement
     return this.element.contains(active) && active?.matches('textarea') === false && active.closest('.grid-charts') === null
   }
 
-  private cellElement([row, col]: At): HTMLElement | undefined {
+  private cellElement([row, col]: CellPosition): HTMLElement | undefined {
     const found = this.rows.get(row)
     return found?.cells[found.cols.indexOf(col)]
   }
 
-  /** Lets the page scroll at least to this cell. */
-  private spanTo([row, col]: At): void {
+  /** Extends the scrollable area to this cell. */
+  private spanTo([row, col]: CellPosition): void {
     const { rows, cols, used } = this.model
-    const reach: At = [
+    const reach: CellPosition = [
       Math.min(rows.count, Math.max(used[0], row + 1, this.model.selection.active[0]) + ROWS_AFTER),
       Math.min(cols.count, Math.max(used[1], col + 1, this.model.selection.active[1]) + COLS_AFTER),
     ]
@@ -302,10 +303,10 @@ export class Grid {
       model: { merges },
     } = this
     const [top, left] = [around.top, around.left]
-    for (const merged of [...merges.touching(seen), ...merges.touching({ ...seen, left: 0, right: fixed.cols - 1 })]) {
+    for (const merged of [...merges.intersecting(seen), ...merges.intersecting({ ...seen, left: 0, right: fixed.cols - 1 })]) {
       around.top = Math.min(around.top, Math.max(merged.top, top - MERGED_MAX))
     }
-    for (const merged of [...merges.touching(seen), ...merges.touching({ ...seen, top: 0, bottom: fixed.rows - 1 })]) {
+    for (const merged of [...merges.intersecting(seen), ...merges.intersecting({ ...seen, top: 0, bottom: fixed.rows - 1 })]) {
       around.left = Math.min(around.left, Math.max(merged.left, left - MERGED_MAX))
     }
     const sameCols = around.left === this.drawn.left && around.right === this.drawn.right
@@ -339,14 +340,14 @@ export class Grid {
     setAttribute(this.table, 'aria-colcount', cols.count + 1)
     this.drawSelection()
     if (hadFocus && !this.hasFocus) this.focus()
-    this.moved()
+    this.onMove()
   }
 
-  /** Draws the selection, and those of others. */
+  /** Draws local and remote selections. */
   drawSelection(): void {
     const { selection } = this.model
     const { top, bottom, left, right } = this.model.selected()
-    // The next key may come before the next update.
+    // The next keystroke may arrive before the redraw.
     if (this.hasFocus && this.element.querySelector('[data-composing]') === null) this.focus()
     for (const [row, { element, cells, cols }] of this.rows) {
       const isRow = row >= top && row <= bottom
@@ -403,7 +404,7 @@ export class Grid {
       const width = isFirst ? cols.offset(merged.right + 1) - cols.offset(col) : cols.size(col)
       setAttribute(cell, 'data-frozen', col < fixed.cols)
       setAttribute(cell, 'aria-haspopup', filter?.row === at && col >= filter.cols[0] && col <= filter.cols[1] ? 'dialog' : null)
-      // A frozen cell would cover the text that runs over it.
+      // A frozen cell would hide text that overflows into it.
       cell.style.zIndex = col < fixed.cols && (this.model.cell(at, col)?.text ?? '') === '' ? '2' : ''
       cell.hidden = width === 0 || (merged !== undefined && !isFirst)
       cell.style.left = `${this.side + cols.offset(col)}px`
@@ -411,16 +412,17 @@ export class Grid {
       cell.style.height = isFirst ? `${rows.offset(merged.bottom + 1) - rows.offset(at)}px` : ''
       setAttribute(cell, 'aria-colspan', isFirst && merged.right - col + 1)
       setAttribute(cell, 'aria-rowspan', isFirst && merged.bottom - at + 1)
-      if (!cell.hasAttribute('data-composing')) dress(cell, this.model.cell(at, col), width, () => this.room(at, col))
+      if (!cell.hasAttribute('data-composing'))
+        renderCell(cell, this.model.cell(at, col), width, () => this.overflowSpace(at, col))
     })
   }
 
-  /** Width for a text that is longer than its cell: up to the next cell with content. */
-  private room(row: number, col: number): [number, number] {
+  /** Width available to overflowing text: up to the next non-empty cell. */
+  private overflowSpace(row: number, col: number): [number, number] {
     const { model, drawn } = this
     const isFree = (col: number): boolean =>
       (model.cell(row, col)?.text ?? '') === '' && model.merges.at([row, col]) === undefined
-    // A text in a frozen column ends with the frozen ones while the others are scrolled.
+    // While scrolled, text in a frozen column is clipped to the frozen pane.
     const [first, last] =
       col < this.fixed.cols ? [0, this.isScrolled ? this.fixed.cols - 1 : drawn.right] : [drawn.left, drawn.right]
     let [start, end] = [col, col + 1]
@@ -462,10 +464,10 @@ export class Grid {
   }
 }
 
-/** Pixels at the end of a header where its line can be resized. */
+/** Width of the resize zone at a header's end, in pixels. */
 const EDGE = 6
 
-/** Pixels around the fill handle where it is hit. */
+/** Hit margin around the fill handle, in pixels. */
 const REACH = 6
 
 function edge(kind: AxisName, at: number, distance: number, size: number): Part {
@@ -473,14 +475,14 @@ function edge(kind: AxisName, at: number, distance: number, size: number): Part 
   return { kind, at, isEdge: distance > size - EDGE }
 }
 
-/** The selection of a header: the whole line, from the first cell on. */
+/** A header selection: entire rows or columns, from their first cell. */
 export function wholeLines(model: Model, axis: AxisName, from: number, to: number): Selection {
   return axis === 'rows'
     ? { active: [from, 0], extent: [to, model.cols.count - 1] }
     : { active: [0, from], extent: [model.rows.count - 1, to] }
 }
 
-/** Selects all of the rows or columns that have selected cells. */
+/** Expands the selection to entire rows or columns. */
 export function selectedLines(model: Model, axis: AxisName): Selection {
   const { top, bottom, left, right } = rectangle(model.selection)
   return axis === 'rows' ? wholeLines(model, axis, top, bottom) : wholeLines(model, axis, left, right)

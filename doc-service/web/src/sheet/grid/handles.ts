@@ -1,30 +1,30 @@
-// What the mouse drags beside cells: the fill handle, and the headers of selected rows and columns.
+// Drag handling for the fill handle and for selected row and column headers.
 
 import { type Model, rectangle, type Selection } from '../model'
 import type { Axis } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 import { type Grid, type Part, wholeLines } from './grid'
 
 export interface LineHandlers {
-  /** Continues the selected cells in this range. */
-  fill: (into: [At, At], copies: boolean) => void
-  /** The same as far as the column beside goes. */
+  /** Fills this range from the selection. */
+  fill: (into: [CellPosition, CellPosition], copies: boolean) => void
+  /** Fills down as far as the adjacent column. */
   fillDown: () => void
-  /** Moves the selected lines before this one. */
+  /** Moves the selected rows or columns before this one. */
   move: (axis: Axis, to: number) => void
-  /** Opens the filter of a column. */
+  /** Opens a column's filter. */
   filter: (col: number) => void
-  /** Fits the size of a line to its content. */
+  /** Autofits a row or column. */
   fit: (axis: Axis, at: number) => void
 }
 
 type Drag = (move: (event: PointerEvent) => void, end: (event: PointerEvent) => void) => void
 
-/** Shortest way of a drag that moves lines, pixels. A shorter one is a click. */
+/** Minimum drag distance to move rows or columns, in pixels. Less is a click. */
 const DRAG_MIN = 5
 
-/** Begins what a press at a handle or a filter button means. Returns false if there is none. */
-export function takeHandle(
+/** Handles a press on a handle or filter button. Returns false if neither was hit. */
+export function grabHandle(
   grid: Grid,
   model: Model,
   part: Part,
@@ -38,13 +38,13 @@ export function takeHandle(
   if (at !== null && 'filter' in at) on.filter(at.filter)
   else if (at !== null) dragHandle(grid, model, drag, on)
   else if ((part.kind === 'rows' || part.kind === 'cols') && !event.shiftKey && isMovable(model, part.kind, part.at)) {
-    // Without a drag it is a click, and selects the one line.
+    // A click without a drag selects just that row or column.
     dragLines(grid, model, part.kind, event, drag, on, () => pick(wholeLines(model, part.kind, part.at, part.at)))
   } else return false
   return true
 }
 
-/** True if the whole line is selected, but not the whole sheet. */
+/** True if the entire row or column is selected, but not the entire sheet. */
 function isMovable(model: Model, axis: Axis, at: number): boolean {
   const { top, bottom, left, right } = rectangle(model.selection)
   const [first, last] = axis === 'rows' ? [top, bottom] : [left, right]
@@ -57,12 +57,12 @@ function show(grid: Grid, model: Model, preview: Model['preview']): void {
 }
 
 export function dragHandle(grid: Grid, model: Model, drag: Drag, on: LineHandlers): void {
-  let into: [At, At] | null = null
+  let into: [CellPosition, CellPosition] | null = null
   drag(
     event => {
       const part = grid.partAt(event.clientX, event.clientY)
       if (part.kind !== 'cell') return
-      into = filledTo(model, part.at)
+      into = fillTarget(model, part.at)
       show(grid, model, into === null ? {} : { filling: into })
       grid.reveal(part.at)
     },
@@ -73,8 +73,8 @@ export function dragHandle(grid: Grid, model: Model, drag: Drag, on: LineHandler
   )
 }
 
-/** The cells that are filled when the handle is dragged to a cell. They grow in one direction. */
-function filledTo(model: Model, [row, col]: At): [At, At] | null {
+/** The range filled by dragging the handle to a cell. It grows in one direction only. */
+function fillTarget(model: Model, [row, col]: CellPosition): [CellPosition, CellPosition] | null {
   const { top, bottom, left, right } = model.selected()
   const down = Math.max(row - bottom, top - row, 0)
   const across = Math.max(col - right, left - col, 0)

@@ -2,12 +2,12 @@
 
 import type { Model, Selection } from '../model'
 import type { Way } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 
 const WAYS: Record<string, Way> = { ArrowUp: 'up', ArrowDown: 'down', ArrowLeft: 'left', ArrowRight: 'right' }
 
-/** The next cell in a direction. A merged cell is passed in one step. */
-export function next({ merges, rows, cols }: Model, at: At, way: Way): At {
+/** The next cell in a direction. A merged cell counts as one step. */
+export function next({ merges, rows, cols }: Model, at: CellPosition, way: Way): CellPosition {
   const [row, col] = merges.edge(at, way)
   switch (way) {
     case 'up':
@@ -22,7 +22,7 @@ export function next({ merges, rows, cols }: Model, at: At, way: Way): At {
 }
 
 /** The cell one page up or down, which is at least one visible row away. */
-function nextPage(model: Model, at: At, way: 'up' | 'down', pixels: number): At {
+function nextPage(model: Model, at: CellPosition, way: 'up' | 'down', pixels: number): CellPosition {
   const { rows } = model
   const [nearest, col] = next(model, at, way)
   const offset = rows.offset(at[0]) + (way === 'up' ? -pixels : pixels)
@@ -30,8 +30,8 @@ function nextPage(model: Model, at: At, way: 'up' | 'down', pixels: number): At 
   return [way === 'up' ? Math.min(row, nearest) : Math.max(row, nearest), col]
 }
 
-/** The selection after a key that moves it, or `null`. `page` is the distance of Page Down in pixels. */
-export function moved(event: KeyboardEvent, model: Model, page: number): Selection | null {
+/** The selection after a navigation key, or `null`. `page` is the Page Down distance in pixels. */
+export function moveSelection(event: KeyboardEvent, model: Model, page: number): Selection | null {
   const { key, shiftKey, ctrlKey, metaKey } = event
   const { selection, rows, cols, used } = model
   const control = ctrlKey || metaKey
@@ -61,24 +61,24 @@ export function moved(event: KeyboardEvent, model: Model, page: number): Selecti
     }
   })()
   if (to === null) return null
-  return model.shown({ active: extend ? selection.active : to, extent: to })
+  return model.displayedSelection({ active: extend ? selection.active : to, extent: to })
 }
 
-/** A row of Tabs. Enter after them goes back to the column where they began. */
+/** A run of Tab presses. Enter then returns to the starting column. */
 export class TabRun {
   private run: { col: number; at: string } | null = null
 
-  /** The selection after a key that leads from one cell to another. */
-  after(key: string, [row, col]: At, to: Selection): Selection {
+  /** The selection after a key that moves between cells. */
+  after(key: string, [row, col]: CellPosition, to: Selection): Selection {
     const began = this.run?.at === String([row, col]) ? this.run.col : null
     this.run = key === 'Tab' ? { col: began ?? col, at: String(to.active) } : null
     if (key !== 'Enter' || began === null) return to
-    const at: At = [to.active[0], began]
+    const at: CellPosition = [to.active[0], began]
     return { active: at, extent: at }
   }
 }
 
-/** The direction of Ctrl with an arrow, or `null`. */
+/** The direction of Ctrl+arrow, or `null`. */
 export function jump({ key, ctrlKey, metaKey }: KeyboardEvent): Way | null {
   return ctrlKey || metaKey ? (WAYS[key] ?? null) : null
 }

@@ -2,36 +2,36 @@
 
 import type { Rectangle } from '../model'
 import type { Way } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 
 /** First row and column, last row and column. */
 export type Merge = [number, number, number, number]
 
-/** The merged ranges that the page knows. No two of them have a cell in common. */
+/** The loaded merged ranges. They never overlap. */
 export class Merges {
   constructor(private readonly ranges: Merge[] = []) {}
 
-  /** The merged range to which a cell belongs. */
-  at([row, col]: At): Rectangle | undefined {
-    return this.touching({ top: row, bottom: row, left: col, right: col })[0]
+  /** The merged range containing a cell. */
+  at([row, col]: CellPosition): Rectangle | undefined {
+    return this.intersecting({ top: row, bottom: row, left: col, right: col })[0]
   }
 
-  /** The ranges that have a cell in common with these cells. */
-  touching({ top, bottom, left, right }: Rectangle): Rectangle[] {
+  /** The ranges that intersect these cells. */
+  intersecting({ top, bottom, left, right }: Rectangle): Rectangle[] {
     return this.ranges
       .filter(([first, from, last, to]) => first <= bottom && last >= top && from <= right && to >= left)
       .map(([top, left, bottom, right]) => ({ top, bottom, left, right }))
   }
 
-  /** The cell that is shown at a place. */
-  shown(at: At): At {
+  /** The cell displayed at a position. */
+  anchorCell(at: CellPosition): CellPosition {
     const range = this.at(at)
     return range === undefined ? at : [range.top, range.left]
   }
 
-  /** The smallest rectangle with these cells and no merged cell only in part. */
-  around(cells: Rectangle): Rectangle {
-    const touching = this.touching(cells)
+  /** Expands a rectangle just enough to fully cover its merged cells. */
+  expand(cells: Rectangle): Rectangle {
+    const touching = this.intersecting(cells)
     const whole = {
       top: Math.min(cells.top, ...touching.map(range => range.top)),
       bottom: Math.max(cells.bottom, ...touching.map(range => range.bottom)),
@@ -40,11 +40,11 @@ export class Merges {
     }
     const isSame =
       whole.top === cells.top && whole.bottom === cells.bottom && whole.left === cells.left && whole.right === cells.right
-    return isSame ? cells : this.around(whole)
+    return isSame ? cells : this.expand(whole)
   }
 
   /** The last cell that an arrow key passes before it leaves a merged cell. */
-  edge(at: At, way: Way): At {
+  edge(at: CellPosition, way: Way): CellPosition {
     const range = this.at(at)
     if (range === undefined) return at
     switch (way) {

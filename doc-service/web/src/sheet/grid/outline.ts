@@ -1,4 +1,4 @@
-// Groups of rows and columns: brackets in the headers, and buttons that collapse and expand.
+// Row and column groups: header brackets and collapse/expand buttons.
 
 import { messages } from '../../messages'
 import { h, isMac } from '../../ui/dom'
@@ -8,10 +8,10 @@ import type { Axis, OutlineChange } from '../protocol'
 import type { Range, ShownGroup } from '../sync/requests'
 import type { Grid } from './grid'
 
-/** Width of one level beside the numbers of the rows, pixels. */
+/** Width of one outline level in the row headers, in pixels. */
 const LEVEL = 15
 
-/** A group, with the visible line beside which its button is. */
+/** A group, and the visible row or column that has its button. */
 export interface Group {
   first: number
   last: number
@@ -20,8 +20,8 @@ export interface Group {
   button: number
 }
 
-/** Finds the places of the buttons. That of a collapsed group is beside the line after it. */
-export function placed(groups: ShownGroup[], lines: Model['rows']): Group[] {
+/** Positions the buttons. A collapsed group's button is on the next row or column. */
+export function layoutGroups(groups: ShownGroup[], lines: Model['rows']): Group[] {
   return groups.map(([first, last, level, isCollapsed]) => ({
     first,
     last,
@@ -31,10 +31,10 @@ export function placed(groups: ShownGroup[], lines: Model['rows']): Group[] {
   }))
 }
 
-/** Width of the groups beside the numbers of the rows, pixels. */
+/** Width of the outline in the row headers, in pixels. */
 export const widthOf = (groups: Group[]): number => LEVEL * Math.max(0, ...groups.map(({ level }) => level))
 
-/** Draws the groups in the header of a line. */
+/** Draws the groups in a row or column header. */
 export function drawGroups(header: HTMLElement, axis: Axis, at: number, groups: Group[]): void {
   if (groups.length === 0 && header.childElementCount === 0) return
   header.querySelectorAll('.grid-group').forEach(part => part.remove())
@@ -67,7 +67,7 @@ export function drawGroups(header: HTMLElement, axis: Axis, at: number, groups: 
   }
 }
 
-/** Keys, clicks and menu entries for groups. */
+/** Shortcuts, clicks and menu items for groups. */
 export class Outline {
   constructor(
     private readonly model: Model,
@@ -75,7 +75,7 @@ export class Outline {
     private readonly change: (change: OutlineChange, axis: Axis, range: Range) => void,
   ) {
     const { element } = grid
-    // A button lies in a header, and a press there would select the line.
+    // The buttons are inside headers, where a press would select the row or column.
     for (const name of ['pointerdown', 'click', 'dblclick'] as const) {
       element.addEventListener(
         name,
@@ -94,20 +94,20 @@ export class Outline {
     }
   }
 
-  /** Acts on a key. Returns false if it is not for groups. */
-  pressed({ key, altKey, shiftKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  /** Handles a key. Returns false if it is not a group shortcut. */
+  onKeyDown({ key, altKey, shiftKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
     const change = ({ ArrowRight: 'group', ArrowLeft: 'ungroup', ArrowUp: 'collapse', ArrowDown: 'expand' } as const)[key]
     if (change === undefined || !altKey || !shiftKey || ctrlKey || metaKey) return false
-    this.act(change)
+    this.dispatch(change)
     return true
   }
 
-  /** The entries of the menu. */
+  /** The menu items. */
   items(): MenuItem[] {
     const { outline } = messages
     const entry = (label: string, change: OutlineChange, arrow: string, axis?: Axis): MenuItem => ({
       label,
-      run: () => this.act(change, axis),
+      run: () => this.dispatch(change, axis),
       keys: `${isMac ? '⌥⇧' : 'Alt+⇧+'}${arrow}`,
     })
     return [
@@ -120,8 +120,8 @@ export class Outline {
     ]
   }
 
-  /** Without an axis, it is for columns if whole columns are selected, else for rows. */
-  private act(change: OutlineChange, axis?: Axis): void {
+  /** The axis defaults to columns if entire columns are selected, otherwise rows. */
+  private dispatch(change: OutlineChange, axis?: Axis): void {
     const isWhole = this.model.isWhole('cols') && !this.model.isWhole('rows')
     this.change(change, axis ?? (isWhole ? 'cols' : 'rows'), this.model.range())
   }

@@ -1,32 +1,33 @@
-// Mouse and fingers in the grid. A finger scrolls, selects with a tap, and edits with two. From the active cell it
-// drags a range, and it pulls the fill handle.
+// Mouse and touch input for the grid. A swipe scrolls, a tap selects, and a double tap edits. Dragging the
+// active cell selects a range, and dragging the fill handle fills.
 
 import type { Model, Selection } from '../model'
 import type { Axis } from '../protocol'
-import type { At } from '../sync/requests'
+import type { CellPosition } from '../sync/requests'
 import { type Grid, type Part, wholeLines } from './grid'
-import { dragHandle, type LineHandlers, takeHandle } from './handles'
+import { dragHandle, grabHandle, type LineHandlers } from './handles'
 
 interface Handlers {
-  /** Cells were picked. With `isPointing`, they go into the formula that is being typed. With `adds`, those
-   *  before them stay selected. */
+  /**
+   * Cells were picked. `isPointing` inserts them into the open formula. `adds` keeps the previous selection.
+   */
   select: (selection: Selection, isPointing: boolean, adds?: boolean) => void
   follow: (link: string) => void
-  awaitsCells: () => boolean
+  expectsReference: () => boolean
   edit: () => void
   menu: (x: number, y: number) => void
   resize: (axis: Axis, at: number, pixels: number) => void
   lines: LineHandlers
 }
 
-/** Longest time between two taps at one cell. */
+/** Maximum interval for a double tap on a cell. */
 const DOUBLE_TAP_MS = 400
 
-/** Sizes of a line that the mouse can give, pixels. */
+/** Size limits for resizing with the mouse, in pixels. */
 const SIZE_MIN = 12
 const SIZE_MAX = 2_000
 
-/** Listens to the grid. Returns how to end that. */
+/** Attaches listeners to the grid. Returns a cleanup function. */
 export function follow(grid: Grid, model: Model, on: Handlers): () => void {
   const { element } = grid
   let tapped = { at: '', ms: 0 }
@@ -63,7 +64,7 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     line.className = `grid-resizing of-${axis}`
     grid.sheet.append(line)
     const show = (event: PointerEvent): void => {
-      const cell: At = axis === 'cols' ? [0, at] : [at, 0]
+      const cell: CellPosition = axis === 'cols' ? [0, at] : [at, 0]
       const { left, top } = grid.box({ top: cell[0], bottom: cell[0], left: cell[1], right: cell[1] })
       line.style.transform = axis === 'cols' ? `translateX(${left + sizeAt(event)}px)` : `translateY(${top + sizeAt(event)}px)`
     }
@@ -76,17 +77,17 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
 
   const isField = (event: Event): boolean => event.target instanceof HTMLTextAreaElement
 
-  const pressed = (event: PointerEvent): void => {
+  const onKeyDown = (event: PointerEvent): void => {
     if (isField(event) || event.button > 2) return
-    if (event.pointerType === 'touch') return touched(event)
+    if (event.pointerType === 'touch') return onTouch(event)
     const place = element.getBoundingClientRect()
-    // The scroll bars belong to the browser.
+    // Leave the scrollbars to the browser.
     if (event.clientX > place.left + element.clientWidth || event.clientY > place.top + element.clientHeight) return
     const part = grid.partAt(event.clientX, event.clientY)
-    const isPointing = on.awaitsCells()
+    const isPointing = on.expectsReference()
     event.preventDefault()
     if ((part.kind === 'rows' || part.kind === 'cols') && part.isEdge) return resize(part.kind, part.at, event)
-    if (!isPointing && takeHandle(grid, model, part, event, drag, on.lines, picked => on.select(picked, false))) return
+    if (!isPointing && grabHandle(grid, model, part, event, drag, on.lines, picked => on.select(picked, false))) return
     if (event.button === 2 && isInside(part, model)) return
     const selection = selectionOf(part, event.shiftKey && !isPointing ? model.selection : null)
     if (selection === null) return
@@ -97,9 +98,9 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     extend(part, selection, isPointing)
   }
 
-  const touched = ({ target }: PointerEvent): void => {
+  const onTouch = ({ target }: PointerEvent): void => {
     const { active } = model.selection
-    if (!(target instanceof Element) || on.awaitsCells()) return
+    if (!(target instanceof Element) || on.expectsReference()) return
     if (target.matches('.grid-handle')) dragHandle(grid, model, drag, on.lines)
     else if (target.matches('.grid-active')) extend({ kind: 'cell', at: active }, { active, extent: active }, false)
   }
@@ -116,22 +117,22 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     })
   }
 
-  const clicked = (event: MouseEvent): void => {
+  const onClick = (event: MouseEvent): void => {
     if (isField(event) || (event as PointerEvent).pointerType !== 'touch') return
     const part = grid.partAt(event.clientX, event.clientY)
     const handle = grid.handleAt(event.clientX, event.clientY)
-    if (handle !== null && 'filter' in handle && !on.awaitsCells()) return on.lines.filter(handle.filter)
+    if (handle !== null && 'filter' in handle && !on.expectsReference()) return on.lines.filter(handle.filter)
     const selection = selectionOf(part, null)
     if (selection === null) return
     const at = JSON.stringify(part)
     const isDouble = tapped.at === at && event.timeStamp - tapped.ms < DOUBLE_TAP_MS
     tapped = { at, ms: event.timeStamp }
     if (isDouble && part.kind === 'cell') on.edit()
-    else on.select(selection, on.awaitsCells())
+    else on.select(selection, on.expectsReference())
   }
 
-  const doubleClicked = (event: MouseEvent): void => {
-    if (isField(event) || on.awaitsCells()) return
+  const onDoubleClick = (event: MouseEvent): void => {
+    if (isField(event) || on.expectsReference()) return
     const part = grid.partAt(event.clientX, event.clientY)
     const handle = grid.handleAt(event.clientX, event.clientY)
     if (handle !== null) {
@@ -140,7 +141,7 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     else if ('isEdge' in part && part.isEdge) on.lines.fit(part.kind, part.at)
   }
 
-  const asked = (event: MouseEvent): void => {
+  const onContextMenu = (event: MouseEvent): void => {
     if (isField(event)) return
     event.preventDefault()
     const part = grid.partAt(event.clientX, event.clientY)
@@ -149,28 +150,28 @@ export function follow(grid: Grid, model: Model, on: Handlers): () => void {
     on.menu(event.clientX, event.clientY)
   }
 
-  const hovered = (event: PointerEvent): void => {
+  const onHover = (event: PointerEvent): void => {
     const part = grid.partAt(event.clientX, event.clientY)
     const handle = grid.handleAt(event.clientX, event.clientY)
     element.dataset.edge =
       handle !== null ? ('fill' in handle ? 'fill' : 'filter') : 'isEdge' in part && part.isEdge ? part.kind : ''
   }
 
-  element.addEventListener('pointerdown', pressed)
-  element.addEventListener('pointermove', hovered)
-  element.addEventListener('click', clicked)
-  element.addEventListener('dblclick', doubleClicked)
-  element.addEventListener('contextmenu', asked)
+  element.addEventListener('pointerdown', onKeyDown)
+  element.addEventListener('pointermove', onHover)
+  element.addEventListener('click', onClick)
+  element.addEventListener('dblclick', onDoubleClick)
+  element.addEventListener('contextmenu', onContextMenu)
   return () => {
-    element.removeEventListener('pointerdown', pressed)
-    element.removeEventListener('pointermove', hovered)
-    element.removeEventListener('click', clicked)
-    element.removeEventListener('dblclick', doubleClicked)
-    element.removeEventListener('contextmenu', asked)
+    element.removeEventListener('pointerdown', onKeyDown)
+    element.removeEventListener('pointermove', onHover)
+    element.removeEventListener('click', onClick)
+    element.removeEventListener('dblclick', onDoubleClick)
+    element.removeEventListener('contextmenu', onContextMenu)
   }
 }
 
-/** True if a part of the grid is selected already, so that a menu is for the whole selection. */
+/** True if a grid part is already selected, so the menu applies to the whole selection. */
 function isInside(part: Part, { selection: { active, extent } }: Model): boolean {
   const between = (at: number, axis: 0 | 1): boolean =>
     at >= Math.min(active[axis], extent[axis]) && at <= Math.max(active[axis], extent[axis])

@@ -1,8 +1,8 @@
-// The connection of a sheet. It keeps what the person did until that is *saved* (on disk and on a replica).
+// A spreadsheet connection. It retains the user's commands until they are *saved* (on disk and on a replica).
 
-import { inPath, socketAddress } from '../../address'
+import { encodePathId, socketUrl } from '../../address'
 import type { DocumentInfo } from '../../api'
-import { reasonToClose, reasonToWait } from '../../document/closing'
+import { reasonToClose, reasonToWait } from '../../document/close-reasons'
 import { SHEET_NOTES_MAX } from '../../generated/constants'
 import { messages } from '../../messages'
 import type { OpenCopy } from '../../offline/copies'
@@ -11,41 +11,41 @@ import type { Session } from '../../session'
 import { Socket } from '../../socket'
 import { firstUpdate } from './copy'
 import { type Entry, Journal } from './journal'
-import type { Command, Question, Update } from './requests'
+import type { Command, SheetRequest, Update } from './requests'
 
-/** Pauses between two attempts to connect. */
+/** Delays between connection attempts. */
 const RETRY_MS_MIN = 300
 const RETRY_MS_MAX = 2_000
 
-/** Most commands that wait while there is no connection. */
+/** Maximum commands queued while offline. */
 const WAITING_MAX = 1_000
 
-/** Time before a command that was sent is written to the journal. Most are saved sooner. */
+/** Delay before a sent command is journaled. Most are saved sooner. */
 const WRITE_WAIT_MS = 1_000
 
 /**
- * Commands that wait for a connection, and are sent again after a lost one. Clearing and pasting are not among
- * them: they could take away what others wrote meanwhile.
+ * Commands that are queued offline and resent on reconnect. Clear and paste are excluded, as they could wipe
+ * out concurrent edits.
  */
 const REPEATABLE = new Set<Command['do']>(['type', 'resize', 'rename_sheet'])
 
 interface Handlers {
-  /** A message of the service. */
+  /** A message from the service. */
   update: (update: Update) => void
-  /** There is a new connection, which knows nothing of this page. */
-  connected: () => void
-  /** The connection has ended. Open questions get no answer. */
-  closed: () => void
+  /** A new connection opened, with no state for this page. */
+  onConnect: () => void
+  /** The connection closed. Pending requests get no response. */
+  onClose: () => void
   /** Commands were lost with the old connection. */
-  lost: () => void
-  /** A command of an earlier tab waits for the connection. */
-  waiting: (command: Command) => void
-  /** Returns a command as the person sees it now. */
+  onLost: () => void
+  /** A command from an earlier tab is queued. */
+  onWaiting: (command: Command) => void
+  /** Describes a command as the user currently sees it. */
   describe: (command: Command) => string
 }
 
-/** A command that is not saved. One that can wait has an entry for the journal. */
-interface Unsaved {
+/** An unsaved command. Queueable ones have a journal entry. */
+interface UnsavedCommand {
   n: number
   command: Command
   entry?: Entry
@@ -60,16 +60,16 @@ export class SheetConnection {
   private timer: ReturnType<typeof setTimeout> | undefined
   private pause = RETRY_MS_MIN
   private made = 0
-  /** Number of the last command that this connection has answered. */
+  /** Number of the last command acknowledged on this connection. */
   private done = 0
   private isClosed = false
-  /** Commands that are not saved, oldest first. */
-  private unsaved: Unsaved[] = []
-  /** Resolves when the commands of earlier tabs are among them. */
+  /** Unsaved commands, oldest first. */
+  private unsaved: UnsavedCommand[] = []
+  /** Resolves once commands from earlier tabs are added. */
   private readonly brought: Promise<void>
-  /** The first updates of a new connection, until the waiting commands are on their way. `null` after that. */
+  /** A new connection's first updates, buffered until the queued commands are sent. `null` after that. */
   private held: Update[] | null = []
-  /** The layout that the page shows. */
+  /** The displayed layout. */
   private layout: number | undefined
   private isOnline = true
 
@@ -80,19 +80,19 @@ export class SheetConnection {
     private readonly on: Handlers,
   ) {
     this.journal = new Journal(document, () => this.report())
-    addEventListener('online', this.hurry)
-    this.brought = this.journal.leftovers().then(entries => {
+    addEventListener('online', this.flushNow)
+    this.brought = this.journal.orphanedEdits().then(entries => {
       this.unsaved = entries.map(entry => ({ n: ++this.made, command: entry.command, entry }))
       this.report()
       if (content === undefined) return
       session.report({ reason: messages.kept.partOfSheet })
-      this.take(firstUpdate(content))
-      entries.forEach(({ command }) => on.waiting(command))
+      this.receive(firstUpdate(content))
+      entries.forEach(({ command }) => on.onWaiting(command))
     })
     void confirmed.then(() => this.connect())
   }
 
-  /** True while the service listens. */
+  /** True while connected. */
   get isOpen(): boolean {
     return this.socket?.readyState === WebSocket.OPEN && this.held === null
   }
@@ -102,13 +102,13 @@ export class SheetConnection {
     return this.made
   }
 
-  /** Commands whose outcome the page does not show yet, oldest first. */
-  get unanswered(): Command[] {
+  /** Commands whose results are not displayed yet, oldest first. */
+  get pendingCommands(): Command[] {
     return this.unsaved.filter(({ n }) => n > this.done).map(({ command }) => command)
   }
 
-  /** Sends a command. Without a connection it waits, if it can. Returns false if it cannot. */
-  act(command: Command): boolean {
+  /** Sends a command, or queues it if offline. Returns false if it cannot be queued. */
+  dispatch(command: Command): boolean {
     const canWait = REPEATABLE.has(command.do)
     if (!this.isOpen && (!canWait || this.unsaved.length >= WAITING_MAX)) return false
     const layout = hasPosition(command) ? this.layout : undefined
@@ -123,19 +123,19 @@ export class SheetConnection {
     return true
   }
 
-  /** Sends a message that changes nothing. Without a connection it is left out. */
-  ask(question: Question): void {
+  /** Sends a read-only request. Dropped if offline. */
+  request(question: SheetRequest): void {
     if (this.isOpen) this.socket?.send(JSON.stringify(question))
   }
 
   close(): void {
     this.isClosed = true
     clearTimeout(this.timer)
-    removeEventListener('online', this.hurry)
+    removeEventListener('online', this.flushNow)
     this.socket?.close()
   }
 
-  private readonly hurry = (): void => {
+  private readonly flushNow = (): void => {
     if (this.timer === undefined) return
     clearTimeout(this.timer)
     this.connect()
@@ -149,7 +149,7 @@ export class SheetConnection {
     this.journal.write(this.entries)
   }
 
-  /** Each command has its own time: one in the journal counts as one that had to wait. */
+  /** Each command has its own timer, because a journaled command counts as delayed. */
   private writeLater(entry: Entry): void {
     setTimeout(() => {
       if (this.entries.includes(entry)) this.journal.write([entry])
@@ -165,25 +165,25 @@ export class SheetConnection {
   private connect(): void {
     if (this.isClosed) return
     this.timer = undefined
-    const address = socketAddress(`/sheets/${inPath(this.document.id)}?pulse=1&page=${this.page}`)
+    const address = socketUrl(`/sheets/${encodePathId(this.document.id)}?pulse=1&page=${this.page}`)
     const socket = new Socket(address, this.session.protocols)
     this.socket = socket
     this.held = []
-    let tellLayout: (layout: number) => void
+    let sendLayout: (layout: number) => void
     const layout = new Promise<number>(resolve => {
-      tellLayout = resolve
+      sendLayout = resolve
     })
     socket.onopen = () => void this.begin(socket, layout)
     socket.onmessage = ({ data }) => {
       this.pause = RETRY_MS_MIN
       const update = JSON.parse(data as string) as Update
-      if (update.layout_id !== undefined) tellLayout(update.layout_id)
-      if (this.held === null) this.take(update)
+      if (update.layout_id !== undefined) sendLayout(update.layout_id)
+      if (this.held === null) this.receive(update)
       else this.held.push(update)
     }
     socket.onclose = ({ code, reason }) => {
       if (this.isClosed) return
-      this.on.closed()
+      this.on.onClose()
       this.write()
       this.report()
       if (code >= 4400 && code < 4500) {
@@ -197,46 +197,46 @@ export class SheetConnection {
     }
   }
 
-  /** Takes the waiting commands for this tab, and sends them. Until then, the page is still offline. */
+  /** Claims the queued commands for this tab and sends them. The page stays offline until then. */
   private async begin(socket: Socket, told: Promise<number>): Promise<void> {
     await this.brought
     const isAlive = (): boolean => socket.readyState === WebSocket.OPEN
-    const waiting = (): Entry[] => this.entries.filter(({ isSent }) => !isSent)
-    // The first update shows that the service takes this connection. The person may type on meanwhile.
+    const onWaiting = (): Entry[] => this.entries.filter(({ isSent }) => !isSent)
+    // The first update confirms that the connection was accepted. The user may keep typing until then.
     const layout = this.unsaved.length > 0 ? await told : undefined
-    for (let entries = waiting(); entries.length > 0 && isAlive(); entries = waiting()) {
+    for (let entries = onWaiting(); entries.length > 0 && isAlive(); entries = onWaiting()) {
       await this.journal.claim(entries)
       this.unsaved = this.unsaved.filter(({ entry }) => entry === undefined || entry.isSent || !entries.includes(entry))
     }
     if (!isAlive()) return
     const updates = this.held ?? []
     this.held = null
-    this.on.connected()
-    this.sendAgain(layout)
-    updates.forEach(update => this.take(update))
+    this.on.onConnect()
+    this.resend(layout)
+    updates.forEach(update => this.receive(update))
   }
 
-  /** After a pause nobody knows which commands have arrived. Those that may be repeated are sent again. */
-  private sendAgain(layout: number | undefined): void {
-    if (this.unsaved.some(({ entry }) => entry === undefined)) this.on.lost()
+  /** After a disconnect, it is unknown which commands arrived. Resends the repeatable ones. */
+  private resend(layout: number | undefined): void {
+    if (this.unsaved.some(({ entry }) => entry === undefined)) this.on.onLost()
     const moved = this.entries.filter(entry => entry.layout !== undefined && entry.layout !== layout)
     moved.forEach(entry => this.journal.show(entry, messages.kept.moved))
     this.unsaved = this.unsaved.filter(({ entry }) => entry !== undefined && !moved.includes(entry))
     this.unsaved.forEach(unsaved => this.send(unsaved))
   }
 
-  private send({ n, command, entry }: Unsaved): void {
+  private send({ n, command, entry }: UnsavedCommand): void {
     if (entry !== undefined) entry.isSent = true
     this.socket?.send(JSON.stringify({ n, ...command }))
   }
 
-  private take(update: Update): void {
-    this.showRefused(update)
+  private receive(update: Update): void {
+    this.showRejected(update)
     this.done = update.done ?? this.done
     this.layout = update.layout_id ?? this.layout
     if (update.saved !== undefined) {
       const saved = update.saved
-      this.journal.forget(this.unsaved.flatMap(({ n, entry }) => (n <= saved ? (entry ?? []) : [])))
+      this.journal.discard(this.unsaved.flatMap(({ n, entry }) => (n <= saved ? (entry ?? []) : [])))
       this.unsaved = this.unsaved.filter(({ n }) => n > saved)
       this.isOnline = update.online !== false
       this.session.report({ connection: this.isOnline ? 'online' : 'offline', reason: '' })
@@ -245,8 +245,8 @@ export class SheetConnection {
     this.on.update(update)
   }
 
-  /** The person has left the cell of a command that had to wait. A notice that passes would not be enough. */
-  private showRefused({ notes = [], done = 0 }: Update): void {
+  /** The user has already left a delayed command's cell, so a transient notice is not enough. */
+  private showRejected({ notes = [], done = 0 }: Update): void {
     if (notes.length === 0) return
     const untoldBefore = notes.length >= SHEET_NOTES_MAX ? (notes.find(({ n }) => n > 0)?.n ?? done + 1) : 0
     const known = messages.grid.refusals as Record<string, string>
@@ -259,7 +259,7 @@ export class SheetConnection {
   }
 }
 
-/** Returns true if a command names a row or column by its position, because the page does not know its id. */
+/** Returns true if a command refers to a row or column by position because its id is unknown. */
 function hasPosition(command: Command): boolean {
   const lines = command.do === 'type' ? [command.at].flat() : command.do === 'resize' ? [command.range].flat(2) : []
   return lines.some(line => typeof line === 'number')

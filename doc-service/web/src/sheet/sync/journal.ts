@@ -1,53 +1,52 @@
-// Commands of a sheet that are not *saved* yet, in the browser's own database. So they survive the closing of
-// the tab.
+// Stores spreadsheet commands that are not yet *saved* in IndexedDB, so that they survive closing the tab.
 //
-// Unlike an edit of a text, a command must not be carried out twice: it would overwrite what others wrote since.
-// So a tab marks an entry as sent before it sends it, and only one tab can. Whoever finds a marked entry later
-// shows it to the person in words.
+// Unlike a text edit, a command must not run twice, or it would overwrite later edits by others. A tab
+// therefore marks an entry as sent before sending it, and only one tab can do so. A tab that later finds a
+// marked entry just shows it to the user.
 
 import type { DocumentInfo } from '../../api'
 import { keysOf, result, sheetEdits } from '../../database'
 import { messages } from '../../messages'
 import { randomId } from '../../random'
-import { HAS_SHEET_EDITS, keep } from '../../storage'
+import { HAS_SHEET_EDITS, setStored } from '../../storage'
 import { h } from '../../ui/dom'
 import type { Command } from './requests'
 
-/** A command, and what is needed to deliver it later. */
+/** A command and the data needed to deliver it later. */
 export interface Entry {
-  /** The document, the time, the tab and a number. So entries are read in the order in which they were made. */
+  /** Document, time, tab and sequence number, so that entries are read in creation order. */
   key: [string, number, string, number]
   command: Command
-  /** The command as the person saw it, such as `Sheet1!B2: 5`. */
+  /** The command as the user saw it, such as `Sheet1!B2: 5`. */
   words: string
   title: string
-  /** Tells the document from a later one with the same id. */
+  /** Distinguishes the document from a later one with the same id. */
   created: number
-  /** Set if the command names a cell by its position. It means that cell only in this layout. */
+  /** Set if the command refers to a cell by position, which is valid only in this layout. */
   layout?: number
-  /** True if the service may have it. */
+  /** True if the service may have received it. */
   isSent: boolean
 }
 
-/** The entries of one document, and the banner about those that did not arrive for certain. */
+/** A document's entries, and the banner for those that may not have arrived. */
 export class Journal {
   readonly banner = h('div', { class: 'banner missing', role: 'alert', hidden: true })
-  /** False after the browser has refused to keep an entry. */
+  /** False once the browser has failed to store an entry. */
   isKept = true
   private readonly list = h('ul', { tabindex: 0 })
   private readonly tab = randomId()
   private made = 0
-  /** For each entry that went to the database: true if that has taken it. */
+  /** Whether each attempted database write succeeded. */
   private readonly written = new WeakMap<Entry, Promise<boolean>>()
   private shown: Entry[] = []
 
-  /** `failed` is called when the browser refuses to keep an entry. */
+  /** `failed` is called when the browser fails to store an entry. */
   constructor(
     private readonly document: Pick<DocumentInfo, 'id' | 'title' | 'created'>,
-    private readonly failed: () => void = () => {},
+    private readonly onError: () => void = () => {},
   ) {
     const close = (): void => {
-      this.forget(this.shown.splice(0))
+      this.discard(this.shown.splice(0))
       this.list.replaceChildren()
       this.banner.hidden = true
     }
@@ -57,37 +56,37 @@ export class Journal {
     )
   }
 
-  /** Makes an entry. It is not written yet. */
+  /** Creates an entry without writing it. */
   entry(command: Command, words: string, layout?: number): Entry {
     const { id, title, created } = this.document
     return { key: [id, Date.now(), this.tab, ++this.made], command, words, title, created, layout, isSent: false }
   }
 
-  /** Returns true if an entry went to the database. */
+  /** Returns true if an entry was submitted to the database. */
   has(entry: Entry): boolean {
     return this.written.has(entry)
   }
 
-  /** Writes those of these entries that are not written yet. */
+  /** Writes any of these entries not yet written. */
   write(entries: Entry[]): void {
     const fresh = entries.filter(entry => !this.has(entry))
     if (fresh.length === 0) return
-    keep(HAS_SHEET_EDITS, 'yes')
+    setStored(HAS_SHEET_EDITS, 'yes')
     const done = sheetEdits
       .change(store => fresh.forEach(entry => store.put(entry, entry.key)))
       .then(
         () => true,
         () => {
           this.isKept = false
-          this.failed()
+          this.onError()
           return false
         },
       )
     fresh.forEach(entry => this.written.set(entry, done))
   }
 
-  /** Reads the entries of other tabs. Returns those that can be delivered, and shows the rest. */
-  async leftovers(): Promise<Entry[]> {
+  /** Reads other tabs' entries. Returns the deliverable ones and shows the rest. */
+  async orphanedEdits(): Promise<Entry[]> {
     const entries = (await entriesOf(this.document.id)).filter(({ key }) => key[2] !== this.tab)
     return entries.filter(entry => {
       this.written.set(entry, Promise.resolve(true))
@@ -98,7 +97,7 @@ export class Journal {
     })
   }
 
-  /** Marks entries as sent. Those that another tab has taken meanwhile stay as they are. */
+  /** Marks entries as sent, skipping any that another tab has claimed. */
   async claim(entries: Entry[]): Promise<void> {
     const areWritten = await Promise.all(entries.map(async entry => await this.written.get(entry)))
     const shared = entries.filter((_, at) => areWritten[at] === true)
@@ -123,7 +122,7 @@ export class Journal {
     for (const entry of won) entry.isSent = true
   }
 
-  /** Shows an entry with a reason. It stays in the database until the person closes the banner. */
+  /** Shows an entry with a reason. It stays in the database until the user dismisses the banner. */
   show(entry: Entry, why: string): void {
     if (this.shown.includes(entry)) return
     this.shown.push(entry)
@@ -131,10 +130,10 @@ export class Journal {
     this.banner.hidden = false
   }
 
-  /** Removes entries that are saved. */
-  forget(entries: Entry[]): void {
+  /** Removes saved entries. */
+  discard(entries: Entry[]): void {
     const keys = entries.filter(entry => this.has(entry) && !this.shown.includes(entry)).map(({ key }) => key)
-    // An entry that stays is marked as sent, so it is only shown.
+    // Any leftover entry is marked as sent, so it will only be shown.
     if (keys.length > 0) void sheetEdits.change(store => keys.forEach(key => store.delete(key))).catch(() => {})
   }
 }
@@ -147,12 +146,12 @@ async function entriesOf(document: string): Promise<Entry[]> {
   }
 }
 
-/** Returns the title that a document with entries had. */
+/** Returns the document title recorded in its entries. */
 export const titleOf = async (document: string): Promise<string> => (await entriesOf(document)).at(-1)?.title ?? document
 
-/** Shows the entries of a document that does not open any more. */
+/** Shows the entries of a document that can no longer be opened. */
 export async function showUndeliverable(main: HTMLElement, id: string): Promise<void> {
   const journal = new Journal({ id, title: id, created: Number.NaN })
-  await journal.leftovers()
+  await journal.orphanedEdits()
   main.prepend(journal.banner)
 }

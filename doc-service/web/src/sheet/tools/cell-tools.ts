@@ -1,4 +1,4 @@
-// What belongs to single cells: notes, comments, lists to choose from, and names.
+// Per-cell features: notes, comments, dropdowns and names.
 
 import { review } from '../../comments/subject'
 import { messages } from '../../messages'
@@ -19,17 +19,17 @@ interface Page {
   model: Model
   grid: Grid
   canWrite: () => boolean
-  /** The name of the person. */
+  /** The user's name. */
   name: () => string
-  act: (command: Command) => boolean
-  /** Asks the service for the cells with a name. */
+  dispatch: (command: Command) => boolean
+  /** Asks the service to resolve a named range. */
   find: (name: string) => void
-  say: (text: string) => void
-  /** Runs something when the service has told about the active cell. */
-  whenKnown: (run: () => void) => void
+  notify: (text: string) => void
+  /** Runs a callback once the active cell is loaded. */
+  whenLoaded: (run: () => void) => void
 }
 
-/** These tools, for one page. */
+/** A page's cell tools. */
 export class CellTools {
   private readonly notes: Notes
   private readonly comments: CommentedCells
@@ -57,13 +57,13 @@ export class CellTools {
     page.grid.sheet.append(this.arrow)
   }
 
-  take({ view, cell_notes: notes, layout_id: layout, sheets }: Update): void {
+  applyUpdate({ view, cell_notes: notes, layout_id: layout, sheets }: Update): void {
     review.touch(layout !== undefined || sheets !== undefined)
-    if (view !== undefined || notes !== undefined) this.notes.take(notes ?? [])
+    if (view !== undefined || notes !== undefined) this.notes.applyUpdate(notes ?? [])
     this.draw()
   }
 
-  /** Follows the grid. */
+  /** Redraws with the grid. */
   draw(): void {
     this.notes.draw()
     this.comments.draw()
@@ -83,33 +83,33 @@ export class CellTools {
     this.arrow.style.height = `${height - 4}px`
   }
 
-  /** Handles a key in the grid. Returns false if it has no meaning here. */
-  pressed({ key, altKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
+  /** Handles a key in the grid. Returns false if unhandled. */
+  onKeyDown({ key, altKey, ctrlKey, metaKey }: KeyboardEvent): boolean {
     if (!altKey) return false
     const isAlone = key === 'ArrowDown' && !ctrlKey && !metaKey
-    if (isAlone) this.page.whenKnown(() => this.choose())
-    else if (key.toLowerCase() === 'c' && (ctrlKey || metaKey)) this.page.whenKnown(() => this.note())
+    if (isAlone) this.page.whenLoaded(() => this.choose())
+    else if (key.toLowerCase() === 'c' && (ctrlKey || metaKey)) this.page.whenLoaded(() => this.note())
     else return false
     return true
   }
 
-  /** Goes to cells of any sheet, or gives a new name to the selected ones. */
-  go(name: string): void {
-    const { model, grid, canWrite, act, find, say } = this.page
+  /** Jumps to a range on any sheet, or names the selection. */
+  goTo(name: string): void {
+    const { model, grid, canWrite, dispatch: act, find, notify: say } = this.page
     grid.focus()
     if (!canWrite() || !isNewName(name, model.names)) return find(name)
     if (act({ do: 'name_cells', sheet: model.view.sheet, range: model.range(), name })) say(messages.grid.named(name))
   }
 
   items(): MenuItem[] {
-    const { model, canWrite, act } = this.page
-    // The dialog shows the formulas as they are now.
+    const { model, canWrite, dispatch: act } = this.page
+    // The dialog shows formulas in the current layout.
     const { layout } = model
     const names = {
       label: messages.grid.names,
       run: () =>
         openNames(model.names, rangeName([model.selection.active, model.selection.extent]), canWrite(), {
-          go: name => this.go(name),
+          goTo: name => this.goTo(name),
           define: (name, formula) => {
             act({ do: 'define_name', sheet: model.view.sheet, name, formula, layout_id: layout })
           },
@@ -117,19 +117,19 @@ export class CellTools {
     }
     if (!canWrite()) return [names]
     return [
-      { label: messages.grid.note, keys: `${messages.ctrl}+Alt+C`, run: () => this.page.whenKnown(() => this.note()) },
+      { label: messages.grid.note, keys: `${messages.ctrl}+Alt+C`, run: () => this.page.whenLoaded(() => this.note()) },
       {
         label: messages.grid.deleteNotes,
         run: () => {
           act({ do: 'delete_notes', sheet: model.view.sheet, range: model.range() })
         },
       },
-      { label: messages.grid.choices, run: () => this.page.whenKnown(() => this.askChoices()) },
+      { label: messages.grid.choices, run: () => this.page.whenLoaded(() => this.promptChoices()) },
       names,
     ]
   }
 
-  /** The list of the active cell. In the header of a filter, the filter is opened instead. */
+  /** The active cell's dropdown. In a filter header, the filter opens instead. */
   private get choices(): ShownValidation | undefined {
     const {
       filter,
@@ -138,21 +138,21 @@ export class CellTools {
       },
     } = this.page.model
     const isHeader = filter?.row === row && col >= filter.cols[0] && col <= filter.cols[1]
-    return isHeader ? undefined : this.page.model.known?.choices
+    return isHeader ? undefined : this.page.model.activeContent?.choices
   }
 
   private note(): void {
-    const { model, canWrite, act, name, say } = this.page
-    if (model.known === undefined) return say(messages.grid.notOffline)
+    const { model, canWrite, dispatch: act, name, notify: say } = this.page
+    if (model.activeContent === undefined) return say(messages.grid.notOffline)
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
     if (canWrite())
-      this.notes.edit(name(), model.known.note ?? '', text => {
+      this.notes.edit(name(), model.activeContent.note ?? '', text => {
         act({ do: 'note', sheet, at, text })
       })
   }
 
   private choose(): void {
-    const { model, grid, act, canWrite } = this.page
+    const { model, grid, dispatch: act, canWrite } = this.page
     const { choices } = this
     if (choices === undefined || !canWrite()) return
     const [sheet, at] = [model.view.sheet, model.name(model.selection.active)]
@@ -162,13 +162,13 @@ export class CellTools {
         act({ do: 'type', sheet, at, text })
       },
     }))
-    const { left, top, bottom } = grid.placeOf(model.selection.active)
+    const { left, top, bottom } = grid.positionOf(model.selection.active)
     openMenu(messages.grid.choose, items, { left, right: left, top, bottom }, { focus: () => grid.focus() })
   }
 
-  private askChoices(): void {
-    const { model, act } = this.page
-    const known = model.known?.choices
+  private promptChoices(): void {
+    const { model, dispatch: act } = this.page
+    const known = model.activeContent?.choices
     const [sheet, range, layout] = [model.view.sheet, model.range(), model.layout]
     const source = h('input', {
       type: 'text',

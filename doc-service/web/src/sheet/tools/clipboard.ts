@@ -1,27 +1,27 @@
-// The clipboard of the desktop. Cells travel as text with tabs and as an HTML table, which LibreOffice, Google
-// Sheets and Excel read and write.
+// The system clipboard. Cells are exchanged as tab-separated text and as an HTML table, which LibreOffice,
+// Google Sheets and Excel read and write.
 
 import { messages } from '../../messages'
 import { openDialog } from '../../ui/dialog'
 import { h } from '../../ui/dom'
 import { shortcut } from './menu'
 
-/** The forms of copied cells. */
-export interface Forms {
+/** Clipboard formats for copied cells. */
+export interface ClipboardFormats {
   text: string
   html: string
 }
 
-/** Puts cells on the clipboard as soon as the service has sent them. Call this inside the person's command. */
-export async function writeForms(forms: Promise<Forms>): Promise<void> {
-  // Without a secure connection, browsers have no clipboard for pages. An event of "copy" works there too.
+/** Writes cells to the clipboard once the service sends them. Must be called during a user gesture. */
+export async function writeFormats(forms: Promise<ClipboardFormats>): Promise<void> {
+  // The Clipboard API needs a secure context. A "copy" event works without one.
   if (window.isSecureContext && typeof ClipboardItem !== 'undefined') {
-    const blob = async (type: string, form: keyof Forms): Promise<Blob> => new Blob([(await forms)[form]], { type })
+    const blob = async (type: string, form: keyof ClipboardFormats): Promise<Blob> => new Blob([(await forms)[form]], { type })
     const item = new ClipboardItem({ 'text/plain': blob('text/plain', 'text'), 'text/html': blob('text/html', 'html') })
     try {
       return await navigator.clipboard.write([item])
     } catch {
-      // The other way is tried.
+      // Use the fallback.
     }
   }
   const { text, html } = await forms
@@ -37,8 +37,8 @@ export async function writeForms(forms: Promise<Forms>): Promise<void> {
   if (!isWritten) throw new Error('the browser does not copy')
 }
 
-/** Reads the clipboard for "Paste" in a menu. `null` if the person cancels. */
-export async function readForms(): Promise<{ text: string; html?: string } | null> {
+/** Reads the clipboard for the "Paste" menu item. `null` if the user cancels. */
+export async function readFormats(): Promise<{ text: string; html?: string } | null> {
   try {
     const [item] = await navigator.clipboard.read()
     if (item === undefined) return { text: '' }
@@ -47,14 +47,16 @@ export async function readForms(): Promise<{ text: string; html?: string } | nul
     const [text, html] = await Promise.all([form('text/plain'), form('text/html')])
     return html === undefined ? { text: text ?? '' } : { text: text ?? '', html }
   } catch {
-    return await askToPaste()
+    return await promptPaste()
   }
 }
 
-/** Lets the person paste into a field. That works over plain http too, and on a phone, which has no keys for it. */
-async function askToPaste(): Promise<Forms | null> {
+/**
+ * Prompts the user to paste into a field. Works over plain HTTP and on phones, which have no paste shortcut.
+ */
+async function promptPaste(): Promise<ClipboardFormats | null> {
   return await new Promise(resolve => {
-    let forms: Forms | null = null
+    let forms: ClipboardFormats | null = null
     const onpaste = (event: ClipboardEvent): void => {
       event.preventDefault()
       forms = { text: event.clipboardData?.getData('text/plain') ?? '', html: event.clipboardData?.getData('text/html') ?? '' }
@@ -69,31 +71,31 @@ async function askToPaste(): Promise<Forms | null> {
   })
 }
 
-/** Windows ends lines with two characters. The service compares texts with those that it gave out. */
-export const withPlainLineEnds = (text: string): string => text.replaceAll('\r\n', '\n')
+/** Windows uses CRLF, and the service compares pasted text with what it sent. */
+export const normalizeLineEndings = (text: string): string => text.replaceAll('\r\n', '\n')
 
-/** Listens to copy, cut and paste. `isOurs` tells if they are for the grid. Returns how to stop. */
+/** Listens for copy, cut and paste. `isOurs` decides if they target the grid. Returns a cleanup function. */
 export function onClipboard(
   isOurs: (target: EventTarget | null) => boolean,
   copy: (cut: boolean) => void,
-  paste: (forms: Forms, at: number) => void,
+  paste: (forms: ClipboardFormats, at: number) => void,
 ): () => void {
-  const copied = (event: ClipboardEvent): void => {
+  const onCopy = (event: ClipboardEvent): void => {
     if (!isOurs(event.target)) return
     event.preventDefault()
     copy(event.type === 'cut')
   }
-  const pasted = (event: ClipboardEvent): void => {
+  const onPaste = (event: ClipboardEvent): void => {
     if (!isOurs(event.target) || event.clipboardData === null) return
     event.preventDefault()
     paste({ text: event.clipboardData.getData('text/plain'), html: event.clipboardData.getData('text/html') }, event.timeStamp)
   }
-  document.addEventListener('copy', copied)
-  document.addEventListener('cut', copied)
-  document.addEventListener('paste', pasted)
+  document.addEventListener('copy', onCopy)
+  document.addEventListener('cut', onCopy)
+  document.addEventListener('paste', onPaste)
   return () => {
-    document.removeEventListener('copy', copied)
-    document.removeEventListener('cut', copied)
-    document.removeEventListener('paste', pasted)
+    document.removeEventListener('copy', onCopy)
+    document.removeEventListener('cut', onCopy)
+    document.removeEventListener('paste', onPaste)
   }
 }

@@ -1,24 +1,24 @@
-// The fields that find cells by what they show, and replace the found text.
+// Find and replace. Cells are matched by their displayed text.
 
 import { messages } from '../../messages'
-import { h, say } from '../../ui/dom'
+import { h, notify } from '../../ui/dom'
 import { icon } from '../../ui/icons'
 import type { Query } from '../sync/requests'
 
 interface Handlers {
   /** Finds the next cell. With `isNew`, the active cell counts too. */
   find: (query: Query, back: boolean, isNew: boolean) => void
-  /** Replaces the text in the active cell, or in all. */
+  /** Replaces the text in the active cell or in all cells. */
   replace: (query: Query, text: string, isAll: boolean) => void
-  closed: () => void
+  onClose: () => void
 }
 
-/** Adds the number of cells that are passed over because they are hidden. */
+/** Appends the number of hidden cells that were skipped. */
 const withHidden = (text: string, cells: number): string => (cells === 0 ? text : `${text}, ${messages.grid.hiddenCells(cells)}`)
 
 type Option = Exclude<keyof Query, 'text'>
 
-/** The fields with their buttons. Enter goes to the next cell, Escape closes. */
+/** The find bar. Enter goes to the next match, Escape closes it. */
 export class FindBar {
   readonly element: HTMLElement
   private readonly input = this.field(
@@ -40,7 +40,7 @@ export class FindBar {
   }
 
   private readonly writing: HTMLElement
-  /** True if "Replace all" came last. The late answer to a search must not hide its result. */
+  /** True if the last action was "Replace all". A late search response must not hide its result. */
   private replacedAll = false
 
   constructor(private readonly on: Handlers) {
@@ -54,7 +54,7 @@ export class FindBar {
       h('button', { type: 'button', onclick: () => this.replace(false) }, replace.one),
       h('button', { type: 'button', onclick: () => this.replace(true) }, replace.all),
     )
-    const left = (event: KeyboardEvent): void => {
+    const closeOnEscape = (event: KeyboardEvent): void => {
       if (event.key === 'Escape') {
         event.preventDefault()
         this.close()
@@ -62,7 +62,7 @@ export class FindBar {
     }
     this.element = h(
       'div',
-      { class: 'sheet-find', role: 'search', hidden: true, onkeydown: left },
+      { class: 'sheet-find', role: 'search', hidden: true, onkeydown: closeOnEscape },
       h(
         'div',
         { class: 'find-row' },
@@ -81,7 +81,7 @@ export class FindBar {
     )
   }
 
-  /** Who may only read cannot replace. */
+  /** Read-only users cannot replace. */
   open(canWrite: boolean): void {
     this.writing.hidden = !canWrite
     this.element.hidden = false
@@ -89,22 +89,22 @@ export class FindBar {
     this.input.select()
   }
 
-  /** Shows which match is selected, from 1, and how many there are. */
+  /** Shows the current match number (1-based) and the total. */
   show([number, count, hidden]: [number, number, number]): void {
     if (this.replacedAll) return
     const found = count === 0 ? messages.grid.notFound : messages.grid.found(number, count)
-    say(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
+    notify(this.result, this.input.value === '' ? '' : withHidden(found, hidden))
   }
 
   /** Shows how many cells have changed. */
   showReplaced([cells, hidden]: [number, number]): void {
-    if (this.replacedAll) say(this.result, withHidden(messages.grid.replaced(cells), hidden))
+    if (this.replacedAll) notify(this.result, withHidden(messages.grid.replaced(cells), hidden))
   }
 
-  private field(label: string, typed: () => void, entered: (event: KeyboardEvent) => void): HTMLInputElement {
-    const pressed = (event: KeyboardEvent): void => {
+  private field(label: string, onInput: () => void, onEnter: (event: KeyboardEvent) => void): HTMLInputElement {
+    const onKeyDown = (event: KeyboardEvent): void => {
       if (event.isComposing) return
-      if (event.key === 'Enter') entered(event)
+      if (event.key === 'Enter') onEnter(event)
       else return
       event.preventDefault()
     }
@@ -114,8 +114,8 @@ export class FindBar {
       placeholder: label,
       autocomplete: 'off',
       spellcheck: 'false',
-      oninput: typed,
-      onkeydown: pressed,
+      oninput: onInput,
+      onkeydown: onKeyDown,
     })
   }
 
@@ -141,6 +141,6 @@ export class FindBar {
 
   private close(): void {
     this.element.hidden = true
-    this.on.closed()
+    this.on.onClose()
   }
 }

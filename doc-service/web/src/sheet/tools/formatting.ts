@@ -1,10 +1,10 @@
-// The look of cells: the colours to choose from, and borders.
+// Cell formatting: the color palette and borders.
 
 import table from '../../../../../shared/sheet/src/style/palette.tsv'
 import { h } from '../../ui/dom'
 import type { Border, BorderLine } from '../protocol'
 
-/** The colours to choose from: name, colour for letters, colour for cells. */
+/** The palette: name, text color, fill color. */
 export const PALETTE = table
   .trim()
   .split('\n')
@@ -19,11 +19,11 @@ const STYLES: Record<BorderLine, string> = {
   double: '3px double',
 }
 
-/** The value of CSS for a line. A malformed one is thin and has the colour of texts. */
+/** The CSS value for a border. A malformed one is thin and uses the text color. */
 export const lineOf = ({ k, c = '' }: Border): string =>
   `${STYLES[k] ?? STYLES.thin} ${/^#[0-9a-f]{6}$/i.test(c) ? c : 'var(--ink)'}`
 
-/** Makes a field of a colour to choose. */
+/** Creates a color swatch. */
 export function swatch(color: string): HTMLElement {
   const field = h('i', { class: 'swatch' })
   field.style.backgroundColor = color

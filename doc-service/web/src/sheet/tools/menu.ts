@@ -1,13 +1,13 @@
-// The menu of the selected cells, rows or columns.
+// The context menu for selected cells, rows or columns.
 
 import { messages } from '../../messages'
-import { askForText } from '../../ui/dialog'
+import { promptText } from '../../ui/dialog'
 import { isMac } from '../../ui/dom'
-import { grouped, type MenuItem } from '../../ui/menu'
+import { groupItems, type MenuItem } from '../../ui/menu'
 import { type Model, rectangle } from '../model'
 import type { Axis } from '../protocol'
 
-/** What the entries do. */
+/** Menu item handlers. */
 interface Actions {
   copy: (cut: boolean) => void
   paste: () => void
@@ -17,10 +17,10 @@ interface Actions {
   widen: (pixels: number) => void
 }
 
-/** Returns a shortcut as people know it, such as `Ctrl+B`. */
+/** Formats a shortcut for display, such as `Ctrl+B`. */
 export const shortcut = (key: string): string => (isMac ? `⌘${key}` : `${messages.ctrl}+${key}`)
 
-/** Returns the entries for the selection. Who may only read can only copy. */
+/** Returns the menu items for the selection. Read-only users can only copy. */
 export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem[] {
   const item = (label: string, run: () => void, key?: string): MenuItem => ({
     label,
@@ -36,7 +36,7 @@ export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem
     item(remove, () => does.lines('delete', axis)),
     ...(isWhole ? [item(hide, () => does.lines('hide', axis)), item(show, () => does.lines('show', axis))] : []),
   ]
-  return grouped(
+  return groupItems(
     [
       item(grid.cut, () => does.copy(true), 'X'),
       copy,
@@ -52,14 +52,14 @@ export function menuOf(model: Model, canWrite: boolean, does: Actions): MenuItem
       ...(wholeRows && !wholeCols
         ? []
         : lines('cols', wholeCols, [grid.insertCols, grid.deleteCols, grid.hideCols, grid.showCols])),
-      item(grid.colWidth, () => askWidth(model, does.widen)),
+      item(grid.colWidth, () => promptWidth(model, does.widen)),
     ],
   )
 }
 
-function askWidth(model: Model, widen: Actions['widen']): void {
+function promptWidth(model: Model, widen: Actions['widen']): void {
   const width = String(model.cols.size(rectangle(model.selection).left))
-  askForText(messages.grid.colWidth, messages.grid.pixels, width, messages.grid.apply, async text => {
+  promptText(messages.grid.colWidth, messages.grid.pixels, width, messages.grid.apply, async text => {
     const pixels = Number(text)
     if (!(pixels >= 20 && pixels <= 2_000)) throw new Error(messages.grid.widthRange)
     widen(pixels)

@@ -1,4 +1,4 @@
-// The menu of a sheet's settings.
+// The sheet settings menu.
 
 import { messages } from '../../messages'
 import type { MenuItem } from '../../ui/menu'
@@ -8,14 +8,14 @@ import type { Command } from '../sync/requests'
 
 const USUAL_PAGE: PageSetup = { landscape: false, paper: 0, fit: null, scale: null, margins: null }
 
-/** The entries for the shown sheet, and one for each hidden sheet. */
-export function settingsOf(model: Model, act: (command: Command) => void): MenuItem[] {
+/** Menu items for the active sheet, plus one per hidden sheet. */
+export function settingsOf(model: Model, dispatch: (command: Command) => void): MenuItem[] {
   const words = messages.formatting
   const { hides_grid = false, page = USUAL_PAGE } = model.properties ?? {}
   const iterates = model.tabs.some(({ properties }) => properties?.iterates === true)
   const entry = (label: string, change: SheetChange, sheet = model.view.sheet): MenuItem => ({
     label,
-    run: () => act({ do: 'change_sheet', sheet, change }),
+    run: () => dispatch({ do: 'change_sheet', sheet, change }),
   })
   const hidden = model.tabs.filter(({ properties }) => properties?.hidden === true)
   return [
@@ -31,7 +31,7 @@ export function settingsOf(model: Model, act: (command: Command) => void): MenuI
   ]
 }
 
-/** Today's date, or the time, as it is typed into a cell. */
+/** The current date or time, as cell input. */
 export function now(isTime: boolean): string {
   const local = new Date(Date.now() - new Date().getTimezoneOffset() * 60_000).toISOString()
   return isTime ? local.slice(11, 16) : local.slice(0, 10)

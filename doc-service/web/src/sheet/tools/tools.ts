@@ -1,8 +1,8 @@
-// The toolbar: number formats, letters, colours, borders and positions. Its buttons show how the active cell
-// looks.
+// The toolbar: number formats, fonts, colors, borders and alignment. Its buttons reflect the active cell's
+// formatting.
 
 import { messages } from '../../messages'
-import { askForText } from '../../ui/dialog'
+import { promptText } from '../../ui/dialog'
 import { type Child, h, setAttribute } from '../../ui/dom'
 import { type IconName, icon } from '../../ui/icons'
 import { type MenuItem, openPanel } from '../../ui/menu'
@@ -11,27 +11,27 @@ import type { Restyle } from '../sync/requests'
 import { lineOf, PALETTE, swatch } from './formatting'
 import { shortcut } from './menu'
 
-/** The buttons for tables, by the names of their icons. */
+/** Table buttons, by icon name. */
 export type DataTool = 'sortUp' | 'sortDown' | 'filter' | 'freeze' | 'chart' | 'table'
 
 interface Handlers {
-  /** Changes the selected cells. */
+  /** Formats the selected cells. */
   restyle: (change: Restyle) => void
-  /** Runs something when the toolbar shows the active cell. */
-  whenKnown: (run: () => void) => void
-  /** Opens the conditional formats. */
+  /** Runs a callback once the toolbar reflects the active cell. */
+  whenLoaded: (run: () => void) => void
+  /** Opens conditional formatting. */
   conditions: () => void
   /** Acts on the table around the selected cells. */
   data: (what: DataTool) => void
   settings: () => MenuItem[]
-  /** Gives the keyboard focus back to the grid. */
+  /** Returns focus to the grid. */
   focus: () => void
 }
 
 const LINES: BorderLine[] = ['thin', 'medium', 'thick', 'dashed', 'dotted', 'double']
 const SIDES: Array<Sides | 'none'> = ['all', 'outer', 'inner', 'none', 'top', 'bottom', 'left', 'right']
 
-/** A button of a menu. */
+/** A menu item. */
 interface Entry {
   name: string
   content: Child[]
@@ -39,24 +39,23 @@ interface Entry {
   run: () => void
 }
 
-/** Letters that stand for a picture: the style sheet draws them. A person with a screen reader hears only the
- *  name of the button. */
-const drawn = (letters: string): HTMLElement => h('span', { 'data-letters': letters })
+/** Text used as an icon. CSS draws it, so screen readers announce only the button's name. */
+const textIcon = (letters: string): HTMLElement => h('span', { 'data-letters': letters })
 
 /** The toolbar. */
 export class Tools {
   readonly element: HTMLElement
   private state: Partial<ToolState> = {}
   private formats: NumberChoice[] = []
-  /** The line that the next border gets. */
+  /** Line style for the next border. */
   private border: Border = { k: 'thin' }
   private readonly number = h('span')
   private readonly numberMenu = this.menu('down', messages.formatting.number, () => this.numbers())
   private readonly size = h('span')
   private readonly sizeMenu = this.menu('down', messages.formatting.font, () => this.fonts())
   private readonly toggles: Array<[HTMLButtonElement, (state: Partial<ToolState>) => boolean]> = []
-  private readonly fewer = this.button(messages.formatting.fewer, [drawn('.0')], () => this.decimals('fewer'))
-  private readonly more = this.button(messages.formatting.more, [drawn('.00')], () => this.decimals('more'))
+  private readonly fewer = this.button(messages.formatting.fewer, [textIcon('.0')], () => this.decimals('fewer'))
+  private readonly more = this.button(messages.formatting.more, [textIcon('.00')], () => this.decimals('more'))
   private readonly currency = this.button(`${messages.formatting.choices.currency} (${shortcut('⇧4')})`, ['$'], () =>
     this.choose('currency'),
   )
@@ -110,14 +109,14 @@ export class Tools {
       ),
       group(
         ...(Object.keys(data) as DataTool[]).map(what => this.button(data[what], [icon(what)], () => this.on.data(what))),
-        this.button(`${formatting.link} (${shortcut('K')})`, [icon('link')], () => this.askLink()),
+        this.button(`${formatting.link} (${shortcut('K')})`, [icon('link')], () => this.promptLink()),
         this.menu('settings', formatting.settings, () => this.list(this.on.settings())),
       ),
     )
     this.show({})
   }
 
-  /** Shows how the active cell looks. */
+  /** Reflects the active cell's formatting. */
   show(state: Partial<ToolState>): void {
     this.state = state
     for (const [button, isOn] of this.toggles) button.setAttribute('aria-pressed', String(isOn(state)))
@@ -132,22 +131,22 @@ export class Tools {
     this.fill.style.setProperty('--chosen', state.fill ?? 'transparent')
   }
 
-  /** Takes the number formats of the person's country. */
+  /** Sets the number formats for the user's locale. */
   setFormats(formats: NumberChoice[]): void {
     this.formats = formats
     const symbol = /[^\d.,\s]+/.exec(formats.find(({ choice }) => choice === 'currency')?.example ?? '')?.[0]
     this.currency.textContent = symbol ?? '$'
   }
 
-  /** Acts on a key with Ctrl. Returns false if the key is another one. */
-  pressed({ key, code, shiftKey }: KeyboardEvent): boolean {
+  /** Handles a Ctrl shortcut. Returns false if unhandled. */
+  onKeyDown({ key, code, shiftKey }: KeyboardEvent): boolean {
     const digits: Record<string, Choice> = { Digit1: 'number', Digit3: 'date', Digit4: 'currency', Digit5: 'percent' }
     const aligns = { e: 'center', r: 'right' } as const
     const letter = key.toLowerCase()
     if (shiftKey && digits[code] !== undefined) this.choose(digits[code])
     else if (shiftKey && letter in aligns) this.format({ align: aligns[letter as keyof typeof aligns] })
     else if (letter === 'u' && !shiftKey) this.on.restyle({ do: 'underline' })
-    else if (letter === 'k' && !shiftKey) this.askLink()
+    else if (letter === 'k' && !shiftKey) this.promptLink()
     else if (key === '\\') this.format('clear')
     else return false
     return true
@@ -163,7 +162,7 @@ export class Tools {
   }
 
   private decimals(way: 'fewer' | 'more'): void {
-    this.on.whenKnown(() => {
+    this.on.whenLoaded(() => {
       const code = this.state[way]
       if (code != null) this.format({ number: code })
     })
@@ -175,7 +174,7 @@ export class Tools {
     return h(
       'button',
       {
-        // The grid keeps the focus.
+        // Keep focus in the grid.
         type: 'button',
         class: 'tool',
         'aria-label': name,
@@ -195,7 +194,7 @@ export class Tools {
   ): HTMLButtonElement {
     const button = this.button(label, [icon(name)], () => {
       if (typeof change === 'string') this.on.restyle({ do: change })
-      else this.on.whenKnown(() => this.on.restyle(change()))
+      else this.on.whenLoaded(() => this.on.restyle(change()))
     })
     this.toggles.push([button, isOn])
     return button
@@ -216,7 +215,7 @@ export class Tools {
         {
           focus: () => this.on.focus(),
           owns: target => button.contains(target),
-          closed: () => {
+          onClose: () => {
             close = null
             button.setAttribute('aria-expanded', 'false')
           },
@@ -271,7 +270,7 @@ export class Tools {
       this.entry({
         name: formatting.custom,
         content: [`${formatting.custom}…`],
-        run: () => this.on.whenKnown(() => this.askFormat()),
+        run: () => this.on.whenLoaded(() => this.promptFormat()),
       }),
     )
     return [entries, entries]
@@ -291,16 +290,16 @@ export class Tools {
     ])
   }
 
-  private askLink(): void {
+  private promptLink(): void {
     const { link: title, linkHint } = messages.formatting
-    this.on.whenKnown(() =>
-      askForText(title, linkHint, this.state.link ?? 'https://', messages.grid.apply, async link => this.format({ link })),
+    this.on.whenLoaded(() =>
+      promptText(title, linkHint, this.state.link ?? 'https://', messages.grid.apply, async link => this.format({ link })),
     )
   }
 
-  private askFormat(): void {
+  private promptFormat(): void {
     const { formatting } = messages
-    askForText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', messages.grid.apply, async code => {
+    promptText(formatting.number, formatting.customHint, this.state.format ?? '#,##0.00', messages.grid.apply, async code => {
       this.format({ number: code })
     })
   }
@@ -388,7 +387,7 @@ export class Tools {
         name: positions[align],
         content: [icon(name)],
         isOn: this.state.align === align,
-        run: () => this.on.whenKnown(() => this.format({ align: this.state.align === align ? null : align })),
+        run: () => this.on.whenLoaded(() => this.format({ align: this.state.align === align ? null : align })),
       }),
     )
     const down = (
@@ -402,7 +401,7 @@ export class Tools {
         name: positions[vertical],
         content: [icon(name)],
         isOn: this.state.vertical === vertical,
-        run: () => this.on.whenKnown(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical })),
+        run: () => this.on.whenLoaded(() => this.format({ vertical: this.state.vertical === vertical ? null : vertical })),
       }),
     )
     const indents = (['lessIndent', 'moreIndent'] as const).map(name =>

@@ -2,7 +2,7 @@
 
 import * as Y from 'yjs'
 
-/** Most deleted edits that are skipped to find where an insertion began. */
+/** Maximum deleted edits to skip when finding where an insertion began. */
 const DELETED_MAX = 16
 
 /** Queries about a shared text. Each takes time linear in the number of edits. */
@@ -41,7 +41,10 @@ export class Authorship {
     return !!item?.origin && item.id.clock === id?.clock && Y.getItem(store, item.origin).deleted
   }
 
-  /** Returns where the author of a character beside `at` saw its neighbour. Skips their own deleted characters. */
+  /**
+   * Returns where the author of a character next to `at` saw its neighbor. Skips their own deleted
+   * characters.
+   */
   private neighbour(id: Y.ID, side: -1 | 0, at: number, skipped = 0): number | undefined {
     const item = Y.getItem(this.text.doc!.store, id)
     const origin = side < 0 ? item.origin : item.rightOrigin

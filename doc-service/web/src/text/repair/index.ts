@@ -9,11 +9,11 @@ import { Authorship } from './authorship'
 import type { TableMemory } from './memory'
 import { planTables, type Splice } from './tables'
 
-/** Most changes that are examined in one update, and most delimiters on one line. */
+/** Maximum changes examined per update, and delimiters per line. */
 const CHANGES_MAX = 500
 const DELIMITERS_MAX = 64
 
-/** Longest line that is examined. */
+/** Maximum line length to examine. */
 const LINE_CHARS_MAX = 16_000
 
 const FENCE = '```\n'
@@ -50,7 +50,7 @@ export const repairing: Extension = ViewPlugin.define(view => {
     if (update === undefined || view.state.readOnly || (local && undone === null) || text.length !== update.state.doc.length)
       return
     repair(shared, update.startState.doc, update.state.doc, update.changes, undone, origin?.synced !== true)
-    // The editor shows the repair only when this transaction has ended.
+    // The editor shows the repair only after this transaction ends.
     if (!local) queueMicrotask(() => followCaret(update))
   }
   text.doc!.on('afterTransaction', finished)
@@ -163,7 +163,7 @@ class Repair {
       if (isDelimiterRow(line.text) && blockAt(this.doc, line.from, isRow)[1]?.from === line.from) this.alignments(line)
     }
     this.formats(lines.flatMap(line => this.pairs(line)))
-    this.strandedTicks()
+    this.strandedCheckmarks()
     return this.splices
   }
 
@@ -175,7 +175,7 @@ class Repair {
     const markerOf = (at: number): string => markerAt(text, at - from)
     const first = from + text.search(/[^ \t]|$/)
     let at = first + markerOf(first).length
-    // Undoing a marker or tick that a colleague has replaced since must not bring back the older one.
+    // Undoing a marker or check mark that a collaborator has since replaced must not restore the older one.
     const isSuperseded = hadInsertions(this.undone) && this.changes.every(({ deleted }) => deleted === '')
     const restored = isSuperseded ? this.changes.find(change => change.from === first)?.to : undefined
     if ((restored === at && markerOf(at) !== '') || (restored === first + 1 && this.has(first, 'x'))) {
@@ -224,8 +224,8 @@ class Repair {
       if (this.collides(at, true)) this.delete(start + 1, start + count)
   }
 
-  /** Removes a tick whose checkbox was deleted around it. */
-  private strandedTicks(): void {
+  /** Removes a check mark whose checkbox was deleted around it. */
+  private strandedCheckmarks(): void {
     this.changes.forEach(({ to, deleted }, index) => {
       const [right, line] = [this.changes[index + 1], deleted.slice(deleted.lastIndexOf('\n') + 1)]
       const { marker, length } = prefixOf(line)
@@ -249,9 +249,9 @@ class Repair {
   /** Finds the pairs that open on a line, if it has gained a delimiter or a line break. */
   private pairs(line: Line): Pair[] {
     const pairs: Pair[] = []
-    const gained = ({ from, to }: Change): string =>
+    const insertedText = ({ from, to }: Change): string =>
       this.doc.sliceString(Math.max(from, line.from - 1), Math.min(to, line.to + 1))
-    if (!this.changes.some(change => /[*~`[\]\n]/.test(gained(change)))) return pairs
+    if (!this.changes.some(change => /[*~`[\]\n]/.test(insertedText(change)))) return pairs
     for (const { index } of [...line.text.matchAll(/[*~`[]/g)].slice(0, DELIMITERS_MAX)) {
       const from = line.from + index
       if (pairs.some(({ opener, closer }) => [opener, closer].some(part => part.from <= from && from < part.to))) continue
@@ -266,7 +266,7 @@ class Repair {
     return pairs
   }
 
-  /** Repairs formats that are doubled, cross each other, or were torn apart by a new line. */
+  /** Repairs formats that are doubled, overlap, or were split by a line break. */
   private formats(pairs: Pair[]): void {
     pairs.forEach((first, index) => {
       const end = first.closer.from

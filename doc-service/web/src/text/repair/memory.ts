@@ -1,4 +1,4 @@
-// What the repair of tables remembers between changes, as in `shared/markdown/src/repair/memory.rs`.
+// State that table repair keeps between changes, as in `shared/markdown/src/repair/state.rs`.
 
 import type { ChangeDesc, Text } from '@codemirror/state'
 import * as Y from 'yjs'
@@ -14,7 +14,7 @@ interface DeletedRow {
   current: string
 }
 
-/** The memory of one editor. */
+/** Per-editor table repair state. */
 export class TableMemory {
   /** True once another user has changed a table. Until then, undo needs no repair. */
   isShared = false
@@ -25,7 +25,7 @@ export class TableMemory {
 
   constructor(private readonly text: Y.Text) {}
 
-  /** Remembers the row that a local change has just deleted, if any. */
+  /** Records the row that a local change just deleted, if any. */
   record(before: Text, changes: ChangeDesc): void {
     changes.iterChangedRanges((from, to, at) => {
       const original = before.sliceString(from, to)
@@ -44,7 +44,7 @@ export class TableMemory {
   }
 }
 
-/** Follows a change of `count` columns. `sources` has the old index of each new one. */
+/** Applies a change to `count` columns. `sources` maps each new index to its old one. */
 export function rearrange(row: DeletedRow, count: number, sources: Array<number | undefined>): void {
   const cells = cellsOf(row.current).map(([start, end]) => row.current.slice(start - 1, end))
   if (cells.length === count)

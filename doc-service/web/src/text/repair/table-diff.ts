@@ -3,18 +3,18 @@
 import type { ChangeDesc, Text } from '@codemirror/state'
 
 /** What a change did to a character, a cell or a row. */
-type Fate = 'kept' | 'deleted' | 'inserted'
+type DiffStatus = 'kept' | 'deleted' | 'inserted'
 
 /** A character. `at` is its position after the change, or the position where it was deleted. */
 export interface DiffChar {
   value: string
-  fate: Fate
+  fate: DiffStatus
   at: number
 }
 
-/** Adjacent characters, at least one. `from` and `to` are their place after the change. */
+/** A non-empty run of characters. `from` and `to` are its range after the change. */
 export class Segment {
-  readonly fate: Fate
+  readonly fate: DiffStatus
   readonly from: number
   readonly to: number
   readonly before: string
@@ -76,13 +76,13 @@ export class Row extends Segment {
 /** Returns the rows between two old positions, and those that were inserted there. */
 export function diffRows(before: Text, doc: Text, changes: ChangeDesc, start: number, end: number): Row[] {
   const lines: DiffChar[][] = [[{ value: '\n', fate: 'kept', at: 0 }]]
-  const add = (text: string, fate: Fate, from: number): void =>
+  const add = (text: string, fate: DiffStatus, from: number): void =>
     text.split('').forEach((value, index) => {
       if (value === '\n') lines.push([])
       lines.at(-1)!.push({ value, fate, at: fate === 'deleted' ? from : from + index })
     })
   let [done, shift] = [start, 0]
-  const addOld = (to: number, fate: Fate, at = done + shift): void => {
+  const addOld = (to: number, fate: DiffStatus, at = done + shift): void => {
     add(before.sliceString(done, Math.min(to, end)), fate, at)
     done = Math.max(done, to)
   }

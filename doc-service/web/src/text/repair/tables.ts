@@ -7,7 +7,7 @@ import type { Authorship } from './authorship'
 import { rearrange, type TableMemory } from './memory'
 import { type DiffChar, diffRows, type Row, type Segment } from './table-diff'
 
-/** The largest table that is repaired. */
+/** Maximum size of a table to repair. */
 const TABLE_CHARS_MAX = 200_000
 const COLUMNS_MAX = 128
 
@@ -62,7 +62,7 @@ export function planTables(
   return splices.flat()
 }
 
-/** True if the header and the delimiter row changed in step, as they do in a command. */
+/** True if the header and delimiter row changed together, as they do in a command. */
 const isRegular = ([header, delimiter]: Row[]): boolean =>
   delimiter?.fate === 'kept' &&
   delimiter.cells.length > 0 &&
@@ -72,7 +72,7 @@ const isRegular = ([header, delimiter]: Row[]): boolean =>
   isBlank(header.tail.after) &&
   delimiter.cells.every(({ after, fate }) => after.includes('-') !== (fate === 'deleted'))
 
-/** False if a deletion starts or ends inside a cell or a row, as it can in the diff of a script. */
+/** False if a deletion starts or ends inside a cell or row, as it can in a script's diff. */
 function deletesWholeParts(rows: Row[]): boolean {
   const columns = rows[0]!.cells.filter(({ fate }) => fate !== 'inserted').length
   const isClean = (left: Segment | undefined, cell: Segment): boolean =>
@@ -100,12 +100,12 @@ class TableRepair {
 
   plan(): Splice[] {
     this.matchColumns()
-    this.removeDoubles()
+    this.removeDuplicates()
     // Two users deleted the last two columns.
     if (this.columns.length === 0) return this.rows.filter(({ after }) => after.trim() === '|').map(({ tail }) => tail)
     this.rows.forEach((row, index) => {
       if (this.isDeleted(row)) this.rescueRow(row, index)
-      else if (this.isInStep(row)) this.rescueCells(row)
+      else if (this.isInSync(row)) this.rescueCells(row)
       else if (this.missedColumns(row)) this.catchUp(row)
       this.clearTail(row)
     })
@@ -113,9 +113,9 @@ class TableRepair {
     return this.splices
   }
 
-  /** Finds the moved columns, and the deleted ones that must come back. */
+  /** Finds the moved columns, and the deleted ones that must be restored. */
   private matchColumns(): void {
-    const [inStep, missed] = [this.rows.filter(this.isInStep), this.rows.filter(this.missedColumns)]
+    const [inStep, missed] = [this.rows.filter(this.isInSync), this.rows.filter(this.missedColumns)]
     const isEdited = (row: Row, column: number): boolean => !isBlank(row.cells[column]!.text(this.isStranded))
     let deleted = this.header.cells.flatMap(({ fate }, index) => (fate === 'deleted' ? index : []))
     this.header.cells.forEach(({ fate, after }, index) => {
@@ -139,7 +139,7 @@ class TableRepair {
     this.columns.sort((one, other) => one.index - other.index)
   }
 
-  /** Takes a row's stranded text out of deleted columns. */
+  /** Recovers a row's stranded text from deleted columns. */
   private rescueCells({ cells }: Row): void {
     cells.forEach((cell, index) => {
       if (!cell.isDeletedWhole) return
@@ -150,7 +150,7 @@ class TableRepair {
     })
   }
 
-  /** Applies the changes of the columns to a row that their author had not seen. */
+  /** Applies column changes to a row that their author had not seen. */
   private catchUp(row: Row): void {
     const cell = (index: number): Segment => row.cells[this.oldIndex(index)]!
     this.header.cells.forEach(({ fate }, index) => {
@@ -161,11 +161,11 @@ class TableRepair {
     })
   }
 
-  /** Takes stranded text out of a deleted row. */
+  /** Recovers stranded text from a deleted row. */
   private rescueRow(row: Row, index: number): void {
     this.removeStranded(row)
     const cells = this.columns.map(({ source }) => (source === undefined ? undefined : row.cells[this.oldIndex(source)]))
-    // Further cells are text that was stranded behind this row.
+    // Extra cells are text stranded after this row.
     const tail = row.cells.length === this.oldIndex() ? this.ownText(row.tail) : '|'
     const whole = `${row.before.split('|')[0]}${cells.map(cell => (cell ? this.ownText(cell) : NEW_CELL)).join('')}${tail}`
     const copies = this.rows.filter(({ fate }) => fate === 'inserted')
@@ -203,7 +203,7 @@ class TableRepair {
     return true
   }
 
-  /** Keeps the rows that this user has deleted in step with the columns, and corrects one that comes back. */
+  /** Keeps locally deleted rows in sync with the columns, and corrects one that is restored. */
   private updateDeleted(): void {
     const deleted = this.deletedRows()
     const [restored, other] = this.rows.filter(({ fate }) => fate !== 'kept')
@@ -217,27 +217,27 @@ class TableRepair {
   /** Handles text of a row that was deleted earlier. It arrives after a closing pipe, where it would be hidden. */
   private clearTail(row: Row): void {
     const { from, to, chars } = row.tail
-    const isStranded = this.isInStep(row) && this.hasStrandedTail(row)
+    const isStranded = this.isInSync(row) && this.hasStrandedTail(row)
     if (isStranded && this.cause === 'undo') this.splices.push({ from: from + 1, to })
     if (isStranded && this.cause === 'reconnect') this.insert(from + 1, RESCUE_ROW)
-    // Its author has taken it to the right place after all.
+    // Its author has moved it to the right place after all.
     if (this.cause === 'remote' && row.after === RESCUE_ROW && chars.length > 1 && this.history.isOwn(from))
       this.splices.push(row)
   }
 
   /** Removes the second copy of a row or column that two users have moved. */
-  private removeDoubles(): void {
-    const isDouble = (first: Segment | undefined, { fate, after, from }: Segment): boolean =>
+  private removeDuplicates(): void {
+    const isDuplicate = (first: Segment | undefined, { fate, after, from }: Segment): boolean =>
       first?.after === after &&
       [first.fate, fate].includes('inserted') &&
       !isBlank(after) &&
       this.history.collision(from) !== undefined
-    this.splices.push(...this.rows.filter((row, index) => isDouble(this.rows[index - 1], row)))
-    const inStep = this.rows.filter(this.isInStep)
+    this.splices.push(...this.rows.filter((row, index) => isDuplicate(this.rows[index - 1], row)))
+    const inStep = this.rows.filter(this.isInSync)
     for (let index = 1; index < this.header.cells.length; index++) {
       const pairs = inStep.map(({ cells }) => [cells[index - 1]!, cells[index]!] as const)
       if (pairs.some(([first, second]) => first.after !== second.after)) continue
-      if (!pairs.some(([first, second]) => !isDelimiterRow(first.after) && isDouble(first, second))) continue
+      if (!pairs.some(([first, second]) => !isDelimiterRow(first.after) && isDuplicate(first, second))) continue
       this.splices.push(...pairs.map(([, second]) => second))
       this.columns = this.columns.filter(column => column.source !== undefined || ![index - 1, index].includes(column.index))
     }
@@ -266,14 +266,14 @@ class TableRepair {
   private readonly isStranded = ({ fate, at }: DiffChar): boolean =>
     fate === 'kept' && (this.cause === 'undo' || !this.memory.isLive || this.history.isOwn(at))
 
-  /** True if a row has the same changes of columns as the header. */
-  private readonly isInStep = ({ fate, fates }: Row): boolean => fate === 'kept' && fates === this.header.fates
+  /** True if a row has the same column changes as the header. */
+  private readonly isInSync = ({ fate, fates }: Row): boolean => fate === 'kept' && fates === this.header.fates
 
   private deletedRows(): ReturnType<TableMemory['within']> {
     return this.memory.within(this.header.pipe(0), this.rows.at(-1)!.to)
   }
 
-  /** True if text has arrived after a row's closing pipe that was typed into a deleted row. */
+  /** True if text typed into a deleted row has arrived after this row's closing pipe. */
   private hasStrandedTail({ tail }: Row): boolean {
     return this.isDamaged && tail.before === '|' && tail.after.trim() !== '|' && this.history.followsDeleted(tail.from + 1)
   }
@@ -282,9 +282,9 @@ class TableRepair {
     return row.isDeletedWhole && row.cells.length >= this.oldIndex() && (this.isDamaged || row.after === '')
   }
 
-  /** True if a row lacks the changes of columns, and this editor has to make them. */
+  /** True if a row lacks the column changes and this editor must apply them. */
   private readonly missedColumns = (row: Row): boolean =>
-    !this.isInStep(row) &&
+    !this.isInSync(row) &&
     row.keepsCells(this.oldIndex()) &&
     this.isStranded(row.tail.chars[0]!) &&
     (row.tail.before.startsWith(row.tail.after) || this.hasStrandedTail(row))

@@ -4,23 +4,23 @@ use plotters::chart::ChartBuilder;
 use plotters::prelude::{Color, PathElement};
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::picture::{Frame, LETTERS, Outcome, Side, Sketch, UNITS, style, units, write};
-use super::plot::{Plot, Unfit};
+use super::svg::{ChartRect, LETTERS, DrawResult, LabelSide, Canvas, UNITS, style, units, write};
+use super::plot::{Plot, PlotError};
 use super::scale::Scale;
-use super::series::{self, Room};
+use super::series::{self, PlotSize};
 use super::theme::Theme;
 
-/// Length of the marks at an axis, pixels. The texts are twice as far away.
+/// Tick length in pixels. Labels are offset by twice this.
 const MARK: f64 = 3.0;
 
-/// Space at the right, for half of the last text, pixels.
+/// Right margin for half of the last label, in pixels.
 const AFTER: f64 = 14.0;
 
 /// Draws the axes and the series.
-pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame) -> Outcome {
+pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: ChartRect) -> DrawResult {
     let (is_bar, is_scatter) = (plot.kind == ChartKind::Bar, !plot.across.is_empty());
     let has_bars = is_bar || plot.kind == ChartKind::Column;
-    // Bars always begin at zero. Points need not show it.
+    // Bars always start at zero. Point charts need not include it.
     let zero_share = match plot.kind {
         ChartKind::Column | ChartKind::Bar | ChartKind::Area => f64::INFINITY,
         ChartKind::Line => 0.8,
@@ -35,7 +35,7 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
     let scale = |steps: f64, second: bool, code: Option<&str>| {
         let own =
             spans.iter().zip(&plot.series).filter(|(_, series)| !has_second || series.is_secondary == second);
-        Scale::of_numbers(
+        Scale::numeric(
             own.flat_map(|(spans, _)| spans.iter().flatten().map(|(_, end)| *end)),
             zero_share,
             steps,
@@ -48,35 +48,35 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
     let second = has_second
         .then(|| scale((height / 36.0).clamp(1.0, 10.0), true, plot.second_format.as_deref()))
         .transpose()?;
-    // The axis at the side comes first, because its texts take room from the other one.
+    // Lay out the vertical axis first, because its labels take space from the other.
     let up = if is_bar {
-        Scale::of_names(&plot.points, height, false, LETTERS)
+        Scale::categorical(&plot.points, height, false, LETTERS)
     } else {
         numbers((height / 36.0).clamp(1.0, 10.0))?
     };
-    let mut beside = (up.widest(LETTERS) + 3.0 * MARK).min(frame.width * 0.4);
-    let right = second.as_ref().map_or(0.0, |second| second.widest(LETTERS).min(frame.width * 0.3));
+    let mut beside = (up.max_label_width(LETTERS) + 3.0 * MARK).min(frame.width * 0.4);
+    let right = second.as_ref().map_or(0.0, |second| second.max_label_width(LETTERS).min(frame.width * 0.3));
     let mut width = frame.width - beside - AFTER - right;
     let across = if is_bar {
-        spread(width, numbers)?
+        fit_horizontal_scale(width, numbers)?
     } else if is_scatter {
         let own = || plot.series.iter().flat_map(|series| series.across.iter().flatten());
         let (values, code) =
             (|| plot.across.iter().chain(own()).flatten().copied(), plot.across_format.as_deref());
-        spread(width, |steps| Scale::of_numbers(values(), zero_share, steps, code, &plot.locale))?
+        fit_horizontal_scale(width, |steps| Scale::numeric(values(), zero_share, steps, code, &plot.locale))?
     } else {
-        Scale::of_names(&plot.points, width, true, LETTERS)
+        Scale::categorical(&plot.points, width, true, LETTERS)
     };
     let mut after = AFTER;
     if is_bar || is_scatter {
-        after = after.max(across.widest(LETTERS) / 2.0 - LETTERS / 2.0);
-        // The first text reaches as far to the left.
+        after = after.max(across.max_label_width(LETTERS) / 2.0 - LETTERS / 2.0);
+        // The first label extends as far to the left.
         width -= after - AFTER + (after - beside).max(0.0);
         beside = beside.max(after);
     }
-    let room = Room { width, height };
+    let room = PlotSize { width, height };
     if has_bars && series::bar_width(plot, room) < 1.0 {
-        return Err(Unfit::TooNarrow.into());
+        return Err(PlotError::TooNarrow.into());
     }
 
     let place = sketch
@@ -113,7 +113,7 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
                 sketch,
                 text,
                 theme.quiet,
-                Side::After,
+                LabelSide::After,
                 (f64::from(x) / UNITS + 2.0 * MARK, f64::from(y) / UNITS),
             )?;
         }
@@ -124,13 +124,13 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
     series::draw((plot, &spans), theme, &mut chart, room, (&across, &up))
 }
 
-/// Returns the scale of a horizontal axis with as many numbers as have room.
-fn spread(width: f64, numbers: impl Fn(f64) -> Result<Scale, Unfit>) -> Result<Scale, Unfit> {
+/// Returns a horizontal scale with as many labels as fit.
+fn fit_horizontal_scale(width: f64, numbers: impl Fn(f64) -> Result<Scale, PlotError>) -> Result<Scale, PlotError> {
     let mut steps = (width / 60.0).clamp(1.0, 10.0).floor();
     loop {
         let scale = numbers(steps)?;
         let apart = width / scale.marks.len().saturating_sub(1).max(1) as f64;
-        if steps <= 1.0 || scale.widest(LETTERS) + LETTERS <= apart {
+        if steps <= 1.0 || scale.max_label_width(LETTERS) + LETTERS <= apart {
             return Ok(scale);
         }
         steps -= 1.0;

@@ -1,43 +1,42 @@
-//! The legend: names with their colours.
+//! The legend: names and their colors.
 
 use plotters::prelude::{Color, RGBColor, Rectangle};
 
-use super::letters;
-use super::picture::{Frame, LETTERS, Outcome, Side, Sketch, units, write};
+use super::text_layout;
+use super::svg::{ChartRect, LETTERS, DrawResult, LabelSide, Canvas, units, write};
 use super::theme::Theme;
 
-/// Height of a line of names, pixels.
+/// Line height in pixels.
 const LINE: f64 = 19.0;
 
-/// Side of the coloured square, and the space after it, pixels.
+/// Color swatch size and the gap after it, in pixels.
 const SQUARE: f64 = 10.0;
 const GAP: f64 = 6.0;
 
-/// Space between two names, pixels.
+/// Gap between entries, in pixels.
 const BETWEEN: f64 = 16.0;
 
-/// Room for the number of names that do not fit, such as `+12`, pixels.
+/// Width for the overflow count, such as `+12`, in pixels.
 const REST: f64 = 36.0;
 
-/// Draws names in a frame: each in a line of its own, or as many in a line as fit. Returns their height,
-/// pixels.
+/// Draws entries in a frame, one per line or as many as fit. Returns their height in pixels.
 pub(super) fn draw(
-    sketch: &Sketch<'_>,
+    sketch: &Canvas<'_>,
     theme: &Theme,
     names: &[(RGBColor, String)],
-    frame: Frame,
+    frame: ChartRect,
     one_a_line: bool,
-) -> Outcome<f64> {
+) -> DrawResult<f64> {
     let (mut x, mut y) = (0.0, 0.0);
     let room = frame.width - REST;
     for (place, (color, name)) in names.iter().enumerate() {
-        let name = letters::cut(name, LETTERS, room - SQUARE - GAP);
-        let width = SQUARE + GAP + letters::width(&name, LETTERS);
+        let name = text_layout::ellipsize(name, LETTERS, room - SQUARE - GAP);
+        let width = SQUARE + GAP + text_layout::width(&name, LETTERS);
         if place > 0 && (one_a_line || x + width > room) {
             if y + 2.0 * LINE > frame.height {
                 let rest = format!("+{}", names.len() - place);
                 let end = (frame.x + frame.width, frame.y + y + LINE / 2.0);
-                write(sketch, &rest, theme.quiet, Side::Before, end)?;
+                write(sketch, &rest, theme.quiet, LabelSide::Before, end)?;
                 break;
             }
             (x, y) = (0.0, y + LINE);
@@ -48,7 +47,7 @@ pub(super) fn draw(
             (units(left + SQUARE), units(middle + SQUARE / 2.0)),
         ];
         sketch.draw(&Rectangle::new(corners, color.filled()))?;
-        write(sketch, &name, theme.ink, Side::After, (left + SQUARE + GAP, middle))?;
+        write(sketch, &name, theme.ink, LabelSide::After, (left + SQUARE + GAP, middle))?;
         x += width + BETWEEN;
     }
     Ok(y + LINE)

@@ -1,22 +1,22 @@
-//! Pictures of charts. A window and a browser show the same one.
+//! Chart rendering, shared by the desktop and web apps.
 //!
 //! # Layout
 //!
-//! - [`plot`]: reads what a chart shows from the cells: names and numbers.
-//! - [`picture`]: draws it as SVG, with the crate plotters. `axes`, `series`, `pie`, `legend`: its parts.
-//! - `scale`: round numbers for an axis. `theme`: colours.
+//! - [`plot`]: reads a chart's labels and numbers from the cells.
+//! - [`svg`]: renders it as SVG using the plotters crate. `axes`, `series`, `pie`, `legend`: its parts.
+//! - `scale`: axis ticks. `theme`: colors.
 
 mod axes;
 mod legend;
-pub mod picture;
+pub mod svg;
 mod pie;
 pub mod plot;
 mod scale;
 mod series;
 mod theme;
 
-use super::letters;
-pub use plot::{Plot, Unfit};
+use super::text_layout;
+pub use plot::{Plot, PlotError};
 
 #[cfg(test)]
 mod tests;

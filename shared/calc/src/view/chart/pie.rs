@@ -5,26 +5,26 @@ use rustidocs_sheet::format;
 use shared::limits::CHART_SERIES_MAX;
 
 use super::legend;
-use super::picture::{Frame, Outcome, Sketch, UNITS, units};
-use super::plot::{Plot, Unfit};
+use super::svg::{ChartRect, DrawResult, Canvas, UNITS, units};
+use super::plot::{Plot, PlotError};
 use super::theme::Theme;
 
-/// Draws the first series as a circle, and its names beside or below it.
-pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame) -> Outcome {
+/// Draws the first series as a pie, with its legend beside or below it.
+pub(super) fn draw(plot: &Plot, sketch: &Canvas<'_>, theme: &Theme, frame: ChartRect) -> DrawResult {
     let values = plot.series.first().map(|series| &series.values[..]).unwrap_or_default();
     if values.iter().flatten().any(|value| *value < 0.0) {
-        return Err(Unfit::Negative.into());
+        return Err(PlotError::Negative.into());
     }
     let largest = values.iter().flatten().copied().fold(0.0, f64::max);
     if largest <= 0.0 {
-        return Err(Unfit::NoNumbers.into());
+        return Err(PlotError::NoNumbers.into());
     }
-    // Shares of the largest value have a finite sum.
+    // Normalize by the largest value so that the sum is finite.
     let slices =
         values.iter().zip(&plot.points).filter_map(|(value, name)| Some(((*value)? / largest, name)));
     let slices: Vec<(f64, &String)> = slices.filter(|(share, _)| *share > 0.0).collect();
     if slices.len() > CHART_SERIES_MAX {
-        return Err(Unfit::TooManySeries.into());
+        return Err(PlotError::TooManySeries.into());
     }
     let sum: f64 = slices.iter().map(|(share, _)| share).sum();
     let (shares, colors): (Vec<f64>, Vec<RGBColor>) =
@@ -40,13 +40,13 @@ pub(super) fn draw(plot: &Plot, sketch: &Sketch<'_>, theme: &Theme, frame: Frame
     circle.start_angle(-90.0);
     sketch.draw(&circle)?;
 
-    let percent = |share: f64| format::show(share, Some("0.0%"), &plot.locale);
+    let percent = |share: f64| format::format_value(share, Some("0.0%"), &plot.locale);
     let names = slices.iter().zip(&shares).zip(&colors);
     let names = names.map(|(((_, name), share), color)| (*color, format!("{} {name}", percent(*share))));
     let room = if is_upright {
-        Frame { y: frame.y + side, height: frame.height - side, ..frame }
+        ChartRect { y: frame.y + side, height: frame.height - side, ..frame }
     } else {
-        Frame { x: frame.x + side + 24.0, width: frame.width - side - 24.0, ..frame }
+        ChartRect { x: frame.x + side + 24.0, width: frame.width - side - 24.0, ..frame }
     };
     legend::draw(sketch, theme, &names.collect::<Vec<_>>(), room, true)?;
     Ok(())

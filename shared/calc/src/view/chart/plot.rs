@@ -1,6 +1,6 @@
-//! What a chart shows: names and numbers, read from the cells.
+//! Chart data: labels and numbers read from the cells.
 
-use rustidocs_sheet::chart::{self, Picture};
+use rustidocs_sheet::chart::{self, SheetImage};
 use rustidocs_sheet::format::{NumberFormat, NumberKind};
 use rustidocs_sheet::grid::address::column_name;
 use rustidocs_sheet::{
@@ -10,36 +10,36 @@ use shared::limits::{CHART_CELLS_MAX, CHART_SERIES_MAX};
 
 use crate::Values;
 
-/// Longest name of a series or value that is kept, characters. No picture has room for more.
+/// Maximum series or value name length in characters. No chart has room for more.
 const NAME_CHARS_MAX: usize = 80;
 
-/// What a chart shows. Equal plots have equal pictures.
+/// A chart's data. Equal plots render identically.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Plot {
-    /// Kind of the chart.
+    /// The chart type.
     pub kind: ChartKind,
     /// The title, or the name of the only series.
     pub title: String,
-    /// Width and height, pixels.
+    /// Width and height in pixels.
     pub size: [u32; 2],
-    /// Names of the points of all series.
+    /// Category labels, shared by all series.
     pub points: Vec<String>,
-    /// Horizontal coordinates of the points. A scatter chart has them, and lines over dates.
+    /// X coordinates, for scatter charts and line charts over dates.
     pub across: Vec<Option<f64>>,
-    /// The series with numbers.
+    /// The series that contain numbers.
     pub series: Vec<Series>,
     /// Number format of `across`.
     pub across_format: Option<String>,
     /// Number format of the values.
     pub format: Option<String>,
-    /// Formats of numbers for the person who looks.
+    /// The viewer's locale.
     pub locale: Locale,
-    /// How the series lie on each other.
+    /// How the series are stacked.
     pub stacking: Stacking,
-    /// Number format of the values at the second axis.
+    /// Number format of the secondary axis.
     pub second_format: Option<String>,
-    /// The picture, if the chart is one.
-    pub picture: Option<Picture>,
+    /// The image, if this chart is one.
+    pub picture: Option<SheetImage>,
     /// The style of a text box.
     pub style: Style,
 }
@@ -49,17 +49,17 @@ pub struct Plot {
 pub struct Series {
     /// Its name, or that of its column or row.
     pub name: String,
-    /// Position of its colour. It stays the same if other series have no numbers for a while.
+    /// Color index. Stable even if other series are temporarily empty.
     pub color: usize,
     /// A value for each point. `None` if the cell has no number.
     pub values: Vec<Option<f64>>,
-    /// Its own horizontal coordinates, if they are others than those of the plot.
+    /// Its own x coordinates, if they differ from the plot's.
     pub across: Option<Vec<Option<f64>>>,
-    /// Its own colour: red, green and blue.
+    /// A custom RGB color.
     pub own_color: Option<[u8; 3]>,
-    /// True if it is a line, whatever the kind of the chart is.
+    /// True if it is drawn as a line regardless of chart type.
     pub is_line: bool,
-    /// True if it belongs to the axis at the right.
+    /// True if it uses the right-hand axis.
     pub is_secondary: bool,
 }
 
@@ -77,64 +77,64 @@ struct Source<'w> {
     place: String,
     points: Option<Cells<'w>>,
     values: Cells<'w>,
-    look: chart::Series,
+    look: chart::ChartSeries,
 }
 
-/// Reasons why there is no picture.
+/// Why a chart cannot be drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Unfit {
+pub enum PlotError {
     /// All cells of the chart were deleted.
-    #[error("The cells of this chart were deleted. Choose others.")]
+    #[error("The data for this chart was deleted. Select a new range.")]
     Deleted,
     /// No cell has a number.
-    #[error("There are no numbers in these cells.")]
+    #[error("The data range contains no numbers.")]
     NoNumbers,
     /// The first column of a scatter chart has no numbers.
     #[error("A scatter chart needs numbers in the first column.")]
     NoCoordinates,
     /// A slice cannot be negative.
-    #[error("A pie chart cannot show negative numbers.")]
+    #[error("Pie charts can’t show negative values.")]
     Negative,
-    /// There are more cells than a chart draws.
-    #[error("These are too many cells for a chart.")]
+    /// There are too many cells to plot.
+    #[error("Too much data to chart. Select a smaller range.")]
     TooMany,
-    /// There are more series or slices than colours.
-    #[error("A chart shows at most {CHART_SERIES_MAX} series or slices.")]
+    /// There are more series or slices than colors.
+    #[error("A chart can show up to {CHART_SERIES_MAX} series or slices.")]
     TooManySeries,
     /// The bars would be thinner than a pixel.
-    #[error("There is no room for so many bars. Choose a line chart, or make this one larger.")]
+    #[error("Too many bars to display. Enlarge the chart or switch to a line chart.")]
     TooNarrow,
     /// The numbers are too large, or too close together.
-    #[error("These numbers cannot be drawn on one axis.")]
+    #[error("These values can’t be plotted on the same axis.")]
     Range,
 }
 
-impl Unfit {
-    /// Word for the reason, by which a browser finds its own sentence.
+impl PlotError {
+    /// An error code that the web app maps to its own message.
     pub fn code(self) -> &'static str {
         match self {
-            Unfit::Deleted => "deleted",
-            Unfit::NoNumbers => "no_numbers",
-            Unfit::NoCoordinates => "no_coordinates",
-            Unfit::Negative => "negative",
-            Unfit::TooMany => "too_many",
-            Unfit::TooManySeries => "too_many_series",
-            Unfit::TooNarrow => "too_narrow",
-            Unfit::Range => "range",
+            PlotError::Deleted => "deleted",
+            PlotError::NoNumbers => "no_numbers",
+            PlotError::NoCoordinates => "no_coordinates",
+            PlotError::Negative => "negative",
+            PlotError::TooMany => "too_many",
+            PlotError::TooManySeries => "too_many_series",
+            PlotError::TooNarrow => "too_narrow",
+            PlotError::Range => "range",
         }
     }
 }
 
 impl Values {
-    /// Returns what a chart shows, without hidden rows and columns, and without rows that a filter leaves
-    /// out. A series from a file may ask for them.
+    /// Returns a chart's data, excluding hidden rows and columns and filtered-out rows. An imported series
+    /// can opt to include them.
     ///
     /// # Errors
     ///
-    /// [`Unfit::Deleted`] if the cells were deleted, [`Unfit::TooMany`] or [`Unfit::TooManySeries`] if there
-    /// are too many. [`Unfit::NoNumbers`] or [`Unfit::NoCoordinates`] if the numbers that the chart needs are
+    /// [`PlotError::Deleted`] if the cells were deleted, [`PlotError::TooMany`] or [`PlotError::TooManySeries`] if there
+    /// are too many. [`PlotError::NoNumbers`] or [`PlotError::NoCoordinates`] if the numbers that the chart needs are
     /// missing.
-    pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, Unfit> {
+    pub fn plot(&self, workbook: &Workbook, sheet: &Sheet, chart: &Chart) -> Result<Plot, PlotError> {
         let Chart { kind, size, stacking, .. } = *chart;
         let mut plot = Plot {
             kind,
@@ -144,14 +144,14 @@ impl Values {
             locale: *sheet.locale(),
             ..Plot::default()
         };
-        if !kind.draws_cells() {
+        if !kind.plots_data() {
             return Ok(Plot { picture: chart.picture.clone(), style: chart.style.clone(), ..plot });
         }
         let mut sources: Vec<(usize, Source<'_>)> =
             self.sources(workbook, sheet, chart)?.into_iter().enumerate().collect();
         sources.retain(|(_, source)| self.numbers(&source.values).iter().any(Option::is_some));
-        let mut labels = sources.first().ok_or(Unfit::NoNumbers)?.1.points.clone();
-        // Dates are for an axis. As bars, they would dwarf all others.
+        let mut labels = sources.first().ok_or(PlotError::NoNumbers)?.1.points.clone();
+        // Dates belong on an axis. As bars, they would dwarf the rest.
         if sources.iter().any(|(_, source)| !self.are_dates(&source.values)) {
             let dates: Vec<_> =
                 sources.extract_if(.., |(_, source)| self.are_dates(&source.values)).collect();
@@ -160,12 +160,12 @@ impl Values {
         let (is_pie, is_alone) = (kind == ChartKind::Pie, sources.len() == 1);
         sources.truncate(if is_pie { 1 } else { CHART_SERIES_MAX + 1 });
         if sources.len() > CHART_SERIES_MAX {
-            return Err(Unfit::TooManySeries);
+            return Err(PlotError::TooManySeries);
         }
         let names: Vec<String> = labels
             .iter()
-            .flat_map(|it| it.keys.iter().map(|key| name(&self.shown(it.sheet, *key))))
-            .chain(sources[0].1.look.labels.iter().map(|label| name(label)))
+            .flat_map(|it| it.keys.iter().map(|key| sanitize_label(&self.display_text(it.sheet, *key))))
+            .chain(sources[0].1.look.labels.iter().map(|label| sanitize_label(label)))
             .collect();
         let is_scatter = kind == ChartKind::Scatter;
         plot.series = sources
@@ -200,13 +200,13 @@ impl Values {
         let (Some((_, first)), Some(Series { name: first_name, .. })) =
             (sources.first(), plot.series.first())
         else {
-            return Err(Unfit::NoNumbers);
+            return Err(PlotError::NoNumbers);
         };
         match &chart.title[..] {
             "" if is_alone && first.name.is_some() || is_pie && !is_alone => {
                 plot.title.clone_from(first_name)
             }
-            // A pie shows only one of several series, and says which.
+            // A pie shows only one of several series, so name it.
             title if is_pie && !is_alone => plot.title = format!("{title}: {first_name}"),
             _ => {}
         }
@@ -223,7 +223,7 @@ impl Values {
             && across.len() > 1
             && across.windows(2).all(|two| two[0].is_some() && two[0] < two[1]);
         if is_scatter && across.iter().all(Option::is_none) {
-            return Err(Unfit::NoCoordinates);
+            return Err(PlotError::NoCoordinates);
         }
         if is_scatter || is_timeline {
             (plot.across, plot.across_format) =
@@ -242,41 +242,41 @@ impl Values {
         Ok(plot)
     }
 
-    /// Returns the series of a chart: its own ones, or the rows or columns of its range.
+    /// Returns a chart's explicit series, or else the rows or columns of its range.
     fn sources<'w>(
         &self,
         workbook: &'w Workbook,
         sheet: &'w Sheet,
         chart: &Chart,
-    ) -> Result<Vec<Source<'w>>, Unfit> {
+    ) -> Result<Vec<Source<'w>>, PlotError> {
         let mut room = CHART_CELLS_MAX;
         let mut fit = |(sheet, mut range): (&'w Sheet, CellRange)| {
             if range.cells() > room {
-                let Position { row, col } = self.used(sheet);
+                let Position { row, col } = self.used_extent(sheet);
                 range.last_row = range.last_row.min(row.saturating_sub(1)).max(range.first_row);
                 range.last_col = range.last_col.min(col.saturating_sub(1)).max(range.first_col);
             }
-            room = room.checked_sub(range.cells()).ok_or(Unfit::TooMany)?;
+            room = room.checked_sub(range.cells()).ok_or(PlotError::TooMany)?;
             Ok((sheet, range))
         };
         let mut all = Vec::new();
         for series in &chart.series {
-            let mut cells = series.cells.each_ref().map(|stored| formula::referred(stored, workbook));
+            let mut cells = series.cells.each_ref().map(|stored| formula::resolve_range(stored, workbook));
             cells =
-                [cells[0], cells[1].map(&mut fit).transpose()?, Some(fit(cells[2].ok_or(Unfit::Deleted)?)?)];
+                [cells[0], cells[1].map(&mut fit).transpose()?, Some(fit(cells[2].ok_or(PlotError::Deleted)?)?)];
             all.push((cells, series.clone()));
         }
         if all.is_empty() {
-            let (_, range) = fit((sheet, chart.range(sheet).ok_or(Unfit::Deleted)?))?;
+            let (_, range) = fit((sheet, chart.range(sheet).ok_or(PlotError::Deleted)?))?;
             all.extend(
                 chart
                     .layout
                     .series(range)
-                    .map(|cells| (cells.map(|it| it.map(|it| (sheet, it))), chart::Series::default())),
+                    .map(|cells| (cells.map(|it| it.map(|it| (sheet, it))), chart::ChartSeries::default())),
             );
         }
         let source =
-            |([named, points, values], look): ([Option<(&'w Sheet, CellRange)>; 3], chart::Series)| {
+            |([named, points, values], look): ([Option<(&'w Sheet, CellRange)>; 3], chart::ChartSeries)| {
                 let (sheet, range) = values?;
                 let is_row = if chart.series.is_empty() {
                     chart.layout.series_in_rows
@@ -284,18 +284,18 @@ impl Values {
                     range.rows() == 1 && range.cols() > 1
                 };
                 let text = |(sheet, range): (&Sheet, CellRange)| {
-                    Some(name(&self.shown(sheet, sheet.key_at(range.first_row, range.first_col)?)))
+                    Some(sanitize_label(&self.display_text(sheet, sheet.key_at(range.first_row, range.first_col)?)))
                 };
                 Some(Source {
                     name: named
                         .and_then(text)
-                        .or_else(|| Some(name(&look.name)).filter(|name| !name.is_empty())),
+                        .or_else(|| Some(sanitize_label(&look.name)).filter(|name| !name.is_empty())),
                     place: if is_row {
                         (range.first_row + 1).to_string()
                     } else {
                         column_name(range.first_col)
                     },
-                    // Names in several columns are levels, of which the last one is shown.
+                    // Multi-column labels are levels; show the last one.
                     points: points.map(|(sheet, all)| {
                         visible(
                             sheet,
@@ -311,7 +311,7 @@ impl Values {
                         )
                     }),
                     values: Some(visible(sheet, range, is_row, &look))
-                        .filter(|_| look.shows_hidden || is_seen(sheet, range, is_row))?,
+                        .filter(|_| look.shows_hidden || is_first_visible(sheet, range, is_row))?,
                     look,
                 })
             };
@@ -329,30 +329,30 @@ impl Values {
     /// Returns the format of the first number.
     fn format(&self, cells: &Cells<'_>) -> Option<String> {
         let key = cells.keys.iter().find(|key| self.number(cells.sheet, **key).is_some())?;
-        Some(cells.sheet.shown_format(*key)?.into_owned())
+        Some(cells.sheet.effective_format(*key)?.into_owned())
     }
 
     fn are_dates(&self, cells: &Cells<'_>) -> bool {
-        let format = self.format(cells).and_then(|code| NumberFormat::checked(&code));
-        format.is_some_and(|format| format.number_kind() == NumberKind::DateTime && format.is_dated().0)
+        let format = self.format(cells).and_then(|code| NumberFormat::try_parse(&code));
+        format.is_some_and(|format| format.number_kind() == NumberKind::DateTime && format.date_and_duration_flags().0)
     }
 }
 
-/// Returns the cells of a row without those in hidden columns, or the other way round.
-fn visible<'w>(sheet: &'w Sheet, range: CellRange, is_row: bool, series: &chart::Series) -> Cells<'w> {
+/// Returns a row's cells minus hidden columns, or vice versa.
+fn visible<'w>(sheet: &'w Sheet, range: CellRange, is_row: bool, series: &chart::ChartSeries) -> Cells<'w> {
     let keys =
-        range.positions().filter(|at| series.shows_hidden || is_seen(sheet, CellRange::cell(*at), !is_row));
+        range.positions().filter(|at| series.shows_hidden || is_first_visible(sheet, CellRange::cell(*at), !is_row));
     Cells { sheet, keys: keys.filter_map(|at| sheet.key_at(at.row, at.col)).collect() }
 }
 
-/// Returns true if the first row or the first column of a range is not hidden.
-fn is_seen(sheet: &Sheet, range: CellRange, is_row: bool) -> bool {
+/// Returns true if a range's first row or column is visible.
+fn is_first_visible(sheet: &Sheet, range: CellRange, is_row: bool) -> bool {
     let (lines, at) = if is_row { (sheet.rows(), range.first_row) } else { (sheet.cols(), range.first_col) };
-    lines.at(at).is_some_and(|line| lines.is_seen(line))
+    lines.at(at).is_some_and(|line| lines.is_visible(line))
 }
 
-/// Returns a text that an SVG file may contain, in one line.
-fn name(text: &str) -> String {
+/// Sanitizes text into a single SVG-safe line.
+fn sanitize_label(text: &str) -> String {
     let letters = text.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     let allowed = letters.filter(|letter| !matches!(letter, '\u{fffe}' | '\u{ffff}'));
     allowed.take(NAME_CHARS_MAX).collect::<String>().trim().to_owned()

@@ -1,4 +1,4 @@
-//! Round numbers for an axis.
+//! Axis scales with round ticks.
 
 use std::ops::Range;
 
@@ -6,24 +6,24 @@ use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, Ranged, Value
 use rustidocs_sheet::Locale;
 use rustidocs_sheet::format::{self, NumberFormat, NumberKind};
 
-use super::letters;
-use super::plot::Unfit;
+use super::text_layout;
+use super::plot::PlotError;
 
-/// Longest number at an axis, characters. A longer one is rounded.
+/// Maximum tick label length in characters. Longer numbers are rounded.
 const LETTERS_MAX: usize = 14;
 
-/// Steps between times of one day, in minutes.
+/// Tick intervals within a day, in minutes.
 const MINUTES: [f64; 13] = [1.0, 2.0, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 180.0, 240.0, 360.0, 720.0, 1440.0];
 
-/// Steps between dates that lie weeks apart or more, in months.
+/// Tick intervals for dates weeks or more apart, in months.
 const MONTHS: [u32; 10] = [1, 2, 3, 6, 12, 24, 60, 120, 240, 600];
 
 const MINUTES_PER_DAY: f64 = 1440.0;
 
-/// Room for a name after the end of a horizontal axis, pixels.
+/// Space for a label past the end of a horizontal axis, in pixels.
 const AFTER: f64 = 22.0;
 
-/// One axis: its ends, and its marks with their texts.
+/// An axis: its bounds and labeled ticks.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Scale {
     pub(super) low: f64,
@@ -32,15 +32,15 @@ pub(super) struct Scale {
 }
 
 impl Scale {
-    /// Returns the scale for numbers, with about this many steps. It has zero if the smallest number is less
-    /// than this share of the largest one.
-    pub(super) fn of_numbers(
+    /// Returns a numeric scale with about this many steps. It includes zero if the minimum is less than this
+    /// fraction of the maximum.
+    pub(super) fn numeric(
         numbers: impl Iterator<Item = f64>,
         zero_share: f64,
         steps: f64,
         code: Option<&str>,
         locale: &Locale,
-    ) -> Result<Scale, Unfit> {
+    ) -> Result<Scale, PlotError> {
         let is_date_time =
             code.is_some_and(|code| NumberFormat::parse(code).number_kind() == NumberKind::DateTime);
         let ends = |(low, high): (f64, f64), number: f64| (low.min(number), high.max(number));
@@ -61,7 +61,7 @@ impl Scale {
         }
         let span = high - low;
         if !span.is_finite() || span < low.abs().max(high.abs()) * 1e-12 || span < 1e-300 {
-            return Err(Unfit::Range);
+            return Err(PlotError::Range);
         }
         let step = step(span / steps, is_date_time);
         let (first, last) = ((low / step).floor(), (high / step).ceil());
@@ -72,39 +72,39 @@ impl Scale {
             .and_then(|months| format::month_starts(low, high, months))
             .unwrap_or_else(|| places.map(|at| rounded(at * step)).collect());
         let (Some(low), Some(high)) = (places.first().copied(), places.last().copied()) else {
-            return Err(Unfit::Range);
+            return Err(PlotError::Range);
         };
         if !(high - low).is_finite() {
-            return Err(Unfit::Range);
+            return Err(PlotError::Range);
         }
-        let texts = texts(&places, code, is_date_time, locale);
+        let texts = tick_labels(&places, code, is_date_time, locale);
         Ok(Scale { low, high, marks: places.into_iter().zip(texts).collect() })
     }
 
-    /// Returns the scale for points with names. The point with number `n`, from 0, is at `n + 0.5`. `length`
-    /// is that of the axis, pixels. Names are left out if there is no room.
-    pub(super) fn of_names(names: &[String], length: f64, is_horizontal: bool, size: f64) -> Scale {
+    /// Returns a category scale. Point `n` (zero-based) is at `n + 0.5`. `length` is the axis length in
+    /// pixels. Labels that do not fit are skipped.
+    pub(super) fn categorical(names: &[String], length: f64, is_horizontal: bool, size: f64) -> Scale {
         const LONGEST: f64 = 130.0;
         let count = names.len().max(1);
         let slot = length / count as f64;
-        let widest = names.iter().map(|name| letters::width(name, size)).fold(0.0, f64::max).min(LONGEST);
+        let widest = names.iter().map(|name| text_layout::width(name, size)).fold(0.0, f64::max).min(LONGEST);
         let needed = if is_horizontal { widest + size } else { size * 1.5 };
         let every = (needed / slot).ceil().max(1.0) as usize;
         let room = if is_horizontal { slot * every as f64 - size * 0.6 } else { LONGEST };
-        // A shown name stands in the middle of those that are left out.
+        // Center each label among the skipped ones.
         let shown = names.iter().enumerate().skip((every - 1) / 2).step_by(every);
         let marks = shown.filter_map(|(place, name)| {
-            let (at, name) = (place as f64 + 0.5, letters::cut(name, size, room));
-            let end = at * slot + letters::width(&name, size) / 2.0;
+            let (at, name) = (place as f64 + 0.5, text_layout::ellipsize(name, size, room));
+            let end = at * slot + text_layout::width(&name, size) / 2.0;
             let fits = !is_horizontal || end <= length + AFTER;
             fits.then_some((if is_horizontal { at } else { count as f64 - at }, name))
         });
         Scale { low: 0.0, high: count as f64, marks: marks.collect() }
     }
 
-    /// Returns the width of the widest text, pixels.
-    pub(super) fn widest(&self, size: f64) -> f64 {
-        self.marks.iter().map(|(_, text)| letters::width(text, size)).fold(0.0, f64::max)
+    /// Returns the width of the widest label in pixels.
+    pub(super) fn max_label_width(&self, size: f64) -> f64 {
+        self.marks.iter().map(|(_, text)| text_layout::width(text, size)).fold(0.0, f64::max)
     }
 }
 
@@ -118,7 +118,7 @@ impl Ranged for Scale {
     }
 
     fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
-        // There are no lighter lines between the marks.
+        // No minor gridlines.
         let has_marks = !hint.weight().allow_light_points();
         self.marks.iter().filter(|_| has_marks).map(|(at, _)| *at).collect()
     }
@@ -145,18 +145,18 @@ fn step(least: f64, is_date_time: bool) -> f64 {
     round.unwrap_or(10.0) * power
 }
 
-/// Removes the errors of binary arithmetic: 0.3 instead of 0.30000000000000004.
+/// Removes floating-point noise: 0.3 instead of 0.30000000000000004.
 fn rounded(number: f64) -> f64 {
     format!("{number:.13e}").parse().unwrap_or(number)
 }
 
-/// Returns the numbers as the cells show them. If some of them would look equal, they are shown more exactly.
-fn texts(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: &Locale) -> Vec<String> {
+/// Formats the numbers as the cells do, adding precision if any would look identical.
+fn tick_labels(numbers: &[f64], code: Option<&str>, is_date_time: bool, locale: &Locale) -> Vec<String> {
     let in_format = |code: Option<&str>| -> Vec<String> {
         let show = |number: &f64| {
-            let text = format::show(*number, code, locale);
+            let text = format::format_value(*number, code, locale);
             let is_long = !is_date_time && text.chars().count() > LETTERS_MAX;
-            if is_long { format::fitted(*number, LETTERS_MAX, locale).unwrap_or(text) } else { text }
+            if is_long { format::fit_to_width(*number, LETTERS_MAX, locale).unwrap_or(text) } else { text }
         };
         numbers.iter().map(show).collect()
     };

@@ -1,4 +1,4 @@
-//! The values of a chart with two axes: lines, bars and dots.
+//! Series in a two-axis chart: lines, bars and dots.
 
 use std::collections::HashSet;
 
@@ -8,7 +8,7 @@ use plotters::coord::cartesian::Cartesian2d;
 use plotters::prelude::{Circle, Color, PathElement, Polygon, Rectangle, SVGBackend};
 use rustidocs_sheet::{ChartKind, Stacking};
 
-use super::picture::{Outcome, units};
+use super::svg::{DrawResult, units};
 use super::plot::{Plot, Series};
 use super::scale::Scale;
 use super::theme::Theme;
@@ -18,26 +18,26 @@ type Chart<'a> = ChartContext<'a, SVGBackend<'a>, Cartesian2d<Scale, Scale>>;
 /// Coordinates of a point on both axes.
 type Point = (f64, f64);
 
-/// Part of the room of a point that its bars take.
+/// Fraction of a category's width taken by its bars.
 const BARS: f64 = 0.76;
 
-/// Most points of a line that also have dots.
+/// Maximum points for a line to have markers.
 const DOTTED_MAX: usize = 24;
 
-/// Most dots in a picture. Of dots that lie on each other, only one is drawn.
+/// Maximum dots per chart. Only one of any overlapping dots is drawn.
 const DOTS_MAX: usize = 4_000;
 
-/// Width and height between the axes, pixels.
+/// Size of the plot area in pixels.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Room {
+pub(super) struct PlotSize {
     pub(super) width: f64,
     pub(super) height: f64,
 }
 
-/// Where a value begins and ends on the axis of values.
+/// A value's start and end on the value axis.
 pub(super) type Span = Option<(f64, f64)>;
 
-/// Returns the spans of each series. Stacked ones begin where those before them end, on each side of 0.
+/// Returns each series' spans. Stacked ones start where the previous ones end, on each side of 0.
 pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
     let is_stacked = |series: &Series| {
         plot.stacking != Stacking::None
@@ -73,25 +73,25 @@ pub(super) fn spans(plot: &Plot) -> Vec<Vec<Span>> {
     plot.series.iter().map(of_series).collect()
 }
 
-/// Draws all series. Lines lie over the others.
+/// Draws all series, with lines on top.
 pub(super) fn draw(
     (plot, spans): (&Plot, &[Vec<Span>]),
     theme: &Theme,
     chart: &mut Chart<'_>,
-    room: Room,
+    room: PlotSize,
     (across, up): (&Scale, &Scale),
-) -> Outcome {
+) -> DrawResult {
     let mut all: Vec<_> = plot.series.iter().zip(spans).enumerate().collect();
     all.sort_by_key(|(_, (series, _))| series.is_line);
     for (place, (series, spans)) in all {
-        let color = theme.of_series(series);
+        let color = theme.series_color(series);
         let x = |point: usize| match series.across.as_ref().unwrap_or(&plot.across) {
             own if own.is_empty() => Some(point as f64 + 0.5),
             own => *own.get(point)?,
         };
         let points: Vec<Option<(f64, (f64, f64))>> =
             spans.iter().enumerate().map(|(point, span)| x(point).zip(*span)).collect();
-        // A point without a number interrupts a line.
+        // A missing value breaks the line.
         let runs = points.split(Option::is_none).filter(|run| !run.is_empty());
         let tops = |run: &[Option<(f64, (f64, f64))>]| {
             run.iter().flatten().map(|(x, (_, end))| (*x, *end)).collect::<Vec<Point>>()
@@ -100,7 +100,7 @@ pub(super) fn draw(
             if plot.kind == ChartKind::Scatter {
                 line
             } else {
-                thinned(line, room.width / (across.high - across.low))
+                downsample(line, room.width / (across.high - across.low))
             }
         };
         match if series.is_line && plot.kind != ChartKind::Bar { ChartKind::Line } else { plot.kind } {
@@ -127,13 +127,13 @@ pub(super) fn draw(
                 }
                 let style = color.stroke_width(units(2.0).unsigned_abs());
                 chart.draw_series(lines.into_iter().map(|line| PathElement::new(line, style)))?;
-                let dots = apart(dots, DOTS_MAX / plot.series.len(), room, (across, up));
+                let dots = drop_overlapping(dots, DOTS_MAX / plot.series.len(), room, (across, up));
                 chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(2.5), color.filled())))?;
             }
             _ => {
                 let points = tops(&points);
                 let size = if points.len() > 500 { 2.0 } else { 3.5 };
-                let dots = apart(points, DOTS_MAX / plot.series.len(), room, (across, up));
+                let dots = drop_overlapping(points, DOTS_MAX / plot.series.len(), room, (across, up));
                 chart.draw_series(dots.into_iter().map(|at| Circle::new(at, units(size), color.filled())))?;
             }
         }
@@ -141,13 +141,13 @@ pub(super) fn draw(
     Ok(())
 }
 
-/// Returns the width of one bar, pixels.
-pub(super) fn bar_width(plot: &Plot, room: Room) -> f64 {
+/// Returns the bar width in pixels.
+pub(super) fn bar_width(plot: &Plot, room: PlotSize) -> f64 {
     let length = if plot.kind == ChartKind::Bar { room.height } else { room.width };
     length * BARS / (plot.points.len() * (slot(plot, plot.series.len()).max(1))).max(1) as f64
 }
 
-/// Returns the number of bars that lie beside each other before that of the series at this position.
+/// Returns the number of side-by-side bars before that of the series at this index.
 fn slot(plot: &Plot, place: usize) -> usize {
     let bars = plot.series[..place].iter().filter(|series| !series.is_line || plot.kind == ChartKind::Bar);
     if plot.stacking == Stacking::None { bars.count() } else { 0 }
@@ -160,7 +160,7 @@ fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<It
     spans.iter().enumerate().filter_map(move |(point, span)| {
         let (start, (from, to)) = (point as f64 + before, (*span)?);
         let end = start + width;
-        // The first bar from left to right is at the top.
+        // The leftmost series goes at the top.
         let is_bar = plot.kind == ChartKind::Bar;
         Some(if is_bar { [(from, count - start), (to, count - end)] } else { [(start, from), (end, to)] })
     })
@@ -168,7 +168,7 @@ fn bars<'a>(plot: &'a Plot, place: usize, spans: &'a [Span]) -> impl Iterator<It
 
 /// Keeps the first, lowest, highest and last point of each pixel. The line looks the same. `pixels` is the
 /// length of one unit of the horizontal axis.
-fn thinned(line: Vec<Point>, pixels: f64) -> Vec<Point> {
+fn downsample(line: Vec<Point>, pixels: f64) -> Vec<Point> {
     if line
         .first()
         .zip(line.last())
@@ -189,8 +189,8 @@ fn thinned(line: Vec<Point>, pixels: f64) -> Vec<Point> {
     kept
 }
 
-/// Leaves out dots that lie on others, until at most `most` are left.
-fn apart(dots: Vec<Point>, most: usize, room: Room, (across, up): (&Scale, &Scale)) -> Vec<Point> {
+/// Drops overlapping dots until no more than `most` remain.
+fn drop_overlapping(dots: Vec<Point>, most: usize, room: PlotSize, (across, up): (&Scale, &Scale)) -> Vec<Point> {
     if dots.len() <= most {
         return dots;
     }

@@ -1,19 +1,19 @@
-//! Pictures of charts: right, or a sentence.
+//! Charts render correctly or report an error.
 
 use proptest::prelude::*;
 use rustidocs_sheet::action::DimensionRange;
 use rustidocs_sheet::document::genesis::FIRST_SHEET;
 use rustidocs_sheet::{
-    Action, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
+    SheetAction, Axis, CellRange, ChartAction, ChartChange, ChartKind, DataLayout, Locale, Position, SheetDocument,
 };
 
 use super::plot::Series;
 use super::scale::Scale;
-use super::{Plot, Unfit};
+use super::{Plot, PlotError};
 use crate::Values;
 
 /// A sheet with a chart of all its cells. `|` separates cells.
-fn charted(rows: &[&str]) -> SheetDocument {
+fn document_with_chart(rows: &[&str]) -> SheetDocument {
     let mut document = SheetDocument::new(7).unwrap();
     let cells = rows.iter().enumerate().flat_map(|(row, texts)| {
         texts.split('|').enumerate().map(move |(col, text)| (Position { row, col }, text))
@@ -21,16 +21,16 @@ fn charted(rows: &[&str]) -> SheetDocument {
     document.type_all(FIRST_SHEET, &cells.collect::<Vec<_>>()).unwrap();
     let first = Position::default();
     let all = CellRange::between(first, Position { row: rows.len() - 1, col: rows[0].matches('|').count() });
-    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Insert(all))).unwrap();
+    document.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Insert(all))).unwrap();
     document
 }
 
 fn change(document: &mut SheetDocument, change: ChartChange) {
     let id = document.workbook().sheet(FIRST_SHEET).unwrap().charts().next().unwrap().0.to_owned();
-    document.act(FIRST_SHEET, &Action::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
+    document.apply_action(FIRST_SHEET, &SheetAction::Chart(ChartAction::Change(id, Box::new(change)))).unwrap();
 }
 
-fn plot(document: &SheetDocument) -> Result<Plot, Unfit> {
+fn plot(document: &SheetDocument) -> Result<Plot, PlotError> {
     let sheet = document.workbook().sheet(FIRST_SHEET).unwrap();
     Values::default().plot(document.workbook(), sheet, sheet.charts().next().unwrap().1)
 }
@@ -40,11 +40,11 @@ fn of_kind(kind: ChartKind) -> ChartChange {
 }
 
 #[test]
-fn only_numbers_of_shown_cells_are_drawn() {
+fn only_visible_numeric_cells_are_plotted() {
     let mut document =
-        charted(&["Item|Price|Note|Cost", "Tea|3|x|1", "Milk|none|y|2", "Salt||z|4", "Oil|7|x|8"]);
+        document_with_chart(&["Item|Price|Note|Cost", "Tea|3|x|1", "Milk|none|y|2", "Salt||z|4", "Oil|7|x|8"]);
     let hidden = DimensionRange { axis: Axis::Row, at: 4, count: 1 };
-    document.act(FIRST_SHEET, &Action::Hide(hidden)).unwrap();
+    document.apply_action(FIRST_SHEET, &SheetAction::Hide(hidden)).unwrap();
     let shown = plot(&document).unwrap();
     let series = |name: &str, color, values: [Option<f64>; 3]| Series {
         name: name.to_owned(),
@@ -67,35 +67,35 @@ fn only_numbers_of_shown_cells_are_drawn() {
 }
 
 #[test]
-fn what_cannot_be_drawn_is_said() {
+fn unplottable_data_returns_an_error() {
     let svg = |rows: &[&str], kind| {
-        let mut document = charted(rows);
+        let mut document = document_with_chart(rows);
         change(&mut document, of_kind(kind));
         plot(&document).and_then(|plot| plot.svg(false)).map(drop)
     };
     let wide = "1|".repeat(31);
     for (rows, kind, why) in [
-        (&["a|b", "c|d"][..], ChartKind::Column, Unfit::NoNumbers),
-        (&["a|3", "b|-1"], ChartKind::Pie, Unfit::Negative),
-        (&["a|0", "b|0"], ChartKind::Pie, Unfit::NoNumbers),
-        (&["x|y", "a|3", "b|4"], ChartKind::Scatter, Unfit::NoCoordinates),
-        (&["1e308", "-1e308"], ChartKind::Line, Unfit::Range),
-        (&[&wide[..]; 40], ChartKind::Line, Unfit::TooManySeries),
+        (&["a|b", "c|d"][..], ChartKind::Column, PlotError::NoNumbers),
+        (&["a|3", "b|-1"], ChartKind::Pie, PlotError::Negative),
+        (&["a|0", "b|0"], ChartKind::Pie, PlotError::NoNumbers),
+        (&["x|y", "a|3", "b|4"], ChartKind::Scatter, PlotError::NoCoordinates),
+        (&["1e308", "-1e308"], ChartKind::Line, PlotError::Range),
+        (&[&wide[..]; 40], ChartKind::Line, PlotError::TooManySeries),
     ] {
         assert_eq!(svg(rows, kind), Err(why), "{rows:?}");
     }
     let many = vec!["1"; 10_000];
-    assert_eq!(svg(&many, ChartKind::Column), Err(Unfit::TooNarrow));
+    assert_eq!(svg(&many, ChartKind::Column), Err(PlotError::TooNarrow));
     assert_eq!(svg(&many, ChartKind::Line), Ok(()));
-    let mut document = charted(&["a|3", "b|4"]);
+    let mut document = document_with_chart(&["a|3", "b|4"]);
     document.delete_dimension(FIRST_SHEET, Axis::Row, 0, 2).unwrap();
-    assert_eq!(plot(&document), Err(Unfit::Deleted));
+    assert_eq!(plot(&document), Err(PlotError::Deleted));
 }
 
 #[test]
-fn an_axis_of_dates_has_dates_and_an_axis_never_repeats_a_text() {
+fn date_axis_shows_dates_and_labels_never_repeat() {
     let marks = |numbers: [f64; 2], code| {
-        let scale = Scale::of_numbers(numbers.into_iter(), 0.0, 2.0, code, &Locale::default()).unwrap();
+        let scale = Scale::numeric(numbers.into_iter(), 0.0, 2.0, code, &Locale::default()).unwrap();
         scale.marks.into_iter().map(|(_, text)| text).collect::<Vec<String>>()
     };
     assert_eq!(
@@ -109,8 +109,8 @@ fn an_axis_of_dates_has_dates_and_an_axis_never_repeats_a_text() {
 }
 
 #[test]
-fn texts_of_cells_stay_texts_in_the_picture() {
-    let mut document = charted(&["Item|<script>alert(1)</script>&\"'", "a\u{1}b|3", "c|4"]);
+fn cell_text_is_escaped_in_svg() {
+    let mut document = document_with_chart(&["Item|<script>alert(1)</script>&\"'", "a\u{1}b|3", "c|4"]);
     change(&mut document, ChartChange { title: Some("</svg>\u{0}".into()), ..ChartChange::default() });
     let svg = plot(&document).unwrap().svg(true).unwrap();
     assert!(!svg.contains("<script") && svg.contains("&lt;/svg&gt;") && svg.contains("a b"), "{svg}");
@@ -128,7 +128,7 @@ fn number() -> impl Strategy<Value = Option<f64>> {
 
 proptest! {
     #[test]
-    fn any_numbers_give_a_picture_or_a_sentence(
+    fn any_numbers_yield_an_image_or_an_error(
         kind in kinds(),
         size in [160u32..700, 160u32..700],
         table in (1usize..6, 1usize..40).prop_flat_map(|(series, points)| {

@@ -1,21 +1,21 @@
-//! Colours of a picture, for light and dark windows.
+//! Chart colors for light and dark mode.
 
 use plotters::style::RGBColor;
 
-/// Colours of a picture.
+/// A chart's colors.
 #[derive(Debug)]
 pub(super) struct Theme {
     /// The background.
     pub(super) paper: RGBColor,
     /// Titles and names.
     pub(super) ink: RGBColor,
-    /// Texts at the axes.
+    /// Axis labels.
     pub(super) quiet: RGBColor,
-    /// Lines behind the values.
+    /// Gridlines.
     pub(super) grid: RGBColor,
     /// The axes.
     pub(super) axis: RGBColor,
-    /// Colours of the first series.
+    /// Colors for the first series.
     series: [RGBColor; 10],
 }
 
@@ -60,29 +60,29 @@ const DARK: Theme = Theme {
 };
 
 impl Theme {
-    pub(super) fn of(is_dark: bool) -> &'static Theme {
+    pub(super) fn for_mode(is_dark: bool) -> &'static Theme {
         if is_dark { &DARK } else { &LIGHT }
     }
 
-    /// Returns the colour of a series: its own one, or the next of the theme.
-    pub(super) fn of_series(&self, series: &super::plot::Series) -> RGBColor {
+    /// Returns a series' custom color, or else the next theme color.
+    pub(super) fn series_color(&self, series: &super::plot::Series) -> RGBColor {
         series
             .own_color
             .map_or_else(|| self.color(series.color), |[red, green, blue]| RGBColor(red, green, blue))
     }
 
-    /// Returns the colour of a series or slice. After the first ten come lighter ones, and then darker ones.
+    /// Returns a series or slice color. After the first ten come lighter variants, then darker ones.
     pub(super) fn color(&self, place: usize) -> RGBColor {
         let color = self.series[place % self.series.len()];
         match place / self.series.len() {
             0 => color,
-            1 => mixed(color, self.paper, 0.45),
-            _ => mixed(color, self.ink, 0.45),
+            1 => blend(color, self.paper, 0.45),
+            _ => blend(color, self.ink, 0.45),
         }
     }
 }
 
-fn mixed(one: RGBColor, other: RGBColor, share: f64) -> RGBColor {
+fn blend(one: RGBColor, other: RGBColor, share: f64) -> RGBColor {
     let mix = |a: u8, b: u8| (f64::from(a) + (f64::from(b) - f64::from(a)) * share).round() as u8;
     RGBColor(mix(one.0, other.0), mix(one.1, other.1), mix(one.2, other.2))
 }

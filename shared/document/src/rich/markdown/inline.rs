@@ -1,34 +1,34 @@
-//! The text of one block as Markdown, escaped so that it parses back to the same text.
+//! Renders a block's inline text as Markdown, escaped so that it round-trips.
 //!
-//! Markdown's delimiters work only at some places (CommonMark, "Emphasis and strong emphasis"). Spaces are
-//! moved out of emphasis. Where that is not enough, an HTML tag stands for the delimiter.
+//! Markdown delimiters only work in certain positions (CommonMark, "Emphasis and strong emphasis"). Spaces
+//! are moved outside emphasis. Where that is not enough, an HTML tag replaces the delimiter.
 
 use std::fmt::Write as _;
 
-use crate::rich::outline::{self, Inline, Run, Style};
+use crate::rich::outline::{self, Inline, InlineRun, InlineStyle};
 
-/// The block around the text.
+/// The enclosing block.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum InlineContext {
     Paragraph,
     Heading,
     Cell,
 }
 
 enum Piece<'a> {
-    /// Markdown that is not empty.
+    /// Non-empty Markdown.
     Written(String),
-    Open(Style<'a>),
-    Close(Style<'a>),
+    Open(InlineStyle<'a>),
+    Close(InlineStyle<'a>),
 }
 
-/// Returns true if the runs have nothing but breaks.
-pub(super) fn is_empty(runs: &[Run<'_>]) -> bool {
+/// Returns true if the runs contain only breaks.
+pub(super) fn is_empty(runs: &[InlineRun<'_>]) -> bool {
     runs.iter().all(|run| matches!(run.content, Inline::Break))
 }
 
-/// Returns the Markdown of runs. Only a paragraph can have more than one line.
-pub(super) fn write(runs: &[Run<'_>], place: Place) -> String {
+/// Renders runs as Markdown. Only a paragraph can span multiple lines.
+pub(super) fn write(runs: &[InlineRun<'_>], place: InlineContext) -> String {
     if is_empty(runs) {
         return String::new();
     }
@@ -50,25 +50,25 @@ pub(super) fn write(runs: &[Run<'_>], place: Place) -> String {
             Piece::Close(_) => out.push_str(&closers.pop().unwrap_or_default()),
         }
     }
-    out.split('\n').map(|line| guarded(line, place)).collect::<Vec<_>>().join("\n")
+    out.split('\n').map(|line| escape_line_edges(line, place)).collect::<Vec<_>>().join("\n")
 }
 
-fn pieces<'a>(runs: &[Run<'a>], place: Place) -> Vec<Piece<'a>> {
+fn pieces<'a>(runs: &[InlineRun<'a>], place: InlineContext) -> Vec<Piece<'a>> {
     let mut pieces = Vec::new();
-    let mut open: Vec<Style<'a>> = Vec::new();
-    // Spaces and breaks wait here until the styles that end before them are closed.
+    let mut open: Vec<InlineStyle<'a>> = Vec::new();
+    // Spaces and breaks are buffered until the styles that end before them are closed.
     let mut gap = String::new();
     for run in runs {
         let (styles, is_code) = match &run.styles[..] {
-            [styles @ .., Style::Code] => (styles, true),
+            [styles @ .., InlineStyle::Code] => (styles, true),
             styles => (styles, false),
         };
         let (written, after) = match run.content {
             Inline::Break => {
-                gap.push_str(if place == Place::Paragraph { "\\\n" } else { "<br>" });
+                gap.push_str(if place == InlineContext::Paragraph { "\\\n" } else { "<br>" });
                 continue;
             }
-            Inline::Image { src, alt } => (format!("![{}]({})", escaped(alt), address(src)), ""),
+            Inline::Image { src, alt } => (format!("![{}]({})", escape(alt), escape_url(src)), ""),
             Inline::Text(text) if is_code => {
                 let follows_code = matches!(pieces.last(), Some(Piece::Written(last)) if last.ends_with('`'));
                 (code(text, place, follows_code && gap.is_empty()), "")
@@ -77,13 +77,13 @@ fn pieces<'a>(runs: &[Run<'a>], place: Place) -> Vec<Piece<'a>> {
                 let rest = text.trim_start_matches(' ');
                 gap.push_str(&text[..text.len() - rest.len()]);
                 let words = rest.trim_end_matches(' ');
-                (escaped(words), &rest[words.len()..])
+                (escape(words), &rest[words.len()..])
             }
         };
         if written.is_empty() {
             continue;
         }
-        let kept = outline::kept(&open, styles);
+        let kept = outline::continued_style_count(&open, styles);
         pieces.extend(open[kept..].iter().rev().copied().map(Piece::Close));
         let before = std::mem::replace(&mut gap, after.to_owned());
         pieces.extend((!before.is_empty()).then_some(Piece::Written(before)));
@@ -91,21 +91,21 @@ fn pieces<'a>(runs: &[Run<'a>], place: Place) -> Vec<Piece<'a>> {
         pieces.push(Piece::Written(written));
     }
     pieces.extend(open.into_iter().rev().map(Piece::Close));
-    // A backslash is no break at the end of a block.
+    // At the end of a block, a backslash is not a line break.
     pieces.extend((!gap.is_empty()).then(|| Piece::Written(gap.replace("\\\n", "<br>"))));
     pieces
 }
 
-/// Returns the start and the end of the style that opens at `pieces[at]`.
-fn delimiters(style: Style<'_>, pieces: &[Piece<'_>], at: usize) -> (String, String) {
+/// Returns the opening and closing delimiters for the style that opens at `pieces[at]`.
+fn delimiters(style: InlineStyle<'_>, pieces: &[Piece<'_>], at: usize) -> (String, String) {
     let tag = match style {
-        Style::Link(href) => return ("[".to_owned(), format!("]({})", address(href))),
-        Style::Tag(tag) => tag,
-        Style::Code => "code",
+        InlineStyle::Link(href) => return ("[".to_owned(), format!("]({})", escape_url(href))),
+        InlineStyle::Tag(tag) => tag,
+        InlineStyle::Code => "code",
     };
     let is_end = |piece: &Piece<'_>| matches!(piece, Piece::Close(closed) if *closed == style);
     let end = at + pieces[at..].iter().position(is_end).unwrap_or(1);
-    // Delimiters, tags and the edges of the block all count as punctuation.
+    // Delimiters, tags and block boundaries all count as punctuation.
     let written = |at: Option<usize>| match at.and_then(|at| pieces.get(at)) {
         Some(Piece::Written(text)) => text.chars(),
         _ => ".".chars(),
@@ -129,21 +129,22 @@ fn delimiters(style: Style<'_>, pieces: &[Piece<'_>], at: usize) -> (String, Str
     (delimiter.to_owned(), delimiter.to_owned())
 }
 
-fn code(text: &str, place: Place, follows_code: bool) -> String {
-    // Backticks allow no escapes. `]:` inside a link at the start of a paragraph would define a reference.
+fn code(text: &str, place: InlineContext, follows_code: bool) -> String {
+    // Code spans do not support escapes. `]:` inside a link at the start of a paragraph would define a
+    // reference.
     let needs_escapes = text.contains(|letter: char| letter == '`' || letter.is_control())
         || text.starts_with(' ')
         || text.contains("]:")
-        || (place == Place::Cell && text.contains('|'));
+        || (place == InlineContext::Cell && text.contains('|'));
     if needs_escapes || follows_code {
-        format!("<code>{}</code>", escaped(text))
+        format!("<code>{}</code>", escape(text))
     } else {
         format!("`{text}`")
     }
 }
 
-/// Escapes the characters that have a meaning anywhere in a line.
-pub(super) fn escaped(text: &str) -> String {
+/// Escapes characters that are special anywhere in a line.
+pub(super) fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
         if "\\`*_[]<&~|#".contains(letter) {
@@ -158,8 +159,8 @@ pub(super) fn escaped(text: &str) -> String {
     out
 }
 
-/// Escapes what has a meaning only at the start or the end of a line.
-fn guarded(line: &str, place: Place) -> String {
+/// Escapes characters that are special only at the start or end of a line.
+fn escape_line_edges(line: &str, place: InlineContext) -> String {
     let mut line = line.to_owned();
     if line.ends_with(' ') {
         line.replace_range(line.len() - 1.., "&#32;");
@@ -167,7 +168,7 @@ fn guarded(line: &str, place: Place) -> String {
     let digits = line.bytes().take_while(u8::is_ascii_digit).count();
     match line.as_bytes()[digits..] {
         [b' ', ..] if digits == 0 => line.replace_range(..1, "&#32;"),
-        _ if place != Place::Paragraph => {}
+        _ if place != InlineContext::Paragraph => {}
         [b'>' | b'-' | b'+' | b'=' | b':', ..] if digits == 0 => line.insert(0, '\\'),
         [b'.' | b')'] | [b'.' | b')', b' ', ..] if digits > 0 => line.insert(digits, '\\'),
         _ => {}
@@ -175,8 +176,8 @@ fn guarded(line: &str, place: Place) -> String {
     line
 }
 
-/// Escapes an address, so that it neither ends early nor turns into another one.
-fn address(url: &str) -> String {
+/// Escapes a URL so that it is neither cut short nor parsed as a different one.
+fn escape_url(url: &str) -> String {
     // Parsers decode entities here, and `javascript&colon;` must not become a scheme.
     let has_entities = url.contains(';');
     let mut out = String::with_capacity(url.len());

@@ -1,4 +1,4 @@
-//! Formats of letters, and a bound on their repetition.
+//! Text formats, with a limit on their repetition.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -6,26 +6,26 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use shared::limits::DOCUMENT_BYTES_MAX;
 
-use super::json::parsed;
+use super::json::parse;
 
-/// Memory of one format beside its name and value, bytes.
+/// Per-format overhead in bytes, excluding name and value.
 const ENTRY_BYTES: usize = 64;
 
-/// The active formats at one place of a text, by name.
+/// The formats active at a text position, by name.
 #[derive(Default)]
 pub(super) struct Formats<'a> {
     active: BTreeMap<&'a str, &'a str>,
     bytes: usize,
 }
 
-/// Bytes that may still be written more than once. Each run of letters repeats its formats, and each
-/// attribute escapes its value again. Without a bound, a document of a few megabytes could fill any memory.
+/// Remaining budget for bytes that are written more than once. Every text run repeats its formats, and every
+/// attribute re-escapes its value. Without a limit, a document of a few megabytes could exhaust memory.
 pub(crate) struct ByteBudget(Cell<usize>);
 
 impl<'a> Formats<'a> {
     /// Sets a format from here on. `value` is JSON; null ends the format.
-    pub(super) fn change(&mut self, name: &'a str, value: &'a str) {
-        let is_end = parsed(value).is_null();
+    pub(super) fn set(&mut self, name: &'a str, value: &'a str) {
+        let is_end = parse(value).is_null();
         let old = if is_end { self.active.remove(name) } else { self.active.insert(name, value) };
         let bytes = |value: &str| ENTRY_BYTES + name.len() + value.len();
         self.bytes -= old.map_or(0, bytes);
@@ -36,12 +36,12 @@ impl<'a> Formats<'a> {
         self.active.is_empty()
     }
 
-    /// Returns the formats of one run of letters, or none if there is no room for them.
-    pub(super) fn of_run(&self, budget: &ByteBudget) -> Vec<(&'a str, Value)> {
+    /// Returns the formats for one text run, or none if they exceed the budget.
+    pub(super) fn for_run(&self, budget: &ByteBudget) -> Vec<(&'a str, Value)> {
         if !budget.take(self.bytes) {
             return Vec::new();
         }
-        self.active.iter().map(|(name, value)| (*name, parsed(value))).collect()
+        self.active.iter().map(|(name, value)| (*name, parse(value))).collect()
     }
 }
 
@@ -50,19 +50,19 @@ impl ByteBudget {
         ByteBudget(Cell::new(DOCUMENT_BYTES_MAX))
     }
 
-    pub(crate) fn of(bytes: usize) -> ByteBudget {
+    pub(crate) fn with_limit(bytes: usize) -> ByteBudget {
         ByteBudget(Cell::new(bytes))
     }
 
-    /// Takes some bytes. Returns false if fewer were left.
+    /// Consumes bytes from the budget. Returns false if too few remain.
     pub(crate) fn take(&self, bytes: usize) -> bool {
         let left = self.0.get().checked_sub(bytes);
         self.0.set(left.unwrap_or(0));
         left.is_some()
     }
 
-    /// Returns true if something had no budget. Then the output is not complete.
-    pub(super) fn is_over(&self) -> bool {
+    /// Returns true if the budget was exceeded, meaning the output is incomplete.
+    pub(super) fn is_exceeded(&self) -> bool {
         self.0.get() == 0
     }
 }

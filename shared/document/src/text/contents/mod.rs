@@ -1,39 +1,38 @@
-//! Contents of a document that any program wrote, such as Tiptap, Quill, Lexical, or a page with maps and
-//! arrays.
+//! The contents of a document written by any application, such as Tiptap, Quill, Lexical, or a web page using
+//! maps and arrays.
 //!
 //! # As text
 //!
-//! The text has the characters of every text and XML type, one root after the other: `content` first, then
-//! the others by name. Blocks such as paragraphs become lines. A root without characters in texts or XML is
-//! left out. If no root has any, the text is the JSON of all roots, because there is nothing else to read.
-//! `meta` is not included.
+//! The text consists of the characters in every text and XML type, root by root: `content` first, then the
+//! rest by name. Blocks such as paragraphs become lines. Roots with no such characters are omitted. If no
+//! root has any, the text falls back to the JSON of all roots. `meta` is not included.
 //!
 //! # As JSON
 //!
-//! The JSON is an object with one member for each root type. The members have the form of Yjs's `toJSON()`:
+//! The JSON is an object with one member per root type, in the format of Yjs's `toJSON()`:
 //!
 //! | type | JSON |
 //! |---|---|
 //! | map | an object |
 //! | array | an array |
-//! | text | its letters; with formats or embedded values the list that `toDelta()` gives |
+//! | text | a string; with formats or embeds, the list returned by `toDelta()` |
 //! | XML | its markup |
-//! | a type with both keys and children that is no XML | `{"attrs":{…},"children":…}` |
-//! | bytes | `{"bytes":"…"}` in hexadecimal digits |
+//! | a non-XML type with both keys and children | `{"attrs":{…},"children":…}` |
+//! | bytes | `{"bytes":"…"}` in hex |
 //! | a subdocument | `{"subdocument":"its guid"}` |
 //!
-//! A root type does not name its kind, so its content decides.
+//! Root types do not declare a kind, so it is inferred from their content.
 //!
 //! # Layout
 //!
 //! - `tree`: shared types and their content.
 //! - `json`, `xml`, `words`: their conversion to JSON, markup and text.
-//! - `formats`: formats of letters, with a bound on their repetition.
+//! - `formats`: text formats, with a limit on their repetition.
 
 pub(crate) mod formats;
 pub(crate) mod json;
 pub(crate) mod tree;
-pub(crate) mod words;
+pub(crate) mod plain_text;
 mod xml;
 
 use formats::ByteBudget;
@@ -43,21 +42,21 @@ use tree::Tree;
 
 use super::CONTENT;
 use crate::META;
-use crate::guard::{Broken, Document, Lists};
-use crate::update::walk::Parent;
+use crate::guard::{EnginePanic, Document, Lists};
+use crate::update::parser::Parent;
 
-/// Longest JSON that is indented, bytes: nobody reads a longer one, and of deeply nested values most of it
-/// would be white space.
+/// Maximum size in bytes of pretty-printed JSON. No one reads anything longer, and deeply nested values would
+/// be mostly whitespace.
 const INDENTED_BYTES_MAX: usize = 64 * 1024;
 
 /// The contents of a document.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Contents {
-    /// Names and characters of the root types with texts or XML.
+    /// Name and text of each root type that contains text or XML.
     words: Vec<(String, String)>,
     /// Root types as JSON.
     types: Map<String, Value>,
-    /// True if `content` is, or was, used as a text.
+    /// True if `content` is or was used as text.
     is_text: bool,
 }
 
@@ -66,10 +65,10 @@ impl Contents {
     ///
     /// # Errors
     ///
-    /// [`Broken`] if the document is broken, or its encoded state cannot be read back.
-    pub fn read(document: &Document) -> Result<Contents, Broken> {
+    /// [`EnginePanic`] if the document is broken, or its encoded state cannot be read back.
+    pub fn read(document: &Document) -> Result<Contents, EnginePanic> {
         let bytes = document.encode_since(&StateVector::new())?;
-        let lists = Lists::read(document.kind(), &bytes).map_err(|_| Broken)?;
+        let lists = Lists::read(document.kind(), &bytes).map_err(|_| EnginePanic)?;
         let tree = Tree::new(&lists, &bytes);
         let (mut words, mut types, budget) = (Vec::new(), Map::new(), ByteBudget::new());
         for name in lists.roots() {
@@ -77,13 +76,13 @@ impl Contents {
             if root.is_empty() {
                 continue;
             }
-            let letters = words::of(&root);
+            let letters = plain_text::extract(&root);
             if name != META && !letters.trim().is_empty() {
                 words.push((name.to_owned(), letters));
             }
-            let shown = json::of(&root, &budget);
-            let too_long = || json!({ "error": "its formats and attributes are too long to be shown" });
-            types.insert(name.to_owned(), if budget.is_over() { too_long() } else { shown });
+            let shown = json::from_node(&root, &budget);
+            let too_long = || json!({ "error": "the formatting and attributes are too large to display" });
+            types.insert(name.to_owned(), if budget.is_exceeded() { too_long() } else { shown });
         }
         words.sort_by_key(|(name, _)| name != CONTENT);
         Ok(Contents { words, types, is_text: tree.items.is_text(Parent::Root(CONTENT)) })
@@ -119,8 +118,8 @@ impl Contents {
         &self.types
     }
 
-    /// Returns true if `content` has the whole text, and the other roots have only data. Then the document
-    /// can be edited as a text.
+    /// Returns true if `content` holds all the text and the other roots hold only data, so the document can
+    /// be edited as plain text.
     pub fn is_plain_text(&self) -> bool {
         let others_have_words = self.words.iter().any(|(name, _)| name != CONTENT);
         !others_have_words && (self.is_text || self.types.keys().all(|name| name == META))

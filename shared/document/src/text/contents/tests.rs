@@ -1,4 +1,4 @@
-//! Tests documents as other programs write them.
+//! Tests with documents written by other applications.
 
 use serde_json::json;
 use yrs::{
@@ -7,24 +7,24 @@ use yrs::{
 };
 
 use super::*;
-use crate::{Kind, text};
+use crate::{DocumentKind, text};
 
 fn document(write: impl FnOnce(&mut TransactionMut<'_>)) -> Document {
     let doc = Doc::with_client_id(1);
     write(&mut doc.transact_mut());
     let state = doc.transact().encode_state_as_update_v1(&yrs::StateVector::default());
-    Document::load(Kind::Text, 2, &state).unwrap()
+    Document::load(DocumentKind::Text, 2, &state).unwrap()
 }
 
 fn read(write: impl FnOnce(&mut TransactionMut<'_>)) -> (String, Value, bool) {
     let document = document(write);
     let contents = Contents::read(&document).unwrap();
-    assert_eq!(text::plain(&document).unwrap(), contents.text());
+    assert_eq!(text::plain_text(&document).unwrap(), contents.text());
     (contents.text(), contents.types().clone().into(), contents.is_plain_text())
 }
 
 #[test]
-fn paragraphs_and_headings_are_lines_and_markup() {
+fn paragraphs_and_headings_convert_to_lines_and_markup() {
     let (text, types, is_plain) = read(|txn| {
         let page = txn.get_or_insert_xml_fragment("default");
         let heading =
@@ -46,7 +46,7 @@ fn paragraphs_and_headings_are_lines_and_markup() {
 }
 
 #[test]
-fn a_text_with_formats_and_pictures_reads_as_its_letters_and_as_a_delta() {
+fn formatted_text_with_images_converts_to_text_and_delta() {
     let (text, types, is_plain) = read(|txn| {
         let quill = txn.get_or_insert_text("quill");
         quill.insert(txn, 0, "Hello world\n");
@@ -64,7 +64,7 @@ fn a_text_with_formats_and_pictures_reads_as_its_letters_and_as_a_delta() {
 }
 
 #[test]
-fn maps_and_arrays_without_any_text_are_json() {
+fn maps_and_arrays_without_text_convert_to_json() {
     let cards = |txn: &mut TransactionMut<'_>| {
         let cards = txn.get_or_insert_array("cards");
         cards.push_back(txn, MapPrelim::from([("title", "Paint"), ("column", "todo")]));
@@ -86,7 +86,7 @@ fn maps_and_arrays_without_any_text_are_json() {
 }
 
 #[test]
-fn a_text_with_data_beside_it_is_a_plain_text_and_one_with_another_text_is_not() {
+fn plain_text_allows_extra_data_but_not_a_second_text() {
     let (text, _, is_plain) = read(|txn| {
         txn.get_or_insert_text("content").insert(txn, 0, "letters");
         txn.get_or_insert_map("settings").insert(txn, "font", "serif");
@@ -108,7 +108,7 @@ fn a_text_with_data_beside_it_is_a_plain_text_and_one_with_another_text_is_not()
 }
 
 #[test]
-fn an_array_in_content_is_read_and_can_still_be_merged_with_letters() {
+fn array_in_content_is_readable_and_merges_with_text() {
     let (text, types, is_plain) = read(|txn| {
         let list = txn.get_or_insert_array("content");
         list.insert(txn, 0, ArrayPrelim::from([1, 2]));
@@ -120,7 +120,7 @@ fn an_array_in_content_is_read_and_can_still_be_merged_with_letters() {
 }
 
 #[test]
-fn letters_in_lists_in_lists_are_read_at_once() {
+fn text_in_nested_lists_is_read_quickly() {
     let (text, ..) = read(|txn| {
         let mut list = txn.get_or_insert_array("outline");
         for _ in 0..100 {
@@ -132,7 +132,7 @@ fn letters_in_lists_in_lists_are_read_at_once() {
 }
 
 #[test]
-fn formats_and_attributes_that_would_fill_the_memory_are_said_to_be_too_long() {
+fn oversized_formats_and_attributes_are_reported_as_too_long() {
     let (text, types, _) = read(|txn| {
         let letters = txn.get_or_insert_text("formats");
         letters.insert(txn, 0, &"ab".repeat(1_000));
@@ -146,6 +146,6 @@ fn formats_and_attributes_that_would_fill_the_memory_are_said_to_be_too_long() {
     });
     assert_eq!(text.len(), 2_000);
     for name in ["formats", "attributes"] {
-        assert!(types[name]["error"].as_str().unwrap().contains("too long"), "{name}");
+        assert!(types[name]["error"].as_str().unwrap().contains("too large"), "{name}");
     }
 }

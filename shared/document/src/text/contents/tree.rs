@@ -2,13 +2,13 @@
 
 use std::borrow::Cow;
 
-use shared::protocol::lib0::{BadEncoding, Reader};
+use shared::protocol::lib0::{Lib0Error, Lib0Reader};
 
 use crate::guard::Lists;
 use crate::update::content::{self, UNSAID};
-use crate::update::walk::{Block, Id, Parent, Update};
+use crate::update::parser::{UpdateBlock, Id, Parent, Update};
 
-/// First byte of a string in lib0's encoding of values.
+/// String tag in lib0's value encoding.
 const ANY_STRING: u8 = 119;
 
 /// Reads shared types.
@@ -20,50 +20,50 @@ pub(crate) struct Tree<'l, 'a> {
 
 /// A shared type.
 #[derive(Debug, Default)]
-pub(crate) struct Node<'a> {
-    /// The edit that made the type. A root type has none.
+pub(crate) struct TypeNode<'a> {
+    /// The edit that created the type. Root types have none.
     pub(crate) id: Option<Id>,
-    /// Number of the type in the encoding.
+    /// The type's tag in the encoding.
     pub(crate) kind: u8,
     /// The name of an XML element or hook.
     pub(crate) name: &'a str,
     /// Children, in order.
-    pub(crate) children: Vec<Item<'a>>,
+    pub(crate) children: Vec<TreeItem<'a>>,
     /// Keys and their values.
-    pub(crate) attributes: Vec<(&'a str, Item<'a>)>,
+    pub(crate) attributes: Vec<(&'a str, TreeItem<'a>)>,
 }
 
-/// An item of a list, or the value of a key.
+/// A list item or map value.
 #[derive(Debug)]
-pub(crate) enum Item<'a> {
+pub(crate) enum TreeItem<'a> {
     /// A run of characters.
     Letters(Cow<'a, str>),
     /// A format for the characters that follow: name and JSON value.
     Format(&'a str, &'a str),
     /// An embedded value as JSON.
     Embed(&'a str),
-    /// A value in lib0's encoding.
+    /// A lib0-encoded value.
     Value(&'a [u8]),
     Bytes(&'a [u8]),
     Subdocument(&'a str),
-    Type(Node<'a>),
+    Type(TypeNode<'a>),
 }
 
-impl<'a> Node<'a> {
+impl<'a> TypeNode<'a> {
     /// Returns the children that are shared types.
-    pub(crate) fn types(&self) -> impl Iterator<Item = &Node<'a>> {
-        self.children.iter().filter_map(|item| if let Item::Type(node) = item { Some(node) } else { None })
+    pub(crate) fn child_types(&self) -> impl Iterator<Item = &TypeNode<'a>> {
+        self.children.iter().filter_map(|item| if let TreeItem::Type(node) = item { Some(node) } else { None })
     }
 
     /// Returns the value of a key, if it is a string.
     pub(crate) fn string(&self, key: &str) -> Option<&'a str> {
         match self.attributes.iter().find(|(name, _)| *name == key)? {
-            (_, Item::Value([ANY_STRING, string @ ..])) => Reader::new(string).text().ok(),
+            (_, TreeItem::Value([ANY_STRING, string @ ..])) => Lib0Reader::new(string).text().ok(),
             _ => None,
         }
     }
 
-    /// Returns the type of a node that Lexical wrote, such as `paragraph`.
+    /// Returns a Lexical node's type, such as `paragraph`.
     pub(crate) fn lexical_type(&self) -> Option<&'a str> {
         self.string("__type")
     }
@@ -74,28 +74,28 @@ impl<'a> Node<'a> {
     }
 
     /// Returns true if it has characters, formats or embedded values as children.
-    pub(crate) fn has_letters(&self) -> bool {
+    pub(crate) fn has_text(&self) -> bool {
         let is_letters =
-            |item: &Item<'_>| matches!(item, Item::Letters(_) | Item::Format(..) | Item::Embed(_));
+            |item: &TreeItem<'_>| matches!(item, TreeItem::Letters(_) | TreeItem::Format(..) | TreeItem::Embed(_));
         self.children.iter().any(is_letters)
     }
 }
 
 impl<'l, 'a> Tree<'l, 'a> {
-    /// Makes a reader of types. `bytes` are the bytes from which the lists were read.
+    /// Creates a type reader. `bytes` is the buffer the lists were parsed from.
     pub(crate) fn new(lists: &'l Lists<'a>, bytes: &'a [u8]) -> Tree<'l, 'a> {
         Tree { lists, items: lists.items(), bytes }
     }
 
     /// Returns a root type with all its content. Types are nested at most
     /// [`shared::limits::UPDATE_NESTING_MAX`] levels deep.
-    pub(crate) fn root(&self, name: &'a str) -> Node<'a> {
+    pub(crate) fn root(&self, name: &'a str) -> TypeNode<'a> {
         self.node(Parent::Root(name), UNSAID, "")
     }
 
-    fn node(&self, parent: Parent<'a>, kind: u8, name: &'a str) -> Node<'a> {
+    fn node(&self, parent: Parent<'a>, kind: u8, name: &'a str) -> TypeNode<'a> {
         let mut children = Vec::new();
-        for block in self.items.of(parent, None) {
+        for block in self.items.live(parent, None) {
             self.read(block, &mut children);
         }
         let value = |key: &'a str| {
@@ -105,41 +105,41 @@ impl<'l, 'a> Tree<'l, 'a> {
         };
         let attributes = self.lists.keys(parent).filter_map(value).collect();
         let id = if let Parent::Type(id) = parent { Some(id) } else { None };
-        Node { id, kind, name, children, attributes }
+        TypeNode { id, kind, name, children, attributes }
     }
 
     /// Appends the content of a block.
-    fn read(&self, block: &Block<'a>, out: &mut Vec<Item<'a>>) {
-        // The block was parsed before, so this cannot fail.
+    fn read(&self, block: &UpdateBlock<'a>, out: &mut Vec<TreeItem<'a>>) {
+        // The block was already parsed, so this cannot fail.
         let _ = self.read_content(block, out);
     }
 
-    fn read_content(&self, block: &Block<'a>, out: &mut Vec<Item<'a>>) -> Result<(), BadEncoding> {
+    fn read_content(&self, block: &UpdateBlock<'a>, out: &mut Vec<TreeItem<'a>>) -> Result<(), Lib0Error> {
         let (kind, mut reader) = Update::content(block, self.bytes);
         match kind {
             content::STRING => match out.last_mut() {
-                Some(Item::Letters(letters)) => letters.to_mut().push_str(reader.text()?),
-                _ => out.push(Item::Letters(reader.text()?.into())),
+                Some(TreeItem::Letters(letters)) => letters.to_mut().push_str(reader.text()?),
+                _ => out.push(TreeItem::Letters(reader.text()?.into())),
             },
-            content::FORMAT => out.push(Item::Format(reader.text()?, reader.text()?)),
-            content::EMBED => out.push(Item::Embed(reader.text()?)),
-            content::BINARY => out.push(Item::Bytes(reader.byte_string()?)),
-            content::SUBDOCUMENT => out.push(Item::Subdocument(reader.text()?)),
+            content::FORMAT => out.push(TreeItem::Format(reader.text()?, reader.text()?)),
+            content::EMBED => out.push(TreeItem::Embed(reader.text()?)),
+            content::BINARY => out.push(TreeItem::Bytes(reader.byte_string()?)),
+            content::SUBDOCUMENT => out.push(TreeItem::Subdocument(reader.text()?)),
             content::JSON => {
                 for _ in 0..reader.number()? {
-                    out.push(Item::Embed(reader.text()?));
+                    out.push(TreeItem::Embed(reader.text()?));
                 }
             }
             content::VALUES => {
                 for _ in 0..reader.number()? {
-                    out.push(Item::Value(value(&mut reader)?));
+                    out.push(TreeItem::Value(value(&mut reader)?));
                 }
             }
             content::TYPE => {
                 let kind = reader.byte()?;
                 let has_name = matches!(kind, content::XML_ELEMENT | content::XML_HOOK);
                 let name = if has_name { reader.text()? } else { "" };
-                out.push(Item::Type(self.node(Parent::Type(block.id), kind, name)));
+                out.push(TreeItem::Type(self.node(Parent::Type(block.id), kind, name)));
             }
             _ => {}
         }
@@ -148,8 +148,8 @@ impl<'l, 'a> Tree<'l, 'a> {
 }
 
 /// Returns the bytes of the next value.
-fn value<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], BadEncoding> {
+fn value<'a>(reader: &mut Lib0Reader<'a>) -> Result<&'a [u8], Lib0Error> {
     let mut ahead = reader.clone();
-    content::value(&mut ahead).map_err(|_| BadEncoding::End)?;
+    content::value(&mut ahead).map_err(|_| Lib0Error::End)?;
     reader.take(ahead.position() - reader.position())
 }

@@ -1,4 +1,4 @@
-//! XML types as markup, in the form of Yjs's `toString()`: attributes sorted by name, nothing escaped.
+//! Serializes XML types like Yjs's `toString()`: attributes sorted by name, nothing escaped.
 
 use std::fmt::Write as _;
 
@@ -6,23 +6,23 @@ use serde_json::Value;
 
 use super::formats::{ByteBudget, Formats};
 use super::json;
-use super::tree::{Item, Node};
+use super::tree::{TreeItem, TypeNode};
 use crate::update::content::{XML_ELEMENT, XML_HOOK};
 
-/// Returns the markup of a type with all its content.
-pub(super) fn markup(node: &Node<'_>, budget: &ByteBudget) -> String {
+/// Serializes a type and its contents as markup.
+pub(super) fn markup(node: &TypeNode<'_>, budget: &ByteBudget) -> String {
     let mut out = String::new();
     write(node, budget, &mut out);
     out
 }
 
-fn write(node: &Node<'_>, budget: &ByteBudget, out: &mut String) {
+fn write(node: &TypeNode<'_>, budget: &ByteBudget, out: &mut String) {
     let name = node.name.to_lowercase();
     let has_tag = matches!(node.kind, XML_ELEMENT | XML_HOOK);
     if has_tag {
         let _ = write!(out, "<{name}");
         for (key, value) in &node.attributes {
-            let value = shown(&json::item(value, budget));
+            let value = display_value(&json::item(value, budget));
             if budget.take(value.len()) {
                 let _ = write!(out, " {key}=\"{value}\"");
             }
@@ -32,21 +32,21 @@ fn write(node: &Node<'_>, budget: &ByteBudget, out: &mut String) {
     let mut formats = Formats::default();
     for child in &node.children {
         match child {
-            Item::Format(name, value) => formats.change(name, value),
-            Item::Type(node) if formats.is_empty() => write(node, budget, out),
+            TreeItem::Format(name, value) => formats.set(name, value),
+            TreeItem::Type(node) if formats.is_empty() => write(node, budget, out),
             child => {
-                let formats = formats.of_run(budget);
+                let formats = formats.for_run(budget);
                 for (name, value) in &formats {
                     let _ = write!(out, "<{name}");
                     for (key, value) in value.as_object().into_iter().flatten() {
-                        let _ = write!(out, " {key}=\"{}\"", shown(value));
+                        let _ = write!(out, " {key}=\"{}\"", display_value(value));
                     }
                     out.push('>');
                 }
                 match child {
-                    Item::Letters(letters) => out.push_str(letters),
-                    Item::Type(node) => write(node, budget, out),
-                    other => out.push_str(&shown(&json::item(other, budget))),
+                    TreeItem::Letters(letters) => out.push_str(letters),
+                    TreeItem::Type(node) => write(node, budget, out),
+                    other => out.push_str(&display_value(&json::item(other, budget))),
                 }
                 for (name, _) in formats.iter().rev() {
                     let _ = write!(out, "</{name}>");
@@ -59,7 +59,7 @@ fn write(node: &Node<'_>, budget: &ByteBudget, out: &mut String) {
     }
 }
 
-fn shown(value: &Value) -> String {
+fn display_value(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
         other => other.to_string(),

@@ -2,8 +2,8 @@
 //!
 //! # Layout
 //!
-//! - `read`: a file as HTML. `styles`: its styles and numberings.
-//! - `write`: a text as a file. `styles.xml` has its styles.
+//! - `read`: converts a file to HTML. `styles`: its styles and numbering definitions.
+//! - `write`: exports a document, using the styles in `styles.xml`.
 
 mod read;
 mod styles;
@@ -12,8 +12,8 @@ mod write;
 pub(super) use read::read;
 pub(super) use write::write;
 
-/// Indentation of each level of a list, twentieths of a point. It is that of Word.
+/// Indentation per list level in twips, matching Word.
 const INDENT: usize = 720;
 
-/// The bullets of a task that is open, and of one that is done.
+/// Bullets for open and completed tasks.
 const BOXES: [&str; 2] = ["☐", "☑"];

@@ -1,26 +1,26 @@
-//! Reads a docx file as HTML, which then becomes Markdown. The address of a picture is its path in the file.
+//! Converts a docx file to HTML, and from there to Markdown. An image's URL is its path within the file.
 
 use std::collections::BTreeMap;
 
 use super::INDENT;
-use super::styles::{Item, Role, Styles};
+use super::styles::{DocxListItem, ParagraphRole, Styles};
 use crate::FileError;
 use crate::element::Element;
 use crate::losses::{Losses, Lost};
-use crate::package::{Package, path};
-use crate::prose::from_html::{self, lose_looks};
-use crate::prose::{SOURCE_ATTRIBUTE, escaped};
+use crate::package::{Package, resolve_path};
+use crate::prose::from_html::{self, record_formatting_loss};
+use crate::prose::{SOURCE_ATTRIBUTE, escape_markup};
 
-/// Returns the Markdown of a file.
+/// Converts a file to Markdown.
 pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> Result<String, FileError> {
-    let main = package.relations("")?.into_iter().find(|it| it.kind == "officeDocument");
+    let main = package.relationships("")?.into_iter().find(|it| it.kind == "officeDocument");
     let main = main.ok_or(FileError::Unknown)?.target;
-    let related = package.relations(&main)?;
+    let related = package.relationships(&main)?;
     let part = |kind: &str| related.iter().find(|it| it.kind == kind).map_or("", |it| &it.target);
-    package.trees(part("comments"), &["comment"], |_| losses.add(Lost::Comments, 1))?;
+    package.visit_trees(part("comments"), &["comment"], |_| losses.add(Lost::Comments, 1))?;
     let mut has_headers = false;
     for header in related.iter().filter(|it| matches!(&*it.kind, "header" | "footer")) {
-        package.trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
+        package.visit_trees(&header.target, &["t", "drawing"], |_| has_headers = true)?;
     }
     losses.add(Lost::Headers, has_headers.into());
 
@@ -34,14 +34,14 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
         boxes: String::new(),
     };
     let mut body = None;
-    package.trees(&main, &["body"], |it| body = Some(reader.blocks(&it)))?;
+    package.visit_trees(&main, &["body"], |it| body = Some(reader.blocks(&it)))?;
     let mut markdown = from_html::convert(&body.ok_or(FileError::Unknown)?, reader.losses)?.markdown;
 
     let mut notes = BTreeMap::new();
     for kind in ["footnote", "endnote"] {
         let part = part(&format!("{kind}s"));
         reader.targets = targets(package, part)?;
-        package.trees(part, &[kind], |note| {
+        package.visit_trees(part, &[kind], |note| {
             let number = note
                 .attribute("id")
                 .and_then(|id| reader.notes.get(&(format!("{kind}Reference"), id)).copied());
@@ -56,13 +56,13 @@ pub(in crate::prose) fn read(package: &mut Package<'_>, losses: &mut Losses) -> 
     Ok(markdown)
 }
 
-/// Returns the addresses of a part's links and pictures, by their ids.
+/// Returns a part's link and image targets by id.
 fn targets(package: &mut Package<'_>, part: &str) -> Result<BTreeMap<String, String>, FileError> {
     let ((folder, name), mut targets) = (part.rsplit_once('/').unwrap_or(("", part)), BTreeMap::new());
-    package.trees(&path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
+    package.visit_trees(&resolve_path(folder, &format!("_rels/{name}.rels")), &["Relationship"], |it| {
         let is_inside = it.attribute("TargetMode").as_deref() != Some("External");
         let target =
-            it.attribute("Target").map(|target| if is_inside { path(folder, &target) } else { target });
+            it.attribute("Target").map(|target| if is_inside { resolve_path(folder, &target) } else { target });
         targets.extend(it.attribute("Id").zip(target));
     })?;
     Ok(targets)
@@ -72,20 +72,20 @@ struct Reader<'l> {
     styles: Styles,
     losses: &'l mut Losses,
     targets: BTreeMap<String, String>,
-    /// Our numbers of footnotes and endnotes, by the name of their mark and their id.
+    /// Our footnote and endnote numbers, keyed by reference element name and id.
     notes: BTreeMap<(String, String), usize>,
     /// The instructions of the open fields.
     fields: Vec<String>,
-    /// The text boxes of the current paragraph. They follow it.
+    /// The current paragraph's text boxes, emitted after it.
     boxes: String,
 }
 
-/// The HTML of paragraphs and tables, with the elements that are still open.
+/// HTML output for paragraphs and tables, plus the elements still open.
 #[derive(Default)]
 struct Blocks {
     html: String,
-    /// The last role, if neighbours with that role share an element.
-    group: Option<Role>,
+    /// The previous role, if adjacent paragraphs with that role share an element.
+    group: Option<ParagraphRole>,
     /// The level and the last number of each open list.
     lists: Vec<(usize, Option<u32>)>,
 }
@@ -120,34 +120,34 @@ impl Reader<'_> {
         let levels =
             property("ind", "left").and_then(|left| left.parse::<usize>().ok()).unwrap_or(0) / INDENT;
         if property("jc", "val").is_some_and(|side| !matches!(&*side, "left" | "start")) {
-            lose_looks(self.losses);
+            record_formatting_loss(self.losses);
         }
         let mut words = String::new();
         self.inline(paragraph, paragraph, role, &mut words);
         match (role, item) {
-            (Role::Heading(level), item) => {
+            (ParagraphRole::Heading(level), item) => {
                 out.close(None, 0);
                 // Markdown does not number headings.
-                item.inspect(|_| lose_looks(self.losses));
+                item.inspect(|_| record_formatting_loss(self.losses));
                 out.html.push_str(&format!("<h{level}>{words}</h{level}>"));
             }
-            (Role::Contents, _) => out.close(Some(role), 0),
+            (ParagraphRole::Contents, _) => out.close(Some(role), 0),
             (_, Some(item)) => {
-                out.item(&item, Some(role).filter(|role| *role == Role::Quote));
+                out.item(&item, Some(role).filter(|role| *role == ParagraphRole::Quote));
                 out.html.push_str(&format!("<p>{words}</p>"));
             }
-            (Role::Rule, None) => {
+            (ParagraphRole::Rule, None) => {
                 out.close(None, 0);
                 out.html.push_str(&format!("{words}<hr>"));
             }
-            (Role::Code, None) => {
+            (ParagraphRole::Code, None) => {
                 out.close(Some(role), levels);
                 out.html.push_str(&format!("{words}\n"));
             }
-            (Role::Body, None) if words.is_empty() => {}
+            (ParagraphRole::Body, None) if words.is_empty() => {}
             (_, None) => {
-                let kept = if role == Role::Continuation { levels.max(1) } else { 0 };
-                out.close(Some(role).filter(|role| *role == Role::Quote), kept);
+                let kept = if role == ParagraphRole::Continuation { levels.max(1) } else { 0 };
+                out.close(Some(role).filter(|role| *role == ParagraphRole::Quote), kept);
                 out.html.push_str(&format!("<p>{words}</p>"));
             }
         }
@@ -159,7 +159,7 @@ impl Reader<'_> {
 
     fn table(&mut self, table: &Element) -> String {
         let mut html = String::from("<table>");
-        for row in table.all("tr") {
+        for row in table.find_all("tr") {
             let own = row.child("trPr");
             if own.and_then(|it| it.child("del")).is_some() {
                 self.losses.add(Lost::TrackedChanges, 1);
@@ -167,10 +167,10 @@ impl Reader<'_> {
             }
             let skipped = own.and_then(|it| it.setting("gridBefore")?.parse::<u8>().ok()).unwrap_or(0);
             html.push_str(&format!("<tr>{}", "<td></td>".repeat(skipped.into())));
-            for cell in row.all("tc") {
+            for cell in row.find_all("tc") {
                 let property = |name| cell.child("tcPr")?.child(name)?.attribute("val");
                 self.losses.add(Lost::Merges, (property("vMerge").as_deref() == Some("restart")).into());
-                let span = escaped(&property("gridSpan").unwrap_or_default());
+                let span = escape_markup(&property("gridSpan").unwrap_or_default());
                 html.push_str(&format!("<td colspan=\"{span}\">{}</td>", self.blocks(cell)));
             }
             html.push_str("</tr>");
@@ -179,7 +179,7 @@ impl Reader<'_> {
     }
 
     /// Adds the content of a paragraph, or of an element in it.
-    fn inline(&mut self, parent: &Element, paragraph: &Element, role: Role, out: &mut String) {
+    fn inline(&mut self, parent: &Element, paragraph: &Element, role: ParagraphRole, out: &mut String) {
         for child in &parent.children {
             match child.name() {
                 "pPr" | "sdtPr" | "Fallback" => {}
@@ -187,8 +187,8 @@ impl Reader<'_> {
                 "del" | "moveFrom" => self.losses.add(Lost::TrackedChanges, 1),
                 "oMath" => {
                     self.losses.add(Lost::Equations, 1);
-                    let parts: Vec<&str> = child.all("t").iter().map(|it| it.text.as_str()).collect();
-                    out.push_str(&format!("<code>{}</code>", escaped(&parts.join(" "))));
+                    let parts: Vec<&str> = child.find_all("t").iter().map(|it| it.text.as_str()).collect();
+                    out.push_str(&format!("<code>{}</code>", escape_markup(&parts.join(" "))));
                 }
                 name => {
                     self.losses.add(Lost::TrackedChanges, (name == "ins").into());
@@ -200,7 +200,7 @@ impl Reader<'_> {
                                     .map_or(address.clone(), |anchor| format!("{address}#{anchor}"))
                             })
                         }
-                        _ => child.attribute("instr").and_then(|field| linked(&field)),
+                        _ => child.attribute("instr").and_then(|field| hyperlink_target(&field)),
                     };
                     let mut words = String::new();
                     self.inline(child, paragraph, role, &mut words);
@@ -210,11 +210,11 @@ impl Reader<'_> {
         }
     }
 
-    fn run(&mut self, run: &Element, paragraph: &Element, role: Role, out: &mut String) {
+    fn run(&mut self, run: &Element, paragraph: &Element, role: ParagraphRole, out: &mut String) {
         let mut html = String::new();
         for child in &run.children {
             match child.name() {
-                "t" => html.push_str(&escaped(&child.text)),
+                "t" => html.push_str(&escape_markup(&child.text)),
                 "tab" => html.push('\t'),
                 "br" | "cr" => html.push_str("<br>"),
                 "noBreakHyphen" => html.push('\u{2011}'),
@@ -239,9 +239,9 @@ impl Reader<'_> {
                 _ => {}
             }
         }
-        // The style of a heading or a quote gives its whole look. Other styles may only make words bold.
+        // A heading or quote style accounts for all of its formatting. Other styles may just make text bold.
         let property = |name| {
-            let of_paragraph = || self.styles.property(paragraph, "rPr", name).filter(|_| role == Role::Body);
+            let of_paragraph = || self.styles.property(paragraph, "rPr", name).filter(|_| role == ParagraphRole::Body);
             self.styles.property(run, "rPr", name).or_else(of_paragraph)
         };
         let is_on = |name| property(name).is_some_and(|it| !is_off(it));
@@ -249,7 +249,7 @@ impl Reader<'_> {
             return;
         }
         if self.styles.names(run).any(|name| name == "tex") {
-            return out.push_str(&source("span", &run.texts("t")));
+            return out.push_str(&source("span", &run.joined_text("t")));
         }
         let height = property("vertAlign").and_then(|it| it.attribute("val"));
         let tags = [
@@ -263,17 +263,17 @@ impl Reader<'_> {
             html = format!("<{tag}>{html}</{tag}>");
         }
         if let Some(font) = property("rFonts").and_then(|it| it.attribute("ascii")) {
-            html = format!("<span face=\"{}\">{html}</span>", escaped(&font));
+            html = format!("<span face=\"{}\">{html}</span>", escape_markup(&font));
         }
         let mut own = run.child("rPr").into_iter().flat_map(|it| &it.children);
         if own.any(|it| matches!(it.name(), "color" | "u" | "highlight" | "sz" | "rFonts") && !is_off(it)) {
-            lose_looks(self.losses);
+            record_formatting_loss(self.losses);
         }
-        out.push_str(&link(self.fields.iter().rev().find_map(|field| linked(field)), html));
+        out.push_str(&link(self.fields.iter().rev().find_map(|field| hyperlink_target(field)), html));
     }
 
     fn drawing(&mut self, drawing: &Element, out: &mut String) {
-        let boxes = drawing.all("txbxContent");
+        let boxes = drawing.find_all("txbxContent");
         for content in &boxes {
             let html = std::mem::take(&mut self.boxes) + &self.blocks(content);
             self.boxes = html;
@@ -281,28 +281,28 @@ impl Reader<'_> {
         if !boxes.is_empty() {
             return;
         }
-        let words = drawing.all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
-        let pictures = [drawing.all("blip"), drawing.all("imagedata")].concat();
+        let words = drawing.find_all("docPr").first().and_then(|it| it.attribute("descr")).unwrap_or_default();
+        let pictures = [drawing.find_all("blip"), drawing.find_all("imagedata")].concat();
         for picture in &pictures {
             let id = ["embed", "link", "id"].iter().find_map(|name| picture.attribute(name));
             let address = id.and_then(|id| self.targets.get(&id)).map_or("", String::as_str);
-            out.push_str(&format!("<img src=\"{}\" alt=\"{}\">", escaped(address), escaped(&words)));
+            out.push_str(&format!("<img src=\"{}\" alt=\"{}\">", escape_markup(address), escape_markup(&words)));
         }
         if pictures.is_empty() {
-            self.losses.add(if drawing.all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
+            self.losses.add(if drawing.find_all("chart").is_empty() { Lost::Objects } else { Lost::Charts }, 1);
         }
     }
 }
 
 impl Blocks {
-    /// Goes on in a `group`, inside at most so many lists.
-    fn close(&mut self, group: Option<Role>, lists: usize) {
+    /// Closes elements so as to continue in `group`, nested in at most this many lists.
+    fn close(&mut self, group: Option<ParagraphRole>, lists: usize) {
         let goes_on = group == self.group;
-        if !goes_on && self.group == Some(Role::Code) {
+        if !goes_on && self.group == Some(ParagraphRole::Code) {
             self.html.push_str("</pre>");
         }
-        // A quote holds its lists, and a list holds its code.
-        let is_quote = |group| group == Some(Role::Quote);
+        // Lists nest inside quotes, and code nests inside lists.
+        let is_quote = |group| group == Some(ParagraphRole::Quote);
         let lists = if is_quote(group) == is_quote(self.group) { lists } else { 0 };
         while self.lists.len() > lists {
             self.close_list();
@@ -310,9 +310,9 @@ impl Blocks {
         if !goes_on {
             self.html.push_str(if is_quote(self.group) { "</blockquote>" } else { "" });
             self.html.push_str(&match group {
-                Some(Role::Code) => "<pre>\n".to_owned(),
-                Some(Role::Quote) => "<blockquote>".to_owned(),
-                Some(Role::Contents) => source("p", "[TOC]"),
+                Some(ParagraphRole::Code) => "<pre>\n".to_owned(),
+                Some(ParagraphRole::Quote) => "<blockquote>".to_owned(),
+                Some(ParagraphRole::Contents) => source("p", "[TOC]"),
                 _ => String::new(),
             });
         }
@@ -324,7 +324,7 @@ impl Blocks {
         self.html.push_str(if is_numbered { "</li></ol>" } else { "</li></ul>" });
     }
 
-    fn item(&mut self, &Item { level, number, is_done }: &Item, group: Option<Role>) {
+    fn item(&mut self, &DocxListItem { level, number, is_done }: &DocxListItem, group: Option<ParagraphRole>) {
         self.close(group, usize::MAX);
         let ends = |&(open, last): &(usize, Option<u32>)| {
             open > level || open == level && last.map(|last| last.saturating_add(1)) != number
@@ -348,18 +348,18 @@ fn is_off(property: &Element) -> bool {
     matches!(property.attribute("val").as_deref(), Some("0" | "false" | "off" | "none" | "auto"))
 }
 
-/// Returns the address in the instruction of a field such as `HYPERLINK "https://example.org"`.
-fn linked(field: &str) -> Option<String> {
+/// Returns the URL from a field instruction such as `HYPERLINK "https://example.org"`.
+fn hyperlink_target(field: &str) -> Option<String> {
     Some(field.trim().strip_prefix("HYPERLINK")?.trim().strip_prefix('"')?.split('"').next()?.to_owned())
 }
 
 fn link(address: Option<String>, html: String) -> String {
     match address {
-        Some(address) => format!("<a href=\"{}\">{html}</a>", escaped(&address)),
+        Some(address) => format!("<a href=\"{}\">{html}</a>", escape_markup(&address)),
         None => html,
     }
 }
 
 fn source(tag: &str, markdown: &str) -> String {
-    format!("<{tag} {SOURCE_ATTRIBUTE}=\"{}\"></{tag}>", escaped(markdown))
+    format!("<{tag} {SOURCE_ATTRIBUTE}=\"{}\"></{tag}>", escape_markup(markdown))
 }

@@ -1,4 +1,4 @@
-//! The styles and numberings of a docx file.
+//! A docx file's styles and numbering definitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,39 +7,40 @@ use crate::FileError;
 use crate::element::Element;
 use crate::package::Package;
 
-/// Most styles from which one inherits. They may form a circle.
+/// Maximum style inheritance depth. Styles can form a cycle.
 const ANCESTORS_MAX: usize = 16;
 
 #[derive(Default)]
 pub(super) struct Styles {
     styles: BTreeMap<String, Element>,
-    /// The `num` and `abstractNum` elements, by their ids.
+    /// The `num` and `abstractNum` elements by id.
     numberings: BTreeMap<String, Element>,
     definitions: BTreeMap<String, Element>,
-    /// The last number of each definition and level. Numberings with one definition count together.
+    /// The last number used per definition and level. Numbering instances that share a definition share a
+    /// counter.
     counters: BTreeMap<(String, usize), u32>,
-    /// The numberings and levels that have had an item. A start of their own counts only for the first.
+    /// Numbering instances and levels that already have an item. A start override only applies to the first.
     begun: BTreeSet<(String, usize)>,
 }
 
-/// The meaning of a paragraph.
+/// A paragraph's semantic role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Role {
+pub(super) enum ParagraphRole {
     Body,
-    /// With its level, from 1.
+    /// A heading and its one-based level.
     Heading(usize),
     Quote,
     Code,
     Rule,
-    /// An entry of a table of contents.
+    /// A table of contents entry.
     Contents,
-    /// A later paragraph of an item.
+    /// A subsequent paragraph in a list item.
     Continuation,
 }
 
-/// A paragraph that begins an item.
-pub(super) struct Item {
-    /// From 0.
+/// A paragraph that starts a list item.
+pub(super) struct DocxListItem {
+    /// Zero-based.
     pub(super) level: usize,
     /// `None` for a bullet.
     pub(super) number: Option<u32>,
@@ -55,27 +56,27 @@ impl Styles {
     ) -> Result<Styles, FileError> {
         let mut all = Styles::default();
         package
-            .trees(styles, &["style"], |it| all.styles.extend(it.attribute("styleId").map(|id| (id, it))))?;
-        package.trees(numbering, &["num", "abstractNum"], |it| match it.attribute("numId") {
+            .visit_trees(styles, &["style"], |it| all.styles.extend(it.attribute("styleId").map(|id| (id, it))))?;
+        package.visit_trees(numbering, &["num", "abstractNum"], |it| match it.attribute("numId") {
             Some(id) => drop(all.numberings.insert(id, it)),
             None => all.definitions.extend(it.attribute("abstractNumId").map(|id| (id, it))),
         })?;
         Ok(all)
     }
 
-    /// Returns the style of a paragraph or a run, and then those from which it inherits.
+    /// Returns the style of a paragraph or run, followed by its ancestors.
     fn chain(&self, element: &Element) -> impl Iterator<Item = &Element> {
         let (properties, name) = if element.name() == "p" { ("pPr", "pStyle") } else { ("rPr", "rStyle") };
         let first = element.child(properties).and_then(|it| self.styles.get(&it.setting(name)?));
         std::iter::successors(first, |style| self.styles.get(&style.setting("basedOn")?)).take(ANCESTORS_MAX)
     }
 
-    /// Returns the names of these styles, in lower case. Unlike their ids, they are English everywhere.
+    /// Returns the lowercased names of these styles. Unlike ids, names are always in English.
     pub(super) fn names(&self, element: &Element) -> impl Iterator<Item = String> {
         self.chain(element).filter_map(|style| Some(style.setting("name")?.to_lowercase()))
     }
 
-    /// Returns a property of a paragraph or a run: its own, or that of its style. `group` is `pPr` or `rPr`.
+    /// Returns a paragraph or run property, set directly or by its style. `group` is `pPr` or `rPr`.
     pub(super) fn property<'e>(
         &'e self,
         element: &'e Element,
@@ -85,30 +86,30 @@ impl Styles {
         [element].into_iter().chain(self.chain(element)).find_map(|it| it.child(group)?.child(name))
     }
 
-    pub(super) fn role(&self, paragraph: &Element) -> Role {
+    pub(super) fn role(&self, paragraph: &Element) -> ParagraphRole {
         let named = |name: String| {
             let level = |start: &str| name.strip_prefix(start)?.parse::<usize>().ok();
             Some(match name.as_str() {
-                _ if let Some(level) = level("heading ") => Role::Heading(level.clamp(1, 6)),
-                _ if level("toc ").or(level("contents ")).is_some() => Role::Contents,
-                "title" => Role::Heading(1),
-                "subtitle" | "toc heading" | "contents heading" => Role::Body,
-                "quote" | "intense quote" | "quotations" | "block quotation" | "block text" => Role::Quote,
-                "code" | "source code" | "preformatted text" | "html preformatted" => Role::Code,
-                "horizontal line" => Role::Rule,
-                _ if name.starts_with("list continue") => Role::Continuation,
+                _ if let Some(level) = level("heading ") => ParagraphRole::Heading(level.clamp(1, 6)),
+                _ if level("toc ").or(level("contents ")).is_some() => ParagraphRole::Contents,
+                "title" => ParagraphRole::Heading(1),
+                "subtitle" | "toc heading" | "contents heading" => ParagraphRole::Body,
+                "quote" | "intense quote" | "quotations" | "block quotation" | "block text" => ParagraphRole::Quote,
+                "code" | "source code" | "preformatted text" | "html preformatted" => ParagraphRole::Code,
+                "horizontal line" => ParagraphRole::Rule,
+                _ if name.starts_with("list continue") => ParagraphRole::Continuation,
                 _ => return None,
             })
         };
         let outline = || match self.property(paragraph, "pPr", "outlineLvl")?.attribute("val")?.parse() {
-            Ok(level @ 0..6usize) => Some(Role::Heading(level + 1)),
+            Ok(level @ 0..6usize) => Some(ParagraphRole::Heading(level + 1)),
             _ => None,
         };
-        self.names(paragraph).find_map(named).or_else(outline).unwrap_or(Role::Body)
+        self.names(paragraph).find_map(named).or_else(outline).unwrap_or(ParagraphRole::Body)
     }
 
-    /// Returns the item that a paragraph begins, and counts it.
-    pub(super) fn item(&mut self, paragraph: &Element) -> Option<Item> {
+    /// Returns the list item a paragraph starts, and advances the counter.
+    pub(super) fn item(&mut self, paragraph: &Element) -> Option<DocxListItem> {
         let own = self.property(paragraph, "pPr", "numPr")?;
         let (id, level) = (own.setting("numId")?, own.setting("ilvl").unwrap_or_else(|| "0".to_owned()));
         let numbering = self.numberings.get(&id)?;
@@ -131,6 +132,6 @@ impl Styles {
             self.counters.get(&(definition.clone(), level)).map_or(start, |last| last.saturating_add(1));
         let number = own_start.filter(|_| self.begun.insert((id, level))).unwrap_or(next);
         self.counters.insert((definition, level), number);
-        Some(Item { level, number: (!is_bullet).then_some(number), is_done })
+        Some(DocxListItem { level, number: (!is_bullet).then_some(number), is_done })
     }
 }

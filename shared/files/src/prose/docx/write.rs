@@ -1,25 +1,25 @@
-//! Writes a text as docx, with Word's own styles, lists, footnotes and table of contents.
+//! Exports a document as docx, using native Word styles, lists, footnotes and table of contents.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{BOXES, INDENT};
 use crate::FileError;
-use crate::prose::flow::{Alignment, Block, Flow, Inline, Link, Look, Marker, Paragraph, Run, Style};
-use crate::prose::{CONTENT_BYTES_MAX, Text, escaped, too_much_content, zip};
+use crate::prose::flow::{Alignment, FlowBlock, Flow, Inline, LinkTarget, RunStyle, Marker, Paragraph, FlowRun, ParagraphStyle};
+use crate::prose::{CONTENT_BYTES_MAX, TextExport, escape_markup, content_too_large, zip};
 
 const SCHEMAS: &str = "http://schemas.openxmlformats.org";
 
-/// A4 with margins of an inch. These and the room inside are twentieths of a point.
+/// A4 with one-inch margins. These and the content area are in twips.
 const PAGE: &str = r#"<w:sectPr><w:pgSz w:w="11906" w:h="16838"/><w:pgMar w:top="1440" w:right="1440" w:bottom="1440" w:left="1440" w:header="720" w:footer="720" w:gutter="0"/></w:sectPr>"#;
 const WIDTH: usize = 9026;
 const HEIGHT: usize = 13_000;
 
-/// The numberings of bullets and of both boxes have the ids 1 to 3. Numbered lists follow.
+/// Numbering ids 1 to 3 are for bullets and the two checkboxes. Numbered lists follow.
 const BULLETS: usize = 3;
 
 /// Returns the file.
-pub(in crate::prose) fn write(flow: &Flow, text: &Text, title: &str) -> Result<Vec<u8>, FileError> {
+pub(in crate::prose) fn write(flow: &Flow, text: &TextExport, title: &str) -> Result<Vec<u8>, FileError> {
     let mut writer = Writer {
         text,
         xml: String::new(),
@@ -34,23 +34,23 @@ pub(in crate::prose) fn write(flow: &Flow, text: &Text, title: &str) -> Result<V
     let body = format!("<w:body>{}{PAGE}</w:body>", std::mem::take(&mut writer.xml));
     let parts = ["styles", "numbering", "footnotes", "settings"];
     let related =
-        parts.map(|part| relation(part, part, &format!("{part}.xml"))).concat() + &writer.relations();
+        parts.map(|part| relationship_xml(part, part, &format!("{part}.xml"))).concat() + &writer.take_relationships();
     writer.footnotes(&flow.notes)?;
-    let of_package = relation("document", "officeDocument", "word/document.xml")
+    let of_package = relationship_xml("document", "officeDocument", "word/document.xml")
         + &format!(
             r#"<Relationship Id="core" Type="{SCHEMAS}/package/2006/relationships/metadata/core-properties" Target="docProps/core.xml"/>"#
         );
     let settings = r#"<w:footnotePr><w:footnote w:id="-1"/><w:footnote w:id="0"/></w:footnotePr><w:compat><w:compatSetting w:name="compatibilityMode" w:uri="http://schemas.microsoft.com/office/word" w:val="15"/></w:compat>"#;
     let files = [
         ("[Content_Types].xml", content_types(&parts)),
-        ("_rels/.rels", relations(&of_package)),
+        ("_rels/.rels", relationships_xml(&of_package)),
         ("docProps/core.xml", properties(title)),
         ("word/document.xml", part("document", &body)),
-        ("word/_rels/document.xml.rels", relations(&related)),
+        ("word/_rels/document.xml.rels", relationships_xml(&related)),
         ("word/styles.xml", part("styles", include_str!("styles.xml"))),
         ("word/numbering.xml", part("numbering", &numbering(&writer.lists))),
         ("word/footnotes.xml", part("footnotes", &writer.xml)),
-        ("word/_rels/footnotes.xml.rels", relations(&writer.relations())),
+        ("word/_rels/footnotes.xml.rels", relationships_xml(&writer.take_relationships())),
         ("word/settings.xml", part("settings", settings)),
     ]
     .map(|(path, xml)| {
@@ -61,7 +61,7 @@ pub(in crate::prose) fn write(flow: &Flow, text: &Text, title: &str) -> Result<V
 }
 
 struct Writer<'t> {
-    text: &'t Text,
+    text: &'t TextExport,
     xml: String,
     /// The kinds and targets of the current part's relationships, with their numbers.
     targets: BTreeMap<(&'static str, Arc<str>), usize>,
@@ -69,7 +69,7 @@ struct Writer<'t> {
     lists: Vec<(usize, u64)>,
     /// The id of the last numbered list at each level.
     open_lists: BTreeMap<usize, usize>,
-    /// The footnotes that have their mark. Word allows only one.
+    /// Footnotes already referenced. Word allows only one reference each.
     marked: BTreeSet<usize>,
     drawings: usize,
     is_in_note: bool,
@@ -80,16 +80,16 @@ impl Writer<'_> {
         self.xml.push_str(xml);
     }
 
-    fn blocks(&mut self, blocks: &[Block], width: usize) -> Result<(), FileError> {
-        let is_entry = |at: Option<usize>| matches!(at.and_then(|at| blocks.get(at)), Some(Block::Paragraph(it)) if matches!(it.style, Style::Contents { .. }));
+    fn blocks(&mut self, blocks: &[FlowBlock], width: usize) -> Result<(), FileError> {
+        let is_entry = |at: Option<usize>| matches!(at.and_then(|at| blocks.get(at)), Some(FlowBlock::Paragraph(it)) if matches!(it.style, ParagraphStyle::Contents { .. }));
         for (at, block) in blocks.iter().enumerate() {
             match block {
-                Block::Paragraph(paragraph) => {
+                FlowBlock::Paragraph(paragraph) => {
                     self.properties(paragraph);
                     if self.is_in_note && at == 0 {
                         self.note_number();
                     }
-                    // With a field around its entries, a word processor can update the table of contents.
+                    // Wrapping the entries in a field lets a word processor update the table of contents.
                     if is_entry(Some(at)) && !is_entry(at.checked_sub(1)) {
                         self.put(r#"<w:r><w:fldChar w:fldCharType="begin"/></w:r><w:r><w:instrText xml:space="preserve"> TOC \o "1-6" \h \n </w:instrText></w:r><w:r><w:fldChar w:fldCharType="separate"/></w:r>"#);
                     }
@@ -99,8 +99,8 @@ impl Writer<'_> {
                     }
                     self.put("</w:p>");
                 }
-                Block::Table { columns, rows } => self.table(columns, rows)?,
-                Block::Rule => self.put(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#),
+                FlowBlock::Table { columns, rows } => self.table(columns, rows)?,
+                FlowBlock::Rule => self.put(r#"<w:p><w:pPr><w:pStyle w:val="HorizontalLine"/></w:pPr></w:p>"#),
             }
         }
         Ok(())
@@ -109,14 +109,14 @@ impl Writer<'_> {
     /// Begins a paragraph.
     fn properties(&mut self, Paragraph { style, lists, quotes, marker, .. }: &Paragraph) {
         let style = match style {
-            Style::Heading { level, .. } => &format!("Heading{level}"),
-            Style::Contents { level, .. } => &format!("TOC{level}"),
-            Style::Code => "SourceCode",
-            Style::Body if *quotes > 0 => "Quote",
-            Style::Body if marker.is_some() => "ListParagraph",
-            Style::Body if *lists > 0 => "ListContinue",
-            Style::Body if self.is_in_note => "FootnoteText",
-            Style::Body => "Normal",
+            ParagraphStyle::Heading { level, .. } => &format!("Heading{level}"),
+            ParagraphStyle::Contents { level, .. } => &format!("TOC{level}"),
+            ParagraphStyle::Code => "SourceCode",
+            ParagraphStyle::Body if *quotes > 0 => "Quote",
+            ParagraphStyle::Body if marker.is_some() => "ListParagraph",
+            ParagraphStyle::Body if *lists > 0 => "ListContinue",
+            ParagraphStyle::Body if self.is_in_note => "FootnoteText",
+            ParagraphStyle::Body => "Normal",
         };
         self.put(&format!(r#"<w:p><w:pPr><w:pStyle w:val="{style}"/>"#));
         if let Some(marker) = *marker {
@@ -143,11 +143,11 @@ impl Writer<'_> {
 
     fn content(&mut self, paragraph: &Paragraph, width: usize) -> Result<(), FileError> {
         let (start, end) = match paragraph.style {
-            Style::Heading { index: Some(at), .. } => (
+            ParagraphStyle::Heading { index: Some(at), .. } => (
                 format!(r#"<w:bookmarkStart w:id="{at}" w:name="_Toc{at}"/>"#),
                 format!(r#"<w:bookmarkEnd w:id="{at}"/>"#),
             ),
-            Style::Contents { index, .. } => {
+            ParagraphStyle::Contents { index, .. } => {
                 (format!(r#"<w:hyperlink w:anchor="_Toc{index}">"#), "</w:hyperlink>".to_owned())
             }
             _ => Default::default(),
@@ -161,9 +161,9 @@ impl Writer<'_> {
         Ok(())
     }
 
-    fn table(&mut self, columns: &[Alignment], rows: &[Vec<Vec<Run>>]) -> Result<(), FileError> {
-        // Columns share the width by the length of their texts.
-        let letters = |runs: &Vec<Run>| -> usize {
+    fn table(&mut self, columns: &[Alignment], rows: &[Vec<Vec<FlowRun>>]) -> Result<(), FileError> {
+        // Column widths are proportional to text length.
+        let letters = |runs: &Vec<FlowRun>| -> usize {
             runs.iter()
                 .map(|run| if let Inline::Text(text) = &run.content { text.chars().count() } else { 10 })
                 .sum()
@@ -198,56 +198,56 @@ impl Writer<'_> {
             }
             self.put("</w:tr>");
         }
-        // Without a paragraph between them, two tables would be one.
+        // Without a paragraph between them, adjacent tables would merge.
         self.put(r#"</w:tbl><w:p><w:pPr><w:pStyle w:val="AfterTable"/></w:pPr></w:p>"#);
         Ok(())
     }
 
-    fn runs(&mut self, runs: &[Run], width: usize) -> Result<(), FileError> {
-        for Run { content, look } in runs {
+    fn runs(&mut self, runs: &[FlowRun], width: usize) -> Result<(), FileError> {
+        for FlowRun { content, look } in runs {
             let link = look.link.as_ref().map(|link| match link {
-                Link::Address(address) => format!(r#"r:id="{}""#, self.related("hyperlink", address.clone())),
-                Link::Heading(at) => format!(r#"w:anchor="_Toc{at}""#),
+                LinkTarget::Address(address) => format!(r#"r:id="{}""#, self.relationship_id("hyperlink", address.clone())),
+                LinkTarget::Heading(at) => format!(r#"w:anchor="_Toc{at}""#),
             });
             let (style, xml) = match content {
-                Inline::Text(text) if look.is_code => (Some("InlineCode"), letters(text)),
-                Inline::Text(text) => (link.as_ref().map(|_| "Hyperlink"), letters(text)),
-                Inline::Math(math) => (Some("TeX"), letters(math)),
+                Inline::Text(text) if look.is_code => (Some("InlineCode"), text_xml(text)),
+                Inline::Text(text) => (link.as_ref().map(|_| "Hyperlink"), text_xml(text)),
+                Inline::Math(math) => (Some("TeX"), text_xml(math)),
                 Inline::Break => (None, "<w:br/>".to_owned()),
                 Inline::Note(at) if !self.is_in_note && self.marked.insert(*at) => {
                     (Some("FootnoteReference"), format!(r#"<w:footnoteReference w:id="{}"/>"#, at + 1))
                 }
-                Inline::Note(at) => (Some("FootnoteReference"), letters(&(at + 1).to_string())),
+                Inline::Note(at) => (Some("FootnoteReference"), text_xml(&(at + 1).to_string())),
                 Inline::Picture { address, words } => {
-                    (None, self.picture(address, words, width).unwrap_or_default())
+                    (None, self.image(address, words, width).unwrap_or_default())
                 }
             };
-            let run = format!("<w:r>{}{xml}</w:r>", formats(style, look));
+            let run = format!("<w:r>{}{xml}</w:r>", run_properties(style, look));
             self.put(&link.map_or(run.clone(), |link| format!("<w:hyperlink {link}>{run}</w:hyperlink>")));
             if self.xml.len() > CONTENT_BYTES_MAX {
-                return Err(too_much_content());
+                return Err(content_too_large());
             }
         }
         Ok(())
     }
 
-    /// Returns a picture at 96 pixels an inch, or as large as it fits.
-    fn picture(&mut self, address: &str, words: &str, width: usize) -> Option<String> {
-        /// English Metric Units in a twentieth of a point.
+    /// Returns an image at 96 DPI, scaled down to fit if needed.
+    fn image(&mut self, address: &str, words: &str, width: usize) -> Option<String> {
+        /// English Metric Units per twip.
         const UNITS: f64 = 635.0;
-        let (picture, _) = self.text.picture(address)?;
+        let (picture, _) = self.text.image(address)?;
         let [x, y] = picture.size.map(|pixels| pixels as f64 * 15.0);
         let scale = (width.max(INDENT) as f64 / x).min(HEIGHT as f64 / y).min(1.0) * UNITS;
         let size = format!(r#"cx="{}" cy="{}""#, (x * scale).ceil(), (y * scale).ceil());
-        let target = self.related("image", format!("media/{}", picture.name).into());
+        let target = self.relationship_id("image", format!("media/{}", picture.name).into());
         self.drawings += 1;
-        let names = format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escaped(words));
+        let names = format!(r#"id="{0}" name="Picture {0}" descr="{1}""#, self.drawings, escape_markup(words));
         Some(format!(
             r#"<w:drawing><wp:inline distT="0" distB="0" distL="0" distR="0"><wp:extent {size}/><wp:docPr {names}/><a:graphic><a:graphicData uri="{SCHEMAS}/drawingml/2006/picture"><pic:pic><pic:nvPicPr><pic:cNvPr {names}/><pic:cNvPicPr/></pic:nvPicPr><pic:blipFill><a:blip r:embed="{target}"/><a:stretch><a:fillRect/></a:stretch></pic:blipFill><pic:spPr><a:xfrm><a:off x="0" y="0"/><a:ext {size}/></a:xfrm><a:prstGeom prst="rect"><a:avLst/></a:prstGeom></pic:spPr></pic:pic></a:graphicData></a:graphic></wp:inline></w:drawing>"#
         ))
     }
 
-    fn footnotes(&mut self, notes: &[Vec<Block>]) -> Result<(), FileError> {
+    fn footnotes(&mut self, notes: &[Vec<FlowBlock>]) -> Result<(), FileError> {
         self.is_in_note = true;
         for (id, kind) in [(-1, "separator"), (0, "continuationSeparator")] {
             self.put(&format!(
@@ -256,8 +256,8 @@ impl Writer<'_> {
         }
         for (id, blocks) in (1..).zip(notes) {
             self.put(&format!(r#"<w:footnote w:id="{id}">"#));
-            if !matches!(blocks.first(), Some(Block::Paragraph(_))) {
-                self.blocks(&[Block::Paragraph(Paragraph::default())], WIDTH)?;
+            if !matches!(blocks.first(), Some(FlowBlock::Paragraph(_))) {
+                self.blocks(&[FlowBlock::Paragraph(Paragraph::default())], WIDTH)?;
             }
             self.blocks(blocks, WIDTH)?;
             self.put("</w:footnote>");
@@ -267,36 +267,36 @@ impl Writer<'_> {
 
     fn note_number(&mut self) {
         let number =
-            format!("<w:r>{}<w:footnoteRef/></w:r>", formats(Some("FootnoteReference"), &Look::default()));
-        self.put(&format!("{number}<w:r>{}</w:r>", letters(" ")));
+            format!("<w:r>{}<w:footnoteRef/></w:r>", run_properties(Some("FootnoteReference"), &RunStyle::default()));
+        self.put(&format!("{number}<w:r>{}</w:r>", text_xml(" ")));
     }
 
-    /// Returns the id of a relationship of the current part.
-    fn related(&mut self, kind: &'static str, target: Arc<str>) -> String {
+    /// Returns the id for a relationship from the current part.
+    fn relationship_id(&mut self, kind: &'static str, target: Arc<str>) -> String {
         let next = self.targets.len();
         format!("r{}", self.targets.entry((kind, target)).or_insert(next))
     }
 
-    /// Ends the current part, and returns its relationships.
-    fn relations(&mut self) -> String {
+    /// Finishes the current part and returns its relationships.
+    fn take_relationships(&mut self) -> String {
         let targets = std::mem::take(&mut self.targets).into_iter();
-        targets.map(|((kind, target), number)| relation(&format!("r{number}"), kind, &target)).collect()
+        targets.map(|((kind, target), number)| relationship_xml(&format!("r{number}"), kind, &target)).collect()
     }
 }
 
-fn letters(text: &str) -> String {
-    let parts = escaped(text).replace('\t', r#"</w:t><w:tab/><w:t xml:space="preserve">"#);
+fn text_xml(text: &str) -> String {
+    let parts = escape_markup(text).replace('\t', r#"</w:t><w:tab/><w:t xml:space="preserve">"#);
     format!(r#"<w:t xml:space="preserve">{parts}</w:t>"#)
 }
 
-fn formats(style: Option<&str>, look: &Look) -> String {
+fn run_properties(style: Option<&str>, look: &RunStyle) -> String {
     let mut xml = style.map(|style| format!(r#"<w:rStyle w:val="{style}"/>"#)).unwrap_or_default();
     let switches = [(look.is_bold, "<w:b/>"), (look.is_italic, "<w:i/>"), (look.is_struck, "<w:strike/>")];
     xml.extend(switches.into_iter().filter_map(|(is_on, tag)| is_on.then_some(tag)));
     if xml.is_empty() { xml } else { format!("<w:rPr>{xml}</w:rPr>") }
 }
 
-/// Returns the numberings. Each numbered list has its own, so that it begins anew.
+/// Returns the numbering definitions. Each numbered list gets its own so that its numbering restarts.
 fn numbering(lists: &[(usize, u64)]) -> String {
     let definition = |id: usize, bullet: Option<&str>| {
         let level = |level: usize| {
@@ -339,22 +339,22 @@ fn part(root: &str, content: &str) -> String {
     format!("<w:{root}{namespaces}>{content}</w:{root}>")
 }
 
-fn relation(id: &str, kind: &str, target: &str) -> String {
+fn relationship_xml(id: &str, kind: &str, target: &str) -> String {
     let mode = if kind == "hyperlink" { r#" TargetMode="External""# } else { "" };
-    let target = escaped(&target.replace(' ', "%20"));
+    let target = escape_markup(&target.replace(' ', "%20"));
     format!(
         r#"<Relationship Id="{id}" Type="{SCHEMAS}/officeDocument/2006/relationships/{kind}" Target="{target}"{mode}/>"#
     )
 }
 
-fn relations(content: &str) -> String {
+fn relationships_xml(content: &str) -> String {
     format!(r#"<Relationships xmlns="{SCHEMAS}/package/2006/relationships">{content}</Relationships>"#)
 }
 
 fn properties(title: &str) -> String {
     format!(
         r#"<cp:coreProperties xmlns:cp="{SCHEMAS}/package/2006/metadata/core-properties" xmlns:dc="http://purl.org/dc/elements/1.1/"><dc:title>{}</dc:title></cp:coreProperties>"#,
-        escaped(title)
+        escape_markup(title)
     )
 }
 

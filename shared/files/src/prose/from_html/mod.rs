@@ -1,44 +1,44 @@
-//! HTML as Markdown. `htmd` parses and writes.
+//! Converts HTML to Markdown, using `htmd` for parsing and output.
 //!
-//! Word processors and browsers write HTML for the eye: bold by a style, tables without a head, lists beside
-//! their items. So the HTML is first written anew with a few plain tags. `look` reads the styles, and
-//! `writer` writes the tags.
+//! Word processors and browsers emit presentational HTML: bold via styles, tables without headers, nested
+//! lists outside their items. The HTML is therefore first normalized to a few simple tags. `look` reads the
+//! styles and `writer` emits the tags.
 
-mod look;
+mod style;
 mod writer;
 
 use htmd::element_handler::{HandlerResult, Handlers};
 use htmd::node::Node;
 use htmd::options::{BulletListMarker, LinkStyle, Options};
 use htmd::{Element, HtmlToMarkdown};
-use look::{Look, Style};
-use writer::{AMPERSAND, SOURCE_TAG, Writer, text_of};
+use style::{InlineFormat, ElementStyle};
+use writer::{AMPERSAND, SOURCE_TAG, HtmlWriter, escape_text};
 
-use super::{SOURCE_ATTRIBUTE, escaped, is_safe};
+use super::{SOURCE_ATTRIBUTE, escape_markup, is_safe_url};
 use crate::FileError;
 use crate::losses::{Losses, Lost};
 use crate::package::damaged;
 
-/// Most levels of elements.
+/// Maximum element nesting depth.
 const DEPTH_MAX: usize = 200;
 
-/// Most rows or columns that a cell spans.
+/// Maximum row or column span of a cell.
 const SPAN_MAX: usize = 64;
 
-/// Elements that begin a paragraph, and have no other meaning in Markdown.
+/// Elements that start a paragraph and mean nothing else in Markdown.
 const BLOCKS: &str = "p div section article main header footer aside nav address center figure figcaption \
                       details summary dl dt dd caption fieldset form tr td th li";
 
-/// Markdown that was made from HTML.
-pub(super) struct Converted {
-    /// It ends with a line feed, unless it is empty.
+/// Markdown converted from HTML.
+pub(super) struct ConvertedMarkdown {
+    /// Ends with a newline unless empty.
     pub(super) markdown: String,
-    /// True if the HTML has no formats, or is the coloured source that an editor copies.
+    /// True if the HTML is unformatted, or is highlighted source code copied from an editor.
     pub(super) is_plain: bool,
 }
 
-/// Converts a page, or a part of one.
-pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<Converted, FileError> {
+/// Converts an HTML page or fragment.
+pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<ConvertedMarkdown, FileError> {
     let options = Options {
         bullet_list_marker: BulletListMarker::Dash,
         link_style: LinkStyle::InlinedPreferAutolinks,
@@ -48,56 +48,56 @@ pub(super) fn convert(html: &str, losses: &mut Losses) -> Result<Converted, File
     };
     let converter = HtmlToMarkdown::builder().options(options).add_handler(vec![SOURCE_TAG], source).build();
     let tree = converter.html_to_tree(html).map_err(damaged)?;
-    let mut walk = Walk { out: Writer::default(), losses, depth: 0, is_source: false };
-    walk.children(&tree.root(), &Look::default())?;
+    let mut walk = Normalizer { out: HtmlWriter::default(), losses, depth: 0, is_source: false };
+    walk.children(&tree.root(), &InlineFormat::default())?;
     let is_plain = walk.is_source || !walk.out.has_formats;
     let mut markdown =
         converter.convert(walk.out.finish().as_str()).map_err(damaged)?.replace(AMPERSAND, "&");
     markdown.extend((!markdown.is_empty()).then_some('\n'));
-    Ok(Converted { markdown, is_plain })
+    Ok(ConvertedMarkdown { markdown, is_plain })
 }
 
 fn source(_: &dyn Handlers, element: &Element) -> Option<HandlerResult> {
     attribute(element.node, "title").map(Into::into)
 }
 
-struct Walk<'l> {
-    out: Writer,
+struct Normalizer<'l> {
+    out: HtmlWriter,
     losses: &'l mut Losses,
     depth: usize,
-    /// True after a block of source code, as Visual Studio Code copies it.
+    /// True after a block of source code in Visual Studio Code's clipboard format.
     is_source: bool,
 }
 
-impl Walk<'_> {
-    fn children(&mut self, node: &Node<'_>, look: &Look) -> Result<(), FileError> {
-        self.deeper(|walk| children(node).try_for_each(|child| walk.node(&child, look)))
+impl Normalizer<'_> {
+    fn children(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
+        self.descend(|walk| children(node).try_for_each(|child| walk.node(&child, look)))
     }
 
-    fn deeper(&mut self, work: impl FnOnce(&mut Self) -> Result<(), FileError>) -> Result<(), FileError> {
+    fn descend(&mut self, work: impl FnOnce(&mut Self) -> Result<(), FileError>) -> Result<(), FileError> {
         self.depth += 1;
         if self.depth > DEPTH_MAX {
-            return Err(damaged("its HTML is nested too deep"));
+            return Err(damaged("its HTML is nested too deeply"));
         }
         work(self)?;
         self.depth -= 1;
         Ok(())
     }
 
-    fn node(&mut self, node: &Node<'_>, look: &Look) -> Result<(), FileError> {
+    fn node(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         let Some(tag) = node.tag_name() else {
-            node.text().inspect(|text| self.out.words(text, look));
+            node.text().inspect(|text| self.out.write_text(text, look));
             return Ok(());
         };
-        let (style, is_block) = (Style::of(node), BLOCKS.split(' ').any(|block| block == tag));
+        let (style, is_block) = (ElementStyle::from_node(node), BLOCKS.split(' ').any(|block| block == tag));
         let look = &look.inside(node, &style);
         if style.is_hidden {
-            // Wikipedia hides its formulas, and shows pictures of them.
+            // Wikipedia hides its formulas and shows them as images.
             node.find(|it| it.tag_name() == Some("math")).inspect(|math| self.math(math, look));
             return Ok(());
         }
         if style.has_other_looks {
-            lose_looks(self.losses);
+            record_formatting_loss(self.losses);
         }
         self.is_source |= tag == "div" && style.is_source && self.out.is_empty();
         if is_block {
@@ -111,13 +111,13 @@ impl Walk<'_> {
             "math" => self.math(node, look),
             "br" => self.out.line_break(),
             "hr" => self.out.block(&format!("<p>{}</p>", writer::source("---"))),
-            "img" => self.picture(node, look),
-            "input" if is(node, "type", "checkbox") => self.out.task(node.attr("checked").is_some()),
+            "img" => self.image(node, look),
+            "input" if attribute_equals(node, "type", "checkbox") => self.out.task(node.attr("checked").is_some()),
             _ if let Some(small) =
-                style.is_raised.and_then(|is_raised| script(&letters(node), is_raised)) =>
+                style.is_raised.and_then(|is_raised| format_script(&text_content(node), is_raised)) =>
             {
                 self.out.has_formats = true;
-                self.out.words(&small, look);
+                self.out.write_text(&small, look);
             }
             "h1" | "h2" | "h3" | "h4" | "h5" | "h6" => {
                 self.line(tag, |walk| walk.children(node, &look.without_bold()))?;
@@ -138,7 +138,7 @@ impl Walk<'_> {
         Ok(())
     }
 
-    /// Writes a heading or a cell, in which Markdown has no blocks.
+    /// Writes a heading or cell, which cannot contain blocks in Markdown.
     fn line(
         &mut self,
         tag: &str,
@@ -154,46 +154,46 @@ impl Walk<'_> {
         Ok(())
     }
 
-    fn picture(&mut self, node: &Node<'_>, look: &Look) {
+    fn image(&mut self, node: &Node<'_>, look: &InlineFormat) {
         let [address, words] = ["src", "alt"].map(|name| attribute(node, name).unwrap_or_default());
-        if address.starts_with("data:") || !address.is_empty() && is_safe(&address) {
+        if address.starts_with("data:") || !address.is_empty() && is_safe_url(&address) {
             self.out
-                .inline(&format!("<img src=\"{}\" alt=\"{}\">", text_of(&address), text_of(&words)), look);
+                .inline(&format!("<img src=\"{}\" alt=\"{}\">", escape_text(&address), escape_text(&words)), look);
         } else {
             self.losses.add(Lost::Pictures, 1);
-            self.out.words(&words, look);
+            self.out.write_text(&words, look);
         }
     }
 
-    fn math(&mut self, node: &Node<'_>, look: &Look) {
-        match node.find(|it| is(it, "encoding", "application/x-tex")) {
-            Some(tex) => self.out.source(&format!("${}$", letters(&tex).trim().replace('\n', " ")), look),
+    fn math(&mut self, node: &Node<'_>, look: &InlineFormat) {
+        match node.find(|it| attribute_equals(it, "encoding", "application/x-tex")) {
+            Some(tex) => self.out.source(&format!("${}$", text_content(&tex).trim().replace('\n', " ")), look),
             None => {
                 self.losses.add(Lost::Equations, 1);
                 self.out.has_formats = true;
-                self.out.words(&in_one_line(node, DEPTH_MAX), look);
+                self.out.write_text(&linearize_math(node, DEPTH_MAX), look);
             }
         }
     }
 
-    fn code(&mut self, node: &Node<'_>, look: &Look) {
-        let code = letters(node);
+    fn code(&mut self, node: &Node<'_>, look: &InlineFormat) {
+        let code = text_content(node);
         if self.out.is_in_line() {
-            return self.out.words(&code, look);
+            return self.out.write_text(&code, look);
         }
         let mut language = String::new();
         node.find(|it| {
             let classes = attribute(it, "class").unwrap_or_default();
             let named = classes.split(' ').find(|class| class.starts_with("language-"));
-            named.map(|class| language = escaped(class)).is_some()
+            named.map(|class| language = escape_markup(class)).is_some()
         });
-        self.out.block(&format!("<pre><code class=\"{language}\">{}</code></pre>", escaped(&code)));
+        self.out.block(&format!("<pre><code class=\"{language}\">{}</code></pre>", escape_markup(&code)));
     }
 
-    /// Google Docs and LibreOffice put a nested list behind its item. So an item ends where the next begins.
-    fn list(&mut self, node: &Node<'_>, tag: &str, look: &Look) -> Result<(), FileError> {
+    /// Google Docs and LibreOffice put a nested list after its item, so an item ends where the next begins.
+    fn list(&mut self, node: &Node<'_>, tag: &str, look: &InlineFormat) -> Result<(), FileError> {
         let numbers = numbers(node);
-        // Markdown can only count upwards by one. Other numbers become words.
+        // Markdown lists can only count up by one. Other numbering becomes literal text.
         let is_counted = tag == "ul" || numbers.windows(2).all(|pair| pair[0] + 1 == pair[1]);
         let start = u16::try_from(numbers.first().copied().unwrap_or(1)).ok().filter(|_| is_counted);
         let (tag, mut labels) = if start.is_some() { (tag, Vec::new()) } else { ("ul", numbers) };
@@ -207,27 +207,27 @@ impl Walk<'_> {
             }
             labels.pop_if(|_| is_item).inspect(|number| self.out.label(&format!("{number}\\. ")));
             attribute(&child, "aria-checked").inspect(|checked| self.out.task(checked == "true"));
-            self.deeper(|walk| walk.node(&child, look))?;
+            self.descend(|walk| walk.node(&child, look))?;
         }
         self.out.block(&format!("{}</{tag}>", if has_item { "</li>" } else { "" }));
         Ok(())
     }
 
-    /// The first row becomes the head. A merged cell becomes its first cell, with empty ones beside it.
-    fn table(&mut self, node: &Node<'_>, look: &Look) -> Result<(), FileError> {
+    /// The first row becomes the header. A merged cell becomes its first cell, padded with empty ones.
+    fn table(&mut self, node: &Node<'_>, look: &InlineFormat) -> Result<(), FileError> {
         let rows = children(node).flat_map(|section| children(&section));
         let rows: Vec<_> = rows.filter(|it| it.tag_name() == Some("tr")).collect();
         let is_cell = |node: &Node<'_>| matches!(node.tag_name(), Some("td" | "th"));
         let cells: usize = rows.iter().map(|row| children(row).filter(is_cell).count()).sum();
-        // Such a table only arranges a page.
+        // This table is only used for layout.
         if cells < 2 || rows.iter().any(|row| row.find(|it| it.tag_name() == Some("table")).is_some()) {
             return self.children(node, look);
         }
         for caption in children(node).filter(|it| it.tag_name() == Some("caption")) {
-            self.deeper(|walk| walk.node(&caption, look))?;
+            self.descend(|walk| walk.node(&caption, look))?;
         }
         self.out.block("<table>");
-        // For each column, the first row that no cell from above covers.
+        // For each column, the first row not covered by a cell spanning from above.
         let mut free_from: Vec<usize> = Vec::new();
         for (at, row) in rows.iter().enumerate() {
             let (tag, look) = if at == 0 { ("th", &look.without_bold()) } else { ("td", look) };
@@ -241,7 +241,7 @@ impl Walk<'_> {
                 let span = |name| attribute(&cell, name).and_then(|it| it.parse().ok()).unwrap_or(1usize);
                 let [columns, rows] = ["colspan", "rowspan"].map(|name| span(name).clamp(1, SPAN_MAX));
                 self.losses.add(Lost::Merges, (columns * rows > 1).into());
-                self.line(tag, |walk| walk.deeper(|walk| walk.node(&cell, look)))?;
+                self.line(tag, |walk| walk.descend(|walk| walk.node(&cell, look)))?;
                 self.out.block(&empty.repeat(columns - 1));
                 free_from.resize(free_from.len().max(column + columns), 0);
                 free_from[column..column + columns].fill(at + rows);
@@ -254,8 +254,8 @@ impl Walk<'_> {
     }
 }
 
-/// Notes that looks are lost. They count once.
-pub(super) fn lose_looks(losses: &mut Losses) {
+/// Records that formatting was lost. Counted only once.
+pub(super) fn record_formatting_loss(losses: &mut Losses) {
     losses.add(Lost::TextLooks, (losses.count(Lost::TextLooks) == 0).into());
 }
 
@@ -267,12 +267,12 @@ fn attribute(node: &Node<'_>, name: &str) -> Option<String> {
     node.attr(name).map(|value| value.to_string())
 }
 
-fn is(node: &Node<'_>, name: &str, wanted: &str) -> bool {
+fn attribute_equals(node: &Node<'_>, name: &str, wanted: &str) -> bool {
     node.attr(name).is_some_and(|value| value.eq_ignore_ascii_case(wanted))
 }
 
-/// Returns all text in an element, with its breaks.
-fn letters(node: &Node<'_>) -> String {
+/// Returns all text in an element, including line breaks.
+fn text_content(node: &Node<'_>) -> String {
     let mut letters = String::new();
     node.find(|it| {
         letters.push_str(if it.tag_name() == Some("br") { "\n" } else { "" });
@@ -295,12 +295,12 @@ fn numbers(list: &Node<'_>) -> Vec<i64> {
     items.iter().map(next).collect()
 }
 
-/// Writes MathML as people type it. Its letters alone would turn one half into 12.
-fn in_one_line(node: &Node<'_>, depth_left: usize) -> String {
+/// Linearizes MathML as a user would type it. Taking only its text would turn one half into 12.
+fn linearize_math(node: &Node<'_>, depth_left: usize) -> String {
     let elements = children(node).filter(|it| depth_left > 0 && it.tag_name().is_some());
-    let parts: Vec<_> = elements.map(|it| in_one_line(&it, depth_left - 1)).collect();
+    let parts: Vec<_> = elements.map(|it| linearize_math(&it, depth_left - 1)).collect();
     match (node.tag_name().unwrap_or_default(), &parts[..]) {
-        (_, []) => letters(node).trim().to_owned(),
+        (_, []) => text_content(node).trim().to_owned(),
         ("semantics", [shown, ..]) => shown.clone(),
         ("mfrac", [above, below]) => format!("({above})/({below})"),
         ("msup" | "mover", [base, above]) => format!("{base}^({above})"),
@@ -313,18 +313,18 @@ fn in_one_line(node: &Node<'_>, depth_left: usize) -> String {
     }
 }
 
-/// Returns raised or lowered words in a form that keeps their meaning. `None` if they need none, as in `1st`
-/// or `[2]`.
-fn script(words: &str, is_raised: bool) -> Option<String> {
+/// Returns superscript or subscript text in a form that preserves its meaning, or `None` if none is needed,
+/// as in `1st` or `[2]`.
+fn format_script(words: &str, is_raised: bool) -> Option<String> {
     let is_plain = !words.contains(char::is_alphanumeric)
         || words.trim().starts_with('[')
         || matches!(words.trim(), "st" | "nd" | "rd" | "th");
     let marked = || format!("{}({})", if is_raised { '^' } else { '_' }, words.trim());
-    small_digits(words, is_raised).filter(|it| !it.is_empty()).or_else(|| (!is_plain).then(marked))
+    script_digits(words, is_raised).filter(|it| !it.is_empty()).or_else(|| (!is_plain).then(marked))
 }
 
-/// Returns a number in raised or lowered digits. Without them, 10³ would read as 103.
-fn small_digits(number: &str, is_raised: bool) -> Option<String> {
+/// Returns a number in superscript or subscript digits, so that 10³ does not become 103.
+fn script_digits(number: &str, is_raised: bool) -> Option<String> {
     let small = if is_raised {
         "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻ⁿ "
     } else {

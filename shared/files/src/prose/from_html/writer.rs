@@ -1,47 +1,47 @@
-//! Writes plain HTML. Neighbours with equal formats share their tags, and spaces stay outside of them.
+//! Writes normalized HTML. Adjacent text with the same formatting shares tags, and spaces stay outside them.
 
-use super::look::Look;
-use crate::prose::escaped;
+use super::style::InlineFormat;
+use crate::prose::escape_markup;
 
-/// An element whose `title` is Markdown already.
+/// An element whose `title` is already Markdown.
 pub(super) const SOURCE_TAG: &str = "markdown-source";
 
-/// Stands for an ampersand that needs no escape. `htmd` escapes them all, also in the addresses of links.
+/// Placeholder for an ampersand that needs no escaping. `htmd` escapes them all, even in link URLs.
 pub(super) const AMPERSAND: &str = "\u{fdd0}";
 
-/// The place that the next words go to.
+/// The context the next text is written in.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Place {
+enum TextContext {
     #[default]
     BetweenBlocks,
     Paragraph,
-    /// The first paragraph of an item. It has no tag, so the list stays tight.
+    /// An item's first paragraph. It has no tag, so the list stays tight.
     Item,
     /// A heading or a cell.
     Line,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Writer {
+pub(super) struct HtmlWriter {
     html: String,
-    place: Place,
-    /// True if the current paragraph, item or line has words.
+    place: TextContext,
+    /// True if the current paragraph, item or line contains text.
     has_words: bool,
-    /// The space or break that comes before the next words.
+    /// Pending space or break to emit before the next text.
     space: &'static str,
-    /// Starts and ends of the open formats, the outermost first.
+    /// Opening and closing tags of the open formats, outermost first.
     open: Vec<(String, String)>,
-    /// True if there is more than paragraphs of plain words.
+    /// True if there is anything besides plain text paragraphs.
     pub(super) has_formats: bool,
 }
 
-impl Writer {
+impl HtmlWriter {
     pub(super) fn is_empty(&self) -> bool {
         self.html.is_empty()
     }
 
     pub(super) fn is_in_line(&self) -> bool {
-        self.place == Place::Line
+        self.place == TextContext::Line
     }
 
     pub(super) fn finish(mut self) -> String {
@@ -49,39 +49,39 @@ impl Writer {
         self.html
     }
 
-    pub(super) fn words(&mut self, text: &str, look: &Look) {
-        // Browsers copy the spaces around formats as spaces that do not break.
+    pub(super) fn write_text(&mut self, text: &str, look: &InlineFormat) {
+        // Browsers copy the spaces around formatted text as non-breaking spaces.
         let is_space = |letter: char| letter.is_ascii_whitespace() || letter == '\u{a0}';
         let words = text.trim_matches(is_space);
         if text.starts_with(is_space) && self.space.is_empty() {
             self.space = " ";
         }
         if !words.is_empty() {
-            self.write(&text_of(words), look);
+            self.write(&escape_text(words), look);
             self.space = if text.ends_with(is_space) { " " } else { "" };
         }
     }
 
-    /// Writes an element inside a line.
-    pub(super) fn inline(&mut self, html: &str, look: &Look) {
+    /// Writes an inline element.
+    pub(super) fn inline(&mut self, html: &str, look: &InlineFormat) {
         let mut look = look.clone();
         look.is_code = false;
         self.has_formats = true;
         self.write(html, &look);
     }
 
-    pub(super) fn source(&mut self, markdown: &str, look: &Look) {
+    pub(super) fn source(&mut self, markdown: &str, look: &InlineFormat) {
         self.inline(&source(markdown), look);
     }
 
-    /// Writes the box of a task, if an item begins here.
+    /// Writes a task checkbox if at the start of an item.
     pub(super) fn task(&mut self, is_done: bool) {
         self.label(if is_done { "[x] " } else { "[ ] " });
     }
 
-    /// Writes Markdown before the words of an item, if one begins here.
+    /// Writes a Markdown prefix if at the start of an item.
     pub(super) fn label(&mut self, markdown: &str) {
-        if self.place == Place::Item && !self.has_words {
+        if self.place == TextContext::Item && !self.has_words {
             self.html.push_str(&source(markdown));
         }
     }
@@ -95,7 +95,7 @@ impl Writer {
         }
     }
 
-    /// Separates the words before from those after, by a paragraph if there can be one.
+    /// Separates the preceding text from what follows, with a paragraph break if possible.
     pub(super) fn gap(&mut self) {
         if self.is_in_line() {
             self.space = " ";
@@ -104,7 +104,7 @@ impl Writer {
         }
     }
 
-    /// Writes tags of blocks. In a line, a space stands for them.
+    /// Writes block tags, or a space in an inline context.
     pub(super) fn block(&mut self, html: &str) {
         if self.is_in_line() {
             return self.gap();
@@ -116,32 +116,32 @@ impl Writer {
 
     pub(super) fn begin_item(&mut self, follows_item: bool) {
         self.block(if follows_item { "</li><li>" } else { "<li>" });
-        self.place = Place::Item;
+        self.place = TextContext::Item;
     }
 
     pub(super) fn begin_line(&mut self, tag: &str) {
         self.block(&format!("<{tag}>"));
-        self.place = Place::Line;
+        self.place = TextContext::Line;
     }
 
     pub(super) fn end_line(&mut self, tag: &str) {
         self.end_paragraph();
         let start = format!("<{tag}>");
-        // An empty heading is only room.
+        // An empty heading is just spacing.
         match self.html.strip_suffix(&start).filter(|_| tag.starts_with('h')) {
             Some(before) => self.html.truncate(before.len()),
             None => self.html.push_str(&format!("</{tag}>")),
         }
     }
 
-    fn write(&mut self, html: &str, look: &Look) {
-        if self.place == Place::BetweenBlocks {
+    fn write(&mut self, html: &str, look: &InlineFormat) {
+        if self.place == TextContext::BetweenBlocks {
             self.html.push_str("<p>");
-            self.place = Place::Paragraph;
+            self.place = TextContext::Paragraph;
         }
         let wanted = tags(look);
         let space = std::mem::take(&mut self.space);
-        // Code cannot hold a break.
+        // Inline code cannot contain a line break.
         let stays = |(open, wanted): &(&(String, String), _)| *open == *wanted && space != "<br>";
         let kept = self.open.iter().zip(&wanted).take_while(stays).count();
         // `**Note:**word` is not bold in Markdown, but `**Note**:word` is.
@@ -149,11 +149,11 @@ impl Writer {
         let ends_emphasis =
             kept < self.open.len() && self.open.last().is_some_and(|(start, _)| start != "<code>");
         let end =
-            if is_tight && ends_emphasis { without_last_signs(&self.html).len() } else { self.html.len() };
+            if is_tight && ends_emphasis { trim_trailing_punctuation(&self.html).len() } else { self.html.len() };
         let signs = self.html.split_off(end);
-        // The same holds at the start: `a**(b**` is not bold.
+        // Likewise at the start: `a**(b**` is not bold.
         let begins_emphasis = kept < wanted.len() && !look.is_code && look.link.is_none();
-        let words = without_first_signs(html);
+        let words = trim_leading_punctuation(html);
         let is_joined = space.is_empty() && self.has_words && !words.is_empty();
         let (first_signs, html) =
             html.split_at(if is_joined && begins_emphasis { html.len() - words.len() } else { 0 });
@@ -171,39 +171,39 @@ impl Writer {
 
     fn end_paragraph(&mut self) {
         self.close(0);
-        self.html.push_str(if self.place == Place::Paragraph { "</p>" } else { "" });
-        (self.place, self.has_words, self.space) = (Place::BetweenBlocks, false, "");
+        self.html.push_str(if self.place == TextContext::Paragraph { "</p>" } else { "" });
+        (self.place, self.has_words, self.space) = (TextContext::BetweenBlocks, false, "");
     }
 }
 
-/// True for punctuation that is no part of a tag or an entity.
-fn is_sign(letter: char) -> bool {
+/// True for punctuation that is not part of a tag or entity.
+fn is_punctuation(letter: char) -> bool {
     !letter.is_alphanumeric() && !letter.is_whitespace() && !"<>&;".contains(letter)
 }
 
-fn without_first_signs(html: &str) -> &str {
-    let rest = html.trim_start_matches(is_sign);
-    rest.trim_start_matches("&quot;").trim_start_matches(is_sign)
+fn trim_leading_punctuation(html: &str) -> &str {
+    let rest = html.trim_start_matches(is_punctuation);
+    rest.trim_start_matches("&quot;").trim_start_matches(is_punctuation)
 }
 
-fn without_last_signs(html: &str) -> &str {
-    html.trim_end_matches(is_sign).trim_end_matches("&quot;").trim_end_matches(is_sign)
+fn trim_trailing_punctuation(html: &str) -> &str {
+    html.trim_end_matches(is_punctuation).trim_end_matches("&quot;").trim_end_matches(is_punctuation)
 }
 
-/// Escapes words or an address for HTML. Without a semicolon, they have no entity.
-pub(super) fn text_of(words: &str) -> String {
-    if words.contains(';') { escaped(words) } else { escaped(&words.replace('&', AMPERSAND)) }
+/// Escapes text or a URL for HTML. Without a semicolon it cannot contain an entity.
+pub(super) fn escape_text(words: &str) -> String {
+    if words.contains(';') { escape_markup(words) } else { escape_markup(&words.replace('&', AMPERSAND)) }
 }
 
 pub(super) fn source(markdown: &str) -> String {
-    format!("<{SOURCE_TAG} title=\"{}\"></{SOURCE_TAG}>", escaped(markdown))
+    format!("<{SOURCE_TAG} title=\"{}\"></{SOURCE_TAG}>", escape_markup(markdown))
 }
 
-/// Returns the starts and ends of a look's formats, the outermost first.
-fn tags(look: &Look) -> Vec<(String, String)> {
+/// Returns the opening and closing tags for a set of formats, outermost first.
+fn tags(look: &InlineFormat) -> Vec<(String, String)> {
     let tag = |name: &str| (format!("<{name}>"), format!("</{name}>"));
     let formats = [
-        look.link.as_ref().map(|address| (format!("<a href=\"{}\">", text_of(address)), "</a>".to_owned())),
+        look.link.as_ref().map(|address| (format!("<a href=\"{}\">", escape_text(address)), "</a>".to_owned())),
         look.is_struck.then(|| (source("~~"), source("~~"))),
         look.is_bold.then(|| tag("strong")),
         look.is_italic.then(|| tag("em")),

@@ -1,4 +1,4 @@
-//! The handshake on a new connection of the cluster client.
+//! The cluster client's connection handshake.
 
 use std::fmt;
 use std::io;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 use super::link::Connector;
-use super::{Connection, Failure};
+use super::{RespConnection, Failure};
 use crate::client::address::Address;
 use crate::client::config::ClientConfig;
 use crate::time::Instant;
@@ -18,14 +18,14 @@ use shared::resp::{Protocol, ServerError, Value, write};
 pub(crate) struct NodeConnector {
     pub(crate) address: Address,
     pub(crate) config: Arc<ClientConfig>,
-    /// Notified when a connection breaks or cannot be made.
+    /// Notified when a connection is lost or cannot be established.
     pub(crate) lost: Arc<Notify>,
 }
 
 impl Connector for NodeConnector {
     type Replies = Vec<Value>;
 
-    async fn connect(&self) -> Result<(Connection, Vec<Value>), Failure> {
+    async fn connect(&self) -> Result<(RespConnection, Vec<Value>), Failure> {
         Ok((connect(&self.address, &self.config).await?, Vec::new()))
     }
 
@@ -40,13 +40,13 @@ impl fmt::Display for NodeConnector {
     }
 }
 
-/// Connects to a node and does the handshake. It uses RESP3 (`HELLO 3`) if the server knows it, and RESP2 if
-/// not. It sends `AUTH` if the configuration has a password.
-pub(crate) async fn connect(address: &Address, config: &ClientConfig) -> Result<Connection, Failure> {
+/// Connects to a node and performs the handshake. Uses RESP3 (`HELLO 3`) if supported, and RESP2 otherwise.
+/// Sends `AUTH` if a password is configured.
+pub(crate) async fn connect(address: &Address, config: &ClientConfig) -> Result<RespConnection, Failure> {
     let broken = |error: io::Error| {
         Failure::NotSent(match error.kind() {
             io::ErrorKind::TimedOut => {
-                format!("{address} does not answer within {:?}", config.connect_deadline)
+                format!("{address} did not respond within {:?}", config.connect_deadline)
             }
             _ => format!("{address}: {error}"),
         })
@@ -56,7 +56,7 @@ pub(crate) async fn connect(address: &Address, config: &ClientConfig) -> Result<
         Some(encryption) => Some(encryption.load().await.map_err(Failure::NotSent)?),
         None => None,
     };
-    let opened = Connection::open(address.host(), address.port(), tls.as_ref(), deadline).await;
+    let opened = RespConnection::open(address.host(), address.port(), tls.as_ref(), deadline).await;
     let mut connection = opened.map_err(broken)?;
 
     let user = config.username.as_deref().unwrap_or("default");
@@ -65,12 +65,12 @@ pub(crate) async fn connect(address: &Address, config: &ClientConfig) -> Result<
         hello.extend(["AUTH", user, password]);
     }
     connection.decoder.set_protocol(Protocol::Resp3);
-    let refusal = match ask(&mut connection, &hello, deadline).await.map_err(broken)? {
+    let refusal = match round_trip(&mut connection, &hello, deadline).await.map_err(broken)? {
         Value::Error(error) => error,
         _ => return Ok(connection),
     };
-    // Servers before version 6 do not know HELLO, and some proxies know HELLO but not version 3. An error
-    // reply has the same form in both versions of RESP.
+    // Servers before version 6 lack HELLO, and some proxies support HELLO but not version 3. Error replies
+    // look the same in both RESP versions.
     if !matches!(refusal.code(), "ERR" | "NOPROTO") {
         return Err(failure(refusal));
     }
@@ -79,14 +79,14 @@ pub(crate) async fn connect(address: &Address, config: &ClientConfig) -> Result<
         let mut auth = vec!["AUTH"];
         auth.extend(config.username.as_deref());
         auth.push(password);
-        if let Value::Error(error) = ask(&mut connection, &auth, deadline).await.map_err(broken)? {
+        if let Value::Error(error) = round_trip(&mut connection, &auth, deadline).await.map_err(broken)? {
             return Err(failure(error));
         }
     }
     Ok(connection)
 }
 
-async fn ask(connection: &mut Connection, args: &[&str], deadline: Instant) -> io::Result<Value> {
+async fn round_trip(connection: &mut RespConnection, args: &[&str], deadline: Instant) -> io::Result<Value> {
     let mut request = Vec::new();
     write::request(&mut request, args);
     connection.write(&request, deadline).await?;

@@ -1,13 +1,13 @@
-//! A permanent link to a node. It replaces its connection when that breaks.
+//! A persistent link to a node that reconnects when its connection is lost.
 
 use std::fmt::Display;
 use std::sync::Arc;
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-use super::Connection;
+use super::RespConnection;
 use super::pipeline::Pipeline;
-use super::request::{Answer, Failure, QueuedRequest, Replies, Request};
+use super::request::{RequestResult, Failure, QueuedRequest, Replies, LinkRequest};
 use crate::client::backoff::Backoff;
 use crate::rng::Rng;
 use crate::task;
@@ -15,74 +15,73 @@ use crate::time::{Duration, Instant, timeout_at};
 use shared::limits::{IN_FLIGHT_BYTES_MAX, IN_FLIGHT_REQUESTS_MAX};
 use shared::resp::Value;
 
-/// Opens the connections of a link. Its `Display` text is the address of the node.
+/// Opens a link's connections. Its `Display` output is the node's address.
 pub trait Connector: Display + Send + Sync + 'static {
     /// The replies to a request.
     type Replies: Replies;
 
-    /// Time until an unused connection is closed, and then the unused link; `None` for never.
+    /// Idle timeout for closing a connection, and then the link itself. `None` disables it.
     const IDLE_MAX: Option<Duration> = None;
 
-    /// Connects, and does the handshake. Returns the connection, and an empty collection of replies.
+    /// Connects and performs the handshake. Returns the connection and an empty reply collection.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the node cannot be reached in time, or refuses the handshake.
-    fn connect(&self) -> impl Future<Output = Result<(Connection, Self::Replies), Failure>> + Send;
+    /// [`Failure`] if the node cannot be reached in time or rejects the handshake.
+    fn connect(&self) -> impl Future<Output = Result<(RespConnection, Self::Replies), Failure>> + Send;
 
-    /// Ends when the node has no use for a connection any more. Returns the reason.
+    /// Resolves, with the reason, when a connection to the node is no longer useful.
     fn gone(&self) -> impl Future<Output = String> + Send {
         std::future::pending()
     }
 
-    /// Called when a connection breaks or cannot be made.
-    fn lost(&self) {}
+    /// Called when a connection is lost or cannot be established.
+    fn on_connection_lost(&self) {}
 }
 
-/// A link to one node. Requests are sent in the order in which they come, as long as one connection lasts.
+/// A link to one node. Within a connection, requests are sent in submission order.
 ///
-/// The link connects when there is something to send. If the connection breaks, every request in flight
-/// fails, and the next request connects again. After a failed attempt to connect, all requests fail at once
-/// until the next attempt is due.
+/// The link connects lazily. If the connection is lost, all in-flight requests fail and the next request
+/// reconnects. After a failed connection attempt, requests fail immediately until the next attempt is due.
 #[derive(Debug)]
-pub struct Link<R = Vec<Value>> {
+pub struct NodeLink<R = Vec<Value>> {
     requests: mpsc::Sender<QueuedRequest<R>>,
     room: Arc<Semaphore>,
 }
 
-impl<R: Replies> Link<R> {
-    /// A link to the node of this connector. After a failed attempt to connect, it waits for this backoff.
-    pub fn new(connector: impl Connector<Replies = R>, backoff: Backoff) -> Link<R> {
+impl<R: Replies> NodeLink<R> {
+    /// Creates a link to this connector's node, using this backoff between failed connection attempts.
+    pub fn new(connector: impl Connector<Replies = R>, backoff: Backoff) -> NodeLink<R> {
         let (sender, requests) = mpsc::channel(IN_FLIGHT_REQUESTS_MAX);
         task::spawn(LinkTask { connector, requests, backoff, rng: Rng::from_system() }.run());
-        Link { requests: sender, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)) }
+        NodeLink { requests: sender, room: Arc::new(Semaphore::new(IN_FLIGHT_BYTES_MAX)) }
     }
 
-    /// True if it takes no more requests.
+    /// True if the link no longer accepts requests.
     pub fn is_closed(&self) -> bool {
         self.requests.is_closed()
     }
 
-    /// Sends a request, and waits for its result at most until `deadline`.
-    pub async fn send(&self, request: Request, deadline: Instant) -> Answer<R> {
+    /// Sends a request and waits for the result until `deadline`.
+    pub async fn send(&self, request: LinkRequest, deadline: Instant) -> RequestResult<R> {
         let answer = self.queue(request, deadline).await?;
-        let late = |_| Err(Failure::Unknown("no answer before the deadline".to_owned()));
+        let late = |_| Err(Failure::Unknown("no response before the deadline".to_owned()));
         timeout_at(deadline, answer).await.unwrap_or_else(late)
     }
 
-    /// Puts a request into the queue, at most until `deadline`. Returns its result as a future. Only the
-    /// timeout of the request ends that.
+    /// Enqueues a request, waiting for space until `deadline`. Returns a future for the result, which is
+    /// subject only to the request's own timeout.
     ///
     /// # Errors
     ///
-    /// [`Failure::NotSent`] if the queue has no room before `deadline`. The future fails if the connection
-    /// cannot be made or is lost.
+    /// [`Failure::NotSent`] if the queue is still full at `deadline`. The future fails if the connection
+    /// cannot be established or is lost.
     pub async fn queue(
         &self,
-        request: Request,
+        request: LinkRequest,
         deadline: Instant,
-    ) -> Result<impl Future<Output = Answer<R>>, Failure> {
-        let full = || Failure::NotSent("too much is in flight to this node".to_owned());
+    ) -> Result<impl Future<Output = RequestResult<R>>, Failure> {
+        let full = || Failure::NotSent("too many requests are in flight to this node".to_owned());
         let share = u32::try_from(request.bytes.len().min(IN_FLIGHT_BYTES_MAX)).unwrap_or(u32::MAX);
         let room = timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(share)).await;
         let room = room.ok().and_then(Result::ok).ok_or_else(full)?;
@@ -90,13 +89,13 @@ impl<R: Replies> Link<R> {
         let queued = timeout_at(deadline, self.requests.send(QueuedRequest { request, answer, room })).await;
         queued.ok().and_then(Result::ok).ok_or_else(full)?;
         Ok(async {
-            let given_up = |_| Err(Failure::Unknown("the connection was given up".to_owned()));
+            let given_up = |_| Err(Failure::Unknown("the connection was abandoned".to_owned()));
             answered.await.unwrap_or_else(given_up)
         })
     }
 }
 
-/// The task of a link.
+/// A link's background task.
 struct LinkTask<C: Connector> {
     connector: C,
     requests: mpsc::Receiver<QueuedRequest<C::Replies>>,
@@ -116,23 +115,23 @@ impl<C: Connector> LinkTask<C> {
                     let Some(why) = why else { return };
                     tracing::debug!(node = %self.connector, %why, "connection lost");
                     pipeline.fail(&format!("{}: {why}", self.connector));
-                    self.connector.lost();
+                    self.connector.on_connection_lost();
                 }
                 Err(failure) => {
-                    tracing::debug!(node = %self.connector, why = failure.words(), "no connection");
-                    self.connector.lost();
+                    tracing::debug!(node = %self.connector, why = failure.message(), "failed to connect");
+                    self.connector.on_connection_lost();
                     let _ = first.answer.send(Err(failure.clone()));
-                    self.refuse_for_a_while(&failure).await;
+                    self.reject_during_backoff(&failure).await;
                 }
             }
         }
         self.requests.close();
         while let Ok(queued) = self.requests.try_recv() {
-            let _ = queued.answer.send(Err(Failure::NotSent("the link was idle".to_owned())));
+            let _ = queued.answer.send(Err(Failure::NotSent("the connection was idle".to_owned())));
         }
     }
 
-    /// The next request; `None` if none can come, or if none has come for long.
+    /// Returns the next request, or `None` if the queue is closed or has been idle too long.
     async fn next(&mut self) -> Option<QueuedRequest<C::Replies>> {
         let next = self.requests.recv();
         match C::IDLE_MAX {
@@ -141,9 +140,9 @@ impl<C: Connector> LinkTask<C> {
         }
     }
 
-    /// Lets every request fail at once, until the next attempt to connect is due.
-    async fn refuse_for_a_while(&mut self, failure: &Failure) {
-        let until = Instant::now() + self.backoff.wait(&mut self.rng);
+    /// Fails every request immediately until the next connection attempt is due.
+    async fn reject_during_backoff(&mut self, failure: &Failure) {
+        let until = Instant::now() + self.backoff.next_delay(&mut self.rng);
         while let Ok(Some(queued)) = timeout_at(until, self.requests.recv()).await {
             let _ = queued.answer.send(Err(failure.clone()));
         }

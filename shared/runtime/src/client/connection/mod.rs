@@ -1,12 +1,11 @@
-//! Connections to nodes. The cluster client and the proxy of a node use them.
+//! Connections to nodes, used by the cluster client and the node's proxy.
 //!
 //! # Layout
 //!
-//! - [`Connection`]: a socket that reads replies.
-//! - [`link`]: the permanent link to a node. It connects when there is something to send, and again after a
-//!   loss.
-//! - [`pipeline`]: one connection of a link. It sends requests and receives their replies, in order.
-//! - [`handshake`]: the start of a connection of the cluster client: RESP3 if the server knows it, and AUTH.
+//! - [`RespConnection`]: a socket that reads replies.
+//! - [`link`]: a persistent link to a node. Connects lazily and reconnects after a failure.
+//! - [`pipeline`]: one of a link's connections. Sends requests and receives replies in order.
+//! - [`handshake`]: the cluster client's connection setup: RESP3 if supported, and AUTH.
 //! - [`request`]: requests on a link, and their results.
 
 mod handshake;
@@ -20,8 +19,8 @@ use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 pub(crate) use self::handshake::{NodeConnector, connect};
-pub use self::link::{Connector, Link};
-pub use self::request::{Answer, Failure, Replies, Reply, Request};
+pub use self::link::{Connector, NodeLink};
+pub use self::request::{RequestResult, Failure, Replies, Reply, LinkRequest};
 use crate::net::TcpStream;
 use crate::time::{Instant, timeout_at};
 use crate::tls::ClientTls;
@@ -29,32 +28,32 @@ use shared::resp::{Protocol, ReplyDecoder, Value};
 
 /// A connection to a server that speaks RESP.
 #[derive(Debug)]
-pub struct Connection {
+pub struct RespConnection {
     /// The socket.
     pub stream: TcpStream,
-    /// Reads replies as RESP2, unless changed.
+    /// The reply decoder. Defaults to RESP2.
     pub decoder: ReplyDecoder,
-    /// Bytes that were received and not decoded yet.
+    /// Bytes received but not yet decoded.
     pub input: BytesMut,
 }
 
-impl Connection {
-    /// Opens a connection. It is encrypted if `tls` is given.
+impl RespConnection {
+    /// Opens a connection, encrypted if `tls` is given.
     ///
     /// # Errors
-    /// An error of the operating system, the deadline has passed, or one side does not believe the other.
+    /// An I/O error, a timeout, or a certificate verification failure on either side.
     pub async fn open(
         host: &str,
         port: u16,
         tls: Option<&ClientTls>,
         deadline: Instant,
-    ) -> io::Result<Connection> {
+    ) -> io::Result<RespConnection> {
         let stream = timeout_at(deadline, TcpStream::connect_with(host, port, tls)).await??;
-        Ok(Connection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() })
+        Ok(RespConnection { stream, decoder: ReplyDecoder::new(Protocol::Resp2), input: BytesMut::new() })
     }
 
-    /// True if the other side has neither closed the connection nor sent anything.
-    pub fn is_quiet(&self) -> bool {
+    /// True if the peer has neither closed the connection nor sent anything.
+    pub fn is_idle(&self) -> bool {
         let read = self.stream.try_read(&mut [0]);
         self.input.is_empty() && read.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
     }
@@ -62,7 +61,7 @@ impl Connection {
     /// Sends bytes.
     ///
     /// # Errors
-    /// An error of the operating system, or the deadline has passed.
+    /// An I/O error or a timeout.
     pub async fn write(&mut self, bytes: &[u8], deadline: Instant) -> io::Result<()> {
         timeout_at(deadline, self.stream.write_all(bytes)).await?
     }
@@ -70,14 +69,14 @@ impl Connection {
     /// Reads a reply.
     ///
     /// # Errors
-    /// An error of the operating system, the deadline has passed, or the reply is invalid.
+    /// An I/O error, a timeout, or an invalid reply.
     pub async fn read(&mut self, deadline: Instant) -> io::Result<Value> {
         let length = timeout_at(deadline, self.wait_for_reply()).await??;
         self.decoder.take(&mut self.input, length).map_err(io::Error::other)
     }
 
-    /// The length of the reply at the beginning of the input; `None` if it is incomplete. Pushes are skipped.
-    /// On a connection without subscriptions, they are only information about the server.
+    /// Returns the length of the first buffered reply, or `None` if it is incomplete. Skips pushes, which are
+    /// purely informational on a connection without subscriptions.
     ///
     /// # Errors
     /// The reply is invalid.
@@ -91,10 +90,10 @@ impl Connection {
         Ok(None)
     }
 
-    /// Like [`Connection::find_reply`], but waits until the reply is complete.
+    /// Like [`RespConnection::find_reply`], but waits until the reply is complete.
     ///
     /// # Errors
-    /// An error of the operating system, or the reply is invalid.
+    /// An I/O error or an invalid reply.
     pub async fn wait_for_reply(&mut self) -> io::Result<usize> {
         loop {
             if let Some(length) = self.find_reply()? {

@@ -1,7 +1,7 @@
-//! One connection: it sends requests and receives their replies, in order.
+//! A pipelined connection that sends requests and receives replies in order.
 //!
-//! One task does both. It takes all waiting requests and writes them together, as far as the socket takes
-//! them. Then it reads.
+//! A single task does both. It batches all queued requests, writes as much as the socket accepts, and then
+//! reads.
 
 use std::collections::VecDeque;
 use std::io;
@@ -11,56 +11,56 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bytes::{Buf, BytesMut};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
-use super::Connection;
-use super::request::{Answer, Failure, QueuedRequest, Replies, Reply, Request};
+use super::RespConnection;
+use super::request::{RequestResult, Failure, QueuedRequest, Replies, Reply, LinkRequest};
 use crate::net::Interest;
-use crate::ready;
+use crate::nonblocking;
 use crate::time::{Duration, Instant, sleep_until};
 use shared::limits::{IN_FLIGHT_REQUESTS_MAX, WRITE_GATHER_BYTES};
 
-/// Number of the next connection. Numbers are unique in the process.
+/// The next connection id. Ids are unique within the process.
 static CONNECTIONS: AtomicU64 = AtomicU64::new(1);
 
-/// A connection that is ready for commands, with the requests in flight on it.
+/// An established connection and its in-flight requests.
 pub(super) struct Pipeline<R> {
-    connection: Connection,
+    connection: RespConnection,
     number: u64,
-    /// The replies to a request before the first one.
+    /// The empty reply collection each request starts with.
     none: R,
-    /// Time until the connection is closed if nobody uses it.
+    /// Idle timeout, after which the connection is closed.
     idle_max: Option<Duration>,
     output: BytesMut,
-    /// Requests that wait for replies, oldest first.
+    /// Requests awaiting replies, oldest first.
     in_flight: VecDeque<InFlight<R>>,
-    /// Bytes put into the output since the connection began.
+    /// Total bytes queued for output on this connection.
     queued: u64,
-    /// Bytes that the socket has taken since the connection began.
+    /// Total bytes written to the socket on this connection.
     written: u64,
-    /// Time of the last bytes from the server, or of the first request after a rest.
+    /// When data last arrived from the server, or when the first request followed an idle period.
     heard: Instant,
 }
 
-/// A request that waits for replies.
+/// A request awaiting replies.
 struct InFlight<R> {
-    /// Number of replies that are still to come.
+    /// Number of outstanding replies.
     missing: usize,
     replies: R,
-    /// `None` for a request of the pipeline itself.
-    answer: Option<oneshot::Sender<Answer<R>>>,
-    /// Position of its first byte in the output.
+    /// `None` for the pipeline's internal requests.
+    answer: Option<oneshot::Sender<RequestResult<R>>>,
+    /// Offset of its first byte in the output.
     start: u64,
     timeout: Duration,
     _room: Option<OwnedSemaphorePermit>,
 }
 
 impl<R: Replies> Pipeline<R> {
-    pub(super) fn new(connection: Connection, none: R, idle_max: Option<Duration>) -> Pipeline<R> {
+    pub(super) fn new(connection: RespConnection, none: R, idle_max: Option<Duration>) -> Pipeline<R> {
         Pipeline {
             connection,
             number: CONNECTIONS.fetch_add(1, Ordering::Relaxed),
             none,
             idle_max,
-            output: BytesMut::with_capacity(ready::READ_BYTES),
+            output: BytesMut::with_capacity(nonblocking::READ_BYTES),
             in_flight: VecDeque::new(),
             queued: 0,
             written: 0,
@@ -68,7 +68,7 @@ impl<R: Replies> Pipeline<R> {
         }
     }
 
-    /// Sends a request. Drops it if nobody waits for it any more. Refuses it if it was meant for another
+    /// Sends a request. Drops it if the caller has gone away, and rejects it if it is pinned to another
     /// connection.
     pub(super) fn admit(&mut self, queued: QueuedRequest<R>) {
         let QueuedRequest { request, answer, room } = queued;
@@ -76,16 +76,16 @@ impl<R: Replies> Pipeline<R> {
             return;
         }
         if request.only_on.is_some_and(|number| number != self.number) {
-            let _ = answer.send(Err(Failure::NotSent("the connection it was meant for is gone".to_owned())));
+            let _ = answer.send(Err(Failure::NotSent("the original connection was closed".to_owned())));
             return;
         }
-        self.put(&request, Some(answer), Some(room));
+        self.enqueue(&request, Some(answer), Some(room));
     }
 
-    fn put(
+    fn enqueue(
         &mut self,
-        request: &Request,
-        answer: Option<oneshot::Sender<Answer<R>>>,
+        request: &LinkRequest,
+        answer: Option<oneshot::Sender<RequestResult<R>>>,
         room: Option<OwnedSemaphorePermit>,
     ) {
         if self.in_flight.is_empty() {
@@ -103,8 +103,8 @@ impl<R: Replies> Pipeline<R> {
         self.output.extend_from_slice(&request.bytes);
     }
 
-    /// Runs until the connection breaks, is not used any more, or the node is `gone`. Returns the reason.
-    /// Returns `None` when nobody can send requests any more.
+    /// Runs until the connection fails or goes idle, or the node is `gone`, and returns the reason. Returns
+    /// `None` once all senders are dropped.
     pub(super) async fn run(
         &mut self,
         requests: &mut mpsc::Receiver<QueuedRequest<R>>,
@@ -113,7 +113,7 @@ impl<R: Replies> Pipeline<R> {
         let mut gone = pin!(gone);
         let mut open = true;
         loop {
-            while open && self.has_room() {
+            while open && self.has_capacity() {
                 match requests.try_recv() {
                     Ok(queued) => self.admit(queued),
                     Err(mpsc::error::TryRecvError::Empty) => break,
@@ -129,7 +129,7 @@ impl<R: Replies> Pipeline<R> {
                 return None;
             }
             let (timeout, why) = match self.in_flight.front() {
-                Some(oldest) => (Some(oldest.timeout), "no reply in time"),
+                Some(oldest) => (Some(oldest.timeout), "timed out waiting for a reply"),
                 None => (self.idle_max, "idle"),
             };
             let deadline = timeout.map(|timeout| self.heard + timeout);
@@ -138,7 +138,7 @@ impl<R: Replies> Pipeline<R> {
             } else {
                 Interest::READABLE | Interest::WRITABLE
             };
-            let room = open && self.has_room();
+            let room = open && self.has_capacity();
             tokio::select! {
                 biased;
                 ready = self.connection.stream.ready(interest) => {
@@ -151,12 +151,12 @@ impl<R: Replies> Pipeline<R> {
                     None => open = false,
                 },
                 why = &mut gone => return Some(why),
-                () = until(deadline) => return Some(why.to_owned()),
+                () = wait_for_deadline(deadline) => return Some(why.to_owned()),
             }
         }
     }
 
-    /// Ends every request in flight with an error. If the socket took no byte of a request, it was not sent.
+    /// Fails every in-flight request. A request counts as not sent if none of its bytes reached the socket.
     pub(super) fn fail(&mut self, why: &str) {
         for request in self.in_flight.drain(..) {
             let failure = if request.start >= self.written {
@@ -168,26 +168,26 @@ impl<R: Replies> Pipeline<R> {
         }
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         self.in_flight.len() < IN_FLIGHT_REQUESTS_MAX && self.output.len() < WRITE_GATHER_BYTES
     }
 
     fn write(&mut self) -> io::Result<()> {
-        let bytes = ready::write(&self.connection.stream, &self.output)?;
+        let bytes = nonblocking::write(&self.connection.stream, &self.output)?;
         self.output.advance(bytes);
         self.written += bytes as u64;
         Ok(())
     }
 
-    /// Reads only once, so that a busy connection does not keep the task from its other work.
+    /// Reads only once, so that a busy connection cannot starve the task's other work.
     fn read(&mut self) -> io::Result<()> {
         let connection = &mut self.connection;
-        if !ready::read(&connection.stream, &mut connection.input)? {
+        if !nonblocking::read(&connection.stream, &mut connection.input)? {
             return Ok(());
         }
-        // Parts of a reply that nobody waits for any more do not keep the connection alive. Otherwise, the
-        // requests behind it would wait for all of it.
-        let is_given_up = |answer: &oneshot::Sender<Answer<R>>| answer.is_closed();
+        // Data for an abandoned reply does not keep the connection alive. Otherwise later requests would have
+        // to wait for all of it.
+        let is_given_up = |answer: &oneshot::Sender<RequestResult<R>>| answer.is_closed();
         let oldest = self.in_flight.front().and_then(|oldest| oldest.answer.as_ref());
         if !oldest.is_some_and(is_given_up) {
             self.heard = Instant::now();
@@ -195,30 +195,30 @@ impl<R: Replies> Pipeline<R> {
         while let Some(length) = self.connection.find_reply()? {
             self.heard = Instant::now();
             let Some(oldest) = self.in_flight.front_mut() else {
-                return Err(io::Error::other("a reply to nothing"));
+                return Err(io::Error::other("received a reply with no pending request"));
             };
             oldest.replies.take(&mut self.connection, length)?;
             oldest.missing -= 1;
             if oldest.missing == 0 {
-                self.answer();
+                self.complete_oldest();
             }
         }
         Ok(())
     }
 
-    /// Ends the oldest request, which has all its replies.
-    fn answer(&mut self) {
+    /// Completes the oldest request, which has received all its replies.
+    fn complete_oldest(&mut self) {
         let Some(InFlight { replies, answer: Some(answer), timeout, .. }) = self.in_flight.pop_front() else {
             return;
         };
         if let Some(bytes) = replies.follow_up() {
-            self.put(&Request { bytes, replies: 1, timeout, only_on: None }, None, None);
+            self.enqueue(&LinkRequest { bytes, replies: 1, timeout, only_on: None }, None, None);
         }
         let _ = answer.send(Ok(Reply { values: replies, connection: self.number }));
     }
 }
 
-async fn until(deadline: Option<Instant>) {
+async fn wait_for_deadline(deadline: Option<Instant>) {
     match deadline {
         Some(deadline) => sleep_until(deadline).await,
         None => std::future::pending().await,

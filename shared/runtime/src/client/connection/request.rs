@@ -5,87 +5,87 @@ use std::io;
 use bytes::Bytes;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::Connection;
+use super::RespConnection;
 use crate::client::error::ClientError;
 use crate::time::Duration;
 use shared::resp::{ServerError, Value};
 
-/// One or more commands that a caller sends together.
+/// One or more commands sent together.
 #[derive(Debug, Clone)]
-pub struct Request {
-    /// The commands, encoded.
+pub struct LinkRequest {
+    /// The encoded commands.
     pub bytes: Bytes,
-    /// Number of replies to them, at least one.
+    /// Number of expected replies; at least one.
     pub replies: usize,
-    /// Longest time without a byte from the server, once the replies to older requests have come.
+    /// Maximum time without data from the server, once earlier requests have their replies.
     pub timeout: Duration,
-    /// If set, the request may only use the connection with this number.
+    /// If set, pins the request to the connection with this id.
     pub only_on: Option<u64>,
 }
 
-/// A request with its sender for the result.
+/// A request and its result channel.
 #[derive(Debug)]
 pub(super) struct QueuedRequest<R> {
-    pub(super) request: Request,
-    pub(super) answer: oneshot::Sender<Answer<R>>,
-    /// Its share of the bytes that a link may hold. It is released when the request ends.
+    pub(super) request: LinkRequest,
+    pub(super) answer: oneshot::Sender<RequestResult<R>>,
+    /// Its share of the link's byte budget, released when the request completes.
     pub(super) room: OwnedSemaphorePermit,
 }
 
-/// The collected replies to one request. Each begins with a clone of an empty collection.
+/// The replies collected for one request. Each starts as a clone of an empty collection.
 pub trait Replies: Clone + Send + 'static {
-    /// Takes the next reply out of the input of its connection. It has this many bytes.
+    /// Consumes the next reply, of the given byte length, from the connection's input buffer.
     ///
     /// # Errors
     /// The reply is invalid.
-    fn take(&mut self, connection: &mut Connection, length: usize) -> io::Result<()>;
+    fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()>;
 
-    /// A request that the connection must send after these replies. Nobody gets its reply.
+    /// A request the connection must send after these replies. Its reply is discarded.
     fn follow_up(&self) -> Option<Bytes> {
         None
     }
 }
 
 impl Replies for Vec<Value> {
-    fn take(&mut self, connection: &mut Connection, length: usize) -> io::Result<()> {
+    fn take(&mut self, connection: &mut RespConnection, length: usize) -> io::Result<()> {
         self.push(connection.decoder.take(&mut connection.input, length).map_err(io::Error::other)?);
         Ok(())
     }
 }
 
 /// Result of a request.
-pub type Answer<R = Vec<Value>> = Result<Reply<R>, Failure>;
+pub type RequestResult<R = Vec<Value>> = Result<Reply<R>, Failure>;
 
-/// The replies to one request, and their connection.
+/// The replies to one request, and the connection they arrived on.
 #[derive(Debug)]
 pub struct Reply<R = Vec<Value>> {
-    /// The replies, as many as requested. They can be errors.
+    /// The expected number of replies, which may include errors.
     pub values: R,
-    /// Number of the connection that carried them. It is unique in the process.
+    /// Id of the connection that carried them, unique within the process.
     pub connection: u64,
 }
 
-/// The reason why a request has no replies.
+/// The reason a request got no replies.
 #[derive(Debug, Clone)]
 pub enum Failure {
-    /// No byte was sent, so it is safe to try again.
+    /// Nothing was sent, so it is safe to retry.
     NotSent(String),
-    /// At least a part was sent, and then the connection broke.
+    /// The connection was lost after at least part of the request was sent.
     Unknown(String),
-    /// The server refuses this client, for example its password. Trying again does not help.
+    /// The server rejected this client, for example for a wrong password. Retrying will not help.
     Refused(ServerError),
 }
 
 impl Failure {
-    /// The reason in words.
-    pub fn words(&self) -> String {
+    /// A human-readable reason.
+    pub fn message(&self) -> String {
         match self {
             Failure::NotSent(why) | Failure::Unknown(why) => why.clone(),
             Failure::Refused(error) => error.to_string(),
         }
     }
 
-    /// The error for a call to the node at `address`.
+    /// Converts to the error for a call to the node at `address`.
     pub(crate) fn into_error(self, address: &crate::client::Address) -> ClientError {
         match self {
             Failure::NotSent(why) => ClientError::Unreachable(why),

@@ -1,12 +1,11 @@
-//! Barriers of one shard. They find out when edits are *saved*.
+//! Per-shard barriers, which determine when edits are *saved*.
 //!
-//! While edits come, a barrier starts at most every [`BARRIER_INTERVAL_MS`], and never two at once. It closes
-//! the segment, waits for the replies to its edits, and sends `WAITAOF`. Servers that do not know this
-//! command get `WAIT`.
+//! While edits keep arriving, a barrier starts at most every [`BARRIER_INTERVAL_MS`], one at a time. It
+//! closes the segment, waits for its edits' replies and sends `WAITAOF`, or `WAIT` on servers that lack it.
 //!
-//! A server answers only for the writes of the same connection, so the barrier uses the connection that
-//! carried the edits. If that connection is lost, the primary may have restarted, and nobody knows whether it
-//! has the edits. So they are published again. This changes nothing where they had arrived.
+//! A server only confirms writes made on the same connection, so the barrier uses the one that carried the
+//! edits. If that connection is lost, the primary may have restarted without them, so they are republished.
+//! This is a no-op if they did arrive.
 //!
 //! While a primary has an [unsafe setting](crate::client::error::UnsafeSetting), no barrier succeeds.
 
@@ -30,26 +29,26 @@ use crate::time::{Duration, Instant, sleep, sleep_until};
 use shared::limits::BARRIER_INTERVAL_MS;
 use shared::resp::Value;
 
-/// Longest time for which one `WAITAOF` blocks on the server. Then the barrier asks again.
+/// Server-side timeout for one `WAITAOF`, after which the barrier retries.
 const WAIT: Duration = Duration::from_millis(500);
 
-/// The edits of one shard that are not *saved* yet.
+/// One shard's edits that are not yet *saved*.
 #[derive(Debug)]
 pub(super) struct ShardPublisher {
     primary: Address,
     state: Mutex<ShardState>,
-    /// Notified when the last edit in flight of a segment has ended.
+    /// Notified when a segment's last in-flight edit completes.
     drained: Notify,
 }
 
 #[derive(Debug, Default)]
 struct ShardState {
     segments: Segments,
-    /// True while a task runs barriers.
+    /// True while the barrier task is running.
     running: bool,
 }
 
-/// An edit that is being published. It belongs to a segment until this is dropped.
+/// An edit being published. It belongs to a segment until dropped.
 #[derive(Debug)]
 pub(crate) struct EditInFlight {
     shard: Arc<ShardPublisher>,
@@ -61,8 +60,8 @@ impl ShardPublisher {
         ShardPublisher { primary, state: Mutex::default(), drained: Notify::new() }
     }
 
-    /// Begins to publish an edit, on the connection of the open segment.
-    pub(super) fn enter(self: &Arc<Self>) -> (Lane, EditInFlight) {
+    /// Starts publishing an edit on the open segment's connection.
+    pub(super) fn begin_edit(self: &Arc<Self>) -> (Lane, EditInFlight) {
         let segment = self.state.lock().segments.enter();
         (Lane::Publish(Segments::lane(segment)), EditInFlight { shard: Arc::clone(self), segment })
     }
@@ -81,15 +80,15 @@ impl ShardPublisher {
                 state.segments.closed_number().unwrap_or_default()
             };
             let edits = self.closed_edits().await;
-            // If all clients are gone, nobody asks any more whether edits are saved.
+            // Once all clients are dropped, no one is waiting for edits to be saved.
             let Some(publishers) = publishers.upgrade() else { return };
             let lost = self.save(&publishers, segment, edits).await;
             if !lost.is_empty() {
                 tracing::warn!(
                     primary = %self.primary, edits = lost.len(),
-                    "edits are not known to be saved: publishing them again"
+                    "could not confirm that edits were saved; republishing them"
                 );
-                task::spawn(publish_again(Arc::downgrade(&publishers), lost));
+                task::spawn(republish(Arc::downgrade(&publishers), lost));
             }
             drop(publishers);
             sleep_until(started + Duration::from_millis(BARRIER_INTERVAL_MS)).await;
@@ -98,7 +97,7 @@ impl ShardPublisher {
 
     async fn closed_edits(&self) -> Vec<(u64, UnsavedEdit)> {
         loop {
-            // A notification that comes between this check and the wait is not lost.
+            // A notification between this check and the wait is not lost.
             if let Some(edits) = self.state.lock().segments.take_closed() {
                 return edits;
             }
@@ -106,14 +105,14 @@ impl ShardPublisher {
         }
     }
 
-    /// Waits until edits are saved. Returns the edits for which this remains unknown.
+    /// Waits until edits are saved. Returns those that could not be confirmed.
     async fn save(
         &self,
         publishers: &Publishers,
         segment: u64,
         edits: Vec<(u64, UnsavedEdit)>,
     ) -> Vec<UnsavedEdit> {
-        // Usually one connection carried all of them. An older connection cannot be asked any more.
+        // Usually one connection carried them all. Older connections can no longer be queried.
         let Some(connection) = edits.iter().map(|(connection, _)| *connection).max() else {
             return Vec::new();
         };
@@ -121,18 +120,18 @@ impl ShardPublisher {
             wait(&publishers.core, &self.primary, Lane::Publish(Segments::lane(segment)), connection).await;
         let covered = |of: u64| of == connection && saved.is_ok();
         if let Err(why) = &saved {
-            tracing::debug!(primary = %self.primary, why, "no barrier");
+            tracing::debug!(primary = %self.primary, why, "write barrier failed");
         }
-        publishers.note_saved(edits.iter().filter(|(of, _)| covered(*of)).count());
+        publishers.record_saved(edits.iter().filter(|(of, _)| covered(*of)).count());
         edits.into_iter().filter(|(of, _)| !covered(*of)).map(|(_, edit)| edit).collect()
     }
 }
 
-/// Waits until everything that this connection wrote is saved. Returns an error if this cannot be known.
+/// Waits until all writes on this connection are saved. Fails if that cannot be confirmed.
 pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection: u64) -> Result<(), String> {
     let words = |error: ClientError| error.to_string();
     loop {
-        let capabilities = core.capabilities.of(core, primary).await.map_err(words)?;
+        let capabilities = core.capabilities.get(core, primary).await.map_err(words)?;
         core.capabilities.check(core).await.map_err(words)?;
         let replicas = i64::from(has_replica(core, primary).await?);
         let wait_ms = i64::try_from(WAIT.as_millis()).unwrap_or(i64::MAX);
@@ -142,24 +141,24 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
         } else {
             Command::new("WAIT").int(replicas).int(wait_ms)
         };
-        // Somebody may change the policy at any time, and keys are evicted at once. So every barrier asks.
+        // The policy can change at any time and keys are evicted immediately, so every barrier checks it.
         let commands = [command, Command::new("INFO").arg("memory")];
         let mut request =
-            Payload::series(Route::Any, &commands).request(false, core.config.reply_deadline + WAIT);
+            Payload::read_batch(Route::Any, &commands).request(false, core.config.reply_deadline + WAIT);
         request.only_on = Some(connection);
         let deadline = Instant::now() + request.timeout;
         let reply = core.nodes.link(primary, lane).send(request, deadline).await;
-        let values = reply.map_err(|failure: Failure| failure.words())?.values;
-        let [answer, memory] = &values[..] else { return Err("replies are missing".to_owned()) };
-        if Info::of(memory).is_none_or(|memory| memory.eviction().is_some()) {
-            core.capabilities.ask(core, primary).await.map_err(words)?;
-            return Err("it may evict keys".to_owned());
+        let values = reply.map_err(|failure: Failure| failure.message())?.values;
+        let [answer, memory] = &values[..] else { return Err("received too few replies".to_owned()) };
+        if Info::from_reply(memory).is_none_or(|memory| memory.eviction().is_some()) {
+            core.capabilities.refresh(core, primary).await.map_err(words)?;
+            return Err("the node may evict keys".to_owned());
         }
         let reached = match answer {
             Value::Error(error) => {
-                core.capabilities.forget(primary);
+                core.capabilities.invalidate(primary);
                 if error.code() == "NOPERM" {
-                    // This lasts, and the edits are published again after each attempt.
+                    // This condition persists, and every attempt republishes the edits.
                     sleep(WAIT).await;
                 }
                 return Err(error.to_string());
@@ -169,7 +168,7 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
                 Some([local, followers]) => {
                     local.as_int() >= Some(disk) && followers.as_int() >= Some(replicas)
                 }
-                _ => return Err(format!("{} was answered by {answer}", commands[0].name())),
+                _ => return Err(format!("unexpected reply to {}: {answer}", commands[0].name())),
             },
         };
         if reached {
@@ -179,20 +178,20 @@ pub(super) async fn wait(core: &Core, primary: &Address, lane: Lane, connection:
     }
 }
 
-/// Returns true if a replica must have the edits too. A failed replica is not in the slot map. Then only the
-/// disk counts.
+/// Returns true if a replica must also have the edits. A failed replica is absent from the slot map, in which
+/// case only the disk counts.
 async fn has_replica(core: &Core, primary: &Address) -> Result<bool, String> {
     if core.topology.map().is_patched() {
         topology::refresh(core).await.map_err(|error| error.to_string())?;
     }
-    // The answer of a primary does not count if the cluster has replaced it.
+    // Ignore a primary's confirmation if the cluster has replaced it.
     let map = core.topology.map();
-    let shard = map.shard_at(primary).ok_or_else(|| format!("{primary} is no primary any more"))?;
+    let shard = map.shard_at(primary).ok_or_else(|| format!("{primary} is no longer a primary"))?;
     Ok(!shard.replicas.is_empty())
 }
 
 impl EditInFlight {
-    /// Records that this connection has published the edit. The barrier of the segment then covers it.
+    /// Records that the edit was published on this connection, so the segment's barrier covers it.
     pub(super) fn publish(self, connection: u64, edit: UnsavedEdit, publishers: &Arc<Publishers>) {
         let mut state = self.shard.state.lock();
         state.segments.publish(self.segment, connection, edit);
@@ -212,19 +211,18 @@ impl Drop for EditInFlight {
     }
 }
 
-/// Publishes edits again, in their order. Tries each until it succeeds, or until nobody waits for it any
-/// more.
-async fn publish_again(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
+/// Republishes edits in order, retrying each until it succeeds or is abandoned.
+async fn republish(publishers: Weak<Publishers>, edits: Vec<UnsavedEdit>) {
     for edit in edits {
         let mut edit = Some(edit);
         while let Some(again) = edit.take() {
-            // Every handle of the document is gone, so nobody asks whether the edit is saved.
+            // All handles to the document were dropped, so no one is waiting for the edit to be saved.
             let abandoned = again.unsaved.strong_count() == 0;
             let (false, Some(publishers)) = (abandoned, publishers.upgrade()) else { return };
             match publishers.deliver(again).await {
                 Ok(_) => {}
                 Err((error, back)) => {
-                    tracing::warn!(document = %back.document, %error, "an unsaved edit cannot be published again yet");
+                    tracing::warn!(document = %back.document, %error, "cannot republish an unsaved edit yet");
                     sleep_until(Instant::now() + publishers.core.config.backoff_max).await;
                     edit = Some(back);
                 }

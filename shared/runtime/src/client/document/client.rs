@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::log::{LogEntry, Page, UPDATE_FIELD};
+use super::log::{LogEntry, LogPage, UPDATE_FIELD};
 use super::log_id::LogId;
-use super::state::{HEADER_BYTES, State};
-use super::unsaved::Unsaved;
+use super::state::{HEADER_BYTES, StoredState};
+use super::unsaved::UnsavedTracker;
 use crate::client::command::Command;
 use crate::client::error::ClientError;
 use crate::client::handle::Client;
@@ -17,115 +17,114 @@ use shared::names::DocumentId;
 use shared::protocol::Message;
 use shared::resp::{ProtocolError, Value};
 
-/// The client for one document in the cluster. Clones share the knowledge of which edits are *saved*.
+/// The client for one document in the cluster. Clones share their tracking of *saved* edits.
 #[derive(Debug, Clone)]
 pub struct DocumentClient {
     client: Client,
     id: DocumentId,
-    unsaved: Arc<Unsaved>,
+    unsaved: Arc<UnsavedTracker>,
 }
 
-/// A document that was just opened.
+/// A newly opened document.
 #[derive(Debug)]
-pub struct Opened {
+pub struct OpenedDocument {
     /// The client for the document.
     pub document_client: DocumentClient,
-    /// Subscription to the document's channel. It began before state and log were read, so its first messages
-    /// may be in the log already.
+    /// Subscription to the document's channel. It started before the state and log were read, so its first
+    /// messages may already be in the log.
     pub subscription: Subscription,
-    /// State and log of the document.
+    /// The document's state and log.
     pub content: CatchUp,
 }
 
-/// Everything that a reader lacks to be up to date.
+/// Everything a reader needs to catch up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CatchUp {
     /// The saved state, if the log alone does not reach back far enough.
-    pub state: Option<State>,
-    /// Edits after that state, or after the position that the reader gave, in order.
+    pub state: Option<StoredState>,
+    /// Edits after that state, or after the reader's position, in order.
     pub entries: Vec<LogEntry>,
-    /// Position of the reader after applying all of this.
+    /// The reader's position after applying all of this.
     pub position: LogId,
 }
 
 impl DocumentClient {
-    /// The client for a document. Does not check whether the document exists.
+    /// Creates a client for a document, without checking that it exists.
     pub fn new(client: &Client, id: &DocumentId) -> DocumentClient {
         DocumentClient { client: client.clone(), id: id.clone(), unsaved: Arc::default() }
     }
 
-    /// Opens a document: subscribes to its channel, and then reads its state and log. A new document has
-    /// neither of them.
+    /// Opens a document: subscribes to its channel, then reads its state and log. A new document has neither.
     ///
     /// # Errors
     ///
-    /// The errors of [`Client::subscribe_sharded`] and [`Self::load`].
-    pub async fn open(client: &Client, id: &DocumentId) -> Result<Opened, ClientError> {
+    /// Any error from [`Client::subscribe_sharded`] or [`Self::load`].
+    pub async fn open(client: &Client, id: &DocumentId) -> Result<OpenedDocument, ClientError> {
         let document_client = DocumentClient::new(client, id);
         let subscription = client.subscribe_sharded(id.channel()).await?;
         let content = document_client.load().await?;
-        Ok(Opened { document_client, subscription, content })
+        Ok(OpenedDocument { document_client, subscription, content })
     }
 
-    /// The id of the document.
+    /// The document id.
     pub fn id(&self) -> &DocumentId {
         &self.id
     }
 
-    /// Publishes an edit, which is one Yjs v1 update. One transaction adds it to the log and sends it on the
-    /// channel, in one round trip. Returns its position in the log.
+    /// Publishes an edit (one Yjs v1 update). A single transaction appends it to the log and sends it on the
+    /// channel, in one round trip. Returns its log position.
     ///
-    /// Any number of publishes may be in flight. They are sent in the order in which their futures are first
-    /// polled. If the reply to a publish is lost, it is sent again.
+    /// Any number of publishes can be in flight. They are sent in the order their futures are first polled,
+    /// and resent if the reply is lost.
     ///
     /// # Errors
     ///
-    /// After [`ClientError::Deadline`], the edit may have been published nevertheless. It is harmless to
-    /// publish it again.
+    /// After [`ClientError::Deadline`], the edit may still have been published. Publishing it again is
+    /// harmless.
     pub async fn publish(&self, update: impl Into<Bytes>) -> Result<LogId, ClientError> {
         self.publish_as(update.into(), Bytes::new()).await
     }
 
-    /// Publishes an edit with its author, which is an object of JSON.
+    /// Publishes an edit with its author, a JSON object.
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::publish`].
+    /// Same as [`Self::publish`].
     pub async fn publish_as(&self, update: Bytes, author: Bytes) -> Result<LogId, ClientError> {
         self.client.publishers().publish(&self.id, update, author, &self.unsaved).await
     }
 
-    /// Publishes an awareness update on the channel, but not in the log.
+    /// Publishes an awareness update on the channel without logging it.
     ///
     /// # Errors
     ///
-    /// The same as for [`Self::publish_message`].
+    /// Same as [`Self::publish_message`].
     pub async fn publish_awareness(&self, update: &[u8]) -> Result<(), ClientError> {
         self.publish_message(&Message::Awareness(update)).await
     }
 
-    /// Publishes a message on the channel, but not in the log. So *saved* does not cover it.
+    /// Publishes a message on the channel without logging it, so *saved* does not apply.
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the message has more than [`MESSAGE_BYTES_MAX`] bytes, and the errors of
+    /// [`ClientError::TooLong`] if the message exceeds [`MESSAGE_BYTES_MAX`] bytes, or any error from
     /// [`Client::call`].
     pub async fn publish_message(&self, message: &Message<'_>) -> Result<(), ClientError> {
         let message = message.encode();
         if message.len() > MESSAGE_BYTES_MAX {
-            let (what, bytes, bytes_max) = ("a message", message.len(), MESSAGE_BYTES_MAX);
+            let (what, bytes, bytes_max) = ("the message", message.len(), MESSAGE_BYTES_MAX);
             return Err(ClientError::TooLong { what, bytes, bytes_max });
         }
         let command = Command::new("SPUBLISH").key(self.id.channel()).arg(message).idempotent();
         self.client.call(command).await.map(drop)
     }
 
-    /// Waits for every edit whose publishing began before this call. Each edit must be *saved*, or have
-    /// failed with an error that its publisher got. [`Client::saved_meaning`] tells what *saved* means.
+    /// Waits until every publish started before this call is *saved* or has returned an error to its
+    /// publisher. [`Client::durability_guarantee`] describes what *saved* means.
     ///
-    /// If a connection is lost before its edits are saved, they are published again. Then this only takes
-    /// longer. It does not return while the servers cannot save, so use it with a deadline.
-    pub async fn saved(&self) {
+    /// If a connection is lost before its edits are saved, they are republished and this just takes longer.
+    /// It does not return while the servers cannot save, so use a timeout.
+    pub async fn wait_until_saved(&self) {
         self.unsaved.wait().await;
     }
 
@@ -138,8 +137,8 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the log has more than [`LOG_BYTES_MAX`] bytes. Also if the cluster cannot
-    /// be reached, refuses a command, or holds a state or log that cannot be decoded.
+    /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
+    /// unreachable, rejects a command, or holds an undecodable state or log.
     pub async fn load(&self) -> Result<CatchUp, ClientError> {
         self.read(LogId::START, true).await
     }
@@ -148,41 +147,41 @@ impl DocumentClient {
     ///
     /// # Errors
     ///
-    /// The errors of [`Client::call`]. Also if the stored state cannot be decoded.
-    pub async fn load_state(&self) -> Result<Option<State>, ClientError> {
+    /// Any error from [`Client::call`]. Also fails if the stored state cannot be decoded.
+    pub async fn load_state(&self) -> Result<Option<StoredState>, ClientError> {
         match self.client.call(Command::new("GET").key(self.id.state_key())).await? {
             Value::Null => Ok(None),
-            answer => state(answer).map(Some),
+            answer => decode_state(answer).map(Some),
         }
     }
 
-    /// Reads the edits after this position. If the log was trimmed beyond it, reads the state too.
+    /// Reads the edits after this position, plus the state if the log was trimmed past it.
     ///
     /// # Errors
     ///
-    /// [`ClientError::TooLong`] if the log has more than [`LOG_BYTES_MAX`] bytes. Also if the cluster cannot
-    /// be reached, refuses a command, or holds a state or log that cannot be decoded.
+    /// [`ClientError::TooLong`] if the log exceeds [`LOG_BYTES_MAX`] bytes. Also fails if the cluster is
+    /// unreachable, rejects a command, or holds an undecodable state or log.
     pub async fn read_log_since(&self, position: LogId) -> Result<CatchUp, ClientError> {
         self.read(position, false).await
     }
 
-    /// Reads page after page. One transaction reads a page, and the position up to which the state covers the
-    /// log. So the reader notices if the log is trimmed between two pages.
+    /// Reads the log page by page. Each transaction also reads how much of the log the state covers, so a
+    /// trim between pages is detected.
     async fn read(&self, since: LogId, want_state: bool) -> Result<CatchUp, ClientError> {
         let mut caught = CatchUp { state: None, entries: Vec::new(), position: since };
         let mut want_state = want_state;
         let mut bytes = 0;
         loop {
-            let [head, page] = self.ask(self.state_header_command(), caught.position).await?;
+            let [head, page] = self.fetch_page(self.state_header_command(), caught.position).await?;
             let covers = match head.as_bytes() {
                 Some([]) | None => LogId::START,
-                Some(head) => State::decode_header(head).map_err(bad_state)?,
+                Some(head) => StoredState::decode_header(head).map_err(bad_state)?,
             };
             let trimmed = covers > caught.position;
             let page = if trimmed || want_state && head.as_bytes().is_some_and(|head| !head.is_empty()) {
                 let whole = Command::new("GET").key(self.id.state_key());
-                let [whole, page] = self.ask(whole, caught.position).await?;
-                caught.state = if whole.is_null() { None } else { Some(state(whole)?) };
+                let [whole, page] = self.fetch_page(whole, caught.position).await?;
+                caught.state = if whole.is_null() { None } else { Some(decode_state(whole)?) };
                 let covers = caught.state.as_ref().map_or(LogId::START, |state| state.covers);
                 // The state covers these edits, so they need not be applied.
                 caught.entries.retain(|entry| entry.id > covers);
@@ -192,10 +191,10 @@ impl DocumentClient {
                 page
             };
             want_state = false;
-            let Page { entries, count, last } = Page::of(page)?;
+            let LogPage { entries, count, last } = LogPage::from_reply(page)?;
             bytes += entries.iter().map(|entry| entry.update.len()).sum::<usize>();
             if bytes > LOG_BYTES_MAX {
-                return Err(ClientError::TooLong { what: "a log", bytes, bytes_max: LOG_BYTES_MAX });
+                return Err(ClientError::TooLong { what: "the log", bytes, bytes_max: LOG_BYTES_MAX });
             }
             let known = caught.position;
             caught.entries.extend(entries.into_iter().filter(|entry| entry.id > known));
@@ -206,8 +205,8 @@ impl DocumentClient {
         }
     }
 
-    /// Runs a command about the state, and reads a page of the log after `position`, in one transaction.
-    async fn ask(&self, about_state: Command, position: LogId) -> Result<[Value; 2], ClientError> {
+    /// Runs a state command and reads the log page after `position`, in one transaction.
+    async fn fetch_page(&self, about_state: Command, position: LogId) -> Result<[Value; 2], ClientError> {
         let page = Command::new("XRANGE").key(self.id.log_key()).arg(format!("({position}"));
         let page = page.arg("+").arg("COUNT").int(LOG_PAGE_ENTRIES as i64);
         let replies = self.client.transaction(self.id.log_key(), vec![about_state, page]).await?;
@@ -216,26 +215,26 @@ impl DocumentClient {
         Ok([about_state.into_result()?, page.into_result()?])
     }
 
-    /// The command that reads the header of the state ([`State::decode_header`]). Its reply is empty if there
+    /// Builds the command that reads the state header ([`StoredState::decode_header`]). The reply is empty if there
     /// is no state.
     pub fn state_header_command(&self) -> Command {
         Command::new("GETRANGE").key(self.id.state_key()).int(0).int(HEADER_BYTES as i64 - 1)
     }
 
-    /// The command that adds an edit to the log. A caller can use it in a transaction of its own.
+    /// Builds the command that appends an edit to the log, for use in the caller's own transaction.
     pub fn log_command(&self, update: &[u8]) -> Command {
         Command::new("XADD").key(self.id.log_key()).arg("*").arg(UPDATE_FIELD).arg(update)
     }
 
-    /// The same for an empty log, which then goes on after this position.
+    /// Like the above, for an empty log that should continue after this position.
     pub fn log_command_at(&self, position: LogId, update: &[u8]) -> Command {
         Command::new("XADD").key(self.id.log_key()).arg(position.to_string()).arg(UPDATE_FIELD).arg(update)
     }
 }
 
-fn state(answer: Value) -> Result<State, ClientError> {
+fn decode_state(answer: Value) -> Result<StoredState, ClientError> {
     let unexpected = ClientError::unexpected("GET", &answer);
-    State::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(bad_state)
+    StoredState::decode(&answer.into_bytes().ok_or(unexpected)?).map_err(bad_state)
 }
 
 fn bad_state(error: super::state::BadState) -> ClientError {

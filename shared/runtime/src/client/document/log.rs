@@ -7,7 +7,7 @@ use crate::client::error::ClientError;
 use shared::protocol::message::is_author;
 use shared::resp::Value;
 
-/// The field of a log entry that holds the update.
+/// The log entry field that holds the update.
 pub(crate) const UPDATE_FIELD: &str = "u";
 
 /// The field that holds its author, if one is known.
@@ -18,14 +18,14 @@ pub(crate) const AUTHOR_FIELD: &str = "a";
 pub struct LogEntry {
     /// Its position in the log.
     pub id: LogId,
-    /// One Yjs v1 update, as it was published. It is not validated yet.
+    /// One Yjs v1 update, as published. Not yet validated.
     pub update: Bytes,
-    /// Its author as an object of JSON, or nothing.
+    /// Its author as a JSON object, or empty.
     pub author: Bytes,
 }
 
 impl LogEntry {
-    /// Makes an entry without an author.
+    /// Creates an entry with no author.
     pub fn new(id: LogId, update: Bytes) -> LogEntry {
         LogEntry { id, update, author: Bytes::new() }
     }
@@ -33,21 +33,21 @@ impl LogEntry {
 
 /// The reply to one `XRANGE`.
 #[derive(Debug)]
-pub(super) struct Page {
-    /// Its edits. Entries without an update come from other programs, and are left out.
+pub(super) struct LogPage {
+    /// Its edits. Entries without an update come from other applications and are skipped.
     pub(super) entries: Vec<LogEntry>,
-    /// Number of entries in the reply, including those that were left out.
+    /// Number of entries in the reply, including skipped ones.
     pub(super) count: usize,
     /// The id of the last entry.
     pub(super) last: Option<LogId>,
 }
 
-impl Page {
-    /// Reads the reply to `XRANGE`.
-    pub(super) fn of(answer: Value) -> Result<Page, ClientError> {
+impl LogPage {
+    /// Parses an `XRANGE` reply.
+    pub(super) fn from_reply(answer: Value) -> Result<LogPage, ClientError> {
         let unexpected = ClientError::unexpected("XRANGE", &answer);
         let Some(values) = answer.into_elements() else { return Err(unexpected) };
-        let mut page = Page { entries: Vec::with_capacity(values.len()), count: values.len(), last: None };
+        let mut page = LogPage { entries: Vec::with_capacity(values.len()), count: values.len(), last: None };
         for value in values {
             let mut parts = value.into_elements().unwrap_or_default().into_iter();
             let id = parts.next().and_then(|id| id.as_str()?.parse().ok());
@@ -81,18 +81,18 @@ mod tests {
     }
 
     #[test]
-    fn foreign_entries_are_passed_over_but_counted() {
+    fn foreign_entries_are_skipped_but_counted() {
         let page =
-            Page::of(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])])).unwrap();
+            LogPage::from_reply(Value::Array(vec![entry("1-0", &["u", "x"]), entry("2-0", &["other", "y"])])).unwrap();
         assert_eq!((page.count, page.last), (2, Some(LogId { ms: 2, sequence: 0 })));
         let id = LogId { ms: 1, sequence: 0 };
         assert_eq!(page.entries, [LogEntry::new(id, Bytes::from_static(b"x"))]);
     }
 
     #[test]
-    fn what_is_no_page_is_an_error() {
+    fn malformed_page_is_an_error() {
         for answer in [Value::Null, Value::Array(vec![text("1-0")]), Value::Array(vec![entry("x", &[])])] {
-            assert!(Page::of(answer).is_err());
+            assert!(LogPage::from_reply(answer).is_err());
         }
     }
 }

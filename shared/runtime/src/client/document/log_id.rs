@@ -1,14 +1,14 @@
-//! A position in the log of a document: the id of a stream entry.
+//! A position in a document's log: a stream entry id.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// Unix milliseconds, and a number within the millisecond. The ids in a log grow.
+/// Unix milliseconds plus a sequence number. Ids increase within a log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct LogId {
     /// Unix milliseconds.
     pub ms: u64,
-    /// The number within the millisecond.
+    /// Sequence number within the millisecond.
     pub sequence: u64,
 }
 
@@ -16,10 +16,10 @@ impl LogId {
     /// The position before every entry.
     pub const START: LogId = LogId { ms: 0, sequence: 0 };
 
-    /// Length of the binary form, bytes.
+    /// Size of the binary encoding in bytes.
     pub const BYTES: usize = 16;
 
-    /// The binary form: 16 bytes, big-endian. They sort in the order of the ids.
+    /// Encodes as 16 big-endian bytes, which sort in id order.
     pub fn to_bytes(self) -> [u8; LogId::BYTES] {
         (u128::from(self.ms) << 64 | u128::from(self.sequence)).to_be_bytes()
     }
@@ -39,16 +39,16 @@ impl LogId {
     }
 }
 
-/// The text is not the id of a stream entry.
+/// The string is not a stream entry id.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a log id is MILLISECONDS-SEQUENCE, not {0:?}")]
-pub struct NotALogId(String);
+#[error("invalid log id {0:?}: expected MILLISECONDS-SEQUENCE")]
+pub struct ParseLogIdError(String);
 
 impl FromStr for LogId {
-    type Err = NotALogId;
+    type Err = ParseLogIdError;
 
-    fn from_str(text: &str) -> Result<LogId, NotALogId> {
-        let bad = || NotALogId(text.to_owned());
+    fn from_str(text: &str) -> Result<LogId, ParseLogIdError> {
+        let bad = || ParseLogIdError(text.to_owned());
         let (ms, sequence) = text.split_once('-').ok_or_else(bad)?;
         Ok(LogId { ms: ms.parse().map_err(|_| bad())?, sequence: sequence.parse().map_err(|_| bad())? })
     }
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_and_bytes_are_inverse_and_sort_alike() {
+    fn string_and_byte_forms_round_trip_and_preserve_order() {
         let (a, b): (LogId, LogId) =
             ("1700000000000-9".parse().unwrap(), "1700000000000-10".parse().unwrap());
         assert!(a < b && a.to_bytes() < b.to_bytes());

@@ -1,4 +1,4 @@
-//! Publishes edits to the log and the channel of their document.
+//! Publishes edits to their document's log and channel.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,10 +12,10 @@ use super::barrier::{EditInFlight, ShardPublisher};
 use super::log::{AUTHOR_FIELD, UPDATE_FIELD};
 use super::log_id::LogId;
 use super::segment::UnsavedEdit;
-use super::unsaved::Unsaved;
+use super::unsaved::UnsavedTracker;
 use crate::client::address::Address;
 use crate::client::command::{Command, Route};
-use crate::client::core::{Core, LaneChoice, Payload};
+use crate::client::core::{Core, LaneSelector, Payload};
 use crate::client::error::ClientError;
 use crate::client::handle::Client;
 use crate::client::nodes::Lane;
@@ -25,26 +25,26 @@ use shared::names::DocumentId;
 use shared::protocol::message::{is_author, with_author};
 use shared::resp::Value;
 
-/// Most bytes that a sync message adds to its update.
+/// Maximum overhead of a sync message, in bytes.
 const MESSAGE_HEADER_BYTES: usize = 12;
 
-/// All edits of a client that are being published.
+/// Tracks all edits a client is publishing.
 #[derive(Debug)]
 pub(crate) struct Publishers {
     pub(super) core: Arc<Core>,
     shards: Mutex<BTreeMap<Address, Arc<ShardPublisher>>>,
-    /// Number of edits that are on their way, or were given up.
+    /// Number of edits that are in progress or were abandoned.
     not_saved: AtomicUsize,
     room: Arc<Semaphore>,
 }
 
-impl LaneChoice for Publishers {
+impl LaneSelector for Publishers {
     type Guard = EditInFlight;
 
     fn choose(&self, node: &Address) -> (Lane, EditInFlight) {
         let mut shards = self.shards.lock();
         let shard = shards.entry(node.clone()).or_insert_with(|| Arc::new(ShardPublisher::new(node.clone())));
-        shard.enter()
+        shard.begin_edit()
     }
 }
 
@@ -61,7 +61,7 @@ impl Publishers {
         document: &DocumentId,
         update: Bytes,
         author: Bytes,
-        unsaved: &Arc<Unsaved>,
+        unsaved: &Arc<UnsavedTracker>,
     ) -> Result<LogId, ClientError> {
         if update.len() > MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES {
             let bytes_max = MESSAGE_BYTES_MAX - MESSAGE_HEADER_BYTES;
@@ -69,14 +69,14 @@ impl Publishers {
         }
         self.not_saved.fetch_add(1, Ordering::Relaxed);
         let number = unsaved.begin();
-        let number_guard = NumberGuard { unsaved, number };
+        let number_guard = SequenceGuard { unsaved, number };
         let deadline = Instant::now() + self.core.config.call_deadline;
         let share = u32::try_from(update.len().max(1)).unwrap_or(u32::MAX);
         let Ok(Ok(room)) = timeout_at(deadline, Arc::clone(&self.room).acquire_many_owned(share)).await
         else {
-            return Err(ClientError::Deadline("too much is not saved yet".to_owned()));
+            return Err(ClientError::Deadline("too many unsaved edits".to_owned()));
         };
-        number_guard.hand_over();
+        number_guard.disarm();
         let edit = UnsavedEdit {
             document: document.clone(),
             update,
@@ -88,13 +88,13 @@ impl Publishers {
         self.deliver(edit).await.map_err(|(error, _)| error)
     }
 
-    /// Delivers an edit, and hands it to the barrier of the shard that took it. If the delivery fails,
-    /// returns the edit with the error.
+    /// Delivers an edit and hands it to the receiving shard's barrier. On failure, returns the edit with the
+    /// error.
     pub(super) async fn deliver(
         self: &Arc<Self>,
         edit: UnsavedEdit,
     ) -> Result<LogId, (ClientError, UnsavedEdit)> {
-        // On a primary that evicts keys, every write may cost another document.
+        // On a primary that evicts keys, any write could evict another document.
         if let Err(error) = self.core.capabilities.check(&self.core).await {
             return Err((error, edit));
         }
@@ -113,24 +113,23 @@ impl Publishers {
         }
     }
 
-    /// Counts edits that a barrier has covered.
-    pub(super) fn note_saved(&self, edits: usize) {
+    /// Records edits covered by a barrier.
+    pub(super) fn record_saved(&self, edits: usize) {
         self.not_saved.fetch_sub(edits, Ordering::Relaxed);
     }
 }
 
 impl Client {
-    /// Waits until no edit of any document is on its way to being *saved*. Returns the number of edits that
-    /// this client has given up since its start. Use it with a deadline.
-    pub async fn settled(&self) -> usize {
+    /// Waits until no edit to any document is still being *saved*. Returns the total number of edits this
+    /// client has abandoned. Use with a timeout.
+    pub async fn wait_until_settled(&self) -> usize {
         let publishers = self.publishers();
         let _all = publishers.room.acquire_many(u32::try_from(UNSAVED_BYTES_MAX).unwrap_or(u32::MAX)).await;
         publishers.not_saved.load(Ordering::Relaxed)
     }
 }
 
-/// The transaction for an edit. It is idempotent: if an edit is in the log twice, the second copy changes
-/// nothing.
+/// Builds an edit's transaction. It is idempotent, since a duplicate log entry has no effect.
 fn payload(edit: &UnsavedEdit) -> Payload {
     let mut log =
         Command::new("XADD").key(edit.document.log_key()).arg("*").arg(UPDATE_FIELD).arg(&edit.update);
@@ -154,20 +153,20 @@ fn log_id(values: &[Value]) -> Result<LogId, ClientError> {
     }
 }
 
-/// The number of an edit that still waits for room. Closes the number when it is dropped.
-struct NumberGuard<'a> {
-    unsaved: &'a Unsaved,
+/// The sequence number of an edit still waiting for capacity. Closes the number on drop.
+struct SequenceGuard<'a> {
+    unsaved: &'a UnsavedTracker,
     number: u64,
 }
 
-impl NumberGuard<'_> {
-    /// Leaves it to the [`UnsavedEdit`] to close the number.
-    fn hand_over(self) {
+impl SequenceGuard<'_> {
+    /// Transfers responsibility for closing the number to the [`UnsavedEdit`].
+    fn disarm(self) {
         std::mem::forget(self);
     }
 }
 
-impl Drop for NumberGuard<'_> {
+impl Drop for SequenceGuard<'_> {
     fn drop(&mut self) {
         self.unsaved.close(self.number);
     }

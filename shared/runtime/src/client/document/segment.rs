@@ -1,29 +1,29 @@
-//! Segments: the edits that one barrier covers. All edits of a segment use one connection to one shard.
+//! A segment is the set of edits covered by one barrier. They all use one connection to one shard.
 //!
-//! Edits enter the open segment. A barrier closes it and opens the next one, on the other connection. When no
-//! edit of the closed segment is in flight any more, `WAITAOF` on its connection covers them all. This module
-//! does no I/O; `barrier` does it.
+//! Edits join the open segment. A barrier closes it and opens the next on the other connection. Once the
+//! closed segment has no edits in flight, `WAITAOF` on its connection covers them all. This module does no
+//! I/O; see `barrier`.
 
 use std::sync::Weak;
 
 use bytes::Bytes;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::unsaved::Unsaved;
+use super::unsaved::UnsavedTracker;
 use shared::names::DocumentId;
 
-/// An edit that is being published, or is published and not saved yet.
+/// An edit that is being published, or is published but not yet saved.
 #[derive(Debug)]
 pub(super) struct UnsavedEdit {
     pub(super) document: DocumentId,
     /// One Yjs v1 update.
     pub(super) update: Bytes,
-    /// Its author as JSON, or nothing.
+    /// Its author as JSON, or empty.
     pub(super) author: Bytes,
-    /// Notified when the edit is saved. It is gone if nobody can ask any more.
-    pub(super) unsaved: Weak<Unsaved>,
+    /// Notified when the edit is saved. Dangling once no one can wait for it.
+    pub(super) unsaved: Weak<UnsavedTracker>,
     pub(super) number: u64,
-    /// Its share of the bytes that may be unsaved.
+    /// Its share of the unsaved byte budget.
     pub(super) _room: OwnedSemaphorePermit,
 }
 
@@ -35,8 +35,7 @@ impl Drop for UnsavedEdit {
     }
 }
 
-/// The segments of one shard: the open one that edits enter, and the closed one that a running barrier
-/// covers.
+/// A shard's segments: the open one that new edits join, and the closed one covered by the running barrier.
 #[derive(Debug, Default)]
 pub(super) struct Segments {
     open: Segment,
@@ -48,7 +47,7 @@ pub(super) struct Segments {
 pub(super) struct Segment {
     number: u64,
     in_flight: usize,
-    /// Published edits, each with the number of the connection that carried it.
+    /// Published edits, each with the id of the connection that carried it.
     edits: Vec<(u64, UnsavedEdit)>,
 }
 
@@ -59,15 +58,15 @@ impl Segments {
         self.open.number
     }
 
-    /// Records that an edit of this segment is published.
+    /// Records that an edit in this segment was published.
     pub(super) fn publish(&mut self, number: u64, connection: u64, edit: UnsavedEdit) {
         if let Some(segment) = self.segment(number) {
             segment.edits.push((connection, edit));
         }
     }
 
-    /// Records that an edit of this segment has ended, published or not. Returns true if none is in flight
-    /// any more, so that a waiting barrier can go on.
+    /// Records that an edit in this segment finished, published or not. Returns true if none remain in
+    /// flight, so a waiting barrier can proceed.
     pub(super) fn leave(&mut self, number: u64) -> bool {
         let Some(segment) = self.segment(number) else { return false };
         segment.in_flight -= 1;
@@ -86,12 +85,12 @@ impl Segments {
         self.closed = Some(std::mem::replace(&mut self.open, next));
     }
 
-    /// The edits of the closed segment. Returns `None` while some of its edits are in flight.
+    /// Takes the closed segment's edits. Returns `None` while any are in flight.
     pub(super) fn take_closed(&mut self) -> Option<Vec<(u64, UnsavedEdit)>> {
         self.closed.take_if(|segment| segment.in_flight == 0).map(|segment| segment.edits)
     }
 
-    /// The connection of a segment: 0 or 1.
+    /// The connection a segment uses: 0 or 1.
     pub(super) fn lane(number: u64) -> u8 {
         (number % 2) as u8
     }
@@ -117,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    fn edit(unsaved: &Arc<Unsaved>) -> UnsavedEdit {
+    fn edit(unsaved: &Arc<UnsavedTracker>) -> UnsavedEdit {
         UnsavedEdit {
             author: Bytes::new(),
             document: "notes".parse().unwrap(),
@@ -129,8 +128,8 @@ mod tests {
     }
 
     #[test]
-    fn a_barrier_covers_what_entered_before_it_and_waits_for_what_is_in_flight() {
-        let unsaved = Arc::new(Unsaved::default());
+    fn barrier_covers_earlier_edits_and_waits_for_those_in_flight() {
+        let unsaved = Arc::new(UnsavedTracker::default());
         let mut segments = Segments::default();
         let (a, b) = (segments.enter(), segments.enter());
         segments.publish(a, 7, edit(&unsaved));

@@ -1,13 +1,13 @@
-//! The binary form of `doc:{ID}:state`: the position up to which it covers the log, and the document as one
-//! Yjs v1 update.
+//! The binary format of `doc:{ID}:state`: the last log position it covers, and the document as one Yjs v1
+//! update.
 //!
 //! | bytes | |
 //! |---|---|
-//! | 0 | the form: 1, or 2 if the update is compressed by raw deflate (RFC 1951) |
-//! | 1 to 16 | the id of the last log entry that it covers: milliseconds, sequence (64-bit big-endian) |
+//! | 0 | format: 1, or 2 if the update is compressed with raw deflate (RFC 1951) |
+//! | 1 to 16 | id of the last log entry covered: milliseconds, sequence (64-bit big-endian) |
 //! | from 17 | one Yjs v1 update |
 //!
-//! A state that covers no part of the log, as that of an imported document, has the id 0-0.
+//! A state that covers none of the log, such as an imported document's, has the id 0-0.
 
 use std::io::Read;
 use std::ops::RangeInclusive;
@@ -21,37 +21,37 @@ use super::log_id::LogId;
 const PLAIN: u8 = 1;
 const COMPRESSED: u8 = 2;
 
-/// Lengths of the updates that are compressed, bytes. Most documents are closed, and only take the memory of
-/// a node. A shorter one would gain little, and a longer one would hold up other work.
+/// Size range, in bytes, of updates that get compressed. Most documents are closed and only occupy node
+/// memory. Smaller updates would gain little, and larger ones would block other work.
 const COMPRESSED_BYTES: RangeInclusive<usize> = 4 * 1024..=256 * 1024;
 
-/// Length of the part before the update, bytes.
+/// Header size in bytes.
 pub const HEADER_BYTES: usize = 1 + LogId::BYTES;
 
-/// The content of a document at one position in its log.
+/// A document's content at one position in its log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct State {
+pub struct StoredState {
     /// The last log entry that the update covers.
     pub covers: LogId,
     /// One Yjs v1 update.
     pub update: Bytes,
 }
 
-/// The reason why bytes are not a state.
+/// An error decoding a stored state.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BadState {
-    /// The bytes end within the header.
-    #[error("a document's state of {0} bytes ends within its header")]
+    /// The header is truncated.
+    #[error("the document state has a truncated header ({0} bytes)")]
     Short(usize),
-    /// The version of the form is not known to this program.
-    #[error("a document's state in form {0}, which this version does not know")]
+    /// The format version is unsupported.
+    #[error("unsupported document state format {0}")]
     Version(u8),
-    /// The compressed update is damaged, or too long.
-    #[error("a document's state cannot be uncompressed")]
+    /// The compressed update is corrupt or too large.
+    #[error("failed to decompress the document state")]
     Compression,
 }
 
-impl State {
+impl StoredState {
     /// Encodes a state that covers the log up to `covers`.
     pub fn encode(covers: LogId, update: &[u8]) -> Vec<u8> {
         let header = |form: u8| [&[form][..], &covers.to_bytes()].concat();
@@ -68,29 +68,28 @@ impl State {
     ///
     /// # Errors
     ///
-    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the bytes end within the
-    /// header, [`BadState::Compression`] if they are damaged.
-    pub fn decode(bytes: &Bytes) -> Result<State, BadState> {
-        let (covers, update) = (State::decode_header(bytes)?, bytes.slice(HEADER_BYTES..));
+    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the header is truncated, or
+    /// [`BadState::Compression`] if the data is corrupt.
+    pub fn decode(bytes: &Bytes) -> Result<StoredState, BadState> {
+        let (covers, update) = (StoredState::decode_header(bytes)?, bytes.slice(HEADER_BYTES..));
         if bytes[0] == PLAIN {
-            return Ok(State { covers, update });
+            return Ok(StoredState { covers, update });
         }
         let mut whole = Vec::new();
         match DeflateDecoder::new(&update[..])
             .take(*COMPRESSED_BYTES.end() as u64 + 1)
             .read_to_end(&mut whole)
         {
-            Ok(length) if COMPRESSED_BYTES.contains(&length) => Ok(State { covers, update: whole.into() }),
+            Ok(length) if COMPRESSED_BYTES.contains(&length) => Ok(StoredState { covers, update: whole.into() }),
             _ => Err(BadState::Compression),
         }
     }
 
-    /// Decodes the position up to which a state covers the log, from its first [`HEADER_BYTES`].
+    /// Decodes the last log position a state covers from its first [`HEADER_BYTES`].
     ///
     /// # Errors
     ///
-    /// [`BadState::Version`] if the format is unknown, [`BadState::Short`] if the bytes end within the
-    /// header.
+    /// [`BadState::Version`] if the format is unknown, or [`BadState::Short`] if the header is truncated.
     pub fn decode_header(bytes: &[u8]) -> Result<LogId, BadState> {
         match bytes.first() {
             Some(&version) if ![PLAIN, COMPRESSED].contains(&version) => {
@@ -111,27 +110,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bytes_and_state_are_inverse() {
+    fn state_round_trips() {
         let covers = LogId { ms: 1_700_000_000_000, sequence: 3 };
-        let bytes = Bytes::from(State::encode(covers, b"update"));
-        assert_eq!(State::decode(&bytes), Ok(State { covers, update: Bytes::from_static(b"update") }));
-        assert_eq!(State::decode_header(&bytes[..HEADER_BYTES]), Ok(covers));
+        let bytes = Bytes::from(StoredState::encode(covers, b"update"));
+        assert_eq!(StoredState::decode(&bytes), Ok(StoredState { covers, update: Bytes::from_static(b"update") }));
+        assert_eq!(StoredState::decode_header(&bytes[..HEADER_BYTES]), Ok(covers));
         assert_eq!(&bytes[..9], [1, 0, 0, 1, 0x8b, 0xcf, 0xe5, 0x68, 0]);
     }
 
     #[test]
-    fn a_text_of_usual_length_is_compressed_and_refused_if_it_is_cut() {
+    fn typical_document_is_compressed_and_rejected_if_truncated() {
         let update = Bytes::from((0..4_000).map(|number| format!("word {number} ")).collect::<String>());
-        let bytes = Bytes::from(State::encode(LogId::START, &update));
+        let bytes = Bytes::from(StoredState::encode(LogId::START, &update));
         assert!(bytes.len() < update.len() / 2);
-        assert_eq!(State::decode(&bytes), Ok(State { covers: LogId::START, update }));
-        assert_eq!(State::decode(&bytes.slice(..bytes.len() - 9)), Err(BadState::Compression));
+        assert_eq!(StoredState::decode(&bytes), Ok(StoredState { covers: LogId::START, update }));
+        assert_eq!(StoredState::decode(&bytes.slice(..bytes.len() - 9)), Err(BadState::Compression));
     }
 
     #[test]
-    fn damaged_states_are_refused() {
-        assert_eq!(State::decode(&Bytes::new()), Err(BadState::Short(0)));
-        assert_eq!(State::decode(&Bytes::from_static(&[1; 16])), Err(BadState::Short(16)));
-        assert_eq!(State::decode(&Bytes::from_static(&[3; 40])), Err(BadState::Version(3)));
+    fn rejects_corrupt_states() {
+        assert_eq!(StoredState::decode(&Bytes::new()), Err(BadState::Short(0)));
+        assert_eq!(StoredState::decode(&Bytes::from_static(&[1; 16])), Err(BadState::Short(16)));
+        assert_eq!(StoredState::decode(&Bytes::from_static(&[3; 40])), Err(BadState::Version(3)));
     }
 }

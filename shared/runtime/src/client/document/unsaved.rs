@@ -1,14 +1,13 @@
-//! Counts the edits of a document that are not *saved* yet.
+//! Tracks a document's edits that are not yet *saved*.
 
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// Numbers the edits of one document client. An edit is open from its beginning until it is saved or given
-/// up.
+/// Numbers a document client's edits. An edit stays open until it is saved or abandoned.
 #[derive(Debug, Default)]
-pub(super) struct Unsaved {
+pub(super) struct UnsavedTracker {
     state: Mutex<State>,
     closed: Notify,
 }
@@ -19,7 +18,7 @@ struct State {
     open: BTreeSet<u64>,
 }
 
-impl Unsaved {
+impl UnsavedTracker {
     /// Opens a new edit, and returns its number.
     pub(super) fn begin(&self) -> u64 {
         let mut state = self.state.lock();
@@ -29,7 +28,7 @@ impl Unsaved {
         number
     }
 
-    /// Closes an edit. It is saved, or it was given up and its publisher got the error.
+    /// Closes an edit that was saved, or was abandoned with an error to its publisher.
     pub(super) fn close(&self, number: u64) {
         let mut state = self.state.lock();
         let oldest = state.open.first() == Some(&number);
@@ -45,14 +44,13 @@ impl Unsaved {
         self.state.lock().open.len()
     }
 
-    /// Waits until every edit that is open now is closed.
+    /// Waits until all currently open edits are closed.
     pub(super) async fn wait(&self) {
         let target = self.state.lock().next;
         loop {
             let closed = self.closed.notified();
             tokio::pin!(closed);
-            // Registers for notifications before the check, so that none is lost between the check and the
-            // wait.
+            // Register before checking, so no notification is lost between the check and the wait.
             closed.as_mut().enable();
             if self.state.lock().open.first().is_none_or(|&oldest| oldest >= target) {
                 return;
@@ -69,8 +67,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waiting_is_for_what_began_before() {
-        let unsaved = Unsaved::default();
+    fn wait_covers_only_earlier_edits() {
+        let unsaved = UnsavedTracker::default();
         let (first, second) = (unsaved.begin(), unsaved.begin());
         let mut wait = Box::pin(unsaved.wait());
         assert!(wait.as_mut().now_or_never().is_none());

@@ -1,14 +1,14 @@
-//! A near cache: keeps the values of strings in this process, until their node says that they have changed.
+//! A near cache, which holds string values in this process until their node invalidates them.
 //!
-//! It has a connection of its own to each node, with `CLIENT TRACKING ON`. One task reads its replies and
-//! invalidations in their order. So a value is never stored or served after its invalidation has arrived. An
-//! invalidation that cannot arrive is covered by a lease: see [`NEAR_CACHE_LEASE_MS`].
+//! It has a dedicated connection to each node, with `CLIENT TRACKING ON`. One task reads replies and
+//! invalidations in order, so a value is never stored or served after its invalidation arrives. A lease
+//! covers invalidations that cannot be delivered: see [`NEAR_CACHE_LEASE_MS`].
 //!
-//! Whatever goes wrong on that connection, the read goes through the ordinary [`Client`] and is not cached.
+//! If anything fails on that connection, the read falls back to the regular [`Client`] and is not cached.
 //!
 //! # Layout
 //!
-//! - `store`: the values from one node. `tracker`: the task that fills and voids them.
+//! - `store`: one node's values. `tracker`: the task that populates and invalidates them.
 //!
 //! [`NEAR_CACHE_LEASE_MS`]: shared::limits::NEAR_CACHE_LEASE_MS
 
@@ -30,7 +30,7 @@ use super::error::ClientError;
 use super::handle::Client;
 use shared::slot::Slot;
 
-/// A cache of strings in this process.
+/// An in-process cache of string values.
 ///
 /// # Examples
 ///
@@ -56,19 +56,19 @@ pub struct NearCache {
 }
 
 impl NearCache {
-    /// Creates a cache that keeps up to this many bytes from each node. It connects at its first read.
+    /// Creates a cache that holds up to this many bytes per node. Connects on the first read.
     pub fn new(client: Client, bytes_per_node_max: usize) -> NearCache {
         NearCache { client, bytes_per_node_max, trackers: Mutex::default(), hits: AtomicU64::new(0) }
     }
 
-    /// Returns the value of a string, like `GET`. That a key is missing is cached too.
+    /// Returns a string value, like `GET`. Missing keys are cached too.
     ///
     /// # Errors
     ///
-    /// Those of [`Client::call`].
+    /// Same as [`Client::call`].
     pub async fn get(&self, key: impl AsRef<[u8]>) -> Result<Option<Bytes>, ClientError> {
         let key = key.as_ref();
-        if let Some(tracker) = self.tracker(Slot::of_key(key)) {
+        if let Some(tracker) = self.tracker(Slot::for_key(key)) {
             if let Some(value) = tracker.cached(key) {
                 self.hits.fetch_add(1, Ordering::Relaxed);
                 return Ok(value);
@@ -80,24 +80,23 @@ impl NearCache {
         Ok(self.client.call(Command::new("GET").key(key)).await?.into_bytes())
     }
 
-    /// Waits until the invalidations of all writes that were answered before this call have arrived. Call it
-    /// to read your own writes. It takes one round trip. It does not cover a slot that has just changed its
-    /// owner.
+    /// Waits for the invalidations from all writes acknowledged before this call. Use it to read your own
+    /// writes. Takes one round trip, and does not cover a slot that just changed owner.
     pub async fn sync(&self) {
         let trackers: Vec<_> = self.trackers.lock().values().cloned().collect();
         join_all(trackers.iter().map(|tracker| tracker.sync())).await;
     }
 
-    /// Returns the number of reads that were answered from memory.
+    /// Returns the number of reads served from memory.
     pub fn hits(&self) -> u64 {
         self.hits.load(Ordering::Relaxed)
     }
 
-    /// Returns the tracker of a slot's owner, and starts it if there is none.
+    /// Returns the tracker for a slot's owner, starting it if needed.
     fn tracker(&self, slot: Slot) -> Option<Arc<Tracker>> {
         let map = self.client.slot_map();
         let (owner, mut trackers) = (map.owner(slot)?, self.trackers.lock());
-        if let Some(tracker) = trackers.get(owner).filter(|tracker| !tracker.is_spent()) {
+        if let Some(tracker) = trackers.get(owner).filter(|tracker| !tracker.should_reconnect()) {
             return Some(Arc::clone(tracker));
         }
         trackers.retain(|node, _| map.shard_at(node).is_some());

@@ -1,7 +1,7 @@
 //! The cached values from one node, in bounded memory.
 //!
-//! They are kept in two generations. When the young one is full, the old one is dropped and the young one
-//! takes its place. A read makes a value young again, so hot keys stay.
+//! Values are kept in two generations. When the young one fills up, it replaces the old one. A read moves a
+//! value back to the young generation, so hot keys stay cached.
 
 use std::collections::BTreeMap;
 
@@ -9,19 +9,19 @@ use bytes::Bytes;
 
 use crate::time::Instant;
 
-/// Memory of an entry beside its key and value, bytes.
+/// Per-entry overhead in bytes, excluding key and value.
 const ENTRY_BYTES: usize = 128;
 
-/// A value; `None` for a key that is missing.
-pub(super) type Cached = Option<Bytes>;
+/// A value, or `None` for a missing key.
+pub(super) type CachedValue = Option<Bytes>;
 
 /// The cached values from one node.
 pub(super) struct Store {
-    young: BTreeMap<Box<[u8]>, Cached>,
-    old: BTreeMap<Box<[u8]>, Cached>,
+    young: BTreeMap<Box<[u8]>, CachedValue>,
+    old: BTreeMap<Box<[u8]>, CachedValue>,
     young_bytes: usize,
     generation_bytes_max: usize,
-    /// End of the lease. After it, an invalidation may be stuck on its way.
+    /// Lease expiry. Past this point, an invalidation could be stuck in transit.
     pub(super) trusted_until: Option<Instant>,
 }
 
@@ -31,7 +31,7 @@ impl Store {
         Store { young, old, young_bytes: 0, generation_bytes_max: bytes_max / 2, trusted_until: None }
     }
 
-    pub(super) fn get(&mut self, key: &[u8], now: Instant) -> Option<Cached> {
+    pub(super) fn get(&mut self, key: &[u8], now: Instant) -> Option<CachedValue> {
         self.trusted_until.filter(|until| now < *until)?;
         if let Some(value) = self.young.get(key) {
             return Some(value.clone());
@@ -41,7 +41,7 @@ impl Store {
         Some(value)
     }
 
-    pub(super) fn put(&mut self, key: &[u8], value: Cached) {
+    pub(super) fn put(&mut self, key: &[u8], value: CachedValue) {
         self.remove(key);
         let bytes = size(key, &value);
         if bytes > self.generation_bytes_max {
@@ -64,7 +64,7 @@ impl Store {
     }
 }
 
-fn size(key: &[u8], value: &Cached) -> usize {
+fn size(key: &[u8], value: &CachedValue) -> usize {
     ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len)
 }
 
@@ -74,7 +74,7 @@ mod tests {
     use crate::time::Duration;
 
     #[test]
-    fn a_hot_key_stays_among_many_and_nothing_is_served_after_the_lease() {
+    fn hot_key_survives_eviction_and_expired_lease_serves_nothing() {
         let (mut store, now) = (Store::new(20 * ENTRY_BYTES), Instant::now());
         let end = now + Duration::from_secs(1);
         store.trusted_until = Some(end);

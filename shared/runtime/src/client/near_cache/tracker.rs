@@ -1,4 +1,4 @@
-//! The tracked connection to one node, and the task that keeps its [`Store`] true.
+//! The tracking connection to one node, and the task that keeps its [`Store`] coherent.
 
 use std::collections::VecDeque;
 use std::io;
@@ -9,10 +9,10 @@ use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{mpsc, oneshot};
 
-use super::store::{Cached, Store};
+use super::store::{CachedValue, Store};
 use crate::client::address::Address;
 use crate::client::config::ClientConfig;
-use crate::client::connection::{Connection, connect};
+use crate::client::connection::{RespConnection, connect};
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until, timeout};
 use shared::limits::{NEAR_CACHE_LEASE_MS, NEAR_CACHE_READS_MAX};
@@ -20,22 +20,22 @@ use shared::resp::{Protocol, Value, write};
 
 const LEASE: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS);
 
-/// Time without a request after which a PING renews the lease.
+/// Idle time after which a PING renews the lease.
 const PING_AFTER: Duration = Duration::from_millis(NEAR_CACHE_LEASE_MS / 4);
 
-/// Least time between two connections to a node.
+/// Minimum interval between connections to a node.
 const RECONNECT_AFTER: Duration = Duration::from_secs(1);
 
-/// A GET, or a PING if there is no key. If it fails, its sender is dropped.
-struct Read {
+/// A GET, or a PING if there is no key. On failure, its sender is dropped.
+struct ReadRequest {
     key: Option<Box<[u8]>>,
-    answer: oneshot::Sender<Cached>,
+    answer: oneshot::Sender<CachedValue>,
 }
 
-/// The handle of the task. The task ends when this is dropped, or its connection breaks.
+/// A handle to the task, which exits when this is dropped or its connection is lost.
 pub(super) struct Tracker {
     store: Arc<Mutex<Store>>,
-    reads: mpsc::Sender<Read>,
+    reads: mpsc::Sender<ReadRequest>,
     started: Instant,
     timeout: Duration,
 }
@@ -48,70 +48,72 @@ impl Tracker {
         let tracker = Tracker { store: Arc::clone(&store), reads, started: Instant::now(), timeout };
         task::spawn(async move {
             if let Err(error) = track(&node, &config, &store, &mut queue).await {
-                tracing::debug!(%node, %error, "the near cache has lost a node");
+                tracing::debug!(%node, %error, "the near cache lost its connection to a node");
             }
             store.lock().clear();
         });
         tracker
     }
 
-    /// True if the connection has ended, and it is time for a new one.
-    pub(super) fn is_spent(&self) -> bool {
+    /// True if the connection has closed and a reconnect is due.
+    pub(super) fn should_reconnect(&self) -> bool {
         self.reads.is_closed() && self.started.elapsed() >= RECONNECT_AFTER
     }
 
-    pub(super) fn cached(&self, key: &[u8]) -> Option<Cached> {
+    pub(super) fn cached(&self, key: &[u8]) -> Option<CachedValue> {
         self.store.lock().get(key, Instant::now())
     }
 
-    /// Reads a key from the node, and caches it. Returns `None` if that has failed, for any reason.
-    pub(super) async fn fetch(&self, key: &[u8]) -> Option<Cached> {
-        self.ask(Some(key.into())).await
+    /// Fetches a key from the node and caches it. Returns `None` on any failure.
+    pub(super) async fn fetch(&self, key: &[u8]) -> Option<CachedValue> {
+        self.request(Some(key.into())).await
     }
 
-    /// Waits for the invalidations that the node has queued until now. Without an answer, all is void.
+    /// Waits for the invalidations the node has queued so far. If it does not reply, everything is
+    /// invalidated.
     pub(super) async fn sync(&self) {
-        if self.ask(None).await.is_none() {
+        if self.request(None).await.is_none() {
             let mut store = self.store.lock();
             store.clear();
             store.trusted_until = None;
         }
     }
 
-    async fn ask(&self, key: Option<Box<[u8]>>) -> Option<Cached> {
+    async fn request(&self, key: Option<Box<[u8]>>) -> Option<CachedValue> {
         let (answer, answered) = oneshot::channel();
         let asked = async {
-            self.reads.send(Read { key, answer }).await.ok()?;
+            self.reads.send(ReadRequest { key, answer }).await.ok()?;
             answered.await.ok()
         };
         timeout(self.timeout, asked).await.ok()?
     }
 }
 
-/// Connects, and serves reads until there are no more.
+/// Connects and serves reads until the queue closes.
 async fn track(
     node: &Address,
     config: &ClientConfig,
     store: &Mutex<Store>,
-    queue: &mut mpsc::Receiver<Read>,
+    queue: &mut mpsc::Receiver<ReadRequest>,
 ) -> io::Result<()> {
     let mut connection = connect(node, config).await.map_err(|why| io::Error::other(why.into_error(node)))?;
     let deadline = Instant::now() + config.reply_deadline;
     send(&mut connection, &[b"CLIENT", b"TRACKING", b"ON"], deadline).await?;
     let reply = connection.read(deadline).await?;
-    // Over RESP2, Redis accepts the command and then pushes nothing.
+    // Over RESP2, Redis accepts the command but never sends pushes.
     if !reply.is_ok() || connection.decoder.protocol() != Protocol::Resp3 {
-        return Err(io::Error::other(format!("it cannot track keys over RESP3: {reply}")));
+        return Err(io::Error::other(format!("the node does not support RESP3 key tracking: {reply}")));
     }
-    let mut sent: VecDeque<(Instant, Read)> = VecDeque::new();
+    let mut sent: VecDeque<(Instant, ReadRequest)> = VecDeque::new();
     let mut last_sent = Instant::now();
     loop {
         while let Some(value) = connection.decoder.next(&mut connection.input).map_err(io::Error::other)? {
             match value {
                 Value::Push(push) => invalidate(&mut store.lock(), &push),
                 reply => {
-                    let request = sent.pop_front().ok_or_else(|| io::Error::other("a reply came unasked"))?;
-                    answer(&mut store.lock(), request, &reply);
+                    let request =
+                        sent.pop_front().ok_or_else(|| io::Error::other("received an unsolicited reply"))?;
+                    handle_reply(&mut store.lock(), request, &reply);
                 }
             }
         }
@@ -123,7 +125,7 @@ async fn track(
                 _ => continue,
             },
             () = sleep_until(wake) => match sent.is_empty() {
-                true => Read { key: None, answer: oneshot::channel().0 },
+                true => ReadRequest { key: None, answer: oneshot::channel().0 },
                 false => return Err(io::ErrorKind::TimedOut.into()),
             },
             read = queue.recv(), if sent.len() < NEAR_CACHE_READS_MAX => match read {
@@ -141,13 +143,13 @@ async fn track(
     }
 }
 
-async fn send(connection: &mut Connection, words: &[&[u8]], deadline: Instant) -> io::Result<()> {
+async fn send(connection: &mut RespConnection, words: &[&[u8]], deadline: Instant) -> io::Result<()> {
     let mut request = Vec::new();
     write::request(&mut request, words);
     connection.write(&request, deadline).await
 }
 
-/// Drops the keys that a push names. Redis names none after FLUSHALL.
+/// Evicts the keys listed in a push. After FLUSHALL, Redis lists none.
 fn invalidate(store: &mut Store, push: &[Value]) {
     match push {
         [kind, ..] if kind.as_str() != Some("invalidate") => {}
@@ -156,12 +158,12 @@ fn invalidate(store: &mut Store, push: &[Value]) {
     }
 }
 
-/// Takes the reply to a request that was sent at this time.
-fn answer(store: &mut Store, (sent, read): (Instant, Read), reply: &Value) {
+/// Handles the reply to a request sent at the given time.
+fn handle_reply(store: &mut Store, (sent, read): (Instant, ReadRequest), reply: &Value) {
     if reply.as_error().is_some() {
         return;
     }
-    // A slice would keep the whole read buffer.
+    // A slice would keep the whole read buffer alive.
     let value = reply.as_bytes().map(Bytes::copy_from_slice);
     store.trusted_until = Some(sent + LEASE);
     if let Some(key) = &read.key {

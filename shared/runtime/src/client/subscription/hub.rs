@@ -1,7 +1,7 @@
 //! Chooses the node for each subscription.
 //!
-//! Each subscriber belongs to the connection to one node. If the connection breaks or the slot moves, the
-//! subscriber returns to the hub. The hub assigns it to the node that owns the slot by then.
+//! Each subscriber is attached to one node's connection. If the connection is lost or the slot migrates, the
+//! subscriber returns to the hub, which reassigns it to the slot's current owner.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use super::Subscription;
-use super::link::{SubscriberLink, link};
-use super::queue::Queue;
-use super::topic::{Kind, Topic};
+use super::link::{SubscriberLink, spawn_link};
+use super::queue::SubscriptionQueue;
+use super::topic::{SubscriptionKind, SubscriptionTopic};
 use crate::client::address::Address;
 use crate::client::backoff::Backoff;
 use crate::client::core::Core;
@@ -21,76 +21,76 @@ use crate::task;
 use crate::time::{Instant, sleep_until, timeout_at};
 use shared::resp::ServerError;
 
-/// Longest queue of subscribers for the hub. Further senders wait.
+/// Capacity of the hub's subscriber queue. Senders wait when it is full.
 const WAITING_MAX: usize = 256;
 
-/// The handle of the task that assigns subscribers to nodes.
+/// A handle to the task that assigns subscribers to nodes.
 #[derive(Debug, Clone)]
 pub(crate) struct Hub {
     core: Arc<Core>,
     subscribers: mpsc::Sender<Subscriber>,
 }
 
-/// One subscription: its topic, the queue of its reader, and its state in the hub.
+/// One subscription: its topic, its reader's queue and its state in the hub.
 #[derive(Debug)]
 pub(super) struct Subscriber {
-    pub(super) topic: Topic,
-    pub(super) queue: Arc<Queue>,
-    /// The caller that waits for the first confirmation.
+    pub(super) topic: SubscriptionTopic,
+    pub(super) queue: Arc<SubscriptionQueue>,
+    /// The caller waiting for the first confirmation.
     pub(super) ready: Option<oneshot::Sender<Result<(), ServerError>>>,
     /// True if the reader got `Lost`, but not yet `Resumed`.
     pub(super) lost: bool,
     backoff: Backoff,
-    /// The subscriber is not assigned before this time.
+    /// Earliest time to assign the subscriber.
     due: Instant,
 }
 
 impl Subscriber {
-    /// The server has confirmed the subscription, so messages arrive from now on.
+    /// Marks the subscription as confirmed by the server; messages arrive from now on.
     pub(super) fn confirm(&mut self) {
         self.backoff.reset();
         if let Some(ready) = self.ready.take() {
             let _ = ready.send(Ok(()));
         }
         if std::mem::take(&mut self.lost) {
-            self.queue.resumed();
+            self.queue.push_resumed();
         }
     }
 
-    /// Messages may be missing until the server confirms the subscription again.
-    pub(super) fn lose(&mut self) {
-        // Nobody expects messages before the first confirmation.
+    /// Signals that messages may be missed until the server reconfirms the subscription.
+    pub(super) fn mark_lost(&mut self) {
+        // No messages are expected before the first confirmation.
         if self.ready.is_none() && !std::mem::replace(&mut self.lost, true) {
-            self.queue.lost();
+            self.queue.push_lost();
         }
     }
 
-    /// The server refuses the subscription, so it ends.
-    pub(super) fn refuse(mut self, error: ServerError) {
+    /// Ends the subscription because the server rejected it.
+    pub(super) fn reject(mut self, error: ServerError) {
         if let Some(ready) = self.ready.take() {
             let _ = ready.send(Err(error));
         }
-        self.queue.end();
+        self.queue.close();
     }
 }
 
 impl Hub {
     pub(crate) fn start(core: Arc<Core>) -> Hub {
         let (subscribers, received) = mpsc::channel(WAITING_MAX);
-        // The task keeps no sender of its own, so it ends when every handle is dropped.
+        // The task holds no sender, so it exits when every handle is dropped.
         let assigner = Assigner { core: Arc::clone(&core), unassigned: Vec::new(), links: BTreeMap::new() };
         let (returned, returns) = mpsc::channel(WAITING_MAX);
         task::spawn(assigner.run(received, returned, returns));
         Hub { core, subscribers }
     }
 
-    pub(crate) async fn subscribe(&self, kind: Kind, name: &[u8]) -> Result<Subscription, ClientError> {
+    pub(crate) async fn subscribe(&self, kind: SubscriptionKind, name: &[u8]) -> Result<Subscription, ClientError> {
         let deadline = Instant::now() + self.core.config.call_deadline;
-        let queue = Arc::new(Queue::default());
+        let queue = Arc::new(SubscriptionQueue::default());
         let subscription = Subscription { queue: Arc::clone(&queue), _hub: self.clone() };
         let (ready, confirmed) = oneshot::channel();
         let subscriber = Subscriber {
-            topic: Topic { kind, name: Bytes::copy_from_slice(name) },
+            topic: SubscriptionTopic { kind, name: Bytes::copy_from_slice(name) },
             queue,
             ready: Some(ready),
             lost: false,
@@ -133,7 +133,7 @@ impl Assigner {
                     let back = back.unwrap_or_default();
                     self.core.topology.request_refresh();
                     for mut subscriber in back {
-                        subscriber.due = Instant::now() + self.core.next_wait(&mut subscriber.backoff);
+                        subscriber.due = Instant::now() + self.core.next_delay(&mut subscriber.backoff);
                         self.unassigned.push(subscriber);
                     }
                 }
@@ -141,7 +141,7 @@ impl Assigner {
                     Some(subscriber) => self.unassigned.push(subscriber),
                     None => return,
                 },
-                () = until(next) => {}
+                () = wait_until(next) => {}
             }
             self.assign(&returned);
         }
@@ -150,34 +150,34 @@ impl Assigner {
     /// Assigns every subscriber that is due.
     fn assign(&mut self, returned: &mpsc::Sender<Vec<Subscriber>>) {
         self.links.retain(|_, link| !link.is_closed());
-        self.unassigned.retain(|subscriber| !subscriber.queue.is_left());
+        self.unassigned.retain(|subscriber| !subscriber.queue.is_reader_closed());
         let now = Instant::now();
         let (due, later) = std::mem::take(&mut self.unassigned)
             .into_iter()
             .partition(|subscriber: &Subscriber| subscriber.due <= now);
         self.unassigned = later;
         for subscriber in due {
-            let rejected = match self.node_of(&subscriber.topic) {
+            let rejected = match self.node_for(&subscriber.topic) {
                 Some(address) => {
                     let core = &self.core;
                     let link = self
                         .links
                         .entry(address.clone())
-                        .or_insert_with(|| link(address, Arc::clone(core), returned.clone()));
+                        .or_insert_with(|| spawn_link(address, Arc::clone(core), returned.clone()));
                     link.try_add(subscriber)
                 }
                 None => Some(subscriber),
             };
             if let Some(mut subscriber) = rejected {
-                subscriber.due = now + self.core.next_wait(&mut subscriber.backoff);
+                subscriber.due = now + self.core.next_delay(&mut subscriber.backoff);
                 self.unassigned.push(subscriber);
             }
         }
     }
 
-    /// The node for a topic. For a sharded channel this is the owner of its slot. For others, a node that the
-    /// hub is connected to is best.
-    fn node_of(&self, topic: &Topic) -> Option<Address> {
+    /// Picks the node for a topic: the slot's owner for a sharded channel, otherwise preferably one the hub
+    /// is already connected to.
+    fn node_for(&self, topic: &SubscriptionTopic) -> Option<Address> {
         let map = self.core.topology.map();
         if let Some(slot) = topic.slot() {
             return map.owner(slot).cloned();
@@ -190,7 +190,7 @@ impl Assigner {
     }
 }
 
-async fn until(moment: Option<Instant>) {
+async fn wait_until(moment: Option<Instant>) {
     match moment {
         Some(moment) => sleep_until(moment).await,
         None => std::future::pending().await,

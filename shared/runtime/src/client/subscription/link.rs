@@ -1,4 +1,4 @@
-//! The connection to one node that carries its subscriptions.
+//! The subscription connection to one node.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -8,32 +8,32 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
 
 use super::hub::Subscriber;
-use super::notice::Notice;
-use super::topic::Topic;
+use super::notice::PubSubNotice;
+use super::topic::SubscriptionTopic;
 use crate::client::address::Address;
-use crate::client::connection::{Connection, Failure, connect};
+use crate::client::connection::{RespConnection, Failure, connect};
 use crate::client::core::Core;
-use crate::client::redirect::Refusal;
+use crate::client::redirect::RetryDecision;
 use crate::net::Interest;
-use crate::ready;
+use crate::nonblocking;
 use crate::task;
 use crate::time::{Duration, Instant, sleep_until};
 use shared::resp::{ServerError, write};
 
-/// Longest queue of subscribers for one link.
+/// Capacity of a link's subscriber queue.
 const WAITING_MAX: usize = 256;
 
-/// Time between two checks of a link for dropped readers and a silent server.
+/// Interval between checks for dropped readers and an unresponsive server.
 const TICK: Duration = Duration::from_millis(500);
 
-/// The handle of a link.
+/// A handle to a link.
 #[derive(Debug)]
 pub(super) struct SubscriberLink {
     subscribers: mpsc::Sender<Subscriber>,
 }
 
 impl SubscriberLink {
-    /// Gives a subscriber to the link. Returns the subscriber if the link has ended or its queue is full.
+    /// Adds a subscriber. Returns it if the link is closed or its queue is full.
     pub(super) fn try_add(&self, subscriber: Subscriber) -> Option<Subscriber> {
         match self.subscribers.try_send(subscriber) {
             Ok(()) => None,
@@ -48,9 +48,9 @@ impl SubscriberLink {
     }
 }
 
-/// Starts a link to a node. When the connection breaks, the link returns its subscribers through `returned`,
-/// and ends.
-pub(super) fn link(
+/// Spawns a link to a node. When the connection is lost, the link sends its subscribers back through
+/// `returned` and exits.
+pub(super) fn spawn_link(
     address: Address,
     core: Arc<Core>,
     returned: mpsc::Sender<Vec<Subscriber>>,
@@ -72,45 +72,49 @@ async fn run(
         Ok(connection) => {
             let changes = core.topology.changes();
             let mut connection = SubscriberConnection::new(address, core, connection, returned.clone());
-            let why = connection.carry(&mut subscribers, changes).await;
-            tracing::debug!(node = %connection.address, %why, "subscriptions lost their connection");
+            let why = connection.serve(&mut subscribers, changes).await;
+            tracing::debug!(node = %connection.address, %why, "lost the subscription connection");
             back = connection.remove_all();
         }
         Err(Failure::Refused(error)) => refusal = Some(error),
         Err(failure) => {
-            tracing::debug!(node = %address, why = failure.words(), "no connection for subscriptions")
+            tracing::debug!(
+                node = %address,
+                why = failure.message(),
+                "failed to open a subscription connection"
+            )
         }
     }
     subscribers.close();
     while let Ok(mut subscriber) = subscribers.try_recv() {
-        subscriber.lose();
+        subscriber.mark_lost();
         back.push(subscriber);
     }
     match refusal {
-        Some(error) => back.into_iter().for_each(|subscriber| subscriber.refuse(error.clone())),
+        Some(error) => back.into_iter().for_each(|subscriber| subscriber.reject(error.clone())),
         None => {
             let _ = returned.send(back).await;
         }
     }
 }
 
-/// Copies short bytes out of the buffer that was read from the socket. Otherwise one edit that waits for a
-/// slow reader would keep the whole buffer in memory.
-fn of_its_own(bytes: Bytes) -> Bytes {
-    if bytes.len() < ready::READ_BYTES / 4 { Bytes::copy_from_slice(&bytes) } else { bytes }
+/// Copies small payloads out of the socket read buffer. Otherwise one edit queued for a slow reader would
+/// keep the whole buffer alive.
+fn detach_from_buffer(bytes: Bytes) -> Bytes {
+    if bytes.len() < nonblocking::READ_BYTES / 4 { Bytes::copy_from_slice(&bytes) } else { bytes }
 }
 
-/// The connection, for as long as it lasts.
+/// The state of one live connection.
 struct SubscriberConnection {
     address: Address,
     core: Arc<Core>,
-    connection: Connection,
+    connection: RespConnection,
     returned: mpsc::Sender<Vec<Subscriber>>,
     output: Vec<u8>,
-    topics: BTreeMap<Topic, TopicState>,
-    /// Requests without a reply so far, oldest first.
+    topics: BTreeMap<SubscriptionTopic, TopicState>,
+    /// Requests awaiting a reply, oldest first.
     asked: VecDeque<Request>,
-    /// Time at which the server was last heard.
+    /// When data last arrived from the server.
     heard: Instant,
     /// True if a `PING` was sent since then.
     pinged: bool,
@@ -124,12 +128,12 @@ struct TopicState {
 }
 
 enum Request {
-    Subscribe(Topic),
-    Unsubscribe(Topic),
+    Subscribe(SubscriptionTopic),
+    Unsubscribe(SubscriptionTopic),
 }
 
 impl Request {
-    fn topic(&self) -> &Topic {
+    fn topic(&self) -> &SubscriptionTopic {
         match self {
             Request::Subscribe(topic) | Request::Unsubscribe(topic) => topic,
         }
@@ -140,7 +144,7 @@ impl SubscriberConnection {
     fn new(
         address: Address,
         core: Arc<Core>,
-        connection: Connection,
+        connection: RespConnection,
         returned: mpsc::Sender<Vec<Subscriber>>,
     ) -> SubscriberConnection {
         SubscriberConnection {
@@ -156,8 +160,8 @@ impl SubscriberConnection {
         }
     }
 
-    /// Carries messages until the connection breaks or is not needed any more. Returns the reason.
-    async fn carry(
+    /// Delivers messages until the connection is lost or no longer needed. Returns the reason.
+    async fn serve(
         &mut self,
         subscribers: &mut mpsc::Receiver<Subscriber>,
         mut changes: watch::Receiver<u64>,
@@ -169,24 +173,24 @@ impl SubscriberConnection {
                 Err(error) => return error.to_string(),
             };
             if !back.is_empty() && self.returned.send(back).await.is_err() {
-                return "the client is gone".to_owned();
+                return "the client was dropped".to_owned();
             }
             let interest = if self.output.is_empty() {
                 Interest::READABLE
             } else {
                 Interest::READABLE | Interest::WRITABLE
             };
-            // The socket comes last, so that a flood of messages does not keep the link from its other work.
+            // Poll the socket last, so a flood of messages cannot starve the link's other work.
             tokio::select! {
                 biased;
                 subscriber = subscribers.recv() => match subscriber {
                     Some(subscriber) => self.add(subscriber),
-                    None => return "the client is gone".to_owned(),
+                    None => return "the client was dropped".to_owned(),
                 },
                 Ok(()) = changes.changed() => {
                     let back = self.release_moved();
                     if !back.is_empty() && self.returned.send(back).await.is_err() {
-                        return "the client is gone".to_owned();
+                        return "the client was dropped".to_owned();
                     }
                 }
                 () = sleep_until(tick) => {
@@ -206,7 +210,7 @@ impl SubscriberConnection {
     }
 
     fn add(&mut self, mut subscriber: Subscriber) {
-        if subscriber.queue.is_left() {
+        if subscriber.queue.is_reader_closed() {
             return;
         }
         let topic = subscriber.topic.clone();
@@ -221,14 +225,14 @@ impl SubscriberConnection {
     }
 
     fn write(&mut self) -> io::Result<()> {
-        let bytes = ready::write(&self.connection.stream, &self.output)?;
+        let bytes = nonblocking::write(&self.connection.stream, &self.output)?;
         self.output.drain(..bytes);
         Ok(())
     }
 
     /// Reads once. Returns the subscribers whose subscription the server has ended.
     fn read(&mut self) -> io::Result<Vec<Subscriber>> {
-        if !ready::read(&self.connection.stream, &mut self.connection.input)? {
+        if !nonblocking::read(&self.connection.stream, &mut self.connection.input)? {
             return Ok(Vec::new());
         }
         self.heard = Instant::now();
@@ -237,27 +241,27 @@ impl SubscriberConnection {
         while let Some(value) =
             self.connection.decoder.next(&mut self.connection.input).map_err(io::Error::other)?
         {
-            match Notice::of(value) {
-                Notice::Message { topic, channel, payload } => {
-                    let (channel, payload) = (of_its_own(channel), of_its_own(payload));
+            match PubSubNotice::parse(value) {
+                PubSubNotice::Message { topic, channel, payload } => {
+                    let (channel, payload) = (detach_from_buffer(channel), detach_from_buffer(payload));
                     let state = self.topics.get(&topic);
                     let subscribers = state.map_or(&[][..], |state| &state.subscribers);
-                    subscribers.iter().for_each(|subscriber| subscriber.queue.message(&channel, &payload));
+                    subscribers.iter().for_each(|subscriber| subscriber.queue.push_message(&channel, &payload));
                 }
-                Notice::Subscribed(topic) => self.subscribed(&topic),
-                Notice::Unsubscribed(topic) => back.extend(self.unsubscribed(&topic)),
-                Notice::Refused(error) => back.extend(self.refused(&error)),
-                Notice::Other => {}
+                PubSubNotice::Subscribed(topic) => self.on_subscribed(&topic),
+                PubSubNotice::Unsubscribed(topic) => back.extend(self.on_unsubscribed(&topic)),
+                PubSubNotice::Refused(error) => back.extend(self.on_rejected(&error)),
+                PubSubNotice::Other => {}
             }
         }
         Ok(back)
     }
 
-    fn subscribed(&mut self, topic: &Topic) {
+    fn on_subscribed(&mut self, topic: &SubscriptionTopic) {
         if matches!(self.asked.front(), Some(Request::Subscribe(asked)) if asked == topic) {
             self.asked.pop_front();
         }
-        // We have unsubscribed and subscribed again meanwhile. Only the last reply counts.
+        // We have since unsubscribed and resubscribed, and only the last reply counts.
         if self.asked.iter().any(|asked| asked.topic() == topic) {
             return;
         }
@@ -267,60 +271,60 @@ impl SubscriberConnection {
         }
     }
 
-    /// Handles the end of a subscription. It is the reply to our request, or the server says that the slot is
-    /// not its own any more.
-    fn unsubscribed(&mut self, topic: &Topic) -> Vec<Subscriber> {
+    /// Handles an unsubscribe, which either acknowledges our request or means the server no longer owns the
+    /// slot.
+    fn on_unsubscribed(&mut self, topic: &SubscriptionTopic) -> Vec<Subscriber> {
         if matches!(self.asked.front(), Some(Request::Unsubscribe(asked)) if asked == topic) {
             self.asked.pop_front();
             return Vec::new();
         }
-        tracing::debug!(node = %self.address, "the server ended a subscription");
+        tracing::debug!(node = %self.address, "the server canceled a subscription");
         self.remove(topic)
     }
 
-    fn refused(&mut self, error: &ServerError) -> Vec<Subscriber> {
+    fn on_rejected(&mut self, error: &ServerError) -> Vec<Subscriber> {
         let Some(Request::Subscribe(topic)) = self.asked.pop_front() else { return Vec::new() };
         let subscribers = self.remove(&topic);
-        match Refusal::of(error, &self.address) {
-            Refusal::Final => {
-                subscribers.into_iter().for_each(|subscriber| subscriber.refuse(error.clone()));
+        match RetryDecision::classify(error, &self.address) {
+            RetryDecision::Final => {
+                subscribers.into_iter().for_each(|subscriber| subscriber.reject(error.clone()));
                 Vec::new()
             }
-            Refusal::Moved(slot, owner) => {
-                self.core.topology.learn(slot, owner);
+            RetryDecision::Moved(slot, owner) => {
+                self.core.topology.record_owner(slot, owner);
                 subscribers
             }
-            Refusal::Ask(_) | Refusal::Later | Refusal::NotPrimary => subscribers,
+            RetryDecision::Ask(_) | RetryDecision::Later | RetryDecision::NotPrimary => subscribers,
         }
     }
 
-    /// Gives up sharded channels whose slot now belongs to another node. Gives up all other topics if this
-    /// node has left the cluster.
+    /// Releases sharded channels whose slot has moved to another node, and all other topics if this node has
+    /// left the cluster.
     fn release_moved(&mut self) -> Vec<Subscriber> {
         let map = self.core.topology.map();
         let here = map
             .shards()
             .iter()
             .any(|shard| shard.primary == self.address || shard.replicas.contains(&self.address));
-        let moved = |topic: &Topic| match topic.slot() {
+        let moved = |topic: &SubscriptionTopic| match topic.slot() {
             Some(slot) => map.owner(slot).is_some_and(|owner| *owner != self.address),
             None => !here,
         };
-        let topics: Vec<Topic> = self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
-        topics.into_iter().flat_map(|topic| self.give_up(topic)).collect()
+        let topics: Vec<SubscriptionTopic> = self.topics.keys().filter(|topic| moved(topic)).cloned().collect();
+        topics.into_iter().flat_map(|topic| self.release_topic(topic)).collect()
     }
 
     /// Removes the subscribers of dropped readers, and unsubscribes from topics without readers.
     fn remove_dropped(&mut self) {
         let mut unread = Vec::new();
         for (topic, state) in &mut self.topics {
-            state.subscribers.retain(|subscriber| !subscriber.queue.is_left());
+            state.subscribers.retain(|subscriber| !subscriber.queue.is_reader_closed());
             if state.subscribers.is_empty() {
                 unread.push(topic.clone());
             }
         }
         for topic in unread {
-            self.give_up(topic);
+            self.release_topic(topic);
         }
     }
 
@@ -328,10 +332,10 @@ impl SubscriberConnection {
         let silent = self.heard.elapsed();
         let ping_interval = self.core.config.ping_interval;
         if self.topics.is_empty() && silent > ping_interval {
-            return Err("nobody subscribes here any more".to_owned());
+            return Err("no subscribers remain".to_owned());
         }
         if self.pinged && silent > ping_interval + self.core.config.reply_deadline {
-            return Err(format!("the server has been silent for {silent:?}"));
+            return Err(format!("the server has not responded for {silent:?}"));
         }
         if !self.pinged && silent > ping_interval {
             write::request(&mut self.output, &["PING"]);
@@ -341,22 +345,22 @@ impl SubscriberConnection {
     }
 
     /// Unsubscribes, and returns the subscribers.
-    fn give_up(&mut self, topic: Topic) -> Vec<Subscriber> {
+    fn release_topic(&mut self, topic: SubscriptionTopic) -> Vec<Subscriber> {
         let subscribers = self.remove(&topic);
         topic.write_unsubscribe(&mut self.output);
         self.asked.push_back(Request::Unsubscribe(topic));
         subscribers
     }
 
-    fn remove(&mut self, topic: &Topic) -> Vec<Subscriber> {
+    fn remove(&mut self, topic: &SubscriptionTopic) -> Vec<Subscriber> {
         let mut subscribers = self.topics.remove(topic).unwrap_or_default().subscribers;
-        subscribers.iter_mut().for_each(Subscriber::lose);
+        subscribers.iter_mut().for_each(Subscriber::mark_lost);
         subscribers
     }
 
     /// Removes and returns all subscribers.
     fn remove_all(&mut self) -> Vec<Subscriber> {
-        let topics: Vec<Topic> = self.topics.keys().cloned().collect();
+        let topics: Vec<SubscriptionTopic> = self.topics.keys().cloned().collect();
         topics.iter().flat_map(|topic| self.remove(topic)).collect()
     }
 }

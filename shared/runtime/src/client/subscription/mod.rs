@@ -1,17 +1,17 @@
-//! Subscriptions to channels. They survive lost connections and moves of their slot, and report when messages
-//! may be missing.
+//! Channel subscriptions. They survive lost connections and slot migrations, and report when messages may
+//! have been missed.
 //!
-//! The queue between the connection and the reader has bounds for messages and bytes. Messages that come
-//! while it is full are dropped. The reader then gets [`Event::Lost`] and [`Event::Resumed`], as after a
-//! broken connection, and must read the log. So a slow reader never delays the connection that others share.
+//! The queue between the connection and the reader is limited in both messages and bytes. Messages that
+//! arrive while it is full are dropped. The reader then gets [`SubscriptionEvent::Lost`] and [`SubscriptionEvent::Resumed`], as after
+//! a lost connection, and must read the log. A slow reader therefore never stalls the shared connection.
 //!
 //! # Layout
 //!
-//! - [`Subscription`], [`Event`]: the API for the reader.
+//! - [`Subscription`], [`SubscriptionEvent`]: the reader API.
 //! - `queue`: the bounded queue.
-//! - `hub`: chooses the node for each subscription, again after a loss.
+//! - `hub`: assigns each subscription to a node, and reassigns it after a failure.
 //! - `link`: the connection to one node.
-//! - `notice`: messages from the server on it.
+//! - `notice`: server messages on that connection.
 //! - `topic`: the three kinds of channels.
 
 mod hub;
@@ -21,38 +21,38 @@ mod queue;
 mod topic;
 
 pub(crate) use hub::Hub;
-pub use queue::Event;
-pub(crate) use topic::Kind;
+pub use queue::SubscriptionEvent;
+pub(crate) use topic::SubscriptionKind;
 
-use queue::Queue;
+use queue::SubscriptionQueue;
 use std::sync::Arc;
 
-/// A subscription. It ends when this is dropped.
+/// A subscription. Unsubscribes on drop.
 #[derive(Debug)]
 pub struct Subscription {
-    queue: Arc<Queue>,
+    queue: Arc<SubscriptionQueue>,
     /// Keeps the client's subscriptions running.
     _hub: Hub,
 }
 
 impl Subscription {
-    /// Waits for the next event. Returns `None` if the server has ended the subscription for good, because
-    /// the user lost the right to it, or if the runtime shuts down.
+    /// Waits for the next event. Returns `None` if the runtime shuts down, or if the server permanently ended
+    /// the subscription because the user lost permission.
     ///
-    /// If the future is dropped, no event is lost.
-    pub async fn next(&mut self) -> Option<Event> {
+    /// Cancel safe: dropping the future loses no events.
+    pub async fn next(&mut self) -> Option<SubscriptionEvent> {
         self.queue.next().await
     }
 
-    /// The next event, if there is one already.
-    pub fn try_next(&mut self) -> Option<Event> {
+    /// Returns the next event if one is ready.
+    pub fn try_next(&mut self) -> Option<SubscriptionEvent> {
         self.queue.try_next()
     }
 
-    /// Waits for an event, and then takes up to `max` events without more waiting. The result is empty when
-    /// [`Subscription::next`] returns `None`.
-    pub async fn batch(&mut self, max: usize) -> Vec<Event> {
-        let mut events: Vec<Event> = self.next().await.into_iter().collect();
+    /// Waits for an event, then takes up to `max` without waiting further. Returns an empty list when
+    /// [`Subscription::next`] would return `None`.
+    pub async fn batch(&mut self, max: usize) -> Vec<SubscriptionEvent> {
+        let mut events: Vec<SubscriptionEvent> = self.next().await.into_iter().collect();
         while !events.is_empty() && events.len() < max {
             let Some(event) = self.try_next() else { break };
             events.push(event);
@@ -63,6 +63,6 @@ impl Subscription {
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        self.queue.leave();
+        self.queue.close_reader();
     }
 }

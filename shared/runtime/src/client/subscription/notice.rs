@@ -1,56 +1,55 @@
-//! Messages from a server on a connection for subscriptions. In RESP3 they are pushes, and in RESP2 arrays
-//! with the same content.
+//! Server messages on a subscription connection. They are pushes in RESP3, and equivalent arrays in RESP2.
 
 use bytes::Bytes;
 
-use super::topic::{Kind, Topic};
+use super::topic::{SubscriptionKind, SubscriptionTopic};
 use shared::resp::{ServerError, Value};
 
 /// A message from a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Notice {
+pub(super) enum PubSubNotice {
     /// A message for the subscribers of a topic.
-    Message { topic: Topic, channel: Bytes, payload: Bytes },
-    /// The subscription to this topic has begun.
-    Subscribed(Topic),
-    /// The subscription to this topic has ended, because we asked for it or because the slot has moved.
-    Unsubscribed(Topic),
-    /// The server refused a command.
+    Message { topic: SubscriptionTopic, channel: Bytes, payload: Bytes },
+    /// The subscription to this topic is active.
+    Subscribed(SubscriptionTopic),
+    /// The subscription to this topic ended, at our request or because the slot moved.
+    Unsubscribed(SubscriptionTopic),
+    /// The server rejected a command.
     Refused(ServerError),
-    /// A reply to `PING`, or anything else that is not about subscriptions.
+    /// A `PING` reply, or anything else unrelated to subscriptions.
     Other,
 }
 
-impl Notice {
-    pub(super) fn of(value: Value) -> Notice {
+impl PubSubNotice {
+    pub(super) fn parse(value: Value) -> PubSubNotice {
         let values = match value {
-            Value::Error(error) => return Notice::Refused(error),
+            Value::Error(error) => return PubSubNotice::Refused(error),
             other => other.into_elements().unwrap_or_default(),
         };
         let mut values = values.into_iter();
-        let Some(word) = values.next().and_then(Value::into_bytes) else { return Notice::Other };
+        let Some(word) = values.next().and_then(Value::into_bytes) else { return PubSubNotice::Other };
         let mut bytes = || values.next().and_then(Value::into_bytes);
-        let topic = |kind: Kind, name: Option<Bytes>| name.map(|name| Topic { kind, name });
+        let topic = |kind: SubscriptionKind, name: Option<Bytes>| name.map(|name| SubscriptionTopic { kind, name });
         let notice = match &word[..] {
-            b"message" => message(topic(Kind::Plain, bytes()), None, bytes()),
-            b"smessage" => message(topic(Kind::Sharded, bytes()), None, bytes()),
-            b"pmessage" => message(topic(Kind::Pattern, bytes()), bytes(), bytes()),
-            b"subscribe" => topic(Kind::Plain, bytes()).map(Notice::Subscribed),
-            b"psubscribe" => topic(Kind::Pattern, bytes()).map(Notice::Subscribed),
-            b"ssubscribe" => topic(Kind::Sharded, bytes()).map(Notice::Subscribed),
-            b"unsubscribe" => topic(Kind::Plain, bytes()).map(Notice::Unsubscribed),
-            b"punsubscribe" => topic(Kind::Pattern, bytes()).map(Notice::Unsubscribed),
-            b"sunsubscribe" => topic(Kind::Sharded, bytes()).map(Notice::Unsubscribed),
+            b"message" => message(topic(SubscriptionKind::Plain, bytes()), None, bytes()),
+            b"smessage" => message(topic(SubscriptionKind::Sharded, bytes()), None, bytes()),
+            b"pmessage" => message(topic(SubscriptionKind::Pattern, bytes()), bytes(), bytes()),
+            b"subscribe" => topic(SubscriptionKind::Plain, bytes()).map(PubSubNotice::Subscribed),
+            b"psubscribe" => topic(SubscriptionKind::Pattern, bytes()).map(PubSubNotice::Subscribed),
+            b"ssubscribe" => topic(SubscriptionKind::Sharded, bytes()).map(PubSubNotice::Subscribed),
+            b"unsubscribe" => topic(SubscriptionKind::Plain, bytes()).map(PubSubNotice::Unsubscribed),
+            b"punsubscribe" => topic(SubscriptionKind::Pattern, bytes()).map(PubSubNotice::Unsubscribed),
+            b"sunsubscribe" => topic(SubscriptionKind::Sharded, bytes()).map(PubSubNotice::Unsubscribed),
             _ => None,
         };
-        notice.unwrap_or(Notice::Other)
+        notice.unwrap_or(PubSubNotice::Other)
     }
 }
 
-fn message(topic: Option<Topic>, channel: Option<Bytes>, payload: Option<Bytes>) -> Option<Notice> {
+fn message(topic: Option<SubscriptionTopic>, channel: Option<Bytes>, payload: Option<Bytes>) -> Option<PubSubNotice> {
     let topic = topic?;
     let channel = channel.unwrap_or_else(|| topic.name.clone());
-    Some(Notice::Message { topic, channel, payload: payload? })
+    Some(PubSubNotice::Message { topic, channel, payload: payload? })
 }
 
 #[cfg(test)]
@@ -61,32 +60,32 @@ mod tests {
         Value::Array(words.iter().map(|word| Value::Bulk(Bytes::from_static(word.as_bytes()))).collect())
     }
 
-    fn topic(kind: Kind, name: &'static str) -> Topic {
-        Topic { kind, name: Bytes::from_static(name.as_bytes()) }
+    fn topic(kind: SubscriptionKind, name: &'static str) -> SubscriptionTopic {
+        SubscriptionTopic { kind, name: Bytes::from_static(name.as_bytes()) }
     }
 
     #[test]
-    fn messages_of_all_kinds_are_told_apart() {
+    fn parses_all_message_kinds() {
         let bytes = |text: &'static str| Bytes::from_static(text.as_bytes());
         let (channel, payload) = (bytes("c"), bytes("x"));
         for (words, topic) in [
-            (&["message", "c", "x"][..], topic(Kind::Plain, "c")),
-            (&["smessage", "c", "x"], topic(Kind::Sharded, "c")),
-            (&["pmessage", "*", "c", "x"], topic(Kind::Pattern, "*")),
+            (&["message", "c", "x"][..], topic(SubscriptionKind::Plain, "c")),
+            (&["smessage", "c", "x"], topic(SubscriptionKind::Sharded, "c")),
+            (&["pmessage", "*", "c", "x"], topic(SubscriptionKind::Pattern, "*")),
         ] {
             let (channel, payload) = (channel.clone(), payload.clone());
-            assert_eq!(Notice::of(array(words)), Notice::Message { topic, channel, payload });
+            assert_eq!(PubSubNotice::parse(array(words)), PubSubNotice::Message { topic, channel, payload });
         }
         assert_eq!(
-            Notice::of(array(&["sunsubscribe", "c", "0"])),
-            Notice::Unsubscribed(topic(Kind::Sharded, "c"))
+            PubSubNotice::parse(array(&["sunsubscribe", "c", "0"])),
+            PubSubNotice::Unsubscribed(topic(SubscriptionKind::Sharded, "c"))
         );
     }
 
     #[test]
-    fn what_is_no_notice_is_passed_over() {
+    fn ignores_unrelated_replies() {
         for value in [array(&["pong", ""]), array(&["message"]), Value::Null, Value::Int(1), array(&[])] {
-            assert_eq!(Notice::of(value), Notice::Other);
+            assert_eq!(PubSubNotice::parse(value), PubSubNotice::Other);
         }
     }
 }

@@ -8,46 +8,46 @@ use tokio::sync::Notify;
 
 use shared::limits::{SUBSCRIPTION_BYTES_MAX, SUBSCRIPTION_MESSAGES_MAX};
 
-/// An event for the reader of a subscription.
+/// A subscription event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Event {
+pub enum SubscriptionEvent {
     /// A message.
     Message {
-        /// The channel on which it was published.
+        /// The channel it was published on.
         channel: Bytes,
         /// The published bytes.
         payload: Bytes,
     },
-    /// From now on messages may be missing: the connection broke, the slot moved, or the reader was too slow.
+    /// Messages may be missed from here on: the connection was lost, the slot moved, or the reader fell
+    /// behind.
     Lost,
-    /// From now on no message is missing. This always follows a [`Event::Lost`]. Messages between the two are
-    /// in the log.
+    /// Delivery has resumed. Always follows an [`SubscriptionEvent::Lost`]. Messages sent in between are in the log.
     Resumed,
 }
 
-/// A queue of events with one reader. It is bounded: its messages are counted, and there is a message between
-/// two `Lost`.
+/// A single-reader event queue. It is bounded because messages are counted and any two `Lost` events have a
+/// message between them.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct SubscriptionQueue {
     state: Mutex<State>,
     filled: Notify,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    events: VecDeque<Event>,
+    events: VecDeque<SubscriptionEvent>,
     messages: usize,
     bytes: usize,
-    /// True if messages were dropped after the last event. The reader learns of it when it gets there.
+    /// True if messages were dropped after the last event. Reported when the reader gets that far.
     overflowed: bool,
-    /// True if the reader is gone.
+    /// True if the reader was dropped.
     left: bool,
-    /// True if no more events will come.
+    /// True if no more events will arrive.
     ended: bool,
 }
 
-impl Queue {
-    pub(super) fn message(&self, channel: &Bytes, payload: &Bytes) {
+impl SubscriptionQueue {
+    pub(super) fn push_message(&self, channel: &Bytes, payload: &Bytes) {
         let mut state = self.state.lock();
         if state.left || state.overflowed {
             return;
@@ -57,52 +57,52 @@ impl Queue {
         } else {
             state.messages += 1;
             state.bytes += payload.len();
-            state.events.push_back(Event::Message { channel: channel.clone(), payload: payload.clone() });
+            state.events.push_back(SubscriptionEvent::Message { channel: channel.clone(), payload: payload.clone() });
         }
         drop(state);
         self.filled.notify_one();
     }
 
-    /// Adds the event that messages may be missing from now on.
-    pub(super) fn lost(&self) {
+    /// Queues the event that signals possible message loss.
+    pub(super) fn push_lost(&self) {
         let mut state = self.state.lock();
         state.overflowed = false;
-        if state.events.back() == Some(&Event::Resumed) {
-            // No message came since, so this is still the same loss.
+        if state.events.back() == Some(&SubscriptionEvent::Resumed) {
+            // No message has arrived since, so this is the same gap.
             state.events.pop_back();
         }
-        if state.events.back() != Some(&Event::Lost) {
-            state.events.push_back(Event::Lost);
+        if state.events.back() != Some(&SubscriptionEvent::Lost) {
+            state.events.push_back(SubscriptionEvent::Lost);
         }
         drop(state);
         self.filled.notify_one();
     }
 
-    /// Adds the event that no message is missing from now on.
-    pub(super) fn resumed(&self) {
-        self.state.lock().events.push_back(Event::Resumed);
+    /// Queues the event that signals resumed delivery.
+    pub(super) fn push_resumed(&self) {
+        self.state.lock().events.push_back(SubscriptionEvent::Resumed);
         self.filled.notify_one();
     }
 
-    /// Ends the queue. No more events will come.
-    pub(super) fn end(&self) {
+    /// Closes the queue. No more events will arrive.
+    pub(super) fn close(&self) {
         self.state.lock().ended = true;
         self.filled.notify_one();
     }
 
-    /// Ends the reading side, and drops all events.
-    pub(super) fn leave(&self) {
+    /// Closes the reading side and drops all events.
+    pub(super) fn close_reader(&self) {
         let mut state = self.state.lock();
         state.left = true;
         state.events.clear();
     }
 
-    /// Returns true if the reader is gone.
-    pub(super) fn is_left(&self) -> bool {
+    /// Returns true if the reader was dropped.
+    pub(super) fn is_reader_closed(&self) -> bool {
         self.state.lock().left
     }
 
-    pub(super) async fn next(&self) -> Option<Event> {
+    pub(super) async fn next(&self) -> Option<SubscriptionEvent> {
         loop {
             if let Some(event) = self.try_next() {
                 return Some(event);
@@ -110,23 +110,23 @@ impl Queue {
             if self.state.lock().ended {
                 return None;
             }
-            // A notification that comes between this check and the wait is not lost.
+            // A notification between this check and the wait is not lost.
             self.filled.notified().await;
         }
     }
 
-    pub(super) fn try_next(&self) -> Option<Event> {
+    pub(super) fn try_next(&self) -> Option<SubscriptionEvent> {
         let mut state = self.state.lock();
         match state.events.pop_front() {
-            Some(Event::Message { channel, payload }) => {
+            Some(SubscriptionEvent::Message { channel, payload }) => {
                 state.messages -= 1;
                 state.bytes -= payload.len();
-                Some(Event::Message { channel, payload })
+                Some(SubscriptionEvent::Message { channel, payload })
             }
             None if state.overflowed => {
                 state.overflowed = false;
-                state.events.push_back(Event::Resumed);
-                Some(Event::Lost)
+                state.events.push_back(SubscriptionEvent::Resumed);
+                Some(SubscriptionEvent::Lost)
             }
             other => other,
         }
@@ -137,68 +137,68 @@ impl Queue {
 mod tests {
     use super::*;
 
-    fn send(queue: &Queue, payload: &'static str) {
-        queue.message(&Bytes::from_static(b"c"), &Bytes::from_static(payload.as_bytes()));
+    fn send(queue: &SubscriptionQueue, payload: &'static str) {
+        queue.push_message(&Bytes::from_static(b"c"), &Bytes::from_static(payload.as_bytes()));
     }
 
-    fn received(queue: &Queue) -> Vec<String> {
+    fn drain_events(queue: &SubscriptionQueue) -> Vec<String> {
         std::iter::from_fn(|| queue.try_next())
             .map(|event| match event {
-                Event::Message { payload, .. } => String::from_utf8(payload.to_vec()).unwrap(),
+                SubscriptionEvent::Message { payload, .. } => String::from_utf8(payload.to_vec()).unwrap(),
                 other => format!("{other:?}"),
             })
             .collect()
     }
 
     #[test]
-    fn a_full_queue_loses_and_tells() {
-        let queue = Queue::default();
+    fn full_queue_drops_messages_and_reports_loss() {
+        let queue = SubscriptionQueue::default();
         for _ in 0..SUBSCRIPTION_MESSAGES_MAX + 10 {
             send(&queue, "m");
         }
-        let events = received(&queue);
+        let events = drain_events(&queue);
         assert_eq!(events.len(), SUBSCRIPTION_MESSAGES_MAX + 2);
         assert_eq!(events[SUBSCRIPTION_MESSAGES_MAX..], ["Lost", "Resumed"]);
         send(&queue, "after");
-        assert_eq!(received(&queue), ["after"]);
+        assert_eq!(drain_events(&queue), ["after"]);
     }
 
     #[test]
-    fn bytes_are_bounded_too() {
-        let queue = Queue::default();
+    fn enforces_byte_limit() {
+        let queue = SubscriptionQueue::default();
         let payload = Bytes::from(vec![0; SUBSCRIPTION_BYTES_MAX / 2]);
         for _ in 0..4 {
-            queue.message(&Bytes::new(), &payload);
+            queue.push_message(&Bytes::new(), &payload);
         }
         assert_eq!(queue.state.lock().messages, 2);
     }
 
     #[test]
-    fn losses_without_a_message_in_between_are_one() {
-        let queue = Queue::default();
+    fn consecutive_losses_are_coalesced() {
+        let queue = SubscriptionQueue::default();
         for _ in 0..100 {
-            queue.lost();
-            queue.resumed();
+            queue.push_lost();
+            queue.push_resumed();
         }
-        queue.lost();
-        assert_eq!(received(&queue), ["Lost"]);
-        queue.resumed();
+        queue.push_lost();
+        assert_eq!(drain_events(&queue), ["Lost"]);
+        queue.push_resumed();
         send(&queue, "m");
-        queue.lost();
-        assert_eq!(received(&queue), ["Resumed", "m", "Lost"]);
+        queue.push_lost();
+        assert_eq!(drain_events(&queue), ["Resumed", "m", "Lost"]);
     }
 
     #[test]
-    fn a_loss_behind_an_overflow_is_told_once() {
-        let queue = Queue::default();
+    fn loss_after_overflow_is_reported_once() {
+        let queue = SubscriptionQueue::default();
         for _ in 0..=SUBSCRIPTION_MESSAGES_MAX {
             send(&queue, "m");
         }
-        queue.lost();
-        queue.resumed();
+        queue.push_lost();
+        queue.push_resumed();
         send(&queue, "after");
         // The queue is still full, so the message after the loss overflows again.
-        let events = received(&queue);
+        let events = drain_events(&queue);
         assert_eq!(events[SUBSCRIPTION_MESSAGES_MAX..], ["Lost", "Resumed", "Lost", "Resumed"]);
     }
 }

@@ -1,8 +1,8 @@
-//! Tables that other programs put on the clipboard, as HTML or as text with tabs.
+//! Clipboard tables from other apps, as HTML or tab-separated text.
 //!
-//! Spreadsheet programs add the exact value of a cell to the shown text: LibreOffice as `sdval` and `sdnum`,
-//! Google as `data-sheets-value`, and Excel as `x:num`. In all other tables, the shown text is read as if it
-//! were typed.
+//! Spreadsheet apps attach a cell's exact value to its display text: LibreOffice as `sdval` and `sdnum`,
+//! Google as `data-sheets-value`, and Excel as `x:num`. In all other tables, the display text is parsed as
+//! user input.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,57 +10,57 @@ use std::collections::BTreeMap;
 use html5gum::{HtmlString, StartTag, Token, Tokenizer};
 use shared::limits::{SHEET_CELLS_MAX, SHEET_COLS_MAX};
 
-use crate::entry::{InputContext, Typed};
-use crate::format::{NumberFormat, show};
+use crate::entry::{InputContext, CellInput};
+use crate::format::{NumberFormat, format_value};
 use crate::{Position, Style};
 
-mod look;
+mod css;
 
-/// The table has more cells than a sheet may have.
+/// The table exceeds the sheet's cell limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TooLarge;
 
-/// A table: its cells, and its numbers of rows and columns.
+/// A pasted table's cells and dimensions.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Table {
-    pub(crate) cells: Vec<(Position, Typed)>,
-    /// The cells with a look of their own.
+pub(crate) struct PastedTable {
+    pub(crate) cells: Vec<(Position, CellInput)>,
+    /// The cells with explicit formatting.
     pub(crate) styles: Vec<(Position, Style)>,
     pub(crate) rows: usize,
     pub(crate) cols: usize,
-    /// True if the program gave exact values. Otherwise the cells are read as if they were typed.
+    /// Whether the source app provided exact values. Otherwise cells are parsed as user input.
     pub(crate) exact: bool,
 }
 
-/// A cell in HTML.
+/// An HTML table cell.
 #[derive(Debug)]
 struct HtmlCell {
     at: Position,
     text: String,
-    exact: Option<Exact>,
+    exact: Option<ExactValue>,
     style: Style,
 }
 
-/// Exact content of a cell, as given by the program.
+/// A cell's exact value, as provided by the source app.
 #[derive(Debug, Clone, PartialEq)]
-enum Exact {
+enum ExactValue {
     Number(f64, Option<String>),
     Bool(bool),
     Text,
 }
 
-impl Table {
-    /// Reads text with tabs. A quoted field may contain tabs and line ends.
-    pub(crate) fn from_text(text: &str, context: &InputContext) -> Result<Table, TooLarge> {
+impl PastedTable {
+    /// Parses tab-separated text. Quoted fields may contain tabs and newlines.
+    pub(crate) fn from_text(text: &str, context: &InputContext) -> Result<PastedTable, TooLarge> {
         let mut pieces: Vec<(Position, Cow<'_, str>)> = Vec::new();
         let mut rest = text.trim_end_matches(['\r', '\n']);
         let mut at = Position { row: 0, col: 0 };
-        let mut table = Table::default();
+        let mut table = PastedTable::default();
         loop {
             if pieces.len() >= SHEET_CELLS_MAX {
                 return Err(TooLarge);
             }
-            let (piece, after) = piece(rest, '\t');
+            let (piece, after) = split_field(rest, '\t');
             pieces.push((at, piece));
             (table.rows, table.cols) = (at.row + 1, table.cols.max(at.col + 1));
             match after.chars().next() {
@@ -71,21 +71,21 @@ impl Table {
             rest = &after[1..];
         }
         let texts: Vec<&str> = pieces.iter().map(|(_, text)| &text[..]).collect();
-        let typed = Typed::parse_all(&texts, context);
+        let typed = CellInput::parse_all(&texts, context);
         table.cells = pieces.iter().map(|(at, _)| *at).zip(typed).collect();
         Ok(table)
     }
 
-    /// Reads the tables in HTML, one below the other, or returns `None` if there is none.
-    pub(crate) fn from_html(html: &str, context: &InputContext) -> Result<Option<Table>, TooLarge> {
+    /// Parses HTML tables, stacking them vertically. Returns `None` if there are none.
+    pub(crate) fn from_html(html: &str, context: &InputContext) -> Result<Option<PastedTable>, TooLarge> {
         let cells = html_cells(html)?;
         if cells.is_empty() {
             return Ok(None);
         }
         let texts: Vec<&str> = cells.iter().map(|cell| &cell.text[..]).collect();
-        let typed = Typed::parse_all(&texts, context);
+        let typed = CellInput::parse_all(&texts, context);
         let says_values = cells.iter().any(|cell| cell.exact.is_some());
-        let mut table = Table { exact: says_values, ..Table::default() };
+        let mut table = PastedTable { exact: says_values, ..PastedTable::default() };
         for (cell, typed) in cells.iter().zip(typed) {
             (table.rows, table.cols) = (table.rows.max(cell.at.row + 1), table.cols.max(cell.at.col + 1));
             table.cells.push((cell.at, cell.value(typed, says_values, context)));
@@ -95,8 +95,8 @@ impl Table {
     }
 }
 
-/// Returns the first field of a text with separators, and the rest from the next separator or line end on.
-pub fn piece(text: &str, separator: char) -> (Cow<'_, str>, &str) {
+/// Splits off the first field of delimited text. The rest starts at the next separator or newline.
+pub fn split_field(text: &str, separator: char) -> (Cow<'_, str>, &str) {
     let ends =
         |text: &str| text.is_empty() || text.starts_with([separator, '\n']) || text.starts_with("\r\n");
     if let Some(inside) = text.strip_prefix('"') {
@@ -110,7 +110,7 @@ pub fn piece(text: &str, separator: char) -> (Cow<'_, str>, &str) {
                 );
             }
             if !after.starts_with('"') {
-                // In `"Blue" is a colour`, the quotes belong to the text.
+                // In `"Blue" is a color`, the quotes are part of the text.
                 break;
             }
             from = at + 2;
@@ -121,29 +121,29 @@ pub fn piece(text: &str, separator: char) -> (Cow<'_, str>, &str) {
 }
 
 impl HtmlCell {
-    /// Returns the content: the exact one if the program gave it, otherwise the text as if it were typed.
-    fn value(&self, typed: Typed, says_values: bool, context: &InputContext) -> Typed {
-        let as_text = || if self.text.is_empty() { Typed::Nothing } else { Typed::Text(self.text.clone()) };
+    /// Returns the exact value if the source app provided one, otherwise the text parsed as input.
+    fn value(&self, typed: CellInput, says_values: bool, context: &InputContext) -> CellInput {
+        let as_text = || if self.text.is_empty() { CellInput::Nothing } else { CellInput::Text(self.text.clone()) };
         match &self.exact {
             // An error also has a value, which is 0.
-            Some(Exact::Number(..)) if self.text.starts_with('#') || self.text.starts_with("Err:") => {
+            Some(ExactValue::Number(..)) if self.text.starts_with('#') || self.text.starts_with("Err:") => {
                 as_text()
             }
-            Some(Exact::Number(number, format)) => {
-                Typed::Number(*number, format.clone().or_else(|| self.seen_format(*number, context)))
+            Some(ExactValue::Number(number, format)) => {
+                CellInput::Number(*number, format.clone().or_else(|| self.infer_format(*number, context)))
             }
-            Some(Exact::Bool(value)) => Typed::Bool(*value),
-            Some(Exact::Text) => as_text(),
+            Some(ExactValue::Bool(value)) => CellInput::Bool(*value),
+            Some(ExactValue::Text) => as_text(),
             None if says_values => as_text(),
-            // Formulas from another program are not computed.
-            None if matches!(typed, Typed::Formula(_)) => as_text(),
+            // Formulas from another app are not evaluated.
+            None if matches!(typed, CellInput::Formula(_)) => as_text(),
             None => typed,
         }
     }
 
-    /// Finds the format of an exact number from the shown text.
-    fn seen_format(&self, number: f64, context: &InputContext) -> Option<String> {
-        let Typed::Number(seen, format) = Typed::parse(&self.text, context) else { return None };
+    /// Infers an exact number's format from its display text.
+    fn infer_format(&self, number: f64, context: &InputContext) -> Option<String> {
+        let CellInput::Number(seen, format) = CellInput::parse(&self.text, context) else { return None };
         let Some(format) = format else {
             // The text may show 1.23 for 1.2345.
             let places = self.text.rsplit(['.', ',']).next().map_or(0, str::len);
@@ -151,7 +151,7 @@ impl HtmlCell {
             let is_rounded = number != seen && self.text.contains(['.', ',']) && places < 10;
             return is_rounded.then_some(rounded);
         };
-        let shown = |number| show(number, Some(&format), &context.locale);
+        let shown = |number| format_value(number, Some(&format), &context.locale);
         (shown(number) == shown(seen)).then_some(format)
     }
 }
@@ -159,10 +159,10 @@ impl HtmlCell {
 /// Returns all cells of all tables, with their positions.
 fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
     let mut cells: Vec<HtmlCell> = Vec::new();
-    // For each column, the last row that a cell from above covers.
+    // For each column, the last row covered by a rowspan from above.
     let mut taken: BTreeMap<usize, usize> = BTreeMap::new();
     let (mut row, mut col, mut in_row, mut open) = (0, 0, false, false);
-    let classes = look::Classes::of(html);
+    let classes = css::CssClasses::from_html(html);
     for Ok(token) in Tokenizer::new(html) {
         match token {
             Token::StartTag(tag) => match &tag.name[..] {
@@ -184,18 +184,18 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
                     cells.push(HtmlCell {
                         at: Position { row, col },
                         text: String::new(),
-                        exact: exact(&tag),
+                        exact: exact_value(&tag),
                         style: Style::default(),
                     });
-                    take_look(&mut cells, &classes, &tag);
+                    apply_tag_style(&mut cells, &classes, &tag);
                     for _ in 0..cols.clamp(1, SHEET_COLS_MAX) {
                         taken.insert(col, row.saturating_add(rows.max(1) - 1));
                         col += 1;
                     }
                     open = true;
                 }
-                b"br" | b"p" | b"div" if open => push_line_end(&mut cells),
-                _ if open => take_look(&mut cells, &classes, &tag),
+                b"br" | b"p" | b"div" if open => push_newline(&mut cells),
+                _ if open => apply_tag_style(&mut cells, &classes, &tag),
                 _ => {}
             },
             Token::EndTag(tag) => match &tag.name[..] {
@@ -217,14 +217,14 @@ fn html_cells(html: &str) -> Result<Vec<HtmlCell>, TooLarge> {
     Ok(cells)
 }
 
-/// A cell has one look: that of its first letter.
-fn take_look(cells: &mut [HtmlCell], classes: &look::Classes, tag: &StartTag<()>) {
+/// A cell has a single style, taken from its first character.
+fn apply_tag_style(cells: &mut [HtmlCell], classes: &css::CssClasses, tag: &StartTag<()>) {
     if let Some(cell) = cells.last_mut().filter(|cell| cell.text.is_empty()) {
         classes.apply(tag, &mut cell.style);
     }
 }
 
-/// Adds text as a browser shows it: a run of white space becomes one space.
+/// Appends text, collapsing whitespace as a browser does.
 fn push_text(cells: &mut [HtmlCell], text: &str) {
     let Some(HtmlCell { text: out, .. }) = cells.last_mut() else { return };
     for letter in text.chars() {
@@ -236,7 +236,7 @@ fn push_text(cells: &mut [HtmlCell], text: &str) {
     }
 }
 
-fn push_line_end(cells: &mut [HtmlCell]) {
+fn push_newline(cells: &mut [HtmlCell]) {
     if let Some(cell) = cells.last_mut().filter(|cell| !cell.text.is_empty()) {
         cell.text.truncate(cell.text.trim_end_matches(' ').len());
         cell.text.push('\n');
@@ -248,16 +248,16 @@ fn attribute(tag: &StartTag<()>, name: &str) -> Option<String> {
     Some(String::from_utf8_lossy(value).into_owned())
 }
 
-/// Returns the exact content that a program gave for a cell.
-fn exact(tag: &StartTag<()>) -> Option<Exact> {
+/// Returns the exact value that the source app provided for a cell.
+fn exact_value(tag: &StartTag<()>) -> Option<ExactValue> {
     let number = |text: &str| text.trim().parse::<f64>().ok().filter(|number| number.is_finite());
     if let Some(format) = attribute(tag, "sdnum") {
-        let Some(value) = attribute(tag, "sdval") else { return Some(Exact::Text) };
+        let Some(value) = attribute(tag, "sdval") else { return Some(ExactValue::Text) };
         let (language, code) = libreoffice_format(&format);
         return match code {
-            Some("BOOLEAN") => Some(Exact::Bool(number(&value)? != 0.0)),
+            Some("BOOLEAN") => Some(ExactValue::Bool(number(&value)? != 0.0)),
             code => {
-                Some(Exact::Number(number(&value)?, code.filter(|_| is_english(language)).and_then(usable)))
+                Some(ExactValue::Number(number(&value)?, code.filter(|_| is_english(language)).and_then(specific_format)))
             }
         };
     }
@@ -265,15 +265,15 @@ fn exact(tag: &StartTag<()>) -> Option<Exact> {
         return google_value(&value, attribute(tag, "data-sheets-numberformat").as_deref());
     }
     match (attribute(tag, "x:num"), attribute(tag, "x:str")) {
-        // Without an exact value, the shown text is the value.
-        (Some(value), _) => number(&value).map(|number| Exact::Number(number, None)),
-        (None, Some(_)) => Some(Exact::Text),
+        // Without an exact value, the display text is the value.
+        (Some(value), _) => number(&value).map(|number| ExactValue::Number(number, None)),
+        (None, Some(_)) => Some(ExactValue::Text),
         (None, None) => None,
     }
 }
 
-/// Parses `1033;0;#,##0.00`: the language of the document, the language of the format or 0, and the format in
-/// that language.
+/// Parses `1033;0;#,##0.00`: the document language, the format language or 0, and the format in that
+/// language.
 fn libreoffice_format(text: &str) -> (u32, Option<&str>) {
     let mut parts = text.splitn(3, ';');
     let mut language =
@@ -282,29 +282,29 @@ fn libreoffice_format(text: &str) -> (u32, Option<&str>) {
     (format.or(document).unwrap_or(0), parts.next())
 }
 
-/// Returns true if a Windows language id stands for English.
+/// Returns true if a Windows language id denotes English.
 fn is_english(language: u32) -> bool {
     language & 0x3ff == 9
 }
 
-/// Parses `{"1":3,"3":1234.5}`. Key 1 has the kind, and the value has the kind as its key. A format is
+/// Parses `{"1":3,"3":1234.5}`. Key 1 holds the kind, which is also the value's key. A format is
 /// `{"1":2,"2":"#,##0.00"}`.
-fn google_value(value: &str, format: Option<&str>) -> Option<Exact> {
+fn google_value(value: &str, format: Option<&str>) -> Option<ExactValue> {
     let value: serde_json::Value = serde_json::from_str(value).ok()?;
     match value.get("1")?.as_u64()? {
-        2 => Some(Exact::Text),
+        2 => Some(ExactValue::Text),
         3 => {
             let format = format.and_then(|format| serde_json::from_str::<serde_json::Value>(format).ok());
             let code = format.as_ref().and_then(|format| format.get("2")?.as_str());
-            Some(Exact::Number(value.get("3")?.as_f64()?, code.and_then(usable)))
+            Some(ExactValue::Number(value.get("3")?.as_f64()?, code.and_then(specific_format)))
         }
-        4 => Some(Exact::Bool(value.get("4")?.as_u64()? != 0)),
+        4 => Some(ExactValue::Bool(value.get("4")?.as_u64()? != 0)),
         _ => None,
     }
 }
 
-/// Returns a format if it is more than a general or text format.
-fn usable(code: &str) -> Option<String> {
+/// Returns the format unless it is General or Text.
+fn specific_format(code: &str) -> Option<String> {
     use crate::format::NumberKind;
     let number_kind = NumberFormat::parse(code).number_kind();
     (!code.is_empty() && !matches!(number_kind, NumberKind::General | NumberKind::Text))

@@ -1,28 +1,28 @@
-//! Tests tables from other programs.
+//! Tests for tables pasted from other apps.
 
 use super::*;
 
-fn typed(table: &Table) -> Vec<(usize, usize, Typed)> {
+fn parsed_cells(table: &PastedTable) -> Vec<(usize, usize, CellInput)> {
     table.cells.iter().map(|(at, typed)| (at.row, at.col, typed.clone())).collect()
 }
 
-fn number(number: f64, format: &str) -> Typed {
-    Typed::Number(number, Some(format.to_owned()))
+fn number(number: f64, format: &str) -> CellInput {
+    CellInput::Number(number, Some(format.to_owned()))
 }
 
-fn text(text: &str) -> Typed {
-    Typed::Text(text.to_owned())
+fn text(text: &str) -> CellInput {
+    CellInput::Text(text.to_owned())
 }
 
-/// Clipboard content of LibreOffice 7.4.7.
+/// Clipboard contents from LibreOffice 7.4.7.
 const LIBREOFFICE: &str = include_str!("libreoffice.html");
 
 #[test]
-fn cells_of_libreoffice_come_with_their_exact_values_and_formats() {
-    let table = Table::from_html(LIBREOFFICE, &InputContext::default()).unwrap().unwrap();
+fn libreoffice_cells_keep_exact_values_and_formats() {
+    let table = PastedTable::from_html(LIBREOFFICE, &InputContext::default()).unwrap().unwrap();
     assert_eq!((table.rows, table.cols), (3, 5));
     assert_eq!(
-        typed(&table),
+        parsed_cells(&table),
         [
             (0, 0, text("Miete & mehr")),
             (0, 1, number(1234.567, "#,##0.00 [$€]")),
@@ -31,11 +31,11 @@ fn cells_of_libreoffice_come_with_their_exact_values_and_formats() {
             (0, 4, number(0.1234, "0.0%")),
             (1, 0, number(1234.567, "#,##0.00")),
             (1, 1, text("007")),
-            (1, 2, Typed::Number(0.333_333_333_333_333, None)),
-            (1, 3, Typed::Number(1.0, None)),
+            (1, 2, CellInput::Number(0.333_333_333_333_333, None)),
+            (1, 3, CellInput::Number(1.0, None)),
             (1, 4, number(79_440_523.45, "#,##0.00")),
             (2, 0, text("two\nlines")),
-            (2, 1, Typed::Nothing),
+            (2, 1, CellInput::Nothing),
             (2, 2, text("Err:510")),
             (2, 3, text("12")),
             (2, 4, text("Err:510")),
@@ -44,32 +44,32 @@ fn cells_of_libreoffice_come_with_their_exact_values_and_formats() {
 }
 
 #[test]
-fn cells_of_google_sheets_and_excel_come_with_their_exact_values() {
+fn google_sheets_and_excel_cells_keep_exact_values() {
     let google = r#"<google-sheets-html-origin><table><tr>
         <td data-sheets-value="{&quot;1&quot;:3,&quot;3&quot;:1234.567}" data-sheets-numberformat="{&quot;1&quot;:4,&quot;2&quot;:&quot;#,##0.00&quot;}">1,234.57</td>
         <td data-sheets-value="{&quot;1&quot;:2,&quot;2&quot;:&quot;007&quot;}">007</td>
         <td data-sheets-value="{&quot;1&quot;:4,&quot;4&quot;:1}">TRUE</td></tr></table>"#;
-    let table = Table::from_html(google, &InputContext::default()).unwrap().unwrap();
-    let cells: Vec<Typed> = table.cells.into_iter().map(|(_, typed)| typed).collect();
-    assert_eq!(cells, [number(1234.567, "#,##0.00"), text("007"), Typed::Bool(true)]);
+    let table = PastedTable::from_html(google, &InputContext::default()).unwrap().unwrap();
+    let cells: Vec<CellInput> = table.cells.into_iter().map(|(_, typed)| typed).collect();
+    assert_eq!(cells, [number(1234.567, "#,##0.00"), text("007"), CellInput::Bool(true)]);
 
     let excel = r#"<table><tr><td x:num="1234.567">$1,234.57</td><td x:num="0.3333333333">0.33</td><td x:str>12</td></tr></table>"#;
-    let table = Table::from_html(excel, &InputContext::default()).unwrap().unwrap();
-    let cells: Vec<Typed> = table.cells.into_iter().map(|(_, typed)| typed).collect();
+    let table = PastedTable::from_html(excel, &InputContext::default()).unwrap().unwrap();
+    let cells: Vec<CellInput> = table.cells.into_iter().map(|(_, typed)| typed).collect();
     assert_eq!(cells, [number(1234.567, "$#,##0.00"), number(0.333_333_333_3, "0.00"), text("12")]);
 }
 
 #[test]
-fn a_table_of_a_bank_is_understood_as_if_it_were_typed() {
+fn bank_statement_table_is_parsed_as_user_input() {
     let bank = "<html><head><style>td { color: red }</style></head><body><p>Umsätze</p><table>
         <thead><tr><th>Datum</th><th colspan=2>Betrag</th></tr></thead>
         <tr><td rowspan=\"2\">14.05.2026<td>&minus;1.234,50&nbsp;€<td>=1+1
         <tr><td><span>2.000</span>\n</td><td>&nbsp;</td></tr>
         <tr><td>15.05.2026</td><td><b>39,50</b> €</td></tr></table>";
-    let table = Table::from_html(bank, &InputContext::default()).unwrap().unwrap();
+    let table = PastedTable::from_html(bank, &InputContext::default()).unwrap().unwrap();
     assert_eq!((table.rows, table.cols), (4, 3));
     assert_eq!(
-        typed(&table),
+        parsed_cells(&table),
         [
             (0, 0, text("Datum")),
             (0, 1, text("Betrag")),
@@ -77,31 +77,31 @@ fn a_table_of_a_bank_is_understood_as_if_it_were_typed() {
             (1, 1, number(-1234.5, "#,##0.00 [$€]")),
             (1, 2, text("=1+1")),
             (2, 1, number(2000.0, "#,##0")),
-            (2, 2, Typed::Nothing),
+            (2, 2, CellInput::Nothing),
             (3, 0, number(46157.0, "dd.mm.yyyy")),
             (3, 1, number(39.5, "#,##0.00 [$€]")),
         ]
     );
-    assert_eq!(Table::from_html("<p>No table</p>", &InputContext::default()), Ok(None));
+    assert_eq!(PastedTable::from_html("<p>No table</p>", &InputContext::default()), Ok(None));
 }
 
 #[test]
-fn text_with_tabs_keeps_its_empty_rows_and_what_stands_in_quotes() {
+fn tab_separated_text_keeps_empty_rows_and_quoted_fields() {
     let pasted = "a\t\"b\tc\"\r\n\r\n\"two\nlines\"\t3\" pipe\n\"Blue\" is a colour\t\"say \"\"no\"\"\"\n";
-    let table = Table::from_text(pasted, &InputContext::default()).unwrap();
+    let table = PastedTable::from_text(pasted, &InputContext::default()).unwrap();
     assert_eq!((table.rows, table.cols), (4, 2));
     assert_eq!(
-        typed(&table),
+        parsed_cells(&table),
         [
             (0, 0, text("a")),
             (0, 1, text("b\tc")),
-            (1, 0, Typed::Nothing),
+            (1, 0, CellInput::Nothing),
             (2, 0, text("two\nlines")),
             (2, 1, text("3\" pipe")),
             (3, 0, text("\"Blue\" is a colour")),
             (3, 1, text("say \"no\"")),
         ]
     );
-    let table = Table::from_text("", &InputContext::default()).unwrap();
-    assert_eq!(typed(&table), [(0, 0, Typed::Nothing)]);
+    let table = PastedTable::from_text("", &InputContext::default()).unwrap();
+    assert_eq!(parsed_cells(&table), [(0, 0, CellInput::Nothing)]);
 }

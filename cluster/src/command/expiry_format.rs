@@ -1,0 +1,69 @@
+//! TTL arguments: relative or absolute, in seconds or milliseconds.
+
+use super::{Args, CommandError};
+
+/// Unit and origin of a time argument.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ExpiryFormat {
+    /// Seconds from now (EX).
+    Seconds,
+    /// Milliseconds from now (PX).
+    Millis,
+    /// Unix seconds (EXAT).
+    UnixSeconds,
+    /// Unix milliseconds (PXAT).
+    UnixMillis,
+}
+
+impl ExpiryFormat {
+    /// Returns the format selected by a SET or GETEX option.
+    pub fn from_option(args: &Args<'_>, index: usize) -> Option<ExpiryFormat> {
+        let forms = [
+            ("ex", ExpiryFormat::Seconds),
+            ("px", ExpiryFormat::Millis),
+            ("exat", ExpiryFormat::UnixSeconds),
+            ("pxat", ExpiryFormat::UnixMillis),
+        ];
+        forms.into_iter().find_map(|(option, form)| args.is(index, option).then_some(form))
+    }
+
+    /// Converts a number to Unix milliseconds. The result may be in the past, or even negative.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::InvalidExpire`] if the time overflows 64 bits.
+    pub fn to_unix_ms(self, number: i64, now_ms: u64, command: &'static str) -> Result<i64, CommandError> {
+        let invalid = CommandError::InvalidExpire(command);
+        let millis = match self {
+            ExpiryFormat::Seconds | ExpiryFormat::UnixSeconds => number.checked_mul(1_000).ok_or(invalid.clone())?,
+            ExpiryFormat::Millis | ExpiryFormat::UnixMillis => number,
+        };
+        match self {
+            ExpiryFormat::Seconds | ExpiryFormat::Millis => {
+                millis.checked_add(i64::try_from(now_ms).unwrap_or(i64::MAX)).ok_or(invalid)
+            }
+            ExpiryFormat::UnixSeconds | ExpiryFormat::UnixMillis => Ok(millis),
+        }
+    }
+
+    /// Converts the number at `index`, which must be positive, as in SET and GETEX.
+    ///
+    /// # Errors
+    ///
+    /// [`CommandError::NotAnInteger`] if it is not an integer, [`CommandError::InvalidExpire`] if it is not
+    /// positive or the time overflows.
+    pub fn parse_positive(
+        self,
+        args: &Args<'_>,
+        index: usize,
+        now_ms: u64,
+        command: &'static str,
+    ) -> Result<u64, CommandError> {
+        let number = args.int(index)?;
+        if number <= 0 {
+            return Err(CommandError::InvalidExpire(command));
+        }
+        let moment = self.to_unix_ms(number, now_ms, command)?;
+        u64::try_from(moment).map_err(|_| CommandError::InvalidExpire(command))
+    }
+}

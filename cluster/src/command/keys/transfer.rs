@@ -1,0 +1,193 @@
+//! Commands that rename, copy, dump and restore keys.
+
+use std::borrow::Cow;
+
+use shared::limits::BULK_BYTES_MAX;
+
+use crate::command::expiry_format::ExpiryFormat;
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::database::Database;
+use crate::keyspace::entry::NEVER;
+use crate::keyspace::{clock, dump};
+use crate::rdb;
+
+type Result<T = ()> = std::result::Result<T, CommandError>;
+
+const BAD_ENVELOPE: CommandError = CommandError::text("ERR DUMP payload version or checksum are wrong");
+const BAD_DATA: CommandError = CommandError::text("ERR Bad data format");
+
+/// `RENAME key newkey`
+///
+/// # Errors
+///
+/// [`CommandError::NoSuchKey`] if the key does not exist.
+pub fn rename(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    move_to(context, &args, true)?;
+    reply.ok();
+    Ok(())
+}
+
+/// `RENAMENX key newkey`
+///
+/// # Errors
+///
+/// [`CommandError::NoSuchKey`] if the key does not exist.
+pub fn renamenx(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let moved = move_to(context, &args, false)?;
+    reply.flag(moved);
+    Ok(())
+}
+
+fn move_to(context: &mut KeyContext<'_>, args: &Args<'_>, replace: bool) -> Result<bool> {
+    let (from, to) = (args.at(1), args.at(2));
+    if !context.exists(from) {
+        return Err(CommandError::NoSuchKey);
+    }
+    if from == to {
+        return Ok(replace);
+    }
+    if !replace && context.exists(to) {
+        return Ok(false);
+    }
+    let entry = context.take(from).ok_or(CommandError::NoSuchKey)?;
+    context.put(entry.renamed(to));
+    context.signal_ready(to);
+    Ok(true)
+}
+
+/// `COPY source destination [DB database] [REPLACE]`
+///
+/// # Errors
+///
+/// An option is unknown, there is no such database, or source and destination are the same.
+pub fn copy(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let (from, (mut database, name)) = (args.at(1), Database::split(args.at(2)));
+    let (mut at, mut replace) = (3, false);
+    while at < args.len() {
+        if args.is(at, "replace") {
+            replace = true;
+        } else if args.is(at, "db") && at + 1 < args.len() {
+            database = context.database_at(&args, at + 1)?;
+            at += 1;
+        } else {
+            return Err(CommandError::Syntax);
+        }
+        at += 1;
+    }
+    let to = &*database.stored_key(name);
+    if from == to {
+        return Err(CommandError::text("ERR source and destination objects are the same"));
+    }
+    context.count_lookups(true);
+    let Some(entry) = context.entry(from) else {
+        reply.flag(false);
+        return Ok(());
+    };
+    let mut bytes = Vec::new();
+    dump::dump(entry, &mut bytes);
+    let deadline = entry.expiry();
+    context.count_lookups(false);
+    if !replace && context.exists(to) {
+        reply.flag(false);
+        return Ok(());
+    }
+    let copied = dump::restore(to, &bytes, deadline, context.clock());
+    context.put(copied.map_err(|error| CommandError::owned(format!("ERR {error}")))?);
+    context.signal_ready(to);
+    reply.flag(true);
+    Ok(())
+}
+
+/// Returns true if a COPY targets a database other than the source's.
+pub(super) fn is_cross_database(args: &Args<'_>) -> bool {
+    let own = Database::split(args.at(1)).0.number() as i64;
+    (3..args.len()).any(|at| args.is(at, "db") && args.int(at + 1).is_ok_and(|number| number != own))
+}
+
+/// `DUMP key`: the payload is in Redis format ([`rdb`]).
+///
+/// # Errors
+///
+/// Never fails.
+pub fn dump(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let bytes = context.entry(args.at(1)).map(rdb::dump);
+    reply.bulk_or_null(bytes.as_deref());
+    Ok(())
+}
+
+/// `RESTORE key ttl dump [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]`
+///
+/// # Errors
+///
+/// `BUSYKEY` if the key exists and `REPLACE` is not given. Also fails on an invalid option or time, or a
+/// corrupt dump.
+pub fn restore(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> Result {
+    let key = args.at(1);
+    let (mut at, mut replace, mut absolute) = (4, false, false);
+    let (mut idle_s, mut frequency) = (None, None);
+    while at < args.len() {
+        if args.is(at, "replace") {
+            replace = true;
+        } else if args.is(at, "absttl") {
+            absolute = true;
+        } else if args.is(at, "idletime") && at + 1 < args.len() && frequency.is_none() {
+            let bad = CommandError::text("ERR Invalid IDLETIME value, must be >= 0");
+            idle_s = Some(u64::try_from(args.int(at + 1)?).map_err(|_| bad)?);
+            at += 1;
+        } else if args.is(at, "freq") && at + 1 < args.len() && idle_s.is_none() {
+            let bad = CommandError::text("ERR Invalid FREQ value, must be >= 0 and <= 255");
+            frequency = Some(u8::try_from(args.int(at + 1)?).map_err(|_| bad)?);
+            at += 1;
+        } else {
+            return Err(CommandError::Syntax);
+        }
+        at += 1;
+    }
+    if !replace && context.exists(key) {
+        return Err(CommandError::text("BUSYKEY Target key name already exists."));
+    }
+    let now = context.now_ms();
+    let ttl = args.int(2)?;
+    let deadline = match u64::try_from(ttl) {
+        Err(_) => return Err(CommandError::text("ERR Invalid TTL value, must be >= 0")),
+        Ok(0) => NEVER,
+        Ok(at) if absolute => at,
+        Ok(_) => ExpiryFormat::Millis.parse_positive(&args, 2, now, "restore")?,
+    };
+    // The eviction policy determines which of the two options applies.
+    let clock = match (context.lfu(), idle_s, frequency) {
+        (Some(lfu), _, Some(frequency)) => lfu.with_frequency(frequency, now),
+        (None, Some(idle_s), _) => clock::idle_since(idle_s, now),
+        _ => context.clock(),
+    };
+    // The log uses only our native format. A corrupt client payload must never be mistaken for it.
+    let (entry, logged) = if now != 0 && rdb::looks_like_payload(args.at(3)) {
+        let entry = rdb::restore(key, args.at(3), deadline, clock).map_err(restore_error)?;
+        let mut logged = Vec::new();
+        dump::dump(&entry, &mut logged);
+        (entry, Cow::Owned(dump::with_checksum(logged)))
+    } else {
+        let bytes =
+            dump::verify_checksum(args.at(3)).filter(|bytes| bytes.len() <= BULK_BYTES_MAX).ok_or(BAD_ENVELOPE)?;
+        (dump::restore(key, bytes, deadline, clock).map_err(|_| BAD_DATA)?, Cow::Borrowed(args.at(3)))
+    };
+    if deadline < now {
+        context.remove(key);
+        context.log_effect(&[b"DEL", key]);
+    } else {
+        let time = if deadline == NEVER { 0 } else { deadline };
+        context.put(entry);
+        context.log_effect(&[b"RESTORE", key, time.to_string().as_bytes(), &logged, b"REPLACE", b"ABSTTL"]);
+        context.signal_ready(key);
+    }
+    reply.ok();
+    Ok(())
+}
+
+fn restore_error(error: rdb::Error) -> CommandError {
+    match error {
+        rdb::Error::Envelope => BAD_ENVELOPE,
+        rdb::Error::Lacks(_) => CommandError::owned(format!("{BAD_DATA}: {error}")),
+        _ => BAD_DATA,
+    }
+}

@@ -1,0 +1,199 @@
+//! Commands that pop list elements to another list or to the client, including the blocking ones.
+
+use super::pop_many;
+use crate::command::collection::{counted_keys, positive, timeout_ms};
+use crate::command::{Args, CommandError, KeyContext, Reply};
+use crate::keyspace::value::List;
+use crate::keyspace::value::list::ListEnd;
+use std::ops::Range;
+
+type CommandResult = Result<(), CommandError>;
+
+fn parse_end(args: Args<'_>, at: usize) -> Result<ListEnd, CommandError> {
+    match () {
+        () if args.is(at, "left") => Ok(ListEnd::Left),
+        () if args.is(at, "right") => Ok(ListEnd::Right),
+        () => Err(CommandError::Syntax),
+    }
+}
+
+const fn pop_name(end: ListEnd) -> &'static [u8] {
+    match end {
+        ListEnd::Left => b"LPOP",
+        ListEnd::Right => b"RPOP",
+    }
+}
+
+const fn push_name(end: ListEnd) -> &'static [u8] {
+    match end {
+        ListEnd::Left => b"LPUSH",
+        ListEnd::Right => b"RPUSH",
+    }
+}
+
+const fn end_name(end: ListEnd) -> &'static [u8] {
+    match end {
+        ListEnd::Left => b"LEFT",
+        ListEnd::Right => b"RIGHT",
+    }
+}
+
+/// Moves one element and replies with it. Returns false, without a reply, if there is none.
+fn move_one(
+    context: &mut KeyContext<'_>,
+    (source, destination): (&[u8], &[u8]),
+    (from, to): (ListEnd, ListEnd),
+    reply: &mut Reply<'_>,
+) -> Result<bool, CommandError> {
+    let there = context.find::<List>(source).map(|list| list.map(List::len));
+    if context.skip_wrong_type_if_unblocked(there)?.is_none() {
+        return Ok(false);
+    }
+    context.find::<List>(destination)?;
+    let Some(element) = context.find_mut::<List>(source)?.and_then(|list| list.pop(from)) else {
+        return Ok(false);
+    };
+    context.find_or_create::<List>(destination)?.push(to, &element);
+    context.mark_changed(source);
+    context.mark_changed(destination);
+    context.signal_ready(destination);
+    if context.slot_of(source) == context.slot_of(destination) {
+        context.log_effect(&[b"LMOVE", source, destination, end_name(from), end_name(to)]);
+    } else {
+        context.log_effect(&[pop_name(from), source]);
+        context.log_effect(&[push_name(to), destination, &element]);
+    }
+    reply.bulk(&element);
+    Ok(true)
+}
+
+pub(super) fn lmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let ends = (parse_end(args, 3)?, parse_end(args, 4)?);
+    if !move_one(context, (args.at(1), args.at(2)), ends, reply)? {
+        reply.null();
+    }
+    Ok(())
+}
+
+pub(super) fn rpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    if !move_one(context, (args.at(1), args.at(2)), (ListEnd::Right, ListEnd::Left), reply)? {
+        reply.null();
+    }
+    Ok(())
+}
+
+fn move_or_block(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    ends: (ListEnd, ListEnd),
+    timeout: Option<u64>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    if move_one(context, (args.at(1), args.at(2)), ends, reply)? {
+        return Ok(());
+    }
+    if context.may_block() {
+        context.block_on_keys([args.at(1)].into_iter(), timeout, None);
+    } else {
+        reply.null();
+    }
+    Ok(())
+}
+
+pub(super) fn blmove(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let ends = (parse_end(args, 3)?, parse_end(args, 4)?);
+    move_or_block(context, args, ends, timeout_ms(args, 5)?, reply)
+}
+
+pub(super) fn brpoplpush(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    move_or_block(context, args, (ListEnd::Right, ListEnd::Left), timeout_ms(args, 3)?, reply)
+}
+
+/// Pops up to `count` elements from the first non-empty list. Replies with its key and the elements.
+fn pop_first(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    keys: Range<usize>,
+    (from, count): (ListEnd, Option<usize>),
+    reply: &mut Reply<'_>,
+) -> Result<bool, CommandError> {
+    for key in keys.map(|at| args.at(at)) {
+        let there = context.find::<List>(key).map(|list| list.map(List::len));
+        if context.skip_wrong_type_if_unblocked(there)?.is_none() {
+            continue;
+        }
+        let Some(list) = context.find_mut::<List>(key)? else { continue };
+        reply.array(2);
+        reply.key(key);
+        let taken = count.unwrap_or(1).min(list.len());
+        match count {
+            Some(count) => pop_many(list, from, count, reply),
+            None => {
+                reply.bulk_or_null(list.peek(from));
+                list.drop_at(from, 1);
+            }
+        }
+        context.mark_changed(key);
+        context.log_effect(&[pop_name(from), key, taken.to_string().as_bytes()]);
+        return Ok(true);
+    }
+    Ok(false)
+}
+
+fn pop_or_block(
+    context: &mut KeyContext<'_>,
+    args: Args<'_>,
+    keys: Range<usize>,
+    what: (ListEnd, Option<usize>),
+    timeout: Option<u64>,
+    reply: &mut Reply<'_>,
+) -> CommandResult {
+    if pop_first(context, args, keys.clone(), what, reply)? {
+        return Ok(());
+    }
+    if context.may_block() {
+        context.block_on_keys(keys.map(|at| args.at(at)), timeout, None);
+    } else {
+        reply.null_array();
+    }
+    Ok(())
+}
+
+pub(super) fn blpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let last = args.len() - 1;
+    pop_or_block(context, args, 1..last, (ListEnd::Left, None), timeout_ms(args, last)?, reply)
+}
+
+pub(super) fn brpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let last = args.len() - 1;
+    pop_or_block(context, args, 1..last, (ListEnd::Right, None), timeout_ms(args, last)?, reply)
+}
+
+/// Parses `numkeys key [key …] LEFT|RIGHT [COUNT count]` starting at argument `at`.
+fn parse_multi_pop(args: Args<'_>, at: usize) -> Result<(Range<usize>, ListEnd, usize), CommandError> {
+    let keys = counted_keys(args, at, CommandError::Syntax)?;
+    let from = parse_end(args, keys.end)?;
+    let mut count = None;
+    let mut option = keys.end + 1;
+    while option < args.len() {
+        if count.is_some() || !args.is(option, "count") || option + 1 >= args.len() {
+            return Err(CommandError::Syntax);
+        }
+        count = Some(positive(args, option + 1, "ERR count should be greater than 0")?);
+        option += 2;
+    }
+    Ok((keys, from, count.unwrap_or(1)))
+}
+
+pub(super) fn lmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let (keys, from, count) = parse_multi_pop(args, 1)?;
+    if !pop_first(context, args, keys, (from, Some(count)), reply)? {
+        reply.null_array();
+    }
+    Ok(())
+}
+
+pub(super) fn blmpop(context: &mut KeyContext<'_>, args: Args<'_>, reply: &mut Reply<'_>) -> CommandResult {
+    let (keys, from, count) = parse_multi_pop(args, 2)?;
+    pop_or_block(context, args, keys, (from, Some(count)), timeout_ms(args, 1)?, reply)
+}

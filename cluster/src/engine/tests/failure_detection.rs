@@ -1,0 +1,121 @@
+//! Tests for detecting node failure and recovery.
+
+use super::network::{Network, TIMEOUT_MS};
+use crate::topology::Health;
+
+fn silence(network: &mut Network, node: usize) {
+    network.silent[node] = true;
+}
+
+fn wake(network: &mut Network, node: usize) {
+    network.silent[node] = false;
+}
+
+#[test]
+fn silent_node_goes_pfail_on_timeout_then_fail_by_majority() {
+    let mut network = Network::with_cluster(3, 1);
+    silence(&mut network, 2);
+    network.run(TIMEOUT_MS - 100);
+    assert!(!network.is_failed(0, 2), "not before the timeout");
+    assert!(network.run_until(2 * TIMEOUT_MS, |n| n.is_failed(0, 2) && n.is_failed(1, 2)));
+    assert!(!network.engines[0].is_up() && !network.engines[1].is_up(), "its slots are not served");
+}
+
+#[test]
+fn single_suspicion_does_not_fail_node() {
+    let mut network = Network::with_cluster(5, 2);
+    // Isolate node 0. The other four stay connected.
+    silence(&mut network, 0);
+    network.run(3 * TIMEOUT_MS);
+    assert!((1..5).all(|n| network.is_failed(n, 0)));
+    let (back, before) = (0, network.engines[0].topology().clone());
+    assert!(
+        before.peers().all(|p| !matches!(p.health, Health::Failed { .. })),
+        "a minority of one decides nothing"
+    );
+    wake(&mut network, back);
+    assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));
+}
+
+#[test]
+fn minority_primary_stops_serving_until_majority_returns() {
+    let mut network = Network::with_cluster(3, 3);
+    silence(&mut network, 1);
+    silence(&mut network, 2);
+    assert!(network.run_until(3 * TIMEOUT_MS, |n| !n.engines[0].is_up()));
+    assert!(!network.is_failed(0, 1) && network.health(0, 1) == Health::Suspected);
+    wake(&mut network, 1);
+    wake(&mut network, 2);
+    assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));
+}
+
+#[test]
+fn failed_primary_recovers_only_after_two_timeouts() {
+    let mut network = Network::with_cluster(3, 4);
+    silence(&mut network, 2);
+    assert!(network.run_until(3 * TIMEOUT_MS, |n| n.is_failed(0, 2)));
+    let failed_at = network.now;
+    wake(&mut network, 2);
+    assert!(network.run_until(10 * TIMEOUT_MS, |n| !n.is_failed(0, 2)));
+    assert!(network.now - failed_at > 2 * TIMEOUT_MS);
+    assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));
+}
+
+#[test]
+fn brief_loss_of_all_links_fails_no_node() {
+    let mut network = Network::with_cluster(4, 5);
+    for node in 0..4 {
+        network.cut_links(node);
+    }
+    let failed = |n: &Network| (0..4).any(|a| (0..4).any(|b| n.is_failed(a, b)) || !n.engines[a].is_up());
+    assert!(!network.run_until(5 * TIMEOUT_MS, failed));
+}
+
+#[test]
+fn overdue_pong_resets_link_despite_incoming_traffic() {
+    let mut network = Network::with_cluster(3, 9);
+    let asked_on =
+        |n: &Network, of| n.engines[0].topology().member(n.id(of)).and_then(|m| m.contact.open_link());
+    let old = [asked_on(&network, 1), asked_on(&network, 2)];
+    network.blackhole(0);
+    network.run(4 * TIMEOUT_MS);
+    assert!(asked_on(&network, 1) != old[0] && asked_on(&network, 2) != old[1]);
+    let now = crate::topology::Moment::from_ms(network.now);
+    assert!(network.engines[0].leased_until().is_some_and(|until| until > now), "it may answer again");
+}
+
+#[test]
+fn restarted_node_serves_only_after_reaching_majority() {
+    let mut network = Network::with_cluster(3, 6);
+    silence(&mut network, 1);
+    silence(&mut network, 2);
+    network.restart(0);
+    network.run(5 * TIMEOUT_MS);
+    assert!(!network.engines[0].is_up(), "it knows nothing of the others since its start");
+    wake(&mut network, 1);
+    wake(&mut network, 2);
+    assert!(network.run_until(10 * TIMEOUT_MS, Network::all_up));
+}
+
+#[test]
+fn failure_reports_expire() {
+    let mut network = Network::with_cluster(5, 7);
+    silence(&mut network, 4);
+    assert!(network.run_until(3 * TIMEOUT_MS, |n| n.is_failed(0, 4)));
+    let (id, now) = (network.id(4), crate::topology::Moment::from_ms(network.now));
+    // The node that counted the majority has reports from two others. A node that was only notified may have
+    // fewer.
+    let judge = network.engines[..4].iter().find(|engine| engine.failure_reports(id, now) >= 2);
+    assert_eq!(judge.map(|engine| engine.failure_reports(id, now.after(2 * TIMEOUT_MS + 1))), Some(0));
+}
+
+#[test]
+fn other_shards_keep_serving_without_full_coverage() {
+    let mut network = Network::with_cluster(3, 8);
+    for node in 0..3 {
+        network.configure(node, |settings| settings.require_full_coverage = false);
+    }
+    silence(&mut network, 2);
+    network.run(4 * TIMEOUT_MS);
+    assert!(network.is_failed(0, 2) && network.engines[0].is_up() && network.engines[1].is_up());
+}

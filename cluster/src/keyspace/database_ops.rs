@@ -1,0 +1,44 @@
+//! Per-slot operations on an entire database: the steps of FLUSHDB and SWAPDB, also used by the log.
+
+use shared::slot::Slot;
+
+use super::Partition;
+use super::database::Database;
+use super::entry::KeyEntry;
+
+impl Partition {
+    /// Removes a database's keys from a slot and returns their entries.
+    pub fn take_database(&mut self, slot: Slot, database: Database) -> Vec<KeyEntry> {
+        let keys = self.table(slot).iter().map(KeyEntry::key).filter(|key| database.name_of(key).is_some());
+        let keys: Vec<Box<[u8]>> = keys.map(Box::from).collect();
+        let take = |key: &[u8]| {
+            self.notify_changed(slot, key);
+            self.remove(slot, self.find(slot, key)?)
+        };
+        keys.iter().map(AsRef::as_ref).filter_map(take).collect()
+    }
+
+    /// Swaps the keys of two distinct databases within a slot. Returns true if either had any.
+    pub fn swap_databases(&mut self, slot: Slot, one: Database, other: Database) -> bool {
+        let taken = [(self.take_database(slot, one), other), (self.take_database(slot, other), one)];
+        let had_keys = taken.iter().any(|(entries, _)| !entries.is_empty());
+        for (entries, to) in taken {
+            for entry in entries {
+                let key = to.stored_key(Database::split(entry.key()).1).into_owned();
+                self.insert(slot, entry.renamed(&key));
+                self.notify_changed(slot, &key);
+            }
+        }
+        had_keys
+    }
+}
+
+impl KeyEntry {
+    /// Returns the entry under a new key.
+    pub fn renamed(self, key: &[u8]) -> KeyEntry {
+        match self {
+            KeyEntry::Str(string) => KeyEntry::Str(string.with_key_and_expiry(key, string.expiry())),
+            KeyEntry::Object(object) => object.with_key(key),
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Bootstraps a cluster or joins this machine's nodes to one.
+
+use std::net::IpAddr;
+
+use rustidocs_runtime::client::Address;
+use rustidocs_runtime::net::TcpStream;
+use rustidocs_runtime::time::{self, Duration};
+use shared::limits::{MACHINE_NODES, SLOTS};
+
+use super::{MachineArgs, LocalNode};
+use crate::topology::{Member, Topology};
+
+/// Timeout for resolving and connecting to a seed.
+const PROBE_MAX: Duration = Duration::from_secs(3);
+
+/// Takes any steps needed to get both nodes into a cluster. Returns true if none were needed.
+///
+/// # Errors
+/// No seed responds or has a cluster yet, or a node rejects a command. The message is for logging.
+pub(super) async fn join(own: &[LocalNode], arguments: &MachineArgs) -> Result<bool, String> {
+    let sees_slots = |node: &&LocalNode| node.bus.read(|engine| engine.topology().assigned_count() > 0);
+    let Some(member) = own.iter().find(sees_slots) else {
+        return join_or_bootstrap(own, arguments).await.map(|()| false);
+    };
+    // An isolated or reset node joins its sibling's cluster. They must not meet over loopback, or a node
+    // would adopt that as its address.
+    let Some(peer) = member.bus.read(|engine| remote_node_address(engine.topology())) else { return Ok(true) };
+    let mut is_joined = true;
+    for node in own {
+        if node.bus.read(|engine| remote_node_address(engine.topology()).is_none()) {
+            meet(node, peer).await?;
+            is_joined = false;
+        }
+    }
+    Ok(is_joined)
+}
+
+/// The address of a node on another machine.
+fn remote_node_address(topology: &Topology) -> Option<(IpAddr, u16)> {
+    let is_elsewhere = |peer: &&Member| {
+        peer.is_linked() && peer.hostname.get().is_some() && peer.hostname != topology.me().hostname
+    };
+    let address = topology.peers().find(is_elsewhere)?.address?;
+    Some((address.ip?, address.tls_port))
+}
+
+/// Joins a seed that has a cluster. The first seed bootstraps one only if all others report having none: an
+/// unresponsive seed may hold the documents, and an empty cluster must not replace it.
+async fn join_or_bootstrap(own: &[LocalNode], arguments: &MachineArgs) -> Result<(), String> {
+    let (Some(first), mut silence) = (own.first(), None) else { return Ok(()) };
+    for seed in arguments.seeds.iter().filter(|seed| seed.host() != arguments.name) {
+        match first.client.query_node(seed, &["CLUSTER", "INFO"]).await {
+            Ok(info) if info.as_str().is_some_and(|info| info.contains("cluster_slots_assigned:0\r")) => {}
+            Ok(_) => return meet_machine(own, seed).await,
+            Err(why) if why.contains("certificate") || why.contains("WRONGPASS") => {
+                silence = Some(format!("{seed} belongs to a different invitation ({why})"));
+            }
+            Err(why) => silence = Some(format!("another machine is not responding: {why}")),
+        }
+    }
+    if let Some(why) = silence {
+        return Err(why);
+    } else if arguments.seeds.first().is_some_and(|seed| seed.host() != arguments.name) {
+        return Err("no machine in the invitation has a cluster yet".into());
+    }
+    tracing::info!("creating the cluster on this machine");
+    first.execute(&["CLUSTER", "ADDSLOTSRANGE", "0", &(SLOTS - 1).to_string()]).await.map(drop)
+}
+
+async fn meet_machine(own: &[LocalNode], seed: &Address) -> Result<(), String> {
+    let probe = time::timeout(PROBE_MAX, TcpStream::connect_with(seed.host(), seed.port(), None)).await;
+    let there = probe.ok().and_then(|stream| stream.ok()?.peer_addr().ok());
+    let ip = there.ok_or_else(|| format!("{seed} is not responding"))?.ip();
+    for node in own {
+        for port in seed.port()..seed.port().saturating_add(MACHINE_NODES) {
+            meet(node, (ip, port)).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn meet(node: &LocalNode, (ip, port): (IpAddr, u16)) -> Result<(), String> {
+    node.execute(&["CLUSTER", "MEET", &ip.to_string(), &port.to_string()]).await.map(drop)
+}

@@ -1,0 +1,211 @@
+//! Monitors the cluster and executes this machine's steps in the plan.
+//!
+//! The plan relies on gossip, which may be slightly stale, so each step waits for the cluster to be stable.
+//! Before a replica drops its copy, it checks its own state to confirm that another is in sync.
+
+use std::collections::BTreeSet;
+
+use rustidocs_runtime::fs;
+use rustidocs_runtime::time::{self, Duration, Instant};
+use shared::limits::{LEAVING_PRIORITY, LEFT_FILE, MACHINE_NODES, SLOTS};
+use shared::node_id::NodeId;
+use shared::slot_set::SlotSet;
+
+use super::plan::{self, Peer, LayoutStep};
+use super::{MachineArgs, LocalNode, bootstrap};
+use crate::engine::Engine;
+use crate::start::RunningNode;
+use crate::topology::{Member, Topology};
+
+/// Cluster polling interval.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// How long the cluster must be stable before a step; also the retry interval.
+const STEADY_FOR: Duration = Duration::from_millis(500);
+
+/// Slots per migration. Limits the work lost when one fails.
+const SLOTS_AT_ONCE: usize = 2_048;
+
+/// Reconciles the cluster layout while this machine is a member.
+pub async fn run(nodes: &[RunningNode], arguments: &MachineArgs) {
+    let own: Vec<LocalNode> = nodes.iter().filter_map(LocalNode::from_running).collect();
+    let Some(first) = own.first() else { return };
+    // A newly started node does not vote during this period, so it must not become a voter yet.
+    let votes_from = Instant::now() + Duration::from_millis(first.node.config().cluster_node_timeout_ms);
+    let (mut last, mut told, mut next_attempt) = (None, String::new(), Instant::now());
+    loop {
+        let seen = first.bus.read(peers);
+        if last.as_ref().is_some_and(|last| *last != seen) {
+            next_attempt = Instant::now() + STEADY_FOR;
+        }
+        if Instant::now() >= next_attempt {
+            let state = match reconcile(&own, arguments, &seen, Instant::now() >= votes_from).await {
+                Ok(ReconcileState::Left) => return tracing::info!("the cluster no longer needs this machine"),
+                Ok(ReconcileState::Arranged) => "the cluster is balanced".to_owned(),
+                Ok(ReconcileState::Busy) => "rebalancing the cluster".to_owned(),
+                Err(why) => format!("cluster rebalancing is on hold: {why}"),
+            };
+            if state != told {
+                tracing::info!("{state}");
+                told = state;
+            }
+            next_attempt = Instant::now() + STEADY_FOR;
+        }
+        last = Some(seen);
+        time::sleep(LOOK_EVERY).await;
+    }
+}
+
+enum ReconcileState {
+    Arranged,
+    Busy,
+    Left,
+}
+
+async fn reconcile(
+    own: &[LocalNode],
+    arguments: &MachineArgs,
+    seen: &Result<Vec<Peer>, String>,
+    may_vote: bool,
+) -> Result<ReconcileState, String> {
+    if !bootstrap::join(own, arguments).await? {
+        return Ok(ReconcileState::Busy);
+    }
+    for node in own {
+        forget_dead_nodes(node).await?;
+    }
+    let peers = seen.as_ref()?;
+    let Some(step) = plan::next(peers) else {
+        let is_leaving = |peer: &&Peer| peer.is_leaving && peer.machine == arguments.name;
+        let leaving: Vec<&Peer> = peers.iter().filter(is_leaving).collect();
+        if leaving.is_empty() {
+            return Ok(ReconcileState::Arranged);
+        } else if leaving.iter().any(|peer| !peer.slots.is_empty()) {
+            return Err("no machine would remain".into());
+        }
+        own.iter().try_for_each(|node| check_is_spare(node, peers))?;
+        fs::create_private(&arguments.dir.join(LEFT_FILE), b"").map_err(|error| error.to_string())?;
+        return Ok(ReconcileState::Left);
+    };
+    if let Some(node) = own.iter().find(|node| node.bus.my_id() == step.node())
+        && (may_vote || !matches!(step, LayoutStep::TakeOver(_)))
+    {
+        execute_step(node, &step, peers).await?;
+    }
+    Ok(ReconcileState::Busy)
+}
+
+/// Returns the nodes to plan with, or why planning is not possible yet.
+fn peers(engine: &Engine) -> Result<Vec<Peer>, String> {
+    let topology = engine.topology();
+    let peer = |member: &Member| {
+        let is_me = member.id == topology.my_id();
+        let machine = member.hostname.get().ok_or("a node has not reported its machine name")?;
+        // nodes.conf may be stale for a node that has not responded since startup.
+        let answers = member.is_linked() && member.contact.pong_received.is_some();
+        if !is_me && !answers {
+            return Err(format!("{machine} is not responding"));
+        }
+        let priority = if is_me { engine.settings().replica_priority } else { member.priority };
+        let (id, primary, slots) = (member.id, member.primary, member.slots().clone());
+        Ok(Peer { id, machine: machine.to_owned(), is_leaving: priority == LEAVING_PRIORITY, primary, slots })
+    };
+    let mut peers = topology.members().map(peer).collect::<Result<Vec<Peer>, String>>()?;
+    peers.sort_by_key(|peer| peer.id);
+    for peer in &peers {
+        let nodes: Vec<&Peer> = peers.iter().filter(|it| it.machine == peer.machine).collect();
+        // The nodes of a single machine have not met yet.
+        if nodes.len() != usize::from(MACHINE_NODES) && peers.len() > 1 {
+            return Err(format!("{} nodes have the name {}, not {MACHINE_NODES}", nodes.len(), peer.machine));
+        } else if nodes.iter().any(|it| it.is_leaving != peer.is_leaving) {
+            return Err(format!("only one node of {} is leaving", peer.machine));
+        }
+    }
+    if topology.assigned_count() == SLOTS { Ok(peers) } else { Err("some slots have no owner".into()) }
+}
+
+async fn execute_step(node: &LocalNode, step: &LayoutStep, peers: &[Peer]) -> Result<(), String> {
+    let machine = |id: NodeId| peers.iter().find(|it| it.id == id).map_or("?", |it| it.machine.as_str());
+    match step {
+        LayoutStep::TakeOver(_) => {
+            node.execute(&["CLUSTER", "FAILOVER"]).await?;
+            tracing::info!("taking over as primary from another machine");
+        }
+        LayoutStep::Replicate { primary, .. } => {
+            check_is_spare(node, peers)?;
+            node.execute(&["CLUSTER", "REPLICATE", &primary.to_string()]).await?;
+            tracing::info!("replicating the primary on {}", machine(*primary));
+        }
+        LayoutStep::Release(_) => {
+            check_is_spare(node, peers)?;
+            node.execute(&["CLUSTER", "RESET"]).await?;
+        }
+        LayoutStep::Move(_) if node.node.slot_migrations.all().iter().any(|job| job.state().is_active()) => {}
+        LayoutStep::Move(step) => {
+            let slots: SlotSet = step.slots.iter().take(SLOTS_AT_ONCE).collect();
+            let bounds = slots.ranges().into_iter().flat_map(|range| [*range.start(), *range.end()]);
+            let words: Vec<String> =
+                bounds.map(|slot| slot.to_string()).chain(["NODE".into(), step.to.to_string()]).collect();
+            let command = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"].into_iter();
+            node.execute(&command.chain(words.iter().map(String::as_str)).collect::<Vec<_>>()).await?;
+            tracing::info!("moving {} slots to {}", slots.len(), machine(step.to));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that a node can drop its data: its shard is empty, or equally safe without it.
+fn check_is_spare(node: &LocalNode, peers: &[Peer]) -> Result<(), String> {
+    let staying = || peers.iter().filter(|peer| !peer.is_leaving);
+    let is_last_machine = staying().map(|peer| &peer.machine).collect::<BTreeSet<_>>().len() == 1;
+    let is_empty = node.node.keyspace.is_empty();
+    let is_spare = node.bus.read(|engine| {
+        let topology = engine.topology();
+        let (me, Some(primary)) = (topology.me(), topology.my_primary()) else {
+            return is_empty && is_empty_shard(topology, topology.me());
+        };
+        let in_sync = topology.shard(me.shard).and_then(|shard| shard.recorded.as_ref());
+        let is_other_copy = |peer: &Peer| {
+            peer.id != me.id
+                && Some(peer.machine.as_str()) != primary.hostname.get()
+                && in_sync.is_some_and(|set| set.copies.iter().any(|copy| copy.node == peer.id))
+        };
+        let is_no_protection = is_last_machine || primary.hostname == me.hostname;
+        (is_empty && is_empty_shard(topology, primary))
+            || (primary.is_linked() && primary.serving && (is_no_protection || staying().any(is_other_copy)))
+    });
+    if is_spare { Ok(()) } else { Err("another copy is not in sync yet".into()) }
+}
+
+/// True if this node, or its primary, neither owns nor is importing slots.
+fn is_empty_shard(topology: &Topology, primary: &Member) -> bool {
+    primary.is_primary()
+        && primary.slots().is_empty()
+        && topology.assigned_count() == SLOTS
+        && !topology.transfers.values().any(|transfer| transfer.side.is_open())
+}
+
+/// Forgets dead, slotless nodes whose machine has new nodes after a disk replacement. A new machine only
+/// knows them through gossip, without a name.
+async fn forget_dead_nodes(node: &LocalNode) -> Result<(), String> {
+    let is_empty = node.node.keyspace.is_empty();
+    let (is_orphan, dead) = node.bus.read(|engine| {
+        let topology = engine.topology();
+        let is_replaced = |dead: &&Member| {
+            let heirs = topology.members().filter(|it| it.hostname == dead.hostname && it.is_reachable());
+            dead.hostname.get().is_none() || heirs.count() >= usize::from(MACHINE_NODES)
+        };
+        let dead = topology.peers().filter(|it| it.has_joined() && !it.is_reachable() && it.slots().is_empty());
+        let is_orphan = topology.my_primary().is_some_and(|it| !it.is_reachable() && is_empty_shard(topology, it));
+        (is_orphan && is_empty, dead.filter(is_replaced).map(|it| it.id).collect::<Vec<_>>())
+    });
+    if is_orphan {
+        // A shard without slots holds no elections, and a replica cannot forget its primary.
+        return node.execute(&["CLUSTER", "RESET"]).await.map(drop);
+    }
+    for id in dead {
+        node.execute(&["CLUSTER", "FORGET", &id.to_string()]).await?;
+        tracing::info!(%id, "removing a failed node");
+    }
+    Ok(())
+}

@@ -1,0 +1,39 @@
+//! Records a replica buffers until the remaining parts of their writes arrive.
+
+use persistence::{Offsets, RequiredEnds};
+use shared::limits::RANGES;
+
+/// Records that are not yet logged or applied.
+#[derive(Default)]
+pub(super) struct BufferedRecords {
+    /// Record batches and their ranges, in arrival order.
+    runs: Vec<(usize, Vec<u8>)>,
+    /// Buffered bytes per range.
+    bytes: Offsets,
+    required: RequiredEnds,
+}
+
+impl BufferedRecords {
+    pub(super) fn push(&mut self, range: usize, records: &[u8]) {
+        self.required.add(records);
+        self.bytes[range] += records.len() as u64;
+        self.runs.push((range, records.to_vec()));
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.runs.is_empty()
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes.iter().sum()
+    }
+
+    /// Returns true if logs ending at `ends`, plus the buffered records, contain only complete writes.
+    pub(super) fn are_complete(&self, ends: &Offsets) -> bool {
+        (0..RANGES).all(|range| self.required.is_met(range, ends[range] + self.bytes[range]))
+    }
+
+    pub(super) fn runs(&self) -> Vec<(usize, &[u8])> {
+        self.runs.iter().map(|(range, records)| (*range, records.as_slice())).collect()
+    }
+}

@@ -1,0 +1,414 @@
+//! Applies the primary's frames to the log and keyspace.
+//!
+//! Records are appended verbatim and applied under a single per-range lock, which rewrites also take.
+//! Otherwise a dump between the two steps would miss effects that are already logged.
+//!
+//! Outside cluster mode, a write can span several ranges. Its records are buffered until all parts arrive,
+//! then applied with all affected partitions locked. A full sync cannot keep writes atomic, so while it runs
+//! the store is marked incomplete and the replica serves no reads.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use persistence::{AppendOutcome, LogHistory, RangeReceiver, Replay, RequiredEnds, Store, UnappliedRecords};
+use rustidocs_runtime::time;
+use shared::limits::{RANGES, SLOTS_PER_RANGE};
+use shared::slot::Slot;
+
+use super::digests::{PendingDigests, PrimaryDigest};
+use super::entries;
+use super::frame::{FRAME_BYTES_MAX, PrimaryFrame, SyncMode};
+use super::buffered::BufferedRecords;
+use crate::command::Clock;
+use crate::keyspace::PartitionLocks;
+use crate::keyspace::globals::{self, Global};
+use crate::log::replay::{KeyspaceReplay, write_base_entry};
+use crate::node::Node;
+
+/// The reason a frame was rejected.
+#[derive(Debug, thiserror::Error)]
+pub enum IngestError {
+    /// A log error.
+    #[error("{0}")]
+    Store(#[from] persistence::Error),
+    /// The frame is not allowed at this point.
+    #[error("the primary sent {0}")]
+    Protocol(&'static str),
+    /// The primary is behind this replica.
+    #[error(
+        "the primary is missing data that this replica has (its log is shorter or has diverged): not \
+         syncing. To replace this replica's data with the primary's, run REPLICAOF NO ONE, then REPLICAOF \
+         again"
+    )]
+    WouldLose,
+    /// The replica has different data at the same offset.
+    #[error("range {0} differs from the primary's: resyncing it")]
+    Differs(usize),
+    /// The remaining parts of a write never arrived.
+    #[error(
+        "a multi-slot write arrived incomplete: not serving reads until this replica has caught up"
+    )]
+    Torn,
+}
+
+/// The sync state of a range.
+enum RangeState {
+    /// No frames are allowed for this range yet.
+    Closed,
+    /// The replica is streaming the range's log.
+    Log,
+    /// A full sync is in progress.
+    Full(Box<FullSync>),
+}
+
+struct FullSync {
+    receive: RangeReceiver,
+    /// The cut of each slot received.
+    cuts: Vec<Option<u64>>,
+    /// Number of slots received with entries. The others already matched.
+    came: u64,
+    /// True once all slots have arrived.
+    ended: bool,
+}
+
+/// Controls how long partitions stay locked while effects are applied.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum LockScope {
+    /// Each effect is a complete write, so readers may run between effects.
+    EachEffect,
+    /// Readers wait until all effects are applied.
+    Together,
+}
+
+/// Marks the node's data as incomplete.
+fn begin_replacing(node: &Node, store: &Store) -> Result<(), persistence::Error> {
+    if node.bus.is_none() {
+        store.mark_incomplete()?;
+    }
+    node.replication.begin_replace();
+    Ok(())
+}
+
+/// Processes a link's frames.
+pub(super) struct Ingester<'i> {
+    node: &'i Arc<Node>,
+    store: &'i Store,
+    clock: Clock,
+    ranges: [RangeState; RANGES],
+    /// Digests waiting for the local log to reach their cuts.
+    pending: PendingDigests,
+    held: BufferedRecords,
+}
+
+impl<'i> Ingester<'i> {
+    /// Starts from the primary's plan. `may_replace` allows the replica to discard data the primary lacks.
+    pub(super) fn begin(
+        node: &'i Arc<Node>,
+        store: &'i Store,
+        plan: &PrimaryFrame<'_>,
+        may_replace: bool,
+    ) -> Result<Ingester<'i>, IngestError> {
+        let PrimaryFrame::Plan { history, ends, modes } = plan else {
+            return Err(IngestError::Protocol("data before the sync plan"));
+        };
+        let history = LogHistory::decode(history).map_err(IngestError::Protocol)?;
+        let mine = store.ends();
+        let agreed = history.common_prefix(ends, &store.history(), &mine);
+        for range in 0..RANGES {
+            if store.is_receiving(range) {
+                // An incomplete range has nothing to lose, and its log cannot be resumed.
+                match modes[range] {
+                    SyncMode::Full => continue,
+                    SyncMode::Partial => {
+                        return Err(IngestError::Protocol("log data for an incomplete range"));
+                    }
+                }
+            }
+            let agreed = if mine[range] == 0 { 0 } else { agreed.map_or(0, |agreed| agreed[range]) };
+            match modes[range] {
+                SyncMode::Partial if agreed != mine[range] => {
+                    return Err(IngestError::Protocol(
+                        "log data at an unexpected offset",
+                    ));
+                }
+                // The primary still has all the shared data. Only the sync mode differs.
+                SyncMode::Full if agreed != mine[range] && !may_replace => {
+                    return Err(IngestError::WouldLose);
+                }
+                // The history will now list the author of this range's log, which was a different node.
+                SyncMode::Full if agreed != mine[range] => {
+                    begin_replacing(node, store)?;
+                    drop(store.receive(range, 0)?);
+                }
+                _ => {}
+            }
+        }
+        if node.bus.is_none() && modes.contains(&SyncMode::Full) {
+            // From now on, the other ranges run ahead of these.
+            begin_replacing(node, store)?;
+        }
+        store.set_history(history)?;
+        let clock = Clock::at(time::now_ms(), &node.config());
+        let ranges = modes.map(|mode| if mode == SyncMode::Partial { RangeState::Log } else { RangeState::Closed });
+        Ok(Ingester {
+            node,
+            store,
+            clock,
+            ranges,
+            pending: PendingDigests::default(),
+            held: BufferedRecords::default(),
+        })
+    }
+
+    /// True if every range's log is streaming and they are mutually consistent.
+    pub(super) fn is_fully_synced(&self) -> bool {
+        self.has_all_ranges() && !self.store.is_incomplete()
+    }
+
+    fn has_all_ranges(&self) -> bool {
+        self.ranges.iter().all(|range| matches!(range, RangeState::Log))
+    }
+
+    /// Handles a generation boundary on the primary. No write spans one.
+    pub(super) fn on_generation_end(&mut self) -> Result<(), IngestError> {
+        if !self.held.is_empty() {
+            return self.abandon_buffered();
+        }
+        if self.has_all_ranges() {
+            self.store.mark_complete()?;
+        }
+        Ok(())
+    }
+
+    /// Closes the link. The next one applies records as they arrive, like a full sync.
+    fn abandon_buffered(&self) -> Result<(), IngestError> {
+        begin_replacing(self.node, self.store)?;
+        Err(IngestError::Torn)
+    }
+
+    /// Ranges whose full sync has not started yet.
+    pub(super) fn unstarted_ranges(&self) -> impl Iterator<Item = usize> {
+        (0..RANGES).filter(|range| matches!(self.ranges[*range], RangeState::Closed))
+    }
+
+    /// Handles one frame. [`PrimaryFrame::Generation`] and [`PrimaryFrame::Shard`] must be handled elsewhere.
+    pub(super) fn handle_frame(&mut self, frame: &PrimaryFrame<'_>) -> Result<(), IngestError> {
+        match frame {
+            PrimaryFrame::Records { range, bytes } => self.handle_records(&[(*range, *bytes)], || ()),
+            PrimaryFrame::Begin { range, start } => self.open(*range, *start),
+            PrimaryFrame::Slot { slot, cut, entries } => self.handle_slot(*slot, *cut, entries),
+            PrimaryFrame::Same { slot, cut } => self.handle_matching_slot(*slot, *cut),
+            PrimaryFrame::End { range } => {
+                match &mut self.ranges[*range] {
+                    RangeState::Full(sync) => sync.ended = true,
+                    _ => return Err(IngestError::Protocol("the end of a range that it did not begin")),
+                }
+                self.finish(*range)
+            }
+            PrimaryFrame::Digest { slot, cut, held, digest, keys } => {
+                let (slot, cut, held, digest) = (*slot, *cut, *held, *digest);
+                self.handle_digest(PrimaryDigest { slot, cut, held, digest, keys: keys.to_vec() })
+            }
+            PrimaryFrame::Plan { .. } => Err(IngestError::Protocol("a second plan")),
+            PrimaryFrame::Generation { .. } | PrimaryFrame::Shard { .. } => Ok(()),
+        }
+    }
+
+    /// Handles record batches, each tagged with its range. Records are logged before any effect is applied.
+    /// `appended` runs between the two steps and can start a concurrent log sync.
+    pub(super) fn handle_records(
+        &mut self,
+        runs: &[(usize, &[u8])],
+        appended: impl Fn(),
+    ) -> Result<(), IngestError> {
+        if runs.iter().any(|(range, _)| matches!(self.ranges[*range], RangeState::Closed)) {
+            return Err(IngestError::Protocol("records for a range that it never started"));
+        }
+        let keeps_writes_whole = self.node.bus.is_none() && !self.store.is_incomplete();
+        let depend = || runs.iter().any(|(_, records)| RequiredEnds::default().add(records));
+        if !keeps_writes_whole || self.held.is_empty() && !depend() {
+            return match self.append(runs, LockScope::EachEffect, &appended) {
+                // Nothing was appended, but the batches before the invalid one are fine.
+                Err(IngestError::Store(persistence::Error::Unfit { .. })) => {
+                    runs.chunks(1).try_for_each(|run| self.append(run, LockScope::EachEffect, &appended))
+                }
+                result => result,
+            };
+        }
+        for (range, records) in runs {
+            self.held.push(*range, records);
+            if self.held.are_complete(&self.store.ends()) {
+                let held = std::mem::take(&mut self.held);
+                self.append(&held.runs(), LockScope::Together, &appended)?;
+            } else if self.held.bytes() > FRAME_BYTES_MAX as u64 {
+                return self.abandon_buffered();
+            }
+        }
+        Ok(())
+    }
+
+    fn append(
+        &mut self,
+        runs: &[(usize, &[u8])],
+        locking: LockScope,
+        appended: impl Fn(),
+    ) -> Result<(), IngestError> {
+        let (node, ranges) = (self.node, (0..RANGES).filter(|range| runs.iter().any(|run| run.0 == *range)));
+        let intakes: Vec<_> = ranges.clone().map(|range| node.log.lock_intake(range)).collect();
+        let applied = node.log.with_frozen_offset(|| {
+            let effects = self.store.append_records(runs)?;
+            appended();
+            self.apply(effects, locking)
+        })?;
+        drop(intakes);
+        if applied.backpressure {
+            // The disk is slower than the link. Stop reading until it catches up.
+            self.store.wait_written_blocking(applied.generation)?;
+        }
+        for range in ranges {
+            self.finish(range)?;
+            self.check_due_digests(range)?;
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, effects: UnappliedRecords<'_>, locking: LockScope) -> Result<AppendOutcome, IngestError> {
+        let (node, replay, pending, ranges) = (self.node, self.replay(), &mut self.pending, &self.ranges);
+        let mut together = (locking == LockScope::Together).then(|| {
+            let mut partitions: Vec<_> = effects.slots().map(Slot::partition).collect();
+            partitions.sort_unstable();
+            partitions.dedup();
+            PartitionLocks::several(&node.keyspace, &partitions)
+        });
+        let applied = self.store.apply(effects, |slot, position, effect| {
+            // If the slot has not arrived yet, or the effect precedes its cut, the slot's entries already
+            // include the effect.
+            if let RangeState::Full(sync) = &ranges[slot.range()]
+                && sync.cuts[slot.index() % SLOTS_PER_RANGE].is_none_or(|cut| position < cut)
+            {
+                return Ok(());
+            }
+            let mut alone = PartitionLocks::one_at_a_time(&node.keyspace);
+            let locks = together.as_mut().unwrap_or(&mut alone);
+            if !pending.is_empty() {
+                pending.before_effect(node, locks, slot, position);
+            }
+            #[cfg(feature = "sim")]
+            if rustidocs_runtime::sim::is_bug_injected("replica-leaves-out-effects")
+                && rustidocs_runtime::rng::random_u64().is_multiple_of(1_000)
+            {
+                return Ok(());
+            }
+            replay.apply_effect_locked(locks, slot, effect)
+        });
+        Ok(applied?)
+    }
+
+    /// Handles a digest from the primary.
+    fn handle_digest(&mut self, digest: PrimaryDigest) -> Result<(), IngestError> {
+        let (slot, cut) = (digest.slot, digest.cut);
+        if matches!(self.ranges[slot.range()], RangeState::Closed) || self.store.cut(slot) > cut {
+            return Err(IngestError::Protocol("a digest for data that this replica does not have"));
+        }
+        if !self.pending.add(digest) {
+            return Err(IngestError::Protocol("too many digests"));
+        }
+        self.check_due_digests(slot.range())
+    }
+
+    /// Compares the digests whose cuts the range's log has reached.
+    fn check_due_digests(&mut self, range: usize) -> Result<(), IngestError> {
+        if !self.pending.is_empty() {
+            let end = self.store.ends()[range];
+            self.pending.on_offset_reached(self.node, range, end);
+        }
+        self.pending.differs.map_or(Ok(()), |range| Err(IngestError::Differs(range)))
+    }
+
+    fn open(&mut self, range: usize, start: u64) -> Result<(), IngestError> {
+        if !matches!(self.ranges[range], RangeState::Closed) {
+            return Err(IngestError::Protocol("a range twice"));
+        }
+        let _intake = self.node.log.lock_intake(range);
+        begin_replacing(self.node, self.store)?;
+        // Keep local data until the slot arrives, since it may match the primary's.
+        let receive = self.store.receive(range, start)?;
+        let sync = FullSync { receive, cuts: vec![None; SLOTS_PER_RANGE], came: 0, ended: false };
+        self.ranges[range] = RangeState::Full(Box::new(sync));
+        Ok(())
+    }
+
+    fn handle_slot(&mut self, slot: Slot, cut: u64, entries: &[u8]) -> Result<(), IngestError> {
+        let replay = self.replay();
+        let RangeState::Full(sync) = &mut self.ranges[slot.range()] else {
+            return Err(IngestError::Protocol("a slot of a range that it did not begin"));
+        };
+        let known = &mut sync.cuts[slot.index() % SLOTS_PER_RANGE];
+        let mut taker = match known {
+            Some(known) if *known == cut => sync.receive.continue_slot(slot),
+            Some(_) => return Err(IngestError::Protocol("a slot twice")),
+            None => {
+                *known = Some(cut);
+                sync.came += 1;
+                let other = self.node.keyspace.lock(slot.partition()).take_slot(slot);
+                drop(other);
+                // Incoming globals replace local ones atomically, so users never briefly disappear.
+                let first = entries::parse_entries(entries).flatten().next();
+                if slot == Global::slot() && !first.is_some_and(globals::is_entry) {
+                    self.node.keyspace.globals.clear();
+                }
+                sync.receive.begin_slot(slot, cut)
+            }
+        };
+        for entry in entries::parse_entries(entries) {
+            let entry = entry.map_err(|_| IngestError::Protocol("a truncated entry"))?;
+            replay.base_entry(slot, entry).map_err(|_| IngestError::Protocol("an invalid entry"))?;
+            taker.push(|buffer| buffer.extend_from_slice(entry));
+        }
+        sync.receive.end_slot(slot)?;
+        Ok(())
+    }
+
+    /// Handles a slot that matches the primary's by copying local data into the new base file.
+    fn handle_matching_slot(&mut self, slot: Slot, cut: u64) -> Result<(), IngestError> {
+        let RangeState::Full(sync) = &mut self.ranges[slot.range()] else {
+            return Err(IngestError::Protocol("a slot of a range that it did not begin"));
+        };
+        if sync.cuts[slot.index() % SLOTS_PER_RANGE].replace(cut).is_some() {
+            return Err(IngestError::Protocol("a slot twice"));
+        }
+        let partition = self.node.keyspace.lock(slot.partition());
+        let mut taker = sync.receive.begin_slot(slot, cut);
+        if let Some(globals) = self.node.keyspace.globals.entry(slot) {
+            taker.push(|buffer| buffer.extend_from_slice(&globals));
+        }
+        for entry in partition.table(slot).iter() {
+            taker.push(|buffer| write_base_entry(entry, buffer));
+        }
+        drop(partition);
+        sync.receive.end_slot(slot)?;
+        Ok(())
+    }
+
+    /// Completes a range's full sync once its log has caught up with its entries.
+    fn finish(&mut self, range: usize) -> Result<(), IngestError> {
+        let RangeState::Full(sync) = &self.ranges[range] else { return Ok(()) };
+        if !sync.ended || !sync.receive.is_caught_up() {
+            return Ok(());
+        }
+        if let RangeState::Full(sync) = std::mem::replace(&mut self.ranges[range], RangeState::Log) {
+            let (report, replication) = (sync.receive.finish()?, &self.node.replication);
+            let count = if sync.came == 0 { &replication.ranges_equal } else { &replication.ranges_received };
+            count.fetch_add(1, Ordering::Relaxed);
+            replication.slots_received.fetch_add(sync.came, Ordering::Relaxed);
+            replication.digests.mark_received(range);
+            tracing::info!(range, entries = report.entries, slots = sync.came, "received a range");
+        }
+        Ok(())
+    }
+
+    fn replay(&self) -> KeyspaceReplay<'i> {
+        let clock = Clock { notify: self.node.config().notify, ..self.clock };
+        KeyspaceReplay { keyspace: &self.node.keyspace, pubsub: &self.node.pubsub, clock }
+    }
+}

@@ -1,0 +1,307 @@
+//! Blocking between a connection's requests.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Poll, ready};
+
+use persistence::AppendOutcome;
+use rustidocs_runtime::time::{self, Duration, Instant};
+use shared::resp::write;
+use tokio::sync::oneshot;
+
+use super::{CloseReason, Connection, READ_BYTES, Suspension};
+use crate::command::{Args, CommandError};
+use crate::commit::{self, KeyWait};
+use crate::keyspace::blocked::WakeReason;
+use crate::node::clients::ClientInfo;
+use crate::proxy::batch::ForwardBatch;
+use crate::proxy::forwarded_wait::ForwardedWrites;
+use crate::proxy::dedicated_request::DedicatedRequest;
+use crate::pubsub::outbox::OutboxPoll;
+use crate::replication::feed::{self, ReplicaState};
+use crate::server::barrier::{self, Barrier, ReplyDependencies};
+use crate::server::blocked::BlockedOn;
+use crate::server::command::table;
+use crate::server::dispatch::BatchOutcome;
+use crate::server::session::ReplyMode;
+use crate::slot_migration;
+use crate::slot_migration::import::{self, Offer};
+use crate::topology::view::Ownership;
+
+/// Runs a task to completion, unless the client is killed first.
+async fn unless_killed<T>(client: &ClientInfo, task: impl Future<Output = T>) -> Option<T> {
+    let mut nothing = Vec::new();
+    let killed = poll_fn(|cx| match client.outbox.poll_take(cx, &mut nothing, 0) {
+        OutboxPoll::Closed => Poll::Ready(()),
+        _ => Poll::Pending,
+    });
+    tokio::select! {
+        biased;
+        () = killed => None,
+        ended = task => Some(ended),
+    }
+}
+
+/// The event that woke a client blocked on keys.
+enum WaitOutcome {
+    By(Option<WakeReason>),
+    Unblocked(bool),
+}
+
+impl Connection {
+    /// Waits for the reply barriers, then for the event blocking the last request.
+    pub(super) async fn wait(&mut self, suspend: Suspension) -> Result<(), CloseReason> {
+        let Suspension {
+            outcome: BatchOutcome { mut barriers, forwarded, promotions, .. },
+            own,
+            blocked_on,
+            ..
+        } = suspend;
+        if let Some(forwarded) = forwarded {
+            self.forward(*forwarded, own).await?;
+            // The wait may have been long, so check the lease.
+            if barriers.is_empty() {
+                barriers.extend(promotions.and_then(|promotions| barrier::lease(&self.node, promotions)));
+            }
+        }
+        self.wait_for_barriers(barriers).await?;
+        let barrier = poll_fn(|cx| self.poll_sent(cx)).await?;
+        self.wait_for_barriers(barrier).await?;
+        let Some(blocked_on) = blocked_on else { return Ok(()) };
+        let waits =
+            matches!(blocked_on, BlockedOn::Reply(_) | BlockedOn::ClientPause(_) | BlockedOn::Dedicated(_));
+        self.session.client.waits.store(waits, Ordering::Relaxed);
+        let ended = self.wait_for_event(blocked_on).await;
+        self.session.client.waits.store(false, Ordering::Relaxed);
+        *self.session.client.may_wait.lock() = None;
+        ended
+    }
+
+    async fn wait_for_event(&mut self, blocked_on: BlockedOn) -> Result<(), CloseReason> {
+        match blocked_on {
+            BlockedOn::Keys(wait) => self.wait_for_keys(wait).await,
+            BlockedOn::Reply(reply) => {
+                let reply = self.drive_until(reply).await?;
+                self.reply(&reply);
+                Ok(())
+            }
+            BlockedOn::Dedicated(request) => self.run_dedicated(*request).await,
+            BlockedOn::ReplicaLink(replica) => self.feed(*replica).await,
+            BlockedOn::SlotImport(offer) => self.import(*offer).await,
+            BlockedOn::SlotTransfer(slot, until) => {
+                let node = Arc::clone(&self.node);
+                let mut changes = node.view.changes();
+                let settled = async {
+                    slot_migration::wait_for_in_flight_keys(&node, slot).await;
+                    while node.view.owner(slot) == Ownership::InTransfer && changes.changed().await.is_ok() {}
+                };
+                self.drive_until(async { time::timeout_at(until, settled).await.ok() }).await.map(drop)
+            }
+            BlockedOn::OwnThread(slow) => {
+                let suspend = Box::pin(self.run_slow_script(slow)).await?;
+                Box::pin(self.wait(suspend)).await
+            }
+            BlockedOn::SlowScript(until) => {
+                let node = Arc::clone(&self.node);
+                self.drive_until(async { time::timeout_at(until, node.scripts.wait_idle()).await.ok() }).await.map(drop)
+            }
+            BlockedOn::ClientPause(until) => {
+                let mut pauses = self.node.clients.watch_pause();
+                let over = async {
+                    let ended = pauses.wait_for(Option::is_none);
+                    // The pause was lifted or expired. Either way, run the request.
+                    time::timeout_at(until, ended).await.map(drop).ok();
+                };
+                self.drive_until(over).await
+            }
+        }
+    }
+
+    /// Forwards requests to other nodes and interleaves their replies with local ones.
+    async fn forward(&mut self, forwarded: ForwardBatch, own: Vec<u8>) -> Result<(), CloseReason> {
+        let answered = Box::pin(forwarded.run(Arc::clone(&self.node), own));
+        let answered = self.drive_until(answered).await?;
+        self.output.extend_from_slice(&answered.replies);
+        self.session.forwarded_together_max = answered.requests_max;
+        answered.wrote.into_iter().for_each(|(owner, token)| self.session.written.record(owner, token));
+        Ok(())
+    }
+
+    /// Completes the blocked request, sending `reply` if the client expects one.
+    fn reply(&mut self, reply: &[u8]) {
+        if self.session.replies == ReplyMode::On {
+            self.output.extend_from_slice(reply);
+        }
+        self.session.finish_request();
+    }
+
+    async fn run_dedicated(&mut self, request: DedicatedRequest) -> Result<(), CloseReason> {
+        let done = self.drive_until(Box::pin(request.run(Arc::clone(&self.node)))).await?;
+        self.reply(&done.reply);
+        if done.forget {
+            self.session.written = ForwardedWrites::default();
+        }
+        if done.watch.is_some() {
+            self.session.watch.remote = done.watch;
+        }
+        done.wrote.into_iter().for_each(|(owner, token)| self.session.written.record(owner, token));
+        Ok(())
+    }
+
+    /// Hands the connection to replication until it closes.
+    async fn feed(&mut self, replica: ReplicaState) -> Result<(), CloseReason> {
+        poll_fn(|cx| self.poll_flush(cx)).await?;
+        self.session.client.is_replica.store(true, Ordering::Relaxed);
+        let peer = self.session.client.peer;
+        let feeding = feed::serve(&self.node, self.stream.tcp().ok_or(CloseReason::Gone)?, peer, replica);
+        if let Some(Err(error)) = unless_killed(&self.session.client, feeding).await {
+            tracing::info!(replica = %peer, %error, "the link to a replica was closed");
+        }
+        Err(CloseReason::Gone)
+    }
+
+    /// Hands the connection to slot import until it closes.
+    async fn import(&mut self, offer: Offer) -> Result<(), CloseReason> {
+        poll_fn(|cx| self.poll_flush(cx)).await?;
+        let stream = self.stream.tcp().ok_or(CloseReason::Gone)?;
+        let importing = import::serve(&self.node, stream, std::mem::take(&mut self.input), offer);
+        let _ended = unless_killed(&self.session.client, importing).await;
+        Err(CloseReason::Gone)
+    }
+
+    /// Holds replies until a barrier clears. If it fails, they are never sent.
+    async fn wait_for_barriers(
+        &mut self,
+        barriers: impl IntoIterator<Item = Barrier>,
+    ) -> Result<(), CloseReason> {
+        let node = Arc::clone(&self.node);
+        for first in barriers {
+            let mut next = Some(first);
+            while let Some(barrier) = next {
+                self.held_back = true;
+                let ended = self.drive_until(barrier.wait(&node)).await?;
+                self.held_back = false;
+                if let Err(why) = ended {
+                    tracing::warn!(
+                        id = self.session.client.id,
+                        why,
+                        "closing a connection with unsent replies"
+                    );
+                    return Err(CloseReason::Gone);
+                }
+                next = barrier.next(&node);
+            }
+        }
+        Ok(())
+    }
+
+    async fn wait_for_keys(&mut self, mut wait: KeyWait) -> Result<(), CloseReason> {
+        let node = Arc::clone(&self.node);
+        let (unblock, unblocked) = oneshot::channel();
+        *self.session.client.unblock.lock() = Some(unblock);
+        let timeout = wait.timeout_ms.map(Duration::from_millis);
+        // After a spurious wakeup, wait only for the remaining time.
+        let began = *self.session.blocked_since.get_or_insert_with(Instant::now);
+        let timeout = timeout.map(|timeout| timeout.saturating_sub(began.elapsed()));
+        let woken = async {
+            let late = async {
+                match timeout {
+                    Some(timeout) => time::sleep(timeout).await,
+                    None => std::future::pending().await,
+                }
+            };
+            tokio::select! {
+                biased;
+                woken = &mut wait.woken => WaitOutcome::By(woken.ok()),
+                with_error = unblocked => WaitOutcome::Unblocked(with_error.unwrap_or(false)),
+                () = late => WaitOutcome::Unblocked(false),
+            }
+        };
+        let woken = self.drive_until(woken).await;
+        *self.session.client.unblock.lock() = None;
+        commit::dequeue(&node.keyspace, &wait);
+        // The request may have been served between the deadline and this call. If so, use that result.
+        let (wake, with_error) = match woken? {
+            WaitOutcome::By(wake) => (wake, false),
+            WaitOutcome::Unblocked(with_error) => (wait.woken.try_recv().ok(), with_error),
+        };
+        match wake {
+            Some(WakeReason::Served { reply, generation }) => {
+                let mut dependencies = ReplyDependencies::new(node.replication.promotions());
+                dependencies.keys = true;
+                if let Some(generation) = generation {
+                    self.session.record_write(generation, dependencies.promotions);
+                    dependencies
+                        .record_write(AppendOutcome { generation, backpressure: false }, node.config().appendfsync);
+                }
+                if reply.starts_with(b"-") {
+                    self.count_failed(&wait);
+                }
+                self.reply(&reply);
+                let consistency = self.session.consistency;
+                self.hold_until_sent(dependencies.generation_to_send(consistency));
+                self.wait_for_barriers(dependencies.barriers(&node, consistency, None)).await?;
+            }
+            Some(WakeReason::Removed) if commit::is_stream_deleted(&node, &wait) => {
+                let error = CommandError::text("UNBLOCKED the stream key no longer exists");
+                node.stats.record_error(&error);
+                self.count_failed(&wait);
+                let mut reply = Vec::new();
+                write::error(&mut reply, &error.to_string());
+                self.reply(&reply);
+            }
+            Some(WakeReason::Retry | WakeReason::Removed) => {
+                // Push the request back onto the input so it reruns with all the locks it needs.
+                let mut input = wait.request();
+                input.append(&mut self.input);
+                (self.input, self.needed) = (input, 0);
+            }
+            None if with_error => {
+                let mut reply = Vec::new();
+                write::error(&mut reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+                self.reply(&reply);
+            }
+            None => {
+                let mut reply = Vec::new();
+                write::null_array(&mut reply, self.session.protocol);
+                self.reply(&reply);
+            }
+        }
+        Ok(())
+    }
+
+    /// Records a failed call for the blocked command.
+    fn count_failed(&self, wait: &KeyWait) {
+        if let Some(found) = table::find(Args::new(&wait.client.request, &wait.client.words, &[]).at(0)) {
+            self.node.stats.record_failed_call(found.index);
+        }
+    }
+
+    /// Awaits a future while sending push messages and buffering requests without running them. The
+    /// connection may close first.
+    async fn drive_until<T>(&mut self, future: impl Future<Output = T>) -> Result<T, CloseReason> {
+        let mut future = pin!(future);
+        poll_fn(|cx| {
+            if let Poll::Ready(result) = future.as_mut().poll(cx) {
+                return Poll::Ready(Ok(result));
+            }
+            if self.held_back {
+                // Nothing may be sent ahead of held replies. The client can still be killed.
+                if self.session.client.outbox.poll_take(cx, &mut self.output, 0) == OutboxPoll::Closed {
+                    return Poll::Ready(Err(CloseReason::Asked));
+                }
+            } else {
+                let _sent = self.poll_pushes(cx)?;
+            }
+            while self.input.len() < READ_BYTES {
+                self.input.reserve(READ_BYTES - self.input.len());
+                ready!(self.poll_read_more(cx))?;
+                self.needed = 0;
+            }
+            Poll::Pending
+        })
+        .await
+    }
+}

@@ -1,0 +1,163 @@
+//! Opens the dialogs that send requests to the service.
+
+use hyper::Method;
+use relm4::adw;
+use relm4::prelude::*;
+use rustidocs_document::catalog::Meta;
+use serde_json::{Value, json};
+use shared::names::DocumentId;
+
+use super::{App, AppMsg, account};
+use crate::i18n::tr;
+use crate::session::DirectoryRequest;
+use crate::session::notice::NEEDS_CONNECTION;
+use crate::session::status::ConnectionStatus;
+use crate::session::url::path_segment;
+use crate::ui::panel::PanelResult;
+use crate::ui::{cluster, dialogs, history, members, share, trash};
+
+/// A service-level dialog.
+#[derive(Debug, Clone, Copy)]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
+pub enum ServiceDialog {
+    Trash,
+    Members,
+    Audit,
+    Cluster,
+    Account,
+}
+
+/// An action on a single document.
+#[derive(Debug, Clone, Copy)]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
+pub enum DocumentAction {
+    Share,
+    History,
+    Rename,
+    Delete,
+    Star,
+    Copy,
+    Move,
+}
+
+impl App {
+    pub(super) fn open_dialog(&self, ask: ServiceDialog, root: &adw::ApplicationWindow, sender: &ComponentSender<App>) {
+        let Some(around) = self.session.as_ref().map(|session| (root, session.api())) else { return };
+        match ask {
+            ServiceDialog::Trash => trash::open(around),
+            ServiceDialog::Members => members::open(around, self.server.base_url().unwrap_or_default()),
+            ServiceDialog::Audit => members::open_audit(around),
+            ServiceDialog::Cluster => cluster::open(around),
+            ServiceDialog::Account => account::open(around, &self.server, &self.start, sender.input_sender().clone()),
+        }
+    }
+
+    /// Without an id, applies to the open document.
+    pub(super) fn run_document_action(
+        &self,
+        ask: DocumentAction,
+        id: Option<DocumentId>,
+        root: &adw::ApplicationWindow,
+        sender: &ComponentSender<App>,
+    ) {
+        let id = id.or_else(|| self.open.as_ref().map(|open| open.handle.document.clone()));
+        let Some((id, session)) = id.zip(self.session.as_ref()) else { return };
+        let (api, title, name) = (session.api(), self.title(&id), path_segment(id.as_str()));
+        let facts = self.window.sidebar.entry(&id).map(|entry| entry.facts).unwrap_or_default();
+        let to = sender.input_sender().clone();
+        match (ask, &self.open) {
+            (DocumentAction::Share, Some(open)) => {
+                share::open((root, api), &self.server, &id, &title, &open.status.access)
+            }
+            (DocumentAction::Share, None) => {}
+            _ if !self.is_online() => self.window.toast(tr(NEEDS_CONNECTION)),
+            (DocumentAction::History, _) => history::open((root, api), &id, &title),
+            (DocumentAction::Rename, _) => {
+                let answer =
+                    dialogs::prompt(root, [tr("Rename document"), "", tr("Title"), tr("_Rename")], &title);
+                run_after_prompt(answer, sender, async move |title| {
+                    to.emit(AppMsg::Request(DirectoryRequest::Rename(id, title)));
+                    Ok(())
+                });
+            }
+            (DocumentAction::Delete, _) => {
+                let hint = match self.server.base_url() {
+                    Some(_) => {
+                        tr("It will be removed for everyone, and its links will stop working. You can \
+                         restore it from the trash for 30 days.")
+                    }
+                    None => tr("This document will be deleted for everyone. This can’t be undone."),
+                };
+                let answer = dialogs::confirm(
+                    root,
+                    [&tr!("Delete “{title}”?", title = dialogs::truncate_title(&title)), hint, tr("_Delete")],
+                );
+                run_after_prompt(answer, sender, async move |()| {
+                    to.emit(AppMsg::Request(DirectoryRequest::Delete(id)));
+                    Ok(())
+                });
+            }
+            (DocumentAction::Star, _) => {
+                let method = if facts.starred { Method::DELETE } else { Method::PUT };
+                run_after_prompt(async { Some(()) }, sender, async move |()| {
+                    api.change(method, &format!("/stars/{name}"), Value::Null).await
+                });
+            }
+            (DocumentAction::Copy, _) => {
+                let answer = dialogs::prompt(
+                    root,
+                    [tr("Make a copy"), "", tr("Title"), tr("C_opy")],
+                    &tr!("Copy of {title}", title),
+                );
+                run_after_prompt(answer, sender, async move |title| {
+                    let copy: Meta =
+                        api.call(Method::POST, &format!("/copies/{name}"), json!({ "title": title })).await?;
+                    to.emit(AppMsg::Open(copy.id, copy.kind));
+                    Ok(())
+                });
+            }
+            (DocumentAction::Move, _) => {
+                let hint = tr("For example, Projects/2026. Leave blank for no folder.");
+                let answer = dialogs::prompt(
+                    root,
+                    [tr("Move to folder"), hint, tr("Folder"), tr("_Move")],
+                    &facts.folder,
+                );
+                run_after_prompt(answer, sender, async move |folder| {
+                    api.change(Method::PATCH, &format!("/documents/{name}"), json!({ "folder": folder }))
+                        .await
+                });
+            }
+        }
+    }
+
+    /// Adds a document to the recent list. If the request fails, it is simply not listed.
+    pub(super) fn mark_opened(&self, id: &DocumentId) {
+        let Some(api) = self.session.as_ref().filter(|_| self.server.base_url().is_some()).map(|it| it.api())
+        else {
+            return;
+        };
+        let path = format!("/recent/{}", path_segment(id.as_str()));
+        relm4::spawn_local(async move { api.change(Method::PUT, &path, Value::Null).await });
+    }
+
+    fn is_online(&self) -> bool {
+        self.open.as_ref().map_or(self.reachable, |open| open.status.connection != ConnectionStatus::Offline)
+    }
+}
+
+/// Runs a task unless the user cancels, and reports any failure.
+pub(super) fn run_after_prompt<T>(
+    answer: impl Future<Output = Option<T>> + 'static,
+    sender: &ComponentSender<App>,
+    work: impl AsyncFnOnce(T) -> PanelResult + 'static,
+) {
+    let sender = sender.input_sender().clone();
+    relm4::spawn_local(async move {
+        if let Some(answer) = answer.await
+            && let Err(error) = work(answer).await
+        {
+            sender.emit(AppMsg::Notice(error.to_string()));
+        }
+    });
+}

@@ -1,0 +1,26 @@
+//! The users in a document: name, color, caret.
+
+pub use rustidocs_document::users::collaborator::{NAME_CHARS_MAX, PALETTE, Collaborator, is_color};
+use serde::{Deserialize, Serialize};
+
+/// A user's caret or selection: Yjs relative positions as JSON, as in other Yjs editors.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Caret {
+    /// The fixed end of the selection. Equals `head` if nothing is selected.
+    pub anchor: serde_json::Value,
+    /// The moving end of the selection, where the caret is.
+    pub head: serde_json::Value,
+}
+
+/// Another client with the document open.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Peer {
+    /// Its Yjs client id.
+    pub client: u64,
+    /// That client's user.
+    pub person: Collaborator,
+    /// The caret in a text document. `None` until there is one.
+    pub caret: Option<Caret>,
+    /// The full awareness state. Spreadsheet pages read the cell selection from it.
+    pub state: serde_json::Value,
+}

@@ -1,0 +1,141 @@
+//! Caches one server's document list and last open document, so the app can resume where the user left off,
+//! even offline.
+
+use std::path::Path;
+
+use rustidocs_runtime::{fs, rng};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::directory::Meta;
+use super::journal::StateDir;
+use super::{DocumentEntry, ServerAddress};
+
+const LIST: &str = "list.json";
+const LAST: &str = "last.json";
+
+/// The most recently open document.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LastDocument {
+    /// Its id.
+    pub document: String,
+    /// The caret or cell selection, in the format sent to peers, so it tracks their edits.
+    pub place: Option<Value>,
+}
+
+/// One server's cache files. Best effort: failures are only logged.
+#[derive(Debug)]
+pub struct StartupCache {
+    folder: StateDir,
+    /// The list as stored on disk. It is fetched every few seconds but rarely changes.
+    list: Vec<DocumentEntry>,
+}
+
+impl StartupCache {
+    /// Loads the cache. `state` is the state directory shared by all applications.
+    pub fn read(state: &Path, server: &ServerAddress) -> StartupCache {
+        let mut memory = StartupCache { folder: StateDir::new(state, &server.to_string()), list: Vec::new() };
+        let metas: Vec<Meta> = memory.load(LIST).unwrap_or_default();
+        memory.list = metas.into_iter().filter_map(Meta::into_entry).collect();
+        memory
+    }
+
+    /// The documents as the server last listed them.
+    pub fn list(&self) -> &[DocumentEntry] {
+        &self.list
+    }
+
+    /// Returns true if the document can be opened without a connection.
+    pub fn is_available_offline(&self, entry: &DocumentEntry) -> bool {
+        self.folder.has_copy(&entry.id, entry.kind)
+    }
+
+    /// Stores a new list.
+    pub fn save_list(&mut self, list: &[DocumentEntry]) {
+        if self.list != list {
+            self.list = list.to_vec();
+            self.store(LIST, &list.iter().cloned().map(Meta::from_entry).collect::<Vec<_>>());
+        }
+    }
+
+    /// The most recently open document.
+    pub fn last(&self) -> Option<LastDocument> {
+        self.load(LAST)
+    }
+
+    /// Records which document is open.
+    pub fn save_last(&self, last: &LastDocument) {
+        self.store(LAST, last);
+    }
+
+    /// Clears the list and last document when the user has no access to the list.
+    pub fn clear_list(&mut self) {
+        self.list.clear();
+        for name in [LIST, LAST] {
+            // The file is missing if nothing was cached.
+            let _ = fs::remove_file(self.folder.root().join(name));
+        }
+    }
+
+    /// Also removes local document copies, for sign-out. Unsaved edits are kept.
+    pub fn clear_all(&mut self) {
+        self.clear_list();
+        self.folder.remove_copies();
+    }
+
+    fn load<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
+        serde_json::from_slice(&fs::read(self.folder.root().join(name)).ok()?).ok()
+    }
+
+    /// Replaces a file atomically, because another window may be reading it.
+    fn store(&self, name: &str, value: &impl Serialize) {
+        let root = self.folder.root();
+        let beside = root.join(format!("{name}.{:016x}", rng::random_u64()));
+        let write = || {
+            fs::create_private_dir(root)?;
+            fs::write(&beside, serde_json::to_vec(value)?)?;
+            fs::make_private(&beside)?;
+            fs::rename(&beside, root.join(name))
+        };
+        if let Err(error) = write() {
+            tracing::warn!(%error, name, "failed to save app state to disk");
+            let _ = fs::remove_file(&beside);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use rustidocs_document::DocumentKind;
+
+    use super::super::directory::DocumentDetails;
+    use super::super::pending::PendingEdits;
+    use super::super::testing::TempDir;
+    use super::*;
+
+    #[test]
+    fn cache_is_per_server_and_sign_out_keeps_only_unsaved_edits() {
+        let state = TempDir::new();
+        let read = |server: &str| StartupCache::read(state.path(), &server.parse().unwrap());
+        let facts = DocumentDetails { modified: 7, folder: "Trips".into(), ..DocumentDetails::default() };
+        let list = [DocumentEntry { id: "a/b".parse().unwrap(), kind: DocumentKind::Sheet, title: "Costs".into(), facts }];
+        let last = LastDocument { document: "a/b".into(), place: Some(3.into()) };
+        let (mut memory, id) = (read("ws://one"), &list[0].id);
+        memory.save_list(&list);
+        memory.save_last(&last);
+        memory.folder.write_copy(id, DocumentKind::Sheet, b"cells").unwrap();
+        let mut pending = PendingEdits::default();
+        let (mut journal, _) = memory.folder.open(id, "sheet", &mut pending).unwrap();
+        journal.append(pending.push(Bytes::from_static(b"edit"))).unwrap();
+        journal.close().unwrap();
+        assert_eq!((read("ws://one").list(), read("ws://one").last()), (&list[..], Some(last)));
+        assert!(read("ws://two").list().is_empty());
+
+        memory.clear_all();
+        let memory = read("ws://one");
+        assert!(memory.list().is_empty() && memory.last().is_none());
+        assert_eq!((memory.folder.read_copy(id, DocumentKind::Sheet), memory.folder.documents_with_orphans().len()), (None, 1));
+    }
+}

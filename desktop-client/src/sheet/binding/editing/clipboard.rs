@@ -1,0 +1,142 @@
+//! Copying, cutting and pasting cells.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use gtk::prelude::*;
+use gtk::{gdk, glib};
+use relm4::gtk;
+use rustidocs_editor::Operation;
+use rustidocs_editor::outcome::ClipboardContent;
+use rustidocs_sheet::{CellRange, SheetId};
+
+use super::background::OrderSnapshot;
+use crate::i18n::{msgid, tr};
+use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::selection::Selection;
+
+/// MIME type for tables on the clipboard.
+const HTML: &str = "text/html";
+/// Maximum HTML size to read, in bytes.
+const HTML_BYTES_MAX: usize = 64 * 1024 * 1024;
+
+/// How long edits wait for each part of the clipboard.
+const ANSWER_WAIT: Duration = Duration::from_secs(5);
+
+/// Shown when reading the clipboard times out.
+const NO_ANSWER: &str = msgid("Couldn’t read the clipboard. Try copying again.");
+
+impl Binding {
+    /// Copies the selected cells. With `cut`, they stay in place until pasted.
+    pub(crate) fn copy(self: &Rc<Self>, cut: bool) {
+        self.run(Operation::Copy { range: self.range_ref(), cut });
+    }
+
+    /// Puts copied cells on the clipboard.
+    pub(crate) fn put_on_clipboard(&self, ClipboardContent { text, html }: ClipboardContent) {
+        let html = gdk::ContentProvider::for_bytes(HTML, &glib::Bytes::from_owned(html.into_bytes()));
+        let both =
+            gdk::ContentProvider::new_union(&[html, gdk::ContentProvider::for_value(&text.to_value())]);
+        if self.parts.grid.clipboard().set_content(Some(&both)).is_err() {
+            self.copied.take();
+        }
+    }
+
+    /// Outlines the cut cells.
+    pub(crate) fn show_cut(&self) {
+        let copied = self.copied.borrow();
+        let range = self.with_sheet(|_, sheet| copied.as_ref()?.cut_range(sheet)).flatten();
+        let cut = range.map(Selection::from);
+        if self.parts.grid.read(|model| model.cut != cut) {
+            self.parts.grid.update(|model| model.cut = cut);
+        }
+    }
+
+    /// Pastes from the system clipboard: cells if they were copied here, otherwise a table, otherwise text.
+    pub(crate) fn paste(self: &Rc<Self>) {
+        if !self.editable.get() {
+            return;
+        }
+        let (range, sheet) = (self.range(), self.shown.borrow().clone());
+        let places = self.order_snapshot(&sheet);
+        // The user's latest copy may not have reached the clipboard yet.
+        self.when_idle(places.clone(), move |binding| binding.paste_from_clipboard(sheet, range, places));
+    }
+
+    fn paste_from_clipboard(self: &Rc<Self>, sheet: SheetId, range: CellRange, places: OrderSnapshot) {
+        let (binding, clipboard) = (Rc::downgrade(self), self.parts.grid.clipboard());
+        let read = async move {
+            let text = glib::future_with_timeout(ANSWER_WAIT, clipboard.read_text_future()).await.ok()?;
+            let text: String = text.ok().flatten().unwrap_or_default().into();
+            if binding.upgrade().is_some_and(|binding| binding.is_own(&text)) {
+                // The copied cells may be empty.
+                return Some(Some((text, None)));
+            }
+            let html = glib::future_with_timeout(ANSWER_WAIT, read_html(&clipboard)).await.ok().flatten();
+            Some((html.is_some() || !text.is_empty()).then_some((text, html)))
+        };
+        self.await_external(read, move |binding, read| match read {
+            Some(Some((text, html))) => binding.paste_into(sheet, range, places, text, html),
+            Some(None) => {}
+            None => (binding.report)(BindingEvent::Message(tr(NO_ANSWER).into())),
+        });
+    }
+
+    /// Pastes the clipboard's HTML if available, or else its text.
+    fn paste_into(
+        self: &Rc<Self>,
+        sheet: SheetId,
+        range: CellRange,
+        places: OrderSnapshot,
+        text: String,
+        html: Option<String>,
+    ) {
+        if !self.editable.get() {
+            return;
+        }
+        self.edit_when_idle(places, move |binding| {
+            binding.run_then(&sheet, Operation::Paste { range: range.into(), text, html }, |_| {});
+        });
+    }
+
+    /// Pastes into the selected cells.
+    #[cfg(test)]
+    pub(crate) fn paste_content(self: &Rc<Self>, text: &str, html: Option<&str>) {
+        let sheet = self.shown.borrow().clone();
+        let places = self.order_snapshot(&sheet);
+        self.paste_into(sheet, self.range(), places, text.to_owned(), html.map(str::to_owned));
+    }
+
+    fn is_own(&self, text: &str) -> bool {
+        self.copied.borrow().as_ref().is_some_and(|copied| copied.text() == text)
+    }
+}
+
+pub(crate) async fn read_html(clipboard: &gdk::Clipboard) -> Option<String> {
+    if !clipboard.formats().contain_mime_type(HTML) {
+        return None;
+    }
+    let (stream, _) = clipboard.read_future(&[HTML], glib::Priority::DEFAULT).await.ok()?;
+    let mut html = Vec::new();
+    loop {
+        let bytes = stream.read_bytes_future(1 << 16, glib::Priority::DEFAULT).await.ok()?;
+        html.extend_from_slice(&bytes);
+        if bytes.is_empty() {
+            return Some(decode_html(html));
+        }
+        if html.len() > HTML_BYTES_MAX {
+            return None;
+        }
+    }
+}
+
+/// Decodes HTML. Some browsers write UTF-16 with a byte order mark.
+fn decode_html(html: Vec<u8>) -> String {
+    match html.strip_prefix(&[0xff, 0xfe]) {
+        Some(wide) => {
+            let letters = wide.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
+            char::decode_utf16(letters).map(|letter| letter.unwrap_or('\u{fffd}')).collect()
+        }
+        None => String::from_utf8_lossy(&html).into_owned(),
+    }
+}

@@ -1,0 +1,195 @@
+//! Turns user actions in the grid, formula bar and tabs into commands.
+
+use std::rc::Rc;
+
+use gtk::glib;
+use relm4::gtk;
+use rustidocs_editor::{Operation, RangeRef};
+use rustidocs_sheet::action::DimensionRange;
+use rustidocs_sheet::{Axis, CellRange, InputContext, SheetId};
+
+use crate::i18n::tr;
+use crate::sheet::binding::{Binding, BindingEvent};
+use crate::sheet::grid::{Grid, GridEvent, GridPart};
+use crate::sheet::selection::{Direction, Selection};
+use crate::sheet::tabs::TabEvent;
+
+impl Binding {
+    /// Connects the widgets.
+    pub(crate) fn attach(self: &Rc<Self>) {
+        let binding = Rc::downgrade(self);
+        self.parts.grid.connect_event(move |_, event| {
+            if let Some(binding) = binding.upgrade() {
+                binding.grid_event(event);
+            }
+        });
+        let binding = Rc::downgrade(self);
+        self.parts.grid.connect_point(move |at| binding.upgrade().is_some_and(|binding| binding.point(at)));
+        self.attach_tools();
+        let binding = Rc::downgrade(self);
+        self.parts.tabs.connect_event(move |event| {
+            if let Some(binding) = binding.upgrade() {
+                binding.tab_event(event);
+                // After picking a sheet, the user expects to type into it. A formula being edited keeps the
+                // focus.
+                if !binding.parts.editor.is_editing() {
+                    binding.focus();
+                }
+            }
+        });
+        let binding = Rc::downgrade(self);
+        self.parts.bar.connect_go(move |name| {
+            if let Some(binding) = binding.upgrade() {
+                binding.go_to_name(name);
+            }
+        });
+        self.attach_filter();
+        self.parts.bar.return_focus_to(&self.parts.grid);
+        let binding = Rc::downgrade(self);
+        let keys = Rc::downgrade(self);
+        let take = move |key, modifiers| keys.upgrade().is_some_and(|keys| keys.intercept_key(key, modifiers));
+        self.parts.editor.connect_outcome(self.parts.bar.content(), take, move |outcome| {
+            if let Some(binding) = binding.upgrade() {
+                binding.handle_edit_outcome(outcome);
+            }
+        });
+        self.attach_help();
+        self.attach_names();
+    }
+
+    pub(crate) fn grid_event(self: &Rc<Self>, event: GridEvent) {
+        match event {
+            GridEvent::Selected(_) => {
+                self.end_typing();
+                self.show_target();
+                self.show_dropdown_indicator();
+                self.publish_selection();
+                self.describe();
+                self.update_toolbar();
+                (self.report)(BindingEvent::Changed);
+            }
+            GridEvent::Viewport => self.fill(false),
+            GridEvent::Edit(typed) => self.begin_typing(typed.as_deref()),
+            GridEvent::Jump { direction, extend } => self.jump(direction, extend),
+            GridEvent::End { last_row, extend } => self.parts.grid.select_end(self.used_extent(), last_row, extend),
+            GridEvent::Clear => self.run_on_all(|range| Operation::Clear { range }),
+            GridEvent::Now(is_time) => {
+                let text =
+                    glib::DateTime::now_local().and_then(|now| now.format(if is_time { "%R" } else { "%F" }));
+                self.run(Operation::Type {
+                    at: self.selection().active.into(),
+                    text: text.map(String::from).unwrap_or_default(),
+                });
+            }
+            GridEvent::Follow(link) => self.follow_link(&link),
+            GridEvent::Copy { cut } => self.copy(cut),
+            GridEvent::Paste => self.paste(),
+            GridEvent::Undo => self.undo(),
+            GridEvent::Redo => self.redo(),
+            GridEvent::Bold => self.run_on_all(|range| Operation::Bold { range }),
+            GridEvent::Italic => self.run_on_all(|range| Operation::Italic { range }),
+            GridEvent::Tool(event) => self.tool_event(event),
+            GridEvent::Resize(part, pixels) => self.resize(part, pixels),
+            GridEvent::Menu(part, x, y) => self.open_menu(part, x, y),
+            GridEvent::Note => self.open_note(),
+            GridEvent::Choose => self.open_dropdown(),
+            GridEvent::AskCell => self.parts.bar.focus_name_box(),
+            GridEvent::Dimension(event) => self.dimension_event(event),
+            GridEvent::NewSheet => self.tab_event(TabEvent::Add),
+            GridEvent::OtherSheet(by) => {
+                let places =
+                    std::iter::successors(Some(self.tab_index()), |place| place.checked_add_signed(by as isize));
+                let mut sheets = places.skip(1).map_while(|place| Some((place, self.sheet_at(place)?.0)));
+                let next = sheets.find(|(_, id)| self.replica.borrow().workbook().is_visible(id));
+                next.into_iter().for_each(|(place, _)| self.switch_to_tab(place));
+            }
+        }
+    }
+
+    pub(crate) fn tab_event(self: &Rc<Self>, event: TabEvent) {
+        match event {
+            TabEvent::Show(place) => self.switch_to_tab(place),
+            TabEvent::Add => {
+                let before = self.replica.borrow().workbook().sheets().len();
+                let shown = self.shown.borrow().clone();
+                self.run_then(&shown, Operation::AddSheet, move |binding| {
+                    let sheets = binding.replica.borrow().workbook().sheets().len();
+                    if sheets > before && !binding.parts.editor.is_editing() {
+                        binding.switch_to_tab(sheets - 1);
+                    }
+                });
+            }
+            TabEvent::Rename(place) => {
+                let named = self.sheet_at(place);
+                if let Some((id, name)) = named {
+                    (self.report)(BindingEvent::AskName(id, name));
+                }
+            }
+            TabEvent::Delete(place) => {
+                if let Some((id, name)) = self.sheet_at(place) {
+                    self.run_then(&id, Operation::DeleteSheet, move |binding| {
+                        let words = tr!("“{name}” was deleted. Undo to restore it.", name);
+                        (binding.report)(BindingEvent::Message(words));
+                    });
+                }
+            }
+        }
+    }
+
+    fn sheet_at(&self, place: usize) -> Option<(SheetId, String)> {
+        let replica = self.replica.borrow();
+        replica.workbook().sheets().get(place).map(|sheet| (sheet.id().clone(), sheet.name().to_owned()))
+    }
+
+    /// Renames a sheet.
+    pub(in crate::sheet) fn rename(self: &Rc<Self>, sheet: &SheetId, name: &str) {
+        self.run_then(sheet, Operation::RenameSheet { name: name.to_owned() }, |_| {});
+    }
+
+    /// Makes dates typed without a year default to the current local year.
+    pub(crate) fn set_year(&self) {
+        let mut replica = self.replica.borrow_mut();
+        let year = glib::DateTime::now_local().ok().map(|now| now.year());
+        let locale = replica.workbook().input_context().locale;
+        replica.set_input_context(InputContext { locale, year });
+    }
+
+    /// The selected cells.
+    pub(crate) fn range(&self) -> CellRange {
+        self.selection().range()
+    }
+
+    /// The selected cells, as a reference for commands.
+    pub(crate) fn range_ref(&self) -> RangeRef {
+        self.selection().into()
+    }
+
+    /// Moves the selection to the edge of a block of filled cells.
+    fn jump(self: &Rc<Self>, direction: Direction, extend: bool) {
+        let selection = self.selection();
+        let moved = self.with_sheet(|_, sheet| sheet.jump(selection, direction, extend));
+        let moved = moved.map(|moved| self.parts.grid.visible_from(moved, direction, extend));
+        if let Some(moved) = moved {
+            self.parts.grid.select(moved);
+        }
+    }
+
+    pub(crate) fn resize(self: &Rc<Self>, part: GridPart, pixels: f64) {
+        let (axis, at) = match part {
+            GridPart::ColumnBorder(col) => (Axis::Col, col),
+            GridPart::RowBorder(row) => (Axis::Row, row),
+            _ => return,
+        };
+        self.run(Operation::Resize { range: DimensionRange { axis, at, count: 1 }.into(), axis, pixels });
+    }
+
+    /// The selection, including the active cell.
+    pub(crate) fn selection(&self) -> Selection {
+        self.parts.grid.read(|model| model.selection)
+    }
+
+    /// The grid, for widgets that overlay it.
+    pub(in crate::sheet) fn grid(&self) -> &Grid {
+        &self.parts.grid
+    }
+}

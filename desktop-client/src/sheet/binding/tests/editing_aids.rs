@@ -1,0 +1,136 @@
+//! Editing aids: formula help, named ranges, replace.
+
+use relm4::gtk::gdk::{Key, ModifierType};
+
+use crate::sheet::binding::testing::{SheetFixture, at, range};
+use crate::sheet::cell_editor::CellEditOutcome;
+use crate::sheet::grid::GridEvent;
+use crate::sheet::replace_bar::ReplaceEvent;
+use crate::sheet::selection::{Direction, Selection};
+use crate::ui::find_bar::FindEvent;
+use crate::ui::testing::on_display;
+
+impl SheetFixture {
+    /// Ana presses a key in an open cell. Returns true if it has a special meaning.
+    fn press(&self, key: Key, modifiers: ModifierType) -> bool {
+        self.binding.intercept_key(key, modifiers)
+    }
+
+    /// The highlighted references, each with its color index.
+    fn highlighted_references(&self) -> Vec<(Selection, usize)> {
+        self.binding.parts.grid.read(|model| model.referred.clone())
+    }
+}
+
+const NONE: ModifierType = ModifierType::empty();
+
+#[test]
+fn formula_editor_highlights_completes_and_toggles_absolute() {
+    on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.select(range("B1", "B3"));
+        fixture.binding.go_to_name("Rates");
+        fixture.select(Selection::cell(at("D1")));
+        fixture.begin_edit("=A1+A1*r");
+        assert_eq!(fixture.highlighted_references(), [(range("A1", "A1"), 0), (range("A1", "A1"), 0)]);
+        assert!(fixture.press(Key::Tab, NONE));
+        assert_eq!(fixture.bar(), "=A1+A1*Rates", "own names come first");
+        assert!(!fixture.press(Key::Return, NONE), "the name is complete, so Return ends the formula");
+        fixture.type_more("+su");
+        assert!(fixture.press(Key::Down, NONE) && fixture.press(Key::Up, NONE));
+        assert!(fixture.press(Key::Return, NONE));
+        assert_eq!(fixture.bar(), "=A1+A1*Rates+SUM(");
+        fixture.type_more("C2");
+        assert!(!fixture.press(Key::Return, NONE), "nothing is offered for a cell");
+        assert!(fixture.press(Key::F4, NONE) && fixture.press(Key::F4, NONE));
+        assert_eq!(fixture.bar(), "=A1+A1*Rates+SUM(C$2");
+        fixture.end_edit(CellEditOutcome::Cancel);
+        assert_eq!(fixture.highlighted_references(), []);
+
+        fixture.begin_edit("two");
+        assert!(fixture.press(Key::Return, ModifierType::ALT_MASK));
+        fixture.type_more("lines");
+        fixture.end_edit(CellEditOutcome::Commit(None));
+        assert_eq!(fixture.bar(), "two\nlines");
+    });
+}
+
+#[test]
+fn enter_after_tabs_returns_to_starting_column() {
+    on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.select(Selection::cell(at("B2")));
+        for (text, way) in [("1", Direction::Right), ("2", Direction::Right), ("3", Direction::Down)] {
+            fixture.begin_edit(text);
+            fixture.end_edit(CellEditOutcome::Commit(Some(way)));
+        }
+        assert_eq!(fixture.active(), at("B3"));
+        fixture.begin_edit("4");
+        fixture.end_edit(CellEditOutcome::Arrow { way: Direction::Right, extend: false });
+        fixture.binding.parts.grid.step(Direction::Down);
+        assert_eq!(fixture.active(), at("C4"), "an arrow is no Tab");
+    });
+}
+
+#[test]
+fn names_navigate_to_cells_on_any_sheet() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.select(range("C2", "C4"));
+        fixture.binding.go_to_name("Prices");
+        assert_eq!(fixture.take_messages(), ["The selected range is now named “Prices”."]);
+        fixture.binding.tab_event(crate::sheet::tabs::TabEvent::Add);
+        fixture.binding.go_to_name("prices");
+        assert_eq!((fixture.binding.tab_index(), fixture.binding.selection()), (0, range("C2", "C4")));
+        fixture.binding.go_to_name("Sheet2!B7");
+        assert_eq!((fixture.binding.tab_index(), fixture.active()), (1, at("B7")));
+        fixture.type_into("A1", "=SUM(Prices)");
+        fixture.sync_to_ben();
+        fixture.remote_type_into("C3", "5");
+        fixture.sync_from_ben();
+        fixture.recalculate();
+        assert_eq!(fixture.text("A1"), "5");
+    });
+}
+
+#[test]
+fn replace_preserves_concurrent_edits_and_is_one_step() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        for (cell, text) in [("A1", "red door"), ("A2", "Red wall"), ("A3", "red")] {
+            fixture.type_into(cell, text);
+        }
+        fixture.sync_to_ben();
+        fixture.select(Selection::cell(at("A1")));
+        assert_eq!(fixture.binding.find(FindEvent::Words("red".into())), "1 of 3");
+        fixture.remote_type_into("A1", "a green door");
+        fixture.sync_from_ben();
+        assert_eq!(fixture.binding.replace(ReplaceEvent::One("blue".into())), "1 of 2");
+        assert_eq!((fixture.text("A1"), fixture.active()), ("a green door".into(), at("A2")));
+        assert_eq!(fixture.binding.replace(ReplaceEvent::All("blue".into())), "2 replaced");
+        assert_eq!([fixture.text("A2"), fixture.text("A3")], ["blue wall", "blue"]);
+        fixture.emit(GridEvent::Undo);
+        assert_eq!([fixture.text("A2"), fixture.text("A3")], ["Red wall", "red"]);
+    });
+}
+
+#[test]
+fn shows_notes_and_restricts_input_to_dropdown_items() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.remote_edit(|document, sheet| document.write_note(sheet, at("B2"), "Ben", "Really?"));
+        fixture.remote_edit(|document, sheet| {
+            document.set_validation(sheet, range("B2", "B4").range(), "oak, beech", true)
+        });
+        fixture.select(Selection::cell(at("B2")));
+        fixture.sync_from_ben();
+        assert!(fixture.binding.parts.grid.read(|model| model.choosable));
+        assert_eq!(fixture.description(), "B2: empty; note: Ben: Really?");
+        fixture.begin_edit("pine");
+        fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
+        assert_eq!((fixture.take_messages().len(), fixture.bar(), fixture.active()), (1, "pine".into(), at("B2")));
+        fixture.replace_text("oak");
+        fixture.end_edit(CellEditOutcome::Commit(Some(Direction::Down)));
+        assert_eq!((fixture.text("B2"), fixture.active()), ("oak".into(), at("B3")));
+    });
+}

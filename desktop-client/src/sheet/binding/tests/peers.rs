@@ -1,0 +1,120 @@
+//! Sending and drawing users' selections while the sheet changes.
+
+use rustidocs_sheet::Axis;
+use serde_json::{Value, json};
+
+use crate::session::Collaborator;
+use crate::session::collaborator::Peer;
+use crate::session::presence::SHEET;
+use crate::sheet::binding::testing::{SheetFixture, at, range};
+use crate::sheet::selection::Selection;
+use crate::sheet::tabs::TabEvent;
+use crate::ui::testing::{on_display, wait_for};
+
+/// Ben with this selection, as Ana's session reports him.
+fn ben(selection: Value) -> Peer {
+    Peer { client: 2, person: Collaborator::new("Ben", None), caret: None, state: json!({ SHEET: selection }) }
+}
+
+/// Ben with one cell selected on the first sheet, given by row and column id.
+fn ben_at(row: &str, col: &str) -> Peer {
+    let place = json!({ "row": row, "col": col });
+    ben(json!({ "sheetId": "s0", "anchor": place, "focus": place }))
+}
+
+fn drawn_selections(fixture: &SheetFixture) -> Vec<(String, Selection)> {
+    let peer = |peer: &crate::sheet::grid::PeerSelection| (peer.name.to_string(), peer.selection);
+    fixture.binding.parts.grid.read(|model| model.peers.iter().map(peer).collect())
+}
+
+#[test]
+fn local_selection_is_sent_as_row_and_column_ids() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.select(range("B3", "D5"));
+        let (_, presence) = fixture.sync_to_ben();
+        assert_eq!(
+            presence[SHEET],
+            json!({
+                "sheetId": "s0",
+                "anchor": { "row": "r2", "col": "c1" },
+                "focus": { "row": "r4", "col": "c3" },
+            })
+        );
+        fixture.remote_type_into("A9", "below");
+        fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 0, 1));
+        fixture.sync_from_ben();
+        fixture.select(Selection::cell(at("B4")));
+        let (_, presence) = fixture.sync_to_ben();
+        assert_eq!(presence[SHEET]["anchor"], json!({ "row": "r2", "col": "c1" }));
+    });
+}
+
+#[test]
+fn remote_selection_moves_and_disappears_with_its_cells() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
+        assert_eq!(drawn_selections(&fixture), [("Ben".to_owned(), Selection::cell(at("C5")))]);
+        assert_eq!(fixture.description(), "A1: empty; Ben at C5");
+        let named = |fixture: &SheetFixture| fixture.binding.parts.grid.read(|model| model.peers[0].named);
+        assert!(named(&fixture), "who comes is named");
+        fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
+        wait_for("the name covers no cell any more", || !named(&fixture));
+        fixture.binding.set_peers(vec![ben_at("r4", "c2")]);
+        assert!(!named(&fixture), "who stands still is not named again");
+        fixture.remote_type_into("D9", "below");
+        fixture.remote_edit(|document, sheet| document.insert_dimension(sheet, Axis::Row, 1, 3));
+        fixture.sync_from_ben();
+        assert_eq!(drawn_selections(&fixture)[0].1, Selection::cell(at("C8")));
+        fixture.remote_edit(|document, sheet| document.delete_dimension(sheet, Axis::Col, 2, 1));
+        fixture.sync_from_ben();
+        assert_eq!(drawn_selections(&fixture), []);
+        assert_eq!(fixture.description(), "A1: empty");
+    });
+}
+
+#[test]
+fn peers_are_drawn_only_on_their_sheet() {
+    on_display(|| {
+        let fixture = SheetFixture::new();
+        fixture.binding.set_peers(vec![ben_at("r0", "c0")]);
+        fixture.binding.tab_event(TabEvent::Add);
+        assert_eq!(drawn_selections(&fixture), []);
+        fixture.binding.tab_event(TabEvent::Show(0));
+        assert_eq!(drawn_selections(&fixture).len(), 1);
+        fixture.binding.set_peers(Vec::new());
+        assert_eq!(drawn_selections(&fixture), []);
+    });
+}
+
+#[test]
+fn remote_selections_are_never_trusted() {
+    on_display(|| {
+        let fixture = SheetFixture::new();
+        let place = json!({ "row": "r1", "col": "nowhere" });
+        let hostile = [
+            json!(null),
+            json!({ "sheetId": "s0" }),
+            json!({ "sheetId": 7, "anchor": [], "focus": {} }),
+            json!({ "sheetId": "s0", "anchor": place, "focus": place }),
+        ];
+        fixture.binding.set_peers(hostile.map(ben).into());
+        assert_eq!(drawn_selections(&fixture), []);
+    });
+}
+
+#[test]
+fn undo_reports_that_it_preserved_later_remote_edit() {
+    on_display(|| {
+        let mut fixture = SheetFixture::new();
+        fixture.type_into("A1", "Ana");
+        fixture.sync_to_ben();
+        fixture.remote_type_into("A1", "Ben");
+        fixture.sync_from_ben();
+        fixture.binding.undo();
+        fixture.binding.wait_until_idle();
+        assert_eq!(fixture.text("A1"), "Ben");
+        assert_eq!(fixture.take_messages(), [rustidocs_sheet::document::changes::PARTIAL]);
+    });
+}

@@ -1,0 +1,60 @@
+//! A busy indicator over the grid while a document loads or a long job runs. Without it, a sheet that has not
+//! loaded yet would look empty.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use gtk::prelude::*;
+use relm4::gtk;
+
+use crate::i18n::tr;
+
+/// Delay before the indicator appears. Most jobs finish sooner.
+pub const NOTICE_AFTER: Duration = Duration::from_millis(300);
+
+/// The busy indicator.
+pub struct BusyIndicator {
+    widget: gtk::Box,
+    spinner: gtk::Spinner,
+    words: gtk::Label,
+    opened: Cell<bool>,
+}
+
+impl BusyIndicator {
+    /// Creates the indicator for a document that is still loading.
+    pub fn opening() -> BusyIndicator {
+        let (spinner, words) = (gtk::Spinner::new(), gtk::Label::new(Some(tr("Opening…"))));
+        let widget = gtk::Box::builder()
+            .spacing(12)
+            .halign(gtk::Align::Center)
+            .valign(gtk::Align::Center)
+            .css_classes(["osd", "toolbar"])
+            .can_target(false)
+            .visible(false)
+            .build();
+        widget.append(&spinner);
+        widget.append(&words);
+        BusyIndicator { widget, spinner, words, opened: Cell::new(false) }
+    }
+
+    /// Overlays the indicator on a widget.
+    pub fn overlay_on(&self, child: &impl IsA<gtk::Widget>) -> gtk::Overlay {
+        let overlay = gtk::Overlay::builder().child(child).build();
+        overlay.add_overlay(&self.widget);
+        overlay
+    }
+
+    /// Records that the document is now displayed.
+    pub fn mark_loaded(&self) {
+        self.opened.set(true);
+        self.words.set_label(tr("Working…"));
+        self.update(false);
+    }
+
+    /// Shows the indicator if there is still something to wait for.
+    pub fn update(&self, is_busy: bool) {
+        let is_shown = is_busy || !self.opened.get();
+        self.spinner.set_spinning(is_shown);
+        self.widget.set_visible(is_shown);
+    }
+}

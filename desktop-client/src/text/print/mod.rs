@@ -1,0 +1,233 @@
+//! Prints a text document or exports it as PDF, using Pango and cairo. All lengths are in points.
+//!
+//! `strips` splits the text into one-line strips. Each page holds as many as fit.
+
+mod strips;
+
+use std::cell::RefCell;
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use bytes::Bytes;
+use gtk::gdk_pixbuf::Pixbuf;
+use gtk::prelude::*;
+use gtk::{cairo, gio, glib, pango};
+use relm4::gtk;
+use rustidocs_files::prose::TextExport;
+use rustidocs_files::prose::flow::Flow;
+use strips::{Area, StripElement, Typesetter, Strip};
+
+/// The page margin: 2 cm.
+const MARGIN: f64 = 57.0;
+
+/// Number of blocks typeset before yielding to the UI.
+const BLOCKS_AT_ONCE: usize = 100;
+
+/// Maximum image pixels per point: 288 dpi.
+const PIXELS_PER_POINT_MAX: f64 = 4.0;
+
+/// A document being printed.
+struct PrintJob {
+    text: TextExport,
+    flow: Flow,
+    /// Number of blocks typeset so far.
+    done: usize,
+    strips: Vec<Strip>,
+    /// The first strip of each page.
+    pages: Vec<usize>,
+}
+
+/// Returns true if an image file can be decoded here.
+pub(crate) async fn can_draw(picture: Bytes) -> bool {
+    gio::spawn_blocking(move || decode_image(&picture, [16, 16]).is_some()).await.unwrap_or(false)
+}
+
+/// Shows the print dialog and prints a document. Given a path, writes a PDF there instead.
+pub(crate) async fn print(
+    window: &gtk::Window,
+    title: &str,
+    text: TextExport,
+    flow: Flow,
+    pdf: Option<PathBuf>,
+) -> Result<(), String> {
+    crate::ui::printing::run(window, operation(title, text, flow), pdf).await
+}
+
+fn operation(title: &str, text: TextExport, flow: Flow) -> gtk::PrintOperation {
+    let operation = gtk::PrintOperation::builder()
+        .job_name(title)
+        .unit(gtk::Unit::Points)
+        .use_full_page(true)
+        .embed_page_setup(true)
+        .show_progress(true)
+        .build();
+    let job = Rc::new(RefCell::new(PrintJob { text, flow, done: 0, strips: Vec::new(), pages: Vec::new() }));
+    let [begun, set] = [Rc::clone(&job), Rc::clone(&job)];
+    operation.connect_begin_print(move |_, _| {
+        let mut job = begun.borrow_mut();
+        (job.done, job.strips) = (0, Vec::new());
+    });
+    operation.connect_paginate(move |operation, context| {
+        let mut job = set.borrow_mut();
+        let is_done = job.typeset_more(context);
+        if is_done {
+            operation.set_n_pages(job.pages.len() as i32);
+        }
+        is_done
+    });
+    operation.connect_draw_page(move |operation, context, page| {
+        if let Err(error) = job.borrow().draw(context, page as usize) {
+            tracing::error!(%error, "failed to render a page");
+            operation.cancel();
+        }
+    });
+    operation
+}
+
+impl PrintJob {
+    /// Typesets the next blocks. Returns true once pagination is complete.
+    fn typeset_more(&mut self, context: &gtk::PrintContext) -> bool {
+        let [width, height] = [context.width(), context.height()].map(|all| (all - 2.0 * MARGIN).max(MARGIN));
+        let setter = Typesetter { context: context.create_pango_context(), text: &self.text, width, height };
+        let end = self.flow.blocks.len().min(self.done + BLOCKS_AT_ONCE);
+        (self.done..end).for_each(|at| setter.block(&self.flow.blocks, at, &mut self.strips));
+        self.done = end;
+        if end < self.flow.blocks.len() {
+            return false;
+        }
+        setter.notes(&self.flow.notes, &mut self.strips);
+        self.pages = paginate(&self.strips, height);
+        true
+    }
+
+    fn draw(&self, context: &gtk::PrintContext, page: usize) -> Result<(), cairo::Error> {
+        let (cairo, right) = (context.cairo_context(), context.width() - MARGIN);
+        let number = |page: usize, right: f64, y: f64| {
+            let layout = context.create_pango_layout();
+            layout.set_font_description(Some(&pango::FontDescription::from_string(strips::FONT)));
+            layout.set_text(&(page + 1).to_string());
+            cairo.move_to(right - f64::from(layout.pixel_size().0), y);
+            pangocairo::functions::show_layout(&cairo, &layout);
+        };
+        let end = self.pages.get(page + 1).copied().unwrap_or(self.strips.len());
+        let mut y = MARGIN;
+        for strip in &self.strips[self.pages.get(page).copied().unwrap_or(end)..end] {
+            for mark in &strip.marks {
+                cairo.save()?;
+                cairo.translate(MARGIN, y);
+                self.draw_element(&cairo, mark)?;
+                cairo.restore()?;
+            }
+            let heading =
+                strip.leads_to.and_then(|to| self.strips.iter().position(|it| it.heading == Some(to)));
+            heading.inspect(|at| number(self.pages.partition_point(|first| first <= at) - 1, right, y));
+            y += strip.height;
+        }
+        if self.pages.len() > 1 {
+            number(page, right, context.height() - MARGIN * 0.75);
+        }
+        Ok(())
+    }
+
+    fn draw_element(&self, cairo: &cairo::Context, mark: &StripElement) -> Result<(), cairo::Error> {
+        match mark {
+            StripElement::Line { layout, index, x, baseline } => {
+                cairo.move_to(*x, *baseline);
+                layout
+                    .line_readonly(*index)
+                    .inspect(|line| pangocairo::functions::show_layout_line(cairo, line));
+            }
+            StripElement::Fill(Area { x, y, width, height }, grey) => {
+                cairo.set_source_rgb(*grey, *grey, *grey);
+                cairo.rectangle(*x, *y, *width, *height);
+                cairo.fill()?;
+            }
+            StripElement::Link(Area { x, y, width, height }, address) => {
+                // Versions of cairo differ in whether they transform this rectangle.
+                let ((x, y), (width, height)) =
+                    (cairo.user_to_device(*x, *y), cairo.user_to_device_distance(*width, *height)?);
+                cairo.identity_matrix();
+                const QUOTED: &percent_encoding::AsciiSet =
+                    &percent_encoding::CONTROLS.add(b'\'').add(b'\\').add(b' ');
+                let address = percent_encoding::utf8_percent_encode(address, QUOTED);
+                cairo.tag_begin(
+                    "Link",
+                    &format!("rect=[{x:.0} {y:.0} {width:.0} {height:.0}] uri='{address}'"),
+                );
+                cairo.tag_end("Link");
+            }
+            StripElement::Picture(Area { x, y, width, height }, address) => {
+                let Some((picture, bytes)) = self.text.image(address) else { return Ok(()) };
+                let scale = (width * PIXELS_PER_POINT_MAX / picture.size[0] as f64).min(1.0);
+                let size = picture.size.map(|pixels| (pixels as f64 * scale).ceil() as i32);
+                let Some(pixels) = decode_image(bytes, size) else { return Ok(()) };
+                // A photo may have a rotated orientation. It keeps its aspect ratio within its box.
+                let pixels = pixels.apply_embedded_orientation().unwrap_or(pixels);
+                let scale = (width / f64::from(pixels.width())).min(height / f64::from(pixels.height()));
+                cairo.translate(*x, *y);
+                cairo.scale(scale, scale);
+                cairo.set_source_pixbuf(&pixels, 0.0, 0.0);
+                cairo.paint()?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the first strip of each page. Strips that must stay together move to the next page if they fit
+/// there.
+fn paginate(strips: &[Strip], height: f64) -> Vec<usize> {
+    let (mut firsts, mut used, mut at) = (vec![0], 0.0, 0);
+    for group in strips.split_inclusive(|strip| !strip.keeps_next) {
+        let all: f64 = group.iter().map(|strip| strip.height).sum();
+        for (index, strip) in group.iter().enumerate() {
+            let needed = if index == 0 && all <= height { all } else { strip.height };
+            if used > 0.0 && used + needed > height && group.iter().any(|strip| !strip.marks.is_empty()) {
+                firsts.push(at);
+                used = 0.0;
+            }
+            (used, at) = (used + strip.height, at + 1);
+        }
+    }
+    firsts
+}
+
+fn decode_image(picture: &[u8], [width, height]: [i32; 2]) -> Option<Pixbuf> {
+    let stream = gio::MemoryInputStream::from_bytes(&glib::Bytes::from(picture));
+    Pixbuf::from_stream_at_scale(&stream, width, height, false, gio::Cancellable::NONE).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use rustidocs_runtime::testing::{TestDir, binary};
+
+    use super::*;
+    use crate::ui::testing::on_display;
+
+    #[test]
+    fn long_document_is_paginated_with_page_numbers_in_toc() {
+        on_display(|| {
+            let rows: String = (1..=60).map(|row| format!("| row{row} | {row} |\n")).collect();
+            let source =
+                format!("[TOC]\n\n# First\n\n3. three[^a]\n\n|a|b|\n|-|-|\n{rows}\n# Last\n\n[^a]: a note");
+            let (text, folder) = (TextExport::new("Plan", source), TestDir::new("paper"));
+            let (flow, pdf) = (text.flow().unwrap().0, folder.path().join("plan.pdf"));
+            let operation = operation("Plan", text, flow);
+            operation.set_export_filename(&pdf);
+            operation.run(gtk::PrintOperationAction::Export, gtk::Window::NONE).unwrap();
+            let read =
+                Command::new(binary::installed("pdftotext")).arg("-layout").arg(&pdf).arg("-").output();
+            let read = String::from_utf8(read.unwrap().stdout).unwrap();
+            let pages: Vec<_> =
+                read.split('\x0c').map(|it| it.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+            assert!(pages[0].starts_with("First 1 Last 2 First 3. three"), "{read}");
+            assert!(pages[1].contains("row60 60 Last 1. a note"), "{read}");
+            assert!(
+                (1..=60).all(|row| pages.join(" ").matches(&format!("row{row} {row} ")).count() == 1),
+                "{read}"
+            );
+        });
+    }
+}

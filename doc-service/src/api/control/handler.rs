@@ -1,0 +1,128 @@
+//! Executes requests and publishes the replies.
+
+use rustidocs_document::users::collaborator::Collaborator;
+use serde_json::{Value, json};
+use shared::names::{CONTROL_CHANNEL, DocumentId};
+
+use super::claim::claim;
+use super::request::{ControlMessage, Op, ControlRequest};
+use crate::auth::Claims;
+use crate::replica::Replicas;
+use crate::replica::calls::call::{ReadOp, ApiTask};
+use crate::replica::calls::{ApiCall, Problem};
+use crate::runtime::announce::publish;
+use crate::service::Service;
+use crate::store::catalog::{Catalog, CatalogError, NewDocument, Search};
+
+/// Executes a request and publishes the reply, if this service claims it first.
+pub async fn handle_request(replicas: &Replicas, message: ControlMessage) {
+    let service = replicas.service();
+    let (id, reply, outcome) = match message {
+        ControlMessage::Nothing => return,
+        ControlMessage::Webhooks => return service.catalog.webhooks.reload(),
+        ControlMessage::Deleted(document) => {
+            if let Ok(document) = document.parse() {
+                service.directory.close_deleted(&document).await;
+            }
+            return;
+        }
+        ControlMessage::Links(document) => {
+            return service.auth.links_changed(document.and_then(|id| id.parse().ok()).as_ref());
+        }
+        ControlMessage::Invalid { id, reply, why } => {
+            if !try_claim(service, &id).await {
+                return;
+            }
+            (id, reply, Err(Problem::invalid(why)))
+        }
+        ControlMessage::Request(ControlRequest { id, reply, op }) => {
+            if !try_claim(service, &id).await {
+                return;
+            }
+            let outcome = execute(replicas, op).await;
+            (id, reply, outcome)
+        }
+    };
+    let answer = match outcome {
+        Ok(value) => json!({ "id": id, "ok": value }),
+        Err(Problem { message, code, pointer: None, .. }) => {
+            json!({ "id": id, "error": message, "code": code })
+        }
+        Err(Problem { message, code, pointer, .. }) => {
+            json!({ "id": id, "error": message, "code": code, "pointer": pointer })
+        }
+    };
+    publish(&service.client, reply.as_deref().unwrap_or(CONTROL_CHANNEL), &answer).await;
+}
+
+async fn try_claim(service: &Service, id: &str) -> bool {
+    match claim(&service.client, id).await {
+        Ok(ours) => ours,
+        // No service can claim it, so they all reply. Otherwise documents could not be deleted in this state.
+        Err(error) if error.is_out_of_memory() => true,
+        Err(error) => {
+            tracing::warn!(%error, request = id, "failed to claim a request");
+            false
+        }
+    }
+}
+
+async fn execute(replicas: &Replicas, op: Op) -> Result<Value, Problem> {
+    // Anyone with cluster access has all permissions.
+    let (service, everybody) =
+        (replicas.service(), Claims { from: CONTROL_CHANNEL.to_owned(), ..Claims::unrestricted() });
+    match op {
+        Op::Open { document } => {
+            let id = document_id(&document)?;
+            service.directory.hold(&id).await.map_err(CatalogError::rejected)?;
+            let mut answer = document_info(service, &id).await?;
+            answer["keys"] = json!({
+                "snapshot": id.snapshot_key(),
+                "state": id.state_key(),
+                "log": id.log_key(),
+                "meta": id.meta_key(),
+            });
+            answer["channel"] = id.channel().into();
+            Ok(answer)
+        }
+        Op::Create { kind, title, document, workspace, keep_deleted } => {
+            let new = NewDocument { kind, id: document, title, workspace, keep_deleted, folder: None };
+            Ok(json!(service.create(Catalog::build_meta(new)?).await?))
+        }
+        Op::List { workspace, search, offset, limit } => {
+            let documents = service.catalog.list(workspace, &Search::new(&search), offset, limit).await?;
+            Ok(json!({ "documents": documents }))
+        }
+        Op::Info { document } => Ok(document_info(service, &document_id(&document)?).await?),
+        Op::Rename { document, title } => {
+            Ok(json!(service.catalog.rename(service.info(&document_id(&document)?).await?, title).await?))
+        }
+        Op::Delete { document } => {
+            let id = document_id(&document)?;
+            service.delete(&id, &everybody).await?;
+            Ok(json!({ "id": id.as_str() }))
+        }
+        Op::Values { document, range, rendering, locale } => {
+            let call = ApiCall::new(&everybody, locale.as_deref(), ApiTask::Read(ReadOp::Values(range, rendering)))?;
+            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
+        }
+        Op::Edit { document, commands, name, locale, if_match, idempotency_key } => {
+            let [locale, if_match, key] = [&locale, &if_match, &idempotency_key].map(Option::as_deref);
+            let mut call = ApiCall::from_commands(&everybody, commands, locale, if_match, key)?;
+            call.options.author.name = name.map(|name| Collaborator::new(&name, None).name);
+            Ok(replicas.call(&document_id(&document)?, call).await?.into_message())
+        }
+    }
+}
+
+async fn document_info(service: &Service, id: &DocumentId) -> Result<Value, CatalogError> {
+    let mut answer = json!(service.info(id).await?);
+    if let Some(clients) = service.directory.clients(id).await {
+        answer["clients"] = clients.into();
+    }
+    Ok(answer)
+}
+
+fn document_id(text: &str) -> Result<DocumentId, CatalogError> {
+    text.parse().map_err(CatalogError::rejected)
+}

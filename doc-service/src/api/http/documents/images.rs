@@ -1,0 +1,87 @@
+//! `/documents/{id}/pictures`: a text document's images, visible to anyone who can read it.
+
+use axum::Json;
+use axum::body::{Body, to_bytes};
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::response::{IntoResponse, Response};
+use rustidocs_document::DocumentKind;
+use rustidocs_markdown::{InvalidImage, Embed, PICTURE_BYTES_MAX, DocumentImage};
+use serde::Serialize;
+use shared::names::DocumentId;
+use utoipa::{IntoParams, ToSchema};
+
+use super::DocumentPath;
+use super::upload::Binary;
+use crate::api::http::HttpError;
+use crate::auth::{Claims, AccessRole};
+use crate::service::Service;
+use crate::store::history::HistoryStore;
+
+/// The image path parameter.
+#[derive(Debug, IntoParams)]
+#[into_params(parameter_in = Path)]
+pub(crate) struct ImagePath<'p> {
+    /// The image name, as it appears after `pictures/` in the text.
+    pub(crate) name: &'p str,
+}
+
+/// A stored image.
+#[derive(Debug, Serialize, ToSchema)]
+struct UploadedImage {
+    /// Embed the image with `![words](url)`.
+    address: String,
+}
+
+/// Uploads an image for a text document: PNG, JPEG, GIF or WebP. Does not change the text.
+#[utoipa::path(post, path = "/documents/{id}/pictures", tag = "content", operation_id = "add_picture",
+    params(DocumentPath), request_body(content = Binary, content_type = "application/octet-stream"),
+    responses((status = 201, description = "The image was uploaded.", body = UploadedImage)))]
+pub(crate) async fn add(
+    service: &Service,
+    claims: &Claims,
+    id: &DocumentId,
+    body: Body,
+) -> Result<Response, HttpError> {
+    // Large concurrent uploads could exhaust memory.
+    let _place = service.files.acquire(claims.holder()).await;
+    let bytes =
+        to_bytes(body, PICTURE_BYTES_MAX).await.map_err(|_| HttpError::too_large(InvalidImage::TooLarge))?;
+    // Access may have been revoked during the upload.
+    service.auth.require_role(claims, id, AccessRole::Write).await?;
+    let picture = DocumentImage::from_bytes(&bytes).map_err(|bad| match bad {
+        InvalidImage::TooLarge => HttpError::too_large(bad),
+        InvalidImage::Unknown => HttpError::bad_request(bad),
+    })?;
+    let meta = service.info(id).await?;
+    if meta.kind != DocumentKind::Text {
+        return Err(HttpError::bad_request("images are only supported in text documents"));
+    }
+    image_store(service)?.add_image(&meta, &picture, bytes).await?;
+    let address = Embed::Picture(picture.name).url();
+    Ok((StatusCode::CREATED, Json(UploadedImage { address })).into_response())
+}
+
+/// Downloads an image from a text document.
+#[utoipa::path(get, path = "/documents/{id}/pictures/{name}", tag = "content", operation_id = "read_picture",
+    params(DocumentPath, ImagePath), responses((status = 200, description = "The image.", content(
+        (Binary = "image/png"), (Binary = "image/jpeg"), (Binary = "image/gif"), (Binary = "image/webp")))))]
+pub(crate) async fn read(
+    service: &Service,
+    id: &DocumentId,
+    ImagePath { name }: ImagePath<'_>,
+) -> Result<Response, HttpError> {
+    let bytes = image_store(service)?.image(&service.info(id).await?, name).await?;
+    let found = DocumentImage::media_type_of(name).zip(bytes);
+    let (media_type, bytes) =
+        found.ok_or_else(|| HttpError::not_found("image not found in this document"))?;
+    // A name always refers to the same bytes.
+    let headers = [(CONTENT_TYPE, media_type), (CACHE_CONTROL, "private, max-age=86400, immutable")];
+    Ok((headers, bytes).into_response())
+}
+
+/// Returns the image store.
+pub(crate) fn image_store(service: &Service) -> Result<&HistoryStore, HttpError> {
+    let words = "image storage is disabled: start the service with --objects";
+    service.history.as_deref().ok_or_else(|| HttpError::conflict(words))
+}

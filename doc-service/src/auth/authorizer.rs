@@ -1,0 +1,437 @@
+//! All authorization decisions: who can do what with which document.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use rustidocs_catalog::Catalog;
+use rustidocs_document::catalog::{MetaLookup, Meta, Sharing};
+use rustidocs_document::users::Access;
+use rustidocs_document::users::member::{AuditAction, MemberState};
+use rustidocs_runtime::client::{Client, ClientError};
+use rustidocs_runtime::time::{Duration, now_ms};
+use shared::limits::{LINK_CHAIN_MAX, LINK_CHANGES_MAX};
+use shared::names::DocumentId;
+use tokio::sync::broadcast;
+
+use super::allowed_origins::AllowedOrigins;
+use super::audit::Audit;
+use super::claims::{BadToken, Claims, AccessRole, TokenScope};
+use super::keys::Keys;
+use super::links::{ShareLink, Links};
+use super::members::Members;
+use super::quota::Quotas;
+use super::scope;
+use crate::runtime::announce;
+use crate::runtime::outbox::CloseReason;
+
+/// Timeout for saving a permission change.
+const SAVED_DEADLINE: Duration = Duration::from_secs(4);
+
+/// Makes authorization decisions.
+#[derive(Debug)]
+pub struct Auth {
+    /// The origins that can use the service.
+    pub allowed_origins: AllowedOrigins,
+    /// Share links.
+    pub links: Links,
+    /// The team's users and API clients.
+    pub members: Members,
+    /// The audit log.
+    pub audit: Audit,
+    /// Per-user concurrency quotas.
+    pub quotas: Arc<Quotas>,
+    pub(super) keys: Option<Keys>,
+    client: Client,
+    catalog: Catalog,
+    /// Documents whose links have changed. `None` means any document.
+    changes: broadcast::Sender<Option<DocumentId>>,
+}
+
+/// Reasons for denying a request.
+#[derive(Debug, thiserror::Error)]
+pub enum AccessDenied {
+    /// There is no valid token.
+    #[error(transparent)]
+    Token(#[from] BadToken),
+    /// The token has a different scope. Also returned for nonexistent documents, to avoid revealing which ids
+    /// are in use.
+    #[error("this resource does not exist, or your link or token does not grant access to it")]
+    Elsewhere,
+    /// The role is insufficient.
+    #[error("this action requires the {0} role")]
+    Role(AccessRole),
+    /// A workspace token cannot choose a new document's id. Content without metadata may already use that id,
+    /// and would become part of the workspace.
+    #[error("a workspace token cannot choose document ids: omit the id to have one generated")]
+    ChosenId,
+    /// The cluster is unavailable.
+    #[error("cluster error: {0}")]
+    Away(#[from] ClientError),
+}
+
+/// The documents that a user can list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ListScope {
+    /// All documents in this workspace.
+    Workspace(Option<String>),
+    /// Only this one.
+    Document(DocumentId),
+}
+
+impl Auth {
+    /// Creates the service's authorizer. Without keys, everyone has full access.
+    pub fn new(client: Client, keys: Option<Keys>, allowed_origins: AllowedOrigins) -> Auth {
+        let (changes, _) = broadcast::channel(LINK_CHANGES_MAX);
+        let (links, catalog) = (Links::new(client.clone()), Catalog::new(client.clone()));
+        let (members, audit) = (Members::new(client.clone()), Audit::new(client.clone()));
+        Auth {
+            allowed_origins,
+            links,
+            members,
+            audit,
+            quotas: Arc::default(),
+            keys,
+            client,
+            catalog,
+            changes,
+        }
+    }
+
+    /// Returns the permissions for a token sent from this address. If its key is unknown, waits for the JWKS
+    /// to be refreshed.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Token`] if a token is required and it is missing, fails [`Keys::check`], or is no longer
+    /// valid.
+    pub async fn authenticate(&self, token: Option<&str>, from: String) -> Result<Claims, AccessDenied> {
+        let mut claims = Claims { from, ..Claims::unrestricted() };
+        let Some(keys) = &self.keys else { return Ok(claims) };
+        let token = token.filter(|token| !token.is_empty()).ok_or(BadToken::Missing)?;
+        let mut checked = keys.check(token, now_s());
+        if matches!(checked, Err(BadToken::Algorithm | BadToken::Signature)) && keys.fetch_missing_key(token).await {
+            checked = keys.check(token, now_s());
+        }
+        let entered = async {
+            claims = Claims { from: claims.from.clone(), ..checked? };
+            if let (TokenScope::Document(own), Some(link)) = (&claims.scope, &claims.link) {
+                self.link_role(own, link).await?;
+            }
+            self.current(&claims).await
+        };
+        let entered = entered.await;
+        if let Err(AccessDenied::Token(bad)) = &entered {
+            self.audit.record(&claims, AuditAction::SignInFailed, None, bad).await;
+        }
+        entered
+    }
+
+    /// Returns a member's current permissions. Those of other tokens never change.
+    async fn current(&self, claims: &Claims) -> Result<Claims, AccessDenied> {
+        let Some(pass) = &claims.pass else { return Ok(claims.clone()) };
+        match self.members.find(claims.member().unwrap_or_default(), pass).await? {
+            Some((_, Some(pass))) if pass.is_invitation => Err(BadToken::Invitation.into()),
+            Some((member, Some(_))) => Ok(claims.clone().with_member(&member)),
+            _ => Err(BadToken::SignedOut.into()),
+        }
+    }
+
+    /// Subscribes to permission changes by document. `None` means any document.
+    pub fn subscribe(&self) -> broadcast::Receiver<Option<DocumentId>> {
+        self.changes.subscribe()
+    }
+
+    /// Keeps the JWKS up to date.
+    pub async fn refresh_keys(&self) -> Infallible {
+        match &self.keys {
+            Some(keys) => keys.refresh().await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Returns the role in a document, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Elsewhere`] if the token is not for this document, [`AccessDenied::Token`] if it is expired or
+    /// revoked, [`AccessDenied::Away`] if the cluster is unavailable.
+    pub async fn role(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
+        if claims.is_expired(now_s()) {
+            return Err(BadToken::Expired.into());
+        }
+        match (&claims.scope, &claims.link) {
+            // Links do not cover subdocuments, because a guest could fill the disk with them.
+            (TokenScope::Document(own), Some(link)) if own == document => self.link_role(document, link).await,
+            (_, Some(_)) => Err(AccessDenied::Elsewhere),
+            (_, None) => self.role_by_scope(&self.current(claims).await?, document).await,
+        }
+    }
+
+    async fn role_by_scope(&self, claims: &Claims, document: &DocumentId) -> Result<AccessRole, AccessDenied> {
+        match &claims.scope {
+            TokenScope::Everything => Ok(claims.role),
+            // A subdocument belongs to its parent's workspace, regardless of where it is listed.
+            TokenScope::Workspace(_) => match self.catalog.find(&scope::outermost(document)).await? {
+                MetaLookup::Document(meta) => role_in(claims, &meta).ok_or(AccessDenied::Elsewhere),
+                _ => Err(AccessDenied::Elsewhere),
+            },
+            TokenScope::Documents(patterns) if patterns.iter().any(|it| it.covers(document)) => Ok(claims.role),
+            TokenScope::Document(own) if scope::belongs_to(document, own) => Ok(claims.role),
+            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+        }
+    }
+
+    /// Returns a link's effective role: the lowest of its own and all its creators'.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Token`] if any of them has lost access, [`AccessDenied::Away`] if the cluster is unavailable.
+    pub async fn link_role(&self, document: &DocumentId, id: &str) -> Result<AccessRole, AccessDenied> {
+        let (mut role, mut id) = (AccessRole::Admin, id.to_owned());
+        for _ in 0..LINK_CHAIN_MAX {
+            let link = self.links.find(document, &id).await?.ok_or(BadToken::Revoked)?;
+            if link.expires.is_some_and(|expires| expires <= now_s()) {
+                return Err(BadToken::Expired.into());
+            }
+            role = role.min(link.role);
+            match (link.by_link, link.by_member) {
+                (Some(maker), _) => id = maker,
+                (None, None) => return Ok(role),
+                (None, Some(maker)) => {
+                    let (member, _) = self.members.find(&maker, "").await?.ok_or(BadToken::Revoked)?;
+                    return match self
+                        .role_by_scope(&Claims::unrestricted().with_member(&member), document)
+                        .await
+                    {
+                        Err(AccessDenied::Elsewhere) => Err(BadToken::Revoked.into()),
+                        of_maker => Ok(role.min(of_maker?)),
+                    };
+                }
+            }
+        }
+        Err(BadToken::Revoked.into())
+    }
+
+    /// Requires at least this role in a document.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Role`] if the role is too low, and the errors of [`Self::role`].
+    pub async fn require_role(&self, claims: &Claims, document: &DocumentId, needed: AccessRole) -> Result<(), AccessDenied> {
+        require_at_least(self.role(claims, document).await?, needed)
+    }
+
+    /// Returns true if the caller could have deleted this document. Its links were deleted with it.
+    pub fn can_restore(&self, claims: &Claims, meta: &Meta) -> bool {
+        let covers = match &claims.scope {
+            TokenScope::Everything | TokenScope::Workspace(_) => return role_in(claims, meta) == Some(AccessRole::Admin),
+            TokenScope::Documents(patterns) => patterns.iter().any(|pattern| pattern.covers(&meta.id)),
+            TokenScope::Document(own) => claims.link.is_none() && scope::belongs_to(&meta.id, own),
+            TokenScope::Metrics => false,
+        };
+        covers && claims.role == AccessRole::Admin
+    }
+
+    /// Returns a new document's sharing settings: private if a user creates it, workspace-wide if an API
+    /// client does. Only members own documents.
+    ///
+    /// # Errors
+    ///
+    /// The cluster is unavailable.
+    pub async fn initial_sharing(&self, claims: &Claims) -> Result<Option<Sharing>, AccessDenied> {
+        let Some(owner) = claims.member() else { return Ok(None) };
+        let is_program =
+            self.members.find(owner, "").await?.is_some_and(|(it, _)| it.state == MemberState::Program);
+        Ok(Some(Sharing {
+            owner: owner.to_owned(),
+            workspace: is_program.then_some(AccessRole::Write),
+            ..Sharing::default()
+        }))
+    }
+
+    /// Returns true if the service has members and the caller can see them.
+    pub fn can_view_team(&self, claims: &Claims) -> bool {
+        self.supports_links() && (claims.member().is_some() || self.require_global_role(claims, AccessRole::Admin).is_ok())
+    }
+
+    /// Requires at least this role globally.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Elsewhere`] if the token is for one workspace or document, [`AccessDenied::Role`] if the role is
+    /// too low.
+    pub fn require_global_role(&self, claims: &Claims, needed: AccessRole) -> Result<(), AccessDenied> {
+        match claims.scope {
+            TokenScope::Everything => require_at_least(claims.role, needed),
+            _ => Err(AccessDenied::Elsewhere),
+        }
+    }
+
+    /// Checks that the caller can create a document. Returns its workspace.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Elsewhere`] if the token is for another workspace or document, [`AccessDenied::Role`] if it cannot
+    /// write, [`AccessDenied::ChosenId`] if a workspace token specifies an id. A document token can also fail as in
+    /// [`Self::role`].
+    pub async fn authorize_create(
+        &self,
+        claims: &Claims,
+        id: Option<&str>,
+        workspace: Option<String>,
+    ) -> Result<Option<String>, AccessDenied> {
+        match &claims.scope {
+            TokenScope::Everything => {
+                require_at_least(claims.role, AccessRole::Write)?;
+                Ok(workspace)
+            }
+            TokenScope::Workspace(own) if workspace.as_ref().is_none_or(|workspace| workspace == own) => {
+                require_at_least(claims.role, AccessRole::Write)?;
+                if id.is_some() { Err(AccessDenied::ChosenId) } else { Ok(Some(own.clone())) }
+            }
+            TokenScope::Document(_) | TokenScope::Documents(_) if workspace.is_none() => {
+                let id = id.and_then(|id| id.parse().ok()).ok_or(AccessDenied::Elsewhere)?;
+                self.require_role(claims, &id, AccessRole::Write).await?;
+                Ok(None)
+            }
+            TokenScope::Workspace(_) | TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
+                Err(AccessDenied::Elsewhere)
+            }
+        }
+    }
+
+    /// Returns which of a workspace's documents the caller can list.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Elsewhere`] if the token is not for this workspace. A token for a document can also fail as
+    /// in [`Self::role`].
+    pub async fn list_scope(&self, claims: &Claims, workspace: Option<String>) -> Result<ListScope, AccessDenied> {
+        match &claims.scope {
+            TokenScope::Everything => Ok(ListScope::Workspace(workspace)),
+            TokenScope::Workspace(own) if workspace.as_ref().is_none_or(|workspace| workspace == own) => {
+                Ok(ListScope::Workspace(Some(own.clone())))
+            }
+            TokenScope::Document(own) if workspace.is_none() => {
+                self.require_role(claims, own, AccessRole::Read).await?;
+                Ok(ListScope::Document(own.clone()))
+            }
+            TokenScope::Workspace(_) | TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => {
+                Err(AccessDenied::Elsewhere)
+            }
+        }
+    }
+
+    /// Returns the role for the document list.
+    ///
+    /// # Errors
+    ///
+    /// [`AccessDenied::Elsewhere`] if the token is for specific documents.
+    pub fn role_in_list(&self, claims: &Claims) -> Result<AccessRole, AccessDenied> {
+        match claims.scope {
+            TokenScope::Everything | TokenScope::Workspace(_) => Ok(claims.role),
+            TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics => Err(AccessDenied::Elsewhere),
+        }
+    }
+
+    /// Returns the access reported to a client with this role in a document.
+    pub fn access(&self, claims: &Claims, role: AccessRole) -> Access {
+        let name = claims.identity.as_ref().and_then(|identity| identity.name.clone());
+        let (member, links) = (claims.member().map(str::to_owned), role == AccessRole::Admin && self.supports_links());
+        Access { role, name, expires: claims.expires, links, member, team: self.can_view_team(claims) }
+    }
+
+    /// Returns true if links can be created, which requires a secret.
+    pub fn supports_links(&self) -> bool {
+        self.keys.as_ref().is_some_and(Keys::can_sign)
+    }
+
+    /// Signs a token. Returns `None` without a secret.
+    pub fn sign(&self, claims: &Claims) -> Option<String> {
+        self.keys.as_ref()?.sign(claims)
+    }
+
+    /// Changes a link's role for all its users. Returns `None` if there is no such link.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn change_link(
+        &self,
+        document: &DocumentId,
+        id: &str,
+        role: AccessRole,
+        by: &Claims,
+    ) -> Result<Option<ShareLink>, ClientError> {
+        let changed = self.links.set_role(document, id, role, by).await?;
+        self.announce(Some(document)).await;
+        Ok(changed)
+    }
+
+    /// Revokes a link. Returns false if there is no such link.
+    ///
+    /// # Errors
+    ///
+    /// [`ClientError`] if the cluster is unreachable or rejects the command.
+    pub async fn revoke_link(&self, document: &DocumentId, id: &str) -> Result<bool, ClientError> {
+        let is_removed = self.links.remove(document, id).await?;
+        self.announce(Some(document)).await;
+        Ok(is_removed)
+    }
+
+    /// Makes open connections recheck their permissions, for one document or all.
+    pub fn links_changed(&self, document: Option<&DocumentId>) {
+        // Without open connections, there is no one to notify.
+        let _ = self.changes.send(document.cloned());
+    }
+
+    /// Notifies all services of a permission change, in one document or any. Returns once the change is
+    /// saved.
+    pub async fn announce(&self, document: Option<&DocumentId>) {
+        self.links_changed(document);
+        announce::links(&self.client, document).await;
+        self.wait_saved().await;
+    }
+
+    /// Waits until every primary has saved its data. A crash must not restore revoked access.
+    pub async fn wait_saved(&self) {
+        if let Err(error) = self.client.verify_saving(SAVED_DEADLINE).await {
+            tracing::warn!(%error, "could not confirm that a permission change was saved");
+        }
+    }
+}
+
+/// Returns a global or workspace token's role in a listed document.
+pub fn role_in(claims: &Claims, meta: &Meta) -> Option<AccessRole> {
+    match (&claims.scope, &meta.sharing) {
+        (TokenScope::Everything, _) => Some(claims.role),
+        // A subdocument inherits its parent's permissions.
+        (TokenScope::Workspace(own), _) if *own != meta.workspace || scope::outermost(&meta.id) != meta.id => None,
+        (TokenScope::Workspace(_), Some(sharing)) if claims.role != AccessRole::Admin => sharing
+            .role_of(claims.member())
+            .map(|role| if claims.role < AccessRole::Write { role.min(claims.role) } else { role }),
+        (TokenScope::Workspace(_), _) => Some(claims.role),
+        (TokenScope::Document(_) | TokenScope::Documents(_) | TokenScope::Metrics, _) => None,
+    }
+}
+
+impl From<AccessDenied> for CloseReason {
+    fn from(denied: AccessDenied) -> CloseReason {
+        match denied {
+            AccessDenied::Token(bad) => CloseReason::NoRight(bad.to_string()),
+            AccessDenied::Elsewhere | AccessDenied::Role(_) | AccessDenied::ChosenId => {
+                CloseReason::Elsewhere(denied.to_string())
+            }
+            AccessDenied::Away(error) => CloseReason::ClusterAway(error.to_string()),
+        }
+    }
+}
+
+fn require_at_least(role: AccessRole, needed: AccessRole) -> Result<(), AccessDenied> {
+    if role >= needed { Ok(()) } else { Err(AccessDenied::Role(needed)) }
+}
+
+/// The wall clock, in Unix seconds.
+pub fn now_s() -> u64 {
+    now_ms() / 1_000
+}

@@ -1,0 +1,87 @@
+//! Permits for memory-heavy or slow work. The pool is shared, with a per-user cap.
+//!
+//! Permits are granted in FIFO order. A user first acquires from their own share, so they never have more
+//! than that in the global queue.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// The permits for one kind of work. Clones share the pool.
+#[derive(Debug, Clone)]
+pub struct PermitPool {
+    all: Arc<Semaphore>,
+    per_person: usize,
+    /// The share of each [holder](super::Claims::holder) that holds or is waiting for a permit.
+    shares: Arc<Mutex<HashMap<String, Weak<Semaphore>>>>,
+}
+
+/// A permit, released on drop.
+#[derive(Debug)]
+pub struct PoolPermit {
+    /// The per-user and global permits. The semaphores are never closed.
+    permits: [Option<OwnedSemaphorePermit>; 2],
+}
+
+impl PermitPool {
+    /// Creates a pool of this size, with at most `per_person` permits per user.
+    pub fn new(all: usize, per_person: usize) -> PermitPool {
+        PermitPool { all: Arc::new(Semaphore::new(all)), per_person, shares: Arc::default() }
+    }
+
+    /// Waits for a permit. Authorize the user first. `holder` is `None` if tokens are not required.
+    pub async fn acquire(&self, holder: Option<String>) -> PoolPermit {
+        let own = match holder {
+            Some(holder) => self.share(holder).acquire_owned().await.ok(),
+            None => None,
+        };
+        PoolPermit { permits: [own, Arc::clone(&self.all).acquire_owned().await.ok()] }
+    }
+
+    /// Acquires a permit if one is available.
+    pub fn try_acquire(&self, holder: Option<String>) -> Option<PoolPermit> {
+        let own = holder.map(|holder| self.share(holder).try_acquire_owned()).transpose().ok()?;
+        Some(PoolPermit { permits: [own, Some(Arc::clone(&self.all).try_acquire_owned().ok()?)] })
+    }
+
+    fn share(&self, holder: String) -> Arc<Semaphore> {
+        let mut shares = self.shares.lock();
+        if let Some(share) = shares.get(&holder).and_then(Weak::upgrade) {
+            return share;
+        }
+        shares.retain(|_, share| share.strong_count() > 0);
+        let share = Arc::new(Semaphore::new(self.per_person));
+        shares.insert(holder, Arc::downgrade(&share));
+        share
+    }
+}
+
+impl PoolPermit {
+    /// Returns true if another caller would have to wait for this permit.
+    pub fn is_contended(&self) -> bool {
+        self.permits.iter().flatten().any(|permit| permit.semaphore().available_permits() == 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn user_waiting_for_own_share_does_not_block_others() {
+        let (places, ana, ben) = (PermitPool::new(3, 2), || Some("ana".to_owned()), || Some("ben".to_owned()));
+        let first = places.try_acquire(ana()).unwrap();
+        assert!(!first.is_contended());
+        let _second = places.try_acquire(ana()).unwrap();
+        let mut third = Box::pin(places.acquire(ana()));
+        assert!(first.is_contended() && third.as_mut().now_or_never().is_none());
+        let _other = places.acquire(ben()).now_or_never().unwrap();
+        assert!(places.try_acquire(ben()).is_none() && places.try_acquire(None).is_none());
+        drop(first);
+        assert!(third.now_or_never().is_some());
+    }
+}

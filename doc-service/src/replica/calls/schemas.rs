@@ -1,0 +1,104 @@
+//! Request and response bodies for cells and commands, as described in `/openapi.json`.
+
+use rustidocs_editor::Command;
+use rustidocs_editor::text::TextCommand;
+use rustidocs_editor::values::CellValue;
+use rustidocs_files::Losses;
+use serde::Serialize;
+use serde_json::Value;
+use utoipa::ToSchema;
+
+/// Rows of values to write.
+#[derive(Debug, ToSchema)]
+#[schema(example = json!({"values": [["tea", 3, "=B1*2"]]}))]
+pub struct NewValues {
+    /// The rows. Strings are parsed as if typed by a user, and `null` clears a cell.
+    pub values: Vec<Vec<CellValue>>,
+    /// Keep strings as text, even if they look like numbers or formulas.
+    #[schema(required = false)]
+    pub raw: bool,
+}
+
+/// Rows of values to append.
+#[derive(Debug, ToSchema)]
+#[schema(example = json!({"values": [["cake", 4.5]]}))]
+pub struct NewRows {
+    /// The rows. Strings are parsed as if typed by a user.
+    pub values: Vec<Vec<CellValue>>,
+    /// Keep strings as text, even if they look like numbers or formulas.
+    #[schema(required = false)]
+    pub raw: bool,
+    /// The sheet name. Defaults to the first sheet.
+    #[schema(required = false)]
+    pub sheet: String,
+}
+
+/// A spreadsheet or text command.
+#[derive(Debug, Serialize, ToSchema)]
+#[serde(untagged)]
+pub enum AnyCommand {
+    /// A spreadsheet command.
+    Sheet(Command),
+    /// A text command.
+    Text(TextCommand),
+}
+
+/// The values of a range.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct RangeValues {
+    /// The range address, including the sheet.
+    pub range: String,
+    /// The rows of values.
+    #[schema(value_type = Vec<Vec<CellValue>>)]
+    pub values: Vec<Value>,
+}
+
+/// The outcome of one command.
+#[derive(Debug, Default, Serialize, ToSchema)]
+pub struct CommandResult {
+    /// The cells written, or the resulting selection.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub range: Option<String>,
+    /// The name of a new sheet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
+    /// The copied cells.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// Number of text matches the command applied to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub places: Option<usize>,
+    /// True if undo skipped a part that others have since edited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub partial: Option<bool>,
+    /// True if an entered value is not in its cell's dropdown list.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unlisted: Option<bool>,
+    /// Address of the first total whose range was extended to include the new values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub extended: Option<String>,
+    /// Number of cells cleared by a merge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub emptied: Option<usize>,
+    /// Number of cells in which text was replaced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replaced: Option<usize>,
+    /// Number of hidden cells that also match.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hidden: Option<usize>,
+}
+
+/// The outcome of a list of commands.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CommandResults {
+    /// One result per command.
+    pub results: Vec<CommandResult>,
+}
+
+/// The result of replacing the content.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct ReplaceResult {
+    /// Spreadsheet content that could not be imported.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_kept: Option<Losses>,
+}

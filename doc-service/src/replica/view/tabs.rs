@@ -1,0 +1,69 @@
+//! The latest connection of each browser tab.
+//!
+//! A tab abandons a stalled connection and resends its actions on a new one. The old connection could still
+//! deliver its copies later and overwrite newer values, so the new one closes it.
+
+use dashmap::DashMap;
+use tokio::sync::oneshot;
+
+/// Connected tabs, by the random id that each chose. A connection has at most one entry.
+#[derive(Debug, Default)]
+pub struct BrowserTabs(DashMap<u64, oneshot::Sender<()>>);
+
+/// A browser tab's connection.
+#[derive(Debug)]
+pub struct TabConnection<'a> {
+    pages: &'a BrowserTabs,
+    page: Option<(u64, oneshot::Receiver<()>)>,
+}
+
+impl BrowserTabs {
+    /// Registers a connection, replacing the tab's previous one. Without an id, nothing is replaced.
+    pub fn connect(&self, page: Option<u64>) -> TabConnection<'_> {
+        let page = page.map(|id| {
+            let (newest, replaced) = oneshot::channel();
+            self.0.insert(id, newest);
+            (id, replaced)
+        });
+        TabConnection { pages: self, page }
+    }
+}
+
+impl TabConnection<'_> {
+    /// Waits until the tab has a newer connection.
+    pub async fn replaced(&mut self) {
+        match &mut self.page {
+            Some((_, replaced)) => drop(replaced.await),
+            None => std::future::pending().await,
+        }
+    }
+}
+
+impl Drop for TabConnection<'_> {
+    fn drop(&mut self) {
+        if let Some((id, replaced)) = self.page.take() {
+            drop(replaced);
+            self.pages.0.remove_if(&id, |_, newest| newest.is_closed());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn new_connection_replaces_only_that_of_same_tab() {
+        let pages = BrowserTabs::default();
+        let mut all = [Some(1), Some(2), None, None, Some(1)].map(|page| pages.connect(page));
+        let replaced = all.each_mut().map(|connection| connection.replaced().now_or_never().is_some());
+        assert_eq!(replaced, [true, false, false, false, false]);
+        let [old, others @ ..] = all;
+        drop(old);
+        assert_eq!(pages.0.len(), 2);
+        drop(others);
+        assert!(pages.0.is_empty());
+    }
+}

@@ -1,0 +1,51 @@
+//! An open document's lifecycle: open, serve, close. Clients are sent the close reason.
+
+use std::sync::Arc;
+
+use shared::names::DocumentId;
+use tokio::sync::mpsc;
+
+use super::Context;
+use super::actor::{Actor, RoomExit};
+use super::message::RoomMessage;
+use crate::runtime::outbox::CloseReason;
+
+/// Opens, serves and closes a document. Calls `forget` before closing the inbox, so the next request reopens
+/// the document.
+pub async fn run(
+    context: Arc<Context>,
+    id: DocumentId,
+    mut inbox: mpsc::Receiver<RoomMessage>,
+    forget: impl FnOnce(),
+) {
+    context.metrics.rooms.inc();
+    let end = match Actor::open(context.clone(), id.clone()).await {
+        Ok(mut actor) => actor.serve(&mut inbox).await,
+        Err(end) => end,
+    };
+    tracing::info!(document = %id, ?end, "closed a document");
+    if matches!(end, RoomExit::Closed(CloseReason::ClusterAway(_))) {
+        context.metrics.away_total.inc();
+    }
+    context.history.iter().for_each(|history| history.schedule_upload(&id));
+    forget();
+    inbox.close();
+    while let Some(message) = inbox.recv().await {
+        reject(message, &end);
+    }
+    context.metrics.rooms.dec();
+}
+
+/// Replies to a message that arrived after the room closed.
+fn reject(message: RoomMessage, end: &RoomExit) {
+    match (message, end) {
+        (RoomMessage::Join { reply, .. }, RoomExit::Closed(reason)) => {
+            let _ = reply.send(Err(reason.clone()));
+        }
+        (RoomMessage::Stop(done), _) => {
+            let _ = done.send(());
+        }
+        // The sender sees its reply channel dropped, and retries with a new room.
+        _ => {}
+    }
+}

@@ -1,0 +1,347 @@
+//! External writes to a document's readable key, such as `SET doc:{ID} "text"` from any Redis client. The
+//! value becomes the document's new text.
+//!
+//! The diff against the snapshot that the client read becomes a normal edit: it is logged, published, merged
+//! with concurrent edits, and moves no one's caret. The edit and the merged snapshot are written in one
+//! transaction, which fails on a concurrent write, so only one service ingests the value.
+//!
+//! A failover may lose that transaction after users have seen the edit, so the value is ingested again. The
+//! second edit is byte-identical and only counts once: it is based on the document as of the snapshot, and
+//! its client id is a hash of both.
+//!
+//! Some values cannot be ingested: those for spreadsheets or formatted text, and non-text bytes. They are
+//! kept for a while under `doc:{ID}:refused`, with the reason in `doc:{ID}:meta`. A missing key (deleted,
+//! expired or evicted) is not an edit; the service rewrites it.
+
+use bytes::Bytes;
+use rustidocs_catalog::notifications::ChangeTopic;
+use rustidocs_catalog::set_missing;
+use rustidocs_document::text::normalize_newlines;
+use rustidocs_document::update::{UpdateLimits, UpdateChunks, Update};
+use rustidocs_document::{Document, DocumentKind, READ_ONLY_CLIENT, TextDocument};
+use rustidocs_runtime::client::document::{CatchUp, DocumentClient};
+use rustidocs_runtime::client::{Client, ClientError, Command};
+use rustidocs_runtime::task;
+use rustidocs_runtime::time::{Duration, now_ms};
+use sha1::{Digest, Sha1};
+use shared::limits::{DOCUMENT_BYTES_MAX, PIECE_BYTES};
+use shared::names::DocumentId;
+use shared::protocol::Message;
+use shared::protocol::state_vector::{ClientId, FIRST_RESERVED_CLIENT};
+use shared::resp::Value;
+
+use super::changes::{self, SnapshotDiff, Hunk};
+use super::load;
+use super::merge::ExternalWrite;
+use super::snapshot::{self, StoredKeys, WHOLE_LOG};
+use crate::store::catalog::{Catalog, CatalogError, MetaLookup, Meta};
+use crate::store::export;
+use crate::store::memory::MemoryBudget;
+
+/// The `doc:{ID}:meta` field that records why a value was rejected.
+const REFUSED_FIELD: &str = "refused";
+
+/// Retention period for a rejected value.
+const REFUSED_KEPT: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+/// Maximum attempts to ingest a value. An attempt fails on a concurrent write.
+const TRIES: usize = 8;
+
+/// Memory needed to merge each byte of written text.
+const MERGE_BYTES_PER_BYTE: usize = 16;
+
+const DAMAGED: &str = "the document is corrupt";
+const TOO_LONG: &str = "the value is too long";
+
+/// Ingests an external write to the readable key, if any. Returns the document's metadata.
+///
+/// # Errors
+///
+/// A request to the cluster failed, or the document cannot be loaded.
+pub async fn ingest(catalog: &Catalog, memory: &MemoryBudget, id: &DocumentId) -> Result<MetaLookup, CatalogError> {
+    let client = catalog.client();
+    for _ in 0..TRIES {
+        let (stored, _) = StoredKeys::read(client, id, Vec::new()).await?;
+        let found = stored.metadata();
+        if found == MetaLookup::Deleted || !stored.is_foreign().await? {
+            return Ok(found);
+        }
+        let is_new = found == MetaLookup::Nothing;
+        let meta = match found {
+            MetaLookup::Document(meta) => meta,
+            MetaLookup::Nothing | MetaLookup::Deleted => Meta::default_for(id, now_ms()),
+        };
+        if stored.readable().as_error().is_some() {
+            client
+                .transaction(
+                    id.snapshot_key(),
+                    [rejection_commands(id, "the value is not a string"), set_missing(&meta)].concat(),
+                )
+                .await?;
+        } else if try_ingest(client, memory, &meta, &stored).await? {
+            if is_new {
+                catalog.webhooks.notify_created(&meta).await;
+            }
+            // If this fails, the next save adds the document to the list.
+            if let Err(error) = catalog.mark_modified(&meta, now_ms()).await {
+                tracing::warn!(
+                    document = %id,
+                    %error,
+                    "failed to add the document to the catalog; will retry on the next save"
+                );
+            }
+            ChangeTopic::List(&meta.workspace).publish(client);
+            return Ok(MetaLookup::Document(meta));
+        }
+    }
+    Err(ClientError::Deadline("too many concurrent writes to this document".into()).into())
+}
+
+/// Ingests the value that was read. Returns false if another client has written since.
+async fn try_ingest(
+    client: &Client,
+    memory: &MemoryBudget,
+    meta: &Meta,
+    stored: &StoredKeys,
+) -> Result<bool, CatalogError> {
+    let id = &meta.id;
+    let document_client = DocumentClient::new(client, id);
+    let reads = vec![Command::new("GET").key(id.copy_key()), changes::read(id)];
+    let replies = client.transaction(id.snapshot_key(), reads).await?;
+    let mut content = document_client.load().await?;
+    let shown = content.entries.partition_point(|entry| entry.id <= stored.snapshot_position());
+    let is_edited = content.entries.drain(shown..).any(|entry| load::is_edit(&entry.update));
+    let weighed = load::measure(memory, content).await?;
+    let weight = weighed.weight();
+    let value = ForeignValue {
+        kind: meta.kind,
+        written: stored.readable().clone().into_bytes().unwrap_or_default(),
+        content: weighed.content,
+        overwritten: replies.first().and_then(Value::as_str).map(str::to_owned),
+        changes: replies.get(1).map(changes::parse).unwrap_or_default(),
+        is_edited,
+        weight_left: memory.document_max().saturating_sub(weight),
+        now_ms: now_ms(),
+    };
+    let permit = memory.reserve_copy(weight + value.written.len() * MERGE_BYTES_PER_BYTE).await?;
+    let merging = task::spawn_blocking(move || {
+        let _permit = permit;
+        value.merge()
+    });
+    let mut commands = Vec::new();
+    match merging.await.map_err(|panicked| CatalogError::Damaged(panicked.to_string()))? {
+        Ok(MergedValue { edits, text, changes }) => {
+            tracing::info!(
+                document = %id,
+                edits = edits.len(),
+                "merged an external write to the readable key"
+            );
+            for edit in &edits {
+                commands.push(document_client.log_command(edit));
+                commands.push(Command::new("SPUBLISH").key(id.channel()).arg(Message::Update(edit).encode()));
+            }
+            commands.extend(snapshot::write(id, meta.kind, &text, WHOLE_LOG, false));
+            commands.extend(changes.iter().flat_map(|change| change.commands(id)));
+        }
+        Err(RejectedValue { why, restored }) => {
+            tracing::warn!(document = %id, why, "rejected an external write to the readable key");
+            commands.extend(rejection_commands(id, why));
+            if let Some(text) = restored {
+                commands.extend(snapshot::write(id, meta.kind, &text, stored.snapshot_position(), false));
+            }
+        }
+    }
+    commands.extend(set_missing(meta));
+    Ok(stored.replace(client, commands).await?)
+}
+
+/// Builds the commands that move the value to another key.
+fn rejection_commands(id: &DocumentId, why: &str) -> Vec<Command> {
+    vec![
+        Command::new("RENAME").key(id.snapshot_key()).key(id.rejected_key()),
+        Command::new("PEXPIRE").key(id.rejected_key()).arg(REFUSED_KEPT.as_millis().to_string()),
+        Command::new("HSET").key(id.meta_key()).arg(REFUSED_FIELD).arg(why),
+    ]
+}
+
+/// The readable key's value, and everything needed to merge it.
+#[derive(Debug)]
+struct ForeignValue {
+    kind: DocumentKind,
+    written: Bytes,
+    /// The document as of the last snapshot.
+    content: CatchUp,
+    /// That snapshot, unless it equals the state's text.
+    overwritten: Option<String>,
+    /// Reverse diffs from that snapshot.
+    changes: Vec<SnapshotDiff>,
+    /// True if the log has later edits.
+    is_edited: bool,
+    /// The document's remaining weight budget, in bytes.
+    weight_left: usize,
+    now_ms: u64,
+}
+
+/// Result of merging a value.
+#[derive(Debug)]
+struct MergedValue {
+    /// Updates to publish.
+    edits: Vec<Bytes>,
+    /// The next snapshot.
+    text: String,
+    /// The changes from the overwritten snapshot to the next one, in order.
+    changes: [SnapshotDiff; 2],
+}
+
+/// A rejected value.
+#[derive(Debug)]
+struct RejectedValue {
+    why: &'static str,
+    /// The previous value, which is written back to the readable key.
+    restored: Option<String>,
+}
+
+impl ForeignValue {
+    fn merge(self) -> Result<MergedValue, RejectedValue> {
+        let refused = |why, restored| RejectedValue { why, restored };
+        let document = self.load(READ_ONLY_CLIENT).ok_or(refused(DAMAGED, None))?;
+        if self.kind != DocumentKind::Text {
+            let restored = export::readable(&document).ok();
+            return Err(refused(
+                "a spreadsheet cannot be updated through this key: write to its cells instead",
+                restored,
+            ));
+        }
+        let current = export::readable(&document).map_err(|_| refused(DAMAGED, None))?;
+        let overwritten = self.overwritten.as_deref().unwrap_or(&current);
+        self.merge_text(document, &current, overwritten)
+            .map_err(|why| refused(why, Some(overwritten.to_owned())))
+    }
+
+    fn merge_text(
+        &self,
+        document: Document,
+        current: &str,
+        overwritten: &str,
+    ) -> Result<MergedValue, &'static str> {
+        let written = std::str::from_utf8(&self.written).map_err(|_| "the value is not valid UTF-8")?;
+        if written.len() > DOCUMENT_BYTES_MAX / 2 {
+            return Err(TOO_LONG);
+        }
+        let known = document.state_vector().encode();
+        if TextDocument::from_document(document).map_err(|_| DAMAGED)?.visible().to_string() != current {
+            return Err("the document has content that would be lost");
+        }
+        let typed = SnapshotDiff::from_typing(overwritten, current, self.now_ms);
+        let changes = [std::slice::from_ref(&typed), &self.changes].concat();
+        let (is_edited, now_ms) = (self.is_edited, self.now_ms);
+        let (text, hunks) =
+            ExternalWrite { text: &normalize_newlines(written), current, changes: &changes, is_edited, now_ms }.merge();
+        let set = SnapshotDiff { at_ms: now_ms, is_set: true, bytes: text.len(), hunks };
+        let mut edits = Vec::new();
+        if !set.hunks.is_empty() {
+            // The client id depends on the result, and a document keeps the id that it was loaded with.
+            let client = client_id(&known, current, &text, &set.hunks);
+            let document = self.load(client).and_then(|document| TextDocument::from_document(document).ok());
+            let update =
+                document.and_then(|mut document| update(&mut document, &text, &set.hunks)).ok_or(DAMAGED)?;
+            let (weight, _) = Update::measure(&update).map_err(|_| TOO_LONG)?;
+            if text.len() > current.len() && weight.growth() > self.weight_left {
+                return Err(TOO_LONG);
+            }
+            edits.extend(UpdateChunks::new(update.into(), UpdateLimits::DOCUMENT, PIECE_BYTES).map_err(|_| TOO_LONG)?);
+        }
+        Ok(MergedValue { edits, text, changes: [typed, set] })
+    }
+
+    fn load(&self, client: ClientId) -> Option<Document> {
+        load::merge_as(self.kind.into(), client, self.content.clone()).ok().map(|loaded| loaded.document)
+    }
+}
+
+/// Returns an edit's client id: a hash of everything that determines its bytes.
+fn client_id(known: &[u8], before: &str, after: &str, hunks: &[Hunk]) -> ClientId {
+    let mut hash = Sha1::new().chain_update(known).chain_update(before).chain_update(after);
+    for hunk in hunks {
+        [hunk.at, hunk.inserted, hunk.deleted.len()]
+            .iter()
+            .for_each(|number| hash.update(number.to_le_bytes()));
+    }
+    let number = hash.finalize().iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte));
+    (number % FIRST_RESERVED_CLIENT).max(READ_ONLY_CLIENT + 1)
+}
+
+/// Applies hunks so that a document contains `text`. Returns the update, or `None` if the document becomes
+/// corrupt.
+pub(crate) fn update(document: &mut TextDocument, text: &str, hunks: &[Hunk]) -> Option<Vec<u8>> {
+    let mut updates = Vec::new();
+    for hunk in hunks {
+        let (at, deleted) = (document.visible().byte_to_scalar(hunk.at), hunk.deleted.chars().count());
+        updates.extend(document.splice(at, deleted, text.get(hunk.at..hunk.at + hunk.inserted)?, 0).ok()?);
+    }
+    yrs::merge_updates_v1(updates.iter().map(Vec::as_slice)).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use rustidocs_runtime::client::document::{LogId, StoredState};
+
+    use super::*;
+
+    fn value(kind: DocumentKind, document: Option<&TextDocument>, written: &[u8]) -> ForeignValue {
+        let update = document.map(|document| document.document().snapshot().unwrap().into());
+        let state = update.map(|update| StoredState { covers: LogId::START, update });
+        ForeignValue {
+            kind,
+            written: Bytes::copy_from_slice(written),
+            content: CatchUp { state, entries: Vec::new(), position: LogId::START },
+            overwritten: None,
+            changes: Vec::new(),
+            is_edited: false,
+            weight_left: 1 << 20,
+            now_ms: 0,
+        }
+    }
+
+    fn document_with(text: &str) -> TextDocument {
+        let mut document = TextDocument::new(1).unwrap();
+        document.splice(0, 0, text, 0).unwrap();
+        document
+    }
+
+    fn apply_value(document: &mut TextDocument, value: ForeignValue) -> String {
+        for edit in value.merge().unwrap().edits {
+            document.apply(&[&edit]);
+        }
+        document.visible().to_string()
+    }
+
+    #[test]
+    fn concurrent_typing_is_kept_and_ingestion_is_idempotent() {
+        let mut ana = document_with("count 2, bread");
+        let values = [(); 2].map(|()| value(DocumentKind::Text, Some(&ana), b"count 3, bread"));
+        ana.splice(14, 0, ", eggs", 0).unwrap();
+        for value in values {
+            assert_eq!(apply_value(&mut ana, value), "count 3, bread, eggs");
+        }
+    }
+
+    #[test]
+    fn non_text_or_oversized_value_is_rejected_and_snapshot_restored() {
+        let refused = value(DocumentKind::Text, None, &[0xff]).merge().unwrap_err();
+        assert_eq!((refused.why, refused.restored.as_deref()), ("the value is not valid UTF-8", Some("")));
+        assert!(value(DocumentKind::Sheet, None, b"1,2").merge().unwrap_err().why.contains("sheet"));
+        let refused = value(DocumentKind::Text, Some(&document_with("short")), &[b'x'; 1 << 19]).merge().unwrap_err();
+        assert_eq!((refused.why, refused.restored.as_deref()), (TOO_LONG, Some("short")));
+    }
+
+    proptest! {
+        #[test]
+        fn document_text_matches_written_value(before in "[ab 🙂\n]{0,30}", after in "[ab 🙂\n]{0,30}") {
+            let mut document = document_with(&before);
+            let value = value(DocumentKind::Text, Some(&document), after.as_bytes());
+            prop_assert_eq!(apply_value(&mut document, value), after);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Creates a document with initial content, from an import or the trash. Its keys are written as in a save,
+//! so the service need not open it.
+
+use bytes::Bytes;
+use rustidocs_document::DocumentKind;
+use rustidocs_runtime::client::Command;
+use rustidocs_runtime::client::document::{DocumentClient, LogId, StoredState};
+use rustidocs_runtime::time::{Duration, timeout};
+
+use super::load::Size;
+use super::snapshot;
+use crate::store::catalog::{Catalog, CatalogError, Meta};
+use crate::store::export::{self, ExportError};
+
+/// Timeout for saving published edits.
+const SAVED_DEADLINE: Duration = Duration::from_secs(20);
+
+/// The content of a new document.
+#[derive(Debug)]
+pub struct InitialContent {
+    state: Bytes,
+    /// `None` if its formulas were not computed in time.
+    readable: Option<String>,
+}
+
+impl InitialContent {
+    /// Builds a state's readable snapshot, in time proportional to the document size.
+    ///
+    /// # Errors
+    ///
+    /// The state is corrupt or exceeds `weight_max`.
+    pub fn from_state(kind: DocumentKind, state: Bytes, weight_max: usize) -> Result<InitialContent, CatalogError> {
+        let Size { weight, .. } = Size::of_entry(&state);
+        if weight > weight_max {
+            return Err(CatalogError::TooBig(weight));
+        }
+        match export::readable_state(kind, &state) {
+            Err(ExportError::NotComputed) => Ok(InitialContent { state, readable: None }),
+            readable => Ok(InitialContent { state, readable: Some(readable?) }),
+        }
+    }
+
+    /// Creates the document in one transaction, and returns once it is saved. Its log continues after
+    /// `position`.
+    ///
+    /// # Errors
+    ///
+    /// The id is in use, or the cluster request fails. No document is created.
+    pub async fn create(self, catalog: &Catalog, meta: &Meta, position: LogId) -> Result<(), CatalogError> {
+        let (id, client) = (&meta.id, catalog.client());
+        let mut commands =
+            vec![Command::new("SET").key(id.state_key()).arg(StoredState::encode(position, &self.state))];
+        commands.extend(
+            self.readable.iter().flat_map(|text| snapshot::write(id, meta.kind, text, position, true)),
+        );
+        let log = DocumentClient::new(client, id);
+        // Readers skip entries up to the position, and the clock of this node may be behind it.
+        commands.extend((position > LogId::START).then(|| log.log_command_at(position, &[0, 0])));
+        catalog.insert(meta, commands).await?;
+        let saved = async {
+            // Saving a later edit also saves everything on its primary, but that may be a new primary.
+            publish(&log, vec![vec![0, 0]], Bytes::new()).await?;
+            let found = client.call(Command::new("EXISTS").key(id.state_key())).await?;
+            if found.as_int() == Some(1) { Ok(()) } else { Err(CatalogError::Busy) }
+        };
+        if let Err(error) = saved.await {
+            catalog.delete(meta).await?;
+            return Err(error);
+        }
+        Ok(())
+    }
+}
+
+/// Publishes an author's edits without a room. Returns the last one's position once they are saved.
+///
+/// # Errors
+///
+/// The cluster fails, or does not save them in time.
+pub async fn publish(
+    document: &DocumentClient,
+    updates: Vec<Vec<u8>>,
+    author: Bytes,
+) -> Result<LogId, CatalogError> {
+    let publish = async {
+        let mut position = LogId::START;
+        for update in updates {
+            position = document.publish_as(update.into(), author.clone()).await?;
+        }
+        document.wait_until_saved().await;
+        Ok(position)
+    };
+    timeout(SAVED_DEADLINE, publish).await.unwrap_or(Err(CatalogError::Busy))
+}

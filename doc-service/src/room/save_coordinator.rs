@@ -1,0 +1,243 @@
+//! Starts a room's saves, serves their requests, and handles their results.
+
+use rustidocs_runtime::client::document::LogId;
+use rustidocs_runtime::task::{self, JoinHandle};
+use rustidocs_runtime::time::Instant;
+use tokio::sync::mpsc;
+
+use super::Context;
+use super::actor::{Actor, RoomExit};
+use super::state::Effects;
+use crate::room::save::job::{SaveRequest, Capture, SaveJob, SaveOutcome, StateNeed};
+use crate::room::save::load::Size;
+use crate::room::save::ticker::Ticker;
+use crate::runtime::outbox::CloseReason;
+use crate::store::memory;
+
+/// Runs a room's saves, one at a time.
+#[derive(Debug)]
+pub(super) struct SaveCoordinator {
+    pub(super) ticker: Ticker,
+    /// Id of the last log entry in the state that the room wrote or merged last.
+    pub(super) covers: LogId,
+    /// True if the document was edited since the last save began.
+    is_modified: bool,
+    /// True if the document was edited since it was opened.
+    was_modified: bool,
+    /// True if the log may be missing some of the document's edits.
+    doubts_log: bool,
+    /// True if the last save was the final one before closing, and succeeded.
+    pub(super) has_saved_last: bool,
+    running: Option<RunningSave>,
+}
+
+#[derive(Debug)]
+struct RunningSave {
+    job: JoinHandle<(SaveOutcome, SaveJob)>,
+    asks: mpsc::Receiver<SaveRequest>,
+    /// Size of the edits since the last state, at capture time.
+    captured: Size,
+}
+
+/// Events from a running save.
+pub(super) enum SaveEvent {
+    Ask(SaveRequest),
+    /// The result, the finished job, and the size of the edits in its state.
+    Done(SaveOutcome, Option<Box<SaveJob>>, Size),
+}
+
+impl SaveCoordinator {
+    /// Sets up saving for a document whose stored state contains the log up to `covers`.
+    pub(super) fn new(context: &Context, covers: LogId) -> SaveCoordinator {
+        let (is_modified, was_modified, doubts_log, has_saved_last, running) = Default::default();
+        SaveCoordinator {
+            ticker: Ticker::new(context.save_every, context.beat),
+            covers,
+            is_modified,
+            was_modified,
+            doubts_log,
+            has_saved_last,
+            running,
+        }
+    }
+
+    /// Records an edit.
+    pub(super) fn mark_modified(&mut self, now: Instant) {
+        (self.is_modified, self.was_modified) = (true, true);
+        self.ticker.mark_dirty(now);
+    }
+
+    /// Records that the cluster may have lost edits, as in a failover. Their authors republish them, but may
+    /// be gone, leaving this room with the only copy.
+    pub(super) fn mark_log_suspect(&mut self, now: Instant) {
+        if self.was_modified {
+            self.doubts_log = true;
+            self.ticker.mark_dirty(now);
+        }
+    }
+
+    /// Waits for the running save's next request or completion. Cancel safe.
+    pub(super) async fn next(&mut self) -> SaveEvent {
+        let Some(RunningSave { job, asks, captured }) = &mut self.running else {
+            return std::future::pending().await;
+        };
+        let done = tokio::select! {
+            biased;
+            Some(ask) = asks.recv() => return SaveEvent::Ask(ask),
+            ended = job => match ended {
+                Ok((saved, job)) => SaveEvent::Done(saved, Some(Box::new(job)), *captured),
+                Err(panicked) => SaveEvent::Done(SaveOutcome::Damaged(panicked.to_string()), None, *captured),
+            }
+        };
+        self.running = None;
+        done
+    }
+}
+
+/// Aborts the save, which would otherwise write a closed or reloaded document.
+impl Drop for RunningSave {
+    fn drop(&mut self) {
+        self.job.abort();
+    }
+}
+
+impl Actor {
+    /// Starts a save if one is due, or if the document is closing with edits not yet in a state.
+    pub(super) async fn start_save(&mut self, is_last: bool, now: Instant) -> Result<(), RoomExit> {
+        let has_log = self.room.size().log().bytes > 0;
+        if is_last && has_log && !self.saving.ticker.is_busy() {
+            self.saving.ticker.mark_dirty(now);
+        }
+        let starts = if is_last { self.saving.ticker.start_now(now) } else { self.saving.ticker.start(now) };
+        if !starts {
+            return Ok(());
+        }
+        self.load().await?;
+        self.saving.has_saved_last = false;
+        self.room.unlogged().begin_save();
+        let doubts_log = std::mem::take(&mut self.saving.doubts_log);
+        let has_clients = !is_last && !self.room.participants().is_empty();
+        let (room, asks) = mpsc::channel(1);
+        let mut job = SaveJob {
+            client: self.context.client.clone(),
+            catalog: self.context.catalog.clone(),
+            live_workbooks: has_clients.then(|| self.context.live_workbooks.clone()),
+            history: self.context.history.clone(),
+            memory: self.context.memory.clone(),
+            id: self.id.clone(),
+            options: self.options,
+            weight: self.room.size().weight(),
+            holder: self.context.holder.clone(),
+            covers: self.saving.covers,
+            position: self.position,
+            state: if doubts_log || is_last { StateNeed::Urgent } else { self.room.size().state_need() },
+            is_modified: std::mem::take(&mut self.saving.is_modified),
+            doubts_log,
+            is_last,
+            room,
+        };
+        let job = task::spawn(async move { (job.run().await, job) });
+        self.saving.running = Some(RunningSave { job, asks, captured: Size::default() });
+        Ok(())
+    }
+
+    pub(super) async fn on_save(
+        &mut self,
+        wake: SaveEvent,
+        now: Instant,
+        out: &mut Effects,
+    ) -> Result<(), RoomExit> {
+        match wake {
+            SaveEvent::Ask(ask) => self.handle_save_request(ask, now, out).await,
+            SaveEvent::Done(saved, job, captured) => {
+                if let Some(job) = job {
+                    self.carry_over(&job, &saved);
+                }
+                self.end_save(saved, captured, now, out)
+            }
+        }
+    }
+
+    async fn handle_save_request(&mut self, ask: SaveRequest, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+        // An aborted save is no longer waiting for the reply.
+        match ask {
+            SaveRequest::Merge(entries, reply) => {
+                self.room.read(&entries, now, out);
+                let _ = reply.send(());
+            }
+            SaveRequest::MergeState(state, reply) => {
+                self.room.read_state(&state, out);
+                let _ = reply.send(());
+            }
+            SaveRequest::HasUnlogged(reply) => _ = reply.send(self.room.unlogged().has_missing()),
+            SaveRequest::Revision(reply) => _ = reply.send(self.room.document().revision().ok()),
+            // Its state would lack entries that are trimmed.
+            SaveRequest::Capture { .. } if self.room.is_overflowed() => {}
+            SaveRequest::Capture { with_state, reply } => match self.capture(with_state).await? {
+                Some(capture) => _ = reply.send(capture),
+                None => out.broken = true,
+            },
+        }
+        self.context.metrics.snapshot_stall.observe(now.elapsed());
+        Ok(())
+    }
+
+    /// Captures the document. Blocks this room's edits, but not other rooms'.
+    async fn capture(&mut self, with_state: bool) -> Result<Option<Capture>, RoomExit> {
+        if let Some(running) = &mut self.saving.running {
+            running.captured = self.room.size().log();
+        }
+        let document = self.room.take_document();
+        let reading = move || (Capture::from_document(&document, with_state).ok(), document);
+        let (capture, document) = memory::run_or_offload(self.room.size().weight(), reading).await?;
+        self.room.set_document(document);
+        Ok(capture)
+    }
+
+    /// Records how far a save has read, and carries unfinished work over to the next.
+    fn carry_over(&mut self, job: &SaveJob, saved: &SaveOutcome) {
+        self.saving.covers = job.covers;
+        self.position = self.position.max(job.position);
+        let is_written = matches!(saved, SaveOutcome::Written(_));
+        self.saving.has_saved_last = is_written && job.is_last;
+        self.saving.is_modified |= job.is_modified && matches!(saved, SaveOutcome::Failed(_));
+        self.saving.doubts_log |= job.state == StateNeed::Urgent && !is_written;
+    }
+
+    fn end_save(&mut self, saved: SaveOutcome, captured: Size, now: Instant, out: &mut Effects) -> Result<(), RoomExit> {
+        let metrics = &self.context.metrics;
+        match saved {
+            SaveOutcome::Written(state) => {
+                tracing::debug!(document = %self.id, position = %self.position, ?state, "saved a document");
+                metrics.snapshots_total.inc();
+                if let Some(state) = state {
+                    metrics.states_total.inc();
+                    self.room.size_mut().record_measurement(state, captured, now);
+                    self.room.unlogged().remove_saved();
+                }
+                self.saving.ticker.finish(now);
+            }
+            SaveOutcome::ByAnother => self.saving.ticker.record_failure(now),
+            SaveOutcome::Deleted => return Err(RoomExit::Closed(CloseReason::Deleted)),
+            SaveOutcome::Created => {
+                return Err(RoomExit::Closed(CloseReason::reloading()));
+            }
+            SaveOutcome::Damaged(why) => {
+                tracing::error!(document = %self.id, why, "failed to take a snapshot");
+                metrics.snapshot_failures_total.inc();
+                self.saving.ticker.record_failure(now);
+                out.broken = true;
+            }
+            SaveOutcome::Failed(why) => {
+                tracing::warn!(
+                    document = %self.id,
+                    why,
+                    "failed to write a snapshot; all edits are still in the log"
+                );
+                metrics.snapshot_failures_total.inc();
+                self.saving.ticker.record_failure(now);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,208 @@
+//! Queries the status of a cluster's nodes, for administrators and monitoring.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::{join_all, select_ok};
+use rustidocs_document::cluster::{ClusterReport, MachineReport, ReplicaReport};
+use rustidocs_runtime::client::{Address, ClientConfig};
+use rustidocs_runtime::time::{Duration, sleep, timeout};
+use shared::limits::{MACHINES_FOR_FAILOVER, SLOTS};
+use shared::names::LAST_BACKUP_KEY;
+
+/// Reply timeout. A slower node counts as down.
+const ANSWER_MAX: Duration = Duration::from_secs(2);
+
+/// Delay before also trying the next seed. Nodes log every connection abandoned mid-handshake.
+const HEAD_START: Duration = Duration::from_millis(300);
+
+/// A cluster node.
+#[derive(Debug, Clone)]
+pub struct NodeStatus {
+    /// The node id.
+    pub id: String,
+    /// The client-facing address.
+    pub address: Address,
+    /// Its hostname, or else its IP.
+    pub machine: String,
+    /// Its primary's id; `None` for a primary.
+    pub primary: Option<String>,
+    /// Number of slots it owns.
+    pub slots: usize,
+    /// Its `INFO replication`; `None` if it does not respond.
+    pub info: Option<String>,
+}
+
+impl NodeStatus {
+    /// Parses a line of `CLUSTER NODES`. Returns `None` for a node that has not joined yet.
+    fn parse_line(line: &str, asked: &Address) -> Option<NodeStatus> {
+        let words: Vec<&str> = line.split_ascii_whitespace().collect();
+        let [id, place, flags, primary, _, _, _, _, slots @ ..] = &words[..] else { return None };
+        let (ip, port) = place.split('@').next()?.rsplit_once(':')?;
+        let host = if ip.is_empty() && flags.contains("myself") { asked.host() } else { ip };
+        let hostname = place.split(',').nth(1).filter(|name| !name.is_empty() && !name.contains('='));
+        let count = |range: &&str| {
+            let (first, last) = range.split_once('-').unwrap_or((range, range));
+            (last.parse::<usize>().ok()? + 1).checked_sub(first.parse().ok()?)
+        };
+        (!flags.contains("handshake")).then_some(NodeStatus {
+            id: (*id).to_owned(),
+            address: Address::new(host, port.parse().ok()?),
+            machine: hostname.unwrap_or(if host.is_empty() { id } else { host }).to_owned(),
+            primary: (*primary != "-").then(|| (*primary).to_owned()),
+            slots: slots.iter().filter_map(count).sum(),
+            info: None,
+        })
+    }
+
+    fn field(&self, name: &str) -> Option<&str> {
+        self.info.as_ref()?.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+    }
+
+    fn number(&self, name: &str) -> Option<u64> {
+        self.field(name)?.parse().ok()
+    }
+}
+
+/// Returns all nodes. A server without cluster mode is one node with all slots.
+///
+/// # Errors
+///
+/// No seed responds.
+pub async fn nodes(config: &ClientConfig) -> Result<Vec<NodeStatus>, String> {
+    let ask = |(place, seed)| {
+        Box::pin(async move {
+            sleep(HEAD_START * place).await;
+            nodes_from_seed(config, seed).await
+        })
+    };
+    if config.seeds.is_empty() {
+        return Err("no known nodes".into());
+    }
+    let (mut nodes, _) = select_ok((0..).zip(&config.seeds).map(ask)).await?;
+    let infos =
+        join_all(nodes.iter().map(|node| query_text(config, &node.address, &["INFO", "replication"]))).await;
+    nodes.iter_mut().zip(infos).for_each(|(node, info)| node.info = info.ok());
+    Ok(nodes)
+}
+
+async fn nodes_from_seed(config: &ClientConfig, seed: &Address) -> Result<Vec<NodeStatus>, String> {
+    let listed = match query_text(config, seed, &["CLUSTER", "NODES"]).await {
+        Err(why) if why.contains("cluster support disabled") => {
+            format!("- {}:{} master - 0 0 0 connected 0-{}", seed.host(), seed.port(), SLOTS - 1)
+        }
+        listed => listed?,
+    };
+    let nodes: Vec<NodeStatus> = listed.lines().filter_map(|line| NodeStatus::parse_line(line, seed)).collect();
+    // A node that has not met any peers knows nothing about the cluster.
+    nodes
+        .iter()
+        .any(|node| node.slots > 0)
+        .then_some(nodes)
+        .ok_or_else(|| format!("{seed} is not part of a cluster"))
+}
+
+async fn query_text(config: &ClientConfig, node: &Address, words: &[&str]) -> Result<String, String> {
+    let answer = timeout(ANSWER_MAX, config.query_node(node, words)).await;
+    let answer = answer.map_err(|_| format!("{node} did not respond within {ANSWER_MAX:?}"))??;
+    Ok(answer.as_str().unwrap_or_default().to_owned())
+}
+
+/// Returns the state of the cluster.
+///
+/// # Errors
+///
+/// No seed responds.
+pub async fn report(config: &ClientConfig) -> Result<ClusterReport, String> {
+    let nodes = nodes(config).await?;
+    // The others reply with a redirect.
+    let owners = nodes.iter().filter(|node| node.slots > 0 && node.info.is_some());
+    let times = join_all(owners.map(|node| query_text(config, &node.address, &["GET", LAST_BACKUP_KEY]))).await;
+    let last_backup = times.into_iter().find_map(|time| time.ok()?.parse().ok());
+    Ok(ClusterReport { machines: machines(&nodes), risk: risk(&nodes), last_backup })
+}
+
+fn machines(nodes: &[NodeStatus]) -> Vec<MachineReport> {
+    let mut machines = BTreeMap::new();
+    for node in nodes {
+        let new = || MachineReport { name: node.machine.clone(), is_up: true, slots: 0, replicas: Vec::new() };
+        let machine = machines.entry(&node.machine).or_insert_with(new);
+        machine.is_up &= node.info.is_some();
+        machine.slots += node.slots;
+        let primary = nodes.iter().find(|it| Some(&it.id) == node.primary.as_ref() && it.slots > 0);
+        let replica = |primary: &NodeStatus| ReplicaReport { of: primary.machine.clone(), lag_bytes: lag(node, primary) };
+        machine.replicas.extend(primary.map(replica));
+    }
+    machines.into_values().collect()
+}
+
+fn lag(replica: &NodeStatus, primary: &NodeStatus) -> Option<u64> {
+    replica.field("master_link_status").filter(|status| *status == "up")?;
+    Some(primary.number("master_repl_offset")?.saturating_sub(replica.number("slave_repl_offset")?))
+}
+
+/// Returns why losing a single machine could cause an outage.
+fn risk(nodes: &[NodeStatus]) -> Option<String> {
+    let silent: BTreeSet<&str> = nodes.iter().filter(|it| it.info.is_none()).map(|it| &*it.machine).collect();
+    if !silent.is_empty() {
+        let verb = if silent.len() == 1 { "is" } else { "are" };
+        return Some(format!("{} {verb} not responding.", Vec::from_iter(silent).join(" and ")));
+    }
+    let machines: BTreeSet<&str> = nodes.iter().map(|node| node.machine.as_str()).collect();
+    let primaries: Vec<&NodeStatus> = nodes.iter().filter(|node| node.slots > 0).collect();
+    if machines.len() == 1 {
+        return Some("Documents are stored on only one machine.".into());
+    }
+    for primary in &primaries {
+        let replicas = || nodes.iter().filter(|it| it.primary.as_ref() == Some(&primary.id));
+        let is_copy = |it: &NodeStatus| it.machine != primary.machine && lag(it, primary).is_some();
+        // Redis and Valkey have no in-sync sets. A primary counts itself.
+        let at_home = 1 + replicas().filter(|it| it.machine == primary.machine).count() as u64;
+        if !replicas().any(is_copy) || primary.number("in_sync_copies").is_some_and(|it| it <= at_home) {
+            return Some(format!(
+                "Some slots on {} have no in-sync replica on another machine.",
+                primary.machine
+            ));
+        }
+    }
+    if machines.len() < MACHINES_FOR_FAILOVER {
+        return Some("Two machines keep two copies, but automatic failover requires three.".into());
+    }
+    let share = |machine: &str| primaries.iter().filter(|primary| primary.machine == machine).count();
+    let needed = machines.into_iter().find(|machine| 2 * share(machine) >= primaries.len())?;
+    Some(format!("If {needed} fails, too few primaries will remain to elect replacements."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Three primaries, each with its machine, its replica's machine, and its in-sync copy count.
+    fn risk_of(shards: [(&str, &str, u8); 3]) -> Option<String> {
+        let nodes = shards.iter().enumerate().flat_map(|(id, (home, other, in_sync))| {
+            let primary = format!("p{id} 10.0.0.1:7000@17000,{home} master - 0 0 1 connected 0-9 12 [5->-x]");
+            let replica = format!("r{id} 10.0.0.1:7001@17001,{other} slave p{id} 0 0 1 connected");
+            let info = format!(
+                "in_sync_copies:{in_sync}\r\nmaster_repl_offset:9\r\nslave_repl_offset:9\r\nmaster_link_status:up"
+            );
+            let node = |line: String| NodeStatus::parse_line(&line, &Address::new("asked", 1)).unwrap();
+            [primary, replica].map(|line| NodeStatus { info: Some(info.clone()), ..node(line) })
+        });
+        let nodes: Vec<NodeStatus> = nodes.collect();
+        assert_eq!(machines(&nodes).iter().map(|machine| machine.slots).sum::<usize>(), 33);
+        risk(&nodes)
+    }
+
+    #[test]
+    fn surviving_machine_loss_needs_copies_and_majority_elsewhere() {
+        assert_eq!(risk_of([("a", "b", 2), ("b", "c", 2), ("c", "a", 2)]), None);
+        for (shards, part) in [
+            ([("a", "b", 2), ("b", "c", 1), ("c", "a", 2)], "slots on b have no in-sync replica"),
+            ([("a", "b", 2), ("b", "a", 2), ("c", "c", 2)], "slots on c have no in-sync replica"),
+            ([("b", "a", 2), ("b", "c", 2), ("c", "a", 2)], "If b fails, too few primaries"),
+            ([("a", "b", 2), ("b", "a", 2), ("a", "b", 2)], "Two machines"),
+            ([("a", "a", 2), ("a", "a", 2), ("a", "a", 2)], "only one machine"),
+        ] {
+            assert!(risk_of(shards).unwrap().contains(part), "{shards:?}");
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! Commands that archive the entries a save trims from the log.
+
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use rustidocs_runtime::client::Command;
+use rustidocs_runtime::client::document::{LogEntry, LogId};
+use shared::limits::{HISTORY_BATCH_BYTES, HISTORY_REPLAY_BYTES, HISTORY_WAITING_BYTES_MAX};
+use shared::names::DocumentId;
+
+use super::HistoryStore;
+use super::part::{self, HistoryPart};
+
+/// The `doc:{ID}:meta` field holding the history's [`HistoryProgress`].
+pub const PROGRESS_FIELD: &str = "history";
+
+/// The end of a document's history. Serialized as three space-separated fields.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct HistoryProgress {
+    /// The history has all entries up to this one.
+    end: LogId,
+    /// Bytes since an upload was last requested.
+    batch_bytes: usize,
+    /// Bytes of edits since the last state in the history.
+    replay_bytes: usize,
+}
+
+/// The entries that a save replaces with a state.
+#[derive(Debug, Default)]
+pub struct TrimmedLog {
+    /// The position of the old state.
+    pub from: LogId,
+    /// The history up to that point, or `None` if incomplete, such as when it is just starting.
+    pub progress: Option<HistoryProgress>,
+    /// The old state, if there is one and the history needs it.
+    pub old_state: Option<Bytes>,
+    /// The entries after it.
+    pub entries: Vec<LogEntry>,
+    /// True if the new state may contain unlogged edits.
+    pub has_unlogged: bool,
+}
+
+impl HistoryProgress {
+    /// Parses the field. Returns `None` unless the history ends at this position.
+    pub fn read(field: Option<&str>, position: LogId) -> Option<HistoryProgress> {
+        let mut words = field?.split(' ');
+        let (end, batch_bytes, replay_bytes) =
+            (words.next()?.parse().ok()?, words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+        (end == position).then_some(HistoryProgress { end, batch_bytes, replay_bytes })
+    }
+}
+
+impl HistoryStore {
+    /// Returns the commands for the transaction that writes a state at `to`, and whether an upload is then
+    /// due.
+    pub fn archive_commands(&self, id: &DocumentId, trimmed: &TrimmedLog, to: LogId, state: &Bytes) -> (Vec<Command>, bool) {
+        let edits = part::encode(&trimmed.entries);
+        let HistoryProgress { mut batch_bytes, mut replay_bytes, .. } = trimmed.progress.unwrap_or_default();
+        replay_bytes += edits.len();
+        let mut parts = vec![(HistoryPart::Edits { from: trimmed.from, to }, &edits)];
+        parts.extend(trimmed.old_state.iter().map(|old| (HistoryPart::State(trimmed.from), old)));
+        if trimmed.has_unlogged || replay_bytes > HISTORY_REPLAY_BYTES.max(state.len()) {
+            parts.push((HistoryPart::State(to), state));
+            replay_bytes = 0;
+        }
+        let bytes: usize = parts.iter().map(|(_, bytes)| bytes.len()).sum();
+        if !self.store.is_unavailable() {
+            self.waiting_bytes.store(0, Ordering::Relaxed);
+        } else if self.waiting_bytes.fetch_add(bytes, Ordering::Relaxed) > HISTORY_WAITING_BYTES_MAX {
+            // Progress is not advanced, so the history resumes with a full state.
+            tracing::error!(
+                document = %id,
+                "the history upload backlog is full; omitting edits from the history"
+            );
+            return (Vec::new(), false);
+        }
+        batch_bytes += bytes;
+        let is_due = batch_bytes >= HISTORY_BATCH_BYTES;
+        let progress = format!("{to} {} {replay_bytes}", if is_due { 0 } else { batch_bytes });
+        let add = Command::new("HSET").key(id.history_key());
+        let add = parts.into_iter().fold(add, |add, (part, bytes)| add.arg(part.to_string()).arg(bytes));
+        (vec![add, Command::new("HSET").key(id.meta_key()).arg(PROGRESS_FIELD).arg(progress)], is_due)
+    }
+}

@@ -1,0 +1,68 @@
+//! Erases permanently deleted data from the nodes' files, and records revocations.
+//!
+//! A node's log retains a deleted key's old values until it is rewritten. An object in `erase/` requests the
+//! rewrite, so the request survives a crash.
+
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use rustidocs_runtime::client::Command;
+use rustidocs_runtime::rng;
+use rustidocs_runtime::time::now_ms;
+
+use super::HistoryStore;
+use crate::store::catalog::CatalogError;
+
+const ERASE: &str = "erase";
+
+/// Directory with an empty object for each revoked link, session and member.
+pub const REVOKED: &str = "revoked";
+
+/// Minimum interval between rewrites, in milliseconds. A rewrite writes all of a node's data.
+const REWRITE_DISTANCE_MS: u64 = 5 * 60_000;
+
+impl HistoryStore {
+    /// Records that a link, session or member was revoked. Failures are logged.
+    pub async fn record_revocation(&self, id: &str) {
+        if !self.store.is_unavailable() {
+            let _ = self.store.put(&format!("{REVOKED}/{id}"), Bytes::new()).await;
+        }
+    }
+
+    pub(super) async fn schedule_erase(&self) -> Result<(), CatalogError> {
+        self.store.put(&format!("{ERASE}/{:016x}", rng::random_u64()), Bytes::new()).await
+    }
+
+    /// Makes every node rewrite its files, if a rewrite is requested and due.
+    ///
+    /// # Errors
+    ///
+    /// The store is unavailable, or a node rejects the request. The next call retries.
+    pub async fn erase(&self) -> Result<(), CatalogError> {
+        let asked = self.store.list(ERASE).await?;
+        if asked.is_empty()
+            || now_ms().abs_diff(self.rewritten_ms.load(Ordering::Relaxed)) < REWRITE_DISTANCE_MS
+        {
+            return Ok(());
+        }
+        self.rewritten_ms.store(now_ms(), Ordering::Relaxed);
+        self.client.refresh().await?;
+        let (map, mut refusal) = (self.client.slot_map(), None);
+        let nodes: Vec<_> =
+            map.shards().iter().flat_map(|shard| shard.replicas.iter().chain([&shard.primary])).collect();
+        for node in nodes {
+            match self.client.call(Command::new("BGREWRITEAOF").on_node(node)).await {
+                Err(error) if !error.to_string().contains("appendonly is no") => {
+                    tracing::warn!(%node, %error, "failed to purge deleted documents from this node's files");
+                    refusal = Some(error);
+                }
+                _ => {}
+            }
+        }
+        refusal.map_or(Ok(()), Err)?;
+        for name in asked {
+            self.store.delete(&format!("{ERASE}/{name}")).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,71 @@
+//! A text document's images. They are stored in its history directory, so versions, the trash and backups
+//! include them, and permanent deletion removes them.
+
+use bytes::Bytes;
+use rustidocs_document::catalog::Meta;
+use rustidocs_markdown::{PICTURES_MAX, DocumentImage};
+
+use super::{HistoryStore, history_dir};
+use crate::store::catalog::CatalogError;
+
+/// Name prefix for image objects.
+const PREFIX: &str = "picture-";
+
+fn object_name(meta: &Meta, name: &str) -> String {
+    format!("{}/{PREFIX}{name}", history_dir(meta.id.as_str(), meta.created))
+}
+
+impl HistoryStore {
+    /// Stores an image for a text document. `picture` was parsed from `bytes`.
+    ///
+    /// # Errors
+    ///
+    /// The document already has [`PICTURES_MAX`] images, or the store is unavailable.
+    pub async fn add_image(
+        &self,
+        meta: &Meta,
+        picture: &DocumentImage,
+        bytes: Bytes,
+    ) -> Result<(), CatalogError> {
+        let names = self.list_images(meta).await?;
+        if names.len() >= PICTURES_MAX && !names.contains(&picture.name) {
+            return Err(CatalogError::rejected(format!("a document can have at most {PICTURES_MAX} images")));
+        }
+        self.store.put(&object_name(meta, &picture.name), bytes).await
+    }
+
+    /// Returns an image's bytes, or `None` if the document has none with this name.
+    ///
+    /// # Errors
+    ///
+    /// The store is unavailable, or the object is corrupt.
+    pub async fn image(&self, meta: &Meta, name: &str) -> Result<Option<Bytes>, CatalogError> {
+        match DocumentImage::media_type_of(name) {
+            Some(_) => self.store.get(&object_name(meta, name)).await,
+            None => Ok(None),
+        }
+    }
+
+    /// Copies the images that the source text references to another document. Removed images are skipped,
+    /// because readers cannot see old versions.
+    ///
+    /// # Errors
+    ///
+    /// The store is unavailable, or an object is corrupt.
+    pub async fn copy_images(&self, from: &Meta, to: &Meta, source: &str) -> Result<(), CatalogError> {
+        if !source.contains("pictures/") {
+            return Ok(());
+        }
+        for name in self.list_images(from).await?.iter().filter(|name| source.contains(*name)) {
+            if let Some(bytes) = self.image(from, name).await? {
+                self.store.put(&object_name(to, name), bytes).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn list_images(&self, meta: &Meta) -> Result<Vec<String>, CatalogError> {
+        let names = self.store.list(&history_dir(meta.id.as_str(), meta.created)).await?;
+        Ok(names.iter().filter_map(|name| Some(name.strip_prefix(PREFIX)?.to_owned())).collect())
+    }
+}

@@ -1,0 +1,58 @@
+// An open document's collaborators, from their awareness states.
+
+import type { Awareness } from 'y-protocols/awareness'
+import { PALETTE } from './generated/constants'
+import { createUser, type User } from './user'
+
+/** Another client that has the document open. */
+export interface Peer {
+  /** Its Yjs client id. */
+  client: number
+  person: User
+  /** Its full awareness state. */
+  state: Record<string, unknown>
+}
+
+/**
+ * Returns the person at this page and all others, each with a colour of their own.
+ *
+ * The default colour depends on the name, so two people may have the same one. Every window and page gives
+ * out colours by this rule (`shared/document/src/users/colors.rs`), so all show the same: the smallest
+ * client id keeps its colour, and the others get the next free one of the palette.
+ */
+export function allUsers(awareness: Awareness): { self: User; peers: Peer[] } {
+  const all: Peer[] = [...awareness.getStates()]
+    .filter(([client, state]) => client === awareness.clientID || state.user !== undefined)
+    .map(([client, state]) => {
+      const user = (state.user ?? {}) as Record<string, unknown>
+      return { client, state, person: createUser(user.name, user.color) }
+    })
+    .sort((one, other) => one.client - other.client)
+  const said = new Set(all.map(({ person }) => person.color))
+  const given = new Map<string, string>()
+  const taken = new Set<string>()
+  for (const peer of all) {
+    // A user's clients share the same name and color.
+    const key = `${peer.person.color} ${peer.person.name}`
+    const color = given.get(key) ?? freeColor(peer.person.color, taken, said)
+    taken.add(color)
+    given.set(key, color)
+    peer.person = { ...peer.person, color }
+  }
+  const self = all.find(peer => peer.client === awareness.clientID)?.person ?? createUser('')
+  return { self, peers: all.filter(peer => peer.client !== awareness.clientID) }
+}
+
+/** Returns the collaborators for the header, deduplicated, current user first. */
+export function uniqueUsers(self: User, peers: Peer[]): User[] {
+  const people = new Map([self, ...peers.map(peer => peer.person)].map(one => [`${one.color} ${one.name}`, one]))
+  return [...people.values()]
+}
+
+function freeColor(wanted: string, taken: Set<string>, said: Set<string>): string {
+  if (!taken.has(wanted)) return wanted
+  const start = Math.max(0, PALETTE.indexOf(wanted))
+  const free = [...PALETTE.slice(start), ...PALETTE.slice(0, start)].filter(color => !taken.has(color))
+  // Prefer unclaimed colors, so that nobody else has to switch.
+  return free.find(color => !said.has(color)) ?? free[0] ?? wanted
+}

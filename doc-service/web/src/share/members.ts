@@ -1,0 +1,72 @@
+// The members who have access to a document.
+
+import { documentPath } from '../address'
+import { type DocumentInfo, request } from '../api'
+import type { Role, Sharing } from '../generated/http'
+import { messages } from '../messages'
+import { readMembers } from '../team/members'
+import { fill, h } from '../ui/dom'
+import { entry, type RequestRunner } from '../ui/panel'
+
+const words = messages.team
+
+type Permission = Role | 'none' | 'owner'
+
+const RIGHTS: [Permission, string][] = [
+  ['none', words.noAccess],
+  ...(Object.entries(messages.roles) as [Role, string][]),
+  ['owner', words.owns],
+]
+
+/** Returns the list. `self` becomes the owner of a document that has none. */
+export function userList(document: string, self: string | undefined, attempts: RequestRunner): HTMLElement {
+  const list = h('ul', { class: 'entries', 'aria-label': words.members })
+  // Another user may have changed it while the dialog was open.
+  const current = async (): Promise<Required<Sharing> | undefined> => {
+    const { sharing } = await request<DocumentInfo>('GET', `${documentPath(document)}?format=info`, { document })
+    if (sharing) return { workspace: null, people: {}, ...sharing }
+    return self === undefined ? undefined : { owner: self, workspace: 'write', people: {} }
+  }
+  const grant =
+    (member: string | null) =>
+    async (right: Permission): Promise<void> => {
+      const body = await current()
+      if (body === undefined) return
+      if (member === null) body.workspace = right === 'none' ? null : (right as Role)
+      else if (right === 'none') delete body.people[member]
+      else if (right !== 'owner') body.people[member] = right
+      else {
+        body.people[body.owner] = 'admin'
+        body.owner = member
+      }
+      await request('PUT', `/sharing/${encodeURIComponent(document)}`, { body, document })
+      await read()
+    }
+  const read = async (): Promise<void> => {
+    const [sharing, members] = await Promise.all([current(), readMembers()])
+    if (sharing === undefined) return
+    const others = members.filter(({ id, state }) => id !== sharing.owner && state !== 'removed')
+    const [named, rest] = [others.filter(({ id }) => id in sharing.people), others.filter(({ id }) => !(id in sharing.people))]
+    const choices: [string, string][] = [['', words.addPerson], ...rest.map(({ id, name }): [string, string] => [id, name])]
+    const row = (name: string, rights: typeof RIGHTS, right: Permission, id: string | null): HTMLElement =>
+      entry(name, null, attempts.choice(name, rights, right, grant(id)))
+    fill(
+      list,
+      entry(
+        members.find(({ id }) => id === sharing.owner)?.name ?? messages.someone,
+        null,
+        h('span', { class: 'quiet' }, words.owns),
+      ),
+      ...named.map(({ id, name }) => row(name, RIGHTS, sharing.people[id]!, id)),
+      row(words.everybody, RIGHTS.slice(0, -1), sharing.workspace ?? 'none', null),
+      rest.length > 0 &&
+        h(
+          'li',
+          {},
+          attempts.choice(words.addPerson, choices, '', id => grant(id)('write')),
+        ),
+    )
+  }
+  void attempts.run(read)
+  return list
+}

@@ -1,0 +1,57 @@
+// Names and colors of the current user and collaborators, as in the desktop app.
+
+import { NAME_CHARS_MAX, PALETTE } from './generated/constants'
+import { messages } from './messages'
+import { getStored, setStored } from './storage'
+
+/** A user as shown to collaborators. */
+export interface User {
+  name: string
+  /** `#rrggbb`, dark enough for white text. */
+  color: string
+}
+
+const STORE = 'name'
+
+/** Creates a user with a displayable name. Without a valid color, one is derived from the name. */
+export function createUser(name: unknown, color?: unknown): User {
+  const shown =
+    [...(typeof name === 'string' ? name : '').replace(/\p{Cc}/gu, '').trim()].slice(0, NAME_CHARS_MAX).join('') ||
+    messages.someone
+  const isColor = typeof color === 'string' && /^#[0-9a-f]{6}$/i.test(color)
+  return { name: shown, color: isColor ? color.toLowerCase() : paletteColor(shown) }
+}
+
+/** Returns the initials for a user's avatar. */
+export function initials({ name }: User): string {
+  const parts = name.split(/\s+/).filter(Boolean)
+  const last = parts.length > 1 ? parts.at(-1) : undefined
+  return [parts[0], last]
+    .map(part => (part === undefined ? '' : [...part][0]))
+    .join('')
+    .toUpperCase()
+}
+
+/** Returns the user's chosen name, or a distinct guest name. */
+export function ownName(): string {
+  let name = getStored(STORE)
+  if (name === null) {
+    name = messages.guest(10 + (crypto.getRandomValues(new Uint8Array(1))[0]! % 90))
+    saveOwnName(name)
+  }
+  return name
+}
+
+/** Saves the name for later visits. */
+export function saveOwnName(name: string): void {
+  setStored(STORE, name)
+}
+
+/** Hashes a name to a color (64-bit FNV-1a), identically in every client. */
+function paletteColor(name: string): string {
+  let hash = 0xcbf29ce484222325n
+  for (const byte of new TextEncoder().encode(name)) {
+    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n)
+  }
+  return PALETTE[Number(hash % BigInt(PALETTE.length))]!
+}

@@ -1,0 +1,399 @@
+//! An update as a list of blocks and deletions that borrow its bytes.
+//!
+//! Layout of a v1 update (Yjs `encoding.js`): the number of clients. For each client: the number of its
+//! blocks, its id, its first clock, and its blocks. Then the deletions: the number of clients. For each
+//! client: its id, the number of ranges, and the ranges as clock and length.
+
+use std::collections::HashSet;
+use std::ops::Range;
+
+use shared::limits::CLOCK_MAX;
+use shared::protocol::lib0::{Lib0Reader, write_number};
+use shared::protocol::state_vector::{ClientId, StateVector};
+
+use super::content::{self, ItemContent};
+use super::{BadUpdate, UpdateLimits, ClockRange, UpdateSummary, Weight};
+
+/// Id of one edit (Yjs: item id).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct Id {
+    /// The client that made it.
+    pub client: ClientId,
+    /// Its sequence number among the client's edits.
+    pub clock: u32,
+}
+
+/// Parent of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Parent<'a> {
+    /// Not specified; inherited from the block's neighbors.
+    Neighbours,
+    /// A root type of the document.
+    Root(&'a str),
+    /// The shared type created by this edit.
+    Type(Id),
+}
+
+/// Kind of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BlockKind<'a> {
+    /// Deleted edits whose content was dropped.
+    Gc,
+    /// Edits missing from this update.
+    Skip,
+    /// An item.
+    Item {
+        /// The edit to its left when it was inserted.
+        origin: Option<Id>,
+        /// The edit to its right when it was inserted.
+        right_origin: Option<Id>,
+        /// The type that contains it.
+        parent: Parent<'a>,
+        /// Its key, if it is in a map.
+        key: Option<&'a str>,
+        /// Its content.
+        content: ItemContent,
+    },
+}
+
+/// Consecutive edits by one client.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UpdateBlock<'a> {
+    /// The first edit.
+    pub id: Id,
+    /// Number of edits.
+    pub len: u32,
+    /// The block kind.
+    pub kind: BlockKind<'a>,
+    /// True if the block round-trips through the merge engine unchanged.
+    pub(crate) is_exact: bool,
+    /// The block's byte range in the update.
+    pub(super) bytes: Range<usize>,
+    /// Byte offset of its content in the update.
+    pub(super) content_at: usize,
+}
+
+impl UpdateBlock<'_> {
+    /// Returns the clock after the last edit.
+    pub fn end(&self) -> u32 {
+        self.id.clock + self.len
+    }
+
+    /// Returns the block's byte range in the update.
+    pub(crate) fn bytes(&self) -> Range<usize> {
+        self.bytes.clone()
+    }
+}
+
+/// A range of one client's deleted edits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct DeleteRange {
+    /// The first deleted edit.
+    pub id: Id,
+    /// Number of deleted edits.
+    pub len: u32,
+}
+
+impl DeleteRange {
+    /// Returns the clock after the last deleted edit.
+    pub fn end(&self) -> u32 {
+        self.id.clock + self.len
+    }
+}
+
+/// A parsed and validated update.
+#[derive(Debug, Clone, Default)]
+pub struct Update<'a> {
+    /// Blocks, sorted by client and then by clock, without gaps.
+    pub blocks: Vec<UpdateBlock<'a>>,
+    /// Deletions, sorted by client and then by clock, without overlap.
+    pub deletes: Vec<DeleteRange>,
+    /// Byte offset of the deletions in the update.
+    deletes_at: usize,
+}
+
+impl<'a> Update<'a> {
+    /// Parses an update. Every count is checked against the number of remaining bytes before memory is
+    /// allocated for it.
+    ///
+    /// # Errors
+    ///
+    /// [`BadUpdate`] if the update is malformed or exceeds `bounds`. The variant gives the cause.
+    pub fn parse(bytes: &'a [u8], bounds: UpdateLimits) -> Result<Update<'a>, BadUpdate> {
+        Ok(Parser::run(bytes, bounds, Retention::All)?.update)
+    }
+
+    /// Validates an update of any size like [`Update::parse`], but without storing its blocks. Returns its
+    /// weight and the state vector it implies.
+    ///
+    /// # Errors
+    ///
+    /// The update is not valid.
+    pub fn measure(bytes: &[u8]) -> Result<(Weight, StateVector), BadUpdate> {
+        let walk = Parser::run(bytes, UpdateLimits::DOCUMENT, Retention::Last)?;
+        Ok((walk.weight, walk.update.blocks.iter().map(|last| (last.id.client, last.end())).collect()))
+    }
+
+    /// Returns the blocks grouped by client.
+    pub fn clients(&self) -> impl Iterator<Item = &[UpdateBlock<'a>]> {
+        self.blocks.chunk_by(|a, b| a.id.client == b.id.client)
+    }
+
+    /// Returns a block's content type and a reader over its content. `bytes` is the parsed buffer.
+    pub(crate) fn content<'b>(block: &UpdateBlock<'_>, bytes: &'b [u8]) -> (u8, Lib0Reader<'b>) {
+        (bytes[block.bytes.start] & content::KIND, Lib0Reader::new(&bytes[block.content_at..block.bytes.end]))
+    }
+
+    /// Returns the value if the update only writes a single `true` or `false`. `bytes` is the parsed buffer.
+    pub fn as_single_bool(&self, bytes: &[u8]) -> Option<bool> {
+        /// A count of one, then lib0's tag for each boolean.
+        const FLAGS: [([u8; 2], bool); 2] = [([1, 120], true), ([1, 121], false)];
+        let [block @ UpdateBlock { kind: BlockKind::Item { content: ItemContent::Values, .. }, .. }] = &self.blocks[..]
+        else {
+            return None;
+        };
+        FLAGS
+            .iter()
+            .find(|(encoded, _)| *encoded == bytes[block.content_at..block.bytes.end])
+            .map(|(_, flag)| *flag)
+    }
+
+    /// Returns true if the whole update round-trips through the merge engine unchanged.
+    pub(crate) fn is_exact(&self) -> bool {
+        self.blocks.iter().all(|block| block.is_exact)
+    }
+
+    /// Re-encodes the update with the given blocks, identified by first edit, marked deleted and stripped of
+    /// content. `bytes` is the parsed buffer.
+    pub(crate) fn without(&self, bytes: &[u8], forgotten: &HashSet<Id>) -> Vec<u8> {
+        self.rewrite(bytes, |block, out| {
+            if forgotten.contains(&block.id) {
+                out.push(content::GC);
+                write_number(out, u64::from(block.len));
+            } else {
+                out.extend_from_slice(&bytes[block.bytes.clone()]);
+            }
+            1
+        })
+    }
+
+    /// Re-encodes the update with replacement blocks. `write` appends a block's replacement and returns how
+    /// many blocks it wrote.
+    pub(super) fn rewrite(
+        &self,
+        bytes: &[u8],
+        mut write: impl FnMut(&UpdateBlock<'a>, &mut Vec<u8>) -> u64,
+    ) -> Vec<u8> {
+        let mut out = Vec::with_capacity(bytes.len());
+        write_number(&mut out, self.clients().count() as u64);
+        let mut written = Vec::new();
+        for blocks in self.clients() {
+            let first = blocks[0].id;
+            written.clear();
+            let count = blocks.iter().map(|block| write(block, &mut written)).sum();
+            write_number(&mut out, count);
+            write_number(&mut out, first.client);
+            write_number(&mut out, u64::from(first.clock));
+            out.extend_from_slice(&written);
+        }
+        out.extend_from_slice(&bytes[self.deletes_at..]);
+        out
+    }
+
+    /// Returns its clocks and deletions.
+    pub fn summary(&self) -> UpdateSummary {
+        let range = |blocks: &[UpdateBlock<'_>]| {
+            let (first, last) = (blocks.first()?, blocks.last()?);
+            Some(ClockRange { client: first.id.client, start: first.id.clock, end: last.end() })
+        };
+        let deletes = self
+            .deletes
+            .chunk_by(|a, b| a.id.client == b.id.client)
+            .filter_map(|ranges| ranges.last().map(|last| (last.id.client, last.end())));
+        UpdateSummary { clocks: self.clients().filter_map(range).collect(), deletes: deletes.collect() }
+    }
+}
+
+struct Parser<'a> {
+    reader: Lib0Reader<'a>,
+    bounds: UpdateLimits,
+    /// Number of values read so far, including blocks.
+    values: usize,
+    keep: Retention,
+    update: Update<'a>,
+    weight: Weight,
+}
+
+/// Selects which parts of an update the parser retains.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Retention {
+    All,
+    /// Only the last block of each client.
+    Last,
+}
+
+impl<'a> Parser<'a> {
+    fn run(bytes: &'a [u8], bounds: UpdateLimits, keep: Retention) -> Result<Parser<'a>, BadUpdate> {
+        if bytes.len() > bounds.bytes {
+            return Err(BadUpdate::TooLong(bounds.bytes));
+        }
+        let (reader, weight) = (Lib0Reader::new(bytes), Weight::from_encoded_len(bytes.len()));
+        let mut walk = Parser { reader, bounds, values: 0, keep, update: Update::default(), weight };
+        walk.clients()?;
+        walk.deletions()?;
+        match walk.reader.remaining() {
+            0 => Ok(walk),
+            trailing => Err(BadUpdate::Trailing(trailing)),
+        }
+    }
+
+    fn clients(&mut self) -> Result<(), BadUpdate> {
+        let count = self.reader.count(3)?;
+        if count > self.bounds.clients {
+            return Err(BadUpdate::TooManyClients(self.bounds.clients));
+        }
+        let mut named = SeenClients::default();
+        for _ in 0..count {
+            let blocks = self.reader.count(2)?;
+            let client = self.reader.number()?;
+            let mut clock = self.clock()?;
+            if blocks == 0 {
+                return Err(BadUpdate::EmptyBlock);
+            }
+            named.insert_unique(client)?;
+            let mut previous = None;
+            for number in 1..=blocks {
+                let values_before = self.values;
+                let block = self.block(Id { client, clock })?;
+                self.weight.add_block(&block, self.values - values_before - 1, previous);
+                (clock, previous) = (block.end(), Some(block.id));
+                if self.keep == Retention::All || number == blocks {
+                    self.update.blocks.push(block);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn block(&mut self, id: Id) -> Result<UpdateBlock<'a>, BadUpdate> {
+        self.count_values(1)?;
+        let start = self.reader.position();
+        let info = self.reader.byte()?;
+        let (mut is_exact, mut content_at) = (true, start);
+        let (kind, len) = match info {
+            content::GC => (BlockKind::Gc, self.clock()?),
+            content::SKIP => (BlockKind::Skip, self.clock()?),
+            _ => {
+                let kind = self.item_header(info)?;
+                content_at = self.reader.position();
+                let read = ItemContent::read(&mut self.reader, info)?;
+                self.count_values(read.values)?;
+                is_exact = read.is_exact;
+                (kind(read.content), read.len)
+            }
+        };
+        if len == 0 {
+            return Err(BadUpdate::EmptyBlock);
+        }
+        if id.clock.checked_add(len).is_none_or(|end| end > CLOCK_MAX) {
+            return Err(BadUpdate::Clock);
+        }
+        let block = UpdateBlock { id, len, kind, is_exact, bytes: start..self.reader.position(), content_at };
+        if let BlockKind::Item { origin, right_origin, parent, .. } = block.kind {
+            let own_future = |id: Id| id.client == block.id.client && id.clock >= block.id.clock;
+            let parent = if let Parent::Type(id) = parent { Some(id) } else { None };
+            if [origin, right_origin, parent].into_iter().flatten().any(own_future) {
+                return Err(BadUpdate::OwnFuture);
+            }
+        }
+        Ok(block)
+    }
+
+    /// Reads an item's neighbors, parent and key.
+    fn item_header(&mut self, info: u8) -> Result<impl FnOnce(ItemContent) -> BlockKind<'a> + use<'a>, BadUpdate> {
+        let origin = if info & content::HAS_ORIGIN != 0 { Some(self.id()?) } else { None };
+        let right_origin = if info & content::HAS_RIGHT_ORIGIN != 0 { Some(self.id()?) } else { None };
+        let (mut parent, mut key) = (Parent::Neighbours, None);
+        if origin.is_none() && right_origin.is_none() {
+            parent = match self.reader.number()? {
+                1 => Parent::Root(self.reader.text()?),
+                0 => Parent::Type(self.id()?),
+                _ => return Err(BadUpdate::Parent),
+            };
+            if info & content::HAS_KEY != 0 {
+                key = Some(self.reader.text()?);
+            }
+        }
+        Ok(move |content| BlockKind::Item { origin, right_origin, parent, key, content })
+    }
+
+    fn deletions(&mut self) -> Result<(), BadUpdate> {
+        self.update.deletes_at = self.reader.position();
+        let count = self.reader.count(2)?;
+        if count > self.bounds.clients {
+            return Err(BadUpdate::TooManyClients(self.bounds.clients));
+        }
+        let mut named = SeenClients::default();
+        for _ in 0..count {
+            let client = self.reader.number()?;
+            named.insert_unique(client)?;
+            let ranges = self.reader.count(2)?;
+            self.count_values(ranges)?;
+            let mut end = 0;
+            for _ in 0..ranges {
+                let (clock, len) = (self.clock()?, self.clock()?);
+                if len == 0 || clock < end {
+                    return Err(BadUpdate::DeleteOrder);
+                }
+                end = clock.checked_add(len).filter(|end| *end <= CLOCK_MAX).ok_or(BadUpdate::Clock)?;
+                self.weight.add_deletion();
+                if self.keep == Retention::All {
+                    self.update.deletes.push(DeleteRange { id: Id { client, clock }, len });
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn id(&mut self) -> Result<Id, BadUpdate> {
+        Ok(Id { client: self.reader.number()?, clock: self.clock()? })
+    }
+
+    fn clock(&mut self) -> Result<u32, BadUpdate> {
+        match self.reader.number_u32()? {
+            clock if clock <= CLOCK_MAX => Ok(clock),
+            _ => Err(BadUpdate::Clock),
+        }
+    }
+
+    fn count_values(&mut self, values: usize) -> Result<(), BadUpdate> {
+        self.values += values;
+        if self.values > self.bounds.blocks {
+            return Err(BadUpdate::TooManyBlocks(self.bounds.blocks));
+        }
+        Ok(())
+    }
+}
+
+/// Clients seen so far. The first few are stored inline, because most updates have only one.
+#[derive(Default)]
+struct SeenClients {
+    first: [Option<ClientId>; 4],
+    more: HashSet<ClientId>,
+}
+
+impl SeenClients {
+    fn insert_unique(&mut self, client: ClientId) -> Result<(), BadUpdate> {
+        for place in &mut self.first {
+            match place {
+                Some(named) if *named == client => return Err(BadUpdate::ClientTwice(client)),
+                Some(_) => {}
+                None => {
+                    *place = Some(client);
+                    return Ok(());
+                }
+            }
+        }
+        if self.more.insert(client) { Ok(()) } else { Err(BadUpdate::ClientTwice(client)) }
+    }
+}

@@ -1,0 +1,36 @@
+//! Edit authorship. The service attaches the author to each edit, in the log and on the channel.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The user or API client that sent an edit. None of this comes from the edit itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+pub struct Author {
+    /// The token's `sub` claim.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+    /// The id of the link that was used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link: Option<String>,
+    /// The name from the token, or else the name the user chose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+}
+
+impl Author {
+    /// Parses the JSON attached to an edit. Returns `None` if it is missing or invalid.
+    pub fn decode(bytes: &[u8]) -> Option<Author> {
+        serde_json::from_slice(bytes).ok().filter(|author| *author != Author::default())
+    }
+
+    /// Returns true if both identify the same user or link. Names are only compared as a fallback.
+    pub fn is_same_as(&self, other: &Author) -> bool {
+        (&self.id, &self.link) == (&other.id, &other.link)
+            && (self.id.is_some() || self.link.is_some() || self.name == other.name)
+    }
+
+    /// Serializes to JSON. A completely unknown author encodes as no bytes.
+    pub fn encode(&self) -> Vec<u8> {
+        if *self == Author::default() { Vec::new() } else { serde_json::to_vec(self).unwrap_or_default() }
+    }
+}

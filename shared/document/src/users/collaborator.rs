@@ -1,0 +1,69 @@
+//! A collaborator's name and color.
+
+use serde::{Deserialize, Serialize};
+
+/// Collaborator colors. White text is legible on all of them, and none resembles the blue of the local
+/// selection.
+pub const PALETTE: [&str; 9] =
+    ["#5e6c84", "#26a269", "#c64600", "#a51d2d", "#813d9c", "#865e3c", "#007c8a", "#9a1a6b", "#5a6b00"];
+
+/// Maximum display name length in characters.
+pub const NAME_CHARS_MAX: usize = 64;
+
+/// A user as shown to other collaborators.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Collaborator {
+    /// The name shown next to the caret.
+    pub name: String,
+    /// `#rrggbb`.
+    pub color: String,
+}
+
+impl Collaborator {
+    /// Creates a collaborator with the given color if valid, or else a palette color derived from the name.
+    pub fn new(name: &str, color: Option<&str>) -> Collaborator {
+        let name: String = name.trim().chars().filter(|c| !c.is_control()).take(NAME_CHARS_MAX).collect();
+        let name = if name.is_empty() { "Someone".to_owned() } else { name };
+        let color = color
+            .filter(|color| is_color(color))
+            .map_or_else(|| palette_color(&name).to_owned(), str::to_ascii_lowercase);
+        Collaborator { name, color }
+    }
+
+    /// The avatar initials: the first letters of the first and last words.
+    pub fn initials(&self) -> String {
+        let mut words = self.name.split_whitespace().filter_map(|word| word.chars().next());
+        let first = words.next();
+        let last = words.next_back();
+        first.into_iter().chain(last).flat_map(char::to_uppercase).collect()
+    }
+}
+
+/// Returns true if the string has the form `#rrggbb`.
+pub fn is_color(text: &str) -> bool {
+    text.strip_prefix('#').is_some_and(|hex| hex.len() == 6 && hex.bytes().all(|b| b.is_ascii_hexdigit()))
+}
+
+/// Picks a palette color from the name alone (FNV-1a), so it is the same on every client.
+fn palette_color(name: &str) -> &'static str {
+    let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    });
+    PALETTE[(hash % PALETTE.len() as u64) as usize]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn collaborator_has_readable_name_and_valid_color() {
+        let person = Collaborator::new("  Ana\u{7} Lúcia Souza ", Some("red; x"));
+        assert_eq!(person.name, "Ana Lúcia Souza");
+        assert_eq!(person.initials(), "AS");
+        assert!(PALETTE.contains(&person.color.as_str()));
+        assert_eq!(person.color, Collaborator::new("Ana Lúcia Souza", None).color);
+        assert_eq!(Collaborator::new("Ben", Some("#ABCDEF")).color, "#abcdef");
+        assert_eq!(Collaborator::new("\n", None).name, "Someone");
+    }
+}

@@ -1,0 +1,41 @@
+//! Assigns a distinct color to each collaborator in a document.
+//!
+//! Each user requests a color in their awareness state. The default is derived from the name, so two users
+//! can collide. Resolving that takes no messages: the desktop and web apps use the same rule, so clients that
+//! show the same users show the same colors.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use shared::protocol::state_vector::ClientId;
+
+use super::collaborator::{PALETTE, Collaborator};
+
+/// Gives each collaborator a unique color until the palette runs out. If several request the same color, the
+/// lowest client id wins. Sessions of the same user (same name and color) share a color.
+pub fn assign_distinct_colors(mut people: Vec<(ClientId, &mut Collaborator)>) {
+    people.sort_by_key(|(client, _)| *client);
+    let said: BTreeSet<String> = people.iter().map(|(_, person)| person.color.clone()).collect();
+    let mut given: BTreeMap<Collaborator, String> = BTreeMap::new();
+    let mut taken: BTreeSet<String> = BTreeSet::new();
+    for (_, person) in people {
+        let color = given.get(person).cloned().unwrap_or_else(|| color_for(person, &taken, &said));
+        taken.insert(color.clone());
+        given.insert(person.clone(), color.clone());
+        person.color = color;
+    }
+}
+
+/// The requested color, or the next free one in the palette. Prefers unrequested colors so that no one else
+/// has to change.
+fn color_for(person: &Collaborator, taken: &BTreeSet<String>, said: &BTreeSet<String>) -> String {
+    if !taken.contains(&person.color) {
+        return person.color.clone();
+    }
+    let start = PALETTE.iter().position(|color| *color == person.color).unwrap_or(0);
+    let from_here = || PALETTE.iter().cycle().skip(start).take(PALETTE.len());
+    let free = |color: &&&str| !taken.contains(**color);
+    let unsaid = from_here().filter(free).find(|color| !said.contains(**color));
+    unsaid
+        .or_else(|| from_here().find(free))
+        .map_or_else(|| person.color.clone(), |color| (*color).to_owned())
+}

@@ -1,0 +1,78 @@
+//! Team members and the audit log, as returned by the service (`docs/MEMBERS.md`).
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{Author, AccessRole};
+
+/// A user or API client on the team.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TeamMember {
+    /// Member id.
+    pub id: String,
+    /// Display name.
+    pub name: String,
+    /// The user's email address at the identity provider.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
+    /// `admin` can do everything. Other roles apply to the documents the member has access to.
+    pub role: AccessRole,
+    /// The member's type and status.
+    pub state: MemberState,
+    /// When the member was invited, in Unix seconds.
+    pub created: u64,
+}
+
+/// A member's status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum MemberState {
+    /// A user who has not signed in yet.
+    Invited,
+    /// A user who has signed in.
+    Active,
+    /// An API client with a single token.
+    Program,
+    /// No longer has access, but is still named on their documents.
+    Removed,
+}
+
+/// An audit log entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AuditEntry {
+    /// Entry id. Ids increase over time.
+    #[serde(default)]
+    pub id: String,
+    /// Unix milliseconds.
+    pub time: u64,
+    /// The action performed.
+    pub action: AuditAction,
+    /// The user or API client that performed it.
+    pub by: Author,
+    /// The request's source address. Behind a proxy, the forwarded address comes first.
+    pub from: String,
+    /// Document id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub document: Option<String>,
+    /// The document title or member name, plus further details.
+    pub detail: String,
+}
+
+/// The type of an audit log entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
+pub enum AuditAction {
+    SignedIn,
+    SignInFailed,
+    SignedOut,
+    Invited,
+    ChangedMember,
+    RemovedMember,
+    Shared,
+    RevokedLink,
+    Exported,
+    Deleted,
+    Restored,
+    DeletedForever,
+}

@@ -1,0 +1,18 @@
+//! A document's collaborators, as shown to each other.
+//!
+//! # Layout
+//!
+//! - [`presence`]: the awareness state, as written by us and by browser editors.
+//! - [`collaborator`]: a user's name and color. [`colors`]: distinct color assignment.
+//! - [`access`]: a user's permissions. [`author`]: the sender of an edit.
+//! - [`member`]: a team's users and API clients, and their activity.
+
+pub mod access;
+pub mod author;
+pub mod colors;
+pub mod member;
+pub mod collaborator;
+pub mod presence;
+
+pub use access::{Access, AccessRole};
+pub use author::Author;

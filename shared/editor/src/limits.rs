@@ -1,0 +1,338 @@
+//! Command size limits, checked before any work is done.
+
+use rustidocs_calc::Values;
+use rustidocs_sheet::{
+    SheetAction, Axis, Cell, CellRange, Condition, EditError, PersonalFilters, Position, Sheet, StyleChange,
+};
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, FILTER_BYTES_MAX, LONG_MESSAGE_BYTES_MAX, SHEET_ACTION_CELLS_MAX,
+    SHEET_ACTION_LINES_MAX, SHEET_CELLS_MAX, SHEET_MESSAGE_BYTES_MAX, SHEET_SIZE_RUNS_MAX, STYLE_BYTES_MAX,
+    VIEWER_FILTERED_ROWS_MAX,
+};
+
+use crate::outcome::CommandRejection;
+
+/// Maximum number of cells a browser can copy. The service holds them per browser until the next copy.
+const COPIED_CELLS_MAX: usize = 20_000;
+
+/// Maximum bytes of text an action can generate before its exact length is checked.
+const MADE_BYTES_MAX: usize = 4 * LONG_MESSAGE_BYTES_MAX;
+
+/// Maximum total size in bytes of a user's filter conditions. The service holds them per browser.
+const OWN_FILTER_BYTES_MAX: usize = 4 * FILTER_BYTES_MAX;
+
+/// Limits on a user's commands. Exceeding them fails with [`EditError::TooLarge`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CommandLimits {
+    /// A single-user process, such as the desktop app. Only the workbook limits apply.
+    Alone,
+    /// A multi-user process, such as the service, where others share the memory and wait while a command
+    /// runs.
+    Shared,
+}
+
+impl CommandLimits {
+    /// Maximum number of cells one command can change.
+    pub fn cells_max(self) -> usize {
+        match self {
+            CommandLimits::Alone => SHEET_CELLS_MAX,
+            CommandLimits::Shared => SHEET_ACTION_CELLS_MAX,
+        }
+    }
+
+    pub(crate) fn check(self, sheet: &Sheet, action: &SheetAction) -> Result<(), CommandRejection> {
+        self.if_shared(|| match action {
+            SheetAction::Toggle(selection, _) => check_styled(selection.range()),
+            SheetAction::Format(range, change) => check_style(change).and(check_styled(*range)),
+            SheetAction::Merge(range) => check_styled(*range),
+            SheetAction::Fill(range, _) => {
+                let (row, col) = sheet.used_extent();
+                self.check_cells(clamp_to_used(*range, Position { row, col }).cells())
+            }
+            SheetAction::Insert(lines)
+            | SheetAction::Delete(lines)
+            | SheetAction::Hide(lines)
+            | SheetAction::Show(lines)
+            | SheetAction::Resize(lines, _)
+            | SheetAction::Move(lines, _) => check(lines.count <= SHEET_ACTION_LINES_MAX),
+            SheetAction::Replace(replacement) => check_replacement(&replacement.query.text, &replacement.with),
+            SheetAction::Autofill(from, into, _) => check_fill(sheet, *from, *into),
+            _ => Ok(()),
+        })
+    }
+
+    pub(crate) fn check_cells(self, cells: usize) -> Result<(), CommandRejection> {
+        self.if_shared(|| check(cells <= SHEET_ACTION_CELLS_MAX))
+    }
+
+    pub(crate) fn check_copy(self, sheet: &Sheet, values: &Values, range: CellRange) -> Result<(), CommandRejection> {
+        self.if_shared(|| check_copy(sheet, values, range, values.used_extent(sheet)))
+    }
+
+    pub(crate) fn check_paste(self, into: CellRange, text: &str, html: Option<&str>) -> Result<(), CommandRejection> {
+        self.if_shared(|| check_paste(into, text, html))
+    }
+
+    pub(crate) fn check_filters(self, sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandRejection> {
+        self.if_shared(|| check_filters(sheet, own))
+    }
+
+    fn if_shared(self, check: impl FnOnce() -> Result<(), CommandRejection>) -> Result<(), CommandRejection> {
+        if self == CommandLimits::Shared { check() } else { Ok(()) }
+    }
+}
+
+fn check(fits: bool) -> Result<(), CommandRejection> {
+    if fits { Ok(()) } else { Err(EditError::TooLarge.into()) }
+}
+
+/// Rejects styling too many individual cells. An entire row or column has a single style.
+fn check_styled(range: CellRange) -> Result<(), CommandRejection> {
+    check(match (range.rows() == Axis::Row.count(), range.cols() == Axis::Col.count()) {
+        (true, true) => true,
+        (true, false) => range.cols() <= SHEET_ACTION_CELLS_MAX,
+        (false, true) => range.rows() <= SHEET_ACTION_CELLS_MAX,
+        (false, false) => range.cells() <= SHEET_ACTION_CELLS_MAX,
+    })
+}
+
+/// Rejects filters too large for a browser or the service.
+fn check_filters(sheet: &Sheet, own: &PersonalFilters) -> Result<(), CommandRejection> {
+    let rows: usize = own.values().map(|own| own.hidden.len()).sum();
+    let hidden = own.get(sheet.id()).map(|own| own.hidden.iter()).into_iter().flatten();
+    let mut places: Vec<usize> = hidden.filter_map(|row| sheet.rows().position(*row)).collect();
+    places.sort_unstable();
+    let runs = places.chunk_by(|one, other| one + 1 == *other).count();
+    let bytes = |condition: &Condition| match condition {
+        Condition::Values(texts) | Condition::Except(texts) => {
+            texts.iter().map(|text| text.len() + size_of::<String>()).sum::<usize>()
+        }
+        Condition::Contains(text) => text.len(),
+        _ => 0,
+    };
+    let bytes: usize = own.values().flat_map(|own| own.filter.conditions.values()).map(bytes).sum();
+    check(rows <= VIEWER_FILTERED_ROWS_MAX && runs <= SHEET_SIZE_RUNS_MAX && bytes <= OWN_FILTER_BYTES_MAX)
+}
+
+/// Rejects copying too many cells, or more text than a browser can paste. Number formats count too, since a
+/// short number can have a long format.
+fn check_copy(sheet: &Sheet, values: &Values, range: CellRange, used: Position) -> Result<(), CommandRejection> {
+    let range = clamp_to_used(range, used);
+    if range.cells() > COPIED_CELLS_MAX {
+        return Err(CommandRejection::Edit(EditError::TooLarge));
+    }
+    let mut bytes = 0;
+    for at in range.positions() {
+        let Some(key) = sheet.key_at(at.row, at.col) else { continue };
+        if let Some(Cell::Formula(text)) = sheet.cell(key) {
+            bytes += text.len();
+        }
+        bytes += max_html_len(&values.display_text(sheet, key));
+        bytes += sheet.number_format(key).map_or(0, max_html_len);
+        if bytes > SHEET_MESSAGE_BYTES_MAX {
+            return Err(CommandRejection::Edit(EditError::TooLarge));
+        }
+    }
+    Ok(())
+}
+
+/// Rejects a paste that fills too many cells. The selection is tiled with copies, but entire rows and columns
+/// are only filled to the size of the clipboard.
+fn check_paste(into: CellRange, text: &str, html: Option<&str>) -> Result<(), CommandRejection> {
+    let TableSize { rows, cols, cells } = TableSize::from_text(text).with_html(html.unwrap_or_default());
+    let (down, across) = (into.last_row + 1 == Axis::Row.count(), into.last_col + 1 == Axis::Col.count());
+    let filled = match (down, across) {
+        (false, false) => into.cells(),
+        (true, false) => rows.saturating_mul(into.cols()),
+        (false, true) => cols.saturating_mul(into.rows()),
+        (true, true) => cells,
+    };
+    check(filled.max(cells) <= SHEET_ACTION_CELLS_MAX)
+}
+
+/// Rejects a fill with too many cells or too much text.
+fn check_fill(sheet: &Sheet, from: CellRange, into: CellRange) -> Result<(), CommandRejection> {
+    let (row, col) = sheet.used_extent();
+    let [from, into] = [from, into].map(|range| clamp_to_used(range, Position { row, col }));
+    if from.cells().max(into.cells()) > SHEET_ACTION_CELLS_MAX {
+        return Err(CommandRejection::Edit(EditError::TooLarge));
+    }
+    let length = |at: Position| match sheet.cell_at(at.row, at.col) {
+        Some(Cell::Text(text) | Cell::Formula(text)) => text.len(),
+        _ => 0,
+    };
+    let bytes: usize = from.positions().map(length).sum();
+    let copies = into.cells() / from.cells().max(1) + 1;
+    check(bytes.saturating_mul(copies) <= MADE_BYTES_MAX)
+}
+
+/// Rejects a replacement so long that a cell with many matches would exhaust memory.
+fn check_replacement(text: &str, with: &str) -> Result<(), CommandRejection> {
+    let bytes = (CELL_TEXT_BYTES_MAX / text.len().max(1)).saturating_mul(with.len());
+    check(bytes <= MADE_BYTES_MAX)
+}
+
+/// Rejects an invalid style before it is applied to many cells.
+fn check_style(change: &StyleChange) -> Result<(), CommandRejection> {
+    let text = match change {
+        StyleChange::Color(text)
+        | StyleChange::Fill(text)
+        | StyleChange::Number(text)
+        | StyleChange::Font(text) => text.as_ref(),
+        StyleChange::Borders(_, line) => line.as_ref().and_then(|line| line.color.as_ref()),
+        _ => None,
+    };
+    let fits = text.is_none_or(|text| text.len() <= STYLE_BYTES_MAX);
+    check(fits)
+}
+
+/// Estimated size of a table on the clipboard. May be slightly high, but never low.
+struct TableSize {
+    rows: usize,
+    cols: usize,
+    cells: usize,
+}
+
+impl TableSize {
+    /// Counts the fields in tab-separated text. Quoted fields can contain tabs and newlines.
+    fn from_text(text: &str) -> TableSize {
+        let mut rest = text.strip_suffix('\n').unwrap_or(text);
+        let (mut table, mut col) = (TableSize { rows: 1, cols: 1, cells: 1 }, 1);
+        loop {
+            let mut after = after_field(rest).chars();
+            match after.next() {
+                Some('\t') => col += 1,
+                Some(_) => (table.rows, col) = (table.rows + 1, 1),
+                None => return table,
+            }
+            (table.cols, table.cells) = (table.cols.max(col), table.cells + 1);
+            rest = after.as_str();
+        }
+    }
+
+    /// Also counts HTML tags, since HTML tables are pasted when present.
+    fn with_html(self, html: &str) -> TableSize {
+        let count =
+            |name: &[u8]| html.as_bytes().windows(3).filter(|tag| tag.eq_ignore_ascii_case(name)).count();
+        let (rows, cells) = (count(b"<tr"), count(b"<td") + count(b"<th"));
+        let cols = cells.div_ceil(rows.max(1));
+        TableSize { rows: self.rows.max(rows), cols: self.cols.max(cols), cells: self.cells.max(cells) }
+    }
+}
+
+/// Returns the text after the first field, which is empty or starts with a tab or newline.
+fn after_field(text: &str) -> &str {
+    let after_quotes = |inside: &str| {
+        let mut from = 0;
+        loop {
+            let end = from + inside[from..].find('"')?;
+            let after = &inside[end + 1..];
+            let after_line =
+                after.strip_prefix('\r').filter(|after| after.starts_with('\n')).unwrap_or(after);
+            if after_line.is_empty() || after_line.starts_with(['\t', '\n']) {
+                return Some(after_line.len());
+            }
+            if !after.starts_with('"') {
+                // The quotes are literal text.
+                return None;
+            }
+            from = end + 2;
+        }
+    };
+    let left = text.strip_prefix('"').and_then(after_quotes);
+    let at = left.map_or_else(|| text.find(['\t', '\n']).unwrap_or(text.len()), |left| text.len() - left);
+    &text[at..]
+}
+
+/// Returns the used part of a range. Entire rows and columns end at the last non-empty cell.
+pub fn clamp_to_used(range: CellRange, used: Position) -> CellRange {
+    let last = |first: usize, last: usize, axis: Axis, used: usize| {
+        if last + 1 == axis.count() { used.max(first + 1) - 1 } else { last }
+    };
+    CellRange {
+        last_row: last(range.first_row, range.last_row, Axis::Row, used.row),
+        last_col: last(range.first_col, range.last_col, Axis::Col, used.col),
+        ..range
+    }
+}
+
+/// Returns a string's maximum length in HTML, where some characters become entities such as `&quot;`.
+fn max_html_len(text: &str) -> usize {
+    let length = |byte| if matches!(byte, b'&' | b'<' | b'>' | b'"' | b'\n') { "&quot;".len() } else { 1 };
+    text.bytes().map(length).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use rustidocs_sheet::SheetDocument;
+    use rustidocs_sheet::action::{DimensionRange, FontStyle};
+
+    use super::*;
+
+    fn range(one: &str, other: &str) -> CellRange {
+        CellRange::between(Position::from_a1(one).unwrap(), Position::from_a1(other).unwrap())
+    }
+
+    #[test]
+    fn action_limits_rows_and_individual_cells() {
+        let document = SheetDocument::new(7).unwrap();
+        let fits = |action| CommandLimits::Shared.check(&document.workbook().sheets()[0], &action).is_ok();
+        let insert = |count| SheetAction::Insert(DimensionRange { axis: Axis::Row, at: 0, count });
+        assert!(fits(insert(10_000)) && !fits(insert(10_001)));
+        let bold = |last| SheetAction::Toggle(range("A1", last).into(), FontStyle::Bold);
+        assert!(fits(bold("A100000")) && !fits(bold("B100000")));
+        assert!(fits(bold("B1048576")) && fits(bold("XFD1048576")), "whole columns have one style");
+        let fill = |last| SheetAction::Fill(range("A1", last), Axis::Row);
+        assert!(fits(fill("J10000")) && !fits(fill("K10000")));
+    }
+
+    #[test]
+    fn copy_limits_cell_count_and_displayed_text() {
+        let mut document = SheetDocument::new(7).unwrap();
+        document.paste_text("s0", range("A1", "A1"), &"1\n".repeat(COPIED_CELLS_MAX + 1)).unwrap();
+        let copies = |document: &SheetDocument, range| {
+            let (sheet, values) = (document.workbook().sheet("s0").unwrap(), Values::default());
+            check_copy(sheet, &values, range, values.used_extent(sheet)).is_ok()
+        };
+        assert!(copies(&document, range("A1", "A20000")));
+        assert!(!copies(&document, range("A1", "A20001")));
+        assert!(!copies(&document, range("A1", "A1048576")), "a whole column");
+        let long = format!("\"{}\"0", "x".repeat(900));
+        document
+            .restyle("s0", range("A1", "A10000"), |style| style.number_format = Some(long.clone()))
+            .unwrap();
+        assert!(copies(&document, range("A1", "A1000")));
+        assert!(!copies(&document, range("A1", "A10000")), "18 MB");
+    }
+
+    #[test]
+    fn actions_cannot_generate_oversized_text() {
+        let mut document = SheetDocument::new(7).unwrap();
+        let first = Position::default();
+        document.type_into("s0", first, &"x".repeat(100_000)).unwrap();
+        let sheet = document.workbook().sheet("s0").unwrap();
+        assert!(check_fill(sheet, CellRange::cell(first), range("A1", "A99")).is_ok());
+        assert!(check_fill(sheet, CellRange::cell(first), range("A1", "A9999")).is_err(), "1 GB");
+        assert!(check_fill(sheet, range("A1", "Z9999"), range("A1", "A2")).is_err());
+        assert!(check_replacement("a", &"b".repeat(1_000)).is_ok());
+        assert!(check_replacement("a", &"b".repeat(10_000)).is_err());
+        let fill = |length: usize| check_style(&StyleChange::Fill(Some("#".repeat(length))));
+        assert!(fill(7).is_ok() && fill(1_000_000).is_err());
+    }
+
+    #[test]
+    fn paste_limits_filled_cells() {
+        let fits = |into, text: &str| check_paste(into, text, None).is_ok();
+        let lines = "1\t2\r\n".repeat(40_000);
+        assert!(fits(range("A1", "A1"), &lines) && fits(range("A1", "B1048576"), &lines));
+        assert!(!fits(range("A1", "D1048576"), &lines), "two copies side by side");
+        assert!(!fits(range("A1", "A1"), &lines.repeat(2)));
+        assert!(fits(range("A1", "XFD5000"), "x") && !fits(range("A1", "XFD5000"), &"x\t".repeat(30)));
+        assert!(fits(range("A1", "J1048576"), &format!("\"{lines}\"")), "one cell with many lines");
+        assert!(!fits(range("A1", "J1048576"), &format!("\"{lines}")), "an open quote");
+        assert!(fits(range("A1", "XFD1048576"), "x") && !fits(range("A1", "Z9999"), "x"));
+        let html = format!("<table>{}</table>", "<TR><td>1</td></TR>".repeat(50_000));
+        assert!(check_paste(range("A1", "A1"), "x", Some(&html)).is_ok());
+        assert!(check_paste(range("A1", "C1048576"), "x", Some(&html)).is_err());
+    }
+}

@@ -1,0 +1,226 @@
+//! Parsed Markdown, ready to be written in any format.
+//!
+//! As in the preview, raw HTML is shown literally and nothing is loaded from other servers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pulldown_cmark::{CodeBlockKind, CowStr, Event, LinkType, Parser, Tag, TagEnd};
+use rustidocs_markdown::{Embed, OPTIONS, parse};
+
+use super::is_safe_url;
+use super::text::TextExport;
+use crate::losses::{Losses, Lost};
+
+/// Maximum link URL length in bytes. A link definition could repeat a longer one until memory runs out.
+const ADDRESS_BYTES_MAX: usize = 8 * 1024;
+
+/// An element of a parsed document.
+#[derive(Debug, Clone)]
+pub(super) enum MarkdownToken<'a> {
+    /// Never HTML, an image, a footnote or math. Its URLs are safe.
+    Event(Event<'a>),
+    /// The table of contents.
+    Contents,
+    /// An image available in the [`TextExport`].
+    Picture { address: String, words: String },
+    /// A footnote reference, as an index into [`ParsedMarkdown::notes`].
+    Note(usize),
+    /// Math, including the dollar signs.
+    Math(&'a str),
+}
+
+/// A heading in the body.
+#[derive(Debug)]
+pub(super) struct Heading {
+    pub(super) level: usize,
+    pub(super) words: String,
+    /// Its GitHub-style anchor: `First steps!` becomes `first-steps`.
+    pub(super) id: String,
+}
+
+/// A complete parsed document.
+#[derive(Debug, Default)]
+pub(super) struct ParsedMarkdown<'a> {
+    pub(super) body: Vec<MarkdownToken<'a>>,
+    /// Footnotes, in order of first reference.
+    pub(super) notes: Vec<Vec<MarkdownToken<'a>>>,
+    pub(super) headings: Vec<Heading>,
+}
+
+impl<'a> ParsedMarkdown<'a> {
+    /// Parses Markdown. A footnote the body never references stays in place as a paragraph.
+    pub(super) fn parse(source: &'a str, text: &TextExport, losses: &mut Losses) -> ParsedMarkdown<'a> {
+        let numbers = used_notes(source);
+        let mut pieces = ParsedMarkdown { notes: vec![Vec::new(); numbers.len()], ..ParsedMarkdown::default() };
+        let mut events = parse(source).into_iter();
+        let (mut note, mut is_in_link, mut is_link_kept, mut has_contents) = (None, false, false, false);
+        let (mut defined, mut label, mut cell_end) = (BTreeSet::new(), None, 0);
+        while let Some((event, range)) = events.next() {
+            let (written, out) =
+                (&source[range.clone()], note.map_or(&mut pieces.body, |at: usize| &mut pieces.notes[at]));
+            let event = match event {
+                Event::Start(Tag::Paragraph) if note.is_none() && !has_contents && is_toc_marker(written) => {
+                    text_until_end(events.by_ref().map(|(event, _)| event));
+                    has_contents = true;
+                    out.push(MarkdownToken::Contents);
+                    continue;
+                }
+                Event::Start(Tag::FootnoteDefinition(name)) => {
+                    note = numbers.get(&name.to_lowercase()).copied().filter(|at| defined.insert(*at));
+                    label = note.is_none().then(|| format!("[^{name}]: "));
+                    continue;
+                }
+                Event::End(TagEnd::FootnoteDefinition) => {
+                    (note, label) = (None, None);
+                    continue;
+                }
+                Event::FootnoteReference(name) => {
+                    let number = numbers.get(&name.to_lowercase());
+                    out.push(number.map_or(MarkdownToken::Event(Event::Text(written.into())), |at| MarkdownToken::Note(*at)));
+                    continue;
+                }
+                Event::InlineMath(_) | Event::DisplayMath(_) => {
+                    out.push(MarkdownToken::Math(written));
+                    continue;
+                }
+                Event::Start(Tag::Image { dest_url, .. }) => {
+                    let words = text_until_end(events.by_ref().map(|(event, _)| event));
+                    push_image(dest_url, words, is_in_link, text, losses, out);
+                    continue;
+                }
+                Event::Start(Tag::Link { link_type, dest_url, .. }) => {
+                    let address = if link_type == LinkType::Email {
+                        format!("mailto:{dest_url}").into()
+                    } else {
+                        dest_url
+                    };
+                    (is_in_link, is_link_kept) = (true, is_allowed_link(&address));
+                    out.extend(is_link_kept.then(|| link(address)));
+                    continue;
+                }
+                Event::End(TagEnd::Link) => {
+                    is_in_link = false;
+                    out.extend(is_link_kept.then_some(MarkdownToken::Event(event)));
+                    continue;
+                }
+                Event::End(TagEnd::TableCell) => {
+                    cell_end = range.end;
+                    event
+                }
+                // Markdown drops cells that have no header column.
+                Event::End(TagEnd::TableRow) => {
+                    let rest = source.get(cell_end..range.end).unwrap_or_default();
+                    losses.add(Lost::Cells, rest.split('|').filter(|cell| !cell.trim().is_empty()).count());
+                    event
+                }
+                Event::Start(Tag::HtmlBlock) => Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)),
+                Event::End(TagEnd::HtmlBlock) => Event::End(TagEnd::CodeBlock),
+                Event::Html(html) | Event::InlineHtml(html) => Event::Text(html),
+                event => event,
+            };
+            out.push(MarkdownToken::Event(event));
+            out.extend(label.take().map(|label| MarkdownToken::Event(Event::Text(label.into()))));
+        }
+        pieces.assign_heading_ids();
+        pieces
+    }
+
+    /// Collects the headings and assigns their ids. The second of two duplicates gets the suffix `-1`.
+    fn assign_heading_ids(&mut self) {
+        let (mut taken, mut start, mut words) = (BTreeMap::<String, usize>::new(), 0, String::new());
+        for at in 0..self.body.len() {
+            match &self.body[at] {
+                MarkdownToken::Event(Event::Start(Tag::Heading { .. })) => (start, words) = (at, String::new()),
+                MarkdownToken::Event(Event::Text(text) | Event::Code(text)) => words.push_str(text),
+                MarkdownToken::Event(Event::HardBreak) => words.push(' '),
+                MarkdownToken::Math(math) => words.push_str(math),
+                MarkdownToken::Event(Event::End(TagEnd::Heading(level))) => {
+                    let name = words.trim().to_lowercase().replace(char::is_whitespace, "-");
+                    let name = name.replace(|it: char| !it.is_alphanumeric() && !"-_".contains(it), "");
+                    let count = taken.entry(name.clone()).and_modify(|count| *count += 1).or_default();
+                    let name = if *count == 0 { name } else { format!("{name}-{count}") };
+                    let heading =
+                        Heading { level: *level as usize, words: std::mem::take(&mut words), id: name };
+                    if let MarkdownToken::Event(Event::Start(Tag::Heading { id, .. })) = &mut self.body[start] {
+                        *id = Some(heading.id.clone().into());
+                    }
+                    self.headings.push(heading);
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+/// Consumes the rest of the current element and returns its text.
+pub(super) fn text_until_end<'a>(events: impl Iterator<Item = Event<'a>>) -> String {
+    let (mut words, mut depth) = (String::new(), 0usize);
+    for event in events {
+        match event {
+            Event::Start(_) => depth += 1,
+            Event::End(_) if depth == 0 => break,
+            Event::End(_) => depth -= 1,
+            Event::Text(text) | Event::Code(text) | Event::InlineMath(text) => words.push_str(&text),
+            Event::SoftBreak | Event::HardBreak => words.push(' '),
+            _ => {}
+        }
+    }
+    words
+}
+
+/// Returns the indexes of the footnotes the body references, by lowercased label.
+fn used_notes(source: &str) -> BTreeMap<String, usize> {
+    let (mut numbers, mut is_in_note) = (BTreeMap::new(), false);
+    for event in Parser::new_ext(if source.contains("[^") { source } else { "" }, OPTIONS) {
+        match event {
+            Event::Start(Tag::FootnoteDefinition(_)) => is_in_note = true,
+            Event::End(TagEnd::FootnoteDefinition) => is_in_note = false,
+            Event::FootnoteReference(label) if !is_in_note => {
+                let next = numbers.len();
+                numbers.entry(label.to_lowercase()).or_insert(next);
+            }
+            _ => {}
+        }
+    }
+    numbers
+}
+
+/// Adds an image. A missing image becomes its alt text, and a remote one becomes a link.
+fn push_image<'a>(
+    address: CowStr<'a>,
+    words: String,
+    is_in_link: bool,
+    text: &TextExport,
+    losses: &mut Losses,
+    out: &mut Vec<MarkdownToken<'a>>,
+) {
+    if text.image(&address).is_some() {
+        return out.push(MarkdownToken::Picture { address: address.to_string(), words });
+    }
+    // Our own embeds have already been counted.
+    let is_foreign = Embed::parse(&address).is_none();
+    losses.add(Lost::Pictures, is_foreign.into());
+    if is_foreign && !is_in_link && is_allowed_link(&address) {
+        let words = if words.is_empty() { address.clone() } else { words.into() };
+        out.extend([link(address), MarkdownToken::Event(Event::Text(words)), MarkdownToken::Event(Event::End(TagEnd::Link))]);
+    } else {
+        out.push(MarkdownToken::Event(Event::Text(words.into())));
+    }
+}
+
+fn is_allowed_link(address: &str) -> bool {
+    (1..=ADDRESS_BYTES_MAX).contains(&address.len()) && is_safe_url(address)
+}
+
+fn link(dest_url: CowStr<'_>) -> MarkdownToken<'_> {
+    MarkdownToken::Event(Event::Start(Tag::Link {
+        link_type: LinkType::Inline,
+        dest_url,
+        title: "".into(),
+        id: "".into(),
+    }))
+}
+
+fn is_toc_marker(paragraph: &str) -> bool {
+    paragraph.trim().eq_ignore_ascii_case("[toc]")
+}

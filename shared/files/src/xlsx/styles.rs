@@ -1,0 +1,191 @@
+//! Cell style import and export.
+
+use calamine::{BorderStyle, Color, FillPattern, HorizontalAlignment};
+use rust_xlsxwriter::{Format, FormatAlign, FormatBorder, FormatUnderline};
+use rustidocs_sheet::Locale;
+use rustidocs_sheet::style::{Align, Border, BorderLine, Borders, Style, USUAL_SIZE, VerticalAlign};
+
+/// Maximum length of an imported number format, in bytes.
+const FORMAT_BYTES_MAX: usize = 200;
+
+/// Built-in ids of the locale-dependent number formats: date, and date with time.
+const DATE: u32 = 14;
+const DATE_AND_TIME: u32 = 22;
+
+/// Reads a style. Black text is treated as having no explicit color.
+pub(super) fn read(theirs: &calamine::Style, locale: &Locale) -> Style {
+    let mut style = Style::default();
+    if let Some(font) = &theirs.font {
+        (style.bold, style.italic) = (font.is_bold(), font.is_italic());
+        (style.underline, style.strike) = (font.has_underline(), font.has_strikethrough());
+        style.color = font.color.filter(|color| !color.is_black()).map(hex);
+        (style.font, style.size) = normalize_font(font.name.clone(), font.size);
+    }
+    if let Some(fill) = theirs.fill.as_ref().filter(|fill| fill.pattern == FillPattern::Solid) {
+        style.fill = fill.get_color().map(hex);
+    }
+    // White text would be invisible once its background pattern is dropped.
+    style.color.take_if(|color| color == "#ffffff" && style.fill.is_none() && has_unsupported_features(theirs));
+    if let Some(alignment) = &theirs.alignment {
+        style.align = match alignment.horizontal {
+            HorizontalAlignment::Left => Some(Align::Left),
+            HorizontalAlignment::Center | HorizontalAlignment::CenterContinuous => Some(Align::Center),
+            HorizontalAlignment::Right => Some(Align::Right),
+            _ => None,
+        };
+        style.vertical = match alignment.vertical {
+            calamine::VerticalAlignment::Top => Some(VerticalAlign::Top),
+            calamine::VerticalAlignment::Center => Some(VerticalAlign::Middle),
+            _ => None,
+        };
+        style.wrap = alignment.wrap_text;
+        style.indent = alignment.indent.filter(|steps| *steps > 0);
+    }
+    if let Some(borders) = &theirs.borders {
+        let [top, right, bottom, left] =
+            [&borders.top, &borders.right, &borders.bottom, &borders.left].map(border);
+        style.borders = Borders { top, right, bottom, left };
+    }
+    if let Some(format) = &theirs.number_format {
+        style.number_format = match format.format_id {
+            Some(DATE) => Some(locale.date_format()),
+            Some(DATE_AND_TIME) => Some(format!("{} hh:mm", locale.date_format())),
+            _ => Some(format.format_code.clone()).filter(|code| {
+                !code.is_empty() && !code.eq_ignore_ascii_case("General") && code.len() <= FORMAT_BYTES_MAX
+            }),
+        };
+    }
+    style
+}
+
+/// Converts a font name and point size. The xlsx defaults map to our defaults.
+pub(crate) fn normalize_font(name: Option<String>, points: Option<f64>) -> (Option<String>, Option<u16>) {
+    let name =
+        name.filter(|name| name.len() <= 64 && !matches!(&name[..], "Calibri" | "Aptos Narrow" | "Aptos"));
+    (name, points.map(|points| (points * 2.0).round() as u16).filter(|size| *size != USUAL_SIZE && *size > 0))
+}
+
+/// Returns true for *Center Across Selection*.
+pub(super) fn is_centered_across(theirs: &calamine::Style) -> bool {
+    theirs.alignment.as_ref().is_some_and(|it| it.horizontal == HorizontalAlignment::CenterContinuous)
+}
+
+/// Returns true if a style has unsupported features.
+pub(super) fn has_unsupported_features(theirs: &calamine::Style) -> bool {
+    let is_turned = |it: &calamine::Alignment| {
+        !matches!(it.text_rotation, calamine::TextRotation::None | calamine::TextRotation::Degrees(0))
+    };
+    theirs.alignment.as_ref().is_some_and(is_turned)
+        || theirs
+            .fill
+            .as_ref()
+            .is_some_and(|fill| !matches!(fill.pattern, FillPattern::None | FillPattern::Solid))
+        || theirs
+            .borders
+            .as_ref()
+            .is_some_and(|all| border(&all.diagonal_down).or(border(&all.diagonal_up)).is_some())
+}
+
+fn border(theirs: &calamine::Border) -> Option<Border> {
+    let line = match theirs.style {
+        BorderStyle::None => return None,
+        BorderStyle::Medium => BorderLine::Medium,
+        BorderStyle::Thick => BorderLine::Thick,
+        BorderStyle::Double => BorderLine::Double,
+        BorderStyle::Hair | BorderStyle::Dotted => BorderLine::Dotted,
+        BorderStyle::Thin => BorderLine::Thin,
+        _ => BorderLine::Dashed,
+    };
+    Some(Border { line, color: theirs.color.filter(|color| !color.is_black()).map(hex) })
+}
+
+fn hex(color: Color) -> String {
+    format!("#{:02x}{:02x}{:02x}", color.red, color.green, color.blue)
+}
+
+/// Converts a style to an xlsx format.
+pub(super) fn write(style: &Style) -> Format {
+    let mut format = Format::new();
+    if style.bold {
+        format = format.set_bold();
+    }
+    if style.italic {
+        format = format.set_italic();
+    }
+    if style.underline {
+        format = format.set_underline(FormatUnderline::Single);
+    }
+    if style.strike {
+        format = format.set_font_strikethrough();
+    }
+    if let Some(color) = style.color.as_deref().and_then(rgb) {
+        format = format.set_font_color(color);
+    }
+    if let Some(color) = style.fill.as_deref().and_then(rgb) {
+        format = format.set_background_color(color);
+    }
+    if let Some(align) = style.align {
+        format = format.set_align(match align {
+            Align::Left => FormatAlign::Left,
+            Align::Center => FormatAlign::Center,
+            Align::Right => FormatAlign::Right,
+        });
+    }
+    if let Some(vertical) = style.vertical {
+        format = format.set_align(match vertical {
+            VerticalAlign::Top => FormatAlign::Top,
+            VerticalAlign::Middle => FormatAlign::VerticalCenter,
+            VerticalAlign::Bottom => FormatAlign::Bottom,
+        });
+    }
+    if let Some(font) = style.family() {
+        format = format.set_font_name(font);
+    }
+    if style.size.is_some() {
+        format = format.set_font_size(style.scale() * f64::from(USUAL_SIZE) / 2.0);
+    }
+    if let Some(steps) = style.indent {
+        format = format.set_indent(steps);
+    }
+    if style.wrap {
+        format = format.set_text_wrap();
+    }
+    if let Some(code) = &style.number_format {
+        format = format.set_num_format(code.as_str());
+    }
+    let color = |border: &Border| border.color.as_deref().and_then(rgb);
+    if let Some(border) = &style.borders.top {
+        format = format.set_border_top(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_top_color);
+    }
+    if let Some(border) = &style.borders.right {
+        format = format.set_border_right(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_right_color);
+    }
+    if let Some(border) = &style.borders.bottom {
+        format = format.set_border_bottom(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_bottom_color);
+    }
+    if let Some(border) = &style.borders.left {
+        format = format.set_border_left(line(border));
+        format = color(border).into_iter().fold(format, Format::set_border_left_color);
+    }
+    format
+}
+
+fn line(border: &Border) -> FormatBorder {
+    match border.line {
+        BorderLine::Thin => FormatBorder::Thin,
+        BorderLine::Medium => FormatBorder::Medium,
+        BorderLine::Thick => FormatBorder::Thick,
+        BorderLine::Dashed => FormatBorder::Dashed,
+        BorderLine::Dotted => FormatBorder::Dotted,
+        BorderLine::Double => FormatBorder::Double,
+    }
+}
+
+/// Parses `#rrggbb`. The document can contain any string here.
+pub(super) fn rgb(color: &str) -> Option<rust_xlsxwriter::Color> {
+    let digits = color.strip_prefix('#').filter(|digits| digits.len() == 6)?;
+    u32::from_str_radix(digits, 16).ok().map(rust_xlsxwriter::Color::RGB)
+}

@@ -1,0 +1,92 @@
+//! Drop-down list import and export (ECMA-376 part 1, `dataValidation`).
+
+use rust_xlsxwriter::{DataValidation, DataValidationErrorStyle, Formula, Worksheet};
+use rustidocs_sheet::data::validation::ValidationSource;
+use rustidocs_sheet::exchange::imported_workbook::ImportedValidation;
+use rustidocs_sheet::formula::{to_absolute, shift};
+
+use super::address::{corners, ranges};
+use crate::FileError;
+use crate::element::Element;
+use crate::losses::{Losses, Lost};
+use crate::package::{Package, flag};
+
+/// Maximum number of ranges written per list.
+const RANGES_MAX: usize = 100;
+
+/// Reads a worksheet part's lists. Other validation rules are lost.
+pub(super) fn read(
+    package: &mut Package<'_>,
+    sheet: &str,
+    losses: &mut Losses,
+) -> Result<Vec<ImportedValidation>, FileError> {
+    let mut found = Vec::new();
+    package.visit_trees(sheet, &["dataValidation"], |theirs| match lists(&theirs) {
+        Some(lists) => {
+            let has_message = ["prompt", "error"]
+                .into_iter()
+                .filter_map(|name| theirs.attribute(name))
+                .any(|text| !text.is_empty());
+            losses.add(Lost::RuleDetails, usize::from(has_message));
+            found.extend(lists);
+        }
+        None => losses.add(Lost::InputRules, 1),
+    })?;
+    Ok(found)
+}
+
+fn lists(theirs: &Element) -> Option<Vec<ImportedValidation>> {
+    theirs.attribute("type").filter(|kind| kind == "list")?;
+    // Excel uses an extended form, with more elements, for list items on another sheet.
+    let ranges = ranges(&theirs.attribute("sqref").unwrap_or_else(|| theirs.joined_text("sqref")));
+    let formula = theirs.child("formula1")?;
+    let formula = formula.child("f").unwrap_or(formula).text.trim();
+    let source = match super::formula::as_string_literal(formula) {
+        Some(words) => ValidationSource::parse_items(&words),
+        None => {
+            let cells = super::formula::to_input_syntax(formula)?;
+            // Without `$`, each cell would get different items.
+            let is_same = shift(&cells, 1, 1) == shift(&cells, 0, 0);
+            (is_same || matches!(&ranges[..], [one] if one.cells() == 1)).then_some(ValidationSource::Cells(cells))?
+        }
+    };
+    let strict = flag(&theirs.start, "showErrorMessage")
+        && theirs.attribute("errorStyle").is_none_or(|style| style == "stop");
+    let list = |range: &_| ImportedValidation { range: *range, source: source.clone(), strict };
+    (!ranges.is_empty()).then(|| ranges.iter().map(list).collect())
+}
+
+/// Writes the lists of a sheet.
+pub(super) fn write(out: &mut Worksheet, lists: &[ImportedValidation], losses: &mut Losses) {
+    for (place, list) in lists.iter().enumerate() {
+        losses.add(Lost::InputRules, usize::from(write_list(out, list, &lists[place + 1..]).is_none()));
+    }
+}
+
+fn write_list(out: &mut Worksheet, list: &ImportedValidation, later: &[ImportedValidation]) -> Option<()> {
+    let theirs = match &list.source {
+        ValidationSource::Words(words) if words.is_empty() => return Some(()),
+        ValidationSource::Words(words) => DataValidation::new().allow_list_strings(words).ok()?,
+        ValidationSource::Cells(cells) if is_two_dimensional(cells) => return None,
+        ValidationSource::Cells(cells) => DataValidation::new().allow_list_formula(Formula::new(to_absolute(cells).ok()?)),
+    };
+    let theirs = if list.strict { theirs } else { theirs.set_error_style(DataValidationErrorStyle::Warning) };
+    // In xlsx, a cell can have only one list.
+    let mut ranges = vec![list.range];
+    for other in later {
+        ranges = ranges.iter().flat_map(|range| range.without(&other.range)).collect();
+        if ranges.len() > RANGES_MAX {
+            return None;
+        }
+    }
+    for (first_row, first_col, last_row, last_col) in ranges.into_iter().map(corners) {
+        out.add_data_validation(first_row, first_col, last_row, last_col, &theirs).ok()?;
+    }
+    Some(())
+}
+
+/// Returns true if a reference spans multiple rows and columns. Excel only takes list items from a single row
+/// or column.
+fn is_two_dimensional(reference: &str) -> bool {
+    reference.rsplit(['=', '!']).take(1).flat_map(ranges).any(|range| range.rows() > 1 && range.cols() > 1)
+}

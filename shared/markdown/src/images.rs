@@ -1,0 +1,99 @@
+//! Images in documents: formats, limits and names.
+
+use imagesize::ImageType;
+use ring::digest::{SHA256, digest};
+
+/// Maximum image size in bytes.
+pub const PICTURE_BYTES_MAX: usize = 10 << 20;
+
+/// Maximum number of images ever added to one document. Removed images are still needed by its version
+/// history.
+pub const PICTURES_MAX: usize = 500;
+
+/// Maximum pixel count per image. A small file can decompress to more than a reader's available memory.
+const PICTURE_PIXELS_MAX: usize = 50_000_000;
+
+/// Number of SHA-256 hex digits in an image's name.
+const NAME_DIGITS: usize = 32;
+
+/// Each format with its extension and media type. SVG is excluded because it can contain scripts.
+const KINDS: [(ImageType, &str, &str); 4] = [
+    (ImageType::Png, "png", "image/png"),
+    (ImageType::Jpeg, "jpg", "image/jpeg"),
+    (ImageType::Gif, "gif", "image/gif"),
+    (ImageType::Webp, "webp", "image/webp"),
+];
+
+/// An image that can be embedded in a document.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DocumentImage {
+    /// A content hash plus the format's extension. Identical files get identical names.
+    pub name: String,
+    /// Its media type, such as `image/png`.
+    pub media_type: &'static str,
+    /// Width and height in pixels.
+    pub size: [usize; 2],
+}
+
+/// The reason a file cannot be embedded in a document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidImage {
+    /// Unsupported format or corrupt header.
+    #[error("unsupported image type: use PNG, JPEG, GIF or WebP")]
+    Unknown,
+    /// It has too many bytes or pixels.
+    #[error("this image is too large: the limit is 10 MB and 50 megapixels")]
+    TooLarge,
+}
+
+impl DocumentImage {
+    /// Reads a file's header without decoding the image.
+    ///
+    /// # Errors
+    ///
+    /// The file is not an image or is too large.
+    pub fn from_bytes(bytes: &[u8]) -> Result<DocumentImage, InvalidImage> {
+        let kind = imagesize::image_type(bytes).ok();
+        let (_, ending, media_type) =
+            KINDS.iter().find(|it| Some(it.0) == kind).ok_or(InvalidImage::Unknown)?;
+        let size = imagesize::blob_size(bytes).ok().filter(|size| size.width > 0 && size.height > 0);
+        let size = size.ok_or(InvalidImage::Unknown)?;
+        if bytes.len() > PICTURE_BYTES_MAX || size.width.saturating_mul(size.height) > PICTURE_PIXELS_MAX {
+            return Err(InvalidImage::TooLarge);
+        }
+        let hash = digest(&SHA256, bytes);
+        let digits: String = hash.as_ref()[..NAME_DIGITS / 2].iter().map(|it| format!("{it:02x}")).collect();
+        Ok(DocumentImage { name: format!("{digits}.{ending}"), media_type, size: [size.width, size.height] })
+    }
+
+    /// Returns the media type for an image name, or `None` if the name is invalid.
+    pub fn media_type_of(name: &str) -> Option<&'static str> {
+        let (digits, ending) = name.split_once('.')?;
+        let is_hash =
+            digits.len() == NAME_DIGITS && digits.bytes().all(|it| b"0123456789abcdef".contains(&it));
+        KINDS.iter().find(|it| is_hash && it.1 == ending).map(|it| it.2)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn gif(width: u16, height: u16, length: usize) -> Vec<u8> {
+        let mut file = [&b"GIF89a"[..], &width.to_le_bytes(), &height.to_le_bytes()].concat();
+        file.resize(length, 0);
+        file
+    }
+
+    #[test]
+    fn image_is_named_by_content_and_rejected_by_type_or_size() {
+        let picture = DocumentImage::from_bytes(&gif(30, 20, 40)).unwrap();
+        assert_eq!((picture.size, DocumentImage::media_type_of(&picture.name)), ([30, 20], Some("image/gif")));
+        assert_ne!(DocumentImage::from_bytes(&gif(30, 20, 41)).unwrap().name, picture.name);
+        assert_eq!(DocumentImage::from_bytes(&gif(30, 20, PICTURE_BYTES_MAX + 1)), Err(InvalidImage::TooLarge));
+        assert_eq!(DocumentImage::from_bytes(&gif(8000, 8000, 40)), Err(InvalidImage::TooLarge));
+        assert_eq!(DocumentImage::from_bytes(&gif(0, 20, 40)), Err(InvalidImage::Unknown));
+        assert_eq!(DocumentImage::from_bytes(b"<svg xmlns='http://www.w3.org/2000/svg'/>"), Err(InvalidImage::Unknown));
+        assert_eq!(DocumentImage::media_type_of("state-1.png"), None);
+    }
+}

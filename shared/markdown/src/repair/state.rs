@@ -1,0 +1,74 @@
+//! State that table repair keeps between changes.
+
+use std::collections::VecDeque;
+use std::ops::RangeInclusive;
+
+use rustidocs_document::TextDocument;
+use rustidocs_document::text::Anchor;
+use rustidocs_document::text::anchor::AnchorSide;
+
+use crate::Splice;
+use crate::tables::{NEW_CELL, cells, is_row};
+
+const ROWS_MAX: usize = 64;
+
+/// One editor's table repair state.
+#[derive(Default)]
+pub struct TableRepairState {
+    /// Rows the user deleted or moved, most recent first. Undo restores them in the current column layout.
+    rows: VecDeque<DeletedRow>,
+    /// True once another user has changed a table. Until then, undo needs no repair.
+    pub(super) is_shared: bool,
+    /// True once such a change has arrived live. Until then, any text may be from this user's last session.
+    pub(super) is_live: bool,
+}
+
+pub(super) struct DeletedRow {
+    place: Anchor,
+    /// The text that undo restores.
+    pub(super) original: String,
+    /// The same row in the current column layout.
+    pub(super) current: String,
+}
+
+impl TableRepairState {
+    /// Remembers the row that a command is about to delete or move, if any.
+    pub fn record(&mut self, document: &TextDocument, splices: &[Splice]) {
+        let (chars, shift) = match splices {
+            [deletion] => (&deletion.chars, 0),
+            [copy, deletion] => (&deletion.chars, copy.text.chars().count().min(deletion.chars.start)),
+            _ => return,
+        };
+        let chars = chars.start - shift..chars.end - shift;
+        let original = document.visible().slice(chars.clone());
+        if original.strip_prefix('\n').is_some_and(is_row)
+            && let Ok(place) = document.anchor(chars.start, AnchorSide::Before)
+        {
+            self.rows.push_front(DeletedRow { place, current: original.clone(), original });
+            self.rows.truncate(ROWS_MAX);
+        }
+    }
+
+    /// Returns the rows that were deleted between these positions, latest first.
+    pub(super) fn within(
+        &mut self,
+        document: &TextDocument,
+        table: RangeInclusive<usize>,
+    ) -> impl Iterator<Item = &mut DeletedRow> {
+        self.rows
+            .iter_mut()
+            .filter(move |row| document.position(&row.place).is_some_and(|at| table.contains(&at)))
+    }
+}
+
+impl DeletedRow {
+    /// Applies a rearrangement of `count` columns. `sources` gives each new column's old index.
+    pub(super) fn rearrange(&mut self, count: usize, sources: impl Iterator<Item = Option<usize>>) {
+        let (row, cells) = (&self.current, cells(&self.current, 0..self.current.len()));
+        if let Some(first) = cells.first().filter(|_| cells.len() == count) {
+            let texts =
+                sources.map(|source| source.map_or(NEW_CELL, |it| &row[cells[it].start - 1..cells[it].end]));
+            self.current = format!("{}{}|", &row[..first.start - 1], String::from_iter(texts));
+        }
+    }
+}

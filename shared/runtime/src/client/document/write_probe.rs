@@ -1,0 +1,72 @@
+//! Verifies that edits can currently be *saved*, by sending each primary an edit-like write followed by a
+//! barrier.
+//!
+//! The write deletes its own key in the same transaction, so it is never visible.
+
+use futures_util::future::try_join_all;
+
+use super::barrier;
+use super::log::UPDATE_FIELD;
+use crate::client::address::Address;
+use crate::client::command::{Command, Route};
+use crate::client::core::{Core, RecordingLane, Payload};
+use crate::client::error::ClientError;
+use crate::client::handle::Client;
+use crate::client::nodes::Lane;
+use crate::client::slot_map::SlotMap;
+use crate::time::{Duration, Instant, timeout_at};
+use shared::resp::Value;
+use shared::slot::Slot;
+
+/// Maximum number of keys to try per primary.
+const KEYS_MAX: usize = 8;
+
+impl Client {
+    /// Saves a small write on every primary, the same way as an edit.
+    ///
+    /// # Errors
+    /// A primary rejects the write or does not confirm it in time.
+    pub async fn verify_saving(&self, within: Duration) -> Result<(), ClientError> {
+        let (map, deadline) = (self.slot_map(), Instant::now() + within);
+        let prove = async |primary| {
+            let mut saved = Ok(());
+            for key in probe_keys(&map, primary) {
+                saved = save(self.core(), key, deadline).await;
+                // A node with a corrupt range can still save to its other ranges.
+                if !saved.as_ref().is_err_and(ClientError::is_corruption) {
+                    break;
+                }
+            }
+            saved
+        };
+        try_join_all(map.shards().iter().map(|shard| prove(&shard.primary))).await.map(drop)
+    }
+}
+
+/// Returns a few keys owned by this primary, if it has slots. They match the ACL patterns for document keys
+/// and channels.
+fn probe_keys(map: &SlotMap, primary: &Address) -> Vec<String> {
+    let is_its = |slot| map.owner(slot) == Some(primary);
+    let count = Slot::all().filter(|slot| is_its(*slot)).take(KEYS_MAX).count();
+    // The numbers below 110,000 cover every slot.
+    let keys = (0..u32::MAX).map(|tag| format!("doc:{{{tag}}}:health"));
+    keys.filter(|key| is_its(Slot::for_key(key.as_bytes()))).take(count).collect()
+}
+
+async fn save(core: &Core, key: String, deadline: Instant) -> Result<(), ClientError> {
+    let commands = [
+        Command::new("XADD").key(&key).arg("*").arg(UPDATE_FIELD).arg(""),
+        Command::new("SPUBLISH").key(&key).arg(""),
+        Command::new("DEL").key(&key),
+    ];
+    let route = Route::Slot(Slot::for_key(key.as_bytes()));
+    let payload = Payload::transaction(route, &commands.map(Command::idempotent));
+    let written = core.deliver_until(&payload, &RecordingLane(Lane::Proof), deadline).await?;
+    if let Some(error) = written.values.iter().find_map(Value::as_error) {
+        return Err(error.clone().into());
+    }
+    let primary = written.guard;
+    let saved = timeout_at(deadline, barrier::wait(core, &primary, Lane::Proof, written.connection)).await;
+    let late = || Err("timed out waiting for its disk or replica to confirm a write".to_owned());
+    saved.unwrap_or_else(|_| late()).map_err(|why| ClientError::NotSaved { address: primary, why })
+}

@@ -1,0 +1,107 @@
+//! The durability guarantee behind *saved* on a client's servers.
+
+use std::fmt;
+
+use futures_util::future::join_all;
+
+use super::capabilities::DiskGuarantee;
+use super::error::ClientError;
+use super::handle::Client;
+
+/// The guarantee that *saved* carries on a client's servers, determined by the weakest primary.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DurabilityGuarantee {
+    disk: DiskGuarantee,
+    /// True if *saved* includes a replica, which requires one in every shard.
+    replica: bool,
+    is_cluster: bool,
+}
+
+impl DurabilityGuarantee {
+    /// Returns true if a saved edit is on its primary's disk.
+    pub fn is_on_disk(&self) -> bool {
+        self.disk == DiskGuarantee::Before
+    }
+}
+
+/// The text the service logs at startup and shows in its metrics.
+impl fmt::Display for DurabilityGuarantee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let disk = match self.disk {
+            DiskGuarantee::Never => "kept in memory only (appendonly no)",
+            DiskGuarantee::AsConfigured => "on the primary's disk if the servers are configured for it",
+            DiskGuarantee::SoonAfter => "on the primary's disk shortly afterward (appendfsync everysec)",
+            DiskGuarantee::Before => "on the primary's disk",
+        };
+        let alone = match self.is_cluster {
+            true => "not every shard has a replica",
+            false => "writes do not wait for replicas outside cluster mode",
+        };
+        match (self.is_on_disk(), self.replica) {
+            (true, true) => write!(f, "{disk} and on a replica"),
+            (true, false) => write!(f, "{disk}; {alone}"),
+            (false, true) => write!(f, "on a replica, and {disk}"),
+            (false, false) => write!(f, "accepted by the primary, and {disk}; {alone}"),
+        }
+    }
+}
+
+impl Client {
+    /// Probes every primary and returns the guarantee behind *saved*. Its `Display` output is a
+    /// human-readable sentence.
+    ///
+    /// # Errors
+    /// A primary does not respond, cannot write to disk ([`ClientError::Disk`]), or has an unsafe setting.
+    /// The client then rejects edits until the setting is changed.
+    pub async fn durability_guarantee(&self) -> Result<DurabilityGuarantee, ClientError> {
+        let (core, map) = (self.core(), self.slot_map());
+        let asked = map.shards().iter().map(|shard| core.capabilities.refresh(core, &shard.primary));
+        let mut disk = DiskGuarantee::Before;
+        for (shard, asked) in map.shards().iter().zip(join_all(asked).await) {
+            let (address, asked) = (shard.primary.clone(), asked?);
+            if let Some(setting) = asked.unsafe_setting.clone() {
+                return Err(ClientError::Unsafe { address, setting });
+            }
+            if asked.has_disk_error {
+                return Err(ClientError::Disk(address));
+            }
+            disk = disk.min(asked.disk_guarantee());
+        }
+        let replica = map.shards().iter().all(|shard| !shard.replicas.is_empty());
+        Ok(DurabilityGuarantee { disk, replica, is_cluster: map.is_cluster() })
+    }
+
+    /// Checks the settings before writing to this key without a barrier.
+    ///
+    /// # Errors
+    /// The key's owner does not respond, or a primary has an unsafe setting.
+    pub async fn check_settings(&self, key: &str) -> Result<(), ClientError> {
+        let core = self.core();
+        if let Some(owner) = self.slot_map().owner(shared::slot::Slot::for_key(key.as_bytes())) {
+            // The owner may be down, in which case the write finds its successor.
+            let asked = core.capabilities.refresh(core, owner);
+            let _ = crate::time::timeout(core.config.connect_deadline, asked).await;
+        }
+        core.capabilities.check(core).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durability_guarantee_displays_as_a_sentence() {
+        let words = |disk, replica| DurabilityGuarantee { disk, replica, is_cluster: true }.to_string();
+        assert_eq!(words(DiskGuarantee::Before, true), "on the primary's disk and on a replica");
+        assert_eq!(words(DiskGuarantee::Before, false), "on the primary's disk; not every shard has a replica");
+        assert_eq!(
+            words(DiskGuarantee::SoonAfter, true),
+            "on a replica, and on the primary's disk shortly afterward (appendfsync everysec)"
+        );
+        assert_eq!(
+            words(DiskGuarantee::Never, false),
+            "accepted by the primary, and kept in memory only (appendonly no); not every shard has a replica"
+        );
+    }
+}

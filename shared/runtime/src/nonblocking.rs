@@ -1,0 +1,61 @@
+//! Non-blocking socket reads and writes, for tasks that also do other work.
+
+use std::io;
+
+use bytes::BytesMut;
+
+use super::net::TcpStream;
+
+/// Read buffer size in bytes.
+pub const READ_BYTES: usize = 64 * 1024;
+
+/// Writes as much as possible without blocking and returns the byte count.
+///
+/// # Errors
+///
+/// The connection is broken and this call wrote nothing. A full send buffer is not an error.
+pub fn write(stream: &TcpStream, bytes: &[u8]) -> io::Result<usize> {
+    write_with(bytes, |bytes| stream.try_write(bytes))
+}
+
+fn write_with(bytes: &[u8], mut try_write: impl FnMut(&[u8]) -> io::Result<usize>) -> io::Result<usize> {
+    let mut written = 0;
+    while written < bytes.len() {
+        match try_write(&bytes[written..]) {
+            Ok(more) => written += more,
+            // The peer may have received the bytes written before an error, so report them. The next call
+            // returns the error.
+            Err(error) if written > 0 || error.kind() == io::ErrorKind::WouldBlock => break,
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(written)
+}
+
+/// Reads once. Returns true if any bytes were read.
+///
+/// # Errors
+///
+/// The connection is broken or was closed by the peer.
+pub fn read(stream: &TcpStream, input: &mut BytesMut) -> io::Result<bool> {
+    input.reserve(READ_BYTES);
+    match stream.try_read_buf(input) {
+        Ok(0) => Err(io::Error::other("the server closed the connection")),
+        Ok(_) => Ok(true),
+        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counts_bytes_written_before_an_error() {
+        let mut results = [Ok(3), Err(io::ErrorKind::ConnectionReset.into())].into_iter();
+        assert_eq!(write_with(b"INCR k", |_| results.next().unwrap()).unwrap(), 3);
+        let mut gone = |_: &[u8]| Err(io::ErrorKind::ConnectionReset.into());
+        assert_eq!(write_with(b"R k", &mut gone).unwrap_err().kind(), io::ErrorKind::ConnectionReset);
+    }
+}

@@ -1,0 +1,102 @@
+//! RESP properties that hold for any input, used by the fuzz targets (`shared/fuzz`) and property tests.
+
+use std::ops::Range;
+
+use bytes::BytesMut;
+use redis_protocol::resp2;
+use redis_protocol::resp2::types::RangeFrame;
+
+use shared::resp::request::{DecodedRequest, decode};
+use shared::resp::{Protocol, ProtocolError, ReplyDecoder, Value, inline};
+
+/// The requests in a byte stream, and the error that ended it.
+type Requests = (Vec<Vec<Vec<u8>>>, Option<ProtocolError>);
+
+/// Checks that splitting a request stream into chunks yields the same requests without panicking, even if the
+/// decoder is only called after `needed` bytes.
+pub fn check_chunked_requests(bytes: &[u8], cuts: &[usize]) {
+    let whole = requests(bytes, &[]);
+    let pieces = requests(bytes, cuts);
+    assert_eq!(whole.0, pieces.0, "{}", bytes.escape_ascii());
+    // In a long request an error may be detected later, but nothing else may differ.
+    assert!(pieces.1.is_none() || pieces.1 == whole.1, "{:?} {:?}", whole.1, pieces.1);
+}
+
+fn requests(bytes: &[u8], cuts: &[usize]) -> Requests {
+    let mut requests = Vec::new();
+    let (mut buf, mut args, mut needed) = (Vec::new(), Vec::new(), 0);
+    for piece in chunk_ranges(bytes, cuts) {
+        buf.extend_from_slice(&bytes[piece]);
+        while buf.len() >= needed {
+            let consumed = match decode(&buf, &mut args) {
+                Err(error) => return (requests, Some(error)),
+                Ok(DecodedRequest::Incomplete { needed: more }) => {
+                    assert!(more > buf.len(), "asking again at once");
+                    needed = more;
+                    break;
+                }
+                Ok(DecodedRequest::Request { consumed }) => {
+                    requests.push(args.iter().map(|arg| buf[arg.clone()].to_vec()).collect());
+                    consumed
+                }
+                Ok(DecodedRequest::Inline { line, consumed }) => {
+                    let mut scratch = Vec::new();
+                    if let Err(error) = inline::split(&buf[line], &mut scratch, &mut args) {
+                        return (requests, Some(error));
+                    }
+                    requests.push(args.iter().map(|arg| scratch[arg.clone()].to_vec()).collect());
+                    consumed
+                }
+            };
+            assert!(consumed > 0 && consumed <= buf.len());
+            buf.drain(..consumed);
+            needed = 0;
+        }
+    }
+    (requests, None)
+}
+
+/// Checks that redis-protocol parses any request we accept the same way.
+pub fn requests_agree_with_redis_protocol(bytes: &[u8]) {
+    // redis-protocol recurses at every level, so do not give it nested requests.
+    let mut args = Vec::new();
+    let Ok(DecodedRequest::Request { consumed }) = decode(bytes, &mut args) else { return };
+    if args.is_empty() {
+        return;
+    }
+    let theirs = resp2::decode::decode_range(&bytes[..consumed]);
+    let ours = args.iter().map(|arg| RangeFrame::BulkString((arg.start, arg.end))).collect();
+    assert_eq!(theirs.ok().flatten(), Some((RangeFrame::Array(ours), consumed)), "{}", bytes.escape_ascii());
+}
+
+/// Checks that splitting a reply stream into chunks yields the same values without panicking.
+pub fn check_chunked_replies(bytes: &[u8], cuts: &[usize], protocol: Protocol) {
+    let whole = replies(bytes, &[], protocol);
+    let pieces = replies(bytes, cuts, protocol);
+    assert_eq!(format!("{whole:?}"), format!("{pieces:?}"), "{}", bytes.escape_ascii());
+}
+
+fn replies(bytes: &[u8], cuts: &[usize], protocol: Protocol) -> (Vec<Value>, Option<ProtocolError>) {
+    let mut values = Vec::new();
+    let (mut decoder, mut buf) = (ReplyDecoder::new(protocol), BytesMut::new());
+    for piece in chunk_ranges(bytes, cuts) {
+        buf.extend_from_slice(&bytes[piece]);
+        loop {
+            match decoder.next(&mut buf) {
+                Err(error) => return (values, Some(error)),
+                Ok(None) => break,
+                Ok(Some(value)) => values.push(value),
+            }
+        }
+    }
+    (values, None)
+}
+
+/// Returns the chunks between these split points, each taken modulo the length.
+fn chunk_ranges(bytes: &[u8], cuts: &[usize]) -> Vec<Range<usize>> {
+    let mut cuts: Vec<usize> = cuts.iter().map(|cut| cut % (bytes.len() + 1)).collect();
+    cuts.sort_unstable();
+    cuts.push(bytes.len());
+    let mut start = 0;
+    cuts.into_iter().map(|end| std::mem::replace(&mut start, end)..end).collect()
+}

@@ -1,0 +1,101 @@
+//! Autofill: continues numbers, dates and names, adjusts formulas, and repeats everything else.
+
+use shared::limits::SHEET_CELLS_MAX;
+
+use super::clipboard::{check_length, trim_to_content};
+use super::{CellRange, EditError, Position};
+use crate::data::series::{SourceCell, FillSeries};
+use crate::entry::CellInput;
+use crate::style::Style;
+use crate::{SheetEdit, Sheet, SheetDocument, formula};
+
+impl SheetDocument {
+    /// Autofills from `from` into the rest of `into`, which extends it in one direction. With `copies`, cells
+    /// are just repeated. Filtered-out rows are neither read nor filled.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] if there are too many cells or too much text, [`EditError::Beyond`] if `into`
+    /// reaches outside the sheet, [`EditError::Formula`] if a copied formula is invalid. Also if the sheet
+    /// does not exist or the document is broken.
+    pub fn autofill(
+        &mut self,
+        sheet: &str,
+        from: CellRange,
+        into: CellRange,
+        copies: bool,
+    ) -> Result<SheetEdit, EditError> {
+        let here = self.sheet(sheet)?;
+        let (from, into) = (trim_to_content(here, from), trim_to_content(here, into));
+        if into.cells() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let down = (into.first_row, into.last_row) != (from.first_row, from.last_row);
+        let rows = |first: usize, end: usize| here.rows.unfiltered(first..end).collect::<Vec<usize>>();
+        let cols = |first: usize, end: usize| (first..end).collect::<Vec<usize>>();
+        let (given, before, after, across) = if down {
+            let given = rows(from.first_row, from.last_row + 1);
+            let (before, after) =
+                (rows(into.first_row, from.first_row), rows(from.last_row + 1, into.last_row + 1));
+            (given, before, after, cols(from.first_col, from.last_col + 1))
+        } else {
+            let given = cols(from.first_col, from.last_col + 1);
+            let (before, after) =
+                (cols(into.first_col, from.first_col), cols(from.last_col + 1, into.last_col + 1));
+            (given, before, after, rows(from.first_row, from.last_row + 1))
+        };
+        if given.is_empty() {
+            return Ok(self.begin());
+        }
+        let count = given.len() as i64;
+        let before = before.iter().rev().zip(1..).map(|(line, n): (&usize, i64)| (*line, -n));
+        let targets: Vec<(usize, i64)> = before
+            .chain(after.into_iter().zip(0..).map(|(line, n): (usize, i64)| (line, count + n)))
+            .collect();
+        let place = |along: usize, across: usize| {
+            if down { Position { row: along, col: across } } else { Position { row: across, col: along } }
+        };
+        let (mut contents, mut looks) = (Vec::new(), Vec::new());
+        for line in across {
+            let cells: Vec<(CellInput, Option<Style>)> =
+                given.iter().map(|along| self.content(here, place(*along, line))).collect();
+            let format = |style: &Option<Style>| style.as_ref().and_then(|style| style.number_format.clone());
+            let formats: Vec<Option<String>> = cells.iter().map(|(_, style)| format(style)).collect();
+            let read: Vec<SourceCell<'_>> =
+                cells.iter().map(|(typed, _)| typed).zip(formats.iter().map(Option::as_deref)).collect();
+            let series = if copies { None } else { FillSeries::detect(&read, here.locale()) };
+            for (along, n) in &targets {
+                let copied = n.rem_euclid(count) as usize;
+                let to = place(*along, line);
+                let typed = match (series.as_ref().and_then(|series| series.at(*n)), &cells[copied].0) {
+                    (Some(next), _) => next,
+                    (None, CellInput::Formula(shown)) => {
+                        let way = *along as isize - given[copied] as isize;
+                        let (rows, cols) = if down { (way, 0) } else { (0, way) };
+                        CellInput::Formula(formula::shift(shown, rows, cols)?)
+                    }
+                    (None, same) => same.clone(),
+                };
+                contents.push((to, typed));
+                looks.push((to, cells[copied].1.clone()));
+            }
+        }
+        check_length(contents.iter().map(|(_, typed)| typed), 1)?;
+        let mut edit = self.begin();
+        // Only the content can be rejected, so write it first.
+        self.write_entries(&mut edit, sheet, contents)?;
+        self.replace_cell_styles(&mut edit, sheet, looks)?;
+        Ok(edit)
+    }
+}
+
+impl Sheet {
+    /// Returns the last row filled by double-clicking the fill handle: the end of the data in the adjacent
+    /// column, preferring the left one.
+    pub fn fill_end(&self, range: CellRange) -> Option<usize> {
+        let is_filled = |row: usize, col: usize| self.cell_at(row, col).is_some();
+        let beside = [range.first_col.checked_sub(1), Some(range.last_col + 1)];
+        let col = beside.into_iter().flatten().find(|col| is_filled(range.last_row + 1, *col))?;
+        (range.last_row + 1..self.rows.len()).take_while(|row| is_filled(*row, col)).last()
+    }
+}

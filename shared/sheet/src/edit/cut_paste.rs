@@ -1,0 +1,323 @@
+//! Moves cut-and-pasted cells and updates all formulas that reference them.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+use shared::limits::{
+    FORMULA_STORED_BYTES_MAX, SHEET_CELLS_MAX, SHEET_COLS_MAX, SHEET_ROWS_MAX, VALIDATION_BYTES_MAX,
+};
+use yrs::Map;
+
+use super::cells::shared_key;
+use super::clipboard::trim_to_content;
+use super::merges::{translate_merge, merges_in};
+use super::{Axis, CellRange, EditError, Position};
+use crate::data::notes;
+use crate::data::validation::ValidationSource;
+use crate::formula::REF_ERROR;
+use crate::formula::convert::{current_address, store_reference};
+use crate::formula::stored::{StoredToken, StoredReference, tokenize};
+use crate::grid::address::{Corner, AddressPart, Reference};
+use crate::grid::cell::Cell;
+use crate::{CellKey, Dimension, DimensionKey, SheetEdit, Sheet, SheetDocument, SheetId};
+
+/// Cut cells, identified by row and column id so they can be found even if another user moves them.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct CutRange {
+    pub(super) sheet: SheetId,
+    /// Row ids. For entire columns, only non-empty rows are listed; likewise `cols` for entire rows.
+    rows: Vec<Arc<str>>,
+    cols: Vec<Arc<str>>,
+    /// Whether the cut spans all rows (entire columns) and all columns (entire rows).
+    whole: (bool, bool),
+}
+
+/// The destination of a move: maps old row and column ids to new ones.
+struct MoveMapping<'a> {
+    from: &'a Sheet,
+    to: &'a Sheet,
+    rows: HashMap<Arc<str>, Arc<str>>,
+    cols: HashMap<Arc<str>, Arc<str>>,
+    /// See [`CutRange`].
+    whole: (bool, bool),
+}
+
+/// Key and new content of a cell that is about to be written.
+type PendingCell = (Arc<str>, Option<Cell>);
+
+impl CutRange {
+    pub(super) fn new(sheet: &Sheet, range: CellRange) -> CutRange {
+        let whole = (
+            range.first_row == 0 && range.last_row + 1 == SHEET_ROWS_MAX,
+            range.first_col == 0 && range.last_col + 1 == SHEET_COLS_MAX,
+        );
+        let range = trim_to_content(sheet, range);
+        CutRange {
+            sheet: sheet.id().clone(),
+            rows: ids(sheet.rows(), range.first_row, range.last_row),
+            cols: ids(sheet.cols(), range.first_col, range.last_col),
+            whole,
+        }
+    }
+
+    /// Returns the cells to move now. Entire rows and columns cover all content in both source and
+    /// destination.
+    fn expand_to_content(&self, from: &Sheet, into: &Sheet) -> CutRange {
+        let (used, replaced) = (from.used_extent(), into.used_extent());
+        let last = |one: usize, other: usize| one.max(other).max(1) - 1;
+        let mut cut = self.clone();
+        if cut.whole.0 {
+            cut.rows = ids(from.rows(), 0, last(used.0, replaced.0).max(cut.rows.len().max(1) - 1));
+        }
+        if cut.whole.1 {
+            cut.cols = ids(from.cols(), 0, last(used.1, replaced.1).max(cut.cols.len().max(1) - 1));
+        }
+        cut
+    }
+
+    /// Returns the range between the first and the last cell at their current positions.
+    pub(super) fn range(&self, sheet: &Sheet) -> Option<CellRange> {
+        let at = |row: &Arc<str>, col: &Arc<str>| {
+            let row = sheet.rows().position(sheet.rows().key_for_id(row)?)?;
+            let col = sheet.cols().position(sheet.cols().key_for_id(col)?)?;
+            Some(Position { row, col })
+        };
+        let (first, last) =
+            (at(self.rows.first()?, self.cols.first()?)?, at(self.rows.last()?, self.cols.last()?)?);
+        (self.sheet == *sheet.id()).then(|| CellRange::between(first, last))
+    }
+
+    /// Returns the merges within the cut, and their ranges once its first cell is at `to`. Empty if rows or
+    /// columns have since been inserted or deleted inside it.
+    fn merges(&self, sheet: &Sheet, to: Position) -> (Vec<CellRange>, Vec<CellRange>) {
+        let is_whole = |range: &CellRange| (range.rows(), range.cols()) == (self.rows.len(), self.cols.len());
+        let Some(range) = self.range(sheet).filter(is_whole) else { return Default::default() };
+        let from = Position { row: range.first_row, col: range.first_col };
+        merges_in(sheet, range).into_iter().map(|merged| (merged, translate_merge(merged, from, to))).unzip()
+    }
+
+    /// Returns the keys of the cells, row by row.
+    fn keys(&self, sheet: &Sheet) -> Vec<CellKey> {
+        let line = |lines: &Dimension, id: &Arc<str>| lines.key_for_id(id);
+        let rows: Vec<DimensionKey> = self.rows.iter().filter_map(|id| line(sheet.rows(), id)).collect();
+        let cols: Vec<DimensionKey> = self.cols.iter().filter_map(|id| line(sheet.cols(), id)).collect();
+        rows.iter().flat_map(|row| cols.iter().map(|col| CellKey { row: *row, col: *col })).collect()
+    }
+}
+
+fn ids(lines: &Dimension, first: usize, last: usize) -> Vec<Arc<str>> {
+    (first..=last).filter_map(|at| Some(lines.id(lines.at(at)?).into())).collect()
+}
+
+impl SheetDocument {
+    /// Moves cut cells to start at `to`, in one undo step. The destination cells are replaced, and references
+    /// to them now point to the moved cells.
+    pub(super) fn move_cells(&mut self, sheet: &str, to: Position, cut: &CutRange) -> Result<SheetEdit, EditError> {
+        let mut edit = self.begin();
+        let (from, into) = (self.sheet(&cut.sheet)?, self.sheet(sheet)?);
+        if cut.whole.0 && to.row > 0 || cut.whole.1 && to.col > 0 {
+            // An entire column would extend past the end of the sheet.
+            return Err(EditError::Beyond);
+        }
+        let cut = &cut.expand_to_content(from, into);
+        let is_filtered =
+            |id: &Arc<str>| from.rows().key_for_id(id).is_some_and(|row| from.rows().is_filtered(row));
+        let target = to.row..(to.row + cut.rows.len()).min(into.rows().len());
+        if cut.rows.iter().any(is_filtered) || into.rows().unfiltered(target.clone()).count() < target.len() {
+            return Err(EditError::Filtered);
+        }
+        if cut.rows.len().saturating_mul(cut.cols.len()) > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let ids = |lines: &Dimension, first: usize, cut: &[Arc<str>]| {
+            let id =
+                |(n, old): (usize, &Arc<str>)| Some((old.clone(), Arc::from(lines.id(lines.at(first + n)?))));
+            cut.iter().enumerate().map(id).collect::<Option<HashMap<_, _>>>().ok_or(EditError::Beyond)
+        };
+        let rows = ids(into.rows(), to.row, &cut.rows)?;
+        let cols = ids(into.cols(), to.col, &cut.cols)?;
+        let stays = |ids: &HashMap<Arc<str>, Arc<str>>| ids.iter().all(|(old, new)| old == new);
+        if from.id() == into.id() && stays(&rows) && stays(&cols) {
+            return Ok(edit);
+        }
+        let moved = MoveMapping { from, to: into, rows, cols, whole: cut.whole };
+
+        let keys = cut.keys(from);
+        let mut arrivals: Vec<PendingCell> = Vec::with_capacity(keys.len());
+        let mut looks = Vec::with_capacity(keys.len());
+        let mut filled = Vec::new();
+        // Each note's old key, new key and text.
+        let mut noted: Vec<(String, String, Arc<str>)> = Vec::new();
+        for (n, key) in keys.iter().enumerate() {
+            let at = Position { row: to.row + n / cut.cols.len(), col: to.col + n % cut.cols.len() };
+            let there = into.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
+            let cell = from.cell(*key).map(|cell| match cell {
+                Cell::Formula(stored) => {
+                    let moved = moved.formula(stored, Some(from.id()), true);
+                    Cell::Formula(moved.map_or_else(|| stored.clone(), Into::into))
+                }
+                cell => cell.clone(),
+            });
+            filled.extend(cell.is_some().then_some(at));
+            for (author, text) in from.note(*key).into_iter().flatten() {
+                let old = notes::shared_key(from.id(), &shared_key(from, *key), author);
+                let new = notes::shared_key(sheet, &shared_key(into, there), author);
+                noted.push((old, new, text.clone()));
+            }
+            arrivals.push((shared_key(into, there), cell));
+            looks.push((at, from.style(*key).cloned()));
+        }
+        let taken: HashSet<Arc<str>> = arrivals.iter().map(|(key, _)| key.clone()).collect();
+        let is_taken = |key: &Arc<str>| from.id() == into.id() && taken.contains(key);
+        let left: Vec<CellKey> = keys.into_iter().filter(|key| !is_taken(&shared_key(from, *key))).collect();
+        let bare =
+            left.iter().filter_map(|key| from.position(*key)).map(|(row, col)| (Position { row, col }, None));
+        let bare = bare.collect();
+        let left: Vec<PendingCell> = left.iter().map(|key| (shared_key(from, *key), None)).collect();
+        let follows = self.rewrite_dependents(&moved, &taken, &left);
+        let names = self.workbook.names.iter();
+        let names =
+            names.filter_map(|(name, stored)| Some((name.clone(), moved.formula(stored, None, false)?)));
+        let names: Vec<(String, String)> = names.collect();
+        let lists = self.workbook.validations.iter().filter_map(|(id, list)| {
+            let mut new = list.clone();
+            if let Some(cells) = moved.formula(&list.cells, None, false) {
+                new.cells = cells;
+            }
+            if let ValidationSource::Cells(stored) = &list.source
+                && let Some(stored) = moved.formula(stored, None, false)
+            {
+                new.source = ValidationSource::Cells(stored);
+            }
+            let json = new.to_json();
+            (new != *list && json.len() <= VALIDATION_BYTES_MAX).then(|| (id.clone(), json))
+        });
+        let lists: Vec<(String, String)> = lists.collect();
+        let is_long = |(_, cell): &PendingCell| matches!(cell, Some(Cell::Formula(stored)) if stored.len() > FORMULA_STORED_BYTES_MAX);
+        if arrivals.iter().chain(follows.iter().flat_map(|(_, cells)| cells)).any(is_long) {
+            return Err(EditError::TooLarge);
+        }
+
+        let (new, replaced) = filled.iter().partition(|at| into.cell_at(at.row, at.col).is_none());
+        let (merged, merges) = cut.merges(from, to);
+        self.undo_stacks.lock().record_move();
+        self.unmerge_matching(&mut edit, &cut.sheet, |old| merged.contains(&old))?;
+        self.write_cells(&mut edit, sheet, arrivals)?;
+        self.write_cells(&mut edit, &cut.sheet, left)?;
+        self.replace_cell_styles(&mut edit, &cut.sheet, bare)?;
+        self.replace_cell_styles(&mut edit, sheet, looks)?;
+        self.unmerge_covering(&mut edit, sheet, &filled)?;
+        self.write_merges(&mut edit, sheet, &merges)?;
+        for (id, cells) in follows {
+            self.rewrite_formulas(&mut edit, &id, cells)?;
+        }
+        if !names.is_empty() || !lists.is_empty() || !noted.is_empty() {
+            let (name_map, validations, notes) =
+                (self.names.clone(), self.validations.clone(), self.notes.clone());
+            self.change(&mut edit, |txn, _| {
+                for (name, stored) in names {
+                    name_map.insert(txn, name, stored);
+                }
+                for (id, json) in lists {
+                    validations.insert(txn, id, json);
+                }
+                for (old, ..) in &noted {
+                    notes.remove(txn, old);
+                }
+                for (_, new, text) in noted {
+                    notes.insert(txn, new, text.to_string());
+                }
+            })?;
+        }
+        self.extend_totals(&mut edit, sheet, &new, &replaced)?;
+        Ok(edit)
+    }
+
+    /// Returns the formulas in other cells that refer to moved cells, with their new references.
+    fn rewrite_dependents(
+        &self,
+        moved: &MoveMapping<'_>,
+        taken: &HashSet<Arc<str>>,
+        left: &[PendingCell],
+    ) -> Vec<(SheetId, Vec<PendingCell>)> {
+        let left: HashSet<&Arc<str>> = left.iter().map(|(key, _)| key).collect();
+        let of_sheet = |sheet: &Sheet| {
+            let id = sheet.id();
+            let follows = sheet.cells().filter_map(|(key, cell)| {
+                let Cell::Formula(stored) = cell else { return None };
+                let formula = moved.formula(stored, Some(id), false)?;
+                let key = shared_key(sheet, key);
+                let is_moved = id == moved.to.id() && taken.contains(&key)
+                    || id == moved.from.id() && left.contains(&key);
+                (!is_moved).then(|| (key, Some(Cell::Formula(formula.into()))))
+            });
+            let mut follows: Vec<PendingCell> = follows.collect();
+            follows.sort_by(|one, other| one.0.cmp(&other.0));
+            (id.clone(), follows)
+        };
+        self.workbook.sheets().iter().map(of_sheet).filter(|(_, cells)| !cells.is_empty()).collect()
+    }
+}
+
+impl MoveMapping<'_> {
+    /// Returns a stored formula with its new references, or `None` if nothing changes. `home` is its
+    /// sheet, or `None` for a name. `is_moved` is true if the formula itself moves.
+    fn formula(&self, stored: &str, home: Option<&str>, is_moved: bool) -> Option<String> {
+        let new_home = if is_moved { Some(&**self.to.id()) } else { home };
+        let mut changed = false;
+        let mut out = String::with_capacity(stored.len() + 16);
+        for piece in tokenize(stored) {
+            match piece {
+                StoredToken::Text(text) => out.push_str(text),
+                StoredToken::Broken => out.push_str(REF_ERROR),
+                StoredToken::Reference(reference) => {
+                    let sheet = reference.sheet.or(home);
+                    let is_source = sheet == Some(self.from.id());
+                    if let Some(target) = is_source.then(|| self.target(&reference)).flatten() {
+                        let named = Some(&**self.to.id()).filter(|id| Some(*id) != new_home);
+                        let tag =
+                            self.to.growth_tag(CellRange::from(&target)).filter(|_| reference.is_tagged());
+                        if store_reference(&mut out, named, self.to, &target, tag.as_deref()).is_none() {
+                            out.push_str(REF_ERROR);
+                        }
+                        changed = true;
+                        continue;
+                    }
+                    // A relative anchor would still point to the formula's old cell.
+                    if is_source && is_moved && reference.is_relative() {
+                        let named = sheet.filter(|_| sheet != new_home);
+                        current_address(self.from, &reference)
+                            .and_then(|target| store_reference(&mut out, named, self.from, &target, None))
+                            .unwrap_or_else(|| out.push_str(REF_ERROR));
+                        changed = true;
+                        continue;
+                    }
+                    let written = StoredReference { sheet: sheet.filter(|_| sheet != new_home), ..reference };
+                    changed |= written != reference;
+                    written.write(&mut out);
+                }
+            }
+        }
+        changed.then_some(out)
+    }
+
+    /// Returns the new address if all cells of a reference move.
+    fn target(&self, reference: &StoredReference<'_>) -> Option<Reference> {
+        let part = |axis, part: Option<AddressPart>| {
+            let (ids, whole) =
+                if axis == Axis::Row { (&self.rows, self.whole.0) } else { (&self.cols, self.whole.1) };
+            let Some(part) = part.filter(|_| !whole) else { return whole.then_some(part) };
+            let (from, to) = (self.from.dimension(axis), self.to.dimension(axis));
+            let new = ids.get(&*from.id(from.at(part.position)?))?;
+            Some(Some(AddressPart { position: to.position(to.key_for_id(new)?)?, ..part }))
+        };
+        let corner =
+            |old: Corner| Some(Corner { row: part(Axis::Row, old.row)?, col: part(Axis::Col, old.col)? });
+        let old = current_address(self.from, reference)?;
+        let last = match old.last {
+            Some(last) => Some(corner(last)?),
+            None => None,
+        };
+        Some(Reference { first: corner(old.first)?, last })
+    }
+}

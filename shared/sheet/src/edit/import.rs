@@ -1,0 +1,523 @@
+//! Imports a file into a new document.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rustidocs_document::users::collaborator::Collaborator;
+use rustidocs_document::update::entries::{self, FirstEntry};
+use rustidocs_document::update::parser::Id;
+use shared::limits::{
+    CELL_TEXT_BYTES_MAX, DOCUMENT_BYTES_MAX, NOTES_MAX, PIECE_BYTES, SHEET_CELLS_MAX,
+    SHEET_LINES_AT_ONCE_MAX, SHEET_NAME_CHARS_MAX, SHEET_NAMES_MAX, STYLE_BYTES_MAX, VALIDATIONS_MAX,
+};
+use yrs::{Any, Map};
+
+use super::cells::shared_key;
+use super::{Axis, EditError};
+use crate::action::DimensionRange;
+use crate::data::names::is_valid_name;
+use crate::data::notes;
+use crate::data::validation::ValidationSource;
+use crate::document::read::{self, ALL};
+use crate::entry::CellInput;
+use crate::exchange::imported_workbook::{
+    ImportedCell, ImportedChart, ImportedDimension, ImportedFilter, ImportedNote, ImportedSheet,
+    ImportedValidation, ImportedWorkbook,
+};
+use crate::formula::convert::push_sheet_name;
+use crate::formula::scan::{FormulaToken, scan};
+use crate::grid::cell::Cell;
+use crate::{
+    CellRange, ChartChange, SheetEdit, Filter, Position, Sheet, SheetDocument, SheetId, Style, Workbook, formula,
+    key,
+};
+
+/// Approximate encoded size of a map entry in bytes, excluding its key and text.
+const ENTRY_BYTES: usize = 16;
+
+/// Entries of a shared map.
+type Entries = Vec<(Arc<str>, Any)>;
+
+/// Counts of items that could not be imported as is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct SkippedItems {
+    /// Formulas that cannot be stored. Their cells keep the cached values.
+    pub formulas: usize,
+    /// Unsupported defined names.
+    pub names: usize,
+    /// Notes over the per-document limit.
+    pub notes: usize,
+    /// Charts over the per-sheet limit.
+    pub charts: usize,
+    /// Conditional formats that are unsupported or over the limit.
+    pub rules: usize,
+    /// Drop-down lists that are over the limit or have no resolvable items.
+    pub lists: usize,
+    /// Filters that hide too many rows.
+    pub filters: usize,
+}
+
+impl SheetDocument {
+    /// Builds the updates for a new document, keeping each small so none blocks for long. `annotate` can read
+    /// the entire workbook and add notes to it.
+    ///
+    /// Cells bypass the merge engine and are encoded directly, after all other edits, so this consumes the
+    /// document.
+    ///
+    /// # Errors
+    ///
+    /// [`EditError::TooLarge`] or [`EditError::Beyond`] if the workbook exceeds a limit,
+    /// [`EditError::Broken`] if the document is broken.
+    pub fn import(
+        mut self,
+        book: &ImportedWorkbook,
+        annotate: impl FnOnce(&mut SheetDocument, &mut SheetEdit),
+    ) -> Result<(Vec<Vec<u8>>, SkippedItems), EditError> {
+        let mut maps: Vec<(Id, Entries)> = Vec::new();
+        let (mut edit, not_taken) = self.without_undo(|document| {
+            document.import_workbook(book, |document, _, id, part, entries| {
+                let map = document
+                    .document
+                    .read(|txn| read::id_of(&read::sheet_child_map(txn, &document.sheets, id, part)?))?;
+                let (map, sheet) = map.zip(document.workbook.sheet_mut(id)).ok_or(EditError::NoSheet)?;
+                let count = |sheet: &Sheet| sheet.cells.len() + sheet.styles.len();
+                let before = count(sheet);
+                entries.iter().for_each(|(key, value)| read::load_entry(sheet, part, key, value.clone()));
+                let is_distinct = count(sheet) == before + entries.len();
+                maps.push((map, if is_distinct { entries } else { dedup_keeping_last(entries) }));
+                Ok(())
+            })
+        })?;
+        // A small file can repeat a long string in every cell, producing a document too large to reopen.
+        let is_too_long =
+            |updates: &[Vec<u8>]| updates.iter().map(Vec::len).sum::<usize>() > DOCUMENT_BYTES_MAX;
+        annotate(&mut self, &mut edit);
+        let client = self.document.client();
+        let mut clock = self.document.clock(client);
+        for (map, entries) in maps {
+            for piece in chunk_entries(entries) {
+                let entries = piece.iter().map(|(key, value)| FirstEntry { map, key, value: value.clone() });
+                edit.updates.push(entries::write(Id { client, clock }, entries));
+                clock += piece.len() as u32;
+                if is_too_long(&edit.updates) {
+                    return Err(EditError::TooLarge);
+                }
+            }
+        }
+        if is_too_long(&edit.updates) { Err(EditError::TooLarge) } else { Ok((edit.updates, not_taken)) }
+    }
+
+    /// Replaces all sheets and names with those of another workbook. Cannot be undone.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the other workbook is too large. The document may then be partly written and must be
+    /// discarded.
+    pub fn replace_with(&mut self, other: &Workbook) -> Result<SheetEdit, EditError> {
+        let content = |sheet: &Sheet, key| match sheet.cell(key) {
+            Some(Cell::Number(number)) => CellInput::Number(*number, None),
+            Some(Cell::Text(text)) => CellInput::Text(text.to_string()),
+            Some(Cell::Bool(value)) => CellInput::Bool(*value),
+            Some(Cell::Formula(_)) | None => CellInput::Nothing,
+        };
+        let book = ImportedWorkbook::from_workbook(other, &BTreeMap::new(), content, |_| Vec::new());
+        self.without_undo(|document| {
+            let old: Vec<SheetId> =
+                document.workbook.sheets().iter().map(|sheet| sheet.id().clone()).collect();
+            let names: Vec<String> = document.workbook.names.keys().cloned().collect();
+            let (new, mut edit) = document.add_sheet(None)?;
+            for name in names {
+                edit.extend(document.define_name(&new, &name, "")?);
+            }
+            for sheet in old {
+                // A deleted sheet keeps its cells, and the document would grow with each replacement.
+                let last = Position { row: Axis::Row.count() - 1, col: Axis::Col.count() - 1 };
+                edit.extend(document.clear(&sheet, CellRange::between(Position::default(), last))?);
+                edit.extend(document.delete_sheet(&sheet)?);
+            }
+            edit.extend(document.import_workbook(&book, SheetDocument::insert_all)?.0);
+            Ok(edit)
+        })
+    }
+
+    /// `insert` receives cell contents and styles, like [`SheetDocument::insert_all`].
+    fn import_workbook(
+        &mut self,
+        book: &ImportedWorkbook,
+        mut insert: impl FnMut(&mut SheetDocument, &mut SheetEdit, &str, &str, Entries) -> Result<(), EditError>,
+    ) -> Result<(SheetEdit, SkippedItems), EditError> {
+        let (mut edit, mut not_taken) = (self.begin(), SkippedItems::default());
+        // All sheets must exist before formulas are stored.
+        let ids = self.create_sheets(&mut edit, &book.sheets)?;
+        let renamed = self.with_new_sheet_names(book, &ids);
+        let book = renamed.as_ref().unwrap_or(book);
+        let styles: Vec<Arc<str>> = book.styles.iter().map(|style| style.to_json().into()).collect();
+        if styles.iter().any(|json| json.len() > STYLE_BYTES_MAX) {
+            return Err(EditError::TooLarge);
+        }
+        // Formulas need the table headers before any cell is written.
+        for (id, sheet) in ids.iter().zip(&book.sheets) {
+            self.workbook.sheet_mut(id).into_iter().for_each(|here| here.tables.clone_from(&sheet.tables));
+        }
+        let contents = ids.iter().zip(&book.sheets).map(|(id, sheet)| self.cell_entries(id, &sheet.cells));
+        let contents: Vec<_> = contents.collect::<Result<_, _>>()?;
+        self.workbook.refresh_tables();
+        for ((id, sheet), (cells, refused)) in ids.iter().zip(&book.sheets).zip(contents) {
+            self.import_dimension(&mut edit, id, &sheet.lines, &styles)?;
+            self.import_groups(&mut edit, id, &sheet.groups)?;
+            self.write_merges(&mut edit, id, &sheet.merges)?;
+            let looks = self.style_entries(id, sheet, &styles)?;
+            insert(self, &mut edit, id, key::STYLES, looks)?;
+            insert(self, &mut edit, id, key::CELLS, cells)?;
+            not_taken.formulas += refused;
+            for (axis, count) in [(Axis::Row, sheet.frozen.row), (Axis::Col, sheet.frozen.col)] {
+                let frozen = self.freeze_dimension(id, axis, count)?;
+                edit.updates.extend(frozen.updates);
+                edit.changes.extend(frozen.changes);
+            }
+        }
+        not_taken.names = self.import_names(&mut edit, &book.names)?;
+        not_taken.notes = self.import_notes(&mut edit, &ids, &book.sheets)?;
+        for (id, sheet) in ids.iter().zip(&book.sheets) {
+            sheet.tables.iter().try_for_each(|table| self.write_table(&mut edit, id, table))?;
+            for change in sheet.properties.changes() {
+                append_or_skip(&mut edit, self.change_sheet(id, &change))?;
+            }
+            if let Some(filter) = &sheet.filter {
+                not_taken.filters += append_or_skip(&mut edit, self.import_filter(id, filter))?;
+            }
+            for chart in &sheet.charts {
+                not_taken.charts += append_or_skip(&mut edit, self.import_chart(id, chart))?;
+            }
+            for (range, rule) in &sheet.rules {
+                not_taken.rules += append_or_skip(&mut edit, self.add_rule(id, *range, rule))?;
+            }
+            for list in &sheet.lists {
+                not_taken.lists += append_or_skip(&mut edit, self.import_validation(id, list))?;
+            }
+        }
+        Ok((edit, not_taken))
+    }
+
+    /// Returns the workbook with rewritten formulas if a sheet had to be renamed.
+    fn with_new_sheet_names(&self, book: &ImportedWorkbook, ids: &[SheetId]) -> Option<ImportedWorkbook> {
+        let names = ids.iter().zip(&book.sheets).filter_map(|(id, old)| {
+            let new = self.workbook.sheet(id)?.name();
+            (new != old.name).then(|| (old.name.to_lowercase(), new))
+        });
+        let names: BTreeMap<String, &str> = names.collect();
+        let mut book = (!names.is_empty()).then(|| book.clone())?;
+        let of_cells = book.sheets.iter_mut().flat_map(|sheet| {
+            let series = sheet
+                .charts
+                .iter_mut()
+                .flat_map(|chart| &mut chart.series)
+                .flat_map(|series| &mut series.cells);
+            sheet.cells.iter_mut().flat_map(|cell| &mut cell.formula).chain(series)
+        });
+        for formula in of_cells.chain(book.names.iter_mut().map(|(_, formula)| formula)) {
+            let (Ok(pieces), mut out) = (scan(formula), String::new()) else { continue };
+            for piece in pieces {
+                match piece {
+                    FormulaToken::Reference { sheet: Some(old), target, .. } => {
+                        push_sheet_name(&mut out, names.get(&old.to_lowercase()).copied().unwrap_or(&old));
+                        target.write(&mut out);
+                    }
+                    FormulaToken::Reference { typed: text, .. } | FormulaToken::Text(text) => out.push_str(text),
+                }
+            }
+            *formula = out;
+        }
+        Some(book)
+    }
+
+    fn import_chart(&mut self, sheet: &str, chart: &ImportedChart) -> Result<SheetEdit, EditError> {
+        let mut series = chart.series.clone();
+        for cells in series.iter_mut().flat_map(|series| &mut series.cells) {
+            *cells = formula::to_stored(cells, &self.workbook, "")?;
+        }
+        let chart = ChartChange {
+            kind: Some(chart.kind),
+            title: Some(chart.title.clone()),
+            data: Some(chart.data),
+            layout: Some(chart.layout),
+            at: Some(chart.at),
+            size: Some(chart.size),
+            offset: Some(chart.offset).filter(|offset| *offset != [0, 0]),
+            stacking: Some(chart.stacking),
+            series: Some(series).filter(|series| !series.is_empty()),
+            picture: chart.picture.clone(),
+            style: Some(chart.style.clone()).filter(|style| *style != Style::default()),
+        };
+        self.add_chart(sheet, chart)
+    }
+
+    fn import_filter(&mut self, sheet: &str, filter: &ImportedFilter) -> Result<SheetEdit, EditError> {
+        let (here, range) = (self.sheet(sheet)?, filter.range);
+        let first = here.key_at(range.first_row, range.first_col).ok_or(EditError::Beyond)?;
+        let last = here.cols().at(range.last_col).ok_or(EditError::Beyond)?;
+        let conditions = filter
+            .conditions
+            .iter()
+            .filter_map(|(col, condition)| Some((here.cols().at(*col)?, condition.clone())));
+        let ours = Filter { header: first.row, cols: (first.col, last), conditions: conditions.collect() };
+        let hidden: Vec<_> = filter.hidden.iter().filter_map(|row| here.rows().at(*row)).collect();
+        self.set_shared_filter(sheet, Some(&ours), &hidden)
+    }
+
+    fn import_validation(&mut self, sheet: &str, list: &ImportedValidation) -> Result<SheetEdit, EditError> {
+        // `set_validation` would scan all existing lists first.
+        if self.workbook.validations.len() >= VALIDATIONS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let typed = match &list.source {
+            // The leading comma stops the first item from parsing as a formula.
+            ValidationSource::Words(words) => format!(",{}", words.join(",")),
+            ValidationSource::Cells(cells) => {
+                self.workbook.resolve_location(cells.trim_start_matches('='), sheet).ok_or(EditError::Name)?;
+                cells.clone()
+            }
+        };
+        self.set_validation(sheet, list.range, &typed, list.strict)
+    }
+
+    fn create_sheets(&mut self, edit: &mut SheetEdit, sheets: &[ImportedSheet]) -> Result<Vec<SheetId>, EditError> {
+        let mut ids = Vec::with_capacity(sheets.len());
+        for sheet in sheets {
+            let name = sheet.name.replace(|c: char| c.is_control() || "[]*?:/\\!⟦⟧".contains(c), " ");
+            let name: String = name.trim().trim_matches('\'').chars().take(SHEET_NAME_CHARS_MAX).collect();
+            let first = self.workbook.sheets().first().map(|first| first.id().clone());
+            let (id, made) = match first.filter(|_| ids.is_empty()) {
+                Some(first) => {
+                    let renamed = self.rename_sheet(&first, &name).or_else(|error| match error {
+                        EditError::Name => Ok(SheetEdit::default()),
+                        error => Err(error),
+                    })?;
+                    (first, renamed)
+                }
+                None => self.add_sheet(Some(&name)).or_else(|error| match error {
+                    EditError::Name => self.add_sheet(None),
+                    error => Err(error),
+                })?,
+            };
+            edit.updates.extend(made.updates);
+            edit.changes.extend(made.changes);
+            ids.push(id);
+        }
+        Ok(ids)
+    }
+
+    fn import_dimension(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        lines: &[ImportedDimension],
+        styles: &[Arc<str>],
+    ) -> Result<(), EditError> {
+        let here = self.sheet(sheet)?;
+        let (mut rows, mut cols, mut looks): (Entries, Entries, Entries) = Default::default();
+        for ImportedDimension { range, size, hidden, style } in lines {
+            let style = style.and_then(|style| styles.get(style));
+            if let Some(json) = style.filter(|_| range.count == range.axis.count()) {
+                looks.push((format!("{ALL}:{ALL}").into(), Any::String(json.clone())));
+                continue;
+            }
+            let attributes = if range.axis == Axis::Row { &mut rows } else { &mut cols };
+            if attributes.len() + looks.len() + range.count > 2 * SHEET_LINES_AT_ONCE_MAX {
+                return Err(EditError::TooLarge);
+            }
+            let lines = here.dimension(range.axis);
+            for line in (range.at..range.at.saturating_add(range.count)).map_while(|at| lines.at(at)) {
+                let id = lines.id(line);
+                if let Some(size) = size.filter(|size| *size != range.axis.default_size()) {
+                    attributes.push((format!("{id}/h").into(), Any::from(size)));
+                }
+                if *hidden {
+                    attributes.push((format!("{id}/x").into(), Any::Bool(true)));
+                }
+                if let Some(json) = style {
+                    let key =
+                        if range.axis == Axis::Row { format!("{id}:{ALL}") } else { format!("{ALL}:{id}") };
+                    looks.push((key.into(), Any::String(json.clone())));
+                }
+            }
+        }
+        self.insert_all(edit, sheet, key::ROW_ATTRIBUTES, rows)?;
+        self.insert_all(edit, sheet, key::COL_ATTRIBUTES, cols)?;
+        self.insert_all(edit, sheet, key::STYLES, looks)
+    }
+
+    fn import_groups(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        groups: &[(DimensionRange, bool)],
+    ) -> Result<(), EditError> {
+        for (axis, part) in [(Axis::Row, key::ROW_ATTRIBUTES), (Axis::Col, key::COL_ATTRIBUTES)] {
+            let here = self.sheet(sheet)?.dimension(axis);
+            let entry = |(lines, collapsed): &(DimensionRange, bool)| {
+                let ends = (here.at(lines.at)?, here.at(lines.at + lines.count - 1)?);
+                Some((here.group_key(ends).into(), Any::Bool(*collapsed)))
+            };
+            let groups = groups.iter().filter(|(lines, _)| lines.axis == axis && lines.count > 0);
+            let entries = groups.filter_map(entry).collect();
+            self.insert_all(edit, sheet, part, entries)?;
+        }
+        Ok(())
+    }
+
+    fn style_entries(
+        &self,
+        sheet: &str,
+        from: &ImportedSheet,
+        styles: &[Arc<str>],
+    ) -> Result<Entries, EditError> {
+        if from.styles.len() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let entry = |(at, style): &(super::Position, usize)| {
+            let key = here.key_at(at.row, at.col)?;
+            Some((shared_key(here, key), Any::String(styles.get(*style)?.clone())))
+        };
+        Ok(from.styles.iter().filter_map(entry).collect())
+    }
+
+    /// Also returns the number of formulas that cannot be stored.
+    fn cell_entries(&self, sheet: &str, cells: &[ImportedCell]) -> Result<(Entries, usize), EditError> {
+        if cells.len() > SHEET_CELLS_MAX {
+            return Err(EditError::TooLarge);
+        }
+        let here = self.sheet(sheet)?;
+        let (mut entries, mut refused) = (Entries::with_capacity(cells.len()), 0);
+        for ImportedCell { at, value, formula } in cells {
+            let stored = formula.as_deref().map(|formula| formula::to_stored(formula, &self.workbook, sheet));
+            let content = match (stored, value) {
+                (Some(Ok(stored)), _) => Cell::Formula(stored.into()),
+                (Some(Err(_)), CellInput::Nothing) => {
+                    refused += 1;
+                    // Without a value, the cell shows the formula itself.
+                    Cell::Text(formula.as_deref().unwrap_or_default().into())
+                }
+                (refusal, value) => {
+                    refused += usize::from(refusal.is_some());
+                    match value {
+                        CellInput::Nothing => continue,
+                        CellInput::Number(number, _) => Cell::Number(*number),
+                        CellInput::Bool(value) => Cell::Bool(*value),
+                        CellInput::Text(text) | CellInput::Formula(text) => Cell::Text(text.as_str().into()),
+                    }
+                }
+            };
+            if matches!(&content, Cell::Text(text) if text.len() > CELL_TEXT_BYTES_MAX) {
+                return Err(EditError::TooLarge);
+            }
+            let key = here.key_at(at.row, at.col).ok_or(EditError::Beyond)?;
+            entries.push((shared_key(here, key), content.to_shared()));
+        }
+        Ok((entries, refused))
+    }
+
+    /// Returns the number of unsupported names.
+    fn import_names(&mut self, edit: &mut SheetEdit, names: &[(String, String)]) -> Result<usize, EditError> {
+        let stored = |(name, formula): &(String, String)| {
+            let formula = formula::to_absolute(formula).ok().filter(|_| is_valid_name(name))?;
+            // Names are not scoped to a sheet, so all their references are sheet-qualified.
+            Some((name.clone(), formula::to_stored(&formula, &self.workbook, "").ok()?))
+        };
+        let usable: Vec<(String, String)> = names.iter().filter_map(stored).take(SHEET_NAMES_MAX).collect();
+        let (refused, map) = (names.len() - usable.len(), self.names.clone());
+        if !usable.is_empty() {
+            self.change(edit, |txn, _| {
+                for (name, formula) in usable {
+                    map.insert(txn, name, formula);
+                }
+            })?;
+        }
+        Ok(refused)
+    }
+
+    /// Returns the number of notes over the per-document limit.
+    fn import_notes(
+        &mut self,
+        edit: &mut SheetEdit,
+        ids: &[SheetId],
+        sheets: &[ImportedSheet],
+    ) -> Result<usize, EditError> {
+        let mut entries = Entries::new();
+        for (id, sheet) in ids.iter().zip(sheets) {
+            let here = self.sheet(id)?;
+            for ImportedNote { at, author, text } in &sheet.notes {
+                let cell = shared_key(here, here.key_at(at.row, at.col).ok_or(EditError::Beyond)?);
+                let author = Collaborator::new(author, None).name;
+                let key = notes::shared_key(id, &cell, &author);
+                entries.push((key.into(), Any::String(text.as_str().into())));
+            }
+        }
+        let refused = entries.len().saturating_sub(NOTES_MAX);
+        entries.truncate(NOTES_MAX);
+        let map = self.notes.clone();
+        for piece in chunk_entries(entries) {
+            self.change(edit, |txn, _| {
+                for (key, value) in piece {
+                    map.insert(txn, key, value);
+                }
+            })?;
+        }
+        Ok(refused)
+    }
+
+    /// Inserts entries into a shared map of a sheet, in updates of about [`PIECE_BYTES`].
+    fn insert_all(
+        &mut self,
+        edit: &mut SheetEdit,
+        sheet: &str,
+        part: &str,
+        entries: Entries,
+    ) -> Result<(), EditError> {
+        for piece in chunk_entries(entries) {
+            // No other user has seen this sheet yet, so its cells need no conflict records.
+            let ((), update) = self.document.edit(|txn| {
+                let Some(map) = read::sheet_child_map(txn, &self.sheets, sheet, part) else { return };
+                for (key, value) in piece {
+                    map.insert(txn, key, value);
+                }
+            })?;
+            edit.updates.extend(update);
+            edit.changes.extend(self.sync_after_transaction()?);
+        }
+        Ok(())
+    }
+}
+
+/// Appends a part to an edit. Returns 1 if the part was rejected, otherwise 0.
+fn append_or_skip(edit: &mut SheetEdit, part: Result<SheetEdit, EditError>) -> Result<usize, EditError> {
+    match part {
+        Ok(part) => {
+            edit.updates.extend(part.updates);
+            edit.changes.extend(part.changes);
+            Ok(0)
+        }
+        Err(broken @ EditError::Broken(_)) => Err(broken),
+        Err(_) => Ok(1),
+    }
+}
+
+/// A file may list a cell twice.
+fn dedup_keeping_last(entries: Entries) -> Entries {
+    BTreeMap::from_iter(entries).into_iter().collect()
+}
+
+/// Splits entries into chunks of about [`PIECE_BYTES`].
+fn chunk_entries(entries: Entries) -> impl Iterator<Item = Entries> {
+    let mut rest = entries.into_iter().peekable();
+    std::iter::from_fn(move || {
+        rest.peek()?;
+        let (mut piece, mut bytes) = (Entries::new(), 0);
+        while let Some((key, value)) = rest.next_if(|_| bytes < PIECE_BYTES) {
+            bytes += key.len() + ENTRY_BYTES + if let Any::String(text) = &value { text.len() } else { 0 };
+            piece.push((key, value));
+        }
+        Some(piece)
+    })
+}

@@ -1,0 +1,64 @@
+//! Infers the notation shared by several inputs. In a column containing `1.234,50`, `2.000` means two
+//! thousand.
+
+use super::{InputContext, number};
+use crate::locale::{DateOrder, Locale};
+
+/// Returns the context with the decimal separator and date order that the inputs imply, if they are
+/// consistent.
+pub(super) fn infer_context(context: &InputContext, texts: &[&str]) -> InputContext {
+    let mut agreed = *context;
+    if let Some(decimal) = common_value(texts.iter().filter_map(|text| infer_decimal_separator(text.trim(), &context.locale)))
+        && decimal != agreed.locale.decimal
+    {
+        agreed.locale = agreed.locale.with_decimal(decimal);
+    }
+    // A single date implies nothing about the next one entered.
+    if texts.len() > 1
+        && let Some(order) = common_value(texts.iter().filter_map(|text| date_order(text)))
+    {
+        agreed.locale.order = order;
+    }
+    agreed
+}
+
+/// Returns the common value, if all values are equal.
+fn common_value<T: PartialEq>(mut all: impl Iterator<Item = T>) -> Option<T> {
+    let first = all.next()?;
+    all.all(|other| other == first).then_some(first)
+}
+
+/// Returns the decimal separator if the text parses as a number with only one of the two candidates.
+fn infer_decimal_separator(text: &str, locale: &Locale) -> Option<char> {
+    if !text.contains(['.', ',']) {
+        return None;
+    }
+    let is_number = |decimal| number::read(text, &locale.with_decimal(decimal)).is_some();
+    // `12.10` may be a date in October, and `1.234.567` a version.
+    let has_points_only = text.bytes().all(|letter| letter.is_ascii_digit() || letter == b'.');
+    match (is_number('.'), is_number(',')) {
+        (true, false) if !(has_points_only && is_day_and_month(text)) => Some('.'),
+        (false, true) if !has_points_only => Some(','),
+        _ => None,
+    }
+}
+
+fn is_day_and_month(text: &str) -> bool {
+    let within =
+        |text: &str, max: u8| text.len() <= 2 && text.parse().is_ok_and(|number| (1..=max).contains(&number));
+    text.split_once('.').is_some_and(|(day, month)| within(day, 31) && within(month, 12))
+}
+
+/// Returns the day and month order if the date is unambiguous.
+fn date_order(text: &str) -> Option<DateOrder> {
+    let date = text.split_whitespace().next()?;
+    let parts: Vec<&str> = date.split(['/', '-']).collect();
+    let [one, other, year] = parts[..] else { return None };
+    let (one, other): (u8, u8) = (one.parse().ok()?, other.parse().ok()?);
+    let is_year = year.len() == 4 && year.parse::<u16>().is_ok();
+    match (is_year, one, other) {
+        (true, 13..=31, 1..=12) => Some(DateOrder::DayMonthYear),
+        (true, 1..=12, 13..=31) => Some(DateOrder::MonthDayYear),
+        _ => None,
+    }
+}

@@ -1,0 +1,86 @@
+//! WebSocket heartbeats, for clients that opt in with `?pulse=1`.
+//!
+//! A client must distinguish a dead connection from a slow one, but browsers expose neither pings nor message
+//! progress. The service therefore sends a frame at least every [`EVERY`] and keeps frames small:
+//!
+//! - A binary frame that begins with [`PART`] holds the next bytes of a message.
+//! - An empty frame ends that message and gives its type: text or binary. Short messages are not split.
+//! - An empty part is the [`PULSE`], which only signals that the connection is alive.
+//!
+//! The web app implements this in `doc-service/web/src/socket.ts`.
+
+use std::time::Duration;
+
+use bytes::{Bytes, BytesMut};
+
+use crate::limits::MESSAGE_BYTES_MAX;
+
+/// First byte of a part. No [message](super::Message) begins with it.
+pub const PART: u8 = 127;
+
+/// The frame that a service sends when it has nothing else to send.
+pub const PULSE: &[u8] = &[PART];
+
+/// Maximum interval between frames from the service.
+pub const EVERY: Duration = Duration::from_secs(2);
+
+/// Time without a frame before a client reconnects.
+pub const SILENCE_MAX: Duration = Duration::from_secs(5);
+
+/// Maximum message bytes per frame. A 14 kbit/s connection delivers them within [`SILENCE_MAX`].
+pub const PART_BYTES_MAX: usize = 8 * 1024;
+
+const _: () = assert!(EVERY.as_millis() * 2 < SILENCE_MAX.as_millis());
+
+/// Splits a message into part frames. An empty frame must follow them.
+pub fn parts(message: &[u8]) -> impl Iterator<Item = Bytes> {
+    message.chunks(PART_BYTES_MAX).map(|part| [&[PART], part].concat().into())
+}
+
+/// A message of more than [`MESSAGE_BYTES_MAX`] bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the message exceeds the limit of {MESSAGE_BYTES_MAX} bytes")]
+pub struct TooLong;
+
+/// Reassembles an incoming message from its parts.
+#[derive(Debug, Default)]
+pub struct MessageAssembler(BytesMut);
+
+impl MessageAssembler {
+    /// Consumes a binary frame. Returns the message it completes, if any.
+    ///
+    /// # Errors
+    /// Fails if the parts exceed the message size limit.
+    pub fn push_frame(&mut self, frame: Bytes) -> Result<Option<Bytes>, TooLong> {
+        match frame.split_first() {
+            Some((&PART, part)) if self.0.len() + part.len() > MESSAGE_BYTES_MAX => Err(TooLong),
+            Some((&PART, part)) => {
+                self.0.extend_from_slice(part);
+                Ok(None)
+            }
+            Some(_) => Ok(Some(frame)),
+            None => Ok(Some(std::mem::take(&mut self.0).freeze())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reassembles_any_message_from_parts_and_heartbeats() {
+        let (message, mut arrived) = (vec![PART; 2 * PART_BYTES_MAX + 1], MessageAssembler::default());
+        for frame in parts(&message).chain([Bytes::from_static(PULSE)]) {
+            assert_eq!(arrived.push_frame(frame), Ok(None));
+        }
+        assert_eq!(arrived.push_frame(Bytes::new()), Ok(Some(message.into())));
+        assert_eq!(arrived.push_frame(Bytes::from_static(&[3])), Ok(Some(Bytes::from_static(&[3]))));
+    }
+
+    #[test]
+    fn unterminated_parts_hit_the_size_limit() {
+        let (message, mut arrived) = (vec![0; MESSAGE_BYTES_MAX + 1], MessageAssembler::default());
+        assert!(parts(&message).any(|frame| arrived.push_frame(frame) == Err(TooLong)));
+    }
+}

@@ -1,0 +1,74 @@
+//! The messages of one epoch. Messages are never removed, and a node may receive one now, later, twice or
+//! never. The checker thus covers loss, delay, duplication, reordering and every partition, including one-way
+//! ones.
+
+use std::hash::{Hash, Hasher};
+
+use crate::ids::{COPIES_MAX, CopyId};
+use crate::isr::Isr;
+use crate::log::{Epoch, Log};
+
+/// Maximum number of epochs in a model.
+pub const EPOCHS_MAX: usize = 5;
+/// Maximum in-sync sets per epoch, including the first.
+pub const SETS_MAX: usize = 4;
+
+/// A candidate's request for votes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct VoteRequest {
+    /// The highest config epoch that the candidate knew.
+    pub config_epoch: Epoch,
+    /// The generation of its log.
+    pub generation: u8,
+}
+
+/// All messages of one epoch, except the voters', which are kept in each voter's state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct EpochMessages {
+    /// The candidates' requests for votes.
+    pub requests: [Option<VoteRequest>; COPIES_MAX],
+    /// Votes by a primary of the same shard, one bit for each copy. They exist only with
+    /// `Fault::ShardVotesTwice`.
+    pub second_votes: u8,
+    /// The copies that were elected, one bit each.
+    pub elected: u8,
+    /// The primary that streams in this epoch.
+    pub primary: Option<CopyId>,
+    /// The longest log that was streamed. Every prefix of at least `inherited` entries was sent too.
+    pub stream: Log,
+    /// Length of the primary's log when it was elected.
+    pub inherited: u8,
+    /// The highest offset acknowledged as synced, per copy and log generation.
+    pub acks: [[u8; 2]; COPIES_MAX],
+    /// The proposed in-sync sets, by version. Only the first epoch has a version 0.
+    pub sets: [Isr; SETS_MAX],
+}
+
+/// Most epochs have no messages in most states. For speed, the fields of such an epoch are not hashed.
+impl Hash for EpochMessages {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        let silent = *self == EpochMessages::default();
+        silent.hash(hasher);
+        if !silent {
+            let EpochMessages { requests, second_votes, elected, primary, stream, inherited, acks, sets } = self;
+            (requests, second_votes, elected, primary, stream, inherited, acks, sets).hash(hasher);
+        }
+    }
+}
+
+impl EpochMessages {
+    /// Version of the newest in-sync set that was sent.
+    pub fn newest_set(&self) -> usize {
+        self.sets.iter().rposition(|set| !set.is_empty()).unwrap_or(0)
+    }
+
+    /// The highest offset that a copy acknowledged in this epoch, with any of its logs.
+    pub fn acked(&self, copy: CopyId) -> usize {
+        usize::from(self.acks[copy.index()].into_iter().max().unwrap_or(0))
+    }
+
+    /// The highest offset that a copy acknowledged with this log.
+    pub fn acked_with(&self, copy: CopyId, generation: u8) -> usize {
+        usize::from(self.acks[copy.index()][usize::from(generation)])
+    }
+}

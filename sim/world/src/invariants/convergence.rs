@@ -1,0 +1,123 @@
+//! After all repairs, every copy of the document is identical: in the desktop apps, the services, the stored
+//! state plus log, and the snapshot.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+use std::time::Duration;
+
+use doc_service::room::save::load;
+use rustidocs_document::{DocumentKind, text};
+use rustidocs_runtime::client::document::DocumentClient;
+use rustidocs_runtime::client::{Client, Command};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::time::{sleep, timeout};
+use turmoil::net::TcpStream;
+
+use super::authors;
+use crate::script::{self, Script};
+use crate::service::{self, SERVICE_PORT};
+use crate::world::World;
+
+/// Timeout for all copies to converge.
+const TIMEOUT: Duration = Duration::from_secs(40);
+/// Timeout for one reader.
+const READING: Duration = Duration::from_secs(5);
+/// Number of missing words reported per reader.
+const MISSING_MAX: usize = 5;
+const LOOK: Duration = Duration::from_millis(100);
+
+/// Waits until all copies converge and no edit is in flight, then checks and returns the document.
+pub(crate) async fn check(world: &Rc<World>) -> Option<String> {
+    let client = match Client::connect(service::cluster(world)).await {
+        Ok(client) => client,
+        Err(error) => {
+            world.report_failure(format!("a late reader cannot connect: {error}"));
+            return None;
+        }
+    };
+    let mut seen = Vec::new();
+    let equal = timeout(TIMEOUT, async {
+        loop {
+            seen = read_all_copies(world, &client).await;
+            let first = seen.first().map(|(_, reading)| reading.clone());
+            if let Some(Some(text)) = first
+                && seen.iter().all(|(_, reading)| reading.as_ref() == Some(&text))
+            {
+                return text;
+            }
+            sleep(LOOK).await;
+        }
+    });
+    match equal.await {
+        Ok(text) => {
+            authors::check(world, &script::replace_markers(&text, ""));
+            Some(text)
+        }
+        Err(_) => {
+            let all: BTreeSet<&str> = seen.iter().flat_map(|(_, reading)| words(reading)).collect();
+            for (who, reading) in &seen {
+                let held: BTreeSet<&str> = words(reading).collect();
+                let missing: Vec<&&str> = all.difference(&held).take(MISSING_MAX).collect();
+                let found = match reading {
+                    None => "is not done".to_owned(),
+                    Some(_) => format!("has {} of {} words and lacks {missing:?}", held.len(), all.len()),
+                };
+                world.report_failure(format!("{TIMEOUT:?} after all was mended {who} {found}"));
+            }
+            None
+        }
+    }
+}
+
+/// Has the script write while no user is typing. All copies must then match what it wrote.
+pub(crate) async fn check_set(world: &Rc<World>) {
+    let Some(written) = Script::new(Rc::clone(world)).update_markers(0).await else { return };
+    if let Some(text) = check(world).await.filter(|text| *text != written) {
+        world.report_failure(format!("the script wrote {written:?}, and the document is {text:?}"));
+    }
+}
+
+/// A document's words, in order.
+fn words(reading: &Option<String>) -> impl Iterator<Item = &str> {
+    reading.iter().flat_map(|text| text.split_inclusive('>'))
+}
+
+/// Each reader's copy of the document. `None` if it is unreadable or an edit is still in flight.
+async fn read_all_copies(world: &World, client: &Client) -> Vec<(String, Option<String>)> {
+    let mut readings = Vec::new();
+    for desk in &world.desks {
+        let shown = desk.settled.get().then(|| desk.shown.borrow().clone());
+        readings.push((desk.computer.name.clone(), shown));
+    }
+    for service in &world.services {
+        let read = timeout(READING, read_over_http(&service.name, world.document.as_str())).await;
+        readings.push((service.name.clone(), read.ok().flatten()));
+    }
+    readings.push(("who reads state and log".to_owned(), read_stored(world, client).await));
+    readings.push(("who reads the snapshot".to_owned(), snapshot(world, client).await));
+    readings
+}
+
+/// Reads the document over HTTP.
+async fn read_over_http(service: &str, document: &str) -> Option<String> {
+    let mut stream = TcpStream::connect((service, SERVICE_PORT)).await.ok()?;
+    let request = format!(
+        "GET /documents/{document}?format=text HTTP/1.1\r\nHost: {service}\r\nConnection: close\r\n\r\n"
+    );
+    stream.write_all(request.as_bytes()).await.ok()?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.ok()?;
+    let (head, body) = answer.split_once("\r\n\r\n")?;
+    head.starts_with("HTTP/1.1 200").then(|| body.to_owned())
+}
+
+async fn read_stored(world: &World, client: &Client) -> Option<String> {
+    let content = DocumentClient::new(client, &world.document).load().await.ok()?;
+    let loaded = load::merge(DocumentKind::Text, content).ok()?;
+    text::plain_text(&loaded.document).ok()
+}
+
+async fn snapshot(world: &World, client: &Client) -> Option<String> {
+    let value = client.call(Command::new("GET").key(world.document.snapshot_key())).await.ok()?;
+    value.as_str().map(str::to_owned)
+}

@@ -1,0 +1,61 @@
+//! Measures slot migration under load.
+
+use std::process::{Command, Stdio};
+
+use super::report::{Goal, ReportRow, ReportSection, json_metric};
+use crate::child::{cargo_command, run_to_completion};
+use crate::repository::profile_dir;
+
+/// Runs this benchmark and returns its table.
+pub(super) fn measure() -> Result<Vec<ReportSection>, String> {
+    let mut build = cargo_command();
+    build.args([
+        "build",
+        "--release",
+        "-p",
+        "rustidocs-runtime",
+        "--example",
+        "moving",
+        "--features",
+        "testing",
+    ]);
+    run_to_completion(build)?;
+    let output = Command::new(profile_dir("release").join("examples/moving"))
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| format!("moving: {error}"))?;
+    let json = String::from_utf8_lossy(&output.stdout).into_owned();
+    let of = |name: &str| json_metric(&json, name);
+    let (stream, cli, redis) = (of("stream_s")?, of("cli_s")?, of("redis_s")?);
+    let seen = |what: &str, value: f64, most: f64| ReportRow {
+        what: format!("CLUSTER MIGRATESLOTS: {what}"),
+        ours: format!("{value:.0}"),
+        peer: String::new(),
+        figure: value,
+        goal: Goal::AtMost(most),
+    };
+    let rows = vec![
+        ReportRow {
+            what: "CLUSTER MIGRATESLOTS, compared with redis-cli reshard on redis-server".into(),
+            ours: format!("{stream:.2} s"),
+            peer: format!("{redis:.2} s"),
+            figure: stream / redis,
+            goal: Goal::AtMost(0.3),
+        },
+        ReportRow {
+            what: "redis-cli reshard, on both".into(),
+            ours: format!("{cli:.2} s"),
+            peer: format!("{redis:.2} s"),
+            figure: cli / redis,
+            goal: Goal::AtMost(1.0),
+        },
+        seen("slowest reply, ms", of("slowest_ms")?, 50.0),
+        seen("errors", of("errors")?, 0.0),
+        seen("lost writes", of("lost")?, 0.0),
+    ];
+    let how = "4,096 slots holding 200,000 keys with 100-byte values are migrated three times between two \
+               of three primaries. During migration, 50 clients send a total of 5,000 INCR commands per \
+               second to these slots. The log is synced every second. redis-cli runs with \
+               `--cluster-pipeline 100`. The slowest reply is the maximum across all three migrations.";
+    Ok(vec![ReportSection { title: "Slot migration".into(), peer: "redis-server", how: how.into(), rows }])
+}

@@ -1,0 +1,43 @@
+//! Redis ecosystem software that `cluster/tests/programs` runs against our node.
+
+use std::fs;
+use std::process::Command;
+
+use crate::child::run_to_completion;
+use crate::repository::root;
+use crate::{TaskResult, build, setup};
+
+/// Lists of pinned PyPI packages. Each gets its own Python environment in `target/programs`.
+const PYTHONS: [&str; 2] = ["redis-8", "redis-5"];
+
+/// Installs all the software and runs its tests.
+pub(crate) fn test() -> TaskResult {
+    install()?;
+    let mut nextest = build::cargo(&["nextest", "run", "--lib", "--bins", "--tests"]);
+    nextest.args(["--ignore-default-filter", "-E", "binary(node) & test(/^programs::/)"]);
+    run_to_completion(nextest)
+}
+
+/// Installs everything that does not come from npm.
+pub(crate) fn install() -> TaskResult {
+    if !setup::on_path("prometheus-redis-exporter") {
+        setup::install(&["prometheus-redis-exporter"])?;
+    }
+    for name in PYTHONS {
+        let list = root().join(format!("cluster/tests/programs/python/{name}.txt"));
+        let folder = root().join("target/programs").join(name);
+        // The list is copied last, so an interrupted installation is retried.
+        let installed = folder.join("installed.txt");
+        if fs::read(&installed).is_ok_and(|old| fs::read(&list).is_ok_and(|new| old == new)) {
+            continue;
+        }
+        let mut create = Command::new("python3");
+        create.args(["-m", "venv", "--clear"]).arg(&folder);
+        run_to_completion(create)?;
+        let mut pip = Command::new(folder.join("bin/pip"));
+        pip.args(["install", "--quiet", "--no-deps", "--requirement"]).arg(&list);
+        run_to_completion(pip)?;
+        fs::copy(&list, &installed).map_err(|error| format!("{}: {error}", installed.display()))?;
+    }
+    Ok(())
+}
